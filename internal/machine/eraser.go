@@ -139,7 +139,7 @@ func (n *Node) againDue() int64 {
 		return 0
 	}
 	due := (*x.later.First()).due
-	return max(due, min(x.heard+n.pauses.Erase, due+int64(x.left)))
+	return max(due, min(x.heard+n.timing.Pauses.Erase, due+int64(x.left)))
 }
 
 // tidy does what is due of the work without callers.

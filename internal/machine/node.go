@@ -20,7 +20,7 @@ type Node struct {
 	*Replica
 	proposer *rounds.Proposer
 	counter  paxos.Counter
-	pauses   paxos.Pauses
+	timing   paxos.Timing
 	random   uint64
 	// keeps says that the replica's outputs wait until its writes are durable.
 	keeps   bool
@@ -36,8 +36,6 @@ type Node struct {
 	// ticked is when the member last got the time.
 	ticked int64
 	idle   bool
-	// greet is Timing.Greet.
-	greet int64
 	// agenda holds the armed timers.
 	agenda containers.Heap[due, *due]
 
@@ -62,10 +60,12 @@ type Node struct {
 // NewNode starts a fresh node. size is the wanted size of the cluster; seed must be
 // random.
 func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Node {
-	n := &Node{Replica: NewReplica(self, creation, size, seed, t), pauses: cmp.Or(t.Pauses, paxos.DefaultTiming.Pauses), random: seed, greet: t.Greet,
+	t.Pauses, t.Suspicion = cmp.Or(t.Pauses, paxos.DefaultTiming.Pauses), cmp.Or(t.Suspicion, paxos.SuspicionMost)
+	n := &Node{Replica: NewReplica(self, creation, size, seed, t), timing: t, random: seed,
 		ticked: -t.Greet} // so the member gets the first Tick
 	n.live(self)
 	n.Acceptor.Share(&n.counter)
+	n.Acceptor.SetSuspicion(t.Suspicion)
 	n.Acceptor.Meet()
 	return n
 }
@@ -86,7 +86,7 @@ func (n *Node) Continue(now int64, life paxos.NodeID, out *paxos.Output) {
 // live gives the node a proposer for a life.
 func (n *Node) live(life paxos.NodeID) {
 	n.proposer = rounds.NewProposer(life, &n.counter)
-	n.proposer.Join(own{n}, n.pauses)
+	n.proposer.Join(own{n}, n.timing)
 	n.proposer.SetTime(n.clock.now, n.clock.steady)
 	// Without a quorum an ordinary round ends before anything is proposed, so the caller
 	// gets a definite answer.

@@ -23,6 +23,9 @@ type Timing struct {
 	// Greet is how often a node asks a connected one for its state, while what it knows
 	// of it cannot be up to date.
 	Greet int64
+	// Suspicion is for how long after its beginning suspicions count in a round; 0 means
+	// SuspicionMost. See SuspicionFor.
+	Suspicion int64
 	// Piece is about how many bytes of state go into one answer; a longer record goes
 	// alone. Lanes is how many parts are requested from one source at the same time. 0
 	// means the defaults.
@@ -33,7 +36,7 @@ type Timing struct {
 
 // DefaultTiming is for a local network.
 var DefaultTiming = Timing{Found: 2000, Settle: 200, Replace: 10000, Recover: 2000, Round: 1000, Meet: 10000, Reserve: 10000, Greet: 1000,
-	Piece: 64 << 10, Lanes: 4, Pauses: defaultPauses}
+	Suspicion: SuspicionMost, Piece: 64 << 10, Lanes: 4, Pauses: defaultPauses}
 
 // Pauses are those of a Proposer's timers, in milliseconds, where messages take no time.
 // What the node has measured is added: see trips.
@@ -64,5 +67,10 @@ var defaultPauses = Pauses{Silence: 30, Resend: 60, ResendMost: 1000, Rest: 5, B
 // is coarse, but the mean of many measurements is not.
 const Micro = 1000
 
-// SuspicionMost is for how many milliseconds after its beginning suspicions count in a round.
+// SuspicionMost is for how many milliseconds after its beginning suspicions count in a round, on any node.
 const SuspicionMost = 1500
+
+// SuspicionFor is Timing.Suspicion where connections are given up after a silence. A member that has voted for a put
+// suspects its node two thirds of the silence later at the earliest. No round that counts this may be so old that it
+// also counts a suspicion from before the owner came, because he cannot know of that one.
+func SuspicionFor(silence int64) int64 { return min(SuspicionMost, silence*2/5) }

@@ -270,6 +270,7 @@ func (s *Store) Attach(p gen.Process, o Options, events func()) error {
 	if o.Timing == (paxos.Timing{}) {
 		o.Timing = paxos.DefaultTiming
 	}
+	o.Timing.Suspicion = paxos.SuspicionFor(s.Silence().Milliseconds())
 	if o.Logger != nil {
 		s.log.Store(o.Logger)
 	}

@@ -99,7 +99,7 @@ var rounds = []fault{
 		one("operation.go", "suspects >= quorum && ", "suspects >= 1 && "),
 		search("rounds-3"), "VIOLATION: tie"},
 	{"suspicions of different moments that make a quorum",
-		one("operation.go", "max(p.steady-o.opened, p.now-o.openedAt) <= paxos.SuspicionMost", "true"),
+		one("operation.go", "max(p.steady-o.opened, p.now-o.openedAt) <= p.suspicion", "true"),
 		own("TestSuspicionsOfDifferentMoments"), "Error Trace"},
 	{"an erasure that hears no more than the first quorum",
 		one("erasing.go", "	return suspects < p.cfg.Quorum() && suspects+silent >= p.cfg.Quorum()\n", "	return suspects+silent < 0\n"),

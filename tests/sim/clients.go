@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -175,9 +176,6 @@ func (l *life) release(key paxos.Key, rev paxos.Rev) {
 	l.w.tracef("%s releases %s of %s", l.id, rev, key)
 	l.w.witness.released[releaseBy{l.number, keyBallot{key, rev}}] = true
 	l.w.stats.Releases++
-	for _, o := range l.w.owners {
-		o.free = o.free || o.Key == key && o.Rev == rev
-	}
 	l.nextOp++
 	op := l.nextOp
 	l.releases[op] = true
@@ -220,6 +218,8 @@ func (l *life) result(r paxos.Result) {
 		c.got, c.rev, c.mine = r.Entry.Value, r.Entry.Rev, r.Mine
 		if c.mine && c.client != nil && len(c.ties) > 0 {
 			c.client.holds = c.rev
+		}
+		if c.client != nil && len(c.ties) > 0 && (c.mine || slices.Equal(c.ties, r.Entry.Ties)) { // perhaps since an earlier put
 			l.own(c)
 		}
 		c.close(found)

@@ -92,6 +92,7 @@ var timing = paxos.Timing{Found: 60, Settle: 20, Replace: 120, Recover: 60, Roun
 func (o Options) timing() paxos.Timing {
 	t := timing
 	if o.Silence > 0 {
+		t.Suspicion = paxos.SuspicionFor(o.Silence)
 		t.Replace = hour // a member that is away for longer than the silence keeps its seat
 	}
 	again := 2*o.Delay + 8

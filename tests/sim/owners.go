@@ -13,8 +13,8 @@ type owner struct {
 	on   *life
 	ties []paxos.Tie
 	told bool
-	// free says that others may take the key: the owner has given it up, or the entry was over before the put ended.
-	free bool
+	// over says that the entry was over before the put ended.
+	over bool
 }
 
 // own makes a client rely on its entry, right after the put.
@@ -22,7 +22,7 @@ func (l *life) own(c *call) {
 	if !l.w.opt.Owners {
 		return
 	}
-	o := &owner{on: l, ties: c.ties, free: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, Owner: watch.Owner{Prefix: "x", Key: c.key, Rev: c.rev}}
+	o := &owner{on: l, ties: c.ties, over: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, Owner: watch.Owner{Prefix: "x", Key: c.key, Rev: c.rev}}
 	o.Told = o.isTold
 	l.w.owners = append(l.w.owners, o)
 	l.forWatches(func(out *paxos.Output) { l.watches.Own(&o.Owner, out) })
@@ -62,14 +62,24 @@ func (o *owner) late() bool {
 // the entry.
 func (w *world) overtake(key paxos.Key, by *paxos.Entry) {
 	for _, o := range w.owners {
-		if w.opt.Silence == 0 || o.told || o.free || o.on.dead || o.Key != key || !o.Rev.Less(by.Rev) {
+		if w.opt.Silence == 0 || o.told || o.over || o.on.dead || o.Key != key || !o.Rev.Less(by.Rev) {
 			continue
 		}
 		elsewhere := func(g paxos.Tie) bool { return g.Node != o.on.name }
-		if !slices.ContainsFunc(o.ties, elsewhere) && w.downSince(o.ties) > w.now {
+		if !slices.ContainsFunc(o.ties, elsewhere) && w.downSince(o.ties) > w.now && !w.witness.givenUp(keyBallot{key, o.Rev}) {
 			w.fail("an owner who was not told in time", "%s relies on %s of %s, and %s is chosen", o.on.id, o.Rev, key, by)
 		}
 	}
+}
+
+// givenUp says whether anybody has released an entry.
+func (x *witness) givenUp(entry keyBallot) bool {
+	for r := range x.released {
+		if r.keyBallot == entry {
+			return true
+		}
+	}
+	return false
 }
 
 // untold is an owner that was not told that its entry is over, or nil.

@@ -37,6 +37,8 @@ type Acceptor struct {
 	// key: see PromiseBelow.
 	reserved uint64
 	least    paxos.Ballot
+	// suspicion is Timing.Suspicion.
+	suspicion int64
 	// last is the place of the key that was looked up last, because a step looks it up
 	// several times.
 	last spot
@@ -45,7 +47,7 @@ type Acceptor struct {
 // NewAcceptor starts with no records.
 func NewAcceptor(self paxos.NodeID) *Acceptor {
 	return &Acceptor{self: self, ties: newTies(self.Name), counter: new(paxos.Counter),
-		proposers: newProposers()}
+		proposers: newProposers(), suspicion: paxos.SuspicionMost}
 }
 
 // Step answers a message of the epoch of cfg. now is in milliseconds since 1970
@@ -126,13 +128,16 @@ func (a *Acceptor) agrees(now int64, m paxos.Prepare) bool {
 	switch {
 	case r != nil && m.Over.Less(r.held.Ballot):
 		return false
-	case m.Suspects() && now-int64(m.Entry.Rev.Counter/paxos.Micro) > paxos.SuspicionMost: // it came late: see Proposer.view
+	case m.Suspects() && now-int64(m.Entry.Rev.Counter/paxos.Micro) > a.suspicion: // it came late: see Proposer.view
 		return false
 	case m.Suspects():
 		return r != nil && r.held.Entry.Live() && r.held.Entry.Rev == m.Entry.Prev && a.ties.worst(now, r.held.Entry.Ties) != paxos.Holds
 	}
 	return !m.Entry.Prev.IsZero() || !m.Entry.After.Less(a.locate(m.Key).slot.collected)
 }
+
+// SetSuspicion tells for how many milliseconds the suspicion of another member may be shared.
+func (a *Acceptor) SetSuspicion(ms int64) { a.suspicion = ms }
 
 // Heard takes over what another acceptor has collected. Otherwise this node's fast puts
 // would get no votes until the next collect in the slot.

@@ -455,10 +455,10 @@ func (a *Acceptor) wipe(out *paxos.Output) {
 	for _, g := range a.Watched() {
 		out.Watches = append(out.Watches, paxos.Watch{Tie: g, Off: true})
 	}
-	nodes, met, ahead, recent, counter := a.ties.nodes, a.ties.met, a.ties.ahead, a.recent.restarted(), a.counter
-	*a = *NewAcceptor(a.self)
-	a.counter = counter
-	a.ties.nodes, a.ties.met, a.ties.ahead, a.recent = nodes, met, ahead, recent
+	next := NewAcceptor(a.self)
+	next.counter, next.suspicion, next.recent = a.counter, a.suspicion, a.recent.restarted()
+	next.ties.nodes, next.ties.met, next.ties.ahead = a.ties.nodes, a.ties.met, a.ties.ahead
+	*a = *next
 }
 
 // Len is the number of records.

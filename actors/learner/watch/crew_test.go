@@ -44,12 +44,20 @@ type hand struct {
 func newCrew(t *testing.T) *crew { return newCrewOf(t, 3, "a", "b", "c", "d") }
 
 func newCrewOf(t *testing.T, size int, names ...string) *crew {
+	return newCrewWith(t, 2*ConfirmDefault, size, names...)
+}
+
+// newCrewWith has connections that are given up after a silence.
+func newCrewWith(t *testing.T, silence int64, size int, names ...string) *crew {
+	timing := paxos.DefaultTiming
+	timing.Suspicion = paxos.SuspicionFor(silence)
 	c := &crew{t: t, now: 1e12, muted: map[[2]string]bool{}, apart: map[[2]string]bool{}, ahead: map[string]int64{}}
 	for i, name := range names {
 		id := paxos.NodeID{Name: name, Incarnation: 1}
-		n := &hand{Node: machine.NewNode(id, uint32(i+1), size, uint64(i+1), paxos.DefaultTiming), c: c, name: name,
+		n := &hand{Node: machine.NewNode(id, uint32(i+1), size, uint64(i+1), timing), c: c, name: name,
 			reads: map[paxos.OpID]paxos.Read{}, results: map[paxos.OpID]paxos.Result{}}
 		n.w = New(n.Node, nil)
+		n.w.Confirm = silence / 2
 		c.nodes = append(c.nodes, n)
 	}
 	for _, n := range c.nodes {
@@ -80,6 +88,13 @@ func (c *crew) cut(a, b *hand) {
 	c.apart[[2]string{min(a.name, b.name), max(a.name, b.name)}] = true
 	c.link(a, b, false)
 	c.link(b, a, false)
+}
+
+// heal connects two nodes again.
+func (c *crew) heal(a, b *hand) {
+	delete(c.apart, [2]string{min(a.name, b.name), max(a.name, b.name)})
+	c.link(a, b, true)
+	c.link(b, a, true)
 }
 
 func (c *crew) mute(a, b *hand) { c.muted[[2]string{min(a.name, b.name), max(a.name, b.name)}] = true }

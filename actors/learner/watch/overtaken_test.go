@@ -12,32 +12,76 @@ import (
 // closes is the earliest moment at which a silent connection is given up.
 const closes = 2 * ConfirmDefault * 2 / 3
 
-// b suspects a for a moment only, and its erasure gets to another member seconds later, when that one has lost a. These are no
-// quorum.
-func TestLateSuspicionEndsNothing(t *testing.T) {
-	c := newCrew(t)
-	members, _ := c.seated()
-	a, b, m := members[0], members[1], members[2]
+// erasedBy is a key whose erasure is begun by one of some members.
+func erasedBy(n *hand, others ...*hand) paxos.Key {
+	up := []paxos.NodeID{n.Life()}
+	for _, o := range others {
+		up = append(up, o.Life())
+	}
 	key := k
-	for i := 0; paxos.Primary(key, []paxos.NodeID{b.Life(), m.Life()}).Name != b.name; i++ { // b begins to erase it
+	for i := 0; paxos.Primary(key, up).Name != n.name; i++ {
 		key = k + paxos.Key(fmt.Sprint(i))
 	}
-	x := a.own(Owner{Key: key, Rev: a.put(key, a.tie())})
-	c.pass(5000)
-	c.stalled = func(e paxos.Envelope) bool { return e.From.Name == b.name && e.To.Name == m.name }
+	return key
+}
+
+// b suspects a for a moment only, and its erasure gets to another member much later, when that one has lost a. These are no
+// quorum, however short the silence is, and also for an owner who came too late to know of that moment.
+func TestLateSuspicionEndsNothing(t *testing.T) {
+	for _, silence := range []int64{1000, 2 * ConfirmDefault} {
+		c := newCrewWith(t, silence, 3, "a", "b", "c")
+		members, _ := c.seated()
+		a, b, m := members[0], members[1], members[2]
+		key := erasedBy(b, m)
+		rev := a.put(key, a.tie())
+		c.stalled = func(e paxos.Envelope) bool { return e.From.Name == b.name && e.To.Name == m.name }
+		c.cut(a, b)
+		c.pass(5)
+		c.heal(a, b)
+		c.pass(5)
+		x := a.own(Owner{Key: key, Rev: rev})
+		c.mute(a, m)
+		c.pass(silence * 2 / 3)
+		c.cut(a, m)
+		c.stalled = nil
+		c.pass(3)
+		id := m.start(paxos.Request{Kind: paxos.Put, Key: key, Value: "next"})
+		c.pass(5)
+		require.False(t, m.results[id].Mine && x.at == 0, "silence %d: another one has the key, and the owner does not know", silence)
+	}
+}
+
+// During a cut an erasure got its tombstone to one member, which is away since. The holder puts the key again, finds it his, and
+// relies on it. The tombstone must not take it from him when that member is back, however much later.
+func TestHalfAnErasureEndsNothingAfterAPut(t *testing.T) {
+	c := newCrew(t)
+	members, spare := c.seated()
+	a, b, m := members[0], members[1], members[2]
+	key := erasedBy(b, m)
+	rev := a.put(key, a.tie())
+	c.cut(a, m)
+	c.pass(1)
+	c.stalled = func(e paxos.Envelope) bool { return e.From.Name == m.name }
 	c.cut(a, b)
 	c.pass(5)
-	clear(c.apart)
-	c.link(a, b, true)
-	c.link(b, a, true)
-	c.mute(a, m)
-	c.pass(closes)
-	c.cut(a, m)
+	require.True(t, m.Acceptor.HoldsTombstone(key))
+	require.False(t, b.Acceptor.HoldsTombstone(key))
+	c.cut(b, m)
+	c.cut(spare, m)
 	c.stalled = nil
-	c.pass(3)
-	id := m.start(paxos.Request{Kind: paxos.Put, Key: key, Value: "next"})
-	c.pass(5)
-	require.False(t, m.results[id].Mine && x.at == 0, "another one has the key, and the owner does not know")
+	c.heal(a, b)
+	c.pass(2000)
+
+	id := a.start(paxos.Request{Kind: paxos.Put, Key: key, Value: "v", Ties: []paxos.Tie{a.tie()}})
+	c.pass(100)
+	require.Equal(t, rev, a.results[id].Entry.Rev)
+	x := a.own(Owner{Key: key, Rev: rev})
+	c.pass(2000)
+	c.heal(a, m)
+	c.heal(b, m)
+	id = m.start(paxos.Request{Kind: paxos.Put, Key: key, Value: "next"})
+	c.stays(x)
+	require.Equal(t, rev, m.results[id].Entry.Rev)
 }
 
 // A node that gets a seat confirms nothing before it has answered.

@@ -240,9 +240,7 @@ func TestToldWhenOneIsLostAfterTheOther(t *testing.T) {
 		c.pass(1000)
 		c.cut(n, members[1])
 		c.pass(1000)
-		clear(c.apart)
-		c.link(n, members[1], true)
-		c.link(members[1], n, true)
+		c.heal(n, members[1])
 		return x
 	}
 	x := back(k)
@@ -251,9 +249,7 @@ func TestToldWhenOneIsLostAfterTheOther(t *testing.T) {
 	c.cut(n, members[2])
 	c.within(1, false, x)
 
-	clear(c.apart)
-	c.link(n, members[2], true)
-	c.link(members[2], n, true)
+	c.heal(n, members[2])
 	c.pass(20_000)
 	x = back(k + "2")
 	c.pass(paxos.SuspicionMost + 1000)

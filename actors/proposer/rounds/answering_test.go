@@ -188,7 +188,7 @@ func TestReleaseUnderAnUnfinishedPut(t *testing.T) {
 // sent.
 func TestRepeatedQuestionAndAFarMember(t *testing.T) {
 	ns, _, p := proposerOfThree()
-	p.Join(silent{}, paxos.DefaultTiming.Pauses)
+	p.Join(silent{}, paxos.DefaultTiming)
 	for i := range p.trips.members {
 		if m := &p.trips.members[i]; m.id == ns[2] {
 			m.measured, m.mean = true, 1000*paxos.Micro
@@ -233,7 +233,7 @@ func TestNoTurnIsKeptAside(t *testing.T) {
 // While requests overlap, as they do on a busy node, those that are over leave nothing in its queues.
 func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
-	p.Join(silent{}, paxos.DefaultTiming.Pauses)
+	p.Join(silent{}, paxos.DefaultTiming)
 	var out paxos.Output
 	for i := range paxos.OpID(20_000) {
 		p.SetTime(int64(i), int64(i))

@@ -37,6 +37,7 @@ type view struct {
 // based on an entry that is known to be chosen. If cur is not, it is accepted again at b
 // first, and the answer waits for that.
 func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
+	v.known = v.known && !holder(r, v.cur.Entry)
 	if r.Kind == paxos.Put && len(r.Sent) > 0 {
 		if d, settled := decideRetry(r, v); settled {
 			return d
@@ -116,6 +117,13 @@ func answerLive(r *paxos.Request, cur *paxos.Entry) paxos.Result {
 		return paxos.Result{Kind: paxos.Found, Entry: cur, Mine: slices.Contains(r.Sent, cur.Rev)}
 	}
 	return paxos.Result{Kind: paxos.Done}
+}
+
+// holder says whether a put has found an entry that is tied to its own process or node, so that its caller will rely on
+// it. Then cur is accepted again, even if it is known to be chosen. A member outside this quorum may hold the tombstone of
+// an erasure that began during a cut and never ended, and any later round that met it there would end the entry at once.
+func holder(r *paxos.Request, cur *paxos.Entry) bool {
+	return cur.Live() && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Node != "" && slices.Contains(cur.Ties, g) })
 }
 
 // outlived says whether this put has sent an entry of its own at a ballot above that of

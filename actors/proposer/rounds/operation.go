@@ -116,7 +116,7 @@ func (p *Proposer) view(o *op) view {
 	if v.cur.Entry == nil {
 		return v
 	}
-	quorum, fresh := p.cfg.Quorum(), max(p.steady-o.opened, p.now-o.openedAt) <= paxos.SuspicionMost
+	quorum, fresh := p.cfg.Quorum(), max(p.steady-o.opened, p.now-o.openedAt) <= p.suspicion
 	own, gone := 0, false
 	judge := func(s paxos.TieState, counts bool) {
 		gone = gone || s == paxos.Gone

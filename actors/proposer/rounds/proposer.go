@@ -53,6 +53,8 @@ type Proposer struct {
 	background backgroundOps
 	burials    burials
 	pauses     paxos.Pauses
+	// suspicion is Timing.Suspicion.
+	suspicion  int64
 	mayPutFast func(*paxos.Request) bool
 	// own may be nil.
 	own OwnAcceptor
@@ -61,7 +63,7 @@ type Proposer struct {
 // NewProposer makes a proposer for a life of a node. All parts of the node share one
 // counter.
 func NewProposer(life paxos.NodeID, counter *paxos.Counter) *Proposer {
-	return &Proposer{life: life, counter: counter, cfg: &paxos.Config{},
+	return &Proposer{life: life, counter: counter, cfg: &paxos.Config{}, suspicion: paxos.SuspicionMost,
 		turns:      make(map[paxos.Key]*turns),
 		background: backgroundOps{next: backgroundOp}}
 }
@@ -281,8 +283,8 @@ type OwnAcceptor interface {
 }
 
 // Join makes the proposer a part of a node.
-func (p *Proposer) Join(own OwnAcceptor, pauses paxos.Pauses) {
-	p.own, p.pauses, p.trips.patience = own, pauses, pauses.Silence
+func (p *Proposer) Join(own OwnAcceptor, t paxos.Timing) {
+	p.own, p.pauses, p.suspicion, p.trips.patience = own, t.Pauses, t.Suspicion, t.Pauses.Silence
 }
 
 // SetTime begins an input. now is in milliseconds since 1970 UTC, and steady is the time on a clock that never jumps.
