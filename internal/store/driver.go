@@ -24,6 +24,10 @@ type driver struct {
 	// messages is how many are in the queue. While there are many, readers wait for room.
 	messages int
 	room     sync.Cond
+	// calls is how many requests are in the queue. yields is whoever drives, while it lets callers go first. The caller
+	// with whom they are enough drives in its place.
+	calls, enough int
+	yields        *task
 	// alone is until when nobody is let go first, by latency.Now, and times is how much longer that is than they took.
 	// Only whoever drives uses these.
 	alone, times time.Duration
@@ -46,8 +50,9 @@ const (
 	gatherMost = 256
 	// turnsMost is how often somebody drives who has other things to do.
 	turnsMost = 8
-	// busy is how many running requests are many.
-	busy = 4
+	// busy is how many running requests are many, and shareLeast how many of them are worth a frame of their own.
+	busy       = 4
+	shareLeast = 16
 	// othersMost is how long callers take at most who go first. If it was longer, the system may have run another
 	// program meanwhile, and nobody goes first for as long again. If that happens often, this program computes
 	// something else: nobody goes first for up to aloneMost times as long, which costs a hundredth of the time.
@@ -57,6 +62,15 @@ const (
 
 // crowded says whether many requests are running.
 func (s *Store) crowded() bool { return s.underWay.Load() > busy*callBytes }
+
+// share is how many requests are to gather for a frame: none if few are running, otherwise half of them. If all left
+// together, this node and its peers would take turns, and each would be idle while the other works.
+func (s *Store) share() int {
+	if !s.crowded() {
+		return 0
+	}
+	return max(int(s.underWay.Load()/callBytes/2), shareLeast)
+}
 
 // tell gives the node an input. more says that another one follows at once.
 func (s *Store) tell(in input, more bool) {
@@ -68,6 +82,11 @@ func (s *Store) tell(in input, more bool) {
 		d.room.Wait()
 	}
 	drives := !d.driven && (!more || d.messages > gatherMost)
+	if in.call != nil {
+		if d.calls++; d.yields != nil && d.calls >= d.enough {
+			d.yields, drives = nil, true
+		}
+	}
 	d.driven = d.driven || drives
 	d.mu.Unlock()
 	if drives {
@@ -81,8 +100,7 @@ func (s *Store) tell(in input, more bool) {
 func (s *Store) drive() {
 	t := tasks.Get().(*task)
 	t.store = s
-	for turn := 1; ; turn++ {
-		t.inputs = s.driver.take(t.inputs, s.crowded())
+	for turn := 1; s.driver.take(t, s.share()); turn++ {
 		for next := 0; next < len(t.inputs); {
 			next = t.step(next)
 		}
@@ -96,34 +114,40 @@ func (s *Store) drive() {
 			left = false
 		}
 		if t.finish(); !left || !s.driver.begin() {
-			t.store = nil
-			tasks.Put(t)
-			return
+			break
 		}
 	}
+	t.store = nil
+	tasks.Put(t)
 }
 
-// take returns what has gathered. If there are many callers, those who are ready to run add theirs
-// first, so that they share frames. spare is an empty queue for what comes next.
-func (d *driver) take(spare []input, many bool) []input {
+// take gives a task what has gathered. Callers who are ready to run add their requests first, until there are enough,
+// so that they share frames. It returns false if one of them drives now.
+func (d *driver) take(t *task, enough int) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for began := latency.Now(); many && began >= d.alone; {
-		before := len(d.queue)
+	for more := true; more && d.calls < enough; {
+		before, began := len(d.queue), latency.Now()
+		if began < d.alone {
+			break
+		}
+		d.yields, d.enough = t, enough
 		d.mu.Unlock()
 		runtime.Gosched()
 		d.mu.Lock()
-		many = before < len(d.queue) && len(d.queue) < gatherMost
-		now := latency.Now()
-		d.wentFirst(began, now)
-		began = now
+		if d.yields != t {
+			return false
+		}
+		d.yields = nil
+		d.wentFirst(began, latency.Now())
+		more = before < len(d.queue) && len(d.queue) < gatherMost
 	}
 	if d.messages > gatherMost {
 		d.room.Broadcast()
 	}
-	all := d.queue
-	d.queue, d.messages = spare, 0
-	return all
+	t.inputs, d.queue = d.queue, t.inputs
+	d.messages, d.calls = 0, 0
+	return true
 }
 
 // wentFirst decides until when nobody goes first, after others did.

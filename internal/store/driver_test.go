@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -121,19 +122,38 @@ func TestReadersWaitForRoom(t *testing.T) {
 // While there are many callers, those who are ready to run add their inputs first.
 func TestCallersGoFirst(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	gathered := func(many bool) (all int) {
+	gathered := func(enough int) (all int) {
 		for range 100 {
 			s := &Store{}
 			s.driver.driven = true
 			for range 10 {
 				go s.tell(input{}, false)
 			}
-			all += len(s.driver.take(nil, many))
+			var t task
+			s.driver.take(&t, enough)
+			all += len(t.inputs)
 		}
 		return all
 	}
-	require.Greater(t, gathered(true), 500) // not always all: the scheduler has its own order now and then
-	require.Less(t, gathered(false), 100)
+	require.Greater(t, gathered(shareLeast), 500) // not always all: the scheduler has its own order now and then
+	require.Less(t, gathered(0), 100)
+}
+
+// Many callers do not all leave together: once half of them have gathered, the last of these drives.
+func TestHalfOfTheCallersAreEnough(t *testing.T) {
+	const callers = 64
+	h, b := alone(t)
+	stopClock(h)
+	h.underWay.Add(callers * callBytes)
+	h.driver.mu.Lock()
+	h.driver.driven, h.driver.yields, h.driver.enough = true, &task{}, h.share() // and its turn never comes again
+	h.driver.mu.Unlock()
+	ended := 0
+	for range callers / 2 {
+		require.Zero(t, ended)
+		b.Start(context.Background(), paxos.Request{Kind: paxos.Get, Key: b.Prefix()}, Retry, func(paxos.Result, error) { ended++ })
+	}
+	require.Equal(t, callers/2, ended)
 }
 
 // A program that computes something else does not hold up the node each time.
@@ -150,7 +170,7 @@ func TestBusyProgramDoesNotGoFirst(t *testing.T) {
 	}()
 	s := &Store{}
 	for range 100 {
-		s.driver.take(nil, true)
+		s.driver.take(&task{}, shareLeast)
 	}
 	over.Store(true)
 	require.Less(t, turns.Load(), int64(50))

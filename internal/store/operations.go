@@ -220,11 +220,15 @@ func (b *Bucket) run(ctx context.Context, r paxos.Request, p WithoutQuorum) (pax
 	c := callers.Get().(*caller)
 	c.call = call{bucket: b, policy: p, request: r, end: c.wake, waits: true}
 	b.start(ctx, &c.call)
-	select {
-	case <-c.done:
-	case <-ctx.Done():
-		b.store.giveUp(c.id, context.Cause(ctx))
-		<-c.done
+	if over := ctx.Done(); over == nil {
+		<-c.done // a select costs more
+	} else {
+		select {
+		case <-c.done:
+		case <-over:
+			b.store.giveUp(c.id, context.Cause(ctx))
+			<-c.done
+		}
 	}
 	result, err := c.result, c.err
 	c.call, c.result, c.err = call{}, paxos.Result{}, nil
