@@ -10,7 +10,6 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -91,6 +90,7 @@ func (s *Store) acquire(ctx context.Context, session *Session, key any, wait boo
 		value = *s.held
 	}
 	var told Rev // the entry whose end was told last
+	first := false
 	for {
 		e, err := s.Put(ctx, key, value, TiedToPID(session.PID()))
 		switch {
@@ -102,12 +102,18 @@ func (s *Store) acquire(ctx context.Context, session *Session, key any, wait boo
 		case !wait:
 			return e, fmt.Errorf("%w: %s holds %s", ErrLocked, term.Format(key), term.Format(e.Value))
 		}
-		await := learner.AwaitNext
-		if e.Rev == told { // it has stayed: only what is certain counts now
-			await = learner.AwaitLoss
+		if !first { // only now, so that nobody waits behind others for what is never free
+			leave, waited, err := s.standInLine(ctx, session, key)
+			if err != nil {
+				return e, err
+			}
+			defer leave()
+			if first = true; waited {
+				continue // another one may hold it by now
+			}
 		}
+		held, stop := s.while(ctx, e, e.Rev != told) // if it has stayed, only what is certain counts now
 		told = e.Rev
-		held, stop := s.while(ctx, e, await)
 		select {
 		case <-held.Done():
 		case <-session.Done():

@@ -5,7 +5,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/actors/learner/watch"
-	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -116,7 +115,7 @@ func event(c watch.Event) (e Event) {
 //
 //   - ErrErased: the entry is over, or a quorum of clocks has passed its deadline;
 //   - ErrNoQuorum: too few members are connected to what the entry is tied to, so others may
-//     erase it from now on. It may still hold: call Get later to find out;
+//     erase it from now on. It may still hold: put it again to find out;
 //   - ErrClosed: the store has ended on this node.
 //
 // Owners of a key use it. Call it on the node that the key is tied to, right after the
@@ -127,19 +126,23 @@ func event(c watch.Event) (e Event) {
 //
 // Others can use it to wait until the key may be free.
 func (s *Store) While(ctx context.Context, e Entry) (context.Context, context.CancelFunc) {
-	return s.while(ctx, e, learner.AwaitLoss)
+	return s.while(ctx, e, false)
 }
 
-// while is While with another function that waits for the end.
-func (s *Store) while(ctx context.Context, e Entry,
-	await func(context.Context, *store.Bucket, any, paxos.Rev) error) (context.Context, context.CancelFunc) {
+// while is While, also for whoever wants to put the key next: see watch.Owner.
+func (s *Store) while(ctx context.Context, e Entry, next bool) (context.Context, context.CancelFunc) {
 	holds, end := context.WithCancelCause(ctx)
-	go func() {
-		b, err := s.findBucket(holds)
-		if err == nil {
-			err = await(holds, b, e.Key, e.Rev.internal())
-		}
-		end(err)
-	}()
+	key, o := e.Key, watch.Owner{Rev: e.Rev.internal(), Next: next}
+	if b := s.last.Load(); b != nil && b.Up() {
+		learner.Rely(holds, b, key, o, end)
+	} else {
+		go func() { // the bucket may be starting again
+			if b, err := s.findBucket(holds); err != nil {
+				end(err)
+			} else {
+				learner.Rely(holds, b, key, o, end)
+			}
+		}()
+	}
 	return holds, func() { end(nil) }
 }

@@ -23,25 +23,22 @@ func AwaitNext(ctx context.Context, b *store.Bucket, key any, rev paxos.Rev) err
 	return await(ctx, b, key, watch.Owner{Rev: rev, Next: true})
 }
 
-func await(ctx context.Context, b *store.Bucket, key any, o watch.Owner) (err error) {
-	if o.Key, err = b.Key(key); err != nil {
-		return err
-	}
+func await(ctx context.Context, b *store.Bucket, key any, o watch.Owner) error {
 	lost := make(chan error, 1)
+	Rely(ctx, b, key, o, func(why error) { lost <- why })
+	return <-lost
+}
+
+// Rely is AwaitLoss, or AwaitNext if the owner is a candidate, for callers that do not wait. It calls told once, from any
+// goroutine; told must not block.
+func Rely(ctx context.Context, b *store.Bucket, key any, o watch.Owner, told func(why error)) {
+	var err error
+	if o.Key, err = b.Key(key); err != nil {
+		told(err)
+		return
+	}
 	o.Prefix = b.Prefix()
-	disown, err := b.Store().Notify(&o, func(why error) { lost <- why })
-	if err != nil {
-		return err
-	}
-	defer disown()
-	select {
-	case err := <-lost:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-b.Store().Ended():
-		return b.Store().Err()
-	}
+	b.Store().Rely(ctx, &o, told)
 }
 
 // NextCut returns the next moment at which this node is no longer certain of what is tied to it or

@@ -4,9 +4,11 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
 // gathered has f called by whoever drives the node next.
@@ -43,23 +45,24 @@ func TestResizesOfOthers(t *testing.T) {
 	}
 }
 
-// Nobody gets a Cut before the node looks after it, or the next one might go unnoticed.
+// The node looks after a Cut before whatever it is told later, or the next one might go unnoticed.
 func TestCutsThatBeginTogether(t *testing.T) {
-	h, _ := alone(t)
-	stopClock(h)
+	_, hs := newLossyNet(t, 3, 3)
+	h := hs[0]
 	release := sync.OnceFunc(occupy(h))
 	defer release() // also if the test fails
 	cuts := make(chan *Cut, 2)
 	for range cap(cuts) {
 		go func() { cuts <- h.NextCut() }()
 	}
-	require.Eventually(t, func() bool {
-		h.driver.mu.Lock()
-		defer h.driver.mu.Unlock()
-		return len(h.driver.queue) == cap(cuts)
-	}, patience, time.Millisecond, "one has not asked the node")
+	one, other := receive(t, "a cut", cuts), receive(t, "a cut", cuts)
+	for _, peer := range hs[1:] {
+		h.step(func(n *machine.Node, out *paxos.Output) { n.PeerDown(now(), peer.name, out) })
+	}
 	release()
-	for range cap(cuts) {
-		receive(t, "a cut", cuts).Leave()
+	for _, c := range []*Cut{one, other} {
+		receive(t, "the cut", c.Over())
+		require.ErrorIs(t, c.Err(), ErrNoQuorum)
+		c.Leave()
 	}
 }

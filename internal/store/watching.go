@@ -1,7 +1,9 @@
 package store
 
 import (
+	"cmp"
 	"context"
+	"sync/atomic"
 
 	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/machine"
@@ -24,6 +26,49 @@ func (s *Store) Watches(f func(w *watch.Watches, out *paxos.Output)) {
 	s.await(func(n *machine.Node, out *paxos.Output) {
 		n.Watch(now(), out, func(out *paxos.Output) { f(s.watches, out) })
 	})
+}
+
+// Rely has the node look after an owner, and calls told once: with ErrErased or ErrNoQuorum, with the error of the store
+// if that ends first, or with the cause of ctx. It does not wait, and told must not block. An owner takes no goroutine,
+// because a program may have very many.
+func (s *Store) Rely(ctx context.Context, o *watch.Owner, told func(why error)) {
+	r := &reliance{told: told}
+	o.Told = r.lost
+	s.tell(input{do: func(t *task) {
+		if n := s.core; n != nil {
+			n.Watch(now(), &t.out, func(out *paxos.Output) { s.watches.Own(o, out) })
+		} else {
+			t.ends = append(t.ends, func() { r.end(cmp.Or(s.Err(), ErrClosed)) })
+		}
+	}}, false)
+	r.store.hold(s.over, func() { r.end(s.Err()) })
+	r.caller.hold(ctx, func() {
+		s.step(func(*machine.Node, *paxos.Output) { s.watches.Disown(o) })
+		r.end(context.Cause(ctx))
+	})
+}
+
+// reliance is an owner that has not been told yet, and waits for the ends of its caller's context and of the store.
+type reliance struct {
+	told          func(why error)
+	over          atomic.Bool
+	caller, store waiter
+}
+
+func (r *reliance) lost(erased bool) {
+	if erased {
+		r.end(ErrErased)
+	} else {
+		r.end(ErrNoQuorum)
+	}
+}
+
+func (r *reliance) end(why error) {
+	if !r.over.Swap(true) {
+		r.caller.release()
+		r.store.release()
+		r.told(why)
+	}
 }
 
 // recall is the entry that a key holds for ever, if this node has read it.

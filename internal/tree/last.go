@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/actors/acceptor"
 	"github.com/paxoskv/paxoskv/actors/learner"
+	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/actors/proposer"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -76,7 +77,7 @@ func (l *life) leave() {
 		}
 		marked, lost := context.WithCancelCause(ctx)
 		defer lost(nil)
-		go func() { lost(learner.AwaitLoss(marked, own, mark.Key, a.Rev)) }()
+		learner.Rely(marked, own, mark.Key, watch.Owner{Rev: a.Rev}, lost)
 		return l.last(marked)
 	})
 	l.insist(l.runs, func(ctx context.Context) error {

@@ -1,0 +1,108 @@
+package paxoskv_test
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/apptest"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// waiters has many calls wait for a lock, and returns when each has found it held. got is called with what they get.
+func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, many int, got func(*paxoskv.Lock, error)) *sync.WaitGroup {
+	t.Helper()
+	before, all := putsBegun(), new(sync.WaitGroup)
+	for range many {
+		all.Go(func() { got(kv.Lock(ctx, "lock")) })
+	}
+	apptest.Soon(t, "all have asked", func() bool { return putsBegun() >= before+uint64(many) })
+	return all
+}
+
+// putsBegun counts those of the first node of startThree.
+func putsBegun() uint64 { return store.Any("a@127.0.0.1").Stats.Puts.Load() }
+
+// useAndUnlock holds a lock until all who were woken with it have found it held: the puts of a node on one key keep their order.
+func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {
+	return func(l *paxoskv.Lock, err error) {
+		if assert.NoError(t, err) {
+			_, err = kv.TryLock(l.Context(), "lock")
+			assert.ErrorIs(t, err, paxoskv.ErrNeverFree)
+			l.Unlock()
+		}
+	}
+}
+
+// However many wait for a lock on one node, a release wakes one of them.
+func TestReleaseWakesOne(t *testing.T) {
+	const many = 100
+	ctx, kv := apptest.Context(t), startThree(t)[0]
+	first, err := kv.Lock(ctx, "lock")
+	require.NoError(t, err)
+	all := waiters(t, ctx, kv, many, useAndUnlock(t, kv))
+	before := putsBegun()
+	first.Unlock()
+	all.Wait()
+	require.Less(t, putsBegun()-before, uint64(6*many))
+}
+
+// Those who give up, first in line or not, hold up nobody. Nor does a long line hide from the holder that he would wait for himself.
+func TestLineOfALock(t *testing.T) {
+	ctx, kv := apptest.Context(t), startThree(t)[0]
+	first, err := kv.Lock(ctx, "lock")
+	require.NoError(t, err)
+	why := errors.New("no more")
+	impatient, giveUp := context.WithCancelCause(ctx)
+	gaveUp := func(_ *paxoskv.Lock, err error) { assert.ErrorIs(t, err, why) }
+	early := waiters(t, impatient, kv, 3, gaveUp)
+	patient := waiters(t, ctx, kv, 3, useAndUnlock(t, kv))
+	late := waiters(t, impatient, kv, 3, gaveUp)
+
+	_, err = kv.Lock(first.Context(), "lock")
+	require.ErrorIs(t, err, paxoskv.ErrNeverFree)
+	giveUp(why)
+	early.Wait()
+	late.Wait()
+	first.Unlock()
+	patient.Wait()
+}
+
+// A program may rely on very many entries.
+func TestWhileTakesNoGoroutine(t *testing.T) {
+	const many = 1000
+	n, ctx := apptest.Store(t), apptest.Context(t)
+	e, err := paxoskv.Put(ctx, "k", 1, paxoskv.TiedToNode(n.Name()))
+	require.NoError(t, err)
+	before := runtime.NumGoroutine()
+	var all []context.Context
+	for range many {
+		holds, stop := paxoskv.Default().While(ctx, e)
+		defer stop()
+		all = append(all, holds)
+	}
+	require.Less(t, runtime.NumGoroutine(), before+many/2)
+	require.NoError(t, paxoskv.Default().Release(ctx, e))
+	for _, holds := range all {
+		apptest.Receive(t, "the loss", holds.Done())
+		require.ErrorIs(t, context.Cause(holds), paxoskv.ErrErased)
+	}
+}
+
+// BenchmarkManyWaiters measures how long it takes until 300 calls on one node have had a lock, one after the other.
+func BenchmarkManyWaiters(b *testing.B) {
+	ctx, kv := b.Context(), startThree(b)[0]
+	for b.Loop() {
+		first, err := kv.Lock(ctx, "lock")
+		require.NoError(b, err)
+		all := waiters(b, ctx, kv, 300, useAndUnlock(b, kv))
+		first.Unlock()
+		all.Wait()
+	}
+}
