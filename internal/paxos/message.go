@@ -46,7 +46,7 @@ type (
 		Ballot Ballot
 		Entry  *Entry
 	}
-	// Query reads without a promise. Round matches answers to questions.
+	// Query reads without a promise. Round matches answers to questions; see also Brief.
 	Query struct {
 		Key   Key
 		Round uint64
@@ -297,6 +297,13 @@ func (MergeState) body()     {}
 
 func (InventoryRequest) body() {}
 func (Inventory) body()        {}
+
+// Brief is a bit in the Round of a Query. It says that whoever asks holds a live entry itself, and needs to hear only the
+// ballot of one: a ballot carries one entry. Members of earlier releases tell the entry all the same.
+const Brief = 1 << 62
+
+// LeftOut says that a vote is for a live entry that it does not tell: see Brief.
+func (v *Vote) LeftOut() bool { return v.Entry == nil && !v.Ballot.IsZero() }
 
 // KeyOf is the key of a message, or the prefix of its keys, if it is about keys.
 func KeyOf(b Body) (Key, bool) {

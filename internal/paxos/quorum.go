@@ -103,5 +103,13 @@ func (t *Tally[T]) Each(f func(from NodeID, answer *T)) {
 	}
 }
 
+// Of is the answer of a member that has said yes, or nil.
+func (t *Tally[T]) Of(n NodeID) *T {
+	if i := slices.Index(t.members, n); i >= 0 && t.replies[i].yes {
+		return &t.replies[i].answer
+	}
+	return nil
+}
+
 // Count is how many members have said yes.
 func (t *Tally[T]) Count() int { return t.yes }

@@ -43,6 +43,12 @@ var simulated = []fault{
 				"			v.down = v.down || g.Kind == paxos.TieTime && p.now >= g.Deadline\n		}\n	}\n"+
 				"	o.plan = decide(&o.req, o.ballot, v)\n	switch"),
 		seeds("rounds"), "erased "},
+	{"an answer without its entry, taken for the own entry whatever its ballot",
+		one("read.go", "		if own == nil || own.Vote.Ballot != m.Vote.Ballot {\n", "		if own == nil {\n"),
+		seeds("rounds"), "seed "},
+	{"an answer without its entry, taken for an empty one",
+		one("read.go", "	if m.Vote.LeftOut() {\n", "	if m.Vote.LeftOut() && o.differs {\n"),
+		seeds("rounds"), "seed "},
 	{"a put that looks and forgets what it sent",
 		one("operation.go", "decide(&o.req, paxos.Ballot{}, view{", "decide(&paxos.Request{Kind: paxos.Put}, paxos.Ballot{}, view{"),
 		seeds("churn"), "not linearizable"},

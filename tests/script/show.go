@@ -42,10 +42,13 @@ func entry(e *paxos.Entry) string {
 }
 
 func vote(v paxos.Vote) string {
-	if v.Entry == nil {
+	s := "@" + ballot(v.Ballot)
+	switch {
+	case v.Entry != nil:
+		s = entry(v.Entry) + s
+	case !v.LeftOut():
 		return "nothing"
 	}
-	s := entry(v.Entry) + "@" + ballot(v.Ballot)
 	if !v.Own {
 		s += " copy"
 	}

@@ -156,7 +156,7 @@ func (x *witness) decided(l *life, es []paxos.Envelope) {
 		case paxos.Promise:
 			v = b.Vote
 		case paxos.Answer:
-			v = b.Vote
+			v = x.whole(l, b)
 		case paxos.Inspected:
 			if to := x.lifeOf(e.To); to != nil {
 				x.ties(l, x.asked[inspectOf{to.number, b.Round}], b.Tie)
@@ -351,8 +351,19 @@ func (x *witness) cast(l *life, s *seatView, at epochOf, b keyBallot) {
 	}
 }
 
+// whole is the vote of an answer, with the entry that it leaves out. Only who has asked for that can do without it.
+func (x *witness) whole(l *life, b paxos.Answer) paxos.Vote {
+	if b.Vote.LeftOut() {
+		if b.Vote.Entry = x.entries[keyBallot{b.Key, b.Vote.Ballot}]; !b.Vote.Entry.Live() || b.Round&paxos.Brief == 0 {
+			x.w.fail("an entry that is left out", "%s does not tell %s of %s", l.id, b.Vote.Entry, b.Key)
+		}
+	}
+	return b.Vote
+}
+
 // answer records who reports that it holds a tombstone, or has collected it.
 func (x *witness) answer(l *life, at epochOf, b paxos.Answer) {
+	b.Vote = x.whole(l, b)
 	x.vote(l, at, b.Key, b.Vote)
 	x.keeps(l, x.seat(l, b.Key), b.Key, b.Vote)
 	if !b.Record {

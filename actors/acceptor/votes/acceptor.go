@@ -188,6 +188,8 @@ func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Ans
 	ans := paxos.Answer{Key: m.Key, Round: m.Round, Vote: a.report(now, cfg, r), Record: r != nil || a.forgets(), Promised: a.Promised(m.Key)}
 	if ans.Vote.Entry == nil {
 		ans.Floor = ans.Promised
+	} else if m.Round&paxos.Brief != 0 && ans.Vote.Entry.Live() {
+		ans.Vote.Entry = nil
 	}
 	return ans
 }

@@ -37,6 +37,8 @@ type op struct {
 	resends int
 	// choice is that of the members that a get asked; 0 if it has asked all.
 	choice int
+	// differs says that a member holds another entry than the own acceptor, so a brief question is no use.
+	differs bool
 	// straight says that it asks only members that are connected. A quorum of them has then heard of this
 	// node lately, and will not suspect what is tied to it soon: its owner relies on that. aside says that
 	// it waits for them out of the line of its key.

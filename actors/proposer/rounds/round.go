@@ -38,23 +38,6 @@ func (p *Proposer) send(m paxos.Body, out *paxos.Output, to ...paxos.NodeID) {
 	}
 }
 
-// query asks all members what they hold, without a promise.
-func (p *Proposer) query(o *op, out *paxos.Output) {
-	o.answers.Start(p.members, p.cfg.Quorum())
-	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now)}, p.members
-	few := p.own != nil && p.home.IsZero()
-	if p.own != nil {
-		if a, ok := p.own.Read(q); ok {
-			o.answers.Yes(p.home, a)
-			to, few = p.others, a.Vote.Own
-		}
-	}
-	if o.choice = 0; few && o.req.Kind == paxos.Get {
-		to = p.few(o, q.Round, to)
-	}
-	p.ask(o, querying, q.Round, to, q, out)
-}
-
 // open starts a round for an operation, now or when its turn in the line of its key
 // comes.
 func (p *Proposer) open(o *op, out *paxos.Output) {
@@ -340,8 +323,7 @@ func (p *Proposer) answer(env *paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
 	case paxos.Answer:
 		if o := p.route(env, m.Round); o != nil && o.phase == querying && m.Key == o.req.Key {
-			o.answers.Yes(env.From, m)
-			p.answered(o, out)
+			p.hear(o, env.From, &m, out)
 		}
 	case paxos.Promise:
 		p.promise(env, m, out)
@@ -443,48 +425,6 @@ func (p *Proposer) nacked(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) 
 			p.lose(o, out)
 		}
 	}
-}
-
-// answered evaluates the answers to a query so far.
-func (p *Proposer) answered(o *op, out *paxos.Output) {
-	if o.req.Kind == paxos.CollectTombstone {
-		if o.answers.Answered() {
-			p.collect(o, out)
-		}
-		return
-	}
-	switch r, v := read(p.cfg.Quorum(), &o.answers); {
-	case r == undecided:
-		if o.answers.Outcome() == paxos.Reached {
-			p.askRest(o, out)
-		}
-	case o.req.Kind == paxos.Put:
-		p.looked(o, r, v, out)
-	case r == readEntry && o.req.Kind == paxos.Erase:
-		p.stands(o, v.Entry, out)
-	case r == readEntry:
-		p.finish(o, paxos.Result{Kind: paxos.Found, Entry: v.Entry}, out)
-	case r == readNone && o.req.Kind == paxos.Erase:
-		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
-	case r == readNone:
-		p.finish(o, paxos.Result{Kind: paxos.NotFound, Entry: v.Entry, Floor: floorOf(&o.answers)}, out)
-	default:
-		p.open(o, out)
-	}
-}
-
-// collect deletes the tombstone if every member holds it at one ballot. If they hold it
-// at several, it is first accepted again at one.
-func (p *Proposer) collect(o *op, out *paxos.Output) {
-	at, collectable, finish := collecting(p.cfg.Quorum(), &o.answers)
-	switch {
-	case collectable:
-		p.send(paxos.Collect{Key: o.req.Key, Ballot: at}, out, p.members...)
-	case finish && o.collects < 3:
-		p.open(o, out)
-		return
-	}
-	p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 }
 
 // Fire handles a timer whose pause is over.
