@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"sync/atomic"
 
 	"github.com/paxoskv/paxoskv/dist/internal/control"
@@ -20,7 +19,7 @@ import (
 // read takes frames from the socket one by one and hands each to core before it reads the
 // next, which keeps their order.
 func (l *link) read() error {
-	scanner := frame.NewScanner(meter{l.conn, &l.bytesIn}, l.wire.opts.MaxFrame)
+	scanner := frame.NewScanner(meter{reader(l.conn), &l.bytesIn}, l.wire.opts.MaxFrame)
 	joiner := frame.NewJoiner(l.wire.opts.MaxFrame)
 	more := false // more frames had arrived with the program's own last one
 	for {
@@ -72,12 +71,12 @@ func (l *link) next(scanner *frame.Scanner, joiner *frame.Joiner) (b []byte, own
 // meter counts the bytes that arrive, so that the heartbeat sees that the peer is alive while
 // a long frame arrives.
 type meter struct {
-	conn  net.Conn
+	read  func([]byte) (int, error)
 	bytes *atomic.Uint64
 }
 
 func (m meter) Read(b []byte) (int, error) {
-	n, err := m.conn.Read(b)
+	n, err := m.read(b)
 	m.bytes.Add(uint64(n))
 	return n, err
 }
