@@ -439,7 +439,8 @@ defmodule PaxosKV.Client do
   @doc """
   Sends the calling process one message, `{:paxos_kv, watch, {:lost, key, rev, reason}}`, as
   soon as it is uncertain whether the key still holds what was put with this rev. Call it
-  right after the put, on the node of the process that the key is tied to. The reasons:
+  right after the put, on the node of the process that the key is tied to; after `:no_quorum`
+  or `:no_node`, put the key again first. The reasons:
 
     * `:erased` - the key is erased
     * `:no_quorum` - the store may erase the key at any moment: most of its members have lost

@@ -320,8 +320,8 @@ lost(Key, Rev) -> lost(Key, Rev, []).
 %% erased; no_quorum, since most members have lost the connection to what the key is tied to, and
 %% may erase it at any moment; no_node, since no node of the store answers this one; or closed,
 %% since the application stops. Call it right after the put, on the node of the process that the
-%% key is tied to. Options are those of watch/2, and {silence, Ms} if the nodes of the store have
-%% another silence than 5000 ms.
+%% key is tied to; after no_quorum or no_node, put the key again first. Options are those of
+%% watch/2, and {silence, Ms} if the nodes of the store have another silence than 5000 ms.
 -spec lost(key(), rev(), options()) -> {ok, watch()} | {error, reason()}.
 lost(Key, Rev, Options) -> paxos_kv_watcher:start({lost, Key, Rev}, Options).
 
