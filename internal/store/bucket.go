@@ -98,7 +98,8 @@ func (s *Store) BucketOf(k paxos.Key) *Bucket {
 func (s *Store) Open(name string, r Role) *Bucket {
 	b := s.bucketNamed(name)
 	if r == Proposer {
-		b.open[r].Store(false) // an actor that crashed did not call Close
+		b.closed.Store(monotonic()) // an actor that crashed did not call Close
+		b.open[r].Store(false)
 		b.endCalls()
 	}
 	b.open[r].Store(true)

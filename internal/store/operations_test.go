@@ -124,6 +124,17 @@ func TestProposerRestartsAtAnyMoment(t *testing.T) {
 	}
 }
 
+// A proposer that crashed did not say when it ended. While the next one begins, the bucket is not gone.
+func TestBucketStaysWhileACrashedProposerRestarts(t *testing.T) {
+	h, b := alone(t)
+	stopClock(h)
+	b.closed.Store(-restartMost.Milliseconds()) // however young the program is
+	gone := make(chan bool, 1)
+	gathered(h, func() { gone <- b.gone() })
+	h.Open("B", Proposer)
+	require.False(t, receive(t, "the look at the bucket", gone))
+}
+
 func TestErrorsOfCalls(t *testing.T) {
 	cancelled, cancel := context.WithCancelCause(context.Background())
 	cancel(errGone)
