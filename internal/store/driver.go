@@ -24,8 +24,8 @@ type driver struct {
 	// messages is how many are in the queue. While there are many, readers wait for room.
 	messages int
 	room     sync.Cond
-	// calls is how many requests are in the queue. yields is whoever drives, while it lets callers go first. The caller
-	// with whom they are enough drives in its place.
+	// calls is how many requests are in the queue. yields is whoever drives, while it lets callers go first. Once there
+	// are enough requests, the caller who added the last one takes over.
 	calls, enough int
 	yields        *task
 	// alone is until when nobody is let go first, by latency.Now, and times is how much longer that is than they took.
