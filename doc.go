@@ -10,7 +10,7 @@
 //	})
 //
 // Put returns the one value that the cluster chose for the key, on every node: the first
-// value wins, and stays. A key stays for ever, unless it is tied to something: a session,
+// value wins, and stays. A key is permanent, unless it is tied to something: a session,
 // a process, a node, another key, or a deadline. When that ends, the key is erased. Keys
 // and values are any Erlang terms; package term says how to write them in Go.
 //
@@ -18,10 +18,11 @@
 //
 //   - The history of puts, gets and erasures of a key is linearizable. The only exception is a
 //     read with Stale, whose result is marked.
-//   - An entry without ties is never erased. An entry with ties is erased only when one of them
-//     has ended, or when a quorum of members has lost the connection to its node.
+//   - An entry without ties is erased only when its bucket is emptied. An entry with ties is also
+//     erased by Release, when one of its ties has ended, or when a quorum of members has lost the
+//     connection to the node of a tie.
 //   - The Rev of a key only grows, and so does its Token.
-//   - Every call ends, with a result, with an error, or with its context.
+//   - Every call returns when its context is canceled. Without a quorum, Put waits until then.
 //
 // Not guaranteed:
 //

@@ -38,7 +38,8 @@ var (
 	// ErrUnknownBucket: no bucket of that name runs on this node. If it is starting, use
 	// WaitForBucket.
 	ErrUnknownBucket = store.ErrUnknownBucket
-	// ErrRefused: the cluster cannot have that size now, or the bucket cannot be emptied.
+	// ErrRefused: the cluster cannot have that size now, the bucket cannot be emptied, or
+	// Release was called for a permanent key.
 	ErrRefused = store.ErrRefused
 	// ErrClosed: the store is not running on this node.
 	ErrClosed = store.ErrClosed

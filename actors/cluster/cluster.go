@@ -6,7 +6,7 @@
 //	nodes_and_cluster_size    -> {[Node], Size}
 //	quorum                    -> true | false
 //	ping                      -> pong
-//	report                    -> what package report has, as a map
+//	report                    -> the node's status (status.Report), as a map
 //	clock                     -> the same, with nothing but the node's name and clock
 //	{changes, After}          -> the keys that changed lately, without the first After, as a map
 //	{resize_cluster, Size}    -> ok | {error, Reason}

@@ -33,8 +33,8 @@ func live(r status.Report) []check {
 	return []check{{"store", true, "it runs"}}
 }
 
-// ready are the conditions for restarting the next node, and for sending requests to this
-// one.
+// ready returns the conditions for sending requests to this node. They do not show that the
+// cluster tolerates the restart of a member.
 func ready(r status.Report) []check {
 	return append(live(r), buckets(r), quorum(r), seat(r), merged(r))
 }
