@@ -120,6 +120,7 @@ func TestReplies(t *testing.T) {
 		{"nodes_and_cluster_size", store.ClusterName, atom("nodes_and_cluster_size"), tuple{list{self}, 1}},
 		{"quorum", store.ClusterName, atom("quorum"), true},
 		{"ping", store.ClusterName, atom("ping"), atom("pong")},
+		{"capabilities", store.ClusterName, atom("capabilities"), ok(store.Capabilities())},
 		{"resize to what it is", store.ClusterName, tuple{atom("resize_cluster"), 1}, atom("ok")},
 		{"start a bucket that runs", store.ClusterName, tuple{atom("start_bucket"), atom("Elixir.PaxosKV")}, atom("ok")},
 		{"start a bucket", store.ClusterName, tuple{atom("start_bucket"), atom("more")}, atom("ok")},

@@ -6,6 +6,7 @@
 //	nodes_and_cluster_size    -> {[Node], Size}
 //	quorum                    -> true | false
 //	ping                      -> pong
+//	capabilities              -> {ok, [Atom]}
 //	report                    -> the node's status (status.Report), as a map
 //	clock                     -> the same, with nothing but the node's name and clock
 //	{changes, After}          -> the keys that changed lately, without the first After, as a map
@@ -19,6 +20,9 @@
 // Opts are {timeout, Ms}, {no_quorum, return} to get {error, no_quorum} at once, and why to get
 // {error, {Reason, Text}}. A resize ends with its caller. After an error the size stays, unless
 // the reason is indeterminate.
+//
+// capabilities lists the extensions that this node supports. Nodes of c78995d and 9fe3901 have none,
+// and reply {error, {bad_request, Text}}.
 //
 // start_bucket starts a bucket on this node, until that ends; connect has this node make one
 // attempt to connect to another.
@@ -190,6 +194,8 @@ func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 		return st.view(name), gen.ServerStatusOK
 	case "ping":
 		return etf.Atom("pong"), gen.ServerStatusOK
+	case "capabilities":
+		return etf.Tuple{etf.Atom("ok"), store.Capabilities()}, gen.ServerStatusOK
 	case "report":
 		return st.store.Report(), gen.ServerStatusOK
 	case "clock":

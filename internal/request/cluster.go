@@ -29,7 +29,7 @@ func ParseCluster(message any) (name string, arg any, err error) {
 	switch m := message.(type) {
 	case etf.Atom:
 		switch m {
-		case "cluster_size", "nodes", "nodes_and_cluster_size", "quorum", "ping", "report", "clock":
+		case "cluster_size", "nodes", "nodes_and_cluster_size", "quorum", "ping", "capabilities", "report", "clock":
 			return string(m), nil, nil
 		}
 	case etf.Tuple:
@@ -43,7 +43,7 @@ func ParseCluster(message any) (name string, arg any, err error) {
 			}
 		}
 	}
-	return "", nil, bad("expected cluster_size, nodes, nodes_and_cluster_size, quorum, ping, report, clock, "+
+	return "", nil, bad("expected cluster_size, nodes, nodes_and_cluster_size, quorum, ping, capabilities, report, clock, "+
 		"{resize_cluster, Size}, {resize_cluster, Size, Opts}, {changes, After}, {start_bucket, Name}, {connect, Node}, {subscribe, Pid} or {unsubscribe, Pid}, got %s", show(message))
 }
 
