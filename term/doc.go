@@ -84,7 +84,8 @@
 // out, with the sigils and triple-quoted strings of OTP 27. Binaries are an exception: they
 // are read as Format writes them, with bytes, "text", "text"/utf8, and up to 7 bits at the
 // end, as in <<1,5:3>>. Other sizes and
-// types of Erlang's bit syntax are refused. So is a map that names a key twice. What
+// types of Erlang's bit syntax are refused. So is a map that names a key twice, and an
+// integer of more than 1,048,576 digits in any base but 16. What
 // Erlang prints but cannot read back has forms of our own, which also hold the node
 // and creation:
 //

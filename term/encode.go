@@ -63,7 +63,7 @@ func (e *encoder) value(v any, depth int) error {
 	case bool:
 		e.b = appendAtom(e.b, strconv.FormatBool(t))
 	case string:
-		return e.str(t)
+		return e.str(t, depth)
 	case []byte:
 		return e.binary(t)
 	case etf.Atom:
@@ -146,7 +146,12 @@ func (e *encoder) identifier(node etf.Atom, v any, appendIt func()) error {
 	return nil
 }
 
-func (e *encoder) str(s string) error {
+func (e *encoder) str(s string, depth int) error {
+	if len(s) > maxStringLen { // written as a list, which is a level of nesting
+		if err := enter(s, depth); err != nil {
+			return err
+		}
+	}
 	if uint64(len(s)) > math.MaxUint32 {
 		return refuse(s, "longer than a list in the external format may be")
 	}
@@ -218,7 +223,7 @@ func (e *encoder) reflected(v any, depth int) error {
 	case reflect.Float32, reflect.Float64:
 		return e.float(r.Float(), v)
 	case reflect.String:
-		return e.str(r.String())
+		return e.str(r.String(), depth)
 	default:
 		return e.composite(v, r, depth)
 	}

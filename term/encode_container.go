@@ -203,6 +203,9 @@ func (e *encoder) pairs(m Map, depth int) error {
 	if err := enter(m, depth); err != nil {
 		return err
 	}
+	if len(m) == 1 {
+		return e.onePair(m[0], depth)
+	}
 	items := make([]keyed, len(m))
 	for i, p := range m {
 		var err error
@@ -220,6 +223,19 @@ func (e *encoder) pairs(m Map, depth int) error {
 		if err := e.value(it.pair.Value, depth+1); err != nil {
 			return within(err, "[%s]", short(it.canon))
 		}
+	}
+	return nil
+}
+
+// onePair appends a map of one pair. There is nothing to sort, so the key is written in place.
+func (e *encoder) onePair(p Pair, depth int) error {
+	e.b = appendMapHeader(e.b, 1)
+	if err := e.value(p.Key, depth+1); err != nil {
+		return within(err, "[key]")
+	}
+	if err := e.value(p.Value, depth+1); err != nil {
+		canon, _ := Key(p.Key)
+		return within(err, "[%s]", short(canon))
 	}
 	return nil
 }

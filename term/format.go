@@ -13,7 +13,8 @@ import (
 
 // Format prints a Go value as an Erlang term, in one line, as Erlang's ~0tp does with the
 // printable range Unicode: lists and binaries that are text are printed as text. Maps are
-// printed in the order of their keys' text. Parse reads the result as the same term. For a
+// printed in the order of their keys' text. An integer of more than 131,072 bits (about 39,000
+// digits) is printed in base 16, as in 16#FF. Parse reads the result as the same term. For a
 // value without an Erlang form it prints the error in angle brackets, which Parse refuses.
 func Format(v any) string {
 	b, err := Encode(v)
@@ -38,7 +39,7 @@ func appendTerm(dst []byte, v any) []byte {
 	case uint64:
 		return strconv.AppendUint(dst, t, 10)
 	case *big.Int:
-		return t.Append(dst, 10)
+		return appendBigText(dst, t)
 	case float64:
 		return appendFloatText(dst, t)
 	case etf.Atom:
@@ -62,6 +63,20 @@ func appendTerm(dst []byte, v any) []byte {
 	return appendIdentifier(dst, v)
 }
 
+// maxDecimalBits is the size of the largest integer that is printed in base 10. Conversion
+// to base 10 takes more than linear time; conversion to base 16 does not.
+const maxDecimalBits = 1 << 17
+
+func appendBigText(dst []byte, n *big.Int) []byte {
+	if n.BitLen() <= maxDecimalBits {
+		return n.Append(dst, 10)
+	}
+	if n.Sign() < 0 {
+		dst = append(dst, '-')
+	}
+	return fmt.Appendf(dst, "16#%X", new(big.Int).Abs(n))
+}
+
 func appendItems(dst []byte, items []etf.Term) []byte {
 	for i, v := range items {
 		if i > 0 {
@@ -80,6 +95,10 @@ func appendListText(dst []byte, l etf.List) []byte {
 }
 
 func appendMapText(dst []byte, m Map) []byte {
+	if len(m) == 1 { // nothing to sort, so the key is not copied
+		dst = appendTerm(append(dst, "#{"...), m[0].Key)
+		return append(appendTerm(append(dst, " => "...), m[0].Value), '}')
+	}
 	values := make(map[string]any, len(m))
 	for _, p := range m {
 		values[string(appendTerm(nil, p.Key))] = p.Value

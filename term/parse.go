@@ -73,6 +73,9 @@ type parser struct {
 	pos    int
 	err    error
 	concat bool // Whether strings side by side are one at the top level.
+
+	inKey    bool // Whether the position is inside a key of a map.
+	unsorted bool // Whether that key holds a map whose pairs are still to be sorted.
 }
 
 // fail ends the parsing with an error for the place at.
@@ -190,25 +193,43 @@ func (p *parser) term(depth int) any {
 	return p.word()
 }
 
+// container reads a term that begins with a bracket or a #. Binaries, identifiers, the empty
+// list and strings are no level of nesting, as in the external format.
 func (p *parser) container(c byte, depth int) any {
-	rest := p.s[p.pos:]
+	start, rest := p.pos, p.s[p.pos:]
 	switch {
-	case depth >= MaxDepth:
-		p.fail(p.pos, fmt.Sprintf("at most %d levels", MaxDepth))
+	case strings.HasPrefix(rest, "<<"):
+		return p.binary()
+	case c == '<':
+		p.fail(start, "a term (a pid is written "+pidForm+")")
 		return nil
+	case c == '#' && len(rest) > 1 && rest[1] >= 'A' && rest[1] <= 'Z':
+		return p.identifier(depth)
+	case depth == MaxDepth && c == '[':
+		if l := p.list(depth); isLeafList(l) {
+			return l
+		}
+	case depth >= MaxDepth:
 	case c == '[':
 		return p.list(depth)
 	case c == '{':
 		return p.tuple(depth)
-	case strings.HasPrefix(rest, "<<"):
-		return p.binary()
-	case c == '<':
-		p.fail(p.pos, "a term (a pid is written "+pidForm+")")
-		return nil
-	case len(rest) > 1 && rest[1] >= 'A' && rest[1] <= 'Z':
-		return p.identifier(depth)
+	default:
+		return p.maps(depth)
 	}
-	return p.maps(depth)
+	p.fail(start, fmt.Sprintf("at most %d levels", MaxDepth))
+	return nil
+}
+
+// isLeafList reports whether the external format has a form without elements for a list.
+func isLeafList(v any) bool {
+	switch l := v.(type) {
+	case string:
+		return len(l) <= maxStringLen
+	case etf.List:
+		return len(l) == 0
+	}
+	return false
 }
 
 // sequence reads terms separated by commas up to a closing token, which it does not read.
@@ -231,18 +252,27 @@ func (p *parser) tuple(depth int) any {
 	return t
 }
 
+// list reads a list. A tail in brackets continues the same list, so that its elements are
+// not copied once for each tail.
 func (p *parser) list(depth int) any {
 	p.pos++
-	if p.has("]") {
-		return etf.List{}
+	l := etf.List{}
+	var tail any = etf.List{}
+	open := 0 // brackets of enclosing lists whose tail is being read
+	for !p.has("]") {
+		l = append(l, p.sequence(depth)...)
+		if !p.has("|") {
+			p.need("]", "',', '|' or ']'")
+			break
+		}
+		if open++; !p.has("[") {
+			tail = p.term(depth + 1)
+			break
+		}
 	}
-	l := p.sequence(depth)
-	if !p.has("|") {
-		p.need("]", "',', '|' or ']'")
-		return listValue(l)
+	for range open {
+		p.need("]", "']'")
 	}
-	tail := p.term(depth + 1)
-	p.need("]", "']'")
 	return joinTail(l, tail)
 }
 
@@ -263,7 +293,7 @@ func joinTail(l etf.List, tail any) any {
 }
 
 // maps reads a map. Its pairs are sorted by the canonical forms of their keys, as Decode
-// does.
+// does. Maps inside a key are left to key, which sorts them all in one pass.
 func (p *parser) maps(depth int) any {
 	p.need("#", "a term")
 	p.need("{", "'{'")
@@ -274,24 +304,51 @@ func (p *parser) maps(depth int) any {
 	known := map[string]bool{}
 	var items []keyed
 	for {
-		p.skip()
-		at := p.pos
-		key := p.term(depth + 1)
-		canon, err := Key(key)
-		if err != nil || known[string(canon)] {
-			p.fail(at, "a key that the map does not have yet")
+		var item keyed
+		if p.inKey {
+			item.pair.Key = p.term(depth + 1)
+		} else {
+			item = p.key(depth+1, known)
 		}
-		known[string(canon)] = true
 		p.need("=>", "'=>'")
-		items = append(items, keyed{canon: canon, pair: Pair{key, p.term(depth + 1)}})
+		item.pair.Value = p.term(depth + 1)
+		items = append(items, item)
 		if !p.has(",") {
 			break
 		}
 	}
 	p.need("}", "',' or '}'")
-	slices.SortFunc(items, byCanon)
+	if p.inKey {
+		p.unsorted = p.unsorted || len(items) > 1
+	} else {
+		slices.SortFunc(items, byCanon)
+	}
 	for _, item := range items {
 		m = append(m, item.pair)
 	}
 	return m
+}
+
+// key reads a key that is not inside another key, and adds its canonical form to known.
+func (p *parser) key(depth int, known map[string]bool) keyed {
+	p.skip()
+	at := p.pos
+	p.inKey, p.unsorted = true, false
+	key := p.term(depth)
+	p.inKey = false
+	canon, err := Key(key)
+	if err == nil && p.unsorted {
+		var b []byte
+		if b, err = Encode(key); err == nil {
+			key, err = Decode(b)
+		}
+	}
+	switch {
+	case err != nil:
+		p.fail(at, "a key in which no map has a key twice")
+	case known[string(canon)]:
+		p.fail(at, "a key that the map does not have yet")
+	}
+	known[string(canon)] = true
+	return keyed{canon: canon, pair: Pair{Key: key}}
 }

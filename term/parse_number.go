@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// maxDigits bounds the digits of an integer, because the time to read them grows faster
-// than their number.
+// maxDigits bounds the digits of an integer in any base but 16, because the time to read
+// them grows faster than their number.
 const maxDigits = 1 << 20
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
@@ -94,16 +94,30 @@ func (p *parser) unsigned() any {
 			p.fail(at, fmt.Sprintf("a digit in base %d", base))
 		}
 	}
-	if len(digits) > maxDigits {
-		p.fail(start, fmt.Sprintf("an integer of at most %d digits", maxDigits))
+	if base != 16 && len(digits) > maxDigits {
+		p.fail(start, fmt.Sprintf("an integer of at most %d digits (write a longer one in base 16, as in 16#FF)", maxDigits))
+	}
+	if p.err != nil {
 		return nil
 	}
-	z, ok := new(big.Int).SetString(digits, base)
-	if !ok {
-		p.fail(start, "an integer")
-		return nil
+	return fromDigits(digits, base)
+}
+
+// maxDirectDigits is how many digits big.Int.SetString converts at once. It takes quadratic
+// time, except in base 16.
+const maxDirectDigits = 2048
+
+// fromDigits returns the integer that one or more valid digits represent. It splits a long
+// number in halves, so that the time is that of big.Int.Mul.
+func fromDigits(digits string, base int) *big.Int {
+	if base == 16 || len(digits) <= maxDirectDigits {
+		z, _ := new(big.Int).SetString(digits, base)
+		return z
 	}
-	return z
+	low := len(digits) / 2
+	z := new(big.Int).Exp(big.NewInt(int64(base)), big.NewInt(int64(low)), nil)
+	z.Mul(z, fromDigits(digits[:len(digits)-low], base))
+	return z.Add(z, fromDigits(digits[len(digits)-low:], base))
 }
 
 // fraction reads a float from its point on.

@@ -45,7 +45,7 @@ func TestSyntaxErrors(t *testing.T) {
 		{"<<300>>", `column 3: expected ` + binaryForms + `, found "3"`},
 		{"\xff", "column 1: expected UTF-8 text, found the byte 16#FF"},
 		{"'" + strings.Repeat("x", 256) + "'", `column 1: expected an atom of at most 255 characters, found "'"`},
-		{strings.Repeat("9", maxDigits+1), `column 1: expected an integer of at most 1048576 digits, found "9"`},
+		{strings.Repeat("9", maxDigits+1), `column 1: expected an integer of at most 1048576 digits (write a longer one in base 16, as in 16#FF), found "9"`},
 		{"fun m:f", `column 8: expected '/', found the end of the text`},
 	} {
 		_, err := Parse(c.text)

@@ -154,37 +154,48 @@ func plain(v any) any {
 		if utf8.Valid(v) {
 			return string(v)
 		}
-	case string:
-		return characters(v)
-	case etf.List:
-		return characters(v)
+	case string, etf.List:
+		if text, ok := characters(v); ok {
+			return text
+		}
+		return array(list(v))
 	case etf.Tuple:
 		return array(v)
 	case term.Map:
 		object := make(map[string]any, len(v))
 		for _, pair := range v {
-			name, ok := plain(pair.Key).(string)
-			if !ok {
-				name = term.Format(pair.Key)
-			}
-			object[name] = plain(pair.Value)
+			object[fieldName(pair.Key)] = plain(pair.Value)
 		}
 		return object
 	}
 	return term.Format(v)
 }
 
-// characters converts a list. It is a string if Erlang prints it as one.
-func characters(v any) any {
-	items := list(v)
-	if !strings.HasPrefix(term.Format(v), `"`) {
-		return array(items)
+// fieldName converts the key of a map to the name of a JSON field.
+func fieldName(key any) string {
+	if b, ok := key.([]byte); ok && utf8.Valid(b) {
+		return string(b)
 	}
-	runes := make([]rune, len(items))
-	for i, c := range items {
-		runes[i] = rune(number(c))
+	if text, ok := characters(key); ok {
+		return text
 	}
-	return string(runes)
+	return term.Format(key)
+}
+
+// characters returns the text of a list that Erlang prints as a string. It formats only flat
+// lists of numbers: formatting each level of a nested list would take quadratic time.
+func characters(v any) (text string, ok bool) {
+	var runes []rune
+	for _, item := range list(v) {
+		if number(item) == 0 {
+			return "", false
+		}
+		runes = append(runes, rune(number(item)))
+	}
+	if len(runes) == 0 || !strings.HasPrefix(term.Format(v), `"`) {
+		return "", false
+	}
+	return string(runes), true
 }
 
 func array[T any, L ~[]T](list L) []any {

@@ -71,6 +71,7 @@ func argumentsOf(root *cobra.Command, line string) ([]string, error) {
 func scriptWords(text string) (words []string) {
 	var quoted rune
 	begun := false
+	var word strings.Builder
 	for _, r := range text {
 		switch blank := unicode.IsSpace(r); {
 		case r == quoted:
@@ -82,11 +83,13 @@ func scriptWords(text string) (words []string) {
 		default:
 			if !begun {
 				words, begun = append(words, ""), true
+				word.Reset()
 			}
 			if quoted == 0 && (r == '\'' || r == '"') {
 				quoted = r
 			} else {
-				words[len(words)-1] += string(r)
+				word.WriteRune(r)
+				words[len(words)-1] = word.String()
 			}
 		}
 	}
