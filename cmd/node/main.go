@@ -82,7 +82,7 @@ func commandLine() *cobra.Command {
 	root.Version = version()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
-		err := errors.Join(config.FromEnv(c.Flags()), cfg.Inherit(), cfg.Check())
+		err := errors.Join(flagsFromEnv(c, os.Stderr), cfg.Inherit(), cfg.Check())
 		if !cfg.Child { // its launcher has said it
 			for _, line := range config.Doubts(os.Environ(), flagsOf(root)) {
 				fmt.Fprintf(os.Stderr, "node: %s\n", line)

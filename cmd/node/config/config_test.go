@@ -246,7 +246,7 @@ func TestOfLauncher(t *testing.T) {
 		env := c.OfLauncher(n).Env()
 		name, value, _ := strings.Cut(env[len(env)-1], "=")
 		t.Setenv(name, value)
-		var node config.Config
+		node := parse(t, "--listen 0.0.0.0 --no-epmd --allow a@h --discover dns://kv@other.example") // as from variables for another node
 		require.NoError(t, node.Inherit())
 		require.Empty(t, os.Getenv(name), "it is not passed on")
 		want := c

@@ -64,13 +64,19 @@ func (c Config) Env() []string {
 	return append(os.Environ(), whole+"="+b.String())
 }
 
-// Inherit takes over the configuration of a program that has started this one with Env.
+// Inherit replaces the configuration with that of the program that started this one with Env. Nothing else
+// is kept: variables such as PAXOSKV_DISCOVER belong to another node, and the launcher has no such flag.
 func (c *Config) Inherit() error {
 	text, given := os.LookupEnv(whole)
 	if !given {
 		return nil
 	}
-	return errors.Join(os.Unsetenv(whole), gob.NewDecoder(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text))).Decode(c))
+	inherited := Config{Ports: make(map[string]int)}
+	if err := gob.NewDecoder(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text))).Decode(&inherited); err != nil {
+		return fmt.Errorf("%s is reserved for the nodes of \"./node local\", and there is no configuration file: unset it (%w)", whole, err)
+	}
+	*c = inherited
+	return os.Unsetenv(whole)
 }
 
 // ofEnv says whether a flag can be set in the environment. An image may have the version of
