@@ -40,6 +40,7 @@ func (n *Node) tickEvery() int64 {
 // Tick does what is due. Call it when Next says so; later does no harm.
 func (n *Node) Tick(now int64, out *paxos.Output) {
 	n.begin(now, out)
+	n.checkStall(out)
 	if n.clock.steady-n.ticked >= n.tickEvery() {
 		n.ticked = n.clock.steady
 		n.replica(out, func(w *paxos.Output) { n.Member.Tick(n.clock.steady, w) })
@@ -85,7 +86,7 @@ func (n *Node) Next() int64 {
 	if n.observer != nil {
 		at = min(at, n.observer.Due())
 	}
-	at = min(at, n.tidyDue(), n.proposer.NextLook()) - n.clock.steady
+	at = min(at, n.tidyDue(), n.stallDue(), n.proposer.NextLook()) - n.clock.steady
 	if left, any := n.Acceptor.UntilDeadline(n.clock.now); any {
 		at = min(at, left)
 	}

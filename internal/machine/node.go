@@ -25,6 +25,7 @@ type Node struct {
 	// keeps says that the replica's outputs wait until its writes are durable.
 	keeps   bool
 	commits Commits
+	stall   stall
 	// reserving is what will be reserved once the present write is durable.
 	reserving uint64
 	clock     clock
@@ -61,6 +62,7 @@ type Node struct {
 // random.
 func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Node {
 	t.Pauses, t.Suspicion = cmp.Or(t.Pauses, paxos.DefaultTiming.Pauses), cmp.Or(t.Suspicion, paxos.SuspicionMost)
+	t.Stall = cmp.Or(t.Stall, paxos.DefaultTiming.Stall)
 	n := &Node{Replica: NewReplica(self, creation, size, seed, t), timing: t, random: seed,
 		ticked: -t.Greet} // so the member gets the first Tick
 	n.live(self)
@@ -91,6 +93,9 @@ func (n *Node) live(life paxos.NodeID) {
 	// Without a quorum an ordinary round ends before anything is proposed, so the caller
 	// gets a definite answer.
 	n.proposer.PutFast(func(r *paxos.Request) bool {
+		if n.stall.active { // a fast put waits for the local acceptor
+			return false
+		}
 		return n.quorum && (!n.Acceptor.Lives(n.clock.now, r.Key) || r.Kind == paxos.Release && n.Acceptor.Holds(r.Key, r.Rev) != nil)
 	})
 }
@@ -215,6 +220,7 @@ func (n *Node) Backlog() int { return n.commits.weight }
 // Written records that the result of Writes is durable.
 func (n *Node) Written(now int64, out *paxos.Output) {
 	n.begin(now, out)
+	n.stall = stall{since: n.clock.steady}
 	n.Acceptor.SetReserved(n.reserving)
 	for _, held := range n.commits.End() {
 		n.release(&held, out)
@@ -282,7 +288,7 @@ func (n *Node) about(key paxos.Key, out *paxos.Output, f func(*paxos.Output)) {
 	if key != "" {
 		slot = paxos.SlotOf(key)
 	}
-	if n.commits.Add(slot, w) {
+	if n.hold(slot, w) {
 		n.release(w, out)
 	}
 }
@@ -386,7 +392,10 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 		return
 	}
 	step := func(w *paxos.Output) { n.Replica.Step(n.clock.now, *env, w) }
-	key, _ := paxos.KeyOf(env.Body)
+	key, forAcceptor := paxos.KeyOf(env.Body)
+	if forAcceptor && n.stall.active && !n.admitsStalled(env, out) {
+		return
+	}
 	switch env.Body.(type) {
 	case paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen: // about a key, not about the members
 		n.about(key, out, step)

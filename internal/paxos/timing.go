@@ -20,6 +20,9 @@ type Timing struct {
 	Meet int64
 	// Reserve is for how long a node with a disk reserves ballots; 0 means the default.
 	Reserve int64
+	// Stall is how long a node waits for its disk before it serves requests through the other
+	// members; 0 means the default.
+	Stall int64
 	// Greet is how often a node asks a connected one for its state, while what it knows
 	// of it cannot be up to date.
 	Greet int64
@@ -36,7 +39,7 @@ type Timing struct {
 
 // DefaultTiming is for a local network.
 var DefaultTiming = Timing{Found: 2000, Settle: 200, Replace: 10000, Recover: 2000, Round: 1000, Meet: 10000, Reserve: 10000, Greet: 1000,
-	Suspicion: SuspicionMost, Piece: 64 << 10, Lanes: 4, Pauses: defaultPauses}
+	Stall: 250, Suspicion: SuspicionMost, Piece: 64 << 10, Lanes: 4, Pauses: defaultPauses}
 
 // Pauses are those of a Proposer's timers, in milliseconds, where messages take no time.
 // What the node has measured is added: see trips.

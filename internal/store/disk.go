@@ -57,10 +57,6 @@ type committer struct {
 	ended chan struct{}
 }
 
-// backlogMost bounds what waits for the disk, in bytes. Further messages to the node are
-// dropped; the timers of the protocol send them again.
-const backlogMost = 64 << 20
-
 // begin makes the replica of a node, from the disk if there is one. If the disk cannot be
 // read, the store ends, but begin returns no error: ergo would wait for ever for an
 // application that does not start.

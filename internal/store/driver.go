@@ -293,7 +293,7 @@ func (t *task) message(n *machine.Node, env *paxos.Envelope) {
 			s.Stats.Nacks.Add(1)
 		}
 	}
-	if _, answer := paxos.ForProposer(env.Body); !answer && n.Backlog() >= backlogMost {
+	if _, answer := paxos.ForProposer(env.Body); !answer && n.Backlog() >= machine.MaxBacklog && !n.Stalled() { // a stalled node selects what it drops
 		s.Stats.Dropped.Add(1)
 		return
 	}

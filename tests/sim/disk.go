@@ -41,6 +41,9 @@ func (h *host) wipe() {
 	}
 }
 
+// maxHang is the longest time for which a write hangs, in milliseconds.
+const maxHang = 200
+
 // commit writes what has gathered, unless a batch is already being written.
 func (l *life) commit() {
 	if l.disk == nil {
@@ -51,7 +54,11 @@ func (l *life) commit() {
 		return
 	}
 	l.disk.flying = ws
-	l.w.after(between(l.w.dsk, 0, l.w.opt.Sync), func() {
+	longest := l.w.opt.Sync
+	if l.w.opt.Stall > 0 && !l.w.calm && l.w.dsk.IntN(100) == 0 {
+		longest = maxHang
+	}
+	l.w.after(between(l.w.dsk, 0, longest), func() {
 		if l.dead {
 			return
 		}

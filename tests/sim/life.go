@@ -91,6 +91,7 @@ var timing = paxos.Timing{Found: 60, Settle: 20, Replace: 120, Recover: 60, Roun
 // timing adds the pauses of requests, which depend on the network.
 func (o Options) timing() paxos.Timing {
 	t := timing
+	t.Stall = o.Stall
 	if o.Silence > 0 {
 		t.Suspicion = paxos.SuspicionFor(o.Silence)
 		t.Replace = hour // a member that is away for longer than the silence keeps its seat

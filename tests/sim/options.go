@@ -94,6 +94,8 @@ type Options struct {
 	// durable, in milliseconds.
 	Disks float64
 	Sync  int64
+	// Stall is Timing.Stall. If it is set, one write in a hundred also hangs for up to maxHang.
+	Stall int64
 	// Clock is what the clocks show at the start, in milliseconds since 1970. Before 1970,
 	// ballots and questions count from one, so that different lives use the same numbers.
 	Clock int64
@@ -201,6 +203,9 @@ func (o *Options) drawHosts() {
 		o.Clock = -o.Clock
 	}
 	o.Backwards = r.IntN(4) == 0
+	if r.IntN(3) == 0 {
+		o.Stall = 1 + r.Int64N(o.Sync)
+	}
 }
 
 // drawFaults draws the weights of the faults. Each fault is left out of some schedules,

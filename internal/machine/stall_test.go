@@ -1,0 +1,90 @@
+package machine
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// hungDisk returns a cluster of three in which no write of node a completes.
+func hungDisk(t *testing.T) (*lab, *labNode) {
+	l := running(t, 3, "a", "b", "c")
+	a := l.nodes["a"]
+	require.True(t, a.Member.Voting())
+	a.Keep()
+	return l, a
+}
+
+func putOf(key string) paxos.Request {
+	return paxos.Request{Kind: paxos.Put, Key: paxos.Key(key), Value: "v"}
+}
+
+// deliverAll delivers all messages without advancing the time.
+func (l *lab) deliverAll() {
+	for e := range l.pending {
+		l.deliver(e)
+	}
+}
+
+func TestStalledNodeServesThroughOtherMembers(t *testing.T) {
+	l, a := hungDisk(t)
+	waiting := l.begin(a, putOf("in flight"))
+	require.LessOrEqual(t, a.Next(), paxos.DefaultTiming.Stall)
+	l.run(paxos.DefaultTiming.Stall + 300)
+	require.True(t, l.last[waiting].Mine, "the put that waited for the local promise")
+
+	later := l.begin(a, putOf("later"))
+	l.deliverAll()
+	require.True(t, l.last[later].Mine, "a later put waits for no timer")
+
+	for a.Writes() != nil {
+		l.step(a, func(out *paxos.Output) { a.Written(l.now, out) })
+		l.deliverAll()
+	}
+	require.False(t, a.Stalled())
+	require.NotNil(t, a.Acceptor.Entry("later"))
+}
+
+func TestStalledNodeNotifiesObserver(t *testing.T) {
+	l, a := hungDisk(t)
+	h := &heard{}
+	a.SetObserver(h)
+	l.op("b", putOf("first"))
+	l.run(paxos.DefaultTiming.Stall + 200)
+	l.begin(l.nodes["b"], putOf("second"))
+	l.deliverAll()
+	require.Equal(t, heard{missed: 1}, *h)
+}
+
+func TestStalledNodeFollowsNewEpoch(t *testing.T) {
+	l := running(t, 5, "a", "b", "c", "d", "e")
+	a := l.nodes["a"]
+	a.Keep()
+	l.op("b", putOf("first"))
+	epoch := a.Member.Config().Epoch
+	l.stop("e")
+	l.start("e", 2, 5)
+	l.run(10_000)
+	require.Greater(t, l.nodes["b"].Member.Config().Epoch, epoch)
+	require.True(t, l.op("a", putOf("second")).Mine)
+}
+
+func TestStalledNodeBoundsBacklog(t *testing.T) {
+	l, a := hungDisk(t)
+	l.op("b", putOf("first"))
+	l.run(shedFactor*paxos.DefaultTiming.Stall + 200)
+	idle := a.Backlog()
+	l.run(5000)
+	require.Equal(t, idle, a.Backlog(), "ticks and greetings do not accumulate")
+
+	const size = 1 << 20
+	value := paxos.Value(strings.Repeat("v", size))
+	for i := range MaxBacklog/size + 10 {
+		require.True(t, l.op("a", paxos.Request{Kind: paxos.Put, Key: paxos.Key(fmt.Sprint(i)), Value: value}).Mine)
+	}
+	require.Less(t, a.Backlog(), MaxBacklog+2*size)
+}
