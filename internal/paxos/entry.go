@@ -47,7 +47,7 @@ type Entry struct {
 	// Prev is the rev that it replaced or, for a tombstone, erased; zero if there was
 	// none.
 	Prev Rev
-	// After belongs to a live entry that replaced nothing: when a quorum held nothing, no
+	// After belongs to an entry that replaced nothing: when a quorum held nothing, no
 	// tombstone collected in the key's slot was above After. From that, a retried put
 	// learns whether an earlier entry of its own may have been erased.
 	After Ballot
@@ -61,6 +61,10 @@ type Entry struct {
 
 // Live says whether e holds a value.
 func (e *Entry) Live() bool { return e != nil && !e.Tombstone }
+
+// IsVoid reports whether e is a tombstone that erased nothing. A Settle writes one where the
+// quorum holds no entry.
+func (e *Entry) IsVoid() bool { return e.Tombstone && e.Prev.IsZero() }
 
 // Rises says whether the counter of a new entry is above those of all earlier entries,
 // so that the counter alone is a fencing token.

@@ -18,6 +18,9 @@ const (
 	// Release erases the entry with a rev although its ties hold: whoever put it gives it up. One
 	// without ties stays.
 	Release
+	// Settle decides the outcome of the changes that were sent at ballots up to Rev: once it is
+	// done, each of them has either taken effect or never will.
+	Settle
 )
 
 // Request is an operation to run.
@@ -35,10 +38,20 @@ type Request struct {
 	Lost bool
 	// Sent holds the ballots in which this put sent an entry of its own.
 	Sent []Rev
+	// Window limits the ballots at which a Put may create its entry; zero means no limit.
+	Window Window
+	// Earlier covers the windows of earlier attempts of this Put whose outcome is unknown.
+	Earlier Window
 }
 
 // Changes says whether a request begins with a round, as it will change something.
-func (r *Request) Changes() bool { return r.Kind == Put || r.Kind == Release || r.Lost }
+func (r *Request) Changes() bool {
+	return r.Kind == Put || r.Kind == Release || r.Kind == Settle || r.Lost
+}
+
+// IsRetry reports whether an entry of this Put may exist already, sent by this node or by an
+// earlier attempt on another one.
+func (r *Request) IsRetry() bool { return len(r.Sent) > 0 || !r.Earlier.IsZero() }
 
 // Near says whether a put takes a quorum that is connected to its node itself: what it is tied to may end because
 // connections do.
@@ -62,6 +75,8 @@ type Result struct {
 	// Mine says that Entry is the one that this put proposed. Past says that another
 	// entry has replaced it since; what it had replaced itself is then unknown.
 	Mine, Past bool
+	// Sent is set for Expired if the put has sent an entry, which may still take effect.
+	Sent bool
 }
 
 // ResultKind is the kind of a result.
@@ -75,8 +90,10 @@ const (
 	NotFound
 	// Indeterminate: the put may have taken effect, and nobody can know.
 	Indeterminate
-	// Done ends an Erase, a CollectTombstone and a Release.
+	// Done ends an Erase, a CollectTombstone, a Release and a Settle.
 	Done
+	// Expired: the put would have to create its entry at a ballot above its Window.
+	Expired
 )
 
 // TimerKind is the purpose of a timer.

@@ -45,6 +45,8 @@ type outcome struct {
 	answers []answer
 	// denies says that a retried put returned another's value.
 	denies bool
+	// settles says that a settle is done.
+	settles bool
 	// violation is a rule that the step itself broke.
 	violation string
 }
@@ -57,7 +59,7 @@ type answer struct {
 
 func (a answer) String() string {
 	op := map[byte]string{'p': "put", 'n': "put without ties", 'r': "retried put", 'g': "get", 'e': "erase",
-		'x': "erase of another rev", 'c': "collect"}[a.kind]
+		'x': "erase of another rev", 'c': "collect", 's': "settle"}[a.kind]
 	switch a.result.Kind {
 	case paxos.Found:
 		return fmt.Sprintf("%s answers %s", op, name(a.result.Entry))
@@ -229,7 +231,13 @@ func (m *model) requests(h heard, words []word) []talk {
 		all = append(all, talk{kind: kind, b: b, req: r})
 	}
 	if first := m.run.RetryOf[b]; h.retry {
-		add('r', paxos.Request{Kind: paxos.Put, Value: value(first), Ties: []paxos.Tie{tie(first)}, Sent: []paxos.Rev{ballot(first)}})
+		r := paxos.Request{Kind: paxos.Put, Value: value(first), Ties: []paxos.Tie{tie(first)}}
+		if m.run.Elsewhere {
+			r.Earlier = paxos.Window{From: ballot(first).Counter - 1, To: ballot(b).Counter - 1}
+		} else {
+			r.Sent = []paxos.Rev{ballot(first)}
+		}
+		add('r', r)
 		return all
 	}
 	for _, kind := range []byte(m.run.ops(b)) {
@@ -240,6 +248,8 @@ func (m *model) requests(h heard, words []word) []talk {
 			add(kind, paxos.Request{Kind: paxos.Put, Value: value(b)})
 		case 'g':
 			add(kind, paxos.Request{Kind: paxos.Get})
+		case 's':
+			add(kind, paxos.Request{Kind: paxos.Settle, Rev: ballot(b - 1)})
 		case 'c':
 			add(kind, paxos.Request{Kind: paxos.CollectTombstone})
 		case 'e':

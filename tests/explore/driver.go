@@ -12,6 +12,7 @@ type driver struct {
 	p    *rounds.Proposer
 	self paxos.NodeID
 	cfg  *paxos.Config
+	req  paxos.Request
 	fast bool
 	out  paxos.Output
 }
@@ -25,7 +26,7 @@ func newDriver(cfg *paxos.Config, r paxos.Request) *driver {
 func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.Request, fast bool) *driver {
 	c := new(paxos.Counter)
 	c.Meet(paxos.Ballot{Counter: counter})
-	d := &driver{p: rounds.NewProposer(self, c), self: self, cfg: cfg, fast: fast}
+	d := &driver{p: rounds.NewProposer(self, c), self: self, cfg: cfg, req: r, fast: fast}
 	d.p.PutFast(func(*paxos.Request) bool { return fast })
 	d.p.SetUp(cfg.Members())
 	d.p.Adopt(cfg, &d.out)
@@ -40,7 +41,7 @@ func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.R
 func inRound(t talk) *driver {
 	cfg, b, r := t.cfg, t.b, t.req
 	counter := ballot(b).Counter - 1
-	if r.Kind != paxos.Put {
+	if !r.Changes() {
 		counter--
 	}
 	d := startDriver(cfg, proposerID(b), counter, r, t.fast)
@@ -124,7 +125,11 @@ func (d *driver) result() (paxos.Result, bool) {
 	if len(d.out.Results) == 0 {
 		return paxos.Result{}, false
 	}
-	return d.out.Results[0], true
+	r := d.out.Results[0]
+	if !d.req.Earlier.IsZero() && r.Kind == paxos.Found && r.Entry.Value == d.req.Value {
+		r.Mine = true // values are unique, so the entry is that of an attempt of this put
+	}
+	return r, true
 }
 
 // last is the last message of a type that was sent, and to whom.

@@ -44,6 +44,11 @@ func (m *model) endings(s *state, b int) string {
 		if bad := m.judgeEnd(s, b, chosen, a); bad != "" {
 			return bad
 		}
+		if a.kind == 's' {
+			if bad := m.settled(s, b); bad != "" {
+				return bad
+			}
+		}
 		if a.kind == 'r' && a.result.Kind == paxos.Found && !a.result.Mine {
 			s.deny(m.run.first())
 			if bad := m.chain(s); bad != "" {

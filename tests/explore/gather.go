@@ -62,7 +62,7 @@ func (c *gathering) note(t talk, d *driver) {
 	}
 	if r, ok := d.result(); ok {
 		denies := t.kind == 'r' && r.Kind == paxos.Found && !r.Mine
-		o := c.outcome(fmt.Sprintf("end %v", denies), outcome{prop: ended, denies: denies})
+		o := c.outcome(fmt.Sprintf("end %v", denies), outcome{prop: ended, denies: denies, settles: t.kind == 's'})
 		o.answers = added(o.answers, answer{t.kind, r})
 	}
 }

@@ -134,13 +134,13 @@ func (m *model) move(s *state, i, to int) {
 func (m *model) isRetry(s *state, b int) bool {
 	first := m.run.RetryOf[b]
 	f := m.fact(m.entry(s, first))
-	return first != 0 && f.rev == first && !f.tomb
+	return first != 0 && (m.run.Elsewhere || f.rev == first && !f.tomb)
 }
 
 // promise: the prepare of b, in an epoch, reaches node i. While the seats stay, that may be long after
 // its proposer has decided.
 func (m *model) promise(s *state, b, i int, emit emitter) {
-	if first := m.run.RetryOf[b]; first != 0 && s.prop(first) == undecided ||
+	if first := m.run.RetryOf[b]; first != 0 && s.prop(first) == undecided && !m.run.Elsewhere ||
 		m.run.Steps != nil && s.prop(b) != undecided {
 		return // a put can only be retried after its first attempt
 	}
@@ -216,6 +216,9 @@ func (m *model) decision(s *state, b int, h heard, emit emitter) {
 			if bad == "" {
 				bad = m.chain(&n)
 			}
+		}
+		if o.settles && bad == "" {
+			bad = m.settled(&n, b)
 		}
 		n.setProp(b, o.prop)
 		for i := range m.real {

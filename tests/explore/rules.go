@@ -135,6 +135,9 @@ func (m *model) chain(s *state) string {
 			(f.rev <= l.rev || !l.tomb && !m.follows(s, e, l.rev)) {
 			return fmt.Sprintf("chain: %s is chosen at ballot %d after %s, which it does not follow", f.name, b, l.name)
 		}
+		if s.denied(m.fact(e).rev) && m.run.settles() {
+			return fmt.Sprintf("settle: %s is chosen after its ballot was settled without it", m.fact(e).name)
+		}
 		if !m.fact(e).tomb {
 			revs |= 1 << m.fact(e).rev
 		}
@@ -151,6 +154,17 @@ func (m *model) chain(s *state) string {
 		}
 	}
 	return ""
+}
+
+// settled records that the settle of ballot b is done: an entry of a lower ballot that has not
+// taken effect by now never may.
+func (m *model) settled(s *state, b int) string {
+	for rev := 1; rev < b; rev++ {
+		if !m.took(s, rev) {
+			s.deny(rev)
+		}
+	}
+	return m.chain(s)
 }
 
 // stood: the entry of rev was the state of the chain at some moment since ballot began
@@ -216,7 +230,7 @@ func (m *model) judge(s *state, who string, began int, a answer) string {
 		wrong = !m.empty(s, began)
 	case paxos.Indeterminate:
 		wrong = a.kind != 'r'
-		if !wrong && !m.replaced(s) {
+		if !wrong && !m.replaced(s) && !m.run.Elsewhere { // there it is enough that the first entry is erasable
 			return fmt.Sprintf("retry: %s: %v, though nothing was ever erased or replaced", who, a)
 		}
 	}

@@ -1,5 +1,7 @@
 package explore
 
+import "strings"
+
 // Run describes a search: how many ballots there are, what operations they may have, and
 // what else happens.
 type Run struct {
@@ -9,12 +11,15 @@ type Run struct {
 	// Ballots is the number of rounds, each with a proposer of its own.
 	Ballots int
 	// Ops are the kinds of operations that a round may belong to: p(ut), n (a put without
-	// ties), g(et), e(rase), c(ollect).
+	// ties), g(et), e(rase), c(ollect), s(ettle).
 	Ops string
 	// OpsAt replaces them for a ballot.
 	OpsAt map[int]string
 	// RetryOf[b] is the ballot whose put ballot b retries; 0 means none.
 	RetryOf [maxBallots + 1]int
+	// Elsewhere makes the retry an attempt on another node: it knows only a window that covers the
+	// ballot of the first attempt, and that attempt may still be running.
+	Elsewhere bool
 	// Fast has a bit for each ballot that may be a fast put.
 	Fast int
 	// Stone begins with a tombstone at ballot 1 that every acceptor holds.
@@ -37,6 +42,16 @@ func (r *Run) ops(b int) string {
 		return ops
 	}
 	return r.Ops
+}
+
+// settles reports whether a round of the run may be a settle.
+func (r *Run) settles() bool {
+	for _, ops := range r.OpsAt {
+		if strings.Contains(ops, "s") {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *Run) retries() bool { return r.first() != 0 }
@@ -74,6 +89,17 @@ func Runs() []*Run {
 		{Name: "retry-after", What: "a put, an erasure, another put, the put of ballot 1 again; collects",
 			Ballots: 4, Ops: "p", OpsAt: map[int]string{2: "e"}, Collect: true, Least: 74000,
 			RetryOf: [maxBallots + 1]int{4: 1}},
+		{Name: "attempts-4", What: "the put of ballot 1 again at 3 on another node, any operation at 2 and 4; collects",
+			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "p"}, Collect: true, Least: 100000,
+			RetryOf: [maxBallots + 1]int{3: 1}, Elsewhere: true},
+		{Name: "attempts-over", What: "a put, another put, that put again on another node, a get; collects",
+			Ballots: 4, Ops: "p", OpsAt: map[int]string{4: "g"}, Collect: true, Least: 100000,
+			RetryOf: [maxBallots + 1]int{3: 2}, Elsewhere: true},
+		{Name: "settle-4", What: "a put, any operation, a settle of both, a put or a get; collects",
+			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "s", 4: "pg"}, Collect: true, Least: 100000},
+		{Name: "settle-retry", What: "a put, a settle, the put of ballot 1 again, a get; collects",
+			Ballots: 4, Ops: "p", OpsAt: map[int]string{2: "s", 4: "g"}, Collect: true, Least: 30000,
+			RetryOf: [maxBallots + 1]int{3: 1}},
 		{Name: "fast-3", What: "three ballots of any operation, puts fast or not; queries, collects",
 			Ballots: 3, Ops: "pge", Read: true, Collect: true, Fast: 0b1110, Least: 973000},
 		{Name: "fast-retry-4", What: "a fast put, any operation, a fast put, the put of ballot 1 again; collects",

@@ -34,6 +34,12 @@ type call struct {
 	ties   []paxos.Tie
 	on     *life
 	op     paxos.OpID
+	// attempts counts those of a put that its client retries on other nodes. window is that of
+	// the current attempt, and earlier covers those that were abandoned.
+	attempts        int
+	window, earlier paxos.Window
+	// sent is the last ballot at which the witness saw a put propose its entry.
+	sent paxos.Ballot
 
 	begin, end     uint64
 	beginAt, endAt int64
@@ -102,7 +108,9 @@ func (c *client) next() {
 	}
 	c.left--
 	if !c.holds.IsZero() && c.w.seq%4 == 0 { // no draw, so that schedules stay as they were until then
-		l.release(c.key, c.holds)
+		if r := l.release(c.key, c.holds); c.patience > 0 {
+			l.after(c.patience/8, r.cancel)
+		}
 		c.holds = paxos.Rev{}
 	}
 	put := c.w.cli.Float64() < c.w.opt.Puts
@@ -118,14 +126,19 @@ func (c *client) next() {
 		}
 		c.w.puts[k.value] = k
 	}
+	if put && c.w.opt.retries() {
+		k.register()
+		k.attempt()
+		return
+	}
 	k.start()
 	if c.patience > 0 {
 		l.after(c.patience, k.cancel)
 	}
 }
 
-// start begins the call at its node.
-func (c *call) start() {
+// register adds the call to the history and to the operations of its node.
+func (c *call) register() {
 	w := c.w
 	w.seq++
 	c.begin, c.beginAt, c.endAt = w.seq, w.now, -1
@@ -135,6 +148,11 @@ func (c *call) start() {
 	c.op = c.on.nextOp
 	c.on.ops[c.op] = c
 	w.tracef("call %s", c)
+}
+
+// start begins the call at its node.
+func (c *call) start() {
+	c.register()
 	r := paxos.Request{Kind: paxos.Get, Key: c.key}
 	if c.put {
 		r = paxos.Request{Kind: paxos.Put, Key: c.key, Value: c.value, Ties: c.ties}
@@ -151,7 +169,12 @@ func (c *call) cancel() {
 	c.on.do(func(out *paxos.Output) { sent = c.on.n.Cancel(c.on.clockNow(), c.op, out) })
 	delete(c.on.ops, c.op)
 	c.w.stats.Cancelled++
-	if c.put && !sent {
+	switch {
+	case sent && !c.put:
+		c.w.fail("a get reported a change", "%s", c)
+	case sent:
+		c.on.mustSettle(c.key, c.sent)
+	case c.put:
 		c.close(never)
 		return
 	}
@@ -159,7 +182,12 @@ func (c *call) cancel() {
 }
 
 // lose ends a call whose node or proposer has ended.
-func (c *call) lose() { c.close(unknown) }
+func (c *call) lose() {
+	if c.attempts > 0 {
+		c.abandon() // its request may still be on its way
+	}
+	c.close(unknown)
+}
 
 func (c *call) close(o outcome) {
 	w := c.w
@@ -169,19 +197,6 @@ func (c *call) close(o outcome) {
 	if c.client != nil {
 		c.client.rest()
 	}
-}
-
-// release gives up the entry of a client that put it. Nobody waits for that.
-func (l *life) release(key paxos.Key, rev paxos.Rev) {
-	l.w.tracef("%s releases %s of %s", l.id, rev, key)
-	l.w.witness.released[releaseBy{l.number, keyBallot{key, rev}}] = true
-	l.w.stats.Releases++
-	l.nextOp++
-	op := l.nextOp
-	l.releases[op] = true
-	l.do(func(out *paxos.Output) {
-		l.n.Start(l.clockNow(), op, paxos.Request{Kind: paxos.Release, Key: key, Rev: rev}, out)
-	})
 }
 
 // underWay lists the running calls on a life, in the order of their beginnings.
@@ -236,6 +251,16 @@ func (l *life) result(r paxos.Result) {
 			l.w.fail("a get answered indeterminate", "%s", c)
 		}
 		c.close(unknown)
+	case paxos.Expired:
+		if c.attempts == 0 {
+			l.w.fail("a put without a window expired", "%s", c)
+		}
+		l.w.stats.Expired++
+		l.w.after(1, func() {
+			if c.outcome == open && c.on == l && c.op == r.Op {
+				c.retry(r.Sent)
+			}
+		})
 	default:
 		l.w.fail("an answer of no kind", "%s: %v", c, r)
 	}

@@ -109,7 +109,7 @@ func (w *world) undone() reason {
 			return r
 		}
 	}
-	return nil
+	return w.undoneSettle()
 }
 
 // undoneKey: an entry with a tie that is gone has to be erased, and the tombstones of

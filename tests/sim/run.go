@@ -14,6 +14,9 @@ type Stats struct {
 	// Relayed is how many messages went through a relay.
 	Relayed                         int
 	Calls, Cancelled, Indeterminate int
+	// Retries counts the attempts of puts after their first, Expired those whose window had passed,
+	// and Settled the indeterminate changes that a node had to settle.
+	Retries, Expired, Settled int
 	// Fast is how many of the Puts sent their entry with the first message.
 	Puts, Fast                      int
 	Erasures, Releases, Collected   int

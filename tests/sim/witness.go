@@ -46,7 +46,7 @@ type witness struct {
 	// collected holds the tombstones that were collected.
 	collected map[chainOf]map[paxos.Rev]bool
 	// released are the entries that somebody gave up, with the life that was told so.
-	released map[releaseBy]bool
+	released map[releaseBy]*release
 	// erasable is when the first justified erasure of an entry was proposed.
 	erasable map[keyBallot]int64
 }
@@ -113,7 +113,7 @@ func newWitness(w *world) *witness {
 		seats: make(map[seatOf]*seatView), rounds: make(map[seatOf]*roundView),
 		inspects: make(map[inspectOf]*roundView), asked: make(map[inspectOf][]paxos.Tie), complete: make(map[voteOf]*members),
 		collected: make(map[chainOf]map[paxos.Rev]bool), effects: make(map[paxos.Value]paxos.Rev), erasable: make(map[keyBallot]int64),
-		released: make(map[releaseBy]bool), doubts: make(map[keyBallot]*doubt)}
+		released: make(map[releaseBy]*release), doubts: make(map[keyBallot]*doubt)}
 }
 
 // started records a life, and whether its identity is new.

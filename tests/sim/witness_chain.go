@@ -63,6 +63,13 @@ func (x *witness) effect(e *paxos.Entry) {
 	if rev, known := x.effects[e.Value]; known && rev != e.Rev && x.w.opt.Bound {
 		x.w.fail("one put took effect twice", "%s was chosen as %s, and then as %s", e.Value, rev, e.Rev)
 	}
+	switch put := x.w.puts[e.Value]; {
+	case put == nil || !x.w.opt.Bound:
+	case put.outcome == never:
+		x.w.fail("a put took effect that had sent nothing", "%s", put)
+	case put.outcome == found && put.got != put.value:
+		x.w.fail("a put took effect after it returned another value", "%s was chosen as %s", put, e.Rev)
+	}
 	x.effects[e.Value] = e.Rev
 }
 

@@ -265,6 +265,9 @@ func (x *witness) accept(l *life, at epochOf, b paxos.Accept) {
 		return
 	}
 	x.entries[k] = b.Entry
+	if put := x.w.puts[b.Entry.Value]; put != nil && b.Entry.Rev == b.Ballot {
+		put.sent = b.Ballot
+	}
 	old := x.entries[keyBallot{b.Key, b.Entry.Prev}]
 	if b.Entry.Rev == b.Ballot && old.Live() {
 		x.erasure(l, x.round(l, b.Key), at, b, old)
@@ -276,8 +279,10 @@ func (x *witness) accept(l *life, at epochOf, b paxos.Accept) {
 // clocks of a quorum must have shown one, whatever anybody said. Who put it may give it up.
 func (x *witness) erasure(l *life, r *roundView, at epochOf, b paxos.Accept, old *paxos.Entry) {
 	k := keyBallot{b.Key, old.Rev}
-	if !b.Entry.Tombstone || !x.released[releaseBy{l.number, k}] {
+	if released := x.released[releaseBy{l.number, k}]; !b.Entry.Tombstone || released == nil {
 		x.cause(l, r, at, b, old)
+	} else if len(r.suspects) == 0 && !x.w.mayBeGone(old.Ties) { // no other operation would erase it
+		released.sent = b.Ballot
 	}
 	if _, ok := x.erasable[k]; !ok {
 		x.erasable[k] = x.w.now

@@ -36,10 +36,12 @@ type world struct {
 	clients []*client
 	pending int // clients that have not ended their calls
 	// puts finds the call that put a value.
-	puts   map[paxos.Value]*call
-	pids   []*pid
-	owners []*owner
-	clock  []jump
+	puts map[paxos.Value]*call
+	// unsettled are the changes of operations that ended as indeterminate.
+	unsettled []unsettled
+	pids      []*pid
+	owners    []*owner
+	clock     []jump
 
 	witness *witness
 	outs    []*paxos.Output

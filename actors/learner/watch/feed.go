@@ -118,7 +118,10 @@ func (f *Feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 	}
 	missed := tracked && f.gap(key, k, e)
 	f.set(key, known{entry: e})
-	if !e.Tombstone || k.live() || k.rev().Less(e.Prev) {
+	switch {
+	case e.IsVoid() && (k.live() || missed): // it does not name the entry that is over
+		f.tell(key, missed, Event{Kind: Erased, Key: key, Rev: k.rev()})
+	case !e.Tombstone || k.live() || k.rev().Less(e.Prev):
 		f.tell(key, missed, EventOf(key, e))
 	}
 }

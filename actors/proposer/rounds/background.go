@@ -47,6 +47,10 @@ func (w *backgroundOps) of(k paxos.Kind) *chores {
 
 const backgroundOp paxos.OpID = 1 << 63
 
+// isRepeatable reports whether o may end without a result because a sweep starts it again. No
+// sweep repeats a Settle.
+func (o *op) isRepeatable() bool { return o.id >= backgroundOp && o.req.Kind != paxos.Settle }
+
 // note adds an operation and returns whether it is new.
 func (c *chores) note(r paxos.Request) bool {
 	if _, known := c.known.Items[chore{r.Key, r.Rev}]; known {
@@ -113,6 +117,11 @@ func (p *Proposer) runBackground(r paxos.Request, out *paxos.Output) {
 
 // endBackground records that one has ended.
 func (p *Proposer) endBackground(o *op, out *paxos.Output) {
+	if o.req.Kind == paxos.Settle {
+		p.settlements.running--
+		p.settleMore(out)
+		return
+	}
 	c := p.background.of(o.req.Kind)
 	c.forget(o.req)
 	c.running--

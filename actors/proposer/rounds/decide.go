@@ -38,7 +38,10 @@ type view struct {
 // first, and the answer waits for that.
 func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 	v.known = v.known && !holder(r, v.cur.Entry)
-	if r.Kind == paxos.Put && len(r.Sent) > 0 {
+	if r.Kind == paxos.Settle {
+		return decideSettle(r, b, v)
+	}
+	if r.Kind == paxos.Put && r.IsRetry() {
 		if d, settled := decideRetry(r, v); settled {
 			return d
 		}
@@ -65,6 +68,18 @@ func (v view) finish(cur *paxos.Entry, answer paxos.Result) decision {
 		return decision{result: answer}
 	}
 	return decision{propose: cur, result: answer}
+}
+
+// decideSettle gets an entry chosen above the ballots that are to be settled, so that no later
+// round can adopt a change that a minority accepted at one of them. If the quorum holds nothing,
+// that entry is a tombstone that erases nothing.
+func decideSettle(r *paxos.Request, b paxos.Ballot, v view) decision {
+	done := paxos.Result{Kind: paxos.Done}
+	if v.cur.Entry == nil {
+		return decision{propose: &paxos.Entry{Rev: b, After: v.collected, Tombstone: true}, result: done}
+	}
+	v.known = v.known && v.cur.Ballot.Counter > r.Rev.Counter
+	return v.finish(v.cur.Entry, done)
 }
 
 // decideEmpty: nothing prevents a new entry. e has its revs.
@@ -126,20 +141,24 @@ func holder(r *paxos.Request, cur *paxos.Entry) bool {
 	return cur.Live() && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Node != "" && slices.Contains(cur.Ties, g) })
 }
 
-// outlived says whether this put has sent an entry of its own at a ballot above that of
-// cur. Then cur has to be accepted again at b before the put returns it, even if it is
+// outlived reports whether this put, or an earlier attempt of it, may have sent an entry at a
+// ballot above that of cur. Then cur has to be accepted again at b before the put returns it, even if it is
 // known to be chosen. Otherwise a member outside this quorum might hold our entry, and a
 // later round that finds it there would get it chosen although the put has already
 // returned another value.
 func outlived(r *paxos.Request, v view) bool {
-	return slices.ContainsFunc(r.Sent, func(s paxos.Ballot) bool { return v.cur.Ballot.Less(s) })
+	return v.cur.Ballot.Counter <= r.Earlier.To ||
+		slices.ContainsFunc(r.Sent, func(s paxos.Ballot) bool { return v.cur.Ballot.Less(s) })
 }
 
 // decideRetry decides a put that has sent entries of its own before, if that is enough to
 // decide it: "A put tried again" in docs/protocol.md. If not, none of them was chosen or
 // ever will be, and the put goes on as if it had just begun.
 func decideRetry(r *paxos.Request, v view) (decision, bool) {
-	earliest := slices.MinFunc(r.Sent, paxos.Ballot.Compare)
+	earliest := paxos.Ballot{Counter: r.Earlier.From + 1} // below every ballot with that counter
+	if r.Earlier.IsZero() {
+		earliest = slices.MinFunc(r.Sent, paxos.Ballot.Compare)
+	}
 	indeterminate := decision{result: paxos.Result{Kind: paxos.Indeterminate}}
 	cur := v.cur.Entry
 	switch {
@@ -154,6 +173,9 @@ func decideRetry(r *paxos.Request, v view) (decision, bool) {
 		took := paxos.Result{Kind: paxos.Found, Mine: true, Past: true,
 			Entry: &paxos.Entry{Rev: cur.Prev, Value: r.Value, Ties: r.Ties}}
 		return v.finish(cur, took), true
+	case v.down && r.Earlier.Contains(cur.Rev) && cur.Value == r.Value:
+		// cur may be the entry of an earlier attempt. To replace it would put the value twice.
+		return indeterminate, true
 	}
 	return indeterminate, earliest.Less(cur.Rev) && !precludes(cur, earliest)
 }

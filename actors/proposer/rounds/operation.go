@@ -56,6 +56,9 @@ type op struct {
 	// that it was chosen, in the same input.
 	voted bool
 
+	// erased is the last ballot at which a release sent the tombstone of its entry.
+	erased paxos.Ballot
+
 	ballot paxos.Ballot
 	// opened is when the round at the ballot began, and openedAt the same by the time of day, which goes on while the process
 	// is paused.

@@ -48,11 +48,12 @@ type Proposer struct {
 	spare containers.Spares[op]
 	// behind is how many of the callers' operations stand in them and are not the
 	// first.
-	behind     int
-	turns      map[paxos.Key]*turns
-	background backgroundOps
-	burials    burials
-	pauses     paxos.Pauses
+	behind      int
+	turns       map[paxos.Key]*turns
+	background  backgroundOps
+	burials     burials
+	settlements settlements
+	pauses      paxos.Pauses
 	// suspicion is Timing.Suspicion.
 	suspicion  int64
 	mayPutFast func(*paxos.Request) bool
@@ -72,7 +73,7 @@ func NewProposer(life paxos.NodeID, counter *paxos.Counter) *Proposer {
 // on their key.
 func (p *Proposer) Active() int {
 	b := &p.background
-	return len(p.ops.Items) - b.erasing.running - b.collecting.running - b.reading.running - p.behind
+	return len(p.ops.Items) - b.erasing.running - b.collecting.running - b.reading.running - p.settlements.running - p.behind
 }
 
 // Start begins an operation. Its id must be below 1<<63 and not in use.
@@ -82,6 +83,7 @@ func (p *Proposer) Start(id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	if r.Sent == nil {
 		o.req.Sent = o.first[:0]
 	}
+	p.counter.Meet(paxos.Ballot{Counter: max(r.Window.From, r.Earlier.To)})
 	p.ops.Set(id, o)
 	p.begin(o, out)
 }
@@ -102,8 +104,8 @@ func (p *Proposer) begin(o *op, out *paxos.Output) {
 // lives, but the same names.
 func (p *Proposer) Primary(key paxos.Key) bool { return paxos.Primary(key, p.up).Name == p.life.Name }
 
-// Cancel ends an operation without a result, and returns whether it has sent an entry of
-// its own, which may still take effect.
+// Cancel ends an operation without a result, and reports whether it has sent a change, which may
+// still take effect. In that case the proposer settles the key in the background.
 func (p *Proposer) Cancel(id paxos.OpID, out *paxos.Output) (sent bool) {
 	sent = p.Sent(id)
 	if o := p.ops.Items[id]; o != nil {
@@ -111,14 +113,18 @@ func (p *Proposer) Cancel(id paxos.OpID, out *paxos.Output) (sent bool) {
 		if p.leave(o) {
 			p.startFirst(o.req.Key, out)
 		}
+		if sent {
+			p.settle(o.req.Key, o.unsettled(), out)
+		}
 	}
 	return sent
 }
 
-// Sent says whether an operation has sent an entry of its own.
+// Sent reports whether an operation has sent a change: the entry of a put, or the tombstone of a
+// release.
 func (p *Proposer) Sent(id paxos.OpID) bool {
 	o := p.ops.Items[id]
-	return o != nil && len(o.req.Sent) > 0
+	return o != nil && o.sent()
 }
 
 // Adopt begins a new epoch. Every running round starts again with a new ballot, because
@@ -154,6 +160,7 @@ func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 // leaveCluster ends the puts that may have taken effect in the cluster that this node leaves. The
 // operations behind them begin in the next one.
 func (p *Proposer) leaveCluster(out *paxos.Output) {
+	p.dropSettlements(out)
 	for _, o := range p.sorted() {
 		if len(o.req.Sent) > 0 {
 			out.Results = append(out.Results, paxos.Result{Op: o.id, Kind: paxos.Indeterminate})
@@ -205,6 +212,9 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 		defer p.endBackground(o, out)
 	} else {
 		out.Results = append(out.Results, r)
+	}
+	if r.Kind == paxos.Indeterminate || r.Sent {
+		defer p.settle(o.req.Key, o.unsettled(), out)
 	}
 	if r.Kind == paxos.Found && !r.Past && !o.voted {
 		out.Learned = append(out.Learned, paxos.Learned{Cluster: p.cfg.Cluster, Key: o.req.Key, Entry: r.Entry, Found: !r.Mine})

@@ -79,7 +79,7 @@ func (p *Proposer) parted(o *op) bool { return o.straight && len(p.up) < p.cfg.Q
 func (p *Proposer) await(o *op, out *paxos.Output) {
 	p.unask(o)
 	o.phase = waiting
-	if o.id >= backgroundOp {
+	if o.isRepeatable() {
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 		return
 	}
@@ -135,14 +135,15 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 	case e == nil:
 		p.finish(o, o.plan.result, out)
 		return
+	case e.Rev == o.ballot && o.req.Window.Expired(o.ballot):
+		p.finish(o, paxos.Result{Kind: paxos.Expired, Sent: o.sent()}, out)
+		return
 	case e.Rev == o.ballot && !e.Rises():
 		p.counter.Meet(e.After)
 		p.prepare(o, out)
 		return
 	}
-	if o.plan.propose.Rev == o.ballot && o.req.Kind == paxos.Put {
-		o.req.Sent = append(o.req.Sent, o.ballot)
-	}
+	o.noteSent()
 	o.accepts.Start(p.members, p.cfg.Quorum())
 	p.ask(o, accepting, o.ballot.Counter, p.members,
 		paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}, out)
@@ -177,7 +178,10 @@ func (p *Proposer) PutFast(may func(*paxos.Request) bool) { p.mayPutFast = may }
 
 // fast makes a new round a fast put or erasure, if one is allowed. An operation tries that only once.
 func (p *Proposer) fast(o *op, out *paxos.Output) bool {
-	if !o.req.Changes() || len(o.req.Sent) > 0 || o.triedFast || p.home.IsZero() || p.cfg.Quorum() != 2 || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
+	if o.req.Kind == paxos.Settle || o.req.Window.Expired(o.ballot) {
+		return false
+	}
+	if !o.req.Changes() || o.req.IsRetry() || o.triedFast || p.home.IsZero() || p.cfg.Quorum() != 2 || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
 		return false
 	}
 	if p.own != nil {
@@ -214,9 +218,8 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 		p.prepare(o, out)
 		return
 	}
-	if o.triedFast = true; o.req.Kind == paxos.Put {
-		o.req.Sent = append(o.req.Sent, o.ballot)
-	}
+	o.triedFast = true
+	o.noteSent()
 	m := paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, Entry: e, Over: v.cur.Ballot}
 	if suspects {
 		m.Ballot = paxos.Ballot{}
@@ -454,7 +457,7 @@ func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 		p.resendTurn(o, t, out)
 	case p.parted(o):
 		p.standAside(o, out)
-	case o.id >= backgroundOp && o.resends >= 3:
+	case o.isRepeatable() && o.resends >= 3:
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // members are away: a later sweep tries again
 	case o.phase == querying && o.req.Kind != paxos.CollectTombstone && o.answers.Outcome() == paxos.Reached && !p.waits(o):
 		p.open(o, out) // a quorum answered and does not agree

@@ -1,0 +1,75 @@
+package sim
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// release is a release operation of a client.
+type release struct {
+	on  *life
+	op  paxos.OpID
+	key paxos.Key
+	rev paxos.Rev
+	// sent is the last ballot at which the witness saw it propose its tombstone.
+	sent paxos.Ballot
+}
+
+// release starts the release of an entry. Its client does not wait for the result.
+func (l *life) release(key paxos.Key, rev paxos.Rev) *release {
+	w := l.w
+	w.tracef("%s releases %s of %s", l.id, rev, key)
+	l.nextOp++
+	r := &release{on: l, op: l.nextOp, key: key, rev: rev}
+	w.witness.released[releaseBy{l.number, keyBallot{key, rev}}] = r
+	w.stats.Releases++
+	l.releases[r.op] = true
+	l.do(func(out *paxos.Output) {
+		l.n.Start(l.clockNow(), r.op, paxos.Request{Kind: paxos.Release, Key: key, Rev: rev}, out)
+	})
+	return r
+}
+
+// cancel ends a release whose client has timed out, and checks what its node reports: a release
+// that has sent its tombstone is indeterminate.
+func (r *release) cancel() {
+	l, sent := r.on, false
+	if !l.releases[r.op] {
+		return
+	}
+	delete(l.releases, r.op)
+	l.do(func(out *paxos.Output) { sent = l.n.Cancel(l.clockNow(), r.op, out) })
+	l.w.tracef("%s cancels the release of %s of %s, sent=%t", l.id, r.rev, r.key, sent)
+	switch {
+	case sent:
+		l.mustSettle(r.key, r.sent)
+	case !r.sent.IsZero():
+		l.w.fail("a release reported no change after it sent a tombstone", "%s, for %s of %s at %s", l.id, r.rev, r.key, r.sent)
+	}
+}
+
+// unsettled is a change that was sent at a ballot by an operation that ended as indeterminate.
+type unsettled struct {
+	on *life
+	chainOf
+	ballot paxos.Ballot
+}
+
+// mustSettle records that l has to settle a key up to a ballot.
+func (l *life) mustSettle(key paxos.Key, b paxos.Ballot) {
+	if !b.IsZero() {
+		l.w.stats.Settled++
+		l.w.unsettled = append(l.w.unsettled, unsettled{l, chainOf{l.n.Member.Config().Cluster, key}, b})
+	}
+}
+
+// undoneSettle returns an indeterminate change that can still take effect although its node is
+// running and has a quorum: nothing was chosen at or above its ballot.
+func (w *world) undoneSettle() reason {
+	for _, u := range w.unsettled {
+		if u.on.dead || u.on.in != u.cluster {
+			continue
+		}
+		if last := w.witness.last(u.chainOf); last == nil || last.ballot.Less(u.ballot) {
+			return because("%s has not settled %s of %s", u.on.id, u.ballot, u.key)
+		}
+	}
+	return nil
+}
