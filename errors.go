@@ -13,8 +13,10 @@ var (
 	ErrNotFound = store.ErrNotFound
 	// ErrNoQuorum: too few members are connected, and nothing was proposed. Try again later.
 	ErrNoQuorum = store.ErrNoQuorum
-	// ErrIndeterminate: the value may have been chosen, or may still be. To find out, use
-	// Get, or repeat the same Put.
+	// ErrIndeterminate: a Put, Release, Empty or other change may have taken effect, or may still.
+	// It wraps the cause, which can be ErrNoQuorum or the error of the context, so test for it
+	// first. The node decides the outcome as soon as it has a quorum. To learn the outcome, use
+	// Get or repeat the call.
 	ErrIndeterminate = store.ErrIndeterminate
 	// ErrInvalidValue: the key cannot be tied. The process or the node is not running, or
 	// too few members can reach it; or the other key has no value; or the time has

@@ -87,7 +87,7 @@ func explain(on *store.Store, err error) error {
 
 // Empty erases all keys of the bucket at once, whatever they are tied to. When it returns, whoever
 // gets or puts one of them finds it free, on any node. What is put at the same time may go, too. After
-// an error nothing or everything was erased.
+// ErrIndeterminate either all keys or none are erased; after any other error, none.
 //
 // The bucket has to be one that can be emptied, as EmptiableBuckets starts it; others return
 // ErrRefused. Further errors: ErrNoQuorum, ErrUnknownBucket, ErrClosed, and that of the

@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Once does something once in the cluster, such as the first filling of a database, and
@@ -73,10 +75,11 @@ func (s *Store) whileFree(ctx context.Context, key any) (context.Context, contex
 
 // insist puts a value without ties, and repeats that until the outcome is known.
 func (s *Store) insist(ctx context.Context, key, value any) (Entry, error) {
-	for {
-		e, err := s.Put(ctx, key, value)
-		if !errors.Is(err, ErrIndeterminate) || ctx.Err() != nil {
-			return e, err
+	e, err := s.Put(ctx, key, value)
+	for errors.Is(err, ErrIndeterminate) && ctx.Err() == nil {
+		if e, err = s.Put(ctx, key, value); !errors.Is(err, ErrIndeterminate) {
+			return e, store.Indeterminate(err) // after an error, the earlier put may still take effect
 		}
 	}
+	return e, err
 }

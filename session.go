@@ -90,8 +90,8 @@ func (s *Session) Close() {
 	_ = s.close(ctx)
 }
 
-// CloseContext is Close that waits until the keys are free or ctx ends. After an error
-// they are erased as soon as there is a quorum again.
+// CloseContext is Close that waits until the keys are free or ctx ends. The session ends in any
+// case, so every error wraps ErrIndeterminate: the keys are erased as soon as there is a quorum.
 func (s *Session) CloseContext(ctx context.Context) error {
 	for {
 		err := s.close(ctx)
@@ -99,7 +99,7 @@ func (s *Session) CloseContext(ctx context.Context) error {
 			err = fmt.Errorf("%w (%w)", err, cause)
 		}
 		if err == nil || hopeless(ctx, err) {
-			return explain(s.on, err)
+			return store.Indeterminate(explain(s.on, err))
 		}
 		pause(ctx)
 	}

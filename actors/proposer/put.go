@@ -20,7 +20,7 @@ func Propose(ctx context.Context, b *store.Bucket, q store.Query) (a store.Answe
 	defer func() { span.End(a.Created, err) }()
 	r, known, admission, err := admit(b, &q)
 	if err != nil || known != nil {
-		return store.Outcome(paxos.Result{Kind: paxos.Found, Entry: known}, err)
+		return store.PutOutcome(&r, paxos.Result{Kind: paxos.Found, Entry: known}, err)
 	}
 	defer admission.End()
 	if len(q.Ties) > 0 {
@@ -28,7 +28,8 @@ func Propose(ctx context.Context, b *store.Bucket, q store.Query) (a store.Answe
 			return store.Answer{}, err
 		}
 	}
-	return store.Outcome(b.Run(ctx, r, q.Policy))
+	result, err := b.Run(ctx, r, q.Policy)
+	return store.PutOutcome(&r, result, err)
 }
 
 // ProposeThen is Propose for callers that must not wait, such as actors. It calls end once
@@ -36,12 +37,12 @@ func Propose(ctx context.Context, b *store.Bucket, q store.Query) (a store.Answe
 func ProposeThen(ctx context.Context, b *store.Bucket, q store.Query, end func(store.Answer, error)) {
 	r, known, admission, err := admit(b, &q)
 	if err != nil || known != nil {
-		end(store.Outcome(paxos.Result{Kind: paxos.Found, Entry: known}, err))
+		end(store.PutOutcome(&r, paxos.Result{Kind: paxos.Found, Entry: known}, err))
 		return
 	}
 	done := func(result paxos.Result, err error) {
 		admission.End()
-		end(store.Outcome(result, err))
+		end(store.PutOutcome(&r, result, err))
 	}
 	if len(q.Ties) == 0 {
 		b.Start(ctx, r, q.Policy, done)
@@ -79,7 +80,7 @@ func admit(b *store.Bucket, q *store.Query) (r paxos.Request, known *paxos.Entry
 	if err != nil {
 		return r, nil, a, err
 	}
-	r = paxos.Request{Kind: paxos.Put, Key: key, Value: value}
+	r = paxos.Request{Kind: paxos.Put, Key: key, Value: value, Window: q.Window, Earlier: q.Earlier}
 	e, final := b.Remembered(key)
 	if !final || len(q.Ties) > 0 {
 		if a, err = b.Store().Admit(&stats.PutTime, len(key)+size); err == nil || len(q.Ties) > 0 {

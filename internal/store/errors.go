@@ -1,6 +1,9 @@
 package store
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // The errors of the store that users see. Package paxoskv documents them.
 var (
@@ -8,13 +11,37 @@ var (
 	ErrNotFound      = errors.New("not found")
 	ErrInvalidValue  = errors.New("invalid value")
 	ErrErased        = errors.New("erased")
-	ErrIndeterminate = errors.New("indeterminate: the value may have been chosen")
+	ErrIndeterminate = errors.New("indeterminate: the change may have taken effect, or may still")
 	ErrUnknownBucket = errors.New("unknown bucket")
 	ErrClosed        = errors.New("closed")
 	ErrBusy          = errors.New("busy")
 	ErrTooLarge      = errors.New("too large")
 	ErrRefused       = errors.New("refused")
 )
+
+// The errors of a put that names a paxos.Window.
+var (
+	// ErrExpired: the ballots of the node are above the window. The client can retry with a later one.
+	ErrExpired = errors.New("the window of the put has expired")
+	// ErrUndecidable: an earlier attempt may have created an entry that was erased since. No further
+	// attempt can find out.
+	ErrUndecidable = fmt.Errorf("%w: an earlier attempt may have taken effect", ErrIndeterminate)
+)
+
+// indeterminate is ErrIndeterminate for an operation that had sent a change when it ended for a reason.
+type indeterminate struct{ reason error }
+
+func (e *indeterminate) Error() string { return fmt.Sprintf("%v (%v)", ErrIndeterminate, e.reason) }
+
+func (e *indeterminate) Unwrap() []error { return []error{ErrIndeterminate, e.reason} }
+
+// Indeterminate wraps reason in ErrIndeterminate, unless it is nil or indeterminate already.
+func Indeterminate(reason error) error {
+	if reason == nil || errors.Is(reason, ErrIndeterminate) {
+		return reason
+	}
+	return &indeterminate{reason}
+}
 
 var (
 	// ErrSameCreation: the node has the same Erlang creation as an earlier start, so

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/ergo-services/ergo/etf"
@@ -161,12 +160,8 @@ func (b *Bucket) insist(ctx context.Context, r paxos.Request, p WithoutQuorum) (
 		case err == nil && found.Kind == paxos.Found && !found.Past:
 			return found.Entry, nil
 		case err == nil:
-		case ctx.Err() != nil:
-			return nil, b.store.Unfinished(context.Cause(ctx), false)
-		case errors.Is(err, ErrNoQuorum):
-			return nil, ErrNoQuorum
-		case !errors.Is(err, ErrIndeterminate), b.store.Err() != nil:
-			return nil, err
+		case ctx.Err() != nil, errors.Is(err, ErrNoQuorum), !errors.Is(err, ErrIndeterminate), b.store.Err() != nil:
+			return nil, b.store.unchanged(err)
 		}
 	}
 }
@@ -228,7 +223,7 @@ func (b *Bucket) put(ctx context.Context, r paxos.Request, p WithoutQuorum) (pax
 		}
 		r.Ties = append(ties[:len(ties):len(ties)], g)
 		found, err := b.run(ctx, r, p)
-		if err != nil || found.Mine {
+		if err != nil || found.Mine || found.Kind != paxos.Found {
 			return found, err
 		}
 		if over, err := b.over(ctx, r.Key, found.Entry, p); err != nil || !over {
@@ -261,27 +256,5 @@ func (b *Bucket) over(ctx context.Context, key paxos.Key, e *paxos.Entry, p With
 		return false, err
 	}
 	_, err = b.run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: e.Rev}, p)
-	return true, err
-}
-
-// Empty erases all keys of the bucket. When it returns, whoever gets or puts one finds it free, on
-// any node.
-func (b *Bucket) Empty(ctx context.Context) error {
-	switch ends, err := b.decide(ctx, Retry, false); {
-	case err != nil:
-		return err
-	case !ends:
-		return fmt.Errorf("%w: the keys of the bucket %q stay; one that can be emptied is started as such before its first use", ErrRefused, b.name)
-	}
-	key := b.ownKey(generation)
-	for last := (paxos.Rev{}); ; {
-		now, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, Retry)
-		if err != nil || now.Kind != paxos.Found || !last.IsZero() && now.Entry.Rev != last {
-			return err
-		}
-		last = now.Entry.Rev
-		if _, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: last}, Retry); err != nil {
-			return err
-		}
-	}
+	return true, b.store.unchanged(err) // the entry was already over for every caller
 }

@@ -57,7 +57,7 @@ func (s *Store) History(after uint64) (past []Past, total uint64) {
 // remember records a change of a key, before the bucket learns of it.
 func (s *Store) remember(b *Bucket, l paxos.Learned) {
 	h := &s.history
-	if l.Found || l.Collected || h.taken.Load() > historyPace {
+	if l.Found || l.Collected || l.Entry.IsVoid() || h.taken.Load() > historyPace {
 		return
 	}
 	p := Past{Event: watch.EventOf(l.Key, l.Entry), At: time.Now(), Bucket: b.name, Size: len(l.Entry.Value)}

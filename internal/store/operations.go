@@ -39,6 +39,8 @@ type call struct {
 	sent bool
 	// near says that it takes a quorum that is connected to this node itself.
 	near bool
+	// releases says that the operation is a release.
+	releases bool
 	// waits says that its caller waits for the context itself.
 	waits bool
 	// end is called once, without locks held.
@@ -56,9 +58,9 @@ type calls struct {
 func (b *Bucket) start(ctx context.Context, c *call) {
 	s := b.store
 	c.request.Far = !slices.ContainsFunc(c.request.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime && !IsGeneration(g) })
-	c.near = c.request.Near()
+	c.near, c.releases = c.request.Near(), c.request.Kind == paxos.Release
 	if ctx.Err() != nil {
-		c.end(paxos.Result{}, s.account(false, c.near, context.Cause(ctx)))
+		c.end(paxos.Result{}, s.account(c, context.Cause(ctx)))
 		return
 	}
 	c.id = paxos.OpID(s.calls.last.Add(1))
@@ -139,7 +141,7 @@ func (s *Store) remove(id paxos.OpID) *call {
 	return c
 }
 
-// giveUp ends a call. If its entry was sent, the outcome is unknown.
+// giveUp ends a call. If it has sent a change, the outcome is unknown.
 func (s *Store) giveUp(id paxos.OpID, reason error) {
 	s.tell(input{do: func(t *task) { t.giveUp(id, reason) }}, false)
 }
@@ -158,15 +160,18 @@ func (t *task) giveUp(id paxos.OpID, reason error) {
 
 // GivenUp returns the error for a put that is tied to something and was given up for a reason before
 // anything was proposed, and counts it.
-func (s *Store) GivenUp(reason error) error { return s.account(false, true, reason) }
+func (s *Store) GivenUp(reason error) error { return s.account(&call{near: true}, reason) }
 
 // account returns the error for a request that was given up, and counts it.
-func (s *Store) account(sent, near bool, reason error) error {
-	err := s.Unfinished(reason, near)
+func (s *Store) account(c *call, reason error) error {
+	err := s.Unfinished(reason, c.near)
 	switch {
-	case sent:
+	case c.sent:
 		s.Stats.Indeterminate.Add(1)
-		return fmt.Errorf("%w (%w)", ErrIndeterminate, reason)
+		if c.releases { // programs written against c78995d test the error of a release for ErrNoQuorum
+			return Indeterminate(err)
+		}
+		return Indeterminate(reason)
 	case errors.Is(err, ErrNoQuorum):
 		s.Stats.NoQuorum.Add(1)
 	case errors.Is(err, context.DeadlineExceeded):
@@ -182,6 +187,19 @@ func (s *Store) Unfinished(reason error, near bool) error {
 		return fmt.Errorf("%w (%w)", ErrNoQuorum, reason)
 	}
 	return reason
+}
+
+// unchanged removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome
+// does not affect the key that the caller asked for.
+func (s *Store) unchanged(err error) error {
+	var e *indeterminate
+	switch {
+	case !errors.As(err, &e):
+		return err
+	case errors.Is(e.reason, ErrNoQuorum):
+		return e.reason
+	}
+	return s.Unfinished(e.reason, false)
 }
 
 // endCalls gives up the calls for which which returns true.

@@ -23,6 +23,8 @@ type Query struct {
 	Stale bool
 	// Policy without a quorum.
 	Policy WithoutQuorum
+	// Window and Earlier are those of paxos.Request, for a put that a client may retry on another node.
+	Window, Earlier paxos.Window
 }
 
 // Answer is a live entry that is known to be chosen or, for a stale read, that was.
@@ -30,6 +32,8 @@ type Answer struct {
 	paxos.Entry
 	// Created says that this put created the entry.
 	Created bool
+	// Ambiguous says that an earlier attempt of this put may have created the entry.
+	Ambiguous bool
 	// Stale says that the entry is what this node learned last, and may be out of date.
 	Stale bool
 }
@@ -43,6 +47,10 @@ func Outcome(r paxos.Result, err error) (Answer, error) {
 		return Answer{Entry: *r.Entry, Created: r.Mine}, nil
 	case r.Kind == paxos.Indeterminate:
 		return Answer{}, ErrIndeterminate
+	case r.Kind == paxos.Expired && r.Sent:
+		return Answer{}, Indeterminate(ErrExpired)
+	case r.Kind == paxos.Expired:
+		return Answer{}, ErrExpired
 	}
 	return Answer{}, ErrNotFound
 }

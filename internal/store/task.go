@@ -38,7 +38,7 @@ func (t *task) finish() {
 	t.take()
 	for _, e := range t.results {
 		if e.reason != nil {
-			e.reason = t.store.account(e.call.sent, e.call.near, e.reason)
+			e.reason = t.store.account(e.call, e.reason)
 		}
 		e.call.end(e.result, e.reason)
 	}
@@ -113,7 +113,7 @@ func (t *task) learn(l paxos.Learned) {
 		b.learned.drop(l)
 		return
 	}
-	if b.learned.keep(l) && l.Entry.Tombstone && !l.Collected {
+	if b.learned.keep(l) && l.Entry.Tombstone && !l.Entry.IsVoid() && !l.Collected {
 		t.store.Stats.Erased.Add(1)
 	}
 }

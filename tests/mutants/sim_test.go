@@ -62,8 +62,8 @@ var simulated = []fault{
 		},
 		seeds("churn"), "erased without cause"},
 	{"the home of a fast put votes at once",
-		one("round.go", "	if o.triedFast = true; o.req.Kind == paxos.Put {\n",
-			"	p.send(paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: e}, out, p.home)\n	if o.triedFast = true; o.req.Kind == paxos.Put {\n"),
+		one("round.go", "	o.triedFast = true\n",
+			"	p.send(paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: e}, out, p.home)\n	o.triedFast = true\n"),
 		seeds("churn"), "seed "},
 	{"the home of a fast put does not promise",
 		one("replica.go", "	m := n.Acceptor.Promise(n.clock.now, n.Member.Config(), key, b, out)\n",
@@ -172,7 +172,7 @@ var profileFlag = flag.String("profile", "", "have TestPlantedFaultsInTheSimulat
 // of package sim checks that the unchanged core passes the same seeds.
 func TestPlantedFaultsInTheSimulator(t *testing.T) {
 	parts.Long(t)
-	planted := slices.Concat(simulated, forgotten, restarted, met)
+	planted := slices.Concat(simulated, abandoned, forgotten, restarted, met)
 	alone := len(planted)
 	for _, f := range faults() {
 		if b, ok := both[f.name]; ok {

@@ -157,6 +157,6 @@ var rounds = []fault{
 		one("eraser.go", "n.contested(key):\n			l.left++\n", "n.contested(key):\n"),
 		own("TestCandidateWhoHasLeft"), "Error Trace"},
 	{"a retried put that looks at nothing",
-		one("decide.go", "	if r.Kind == paxos.Put && len(r.Sent) > 0 {\n", "	if r.Kind == paxos.Put && len(r.Sent) > 99 {\n"),
+		one("decide.go", "	if r.Kind == paxos.Put && r.IsRetry() {\n", "	if r.Kind == paxos.Put && len(r.Sent) > 99 {\n"),
 		search("retry-3"), "VIOLATION: "},
 }

@@ -1,0 +1,41 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// Empty erases all keys of the bucket. When it returns nil, every later get or put on any node
+// finds them free.
+func (b *Bucket) Empty(ctx context.Context) error {
+	current, err := b.Generation(ctx)
+	if err != nil || current.IsZero() {
+		return err
+	}
+	return b.EndGeneration(ctx, current)
+}
+
+// Generation returns the rev of the bucket's current generation; zero if nothing was put since
+// the bucket was last emptied.
+func (b *Bucket) Generation(ctx context.Context) (paxos.Rev, error) {
+	switch ends, err := b.decide(ctx, Retry, false); {
+	case err != nil:
+		return paxos.Rev{}, err
+	case !ends:
+		return paxos.Rev{}, fmt.Errorf("%w: the bucket %q is not emptiable; a bucket must be started as emptiable before its first use", ErrRefused, b.name)
+	}
+	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: b.ownKey(generation)}, Retry)
+	if err != nil || found.Kind != paxos.Found {
+		return paxos.Rev{}, err
+	}
+	return found.Entry.Rev, nil
+}
+
+// EndGeneration erases the keys of one generation. It is safe to repeat: it never affects a
+// later generation.
+func (b *Bucket) EndGeneration(ctx context.Context, rev paxos.Rev) error {
+	_, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Release, Key: b.ownKey(generation), Rev: rev}, Retry)
+	return err
+}
