@@ -1,6 +1,7 @@
 package dist
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -22,6 +23,10 @@ const (
 
 // skeletonDepth is how deep gen.Server's own tuples nest.
 const skeletonDepth = 3
+
+// maxEnvelopeDepth is how many levels of tuples and lists a message may have around a term of
+// term.MaxDepth.
+const maxEnvelopeDepth = 8
 
 // appendTerm appends a message without a leading 131. Binaries, raw terms and the skeletons
 // that gen.Server sends are written here; the rest by package term.
@@ -55,6 +60,14 @@ func appendTerm(dst []byte, value any, depth int) ([]byte, error) {
 		}
 	}
 	encoded, err := term.Encode(value)
+	if errors.Is(err, term.ErrTooDeep) && depth < maxEnvelopeDepth {
+		switch v := value.(type) {
+		case etf.Tuple:
+			return appendTuple(dst, v, depth)
+		case etf.List:
+			return appendList(dst, v, depth)
+		}
+	}
 	if err != nil {
 		return dst, fmt.Errorf("dist: encode %T: %w", value, err)
 	}
@@ -62,8 +75,16 @@ func appendTerm(dst []byte, value any, depth int) ([]byte, error) {
 }
 
 func appendTuple(dst []byte, t etf.Tuple, depth int) ([]byte, error) {
-	dst = ext.AppendTuple(dst, len(t))
-	for _, element := range t {
+	return appendElements(ext.AppendTuple(dst, len(t)), t, depth)
+}
+
+func appendList(dst []byte, l etf.List, depth int) ([]byte, error) {
+	dst, err := appendElements(ext.AppendList(dst, len(l)), l, depth)
+	return ext.AppendNil(dst), err
+}
+
+func appendElements(dst []byte, elements []etf.Term, depth int) ([]byte, error) {
+	for _, element := range elements {
 		var err error
 		if dst, err = appendTerm(dst, element, depth+1); err != nil {
 			return dst, err

@@ -246,6 +246,9 @@ func (d *decoder) fun() any {
 // the term has bytes, whereas the decoded Go values may take forty times as much. A term
 // with more than most elements is refused with ErrTooLarge. Every other term is returned
 // as Raw.
+//
+// The elements may nest a few levels deeper than MaxDepth, so that a message can be opened,
+// level by level, around a term of the full depth. Decode and Encode check the depth of a Raw.
 func Open(b []byte, most int) (any, error) {
 	t, err := body(b)
 	if err != nil {
@@ -285,10 +288,13 @@ func Open(b []byte, most int) (any, error) {
 	return etf.ListImproper(elements), nil
 }
 
+// maxEnvelopeDepth is how many levels of a message Open allows around a term of MaxDepth.
+const maxEnvelopeDepth = 8
+
 // next checks one term inside another, and returns it as Raw.
 func (c *canon) next() Raw {
 	start := c.b
-	c.term(1)
+	c.term(1 - maxEnvelopeDepth)
 	t := start[:len(start)-len(c.b)]
 	return append(append(make(Raw, 0, 1+len(t)), tagVersion), t...)
 }

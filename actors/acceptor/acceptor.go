@@ -9,6 +9,13 @@
 //	{info, Key}         -> {ok, [{Node, Held}]} | {error, Reason}    what each member holds for a key
 //	{info, Key, Opts}
 //
+// Backup and restore use these requests:
+//
+//	{buckets, Opts}               -> {ok, [{Name, emptiable | permanent | undecided}]}   the buckets of the cluster
+//	{declare_emptiable, Opts}     -> {ok, true | false}     makes the bucket emptiable unless the cluster has decided
+//	{raise_tokens, Token, Opts}   -> ok                     every later entry, in any bucket, has a higher token
+//	{promise_tokens, Token, Opts} -> {ok, Configuration}    one member's part of raise_tokens
+//
 // See package request for Opts, Reason and Held. To read a value, use get; info shows why
 // get returns what it does.
 package acceptor
@@ -34,16 +41,29 @@ import (
 // restart loses nothing: promises and votes are in the store, which lasts as long as the
 // node.
 func New() gen.ServerBehavior {
-	return &server.Actor{Role: store.Acceptor, Names: []string{"keys", "info"}, Look: look}
+	return &server.Actor{Role: store.Acceptor, Look: look,
+		Names: []string{"keys", "info", "buckets", "declare_emptiable", "raise_tokens", "promise_tokens"}}
 }
 
 // keysMost bounds the reply to keys, in bytes. More keys come in pages.
 const keysMost = 16 << 20
 
 func look(ctx context.Context, b *store.Bucket, r request.Request) (etf.Term, int, error) {
-	if r.Name == "info" {
+	switch s := b.Store(); r.Name {
+	case "info":
 		held, err := Inspect(ctx, b, r.Query.Key)
 		return request.Info(held), 0, err
+	case "buckets":
+		all, err := buckets(ctx, s)
+		return request.OK(all), 0, err
+	case "declare_emptiable":
+		emptiable, err := declareEmptiable(ctx, b)
+		return request.OK(emptiable), 0, err
+	case "raise_tokens":
+		return etf.Atom("ok"), 0, raiseTokens(ctx, s, r.Token)
+	case "promise_tokens":
+		cfg, err := s.PromiseTokens(ctx, r.Token)
+		return request.OK(configurationID(cfg)), 0, err
 	}
 	if r.Paged {
 		entries, next, err := Page(ctx, b, r.Wanted, r.After, r.Limit)

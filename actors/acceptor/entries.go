@@ -45,7 +45,7 @@ func Unused(ctx context.Context, b *store.Bucket) (bool, error) {
 	return true, nil
 }
 
-// pageBytes is about how long a page may be.
+// pageBytes is the size at which a page ends. Its last entry may exceed it.
 const pageBytes = 1 << 20
 
 // Page returns up to most entries behind a cursor, in the order of a Scan, and the cursor of the
@@ -58,7 +58,7 @@ func Page(ctx context.Context, b *store.Bucket, wanted func(key string) bool, af
 		return nil, nil, fmt.Errorf("%w: this cursor is of no page of keys", request.ErrBadRequest)
 	}
 	l, bytes := List(b, from), 0
-	l.wanted = wanted
+	l.wanted, l.step = wanted, 1 // entries that are read and do not fit are read again for the next page
 	most = cmp.Or(most, request.PageMost)
 	for !l.Done() && len(entries) < most && bytes < pageBytes {
 		l.step = min(l.step, most-len(entries))
@@ -68,10 +68,13 @@ func Page(ctx context.Context, b *store.Bucket, wanted func(key string) bool, af
 		} else if err != nil {
 			break
 		}
-		for _, c := range some {
-			bytes += len(c.Key) + c.Entry.Weight()
+		for i, c := range some {
+			entries = append(entries, c)
+			// One step may find more large values than fit into a message.
+			if bytes += len(c.Key) + c.Entry.Weight(); bytes >= pageBytes && i+1 < len(some) {
+				return entries, b.Cursor(placeOf(c.Key)), nil
+			}
 		}
-		entries = append(entries, some...)
 	}
 	if l.Done() {
 		return entries, nil, nil

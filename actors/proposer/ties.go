@@ -122,7 +122,7 @@ func (a *all) done(err error) {
 	a.end(err)
 }
 
-// keyTie makes a tie to what another key holds.
+// keyTie makes a tie to the entry of another key. If g has a rev, the entry must have it.
 func keyTie(ctx context.Context, b *store.Bucket, policy store.WithoutQuorum, g *paxos.Tie, end func(error)) {
 	q := store.Query{Key: term.Raw(g.Subject), Policy: policy}
 	key, err := b.Key(q.Key)
@@ -133,6 +133,8 @@ func keyTie(ctx context.Context, b *store.Bucket, policy store.WithoutQuorum, g 
 	learner.ReadThen(ctx, b, q, func(a store.Answer, err error) {
 		if errors.Is(err, store.ErrNotFound) {
 			err = invalid("the key %s holds nothing", term.Format(q.Key))
+		} else if err == nil && !g.Rev.IsZero() && g.Rev != a.Rev {
+			err = invalid("the key %s has the rev %s, not %s", term.Format(q.Key), a.Rev, g.Rev)
 		}
 		g.Subject, g.Rev = string(key), a.Rev
 		end(err)

@@ -26,6 +26,9 @@ type option struct {
 // none is the value of an option without a value, such as stale.
 type none struct{}
 
+// keyAndRev is the value of the option {key, Key, Rev}.
+type keyAndRev struct{ key, rev any }
+
 func (r *Request) options(opts any) error {
 	opts, err := Opened(opts)
 	if err != nil {
@@ -53,6 +56,8 @@ func (r *Request) option(o any) error {
 	if t, ok := o.(etf.Tuple); ok && len(t) == 2 {
 		name, _ = t[0].(etf.Atom)
 		value = t[1]
+	} else if ok && len(t) == 3 && t[0] == etf.Atom("key") {
+		name, value = "key", keyAndRev{t[1], t[2]}
 	}
 	opt, known := options[name]
 	switch {
@@ -87,8 +92,16 @@ var options = map[etf.Atom]option{
 		r.Query.Tie(paxos.Tie{Kind: paxos.TieNode, Node: string(n)}, nil)
 		return ok
 	}},
-	"key": {"put", "a key", func(r *Request, v any) bool {
-		r.Query.Tie(store.TieToKey(v))
+	"key": {"put", "a key, and optionally a rev", func(r *Request, v any) bool {
+		var rev paxos.Rev
+		if exact, ok := v.(keyAndRev); ok {
+			if v = exact.key; !parseRev(exact.rev, &rev) {
+				return false
+			}
+		}
+		g, err := store.TieToKey(v)
+		g.Rev = rev
+		r.Query.Tie(g, err)
 		return v != none{}
 	}},
 	"until": {"put", "a system time in milliseconds", func(r *Request, v any) bool {
@@ -100,11 +113,13 @@ var options = map[etf.Atom]option{
 		r.Default, r.HasDefault = v, true
 		return v != none{}
 	}},
-	"stale":   flag(reads, func(r *Request) *bool { return &r.Query.Stale }),
-	"marked":  flag(reads, func(r *Request) *bool { return &r.Marked }),
-	"rev":     flag("put "+reads, func(r *Request) *bool { return &r.Rev }),
-	"created": flag("put", func(r *Request) *bool { return &r.Created }),
-	"entries": flag("keys", func(r *Request) *bool { return &r.Entries }),
+	"stale":     flag(reads, func(r *Request) *bool { return &r.Query.Stale }),
+	"marked":    flag(reads, func(r *Request) *bool { return &r.Marked }),
+	"rev":       flag("put "+reads, func(r *Request) *bool { return &r.Rev }),
+	"created":   flag("put", func(r *Request) *bool { return &r.Created }),
+	"entries":   flag("keys", func(r *Request) *bool { return &r.Entries }),
+	"ties":      flag("put keys", func(r *Request) *bool { return &r.Ties }),
+	"unstarted": flag("put keys "+reads, func(r *Request) *bool { return &r.Unstarted }),
 	"prefix": {"keys", "the beginning of keys: a text, or a tuple or list of the first elements", func(r *Request, v any) bool {
 		begins, err := term.Prefix(v)
 		r.Wanted = begins

@@ -25,6 +25,8 @@ func (r *Request) Reply(a store.Answer, err error) etf.Term {
 		return OK(r.Default)
 	case err != nil:
 		return Error(err)
+	case r.Ties:
+		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Created, r.exactTies(&a.Entry)}
 	case r.Created:
 		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Created}
 	case r.Marked:
@@ -75,14 +77,30 @@ func (r *Request) Page(entries []watch.Event, next []byte) etf.Term {
 
 func (r *Request) list(entries []watch.Event) etf.List {
 	w := Watching{Encoded: r.Encoded}
-	list := make(etf.List, len(entries))
+	list, tiesOf := make(etf.List, len(entries)), ties
+	if r.Ties {
+		tiesOf = r.exactTies
+	}
 	for i, c := range entries {
 		list[i] = w.term(store.TermOf(c.Key))
 		if r.Entries {
-			list[i] = etf.Tuple{list[i], w.term([]byte(c.Entry.Value)), rev(c.Rev), ties(c.Entry)}
+			list[i] = etf.Tuple{list[i], w.term([]byte(c.Entry.Value)), rev(c.Rev), tiesOf(c.Entry)}
 		}
 	}
 	return list
+}
+
+// exactTies is ties with each tie to a key as {key, Key, Rev}.
+func (r *Request) exactTies(e *paxos.Entry) etf.List {
+	others, exact := paxos.Entry{Prev: e.Prev}, etf.List{}
+	for _, g := range e.Ties {
+		if g.Kind == paxos.TieKey && !store.IsGeneration(g) {
+			exact = append(exact, etf.Tuple{etf.Atom("key"), Watching{Encoded: r.Encoded}.term(store.TermOf(paxos.Key(g.Subject))), rev(g.Rev)})
+		} else {
+			others.Ties = append(others.Ties, g)
+		}
+	}
+	return append(exact, ties(&others)...)
 }
 
 // Info is the reply to {info, Key}: what each member holds for the key,

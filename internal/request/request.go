@@ -20,6 +20,11 @@
 // a page of them, {ok, Keys, Next}. The first Cursor is <<>>, and Next is that of the next page, or
 // done. {limit, N} bounds the keys of a page. Any node can go on from a cursor.
 //
+// Backup and restore use three more options. {key, K, Rev} ties a put to K only while K has that
+// rev. With ties, the entries of keys name their key ties in that form, and the reply to a put is
+// {ok, Value, Rev, Created, Ties}. With unstarted, a put, read or listing is served even if its
+// bucket does not run on the node. Package acceptor describes their requests.
+//
 // Replies are {ok, Value} and {error, Reason}. Reason is no_quorum, not_found,
 // invalid_value, indeterminate, timeout, unknown_bucket, closed, busy, refused,
 // too_large or {bad_request, Why} with Why a binary. With the option rev the reply is
@@ -59,7 +64,7 @@ const PageMost = 4000
 
 // Request is a parsed request.
 type Request struct {
-	// Name is put, get, pid, node, keys, info, release or empty.
+	// Name is the first element of the request, such as put.
 	Name  string
 	Query store.Query
 	// Released is the rev in a release request.
@@ -81,6 +86,12 @@ type Request struct {
 	HasDefault bool
 	// Entries says that the reply to keys also has the values.
 	Entries bool
+	// Ties says that the reply is to list ties, and the revs of the keys among them.
+	Ties bool
+	// Unstarted says that the bucket need not run on this node.
+	Unstarted bool
+	// Token is the argument of raise_tokens and promise_tokens.
+	Token uint64
 	// Wanted says which keys are to be listed, by their encoded terms; nil for all.
 	Wanted func(key string) bool
 	// Paged says that keys is to answer the page after the cursor After, of up to Limit keys.
@@ -110,6 +121,16 @@ func Parse(message any) (Request, error) {
 		r.Query.Key, opts = t[1], t[3]
 	case ok && (r.Name == "keys" || r.Name == "empty") && len(t) == 2:
 		opts = t[1]
+	case ok && r.Name == "buckets" && len(t) == 2:
+		opts = t[1]
+	case ok && r.Name == "declare_emptiable" && len(t) == 2:
+		r.Unstarted, opts = true, t[1]
+	case ok && (r.Name == "raise_tokens" || r.Name == "promise_tokens") && len(t) == 3:
+		token, isInteger := Integer(t[1])
+		if !isInteger || token < 0 || token > store.MaxTokenFloor {
+			return r, bad("%s takes a token from 0 to %d, got %s", name, int64(store.MaxTokenFloor), show(t[1]))
+		}
+		r.Token, opts = uint64(token), t[2]
 	case ok && r.Name == "info" && len(t) == 2:
 		r.Query.Key, opts = t[1], etf.List{}
 	case ok && r.Name == "info" && len(t) == 3:

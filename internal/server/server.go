@@ -108,6 +108,9 @@ func (a *Actor) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 	if r.Bucket != "" {
 		bucket = named(s.Store, r.Bucket)
 	}
+	if bucket == nil && r.Unstarted {
+		bucket = s.Store.Unstarted(r.Bucket, store.Declaration{})
+	}
 	switch {
 	case !slices.Contains(a.Names, r.Name):
 		return request.Error(fmt.Errorf("%w: this server takes %v", request.ErrBadRequest, a.Names)), gen.ServerStatusOK

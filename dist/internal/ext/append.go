@@ -79,6 +79,14 @@ func AppendTuple(dst []byte, arity int) []byte {
 	return binary.BigEndian.AppendUint32(append(dst, tagLargeTuple), uint32(arity))
 }
 
+// AppendList appends a list header. The elements and the tail follow it.
+func AppendList(dst []byte, length int) []byte {
+	return binary.BigEndian.AppendUint32(append(dst, tagList), uint32(length))
+}
+
+// AppendNil appends the empty list.
+func AppendNil(dst []byte) []byte { return append(dst, tagNil) }
+
 // AppendBinary appends a binary.
 func AppendBinary(dst, b []byte) []byte {
 	dst = binary.BigEndian.AppendUint32(append(dst, tagBinary), uint32(len(b)))

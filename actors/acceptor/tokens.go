@@ -1,0 +1,85 @@
+package acceptor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// raiseTokens returns once a quorum of one configuration rejects every ballot whose counter is not
+// above token. Every later round needs one of these members, or a member that has merged the state
+// of one. So every later entry has a higher token, whichever node proposes it. ctx must have a deadline.
+func raiseTokens(ctx context.Context, s *store.Store, token uint64) error {
+	for {
+		if cfg, _, _ := s.Membership(); cfg != nil {
+			promised, unable := collectPromises(ctx, s, cfg, token)
+			if promised >= cfg.Quorum() {
+				return nil
+			}
+			if len(cfg.Seats)-len(unable) < cfg.Quorum() {
+				slices.Sort(unable)
+				return fmt.Errorf("%w: the version of %s cannot raise tokens", store.ErrRefused, strings.Join(unable, ", "))
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return s.Unfinished(context.Cause(ctx), true)
+		case <-time.After(pause):
+		}
+	}
+}
+
+// promiseTimeout bounds the wait for the promise of one member before the request is repeated.
+const promiseTimeout = 2 * time.Second
+
+// collectPromises sends promise_tokens to all members, and waits for a quorum or for all replies.
+// unable are the members that do not know the request.
+func collectPromises(ctx context.Context, s *store.Store, cfg *paxos.Config, token uint64) (promised int, unable []string) {
+	type reply struct {
+		member string
+		term   etf.Tuple
+	}
+	members := paxos.Names(cfg.Members())
+	replies := make(chan reply, len(members))
+	request := etf.Tuple{etf.Atom("promise_tokens"), token, etf.List{etf.Tuple{etf.Atom("timeout"), promiseTimeout.Milliseconds()}}}
+	for _, member := range members {
+		go func() { // it outlasts the quorum, so that slower members promise too
+			ctx, cancel := context.WithTimeout(s.Context(), promiseTimeout)
+			defer cancel()
+			a, _ := s.Ask(ctx, member, store.ActorName(store.DefaultBucket, store.Acceptor), request) // a failure counts as no promise
+			t, _ := a.Term.(etf.Tuple)
+			replies <- reply{member, t}
+		}()
+	}
+	for left := len(members); left > 0 && promised < cfg.Quorum(); left-- {
+		select {
+		case r := <-replies:
+			if len(r.term) != 2 {
+				continue
+			}
+			if id, _ := r.term[1].([]byte); string(id) == string(configurationID(cfg)) {
+				promised++
+			} else if why, _ := r.term[1].(etf.Tuple); len(why) == 2 && why[0] == etf.Atom("bad_request") {
+				unable = append(unable, r.member)
+			}
+		case <-ctx.Done():
+			return promised, unable
+		}
+	}
+	return promised, unable
+}
+
+// configurationID identifies a configuration in a reply. It is empty for nil.
+func configurationID(cfg *paxos.Config) []byte {
+	if cfg == nil {
+		return nil
+	}
+	return fmt.Appendf(nil, "%s/%d", cfg.Cluster, cfg.Epoch)
+}

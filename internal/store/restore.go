@@ -1,0 +1,67 @@
+package store
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// Unstarted returns a bucket for one request, whether or not it runs on this node. The members
+// store the keys of all buckets, so only the actors and the read cache are missing.
+func (s *Store) Unstarted(name string, d Declaration) *Bucket {
+	b := s.newBucket(name)
+	b.open[Proposer].Store(true)
+	b.declaration.Store(&d)
+	b.kind.Store(undecided)
+	return b
+}
+
+// LocalBuckets returns the names of the buckets that run on this node or have keys in its acceptor.
+func (s *Store) LocalBuckets() []string {
+	names := make(map[string]bool)
+	for _, b := range s.Buckets() {
+		names[b.name] = true
+	}
+	add := func(key paxos.Key, _ []paxos.Tie) {
+		if name, _, _ := splitKey(key); name != "" {
+			names[name] = true
+		}
+	}
+	for slot := range paxos.Slots { // the lock is released between slots
+		s.read(func(r *machine.Replica) { r.Acceptor.Living(slot, add) })
+	}
+	return slices.Collect(maps.Keys(names))
+}
+
+// MaxTokenFloor is the highest token that PromiseTokens takes. It is the time of day in more than
+// 30,000 years, and leaves the counters room to grow.
+const MaxTokenFloor = 1 << 60
+
+// durablePoll is how often PromiseTokens checks whether its write has finished.
+const durablePoll = 2 * time.Millisecond
+
+// PromiseTokens makes this member reject, for every key, the ballots with a counter up to token. It
+// returns the configuration of the promise once that is durable, or ErrNoQuorum if the node does
+// not vote.
+func (s *Store) PromiseTokens(ctx context.Context, token uint64) (cfg *paxos.Config, err error) {
+	s.await(func(n *machine.Node, out *paxos.Output) { cfg = n.PromiseTokens(now(), token, out) })
+	if cfg == nil {
+		return nil, ErrNoQuorum
+	}
+	for {
+		durable := false
+		s.read(func(*machine.Replica) { durable = s.core.TokensDurable(token) })
+		if durable {
+			return cfg, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(durablePoll):
+		}
+	}
+}
