@@ -5,19 +5,9 @@ SEEDS ?= 20000
 CHAOSTIME ?= 3m
 CHAOSFLAGS ?=
 FUZZTIME ?= 60s
-STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
-GOTESTSUM = gotest.tools/gotestsum@v1.13.0
 
-# $(call run,FLAGS,PACKAGES) runs tests. With AGAIN=FILE those that fail run once more, unless
-# there was a data race, and the file says which they were.
-run = $(GO) test $(1) $(2)
-ifdef AGAIN
-run = $(GO) run $(GOTESTSUM) --format standard-quiet --rerun-fails=1 --rerun-fails-max-failures=5 --rerun-fails-run-root-test \
-	--rerun-fails-abort-on-data-race --rerun-fails-report $(AGAIN) --packages '$(2)' -- $(1)
-endif
-
-.PHONY: help test check race lint api released vuln sim chaos chaosfaults chaosstarts explore fuzz bench bench-quick bench-parts million idle memory ci
+.PHONY: help test check check-rest race lint dialyzer nested api released vuln sim chaos chaosfaults chaosstarts explore fuzz bench bench-quick bench-parts million idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 14
@@ -28,29 +18,36 @@ help: ## this list
 # up to half a gigabyte.
 QUICK = . ./internal/store ./dist ./tests ./internal/disk ./internal/machine ./actors/acceptor/votes ./actors/proposer/rounds ./actors/cluster/seats ./tests/sim ./tests/explore
 test: ## the tests that take less than two minutes together; needs Go alone
-	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
+	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
 	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/testing.md.'
 
-# What takes longest begins first.
-check: ## every test, also those that take long; PAXOSKV_REQUIRE=history,erlang,elixir,netns,strace,chromium for all parts
-	$(call run,-vet=off -ldflags=-w -p 3 -timeout 30m,./tests ./tests/mutants ./dist ./tests/explore ./tests/chaos ./...)
+# What takes longest begins first. EXCEPT lists import paths to leave out.
+CHECKED = $(filter-out $(EXCEPT),$(shell $(GO) list -e ./tests ./tests/mutants ./dist ./tests/explore ./tests/chaos ./...))
+check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those that need more than Go
+	$(GO) test -count=1 -vet=off -ldflags=-w -p 3 -timeout 30m $(or $(CHECKED),$(error go list found no packages))
+
+# Only tests/parts leaves tests out, so "make test" runs all tests of a package that does not import it.
+check-rest: ## check, without the packages that "make test" runs completely
+	$(MAKE) check EXCEPT="$$(for p in $(QUICK); do $(GO) list -test -deps $$p | grep -q '/tests/parts\b' || $(GO) list $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
 SHARING = ./tests ./dist ./cmd/node ./internal/store . ./app ./sup ./pauseuntil ./actors/acceptor ./actors/cluster ./actors/learner ./actors/monitor ./actors/proposer ./dist/epmd ./discover \
 	./cmd/node/... ./internal/disk ./internal/page ./internal/web
 race: ## the quick tests under the race detector
-	PAXOSKV_QUICK=1 $(call run,-race -vet=off -ldflags=-w -p 4 -timeout 20m,$(SHARING))
-	$(GO) test -race -timeout 20m ./tests/sim -run 'TestSeeds$$' -sim.seeds=100
+	PAXOSKV_QUICK=1 $(GO) test -count=1 -race -vet=off -ldflags=-w -p 4 -timeout 20m $(SHARING)
+	$(GO) test -count=1 -race -timeout 20m ./tests/sim -run 'TestSeeds$$' -sim.seeds=100
 
-lint: ## gofmt, go vet, staticcheck
-	@test -z "$$(gofmt -l *.go */)" || { echo 'not gofmt-ed:'; gofmt -l *.go */; exit 1; }
-	$(GO) vet ./...
-	$(GO) run $(STATICCHECK) ./...
+lint: ## gofmt, go vet and staticcheck, on the code and the tests of all modules
+	./.ci/lint
 
-# What Need asks for is required here, or else nothing of it would run.
-released: ## whether all that used the last release works with this tree; needs the history of the repository, and Elixir
-	./.ci/api
-	PAXOSKV_REQUIRE=history,erlang,elixir $(GO) test -count 1 -timeout 20m ./tests -run 'Release|Upgrade'
+dialyzer: ## dialyzer on the Erlang and Elixir clients; installs what is missing
+	./.ci/dialyzer
+
+nested: ## the tests of the adapters and of bench/peers, which are modules of their own
+	set -e; for module in */*/go.mod; do (cd $${module%/go.mod}; $(GO) test -count=1 ./...); done
+
+released: api ## whether all that used a release works with this tree; needs the history of the repository, and Elixir
+	PAXOSKV_REQUIRE=history,erlang,elixir $(GO) test -count=1 -timeout 20m ./tests -run 'Release|Upgrade'
 
 api: ## the first part of that: whether programs still compile
 	./.ci/api
@@ -59,19 +56,19 @@ vuln: ## known vulnerabilities; needs the vulnerability database
 	$(GO) run $(GOVULNCHECK) ./...
 
 sim: ## the simulator, over SEEDS seeds
-	$(GO) test -count 1 -timeout 0 -v ./tests/sim -run 'TestSeeds$$' -sim.seeds=$(SEEDS)
+	$(GO) test -count=1 -timeout 0 -v ./tests/sim -run 'TestSeeds$$' -sim.seeds=$(SEEDS)
 
 chaos: ## real nodes under faults for CHAOSTIME; needs root, CHAOSFLAGS=-help says more
-	PAXOSKV_REQUIRE=netns,$$PAXOSKV_REQUIRE $(GO) test -count 1 -timeout 0 -v ./tests/chaos -run 'TestRun$$' -args -time $(CHAOSTIME) -seed $$(date +%s) $(CHAOSFLAGS)
+	PAXOSKV_REQUIRE=netns,$$PAXOSKV_REQUIRE $(GO) test -count=1 -timeout 0 -v ./tests/chaos -run 'TestRun$$' -args -time $(CHAOSTIME) -seed $$(date +%s) $(CHAOSFLAGS)
 
 chaosfaults: ## faults planted in real nodes, each of which a chaos run has to find; needs root
-	PAXOSKV_REQUIRE=netns $(GO) test ./tests/chaos -run TestPlantedFaults -planted.seeds 5 -timeout 60m -v
+	PAXOSKV_REQUIRE=netns $(GO) test -count=1 ./tests/chaos -run TestPlantedFaults -planted.seeds 5 -timeout 60m -v
 
 chaosstarts: ## 1,000 starts of three real nodes: each has to be one cluster within 10 s
-	$(GO) test ./tests/chaos -run TestStarts -starts.count 1000 -timeout 0 -v
+	$(GO) test -count=1 ./tests/chaos -run TestStarts -starts.count 1000 -timeout 0 -v
 
 explore: ## the exhaustive search of the core, in larger bounds than CI's
-	$(GO) test -count 1 -timeout 0 -v ./tests/explore -run TestSearch -explore.ballots=6
+	$(GO) test -count=1 -timeout 0 -v ./tests/explore -run TestSearch -explore.ballots=6
 
 fuzz: ## every fuzz target for FUZZTIME
 	./.ci/fuzz $(FUZZTIME)
@@ -93,7 +90,7 @@ idle: ## what connected nodes cost each other that have nothing to do, up to 300
 	$(GO) test -run '^$$' -bench 'Idle|News' -benchtime 1x ./bench
 
 memory: ## what three nodes hold after each of 20 equal stretches of work
-	$(GO) test -count 1 -timeout 0 -v ./tests -run 'TestMemory$$' -memory.stretches 20 -memory.rounds 50
+	$(GO) test -count=1 -timeout 0 -v ./tests -run 'TestMemory$$' -memory.stretches 20 -memory.rounds 50
 
 ci: ## what CI runs
 	./.ci/run

@@ -164,12 +164,12 @@ func TestErlangNamesOfGoProcesses(t *testing.T) {
 	eventually(t, b, "[K || {ok, Keys} <- [paxos_kv:keys()], K <- Keys, element(1, K) =:= paxos_kv_registration]", "[]")
 }
 
-// A store of the last release cannot give up a key. There the name of such a process ends with the
-// node that registered it, as it did.
-func TestErlangNamesInAStoreOfTheLastRelease(t *testing.T) {
+// A store of 9fe3901 cannot release a key. There the name of such a process is erased with the
+// node that registered it.
+func TestErlangNamesInStoreWithoutRelease(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	program := lastRelease(t).program
+	program := releaseAt(t, firstRelease).program
 	c := cluster.New(t, cluster.Setup{Mapper: true, Size: 1})
 	s := c.StartProgram(program, 1)
 	s.Expect("cluster", clusterLine(1, 1))

@@ -20,33 +20,50 @@ import (
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
-// released is the last release, which .ci/released names: its source, and cmd/node of it.
+// released is a released commit: its source, and its cmd/node.
 type released struct{ source, program string }
 
-var (
-	builtRelease sync.Once
-	release      released
-	notReleased  error
-)
+// firstRelease is for tests of features that this release lacks.
+const firstRelease = "9fe3901eb0955e1c4bf475ce4e4d75f029280cab"
 
-func lastRelease(t *testing.T) released {
+// builtReleases maps a commit to the function that builds it once.
+var builtReleases sync.Map
+
+// releaseAt builds a released commit, which is given by its full hash.
+func releaseAt(t *testing.T, commit string) released {
 	t.Helper()
 	parts.Need(t, parts.History)
-	dir := filepath.Dir(cluster.Program(t)) // is removed at the end
-	builtRelease.Do(func() { release, notReleased = buildRelease(filepath.Join(dir, "released")) })
-	require.NoError(t, notReleased)
-	return release
+	dir := filepath.Join(filepath.Dir(cluster.Program(t)), commit) // is removed at the end
+	build, _ := builtReleases.LoadOrStore(commit, sync.OnceValues(func() (released, error) { return buildRelease(dir, commit) }))
+	r, err := build.(func() (released, error))()
+	require.NoError(t, err)
+	return r
 }
 
-func buildRelease(dir string) (r released, err error) {
-	commit, err := os.ReadFile("../.ci/released")
-	if err != nil {
-		return r, err
+// lastRelease builds the commit that .ci/released names.
+func lastRelease(t *testing.T) released {
+	t.Helper()
+	return releaseAt(t, strings.TrimSpace(read(t, ".ci/released")))
+}
+
+// eachRelease runs a parallel subtest for each commit in .ci/released and .ci/released-earlier.
+func eachRelease(t *testing.T, test func(t *testing.T, r released)) {
+	t.Helper()
+	parts.Need(t, parts.History)
+	t.Parallel()
+	for _, commit := range strings.Fields(read(t, ".ci/released") + "\n" + read(t, ".ci/released-earlier")) {
+		t.Run(commit[:7], func(t *testing.T) {
+			t.Parallel()
+			test(t, releaseAt(t, commit))
+		})
 	}
-	r = released{dir, filepath.Join(dir, "node-released")}
+}
+
+func buildRelease(dir, commit string) (released, error) {
+	r := released{dir, filepath.Join(dir, "node-released")}
 	for _, c := range [][]string{
 		{"mkdir", dir},
-		{"git", "archive", "-o", dir + ".tar", strings.TrimSpace(string(commit))}, // if it fails: git fetch --unshallow
+		{"git", "archive", "-o", dir + ".tar", commit}, // if it fails: git fetch --unshallow
 		{"tar", "-xf", dir + ".tar", "-C", dir},
 		{"go", "build", "-C", dir, "-ldflags=-w", "-o", r.program, "./cmd/node"},
 	} {
@@ -73,10 +90,15 @@ func read(t *testing.T, path string) string {
 
 // Scripts go on: every command and flag that was released is still taken. A hidden one is enough.
 func TestReleasedFlags(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r released) {
+		require.Empty(t, untaken(t, r.program, cluster.Program(t)))
+	})
+}
+
+// The comparison of flags detects a flag that a program lacks.
+func TestReleasedFlagsDetectsMissingFlag(t *testing.T) {
 	t.Parallel()
-	r := lastRelease(t)
-	require.Empty(t, untaken(t, r.program, cluster.Program(t)))
-	require.Contains(t, untaken(t, cluster.Program(t), r.program), " --former-cookie")
+	require.Contains(t, untaken(t, cluster.Program(t), releaseAt(t, firstRelease).program), " --former-cookie")
 }
 
 var (
@@ -112,16 +134,17 @@ func untaken(t *testing.T, program, by string) (lacks []string) {
 	return lacks
 }
 
-// Programs that ask a node by HTTP go on: what the description of the last release has is in
+// Programs that ask a node by HTTP go on: what the description of a release has is in
 // today's, which is tested against the server.
 func TestReleasedHTTP(t *testing.T) {
-	t.Parallel()
 	const description = "internal/web/openapi.json"
-	var old, now any
-	require.NoError(t, json.Unmarshal([]byte(lastRelease(t).read(t, description)), &old))
-	require.NoError(t, json.Unmarshal([]byte(read(t, description)), &now))
-	require.Empty(t, missing(old, now, ""))
-	require.NotEmpty(t, missing(now, map[string]any{}, ""))
+	eachRelease(t, func(t *testing.T, r released) {
+		var old, now any
+		require.NoError(t, json.Unmarshal([]byte(r.read(t, description)), &old))
+		require.NoError(t, json.Unmarshal([]byte(read(t, description)), &now))
+		require.Empty(t, missing(old, now, ""))
+		require.NotEmpty(t, missing(now, map[string]any{}, ""))
+	})
 }
 
 // missing lists what one description has and another lacks.
@@ -151,28 +174,29 @@ func missing(old, now any, at string) (lacks []string) {
 	return lacks
 }
 
-// Erlang and Elixir nodes go on: the clients of the last release pass their own tests with nodes of
+// Erlang and Elixir nodes go on: the clients of each release pass their own tests with nodes of
 // today. The Elixir one uses the Erlang one.
 func TestReleasedClients(t *testing.T) {
 	beam.Need(t, beam.Elixir)
-	t.Parallel()
-	r := lastRelease(t)
-	_, nodes, network := mapped(t)
-	o := beam.All()[0]
-	dir := o.Dir(t, r.source+"/clients/erlang", r.source+"/clients/elixir")
-	said := mix(t, o, dir, network, []string{"PAXOSKV_COOKIE=" + network.Cookie, "PAXOSKV_NODES=" + nodeNames(nodes[1:])}, "test")
-	require.Contains(t, said, "0 failures\n")
-	require.NotContains(t, said, "left out")
+	eachRelease(t, func(t *testing.T, r released) {
+		_, nodes, network := mapped(t)
+		o := beam.All()[0]
+		dir := o.Dir(t, r.source+"/clients/erlang", r.source+"/clients/elixir")
+		said := mix(t, o, dir, network, []string{"PAXOSKV_COOKIE=" + network.Cookie, "PAXOSKV_NODES=" + nodeNames(nodes[1:])}, "test")
+		require.Contains(t, said, "0 failures\n")
+		require.NotContains(t, said, "left out")
+	})
 }
 
 // Dashboards and alerts go on: each metric has its name and labels. The page that lists them is
 // tested against the server.
 func TestReleasedMetrics(t *testing.T) {
-	t.Parallel()
 	metrics := func(page string) []string {
 		return regexp.MustCompile("`paxoskv_[a-z_]+(?:{[a-z,]+})?`").FindAllString(page, -1)
 	}
-	old := metrics(lastRelease(t).read(t, "docs/monitoring.md"))
-	require.Greater(t, len(old), 20)
-	require.Subset(t, metrics(read(t, "docs/monitoring.md")), old)
+	eachRelease(t, func(t *testing.T, r released) {
+		old := metrics(r.read(t, "docs/monitoring.md"))
+		require.Greater(t, len(old), 20)
+		require.Subset(t, metrics(read(t, "docs/monitoring.md")), old)
+	})
 }

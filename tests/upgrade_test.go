@@ -3,6 +3,7 @@ package tests
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,37 +13,48 @@ import (
 	"github.com/paxoskv/paxoskv/tests/cluster"
 )
 
-// TestUpgrade replaces nodes of the last release by those of today, one after the other while puts
-// go on. On the way one goes back, with an empty disk. Commands of both are asked at each step.
-func TestUpgrade(t *testing.T) {
-	t.Parallel()
-	released := lastRelease(t).program
-	today := cluster.Program(t)
+// TestUpgrade replaces the nodes of each release by current ones, one at a time while puts continue,
+// and downgrades one of them on the way. The commands of both versions run at each step.
+func TestUpgrade(t *testing.T) { eachRelease(t, upgradeFrom) }
+
+func upgradeFrom(t *testing.T, r released) {
+	old, today := r.program, cluster.Program(t)
+	formatChanged := diskFormat(t, r) != diskFormat(t, released{source: ".."})
 	for name, disk := range map[string]string{"in memory": "", "with disks": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u := startUpgrade(t, released, cluster.Setup{Disk: disk})
+			u := startUpgrade(t, old, cluster.Setup{Disk: disk})
+			u.wipeOnDowngrade = disk != "" && formatChanged
 			for _, to := range []struct {
 				number  int
 				program string
-			}{{2, today}, {1, today}, {1, released}, {3, today}} {
-				u.replace(to.number, to.program, released, today)
+			}{{2, today}, {1, today}, {1, old}, {3, today}} {
+				u.replace(to.number, to.program, old, today)
 			}
 			u.end()
 		})
 	}
 }
 
+// diskFormat returns the number of the disk format that a version writes.
+func diskFormat(t *testing.T, r released) string {
+	t.Helper()
+	format := regexp.MustCompile(`(?m)^\tformat += (\d+)$`).FindStringSubmatch(r.read(t, "internal/disk/disk.go"))
+	require.NotNil(t, format, "the constant format in %s", r.source)
+	return format[1]
+}
+
 // upgrading is a cluster of three nodes that get other programs.
 type upgrading struct {
 	*putting[*cluster.Shell]
 	c     *cluster.Cluster
-	disks bool
 	steps int
+	// wipeOnDowngrade is set if the old version cannot read the current disk format.
+	wipeOnDowngrade bool
 }
 
 func startUpgrade(t *testing.T, program string, o cluster.Setup) *upgrading {
-	u := &upgrading{c: cluster.New(t, o), disks: o.Disk != ""}
+	u := &upgrading{c: cluster.New(t, o)}
 	var nodes []*cluster.Shell
 	for number := 1; number <= 3; number++ {
 		nodes = append(nodes, u.c.StartProgram(program, number))
@@ -67,7 +79,7 @@ func (u *upgrading) replace(number int, program string, all ...string) {
 		"put "+key("ended")+" v pid "+valueOf(u.t, old, "spawn"), "{ok,v}",
 		"put "+key("left")+" v node "+old.Name, "{ok,v}")
 	u.putting.replace(number, func() *cluster.Shell {
-		if u.disks && program != all[len(all)-1] { // that release does not read the format of today
+		if u.wipeOnDowngrade && program != all[len(all)-1] {
 			require.NoError(u.t, os.RemoveAll(u.c.Disk(number)))
 		}
 		s := u.c.StartProgram(program, number)

@@ -11,7 +11,7 @@ import (
 
 const (
 	// requireEnv lists the parts that have to run. The test fails if something that they
-	// need is missing.
+	// need is missing. The word "all" stands for every part.
 	requireEnv = "PAXOSKV_REQUIRE"
 	// quickEnv is set by "make test". Without it, go test runs all tests of a package.
 	quickEnv = "PAXOSKV_QUICK"
@@ -41,7 +41,8 @@ var needs = map[Part]string{
 
 // Asked says whether a part has to run.
 func Asked(p Part) bool {
-	return slices.Contains(strings.Split(os.Getenv(requireEnv), ","), string(p))
+	asked := strings.Split(os.Getenv(requireEnv), ",")
+	return slices.Contains(asked, string(p)) || slices.Contains(asked, "all")
 }
 
 // Environ is the environment for the product: without the variables of the tests, which it would

@@ -18,6 +18,7 @@ func runs(t *testing.T, leave func(testing.TB)) (ran bool) {
 func TestNeed(t *testing.T) {
 	for asked, want := range map[string]bool{
 		"": false, "elixir": false, "erlang": false, "notelixir,erlang": false, "erlang,elixir": true, "netns,elixir,erlang": true,
+		"all": true, "netns,all": true,
 	} {
 		t.Setenv(requireEnv, asked)
 		require.Equal(t, want, runs(t, func(t testing.TB) { Need(t, Elixir, Erlang) }), asked)
