@@ -24,6 +24,9 @@ type ClusterInfo struct {
 	Seats []string
 	// Quorum says whether enough members are connected to decide anything.
 	Quorum bool
+	// DiskStalled reports that a write to this node's data directory has been in flight for 2 s. Until it
+	// completes the node cannot vote, and serves requests through the other members.
+	DiskStalled bool
 }
 
 // Cluster returns what this node knows about the cluster. The result is empty if the
@@ -42,6 +45,7 @@ func infoOf(on *store.Store) (i ClusterInfo) {
 			Seats: paxos.Names(m.Config().Members()), Quorum: m.Quorum()}
 	})
 	slices.Sort(i.Nodes)
+	i.DiskStalled = on.DiskStalled()
 	return i
 }
 

@@ -54,6 +54,14 @@ groups:
           summary: "two running nodes have one name, as {{ $labels.instance }} sees it"
           description: "The others let in only one of them. ./node doctor says where they are, and which of them to keep."
 
+      - alert: PaxosKVDiskStalled
+        expr: paxoskv_disk_stalled == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "the disk of {{ $labels.instance }} does not respond, so the node cannot vote"
+          description: "The other members still count it as connected. Restart none of them. Check the device and the kernel log: storage.md, When the disk hangs."
+
       - alert: PaxosKVCertificateEnded
         expr: paxoskv_certificate_expiry_timestamp_seconds <= time()
         for: 1m
@@ -95,7 +103,7 @@ groups:
           description: "Start one more node: a free seat is taken by whoever comes."
 
       - alert: PaxosKVNotVoting
-        expr: paxoskv_has_seat == 1 and paxoskv_is_voting == 0
+        expr: paxoskv_has_seat == 1 and paxoskv_is_voting == 0 unless paxoskv_disk_stalled == 1
         for: 10m
         labels: {severity: warning}
         annotations:

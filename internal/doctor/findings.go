@@ -65,7 +65,7 @@ func Judge(f Facts) []Finding {
 	j := &judge{Facts: f}
 	j.sort()
 	for _, rule := range []func(*judge){
-		judgeClusters, judgeQuorum, judgeFresh, judgeLosses, judgeTwins, judgeFailed, judgeNodes, judgeLinks, judgeSeats,
+		judgeClusters, judgeQuorum, judgeFresh, judgeLosses, judgeTwins, judgeFailed, judgeDisks, judgeNodes, judgeLinks, judgeSeats,
 		judgeEpochs, judgeCertificates, judgeClocks, judgeFills, judgeMappers, judgeSettings, judgeErlang,
 	} {
 		rule(j)

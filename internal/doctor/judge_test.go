@@ -34,6 +34,10 @@ var cases = map[string]struct {
 		[]string{"warning: node3@h does not run | holds a seat | Start it again under the same name, on the same host, or start another node, which takes its seat | tolerates the loss of no further member"}},
 	"one down of five": {5, 5, func(f *doctor.Facts) { gone(f, 5, doctor.Refused) },
 		[]string{"warning: node5@h does not run: nobody listens at h:4000 | tolerates the loss of 1 member more"}},
+	"a disk hangs": {3, 3, func(f *doctor.Facts) { stall(f, 2) },
+		[]string{"warning: the disk of node2@h has not responded for 7s | through the other members | Restart no other member"}},
+	"two disks hang": {3, 3, func(f *doctor.Facts) { stall(f, 2); stall(f, 3) },
+		[]string{"critical: the disk of node2@h | nothing is decided", "critical: the disk of node3@h | nothing is decided"}},
 	"one hangs": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent) }, []string{"warning: node2@h hangs | kill -CONT"}},
 	"one hangs, for a command that did not see where": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent); node(f, 2).Address = "" },
 		[]string{"warning: node2@h hangs: nothing came from it in time | kill -CONT"}},
@@ -307,6 +311,11 @@ func TestLasting(t *testing.T) {
 	}
 	node(f, 2).Report.Voting = false
 	require.True(t, slices.ContainsFunc(doctor.Judge(*f), func(x doctor.Finding) bool { return !x.Lasting }))
+}
+
+func stall(f *doctor.Facts, number int) {
+	r := node(f, number).Report
+	r.Disk, r.DiskStalled, r.DiskWait = true, true, 7100
 }
 
 // filledIn is what a finding puts into its words, as the manual writes it.

@@ -85,6 +85,8 @@ func State(r *status.Report) string {
 	switch {
 	case r.Failed != "":
 		return "failed"
+	case r.DiskStalled:
+		return "stalled"
 	case r.Cluster == "":
 		return "alone"
 	case !seated:

@@ -101,6 +101,8 @@ func (j *judge) seatState(c *cluster, s status.Seat) (state string, there, votin
 		return "belongs to cluster " + n.Report.Cluster, false, false
 	case n.Report.Incarnation != s.Incarnation:
 		return "was restarted without its memory", true, false
+	case n.Report.DiskStalled:
+		return "waits for its disk", true, false
 	case !n.Report.Voting:
 		return "has not merged the state of the others yet", true, false
 	}

@@ -7,9 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/paxoskv/paxoskv/term"
 )
+
+// DiskStallTimeout is how long an operation on a disk may take before the node reports it as stalled.
+const DiskStallTimeout = 2 * time.Second
 
 // Report is one node's view at one moment. As a term it is a map; see Parse.
 type Report struct {
@@ -28,6 +32,10 @@ type Report struct {
 	// ended; "" if it has not.
 	Disk   bool   `etf:"disk" json:"disk"`
 	Failed string `etf:"failed" json:"failed"`
+	// DiskWait is how many milliseconds the node has waited for its disk; 0 if an operation completed recently.
+	// DiskStalled reports that the wait has reached DiskStallTimeout. The node cannot vote until it is over.
+	DiskWait    int64 `etf:"disk_wait" json:"disk_wait"`
+	DiskStalled bool  `etf:"disk_stalled" json:"disk_stalled"`
 	// Port is where peers reach it; 0 if that is not known. Mapper is the port of the
 	// port mapper (EPMD) with which it is registered; 0 if there is none.
 	Port   int `etf:"port" json:"port"`

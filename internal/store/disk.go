@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -45,6 +46,8 @@ type storage struct {
 
 func (s *storage) Close() error { return s.close() }
 
+func (s *storage) Probe() error { return probe(s.Store) }
+
 // committer writes to the disk. Outputs of the replica are carried out only after the
 // writes that they depend on are durable. Writes that gather during another write are
 // written together, for all keys.
@@ -53,8 +56,11 @@ type committer struct {
 	disk  disk.Store
 	// wake says that there is something to write. stop is closed when the node has ended.
 	wake, stop chan struct{}
-	// ended is closed when the disk is closed.
-	ended chan struct{}
+	// probes requests a test of the disk.
+	probes chan struct{}
+	// closed is closed when the disk is. ended is closed then too, or when the disk hangs after the node has stopped.
+	closed, ended chan struct{}
+	health        diskHealth
 }
 
 // begin makes the replica of a node, from the disk if there is one. If the disk cannot be
@@ -91,7 +97,9 @@ func (s *Store) build(o Options, creation uint32, out *paxos.Output) error {
 	s.opts = o
 	s.begun.Store(monotonic())
 	if o.Storage != nil {
-		s.disk = &committer{store: s, disk: o.Storage, wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{})}
+		s.disk = &committer{store: s, disk: o.Storage, wake: make(chan struct{}, 1), stop: make(chan struct{}),
+			probes: make(chan struct{}, 1), closed: make(chan struct{}), ended: make(chan struct{})}
+		context.AfterFunc(s.over, s.disk.awaitClose)
 		go s.disk.write() // it closes the disk at the end, whatever becomes of the node
 		return s.restore(o, creation, out)
 	}
@@ -128,12 +136,14 @@ func (s *Store) restore(o Options, creation uint32, out *paxos.Output) error {
 
 // write writes what has gathered, until the node ends or a write fails.
 func (d *committer) write() {
-	defer close(d.ended)
+	defer close(d.closed)
 	for {
 		select {
 		case <-d.stop:
-			d.store.closeDisk(d.disk)
+			_ = d.timed(func() error { d.store.closeDisk(d.disk); return nil })
 			return
+		case <-d.probes:
+			d.probe()
 		case <-d.wake:
 		}
 		for d.commit() {
@@ -159,7 +169,7 @@ func (d *committer) commit() bool {
 		return false
 	}
 	began := latency.Now()
-	if err := d.disk.Append(ws); err != nil {
+	if err := d.timed(func() error { return d.disk.Append(ws) }); err != nil {
 		d.store.Fail(fmt.Errorf("writing to the disk has failed: %w", err))
 		return false
 	}

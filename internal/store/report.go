@@ -101,6 +101,7 @@ func (s *Store) reportMember(replica *machine.Replica, r *status.Report) {
 	}
 	r.Disk = s.disk != nil
 	if r.Disk {
+		s.disk.report(r)
 		r.Fills = append(r.Fills, status.Fill{Name: "queue to the disk", Used: int64(s.core.Backlog()), Most: machine.MaxBacklog})
 	}
 	t, l := s.opts.Timing, s.limits.Load()

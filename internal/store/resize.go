@@ -70,6 +70,10 @@ func (s *Store) Resize(ctx context.Context, size int, end func(error)) {
 		end(s.Unfinished(context.Cause(ctx), true))
 		return
 	}
+	if s.DiskStalled() { // the messages of a resize wait for the disk
+		end(fmt.Errorf("%w: the disk of %s does not respond; send the request to another node", ErrNoQuorum, s.name))
+		return
+	}
 	r, c := &s.resizes, &resizing{size: size, end: end}
 	var others []*resizing
 	s.await(func(n *machine.Node, out *paxos.Output) {

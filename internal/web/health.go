@@ -36,7 +36,7 @@ func live(r status.Report) []check {
 // ready returns the conditions for sending requests to this node. They do not show that the
 // cluster tolerates the restart of a member.
 func ready(r status.Report) []check {
-	return append(live(r), buckets(r), quorum(r), seat(r), merged(r))
+	return append(live(r), buckets(r), disk(r), quorum(r), seat(r), merged(r))
 }
 
 func buckets(r status.Report) check {
@@ -44,6 +44,16 @@ func buckets(r status.Report) check {
 		return check{"buckets", false, strings.Join(r.Down, ", ") + " ended and did not start again: the log says why, and ./node doctor whether this node may be restarted"}
 	}
 	return check{"buckets", len(r.Buckets) > 0, fmt.Sprintf("%d started", len(r.Buckets))}
+}
+
+func disk(r status.Report) check {
+	switch {
+	case r.DiskStalled:
+		return check{"disk", false, fmt.Sprintf("no response for %d s, so this node cannot vote: check the device, and restart no other member", r.DiskWait/1000)}
+	case r.Disk:
+		return check{"disk", true, "it responds"}
+	}
+	return check{"disk", true, "this node has no data directory"}
 }
 
 func quorum(r status.Report) check {
@@ -75,6 +85,15 @@ func merged(r status.Report) check {
 		return check{"merged", false, fmt.Sprintf("%d of %d parts of the others' records merged; then this node votes", r.Merged, r.ToMerge)}
 	}
 	return check{"merged", true, "nothing is left to merge"}
+}
+
+// readiness is health for ready. It waits for the result of a disk probe, which liveness does not depend on.
+func readiness(s *store.Store) http.Handler {
+	h := health(s, ready)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.CheckDisk(r.Context())
+		h.ServeHTTP(w, r)
+	})
 }
 
 // health answers 200 if all conditions hold, and otherwise 503 with the names of those that

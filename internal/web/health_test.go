@@ -17,6 +17,7 @@ func TestReady(t *testing.T) {
 		"quorum: 2 of 3 members connected, and it takes 2 that vote (c@h: refused)": func(r *status.Report) {
 			r.Quorum, r.Peers[1] = false, status.Peer{Node: "c@h", Trouble: "refused"}
 		},
+		"disk: no response for 3 s":     func(r *status.Report) { r.DiskStalled, r.DiskWait = true, 3100 },
 		"seat: this node was restarted": func(r *status.Report) { r.Incarnation = 9 },
 		"seat: a seat is free":          func(r *status.Report) { r.Seats = r.Seats[1:] },
 		"merged: 3 of 8":                func(r *status.Report) { r.Voting, r.Merged, r.ToMerge = false, 3, 8 },

@@ -119,7 +119,7 @@ func (o output) histogram(name, help string, h *latency.Histogram) {
 func (o output) report(r *status.Report) {
 	o.gauge("has_quorum", "Whether this node sees a quorum: 1 or 0. Without one nothing is decided.", yes(r.Quorum))
 	o.gauge("has_seat", "Whether this node is a member: 1 or 0. A node without a seat serves requests through the members.", yes(r.Member()))
-	o.gauge("is_voting", "Whether the vote of this node counts: 1 or 0. A member votes once it has merged the state of the others.", yes(r.Voting))
+	o.gauge("is_voting", "Whether the vote of this node counts: 1 or 0. A member votes once it has merged the state of the others, while its disk responds.", yes(r.Voting && !r.DiskStalled))
 	o.gauge("merge_remaining_slots", "Slots of the state that this node still has to merge before it votes.", float64(r.ToMerge-r.Merged))
 	o.gauge("cluster_size", "How many members the cluster is to have.", float64(r.Size))
 	o.gauge("seats_taken", "How many seats of the cluster are taken, by nodes that are connected or not.", float64(len(r.Seats)))
@@ -131,6 +131,7 @@ func (o output) report(r *status.Report) {
 	o.gauge("twin_names", "How many names two running nodes have, as this node sees it.", float64(len(r.Twins)))
 	o.gauge("foreign_clusters", "How many other clusters this node has met. They formed apart, and never merge.", float64(len(r.Foreign)))
 	o.gauge("buckets_down", "How many buckets were started on this node and do not run.", float64(len(r.Down)))
+	o.gauge("disk_stalled", "Whether the disk of this node has not responded for 2 s: 1 or 0. The node cannot vote until it does.", yes(r.DiskStalled))
 	o.gauge("keys", "Keys that this node holds a value of, as a member.", float64(r.Count("records")-r.Count("tombstones")))
 	o.gauge("tombstones", "Marks of erased keys that this node still holds, as a member.", float64(r.Count("tombstones")))
 	o.gauge("ties", "Processes, nodes, keys and deadlines that keys on this node live as long as.", float64(r.Count("ties")))

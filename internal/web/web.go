@@ -23,7 +23,7 @@ func Handler(s *store.Store, profiles bool) http.Handler {
 	m := http.NewServeMux()
 	m.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
 	m.Handle("GET /livez", health(s, live))
-	m.Handle("GET /readyz", health(s, ready))
+	m.Handle("GET /readyz", readiness(s))
 	m.Handle("GET /", page.Handler(s))
 	serveAPI(m, s)
 	if profiles {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -15,9 +16,27 @@ import (
 // the node counts as one without a store.
 const storeGrace = time.Second
 
-// ask asks a connected node for its status. It also asks Erlang's server for remote calls
-// for the release; nodes of the store refuse that.
+// diskPoll is the delay between requests to a node that is probing its disk.
+const diskPoll = 20 * time.Millisecond
+
+// ask requests the status of a connected node, and again until its disk is known to work or to be stalled.
 func (l *looking) ask(ctx context.Context, n *doctor.Node) {
+	l.askOnce(ctx, n)
+	deadline := time.Now().Add(2 * status.DiskStallTimeout)
+	for n.Report != nil && n.Report.DiskWait > 0 && !n.Report.DiskStalled && time.Now().Before(deadline) {
+		select {
+		case <-time.After(diskPoll):
+		case <-ctx.Done():
+			return
+		}
+		n.Report = nil
+		l.askOnce(ctx, n)
+	}
+}
+
+// askOnce asks a connected node for its status. It also asks Erlang's server for remote calls
+// for the release; nodes of the store refuse that.
+func (l *looking) askOnce(ctx context.Context, n *doctor.Node) {
 	ctx, cancel := context.WithTimeout(ctx, l.o.Patience)
 	defer cancel()
 	store := l.call(ctx, n.Name, store.ClusterName, etf.Atom("report"))

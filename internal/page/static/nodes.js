@@ -5,7 +5,7 @@ import {number, duration, ago, since, brief, spelled} from './words.js';
 
 const words = {
   votes: 'votes', merging: 'catching up', restarted: 'restarted', failed: 'store ended', away: 'no answer',
-  spare: 'spare', alone: 'no cluster yet', comes: 'connecting',
+  stalled: 'disk stalled', spare: 'spare', alone: 'no cluster yet', comes: 'connecting',
 };
 
 // Beyond so many nodes those without a seat are dots, and the table is folded.
@@ -176,5 +176,5 @@ function row(n) {
   if (n.state === 'comes') return [n.name, 'connecting'];
   const others = state.nodes.length - 1;
   return [n.name, `${others - n.lacks.length} of ${others}`, number(n.tied),
-    !n.disk ? 'in memory' : n.sync ? duration(n.sync) : 'idle', ago(since(n.since))];
+    !n.disk ? 'in memory' : n.state === 'stalled' ? 'stalled' : n.sync ? duration(n.sync) : 'idle', ago(since(n.since))];
 }

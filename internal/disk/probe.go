@@ -1,0 +1,31 @@
+package disk
+
+// Prober is a Store that can test its disk.
+type Prober interface {
+	// Probe writes and syncs without changing what is stored, and waits for a running checkpoint. It blocks and fails
+	// where Append would.
+	Probe() error
+}
+
+// Probe implements Prober. It rewrites the first sector of the current journal: a sync without a write may not reach
+// the device.
+func (s *disk) Probe() error {
+	if err := s.usable(); err != nil {
+		return err
+	}
+	return s.fail(s.probe())
+}
+
+func (s *disk) probe() error {
+	if err := s.await(); err != nil || s.sectors == 0 {
+		return err
+	}
+	file, sector := s.journals[s.current].file, make([]byte, sectorSize)
+	if _, err := file.ReadAt(sector, 0); err != nil {
+		return err
+	}
+	if _, err := file.WriteAt(sector, 0); err != nil {
+		return err
+	}
+	return syncData(file)
+}
