@@ -89,6 +89,8 @@ func (s *Store) follow(ctx context.Context, wanted func(key string) bool, subscr
 			}
 			select {
 			case events <- event(c):
+			case <-b.Store().Ended():
+				return
 			case <-ctx.Done():
 				return
 			}

@@ -31,11 +31,11 @@ func (w *Wire) register(ctx context.Context, name string, corePort uint16) error
 	if err := w.listen(ctx); err != nil {
 		return err
 	}
+	context.AfterFunc(ctx, w.stop) // first, so that it also interrupts the registration
 	if err := w.registerName(); err != nil {
 		w.listener.Close()
 		return err
 	}
-	context.AfterFunc(ctx, w.stop)
 	context.AfterFunc(w.ctx, w.closeAll)
 	w.work.Add(1 + len(w.listener))
 	for _, l := range w.listener {
@@ -276,6 +276,9 @@ func (w *Wire) accept(l net.Listener) {
 	for {
 		conn, err := l.Accept()
 		if w.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
+			if err == nil {
+				closeNow(conn)
+			}
 			return
 		}
 		if err != nil { // most likely out of file descriptors

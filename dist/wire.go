@@ -111,6 +111,10 @@ func (w *Wire) Attach(n node.Node) error {
 		return fmt.Errorf("%w: a wire serves one start of one node", ErrStopped)
 	}
 	w.node = n
+	go func() {
+		n.Wait()
+		n.Stop() // if only its context has ended, ergo leaves its listener open
+	}()
 	if err := w.spawnSystem(n); err != nil {
 		return err
 	}
@@ -158,14 +162,20 @@ func Start(ctx context.Context, name string, options node.Options, o Options) (*
 	applications := options.Applications
 	options.Applications = nil
 	w.Plug(&options)
+	ctx, release := context.WithCancel(ctx) // ergo derives a context from it and never cancels that
 	n, err := w.startCore(ctx, name, options)
 	if err != nil {
+		release()
 		w.Stop()
 		if w.unregistered != nil { // core kept only the text of the error
 			err = w.unregistered
 		}
 		return nil, nil, err
 	}
+	go func() {
+		n.Wait()
+		release()
+	}()
 	if err = w.Attach(n); err == nil {
 		err = w.startAll(n, applications)
 	}

@@ -2,14 +2,17 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/lib"
 
 	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/genserver"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -27,61 +30,66 @@ type Spawner interface {
 	Spawn(name string, o gen.ProcessOptions, b gen.ProcessBehavior, args ...etf.Term) (gen.Process, error)
 }
 
-// Call calls a gen_server, and waits for its reply until ctx ends. ctx must have a
-// deadline.
+// Call calls a gen_server, and waits for its reply until ctx ends.
 func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term) (Answer, error) {
-	deadline, _ := ctx.Deadline()
-	seconds := int(time.Until(deadline).Seconds()) + 1
-	p, err := from.Spawn("", gen.ProcessOptions{}, &caller{})
+	if ctx.Err() != nil {
+		return Answer{}, context.Cause(ctx)
+	}
+	c := &caller{to: to, request: request, replies: make(chan Answer, 1)}
+	p, err := from.Spawn("", gen.ProcessOptions{}, c)
 	if err != nil {
 		return Answer{}, err
 	}
-	kill := func() { ergofix.Kill(p) }
-	defer kill()
-	defer context.AfterFunc(ctx, kill)()
-	reply, err := p.DirectWithTimeout(question{to, request, seconds}, seconds+1)
-	if ctx.Err() != nil && err != nil {
-		return Answer{}, context.Cause(ctx)
-	} else if err != nil {
-		return Answer{}, err
+	defer ergofix.Kill(p)
+	if c.unsent != nil {
+		return Answer{}, c.unsent
 	}
-	return reply.(Answer), nil
+	select {
+	case a := <-c.replies:
+		if raw, ok := a.Term.(term.Raw); ok {
+			if a.Term, err = term.Decode(raw); err != nil {
+				return Answer{}, err
+			}
+		}
+		return a, nil
+	case <-ctx.Done():
+		return Answer{}, context.Cause(ctx)
+	case <-p.Context().Done():
+		return Answer{}, cmp.Or(context.Cause(ctx), lib.ErrProcessTerminated)
+	}
 }
 
-// question is a request for a caller to send.
-type question struct {
+// caller is a process that sends one request and receives the reply as a plain message. It does
+// not use ergo's Call: if a process is killed during that, the callback's goroutine never exits.
+type caller struct {
+	genserver.Server
 	to      gen.ProcessID
 	request etf.Term
-	seconds int
+	replies chan Answer
+
+	// Init sets these before Spawn returns.
+	ref    etf.Ref
+	asked  time.Time
+	unsent error
 }
 
-// caller is a process that sends one request.
-type caller struct{ gen.Server }
-
-// ProcessLoop lets others end the process while it ends.
-func (c *caller) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
-	defer ergofix.Ending(p)
-	return c.Server.ProcessLoop(p, started)
+// Init sends the request. It does not return the error of that, because ergo never removes a
+// process whose Init fails.
+func (c *caller) Init(p *gen.ServerProcess, _ ...etf.Term) error {
+	c.ref, c.asked = p.MakeRef(), time.Now()
+	c.unsent = p.Send(c.to, etf.Tuple{etf.Atom("$gen_call"), etf.Tuple{p.Self(), c.ref}, c.request})
+	return nil
 }
 
-// HandleDirect sends it.
-func (*caller) HandleDirect(p *gen.ServerProcess, _ etf.Ref, message any) (any, gen.DirectStatus) {
-	q, ok := message.(question)
-	if !ok {
-		return nil, gen.DirectStatusIgnore
-	}
-	a := Answer{Asked: time.Now()}
-	reply, err := p.CallWithTimeout(q.to, q.request, q.seconds)
-	if err != nil {
-		return nil, err
-	}
-	a.Came, a.Term = time.Now(), reply
-	if raw, ok := reply.(term.Raw); ok {
-		if a.Term, err = term.Decode(raw); err != nil {
-			return nil, err
+// HandleInfo passes on the first reply.
+func (c *caller) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
+	if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == etf.Term(c.ref) {
+		select {
+		case c.replies <- Answer{Asked: c.asked, Came: time.Now(), Term: t[1]}:
+		default:
 		}
 	}
-	return a, gen.DirectStatusOK
+	return gen.ServerStatusOK
 }
 
 // HandleCall refuses the request.

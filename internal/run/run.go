@@ -80,12 +80,13 @@ func alone(ctx context.Context, name string, o Options) (_ *store.Store, _ *dist
 	}
 	life, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, func() { end(context.Cause(ctx)) })()
-	wire, _, err := dist.Start(life, name, node.Options{
+	wire, n, err := dist.Start(life, name, node.Options{
 		Applications: []gen.ApplicationBehavior{tree.Application(tree.Cluster(o.Store), buckets...)},
 		System:       node.System{DisableAnonMetrics: true},
 	}, o.Links)
 	s := store.Any(name)
 	if err == nil && s == nil {
+		n.Stop()
 		wire.Stop()
 		err = fmt.Errorf("%w: the node has ended; its log says why", store.ErrClosed)
 	}

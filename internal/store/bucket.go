@@ -149,7 +149,9 @@ func (b *Bucket) errGone() error {
 func (b *Bucket) Close(r Role) {
 	if r == Proposer {
 		b.closed.Store(monotonic())
-		time.AfterFunc(restartMost, b.leave)
+		if !b.store.Over() { // otherwise the calls end with the store, and the timer would keep it in memory
+			time.AfterFunc(restartMost, b.leave)
+		}
 	}
 	b.open[r].Store(false)
 	if r == Proposer {

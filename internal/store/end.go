@@ -58,6 +58,9 @@ func (s *Store) Fail(reason error) {
 // anything. If no other has started within the time after which members replace a
 // disconnected one, the store ends.
 func (s *Store) Detach(p gen.Process) {
+	if s.Over() { // the timer would keep the store in memory
+		return
+	}
 	replace := paxos.DefaultTiming.Replace
 	s.read(func(*machine.Replica) { replace = s.opts.Timing.Replace })
 	time.AfterFunc(time.Duration(replace)*time.Millisecond, func() {
@@ -99,16 +102,12 @@ func (s *Store) closeWith(n Core) {
 	if n, ok := n.(interface{ Wait() }); ok {
 		n.Wait()
 		s.Close()
-		s.forget(lingers)
+		s.forget()
 	}
 }
 
-// lingers is for how long the store of an ended node can still be found: the last of its actors
-// may just be ending.
-const lingers = time.Minute
-
 // forget gives back what a store holds whose node has ended, since the program may start others.
-func (s *Store) forget(after time.Duration) {
+func (s *Store) forget() {
 	s.state.Lock()
 	for _, l := range s.links {
 		l.close()
@@ -119,11 +118,9 @@ func (s *Store) forget(after time.Duration) {
 	for _, b := range s.Buckets() {
 		b.learned.enter(0)
 	}
-	time.AfterFunc(after, func() {
-		registry.Lock()
-		defer registry.Unlock()
-		maps.DeleteFunc(registry.stores, func(_ storeKey, o *Store) bool { return o == s })
-	})
+	registry.Lock()
+	defer registry.Unlock()
+	maps.DeleteFunc(registry.stores, func(_ storeKey, o *Store) bool { return o == s })
 }
 
 // end removes the replica, and returns false if that had already happened.
@@ -154,7 +151,7 @@ func (s *Store) retire(reason error) {
 	if n == nil {
 		return
 	}
-	s.core = nil
+	s.core, s.watches = nil, nil // a program may keep a closed store; it must not keep the records
 	defer func() {
 		if recover() == nil {
 			return

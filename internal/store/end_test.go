@@ -78,7 +78,7 @@ func TestStoreOfAnEndedNode(t *testing.T) {
 	require.NotEmpty(t, b.learned.entries)
 
 	h.Close()
-	h.forget(0)
+	h.forget()
 	require.True(t, l.isClosed(), "so that its goroutine ends")
 	require.Empty(t, h.links)
 	require.Empty(t, b.learned.entries)
@@ -93,7 +93,7 @@ func TestStoreThatNeverBegan(t *testing.T) {
 		h := Of(&faketest.Node{Called: p.On}, p)
 		runtime.AddCleanup(h, func(c chan struct{}) { close(c) }, forgotten)
 		h.Close()
-		h.forget(0)
+		h.forget()
 	}()
 	require.Eventually(t, func() bool {
 		runtime.GC()

@@ -63,7 +63,7 @@ func (s *Store) connections() (fresh []string, changed bool) {
 		if s.wire != nil {
 			now.creation, now.serial = s.wire.Link(n)
 		}
-		if s.wire == nil || now.serial != 0 {
+		if (s.wire == nil || now.serial != 0) && s.node.IsAlive() { // nothing would close a link made after forget
 			lives[n] = now
 		}
 	}

@@ -149,7 +149,8 @@ type storeKey struct {
 	creation uint32
 }
 
-// Of returns the store of p's node, and makes it if there is none yet.
+// Of returns the store of p's node, and makes it if there is none yet. An actor that is still
+// running after the store of its stopped node was removed gets a new, closed store.
 func Of(n Core, p gen.Process) *Store {
 	key := storeKey{p.NodeName(), p.Self().Creation}
 	registry.Lock()
@@ -174,6 +175,10 @@ func Of(n Core, p gen.Process) *Store {
 	s.driver.clock = timetable{never, time.AfterFunc(math.MaxInt64, s.tick)}
 	s.driver.clock.timer.Stop() // until it is set; a timer that runs keeps the store in memory
 	s.limits.Store(&DefaultLimits)
+	if !n.IsAlive() {
+		s.Close()
+		return s
+	}
 	registry.stores[key] = s
 	close(registry.made)
 	registry.made = make(chan struct{})
