@@ -1,8 +1,10 @@
 package store
 
 import (
+	"container/list"
 	"context"
-	"slices"
+	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 // tracer makes a span for each put, and below it one for each question to another member,
@@ -20,8 +23,8 @@ type tracer struct {
 	spans trace.Tracer
 
 	mu sync.Mutex
-	// puts are the running puts, by key, in the order of their start.
-	puts map[paxos.Key][]*traced
+	// puts are the running puts (*traced), by key, in the order of their start.
+	puts map[paxos.Key]*list.List
 }
 
 // traced is a running put.
@@ -34,7 +37,7 @@ type trip struct {
 }
 
 func newTracer(p trace.TracerProvider) *tracer {
-	return &tracer{spans: p.Tracer("github.com/paxoskv/paxoskv"), puts: make(map[paxos.Key][]*traced)}
+	return &tracer{spans: p.Tracer("github.com/paxoskv/paxoskv"), puts: make(map[paxos.Key]*list.List)}
 }
 
 // Span is the span of a running put; nil if nobody wants spans. It does not contain the key
@@ -44,7 +47,7 @@ type Span struct {
 	ctx    context.Context
 	span   trace.Span
 	key    paxos.Key
-	put    *traced
+	put    *list.Element
 }
 
 // Trace begins the span of a put.
@@ -55,9 +58,11 @@ func (b *Bucket) Trace(ctx context.Context, k any) *Span {
 	}
 	ctx, span := x.spans.Start(ctx, "paxoskv.put", trace.WithAttributes(attribute.String("paxoskv.bucket", b.name)))
 	key, _ := b.Key(k) // if the key is wrong, the put returns the error
-	p := &traced{}
 	x.mu.Lock()
-	x.puts[key] = append(x.puts[key], p)
+	if x.puts[key] == nil {
+		x.puts[key] = list.New()
+	}
+	p := x.puts[key].PushBack(&traced{})
 	x.mu.Unlock()
 	return &Span{x, ctx, span, key, p}
 }
@@ -71,21 +76,50 @@ func (s *Span) End(created bool, err error) {
 		s.tracer.show(s.ctx, t)
 	}
 	if err != nil {
-		s.span.SetStatus(codes.Error, err.Error())
+		s.span.SetStatus(codes.Error, spanError(err))
 	}
 	s.span.SetAttributes(attribute.Bool("paxoskv.created", created))
 	s.span.End()
 }
 
+// errorKinds are the errors that a span may name. Their texts are constant.
+var errorKinds = []error{
+	ErrIndeterminate, ErrNoQuorum, ErrInvalidValue, ErrErased, ErrUnknownBucket, ErrClosed, ErrBusy, ErrTooLarge, ErrRefused,
+	term.ErrBadTerm, term.ErrTooDeep, term.ErrDuplicateKey, context.DeadlineExceeded, context.Canceled,
+}
+
+// spanError describes an error by its kinds. Its own text may quote a key or a part of a value,
+// and so may the cause of the caller's context.
+func spanError(err error) string {
+	var kinds []string
+	for _, kind := range errorKinds {
+		if errors.Is(err, kind) {
+			kinds = append(kinds, kind.Error())
+		}
+	}
+	if kinds == nil {
+		return "the put failed"
+	}
+	return strings.Join(kinds, "; ")
+}
+
 // end removes a put, and returns its trips.
-func (x *tracer) end(key paxos.Key, p *traced) []trip {
+func (x *tracer) end(key paxos.Key, p *list.Element) []trip {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.puts[key] = slices.DeleteFunc(x.puts[key], func(o *traced) bool { return o == p })
-	if len(x.puts[key]) == 0 {
+	put := x.puts[key].Remove(p).(*traced)
+	if x.puts[key].Len() == 0 {
 		delete(x.puts, key)
 	}
-	return p.trips
+	return put.trips
+}
+
+// first returns the oldest running put of a key, or nil. It is called with mu held.
+func (x *tracer) first(key paxos.Key) *traced {
+	if puts := x.puts[key]; puts != nil {
+		return puts.Front().Value.(*traced)
+	}
+	return nil
 }
 
 // show makes the span of a trip. If there was no answer, the span ends with its put,
@@ -117,8 +151,8 @@ func (x *tracer) sent(env paxos.Envelope) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if puts := x.puts[key]; len(puts) > 0 {
-		puts[0].trips = append(puts[0].trips, trip{member: env.To.Name, question: question, sent: time.Now()})
+	if put := x.first(key); put != nil {
+		put.trips = append(put.trips, trip{member: env.To.Name, question: question, sent: time.Now()})
 	}
 }
 
@@ -130,12 +164,12 @@ func (x *tracer) received(env *paxos.Envelope) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	puts := x.puts[key]
-	if len(puts) == 0 {
+	put := x.first(key)
+	if put == nil {
 		return
 	}
-	for i := len(puts[0].trips) - 1; i >= 0; i-- {
-		if t := &puts[0].trips[i]; t.member == env.From.Name {
+	for i := len(put.trips) - 1; i >= 0; i-- {
+		if t := &put.trips[i]; t.member == env.From.Name {
 			if t.answered.IsZero() {
 				t.answered = time.Now()
 			}
