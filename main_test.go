@@ -2,20 +2,21 @@ package paxoskv_test
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"testing"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
-// TestMain gives the nodes of these tests a port mapper of their own.
+// TestMain gives the nodes of these tests an EPMD port of their own. Nothing listens there between
+// tests, so an ephemeral port could be given to another program.
 func TestMain(m *testing.M) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, release, err := ports.Reserve()
 	if err != nil {
 		panic(err)
 	}
-	os.Setenv(epmd.PortEnv, fmt.Sprint(l.Addr().(*net.TCPAddr).Port))
-	l.Close()
-	os.Exit(m.Run())
+	defer release()
+	os.Setenv(epmd.PortEnv, fmt.Sprint(port))
+	m.Run()
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,16 +54,29 @@ func TestStart(t *testing.T) {
 	require.ErrorContains(t, err, "taken")
 }
 
+// startUntilErrorHas starts a node that gets no quorum, with a timeout that doubles until the error
+// contains text. Start reports the connection attempts that have failed by then.
+func startUntilErrorHas(t *testing.T, text, name string, opts ...paxoskv.StartOption) error {
+	t.Helper()
+	for timeout := 500 * time.Millisecond; ; timeout *= 2 {
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		_, err := paxoskv.Start(ctx, name, opts...)
+		cancel()
+		require.Error(t, err)
+		if strings.Contains(err.Error(), text) || timeout > apptest.Patience/4 {
+			require.ErrorContains(t, err, text)
+			return err
+		}
+	}
+}
+
 // A node that cannot reach the others says which, and why.
 func TestStartAlone(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
 	address := fmt.Sprint("b@127.0.0.1:", ports.One(t))
-	_, err := paxoskv.Start(ctx, "a@127.0.0.1", paxoskv.Join(address, "c@127.0.0.1"), paxoskv.Cookie("secret"))
+	err := startUntilErrorHas(t, "connection refused; c@127.0.0.1: ", "a@127.0.0.1", paxoskv.Join(address, "c@127.0.0.1"), paxoskv.Cookie("secret"))
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorContains(t, err, "no quorum: 1 of 3 nodes connected, and a new cluster takes 2 (b@127.0.0.1: ")
-	require.ErrorContains(t, err, "connection refused; c@127.0.0.1: ")
 	require.ErrorIs(t, paxoskv.Default().Err(), paxoskv.ErrClosed, "the node does not stay")
 }
 
@@ -222,15 +236,12 @@ func TestEncryptedNodesWithFixedPorts(t *testing.T) {
 	e, err := stores[1].Get(apptest.Context(t), "k")
 	require.NoError(t, err)
 	require.Equal(t, "v", e.Value)
-	require.Contains(t, log.String(), "2 of 2 seats taken")
+	apptest.Soon(t, "the configuration is logged", func() bool { return strings.Contains(log.String(), "2 of 2 seats taken") })
 
 	conn, err := tls.Dial("tcp", address(0), secure)
 	require.NoError(t, err, "the port is encrypted")
 	require.NoError(t, conn.Close())
 
-	ctx, stop := context.WithTimeout(apptest.Context(t), time.Second)
-	defer stop()
-	_, err = paxoskv.Start(ctx, "other@127.0.0.1", append(options[:4:4], paxoskv.Allow("*"), paxoskv.Listen("127.0.0.1:0"))...)
+	err = startUntilErrorHas(t, "tls1@127.0.0.1: ", "other@127.0.0.1", append(options[:4:4], paxoskv.Allow("*"), paxoskv.Listen("127.0.0.1:0"))...)
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
-	require.ErrorContains(t, err, "tls1@127.0.0.1: ")
 }

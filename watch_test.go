@@ -121,7 +121,7 @@ func TestWhile(t *testing.T) {
 	owner.Kill()
 	require.ErrorIs(t, apptest.Receive(t, "the loss", over), paxoskv.ErrErased)
 
-	until := shortLived(t, ctx, "u")
+	until := shortLived(t, ctx, "u", 20*time.Millisecond)
 	require.ErrorIs(t, apptest.Receive(t, "the loss", lost(ctx, paxoskv.Default(), until)), paxoskv.ErrErased)
 
 	short, cancel := context.WithCancelCause(ctx)
@@ -162,11 +162,11 @@ func TestWhileOfAnOwnerThatPutsAgain(t *testing.T) {
 	require.ErrorIs(t, apptest.Receive(t, "the loss", over), paxoskv.ErrErased)
 }
 
-// shortLived puts a key with a deadline in 20 ms, or later if the put takes that long.
-func shortLived(t *testing.T, ctx context.Context, key any) paxoskv.Entry {
+// shortLived puts a key with a deadline after d, or later if the put takes that long.
+func shortLived(t *testing.T, ctx context.Context, key any, d time.Duration, opts ...paxoskv.PutOption) paxoskv.Entry {
 	t.Helper()
-	for d := 20 * time.Millisecond; ; d *= 2 {
-		res, err := paxoskv.Put(ctx, key, 1, paxoskv.Until(time.Now().Add(d)))
+	for ; ; d *= 2 {
+		res, err := paxoskv.Put(ctx, key, 1, append(opts, paxoskv.Until(time.Now().Add(d)))...)
 		if errors.Is(err, paxoskv.ErrInvalidValue) && d < apptest.Patience {
 			continue
 		}

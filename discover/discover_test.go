@@ -3,8 +3,6 @@ package discover_test
 import (
 	"context"
 	"log/slog"
-	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/tests/spawn"
+	"github.com/paxoskv/paxoskv/tests/ports"
 	"github.com/paxoskv/paxoskv/tests/zone"
 )
 
@@ -155,10 +154,7 @@ func TestServerWithIPv6(t *testing.T) {
 
 // Port mappers tell the nodes of their hosts. One that does not answer takes no others away.
 func TestMappers(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	port := netip.MustParseAddrPort(listener.Addr().String()).Port()
-	require.NoError(t, listener.Close())
+	port := ports.One(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	for _, name := range []string{"kv1@127.0.0.1", "kv2@127.0.0.1", "other@127.0.0.1"} {

@@ -41,8 +41,12 @@ func TestCookieIsChanged(t *testing.T) {
 				a.do(nil, "disconnect", b.name)
 				eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
 			}
-			s := get[dist.Stats](b, "stats")
-			require.EqualValues(t, c.refusals, s.Refused)
+			refusals := func() int { return int(get[dist.Stats](b, "stats").Refused) }
+			eventually(t, "the refusals to be counted", func() bool { return refusals() >= c.refusals })
+			require.Equal(t, c.refusals, refusals())
+			if c.refusals > 0 {
+				b.awaitLog("handshake refused")
+			}
 			require.Len(t, b.said("handshake refused"), min(c.refusals, 1))
 		})
 	}

@@ -63,7 +63,8 @@ func startChild(t testing.TB, config childConfig) *child {
 	return c
 }
 
-// said returns the lines that hold a text, of those that the child has logged so far.
+// said returns the lines that hold a text, of those that the child has logged so far. The
+// log arrives through a pipe, later than the results of commands: use awaitLog to expect a line.
 func (c *child) said(text string) (lines []string) {
 	for line := range strings.Lines(c.Logs.String()) {
 		if strings.Contains(line, text) {
@@ -71,6 +72,13 @@ func (c *child) said(text string) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// awaitLog waits until the child has logged a line that contains text, and returns all such lines.
+func (c *child) awaitLog(text string) []string {
+	c.t.Helper()
+	eventually(c.t, fmt.Sprintf("%s to log %q", c.name, text), func() bool { return len(c.said(text)) > 0 })
+	return c.said(text)
 }
 
 // do runs a command in the child and stores its result in out.

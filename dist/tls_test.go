@@ -171,7 +171,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 				a.do(&known, "validity")
 				return known[0] == status.Certificate{Name: "127.0.0.1", Until: end.Unix()}
 			})
-			require.Len(t, a.said("certificates renewed"), 1)
+			a.awaitLog("certificates renewed") // twice if the node checks between the writes of two files
 		})
 	}
 }

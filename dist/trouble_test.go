@@ -87,13 +87,13 @@ func TestContacts(t *testing.T) {
 		a.do(nil, "connect", name)
 	}
 	var got map[string]string
-	for name := range want {
-		eventually(t, "the first attempt at "+name, func() bool {
+	for name := range want { // under load the first attempt at any node may time out
+		eventually(t, name+" to be "+want[name], func() bool {
 			a.do(&got, "contacts")
-			return got[name] != status.Trying
+			return got[name] == want[name]
 		})
 	}
-	require.Equal(t, want, got)
+	require.Len(t, got, len(want))
 	require.Equal(t, []string{running.name}, names(a))
 	require.Equal(t, `dist: wrong node name: misnamed@127.0.0.1 calls itself "running@127.0.0.1"`,
 		get[map[string]string](a, "trouble")["misnamed@127.0.0.1"])

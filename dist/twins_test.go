@@ -47,7 +47,7 @@ func TestTwins(t *testing.T) {
 			return stats.Refused > 5
 		})
 		require.Equal(t, map[string][]string{first.name: {first.address(), second.address()}}, twinsOf(c))
-		require.Len(t, c.said("two nodes run as x@127.0.0.1"), 1)
+		require.Len(t, c.awaitLog("two nodes run as x@127.0.0.1"), 1)
 		require.Empty(t, c.said("handshake refused"))
 		requireEvents(t, c, first.name+" true")
 		trouble := get[map[string]string](second, "trouble")
@@ -55,7 +55,7 @@ func TestTwins(t *testing.T) {
 			"; stop one, or give it another name", trouble[c.name])
 		require.Equal(t, status.Refused, contact(second, c.name))
 	}
-	require.Len(t, second.said("two nodes run as x@127.0.0.1"), 1)
+	require.Len(t, second.awaitLog("two nodes run as x@127.0.0.1"), 1)
 	require.Empty(t, twinsOf(first))
 	first.Kill()
 	second.do(nil, "wait", a.name)

@@ -31,6 +31,7 @@ func TestRestartsWithAnotherCookie(t *testing.T) {
 	for _, n := range s[:2] {
 		said, status := ask(t, c, "another", []int{n.Number}, "status")
 		require.Equal(t, 4, status)
+		says(t, n, "may hold the keys: "+s[2].Name+" (")
 		for _, what := range []string{said, n.Log()} {
 			require.Contains(t, what, "may hold the keys: "+s[2].Name+" (")
 			require.Contains(t, what, "wrong cookie")

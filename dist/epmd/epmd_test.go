@@ -148,7 +148,7 @@ func TestAskAcrossATakeover(t *testing.T) {
 		"names": func(addr string) error { _, err := epmd.Names(t.Context(), addr); return err },
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
+			l, err := net.Listen("tcp", freeAddress(t))
 			require.NoError(t, err)
 			addr, next := l.Addr().String(), make(chan *epmd.Server, 1)
 			go func() {

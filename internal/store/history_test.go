@@ -23,9 +23,13 @@ func TestHistory(t *testing.T) {
 	_, err := get(b, "a")
 	require.NoError(t, err)
 
+	require.Eventually(t, func() bool {
+		past, _ := h.History(0)
+		return past[len(past)-1].Kind == watch.Erased
+	}, patience, 10*time.Millisecond)
 	past, total := h.History(0)
-	require.Len(t, past, 2, "neither a put nor a get that finds a value changes a key")
-	require.EqualValues(t, 2, total)
+	require.Len(t, past, 3, "neither a put nor a get that finds a value changes a key")
+	require.EqualValues(t, 3, total)
 	require.Equal(t, "B", past[0].Bucket)
 	key, err := term.Decode(TermOf(past[0].Key))
 	require.NoError(t, err)
@@ -33,10 +37,7 @@ func TestHistory(t *testing.T) {
 	require.Greater(t, past[1].Size, historyValue)
 	require.Empty(t, past[1].Entry.Value)
 
-	require.Eventually(t, func() bool {
-		past, total = h.History(2)
-		return total == 3
-	}, patience, 10*time.Millisecond)
+	past, _ = h.History(2)
 	require.Len(t, past, 1)
 	require.Equal(t, watch.Erased, past[0].Kind)
 	require.Equal(t, paxos.TieTime, past[0].Ended.Kind)
@@ -81,7 +82,10 @@ func TestCensus(t *testing.T) {
 		_, err := put(b, Query{Key: key, Value: 1, Ties: ties})
 		require.NoError(t, err)
 	}
-	require.Eventually(t, func() bool { return len(h.Report().Keys) > 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { // a census may have run between the puts
+		keys := h.Report().Keys
+		return len(keys) > 0 && keys[0].Value >= 2
+	}, patience, time.Millisecond)
 	r := h.Report()
 	require.Equal(t, []status.Number{{Name: "B", Value: 2}}, r.Keys)
 	require.Equal(t, []status.Number{{Name: h.Name(), Value: 1}}, r.Tied)

@@ -1,16 +1,17 @@
 package store
 
 import (
-	"bytes"
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
+	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
 // newFakeLink is a store with a link to one peer. The first frame, the greeting, has been
@@ -40,7 +41,7 @@ func TestBadFrames(t *testing.T) {
 // each connection, and who it is.
 func TestBadFramesAreLoggedOnce(t *testing.T) {
 	s, n, _ := fakeHost(t, 3)
-	var log bytes.Buffer
+	var log spawn.Logs
 	s.log.Store(slog.New(slog.NewTextHandler(&log, nil)))
 	const peer = "peer@host"
 	send := func() {
@@ -50,11 +51,17 @@ func TestBadFramesAreLoggedOnce(t *testing.T) {
 		}
 		n.Connect(s)
 	}
+	requireErrors := func(want int) {
+		t.Helper()
+		logged := func() int { return strings.Count(log.String(), "level=ERROR") }
+		require.Eventually(t, func() bool { return logged() >= want }, patience, time.Millisecond)
+		require.Equal(t, want, logged(), log.String())
+	}
 	send()
-	require.Equal(t, 1, strings.Count(log.String(), "level=ERROR"), log.String())
+	requireErrors(1)
 	require.Contains(t, log.String(), "peer="+peer)
 	send()
-	require.Equal(t, 2, strings.Count(log.String(), "level=ERROR"), log.String())
+	requireErrors(2)
 	require.EqualValues(t, 10, s.Stats.BadFrames.Load())
 }
 

@@ -51,12 +51,23 @@ func One(t testing.TB) uint16 {
 func Free(t testing.TB, count int) []int {
 	t.Helper()
 	require.LessOrEqual(t, count, Most)
-	free, err := take(t, count)
+	free, file, err := take(count)
 	require.NoError(t, err)
+	t.Cleanup(func() { _ = file.Close() })
 	return free
 }
 
-func take(t testing.TB, count int) ([]int, error) {
+// Reserve is One for a TestMain. The port is reserved until release is called.
+func Reserve() (port uint16, release func() error, err error) {
+	free, file, err := take(1)
+	if err != nil {
+		return 0, nil, err
+	}
+	return uint16(free[0]), file.Close, nil
+}
+
+// take returns the ports of a free group, and the locked file that reserves them.
+func take(count int) ([]int, *os.File, error) {
 	nextGroup.Lock()
 	defer nextGroup.Unlock()
 	if nextGroup.number == 0 {
@@ -64,7 +75,7 @@ func take(t testing.TB, count int) ([]int, error) {
 	}
 	dir := filepath.Join(os.TempDir(), fmt.Sprintf("paxoskv-tests-ports-%d", os.Getuid()))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for range groups {
 		nextGroup.number++
@@ -74,15 +85,14 @@ func take(t testing.TB, count int) ([]int, error) {
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if free := listenable(group, count); free != nil {
-			t.Cleanup(func() { _ = file.Close() })
-			return free, nil
+			return free, file, nil
 		}
 		_ = file.Close()
 	}
-	return nil, errNoPorts
+	return nil, nil, errNoPorts
 }
 
 func lock(path string) (*os.File, error) {

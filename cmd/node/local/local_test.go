@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -76,11 +77,12 @@ func start(t *testing.T, opts local.Options) *local.Cluster {
 	return c
 }
 
-// pidOf is the id of the latest process of node n.
+// pidOf waits until node n has logged a process ID, and returns the latest.
 func pidOf(t *testing.T, logs *spawn.Logs, n int) int {
 	t.Helper()
-	said := regexp.MustCompile(fmt.Sprintf(`node%d\| this is node%[1]d@h with the process (\d+)\n`, n)).FindAllStringSubmatch(logs.String(), -1)
-	require.NotEmpty(t, said, logs)
+	line := regexp.MustCompile(fmt.Sprintf(`node%d\| this is node%[1]d@h with the process (\d+)\n`, n))
+	require.Eventually(t, func() bool { return line.MatchString(logs.String()) }, 20*time.Second, time.Millisecond, logs)
+	said := line.FindAllStringSubmatch(logs.String(), -1)
 	pid, err := strconv.Atoi(said[len(said)-1][1])
 	require.NoError(t, err)
 	return pid
@@ -105,7 +107,7 @@ func TestNodesComeAndGo(t *testing.T) {
 	require.ErrorIs(t, c.Do(4, (*local.Node).Kill), local.ErrNodeDown)
 	require.NoError(t, c.StartNode(ctx, 2))
 	require.ErrorIs(t, c.StartNode(ctx, 2), local.ErrNodeUp)
-	require.NotEqual(t, pid, pidOf(t, logs, 2))
+	require.Eventually(t, func() bool { return pidOf(t, logs, 2) != pid }, 20*time.Second, time.Millisecond)
 	require.NoError(t, c.StartNode(ctx, 4))
 	require.NoError(t, c.Do(1, (*local.Node).Stop))
 	require.Equal(t, []string{"node2@h", "node3@h", "node4@h"}, c.Running())
@@ -117,7 +119,8 @@ func TestANodeThatEndsByItself(t *testing.T) {
 	opts, logs := options(1, "crashing")
 	c := start(t, opts)
 	require.Eventually(t, func() bool { return len(c.Running()) == 0 }, 20*time.Second, time.Millisecond)
-	require.Contains(t, logs.String(), "node1| ended by itself: exit status 4\n")
+	require.Eventually(t, func() bool { return strings.Contains(logs.String(), "node1| ended by itself: exit status 4\n") },
+		20*time.Second, time.Millisecond, logs)
 }
 
 func TestStartFails(t *testing.T) {

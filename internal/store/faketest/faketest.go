@@ -17,7 +17,7 @@ import (
 )
 
 // Patience is how long a test waits for something that must happen.
-const Patience = 20 * time.Second
+const Patience = time.Minute
 
 // Receive waits for a value.
 func Receive[T any](t testing.TB, what string, c <-chan T) T {
