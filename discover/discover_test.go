@@ -14,8 +14,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist/epmd"
-	"github.com/paxoskv/paxoskv/tests/spawn"
 	"github.com/paxoskv/paxoskv/tests/ports"
+	"github.com/paxoskv/paxoskv/tests/spawn"
 	"github.com/paxoskv/paxoskv/tests/zone"
 )
 
