@@ -52,21 +52,22 @@ type Event struct {
 // as soon as the node learns of a change, on other nodes one or two round trips later.
 // Errors: ErrBadTerm, ErrUnknownBucket, ErrClosed.
 func (s *Store) Watch(ctx context.Context, key any) (<-chan Event, error) {
-	return s.follow(ctx, nil, func(b *store.Bucket) (*learner.Subscription, error) { return learner.Subscribe(b, key) })
+	return s.follow(ctx, func(b *store.Bucket) (*learner.Subscription, error) { return learner.Subscribe(b, key) })
 }
 
 // WatchAll is Watch for all keys of the bucket: their current entries in any order, then
 // Current, then each change. On a node that is no member changes take up to a tenth of a
 // second. WithPrefix restricts it to some keys.
 func (s *Store) WatchAll(ctx context.Context) (<-chan Event, error) {
-	wanted, err := s.wants()
-	if err != nil {
-		return nil, err
-	}
-	return s.follow(ctx, wanted, func(b *store.Bucket) (*learner.Subscription, error) { return learner.SubscribeAll(b), nil })
+	return s.follow(ctx, func(b *store.Bucket) (*learner.Subscription, error) {
+		if s.prefix != nil {
+			return learner.SubscribePrefix(b, *s.prefix)
+		}
+		return learner.SubscribeAll(b), nil
+	})
 }
 
-func (s *Store) follow(ctx context.Context, wanted func(key string) bool, subscribe func(*store.Bucket) (*learner.Subscription, error)) (<-chan Event, error) {
+func (s *Store) follow(ctx context.Context, subscribe func(*store.Bucket) (*learner.Subscription, error)) (<-chan Event, error) {
 	b, err := s.findBucket(ctx)
 	if err != nil {
 		return nil, err
@@ -83,9 +84,6 @@ func (s *Store) follow(ctx context.Context, wanted func(key string) bool, subscr
 			c, err := sub.Next(ctx)
 			if err != nil {
 				return
-			}
-			if wanted != nil && len(c.Key) > 0 && !wanted(string(store.TermOf(c.Key))) {
-				continue
 			}
 			select {
 			case events <- event(c):

@@ -11,6 +11,9 @@ import (
 // by then.
 type awaiting struct {
 	subscribers map[*Subscriber]struct{}
+	// minWanted is at most the lowest round that a subscriber waits for. It saves a scan of all
+	// subscribers for each new one.
+	minWanted uint64
 	// round is the complete round for whose keys they wait, or 0.
 	round uint64
 	keys  map[paxos.Key]struct{}
@@ -21,6 +24,7 @@ func (a *awaiting) add(s *Subscriber) {
 		a.subscribers = make(map[*Subscriber]struct{})
 	}
 	a.subscribers[s] = struct{}{}
+	a.minWanted = min(a.minWanted, s.wants)
 }
 
 func (a *awaiting) drop(s *Subscriber) { delete(a.subscribers, s) }
@@ -30,7 +34,7 @@ func (f *Feed) advance() {
 	a := &f.awaiting
 	round := f.completed()
 	f.settle(round)
-	if a.round != 0 || len(a.subscribers) == 0 {
+	if a.round != 0 || len(a.subscribers) == 0 || round < a.minWanted {
 		return
 	}
 	for s := range a.subscribers {
@@ -44,6 +48,7 @@ func (f *Feed) advance() {
 			return
 		}
 	}
+	a.minWanted = round + 1
 }
 
 // reread reads keys again for those who wait for a round, because something may have been

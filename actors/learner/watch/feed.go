@@ -18,6 +18,7 @@ type Feed struct {
 	// wide are the subscribers to all keys, narrow those to one, by key.
 	wide   map[*Subscriber]struct{}
 	narrow map[paxos.Key]map[*Subscriber]struct{}
+	paths  pathIndex
 
 	// known is by slot. If all keys are watched, it holds what was reported for each;
 	// once all were listed, a key that is not in it holds nothing.
@@ -67,6 +68,7 @@ func (f *Feed) Adopt(cfg *paxos.Config) {
 // forget deletes everything that was known.
 func (f *Feed) forget() {
 	clear(f.known[:])
+	clear(f.paths.keys[:])
 	clear(f.floor[:])
 	f.stones = nil
 	f.readers = make(map[paxos.NodeID]*reader)
@@ -173,6 +175,7 @@ func (f *Feed) set(key paxos.Key, k known) {
 		f.known[i] = make(map[paxos.Key]known)
 	}
 	f.known[i][key] = k
+	f.paths.update(i, key, k.live())
 	if !k.live() {
 		f.bury(key)
 	}
@@ -204,9 +207,7 @@ func (f *Feed) raise(slot int, floor paxos.Rev) {
 // missed.
 func (f *Feed) tell(key paxos.Key, missed bool, e Event) {
 	slot := paxos.SlotOf(key)
-	for s := range f.wide {
-		s.tell(f, slot, missed, e)
-	}
+	f.paths.each(key, func(s *Subscriber) { s.tell(f, slot, missed, e) })
 	for s := range f.narrow[key] {
 		s.tell(f, slot, missed, e)
 	}

@@ -19,6 +19,8 @@ type Subscriber struct {
 	key  paxos.Key
 	wide bool
 	most int
+	// some restricts a wide subscriber; the zero value selects all keys.
+	some Selection
 
 	// missed says that everything that was reported is invalid.
 	missed bool
@@ -50,6 +52,7 @@ func (f *Feed) add(s *Subscriber) *Subscriber {
 	if s.wide {
 		f.widen()
 		f.wide[s] = struct{}{}
+		f.paths.add(s)
 	} else {
 		if f.narrow[key] == nil {
 			f.narrow[key] = make(map[*Subscriber]struct{})
@@ -72,6 +75,7 @@ func (f *Feed) Unsubscribe(s *Subscriber) (left bool) {
 	f.awaiting.drop(s)
 	if s.wide {
 		delete(f.wide, s)
+		f.paths.remove(s)
 		if len(f.wide) == 0 {
 			f.narrowDown()
 		}
@@ -203,7 +207,12 @@ func (f *Feed) Take(s *Subscriber, most int) []Event {
 		s.missed = false
 		events = append(events, Event{Kind: Missed})
 	}
-	for ; s.slot != waiting && s.slot < paxos.Slots && len(events) < most; s.slot++ {
+	for indexed := 0; s.slot != waiting && s.slot < paxos.Slots && len(events) < most; s.slot++ {
+		if indexed > maxIndexedPerTake {
+			s.wake() // the next Take continues
+			break
+		}
+		indexed += f.index(s)
 		events = f.standing(s, events)
 	}
 	if s.slot < paxos.Slots {
@@ -235,6 +244,10 @@ func (f *Feed) standing(s *Subscriber, events []Event) []Event {
 		k, _ := f.look(s.key)
 		add(s.key, k)
 		s.slot = paxos.Slots - 1 // the last
+		return events
+	}
+	if s.some.Has != nil {
+		f.paths.selected(s.slot, s.some, func(key paxos.Key) { add(key, f.known[s.slot][key]) })
 		return events
 	}
 	for key, k := range f.known[s.slot] {

@@ -1,0 +1,53 @@
+package learner
+
+import (
+	"fmt"
+
+	"github.com/paxoskv/paxoskv/actors/learner/watch"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// SubscribePrefix watches the keys of a bucket that begin with a term, as term.Prefix defines it.
+func SubscribePrefix(b *store.Bucket, prefix any) (*Subscription, error) {
+	begins, err := term.Prefix(prefix)
+	if err != nil {
+		return nil, fmt.Errorf("prefix: %w", err)
+	}
+	canonical, _ := term.Key(prefix) // Prefix has checked it
+	skip := len(b.Prefix())
+	some := watch.Selection{
+		PathOf: func(k paxos.Key) string { return pathOf(string(k[skip:])) },
+		Path:   pathOf(string(canonical)),
+		Has:    func(k paxos.Key) bool { return begins(string(k[skip:])) },
+	}
+	s := &Subscription{on: b.Store()}
+	s.on.Watches(func(w *watch.Watches, out *paxos.Output) { s.s = w.SubscribeSome(b.Prefix(), some, WatchMost, out) })
+	return s, nil
+}
+
+// pathOf returns the kind of a canonical term followed by its elements, without their number.
+// If one term begins with another, so does its path.
+func pathOf(canonical string) string {
+	const smallInt, smallTuple, largeTuple, empty, text, list, binary = 97, 104, 105, 106, 107, 108, 109 // external tags
+	switch canonical[1] {
+	case smallTuple:
+		return "{" + canonical[3:]
+	case largeTuple:
+		return "{" + canonical[6:]
+	case binary:
+		return "<" + canonical[6:]
+	case empty:
+		return "["
+	case list: // without the last byte, which is the tail of a proper list
+		return "[" + canonical[6:len(canonical)-1]
+	case text:
+		path := append(make([]byte, 0, 2*len(canonical)), '[')
+		for i := 4; i < len(canonical); i++ {
+			path = append(path, smallInt, canonical[i])
+		}
+		return string(path)
+	}
+	return canonical
+}
