@@ -2,48 +2,48 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"os"
-	"os/exec"
-	"os/signal"
-	"syscall"
+	"regexp"
 	"time"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	xterm "golang.org/x/term"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/cmd/node/config"
-	"github.com/paxoskv/paxoskv/cmd/node/local"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/job"
+	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
 const lockHelp = `
-Waits until it holds KEY, runs COMMAND, and lets go of KEY when that has ended. Of all that lock the same
-key one runs at a time, on whatever machines they are:
+Waits until it holds KEY, runs COMMAND, and releases KEY when COMMAND and its whole process group have
+exited. Of all commands that lock the same key, on any machine, one runs at a time:
 
   ./node lock nightly -- ./job --verbose
+  ./node lock nightly --try -- ./job   # unless it is running already
 
-COMMAND gets the signals, and its exit status is that of "./node lock". PAXOSKV_LOCK_TOKEN in its environment is
-higher than that of all earlier holders: pass it to what the lock protects, which has to refuse lower ones.
-If the lock may be lost, because this machine is cut off from the cluster, COMMAND gets SIGTERM, and
-SIGKILL when --grace is over.`
+Signals are forwarded to the process group. COMMAND inherits the terminal, the open files and the environment,
+plus PAXOSKV_LOCK_TOKEN, a fencing token that is higher than those of all earlier holders. Pass it to the
+resource that the lock protects, which should reject lower tokens.
 
-// held is a lock that this program holds or waits for, with a process that the key is tied to.
-type held struct {
-	*asking
-	key      any
-	pid      etf.Pid
-	messages <-chan etf.Term
-	rev      any
+If the lock may be lost, as in a partition, or if this program is killed, the process group receives SIGTERM, and
+SIGKILL after --grace. With a longer --grace than the default, COMMAND may overlap with the next holder.`
+
+// defaultGrace makes SIGKILL arrive before the members can erase the key: leaseTime and defaultGrace together are less
+// than 2/3 of the default silence timeout.
+const defaultGrace = 1500 * time.Millisecond
+
+// lockOptions are the flags of the lock command.
+type lockOptions struct {
+	try         bool
+	wait, grace time.Duration // wait is 0 for no limit
 }
 
 func lockCommand(s *session) *cobra.Command {
 	a := s.asking("term")
-	var wait, grace time.Duration
+	var o lockOptions
 	c := askCommand(a, "lock KEY COMMAND...", "run a command while this program alone holds a key", lockHelp, nil)
 	c.Flags().SetInterspersed(false) // those after COMMAND are its own
 	c.Args = func(c *cobra.Command, args []string) error {
@@ -61,226 +61,76 @@ func lockCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.asClient(c.Context(), func() error {
-			ctx, end := context.WithCancel(context.WithoutCancel(c.Context()))
-			defer end()
-			l := &held{asking: a, key: key[0]}
-			if l.pid, l.messages, err = a.Listen(ctx); err != nil {
-				return err
-			}
-			waiting, stop := context.WithCancel(c.Context())
-			defer stop()
-			if c.Flags().Changed("wait") {
-				defer time.AfterFunc(wait, stop).Stop()
-			}
-			if err := l.acquire(waiting); err != nil {
-				return err
-			}
-			err := l.run(ctx, c.Flags().Args(), grace)
-			end()
-			l.released()
+		if delegated, status, err := job.Delegate(c.Context()); err != nil {
 			return err
-		})
+		} else if delegated {
+			return exit(status)
+		}
+		keeper, ctx, err := job.NewKeeper(c.Context())
+		if err != nil {
+			return err
+		}
+		host, _ := os.Hostname()
+		l := &held{asking: a, key: key[0], holder: fmt.Appendf(nil, "%s, process %d", host, keeper.WrapperPID())}
+		return a.asClient(ctx, func() error { return l.run(ctx, keeper, c.Flags().Args(), o) })
 	}
 	a.ofBucket(c)
-	config.Duration(c.Flags(), &wait, "wait", 0, "give up if it has not got the key after a `TIME` (it waits for ever)")
-	config.Duration(c.Flags(), &grace, "grace", 5*time.Second, "how long COMMAND may go on after the lock may be lost: a `TIME`")
+	c.Flags().BoolVar(&o.try, "try", false, "exit with status 6 if the key is locked, instead of waiting")
+	c.Flags().Func("wait", "exit with status 6 after waiting for this `TIME`; 0 means --try (default no limit)", o.setWait)
+	config.Duration(c.Flags(), &o.grace, "grace", defaultGrace, "`TIME` between SIGTERM and SIGKILL when COMMAND has to stop")
 	c.Flags().Lookup("output").Hidden = true
 	return c
 }
 
-var errFree = errors.New("the key is free")
+// noTime matches a duration of zero, which needs no unit.
+var noTime = regexp.MustCompile(`^0(ms|s|m|h)?$`)
 
-// acquire puts the key as often as it becomes free, until the process has it.
-func (l *held) acquire(ctx context.Context) error {
-	host, _ := os.Hostname()
-	holder := []byte(fmt.Sprintf("%s, process %d", host, os.Getpid()))
-	for {
-		got, err := l.try(ctx, holder)
-		switch {
-		case got:
-			return nil
-		case err == nil:
-			if err = l.watch(ctx, etf.List{l.key}, untilFree()); errors.Is(err, errFree) {
-				continue
-			}
-		case errors.Is(err, outcomes["indeterminate"]), errors.Is(err, outcomes["no_quorum"]), errors.Is(err, outcomes["busy"]), errors.Is(err, errNoReply):
-			err = nil
-		}
-		if ctx.Err() != nil {
-			return outcome{status: statusTaken, text: "another one holds the key, or there is no quorum, so the command did not run"}
-		} else if err != nil {
-			return err
-		}
-		time.Sleep(again)
-	}
-}
-
-// try connects to the members, since a key can only be tied to a process that they are connected to,
-// and puts the key.
-func (l *held) try(ctx context.Context, holder []byte) (got bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, l.timeout)
-	defer cancel()
-	r, err := l.report(ctx)
-	if err != nil {
-		return false, err
-	}
-	for i, seat := range r.Seats { // a majority is enough
-		if p, _ := r.Peer(seat.Node); l.connect(ctx, seat.Node, len(r.Seats)-i+1) != nil && p.Address != "" {
-			l.Wire.SetAddress(seat.Node, p.Address)
-			_ = l.connect(ctx, seat.Node, len(r.Seats)-i+1)
-		}
-		_ = l.Wire.Connect(seat.Node) // again after its restart
-	}
-	reply, err := read(l.askOnce(ctx, store.ActorName(store.DefaultBucket, store.Proposer), func(opts etf.List) etf.Term {
-		return etf.Tuple{etf.Atom("put"), l.key, holder, append(opts, orNoQuorum, etf.Atom("rev"), etf.Tuple{etf.Atom("pid"), l.pid})}
-	}))
-	if err != nil || !same(reply[0], holder) {
-		return false, err
-	}
-	l.rev = reply[1]
-	tied, err := l.learn(ctx, "pid", l.key)
-	return err == nil && tied[0] == etf.Term(l.pid), err // an earlier process may have had the same number
-}
-
-// untilFree waits for the moment in which a key has no value.
-func untilFree() func(event any) error {
-	taken := false
-	return func(event any) error {
-		t, _ := event.(etf.Tuple)
-		switch {
-		case len(t) == 0:
-		case t[0] == etf.Atom("chosen") && len(list(t[4])) == 0:
-			return errors.New("the key is never free: what it holds is tied to nothing that ends")
-		case t[0] == etf.Atom("chosen"):
-			taken = true
-		case t[0] == etf.Atom("missed"):
-			taken = false
-		case t[0] == etf.Atom("erased"), t[0] == etf.Atom("current") && !taken:
-			return errFree
-		}
+func (o *lockOptions) setWait(text string) (err error) {
+	if text = typed.Value(text); noTime.MatchString(text) {
+		o.try = true
 		return nil
 	}
+	o.wait, err = typed.Duration(text)
+	return err
 }
 
-// run runs the command until it ends, or has to because the lock may be lost.
-func (l *held) run(ctx context.Context, command []string, grace time.Duration) error {
-	c := exec.Command(command[0], command[1:]...)
-	c.Stdin, c.Stdout, c.Stderr = os.Stdin, os.Stdout, os.Stderr
-	token := revOf(l.rev).(paxoskv.Rev).Token
-	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d", config.EnvOf("lock-token"), token))
-	signals := make(chan os.Signal, 10)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGINT)
-	defer signal.Stop(signals)
-	c.SysProcAttr = local.Attached()
-	ended, err := local.Run(c)
-	if err != nil {
-		return fmt.Errorf("%w: the command cannot run: %w", config.ErrUsage, err)
+// run acquires the lock, runs the command, and releases the lock. ctx is canceled by a signal before the command starts.
+func (l *held) run(ctx context.Context, keeper *job.Keeper, command []string, o lockOptions) (err error) {
+	l.dialer = dialer{client: l.Client, timeout: l.timeout, ports: maps.Clone(l.in.cfg.Ports)}
+	holding, release := context.WithCancel(context.WithoutCancel(ctx))
+	defer release()
+	if l.pid, _, err = l.Listen(holding); err != nil {
+		return err
 	}
-	lost := make(chan error, 1)
-	guarded, stop := context.WithCancel(ctx)
-	guarding := make(chan struct{})
+	waiting, stop := context.WithCancel(ctx)
+	defer stop()
+	if o.wait > 0 {
+		defer time.AfterFunc(o.wait, stop).Stop()
+	}
+	g, err := l.acquire(waiting, o.try)
+	if err != nil && ctx.Err() != nil {
+		return exit(keeper.Interrupted())
+	} else if err != nil {
+		return err
+	}
+	kill := make(chan time.Time, 1)
 	go func() {
-		defer close(guarding)
-		lost <- l.guard(guarded)
+		if <-g.done; g.loss != nil {
+			kill <- g.lostAt.Add(o.grace) // first, because standard error may block
+			fmt.Fprintf(os.Stderr, "node: the lock may be lost, so the command is stopped: %v\n", g.loss)
+		}
 	}()
-	defer func() {
-		stop()
-		<-guarding // it asks through a node that is about to end
-	}()
-	var why error
-	var late <-chan time.Time
-	for {
-		select {
-		case s := <-signals:
-			if s != os.Interrupt || !xterm.IsTerminal(int(os.Stdin.Fd())) { // Ctrl-C reaches it anyway
-				_ = c.Process.Signal(s)
-			}
-		case why = <-lost:
-			fmt.Fprintf(os.Stderr, "node: the lock may be lost, so the command has to end: %v\n", why)
-			late = time.After(grace)
-			if c.Process.Signal(syscall.SIGTERM) != nil { // as on Windows
-				_ = c.Process.Kill()
-			}
-		case <-late:
-			_ = c.Process.Kill()
-		case <-ended:
-			if why != nil {
-				return fmt.Errorf("the lock was lost: %w", why)
-			}
-			return statusAfter(c.ProcessState)
-		}
+	token := fmt.Sprintf("%s=%d", config.EnvOf("lock-token"), revOf(l.rev).(paxoskv.Rev).Token)
+	result, err := keeper.Run(job.Spec{Command: command, Env: []string{token}, Stop: kill, Grace: o.grace})
+	g.stop()
+	if result.Stopped {
+		return fmt.Errorf("the lock was lost: %w", g.loss)
 	}
-}
-
-// statusAfter is the exit status of a command, as shells count it.
-func statusAfter(s *os.ProcessState) error {
-	if w, ok := s.Sys().(syscall.WaitStatus); ok && w.Signaled() {
-		return exit(128 + int(w.Signal()))
-	} else if s.Success() {
-		return nil
+	release()
+	l.prefer(func(node string) bool { return g.lease.responds(l.Wire.Called(node), time.Now()) })
+	l.awaitRelease()
+	if err != nil {
+		return outcome{status: result.Status, text: err.Error()}
 	}
-	return exit(s.ExitCode())
-}
-
-const (
-	// beat is how often the node is asked whether it is there.
-	beat = 300 * time.Millisecond
-	// counts is how long an answer counts, from the question on. The members erase the key of a
-	// program that is cut off after 2/3 of 5 s at the earliest: docs/erasure.md.
-	counts = 1500 * time.Millisecond
-)
-
-// guard returns as soon as somebody else may have the key. A node says when the key is erased, or
-// may be. That does not arrive if this machine is cut off, so the node also has to answer.
-func (l *held) guard(ctx context.Context) error {
-	for answered := time.Now(); ; {
-		asked, until := time.Now(), answered.Add(counts)
-		asking, cancel := context.WithDeadline(ctx, until)
-		_, err := read(l.askOnce(asking, store.ActorName(l.bucket, store.Learner), func(etf.List) etf.Term {
-			return etf.Tuple{etf.Atom("lost"), l.pid, l.key, l.rev}
-		}))
-		cancel()
-		for err == nil {
-			answered = asked
-			select {
-			case m := <-l.messages:
-				event, _ := eventOf(m)
-				if t, _ := event.(etf.Tuple); len(t) == 4 && t[0] == etf.Atom("lost") && t[3] != etf.Atom("closed") {
-					return fmt.Errorf("%v", t[3])
-				}
-				err = errNoReply
-			case <-time.After(beat):
-				asked = time.Now()
-				asking, cancel := context.WithDeadline(ctx, answered.Add(counts))
-				nodes, failed := l.Call(asking, l.last.Load().(string), store.ClusterName, etf.Atom("nodes"))
-				cancel()
-				err = failed
-				for _, node := range list(nodes.Term) { // some may be new members
-					name, _ := node.(etf.Atom)
-					_ = l.Wire.Connect(string(name))
-				}
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if time.Since(answered) > counts-again {
-			return fmt.Errorf("no node has answered for %v: %w", counts, err)
-		}
-	}
-}
-
-// released waits until the key is free, so that the next one gets it at once.
-func (l *held) released() {
-	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
-	defer cancel()
-	for ctx.Err() == nil {
-		if tied, err := l.learn(ctx, "pid", l.key); err != nil || tied[0] != etf.Term(l.pid) {
-			return
-		}
-		time.Sleep(time.Millisecond)
-	}
+	return exit(result.Status)
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/job"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
 	"github.com/paxoskv/paxoskv/internal/cookie"
 )
@@ -82,6 +84,9 @@ func commandLine() *cobra.Command {
 	root.Version = version()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
+		if job.IsChild() { // its wrapper has printed the notices
+			return flagsFromEnv(c, io.Discard)
+		}
 		err := errors.Join(flagsFromEnv(c, os.Stderr), cfg.Inherit(), cfg.Check())
 		if !cfg.Child { // its launcher has said it
 			for _, line := range config.Doubts(os.Environ(), flagsOf(root)) {

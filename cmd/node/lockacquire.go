@@ -1,0 +1,198 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/cmd/node/client"
+	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// held is a lock that this program holds or waits for.
+type held struct {
+	*asking
+	dialer dialer
+	key    any
+	// holder is the value of the key, and pid the process that the key is tied to.
+	holder []byte
+	pid    etf.Pid
+	rev    any
+}
+
+var (
+	errFree   = errors.New("the key is free")
+	errLocked = outcome{status: statusTaken, text: "the key is locked, so the command did not run"}
+)
+
+// acquire puts the key each time it becomes free, until the members confirm that this process holds it. With
+// once it returns errLocked instead of waiting for another holder.
+func (l *held) acquire(ctx context.Context, once bool) (*guard, error) {
+	for began := time.Now(); ; {
+		g, err := l.attempt(ctx)
+		switch {
+		case err == nil:
+			return g, nil
+		case errors.Is(err, errLocked) && !once:
+			if err = l.watch(ctx, etf.List{l.key}, untilFree()); errors.Is(err, errFree) {
+				continue
+			}
+		}
+		transient := errors.Is(err, outcomes["indeterminate"]) || errors.Is(err, outcomes["no_quorum"]) ||
+			errors.Is(err, outcomes["busy"]) || errors.Is(err, errNoReply)
+		switch {
+		case ctx.Err() != nil:
+			return nil, outcome{status: statusTaken, text: "the key is locked, or there is no quorum, so the command did not run"}
+		case err != nil && !transient:
+			return nil, err
+		case once && time.Since(began) > l.timeout/2: // another attempt would exceed the timeout by far
+			return nil, outcome{status: statusNoQuorum, text: "no quorum confirmed the lock in time, so the command did not run; \"./node doctor\" reports why"}
+		}
+		time.Sleep(again)
+	}
+}
+
+// attempt puts the key, and starts its guard.
+func (l *held) attempt(ctx context.Context) (*guard, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.timeout)
+	defer cancel()
+	r, err := l.report(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.connectMembers(ctx, r); err != nil {
+		return nil, err
+	}
+	l.prefer(l.Reaches)
+	reply, err := read(l.askOnce(ctx, store.ActorName(store.DefaultBucket, store.Proposer), func(opts etf.List) etf.Term {
+		return etf.Tuple{etf.Atom("put"), l.key, l.holder, append(opts, orNoQuorum, etf.Atom("rev"), etf.Tuple{etf.Atom("pid"), l.pid})}
+	}))
+	if err != nil {
+		return nil, err
+	} else if !same(reply[0], l.holder) {
+		return nil, errLocked
+	}
+	l.rev = reply[1]
+	if tied, err := l.learn(ctx, "pid", l.key); errors.Is(err, outcomes["not_found"]) || err == nil && tied[0] != etf.Term(l.pid) {
+		return nil, errLocked // by an earlier process with the same number
+	} else if err != nil {
+		return nil, err
+	}
+	return l.startGuard(ctx, r)
+}
+
+// connectMembers connects to all members at once, because a key can only be tied to a process that a quorum is connected
+// to. When it has a quorum it waits only briefly for the others.
+func (l *held) connectMembers(ctx context.Context, r status.Report) error {
+	results := make(chan error, len(r.Seats))
+	d := l.dialer
+	for _, seat := range r.Seats {
+		p, _ := r.Peer(seat.Node)
+		go func() { results <- d.dial(ctx, seat.Node, p.Address) }()
+	}
+	var enough <-chan time.Time
+	connected := 0
+	for range r.Seats {
+		select {
+		case err := <-results:
+			if errors.Is(err, dist.ErrNameTaken) {
+				return err
+			} else if err != nil {
+				continue
+			}
+			if connected++; connected == paxos.Quorum(r.Size) {
+				enough = time.After(again)
+			}
+		case <-enough:
+			return nil
+		}
+	}
+	return nil
+}
+
+// dialer has copies of what a connection attempt needs, because the attempt may outlive its client.
+type dialer struct {
+	client  *client.Client
+	timeout time.Duration
+	ports   map[string]int
+}
+
+// dial connects to a node as the command line says, or else at the address that another node has reported for it.
+func (d dialer) dial(ctx context.Context, node, reported string) error {
+	c := d.client
+	connect := func() error {
+		ctx, cancel := context.WithTimeout(ctx, d.timeout/3)
+		defer cancel()
+		return c.Connect(ctx, node)
+	}
+	err := connect()
+	if err == nil || errors.Is(err, dist.ErrNameTaken) || ctx.Err() != nil {
+		return err
+	}
+	if reported != "" {
+		c.Wire.SetAddress(node, reported)
+		if err = connect(); err == nil {
+			return nil
+		}
+	}
+	configured := "" // after a restart only EPMD may know the port
+	if port, ok := d.ports[node]; ok {
+		configured = net.JoinHostPort(doctor.Host(node), strconv.Itoa(port))
+	}
+	c.Wire.SetAddress(node, configured)
+	return err
+}
+
+// prefer moves the nodes that respond to the front of those to ask.
+func (l *held) prefer(responds func(node string) bool) {
+	var first, last []string
+	for _, node := range l.nodes {
+		if responds(node) {
+			first = append(first, node)
+		} else {
+			last = append(last, node)
+		}
+	}
+	l.nodes = slices.Concat(first, last)
+}
+
+// untilFree waits for the moment in which a key has no value.
+func untilFree() func(event any) error {
+	taken := false
+	return func(event any) error {
+		t, _ := event.(etf.Tuple)
+		switch {
+		case len(t) == 0:
+		case t[0] == etf.Atom("chosen") && len(list(t[4])) == 0:
+			return errors.New("the key is never free: what it holds is tied to nothing that ends")
+		case t[0] == etf.Atom("chosen"):
+			taken = true
+		case t[0] == etf.Atom("missed"):
+			taken = false
+		case t[0] == etf.Atom("erased"), t[0] == etf.Atom("current") && !taken:
+			return errFree
+		}
+		return nil
+	}
+}
+
+// awaitRelease waits until the key is free, so that the next command gets it at once.
+func (l *held) awaitRelease() {
+	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		if tied, err := l.learn(ctx, "pid", l.key); err != nil || tied[0] != etf.Term(l.pid) {
+			return
+		}
+		time.Sleep(time.Millisecond)
+	}
+}

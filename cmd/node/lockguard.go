@@ -1,0 +1,270 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+const (
+	// leaseTime is how long the reply of a member confirms the lock, counted from the request. The member does not
+	// suspect this program for 2/3 of the silence timeout (3.3 s) after the request. That is more than leaseTime plus
+	// paxos.SuspicionMost, so members that lose the connection one after the other erase nothing unnoticed.
+	leaseTime = 1500 * time.Millisecond
+	// memberPingInterval is the delay between two pings of a member.
+	memberPingInterval = 300 * time.Millisecond
+	// sparePingInterval is the same for a spare, which has to be connected by the time it becomes a member.
+	sparePingInterval = time.Second
+)
+
+// lease computes until when a lock is certain. The key is erased only when a quorum has lost the connection to this
+// program, so the lock is certain while enough members reply to deny that quorum. See docs/erasure.md.
+type lease struct {
+	// view is the latest report of a node with a quorum.
+	view status.Report
+	// pinged is when the latest ping that a node has replied to was sent.
+	pinged map[string]time.Time
+}
+
+// observe takes the members from a report unless it is out of date.
+func (l *lease) observe(r status.Report) {
+	if r.Quorum && (r.Cluster != l.view.Cluster || r.Epoch >= l.view.Epoch) {
+		l.view = r
+	}
+}
+
+// needed is how many members have to reply.
+func (l *lease) needed() int { return max(1, l.view.Size-paxos.Quorum(l.view.Size)+1) }
+
+// expiry returns when the lock stops being certain; the zero time if too few members have ever replied.
+func (l *lease) expiry() time.Time {
+	var times []time.Time
+	for _, seat := range l.view.Seats {
+		if at, ok := l.pinged[seat.Node]; ok {
+			times = append(times, at)
+		}
+	}
+	if len(times) < l.needed() {
+		return time.Time{}
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times[len(times)-l.needed()].Add(leaseTime)
+}
+
+func (l *lease) responds(node string, now time.Time) bool {
+	return now.Sub(l.pinged[node]) < 2*memberPingInterval
+}
+
+// degraded reports whether a seat is vacant or its member does not respond, so that a spare may take it at any time.
+func (l *lease) degraded(now time.Time) bool {
+	return len(l.view.Seats) < l.view.Size || slices.ContainsFunc(l.view.Seats, func(s status.Seat) bool { return !l.responds(s.Node, now) })
+}
+
+// guard pings all nodes of the cluster, each by itself, and reports when the lock may be lost.
+type guard struct {
+	lock   *held
+	cancel context.CancelFunc
+	probes sync.WaitGroup
+	pongs  chan pong
+	erased chan struct{}
+	// view and degraded are copies from the lease, for the probes.
+	view     atomic.Pointer[status.Report]
+	degraded atomic.Bool
+
+	// confirmed is closed when enough members have replied for the first time.
+	confirmed chan struct{}
+	// done is closed when the guard has stopped, or the lock may be lost. Only then may the fields below be read.
+	done   chan struct{}
+	lease  lease
+	loss   error
+	lostAt time.Time
+}
+
+// pong is the reply of a node that has a quorum.
+type pong struct {
+	node   string
+	pinged time.Time
+	report *status.Report // nil unless the members may have changed
+}
+
+// startGuard guards a key that was just put, and returns when the members have confirmed it. ctx bounds only that wait.
+func (l *held) startGuard(ctx context.Context, r status.Report) (*guard, error) {
+	guarding, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	g := &guard{lock: l, cancel: cancel, pongs: make(chan pong), erased: make(chan struct{}, 1), confirmed: make(chan struct{}),
+		done: make(chan struct{}), lease: lease{view: r, pinged: make(map[string]time.Time)}}
+	go g.run(guarding)
+	select {
+	case <-g.confirmed:
+		return g, nil
+	case <-g.done:
+	case <-ctx.Done():
+	}
+	g.stop()
+	return nil, outcomes["no_quorum"]
+}
+
+// stop returns when the guard no longer uses the client.
+func (g *guard) stop() {
+	g.cancel()
+	<-g.done
+	g.probes.Wait()
+}
+
+func (g *guard) run(ctx context.Context) {
+	defer close(g.done)
+	probes := make(map[string]context.CancelFunc)
+	g.probeAll(ctx, probes)
+	expiry, confirmed := time.Now().Add(leaseTime), false
+	for {
+		select {
+		case p := <-g.pongs:
+			g.lease.pinged[p.node] = p.pinged
+			if p.report != nil {
+				g.lease.observe(*p.report)
+				g.probeAll(ctx, probes)
+			}
+			g.degraded.Store(g.lease.degraded(time.Now()))
+			if next := g.lease.expiry(); !confirmed && time.Until(next) > 0 {
+				expiry, confirmed = next, true
+				close(g.confirmed)
+			} else if confirmed {
+				expiry = next
+			}
+		case <-time.After(time.Until(expiry)):
+			g.lostAt = time.Now().Add(max(time.Until(expiry), -defaultGrace)) // a change of members can move the expiry far back
+			g.loss = fmt.Errorf("fewer than %d of %d members have confirmed it for %v", g.lease.needed(), g.lease.view.Size, leaseTime)
+			return
+		case <-g.erased:
+			g.lostAt, g.loss = time.Now(), errors.New("the key was erased")
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// probeAll keeps one probe running for each member and each connected spare.
+func (g *guard) probeAll(ctx context.Context, probes map[string]context.CancelFunc) {
+	view := g.lease.view
+	g.view.Store(&view)
+	listed := map[string]bool{view.Node: true}
+	for _, seat := range view.Seats {
+		listed[seat.Node] = true
+	}
+	for _, p := range view.Peers {
+		listed[p.Node] = listed[p.Node] || p.Connected && p.Store
+	}
+	for node, cancel := range probes {
+		if !listed[node] && !g.lock.Reaches(node) {
+			cancel()
+			delete(probes, node)
+			delete(g.lease.pinged, node)
+		}
+	}
+	for node, wanted := range listed {
+		if wanted && probes[node] == nil {
+			ctx, cancel := context.WithCancel(ctx)
+			probes[node] = cancel
+			g.probes.Go(func() { g.probe(ctx, node) })
+		}
+	}
+}
+
+func (g *guard) isMember(node string) bool {
+	return slices.ContainsFunc(g.view.Load().Seats, func(s status.Seat) bool { return s.Node == node })
+}
+
+// probe keeps a node connected, and pings it.
+func (g *guard) probe(ctx context.Context, node string) {
+	g.probes.Go(func() { g.awaitErasure(ctx, node) })
+	var known etf.Term // the nodes and the size at the time of the last report
+	var reported time.Time
+	for interval := time.Duration(0); sleep(ctx, interval); {
+		if interval = sparePingInterval; g.isMember(node) {
+			interval = memberPingInterval
+		}
+		peer, _ := g.view.Load().Peer(node)
+		if g.lock.dialer.dial(ctx, node, peer.Address) != nil {
+			continue
+		}
+		p := pong{node: node, pinged: time.Now()}
+		if g.call(ctx, node, store.ClusterName, etf.Atom("quorum")) != true {
+			continue
+		}
+		// A report costs the node a count of its keys, so it is requested only when the members may have changed.
+		if g.isMember(node) {
+			nodes := g.call(ctx, node, store.ClusterName, etf.Atom("nodes_and_cluster_size"))
+			if !same(nodes, known) || g.degraded.Load() && time.Since(reported) > sparePingInterval {
+				r, err := status.Parse(g.call(ctx, node, store.ClusterName, etf.Atom("report")))
+				if err != nil {
+					continue
+				}
+				p.report, known, reported = &r, nodes, time.Now()
+			}
+		}
+		select {
+		case g.pongs <- p:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// awaitErasure keeps a lost request open on a member. The reasons no_quorum and closed describe only that member, so the
+// request is repeated after them, and after a new connection.
+func (g *guard) awaitErasure(ctx context.Context, node string) {
+	l := g.lock
+	pid, messages, err := l.Listen(ctx)
+	if err != nil {
+		return // the client has stopped, so the lease expires
+	}
+	var subscribed uint64 // the serial of the connection that carried the request
+	for {
+		if _, serial := l.Wire.Link(node); serial != 0 && serial != subscribed && g.isMember(node) &&
+			g.call(ctx, node, store.ActorName(l.bucket, store.Learner), etf.Tuple{etf.Atom("lost"), pid, l.key, l.rev}) == etf.Atom("ok") {
+			subscribed = serial
+		}
+		select {
+		case m := <-messages:
+			event, _ := eventOf(m)
+			if t, _ := event.(etf.Tuple); len(t) == 4 && t[3] == etf.Atom("erased") {
+				select {
+				case g.erased <- struct{}{}:
+				default:
+				}
+				return
+			}
+			subscribed = 0
+			sleep(ctx, memberPingInterval)
+		case <-time.After(memberPingInterval):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// call returns the reply of a node, or nil if none arrives in time to be of use.
+func (g *guard) call(ctx context.Context, node, server string, request etf.Term) etf.Term {
+	ctx, cancel := context.WithTimeout(ctx, leaseTime)
+	defer cancel()
+	reply, _ := g.lock.Call(ctx, node, server, request)
+	return reply.Term
+}
+
+// sleep waits for a time, and reports whether ctx is still live.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
