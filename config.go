@@ -1,16 +1,27 @@
 package paxoskv
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/actors/acceptor"
+	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 // Config is a value that changes, such as a configuration. Each version is a key of its
-// own, {config, Key, Version}, that is never erased. So there is always a value, and
-// everybody sees the same versions in the same order.
+// own, {config, Key, Version}, that is never erased. The highest version is the latest,
+// and all nodes see the same versions in the same order.
+//
+// If the store loses versions, because the cluster was restored from a backup or the bucket
+// was emptied, a running Config goes back to the latest version in the store, or to none.
 //
 // Use it for values that change only now and then: old versions take memory as long as
 // the cluster exists.
@@ -19,117 +30,258 @@ type Config struct {
 	key any
 
 	mu      sync.Mutex
-	version int // 0 before there is a value
-	latest  Entry
+	latest  configVersion
 	changed chan struct{} // closed and replaced with each version
 }
 
-// Config finds the latest version of a value, and follows it until ctx ends.
+// configVersion is one version of a Config. It is zero before the first Set.
+type configVersion struct {
+	number int
+	entry  Entry
+	// contiguous is set once this Config has added a version after a search for gaps. Until then a
+	// restore may have put versions beyond a gap, so an update searches first.
+	contiguous bool
+}
+
+func (v configVersion) is(o configVersion) bool {
+	return v.number == o.number && v.entry.Rev == o.entry.Rev
+}
+
+// Config finds the latest version of a value, and follows it until ctx ends. The search goes
+// through the keys of the bucket, without their values.
 func (s *Store) Config(ctx context.Context, key any) (*Config, error) {
 	c := &Config{kv: s, key: key, changed: make(chan struct{})}
-	if err := c.find(ctx); err != nil {
+	if err := c.find(ctx, configVersion{}); err != nil {
 		return nil, err
 	}
 	go c.follow(ctx)
 	return c, nil
 }
 
-// find learns the latest version. There are no gaps, so it tries 1, 2, 4, 8 and so on, and
-// then halves what is left.
-func (c *Config) find(ctx context.Context) error {
-	for missing := 0; missing != c.version+1; {
-		next := max(1, 2*c.version)
-		if missing > 0 {
-			next = (c.version + missing) / 2
+func (c *Config) keyOf(number int) any { return etf.Tuple{etf.Atom("config"), c.key, number} }
+
+// find replaces known by the highest version in the store, and fills the gaps below that version.
+func (c *Config) find(ctx context.Context, known configVersion) error {
+	listed, err := c.list(ctx)
+	if err != nil {
+		return err
+	}
+	for _, number := range slices.Backward(slices.Sorted(maps.Keys(listed))) {
+		e, err := c.kv.Get(ctx, c.keyOf(number))
+		if errors.Is(err, ErrNotFound) {
+			delete(listed, number)
+			continue
+		} else if err != nil {
+			return err
 		}
-		e, err := c.kv.Get(ctx, c.keyOf(next))
-		switch {
-		case err == nil:
-			c.learn(next, e)
-		case errors.Is(err, ErrNotFound):
-			missing = next
-		default:
+		highest := configVersion{number: number, entry: e}
+		if err := c.fill(ctx, highest, listed); err != nil {
+			return err
+		}
+		c.replace(known, highest)
+		return nil
+	}
+	c.replace(known, configVersion{})
+	return nil
+}
+
+// list returns the numbers of all versions, and perhaps of some that were erased or never chosen.
+func (c *Config) list(ctx context.Context) (map[int]bool, error) {
+	b, err := c.kv.findBucket(ctx)
+	if err != nil {
+		return nil, err
+	}
+	zero, err := b.Key(c.keyOf(0))
+	if err != nil {
+		return nil, err
+	}
+	encoded := store.TermOf(zero)
+	prefix := string(encoded[:len(encoded)-2]) // the number 0 takes two bytes
+	listed := make(map[int]bool)
+	collect := func(key string) (read bool) {
+		var parts [3]any
+		if strings.HasPrefix(key, prefix) && term.DecodeInto([]byte(key), &parts) == nil {
+			switch number := parts[2].(type) {
+			case int:
+				listed[number] = true
+			case int64:
+				listed[int(number)] = true
+			}
+		}
+		return false
+	}
+	for _, err := range acceptor.Scan(ctx, b, collect) {
+		return nil, explain(b.Store(), err) // no key is read, so only an error is yielded
+	}
+	maps.DeleteFunc(listed, func(number int, _ bool) bool { return number < 1 })
+	return listed, nil
+}
+
+// maxConfigGaps is how many missing versions are filled at most.
+const maxConfigGaps = 10_000
+
+// fill gives the missing versions the value of the highest one. Running programs wait for the
+// version after their own, so they would never pass a gap. It fills from the top, so that they
+// pass all gaps at once.
+func (c *Config) fill(ctx context.Context, highest configVersion, listed map[int]bool) error {
+	if highest.number-len(listed) > maxConfigGaps {
+		return nil
+	}
+	for number := highest.number - 1; number > 0; number-- {
+		if listed[number] {
+			continue
+		}
+		if _, err := c.kv.insist(ctx, c.keyOf(number), term.Raw(highest.entry.Raw)); errors.Is(err, ErrIndeterminate) {
+			// A filler does not change the value, whether it was chosen or not.
+			return cmp.Or(context.Cause(ctx), c.kv.Err(), ErrNoQuorum)
+		} else if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *Config) keyOf(version int) any { return etf.Tuple{etf.Atom("config"), c.key, version} }
-
-// learn records a version.
-func (c *Config) learn(version int, e Entry) {
+// replace makes next the latest version, unless another goroutine has replaced known already.
+func (c *Config) replace(known, next configVersion) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if version > c.version {
-		c.version, c.latest = version, e
+	switch {
+	case c.latest.is(next):
+		c.latest.contiguous = c.latest.contiguous || next.contiguous
+	case c.latest.is(known):
+		c.latest = next
 		close(c.changed)
 		c.changed = make(chan struct{})
 	}
 }
 
+func (c *Config) now() (latest configVersion, changed <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.latest, c.changed
+}
+
 // follow waits for one version after the other.
 func (c *Config) follow(ctx context.Context) {
 	for ctx.Err() == nil && c.kv.Err() == nil {
-		version, _, _ := c.now()
-		next, stop := context.WithCancel(ctx)
-		events, err := c.kv.Watch(next, c.keyOf(version+1))
-		if err != nil {
-			stop()
+		if c.awaitChange(ctx) != nil {
 			pause(ctx) // the bucket is restarting
-			continue
 		}
-		for e := range events {
-			if e.Kind == Chosen {
-				c.learn(version+1, e.Entry)
-				break
-			}
-		}
-		stop()
 	}
 }
 
-func (c *Config) now() (version int, latest Entry, changed <-chan struct{}) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.version, c.latest, c.changed
+// awaitChange watches the latest version and the next one, and returns when the former may be
+// lost or the latter is there.
+func (c *Config) awaitChange(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	known, changed := c.now()
+	var own <-chan Event
+	if known.number > 0 {
+		var err error
+		if own, err = c.kv.Watch(ctx, c.keyOf(known.number)); err != nil {
+			return err
+		}
+		if currentRev(own) != known.entry.Rev {
+			return c.find(ctx, known)
+		}
+	}
+	next, err := c.kv.Watch(ctx, c.keyOf(known.number+1))
+	if err != nil {
+		return err
+	}
+	for {
+		select {
+		case <-changed:
+			return nil
+		case e, open := <-own:
+			if !open || e.Kind == Missed || e.Kind == Erased {
+				return nil
+			}
+		case e, open := <-next:
+			if e.Kind == Chosen {
+				c.replace(known, configVersion{known.number + 1, e.Entry, known.contiguous})
+			}
+			if !open || e.Kind == Missed || e.Kind == Chosen {
+				return nil
+			}
+		}
+	}
+}
+
+// currentRev reads a watch of one key up to Current, and returns the rev of its entry, or zero.
+func currentRev(events <-chan Event) (rev Rev) {
+	for e := range events {
+		switch e.Kind {
+		case Chosen:
+			rev = e.Rev
+		case Erased, Missed:
+			rev = Rev{}
+		case Current:
+			return rev
+		}
+	}
+	return rev
 }
 
 // Latest returns the latest version that this node knows, and a channel that is closed
-// when there is another one. It never waits. Before the first Set, the Rev of the entry
-// is zero.
+// when there is another one. It never waits. While the store has no version, as before the
+// first Set, the Rev of the entry is zero.
 func (c *Config) Latest() (latest Entry, changed <-chan struct{}) {
-	_, latest, changed = c.now()
-	return latest, changed
+	v, changed := c.now()
+	return v.entry, changed
 }
 
 // Set makes value the next version.
 func (c *Config) Set(ctx context.Context, value any) (Entry, error) {
-	for {
+	for sent := false; ; sent = true {
 		e, err := c.Update(ctx, func(Entry) (any, error) { return value, nil })
-		if !errors.Is(err, ErrIndeterminate) || ctx.Err() != nil {
+		switch indeterminate := errors.Is(err, ErrIndeterminate); {
+		case err != nil && sent && !indeterminate: // an earlier attempt may still take effect
+			return e, store.Indeterminate(err)
+		case !indeterminate || ctx.Err() != nil:
 			return e, err
 		}
 	}
 }
 
 // Update calls change with the latest version, and makes its result the next version. If
-// somebody else was faster, it calls change again with that version, so no update is
+// another update was faster, it calls change again with that version, so no update is
 // lost. After an ErrIndeterminate the update may have been made, once.
 func (c *Config) Update(ctx context.Context, change func(latest Entry) (any, error)) (Entry, error) {
+	if known, _ := c.now(); !known.contiguous || !c.isStored(ctx, known) {
+		if err := c.find(ctx, known); err != nil {
+			return Entry{}, err
+		}
+	}
 	for {
-		version, latest, _ := c.now()
-		value, err := change(latest)
+		known, _ := c.now()
+		value, err := change(known.entry)
 		if err != nil {
 			return Entry{}, err
 		}
-		e, err := c.kv.Put(ctx, c.keyOf(version+1), value)
+		e, err := c.kv.Put(ctx, c.keyOf(known.number+1), value)
 		if err != nil {
 			return Entry{}, err
 		}
-		c.learn(version+1, e)
+		if c.isStored(ctx, known) {
+			c.replace(known, configVersion{known.number + 1, e, known.contiguous || e.Created})
+		} else if err := c.find(ctx, known); err != nil && !e.Created {
+			// The put has outlasted the cluster, and may have left a gap in the next one. If it
+			// was made and the search fails, follow searches again.
+			return Entry{}, err
+		}
 		if e.Created {
 			return e, nil
 		}
 	}
+}
+
+// isStored reports whether the store is known to still have a version.
+func (c *Config) isStored(ctx context.Context, v configVersion) bool {
+	if v.number == 0 {
+		return true
+	}
+	e, err := c.kv.Get(ctx, c.keyOf(v.number))
+	return err == nil && e.Rev == v.entry.Rev
 }

@@ -47,7 +47,7 @@ func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term)
 	select {
 	case a := <-c.replies:
 		if raw, ok := a.Term.(term.Raw); ok {
-			if a.Term, err = term.Decode(raw); err != nil {
+			if a.Term, err = Decode(raw); err != nil {
 				return Answer{}, err
 			}
 		}

@@ -1,8 +1,8 @@
 %% @doc A value that changes, such as a configuration, the same for all nodes.
 %%
-%% Each version is a key of its own, `{config, Key, Version}', that is never erased. So there is
-%% always a value, and everybody sees the same versions in the same order. Programs in Go share it
-%% by `kv.Config'.
+%% Each version is a key of its own, `{config, Key, Version}', that is never erased. The highest
+%% version is the latest, and all nodes see the same versions in the same order. Programs in Go
+%% share it by `kv.Config'.
 %% ```
 %% {ok, Limits} = paxos_kv_config:start_link(limits),
 %% {ok, 100} = paxos_kv_config:set(Limits, 100),
@@ -10,6 +10,9 @@
 %% {ok, 200} = paxos_kv_config:latest(Limits).
 %% '''
 %% Use it for what changes only now and then: old versions take memory as long as the cluster exists.
+%%
+%% If the store loses versions, because the cluster was restored from a backup or the bucket was
+%% emptied, the process goes back to the latest version in the store, or to none.
 -module(paxos_kv_config).
 
 -behaviour(gen_server).
@@ -20,12 +23,27 @@
 %% The pause before the store is asked again, if it gave no answer.
 -define(PAUSE, 500).
 
+%% How many missing versions are filled at most.
+-define(MAX_GAPS, 10000).
+
+%% The timeout of each request of a search that has no deadline, in milliseconds.
+-define(REQUEST_TIMEOUT, 5000).
+
+%% The defaults stand for no version.
+-record(version, {
+    number = 0 :: non_neg_integer(),
+    rev = none :: paxos_kv:rev() | none,
+    latest = {error, not_found} :: latest()
+}).
+
 -record(state, {
     key :: paxos_kv:key(),
     place :: paxos_kv:options(),
-    %% 0 before there is a value.
-    version = 0 :: non_neg_integer(),
-    latest = {error, not_found} :: latest(),
+    version :: #version{},
+    %% Whether this process has added a version after a search for gaps. Until then a restore may
+    %% have put versions beyond a gap, so an update searches first.
+    contiguous = false :: boolean(),
+    follower :: pid(),
     subscribers = [] :: [{pid(), reference()}]
 }).
 
@@ -51,33 +69,78 @@ child_spec(Name, Key) -> #{id => Name, start => {?MODULE, start_link, [{local, N
 %% @doc The latest version that this node knows. It asks no other node.
 -spec latest(gen_server:server_ref()) -> latest().
 latest(Config) ->
-    {_, Latest, _, _} = gen_server:call(Config, latest),
+    {#version{latest = Latest}, _, _, _} = gen_server:call(Config, latest),
     Latest.
 
 %% @doc Makes Value the next version.
 -spec set(gen_server:server_ref(), Value) -> {ok, Value} | {error, paxos_kv:reason()}.
 set(Config, Value) ->
     case update(Config, fun(_) -> Value end) of
-        {error, indeterminate} -> set(Config, Value);
+        {error, indeterminate} ->
+            case set(Config, Value) of
+                {ok, _} = Result -> Result;
+                %% The first attempt may still take effect.
+                {error, _} -> {error, indeterminate}
+            end;
         Result -> Result
     end.
 
-%% @doc Calls Change with what latest/1 returns, and makes its result the next version. If somebody
-%% else was faster, it calls Change again with that version, so no update is lost. After
+%% @doc Calls Change with what latest/1 returns, and makes its result the next version. If another
+%% update was faster, it calls Change again with that version, so no update is lost. After
 %% indeterminate the update may have been made, once.
 -spec update(gen_server:server_ref(), fun((latest()) -> Value)) -> {ok, Value} | {error, paxos_kv:reason()}.
 update(Config, Change) ->
-    {Version, Latest, Key, Place} = gen_server:call(Config, latest),
-    update(Config, Change, Version, Latest, Key, Place).
+    {Known, Contiguous, Key, Place} = gen_server:call(Config, latest),
+    case Contiguous andalso is_stored(Known, Key, Place) of
+        true -> update(Config, Change, Known, Key, Place);
+        false -> search_and_update(Config, Change, Known, Key, Place)
+    end.
 
-update(Config, Change, Version, Latest, Key, Place) ->
-    Next = Version + 1,
-    case paxos_kv:put({config, Key, Next}, Change(Latest), [created | Place]) of
-        {ok, Value, _, Created} ->
-            ok = gen_server:call(Config, {learned, Next, Value}),
-            case Created of
-                true -> {ok, Value};
-                false -> update(Config, Change, Next, {ok, Value}, Key, Place)
+search_and_update(Config, Change, Known, Key, Place) ->
+    case search(Config, Known, Key, Place) of
+        {ok, Base} -> update(Config, Change, Base, Key, Place);
+        {error, _} = Error -> Error
+    end.
+
+update(Config, Change, #version{number = Number, latest = Latest} = Known, Key, Place) ->
+    case paxos_kv:put({config, Key, Number + 1}, Change(Latest), [created | Place]) of
+        {ok, Value, Rev, Created} ->
+            Next = #version{number = Number + 1, rev = Rev, latest = {ok, Value}},
+            case {is_stored(Known, Key, Place), Created} of
+                {true, true} ->
+                    ok = gen_server:call(Config, {added, Known, Next}),
+                    {ok, Value};
+                {true, false} ->
+                    ok = gen_server:call(Config, {learned, Known, Next}),
+                    update(Config, Change, Next, Key, Place);
+                %% The put has outlasted the cluster, and may have left a gap in the next one. If the
+                %% search fails, the follower searches again.
+                {false, true} ->
+                    _ = search(Config, Known, Key, Place),
+                    {ok, Value};
+                {false, false} -> search_and_update(Config, Change, Known, Key, Place)
+            end;
+        {error, _} = Error -> Error
+    end.
+
+%% Whether the store is known to still have a version.
+is_stored(#version{number = 0}, _, _) -> true;
+is_stored(#version{number = Number, rev = Rev}, Key, Place) ->
+    case paxos_kv:get({config, Key, Number}, [rev | Place]) of
+        {ok, _, Rev} -> true;
+        _ -> false
+    end.
+
+%% Fills the gaps, and returns the version to continue from. That stays Known if the versions after it
+%% were all there, so that subscribers get each of them.
+search(Config, Known, Key, Place) ->
+    case find(Key, Place, none) of
+        {ok, Highest, Gaps} ->
+            case Gaps =:= 0 andalso is_stored(Known, Key, Place) of
+                true -> {ok, Known};
+                false ->
+                    ok = gen_server:call(Config, {found, Known, Highest}, infinity),
+                    {ok, Highest}
             end;
         {error, _} = Error -> Error
     end.
@@ -91,60 +154,157 @@ subscribe(Config) -> gen_server:call(Config, {subscribe, self()}).
 init({Key, Options}) ->
     case paxos_kv_options:read(watch, Options) of
         {ok, #{timeout := Timeout} = Call} ->
-            S = #state{key = Key, place = paxos_kv_options:place(Call)},
-            case find(1, none, S, paxos_kv_retry:deadline(Timeout)) of
-                {ok, Found} ->
+            Place = paxos_kv_options:place(Call),
+            case find(Key, Place, paxos_kv_retry:deadline(Timeout)) of
+                {ok, Highest, _} ->
                     Self = self(),
-                    _ = spawn_link(fun() ->
+                    Follower = spawn_link(fun() ->
                         _ = erlang:monitor(process, Self),
-                        follow(Self, Found, Found#state.version + 1)
+                        follow(Self)
                     end),
-                    {ok, Found};
+                    {ok, #state{key = Key, place = Place, version = Highest, follower = Follower}};
                 {error, Reason} -> {stop, Reason}
             end;
         {error, Reason} -> {stop, Reason}
     end.
 
-%% There are no gaps, so it tries 1, 2, 4, 8 and so on, and then halves what is left.
-find(_, Missing, #state{version = Version} = S, _) when Missing =:= Version + 1 -> {ok, S};
-find(Next, Missing, #state{key = Key, place = Place} = S, Deadline) ->
-    case paxos_kv:get({config, Key, Next}, Place, paxos_kv_retry:left(Deadline)) of
-        {ok, _} = Latest when Missing =:= none -> find(2 * Next, none, S#state{version = Next, latest = Latest}, Deadline);
-        {ok, _} = Latest -> find((Next + Missing) div 2, Missing, S#state{version = Next, latest = Latest}, Deadline);
-        {error, not_found} -> find((S#state.version + Next) div 2, Next, S, Deadline);
+%% Returns the highest version in the store, and how many were missing below it.
+find(Key, Place, Deadline) ->
+    case list(Key, [{prefix, {config, Key}}], Place, Deadline) of
+        {ok, Numbers} -> highest(lists:reverse(lists:usort(Numbers)), Key, Place, Deadline);
+        {error, _} = Error -> Error
+    end.
+
+timeout(none) -> ?REQUEST_TIMEOUT;
+timeout(Deadline) -> paxos_kv_retry:left(Deadline).
+
+list(Key, Prefix, Place, Deadline) -> list(Key, Prefix, Place, Deadline, <<>>, []).
+
+list(_, _, _, _, done, Numbers) -> {ok, Numbers};
+list(Key, Prefix, Place, Deadline, Cursor, Numbers) ->
+    case paxos_kv:keys_after(Cursor, [{timeout, timeout(Deadline)} | Prefix ++ Place]) of
+        {ok, Keys, Next} ->
+            list(Key, Prefix, Place, Deadline, Next, [N || {config, K, N} <- Keys, K =:= Key, is_integer(N), N > 0] ++ Numbers);
+        %% Nodes of 9fe3901 have no prefixes.
+        {error, {bad_request, _}} when Prefix =/= [] -> list(Key, [], Place, Deadline);
+        {error, _} = Error -> Error
+    end.
+
+highest([], _, _, _) -> {ok, #version{}, 0};
+highest([Number | Lower], Key, Place, Deadline) ->
+    case paxos_kv:get({config, Key, Number}, [rev | Place], timeout(Deadline)) of
+        {ok, Value, Rev} ->
+            Gaps = Number - 1 - length(Lower),
+            Missing = case Gaps =< ?MAX_GAPS of
+                true -> lists:seq(Number - 1, 1, -1) -- Lower;
+                false -> []
+            end,
+            case fill(Missing, Value, Key, Place, Deadline) of
+                ok -> {ok, #version{number = Number, rev = Rev, latest = {ok, Value}}, Gaps};
+                {error, _} = Error -> Error
+            end;
+        {error, not_found} -> highest(Lower, Key, Place, Deadline);
+        {error, _} = Error -> Error
+    end.
+
+%% Gives the missing versions the value of the highest one. Running programs wait for the version
+%% after their own, so they would never pass a gap. It fills from the top, so that they pass all gaps
+%% at once.
+fill([], _, _, _, _) -> ok;
+fill([Number | Lower], Value, Key, Place, Deadline) ->
+    case paxos_kv:put({config, Key, Number}, Value, Place, timeout(Deadline)) of
+        {ok, _} -> fill(Lower, Value, Key, Place, Deadline);
+        %% A filler does not change the value, whether it was chosen or not.
+        {error, indeterminate} -> {error, timeout};
         {error, _} = Error -> Error
     end.
 
 %% Waits for one version after the other. A server that is stopped does not end it by the link.
-follow(Server, #state{key = Key, place = Place} = S, Version) ->
-    case paxos_kv:watch({config, Key, Version}, Place) of
+follow(Server) ->
+    flush_changes(),
+    {Known, _, Key, Place} = gen_server:call(Server, latest, infinity),
+    case await_change(Server, Known, Key, Place) of
+        {error, _} -> receive after ?PAUSE -> ok end;
+        _ -> ok
+    end,
+    follow(Server).
+
+flush_changes() -> receive changed -> flush_changes() after 0 -> ok end.
+
+%% Watches the latest version and the next one, and returns when the former may be lost or the latter
+%% is there.
+await_change(Server, #version{number = 0} = Known, Key, Place) -> await_next(Server, none, Known, Key, Place);
+await_change(Server, #version{number = Number, rev = Rev} = Known, Key, Place) ->
+    watching({config, Key, Number}, Place, fun(Own) ->
+        case current_rev(Server, Own, none) of
+            Rev -> await_next(Server, Own, Known, Key, Place);
+            _ ->
+                case search(Server, Known, Key, Place) of
+                    %% The node that was read and the node that is watched disagree.
+                    {ok, Known} -> {error, stale};
+                    Result -> Result
+                end
+        end
+    end).
+
+await_next(Server, Own, #version{number = Number} = Known, Key, Place) ->
+    watching({config, Key, Number + 1}, Place, fun Await(Next) ->
+        case event(Server, Own, Next) of
+            {Next, {chosen, _, Rev, Value, _}} ->
+                gen_server:call(Server, {learned, Known, #version{number = Number + 1, rev = Rev, latest = {ok, Value}}}, infinity);
+            {_, {behind, _}} -> Await(Next);
+            {_, {current, _}} -> Await(Next);
+            _ -> ok
+        end
+    end).
+
+watching(Key, Place, Fun) ->
+    case paxos_kv:watch(Key, Place) of
         {ok, Watch} ->
-            Value = receive
-                {paxos_kv, Watch, {chosen, _, _, Chosen, _}} -> Chosen;
-                {paxos_kv, Watch, closed} -> exit(closed);
-                {'DOWN', _, process, Server, _} -> exit(normal)
-            end,
+            Result = Fun(Watch),
             ok = paxos_kv:unwatch(Watch),
-            ok = gen_server:call(Server, {learned, Version, Value}, infinity),
-            follow(Server, S, Version + 1);
-        {error, _} ->
-            receive after ?PAUSE -> follow(Server, S, Version) end
+            Result;
+        {error, _} = Error -> Error
+    end.
+
+%% Reads a watch of one key up to current, and returns the rev of its entry, or none.
+current_rev(Server, Watch, Rev) ->
+    case event(Server, Watch, Watch) of
+        {_, {current, _}} -> Rev;
+        {_, {chosen, _, Chosen, _, _}} -> current_rev(Server, Watch, Chosen);
+        {_, {behind, _}} -> current_rev(Server, Watch, Rev);
+        _ -> current_rev(Server, Watch, none)
+    end.
+
+%% The next event of either watch, or, with two watches, changed if the server has gone to another version.
+event(Server, A, B) ->
+    receive
+        {paxos_kv, Watch, closed} when Watch =:= A; Watch =:= B -> exit(closed);
+        {paxos_kv, Watch, Event} when Watch =:= A; Watch =:= B -> {Watch, Event};
+        changed when A =/= B -> changed;
+        {'DOWN', _, process, Server, _} -> exit(normal)
     end.
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
-handle_call(latest, _, #state{version = Version, latest = Latest, key = Key, place = Place} = S) ->
-    {reply, {Version, Latest, Key, Place}, S};
-handle_call({learned, Version, Value}, _, #state{version = Known} = S) when Version > Known ->
-    tell([Pid || {Pid, _} <- S#state.subscribers], {ok, Value}, S),
-    {reply, ok, S#state{version = Version, latest = {ok, Value}}};
-handle_call({learned, _, _}, _, S) -> {reply, ok, S};
+handle_call(latest, _, #state{version = Version, contiguous = Contiguous, key = Key, place = Place} = S) ->
+    {reply, {Version, Contiguous, Key, Place}, S};
+handle_call({learned, Known, Next}, _, S) -> {reply, ok, replace(Known, Next, S)};
+handle_call({found, Known, Highest}, _, S) -> {reply, ok, replace(Known, Highest, S#state{contiguous = false})};
+handle_call({added, Known, Next}, _, S) -> {reply, ok, replace(Known, Next, S#state{contiguous = true})};
 handle_call({subscribe, Pid}, _, #state{subscribers = Subscribers} = S) ->
-    tell([Pid], S#state.latest, S),
+    tell([Pid], (S#state.version)#version.latest, S),
     case lists:keymember(Pid, 1, Subscribers) of
         true -> {reply, ok, S};
         false -> {reply, ok, S#state{subscribers = [{Pid, erlang:monitor(process, Pid)} | Subscribers]}}
     end;
 handle_call(_, _, S) -> {reply, {error, bad_request}, S}.
+
+%% Makes Next the latest version, unless another process has replaced Known already.
+replace(#version{number = Number, rev = Rev} = Known, Next, #state{version = #version{number = Number, rev = Rev}} = S) when Next =/= Known ->
+    tell([Pid || {Pid, _} <- S#state.subscribers], Next#version.latest, S),
+    S#state.follower ! changed,
+    S#state{version = Next};
+replace(_, _, S) -> S.
 
 tell(Pids, {ok, Value}, #state{key = Key}) -> lists:foreach(fun(Pid) -> Pid ! {?MODULE, Key, Value} end, Pids);
 tell(_, {error, not_found}, _) -> ok.

@@ -19,9 +19,12 @@ defmodule PaxosKV.Client.Config do
       iex> PaxosKV.Client.Config.latest(limits)
       {:ok, %{users: 200}}
 
-  Each version is a key of its own, `{:config, key, version}`, that is never erased. So there is
-  always a value, and everybody sees the same versions in the same order. Use it for what changes
-  only now and then: old versions take memory as long as the cluster exists.
+  Each version is a key of its own, `{:config, key, version}`, that is never erased. The highest
+  version is the latest, and all nodes see the same versions in the same order. Use it for what
+  changes only now and then: old versions take memory as long as the cluster exists.
+
+  If the store loses versions, because the cluster was restored from a backup or the bucket was
+  emptied, the process goes back to the latest version in the store, or to none.
   """
 
   @type latest :: {:ok, PaxosKV.Client.value()} | {:error, :not_found}

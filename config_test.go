@@ -1,0 +1,88 @@
+package paxoskv_test
+
+import (
+	"testing"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/apptest"
+)
+
+func putVersions(t *testing.T, kv *paxoskv.Store, key string, versions ...int) {
+	t.Helper()
+	for _, v := range versions {
+		_, err := kv.Put(apptest.Context(t), etf.Tuple{etf.Atom("config"), key, v}, v)
+		require.NoError(t, err)
+	}
+}
+
+func openConfig(t *testing.T, kv *paxoskv.Store, key string) *paxoskv.Config {
+	t.Helper()
+	c, err := kv.Config(apptest.Context(t), key)
+	require.NoError(t, err)
+	return c
+}
+
+func latestValue(c *paxoskv.Config) any {
+	e, _ := c.Latest()
+	return e.Value
+}
+
+// With gaps in its versions, a Config has the highest one, and a Set is not replaced by an older value.
+func TestConfigWithGaps(t *testing.T) {
+	apptest.Store(t)
+	ctx, kv := apptest.Context(t), paxoskv.Default()
+	for key, versions := range map[string][]int{"one gap": {1, 3}, "no first": {2}, "wide": {1, 2, 7, 100}} {
+		t.Run(key, func(t *testing.T) {
+			setter, reader := openConfig(t, kv, key), openConfig(t, kv, key)
+			putVersions(t, kv, key, versions...)
+			_, err := setter.Set(ctx, "new")
+			require.NoError(t, err)
+			require.Equal(t, "new", latestValue(setter))
+			require.Equal(t, "new", latestValue(openConfig(t, kv, key)))
+			apptest.Soon(t, "the reader passes the gap", func() bool { return latestValue(reader) == "new" })
+
+			putVersions(t, kv, key+" unopened", versions...)
+			require.Equal(t, versions[len(versions)-1], latestValue(openConfig(t, kv, key+" unopened")))
+		})
+	}
+}
+
+// A gap that is too wide to fill costs no put for each missing version.
+func TestConfigWithHugeGap(t *testing.T) {
+	apptest.Store(t)
+	ctx, kv := apptest.Context(t), paxoskv.Default()
+	putVersions(t, kv, "k", 1, 1<<30)
+	c := openConfig(t, kv, "k")
+	require.EqualValues(t, 1<<30, latestValue(c))
+	e, err := c.Set(ctx, "new")
+	require.NoError(t, err)
+	require.Equal(t, etf.Tuple{etf.Atom("config"), "k", 1<<30 + 1}, e.Key)
+	_, err = kv.Get(ctx, etf.Tuple{etf.Atom("config"), "k", 2})
+	require.ErrorIs(t, err, paxoskv.ErrNotFound)
+}
+
+// A running Config agrees with a new one after the store has lost versions.
+func TestConfigFollowsEmptiedBucket(t *testing.T) {
+	ctx := apptest.Context(t)
+	all, err := paxoskv.Start(ctx, "a@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.EmptiableBuckets("jobs"))
+	require.NoError(t, err)
+	defer all.Close()
+	kv := all.Bucket("jobs")
+	setter, reader := openConfig(t, kv, "k"), openConfig(t, kv, "k")
+	for _, value := range []string{"one", "two", "three"} {
+		_, err := setter.Set(ctx, value)
+		require.NoError(t, err)
+	}
+	apptest.Soon(t, "the reader has the last version", func() bool { return latestValue(reader) == "three" })
+	require.NoError(t, kv.Empty(ctx))
+	_, err = setter.Update(ctx, func(latest paxoskv.Entry) (any, error) {
+		require.Zero(t, latest.Rev)
+		return "after", nil
+	})
+	require.NoError(t, err)
+	require.Equal(t, "after", latestValue(openConfig(t, kv, "k")))
+	apptest.Soon(t, "the reader starts again", func() bool { return latestValue(reader) == "after" })
+}

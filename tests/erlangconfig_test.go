@@ -1,0 +1,47 @@
+package tests
+
+import (
+	"testing"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/tests/beam"
+	"github.com/paxoskv/paxoskv/tests/cluster"
+)
+
+// With gaps in its versions, a configuration has the highest one, and a set is not replaced by an older value.
+func TestErlangConfigWithGaps(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	_, nodes, network := mapped(t)
+	e := startErlangClient(t, beam.All()[0], "gaps@127.0.0.1", network, nodes[0])
+	evals(t, e, [][2]string{
+		{"[{ok, Setter}, {ok, Reader}] = [paxos_kv_config:start_link(running) || _ <- [1, 2]], ok", "ok"},
+		{"[{ok, _} = paxos_kv:put({config, K, V}, V) || K <- [running, unopened], V <- [1, 3, 7]], ok", "ok"},
+		{"paxos_kv_config:set(Setter, new)", "{ok,new}"},
+		{"Latest = fun(Key) -> {ok, C} = paxos_kv_config:start_link(Key), paxos_kv_config:latest(C) end, [Latest(running), Latest(unopened)]", "[{ok,new},{ok,7}]"},
+	})
+	eventually(t, e, "[paxos_kv_config:latest(P) || P <- [Setter, Reader]]", "[{ok,new},{ok,new}]")
+}
+
+// Processes that keep running while the cluster is replaced follow the versions of the new cluster.
+func TestErlangConfigAcrossClusters(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	c, nodes := cluster.Start(t, 1, cluster.Setup{Mapper: true, Size: 1})
+	e := startErlangClient(t, beam.All()[0], "across@127.0.0.1", beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()}, nodes[0])
+	evals(t, e, [][2]string{
+		{"[{ok, Setter}, {ok, Reader}] = [paxos_kv_config:start_link(limits) || _ <- [1, 2]], ok", "ok"},
+		{"[{ok, _} = paxos_kv_config:set(Setter, V) || V <- [monday, tuesday, wednesday]], ok", "ok"},
+	})
+	const both = "[paxos_kv_config:latest(P) || P <- [Setter, Reader]]"
+	eventually(t, e, both, "[{ok,wednesday},{ok,wednesday}]")
+
+	nodes[0].Kill()
+	restarted := nodes[0].Restart()
+	c.WaitReady(restarted)
+	put(t, restarted, etf.Tuple{atom("config"), atom("limits"), 1}, atom("monday"))
+	eventually(t, e, both, "[{ok,monday},{ok,monday}]")
+	evals(t, e, [][2]string{{"paxos_kv_config:set(Setter, thursday)", "{ok,thursday}"}, {"paxos_kv:get({config, limits, 2})", "{ok,thursday}"}})
+	eventually(t, e, both, "[{ok,thursday},{ok,thursday}]")
+}
