@@ -52,12 +52,12 @@ type clock struct {
 	late bool
 }
 
-// now is what the clock shows; zero if it was never read.
-func (c *clock) now() time.Time {
+// showsAt returns what the clock shows at a moment of this node; zero if it was never read.
+func (c *clock) showsAt(now time.Time) time.Time {
 	if c == nil || c.at.IsZero() {
 		return time.Time{}
 	}
-	return c.showed.Add(time.Since(c.at))
+	return c.showed.Add(now.Sub(c.at))
 }
 
 // readClocks has those clocks read that are due. It is called with every tick.
@@ -131,9 +131,10 @@ func (s *Store) readClock(name string, c *clock) {
 func (s *Store) shown() (of machine.Clocks, own time.Time) {
 	s.clocks.mu.Lock()
 	defer s.clocks.mu.Unlock()
-	of, own = make(machine.Clocks, len(s.clocks.of)), time.Now().Round(0)
+	now := time.Now() // read once, or a delay between two readings would count as clock offset
+	of, own = make(machine.Clocks, len(s.clocks.of)), now.Round(0)
 	for name, c := range s.clocks.of {
-		if at := c.now(); !at.IsZero() {
+		if at := c.showsAt(now); !at.IsZero() {
 			of[name] = machine.ClockView{Ahead: at.Sub(own).Microseconds(), Doubt: max(c.doubt.Microseconds(), 1)}
 		}
 	}
