@@ -125,11 +125,21 @@ func handCommands(s *session) []*cobra.Command {
 	}
 }
 
+// handHelp describes those commands.
+var handHelp = map[string]string{
+	"spawn":   `Starts an idle process on a node, and prints its pid. Tie keys to it with "./node put --pid".`,
+	"kill":    `Stops a process that "./node spawn" started, which erases the keys tied to it. Name its node with --at.`,
+	"bucket":  `Starts a bucket on one node, until that node stops. Name the node with --at.`,
+	"connect": `Connects the node named with --at to NODE, and keeps the connection up.`,
+	"disconnect": `Closes the connection from the node named with --at to NODE. NODE may reconnect at once, unless it is
+disconnected in the same way.`,
+}
+
 func handCommand(s *session, use, short string, parse func(string) (any, error)) *cobra.Command {
 	a := s.asking("term", "answer")
 	what, _ := cutWord(use)
 	order := etf.Tuple{etf.Atom(what)}
-	c := askCommand(a, use, short, "", func(ctx context.Context, _ []string) error {
+	c := askCommand(a, use, short, handHelp[what], func(ctx context.Context, _ []string) error {
 		reply, err := a.askOnce(ctx, handsName, func(etf.List) etf.Term { return order })
 		if errors.Is(err, errNoReply) {
 			return fmt.Errorf("%w; only nodes of this program can do it", err)

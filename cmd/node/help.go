@@ -21,7 +21,7 @@ var (
 
 // help prints the help text of a command.
 func help(c *cobra.Command, _ []string) {
-	text := strings.TrimSpace(cmp.Or(c.Long, c.Short)) + "\n\n" + c.UsageString()
+	text := strings.TrimSpace(cmp.Or(c.Long, c.Short)) + statusesHelp[c.Name()] + "\n\n" + c.UsageString()
 	for line := range strings.Lines(within.ReplaceAllString(text, "$1 $2")) {
 		fmt.Fprint(c.OutOrStdout(), fold(line))
 	}

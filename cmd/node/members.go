@@ -15,7 +15,9 @@ import (
 // connectedCommand is for scripts that wait until a cluster is complete.
 func connectedCommand(s *session) *cobra.Command {
 	a := s.asking("term", "size", "nodes", "quorum")
-	return askCommand(a, "cluster", "print the size, the nodes that are connected, and whether there is a quorum", "",
+	return askCommand(a, "cluster", "print the size, the nodes that are connected, and whether there is a quorum", `
+Prints the cluster size, the connected nodes and whether there is a quorum, as the first node that replies sees
+them. Unlike "./node status" it succeeds without a quorum.`,
 		func(ctx context.Context, _ []string) error {
 			r, err := a.report(ctx)
 			if err != nil {

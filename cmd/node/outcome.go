@@ -19,15 +19,6 @@ const (
 	statusNotNew        = 7
 )
 
-const outcomesHelp = `The exit status is 0 after success, or
-  1  failed, for the reason that is printed
-  2  wrong command line
-  3  not found: the key has no value
-  4  no quorum: nothing was changed
-  5  indeterminate: the value of a put may have been chosen, or not
-  6  taken: the key of a put has another value, which is printed
-  7  not new: the key of a "put --new" had a value already, which is printed`
-
 // outcome is an answer other than success, with its exit status.
 type outcome struct {
 	status int

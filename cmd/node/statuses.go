@@ -1,0 +1,40 @@
+package main
+
+// outcomesHelp lists the exit statuses that all commands for a cluster have.
+const outcomesHelp = `The exit status is 0 after success, or
+  1  failed, for the reason that is printed
+  2  wrong command line`
+
+const (
+	noQuorumHelp  = "\n  4  no quorum"
+	unchangedHelp = noQuorumHelp + ": nothing was changed"
+	noTieHelp     = "\n  3  not found: the key has no value, or no such tie" + noQuorumHelp
+)
+
+// statusesHelp continues outcomesHelp for the commands that have further exit statuses.
+var statusesHelp = map[string]string{
+	"get":  "\n  3  not found: the key has no value" + noQuorumHelp,
+	"pid":  noTieHelp,
+	"node": noTieHelp,
+	"put": unchangedHelp + `
+  5  indeterminate: the value may have been chosen, or may still be
+  6  taken: the key has another value, which is printed
+  7  not new: with --new, the key had a value already, which is printed`,
+	"empty":  unchangedHelp + "\n  5  indeterminate: the keys may have been erased, or may still be",
+	"resize": noQuorumHelp + "\n  5  indeterminate: the size may have changed, or may still change",
+	"keys":   noQuorumHelp,
+	"info":   noQuorumHelp,
+	"watch":  noQuorumHelp,
+	"status": noQuorumHelp,
+	"backup": noQuorumHelp + ": the backup is incomplete",
+	"restore": noQuorumHelp + `: repeat the restore
+  5  indeterminate: a key may have been put; repeat the restore
+  6  taken: some keys have other values, and are printed`,
+	"lock": noQuorumHelp + `, with --try
+  6  the key was not acquired with --try, or within --wait
+  126  COMMAND cannot be executed
+  127  COMMAND was not found
+  128+N  signal N terminated COMMAND, or the wait for the key
+
+After COMMAND has run, the status is that of COMMAND, or 1 if the lock was lost.`,
+}

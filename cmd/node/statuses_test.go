@@ -1,0 +1,31 @@
+package main
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestHelpListsTheExitStatusesOfEachCommand(t *testing.T) {
+	listed := regexp.MustCompile(`(?m)^  (\d+(?:\+N)?)  `)
+	for name, want := range map[string]string{
+		"put": "1 2 4 5 6 7", "get": "1 2 3 4", "pid": "1 2 3 4", "node": "1 2 3 4", "keys": "1 2 4", "empty": "1 2 4 5", "resize": "1 2 4 5",
+		"status": "1 2 4", "backup": "1 2 4", "restore": "1 2 4 5 6", "lock": "1 2 4 6 126 127 128+N",
+		"members": "1 2", "cluster": "1 2", "spawn": "1 2", "kill": "1 2", "bucket": "1 2", "connect": "1 2", "disconnect": "1 2",
+	} {
+		c, _, err := commandLine().Find([]string{name})
+		require.NoError(t, err)
+		var help bytes.Buffer
+		c.SetOut(&help)
+		require.NoError(t, c.Help())
+		var got []string
+		for _, match := range listed.FindAllStringSubmatch(help.String(), -1) {
+			got = append(got, match[1])
+		}
+		require.Equal(t, want, strings.Join(got, " "), name)
+		require.False(t, strings.HasPrefix(help.String(), "The exit status"), "%s has no description", name)
+	}
+}
