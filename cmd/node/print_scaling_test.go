@@ -38,7 +38,11 @@ func TestPrintingNestedTermsIsLinear(t *testing.T) {
 func TestSplittingScriptWordsIsLinear(t *testing.T) {
 	cost := func(n int) uint64 {
 		word := strings.Repeat("x", n)
-		return allocatedBy(func() { require.Equal(t, []string{"a b", word, ""}, scriptWords(`'a b' `+word+` "" # note`)) })
+		return allocatedBy(func() {
+			words, err := scriptWords(`'a b' ` + word + ` "" # note`)
+			require.NoError(t, err)
+			require.Equal(t, []string{"a b", word, ""}, words)
+		})
 	}
 	require.Less(t, cost(50_000), 30*cost(5_000))
 }

@@ -31,7 +31,8 @@ func argumentsOf(root *cobra.Command, line string) ([]string, error) {
 		return nil, fmt.Errorf("%w: %s", config.ErrUsage, noCommand(root, name))
 	}
 	if copied {
-		return append([]string{name}, scriptWords(rest)...), nil
+		words, err := scriptWords(rest)
+		return append([]string{name}, words...), err
 	}
 	c.InitDefaultHelpFlag()
 	options, others := []string{name}, []string{"--"}
@@ -67,33 +68,53 @@ func argumentsOf(root *cobra.Command, line string) ([]string, error) {
 	return append(options, others...), nil
 }
 
-// scriptWords splits a text as the shells of operating systems do: quotes join words, and go.
-func scriptWords(text string) (words []string) {
-	var quoted rune
-	begun := false
+// scriptWords splits a text as a POSIX shell does, with its quotes and backslashes. It refuses what that would expand.
+func scriptWords(text string) (words []string, err error) {
 	var word strings.Builder
+	var quoted rune
+	begun, escaped := false, false
+scan:
 	for _, r := range text {
-		switch blank := unicode.IsSpace(r); {
-		case r == quoted:
+		switch {
+		case escaped:
+			if quoted == '"' && !strings.ContainsRune("\"\\$`", r) {
+				word.WriteByte('\\')
+			}
+			word.WriteRune(r)
+			escaped = false
+		case quoted != 0 && r == quoted:
 			quoted = 0
-		case quoted == 0 && blank:
-			begun = false
-		case quoted == 0 && !begun && r == '#':
-			return words
-		default:
-			if !begun {
-				words, begun = append(words, ""), true
+		case quoted == '\'':
+			word.WriteRune(r)
+		case r == '\\':
+			begun, escaped = true, true
+		case r == '$' || r == '`':
+			return nil, fmt.Errorf("%w: this shell does not expand %c: write the value, or put single quotes around it", config.ErrUsage, r)
+		case quoted != 0:
+			word.WriteRune(r)
+		case unicode.IsSpace(r):
+			if begun {
+				words, begun = append(words, word.String()), false
 				word.Reset()
 			}
-			if quoted == 0 && (r == '\'' || r == '"') {
-				quoted = r
-			} else {
-				word.WriteRune(r)
-				words[len(words)-1] = word.String()
-			}
+		case r == '#' && !begun:
+			break scan
+		case r == '\'' || r == '"':
+			begun, quoted = true, r
+		default:
+			begun = true
+			word.WriteRune(r)
 		}
 	}
-	return words
+	switch {
+	case quoted != 0:
+		return nil, fmt.Errorf("%w: the closing quote %c is missing", config.ErrUsage, quoted)
+	case escaped:
+		return nil, fmt.Errorf("%w: the line ends with a backslash: write the command on one line", config.ErrUsage)
+	case begun:
+		words = append(words, word.String())
+	}
+	return words, nil
 }
 
 // optionOf finds the option that a word with dashes names.

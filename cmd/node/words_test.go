@@ -47,6 +47,7 @@ func TestLines(t *testing.T) {
 		"doctor 1 2 --json":                       "doctor|--json|--|1|2",
 		`./node put a '{b, c}' --new  # it's new`: "put|a|{b, c}|--new",
 		`./node get '"a b"' -o json`:              `get|"a b"|-o|json`,
+		`./node put a "\"b c\\n\"" d\ e '\n'`:     `put|a|"b c\n"|d e|\n`,
 		"help put":                                "help|--|put",
 		"watch timeout --timeout 1s":              "watch|--timeout=1s|--|timeout",
 	} {
@@ -162,4 +163,14 @@ func TestComplete(t *testing.T) {
 		require.ElementsMatch(t, want, s.complete(line), line)
 	}
 	require.Subset(t, s.complete(""), []string{"put", "get", "exit", "help"})
+}
+
+func TestCopiedLinesAreNotMisread(t *testing.T) {
+	for line, want := range map[string]string{
+		`./node put a 'b`: "quote", `./node put a "b`: "quote", `./node put a b\`: "backslash",
+		`./node put a $b`: "expand", `./node put a "$b"`: "expand", "./node put a `b`": "expand",
+	} {
+		_, err := argumentsOf(newSession().table(), line)
+		require.ErrorContains(t, err, want, line)
+	}
 }

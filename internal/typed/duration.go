@@ -32,7 +32,7 @@ var piece = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) *([\pL]*) *`)
 func Duration(text string) (time.Duration, error) {
 	var sum float64
 	rest := strings.TrimSpace(text)
-	for rest != "" || sum == 0 {
+	for rest != "" || sum < 1 {
 		found := piece.FindStringSubmatch(rest)
 		if found == nil {
 			return 0, fmt.Errorf("%q is not a duration longer than 0, such as 500ms, 5s, 1h30m or 1d", text)

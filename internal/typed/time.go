@@ -40,6 +40,9 @@ func since1970(text string) (time.Time, error) {
 		_, err = Duration(text)
 		return time.Time{}, err
 	}
+	if t, err := time.Parse("20060102150405", text); err == nil && t.Year()/100 == 20 { // as milliseconds, in the 27th century
+		return time.Time{}, fmt.Errorf("%s looks like a date: write it with its zone, such as %s", text, t.Format(time.RFC3339))
+	}
 	t := time.UnixMilli(n)
 	if n < 1e11 {
 		t = time.Unix(n, 0)

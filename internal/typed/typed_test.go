@@ -38,7 +38,7 @@ func TestDuration(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"": "is not a duration", "0": "no unit", "0s": "longer than 0", "-5s": "is not a duration", "5": "5ms, 5s, 5m, 5h or 5d", "5M": "no unit", "5x": "no unit",
-		"1,5h": "no unit", "1h 5": "no unit after 5", "h": "is not a duration", "300000w": "too long", "1h-5m": "is not a duration",
+		"0.1ns": "longer than 0", "1,5h": "no unit", "1h 5": "no unit after 5", "h": "is not a duration", "300000w": "too long", "1h-5m": "is not a duration",
 	} {
 		_, err := typed.Duration(text)
 		require.ErrorContains(t, err, want, text)
@@ -62,7 +62,7 @@ func TestTime(t *testing.T) {
 		"": "is neither a distance from now", "soon": "is neither a distance from now", "+": "is neither a distance from now", "-5s": "is neither a distance from now", "+0s": "is neither a distance from now", "+60": "is neither a distance from now",
 		"5": "5ms, 5s, 5m, 5h or 5d", "60000": "no unit",
 		"2026-12-24": "with its time and zone", "2026-12-24T08:00": "with its time and zone", "2026-13-24T08:00Z": "with its time and zone",
-		"24.12.2026": "is neither a distance from now", "12/24/2026": "is neither a distance from now",
+		"20261224080000": "looks like a date", "24.12.2026": "is neither a distance from now", "12/24/2026": "is neither a distance from now",
 		"1798099200000000": "later than the year 9999", "1798099200000000000": "later than the year 9999", "99999999999999999999": "later than the year 9999",
 	} {
 		_, err := typed.Time(text, now)

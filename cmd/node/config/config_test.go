@@ -43,13 +43,16 @@ func parse(t *testing.T, line string) config.Config {
 
 func TestFlags(t *testing.T) {
 	for line, change := range map[string]func(*config.Config){
-		"":                               func(*config.Config) {},
-		"--size 5 --no-shell --nodes=7":  func(c *config.Config) { c.Size, c.NoShell, c.Nodes = 5, true, 7 },
-		"--cookie SECRET --host db-1.ln": func(c *config.Config) { c.Cookie, c.Host = "SECRET", "db-1.ln" },
-		"--bucket a,b --bucket b,c":      func(c *config.Config) { c.Buckets = []string{"a", "b", "c"} },
-		"--emptiable-bucket a,b":         func(c *config.Config) { c.Emptiable = []string{"a", "b"} },
-		"--data-dir /data/1":             func(c *config.Config) { c.DataDir = "/data/1" },
-		"--log-level debug":              func(c *config.Config) { c.LogLevel = slog.LevelDebug },
+		"":                                  func(*config.Config) {},
+		"--size 5 --no-shell --nodes=7":     func(c *config.Config) { c.Size, c.NoShell, c.Nodes = 5, true, 7 },
+		"--cookie SECRET --host db-1.ln":    func(c *config.Config) { c.Cookie, c.Host = "SECRET", "db-1.ln" },
+		"--bucket a,b --bucket b,c":         func(c *config.Config) { c.Buckets = []string{"a", "b", "c"} },
+		"--emptiable-bucket a,b":            func(c *config.Config) { c.Emptiable = []string{"a", "b"} },
+		"--listen :9100":                    func(c *config.Config) { c.Port = 9100 },
+		`--listen "[::1]:9100" --port 9100`: func(c *config.Config) { c.Listen, c.Port = "::1", 9100 },
+		"--listen [::]":                     func(c *config.Config) { c.Listen = "::" },
+		"--data-dir /data/1":                func(c *config.Config) { c.DataDir = "/data/1" },
+		"--log-level debug":                 func(c *config.Config) { c.LogLevel = slog.LevelDebug },
 		"--limits key=4096,value=64K,learned=1G": func(c *config.Config) {
 			c.Limits = store.Limits{Key: 4096, Value: 64 << 10, Learned: 1 << 30}
 		},
@@ -137,6 +140,11 @@ func TestWrongFlags(t *testing.T) {
 		"--size 100":                           "not a number from 1 to 99",
 		"--nodes 10":                           "not a number from 1 to 9",
 		"--port 65536":                         "not a number from 0 to 65535",
+		"--listen 9100":                        "write :9100",
+		"--listen=":                            "not an address",
+		"--listen :9100 --port 9200":           "different ports",
+		"--port 9200 --listen h:9100":          "different ports",
+		"--http localhost:":                    "not of the form HOST:PORT",
 		"--host=":                              "not a host",
 		"--host a@b":                           "not a host",
 		"--host a:1":                           "not a host",

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -59,8 +60,10 @@ func (c *Config) OneNode(f *pflag.FlagSet) {
 		func(s string) (err error) { c.Discover, err = discover.Parse(typed.Value(s)); return err })
 	f.BoolVar(&c.IgnoreRefusals, "ignore-refusals", false, "begin a new, empty cluster even beside a running node that refuses this one, and may hold the keys")
 	f.Func("allow", "accept only these nodes: `NODE,...`; node*@HOST means all names that begin with node", c.setAllow)
-	f.Func("port", "`PORT` to listen on (any free port, which EPMD tells the others)", number(&c.Port, 0, maxPort))
-	f.Func("listen", "`ADDRESS` or ADDRESS:PORT to listen on, 0.0.0.0 for all (the addresses of HOST in the node's name)", c.setListen)
+	setPort, setListenPort := c.portSetters()
+	f.Func("port", "`PORT` to listen on (any free port, which EPMD tells the others)", setPort)
+	f.Func("listen", "`ADDRESS`, ADDRESS:PORT or :PORT to listen on, 0.0.0.0 for all (the addresses of HOST in the node's name)",
+		func(s string) error { return c.setListen(s, setListenPort) })
 	f.BoolVar(&c.NoEPMD, "no-epmd", false, "do without EPMD: all nodes listen on the --port of this one, or on that which --join names")
 	f.Func("routes", "", c.setRoutes)
 	f.Lookup("connect").Hidden, f.Lookup("routes").Hidden = true, true // connect is the former name of join
@@ -162,8 +165,8 @@ func bucketNames(buckets *[]string) func(string) error {
 
 func (c *Config) setHTTP(s string) error {
 	c.Web.Addr = typed.Value(s)
-	_, _, err := net.SplitHostPort(c.Web.Addr)
-	return unless(err != nil, "%q is not of the form HOST:PORT, such as localhost:8080", s)
+	_, port, err := net.SplitHostPort(c.Web.Addr)
+	return unless(err != nil || port == "", "%q is not of the form HOST:PORT, such as localhost:8080", s)
 }
 
 func (c *Config) setRoutes(s string) error {
@@ -183,13 +186,40 @@ func (c *Config) setLevel(s string) error {
 	return unless(!known, "it is not one of debug, info, warn and error")
 }
 
-func (c *Config) setListen(s string) error {
-	c.Listen = s
-	if host, port, err := net.SplitHostPort(s); err == nil {
-		c.Listen = host
-		if err := number(&c.Port, 1, maxPort)(port); err != nil {
-			return fmt.Errorf("its port: %w", err)
+// setListen reads ADDRESS, ADDRESS:PORT or :PORT. setPort receives the port.
+func (c *Config) setListen(s string, setPort func(string) error) error {
+	s = typed.Value(s)
+	host, port, err := net.SplitHostPort(s)
+	if err != nil {
+		host = s
+		if inner, ok := strings.CutPrefix(s, "["); ok && strings.HasSuffix(inner, "]") {
+			host = strings.TrimSuffix(inner, "]")
+		}
+	} else if err := cmp.Or(number(new(int), 1, maxPort)(port), setPort(port)); err != nil {
+		return fmt.Errorf("its port: %w", err)
+	} else if host == "" {
+		c.Listen = ""
+		return nil
+	}
+	if _, err := strconv.Atoi(host); err == nil && host == s {
+		return fmt.Errorf("it is not an address: for a port, write :%s", s)
+	}
+	c.Listen = host
+	return unless(!isHost(host) && net.ParseIP(host) == nil, "it is not an address, such as 10.0.0.1, 10.0.0.1:9100 or :9100")
+}
+
+// portSetters returns the functions with which --port and --listen set the port. They refuse to contradict each other,
+// because one of the two may come from the environment.
+func (c *Config) portSetters() (byPort, byListen func(string) error) {
+	var ports [2]int
+	setter := func(i int) func(string) error {
+		return func(s string) error {
+			if err := number(&ports[i], 0, maxPort)(s); err != nil {
+				return err
+			}
+			c.Port = max(ports[0], ports[1])
+			return unless(min(ports[0], ports[1]) != 0 && ports[0] != ports[1], "--port and --listen name different ports, %d and %d", ports[0], ports[1])
 		}
 	}
-	return unless(!isHost(c.Listen) && net.ParseIP(c.Listen) == nil, "it is not an address, such as 10.0.0.1, or one with a port")
+	return setter(0), setter(1)
 }
