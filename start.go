@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/cookie"
 	"github.com/paxoskv/paxoskv/internal/run"
+	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/web"
 )
@@ -47,6 +48,8 @@ func Start(ctx context.Context, name string, opts ...StartOption) (*Store, error
 }
 
 func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err error) {
+	o.node.Store.Logger = logqueue.Wrap(o.node.Store.Logger)
+	o.node.Links.Log = o.node.Store.Logger // one queue keeps the lines in order
 	if o.node.Links.Cookie == "" {
 		if o.node.Links.Cookie, err = cookie.Default(); err != nil {
 			return nil, err

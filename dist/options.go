@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
 // Options configure a Wire. Only Cookie must be set.
@@ -71,7 +72,7 @@ type Options struct {
 	// process gets. The default gives []byte for a binary, else the Raw itself. If Plain
 	// returns an error, the message is dropped.
 	Plain func(Raw) (any, error)
-	// Log is for the log lines of this package; default slog.Default().
+	// Log is for the log lines of this package; default slog.Default(). If it blocks, lines are dropped.
 	Log *slog.Logger
 }
 
@@ -121,6 +122,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Log == nil {
 		o.Log = slog.Default()
 	}
+	o.Log = logqueue.Wrap(o.Log)
 	if o.Silence < minSilence {
 		return o, fmt.Errorf("%w: Silence under %v", ErrOptions, minSilence)
 	}

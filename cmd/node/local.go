@@ -33,7 +33,7 @@ func localCommand(cfg *config.Config) *cobra.Command {
 			if err := secret(cfg); err != nil {
 				return err
 			}
-			return serveLocal(c.Context(), *cfg)
+			return withLog(*cfg, func(log nodeLog) error { return serveLocal(c.Context(), *cfg, log) })
 		},
 	}
 	cfg.EveryNode(c.Flags())
@@ -48,9 +48,8 @@ const spareNodes = 9
 
 // serveLocal runs several nodes in processes of their own, with a shell over them.
 // However it ends, the nodes end too.
-func serveLocal(ctx context.Context, cfg config.Config) (err error) {
-	chooseShell(&cfg)
-	logs := shell.NewLogs(os.Stderr)
+func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error) {
+	chooseShell(&cfg, log)
 	ports, err := local.FreePorts(cfg.Host, spareNodes, os.Getpid())
 	if err != nil {
 		return err
@@ -68,7 +67,7 @@ func serveLocal(ctx context.Context, cfg config.Config) (err error) {
 		return err
 	}
 	cluster, err := local.Start(ctx, local.Options{
-		Nodes: cfg.Nodes, Name: cfg.NameOf, Claim: claims(held, cfg, newLogger(cfg, logs)), Logs: logs,
+		Nodes: cfg.Nodes, Name: cfg.NameOf, Claim: claims(held, cfg, log.logger), Logs: log,
 		Command: func(n int) *exec.Cmd {
 			c := exec.Command(self, strconv.Itoa(n))
 			c.Env = cfg.OfLauncher(n).Env()
@@ -80,13 +79,13 @@ func serveLocal(ctx context.Context, cfg config.Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, cluster.Stop()) }()
-	s := &session{cfg: &cfg, errs: logs, shell: true, local: &launched{Cluster: cluster, cfg: &cfg}}
+	s := &session{cfg: &cfg, errs: log.lines, shell: true, local: &launched{Cluster: cluster, cfg: &cfg}}
 	s.targets = s.local.targets
 	s.settle(ctx)
 	if cfg.NoShell || !atTerminal() { // there is no greeting
-		fmt.Fprintln(os.Stderr, page(cfg))
+		fmt.Fprintln(log, page(cfg))
 	}
-	return s.talk(ctx, &shell.Shell{Prompt: cfg.NameOf(1) + "> ", Greeting: greeting(cfg) + "\n" + page(cfg), Logs: logs})
+	return s.talk(ctx, &shell.Shell{Prompt: cfg.NameOf(1) + "> ", Greeting: greeting(cfg) + "\n" + page(cfg), Logs: log.lines})
 }
 
 const (

@@ -67,7 +67,7 @@ func nodeCommand(cfg *config.Config) *cobra.Command {
 			if err := secret(cfg); err != nil {
 				return err
 			}
-			return serveNode(c.Context(), *cfg, number)
+			return withLog(*cfg, func(log nodeLog) error { return serveNode(c.Context(), *cfg, number, log) })
 		},
 	}
 	cfg.EveryNode(c.Flags())
@@ -99,10 +99,9 @@ func numberOf(c *cobra.Command, cfg *config.Config, who string) (int, error) {
 }
 
 // serveNode runs one node and its shell.
-func serveNode(ctx context.Context, cfg config.Config, number int) error {
-	chooseShell(&cfg)
-	logs := shell.NewLogs(os.Stderr)
-	n, err := startAny(ctx, cfg, number, newLogger(cfg, logs))
+func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) error {
+	chooseShell(&cfg, log)
+	n, err := startAny(ctx, cfg, number, log.logger)
 	if err != nil && ctx.Err() == nil {
 		return err
 	} else if err != nil {
@@ -123,7 +122,7 @@ func serveNode(ctx context.Context, cfg config.Config, number int) error {
 	}
 	s := &session{cfg: &cfg, client: client.Of(n.wire, n.Node()), own: true}
 	s.targets = func(context.Context) ([]string, error) { return []string{name}, nil }
-	err = s.talk(ctx, &shell.Shell{Prompt: name + "> ", Greeting: name + " is up; help lists the commands", Logs: logs})
+	err = s.talk(ctx, &shell.Shell{Prompt: name + "> ", Greeting: name + " is up; help lists the commands", Logs: log.lines})
 	if cause := context.Cause(ctx); errors.Is(cause, errNodeFailed) {
 		return cause
 	}
@@ -152,13 +151,13 @@ func startAny(ctx context.Context, cfg config.Config, number int, log *slog.Logg
 // chooseShell decides whether there is a shell. A service has none, and goes on when it gets SIGHUP: by
 // that, daemons are told that their files have changed, and a node reads its certificates again by
 // itself. At a terminal the signal says that this is closed.
-func chooseShell(cfg *config.Config) {
+func chooseShell(cfg *config.Config, log io.Writer) {
 	terminal := term.IsTerminal(int(os.Stdin.Fd()))
 	in, err := os.Stdin.Stat()
 	device := err != nil || in.Mode()&os.ModeCharDevice != 0 // a terminal, or /dev/null
 	if !cfg.NoShell && device && (!terminal || inBackground(os.Stdin)) {
 		cfg.NoShell = true
-		fmt.Fprintln(os.Stderr, "node: nobody can type here, so there is no shell; a signal ends it")
+		fmt.Fprintln(log, "node: nobody can type here, so there is no shell; a signal ends it")
 	}
 	if cfg.NoShell && !terminal {
 		signal.Ignore(syscall.SIGHUP)

@@ -126,6 +126,14 @@ groups:
           summary: "the clocks of {{ $labels.member }} and {{ $labels.instance }} differ by {{ $value | humanizeDuration }}"
           description: "Set them, best by NTP. Where those of most members are wrong, keys with a deadline go too early or too late."
 
+      - alert: PaxosKVLogBlocked
+        expr: rate(paxoskv_log_lines_dropped_total[10m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops log lines"
+          description: "The node keeps working. Check the program that reads its log, and the disk that stores it."
+
       - alert: PaxosKVNearLimit
         expr: paxoskv_usage_ratio > 0.75
         for: 2m

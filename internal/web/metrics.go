@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/latency"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -203,6 +204,8 @@ func (o output) stats(s *store.Stats) {
 	o.counters("message_bytes_total", "Size of these messages.", "direction", counts{"in": &s.BytesIn, "out": &s.BytesOut})
 	o.counter("messages_dropped_total", "Messages that were dropped because an outbox was full or a node was away. They are asked for again.", &s.Dropped)
 	o.counter("frames_refused_total", "Frames of other nodes that could not be read. Nodes of different releases cause them.", &s.BadFrames)
+	o.put(prometheus.CounterValue, "log_lines_dropped_total", "Log lines that this process dropped because the log was blocked or failed.", "",
+		values{"": float64(logqueue.Dropped())})
 	o.counter("disk_commits_total", "Transactions that were written to the disk.", &s.Commits)
 	o.counter("disk_writes_total", "Records that were written to the disk.", &s.Writes)
 	o.histogram("put_duration_seconds", "How long puts took that asked the members, whatever became of them.", &s.PutTime)
