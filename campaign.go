@@ -9,29 +9,28 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Campaign makes one program of the cluster the leader. It calls lead each time that this
-// program becomes the leader, and returns when lead has returned nil, when ctx has ended,
-// or when the store has.
+// Campaign runs a leader election on key and calls lead each time this program becomes the leader. It
+// returns when lead returns nil, ctx is canceled, or the store stops.
 //
 //	err = kv.Campaign(ctx, "leader", func(ctx context.Context, token uint64) error {
 //		return work(ctx, token)
 //	})
 //
-// The context of lead ends as soon as leadership is uncertain. lead then has to return the
-// context's error, and this program campaigns again after a short pause. It does so after
-// any other error too, but logs it, and pauses longer each time, up to half a minute, so
-// that others can lead. If Campaign then ends with an error, that has the last of them, too.
-// When lead returns, the next candidate becomes the leader at once. The key holds the name
-// of the leader's node, or the value of WithValue.
+// The context of lead is canceled as soon as leadership is uncertain. lead must then return the
+// context's error, and Campaign rejoins the election after a short delay. It also rejoins after any
+// other error, but logs the error and backs off exponentially, up to 30 s, so that other candidates can
+// lead. If Campaign later fails, its error wraps the last error of lead. When lead returns, the next
+// candidate becomes the leader immediately. The value of the key is the name of the leader's node, or
+// the value given to [Store.WithValue].
 //
-// If lead is nil, this program only holds the key until ctx ends. So a name stays registered,
-// also after the connections were lost for a while:
+// If lead is nil, Campaign only holds the key until ctx is canceled. This keeps a name registered, and
+// registers it again after a partition:
 //
 //	err = kv.WithValue("10.0.0.7:9000").Campaign(ctx, etf.Tuple{"worker", 7}, nil)
 //
-// A leader has the same guarantees as the holder of a Lock: for a moment, two programs
-// may believe that they lead. Pass the token to each resource, which has to refuse a
-// lower token than it has seen. ErrNeverFree has the same reasons, too.
+// A leader has the guarantees of a lock holder (see [Store.Lock]): two programs may briefly both
+// believe that they lead. Pass the fencing token to each resource, which must reject any token lower
+// than the highest it has seen. Campaign returns ErrNeverFree in the same cases as Lock.
 func (s *Store) Campaign(ctx context.Context, key any, lead func(ctx context.Context, token uint64) error) error {
 	if lead == nil {
 		lead = func(ctx context.Context, _ uint64) error {
@@ -72,10 +71,10 @@ func (s *Store) Campaign(ctx context.Context, key any, lead func(ctx context.Con
 	}
 }
 
-// The pause after a term that failed is about the first, and doubles up to the second.
+// Bounds of the exponential backoff after lead has failed, before jitter.
 const campaignFirst, campaignMost = 100 * time.Millisecond, 20 * time.Second
 
-// do calls f while the lock is held, and then unlocks it.
+// do calls f with the lock's context and fencing token, and then unlocks.
 func (l *Lock) do(ctx context.Context, f func(ctx context.Context, token uint64) error) error {
 	defer l.Unlock()
 	ctx, stop := l.within(ctx)
@@ -83,13 +82,12 @@ func (l *Lock) do(ctx context.Context, f func(ctx context.Context, token uint64)
 	return f(ctx, l.Token)
 }
 
-// Leader reports who leads, for a key of Campaign, or who holds a Lock. The channel gets
-// the current entry first, and then each new one. The Rev of an entry is zero if there is
-// no leader. A slow receiver gets only the latest. The channel is closed when ctx ends,
-// or the store does.
+// Leader reports the leader of a Campaign key, or the holder of a lock. The channel receives the
+// current entry and then each new one; an entry with a zero Rev means that there is no leader. A slow
+// receiver gets only the latest entry. The channel is closed when ctx is canceled or the store stops.
 //
-// An entry may be out of date when it is received. Use it to find the leader, not to
-// decide who may write; a former leader has to refuse what it cannot do any more.
+// An entry may be stale by the time it is received. Use it to locate the leader, not to authorize
+// writes: a previous leader must itself reject requests that it cannot serve.
 func (s *Store) Leader(ctx context.Context, key any) (<-chan Entry, error) {
 	events, err := s.Watch(ctx, key)
 	if err != nil {
@@ -100,11 +98,12 @@ func (s *Store) Leader(ctx context.Context, key any) (<-chan Entry, error) {
 	return leaders, nil
 }
 
-// tellLeaders makes leaders of the events of a key.
+// forwardLeaders converts the watch events of key into leader entries, keeping only the latest while
+// the receiver is busy. It closes leaders when events is closed.
 func tellLeaders(key any, events <-chan Event, leaders chan<- Entry) {
 	defer close(leaders)
 	leader, known := Entry{Key: key}, false
-	var to chan<- Entry // nil while there is no news
+	var to chan<- Entry // nil while there is nothing to send
 	for {
 		select {
 		case e, open := <-events:
@@ -115,7 +114,7 @@ func tellLeaders(key any, events <-chan Event, leaders chan<- Entry) {
 				leader, known, to = e.Entry, true, leaders
 			case e.Kind == Erased, e.Kind == Current && !known:
 				leader, known, to = Entry{Key: key}, true, leaders
-			case e.Kind == Missed: // if nobody leads, nothing but Current follows
+			case e.Kind == Missed: // if there is no leader, only Current follows
 				known = false
 			}
 		case to <- leader:

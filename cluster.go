@@ -13,24 +13,23 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// ClusterInfo is what this node knows about the cluster.
+// ClusterInfo is this node's view of the cluster.
 type ClusterInfo struct {
-	// Size is how many members the cluster should have.
+	// Size is the configured number of members.
 	Size int
-	// Nodes are the names of the connected nodes that run the store, including this one.
-	// Members are those of them that have a seat, and so a vote.
+	// Nodes are the names of the connected nodes that run the store, including this one. Members are
+	// the voting nodes among them.
 	Nodes, Members []string
-	// Seats are all members, connected or not.
+	// Seats are the names of all members, connected or not.
 	Seats []string
-	// Quorum says whether enough members are connected to decide anything.
+	// Quorum reports whether a quorum of members is connected.
 	Quorum bool
 	// DiskStalled reports that a write to this node's data directory has been in flight for 2 s. Until it
 	// completes the node cannot vote, and serves requests through the other members.
 	DiskStalled bool
 }
 
-// Cluster returns what this node knows about the cluster. The result is empty if the
-// store is not running.
+// Cluster returns this node's view of the cluster. The result is empty if the store is not running.
 func (s *Store) Cluster() ClusterInfo {
 	on, err := s.running()
 	if err != nil {
@@ -49,9 +48,9 @@ func infoOf(on *store.Store) (i ClusterInfo) {
 	return i
 }
 
-// WatchCluster reports what this node knows about the cluster, and then each change, such as a
-// quorum that is lost or reached, until ctx ends. Then the channel is closed; it is also closed
-// if the store ends on this node. A slow receiver gets only the latest.
+// WatchCluster sends this node's view of the cluster and then each change, such as the loss or return
+// of a quorum. A slow receiver gets only the latest view. The channel is closed when ctx is canceled or
+// the store stops on this node.
 func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
 	on, err := s.running()
 	if err != nil {
@@ -80,14 +79,13 @@ func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
 	return infos, nil
 }
 
-// Resize changes how many members the cluster has, in steps of one, and waits for each. If the
-// nodes that are there are not enough for all steps, it changes nothing and returns ErrRefused,
-// with the reason and what to do.
+// Resize changes the number of members, one at a time, and waits for each step. If too few nodes are
+// available for all steps, it changes nothing and returns ErrRefused with the cause and the remedy.
 //
-// It stops when ctx ends. The error says which size the cluster has then, and what held up the
-// resize. That size stays, unless the error is also ErrIndeterminate: then members may have voted
-// for the next step already, and it may still come. If another call asks this node for another
-// size meanwhile, the earlier one returns ErrRefused.
+// Resize stops when ctx is canceled. The error then states the current size and what blocked the
+// resize. That size is final unless the error is also ErrIndeterminate: members may have voted for the
+// next step, which may still take effect. If another call requests a different size from this node
+// meanwhile, the earlier call returns ErrRefused.
 func (s *Store) Resize(ctx context.Context, size int) error {
 	on, err := s.running()
 	if err != nil {
@@ -98,25 +96,23 @@ func (s *Store) Resize(ctx context.Context, size int) error {
 	return <-done
 }
 
-// MemberInfo is what one member holds for a key.
+// MemberInfo is one member's acceptor state for a key.
 type MemberInfo struct {
 	Node string
-	// Answered is false if the member did not answer in time; the other fields are then
-	// empty.
+	// Answered is false if the member did not reply in time. The fields below are then zero.
 	Answered bool
-	// Promised is the highest round in which the member takes part, and Accepted the one
-	// in which it accepted what it holds.
+	// Promised is the highest ballot that the member has promised, and Accepted is the ballot at which
+	// it accepted its entry.
 	Promised, Accepted Rev
-	// Rev identifies the entry that it holds. Erased says that this is a tombstone: the
-	// key was erased.
+	// Rev identifies the accepted entry. Erased reports that the entry is a tombstone.
 	Rev    Rev
 	Erased bool
-	// Ties is what the member knows about the ties of the entry: "holds", "suspect" if it
-	// has lost the connection to a node, or "gone".
+	// Ties is the state of the entry's ties on this member: "holds", "suspect" (the connection to the
+	// node of a tie is lost) or "gone".
 	Ties string
 }
 
-// KeyInfo is what the members hold for a key.
+// KeyInfo is a key's entry together with each member's state for that key.
 type KeyInfo struct {
 	// Entry is the key's entry; its Rev is zero if the key has no value.
 	Entry
@@ -124,9 +120,8 @@ type KeyInfo struct {
 	Members []MemberInfo
 }
 
-// Info returns what every member holds for a key, to find out what is wrong. It waits
-// half a second for members that do not answer, and needs no quorum: without one, the
-// Entry is what this node learned last, and is marked as Stale.
+// Info returns every member's state for a key, for diagnosis. It waits up to 500 ms for replies and
+// needs no quorum: without one, the Entry is the last one that this node learned, and is marked Stale.
 func (s *Store) Info(ctx context.Context, key any) (KeyInfo, error) {
 	b, err := s.findBucket(ctx)
 	if err != nil {

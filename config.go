@@ -16,22 +16,21 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Config is a value that changes, such as a configuration. Each version is a key of its
-// own, {config, Key, Version}, that is never erased. The highest version is the latest,
-// and all nodes see the same versions in the same order.
+// Config is a versioned value, such as a configuration. Each version is stored under its own permanent
+// key, {config, Key, Version}. The highest version is the latest, and all nodes see the same versions
+// in the same order.
 //
-// If the store loses versions, because the cluster was restored from a backup or the bucket
-// was emptied, a running Config goes back to the latest version in the store, or to none.
+// If the store loses versions, because the cluster was restored from a backup or the bucket was
+// emptied, a running Config reverts to the latest version in the store, or to none.
 //
-// Use it for values that change only now and then: old versions take memory as long as
-// the cluster exists.
+// Use it for values that change rarely: old versions occupy memory as long as the cluster exists.
 type Config struct {
 	kv  *Store
 	key any
 
 	mu      sync.Mutex
 	latest  configVersion
-	changed chan struct{} // closed and replaced with each version
+	changed chan struct{} // closed and replaced whenever latest changes
 }
 
 // configVersion is one version of a Config. It is zero before the first Set.
@@ -47,8 +46,8 @@ func (v configVersion) is(o configVersion) bool {
 	return v.number == o.number && v.entry.Rev == o.entry.Rev
 }
 
-// Config finds the latest version of a value, and follows it until ctx ends. The search goes
-// through the keys of the bucket, without their values.
+// Config loads the latest version of the value named key and tracks new versions until ctx is canceled.
+// Loading scans the keys of the bucket, but not their values.
 func (s *Store) Config(ctx context.Context, key any) (*Config, error) {
 	c := &Config{kv: s, key: key, changed: make(chan struct{})}
 	if err := c.find(ctx, configVersion{}); err != nil {
@@ -161,7 +160,7 @@ func (c *Config) now() (latest configVersion, changed <-chan struct{}) {
 	return c.latest, c.changed
 }
 
-// follow waits for one version after the other.
+// follow keeps latest up to date until ctx is canceled or the store stops.
 func (c *Config) follow(ctx context.Context) {
 	for ctx.Err() == nil && c.kv.Err() == nil {
 		if c.awaitChange(ctx) != nil {
@@ -170,8 +169,8 @@ func (c *Config) follow(ctx context.Context) {
 	}
 }
 
-// awaitChange watches the latest version and the next one, and returns when the former may be
-// lost or the latter is there.
+// awaitChange watches the latest version and its successor. It returns when the latest version may have
+// been lost, or the successor has been chosen.
 func (c *Config) awaitChange(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -224,15 +223,15 @@ func currentRev(events <-chan Event) (rev Rev) {
 	return rev
 }
 
-// Latest returns the latest version that this node knows, and a channel that is closed
-// when there is another one. It never waits. While the store has no version, as before the
-// first Set, the Rev of the entry is zero.
+// Latest returns the latest version known to this node, and a channel that is closed when that version
+// is superseded. It never blocks. While the store has no version, as before the first Set, the entry's
+// Rev is zero.
 func (c *Config) Latest() (latest Entry, changed <-chan struct{}) {
 	v, changed := c.now()
 	return v.entry, changed
 }
 
-// Set makes value the next version.
+// Set stores value as the next version.
 func (c *Config) Set(ctx context.Context, value any) (Entry, error) {
 	for sent := false; ; sent = true {
 		e, err := c.Update(ctx, func(Entry) (any, error) { return value, nil })
@@ -245,9 +244,9 @@ func (c *Config) Set(ctx context.Context, value any) (Entry, error) {
 	}
 }
 
-// Update calls change with the latest version, and makes its result the next version. If
-// another update was faster, it calls change again with that version, so no update is
-// lost. After an ErrIndeterminate the update may have been made, once.
+// Update calls change with the latest version and stores the result as the next version. If a
+// concurrent update wins, Update calls change again with that version, so no update is lost. After
+// ErrIndeterminate, the update has been applied at most once.
 func (c *Config) Update(ctx context.Context, change func(latest Entry) (any, error)) (Entry, error) {
 	if known, _ := c.now(); !known.contiguous || !c.isStored(ctx, known) {
 		if err := c.find(ctx, known); err != nil {
@@ -267,8 +266,8 @@ func (c *Config) Update(ctx context.Context, change func(latest Entry) (any, err
 		if c.isStored(ctx, known) {
 			c.replace(known, configVersion{known.number + 1, e, known.contiguous || e.Created})
 		} else if err := c.find(ctx, known); err != nil && !e.Created {
-			// The put has outlasted the cluster, and may have left a gap in the next one. If it
-			// was made and the search fails, follow searches again.
+			// The cluster lost its state during the put, which may have left a gap in the new state. If
+			// the put created a version and the search failed, follow searches again.
 			return Entry{}, err
 		}
 		if e.Created {

@@ -15,33 +15,32 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Entry is a key with its value.
+// Entry is a key with its chosen value and metadata.
 type Entry struct {
 	Key any
-	// Value is the chosen value, as package term decodes it: what Go calls "", nil and []int{} is
-	// one term, an empty list, and a list of small numbers is a string. To get the type that
-	// was put, use Decode or As.
+	// Value is the chosen value as package term decodes it, which may differ from the Go type that was
+	// put: "", nil and []int{} are all the empty list, and a list of small integers is a string. Use
+	// Decode or As to get a specific type.
 	Value any
-	// Raw is the same value in its encoding, unchanged since the put.
+	// Raw is the encoded value, byte for byte as it was put.
 	Raw term.Raw
-	// Rev identifies the entry. Pass its Token to the resource that the key protects,
-	// which has to refuse lower ones.
+	// Rev identifies the entry. Pass its fencing token to the resource that the key protects, which
+	// must reject lower tokens.
 	Rev Rev
-	// Ties are what the key is tied to.
+	// Ties lists what the key is tied to.
 	Ties Ties
-	// Created says that this Put created the entry. It is false if the key had a value
-	// before, even one that the caller put itself: HeldBy tells whose it is.
+	// Created reports that this Put created the entry. It is false if the key already had a value, even
+	// one that the caller put earlier; use HeldBy to identify the holder.
 	Created bool
-	// Stale says that this is what the node learned last, which may be out of date.
+	// Stale reports that this is the last entry that the node learned, and may be out of date.
 	Stale bool
 }
 
-// Decode stores the value in what v points to: a struct, a slice, a map, a string, or a
-// number of any size that can hold it. It returns term.ErrMisfit if the value does not
-// fit.
+// Decode stores the value in the variable that v points to: a struct, a slice, a map, a string, or any
+// numeric type that can represent it. It returns term.ErrMisfit if the value does not fit.
 func (e Entry) Decode(v any) error { return term.DecodeInto(e.Raw, v) }
 
-// As returns the value that a call found as a T, by the rules of Decode:
+// As converts the result of a call to a T, by the rules of [Entry.Decode]:
 //
 //	name, err := paxoskv.As[string](kv.Get(ctx, "name"))
 func As[T any](e Entry, err error) (T, error) {
@@ -52,12 +51,11 @@ func As[T any](e Entry, err error) (T, error) {
 	return v, err
 }
 
-// HeldBy says whether the key is tied to a process, and so belongs to it, whichever Put
-// created the entry.
+// HeldBy reports whether the entry is tied to process p, regardless of which Put created it.
 func (e Entry) HeldBy(p etf.Pid) bool { return slices.Contains(e.Ties.PIDs, p) }
 
-// Ties are what a key is tied to: it is erased when the first of them ends. A key without
-// ties stays for ever.
+// Ties lists the processes, nodes, keys and deadline that bound a key's lifetime. The key is erased as
+// soon as any one of them is gone. A key without ties is permanent.
 type Ties struct {
 	PIDs  []etf.Pid
 	Nodes []string
@@ -67,12 +65,12 @@ type Ties struct {
 	Until time.Time
 }
 
-// Rev identifies an entry of a key. Each entry that is chosen for a key has a higher Rev
-// than all before it, on all nodes.
+// Rev is the revision of an entry: the Paxos ballot that created it. Each entry chosen for a key has a
+// higher Rev than all earlier entries of that key, on every node.
 type Rev struct {
-	// Token is a number that only grows for a key: a fencing token.
+	// Token is the fencing token: a counter that only increases for a key.
 	Token uint64
-	// Node is the node that put the entry; Incarnation identifies its start.
+	// Node is the node that put the entry, and Incarnation identifies that run of the node.
 	Node        string
 	Incarnation uint64
 }
@@ -82,19 +80,19 @@ var (
 	_ encoding.TextUnmarshaler = (*Rev)(nil)
 )
 
-// Compare returns a negative number, zero or a positive number if r is older than o, the
-// same, or newer. It only makes sense for revs of one key.
+// Compare returns a negative number, zero or a positive number if r is older than, equal to or newer
+// than o. The result is meaningful only for revs of the same key.
 func (r Rev) Compare(o Rev) int { return r.internal().Compare(o.internal()) }
 
-// String prints the rev as MarshalText does.
+// String returns the rev in the format of MarshalText.
 func (r Rev) String() string {
 	return fmt.Sprintf("%d.%s#%s", r.Token, r.Node, strconv.FormatUint(r.Incarnation, 36))
 }
 
-// MarshalText returns the rev as one word. It is used in JSON too.
+// MarshalText encodes the rev as TOKEN.NODE#INCARNATION, which is also its JSON form.
 func (r Rev) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText is the reverse of MarshalText.
+// UnmarshalText parses the format of MarshalText.
 func (r *Rev) UnmarshalText(text []byte) error {
 	token, rest, _ := strings.Cut(string(text), ".")
 	end := strings.LastIndexByte(rest, '#')
@@ -115,7 +113,9 @@ func revOf(r paxos.Rev) Rev {
 	return Rev{Token: r.Counter, Node: r.Proposer.Name, Incarnation: r.Proposer.Incarnation}
 }
 
-// entryOf converts an answer of the store about a key. Most puts get back the text that was put.
+// entryOf converts the store's result for key to an Entry. put is the value that the caller proposed,
+// or nil. If the chosen value is the same string, as it usually is, put is reused to save an
+// allocation.
 func entryOf(key any, a store.Answer, put any) (e Entry, err error) {
 	e = Entry{Key: key, Value: put, Raw: term.Raw(a.Value), Rev: revOf(a.Rev), Created: a.Created, Stale: a.Stale}
 	e.Ties.PIDs, e.Ties.Nodes, e.Ties.Keys, e.Ties.Until = store.TiedTo(a.Ties)

@@ -11,37 +11,37 @@ import (
 	"github.com/paxoskv/paxoskv/internal/web"
 )
 
-// HTTP serves Handler at an address, "host:port", from before there is a quorum, so that
-// one can see why there is none. An address that other machines can reach needs HTTPToken, or
-// TLS: then it takes the certificates that the nodes take from each other.
+// HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so that
+// a missing quorum can be diagnosed. An address that other machines can reach requires HTTPToken or
+// TLS. With TLS, the server accepts the same certificates as the nodes accept from each other.
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 
-// HTTPToken is a secret that readers of HTTP have to send: as a bearer token, or as the
-// password of any user. Only /livez and /readyz answer without it.
+// HTTPToken sets a secret that HTTP clients must send, as a bearer token or as the basic-auth password
+// of any user. Only /livez and /readyz are served without it.
 func HTTPToken(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Token = secret })
 }
 
-// Registry gets the metrics of the store, beside those of the program.
+// Registry registers the store's Prometheus metrics with r.
 func Registry(r prometheus.Registerer) StartOption {
 	return startOption(func(o *startOptions) { o.registry = r })
 }
 
-// Traces gets a span of each Put and, below it, one of each question to another member, up
-// to its answer. They say nothing of keys and values.
+// Traces records an OpenTelemetry span for each Put, with a child span for each request to another
+// member that lasts until the reply. Spans contain no keys or values.
 func Traces(p trace.TracerProvider) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.Traces = p })
 }
 
-// Handler serves a live page of the cluster. It answers at /metrics for Prometheus, at /livez
-// and /readyz, and at /v1/ in JSON, which /v1/openapi.json describes. It only reads, and lets
-// in everybody: where others can reach it, put it behind a check of your own. Under a prefix
-// it needs http.StripPrefix.
+// Handler returns an HTTP handler that serves the cluster's status page, Prometheus metrics at
+// /metrics, the probes /livez and /readyz, and a JSON API under /v1/, which /v1/openapi.json describes.
+// The handler is read-only and does no authentication: add your own if others can reach it. To mount it
+// under a prefix, use http.StripPrefix.
 func (s *Store) Handler() http.Handler {
 	var mu sync.Mutex
 	var last *store.Store
 	var handler http.Handler
-	find := func() http.Handler { // the store of Default may start later, and again
+	find := func() http.Handler { // the Default store may start later, or restart
 		mu.Lock()
 		defer mu.Unlock()
 		if on := s.any(); on != nil && on != last {

@@ -9,23 +9,23 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Keys lists the keys of the bucket with their values, in the order of their encoded forms. It has
-// every entry that is there from the call to the end, and perhaps others that come or go
-// meanwhile; none comes twice. If there is an error, it comes last, without an entry:
-// ErrUnknownBucket, ErrClosed, ErrNoQuorum, or that of the context.
+// Keys iterates over the entries of the bucket, ordered by encoded key. It yields every entry that
+// exists for the whole iteration, may yield entries that are created or erased meanwhile, and yields no
+// key twice. An error is yielded last, without an entry: ErrUnknownBucket, ErrClosed, ErrNoQuorum, or
+// the context's error.
 //
 //	for e, err := range kv.Keys(ctx) {
 //
-// WithPrefix restricts it to some keys.
+// [Store.WithPrefix] restricts the iteration to a key prefix.
 //
-// For the order it has to look through all keys before the first one comes. Scan does not.
+// To sort the keys, Keys must list them all before it yields the first entry. [Store.Scan] does not.
 func (s *Store) Keys(ctx context.Context) iter.Seq2[Entry, error] {
 	return s.list(ctx, acceptor.Entries)
 }
 
-// Scan is Keys without an order: the first entries come at once, however many there are, and little
-// memory is used. The caller may take any time for each; a context with a deadline bounds all of
-// it.
+// Scan is like Keys but unordered: it yields the first entries immediately, whatever the size of the
+// bucket, and uses little memory. The caller may take any time per entry; a deadline on ctx bounds the
+// whole scan.
 func (s *Store) Scan(ctx context.Context) iter.Seq2[Entry, error] { return s.list(ctx, acceptor.Scan) }
 
 func (s *Store) list(ctx context.Context, list func(context.Context, *store.Bucket, func(string) bool) iter.Seq2[watch.Event, error]) iter.Seq2[Entry, error] {

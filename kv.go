@@ -11,10 +11,11 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Put gets value chosen for key, unless the key already has one, and returns the entry
-// that the key then has, whoever put it. It waits for a quorum until ctx ends. Errors:
-// ErrBadTerm, ErrInvalidValue, ErrNoQuorum, ErrIndeterminate, ErrTooLarge,
-// ErrUnknownBucket, ErrClosed, ErrBusy, and that of the context.
+// Put proposes value for key and returns the chosen entry. If the key already has a value, Put returns
+// the existing entry, with Created false. It waits for a quorum until ctx is canceled.
+//
+// Errors: ErrBadTerm, ErrInvalidValue, ErrNoQuorum, ErrIndeterminate, ErrTooLarge, ErrUnknownBucket,
+// ErrClosed, ErrBusy, or the context's error.
 func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
 	q := store.Query{Key: key, Value: value}
 	if len(opts) > 0 {
@@ -31,8 +32,10 @@ func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Ent
 	return entryOf(key, a, value)
 }
 
-// Get returns the entry of key, or ErrNotFound. Other errors: ErrBadTerm, ErrNoQuorum,
-// ErrTooLarge, ErrUnknownBucket, ErrClosed, ErrBusy, and that of the context.
+// Get returns the entry of key, or ErrNotFound.
+//
+// Other errors: ErrBadTerm, ErrNoQuorum, ErrTooLarge, ErrUnknownBucket, ErrClosed, ErrBusy, or the
+// context's error.
 func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (Entry, error) {
 	q := store.Query{Key: key}
 	if len(opts) > 0 {
@@ -52,9 +55,10 @@ func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (Entry, err
 	return entryOf(key, a, nil)
 }
 
-// Release gives up a key although what it is tied to goes on, such as one of several keys of a session.
-// It is for whoever holds the key, with the entry that Put returned. When Release returns, the key is free on all nodes, or somebody has it
-// who came later. What is tied to nothing stays: ErrRefused. Other errors are those of Put.
+// Release erases a tied entry while its ties still hold, for example one of several keys of a session.
+// The holder calls it with the entry that Put returned. When Release returns nil, the key is free on
+// all nodes or has a newer entry. A permanent entry cannot be released: the error is ErrRefused. Other
+// errors are those of Put.
 func (s *Store) Release(ctx context.Context, e Entry) error {
 	b, err := s.findBucket(ctx)
 	if err != nil {
@@ -66,8 +70,8 @@ func (s *Store) Release(ctx context.Context, e Entry) error {
 	return explain(b.Store(), b.Release(ctx, e.Key, e.Rev.internal(), store.Retry))
 }
 
-// notFound is the ErrNotFound of a key. Most callers only compare it, so the text is made
-// when it is asked for.
+// notFound is ErrNotFound for a specific key. Most callers only test for it, so the message is
+// formatted lazily.
 type notFound struct{ key any }
 
 func (e *notFound) Error() string {
@@ -76,7 +80,7 @@ func (e *notFound) Error() string {
 
 func (e *notFound) Unwrap() error { return ErrNotFound }
 
-// explain adds to an ErrNoQuorum who is missing.
+// explain adds to an ErrNoQuorum which members are missing. It returns other errors unchanged.
 func explain(on *store.Store, err error) error {
 	if errors.Is(err, ErrNoQuorum) && !errors.Is(err, ErrIndeterminate) {
 		report := on.Report()
@@ -85,13 +89,12 @@ func explain(on *store.Store, err error) error {
 	return err
 }
 
-// Empty erases all keys of the bucket at once, whatever they are tied to. When it returns, whoever
-// gets or puts one of them finds it free, on any node. What is put at the same time may go, too. After
+// Empty atomically erases all keys of the bucket, tied or not. Once it has returned, a Get or Put on
+// any node finds those keys free. Entries that are put concurrently may be erased too. After
 // ErrIndeterminate either all keys or none are erased; after any other error, none.
 //
-// The bucket has to be one that can be emptied, as EmptiableBuckets starts it; others return
-// ErrRefused. Further errors: ErrNoQuorum, ErrUnknownBucket, ErrClosed, and that of the
-// context.
+// The bucket must be emptiable (see [EmptiableBuckets]); otherwise Empty returns ErrRefused. Other
+// errors: ErrNoQuorum, ErrUnknownBucket, ErrClosed, or the context's error.
 func (s *Store) Empty(ctx context.Context) error {
 	b, err := s.findBucket(ctx)
 	if err != nil {

@@ -9,10 +9,10 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Calls that wait for the same lock on one node stand in a line, and only the first competes for it. If all did, each
-// release would cost a put for each of them.
+// Calls that wait for the same lock on one node form a queue, and only its head competes for the lock.
+// Otherwise each release would cost one put per waiter.
 
-// lines are those of all nodes of this program.
+// waitQueues has the wait queues of all nodes of this program.
 var lines = struct {
 	sync.Mutex
 	of map[lineName]*line
@@ -24,13 +24,14 @@ type lineName struct {
 }
 
 type line struct {
-	// first is full while somebody is the first.
+	// head is a semaphore, held by the waiter at the head of the queue.
 	first chan struct{}
-	calls int // protected by lines
+	calls int // protected by the mutex of waitQueues
 }
 
-// standInLine waits until a session is the first of those that want a key on its node. waited says that another one was
-// before it. It fails if ctx or the session ends; otherwise call leave in the end.
+// enqueueWaiter blocks until session is at the head of its node's queue for key. waited reports that
+// the queue was not empty. It fails if ctx is canceled or the session closes; otherwise the caller must
+// call leave.
 func (s *Store) standInLine(ctx context.Context, session *Session, key any) (leave func(), waited bool, err error) {
 	encoded, err := term.Key(key)
 	if err != nil {
@@ -53,7 +54,7 @@ func (s *Store) standInLine(ctx context.Context, session *Session, key any) (lea
 	return nil, false, err
 }
 
-// join returns the line, and whether others are in it.
+// join counts a new waiter and returns the queue. others reports that it already had waiters.
 func (n lineName) join() (l *line, others bool) {
 	lines.Lock()
 	defer lines.Unlock()

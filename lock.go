@@ -13,32 +13,30 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Lock is a key that this program holds and others wait for.
+// Lock is a distributed lock that this program holds.
 type Lock struct {
-	// Token is higher than that of all earlier holders of the lock. Pass it to each
-	// resource that the lock protects, which has to refuse a lower token than it has
-	// seen.
+	// Token is the fencing token, higher than that of every earlier holder. Pass it to each resource
+	// that the lock protects, which must reject any token lower than the highest it has seen.
 	Token   uint64
 	session *Session
 	holds   context.Context
 }
 
-// Lock waits until this program holds key, or ctx ends. The key holds the name of its
-// node, or the value of WithValue. Any of those who wait may be next. If one program waits
-// several times for the same lock, only one of these calls holds it at a time.
+// Lock blocks until this program holds the lock named key, or ctx is canceled. The value of the key is
+// the name of this node, or the value given to [Store.WithValue]. The lock is not fair: any waiter may
+// acquire it next. Concurrent calls within one program also exclude each other.
 //
-// It returns ErrNeverFree at once if the key will not be free while the caller waits: it is
-// tied to nothing, or to nothing but this node and the locks that the caller holds. Lock knows
-// of these if ctx is the Context of a Lock, or comes from it.
+// Lock returns ErrNeverFree immediately if the key cannot become free while the caller waits: the key
+// is permanent, or is tied only to this node and to locks that the caller holds. Lock detects those
+// locks if ctx is derived from their [Lock.Context].
 //
-// Guaranteed: a later holder of the lock has a higher Token. So if the resource compares
-// tokens, nobody can write after a later holder has written. Not guaranteed: that an
-// earlier holder knows that it has lost the lock. If a program is paused, or its
-// connections are broken, two may believe for a moment that they hold the lock. The
-// Context ends as soon as the program can know.
+// A later holder always has a higher Token, so a resource that checks tokens accepts no write from an
+// earlier holder after one from a later holder. An earlier holder is not guaranteed to know that it has
+// lost the lock: if a program is paused or its connections break, two programs may briefly both believe
+// that they hold it. The lock's Context is canceled as soon as the program can detect the loss.
 func (s *Store) Lock(ctx context.Context, key any) (*Lock, error) { return s.lock(ctx, key, true) }
 
-// TryLock is Lock that does not wait for another holder, but returns ErrLocked.
+// TryLock is like Lock, but returns ErrLocked instead of waiting for another holder.
 func (s *Store) TryLock(ctx context.Context, key any) (*Lock, error) { return s.lock(ctx, key, false) }
 
 func (s *Store) lock(ctx context.Context, key any, wait bool) (*Lock, error) {
@@ -58,15 +56,16 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool) (*Lock, error) 
 	}
 	e, err := s.acquire(ctx, session, key, wait)
 	if err != nil {
-		session.end(nil) // if the put took effect after all, this erases the key
+		session.end(nil) // if the put took effect anyway, this erases the key
 		return nil, err
 	}
 	mine := context.WithValue(session.ctx, holder{}, &holder{session, holderIn(ctx)})
-	holds, _ := s.While(mine, e) // ends with the session
+	holds, _ := s.While(mine, e) // canceled with the session
 	return &Lock{Token: e.Rev.Token, session: session, holds: holds}, nil
 }
 
-// holder is in the Context of a lock: its session, and the locks that were held before.
+// holder is the value in a lock's Context that identifies the lock's session. It links to the locks
+// that the caller already held, so that Lock can detect a self-deadlock.
 type holder struct {
 	session *Session
 	before  *holder
@@ -77,19 +76,19 @@ func holderIn(ctx context.Context) *holder {
 	return h
 }
 
-// has says whether a process is that of a lock that is still held.
+// has reports whether p is the session process of a lock in the chain that is still held.
 func (h *holder) has(p etf.Pid) bool {
 	return h != nil && (h.session.pid == p && h.session.ctx.Err() == nil || h.before.has(p))
 }
 
-// acquire repeats the put until the session holds the key. It fails if the session may
-// have ended, or if the key will not be free.
+// acquire repeats the put until the session holds the key. It fails if the session may have been lost,
+// or if the key cannot become free.
 func (s *Store) acquire(ctx context.Context, session *Session, key any, wait bool) (Entry, error) {
 	var value any = session.PID().Node
 	if s.held != nil {
 		value = *s.held
 	}
-	var told Rev // the entry whose end was told last
+	var told Rev // the last entry that was reported as erased
 	first := false
 	for {
 		e, err := s.Put(ctx, key, value, TiedToPID(session.PID()))
@@ -102,17 +101,17 @@ func (s *Store) acquire(ctx context.Context, session *Session, key any, wait boo
 		case !wait:
 			return e, fmt.Errorf("%w: %s holds %s", ErrLocked, term.Format(key), term.Format(e.Value))
 		}
-		if !first { // only now, so that nobody waits behind others for what is never free
+		if !first { // queue only now, so that no call queues for a key that is never free
 			leave, waited, err := s.standInLine(ctx, session, key)
 			if err != nil {
 				return e, err
 			}
 			defer leave()
 			if first = true; waited {
-				continue // another one may hold it by now
+				continue // the holder may have changed meanwhile
 			}
 		}
-		held, stop := s.while(ctx, e, e.Rev != told) // if it has stayed, only what is certain counts now
+		held, stop := s.while(ctx, e, e.Rev != told) // if that entry survived, wait for a confirmed erasure
 		told = e.Rev
 		select {
 		case <-held.Done():
@@ -125,12 +124,12 @@ func (s *Store) acquire(ctx context.Context, session *Session, key any, wait boo
 	}
 }
 
-// lasts says that an entry stays for as long as the caller waits: whatever it is tied to is this
-// node, or what the caller holds.
+// outlastsWait reports whether e cannot be erased while the caller waits: it has no deadline, and each
+// of its ties leads to this node or to a lock that the caller holds.
 func (s *Store) lasts(ctx context.Context, mine *Session, e Entry) bool {
 	t, before := e.Ties, holderIn(ctx)
 	ends := func(p etf.Pid) bool { return !before.has(p) }
-	// A tie that this start of the node has made to its own name is to this start.
+	// A tie to this node's name refers to this incarnation only if this incarnation put the entry.
 	other := func(node string) bool { return node != string(mine.PID().Node) || !mine.beside(e.Rev) }
 	if !t.Until.IsZero() || slices.ContainsFunc(t.PIDs, ends) || slices.ContainsFunc(t.Nodes, other) {
 		return false
@@ -141,19 +140,19 @@ func (s *Store) lasts(ctx context.Context, mine *Session, e Entry) bool {
 	})
 }
 
-// Context ends when the lock is released, and as soon as somebody else may have it: see
-// While. Use it for all work that only the holder may do.
+// Context returns a context that is canceled when the lock is released, or as soon as another holder
+// may have acquired it (see [Store.While]). Use it for all work that requires the lock.
 func (l *Lock) Context() context.Context { return l.holds }
 
-// Unlock releases the lock, and returns when it is free, as Close of a Session does. The
-// next one gets it at once.
+// Unlock releases the lock and waits until it is free, as [Session.Close] does. The next waiter
+// acquires it immediately.
 func (l *Lock) Unlock() { l.session.Close() }
 
-// UnlockContext is Unlock that waits until the lock is free or ctx ends, as CloseContext of
-// a Session does.
+// UnlockContext is like Unlock, but waits until the lock is free or ctx is canceled, as
+// [Session.CloseContext] does.
 func (l *Lock) UnlockContext(ctx context.Context) error { return l.session.CloseContext(ctx) }
 
-// within returns the Context of the lock, which here also ends with ctx.
+// within returns a child of the lock's Context that is also canceled with ctx.
 func (l *Lock) within(ctx context.Context) (context.Context, context.CancelFunc) {
 	both, end := context.WithCancelCause(l.holds)
 	stop := context.AfterFunc(ctx, func() { end(context.Cause(ctx)) })
@@ -163,7 +162,8 @@ func (l *Lock) within(ctx context.Context) (context.Context, context.CancelFunc)
 	}
 }
 
-// hopeless says whether another attempt would fail for the same reason.
+// isPermanentError reports whether a retry is pointless: ctx is canceled, or another attempt would fail
+// with the same error.
 func hopeless(ctx context.Context, err error) bool {
 	if ctx.Err() != nil || errors.Is(err, ErrIndeterminate) {
 		return ctx.Err() != nil
@@ -176,11 +176,11 @@ func hopeless(ctx context.Context, err error) bool {
 	return false
 }
 
-// pause waits for about a tenth of a second. The time is random, so that those who wait
-// for the same key do not all try at once.
+// sleepBeforeRetry sleeps for about 100 ms. The jitter keeps the waiters for a key from all retrying at
+// once.
 func pause(ctx context.Context) { pauseFor(ctx, 100*time.Millisecond) }
 
-// pauseFor waits for between half of d and one and a half.
+// sleepJittered sleeps for a random time between 0.5 and 1.5 times d, or until ctx is canceled.
 func pauseFor(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d/2 + rand.N(d)):

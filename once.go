@@ -9,20 +9,19 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Once does something once in the cluster, such as the first filling of a database, and
-// returns the result, whichever program did it. key holds the result for ever.
+// Once runs do once per cluster, for example to initialize a database, and returns its result
+// regardless of which program ran it. The result is stored permanently under key.
 //
 //	e, err := kv.Once(ctx, "schema 7", func(ctx context.Context) (any, error) {
 //		return "done", migrate(ctx)
 //	})
 //
-// One program does it at a time, and others wait. If do fails, its error is returned
-// here, and the next program tries.
+// One program at a time runs do while the others wait. If do fails, Once returns its error and the next
+// program tries.
 //
-// Guaranteed: everybody gets the same result, and do is not called any more once there is
-// a result. Not guaranteed: that do is called only once. A program may end, or be cut
-// off, after do has finished and before the result was chosen. The context of do ends as
-// soon as another program may begin. So do must be safe to repeat.
+// All callers get the same result, and do is not called once a result exists. However, do may run more
+// than once, so it must be safe to repeat: a program may crash or be partitioned after do has finished
+// and before the result is chosen. The context of do is canceled as soon as another program may start.
 func (s *Store) Once(ctx context.Context, key any, do func(ctx context.Context) (any, error)) (Entry, error) {
 	e, err := s.Get(ctx, key)
 	if !errors.Is(err, ErrNotFound) {
@@ -36,12 +35,12 @@ func (s *Store) Once(ctx context.Context, key any, do func(ctx context.Context) 
 	l, err := s.Lock(free, etf.Tuple{etf.Atom("once"), key})
 	switch {
 	case err == nil:
-	case free.Err() != nil && ctx.Err() == nil: // there is a result
+	case free.Err() != nil && ctx.Err() == nil: // the key has a result
 		return s.Once(ctx, key, do)
 	default:
 		return Entry{}, err
 	}
-	defer l.session.end(nil) // without Unlock, which waits until the lock is free
+	defer l.session.end(nil) // not Unlock, which waits until the lock is free
 	alone, unbind := l.within(ctx)
 	defer unbind()
 	if e, err = s.Get(ctx, key); !errors.Is(err, ErrNotFound) {
@@ -54,7 +53,7 @@ func (s *Store) Once(ctx context.Context, key any, do func(ctx context.Context) 
 	return s.insist(ctx, key, result)
 }
 
-// whileFree returns a context that ends as soon as key has a value.
+// whileFree returns a context that is canceled as soon as key has a value.
 func (s *Store) whileFree(ctx context.Context, key any) (context.Context, context.CancelFunc, error) {
 	free, end := context.WithCancel(ctx)
 	events, err := s.Watch(free, key)
@@ -73,7 +72,7 @@ func (s *Store) whileFree(ctx context.Context, key any) (context.Context, contex
 	return free, end, nil
 }
 
-// insist puts a value without ties, and repeats that until the outcome is known.
+// putUntilDecided puts a permanent value, and retries while the outcome is indeterminate.
 func (s *Store) insist(ctx context.Context, key, value any) (Entry, error) {
 	e, err := s.Put(ctx, key, value)
 	for errors.Is(err, ErrIndeterminate) && ctx.Err() == nil {

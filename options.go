@@ -9,13 +9,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// PutOption changes a Put.
+// PutOption is an option of Put.
 type PutOption interface{ put(*store.Query) }
 
-// GetOption changes a Get.
+// GetOption is an option of Get.
 type GetOption interface{ get(*store.Query) }
 
-// CallOption changes a Put or a Get.
+// CallOption is an option of both Put and Get.
 type CallOption interface {
 	PutOption
 	GetOption
@@ -32,40 +32,42 @@ func (f getOption) get(q *store.Query)  { f(q) }
 func (f callOption) put(q *store.Query) { f(q) }
 func (f callOption) get(q *store.Query) { f(q) }
 
-// TiedToPID ties the key to a process, on any Go or Erlang node: the key is erased when
-// the process ends. A quorum of the members must be connected to the process's node, or
-// be able to dial it; otherwise Put returns ErrInvalidValue.
+// TiedToPID ties the key to a process on any Go or Erlang node: the key is erased when the process
+// exits. A quorum of members must be connected to the process's node, or be able to dial it; otherwise
+// Put returns ErrInvalidValue.
 //
-// For ergo, a process whose Init returns an error goes on until its node ends. So an Init that
-// has put such a key calls Kill of the process before it returns an error.
+// Ergo treats a process whose Init returned an error as alive until its node stops. An Init that has
+// put such a key must therefore call the process's Kill before it returns an error.
 func TiedToPID(p etf.Pid) PutOption {
 	return putOption(func(q *store.Query) { q.Tie(store.TieToPID(p)) })
 }
 
-// TiedToNode ties the key to the current start of a Go or Erlang node: the key is erased
-// when the node ends or restarts. The node must be connected as for TiedToPID.
+// TiedToNode ties the key to the current incarnation of a Go or Erlang node: the key is erased when the
+// node stops or restarts. The node must be reachable as for TiedToPID.
 func TiedToNode(name string) PutOption {
 	return putOption(func(q *store.Query) { q.Tie(paxos.Tie{Kind: paxos.TieNode, Node: name}, nil) })
 }
 
-// TiedToKey ties the key to the current entry of another key in the bucket.
+// TiedToKey ties the key to the current entry of another key in the bucket: the key is erased when that
+// entry is.
 func TiedToKey(key any) PutOption {
 	return putOption(func(q *store.Query) { q.Tie(store.TieToKey(key)) })
 }
 
-// Until erases the key at a time, with a precision of a millisecond.
+// Until ties the key to a deadline: the key is erased at t, with millisecond precision.
 func Until(t time.Time) PutOption { return putOption(func(q *store.Query) { q.Until(t) }) }
 
-// Stale lets a Get return what this node learned last, without asking the cluster, and
-// marks the entry as Stale. If the node has learned nothing, it asks the cluster. Keys
-// without ties need no Stale: once learned, they are read from memory.
+// Stale lets Get return the last entry that this node learned, marked Stale, without contacting other
+// members. If the node has learned none, Get queries the cluster. Permanent keys do not need this
+// option: once learned, they are read from memory.
 func Stale() GetOption { return getOption(func(q *store.Query) { q.Stale = true }) }
 
-// FailFast returns ErrNoQuorum as soon as there is no quorum, instead of waiting for one
-// until the context ends.
+// FailFast makes a call return ErrNoQuorum as soon as there is no quorum, instead of waiting for one
+// until the context is canceled.
 func FailFast() CallOption { return callOption(func(q *store.Query) { q.Policy = store.Return }) }
 
-// A query that options can change has to be on the heap; most calls have no options.
+// withPut applies opts to a copy of q. A query passed to an option escapes to the heap, so this is a
+// separate function: calls without options do not allocate one.
 
 func withPut(q store.Query, opts []PutOption) store.Query {
 	for _, o := range opts {

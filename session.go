@@ -13,16 +13,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Session is something that keys of this program can be tied to: a small process of the
-// node.
+// Session is a lightweight process on this node to which the program can tie keys.
 //
 //	session, err := kv.NewSession(ctx)
 //	...
 //	_, err = kv.Put(ctx, "worker 7", address, paxoskv.TiedToPID(session.PID()))
 //
-// The keys are erased when the session is closed, when the program ends, or when a quorum
-// of members has lost the connection to its node. There is no time to live, and nothing
-// to renew.
+// The keys are erased when the session is closed, when the program exits, or when a quorum of members
+// has lost the connection to its node. There is no TTL and no lease to renew.
 type Session struct {
 	on  *store.Store
 	pid etf.Pid
@@ -30,8 +28,8 @@ type Session struct {
 	end context.CancelCauseFunc
 }
 
-// NewSession starts a session once a quorum is connected to this node itself. The session does not end
-// with ctx.
+// NewSession waits until this node is directly connected to a quorum, and starts a session. ctx bounds
+// only the wait; canceling it later does not close the session.
 func (s *Store) NewSession(ctx context.Context) (*Session, error) {
 	if err := s.waitForQuorum(ctx, (*store.Store).Quorum); err != nil {
 		return nil, err
@@ -44,7 +42,7 @@ func (s *Store) NewSession(ctx context.Context) (*Session, error) {
 	session.ctx, session.end = context.WithCancelCause(context.WithoutCancel(ctx))
 	cut := learner.NextCut(b)
 	p, err := b.Store().Node().Spawn("", ergofix.IdleOptions, &ergofix.Idle{End: session.ctx.Done(), Cut: cut.Over(), Ended: func(pid etf.Pid) {
-		session.end(session.whyEnded(cut.Err())) // before anybody else can have its keys
+		session.end(session.whyEnded(cut.Err())) // before another holder can acquire its keys
 		session.on.ProcessEnded(pid)
 		cut.Leave()
 	}})
@@ -56,7 +54,8 @@ func (s *Store) NewSession(ctx context.Context) (*Session, error) {
 	return session, nil
 }
 
-// whyEnded is why the process of a session ends that was not closed.
+// exitCause returns the cause to report when the session's process exits without Close. cut is the
+// error of a partition, if one occurred.
 func (s *Session) whyEnded(cut error) error {
 	switch {
 	case cut != nil:
@@ -67,31 +66,32 @@ func (s *Session) whyEnded(cut error) error {
 	return fmt.Errorf("%w: the process of the session was ended", ErrErased)
 }
 
-// PID is the process of the session, for TiedToPID and HeldBy.
+// PID returns the session's process, for TiedToPID and HeldBy.
 func (s *Session) PID() etf.Pid { return s.pid }
 
-// beside says whether the same start of the node has put the entry of a rev.
+// sameIncarnation reports whether r was proposed by this incarnation of the session's node.
 func (s *Session) beside(r Rev) bool { return r.internal().Proposer == s.on.Life() }
 
-// Done is closed when the session has ended: it was closed, its process or the store has
-// ended, or this node is no longer certain that the session's keys hold, because too few
-// members are connected. While does the same for one entry, with the same guarantees.
+// Done returns a channel that is closed when the session is closed, its process exits, the store stops,
+// or too few members are connected to confirm that the session's keys are live. [Store.While] does the
+// same for a single entry, with the same guarantees.
 func (s *Session) Done() <-chan struct{} { return s.ctx.Done() }
 
-// closeMost is how long Close and Unlock wait at most.
+// maxCloseWait is the timeout of Close and Unlock.
 const closeMost = 5 * time.Second
 
-// Close ends the session, and returns when its keys are free: a Put finds them so,
-// whoever calls it, on any node. It waits for 5 seconds at most, and not at all while
-// there is no quorum. CloseContext waits as long as you want, and says how that ended.
+// Close closes the session and waits until its keys are free, so that a later Put on any node finds
+// them erased. It waits at most 5 s, and not at all without a quorum. Use CloseContext to choose the
+// timeout and get the outcome.
 func (s *Session) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeMost)
 	defer cancel()
 	_ = s.close(ctx)
 }
 
-// CloseContext is Close that waits until the keys are free or ctx ends. The session ends in any
-// case, so every error wraps ErrIndeterminate: the keys are erased as soon as there is a quorum.
+// CloseContext is like Close, but waits until the keys are free or ctx is canceled. The session is
+// closed in either case, so every error wraps ErrIndeterminate: the keys are erased as soon as there is
+// a quorum.
 func (s *Session) CloseContext(ctx context.Context) error {
 	for {
 		err := s.close(ctx)

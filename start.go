@@ -17,18 +17,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/web"
 )
 
-// Start starts a node and its store, and returns when enough members of the cluster are
-// connected to use the store. The name is NAME@HOST, where HOST is the address at which
-// the others reach this machine. If ctx ends first, the node is stopped, and the error
-// says which nodes cannot be reached and why. After Start has returned, ctx has no
-// effect: call Close to stop the node.
+// Start starts a node and its store, and returns once a quorum is reachable. name has the form
+// NAME@HOST, where HOST is the address at which other nodes reach this machine. If ctx is canceled
+// first, Start stops the node and returns an error that lists the unreachable nodes and the causes.
+// After Start has returned, ctx has no effect: call Close to stop the node.
 //
-// The nodes of a cluster share a secret, the cookie. Without the option Cookie it is read
-// from the file .erlang.cookie, as in Erlang, so machines with different files do not
-// connect. Nodes find each other with Erlang's port mapper (epmd), whose port
-// ERL_EPMD_PORT may change. If none runs on a machine, its first node serves it.
+// The nodes of a cluster authenticate with a shared secret, the cookie. Without the [Cookie] option it
+// is read from the file .erlang.cookie, as in Erlang, so machines with different files cannot connect.
+// Nodes look up each other's ports in EPMD, whose own port ERL_EPMD_PORT overrides. If a machine runs
+// no EPMD, its first node provides one.
 //
-// A program should run only one node, because ergo has some global state.
+// A program should run only one node, because ergo has global state.
 func Start(ctx context.Context, name string, opts ...StartOption) (*Store, error) {
 	o := startOptions{node: run.Options{
 		Store: store.Options{Logger: slog.Default()},
@@ -39,7 +38,7 @@ func Start(ctx context.Context, name string, opts ...StartOption) (*Store, error
 	}
 	s, err := o.run(ctx, name)
 	if why := context.Cause(ctx); err != nil && why != nil && !errors.Is(err, why) {
-		err = fmt.Errorf("%w: %w", why, err) // the node ends with ctx
+		err = fmt.Errorf("%w: %w", why, err) // canceling ctx stops the node
 	}
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
@@ -55,8 +54,8 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 			return nil, err
 		}
 	}
-	// A secret that was read from a file often has its line end. Nodes of earlier releases take that
-	// for a part of it.
+	// A cookie read from a file often has a trailing newline. Nodes of c78995d and 9fe3901 treat the
+	// newline as part of the cookie, so the untrimmed form is accepted too.
 	if links := &o.node.Links; cookie.Line(links.Cookie) != links.Cookie && cookie.Line(links.Cookie) != "" {
 		links.FormerCookies = append(links.FormerCookies, links.Cookie)
 		links.Cookie = cookie.Line(links.Cookie)
@@ -91,10 +90,10 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 	return s, nil
 }
 
-// remind is how often the log says what the node is waiting for.
+// quorumLogInterval is how often Start logs that it is still waiting for a quorum.
 const remind = 10 * time.Second
 
-// ready waits until the store can be used.
+// waitReady waits until all buckets are running and a quorum is reachable.
 func (s *Store) ready(ctx context.Context, buckets []string) error {
 	for _, name := range append([]string{s.bucket}, buckets...) {
 		if err := s.Bucket(name).WaitForBucket(ctx); err != nil {

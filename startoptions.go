@@ -25,10 +25,10 @@ type startOption func(*startOptions)
 
 func (f startOption) start(o *startOptions) { f(o) }
 
-// Join names other nodes of the cluster. The node connects to them now and whenever the
-// connection is lost. One running node is enough: the node finds the other members
-// through it. Its own name may be among them. A name with a port, such as b@10.0.0.2:9100,
-// needs no port mapper. Names from a setting may also come as one text, with commas.
+// Join lists seed nodes. The node connects to them at startup and reconnects whenever a connection is
+// lost. One running seed is enough to discover the other members, and the list may include the node's
+// own name. A name with a port, such as b@10.0.0.2:9100, needs no EPMD. An argument may also be a
+// comma-separated list of names.
 func Join(nodes ...string) StartOption {
 	return startOption(func(o *startOptions) {
 		for _, n := range listed(nodes) {
@@ -42,7 +42,8 @@ func Join(nodes ...string) StartOption {
 	})
 }
 
-// listed takes texts with several names apart. What names nobody stays, to be refused.
+// splitNodeLists expands the lists of names in nodes. An argument without any name is kept, so that
+// validation rejects it.
 func listed(nodes []string) (names []string) {
 	for _, n := range nodes {
 		if list := typed.List(n); len(list) > 0 {
@@ -54,71 +55,70 @@ func listed(nodes []string) (names []string) {
 	return names
 }
 
-// Discover connects the node to all nodes that d finds, now and while it runs. Package
-// discover can use DNS, as for a headless service of Kubernetes, and Erlang's port
-// mappers.
+// Discover connects the node to all nodes that d finds, at startup and while it runs. Package discover
+// provides discovery through DNS (for example, a Kubernetes headless service) and EPMD.
 func Discover(d discover.Discoverer) StartOption {
 	return startOption(func(o *startOptions) { o.node.Discover = d })
 }
 
-// Buckets starts further buckets on the node, for Store.Bucket. Each has keys of its own.
+// Buckets starts additional buckets on the node. Each is a separate key namespace; select one with
+// [Store.Bucket].
 func Buckets(names ...string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Buckets = append(o.node.Buckets, names...) })
 }
 
-// EmptiableBuckets is Buckets for such as Empty can empty. In other buckets a key that is tied to
-// nothing stays for ever, and is read from memory. Here each Get asks the members, and a Put takes a
-// round trip more. Give all nodes the same: who uses a bucket first decides it for the cluster.
+// EmptiableBuckets is like Buckets, but starts buckets that support [Store.Empty]. Their permanent keys
+// cannot be read from memory, so every Get queries the members, and a Put takes one more round trip.
+// Configure all nodes alike: the first node to use a bucket determines for the whole cluster whether it
+// is emptiable.
 func EmptiableBuckets(names ...string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Emptiable = append(o.node.Emptiable, names...) })
 }
 
-// Size is how many members a new cluster should have; the default is 3. More than half of
-// them have to be connected. A node that joins a cluster uses that cluster's size.
+// Size sets the number of members of a new cluster; the default is 3. A quorum is more than half of
+// them. A node that joins an existing cluster adopts that cluster's size.
 func Size(n int) StartOption { return startOption(func(o *startOptions) { o.node.Store.Size = n }) }
 
-// IgnoreRefusals lets the node found a new, empty cluster with others while a node that it
-// was told of runs, and one of them refuses the other: because of the cookie, a certificate
-// or Allow. Without it such nodes wait, because the one that they cannot talk to may hold
-// the keys of the cluster. A quorum of the nodes that found the cluster needs it.
+// IgnoreRefusals lets the node bootstrap a new, empty cluster even though a configured peer is running
+// and the handshake with it is rejected, in either direction, because of the cookie, a certificate or
+// Allow. By default this blocks the bootstrap, because the peer may have the cluster's data. A quorum
+// of the bootstrapping nodes must set the option.
 func IgnoreRefusals() StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.IgnoreRefusals = true })
 }
 
-// Cookie is the secret that the nodes of the cluster share.
+// Cookie sets the shared secret with which the nodes authenticate each other.
 func Cookie(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.Cookie = secret })
 }
 
-// TLS encrypts the connections. Both sides show a certificate for the host in their name,
-// so the configuration needs Certificates, RootCAs and ClientCAs; dist.LoadTLS reads them
-// from files.
+// TLS enables mutual TLS between nodes. Each side presents a certificate for the host in its node name,
+// so c needs Certificates, RootCAs and ClientCAs. dist.LoadTLS loads them from files.
 func TLS(c *tls.Config) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.TLS = c })
 }
 
-// Allow lists the only nodes that may connect; "db*@host" means all names that begin with
-// db.
+// Allow restricts connections to the listed nodes. The pattern "db*@host" matches every node on host
+// whose name starts with db.
 func Allow(nodes ...string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.AllowNodes = append(o.node.Links.AllowNodes, listed(nodes)...) })
 }
 
-// Listen is the address for the other nodes, "host:port". The default is the host in the
-// node's name, and any free port. If that host is the name of this machine, and only a loopback
-// address in /etc/hosts, as on Debian, the node listens at all addresses.
+// Listen sets the address, "host:port", for connections from other nodes. The default is the host in
+// the node name and any free port. If that host is this machine's hostname and /etc/hosts maps it only
+// to a loopback address, as on Debian, the node listens on all addresses.
 func Listen(addr string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.Listen = addr })
 }
 
-// NoEPMD starts the node without a port mapper. It needs a fixed port, as in Listen(":9100").
-// All other nodes are expected at the same port, except those that Join or Discover gives
-// another.
+// NoEPMD starts the node without EPMD. It requires a fixed port, as in Listen(":9100"). Other nodes are
+// expected on the same port, unless Join or Discover gives a different one.
 func NoEPMD() StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.EPMD.Fixed = true })
 }
 
-// DataDir is a folder in which the node keeps its records over a restart. Without it they
-// are in memory, and a restarted node gets them from the others.
+// DataDir sets the directory in which the node persists its records. Without it, records are kept in
+// memory, and a restarted node fetches them from the other members.
 func DataDir(dir string) StartOption {
 	return startOption(func(o *startOptions) { o.node.DataDir = dir })
 }
@@ -128,34 +128,34 @@ func Logger(l *slog.Logger) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.Logger, o.node.Links.Log = l, l })
 }
 
-// Limits bound what one key may hold and how much a node keeps for others. All are in
-// bytes, except Ties. A field that is 0 has the default. It is an option of Start.
+// Limits bounds the size of entries and a node's memory use. It is an option of Start. All fields
+// except Ties are in bytes, and zero selects the default.
 //
-// The first three are checked where a request arrives. As a member, a node with lower
-// limits still keeps what others have accepted.
+// Key, Value and Ties are enforced by the node that receives a request. A member with lower limits
+// still stores entries that other nodes admitted.
 type Limits struct {
-	// Key is the length of a key in its canonical form: 2 MiB. The keys that a key is
-	// tied to may together be as long.
+	// Key is the maximum length of a key in canonical form (default 2 MiB). The same limit applies to
+	// the total length of the keys that a key is tied to.
 	Key int
-	// Value is the length of an encoded value: 16 MiB.
+	// Value is the maximum length of an encoded value (default 16 MiB).
 	Value int
-	// Ties is how many things a key may be tied to: 64.
+	// Ties is the maximum number of ties per key (default 64).
 	Ties int
-	// UnderWay is how much the running requests of this node may take: 256 MiB. Each
-	// counts as 4 KiB and its key, value and ties. Further requests get ErrBusy.
+	// UnderWay is the memory budget of this node's requests in flight (default 256 MiB). Each counts as
+	// 4 KiB plus its key, value and ties. Requests over the budget fail with ErrBusy.
 	UnderWay int
-	// Learned is how much each bucket on this node remembers of what was chosen, to answer
-	// reads from memory: 512 MiB.
+	// Learned is the size of each bucket's cache of chosen entries, which serves reads from memory
+	// (default 512 MiB).
 	Learned int
-	// Outbox is how much may wait for one peer: 64 MiB. Further messages are dropped and
-	// sent again later.
+	// Outbox is the maximum size of the send queue to one peer (default 64 MiB). Further messages are
+	// dropped and retransmitted later.
 	Outbox int
 }
 
 func (l Limits) start(o *startOptions) { o.node.Store.Limits = store.Limits(l) }
 
-// FormerCookies are secrets that the node takes beside Cookie, and shows to nodes that refuse
-// that one. With them the cookie of a running cluster is changed: see docs/operations.md.
+// FormerCookies lists secrets that the node accepts in addition to Cookie, and tries with peers that
+// reject Cookie. Use it to rotate the cookie of a running cluster; see docs/operations.md.
 func FormerCookies(secrets ...string) StartOption {
 	return startOption(func(o *startOptions) {
 		o.node.Links.FormerCookies = append(o.node.Links.FormerCookies, secrets...)

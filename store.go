@@ -13,26 +13,26 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Store is the store, as one node of this program sees it. Start returns one. Its methods
-// are safe for concurrent use.
+// Store is a handle to one bucket of the cluster, through a node of this program. Start returns one.
+// Its methods are safe for concurrent use.
 type Store struct {
-	// on is nil for the store of this program, whichever node runs it.
+	// on is the node's store. It is nil for Default, which looks the store up on each call.
 	on     *store.Store
 	bucket string
 	view
-	// last is the bucket that was found last.
+	// last caches the result of findBucket.
 	last atomic.Pointer[store.Bucket]
 }
 
 var program = &Store{bucket: store.DefaultBucket}
 
-// Default returns the store of this program, on whichever node runs it when a method is
-// called. So you can wait for it before the node starts. If several run, it is the first of them.
-// Put, Get and the other functions of this package use it.
+// Default returns a handle that looks up this program's running store on each call, so it can be used
+// to wait for a node that has not started yet. If several stores run, it uses the first. The
+// package-level functions, such as Put and Get, use this handle.
 func Default() *Store { return program }
 
-// Of returns the store of an ergo node on which this program runs package app or sup. It
-// returns ErrClosed if the node has none yet.
+// Of returns the store of an ergo node on which this program runs package app or sup. It returns
+// ErrClosed if the node has no store yet.
 func Of(n node.Node) (*Store, error) {
 	on := store.Any(n.Name())
 	if on == nil {
@@ -41,30 +41,28 @@ func Of(n node.Node) (*Store, error) {
 	return &Store{on: on, bucket: store.DefaultBucket}, nil
 }
 
-// Bucket returns the same store for the keys of another bucket. The option Buckets of Start, or
-// package sup, has to start the bucket on this node; until then its methods return
-// ErrUnknownBucket.
+// Bucket returns a handle to another bucket of the same store. The bucket must be started on this node,
+// by the [Buckets] option or package sup; until then the handle's methods return ErrUnknownBucket.
 func (s *Store) Bucket(name string) *Store { return &Store{on: s.on, bucket: name, view: s.view} }
 
-// view is what distinguishes the methods of one Store from those of another for the same bucket.
+// view is the per-handle state that WithValue and WithPrefix set.
 type view struct {
-	// held is what keys hold that are locked; nil for the name of the node.
+	// lockValue is the value that locks put under their key; nil means the node name.
 	held *any
-	// prefix is what the listed and watched keys begin with; nil for all keys.
+	// prefix restricts Keys, Scan and WatchAll; nil means all keys.
 	prefix *any
 }
 
-// WithValue returns the same store, except that the key of each Lock, TryLock and Campaign holds a
-// value, such as the address of this program, in place of the name of its node.
+// WithValue returns a handle whose Lock, TryLock and Campaign store value under the key instead of the
+// node name. A typical value is this program's address:
 //
 //	err = kv.WithValue("10.0.0.1:9000").Campaign(ctx, "leader", lead)
 func (s *Store) WithValue(value any) *Store {
 	return &Store{on: s.on, bucket: s.bucket, view: view{held: &value, prefix: s.prefix}}
 }
 
-// WithPrefix returns the same store, except that Keys, Scan and WatchAll leave out keys that do not
-// begin with a prefix. A string begins with its first characters, and a tuple with its first
-// elements:
+// WithPrefix returns a handle whose Keys, Scan and WatchAll cover only keys that start with prefix. A
+// string prefix matches leading characters, and a tuple prefix matches leading elements:
 //
 //	for e, err := range kv.WithPrefix(etf.Tuple{"worker"}).Keys(ctx) // {"worker", 7}
 //
@@ -73,7 +71,8 @@ func (s *Store) WithPrefix(prefix any) *Store {
 	return &Store{on: s.on, bucket: s.bucket, view: view{held: s.held, prefix: &prefix}}
 }
 
-// wants returns what says whether an encoded key is to be listed or watched; nil for all.
+// keyFilter returns a predicate that matches encoded keys against the prefix, or nil if there is no
+// prefix.
 func (v view) wants() (func(key string) bool, error) {
 	if v.prefix == nil {
 		return nil, nil
@@ -85,14 +84,14 @@ func (v view) wants() (func(key string) bool, error) {
 	return begins, nil
 }
 
-// WaitForBucket waits until the bucket is up on this node. It returns ErrUnknownBucket if
-// ctx ends first, and ErrClosed if the store has ended.
+// WaitForBucket waits until the bucket is running on this node. It returns ErrUnknownBucket if ctx is
+// canceled first, and ErrClosed if the store has stopped.
 func (s *Store) WaitForBucket(ctx context.Context) error {
 	return s.wait(ctx, s.unknown(), func(on *store.Store) bool { return on.Bucket(s.bucket) != nil })
 }
 
-// WaitForQuorum waits until enough members are connected, or reached through others. It returns ErrNoQuorum
-// if ctx ends first, and ErrClosed if the store has ended.
+// WaitForQuorum waits until a quorum is reachable, directly or through a relay. It returns ErrNoQuorum
+// if ctx is canceled first, and ErrClosed if the store has stopped.
 func (s *Store) WaitForQuorum(ctx context.Context) error {
 	return s.waitForQuorum(ctx, (*store.Store).Serves)
 }
@@ -116,9 +115,9 @@ func (s *Store) wait(ctx context.Context, missing error, holds func(*store.Store
 	return fmt.Errorf("%w (%w)", missing, err)
 }
 
-// Done is closed when the store has ended on this node; Err says why. If a store ends by
-// itself, for example because its disk failed, it also stops its node, so that another
-// node gets its seat. A program that needs the store should then end and be restarted.
+// Done returns a channel that is closed when the store has stopped on this node; Err returns the cause.
+// A store that stops by itself, for example after a disk failure, also stops its node, so that a spare
+// can replace it. A program that depends on the store should then exit and be restarted.
 func (s *Store) Done() <-chan struct{} {
 	if on := s.any(); on != nil {
 		return on.Ended()
@@ -128,8 +127,7 @@ func (s *Store) Done() <-chan struct{} {
 	return done
 }
 
-// Err is why the store is not running on this node, an ErrClosed; nil while it is
-// running.
+// Err returns nil while the store is running on this node, and otherwise an ErrClosed with the cause.
 func (s *Store) Err() error {
 	_, err := s.running()
 	return err
@@ -146,7 +144,7 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// any is the store, whether it runs or not; nil if there is none.
+// resolve returns the handle's store, running or not, or nil if there is none.
 func (s *Store) any() *store.Store {
 	if s.on != nil {
 		return s.on
@@ -154,7 +152,7 @@ func (s *Store) any() *store.Store {
 	return store.Any("")
 }
 
-// running is the store if it runs, or the error that says why not.
+// running returns the store if it is running, and otherwise an ErrClosed with the cause.
 func (s *Store) running() (*store.Store, error) {
 	on := s.any()
 	switch {
@@ -166,7 +164,8 @@ func (s *Store) running() (*store.Store, error) {
 	return nil, fmt.Errorf("%w: %s", ErrClosed, s.absent())
 }
 
-// absent says which stores are running if the one that was asked for is not.
+// describeMissing returns the error text for a store that is not running, with the names of the stores
+// that are.
 func (s *Store) absent() string {
 	names := store.Names()
 	if s.on == nil || len(names) == 0 {
@@ -177,7 +176,8 @@ func (s *Store) absent() string {
 
 func (s *Store) unknown() error { return fmt.Errorf("%w: %q", ErrUnknownBucket, s.bucket) }
 
-// findBucket returns the bucket. If a part of it, or of the store, is starting again, it waits for a moment.
+// findBucket returns the handle's bucket. It waits briefly if an actor of the bucket or the store is
+// restarting.
 func (s *Store) findBucket(ctx context.Context) (*store.Bucket, error) {
 	if b := s.last.Load(); b != nil && b.Up() {
 		return b, nil
@@ -199,33 +199,33 @@ func (s *Store) findBucket(ctx context.Context) (*store.Bucket, error) {
 	return nil, s.unknown()
 }
 
-// Put is Put of the program's store.
+// Put calls [Store.Put] on the Default store.
 func Put(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
 	return program.Put(ctx, key, value, opts...)
 }
 
-// Get is Get of the program's store.
+// Get calls [Store.Get] on the Default store.
 func Get(ctx context.Context, key any, opts ...GetOption) (Entry, error) {
 	return program.Get(ctx, key, opts...)
 }
 
-// Keys is Keys of the program's store.
+// Keys calls [Store.Keys] on the Default store.
 func Keys(ctx context.Context) iter.Seq2[Entry, error] { return program.Keys(ctx) }
 
-// Scan is Scan of the program's store.
+// Scan calls [Store.Scan] on the Default store.
 func Scan(ctx context.Context) iter.Seq2[Entry, error] { return program.Scan(ctx) }
 
-// Info is Info of the program's store.
+// Info calls [Store.Info] on the Default store.
 func Info(ctx context.Context, key any) (KeyInfo, error) { return program.Info(ctx, key) }
 
-// Watch is Watch of the program's store.
+// Watch calls [Store.Watch] on the Default store.
 func Watch(ctx context.Context, key any) (<-chan Event, error) { return program.Watch(ctx, key) }
 
-// Cluster is Cluster of the program's store.
+// Cluster calls [Store.Cluster] on the Default store.
 func Cluster() ClusterInfo { return program.Cluster() }
 
-// Resize is Resize of the program's store.
+// Resize calls [Store.Resize] on the Default store.
 func Resize(ctx context.Context, size int) error { return program.Resize(ctx, size) }
 
-// Close is Close of the program's store.
+// Close calls [Store.Close] on the Default store.
 func Close() error { return program.Close() }

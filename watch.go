@@ -14,50 +14,50 @@ type EventKind uint8
 
 // The kinds of events.
 const (
-	// Chosen: Key has this entry from now on. Every earlier one is over.
+	// Chosen: this is now the entry of Key. It supersedes all earlier entries.
 	Chosen = EventKind(watch.Chosen)
-	// Erased: the entry of Rev, and all before it, are over, and Key has no value.
+	// Erased: the entry of Rev and all earlier entries are erased, and Key has no value.
 	Erased = EventKind(watch.Erased)
-	// Missed: events were left out. With a Key they were about that key, and the next
-	// event has its current state. Without one they were about any keys: forget what was
-	// reported before. All current entries follow, up to Current.
+	// Missed: events were dropped. If Key is set, they concerned that key, and the next event has its
+	// current state. Otherwise discard everything reported so far: all current entries follow, and then
+	// Current.
 	Missed = EventKind(watch.Missed)
-	// Behind: this node lost the connection to a member. Events may be late from now on,
-	// up to Current.
+	// Behind: this node lost the connection to a member. Events may be delayed until the next Current.
 	Behind = EventKind(watch.Behind)
-	// Current: the watch is up to date. Everything has been reported that was chosen
-	// before it began, before the last Missed without a Key, and before the last Behind.
+	// Current: the watch is up to date. It has reported everything that was chosen before the watch
+	// started, before the last Missed without a Key, and before the last Behind.
 	Current = EventKind(watch.Current)
 )
 
-// String returns the kind as a word.
+// String returns the name of the kind.
 func (k EventKind) String() string { return watch.Kind(k).String() }
 
-// Event is an event of a watch.
+// Event is a notification from Watch or WatchAll.
 type Event struct {
 	Kind EventKind
-	// Entry is the entry that was chosen. For Erased it has the Key and the Rev, and for
-	// Missed the Key if the event is about one key. The Rev of a key only grows.
+	// Entry is the chosen entry. For Erased only Key and Rev are set, and for Missed only Key, if the
+	// event concerns one key. The Rev of a key only increases.
 	Entry
-	// Prev identifies what a chosen entry replaced: the entry before it, or its erasure;
-	// zero if there was nothing.
+	// Prev is the rev of the entry or tombstone that a chosen entry replaced, or zero if there was
+	// none.
 	Prev Rev
 }
 
-// Watch reports the current entry of a key, and then each change, until ctx ends. Then
-// the channel is closed; it is also closed if the store ends on this node. A slow
-// receiver delays nobody: it gets Missed.
+// Watch sends the current entry of a key and then each change. The channel is closed when ctx is
+// canceled or the store stops on this node. A slow receiver does not block the store: it gets a Missed
+// event instead.
 //
-// The first event comes after a quorum of members has answered. On a member, events come
-// as soon as the node learns of a change, on other nodes one or two round trips later.
+// The first event arrives after a quorum of members has replied. On a member, later events arrive as
+// soon as the node learns of a change; on a spare, one or two round trips later.
+//
 // Errors: ErrBadTerm, ErrUnknownBucket, ErrClosed.
 func (s *Store) Watch(ctx context.Context, key any) (<-chan Event, error) {
 	return s.follow(ctx, func(b *store.Bucket) (*learner.Subscription, error) { return learner.Subscribe(b, key) })
 }
 
-// WatchAll is Watch for all keys of the bucket: their current entries in any order, then
-// Current, then each change. On a node that is no member changes take up to a tenth of a
-// second. WithPrefix restricts it to some keys.
+// WatchAll is like Watch for all keys of the bucket. It sends their current entries in any order, then
+// Current, then each change. On a spare, changes arrive up to 100 ms late. [Store.WithPrefix] restricts
+// the watch to a key prefix.
 func (s *Store) WatchAll(ctx context.Context) (<-chan Event, error) {
 	return s.follow(ctx, func(b *store.Bucket) (*learner.Subscription, error) {
 		if s.prefix != nil {
@@ -97,7 +97,8 @@ func (s *Store) follow(ctx context.Context, subscribe func(*store.Bucket) (*lear
 	return events, nil
 }
 
-// event converts an event. A part that cannot be decoded is left out, but Raw always has the value.
+// event converts an internal watch event to an Event. A key or value that cannot be decoded is left
+// nil, but Raw always has the value.
 func event(c watch.Event) (e Event) {
 	if c.Kind == watch.Chosen {
 		e.Entry, _ = entryOf(nil, store.Answer{Entry: *c.Entry}, nil)
@@ -110,33 +111,35 @@ func event(c watch.Event) (e Event) {
 	return e
 }
 
-// While returns a context that ends as soon as this node is no longer certain that e
-// holds. Its cause says why:
+// While returns a context that is canceled as soon as this node cannot confirm that e is live.
+// context.Cause returns the reason:
 //
-//   - ErrErased: the entry is over, or a quorum of clocks has passed its deadline;
-//   - ErrNoQuorum: too few members are connected to what the entry is tied to, so others may
-//     erase it from now on. It may still hold: put it again to find out;
-//   - ErrClosed: the store has ended on this node.
+//   - ErrErased: the entry was erased or replaced, or its deadline has passed on the clocks of a
+//     quorum.
+//   - ErrNoQuorum: too few members are connected to the node of a tie, so the entry may be erased at
+//     any time. It may still be live; repeat the Put to find out.
+//   - ErrClosed: the store has stopped on this node.
 //
-// Owners of a key use it. Call it on the node that the key is tied to, right after the
-// Put. If the network then falls silent, the context ends before anybody else can have
-// the key. That is not certain if connections are broken, if the node is paused, or if
-// members are restarted at the same time. So pass e.Rev.Token to the resource that the
-// key protects, which has to refuse lower ones. docs/erasure.md has the bounds.
+// The holder of a key should call While right after Put, on the node that the key is tied to. If the
+// network then stops delivering packets, the context is canceled before another holder can acquire the
+// key. This is not guaranteed if connections are reset, the node is paused, or members restart at the
+// same time. Therefore pass the fencing token, e.Rev.Token, to the protected resource, which must
+// reject lower tokens. docs/erasure.md gives the time bounds.
 //
-// Others can use it to wait until the key may be free.
+// Other callers can use While to wait until the key may be free.
 func (s *Store) While(ctx context.Context, e Entry) (context.Context, context.CancelFunc) {
 	return s.while(ctx, e, false)
 }
 
-// while is While, also for whoever wants to put the key next: see watch.Owner.
+// while implements While. next marks the caller as a candidate to put the key next, which is notified
+// as soon as an erasure is pending, although the entry may still survive.
 func (s *Store) while(ctx context.Context, e Entry, next bool) (context.Context, context.CancelFunc) {
 	holds, end := context.WithCancelCause(ctx)
 	key, o := e.Key, watch.Owner{Rev: e.Rev.internal(), Next: next}
 	if b := s.last.Load(); b != nil && b.Up() {
 		learner.Rely(holds, b, key, o, end)
 	} else {
-		go func() { // the bucket may be starting again
+		go func() { // the bucket may be restarting
 			if b, err := s.findBucket(holds); err != nil {
 				end(err)
 			} else {
