@@ -8,6 +8,8 @@
 //	{put, Key, Value, Opts}   -> {ok, ChosenValue} | {error, Reason}
 //	{release, Key, Rev, Opts} -> ok | {error, Reason}
 //	{empty, Opts}             -> ok | {error, Reason}
+//	{generation, Opts}        -> {ok, Rev | none} | {error, Reason}
+//	{ballot_clock, Opts}      -> {ok, Counter, SystemTimeUs}
 //
 // See package request for Opts and Reason.
 package proposer
@@ -17,6 +19,7 @@ import (
 
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -27,16 +30,29 @@ import (
 // A restart ends the running requests: the processes that sent them get closed, or indeterminate if a
 // value had been proposed. Callers in Go go on.
 func New() gen.ServerBehavior {
-	return &server.Actor{Role: store.Proposer, Names: []string{"put", "release", "empty"}, Serve: serve}
+	return &server.Actor{Role: store.Proposer, Names: []string{"put", "release", "empty", "generation", "ballot_clock"}, Serve: serve}
 }
 
 func serve(ctx context.Context, b *store.Bucket, r request.Request, end func(store.Answer, error)) {
 	switch r.Name {
 	case "empty":
-		go func() { end(store.Answer{}, b.Empty(ctx)) }()
+		go func() { end(store.Answer{}, empty(ctx, b, r.Released)) }()
+	case "generation":
+		go func() {
+			rev, err := b.Generation(ctx)
+			end(store.Answer{Entry: paxos.Entry{Rev: rev}}, err)
+		}()
 	case "release":
 		go func() { end(store.Answer{}, release(ctx, b, r.Query, r.Released)) }()
 	default:
 		ProposeThen(ctx, b, r.Query, end)
 	}
+}
+
+// empty erases one generation of a bucket, or the current one if generation is zero.
+func empty(ctx context.Context, b *store.Bucket, generation paxos.Rev) error {
+	if generation.IsZero() {
+		return b.Empty(ctx)
+	}
+	return b.EndGeneration(ctx, generation)
 }

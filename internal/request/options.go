@@ -79,6 +79,20 @@ func flag(of string, field func(*Request) *bool) option {
 	}}
 }
 
+// window is an option of put whose value is a range of ballot counters, which sets a field.
+func window(field func(*store.Query) *paxos.Window) option {
+	return option{"put", "{From, To}, two ballot counters with From < To", func(r *Request, v any) bool {
+		bounds, err := tuple(v)
+		if err != nil || len(bounds) != 2 {
+			return false
+		}
+		from, fromOK := Integer(bounds[0])
+		to, toOK := Integer(bounds[1])
+		*field(&r.Query) = paxos.Window{From: uint64(from), To: uint64(to)}
+		return fromOK && toOK && 0 <= from && from < to && to <= paxos.MaxCounter
+	}}
+}
+
 const reads = "get pid node"
 
 var options = map[etf.Atom]option{
@@ -108,6 +122,11 @@ var options = map[etf.Atom]option{
 		ms, ok := Integer(v)
 		r.Query.Until(time.UnixMilli(ms))
 		return ok
+	}},
+	"window":  window(func(q *store.Query) *paxos.Window { return &q.Window }),
+	"earlier": window(func(q *store.Query) *paxos.Window { return &q.Earlier }),
+	"generation": {"empty", "a rev, as the request generation returns it", func(r *Request, v any) bool {
+		return parseRev(v, &r.Released) && !r.Released.IsZero()
 	}},
 	"default": {reads, "a term", func(r *Request, v any) bool {
 		r.Default, r.HasDefault = v, true

@@ -16,6 +16,12 @@ func (r *Request) Reply(a store.Answer, err error) etf.Term {
 	if (r.Name == "empty" || r.Name == "release") && err == nil {
 		return etf.Atom("ok")
 	}
+	if r.Name == "generation" && err == nil {
+		return generation(a.Rev)
+	}
+	if r.Created && a.Ambiguous {
+		err = store.ErrUndecidable
+	}
 	var v any
 	if err == nil {
 		v, err = r.value(a)
@@ -35,6 +41,20 @@ func (r *Request) Reply(a store.Answer, err error) etf.Term {
 		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev)}
 	}
 	return OK(v)
+}
+
+// generation is the reply to {generation, Opts}.
+func generation(v paxos.Rev) etf.Term {
+	if v.IsZero() {
+		return OK(etf.Atom("none"))
+	}
+	return OK(rev(v))
+}
+
+// BallotClock is the reply to {ballot_clock, Opts}.
+func BallotClock(s *store.Store) etf.Term {
+	counter, micros := s.BallotClock()
+	return etf.Tuple{etf.Atom("ok"), counter, micros}
 }
 
 // rev is a rev as a term. The node is a binary, because Erlang orders atoms differently.

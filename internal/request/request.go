@@ -11,6 +11,13 @@
 // bucket and timeout, and keys also entries. empty erases all keys of a bucket that can be emptied, and
 // answers ok.
 //
+// A client that retries on another node uses two more requests, so that an abandoned attempt cannot
+// take effect later. {generation, Opts} returns {ok, Rev} or {ok, none}, and empty with the option
+// {generation, Rev} erases that generation only. {ballot_clock, Opts} returns {ok, Counter,
+// SystemTimeUs}, from which the client derives the put options {window, {From, To}} and
+// {earlier, {From, To}}: see paxos.Window. Such a put can also fail with expired (nothing changed;
+// retry with a later window) or undecidable (indeterminate, and no retry can decide it).
+//
 // release gives up the entry of a key that has this rev although what it is tied to goes on, and answers ok, also if
 // it has gone. It takes bucket, timeout and no_quorum.
 //
@@ -67,7 +74,7 @@ type Request struct {
 	// Name is the first element of the request, such as put.
 	Name  string
 	Query store.Query
-	// Released is the rev in a release request.
+	// Released is the rev in a release request, or the generation that empty names.
 	Released paxos.Rev
 	// Bucket is empty if the request names none.
 	Bucket  string
@@ -121,7 +128,7 @@ func Parse(message any) (Request, error) {
 		r.Query.Key, opts = t[1], t[3]
 	case ok && (r.Name == "keys" || r.Name == "empty") && len(t) == 2:
 		opts = t[1]
-	case ok && r.Name == "buckets" && len(t) == 2:
+	case ok && (r.Name == "buckets" || r.Name == "generation" || r.Name == "ballot_clock") && len(t) == 2:
 		opts = t[1]
 	case ok && r.Name == "declare_emptiable" && len(t) == 2:
 		r.Unstarted, opts = true, t[1]
@@ -163,7 +170,9 @@ var reasons = []struct {
 	err  error
 	atom etf.Atom
 }{
+	{store.ErrUndecidable, "undecidable"},
 	{store.ErrIndeterminate, "indeterminate"},
+	{store.ErrExpired, "expired"},
 	{store.ErrNoQuorum, "no_quorum"},
 	{store.ErrNotFound, "not_found"},
 	{store.ErrInvalidValue, "invalid_value"},

@@ -116,6 +116,8 @@ func (a *Actor) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 		return request.Error(fmt.Errorf("%w: this server takes %v", request.ErrBadRequest, a.Names)), gen.ServerStatusOK
 	case bucket == nil:
 		return request.Error(store.ErrUnknownBucket), gen.ServerStatusOK
+	case r.Name == "ballot_clock":
+		return request.BallotClock(s.Store), gen.ServerStatusOK
 	}
 	// This is not the context of p: when this actor ends, the bucket ends its requests
 	// and says why.

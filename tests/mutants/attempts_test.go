@@ -24,7 +24,7 @@ var attempts = []fault{
 var abandoned = []fault{
 	{"an attempt that creates its entry above its window",
 		one("window.go", "return !w.IsZero() && b.Counter > w.To", "return false"),
-		seeds("churn"), "a put took effect"},
+		seeds("churn"), "took effect"},
 	{"a later attempt whose ballots are within the earlier windows",
 		one("proposer.go", "	p.counter.Meet(paxos.Ballot{Counter: max(r.Window.From, r.Earlier.To)})\n", ""),
 		seeds("rounds"), "took effect"},
