@@ -106,7 +106,7 @@ put(Key, Value) -> put(Key, Value, []).
 %% also when it puts again.
 -spec put(key(), value(), options()) -> answer(value()).
 put(Key, Value, Options) ->
-    ask({write, Value}, 'PaxosKV.Proposer', fun(Wire) -> {put, Key, Value, Wire} end, Options).
+    ask({write, Value, erasable}, 'PaxosKV.Proposer', fun(Wire) -> {put, Key, Value, Wire} end, Options).
 
 %% @equiv put(Key, Value, [{timeout, Timeout} | Options])
 -spec put(key(), value(), options(), timeout()) -> answer(value()).
@@ -437,8 +437,32 @@ empty(Bucket) -> empty(Bucket, []).
 -spec empty(atom() | string() | binary(), options()) -> ok | {error, reason()}.
 empty(Bucket, Options) ->
     case paxos_kv_options:bucket(Bucket) of
-        {ok, Name} -> ask(read, 'PaxosKV.Proposer', fun(Wire) -> {empty, Wire ++ [{bucket, Name}]} end, Options);
+        {ok, Name} ->
+            case paxos_kv_options:read(records, Options) of
+                {ok, #{wire := Wire} = Call} ->
+                    InBucket = Wire ++ [{bucket, Name}],
+                    paxos_kv_telemetry:call({empty, InBucket}, fun() -> end_generation(Call#{wire := InBucket}) end);
+                {error, _} = Error -> Error
+            end;
         {error, _} = Error -> Error
+    end.
+
+%% Reads the generation of the bucket and ends that one, so that a late attempt cannot erase keys
+%% that were put after this call. Nodes of c78995d only take a plain empty, which is sent once.
+end_generation(#{timeout := Timeout, wire := Wire} = Call) ->
+    Deadline = paxos_kv_retry:deadline(Timeout),
+    Run = fun(Kind, Name, Extra) ->
+        Request = fun(Ms) -> {Name, [{timeout, Ms} | Wire] ++ Extra} end,
+        paxos_kv_retry:run(Kind, {'PaxosKV.Proposer', Request}, Call#{timeout := paxos_kv_retry:left(Deadline)})
+    end,
+    Result = case Run(read, generation, []) of
+        {ok, none} -> ok;
+        {ok, Rev} -> Run(release, empty, [{generation, Rev}]);
+        Error -> Error
+    end,
+    case Result of
+        {error, {bad_request, _}} -> Run(unrepeatable, empty, []);
+        _ -> Result
     end.
 
 first_error(Results) ->
@@ -500,16 +524,26 @@ ask(Kind, Server, Request, Options) ->
     case paxos_kv_options:read(Of, Options) of
         {ok, Call} ->
             Timed = timed(Request, Of, Call),
-            paxos_kv_telemetry:call(Timed(0), fun() -> paxos_kv_retry:run(Kind, {Server, Timed}, Call) end);
+            paxos_kv_telemetry:call(Timed(0), fun() -> paxos_kv_retry:run(refined(Kind, Call), {Server, Timed}, Call) end);
         {error, _} = Error -> Error
     end.
+
+%% A key without ties is permanent in the default bucket. Any other bucket may be emptiable.
+refined({write, Value, _} = Kind, #{wire := Wire}) ->
+    case lists:all(fun is_permanent/1, Wire) of
+        true -> {write, Value, permanent};
+        false -> Kind
+    end;
+refined(Kind, _) -> Kind.
+
+is_permanent({bucket, Name}) -> lists:member(Name, ['PaxosKV', 'Elixir.PaxosKV', <<"PaxosKV">>]);
+is_permanent(Option) -> is_atom(Option).
 
 options_of(resize, _) -> resize;
 options_of(release, _) -> release;
 options_of(_, 'PaxosKV.Cluster') -> cluster;
 options_of(_, 'PaxosKV.Acceptor') -> records;
-options_of(read, 'PaxosKV.Proposer') -> records;
-options_of({write, _}, _) -> put;
+options_of({write, _, _}, _) -> put;
 options_of(read, _) -> read.
 
 %% The cluster's other requests have no options.

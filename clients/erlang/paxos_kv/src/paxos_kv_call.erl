@@ -13,8 +13,18 @@
 %% unsent: no server got the request. unknown: one may have.
 -type outcome() :: {reply, term()} | unsent | unknown.
 
+%% The largest request that is sent, in bytes: twice what the highest limits of a store admit. A node
+%% closes the connection on a message above 128 MiB, and this node would lose its locks and names.
+-define(MAX_REQUEST, 64 * 1024 * 1024).
+
 -spec ask({atom(), node()}, term(), timeout()) -> outcome().
-ask({_, Node} = To, Request, Timeout) ->
+ask(To, Request, Timeout) ->
+    case erlang:external_size(Request) > ?MAX_REQUEST of
+        true -> {reply, {error, too_large}};
+        false -> call(To, Request, Timeout)
+    end.
+
+call({_, Node} = To, Request, Timeout) ->
     %% A connection that is made only now could not be told from one that was lost.
     case Node =:= node() orelse lists:member(Node, nodes(connected)) of
         true ->

@@ -11,6 +11,7 @@ start_link() -> supervisor:start_link({local, ?MODULE}, ?MODULE, top).
 -spec init(top | registrations | watchers | singleton) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
 init(top) ->
     ok = paxos_kv_ping:new(),
+    ok = paxos_kv_window:new(),
     {ok, {#{strategy => one_for_one, intensity => 5, period => 10}, [
         #{id => finder, start => {paxos_kv_finder, start_link, []}},
         #{id => gate, start => {paxos_kv_gate, start_link, []}},

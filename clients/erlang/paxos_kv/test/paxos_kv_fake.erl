@@ -7,7 +7,7 @@
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 %% What a server does with a request; the last step of a script is repeated.
--type step() :: {reply, term()} | silent | die.
+-type step() :: {reply, term()} | silent | die | windows.
 
 -record(script, {steps :: [step()], asked = [] :: [term()]}).
 
@@ -82,8 +82,19 @@ init(State) -> {ok, State}.
     {reply, term(), term()} | {noreply, term()} | {stop, asked, term()}.
 handle_call('$asked', _, #script{asked = Asked} = S) ->
     {reply, lists:reverse(Asked), S};
+%% A script is that of a node without ballot windows, unless it begins with the step windows.
+handle_call({ballot_clock, _}, _, #script{steps = [windows | _]} = S) ->
+    {reply, ballot_clock(), S};
+handle_call({ballot_clock, _}, _, #script{} = S) ->
+    {reply, {error, {bad_request, <<"expected">>}}, S};
+handle_call({ballot_clock, _}, _, #store{} = S) ->
+    {reply, ballot_clock(), S};
 handle_call({'$play', Steps}, _, #script{} = S) ->
     {reply, ok, S#script{steps = Steps}};
+handle_call(Request, From, #script{steps = [windows | Steps]} = S) ->
+    Result = handle_call(Request, From, S#script{steps = Steps}),
+    Next = element(tuple_size(Result), Result),
+    setelement(tuple_size(Result), Result, Next#script{steps = [windows | Next#script.steps]});
 handle_call(Request, _, #script{steps = [Step | Rest], asked = Asked} = S) ->
     Next = S#script{asked = [Request | Asked], steps = if Rest =:= [] -> [Step]; true -> Rest end},
     case Step of
@@ -138,6 +149,8 @@ handle_call({'$play', {nodes, Nodes}}, _, #cluster{} = S) -> {reply, ok, S#clust
 handle_call(quorum, _, #cluster{quorum = Quorum} = S) -> {reply, Quorum, S};
 handle_call(nodes, _, #cluster{nodes = Nodes} = S) -> {reply, Nodes, S};
 handle_call(ping, _, #cluster{} = S) -> {reply, pong, S}.
+
+ballot_clock() -> {ok, 0, os:system_time(microsecond)}.
 
 rev() -> {erlang:unique_integer([monotonic, positive]), <<"n">>, 1}.
 

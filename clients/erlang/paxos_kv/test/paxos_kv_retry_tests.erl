@@ -5,6 +5,7 @@
 
 -define(PUT(Value, Options), fun() -> paxos_kv:put(k, Value, [{at, node()} | Options]) end).
 -define(GET(Options), fun() -> paxos_kv:get(k, [{at, node()} | Options]) end).
+-define(EMPTY(Timeout), fun() -> paxos_kv:empty(jobs, [{at, node()}, {timeout, Timeout}]) end).
 -define(RESIZE, fun() -> paxos_kv:resize_cluster(3, [{at, node()}]) end).
 
 %% {Name, Call, Steps of the server, Result, how often it was asked at the most}
@@ -38,6 +39,19 @@ outcome_test_() ->
         {"indeterminate, and created", ?PUT(v, [created]), [{reply, Indeterminate}, {reply, {ok, v, rev, true}}], {ok, v, rev, true}, 2},
         {"indeterminate, and created by whom?", ?PUT(v, [created]), [{reply, Indeterminate}, {reply, {ok, v, rev, false}}], Indeterminate, 2},
         {"1 is not 1.0", ?PUT(1, []), [{reply, Indeterminate}, {reply, {ok, 1.0}}], Indeterminate, 2},
+        %% Without windows, a late attempt could put an erasable key again.
+        {"a tied put is not repeated without windows", ?PUT(v, [{pid, self()}, {timeout, 4000}]), [silent, {reply, {ok, v}}], Indeterminate, 1},
+        {"nor is a put into another bucket", ?PUT(v, [{bucket, jobs}]), [{reply, Indeterminate}, {reply, {ok, v}}], Indeterminate, 1},
+        {"a fenced put returns another value", ?PUT(v, [{pid, self()}]), [windows, {reply, Indeterminate}, {reply, {ok, w}}], {ok, w}, 2},
+        {"an error fences nothing", ?PUT(v, []), [windows, {reply, Indeterminate}, {reply, {error, invalid_value}}], Indeterminate, 2},
+        {"an undecidable put is not repeated", ?PUT(v, []), [windows, {reply, Indeterminate}, {reply, {error, undecidable}}], Indeterminate, 2},
+        {"an expired window is renewed", ?PUT(v, []), [windows, {reply, {error, expired}}, {reply, {ok, w}}], {ok, w}, 2},
+        {"an error does not settle a release", fun() -> paxos_kv:release(k, {1, <<>>, 1}, [{at, node()}]) end,
+            [{reply, Indeterminate}, {reply, {error, unknown_bucket}}], Indeterminate, 2},
+        {"an empty without a reply is indeterminate", ?EMPTY(300), [{reply, {ok, rev}}, silent], Indeterminate, 2},
+        {"an empty of an unused bucket", ?EMPTY(5000), [{reply, {ok, none}}], ok, 1},
+        {"a plain empty without a quorum may have been sent", ?EMPTY(1000),
+            [{reply, {error, {bad_request, <<"expected">>}}}, {reply, {error, no_quorum}}], Indeterminate, 100},
         {"a get is told again whatever was", ?GET([{timeout, 4000}]), [silent, {reply, {error, not_found}}], {error, not_found}, 2},
         {"a resize", ?RESIZE, [{reply, ok}], ok, 1},
         {"a resize refused", ?RESIZE, [{reply, {error, refused}}], {error, refused}, 1},
@@ -67,6 +81,42 @@ resize_timeout_test() ->
     [{resize_cluster, 3, Options}] = paxos_kv_fake:asked(Server),
     ?assertMatch([{timeout, Ms}, {no_quorum, retry}, why] when Ms > 5000, Options),
     paxos_kv_fake:stop(Server).
+
+later_attempt_fences_earlier_windows_test() ->
+    Server = paxos_kv_fake:start('PaxosKV.Proposer', [windows, {reply, {error, indeterminate}}, {reply, {error, indeterminate}}, {reply, {ok, v}}]),
+    {ok, v} = (?PUT(v, []))(),
+    [First, Second, Third] = [maps:from_list(Options) || {put, k, v, Options} <- paxos_kv_fake:asked(Server)],
+    paxos_kv_fake:stop(Server),
+    #{window := {From, To}} = First,
+    ?assertNot(is_map_key(earlier, First)),
+    ?assertMatch(#{earlier := {From, To}, window := {Above, _}} when Above >= To, Second),
+    #{window := {_, Last}} = Second,
+    ?assertMatch(#{earlier := {From, Last}, window := {Above, _}} when Above >= Last, Third).
+
+every_attempt_of_empty_names_one_generation_test() ->
+    Server = paxos_kv_fake:start('PaxosKV.Proposer', [{reply, {ok, rev}}, {reply, {error, indeterminate}}, {reply, ok}]),
+    ok = (?EMPTY(5000))(),
+    ?assertEqual([{generation, undefined}, {empty, rev}, {empty, rev}],
+                 [{Name, proplists:get_value(generation, Options)} || {Name, Options} <- paxos_kv_fake:asked(Server)]),
+    paxos_kv_fake:stop(Server).
+
+resize_without_a_reply_is_not_repeated_test() ->
+    First = paxos_kv_fake:start('PaxosKV.Cluster', [die]),
+    Test = self(),
+    spawn_link(fun() ->
+        paxos_kv_fake:await(fun() -> not is_process_alive(First) end),
+        Test ! {second, paxos_kv_fake:start('PaxosKV.Cluster', [{reply, ok}])}
+    end),
+    ?assertEqual({error, indeterminate}, (?RESIZE)()),
+    receive {second, Second} -> paxos_kv_fake:stop(Second) end.
+
+oversized_request_is_not_sent_test() ->
+    Servers = [paxos_kv_fake:start(Name, [{reply, {ok, v}}]) || Name <- ['PaxosKV.Proposer', 'PaxosKV.Learner']],
+    Huge = lists:duplicate(129, binary:copy(<<0>>, 1 bsl 20)),
+    ?assertEqual({error, too_large}, (?PUT(Huge, []))()),
+    ?assertEqual({error, too_large}, paxos_kv:get(Huge, [{at, node()}])),
+    ?assertEqual([[], []], [paxos_kv_fake:asked(S) || S <- Servers]),
+    lists:foreach(fun paxos_kv_fake:stop/1, Servers).
 
 fail_test() ->
     Server = paxos_kv_fake:start('PaxosKV.Proposer', [{reply, {error, no_quorum}}]),
