@@ -9,6 +9,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -29,30 +30,68 @@ func hasTime(ctx context.Context) bool {
 	return ctx.Err() == nil && (!bounded || time.Until(deadline) > 3*again)
 }
 
-// ask is askOnce for requests that do no harm when they are carried out twice: if a node goes
-// before it has answered, others are asked.
+// proposerName is the server that takes puts, for every bucket.
+var proposerName = store.ActorName(store.DefaultBucket, store.Proposer)
+
+// ask sends a request that is safe to repeat. If a node does not reply, it asks the next one.
 func (a *asking) ask(ctx context.Context, server string, request func(opts etf.List) etf.Term) (etf.Term, error) {
 	for {
-		reply, err := a.askOnce(ctx, server, request)
+		reply, err := a.askInTurn(ctx, server, true, anyNode(request))
 		if !errors.Is(err, errNoReply) || !hasTime(ctx) {
 			return reply, err
 		}
 	}
 }
 
-// put asks for a put of a value. Where nobody knows whether it was chosen, a put for ever is
-// tried again: if it was, it is found. One with ties may have come and gone, and a new one has to
-// know who made the entry, so these are not.
+// put sends a put of value, and retries it while its outcome is unknown. Each attempt has a ballot
+// window and fences the attempts before it, so none of them takes effect after a definite result.
+//
+// Nodes of c78995d and 9fe3901 have no windows. There, a put is retried only if its key is
+// permanent, and only its own value is a definite result. once rules that out: the put has ties, or
+// its caller needs to know whether it created the entry.
 func (a *asking) put(ctx context.Context, value any, once bool, request func(opts etf.List) etf.Term) (etf.Tuple, error) {
-	for doubt := false; ; doubt = true {
-		reply, err := a.askOnce(ctx, store.ActorName(store.DefaultBucket, store.Proposer), request)
-		unsure := errors.Is(err, errNoReply) || isError(reply, "indeterminate")
-		if unsure && !once && hasTime(ctx) {
+	indeterminate, permanent := outcomes["indeterminate"], !once && a.bucket == store.DefaultBucket
+	var window, earlier paxos.Window
+	doubt, unfenced := false, false
+	attempt := func(ctx context.Context, node string, opts etf.List) (_ etf.Term, err error) {
+		switch window, err = a.window(ctx, node, earlier.To); {
+		case err != nil:
+			return nil, err
+		case !window.IsZero():
+			if opts = append(opts, windowOption("window", window)); !earlier.IsZero() {
+				opts = append(opts, windowOption("earlier", earlier))
+			}
+		case doubt && !permanent:
+			return nil, indeterminate
+		default:
+			unfenced = doubt
+		}
+		return request(opts), nil
+	}
+	for {
+		reply, err := a.askInTurn(ctx, proposerName, true, attempt)
+		switch {
+		case isError(reply, "expired"):
+			if a.samples.Clear(); hasTime(ctx) {
+				continue
+			}
+			reply = errorTerm("timeout")
+		case isError(reply, "undecidable"):
+			return nil, indeterminate
+		case errors.Is(err, errNoReply) || isError(reply, "indeterminate"):
+			doubt, unfenced = true, unfenced || window.IsZero()
+			if !hasTime(ctx) || unfenced && !permanent {
+				return nil, indeterminate
+			}
+			if earlier.IsZero() {
+				earlier = window
+			}
+			earlier.To = max(earlier.To, window.To)
 			continue
 		}
 		held, err := read(reply, err)
-		if unsure || doubt && (err != nil || !same(held[0], value)) {
-			return nil, outcomes["indeterminate"] // what is there now may go, and the first attempt may take its place
+		if doubt && (err != nil || unfenced && !same(held[0], value)) {
+			return nil, indeterminate // an earlier attempt may still take effect
 		}
 		return held, err
 	}

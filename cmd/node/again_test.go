@@ -27,10 +27,28 @@ type member struct {
 	end   func()
 }
 
+// windowed is the reply of a fake node that supports ballot windows.
+type windowed struct{ reply etf.Term }
+
+// unresponsive is the reply of a fake node that stays connected and never replies.
+type unresponsive struct{}
+
 func (m *member) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
 	reply := m.reply
+	request, _ = requests.Opened(request)
+	if t, _ := request.(etf.Tuple); len(t) > 0 && t[0] == etf.Atom("ballot_clock") {
+		if _, ok := reply.(windowed); !ok {
+			return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("expected")}}, gen.ServerStatusOK
+		}
+		return etf.Tuple{etf.Atom("ok"), 0, time.Now().UnixMicro()}, gen.ServerStatusOK
+	}
+	if w, ok := reply.(windowed); ok {
+		reply = w.reply
+	}
+	if _, ok := reply.(unresponsive); ok {
+		return nil, gen.ServerStatusIgnore
+	}
 	if f, ok := reply.(func(etf.Term) etf.Term); ok {
-		request, _ = requests.Opened(request)
 		reply = f(request)
 	}
 	if reply == nil {
@@ -83,6 +101,10 @@ func TestPutAfterTheEndOfANode(t *testing.T) {
 		"refused then":           {[]etf.Term{nil, failed("busy")}, false, unsure},
 		"with ties":              {[]etf.Term{nil, ok("v", true)}, true, unsure},
 		"the node says so":       {[]etf.Term{failed("indeterminate"), ok("v", true)}, true, unsure},
+		"fenced, with ties":      {[]etf.Term{windowed{nil}, windowed{ok("v", true)}}, true, nil},
+		"fenced, undecidable":    {[]etf.Term{windowed{nil}, windowed{failed("undecidable")}}, true, unsure},
+		"the next cannot fence":  {[]etf.Term{windowed{nil}, ok("v", true)}, true, unsure},
+		"the first has no fence": {[]etf.Term{nil, windowed{ok("v", true)}}, true, unsure},
 		"it had stopped already": {[]etf.Term{failed("closed"), ok("v", true)}, true, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,4 +121,23 @@ func TestPutAfterTheEndOfANode(t *testing.T) {
 			require.Equal(t, "v", held[0])
 		})
 	}
+}
+
+func TestUnresponsiveNodeLeavesTimeForTheNext(t *testing.T) {
+	t.Parallel()
+	a := askingFakes(t, unresponsive{}, etf.Atom("ok"))
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+	defer cancel()
+	_, err := read(a.ask(ctx, proposerName, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("get"), "k", opts} }))
+	require.NoError(t, err)
+}
+
+func TestOversizedPutIsRefusedBeforeItIsSent(t *testing.T) {
+	t.Parallel()
+	a := askingFakes(t, nil)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	huge := make([]byte, 129<<20)
+	_, err := a.put(ctx, huge, false, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("put"), "k", huge, opts} })
+	require.Equal(t, outcomes["too_large"], err)
 }

@@ -38,6 +38,9 @@ type asking struct {
 	*client.Client
 	nodes []string
 	last  atomic.Value // The name of the node that was asked last.
+	// slow is the name of the last node that did not reply in time. It is asked after the others.
+	slow    atomic.Value
+	samples ballotSamples
 }
 
 // asking is a command that prints rows with these columns.
@@ -159,44 +162,55 @@ const again = 100 * time.Millisecond
 // errNoReply: the node was asked, but nobody knows whether it did what was asked.
 var errNoReply = errors.New("no reply")
 
-// askOnce asks the nodes in turn until one with a quorum answers. It adds the options that
-// make a node without a quorum answer at once. The request is sent again only where nothing was
-// done; see ask for one that may be done twice.
+// A requestFor builds the request for a node from the options timeout and bucket. ctx ends when the
+// time for that node is over. An error means that nothing was sent.
+type requestFor func(ctx context.Context, node string, opts etf.List) (etf.Term, error)
+
+// anyNode is the requestFor of a request that is the same for all nodes.
+func anyNode(request func(opts etf.List) etf.Term) requestFor {
+	return func(_ context.Context, _ string, opts etf.List) (etf.Term, error) { return request(opts), nil }
+}
+
+// askOnce sends a request that must not be carried out twice. The node that takes it has all the
+// time of ctx. See ask for a request that is safe to repeat.
 func (a *asking) askOnce(ctx context.Context, server string, request func(opts etf.List) etf.Term) (etf.Term, error) {
+	return a.askInTurn(ctx, server, false, anyNode(request))
+}
+
+// askInTurn asks the nodes in turn until one with a quorum replies. It moves on only from a node
+// that has changed nothing; if a node does not reply, it returns errNoReply. With failover, each
+// node gets half of the remaining time, so that the caller can still try another one.
+func (a *asking) askInTurn(ctx context.Context, server string, failover bool, request requestFor) (etf.Term, error) {
 	without := make(map[string]bool) // nodes that had no quorum
 	answered := time.Now()
 	for {
 		var unreachable []doctor.Node
 		var closed etf.Term
-		for i, node := range a.nodes {
+		for i, node := range a.inOrder() {
 			err := a.connect(ctx, node, len(a.nodes)-i)
 			if errors.Is(err, dist.ErrNameTaken) {
 				return nil, err
 			} else if err != nil {
+				a.slow.Store(node)
 				unreachable = append(unreachable, probe.Unreachable(node, err))
 				continue
 			}
 			if without[node] && !a.quorum(ctx, node) {
 				continue // each request would count as one that failed
 			}
-			deadline, _ := ctx.Deadline()
-			left := time.Until(deadline) // the node gives up earlier, so that its answer still arrives
-			left = max(left-max(left/10, again), time.Millisecond)
-			reply, err := a.Call(ctx, node, server, request(etf.List{
-				etf.Tuple{etf.Atom("timeout"), left.Milliseconds() + 1}, etf.Tuple{etf.Atom("bucket"), a.bucket}}))
-			if errors.Is(err, context.DeadlineExceeded) {
-				return nil, fmt.Errorf("%w from %s in time", errNoReply, node)
-			} else if err != nil {
-				return nil, fmt.Errorf("%w from %s: %w", errNoReply, node, err)
-			}
-			a.last.Store(node)
+			reply, err := a.askNode(ctx, node, server, failover, request)
 			switch {
-			case isError(reply.Term, "closed"): // it is about to end
-				closed = reply.Term
-			case isError(reply.Term, "no_quorum"):
+			case errors.Is(err, errUnsent):
+				unreachable = append(unreachable, probe.Unreachable(node, err))
+			case errors.Is(err, errSlow):
+			case err != nil:
+				return nil, err
+			case isError(reply, "closed"): // it is about to end
+				closed = reply
+			case isError(reply, "no_quorum"):
 				without[node], answered = true, time.Now()
 			default:
-				return reply.Term, nil
+				return reply, nil
 			}
 		}
 		// A request that is cut off by the end of the time would be one without a reply.
@@ -216,6 +230,58 @@ func (a *asking) askOnce(ctx context.Context, server string, request func(opts e
 			return errorTerm("no_quorum"), nil
 		}
 	}
+}
+
+// inOrder returns the nodes in the order in which they are asked.
+func (a *asking) inOrder() []string {
+	slow, _ := a.slow.Load().(string)
+	next := slices.Index(a.nodes, slow) + 1
+	return slices.Concat(a.nodes[next:], a.nodes[:next])
+}
+
+// The attempts after which askInTurn moves on to the next node, because nothing was changed.
+var (
+	errUnsent = errors.New("the request was not sent")
+	errSlow   = errors.New("the node timed out within its share of the time")
+)
+
+// minAttempt is the least time that a node gets when the time is shared.
+const minAttempt = 500 * time.Millisecond
+
+// askNode makes one attempt on a connected node.
+func (a *asking) askNode(ctx context.Context, node, server string, failover bool, request requestFor) (etf.Term, error) {
+	deadline, _ := ctx.Deadline()
+	shared := failover && len(a.nodes) > 1 && time.Until(deadline) > 2*minAttempt
+	if shared {
+		deadline = time.Now().Add(time.Until(deadline) / 2)
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	left := time.Until(deadline) // the node times out earlier, so that its reply still arrives
+	left = max(left-max(left/10, again), time.Millisecond)
+	message, err := request(ctx, node, etf.List{
+		etf.Tuple{etf.Atom("timeout"), left.Milliseconds() + 1}, etf.Tuple{etf.Atom("bucket"), a.bucket}})
+	if errors.As(err, new(outcome)) {
+		return nil, err
+	} else if err != nil {
+		a.slow.Store(node)
+		return nil, fmt.Errorf("%w: %w", errUnsent, err)
+	}
+	reply, err := a.Call(ctx, node, server, message)
+	switch {
+	case errors.Is(err, dist.ErrTooLarge):
+		return nil, outcomes["too_large"]
+	case errors.Is(err, context.DeadlineExceeded):
+		a.slow.Store(node)
+		return nil, fmt.Errorf("%w from %s in time", errNoReply, node)
+	case err != nil:
+		return nil, fmt.Errorf("%w from %s: %w", errNoReply, node, err)
+	case shared && isError(reply.Term, "timeout"):
+		a.slow.Store(node)
+		return nil, errSlow
+	}
+	a.last.Store(node)
+	return reply.Term, nil
 }
 
 // quorum says whether a node has one.

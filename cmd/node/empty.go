@@ -2,17 +2,21 @@ package main
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
 // permanent is the outcome for a bucket whose keys stay.
 var permanent = outcome{status: statusFailed, reason: "refused",
 	text: "the keys of this bucket stay: one that can be emptied is started with --emptiable-bucket before its first use"}
+
+// mayBeEmptied is the outcome of an empty whose effect is unknown.
+var mayBeEmptied = outcome{status: statusIndeterminate, reason: "indeterminate",
+	text: "the bucket may have been emptied, or may still be: a node did not reply in time; repeat the command before you put keys into it"}
 
 func emptyCommand(s *session) *cobra.Command {
 	a := s.asking("term", "answer")
@@ -21,9 +25,7 @@ Erases all keys of a bucket that the nodes have started with --emptiable-bucket.
 all nodes. What is put at the same time may go, too.`,
 		func(ctx context.Context, args []string) error {
 			a.bucket = typed.Value(args[0])
-			_, err := read(a.ask(ctx, store.ActorName(store.DefaultBucket, store.Proposer), func(opts etf.List) etf.Term {
-				return etf.Tuple{etf.Atom("empty"), opts}
-			}))
+			err := a.empty(ctx)
 			if err == outcomes["refused"] {
 				return permanent
 			} else if err != nil {
@@ -33,4 +35,44 @@ all nodes. What is put at the same time may go, too.`,
 		})
 	c.SuggestFor = []string{"clear", "flush", "truncate", "purge"}
 	return c
+}
+
+// empty reads the generation of the bucket and ends that one, so that a late attempt cannot erase
+// keys that were put after this command. Nodes of c78995d only take a plain empty, which is sent once.
+func (a *asking) empty(ctx context.Context) error {
+	current, err := read(a.ask(ctx, proposerName, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("generation"), opts} }))
+	if err == nil && current[0] != etf.Atom("none") {
+		err = a.endGeneration(ctx, current[0])
+	}
+	var o outcome
+	if !errors.As(err, &o) || o.reason != "bad_request" {
+		return err
+	}
+	sent := false
+	_, err = read(a.askOnce(ctx, proposerName, func(opts etf.List) etf.Term {
+		sent = true
+		return etf.Tuple{etf.Atom("empty"), opts}
+	}))
+	if sent && (errors.Is(err, errNoReply) || err == outcomes["timeout"] || err == outcomes["no_quorum"]) {
+		return mayBeEmptied // c78995d does not report that it has sent a change
+	}
+	return err
+}
+
+// endGeneration erases one generation of the bucket, and retries that while its outcome is unknown.
+func (a *asking) endGeneration(ctx context.Context, rev etf.Term) error {
+	request := anyNode(func(opts etf.List) etf.Term {
+		return etf.Tuple{etf.Atom("empty"), append(opts, etf.Tuple{etf.Atom("generation"), rev})}
+	})
+	for doubt := false; ; doubt = true {
+		_, err := read(a.askInTurn(ctx, proposerName, true, request))
+		unknown := errors.Is(err, errNoReply) || err == outcomes["indeterminate"]
+		switch {
+		case unknown && hasTime(ctx):
+		case unknown || doubt && err != nil:
+			return mayBeEmptied
+		default:
+			return err
+		}
+	}
 }

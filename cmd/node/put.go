@@ -44,8 +44,12 @@ func putCommand(s *session) *cobra.Command {
 			} else {
 				kv = append(kv, value...)
 			}
+			reply := etf.Atom("rev")
+			if isNew { // only then: after a retry, the node may not know which attempt created the entry
+				reply = "created"
+			}
 			held, err := a.put(ctx, kv[1], isNew || len(ties) > 0, func(opts etf.List) etf.Term {
-				return etf.Tuple{etf.Atom("put"), kv[0], kv[1], append(append(opts, orNoQuorum, etf.Atom("created")), ties...)}
+				return etf.Tuple{etf.Atom("put"), kv[0], kv[1], append(append(opts, orNoQuorum, reply), ties...)}
 			})
 			if err != nil {
 				return err

@@ -58,7 +58,6 @@ func (a *asking) resize(ctx context.Context, size int) error {
 // askResize asks until a node answers that it is done, or cannot be. The node works on it until
 // shortly before ctx ends.
 func (a *asking) askResize(ctx context.Context, size int) error {
-	var lost error // an attempt without an answer: that node may go on
 	for options := true; ; {
 		reply, err := a.askOnce(ctx, store.ClusterName, func(opts etf.List) etf.Term {
 			request := etf.Tuple{etf.Atom("resize_cluster"), size}
@@ -72,18 +71,14 @@ func (a *asking) askResize(ctx context.Context, size int) error {
 		errors.As(err, &o)
 		switch {
 		case errors.Is(err, errNoReply):
-			lost = err
-			if ctx.Err() == nil {
-				continue
-			}
+			// No other node is asked: this one could undo a later resize when it resumes.
+			return outcome{status: statusIndeterminate, reason: "indeterminate",
+				text: fmt.Sprintf("the size may have changed, or may still: %v; check it with \"./node status\"", err)}
 		case options && o.reason == "bad_request":
 			options = false // a node of an earlier release: it works on a resize for some seconds
 			continue
 		case !options && o.reason == "timeout" && ctx.Err() == nil:
 			continue
-		}
-		if err != nil && lost != nil {
-			return outcome{status: statusIndeterminate, text: fmt.Sprintf("the size may have changed, or may still: %v; \"./node status\" tells it", lost), reason: "indeterminate"}
 		}
 		return err
 	}
