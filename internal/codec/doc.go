@@ -26,5 +26,6 @@
 // one bad message is refused as a whole. Nothing that was decoded shares memory with
 // the frame. An empty list is decoded as nil.
 //
-// Any change of this form needs a new Version; the files in testdata pin it.
+// Any change of this form needs a new Version; the files in testdata pin it. A new type of
+// message needs a capability instead (paxos.Requires).
 package codec

@@ -6,7 +6,7 @@ import "slices"
 // clients ask for them, so a released name never changes its meaning. Nodes of c78995d and 9fe3901 have none.
 type Capability string
 
-// The capabilities. To add one, declare it here and append it to supported.
+// The capabilities. To add one, declare it here and append it to supported. If it has messages, add them to Requires.
 const (
 	// CapExchange is the exchange of capabilities itself.
 	CapExchange Capability = "capabilities"
@@ -19,3 +19,22 @@ var supported = []Capability{
 
 // Supported returns the capabilities of this version.
 func Supported() []Capability { return slices.Clone(supported) }
+
+// Requires returns the capability that a node needs to decode a message; "" if every version can. A node drops a whole
+// frame that has a message it cannot decode, so such a message is sent or relayed only to a node that is known to have
+// the capability. Otherwise it is lost, as any message may be.
+func Requires(b Body) Capability {
+	return ""
+}
+
+// Support is what a node knows about one capability of a peer.
+type Support uint8
+
+const (
+	// SupportUnknown means that the peer is not connected, or has not replied yet. Assume neither of the other two.
+	SupportUnknown Support = iota
+	// Unsupported means that the peer lacks the capability.
+	Unsupported
+	// IsSupported means that the peer has the capability.
+	IsSupported
+)

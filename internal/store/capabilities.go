@@ -1,10 +1,23 @@
 package store
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/remote"
 )
+
+// A node learns the capabilities of a peer as a client does: it calls the peer's cluster service. A version without
+// capabilities replies bad_request and logs nothing, so every version gives a definite reply.
+
+// capabilitiesTimeout is how long a node waits for the capabilities of a peer before it asks again.
+const capabilitiesTimeout = 3 * time.Second
 
 // Capabilities returns the capabilities of this version as a list of atoms.
 func Capabilities() (atoms etf.List) {
@@ -12,4 +25,71 @@ func Capabilities() (atoms etf.List) {
 		atoms = append(atoms, etf.Atom(c))
 	}
 	return atoms
+}
+
+// Supports reports whether a directly connected node of the store, or this node, has a capability.
+func (s *Store) Supports(node string, c paxos.Capability) (support paxos.Support) {
+	s.read(func(r *machine.Replica) { support = r.Member.Supports(node, c) })
+	return support
+}
+
+// syncCapabilities copies the known capabilities of a peer to its outbox, and requests them if they are unknown. It is
+// called with mu held.
+func (s *Store) syncCapabilities(r *machine.Replica, peer string) {
+	box := s.boxes.Load().of[peer]
+	if box == nil {
+		return
+	}
+	box.mu.Lock()
+	box.capabilities = r.Member.Capabilities(peer)
+	box.mu.Unlock()
+	incarnation, needs := r.Member.NeedsCapabilities(peer)
+	if !needs || box.probing == incarnation {
+		return
+	}
+	box.probing = incarnation
+	go func() {
+		names, err := s.requestCapabilities(peer)
+		s.step(func(n *machine.Node, out *paxos.Output) {
+			if box.probing == incarnation {
+				box.probing = 0
+			}
+			if err == nil {
+				n.SetCapabilities(now(), peer, incarnation, names, out)
+				s.syncCapabilities(n.Replica, peer)
+			}
+		})
+	}()
+}
+
+// requestCapabilities calls the cluster service of a peer.
+func (s *Store) requestCapabilities(peer string) ([]paxos.Capability, error) {
+	ctx, cancel := context.WithTimeout(s.over, capabilitiesTimeout)
+	defer cancel()
+	a, err := s.Ask(ctx, peer, ClusterName, etf.Atom("capabilities"))
+	switch {
+	case errors.Is(err, remote.ErrNoNode):
+		return nil, nil // a node that cannot make calls uses no extensions
+	case err != nil:
+		return nil, err
+	}
+	return parseCapabilities(a.Term)
+}
+
+// parseCapabilities parses {ok, [Atom]}, or the {error, {bad_request, Text}} of a version that has none.
+func parseCapabilities(reply any) (names []paxos.Capability, err error) {
+	if t, _ := reply.(etf.Tuple); len(t) == 2 {
+		if list, ok := t[1].(etf.List); ok && t[0] == etf.Atom("ok") {
+			for _, item := range list {
+				if name, ok := item.(etf.Atom); ok {
+					names = append(names, paxos.Capability(name))
+				}
+			}
+			return names, nil
+		}
+		if reason, _ := t[1].(etf.Tuple); t[0] == etf.Atom("error") && len(reason) == 2 && reason[0] == etf.Atom("bad_request") {
+			return nil, nil
+		}
+	}
+	return nil, fmt.Errorf("unexpected reply to the call capabilities: %v", reply)
 }

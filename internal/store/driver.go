@@ -301,6 +301,9 @@ func (t *task) message(n *machine.Node, env *paxos.Envelope) {
 		x.received(env)
 	}
 	n.Step(t.at, *env, &t.out)
+	if _, hello := env.Body.(paxos.Hello); hello {
+		s.syncCapabilities(n.Replica, env.From.Name)
+	}
 }
 
 // never is a time that does not come.

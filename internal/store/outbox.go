@@ -32,10 +32,15 @@ type outbox struct {
 	has   atomic.Int32 // nothing, news or urgent
 	// by is when news have to leave. Only whoever drives the node uses it.
 	by int64
+	// probing is the incarnation of the peer whose capabilities are being requested, or 0. The store's mu protects it.
+	probing uint64
 
 	mu sync.Mutex
 	// way is how frames get to the peer; it changes with the connection.
-	way    way
+	way way
+	// capabilities are those that the peer is known to have.
+	capabilities []paxos.Capability
+
 	queue  []paxos.Envelope
 	spare  []paxos.Envelope
 	frame  []byte
@@ -111,7 +116,7 @@ func (s *Store) sendTo(node string, env paxos.Envelope) {
 	}
 }
 
-// add adds a message if there is room, and returns whether there was. A message that is
+// add adds a message if there is room and the peer can decode it, and reports whether it did. A message that is
 // longer than the whole limit is accepted if nothing else waits.
 func (o *outbox) add(env paxos.Envelope) bool {
 	bytes := waitingBytes + paxos.Weight(env.Body)
@@ -119,9 +124,13 @@ func (o *outbox) add(env paxos.Envelope) bool {
 	if _, ok := env.Body.(paxos.Chosen); ok {
 		has = news
 	}
+	required := paxos.Requires(env.Body)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.closed || o.bytes > 0 && o.bytes+bytes > o.store.limits.Load().Outbox {
+		return false
+	}
+	if required != "" && !slices.Contains(o.capabilities, required) {
 		return false
 	}
 	if o.way.write == nil {

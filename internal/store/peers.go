@@ -22,6 +22,9 @@ func (s *Store) Network() {
 		lives := s.lives()
 		lost = s.tellDowns(lives, n, out)
 		s.tellUps(lives, n, out)
+		for name := range lives {
+			s.syncCapabilities(n.Replica, name) // repeats a request that failed
+		}
 	})
 	if lost {
 		s.sweep(math.MaxInt) // the step above has checked only some ties

@@ -87,6 +87,8 @@ type peer struct {
 	// far as that matters for relays, or when messages to it began to go another way for want of an answer.
 	links    []paxos.NodeID
 	rerouted int64
+
+	capabilities capabilities
 }
 
 // NewMember starts a fresh node, without a configuration. seed determines the ids of the
@@ -227,6 +229,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 func (m *Member) PeerDown(name string, out *paxos.Output) {
 	if p := m.peers[name]; p != nil {
 		p.connected, p.links = false, nil
+		p.capabilities = capabilities{}
 		m.forget(name)
 		m.reroute()
 		m.tellLinks(out)
@@ -256,6 +259,9 @@ func (m *Member) Met(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bool {
 	fresh := p.id != from || p.hello.Life != h.Life
 	if p.id == from && h.Config.Cluster == p.hello.Config.Cluster && h.Done < p.hello.Done {
 		h.Done = p.hello.Done // a late Hello, older than the last one
+	}
+	if fresh {
+		p.capabilities = capabilities{}
 	}
 	p.id, p.hello, p.unanswered = from, h, 0
 	m.consider(from, &h.Config, out)
