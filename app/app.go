@@ -37,9 +37,9 @@ func New(o Options) gen.ApplicationBehavior { return NewWith(o, nil) }
 
 // NewWith is New with further buckets, by name.
 func NewWith(o Options, buckets map[string]sup.BucketOptions) gen.ApplicationBehavior {
-	var further []tree.Further
+	var further []tree.ExtraBucket
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
-		further = append(further, tree.Further{Name: name, BucketOptions: tree.BucketOptions(buckets[name])})
+		further = append(further, tree.ExtraBucket{Name: name, BucketOptions: tree.BucketOptions(buckets[name])})
 	}
 	return tree.Application(sup.Cluster(o), further...)
 }

@@ -39,8 +39,8 @@ func TestApplication(t *testing.T) {
 
 // The application can have more buckets, each once.
 func TestBucketsOfTheApplication(t *testing.T) {
-	apptest.Node(t, tree.Application(tree.Cluster(store.Options{Size: 1}), tree.Further{Name: "more"}, tree.Further{Name: store.DefaultBucket},
-		tree.Further{Name: "more"}))
+	apptest.Node(t, tree.Application(tree.Cluster(store.Options{Size: 1}), tree.ExtraBucket{Name: "more"}, tree.ExtraBucket{Name: store.DefaultBucket},
+		tree.ExtraBucket{Name: "more"}))
 	apptest.Ready(t)
 	kv := paxoskv.Default().Bucket("more")
 	require.NoError(t, kv.WaitForBucket(apptest.Context(t)))

@@ -32,15 +32,15 @@ type Change struct {
 }
 
 // News are the latest changes that a node knows, and the total number of changes.
-type News struct {
+type Batch struct {
 	Total   uint64   `etf:"total"`
 	Changes []Change `etf:"changes"`
 }
 
 // Since returns the changes after the first after ones.
-func Since(s *store.Store, after uint64) News {
+func Since(s *store.Store, after uint64) Batch {
 	past, total := s.History(after)
-	n := News{Total: total, Changes: make([]Change, len(past))}
+	n := Batch{Total: total, Changes: make([]Change, len(past))}
 	for i := range past {
 		n.Changes[i] = changeOf(past[i])
 	}
@@ -54,16 +54,16 @@ func changeOf(p store.Past) Change {
 		return c
 	}
 	c.By, c.Rev = p.Rev.Proposer.Name, p.Rev.String()
-	c.Key, c.Whole = Show(store.TermOf(p.Key))
+	c.Key, c.Whole = Format(store.TermOf(p.Key))
 	if p.Kind == watch.Erased {
-		c.Why = whyErased(p.Ended, p.Lost)
+		c.Why = describeErasure(p.Ended, p.Lost)
 		return c
 	}
 	value := []byte(p.Entry.Value)
-	if c.Value, _ = Show(value); len(value) < p.Size { // left out because it is long
+	if c.Value, _ = Format(value); len(value) < p.Size { // left out because it is long
 		c.Value = fmt.Sprintf("%d KiB", p.Size>>10)
 	}
-	c.Why = howLong(p.Entry.Ties, value)
+	c.Why = describeLifetime(p.Entry.Ties, value)
 	return c
 }
 
@@ -81,41 +81,41 @@ func text(s string) Part { return Part{Text: s} }
 
 const (
 	// termMost is how much of a term is shown, in characters.
-	termMost = 300
+	maxTermRunes = 300
 	// readMost is the length of the longest term that is decoded, in bytes.
-	readMost = 64 << 10
+	maxDecodeBytes = 64 << 10
 )
 
-var reversing = regexp.MustCompile("[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
+var bidiControls = regexp.MustCompile("[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
 
 // Show prints an encoded term, and returns whether the text is complete.
-func Show(raw []byte) (text string, whole bool) {
-	if len(raw) > readMost {
+func Format(raw []byte) (text string, whole bool) {
+	if len(raw) > maxDecodeBytes {
 		return fmt.Sprintf("a term of %d KiB", len(raw)>>10), false
 	}
 	v, err := term.Decode(raw)
 	if err != nil {
 		return "a term that cannot be read", false
 	}
-	return Cut(term.Format(v))
+	return Truncate(term.Format(v))
 }
 
 // Cut shortens the text of a term, and returns whether it was short enough. Characters
 // that reverse the following text are escaped, because with them one name could look like
 // another.
-func Cut(text string) (short string, whole bool) {
-	runes := []rune(reversing.ReplaceAllStringFunc(text, func(r string) string { return fmt.Sprintf("\\x{%X}", []rune(r)[0]) }))
-	if len(runes) <= termMost {
+func Truncate(text string) (short string, whole bool) {
+	runes := []rune(bidiControls.ReplaceAllStringFunc(text, func(r string) string { return fmt.Sprintf("\\x{%X}", []rune(r)[0]) }))
+	if len(runes) <= maxTermRunes {
 		return string(runes), true
 	}
-	return string(runes[:termMost]) + "…", false
+	return string(runes[:maxTermRunes]) + "…", false
 }
 
 // TiesOf says what an entry is tied to: a process as its own node prints it.
-func TiesOf(gs []paxos.Tie) [][]Part {
+func TiesOf(entryTies []paxos.Tie) [][]Part {
 	ties := [][]Part{}
 	add := func(what string, which ...Part) { ties = append(ties, append([]Part{text(what)}, which...)) }
-	pids, nodes, keys, until := store.TiedTo(gs)
+	pids, nodes, keys, until := store.TiedTo(entryTies)
 	for _, p := range pids {
 		add("process ", Part{Term: fmt.Sprintf("<0.%d.%d>", uint32(p.ID), p.ID>>32)}, text(" on "), Part{Node: string(p.Node)})
 	}
@@ -123,7 +123,7 @@ func TiesOf(gs []paxos.Tie) [][]Part {
 		add("node ", Part{Node: n})
 	}
 	for _, k := range keys {
-		short, _ := Cut(term.Format(k))
+		short, _ := Truncate(term.Format(k))
 		add("key ", Part{Term: short})
 	}
 	if !until.IsZero() {
@@ -137,9 +137,9 @@ func join(before string, middle []Part, after string) []Part {
 }
 
 // howLong says how long an entry stays.
-func howLong(gs []paxos.Tie, value []byte) (why []Part) {
+func describeLifetime(entryTies []paxos.Tie, value []byte) (why []Part) {
 	itself := TiesOf([]paxos.Tie{{Kind: paxos.TiePID, Subject: string(value)}}) // nothing, unless it is a process
-	for _, tie := range TiesOf(gs) {
+	for _, tie := range TiesOf(entryTies) {
 		if len(why) > 0 {
 			why = append(why, text(" and "))
 		}
@@ -158,7 +158,7 @@ func howLong(gs []paxos.Tie, value []byte) (why []Part) {
 		}
 	}
 	switch {
-	case len(gs) == 0:
+	case len(entryTies) == 0:
 		return []Part{text("for ever")}
 	case len(why) == 0:
 		return []Part{text("until its bucket is emptied")}
@@ -167,7 +167,7 @@ func howLong(gs []paxos.Tie, value []byte) (why []Part) {
 }
 
 // whyErased says which tie ended a key, if that is known.
-func whyErased(ended paxos.Tie, lost bool) []Part {
+func describeErasure(ended paxos.Tie, lost bool) []Part {
 	if store.IsGeneration(ended) {
 		return []Part{text("its bucket was emptied")}
 	}

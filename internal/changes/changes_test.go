@@ -35,35 +35,35 @@ func TestWords(t *testing.T) {
 		"for ever": nil, "while process <0.7.0> on a@h lives": {process}, "while a@h runs and until TIME": {deadline, node},
 		"while the key {a,1} stays": {key}, "until its bucket is emptied": {{Kind: paxos.TieKey, Subject: "\x00"}},
 	} {
-		require.Equal(t, want, say(howLong(ties, nil)))
+		require.Equal(t, want, say(describeLifetime(ties, nil)))
 	}
 	itself, err := term.Encode(pid)
 	require.NoError(t, err)
-	require.Equal(t, "while that process on a@h lives", say(howLong([]paxos.Tie{process}, itself)))
-	require.Equal(t, "its process <0.7.0> on a@h ended", say(whyErased(process, false)))
-	require.Equal(t, "its node a@h is gone", say(whyErased(process, true)))
-	require.Equal(t, "its node a@h is gone", say(whyErased(node, true)))
-	require.Equal(t, "its deadline has passed", say(whyErased(deadline, false)))
-	require.Equal(t, "what it was tied to has ended", say(whyErased(paxos.Tie{}, false)))
+	require.Equal(t, "while that process on a@h lives", say(describeLifetime([]paxos.Tie{process}, itself)))
+	require.Equal(t, "its process <0.7.0> on a@h ended", say(describeErasure(process, false)))
+	require.Equal(t, "its node a@h is gone", say(describeErasure(process, true)))
+	require.Equal(t, "its node a@h is gone", say(describeErasure(node, true)))
+	require.Equal(t, "its deadline has passed", say(describeErasure(deadline, false)))
+	require.Equal(t, "what it was tied to has ended", say(describeErasure(paxos.Tie{}, false)))
 }
 
 // What a term shows is what it is, and not too long.
 func TestCut(t *testing.T) {
-	long, whole := Cut(strings.Repeat("ä", termMost+1))
-	require.Equal(t, strings.Repeat("ä", termMost)+"…", long)
+	long, whole := Truncate(strings.Repeat("ä", maxTermRunes+1))
+	require.Equal(t, strings.Repeat("ä", maxTermRunes)+"…", long)
 	require.False(t, whole)
-	reversed, whole := Cut("\"a\u202eb\"")
+	reversed, whole := Truncate("\"a\u202eb\"")
 	require.Equal(t, `"a\x{202E}b"`, reversed)
 	require.True(t, whole)
 }
 
 // Changes arrive as they were.
 func TestNewsTravel(t *testing.T) {
-	news := News{Total: 7, Changes: []Change{{Kind: "chosen", At: 1 << 42, Bucket: "B", Key: "“k”", Whole: true, Value: "1",
+	news := Batch{Total: 7, Changes: []Change{{Kind: "chosen", At: 1 << 42, Bucket: "B", Key: "“k”", Whole: true, Value: "1",
 		Why: []Part{text("while "), {Node: "a@h"}, text(" runs"), {Time: 9}}, By: "a@h", Rev: "7.a@h#1"}, {Kind: "more", Why: []Part{}}}}
 	raw, err := term.Encode(news)
 	require.NoError(t, err)
-	var got News
+	var got Batch
 	require.NoError(t, term.DecodeInto(raw, &got))
 	require.Equal(t, news, got)
 }

@@ -8,15 +8,15 @@ import (
 )
 
 // certificateNotice is how long before the end of a certificate there is a finding.
-const certificateNotice = 14 * 24 * time.Hour
+const expiryWarningPeriod = 14 * 24 * time.Hour
 
 // judgeCertificates: nodes whose certificates have ended do not connect any more.
-func judgeCertificates(j *judge) {
+func checkCertificates(d *diagnosis) {
 	users := make(map[status.Certificate][]string)
 	var order []status.Certificate
-	for _, n := range j.answering {
+	for _, n := range d.reporting {
 		for _, c := range n.Report.Certificates {
-			if left := remaining(n.Report, c); left < certificateNotice {
+			if left := timeToExpiry(n.Report, c); left < expiryWarningPeriod {
 				if users[c] == nil {
 					order = append(order, c)
 				}
@@ -25,24 +25,24 @@ func judgeCertificates(j *judge) {
 		}
 	}
 	for _, c := range order {
-		who, until := list(users[c]), time.Unix(c.Until, 0).UTC().Format("2006-01-02 15:04 UTC")
-		left := remaining(j.Node(users[c][0]).Report, c)
+		nodes, until := list(users[c]), time.Unix(c.Until, 0).UTC().Format("2006-01-02 15:04 UTC")
+		left := timeToExpiry(d.Node(users[c][0]).Report, c)
 		if left > 0 {
-			j.remark(Warning, "Renew it before: docs/operations.md, Renew certificates",
-				"the certificate %s of %s ends in %s, at %s", c.Name, who, days(left), until)
+			d.addLasting(Warning, "Renew it before: docs/operations.md, Renew certificates",
+				"the certificate %s of %s ends in %s, at %s", c.Name, nodes, formatDays(left), until)
 			continue
 		}
-		j.find(Critical, "Renew it now, and restart no node before: it would not get in again. docs/operations.md, Renew certificates",
-			"the certificate %s of %s ended at %s: connections that are lost do not come back", c.Name, who, until)
+		d.add(Critical, "Renew it now, and restart no node before: it would not get in again. docs/operations.md, Renew certificates",
+			"the certificate %s of %s ended at %s: connections that are lost do not come back", c.Name, nodes, until)
 	}
 }
 
 // remaining is by the clock of the node that uses it: that decides.
-func remaining(r *status.Report, c status.Certificate) time.Duration {
+func timeToExpiry(r *status.Report, c status.Certificate) time.Duration {
 	return time.Unix(c.Until, 0).Sub(time.UnixMicro(r.Now))
 }
 
-func days(d time.Duration) string {
+func formatDays(d time.Duration) string {
 	if d < 24*time.Hour {
 		return fmt.Sprintf("%d h", int(d.Hours()))
 	}

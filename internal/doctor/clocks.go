@@ -10,39 +10,39 @@ import (
 const clockTolerance = time.Second
 
 // reading is how far the clock of a node is ahead of ours, give or take doubt.
-type reading struct {
-	node         string
-	ahead, doubt time.Duration
+type clockOffset struct {
+	node                string
+	offset, uncertainty time.Duration
 }
 
 // judgeClocks: a deadline has passed when it has on the clocks of a quorum.
-func judgeClocks(j *judge) {
-	clocks := j.clocks()
+func checkClocks(d *diagnosis) {
+	clocks := d.clockOffsets()
 	if len(clocks) < 2 {
 		return
 	}
-	slices.SortStableFunc(clocks, func(a, b reading) int { return int(a.ahead - b.ahead) })
+	slices.SortStableFunc(clocks, func(a, b clockOffset) int { return int(a.offset - b.offset) })
 	slow, fast := clocks[0], clocks[len(clocks)-1]
-	apart := fast.ahead - slow.ahead
-	if apart-slow.doubt-fast.doubt < clockTolerance {
+	skew := fast.offset - slow.offset
+	if skew-slow.uncertainty-fast.uncertainty < clockTolerance {
 		return
 	}
-	j.remark(Warning, "Set the clocks of the hosts, best by NTP: nothing has to be restarted",
+	d.addLasting(Warning, "Set the clocks of the hosts, best by NTP: nothing has to be restarted",
 		"the clocks differ by %v: %s is ahead of %s; where those of most members are wrong, keys with a deadline go as much too early or too late",
-		apart.Round(10*time.Millisecond), fast.node, slow.node)
+		skew.Round(10*time.Millisecond), fast.node, slow.node)
 }
 
 // clocks are the clocks of all nodes, as we measured them now or, for nodes that do not answer
 // us, as one that is connected to them did lately.
-func (j *judge) clocks() (all []reading) {
-	for _, n := range j.answering {
-		all = append(all, reading{n.Name, n.Ahead, n.Doubt})
+func (d *diagnosis) clockOffsets() (all []clockOffset) {
+	for _, n := range d.reporting {
+		all = append(all, clockOffset{n.Name, n.Ahead, n.Doubt})
 	}
-	for _, n := range j.answering {
+	for _, n := range d.reporting {
 		for _, p := range n.Report.Peers {
-			known := slices.ContainsFunc(all, func(r reading) bool { return r.node == p.Node })
+			known := slices.ContainsFunc(all, func(r clockOffset) bool { return r.node == p.Node })
 			if !known && p.Connected && p.Store && p.Doubt > 0 {
-				all = append(all, reading{p.Node, n.Ahead + micros(p.Ahead), n.Doubt + micros(p.Doubt)})
+				all = append(all, clockOffset{p.Node, n.Ahead + micros(p.Ahead), n.Doubt + micros(p.Doubt)})
 			}
 		}
 	}

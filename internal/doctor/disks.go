@@ -4,17 +4,17 @@ import "time"
 
 // judgeDisks finds nodes whose disk does not respond. Such a member stays connected, so the other nodes still count
 // it toward their quorum.
-func judgeDisks(j *judge) {
-	for _, c := range j.clusters {
+func checkDisks(d *diagnosis) {
+	for _, c := range d.clusters {
 		for _, n := range c.nodes {
 			if !n.Report.DiskStalled {
 				continue
 			}
 			level, effect := Warning, "it cannot vote, and serves requests through the other members"
-			if n.Report.Member() && j.votes(c, "") < quorumOf(c.latest.Size) {
+			if n.Report.Member() && d.countVoters(c, "") < quorumOf(c.latest.Size) {
 				level, effect = Critical, "it cannot vote, and too few other members do, so nothing is decided"
 			}
-			j.find(level, "Restart no other member. Check the device and the kernel log on its host; the node recovers when the disk does. "+
+			d.add(level, "Restart no other member. Check the device and the kernel log on its host; the node recovers when the disk does. "+
 				"If the disk is lost, stop the node while a quorum of the others votes, and start it with an empty directory on another disk",
 				"the disk of %s has not responded for %v: %s", n.Name,
 				(time.Duration(n.Report.DiskWait) * time.Millisecond).Round(time.Second), effect)

@@ -41,14 +41,14 @@ type Finding struct {
 func (f Finding) String() string { return fmt.Sprintf("%s: %s. %s.", f.Level, f.Text, f.Advice) }
 
 // judge is a running diagnosis.
-type judge struct {
+type diagnosis struct {
 	Facts
-	found []Finding
+	findings []Finding
 	// answering are the nodes with a status, clusters groups them by cluster, and fresh
 	// are those without one.
-	answering []*Node
-	clusters  []*cluster
-	fresh     []*Node
+	reporting     []*Node
+	clusters      []*cluster
+	uninitialized []*Node
 }
 
 // cluster is the nodes with one cluster id.
@@ -62,39 +62,39 @@ type cluster struct {
 
 // Judge returns what is wrong, the worst first.
 func Judge(f Facts) []Finding {
-	j := &judge{Facts: f}
-	j.sort()
-	for _, rule := range []func(*judge){
-		judgeClusters, judgeQuorum, judgeFresh, judgeLosses, judgeTwins, judgeFailed, judgeDisks, judgeNodes, judgeLinks, judgeSeats,
-		judgeEpochs, judgeCertificates, judgeClocks, judgeFills, judgeMappers, judgeSettings, judgeErlang,
+	d := &diagnosis{Facts: f}
+	d.groupByCluster()
+	for _, rule := range []func(*diagnosis){
+		checkClusterIDs, checkQuorum, checkUninitialized, checkDataLoss, checkDuplicateNames, checkFailedStores, checkDisks, checkUnresponsiveNodes, checkConnections, checkSeats,
+		checkEpochs, checkCertificates, checkClocks, checkQueueUsage, checkEPMD, checkSettings, checkOTPVersions,
 	} {
-		rule(j)
+		rule(d)
 	}
-	slices.SortStableFunc(j.found, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
-	return j.found
+	slices.SortStableFunc(d.findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
+	return d.findings
 }
 
 // sort assigns each node that answers to its cluster. The largest cluster comes first.
-func (j *judge) sort() {
+func (d *diagnosis) groupByCluster() {
 	byID := make(map[string]*cluster)
-	for i := range j.Nodes {
-		n := &j.Nodes[i]
+	for i := range d.Nodes {
+		n := &d.Nodes[i]
 		if n.Report == nil {
 			continue
 		}
-		j.answering = append(j.answering, n)
+		d.reporting = append(d.reporting, n)
 		if n.Report.Failed != "" {
 			continue
 		}
 		if n.Report.Cluster == "" {
-			j.fresh = append(j.fresh, n)
+			d.uninitialized = append(d.uninitialized, n)
 			continue
 		}
 		c := byID[n.Report.Cluster]
 		if c == nil {
 			c = &cluster{id: n.Report.Cluster, latest: n.Report}
 			byID[c.id] = c
-			j.clusters = append(j.clusters, c)
+			d.clusters = append(d.clusters, c)
 		}
 		c.nodes = append(c.nodes, n)
 		c.quorum = c.quorum || n.Report.Quorum
@@ -102,18 +102,18 @@ func (j *judge) sort() {
 			c.latest = n.Report
 		}
 	}
-	slices.SortStableFunc(j.clusters, func(a, b *cluster) int { return len(b.nodes) - len(a.nodes) })
+	slices.SortStableFunc(d.clusters, func(a, b *cluster) int { return len(b.nodes) - len(a.nodes) })
 }
 
 // find adds a finding. Its texts have no full stop at the end.
-func (j *judge) find(l Level, advice, format string, args ...any) {
-	j.found = append(j.found, Finding{Level: l, Text: status.OneLine(fmt.Sprintf(format, args...)), Advice: status.OneLine(advice)})
+func (d *diagnosis) add(l Level, advice, format string, args ...any) {
+	d.findings = append(d.findings, Finding{Level: l, Text: status.OneLine(fmt.Sprintf(format, args...)), Advice: status.OneLine(advice)})
 }
 
 // remark adds a finding that is Lasting.
-func (j *judge) remark(l Level, advice, format string, args ...any) {
-	j.find(l, advice, format, args...)
-	j.found[len(j.found)-1].Lasting = true
+func (d *diagnosis) addLasting(l Level, advice, format string, args ...any) {
+	d.add(l, advice, format, args...)
+	d.findings[len(d.findings)-1].Lasting = true
 }
 
 func names(nodes []*Node) []string {
@@ -133,10 +133,10 @@ func list(words []string) string {
 }
 
 // plural is "1 seat" or "2 seats".
-func plural(n int, one string) string { return fmt.Sprint(n, " ", by(n, one, one+"s")) }
+func plural(n int, one string) string { return fmt.Sprint(n, " ", inflect(n, one, one+"s")) }
 
 // by is the form of a word for one thing, or for several.
-func by(n int, one, several string) string {
+func inflect(n int, one, several string) string {
 	if n == 1 {
 		return one
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // words describes how far the attempt to ask a node came.
-func (r Reach) words() string {
+func (r Reach) summary() string {
 	return map[Reach]string{
 		Answers: "answers", NoStore: "runs no store", Mute: "gives no answer", Unregistered: "does not run",
 		Unmapped: "cannot be found", Refused: "does not run", Unreachable: "cannot be reached",
@@ -19,7 +19,7 @@ func (r Reach) words() string {
 }
 
 // explain says what is known about a node without a status, and what to do.
-func (j *judge) explain(n *Node) (text, advice string) {
+func (d *diagnosis) explain(n *Node) (text, advice string) {
 	at, start := n.Address, "Start it again under the same name, on the same host"
 	reason := n.Why[strings.LastIndex(": "+n.Why, ": "):]
 	if strings.Contains(n.Why, ": lookup ") {
@@ -28,10 +28,10 @@ func (j *judge) explain(n *Node) (text, advice string) {
 	}
 	switch n.Reach {
 	case NoStore:
-		return n.Name + " runs, and is no node of the store" + n.erlang(), j.impostor(n)
+		return n.Name + " runs, and is no node of the store" + n.otpSuffix(), d.noStoreAdvice(n)
 	case Mute:
 		return n.Name + " is connected, but its store does not answer in time",
-			"It is overloaded, or hangs: look at its log and its load. If it does not recover, " + j.restart(n.Name)
+			"It is overloaded, or hangs: look at its log and its load. If it does not recover, " + d.restartAdvice(n.Name)
 	case Unregistered:
 		return fmt.Sprintf("%s does not run: EPMD on %s does not have the name", n.Name, Host(n.Name)), start
 	case Unmapped:
@@ -53,12 +53,12 @@ func (j *judge) explain(n *Node) (text, advice string) {
 			why = fmt.Sprintf("its port at %s is open, and nobody answers there", at)
 		}
 		return fmt.Sprintf("%s hangs: %s", n.Name, why),
-			"The process is stopped (kill -CONT lets it go on) or starved: see what holds it up. If nothing helps, " + j.restart(n.Name)
+			"The process is stopped (kill -CONT lets it go on) or starved: see what holds it up. If nothing helps, " + d.restartAdvice(n.Name)
 	case HungUp:
 		return fmt.Sprintf("%s hangs up on this command (%s)", n.Name, n.Why),
 			"Where the nodes use TLS, give the command --tls-cert, --tls-key and --tls-ca too, and --host as in the certificate; where they do not, leave these out"
 	case Cookie:
-		return j.wrongCookie(n)
+		return d.explainCookie(n)
 	case Misnamed:
 		return fmt.Sprintf("at %s, where EPMD has %s, is another node (%s)", at, n.Name, n.Why),
 			"The registration is an old one, or the port goes elsewhere. A node that runs registers again by itself; start it if it does not run"
@@ -75,7 +75,7 @@ func (j *judge) explain(n *Node) (text, advice string) {
 }
 
 // impostor is about a node that runs no store, where one should run it.
-func (j *judge) impostor(n *Node) string {
+func (d *diagnosis) noStoreAdvice(n *Node) string {
 	if n.OTP != "" {
 		return "Another program has taken its name: end that, and start the node again"
 	}
@@ -83,7 +83,7 @@ func (j *judge) impostor(n *Node) string {
 }
 
 // erlang is the release of an Erlang node, in brackets.
-func (n *Node) erlang() string {
+func (n *Node) otpSuffix() string {
 	if n.OTP == "" {
 		return ""
 	}
@@ -91,100 +91,100 @@ func (n *Node) erlang() string {
 }
 
 // wrongCookie: the other nodes show whether the node or this program has the wrong cookie.
-func (j *judge) wrongCookie(n *Node) (text, advice string) {
+func (d *diagnosis) explainCookie(n *Node) (text, advice string) {
 	const give = "the cookie of the others (--cookie, PAXOSKV_COOKIE or ~/.erlang.cookie)"
 	switch {
-	case len(j.answering) == 0:
+	case len(d.reporting) == 0:
 		return fmt.Sprintf("%s has another cookie than this command", n.Name),
 			"Give the command the cluster's cookie: --cookie, PAXOSKV_COOKIE or ~/.erlang.cookie"
-	case j.spared(n.Name):
-		return fmt.Sprintf("%s has another cookie than %s", n.Name, list(names(j.answering))),
+	case d.isRedundant(n.Name):
+		return fmt.Sprintf("%s has another cookie than %s", n.Name, list(names(d.reporting))),
 			"Start it again with " + give
 	}
-	return fmt.Sprintf("%s has another cookie than %s", n.Name, list(names(j.answering))),
+	return fmt.Sprintf("%s has another cookie than %s", n.Name, list(names(d.reporting))),
 		"See first which cookie most members have, and give this command that one: those with another need it too, and a restart without a disk loses what a node holds"
 }
 
 // judgeNodes: nodes that should answer and do not.
-func judgeNodes(j *judge) {
-	for i := range j.Nodes {
-		n := &j.Nodes[i]
+func checkUnresponsiveNodes(d *diagnosis) {
+	for i := range d.Nodes {
+		n := &d.Nodes[i]
 		if n.Report != nil {
 			continue
 		}
-		seats, linked, held := j.seenBy(n.Name)
-		if n.Reach == NoStore && len(seats) == 0 && (held || n.OTP != "") {
+		seats, storePeers, connected := d.peerViews(n.Name)
+		if n.Reach == NoStore && len(seats) == 0 && (connected || n.OTP != "") {
 			continue // an Erlang node, which has no store
 		}
-		if !n.Asked && len(seats) == 0 && len(linked) == 0 {
+		if !n.Asked && len(seats) == 0 && len(storePeers) == 0 {
 			continue // only a name that some node tries to connect to
 		}
-		text, advice := j.explain(n)
+		text, advice := d.explain(n)
 		switch {
-		case len(linked) > 0:
-			text += fmt.Sprintf("; yet %s %s connected to it", list(linked), by(len(linked), "is", "are"))
-			if n.Reach.presence() != running {
+		case len(storePeers) > 0:
+			text += fmt.Sprintf("; yet %s %s connected to it", list(storePeers), inflect(len(storePeers), "is", "are"))
+			if n.Reach.runState() != stateRunning {
 				advice = fmt.Sprintf("It runs, so let it: see what stands between here and %s", Host(n.Name))
 			}
 		case len(seats) > 0:
 			text += "; it holds a seat"
-			if !j.quorate() {
+			if !d.hasQuorum() {
 				break
 			}
-			if j.presence(n.Name) != running {
+			if d.runStateOf(n.Name) != stateRunning {
 				advice += ", or start another node, which takes its seat"
 			}
-			advice += fmt.Sprintf("; until then the cluster tolerates the loss of %s", j.bears())
+			advice += fmt.Sprintf("; until then the cluster tolerates the loss of %s", d.faultTolerance())
 		}
-		j.find(Warning, advice, "%s", text)
+		d.add(Warning, advice, "%s", text)
 	}
 }
 
 // seenBy returns the nodes for which this one is a member, and those that are connected
 // to it, as a node of the store or at all.
-func (j *judge) seenBy(name string) (seats, linked []string, held bool) {
-	for _, a := range j.answering {
+func (d *diagnosis) peerViews(name string) (seats, storePeers []string, connected bool) {
+	for _, a := range d.reporting {
 		if _, found := a.Report.Seat(name); found {
 			seats = append(seats, a.Name)
 		}
 		if p, _ := a.Report.Peer(name); p.Connected {
-			held = true
+			connected = true
 			if p.Store {
-				linked = append(linked, a.Name)
+				storePeers = append(storePeers, a.Name)
 			}
 		}
 	}
-	return seats, linked, held
+	return seats, storePeers, connected
 }
 
-func (j *judge) quorate() bool { return len(j.clusters) == 1 && j.clusters[0].quorum }
+func (d *diagnosis) hasQuorum() bool { return len(d.clusters) == 1 && d.clusters[0].quorum }
 
 // bears says how many more members the cluster can lose.
-func (j *judge) bears() string {
-	c := j.clusters[0]
-	if n := j.votes(c, "") - quorumOf(c.latest.Size); n > 0 {
+func (d *diagnosis) faultTolerance() string {
+	c := d.clusters[0]
+	if n := d.countVoters(c, "") - quorumOf(c.latest.Size); n > 0 {
 		return plural(n, "member") + " more"
 	}
 	return "no further member"
 }
 
 // judgeMappers: nodes that run, but that new nodes cannot find.
-func judgeMappers(j *judge) {
-	for _, m := range j.Mappers {
-		for _, n := range j.answering {
+func checkEPMD(d *diagnosis) {
+	for _, m := range d.Mappers {
+		for _, n := range d.reporting {
 			if Host(n.Name) != m.Host || n.Report.Mapper == 0 {
 				continue
 			}
 			port, found := m.Ports[n.Name]
 			switch {
 			case m.Err != "":
-				j.find(Warning, fmt.Sprintf("See that port %d of that host is open, and that EPMD runs there (epmd -daemon): the nodes register again by themselves", epmd.Port()),
+				d.add(Warning, fmt.Sprintf("See that port %d of that host is open, and that EPMD runs there (epmd -daemon): the nodes register again by themselves", epmd.Port()),
 					"%s runs, but EPMD on %s does not answer (%s): new nodes cannot find it", n.Name, m.Host, strings.TrimPrefix(m.Err, "epmd: "))
 			case !found:
-				j.find(Warning, "It registers again by itself within seconds; if it does not, its log says why",
+				d.add(Warning, "It registers again by itself within seconds; if it does not, its log says why",
 					"%s runs, but EPMD on %s does not have its name: new nodes cannot find it", n.Name, m.Host)
 			case n.Report.Port != 0 && port != n.Report.Port:
-				j.find(Warning, "Something else has registered the name: see who listens there, and end that; then the node registers again by itself",
+				d.add(Warning, "Something else has registered the name: see who listens there, and end that; then the node registers again by itself",
 					"%s listens on port %d, and EPMD on %s has port %d for it", n.Name, n.Report.Port, m.Host, port)
 			}
 		}
@@ -192,11 +192,11 @@ func judgeMappers(j *judge) {
 }
 
 // judgeErlang: Erlang nodes that are too old for keys to be tied to them.
-func judgeErlang(j *judge) {
-	for i := range j.Nodes {
-		n := &j.Nodes[i]
+func checkOTPVersions(d *diagnosis) {
+	for i := range d.Nodes {
+		n := &d.Nodes[i]
 		if len(n.OTP) == 2 && n.OTP < "25" {
-			j.remark(Notice, "Use OTP 25 or later there", "%s is of Erlang/OTP %s, which the store is not tested with", n.Name, n.OTP)
+			d.addLasting(Notice, "Use OTP 25 or later there", "%s is of Erlang/OTP %s, which the store is not tested with", n.Name, n.OTP)
 		}
 	}
 }

@@ -18,13 +18,13 @@ func Print(w io.Writer, f Facts, found []Finding) error {
 		fmt.Fprintln(&b, x)
 	}
 	if len(found) == 0 {
-		fmt.Fprintln(&b, wellness(f))
+		fmt.Fprintln(&b, healthySummary(f))
 	}
 	b.WriteByte('\n')
 	t := tabwriter.NewWriter(&b, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(t, "NODE\tSTATE\tEPOCH\tQUORUM\tLINKS\tRECORDS\tDISK\tUP\tCLOCK")
 	for i := range f.Nodes {
-		if n := &f.Nodes[i]; f.shown(n) {
+		if n := &f.Nodes[i]; f.isListed(n) {
 			fmt.Fprintln(t, row(n))
 		}
 	}
@@ -36,7 +36,7 @@ func Print(w io.Writer, f Facts, found []Finding) error {
 }
 
 // wellness is the line for a cluster without findings.
-func wellness(f Facts) string {
+func healthySummary(f Facts) string {
 	nodes, size, spares := 0, 0, 0
 	for i := range f.Nodes {
 		if r := f.Nodes[i].Report; r != nil {
@@ -56,7 +56,7 @@ func wellness(f Facts) string {
 
 // shown says whether a node belongs into the table. A name that some node only tries to
 // connect to does not.
-func (f *Facts) shown(n *Node) bool {
+func (f *Facts) isListed(n *Node) bool {
 	if n.Report != nil || n.Asked || n.OTP != "" {
 		return true
 	}
@@ -72,11 +72,11 @@ func (f *Facts) shown(n *Node) bool {
 
 func row(n *Node) string {
 	if n.Report == nil {
-		return strings.Join([]string{n.Name, n.Reach.words() + n.erlang(), "-", "-", "-", "-", "-", "-", "-"}, "\t")
+		return strings.Join([]string{n.Name, n.Reach.summary() + n.otpSuffix(), "-", "-", "-", "-", "-", "-", "-"}, "\t")
 	}
 	r := n.Report
-	return fmt.Sprintf("%s\t%s\t%d\t%s\t%d\t%d\t%s\t%v\t%s", n.Name, State(r), r.Epoch, yes(r.Quorum), r.Others(),
-		r.Count("records")-r.Count("tombstones"), yes(r.Disk), (time.Duration(r.Up) * time.Millisecond).Round(time.Second), clock(n))
+	return fmt.Sprintf("%s\t%s\t%d\t%s\t%d\t%d\t%s\t%v\t%s", n.Name, State(r), r.Epoch, yesNo(r.Quorum), r.Others(),
+		r.Count("records")-r.Count("tombstones"), yesNo(r.Disk), (time.Duration(r.Up) * time.Millisecond).Round(time.Second), formatOffset(n))
 }
 
 // State is the role of a node in its cluster, as one word.
@@ -99,7 +99,7 @@ func State(r *status.Report) string {
 	return "merging"
 }
 
-func yes(b bool) string {
+func yesNo(b bool) string {
 	if b {
 		return "yes"
 	}
@@ -108,7 +108,7 @@ func yes(b bool) string {
 
 // clock is how far a node's clock differs from that of this machine, as far as that is
 // known.
-func clock(n *Node) string {
+func formatOffset(n *Node) string {
 	if n.Ahead.Abs() <= n.Doubt || n.Ahead.Abs() < 10*time.Millisecond {
 		return "0"
 	}

@@ -8,22 +8,22 @@ import (
 )
 
 // judgeClusters: nodes of clusters with different ids share nothing.
-func judgeClusters(j *judge) {
-	if len(j.clusters) < 2 {
+func checkClusterIDs(d *diagnosis) {
+	if len(d.clusters) < 2 {
 		return
 	}
 	var parts []string
-	for _, c := range j.clusters {
+	for _, c := range d.clusters {
 		parts = append(parts, fmt.Sprintf("%s with %s (epoch %d, %s)", c.id, list(names(c.nodes)),
-			c.latest.Epoch, plural(int(c.records()), "record")))
+			c.latest.Epoch, plural(int(c.maxRecords()), "record")))
 	}
-	j.find(Critical, "Clusters never merge: decide which one stays, copy out what only the other holds, for that is given up, and then "+
+	d.add(Critical, "Clusters never merge: decide which one stays, copy out what only the other holds, for that is given up, and then "+
 		"stop the nodes of the other, and start them again connected to the one that stays",
-		"there are %d clusters, and each decides for itself: %s", len(j.clusters), strings.Join(parts, "; "))
+		"there are %d clusters, and each decides for itself: %s", len(d.clusters), strings.Join(parts, "; "))
 }
 
 // records is the highest number of records on a node.
-func (c *cluster) records() (most int64) {
+func (c *cluster) maxRecords() (most int64) {
 	for _, n := range c.nodes {
 		most = max(most, n.Report.Count("records")-n.Report.Count("tombstones"))
 	}
@@ -32,27 +32,27 @@ func (c *cluster) records() (most int64) {
 
 // judgeQuorum: if no node has a quorum, the cluster decides nothing. If only one node has
 // none, it is cut off.
-func judgeQuorum(j *judge) {
-	if len(j.answering) == 0 {
-		j.find(Critical, "Each node's own line says why, and what to do",
+func checkQuorum(d *diagnosis) {
+	if len(d.reporting) == 0 {
+		d.add(Critical, "Each node's own line says why, and what to do",
 			"no node of the store answers")
 	}
-	for _, c := range j.clusters {
+	for _, c := range d.clusters {
 		if !c.quorum {
-			j.noQuorum(c)
+			d.addNoQuorum(c)
 			continue
 		}
 		for _, n := range c.nodes {
 			if !n.Report.Quorum {
-				j.find(Warning, "Requests on it wait or fail until it is connected to enough members: see what is said of its connections",
-					"%s sees no quorum, and others do: it is connected to %s", n.Name, j.connectedTo(n.Report))
+				d.add(Warning, "Requests on it wait or fail until it is connected to enough members: see what is said of its connections",
+					"%s sees no quorum, and others do: it is connected to %s", n.Name, d.connectedMembers(n.Report))
 			}
 		}
 	}
 }
 
 // connectedTo lists the members that a node is connected to.
-func (j *judge) connectedTo(r *status.Report) string {
+func (d *diagnosis) connectedMembers(r *status.Report) string {
 	var to []string
 	for _, s := range r.Seats {
 		if s.Node != r.Node && r.Connected(s.Node) {
@@ -66,35 +66,35 @@ func (j *judge) connectedTo(r *status.Report) string {
 }
 
 // noQuorum says what a cluster needs to have a quorum again.
-func (j *judge) noQuorum(c *cluster) {
+func (d *diagnosis) addNoQuorum(c *cluster) {
 	l := c.latest
-	var states, away []string
+	var states, absent []string
 	for _, s := range l.Seats {
-		state, there, _ := j.seatState(c, s)
+		state, there, _ := d.seatState(c, s)
 		states = append(states, s.Node+" "+state)
 		if !there {
-			away = append(away, s.Node)
+			absent = append(absent, s.Node)
 		}
 	}
 	advice := "The cluster recovers by itself as soon as all of them are connected to one another: see what is said of their connections, restart nothing, and look again in 10 s"
 	switch {
-	case j.votes(c, "") >= quorumOf(l.Size):
+	case d.countVoters(c, "") >= quorumOf(l.Size):
 		advice = "Enough of them are there, but they are not connected to one another: restart nothing, and see what is said of their connections"
-	case len(away) > 0:
-		advice = j.regain(away)
+	case len(absent) > 0:
+		advice = d.recoveryAdvice(absent)
 	}
-	j.find(Critical, advice, "cluster %s has no quorum, so nothing is decided: of %s %s have to vote and be connected, and %s",
+	d.add(Critical, advice, "cluster %s has no quorum, so nothing is decided: of %s %s have to vote and be connected, and %s",
 		c.id, plural(l.Size, "seat"), fmt.Sprint(quorumOf(l.Size)), strings.Join(states, ", "))
 }
 
 // seatState says whether the holder of a seat is running, and whether its vote counts.
-func (j *judge) seatState(c *cluster, s status.Seat) (state string, there, voting bool) {
-	n := j.Node(s.Node)
+func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, voting bool) {
+	n := d.Node(s.Node)
 	switch {
 	case n == nil:
 		return "was not looked at", false, false
 	case n.Report == nil:
-		return n.Reach.words(), false, false
+		return n.Reach.summary(), false, false
 	case n.Report.Failed != "":
 		return "has ended its store", false, false
 	case n.Report.Cluster != "" && n.Report.Cluster != c.id:
@@ -110,15 +110,15 @@ func (j *judge) seatState(c *cluster, s status.Seat) (state string, there, votin
 }
 
 // judgeFailed: nodes whose store, or one of its buckets, has ended by itself.
-func judgeFailed(j *judge) {
-	for _, n := range j.answering {
+func checkFailedStores(d *diagnosis) {
+	for _, n := range d.reporting {
 		if n.Report.Failed != "" {
-			j.find(Warning, "Start the node again under the same name; if the disk was the reason, repair it or free some space first; docs/storage.md says what to do with a refused file",
+			d.add(Warning, "Start the node again under the same name; if the disk was the reason, repair it or free some space first; docs/storage.md says what to do with a refused file",
 				"the store on %s has ended: %s", n.Name, n.Report.Failed)
 			continue
 		}
 		for _, bucket := range n.Report.Down {
-			j.find(Warning, "Have its program start the bucket again; its log says what ended it. If that cannot be done, "+j.restart(n.Name),
+			d.add(Warning, "Have its program start the bucket again; its log says what ended it. If that cannot be done, "+d.restartAdvice(n.Name),
 				"the bucket %s on %s does not run: its requests there get no answer", bucket, n.Name)
 		}
 	}

@@ -10,14 +10,14 @@ import (
 )
 
 // nearlyFull is from how many percent of a limit there is a finding.
-const nearlyFull = 75
+const usageWarningPercent = 75
 
 // judgeFills: queues that are nearly full will soon drop or refuse something.
-func judgeFills(j *judge) {
-	for _, n := range j.answering {
+func checkQueueUsage(d *diagnosis) {
+	for _, n := range d.reporting {
 		for _, f := range n.Report.Fills {
-			if f.Most > 0 && f.Used*100 >= f.Most*nearlyFull {
-				j.find(Warning, "It gets more than it can do: send less, or see what holds it up; a peer that reads slowly, a disk, a busy processor",
+			if f.Most > 0 && f.Used*100 >= f.Most*usageWarningPercent {
+				d.add(Warning, "It gets more than it can do: send less, or see what holds it up; a peer that reads slowly, a disk, a busy processor",
 					"%s: the %s is full to %d %% (%d of %d)", n.Name, f.Name, f.Used*100/f.Most, f.Used, f.Most)
 			}
 		}
@@ -25,20 +25,20 @@ func judgeFills(j *judge) {
 }
 
 // judgeSettings: settings that should be the same on all nodes and are not.
-func judgeSettings(j *judge) {
-	for _, c := range j.clusters {
-		j.judgeSize(c)
+func checkSettings(d *diagnosis) {
+	for _, c := range d.clusters {
+		d.checkSize(c)
 	}
-	j.differ(Warning, "Nodes whose messages have another version cannot read each other: give those that are fewer the release of the others, one after the other, each when ./node doctor says that the last votes",
+	d.checkUniform(Warning, "Nodes whose messages have another version cannot read each other: give those that are fewer the release of the others, one after the other, each when ./node doctor says that the last votes",
 		"version of messages", func(r *status.Report) string { return fmt.Sprint(r.Wire) })
-	j.differ(Notice, "If an upgrade is under way, go on with it: one node after the other, each when the last votes", "release",
+	d.checkUniform(Notice, "If an upgrade is under way, go on with it: one node after the other, each when the last votes", "release",
 		func(r *status.Report) string { return cmp.Or(r.Version, "unknown") })
-	j.differ(Warning, "Nodes answer for the buckets that they have: start it on the others too",
+	d.checkUniform(Warning, "Nodes answer for the buckets that they have: start it on the others too",
 		"list of buckets", func(r *status.Report) string { return strings.Join(r.Buckets, " ") })
-	for _, name := range j.settingNames() {
-		j.differ(Notice, "Give all nodes the same at their next start: nothing has to be restarted for it", name, func(r *status.Report) string {
-			v, told := r.Setting(name)
-			if !told {
+	for _, name := range d.settingNames() {
+		d.checkUniform(Notice, "Give all nodes the same at their next start: nothing has to be restarted for it", name, func(r *status.Report) string {
+			v, reported := r.Setting(name)
+			if !reported {
 				return ""
 			}
 			return fmt.Sprint(v)
@@ -47,25 +47,25 @@ func judgeSettings(j *judge) {
 }
 
 // judgeSize: nodes that were started with another size than the cluster has.
-func (j *judge) judgeSize(c *cluster) {
-	var odd, sizes []string
+func (d *diagnosis) checkSize(c *cluster) {
+	var mismatched, sizes []string
 	for _, n := range c.nodes {
 		if w := n.Report.Wished; w != c.latest.Size && w != 0 {
-			odd = append(odd, n.Name)
+			mismatched = append(mismatched, n.Name)
 			if size := fmt.Sprint(w); !slices.Contains(sizes, size) {
 				sizes = append(sizes, size)
 			}
 		}
 	}
-	if len(odd) == 0 {
+	if len(mismatched) == 0 {
 		return
 	}
-	j.remark(Notice, fmt.Sprintf("The cluster's size counts; give --size %d when they are started the next time, or change the cluster's by the command resize", c.latest.Size),
-		"%s %s started for a cluster of %s, and the cluster has %s", list(odd), by(len(odd), "was", "were"), list(sizes), plural(c.latest.Size, "seat"))
+	d.addLasting(Notice, fmt.Sprintf("The cluster's size counts; give --size %d when they are started the next time, or change the cluster's by the command resize", c.latest.Size),
+		"%s %s started for a cluster of %s, and the cluster has %s", list(mismatched), inflect(len(mismatched), "was", "were"), list(sizes), plural(c.latest.Size, "seat"))
 }
 
-func (j *judge) settingNames() (out []string) {
-	for _, n := range j.answering {
+func (d *diagnosis) settingNames() (out []string) {
+	for _, n := range d.reporting {
 		for _, s := range n.Report.Settings {
 			if !slices.Contains(out, s.Name) {
 				out = append(out, s.Name)
@@ -77,29 +77,29 @@ func (j *judge) settingNames() (out []string) {
 
 // differ reports that nodes have different values of a setting. A node without a value
 // ("") is left out, because another release may not know the setting.
-func (j *judge) differ(l Level, advice, what string, value func(*status.Report) string) {
+func (d *diagnosis) checkUniform(l Level, advice, what string, value func(*status.Report) string) {
 	var values []string
-	who := make(map[string][]string)
-	for _, n := range j.answering {
+	nodes := make(map[string][]string)
+	for _, n := range d.reporting {
 		v := value(n.Report)
 		if v == "" {
 			continue
 		}
-		if who[v] == nil {
+		if nodes[v] == nil {
 			values = append(values, v)
 		}
-		who[v] = append(who[v], n.Name)
+		nodes[v] = append(nodes[v], n.Name)
 	}
 	if len(values) < 2 {
 		return
 	}
 	var parts []string
 	for _, v := range values {
-		parts = append(parts, fmt.Sprintf("%s on %s", v, list(who[v])))
+		parts = append(parts, fmt.Sprintf("%s on %s", v, list(nodes[v])))
 	}
-	say := j.find
+	add := d.add
 	if l == Notice {
-		say = j.remark
+		add = d.addLasting
 	}
-	say(l, advice, "the %s differs: %s", what, strings.Join(parts, ", "))
+	add(l, advice, "the %s differs: %s", what, strings.Join(parts, ", "))
 }

@@ -18,25 +18,25 @@ import (
 )
 
 // held is what the buckets of the node have under one key.
-type held struct {
-	Error   string  `json:"error"` // why there is nothing to show
-	Answers []found `json:"answers"`
+type lookupResult struct {
+	Error   string         `json:"error"` // why there is nothing to show
+	Answers []bucketResult `json:"answers"`
 }
 
 // found is what one bucket has.
-type found struct {
+type bucketResult struct {
 	Bucket string `json:"bucket"`
 	// Value is empty where the members hold nothing but the mark of an erasure.
 	Value string           `json:"value"`
 	Rev   ballot           `json:"rev"`
 	Ties  [][]changes.Part `json:"ties"`
 	// Unsure is why the key may hold something else by now.
-	Unsure  string   `json:"unsure"`
-	Members []member `json:"members"`
+	Unsure  string        `json:"unsure"`
+	Members []memberState `json:"members"`
 }
 
 // member is what one member holds.
-type member struct {
+type memberState struct {
 	Node     string `json:"node"`
 	Answered bool   `json:"answered"`
 	Promised ballot `json:"promised"`
@@ -61,37 +61,37 @@ func ballotOf(b paxos.Ballot) ballot {
 }
 
 // lookupTime bounds a look at a key.
-const lookupTime = 2 * time.Second
+const lookupTimeout = 2 * time.Second
 
 // key answers what is known of the key that the query names, as an Erlang term.
-func (p *page) key(w http.ResponseWriter, r *http.Request) {
+func (p *page) serveKey(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	ctx, cancel := context.WithTimeout(r.Context(), lookupTime)
+	ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)
 	defer cancel()
 	_, _ = w.Write(encode(p.lookUp(ctx, r.URL.Query().Get("term")))) // who asked may be gone
 }
 
-func (p *page) lookUp(ctx context.Context, text string) held {
+func (p *page) lookUp(ctx context.Context, text string) lookupResult {
 	k, err := term.Parse(text)
 	if err != nil {
-		return held{Error: "This is not an Erlang term: " + strings.TrimPrefix(err.Error(), "term: ") + "."}
+		return lookupResult{Error: "This is not an Erlang term: " + strings.TrimPrefix(err.Error(), "term: ") + "."}
 	}
 	buckets := p.store.Buckets()
-	answers := make([]*found, len(buckets))
+	answers := make([]*bucketResult, len(buckets))
 	var all sync.WaitGroup
 	for i, b := range buckets {
-		all.Go(func() { answers[i] = lookIn(ctx, b, k) })
+		all.Go(func() { answers[i] = lookUpInBucket(ctx, b, k) })
 	}
 	all.Wait()
-	h := held{Answers: []found{}}
+	h := lookupResult{Answers: []bucketResult{}}
 	for _, a := range answers {
 		if a != nil {
 			h.Answers = append(h.Answers, *a)
 		}
 	}
 	if len(h.Answers) == 0 {
-		shown, _ := changes.Cut(term.Format(k))
+		shown, _ := changes.Truncate(term.Format(k))
 		h.Error = fmt.Sprintf("No bucket holds %s.", shown)
 		if !p.store.Serves() {
 			h.Error = "There is no quorum, and no member that answers holds " + shown + "."
@@ -101,8 +101,8 @@ func (p *page) lookUp(ctx context.Context, text string) held {
 }
 
 // lookIn looks into one bucket; nil where it has nothing.
-func lookIn(ctx context.Context, b *store.Bucket, key any) *found {
-	f := &found{Bucket: b.Name(), Ties: [][]changes.Part{}, Members: []member{}}
+func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult {
+	f := &bucketResult{Bucket: b.Name(), Ties: [][]changes.Part{}, Members: []memberState{}}
 	votes, err := acceptor.Inspect(ctx, b, key)
 	if err != nil {
 		return nil
@@ -118,7 +118,7 @@ func lookIn(ctx context.Context, b *store.Bucket, key any) *found {
 	}
 	switch {
 	case err == nil:
-		f.Value, _ = changes.Show([]byte(a.Value))
+		f.Value, _ = changes.Format([]byte(a.Value))
 		f.Rev, f.Ties = ballotOf(a.Rev), changes.TiesOf(a.Ties)
 	case !holds:
 		return nil
@@ -128,8 +128,8 @@ func lookIn(ctx context.Context, b *store.Bucket, key any) *found {
 	return f
 }
 
-func memberOf(v store.MemberVote) member {
-	m := member{Node: v.Node, Answered: v.Answered}
+func memberOf(v store.MemberVote) memberState {
+	m := memberState{Node: v.Node, Answered: v.Answered}
 	if !v.Answered {
 		return m
 	}

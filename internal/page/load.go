@@ -12,30 +12,30 @@ import (
 const (
 	// columnTime is what a column of the pictures stands for, and columns how many there
 	// are: ten minutes.
-	columnTime = 10 * time.Second
-	columns    = 60
+	columnInterval = 10 * time.Second
+	columns        = 60
 	// lately is what the figures beside them are about.
-	lately = 5 * time.Second
+	rateWindow = 5 * time.Second
 )
 
 // load is how many requests there were in the last ten minutes, and how long they took.
 type load struct {
-	mu    sync.Mutex
-	flows [3]flow
+	mu     sync.Mutex
+	series [3]series
 }
 
 // flow is one kind of requests.
-type flow struct {
+type series struct {
 	name string
 	read func() latency.Counts
 	// readings are those of lately, the oldest first, and column that at which the latest
 	// column began.
-	readings []reading
-	column   latency.Counts
-	past     [][]uint64
+	samples []sample
+	column  latency.Counts
+	past    [][]uint64
 }
 
-type reading struct {
+type sample struct {
 	at     time.Time
 	counts latency.Counts
 }
@@ -49,15 +49,15 @@ func newLoad(s *store.Stats) *load {
 			return c
 		}
 	}
-	l := &load{flows: [3]flow{
+	l := &load{series: [3]series{
 		{name: "puts", read: with(&s.PutTime, &s.PutsKnown)},
 		{name: "gets", read: with(&s.GetTime, &s.GetsKnown)},
 		{name: "syncs", read: s.SyncTime.Read},
 	}}
-	for i := range l.flows {
-		f := &l.flows[i]
+	for i := range l.series {
+		f := &l.series[i]
 		f.column = f.read()
-		f.readings = []reading{{now, f.column}}
+		f.samples = []sample{{now, f.column}}
 		f.past = make([][]uint64, columns-1)
 	}
 	return l
@@ -67,20 +67,20 @@ func newLoad(s *store.Stats) *load {
 func (l *load) nextColumn() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i := range l.flows {
-		f := &l.flows[i]
+	for i := range l.series {
+		f := &l.series[i]
 		now := f.read()
 		f.past = append(f.past[1:], column(now.Since(f.column)))
 		f.column = now
-		f.keep(reading{time.Now(), now})
+		f.addSample(sample{time.Now(), now})
 	}
 }
 
 // keep adds a reading, and forgets those that are too old to tell of lately.
-func (f *flow) keep(r reading) {
-	f.readings = append(f.readings, r)
-	for len(f.readings) > 2 && r.at.Sub(f.readings[1].at) >= lately {
-		f.readings = f.readings[1:]
+func (f *series) addSample(r sample) {
+	f.samples = append(f.samples, r)
+	for len(f.samples) > 2 && r.at.Sub(f.samples[1].at) >= rateWindow {
+		f.samples = f.samples[1:]
 	}
 }
 
@@ -103,7 +103,7 @@ type rate struct {
 
 // flowView is a flow as the page gets it: the figures, the columns that are full, and the
 // one that fills.
-type flowView struct {
+type seriesView struct {
 	name string
 	rate
 	Column []uint64 `json:"column"`
@@ -111,20 +111,20 @@ type flowView struct {
 }
 
 // view reads the flows, now.
-func (l *load) view(now time.Time) []flowView {
+func (l *load) view(now time.Time) []seriesView {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	vs := make([]flowView, len(l.flows))
-	for i := range l.flows {
-		f := &l.flows[i]
-		latest := reading{now, f.read()}
-		f.keep(latest)
-		vs[i] = flowView{name: f.name, rate: between(f.readings[0], latest), Column: column(latest.counts.Since(f.column)), past: f.past}
+	vs := make([]seriesView, len(l.series))
+	for i := range l.series {
+		f := &l.series[i]
+		latest := sample{now, f.read()}
+		f.addSample(latest)
+		vs[i] = seriesView{name: f.name, rate: rateBetween(f.samples[0], latest), Column: column(latest.counts.Since(f.column)), past: f.past}
 	}
 	return vs
 }
 
-func between(a, b reading) rate {
+func rateBetween(a, b sample) rate {
 	c := b.counts.Since(a.counts)
 	return rate{Rate: float64(c.Total()) / max(b.at.Sub(a.at).Seconds(), 0.1),
 		P50: c.Quantile(0.5).Microseconds(), P99: c.Quantile(0.99).Microseconds()}

@@ -7,7 +7,7 @@ import (
 
 // nameMost is how long the name of a node on the page may be before words are left out with
 // which all names begin. An IPv4 address fits.
-const nameMost = 15
+const maxNameLength = 15
 
 // Names says what the page calls each node: the part of its name that tells it from the others.
 // That is the part before the @ where this differs, or else the host, without the domain that
@@ -31,7 +31,7 @@ func Names(nodes []string) map[string]string {
 			short[i] = name + "@" + host
 		}
 	}
-	leaveOutWords(short)
+	trimCommonWords(short)
 	names := make(map[string]string, len(nodes))
 	for i, n := range nodes {
 		names[n] = short[i]
@@ -59,8 +59,8 @@ func domainOf(nodes []string) string {
 }
 
 // leaveOutWords shortens names while one of them is too long and all begin with the same word.
-func leaveOutWords(names []string) {
-	for slices.ContainsFunc(names, func(n string) bool { return len(n) > nameMost }) {
+func trimCommonWords(names []string) {
+	for slices.ContainsFunc(names, func(n string) bool { return len(n) > maxNameLength }) {
 		word := names[0][:strings.IndexAny(names[0], "-_.:@")+1]
 		if word == "" || slices.ContainsFunc(names, func(n string) bool { return len(n) <= len(word) || !strings.HasPrefix(n, word) }) {
 			return

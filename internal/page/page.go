@@ -21,7 +21,7 @@ import (
 var static embed.FS
 
 // policy lets the page load what comes from here, and its icon, which it draws itself.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 // pages has the one page of each store, which gathers the last ten minutes from its first
@@ -34,7 +34,7 @@ func Handler(s *store.Store) http.Handler {
 	p, known := pages.LoadOrStore(s, newPage(s))
 	if !known {
 		go func() {
-			p.(*page).gather()
+			p.(*page).recordHistory()
 			pages.Delete(s)
 		}()
 	}
@@ -45,7 +45,7 @@ func Handler(s *store.Store) http.Handler {
 type page struct {
 	store  *store.Store
 	mux    *http.ServeMux
-	look   look
+	poller poller
 	load   load
 	stream stream
 	state  state
@@ -53,21 +53,21 @@ type page struct {
 
 func newPage(s *store.Store) *page {
 	p := &page{store: s, mux: http.NewServeMux()}
-	p.look = look{store: s, seen: make(map[string]*sighting)}
+	p.poller = poller{store: s, peers: make(map[string]*peerState)}
 	p.load = *newLoad(&s.Stats)
 	files, err := fs.Sub(static, "static")
 	if err != nil {
 		panic(err) // the name is wrong
 	}
 	p.mux.Handle("GET /", http.FileServerFS(files))
-	p.mux.HandleFunc("GET /live", p.live)
-	p.mux.HandleFunc("GET /key", p.key)
+	p.mux.HandleFunc("GET /live", p.serveEvents)
+	p.mux.HandleFunc("GET /key", p.serveKey)
 	return p
 }
 
 func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Content-Security-Policy", policy)
+	h.Set("Content-Security-Policy", contentSecurityPolicy)
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-cache")
 	p.mux.ServeHTTP(w, r)
@@ -75,12 +75,12 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // gather keeps the load of the last ten minutes, and which nodes were lost, until the store
 // ends.
-func (p *page) gather() {
-	tick := time.NewTicker(columnTime)
+func (p *page) recordHistory() {
+	tick := time.NewTicker(columnInterval)
 	defer tick.Stop()
 	for {
 		changed := p.store.Changed()
-		p.look.notice(p.store.Report(), time.Now())
+		p.poller.updateConnections(p.store.Report(), time.Now())
 		select {
 		case <-changed:
 		case <-tick.C:

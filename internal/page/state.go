@@ -17,11 +17,11 @@ type state struct {
 	fields map[string]json.RawMessage
 	// changed is closed when the network or the quorum is not any more as it was.
 	changed  <-chan struct{}
-	findings steady
+	findings findingDebouncer
 }
 
 // current is the state by its fields.
-func (p *page) current() map[string]json.RawMessage {
+func (p *page) currentState() map[string]json.RawMessage {
 	s := &p.state
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -30,16 +30,16 @@ func (p *page) current() map[string]json.RawMessage {
 	}
 	s.changed = p.store.Changed()
 	self := p.store.Report()
-	first := time.Since(s.at) > patience
-	p.look.ask(self, time.Now())
-	p.stream.follow(tellerOf(self))
-	for first && !p.look.settled(time.Now()) {
-		time.Sleep(askEvery / 50) // what nodes said when somebody looked last is too old
+	first := time.Since(s.at) > replyTimeout
+	p.poller.pollDue(self, time.Now())
+	p.stream.follow(changeSource(self))
+	for first && !p.poller.settled(time.Now()) {
+		time.Sleep(pollInterval / 50) // what nodes said when somebody looked last is too old
 	}
 	now := time.Now()
-	v := cluster(self, p.look.facts(self, now), p.look.since)
+	v := buildView(self, p.poller.facts(self, now), p.poller.unreachableSince)
 	v.Findings = s.findings.filter(v.Findings, now, first)
-	v.Marks = p.look.lately()
+	v.Marks = p.poller.recentMarks()
 	s.fields, s.at = fieldsOf(v), now
 	for _, f := range p.load.view(now) {
 		if f.name == "syncs" && !self.Disk {
@@ -57,7 +57,7 @@ func (s *state) due() bool {
 	case <-s.changed:
 		return true
 	default:
-		return time.Since(s.at) >= askEvery-refresh/2
+		return time.Since(s.at) >= pollInterval-pushInterval/2
 	}
 }
 
@@ -78,15 +78,15 @@ func fieldsOf(v view) (fields map[string]json.RawMessage) {
 
 // steady leaves out what is found for a moment only: a node that starts and a connection
 // that comes are no findings.
-type steady struct{ since map[string]time.Time }
+type findingDebouncer struct{ since map[string]time.Time }
 
 // settling is how long something has to be found before it is shown.
-const settling = 1500 * time.Millisecond
+const debounceDelay = 1500 * time.Millisecond
 
 var digits = regexp.MustCompile(`[0-9]+`)
 
 // filter returns the findings to show; all is well until first, where nobody looked before.
-func (s *steady) filter(found []doctor.Finding, now time.Time, first bool) []doctor.Finding {
+func (s *findingDebouncer) filter(found []doctor.Finding, now time.Time, first bool) []doctor.Finding {
 	since := make(map[string]time.Time)
 	shown := []doctor.Finding{}
 	for _, f := range found {
@@ -94,12 +94,12 @@ func (s *steady) filter(found []doctor.Finding, now time.Time, first bool) []doc
 		at, known := s.since[text]
 		switch {
 		case !known && first:
-			at = now.Add(-settling)
+			at = now.Add(-debounceDelay)
 		case !known:
 			at = now
 		}
 		since[text] = at
-		if now.Sub(at) >= settling || f.Level == doctor.Critical {
+		if now.Sub(at) >= debounceDelay || f.Level == doctor.Critical {
 			shown = append(shown, f)
 		}
 	}

@@ -18,14 +18,14 @@ import (
 type stream struct {
 	mu sync.Mutex
 	// teller is the node that reports them, and told its latest report, if it is another node.
-	teller string
-	told   changes.News
-	asked  time.Time
-	asking bool
+	source   string
+	fetched  changes.Batch
+	sentAt   time.Time
+	inFlight bool
 }
 
 // tellerOf is the node to listen to: itself if it votes, or else a member that is connected.
-func tellerOf(self status.Report) string {
+func changeSource(self status.Report) string {
 	for _, s := range self.Seats {
 		if !self.Voting && self.Connected(s.Node) {
 			return s.Node
@@ -35,45 +35,45 @@ func tellerOf(self status.Report) string {
 }
 
 // follow listens to a node from now on.
-func (s *stream) follow(teller string) {
+func (s *stream) follow(source string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.teller = teller
+	s.source = source
 }
 
 // since returns the changes after the first so many that the teller has counted. Another teller may
 // tell of some again.
-func (s *stream) since(after uint64, on *store.Store) changes.News {
+func (s *stream) since(after uint64, on *store.Store) changes.Batch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.teller == on.Name() {
+	if s.source == on.Name() {
 		return changes.Since(on, after)
 	}
-	if !s.asking && time.Since(s.asked) >= askEvery {
-		s.asking, s.asked = true, time.Now()
-		go s.ask(on, s.teller)
+	if !s.inFlight && time.Since(s.sentAt) >= pollInterval {
+		s.inFlight, s.sentAt = true, time.Now()
+		go s.fetch(on, s.source)
 	}
-	n := s.told
+	n := s.fetched
 	if fresh, all := n.Total-min(after, n.Total), uint64(len(n.Changes)); fresh < all {
 		n.Changes = n.Changes[all-fresh:]
 	}
 	return n
 }
 
-func (s *stream) ask(on *store.Store, teller string) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func (s *stream) fetch(on *store.Store, source string) {
+	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
-	a, err := on.Ask(ctx, teller, store.ClusterName, etf.Tuple{etf.Atom("changes"), 0})
-	var news changes.News
+	a, err := on.Ask(ctx, source, store.ClusterName, etf.Tuple{etf.Atom("changes"), 0})
+	var batch changes.Batch
 	if err == nil {
 		var raw []byte
 		if raw, err = term.Encode(a.Term); err == nil {
-			err = term.DecodeInto(raw, &news)
+			err = term.DecodeInto(raw, &batch)
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.asking = false; err == nil {
-		s.told = news
+	if s.inFlight = false; err == nil {
+		s.fetched = batch
 	}
 }

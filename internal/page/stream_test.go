@@ -14,18 +14,18 @@ import (
 func TestTeller(t *testing.T) {
 	a, d := report("a@h", "b@h"), report("d@h", "b@h")
 	d.Voting = false
-	require.Equal(t, "a@h", tellerOf(*a))
-	require.Equal(t, "b@h", tellerOf(*d))
-	require.Equal(t, "x@h", tellerOf(status.Report{Node: "x@h"}))
+	require.Equal(t, "a@h", changeSource(*a))
+	require.Equal(t, "b@h", changeSource(*d))
+	require.Equal(t, "x@h", changeSource(status.Report{Node: "x@h"}))
 }
 
 // Each change comes once, also if the member that tells of them is another one, which has counted less.
 func TestStream(t *testing.T) {
 	h := storetest.Start(t, store.Options{})
-	s := stream{teller: "a@h", asking: true, told: changes.News{Total: 9, Changes: []changes.Change{{Rev: "8"}, {Rev: "9"}}}}
-	for after, want := range map[uint64][]changes.Change{0: s.told.Changes, 7: s.told.Changes, 8: {{Rev: "9"}}, 9: {}, 20: {}} {
-		news := s.since(after, h.Store)
-		require.Equal(t, want, news.Changes)
-		require.EqualValues(t, 9, news.Total)
+	s := stream{source: "a@h", inFlight: true, fetched: changes.Batch{Total: 9, Changes: []changes.Change{{Rev: "8"}, {Rev: "9"}}}}
+	for after, want := range map[uint64][]changes.Change{0: s.fetched.Changes, 7: s.fetched.Changes, 8: {{Rev: "9"}}, 9: {}, 20: {}} {
+		batch := s.since(after, h.Store)
+		require.Equal(t, want, batch.Changes)
+		require.EqualValues(t, 9, batch.Total)
 	}
 }

@@ -44,13 +44,13 @@ type node struct {
 }
 
 const (
-	votes = "votes" // It is a member, which merges nothing any more.
-	away  = "away"
-	comes = "comes" // It is connected, and has not answered yet.
+	stateVoting      = "votes" // It is a member, which merges nothing any more.
+	stateUnreachable = "away"
+	stateConnecting  = "comes" // It is connected, and has not answered yet.
 )
 
 // cluster draws the cluster as self and the facts have it.
-func cluster(self status.Report, f doctor.Facts, since func(string) time.Time) view {
+func buildView(self status.Report, f doctor.Facts, since func(string) time.Time) view {
 	v := view{Self: self.Node, Cluster: self.Cluster, Epoch: self.Epoch, Size: self.Size, Quorum: self.Quorum,
 		Nodes: []node{}, Findings: doctor.Judge(f)}
 	if v.Findings == nil {
@@ -68,7 +68,7 @@ func cluster(self status.Report, f doctor.Facts, since func(string) time.Time) v
 	}
 	for _, s := range self.Seats {
 		if f.Node(s.Node) == nil {
-			v.Nodes = append(v.Nodes, node{Name: s.Node, Seat: true, State: comes, Lacks: []string{}})
+			v.Nodes = append(v.Nodes, node{Name: s.Node, Seat: true, State: stateConnecting, Lacks: []string{}})
 		}
 	}
 	names := make([]string, len(v.Nodes))
@@ -81,7 +81,7 @@ func cluster(self status.Report, f doctor.Facts, since func(string) time.Time) v
 
 func nodeOf(f *doctor.Facts, n *doctor.Node, self status.Report, fullest *status.Report, since time.Time) node {
 	_, seat := self.Seat(n.Name)
-	d := node{Name: n.Name, Seat: seat, State: away, Merged: 1, Lacks: []string{}}
+	d := node{Name: n.Name, Seat: seat, State: stateUnreachable, Merged: 1, Lacks: []string{}}
 	for _, t := range fullest.Tied {
 		if t.Name == n.Name {
 			d.Tied = t.Value
@@ -96,7 +96,7 @@ func nodeOf(f *doctor.Facts, n *doctor.Node, self status.Report, fullest *status
 	}
 	d.State, d.Disk, d.Sync = doctor.State(r), r.Disk, r.Sync
 	if d.State == "member" {
-		d.State = votes
+		d.State = stateVoting
 	}
 	d.Since = r.Now/1000 - r.Up // by its own clock, so that it stays the same
 	if d.State == "merging" && r.ToMerge > 0 {

@@ -28,11 +28,11 @@ func TestNodes(t *testing.T) {
 	b.Keys, b.Tied = []status.Number{{Name: "B", Value: 9}}, []status.Number{{Name: "a@h", Value: 2}}
 	f := doctor.Facts{Nodes: []doctor.Node{{Name: "a@h", Report: a}, {Name: "b@h", Report: b}, {Name: "c@h", Reach: doctor.Refused}, {Name: "d@h", Report: d}}}
 	lost := time.UnixMilli(77)
-	v := cluster(*a, f, func(name string) time.Time { return lost })
+	v := buildView(*a, f, func(name string) time.Time { return lost })
 	require.Equal(t, []node{
-		{Name: "a@h", Seat: true, State: votes, Merged: 1, Lacks: []string{"c@h"}, Tied: 2, Since: 4000},
+		{Name: "a@h", Seat: true, State: stateVoting, Merged: 1, Lacks: []string{"c@h"}, Tied: 2, Since: 4000},
 		{Name: "b@h", Seat: true, State: "merging", Merged: 0.25, Lacks: []string{}, Since: 4000},
-		{Name: "c@h", Seat: true, State: away, Merged: 1, Lacks: []string{}, Since: 77},
+		{Name: "c@h", Seat: true, State: stateUnreachable, Merged: 1, Lacks: []string{}, Since: 77},
 		{Name: "d@h", State: "spare", Merged: 1, Lacks: []string{"c@h"}, Since: 4000},
 	}, v.Nodes)
 	require.Equal(t, map[string]string{"a@h": "a", "b@h": "b", "c@h": "c", "d@h": "d"}, v.Names)
@@ -42,7 +42,7 @@ func TestNodes(t *testing.T) {
 
 // A finding is shown when it stays, or is critical, or was there when somebody came.
 func TestSteadyFindings(t *testing.T) {
-	var s steady
+	var s findingDebouncer
 	now := time.Now()
 	merging := func(n string) doctor.Finding { return doctor.Finding{Level: doctor.Notice, Text: n + " of 1024 parts"} }
 	bad := doctor.Finding{Level: doctor.Critical, Text: "no quorum"}

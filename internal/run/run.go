@@ -41,23 +41,23 @@ type Options struct {
 // Node starts a node. It does not wait for the others, but it may have to for its own name, to
 // which DNS does not know an address yet. ctx bounds only the start.
 func Node(ctx context.Context, name string, o Options) (*store.Store, *dist.Wire, error) {
-	site, err := web.Listen(o.HTTP, web.Access{Token: o.Token, TLS: o.Links.TLS})
+	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, TLS: o.Links.TLS})
 	if err != nil {
 		return nil, nil, err
 	}
-	told := make(chan struct{})
-	o.Store.Told = told
-	s, wire, err := alone(ctx, name, o)
+	peersKnown := make(chan struct{})
+	o.Store.Told = peersKnown
+	s, wire, err := startNode(ctx, name, o)
 	if err != nil {
-		site.Close()
+		httpServer.Close()
 		return nil, nil, err
 	}
-	s.AtEnd(site.Close)
-	site.Serve(web.Handler(s, o.Pprof))
-	if site != nil {
-		s.Logger().Info("see this node at " + site.URL())
+	s.AtEnd(httpServer.Close)
+	httpServer.Serve(web.Handler(s, o.Pprof))
+	if httpServer != nil {
+		s.Logger().Info("see this node at " + httpServer.URL())
 	}
-	if err := connect(s, wire, o.Join, o.Discover, told); err != nil {
+	if err := connect(s, wire, o.Join, o.Discover, peersKnown); err != nil {
 		s.Stop()
 		return nil, nil, err
 	}
@@ -65,22 +65,22 @@ func Node(ctx context.Context, name string, o Options) (*store.Store, *dist.Wire
 }
 
 // alone starts the node and its store.
-func alone(ctx context.Context, name string, o Options) (_ *store.Store, _ *dist.Wire, err error) {
+func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *dist.Wire, err error) {
 	if o.DataDir != "" {
 		if o.Store.Storage, err = store.OpenStorage(o.DataDir, name); err != nil {
 			return nil, nil, err
 		}
 	}
-	var buckets []tree.Further
+	var buckets []tree.ExtraBucket
 	for _, name := range o.Emptiable {
-		buckets = append(buckets, tree.Further{Name: name, BucketOptions: tree.BucketOptions{Emptiable: true}})
+		buckets = append(buckets, tree.ExtraBucket{Name: name, BucketOptions: tree.BucketOptions{Emptiable: true}})
 	}
 	for _, name := range o.Buckets {
-		buckets = append(buckets, tree.Further{Name: name})
+		buckets = append(buckets, tree.ExtraBucket{Name: name})
 	}
-	life, end := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer context.AfterFunc(ctx, func() { end(context.Cause(ctx)) })()
-	wire, n, err := dist.Start(life, name, node.Options{
+	nodeCtx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
+	wire, n, err := dist.Start(nodeCtx, name, node.Options{
 		Applications: []gen.ApplicationBehavior{tree.Application(tree.Cluster(o.Store), buckets...)},
 		System:       node.System{DisableAnonMetrics: true},
 	}, o.Links)
@@ -100,7 +100,7 @@ func alone(ctx context.Context, name string, o Options) (_ *store.Store, _ *dist
 // those that d finds (d may be nil) and to all members of the cluster. So a node only has
 // to know one member. It must not stay connected to that one alone, because it would lose
 // its quorum with it. It closes told as soon as the node has the names of all that exist now.
-func connect(s *store.Store, links discover.Links, join []string, d discover.Discoverer, told chan<- struct{}) error {
+func connect(s *store.Store, links discover.Links, join []string, d discover.Discoverer, peersKnown chan<- struct{}) error {
 	for _, name := range join {
 		if name == s.Name() {
 			continue
@@ -109,32 +109,32 @@ func connect(s *store.Store, links discover.Links, join []string, d discover.Dis
 			return err
 		}
 	}
-	o := &others{store: s, join: join, found: d, told: sync.OnceFunc(func() { close(told) })}
+	o := &peerDiscoverer{store: s, join: join, discoverer: d, markPeersKnown: sync.OnceFunc(func() { close(peersKnown) })}
 	if d == nil {
-		o.told()
+		o.markPeersKnown()
 	}
 	go discover.Follow(s.Ended(), o, s.Name(), links, s.Logger())
 	return nil
 }
 
 // others are all nodes to which a node should be connected.
-type others struct {
-	store *store.Store
-	join  []string
-	found discover.Discoverer
+type peerDiscoverer struct {
+	store      *store.Store
+	join       []string
+	discoverer discover.Discoverer
 	// searched says that there was a search, told ends the wait for its result.
-	searched bool
-	told     func()
+	searched       bool
+	markPeersKnown func()
 }
 
 // Discover lists them.
-func (o *others) Discover(ctx context.Context) (nodes []discover.Node, err error) {
+func (o *peerDiscoverer) Discover(ctx context.Context) (nodes []discover.Node, err error) {
 	if o.searched {
-		o.told() // by now the node is to be connected to what the first search found
+		o.markPeersKnown() // by now the node is to be connected to what the first search found
 	}
 	o.searched = true
-	if o.found != nil {
-		nodes, err = o.found.Discover(ctx)
+	if o.discoverer != nil {
+		nodes, err = o.discoverer.Discover(ctx)
 		nodes = slices.Clone(nodes)
 	}
 	var members []string

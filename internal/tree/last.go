@@ -22,29 +22,29 @@ import (
 // that. So the one sees the other, or it begins with an empty bucket. A node that is cut off loses the key
 // ending, and looks again when it is back.
 const (
-	supervises = etf.Atom("supervisor")
-	ending     = etf.Atom("ending")
+	supervisorKey = etf.Atom("supervisor")
+	leaveLockKey  = etf.Atom("ending")
 )
 
 // stopping is how long a node has to go on after a supervisor for that to have been stopped alone. A
 // program that ends may stop both, one after the other.
-const stopping = time.Second
+const leaveDelay = time.Second
 
 // join records that this node has a supervisor of the bucket.
-func join(ctx context.Context, b *store.Bucket) error {
+func register(ctx context.Context, b *store.Bucket) error {
 	own := b.Store().Own()
-	me := store.Query{Key: store.OwnKey(supervises, b.Name(), b.Store().Name()), Value: true}
+	me := store.Query{Key: store.OwnKey(supervisorKey, b.Name(), b.Store().Name()), Value: true}
 	me.Tie(store.TieToKey(store.OwnKey(store.Emptiable, b.Name()))) // what is tied to nothing could not go
 	for {
 		if _, err := proposer.Propose(ctx, own, me); err != nil {
 			return err
 		}
-		_, err := learner.Read(ctx, own, store.Query{Key: store.OwnKey(ending, b.Name())})
+		_, err := learner.Read(ctx, own, store.Query{Key: store.OwnKey(leaveLockKey, b.Name())})
 		if errors.Is(err, store.ErrNotFound) {
 			return nil
 		}
 		select {
-		case <-time.After(again):
+		case <-time.After(retryDelay):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -52,60 +52,60 @@ func join(ctx context.Context, b *store.Bucket) error {
 }
 
 // leave records that the supervisor was stopped in order, and empties the bucket if no other is left.
-func (l *life) leave() {
-	time.Sleep(stopping)
-	<-l.decided // or the supervisor might be recorded after it has left
-	if !l.bucket.Store().Attached() {
+func (r *bucketRun) leave() {
+	time.Sleep(leaveDelay)
+	<-r.decided // or the supervisor might be recorded after it has left
+	if !r.bucket.Store().Attached() {
 		return // all of the store was stopped
 	}
-	own, node := l.bucket.Store().Own(), l.bucket.Store().Name()
-	mark := store.Query{Key: store.OwnKey(ending, l.bucket.Name()), Value: etf.Tuple{[]byte(node), l.start}}
-	mark.Tie(paxos.Tie{Kind: paxos.TieNode, Node: node}, nil)
-	mine, err := term.Encode(mark.Value)
+	own, node := r.bucket.Store().Own(), r.bucket.Store().Name()
+	lock := store.Query{Key: store.OwnKey(leaveLockKey, r.bucket.Name()), Value: etf.Tuple{[]byte(node), r.start}}
+	lock.Tie(paxos.Tie{Kind: paxos.TieNode, Node: node}, nil)
+	mine, err := term.Encode(lock.Value)
 	if err != nil {
 		return
 	}
-	l.insist(l.lasts, func(ctx context.Context) error {
-		a, err := proposer.Propose(ctx, own, mark)
+	r.retryWhile(r.isCurrent, func(ctx context.Context) error {
+		a, err := proposer.Propose(ctx, own, lock)
 		switch {
 		case err != nil:
 			return err
 		case string(a.Value) != string(mine):
 			return errors.New("another node looks")
-		case !l.lasts(): // the next one may have joined before the mark was there
+		case !r.isCurrent(): // the next one may have joined before the mark was there
 			return nil
 		}
-		marked, lost := context.WithCancelCause(ctx)
+		locked, lost := context.WithCancelCause(ctx)
 		defer lost(nil)
-		learner.Rely(marked, own, mark.Key, watch.Owner{Rev: a.Rev}, lost)
-		return l.last(marked)
+		learner.Rely(locked, own, lock.Key, watch.Owner{Rev: a.Rev}, lost)
+		return r.deregister(locked)
 	})
-	l.insist(l.runs, func(ctx context.Context) error {
-		a, err := learner.Read(ctx, own, store.Query{Key: mark.Key})
+	r.retryWhile(r.storeRunning, func(ctx context.Context) error {
+		a, err := learner.Read(ctx, own, store.Query{Key: lock.Key})
 		switch {
 		case errors.Is(err, store.ErrNotFound) || err == nil && string(a.Value) != string(mine):
 			return nil // it was lost
 		case err != nil:
 			return err
 		}
-		return own.Release(ctx, mark.Key, a.Rev, store.Retry)
+		return own.Release(ctx, lock.Key, a.Rev, store.Retry)
 	})
 }
 
 // last forgets this node's supervisor, and empties the bucket if there is no other.
-func (l *life) last(ctx context.Context) error {
-	own, name := l.bucket.Store().Own(), l.bucket.Name()
-	if err := release(ctx, own, store.OwnKey(supervises, name, l.bucket.Store().Name())); err != nil {
+func (r *bucketRun) deregister(ctx context.Context) error {
+	own, name := r.bucket.Store().Own(), r.bucket.Name()
+	if err := release(ctx, own, store.OwnKey(supervisorKey, name, r.bucket.Store().Name())); err != nil {
 		return err
 	}
-	another, err := term.Prefix(store.OwnKey(supervises, name))
+	another, err := term.Prefix(store.OwnKey(supervisorKey, name))
 	if err != nil {
 		return err
 	}
 	for _, err := range acceptor.Scan(ctx, own, another) {
 		return err
 	}
-	return l.bucket.Empty(ctx)
+	return r.bucket.Empty(ctx)
 }
 
 // release erases a key of the store's own.

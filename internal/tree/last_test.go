@@ -19,16 +19,16 @@ import (
 )
 
 // inUse starts the bucket "jobs", which ends with its last supervisor, and puts a key.
-func inUse(t *testing.T, s *store.Store, key string) *life {
-	b := s.Declare("jobs", store.Declaration{Unused: acceptor.Unused, Joins: join})
+func inUse(t *testing.T, s *store.Store, key string) *bucketRun {
+	b := s.Declare("jobs", store.Declaration{Unused: acceptor.Unused, Joins: register})
 	for _, r := range []store.Role{store.Acceptor, store.Learner, store.Proposer} {
 		s.Open("jobs", r)
 	}
 	_, err := proposer.Propose(t.Context(), b, store.Query{Key: key, Value: 1})
 	require.NoError(t, err)
-	l := &life{bucket: b, start: b.Starts(), decided: make(chan struct{})}
-	close(l.decided)
-	return l
+	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
+	close(r.decided)
+	return r
 }
 
 // The node of the last supervisor is cut off when it is about to empty the bucket. If another supervisor begins
@@ -38,7 +38,7 @@ func TestCutBeforeTheBucketIsEmptied(t *testing.T) {
 	own := bs[0].Store().Own()
 	generation, err := own.Key(store.OwnKey(etf.Atom("generation"), "jobs"))
 	require.NoError(t, err)
-	mine, err := own.Key(store.OwnKey(supervises, "jobs", bs[0].Store().Name()))
+	mine, err := own.Key(store.OwnKey(supervisorKey, "jobs", bs[0].Store().Name()))
 	require.NoError(t, err)
 	last := inUse(t, bs[0].Store(), "old")
 

@@ -16,13 +16,13 @@ import (
 // taken, ergo's own panics in a goroutine, and whoever started it waits for ever.
 type supervisor struct {
 	gen.Supervisor
-	what string
-	spec gen.SupervisorSpec
+	description string
+	spec        gen.SupervisorSpec
 	// refused is why it cannot start.
-	refused error
+	startErr error
 	// began is called before the children start, and returns what to call with the reason of the end.
 	// That returns whether the node goes on without the supervisor. It may be nil.
-	began func(*store.Store) (ended func(reason string) bool)
+	onStart func(*store.Store) (onExit func(reason string) bool)
 }
 
 // Init returns the specification, with a copy of the children. ergo keeps their states
@@ -40,8 +40,8 @@ type failed struct{ reason string }
 // ProcessInit refuses to start what is already running. It returns the error to a caller.
 // Under a supervisor, which would hang after an error, it logs the error and ends.
 func (s *supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessState, error) {
-	if s.refused != nil {
-		return s.refuse(p, s.refused, s.refused.Error())
+	if s.startErr != nil {
+		return s.refuse(p, s.startErr, s.startErr.Error())
 	}
 	for _, c := range s.spec.Children {
 		// The children of the supervisor before this one may keep their names for a
@@ -50,7 +50,7 @@ func (s *supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessSt
 		if old == nil {
 			continue
 		}
-		return s.refuse(p, fmt.Errorf("%s on node %s: %w as %s", s.what, p.NodeName(), store.ErrAlreadyStarted, old.Self()), "already_started")
+		return s.refuse(p, fmt.Errorf("%s on node %s: %w as %s", s.description, p.NodeName(), store.ErrAlreadyStarted, old.Self()), "already_started")
 	}
 	return s.Supervisor.ProcessInit(p, args...)
 }
@@ -66,10 +66,10 @@ func (s *supervisor) refuse(p gen.Process, err error, reason string) (gen.Proces
 }
 
 // begin calls began for a process of this supervisor.
-func (s *supervisor) begin(p gen.Process) (ended func(reason string) bool) {
-	if s.began != nil {
+func (s *supervisor) notifyStart(p gen.Process) (onExit func(reason string) bool) {
+	if s.onStart != nil {
 		if h, err := server.StoreOf(p); err == nil {
-			return s.began(h)
+			return s.onStart(h)
 		}
 	}
 	return func(string) bool { return false }
@@ -82,10 +82,10 @@ func (s *supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reas
 		started <- true
 		return f.reason
 	}
-	alone, ended := !supervised(ps), s.begin(ps)
+	unsupervised, onExit := !supervised(ps), s.notifyStart(ps)
 	defer func() {
-		if !ended(reason) && alone {
-			s.ended(ps)
+		if !onExit(reason) && unsupervised {
+			s.failStore(ps)
 		}
 	}()
 	defer ergofix.Ending(ps)
@@ -102,8 +102,8 @@ func supervised(p gen.Process) bool {
 }
 
 // ended ends the store when a part of it has ended that nobody restarts.
-func (s *supervisor) ended(p gen.Process) {
+func (s *supervisor) failStore(p gen.Process) {
 	if h, err := server.StoreOf(p); err == nil {
-		h.Fail(fmt.Errorf("the supervisor of the %s has ended: it was stopped, or its actors ended more than ten times in ten seconds", s.what))
+		h.Fail(fmt.Errorf("the supervisor of the %s has ended: it was stopped, or its actors ended more than ten times in ten seconds", s.description))
 	}
 }

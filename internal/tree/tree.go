@@ -36,25 +36,25 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 		return gen.SupervisorChildSpec{Name: store.ActorName(name, r), Child: b,
 			Options: gen.ProcessOptions{MailboxSize: server.MailboxSize}, Args: []etf.Term{name}}
 	}
-	s := &supervisor{what: fmt.Sprintf("bucket %q", name), spec: gen.SupervisorSpec{
+	s := &supervisor{description: fmt.Sprintf("bucket %q", name), spec: gen.SupervisorSpec{
 		Strategy: strategy,
 		Children: []gen.SupervisorChildSpec{
 			child(store.Acceptor, acceptor.New()),
 			child(store.Learner, learner.New()),
 			child(store.Proposer, proposer.New()),
 		}}}
-	switch s.refused = store.CheckBucket(name); {
+	switch s.startErr = store.CheckBucket(name); {
 	case name != store.DefaultBucket:
-		s.began = func(h *store.Store) func(string) bool { return begin(h, name, o) }
+		s.onStart = func(h *store.Store) func(string) bool { return startBucket(h, name, o) }
 	case o != BucketOptions{}:
-		s.refused = fmt.Errorf("%w: the default bucket cannot be emptied; give the other one a name of its own", store.ErrRefused)
+		s.startErr = fmt.Errorf("%w: the default bucket cannot be emptied; give the other one a name of its own", store.ErrRefused)
 	}
 	return s
 }
 
 // Cluster supervises the cluster service and the monitor of a node.
 func Cluster(o store.Options) gen.SupervisorBehavior {
-	return &supervisor{what: "cluster service", refused: o.Check(), spec: gen.SupervisorSpec{
+	return &supervisor{description: "cluster service", startErr: o.Check(), spec: gen.SupervisorSpec{
 		Strategy: strategy,
 		Children: []gen.SupervisorChildSpec{
 			{Name: store.MonitorName, Child: monitor.New(),
@@ -70,18 +70,18 @@ const ApplicationName = "paxoskv"
 type application struct {
 	gen.Application
 	cluster gen.SupervisorBehavior
-	buckets []Further
+	buckets []ExtraBucket
 }
 
 // Further is a bucket beside the default one.
-type Further struct {
+type ExtraBucket struct {
 	Name string
 	BucketOptions
 }
 
 // Application has the node's cluster service, which Cluster makes, the default bucket, and
 // others.
-func Application(cluster gen.SupervisorBehavior, others ...Further) gen.ApplicationBehavior {
+func Application(cluster gen.SupervisorBehavior, others ...ExtraBucket) gen.ApplicationBehavior {
 	return &application{cluster: cluster, buckets: others}
 }
 
@@ -90,14 +90,14 @@ func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 	children := []gen.ApplicationChildSpec{{Name: "PaxosKV.ClusterSup", Child: a.cluster},
 		{Name: store.DefaultBucket + ".Sup", Child: Bucket(store.DefaultBucket)}}
 	for i, b := range a.buckets {
-		same := func(o Further) bool { return o.Name == b.Name }
-		if !slices.ContainsFunc(a.buckets[:i], same) && b != (Further{Name: store.DefaultBucket}) {
+		same := func(o ExtraBucket) bool { return o.Name == b.Name }
+		if !slices.ContainsFunc(a.buckets[:i], same) && b != (ExtraBucket{Name: store.DefaultBucket}) {
 			children = append(children, gen.ApplicationChildSpec{Name: b.Name + ".Sup", Child: BucketWith(b.Name, b.BucketOptions)})
 		}
 	}
 	for _, c := range children {
-		if s, ok := c.Child.(*supervisor); ok && s.refused != nil {
-			return gen.ApplicationSpec{}, s.refused
+		if s, ok := c.Child.(*supervisor); ok && s.startErr != nil {
+			return gen.ApplicationSpec{}, s.startErr
 		}
 	}
 	return gen.ApplicationSpec{

@@ -21,10 +21,10 @@ func serveAPI(m *http.ServeMux, s *store.Store) {
 		_, _ = w.Write(openapi) // the client is gone
 	})
 	m.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, s.Report())
+		writeJSON(w, http.StatusOK, s.Report())
 	})
 	m.HandleFunc("GET /v1/cluster", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, clusterOf(s.Report()))
+		writeJSON(w, http.StatusOK, clusterOf(s.Report()))
 	})
 	m.HandleFunc("GET /v1/key", serveKey(s))
 	m.HandleFunc("GET /v1/keys", serveKeys(s))
@@ -69,29 +69,29 @@ func clusterOf(r status.Report) cluster {
 }
 
 // answer writes a value as JSON.
-func answer(w http.ResponseWriter, code int, v any) {
+func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(code)
 	full := reflect.New(reflect.TypeOf(v)).Elem()
 	full.Set(reflect.ValueOf(v))
-	fillLists(full)
+	replaceNilSlices(full)
 	_ = json.NewEncoder(w).Encode(full.Interface()) // the client is gone
 }
 
 // fillLists turns nil lists into empty ones, so that JSON has [] and not null.
-func fillLists(v reflect.Value) {
+func replaceNilSlices(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			fillLists(v.Field(i))
+			replaceNilSlices(v.Field(i))
 		}
 	case reflect.Slice:
 		if v.IsNil() {
 			v.Set(reflect.MakeSlice(v.Type(), 0, 0))
 		}
 		for i := range v.Len() {
-			fillLists(v.Index(i))
+			replaceNilSlices(v.Index(i))
 		}
 	}
 }

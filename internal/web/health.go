@@ -26,7 +26,7 @@ func (c check) String() string {
 }
 
 // live are the problems that a restart of the node would solve.
-func live(r status.Report) []check {
+func livenessChecks(r status.Report) []check {
 	if r.Failed != "" {
 		return []check{{"store", false, "it has ended, and the node ends with it: " + r.Failed}}
 	}
@@ -35,18 +35,18 @@ func live(r status.Report) []check {
 
 // ready returns the conditions for sending requests to this node. They do not show that the
 // cluster tolerates the restart of a member.
-func ready(r status.Report) []check {
-	return append(live(r), buckets(r), disk(r), quorum(r), seat(r), merged(r))
+func readinessChecks(r status.Report) []check {
+	return append(livenessChecks(r), checkBuckets(r), checkDisk(r), checkQuorum(r), checkSeat(r), checkMerged(r))
 }
 
-func buckets(r status.Report) check {
+func checkBuckets(r status.Report) check {
 	if len(r.Down) > 0 {
 		return check{"buckets", false, strings.Join(r.Down, ", ") + " ended and did not start again: the log says why, and ./node doctor whether this node may be restarted"}
 	}
 	return check{"buckets", len(r.Buckets) > 0, fmt.Sprintf("%d started", len(r.Buckets))}
 }
 
-func disk(r status.Report) check {
+func checkDisk(r status.Report) check {
 	switch {
 	case r.DiskStalled:
 		return check{"disk", false, fmt.Sprintf("no response for %d s, so this node cannot vote: check the device, and restart no other member", r.DiskWait/1000)}
@@ -56,7 +56,7 @@ func disk(r status.Report) check {
 	return check{"disk", true, "this node has no data directory"}
 }
 
-func quorum(r status.Report) check {
+func checkQuorum(r status.Report) check {
 	if r.Quorum {
 		return check{"quorum", true, fmt.Sprintf("%d of %d members connected", len(r.Members()), r.Size)}
 	}
@@ -65,7 +65,7 @@ func quorum(r status.Report) check {
 
 // seat fails while the node is about to get a seat. A spare is ready, because it serves
 // requests through the members.
-func seat(r status.Report) check {
+func checkSeat(r status.Report) check {
 	s, named := r.Seat(r.Node)
 	switch {
 	case r.Cluster == "":
@@ -80,7 +80,7 @@ func seat(r status.Report) check {
 	return check{"seat", true, "all are taken: this node is a spare, and serves requests through the members"}
 }
 
-func merged(r status.Report) check {
+func checkMerged(r status.Report) check {
 	if r.Member() && !r.Voting {
 		return check{"merged", false, fmt.Sprintf("%d of %d parts of the others' records merged; then this node votes", r.Merged, r.ToMerge)}
 	}
@@ -88,8 +88,8 @@ func merged(r status.Report) check {
 }
 
 // readiness is health for ready. It waits for the result of a disk probe, which liveness does not depend on.
-func readiness(s *store.Store) http.Handler {
-	h := health(s, ready)
+func readinessHandler(s *store.Store) http.Handler {
+	h := healthHandler(s, readinessChecks)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.CheckDisk(r.Context())
 		h.ServeHTTP(w, r)
@@ -98,7 +98,7 @@ func readiness(s *store.Store) http.Handler {
 
 // health answers 200 if all conditions hold, and otherwise 503 with the names of those that
 // do not: everybody may ask. With ?verbose it says of each what is right or wrong.
-func health(s *store.Store, checks func(status.Report) []check) http.Handler {
+func healthHandler(s *store.Store, checks func(status.Report) []check) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var details strings.Builder
 		var failed []string

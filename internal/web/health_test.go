@@ -27,7 +27,7 @@ func TestReady(t *testing.T) {
 			Peers: []status.Peer{{Node: "b@h", Connected: true}, {Node: "c@h", Connected: true}}}
 		change(&r)
 		said := ""
-		for _, c := range ready(r) {
+		for _, c := range readinessChecks(r) {
 			if !c.ok {
 				said += c.String()
 			}

@@ -18,7 +18,7 @@ import (
 
 // key is the value of a key, and what each member holds for it. Terms are text, in
 // Erlang's syntax.
-type key struct {
+type keyState struct {
 	Bucket string `json:"bucket"`
 	Key    string `json:"key"`
 	Found  bool   `json:"found"`
@@ -40,34 +40,34 @@ type vote struct {
 }
 
 // lookTimeout bounds the time to look a key up.
-const lookTimeout = 5 * time.Second
+const lookupTimeout = 5 * time.Second
 
 func serveKey(s *store.Store) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		k, err := term.Parse(r.FormValue("key"))
 		if err != nil {
-			refuse(w, http.StatusBadRequest, fmt.Errorf("key is not an Erlang term: %w", err))
+			writeError(w, http.StatusBadRequest, fmt.Errorf("key is not an Erlang term: %w", err))
 			return
 		}
 		b := bucketOf(s, w, r)
 		if b == nil {
 			return
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), lookTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)
 		defer cancel()
-		found, err := look(ctx, b, k)
+		found, err := inspectKey(ctx, b, k)
 		if err != nil {
-			refuse(w, http.StatusServiceUnavailable, err)
+			writeError(w, http.StatusServiceUnavailable, err)
 			return
 		}
 		found.Bucket = b.Name()
-		answer(w, http.StatusOK, found)
+		writeJSON(w, http.StatusOK, found)
 	}
 }
 
 // look reads a key: what was chosen, and what each member holds.
-func look(ctx context.Context, b *store.Bucket, k any) (key, error) {
-	found := key{Key: term.Format(k)}
+func inspectKey(ctx context.Context, b *store.Bucket, k any) (keyState, error) {
+	found := keyState{Key: term.Format(k)}
 	votes, err := acceptor.Inspect(ctx, b, k)
 	if err != nil {
 		return found, err
@@ -119,8 +119,8 @@ func tiesOf(gs []paxos.Tie) (texts []string) {
 }
 
 // refuse answers with an error.
-func refuse(w http.ResponseWriter, code int, err error) {
-	answer(w, code, struct {
+func writeError(w http.ResponseWriter, code int, err error) {
+	writeJSON(w, code, struct {
 		Error string `json:"error"`
 	}{err.Error()})
 }

@@ -17,14 +17,14 @@ import (
 
 // keyPage is a page of the keys of a bucket.
 type keyPage struct {
-	Bucket string `json:"bucket"`
-	Keys   []held `json:"keys"`
+	Bucket string     `json:"bucket"`
+	Keys   []keyEntry `json:"keys"`
 	// Next is the cursor of the next page; empty after the last.
 	Next string `json:"next"`
 }
 
 // held is a key with its value.
-type held struct {
+type keyEntry struct {
 	Key   string   `json:"key"`
 	Value string   `json:"value"`
 	Rev   string   `json:"rev"`
@@ -41,30 +41,30 @@ func serveKeys(s *store.Store) http.HandlerFunc {
 		if text := r.FormValue("limit"); text != "" {
 			var err error
 			if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > request.PageMost {
-				refuse(w, http.StatusBadRequest, fmt.Errorf("limit is not a number from 1 to %d", request.PageMost))
+				writeError(w, http.StatusBadRequest, fmt.Errorf("limit is not a number from 1 to %d", request.PageMost))
 				return
 			}
 		}
 		after, err := base64.RawURLEncoding.DecodeString(r.FormValue("after"))
 		if err != nil {
-			refuse(w, http.StatusBadRequest, errors.New("after is not the next of a page of keys"))
+			writeError(w, http.StatusBadRequest, errors.New("after is not the next of a page of keys"))
 			return
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), lookTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)
 		defer cancel()
 		entries, next, err := acceptor.Page(ctx, b, nil, after, limit)
 		if errors.Is(err, request.ErrBadRequest) {
-			refuse(w, http.StatusBadRequest, err)
+			writeError(w, http.StatusBadRequest, err)
 			return
 		} else if err != nil {
-			refuse(w, http.StatusServiceUnavailable, err)
+			writeError(w, http.StatusServiceUnavailable, err)
 			return
 		}
-		page := keyPage{Bucket: b.Name(), Keys: make([]held, len(entries)), Next: base64.RawURLEncoding.EncodeToString(next)}
+		page := keyPage{Bucket: b.Name(), Keys: make([]keyEntry, len(entries)), Next: base64.RawURLEncoding.EncodeToString(next)}
 		for i, c := range entries {
-			page.Keys[i] = held{Key: term.Format(store.TermOf(c.Key)), Value: term.Format(term.Raw(c.Entry.Value)), Rev: c.Rev.String(), Ties: tiesOf(c.Entry.Ties)}
+			page.Keys[i] = keyEntry{Key: term.Format(store.TermOf(c.Key)), Value: term.Format(term.Raw(c.Entry.Value)), Rev: c.Rev.String(), Ties: tiesOf(c.Entry.Ties)}
 		}
-		answer(w, http.StatusOK, page)
+		writeJSON(w, http.StatusOK, page)
 	}
 }
 
@@ -73,7 +73,7 @@ func bucketOf(s *store.Store, w http.ResponseWriter, r *http.Request) *store.Buc
 	name := cmp.Or(r.FormValue("bucket"), store.DefaultBucket)
 	b := s.Bucket(name)
 	if b == nil {
-		refuse(w, http.StatusNotFound, fmt.Errorf("%w: %q", store.ErrUnknownBucket, name))
+		writeError(w, http.StatusNotFound, fmt.Errorf("%w: %q", store.ErrUnknownBucket, name))
 	}
 	return b
 }

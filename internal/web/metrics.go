@@ -118,26 +118,26 @@ func (o output) histogram(name, help string, h *latency.Histogram) {
 }
 
 func (o output) report(r *status.Report) {
-	o.gauge("has_quorum", "Whether this node sees a quorum: 1 or 0. Without one nothing is decided.", yes(r.Quorum))
-	o.gauge("has_seat", "Whether this node is a member: 1 or 0. A node without a seat serves requests through the members.", yes(r.Member()))
-	o.gauge("is_voting", "Whether the vote of this node counts: 1 or 0. A member votes once it has merged the state of the others, while its disk responds.", yes(r.Voting && !r.DiskStalled))
+	o.gauge("has_quorum", "Whether this node sees a quorum: 1 or 0. Without one nothing is decided.", boolValue(r.Quorum))
+	o.gauge("has_seat", "Whether this node is a member: 1 or 0. A node without a seat serves requests through the members.", boolValue(r.Member()))
+	o.gauge("is_voting", "Whether the vote of this node counts: 1 or 0. A member votes once it has merged the state of the others, while its disk responds.", boolValue(r.Voting && !r.DiskStalled))
 	o.gauge("merge_remaining_slots", "Slots of the state that this node still has to merge before it votes.", float64(r.ToMerge-r.Merged))
 	o.gauge("cluster_size", "How many members the cluster is to have.", float64(r.Size))
 	o.gauge("seats_taken", "How many seats of the cluster are taken, by nodes that are connected or not.", float64(len(r.Seats)))
 	o.gauge("members_connected", "How many members are connected, as this node sees it, itself included.", float64(len(r.Members())))
 	o.gauge("peers_connected", "How many other nodes of the store are connected.", float64(r.Others()))
 	o.gauge("cluster_epoch", "Number of the cluster's configuration. It grows with each change of the members.", float64(r.Epoch))
-	o.gauge("founding_withheld", "Whether this node founds no cluster because a node that it was told of runs, and one refuses the other: 1 or 0.", yes(r.Withheld != ""))
-	o.gauge("has_lost_keys", "Whether the cluster began anew after more losses than it tolerates: 1 or 0.", yes(r.Loss != ""))
+	o.gauge("founding_withheld", "Whether this node founds no cluster because a node that it was told of runs, and one refuses the other: 1 or 0.", boolValue(r.Withheld != ""))
+	o.gauge("has_lost_keys", "Whether the cluster began anew after more losses than it tolerates: 1 or 0.", boolValue(r.Loss != ""))
 	o.gauge("twin_names", "How many names two running nodes have, as this node sees it.", float64(len(r.Twins)))
 	o.gauge("foreign_clusters", "How many other clusters this node has met. They formed apart, and never merge.", float64(len(r.Foreign)))
 	o.gauge("buckets_down", "How many buckets were started on this node and do not run.", float64(len(r.Down)))
-	o.gauge("disk_stalled", "Whether the disk of this node has not responded for 2 s: 1 or 0. The node cannot vote until it does.", yes(r.DiskStalled))
+	o.gauge("disk_stalled", "Whether the disk of this node has not responded for 2 s: 1 or 0. The node cannot vote until it does.", boolValue(r.DiskStalled))
 	o.gauge("keys", "Keys that this node holds a value of, as a member.", float64(r.Count("records")-r.Count("tombstones")))
 	o.gauge("tombstones", "Marks of erased keys that this node still holds, as a member.", float64(r.Count("tombstones")))
 	o.gauge("ties", "Processes, nodes, keys and deadlines that keys on this node live as long as.", float64(r.Count("ties")))
-	o.gauges("usage_ratio", "How much of a limit is used, from 0 to 1: the fullest mailbox, the fullest outbox, the requests under way, the queue to the disk.", "limit", fullest(r.Fills))
-	o.gauges("certificate_expiry_timestamp_seconds", "When a certificate ends that this node shows or trusts.", "certificate", ends(r.Certificates))
+	o.gauges("usage_ratio", "How much of a limit is used, from 0 to 1: the fullest mailbox, the fullest outbox, the requests under way, the queue to the disk.", "limit", maxUsage(r.Fills))
+	o.gauges("certificate_expiry_timestamp_seconds", "When a certificate ends that this node shows or trusts.", "certificate", expiryTimes(r.Certificates))
 	o.gauges("build_info", "Always 1; the label is the release.", "version", values{r.Version: 1})
 
 	causes, offsets, roundTrips := values{status.Absent: 0, status.Silent: 0, status.Refused: 0, "unknown": 0}, make(values), make(values)
@@ -162,7 +162,7 @@ func (o output) report(r *status.Report) {
 	o.gauges("member_round_trip_seconds", "How long a message to a member and its answer take.", "member", roundTrips)
 }
 
-func yes(holds bool) float64 {
+func boolValue(holds bool) float64 {
 	if holds {
 		return 1
 	}
@@ -172,19 +172,19 @@ func yes(holds bool) float64 {
 func seconds(micros int64) float64 { return float64(micros) / 1e6 }
 
 // ends is when each certificate ends: the first to end, where several have one name.
-func ends(cs []status.Certificate) values {
-	ends := make(values)
+func expiryTimes(cs []status.Certificate) values {
+	expiries := make(values)
 	for _, c := range cs {
-		if until, known := ends[c.Name]; !known || float64(c.Until) < until {
-			ends[c.Name] = float64(c.Until)
+		if until, known := expiries[c.Name]; !known || float64(c.Until) < until {
+			expiries[c.Name] = float64(c.Until)
 		}
 	}
-	return ends
+	return expiries
 }
 
 // fullest is how full the fullest queue of each kind is. The kind is the first word of
 // its name.
-func fullest(fills []status.Fill) values {
+func maxUsage(fills []status.Fill) values {
 	most := make(values)
 	for _, f := range fills {
 		kind, _, _ := strings.Cut(f.Name, " ")

@@ -35,7 +35,7 @@ type Server struct {
 	listener net.Listener
 	server   http.Server
 	access   Access
-	local    bool
+	loopback bool
 }
 
 // Listen opens an address; if it is empty, the Server is nil. Clients wait until Serve is
@@ -53,14 +53,14 @@ func Listen(addr string, a Access) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("serve HTTP: %w", err)
 	}
-	s := &Server{listener: l, access: a, local: l.Addr().(*net.TCPAddr).IP.IsLoopback()}
+	s := &Server{listener: l, access: a, loopback: l.Addr().(*net.TCPAddr).IP.IsLoopback()}
 	switch {
-	case s.local:
+	case s.loopback:
 		s.access.TLS = nil
 	case a.Token == "" && a.TLS == nil:
 		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, ErrUnprotected), l.Close())
 	case a.TLS != nil:
-		if s.server.TLSConfig, err = a.encrypted(); err != nil {
+		if s.server.TLSConfig, err = a.serverTLS(); err != nil {
 			return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w: %w", addr, dist.ErrOptions, err), l.Close())
 		}
 	}
@@ -68,7 +68,7 @@ func Listen(addr string, a Access) (*Server, error) {
 }
 
 // encrypted is the configuration for readers, who need a certificate unless there is a token.
-func (a Access) encrypted() (*tls.Config, error) {
+func (a Access) serverTLS() (*tls.Config, error) {
 	if err := mtls.Check(a.TLS, tls.VersionTLS12); err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (s *Server) Serve(h http.Handler) {
 	if s == nil {
 		return
 	}
-	s.server.Handler = s.protect(h)
+	s.server.Handler = s.authorize(h)
 	s.server.ReadHeaderTimeout, s.server.IdleTimeout, s.server.ErrorLog = 10*time.Second, 2*time.Minute, log.New(errorLog{}, "", 0)
 	go func() {
 		if s.access.TLS != nil {
@@ -126,17 +126,17 @@ func (s *Server) Close() {
 	_ = s.listener.Close() // the server closes it too, but only after Serve
 }
 
-func (s *Server) protect(h http.Handler) http.Handler {
+func (s *Server) authorize(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case r.TLS != nil && len(r.TLS.VerifiedChains) > 0, s.access.Token != "" && (isProbe(r) || s.access.knows(r)):
+		case r.TLS != nil && len(r.TLS.VerifiedChains) > 0, s.access.Token != "" && (isHealthProbe(r) || s.access.hasToken(r)):
 			h.ServeHTTP(w, r)
 		case s.access.Token != "":
 			w.Header().Set("WWW-Authenticate", `Basic realm="PaxosKV"`)
 			http.Error(w, "the token is missing or wrong: send it as a bearer token, or as a password", http.StatusUnauthorized)
-		case !s.local:
+		case !s.loopback:
 			http.Error(w, "a certificate is needed", http.StatusForbidden)
-		case !isLocal(r.Host):
+		case !isLiteralHost(r.Host):
 			http.Error(w, "without a token this address answers to localhost only", http.StatusForbidden)
 		default:
 			h.ServeHTTP(w, r)
@@ -144,7 +144,7 @@ func (s *Server) protect(h http.Handler) http.Handler {
 	})
 }
 
-func (a Access) knows(r *http.Request) bool {
+func (a Access) hasToken(r *http.Request) bool {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
 		_, token, _ = r.BasicAuth()
@@ -154,14 +154,14 @@ func (a Access) knows(r *http.Request) bool {
 
 // isProbe says whether a request only asks whether the node is well. Who restarts nodes, or
 // sends them requests, often cannot send a token.
-func isProbe(r *http.Request) bool {
+func isHealthProbe(r *http.Request) bool {
 	return r.URL.RawQuery == "" && (r.URL.Path == "/livez" || r.URL.Path == "/readyz")
 }
 
 // isLocal says whether a request was made to an IP address or to localhost. Any other
 // name may belong to a web page that points it here, to read with the user's browser. A browser
 // always sends a name, and HTTP/1.0 needs none.
-func isLocal(host string) bool {
+func isLiteralHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}

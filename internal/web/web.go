@@ -22,8 +22,8 @@ func Handler(s *store.Store, profiles bool) http.Handler {
 	metrics.MustRegister(Collector(s), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m := http.NewServeMux()
 	m.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
-	m.Handle("GET /livez", health(s, live))
-	m.Handle("GET /readyz", readiness(s))
+	m.Handle("GET /livez", healthHandler(s, livenessChecks))
+	m.Handle("GET /readyz", readinessHandler(s))
 	m.Handle("GET /", page.Handler(s))
 	serveAPI(m, s)
 	if profiles {

@@ -29,12 +29,12 @@ import (
 var Names = 1000
 
 // ownName is the start of a client's name, before a number.
-const ownName = "client"
+const namePrefix = "client"
 
-var names = regexp.MustCompile("^" + ownName + "[0-9]+@")
+var namePattern = regexp.MustCompile("^" + namePrefix + "[0-9]+@")
 
 // Is says whether a name is that of a client.
-func Is(node string) bool { return names.MatchString(node) }
+func Is(node string) bool { return namePattern.MatchString(node) }
 
 // Options say how a client connects to nodes.
 type Options struct {
@@ -52,25 +52,25 @@ type Client struct {
 	Wire *dist.Wire
 	node ergo.Node
 	// member says that the node is one of the cluster, and ends without the client.
-	member bool
+	borrowed bool
 }
 
 // Of is a client for the program of a member, which asks that and others.
 func Of(wire *dist.Wire, node ergo.Node) *Client {
-	return &Client{Wire: wire, node: node, member: true}
+	return &Client{Wire: wire, node: node, borrowed: true}
 }
 
 // silence switches off ergo's warnings. A process of a client ends with its answer, and if
 // another message comes at that moment, ergo writes to standard error that a mailbox is full.
-var silence = sync.OnceValue(func() error { return flag.Set("ergo.warning", "false") })
+var disableErgoWarnings = sync.OnceValue(func() error { return flag.Set("ergo.warning", "false") })
 
 // Start starts a client, under a name by chance. Call Stop in the end. Connect returns
 // dist.ErrNameTaken if another client has the name at that node: then start another one.
 func Start(ctx context.Context, o Options) (*Client, error) {
-	if err := silence(); err != nil {
+	if err := disableErgoWarnings(); err != nil {
 		return nil, err
 	}
-	name := fmt.Sprintf("%s%d@%s", ownName, rand.IntN(Names), o.Host)
+	name := fmt.Sprintf("%s%d@%s", namePrefix, rand.IntN(Names), o.Host)
 	wire, n, err := dist.Start(context.WithoutCancel(ctx), name, ergo.Options{System: ergo.System{DisableAnonMetrics: true}},
 		dist.Options{Cookie: o.Cookie, FormerCookies: o.FormerCookies, TLS: o.TLS, Listen: "127.0.0.1:0", GiveWay: true, EPMD: dist.EPMD{Port: epmd.Port(), NoServe: true, Unlisted: true},
 			HandshakeTimeout: o.Patience, Log: slog.New(slog.DiscardHandler)})
@@ -82,7 +82,7 @@ func Start(ctx context.Context, o Options) (*Client, error) {
 
 // Stop ends the client.
 func (c *Client) Stop() {
-	if !c.member {
+	if !c.borrowed {
 		c.node.Stop()
 		c.Wire.Stop()
 	}

@@ -91,7 +91,7 @@ func (c *Cluster) await(ctx context.Context, n int) (err error) {
 	select {
 	case <-node.out.ready:
 		return nil
-	case <-node.gone:
+	case <-node.exited:
 		err = fmt.Errorf("%s: %w: %v", c.opts.Name(n), ErrNotReady, node.cmd.ProcessState)
 	case <-ctx.Done():
 		err = fmt.Errorf("%s: %w: %w", c.opts.Name(n), ErrNotReady, ctx.Err())

@@ -18,44 +18,44 @@ const Ready = "ready"
 
 const (
 	// drainTime bounds the wait for the last output of a node that has ended.
-	drainTime = time.Second
+	drainTimeout = time.Second
 	// killTime bounds the wait for a killed node. Only a process that is stuck
 	// in the kernel takes longer.
-	killTime = 10 * time.Second
+	killTimeout = 10 * time.Second
 )
 
 // Node is a node's process.
 type Node struct {
-	cmd    *exec.Cmd
-	in     io.Closer // The node ends when this is closed.
-	out    *output
-	gone   chan struct{} // Closed when the process has ended and all it said was read.
-	grace  time.Duration
-	paused bool
-	told   atomic.Bool // It was told to end, so its end is not reported.
+	cmd           *exec.Cmd
+	in            io.Closer // The node ends when this is closed.
+	out           *output
+	exited        chan struct{} // Closed when the process has ended and all it said was read.
+	grace         time.Duration
+	paused        bool
+	stopRequested atomic.Bool // It was told to end, so its end is not reported.
 }
 
 func startNode(opts Options, n int) (*Node, error) {
-	c := &Node{cmd: opts.Command(n), gone: make(chan struct{}), grace: opts.StopTimeout,
+	c := &Node{cmd: opts.Command(n), exited: make(chan struct{}), grace: opts.StopTimeout,
 		out: &output{prefix: fmt.Sprintf("node%d| ", n), to: opts.Logs, ready: make(chan struct{})}}
-	said := shell.NewLogs(c.out)
-	c.cmd.Stdout, c.cmd.Stderr = said, said
+	logs := shell.NewLogs(c.out)
+	c.cmd.Stdout, c.cmd.Stderr = logs, logs
 	c.cmd.SysProcAttr = attributes()
-	c.cmd.WaitDelay = drainTime
+	c.cmd.WaitDelay = drainTimeout
 	var err error
-	var ended <-chan struct{}
+	var exited <-chan struct{}
 	if c.in, err = c.cmd.StdinPipe(); err == nil {
-		ended, err = Run(c.cmd)
+		exited, err = Run(c.cmd)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("local: %w", err)
 	}
 	go func() {
-		<-ended
-		if !c.told.Load() {
-			fmt.Fprintf(said, "ended by itself: %v\n", c.cmd.ProcessState)
+		<-exited
+		if !c.stopRequested.Load() {
+			fmt.Fprintf(logs, "ended by itself: %v\n", c.cmd.ProcessState)
 		}
-		close(c.gone)
+		close(c.exited)
 	}()
 	return c, nil
 }
@@ -80,7 +80,7 @@ func Run(c *exec.Cmd) (ended <-chan struct{}, err error) {
 // up tells whether the process runs, paused or not.
 func (n *Node) up() bool {
 	select {
-	case <-n.gone:
+	case <-n.exited:
 		return false
 	default:
 		return true
@@ -105,27 +105,27 @@ func (n *Node) pause(stop bool, act func(*os.Process) error) error {
 
 // Kill ends the process at once, as SIGKILL does, and waits until it is gone.
 func (n *Node) Kill() error {
-	n.told.Store(true)
+	n.stopRequested.Store(true)
 	if err := n.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("local: %w", err)
 	}
-	if !within(n.gone, killTime) {
-		return fmt.Errorf("local: process %d is still there %v after it was killed", n.cmd.Process.Pid, killTime)
+	if !closedWithin(n.exited, killTimeout) {
+		return fmt.Errorf("local: process %d is still there %v after it was killed", n.cmd.Process.Pid, killTimeout)
 	}
 	return nil
 }
 
 // Stop lets the process end in order, and kills it if that takes too long.
 func (n *Node) Stop() error {
-	n.told.Store(true)
+	n.stopRequested.Store(true)
 	n.in.Close()
-	if !n.paused && within(n.gone, n.grace) {
+	if !n.paused && closedWithin(n.exited, n.grace) {
 		return nil
 	}
 	return n.Kill()
 }
 
-func within(done <-chan struct{}, d time.Duration) bool {
+func closedWithin(done <-chan struct{}, d time.Duration) bool {
 	select {
 	case <-done:
 		return true

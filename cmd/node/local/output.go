@@ -9,10 +9,10 @@ import (
 // output passes on what a node's process says, with a prefix for each line, and notices that the
 // node is ready.
 type output struct {
-	prefix string
-	to     io.Writer
-	said   sync.Once
-	ready  chan struct{} // Closed when the node is ready.
+	prefix    string
+	to        io.Writer
+	readyOnce sync.Once
+	ready     chan struct{} // Closed when the node is ready.
 }
 
 // Write takes whole lines. It never returns an error, because that would close the
@@ -20,7 +20,7 @@ type output struct {
 func (o *output) Write(lines []byte) (int, error) {
 	for line := range bytes.Lines(lines) {
 		if string(line) == Ready+"\n" {
-			o.said.Do(func() { close(o.ready) })
+			o.readyOnce.Do(func() { close(o.ready) })
 			continue
 		}
 		_, _ = o.to.Write(append([]byte(o.prefix), line...))

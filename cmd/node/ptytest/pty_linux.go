@@ -16,7 +16,7 @@ import (
 )
 
 // deadline bounds a wait for output.
-const deadline = 20 * time.Second
+const expectTimeout = 20 * time.Second
 
 // PTY is a terminal and what it has shown so far.
 type PTY struct {
@@ -24,7 +24,7 @@ type PTY struct {
 	Terminal *os.File
 
 	t      *testing.T
-	person *os.File
+	master *os.File
 
 	mu    sync.Mutex
 	more  *sync.Cond
@@ -35,15 +35,15 @@ type PTY struct {
 // Open opens a terminal of 200 columns; the test's end closes it.
 func Open(t *testing.T) *PTY {
 	t.Helper()
-	person, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	require.NoError(t, err)
-	t.Cleanup(func() { person.Close() })
-	number := unlock(t, person)
+	t.Cleanup(func() { master.Close() })
+	number := unlock(t, master)
 	terminal, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	require.NoError(t, err)
 	t.Cleanup(func() { terminal.Close() })
 
-	p := &PTY{Terminal: terminal, t: t, person: person}
+	p := &PTY{Terminal: terminal, t: t, master: master}
 	p.more = sync.NewCond(&p.mu)
 	go p.watch()
 	return p
@@ -51,9 +51,9 @@ func Open(t *testing.T) *PTY {
 
 // unlock makes the terminal usable and returns its number. It leaves the file
 // non-blocking, which Fd would not; otherwise Close would wait for a running Read.
-func unlock(t *testing.T, person *os.File) (number uint32) {
+func unlock(t *testing.T, master *os.File) (number uint32) {
 	t.Helper()
-	conn, err := person.SyscallConn()
+	conn, err := master.SyscallConn()
 	require.NoError(t, err)
 	var ioctl error
 	require.NoError(t, conn.Control(func(fd uintptr) {
@@ -71,7 +71,7 @@ func unlock(t *testing.T, person *os.File) (number uint32) {
 func (p *PTY) watch() {
 	buf := make([]byte, 4096)
 	for {
-		n, err := p.person.Read(buf)
+		n, err := p.master.Read(buf)
 		p.mu.Lock()
 		p.shown.Write(buf[:n])
 		p.more.Broadcast()
@@ -85,19 +85,19 @@ func (p *PTY) watch() {
 // Type presses keys.
 func (p *PTY) Type(keys string) {
 	p.t.Helper()
-	_, err := p.person.WriteString(keys)
+	_, err := p.master.WriteString(keys)
 	require.NoError(p.t, err)
 }
 
 // HangUp closes the person's end, as closing a window does.
-func (p *PTY) HangUp() error { return p.person.Close() }
+func (p *PTY) HangUp() error { return p.master.Close() }
 
 // Expect waits until the terminal has shown text, after what the last Expect
 // waited for, and returns what was shown before it.
 func (p *PTY) Expect(text string) string {
 	p.t.Helper()
 	late := false
-	timer := time.AfterFunc(deadline, func() {
+	timer := time.AfterFunc(expectTimeout, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		late = true

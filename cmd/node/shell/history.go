@@ -3,7 +3,7 @@ package shell
 import "strings"
 
 // historyLimit is how many lines a terminal remembers.
-const historyLimit = 1000
+const maxHistoryLines = 1000
 
 // history is the list for the up and down keys. It has no blank lines, and a line that
 // was given twice in a row only once.
@@ -17,7 +17,7 @@ func (h *history) Add(line string) {
 		return
 	}
 	h.lines = append(h.lines, line)
-	if len(h.lines) > historyLimit {
+	if len(h.lines) > maxHistoryLines {
 		h.lines = h.lines[1:]
 	}
 }

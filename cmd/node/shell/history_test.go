@@ -14,8 +14,8 @@ func TestHistory(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "a"}, h.lines)
 	require.Equal(t, "a", h.At(0))
 	require.Equal(t, "b", h.At(1))
-	for i := range 2 * historyLimit {
+	for i := range 2 * maxHistoryLines {
 		h.Add(string(rune('a' + i%2)))
 	}
-	require.Equal(t, historyLimit, h.Len())
+	require.Equal(t, maxHistoryLines, h.Len())
 }

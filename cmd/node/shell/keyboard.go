@@ -27,12 +27,12 @@ const (
 // keyboard is the input of a terminal. It also reads while a command runs, because in raw
 // mode Ctrl-C is just another byte.
 type keyboard struct {
-	mu        sync.Mutex
-	ready     *sync.Cond
-	pending   []byte
-	err       error
-	interrupt func()
-	wanted    int // The most that Read was asked for.
+	mu          sync.Mutex
+	ready       *sync.Cond
+	pending     []byte
+	err         error
+	interrupt   func()
+	maxReadSize int // The most that Read was asked for.
 }
 
 // newKeyboard reads from in until it ends. If ctx ends earlier, readers get its error.
@@ -46,7 +46,7 @@ func newKeyboard(ctx context.Context, in io.Reader) *keyboard {
 		buf := make([]byte, 4096)
 		for {
 			n, err := in.Read(buf)
-			k.take(buf[:n])
+			k.enqueue(buf[:n])
 			if err != nil {
 				// A terminal that hangs up returns an I/O error; for the shell that is an
 				// ordinary end of its input.
@@ -73,10 +73,10 @@ func (k *keyboard) Read(p []byte) (int, error) {
 	if k.pending[0] == ctrlC {
 		k.pending = append([]byte(clearLine), k.pending[1:]...)
 	}
-	k.wanted = max(k.wanted, len(p))
+	k.maxReadSize = max(k.maxReadSize, len(p))
 	n := textLength(k.pending, len(p)-len(pasteStart+pasteEnd))
 	// The editor asks for less while it holds the first bytes of a key.
-	if n == 0 || len(p) < k.wanted {
+	if n == 0 || len(p) < k.maxReadSize {
 		p[0] = k.pending[0]
 		k.pending = k.pending[1:]
 		return 1, nil
@@ -89,10 +89,10 @@ func (k *keyboard) Read(p []byte) (int, error) {
 
 // textLength is how many bytes at the front of b, at most most, are whole characters
 // without any control character.
-func textLength(b []byte, most int) (n int) {
+func textLength(b []byte, maxBytes int) (n int) {
 	for n < len(b) {
 		r, size := utf8.DecodeRune(b[n:])
-		if r == utf8.RuneError || unicode.IsControl(r) || n+size > most {
+		if r == utf8.RuneError || unicode.IsControl(r) || n+size > maxBytes {
 			break
 		}
 		n += size
@@ -110,7 +110,7 @@ func (k *keyboard) onInterrupt(f func()) {
 	k.interruptPending()
 }
 
-func (k *keyboard) take(p []byte) {
+func (k *keyboard) enqueue(p []byte) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.pending = append(k.pending, p...)

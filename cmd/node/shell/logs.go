@@ -10,9 +10,9 @@ import (
 // line being edited; otherwise they go to the original writer. It writes only whole
 // lines, so that the lines of two loggers never mix.
 type Logs struct {
-	mu   sync.Mutex
-	to   io.Writer
-	open []byte
+	mu      sync.Mutex
+	to      io.Writer
+	partial []byte
 }
 
 // NewLogs returns a Logs that writes to w, or nowhere when w is nil.
@@ -27,13 +27,13 @@ func NewLogs(w io.Writer) *Logs {
 func (l *Logs) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.open = append(l.open, p...)
-	end := bytes.LastIndexByte(l.open, '\n') + 1
+	l.partial = append(l.partial, p...)
+	end := bytes.LastIndexByte(l.partial, '\n') + 1
 	if end == 0 {
 		return len(p), nil
 	}
-	_, err := l.to.Write(l.open[:end])
-	l.open = append(l.open[:0], l.open[end:]...)
+	_, err := l.to.Write(l.partial[:end])
+	l.partial = append(l.partial[:0], l.partial[end:]...)
 	return len(p), err
 }
 

@@ -8,55 +8,55 @@ import (
 
 // judgeLinks: every two nodes of the store should be connected, and both should know
 // that. Two spares need not: both are served by the members.
-func judgeLinks(j *judge) {
-	for i, a := range j.answering {
-		for _, b := range j.answering[i+1:] {
+func checkConnections(d *diagnosis) {
+	for i, a := range d.reporting {
+		for _, b := range d.reporting[i+1:] {
 			if a.Report.Failed != "" || b.Report.Failed != "" {
 				continue // a node whose store has ended reports no connections
 			}
-			if len(j.clusters) > 1 && a.Report.Cluster != b.Report.Cluster {
+			if len(d.clusters) > 1 && a.Report.Cluster != b.Report.Cluster {
 				continue // there is already a worse finding about this
 			}
 			there, back := a.Report.Connected(b.Name), b.Report.Connected(a.Name)
 			switch {
 			case there && back:
 			case there:
-				j.oneSided(a, b)
+				d.addOneSided(a, b)
 			case back:
-				j.oneSided(b, a)
+				d.addOneSided(b, a)
 			default:
-				j.apart(a, b)
+				d.addDisconnected(a, b)
 			}
 		}
 	}
 }
 
 // oneSided: a is connected to b, but b does not know that.
-func (j *judge) oneSided(a, b *Node) {
-	j.find(Warning, fmt.Sprintf("Packets pass in one direction only, or the link is just coming or going: look again in 10 s; if it stays, see what stands between %s and %s",
-		Host(a.Name), Host(b.Name)), "%s is connected to %s, but not the other way round%s", a.Name, b.Name, because(b.Report, a.Name))
+func (d *diagnosis) addOneSided(a, b *Node) {
+	d.add(Warning, fmt.Sprintf("Packets pass in one direction only, or the link is just coming or going: look again in 10 s; if it stays, see what stands between %s and %s",
+		Host(a.Name), Host(b.Name)), "%s is connected to %s, but not the other way round%s", a.Name, b.Name, connectErrorSuffix(b.Report, a.Name))
 }
 
-func (j *judge) apart(a, b *Node) {
-	why := because(a.Report, b.Name) + because(b.Report, a.Name)
+func (d *diagnosis) addDisconnected(a, b *Node) {
+	why := connectErrorSuffix(a.Report, b.Name) + connectErrorSuffix(b.Report, a.Name)
 	advice := "Both run, so restart neither: see what stands between their hosts"
-	if !tries(a.Report, b.Name) && !tries(b.Report, a.Name) {
-		if spare(a.Report) && spare(b.Report) {
+	if !isDialing(a.Report, b.Name) && !isDialing(b.Report, a.Name) {
+		if isSpare(a.Report) && isSpare(b.Report) {
 			return // programs, say, that were told of the members only
 		}
 		advice = "Neither tries to: use the command connect in the shell of one, and give it the other in --join at its next start"
 	}
-	j.find(Warning, advice, "%s and %s are not connected%s", a.Name, b.Name, why)
+	d.add(Warning, advice, "%s and %s are not connected%s", a.Name, b.Name, why)
 }
 
 // spare says whether a node belongs to a cluster and has no seat.
-func spare(r *status.Report) bool {
+func isSpare(r *status.Report) bool {
 	_, seated := r.Seat(r.Node)
 	return !seated && r.Cluster != ""
 }
 
 // because is the reason that a node gives for not reaching another.
-func because(r *status.Report, peer string) string {
+func connectErrorSuffix(r *status.Report, peer string) string {
 	if p, _ := r.Peer(peer); p.Trouble != "" {
 		return fmt.Sprintf("; %s says of %s: %s", r.Node, peer, p.Trouble)
 	}
@@ -64,33 +64,33 @@ func because(r *status.Report, peer string) string {
 }
 
 // tries says whether a node wants to be connected to another.
-func tries(r *status.Report, peer string) bool {
+func isDialing(r *status.Report, peer string) bool {
 	p, _ := r.Peer(peer)
 	return p.Trouble != ""
 }
 
 // judgeSeats: seats that are free, or held by a node that does not use them.
-func judgeSeats(j *judge) {
-	for _, c := range j.clusters {
+func checkSeats(d *diagnosis) {
+	for _, c := range d.clusters {
 		l := c.latest
 		if free := l.Size - len(l.Seats); free > 0 && c.quorum {
-			j.find(Warning, fmt.Sprintf("Start %s: a free seat is taken by whoever comes", plural(free, "more node")),
-				"of %s %d %s free", plural(l.Size, "seat"), free, by(free, "is", "are"))
+			d.add(Warning, fmt.Sprintf("Start %s: a free seat is taken by whoever comes", plural(free, "more node")),
+				"of %s %d %s free", plural(l.Size, "seat"), free, inflect(free, "is", "are"))
 		}
 		if l.Target != 0 && l.Target != l.Size {
-			j.find(Notice, "It goes on by itself where it can; stop asking for it where it cannot",
+			d.add(Notice, "It goes on by itself where it can; stop asking for it where it cannot",
 				"a resize to %d is under way on %s, and the size is %d", l.Target, l.Node, l.Size)
 		}
 		for _, s := range l.Seats {
-			n := j.Node(s.Node)
+			n := d.Node(s.Node)
 			switch {
 			case !c.quorum || n == nil || n.Report == nil: // there is a finding about the quorum or the node
 			case n.Report.Cluster != "" && n.Report.Cluster != c.id:
-				j.find(Warning, "A spare takes the seat by itself: start another node if there is none",
+				d.add(Warning, "A spare takes the seat by itself: start another node if there is none",
 					"a seat of cluster %s is held by %s, which belongs to cluster %s now", c.id, s.Node, n.Report.Cluster)
 			case n.Report.Failed != "":
 			case n.Report.Incarnation != s.Incarnation:
-				j.find(Warning, "It gets its seat back by itself within seconds of being connected to the others: look again in 10 s",
+				d.add(Warning, "It gets its seat back by itself within seconds of being connected to the others: look again in 10 s",
 					"%s was restarted and has not got its seat back", s.Node)
 			}
 		}
@@ -98,16 +98,16 @@ func judgeSeats(j *judge) {
 }
 
 // judgeEpochs: nodes that are behind, and nodes that have to merge before they vote.
-func judgeEpochs(j *judge) {
-	for _, c := range j.clusters {
+func checkEpochs(d *diagnosis) {
+	for _, c := range d.clusters {
 		for _, n := range c.nodes {
 			r := n.Report
 			if r.Epoch < c.latest.Epoch {
-				j.find(Warning, "It catches up by itself once it is connected to a member that knows: see what is said of its connections",
+				d.add(Warning, "It catches up by itself once it is connected to a member that knows: see what is said of its connections",
 					"%s is behind: it knows epoch %d, and %s epoch %d", n.Name, r.Epoch, c.latest.Node, c.latest.Epoch)
 			}
 			if r.Member() && !r.Voting && c.quorum {
-				j.find(Notice, "It votes when it is done: restart no other member before. If it makes no progress, it needs members that vote themselves",
+				d.add(Notice, "It votes when it is done: restart no other member before. If it makes no progress, it needs members that vote themselves",
 					"%s is taking over the state of the others (%d of %d parts) and does not vote yet", n.Name, r.Merged, r.ToMerge)
 			}
 		}

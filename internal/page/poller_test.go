@@ -14,8 +14,8 @@ import (
 // connected, or somebody looked at the page.
 func TestSilence(t *testing.T) {
 	now := time.Now()
-	s := &sighting{connected: true, since: now.Add(-time.Hour)}
-	l := look{store: &store.Store{}, seen: map[string]*sighting{"b@h": s}}
+	s := &peerState{connected: true, since: now.Add(-time.Hour)}
+	l := poller{store: &store.Store{}, peers: map[string]*peerState{"b@h": s}}
 	known := func() map[string]doctor.Reach {
 		all := map[string]doctor.Reach{}
 		for _, n := range l.facts(*report("a@h", "b@h"), now).Nodes {
@@ -25,21 +25,21 @@ func TestSilence(t *testing.T) {
 	}
 	alone := map[string]doctor.Reach{"a@h": doctor.Answers}
 	for _, moment := range []string{"the first look", "a look after an hour"} {
-		s.question(now, l.pace())
+		s.markSent(now, l.interval())
 		require.False(t, l.settled(now), moment)
 		require.Equal(t, alone, known(), moment)
 
 		asked := now
 		for range 4 { // and again, without an answer
-			now = now.Add(askEvery)
+			now = now.Add(pollInterval)
 			require.True(t, l.settled(now), moment)
-			s.question(now, l.pace())
+			s.markSent(now, l.interval())
 		}
 		require.Equal(t, map[string]doctor.Reach{"a@h": doctor.Answers, "b@h": doctor.Mute}, known(), moment)
-		require.Equal(t, asked, l.since("b@h"), moment)
+		require.Equal(t, asked, l.unreachableSince("b@h"), moment)
 
 		now = now.Add(time.Millisecond)
-		s.came, s.answer = now, doctor.Node{Name: "b@h", Reach: doctor.Answers}
+		s.repliedAt, s.reply = now, doctor.Node{Name: "b@h", Reach: doctor.Answers}
 		require.Equal(t, map[string]doctor.Reach{"a@h": doctor.Answers, "b@h": doctor.Answers}, known(), moment)
 		now = now.Add(time.Hour)
 	}
@@ -49,18 +49,18 @@ func TestSilence(t *testing.T) {
 // connected to stays, and so does a member.
 func TestStoppedSpares(t *testing.T) {
 	now := time.Now()
-	l := look{store: &store.Store{}, seen: make(map[string]*sighting)}
-	l.notice(*report("a@h", "b@h", "c@h", "d@h", "e@h"), now)
+	l := poller{store: &store.Store{}, peers: make(map[string]*peerState)}
+	l.updateConnections(*report("a@h", "b@h", "c@h", "d@h", "e@h"), now)
 	self := *report("a@h", "b@h")
-	l.notice(self, now)
+	l.updateConnections(self, now)
 	known := func(after time.Duration) (names []string) {
-		b := l.seen["b@h"]
-		b.came, b.answer = now.Add(after), doctor.Node{Name: "b@h", Report: report("b@h", "a@h", "e@h")}
+		b := l.peers["b@h"]
+		b.repliedAt, b.reply = now.Add(after), doctor.Node{Name: "b@h", Report: report("b@h", "a@h", "e@h")}
 		for _, n := range l.facts(self, now.Add(after)).Nodes {
 			names = append(names, n.Name)
 		}
 		return names
 	}
-	require.Equal(t, []string{"a@h", "b@h", "c@h", "d@h", "e@h"}, known(stopped/2))
-	require.Equal(t, []string{"a@h", "b@h", "c@h", "e@h"}, known(2*stopped))
+	require.Equal(t, []string{"a@h", "b@h", "c@h", "d@h", "e@h"}, known(stoppedSpareRetention/2))
+	require.Equal(t, []string{"a@h", "b@h", "c@h", "e@h"}, known(2*stoppedSpareRetention))
 }

@@ -10,66 +10,66 @@ import (
 
 // presence is what is known of whether a node runs. All advice rests on it: who starts a node
 // again that has no disk and still runs takes from it what it holds.
-type presence int
+type runState int
 
 const (
-	unclear presence = iota // There is no way to it.
-	ended                   // Its host answers, and it is not there.
-	running
+	stateUnknown runState = iota // There is no way to it.
+	stateStopped                 // Its host answers, and it is not there.
+	stateRunning
 )
 
 // presence is what an attempt to ask a node shows.
-func (r Reach) presence() presence {
+func (r Reach) runState() runState {
 	switch cause := dist.Reach(r).Cause(); {
 	case cause == status.Absent:
-		return ended
+		return stateStopped
 	case cause == status.Refused, r == NoStore, r == Mute, r == Silent:
-		return running
+		return stateRunning
 	}
-	return unclear
+	return stateUnknown
 }
 
 // presence rests on what all nodes say: another may have a way to it that we have not.
-func (j *judge) presence(name string) presence {
-	n := j.Node(name)
+func (d *diagnosis) runStateOf(name string) runState {
+	n := d.Node(name)
 	if n != nil && n.Report != nil {
 		if n.Report.Failed != "" {
-			return ended
+			return stateStopped
 		}
-		return running
+		return stateRunning
 	}
-	says := make(map[string]bool)
-	for _, a := range j.answering {
+	causes := make(map[string]bool)
+	for _, a := range d.reporting {
 		p, _ := a.Report.Peer(name)
-		says[p.Cause] = true
+		causes[p.Cause] = true
 		if p.Connected {
-			return running
+			return stateRunning
 		}
 	}
-	here := unclear
+	here := stateUnknown
 	if n != nil {
-		here = n.Reach.presence()
+		here = n.Reach.runState()
 	}
 	switch {
-	case here == unclear && says[status.Refused]:
-		return running
-	case here == unclear && says[status.Absent]:
-		return ended
+	case here == stateUnknown && causes[status.Refused]:
+		return stateRunning
+	case here == stateUnknown && causes[status.Absent]:
+		return stateStopped
 	}
 	return here
 }
 
 // restart says whether a node that runs may be ended and started again, for the end of an
 // advice.
-func (j *judge) restart(name string) string {
-	n := j.Node(name)
-	told := n != nil && n.Report != nil
+func (d *diagnosis) restartAdvice(name string) string {
+	n := d.Node(name)
+	reported := n != nil && n.Report != nil
 	switch {
-	case told && n.Report.Disk:
+	case reported && n.Report.Disk:
 		return "restart it"
-	case j.spared(name):
+	case d.isRedundant(name):
 		return "restart it: the others hold all keys"
-	case told:
+	case reported:
 		return "let it run until more of the others vote: it has no disk, and a restart would lose what only it holds"
 	}
 	return "restart it only if it has a disk, or nothing that it holds is needed: too few of the others vote to hold all keys"
@@ -77,20 +77,20 @@ func (j *judge) restart(name string) string {
 
 // spared says that the other members hold all keys between them: those that vote meet every
 // quorum.
-func (j *judge) spared(name string) bool {
-	for _, c := range j.clusters {
+func (d *diagnosis) isRedundant(name string) bool {
+	for _, c := range d.clusters {
 		l := c.latest
-		if _, seated := l.Seat(name); seated && (!c.quorum || j.votes(c, name) <= len(l.Seats)-quorumOf(l.Size)) {
+		if _, seated := l.Seat(name); seated && (!c.quorum || d.countVoters(c, name) <= len(l.Seats)-quorumOf(l.Size)) {
 			return false
 		}
 	}
-	return len(j.clusters) > 0
+	return len(d.clusters) > 0
 }
 
 // votes counts the members that vote, without one.
-func (j *judge) votes(c *cluster, without string) (n int) {
+func (d *diagnosis) countVoters(c *cluster, without string) (n int) {
 	for _, s := range c.latest.Seats {
-		if _, _, voting := j.seatState(c, s); voting && s.Node != without {
+		if _, _, voting := d.seatState(c, s); voting && s.Node != without {
 			n++
 		}
 	}
@@ -99,19 +99,19 @@ func (j *judge) votes(c *cluster, without string) (n int) {
 
 // regain says how the holders of seats come back that do not answer as members: each kind
 // of trouble needs something else, and the wrong remedy may cost what they hold.
-func (j *judge) regain(away []string) string {
-	by := make(map[presence][]string)
-	for _, name := range away {
-		by[j.presence(name)] = append(by[j.presence(name)], name)
+func (d *diagnosis) recoveryAdvice(absent []string) string {
+	by := make(map[runState][]string)
+	for _, name := range absent {
+		by[d.runStateOf(name)] = append(by[d.runStateOf(name)], name)
 	}
 	var steps []string
-	add := func(p presence, format string) {
+	add := func(p runState, format string) {
 		if len(by[p]) > 0 {
 			steps = append(steps, fmt.Sprintf(format, list(by[p])))
 		}
 	}
-	add(ended, "Start %s again, with the same name and host as before")
-	add(unclear, "Repair the network to %s, and restart nothing there: what runs without a disk would lose what it holds")
-	add(running, "Let %s run, and see what else is said here of each")
+	add(stateStopped, "Start %s again, with the same name and host as before")
+	add(stateUnknown, "Repair the network to %s, and restart nothing there: what runs without a disk would lose what it holds")
+	add(stateRunning, "Let %s run, and see what else is said here of each")
 	return strings.Join(steps, ". ")
 }

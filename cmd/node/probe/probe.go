@@ -30,61 +30,61 @@ type Options struct {
 }
 
 // most bounds the nodes of one probe, so that a wrong report cannot make it endless.
-const most = 1000
+const maxNodes = 1000
 
 // looking is a running probe.
-type looking struct {
+type prober struct {
 	o Options
 	*client.Client
 
 	mu      sync.Mutex
 	nodes   map[string]*doctor.Node
-	mappers map[string]*mapper
+	mappers map[string]*epmdQuery
 	// ways are the addresses at which other nodes have reached nodes that no port mapper
 	// knows.
-	ways map[string]string
+	addresses map[string]string
 }
 
 // Look asks all nodes that it can find.
 func Look(ctx context.Context, o Options) (doctor.Facts, error) {
-	l := &looking{o: o, nodes: make(map[string]*doctor.Node), mappers: make(map[string]*mapper), ways: make(map[string]string)}
+	p := &prober{o: o, nodes: make(map[string]*doctor.Node), mappers: make(map[string]*epmdQuery), addresses: make(map[string]string)}
 	var err error
-	if l.Client, err = client.Start(ctx, o.Options); err != nil {
+	if p.Client, err = client.Start(ctx, o.Options); err != nil {
 		return doctor.Facts{}, err
 	}
-	defer l.Stop()
+	defer p.Stop()
 	for _, name := range o.Nodes {
-		l.nodes[name] = &doctor.Node{Name: name, Asked: true}
+		p.nodes[name] = &doctor.Node{Name: name, Asked: true}
 	}
-	for names := l.unvisited(); len(names) > 0; names = l.unvisited() {
-		l.visit(ctx, names)
+	for names := p.unvisited(); len(names) > 0; names = p.unvisited() {
+		p.visit(ctx, names)
 	}
 	if err := ctx.Err(); err != nil {
 		return doctor.Facts{}, err
 	}
-	return l.facts(), nil
+	return p.facts(), nil
 }
 
 // visit asks several nodes at the same time.
-func (l *looking) visit(ctx context.Context, names []string) {
+func (p *prober) visit(ctx context.Context, names []string) {
 	var all sync.WaitGroup
 	for _, name := range names {
 		all.Go(func() {
-			n := l.one(ctx, name)
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			n.Asked = l.nodes[name].Asked
-			if known := l.nodes[n.Name]; n.Name != name { // its host has several names
-				delete(l.nodes, name)
+			n := p.probeNode(ctx, name)
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			n.Asked = p.nodes[name].Asked
+			if known := p.nodes[n.Name]; n.Name != name { // its host has several names
+				delete(p.nodes, name)
 				if known != nil && known.Report != nil {
 					known.Asked = known.Asked || n.Asked
 					return
 				}
 			}
-			l.nodes[n.Name] = n
-			l.rename(n)
+			p.nodes[n.Name] = n
+			p.correctName(n)
 			if n.Report != nil {
-				l.hear(n.Report)
+				p.addPeers(n.Report)
 			}
 		})
 	}
@@ -93,8 +93,8 @@ func (l *looking) visit(ctx context.Context, names []string) {
 
 // rename finds the real name of a node. A port mapper knows only the part before the @,
 // and a host may have several names, such as localhost and 127.0.0.1.
-func (l *looking) rename(n *doctor.Node) {
-	if n.Reach != doctor.Misnamed || !l.o.Registered {
+func (p *prober) correctName(n *doctor.Node) {
+	if n.Reach != doctor.Misnamed || !p.o.Registered {
 		return
 	}
 	_, quoted, _ := strings.Cut(n.Why, doctor.CallsItself)
@@ -102,41 +102,41 @@ func (l *looking) rename(n *doctor.Node) {
 	if err != nil || !strings.HasPrefix(name, n.Name[:strings.Index(n.Name, "@")+1]) {
 		return
 	}
-	delete(l.nodes, n.Name)
-	l.ways[name] = n.Address
-	if l.nodes[name] == nil {
-		l.nodes[name] = &doctor.Node{Name: name, Asked: true}
+	delete(p.nodes, n.Name)
+	p.addresses[name] = n.Address
+	if p.nodes[name] == nil {
+		p.nodes[name] = &doctor.Node{Name: name, Asked: true}
 	}
 }
 
 // hear records the nodes in a report, and where they were reached. It leaves out clients:
 // this probe is one, and there may be so many that no room is left for others.
-func (l *looking) hear(r *status.Report) {
+func (p *prober) addPeers(r *status.Report) {
 	names := make([]string, 0, len(r.Peers)+len(r.Seats))
-	for _, p := range r.Peers {
-		if !p.Store && client.Is(p.Node) {
+	for _, peer := range r.Peers {
+		if !peer.Store && client.Is(peer.Node) {
 			continue
 		}
-		names = append(names, p.Node)
-		if p.Address != "" {
-			l.ways[p.Node] = p.Address
+		names = append(names, peer.Node)
+		if peer.Address != "" {
+			p.addresses[peer.Node] = peer.Address
 		}
 	}
 	for _, s := range r.Seats {
 		names = append(names, s.Node)
 	}
 	for _, name := range names {
-		if l.nodes[name] == nil && len(l.nodes) < most {
-			l.nodes[name] = &doctor.Node{Name: name}
+		if p.nodes[name] == nil && len(p.nodes) < maxNodes {
+			p.nodes[name] = &doctor.Node{Name: name}
 		}
 	}
 }
 
 // unvisited are the nodes that are known and have not been asked yet.
-func (l *looking) unvisited() (names []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for name, n := range l.nodes {
+func (p *prober) unvisited() (names []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for name, n := range p.nodes {
 		if n.Reach == "" {
 			names = append(names, name)
 		}
@@ -144,12 +144,12 @@ func (l *looking) unvisited() (names []string) {
 	return names
 }
 
-func (l *looking) facts() (f doctor.Facts) {
-	for _, n := range l.nodes {
+func (p *prober) facts() (f doctor.Facts) {
+	for _, n := range p.nodes {
 		f.Nodes = append(f.Nodes, *n)
 	}
 	f.Sort()
-	for host, m := range l.mappers {
+	for host, m := range p.mappers {
 		seen := doctor.Mapper{Host: host, Ports: m.ports}
 		if m.err != nil {
 			seen.Err = m.err.Error()
@@ -161,20 +161,20 @@ func (l *looking) facts() (f doctor.Facts) {
 }
 
 // mapper is the port mapper of a host. It is asked once in a probe.
-type mapper struct {
+type epmdQuery struct {
 	once  sync.Once
 	ports map[string]int
 	err   error
 }
 
-func (l *looking) mapper(ctx context.Context, host string) *mapper {
-	l.mu.Lock()
-	m := l.mappers[host]
+func (p *prober) queryEPMD(ctx context.Context, host string) *epmdQuery {
+	p.mu.Lock()
+	m := p.mappers[host]
 	if m == nil {
-		m = &mapper{}
-		l.mappers[host] = m
+		m = &epmdQuery{}
+		p.mappers[host] = m
 	}
-	l.mu.Unlock()
+	p.mu.Unlock()
 	m.once.Do(func() {
 		entries, err := epmd.Names(ctx, net.JoinHostPort(host, strconv.Itoa(int(epmd.Port()))))
 		m.err, m.ports = err, make(map[string]int)

@@ -11,44 +11,44 @@ import (
 )
 
 // one asks one node.
-func (l *looking) one(ctx context.Context, name string) *doctor.Node {
+func (p *prober) probeNode(ctx context.Context, name string) *doctor.Node {
 	n := &doctor.Node{Name: name}
-	if !l.find(ctx, n) {
+	if !p.resolveAddress(ctx, n) {
 		return n
 	}
-	l.Wire.SetAddress(name, n.Address)
-	dialing, cancel := context.WithTimeout(ctx, l.o.Patience)
+	p.Wire.SetAddress(name, n.Address)
+	dialing, cancel := context.WithTimeout(ctx, p.o.Patience)
 	defer cancel()
-	if err := l.Connect(dialing, name); err != nil {
+	if err := p.Connect(dialing, name); err != nil {
 		n.Reach, n.Why = doctor.ReachOf(err)
 		return n
 	}
-	n.Name = l.Wire.Called(name)
-	l.ask(ctx, n)
+	n.Name = p.Wire.Called(name)
+	p.fetchReport(ctx, n)
 	return n
 }
 
 // find finds out where a node listens, or why that is not known. If no port mapper knows,
 // it uses the address at which another node has reached it.
-func (l *looking) find(ctx context.Context, n *doctor.Node) bool {
+func (p *prober) resolveAddress(ctx context.Context, n *doctor.Node) bool {
 	host := doctor.Host(n.Name)
-	if port := l.o.Ports[n.Name]; port != 0 {
+	if port := p.o.Ports[n.Name]; port != 0 {
 		n.Address = net.JoinHostPort(host, strconv.Itoa(port))
 		return true
 	}
-	l.mu.Lock()
-	way := l.ways[n.Name]
-	l.mu.Unlock()
-	if way != "" && len(l.o.Ports) > 0 {
-		n.Address = way // a cluster without port mappers
+	p.mu.Lock()
+	reported := p.addresses[n.Name]
+	p.mu.Unlock()
+	if reported != "" && len(p.o.Ports) > 0 {
+		n.Address = reported // a cluster without port mappers
 		return true
 	}
-	m := l.mapper(ctx, host)
+	m := p.queryEPMD(ctx, host)
 	switch port := m.ports[n.Name]; {
 	case port != 0:
 		n.Address = net.JoinHostPort(host, strconv.Itoa(port))
-	case way != "":
-		n.Address = way
+	case reported != "":
+		n.Address = reported
 	case m.err != nil:
 		n.Reach, n.Why = doctor.Unmapped, strings.TrimPrefix(m.err.Error(), "epmd: names: ")
 	default:

@@ -17,30 +17,30 @@ import (
 const storeGrace = time.Second
 
 // diskPoll is the delay between requests to a node that is probing its disk.
-const diskPoll = 20 * time.Millisecond
+const diskPollInterval = 20 * time.Millisecond
 
 // ask requests the status of a connected node, and again until its disk is known to work or to be stalled.
-func (l *looking) ask(ctx context.Context, n *doctor.Node) {
-	l.askOnce(ctx, n)
+func (p *prober) fetchReport(ctx context.Context, n *doctor.Node) {
+	p.fetchReportOnce(ctx, n)
 	deadline := time.Now().Add(2 * status.DiskStallTimeout)
 	for n.Report != nil && n.Report.DiskWait > 0 && !n.Report.DiskStalled && time.Now().Before(deadline) {
 		select {
-		case <-time.After(diskPoll):
+		case <-time.After(diskPollInterval):
 		case <-ctx.Done():
 			return
 		}
 		n.Report = nil
-		l.askOnce(ctx, n)
+		p.fetchReportOnce(ctx, n)
 	}
 }
 
 // askOnce asks a connected node for its status. It also asks Erlang's server for remote calls
 // for the release; nodes of the store refuse that.
-func (l *looking) askOnce(ctx context.Context, n *doctor.Node) {
-	ctx, cancel := context.WithTimeout(ctx, l.o.Patience)
+func (p *prober) fetchReportOnce(ctx context.Context, n *doctor.Node) {
+	ctx, cancel := context.WithTimeout(ctx, p.o.Patience)
 	defer cancel()
-	store := l.call(ctx, n.Name, store.ClusterName, etf.Atom("report"))
-	release := l.call(ctx, n.Name, "rex", etf.Tuple{etf.Atom("call"), etf.Atom("erlang"), etf.Atom("system_info"),
+	store := p.call(ctx, n.Name, store.ClusterName, etf.Atom("report"))
+	release := p.call(ctx, n.Name, "rex", etf.Tuple{etf.Atom("call"), etf.Atom("erlang"), etf.Atom("system_info"),
 		etf.List{etf.Atom("otp_release")}, etf.Atom("user")})
 	n.Reach = doctor.Mute
 	var grace <-chan time.Time
@@ -62,10 +62,10 @@ func (l *looking) askOnce(ctx context.Context, n *doctor.Node) {
 
 // call calls a gen_server of a node. If there is no answer, nothing comes from the
 // channel.
-func (l *looking) call(ctx context.Context, node, server string, request etf.Term) <-chan remote.Answer {
+func (p *prober) call(ctx context.Context, node, server string, request etf.Term) <-chan remote.Answer {
 	c := make(chan remote.Answer, 1)
 	go func() {
-		if a, err := l.Call(ctx, node, server, request); err == nil {
+		if a, err := p.Call(ctx, node, server, request); err == nil {
 			c <- a
 		}
 	}()

@@ -13,12 +13,12 @@ import (
 // A member names the clients that are connected. They must not take the places of the
 // cluster's nodes, even if one of these has a client's name.
 func TestClientsAreNotLookedAt(t *testing.T) {
-	l := &looking{nodes: make(map[string]*doctor.Node), ways: make(map[string]string)}
+	p := &prober{nodes: make(map[string]*doctor.Node), addresses: make(map[string]string)}
 	r := &status.Report{Peers: []status.Peer{{Node: "client1@a", Store: true}, {Node: "clients@a"}, {Node: "node2@h"}},
 		Seats: []status.Seat{{Node: "node1@h"}, {Node: "client2@a"}}}
-	for i := range 2 * most {
+	for i := range 2 * maxNodes {
 		r.Peers = append(r.Peers, status.Peer{Node: fmt.Sprintf("client%d@h", i)})
 	}
-	l.hear(r)
-	require.ElementsMatch(t, []string{"client1@a", "client2@a", "clients@a", "node1@h", "node2@h"}, l.unvisited())
+	p.addPeers(r)
+	require.ElementsMatch(t, []string{"client1@a", "client2@a", "clients@a", "node1@h", "node2@h"}, p.unvisited())
 }

@@ -1,0 +1,91 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// judgeFresh: nodes that do not belong to a cluster yet.
+func checkUninitialized(d *diagnosis) {
+	blocked := make(map[string][]string) // by the reason
+	for _, n := range d.uninitialized {
+		if why := n.Report.Withheld; why != "" {
+			blocked[why] = append(blocked[why], n.Name)
+		}
+	}
+	for _, n := range d.uninitialized {
+		why := n.Report.Withheld
+		switch {
+		case why != "":
+			if blocked[why] != nil {
+				d.add(Critical, status.Unite, "%s %s: %s", list(blocked[why]), inflect(len(blocked[why]), "waits", "wait"), why)
+				blocked[why] = nil
+			}
+		case len(d.clusters) > 0:
+			d.add(Warning, "It joins by itself once it is connected to a member: see what is said of its connections, or start it with --join",
+				"%s has joined no cluster, though there is one", n.Name)
+		}
+	}
+	if len(d.uninitialized) > 0 && len(d.clusters) == 0 && len(blocked) == 0 {
+		d.addNoCluster()
+	}
+}
+
+// noCluster says what fresh nodes wait for.
+func (d *diagnosis) addNoCluster() {
+	size := 0
+	for _, n := range d.uninitialized {
+		size = max(size, n.Report.Wished)
+	}
+	need := quorumOf(size)
+	advice := fmt.Sprintf("Start %s. If there was a cluster before, start its members instead, or repair the network to them: "+
+		"new nodes begin without its keys", plural(need-len(d.uninitialized), "more node"))
+	if need <= len(d.uninitialized) {
+		advice = "They found a cluster within some seconds of being connected: see what is said of their connections, and look again"
+	}
+	d.add(Critical, advice, "there is no cluster yet: %s of the %d that a cluster of %d begins with, %s",
+		plural(len(d.uninitialized), "node"), need, size, list(names(d.uninitialized)))
+}
+
+// judgeLosses: clusters that began anew with less than there was.
+func checkDataLoss(d *diagnosis) {
+	var reported []string
+	for _, n := range d.reporting {
+		if why := n.Report.Loss; why != "" && !slices.Contains(reported, why) {
+			reported = append(reported, why)
+			d.addLasting(Critical, "Put again what is missing; disks prevent it: docs/storage.md", "keys were lost: %s", why)
+		}
+	}
+}
+
+// judgeTwins: of two running nodes with one name, the others let in the first.
+func checkDuplicateNames(d *diagnosis) {
+	reported := make(map[string]bool)
+	for _, n := range d.reporting {
+		for _, t := range n.Report.Twins {
+			if !reported[t.Node] && len(t.Addresses) > 1 {
+				d.add(Critical, d.duplicateAdvice(t), "two running nodes are called %s: %s lets in the one at %s, and not that at %s",
+					t.Node, n.Name, t.Addresses[0], list(t.Addresses[1:]))
+			}
+			reported[t.Node] = true
+		}
+	}
+}
+
+// keep says which of two nodes of one name has to stay.
+func (d *diagnosis) duplicateAdvice(t status.Twin) string {
+	const other = "give the other another name, or end it"
+	if n := d.Node(t.Node); n != nil && n.Report != nil && n.Address != "" && isMember(d.clusters, n.Report) {
+		return fmt.Sprintf("Keep the one at %s, which is the member and holds its keys; %s", n.Address, other)
+	}
+	return fmt.Sprintf("Keep the one at %s, which takes part in the cluster; %s", t.Addresses[0], other)
+}
+
+func isMember(clusters []*cluster, r *status.Report) bool {
+	return slices.ContainsFunc(clusters, func(c *cluster) bool {
+		s, seated := c.latest.Seat(r.Node)
+		return seated && s.Incarnation == r.Incarnation
+	})
+}
