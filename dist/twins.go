@@ -101,7 +101,9 @@ func (t handshake) admitted(ack shake.Ack) error {
 // compete says whether a new link takes the place of one with another start of the same
 // node. It does if nobody answers there, or if its own node precedes the other.
 func (l *link) compete(ctx context.Context, standing *link) error {
-	if !standing.answers(ctx) {
+	brief, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	if !standing.answers(brief) {
 		return context.Cause(ctx)
 	}
 	keeps, other, err := standing, l, error(rivalError{l.peer.Name, standing.home()})
@@ -130,8 +132,6 @@ func (l *link) home() string {
 // answers asks the peer for a sign of life, and waits for the answer to just this question:
 // other bytes may have been on their way when the peer ended.
 func (l *link) answers(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
 	for !l.serving.Load() { // the handshake has just ended, and its last message may not be sent
 		if l.isClosed() || !sleep(ctx, 5*time.Millisecond) {
 			return false
