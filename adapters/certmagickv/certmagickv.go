@@ -4,6 +4,7 @@ package certmagickv
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -13,36 +14,108 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// Storage keeps certificates where s does, such as in a bucket of S3 or on a shared disk, and has
-// the locks of the cluster. A lock goes when its machine fails, and needs no time limit.
+// Storage keeps certificates where s does, such as in an S3 bucket or on a shared disk, and uses
+// the locks of the cluster. A lock is released when its machine fails, so it needs no timeout.
+// The result also implements certmagic.TryLocker.
 //
 //	certmagic.Default.Storage = certmagickv.Storage(certmagic.Default.Storage, kv)
+//
+// Unlock gets only a name, and cannot distinguish a former holder from its successor. So if a lock is
+// lost in a partition, its name stays taken in this Storage until the former holder unlocks it.
+// Other machines can acquire the lock meanwhile.
 func Storage(s certmagic.Storage, kv *paxoskv.Store) certmagic.Storage {
-	return &storage{Storage: s, kv: kv}
+	return &storage{Storage: s, kv: kv, claims: make(map[string]*claim)}
 }
 
 type storage struct {
 	certmagic.Storage
 	kv *paxoskv.Store
-	// held has each paxoskv.Lock by its name.
-	held sync.Map
+
+	mu     sync.Mutex
+	claims map[string]*claim
+}
+
+// claim reserves a name for one caller, from the start of its Lock or TryLock until its Unlock.
+type claim struct {
+	// lock is nil until the caller has acquired it, and again while it is released.
+	lock *paxoskv.Lock
+	// dropped is closed when the name is free again.
+	dropped chan struct{}
 }
 
 func (s *storage) Lock(ctx context.Context, name string) error {
-	l, err := s.kv.Lock(ctx, etf.Tuple{etf.Atom("certmagic"), name})
-	if err != nil {
-		return fmt.Errorf("lock %s: %w", name, err)
+	for {
+		c, mine := s.claim(name)
+		if mine {
+			return s.acquire(ctx, name, c, s.kv.Lock)
+		}
+		select {
+		case <-c.dropped:
+		case <-ctx.Done():
+			return fmt.Errorf("lock %s: %w", name, ctx.Err())
+		}
 	}
-	s.held.Store(name, l)
+}
+
+// TryLock returns false without an error if another caller has the lock.
+func (s *storage) TryLock(ctx context.Context, name string) (bool, error) {
+	c, mine := s.claim(name)
+	if !mine {
+		return false, nil
+	}
+	err := s.acquire(ctx, name, c, s.kv.TryLock)
+	if errors.Is(err, paxoskv.ErrLocked) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// Unlock does not wait for a quorum, because certmagic passes a context that is never canceled.
+func (s *storage) Unlock(_ context.Context, name string) error {
+	var l *paxoskv.Lock
+	s.mu.Lock()
+	c := s.claims[name]
+	if c != nil {
+		l, c.lock = c.lock, nil
+	}
+	s.mu.Unlock()
+	if l == nil {
+		return fmt.Errorf("unlock %s: it is not locked here", name)
+	}
+	l.Unlock()
+	s.drop(name, c)
 	return nil
 }
 
-// Unlock does not wait until there is a quorum, because its context never ends.
-func (s *storage) Unlock(_ context.Context, name string) error {
-	l, held := s.held.LoadAndDelete(name)
-	if !held {
-		return fmt.Errorf("unlock %s: it is not locked here", name)
+// claim returns the claim on a name, and reports whether this call created it.
+func (s *storage) claim(name string) (c *claim, mine bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c = s.claims[name]; c != nil {
+		return c, false
 	}
-	l.(*paxoskv.Lock).Unlock()
+	c = &claim{dropped: make(chan struct{})}
+	s.claims[name] = c
+	return c, true
+}
+
+// acquire takes the cluster's lock for a claim, and drops the claim if that fails.
+func (s *storage) acquire(ctx context.Context, name string, c *claim, lock func(context.Context, any) (*paxoskv.Lock, error)) error {
+	l, err := lock(ctx, etf.Tuple{etf.Atom("certmagic"), name})
+	if err != nil {
+		s.drop(name, c)
+		return fmt.Errorf("lock %s: %w", name, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.lock = l
 	return nil
+}
+
+// drop frees a name for the next caller.
+func (s *storage) drop(name string, c *claim) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.claims, name)
+	close(c.dropped)
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/caddyserver/certmagic"
+	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
@@ -68,4 +69,48 @@ func TestStorage(t *testing.T) {
 	defer cancel()
 	require.ErrorIs(t, certmagickv.Storage(shared, paxoskv.Default()).Lock(short, "x"), context.DeadlineExceeded)
 	require.NoError(t, s.Unlock(ctx, "x"))
+}
+
+// Unlock gets only a name. So after a lock is lost, its name stays taken in this program until the former holder
+// unlocks it.
+func TestFormerHolderCannotUnlockSuccessor(t *testing.T) {
+	apptest.Store(t)
+	ctx, kv := apptest.Context(t), paxoskv.Default()
+	here, there := certmagickv.Storage(nil, kv), certmagickv.Storage(nil, kv)
+	key := etf.Tuple{etf.Atom("certmagic"), "x"}
+	require.NoError(t, here.Lock(ctx, "x"))
+	e, err := kv.Get(ctx, key)
+	require.NoError(t, err)
+	require.NoError(t, kv.Release(ctx, e))
+
+	short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	require.ErrorIs(t, here.Lock(short, "x"), context.DeadlineExceeded)
+
+	require.NoError(t, there.Lock(ctx, "x"))
+	require.NoError(t, here.Unlock(ctx, "x"))
+	_, err = kv.Get(ctx, key)
+	require.NoError(t, err, "the successor keeps its lock")
+	require.NoError(t, there.Unlock(ctx, "x"))
+	require.NoError(t, here.Lock(ctx, "x"))
+	require.NoError(t, here.Unlock(ctx, "x"))
+}
+
+func TestTryLockReportsTakenLockWithoutError(t *testing.T) {
+	apptest.Store(t)
+	ctx := apptest.Context(t)
+	here, ok := certmagickv.Storage(nil, paxoskv.Default()).(certmagic.TryLocker)
+	require.True(t, ok, "certmagic looks for this interface")
+	there := certmagickv.Storage(nil, paxoskv.Default()).(certmagic.TryLocker)
+	try := func(l certmagic.TryLocker) bool {
+		got, err := l.TryLock(ctx, "x")
+		require.NoError(t, err)
+		return got
+	}
+	require.True(t, try(here))
+	require.False(t, try(here))
+	require.False(t, try(there))
+	require.NoError(t, here.Unlock(ctx, "x"))
+	require.True(t, try(there))
+	require.NoError(t, there.Unlock(ctx, "x"))
 }
