@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -130,4 +132,83 @@ func TestOnce(t *testing.T) {
 		apptest.Receive(t, "a scheduler", came)
 	}
 	require.Len(t, ran, 1)
+}
+
+// A scheduler asks its elector before the first election has finished.
+func TestElectorRunsJobThatStartsImmediately(t *testing.T) {
+	kvs := stores(t)
+	for round := range 5 {
+		results := make(chan error, len(kvs))
+		for _, kv := range kvs {
+			go func() { results <- cronkv.Elector(t.Context(), kv, round).IsLeader(t.Context()) }()
+		}
+		leaders := 0
+		for range kvs {
+			if err := apptest.Receive(t, "a result", results); err == nil {
+				leaders++
+			} else {
+				require.ErrorIs(t, err, paxoskv.ErrLocked)
+			}
+		}
+		require.Equal(t, 1, leaders)
+	}
+
+	ran := make(chan int, 1)
+	schedule(t, 0, time.Hour, ran, gocron.WithDistributedElector(cronkv.Elector(t.Context(), kvs[0], "scheduler")))
+	apptest.Receive(t, "the first run", ran)
+}
+
+// logBuffer collects the lines of the default logger.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *logBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+// take returns what was logged since the last call.
+func (b *logBuffer) take() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer b.text.Reset()
+	return b.text.String()
+}
+
+func TestSkippedRunIsLoggedUnlessAnotherNodeHasIt(t *testing.T) {
+	kvs, ctx, log := stores(t), apptest.Context(t), &logBuffer{}
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(log, nil)))
+	here, there := cronkv.Locker(kvs[0], time.Minute), cronkv.Locker(kvs[1], time.Minute)
+	skips := func(l gocron.Locker) string {
+		_, err := l.Lock(ctx, "job")
+		require.Error(t, err)
+		return log.take()
+	}
+
+	run, err := here.Lock(ctx, "job")
+	require.NoError(t, err)
+	require.Empty(t, skips(there))
+	require.Contains(t, skips(here), "still running on this node")
+	require.NoError(t, run.Unlock(ctx))
+	require.Contains(t, skips(here), "has just run it")
+	require.Empty(t, skips(there))
+
+	require.NoError(t, cronkv.Elector(ctx, kvs[0], "scheduler").IsLeader(ctx))
+	follower := cronkv.Elector(ctx, kvs[2], "scheduler")
+	require.ErrorIs(t, follower.IsLeader(ctx), paxoskv.ErrLocked)
+	require.Empty(t, log.take())
+
+	require.NoError(t, kvs[1].Close())
+	require.NoError(t, kvs[0].Close())
+	apptest.Soon(t, "the elector logs a run that it skips without a quorum", func() bool {
+		short, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
+		defer cancel()
+		err := follower.IsLeader(short)
+		return err != nil && !errors.Is(err, paxoskv.ErrLocked) && strings.Contains(log.take(), "skipped")
+	})
+	require.Contains(t, skips(cronkv.Locker(kvs[2], 40*time.Millisecond)), "skipped")
 }

@@ -2,8 +2,6 @@ package cronkv
 
 import (
 	"context"
-	"errors"
-	"log/slog"
 	"time"
 
 	"github.com/robfig/cron/v3"
@@ -16,14 +14,12 @@ import (
 //
 //	c.AddJob("0 3 * * *", cronkv.Once(kv, "nightly", time.Minute)(cron.FuncJob(nightly)))
 func Once(kv *paxoskv.Store, name string, apart time.Duration) cron.JobWrapper {
+	locker := Locker(kv, apart)
 	return func(job cron.Job) cron.Job {
 		return cron.FuncJob(func() {
-			run, err := Locker(kv, apart).Lock(context.Background(), name)
+			run, err := locker.Lock(context.Background(), name)
 			if err != nil {
-				if !errors.Is(err, paxoskv.ErrLocked) {
-					slog.Warn("a job is left out here, since its turn is not certain", "job", name, "err", err)
-				}
-				return
+				return // Lock has logged it, unless another node has the run
 			}
 			defer func() { _ = run.Unlock(context.Background()) }()
 			job.Run()
