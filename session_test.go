@@ -59,7 +59,9 @@ func TestSession(t *testing.T) {
 	require.NoError(t, err)
 	n.Stop()
 	apptest.Receive(t, "the end of the session", session.Done())
-	require.ErrorIs(t, session.CloseContext(ctx), paxoskv.ErrClosed)
+	err = session.CloseContext(ctx)
+	require.ErrorIs(t, err, paxoskv.ErrClosed)
+	require.ErrorIs(t, err, paxoskv.ErrIndeterminate, "its keys are erased later")
 	_, err = kv.NewSession(ctx)
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
 }
