@@ -12,10 +12,10 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 )
 
-// errErgo is what ErrMissingFlags means for a node of ergo.
+// errErgo qualifies ErrMissingFlags for a peer that uses ergo's own network stack.
 var errErgo = errors.New("was started by ergo.StartNode; start it by dist.Start")
 
-// vet checks what a peer says about itself.
+// checkPeer validates a peer's claimed name and flags, and applies the allow list.
 func (w *Wire) vet(them shake.Name) error {
 	if !shake.ValidName(them.Name) || them.Name == w.name {
 		return fmt.Errorf("%w: peer calls itself %q", ErrWrongName, them.Name)
@@ -32,7 +32,7 @@ func (w *Wire) vet(them shake.Name) error {
 	return nil
 }
 
-// allows says whether a node is on the list of allowed nodes, if there is one.
+// allows reports whether Options.AllowNodes admits a node name.
 func (w *Wire) allows(name string) bool {
 	return len(w.opts.AllowNodes) == 0 || slices.ContainsFunc(w.opts.AllowNodes, func(entry string) bool {
 		alive, host, _ := strings.Cut(entry, "@")
@@ -42,8 +42,8 @@ func (w *Wire) allows(name string) bool {
 	})
 }
 
-// challengePeer sends a challenge and checks the answer. Before that the peer has proven
-// nothing, and nothing that it says may have an effect. It returns this node's own proof.
+// challengePeer sends a challenge, verifies the response, and returns this node's own proof. Until it
+// succeeds, the peer is unauthenticated and nothing that it sent may take effect.
 func (t handshake) challengePeer(them shake.Name) (ack shake.Digest, err error) {
 	number, forget := t.wire.challenges.draw()
 	defer forget()
@@ -67,7 +67,7 @@ func (t handshake) challengePeer(them shake.Name) (ack shake.Digest, err error) 
 	return proofs.Listener, nil
 }
 
-// answerChallenge proves that this node knows the cookie, and checks the peer's proof.
+// answerChallenge proves that this node knows the cookie, and verifies the peer's proof.
 func (t handshake) answerChallenge(them shake.Challenge) error {
 	if them.Stolen() || t.wire.challenges.has(them.Challenge) {
 		return fmt.Errorf("%w: %s", ErrStolen, them.Name.Name)
@@ -79,7 +79,7 @@ func (t handshake) answerChallenge(them shake.Challenge) error {
 		return err
 	}
 	ack, err := parsed(t, shake.ParseAck)
-	if hungUp(err) { // a peer that rejects our digest hangs up
+	if hungUp(err) { // a peer rejects a digest by closing the connection
 		return fmt.Errorf("%w, as %s sees it (%w)", ErrCookie, them.Name.Name, err)
 	}
 	if err != nil {
@@ -91,14 +91,14 @@ func (t handshake) answerChallenge(them shake.Challenge) error {
 	return t.admitted(ack)
 }
 
-// challenges are those that this node has sent and that are not answered yet. If a peer
-// sends one of them back, it does not know the cookie and wants us to answer for it.
+// challenges holds the challenges that this node has sent in unfinished handshakes. A peer that sends one
+// of them back is attempting a reflection attack, to make this node compute the response.
 type challenges struct {
 	mu   sync.Mutex
 	open map[uint32]bool
 }
 
-// draw returns a new challenge, which counts as unanswered until forget is called.
+// issue returns a new challenge, which stays outstanding until forget is called.
 func (c *challenges) draw() (challenge uint32, forget func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -124,20 +124,20 @@ func (c *challenges) has(challenge uint32) bool {
 	return c.open[challenge]
 }
 
-// A node has one cookie, or several while the cluster changes it. A peer may show any of them. A
-// peer that is dialled is shown one at a time, and the next only if it refuses that by hanging
-// up, as it would refuse an attempt of a node with one cookie.
+// A node has several cookies during cookie rotation. It accepts any of them from an inbound peer. When it
+// dials, it tries one cookie per handshake, and moves to the next only if the peer rejects the current one
+// by closing the connection. To the peer, each handshake looks like that of a node with a single cookie.
 
-// cookieFor is the cookie for a peer that is dialled.
+// cookieFor returns the cookie to use when dialing peer.
 func (w *Wire) cookieFor(peer string) string { return w.cookies[w.table.get(peer).cookie] }
 
-// cookieRefused says that a peer hangs up at its cookie. It gets another one next time.
+// tryNextCookie selects the next cookie for a peer that rejected the current one.
 func (w *Wire) cookieRefused(peer string) {
 	w.table.change(peer, func(s *slot) { s.cookie = (s.cookie + 1) % len(w.cookies) })
 }
 
-// recognize returns the proofs with the cookie that a peer has shown, and whether it is one of
-// this node's. That cookie is also the one for this peer from now on.
+// matchCookie finds the cookie that produced a peer's digest and returns its proofs. That cookie is then
+// also used to dial the peer.
 func (w *Wire) recognize(peer string, shown shake.Digest, prove func(cookie string) shake.Proofs) (proofs shake.Proofs, known bool) {
 	for i, cookie := range w.cookies {
 		if proofs = prove(cookie); shown.Equal(proofs.Dialer) {

@@ -15,28 +15,27 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// junctionHost is where core listens.
+// handoffHost is the address of ergo's internal listener.
 const junctionHost = "127.0.0.1"
 
-// junctionTimeout bounds the steps of a hand-over. All of it stays on this host.
+// handoffTimeout bounds each step of a handoff, all of which are local.
 const junctionTimeout = 2 * time.Second
 
-// junction is how a connection with a finished handshake gets into core. Core can
-// only accept connections one by one, or dial them itself in the goroutine of the
-// sender: either way one silent peer makes others wait. So the handshakes run
-// outside of core, in parallel, whoever dialled. For each finished one, a stand-in
-// connection is made to core's own listener. Core keeps the stand-in and closes it
-// when it wants to close the link.
+// handoff passes authenticated connections to the ergo runtime. ergo runs inbound handshakes serially and
+// dials in the sender's goroutine, so one unresponsive peer would block others. Handshakes therefore run
+// concurrently outside ergo. For each one that succeeds, the Wire opens a placeholder connection to ergo's
+// internal listener. ergo keeps the placeholder, and closes it to close the real connection.
 //
-// Core's Accept knows a connection by its remote address. That address is bound
-// by a socket of this program, so nobody else can come from it.
+// Accept identifies a placeholder by its remote address. A socket of this process is bound to that address,
+// so no other client can use it.
 type junction struct {
-	address string // where core listens
+	address string // of ergo's internal listener
 	mu      sync.Mutex
 	waiting map[string]*link
 }
 
-// handOver gives a link to core. It returns when core's accept is on its way.
+// handOver passes a connection to ergo. It returns once the placeholder is connected, possibly before ergo
+// accepts it.
 func (w *Wire) handOver(l *link) error {
 	conn, err := w.junction.dial(w.ctx, l)
 	if err != nil {
@@ -48,8 +47,8 @@ func (w *Wire) handOver(l *link) error {
 	return nil
 }
 
-// dial holds the mutex until the address is known, because core's Accept may run
-// before the dial returns.
+// dial opens a placeholder for c. It holds the mutex until the local address is recorded, because ergo's
+// Accept may run before the dial returns.
 func (j *junction) dial(ctx context.Context, l *link) (net.Conn, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -65,8 +64,7 @@ func (j *junction) dial(ctx context.Context, l *link) (net.Conn, error) {
 	return conn, nil
 }
 
-// collect returns the link that a connection from an address stands for, for core
-// to take over.
+// claim removes and returns the connection whose placeholder has the given address, or nil.
 func (j *junction) collect(remote string) *link {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -75,19 +73,19 @@ func (j *junction) collect(remote string) *link {
 	return l
 }
 
-// abandon takes a link back and returns whether core had already taken it over.
+// abandon withdraws a connection from the handoff, and reports whether ergo had already claimed it.
 func (j *junction) abandon(local string, l *link) (accepted bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.waiting[local] != l { // a later link may have the same port
+	if j.waiting[local] != l { // a later placeholder may reuse the port
 		return true
 	}
 	delete(j.waiting, local)
 	return false
 }
 
-// watchStandIn closes the link when core closes the stand-in. If core has not taken the
-// link over, or never serves it, its name is freed here.
+// watchPlaceholder closes the connection when ergo closes its placeholder. It also frees the peer's name if
+// ergo never claims or never serves the connection.
 func (w *Wire) watchStandIn(conn net.Conn, l *link) {
 	defer conn.Close()
 	timer := time.AfterFunc(junctionTimeout, func() {
@@ -114,7 +112,7 @@ func (w *Wire) watchStandIn(conn net.Conn, l *link) {
 
 var errNotOurs = errors.New("dist: connection is not from this wire")
 
-// handshaker connects core to the junction. It implements node.HandshakeInterface.
+// handshaker implements node.HandshakeInterface by claiming connections from the handoff.
 type handshaker struct{ w *Wire }
 
 func (h handshaker) Init(name string, _ uint32, _ node.Flags) error {
@@ -124,13 +122,13 @@ func (h handshaker) Init(name string, _ uint32, _ node.Flags) error {
 
 func (h handshaker) Version() node.HandshakeVersion { return 6 }
 
-// Start implements node.HandshakeInterface. Core never dials, see registrar.
+// Start implements node.HandshakeInterface. It always fails, because ergo never dials; see registrar.
 func (h handshaker) Start(net.Addr, lib.NetReadWriter, bool, string) (node.HandshakeDetails, error) {
 	return node.HandshakeDetails{}, errNotOurs
 }
 
-// Accept implements node.HandshakeInterface. It does not read and does not wait. Unknown
-// connections are refused with io.EOF, which core does not log.
+// Accept implements node.HandshakeInterface without I/O. It rejects unknown connections with io.EOF, which
+// ergo does not log.
 func (h handshaker) Accept(remote net.Addr, _ lib.NetReadWriter, _ bool, _ string) (node.HandshakeDetails, error) {
 	l := h.w.junction.collect(remote.String())
 	if l == nil {
@@ -144,7 +142,7 @@ func (h handshaker) Accept(remote net.Addr, _ lib.NetReadWriter, _ bool, _ strin
 	}, nil
 }
 
-// protocol is what core calls for a link. It implements node.ProtoInterface.
+// protocol implements node.ProtoInterface, through which ergo starts, serves and terminates a connection.
 type protocol struct{ w *Wire }
 
 func (protocol) Init(_ context.Context, _ lib.NetReadWriter, _ string, d node.HandshakeDetails) (node.ConnectionInterface, error) {
@@ -160,15 +158,16 @@ func (protocol) Serve(c node.ConnectionInterface, router node.CoreRouter) {
 	c.(*link).serve(router)
 }
 
-// Terminate implements node.ProtoInterface. Core has reported the node down by now.
+// Terminate implements node.ProtoInterface. ergo has reported the node down by now, so it releases the
+// locks that tearDown took.
 func (p protocol) Terminate(c node.ConnectionInterface) {
 	cores.RUnlock()
 	p.w.downs.Unlock()
 	c.(*link).markGone()
 }
 
-// cores protects a variable of ergo that all nodes of a program share: core writes it when a
-// node starts, and reads it when a connection begins or ends.
+// ergoMu guards a global variable that all ergo nodes in a process share. ergo writes it when a node
+// starts, and reads it when a connection opens or closes.
 var cores sync.RWMutex
 
 func (w *Wire) startCore(ctx context.Context, name string, options node.Options) (node.Node, error) {
@@ -178,8 +177,8 @@ func (w *Wire) startCore(ctx context.Context, name string, options node.Options)
 	return node.StartWithContext(ctx, name, w.opts.Cookie, options)
 }
 
-// entry is the time in which core enters a link: from Init to Serve, or until it is clear that
-// core will not serve the link.
+// setupLock holds ergoMu for reading while ergo registers a connection: from Init until Serve, or until it
+// is clear that ergo will not serve the connection.
 type entry struct{ open atomic.Bool }
 
 func (e *entry) begin() {
@@ -193,17 +192,17 @@ func (e *entry) end() {
 	}
 }
 
-// registrar is what core asks for addresses. It implements node.Registrar.
+// registrar implements node.Registrar, which ergo uses to resolve node names.
 //
-// Core dials in the goroutine of the sender, sometimes while it holds the mutex of
-// all its monitors. So it never gets an address: the answer is always "no route",
-// and it comes at once. Goroutines of this package dial instead (dial.go).
+// ergo dials in the sender's goroutine, sometimes while it holds its global monitor mutex. The registrar
+// therefore never returns an address: it fails immediately with "no route", and the Wire's own goroutines
+// dial instead (dial.go).
 type registrar struct{ w *Wire }
 
-// Register implements node.Registrar. Core calls it while it starts, after it has opened
-// its listener and before it accepts; an error stops the start.
+// Register implements node.Registrar. ergo calls it during startup, after opening its listener and before
+// accepting. An error aborts the startup.
 func (r registrar) Register(ctx context.Context, name string, o node.RegisterOptions) error {
-	if r.w.holdsCores { // this may take long, and concerns no other node
+	if r.w.holdsCores { // registration can be slow, and must not block other nodes in this process
 		cores.Unlock()
 		defer cores.Lock()
 	}
@@ -211,8 +210,8 @@ func (r registrar) Register(ctx context.Context, name string, o node.RegisterOpt
 	return r.w.unregistered
 }
 
-// Resolve implements node.Registrar. It refuses at once, and has the node dialled if that is
-// allowed.
+// Resolve implements node.Registrar. It fails immediately, and triggers a dial if Allow was called for the
+// node.
 func (r registrar) Resolve(name string) (node.Route, error) {
 	r.w.demand(name)
 	return node.Route{}, lib.ErrNoRoute
@@ -235,9 +234,9 @@ func (registrar) SetConfigUpdateCallback(func(string, etf.Term) error) error {
 	return lib.ErrUnsupported
 }
 
-// What is missing here of node.ConnectionInterface has node.Connection, which refuses it.
-// Remote spawn is not offered: it would let any node that knows the cookie start behaviours
-// here. Proxies are ergo's own invention and no other node speaks them.
+// The embedded node.Connection rejects the remaining methods of node.ConnectionInterface. Remote spawn is
+// unsupported because it would let any node with the cookie start behaviors here. Proxies are specific to
+// ergo, and no other node supports them.
 
 func (l *link) SpawnRequest(string, string, gen.RemoteSpawnRequest, ...etf.Term) error {
 	return lib.ErrPeerUnsupported

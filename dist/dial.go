@@ -13,29 +13,30 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// dialTimeout bounds one TCP connect. After the network heals, a peer whose packets were
-// dropped is dialled again within dialTimeout and RedialMax.
+// dialTimeout bounds one TCP connect. After a partition heals, a peer is redialed within dialTimeout plus
+// RedialMax.
 const dialTimeout = 2 * time.Second
 
-// settled is how long a connection must have lasted for the next attempt to come at once.
+// stableAfter is how long a connection must last to reset the redial backoff.
 const settled = 2 * time.Second
 
-// selfPause is the pause after an attempt that has led to this node itself.
+// selfDialBackoff is the backoff after an attempt that reached this node itself.
 const selfPause = time.Minute
 
-// Connect asks for a connection to a node and keeps it up: the node is dialled now, and
-// again with growing, jittered pauses whenever the connection is down, until Disconnect.
-// It does not wait; see Wait. Before Attach it only records the request.
+// Connect maintains a connection to a node until Disconnect. It dials immediately, and redials with
+// jittered exponential backoff whenever the connection is down. It does not block; see Wait. Before Attach,
+// it only records the request.
 func (w *Wire) Connect(name string) error {
 	return w.ask(name, func(s *slot) { s.wanted, s.parted = true, false })
 }
 
-// Allow says that a node may be dialled when a process here sends to it. The message that
-// finds no connection still fails, but it starts an attempt in the background.
+// Allow enables on-demand dialing of a node. A send that finds no connection still fails, but starts an
+// attempt in the background.
 func (w *Wire) Allow(name string) error {
 	return w.ask(name, func(s *slot) { s.allowed, s.parted = true, false })
 }
 
+// request validates name, applies f to its state, and starts a dialer if the node is wanted.
 func (w *Wire) ask(name string, f func(*slot)) error {
 	if name == w.name {
 		return fmt.Errorf("%w: %q is this node itself", ErrName, name)
@@ -52,22 +53,22 @@ func (w *Wire) ask(name string, f func(*slot)) error {
 	return nil
 }
 
-// Disconnect undoes Connect and Allow and closes the connection, if there is one, by whichever
-// name of its host the node is given. This node opens no new one before the next Connect or
-// Allow. The peer still may; use Options.AllowNodes to prevent that.
+// Disconnect undoes Connect and Allow and closes the connection, if any. The node may be named by any alias
+// of its host. This node does not dial it again until the next Connect or Allow. The peer can still dial
+// this node; use Options.AllowNodes to prevent that.
 func (w *Wire) Disconnect(name string) {
 	for _, name := range w.names(name) {
 		w.part(name, true)
 	}
 }
 
-// Forget is Disconnect for a name under which no node will come back: nothing is kept of it, and if
-// one does come back, Dial may connect to it. If the node has another name, it stays connected by
-// that.
+// Forget is Disconnect for a name that is not expected to return. It keeps no record of the request, so
+// Dial can connect if the name does return. If name is an alias, the node stays connected under its real
+// name.
 func (w *Wire) Forget(name string) { w.part(name, false) }
 
-// part ends what was asked for under a name. parted says that only Connect and Allow may dial from
-// now on.
+// disconnect cancels the requests for name and closes its connection. If blockDial is set, only Connect and
+// Allow can start another attempt.
 func (w *Wire) part(name string, parted bool) {
 	w.table.change(name, func(s *slot) {
 		s.wanted, s.allowed, s.parted = false, false, parted
@@ -81,7 +82,7 @@ func (w *Wire) part(name string, parted bool) {
 	}
 }
 
-// Wait waits until the node is connected, or ctx ends.
+// Wait blocks until the node is connected or ctx is done.
 func (w *Wire) Wait(ctx context.Context, name string) error {
 	err := w.table.wait(ctx, name, func(s *slot) bool {
 		l := cmp.Or(s.link, w.table.aliased(s))
@@ -93,16 +94,16 @@ func (w *Wire) Wait(ctx context.Context, name string) error {
 	return nil
 }
 
-// Dial makes one attempt to connect to a node and returns when there is a connection,
-// when the attempt has failed, or when ctx ends. It does not keep the connection up
-// afterwards. It returns ErrNoLink at once for a node that Connect was called for,
-// because the background attempts go on, and for one that Disconnect was called for.
+// Dial makes one attempt to connect to a node. It returns when the node is connected, the attempt fails, or
+// ctx is done, and it does not maintain the connection. For a disconnected node that Connect was called
+// for, Dial returns ErrNoLink immediately, because background attempts continue. It does the same after
+// Disconnect.
 func (w *Wire) Dial(ctx context.Context, name string) error {
 	if err := w.running(); err != nil {
 		return err
 	}
-	// What is about to end does not count: a closed connection that core has not forgotten yet, and
-	// the attempts that Disconnect or Forget has stopped.
+	// Wait for teardown in progress: a closed connection that ergo has not removed yet, or a dialer that
+	// Disconnect or Forget has canceled.
 	err := w.table.wait(ctx, name, func(s *slot) bool { return !s.ending && (s.link == nil || !s.link.isClosed()) })
 	if err != nil {
 		return err
@@ -135,7 +136,8 @@ func (w *Wire) Dial(ctx context.Context, name string) error {
 	return fmt.Errorf("%w: %s", ErrNoLink, name)
 }
 
-// demand is called when core finds no connection to a node. It does not wait.
+// dialOnDemand starts a background attempt if Allow was called for the node. It runs when ergo finds no
+// connection.
 func (w *Wire) demand(name string) {
 	if w.running() != nil {
 		return
@@ -147,8 +149,7 @@ func (w *Wire) demand(name string) {
 	}
 }
 
-// startDialer starts the goroutine of a slot unless it already runs. The table's mutex
-// must be held.
+// startDialer starts the peer's dialer goroutine unless it is running. The table's mutex must be held.
 func (w *Wire) startDialer(name string, s *slot) {
 	if s.dialer != nil || w.ctx.Err() != nil {
 		return
@@ -162,15 +163,15 @@ func (w *Wire) startDialer(name string, s *slot) {
 		w.keepConnected(ctx, name)
 		w.table.change(name, func(s *slot) {
 			s.dialer, s.ending = nil, false
-			if s.wanted { // Connect was called again while this goroutine was ending
+			if s.wanted { // Connect was called again while this goroutine was exiting
 				w.startDialer(name, s)
 			}
 		})
 	}()
 }
 
-// keepConnected dials for as long as the node is wanted, or only once if it is merely
-// allowed.
+// keepConnected dials and redials a node while it is wanted. It makes a single attempt for a node that is
+// not.
 func (w *Wire) keepConnected(ctx context.Context, name string) {
 	select {
 	case <-w.attached:
@@ -178,7 +179,7 @@ func (w *Wire) keepConnected(ctx context.Context, name string) {
 		return
 	}
 	var pause backoff
-	said := "" // the gist of the last error that was logged; the same is not repeated
+	said := "" // errorKey of the last logged error, to suppress repeats
 	for ctx.Err() == nil {
 		l, err := w.table.link(name), error(nil)
 		if l == nil {
@@ -199,15 +200,14 @@ func (w *Wire) keepConnected(ctx context.Context, name string) {
 				return
 			}
 		}
-		// After a failure others wait too who would dial again at once, by Dial or by a
-		// message to a node that is allowed.
+		// The backoff also applies to a single attempt: it rate-limits Dial and on-demand dialing.
 		if !sleep(ctx, pause.next(rand.Float64())) || !w.wants(name) {
 			return
 		}
 	}
 }
 
-// standBy waits until a link is gone.
+// awaitGone blocks until the connection is gone, and resets the backoff if the connection was stable.
 func (w *Wire) standBy(ctx context.Context, l *link, pause *backoff) {
 	start := time.Now()
 	select {
@@ -221,17 +221,17 @@ func (w *Wire) standBy(ctx context.Context, l *link, pause *backoff) {
 
 func (w *Wire) wants(name string) bool { return w.table.get(name).wanted }
 
-// asked says whether Connect or Allow was called for a node.
+// isRequested reports whether Connect or Allow was called for a node.
 func (w *Wire) asked(name string) bool {
 	s := w.table.get(name)
 	return s.wanted || s.allowed
 }
 
-// unreached records a failed attempt and returns the gist of the last error that was
-// logged. It warns only if the node refused us, not if the node does not run yet.
+// recordDialFailure records and logs a failed attempt. It takes and returns the key of the last logged
+// error, and logs a repeat at debug level. A rejection is a warning; a node that is merely down is not.
 func (w *Wire) unreached(name string, err error, said string) string {
 	if w.ctx.Err() != nil || errors.Is(err, ErrCrossed) || w.table.link(name) != nil {
-		return said // the peer's own attempt came first
+		return said // the peer's own attempt won
 	}
 	w.stats.failedDials.Add(1)
 	w.table.change(name, func(s *slot) { s.failed = err })
@@ -244,27 +244,28 @@ func (w *Wire) unreached(name string, err error, said string) string {
 	}
 	what := gist(err)
 	if cause := ReachOf(err).Cause(); cause == status.Absent || cause == status.Silent {
-		what = cause // during a cut "no route" and "timeout" take turns
+		what = cause // "no route" and "timeout" alternate during a partition
 	}
 	if said == what || level == slog.LevelInfo && !w.asked(name) || errors.Is(err, ErrNameTaken) && w.outdone() {
-		level = slog.LevelDebug // Dial returns the error to its caller, and a rival has a line of its own
+		level = slog.LevelDebug // Dial returns the error to its caller, and duplicate names are logged separately
 	}
 	w.limited.Log(context.Background(), level, "no link to peer", "peer", name, "error", err)
 	return what
 }
 
-// unlucky is how many challenges in a row may look stolen before a peer is refused. One
-// in 256 of Erlang's challenges looks stolen by chance; dialling again gets a new one.
+// maxStolenChallenges is how many consecutive challenges may look relayed before the attempt fails. One in
+// 256 of Erlang's challenges looks relayed by chance, and redialing yields a new one.
 const unlucky = 3
 
-// reachAt makes one attempt to connect to a node at an address.
+// connectAt makes one attempt to connect to a node at an address. It redials to try each cookie, and after
+// a challenge that looks relayed.
 func (w *Wire) reachAt(ctx context.Context, name, address string) (l *link, err error) {
 	for stolen, refused := 0, 0; ; {
 		l, err = w.dial(ctx, name, address)
 		switch {
 		case errors.Is(err, ErrStolen):
 			stolen++
-		case errors.Is(err, ErrCookie) && hungUp(err): // it may take another one
+		case errors.Is(err, ErrCookie) && hungUp(err): // the peer may accept another cookie
 			w.cookieRefused(name)
 			refused++
 		default:
@@ -276,7 +277,7 @@ func (w *Wire) reachAt(ctx context.Context, name, address string) (l *link, err 
 	}
 }
 
-// dial opens one connection and makes a link of it.
+// dial opens one TCP connection, runs the handshake, and hands the result over to ergo.
 func (w *Wire) dial(ctx context.Context, name, address string) (*link, error) {
 	d := net.Dialer{Timeout: min(dialTimeout, w.opts.HandshakeTimeout)}
 	conn, err := d.DialContext(ctx, "tcp", address)
@@ -298,11 +299,11 @@ func (w *Wire) dial(ctx context.Context, name, address string) (*link, error) {
 	return l, w.handOver(l)
 }
 
-// backoff is a sequence of growing pauses.
+// backoff generates exponentially growing delays.
 type backoff struct{ min, max, last time.Duration }
 
-// next returns the next pause. Pauses double from min to max; each is shortened by up to
-// half of it at random. draw is from [0, 1).
+// next returns the next delay. Delays double from min to max, and jitter shortens each by up to half. draw
+// is a random number in [0, 1).
 func (b *backoff) next(draw float64) time.Duration {
 	b.last = max(b.min, min(2*b.last, b.max))
 	return b.last - time.Duration(draw*float64(b.last)/2)
@@ -310,7 +311,7 @@ func (b *backoff) next(draw float64) time.Duration {
 
 func (b *backoff) reset() { b.last = 0 }
 
-// sleep waits for d. It returns false if ctx ends first.
+// sleep waits for d. It returns false if ctx is done.
 func sleep(ctx context.Context, d time.Duration) bool {
 	waited, end := context.WithTimeout(ctx, d)
 	defer end()

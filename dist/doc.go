@@ -1,85 +1,82 @@
-// Package dist is the Erlang distribution for nodes of ergo v2 (v1.999.224). It
-// replaces ergo's own network code through node.Options. Go nodes and nodes of
-// OTP 25 and later form one cluster, any Erlang term passes unchanged, and no
-// peer and no network fault ever blocks an actor. The tests run with OTP 25 and
-// 27; with OTP 29 they were run once.
+// Package dist implements the Erlang distribution protocol for ergo v2 (v1.999.224) nodes. It replaces
+// ergo's network stack through node.Options. Go nodes and nodes of OTP 25 and later form one cluster, every
+// Erlang term passes through unchanged, and no peer or network fault blocks an actor. The tests run against
+// OTP 25 and 27; they were run once against OTP 29.
 //
-// # Use
+// # Usage
 //
 //	wire, n, err := dist.Start(ctx, "a@127.0.0.1", node.Options{}, dist.Options{Cookie: "secret"})
 //	...
-//	wire.Connect("b@127.0.0.1")  // dialled now, and again whenever it is down
-//	events := wire.Subscribe()   // connections that come up and go down, in order
+//	wire.Connect("b@127.0.0.1")  // dials now, and redials whenever the connection is down
+//	events := wire.Subscribe()   // connection up and down events, in order
 //
-// Start does New, Plug, node.StartWithContext and Attach in one call; an
-// application that starts its node itself calls them one by one. Processes find
-// the Wire of their node in their environment, under EnvKey. Do not use
-// ergo.StartNode: it starts processes that answer Erlang nodes wrongly.
+// Start combines New, Plug, node.StartWithContext and Attach. An application that starts its own node calls
+// them individually. Processes find their node's Wire in their environment, under EnvKey. Do not use
+// ergo.StartNode: its system processes reply incorrectly to Erlang nodes.
 //
 // # Connections
 //
-// A connection exists because one of the two nodes asked for it: Connect keeps
-// one up, Allow opens one when a process sends, Dial makes one attempt. Core (the
-// ergo node itself) never dials: its own Connect fails at once, and so does a
-// message to a node that is not connected. Link tells a restarted peer from the
-// one before. A node is hidden: Erlang nodes see it in nodes(hidden), and global
-// ignores it.
+// A connection exists only because one of the two nodes requested it: Connect maintains one, Allow opens
+// one on demand when a process sends, and Dial makes a single attempt. The ergo runtime never dials: its
+// own Connect fails immediately, as does a send to a disconnected node. Link distinguishes a restarted peer
+// from its previous incarnation. Nodes are hidden: Erlang lists them in nodes(hidden), and global ignores
+// them.
 //
-// Every connection has one reader and one writer, so messages between two
-// processes arrive in order. A long one leaves in fragments, and frames of the
-// program itself (HandleFrames) go between them. Up to Options.QueueBytes wait for a peer that does
-// not read; then it is disconnected. A peer that is silent for Options.Silence is
-// disconnected too. It is probed first, so a frozen program is noticed as well as
-// a cut cable.
+// Each connection has one reader and one writer, so messages between two processes arrive in order. Large
+// messages are fragmented, and application frames (HandleFrames) are interleaved with the fragments. A peer
+// that does not read is disconnected once Options.QueueBytes are queued for it. A peer that sends nothing
+// for the silence timeout (Options.Silence) is disconnected too. Idle peers are probed, so the timeout
+// detects a suspended process as well as a network partition.
 //
-// # Who may connect
+// # Authentication
 //
-// Both sides prove that they know Options.Cookie, or one of Options.FormerCookies while
-// a cluster changes it. Options.AllowNodes lists who may connect at all. With Options.TLS
-// both sides show a certificate for the host in their name, and use TLS 1.3; Certificates
-// says when those end. Of two running nodes with one name, only the one that
-// started first is let in; Twins tells of them. Each refusal makes one log line with the reason and
-// is counted in Stats. A node that cannot start says why with ErrNameTaken,
-// ErrPortTaken, ErrName or ErrOptions.
+// Both sides prove that they know Options.Cookie or, during cookie rotation, one of Options.FormerCookies.
+// Options.AllowNodes restricts which nodes may connect. With Options.TLS, both sides use TLS 1.3 and
+// present a certificate for the host in their node name; Certificates returns the expiry times. If two
+// running nodes have the same name, only the one that started first is accepted, and Twins reports both.
+// Rejected handshakes are logged with their cause and counted in Stats. A node that cannot start returns
+// ErrNameTaken, ErrPortTaken, ErrName or ErrOptions.
 //
-// # What processes get
+// # Messages
 //
-//   - gen_server calls, casts and replies have their usual form, with the request
-//     (or the reply) as Raw, whatever it is;
+//   - gen_server calls, casts and replies arrive in ergo's usual form, with the request or reply as Raw;
 //   - any other message that is a binary arrives as []byte;
-//   - anything else arrives as Raw. Options.Plain changes the last two.
+//   - anything else arrives as Raw. Options.Plain overrides the last two cases.
 //
-// Raw is one whole term in the external format; package term decodes it. To send,
-// pass any value that term.Encode takes; a []byte and a Raw cost one copy.
+// Raw is one complete term in the external term format; package term decodes it. A process can send any
+// value that term.Encode accepts; a []byte or a Raw costs one copy.
 //
-// gen.MessageDown, gen.MessageExit and ergo's other messages are as usual. The
-// DOWN of a process of an earlier start of its node has the reason "incarnation".
-// DOWN and EXIT messages are never lost, even if the mailbox is full or the
-// process ends in the moment in which it is monitored. Other messages for a full
-// mailbox wait for room, up to Options.ParkBytes over all processes.
+// gen.MessageDown, gen.MessageExit and ergo's other messages behave as usual. Monitoring a process of an
+// earlier incarnation of a node yields a DOWN with the reason "incarnation". DOWN and EXIT messages are
+// never lost, even if the mailbox is full or the process exits while the monitor is being set up. Other
+// messages for a full mailbox are buffered, up to Options.ParkBytes across all processes.
 //
-// Of the reasons with which processes here end, Erlang nodes see a few as atoms, such as
-// normal, shutdown and killed, and all others as binaries: they never forget an atom.
+// A few exit reasons of local processes, such as normal, shutdown and killed, reach Erlang nodes as atoms.
+// All others are sent as binaries, because Erlang never garbage-collects atoms.
 //
-// Later releases of OTP have terms that others cannot read, such as the native records of
-// OTP 29. They arrive in a Raw that term.Decode refuses, and cannot be sent. If a reply
-// cannot be sent, the caller's gen_server:call exits with the reason.
+// Newer OTP versions have term types that older ones cannot decode, such as the native records of OTP 29.
+// Such a term arrives in a Raw that term.Decode rejects, and cannot be sent. If a reply cannot be sent, the
+// caller's gen_server:call exits with the error.
 //
-// Names may be given with or without Elixir's prefix: a message for
-// 'Elixir.PaxosKV.Proposer' goes to "PaxosKV.Proposer" if only that is registered.
+// Registered names work with or without Elixir's prefix: a message for 'Elixir.PaxosKV.Proposer' is
+// delivered to "PaxosKV.Proposer" if only the latter is registered.
 //
 // # Addresses
 //
-// Options.Addresses and SetAddress say where nodes listen. For all other nodes the
-// Erlang port mapper (epmd) of the node's host is asked, unless that is switched
-// off. On a host without a port mapper the first node serves it, and when that
-// node stops another one takes over; see package epmd.
+// Options.Addresses and SetAddress configure static addresses. Other nodes are looked up in EPMD (the
+// Erlang port mapper) on their host, unless EPMD is disabled. On a host without EPMD, the first node runs
+// an embedded one, and another node takes over when that node stops; see package epmd.
 //
-// # Faults of core that this package works around
+// # Workarounds for ergo
 //
-// A DOWN that comes before core has entered the monitor; a process linked to two
-// processes of one node; monitors and links that outlive their connection;
-// monitors by a name that RegisterName gave; references that repeat; two node
-// downs at once. Not covered: Process.MonitorNode may stop the program. Do not use
-// it; subscribe to the Wire instead.
+// The package works around these defects of the ergo runtime:
+//
+//   - a DOWN that arrives before ergo has recorded the monitor;
+//   - a process linked to two processes on one node;
+//   - monitors and links that outlive their connection;
+//   - monitors on a name registered with RegisterName;
+//   - repeating references;
+//   - concurrent node-down events.
+//
+// There is no workaround for Process.MonitorNode, which can crash the program. Use Wire.Subscribe instead.
 package dist

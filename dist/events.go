@@ -7,30 +7,30 @@ import (
 	"time"
 )
 
-// Peer is one live connection.
+// Peer describes one live connection.
 type Peer struct {
 	Name     string
-	Creation uint32 // the peer's, as it gave it in the handshake
-	Flags    uint64 // the capabilities that both sides announced
-	Address  string // the other end of the connection
+	Creation uint32 // from the peer's handshake
+	Flags    uint64 // the distribution flags that both sides announced
+	Address  string // the remote address of the socket
 	Dialed   bool   // this node opened the connection
 	Since    time.Time
-	Serial   uint64 // grows with every connection of this node
+	Serial   uint64 // increases with every connection of this node
 }
 
-// Event says that a connection has come up or gone down.
+// Event reports that a connection came up or went down.
 //
-// For one peer the events alternate, Up first, and a Down carries the Serial of
-// the Up before it. Up comes when messages can be sent; Down when all processes
-// with monitors or links over the connection have been notified.
+// Events for one peer alternate, starting with Up, and a Down has the Serial of the preceding Up. Up is
+// published once messages can be sent. Down is published after every process with a monitor or link across
+// the connection has been notified.
 type Event struct {
 	Up     bool
 	Peer   Peer
 	Reason error // why the connection went down; nil for Up
 }
 
-// Subscription delivers events in order and without loss: they wait until they are taken
-// from C, however long that takes. Close closes C.
+// Subscription delivers connection events on C, in order and without loss; its buffer is unbounded. Close
+// closes C.
 type Subscription struct {
 	C <-chan Event
 
@@ -38,22 +38,21 @@ type Subscription struct {
 	mu    sync.Mutex
 	queue []Event
 	wake  chan struct{}
-	ctx   context.Context // ends with Close
+	ctx   context.Context // canceled by Close
 	end   context.CancelFunc
 }
 
-// Subscribe returns a subscription to connections that come up and go down. It begins
-// with an Up for every live connection.
+// Subscribe returns a subscription to connection events. It starts with an Up for every live connection.
 func (w *Wire) Subscribe() *Subscription { return w.table.subscribe() }
 
-// Peers returns the live connections, the oldest first.
+// Peers returns the live connections, oldest first.
 func (w *Wire) Peers() []Peer {
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
 	return w.table.peers()
 }
 
-// Close ends the subscription. It may be called more than once.
+// Close cancels the subscription. It is idempotent.
 func (s *Subscription) Close() {
 	s.table.unsubscribe(s)
 	s.end()
@@ -91,15 +90,15 @@ func (s *Subscription) run(out chan<- Event) {
 	}
 }
 
-// tell gives an event to all subscribers. The table's mutex must be held, so that what a
-// subscription begins with fits the events after it.
+// publish queues an event for every subscriber. The table's mutex must be held, so that a subscription's
+// initial snapshot is consistent with later events.
 func (t *table) tell(e Event) {
 	for _, s := range t.subscribers {
 		s.put(e)
 	}
 }
 
-// peers are the connections that are up, the oldest first. The mutex must be held.
+// peers returns the connections that are up, oldest first. The mutex must be held.
 func (t *table) peers() (up []Peer) {
 	for _, s := range t.slots {
 		if s.link != nil && s.link.up {

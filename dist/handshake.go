@@ -15,16 +15,16 @@ import (
 
 var errHandshakeTimeout = fmt.Errorf("%w: took too long", ErrHandshake)
 
-// handshake is one that runs on a connection.
+// handshake is the state of one distribution handshake.
 type handshake struct {
 	wire    *Wire
 	conn    net.Conn
 	lenSize int
-	own     shake.Name // what this node says about itself
+	own     shake.Name // the identity that this node sends
 }
 
-// bounded runs a handshake that ends when ctx does; the error then says why ctx has
-// ended. There is no other deadline, so a peer that sends byte by byte gains no time.
+// runHandshake calls run, closing conn and returning the context's cause if ctx is done first. The context
+// is the only deadline, so a peer gains no time by trickling bytes.
 func bounded(ctx context.Context, conn net.Conn, run func() (*link, error)) (*link, error) {
 	defer context.AfterFunc(ctx, func() { closeNow(conn) })()
 	l, err := run()
@@ -34,8 +34,8 @@ func bounded(ctx context.Context, conn net.Conn, run func() (*link, error)) (*li
 	return l, err
 }
 
-// broken wraps the error that ended a handshake, without the ports of the connection. So
-// the same fault has the same text each time; the log line names the peer.
+// handshakeError wraps an I/O error in ErrHandshake. It strips the socket addresses so that the same fault
+// always has the same text; the log line names the peer.
 func broken(err error) error {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op != "remote error" {
@@ -59,7 +59,7 @@ func (t handshake) receive() ([]byte, error) {
 	return b, nil
 }
 
-// parsed reads one message with its parser.
+// receiveParsed reads one handshake message and parses it.
 func parsed[T any](t handshake, parse func([]byte) (T, error)) (T, error) {
 	var none T
 	b, err := t.receive()
@@ -73,7 +73,7 @@ func parsed[T any](t handshake, parse func([]byte) (T, error)) (T, error) {
 	return v, nil
 }
 
-// own is what this node says about itself in one handshake.
+// newIdentity returns this node's identity for one handshake, with a fresh nonce.
 func (w *Wire) own() shake.Name {
 	own := shake.Name{Flags: shake.Announced, Creation: w.opts.Creation, Name: w.name,
 		Start: shake.Start{Time: uint64(w.started.UnixMicro()), Port: w.port}}
@@ -81,8 +81,8 @@ func (w *Wire) own() shake.Name {
 	return own
 }
 
-// receive runs the handshake with a peer that has dialled this node (side B), and sets what it
-// says about itself.
+// acceptHandshake runs the handshake as the accepting side (B). It stores the peer's claimed identity in
+// claimed, even if the handshake then fails.
 func (w *Wire) receive(ctx context.Context, conn net.Conn, said *shake.Name) (*link, error) {
 	t, err := w.secure(ctx, conn, w.serverTLS)
 	if err != nil {
@@ -126,7 +126,8 @@ func (w *Wire) receive(ctx context.Context, conn net.Conn, said *shake.Name) (*l
 	return l, nil
 }
 
-// answer sends the status and, where the status asks a question, reads the peer's answer.
+// sendStatus sends the handshake status. After "alive", it reads whether the peer wants to replace its
+// existing connection.
 func (t handshake) answer(status shake.Status, peer string) error {
 	if err := t.send(shake.AppendStatus(nil, status)); err != nil {
 		return err
@@ -146,8 +147,8 @@ func (t handshake) answer(status shake.Status, peer string) error {
 	return nil
 }
 
-// call runs the handshake with a peer that this node has dialled (side A). It stops with
-// ErrCrossed if the peer's own handshake comes first.
+// initiateHandshake runs the handshake as the initiating side (A). It returns ErrCrossed if an inbound
+// handshake from the peer completes first.
 func (w *Wire) call(ctx context.Context, conn net.Conn, peer string) (*link, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -175,7 +176,7 @@ func (w *Wire) call(ctx context.Context, conn net.Conn, peer string) (*link, err
 	})
 }
 
-// introduce sends this node's name and reads the status and the peer's challenge.
+// exchangeNames sends this node's name, then reads and checks the peer's status and challenge.
 func (t handshake) introduce(peer string) (them shake.Challenge, err error) {
 	if err := t.send(shake.AppendName(nil, t.own)); err != nil {
 		return them, err
@@ -196,9 +197,10 @@ func (t handshake) introduce(peer string) (them shake.Challenge, err error) {
 	return them, t.wire.vet(them.Name)
 }
 
-// heed acts on the peer's status. If the peer still has an old connection, it is told to
-// continue, since this node would not dial if its own end were still open; unless the old
-// one may be that of another node with the same name, and the peer does not find that out.
+// handleStatus acts on the peer's status. On "alive" (the peer has a connection for this name), it tells
+// the peer to continue: this node would not dial if its end were open. It backs off instead with
+// Options.GiveWay, or if this node is a known duplicate and the peer does not probe the existing connection
+// itself.
 func (t handshake) heed(status shake.Status, peer string) error {
 	switch status {
 	case shake.OK, shake.OKSimultaneous:
@@ -217,7 +219,7 @@ func (t handshake) heed(status shake.Status, peer string) error {
 	return fmt.Errorf("%w: %s answered %q", ErrHandshake, peer, status)
 }
 
-// hungUp says whether the peer has closed the connection.
+// isClosedByPeer reports whether err means that the peer closed or reset the connection.
 func hungUp(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 }

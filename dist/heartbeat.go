@@ -9,40 +9,37 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// beats is the number of beats in Options.Silence, unless they would be longer than
-// longestBeat. A peer is disconnected after one beat less, because it may fall silent right
-// after a beat.
+// minBeats is the number of heartbeats per silence timeout, unless that would exceed maxBeatInterval. A
+// peer is disconnected after one beat fewer, because it may stop responding right after a beat.
 const beats = 5
 
-// longestBeat is the longest time between two beats. An Erlang node disconnects peers from
-// which it hears nothing for net_ticktime, 60 s, and hears from this one once a beat, or once
-// in two.
+// maxBeatInterval is the longest time between heartbeats. An Erlang node disconnects a peer after
+// net_ticktime (60 s) without traffic, and this node sends at least once every two beats.
 const longestBeat = 12 * time.Second
 
-// rhythm returns the time between two beats, and how many are in a silence.
+// beatSchedule returns the heartbeat interval and the number of beats per silence timeout.
 func rhythm(silence time.Duration) (every time.Duration, n int) {
 	n = max(beats, int((silence+longestBeat-1)/longestBeat))
 	return silence / time.Duration(n), n
 }
 
-// probeName is never registered. Every running node answers a monitor on it at once; a
-// frozen one does not.
+// probeName is a process name that is never registered. A running node replies to a monitor on it with an
+// immediate DOWN, and a suspended node does not, so the monitor serves as a ping that Erlang understands.
 const probeName = etf.Atom("$dist_probe")
 
-// vitals is what the heartbeat remembers from beat to beat. It counts beats instead of
-// comparing clocks: a program that was itself frozen sees one late beat, not a long
-// silence of its peers.
+// liveness is the failure detector's state for one connection. It counts beats instead of comparing
+// timestamps, so a node that was itself suspended sees one late beat rather than unresponsive peers.
 type vitals struct {
 	in, out       uint64
 	silent, stuck int
-	beats         int // in a silence; see rhythm
-	stuckMost     int // how many beats the peer may read nothing
+	beats         int // per silence timeout; see beatSchedule
+	stuckMost     int // beats for which the peer may read nothing
 	loose         bool
 }
 
-// beat takes the counters of one beat and returns what to do. waiting says whether
-// something waits to be written; patience is how many silent beats the peer may have
-// before it is probed.
+// beat advances the detector by one heartbeat, given the total bytes received and sent. It returns whether
+// to send a probe or a tick, or the reason to disconnect. waiting reports whether data is queued;
+// probeAfter is the number of silent beats tolerated before probing.
 func (v *vitals) beat(in, out uint64, waiting bool, patience int) (probe, tick bool, verdict error) {
 	heard, wrote := in != v.in, out != v.out
 	v.in, v.out = in, out
@@ -63,9 +60,10 @@ func (v *vitals) beat(in, out uint64, waiting bool, patience int) (probe, tick b
 	return v.silent > patience, heard && !wrote, nil
 }
 
-// newVitals: a node of this package that does not read for a silence may be cut off in one direction, and a
-// member must notice that. An Erlang node that hears nothing hangs up by itself. One that is heard may be flooded, and keeps
-// its keys.
+// newLiveness returns the initial detector state. A Go peer that reads nothing for the silence timeout may
+// be behind a one-way partition, which a member must detect. An Erlang peer gets looseBeats times as long:
+// behind such a partition it disconnects by itself, and if it is merely overloaded it should keep its tied
+// keys.
 func newVitals(beats int, ours bool) vitals {
 	v := vitals{beats: beats, stuckMost: beats - 1}
 	if !ours {
@@ -74,18 +72,19 @@ func newVitals(beats int, ours bool) vitals {
 	return v
 }
 
-// looseBeats is how many beats one beat of a loose link lasts, unless that would be longer
-// than longestBeat. With the default Silence a peer is disconnected after a minute, as in
-// Erlang.
+// looseBeats is the factor by which heartbeats slow down on a loose connection, capped by maxBeatInterval.
+// With the default silence timeout, the peer is disconnected after a minute, as in Erlang.
 const looseBeats = 12
 
-// Ease saves probes on the links that are live now. Each probe wakes both programs,
-// and a node may be connected to very many others.
+// Ease reduces heartbeat traffic on the current connections, using how to classify each peer. Every probe
+// wakes both nodes, which adds up in a large cluster.
 //
-// On a link that follows, the peer is expected to probe; this side does so only if the
-// peer does not. So a node that all others follow sends its probes together and gets
-// the answers together. On a loose link, the peer is disconnected only after twelve
-// times Options.Silence, or a minute if that is less and Silence is not longer, unless a process here has a monitor or a link over it.
+// If follows is true, the peer is expected to probe, and this node probes only if the peer does not. A node
+// that all others follow thus sends its probes and receives the replies in one batch.
+//
+// If loose is true, the silence timeout is multiplied by twelve, but not beyond the greater of one minute
+// and Options.Silence. The extension is suspended while a local process has a monitor or link across the
+// connection.
 func (w *Wire) Ease(how func(peer string) (follows, loose bool)) {
 	for _, l := range w.table.links() {
 		follows, loose := how(l.peer.Name)
@@ -94,8 +93,8 @@ func (w *Wire) Ease(how func(peer string) (follows, loose bool)) {
 	}
 }
 
-// heartbeat beats for all links at once, together with the other periodic work of this node,
-// so that the program wakes once for all of it.
+// heartbeat runs the failure detector for all connections. Its ticks are aligned with the node's other
+// periodic work, so that the process wakes up once for all of it.
 func (w *Wire) heartbeat() {
 	defer w.work.Done()
 	every, _ := rhythm(w.opts.Silence)
@@ -117,8 +116,8 @@ func (w *Wire) heartbeat() {
 	}
 }
 
-// isLoose says whether the link is loose and no process here waits for its end. When that
-// changes, the count starts again, because the beats have another length.
+// isLoose reports whether the connection is loose and no local process has a monitor or link across it. A
+// change resets the beat counts, because the beat interval changes.
 func (l *link) isLoose() bool {
 	loose := l.loose.Load()
 	if loose {
@@ -132,14 +131,14 @@ func (l *link) isLoose() bool {
 	return loose
 }
 
-// beat sends ticks and probes, and disconnects a peer that is silent or does not read.
+// beat runs one heartbeat: it sends a tick or probe, or disconnects a peer that is silent or not reading.
 func (l *link) beat() {
 	patience := 0
 	if l.follows.Load() {
 		patience = 1
 	}
 	out, waiting := l.bytesOut.Load(), l.queue.waiting() > 0
-	if waiting { // the kernel takes more only when a third of a full buffer has gone
+	if waiting { // count acknowledged bytes: the kernel accepts more only after a third of a full buffer drains
 		out -= uint64(untaken(l.conn))
 	}
 	probe, tick, verdict := l.vitals.beat(l.bytesIn.Load(), out, waiting, patience)
@@ -153,22 +152,22 @@ func (l *link) beat() {
 	}
 }
 
-// tickFrame is a frame of no bytes.
+// tickFrame is the empty keepalive frame.
 var tickFrame = []byte{0, 0, 0, 0}
 
-// probe asks for a sign of life; the answer has the number of the question. Probes and their
-// answers are written at once, because waking the writers of many links costs more.
+// probe sends a liveness probe, whose reply carries the same number. Probes and their replies are written
+// inline, because waking the writers of many connections costs more.
 func (l *link) probe(question uint64) {
 	m := monitor{by: l.wire.probePid(), target: control.Who{Name: probeName}}
 	l.post(m.message(control.Monitor, l.wire.wireRef(question)), nil, true)
 }
 
-// answer says that there is no process of that name.
+// answer replies to a probe with a noproc DOWN.
 func (l *link) answer(probe control.Message) {
 	l.post(l.downOf(&peerMonitor{by: probe.From.Pid, name: probeName, ref: probe.Ref}, etf.Pid{}, "noproc"), nil, true)
 }
 
-// probePid is the sender of probes. Core never gives this number to a process.
+// probePid returns the sender of probes. ergo never assigns this ID to a process.
 func (w *Wire) probePid() etf.Pid {
 	return etf.Pid{Node: etf.Atom(w.name), ID: 2, Creation: w.opts.Creation}
 }

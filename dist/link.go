@@ -17,14 +17,12 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// link is one connection to a peer, from the end of its handshake on. Core knows
-// it as a node.ConnectionInterface and calls its methods from any goroutine,
-// often with locks held, so each of them only encodes and enqueues.
+// connection is an authenticated connection to a peer. It implements node.ConnectionInterface. The ergo
+// runtime calls those methods from any goroutine, often with locks held, so they only encode and enqueue.
 //
-// It is served by two goroutines, the reader (core's, in serve) and the writer, and
-// by the heartbeat, which ticks for all links at once. Its states: handed to core;
-// serving; closed (the socket is shut, methods refuse); gone (core has notified
-// every process, and the name is free again).
+// Each connection has a reader (ergo's goroutine, in serve) and a writer; one heartbeat goroutine serves
+// all connections. The states are: handed over to ergo; serving; closed (the socket is closed and methods
+// fail); and gone (every process has been notified, and the name is free).
 type link struct {
 	node.Connection
 	wire   *Wire
@@ -32,19 +30,19 @@ type link struct {
 	conn   net.Conn
 	queue  *queue
 	router node.CoreRouter // set by serve
-	intern ext.Intern      // of the reader
-	them   shake.Name      // what the peer said about itself
-	ours   bool            // the peer is a node of this package
+	intern ext.Intern      // owned by the reader
+	them   shake.Name      // the peer's handshake identity
+	ours   bool            // the peer runs this package, not Erlang
 
 	bytesIn, bytesOut, messagesIn, messagesOut atomic.Uint64
 
-	vitals         vitals      // belongs to the heartbeat
+	vitals         vitals      // owned by the heartbeat
 	follows, loose atomic.Bool // see Ease
 
-	up       bool // an Up event was sent; protected by the table's mutex
+	up       bool // an Up event was published; guarded by the table's mutex
 	entry    entry
-	serving  atomic.Bool     // core has called Serve
-	ctx      context.Context // ends when the link is closed; its cause is the reason
+	serving  atomic.Bool     // ergo has called Serve
+	ctx      context.Context // canceled on close, with the reason as its cause
 	cancel   context.CancelCauseFunc
 	goneOnce sync.Once
 	gone     chan struct{}
@@ -52,18 +50,18 @@ type link struct {
 	sig signals
 }
 
-// signals are the monitors and process links over one connection. The mutex is never held
-// while core is called, because core calls back with its own locks held.
+// signals holds the monitors and process links that cross one connection. The mutex is never held during a
+// call into ergo, because ergo calls back with its own locks held.
 type signals struct {
 	mu        sync.Mutex
 	closed    bool
 	links     linkset.Set
-	in        map[etf.Ref]*peerMonitor // monitors of the peer on processes here
-	monitored map[etf.Pid]*monitored   // those processes
-	out       map[uint64]monitor       // monitors of processes here, by wire reference
+	in        map[etf.Ref]*peerMonitor // the peer's monitors on local processes
+	monitored map[etf.Pid]*monitored   // the local processes that the peer monitors
+	out       map[uint64]monitor       // monitors set by local processes, by wireRef number
 	number    map[monitor]uint64       // the inverse of out
 
-	asked map[uint64]chan struct{} // questions whether the peer is alive, by wire reference
+	asked map[uint64]chan struct{} // liveness probes that await a reply, by wireRef number
 }
 
 func newLink(w *Wire, conn net.Conn, them shake.Name, dialed bool) *link {
@@ -99,21 +97,21 @@ func newLink(w *Wire, conn net.Conn, them shake.Name, dialed bool) *link {
 	return l
 }
 
-// has says whether both sides announced a capability.
+// has reports whether both sides announced a distribution flag.
 func (l *link) has(flag uint64) bool { return l.peer.Flags&flag != 0 }
 
-// close shuts the link down and does not wait. The first reason is kept.
+// close closes the connection without blocking. The first reason wins.
 func (l *link) close(reason error) {
 	l.cancel(reason)
 	l.queue.close()
 	closeNow(l.conn)
 }
 
-// isClosed says whether close has been called.
+// isClosed reports whether close has been called.
 func (l *link) isClosed() bool { return l.ctx.Err() != nil }
 
-// markGone frees the peer's name, when core has dropped the link or never had it. Subscribers
-// hear of it if they have heard of the link.
+// markGone frees the peer's name after ergo has dropped the connection or failed to accept it. Subscribers
+// receive a Down event if an Up event was published.
 func (l *link) markGone() {
 	l.goneOnce.Do(func() {
 		l.close(ErrDisconnected)
@@ -122,11 +120,10 @@ func (l *link) markGone() {
 	})
 }
 
-// closeNow closes a connection without waiting for the peer to read the rest. A tls.Conn
-// would first try to say goodbye, for up to five seconds.
+// closeNow closes conn without a TLS close_notify, which could block for up to five seconds.
 func closeNow(conn net.Conn) { beneath(conn).Close() }
 
-// beneath is the connection that TLS uses, or else conn itself.
+// underlying returns the transport of a TLS connection, or else conn itself.
 func beneath(conn net.Conn) net.Conn {
 	if t, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		return t.NetConn()
@@ -134,8 +131,8 @@ func beneath(conn net.Conn) net.Conn {
 	return conn
 }
 
-// serve runs the link until it closes. It is core's Serve: when it returns, core forgets
-// the link and tells every process that monitors the node.
+// serve runs the connection until it closes. It implements ergo's Serve: when it returns, ergo removes the
+// connection and notifies every process that monitors the node.
 func (l *link) serve(router node.CoreRouter) {
 	l.entry.end()
 	l.serving.Store(true)
@@ -153,7 +150,8 @@ func (l *link) serve(router node.CoreRouter) {
 	l.tearDown()
 }
 
-// tiedRead calls read. A panic in it ends only this link.
+// readRecovering calls read and converts a panic to an error, so that the panic closes only this
+// connection.
 func (l *link) tiedRead() (reason error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -165,13 +163,12 @@ func (l *link) tiedRead() (reason error) {
 	return l.read()
 }
 
-// tearDown notifies every process with a monitor or link over this connection while
-// core still knows it, so that core finds nothing left to do: core would lose what a
-// full mailbox does not take, and would stop the program if a process is linked to
-// two of the peer's.
+// tearDown sends noconnection to every process with a monitor or link across this connection, and removes
+// those from ergo, leaving ergo nothing to do. ergo would drop notifications for full mailboxes, and would
+// crash if a process were linked to two processes on the peer.
 //
-// Terminate releases the mutexes that are taken last. In between core reports the node
-// down; two of those at once would write to one map.
+// tearDown returns with nodeDownMu and ergoMu held, and Terminate releases them. In between, ergo reports
+// the node as down; two concurrent reports would write to the same map.
 func (l *link) tearDown() {
 	l.sig.mu.Lock()
 	l.sig.closed = true

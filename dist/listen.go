@@ -20,8 +20,8 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 )
 
-// register opens the port for the peers and makes the name known. corePort is
-// where core listens.
+// register opens the peer listener, registers the name with EPMD, and starts the accept and heartbeat
+// goroutines. ergoPort is the port of ergo's internal listener.
 func (w *Wire) register(ctx context.Context, name string, corePort uint16) error {
 	if err := w.checkOwn(name); err != nil {
 		return err
@@ -31,7 +31,7 @@ func (w *Wire) register(ctx context.Context, name string, corePort uint16) error
 	if err := w.listen(ctx); err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, w.stop) // first, so that it also interrupts the registration
+	context.AfterFunc(ctx, w.stop) // set first, so that cancellation also interrupts the registration
 	if err := w.registerName(); err != nil {
 		w.listener.Close()
 		return err
@@ -45,7 +45,7 @@ func (w *Wire) register(ctx context.Context, name string, corePort uint16) error
 	return nil
 }
 
-// registerName makes the port known to the port mapper of this host.
+// registerName registers the node with the local EPMD and keeps it registered.
 func (w *Wire) registerName() error {
 	if w.opts.EPMD.Off || w.opts.EPMD.Unlisted {
 		return nil
@@ -73,7 +73,7 @@ func (w *Wire) registerName() error {
 	return nil
 }
 
-// closeAll ends everything when the wire or the node stops.
+// closeAll closes the listener and every connection when the Wire or the node stops.
 func (w *Wire) closeAll() {
 	w.listener.Close()
 	for _, l := range w.table.links() {
@@ -81,9 +81,9 @@ func (w *Wire) closeAll() {
 	}
 }
 
-// listen opens the port for the peers: at the host of Options.Listen, or else at all addresses
-// that the host in the node's name has on this machine. That name may reach DNS after the node
-// has started, and so may a change of its address. Until then it is tried again.
+// listen opens the peer listener on the host in Options.Listen, or else on every local address of the host
+// in the node name. It retries while a host name is unknown or has no local address, because DNS may be
+// updated only after the node starts.
 func (w *Wire) listen(ctx context.Context) error {
 	host, port, err := net.SplitHostPort(cmp.Or(w.opts.Listen, ":0"))
 	if err == nil {
@@ -113,6 +113,7 @@ func (w *Wire) listen(ctx context.Context) error {
 	}
 }
 
+// listenAt makes one attempt to listen on host. explicit reports whether host comes from Options.Listen.
 func (w *Wire) listenAt(ctx context.Context, host, port string, given bool) error {
 	places, err := placesOf(ctx, host)
 	if err != nil {
@@ -146,7 +147,7 @@ func (w *Wire) listenAt(ctx context.Context, host, port string, given bool) erro
 	return nil
 }
 
-// places are the addresses at which this node listens, without the port.
+// listenIPs returns the IP addresses on which this node listens.
 func (w *Wire) places() (places []string) {
 	for _, l := range w.listener {
 		places = append(places, l.Addr().(*net.TCPAddr).IP.String())
@@ -154,7 +155,8 @@ func (w *Wire) places() (places []string) {
 	return places
 }
 
-// placesOf are the addresses of a host, those of IPv4 first: older nodes know no others.
+// lookupIPs resolves host, omitting IPv6 link-local addresses. IPv4 comes first, because older nodes
+// support nothing else.
 func placesOf(ctx context.Context, host string) (places []string, err error) {
 	if isAddress(host) {
 		return []string{host}, nil
@@ -172,13 +174,12 @@ func placesOf(ctx context.Context, host string) (places []string, err error) {
 	return slices.Compact(places), err
 }
 
-// debianAddress is what Debian and its relatives give the name of the machine in /etc/hosts, if
-// that has no address which always stays.
+// debianAddress is the address that Debian and its derivatives assign to the machine's name in /etc/hosts
+// if the machine has no permanent IP address.
 const debianAddress = "127.0.1.1"
 
-// standsForMachine says whether a name means this machine as a whole: it is the machine's own
-// name, and /etc/hosts has no address for it that others can reach. Any other name of the
-// loopback means the loopback.
+// standsForMachine reports whether host should mean all interfaces: it is the machine's own name and
+// resolves only to loopback. Any other name for a loopback address means loopback only.
 func standsForMachine(host string, places []string) bool {
 	if isLocal(host) || slices.ContainsFunc(places, isOutside) {
 		return false
@@ -189,14 +190,14 @@ func standsForMachine(host string, places []string) bool {
 	return slices.Contains(places, debianAddress) || own != "" && strings.EqualFold(label, ownLabel)
 }
 
-// isAbsent says whether this machine does not have an address.
+// isAddrUnavailable reports whether a listen failed because this machine lacks the address or its family.
 func isAbsent(err error) bool {
 	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT)
 }
 
-// openAll listens at those of the addresses that this machine has, with the same port.
+// listenAll listens on one port at each of the addresses that this machine has.
 func openAll(places []string, port string) (joint, error) {
-	const attempts = 10 // to find a port that is free at all of them
+	const attempts = 10 // to find a port that is free on all addresses
 	for attempt := 1; ; attempt++ {
 		l, err := open(places, port)
 		if err == nil || port != "0" || attempt == attempts || !errors.Is(err, syscall.EADDRINUSE) {
@@ -205,6 +206,7 @@ func openAll(places []string, port string) (joint, error) {
 	}
 }
 
+// tryListenAll is one attempt of listenAll. With port "0", the first listener picks the port for the rest.
 func open(places []string, port string) (all joint, absent error) {
 	for _, place := range places {
 		l, err := net.Listen("tcp", net.JoinHostPort(place, port))
@@ -223,7 +225,7 @@ func open(places []string, port string) (all joint, absent error) {
 	return nil, absent
 }
 
-// joint are listeners with one port, at one address or several.
+// multiListener is a set of listeners on the same port at different addresses.
 type joint []net.Listener
 
 func (j joint) Addr() net.Addr { return j[0].Addr() }
@@ -235,13 +237,13 @@ func (j joint) Close() (err error) {
 	return err
 }
 
-// inboundMax bounds the inbound handshakes that run at once. One more ends the oldest: an
-// honest handshake takes milliseconds, a silent one lasts until its deadline.
+// maxInboundHandshakes limits concurrent inbound handshakes. At the limit, the oldest is aborted: a
+// legitimate handshake takes milliseconds, whereas a stalled one lasts until its timeout.
 const inboundMax = 256
 
 var errCrowded = fmt.Errorf("%w: too many at once", ErrHandshake)
 
-// inbound are the handshakes that run on connections which peers opened.
+// inboundHandshakes tracks the inbound handshakes in flight, to enforce maxInboundHandshakes.
 type inbound struct {
 	mu   sync.Mutex
 	open list.List // of context.CancelCauseFunc, oldest first
@@ -264,7 +266,7 @@ func (i *inbound) remove(e *list.Element) {
 	i.open.Remove(e)
 }
 
-// accept takes connections from peers, each into a goroutine of its own.
+// accept accepts peer connections and starts a handshake goroutine for each.
 func (w *Wire) accept(l net.Listener) {
 	defer w.work.Done()
 	select {
@@ -293,7 +295,7 @@ func (w *Wire) accept(l net.Listener) {
 	}
 }
 
-// admit runs one inbound handshake and hands the link over.
+// serveInbound runs one inbound handshake and hands the connection over to ergo.
 func (w *Wire) admit(conn net.Conn) {
 	defer w.work.Done()
 	ctx, cancel := context.WithTimeoutCause(w.ctx, w.opts.HandshakeTimeout, errHandshakeTimeout)
@@ -305,7 +307,7 @@ func (w *Wire) admit(conn net.Conn) {
 	var them shake.Name
 	l, err := bounded(ctx, conn, func() (*link, error) { return w.receive(ctx, conn, &them) })
 	if err != nil {
-		w.refused(them, conn.RemoteAddr(), err) // before the peer sees the end
+		w.refused(them, conn.RemoteAddr(), err) // before the peer sees the close
 		closeNow(conn)
 		return
 	}

@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// linesPerSecond bounds the log lines that peers can cause.
+// linesPerSecond limits the rate of log lines that peers can trigger.
 const linesPerSecond = 10
 
-// limiter passes on a limited number of log lines per second and drops the rest.
+// limiter is a slog.Handler that passes linesPerSecond records per second and drops the rest.
 type limiter struct {
 	slog.Handler
 	budget *budget
 }
 
+// logQuota counts the log lines left in the current second.
 type budget struct {
 	mu     sync.Mutex
 	second int64
@@ -32,7 +33,7 @@ func (l limiter) Handle(ctx context.Context, r slog.Record) error {
 	return l.Handler.Handle(ctx, r)
 }
 
-// spend takes one line from the budget of a second.
+// spend uses one line of the current second's quota, and reports whether one was left.
 func (b *budget) spend(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -46,12 +47,12 @@ func (b *budget) spend(now time.Time) bool {
 	return true
 }
 
-// visit is for how long others come and go without a line in the log: commands such as
-// "node get" do so all the time.
+// transientConnection is how long an unsolicited inbound connection must last to be logged at info level.
+// Commands such as "node get" connect briefly and often.
 const visit = 5 * time.Second
 
-// logUp logs that the link is up, at once if this node looks for the peer. It returns what
-// logs the end.
+// logUp logs the connection: immediately if this node dialed or requested the peer, otherwise after
+// transientConnection. It returns the function that logs the disconnection.
 func (l *link) logUp() (down func()) {
 	up := func() {
 		l.wire.log.Info("link up", "peer", l.peer.Name, "address", l.peer.Address, "dialed", l.peer.Dialed)
@@ -71,9 +72,9 @@ func (l *link) logUp() (down func()) {
 	}
 }
 
-// passing is what differs each time in errors that are otherwise the same: the port of a
-// connection, and the time at which a certificate is out of date.
+// variableParts matches what varies between occurrences of the same error: port numbers, and the current
+// time in a certificate expiry error.
 var passing = regexp.MustCompile(`:\d+\b|current time \S+`)
 
-// gist is the text of an error by which it is recognized when it comes again.
+// errorKey returns the error's text without its variable parts, for deduplicating log lines.
 func gist(err error) string { return passing.ReplaceAllString(err.Error(), "") }

@@ -27,7 +27,7 @@ func (l *link) sendName(from etf.Pid, name string, message etf.Term, size int) e
 	err := lib.ErrProcessUnknown
 	if !ergofix.Racing {
 		err = l.router.RouteSendReg(from, gen.ProcessID{Name: name, Node: l.wire.name}, message)
-	} else if l.wire.processByName(name) != nil { // see park.route
+	} else if l.wire.processByName(name) != nil { // see overflow.route
 		return l.sendParked(from, name, message, size)
 	}
 	switch err {
@@ -41,8 +41,7 @@ func (l *link) sendName(from etf.Pid, name string, message etf.Term, size int) e
 	return err
 }
 
-// sendParked delivers to a registered name while messages are parked, after those that
-// are parked for the same process.
+// sendParked delivers to a registered name by pid, behind any messages parked for that process.
 func (l *link) sendParked(from etf.Pid, name string, message etf.Term, size int) error {
 	p := l.wire.processByName(name)
 	if p == nil {
@@ -51,13 +50,12 @@ func (l *link) sendParked(from etf.Pid, name string, message etf.Term, size int)
 	return l.wire.park.send(l.router, from, p.Self(), message, size)
 }
 
-// isLocal says whether a pid is of this node, and of this start of it.
+// isLocal reports whether pid belongs to the current incarnation of this node.
 func (w *Wire) isLocal(pid etf.Pid) bool {
 	return string(pid.Node) == w.name && pid.Creation == w.opts.Creation
 }
 
-// process returns a living process of this node, or nil. Core would ignore the pid's
-// creation.
+// process returns a live local process, or nil. Unlike ergo's lookup, it checks the pid's creation.
 func (w *Wire) process(pid etf.Pid) gen.Process {
 	if !w.isLocal(pid) {
 		return nil
@@ -65,8 +63,8 @@ func (w *Wire) process(pid etf.Pid) gen.Process {
 	return w.node.ProcessByPid(pid)
 }
 
-// elixirPrefix stands before every module name of Elixir. If a name with it is not
-// registered, the message goes to the name without it.
+// elixirPrefix starts every Elixir module name. If a prefixed name is not registered, the message is
+// delivered to the name without the prefix.
 const elixirPrefix = "Elixir."
 
 func (w *Wire) processByName(name string) gen.Process {
@@ -80,8 +78,8 @@ func (w *Wire) processByName(name string) gen.Process {
 	return p
 }
 
-// room returns how many messages a process's mailbox can take. For a process that has
-// ended it returns a large number, so that the message is sent and fails.
+// mailboxRoom returns the free capacity of a process's mailbox. It returns MaxInt for a process that has
+// exited, so that the send is attempted and fails.
 func (w *Wire) room(pid etf.Pid) int {
 	room := math.MaxInt
 	if p := w.process(pid); p != nil {
@@ -93,21 +91,21 @@ func (w *Wire) room(pid etf.Pid) int {
 	return room
 }
 
-// park holds messages for processes whose mailbox is full, in order for each process, and
-// delivers them when there is room. DOWN and EXIT messages are always kept; others are
-// kept as long as the total stays within limit bytes.
+// overflow buffers ("parks") messages for processes with a full mailbox, and delivers them in per-process
+// order as room appears. DOWN and EXIT messages are always kept; others only while the total stays within
+// limit bytes.
 type park struct {
 	limit   int
 	stats   *counters
-	waiting atomic.Int32 // lanes; 0 means that messages can be delivered directly
+	waiting atomic.Int32 // processes with parked messages; 0 allows direct delivery
 
 	mu   sync.Mutex
-	room func(etf.Pid) int // free places in a mailbox; without it core would refuse and log each attempt
-	// process finds a process of this node; nil in tests.
+	room func(etf.Pid) int // free mailbox capacity; checked first, because ergo logs every failed send
+	// process looks up a local process; nil in tests.
 	process func(etf.Pid) gen.Process
 	lanes   map[etf.Pid][]parked
 	bytes   int
-	moving  bool // a goroutine delivers
+	moving  bool // the drain goroutine is running
 }
 
 type parked struct {
@@ -117,15 +115,15 @@ type parked struct {
 	size    int
 }
 
-// parkedOverhead is what a parked message counts for in addition to its own bytes.
+// parkedOverhead is the number of bytes charged per parked message in addition to its payload.
 const parkedOverhead = 128
 
-// mustSize is what a DOWN or an EXIT counts for.
+// signalSize is the size charged for a DOWN or EXIT. It also marks the message as exempt from the limit.
 const mustSize = 0
 
 func (k *park) busy() bool { return k.waiting.Load() > 0 }
 
-// send delivers a message, or parks it.
+// send delivers a message, or parks it if the mailbox is full.
 func (k *park) send(router node.CoreRouter, from, to etf.Pid, message etf.Term, size int) error {
 	if !k.busy() {
 		if err := k.route(router, from, to, message); err != lib.ErrProcessMailboxFull {
@@ -135,11 +133,12 @@ func (k *park) send(router node.CoreRouter, from, to etf.Pid, message etf.Term, 
 	return k.add(to, parked{router, from, message, size + parkedOverhead})
 }
 
-// route gives a message to core. If the process is ending, core finds a mailbox that is nil, and
-// drops the message. That is right, but the race detector would fail the tests of users.
+// route passes a message to ergo. If the process is exiting, ergo finds a nil mailbox and drops the
+// message. That is harmless but is a data race, which would fail users' tests, so race builds synchronize
+// with the exit.
 func (k *park) route(router node.CoreRouter, from, to etf.Pid, message etf.Term) (err error) {
 	if ergofix.Racing && k.process != nil {
-		err = lib.ErrProcessUnknown // also if it has just ended: core may still have its mailbox
+		err = lib.ErrProcessUnknown // also just after the exit, when ergo may still have the mailbox
 		if p := k.process(to); p != nil {
 			ergofix.While(p, func() { err = router.RouteSend(from, to, message) })
 		}
@@ -148,7 +147,7 @@ func (k *park) route(router node.CoreRouter, from, to etf.Pid, message etf.Term)
 	return router.RouteSend(from, to, message)
 }
 
-// must delivers or parks a message that may not be lost.
+// sendSignal delivers or parks a DOWN or EXIT, ignoring the limit.
 func (k *park) must(router node.CoreRouter, from, to etf.Pid, message etf.Term) {
 	if !k.busy() && k.route(router, from, to, message) != lib.ErrProcessMailboxFull {
 		return
@@ -156,8 +155,8 @@ func (k *park) must(router node.CoreRouter, from, to etf.Pid, message etf.Term) 
 	k.add(to, parked{router, from, message, mustSize})
 }
 
-// add puts a message behind those that wait for the same process. If there are none, it
-// tries to deliver at once.
+// add parks a message behind the others for the same process. If there are none, it first tries to deliver
+// the message.
 func (k *park) add(to etf.Pid, p parked) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -184,13 +183,13 @@ func (k *park) add(to etf.Pid, p parked) error {
 	return nil
 }
 
-// The pauses between two looks at full mailboxes.
+// The bounds of the backoff between polls of full mailboxes.
 const (
 	parkPauseMin = 100 * time.Microsecond
 	parkPauseMax = 50 * time.Millisecond
 )
 
-// move delivers until nothing waits.
+// drain polls the mailboxes and delivers parked messages until none is left.
 func (k *park) move() {
 	pause := parkPauseMin
 	for {
@@ -206,7 +205,8 @@ func (k *park) move() {
 	}
 }
 
-// sweep delivers as many messages as the mailboxes have room for.
+// deliverParked delivers as many parked messages as the mailboxes can take. It reports whether any were
+// delivered and whether any remain.
 func (k *park) sweep() (moved, left bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -11,20 +11,19 @@ import (
 	"github.com/ergo-services/ergo/lib"
 )
 
-// The most monitors, and links, that the processes of a peer may have here at a time.
-// Further monitors are answered with a DOWN, further links with an EXIT, with the reason
-// system_limit. The limit for links is lower because core compares a link with all others
-// of its process.
+// Limits on the monitors and links that one peer's processes may have on this node. An excess monitor gets
+// a DOWN, and an excess link an EXIT, with the reason system_limit. The link limit is lower because ergo
+// scans all links of a process to add one.
 const (
 	monitorsMost = 1 << 17
 	linksMost    = 1 << 14
-	systemLimit  = "system_limit" // Erlang's word for it
+	systemLimit  = "system_limit" // Erlang's reason for an exceeded limit
 )
 
-// wireMark is the third word of the references that this package makes.
+// wireMark is the third word of every reference that this package creates.
 const wireMark = 0x64697374
 
-// wireRef makes the reference under which a peer knows a monitor.
+// wireRef returns the reference that identifies monitor number n to peers.
 func (w *Wire) wireRef(n uint64) etf.Ref {
 	return etf.Ref{
 		Node:     etf.Atom(w.name),
@@ -39,20 +38,20 @@ func (w *Wire) monitorNumber(ref etf.Ref) (uint64, bool) {
 	return n, ref == w.wireRef(n)
 }
 
-// monitor is a monitor that a process here has on one of the peer.
+// monitor is a monitor that a local process has on a process of the peer.
 type monitor struct {
 	by     etf.Pid
 	target control.Who
-	ref    etf.Ref // as core knows it
+	ref    etf.Ref // ergo's reference, not the wireRef
 }
 
 func (m monitor) message(op control.Op, ref etf.Ref) control.Message {
 	return control.Message{Op: op, From: control.Who{Pid: m.by}, To: m.target, Ref: ref}
 }
 
-// Monitor implements node.ConnectionInterface. It does not ask about a process of another
-// start of the peer: the peer would say that there is no such process, and nobody knows
-// which of the two starts is the later one.
+// Monitor implements node.ConnectionInterface. It rejects a pid from another incarnation of the peer
+// without sending a request: the peer would reply noproc, although the pid's incarnation might be the newer
+// one.
 func (l *link) Monitor(local, remote etf.Pid, ref etf.Ref) error {
 	switch {
 	case !l.has(shake.DistMonitor):
@@ -70,8 +69,8 @@ func (l *link) MonitorReg(local etf.Pid, remote gen.ProcessID, ref etf.Ref) erro
 	return l.monitor(monitor{by: local, target: control.Who{Name: etf.Atom(remote.Name)}, ref: ref})
 }
 
-// monitor asks for a monitor under a reference of this package. Core's references repeat
-// after 262,144 of them; two monitors with the same one would lose a DOWN.
+// monitor sends a monitor request under a new wireRef. ergo's references repeat after 262,144, and two
+// monitors with the same reference would lose a DOWN.
 func (l *link) monitor(m monitor) error {
 	l.sig.mu.Lock()
 	defer l.sig.mu.Unlock()
@@ -107,10 +106,10 @@ func (l *link) demonitor(m monitor) error {
 	return l.signal(m.message(control.Demonitor, l.wire.wireRef(n)))
 }
 
-// onDown ends a monitor of a process here.
+// onDown handles a DOWN from the peer, for a local process's monitor or for a probe.
 func (l *link) onDown(ref etf.Ref, reason string) {
 	n, ours := l.wire.monitorNumber(ref)
-	if !ours || n == 0 { // 0 answers a probe, which only shows that the peer is alive
+	if !ours || n == 0 { // 0 is the reply to a heartbeat probe, which needs no handling
 		return
 	}
 	l.sig.mu.Lock()
@@ -127,8 +126,8 @@ func (l *link) onDown(ref etf.Ref, reason string) {
 	}
 }
 
-// down tells a process here that the process it monitors has ended, and deletes core's
-// monitor, even if core enters it later.
+// deliverDown delivers a DOWN to the local monitoring process and removes the monitor from ergo, retrying
+// in case ergo has not recorded it yet.
 func (l *link) down(m monitor, reason string) {
 	router, forgotten := l.router, func() bool {
 		return l.router.RouteDemonitor(m.by, m.ref) != lib.ErrMonitorUnknown
@@ -145,7 +144,7 @@ func (l *link) down(m monitor, reason string) {
 	l.wire.park.must(router, m.by, m.by, message)
 }
 
-// hasMonitor says whether there is a monitor m, over any connection.
+// hasMonitor reports whether m is active on any connection.
 func (w *Wire) hasMonitor(m monitor) bool {
 	for _, l := range w.table.links() {
 		l.sig.mu.Lock()
@@ -158,19 +157,17 @@ func (w *Wire) hasMonitor(m monitor) bool {
 	return false
 }
 
-// Core enters monitors and links in its tables only after it has told the peer, and
-// checks that a local process is alive before that. If the process ends in between, the
-// entry would stay in core's tables, or nobody would be notified. So this package
-// delivers DOWN and EXIT from its own tables, deletes core's entries, and checks again a
-// little later, because core may enter them late.
+// ergo records a monitor or link only after it has notified the peer, and checks that a local process is
+// alive before that. If the process exits in between, the entry leaks or the notification is lost. This
+// package therefore delivers DOWN and EXIT from its own tables, removes ergo's entries, and repeats the
+// removal later in case ergo records them late.
 
-// settleDelays are the delays after which to check again.
+// settleDelays is the retry schedule for removing such entries.
 var settleDelays = []time.Duration{
 	time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond, time.Second,
 }
 
-// again calls try until it returns that nothing is left to do, at most once for each
-// delay.
+// retryAfter calls try in the background after each delay in turn, until try returns true.
 func again(try func() (done bool), delays []time.Duration) {
 	if len(delays) == 0 {
 		return
@@ -182,7 +179,8 @@ func again(try func() (done bool), delays []time.Duration) {
 	})
 }
 
-// later runs f when a process that is ending has had time to tell core.
+// afterExitSettles runs f once an exiting process has had time to notify ergo, unless the connection closes
+// first.
 func (l *link) later(f func()) {
 	time.AfterFunc(100*time.Millisecond, func() {
 		if !l.isClosed() {
@@ -191,15 +189,16 @@ func (l *link) later(f func()) {
 	})
 }
 
-// monitored is a process here that processes of the peer monitor. Core has one monitor for
-// all of them, because each of its monitors takes time when the process ends.
+// monitored is a local process that the peer's processes monitor. They share a single ergo monitor, because
+// each ergo monitor adds to the cost of a process exit.
 type monitored struct {
 	pid etf.Pid
-	ref etf.Ref // of core's monitor
+	ref etf.Ref // of the shared ergo monitor
 	by  map[*peerMonitor]bool
 }
 
-// peerMonitor is a monitor of the peer. name is what it asked for, if it asked by name.
+// peerMonitor is a monitor that a process of the peer has on a local process. name is set if the target was
+// given by registered name.
 type peerMonitor struct {
 	by   etf.Pid
 	name etf.Atom
@@ -207,6 +206,7 @@ type peerMonitor struct {
 	on   *monitored
 }
 
+// onMonitor handles a monitor request or probe from the peer.
 func (l *link) onMonitor(m control.Message) {
 	if m.To.Name == probeName {
 		l.answer(m)
@@ -243,13 +243,13 @@ func (l *link) onMonitor(m control.Message) {
 	}
 }
 
-// anybody is the process of the peer in whose name core keeps its monitors.
+// proxyPid returns the synthetic remote pid that owns the shared ergo monitors.
 func (l *link) anybody() etf.Pid {
 	return etf.Pid{Node: etf.Atom(l.peer.Name), ID: 1, Creation: l.peer.Creation}
 }
 
-// target finds the process that a monitor is meant for. Core always gets the pid, because
-// it forgets monitors on names given with RegisterName.
+// resolveTarget returns the pid of a monitor's target. Names are resolved here, because ergo loses monitors
+// on names registered with RegisterName.
 func (l *link) target(to control.Who) (pid etf.Pid, found bool) {
 	if to.Name == "" {
 		return to.Pid, l.wire.process(to.Pid) != nil
@@ -260,7 +260,7 @@ func (l *link) target(to control.Who) (pid etf.Pid, found bool) {
 	return etf.Pid{}, false
 }
 
-// unmonitor ends a monitor of the peer, and returns it if there was one.
+// removePeerMonitor removes and returns one of the peer's monitors; nil if ref is unknown.
 func (l *link) unmonitor(ref etf.Ref) *peerMonitor {
 	l.sig.mu.Lock()
 	x := l.sig.in[ref]
@@ -279,16 +279,16 @@ func (l *link) unmonitor(ref etf.Ref) *peerMonitor {
 	return x
 }
 
-// noReply tells a caller that there will be no reply, by the monitor that it has for its
-// call. Without that it would wait until its time is over.
+// failCall sends a DOWN for the monitor of a gen_server call whose reply cannot be sent. Otherwise the
+// caller would wait until its timeout.
 func (l *link) noReply(monitor etf.Ref, why error) {
 	if x := l.unmonitor(monitor); x != nil {
 		l.postDown(x, x.on.pid, why.Error())
 	}
 }
 
-// MonitorExit implements node.ConnectionInterface: a process here that the peer's
-// processes monitored has ended.
+// MonitorExit implements node.ConnectionInterface. It sends a DOWN for each of the peer's monitors on a
+// local process that has exited.
 func (l *link) MonitorExit(_, terminated etf.Pid, reason string, ref etf.Ref) error {
 	l.sig.mu.Lock()
 	defer l.sig.mu.Unlock()
@@ -308,11 +308,12 @@ func (l *link) MonitorExit(_, terminated etf.Pid, reason string, ref etf.Ref) er
 	return err
 }
 
-// MonitorExitReg implements node.ConnectionInterface. Core never gets a name to monitor.
+// MonitorExitReg implements node.ConnectionInterface. It does nothing, because ergo is only given pids to
+// monitor.
 func (l *link) MonitorExitReg(etf.Pid, gen.ProcessID, string, etf.Ref) error { return nil }
 
-// monitoredDead answers the monitors on a process that ended before core entered its own.
-// If core noticed the end itself, there is nothing left to answer.
+// onMonitoredDead sends noproc for the monitors on a process that exited before ergo recorded the shared
+// monitor. It sends nothing if ergo has reported the exit.
 func (l *link) monitoredDead(on *monitored) {
 	l.MonitorExit(l.anybody(), on.pid, "noproc", on.ref)
 	l.router.RouteDemonitor(l.anybody(), on.ref)

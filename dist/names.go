@@ -16,14 +16,14 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 )
 
-// checkOwn refuses a name that this node cannot have.
+// checkOwnName validates this node's name.
 func (w *Wire) checkOwn(name string) error {
 	host, _, _ := net.SplitHostPort(w.opts.Listen)
 	return checkName(name, host != "")
 }
 
-// checkName refuses a name that no node can have. placed says that its host need not be looked up, so
-// that it may be called anything.
+// checkName validates a node name. If hasAddress is set, the host is never resolved and need not be a valid
+// host name.
 func checkName(name string, placed bool) error {
 	alive, host, _ := strings.Cut(name, "@")
 	bare, port, _ := net.SplitHostPort(host)
@@ -50,7 +50,8 @@ func hostOf(name string) string {
 	return host
 }
 
-// isLocal says whether the host in a name is the loopback by its very name.
+// isLoopbackHost reports whether host is a loopback address or a conventional name for one. It does not
+// query DNS.
 func isLocal(host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	return isAddress(host) && !isOutside(host) || host == "localhost" || strings.HasSuffix(host, ".localhost") ||
@@ -62,14 +63,14 @@ func isAddress(host string) bool {
 	return err == nil
 }
 
-// isOutside says whether others may reach an address.
+// isExternal reports whether address is an IP address other than loopback.
 func isOutside(address string) bool {
 	a, err := netip.ParseAddr(address)
 	return err == nil && !a.Unmap().IsLoopback()
 }
 
-// Address is where a node listens, as configured, as reached, or as it says itself; "" if none
-// is known. It does not ask a port mapper.
+// Address returns a node's listen address: the configured one, the one dialed, or the one that the node
+// announced. It returns "" if none is known, and does not query EPMD.
 func (w *Wire) Address(name string) string {
 	s := w.table.get(name)
 	if l := s.link; s.address == "" && l != nil && (l.peer.Dialed || l.them.Port != 0) {
@@ -78,14 +79,14 @@ func (w *Wire) Address(name string) string {
 	return s.address
 }
 
-// SetAddress says where a node listens, as "host:port". An empty address removes the
-// entry, so that the port mapper is asked again.
+// SetAddress sets a node's static address, as "host:port". An empty address removes the entry, so that the
+// node is looked up in EPMD again.
 func (w *Wire) SetAddress(name, address string) {
 	w.table.change(name, func(s *slot) { s.address = address })
 }
 
-// resolve returns where a node listens. If the host in its name leads nowhere, it is where the
-// node was found by another name.
+// resolve returns a node's listen address. If the lookup fails, it falls back to the address at which the
+// node was found under an alias.
 func (w *Wire) resolve(ctx context.Context, name string) (string, error) {
 	s := w.table.get(name)
 	found := s.found
@@ -95,7 +96,7 @@ func (w *Wire) resolve(ctx context.Context, name string) (string, error) {
 		return s.address, nil
 	case w.opts.EPMD.Off && found != "":
 		return found, nil
-	case w.opts.EPMD.Fixed && host != hostOf(w.name): // here, this node itself has the port
+	case w.opts.EPMD.Fixed && host != hostOf(w.name): // on this host, the fixed port is this node's own
 		return net.JoinHostPort(host, strconv.Itoa(int(w.port))), nil
 	case w.opts.EPMD.Off:
 		return "", fmt.Errorf("%w: %s", ErrNoAddress, name)
@@ -110,11 +111,11 @@ func (w *Wire) resolve(ctx context.Context, name string) (string, error) {
 	return net.JoinHostPort(host, strconv.Itoa(int(port))), err
 }
 
-// A host can have several names: DNS does not tell ALPHA from alpha, alpha may be short for
-// alpha.example, and each has an address. To Erlang, and to the store, they make different nodes.
-// So a node that was asked for by another name of its host is connected by the name that it has.
+// A host can have several names: ALPHA and alpha, the short alpha and alpha.example, and its IP addresses.
+// To Erlang and to the store, each spelling gives a different node name. A node that is requested by such
+// an alias is therefore connected under its real name.
 
-// misnamedError says that the node at an address has another name than the one asked for.
+// misnamedError reports that the node at an address has a different name from the one dialed.
 type misnamedError struct {
 	asked, real string
 	at          net.Addr
@@ -126,7 +127,7 @@ func (e misnamedError) Error() string {
 
 func (misnamedError) Unwrap() error { return ErrWrongName }
 
-// isAlias says whether the two names differ only in how they call the host.
+// isAlias reports whether the two node names differ only in the spelling of the host.
 func (e misnamedError) isAlias() bool {
 	alive, asked, _ := strings.Cut(e.asked, "@")
 	same, real, _ := strings.Cut(e.real, "@")
@@ -135,19 +136,19 @@ func (e misnamedError) isAlias() bool {
 		at != nil && (at.IP.Equal(net.ParseIP(asked)) || at.IP.Equal(net.ParseIP(real))))
 }
 
-// isShort says whether a name of a host is another one, without its domain or with it. An
-// address is no name.
+// isShortFormOf reports whether host equals of, or is of without its domain, ignoring case. IP addresses
+// match only if equal.
 func isShort(host, of string) bool {
 	host, of = strings.ToLower(strings.TrimSuffix(host, ".")), strings.ToLower(strings.TrimSuffix(of, "."))
 	return host == of || !isAddress(host) && !isAddress(of) && strings.HasPrefix(of, host+".")
 }
 
-// errSelf: a node has met itself, by another name of its host. To the rest of this package that is
-// an attempt that another one makes needless.
+// errSelf reports that a node dialed itself through an alias of its host. It wraps ErrCrossed so that the
+// attempt is treated as redundant, not as failed.
 var errSelf = fmt.Errorf("%w: it is this node itself", ErrCrossed)
 
-// dials are the connections that this node is opening, by their own addresses. They are true if
-// the other end is this node, too.
+// selfDialDetector detects a node dialing itself. It maps the local address of each outbound handshake to
+// whether this node also accepted that connection.
 type dials struct{ sync.Map }
 
 func (d *dials) begin(conn net.Conn) (end func()) {
@@ -155,18 +156,20 @@ func (d *dials) begin(conn net.Conn) (end func()) {
 	return func() { d.Delete(conn.LocalAddr().String()) }
 }
 
-// arrived says whether a connection that was accepted is one of them, and records that.
+// markIfOwn reports whether an accepted connection is one of this node's outbound connections, and records
+// that.
 func (d *dials) arrived(conn net.Conn) bool {
 	return d.CompareAndSwap(conn.RemoteAddr().String(), false, true)
 }
 
-// met says whether a connection has led to this node itself.
+// reachedSelf reports whether this node accepted its own outbound connection.
 func (d *dials) met(conn net.Conn) bool {
 	self, _ := d.Load(conn.LocalAddr().String())
 	return self == true
 }
 
-// reach makes one attempt to connect to a node, by whatever name its host has.
+// connectOnce resolves a node and makes one connection attempt. If name turns out to be an alias, it
+// connects under the real name.
 func (w *Wire) reach(ctx context.Context, name string) (*link, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, w.opts.HandshakeTimeout, errHandshakeTimeout)
 	defer cancel()
@@ -186,7 +189,7 @@ func (w *Wire) reach(ctx context.Context, name string) (*link, error) {
 	return l, err
 }
 
-// alias records the name of a node that was asked for by another.
+// recordAlias records the real name of a node that was requested by an alias.
 func (w *Wire) alias(asked, real string) {
 	news := false
 	w.table.change(asked, func(s *slot) { news, s.alias = s.alias != real, real })
@@ -195,12 +198,12 @@ func (w *Wire) alias(asked, real string) {
 	}
 }
 
-// await waits for the connection with a node that was found at an address by another name, and
-// has it dialled if nobody does that yet.
+// connectRealName waits for a connection to the node name, which was found at address under the alias
+// asked. It starts a dialer if none is running.
 func (w *Wire) await(ctx context.Context, asked, name, address string) (l *link, err error) {
 	meant := w.asked(asked)
 	w.table.change(name, func(s *slot) {
-		if ctx.Err() != nil { // as after Disconnect
+		if ctx.Err() != nil { // canceled, for example by Disconnect
 			return
 		}
 		s.found, s.failed, s.parted = address, nil, s.parted && !meant
@@ -224,8 +227,8 @@ func (w *Wire) await(ctx context.Context, asked, name, address string) (l *link,
 	return nil, fmt.Errorf("%w: %s", ErrNoLink, name)
 }
 
-// Called returns the name of a node that was asked for by another name of its host, while they
-// are connected; else the name as it is.
+// Called returns the real name of a connected node that was requested by an alias of its host. It returns
+// any other name unchanged.
 func (w *Wire) Called(name string) string {
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
@@ -235,7 +238,7 @@ func (w *Wire) Called(name string) string {
 	return name
 }
 
-// names are those by which a node was asked for, and its own, which is the last.
+// allNames returns the aliases by which a node was requested, followed by its real name.
 func (w *Wire) names(node string) (all []string) {
 	own := cmp.Or(w.table.get(node).alias, node)
 	if w.table.link(own) == nil {
@@ -255,8 +258,8 @@ func (w *Wire) names(node string) (all []string) {
 	return append(all, own)
 }
 
-// isCalled says whether a name means the peer although it calls the host otherwise, as far as that
-// shows without asking DNS.
+// matchesName reports whether name refers to the peer under any spelling of its host, as far as that can be
+// determined without DNS.
 func (l *link) isCalled(name string) bool {
 	alive, host, _ := strings.Cut(name, "@")
 	same, own, _ := strings.Cut(l.peer.Name, "@")
@@ -271,8 +274,7 @@ func (l *link) isCalled(name string) bool {
 	return alive == same && (isShort(host, own) || isShort(own, host) || ip != nil && ip.Equal(net.ParseIP(at)))
 }
 
-// aliased is the link of a node that was asked for by another name, or nil. The mutex must be
-// held.
+// aliased returns the connection to the node for which s is an alias, or nil. The mutex must be held.
 func (t *table) aliased(s *slot) *link {
 	if other := t.slots[s.alias]; s.alias != "" && other != nil {
 		return other.link
@@ -280,8 +282,8 @@ func (t *table) aliased(s *slot) *link {
 	return nil
 }
 
-// linkedAt returns an error if the node at an address is connected by another name of its host.
-// Asked again, it would take this node for another one of the same name.
+// checkNotConnectedAt returns a misnamedError if the node at an address is already connected under another
+// spelling of its host. A second handshake would make that node treat this one as a duplicate.
 func (w *Wire) linkedAt(at net.Addr, name string) error {
 	for _, l := range w.table.links() {
 		e := misnamedError{name, l.peer.Name, at}

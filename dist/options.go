@@ -15,81 +15,76 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
-// Options configure a Wire. Only Cookie must be set.
+// Options configure a Wire. Only Cookie is required.
 type Options struct {
 	// Cookie is the shared secret of the cluster.
 	Cookie string
-	// FormerCookies are taken too, and shown to peers that refuse Cookie. With them the
-	// secret of a running cluster is changed: see docs/operations.md.
+	// FormerCookies are also accepted, and are tried with peers that reject Cookie. They allow a running
+	// cluster to rotate its cookie; see docs/operations.md.
 	FormerCookies []string
-	// Creation tells one start of the node from the next; 0 draws one at random.
+	// Creation is Erlang's 32-bit number that distinguishes incarnations of a node; 0 picks a random one.
 	Creation uint32
-	// Listen is the address for the peers, "host:port". An empty host means all addresses
-	// that the host part of the node's name has here. If that is the name of this machine,
-	// and only an address of the loopback, as Debian has it in /etc/hosts, it means all
-	// addresses of the machine. Port 0 or an empty string means any free port.
+	// Listen is the "host:port" on which the node accepts peers. An empty host means every local address
+	// that the host in the node name resolves to. If that host is the machine's own name and resolves only
+	// to loopback, as in Debian's /etc/hosts, an empty host means all interfaces. Port 0, or an empty
+	// Listen, picks a free port.
 	Listen string
-	// Addresses maps node names to "host:port". It is used before the port mapper is
-	// asked. SetAddress changes it later.
+	// Addresses maps node names to "host:port" and takes precedence over EPMD. SetAddress updates the
+	// mapping at run time.
 	Addresses map[string]string
-	// Connect are nodes to connect to from the start, as by the method Connect of the Wire.
+	// Connect lists the nodes for which Start calls Wire.Connect.
 	Connect []string
-	// EPMD is how the port mapper is used.
+	// EPMD configures name registration and lookup.
 	EPMD EPMD
-	// TLS, if set, encrypts every connection. It needs Certificates or GetCertificate, and
-	// RootCAs and ClientCAs: both sides must show a certificate for the host in their name,
-	// or for ServerName if that is set. At least TLS 1.3 is used. Callbacks may choose
-	// certificates and authorities, and refuse more, but not ask for less. LoadTLS makes it
-	// from files.
+	// TLS, if set, enables mutual TLS 1.3 or later on every connection. It needs Certificates or
+	// GetCertificate, RootCAs and ClientCAs. Each side must present a certificate for the host in its node
+	// name, or for ServerName if that is set. Callbacks may select certificates and CAs and add checks, but
+	// cannot weaken verification. LoadTLS builds a configuration from files.
 	TLS *tls.Config
-	// AllowNodes are the names of the nodes that may connect; empty means all that know
-	// the cookie. "db*@host" allows all names on a host that begin with db.
+	// AllowNodes lists the node names that may connect. If it is empty, any node with the cookie may.
+	// "db*@host" matches every name on host that starts with db.
 	AllowNodes []string
-	// GiveWay makes an attempt to connect fail with ErrNameTaken where the peer has a
-	// connection with a node of this name. By default the peer ends that one, if nobody
-	// answers there: it takes it for what is left of an earlier start of this node.
+	// GiveWay makes a connection attempt fail with ErrNameTaken if the peer is already connected to a node
+	// with this node's name. By default, the peer closes the existing connection if it is unresponsive,
+	// treating it as left over from an earlier incarnation of this node.
 	GiveWay bool
-	// Silence is how long a peer may be silent before it is disconnected; default 5 s, at
-	// least 1 s. A write that makes no progress has the same time. Ease gives more time
-	// to connections that no process depends on.
+	// Silence is the silence timeout: how long a peer may send nothing before it is disconnected (compare
+	// OTP's net_ticktime). It also bounds a write that makes no progress. The default is 5 s, the minimum 1
+	// s. Ease extends it for connections that no process depends on.
 	Silence time.Duration
 	// HandshakeTimeout bounds a whole handshake, TLS included; default 3 s.
 	HandshakeTimeout time.Duration
-	// RedialMax is the longest pause between two attempts to reach a peer that Connect
-	// was called for; default 1 s.
+	// RedialMax is the maximum backoff between attempts to reach a peer passed to Connect; default 1 s.
 	RedialMax time.Duration
-	// QueueBytes is how much may wait to be written to one peer before it is
-	// disconnected; default 128 MiB.
-	QueueBytes int
-	// MaxFrame is the longest message, in bytes, in either direction; default
+	// QueueBytes limits the send queue of each peer. A peer whose queue overflows is disconnected; default
 	// 128 MiB.
+	QueueBytes int
+	// MaxFrame is the maximum message size in bytes, in either direction; default 128 MiB.
 	MaxFrame int
-	// ParkBytes is how much may wait for room in full mailboxes, over all processes of
-	// this node, before messages are dropped; default 64 MiB. DOWN and EXIT messages are
-	// never dropped.
+	// ParkBytes limits the messages buffered for full mailboxes, across all processes of the node; default
+	// 64 MiB. Messages beyond the limit are dropped, except DOWN and EXIT.
 	ParkBytes int
-	// Plain converts a message that is no gen_server call, cast or reply into what the
-	// process gets. The default gives []byte for a binary, else the Raw itself. If Plain
+	// Plain converts each incoming message other than a gen_server call, cast or reply to the value that
+	// the process receives. By default a binary becomes []byte and any other term stays Raw. If Plain
 	// returns an error, the message is dropped.
 	Plain func(Raw) (any, error)
-	// Log is for the log lines of this package; default slog.Default(). If it blocks, lines are dropped.
+	// Log is the logger of this package; default slog.Default(). If it blocks, lines are dropped.
 	Log *slog.Logger
 }
 
-// EPMD says how the Erlang port mapper is used.
+// EPMD configures the use of EPMD, the Erlang port mapper.
 type EPMD struct {
-	// Off never uses the port mapper: every address comes from Addresses.
+	// Off disables EPMD: every address comes from Options.Addresses.
 	Off bool
-	// Fixed goes without the port mapper where all nodes listen at the same port, the one in
-	// Options.Listen. Addresses has those that do not.
+	// Fixed disables EPMD and assumes that all nodes listen on the port in Options.Listen.
+	// Options.Addresses lists the exceptions.
 	Fixed bool
-	// Port is where port mappers listen; the default is that of ERL_EPMD_PORT, or 4369.
+	// Port is the EPMD port on all hosts; default ERL_EPMD_PORT, or 4369.
 	Port uint16
-	// NoServe never serves the port mapper. By default the first node of a host without
-	// one serves it, on the loopback and where the nodes of that host are reached, and when that
-	// node stops another one takes over.
+	// NoServe disables the embedded EPMD. By default, the first node on a host without EPMD runs one, on
+	// loopback and on the addresses of that host's nodes. Another node takes over when that node stops.
 	NoServe bool
-	// Unlisted does not register this node. Addresses of other nodes are still looked up.
+	// Unlisted skips registering this node with EPMD. Other nodes are still looked up there.
 	Unlisted bool
 }
 
@@ -103,7 +98,7 @@ const (
 	defaultPark      = 64 << 20
 )
 
-// withDefaults fills in defaults and refuses options that cannot work.
+// withDefaults fills in defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
 	if o.Cookie == "" || slices.Contains(o.FormerCookies, "") {
 		return o, fmt.Errorf("%w: no cookie", ErrOptions)

@@ -11,25 +11,24 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Raw is one term in the external format, with its leading 131. Processes get it for
-// terms of the peers, and can send it on as it is.
+// Raw is one term in the external term format, including the version byte (131). Processes receive terms
+// from peers as Raw, and can forward them unchanged.
 type Raw = term.Raw
 
-// The names by which gen_server marks its messages.
+// The tags of gen_server messages.
 const (
 	genCall = etf.Atom("$gen_call")
 	genCast = etf.Atom("$gen_cast")
 )
 
-// skeletonDepth is how deep gen.Server's own tuples nest.
+// envelopeDepth is the nesting depth of the tuples that gen.Server wraps around a message.
 const skeletonDepth = 3
 
-// maxEnvelopeDepth is how many levels of tuples and lists a message may have around a term of
-// term.MaxDepth.
+// maxEnvelopeDepth is how many levels of tuples and lists may enclose a term of term.MaxDepth in a message.
 const maxEnvelopeDepth = 8
 
-// appendTerm appends a message without a leading 131. Binaries, raw terms and the skeletons
-// that gen.Server sends are written here; the rest by package term.
+// appendTerm appends a term without a version byte. It encodes binaries, raw terms and gen.Server's
+// envelopes itself, and delegates the rest to package term.
 func appendTerm(dst []byte, value any, depth int) ([]byte, error) {
 	switch v := value.(type) {
 	case []byte:
@@ -93,7 +92,7 @@ func appendElements(dst []byte, elements []etf.Term, depth int) ([]byte, error) 
 	return dst, nil
 }
 
-// isAliasTag recognises the tag of a reply to an alias, as gen.Server writes it.
+// isAliasTag matches the reply tag [alias|Ref], as gen.Server builds it.
 func isAliasTag(l etf.ListImproper) (etf.Ref, bool) {
 	if len(l) != 2 || l[0] != etf.Atom("alias") {
 		return etf.Ref{}, false
@@ -102,15 +101,15 @@ func isAliasTag(l etf.ListImproper) (etf.Ref, bool) {
 	return ref, ok
 }
 
-// payload is what follows a control tuple. If owned is false the bytes belong to the
-// reader and must be copied to be kept.
+// payload is the encoded term after a control tuple. Unless owned is set, the bytes belong to the reader's
+// buffer and must be copied to be retained.
 type payload struct {
 	b     []byte
 	owned bool
 }
 
-// decode turns a payload into what a process gets: gen.Server's own tuples with the
-// request, or the reply, as Raw; []byte or Raw for everything else.
+// decode converts a payload to the value that a process receives: a gen.Server envelope around the Raw
+// request or reply, or otherwise []byte, Raw or the result of Options.Plain.
 func (l *link) decode(p payload) (etf.Term, error) {
 	if err := received(p.b); err != nil {
 		return nil, err
@@ -129,8 +128,8 @@ func (l *link) decode(p payload) (etf.Term, error) {
 	return raw, nil
 }
 
-// received checks a term of a peer. If it has a kind of term that nobody here knows, the
-// process that gets it has to say so: nobody else can answer.
+// checkIncoming validates an incoming term. It accepts unknown term types, because only the receiving
+// process can reply with an error.
 func received(b []byte) error {
 	if err := ext.One(b); err != ext.ErrUnknownKind {
 		return err
@@ -138,7 +137,7 @@ func received(b []byte) error {
 	return nil
 }
 
-// keep returns bytes of the payload that may be kept.
+// keep returns b, a part of the payload, in memory that the caller may retain.
 func (p payload) keep(b []byte) []byte {
 	if p.owned {
 		return b
@@ -146,8 +145,8 @@ func (p payload) keep(b []byte) []byte {
 	return append(make([]byte, 0, len(b)), b...)
 }
 
-// rest returns the last term of the payload as Raw. In memory of our own, the 131
-// overwrites a byte that has been read already.
+// rest returns the payload's last term as Raw. If the payload is owned, it avoids a copy by writing the
+// version byte over a byte that has already been parsed.
 func (p payload) rest(r *ext.Reader) Raw {
 	if at := len(p.b) - len(r.B) - 1; p.owned && at > 0 {
 		p.b[at] = ext.Version
@@ -157,8 +156,8 @@ func (p payload) rest(r *ext.Reader) Raw {
 	return append(append(out, ext.Version), r.B...)
 }
 
-// skeleton reads {'$gen_call', {Pid, Tag}, X}, {'$gen_cast', X} and {Ref, X}. The
-// payload is known to be one whole term, so X is all that is left.
+// envelope parses {'$gen_call', {Pid, Tag}, X}, {'$gen_cast', X} and {Ref, X}, leaving X as Raw. The
+// payload is known to be one complete term, so X is all the remaining bytes.
 func (p payload) skeleton(r *ext.Reader) (etf.Term, bool) {
 	if !r.IsTuple() {
 		return nil, false
@@ -180,8 +179,8 @@ func (p payload) skeleton(r *ext.Reader) (etf.Term, bool) {
 	return nil, false
 }
 
-// caller reads {Pid, Tag}. The tag becomes what gen.Server looks for: a reference, or a
-// proper list of alias and one.
+// parseFrom parses a gen_server caller, {Pid, Tag}. It converts the tag to a form that gen.Server accepts:
+// a reference, or the proper list [alias, Ref].
 func caller(r *ext.Reader) (etf.Tuple, bool) {
 	if !r.IsTuple() || r.Tuple() != 2 || !r.IsPid() {
 		return nil, false
@@ -197,18 +196,18 @@ func caller(r *ext.Reader) (etf.Tuple, bool) {
 	return etf.Tuple{pid, hideTag(r.Skip())}, r.Err == nil
 }
 
-// Erlang's callers want their tag back with the reply. It may be any term, and those of
-// gen_server:multi_call are {Ref, Node} and [[alias|Alias]|Monitor]. gen.Server only knows
-// references. So it gets one whose node is the tag, which no node's name can be, and gives
-// it back with the reply.
+// An Erlang caller expects its tag back in the reply. A tag can be any term; gen_server:multi_call uses
+// {Ref, Node} and [[alias|Alias]|Monitor]. gen.Server supports only references, so other tags are wrapped
+// in a fake reference whose node field holds the encoded tag, and are unwrapped when the reply is encoded.
 
-// hidden marks such a reference. No atom begins with this byte.
+// wrappedTagPrefix starts the node field of such a reference. It is invalid UTF-8, so no atom starts with
+// it.
 const hidden = "\xff"
 
-// hideTag returns a reference that stands for a tag.
+// wrapTag wraps an encoded tag in a fake reference.
 func hideTag(tag []byte) etf.Ref { return etf.Ref{Node: etf.Atom(hidden + string(tag))} }
 
-// foreignTag returns the tag that a reference stands for.
+// unwrapTag returns the encoded tag in a reference made by wrapTag.
 func foreignTag(ref etf.Ref) (tag []byte, ok bool) {
 	text, ok := strings.CutPrefix(string(ref.Node), hidden)
 	if !ok {
@@ -219,8 +218,8 @@ func foreignTag(ref etf.Ref) (tag []byte, ok bool) {
 	return tag, err == nil && len(rest) == 0
 }
 
-// replyTo is where a caller expects its reply, and the monitor that tells it that there is
-// none. alias is set if the reply has to go there instead of to the caller's pid.
+// replyTo inspects the tag of a gen_server reply. It returns the monitor that the caller set for the call,
+// and the alias if the reply must be sent there instead of to the caller's pid.
 func replyTo(message etf.Term) (monitor, alias etf.Ref) {
 	t, ok := message.(etf.Tuple)
 	if !ok || len(t) != 2 {

@@ -14,9 +14,8 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// Core calls the methods below with its own locks held. They change the tables and
-// enqueue under one lock, so that the peer hears about changes in the order in which they
-// were made.
+// ergo calls the methods below with its own locks held. Each updates the link set and enqueues its signal
+// under one lock, so that the peer receives changes in the order in which they were made.
 
 func (l *link) Link(local, remote etf.Pid) error {
 	l.sig.mu.Lock()
@@ -30,8 +29,8 @@ func (l *link) Link(local, remote etf.Pid) error {
 	return nil
 }
 
-// Unlink implements node.ConnectionInterface. It never fails: core would turn an error
-// into an EXIT for the process that has just unlinked.
+// Unlink implements node.ConnectionInterface. It never fails, because ergo would turn an error into an EXIT
+// for the process that unlinked.
 func (l *link) Unlink(local, remote etf.Pid) error {
 	l.sig.mu.Lock()
 	defer l.sig.mu.Unlock()
@@ -41,8 +40,8 @@ func (l *link) Unlink(local, remote etf.Pid) error {
 	return nil
 }
 
-// LinkExit implements node.ConnectionInterface: the process terminated, of this node, was
-// linked to the peer's process to.
+// LinkExit implements node.ConnectionInterface. It sends an EXIT from the local process terminated to the
+// linked remote process to.
 func (l *link) LinkExit(to, terminated etf.Pid, reason string) error {
 	l.sig.mu.Lock()
 	defer l.sig.mu.Unlock()
@@ -76,16 +75,15 @@ func (l *link) onLink(pair linkset.Pair) {
 	}
 }
 
-// onUnlink ends a link because the peer asked for it. The lock makes sure that the
-// acknowledgement is sent before anything else from this process to the other.
+// onUnlink handles the peer's UNLINK_ID. The lock ensures that the acknowledgement precedes any later
+// signal between the two processes.
 func (l *link) onUnlink(pair linkset.Pair, id uint64) {
 	l.sig.mu.Lock()
 	stood := l.sig.links.End(pair)
 	l.signal(control.Message{Op: control.UnlinkIDAck, ID: id, From: control.Who{Pid: pair.Local}, To: control.Who{Pid: pair.Remote}})
 	l.sig.mu.Unlock()
 	if stood {
-		// Core deletes both of its entries here. It calls Unlink in turn, which finds no
-		// link and sends nothing.
+		// ergo removes both of its entries. It calls Unlink in turn, which finds no link and sends nothing.
 		l.router.RouteUnlink(pair.Local, pair.Remote)
 	}
 }
@@ -101,21 +99,19 @@ func (l *link) onExit(pair linkset.Pair, reason string) {
 	l.wire.signalExit(l.router, pair.Local, pair.Remote, reason, false)
 }
 
-// linkedToDead answers a link with a process that ended before core entered the link.
+// onLinkedDead sends noproc for a link to a process that exited before ergo recorded the link.
 func (l *link) linkedToDead(pair linkset.Pair) {
 	l.LinkExit(pair.Remote, pair.Local, "noproc")
 	l.unlinkCore(pair)
 }
 
-// unlinkTimes is how often core is asked to forget a link. If a process links while
-// another of its links ends, core changes an outdated copy of its list, which may then
-// hold a link several times. Each request removes only one of them, and the process would
-// hear about the others when the node goes down.
+// unlinkRepeats is how many times each retry removes a link from ergo. If a process links while another of
+// its links is being removed, ergo updates a stale copy of the list, which can duplicate entries. Each
+// removal deletes one entry, and a leftover would cause a spurious EXIT when the node goes down.
 const unlinkTimes = 16
 
-// unlinkCore makes core forget a link that has ended, even if core enters it later. It
-// must not run after the connection to the peer is gone: core would then answer with an
-// EXIT of its own.
+// unlinkInErgo removes a terminated link from ergo, retrying in case ergo records it late. It must not run
+// after the connection is gone, because ergo would then generate an EXIT of its own.
 func (l *link) unlinkCore(pair linkset.Pair) {
 	l.router.RouteUnlink(pair.Local, pair.Remote)
 	again(func() bool {
@@ -132,15 +128,15 @@ func (l *link) unlinkCore(pair linkset.Pair) {
 	}, settleDelays[:3])
 }
 
-// signalExit gives an exit signal to a process here. asked says whether it was sent with
-// exit/2 and not by a link: only then does "kill" kill a process that traps exits.
+// signalExit delivers an exit signal to a local process. explicit is set if the signal comes from exit/2
+// rather than a link; only then is "kill" untrappable.
 func (w *Wire) signalExit(router node.CoreRouter, to, from etf.Pid, reason string, asked bool) {
 	p := w.process(to)
 	if p == nil {
 		return
 	}
-	// While a process ends, core clears its functions without a lock. A call in that
-	// moment panics, which means that the process is already ending.
+	// ergo clears an exiting process's function fields without a lock. A call at that moment panics, which
+	// only means that the process is already exiting.
 	defer func() { _ = recover() }()
 	switch {
 	case asked && reason == "kill":
@@ -156,11 +152,11 @@ func (w *Wire) signalExit(router node.CoreRouter, to, from etf.Pid, reason strin
 	}
 }
 
-// endings are the reasons for which processes here were asked to end. Core ends such a
-// process with this reason or with "kill", by chance, and others are to see the reason.
+// exitReasons records the reasons of exit signals sent to local processes. ergo terminates such a process
+// with either that reason or "kill", nondeterministically, and peers must see the original reason.
 type endings struct{ reasons sync.Map } // from etf.Pid to string
 
-// endingTime is how long a reason is kept. The process ends at once.
+// exitReasonTTL is how long a reason is kept. The process normally exits immediately.
 const endingTime = 10 * time.Second
 
 func (e *endings) ask(pid etf.Pid, reason string) {
@@ -168,7 +164,8 @@ func (e *endings) ask(pid etf.Pid, reason string) {
 	time.AfterFunc(endingTime, func() { e.reasons.Delete(pid) })
 }
 
-// reason is why a process has ended, where core says that it ended with one.
+// reason returns the exit reason to report for pid: the recorded one if ergo reported "kill", otherwise
+// ergo's.
 func (e *endings) reason(pid etf.Pid, core string) string {
 	if asked, ok := e.reasons.Load(pid); ok && core == "kill" {
 		return asked.(string)

@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/frame"
 )
 
-// chunkSize is the size of the buffers in which small frames are collected, and
-// the most that is written in one system call.
+// chunkSize is the size in bytes of the buffers that batch small frames, and of the writer's largest system
+// call.
 const chunkSize = 64 << 10
 
 var (
@@ -18,44 +18,43 @@ var (
 	errQueueClosed = errors.New("dist: queue is closed")
 )
 
-// queue holds what waits to be written to one peer. Frames leave by lanes, and in each in
-// the order in which they came. Bytes count until they are written, so the queue of a peer
-// that does not read fills up and shows it. Nothing here waits for the network.
+// queue is the send queue of one connection. It has several streams, each of them FIFO. Bytes count against
+// the limit until they are written, so overflow reveals a peer that does not read. No method blocks on the
+// network.
 //
-// At any time at most one goroutine writes: the link's writer, or a sender that
-// found the queue idle and tries to write its frame itself, without waiting.
+// At most one goroutine writes at a time: the connection's writer, or a sender that found the queue idle
+// and writes its own frame without blocking.
 type queue struct {
 	limit int
 	wake  chan struct{}
-	// try writes as much as the socket takes at once; nil if the connection cannot write
-	// without waiting.
+	// try writes as much as the socket accepts without blocking; nil if the connection does not support
+	// that.
 	try func([]byte) int
-	// cuts says that the peer takes long messages in fragments.
+	// canFragment is set if the peer accepts fragmented messages.
 	cuts bool
 
 	mu      sync.Mutex
-	rest    []byte // of a frame that a sender could write only in part; it goes first
+	rest    []byte // the remainder of a partial inline write; sent first
 	lanes   [lanesMost]lane
-	number  uint64 // of the last message in fragments
+	number  uint64 // sequence ID of the last fragmented message
 	bytes   int
-	writing bool // the link's writer holds chunks
-	trying  bool // a sender writes its own frame
+	writing bool // the writer goroutine has taken chunks
+	trying  bool // a sender is writing inline
 	closed  bool
-	last    time.Time // when a sender that may try sent its latest frame
+	last    time.Time // time of the last eager push
 }
 
-// Frames that come within burst of each other are left to the writer, which sends many in
-// one system call. A lone frame is written by its sender, because waking the writer takes
-// longer than sending.
+// burstGap is the longest gap between frames of one burst. The writer batches a burst into one system call.
+// An isolated frame is written by its sender, because waking the writer takes longer than the write.
 const burst = 20 * time.Microsecond
 
 func newQueue(limit int) *queue {
 	return &queue{limit: limit, wake: make(chan struct{}, 1)}
 }
 
-// push appends a frame of processes. Its bytes are copied, unless the frame is large: then
-// the queue owns it and taken is true. eager says that the caller may spend a system call to
-// send a lone frame sooner.
+// push enqueues a frame that carries a process message or signal. A small frame is copied; the queue takes
+// ownership of a large one and returns taken. eager allows the caller's goroutine to write an isolated
+// frame inline.
 func (q *queue) push(b []byte, eager bool) (taken bool, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -80,10 +79,12 @@ func (q *queue) push(b []byte, eager bool) (taken bool, err error) {
 	return false, nil
 }
 
-// ownWhole is the longest frame that is sent in one piece if the peer takes fragments.
+// maxUnfragmentedBytes is the largest application frame that is sent whole to a peer that accepts
+// fragments.
 const ownWhole = 1 << 20
 
-// write sends a frame at once if nobody else writes, and copies what has to wait.
+// write sends an application frame, inline if the queue is idle. It copies any bytes that have to be
+// queued.
 func (q *queue) write(b []byte) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -109,7 +110,7 @@ func (q *queue) write(b []byte) error {
 	return nil
 }
 
-// admit counts a frame if there is room for it.
+// reserve charges a frame to the queue's byte limit. An empty queue accepts a frame of any size.
 func (q *queue) admit(b []byte) error {
 	switch {
 	case q.closed:
@@ -121,7 +122,7 @@ func (q *queue) admit(b []byte) error {
 	return nil
 }
 
-// cut has a frame that was admitted sent in fragments. message is what they hold.
+// addFragmented enqueues the reserved frame b as fragments. message is the frame's body.
 func (q *queue) cut(to int, b, message []byte) {
 	q.number++
 	parts := frame.Cut(message, q.number, chunkSize)
@@ -129,8 +130,8 @@ func (q *queue) cut(to int, b, message []byte) {
 	q.add(to, item{parts: parts})
 }
 
-// tryNow writes a frame if the queue is idle and there is no burst. It returns whether
-// the frame is dealt with. The mutex is held, but not while it writes.
+// tryNow writes a frame inline if the queue is idle and there is no burst, and reports whether it did. The
+// mutex must be held; it is released during the write.
 func (q *queue) tryNow(b []byte) bool {
 	now := time.Now()
 	lone := now.Sub(q.last) > burst
@@ -142,10 +143,10 @@ func (q *queue) tryNow(b []byte) bool {
 	return true
 }
 
-// idle says that nothing waits and nobody writes.
+// idle reports whether the queue is empty and no write is in progress.
 func (q *queue) idle() bool { return !q.writing && !q.trying && !q.waits() }
 
-// waits says that the writer has something to do.
+// hasPending reports whether any data awaits the writer.
 func (q *queue) waits() bool {
 	for i := range q.lanes {
 		if len(q.lanes[i]) > 0 {
@@ -155,8 +156,8 @@ func (q *queue) waits() bool {
 	return q.rest != nil
 }
 
-// writeNow writes as much of a frame as the socket takes; the rest waits. The mutex is
-// held, but not while it writes.
+// writeNow writes as much of a frame as the socket accepts, and queues the rest. The mutex must be held; it
+// is released during the write.
 func (q *queue) writeNow(b []byte) {
 	q.trying = true
 	q.mu.Unlock()
@@ -165,14 +166,14 @@ func (q *queue) writeNow(b []byte) {
 	q.trying = false
 	q.bytes -= n
 	if n < len(b) && !q.closed {
-		q.rest = append(buffer(), b[n:]...) // longer than a chunk for a long frame
+		q.rest = append(buffer(), b[n:]...) // may exceed chunkSize
 	}
 	if q.waits() {
 		q.notify()
 	}
 }
 
-// collect copies a small frame into a lane.
+// addSmall copies a small frame into the last chunk of a stream, starting a new chunk if necessary.
 func (q *queue) collect(to int, b []byte) {
 	l := q.lanes[to]
 	if n := len(l); n == 0 || cap(l[n-1].chunk)-len(l[n-1].chunk) < len(b) {
@@ -182,7 +183,7 @@ func (q *queue) collect(to int, b []byte) {
 	last.chunk = append(last.chunk, b...)
 }
 
-// buffers are used chunks, for all connections: most of these have nothing to write.
+// buffers pools chunks across all connections, since most connections are idle.
 var buffers = sync.Pool{New: func() any { return new([chunkSize]byte) }}
 
 // buffer returns an empty chunk.
@@ -195,8 +196,8 @@ func (q *queue) notify() {
 	}
 }
 
-// take gives the writer the next chunk of each lane. It writes until take returns nothing.
-// While a sender writes, take returns nothing; the sender wakes the writer afterwards.
+// take returns the next chunk of each stream. The writer calls it until it returns nothing. It also returns
+// nothing during an inline write; that sender then wakes the writer.
 func (q *queue) take(into [][]byte) [][]byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -216,7 +217,7 @@ func (q *queue) take(into [][]byte) [][]byte {
 	return into
 }
 
-// written takes back a chunk that has been written.
+// written releases a chunk's bytes from the limit and recycles its buffer.
 func (q *queue) written(chunk []byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -226,7 +227,7 @@ func (q *queue) written(chunk []byte) {
 	}
 }
 
-// close refuses further frames and drops those that wait.
+// close drops the queued frames and rejects new ones.
 func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -234,26 +235,26 @@ func (q *queue) close() {
 	q.notify()
 }
 
-// waiting is how many bytes wait or are being written.
+// waiting returns the number of bytes that are queued or being written.
 func (q *queue) waiting() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.bytes
 }
 
-// The lanes of a queue. The writer takes a chunk of each in turns, so that a long message
-// delays only those of its own lane.
+// The streams of a queue. The writer serves them round-robin, a chunk at a time, so a large message delays
+// only its own stream.
 const (
-	frameLane   = iota // frames of the program itself
-	longLane           // long ones of these
-	messageLane        // what processes send each other, which has to stay in order
+	frameLane   = iota // application frames
+	longLane           // fragmented application frames
+	messageLane        // process messages and signals, which must stay in order
 	lanesMost
 )
 
-// lane holds frames that leave in order.
+// stream is a FIFO of outgoing frames.
 type lane []item
 
-// item is a chunk with whole frames, or a message that leaves in fragments.
+// item is either a chunk of whole frames or a fragmented message.
 type item struct {
 	chunk []byte
 	parts *frame.Fragments
@@ -264,7 +265,7 @@ func (q *queue) add(to int, x item) lane {
 	return q.lanes[to]
 }
 
-// next takes the next chunk. The lane must not be empty.
+// next removes and returns the next chunk. The stream must not be empty.
 func (l *lane) next() []byte {
 	first := (*l)[0]
 	chunk, more := first.chunk, false
@@ -277,8 +278,8 @@ func (l *lane) next() []byte {
 	return chunk
 }
 
-// write sends what the queue holds until the link closes. Everything that gathers during
-// one write goes out in the next: batching without a timer.
+// write is the writer goroutine: it drains the queue until the connection closes. Frames queued during one
+// write are sent in the next, which batches without a timer.
 func (l *link) write() {
 	var chunks [][]byte
 	for {
@@ -302,7 +303,8 @@ func (l *link) write() {
 	}
 }
 
-// writeChunk writes in steps, so that the heartbeat sees progress in a long chunk.
+// writeChunk writes at most chunkSize bytes at a time, so that the heartbeat sees progress within a large
+// chunk.
 func (l *link) writeChunk(chunk []byte) error {
 	for rest := chunk; len(rest) > 0; {
 		n, err := l.conn.Write(rest[:min(len(rest), chunkSize)])

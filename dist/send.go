@@ -41,8 +41,8 @@ func (l *link) SendAlias(from gen.Process, to etf.Alias, message etf.Term) error
 	return l.postMessage(m, message)
 }
 
-// postMessage sends a message of a process. If it cannot be sent and is a reply, the caller is
-// told.
+// postMessage enqueues a process message. If a gen_server reply cannot be encoded, the caller receives a
+// DOWN instead.
 func (l *link) postMessage(m control.Message, message etf.Term) error {
 	err := l.post(m, message, true)
 	if err != nil && err != lib.ErrNoRoute {
@@ -53,18 +53,17 @@ func (l *link) postMessage(m control.Message, message etf.Term) error {
 	return err
 }
 
-// signal sends a control message for a caller that may hold locks.
+// signal enqueues a control message. It never writes inline, so the caller may hold locks.
 func (l *link) signal(m control.Message) error { return l.post(m, nil, false) }
 
-// keepMax is the largest buffer that goes back to the pool.
+// maxPooledBytes is the capacity of the largest buffer that is returned to the pool.
 const keepMax = chunkSize
 
-// frames are buffers in which frames are built.
+// frames pools the buffers in which frames are encoded.
 var frames = sync.Pool{New: func() any { return new(make([]byte, 0, 1024)) }}
 
-// post enqueues a control message with what follows it. If it cannot be encoded, only the
-// message is lost; if the queue is full, the peer is disconnected. eager is for callers that
-// hold no lock: a lone frame may be written at once.
+// post encodes and enqueues a control message and its payload. An encoding error loses only this message; a
+// full queue disconnects the peer. eager allows an inline write, and requires that the caller hold no lock.
 func (l *link) post(m control.Message, message etf.Term, eager bool) error {
 	buffer := frames.Get().(*[]byte)
 	b, err := l.encode((*buffer)[:0], &m, message)
@@ -82,7 +81,8 @@ func (l *link) post(m control.Message, message etf.Term, eager bool) error {
 	return err
 }
 
-// queued counts a frame if the queue has taken it. If the queue is full, the peer does not read.
+// onEnqueue handles the result of an enqueue: it counts the frame on success, and disconnects the peer if
+// the queue is full.
 func (l *link) queued(err error) error {
 	switch err {
 	case nil:
@@ -94,11 +94,11 @@ func (l *link) queued(err error) error {
 	return lib.ErrNoRoute
 }
 
-// passThrough marks a frame without a distribution header.
+// passThrough is the first byte of a frame without a distribution header.
 const passThrough = 112
 
-// encode appends a frame with its length: a control tuple, and maybe a message or a reason.
-// In a frame with a distribution header, which goes with fragments, terms have no 131.
+// encode appends a length-prefixed frame: a control tuple, optionally followed by a message or exit reason.
+// With fragmentation, every frame has a distribution header and its terms have no version byte.
 func (l *link) encode(dst []byte, m *control.Message, message etf.Term) ([]byte, error) {
 	head, lead := []byte{passThrough, ext.Version}, []byte{ext.Version}
 	if l.queue.cuts {
@@ -120,29 +120,29 @@ func (l *link) encode(dst []byte, m *control.Message, message etf.Term) ([]byte,
 	return b, err
 }
 
-// Between nodes of this package a program may send frames of its own beside the messages
-// of processes. They pass no mailbox: the connection's reader hands them over itself, and
-// the sender writes them itself unless somebody else is writing. Two nodes cannot be
-// faster than that.
+// Nodes that run this package can exchange application frames alongside process messages. These frames
+// bypass mailboxes for minimal latency: the connection's reader calls the handler directly, and the sender
+// writes inline unless another write is in progress.
 
-// ownFrame marks these frames. No frame of Erlang begins with it, and Erlang nodes are
-// never sent one.
+// appFrameTag is the first byte of an application frame. No Erlang frame starts with it, and Erlang nodes
+// are never sent one.
 const ownFrame = 'S'
 
-// FrameHead is how many bytes to leave free at the start of a frame for its head.
+// FrameHead is the number of bytes that a sender must reserve for the header at the start of a frame; see
+// FrameWriter.
 const FrameHead = 5
 
-// HandleFrames sets the function that takes the frames of peers. The connection's reader
-// calls it and reads on when it returns; the frame is valid until then. more says that
-// something else has already arrived. If that brings no further frame for handle, handle is
-// called once more without one.
+// HandleFrames sets the handler for application frames, which peers send with FrameWriter. The handler runs
+// on the connection's reader goroutine and blocks further reads; frame is valid only until it returns. more
+// reports that another frame is already buffered, which lets the handler batch. If the buffered data
+// contains no further application frame, the handler is called once more with a nil frame.
 func (w *Wire) HandleFrames(handle func(peer string, frame []byte, more bool)) {
 	w.frames.Store(&handle)
 }
 
-// FrameWriter returns the function that sends frames to a node; nil if the node is not
-// connected or is an Erlang node. The function does not wait, and keeps nothing of the
-// frame.
+// FrameWriter returns a function that sends application frames to a node, or nil if the node is
+// disconnected or is an Erlang node. The function overwrites the first FrameHead bytes of frame. It does
+// not block and does not retain frame.
 func (w *Wire) FrameWriter(name string) func(frame []byte) error {
 	if l := w.table.link(name); l != nil && l.ours {
 		return l.writeFrame

@@ -16,12 +16,11 @@ import (
 	"github.com/ergo-services/ergo/lib"
 )
 
-// read takes frames from the socket one by one and hands each to core before it reads the
-// next, which keeps their order.
+// read is the reader loop. It dispatches each frame before it reads the next, which preserves order.
 func (l *link) read() error {
 	scanner := frame.NewScanner(meter{reader(l.conn), &l.bytesIn}, l.wire.opts.MaxFrame)
 	joiner := frame.NewJoiner(l.wire.opts.MaxFrame)
-	more := false // more frames had arrived with the program's own last one
+	more := false // the frame handler was last called with more set
 	for {
 		if more && !scanner.More() {
 			more = false
@@ -54,8 +53,8 @@ func (l *link) read() error {
 	}
 }
 
-// next returns the next frame, or the message that its fragment completes; nothing for a tick
-// and for other fragments.
+// next returns the next frame, reassembling fragments. The result is empty for a tick and for a non-final
+// fragment.
 func (l *link) next(scanner *frame.Scanner, joiner *frame.Joiner) (b []byte, owned bool, err error) {
 	b, owned, err = scanner.Next()
 	if err != nil || !l.queue.cuts || !frame.IsFragment(b) {
@@ -68,8 +67,8 @@ func (l *link) next(scanner *frame.Scanner, joiner *frame.Joiner) (b []byte, own
 	return b, true, err
 }
 
-// meter counts the bytes that arrive, so that the heartbeat sees that the peer is alive while
-// a long frame arrives.
+// countingReader counts received bytes, so that the heartbeat sees a live peer while a large frame is
+// arriving.
 type meter struct {
 	read  func([]byte) (int, error)
 	bytes *atomic.Uint64
@@ -81,8 +80,8 @@ func (m meter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// handle serves one frame. It returns an error only if the link has to be closed; lesser
-// faults cost only the message.
+// handle parses and dispatches one frame. It returns an error only if the connection must be closed; lesser
+// faults drop the message.
 func (l *link) handle(b []byte, owned bool) error {
 	headed := l.queue.cuts && bytes.HasPrefix(b, frame.Header)
 	if !headed && (len(b) < 2 || b[0] != passThrough || b[1] != ext.Version) {
@@ -103,7 +102,8 @@ func (l *link) handle(b []byte, owned bool) error {
 	}
 	l.messagesIn.Add(1)
 	if headed && m.Payload {
-		// The payload has no 131. It gets one in the place of the tuple's last byte.
+		// After a distribution header, the payload has no version byte. Write one over the control tuple's
+		// last byte.
 		rest = b[len(b)-len(rest)-1:]
 		rest[0] = ext.Version
 	}
@@ -119,13 +119,13 @@ func (l *link) handle(b []byte, owned bool) error {
 	return nil
 }
 
-// badPayload counts a message that could not be decoded and was dropped.
+// dropPayload counts and logs a message that cannot be decoded.
 func (l *link) badPayload(err error) {
 	l.wire.stats.badPayloads.Add(1)
 	l.wire.limited.Warn("message dropped", "peer", l.peer.Name, "error", err)
 }
 
-// dispatch hands one message of the peer to core.
+// dispatch routes one incoming message or signal.
 func (l *link) dispatch(m control.Message, p payload) {
 	if m.IsMessage() {
 		l.onMessage(m, p)
@@ -158,8 +158,8 @@ func (l *link) dispatch(m control.Message, p payload) {
 	}
 }
 
-// fromPeer says whether a signal comes from a process of the peer itself. A peer may not
-// speak for processes of other nodes.
+// fromPeer reports whether a signal is supported and originates on the peer. A peer may not send signals on
+// behalf of processes on other nodes.
 func (l *link) fromPeer(m control.Message) bool {
 	switch m.Op {
 	case control.SpawnReply, control.GroupLeader, control.NodeLink, control.Unlink:
@@ -170,6 +170,7 @@ func (l *link) fromPeer(m control.Message) bool {
 	return string(m.From.Pid.Node) == l.peer.Name
 }
 
+// onMessage decodes a message and delivers it to a local pid, alias or registered name.
 func (l *link) onMessage(m control.Message, content payload) {
 	message, err := l.decode(content)
 	if err != nil {

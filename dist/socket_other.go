@@ -7,12 +7,11 @@ import (
 	"sync/atomic"
 )
 
-// reader returns the Read of a connection.
+// reader returns conn.Read.
 func reader(conn net.Conn) func([]byte) (int, error) { return conn.Read }
 
-// tryWriter returns nil: this system has no way to write without waiting, so the writer
-// does it all.
+// tryWriter returns nil: this platform has no non-blocking write, so the writer goroutine sends everything.
 func tryWriter(net.Conn, *atomic.Uint64) func([]byte) int { return nil }
 
-// untaken is not known on this system.
+// unackedBytes returns 0: the count is unavailable on this platform.
 func untaken(net.Conn) int { return 0 }

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// socketOf returns the socket of a plain TCP connection; nil for others.
+// socketOf returns the raw socket of a plain TCP connection, or nil for any other connection.
 func socketOf(conn net.Conn) syscall.RawConn {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
@@ -22,7 +22,8 @@ func socketOf(conn net.Conn) syscall.RawConn {
 	return nil
 }
 
-// reader returns the Read of a connection, by way of readSocket where it can. It is for one goroutine.
+// reader returns a Read function for conn that uses readSocket on plain TCP. The function is not safe for
+// concurrent use.
 func reader(conn net.Conn) func([]byte) (int, error) {
 	raw := socketOf(conn)
 	if raw == nil {
@@ -53,12 +54,11 @@ func reader(conn net.Conn) func([]byte) (int, error) {
 	}
 }
 
-// tryWriter returns a function that writes as much as a TCP socket takes at once,
-// and never waits; nil for other connections. Go's sockets are non-blocking, so the
-// plain system call is enough. The writer sends the rest, and meets any error itself.
+// tryWriter returns a function that writes as much as a TCP socket accepts without blocking, or nil if conn
+// is not plain TCP. Go's sockets are non-blocking, so one system call suffices. Errors are ignored: the
+// writer goroutine sends the remainder and gets the same error.
 //
-// The queue makes sure that only one goroutine writes at a time. The raw connection
-// would otherwise wait for the other.
+// The queue ensures that only one goroutine writes at a time; otherwise RawConn.Write would block.
 func tryWriter(conn net.Conn, written *atomic.Uint64) func([]byte) int {
 	raw := socketOf(conn)
 	if raw == nil {
@@ -81,8 +81,8 @@ func tryWriter(conn net.Conn, written *atomic.Uint64) func([]byte) int {
 	}
 }
 
-// untaken is how many bytes that were written to a connection the other host has not confirmed; 0
-// where the system does not tell.
+// unackedBytes returns the number of bytes in the socket's send buffer that the remote host has not
+// acknowledged, or 0 if the platform does not report it.
 func untaken(conn net.Conn) (n int) {
 	if raw := socketOf(beneath(conn)); raw != nil {
 		raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.TIOCOUTQ) })

@@ -10,20 +10,21 @@ import (
 	"unsafe"
 )
 
-// Go's sockets never block, yet a system call that the runtime knows of wakes its monitor thread if the program was idle, and
-// that thread then looks around every 20 µs. Even a busy node is idle between two frames, and spent a tenth of its time so.
-// Hence it makes most calls without the runtime.
+// Socket I/O uses raw system calls while the node is busy. Go's sockets never block, but an ordinary system
+// call in an idle process wakes the runtime's sysmon thread, which then polls every 20 µs. Even a busy node
+// is idle between frames, and this polling cost a tenth of its time.
 //
-// That thread also preempts goroutines, so it must not sleep for long while frames give the program work. It wakes for the next
-// timer. So each span of such calls begins after one that the runtime knows of, and ends with a timer.
+// sysmon also preempts goroutines, so it must not sleep for long while frames create work. It wakes for the
+// next timer. Each span of raw calls therefore starts after an ordinary call and is ended by a timer.
 //
-// The race detector has to see all calls, or it would not know that a frame is read after it was written.
+// Race builds use ordinary calls only: the race detector needs them to order a frame's write before its
+// read.
 
 const (
-	// span is as long as the runtime lets a goroutine run.
+	// span is the length of one span of raw calls, equal to the runtime's preemption interval.
 	span = 10 * time.Millisecond
-	// A call that moves busyLeast bytes shows that the node is busy. One for more than quickMost may take long, so its
-	// processor is left to other goroutines.
+	// A call that transfers at least minBusyBytes starts a span. A call for more than maxRawBytes may be
+	// slow, so it is always an ordinary call, which frees its CPU for other goroutines.
 	busyLeast, quickMost = 512, 64 << 10
 )
 
@@ -36,7 +37,8 @@ func readSocket(fd int, b []byte) (int, error) { return move(syscall.SYS_READ, s
 
 func writeSocket(fd int, b []byte) (int, error) { return move(syscall.SYS_WRITE, syscall.Write, fd, b) }
 
-// move reads or writes: by the number of the system call, or by the function that tells the runtime.
+// socketIO reads or writes b, with the raw system call during a span and with the ordinary function
+// otherwise.
 func move(call uintptr, known func(int, []byte) (int, error), fd int, b []byte) (int, error) {
 	if !inSpan.Load() || len(b) > quickMost {
 		n, err := known(fd, b)

@@ -4,5 +4,5 @@ package dist
 
 import "syscall"
 
-// See syscalls_linux.go for what these are instead of.
+// Ordinary system calls, for builds without the fast path of syscalls_linux.go.
 var readSocket, writeSocket = syscall.Read, syscall.Write

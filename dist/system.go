@@ -8,8 +8,8 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// spawnSystem starts the processes that Erlang nodes expect on every node: net_kernel answers
-// net_adm:ping, so that a Go node gives pong, and rex remote procedure calls, which are not offered.
+// spawnSystem starts the processes that Erlang expects on every node: net_kernel, which replies to
+// net_adm:ping, and rex, which rejects remote procedure calls.
 func (w *Wire) spawnSystem(n node.Node) error {
 	for name, refusal := range map[string]etf.Tuple{
 		"net_kernel": {etf.Atom("error"), etf.Atom("unsupported")},
@@ -22,7 +22,8 @@ func (w *Wire) spawnSystem(n node.Node) error {
 	return nil
 }
 
-// system is one of these processes. It implements gen.ServerBehavior.
+// systemServer is the gen_server behind net_kernel and rex. It replies to the is_auth call and to OTP's
+// features_request, and rejects every other call.
 type system struct {
 	gen.Server
 	node    string

@@ -9,44 +9,43 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 )
 
-// table holds, for every node name, the link, the running handshakes and what the
-// dialer was asked for. One mutex orders all changes, so two handshakes with one peer
-// never end in two links.
+// peerTable holds the connection, handshakes and dial requests of every node name. One mutex serializes all
+// changes, so concurrent handshakes with a peer never produce two connections.
 type table struct {
 	mu      sync.Mutex
 	slots   map[string]*slot
-	changed chan struct{} // closed with the next change; nil if nobody waits
+	changed chan struct{} // closed on the next change; nil if there is no waiter
 
 	subscribers []*Subscription
 }
 
-// slot is the state of one name. link is set from the end of a handshake until
-// core has forgotten the link.
+// peerState is the table's entry for one node name. connection is set from the end of the handshake until
+// ergo has removed the connection.
 type slot struct {
 	link    *link
-	dialing context.CancelCauseFunc // ends a handshake that this node has begun and that has sent its name
-	inbound int                     // handshakes that the peer has opened and that still run
+	dialing context.CancelCauseFunc // cancels the outbound handshake, once it sends its name
+	inbound int                     // inbound handshakes in flight
 
-	wanted  bool               // keep a link up
-	allowed bool               // dial when somebody wants to send
-	parted  bool               // dial only for Connect and Allow
-	dialer  context.CancelFunc // ends the goroutine that keeps the peer connected
-	ending  bool               // dialer was called
-	address string             // where it listens, as configured; the port mapper is not asked then
-	cookie  int                // which of this node's cookies it is shown
-	alias   string             // the name that the node has, if it was asked for by another
-	found   string             // its address, if it was found by another name
-	failed  error              // error of this node's last attempt; nil after a success
+	wanted  bool               // Connect was called: maintain a connection
+	allowed bool               // Allow was called: dial on demand
+	parted  bool               // Disconnect was called: only Connect and Allow may dial
+	dialer  context.CancelFunc // cancels the dialer goroutine; nil if none is running
+	ending  bool               // the dialer was canceled and has not exited yet
+	address string             // static address, which bypasses EPMD
+	cookie  int                // index of the cookie to dial with
+	alias   string             // the node's real name, if this entry is for an alias
+	found   string             // the address at which the node was found under an alias
+	failed  error              // error of the last outbound attempt; nil after a success
 }
 
-// empty says whether the slot can be deleted.
+// empty reports whether the entry can be deleted.
 func (s *slot) empty() bool {
 	return s.link == nil && s.dialing == nil && s.inbound == 0 && !s.wanted && !s.allowed && !s.parted && s.dialer == nil &&
 		s.address == ""
 }
 
-// change runs f on the slot of a name and wakes all who wait. A slot exists for as long as it
-// is not empty.
+// change applies f to a name's entry under the mutex and wakes all waiters. It creates the entry if
+// necessary, and deletes it if f leaves it empty.
 func (t *table) change(name string, f func(*slot)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -62,7 +61,7 @@ func (t *table) change(name string, f func(*slot)) {
 	}
 }
 
-// wait waits until f returns true for the slot, or ctx ends.
+// wait blocks until f returns true for a name's entry, or ctx is done.
 func (t *table) wait(ctx context.Context, name string, f func(*slot) bool) error {
 	for {
 		t.mu.Lock()
@@ -81,7 +80,7 @@ func (t *table) wait(ctx context.Context, name string, f func(*slot) bool) error
 	}
 }
 
-// open begins an inbound handshake and returns the status to answer with.
+// beginInbound registers an inbound handshake and returns the status to send.
 func (t *table) open(own string, peer shake.Name) (status shake.Status) {
 	t.change(peer.Name, func(s *slot) {
 		s.inbound++
@@ -91,16 +90,17 @@ func (t *table) open(own string, peer shake.Name) (status shake.Status) {
 	return status
 }
 
-// shut ends an inbound handshake, whatever came of it.
+// endInbound unregisters an inbound handshake, whatever its outcome.
 func (t *table) shut(peer string) {
 	t.change(peer, func(s *slot) { s.inbound-- })
 }
 
-// yieldTime is how long an attempt of this node waits for the peer's to finish.
+// inboundGrace is how long an outbound handshake waits for an inbound one from the same peer.
 const yieldTime = 500 * time.Millisecond
 
-// dial begins an attempt of this node. It lets a running handshake of the peer go first,
-// but not for long, because the peer has not proven its name yet.
+// beginOutbound registers an outbound handshake, or returns ErrCrossed if the peer is connected. It first
+// waits for an inbound handshake from the peer, but only for inboundGrace, because that peer is not
+// authenticated yet.
 func (t *table) dial(ctx context.Context, peer string, cancel context.CancelCauseFunc) error {
 	brief, done := context.WithTimeout(ctx, yieldTime)
 	defer done()
@@ -114,14 +114,14 @@ func (t *table) dial(ctx context.Context, peer string, cancel context.CancelCaus
 	return err
 }
 
-// dialed ends an attempt of this node.
+// endOutbound unregisters an outbound handshake.
 func (t *table) dialed(peer string) {
 	t.change(peer, func(s *slot) { s.dialing = nil })
 }
 
-// install makes l the link of its name. If the old link has to yield, it is closed first,
-// and install waits until core has reported its end: core must not learn about the new
-// one before that.
+// install makes c the connection for its peer's name, unless an existing connection wins. A losing
+// connection is closed first, and install waits until it is gone: ergo must report the old connection down
+// before it sees the new one.
 func (t *table) install(ctx context.Context, own string, l *link, answer shake.Status) error {
 	situation := shake.Situation{Own: own, Peer: l.peer.Name}
 	for {
@@ -155,7 +155,7 @@ func (t *table) install(ctx context.Context, own string, l *link, answer shake.S
 	}
 }
 
-// release frees the name of a link that core has forgotten.
+// release frees the name of a connection that ergo has removed, and publishes the Down event.
 func (t *table) release(l *link) {
 	t.change(l.peer.Name, func(s *slot) {
 		if s.link != l {
@@ -167,7 +167,7 @@ func (t *table) release(l *link) {
 	})
 }
 
-// links returns all links.
+// connections returns a snapshot of all connections.
 func (t *table) links() []*link {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -180,12 +180,12 @@ func (t *table) links() []*link {
 	return out
 }
 
-// get returns the state of a name, which is zero if there is none.
+// get returns a copy of a name's entry, or the zero value.
 func (t *table) get(name string) slot {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return *cmp.Or(t.slots[name], new(slot))
 }
 
-// link returns the link of a name, or nil.
+// connection returns the connection to a node, or nil.
 func (t *table) link(name string) *link { return t.get(name).link }

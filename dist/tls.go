@@ -14,10 +14,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// LoadTLS makes Options.TLS from PEM files: the certificate of this node's host, its
-// private key, and the certificates of the authorities that the cluster trusts. The files are
-// read again when they change, and new connections use what they hold then. Files that cannot
-// be used, or do not fit each other yet, change nothing.
+// LoadTLS builds Options.TLS from PEM files: the certificate for this node's host, its private key, and the
+// CA certificates that the cluster trusts. The files are reloaded when they change, and new connections use
+// the new contents. If the new files are invalid or do not match each other yet, the previous contents stay
+// in use.
 func LoadTLS(cert, key, ca string) (*tls.Config, error) {
 	c, err := mtls.Load(cert, key, ca)
 	if err != nil {
@@ -26,7 +26,7 @@ func LoadTLS(cert, key, ca string) (*tls.Config, error) {
 	return c, nil
 }
 
-// withTLS checks that both sides of a connection can show a certificate, and verify it.
+// withTLS checks that Options.TLS supports mutual authentication, and clones it.
 func (o Options) withTLS() (Options, error) {
 	if err := mtls.Check(o.TLS, leastTLS); err != nil {
 		return o, fmt.Errorf("%w: %w", ErrOptions, err)
@@ -35,10 +35,10 @@ func (o Options) withTLS() (Options, error) {
 	return o, nil
 }
 
-// leastTLS is the oldest version that nodes use.
+// minTLSVersion is the oldest TLS version allowed between nodes.
 const leastTLS = tls.VersionTLS13
 
-// certifiedAs is the name that the certificate of a peer has to be for.
+// certificateName returns the name for which a node's certificate must be valid.
 func (w *Wire) certifiedAs(peer string) string {
 	if name := w.opts.TLS.ServerName; name != "" {
 		return name
@@ -46,8 +46,8 @@ func (w *Wire) certifiedAs(peer string) string {
 	return hostOf(peer)
 }
 
-// certified checks that a peer that dialled this node has a certificate for the host in
-// its name. For a peer that this node dialled, TLS checks it.
+// verifyClientHost checks that an inbound peer's certificate is valid for the host in its node name. For
+// outbound connections, crypto/tls does this.
 func (t handshake) certified(peer string) error {
 	conn, encrypted := t.conn.(*tls.Conn)
 	if !encrypted {
@@ -63,8 +63,8 @@ func (t handshake) certified(peer string) error {
 	return nil
 }
 
-// secure prepares a connection for the handshake. With TLS, lengths have four bytes from
-// the start.
+// newHandshake prepares conn for the distribution handshake, running the TLS handshake first if TLS is
+// enabled. Handshake messages have a 4-byte length prefix over TLS, and a 2-byte one otherwise.
 func (w *Wire) secure(ctx context.Context, conn net.Conn, wrap func(net.Conn, *tls.Config) *tls.Conn) (handshake, error) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		tcp.SetNoDelay(true)
@@ -79,12 +79,12 @@ func (w *Wire) secure(ctx context.Context, conn net.Conn, wrap func(net.Conn, *t
 	return handshake{w, encrypted, 4, w.own()}, nil
 }
 
-// serverTLS demands a certificate of a peer that has dialled this node.
+// serverTLS wraps an inbound connection in TLS and requires a verified client certificate.
 func (w *Wire) serverTLS(conn net.Conn, config *tls.Config) *tls.Conn {
 	return tls.Server(conn, mtls.Server(config, leastTLS, tls.RequireAndVerifyClientCert))
 }
 
-// clientTLS verifies a peer's certificate against the host part of its name.
+// clientTLS returns a TLS wrapper that verifies the peer's certificate against the host in its node name.
 func (w *Wire) clientTLS(peer string) func(net.Conn, *tls.Config) *tls.Conn {
 	return func(conn net.Conn, config *tls.Config) *tls.Conn {
 		return tls.Client(conn, mtls.Client(config, leastTLS, w.certifiedAs(peer), w.certifiedAs(w.name)))
@@ -92,18 +92,21 @@ func (w *Wire) clientTLS(peer string) func(net.Conn, *tls.Config) *tls.Conn {
 }
 
 const (
-	// lookAtFiles is how soon the log tells of files that were replaced, and lookAtAll how soon
-	// a node knows what callbacks have replaced. Connections use both at once.
+	// certFilePollInterval is how often certificate files are checked for changes. It affects only logs and
+	// Certificates: new connections always use the current certificates.
 	lookAtFiles = 2 * time.Second
-	lookAtAll   = time.Minute
-	// endNotice is how long before the end of a certificate the log tells of it.
+	// certRefreshInterval is how often certificates are inspected even if no file changed, because
+	// callbacks may return new ones.
+	lookAtAll = time.Minute
+	// certExpiryWarning is how long before a certificate expires the warnings start.
 	endNotice = 14 * 24 * time.Hour
-	// remindAfter is when the log says the same again.
+	// certWarningInterval is how often a certificate warning is repeated.
 	remindAfter = 24 * time.Hour
 )
 
-// Certificates are those that this node shows to others, and of the authorities that it trusts.
-// Of authorities in a pool that the program has made it knows those that have signed its own.
+// Certificates returns the names and expiry times of this node's certificates and of the CAs that it
+// trusts. From a CA pool that the application built, it returns only the CAs that signed this node's
+// certificate.
 func (w *Wire) Certificates() []status.Certificate {
 	if now := w.inUse.Load(); now != nil {
 		return slices.Clone(*now)
@@ -111,8 +114,7 @@ func (w *Wire) Certificates() []status.Certificate {
 	return nil
 }
 
-// watchCertificates keeps Certificates up to date, and tells what goes wrong with them before
-// it does harm.
+// watchCertificates keeps Certificates up to date, and logs reload failures and upcoming expiry.
 func (w *Wire) watchCertificates() {
 	defer w.work.Done()
 	said := make(reminders)
@@ -142,7 +144,7 @@ func (w *Wire) watchCertificates() {
 	}
 }
 
-// ends names the certificates. Each is there once.
+// expiries returns the name and expiry time of each distinct certificate in use.
 func ends(use mtls.Use) (out []status.Certificate) {
 	add := func(kind string, certificates []*x509.Certificate) {
 		for _, c := range certificates {
@@ -157,7 +159,7 @@ func ends(use mtls.Use) (out []status.Certificate) {
 	return out
 }
 
-// nameOf says which host or authority a certificate is for.
+// nameOf returns a display name for a certificate's host or CA.
 func nameOf(c *x509.Certificate) string {
 	switch {
 	case c.Subject.CommonName != "":
@@ -172,12 +174,13 @@ func nameOf(c *x509.Certificate) string {
 	return c.Subject.String()
 }
 
-// trouble is something that the log tells, and tells again as long as it lasts.
+// certWarning is a log line that is repeated while its condition lasts.
 type trouble struct {
 	level slog.Level
 	text  string
 }
 
+// certWarnings returns the warnings that apply at now.
 func troubles(certificates []status.Certificate, use mtls.Use, now time.Time) (all []trouble) {
 	if use.Err != nil {
 		all = append(all, trouble{slog.LevelWarn, "certificates are not renewed: " + use.Err.Error()})
@@ -198,10 +201,11 @@ func troubles(certificates []status.Certificate, use mtls.Use, now time.Time) (a
 	return all
 }
 
-// reminders are what the log has been told, and when.
+// warningLog records when each warning was last logged.
 type reminders map[trouble]time.Time
 
-// due returns what to tell now. What has gone may be told at once if it comes back.
+// due returns the warnings to log now. It forgets cleared warnings, so that a recurrence is logged
+// immediately.
 func (r reminders) due(all []trouble, now time.Time) (tell []trouble) {
 	for old := range r {
 		if !slices.Contains(all, old) {

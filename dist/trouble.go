@@ -20,28 +20,28 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Reach is how far an attempt to connect to a node came.
+// Reach classifies a failed connection attempt by the stage at which it failed.
 type Reach string
 
-// The possible results, except for success.
+// The classes of failure.
 const (
-	ReachUnregistered Reach = "unregistered" // The port mapper knows no such node.
-	ReachUnmapped     Reach = "unmapped"     // The port mapper does not answer.
-	ReachUnplaced     Reach = "unplaced"     // Nobody knows where it listens.
-	ReachRefused      Reach = "refused"      // Nobody listens at its address.
-	ReachUnreachable  Reach = "unreachable"  // No packet comes back from its address.
-	ReachSilent       Reach = "silent"       // Its port is open, but there is no handshake.
-	ReachHungUp       Reach = "hung up"      // It breaks off the handshake, most likely because of TLS.
-	ReachCookie       Reach = "cookie"       // It has another cookie.
-	ReachMisnamed     Reach = "misnamed"     // Another node is at its address.
-	ReachTaken        Reach = "taken"        // It is connected with another node of this one's name.
-	ReachBarred       Reach = "barred"       // It accepts only certain nodes, or is not accepted.
-	ReachOld          Reach = "old"          // Its Erlang release is too old.
-	ReachErgo         Reach = "ergo"         // It was started by ergo.StartNode.
-	ReachOdd          Reach = "odd"          // Something else.
+	ReachUnregistered Reach = "unregistered" // EPMD has no such node.
+	ReachUnmapped     Reach = "unmapped"     // EPMD cannot be queried.
+	ReachUnplaced     Reach = "unplaced"     // No address is configured, and EPMD is disabled.
+	ReachRefused      Reach = "refused"      // The TCP connection is refused.
+	ReachUnreachable  Reach = "unreachable"  // The TCP connect times out, or the host has no route or address.
+	ReachSilent       Reach = "silent"       // The port is open, but the handshake does not complete.
+	ReachHungUp       Reach = "hung up"      // The handshake is aborted, usually because of a TLS mismatch.
+	ReachCookie       Reach = "cookie"       // The peer has a different cookie.
+	ReachMisnamed     Reach = "misnamed"     // A different node listens at the address.
+	ReachTaken        Reach = "taken"        // The peer is connected to another node with this node's name.
+	ReachBarred       Reach = "barred"       // One side's allow list rejects the other.
+	ReachOld          Reach = "old"          // The peer's OTP version is too old.
+	ReachErgo         Reach = "ergo"         // The peer was started by ergo.StartNode.
+	ReachOdd          Reach = "odd"          // Any other failure.
 )
 
-// ReachOf says how far an attempt came, by its error.
+// ReachOf classifies the error of a failed connection attempt.
 func ReachOf(err error) Reach {
 	var opening *net.OpError
 	switch why := err.Error(); {
@@ -76,8 +76,8 @@ func ReachOf(err error) Reach {
 	return ReachOdd
 }
 
-// Cause is the kind of trouble, in the words of package status: whether the node runs is
-// what others have to know.
+// Cause reduces r to what it implies about the peer: "absent" (not running), "silent" (no response, so it
+// may be running) or "refused" (running, but one side rejects the other). It returns "" for ReachOdd.
 func (r Reach) Cause() string {
 	switch r {
 	case ReachUnregistered, ReachRefused:
@@ -90,19 +90,19 @@ func (r Reach) Cause() string {
 	return ""
 }
 
-// errTrying is the reason given for a node whose first attempt still runs.
+// errDialing is reported for a node whose first connection attempt is still in flight.
 var errTrying = errors.New("dist: being dialled")
 
-// Trouble is why there is no connection with a node, for each that Connect was called for:
-// why the last attempt failed, of this node or of the other.
+// Trouble returns the last connection error of each disconnected node that Connect was called for. The
+// error is from this node's last attempt, or from a rejected attempt of the peer.
 func (w *Wire) Trouble() map[string]error {
 	trouble := w.standings()
 	maps.DeleteFunc(trouble, func(_ string, err error) bool { return err == nil })
 	return trouble
 }
 
-// Contacts is how this node stands with each node that Connect was called for, in the words
-// of package status: Linked, Trying, or the kind of trouble.
+// Contacts returns the connection state of each node that Connect was called for: "linked" if it is
+// connected, "trying" during the first attempt, and otherwise the Reach.Cause of its last connection error.
 func (w *Wire) Contacts() map[string]string {
 	contacts := make(map[string]string)
 	for name, why := range w.standings() {
@@ -118,8 +118,8 @@ func (w *Wire) Contacts() map[string]string {
 	return contacts
 }
 
-// standings are the nodes that Connect was called for: nil for those that are connected, and
-// else why not.
+// connectionErrors returns the last connection error of each node that Connect was called for; nil for a
+// connected node.
 func (w *Wire) standings() map[string]error {
 	turnedAway, standings := w.turnedAway(), make(map[string]error)
 	w.table.mu.Lock()
@@ -136,15 +136,16 @@ func (w *Wire) standings() map[string]error {
 	return standings
 }
 
-// apart is why a node is not connected; nil if nothing has failed yet. The table's mutex must
-// be held. If this node's own attempts do not tell whether the other runs, its attempts may.
+// lastError returns why a node is disconnected, or nil if no attempt has failed yet. If the outbound error
+// does not show that the peer is running, a rejected inbound handshake from the peer takes precedence. The
+// table's mutex must be held.
 func (s *slot) apart(name string, turnedAway []refusal) error {
 	if s.failed != nil && ReachOf(s.failed).Cause() == status.Refused {
 		return s.failed
 	}
 	for _, r := range turnedAway {
-		// Without a name it may be any node that this one dials in vain at the same address, but
-		// not if it has only looked whether the port is open.
+		// A rejection without a node name is attributed to every node whose dial fails at the same host,
+		// unless the client merely opened and closed the port.
 		if r.them.Name == name || r.them.Name == "" && !hungUp(r.err) && isAt(s.failed, r.from) {
 			return fmt.Errorf("its own attempt to connect fails here: %w", r.err)
 		}
@@ -152,7 +153,7 @@ func (s *slot) apart(name string, turnedAway []refusal) error {
 	return s.failed
 }
 
-// isAt says whether an attempt failed at the host of an address.
+// failedAtHost reports whether failed is a network error for the host of address.
 func isAt(failed error, address net.Addr) bool {
 	var dial *net.OpError
 	return errors.As(failed, &dial) && dial.Addr != nil && hostAt(dial.Addr) == hostAt(address)
@@ -164,34 +165,34 @@ func hostAt(address net.Addr) string {
 }
 
 const (
-	// refusalPause is how long the same refusal is not logged again: a peer with a wrong
-	// cookie may come several times a second, for days.
+	// rejectionLogInterval is the minimum time between log lines for the same rejection: a peer with the
+	// wrong cookie may retry several times a second, for days.
 	refusalPause = time.Minute
-	// refusalsMost bounds what is remembered. Peers can make up names.
+	// maxRejections bounds the recorded rejections, because peers can invent names.
 	refusalsMost = 1000
 )
 
-// refusals are the handshakes that peers have opened here in vain. They also tell what this
-// node's own attempts may not: a peer runs, and one of the two refuses the other. Nobody has
-// proven anything by then, so this is for people, and for a node that would otherwise begin
-// something on the assumption that the peer does not run.
+// rejections records failed inbound handshakes. They show what outbound attempts may not: that a peer is
+// running and one side rejects the other. The peers are unauthenticated, so the records serve only for
+// diagnostics and to block actions that assume that a peer is down, such as bootstrapping.
 type refusals struct {
 	mu   sync.Mutex
-	seen map[string]*refusal // by peer and gist of the error
+	seen map[string]*refusal // by host, node name and errorKey
 }
 
+// rejection aggregates the failed inbound handshakes with the same peer and error.
 type refusal struct {
-	them     shake.Name // without a name if it did not come to that, as when TLS fails
+	them     shake.Name // zero if the handshake failed before the name, as in TLS
 	from     net.Addr
 	err      error
-	at       time.Time // of the last one
-	times    int       // in a row
+	at       time.Time // of the latest occurrence
+	times    int       // occurrences since the record last expired
 	logged   time.Time
-	unlogged int // how many came since then
+	unlogged int // occurrences since the last log line
 }
 
-// add returns how many of the same refusal there were since the last line about them in the
-// log, or 0 if it is too early for another line.
+// add records a rejection. If a log line is due, add returns the number of occurrences since the previous
+// line; otherwise it returns 0.
 func (r *refusals) add(them shake.Name, from net.Addr, err error, memory time.Duration) (due int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -217,30 +218,30 @@ func (r *refusals) add(them shake.Name, from net.Addr, err error, memory time.Du
 	return due
 }
 
-// refused records a handshake that led to no connection, and logs it unless the log has the
-// same already.
+// recordRejection counts and records a failed inbound handshake, and logs it unless the same failure was
+// logged recently.
 func (w *Wire) refused(them shake.Name, from net.Addr, err error) {
 	if w.ctx.Err() != nil || errors.Is(err, ErrCrossed) {
 		return
 	}
 	w.stats.refused.Add(1)
 	if errors.Is(err, ErrNameTaken) {
-		return // compete logs it
+		return // already logged as a duplicate node name
 	}
 	level := slog.LevelWarn
 	if errors.Is(err, io.EOF) {
-		level = slog.LevelDebug // both sides dialled at once, and the peer kept its own attempt
+		level = slog.LevelDebug // a simultaneous connect in which the peer kept its own attempt
 	}
 	if times := w.refusals.add(them, from, err, w.memory()); times > 0 {
 		w.limited.Log(context.Background(), level, "handshake refused", "address", from.String(), "error", err, "times", times)
 	}
 }
 
-// memory is for how long a refusal counts. A node that is turned away comes again within
-// RedialMax, and takes its time for a handshake.
+// rejectionTTL returns how long a rejection stays relevant. It leaves a rejected node time to redial, which
+// takes at most RedialMax, and to repeat the handshake.
 func (w *Wire) memory() time.Duration { return 5 * w.opts.RedialMax }
 
-// turnedAway are the recent refusals in which one of the two nodes has refused the other.
+// recentRejections returns the unexpired failures in which one node rejected the other, omitting timeouts.
 func (w *Wire) turnedAway() (all []refusal) {
 	w.refusals.mu.Lock()
 	defer w.refusals.mu.Unlock()
@@ -252,11 +253,13 @@ func (w *Wire) turnedAway() (all []refusal) {
 	return all
 }
 
-// Knocks are the nodes that keep trying to connect to this one and are turned away, and why. They
-// take this one for a node of their cluster, even if it was never told of them: in a cluster where
-// all join one node, that one is told of nobody. Commands come once, and Erlang nodes are not meant.
-// They have proven nothing. One whose name is not known is "a node at" its address. A node that is
-// connected is not meant: it hung up because it had asked for this one by another name.
+// Knocks returns the PaxosKV nodes whose inbound handshakes keep being rejected, with the cause. Such a
+// node considers this node part of its cluster, even if this node has no configured peers, as is the case
+// for a seed node. The names are unauthenticated. A node that fails TLS before it sends its name is listed
+// as "a node at HOST".
+//
+// Single attempts (as commands make) and Erlang nodes are omitted. So are connected nodes: they abort a
+// handshake if they dialed this node by another name for its host.
 func (w *Wire) Knocks() map[string]error {
 	who := make(map[string]error)
 	for _, r := range w.turnedAway() {
@@ -271,21 +274,23 @@ func (w *Wire) Knocks() map[string]error {
 	return who
 }
 
-// certificates says whether a handshake failed because one side does not trust the other's.
+// isCertificateError reports whether a handshake failed because one side does not trust the other's
+// certificate.
 func certificates(err error) bool {
 	var theirs *tls.CertificateVerificationError
-	var ours *net.OpError // what broken leaves of an alert
+	var ours *net.OpError // a TLS alert from the peer, which handshakeError preserves
 	return errors.As(err, &theirs) || errors.As(err, &ours) && ours.Op == "remote error"
 }
 
-// storeless is why there is no connection with a node of Erlang, which cannot hold keys.
+// erlangPeerError marks a connection error whose peer is an Erlang node, and so cannot store keys.
 type storeless struct{ error }
 
 func (e storeless) Unwrap() error { return e.error }
 
-// Storeless marks the error for the store.
+// Storeless is the marker method that the store looks for with errors.As.
 func (storeless) Storeless() {}
 
+// markIfErlang wraps err in erlangPeerError if the peer sent a name without a nonce, as Erlang nodes do.
 func storelessIf(them shake.Name, err error) error {
 	if them.Name != "" && them.Nonce == (shake.Nonce{}) {
 		return storeless{err}

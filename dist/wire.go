@@ -15,14 +15,14 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// Wire is the distribution of one node. Make it with New, plug it into the
-// node's options with Plug, start the node and Attach it; Start does all three.
+// Wire is the distribution layer of one node. Create it with New, install it in the node's options with
+// Plug, start the node, and call Attach. Start does all of this.
 type Wire struct {
 	opts    Options
 	log     *slog.Logger
-	limited *slog.Logger // for log lines that a peer can cause
+	limited *slog.Logger // rate-limited, for lines that a peer can trigger
 
-	name     string // of the own node, from core
+	name     string // this node's name, set by ergo
 	started  time.Time
 	node     node.Node
 	attached chan struct{} // closed once node is set
@@ -32,8 +32,8 @@ type Wire struct {
 	port     uint16
 	work     sync.WaitGroup
 
-	unregistered error // why Register failed, if it did
-	holdsCores   bool  // core is started by Start, which holds cores
+	unregistered error // preserved because ergo keeps only the text
+	holdsCores   bool  // set if Start is starting ergo, with ergoMu held
 
 	junction   junction
 	table      table
@@ -45,19 +45,19 @@ type Wire struct {
 	endings    endings
 	challenges challenges
 	dials      dials
-	cookies    []string                             // the one to begin with is the first
-	inUse      atomic.Pointer[[]status.Certificate] // nil before it knows
+	cookies    []string                             // Cookie, then FormerCookies
+	inUse      atomic.Pointer[[]status.Certificate] // nil until first inspected
 	frames     atomic.Pointer[func(peer string, frame []byte, more bool)]
 
-	monitorsMost, linksMost int // the constants of the same names; tests use smaller ones
+	monitorsMost, linksMost int // per-peer limits; tests lower them
 
-	serial   atomic.Uint64 // of links
-	monitors atomic.Uint64 // how many this package has made, see wireRef
-	linking  sync.Mutex    // serialises RouteLink, which loses entries otherwise
-	downs    sync.Mutex    // held from tearDown to Terminate, see there
+	serial   atomic.Uint64 // the last connection serial
+	monitors atomic.Uint64 // the last number issued for wireRef
+	linking  sync.Mutex    // serializes RouteLink, which loses entries if called concurrently
+	downs    sync.Mutex    // held from tearDown to Terminate; see tearDown
 }
 
-// New makes a Wire. Nothing is opened before the node starts.
+// New returns a Wire. It opens no socket until the node starts.
 func New(o Options) (*Wire, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -82,14 +82,12 @@ func New(o Options) (*Wire, error) {
 	return w, nil
 }
 
-// Plug puts the Wire into the options of a node, which is then started with
-// node.StartWithContext: Handshake, Proto, Registrar, Creation, Listeners, and
-// itself into Env. The listener is not the one that peers see: through it core takes
-// over finished connections from this program. It also switches off ergo's metrics,
-// which would be sent to a server of its makers.
+// Plug installs the Wire in options, which the caller then passes to node.StartWithContext. It sets
+// Handshake, Proto, Registrar, Creation and Listeners, clears TLS, and adds the Wire to Env. The listener
+// is internal: ergo receives established connections through it, and peers never use it. Plug also disables
+// ergo's anonymous metrics, which ergo would send to its authors' server.
 //
-// Do not use ergo.StartNode: it adds processes that answer Erlang's net_kernel
-// wrongly.
+// Do not use ergo.StartNode: its system processes reply incorrectly to Erlang's net_kernel.
 func (w *Wire) Plug(options *node.Options) {
 	options.Handshake = handshaker{w}
 	options.Proto = protocol{w}
@@ -101,8 +99,7 @@ func (w *Wire) Plug(options *node.Options) {
 	w.setEnv(options)
 }
 
-// Attach gives the started node to the Wire, which from now on accepts peers and dials
-// the nodes that it was asked for.
+// Attach binds the Wire to the started node. The Wire then accepts peers and dials the requested nodes.
 func (w *Wire) Attach(n node.Node) error {
 	if w.listener == nil || n.Name() != w.name {
 		return fmt.Errorf("%w: the node was not started with this wire", ErrStopped)
@@ -113,7 +110,7 @@ func (w *Wire) Attach(n node.Node) error {
 	w.node = n
 	go func() {
 		n.Wait()
-		n.Stop() // if only its context has ended, ergo leaves its listener open
+		n.Stop() // ergo leaves its listener open if only the context was canceled
 	}()
 	if err := w.spawnSystem(n); err != nil {
 		return err
@@ -126,13 +123,13 @@ func (w *Wire) Attach(n node.Node) error {
 	return nil
 }
 
-// Stop closes all connections and the listener. Stopping the node does the same.
+// Stop closes the listener and all connections. Stopping the node does the same.
 func (w *Wire) Stop() {
 	w.stop()
 	w.work.Wait()
 }
 
-// running returns an error if the Wire cannot work now.
+// running returns ErrStopped before Attach and after Stop.
 func (w *Wire) running() error {
 	select {
 	case <-w.attached:
@@ -145,16 +142,16 @@ func (w *Wire) running() error {
 	return nil
 }
 
-// Start starts a node with a Wire of its own. The node runs until it is stopped or ctx
-// ends, so ctx must not have a deadline that is meant for the start only.
+// Start starts an ergo node with a new Wire. The node runs until it is stopped or ctx is done, so ctx must
+// not carry a timeout meant only for startup.
 //
-// The applications in the options start when the node can be reached, in their order, and
-// Start returns when they have started. So one of them may wait for other nodes, such as
-// for a quorum of the store; Options.Connect names the nodes to connect to.
+// The applications in options start in order once the node is reachable, and Start returns after they have
+// started. An application may therefore wait for other nodes, for example for a quorum of the store.
+// Options.Connect lists the nodes to connect to.
 func Start(ctx context.Context, name string, options node.Options, o Options) (*Wire, node.Node, error) {
 	w, err := New(o)
 	if err == nil {
-		err = w.checkOwn(name) // before core does, in its own words
+		err = w.checkOwn(name) // before ergo rejects it with a less helpful error
 	}
 	if err != nil {
 		return nil, nil, err
@@ -162,12 +159,12 @@ func Start(ctx context.Context, name string, options node.Options, o Options) (*
 	applications := options.Applications
 	options.Applications = nil
 	w.Plug(&options)
-	ctx, release := context.WithCancel(ctx) // ergo derives a context from it and never cancels that
+	ctx, release := context.WithCancel(ctx) // ergo derives a context from ctx and never cancels it
 	n, err := w.startCore(ctx, name, options)
 	if err != nil {
 		release()
 		w.Stop()
-		if w.unregistered != nil { // core kept only the text of the error
+		if w.unregistered != nil { // ergo kept only the error's text
 			err = w.unregistered
 		}
 		return nil, nil, err
@@ -187,8 +184,8 @@ func Start(ctx context.Context, name string, options node.Options, o Options) (*
 	return w, n, nil
 }
 
-// startAll connects the node and starts its applications, as core would have done before the
-// node was attached.
+// startAll connects to Options.Connect and starts the applications. Left to ergo, they would start before
+// Attach.
 func (w *Wire) startAll(n node.Node, applications []gen.ApplicationBehavior) error {
 	for _, peer := range w.opts.Connect {
 		if peer == w.name {
@@ -210,15 +207,14 @@ func (w *Wire) startAll(n node.Node, applications []gen.ApplicationBehavior) err
 	return nil
 }
 
-// EnvKey is where the processes of a node find its Wire, in their environment:
+// EnvKey is the key of the node's Wire in the environment of its processes:
 //
 //	wire, ok := process.Env(dist.EnvKey).(*dist.Wire)
 //
-// Code that should not depend on this package can ask for an interface with the
-// methods that it needs.
+// Code that should not import this package can assert an interface with the methods that it needs.
 const EnvKey gen.EnvKey = "dist:Wire"
 
-// setEnv puts the Wire into the environment of a node that will be started.
+// setEnv adds the Wire to a copy of the node's environment.
 func (w *Wire) setEnv(options *node.Options) {
 	options.Env = maps.Clone(options.Env)
 	if options.Env == nil {
@@ -227,13 +223,13 @@ func (w *Wire) setEnv(options *node.Options) {
 	options.Env[EnvKey] = w
 }
 
-// Port returns the port on which peers reach this node.
+// Port returns the port on which this node accepts peers.
 func (w *Wire) Port() uint16 { return w.port }
 
-// Link returns the creation that a connected node gave in its handshake, and the serial
-// of the connection; zeros if there is none. A connection is visible here before core
-// knows it and until core has forgotten it. So for every node in node.Nodes() this
-// returns the start of the node that core is connected to, or a later one.
+// Link returns a connected node's creation and the serial of its connection, or zeros if the node is
+// disconnected. A connection is visible here before ergo registers it and until ergo has removed it. For
+// every node in node.Nodes(), Link therefore returns the incarnation that ergo is connected to, or a later
+// one.
 func (w *Wire) Link(name string) (creation uint32, serial uint64) {
 	if l := w.table.link(name); l != nil {
 		return l.peer.Creation, l.peer.Serial
@@ -241,7 +237,7 @@ func (w *Wire) Link(name string) (creation uint32, serial uint64) {
 	return 0, 0
 }
 
-// Mapper is the port of the port mapper that the node uses; 0 if it uses none.
+// Mapper returns the EPMD port that the node uses, or 0 if EPMD is disabled.
 func (w *Wire) Mapper() uint16 {
 	if w.opts.EPMD.Off {
 		return 0
@@ -249,11 +245,11 @@ func (w *Wire) Mapper() uint16 {
 	return w.opts.EPMD.Port
 }
 
-// Silence is how long a peer may be silent; see Options.Silence. It is disconnected after
-// two thirds of that at the earliest.
+// Silence returns the silence timeout; see Options.Silence. An unresponsive peer is disconnected after two
+// thirds of the timeout at the earliest.
 func (w *Wire) Silence() time.Duration { return w.opts.Silence }
 
-// Queued is how many bytes wait to be written to a node; see Options.QueueBytes.
+// Queued returns the number of bytes in a node's send queue; see Options.QueueBytes.
 func (w *Wire) Queued(name string) int {
 	if l := w.table.link(name); l != nil {
 		return l.queue.waiting()
@@ -261,18 +257,18 @@ func (w *Wire) Queued(name string) int {
 	return 0
 }
 
-// Stats are counts since the start of the Wire.
+// Stats holds cumulative counters of a Wire.
 type Stats struct {
 	Refused      uint64 // inbound handshakes that failed
-	FailedDials  uint64 // attempts of this node that failed
+	FailedDials  uint64 // outbound attempts that failed
 	Garbled      uint64 // connections closed because of a malformed frame
 	BadPayloads  uint64 // messages dropped because they could not be decoded
 	UnknownOps   uint64 // messages skipped because their operation is unknown
 	EncodeErrors uint64 // messages not sent because they could not be encoded
-	Undelivered  uint64 // messages of peers for processes that do not exist
-	Parked       uint64 // messages that had to wait for a full mailbox
-	Dropped      uint64 // messages dropped because too much was parked
-	Panics       uint64 // panics caught while serving a peer
+	Undelivered  uint64 // incoming messages that could not be delivered
+	Parked       uint64 // messages buffered because a mailbox was full
+	Dropped      uint64 // messages dropped because Options.ParkBytes was exceeded
+	Panics       uint64 // panics recovered while serving a peer
 }
 
 type counters struct {
@@ -280,7 +276,7 @@ type counters struct {
 	encodeErrors, undelivered, parked, dropped, panics     atomic.Uint64
 }
 
-// Stats returns the current counts.
+// Stats returns a snapshot of the counters.
 func (w *Wire) Stats() Stats {
 	c := &w.stats
 	return Stats{

@@ -16,8 +16,8 @@ func dial(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
-// Lookup asks the port mapper at addr ("host:4369") for a node's port. ErrUnknownNode is
-// the port mapper's own answer; other errors mean that it could not be asked.
+// Lookup returns the port of a node from the EPMD at addr ("host:4369"). It returns ErrUnknownNode if the
+// name is not registered; any other error means that the query failed.
 func Lookup(ctx context.Context, addr, name string) (port uint16, err error) {
 	err = ask(ctx, addr, append([]byte{portRequest}, name...), requestMax, func(answer []byte) (err error) {
 		port, err = parsePortAnswer(answer, name)
@@ -29,7 +29,7 @@ func Lookup(ctx context.Context, addr, name string) (port uint16, err error) {
 	return port, err
 }
 
-// Names asks the port mapper at addr for all nodes that are registered there.
+// Names returns all nodes registered with the EPMD at addr.
 func Names(ctx context.Context, addr string) (entries []Entry, err error) {
 	err = ask(ctx, addr, []byte{namesRequest}, namesBytes, func(answer []byte) (err error) {
 		entries, err = parseNames(answer)
@@ -41,8 +41,8 @@ func Names(ctx context.Context, addr string) (entries []Entry, err error) {
 	return entries, err
 }
 
-// parseNames reads the port mapper's own port, in four bytes, and lines of the
-// form "name NAME at port PORT".
+// parseNames parses a NAMES_RESP: EPMD's own port in four bytes, then lines of the form "name NAME at port
+// PORT".
 func parseNames(answer []byte) (entries []Entry, err error) {
 	if len(answer) < 4 {
 		return nil, fmt.Errorf("%w: names", ErrProtocol)
@@ -51,7 +51,7 @@ func parseNames(answer []byte) (entries []Entry, err error) {
 		var e Entry
 		if _, wrong := fmt.Sscanf(line, "name %s at port %d\n", &e.Name, &e.Port); wrong != nil {
 			err = fmt.Errorf("%w: names: %.80q", ErrProtocol, line)
-			continue // the original takes any name, also one with blanks
+			continue // OTP's EPMD accepts any name, even one with spaces
 		}
 		entries = append(entries, e)
 	}
@@ -72,13 +72,13 @@ func parsePortAnswer(answer []byte, name string) (uint16, error) {
 	return e.Port, err
 }
 
-// Register registers a node with the port mapper at addr. The registration ends
-// when the returned connection is closed, by either side.
+// Register registers a node with the EPMD at addr. The registration lasts until either side closes the
+// returned connection.
 func Register(ctx context.Context, addr string, e Entry) (net.Conn, error) {
 	return registerWithin(ctx, addr, e, stepTimeout)
 }
 
-// registerWithin is Register with so much time for the answer.
+// registerWithin is Register with a timeout for the reply.
 func registerWithin(ctx context.Context, addr string, e Entry, patience time.Duration) (net.Conn, error) {
 	conn, err := dial(ctx, addr)
 	if err != nil {
@@ -117,12 +117,13 @@ func register(conn net.Conn, e Entry, patience time.Duration) error {
 	return err
 }
 
-// takeover is how long the nodes of a host have to replace a port mapper that ended: one of
-// them serves at once, and the others register there.
+// failoverTimeout is how long a query retries after an EPMD stops. In that time, another node on the host
+// starts a server and the rest register with it.
 const takeover = 500 * time.Millisecond
 
-// ask sends a request, and reads the answer. A port mapper may end with the node that serves
-// it while it is asked. Then the next one is asked, until that knows an answer.
+// query sends a request and passes the reply, limited to maxBytes, to read. An embedded EPMD can stop with
+// its node in mid-request. In that case query retries for up to failoverTimeout, also while the successor
+// does not know the name yet.
 func ask(ctx context.Context, addr string, request []byte, most int64, read func(answer []byte) error) error {
 	ended := false
 	for began := time.Now(); ; {
@@ -138,12 +139,13 @@ func ask(ctx context.Context, addr string, request []byte, most int64, read func
 	}
 }
 
-// cutOff says whether an answer did not come because the port mapper ended.
+// isInterrupted reports whether EPMD closed the connection without replying.
 func cutOff(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// exchange returns all that comes after a request, and io.ErrUnexpectedEOF if that is nothing.
+// exchange sends a request and reads the reply up to EOF. It returns io.ErrUnexpectedEOF for an empty
+// reply.
 func exchange(ctx context.Context, addr string, request []byte, most int64) ([]byte, error) {
 	conn, err := dial(ctx, addr)
 	if err != nil {

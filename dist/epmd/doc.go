@@ -1,8 +1,7 @@
-// Package epmd speaks the protocol of the Erlang port mapper. It has a client that
-// registers a node and looks others up, and a server for hosts without Erlang.
+// Package epmd implements the protocol of EPMD, the Erlang port mapper. It provides a client that registers
+// and looks up nodes, and a server for hosts without Erlang.
 //
-// A registration lasts as long as its connection. So Serve and Register are enough
-// for a host without Erlang: the first node serves. When it stops, the others see
-// their connections end, one of them serves instead, and all register again.
-// Keeper does just that.
+// A registration lasts as long as its TCP connection, which makes failover simple on a host without Erlang.
+// The first node runs the server. When that node stops, the other nodes' connections close, one of them
+// starts a new server, and all register again. Keeper implements this.
 package epmd

@@ -18,33 +18,32 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// Keeper keeps one node registered for as long as the node runs. It registers again
-// whenever the port mapper goes away. If ServeAddrs are set and nobody listens at the
-// first of them, it serves the port mapper itself.
+// Keeper keeps one node registered with the local EPMD, and registers again whenever EPMD restarts. If
+// ServeAddrs is set and its first address is free, the Keeper runs an embedded EPMD server.
 type Keeper struct {
-	// Addr is the port mapper's address, "127.0.0.1:4369".
+	// Addr is EPMD's address, such as "127.0.0.1:4369".
 	Addr string
-	// ServeAddrs are the addresses to serve at if nothing answers at Addr; none means
-	// never.
+	// ServeAddrs are the listen addresses of the embedded server, which starts if registration at Addr
+	// fails. If it is empty, no server is started.
 	ServeAddrs []string
 	// Entry is the node to register.
 	Entry Entry
-	// Log takes one line for each change; nil means none.
+	// Log receives a line for each state change; nil disables logging.
 	Log *slog.Logger
 
 	mu     sync.Mutex
 	server *Server
-	hung   bool // the port mapper does not answer; the log has it
+	hung   bool // EPMD is unresponsive, and that has been logged
 	done   chan struct{}
 }
 
-// NewKeeper returns the Keeper of a node NAME@HOST of this machine that listens at
-// address. mapper is the port of the port mapper, which the Keeper serves if nobody else does.
+// NewKeeper returns a Keeper for the local node NAME@HOST, which listens at address. mapper is the EPMD
+// port; the Keeper runs an embedded server there if the port is free.
 func NewKeeper(node, address string, mapper uint16) (*Keeper, error) {
 	return NewKeeperOn(node, address, mapper)
 }
 
-// NewKeeperOn is NewKeeper for a node that listens at more hosts.
+// NewKeeperOn is NewKeeper for a node that also listens on the hosts in more.
 func NewKeeperOn(node, address string, mapper uint16, more ...string) (*Keeper, error) {
 	at, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
@@ -64,10 +63,10 @@ func NewKeeperOn(node, address string, mapper uint16, more ...string) (*Keeper, 
 	}, nil
 }
 
-// Start registers the node. It returns when the node is registered, when its name is
-// taken (ErrNameTaken), or after ten failed attempts. From then on the registration is
-// kept up until ctx ends; Wait returns when all is closed. If the port mapper hangs, as when
-// the program that serves it is stopped, the node is registered as soon as that goes on or ends.
+// Start registers the node, and keeps it registered until ctx is done; Wait then waits for the cleanup.
+// Start returns ErrNameTaken if the name is in use, or the last error after ten failed attempts. If EPMD
+// hangs, for example because its process is suspended, Start returns nil and the node is registered as soon
+// as that process resumes or exits.
 func (k *Keeper) Start(ctx context.Context) error {
 	if k.Log == nil {
 		k.Log = slog.New(slog.DiscardHandler)
@@ -86,10 +85,10 @@ func (k *Keeper) Start(ctx context.Context) error {
 	return nil
 }
 
-// first registers, or gives up. It does not serve at the first attempt: if the port
-// mapper stopped a moment ago, the nodes that it knew should register first, before a new
-// node takes one of their names. And a name may be taken by a node that has just ended, until the port mapper
-// notices that.
+// registerInitially makes a bounded number of attempts to register. The first attempt does not start a
+// server: if EPMD has just stopped, its nodes should register again before a new node can take one of their
+// names. ErrNameTaken is retried, because EPMD may not have noticed yet that the name's previous node has
+// stopped.
 func (k *Keeper) first(ctx context.Context) (conn net.Conn, err error) {
 	const attempts, silent, taken = 10, 3, 5
 	for attempt := range attempts {
@@ -104,7 +103,7 @@ func (k *Keeper) first(ctx context.Context) (conn net.Conn, err error) {
 	return conn, err
 }
 
-// waits says whether an attempt failed because the port mapper hangs, and logs that once.
+// noteIfHung reports whether err means that EPMD hangs, and logs the first such error.
 func (k *Keeper) waits(err error) bool {
 	if !hangs(err) {
 		return false
@@ -117,21 +116,21 @@ func (k *Keeper) waits(err error) bool {
 	return true
 }
 
-// Wait blocks until a started Keeper has closed everything.
+// Wait blocks until a started Keeper has closed its registration and server.
 func (k *Keeper) Wait() {
 	if k.done != nil {
 		<-k.done
 	}
 }
 
-// Serving says whether this Keeper serves the port mapper at the moment.
+// Serving reports whether this Keeper is running the embedded EPMD server.
 func (k *Keeper) Serving() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.server != nil
 }
 
-// keep registers again whenever the port mapper has gone.
+// keepRegistered registers again whenever the registration is lost, until ctx is done.
 func (k *Keeper) keep(ctx context.Context, conn net.Conn) {
 	defer close(k.done)
 	defer k.close()
@@ -146,14 +145,14 @@ func (k *Keeper) keep(ctx context.Context, conn net.Conn) {
 	}
 }
 
-// untilGone waits for the end of a registration, and ends it with ctx.
+// awaitClose blocks until EPMD closes the registration or ctx is done, and then closes conn.
 func untilGone(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	conn.Read(make([]byte, 1))
 }
 
-// again registers, for as long as it takes. It returns nil if ctx ended.
+// reregister retries the registration with backoff until it succeeds. It returns nil if ctx is done.
 func (k *Keeper) again(ctx context.Context) net.Conn {
 	told := false
 	for wait := time.Millisecond; pause(ctx, wait); wait = min(2*wait, time.Second) {
@@ -171,7 +170,8 @@ func (k *Keeper) again(ctx context.Context) net.Conn {
 	return nil
 }
 
-// register registers once, and may serve the port mapper for that.
+// register makes one attempt to register. If that fails and mayServe is set, it starts the embedded server
+// and tries again.
 func (k *Keeper) register(ctx context.Context, mayServe bool) (net.Conn, error) {
 	patience := stepTimeout
 	if k.hung {
@@ -184,8 +184,8 @@ func (k *Keeper) register(ctx context.Context, mayServe bool) (net.Conn, error) 
 	return conn, err
 }
 
-// serve tries to become the port mapper. Of several nodes that try at once only one gets
-// the port; the others find the new port mapper at their next attempt.
+// serve tries to start the embedded server. If several nodes try at once, one gets the port, and the others
+// find its server on their next attempt.
 func (k *Keeper) serve() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -219,7 +219,7 @@ func (k *Keeper) close() {
 	}
 }
 
-// pause waits between d and 2d. It returns false if ctx ended first.
+// sleepJittered waits between d and 2d. It returns false if ctx is done.
 func pause(ctx context.Context, d time.Duration) bool {
 	waited, end := context.WithTimeout(ctx, d+rand.N(d))
 	defer end()
@@ -227,15 +227,15 @@ func pause(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// addressEnv is Erlang's name for the addresses of the port mapper: it then listens at these
-// and the loopback only [https://www.erlang.org/doc/apps/erts/epmd_cmd.html].
+// addressEnv is Erlang's environment variable that restricts EPMD to the listed addresses and loopback
+// [https://www.erlang.org/doc/apps/erts/epmd_cmd.html].
 const addressEnv = "ERL_EPMD_ADDRESS"
 
-// The nodes of a machine register at the loopback. Those of Erlang that use IPv6 do it at ::1.
+// Local nodes register over loopback. Erlang nodes that use IPv6 register at ::1.
 const loopback, loopback6 = "127.0.0.1", "::1"
 
-// serveAddrs are the addresses at which a port mapper has to listen for a node that listens at
-// some hosts: the loopback, and where peers reach that node. given is the value of addressEnv.
+// serveAddrs returns the addresses on which EPMD must listen for a node that listens on hosts: loopback and
+// those hosts. given, the value of addressEnv, replaces hosts if it is set.
 func serveAddrs(hosts []string, given, port string) (addrs []string) {
 	if given != "" {
 		hosts = typed.List(given)
@@ -255,17 +255,17 @@ func serveAddrs(hosts []string, given, port string) (addrs []string) {
 	return addrs
 }
 
-// reachedBytes is how long a list of addresses may be in a registration.
+// maxExternalHostsBytes limits the address list in a registration.
 const reachedBytes = 900
 
-// reached are the addresses of serveAddrs that others may ask, as a registration has them.
+// externalHosts returns the hosts of addrs other than 127.0.0.1 and ::1, as a list for Entry.externalHosts.
 func reached(addrs []string) (list string) {
 	var hosts []string
 	for _, addr := range addrs {
 		host, _, _ := net.SplitHostPort(addr)
 		hosts = append(hosts, host)
 	}
-	if hosts[0] == "" { // all of this machine
+	if hosts[0] == "" { // the wildcard address: list all interfaces
 		hosts = nil
 		all, _ := net.InterfaceAddrs()
 		for _, a := range all {
@@ -282,17 +282,17 @@ func reached(addrs []string) (list string) {
 	return strings.TrimPrefix(list, ",")
 }
 
-// isLoopback says whether only this machine can ask at an address.
+// isLoopback reports whether the host of addr is a loopback address.
 func isLoopback(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr)
 	return net.ParseIP(host).IsLoopback()
 }
 
-// PortEnv is Erlang's name for the port of the port mapper
+// PortEnv is Erlang's environment variable for the EPMD port
 // [https://www.erlang.org/doc/apps/erts/epmd_cmd.html].
 const PortEnv = "ERL_EPMD_PORT"
 
-// Port is the port of the port mapper from the environment, or else the well-known one.
+// Port returns the port in PortEnv, or DefaultPort if that is unset or invalid.
 func Port() uint16 {
 	port, err := strconv.ParseUint(strings.TrimSpace(os.Getenv(PortEnv)), 10, 16)
 	if err != nil || port == 0 {
@@ -301,14 +301,15 @@ func Port() uint16 {
 	return uint16(port)
 }
 
-// hangs says whether somebody has the port of the port mapper and does not answer.
+// isTimeout reports whether err is a network timeout, which means that EPMD's port is open but
+// unresponsive.
 func hangs(err error) bool {
 	var n net.Error
 	return errors.As(err, &n) && n.Timeout()
 }
 
-// holder names the process that listens at a port of this machine, as far as this user may
-// know.
+// portOwner describes the local process that listens on addr's port. If this user cannot see that process,
+// the description is a command that identifies it.
 func holder(addr string) string {
 	_, port, _ := net.SplitHostPort(addr)
 	sockets := listening(port)
@@ -323,13 +324,13 @@ func holder(addr string) string {
 	return fmt.Sprintf("a process that \"ss -ltnp sport = :%s\" tells to root", port)
 }
 
-// listening are the sockets at which somebody listens at a port, as links in /proc name them.
+// listeningSockets returns the sockets that listen on port, named as in the links of /proc/PID/fd.
 func listening(port string) map[string]bool {
 	number, _ := strconv.ParseUint(port, 10, 16)
 	end := fmt.Sprintf(":%04X", number)
 	sockets := make(map[string]bool)
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		text, _ := os.ReadFile(table) // other systems have none
+		text, _ := os.ReadFile(table) // Linux only
 		for line := range strings.Lines(string(text)) {
 			const local, state, inode, listen = 1, 3, 9, "0A"
 			if f := strings.Fields(line); len(f) > inode && strings.HasSuffix(f[local], end) && f[state] == listen {

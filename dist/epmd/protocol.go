@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// DefaultPort is the well-known port of the port mapper.
+// DefaultPort is EPMD's well-known port.
 const DefaultPort = 4369
 
-// requestMax bounds one request in bytes.
+// maxRequestBytes limits the size of a request.
 const requestMax = 2048
 
-// namesBytes bounds the answer that lists all names.
+// maxNamesBytes limits the size of the reply that lists all names.
 const namesBytes = 1 << 20
 
 // stepTimeout bounds each step of the client: dial, write, read.
 const stepTimeout = time.Second
 
-// hungTimeout is how long a node waits for the answer of a port mapper that hangs. It asks
-// rarely, because each question waits there, and gets its answer as soon as there is one.
+// hungTimeout is the reply timeout for an EPMD that is known to hang. It is long because every request
+// stays in that EPMD's backlog, and a pending request is served as soon as EPMD resumes.
 const hungTimeout = time.Minute
 
 const (
@@ -38,11 +38,12 @@ const (
 )
 
 var (
-	// ErrNameTaken says that another node is registered under the name.
+	// ErrNameTaken reports that another node is registered under the name.
 	ErrNameTaken = errors.New("epmd: node name is taken")
-	// ErrUnknownNode says that no node is registered under the name.
+	// ErrUnknownNode reports that no node is registered under the name.
 	ErrUnknownNode = errors.New("epmd: no such node")
-	// ErrProtocol says that the other side does not speak the protocol.
+	// ErrProtocol reports a message that violates the EPMD protocol, usually because another service owns
+	// the port.
 	ErrProtocol = errors.New("epmd: not the protocol of a port mapper")
 )
 
@@ -52,17 +53,17 @@ type Entry struct {
 	Port   uint16
 	Hidden bool
 
-	reached string // the addresses at which the node is reached, with commas between them; see Server.widen
+	reached string // the node's external addresses, comma-separated, sent in the Extra field; see Server.listenAlso
 }
 
-// writeRequest writes a request behind its length.
+// writeRequest writes a length-prefixed request.
 func writeRequest(conn net.Conn, body []byte) error {
 	conn.SetDeadline(time.Now().Add(stepTimeout))
 	_, err := conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(body))), body...))
 	return err
 }
 
-// readRequest reads a request behind its length.
+// readRequest reads a length-prefixed request.
 func readRequest(conn net.Conn) ([]byte, error) {
 	var head [2]byte
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
@@ -91,7 +92,7 @@ func appendEntry(dst []byte, e Entry) []byte {
 	return append(dst, e.reached...)
 }
 
-// parseEntry reads what appendEntry wrote, and the highest version it names.
+// parseEntry is the inverse of appendEntry. It also returns the node's highest protocol version.
 func parseEntry(b []byte) (e Entry, high uint16, err error) {
 	if len(b) < 10 {
 		return e, 0, fmt.Errorf("%w: short entry", ErrProtocol)

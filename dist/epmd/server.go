@@ -16,37 +16,35 @@ import (
 	"unicode/utf8"
 )
 
-// waitingMost bounds the connections that are not registrations. One more ends the oldest
-// of them, so that clients that connect and say nothing cannot keep others out.
+// maxPending limits the connections that are not registrations. At the limit, the oldest is closed, so that
+// idle clients cannot lock others out.
 const waitingMost = 512
 
-// requestTimeout bounds how long a Server waits for a request, and for its answer to be
-// written. An Erlang node waits 10 s for an answer and may itself be slow to ask. With a
-// shorter timeout, a node that starts on a busy machine would fail.
+// requestTimeout bounds reading a request and writing its reply. An Erlang node waits 10 s for a reply and
+// may be slow to send its request; a shorter timeout would make nodes fail to start on a busy machine.
 const requestTimeout = 10 * time.Second
 
-// Server is a port mapper. It answers everybody who looks a node up, and lets nodes of
-// this machine register. Unlike the original it cannot be stopped over the network.
+// Server is an EPMD server. Any client can look up nodes, but only local nodes can register. Unlike OTP's
+// EPMD, it cannot be stopped over the network.
 type Server struct {
 	listeners []net.Listener
-	widens    bool // see widen
+	widens    bool // enables listenAlso
 	done      sync.WaitGroup
 
 	mu       sync.Mutex
 	further  []net.Listener
 	nodes    map[string]*registration
-	waiting  []net.Conn // the oldest first
-	closed   bool       // it accepts no more connections
+	waiting  []net.Conn // connections that are not registrations, oldest first
+	closed   bool
 	creation uint32
 }
 
-// Serve starts a port mapper on listeners. Close ends it.
+// Serve starts an EPMD server on listeners. Close stops it.
 func Serve(listeners ...net.Listener) *Server { return serve(listeners, false) }
 
-// serve is Serve with names reserved for nodes that are about to register. A node that
-// starts serving has to reserve its own name before anybody can ask. Otherwise another
-// node could register the name first, and the name would be free again as soon as that
-// node stops, although its owner still runs.
+// serve is Serve with names reserved for nodes that are about to register. A node that starts a server must
+// reserve its own name before accepting requests. Otherwise another node could take the name, and free it
+// on stopping while the original node still runs.
 func serve(listeners []net.Listener, widens bool, reserved ...Entry) *Server {
 	s := &Server{
 		listeners: listeners,
@@ -67,7 +65,7 @@ func serve(listeners []net.Listener, widens bool, reserved ...Entry) *Server {
 // Addr returns the first address the server listens on.
 func (s *Server) Addr() string { return s.listeners[0].Addr().String() }
 
-// Close ends the server and every registration with it.
+// Close stops the server and drops all registrations.
 func (s *Server) Close() {
 	for _, l := range s.listeners {
 		l.Close()
@@ -87,11 +85,11 @@ func (s *Server) Close() {
 	s.done.Wait()
 }
 
-// furtherMost bounds the addresses for which registrations can ask.
+// maxExtraListeners limits the listeners that registrations can add.
 const furtherMost = 64
 
-// widen has the port mapper listen where a node is reached that has registered, too: it began at the
-// addresses of another node of this machine.
+// listenAlso adds listeners on the comma-separated hosts of a newly registered node. The server starts with
+// only its own node's addresses, and peers query EPMD at the address of the node that they want.
 func (s *Server) widen(hosts string) {
 	if !s.widens {
 		return
@@ -103,7 +101,7 @@ func (s *Server) widen(hosts string) {
 		if s.closed || len(s.further) == furtherMost || net.ParseIP(host) == nil {
 			return
 		}
-		if l, err := net.Listen("tcp", net.JoinHostPort(host, port)); err == nil { // or else it listens there already
+		if l, err := net.Listen("tcp", net.JoinHostPort(host, port)); err == nil { // an error usually means that the address is already served
 			s.further = append(s.further, l)
 			s.done.Add(1)
 			go s.accept(l)
@@ -111,7 +109,7 @@ func (s *Server) widen(hosts string) {
 	}
 }
 
-// CloseWhen ends the server with a context.
+// CloseWhen closes the server when ctx is done.
 func (s *Server) CloseWhen(ctx context.Context) { context.AfterFunc(ctx, s.Close) }
 
 func (s *Server) accept(l net.Listener) {
@@ -137,7 +135,8 @@ func (s *Server) accept(l net.Listener) {
 	}
 }
 
-// await takes a connection that has not asked for anything yet.
+// addPending tracks a new connection, evicting the oldest at maxPending. It returns false if the server is
+// closed.
 func (s *Server) await(conn net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -152,7 +151,7 @@ func (s *Server) await(conn net.Conn) bool {
 	return true
 }
 
-// awaited takes a connection out of those that wait. The mutex must be held.
+// removePending stops tracking a connection as pending. The mutex must be held.
 func (s *Server) awaited(conn net.Conn) {
 	if i := slices.Index(s.waiting, conn); i >= 0 {
 		s.waiting = slices.Delete(s.waiting, i, i+1)
@@ -209,18 +208,18 @@ func (s *Server) names(conn net.Conn) {
 }
 
 const (
-	// nodesMost bounds the registered nodes.
+	// maxNodes limits the number of registered nodes.
 	nodesMost = 1024
-	// nameMost bounds a registered name in characters, as an atom would.
+	// maxNameChars limits a registered name to the length of an atom.
 	nameMost = 255
-	// roomTries bounds how many registrations are looked at to make room for another.
+	// maxEvictionProbes limits the registrations that evictStale examines.
 	roomTries = 64
 )
 
-// registration is a node, registered for as long as its connection lasts.
+// registration is a registered node. It lasts as long as its connection.
 type registration struct {
 	entry Entry
-	conn  net.Conn // nil while the name is reserved, see serve
+	conn  net.Conn // nil while the name is only reserved; see serve
 }
 
 func (r *registration) close() {
@@ -229,7 +228,7 @@ func (r *registration) close() {
 	}
 }
 
-// alive registers a node of this machine for as long as its connection lasts.
+// onRegister handles an ALIVE2_REQ: it registers a local node and blocks until the connection closes.
 func (s *Server) alive(conn net.Conn, body []byte) {
 	e, high, err := parseEntry(body)
 	if err != nil || !isName(e.Name) || !isLocal(conn) {
@@ -248,7 +247,7 @@ func (s *Server) alive(conn net.Conn, body []byte) {
 		return
 	}
 	conn.SetDeadline(time.Time{})
-	conn.Read(make([]byte, 1)) // returns when the node goes
+	conn.Read(make([]byte, 1)) // returns when the connection closes
 	s.mu.Lock()
 	if s.nodes[e.Name] == r {
 		delete(s.nodes, e.Name)
@@ -276,14 +275,14 @@ func (s *Server) register(r *registration) (creation uint32, err error) {
 	return s.creation, nil
 }
 
-// makeRoom ends a registration whose node no longer listens, to make room for a node that
-// does. So registrations without a node cannot keep real nodes out, however many there
-// are: each would need a port of its own. The mutex must be held.
+// evictStale drops one registration whose port is closed or shared with another registration, to make room
+// for a node that listens on port. Bogus registrations thus cannot lock out real nodes: each would need its
+// own listening port. The mutex must be held.
 func (s *Server) makeRoom(port uint16) bool {
 	if !isListening(port) {
 		return false
 	}
-	names := make(map[uint16]int) // at each port
+	names := make(map[uint16]int) // registrations per port
 	for _, r := range s.nodes {
 		names[r.entry.Port]++
 	}
@@ -301,8 +300,7 @@ func (s *Server) makeRoom(port uint16) bool {
 	return false
 }
 
-// isListening says whether somebody on this machine listens at a port. Nobody else can
-// then listen at that port on all addresses.
+// isListening reports whether a local process listens on port, by trying to bind the wildcard address.
 func isListening(port uint16) bool {
 	l, err := net.Listen("tcp", net.JoinHostPort("", strconv.Itoa(int(port))))
 	if err == nil {
@@ -311,15 +309,15 @@ func isListening(port uint16) bool {
 	return errors.Is(err, syscall.EADDRINUSE)
 }
 
-// isName refuses names that would garble the list of names.
+// isValidName reports whether name can be registered without corrupting the reply that lists all names.
 func isName(name string) bool {
 	return utf8.RuneCountInString(name) <= nameMost && utf8.ValidString(name) && !strings.ContainsFunc(name, func(r rune) bool {
 		return r == '@' || unicode.IsSpace(r) || !unicode.IsGraphic(r)
 	})
 }
 
-// isLocal says whether a connection comes from this machine: from the loopback, or from the
-// address that it leads to. Only local nodes may register.
+// isLocal reports whether conn comes from this machine: from loopback, or from the address that it connects
+// to. Only local nodes may register.
 func isLocal(conn net.Conn) bool {
 	remote, ok := conn.RemoteAddr().(*net.TCPAddr)
 	here, _ := conn.LocalAddr().(*net.TCPAddr)

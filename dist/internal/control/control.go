@@ -1,7 +1,6 @@
-// Package control reads and writes the control tuples of the distribution. They say who
-// sends a message to whom, and are about links, monitors and exits. It knows every operation that
-// OTP 25 to 28 may send, in the old and the payload form, with and without a trace token, and makes
-// one Message of each.
+// Package control encodes and decodes the control messages of the distribution protocol: the tuples that
+// address a message or carry a link, monitor or exit signal. It parses every operation that OTP 25 to 28
+// can send, with or without a payload or trace token, into one Message type.
 package control
 
 import (
@@ -13,8 +12,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Op is an operation number of the protocol; forms of one operation are folded
-// into the first of them.
+// Op is a protocol operation number. All variants of an operation map to the lowest number.
 type Op byte
 
 // The operations, by their numbers on the wire.
@@ -22,7 +20,7 @@ const (
 	Link         Op = 1
 	Send         Op = 2 // also 12, 22, 23
 	Exit         Op = 3 // also 13, 24, 25
-	Unlink       Op = 4 // of nodes before OTP 23; never sent
+	Unlink       Op = 4 // used before OTP 23; never sent
 	NodeLink     Op = 5
 	RegSend      Op = 6 // also 16
 	GroupLeader  Op = 7
@@ -39,7 +37,7 @@ const (
 	AltactAlias Op = altactSend
 )
 
-// altactSend is the number of messages and exit signals whose flags say what they are.
+// altactSend is the ALTACT_SIG_SEND operation, whose flags select a kind of message or exit signal.
 const altactSend = 37
 
 // The flags of altactSend.
@@ -59,15 +57,14 @@ const (
 )
 
 var (
-	// ErrMalformed says that a control tuple does not have its form. The connection has
-	// to be closed.
+	// ErrMalformed reports a control tuple that cannot be parsed. The connection must be closed.
 	ErrMalformed = errors.New("control: malformed message")
-	// ErrUnknownOp says that the operation is not known, or a kind of term in it. The
-	// connection can stay open.
+	// ErrUnknownOp reports an unknown operation, or an unknown term type within one. The connection can
+	// stay open.
 	ErrUnknownOp = errors.New("control: unknown operation")
 )
 
-// Who is a process, by pid or by registered name.
+// Who addresses a process by pid or by registered name.
 type Who struct {
 	Pid  etf.Pid
 	Name etf.Atom // set if the process is addressed by name
@@ -83,7 +80,7 @@ type Message struct {
 	Payload  bool    // a payload follows: the message, or the reason
 }
 
-// form is the layout of one operation: a letter for each element, see element.
+// form is the layout of one operation variant, with one letter per tuple element; see forms.
 type form struct {
 	op      Op
 	layout  string
@@ -124,11 +121,10 @@ var forms = [...]form{
 	35: {UnlinkID, "ift", false},
 	36: {UnlinkIDAck, "ift", false},
 
-	altactSend: {AltactAlias, "afr", true}, // to be sent; altactForm reads it
+	altactSend: {AltactAlias, "afr", true}, // for encoding only; altactForm decodes it
 }
 
-// Parse reads one control tuple, without its leading 131, and returns what
-// follows it. Slices of the message alias b.
+// Parse parses one control tuple without a version byte, and returns the bytes after it, which alias b.
 func Parse(b []byte, intern *ext.Intern) (m Message, rest []byte, err error) {
 	r := ext.Reader{B: b, Intern: intern}
 	arity := r.Tuple()
@@ -162,8 +158,7 @@ func Parse(b []byte, intern *ext.Intern) (m Message, rest []byte, err error) {
 	return m, r.B, nil
 }
 
-// altactForm is the form of an altactSend, without its flags. Priority makes no difference
-// here.
+// altactForm returns the layout of the elements after an altactSend's flags. The priority flag is ignored.
 func altactForm(flags uint64) form {
 	f := form{}
 	switch flags &^ (altactPriority | altactToken) {
@@ -206,14 +201,13 @@ func who(r *ext.Reader) Who {
 	return Who{Pid: r.Pid()}
 }
 
-// IsMessage says whether the payload of this operation is a message for a
-// process, and not a reason.
+// IsMessage reports whether the operation's payload is a process message rather than an exit reason.
 func (m *Message) IsMessage() bool {
 	return m.Op == Send || m.Op == RegSend || m.Op == AliasSend
 }
 
-// Append appends the control tuple, without a leading 131 and without a payload. A Send
-// without From has the old form, which does not name the sender.
+// Append appends the control tuple, without a version byte or payload. A Send without From uses the old
+// variant, which omits the sender.
 func (m *Message) Append(dst []byte) ([]byte, error) {
 	number := m.number()
 	layout := forms[number].layout
@@ -243,7 +237,7 @@ func (m *Message) Append(dst []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// number chooses between the forms of an operation.
+// number returns the wire number of the variant that encodes m.
 func (m *Message) number() byte {
 	switch {
 	case m.Op == Send && m.From.Pid.ID != 0:

@@ -9,8 +9,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// ErrAtom says that a name cannot be an atom: it has more than 255 characters, or is not
-// UTF-8.
+// ErrAtom reports a name that cannot be an atom: it exceeds 255 characters or is invalid UTF-8.
 var ErrAtom = errors.New("ext: not an atom")
 
 // AppendAtom appends an atom in its UTF-8 form.
@@ -30,7 +29,7 @@ func AppendAtom(dst []byte, atom etf.Atom) ([]byte, error) {
 	return append(dst, atom...), nil
 }
 
-// AppendPid appends a pid in its wide form.
+// AppendPid appends a pid as NEW_PID_EXT.
 func AppendPid(dst []byte, pid etf.Pid) ([]byte, error) {
 	dst, err := AppendAtom(append(dst, tagNewPid), pid.Node)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(pid.ID))
@@ -38,9 +37,9 @@ func AppendPid(dst []byte, pid etf.Pid) ([]byte, error) {
 	return binary.BigEndian.AppendUint32(dst, pid.Creation), err
 }
 
-// AppendRef appends a reference. etf.Ref does not store its length: if the last two words
-// are zero it is written with three words, else with five. OTP 25 makes the former; the
-// fourth word of OTP 27's is never zero.
+// AppendRef appends a reference. etf.Ref does not store its length, so AppendRef writes three words if the
+// last two are zero, and five otherwise. OTP 25 creates three-word references, and the fourth word of OTP
+// 27's is never zero.
 func AppendRef(dst []byte, ref etf.Ref) ([]byte, error) {
 	words := 5
 	if ref.ID[3] == 0 && ref.ID[4] == 0 {

@@ -1,8 +1,7 @@
-// Package ext reads and writes the few parts of Erlang's external term format
-// that the distribution itself must understand: atoms, pids, references, small
-// integers and tuple headers. It skips everything else, except exit reasons, which
-// package term prints.
+// Package ext encodes and decodes the parts of Erlang's external term format that the distribution layer
+// needs: atoms, pids, references, small integers and tuple headers. It skips all other terms, except exit
+// reasons, which it formats with package term.
 //
-// No function here recurses, and none allocates by a length that came from the
-// network, so hostile input causes an error and nothing more.
+// Its parsers neither recurse nor allocate by a length from the network, so malicious input causes only an
+// error.
 package ext

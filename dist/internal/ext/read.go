@@ -7,8 +7,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Reader takes terms from the front of a byte slice. It keeps the first error, and later
-// reads return zero values, so a caller checks Err once at the end.
+// Reader consumes terms from the front of a byte slice. Errors are sticky: after the first, reads return
+// zero values, so the caller checks Err once at the end.
 type Reader struct {
 	B      []byte
 	Err    error
@@ -52,7 +52,8 @@ func (r *Reader) Skip() []byte {
 	return start[:len(start)-len(rest)]
 }
 
-// Last is Skip for a term that nothing follows, so that it may be of an unknown kind.
+// Last is Skip for the final term of the input, which may have an unknown type because its end need not be
+// found.
 func (r *Reader) Last() []byte {
 	start := r.B
 	b := r.Skip()
@@ -75,13 +76,13 @@ func (r *Reader) Tuple() int {
 	return 0
 }
 
-// IsTuple says whether the next term is a tuple.
+// IsTuple reports whether the next term is a tuple.
 func (r *Reader) IsTuple() bool {
 	tag := r.Peek()
 	return tag == tagSmallTuple || tag == tagLargeTuple
 }
 
-// IsAtom says whether the next term is an atom.
+// IsAtom reports whether the next term is an atom.
 func (r *Reader) IsAtom() bool {
 	switch r.Peek() {
 	case tagSmallAtomUTF8, tagAtomUTF8, tagSmallAtomL1, tagAtomLatin1:
@@ -90,13 +91,13 @@ func (r *Reader) IsAtom() bool {
 	return false
 }
 
-// IsRef says whether the next term is a reference.
+// IsRef reports whether the next term is a reference.
 func (r *Reader) IsRef() bool {
 	tag := r.Peek()
 	return tag == tagNewerRef || tag == tagNewRef
 }
 
-// IsPid says whether the next term is a pid.
+// IsPid reports whether the next term is a pid.
 func (r *Reader) IsPid() bool {
 	tag := r.Peek()
 	return tag == tagNewPid || tag == tagPid
@@ -185,11 +186,11 @@ func (r *Reader) Binary() []byte {
 	return r.take(r.number(4))
 }
 
-// IsBinary says whether the next term is a binary.
+// IsBinary reports whether the next term is a binary.
 func (r *Reader) IsBinary() bool { return r.Peek() == tagBinary }
 
-// AliasTag reads the improper list [alias|Ref] that gen_server:call of OTP 24
-// and later uses as a tag; ok is false, and nothing is read, if it is not one.
+// AliasTag reads the improper list [alias|Ref], the tag of gen_server:call since OTP 24. For any other
+// term, it consumes nothing and returns false.
 func (r *Reader) AliasTag() (ref etf.Ref, ok bool) {
 	probe := *r
 	if probe.number(1) != tagList || probe.number(4) != 1 || !probe.IsAtom() ||
@@ -204,8 +205,8 @@ func (r *Reader) AliasTag() (ref etf.Ref, ok bool) {
 	return ref, true
 }
 
-// MultiTag reads [[alias|Alias]|Monitor], the tag of gen_server:multi_call since OTP 26. It
-// returns zeros if it is another term.
+// MultiTag reads [[alias|Alias]|Monitor], the tag of gen_server:multi_call since OTP 26. It returns zeros
+// for any other term.
 func (r *Reader) MultiTag() (monitor, alias etf.Ref) {
 	if r.number(1) != tagList || r.number(4) != 1 {
 		return monitor, alias
@@ -226,16 +227,15 @@ func latin1(b []byte) []byte {
 	return out
 }
 
-// internMax and internLen bound the table, so that a peer cannot fill the memory with
-// atoms. Atoms beyond them are allocated one by one.
+// Limits on the number and size of interned atoms, so that a peer cannot exhaust memory. Atoms beyond them
+// are allocated on each use.
 const (
 	internMax = 4096
 	internLen = 255
 )
 
-// Intern remembers the atoms of one connection, so that the node and process names in
-// every message are allocated only once. It belongs to one goroutine; a nil *Intern only
-// converts.
+// Intern caches the atoms of one connection, so that recurring node and process names are allocated once.
+// It is not safe for concurrent use. A nil *Intern converts without caching.
 type Intern struct{ seen map[string]etf.Atom }
 
 // Atom returns the bytes as an atom.

@@ -10,22 +10,21 @@ import (
 )
 
 const (
-	// reasonBytes is the longest term that Reason prints.
+	// maxReasonTermBytes is the size of the largest encoded term that Reason formats.
 	reasonBytes = 64 << 10
-	// reasonText is the longest text that it makes of a term.
+	// maxReasonTextBytes is the length at which Reason truncates a formatted term.
 	reasonText = 1024
 )
 
-// reasonAtoms are the exit reasons that are sent as atoms. An Erlang node keeps each atom
-// for ever, and ends when it has a million of them, so no other reason may become one.
-// ergo says "kill" for a process that was killed, and Erlang killed.
+// reasonAtoms lists the exit reasons that are sent as atoms. The set is fixed, because an Erlang node never
+// frees atoms and crashes at about a million. ergo's reason "kill" is Erlang's killed.
 var reasonAtoms = map[string]etf.Atom{
 	"normal": "normal", "shutdown": "shutdown", "kill": "killed", "killed": "killed",
 	"noproc": "noproc", "noconnection": "noconnection", "system_limit": "system_limit", "panic": "panic",
 }
 
-// AppendReason appends an exit reason, which ergo keeps as text: as an atom if it is one of
-// a few, else as a binary.
+// AppendReason appends an exit reason, which ergo represents as a string: as an atom if it is in
+// reasonAtoms, otherwise as a binary.
 func AppendReason(dst []byte, reason string) []byte {
 	if atom, ok := reasonAtoms[reason]; ok {
 		dst, _ = AppendAtom(dst, atom)
@@ -34,9 +33,9 @@ func AppendReason(dst []byte, reason string) []byte {
 	return AppendBinary(dst, []byte(reason))
 }
 
-// Reason renders an exit reason (without a leading 131) as text, since ergo keeps it so. An
-// atom gives its name, and a binary its text, because AppendReason writes reasons that way.
-// Everything else is printed as a term. What is too long ends with "...".
+// Reason converts an encoded exit reason, without a version byte, to the string that ergo needs. An atom or
+// a UTF-8 binary yields its text, inverting AppendReason. Any other term is formatted, and truncated with
+// "..." if it is too long.
 func Reason(b []byte) string {
 	r := Reader{B: b}
 	if r.IsAtom() {

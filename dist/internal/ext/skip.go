@@ -5,18 +5,17 @@ import (
 )
 
 var (
-	// ErrMalformed says that the bytes are not one term of the external format.
+	// ErrMalformed reports bytes that are not exactly one term in the external term format.
 	ErrMalformed = errors.New("ext: malformed term")
-	// ErrUnknownKind says that a term is of a kind that not every peer can read, or holds
-	// one. Unless it is a native record, nobody here can tell where it ends.
+	// ErrUnknownKind reports a term that is, or contains, a type that not every peer can decode. Except for
+	// native records, the length of such a term is unknown.
 	ErrUnknownKind = errors.New("ext: a term of a kind that other nodes may not know")
 )
 
-// Skip skips one term (without a leading 131) and returns what follows it.
+// Skip skips one term without a version byte, and returns the remaining bytes.
 //
-// It counts the terms that are still to come instead of keeping a stack. Every
-// term takes at least one byte, so the count never exceeds the bytes that are
-// left, and nesting of any depth costs no memory.
+// It counts the outstanding terms instead of keeping a stack, so nesting costs no memory. Every term takes
+// at least one byte, so the count never exceeds the remaining bytes.
 func Skip(b []byte) ([]byte, error) { return skip(b, true) }
 
 func skip(b []byte, records bool) ([]byte, error) {
@@ -38,12 +37,12 @@ func skip(b []byte, records bool) ([]byte, error) {
 	return b, nil
 }
 
-// One checks that b is exactly one term with its leading 131. After ErrUnknownKind it may
-// be: later releases of OTP have further kinds of terms.
+// Validate checks that b is exactly one term with its version byte. ErrUnknownKind is inconclusive: the
+// term may be valid in a newer OTP version.
 func One(b []byte) error { return one(b, true) }
 
-// Common is One for a term that is to be sent. A peer would close the connection because of
-// a kind that it does not know, so all of these are refused, and native records as well.
+// ValidatePortable is Validate for an outgoing term. It also rejects native records, because a peer closes
+// the connection on a term type that it does not know.
 func Common(b []byte) error { return one(b, false) }
 
 func one(b []byte, records bool) error {
@@ -57,8 +56,8 @@ func one(b []byte, records bool) error {
 	return err
 }
 
-// shape says how long a term is, by its tag. A count stands at a place in its head, in a number
-// of bytes; each one counted is so many bytes behind the head, or terms that follow.
+// shape describes the encoding of one tag. The header has head bytes and contains a count n of width bytes
+// at offset at. It is followed by n*bytes bytes of data and n*terms+more nested terms.
 type shape struct{ head, at, width, bytes, terms, more uint8 }
 
 var shapes = [256]shape{
@@ -80,12 +79,12 @@ var shapes = [256]shape{
 	tagNewFun: {head: 1 + 4 + 1 + 16 + 4 + 4, at: 26, width: 4, terms: 1, more: 4},
 }
 
-// atomFirst holds what follows the atom of each tag that starts with one.
+// atomFirst gives, for each tag that starts with an atom, the number of bytes after that atom.
 var atomFirst = [256]uint8{
 	tagPid: 9, tagNewPid: 12, tagPort: 5, tagNewPort: 8, tagV4Port: 12, tagRef: 5,
 }
 
-// unknown is the size of a kind of term that no release of OTP had so far.
+// unknown is the size that measure returns for an unrecognized tag.
 const unknown = -1
 
 // measure returns the size of the term's own bytes and the number of terms
@@ -108,12 +107,12 @@ func measure(b []byte) (size, children int, ok bool) {
 	case tagNewRef, tagNewerRef:
 		return measureRef(b)
 	case tagCompressed, tagCacheRef, tagOldFun, tagLocal:
-		return 0, 0, false // never in a message
+		return 0, 0, false // never valid in a message
 	}
 	return unknown, 0, false
 }
 
-// measureRef covers references with a word count before the node's atom.
+// measureRef measures a reference that has a word count before its node atom.
 func measureRef(b []byte) (size, children int, ok bool) {
 	if len(b) < 3 {
 		return 0, 0, false
@@ -128,7 +127,7 @@ func measureRef(b []byte) (size, children int, ok bool) {
 	return afterAtom(b, 3, creation+4*words)
 }
 
-// afterAtom measures a tag with an atom at offset at and n bytes behind it.
+// afterAtom measures a term with an atom at offset at, followed by n bytes.
 func afterAtom(b []byte, at, n int) (size, children int, ok bool) {
 	if r := (Reader{B: b[at:]}); !r.IsAtom() {
 		return 0, 0, false

@@ -5,23 +5,23 @@ import (
 	"errors"
 )
 
-// With the flag DFLAG_FRAGMENTS each frame begins with a distribution header, and a long
-// message may come in several frames, with others between them.
+// With DFLAG_FRAGMENTS, every frame starts with a distribution header, and a large message may be split
+// into fragments that are interleaved with other frames.
 const (
 	version       = 131
-	tagHeader     = 68 // of a whole message
-	tagFirst      = 69 // of the first fragment
+	tagHeader     = 68 // an unfragmented message
+	tagFirst      = 69 // the first fragment
 	tagNext       = 70
-	fragmentBytes = 4 + 2 + 16 // a frame's length, its tags, the message's number and how many are left
+	fragmentBytes = 4 + 2 + 16 // length prefix, tags, sequence ID and fragment ID
 )
 
-// Header begins a whole message that uses no atom cache.
+// Header is the distribution header of an unfragmented message without atom cache references.
 var Header = []byte{version, tagHeader, 0}
 
-// ErrFragments says that fragments do not fit together.
+// ErrFragments reports a malformed or out-of-sequence fragment.
 var ErrFragments = errors.New("frame: fragments that do not fit together")
 
-// Fragments is a message that is sent in fragments.
+// Fragments iterates over the fragments of one outgoing message.
 type Fragments struct {
 	rest         []byte
 	number, left uint64
@@ -29,15 +29,15 @@ type Fragments struct {
 	begun        bool
 }
 
-// Cut returns the fragments of a message, each a frame of at most size bytes. The message is
-// without a header. No two that are sent at the same time may have one number. What has to be
-// in the first fragment, the control tuple, is far shorter than that.
+// Split splits a message without a header into frames of at most size bytes. number is the sequence ID,
+// which must be unique among the messages in flight. The protocol requires the control tuple to fit the
+// first fragment; it is far smaller than any size in use.
 func Cut(message []byte, number uint64, size int) *Fragments {
 	room := size - fragmentBytes - 1
 	return &Fragments{rest: message, number: number, size: size, left: uint64((len(message) + room - 1) / room)}
 }
 
-// Bytes is how long the frames that are left are together.
+// Bytes returns the total size of the remaining frames.
 func (f *Fragments) Bytes() int {
 	n := len(f.rest) + int(f.left)*fragmentBytes
 	if !f.begun {
@@ -46,7 +46,7 @@ func (f *Fragments) Bytes() int {
 	return n
 }
 
-// Next appends the next frame; more says whether others follow.
+// Next appends the next frame to dst; more reports whether others follow.
 func (f *Fragments) Next(dst []byte) (frame []byte, more bool) {
 	part := f.rest[:min(len(f.rest), f.size-fragmentBytes-1)]
 	f.rest = f.rest[len(part):]
@@ -62,7 +62,7 @@ func (f *Fragments) Next(dst []byte) (frame []byte, more bool) {
 	return append(append(dst, refs...), part...), f.left > 0
 }
 
-// Joiner puts together what comes in fragments. It belongs to one goroutine.
+// Joiner reassembles fragmented messages. It is not safe for concurrent use.
 type Joiner struct {
 	max     int
 	partial map[uint64]*partial
@@ -73,15 +73,16 @@ type partial struct {
 	left uint64
 }
 
-// NewJoiner returns a joiner that refuses messages of more than max bytes.
+// NewJoiner returns a Joiner that rejects messages larger than max bytes.
 func NewJoiner(max int) *Joiner { return &Joiner{max: max, partial: make(map[uint64]*partial)} }
 
-// IsFragment says whether a frame is one.
+// IsFragment reports whether a frame is a fragment.
 func IsFragment(b []byte) bool {
 	return len(b) > 1 && b[0] == version && (b[1] == tagFirst || b[1] == tagNext)
 }
 
-// Join takes a fragment. With the last one it returns the whole message, with a Header.
+// Join adds a fragment. After the last one it returns the whole message, prefixed with Header; before that
+// it returns nil.
 func (j *Joiner) Join(b []byte) ([]byte, error) {
 	if len(b) < fragmentBytes-4 {
 		return nil, ErrFragments

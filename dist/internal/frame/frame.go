@@ -1,5 +1,6 @@
-// Package frame cuts the byte stream of a connection into frames: a length of four bytes,
-// big-endian, and that many bytes. A length of 0 is a tick.
+// Package frame splits a connection's byte stream into frames, and fragments and reassembles large
+// messages. A frame is a 4-byte big-endian length followed by that many bytes. An empty frame is a tick
+// (keepalive).
 package frame
 
 import (
@@ -11,17 +12,18 @@ import (
 	"io"
 )
 
-// bufferSize is the read buffer of a Scanner; frames that fit are not copied. It has only
-// firstSize until more arrives at once: most connections of a large cluster carry next to nothing.
+// A Scanner's read buffer starts at firstSize bytes and grows to bufferSize under load, because most
+// connections in a large cluster are nearly idle. Frames that fit the buffer are not copied.
 const firstSize, bufferSize = 4 << 10, 64 << 10
 
-// growth is the most that is allocated before the bytes have arrived.
+// maxPreallocBytes limits the memory allocated for a frame before its bytes arrive.
 const growth = 1 << 20
 
-// ErrTooLarge says that a frame is longer than the limit. Nothing of it is read.
+// ErrTooLarge reports a frame or reassembled message that exceeds the limit. An oversized frame is not
+// read.
 var ErrTooLarge = errors.New("frame: too large")
 
-// Scanner reads frames. It belongs to one goroutine.
+// Scanner reads frames. It is not safe for concurrent use.
 type Scanner struct {
 	from    io.Reader
 	r       *bufio.Reader
@@ -29,20 +31,20 @@ type Scanner struct {
 	discard int
 }
 
-// NewScanner returns a scanner that refuses frames of more than max bytes.
+// NewScanner returns a Scanner that rejects frames larger than max bytes.
 func NewScanner(r io.Reader, max int) *Scanner {
 	return &Scanner{from: r, r: bufio.NewReaderSize(r, firstSize), max: max}
 }
 
-// widen gives the Scanner its large buffer.
+// growBuffer switches to a buffer of bufferSize, keeping the buffered bytes.
 func (s *Scanner) widen() {
 	rest, _ := s.r.Peek(s.r.Buffered())
 	s.r = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(rest), s.from), bufferSize)
-	s.r.Peek(len(rest)) // which copies it
+	s.r.Peek(len(rest)) // copies rest into the new buffer
 }
 
-// Next returns the next frame without its length; it is empty for a tick. If
-// owned is false the bytes are valid only until the following Next.
+// Next returns the next frame without its length prefix; a tick is empty. Unless owned is true, the bytes
+// are valid only until the next call.
 func (s *Scanner) Next() (b []byte, owned bool, err error) {
 	s.r.Discard(s.discard)
 	s.discard = 0
@@ -68,7 +70,7 @@ func (s *Scanner) Next() (b []byte, owned bool, err error) {
 	return b, false, err
 }
 
-// More says whether the frame after the last one has arrived as well.
+// More reports whether the next frame is already completely buffered.
 func (s *Scanner) More() bool {
 	n := s.r.Buffered() - s.discard
 	if n < 4 {
@@ -78,8 +80,8 @@ func (s *Scanner) More() bool {
 	return int64(n-4) >= int64(binary.BigEndian.Uint32(b[s.discard:]))
 }
 
-// long reads a frame into memory of its own, which grows only as bytes arrive, so that a
-// large length without data costs us nothing.
+// readLarge reads a frame into a new slice that grows only as bytes arrive, so that a large length prefix
+// alone cannot exhaust memory.
 func (s *Scanner) long(n int) ([]byte, error) {
 	b := make([]byte, 0, min(n, growth))
 	for len(b) < n {

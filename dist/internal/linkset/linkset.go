@@ -1,20 +1,18 @@
-// Package linkset keeps the links between the processes of two nodes, with the
-// state that UNLINK_ID needs. It is pure: it says what to send, and its owner
-// sends it.
+// Package linkset tracks the process links between two nodes, following OTP's UNLINK_ID protocol. It does
+// no I/O: its methods return what the caller must send.
 //
-// A pair is in one of three states: not linked; linked; or unlinked here while
-// the peer has not confirmed that yet. In the last state, exits and link requests
-// of the peer are older than the unlink and are ignored.
+// A pair is unlinked, linked, or locally unlinked and awaiting the peer's acknowledgement. In the last
+// state, exit signals and link requests from the peer predate the unlink and are ignored.
 package linkset
 
 import "github.com/ergo-services/ergo/etf"
 
-// Pair is a link between a process here and one of the peer.
+// Pair identifies a link between a local and a remote process.
 type Pair struct{ Local, Remote etf.Pid }
 
 type state struct {
 	active bool
-	unlink uint64 // the id that the peer has still to acknowledge, or 0
+	unlink uint64 // the unlink ID that awaits acknowledgement, or 0
 }
 
 // Set is the set of links of one connection. It is not safe for concurrent use.
@@ -23,8 +21,8 @@ type Set struct {
 	lastID uint64
 }
 
-// Link records that the process here links. send says whether the peer has to be told,
-// which is so unless the link existed already.
+// Link records a link made by the local process. It returns true if the link is new and must be sent to the
+// peer.
 func (s *Set) Link(p Pair) (send bool) {
 	if s.pairs == nil {
 		s.pairs = make(map[Pair]state)
@@ -44,8 +42,7 @@ func (s *Set) Linked(p Pair) bool {
 	return s.Link(p)
 }
 
-// Unlink records that the process here unlinks. If there was a link, it returns the id to
-// send.
+// Unlink records an unlink by the local process. If the link existed, it returns the unlink ID to send.
 func (s *Set) Unlink(p Pair) (id uint64, send bool) {
 	if !s.pairs[p].active {
 		return 0, false
@@ -55,15 +52,15 @@ func (s *Set) Unlink(p Pair) (id uint64, send bool) {
 	return s.lastID, true
 }
 
-// Acked records that the peer has confirmed an unlink.
+// Acked records the peer's acknowledgement of an unlink.
 func (s *Set) Acked(p Pair, id uint64) {
 	if st, known := s.pairs[p]; known && !st.active && st.unlink == id {
 		delete(s.pairs, p)
 	}
 }
 
-// End removes a link because one of the two processes has ended, or the peer has unlinked, which
-// has to be acknowledged in any case. It returns whether there was a link.
+// End removes a link after either process exits or the peer unlinks, and reports whether the link existed.
+// The caller must acknowledge an unlink in either case.
 func (s *Set) End(p Pair) bool {
 	if !s.pairs[p].active {
 		return false
@@ -72,7 +69,7 @@ func (s *Set) End(p Pair) bool {
 	return true
 }
 
-// Active says whether the two processes are linked.
+// Active reports whether the two processes are linked.
 func (s *Set) Active(p Pair) bool { return s.pairs[p].active }
 
 // Drain empties the set and returns the links that were active.
@@ -87,5 +84,5 @@ func (s *Set) Drain() []Pair {
 	return out
 }
 
-// Len returns the number of pairs that are remembered.
+// Len returns the number of pairs, including those that await an acknowledgement.
 func (s *Set) Len() int { return len(s.pairs) }

@@ -1,8 +1,8 @@
-// Package shake holds the messages of the distribution handshake, version 6, as
-// pure functions over byte slices: no socket, no clock, no random numbers.
+// Package shake implements the messages and rules of the distribution handshake, version 6. It opens no
+// sockets and uses no clock or randomness.
 //
-// With A dialling B the messages are, each behind a length that the caller
-// reads and writes (2 bytes over TCP, 4 over TLS):
+// When A dials B, they exchange these messages, each with a length prefix of 2 bytes over TCP or 4 over
+// TLS:
 //
 //	A: 'N' flags/8 creation/4 nlen/2 name
 //	B: 's' status
@@ -11,7 +11,7 @@
 //	A: 'r' challenge/4 digest/16
 //	B: 'a' digest/16
 //
-// Nodes of this package add a nonce after the name, see Prove, and then a Start. If B is
-// connected with another running node of A's name, the address of that one may follow B's
-// digest: then A is not let in.
+// Go nodes (those that run package dist) append a nonce (see Prove) and a Start to the name. If B is
+// connected to another running node with A's name, B can reject A by appending that node's address to its
+// digest.
 package shake

@@ -9,17 +9,17 @@ import (
 	"strings"
 )
 
-// MaxMessage bounds one handshake message in bytes; real ones take some 300.
+// MaxMessage limits a handshake message, in bytes. Real ones take about 300.
 const MaxMessage = 2048
 
 var (
-	// ErrMalformed says that a handshake message does not have its form.
+	// ErrMalformed reports a handshake message that cannot be parsed.
 	ErrMalformed = errors.New("shake: malformed message")
-	// ErrOldVersion says that the peer opens with version 5 of the handshake.
+	// ErrOldVersion reports that the peer uses version 5 of the handshake.
 	ErrOldVersion = errors.New("shake: version 5 of the handshake is not supported")
 )
 
-// Status is B's answer to A's name.
+// Status is B's reply to A's name, or A's reply to Alive.
 type Status string
 
 // The statuses of the protocol.
@@ -29,12 +29,12 @@ const (
 	NOK            Status = "nok"
 	NotAllowed     Status = "not_allowed"
 	Alive          Status = "alive"
-	AliveAsked     Status = "alive_asked" // as Alive, to a node that has a Start
+	AliveAsked     Status = "alive_asked" // extension: Alive, sent to a node that has a Start
 	True           Status = "true"
 	False          Status = "false"
 )
 
-// Name is A's opening message.
+// Name is a node's handshake identity, and A's opening message.
 type Name struct {
 	Flags    uint64
 	Creation uint32
@@ -43,20 +43,20 @@ type Name struct {
 	Start
 }
 
-// Challenge is B's answer to an accepted name.
+// Challenge is B's identity and challenge, sent after it accepts A's name.
 type Challenge struct {
 	Name
 	Challenge uint32
 }
 
-// Ack is B's last message. If Rival is not empty, A is not let in: B is connected with another
-// running node of A's name, at that address.
+// Ack is B's last message. A non-empty Rival rejects A: it is the address of another running node with A's
+// name, to which B is connected.
 type Ack struct {
 	Digest
 	Rival string
 }
 
-// Reply is A's answer to the challenge, with a challenge of its own.
+// Reply is A's response to B's challenge, together with A's own challenge.
 type Reply struct {
 	Challenge uint32
 	Digest    Digest
@@ -75,11 +75,11 @@ func AppendChallenge(dst []byte, c Challenge) []byte {
 	return appendTail(dst, c.Name)
 }
 
-// nonceTag stands before a nonce. Erlang ignores what follows the name, but a later
-// release may send something there itself.
+// nonceTag precedes the nonce. Erlang ignores bytes after the name, but a future OTP version may send its
+// own there.
 const nonceTag = "dist.go1"
 
-// startTag stands before a Start, which follows the nonce.
+// startTag precedes the Start, which follows the nonce.
 const startTag = "start"
 
 func appendTail(dst []byte, n Name) []byte {
@@ -97,12 +97,12 @@ func appendTail(dst []byte, n Name) []byte {
 	return dst
 }
 
-// AppendStatus appends a status, or A's answer to "alive".
+// AppendStatus appends a status, or A's reply to "alive".
 func AppendStatus(dst []byte, s Status) []byte {
 	return append(append(dst, 's'), s...)
 }
 
-// AppendReply appends A's answer to the challenge.
+// AppendReply appends A's response to the challenge.
 func AppendReply(dst []byte, r Reply) []byte {
 	dst = binary.BigEndian.AppendUint32(append(dst, 'r'), r.Challenge)
 	return append(dst, r.Digest[:]...)
@@ -135,8 +135,8 @@ func ParseChallenge(b []byte) (Challenge, error) {
 	return c, err
 }
 
-// parseTail reads creation, name, nonce and start. Other bytes after the name are ignored:
-// the protocol keeps them for later versions.
+// parseTail parses the creation, name, nonce and Start. It ignores other bytes after the name, which the
+// protocol reserves for future versions.
 func parseTail(n Name, b []byte) (Name, error) {
 	size := int(binary.BigEndian.Uint16(b[4:]))
 	if size > len(b)-6 {
@@ -163,7 +163,7 @@ func ParseStatus(b []byte) (Status, error) {
 	return Status(b[1:]), nil
 }
 
-// ParseReply reads A's answer to the challenge.
+// ParseReply reads A's response to the challenge.
 func ParseReply(b []byte) (Reply, error) {
 	if len(b) != 5+len(Digest{}) || b[0] != 'r' {
 		return Reply{}, fmt.Errorf("%w: challenge reply", ErrMalformed)
@@ -185,14 +185,14 @@ func ParseAck(b []byte) (a Ack, err error) {
 	return a, nil
 }
 
-// The first two bytes of an alert and of a hello of TLS.
+// The first two bytes of a TLS alert record and of a TLS handshake record.
 const (
 	tlsAlert = 0x1503
 	tlsHello = 0x1603
 )
 
-// Read reads one message behind a length of lenSize (2 or 4) bytes. It reads nothing
-// beyond the message, because what follows belongs to the connection.
+// Read reads one message with a length prefix of lenSize (2 or 4) bytes. It does not read ahead, because
+// the following bytes belong to the established connection.
 func Read(r io.Reader, lenSize int) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[4-lenSize:]); err != nil {
@@ -210,7 +210,7 @@ func Read(r io.Reader, lenSize int) ([]byte, error) {
 	return b, err
 }
 
-// Write writes one message behind its length, in one piece.
+// Write writes one length-prefixed message in a single call.
 func Write(w io.Writer, lenSize int, message []byte) error {
 	var head [4]byte
 	binary.BigEndian.PutUint32(head[:], uint32(len(message)))

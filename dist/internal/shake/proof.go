@@ -9,18 +9,16 @@ import (
 	"strconv"
 )
 
-// In Erlang's handshake a node proves that it knows the cookie by a digest of the
-// cookie and the other side's challenge. The digest does not say who made it or
-// for which node. So an attacker that gets dialled can pass on the challenge of
-// another node, and use the answer to log in there.
+// In Erlang's handshake, a node authenticates with a digest of the cookie and the other side's challenge.
+// The digest identifies neither its sender nor its recipient, which permits a relay attack: a dialed
+// attacker forwards a third node's challenge and authenticates there with the response.
 //
-// Nodes of this package prove more to each other. Each adds a nonce to its name,
-// and if both have one, the proofs cover everything that the two have said. An
-// attacker can leave the nonce out and claim to be an Erlang node. Therefore the
-// challenges of this package are marked, and a marked challenge is never answered
-// in Erlang's way.
+// Go nodes prevent this. Each appends a nonce to its name, and if both sides have one, the proofs are HMACs
+// of the handshake transcript. An attacker could downgrade by omitting the nonce and posing as an Erlang
+// node. Go nodes therefore mark their challenges, and never answer a marked challenge with an Erlang
+// digest.
 
-// Digest is a proof that its maker knows the cookie.
+// Digest is a proof that its sender knows the cookie.
 type Digest [md5.Size]byte
 
 // Equal compares two digests in constant time.
@@ -28,20 +26,20 @@ func (d Digest) Equal(other Digest) bool {
 	return subtle.ConstantTimeCompare(d[:], other[:]) == 1
 }
 
-// Nonce is the random number that a node of this package adds to its name in each
-// handshake. Erlang nodes have none: their Nonce is zero.
+// Nonce is the random value that a Go node appends to its name in each handshake. It is zero for Erlang
+// nodes.
 type Nonce [16]byte
 
-// Proofs are the digests that the two sides of a handshake have to show.
+// Proofs holds the digest that each side of a handshake must send.
 type Proofs struct{ Dialer, Listener Digest }
 
-// Prove makes the proofs from what the two sides have said: their names, the
-// challenge of the listener and the one of the dialer.
+// Prove computes both proofs from the handshake transcript: the two identities, the listener's challenge,
+// and the dialer's challenge.
 func Prove(cookie string, dialer Name, listener Challenge, challenge uint32) Proofs {
 	if dialer.Nonce == (Nonce{}) || listener.Nonce == (Nonce{}) {
 		return Proofs{erlangDigest(cookie, listener.Challenge), erlangDigest(cookie, challenge)}
 	}
-	if dialer.Start == (Start{}) || listener.Start == (Start{}) { // one of them does not know of starts
+	if dialer.Start == (Start{}) || listener.Start == (Start{}) { // one side does not support Start
 		dialer.Start, listener.Start = Start{}, Start{}
 	}
 	said := AppendChallenge(AppendName(nil, dialer), listener)
@@ -57,20 +55,20 @@ func digest(cookie, by string, said []byte) (d Digest) {
 	return d
 }
 
-// erlangDigest is md5 of the cookie and the decimal text of a challenge.
+// erlangDigest returns the MD5 of the cookie followed by the challenge in decimal.
 func erlangDigest(cookie string, challenge uint32) Digest {
 	return md5.Sum(append([]byte(cookie), strconv.FormatUint(uint64(challenge), 10)...))
 }
 
-// mark is the exclusive or of the four bytes of a marked challenge.
+// mark is the XOR of the four bytes of a marked challenge.
 const mark = 'G'
 
-// Mark makes a marked challenge from a random number. 24 bits of it stay random.
+// Mark turns a random number into a marked challenge, keeping 24 random bits.
 func Mark(random uint32) uint32 { return random ^ uint32(fold(random)^mark) }
 
-// Stolen says whether a challenge is marked although its sender has no nonce. Then an
-// attacker has passed it on, or it comes from an Erlang node: one in 256 of their
-// challenges looks marked by chance. It must not be answered.
+// Stolen reports whether a challenge is marked although its sender has no nonce. Such a challenge must not
+// be answered. Either an attacker relayed it, or it is one of the 1 in 256 Erlang challenges that look
+// marked by chance.
 func (c Challenge) Stolen() bool { return c.Nonce == (Nonce{}) && fold(c.Challenge) == mark }
 
 func fold(c uint32) byte { return byte(c) ^ byte(c>>8) ^ byte(c>>16) ^ byte(c>>24) }

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// Capability flags of the distribution, by their names in dist.hrl.
+// Distribution flags, named as in OTP's dist.hrl.
 const (
 	ExtendedReferences uint64 = 1 << 2
 	DistMonitor        uint64 = 1 << 3
@@ -33,26 +33,25 @@ const (
 	AltactSig          uint64 = 1 << 37
 )
 
-// mandatory25 is what OTP 25 made mandatory at once.
+// mandatory25 is the set of flags that OTP 25 made mandatory.
 const mandatory25 = ExtendedReferences | FunTags | NewFunTags | ExtendedPidsPorts | ExportPtrTag |
 	BitBinaries | NewFloats | UTF8Atoms | MapTag | BigCreation | Handshake23
 
-// Mandatory is what a peer must announce: the set of OTP 26 to 28, which OTP 25
-// announces as well.
+// Mandatory is the set of flags that a peer must announce. OTP 26 to 28 require it, and OTP 25 announces it
+// too.
 const Mandatory = mandatory25 | V4NC | UnlinkID
 
-// Announced is what this node announces. PUBLISHED is left out: the node is hidden, so
-// global and rpc ignore it. DIST_HDR_ATOM_CACHE is left out: it would save bytes and cost
-// state. SPAWN is left out: peers cannot start processes here. With FRAGMENTS every frame
-// has a distribution header.
+// Announced is the set of flags that this node announces. It omits PUBLISHED (the node is hidden, so global
+// and rpc ignore it), DIST_HDR_ATOM_CACHE (which saves bytes but needs state) and SPAWN (peers cannot start
+// processes here). With FRAGMENTS, every frame has a distribution header.
 const Announced = Mandatory | Mandatory25Digest | DistMonitor | DistMonitorName | Alias |
 	SendSender | ExitPayload | SmallAtomTags | BigSeqtraceLabels | UnicodeIO | AltactSig | Fragments
 
-// Ergo has flags that only ergo's own network code announces: it compresses messages, and passes on those of others.
+// Ergo is the set of flags that only ergo's own network stack announces: compression and proxying.
 const Ergo uint64 = 1<<62 | 1<<63
 
-// Missing returns the mandatory flags that a peer did not announce. The digest
-// bit stands for all that OTP 25 made mandatory.
+// Missing returns the mandatory flags that a peer did not announce. Mandatory25Digest implies all of
+// mandatory25.
 func Missing(flags uint64) uint64 {
 	if flags&Mandatory25Digest != 0 {
 		flags |= mandatory25
@@ -60,28 +59,27 @@ func Missing(flags uint64) uint64 {
 	return Mandatory &^ flags
 }
 
-// ValidName says whether a node name has the form alive@host within the limits
-// of an atom.
+// ValidName reports whether a node name has the form alive@host and fits in an atom.
 func ValidName(name string) bool {
 	alive, host, found := strings.Cut(name, "@")
 	return found && alive != "" && host != "" && !strings.ContainsAny(host, "@") &&
 		utf8.RuneCountInString(name) <= 255 && !strings.ContainsFunc(name, func(c rune) bool { return c <= ' ' || c == 0x7f })
 }
 
-// Situation is what B knows when A opens a handshake.
+// Situation is B's state for peer A when A starts a handshake.
 type Situation struct {
 	Own, Peer string
 	Up        bool // the peer is connected
-	Dialing   bool // this node is dialling the peer too, and has sent its name
-	Starts    bool // the peer has a Start
+	Dialing   bool // this node is also dialing the peer, and has sent its name
+	Starts    bool // the peer sent a Start
 }
 
-// Answer is B's status for A. If both dial at once, both sides keep the attempt of the
-// node with the greater name.
+// Answer returns the status that B sends to A. In a simultaneous connect, both sides keep the attempt of
+// the node with the greater name.
 //
-// If A is connected, it may be that this is left from before a cut or from an earlier start
-// of A, or that there are two running nodes of its name. AliveAsked says that B finds that
-// out itself before the new connection takes the place of the old one.
+// An existing connection to A may be left over from a partition or from an earlier incarnation, or may
+// belong to another running node with the same name. AliveAsked tells A that B probes the existing
+// connection before replacing it.
 func (s Situation) Answer() Status {
 	switch {
 	case s.Up && s.Starts:
@@ -96,13 +94,13 @@ func (s Situation) Answer() Status {
 	return OK
 }
 
-// Yields says whether the existing connection gives way to a handshake that has
-// just completed. answer is the status with which this side answered the new
-// handshake (empty if this side dialled); dialed says whether this side dialled it.
+// Yields reports whether a completed handshake replaces the existing connection. answer is the status that
+// this side sent in the new handshake (empty if it dialed). dialed and existingDialed report whether this
+// side dialed the new and the existing connection.
 //
-// After "alive" the peer has said that its old end is gone, so the new connection
-// wins. Otherwise the old one came up while the new handshake ran: both nodes
-// dialled at once, and both keep the one that the greater name dialled.
+// After "alive", the peer has confirmed that its end of the old connection is closed, so the new one wins.
+// Otherwise the existing connection came up during the handshake: this is a simultaneous connect, and both
+// sides keep the connection that the greater name dialed.
 func (s Situation) Yields(answer Status, dialed, standingDialed bool) bool {
 	if answer == Alive || answer == AliveAsked || dialed == standingDialed {
 		return true
@@ -110,17 +108,17 @@ func (s Situation) Yields(answer Status, dialed, standingDialed bool) bool {
 	return dialed == (s.Own > s.Peer)
 }
 
-// Start is what a node of this package says about its start; it is zero for others.
+// Start is a Go node's start time and listen port, used to resolve duplicate node names. It is zero for
+// other nodes.
 type Start struct {
-	Time uint64 // in microseconds since 1970, by the node's own clock
-	Port uint16 // where it listens
+	Time uint64 // Unix microseconds, by the node's own clock
+	Port uint16
 }
 
-// Precedes says which of two running nodes with the same name keeps it. What it compares
-// stays the same for as long as a node runs, so every node decides alike. The one that started
-// first does its work already, and the other is the mistake. Nodes that do not say when they
-// started, those of Erlang and of earlier releases, go first, since they do not understand a
-// refusal and would come back each second.
+// Precedes reports whether n keeps its name against another running node with the same name. The node that
+// started first wins, because it is already in service. The compared values are constant for an
+// incarnation, so every node decides alike. Nodes that send no Start (Erlang nodes and older Go nodes) win,
+// because they do not understand the rejection and would redial every second.
 func (n Name) Precedes(twin Name) bool {
 	if n.Time != twin.Time {
 		return n.Time < twin.Time
