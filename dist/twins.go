@@ -12,25 +12,24 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 )
 
-// A configuration that was copied, or a host that was given up too early, makes two running
-// nodes of one name. If each took the name from the other whenever it connects, neither could
-// work. So a node that sees both lets in only the one that precedes the other; see
-// shake.Name.Precedes. A connection to a node that has ended, whose successor knocks, shows
-// in that it does not answer.
+// A copied configuration, or a host that was replaced while still running, produces two running nodes with
+// one name. If each displaced the other on every reconnect, neither could work. A node that sees both
+// therefore accepts only one; see shake.Name.Precedes. A probe distinguishes this case from a restart: the
+// connection to a stopped incarnation does not reply.
 
 const (
-	// answerTime is how long a standing connection has to show that a node is behind it. That
-	// takes a round trip. If a living node is too slow, it comes back and is let in again.
+	// probeTimeout is how long an existing connection has to reply to a probe before a new one replaces it.
+	// A live node that replies too slowly reconnects and is accepted again.
 	answerTime = 500 * time.Millisecond
-	// rivalPause is the longest pause between two attempts of a node that is not let in
-	// because of another: that one may end.
+	// maxDuplicateBackoff is the maximum redial backoff of a node that was rejected as a duplicate. It
+	// keeps dialing because the other node may stop.
 	rivalPause = 5 * time.Second
-	// twinsSeen is how long two nodes that were seen under one name count as running. The
-	// log tells of them again only if they were not seen for twinsTold.
+	// duplicateTTL is how long both nodes count as running after a conflict was last seen. A conflict is
+	// logged again only if it was not seen for duplicateLogTTL.
 	twinsSeen, twinsTold = 6 * rivalPause, 10 * time.Minute
 )
 
-// rivalError is for the one of two running nodes with a name that is not let in.
+// duplicateNameError rejects a node because the node at address has the same name.
 type rivalError struct{ name, address string }
 
 func (e rivalError) Error() string { return ErrNameTaken.Error() + ": " + e.text() }
@@ -41,18 +40,18 @@ func (e rivalError) text() string {
 
 func (rivalError) Unwrap() error { return ErrNameTaken }
 
-// twins are the names that two running nodes have, as far as this node has seen both.
+// duplicates records the duplicate node names that this node has observed.
 type twins struct {
 	mu   sync.Mutex
 	seen map[string]twin
 }
 
 type twin struct {
-	addresses []string // the first is of the node that keeps the name
+	addresses []string // the accepted node's first
 	at        time.Time
 }
 
-// add records two running nodes with one name, and returns whether that is news.
+// add records a conflict, and reports whether it is new.
 func (t *twins) add(name, keeps, other string) (news bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -64,13 +63,13 @@ func (t *twins) add(name, keeps, other string) (news bool) {
 			delete(t.seen, n)
 		}
 	}
-	_, known := t.seen[name] // maybe by other addresses: a host can have several
+	_, known := t.seen[name] // ignore the addresses: a host can have several
 	t.seen[name] = twin{[]string{keeps, other}, time.Now()}
 	return !known
 }
 
-// Twins are the names that two running nodes have, with the addresses of both. Only the
-// first of them is let in.
+// Twins returns the duplicate node names seen recently, each with the addresses of the two nodes. The first
+// address is that of the accepted node.
 func (w *Wire) Twins() map[string][]string {
 	w.twins.mu.Lock()
 	defer w.twins.mu.Unlock()
@@ -83,10 +82,10 @@ func (w *Wire) Twins() map[string][]string {
 	return twins
 }
 
-// outdone says whether this node is not let in because of another one with its name.
+// isDuplicate reports whether a peer recently rejected this node in favor of another with the same name.
 func (w *Wire) outdone() bool { return w.Twins()[w.name] != nil }
 
-// admitted ends a handshake that this node began, and that both sides have proven.
+// checkAck returns an error if the peer's authenticated acknowledgement rejects this node as a duplicate.
 func (t handshake) admitted(ack shake.Ack) error {
 	if ack.Rival == "" {
 		return nil
@@ -98,8 +97,8 @@ func (t handshake) admitted(ack shake.Ack) error {
 	return err
 }
 
-// compete says whether a new link takes the place of one with another start of the same
-// node. It does if nobody answers there, or if its own node precedes the other.
+// resolveNameConflict returns nil if c may replace an existing connection to another incarnation of the
+// same name. It may if the existing peer does not reply to a probe, or if c's peer precedes it.
 func (l *link) compete(ctx context.Context, standing *link) error {
 	brief, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
@@ -117,7 +116,7 @@ func (l *link) compete(ctx context.Context, standing *link) error {
 	return err
 }
 
-// home is where the peer listens, as far as that is known, and else its host.
+// listenAddress returns the peer's listen address, or only its host if the port is unknown.
 func (l *link) home() string {
 	host, port, _ := net.SplitHostPort(l.peer.Address)
 	switch {
@@ -129,10 +128,10 @@ func (l *link) home() string {
 	return host
 }
 
-// answers asks the peer for a sign of life, and waits for the answer to just this question:
-// other bytes may have been on their way when the peer ended.
+// respondsToProbe sends a numbered probe and waits for the matching reply. Other traffic proves nothing: it
+// may have been in flight when the peer stopped.
 func (l *link) answers(ctx context.Context) bool {
-	for !l.serving.Load() { // the handshake has just ended, and its last message may not be sent
+	for !l.serving.Load() { // the handshake's last message may not have been sent yet
 		if l.isClosed() || !sleep(ctx, 5*time.Millisecond) {
 			return false
 		}
