@@ -16,7 +16,7 @@ import (
 var errErgo = errors.New("was started by ergo.StartNode; start it by dist.Start")
 
 // checkPeer validates a peer's claimed name and flags, and applies the allow list.
-func (w *Wire) vet(them shake.Name) error {
+func (w *Wire) checkPeer(them shake.Name) error {
 	if !shake.ValidName(them.Name) || them.Name == w.name {
 		return fmt.Errorf("%w: peer calls itself %q", ErrWrongName, them.Name)
 	}
@@ -44,42 +44,42 @@ func (w *Wire) allows(name string) bool {
 
 // challengePeer sends a challenge, verifies the response, and returns this node's own proof. Until it
 // succeeds, the peer is unauthenticated and nothing that it sent may take effect.
-func (t handshake) challengePeer(them shake.Name) (ack shake.Digest, err error) {
-	number, forget := t.wire.challenges.draw()
+func (h handshake) challengePeer(them shake.Name) (ack shake.Digest, err error) {
+	number, forget := h.wire.challenges.issue()
 	defer forget()
-	ours := shake.Challenge{Name: t.own, Challenge: number}
-	if err := t.send(shake.AppendChallenge(nil, ours)); err != nil {
+	ours := shake.Challenge{Name: h.own, Challenge: number}
+	if err := h.send(shake.AppendChallenge(nil, ours)); err != nil {
 		return ack, err
 	}
-	reply, err := parsed(t, shake.ParseReply)
+	reply, err := receiveParsed(h, shake.ParseReply)
 	if err != nil {
 		return ack, err
 	}
-	proofs, known := t.wire.recognize(them.Name, reply.Digest, func(cookie string) shake.Proofs {
+	proofs, known := h.wire.matchCookie(them.Name, reply.Digest, func(cookie string) shake.Proofs {
 		return shake.Prove(cookie, them, ours, reply.Challenge)
 	})
 	if !known {
 		return ack, fmt.Errorf("%w: %s", ErrCookie, them.Name)
 	}
-	if t.wire.challenges.has(reply.Challenge) {
+	if h.wire.challenges.has(reply.Challenge) {
 		return ack, fmt.Errorf("%w: %s", ErrStolen, them.Name)
 	}
 	return proofs.Listener, nil
 }
 
 // answerChallenge proves that this node knows the cookie, and verifies the peer's proof.
-func (t handshake) answerChallenge(them shake.Challenge) error {
-	if them.Stolen() || t.wire.challenges.has(them.Challenge) {
+func (h handshake) answerChallenge(them shake.Challenge) error {
+	if them.Stolen() || h.wire.challenges.has(them.Challenge) {
 		return fmt.Errorf("%w: %s", ErrStolen, them.Name.Name)
 	}
-	number, forget := t.wire.challenges.draw()
+	number, forget := h.wire.challenges.issue()
 	defer forget()
-	proofs := shake.Prove(t.wire.cookieFor(them.Name.Name), t.own, them, number)
-	if err := t.send(shake.AppendReply(nil, shake.Reply{Challenge: number, Digest: proofs.Dialer})); err != nil {
+	proofs := shake.Prove(h.wire.cookieFor(them.Name.Name), h.own, them, number)
+	if err := h.send(shake.AppendReply(nil, shake.Reply{Challenge: number, Digest: proofs.Dialer})); err != nil {
 		return err
 	}
-	ack, err := parsed(t, shake.ParseAck)
-	if hungUp(err) { // a peer rejects a digest by closing the connection
+	ack, err := receiveParsed(h, shake.ParseAck)
+	if isClosedByPeer(err) { // a peer rejects a digest by closing the connection
 		return fmt.Errorf("%w, as %s sees it (%w)", ErrCookie, them.Name.Name, err)
 	}
 	if err != nil {
@@ -88,7 +88,7 @@ func (t handshake) answerChallenge(them shake.Challenge) error {
 	if !ack.Equal(proofs.Listener) {
 		return fmt.Errorf("%w: %s", ErrCookie, them.Name.Name)
 	}
-	return t.admitted(ack)
+	return h.checkAck(ack)
 }
 
 // challenges holds the challenges that this node has sent in unfinished handshakes. A peer that sends one
@@ -99,7 +99,7 @@ type challenges struct {
 }
 
 // issue returns a new challenge, which stays outstanding until forget is called.
-func (c *challenges) draw() (challenge uint32, forget func()) {
+func (c *challenges) issue() (challenge uint32, forget func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open == nil {
@@ -132,16 +132,16 @@ func (c *challenges) has(challenge uint32) bool {
 func (w *Wire) cookieFor(peer string) string { return w.cookies[w.table.get(peer).cookie] }
 
 // tryNextCookie selects the next cookie for a peer that rejected the current one.
-func (w *Wire) cookieRefused(peer string) {
-	w.table.change(peer, func(s *slot) { s.cookie = (s.cookie + 1) % len(w.cookies) })
+func (w *Wire) tryNextCookie(peer string) {
+	w.table.change(peer, func(s *peerState) { s.cookie = (s.cookie + 1) % len(w.cookies) })
 }
 
 // matchCookie finds the cookie that produced a peer's digest and returns its proofs. That cookie is then
 // also used to dial the peer.
-func (w *Wire) recognize(peer string, shown shake.Digest, prove func(cookie string) shake.Proofs) (proofs shake.Proofs, known bool) {
+func (w *Wire) matchCookie(peer string, shown shake.Digest, prove func(cookie string) shake.Proofs) (proofs shake.Proofs, known bool) {
 	for i, cookie := range w.cookies {
 		if proofs = prove(cookie); shown.Equal(proofs.Dialer) {
-			w.table.change(peer, func(s *slot) { s.cookie = i })
+			w.table.change(peer, func(s *peerState) { s.cookie = i })
 			return proofs, true
 		}
 	}

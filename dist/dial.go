@@ -18,33 +18,33 @@ import (
 const dialTimeout = 2 * time.Second
 
 // stableAfter is how long a connection must last to reset the redial backoff.
-const settled = 2 * time.Second
+const stableAfter = 2 * time.Second
 
 // selfDialBackoff is the backoff after an attempt that reached this node itself.
-const selfPause = time.Minute
+const selfDialBackoff = time.Minute
 
 // Connect maintains a connection to a node until Disconnect. It dials immediately, and redials with
 // jittered exponential backoff whenever the connection is down. It does not block; see Wait. Before Attach,
 // it only records the request.
 func (w *Wire) Connect(name string) error {
-	return w.ask(name, func(s *slot) { s.wanted, s.parted = true, false })
+	return w.request(name, func(s *peerState) { s.wanted, s.dialBlocked = true, false })
 }
 
 // Allow enables on-demand dialing of a node. A send that finds no connection still fails, but starts an
 // attempt in the background.
 func (w *Wire) Allow(name string) error {
-	return w.ask(name, func(s *slot) { s.allowed, s.parted = true, false })
+	return w.request(name, func(s *peerState) { s.allowed, s.dialBlocked = true, false })
 }
 
 // request validates name, applies f to its state, and starts a dialer if the node is wanted.
-func (w *Wire) ask(name string, f func(*slot)) error {
+func (w *Wire) request(name string, f func(*peerState)) error {
 	if name == w.name {
 		return fmt.Errorf("%w: %q is this node itself", ErrName, name)
 	}
 	if err := checkName(name, w.table.get(name).address != ""); err != nil {
 		return err
 	}
-	w.table.change(name, func(s *slot) {
+	w.table.change(name, func(s *peerState) {
 		f(s)
 		if s.wanted {
 			w.startDialer(name, s)
@@ -57,36 +57,36 @@ func (w *Wire) ask(name string, f func(*slot)) error {
 // of its host. This node does not dial it again until the next Connect or Allow. The peer can still dial
 // this node; use Options.AllowNodes to prevent that.
 func (w *Wire) Disconnect(name string) {
-	for _, name := range w.names(name) {
-		w.part(name, true)
+	for _, name := range w.allNames(name) {
+		w.disconnect(name, true)
 	}
 }
 
 // Forget is Disconnect for a name that is not expected to return. It keeps no record of the request, so
 // Dial can connect if the name does return. If name is an alias, the node stays connected under its real
 // name.
-func (w *Wire) Forget(name string) { w.part(name, false) }
+func (w *Wire) Forget(name string) { w.disconnect(name, false) }
 
 // disconnect cancels the requests for name and closes its connection. If blockDial is set, only Connect and
 // Allow can start another attempt.
-func (w *Wire) part(name string, parted bool) {
-	w.table.change(name, func(s *slot) {
-		s.wanted, s.allowed, s.parted = false, false, parted
+func (w *Wire) disconnect(name string, blockDial bool) {
+	w.table.change(name, func(s *peerState) {
+		s.wanted, s.allowed, s.dialBlocked = false, false, blockDial
 		if s.dialer != nil {
 			s.dialer()
-			s.ending = true
+			s.dialerStopping = true
 		}
 	})
-	if l := w.table.link(name); l != nil {
-		l.close(ErrDisconnected)
+	if c := w.table.connection(name); c != nil {
+		c.close(ErrDisconnected)
 	}
 }
 
 // Wait blocks until the node is connected or ctx is done.
 func (w *Wire) Wait(ctx context.Context, name string) error {
-	err := w.table.wait(ctx, name, func(s *slot) bool {
-		l := cmp.Or(s.link, w.table.aliased(s))
-		return l != nil && l.up && !l.isClosed()
+	err := w.table.wait(ctx, name, func(s *peerState) bool {
+		c := cmp.Or(s.connection, w.table.aliased(s))
+		return c != nil && c.up && !c.isClosed()
 	})
 	if err != nil {
 		return ctx.Err()
@@ -104,16 +104,16 @@ func (w *Wire) Dial(ctx context.Context, name string) error {
 	}
 	// Wait for teardown in progress: a closed connection that ergo has not removed yet, or a dialer that
 	// Disconnect or Forget has canceled.
-	err := w.table.wait(ctx, name, func(s *slot) bool { return !s.ending && (s.link == nil || !s.link.isClosed()) })
+	err := w.table.wait(ctx, name, func(s *peerState) bool { return !s.dialerStopping && (s.connection == nil || !s.connection.isClosed()) })
 	if err != nil {
 		return err
 	}
 	refused := false
-	var asked *slot
-	err = w.ask(name, func(s *slot) {
+	var asked *peerState
+	err = w.request(name, func(s *peerState) {
 		asked = s
-		refused = s.link == nil && (s.wanted || s.parted)
-		if s.link == nil && !refused {
+		refused = s.connection == nil && (s.wanted || s.dialBlocked)
+		if s.connection == nil && !refused {
 			w.startDialer(name, s)
 		}
 	})
@@ -121,8 +121,8 @@ func (w *Wire) Dial(ctx context.Context, name string) error {
 		return err
 	}
 	linked := false
-	err = w.table.wait(ctx, name, func(s *slot) bool {
-		linked = s.link != nil || w.table.aliased(s) != nil
+	err = w.table.wait(ctx, name, func(s *peerState) bool {
+		linked = s.connection != nil || w.table.aliased(s) != nil
 		return linked || refused || s.dialer == nil
 	})
 	if err != nil || linked {
@@ -138,19 +138,19 @@ func (w *Wire) Dial(ctx context.Context, name string) error {
 
 // dialOnDemand starts a background attempt if Allow was called for the node. It runs when ergo finds no
 // connection.
-func (w *Wire) demand(name string) {
+func (w *Wire) dialOnDemand(name string) {
 	if w.running() != nil {
 		return
 	}
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	if s := w.table.slots[name]; s != nil && s.allowed && s.link == nil {
+	if s := w.table.entries[name]; s != nil && s.allowed && s.connection == nil {
 		w.startDialer(name, s)
 	}
 }
 
 // startDialer starts the peer's dialer goroutine unless it is running. The table's mutex must be held.
-func (w *Wire) startDialer(name string, s *slot) {
+func (w *Wire) startDialer(name string, s *peerState) {
 	if s.dialer != nil || w.ctx.Err() != nil {
 		return
 	}
@@ -161,8 +161,8 @@ func (w *Wire) startDialer(name string, s *slot) {
 		defer w.work.Done()
 		defer cancel()
 		w.keepConnected(ctx, name)
-		w.table.change(name, func(s *slot) {
-			s.dialer, s.ending = nil, false
+		w.table.change(name, func(s *peerState) {
+			s.dialer, s.dialerStopping = nil, false
 			if s.wanted { // Connect was called again while this goroutine was exiting
 				w.startDialer(name, s)
 			}
@@ -178,125 +178,125 @@ func (w *Wire) keepConnected(ctx context.Context, name string) {
 	case <-ctx.Done():
 		return
 	}
-	var pause backoff
-	said := "" // errorKey of the last logged error, to suppress repeats
+	var delay backoff
+	logged := "" // errorKey of the last logged error, to suppress repeats
 	for ctx.Err() == nil {
-		l, err := w.table.link(name), error(nil)
-		if l == nil {
-			l, err = w.reach(ctx, name)
+		c, err := w.table.connection(name), error(nil)
+		if c == nil {
+			c, err = w.connectOnce(ctx, name)
 		}
-		pause.min, pause.max = 20*time.Millisecond, w.opts.RedialMax
+		delay.min, delay.max = 20*time.Millisecond, w.opts.RedialMax
 		if errors.Is(err, ErrNameTaken) {
-			pause.max = max(pause.max, rivalPause)
+			delay.max = max(delay.max, maxDuplicateBackoff)
 		} else if errors.Is(err, errSelf) {
-			pause.min = selfPause
+			delay.min = selfDialBackoff
 		}
 		if err != nil {
-			said = w.unreached(name, err, said)
+			logged = w.recordDialFailure(name, err, logged)
 		} else {
-			said = ""
-			w.standBy(ctx, l, &pause)
+			logged = ""
+			w.awaitGone(ctx, c, &delay)
 			if !w.wants(name) {
 				return
 			}
 		}
 		// The backoff also applies to a single attempt: it rate-limits Dial and on-demand dialing.
-		if !sleep(ctx, pause.next(rand.Float64())) || !w.wants(name) {
+		if !sleep(ctx, delay.next(rand.Float64())) || !w.wants(name) {
 			return
 		}
 	}
 }
 
 // awaitGone blocks until the connection is gone, and resets the backoff if the connection was stable.
-func (w *Wire) standBy(ctx context.Context, l *link, pause *backoff) {
+func (w *Wire) awaitGone(ctx context.Context, c *connection, delay *backoff) {
 	start := time.Now()
 	select {
-	case <-l.gone:
+	case <-c.gone:
 	case <-ctx.Done():
 	}
-	if time.Since(start) > settled {
-		pause.reset()
+	if time.Since(start) > stableAfter {
+		delay.reset()
 	}
 }
 
 func (w *Wire) wants(name string) bool { return w.table.get(name).wanted }
 
 // isRequested reports whether Connect or Allow was called for a node.
-func (w *Wire) asked(name string) bool {
+func (w *Wire) isRequested(name string) bool {
 	s := w.table.get(name)
 	return s.wanted || s.allowed
 }
 
 // recordDialFailure records and logs a failed attempt. It takes and returns the key of the last logged
 // error, and logs a repeat at debug level. A rejection is a warning; a node that is merely down is not.
-func (w *Wire) unreached(name string, err error, said string) string {
-	if w.ctx.Err() != nil || errors.Is(err, ErrCrossed) || w.table.link(name) != nil {
-		return said // the peer's own attempt won
+func (w *Wire) recordDialFailure(name string, err error, logged string) string {
+	if w.ctx.Err() != nil || errors.Is(err, ErrCrossed) || w.table.connection(name) != nil {
+		return logged // the peer's own attempt won
 	}
 	w.stats.failedDials.Add(1)
-	w.table.change(name, func(s *slot) { s.failed = err })
+	w.table.change(name, func(s *peerState) { s.failed = err })
 	level := slog.LevelWarn
 	var absent *net.OpError
 	switch {
 	case errors.Is(err, ErrCookie):
-	case errors.As(err, &absent), errors.Is(err, ErrNoAddress), hungUp(err):
+	case errors.As(err, &absent), errors.Is(err, ErrNoAddress), isClosedByPeer(err):
 		level = slog.LevelInfo
 	}
-	what := gist(err)
+	key := errorKey(err)
 	if cause := ReachOf(err).Cause(); cause == status.Absent || cause == status.Silent {
-		what = cause // "no route" and "timeout" alternate during a partition
+		key = cause // "no route" and "timeout" alternate during a partition
 	}
-	if said == what || level == slog.LevelInfo && !w.asked(name) || errors.Is(err, ErrNameTaken) && w.outdone() {
+	if logged == key || level == slog.LevelInfo && !w.isRequested(name) || errors.Is(err, ErrNameTaken) && w.isDuplicate() {
 		level = slog.LevelDebug // Dial returns the error to its caller, and duplicate names are logged separately
 	}
 	w.limited.Log(context.Background(), level, "no link to peer", "peer", name, "error", err)
-	return what
+	return key
 }
 
 // maxStolenChallenges is how many consecutive challenges may look relayed before the attempt fails. One in
 // 256 of Erlang's challenges looks relayed by chance, and redialing yields a new one.
-const unlucky = 3
+const maxStolenChallenges = 3
 
 // connectAt makes one attempt to connect to a node at an address. It redials to try each cookie, and after
 // a challenge that looks relayed.
-func (w *Wire) reachAt(ctx context.Context, name, address string) (l *link, err error) {
+func (w *Wire) connectAt(ctx context.Context, name, address string) (c *connection, err error) {
 	for stolen, refused := 0, 0; ; {
-		l, err = w.dial(ctx, name, address)
+		c, err = w.dial(ctx, name, address)
 		switch {
 		case errors.Is(err, ErrStolen):
 			stolen++
-		case errors.Is(err, ErrCookie) && hungUp(err): // the peer may accept another cookie
-			w.cookieRefused(name)
+		case errors.Is(err, ErrCookie) && isClosedByPeer(err): // the peer may accept another cookie
+			w.tryNextCookie(name)
 			refused++
 		default:
-			return l, err
+			return c, err
 		}
-		if stolen == unlucky || refused == len(w.cookies) || !sleep(ctx, 20*time.Millisecond) {
-			return l, err
+		if stolen == maxStolenChallenges || refused == len(w.cookies) || !sleep(ctx, 20*time.Millisecond) {
+			return c, err
 		}
 	}
 }
 
 // dial opens one TCP connection, runs the handshake, and hands the result over to ergo.
-func (w *Wire) dial(ctx context.Context, name, address string) (*link, error) {
+func (w *Wire) dial(ctx context.Context, name, address string) (*connection, error) {
 	d := net.Dialer{Timeout: min(dialTimeout, w.opts.HandshakeTimeout)}
 	conn, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
 	defer w.dials.begin(conn)()
-	var l *link
-	if err = w.linkedAt(conn.RemoteAddr(), name); err == nil {
-		l, err = w.call(ctx, conn, name)
+	var c *connection
+	if err = w.checkNotConnectedAt(conn.RemoteAddr(), name); err == nil {
+		c, err = w.initiateHandshake(ctx, conn, name)
 	}
-	if w.dials.met(conn) {
+	if w.dials.reachedSelf(conn) {
 		err = errSelf
 	}
 	if err != nil {
 		closeNow(conn)
 		return nil, err
 	}
-	return l, w.handOver(l)
+	return c, w.handOver(c)
 }
 
 // backoff generates exponentially growing delays.

@@ -34,7 +34,7 @@ type Event struct {
 type Subscription struct {
 	C <-chan Event
 
-	table *table
+	table *peerTable
 	mu    sync.Mutex
 	queue []Event
 	wake  chan struct{}
@@ -92,24 +92,24 @@ func (s *Subscription) run(out chan<- Event) {
 
 // publish queues an event for every subscriber. The table's mutex must be held, so that a subscription's
 // initial snapshot is consistent with later events.
-func (t *table) tell(e Event) {
+func (t *peerTable) publish(e Event) {
 	for _, s := range t.subscribers {
 		s.put(e)
 	}
 }
 
 // peers returns the connections that are up, oldest first. The mutex must be held.
-func (t *table) peers() (up []Peer) {
-	for _, s := range t.slots {
-		if s.link != nil && s.link.up {
-			up = append(up, s.link.peer)
+func (t *peerTable) peers() (up []Peer) {
+	for _, s := range t.entries {
+		if s.connection != nil && s.connection.up {
+			up = append(up, s.connection.peer)
 		}
 	}
 	slices.SortFunc(up, func(a, b Peer) int { return int(a.Serial) - int(b.Serial) })
 	return up
 }
 
-func (t *table) subscribe() *Subscription {
+func (t *peerTable) subscribe() *Subscription {
 	c := make(chan Event)
 	s := &Subscription{C: c, table: t, wake: make(chan struct{}, 1)}
 	s.ctx, s.end = context.WithCancel(context.Background())
@@ -123,7 +123,7 @@ func (t *table) subscribe() *Subscription {
 	return s
 }
 
-func (t *table) unsubscribe(s *Subscription) {
+func (t *peerTable) unsubscribe(s *Subscription) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.subscribers = slices.DeleteFunc(t.subscribers, func(x *Subscription) bool { return x == s })

@@ -48,7 +48,7 @@ func (s scripted) RemoteAddr() net.Addr        { return &net.TCPAddr{} }
 // framed is a frame of a peer, without its length. headed says whether it has a distribution
 // header.
 func framed(t testing.TB, headed bool, m control.Message, message etf.Term) []byte {
-	l := &link{wire: &Wire{opts: Options{MaxFrame: 1 << 20}}, queue: &queue{cuts: headed}}
+	l := &connection{wire: &Wire{opts: Options{MaxFrame: 1 << 20}}, queue: &queue{canFragment: headed}}
 	b, err := l.encode(nil, &m, message)
 	require.NoError(t, err)
 	return b[4:]

@@ -33,16 +33,16 @@ func FuzzHandshake(f *testing.F) {
 		conn := scripted{in: bytes.NewReader(b)}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		var l *link
+		var l *connection
 		var err error
 		if inbound {
-			l, err = w.receive(ctx, conn, new(shake.Name))
+			l, err = w.acceptHandshake(ctx, conn, new(shake.Name))
 		} else {
-			l, err = w.call(ctx, conn, "p@h")
+			l, err = w.initiateHandshake(ctx, conn, "p@h")
 		}
 		require.Error(t, err)
 		require.Nil(t, l)
-		require.Empty(t, w.table.slots, "nothing is left behind")
+		require.Empty(t, w.table.entries, "nothing is left behind")
 		require.Empty(t, w.challenges.open)
 	})
 }
@@ -71,7 +71,7 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		w := lonelyWire(t)
 		defer w.stop()
-		l := newLink(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
+		l := newConnection(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
 		l.router = emptyNode{}
 		for _, owned := range []bool{false, true} {
 			l.handle(append([]byte(nil), b...), owned)

@@ -25,18 +25,18 @@ type handshake struct {
 
 // runHandshake calls run, closing conn and returning the context's cause if ctx is done first. The context
 // is the only deadline, so a peer gains no time by trickling bytes.
-func bounded(ctx context.Context, conn net.Conn, run func() (*link, error)) (*link, error) {
+func runHandshake(ctx context.Context, conn net.Conn, run func() (*connection, error)) (*connection, error) {
 	defer context.AfterFunc(ctx, func() { closeNow(conn) })()
-	l, err := run()
+	c, err := run()
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	return l, err
+	return c, err
 }
 
 // handshakeError wraps an I/O error in ErrHandshake. It strips the socket addresses so that the same fault
 // always has the same text; the log line names the peer.
-func broken(err error) error {
+func handshakeError(err error) error {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op != "remote error" {
 		err = op.Err
@@ -44,25 +44,25 @@ func broken(err error) error {
 	return fmt.Errorf("%w: %w", ErrHandshake, err)
 }
 
-func (t handshake) send(message []byte) error {
-	if err := shake.Write(t.conn, t.lenSize, message); err != nil {
-		return broken(err)
+func (h handshake) send(message []byte) error {
+	if err := shake.Write(h.conn, h.lenSize, message); err != nil {
+		return handshakeError(err)
 	}
 	return nil
 }
 
-func (t handshake) receive() ([]byte, error) {
-	b, err := shake.Read(t.conn, t.lenSize)
+func (h handshake) receive() ([]byte, error) {
+	b, err := shake.Read(h.conn, h.lenSize)
 	if err != nil {
-		return nil, broken(err)
+		return nil, handshakeError(err)
 	}
 	return b, nil
 }
 
 // receiveParsed reads one handshake message and parses it.
-func parsed[T any](t handshake, parse func([]byte) (T, error)) (T, error) {
+func receiveParsed[T any](h handshake, parse func([]byte) (T, error)) (T, error) {
 	var none T
-	b, err := t.receive()
+	b, err := h.receive()
 	if err != nil {
 		return none, err
 	}
@@ -74,7 +74,7 @@ func parsed[T any](t handshake, parse func([]byte) (T, error)) (T, error) {
 }
 
 // newIdentity returns this node's identity for one handshake, with a fresh nonce.
-func (w *Wire) own() shake.Name {
+func (w *Wire) newIdentity() shake.Name {
 	own := shake.Name{Flags: shake.Announced, Creation: w.opts.Creation, Name: w.name,
 		Start: shake.Start{Time: uint64(w.started.UnixMicro()), Port: w.port}}
 	rand.Read(own.Nonce[:])
@@ -83,60 +83,60 @@ func (w *Wire) own() shake.Name {
 
 // acceptHandshake runs the handshake as the accepting side (B). It stores the peer's claimed identity in
 // claimed, even if the handshake then fails.
-func (w *Wire) receive(ctx context.Context, conn net.Conn, said *shake.Name) (*link, error) {
-	t, err := w.secure(ctx, conn, w.serverTLS)
+func (w *Wire) acceptHandshake(ctx context.Context, conn net.Conn, claimed *shake.Name) (*connection, error) {
+	h, err := w.newHandshake(ctx, conn, w.serverTLS)
 	if err != nil {
 		return nil, err
 	}
-	them, err := parsed(t, shake.ParseName)
+	them, err := receiveParsed(h, shake.ParseName)
 	if err != nil {
 		return nil, err
 	}
-	*said = them
-	if them.Name == w.name && w.dials.arrived(conn) {
-		t.send(shake.AppendStatus(nil, shake.NotAllowed))
+	*claimed = them
+	if them.Name == w.name && w.dials.markIfOwn(conn) {
+		h.send(shake.AppendStatus(nil, shake.NotAllowed))
 		return nil, errSelf
 	}
-	if err := cmp.Or(w.vet(them), t.certified(them.Name)); err != nil {
-		t.send(shake.AppendStatus(nil, shake.NotAllowed))
+	if err := cmp.Or(w.checkPeer(them), h.verifyClientHost(them.Name)); err != nil {
+		h.send(shake.AppendStatus(nil, shake.NotAllowed))
 		return nil, err
 	}
-	answer := w.table.open(w.name, them)
-	defer w.table.shut(them.Name)
-	if err := t.answer(answer, them.Name); err != nil {
+	answer := w.table.beginInbound(w.name, them)
+	defer w.table.endInbound(them.Name)
+	if err := h.sendStatus(answer, them.Name); err != nil {
 		return nil, err
 	}
-	ack, err := t.challengePeer(them)
+	ack, err := h.challengePeer(them)
 	if err != nil {
 		return nil, err
 	}
-	l := newLink(w, t.conn, them, false)
-	if err := w.table.install(ctx, w.name, l, answer); err != nil {
-		var rival rivalError
+	c := newConnection(w, h.conn, them, false)
+	if err := w.table.install(ctx, w.name, c, answer); err != nil {
+		var rival duplicateNameError
 		if errors.As(err, &rival) {
-			t.send(shake.AppendAck(nil, shake.Ack{Digest: ack, Rival: rival.address}))
+			h.send(shake.AppendAck(nil, shake.Ack{Digest: ack, Rival: rival.address}))
 		}
 		return nil, err
 	}
-	if err := t.send(shake.AppendAck(nil, shake.Ack{Digest: ack})); err != nil {
-		l.close(err)
-		l.markGone()
+	if err := h.send(shake.AppendAck(nil, shake.Ack{Digest: ack})); err != nil {
+		c.close(err)
+		c.markGone()
 		return nil, err
 	}
-	return l, nil
+	return c, nil
 }
 
 // sendStatus sends the handshake status. After "alive", it reads whether the peer wants to replace its
 // existing connection.
-func (t handshake) answer(status shake.Status, peer string) error {
-	if err := t.send(shake.AppendStatus(nil, status)); err != nil {
+func (h handshake) sendStatus(status shake.Status, peer string) error {
+	if err := h.send(shake.AppendStatus(nil, status)); err != nil {
 		return err
 	}
 	switch status {
 	case shake.NOK:
 		return fmt.Errorf("%w: %s", ErrCrossed, peer)
 	case shake.Alive, shake.AliveAsked:
-		again, err := parsed(t, shake.ParseStatus)
+		again, err := receiveParsed(h, shake.ParseStatus)
 		if err != nil {
 			return err
 		}
@@ -149,68 +149,68 @@ func (t handshake) answer(status shake.Status, peer string) error {
 
 // initiateHandshake runs the handshake as the initiating side (A). It returns ErrCrossed if an inbound
 // handshake from the peer completes first.
-func (w *Wire) call(ctx context.Context, conn net.Conn, peer string) (*link, error) {
+func (w *Wire) initiateHandshake(ctx context.Context, conn net.Conn, peer string) (*connection, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	return bounded(ctx, conn, func() (*link, error) {
-		t, err := w.secure(ctx, conn, w.clientTLS(peer))
+	return runHandshake(ctx, conn, func() (*connection, error) {
+		h, err := w.newHandshake(ctx, conn, w.clientTLS(peer))
 		if err != nil {
 			return nil, err
 		}
-		if err := w.table.dial(ctx, peer, cancel); err != nil {
+		if err := w.table.beginOutbound(ctx, peer, cancel); err != nil {
 			return nil, err
 		}
-		defer w.table.dialed(peer)
-		them, err := t.introduce(peer)
+		defer w.table.endOutbound(peer)
+		them, err := h.exchangeNames(peer)
 		if err == nil {
-			err = t.answerChallenge(them)
+			err = h.answerChallenge(them)
 		}
 		if err != nil {
-			return nil, storelessIf(them.Name, err)
+			return nil, markIfErlang(them.Name, err)
 		}
-		l := newLink(w, t.conn, them.Name, true)
-		if err := w.table.install(ctx, w.name, l, ""); err != nil {
+		c := newConnection(w, h.conn, them.Name, true)
+		if err := w.table.install(ctx, w.name, c, ""); err != nil {
 			return nil, err
 		}
-		return l, nil
+		return c, nil
 	})
 }
 
 // exchangeNames sends this node's name, then reads and checks the peer's status and challenge.
-func (t handshake) introduce(peer string) (them shake.Challenge, err error) {
-	if err := t.send(shake.AppendName(nil, t.own)); err != nil {
+func (h handshake) exchangeNames(peer string) (them shake.Challenge, err error) {
+	if err := h.send(shake.AppendName(nil, h.own)); err != nil {
 		return them, err
 	}
-	status, err := parsed(t, shake.ParseStatus)
+	status, err := receiveParsed(h, shake.ParseStatus)
 	if err != nil {
 		return them, err
 	}
-	if err := t.heed(status, peer); err != nil {
+	if err := h.handleStatus(status, peer); err != nil {
 		return them, err
 	}
-	if them, err = parsed(t, shake.ParseChallenge); err != nil {
+	if them, err = receiveParsed(h, shake.ParseChallenge); err != nil {
 		return them, err
 	}
 	if them.Name.Name != peer {
-		return them, misnamedError{peer, them.Name.Name, t.conn.RemoteAddr()}
+		return them, misnamedError{peer, them.Name.Name, h.conn.RemoteAddr()}
 	}
-	return them, t.wire.vet(them.Name)
+	return them, h.wire.checkPeer(them.Name)
 }
 
 // handleStatus acts on the peer's status. On "alive" (the peer has a connection for this name), it tells
 // the peer to continue: this node would not dial if its end were open. It backs off instead with
 // Options.GiveWay, or if this node is a known duplicate and the peer does not probe the existing connection
 // itself.
-func (t handshake) heed(status shake.Status, peer string) error {
+func (h handshake) handleStatus(status shake.Status, peer string) error {
 	switch status {
 	case shake.OK, shake.OKSimultaneous:
 		return nil
 	case shake.Alive, shake.AliveAsked:
-		if t.wire.opts.GiveWay || status == shake.Alive && t.wire.outdone() {
-			t.send(shake.AppendStatus(nil, shake.False))
-			return fmt.Errorf("%w: %s is connected with another %s", ErrNameTaken, peer, t.own.Name)
+		if h.wire.opts.GiveWay || status == shake.Alive && h.wire.isDuplicate() {
+			h.send(shake.AppendStatus(nil, shake.False))
+			return fmt.Errorf("%w: %s is connected with another %s", ErrNameTaken, peer, h.own.Name)
 		}
-		return t.send(shake.AppendStatus(nil, shake.True))
+		return h.send(shake.AppendStatus(nil, shake.True))
 	case shake.NOK:
 		return fmt.Errorf("%w: %s", ErrCrossed, peer)
 	case shake.NotAllowed:
@@ -220,6 +220,6 @@ func (t handshake) heed(status shake.Status, peer string) error {
 }
 
 // isClosedByPeer reports whether err means that the peer closed or reset the connection.
-func hungUp(err error) bool {
+func isClosedByPeer(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 }

@@ -11,15 +11,15 @@ import (
 
 // minBeats is the number of heartbeats per silence timeout, unless that would exceed maxBeatInterval. A
 // peer is disconnected after one beat fewer, because it may stop responding right after a beat.
-const beats = 5
+const minBeats = 5
 
 // maxBeatInterval is the longest time between heartbeats. An Erlang node disconnects a peer after
 // net_ticktime (60 s) without traffic, and this node sends at least once every two beats.
-const longestBeat = 12 * time.Second
+const maxBeatInterval = 12 * time.Second
 
 // beatSchedule returns the heartbeat interval and the number of beats per silence timeout.
-func rhythm(silence time.Duration) (every time.Duration, n int) {
-	n = max(beats, int((silence+longestBeat-1)/longestBeat))
+func beatSchedule(silence time.Duration) (every time.Duration, n int) {
+	n = max(minBeats, int((silence+maxBeatInterval-1)/maxBeatInterval))
 	return silence / time.Duration(n), n
 }
 
@@ -29,22 +29,22 @@ const probeName = etf.Atom("$dist_probe")
 
 // liveness is the failure detector's state for one connection. It counts beats instead of comparing
 // timestamps, so a node that was itself suspended sees one late beat rather than unresponsive peers.
-type vitals struct {
+type liveness struct {
 	in, out       uint64
 	silent, stuck int
 	beats         int // per silence timeout; see beatSchedule
-	stuckMost     int // beats for which the peer may read nothing
+	maxStuck      int // beats for which the peer may read nothing
 	loose         bool
 }
 
 // beat advances the detector by one heartbeat, given the total bytes received and sent. It returns whether
 // to send a probe or a tick, or the reason to disconnect. waiting reports whether data is queued;
 // probeAfter is the number of silent beats tolerated before probing.
-func (v *vitals) beat(in, out uint64, waiting bool, patience int) (probe, tick bool, verdict error) {
-	heard, wrote := in != v.in, out != v.out
+func (v *liveness) beat(in, out uint64, waiting bool, probeAfter int) (probe, tick bool, verdict error) {
+	received, wrote := in != v.in, out != v.out
 	v.in, v.out = in, out
 	v.silent++
-	if heard {
+	if received {
 		v.silent = 0
 	}
 	v.stuck++
@@ -54,20 +54,20 @@ func (v *vitals) beat(in, out uint64, waiting bool, patience int) (probe, tick b
 	switch {
 	case v.silent >= v.beats-1:
 		return false, false, ErrSilent
-	case v.stuck >= v.stuckMost:
+	case v.stuck >= v.maxStuck:
 		return false, false, ErrStalled
 	}
-	return v.silent > patience, heard && !wrote, nil
+	return v.silent > probeAfter, received && !wrote, nil
 }
 
 // newLiveness returns the initial detector state. A Go peer that reads nothing for the silence timeout may
 // be behind a one-way partition, which a member must detect. An Erlang peer gets looseBeats times as long:
 // behind such a partition it disconnects by itself, and if it is merely overloaded it should keep its tied
 // keys.
-func newVitals(beats int, ours bool) vitals {
-	v := vitals{beats: beats, stuckMost: beats - 1}
-	if !ours {
-		v.stuckMost *= looseBeats
+func newLiveness(beats int, isGoPeer bool) liveness {
+	v := liveness{beats: beats, maxStuck: beats - 1}
+	if !isGoPeer {
+		v.maxStuck *= looseBeats
 	}
 	return v
 }
@@ -86,10 +86,10 @@ const looseBeats = 12
 // and Options.Silence. The extension is suspended while a local process has a monitor or link across the
 // connection.
 func (w *Wire) Ease(how func(peer string) (follows, loose bool)) {
-	for _, l := range w.table.links() {
-		follows, loose := how(l.peer.Name)
-		l.follows.Store(follows)
-		l.loose.Store(loose)
+	for _, c := range w.table.connections() {
+		follows, loose := how(c.peer.Name)
+		c.follows.Store(follows)
+		c.loose.Store(loose)
 	}
 }
 
@@ -97,8 +97,8 @@ func (w *Wire) Ease(how func(peer string) (follows, loose bool)) {
 // periodic work, so that the process wakes up once for all of it.
 func (w *Wire) heartbeat() {
 	defer w.work.Done()
-	every, _ := rhythm(w.opts.Silence)
-	loose := min(looseBeats, int(longestBeat/every))
+	every, _ := beatSchedule(w.opts.Silence)
+	loose := min(looseBeats, int(maxBeatInterval/every))
 	timer := time.NewTimer(ticker.Next(time.Now(), every))
 	defer timer.Stop()
 	for n := 1; ; n++ {
@@ -108,9 +108,9 @@ func (w *Wire) heartbeat() {
 		case <-w.ctx.Done():
 			return
 		}
-		for _, l := range w.table.links() {
-			if l.serving.Load() && !l.isClosed() && (!l.isLoose() || n%loose == 0) {
-				l.beat()
+		for _, c := range w.table.connections() {
+			if c.serving.Load() && !c.isClosed() && (!c.isLoose() || n%loose == 0) {
+				c.beat()
 			}
 		}
 	}
@@ -118,37 +118,37 @@ func (w *Wire) heartbeat() {
 
 // isLoose reports whether the connection is loose and no local process has a monitor or link across it. A
 // change resets the beat counts, because the beat interval changes.
-func (l *link) isLoose() bool {
-	loose := l.loose.Load()
+func (c *connection) isLoose() bool {
+	loose := c.loose.Load()
 	if loose {
-		l.sig.mu.Lock()
-		loose = len(l.sig.out) == 0 && l.sig.links.Len() == 0
-		l.sig.mu.Unlock()
+		c.sig.mu.Lock()
+		loose = len(c.sig.out) == 0 && c.sig.links.Len() == 0
+		c.sig.mu.Unlock()
 	}
-	if v := &l.vitals; v.loose != loose {
+	if v := &c.liveness; v.loose != loose {
 		v.loose, v.silent, v.stuck = loose, 0, 0
 	}
 	return loose
 }
 
 // beat runs one heartbeat: it sends a tick or probe, or disconnects a peer that is silent or not reading.
-func (l *link) beat() {
-	patience := 0
-	if l.follows.Load() {
-		patience = 1
+func (c *connection) beat() {
+	probeAfter := 0
+	if c.follows.Load() {
+		probeAfter = 1
 	}
-	out, waiting := l.bytesOut.Load(), l.queue.waiting() > 0
+	out, waiting := c.bytesOut.Load(), c.queue.waiting() > 0
 	if waiting { // count acknowledged bytes: the kernel accepts more only after a third of a full buffer drains
-		out -= uint64(untaken(l.conn))
+		out -= uint64(unackedBytes(c.conn))
 	}
-	probe, tick, verdict := l.vitals.beat(l.bytesIn.Load(), out, waiting, patience)
+	probe, tick, verdict := c.liveness.beat(c.bytesIn.Load(), out, waiting, probeAfter)
 	switch {
 	case verdict != nil:
-		l.close(verdict)
+		c.close(verdict)
 	case probe:
-		l.probe(0)
+		c.probe(0)
 	case tick:
-		l.queue.push(tickFrame, true)
+		c.queue.push(tickFrame, true)
 	}
 }
 
@@ -157,14 +157,14 @@ var tickFrame = []byte{0, 0, 0, 0}
 
 // probe sends a liveness probe, whose reply carries the same number. Probes and their replies are written
 // inline, because waking the writers of many connections costs more.
-func (l *link) probe(question uint64) {
-	m := monitor{by: l.wire.probePid(), target: control.Who{Name: probeName}}
-	l.post(m.message(control.Monitor, l.wire.wireRef(question)), nil, true)
+func (c *connection) probe(number uint64) {
+	m := monitor{by: c.wire.probePid(), target: control.Who{Name: probeName}}
+	c.post(m.message(control.Monitor, c.wire.wireRef(number)), nil, true)
 }
 
 // answer replies to a probe with a noproc DOWN.
-func (l *link) answer(probe control.Message) {
-	l.post(l.downOf(&peerMonitor{by: probe.From.Pid, name: probeName, ref: probe.Ref}, etf.Pid{}, "noproc"), nil, true)
+func (c *connection) answer(probe control.Message) {
+	c.post(c.downOf(&peerMonitor{by: probe.From.Pid, name: probeName, ref: probe.Ref}, etf.Pid{}, "noproc"), nil, true)
 }
 
 // probePid returns the sender of probes. ergo never assigns this ID to a process.

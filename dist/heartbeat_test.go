@@ -16,7 +16,7 @@ import (
 
 // A peer that probes is not probed, unless it stops.
 func TestPatience(t *testing.T) {
-	v := newVitals(beats, true)
+	v := newLiveness(minBeats, true)
 	probe, tick, _ := v.beat(0, 0, false, 1)
 	require.False(t, probe || tick, "the peer is given a beat to probe")
 	probe, _, _ = v.beat(0, 0, false, 1)
@@ -35,7 +35,7 @@ func TestRhythm(t *testing.T) {
 		61 * time.Second: {61 * time.Second / 6, 6},
 		time.Hour:        {12 * time.Second, 300},
 	} {
-		every, n := rhythm(silence)
+		every, n := beatSchedule(silence)
 		require.Equal(t, want.every, every, silence)
 		require.Equal(t, want.n, n, silence)
 	}
@@ -46,17 +46,17 @@ func TestRhythm(t *testing.T) {
 func TestLooseLink(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()
-	l := newLink(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
-	w.table.change("p@h", func(s *slot) { s.link = l })
+	l := newConnection(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
+	w.table.change("p@h", func(s *peerState) { s.connection = l })
 	require.False(t, l.isLoose(), "not before it is eased")
 	w.Ease(func(peer string) (follows, loose bool) { return false, peer == "p@h" })
 	require.True(t, l.isLoose())
-	for range beats - 2 {
+	for range minBeats - 2 {
 		l.beat()
 	}
 	require.NoError(t, l.Monitor(etf.Pid{}, etf.Pid{Node: "p@h"}, etf.Ref{}))
 	require.False(t, l.isLoose(), "a process waits for its end")
-	for range beats - 2 {
+	for range minBeats - 2 {
 		l.beat()
 		require.False(t, l.isClosed(), "the long beats do not count")
 	}
@@ -71,8 +71,8 @@ func TestProbesAreWrittenAtOnce(t *testing.T) {
 	defer w.stop()
 	here, there := connected(t)
 	self := shake.Name{Name: w.name}
-	links := []*link{newLink(w, here, self, true), newLink(w, there, self, false)}
-	deliver := func(l *link) {
+	links := []*connection{newConnection(w, here, self, true), newConnection(w, there, self, false)}
+	deliver := func(l *connection) {
 		require.NoError(t, l.conn.SetReadDeadline(time.Now().Add(20*time.Second)))
 		b, _, err := frame.NewScanner(l.conn, 1<<20).Next()
 		require.NoError(t, err)
@@ -90,7 +90,7 @@ func TestSlowReaderKeepsItsLink(t *testing.T) {
 	defer w.stop()
 	here, there := connected(t)
 	require.NoError(t, there.(*net.TCPConn).SetReadBuffer(64<<10))
-	l := newLink(w, here, shake.Name{Name: "p@h", Nonce: shake.Nonce{1}}, true)
+	l := newConnection(w, here, shake.Name{Name: "p@h", Nonce: shake.Nonce{1}}, true)
 	defer l.close(ErrStopped)
 	go l.write()
 	for range 16 {
@@ -103,8 +103,8 @@ func TestSlowReaderKeepsItsLink(t *testing.T) {
 		l.beat()
 		require.NoError(t, context.Cause(l.ctx))
 	}
-	taken := func() uint64 { return l.bytesOut.Load() - uint64(untaken(l.conn)) }
-	for last, still := taken(), 0; still < beats; still++ { // now it does not, but the kernel goes on for a moment
+	taken := func() uint64 { return l.bytesOut.Load() - uint64(unackedBytes(l.conn)) }
+	for last, still := taken(), 0; still < minBeats; still++ { // now it does not, but the kernel goes on for a moment
 		l.bytesIn.Add(1)
 		l.beat()
 		if now := taken(); now != last {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var ends = linkset.Pair{Local: etf.Pid{Node: "a", ID: 1}, Remote: etf.Pid{Node: "b", ID: 2}}
+var expiries = linkset.Pair{Local: etf.Pid{Node: "a", ID: 1}, Remote: etf.Pid{Node: "b", ID: 2}}
 
 // TestTwoSidesAgree lets two sets talk over two ordered channels with random delays. They
 // must agree when all has arrived.
@@ -46,9 +46,9 @@ func newLinkWorld() *linkWorld { return &linkWorld{sides: [2]*linkset.Set{{}, {}
 
 func (w *linkWorld) pair(side int) linkset.Pair {
 	if side == 0 {
-		return ends
+		return expiries
 	}
-	return linkset.Pair{Local: ends.Remote, Remote: ends.Local}
+	return linkset.Pair{Local: expiries.Remote, Remote: expiries.Local}
 }
 
 func (w *linkWorld) step(r *rand.Rand) {

@@ -36,7 +36,7 @@ func TestStandsForMachine(t *testing.T) {
 
 // A node listens with one port at those of its addresses that this machine has.
 func TestListensAtAllAddresses(t *testing.T) {
-	l, err := openAll([]string{"127.0.0.2", "192.0.2.99", "127.0.0.3"}, "0")
+	l, err := listenAll([]string{"127.0.0.2", "192.0.2.99", "127.0.0.3"}, "0")
 	require.NoError(t, err)
 	defer l.Close()
 	_, port, err := net.SplitHostPort(l.Addr().String())
@@ -50,14 +50,14 @@ func TestListensAtAllAddresses(t *testing.T) {
 		require.Equal(t, conn.RemoteAddr().String(), came.LocalAddr().String())
 		came.Close()
 	}
-	_, err = openAll([]string{"127.0.0.4", "127.0.0.3"}, port)
+	_, err = listenAll([]string{"127.0.0.4", "127.0.0.3"}, port)
 	require.ErrorContains(t, err, "in use")
 	require.NoError(t, l.Close())
-	again, err := openAll([]string{"127.0.0.4", "127.0.0.3"}, port)
+	again, err := listenAll([]string{"127.0.0.4", "127.0.0.3"}, port)
 	require.NoError(t, err, "nothing is left open")
 	require.NoError(t, again.Close())
-	_, err = openAll([]string{"192.0.2.99"}, "0")
-	require.True(t, isAbsent(err))
+	_, err = listenAll([]string{"192.0.2.99"}, "0")
+	require.True(t, isAddrUnavailable(err))
 }
 
 // The port of the port mapper is Erlang's, unless an option says another.

@@ -14,27 +14,27 @@ const linesPerSecond = 10
 // limiter is a slog.Handler that passes linesPerSecond records per second and drops the rest.
 type limiter struct {
 	slog.Handler
-	budget *budget
+	quota *logQuota
 }
 
 // logQuota counts the log lines left in the current second.
-type budget struct {
+type logQuota struct {
 	mu     sync.Mutex
 	second int64
 	left   int
 }
 
-func limit(h slog.Handler) slog.Handler { return limiter{h, &budget{}} }
+func limit(h slog.Handler) slog.Handler { return limiter{h, &logQuota{}} }
 
 func (l limiter) Handle(ctx context.Context, r slog.Record) error {
-	if !l.budget.spend(r.Time) {
+	if !l.quota.spend(r.Time) {
 		return nil
 	}
 	return l.Handler.Handle(ctx, r)
 }
 
 // spend uses one line of the current second's quota, and reports whether one was left.
-func (b *budget) spend(now time.Time) bool {
+func (b *logQuota) spend(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if second := now.Unix(); second != b.second {
@@ -49,32 +49,32 @@ func (b *budget) spend(now time.Time) bool {
 
 // transientConnection is how long an unsolicited inbound connection must last to be logged at info level.
 // Commands such as "node get" connect briefly and often.
-const visit = 5 * time.Second
+const transientConnection = 5 * time.Second
 
 // logUp logs the connection: immediately if this node dialed or requested the peer, otherwise after
 // transientConnection. It returns the function that logs the disconnection.
-func (l *link) logUp() (down func()) {
+func (c *connection) logUp() (down func()) {
 	up := func() {
-		l.wire.log.Info("link up", "peer", l.peer.Name, "address", l.peer.Address, "dialed", l.peer.Dialed)
+		c.wire.log.Info("link up", "peer", c.peer.Name, "address", c.peer.Address, "dialed", c.peer.Dialed)
 	}
 	later := func() bool { return false }
-	if l.peer.Dialed || l.wire.asked(l.peer.Name) {
+	if c.peer.Dialed || c.wire.isRequested(c.peer.Name) {
 		up()
 	} else {
-		later = time.AfterFunc(visit, up).Stop
+		later = time.AfterFunc(transientConnection, up).Stop
 	}
 	return func() {
 		level := slog.LevelInfo
 		if later() {
 			level = slog.LevelDebug
 		}
-		l.wire.log.Log(context.Background(), level, "link down", "peer", l.peer.Name, "reason", context.Cause(l.ctx))
+		c.wire.log.Log(context.Background(), level, "link down", "peer", c.peer.Name, "reason", context.Cause(c.ctx))
 	}
 }
 
 // variableParts matches what varies between occurrences of the same error: port numbers, and the current
 // time in a certificate expiry error.
-var passing = regexp.MustCompile(`:\d+\b|current time \S+`)
+var variableParts = regexp.MustCompile(`:\d+\b|current time \S+`)
 
 // errorKey returns the error's text without its variable parts, for deduplicating log lines.
-func gist(err error) string { return passing.ReplaceAllString(err.Error(), "") }
+func errorKey(err error) string { return variableParts.ReplaceAllString(err.Error(), "") }

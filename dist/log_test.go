@@ -27,19 +27,19 @@ func TestRepeatedRefusals(t *testing.T) {
 		w, log := loud(t)
 		defer w.stop()
 		for range 121 {
-			w.refused(shake.Name{Name: "a@h"}, &net.TCPAddr{}, fmt.Errorf("%w: a@h", ErrCookie))
+			w.recordRejection(shake.Name{Name: "a@h"}, &net.TCPAddr{}, fmt.Errorf("%w: a@h", ErrCookie))
 			time.Sleep(time.Second)
 		}
-		w.refused(shake.Name{Name: "b@h"}, &net.TCPAddr{}, fmt.Errorf("%w: b@h", ErrCookie))
+		w.recordRejection(shake.Name{Name: "b@h"}, &net.TCPAddr{}, fmt.Errorf("%w: b@h", ErrCookie))
 		var times []string
 		for line := range strings.Lines(log.String()) {
 			_, peer, _ := strings.Cut(line, "wrong cookie: ")
 			times = append(times, strings.TrimSpace(peer))
 		}
 		require.Equal(t, []string{`a@h" times=1`, `a@h" times=60`, `a@h" times=60`, `b@h" times=1`}, times)
-		for i := range 3 * refusalsMost {
-			w.refused(shake.Name{Name: fmt.Sprint(i, "@h")}, &net.TCPAddr{}, ErrCookie)
-			require.LessOrEqual(t, len(w.refusals.seen), refusalsMost)
+		for i := range 3 * maxRejections {
+			w.recordRejection(shake.Name{Name: fmt.Sprint(i, "@h")}, &net.TCPAddr{}, ErrCookie)
+			require.LessOrEqual(t, len(w.rejections.seen), maxRejections)
 		}
 	})
 }
@@ -53,20 +53,20 @@ func TestKnocks(t *testing.T) {
 		from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5}
 		node := func(name string) shake.Name { return shake.Name{Name: name, Nonce: shake.Nonce{1}} }
 		wrong := fmt.Errorf("%w: x", ErrCookie)
-		alert := broken(&net.OpError{Op: "remote error", Err: errors.New("tls: unknown certificate authority")})
+		alert := handshakeError(&net.OpError{Op: "remote error", Err: errors.New("tls: unknown certificate authority")})
 		for i := range 2 {
 			for _, k := range []struct {
 				who shake.Name
 				err error
 			}{{node("a@h"), wrong}, {shake.Name{Name: "erlang@h"}, wrong}, {node(fmt.Sprintf("command%d@h", i)), wrong},
-				{node("twin@h"), rivalError{}}, {shake.Name{}, broken(io.EOF)}, {shake.Name{}, alert}} {
-				w.refused(k.who, from, k.err)
+				{node("twin@h"), duplicateNameError{}}, {shake.Name{}, handshakeError(io.EOF)}, {shake.Name{}, alert}} {
+				w.recordRejection(k.who, from, k.err)
 			}
 		}
 		require.Equal(t, map[string]error{"a@h": wrong, "a node at 127.0.0.1": alert}, w.Knocks())
-		time.Sleep(2 * w.memory())
+		time.Sleep(2 * w.rejectionTTL())
 		require.Empty(t, w.Knocks(), "they do not come any more")
-		w.refused(node("a@h"), from, wrong)
+		w.recordRejection(node("a@h"), from, wrong)
 		require.Empty(t, w.Knocks(), "once is not again and again")
 	})
 }
@@ -74,11 +74,11 @@ func TestKnocks(t *testing.T) {
 // A node of Erlang that refuses this one holds no keys, whatever the reason.
 func TestErlangNodesAreStoreless(t *testing.T) {
 	var marked interface{ Storeless() }
-	err := storelessIf(shake.Name{Name: "erlang@h"}, ErrCookie)
+	err := markIfErlang(shake.Name{Name: "erlang@h"}, ErrCookie)
 	require.ErrorIs(t, err, ErrCookie)
 	require.ErrorAs(t, err, &marked)
 	for _, them := range []shake.Name{{Name: "go@h", Nonce: shake.Nonce{1}}, {}} { // or not known yet
-		require.False(t, errors.As(storelessIf(them, ErrCookie), &marked))
+		require.False(t, errors.As(markIfErlang(them, ErrCookie), &marked))
 	}
 }
 
@@ -90,11 +90,11 @@ func TestACutIsLoggedOnce(t *testing.T) {
 	said := ""
 	for range 10 {
 		for _, err := range []error{syscall.EHOSTUNREACH, errors.New("i/o timeout")} {
-			said = w.unreached("b@h", &net.OpError{Op: "dial", Err: err}, said)
+			said = w.recordDialFailure("b@h", &net.OpError{Op: "dial", Err: err}, said)
 		}
 	}
 	require.Equal(t, 1, strings.Count(log.String(), "no link to peer"), log)
-	w.unreached("b@h", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, said)
+	w.recordDialFailure("b@h", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, said)
 	require.Equal(t, 2, strings.Count(log.String(), "no link to peer"), "it is another trouble")
 }
 
@@ -103,15 +103,15 @@ func TestVisitsAreNotLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, log := loud(t)
 		defer w.stop()
-		l := newLink(w, scripted{}, shake.Name{Name: "client1@h", Flags: shake.Announced}, false)
+		l := newConnection(w, scripted{}, shake.Name{Name: "client1@h", Flags: shake.Announced}, false)
 		down := l.logUp()
-		time.Sleep(visit / 2)
+		time.Sleep(transientConnection / 2)
 		down()
-		time.Sleep(visit)
+		time.Sleep(transientConnection)
 		synctest.Wait()
 		require.Empty(t, log.String())
 		down = l.logUp()
-		time.Sleep(2 * visit)
+		time.Sleep(2 * transientConnection)
 		synctest.Wait()
 		require.Contains(t, log.String(), "link up")
 		down()
@@ -128,7 +128,7 @@ func loud(t *testing.T) (*Wire, *bytes.Buffer) {
 }
 
 func TestLogLimit(t *testing.T) {
-	b := budget{}
+	b := logQuota{}
 	now := time.Unix(1000, 0)
 	passed := 0
 	for range 100 {
@@ -146,21 +146,21 @@ func TestGist(t *testing.T) {
 		return &net.OpError{Op: "read", Net: "tcp", Source: &net.TCPAddr{IP: net.IPv6loopback, Port: 4000},
 			Addr: &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: port}, Err: syscall.ECONNRESET}
 	}
-	require.Equal(t, gist(reset(51234)), gist(reset(51236)))
+	require.Equal(t, errorKey(reset(51234)), errorKey(reset(51236)))
 	expired := func(now string) error {
 		return x509.CertificateInvalidError{Reason: x509.Expired, Detail: "current time " + now + " is after 2026-01-01T00:00:00Z"}
 	}
-	require.Equal(t, gist(expired("2026-01-02T03:04:05Z")), gist(expired("2026-01-02T03:04:06Z")))
-	require.NotEqual(t, gist(fmt.Errorf("%w: node1@10.0.0.1", ErrCookie)), gist(fmt.Errorf("%w: node2@10.0.0.1", ErrCookie)))
+	require.Equal(t, errorKey(expired("2026-01-02T03:04:05Z")), errorKey(expired("2026-01-02T03:04:06Z")))
+	require.NotEqual(t, errorKey(fmt.Errorf("%w: node1@10.0.0.1", ErrCookie)), errorKey(fmt.Errorf("%w: node2@10.0.0.1", ErrCookie)))
 }
 
 // TestReminders follows a certificate to its end and beyond, with a look each minute.
 func TestReminders(t *testing.T) {
 	end := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
 	uses := []status.Certificate{{Name: "a.example", Until: end.Unix()}}
-	said, lines := make(reminders), map[slog.Level][]time.Time{}
+	said, lines := make(warningLog), map[slog.Level][]time.Time{}
 	for now := end.AddDate(0, 0, -20); now.Before(end.Add(time.Hour)); now = now.Add(time.Minute) {
-		for _, line := range said.due(troubles(uses, mtls.Use{}, now), now) {
+		for _, line := range said.due(certWarnings(uses, mtls.Use{}, now), now) {
 			lines[line.level] = append(lines[line.level], now)
 			require.Contains(t, line.text, "a.example")
 			require.Contains(t, line.text, "2030-01-31 12:00 UTC")
@@ -171,8 +171,8 @@ func TestReminders(t *testing.T) {
 	require.Equal(t, []time.Time{end}, lines[slog.LevelError])
 
 	bad := errors.New("key.pem: no such file")
-	require.Len(t, said.due(troubles(nil, mtls.Use{Err: bad}, end), end), 1)
-	require.Empty(t, said.due(troubles(nil, mtls.Use{Err: bad}, end), end))
+	require.Len(t, said.due(certWarnings(nil, mtls.Use{Err: bad}, end), end), 1)
+	require.Empty(t, said.due(certWarnings(nil, mtls.Use{Err: bad}, end), end))
 	require.Empty(t, said.due(nil, end))
-	require.Len(t, said.due(troubles(nil, mtls.Use{Err: bad}, end), end), 1, "it has come back")
+	require.Len(t, said.due(certWarnings(nil, mtls.Use{Err: bad}, end), end), 1, "it has come back")
 }

@@ -15,39 +15,39 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-func (l *link) sendPid(from, to etf.Pid, message etf.Term, size int) error {
-	if !l.wire.isLocal(to) {
+func (c *connection) sendPid(from, to etf.Pid, message etf.Term, size int) error {
+	if !c.wire.isLocal(to) {
 		return lib.ErrProcessIncarnation
 	}
-	return l.wire.park.send(l.router, from, to, message, size)
+	return c.wire.overflow.send(c.router, from, to, message, size)
 }
 
 // sendName delivers to a registered name without looking up its pid.
-func (l *link) sendName(from etf.Pid, name string, message etf.Term, size int) error {
+func (c *connection) sendName(from etf.Pid, name string, message etf.Term, size int) error {
 	err := lib.ErrProcessUnknown
 	if !ergofix.Racing {
-		err = l.router.RouteSendReg(from, gen.ProcessID{Name: name, Node: l.wire.name}, message)
-	} else if l.wire.processByName(name) != nil { // see overflow.route
-		return l.sendParked(from, name, message, size)
+		err = c.router.RouteSendReg(from, gen.ProcessID{Name: name, Node: c.wire.name}, message)
+	} else if c.wire.processByName(name) != nil { // see overflow.route
+		return c.sendParked(from, name, message, size)
 	}
 	switch err {
 	case lib.ErrProcessMailboxFull:
-		return l.sendParked(from, name, message, size)
+		return c.sendParked(from, name, message, size)
 	case lib.ErrProcessUnknown:
 		if plain, found := strings.CutPrefix(name, elixirPrefix); found {
-			return l.sendName(from, plain, message, size)
+			return c.sendName(from, plain, message, size)
 		}
 	}
 	return err
 }
 
 // sendParked delivers to a registered name by pid, behind any messages parked for that process.
-func (l *link) sendParked(from etf.Pid, name string, message etf.Term, size int) error {
-	p := l.wire.processByName(name)
+func (c *connection) sendParked(from etf.Pid, name string, message etf.Term, size int) error {
+	p := c.wire.processByName(name)
 	if p == nil {
 		return lib.ErrProcessUnknown
 	}
-	return l.wire.park.send(l.router, from, p.Self(), message, size)
+	return c.wire.overflow.send(c.router, from, p.Self(), message, size)
 }
 
 // isLocal reports whether pid belongs to the current incarnation of this node.
@@ -80,7 +80,7 @@ func (w *Wire) processByName(name string) gen.Process {
 
 // mailboxRoom returns the free capacity of a process's mailbox. It returns MaxInt for a process that has
 // exited, so that the send is attempted and fails.
-func (w *Wire) room(pid etf.Pid) int {
+func (w *Wire) mailboxRoom(pid etf.Pid) int {
 	room := math.MaxInt
 	if p := w.process(pid); p != nil {
 		ergofix.While(p, func() {
@@ -94,7 +94,7 @@ func (w *Wire) room(pid etf.Pid) int {
 // overflow buffers ("parks") messages for processes with a full mailbox, and delivers them in per-process
 // order as room appears. DOWN and EXIT messages are always kept; others only while the total stays within
 // limit bytes.
-type park struct {
+type overflow struct {
 	limit   int
 	stats   *counters
 	waiting atomic.Int32 // processes with parked messages; 0 allows direct delivery
@@ -102,10 +102,10 @@ type park struct {
 	mu   sync.Mutex
 	room func(etf.Pid) int // free mailbox capacity; checked first, because ergo logs every failed send
 	// process looks up a local process; nil in tests.
-	process func(etf.Pid) gen.Process
-	lanes   map[etf.Pid][]parked
-	bytes   int
-	moving  bool // the drain goroutine is running
+	process  func(etf.Pid) gen.Process
+	queues   map[etf.Pid][]parked
+	bytes    int
+	draining bool // the drain goroutine is running
 }
 
 type parked struct {
@@ -119,27 +119,27 @@ type parked struct {
 const parkedOverhead = 128
 
 // signalSize is the size charged for a DOWN or EXIT. It also marks the message as exempt from the limit.
-const mustSize = 0
+const signalSize = 0
 
-func (k *park) busy() bool { return k.waiting.Load() > 0 }
+func (o *overflow) busy() bool { return o.waiting.Load() > 0 }
 
 // send delivers a message, or parks it if the mailbox is full.
-func (k *park) send(router node.CoreRouter, from, to etf.Pid, message etf.Term, size int) error {
-	if !k.busy() {
-		if err := k.route(router, from, to, message); err != lib.ErrProcessMailboxFull {
+func (o *overflow) send(router node.CoreRouter, from, to etf.Pid, message etf.Term, size int) error {
+	if !o.busy() {
+		if err := o.route(router, from, to, message); err != lib.ErrProcessMailboxFull {
 			return err
 		}
 	}
-	return k.add(to, parked{router, from, message, size + parkedOverhead})
+	return o.add(to, parked{router, from, message, size + parkedOverhead})
 }
 
 // route passes a message to ergo. If the process is exiting, ergo finds a nil mailbox and drops the
 // message. That is harmless but is a data race, which would fail users' tests, so race builds synchronize
 // with the exit.
-func (k *park) route(router node.CoreRouter, from, to etf.Pid, message etf.Term) (err error) {
-	if ergofix.Racing && k.process != nil {
+func (o *overflow) route(router node.CoreRouter, from, to etf.Pid, message etf.Term) (err error) {
+	if ergofix.Racing && o.process != nil {
 		err = lib.ErrProcessUnknown // also just after the exit, when ergo may still have the mailbox
-		if p := k.process(to); p != nil {
+		if p := o.process(to); p != nil {
 			ergofix.While(p, func() { err = router.RouteSend(from, to, message) })
 		}
 		return err
@@ -148,81 +148,81 @@ func (k *park) route(router node.CoreRouter, from, to etf.Pid, message etf.Term)
 }
 
 // sendSignal delivers or parks a DOWN or EXIT, ignoring the limit.
-func (k *park) must(router node.CoreRouter, from, to etf.Pid, message etf.Term) {
-	if !k.busy() && k.route(router, from, to, message) != lib.ErrProcessMailboxFull {
+func (o *overflow) sendSignal(router node.CoreRouter, from, to etf.Pid, message etf.Term) {
+	if !o.busy() && o.route(router, from, to, message) != lib.ErrProcessMailboxFull {
 		return
 	}
-	k.add(to, parked{router, from, message, mustSize})
+	o.add(to, parked{router, from, message, signalSize})
 }
 
 // add parks a message behind the others for the same process. If there are none, it first tries to deliver
 // the message.
-func (k *park) add(to etf.Pid, p parked) error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(k.lanes[to]) == 0 && k.room(to) > 0 {
-		if err := k.route(p.router, p.from, to, p.message); err != lib.ErrProcessMailboxFull {
+func (o *overflow) add(to etf.Pid, p parked) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.queues[to]) == 0 && o.room(to) > 0 {
+		if err := o.route(p.router, p.from, to, p.message); err != lib.ErrProcessMailboxFull {
 			return err
 		}
 	}
-	if p.size != mustSize && k.bytes+p.size > k.limit {
-		k.stats.dropped.Add(1)
+	if p.size != signalSize && o.bytes+p.size > o.limit {
+		o.stats.dropped.Add(1)
 		return lib.ErrProcessMailboxFull
 	}
-	if k.lanes == nil {
-		k.lanes = make(map[etf.Pid][]parked)
+	if o.queues == nil {
+		o.queues = make(map[etf.Pid][]parked)
 	}
-	k.lanes[to] = append(k.lanes[to], p)
-	k.bytes += p.size
-	k.stats.parked.Add(1)
-	k.waiting.Store(int32(len(k.lanes)))
-	if !k.moving {
-		k.moving = true
-		go k.move()
+	o.queues[to] = append(o.queues[to], p)
+	o.bytes += p.size
+	o.stats.parked.Add(1)
+	o.waiting.Store(int32(len(o.queues)))
+	if !o.draining {
+		o.draining = true
+		go o.drain()
 	}
 	return nil
 }
 
 // The bounds of the backoff between polls of full mailboxes.
 const (
-	parkPauseMin = 100 * time.Microsecond
-	parkPauseMax = 50 * time.Millisecond
+	minDrainDelay = 100 * time.Microsecond
+	maxDrainDelay = 50 * time.Millisecond
 )
 
 // drain polls the mailboxes and delivers parked messages until none is left.
-func (k *park) move() {
-	pause := parkPauseMin
+func (o *overflow) drain() {
+	delay := minDrainDelay
 	for {
-		time.Sleep(pause)
-		moved, left := k.sweep()
+		time.Sleep(delay)
+		moved, left := o.deliverParked()
 		if !left {
 			return
 		}
-		pause = min(2*pause, parkPauseMax)
+		delay = min(2*delay, maxDrainDelay)
 		if moved {
-			pause = parkPauseMin
+			delay = minDrainDelay
 		}
 	}
 }
 
 // deliverParked delivers as many parked messages as the mailboxes can take. It reports whether any were
 // delivered and whether any remain.
-func (k *park) sweep() (moved, left bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for to, lane := range k.lanes {
-		n, room := 0, min(k.room(to), len(lane))
-		for n < room && k.route(lane[n].router, lane[n].from, to, lane[n].message) != lib.ErrProcessMailboxFull {
-			k.bytes -= lane[n].size
-			lane[n] = parked{}
+func (o *overflow) deliverParked() (moved, left bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for to, messages := range o.queues {
+		n, room := 0, min(o.room(to), len(messages))
+		for n < room && o.route(messages[n].router, messages[n].from, to, messages[n].message) != lib.ErrProcessMailboxFull {
+			o.bytes -= messages[n].size
+			messages[n] = parked{}
 			n++
 		}
 		moved = moved || n > 0
-		if k.lanes[to] = lane[n:]; n == len(lane) {
-			delete(k.lanes, to)
+		if o.queues[to] = messages[n:]; n == len(messages) {
+			delete(o.queues, to)
 		}
 	}
-	k.waiting.Store(int32(len(k.lanes)))
-	k.moving = len(k.lanes) > 0
-	return moved, k.moving
+	o.waiting.Store(int32(len(o.queues)))
+	o.draining = len(o.queues) > 0
+	return moved, o.draining
 }

@@ -52,9 +52,9 @@ func (m *mailboxes) drain(to etf.Pid) []etf.Term {
 	return out
 }
 
-func newPark(limit int) (*park, *mailboxes) {
+func newPark(limit int) (*overflow, *mailboxes) {
 	m := &mailboxes{size: 3, boxes: map[etf.Pid][]etf.Term{}, gone: map[etf.Pid]bool{}}
-	return &park{limit: limit, stats: &counters{}, room: m.room}, m
+	return &overflow{limit: limit, stats: &counters{}, room: m.room}, m
 }
 
 func TestParkKeepsOrder(t *testing.T) {
@@ -64,7 +64,7 @@ func TestParkKeepsOrder(t *testing.T) {
 		var want, got []etf.Term
 		for i := range 100 {
 			if i%10 == 0 {
-				k.must(m, b, a, fmt.Sprint("down ", i))
+				k.sendSignal(m, b, a, fmt.Sprint("down ", i))
 				want = append(want, fmt.Sprint("down ", i))
 				continue
 			}
@@ -93,7 +93,7 @@ func TestParkIsBoundedButLosesNoDown(t *testing.T) {
 			if k.send(m, a, a, i, 1) != nil {
 				dropped++
 			}
-			k.must(m, a, a, "down")
+			k.sendSignal(m, a, a, "down")
 		}
 		require.NotZero(t, dropped)
 		require.Equal(t, uint64(dropped), k.stats.dropped.Load())

@@ -17,14 +17,14 @@ import (
 )
 
 // checkOwnName validates this node's name.
-func (w *Wire) checkOwn(name string) error {
+func (w *Wire) checkOwnName(name string) error {
 	host, _, _ := net.SplitHostPort(w.opts.Listen)
 	return checkName(name, host != "")
 }
 
 // checkName validates a node name. If hasAddress is set, the host is never resolved and need not be a valid
 // host name.
-func checkName(name string, placed bool) error {
+func checkName(name string, hasAddress bool) error {
 	alive, host, _ := strings.Cut(name, "@")
 	bare, port, _ := net.SplitHostPort(host)
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
@@ -38,7 +38,7 @@ func checkName(name string, placed bool) error {
 		return fmt.Errorf("%w: %q; write %s@%s, and the port into the option Listen, or for another node into Addresses", ErrName, name, alive, bare)
 	case isAddress(bare):
 		return fmt.Errorf("%w: %q; write %s@%s", ErrName, name, alive, bare)
-	case !placed && strings.ContainsAny(host, "!\"#$%&'()*+,/:;<=>?[\\]^`{|}~"):
+	case !hasAddress && strings.ContainsAny(host, "!\"#$%&'()*+,/:;<=>?[\\]^`{|}~"):
 		return fmt.Errorf("%w: %q; no host is called %s", ErrName, name, host)
 	}
 	return nil
@@ -52,9 +52,9 @@ func hostOf(name string) string {
 
 // isLoopbackHost reports whether host is a loopback address or a conventional name for one. It does not
 // query DNS.
-func isLocal(host string) bool {
+func isLoopbackHost(host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	return isAddress(host) && !isOutside(host) || host == "localhost" || strings.HasSuffix(host, ".localhost") ||
+	return isAddress(host) && !isExternal(host) || host == "localhost" || strings.HasSuffix(host, ".localhost") ||
 		strings.HasPrefix(host, "localhost.") || slices.Contains([]string{"localhost4", "localhost6", "ip6-localhost", "ip6-loopback"}, host)
 }
 
@@ -64,7 +64,7 @@ func isAddress(host string) bool {
 }
 
 // isExternal reports whether address is an IP address other than loopback.
-func isOutside(address string) bool {
+func isExternal(address string) bool {
 	a, err := netip.ParseAddr(address)
 	return err == nil && !a.Unmap().IsLoopback()
 }
@@ -73,8 +73,8 @@ func isOutside(address string) bool {
 // announced. It returns "" if none is known, and does not query EPMD.
 func (w *Wire) Address(name string) string {
 	s := w.table.get(name)
-	if l := s.link; s.address == "" && l != nil && (l.peer.Dialed || l.them.Port != 0) {
-		return l.home()
+	if c := s.connection; s.address == "" && c != nil && (c.peer.Dialed || c.identity.Port != 0) {
+		return c.listenAddress()
 	}
 	return s.address
 }
@@ -82,14 +82,14 @@ func (w *Wire) Address(name string) string {
 // SetAddress sets a node's static address, as "host:port". An empty address removes the entry, so that the
 // node is looked up in EPMD again.
 func (w *Wire) SetAddress(name, address string) {
-	w.table.change(name, func(s *slot) { s.address = address })
+	w.table.change(name, func(s *peerState) { s.address = address })
 }
 
 // resolve returns a node's listen address. If the lookup fails, it falls back to the address at which the
 // node was found under an alias.
 func (w *Wire) resolve(ctx context.Context, name string) (string, error) {
 	s := w.table.get(name)
-	found := s.found
+	found := s.aliasAddress
 	alive, host, _ := strings.Cut(name, "@")
 	switch {
 	case s.address != "":
@@ -132,13 +132,13 @@ func (e misnamedError) isAlias() bool {
 	alive, asked, _ := strings.Cut(e.asked, "@")
 	same, real, _ := strings.Cut(e.real, "@")
 	at, _ := e.at.(*net.TCPAddr)
-	return alive == same && (isShort(asked, real) || isShort(real, asked) || isLocal(asked) ||
+	return alive == same && (isShortFormOf(asked, real) || isShortFormOf(real, asked) || isLoopbackHost(asked) ||
 		at != nil && (at.IP.Equal(net.ParseIP(asked)) || at.IP.Equal(net.ParseIP(real))))
 }
 
 // isShortFormOf reports whether host equals of, or is of without its domain, ignoring case. IP addresses
 // match only if equal.
-func isShort(host, of string) bool {
+func isShortFormOf(host, of string) bool {
 	host, of = strings.ToLower(strings.TrimSuffix(host, ".")), strings.ToLower(strings.TrimSuffix(of, "."))
 	return host == of || !isAddress(host) && !isAddress(of) && strings.HasPrefix(of, host+".")
 }
@@ -149,76 +149,76 @@ var errSelf = fmt.Errorf("%w: it is this node itself", ErrCrossed)
 
 // selfDialDetector detects a node dialing itself. It maps the local address of each outbound handshake to
 // whether this node also accepted that connection.
-type dials struct{ sync.Map }
+type selfDialDetector struct{ sync.Map }
 
-func (d *dials) begin(conn net.Conn) (end func()) {
+func (d *selfDialDetector) begin(conn net.Conn) (end func()) {
 	d.Store(conn.LocalAddr().String(), false)
 	return func() { d.Delete(conn.LocalAddr().String()) }
 }
 
 // markIfOwn reports whether an accepted connection is one of this node's outbound connections, and records
 // that.
-func (d *dials) arrived(conn net.Conn) bool {
+func (d *selfDialDetector) markIfOwn(conn net.Conn) bool {
 	return d.CompareAndSwap(conn.RemoteAddr().String(), false, true)
 }
 
 // reachedSelf reports whether this node accepted its own outbound connection.
-func (d *dials) met(conn net.Conn) bool {
+func (d *selfDialDetector) reachedSelf(conn net.Conn) bool {
 	self, _ := d.Load(conn.LocalAddr().String())
 	return self == true
 }
 
 // connectOnce resolves a node and makes one connection attempt. If name turns out to be an alias, it
 // connects under the real name.
-func (w *Wire) reach(ctx context.Context, name string) (*link, error) {
+func (w *Wire) connectOnce(ctx context.Context, name string) (*connection, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, w.opts.HandshakeTimeout, errHandshakeTimeout)
 	defer cancel()
 	address, err := w.resolve(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	l, err := w.reachAt(ctx, name, address)
+	c, err := w.connectAt(ctx, name, address)
 	var other misnamedError
 	switch {
 	case errors.Is(err, errSelf):
-		w.alias(name, w.name)
+		w.recordAlias(name, w.name)
 	case errors.As(err, &other) && other.isAlias():
-		w.alias(name, other.real)
-		l, err = w.await(ctx, name, other.real, address)
+		w.recordAlias(name, other.real)
+		c, err = w.connectRealName(ctx, name, other.real, address)
 	}
-	return l, err
+	return c, err
 }
 
 // recordAlias records the real name of a node that was requested by an alias.
-func (w *Wire) alias(asked, real string) {
-	news := false
-	w.table.change(asked, func(s *slot) { news, s.alias = s.alias != real, real })
-	if news && real != w.name {
+func (w *Wire) recordAlias(asked, real string) {
+	changed := false
+	w.table.change(asked, func(s *peerState) { changed, s.alias = s.alias != real, real })
+	if changed && real != w.name {
 		w.log.Info("a node is connected by the name that it has; to Erlang nodes it has no other", "asked", asked, "peer", real)
 	}
 }
 
 // connectRealName waits for a connection to the node name, which was found at address under the alias
 // asked. It starts a dialer if none is running.
-func (w *Wire) await(ctx context.Context, asked, name, address string) (l *link, err error) {
-	meant := w.asked(asked)
-	w.table.change(name, func(s *slot) {
+func (w *Wire) connectRealName(ctx context.Context, asked, name, address string) (c *connection, err error) {
+	requested := w.isRequested(asked)
+	w.table.change(name, func(s *peerState) {
 		if ctx.Err() != nil { // canceled, for example by Disconnect
 			return
 		}
-		s.found, s.failed, s.parted = address, nil, s.parted && !meant
-		if s.link == nil && !s.parted {
+		s.aliasAddress, s.failed, s.dialBlocked = address, nil, s.dialBlocked && !requested
+		if s.connection == nil && !s.dialBlocked {
 			w.startDialer(name, s)
 		}
 	})
 	var failed error
-	err = w.table.wait(ctx, name, func(s *slot) bool {
-		l, failed = s.link, s.failed
-		return l != nil || failed != nil || s.dialer == nil
+	err = w.table.wait(ctx, name, func(s *peerState) bool {
+		c, failed = s.connection, s.failed
+		return c != nil || failed != nil || s.dialer == nil
 	})
 	switch {
-	case l != nil:
-		return l, nil
+	case c != nil:
+		return c, nil
 	case failed != nil:
 		return nil, failed
 	case err != nil:
@@ -232,25 +232,25 @@ func (w *Wire) await(ctx context.Context, asked, name, address string) (l *link,
 func (w *Wire) Called(name string) string {
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	if s := w.table.slots[name]; s != nil && s.link == nil && w.table.aliased(s) != nil {
+	if s := w.table.entries[name]; s != nil && s.connection == nil && w.table.aliased(s) != nil {
 		return s.alias
 	}
 	return name
 }
 
 // allNames returns the aliases by which a node was requested, followed by its real name.
-func (w *Wire) names(node string) (all []string) {
+func (w *Wire) allNames(node string) (all []string) {
 	own := cmp.Or(w.table.get(node).alias, node)
-	if w.table.link(own) == nil {
-		for _, l := range w.table.links() {
-			if l.isCalled(own) {
-				own = l.peer.Name
+	if w.table.connection(own) == nil {
+		for _, c := range w.table.connections() {
+			if c.matchesName(own) {
+				own = c.peer.Name
 			}
 		}
 	}
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	for name, s := range w.table.slots {
+	for name, s := range w.table.entries {
 		if s.alias == own && name != own {
 			all = append(all, name)
 		}
@@ -260,34 +260,34 @@ func (w *Wire) names(node string) (all []string) {
 
 // matchesName reports whether name refers to the peer under any spelling of its host, as far as that can be
 // determined without DNS.
-func (l *link) isCalled(name string) bool {
+func (c *connection) matchesName(name string) bool {
 	alive, host, _ := strings.Cut(name, "@")
-	same, own, _ := strings.Cut(l.peer.Name, "@")
+	same, own, _ := strings.Cut(c.peer.Name, "@")
 	at := own
 	if !isAddress(own) {
-		at, _, _ = net.SplitHostPort(l.peer.Address)
+		at, _, _ = net.SplitHostPort(c.peer.Address)
 	}
-	if isLocal(host) && !isAddress(host) {
+	if isLoopbackHost(host) && !isAddress(host) {
 		host = "127.0.0.1"
 	}
 	ip := net.ParseIP(host)
-	return alive == same && (isShort(host, own) || isShort(own, host) || ip != nil && ip.Equal(net.ParseIP(at)))
+	return alive == same && (isShortFormOf(host, own) || isShortFormOf(own, host) || ip != nil && ip.Equal(net.ParseIP(at)))
 }
 
 // aliased returns the connection to the node for which s is an alias, or nil. The mutex must be held.
-func (t *table) aliased(s *slot) *link {
-	if other := t.slots[s.alias]; s.alias != "" && other != nil {
-		return other.link
+func (t *peerTable) aliased(s *peerState) *connection {
+	if other := t.entries[s.alias]; s.alias != "" && other != nil {
+		return other.connection
 	}
 	return nil
 }
 
 // checkNotConnectedAt returns a misnamedError if the node at an address is already connected under another
 // spelling of its host. A second handshake would make that node treat this one as a duplicate.
-func (w *Wire) linkedAt(at net.Addr, name string) error {
-	for _, l := range w.table.links() {
-		e := misnamedError{name, l.peer.Name, at}
-		if l.peer.Name != name && l.home() == at.String() && e.isAlias() {
+func (w *Wire) checkNotConnectedAt(at net.Addr, name string) error {
+	for _, c := range w.table.connections() {
+		e := misnamedError{name, c.peer.Name, at}
+		if c.peer.Name != name && c.listenAddress() == at.String() && e.isAlias() {
 			return e
 		}
 	}

@@ -22,7 +22,7 @@ const (
 )
 
 // envelopeDepth is the nesting depth of the tuples that gen.Server wraps around a message.
-const skeletonDepth = 3
+const envelopeDepth = 3
 
 // maxEnvelopeDepth is how many levels of tuples and lists may enclose a term of term.MaxDepth in a message.
 const maxEnvelopeDepth = 8
@@ -34,7 +34,7 @@ func appendTerm(dst []byte, value any, depth int) ([]byte, error) {
 	case []byte:
 		return ext.AppendBinary(dst, v), nil
 	case Raw:
-		if err := ext.Common(v); err != nil {
+		if err := ext.ValidatePortable(v); err != nil {
 			return dst, err
 		}
 		return append(dst, v[1:]...), nil
@@ -43,7 +43,7 @@ func appendTerm(dst []byte, value any, depth int) ([]byte, error) {
 	case etf.Pid:
 		return ext.AppendPid(dst, v)
 	case etf.Ref:
-		if tag, ok := foreignTag(v); ok {
+		if tag, ok := unwrapTag(v); ok {
 			return append(dst, tag...), nil
 		}
 		return ext.AppendRef(dst, v)
@@ -54,7 +54,7 @@ func appendTerm(dst []byte, value any, depth int) ([]byte, error) {
 			return ext.AppendAliasTag(dst, ref)
 		}
 	case etf.Tuple:
-		if depth < skeletonDepth {
+		if depth < envelopeDepth {
 			return appendTuple(dst, v, depth)
 		}
 	}
@@ -110,28 +110,28 @@ type payload struct {
 
 // decode converts a payload to the value that a process receives: a gen.Server envelope around the Raw
 // request or reply, or otherwise []byte, Raw or the result of Options.Plain.
-func (l *link) decode(p payload) (etf.Term, error) {
-	if err := received(p.b); err != nil {
+func (c *connection) decode(p payload) (etf.Term, error) {
+	if err := checkIncoming(p.b); err != nil {
 		return nil, err
 	}
-	r := &ext.Reader{B: p.b[1:], Intern: &l.intern}
-	if r.IsBinary() && l.wire.opts.Plain == nil {
+	r := &ext.Reader{B: p.b[1:], Intern: &c.intern}
+	if r.IsBinary() && c.wire.opts.Plain == nil {
 		return p.keep(r.Binary()), nil
 	}
-	if skeleton, ok := p.skeleton(r); ok {
-		return skeleton, nil
+	if envelope, ok := p.envelope(r); ok {
+		return envelope, nil
 	}
 	raw := Raw(p.keep(p.b))
-	if l.wire.opts.Plain != nil {
-		return l.wire.opts.Plain(raw)
+	if c.wire.opts.Plain != nil {
+		return c.wire.opts.Plain(raw)
 	}
 	return raw, nil
 }
 
 // checkIncoming validates an incoming term. It accepts unknown term types, because only the receiving
 // process can reply with an error.
-func received(b []byte) error {
-	if err := ext.One(b); err != ext.ErrUnknownKind {
+func checkIncoming(b []byte) error {
+	if err := ext.Validate(b); err != ext.ErrUnknownKind {
 		return err
 	}
 	return nil
@@ -158,7 +158,7 @@ func (p payload) rest(r *ext.Reader) Raw {
 
 // envelope parses {'$gen_call', {Pid, Tag}, X}, {'$gen_cast', X} and {Ref, X}, leaving X as Raw. The
 // payload is known to be one complete term, so X is all the remaining bytes.
-func (p payload) skeleton(r *ext.Reader) (etf.Term, bool) {
+func (p payload) envelope(r *ext.Reader) (etf.Term, bool) {
 	if !r.IsTuple() {
 		return nil, false
 	}
@@ -170,7 +170,7 @@ func (p payload) skeleton(r *ext.Reader) (etf.Term, bool) {
 	case arity == 2 && r.IsAtom() && r.Atom() == genCast:
 		return etf.Tuple{genCast, p.rest(r)}, r.Err == nil
 	case arity == 3 && r.IsAtom() && r.Atom() == genCall:
-		from, ok := caller(r)
+		from, ok := parseFrom(r)
 		if !ok {
 			return nil, false
 		}
@@ -181,7 +181,7 @@ func (p payload) skeleton(r *ext.Reader) (etf.Term, bool) {
 
 // parseFrom parses a gen_server caller, {Pid, Tag}. It converts the tag to a form that gen.Server accepts:
 // a reference, or the proper list [alias, Ref].
-func caller(r *ext.Reader) (etf.Tuple, bool) {
+func parseFrom(r *ext.Reader) (etf.Tuple, bool) {
 	if !r.IsTuple() || r.Tuple() != 2 || !r.IsPid() {
 		return nil, false
 	}
@@ -193,7 +193,7 @@ func caller(r *ext.Reader) (etf.Tuple, bool) {
 	if ref, ok := r.AliasTag(); ok {
 		return etf.Tuple{pid, etf.List{etf.Atom("alias"), ref}}, r.Err == nil
 	}
-	return etf.Tuple{pid, hideTag(r.Skip())}, r.Err == nil
+	return etf.Tuple{pid, wrapTag(r.Skip())}, r.Err == nil
 }
 
 // An Erlang caller expects its tag back in the reply. A tag can be any term; gen_server:multi_call uses
@@ -202,14 +202,14 @@ func caller(r *ext.Reader) (etf.Tuple, bool) {
 
 // wrappedTagPrefix starts the node field of such a reference. It is invalid UTF-8, so no atom starts with
 // it.
-const hidden = "\xff"
+const wrappedTagPrefix = "\xff"
 
 // wrapTag wraps an encoded tag in a fake reference.
-func hideTag(tag []byte) etf.Ref { return etf.Ref{Node: etf.Atom(hidden + string(tag))} }
+func wrapTag(tag []byte) etf.Ref { return etf.Ref{Node: etf.Atom(wrappedTagPrefix + string(tag))} }
 
 // unwrapTag returns the encoded tag in a reference made by wrapTag.
-func foreignTag(ref etf.Ref) (tag []byte, ok bool) {
-	text, ok := strings.CutPrefix(string(ref.Node), hidden)
+func unwrapTag(ref etf.Ref) (tag []byte, ok bool) {
+	text, ok := strings.CutPrefix(string(ref.Node), wrappedTagPrefix)
 	if !ok {
 		return nil, false
 	}
@@ -230,7 +230,7 @@ func replyTo(message etf.Term) (monitor, alias etf.Ref) {
 		ref, _ := isAliasTag(tag)
 		return ref, ref
 	case etf.Ref:
-		b, ok := foreignTag(tag)
+		b, ok := unwrapTag(tag)
 		if !ok {
 			return tag, alias
 		}

@@ -24,7 +24,7 @@ func encoded(t testing.TB, v any) []byte {
 }
 
 // bare is a link without a network.
-func bare() *link { return &link{wire: &Wire{}} }
+func bare() *connection { return &connection{wire: &Wire{}} }
 
 func TestDecodeGivesErgoItsSkeletons(t *testing.T) {
 	request := etf.Tuple{etf.Atom("put"), []byte("key"), term.Map{{Key: []byte("k"), Value: etf.ListImproper{1, 2}}}}
@@ -39,7 +39,7 @@ func TestDecodeGivesErgoItsSkeletons(t *testing.T) {
 		"call of binary": {etf.Tuple{genCast, []byte("b")}, etf.Tuple{genCast, Raw(encoded(t, []byte("b")))}},
 		"anything":       {request, raw},
 		"broken call":    {etf.Tuple{genCall, 1, 2}, Raw(encoded(t, etf.Tuple{genCall, 1, 2}))},
-		"any tag":        {etf.Tuple{genCall, etf.Tuple{somePid, 1}, 2}, etf.Tuple{genCall, etf.Tuple{somePid, hideTag([]byte{97, 1})}, Raw{131, 97, 2}}},
+		"any tag":        {etf.Tuple{genCall, etf.Tuple{somePid, 1}, 2}, etf.Tuple{genCall, etf.Tuple{somePid, wrapTag([]byte{97, 1})}, Raw{131, 97, 2}}},
 		"three of cast":  {etf.Tuple{genCast, 1, 2}, Raw(encoded(t, etf.Tuple{genCast, 1, 2}))},
 		"empty tuple":    {etf.Tuple{}, Raw(encoded(t, etf.Tuple{}))},
 	} {
@@ -88,7 +88,7 @@ func TestTagsComeBack(t *testing.T) {
 // A peer cannot have bytes sent that are no term by putting them into a reference.
 func TestForgedTag(t *testing.T) {
 	for _, tag := range []string{"", "\x01", "a", "jj"} {
-		_, err := appendTerm([]byte{131}, etf.Tuple{hideTag([]byte(tag)), 1}, 0)
+		_, err := appendTerm([]byte{131}, etf.Tuple{wrapTag([]byte(tag)), 1}, 0)
 		require.ErrorIs(t, err, ext.ErrAtom, "%q", tag)
 	}
 }
@@ -163,7 +163,7 @@ func FuzzDecode(f *testing.F) {
 			return
 		}
 		if v, ok := first.(etf.Tuple); ok {
-			require.NoError(t, received(v[len(v)-1].(Raw)))
+			require.NoError(t, checkIncoming(v[len(v)-1].(Raw)))
 		}
 		again, err := appendTerm([]byte{131}, first, 0)
 		if tuple, ok := first.(etf.Tuple); err != nil || ok && tuple[0] == genCall {

@@ -6,6 +6,6 @@ import "context"
 // without any application code. After a reply, the connection does not time out for at least two thirds of
 // Options.Silence.
 func (w *Wire) Probe(ctx context.Context, name string) bool {
-	l := w.table.link(name)
-	return l != nil && l.answers(ctx)
+	c := w.table.connection(name)
+	return c != nil && c.respondsToProbe(ctx)
 }

@@ -31,11 +31,11 @@ type queue struct {
 	// that.
 	try func([]byte) int
 	// canFragment is set if the peer accepts fragmented messages.
-	cuts bool
+	canFragment bool
 
 	mu      sync.Mutex
 	rest    []byte // the remainder of a partial inline write; sent first
-	lanes   [lanesMost]lane
+	streams [numStreams]stream
 	number  uint64 // sequence ID of the last fragmented message
 	bytes   int
 	writing bool // the writer goroutine has taken chunks
@@ -46,7 +46,7 @@ type queue struct {
 
 // burstGap is the longest gap between frames of one burst. The writer batches a burst into one system call.
 // An isolated frame is written by its sender, because waking the writer takes longer than the write.
-const burst = 20 * time.Microsecond
+const burstGap = 20 * time.Microsecond
 
 func newQueue(limit int) *queue {
 	return &queue{limit: limit, wake: make(chan struct{}, 1)}
@@ -58,7 +58,7 @@ func newQueue(limit int) *queue {
 func (q *queue) push(b []byte, eager bool) (taken bool, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if err := q.admit(b); err != nil {
+	if err := q.reserve(b); err != nil {
 		return false, err
 	}
 	if eager && q.tryNow(b) {
@@ -67,31 +67,31 @@ func (q *queue) push(b []byte, eager bool) (taken bool, err error) {
 	if q.idle() {
 		q.notify()
 	}
-	if q.cuts && len(b) > chunkSize {
-		q.cut(messageLane, b, b[4+len(frame.Header):])
+	if q.canFragment && len(b) > chunkSize {
+		q.addFragmented(messageStream, b, b[4+len(frame.Header):])
 		return true, nil
 	}
 	if len(b) > chunkSize/2 {
-		q.add(messageLane, item{chunk: b})
+		q.add(messageStream, item{chunk: b})
 		return true, nil
 	}
-	q.collect(messageLane, b)
+	q.addSmall(messageStream, b)
 	return false, nil
 }
 
 // maxUnfragmentedBytes is the largest application frame that is sent whole to a peer that accepts
 // fragments.
-const ownWhole = 1 << 20
+const maxUnfragmentedBytes = 1 << 20
 
 // write sends an application frame, inline if the queue is idle. It copies any bytes that have to be
 // queued.
 func (q *queue) write(b []byte) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if err := q.admit(b); err != nil {
+	if err := q.reserve(b); err != nil {
 		return err
 	}
-	long := q.cuts && len(b) > ownWhole
+	long := q.canFragment && len(b) > maxUnfragmentedBytes
 	if q.idle() && q.try != nil && !long {
 		q.writeNow(b)
 		return nil
@@ -101,17 +101,17 @@ func (q *queue) write(b []byte) error {
 	}
 	switch {
 	case long:
-		q.cut(longLane, b, append([]byte(nil), b[4:]...))
+		q.addFragmented(largeAppStream, b, append([]byte(nil), b[4:]...))
 	case len(b) > chunkSize/2:
-		q.add(frameLane, item{chunk: append([]byte(nil), b...)})
+		q.add(appStream, item{chunk: append([]byte(nil), b...)})
 	default:
-		q.collect(frameLane, b)
+		q.addSmall(appStream, b)
 	}
 	return nil
 }
 
 // reserve charges a frame to the queue's byte limit. An empty queue accepts a frame of any size.
-func (q *queue) admit(b []byte) error {
+func (q *queue) reserve(b []byte) error {
 	switch {
 	case q.closed:
 		return errQueueClosed
@@ -123,9 +123,9 @@ func (q *queue) admit(b []byte) error {
 }
 
 // addFragmented enqueues the reserved frame b as fragments. message is the frame's body.
-func (q *queue) cut(to int, b, message []byte) {
+func (q *queue) addFragmented(to int, b, message []byte) {
 	q.number++
-	parts := frame.Cut(message, q.number, chunkSize)
+	parts := frame.Split(message, q.number, chunkSize)
 	q.bytes += parts.Bytes() - len(b)
 	q.add(to, item{parts: parts})
 }
@@ -134,7 +134,7 @@ func (q *queue) cut(to int, b, message []byte) {
 // mutex must be held; it is released during the write.
 func (q *queue) tryNow(b []byte) bool {
 	now := time.Now()
-	lone := now.Sub(q.last) > burst
+	lone := now.Sub(q.last) > burstGap
 	q.last = now
 	if q.try == nil || !lone || !q.idle() || len(b) > chunkSize/2 {
 		return false
@@ -144,12 +144,12 @@ func (q *queue) tryNow(b []byte) bool {
 }
 
 // idle reports whether the queue is empty and no write is in progress.
-func (q *queue) idle() bool { return !q.writing && !q.trying && !q.waits() }
+func (q *queue) idle() bool { return !q.writing && !q.trying && !q.hasPending() }
 
 // hasPending reports whether any data awaits the writer.
-func (q *queue) waits() bool {
-	for i := range q.lanes {
-		if len(q.lanes[i]) > 0 {
+func (q *queue) hasPending() bool {
+	for i := range q.streams {
+		if len(q.streams[i]) > 0 {
 			return true
 		}
 	}
@@ -168,14 +168,14 @@ func (q *queue) writeNow(b []byte) {
 	if n < len(b) && !q.closed {
 		q.rest = append(buffer(), b[n:]...) // may exceed chunkSize
 	}
-	if q.waits() {
+	if q.hasPending() {
 		q.notify()
 	}
 }
 
 // addSmall copies a small frame into the last chunk of a stream, starting a new chunk if necessary.
-func (q *queue) collect(to int, b []byte) {
-	l := q.lanes[to]
+func (q *queue) addSmall(to int, b []byte) {
+	l := q.streams[to]
 	if n := len(l); n == 0 || cap(l[n-1].chunk)-len(l[n-1].chunk) < len(b) {
 		l = q.add(to, item{chunk: buffer()})
 	}
@@ -208,8 +208,8 @@ func (q *queue) take(into [][]byte) [][]byte {
 	if q.rest != nil {
 		into, q.rest = append(into, q.rest), nil
 	}
-	for i := range q.lanes {
-		if l := &q.lanes[i]; len(*l) > 0 {
+	for i := range q.streams {
+		if l := &q.streams[i]; len(*l) > 0 {
 			into = append(into, l.next())
 		}
 	}
@@ -231,7 +231,7 @@ func (q *queue) written(chunk []byte) {
 func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.closed, q.rest, q.lanes = true, nil, [lanesMost]lane{}
+	q.closed, q.rest, q.streams = true, nil, [numStreams]stream{}
 	q.notify()
 }
 
@@ -245,14 +245,14 @@ func (q *queue) waiting() int {
 // The streams of a queue. The writer serves them round-robin, a chunk at a time, so a large message delays
 // only its own stream.
 const (
-	frameLane   = iota // application frames
-	longLane           // fragmented application frames
-	messageLane        // process messages and signals, which must stay in order
-	lanesMost
+	appStream      = iota // application frames
+	largeAppStream        // fragmented application frames
+	messageStream         // process messages and signals, which must stay in order
+	numStreams
 )
 
 // stream is a FIFO of outgoing frames.
-type lane []item
+type stream []item
 
 // item is either a chunk of whole frames or a fragmented message.
 type item struct {
@@ -260,42 +260,42 @@ type item struct {
 	parts *frame.Fragments
 }
 
-func (q *queue) add(to int, x item) lane {
-	q.lanes[to] = append(q.lanes[to], x)
-	return q.lanes[to]
+func (q *queue) add(to int, x item) stream {
+	q.streams[to] = append(q.streams[to], x)
+	return q.streams[to]
 }
 
 // next removes and returns the next chunk. The stream must not be empty.
-func (l *lane) next() []byte {
-	first := (*l)[0]
+func (s *stream) next() []byte {
+	first := (*s)[0]
 	chunk, more := first.chunk, false
 	if first.parts != nil {
 		chunk, more = first.parts.Next(buffer())
 	}
 	if !more {
-		*l = slices.Delete(*l, 0, 1)
+		*s = slices.Delete(*s, 0, 1)
 	}
 	return chunk
 }
 
 // write is the writer goroutine: it drains the queue until the connection closes. Frames queued during one
 // write are sent in the next, which batches without a timer.
-func (l *link) write() {
+func (c *connection) write() {
 	var chunks [][]byte
 	for {
 		select {
-		case <-l.queue.wake:
-		case <-l.ctx.Done():
+		case <-c.queue.wake:
+		case <-c.ctx.Done():
 			return
 		}
 		for {
-			chunks = l.queue.take(chunks)
+			chunks = c.queue.take(chunks)
 			if len(chunks) == 0 {
 				break
 			}
 			for _, chunk := range chunks {
-				if err := l.writeChunk(chunk); err != nil {
-					l.close(err)
+				if err := c.writeChunk(chunk); err != nil {
+					c.close(err)
 					return
 				}
 			}
@@ -305,15 +305,15 @@ func (l *link) write() {
 
 // writeChunk writes at most chunkSize bytes at a time, so that the heartbeat sees progress within a large
 // chunk.
-func (l *link) writeChunk(chunk []byte) error {
+func (c *connection) writeChunk(chunk []byte) error {
 	for rest := chunk; len(rest) > 0; {
-		n, err := l.conn.Write(rest[:min(len(rest), chunkSize)])
-		l.bytesOut.Add(uint64(n))
+		n, err := c.conn.Write(rest[:min(len(rest), chunkSize)])
+		c.bytesOut.Add(uint64(n))
 		if err != nil {
 			return err
 		}
 		rest = rest[n:]
 	}
-	l.queue.written(chunk)
+	c.queue.written(chunk)
 	return nil
 }

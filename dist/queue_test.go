@@ -50,9 +50,9 @@ func drain(q *queue) (out []byte) {
 // messages of processes wait, so that they stay in order.
 func TestQueueLetsFramesPass(t *testing.T) {
 	q := newQueue(1 << 30)
-	q.cuts = true
+	q.canFragment = true
 	own := func(text string, n int) {
-		require.NoError(t, q.write(append([]byte{0, 0, 0, 0, ownFrame}, bytes.Repeat([]byte(text), n)...)))
+		require.NoError(t, q.write(append([]byte{0, 0, 0, 0, appFrameTag}, bytes.Repeat([]byte(text), n)...)))
 	}
 	q.push(append([]byte("LLLL\x83D\x00"), make([]byte, 300_000)...), false)
 	q.push([]byte("after"), false)
@@ -65,7 +65,7 @@ func TestQueueLetsFramesPass(t *testing.T) {
 	require.Greater(t, bytes.Index(out, []byte("after")), 200_000)
 	require.Negative(t, bytes.Index(out, []byte("LLLL")), "the old length is gone")
 	require.Equal(t, chunkSize, q.waiting(), "all but the chunk that this test took first")
-	require.Empty(t, q.lanes[messageLane])
+	require.Empty(t, q.streams[messageStream])
 }
 
 func TestQueueIsBounded(t *testing.T) {
@@ -106,7 +106,7 @@ func (s *socket) Write(b []byte) (int, error) {
 func TestQueueTries(t *testing.T) {
 	const senders, each = 4, 3000
 	s := &socket{}
-	l := &link{conn: s, queue: newQueue(1 << 30)}
+	l := &connection{conn: s, queue: newQueue(1 << 30)}
 	l.ctx, l.cancel = context.WithCancelCause(t.Context())
 	tries := 0
 	l.queue.try = func(b []byte) int {
@@ -121,7 +121,7 @@ func TestQueueTries(t *testing.T) {
 			for i := range each {
 				l.queue.push([]byte{byte(sender), byte(i), byte(i >> 8)}, true)
 				if i%7 == 0 {
-					time.Sleep(burst)
+					time.Sleep(burstGap)
 				}
 			}
 		})
@@ -140,7 +140,7 @@ func TestQueueTries(t *testing.T) {
 // A node that only listens to many others sends them all a tick at the same moment. If each waited for
 // its writer, each would take a chunk meanwhile.
 func TestTicksTakeNoChunk(t *testing.T) {
-	l := &link{queue: newQueue(1 << 20), vitals: newVitals(beats, true)}
+	l := &connection{queue: newQueue(1 << 20), liveness: newLiveness(minBeats, true)}
 	var out []byte
 	l.queue.try = func(b []byte) int { out = append(out, b...); return len(b) }
 	l.bytesIn.Store(1)

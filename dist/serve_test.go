@@ -24,7 +24,7 @@ import (
 )
 
 // posted are the messages that wait to be written to a peer.
-func posted(t *testing.T, l *link) (ms []control.Message) {
+func posted(t *testing.T, l *connection) (ms []control.Message) {
 	scanner := frame.NewScanner(bytes.NewReader(drain(l.queue)), 1<<20)
 	for {
 		b, _, err := scanner.Next()
@@ -45,8 +45,8 @@ func TestSignalsOfAPeerAreBounded(t *testing.T) {
 		t.Run(fmt.Sprint(asks), func(t *testing.T) {
 			w := lonelyWire(t)
 			defer w.stop()
-			w.node, w.monitorsMost, w.linksMost = crowd{}, 10, 10
-			l := newLink(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
+			w.node, w.maxMonitors, w.maxLinks = crowd{}, 10, 10
+			l := newConnection(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
 			l.router = crowd{}
 			for n := range uint32(11) {
 				require.Empty(t, posted(t, l), "%d", n)
@@ -66,8 +66,8 @@ func TestSignalsOfAPeerAreBounded(t *testing.T) {
 func TestNoProcessBeforeNoRoom(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()
-	w.node, w.monitorsMost = emptyNode{}, 0
-	l := newLink(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
+	w.node, w.maxMonitors = emptyNode{}, 0
+	l := newConnection(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
 	l.dispatch(control.Message{Op: control.Monitor, From: control.Who{Pid: somePid},
 		To: control.Who{Pid: etf.Pid{Node: "a@h", ID: 9, Creation: w.opts.Creation}}, Ref: etf.Ref{Node: "p@h"}}, payload{})
 	answers := posted(t, l)
@@ -90,7 +90,7 @@ func TestOneMonitorOfCoreForAll(t *testing.T) {
 	w, core := lonelyWire(t), asked{monitors: map[etf.Ref]bool{}}
 	defer w.stop()
 	w.node = core
-	l := newLink(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
+	l := newConnection(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
 	l.router = core
 	local := etf.Pid{Node: "a@h", ID: 9, Creation: w.opts.Creation}
 	ref := func(n uint32) etf.Ref { return etf.Ref{Node: "p@h", ID: [5]uint32{n}} }
@@ -127,9 +127,9 @@ func TestAPanicCostsTheLinkOnly(t *testing.T) {
 	defer w.stop()
 	b := framed(t, true, control.Message{Op: control.AliasSend, From: control.Who{Pid: somePid}, Ref: someRef}, 1)
 	stream := append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...)
-	l := newLink(w, scripted{in: bytes.NewReader(stream)}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
+	l := newConnection(w, scripted{in: bytes.NewReader(stream)}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
 	w.node = panicky{}
-	require.ErrorContains(t, l.tiedRead(), "a fault of core")
+	require.ErrorContains(t, l.readRecovering(), "a fault of core")
 	require.Equal(t, uint64(1), w.Stats().Panics)
 }
 
@@ -141,7 +141,7 @@ func TestOneNodeDownAtATime(t *testing.T) {
 	var reports atomic.Int32
 	var all sync.WaitGroup
 	for i := range 20 {
-		l := newLink(w, scripted{}, shake.Name{Name: fmt.Sprintf("p%d@h", i)}, false)
+		l := newConnection(w, scripted{}, shake.Name{Name: fmt.Sprintf("p%d@h", i)}, false)
 		l.close(ErrPeerClosed)
 		all.Go(func() { // what core does for each connection
 			protocol{w}.Serve(l, emptyNode{})
@@ -174,8 +174,8 @@ func TestUnlinkOfOneNamedTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core := &listing{}
 		core.names.Store(16)
-		l := &link{router: core}
-		l.unlinkCore(linkset.Pair{Local: etf.Pid{ID: 1}, Remote: etf.Pid{ID: 2}})
+		l := &connection{router: core}
+		l.unlinkInErgo(linkset.Pair{Local: etf.Pid{ID: 1}, Remote: etf.Pid{ID: 2}})
 		time.Sleep(settleDelays[0])
 		synctest.Wait()
 		require.Zero(t, core.names.Load())

@@ -14,4 +14,4 @@ func reader(conn net.Conn) func([]byte) (int, error) { return conn.Read }
 func tryWriter(net.Conn, *atomic.Uint64) func([]byte) int { return nil }
 
 // unackedBytes returns 0: the count is unavailable on this platform.
-func untaken(net.Conn) int { return 0 }
+func unackedBytes(net.Conn) int { return 0 }

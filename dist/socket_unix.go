@@ -83,8 +83,8 @@ func tryWriter(conn net.Conn, written *atomic.Uint64) func([]byte) int {
 
 // unackedBytes returns the number of bytes in the socket's send buffer that the remote host has not
 // acknowledged, or 0 if the platform does not report it.
-func untaken(conn net.Conn) (n int) {
-	if raw := socketOf(beneath(conn)); raw != nil {
+func unackedBytes(conn net.Conn) (n int) {
+	if raw := socketOf(underlying(conn)); raw != nil {
 		raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.TIOCOUTQ) })
 	}
 	return n

@@ -25,7 +25,7 @@ const (
 	span = 10 * time.Millisecond
 	// A call that transfers at least minBusyBytes starts a span. A call for more than maxRawBytes may be
 	// slow, so it is always an ordinary call, which frees its CPU for other goroutines.
-	busyLeast, quickMost = 512, 64 << 10
+	minBusyBytes, maxRawBytes = 512, 64 << 10
 )
 
 var (
@@ -33,16 +33,20 @@ var (
 	spanEnd = time.AfterFunc(math.MaxInt64, func() { inSpan.Store(false) })
 )
 
-func readSocket(fd int, b []byte) (int, error) { return move(syscall.SYS_READ, syscall.Read, fd, b) }
+func readSocket(fd int, b []byte) (int, error) {
+	return socketIO(syscall.SYS_READ, syscall.Read, fd, b)
+}
 
-func writeSocket(fd int, b []byte) (int, error) { return move(syscall.SYS_WRITE, syscall.Write, fd, b) }
+func writeSocket(fd int, b []byte) (int, error) {
+	return socketIO(syscall.SYS_WRITE, syscall.Write, fd, b)
+}
 
 // socketIO reads or writes b, with the raw system call during a span and with the ordinary function
 // otherwise.
-func move(call uintptr, known func(int, []byte) (int, error), fd int, b []byte) (int, error) {
-	if !inSpan.Load() || len(b) > quickMost {
-		n, err := known(fd, b)
-		if n >= busyLeast && !inSpan.Swap(true) {
+func socketIO(call uintptr, ordinary func(int, []byte) (int, error), fd int, b []byte) (int, error) {
+	if !inSpan.Load() || len(b) > maxRawBytes {
+		n, err := ordinary(fd, b)
+		if n >= minBusyBytes && !inSpan.Swap(true) {
 			spanEnd.Reset(span)
 		}
 		return n, err

@@ -38,7 +38,7 @@ func TestSocketsEndAlike(t *testing.T) {
 		for want, end := range ends {
 			inSpan.Store(busy)
 			near, far := tcpPair(t)
-			read, got := meter{reader(near), new(atomic.Uint64)}, make([]byte, 5)
+			read, got := countingReader{reader(near), new(atomic.Uint64)}, make([]byte, 5)
 			require.Equal(t, 5, tryWriter(far, new(atomic.Uint64))([]byte("frame")))
 			_, err := io.ReadFull(read, got)
 			require.NoError(t, err)
@@ -53,7 +53,7 @@ func TestSocketsEndAlike(t *testing.T) {
 // A span has to end by itself: its timer is what lets the runtime preempt goroutines again. A full socket takes nothing in it.
 func TestSpansEnd(t *testing.T) {
 	near, _ := tcpPair(t)
-	write, frame := tryWriter(near, new(atomic.Uint64)), bytes.Repeat([]byte{1}, busyLeast)
+	write, frame := tryWriter(near, new(atomic.Uint64)), bytes.Repeat([]byte{1}, minBusyBytes)
 	began := false
 	for write(frame) > 0 {
 		began = began || inSpan.Load()

@@ -15,7 +15,7 @@ func (w *Wire) spawnSystem(n node.Node) error {
 		"net_kernel": {etf.Atom("error"), etf.Atom("unsupported")},
 		"rex":        {etf.Atom("badrpc"), etf.Atom("notsup")},
 	} {
-		if _, err := n.Spawn(name, gen.ProcessOptions{}, &system{node: w.name, refusal: refusal}); err != nil {
+		if _, err := n.Spawn(name, gen.ProcessOptions{}, &systemServer{node: w.name, refusal: refusal}); err != nil {
 			return err
 		}
 	}
@@ -24,13 +24,13 @@ func (w *Wire) spawnSystem(n node.Node) error {
 
 // systemServer is the gen_server behind net_kernel and rex. It replies to the is_auth call and to OTP's
 // features_request, and rejects every other call.
-type system struct {
+type systemServer struct {
 	gen.Server
 	node    string
 	refusal etf.Tuple
 }
 
-func (x *system) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
+func (x *systemServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	if raw, ok := message.(Raw); ok {
 		r := ext.Reader{B: raw[1:]}
 		if r.IsTuple() && r.Tuple() == 2 && r.IsAtom() && r.Atom() == "is_auth" {
@@ -40,9 +40,11 @@ func (x *system) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message etf.
 	return x.refusal, gen.ServerStatusOK
 }
 
-func (*system) HandleCast(*gen.ServerProcess, etf.Term) gen.ServerStatus { return gen.ServerStatusOK }
+func (*systemServer) HandleCast(*gen.ServerProcess, etf.Term) gen.ServerStatus {
+	return gen.ServerStatusOK
+}
 
-func (x *system) HandleInfo(process *gen.ServerProcess, message etf.Term) gen.ServerStatus {
+func (x *systemServer) HandleInfo(process *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	raw, ok := message.(Raw)
 	if !ok {
 		return gen.ServerStatusOK

@@ -11,9 +11,9 @@ import (
 
 // peerTable holds the connection, handshakes and dial requests of every node name. One mutex serializes all
 // changes, so concurrent handshakes with a peer never produce two connections.
-type table struct {
+type peerTable struct {
 	mu      sync.Mutex
-	slots   map[string]*slot
+	entries map[string]*peerState
 	changed chan struct{} // closed on the next change; nil if there is no waiter
 
 	subscribers []*Subscription
@@ -21,39 +21,39 @@ type table struct {
 
 // peerState is the table's entry for one node name. connection is set from the end of the handshake until
 // ergo has removed the connection.
-type slot struct {
-	link    *link
-	dialing context.CancelCauseFunc // cancels the outbound handshake, once it sends its name
-	inbound int                     // inbound handshakes in flight
+type peerState struct {
+	connection *connection
+	dialing    context.CancelCauseFunc // cancels the outbound handshake, once it sends its name
+	inbound    int                     // inbound handshakes in flight
 
-	wanted  bool               // Connect was called: maintain a connection
-	allowed bool               // Allow was called: dial on demand
-	parted  bool               // Disconnect was called: only Connect and Allow may dial
-	dialer  context.CancelFunc // cancels the dialer goroutine; nil if none is running
-	ending  bool               // the dialer was canceled and has not exited yet
-	address string             // static address, which bypasses EPMD
-	cookie  int                // index of the cookie to dial with
-	alias   string             // the node's real name, if this entry is for an alias
-	found   string             // the address at which the node was found under an alias
-	failed  error              // error of the last outbound attempt; nil after a success
+	wanted         bool               // Connect was called: maintain a connection
+	allowed        bool               // Allow was called: dial on demand
+	dialBlocked    bool               // Disconnect was called: only Connect and Allow may dial
+	dialer         context.CancelFunc // cancels the dialer goroutine; nil if none is running
+	dialerStopping bool               // the dialer was canceled and has not exited yet
+	address        string             // static address, which bypasses EPMD
+	cookie         int                // index of the cookie to dial with
+	alias          string             // the node's real name, if this entry is for an alias
+	aliasAddress   string             // the address at which the node was found under an alias
+	failed         error              // error of the last outbound attempt; nil after a success
 }
 
 // empty reports whether the entry can be deleted.
-func (s *slot) empty() bool {
-	return s.link == nil && s.dialing == nil && s.inbound == 0 && !s.wanted && !s.allowed && !s.parted && s.dialer == nil &&
+func (s *peerState) empty() bool {
+	return s.connection == nil && s.dialing == nil && s.inbound == 0 && !s.wanted && !s.allowed && !s.dialBlocked && s.dialer == nil &&
 		s.address == ""
 }
 
 // change applies f to a name's entry under the mutex and wakes all waiters. It creates the entry if
 // necessary, and deletes it if f leaves it empty.
-func (t *table) change(name string, f func(*slot)) {
+func (t *peerTable) change(name string, f func(*peerState)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s := cmp.Or(t.slots[name], new(slot))
+	s := cmp.Or(t.entries[name], new(peerState))
 	if f(s); s.empty() {
-		delete(t.slots, name)
+		delete(t.entries, name)
 	} else {
-		t.slots[name] = s
+		t.entries[name] = s
 	}
 	if t.changed != nil {
 		close(t.changed)
@@ -62,10 +62,10 @@ func (t *table) change(name string, f func(*slot)) {
 }
 
 // wait blocks until f returns true for a name's entry, or ctx is done.
-func (t *table) wait(ctx context.Context, name string, f func(*slot) bool) error {
+func (t *peerTable) wait(ctx context.Context, name string, f func(*peerState) bool) error {
 	for {
 		t.mu.Lock()
-		done := f(cmp.Or(t.slots[name], new(slot)))
+		done := f(cmp.Or(t.entries[name], new(peerState)))
 		t.changed = cmp.Or(t.changed, make(chan struct{}))
 		changed := t.changed
 		t.mu.Unlock()
@@ -81,33 +81,33 @@ func (t *table) wait(ctx context.Context, name string, f func(*slot) bool) error
 }
 
 // beginInbound registers an inbound handshake and returns the status to send.
-func (t *table) open(own string, peer shake.Name) (status shake.Status) {
-	t.change(peer.Name, func(s *slot) {
+func (t *peerTable) beginInbound(own string, peer shake.Name) (status shake.Status) {
+	t.change(peer.Name, func(s *peerState) {
 		s.inbound++
-		status = shake.Situation{Own: own, Peer: peer.Name, Up: s.link != nil, Dialing: s.dialing != nil,
+		status = shake.Situation{Own: own, Peer: peer.Name, Up: s.connection != nil, Dialing: s.dialing != nil,
 			Starts: peer.Start != shake.Start{}}.Answer()
 	})
 	return status
 }
 
 // endInbound unregisters an inbound handshake, whatever its outcome.
-func (t *table) shut(peer string) {
-	t.change(peer, func(s *slot) { s.inbound-- })
+func (t *peerTable) endInbound(peer string) {
+	t.change(peer, func(s *peerState) { s.inbound-- })
 }
 
 // inboundGrace is how long an outbound handshake waits for an inbound one from the same peer.
-const yieldTime = 500 * time.Millisecond
+const inboundGrace = 500 * time.Millisecond
 
 // beginOutbound registers an outbound handshake, or returns ErrCrossed if the peer is connected. It first
 // waits for an inbound handshake from the peer, but only for inboundGrace, because that peer is not
 // authenticated yet.
-func (t *table) dial(ctx context.Context, peer string, cancel context.CancelCauseFunc) error {
-	brief, done := context.WithTimeout(ctx, yieldTime)
+func (t *peerTable) beginOutbound(ctx context.Context, peer string, cancel context.CancelCauseFunc) error {
+	brief, done := context.WithTimeout(ctx, inboundGrace)
 	defer done()
-	t.wait(brief, peer, func(s *slot) bool { return s.inbound == 0 || s.link != nil })
+	t.wait(brief, peer, func(s *peerState) bool { return s.inbound == 0 || s.connection != nil })
 	err := ErrCrossed
-	t.change(peer, func(s *slot) {
-		if s.link == nil && ctx.Err() == nil {
+	t.change(peer, func(s *peerState) {
+		if s.connection == nil && ctx.Err() == nil {
 			s.dialing, err = cancel, nil
 		}
 	})
@@ -115,21 +115,21 @@ func (t *table) dial(ctx context.Context, peer string, cancel context.CancelCaus
 }
 
 // endOutbound unregisters an outbound handshake.
-func (t *table) dialed(peer string) {
-	t.change(peer, func(s *slot) { s.dialing = nil })
+func (t *peerTable) endOutbound(peer string) {
+	t.change(peer, func(s *peerState) { s.dialing = nil })
 }
 
 // install makes c the connection for its peer's name, unless an existing connection wins. A losing
 // connection is closed first, and install waits until it is gone: ergo must report the old connection down
 // before it sees the new one.
-func (t *table) install(ctx context.Context, own string, l *link, answer shake.Status) error {
-	situation := shake.Situation{Own: own, Peer: l.peer.Name}
+func (t *peerTable) install(ctx context.Context, own string, c *connection, answer shake.Status) error {
+	situation := shake.Situation{Own: own, Peer: c.peer.Name}
 	for {
-		var old *link
-		t.change(l.peer.Name, func(s *slot) {
-			if old = s.link; old == nil {
-				s.link, s.failed, s.alias = l, nil, ""
-				if s.dialing != nil && !l.peer.Dialed {
+		var old *connection
+		t.change(c.peer.Name, func(s *peerState) {
+			if old = s.connection; old == nil {
+				s.connection, s.failed, s.alias = c, nil, ""
+				if s.dialing != nil && !c.peer.Dialed {
 					s.dialing(ErrCrossed)
 				}
 			}
@@ -139,11 +139,11 @@ func (t *table) install(ctx context.Context, own string, l *link, answer shake.S
 		}
 		switch {
 		case old.isClosed():
-		case old.peer.Creation != l.peer.Creation:
-			if err := l.compete(ctx, old); err != nil {
+		case old.peer.Creation != c.peer.Creation:
+			if err := c.resolveNameConflict(ctx, old); err != nil {
 				return err
 			}
-		case !situation.Yields(answer, l.peer.Dialed, old.peer.Dialed):
+		case !situation.Yields(answer, c.peer.Dialed, old.peer.Dialed):
 			return ErrCrossed
 		}
 		old.close(ErrReplaced)
@@ -156,36 +156,36 @@ func (t *table) install(ctx context.Context, own string, l *link, answer shake.S
 }
 
 // release frees the name of a connection that ergo has removed, and publishes the Down event.
-func (t *table) release(l *link) {
-	t.change(l.peer.Name, func(s *slot) {
-		if s.link != l {
+func (t *peerTable) release(c *connection) {
+	t.change(c.peer.Name, func(s *peerState) {
+		if s.connection != c {
 			return
 		}
-		if s.link = nil; l.up {
-			t.tell(Event{Peer: l.peer, Reason: context.Cause(l.ctx)})
+		if s.connection = nil; c.up {
+			t.publish(Event{Peer: c.peer, Reason: context.Cause(c.ctx)})
 		}
 	})
 }
 
 // connections returns a snapshot of all connections.
-func (t *table) links() []*link {
+func (t *peerTable) connections() []*connection {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	out := make([]*link, 0, len(t.slots))
-	for _, s := range t.slots {
-		if s.link != nil {
-			out = append(out, s.link)
+	out := make([]*connection, 0, len(t.entries))
+	for _, s := range t.entries {
+		if s.connection != nil {
+			out = append(out, s.connection)
 		}
 	}
 	return out
 }
 
 // get returns a copy of a name's entry, or the zero value.
-func (t *table) get(name string) slot {
+func (t *peerTable) get(name string) peerState {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return *cmp.Or(t.slots[name], new(slot))
+	return *cmp.Or(t.entries[name], new(peerState))
 }
 
 // connection returns the connection to a node, or nil.
-func (t *table) link(name string) *link { return t.get(name).link }
+func (t *peerTable) connection(name string) *connection { return t.get(name).connection }

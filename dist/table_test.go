@@ -23,11 +23,11 @@ func TestBackoff(t *testing.T) {
 func TestEventsAreNeverLost(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()
-	up := func(name string) *link {
-		l := newLink(w, scripted{}, shake.Name{Name: name}, false)
-		w.table.change(name, func(s *slot) {
-			s.link, l.up = l, true
-			w.table.tell(Event{Up: true, Peer: l.peer})
+	up := func(name string) *connection {
+		l := newConnection(w, scripted{}, shake.Name{Name: name}, false)
+		w.table.change(name, func(s *peerState) {
+			s.connection, l.up = l, true
+			w.table.publish(Event{Up: true, Peer: l.peer})
 		})
 		return l
 	}
@@ -65,7 +65,7 @@ func TestForget(t *testing.T) {
 	known := func() int {
 		w.table.mu.Lock()
 		defer w.table.mu.Unlock()
-		return len(w.table.slots)
+		return len(w.table.entries)
 	}
 	for i := range 100 {
 		name := fmt.Sprintf("pod%d@127.0.0.1", i)

@@ -28,7 +28,7 @@ func LoadTLS(cert, key, ca string) (*tls.Config, error) {
 
 // withTLS checks that Options.TLS supports mutual authentication, and clones it.
 func (o Options) withTLS() (Options, error) {
-	if err := mtls.Check(o.TLS, leastTLS); err != nil {
+	if err := mtls.Check(o.TLS, minTLSVersion); err != nil {
 		return o, fmt.Errorf("%w: %w", ErrOptions, err)
 	}
 	o.TLS = o.TLS.Clone()
@@ -36,10 +36,10 @@ func (o Options) withTLS() (Options, error) {
 }
 
 // minTLSVersion is the oldest TLS version allowed between nodes.
-const leastTLS = tls.VersionTLS13
+const minTLSVersion = tls.VersionTLS13
 
 // certificateName returns the name for which a node's certificate must be valid.
-func (w *Wire) certifiedAs(peer string) string {
+func (w *Wire) certificateName(peer string) string {
 	if name := w.opts.TLS.ServerName; name != "" {
 		return name
 	}
@@ -48,8 +48,8 @@ func (w *Wire) certifiedAs(peer string) string {
 
 // verifyClientHost checks that an inbound peer's certificate is valid for the host in its node name. For
 // outbound connections, crypto/tls does this.
-func (t handshake) certified(peer string) error {
-	conn, encrypted := t.conn.(*tls.Conn)
+func (h handshake) verifyClientHost(peer string) error {
+	conn, encrypted := h.conn.(*tls.Conn)
 	if !encrypted {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (t handshake) certified(peer string) error {
 	if len(state.VerifiedChains) == 0 {
 		return fmt.Errorf("%w: %s has no certificate", ErrNotAllowed, peer)
 	}
-	if err := state.PeerCertificates[0].VerifyHostname(t.wire.certifiedAs(peer)); err != nil {
+	if err := state.PeerCertificates[0].VerifyHostname(h.wire.certificateName(peer)); err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrNotAllowed, peer, err)
 	}
 	return nil
@@ -65,50 +65,50 @@ func (t handshake) certified(peer string) error {
 
 // newHandshake prepares conn for the distribution handshake, running the TLS handshake first if TLS is
 // enabled. Handshake messages have a 4-byte length prefix over TLS, and a 2-byte one otherwise.
-func (w *Wire) secure(ctx context.Context, conn net.Conn, wrap func(net.Conn, *tls.Config) *tls.Conn) (handshake, error) {
+func (w *Wire) newHandshake(ctx context.Context, conn net.Conn, wrap func(net.Conn, *tls.Config) *tls.Conn) (handshake, error) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		tcp.SetNoDelay(true)
 	}
 	if w.opts.TLS == nil {
-		return handshake{w, conn, 2, w.own()}, nil
+		return handshake{w, conn, 2, w.newIdentity()}, nil
 	}
 	encrypted := wrap(conn, w.opts.TLS)
 	if err := encrypted.HandshakeContext(ctx); err != nil {
-		return handshake{}, broken(err)
+		return handshake{}, handshakeError(err)
 	}
-	return handshake{w, encrypted, 4, w.own()}, nil
+	return handshake{w, encrypted, 4, w.newIdentity()}, nil
 }
 
 // serverTLS wraps an inbound connection in TLS and requires a verified client certificate.
 func (w *Wire) serverTLS(conn net.Conn, config *tls.Config) *tls.Conn {
-	return tls.Server(conn, mtls.Server(config, leastTLS, tls.RequireAndVerifyClientCert))
+	return tls.Server(conn, mtls.Server(config, minTLSVersion, tls.RequireAndVerifyClientCert))
 }
 
 // clientTLS returns a TLS wrapper that verifies the peer's certificate against the host in its node name.
 func (w *Wire) clientTLS(peer string) func(net.Conn, *tls.Config) *tls.Conn {
 	return func(conn net.Conn, config *tls.Config) *tls.Conn {
-		return tls.Client(conn, mtls.Client(config, leastTLS, w.certifiedAs(peer), w.certifiedAs(w.name)))
+		return tls.Client(conn, mtls.Client(config, minTLSVersion, w.certificateName(peer), w.certificateName(w.name)))
 	}
 }
 
 const (
 	// certFilePollInterval is how often certificate files are checked for changes. It affects only logs and
 	// Certificates: new connections always use the current certificates.
-	lookAtFiles = 2 * time.Second
+	certFilePollInterval = 2 * time.Second
 	// certRefreshInterval is how often certificates are inspected even if no file changed, because
 	// callbacks may return new ones.
-	lookAtAll = time.Minute
+	certRefreshInterval = time.Minute
 	// certExpiryWarning is how long before a certificate expires the warnings start.
-	endNotice = 14 * 24 * time.Hour
+	certExpiryWarning = 14 * 24 * time.Hour
 	// certWarningInterval is how often a certificate warning is repeated.
-	remindAfter = 24 * time.Hour
+	certWarningInterval = 24 * time.Hour
 )
 
 // Certificates returns the names and expiry times of this node's certificates and of the CAs that it
 // trusts. From a CA pool that the application built, it returns only the CAs that signed this node's
 // certificate.
 func (w *Wire) Certificates() []status.Certificate {
-	if now := w.inUse.Load(); now != nil {
+	if now := w.certificates.Load(); now != nil {
 		return slices.Clone(*now)
 	}
 	return nil
@@ -117,35 +117,35 @@ func (w *Wire) Certificates() []status.Certificate {
 // watchCertificates keeps Certificates up to date, and logs reload failures and upcoming expiry.
 func (w *Wire) watchCertificates() {
 	defer w.work.Done()
-	said := make(reminders)
-	var looked time.Time
+	logged := make(warningLog)
+	var inspected time.Time
 	var state any
 	var use mtls.Use
 	for {
 		now, files := time.Now(), mtls.Files(w.opts.TLS)
-		if files != state || now.Sub(looked) >= lookAtAll {
-			use = mtls.Look(w.ctx, w.opts.TLS, w.certifiedAs(w.name))
+		if files != state || now.Sub(inspected) >= certRefreshInterval {
+			use = mtls.Look(w.ctx, w.opts.TLS, w.certificateName(w.name))
 			if w.ctx.Err() != nil {
 				return
 			}
 			if state != nil && files != state && use.Err == nil {
 				w.log.Info("certificates renewed: new connections use what the files hold now")
 			}
-			looked, state = now, files
-			known := ends(use)
-			w.inUse.Store(&known)
+			inspected, state = now, files
+			known := expiries(use)
+			w.certificates.Store(&known)
 		}
-		for _, t := range said.due(troubles(w.Certificates(), use, now), now) {
+		for _, t := range logged.due(certWarnings(w.Certificates(), use, now), now) {
 			w.log.Log(context.Background(), t.level, t.text)
 		}
-		if !sleep(w.ctx, lookAtFiles) {
+		if !sleep(w.ctx, certFilePollInterval) {
 			return
 		}
 	}
 }
 
 // expiries returns the name and expiry time of each distinct certificate in use.
-func ends(use mtls.Use) (out []status.Certificate) {
+func expiries(use mtls.Use) (out []status.Certificate) {
 	add := func(kind string, certificates []*x509.Certificate) {
 		for _, c := range certificates {
 			one := status.Certificate{Name: kind + nameOf(c), Until: c.NotAfter.Unix()}
@@ -175,48 +175,48 @@ func nameOf(c *x509.Certificate) string {
 }
 
 // certWarning is a log line that is repeated while its condition lasts.
-type trouble struct {
+type certWarning struct {
 	level slog.Level
 	text  string
 }
 
 // certWarnings returns the warnings that apply at now.
-func troubles(certificates []status.Certificate, use mtls.Use, now time.Time) (all []trouble) {
+func certWarnings(certificates []status.Certificate, use mtls.Use, now time.Time) (all []certWarning) {
 	if use.Err != nil {
-		all = append(all, trouble{slog.LevelWarn, "certificates are not renewed: " + use.Err.Error()})
+		all = append(all, certWarning{slog.LevelWarn, "certificates are not renewed: " + use.Err.Error()})
 	}
 	for _, what := range use.Skipped {
-		all = append(all, trouble{slog.LevelWarn, "an authority cannot be used, so hosts with its certificates stay out: " + what})
+		all = append(all, certWarning{slog.LevelWarn, "an authority cannot be used, so hosts with its certificates stay out: " + what})
 	}
 	for _, c := range certificates {
 		until := time.Unix(c.Until, 0).UTC()
 		at := until.Format("2006-01-02 15:04 UTC")
 		switch {
 		case !now.Before(until):
-			all = append(all, trouble{slog.LevelError, fmt.Sprintf("the certificate %s has ended, at %s: no new connection is made with it", c.Name, at)})
-		case until.Sub(now) < endNotice:
-			all = append(all, trouble{slog.LevelWarn, fmt.Sprintf("the certificate %s ends at %s: renew it before", c.Name, at)})
+			all = append(all, certWarning{slog.LevelError, fmt.Sprintf("the certificate %s has ended, at %s: no new connection is made with it", c.Name, at)})
+		case until.Sub(now) < certExpiryWarning:
+			all = append(all, certWarning{slog.LevelWarn, fmt.Sprintf("the certificate %s ends at %s: renew it before", c.Name, at)})
 		}
 	}
 	return all
 }
 
 // warningLog records when each warning was last logged.
-type reminders map[trouble]time.Time
+type warningLog map[certWarning]time.Time
 
 // due returns the warnings to log now. It forgets cleared warnings, so that a recurrence is logged
 // immediately.
-func (r reminders) due(all []trouble, now time.Time) (tell []trouble) {
+func (r warningLog) due(all []certWarning, now time.Time) (due []certWarning) {
 	for old := range r {
 		if !slices.Contains(all, old) {
 			delete(r, old)
 		}
 	}
 	for _, t := range all {
-		if last, told := r[t]; !told || now.Sub(last) >= remindAfter {
+		if last, logged := r[t]; !logged || now.Sub(last) >= certWarningInterval {
 			r[t] = now
-			tell = append(tell, t)
+			due = append(due, t)
 		}
 	}
-	return tell
+	return due
 }

@@ -28,33 +28,33 @@ type Wire struct {
 	attached chan struct{} // closed once node is set
 	ctx      context.Context
 	stop     context.CancelFunc
-	listener joint
+	listener multiListener
 	port     uint16
 	work     sync.WaitGroup
 
-	unregistered error // preserved because ergo keeps only the text
-	holdsCores   bool  // set if Start is starting ergo, with ergoMu held
+	registerErr error // preserved because ergo keeps only the text
+	holdsErgoMu bool  // set if Start is starting ergo, with ergoMu held
 
-	junction   junction
-	table      table
-	park       park
-	stats      counters
-	inbound    inbound
-	refusals   refusals
-	twins      twins
-	endings    endings
-	challenges challenges
-	dials      dials
-	cookies    []string                             // Cookie, then FormerCookies
-	inUse      atomic.Pointer[[]status.Certificate] // nil until first inspected
-	frames     atomic.Pointer[func(peer string, frame []byte, more bool)]
+	handoff      handoff
+	table        peerTable
+	overflow     overflow
+	stats        counters
+	inbound      inboundHandshakes
+	rejections   rejections
+	duplicates   duplicates
+	exitReasons  exitReasons
+	challenges   challenges
+	dials        selfDialDetector
+	cookies      []string                             // Cookie, then FormerCookies
+	certificates atomic.Pointer[[]status.Certificate] // nil until first inspected
+	frameHandler atomic.Pointer[func(peer string, frame []byte, more bool)]
 
-	monitorsMost, linksMost int // per-peer limits; tests lower them
+	maxMonitors, maxLinks int // per-peer limits; tests lower them
 
-	serial   atomic.Uint64 // the last connection serial
-	monitors atomic.Uint64 // the last number issued for wireRef
-	linking  sync.Mutex    // serializes RouteLink, which loses entries if called concurrently
-	downs    sync.Mutex    // held from tearDown to Terminate; see tearDown
+	serial     atomic.Uint64 // the last connection serial
+	monitors   atomic.Uint64 // the last number issued for wireRef
+	linkMu     sync.Mutex    // serializes RouteLink, which loses entries if called concurrently
+	nodeDownMu sync.Mutex    // held from tearDown to Terminate; see tearDown
 }
 
 // New returns a Wire. It opens no socket until the node starts.
@@ -70,11 +70,11 @@ func New(o Options) (*Wire, error) {
 		started:  time.Now(),
 		attached: make(chan struct{}),
 
-		monitorsMost: monitorsMost, linksMost: linksMost,
+		maxMonitors: maxMonitors, maxLinks: maxLinks,
 	}
 	w.ctx, w.stop = context.WithCancel(context.Background())
-	w.park.limit, w.park.stats, w.park.room, w.park.process = o.ParkBytes, &w.stats, w.room, w.process
-	w.table.slots = make(map[string]*slot)
+	w.overflow.limit, w.overflow.stats, w.overflow.room, w.overflow.process = o.ParkBytes, &w.stats, w.mailboxRoom, w.process
+	w.table.entries = make(map[string]*peerState)
 	w.cookies = append([]string{o.Cookie}, o.FormerCookies...)
 	for name, address := range o.Addresses {
 		w.SetAddress(name, address)
@@ -93,7 +93,7 @@ func (w *Wire) Plug(options *node.Options) {
 	options.Proto = protocol{w}
 	options.Registrar = registrar{w}
 	options.Creation = w.opts.Creation
-	options.Listeners = []node.Listener{{Hostname: junctionHost}}
+	options.Listeners = []node.Listener{{Hostname: handoffHost}}
 	options.TLS = nil
 	options.System.DisableAnonMetrics = true
 	w.setEnv(options)
@@ -151,7 +151,7 @@ func (w *Wire) running() error {
 func Start(ctx context.Context, name string, options node.Options, o Options) (*Wire, node.Node, error) {
 	w, err := New(o)
 	if err == nil {
-		err = w.checkOwn(name) // before ergo rejects it with a less helpful error
+		err = w.checkOwnName(name) // before ergo rejects it with a less helpful error
 	}
 	if err != nil {
 		return nil, nil, err
@@ -160,12 +160,12 @@ func Start(ctx context.Context, name string, options node.Options, o Options) (*
 	options.Applications = nil
 	w.Plug(&options)
 	ctx, release := context.WithCancel(ctx) // ergo derives a context from ctx and never cancels it
-	n, err := w.startCore(ctx, name, options)
+	n, err := w.startErgo(ctx, name, options)
 	if err != nil {
 		release()
 		w.Stop()
-		if w.unregistered != nil { // ergo kept only the error's text
-			err = w.unregistered
+		if w.registerErr != nil { // ergo kept only the error's text
+			err = w.registerErr
 		}
 		return nil, nil, err
 	}
@@ -231,8 +231,8 @@ func (w *Wire) Port() uint16 { return w.port }
 // every node in node.Nodes(), Link therefore returns the incarnation that ergo is connected to, or a later
 // one.
 func (w *Wire) Link(name string) (creation uint32, serial uint64) {
-	if l := w.table.link(name); l != nil {
-		return l.peer.Creation, l.peer.Serial
+	if c := w.table.connection(name); c != nil {
+		return c.peer.Creation, c.peer.Serial
 	}
 	return 0, 0
 }
@@ -251,8 +251,8 @@ func (w *Wire) Silence() time.Duration { return w.opts.Silence }
 
 // Queued returns the number of bytes in a node's send queue; see Options.QueueBytes.
 func (w *Wire) Queued(name string) int {
-	if l := w.table.link(name); l != nil {
-		return l.queue.waiting()
+	if c := w.table.connection(name); c != nil {
+		return c.queue.waiting()
 	}
 	return 0
 }

@@ -19,7 +19,7 @@ func dial(ctx context.Context, addr string) (net.Conn, error) {
 // Lookup returns the port of a node from the EPMD at addr ("host:4369"). It returns ErrUnknownNode if the
 // name is not registered; any other error means that the query failed.
 func Lookup(ctx context.Context, addr, name string) (port uint16, err error) {
-	err = ask(ctx, addr, append([]byte{portRequest}, name...), requestMax, func(answer []byte) (err error) {
+	err = query(ctx, addr, append([]byte{portRequest}, name...), maxRequestBytes, func(answer []byte) (err error) {
 		port, err = parsePortAnswer(answer, name)
 		return err
 	})
@@ -31,7 +31,7 @@ func Lookup(ctx context.Context, addr, name string) (port uint16, err error) {
 
 // Names returns all nodes registered with the EPMD at addr.
 func Names(ctx context.Context, addr string) (entries []Entry, err error) {
-	err = ask(ctx, addr, []byte{namesRequest}, namesBytes, func(answer []byte) (err error) {
+	err = query(ctx, addr, []byte{namesRequest}, maxNamesBytes, func(answer []byte) (err error) {
 		entries, err = parseNames(answer)
 		return err
 	})
@@ -79,24 +79,24 @@ func Register(ctx context.Context, addr string, e Entry) (net.Conn, error) {
 }
 
 // registerWithin is Register with a timeout for the reply.
-func registerWithin(ctx context.Context, addr string, e Entry, patience time.Duration) (net.Conn, error) {
+func registerWithin(ctx context.Context, addr string, e Entry, timeout time.Duration) (net.Conn, error) {
 	conn, err := dial(ctx, addr)
 	if err != nil {
 		return nil, fmt.Errorf("epmd: register %s: %w", e.Name, err)
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if err := register(conn, e, patience); err != nil {
+	if err := register(conn, e, timeout); err != nil {
 		conn.Close()
 		return nil, err
 	}
 	return conn, conn.SetDeadline(time.Time{})
 }
 
-func register(conn net.Conn, e Entry, patience time.Duration) error {
+func register(conn net.Conn, e Entry, timeout time.Duration) error {
 	if err := writeRequest(conn, appendEntry([]byte{aliveRequest}, e)); err != nil {
 		return fmt.Errorf("epmd: register %s: %w", e.Name, err)
 	}
-	conn.SetReadDeadline(time.Now().Add(patience))
+	conn.SetReadDeadline(time.Now().Add(timeout))
 	var head [2]byte
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
 		return fmt.Errorf("epmd: register %s: %w", e.Name, err)
@@ -119,34 +119,34 @@ func register(conn net.Conn, e Entry, patience time.Duration) error {
 
 // failoverTimeout is how long a query retries after an EPMD stops. In that time, another node on the host
 // starts a server and the rest register with it.
-const takeover = 500 * time.Millisecond
+const failoverTimeout = 500 * time.Millisecond
 
 // query sends a request and passes the reply, limited to maxBytes, to read. An embedded EPMD can stop with
 // its node in mid-request. In that case query retries for up to failoverTimeout, also while the successor
 // does not know the name yet.
-func ask(ctx context.Context, addr string, request []byte, most int64, read func(answer []byte) error) error {
-	ended := false
+func query(ctx context.Context, addr string, request []byte, maxBytes int64, read func(answer []byte) error) error {
+	interrupted := false
 	for began := time.Now(); ; {
-		answer, err := exchange(ctx, addr, request, most)
-		ended = ended || cutOff(err)
+		answer, err := exchange(ctx, addr, request, maxBytes)
+		interrupted = interrupted || isInterrupted(err)
 		if err == nil {
 			err = read(answer)
 		}
-		again := cutOff(err) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, ErrUnknownNode)
-		if !ended || !again || time.Since(began) > takeover || !pause(ctx, 5*time.Millisecond) {
+		again := isInterrupted(err) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, ErrUnknownNode)
+		if !interrupted || !again || time.Since(began) > failoverTimeout || !sleepJittered(ctx, 5*time.Millisecond) {
 			return err
 		}
 	}
 }
 
 // isInterrupted reports whether EPMD closed the connection without replying.
-func cutOff(err error) bool {
+func isInterrupted(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // exchange sends a request and reads the reply up to EOF. It returns io.ErrUnexpectedEOF for an empty
 // reply.
-func exchange(ctx context.Context, addr string, request []byte, most int64) ([]byte, error) {
+func exchange(ctx context.Context, addr string, request []byte, maxBytes int64) ([]byte, error) {
 	conn, err := dial(ctx, addr)
 	if err != nil {
 		return nil, err
@@ -155,7 +155,7 @@ func exchange(ctx context.Context, addr string, request []byte, most int64) ([]b
 	if err := writeRequest(conn, request); err != nil {
 		return nil, err
 	}
-	answer, err := io.ReadAll(io.LimitReader(conn, most))
+	answer, err := io.ReadAll(io.LimitReader(conn, maxBytes))
 	if err == nil && len(answer) == 0 {
 		err = io.ErrUnexpectedEOF
 	}

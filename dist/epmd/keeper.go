@@ -59,7 +59,7 @@ func NewKeeperOn(node, address string, mapper uint16, more ...string) (*Keeper, 
 	return &Keeper{
 		Addr:       net.JoinHostPort(loopback, port),
 		ServeAddrs: addrs,
-		Entry:      Entry{Name: name, Port: uint16(at.Port), Hidden: true, reached: reached(addrs)},
+		Entry:      Entry{Name: name, Port: uint16(at.Port), Hidden: true, externalHosts: externalHosts(addrs)},
 	}, nil
 }
 
@@ -71,17 +71,17 @@ func (k *Keeper) Start(ctx context.Context) error {
 	if k.Log == nil {
 		k.Log = slog.New(slog.DiscardHandler)
 	}
-	conn, err := k.first(ctx)
-	if err != nil && !k.waits(err) {
+	conn, err := k.registerInitially(ctx)
+	if err != nil && !k.noteIfHung(err) {
 		k.close()
 		if errors.Is(err, ErrProtocol) {
 			err = fmt.Errorf("%w: port %s of this machine belongs to %s; take another one, by %s for all nodes, or go without a port mapper",
-				err, k.Addr[strings.LastIndex(k.Addr, ":")+1:], holder(k.Addr), PortEnv)
+				err, k.Addr[strings.LastIndex(k.Addr, ":")+1:], portOwner(k.Addr), PortEnv)
 		}
 		return err
 	}
 	k.done = make(chan struct{})
-	go k.keep(ctx, conn)
+	go k.keepRegistered(ctx, conn)
 	return nil
 }
 
@@ -89,14 +89,14 @@ func (k *Keeper) Start(ctx context.Context) error {
 // server: if EPMD has just stopped, its nodes should register again before a new node can take one of their
 // names. ErrNameTaken is retried, because EPMD may not have noticed yet that the name's previous node has
 // stopped.
-func (k *Keeper) first(ctx context.Context) (conn net.Conn, err error) {
+func (k *Keeper) registerInitially(ctx context.Context) (conn net.Conn, err error) {
 	const attempts, silent, taken = 10, 3, 5
 	for attempt := range attempts {
 		conn, err = k.register(ctx, attempt > 0)
-		if err == nil || errors.Is(err, ErrNameTaken) && attempt+1 >= taken || hangs(err) && attempt+1 >= silent {
+		if err == nil || errors.Is(err, ErrNameTaken) && attempt+1 >= taken || isTimeout(err) && attempt+1 >= silent {
 			break
 		}
-		if !pause(ctx, 20*time.Millisecond) {
+		if !sleepJittered(ctx, 20*time.Millisecond) {
 			break
 		}
 	}
@@ -104,14 +104,14 @@ func (k *Keeper) first(ctx context.Context) (conn net.Conn, err error) {
 }
 
 // noteIfHung reports whether err means that EPMD hangs, and logs the first such error.
-func (k *Keeper) waits(err error) bool {
-	if !hangs(err) {
+func (k *Keeper) noteIfHung(err error) bool {
+	if !isTimeout(err) {
 		return false
 	}
 	if !k.hung {
 		k.hung = true
 		k.Log.Warn("the port mapper of this machine hangs: until its program goes on (kill -CONT) or ends, others do not find this node",
-			"node", k.Entry.Name, "address", k.Addr, "served by", holder(k.Addr))
+			"node", k.Entry.Name, "address", k.Addr, "served by", portOwner(k.Addr))
 	}
 	return true
 }
@@ -131,14 +131,14 @@ func (k *Keeper) Serving() bool {
 }
 
 // keepRegistered registers again whenever the registration is lost, until ctx is done.
-func (k *Keeper) keep(ctx context.Context, conn net.Conn) {
+func (k *Keeper) keepRegistered(ctx context.Context, conn net.Conn) {
 	defer close(k.done)
 	defer k.close()
 	for {
 		if conn != nil {
-			untilGone(ctx, conn)
+			awaitClose(ctx, conn)
 		}
-		if conn = k.again(ctx); conn == nil {
+		if conn = k.reregister(ctx); conn == nil {
 			return
 		}
 		k.Log.Info("registered with the port mapper", "node", k.Entry.Name)
@@ -146,24 +146,24 @@ func (k *Keeper) keep(ctx context.Context, conn net.Conn) {
 }
 
 // awaitClose blocks until EPMD closes the registration or ctx is done, and then closes conn.
-func untilGone(ctx context.Context, conn net.Conn) {
+func awaitClose(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	conn.Read(make([]byte, 1))
 }
 
 // reregister retries the registration with backoff until it succeeds. It returns nil if ctx is done.
-func (k *Keeper) again(ctx context.Context) net.Conn {
-	told := false
-	for wait := time.Millisecond; pause(ctx, wait); wait = min(2*wait, time.Second) {
+func (k *Keeper) reregister(ctx context.Context) net.Conn {
+	logged := false
+	for wait := time.Millisecond; sleepJittered(ctx, wait); wait = min(2*wait, time.Second) {
 		conn, err := k.register(ctx, true)
 		if err == nil {
 			k.hung = false
 			return conn
 		}
-		k.waits(err)
-		if errors.Is(err, ErrNameTaken) && !told {
-			told = true
+		k.noteIfHung(err)
+		if errors.Is(err, ErrNameTaken) && !logged {
+			logged = true
 			k.Log.Warn("another node is registered under this name: peers that ask the port mapper find that node, not this one", "node", k.Entry.Name)
 		}
 	}
@@ -173,11 +173,11 @@ func (k *Keeper) again(ctx context.Context) net.Conn {
 // register makes one attempt to register. If that fails and mayServe is set, it starts the embedded server
 // and tries again.
 func (k *Keeper) register(ctx context.Context, mayServe bool) (net.Conn, error) {
-	patience := stepTimeout
+	timeout := stepTimeout
 	if k.hung {
-		patience = hungTimeout
+		timeout = hungTimeout
 	}
-	conn, err := registerWithin(ctx, k.Addr, k.Entry, patience)
+	conn, err := registerWithin(ctx, k.Addr, k.Entry, timeout)
 	if err != nil && !errors.Is(err, ErrNameTaken) && mayServe && k.serve() {
 		conn, err = Register(ctx, k.Addr, k.Entry)
 	}
@@ -220,7 +220,7 @@ func (k *Keeper) close() {
 }
 
 // sleepJittered waits between d and 2d. It returns false if ctx is done.
-func pause(ctx context.Context, d time.Duration) bool {
+func sleepJittered(ctx context.Context, d time.Duration) bool {
 	waited, end := context.WithTimeout(ctx, d+rand.N(d))
 	defer end()
 	<-waited.Done()
@@ -256,10 +256,10 @@ func serveAddrs(hosts []string, given, port string) (addrs []string) {
 }
 
 // maxExternalHostsBytes limits the address list in a registration.
-const reachedBytes = 900
+const maxExternalHostsBytes = 900
 
 // externalHosts returns the hosts of addrs other than 127.0.0.1 and ::1, as a list for Entry.externalHosts.
-func reached(addrs []string) (list string) {
+func externalHosts(addrs []string) (list string) {
 	var hosts []string
 	for _, addr := range addrs {
 		host, _, _ := net.SplitHostPort(addr)
@@ -275,7 +275,7 @@ func reached(addrs []string) (list string) {
 		}
 	}
 	for _, host := range hosts {
-		if host != loopback && host != loopback6 && len(list)+len(host) < reachedBytes {
+		if host != loopback && host != loopback6 && len(list)+len(host) < maxExternalHostsBytes {
 			list += "," + host
 		}
 	}
@@ -303,16 +303,16 @@ func Port() uint16 {
 
 // isTimeout reports whether err is a network timeout, which means that EPMD's port is open but
 // unresponsive.
-func hangs(err error) bool {
+func isTimeout(err error) bool {
 	var n net.Error
 	return errors.As(err, &n) && n.Timeout()
 }
 
 // portOwner describes the local process that listens on addr's port. If this user cannot see that process,
 // the description is a command that identifies it.
-func holder(addr string) string {
+func portOwner(addr string) string {
 	_, port, _ := net.SplitHostPort(addr)
-	sockets := listening(port)
+	sockets := listeningSockets(port)
 	links, _ := filepath.Glob("/proc/[0-9]*/fd/*")
 	for _, link := range links {
 		if to, err := os.Readlink(link); err == nil && sockets[to] {
@@ -325,7 +325,7 @@ func holder(addr string) string {
 }
 
 // listeningSockets returns the sockets that listen on port, named as in the links of /proc/PID/fd.
-func listening(port string) map[string]bool {
+func listeningSockets(port string) map[string]bool {
 	number, _ := strconv.ParseUint(port, 10, 16)
 	end := fmt.Sprintf(":%04X", number)
 	sockets := make(map[string]bool)

@@ -13,10 +13,10 @@ import (
 const DefaultPort = 4369
 
 // maxRequestBytes limits the size of a request.
-const requestMax = 2048
+const maxRequestBytes = 2048
 
 // maxNamesBytes limits the size of the reply that lists all names.
-const namesBytes = 1 << 20
+const maxNamesBytes = 1 << 20
 
 // stepTimeout bounds each step of the client: dial, write, read.
 const stepTimeout = time.Second
@@ -53,7 +53,7 @@ type Entry struct {
 	Port   uint16
 	Hidden bool
 
-	reached string // the node's external addresses, comma-separated, sent in the Extra field; see Server.listenAlso
+	externalHosts string // the node's external addresses, comma-separated, sent in the Extra field; see Server.listenAlso
 }
 
 // writeRequest writes a length-prefixed request.
@@ -70,7 +70,7 @@ func readRequest(conn net.Conn) ([]byte, error) {
 		return nil, err
 	}
 	n := binary.BigEndian.Uint16(head[:])
-	if n == 0 || n > requestMax {
+	if n == 0 || n > maxRequestBytes {
 		return nil, fmt.Errorf("%w: request of %d bytes", ErrProtocol, n)
 	}
 	body := make([]byte, n)
@@ -88,8 +88,8 @@ func appendEntry(dst []byte, e Entry) []byte {
 	dst = append(dst, kind, 0, 0, highestVersion, 0, highestVersion)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(e.Name)))
 	dst = append(dst, e.Name...)
-	dst = binary.BigEndian.AppendUint16(dst, uint16(len(e.reached)))
-	return append(dst, e.reached...)
+	dst = binary.BigEndian.AppendUint16(dst, uint16(len(e.externalHosts)))
+	return append(dst, e.externalHosts...)
 }
 
 // parseEntry is the inverse of appendEntry. It also returns the node's highest protocol version.
@@ -103,7 +103,7 @@ func parseEntry(b []byte) (e Entry, high uint16, err error) {
 	}
 	e = Entry{Name: string(b[10 : 10+n]), Port: binary.BigEndian.Uint16(b), Hidden: b[2] == hiddenNode}
 	if extra := b[10+n:]; len(extra) > 2 {
-		e.reached = string(extra[2:min(len(extra), 2+int(binary.BigEndian.Uint16(extra)))])
+		e.externalHosts = string(extra[2:min(len(extra), 2+int(binary.BigEndian.Uint16(extra)))])
 	}
 	return e, binary.BigEndian.Uint16(b[4:]), nil
 }

@@ -18,7 +18,7 @@ import (
 
 // maxPending limits the connections that are not registrations. At the limit, the oldest is closed, so that
 // idle clients cannot lock others out.
-const waitingMost = 512
+const maxPending = 512
 
 // requestTimeout bounds reading a request and writing its reply. An Erlang node waits 10 s for a reply and
 // may be slow to send its request; a shorter timeout would make nodes fail to start on a busy machine.
@@ -27,14 +27,14 @@ const requestTimeout = 10 * time.Second
 // Server is an EPMD server. Any client can look up nodes, but only local nodes can register. Unlike OTP's
 // EPMD, it cannot be stopped over the network.
 type Server struct {
-	listeners []net.Listener
-	widens    bool // enables listenAlso
-	done      sync.WaitGroup
+	listeners       []net.Listener
+	canAddListeners bool // enables listenAlso
+	done            sync.WaitGroup
 
 	mu       sync.Mutex
-	further  []net.Listener
+	extra    []net.Listener
 	nodes    map[string]*registration
-	waiting  []net.Conn // connections that are not registrations, oldest first
+	pending  []net.Conn // connections that are not registrations, oldest first
 	closed   bool
 	creation uint32
 }
@@ -45,12 +45,12 @@ func Serve(listeners ...net.Listener) *Server { return serve(listeners, false) }
 // serve is Serve with names reserved for nodes that are about to register. A node that starts a server must
 // reserve its own name before accepting requests. Otherwise another node could take the name, and free it
 // on stopping while the original node still runs.
-func serve(listeners []net.Listener, widens bool, reserved ...Entry) *Server {
+func serve(listeners []net.Listener, canAddListeners bool, reserved ...Entry) *Server {
 	s := &Server{
-		listeners: listeners,
-		widens:    widens,
-		nodes:     make(map[string]*registration),
-		creation:  uint32(time.Now().UnixNano()),
+		listeners:       listeners,
+		canAddListeners: canAddListeners,
+		nodes:           make(map[string]*registration),
+		creation:        uint32(time.Now().UnixNano()),
 	}
 	for _, e := range reserved {
 		s.nodes[e.Name] = &registration{entry: e}
@@ -72,10 +72,10 @@ func (s *Server) Close() {
 	}
 	s.mu.Lock()
 	s.closed = true
-	for _, l := range s.further {
+	for _, l := range s.extra {
 		l.Close()
 	}
-	for _, conn := range s.waiting {
+	for _, conn := range s.pending {
 		conn.Close()
 	}
 	for _, r := range s.nodes {
@@ -86,23 +86,23 @@ func (s *Server) Close() {
 }
 
 // maxExtraListeners limits the listeners that registrations can add.
-const furtherMost = 64
+const maxExtraListeners = 64
 
 // listenAlso adds listeners on the comma-separated hosts of a newly registered node. The server starts with
 // only its own node's addresses, and peers query EPMD at the address of the node that they want.
-func (s *Server) widen(hosts string) {
-	if !s.widens {
+func (s *Server) listenAlso(hosts string) {
+	if !s.canAddListeners {
 		return
 	}
 	_, port, _ := net.SplitHostPort(s.Addr())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for host := range strings.SplitSeq(hosts, ",") {
-		if s.closed || len(s.further) == furtherMost || net.ParseIP(host) == nil {
+		if s.closed || len(s.extra) == maxExtraListeners || net.ParseIP(host) == nil {
 			return
 		}
 		if l, err := net.Listen("tcp", net.JoinHostPort(host, port)); err == nil { // an error usually means that the address is already served
-			s.further = append(s.further, l)
+			s.extra = append(s.extra, l)
 			s.done.Add(1)
 			go s.accept(l)
 		}
@@ -114,19 +114,19 @@ func (s *Server) CloseWhen(ctx context.Context) { context.AfterFunc(ctx, s.Close
 
 func (s *Server) accept(l net.Listener) {
 	defer s.done.Done()
-	pause := time.Millisecond
+	delay := time.Millisecond
 	for {
 		conn, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil { // most likely out of file descriptors
-			time.Sleep(pause)
-			pause = min(2*pause, time.Second)
+			time.Sleep(delay)
+			delay = min(2*delay, time.Second)
 			continue
 		}
-		pause = time.Millisecond
-		if !s.await(conn) {
+		delay = time.Millisecond
+		if !s.addPending(conn) {
 			conn.Close()
 			continue
 		}
@@ -137,24 +137,24 @@ func (s *Server) accept(l net.Listener) {
 
 // addPending tracks a new connection, evicting the oldest at maxPending. It returns false if the server is
 // closed.
-func (s *Server) await(conn net.Conn) bool {
+func (s *Server) addPending(conn net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return false
 	}
-	if len(s.waiting) == waitingMost {
-		s.waiting[0].Close()
-		s.waiting = slices.Delete(s.waiting, 0, 1)
+	if len(s.pending) == maxPending {
+		s.pending[0].Close()
+		s.pending = slices.Delete(s.pending, 0, 1)
 	}
-	s.waiting = append(s.waiting, conn)
+	s.pending = append(s.pending, conn)
 	return true
 }
 
 // removePending stops tracking a connection as pending. The mutex must be held.
-func (s *Server) awaited(conn net.Conn) {
-	if i := slices.Index(s.waiting, conn); i >= 0 {
-		s.waiting = slices.Delete(s.waiting, i, i+1)
+func (s *Server) removePending(conn net.Conn) {
+	if i := slices.Index(s.pending, conn); i >= 0 {
+		s.pending = slices.Delete(s.pending, i, i+1)
 	}
 }
 
@@ -163,7 +163,7 @@ func (s *Server) serve(conn net.Conn) {
 	defer func() {
 		conn.Close()
 		s.mu.Lock()
-		s.awaited(conn)
+		s.removePending(conn)
 		s.mu.Unlock()
 	}()
 	conn.SetDeadline(time.Now().Add(requestTimeout))
@@ -173,15 +173,15 @@ func (s *Server) serve(conn net.Conn) {
 	}
 	switch body[0] {
 	case aliveRequest:
-		s.alive(conn, body[1:])
+		s.onRegister(conn, body[1:])
 	case portRequest:
-		s.port(conn, string(body[1:]))
+		s.onLookup(conn, string(body[1:]))
 	case namesRequest:
-		s.names(conn)
+		s.onNames(conn)
 	}
 }
 
-func (s *Server) port(conn net.Conn, name string) {
+func (s *Server) onLookup(conn net.Conn, name string) {
 	s.mu.Lock()
 	r, found := s.nodes[name]
 	s.mu.Unlock()
@@ -190,11 +190,11 @@ func (s *Server) port(conn net.Conn, name string) {
 		return
 	}
 	e := r.entry
-	e.reached = ""
+	e.externalHosts = ""
 	conn.Write(appendEntry([]byte{portAnswer, 0}, e))
 }
 
-func (s *Server) names(conn net.Conn) {
+func (s *Server) onNames(conn net.Conn) {
 	_, port, _ := net.SplitHostPort(s.Addr())
 	var number uint32
 	fmt.Sscan(port, &number)
@@ -209,11 +209,11 @@ func (s *Server) names(conn net.Conn) {
 
 const (
 	// maxNodes limits the number of registered nodes.
-	nodesMost = 1024
+	maxNodes = 1024
 	// maxNameChars limits a registered name to the length of an atom.
-	nameMost = 255
+	maxNameChars = 255
 	// maxEvictionProbes limits the registrations that evictStale examines.
-	roomTries = 64
+	maxEvictionProbes = 64
 )
 
 // registration is a registered node. It lasts as long as its connection.
@@ -229,9 +229,9 @@ func (r *registration) close() {
 }
 
 // onRegister handles an ALIVE2_REQ: it registers a local node and blocks until the connection closes.
-func (s *Server) alive(conn net.Conn, body []byte) {
+func (s *Server) onRegister(conn net.Conn, body []byte) {
 	e, high, err := parseEntry(body)
-	if err != nil || !isName(e.Name) || !isLocal(conn) {
+	if err != nil || !isValidName(e.Name) || !isLocal(conn) {
 		return
 	}
 	r := &registration{entry: e, conn: conn}
@@ -240,7 +240,7 @@ func (s *Server) alive(conn net.Conn, body []byte) {
 		return
 	}
 	if err == nil {
-		s.widen(e.reached)
+		s.listenAlso(e.externalHosts)
 	}
 	conn.Write(aliveReply(high, err != nil, creation))
 	if err != nil {
@@ -266,10 +266,10 @@ func (s *Server) register(r *registration) (creation uint32, err error) {
 		return 0, errNoRoom
 	case old != nil && (old.conn != nil || old.entry.Port != r.entry.Port):
 		return 0, ErrNameTaken
-	case old == nil && len(s.nodes) >= nodesMost && !s.makeRoom(r.entry.Port):
+	case old == nil && len(s.nodes) >= maxNodes && !s.evictStale(r.entry.Port):
 		return 0, errNoRoom
 	}
-	s.awaited(r.conn)
+	s.removePending(r.conn)
 	s.nodes[r.entry.Name] = r
 	s.creation = max(4, s.creation+1)
 	return s.creation, nil
@@ -278,7 +278,7 @@ func (s *Server) register(r *registration) (creation uint32, err error) {
 // evictStale drops one registration whose port is closed or shared with another registration, to make room
 // for a node that listens on port. Bogus registrations thus cannot lock out real nodes: each would need its
 // own listening port. The mutex must be held.
-func (s *Server) makeRoom(port uint16) bool {
+func (s *Server) evictStale(port uint16) bool {
 	if !isListening(port) {
 		return false
 	}
@@ -293,7 +293,7 @@ func (s *Server) makeRoom(port uint16) bool {
 			delete(s.nodes, name)
 			return true
 		}
-		if tries++; tries == roomTries {
+		if tries++; tries == maxEvictionProbes {
 			break
 		}
 	}
@@ -310,8 +310,8 @@ func isListening(port uint16) bool {
 }
 
 // isValidName reports whether name can be registered without corrupting the reply that lists all names.
-func isName(name string) bool {
-	return utf8.RuneCountInString(name) <= nameMost && utf8.ValidString(name) && !strings.ContainsFunc(name, func(r rune) bool {
+func isValidName(name string) bool {
+	return utf8.RuneCountInString(name) <= maxNameChars && utf8.ValidString(name) && !strings.ContainsFunc(name, func(r rune) bool {
 		return r == '@' || unicode.IsSpace(r) || !unicode.IsGraphic(r)
 	})
 }

@@ -30,12 +30,12 @@ func TestSkipStepsOverEveryKind(t *testing.T) {
 	for _, v := range terms {
 		b, err := term.Encode(v)
 		require.NoError(t, err)
-		require.NoError(t, ext.One(b), "%#v", v)
+		require.NoError(t, ext.Validate(b), "%#v", v)
 		rest, err := ext.Skip(append(b[1:], 1, 2, 3))
 		require.NoError(t, err)
 		require.Equal(t, []byte{1, 2, 3}, rest, "%#v", v)
 		for i := range b {
-			require.Error(t, ext.One(b[:i]), "%#v cut at %d", v, i)
+			require.Error(t, ext.Validate(b[:i]), "%#v cut at %d", v, i)
 		}
 	}
 }
@@ -59,20 +59,20 @@ func TestSkipKnowsTheOldForms(t *testing.T) {
 const record = "\x83h\x02w\x08badmatch" + "C\x00\x00\x00\x01\x01w\x01mw\x05pointw\x01xa\x01"
 
 func TestTermsOfLaterReleases(t *testing.T) {
-	require.NoError(t, ext.One([]byte(record)))
-	require.ErrorIs(t, ext.Common([]byte(record)), ext.ErrUnknownKind)
+	require.NoError(t, ext.Validate([]byte(record)))
+	require.ErrorIs(t, ext.ValidatePortable([]byte(record)), ext.ErrUnknownKind)
 	require.Equal(t, "...", ext.Reason([]byte(record)[1:]))
 	for i := range record {
-		require.ErrorIs(t, ext.One([]byte(record)[:i]), ext.ErrMalformed)
+		require.ErrorIs(t, ext.Validate([]byte(record)[:i]), ext.ErrMalformed)
 	}
 	later := []byte("\x83h\x02a\x01\x01 nobody knows how long")
-	require.ErrorIs(t, ext.One(later), ext.ErrUnknownKind)
-	require.ErrorIs(t, ext.Common(later), ext.ErrUnknownKind)
+	require.ErrorIs(t, ext.Validate(later), ext.ErrUnknownKind)
+	require.ErrorIs(t, ext.ValidatePortable(later), ext.ErrUnknownKind)
 	r := ext.Reader{B: later[1:]}
 	require.Equal(t, later[1:], r.Last())
 	require.NoError(t, r.Err)
 	for _, never := range []byte{80, 82, 117, 121} {
-		require.ErrorIs(t, ext.One([]byte{131, never, 0, 0, 0, 0, 0}), ext.ErrMalformed, "tag %d", never)
+		require.ErrorIs(t, ext.Validate([]byte{131, never, 0, 0, 0, 0, 0}), ext.ErrMalformed, "tag %d", never)
 	}
 }
 
@@ -188,7 +188,7 @@ func FuzzSkip(f *testing.F) {
 	f.Add([]byte{131, 105, 255, 255, 255, 255})
 	f.Add([]byte{131, 112, 0, 0, 0, 9})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		one := ext.One(b)
+		one := ext.Validate(b)
 		if _, err := term.Decode(b); err == nil && len(b) > 1 && b[1] != 80 {
 			require.NoError(t, one)
 		}

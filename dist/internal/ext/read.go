@@ -230,8 +230,8 @@ func latin1(b []byte) []byte {
 // Limits on the number and size of interned atoms, so that a peer cannot exhaust memory. Atoms beyond them
 // are allocated on each use.
 const (
-	internMax = 4096
-	internLen = 255
+	maxInternedAtoms = 4096
+	maxInternedBytes = 255
 )
 
 // Intern caches the atoms of one connection, so that recurring node and process names are allocated once.
@@ -250,7 +250,7 @@ func (t *Intern) Atom(b []byte) etf.Atom {
 	if t.seen == nil {
 		t.seen = make(map[string]etf.Atom)
 	}
-	if len(t.seen) < internMax && len(b) <= internLen {
+	if len(t.seen) < maxInternedAtoms && len(b) <= maxInternedBytes {
 		t.seen[string(atom)] = atom
 	}
 	return atom

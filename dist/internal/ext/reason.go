@@ -11,9 +11,9 @@ import (
 
 const (
 	// maxReasonTermBytes is the size of the largest encoded term that Reason formats.
-	reasonBytes = 64 << 10
+	maxReasonTermBytes = 64 << 10
 	// maxReasonTextBytes is the length at which Reason truncates a formatted term.
-	reasonText = 1024
+	maxReasonTextBytes = 1024
 )
 
 // reasonAtoms lists the exit reasons that are sent as atoms. The set is fixed, because an Erlang node never
@@ -46,7 +46,7 @@ func Reason(b []byte) string {
 			return string(text)
 		}
 	}
-	if len(b) > reasonBytes {
+	if len(b) > maxReasonTermBytes {
 		return "..."
 	}
 	v, err := term.Decode(append([]byte{Version}, b...))
@@ -54,8 +54,8 @@ func Reason(b []byte) string {
 		return "..."
 	}
 	text := term.Format(v)
-	if len(text) > reasonText {
-		text = strings.ToValidUTF8(text[:reasonText], "") + "..."
+	if len(text) > maxReasonTextBytes {
+		text = strings.ToValidUTF8(text[:maxReasonTextBytes], "") + "..."
 	}
 	return text
 }

@@ -19,8 +19,8 @@ var (
 func Skip(b []byte) ([]byte, error) { return skip(b, true) }
 
 func skip(b []byte, records bool) ([]byte, error) {
-	owed := 1
-	for owed > 0 {
+	pending := 1
+	for pending > 0 {
 		size, children, ok := measure(b)
 		switch {
 		case size == unknown, ok && b[0] == tagRecord && !records:
@@ -29,8 +29,8 @@ func skip(b []byte, records bool) ([]byte, error) {
 			return nil, ErrMalformed
 		}
 		b = b[size:]
-		owed += children - 1
-		if owed > len(b) {
+		pending += children - 1
+		if pending > len(b) {
 			return nil, ErrMalformed
 		}
 	}
@@ -39,13 +39,13 @@ func skip(b []byte, records bool) ([]byte, error) {
 
 // Validate checks that b is exactly one term with its version byte. ErrUnknownKind is inconclusive: the
 // term may be valid in a newer OTP version.
-func One(b []byte) error { return one(b, true) }
+func Validate(b []byte) error { return validate(b, true) }
 
 // ValidatePortable is Validate for an outgoing term. It also rejects native records, because a peer closes
 // the connection on a term type that it does not know.
-func Common(b []byte) error { return one(b, false) }
+func ValidatePortable(b []byte) error { return validate(b, false) }
 
-func one(b []byte, records bool) error {
+func validate(b []byte, records bool) error {
 	if len(b) < 2 || b[0] != Version {
 		return ErrMalformed
 	}

@@ -32,7 +32,7 @@ type Fragments struct {
 // Split splits a message without a header into frames of at most size bytes. number is the sequence ID,
 // which must be unique among the messages in flight. The protocol requires the control tuple to fit the
 // first fragment; it is far smaller than any size in use.
-func Cut(message []byte, number uint64, size int) *Fragments {
+func Split(message []byte, number uint64, size int) *Fragments {
 	room := size - fragmentBytes - 1
 	return &Fragments{rest: message, number: number, size: size, left: uint64((len(message) + room - 1) / room)}
 }

@@ -23,7 +23,7 @@ func TestFragmentsComeTogether(t *testing.T) {
 	const size = 100
 	for _, n := range []int{1, 76, 77, 78, 154, 155, 1000} {
 		var want int
-		cut := []*frame.Fragments{frame.Cut(message(n), 1, size), frame.Cut(message(500), 2, size)}
+		cut := []*frame.Fragments{frame.Split(message(n), 1, size), frame.Split(message(500), 2, size)}
 		for _, f := range cut {
 			want += f.Bytes()
 		}
@@ -55,7 +55,7 @@ func TestFragmentsComeTogether(t *testing.T) {
 
 // The example of OTP's documentation, in its form without an atom cache.
 func TestFragmentBytes(t *testing.T) {
-	f := frame.Cut([]byte("control and message"), 0x2a800000553, 4+19+10)
+	f := frame.Split([]byte("control and message"), 0x2a800000553, 4+19+10)
 	first, more := f.Next(nil)
 	require.True(t, more)
 	require.Equal(t, "\x00\x00\x00\x1d\x83E\x00\x00\x02\xa8\x00\x00\x05\x53\x00\x00\x00\x00\x00\x00\x00\x02\x00control an", string(first))

@@ -17,7 +17,7 @@ import (
 const firstSize, bufferSize = 4 << 10, 64 << 10
 
 // maxPreallocBytes limits the memory allocated for a frame before its bytes arrive.
-const growth = 1 << 20
+const maxPreallocBytes = 1 << 20
 
 // ErrTooLarge reports a frame or reassembled message that exceeds the limit. An oversized frame is not
 // read.
@@ -37,7 +37,7 @@ func NewScanner(r io.Reader, max int) *Scanner {
 }
 
 // growBuffer switches to a buffer of bufferSize, keeping the buffered bytes.
-func (s *Scanner) widen() {
+func (s *Scanner) growBuffer() {
 	rest, _ := s.r.Peek(s.r.Buffered())
 	s.r = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(rest), s.from), bufferSize)
 	s.r.Peek(len(rest)) // copies rest into the new buffer
@@ -58,11 +58,11 @@ func (s *Scanner) Next() (b []byte, owned bool, err error) {
 	}
 	n := int(length)
 	if small := s.r.Size() < bufferSize; small && (n > s.r.Size() || s.r.Buffered() == s.r.Size()) {
-		s.widen()
+		s.growBuffer()
 	}
 	s.r.Discard(4)
 	if n > bufferSize {
-		b, err = s.long(n)
+		b, err = s.readLarge(n)
 		return b, true, err
 	}
 	b, err = s.r.Peek(n)
@@ -82,8 +82,8 @@ func (s *Scanner) More() bool {
 
 // readLarge reads a frame into a new slice that grows only as bytes arrive, so that a large length prefix
 // alone cannot exhaust memory.
-func (s *Scanner) long(n int) ([]byte, error) {
-	b := make([]byte, 0, min(n, growth))
+func (s *Scanner) readLarge(n int) ([]byte, error) {
+	b := make([]byte, 0, min(n, maxPreallocBytes))
 	for len(b) < n {
 		if len(b) == cap(b) {
 			grown := make([]byte, len(b), min(n, 2*cap(b)))

@@ -42,15 +42,15 @@ func Prove(cookie string, dialer Name, listener Challenge, challenge uint32) Pro
 	if dialer.Start == (Start{}) || listener.Start == (Start{}) { // one side does not support Start
 		dialer.Start, listener.Start = Start{}, Start{}
 	}
-	said := AppendChallenge(AppendName(nil, dialer), listener)
-	said = binary.BigEndian.AppendUint32(said, challenge)
-	return Proofs{digest(cookie, "dialer", said), digest(cookie, "listener", said)}
+	transcript := AppendChallenge(AppendName(nil, dialer), listener)
+	transcript = binary.BigEndian.AppendUint32(transcript, challenge)
+	return Proofs{digest(cookie, "dialer", transcript), digest(cookie, "listener", transcript)}
 }
 
-func digest(cookie, by string, said []byte) (d Digest) {
+func digest(cookie, by string, transcript []byte) (d Digest) {
 	mac := hmac.New(sha256.New, []byte(cookie))
 	mac.Write([]byte(by))
-	mac.Write(said)
+	mac.Write(transcript)
 	copy(d[:], mac.Sum(nil))
 	return d
 }
@@ -64,11 +64,11 @@ func erlangDigest(cookie string, challenge uint32) Digest {
 const mark = 'G'
 
 // Mark turns a random number into a marked challenge, keeping 24 random bits.
-func Mark(random uint32) uint32 { return random ^ uint32(fold(random)^mark) }
+func Mark(random uint32) uint32 { return random ^ uint32(xorBytes(random)^mark) }
 
 // Stolen reports whether a challenge is marked although its sender has no nonce. Such a challenge must not
 // be answered. Either an attacker relayed it, or it is one of the 1 in 256 Erlang challenges that look
 // marked by chance.
-func (c Challenge) Stolen() bool { return c.Nonce == (Nonce{}) && fold(c.Challenge) == mark }
+func (c Challenge) Stolen() bool { return c.Nonce == (Nonce{}) && xorBytes(c.Challenge) == mark }
 
-func fold(c uint32) byte { return byte(c) ^ byte(c>>8) ^ byte(c>>16) ^ byte(c>>24) }
+func xorBytes(c uint32) byte { return byte(c) ^ byte(c>>8) ^ byte(c>>16) ^ byte(c>>24) }

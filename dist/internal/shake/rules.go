@@ -101,8 +101,8 @@ func (s Situation) Answer() Status {
 // After "alive", the peer has confirmed that its end of the old connection is closed, so the new one wins.
 // Otherwise the existing connection came up during the handshake: this is a simultaneous connect, and both
 // sides keep the connection that the greater name dialed.
-func (s Situation) Yields(answer Status, dialed, standingDialed bool) bool {
-	if answer == Alive || answer == AliveAsked || dialed == standingDialed {
+func (s Situation) Yields(answer Status, dialed, existingDialed bool) bool {
+	if answer == Alive || answer == AliveAsked || dialed == existingDialed {
 		return true
 	}
 	return dialed == (s.Own > s.Peer)
@@ -119,9 +119,9 @@ type Start struct {
 // started first wins, because it is already in service. The compared values are constant for an
 // incarnation, so every node decides alike. Nodes that send no Start (Erlang nodes and older Go nodes) win,
 // because they do not understand the rejection and would redial every second.
-func (n Name) Precedes(twin Name) bool {
-	if n.Time != twin.Time {
-		return n.Time < twin.Time
+func (n Name) Precedes(other Name) bool {
+	if n.Time != other.Time {
+		return n.Time < other.Time
 	}
-	return n.Creation < twin.Creation
+	return n.Creation < other.Creation
 }

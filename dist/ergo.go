@@ -16,10 +16,10 @@ import (
 )
 
 // handoffHost is the address of ergo's internal listener.
-const junctionHost = "127.0.0.1"
+const handoffHost = "127.0.0.1"
 
 // handoffTimeout bounds each step of a handoff, all of which are local.
-const junctionTimeout = 2 * time.Second
+const handoffTimeout = 2 * time.Second
 
 // handoff passes authenticated connections to the ergo runtime. ergo runs inbound handshakes serially and
 // dials in the sender's goroutine, so one unresponsive peer would block others. Handshakes therefore run
@@ -28,86 +28,86 @@ const junctionTimeout = 2 * time.Second
 //
 // Accept identifies a placeholder by its remote address. A socket of this process is bound to that address,
 // so no other client can use it.
-type junction struct {
+type handoff struct {
 	address string // of ergo's internal listener
 	mu      sync.Mutex
-	waiting map[string]*link
+	waiting map[string]*connection
 }
 
 // handOver passes a connection to ergo. It returns once the placeholder is connected, possibly before ergo
 // accepts it.
-func (w *Wire) handOver(l *link) error {
-	conn, err := w.junction.dial(w.ctx, l)
+func (w *Wire) handOver(c *connection) error {
+	conn, err := w.handoff.dial(w.ctx, c)
 	if err != nil {
-		l.close(err)
-		l.markGone()
+		c.close(err)
+		c.markGone()
 		return err
 	}
-	go w.watchStandIn(conn, l)
+	go w.watchPlaceholder(conn, c)
 	return nil
 }
 
 // dial opens a placeholder for c. It holds the mutex until the local address is recorded, because ergo's
 // Accept may run before the dial returns.
-func (j *junction) dial(ctx context.Context, l *link) (net.Conn, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	d := net.Dialer{Timeout: junctionTimeout}
-	conn, err := d.DialContext(ctx, "tcp", j.address)
+func (h *handoff) dial(ctx context.Context, c *connection) (net.Conn, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	d := net.Dialer{Timeout: handoffTimeout}
+	conn, err := d.DialContext(ctx, "tcp", h.address)
 	if err != nil {
 		return nil, err
 	}
-	if j.waiting == nil {
-		j.waiting = make(map[string]*link)
+	if h.waiting == nil {
+		h.waiting = make(map[string]*connection)
 	}
-	j.waiting[conn.LocalAddr().String()] = l
+	h.waiting[conn.LocalAddr().String()] = c
 	return conn, nil
 }
 
 // claim removes and returns the connection whose placeholder has the given address, or nil.
-func (j *junction) collect(remote string) *link {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	l := j.waiting[remote]
-	delete(j.waiting, remote)
-	return l
+func (h *handoff) claim(remote string) *connection {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c := h.waiting[remote]
+	delete(h.waiting, remote)
+	return c
 }
 
 // abandon withdraws a connection from the handoff, and reports whether ergo had already claimed it.
-func (j *junction) abandon(local string, l *link) (accepted bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.waiting[local] != l { // a later placeholder may reuse the port
+func (h *handoff) abandon(local string, c *connection) (accepted bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.waiting[local] != c { // a later placeholder may reuse the port
 		return true
 	}
-	delete(j.waiting, local)
+	delete(h.waiting, local)
 	return false
 }
 
 // watchPlaceholder closes the connection when ergo closes its placeholder. It also frees the peer's name if
 // ergo never claims or never serves the connection.
-func (w *Wire) watchStandIn(conn net.Conn, l *link) {
+func (w *Wire) watchPlaceholder(conn net.Conn, c *connection) {
 	defer conn.Close()
-	timer := time.AfterFunc(junctionTimeout, func() {
-		if !l.serving.Load() {
+	timer := time.AfterFunc(handoffTimeout, func() {
+		if !c.serving.Load() {
 			conn.Close()
 		}
 	})
 	conn.Read(make([]byte, 1))
 	timer.Stop()
-	l.close(ErrDisconnected)
-	if w.junction.abandon(conn.LocalAddr().String(), l) {
+	c.close(ErrDisconnected)
+	if w.handoff.abandon(conn.LocalAddr().String(), c) {
 		select {
-		case <-l.gone:
+		case <-c.gone:
 			return
-		case <-time.After(junctionTimeout):
+		case <-time.After(handoffTimeout):
 		}
-		if l.serving.Load() {
+		if c.serving.Load() {
 			return
 		}
-		l.entry.end()
+		c.setup.end()
 	}
-	l.markGone()
+	c.markGone()
 }
 
 var errNotOurs = errors.New("dist: connection is not from this wire")
@@ -130,15 +130,15 @@ func (h handshaker) Start(net.Addr, lib.NetReadWriter, bool, string) (node.Hands
 // Accept implements node.HandshakeInterface without I/O. It rejects unknown connections with io.EOF, which
 // ergo does not log.
 func (h handshaker) Accept(remote net.Addr, _ lib.NetReadWriter, _ bool, _ string) (node.HandshakeDetails, error) {
-	l := h.w.junction.collect(remote.String())
-	if l == nil {
+	c := h.w.handoff.claim(remote.String())
+	if c == nil {
 		return node.HandshakeDetails{}, io.EOF
 	}
 	return node.HandshakeDetails{
-		Name:     l.peer.Name,
-		Creation: l.peer.Creation,
+		Name:     c.peer.Name,
+		Creation: c.peer.Creation,
 		Version:  6,
-		Custom:   l,
+		Custom:   c,
 	}, nil
 }
 
@@ -146,49 +146,49 @@ func (h handshaker) Accept(remote net.Addr, _ lib.NetReadWriter, _ bool, _ strin
 type protocol struct{ w *Wire }
 
 func (protocol) Init(_ context.Context, _ lib.NetReadWriter, _ string, d node.HandshakeDetails) (node.ConnectionInterface, error) {
-	l, ok := d.Custom.(*link)
+	c, ok := d.Custom.(*connection)
 	if !ok {
 		return nil, errNotOurs
 	}
-	l.entry.begin()
-	return l, nil
+	c.setup.begin()
+	return c, nil
 }
 
 func (protocol) Serve(c node.ConnectionInterface, router node.CoreRouter) {
-	c.(*link).serve(router)
+	c.(*connection).serve(router)
 }
 
 // Terminate implements node.ProtoInterface. ergo has reported the node down by now, so it releases the
 // locks that tearDown took.
 func (p protocol) Terminate(c node.ConnectionInterface) {
-	cores.RUnlock()
-	p.w.downs.Unlock()
-	c.(*link).markGone()
+	ergoMu.RUnlock()
+	p.w.nodeDownMu.Unlock()
+	c.(*connection).markGone()
 }
 
 // ergoMu guards a global variable that all ergo nodes in a process share. ergo writes it when a node
 // starts, and reads it when a connection opens or closes.
-var cores sync.RWMutex
+var ergoMu sync.RWMutex
 
-func (w *Wire) startCore(ctx context.Context, name string, options node.Options) (node.Node, error) {
-	cores.Lock()
-	defer cores.Unlock()
-	w.holdsCores = true
+func (w *Wire) startErgo(ctx context.Context, name string, options node.Options) (node.Node, error) {
+	ergoMu.Lock()
+	defer ergoMu.Unlock()
+	w.holdsErgoMu = true
 	return node.StartWithContext(ctx, name, w.opts.Cookie, options)
 }
 
 // setupLock holds ergoMu for reading while ergo registers a connection: from Init until Serve, or until it
 // is clear that ergo will not serve the connection.
-type entry struct{ open atomic.Bool }
+type setupLock struct{ open atomic.Bool }
 
-func (e *entry) begin() {
-	cores.RLock()
+func (e *setupLock) begin() {
+	ergoMu.RLock()
 	e.open.Store(true)
 }
 
-func (e *entry) end() {
+func (e *setupLock) end() {
 	if e.open.CompareAndSwap(true, false) {
-		cores.RUnlock()
+		ergoMu.RUnlock()
 	}
 }
 
@@ -202,18 +202,18 @@ type registrar struct{ w *Wire }
 // Register implements node.Registrar. ergo calls it during startup, after opening its listener and before
 // accepting. An error aborts the startup.
 func (r registrar) Register(ctx context.Context, name string, o node.RegisterOptions) error {
-	if r.w.holdsCores { // registration can be slow, and must not block other nodes in this process
-		cores.Unlock()
-		defer cores.Lock()
+	if r.w.holdsErgoMu { // registration can be slow, and must not block other nodes in this process
+		ergoMu.Unlock()
+		defer ergoMu.Lock()
 	}
-	r.w.unregistered = r.w.register(ctx, name, o.Port)
-	return r.w.unregistered
+	r.w.registerErr = r.w.register(ctx, name, o.Port)
+	return r.w.registerErr
 }
 
 // Resolve implements node.Registrar. It fails immediately, and triggers a dial if Allow was called for the
 // node.
 func (r registrar) Resolve(name string) (node.Route, error) {
-	r.w.demand(name)
+	r.w.dialOnDemand(name)
 	return node.Route{}, lib.ErrNoRoute
 }
 
@@ -238,19 +238,19 @@ func (registrar) SetConfigUpdateCallback(func(string, etf.Term) error) error {
 // unsupported because it would let any node with the cookie start behaviors here. Proxies are specific to
 // ergo, and no other node supports them.
 
-func (l *link) SpawnRequest(string, string, gen.RemoteSpawnRequest, ...etf.Term) error {
+func (c *connection) SpawnRequest(string, string, gen.RemoteSpawnRequest, ...etf.Term) error {
 	return lib.ErrPeerUnsupported
 }
 
-func (l *link) ProxyConnectCancel(node.ProxyConnectCancel) error { return lib.ErrUnsupported }
-func (l *link) Creation() uint32                                 { return l.peer.Creation }
+func (c *connection) ProxyConnectCancel(node.ProxyConnectCancel) error { return lib.ErrUnsupported }
+func (c *connection) Creation() uint32                                 { return c.peer.Creation }
 
-func (l *link) Stats() node.NetworkStats {
+func (c *connection) Stats() node.NetworkStats {
 	return node.NetworkStats{
-		NodeName:    l.peer.Name,
-		BytesIn:     l.bytesIn.Load(),
-		BytesOut:    l.bytesOut.Load(),
-		MessagesIn:  l.messagesIn.Load(),
-		MessagesOut: l.messagesOut.Load(),
+		NodeName:    c.peer.Name,
+		BytesIn:     c.bytesIn.Load(),
+		BytesOut:    c.bytesOut.Load(),
+		MessagesIn:  c.messagesIn.Load(),
+		MessagesOut: c.messagesOut.Load(),
 	}
 }

@@ -23,24 +23,24 @@ import (
 // Each connection has a reader (ergo's goroutine, in serve) and a writer; one heartbeat goroutine serves
 // all connections. The states are: handed over to ergo; serving; closed (the socket is closed and methods
 // fail); and gone (every process has been notified, and the name is free).
-type link struct {
+type connection struct {
 	node.Connection
-	wire   *Wire
-	peer   Peer
-	conn   net.Conn
-	queue  *queue
-	router node.CoreRouter // set by serve
-	intern ext.Intern      // owned by the reader
-	them   shake.Name      // the peer's handshake identity
-	ours   bool            // the peer runs this package, not Erlang
+	wire     *Wire
+	peer     Peer
+	conn     net.Conn
+	queue    *queue
+	router   node.CoreRouter // set by serve
+	intern   ext.Intern      // owned by the reader
+	identity shake.Name      // the peer's handshake identity
+	isGoPeer bool            // the peer runs this package, not Erlang
 
 	bytesIn, bytesOut, messagesIn, messagesOut atomic.Uint64
 
-	vitals         vitals      // owned by the heartbeat
+	liveness       liveness    // owned by the heartbeat
 	follows, loose atomic.Bool // see Ease
 
 	up       bool // an Up event was published; guarded by the table's mutex
-	entry    entry
+	setup    setupLock
 	serving  atomic.Bool     // ergo has called Serve
 	ctx      context.Context // canceled on close, with the reason as its cause
 	cancel   context.CancelCauseFunc
@@ -61,11 +61,11 @@ type signals struct {
 	out       map[uint64]monitor       // monitors set by local processes, by wireRef number
 	number    map[monitor]uint64       // the inverse of out
 
-	asked map[uint64]chan struct{} // liveness probes that await a reply, by wireRef number
+	probes map[uint64]chan struct{} // liveness probes that await a reply, by wireRef number
 }
 
-func newLink(w *Wire, conn net.Conn, them shake.Name, dialed bool) *link {
-	l := &link{
+func newConnection(w *Wire, conn net.Conn, them shake.Name, dialed bool) *connection {
+	c := &connection{
 		wire: w,
 		conn: conn,
 		peer: Peer{
@@ -77,54 +77,54 @@ func newLink(w *Wire, conn net.Conn, them shake.Name, dialed bool) *link {
 			Since:    time.Now(),
 			Serial:   w.serial.Add(1),
 		},
-		them:  them,
-		ours:  them.Nonce != shake.Nonce{},
-		queue: newQueue(w.opts.QueueBytes),
-		gone:  make(chan struct{}),
+		identity: them,
+		isGoPeer: them.Nonce != shake.Nonce{},
+		queue:    newQueue(w.opts.QueueBytes),
+		gone:     make(chan struct{}),
 		sig: signals{
 			in:        make(map[etf.Ref]*peerMonitor),
 			monitored: make(map[etf.Pid]*monitored),
 			out:       make(map[uint64]monitor),
 			number:    make(map[monitor]uint64),
-			asked:     make(map[uint64]chan struct{}),
+			probes:    make(map[uint64]chan struct{}),
 		},
 	}
-	l.ctx, l.cancel = context.WithCancelCause(context.Background())
-	_, beats := rhythm(w.opts.Silence)
-	l.vitals = newVitals(beats, l.ours)
-	l.queue.try = tryWriter(conn, &l.bytesOut)
-	l.queue.cuts = l.has(shake.Fragments)
-	return l
+	c.ctx, c.cancel = context.WithCancelCause(context.Background())
+	_, beats := beatSchedule(w.opts.Silence)
+	c.liveness = newLiveness(beats, c.isGoPeer)
+	c.queue.try = tryWriter(conn, &c.bytesOut)
+	c.queue.canFragment = c.has(shake.Fragments)
+	return c
 }
 
 // has reports whether both sides announced a distribution flag.
-func (l *link) has(flag uint64) bool { return l.peer.Flags&flag != 0 }
+func (c *connection) has(flag uint64) bool { return c.peer.Flags&flag != 0 }
 
 // close closes the connection without blocking. The first reason wins.
-func (l *link) close(reason error) {
-	l.cancel(reason)
-	l.queue.close()
-	closeNow(l.conn)
+func (c *connection) close(reason error) {
+	c.cancel(reason)
+	c.queue.close()
+	closeNow(c.conn)
 }
 
 // isClosed reports whether close has been called.
-func (l *link) isClosed() bool { return l.ctx.Err() != nil }
+func (c *connection) isClosed() bool { return c.ctx.Err() != nil }
 
 // markGone frees the peer's name after ergo has dropped the connection or failed to accept it. Subscribers
 // receive a Down event if an Up event was published.
-func (l *link) markGone() {
-	l.goneOnce.Do(func() {
-		l.close(ErrDisconnected)
-		l.wire.table.release(l)
-		close(l.gone)
+func (c *connection) markGone() {
+	c.goneOnce.Do(func() {
+		c.close(ErrDisconnected)
+		c.wire.table.release(c)
+		close(c.gone)
 	})
 }
 
 // closeNow closes conn without a TLS close_notify, which could block for up to five seconds.
-func closeNow(conn net.Conn) { beneath(conn).Close() }
+func closeNow(conn net.Conn) { underlying(conn).Close() }
 
 // underlying returns the transport of a TLS connection, or else conn itself.
-func beneath(conn net.Conn) net.Conn {
+func underlying(conn net.Conn) net.Conn {
 	if t, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		return t.NetConn()
 	}
@@ -133,34 +133,34 @@ func beneath(conn net.Conn) net.Conn {
 
 // serve runs the connection until it closes. It implements ergo's Serve: when it returns, ergo removes the
 // connection and notifies every process that monitors the node.
-func (l *link) serve(router node.CoreRouter) {
-	l.entry.end()
-	l.serving.Store(true)
-	l.router = router
-	if !l.isClosed() {
-		logDown := l.logUp()
-		l.wire.table.change(l.peer.Name, func(*slot) {
-			l.up = true
-			l.wire.table.tell(Event{Up: true, Peer: l.peer})
+func (c *connection) serve(router node.CoreRouter) {
+	c.setup.end()
+	c.serving.Store(true)
+	c.router = router
+	if !c.isClosed() {
+		logDown := c.logUp()
+		c.wire.table.change(c.peer.Name, func(*peerState) {
+			c.up = true
+			c.wire.table.publish(Event{Up: true, Peer: c.peer})
 		})
-		go l.write()
-		l.close(l.tiedRead())
+		go c.write()
+		c.close(c.readRecovering())
 		logDown()
 	}
-	l.tearDown()
+	c.tearDown()
 }
 
 // readRecovering calls read and converts a panic to an error, so that the panic closes only this
 // connection.
-func (l *link) tiedRead() (reason error) {
+func (c *connection) readRecovering() (reason error) {
 	defer func() {
 		if r := recover(); r != nil {
-			l.wire.stats.panics.Add(1)
-			l.wire.log.Error("panic while serving a peer", "peer", l.peer.Name, "panic", r, "stack", string(debug.Stack()))
+			c.wire.stats.panics.Add(1)
+			c.wire.log.Error("panic while serving a peer", "peer", c.peer.Name, "panic", r, "stack", string(debug.Stack()))
 			reason = fmt.Errorf("dist: panic: %v", r)
 		}
 	}()
-	return l.read()
+	return c.read()
 }
 
 // tearDown sends noconnection to every process with a monitor or link across this connection, and removes
@@ -169,23 +169,23 @@ func (l *link) tiedRead() (reason error) {
 //
 // tearDown returns with nodeDownMu and ergoMu held, and Terminate releases them. In between, ergo reports
 // the node as down; two concurrent reports would write to the same map.
-func (l *link) tearDown() {
-	l.sig.mu.Lock()
-	l.sig.closed = true
-	links := l.sig.links.Drain()
-	monitored, out := l.sig.monitored, l.sig.out
-	l.sig.in, l.sig.monitored, l.sig.out, l.sig.number = nil, nil, nil, nil
-	l.sig.mu.Unlock()
+func (c *connection) tearDown() {
+	c.sig.mu.Lock()
+	c.sig.closed = true
+	links := c.sig.links.Drain()
+	monitored, out := c.sig.monitored, c.sig.out
+	c.sig.in, c.sig.monitored, c.sig.out, c.sig.number = nil, nil, nil, nil
+	c.sig.mu.Unlock()
 	for _, on := range monitored {
-		l.router.RouteDemonitor(l.anybody(), on.ref)
+		c.router.RouteDemonitor(c.proxyPid(), on.ref)
 	}
 	for _, pair := range links {
-		l.router.RouteUnlink(pair.Local, pair.Remote)
-		l.wire.signalExit(l.router, pair.Local, pair.Remote, "noconnection", false)
+		c.router.RouteUnlink(pair.Local, pair.Remote)
+		c.wire.signalExit(c.router, pair.Local, pair.Remote, "noconnection", false)
 	}
 	for _, m := range out {
-		l.down(m, "noconnection")
+		c.deliverDown(m, "noconnection")
 	}
-	l.wire.downs.Lock()
-	cores.RLock()
+	c.wire.nodeDownMu.Lock()
+	ergoMu.RLock()
 }

@@ -21,8 +21,8 @@ func twinsOf(c *child) (twins map[string][]string) {
 	return twins
 }
 
-// dials has a node connect to others, without waiting.
-func dials(c *child, others ...*child) {
+// selfDialDetector has a node connect to others, without waiting.
+func selfDialDetector(c *child, others ...*child) {
 	for _, o := range others {
 		c.do(nil, "address", o.name, o.address())
 		c.do(nil, "connect", o.name)
@@ -35,12 +35,12 @@ func TestTwins(t *testing.T) {
 	t.Parallel()
 	loud := func(name string) *child { return startChild(t, childConfig{Name: name, Verbose: true}) }
 	a, b, first := loud("a@127.0.0.1"), loud("b@127.0.0.1"), loud("x@127.0.0.1")
-	dials(first, a)
-	dials(b, first)
+	selfDialDetector(first, a)
+	selfDialDetector(b, first)
 	first.do(nil, "wait", a.name)
 	first.do(nil, "wait", b.name)
 	second := loud(first.name)
-	dials(second, a, b)
+	selfDialDetector(second, a, b)
 	for _, c := range []*child{a, b} {
 		eventually(t, "several attempts", func() bool {
 			stats := get[struct{ Refused int }](c, "stats")
@@ -69,12 +69,12 @@ func TestTwinsApart(t *testing.T) {
 	a, b := startChild(t, childConfig{Name: "a@127.0.0.1"}), startChild(t, childConfig{Name: "b@127.0.0.1"})
 	first := startChild(t, childConfig{Name: "x@127.0.0.1"})
 	second := startChild(t, childConfig{Name: first.name})
-	dials(first, a)
-	dials(second, b)
+	selfDialDetector(first, a)
+	selfDialDetector(second, b)
 	first.do(nil, "wait", a.name)
 	second.do(nil, "wait", b.name)
-	dials(first, b)
-	dials(second, a)
+	selfDialDetector(first, b)
+	selfDialDetector(second, a)
 	first.do(nil, "wait", b.name)
 	eventually(t, "the second to be alone", func() bool { return second.alone() && len(twinsOf(a)) == 1 })
 	requireEvents(t, a, "x@127.0.0.1 true")
@@ -99,7 +99,7 @@ func TestSuccessor(t *testing.T) {
 			a.do(nil, "wait", first.name)
 			end(first, p)
 			second := startChild(t, childConfig{Name: first.name})
-			dials(second, a)
+			selfDialDetector(second, a)
 			second.do(nil, "wait", a.name) // patience is shorter than the silence
 			requireEvents(t, a, "x@127.0.0.1 true", "x@127.0.0.1 false", "x@127.0.0.1 true")
 			require.Empty(t, twinsOf(a))
@@ -148,10 +148,10 @@ func TestTwinsAndErlang(t *testing.T) {
 		e := beam.StartErlang(t, o, "e@127.0.0.1", network(port))
 		at := erlangAddress(t, port, e)
 		a, first := startChild(t, childConfig{Name: "a@127.0.0.1"}), startChild(t, childConfig{Name: "x@127.0.0.1"})
-		dials(first, a)
+		selfDialDetector(first, a)
 		first.do(nil, "wait", a.name)
 		second := startChild(t, childConfig{Name: first.name})
-		dials(second, a)
+		selfDialDetector(second, a)
 		eventually(t, "the second to know", func() bool { return len(twinsOf(second)) == 1 })
 		for _, c := range []*child{first, second} {
 			c.do(nil, "address", e.Name, at)

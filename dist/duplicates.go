@@ -20,62 +20,62 @@ import (
 const (
 	// probeTimeout is how long an existing connection has to reply to a probe before a new one replaces it.
 	// A live node that replies too slowly reconnects and is accepted again.
-	answerTime = 500 * time.Millisecond
+	probeTimeout = 500 * time.Millisecond
 	// maxDuplicateBackoff is the maximum redial backoff of a node that was rejected as a duplicate. It
 	// keeps dialing because the other node may stop.
-	rivalPause = 5 * time.Second
+	maxDuplicateBackoff = 5 * time.Second
 	// duplicateTTL is how long both nodes count as running after a conflict was last seen. A conflict is
 	// logged again only if it was not seen for duplicateLogTTL.
-	twinsSeen, twinsTold = 6 * rivalPause, 10 * time.Minute
+	duplicateTTL, duplicateLogTTL = 6 * maxDuplicateBackoff, 10 * time.Minute
 )
 
 // duplicateNameError rejects a node because the node at address has the same name.
-type rivalError struct{ name, address string }
+type duplicateNameError struct{ name, address string }
 
-func (e rivalError) Error() string { return ErrNameTaken.Error() + ": " + e.text() }
+func (e duplicateNameError) Error() string { return ErrNameTaken.Error() + ": " + e.text() }
 
-func (e rivalError) text() string {
+func (e duplicateNameError) text() string {
 	return fmt.Sprintf("two nodes run as %s: here and at %s; stop one, or give it another name", e.name, e.address)
 }
 
-func (rivalError) Unwrap() error { return ErrNameTaken }
+func (duplicateNameError) Unwrap() error { return ErrNameTaken }
 
 // duplicates records the duplicate node names that this node has observed.
-type twins struct {
+type duplicates struct {
 	mu   sync.Mutex
-	seen map[string]twin
+	seen map[string]duplicate
 }
 
-type twin struct {
+type duplicate struct {
 	addresses []string // the accepted node's first
 	at        time.Time
 }
 
 // add records a conflict, and reports whether it is new.
-func (t *twins) add(name, keeps, other string) (news bool) {
+func (t *duplicates) add(name, keeps, other string) (isNew bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.seen == nil {
-		t.seen = make(map[string]twin)
+		t.seen = make(map[string]duplicate)
 	}
 	for n, old := range t.seen {
-		if time.Since(old.at) > twinsTold {
+		if time.Since(old.at) > duplicateLogTTL {
 			delete(t.seen, n)
 		}
 	}
 	_, known := t.seen[name] // ignore the addresses: a host can have several
-	t.seen[name] = twin{[]string{keeps, other}, time.Now()}
+	t.seen[name] = duplicate{[]string{keeps, other}, time.Now()}
 	return !known
 }
 
 // Twins returns the duplicate node names seen recently, each with the addresses of the two nodes. The first
 // address is that of the accepted node.
 func (w *Wire) Twins() map[string][]string {
-	w.twins.mu.Lock()
-	defer w.twins.mu.Unlock()
+	w.duplicates.mu.Lock()
+	defer w.duplicates.mu.Unlock()
 	twins := make(map[string][]string)
-	for name, t := range w.twins.seen {
-		if time.Since(t.at) < twinsSeen {
+	for name, t := range w.duplicates.seen {
+		if time.Since(t.at) < duplicateTTL {
 			twins[name] = slices.Clone(t.addresses)
 		}
 	}
@@ -83,77 +83,77 @@ func (w *Wire) Twins() map[string][]string {
 }
 
 // isDuplicate reports whether a peer recently rejected this node in favor of another with the same name.
-func (w *Wire) outdone() bool { return w.Twins()[w.name] != nil }
+func (w *Wire) isDuplicate() bool { return w.Twins()[w.name] != nil }
 
 // checkAck returns an error if the peer's authenticated acknowledgement rejects this node as a duplicate.
-func (t handshake) admitted(ack shake.Ack) error {
+func (h handshake) checkAck(ack shake.Ack) error {
 	if ack.Rival == "" {
 		return nil
 	}
-	err := rivalError{t.wire.name, ack.Rival}
-	if t.wire.twins.add(err.name, err.address, t.wire.listener.Addr().String()) {
-		t.wire.log.Error(err.text())
+	err := duplicateNameError{h.wire.name, ack.Rival}
+	if h.wire.duplicates.add(err.name, err.address, h.wire.listener.Addr().String()) {
+		h.wire.log.Error(err.text())
 	}
 	return err
 }
 
 // resolveNameConflict returns nil if c may replace an existing connection to another incarnation of the
 // same name. It may if the existing peer does not reply to a probe, or if c's peer precedes it.
-func (l *link) compete(ctx context.Context, standing *link) error {
-	brief, cancel := context.WithTimeout(ctx, answerTime)
+func (c *connection) resolveNameConflict(ctx context.Context, existing *connection) error {
+	brief, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	if !standing.answers(brief) {
+	if !existing.respondsToProbe(brief) {
 		return context.Cause(ctx)
 	}
-	keeps, other, err := standing, l, error(rivalError{l.peer.Name, standing.home()})
-	if l.them.Precedes(standing.them) {
-		keeps, other, err = l, standing, nil
+	keeps, other, err := existing, c, error(duplicateNameError{c.peer.Name, existing.listenAddress()})
+	if c.identity.Precedes(existing.identity) {
+		keeps, other, err = c, existing, nil
 	}
-	if l.wire.twins.add(l.peer.Name, keeps.home(), other.home()) {
-		l.wire.log.Error("two nodes run as "+l.peer.Name+"; stop one, or give it another name",
-			"connected", keeps.home(), "refused", other.home())
+	if c.wire.duplicates.add(c.peer.Name, keeps.listenAddress(), other.listenAddress()) {
+		c.wire.log.Error("two nodes run as "+c.peer.Name+"; stop one, or give it another name",
+			"connected", keeps.listenAddress(), "refused", other.listenAddress())
 	}
 	return err
 }
 
 // listenAddress returns the peer's listen address, or only its host if the port is unknown.
-func (l *link) home() string {
-	host, port, _ := net.SplitHostPort(l.peer.Address)
+func (c *connection) listenAddress() string {
+	host, port, _ := net.SplitHostPort(c.peer.Address)
 	switch {
-	case l.peer.Dialed:
+	case c.peer.Dialed:
 		return net.JoinHostPort(host, port)
-	case l.them.Port != 0:
-		return net.JoinHostPort(host, strconv.Itoa(int(l.them.Port)))
+	case c.identity.Port != 0:
+		return net.JoinHostPort(host, strconv.Itoa(int(c.identity.Port)))
 	}
 	return host
 }
 
 // respondsToProbe sends a numbered probe and waits for the matching reply. Other traffic proves nothing: it
 // may have been in flight when the peer stopped.
-func (l *link) answers(ctx context.Context) bool {
-	for !l.serving.Load() { // the handshake's last message may not have been sent yet
-		if l.isClosed() || !sleep(ctx, 5*time.Millisecond) {
+func (c *connection) respondsToProbe(ctx context.Context) bool {
+	for !c.serving.Load() { // the handshake's last message may not have been sent yet
+		if c.isClosed() || !sleep(ctx, 5*time.Millisecond) {
 			return false
 		}
 	}
-	question, answer := l.wire.monitors.Add(1), make(chan struct{})
-	l.sig.mu.Lock()
-	if l.sig.closed {
-		l.sig.mu.Unlock()
+	number, answer := c.wire.monitors.Add(1), make(chan struct{})
+	c.sig.mu.Lock()
+	if c.sig.closed {
+		c.sig.mu.Unlock()
 		return false
 	}
-	l.sig.asked[question] = answer
-	l.sig.mu.Unlock()
+	c.sig.probes[number] = answer
+	c.sig.mu.Unlock()
 	defer func() {
-		l.sig.mu.Lock()
-		delete(l.sig.asked, question)
-		l.sig.mu.Unlock()
+		c.sig.mu.Lock()
+		delete(c.sig.probes, number)
+		c.sig.mu.Unlock()
 	}()
-	l.probe(question)
+	c.probe(number)
 	select {
 	case <-answer:
 		return true
-	case <-l.ctx.Done():
+	case <-c.ctx.Done():
 	case <-ctx.Done():
 	}
 	return false
