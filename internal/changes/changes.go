@@ -1,6 +1,5 @@
-// Package changes describes in words which keys were chosen or erased lately, as far as a
-// node knows, and why. The live page shows the changes of all nodes, so they can also be
-// sent as terms.
+// Package changes formats a node's recent key changes for display: which keys were chosen or erased, and why. The
+// types can be encoded as terms, so that the status page of a spare can fetch them from a member.
 package changes
 
 import (
@@ -14,30 +13,29 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Change is a key that was chosen or erased.
+// Change describes one key that was chosen or erased.
 type Change struct {
-	// Kind is "chosen" or "erased"; or "more", if other keys changed too and were not
-	// recorded.
+	// Kind is "chosen", "erased", or "more" for a gap in which changes were not recorded.
 	Kind   string `json:"kind" etf:"kind"`
 	At     int64  `json:"at" etf:"at"`
 	Bucket string `json:"bucket" etf:"bucket"`
 	Key    string `json:"key" etf:"key"`
-	// Whole says that the key is not shortened, so that it can be looked up.
+	// Whole reports that Key is not truncated and can be used for a lookup.
 	Whole bool   `json:"whole" etf:"whole"`
 	Value string `json:"value" etf:"value"`
 	Why   []Part `json:"why" etf:"why"`
-	// By is the node that put it, and Rev identifies the entry.
+	// By is the node that proposed the entry, and Rev is the entry's revision.
 	By  string `json:"by" etf:"by"`
 	Rev string `json:"rev" etf:"rev"`
 }
 
-// News are the latest changes that a node knows, and the total number of changes.
+// Batch is a node's most recent changes, with the total number of changes that the node has recorded.
 type Batch struct {
 	Total   uint64   `etf:"total"`
 	Changes []Change `etf:"changes"`
 }
 
-// Since returns the changes after the first after ones.
+// Since returns the retained changes that follow position after in the store's history.
 func Since(s *store.Store, after uint64) Batch {
 	past, total := s.History(after)
 	n := Batch{Total: total, Changes: make([]Change, len(past))}
@@ -60,16 +58,15 @@ func changeOf(p store.Past) Change {
 		return c
 	}
 	value := []byte(p.Entry.Value)
-	if c.Value, _ = Format(value); len(value) < p.Size { // left out because it is long
+	if c.Value, _ = Format(value); len(value) < p.Size { // the history omits large values
 		c.Value = fmt.Sprintf("%d KiB", p.Size>>10)
 	}
 	c.Why = describeLifetime(p.Entry.Ties, value)
 	return c
 }
 
-// Part is a part of a sentence, with one field set. The page shortens the names of nodes
-// and shows times by the browser's clock. With separate parts it cannot mistake a term
-// for either.
+// Part is a fragment of a description, with exactly one field set. The status page shortens node names and shows
+// times by the browser's clock; typed fragments keep it from mistaking a term for either.
 type Part struct {
 	Text string `json:"text,omitempty" etf:"text"`
 	Term string `json:"term,omitempty" etf:"term"`
@@ -80,15 +77,15 @@ type Part struct {
 func text(s string) Part { return Part{Text: s} }
 
 const (
-	// termMost is how much of a term is shown, in characters.
+	// maxTermRunes is the number of characters at which a formatted term is truncated.
 	maxTermRunes = 300
-	// readMost is the length of the longest term that is decoded, in bytes.
+	// maxDecodeBytes is the size of the largest encoded term that Format decodes.
 	maxDecodeBytes = 64 << 10
 )
 
 var bidiControls = regexp.MustCompile("[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
 
-// Show prints an encoded term, and returns whether the text is complete.
+// Format formats an encoded term for display, and reports whether the text is complete.
 func Format(raw []byte) (text string, whole bool) {
 	if len(raw) > maxDecodeBytes {
 		return fmt.Sprintf("a term of %d KiB", len(raw)>>10), false
@@ -100,9 +97,8 @@ func Format(raw []byte) (text string, whole bool) {
 	return Truncate(term.Format(v))
 }
 
-// Cut shortens the text of a term, and returns whether it was short enough. Characters
-// that reverse the following text are escaped, because with them one name could look like
-// another.
+// Truncate limits text to maxTermRunes and reports whether it is complete. It escapes bidirectional control
+// characters, which could make one name look like another.
 func Truncate(text string) (short string, whole bool) {
 	runes := []rune(bidiControls.ReplaceAllStringFunc(text, func(r string) string { return fmt.Sprintf("\\x{%X}", []rune(r)[0]) }))
 	if len(runes) <= maxTermRunes {
@@ -111,7 +107,7 @@ func Truncate(text string) (short string, whole bool) {
 	return string(runes[:maxTermRunes]) + "…", false
 }
 
-// TiesOf says what an entry is tied to: a process as its own node prints it.
+// TiesOf returns a description of each tie. A pid is formatted as its own node would print it.
 func TiesOf(entryTies []paxos.Tie) [][]Part {
 	ties := [][]Part{}
 	add := func(what string, which ...Part) { ties = append(ties, append([]Part{text(what)}, which...)) }
@@ -136,9 +132,9 @@ func join(before string, middle []Part, after string) []Part {
 	return append(append([]Part{text(before)}, middle...), text(after))
 }
 
-// howLong says how long an entry stays.
+// describeLifetime describes how long an entry with these ties stays live.
 func describeLifetime(entryTies []paxos.Tie, value []byte) (why []Part) {
-	itself := TiesOf([]paxos.Tie{{Kind: paxos.TiePID, Subject: string(value)}}) // nothing, unless it is a process
+	itself := TiesOf([]paxos.Tie{{Kind: paxos.TiePID, Subject: string(value)}}) // empty unless the value is a pid
 	for _, tie := range TiesOf(entryTies) {
 		if len(why) > 0 {
 			why = append(why, text(" and "))
@@ -166,7 +162,7 @@ func describeLifetime(entryTies []paxos.Tie, value []byte) (why []Part) {
 	return why
 }
 
-// whyErased says which tie ended a key, if that is known.
+// describeErasure describes which tie caused an erasure, if that is known.
 func describeErasure(ended paxos.Tie, lost bool) []Part {
 	if store.IsGeneration(ended) {
 		return []Part{text("its bucket was emptied")}

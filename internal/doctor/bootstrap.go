@@ -7,9 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// judgeFresh: nodes that do not belong to a cluster yet.
+// checkUninitialized reports nodes that do not belong to a cluster yet.
 func checkUninitialized(d *diagnosis) {
-	blocked := make(map[string][]string) // by the reason
+	blocked := make(map[string][]string) // node names by reason
 	for _, n := range d.uninitialized {
 		if why := n.Report.Withheld; why != "" {
 			blocked[why] = append(blocked[why], n.Name)
@@ -33,7 +33,7 @@ func checkUninitialized(d *diagnosis) {
 	}
 }
 
-// noCluster says what fresh nodes wait for.
+// addNoCluster reports that no cluster exists yet, and what the uninitialized nodes need to bootstrap one.
 func (d *diagnosis) addNoCluster() {
 	size := 0
 	for _, n := range d.uninitialized {
@@ -49,7 +49,7 @@ func (d *diagnosis) addNoCluster() {
 		plural(len(d.uninitialized), "node"), need, size, list(names(d.uninitialized)))
 }
 
-// judgeLosses: clusters that began anew with less than there was.
+// checkDataLoss reports clusters that were re-bootstrapped with possible loss of keys.
 func checkDataLoss(d *diagnosis) {
 	var reported []string
 	for _, n := range d.reporting {
@@ -60,7 +60,7 @@ func checkDataLoss(d *diagnosis) {
 	}
 }
 
-// judgeTwins: of two running nodes with one name, the others let in the first.
+// checkDuplicateNames reports running nodes that share a name. Peers accept only the first of them.
 func checkDuplicateNames(d *diagnosis) {
 	reported := make(map[string]bool)
 	for _, n := range d.reporting {
@@ -74,7 +74,7 @@ func checkDuplicateNames(d *diagnosis) {
 	}
 }
 
-// keep says which of two nodes of one name has to stay.
+// duplicateAdvice returns which of two nodes with the same name to keep.
 func (d *diagnosis) duplicateAdvice(t status.Twin) string {
 	const other = "give the other another name, or end it"
 	if n := d.Node(t.Node); n != nil && n.Report != nil && n.Address != "" && isMember(d.clusters, n.Report) {
@@ -83,6 +83,7 @@ func (d *diagnosis) duplicateAdvice(t status.Twin) string {
 	return fmt.Sprintf("Keep the one at %s, which takes part in the cluster; %s", t.Addresses[0], other)
 }
 
+// isMember reports whether the incarnation that sent r is a member of one of the clusters.
 func isMember(clusters []*cluster, r *status.Report) bool {
 	return slices.ContainsFunc(clusters, func(c *cluster) bool {
 		s, seated := c.latest.Seat(r.Node)

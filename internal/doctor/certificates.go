@@ -7,10 +7,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// certificateNotice is how long before the end of a certificate there is a finding.
+// expiryWarningPeriod is how long before a certificate expires the doctor starts to warn.
 const expiryWarningPeriod = 14 * 24 * time.Hour
 
-// judgeCertificates: nodes whose certificates have ended do not connect any more.
+// checkCertificates reports certificates that have expired or will expire soon. A node cannot open new connections
+// with an expired certificate.
 func checkCertificates(d *diagnosis) {
 	users := make(map[status.Certificate][]string)
 	var order []status.Certificate
@@ -37,7 +38,7 @@ func checkCertificates(d *diagnosis) {
 	}
 }
 
-// remaining is by the clock of the node that uses it: that decides.
+// timeToExpiry returns how long c stays valid, by the clock of the node that reported it.
 func timeToExpiry(r *status.Report, c status.Certificate) time.Duration {
 	return time.Unix(c.Until, 0).Sub(time.UnixMicro(r.Now))
 }

@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// clockTolerance is the largest difference between clocks that is not a finding. Only
-// deadlines of keys depend on clocks, and they rarely need that precision.
+// clockTolerance is the clock skew from which the doctor warns. Only key deadlines depend on wall clocks, and they
+// rarely need more precision.
 const clockTolerance = time.Second
 
-// reading is how far the clock of a node is ahead of ours, give or take doubt.
+// clockOffset is how far a node's clock is ahead of the local clock, with the uncertainty of the measurement.
 type clockOffset struct {
 	node                string
 	offset, uncertainty time.Duration
 }
 
-// judgeClocks: a deadline has passed when it has on the clocks of a quorum.
+// checkClocks reports skew between the fastest and the slowest clock. Skew matters because a deadline expires when it
+// has passed on the clocks of a quorum.
 func checkClocks(d *diagnosis) {
 	clocks := d.clockOffsets()
 	if len(clocks) < 2 {
@@ -32,8 +33,8 @@ func checkClocks(d *diagnosis) {
 		skew.Round(10*time.Millisecond), fast.node, slow.node)
 }
 
-// clocks are the clocks of all nodes, as we measured them now or, for nodes that do not answer
-// us, as one that is connected to them did lately.
+// clockOffsets returns the clock offset of each node. For a node that sent no report, it uses the latest measurement
+// by a peer that is connected to the node.
 func (d *diagnosis) clockOffsets() (all []clockOffset) {
 	for _, n := range d.reporting {
 		all = append(all, clockOffset{n.Name, n.Ahead, n.Doubt})

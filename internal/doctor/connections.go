@@ -6,16 +6,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// judgeLinks: every two nodes of the store should be connected, and both should know
-// that. Two spares need not: both are served by the members.
+// checkConnections reports pairs of store nodes that are not connected in both directions. Two spares need no
+// connection, because the members serve both.
 func checkConnections(d *diagnosis) {
 	for i, a := range d.reporting {
 		for _, b := range d.reporting[i+1:] {
 			if a.Report.Failed != "" || b.Report.Failed != "" {
-				continue // a node whose store has ended reports no connections
+				continue // a failed store reports no connections
 			}
 			if len(d.clusters) > 1 && a.Report.Cluster != b.Report.Cluster {
-				continue // there is already a worse finding about this
+				continue // checkClusterIDs reports this, with higher severity
 			}
 			there, back := a.Report.Connected(b.Name), b.Report.Connected(a.Name)
 			switch {
@@ -31,31 +31,32 @@ func checkConnections(d *diagnosis) {
 	}
 }
 
-// oneSided: a is connected to b, but b does not know that.
+// addOneSided reports that a has a connection to b that b does not have.
 func (d *diagnosis) addOneSided(a, b *Node) {
 	d.add(Warning, fmt.Sprintf("Packets pass in one direction only, or the link is just coming or going: look again in 10 s; if it stays, see what stands between %s and %s",
 		Host(a.Name), Host(b.Name)), "%s is connected to %s, but not the other way round%s", a.Name, b.Name, connectErrorSuffix(b.Report, a.Name))
 }
 
+// addDisconnected reports that neither node has a connection to the other.
 func (d *diagnosis) addDisconnected(a, b *Node) {
 	why := connectErrorSuffix(a.Report, b.Name) + connectErrorSuffix(b.Report, a.Name)
 	advice := "Both run, so restart neither: see what stands between their hosts"
 	if !isDialing(a.Report, b.Name) && !isDialing(b.Report, a.Name) {
 		if isSpare(a.Report) && isSpare(b.Report) {
-			return // programs, say, that were told of the members only
+			return // for example, applications that are configured with the members only
 		}
 		advice = "Neither tries to: use the command connect in the shell of one, and give it the other in --join at its next start"
 	}
 	d.add(Warning, advice, "%s and %s are not connected%s", a.Name, b.Name, why)
 }
 
-// spare says whether a node belongs to a cluster and has no seat.
+// isSpare reports whether the node belongs to a cluster without being a member.
 func isSpare(r *status.Report) bool {
 	_, seated := r.Seat(r.Node)
 	return !seated && r.Cluster != ""
 }
 
-// because is the reason that a node gives for not reaching another.
+// connectErrorSuffix formats the node's last connection error for peer as the tail of a finding; "" if there is none.
 func connectErrorSuffix(r *status.Report, peer string) string {
 	if p, _ := r.Peer(peer); p.Trouble != "" {
 		return fmt.Sprintf("; %s says of %s: %s", r.Node, peer, p.Trouble)
@@ -63,13 +64,14 @@ func connectErrorSuffix(r *status.Report, peer string) string {
 	return ""
 }
 
-// tries says whether a node wants to be connected to another.
+// isDialing reports whether the node is trying to connect to peer.
 func isDialing(r *status.Report, peer string) bool {
 	p, _ := r.Peer(peer)
 	return p.Trouble != ""
 }
 
-// judgeSeats: seats that are free, or held by a node that does not use them.
+// checkSeats reports vacant seats, a resize in progress, and seats whose node has restarted or joined another
+// cluster.
 func checkSeats(d *diagnosis) {
 	for _, c := range d.clusters {
 		l := c.latest
@@ -84,7 +86,7 @@ func checkSeats(d *diagnosis) {
 		for _, s := range l.Seats {
 			n := d.Node(s.Node)
 			switch {
-			case !c.quorum || n == nil || n.Report == nil: // there is a finding about the quorum or the node
+			case !c.quorum || n == nil || n.Report == nil: // another check reports the quorum or the node
 			case n.Report.Cluster != "" && n.Report.Cluster != c.id:
 				d.add(Warning, "A spare takes the seat by itself: start another node if there is none",
 					"a seat of cluster %s is held by %s, which belongs to cluster %s now", c.id, s.Node, n.Report.Cluster)
@@ -97,7 +99,7 @@ func checkSeats(d *diagnosis) {
 	}
 }
 
-// judgeEpochs: nodes that are behind, and nodes that have to merge before they vote.
+// checkEpochs reports nodes with a stale configuration, and members that are still merging state.
 func checkEpochs(d *diagnosis) {
 	for _, c := range d.clusters {
 		for _, n := range c.nodes {

@@ -2,7 +2,7 @@ package doctor
 
 import "time"
 
-// judgeDisks finds nodes whose disk does not respond. Such a member stays connected, so the other nodes still count
+// checkDisks reports nodes whose disk does not respond. Such a member stays connected, so the other nodes still count
 // it toward their quorum.
 func checkDisks(d *diagnosis) {
 	for _, c := range d.clusters {

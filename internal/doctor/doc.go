@@ -1,4 +1,3 @@
-// Package doctor says what is wrong with a cluster: facts in, findings out. It asks no
-// node and uses no clock. Package probe gathers the facts for the command "node doctor",
-// and package page for the live page.
+// Package doctor diagnoses a cluster: it turns Facts into Findings. It does no network I/O and reads no clock.
+// Package probe collects the facts for the command "node doctor", and package page collects them for the status page.
 package doctor

@@ -11,50 +11,51 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Facts are what is known about a cluster at one time.
+// Facts is a snapshot of what is known about a cluster.
 type Facts struct {
-	// Nodes are all nodes that were asked for or mentioned by others, each once, by name.
+	// Nodes has one element for each node that was requested or that a report mentions, sorted by name.
 	Nodes []Node `json:"nodes"`
-	// Mappers are the port mappers (EPMD) of the hosts on which a node was looked up.
+	// Mappers has the EPMD state of each host on which a node was looked up.
 	Mappers []Mapper `json:"mappers"`
 }
 
-// Node is what is known about one node.
+// Node is the result of requesting one node's status report.
 type Node struct {
 	Name string `json:"name"`
-	// Asked says that this node itself was asked for: it was named, or it is registered
-	// with a port mapper.
+	// Asked reports that the caller named the node or found it in EPMD, as opposed to finding it only in another
+	// node's report.
 	Asked bool `json:"asked"`
-	// Reach is how far the attempt to ask it came, and Why is what stopped it.
+	// Reach is the outcome of the request, and Why is the text of the error, if any.
 	Reach Reach  `json:"reach"`
 	Why   string `json:"why,omitempty"`
 	// Address is the address that was tried; "" if none is known.
 	Address string `json:"address,omitempty"`
-	// Report is its status; nil if it did not answer.
+	// Report is the node's status report; nil if it sent none.
 	Report *status.Report `json:"report,omitempty"`
-	// Ahead is how far its clock is ahead of ours, with an uncertainty of Doubt.
+	// Ahead is how far the node's clock is ahead of the local clock, and Doubt is the uncertainty of that
+	// measurement.
 	Ahead time.Duration `json:"ahead,omitempty"`
 	Doubt time.Duration `json:"doubt,omitempty"`
-	// OTP is the release of an Erlang node.
+	// OTP is the major OTP version of an Erlang node; "" for other nodes.
 	OTP string `json:"otp,omitempty"`
 }
 
-// Mapper is a port mapper: the nodes that are registered there, or why it did not answer.
+// Mapper is the result of querying one host's EPMD: the registered nodes, or the error.
 type Mapper struct {
 	Host  string         `json:"host"`
 	Err   string         `json:"err,omitempty"`
-	Ports map[string]int `json:"ports,omitempty"` // by the names of nodes, with their host
+	Ports map[string]int `json:"ports,omitempty"` // by node name, including the host
 }
 
-// Reach is how far an attempt to ask a node came.
+// Reach is the outcome of an attempt to connect to a node and fetch its status report.
 type Reach string
 
-// The possible results: those of an attempt to connect, which dist explains, and those of a
-// node that is connected.
+// The outcomes. The first three apply to a connected node. The others are connection failures, which package dist
+// documents.
 const (
-	Answers Reach = "answers"  // It sent its status.
-	NoStore Reach = "no store" // It is an Erlang node, or one without the store.
-	Mute    Reach = "mute"     // It is connected, but does not answer.
+	Answers Reach = "answers"  // The node sent its report.
+	NoStore Reach = "no store" // The node is an Erlang node or runs no store.
+	Mute    Reach = "mute"     // The node is connected but did not reply in time.
 
 	Unregistered = Reach(dist.ReachUnregistered)
 	Unmapped     = Reach(dist.ReachUnmapped)
@@ -69,10 +70,10 @@ const (
 	Barred       = Reach(dist.ReachBarred)
 	Old          = Reach(dist.ReachOld)
 	Ergo         = Reach(dist.ReachErgo)
-	Odd          = Reach(dist.ReachOdd) // Why says what.
+	Odd          = Reach(dist.ReachOdd) // Any other error; see Node.Why.
 )
 
-// Take reads a node's answer to the request for its status.
+// Take records a node's reply to a report request, and derives the clock offset from it.
 func (n *Node) Take(a remote.Answer) {
 	r, err := status.Parse(a.Term)
 	if err != nil {
@@ -83,12 +84,12 @@ func (n *Node) Take(a remote.Answer) {
 	n.Ahead, n.Doubt = a.Ahead(r.Now)
 }
 
-// Sort sorts the nodes, which the method Node needs.
+// Sort sorts the nodes by name, as the Node method requires.
 func (f *Facts) Sort() {
 	slices.SortFunc(f.Nodes, func(a, b Node) int { return Compare(a.Name, b.Name) })
 }
 
-// Node returns the node with a name, or nil.
+// Node returns the named node, or nil. The nodes must be sorted.
 func (f *Facts) Node(name string) *Node {
 	i, found := slices.BinarySearchFunc(f.Nodes, name, func(n Node, name string) int { return Compare(n.Name, name) })
 	if !found {
@@ -97,7 +98,7 @@ func (f *Facts) Node(name string) *Node {
 	return &f.Nodes[i]
 }
 
-// Compare orders names of nodes as people do: node2 comes before node10.
+// Compare orders node names by host and then in natural order, so that node2 precedes node10.
 func Compare(a, b string) int {
 	x, hostX, _ := strings.Cut(a, "@")
 	y, hostY, _ := strings.Cut(b, "@")
@@ -106,7 +107,7 @@ func Compare(a, b string) int {
 		strings.Compare(x, y), strings.Compare(a, b))
 }
 
-// Host is the host part of a node's name.
+// Host returns the host part of a node name.
 func Host(node string) string {
 	_, host, _ := strings.Cut(node, "@")
 	return host

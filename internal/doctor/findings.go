@@ -8,59 +8,58 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Level is how bad a finding is.
+// Level is the severity of a finding.
 type Level int
 
-// The levels, the worst last.
+// The levels, in ascending severity.
 const (
-	Notice   Level = iota + 1 // Works; somebody should know.
-	Warning                   // Works, but tolerates fewer failures than it should.
-	Critical                  // Does not work, or not as one cluster, or has lost keys.
+	Notice   Level = iota + 1 // The cluster works; the finding is informational.
+	Warning                   // The cluster works, but tolerates fewer failures than it should.
+	Critical                  // The cluster is unavailable, is split, or has lost keys.
 )
 
 var levelNames = [...]string{"", "notice", "warning", "critical"}
 
-// String is the level's word.
+// String returns the name of the level.
 func (l Level) String() string { return levelNames[l] }
 
-// MarshalText is the level's word, for JSON.
+// MarshalText encodes the level as its name.
 func (l Level) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
 
-// Finding is one thing that is wrong.
+// Finding is one problem in a cluster.
 type Finding struct {
 	Level Level `json:"level"`
-	// Text says what is wrong, and Advice what to do about it.
+	// Text describes the problem, and Advice the remedy.
 	Text   string `json:"text"`
 	Advice string `json:"advice"`
-	// Lasting says that it does not go by itself, and is no reason against restarting the
-	// next node.
+	// Lasting marks a finding that does not resolve by itself and need not delay a rolling restart.
 	Lasting bool `json:"-"`
 }
 
-// String is the finding in one line.
+// String formats the finding as one line.
 func (f Finding) String() string { return fmt.Sprintf("%s: %s. %s.", f.Level, f.Text, f.Advice) }
 
-// judge is a running diagnosis.
+// diagnosis is the working state of one Judge call: the facts, indexes over them, and the findings so far.
 type diagnosis struct {
 	Facts
 	findings []Finding
-	// answering are the nodes with a status, clusters groups them by cluster, and fresh
-	// are those without one.
+	// reporting lists the nodes that sent a report. Unless its store has failed, each is also in one of clusters, or
+	// in uninitialized if it has no configuration yet.
 	reporting     []*Node
 	clusters      []*cluster
 	uninitialized []*Node
 }
 
-// cluster is the nodes with one cluster id.
+// cluster groups the nodes that report the same cluster ID.
 type cluster struct {
 	id    string
 	nodes []*Node
-	// latest is the status with the highest epoch.
+	// latest is the report with the highest epoch.
 	latest *status.Report
 	quorum bool // some node has a quorum
 }
 
-// Judge returns what is wrong, the worst first.
+// Judge runs every check on f and returns the findings, most severe first.
 func Judge(f Facts) []Finding {
 	d := &diagnosis{Facts: f}
 	d.groupByCluster()
@@ -74,7 +73,7 @@ func Judge(f Facts) []Finding {
 	return d.findings
 }
 
-// sort assigns each node that answers to its cluster. The largest cluster comes first.
+// groupByCluster fills reporting, clusters and uninitialized. The largest cluster comes first.
 func (d *diagnosis) groupByCluster() {
 	byID := make(map[string]*cluster)
 	for i := range d.Nodes {
@@ -105,12 +104,12 @@ func (d *diagnosis) groupByCluster() {
 	slices.SortStableFunc(d.clusters, func(a, b *cluster) int { return len(b.nodes) - len(a.nodes) })
 }
 
-// find adds a finding. Its texts have no full stop at the end.
+// add records a finding. Neither text ends with a period.
 func (d *diagnosis) add(l Level, advice, format string, args ...any) {
 	d.findings = append(d.findings, Finding{Level: l, Text: status.OneLine(fmt.Sprintf(format, args...)), Advice: status.OneLine(advice)})
 }
 
-// remark adds a finding that is Lasting.
+// addLasting records a finding with Lasting set.
 func (d *diagnosis) addLasting(l Level, advice, format string, args ...any) {
 	d.add(l, advice, format, args...)
 	d.findings[len(d.findings)-1].Lasting = true
@@ -124,7 +123,7 @@ func names(nodes []*Node) []string {
 	return out
 }
 
-// list is "a, b and c".
+// list joins words as "a, b and c".
 func list(words []string) string {
 	if n := len(words); n > 1 {
 		return strings.Join(words[:n-1], ", ") + " and " + words[n-1]
@@ -132,10 +131,10 @@ func list(words []string) string {
 	return strings.Join(words, "")
 }
 
-// plural is "1 seat" or "2 seats".
+// plural formats a count with its noun: "1 seat", "2 seats".
 func plural(n int, one string) string { return fmt.Sprint(n, " ", inflect(n, one, one+"s")) }
 
-// by is the form of a word for one thing, or for several.
+// inflect returns the singular or the plural form for a count of n.
 func inflect(n int, one, several string) string {
 	if n == 1 {
 		return one

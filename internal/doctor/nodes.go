@@ -7,7 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 )
 
-// words describes how far the attempt to ask a node came.
+// summary returns the outcome as a phrase that follows a node name.
 func (r Reach) summary() string {
 	return map[Reach]string{
 		Answers: "answers", NoStore: "runs no store", Mute: "gives no answer", Unregistered: "does not run",
@@ -18,7 +18,7 @@ func (r Reach) summary() string {
 	}[r]
 }
 
-// explain says what is known about a node without a status, and what to do.
+// explain returns the text and the advice for a node that sent no report.
 func (d *diagnosis) explain(n *Node) (text, advice string) {
 	at, start := n.Address, "Start it again under the same name, on the same host"
 	reason := n.Why[strings.LastIndex(": "+n.Why, ": "):]
@@ -74,7 +74,7 @@ func (d *diagnosis) explain(n *Node) (text, advice string) {
 	return fmt.Sprintf("%s does not answer: %s", n.Name, n.Why), "Look at its log"
 }
 
-// impostor is about a node that runs no store, where one should run it.
+// noStoreAdvice returns the advice for a node that is expected to run the store but does not.
 func (d *diagnosis) noStoreAdvice(n *Node) string {
 	if n.OTP != "" {
 		return "Another program has taken its name: end that, and start the node again"
@@ -82,7 +82,7 @@ func (d *diagnosis) noStoreAdvice(n *Node) string {
 	return "Its log says whether its store has ended: then start it again. If it is only slow, let it run"
 }
 
-// erlang is the release of an Erlang node, in brackets.
+// otpSuffix formats an Erlang node's OTP version in parentheses; "" for other nodes.
 func (n *Node) otpSuffix() string {
 	if n.OTP == "" {
 		return ""
@@ -90,7 +90,7 @@ func (n *Node) otpSuffix() string {
 	return " (Erlang/OTP " + n.OTP + ")"
 }
 
-// wrongCookie: the other nodes show whether the node or this program has the wrong cookie.
+// explainCookie explains a cookie mismatch. Whether other nodes accepted the cookie shows which side is wrong.
 func (d *diagnosis) explainCookie(n *Node) (text, advice string) {
 	const give = "the cookie of the others (--cookie, PAXOSKV_COOKIE or ~/.erlang.cookie)"
 	switch {
@@ -105,7 +105,7 @@ func (d *diagnosis) explainCookie(n *Node) (text, advice string) {
 		"See first which cookie most members have, and give this command that one: those with another need it too, and a restart without a disk loses what a node holds"
 }
 
-// judgeNodes: nodes that should answer and do not.
+// checkUnresponsiveNodes reports nodes that should have sent a report but did not.
 func checkUnresponsiveNodes(d *diagnosis) {
 	for i := range d.Nodes {
 		n := &d.Nodes[i]
@@ -140,8 +140,8 @@ func checkUnresponsiveNodes(d *diagnosis) {
 	}
 }
 
-// seenBy returns the nodes for which this one is a member, and those that are connected
-// to it, as a node of the store or at all.
+// peerViews returns the reporting nodes that list the named node as a member, the reporting nodes that are connected
+// to it as a store node, and whether any reporting node is connected to it at all.
 func (d *diagnosis) peerViews(name string) (seats, storePeers []string, connected bool) {
 	for _, a := range d.reporting {
 		if _, found := a.Report.Seat(name); found {
@@ -159,7 +159,7 @@ func (d *diagnosis) peerViews(name string) (seats, storePeers []string, connecte
 
 func (d *diagnosis) hasQuorum() bool { return len(d.clusters) == 1 && d.clusters[0].quorum }
 
-// bears says how many more members the cluster can lose.
+// faultTolerance describes how many more member failures the cluster tolerates.
 func (d *diagnosis) faultTolerance() string {
 	c := d.clusters[0]
 	if n := d.countVoters(c, "") - quorumOf(c.latest.Size); n > 0 {
@@ -168,7 +168,7 @@ func (d *diagnosis) faultTolerance() string {
 	return "no further member"
 }
 
-// judgeMappers: nodes that run, but that new nodes cannot find.
+// checkEPMD reports running nodes that new nodes cannot find through EPMD.
 func checkEPMD(d *diagnosis) {
 	for _, m := range d.Mappers {
 		for _, n := range d.reporting {
@@ -191,7 +191,7 @@ func checkEPMD(d *diagnosis) {
 	}
 }
 
-// judgeErlang: Erlang nodes that are too old for keys to be tied to them.
+// checkOTPVersions reports Erlang nodes that are older than the oldest tested OTP version.
 func checkOTPVersions(d *diagnosis) {
 	for i := range d.Nodes {
 		n := &d.Nodes[i]

@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Print writes a line for each finding, or one that says that all is well, and a table of the nodes.
+// Print writes one line for each finding, or a summary line if there are none, followed by a table of the nodes.
 func Print(w io.Writer, f Facts, found []Finding) error {
 	var b strings.Builder
 	for _, x := range found {
@@ -35,7 +35,7 @@ func Print(w io.Writer, f Facts, found []Finding) error {
 	return err
 }
 
-// wellness is the line for a cluster without findings.
+// healthySummary returns the summary line for a cluster without findings.
 func healthySummary(f Facts) string {
 	nodes, size, spares := 0, 0, 0
 	for i := range f.Nodes {
@@ -54,8 +54,7 @@ func healthySummary(f Facts) string {
 	return line
 }
 
-// shown says whether a node belongs into the table. A name that some node only tries to
-// connect to does not.
+// isListed reports whether n belongs in the table. A name that a peer merely tries to connect to does not.
 func (f *Facts) isListed(n *Node) bool {
 	if n.Report != nil || n.Asked || n.OTP != "" {
 		return true
@@ -79,7 +78,7 @@ func row(n *Node) string {
 		r.Count("records")-r.Count("tombstones"), yesNo(r.Disk), (time.Duration(r.Up) * time.Millisecond).Round(time.Second), formatOffset(n))
 }
 
-// State is the role of a node in its cluster, as one word.
+// State returns the node's state in its cluster as one word.
 func State(r *status.Report) string {
 	s, seated := r.Seat(r.Node)
 	switch {
@@ -106,8 +105,8 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-// clock is how far a node's clock differs from that of this machine, as far as that is
-// known.
+// formatOffset formats the offset of the node's clock from the local clock; "0" if it is negligible or within the
+// uncertainty.
 func formatOffset(n *Node) string {
 	if n.Ahead.Abs() <= n.Doubt || n.Ahead.Abs() < 10*time.Millisecond {
 		return "0"
@@ -115,7 +114,7 @@ func formatOffset(n *Node) string {
 	return fmt.Sprintf("%+.2fs", n.Ahead.Seconds())
 }
 
-// PrintJSON writes the findings and their facts.
+// PrintJSON writes the findings and the facts as one JSON object.
 func PrintJSON(w io.Writer, f Facts, found []Finding) error {
 	if found == nil {
 		found = []Finding{}

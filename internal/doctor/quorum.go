@@ -7,7 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// judgeClusters: nodes of clusters with different ids share nothing.
+// checkClusterIDs reports nodes with different cluster IDs. Such clusters are independent and share no keys.
 func checkClusterIDs(d *diagnosis) {
 	if len(d.clusters) < 2 {
 		return
@@ -22,7 +22,7 @@ func checkClusterIDs(d *diagnosis) {
 		"there are %d clusters, and each decides for itself: %s", len(d.clusters), strings.Join(parts, "; "))
 }
 
-// records is the highest number of records on a node.
+// maxRecords returns the highest number of live records on any node of the cluster.
 func (c *cluster) maxRecords() (most int64) {
 	for _, n := range c.nodes {
 		most = max(most, n.Report.Count("records")-n.Report.Count("tombstones"))
@@ -30,8 +30,8 @@ func (c *cluster) maxRecords() (most int64) {
 	return most
 }
 
-// judgeQuorum: if no node has a quorum, the cluster decides nothing. If only one node has
-// none, it is cut off.
+// checkQuorum reports clusters in which no node has a quorum, and nodes that are partitioned from a quorum that other
+// nodes have.
 func checkQuorum(d *diagnosis) {
 	if len(d.reporting) == 0 {
 		d.add(Critical, "Each node's own line says why, and what to do",
@@ -51,7 +51,7 @@ func checkQuorum(d *diagnosis) {
 	}
 }
 
-// connectedTo lists the members that a node is connected to.
+// connectedMembers lists the other members that the node is connected to.
 func (d *diagnosis) connectedMembers(r *status.Report) string {
 	var to []string
 	for _, s := range r.Seats {
@@ -65,7 +65,7 @@ func (d *diagnosis) connectedMembers(r *status.Report) string {
 	return list(to)
 }
 
-// noQuorum says what a cluster needs to have a quorum again.
+// addNoQuorum reports a cluster without a quorum, with the state of each member and the way to recover.
 func (d *diagnosis) addNoQuorum(c *cluster) {
 	l := c.latest
 	var states, absent []string
@@ -87,7 +87,7 @@ func (d *diagnosis) addNoQuorum(c *cluster) {
 		c.id, plural(l.Size, "seat"), fmt.Sprint(quorumOf(l.Size)), strings.Join(states, ", "))
 }
 
-// seatState says whether the holder of a seat is running, and whether its vote counts.
+// seatState describes the member in seat s, and reports whether it is running in this cluster and whether it votes.
 func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, voting bool) {
 	n := d.Node(s.Node)
 	switch {
@@ -109,7 +109,7 @@ func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, v
 	return "votes", true, true
 }
 
-// judgeFailed: nodes whose store, or one of its buckets, has ended by itself.
+// checkFailedStores reports nodes whose store has failed or that have a stopped bucket.
 func checkFailedStores(d *diagnosis) {
 	for _, n := range d.reporting {
 		if n.Report.Failed != "" {

@@ -8,17 +8,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// presence is what is known of whether a node runs. All advice rests on it: who starts a node
-// again that has no disk and still runs takes from it what it holds.
+// runState is whether a node is known to be running. All advice depends on it, because restarting an in-memory node
+// that is still running destroys its state.
 type runState int
 
 const (
-	stateUnknown runState = iota // There is no way to it.
-	stateStopped                 // Its host answers, and it is not there.
+	stateUnknown runState = iota // The node is unreachable.
+	stateStopped                 // The host is reachable, and the node is not running there.
 	stateRunning
 )
 
-// presence is what an attempt to ask a node shows.
+// runState returns the state that the outcome implies.
 func (r Reach) runState() runState {
 	switch cause := dist.Reach(r).Cause(); {
 	case cause == status.Absent:
@@ -29,7 +29,8 @@ func (r Reach) runState() runState {
 	return stateUnknown
 }
 
-// presence rests on what all nodes say: another may have a way to it that we have not.
+// runStateOf returns the state of the named node. It also consults the peers' reports, because a peer may reach a
+// node that is unreachable from here.
 func (d *diagnosis) runStateOf(name string) runState {
 	n := d.Node(name)
 	if n != nil && n.Report != nil {
@@ -59,8 +60,7 @@ func (d *diagnosis) runStateOf(name string) runState {
 	return here
 }
 
-// restart says whether a node that runs may be ended and started again, for the end of an
-// advice.
+// restartAdvice returns the last clause of an advice: whether it is safe to restart a running node.
 func (d *diagnosis) restartAdvice(name string) string {
 	n := d.Node(name)
 	reported := n != nil && n.Report != nil
@@ -75,8 +75,8 @@ func (d *diagnosis) restartAdvice(name string) string {
 	return "restart it only if it has a disk, or nothing that it holds is needed: too few of the others vote to hold all keys"
 }
 
-// spared says that the other members hold all keys between them: those that vote meet every
-// quorum.
+// isRedundant reports whether the named node can lose its state without loss of keys, which is the case if the other
+// voting members intersect every quorum.
 func (d *diagnosis) isRedundant(name string) bool {
 	for _, c := range d.clusters {
 		l := c.latest
@@ -87,7 +87,7 @@ func (d *diagnosis) isRedundant(name string) bool {
 	return len(d.clusters) > 0
 }
 
-// votes counts the members that vote, without one.
+// countVoters returns the number of voting members, excluding the node named without.
 func (d *diagnosis) countVoters(c *cluster, without string) (n int) {
 	for _, s := range c.latest.Seats {
 		if _, _, voting := d.seatState(c, s); voting && s.Node != without {
@@ -97,8 +97,8 @@ func (d *diagnosis) countVoters(c *cluster, without string) (n int) {
 	return n
 }
 
-// regain says how the holders of seats come back that do not answer as members: each kind
-// of trouble needs something else, and the wrong remedy may cost what they hold.
+// recoveryAdvice returns how to bring back absent members. Each runState has its own remedy, because the wrong one
+// can destroy a member's state.
 func (d *diagnosis) recoveryAdvice(absent []string) string {
 	by := make(map[runState][]string)
 	for _, name := range absent {

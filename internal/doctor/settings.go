@@ -9,10 +9,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// nearlyFull is from how many percent of a limit there is a finding.
+// usageWarningPercent is the usage of a limit, in percent, from which the doctor warns.
 const usageWarningPercent = 75
 
-// judgeFills: queues that are nearly full will soon drop or refuse something.
+// checkQueueUsage reports queues that are nearly full and will soon drop or reject work.
 func checkQueueUsage(d *diagnosis) {
 	for _, n := range d.reporting {
 		for _, f := range n.Report.Fills {
@@ -24,7 +24,7 @@ func checkQueueUsage(d *diagnosis) {
 	}
 }
 
-// judgeSettings: settings that should be the same on all nodes and are not.
+// checkSettings reports settings that differ between nodes but should not.
 func checkSettings(d *diagnosis) {
 	for _, c := range d.clusters {
 		d.checkSize(c)
@@ -46,7 +46,7 @@ func checkSettings(d *diagnosis) {
 	}
 }
 
-// judgeSize: nodes that were started with another size than the cluster has.
+// checkSize reports nodes whose configured size differs from the cluster's size.
 func (d *diagnosis) checkSize(c *cluster) {
 	var mismatched, sizes []string
 	for _, n := range c.nodes {
@@ -75,8 +75,8 @@ func (d *diagnosis) settingNames() (out []string) {
 	return out
 }
 
-// differ reports that nodes have different values of a setting. A node without a value
-// ("") is left out, because another release may not know the setting.
+// checkUniform adds a finding if value differs between nodes. It skips nodes for which value returns "", because
+// another version may lack the setting.
 func (d *diagnosis) checkUniform(l Level, advice, what string, value func(*status.Report) string) {
 	var values []string
 	nodes := make(map[string][]string)

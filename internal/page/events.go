@@ -12,18 +12,18 @@ import (
 )
 
 const (
-	// refresh is how often the page gets news of keys.
+	// pushInterval is how often updates are pushed to a browser.
 	pushInterval = 250 * time.Millisecond
-	// writing is how long a browser may take to read what it is sent.
+	// writeTimeout bounds the write of one event to a browser.
 	writeTimeout = 10 * time.Second
 )
 
-// live sends the state of the cluster, once a second: first whole, and then the fields that
-// have changed; and the keys that were chosen and erased.
+// serveEvents streams server-sent events. A "state" event has the cluster state: all fields at first, then the
+// changed ones about once a second. A "keys" event has the keys that were chosen or erased.
 func (p *page) serveEvents(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Accel-Buffering", "no") // a proxy must not hold it back
+	w.Header().Set("X-Accel-Buffering", "no") // disables buffering in proxies
 	v := viewer{w: w, control: http.NewResponseController(w), sent: make(map[string]json.RawMessage)}
 	tick := time.NewTicker(pushInterval)
 	defer tick.Stop()
@@ -38,17 +38,17 @@ func (p *page) serveEvents(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// viewer is a browser that looks at the page.
+// viewer is the event stream to one browser, with a record of what it was sent.
 type viewer struct {
 	w        http.ResponseWriter
 	control  *http.ResponseController
 	sent     map[string]json.RawMessage
 	lastSent time.Time
 	cursor   uint64
-	err      error // of the first event that could not be sent
+	err      error // the first write error
 }
 
-// state sends what has changed, and without a change a sign of life.
+// sendState sends the fields that changed since the last event, or a periodic heartbeat if none did.
 func (v *viewer) sendState(fields map[string]json.RawMessage) {
 	changed := make(map[string]json.RawMessage)
 	for name, value := range fields {
@@ -65,12 +65,12 @@ func (v *viewer) sendState(fields map[string]json.RawMessage) {
 	v.send("state", changed)
 }
 
-// keys sends the changes of keys that the browser has not had; first all that are known, so
-// that it can start again.
+// sendKeys sends the key changes after the viewer's cursor. The first event is sent even if it is empty, because the
+// browser resets its list on it.
 func (v *viewer) sendKeys(p *page, first bool) {
 	batch := p.stream.since(v.cursor, p.store)
 	if v.cursor = batch.Total; len(batch.Changes) > 0 || first {
-		v.send("keys", append([]changes.Change{}, batch.Changes...)) // null is no list
+		v.send("keys", append([]changes.Change{}, batch.Changes...)) // the browser expects [], not null
 	}
 }
 
@@ -78,7 +78,7 @@ func (v *viewer) send(event string, data any) {
 	if v.err != nil {
 		return
 	}
-	_ = v.control.SetWriteDeadline(time.Now().Add(writeTimeout)) // not every server has them
+	_ = v.control.SetWriteDeadline(time.Now().Add(writeTimeout)) // not every ResponseWriter supports deadlines
 	if _, v.err = fmt.Fprintf(v.w, "event: %s\ndata: %s\n\n", event, encode(data)); v.err == nil {
 		v.err = v.control.Flush()
 	}

@@ -17,37 +17,37 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// held is what the buckets of the node have under one key.
+// lookupResult is the response to a key lookup, across all buckets of the node.
 type lookupResult struct {
 	Error   string         `json:"error"` // why there is nothing to show
 	Answers []bucketResult `json:"answers"`
 }
 
-// found is what one bucket has.
+// bucketResult is the state of the key in one bucket.
 type bucketResult struct {
 	Bucket string `json:"bucket"`
-	// Value is empty where the members hold nothing but the mark of an erasure.
+	// Value is empty if the key has no live entry, for example if the members store only a tombstone.
 	Value string           `json:"value"`
 	Rev   ballot           `json:"rev"`
 	Ties  [][]changes.Part `json:"ties"`
-	// Unsure is why the key may hold something else by now.
+	// Unsure explains why Value may be stale; "" if it is current.
 	Unsure  string        `json:"unsure"`
 	Members []memberState `json:"members"`
 }
 
-// member is what one member holds.
+// memberState is the acceptor state of one member for the key.
 type memberState struct {
 	Node     string `json:"node"`
 	Answered bool   `json:"answered"`
 	Promised ballot `json:"promised"`
 	Accepted ballot `json:"accepted"`
 	Holds    string `json:"holds"`
-	// Ties is what it knows of what the value is tied to.
+	// Ties is the member's tie state for the entry: holds, suspect or gone.
 	Ties string `json:"ties"`
 }
 
-// ballot is a paxos.Ballot. Its counter is a text, since JavaScript rounds large numbers;
-// "" for no ballot.
+// ballot is the JSON form of a paxos.Ballot. Counter is a string because JavaScript rounds large integers; "" for the
+// zero ballot.
 type ballot struct {
 	Counter string `json:"counter"`
 	Node    string `json:"node"`
@@ -60,16 +60,16 @@ func ballotOf(b paxos.Ballot) ballot {
 	return ballot{fmt.Sprint(b.Counter), b.Proposer.Name}
 }
 
-// lookupTime bounds a look at a key.
+// lookupTimeout bounds a key lookup.
 const lookupTimeout = 2 * time.Second
 
-// key answers what is known of the key that the query names, as an Erlang term.
+// serveKey looks up the key in the query parameter "term", which is in Erlang syntax.
 func (p *page) serveKey(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)
 	defer cancel()
-	_, _ = w.Write(encode(p.lookUp(ctx, r.URL.Query().Get("term")))) // who asked may be gone
+	_, _ = w.Write(encode(p.lookUp(ctx, r.URL.Query().Get("term")))) // the client may have disconnected
 }
 
 func (p *page) lookUp(ctx context.Context, text string) lookupResult {
@@ -100,7 +100,7 @@ func (p *page) lookUp(ctx context.Context, text string) lookupResult {
 	return h
 }
 
-// lookIn looks into one bucket; nil where it has nothing.
+// lookUpInBucket returns the state of key in b, or nil if b has no record of it.
 func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult {
 	f := &bucketResult{Bucket: b.Name(), Ties: [][]changes.Part{}, Members: []memberState{}}
 	votes, err := acceptor.Inspect(ctx, b, key)

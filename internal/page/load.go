@@ -10,26 +10,26 @@ import (
 )
 
 const (
-	// columnTime is what a column of the pictures stands for, and columns how many there
-	// are: ten minutes.
+	// columnInterval is the time that one column of a latency heat map covers.
 	columnInterval = 10 * time.Second
-	columns        = 60
-	// lately is what the figures beside them are about.
+	// columns is the number of columns in a heat map: ten minutes in total.
+	columns = 60
+	// rateWindow is the period over which the current rate and percentiles are computed.
 	rateWindow = 5 * time.Second
 )
 
-// load is how many requests there were in the last ten minutes, and how long they took.
+// load is the request count and latency history of the last ten minutes.
 type load struct {
 	mu     sync.Mutex
 	series [3]series
 }
 
-// flow is one kind of requests.
+// series is the latency history of one operation: puts, gets or disk syncs.
 type series struct {
 	name string
 	read func() latency.Counts
-	// readings are those of lately, the oldest first, and column that at which the latest
-	// column began.
+	// samples covers the last rateWindow, oldest first. column is the histogram at the start of the current column,
+	// and past has the completed columns.
 	samples []sample
 	column  latency.Counts
 	past    [][]uint64
@@ -45,7 +45,7 @@ func newLoad(s *store.Stats) *load {
 	with := func(timed *latency.Histogram, known *atomic.Uint64) func() latency.Counts {
 		return func() latency.Counts {
 			c := timed.Read()
-			c.Buckets[0] += known.Load() // nobody timed those: they took less than the first bound
+			c.Buckets[0] += known.Load() // served from memory and not timed: below the first bound
 			return c
 		}
 	}
@@ -63,7 +63,7 @@ func newLoad(s *store.Stats) *load {
 	return l
 }
 
-// nextColumn begins a new column.
+// nextColumn completes the current column of each series and starts a new one.
 func (l *load) nextColumn() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,7 +76,7 @@ func (l *load) nextColumn() {
 	}
 }
 
-// keep adds a reading, and forgets those that are too old to tell of lately.
+// addSample appends a sample and drops those that are not needed to cover rateWindow.
 func (f *series) addSample(r sample) {
 	f.samples = append(f.samples, r)
 	for len(f.samples) > 2 && r.at.Sub(f.samples[1].at) >= rateWindow {
@@ -84,7 +84,7 @@ func (f *series) addSample(r sample) {
 	}
 }
 
-// column is what is drawn of counts: without the buckets at the end that are empty.
+// column returns the histogram buckets of c without trailing zeros.
 func column(c latency.Counts) []uint64 {
 	n := len(c.Buckets)
 	for n > 0 && c.Buckets[n-1] == 0 {
@@ -93,16 +93,14 @@ func column(c latency.Counts) []uint64 {
 	return c.Buckets[:n:n]
 }
 
-// rate is how many requests there were lately in a second, and how long half and 99 % of
-// them took at most, in microseconds.
+// rate is the requests per second over rateWindow, with the p50 and p99 latency in microseconds.
 type rate struct {
 	Rate float64 `json:"rate"`
 	P50  int64   `json:"p50"`
 	P99  int64   `json:"p99"`
 }
 
-// flowView is a flow as the page gets it: the figures, the columns that are full, and the
-// one that fills.
+// seriesView is a series as sent to the browser: the current rate, the current column and the completed columns.
 type seriesView struct {
 	name string
 	rate
@@ -110,7 +108,7 @@ type seriesView struct {
 	past   [][]uint64
 }
 
-// view reads the flows, now.
+// view samples every series at now and returns its view.
 func (l *load) view(now time.Time) []seriesView {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,7 +128,7 @@ func rateBetween(a, b sample) rate {
 		P50: c.Quantile(0.5).Microseconds(), P99: c.Quantile(0.99).Microseconds()}
 }
 
-// bounds are those of the buckets, in microseconds.
+// bounds returns the upper bounds of the histogram buckets, in microseconds.
 func bounds() []int64 {
 	us := make([]int64, len(latency.Bounds))
 	for i, b := range latency.Bounds {

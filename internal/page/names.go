@@ -5,13 +5,12 @@ import (
 	"strings"
 )
 
-// nameMost is how long the name of a node on the page may be before words are left out with
-// which all names begin. An IPv4 address fits.
+// maxNameLength is the length above which a display name loses the leading words that all names share. An IPv4
+// address fits.
 const maxNameLength = 15
 
-// Names says what the page calls each node: the part of its name that tells it from the others.
-// That is the part before the @ where this differs, or else the host, without the domain that
-// all hosts are in.
+// Names returns a short, distinct display name for each node: the part before the @ if that is unique, otherwise the
+// host or both parts, without the domain that all hosts share.
 func Names(nodes []string) map[string]string {
 	alike := make(map[string]int) // how many nodes have the same part before the @
 	for _, n := range nodes {
@@ -39,7 +38,7 @@ func Names(nodes []string) map[string]string {
 	return names
 }
 
-// domainOf is how the hosts of all nodes end, from a dot on. Addresses have no domain.
+// domainOf returns the domain suffix that all hosts share, with its leading dot; "" for IP addresses.
 func domainOf(nodes []string) string {
 	var end string
 	for i, n := range nodes {
@@ -58,7 +57,7 @@ func domainOf(nodes []string) string {
 	return end[dot:]
 }
 
-// leaveOutWords shortens names while one of them is too long and all begin with the same word.
+// trimCommonWords removes the common first word from all names, repeatedly, while any name is too long.
 func trimCommonWords(names []string) {
 	for slices.ContainsFunc(names, func(n string) bool { return len(n) > maxNameLength }) {
 		word := names[0][:strings.IndexAny(names[0], "-_.:@")+1]

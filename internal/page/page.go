@@ -1,10 +1,8 @@
-// Package page is the live page of a node: its cluster, how long requests take, what was
-// chosen and erased and why, and what every member holds of a key. The page draws; this
-// package sends it what it draws.
+// Package page serves a node's status page: the cluster state, request latency, recently chosen and erased keys, and
+// each member's record of a key. This package supplies the data; the browser renders it.
 //
-// Everything that the browser loads is embedded, and a strict Content-Security-Policy lets
-// it load nothing else. Keys and values are anybody's text: they leave here as JSON, and
-// the page puts them in as text only.
+// All assets are embedded, and a strict Content-Security-Policy blocks everything else. Keys and values are
+// untrusted: they are sent as JSON, and the scripts insert them only as text nodes.
 package page
 
 import (
@@ -20,16 +18,16 @@ import (
 //go:embed static
 var static embed.FS
 
-// policy lets the page load what comes from here, and its icon, which it draws itself.
+// contentSecurityPolicy allows only same-origin resources, and data: images for the generated icon.
 const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// pages has the one page of each store, which gathers the last ten minutes from its first
-// Handler on.
+// pages maps each store to its page, so that all handlers of a store share one history. Recording starts with the
+// first Handler call.
 var pages sync.Map
 
-// Handler serves the live page of a store. All its addresses are relative, so that it can
-// be put under any path.
+// Handler returns the handler for a store's status page. The page uses only relative URLs, so it can be mounted under
+// any path.
 func Handler(s *store.Store) http.Handler {
 	p, known := pages.LoadOrStore(s, newPage(s))
 	if !known {
@@ -41,7 +39,7 @@ func Handler(s *store.Store) http.Handler {
 	return p.(*page)
 }
 
-// page is the live page of a store.
+// page is the status page of one store.
 type page struct {
 	store  *store.Store
 	mux    *http.ServeMux
@@ -57,7 +55,7 @@ func newPage(s *store.Store) *page {
 	p.load = *newLoad(&s.Stats)
 	files, err := fs.Sub(static, "static")
 	if err != nil {
-		panic(err) // the name is wrong
+		panic(err) // unreachable: the path is a valid constant
 	}
 	p.mux.Handle("GET /", http.FileServerFS(files))
 	p.mux.HandleFunc("GET /live", p.serveEvents)
@@ -73,8 +71,7 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.mux.ServeHTTP(w, r)
 }
 
-// gather keeps the load of the last ten minutes, and which nodes were lost, until the store
-// ends.
+// recordHistory records request load and peer disconnections until the store stops, whether or not the page is open.
 func (p *page) recordHistory() {
 	tick := time.NewTicker(columnInterval)
 	defer tick.Stop()

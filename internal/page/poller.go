@@ -17,21 +17,22 @@ import (
 )
 
 const (
-	// askEvery is how often a node is asked for its report; where there are more than
-	// askMost nodes, each is asked less often.
-	pollInterval        = time.Second
+	// pollInterval is how often a peer's report is requested in a small cluster.
+	pollInterval = time.Second
+	// maxPollsPerInterval caps the request rate: with more peers, each is polled less often.
 	maxPollsPerInterval = 15
-	// patience is how long a node may take to answer before it counts as one that hangs.
+	// replyTimeout is how long a peer may take to reply before it is shown as unresponsive.
 	replyTimeout = 3 * time.Second
-	// knockEvery is how often it is looked whether anybody listens where a lost node did.
+	// portProbeInterval is how often the port of a disconnected peer is probed.
 	portProbeInterval = 10 * time.Second
-	// stopped is how long a node without a seat is shown after it has gone. While others are
-	// connected to it, it is shown as long as it is remembered.
+	// stoppedSpareRetention is how long a disconnected spare stays on the page, unless another node is still
+	// connected to it.
 	stoppedSpareRetention = time.Minute
-	historyRetention      = 10 * time.Minute
+	// historyRetention is how long disconnected spares and marks are remembered.
+	historyRetention = 10 * time.Minute
 )
 
-// look is what a node knows of the others: it asks those that it is connected to.
+// poller polls the connected peers for their status reports and tracks their connection state.
 type poller struct {
 	store *store.Store
 
@@ -40,32 +41,32 @@ type poller struct {
 	marks []mark
 }
 
-// sighting is another node of the store, as it was seen last.
+// peerState is the last known state of a peer that runs the store.
 type peerState struct {
 	connected bool
-	// since is when the connection came, or when it was lost; zero where that is not known.
+	// since is when the connection opened or closed; zero if unknown.
 	since time.Time
-	// asking says that a question is under way, put at asked: to the node itself, or where
-	// it is lost, to the port where it listened.
+	// inFlight reports that a request is outstanding: a report request, or a port probe if the peer is disconnected.
+	// sentAt is when the latest one was sent.
 	inFlight bool
 	sentAt   time.Time
-	// silent is when the first of the questions was put that have no answer yet. Before
-	// that nobody had asked for a while, or there was an answer.
+	// unansweredSince is when the current run of unanswered requests began. A reply or a gap in polling starts a new
+	// run.
 	unansweredSince time.Time
-	// came is when the latest answer of this connection came; zero where there is none.
+	// repliedAt is when the latest reply on this connection arrived; zero if there is none.
 	repliedAt time.Time
 	reply     doctor.Node
-	// refused is why a lost node cannot be reached; nil where its port is open.
+	// dialErr is the result of the last port probe; nil if the port is open.
 	dialErr error
 }
 
-// mark is something that happened in the last ten minutes, to be seen beside the load.
+// mark is an event of the last ten minutes, shown on the time axis of the heat maps.
 type mark struct {
 	At   int64  `json:"at"`
 	Text string `json:"text"`
 }
 
-// ask has all nodes asked that are due.
+// pollDue starts a report request or a port probe for each peer that is due for one.
 func (l *poller) pollDue(self status.Report, now time.Time) {
 	l.updateConnections(self, now)
 	l.mu.Lock()
@@ -84,7 +85,7 @@ func (l *poller) pollDue(self status.Report, now time.Time) {
 	}
 }
 
-// question records that a connected node is asked.
+// markSent records that a report request was sent.
 func (s *peerState) markSent(now time.Time, interval time.Duration) {
 	if s.repliedAt.After(s.sentAt) || now.Sub(s.sentAt) > interval+replyTimeout {
 		s.unansweredSince = now
@@ -92,13 +93,13 @@ func (s *peerState) markSent(now time.Time, interval time.Duration) {
 	s.inFlight, s.sentAt = true, now
 }
 
-// pace is how often each node is asked, a little less, since those who ask do so by a clock
-// of the same pace.
+// interval returns the minimum time between two requests to a peer. It is slightly below a multiple of pollInterval,
+// because the caller ticks at that period and would otherwise skip a tick.
 func (l *poller) interval() time.Duration {
 	return pollInterval*time.Duration(1+len(l.peers)/maxPollsPerInterval) - pollInterval/4
 }
 
-// notice takes over from the node's own report who is connected.
+// updateConnections updates the peers from the local node's report, and expires old peers and marks.
 func (l *poller) updateConnections(self status.Report, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -113,7 +114,7 @@ func (l *poller) updateConnections(self status.Report, now time.Time) {
 		if s.connected == connected[name] {
 			continue
 		}
-		l.peers[name] = &peerState{connected: connected[name], since: now} // answers to the former one come too late
+		l.peers[name] = &peerState{connected: connected[name], since: now} // discards late replies from the old connection
 		if s.connected {
 			l.marks = append(l.marks, mark{now.UnixMilli(), name + " lost"})
 		}
@@ -147,8 +148,8 @@ func (l *poller) poll(name string, s *peerState) {
 	}
 }
 
-// knock looks whether anybody listens at an address, without a word: a node that was
-// disconnected on purpose stays so.
+// probePort checks whether address accepts TCP connections. It sends no handshake, so a node that was deliberately
+// disconnected stays disconnected.
 func (l *poller) probePort(address string, s *peerState) {
 	c, err := net.DialTimeout("tcp", address, replyTimeout)
 	if err == nil {
@@ -159,7 +160,7 @@ func (l *poller) probePort(address string, s *peerState) {
 	s.inFlight, s.dialErr = false, err
 }
 
-// settled says whether every connected node has answered, or has had the time to.
+// settled reports whether every connected peer has replied or has had pollInterval to do so.
 func (l *poller) settled(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -171,11 +172,11 @@ func (l *poller) settled(now time.Time) bool {
 	return true
 }
 
-// errLost is why a node is away of which nothing else is known.
+// errLost is the cause shown for a disconnected peer if no specific error is known.
 var errLost = errors.New("the connection was lost")
 
-// facts are what is known of all nodes. One that is connected is left out until it answers,
-// or has had the time to. So is a lost one that nobody misses: a spare that was stopped.
+// facts returns the doctor's input. It omits a connected peer until it replies or times out, and a disconnected spare
+// after stoppedSpareRetention.
 func (l *poller) facts(self status.Report, now time.Time) (f doctor.Facts) {
 	connectErrs := l.store.Trouble()
 	f.Nodes = append(f.Nodes, doctor.Node{Name: self.Node, Asked: true, Reach: doctor.Answers, Report: &self})
@@ -197,12 +198,12 @@ func (l *poller) facts(self status.Report, now time.Time) (f doctor.Facts) {
 	return f
 }
 
-// answers says whether a node has answered lately.
+// hasRecentReply reports whether the peer replied to a recent poll.
 func (l *poller) hasRecentReply(s *peerState, now time.Time) bool {
 	return !s.repliedAt.IsZero() && now.Sub(s.repliedAt) < l.interval()+replyTimeout
 }
 
-// linked says whether others are connected to a node.
+// connectedElsewhere reports whether any peer reports a connection to the named node.
 func (l *poller) connectedElsewhere(name string, now time.Time) bool {
 	for _, s := range l.peers {
 		if l.hasRecentReply(s, now) && s.reply.Report != nil && s.reply.Report.Connected(name) {
@@ -212,25 +213,25 @@ func (l *poller) connectedElsewhere(name string, now time.Time) bool {
 	return false
 }
 
-// lost is a node that cannot be reached, and why.
+// disconnectedNode returns the facts for a peer that is unreachable because of why.
 func disconnectedNode(name string, self status.Report, why error) doctor.Node {
 	p, _ := self.Peer(name)
 	n := doctor.Node{Name: name, Address: p.Address}
 	n.Reach, n.Why = doctor.ReachOf(why)
 	if n.Reach == doctor.Barred || n.Reach == doctor.HungUp {
-		n.Reach = doctor.Odd // what is said of these is about a doctor that comes from elsewhere
+		n.Reach = doctor.Odd // the advice for these outcomes applies only to the command
 	}
 	return n
 }
 
-// lately is what happened in the last ten minutes.
+// recentMarks returns the marks of the last ten minutes.
 func (l *poller) recentMarks() []mark {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return append([]mark{}, l.marks...)
 }
 
-// since is when a node was lost, or began not to answer; zero where that is not known.
+// unreachableSince returns when the named peer disconnected or stopped replying; zero if unknown.
 func (l *poller) unreachableSince(name string) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()

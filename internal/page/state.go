@@ -9,18 +9,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/doctor"
 )
 
-// state is what all who look at the page are shown; it is computed once a second while
-// anybody does.
+// state caches the cluster state for all viewers. It is recomputed about once a second while the page is open.
 type state struct {
 	mu     sync.Mutex
 	at     time.Time
 	fields map[string]json.RawMessage
-	// changed is closed when the network or the quorum is not any more as it was.
+	// changed is closed when a connection or the quorum changes, which invalidates the cache.
 	changed  <-chan struct{}
 	findings findingDebouncer
 }
 
-// current is the state by its fields.
+// currentState returns the JSON-encoded fields of the state, and recomputes them if they are stale.
 func (p *page) currentState() map[string]json.RawMessage {
 	s := &p.state
 	s.mu.Lock()
@@ -34,7 +33,7 @@ func (p *page) currentState() map[string]json.RawMessage {
 	p.poller.pollDue(self, time.Now())
 	p.stream.follow(changeSource(self))
 	for first && !p.poller.settled(time.Now()) {
-		time.Sleep(pollInterval / 50) // what nodes said when somebody looked last is too old
+		time.Sleep(pollInterval / 50) // replies from before the idle period are stale
 	}
 	now := time.Now()
 	v := buildView(self, p.poller.facts(self, now), p.poller.unreachableSince)
@@ -64,7 +63,7 @@ func (s *state) due() bool {
 func encode(v any) json.RawMessage {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // all types here have a form
+		panic(err) // every type passed here is encodable
 	}
 	return b
 }
@@ -76,21 +75,21 @@ func fieldsOf(v view) (fields map[string]json.RawMessage) {
 	return fields
 }
 
-// steady leaves out what is found for a moment only: a node that starts and a connection
-// that comes are no findings.
+// findingDebouncer suppresses transient findings, such as those caused by a starting node or an opening connection.
 type findingDebouncer struct{ since map[string]time.Time }
 
-// settling is how long something has to be found before it is shown.
+// debounceDelay is how long a finding must persist before it is shown.
 const debounceDelay = 1500 * time.Millisecond
 
 var digits = regexp.MustCompile(`[0-9]+`)
 
-// filter returns the findings to show; all is well until first, where nobody looked before.
+// filter returns the findings that are critical or have persisted for debounceDelay. On the first call after an idle
+// period there is no history, so new findings are shown at once.
 func (s *findingDebouncer) filter(found []doctor.Finding, now time.Time, first bool) []doctor.Finding {
 	since := make(map[string]time.Time)
 	shown := []doctor.Finding{}
 	for _, f := range found {
-		text := digits.ReplaceAllString(f.Text, "") // figures change while it stays the same
+		text := digits.ReplaceAllString(f.Text, "") // numbers change while the finding stays the same
 		at, known := s.since[text]
 		switch {
 		case !known && first:

@@ -13,18 +13,19 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// stream is the keys that changed lately. A member hears of all of them. A node without a
-// seat hears only of its own puts, so it asks a member.
+// stream supplies recent key changes. A member learns of all changes. A spare learns only of its own puts, so it
+// fetches the changes from a member.
 type stream struct {
 	mu sync.Mutex
-	// teller is the node that reports them, and told its latest report, if it is another node.
+	// source is the node that supplies the changes. If that is a peer, fetched is its latest reply.
 	source   string
 	fetched  changes.Batch
 	sentAt   time.Time
 	inFlight bool
 }
 
-// tellerOf is the node to listen to: itself if it votes, or else a member that is connected.
+// changeSource returns the node to read changes from: a connected member if the local node does not vote, otherwise
+// the local node.
 func changeSource(self status.Report) string {
 	for _, s := range self.Seats {
 		if !self.Voting && self.Connected(s.Node) {
@@ -34,15 +35,15 @@ func changeSource(self status.Report) string {
 	return self.Node
 }
 
-// follow listens to a node from now on.
+// follow sets the node that supplies the changes.
 func (s *stream) follow(source string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.source = source
 }
 
-// since returns the changes after the first so many that the teller has counted. Another teller may
-// tell of some again.
+// since returns the changes that follow position after in the source's history. When the source changes, some may be
+// returned twice.
 func (s *stream) since(after uint64, on *store.Store) changes.Batch {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// view is the cluster as the page draws it. Times are in milliseconds since 1970.
+// view is the cluster state that is sent to the browser. Times are in Unix milliseconds.
 type view struct {
 	Self    string `json:"self"`
 	Cluster string `json:"cluster"`
@@ -15,41 +15,40 @@ type view struct {
 	Size    int    `json:"size"`
 	Quorum  bool   `json:"quorum"`
 	Nodes   []node `json:"nodes"`
-	// Names is what the page calls the nodes.
+	// Names maps node names to display names.
 	Names    map[string]string `json:"names"`
 	Findings []doctor.Finding  `json:"findings"`
 	Buckets  []status.Number   `json:"buckets"`
 	Marks    []mark            `json:"marks"`
 }
 
-// node is one node of the store.
+// node is the displayed state of one store node.
 type node struct {
 	Name string `json:"name"`
 	Seat bool   `json:"seat"`
-	// State is what the doctor calls it, or one of the words below.
+	// State is a result of doctor.State, or one of the state constants below.
 	State string `json:"state"`
-	// Merged is how much of the state of the others it has taken over, from 0 to 1.
+	// Merged is the progress of the state merge, from 0 to 1.
 	Merged float64 `json:"merged"`
-	// Lacks are the nodes on the page that it is not connected to, as it says itself.
+	// Lacks lists the displayed nodes to which this node reports no connection.
 	Lacks []string `json:"lacks"`
-	// Tied is how many keys are erased when it goes.
+	// Tied is the number of keys that are tied to the node.
 	Tied int64 `json:"tied"`
-	// Disk says that it keeps its records on a disk, and Sync how many microseconds that
-	// takes; 0 where it has not written lately.
+	// Disk reports that the node is persistent. Sync is its median disk write latency in microseconds; 0 without
+	// recent writes.
 	Disk bool  `json:"disk"`
 	Sync int64 `json:"sync"`
-	// Since is when it started, or where it is away, when it was lost; 0 where that is
-	// not known.
+	// Since is when the node started or, if it is unreachable, when contact was lost; 0 if unknown.
 	Since int64 `json:"since"`
 }
 
 const (
-	stateVoting      = "votes" // It is a member, which merges nothing any more.
+	stateVoting      = "votes" // A member that has finished merging.
 	stateUnreachable = "away"
-	stateConnecting  = "comes" // It is connected, and has not answered yet.
+	stateConnecting  = "comes" // Connected, but has not replied yet.
 )
 
-// cluster draws the cluster as self and the facts have it.
+// buildView builds the view from the local report and the facts. since returns when a node became unreachable.
 func buildView(self status.Report, f doctor.Facts, since func(string) time.Time) view {
 	v := view{Self: self.Node, Cluster: self.Cluster, Epoch: self.Epoch, Size: self.Size, Quorum: self.Quorum,
 		Nodes: []node{}, Findings: doctor.Judge(f)}
@@ -59,7 +58,7 @@ func buildView(self status.Report, f doctor.Facts, since func(string) time.Time)
 	fullest := &self
 	for i := range f.Nodes {
 		if r := f.Nodes[i].Report; r != nil && r.Cluster == self.Cluster && total(r.Keys) > total(fullest.Keys) {
-			fullest = r // a node without a seat holds no keys
+			fullest = r // a spare stores no keys
 		}
 	}
 	v.Buckets = buckets(self, fullest)
@@ -98,7 +97,7 @@ func nodeOf(f *doctor.Facts, n *doctor.Node, self status.Report, fullest *status
 	if d.State == "member" {
 		d.State = stateVoting
 	}
-	d.Since = r.Now/1000 - r.Up // by its own clock, so that it stays the same
+	d.Since = r.Now/1000 - r.Up // by the node's own clock, so that the value is stable
 	if d.State == "merging" && r.ToMerge > 0 {
 		d.Merged = float64(r.Merged) / float64(r.ToMerge)
 	}
@@ -110,7 +109,7 @@ func nodeOf(f *doctor.Facts, n *doctor.Node, self status.Report, fullest *status
 	return d
 }
 
-// buckets are those of this node, with their keys.
+// buckets returns the local node's buckets with the key counts from fullest.
 func buckets(self status.Report, fullest *status.Report) []status.Number {
 	bs := make([]status.Number, len(self.Buckets))
 	for i, name := range self.Buckets {

@@ -1,5 +1,5 @@
-// Package run runs a node with a store and nothing else: with its page, and connected to the
-// others of its cluster.
+// Package run starts a standalone node: an ergo node with a store, an optional HTTP server, and connections to the
+// rest of its cluster.
 package run
 
 import (
@@ -21,25 +21,26 @@ import (
 	"github.com/paxoskv/paxoskv/internal/web"
 )
 
-// Options say how to start a node.
+// Options configures a node.
 type Options struct {
-	// DataDir is where the store keeps its records; empty if only in memory.
+	// DataDir is the data directory; empty for an in-memory node.
 	DataDir string
 	Store   store.Options
-	// Buckets are started beside the default one, and so are those of Emptiable, which can be emptied.
+	// Buckets and Emptiable name the buckets to start in addition to the default one. Those in Emptiable can be
+	// emptied.
 	Buckets, Emptiable []string
 	Links              dist.Options
-	// Join are nodes to connect to, and Discover finds more of them; it may be nil.
+	// Join lists nodes to connect to. Discover, if set, finds more.
 	Join     []string
 	Discover discover.Discoverer
-	// HTTP is the address of the page; empty for none. Other machines can read it only with
-	// Token, or with a certificate for Links.
+	// HTTP is the listen address of the HTTP server; empty for none. Remote clients need Token, or a certificate that
+	// Links.TLS trusts.
 	HTTP, Token string
 	Pprof       bool
 }
 
-// Node starts a node. It does not wait for the others, but it may have to for its own name, to
-// which DNS does not know an address yet. ctx bounds only the start.
+// Node starts a node. It does not wait for peers, but may wait until DNS resolves its own host name. ctx bounds only
+// the startup.
 func Node(ctx context.Context, name string, o Options) (*store.Store, *dist.Wire, error) {
 	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, TLS: o.Links.TLS})
 	if err != nil {
@@ -64,7 +65,7 @@ func Node(ctx context.Context, name string, o Options) (*store.Store, *dist.Wire
 	return s, wire, nil
 }
 
-// alone starts the node and its store.
+// startNode starts the ergo node and its store, without connecting to peers.
 func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *dist.Wire, err error) {
 	if o.DataDir != "" {
 		if o.Store.Storage, err = store.OpenStorage(o.DataDir, name); err != nil {
@@ -96,10 +97,9 @@ func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *
 	return s, wire, err
 }
 
-// connect connects a node to the nodes in join. While its store runs, it also connects it to
-// those that d finds (d may be nil) and to all members of the cluster. So a node only has
-// to know one member. It must not stay connected to that one alone, because it would lose
-// its quorum with it. It closes told as soon as the node has the names of all that exist now.
+// connect dials the nodes in join. While the store runs, it also dials every member and the nodes that d finds (d may
+// be nil). A node therefore needs only one seed, and does not lose its quorum when that seed fails. connect closes
+// peersKnown once the initial set of peers is known.
 func connect(s *store.Store, links discover.Links, join []string, d discover.Discoverer, peersKnown chan<- struct{}) error {
 	for _, name := range join {
 		if name == s.Name() {
@@ -117,20 +117,20 @@ func connect(s *store.Store, links discover.Links, join []string, d discover.Dis
 	return nil
 }
 
-// others are all nodes to which a node should be connected.
+// peerDiscoverer is a discover.Discoverer for all nodes that this node should be connected to.
 type peerDiscoverer struct {
 	store      *store.Store
 	join       []string
 	discoverer discover.Discoverer
-	// searched says that there was a search, told ends the wait for its result.
+	// searched reports that Discover has run before. markPeersKnown ends the store's wait for the first result.
 	searched       bool
 	markPeersKnown func()
 }
 
-// Discover lists them.
+// Discover returns the discovered nodes, the join list and the current members.
 func (o *peerDiscoverer) Discover(ctx context.Context) (nodes []discover.Node, err error) {
 	if o.searched {
-		o.markPeersKnown() // by now the node is to be connected to what the first search found
+		o.markPeersKnown() // the first result has been passed to Connect by now
 	}
 	o.searched = true
 	if o.discoverer != nil {

@@ -6,9 +6,8 @@ import (
 	"unicode"
 )
 
-// OneLine keeps a text in one line, and protects the terminal:
-// invisible characters that move, hide or reorder others are written as their codes. The
-// parser of terms reads these codes within quotes.
+// OneLine escapes non-graphic characters as \x{...}, so that text stays on one line and cannot move the cursor, or
+// hide or reorder terminal output. The term parser accepts these escapes inside quotes.
 func OneLine(text string) string {
 	var b strings.Builder
 	for _, r := range text {

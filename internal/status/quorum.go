@@ -5,12 +5,11 @@ import (
 	"strings"
 )
 
-// Unite is what to do about Report.Withheld.
+// Unite is the advice for a node whose bootstrap is blocked; see Report.Withheld.
 const Unite = "To keep the keys, make the nodes let each other in: the same cookie, certificates that both trust, --allow. " +
 	"Do not restart a node that may hold them. To begin without them, start with --ignore-refusals (paxoskv.IgnoreRefusals)"
 
-// WithoutQuorum says why the node has no quorum: how many are connected, and why the others
-// are not.
+// WithoutQuorum explains why the node has no quorum: how many members are connected, and why the others are not.
 func (r *Report) WithoutQuorum() string {
 	if r.Withheld != "" {
 		return r.Withheld + ". " + Unite
@@ -45,13 +44,13 @@ func (r *Report) WithoutQuorum() string {
 		len(r.Members()), r.Size, r.Size/2+1, strings.Join(away, "; "))
 }
 
-// Member says whether this start of the node has a seat.
+// Member reports whether this incarnation of the node is a member.
 func (r *Report) Member() bool {
 	s, named := r.Seat(r.Node)
 	return named && s.Incarnation == r.Incarnation
 }
 
-// Members are the connected nodes with a seat, including this one.
+// Members returns the names of the connected members, including this node if it is one.
 func (r *Report) Members() (nodes []string) {
 	for _, s := range r.Seats {
 		if s.Node == r.Node && r.Member() || r.Connected(s.Node) {
@@ -61,7 +60,7 @@ func (r *Report) Members() (nodes []string) {
 	return nodes
 }
 
-// Others is how many other nodes of the store are connected.
+// Others returns the number of connected peers that run the store.
 func (r *Report) Others() (n int) {
 	for _, p := range r.Peers {
 		if p.Connected && p.Store {

@@ -1,6 +1,5 @@
-// Package status is the status of a node, for everybody who wants to know what is wrong:
-// its place in the cluster, its connections, its settings, and how full its queues are.
-// It is plain data, and can be read from the Erlang term in which it is sent.
+// Package status defines a node's status report: its membership, connections, settings and queue usage. A report is
+// plain data and travels between nodes as an Erlang term.
 package status
 
 import (
@@ -15,158 +14,150 @@ import (
 // DiskStallTimeout is how long an operation on a disk may take before the node reports it as stalled.
 const DiskStallTimeout = 2 * time.Second
 
-// Report is one node's view at one moment. As a term it is a map; see Parse.
+// Report is a snapshot of one node's state. Its term form is a map; see Parse.
 type Report struct {
 	Node string `etf:"node" json:"node"`
-	// Incarnation identifies the node as a member; Creation is Erlang's, for this start.
+	// Incarnation identifies the node as a member. Creation is the Erlang creation number of this run.
 	Incarnation uint64 `etf:"incarnation" json:"incarnation"`
 	Creation    uint32 `etf:"creation" json:"creation"`
-	// Version is the release; Wire is the version of the messages between nodes.
+	// Version is the software version. Wire is the version of the message format between nodes.
 	Version string `etf:"version" json:"version"`
 	Wire    int    `etf:"wire" json:"wire"`
-	// Now is the node's clock, in microseconds since 1970 UTC; Up is how many
-	// milliseconds its store has been running.
+	// Now is the node's clock, in Unix microseconds. Up is the store's uptime in milliseconds.
 	Now int64 `etf:"now" json:"now"`
 	Up  int64 `etf:"up" json:"up"`
-	// Disk says that it keeps its records over a restart. Failed is why its store has
-	// ended; "" if it has not.
+	// Disk reports that the node is persistent. Failed is the error that stopped its store; "" while the store runs.
 	Disk   bool   `etf:"disk" json:"disk"`
 	Failed string `etf:"failed" json:"failed"`
 	// DiskWait is how many milliseconds the node has waited for its disk; 0 if an operation completed recently.
 	// DiskStalled reports that the wait has reached DiskStallTimeout. The node cannot vote until it is over.
 	DiskWait    int64 `etf:"disk_wait" json:"disk_wait"`
 	DiskStalled bool  `etf:"disk_stalled" json:"disk_stalled"`
-	// Port is where peers reach it; 0 if that is not known. Mapper is the port of the
-	// port mapper (EPMD) with which it is registered; 0 if there is none.
+	// Port is the distribution port; 0 if unknown. Mapper is the port of the EPMD with which the node is registered;
+	// 0 if there is none.
 	Port   int `etf:"port" json:"port"`
 	Mapper int `etf:"mapper" json:"mapper"`
 
-	// Cluster is the id of the cluster, in base 36. Former is the one whose survivors
-	// founded it; "" for none.
+	// Cluster is the cluster ID in base 36. Former is the ID of the cluster whose survivors bootstrapped this one; ""
+	// if there is none.
 	Cluster string `etf:"cluster" json:"cluster"`
 	Former  string `etf:"former" json:"former"`
 	Epoch   uint64 `etf:"epoch" json:"epoch"`
-	// Size is the size of the cluster, Wished the one with which the node was started,
-	// and Target that of a resize that this node is doing, or that of a step which it voted for
-	// and which is not decided; 0 if there is none.
+	// Size is the cluster's size, and Wished is the size that the node was started with. Target is the goal of a
+	// resize that this node runs, or of an undecided resize step that it voted for; 0 if there is none.
 	Size   int    `etf:"size" json:"size"`
 	Wished int    `etf:"wished" json:"wished"`
 	Target int    `etf:"target" json:"target"`
 	Seats  []Seat `etf:"seats" json:"seats"`
-	// Quorum says that this node has a quorum, Voting that its own vote counts.
+	// Quorum reports that this node has a quorum. Voting reports that its own vote counts.
 	Quorum bool `etf:"quorum" json:"quorum"`
 	Voting bool `etf:"voting" json:"voting"`
-	// Merged is how many of the ToMerge slots of state have been merged; 0 of 0 if the
-	// node does not have to merge.
+	// Merged and ToMerge are the progress of a state merge: hash slots done, and in total. Both are 0 if the node has
+	// nothing to merge.
 	Merged  int `etf:"merged" json:"merged"`
 	ToMerge int `etf:"to_merge" json:"to_merge"`
-	// Missing are the seats that are unaccounted for while there is no quorum; Foreign
-	// are other clusters that were met.
+	// Missing lists the members that are unaccounted for while there is no quorum. Foreign lists the IDs of other
+	// clusters that the node has detected.
 	Missing []string `etf:"missing" json:"missing"`
 	Foreign []string `etf:"foreign" json:"foreign"`
-	// Withheld is why this node and other fresh ones found no cluster, though they are
-	// enough: a node that they were told of runs, and refuses them or is refused.
+	// Withheld is why bootstrap is blocked although enough uninitialized nodes are connected: a configured peer is
+	// running, but the handshake with it is rejected. It is "" if bootstrap is not blocked.
 	Withheld string `etf:"withheld" json:"withheld"`
-	// Loss says what was lost when the cluster began anew with what the survivors of
-	// another held; "" if nothing was, or if that does not matter any more.
+	// Loss describes the data lost when the cluster was re-bootstrapped from the survivors of another; "" if none was
+	// lost or the notice has expired.
 	Loss string `etf:"loss" json:"loss"`
-	// Twins are the names under which this node sees two running nodes.
+	// Twins lists the node names that this node sees in use by more than one running node.
 	Twins []Twin `etf:"twins" json:"twins"`
-	// Certificates are those that this node shows or trusts.
+	// Certificates lists the certificates that this node presents or trusts.
 	Certificates []Certificate `etf:"certificates" json:"certificates"`
 
-	// Peers are the other nodes that it is connected to or tries to reach, and those of the
-	// store that are gone.
+	// Peers lists the nodes that are connected or being dialed, and store nodes that have disconnected.
 	Peers []Peer `etf:"peers" json:"peers"`
-	// Buckets are those that were started; Down are those of them that are not running.
+	// Buckets lists the buckets that were started. Down is the subset that is not running.
 	Buckets []string `etf:"buckets" json:"buckets"`
 	Down    []string `etf:"down" json:"down"`
-	// Settings should be the same everywhere. Counts are totals since the start, or
-	// current numbers.
+	// Settings should be equal on all nodes. Counts has counters since startup and current gauges.
 	Settings []Number `etf:"settings" json:"settings"`
 	Counts   []Number `etf:"counts" json:"counts"`
-	// Keys is the number of live keys in each bucket, and Tied the number of keys that
-	// are erased when a node goes down, as this node knows them as a member. Sync is the
-	// median time of the latest writes to its disk, in microseconds. All three may be
-	// some seconds old.
+	// Keys is the number of live keys by bucket, and Tied the number of keys tied to each node, both from the local
+	// acceptor. Sync is the median latency of recent disk writes, in microseconds. All three may be a few seconds
+	// old.
 	Keys []Number `etf:"keys" json:"keys"`
 	Tied []Number `etf:"tied" json:"tied"`
 	Sync int64    `etf:"sync" json:"sync"`
-	// Fills are how full the queues and other limited things are.
+	// Fills is the usage of each queue or other bounded resource.
 	Fills []Fill `etf:"fills" json:"fills"`
 }
 
-// Seat is a seat of the cluster, as the node knows it.
+// Seat identifies a member in the node's current configuration.
 type Seat struct {
 	Node        string `etf:"node" json:"node"`
 	Incarnation uint64 `etf:"incarnation" json:"incarnation"`
 }
 
-// Peer is another node, as this one knows it.
+// Peer is the reporting node's view of another node.
 type Peer struct {
 	Node      string `etf:"node" json:"node"`
 	Connected bool   `etf:"connected" json:"connected"`
-	// Store says that it runs the store: it has sent a Hello.
+	// Store reports that the peer runs the store: it has sent a Hello.
 	Store bool `etf:"store" json:"store"`
-	// Address is where it listens, as far as this node knows.
+	// Address is the peer's last known listen address.
 	Address string `etf:"address" json:"address"`
-	// Trouble is why the last attempt to connect failed, while there is no connection.
-	// Cause is its kind: Absent, Silent or Refused, or "" if that is not known.
+	// Trouble is the last connection error, while the peer is disconnected. Cause classifies it as Absent, Silent or
+	// Refused; "" if unknown.
 	Trouble string `etf:"trouble" json:"trouble"`
 	Cause   string `etf:"cause" json:"cause"`
-	// RoundTrip is how long a message to the node and its answer take. Ahead is how far its
-	// clock is ahead of this node's, give or take Doubt. All are in microseconds, and 0 if
-	// they were not measured.
+	// RoundTrip is the round-trip time to the peer. Ahead is how far the peer's clock is ahead of this node's, and
+	// Doubt is the uncertainty of Ahead. All are in microseconds, and 0 if not measured.
 	RoundTrip int64 `etf:"round_trip" json:"round_trip"`
 	Ahead     int64 `etf:"ahead" json:"ahead"`
 	Doubt     int64 `etf:"doubt" json:"doubt"`
 }
 
-// The kinds of trouble with another node. Each needs something else to be done.
+// The causes of a connection failure. Each has a different remedy.
 const (
-	Absent  = "absent"  // Its host answers, and nobody listens there: it does not run.
-	Silent  = "silent"  // No answer, or no way to it. Whether it runs is not known.
-	Refused = "refused" // It runs, and one side refuses the other: cookie, certificate, name.
+	Absent  = "absent"  // The host is reachable, but the node is not running.
+	Silent  = "silent"  // The node is unreachable or does not respond; it may be running.
+	Refused = "refused" // The node is running, but the handshake is rejected: cookie, certificate or name.
 )
 
-// How a node stands with another to which it should be connected, where there is no trouble.
+// The states of a wanted connection that has no error.
 const (
-	Linked = "linked" // They are connected.
-	Trying = "trying" // No attempt has ended, since the start or since the connection was lost.
+	Linked = "linked" // The peer is connected.
+	Trying = "trying" // No attempt has completed since startup or since the connection closed.
 )
 
-// Twin is a name that two running nodes have, and their addresses. The first is let in.
+// Twin is a duplicate node name, with the addresses of the nodes that use it. The first address is the accepted one.
 type Twin struct {
 	Node      string   `etf:"node" json:"node"`
 	Addresses []string `etf:"addresses" json:"addresses"`
 }
 
-// Certificate is one that a node uses: what it is for, and when it ends, in seconds since
-// 1970.
+// Certificate is the name and the expiry time, in Unix seconds, of a certificate that a node uses.
 type Certificate struct {
 	Name  string `etf:"name" json:"name"`
 	Until int64  `etf:"until" json:"until"`
 }
 
-// Number is a named number.
+// Number is a named integer: a setting or a count.
 type Number struct {
 	Name  string `etf:"name" json:"name"`
 	Value int64  `etf:"value" json:"value"`
 }
 
-// Fill is how much of a limit is used.
+// Fill is the current usage and the limit of a bounded resource.
 type Fill struct {
 	Name string `etf:"name" json:"name"`
 	Used int64  `etf:"used" json:"used"`
 	Most int64  `etf:"most" json:"most"`
 }
 
-// Peer returns what the node knows about another, and whether it knows anything.
+// Peer returns the named peer, and whether the report has it.
 func (r *Report) Peer(node string) (Peer, bool) {
 	return first(r.Peers, func(p Peer) bool { return p.Node == node })
 }
 
-// first is the first that fits, and whether there is one.
+// first returns the first element for which fits is true, and whether there is one.
 func first[T any](all []T, fits func(T) bool) (x T, found bool) {
 	if i := slices.IndexFunc(all, fits); i >= 0 {
 		return all[i], true
@@ -174,13 +165,13 @@ func first[T any](all []T, fits func(T) bool) (x T, found bool) {
 	return x, false
 }
 
-// Connected says whether the node is connected to another.
+// Connected reports whether the reporting node is connected to the named node.
 func (r *Report) Connected(node string) bool {
 	p, _ := r.Peer(node)
 	return p.Connected
 }
 
-// Seat returns the seat of the node with a name, and whether there is one.
+// Seat returns the named node's seat, and whether it has one.
 func (r *Report) Seat(node string) (Seat, bool) {
 	return first(r.Seats, func(s Seat) bool { return s.Node == node })
 }
@@ -202,9 +193,8 @@ func find(numbers []Number, name string) (int64, bool) {
 // ErrNotReport is returned for a term that is not a report.
 var ErrNotReport = errors.New("not a report of a node")
 
-// Parse reads a report from the term that a node sends: a map with the names of the
-// fields as atoms. It ignores fields that this release does not know. Fields that the
-// node does not know are zero. So the two may run different releases.
+// Parse decodes a report from its term form, a map with atom keys. It ignores unknown keys and leaves missing fields
+// zero, so the sender may run another version.
 func Parse(t any) (r Report, err error) {
 	raw, err := term.Encode(t)
 	if err == nil {

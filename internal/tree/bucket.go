@@ -10,20 +10,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// BucketOptions are those of a bucket: see package sup.
+// BucketOptions configures a bucket. Package sup documents the fields.
 type BucketOptions struct{ Emptiable, EndsWithLast bool }
 
-// life is the time from the start of a bucket's supervisor on.
+// bucketRun is one run of a bucket's supervisor on this node.
 type bucketRun struct {
 	bucket *store.Bucket
 	start  uint64
-	// decided is closed when it is known what the bucket is, and this node's supervisor is recorded.
+	// decided is closed once the cluster has decided whether the bucket is emptiable and this supervisor is
+	// registered, or when decideEmptiable is abandoned.
 	decided chan struct{}
-	// stopped says that the supervisor was stopped in order.
+	// stopped reports that the supervisor was shut down cleanly.
 	stopped atomic.Bool
 }
 
-// begin declares a bucket before its actors start. For what it returns see supervisor.
+// startBucket declares a bucket before its actors start. It returns the exit hook described at supervisor.onStart.
 func startBucket(h *store.Store, name string, o BucketOptions) (onExit func(reason string) bool) {
 	var d store.Declaration
 	if o.Emptiable || o.EndsWithLast {
@@ -41,30 +42,30 @@ func startBucket(h *store.Store, name string, o BucketOptions) (onExit func(reas
 		clean := o.EndsWithLast && (reason == "normal" || reason == "shutdown")
 		if clean {
 			r.stopped.Store(true)
-			b.Stopped() // before anybody can start it again
+			b.Stopped() // before the bucket can be restarted
 			go r.leave()
 		}
 		return clean
 	}
 }
 
-// runs says that the store has not ended. Its cluster service may not have begun, or be starting again.
+// storeRunning reports whether the store has not stopped. Its cluster service may still be starting or restarting.
 func (r *bucketRun) storeRunning() bool { return !r.bucket.Store().Over() }
 
-// lasts says that, and that no later supervisor of the bucket has begun here.
+// isCurrent reports whether the store is running and this is the bucket's latest run on this node.
 func (r *bucketRun) isCurrent() bool { return r.storeRunning() && r.bucket.Starts() == r.start }
 
-// again is the pause before another attempt to record something in the cluster.
+// retryDelay is the delay between attempts to record something in the cluster.
 const retryDelay = 50 * time.Millisecond
 
-// insist tries something until it succeeds, while a condition holds.
+// retryWhile calls try until it succeeds or while returns false.
 func (r *bucketRun) retryWhile(while func() bool, try func(context.Context) error) {
 	for while() && try(r.bucket.Store().Context()) != nil {
 		time.Sleep(retryDelay)
 	}
 }
 
-// decide has the cluster decide what the bucket is, before anybody uses it.
+// decideEmptiable has the cluster decide whether the bucket is emptiable, without waiting for its first use.
 func (r *bucketRun) decideEmptiable() {
 	defer close(r.decided)
 	h := r.bucket.Store()

@@ -16,25 +16,28 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A bucket may end with its last supervisor. Then the store has a key for each node on which one was
-// started, which goes when the supervisor is stopped in order, and not when its node is away. Whoever
-// looks whether others are left holds the key ending meanwhile, and a supervisor that begins waits for
-// that. So the one sees the other, or it begins with an empty bucket. A node that is cut off loses the key
-// ending, and looks again when it is back.
+// A bucket with EndsWithLast is emptied when its last supervisor stops. The protocol uses two kinds of internal keys:
+//
+// Each supervisor registers under supervisorKey. The registration is released on a clean shutdown, not when the node
+// disconnects.
+//
+// A leaving supervisor holds leaveLockKey while it checks for other registrations, and a starting supervisor waits
+// for that lock after it registers. So either the leaving one sees the new registration, or the new one starts with
+// an empty bucket. A partitioned node loses the lock and checks again when it reconnects.
 const (
 	supervisorKey = etf.Atom("supervisor")
 	leaveLockKey  = etf.Atom("ending")
 )
 
-// stopping is how long a node has to go on after a supervisor for that to have been stopped alone. A
-// program that ends may stop both, one after the other.
+// leaveDelay is how long the node must outlive a supervisor for the stop to count as leaving the bucket. An exiting
+// program may stop the supervisor first and the node right after it.
 const leaveDelay = time.Second
 
-// join records that this node has a supervisor of the bucket.
+// register records that this node has a supervisor of the bucket, and waits until no node holds the leave lock.
 func register(ctx context.Context, b *store.Bucket) error {
 	own := b.Store().Own()
 	me := store.Query{Key: store.OwnKey(supervisorKey, b.Name(), b.Store().Name()), Value: true}
-	me.Tie(store.TieToKey(store.OwnKey(store.Emptiable, b.Name()))) // what is tied to nothing could not go
+	me.Tie(store.TieToKey(store.OwnKey(store.Emptiable, b.Name()))) // a permanent key could not be released
 	for {
 		if _, err := proposer.Propose(ctx, own, me); err != nil {
 			return err
@@ -51,12 +54,12 @@ func register(ctx context.Context, b *store.Bucket) error {
 	}
 }
 
-// leave records that the supervisor was stopped in order, and empties the bucket if no other is left.
+// leave deregisters a cleanly stopped supervisor under the leave lock, and empties the bucket if it was the last.
 func (r *bucketRun) leave() {
 	time.Sleep(leaveDelay)
-	<-r.decided // or the supervisor might be recorded after it has left
+	<-r.decided // otherwise the registration could land after the deregistration
 	if !r.bucket.Store().Attached() {
-		return // all of the store was stopped
+		return // the whole store was stopped
 	}
 	own, node := r.bucket.Store().Own(), r.bucket.Store().Name()
 	lock := store.Query{Key: store.OwnKey(leaveLockKey, r.bucket.Name()), Value: etf.Tuple{[]byte(node), r.start}}
@@ -72,7 +75,7 @@ func (r *bucketRun) leave() {
 			return err
 		case string(a.Value) != string(mine):
 			return errors.New("another node looks")
-		case !r.isCurrent(): // the next one may have joined before the mark was there
+		case !r.isCurrent(): // the next supervisor may have registered before the lock was taken
 			return nil
 		}
 		locked, lost := context.WithCancelCause(ctx)
@@ -84,7 +87,7 @@ func (r *bucketRun) leave() {
 		a, err := learner.Read(ctx, own, store.Query{Key: lock.Key})
 		switch {
 		case errors.Is(err, store.ErrNotFound) || err == nil && string(a.Value) != string(mine):
-			return nil // it was lost
+			return nil // the lock was already lost
 		case err != nil:
 			return err
 		}
@@ -92,7 +95,7 @@ func (r *bucketRun) leave() {
 	})
 }
 
-// last forgets this node's supervisor, and empties the bucket if there is no other.
+// deregister releases this node's registration, and empties the bucket if no other remains.
 func (r *bucketRun) deregister(ctx context.Context) error {
 	own, name := r.bucket.Store().Own(), r.bucket.Name()
 	if err := release(ctx, own, store.OwnKey(supervisorKey, name, r.bucket.Store().Name())); err != nil {
@@ -108,7 +111,7 @@ func (r *bucketRun) deregister(ctx context.Context) error {
 	return r.bucket.Empty(ctx)
 }
 
-// release erases a key of the store's own.
+// release erases an internal key if it exists.
 func release(ctx context.Context, own *store.Bucket, key any) error {
 	a, err := learner.Read(ctx, own, store.Query{Key: key})
 	if errors.Is(err, store.ErrNotFound) {

@@ -12,22 +12,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// supervisor is a gen.Supervisor that first checks that its names are free. If a name is
-// taken, ergo's own panics in a goroutine, and whoever started it waits for ever.
+// supervisor is a gen.Supervisor that first checks that its children's names are free. If a name is taken, ergo's
+// supervisor panics in a goroutine and its caller blocks forever.
 type supervisor struct {
 	gen.Supervisor
 	description string
 	spec        gen.SupervisorSpec
-	// refused is why it cannot start.
+	// startErr, if set, is why the supervisor must not start.
 	startErr error
-	// began is called before the children start, and returns what to call with the reason of the end.
-	// That returns whether the node goes on without the supervisor. It may be nil.
+	// onStart, if set, is called before the children start. It returns a hook that is called with the supervisor's
+	// exit reason and reports whether the store may continue without the supervisor.
 	onStart func(*store.Store) (onExit func(reason string) bool)
 }
 
-// Init returns the specification, with a copy of the children. ergo keeps their states
-// there, so a restarted supervisor would believe that they are still running, and start
-// none.
+// Init returns the specification with a copy of the children. ergo stores their state in that slice, so a restarted
+// supervisor would otherwise treat them as running and start none.
 func (s *supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
 	spec := s.spec
 	spec.Children = slices.Clone(spec.Children)
@@ -37,15 +36,14 @@ func (s *supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
 // failed is the state of a supervisor that must not start.
 type failed struct{ reason string }
 
-// ProcessInit refuses to start what is already running. It returns the error to a caller.
-// Under a supervisor, which would hang after an error, it logs the error and ends.
+// ProcessInit rejects invalid options and children that are already running. Without a parent it returns the error. A
+// parent supervisor would hang on an error, so under a parent it logs the error and exits in ProcessLoop.
 func (s *supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessState, error) {
 	if s.startErr != nil {
 		return s.refuse(p, s.startErr, s.startErr.Error())
 	}
 	for _, c := range s.spec.Children {
-		// The children of the supervisor before this one may keep their names for a
-		// while.
+		// The previous supervisor's children may not have released their names yet.
 		old := ergofix.AwaitName(p, c.Name)
 		if old == nil {
 			continue
@@ -65,7 +63,7 @@ func (s *supervisor) refuse(p gen.Process, err error, reason string) (gen.Proces
 	return gen.ProcessState{Process: p, State: failed{reason}}, nil
 }
 
-// begin calls began for a process of this supervisor.
+// notifyStart calls onStart, if set, and returns its exit hook.
 func (s *supervisor) notifyStart(p gen.Process) (onExit func(reason string) bool) {
 	if s.onStart != nil {
 		if h, err := server.StoreOf(p); err == nil {
@@ -75,7 +73,7 @@ func (s *supervisor) notifyStart(p gen.Process) (onExit func(reason string) bool
 	return func(string) bool { return false }
 }
 
-// ProcessLoop runs the supervisor, or ends at once.
+// ProcessLoop runs the supervisor, or exits at once if ProcessInit rejected the start.
 func (s *supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reason string) {
 	if f, ok := ps.State.(failed); ok {
 		ergofix.LinkAbove(ps)
@@ -92,7 +90,7 @@ func (s *supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reas
 	return s.Supervisor.ProcessLoop(ps, started)
 }
 
-// supervised says whether a supervisor above would restart p. An application would not.
+// supervised reports whether p's parent is a supervisor, which would restart it. An application would not.
 func supervised(p gen.Process) bool {
 	if p.Parent() == nil {
 		return false
@@ -101,7 +99,7 @@ func supervised(p gen.Process) bool {
 	return yes
 }
 
-// ended ends the store when a part of it has ended that nobody restarts.
+// failStore stops the store after this supervisor has exited with no parent to restart it.
 func (s *supervisor) failStore(p gen.Process) {
 	if h, err := server.StoreOf(p); err == nil {
 		h.Fail(fmt.Errorf("the supervisor of the %s has ended: it was stopped, or its actors ended more than ten times in ten seconds", s.description))

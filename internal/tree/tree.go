@@ -1,5 +1,5 @@
-// Package tree is the supervision tree of the store, with the ergo application around it.
-// Packages sup and app make it public.
+// Package tree defines the store's supervision tree and the ergo application that contains it. Packages sup and app
+// are its public API.
 package tree
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// strategy: in ergo an intensity of N allows N-1 restarts.
+// strategy allows ten restarts in ten seconds: in ergo, an intensity of N allows N-1 restarts.
 var strategy = gen.SupervisorStrategy{
 	Type:      gen.SupervisorStrategyOneForOne,
 	Intensity: 11,
@@ -27,7 +27,7 @@ var strategy = gen.SupervisorStrategy{
 	Restart:   gen.SupervisorStrategyRestartPermanent,
 }
 
-// Bucket supervises the actors of the bucket with a name.
+// Bucket returns the supervisor of the named bucket's acceptor, learner and proposer.
 func Bucket(name string) gen.SupervisorBehavior { return BucketWith(name, BucketOptions{}) }
 
 // BucketWith is Bucket with options.
@@ -52,7 +52,7 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 	return s
 }
 
-// Cluster supervises the cluster service and the monitor of a node.
+// Cluster returns the supervisor of a node's cluster service and monitor.
 func Cluster(o store.Options) gen.SupervisorBehavior {
 	return &supervisor{description: "cluster service", startErr: o.Check(), spec: gen.SupervisorSpec{
 		Strategy: strategy,
@@ -73,19 +73,20 @@ type application struct {
 	buckets []ExtraBucket
 }
 
-// Further is a bucket beside the default one.
+// ExtraBucket names a bucket to start in addition to the default one.
 type ExtraBucket struct {
 	Name string
 	BucketOptions
 }
 
-// Application has the node's cluster service, which Cluster makes, the default bucket, and
-// others.
+// Application returns an application that starts cluster (a result of Cluster), the default bucket and the extra
+// buckets.
 func Application(cluster gen.SupervisorBehavior, others ...ExtraBucket) gen.ApplicationBehavior {
 	return &application{cluster: cluster, buckets: others}
 }
 
-// Load returns the specification. If a part would refuse to start, that is the error of whoever starts the node.
+// Load returns the specification. It fails if a child would refuse to start, so that the error reaches the caller
+// that starts the node.
 func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 	children := []gen.ApplicationChildSpec{{Name: "PaxosKV.ClusterSup", Child: a.cluster},
 		{Name: store.DefaultBucket + ".Sup", Child: Bucket(store.DefaultBucket)}}
@@ -108,7 +109,7 @@ func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 	}, nil
 }
 
-// ProcessLoop lets the children tell of their end while the application ends.
+// ProcessLoop runs the application, and lets its children deliver their exit signals while it terminates.
 func (a *application) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
 	defer ergofix.Ending(p)
 	return a.Application.ProcessLoop(p, started)

@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// openapi describes the API. A test compares it with the real answers.
+// openapi is the OpenAPI description of the JSON API. A test validates real responses against it.
 //
 //go:embed openapi.json
 var openapi []byte
@@ -18,7 +18,7 @@ var openapi []byte
 func serveAPI(m *http.ServeMux, s *store.Store) {
 	m.HandleFunc("GET /v1/openapi.json", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(openapi) // the client is gone
+		_, _ = w.Write(openapi) // the client may have disconnected
 	})
 	m.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, s.Report())
@@ -30,7 +30,7 @@ func serveAPI(m *http.ServeMux, s *store.Store) {
 	m.HandleFunc("GET /v1/keys", serveKeys(s))
 }
 
-// cluster is the cluster as this node sees it.
+// cluster is the response of /v1/cluster: this node's view of the cluster.
 type cluster struct {
 	ID     string `json:"id"`
 	Epoch  uint64 `json:"epoch"`
@@ -41,7 +41,7 @@ type cluster struct {
 	Nodes  []node `json:"nodes"`
 }
 
-// node is a member, or another node of the store that was connected or is expected.
+// node is a member, a peer that runs the store, or a peer that this node fails to connect to.
 type node struct {
 	Name      string `json:"name"`
 	Seat      bool   `json:"seat"`
@@ -68,7 +68,7 @@ func clusterOf(r status.Report) cluster {
 	return c
 }
 
-// answer writes a value as JSON.
+// writeJSON writes v as an uncacheable JSON response with the given status code.
 func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
@@ -76,10 +76,10 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 	full := reflect.New(reflect.TypeOf(v)).Elem()
 	full.Set(reflect.ValueOf(v))
 	replaceNilSlices(full)
-	_ = json.NewEncoder(w).Encode(full.Interface()) // the client is gone
+	_ = json.NewEncoder(w).Encode(full.Interface()) // the client may have disconnected
 }
 
-// fillLists turns nil lists into empty ones, so that JSON has [] and not null.
+// replaceNilSlices recursively replaces nil slices with empty ones, so that they encode as [] instead of null.
 func replaceNilSlices(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:

@@ -9,11 +9,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// check is a condition for a healthy node.
+// check is the result of one health check.
 type check struct {
 	name string
 	ok   bool
-	// text says what is right or wrong.
+	// text explains the result.
 	text string
 }
 
@@ -25,7 +25,7 @@ func (c check) String() string {
 	return fmt.Sprintf("[%s] %s: %s", mark, c.name, status.OneLine(c.text))
 }
 
-// live are the problems that a restart of the node would solve.
+// livenessChecks returns the checks for /livez. They cover only failures that a restart of the node would fix.
 func livenessChecks(r status.Report) []check {
 	if r.Failed != "" {
 		return []check{{"store", false, "it has ended, and the node ends with it: " + r.Failed}}
@@ -33,7 +33,7 @@ func livenessChecks(r status.Report) []check {
 	return []check{{"store", true, "it runs"}}
 }
 
-// ready returns the conditions for sending requests to this node. They do not show that the
+// readinessChecks returns the checks for /readyz: whether the node can serve requests. They do not show that the
 // cluster tolerates the restart of a member.
 func readinessChecks(r status.Report) []check {
 	return append(livenessChecks(r), checkBuckets(r), checkDisk(r), checkQuorum(r), checkSeat(r), checkMerged(r))
@@ -63,8 +63,8 @@ func checkQuorum(r status.Report) check {
 	return check{"quorum", false, r.WithoutQuorum()}
 }
 
-// seat fails while the node is about to get a seat. A spare is ready, because it serves
-// requests through the members.
+// checkSeat fails while the node is waiting to become a member. A spare is ready, because it serves requests through
+// the members.
 func checkSeat(r status.Report) check {
 	s, named := r.Seat(r.Node)
 	switch {
@@ -80,6 +80,7 @@ func checkSeat(r status.Report) check {
 	return check{"seat", true, "all are taken: this node is a spare, and serves requests through the members"}
 }
 
+// checkMerged fails while the node is a member that is still merging state.
 func checkMerged(r status.Report) check {
 	if r.Member() && !r.Voting {
 		return check{"merged", false, fmt.Sprintf("%d of %d parts of the others' records merged; then this node votes", r.Merged, r.ToMerge)}
@@ -87,7 +88,7 @@ func checkMerged(r status.Report) check {
 	return check{"merged", true, "nothing is left to merge"}
 }
 
-// readiness is health for ready. It waits for the result of a disk probe, which liveness does not depend on.
+// readinessHandler serves /readyz. It first waits for the result of a disk probe, which liveness does not depend on.
 func readinessHandler(s *store.Store) http.Handler {
 	h := healthHandler(s, readinessChecks)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -96,8 +97,8 @@ func readinessHandler(s *store.Store) http.Handler {
 	})
 }
 
-// health answers 200 if all conditions hold, and otherwise 503 with the names of those that
-// do not: everybody may ask. With ?verbose it says of each what is right or wrong.
+// healthHandler responds with 200 if all checks pass, and otherwise with 503 and the names of the failed checks. That
+// response needs no token, so the explanations appear only with ?verbose.
 func healthHandler(s *store.Store, checks func(status.Report) []check) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var details strings.Builder

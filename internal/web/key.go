@@ -16,13 +16,12 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// key is the value of a key, and what each member holds for it. Terms are text, in
-// Erlang's syntax.
+// keyState is the response of /v1/key: a key's value and each member's vote. Terms are in Erlang syntax.
 type keyState struct {
 	Bucket string `json:"bucket"`
 	Key    string `json:"key"`
 	Found  bool   `json:"found"`
-	// Stale says that there is no quorum, and that this is what the node learned last.
+	// Stale reports that there is no quorum, and that the value is the last one this node learned.
 	Stale   bool     `json:"stale"`
 	Value   string   `json:"value"`
 	Rev     string   `json:"rev"`
@@ -30,16 +29,16 @@ type keyState struct {
 	Members []vote   `json:"members"`
 }
 
-// vote is what a member holds for a key.
+// vote is the record that one member stores for a key.
 type vote struct {
 	Node  string `json:"node"`
 	State string `json:"state"`
 	Rev   string `json:"rev"`
-	// Ties is what the member knows about the ties of the entry.
+	// Ties is the member's tie state for the entry: holds, suspect or gone.
 	Ties string `json:"ties"`
 }
 
-// lookTimeout bounds the time to look a key up.
+// lookupTimeout bounds a request for a key or a page of keys.
 const lookupTimeout = 5 * time.Second
 
 func serveKey(s *store.Store) http.HandlerFunc {
@@ -65,7 +64,7 @@ func serveKey(s *store.Store) http.HandlerFunc {
 	}
 }
 
-// look reads a key: what was chosen, and what each member holds.
+// inspectKey returns the chosen value of a key and each member's vote.
 func inspectKey(ctx context.Context, b *store.Bucket, k any) (keyState, error) {
 	found := keyState{Key: term.Format(k)}
 	votes, err := acceptor.Inspect(ctx, b, k)
@@ -100,7 +99,7 @@ func voteOf(v store.MemberVote) vote {
 	}
 }
 
-// tiesOf describes the ties of a key in words.
+// tiesOf returns a description of each tie.
 func tiesOf(gs []paxos.Tie) (texts []string) {
 	pids, nodes, keys, until := store.TiedTo(gs)
 	for _, p := range pids {
@@ -118,7 +117,7 @@ func tiesOf(gs []paxos.Tie) (texts []string) {
 	return texts
 }
 
-// refuse answers with an error.
+// writeError writes err as a JSON response with the given status code.
 func writeError(w http.ResponseWriter, code int, err error) {
 	writeJSON(w, code, struct {
 		Error string `json:"error"`

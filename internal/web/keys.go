@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// keyPage is a page of the keys of a bucket.
+// keyPage is the response of /v1/keys: one page of a bucket's keys.
 type keyPage struct {
 	Bucket string     `json:"bucket"`
 	Keys   []keyEntry `json:"keys"`
@@ -23,7 +23,7 @@ type keyPage struct {
 	Next string `json:"next"`
 }
 
-// held is a key with its value.
+// keyEntry is a key with its live entry.
 type keyEntry struct {
 	Key   string   `json:"key"`
 	Value string   `json:"value"`
@@ -68,7 +68,7 @@ func serveKeys(s *store.Store) http.HandlerFunc {
 	}
 }
 
-// bucketOf is the bucket that a request names, or nil after a refusal.
+// bucketOf returns the bucket that the request names. If there is none, it responds with 404 and returns nil.
 func bucketOf(s *store.Store, w http.ResponseWriter, r *http.Request) *store.Bucket {
 	name := cmp.Or(r.FormValue("bucket"), store.DefaultBucket)
 	b := s.Bucket(name)

@@ -14,16 +14,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Collector has the metrics of a store, for a registry. Members and files may be labels. Keys,
-// processes and other nodes are not, because their number is not limited.
+// Collector returns a Prometheus collector for a store. Members and files may be label values. Keys, processes and
+// other nodes may not, because their cardinality is unbounded.
 func Collector(s *store.Store) prometheus.Collector {
 	c := &collector{}
 	c.store.Store(s)
 	return c
 }
 
-// Register adds the metrics of a store to a registry. They replace those with the same
-// labels, because a program may restart its node.
+// Register adds a store's metrics to a registry. They replace those of an earlier store with the same labels, because
+// a program may restart its node.
 func Register(r prometheus.Registerer, s *store.Store) error {
 	err := r.Register(Collector(s))
 	var already prometheus.AlreadyRegisteredError
@@ -53,13 +53,13 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	o.stats(&s.Stats)
 }
 
-// output takes metrics, and passes on either their descriptions or their values.
+// output emits either the descriptions or the values of metrics, so that Describe and Collect share one list.
 type output struct {
 	descriptions chan<- *prometheus.Desc
 	metrics      chan<- prometheus.Metric
 }
 
-// values are those of one metric by its label. One without a label has a single value.
+// values maps the label values of one metric to samples. A metric without a label has the single key "".
 type values map[string]float64
 
 func (o output) gauge(name, help string, value float64) { o.gauges(name, help, "", values{"": value}) }
@@ -92,7 +92,7 @@ func (o output) put(kind prometheus.ValueType, name, help, label string, vs valu
 		o.descriptions <- d
 		return
 	}
-	valid := make(values) // one label that is not, or is there twice, would leave Prometheus without any metric
+	valid := make(values) // an invalid or duplicate label value would fail the whole scrape
 	for text, value := range vs {
 		text = strings.ToValidUTF8(text, "?")
 		if other, twice := valid[text]; !twice || value < other {
@@ -171,7 +171,7 @@ func boolValue(holds bool) float64 {
 
 func seconds(micros int64) float64 { return float64(micros) / 1e6 }
 
-// ends is when each certificate ends: the first to end, where several have one name.
+// expiryTimes returns the expiry time of each certificate name; the earliest if several certificates share a name.
 func expiryTimes(cs []status.Certificate) values {
 	expiries := make(values)
 	for _, c := range cs {
@@ -182,8 +182,7 @@ func expiryTimes(cs []status.Certificate) values {
 	return expiries
 }
 
-// fullest is how full the fullest queue of each kind is. The kind is the first word of
-// its name.
+// maxUsage returns the highest usage ratio for each kind of queue. The kind is the first word of the queue's name.
 func maxUsage(fills []status.Fill) values {
 	most := make(values)
 	for _, f := range fills {

@@ -16,18 +16,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/mtls"
 )
 
-// Access says who may read. If it is empty, everybody on this machine may, and nobody
-// else.
+// Access configures authentication. The zero value allows loopback clients only.
 type Access struct {
-	// Token gives access to everybody who knows it: as a bearer token, or as the password
-	// of any user. Who does not may only ask whether the node is well.
+	// Token, if set, authenticates clients that send it as a bearer token or as the basic-auth password of any user.
+	// Other clients may request only /livez and /readyz.
 	Token string
-	// TLS encrypts connections, and gives access to everybody with a certificate of its
-	// ClientCAs.
+	// TLS, if set, encrypts connections and authenticates clients with a certificate from its ClientCAs.
 	TLS *tls.Config
 }
 
-// ErrUnprotected is returned for an address that others could read without a password.
+// ErrUnprotected is returned for a non-loopback address with neither a token nor TLS.
 var ErrUnprotected = errors.New("other machines can reach this address: give it a token or TLS, or listen on localhost")
 
 // Server serves a Handler on one address. A nil Server does nothing.
@@ -38,14 +36,13 @@ type Server struct {
 	loopback bool
 }
 
-// Listen opens an address; if it is empty, the Server is nil. Clients wait until Serve is
-// called.
+// Listen binds addr, or returns a nil Server if addr is empty. Connections wait until Serve is called.
 func Listen(addr string, a Access) (*Server, error) {
 	if addr == "" {
 		return nil, nil
 	}
 	given := a.Token != ""
-	a.Token = strings.TrimSpace(a.Token) // a file that has it often ends with a line end, and a header never does
+	a.Token = strings.TrimSpace(a.Token) // a token file often ends with a newline, which a header cannot carry
 	if given && a.Token == "" {
 		return nil, fmt.Errorf("serve HTTP at %s: the token is blank", addr)
 	}
@@ -67,7 +64,7 @@ func Listen(addr string, a Access) (*Server, error) {
 	return s, nil
 }
 
-// encrypted is the configuration for readers, who need a certificate unless there is a token.
+// serverTLS returns the server's TLS configuration. A client certificate is required unless there is a token.
 func (a Access) serverTLS() (*tls.Config, error) {
 	if err := mtls.Check(a.TLS, tls.VersionTLS12); err != nil {
 		return nil, err
@@ -81,7 +78,7 @@ func (a Access) serverTLS() (*tls.Config, error) {
 	return mtls.Server(c, tls.VersionTLS12, demand), nil
 }
 
-// URL is the address of the server.
+// URL returns the server's base URL.
 func (s *Server) URL() string {
 	scheme := "http"
 	if s.access.TLS != nil {
@@ -90,7 +87,7 @@ func (s *Server) URL() string {
 	return scheme + "://" + s.listener.Addr().String()
 }
 
-// Serve answers until Close.
+// Serve serves h in the background until Close is called.
 func (s *Server) Serve(h http.Handler) {
 	if s == nil {
 		return
@@ -99,15 +96,15 @@ func (s *Server) Serve(h http.Handler) {
 	s.server.ReadHeaderTimeout, s.server.IdleTimeout, s.server.ErrorLog = 10*time.Second, 2*time.Minute, log.New(errorLog{}, "", 0)
 	go func() {
 		if s.access.TLS != nil {
-			_ = s.server.ServeTLS(s.listener, "", "") // Close ends it
+			_ = s.server.ServeTLS(s.listener, "", "") // returns on Close
 		} else {
 			_ = s.server.Serve(s.listener)
 		}
 	}()
 }
 
-// errorLog passes on what goes wrong with connections. To look whether the port is open, as load
-// balancers do all the time, is nothing wrong.
+// errorLog forwards the HTTP server's errors to the standard logger. It drops those caused by TCP health checks,
+// which load balancers run constantly.
 type errorLog struct{}
 
 func (errorLog) Write(text []byte) (int, error) {
@@ -117,7 +114,7 @@ func (errorLog) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// Close ends the server and its connections.
+// Close closes the listener and all connections.
 func (s *Server) Close() {
 	if s == nil {
 		return
@@ -126,6 +123,7 @@ func (s *Server) Close() {
 	_ = s.listener.Close() // the server closes it too, but only after Serve
 }
 
+// authorize wraps h with the access rules described at Access.
 func (s *Server) authorize(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -144,6 +142,7 @@ func (s *Server) authorize(h http.Handler) http.Handler {
 	})
 }
 
+// hasToken reports whether the request carries the token. The comparison takes constant time.
 func (a Access) hasToken(r *http.Request) bool {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
@@ -152,15 +151,15 @@ func (a Access) hasToken(r *http.Request) bool {
 	return subtle.ConstantTimeCompare([]byte(strings.TrimSpace(token)), []byte(a.Token)) == 1
 }
 
-// isProbe says whether a request only asks whether the node is well. Who restarts nodes, or
-// sends them requests, often cannot send a token.
+// isHealthProbe reports whether r is a plain liveness or readiness probe. These need no token, because orchestrators
+// and load balancers often cannot send one.
 func isHealthProbe(r *http.Request) bool {
 	return r.URL.RawQuery == "" && (r.URL.Path == "/livez" || r.URL.Path == "/readyz")
 }
 
-// isLocal says whether a request was made to an IP address or to localhost. Any other
-// name may belong to a web page that points it here, to read with the user's browser. A browser
-// always sends a name, and HTTP/1.0 needs none.
+// isLiteralHost reports whether a Host header is an IP address, localhost or empty. Any other name may be a DNS
+// rebinding attack through the user's browser. An empty header is safe: HTTP/1.0 allows it, but browsers always send
+// one.
 func isLiteralHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name

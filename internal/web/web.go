@@ -1,6 +1,5 @@
-// Package web is what a node serves by HTTP: metrics for Prometheus, its health, and a
-// read-only JSON API. It works from the start of the store on, so that it can show why
-// there is no quorum.
+// Package web implements a node's HTTP interface: Prometheus metrics, health checks, the status page and a read-only
+// JSON API. It is available as soon as the store starts, so that it can show why there is no quorum.
 package web
 
 import (
@@ -15,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Handler serves the state of a store. It changes nothing. With profiles it also serves those of Go
-// at /debug/pprof/. They slow the node down while they run, and show its command line.
+// Handler returns the read-only HTTP handler of a store. If profiles is set, it also serves Go profiles at
+// /debug/pprof/. Profiling slows the node down and exposes its command line.
 func Handler(s *store.Store, profiles bool) http.Handler {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(Collector(s), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

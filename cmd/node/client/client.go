@@ -1,5 +1,5 @@
-// Package client is a node that asks others but is not a member of their cluster: it is
-// hidden, gets no seat, is registered with no port mapper, and ends with its program.
+// Package client sends requests to a cluster from a temporary hidden node. That node never becomes a member and does
+// not register with EPMD.
 package client
 
 import (
@@ -24,48 +24,49 @@ import (
 	"github.com/paxoskv/paxoskv/internal/remote"
 )
 
-// Names is how many names the clients share. It is bounded because a member remembers the
-// name of each node that it ever met.
+// Names is the size of the pool of client node names. The pool is bounded because a member remembers the name of
+// every node that has ever connected to it.
 var Names = 1000
 
-// ownName is the start of a client's name, before a number.
+// namePrefix is the start of a client's node name. A number follows it.
 const namePrefix = "client"
 
 var namePattern = regexp.MustCompile("^" + namePrefix + "[0-9]+@")
 
-// Is says whether a name is that of a client.
+// Is reports whether node is a client's node name.
 func Is(node string) bool { return namePattern.MatchString(node) }
 
-// Options say how a client connects to nodes.
+// Options configures how a client connects to nodes.
 type Options struct {
-	Host   string // The host in its name; with TLS that of the certificate.
+	Host   string // The host part of the client's name. With TLS it must match the certificate.
 	Cookie string
-	// FormerCookies are shown to nodes that refuse Cookie.
+	// FormerCookies are tried with nodes that reject Cookie.
 	FormerCookies []string
 	TLS           *tls.Config
-	// Patience bounds each step of a handshake.
+	// Patience is the timeout for each step of a handshake.
 	Patience time.Duration
 }
 
-// Client is a running client.
+// Client sends requests to the nodes of a cluster. Create one with Start or Of.
 type Client struct {
 	Wire *dist.Wire
 	node ergo.Node
-	// member says that the node is one of the cluster, and ends without the client.
+	// borrowed reports that the node belongs to the caller of Of, so Stop must leave it running.
 	borrowed bool
 }
 
-// Of is a client for the program of a member, which asks that and others.
+// Of returns a client that sends requests from an existing node, to that node or to others. Stop leaves the node
+// running.
 func Of(wire *dist.Wire, node ergo.Node) *Client {
 	return &Client{Wire: wire, node: node, borrowed: true}
 }
 
-// silence switches off ergo's warnings. A process of a client ends with its answer, and if
-// another message comes at that moment, ergo writes to standard error that a mailbox is full.
+// disableErgoWarnings turns off ergo's warnings. A client's process exits on its reply, and if another message
+// arrives at that moment, ergo prints a spurious "mailbox is full" warning to standard error.
 var disableErgoWarnings = sync.OnceValue(func() error { return flag.Set("ergo.warning", "false") })
 
-// Start starts a client, under a name by chance. Call Stop in the end. Connect returns
-// dist.ErrNameTaken if another client has the name at that node: then start another one.
+// Start starts a client with a random name. The caller must call Stop. If another client already uses the name at a
+// node, Connect returns dist.ErrNameTaken; start a new client in that case.
 func Start(ctx context.Context, o Options) (*Client, error) {
 	if err := disableErgoWarnings(); err != nil {
 		return nil, err
@@ -80,7 +81,7 @@ func Start(ctx context.Context, o Options) (*Client, error) {
 	return &Client{Wire: wire, node: n}, nil
 }
 
-// Stop ends the client.
+// Stop stops the node that Start created. It does nothing for a client from Of.
 func (c *Client) Stop() {
 	if !c.borrowed {
 		c.node.Stop()
@@ -88,13 +89,13 @@ func (c *Client) Stop() {
 	}
 }
 
-// Reaches says whether a node can be asked without a new connection.
+// Reaches reports whether node is connected or is the client's own node.
 func (c *Client) Reaches(node string) bool {
 	_, serial := c.Wire.Link(node)
 	return serial != 0 || node == c.node.Name()
 }
 
-// Connect connects to a node, unless it is connected already, and returns when it can be asked.
+// Connect connects to node, if necessary, and waits until the connection is up.
 func (c *Client) Connect(ctx context.Context, node string) error {
 	if c.Reaches(node) {
 		return nil
@@ -105,11 +106,11 @@ func (c *Client) Connect(ctx context.Context, node string) error {
 	return c.Wire.Wait(ctx, node)
 }
 
-// ErrLost is returned if the connection to a node ends before its reply comes.
+// ErrLost is returned if the connection to a node closes before the reply arrives.
 var ErrLost = errors.New("the connection was lost")
 
-// Call calls a gen_server of a connected node, and waits for the reply until the connection or
-// ctx ends. ctx must have a deadline.
+// Call calls a gen_server on a connected node. It waits until the reply arrives, the connection closes or ctx is
+// done. ctx must have a deadline.
 func (c *Client) Call(ctx context.Context, node, server string, request etf.Term) (remote.Answer, error) {
 	node = c.Wire.Called(node)
 	ctx, lost := context.WithCancelCause(ctx)
@@ -129,8 +130,8 @@ func (c *Client) Call(ctx context.Context, node, server string, request etf.Term
 	return remote.Call(ctx, c.node, gen.ProcessID{Name: server, Node: node}, request)
 }
 
-// Listen starts a process. It returns its pid, and a channel with its messages until ctx
-// ends.
+// Listen spawns a process and returns its pid and a channel of the messages that it receives. The process exits when
+// ctx is done.
 func (c *Client) Listen(ctx context.Context) (etf.Pid, <-chan etf.Term, error) {
 	messages := make(chan etf.Term)
 	p, err := c.node.Spawn("", gen.ProcessOptions{}, &listener{ctx: ctx, messages: messages})
@@ -141,20 +142,20 @@ func (c *Client) Listen(ctx context.Context) (etf.Pid, <-chan etf.Term, error) {
 	return p.Self(), messages, nil
 }
 
-// listener is a process that passes on its messages.
+// listener is a process that forwards its messages to a channel.
 type listener struct {
 	gen.Server
 	ctx      context.Context
 	messages chan<- etf.Term
 }
 
-// ProcessLoop lets others end the process while it ends.
+// ProcessLoop runs the server, and makes it safe to send an exit signal to the process while it terminates.
 func (l *listener) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
 	defer ergofix.Ending(p)
 	return l.Server.ProcessLoop(p, started)
 }
 
-// HandleInfo passes a message on.
+// HandleInfo forwards a message to the channel.
 func (l *listener) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	select {
 	case l.messages <- message:

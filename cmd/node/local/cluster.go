@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Errors of a cluster, for errors.Is.
+// Errors returned by a Cluster. Test for them with errors.Is.
 var (
 	// ErrNodeDown is returned for a node that is not running.
 	ErrNodeDown = errors.New("the node is down")
@@ -22,29 +22,28 @@ var (
 	ErrNotReady = errors.New("the node did not get ready")
 )
 
-// Options say what to start, and how long to wait for it.
+// Options configures the nodes of a Cluster.
 type Options struct {
-	Nodes   int                   // How many to start, numbered from 1.
-	Name    func(n int) string    // The name of a node.
-	Command func(n int) *exec.Cmd // Its process.
-	// Claim reserves the name of node n for the launcher, and fails if somebody else has
-	// it. It is called before each start.
+	Nodes   int                   // The number of nodes, which are numbered from 1.
+	Name    func(n int) string    // Returns the name of node n.
+	Command func(n int) *exec.Cmd // Returns the command that runs node n.
+	// Claim reserves the name of node n for the launcher, and fails if the name is in use. It is called before each
+	// start.
 	Claim func(n int) error
 
-	Logs io.Writer // Gets what the nodes write to standard error, prefixed.
+	Logs io.Writer // Receives the nodes' output, with a prefix on each line.
 
-	StartTimeout time.Duration // Of the start of a node.
-	StopTimeout  time.Duration // How long a node may take to end before it is killed.
+	StartTimeout time.Duration // How long a node may take to become ready.
+	StopTimeout  time.Duration // How long a node may take to exit before it is killed.
 }
 
-// Cluster is the set of nodes that a launcher has started. It is for one goroutine.
+// Cluster is the set of node processes that a launcher has started. It is not safe for concurrent use.
 type Cluster struct {
 	opts  Options
 	nodes map[int]*Node
 }
 
-// Start starts the nodes and returns when all of them are up. If one fails, the others
-// are stopped.
+// Start starts the nodes and waits until all are ready. If one fails, it stops the others.
 func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	c := &Cluster{opts: opts, nodes: make(map[int]*Node)}
 	var err error
@@ -60,7 +59,7 @@ func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	return c, nil
 }
 
-// StartNode starts node n, which must not be up, and waits until it is up.
+// StartNode starts node n and waits until it is ready. It returns ErrNodeUp if the node is running.
 func (c *Cluster) StartNode(ctx context.Context, n int) error {
 	if c.up(n) {
 		return ErrNodeUp
@@ -83,7 +82,7 @@ func (c *Cluster) launch(n int) error {
 	return err
 }
 
-// await waits until node n is up, and kills it if that fails.
+// await waits until node n is ready, and kills it if it does not become ready in time.
 func (c *Cluster) await(ctx context.Context, n int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.StartTimeout)
 	defer cancel()
@@ -99,7 +98,7 @@ func (c *Cluster) await(ctx context.Context, n int) (err error) {
 	return errors.Join(err, node.Kill())
 }
 
-// Do does something to node n, if that is up.
+// Do calls what on node n. It returns ErrNodeDown if the node is not running.
 func (c *Cluster) Do(n int, what func(*Node) error) error {
 	if !c.up(n) {
 		return ErrNodeDown
@@ -109,7 +108,7 @@ func (c *Cluster) Do(n int, what func(*Node) error) error {
 
 func (c *Cluster) up(n int) bool { return c.nodes[n] != nil && c.nodes[n].up() }
 
-// Running are the names of the nodes that are up, including paused ones.
+// Running returns the names of the running nodes, including paused ones.
 func (c *Cluster) Running() (names []string) {
 	for _, n := range slices.Sorted(maps.Keys(c.nodes)) {
 		if c.nodes[n].up() {
@@ -119,7 +118,7 @@ func (c *Cluster) Running() (names []string) {
 	return names
 }
 
-// Stop ends all nodes and waits until they are gone.
+// Stop stops all nodes and waits until they have exited.
 func (c *Cluster) Stop() error {
 	nodes := slices.Collect(maps.Values(c.nodes))
 	errs := make([]error, len(nodes))

@@ -1,14 +1,11 @@
-// Package local runs several nodes on one machine, each in a process of its own. "node local"
-// uses it.
+// Package local runs several nodes on one machine, each in its own process. It implements "node local".
 //
-// However the launcher ends, no node is left behind:
+// No node outlives the launcher, however the launcher exits:
 //
-//   - If it ends in order, on a signal or by a panic in the goroutine that runs its shell,
-//     Stop ends the nodes, including paused ones.
-//   - A node reads from a pipe, and only the launcher has the other end. When the
-//     launcher is gone, the node reads the end of its input and ends by itself. This works
-//     on every system.
-//   - On Linux the kernel kills the nodes when the launcher is gone, including paused ones,
-//     which do not read. On other systems a paused node is continued then, because its
-//     process group has lost its parent, and reads the end of its input.
+//   - On a clean exit, a signal, or a panic in the goroutine that runs the shell, Stop stops all nodes, including
+//     paused ones.
+//   - Each node reads from a pipe whose write end only the launcher has. When the launcher dies, the node reads EOF
+//     and exits. This works on every platform.
+//   - A paused node cannot read. On Linux, the kernel kills all nodes when the launcher dies. Other systems continue
+//     the paused node because its process group is orphaned, and it then reads EOF.
 package local

@@ -13,26 +13,25 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
 )
 
-// Ready is the line with which a node says that it is ready.
+// Ready is the line that a node prints when it is ready.
 const Ready = "ready"
 
 const (
-	// drainTime bounds the wait for the last output of a node that has ended.
+	// drainTimeout bounds the wait for the remaining output of a node that has exited.
 	drainTimeout = time.Second
-	// killTime bounds the wait for a killed node. Only a process that is stuck
-	// in the kernel takes longer.
+	// killTimeout bounds the wait for a killed node to exit. Only a process that is stuck in the kernel takes longer.
 	killTimeout = 10 * time.Second
 )
 
-// Node is a node's process.
+// Node is the operating system process of a node.
 type Node struct {
 	cmd           *exec.Cmd
-	in            io.Closer // The node ends when this is closed.
+	in            io.Closer // The node exits when this is closed.
 	out           *output
-	exited        chan struct{} // Closed when the process has ended and all it said was read.
+	exited        chan struct{} // Closed when the process has exited and its output is drained.
 	grace         time.Duration
 	paused        bool
-	stopRequested atomic.Bool // It was told to end, so its end is not reported.
+	stopRequested atomic.Bool // Set by Stop and Kill, whose exits are not logged.
 }
 
 func startNode(opts Options, n int) (*Node, error) {
@@ -60,9 +59,10 @@ func startNode(opts Options, n int) (*Node, error) {
 	return c, nil
 }
 
-// Run starts a command, and returns what is closed when it has ended. On Linux the command gets its
-// parent-death signal when the *thread* that has started it ends, and Go may end a thread at any time. So
-// this one is locked to a goroutine that lives as long as the command.
+// Run starts a command and returns a channel that is closed when the command has exited.
+//
+// On Linux, a child receives its parent-death signal when the thread that started it exits, and Go may terminate a
+// thread at any time. Run therefore locks that thread to a goroutine that outlives the command.
 func Run(c *exec.Cmd) (ended <-chan struct{}, err error) {
 	started, done := make(chan error), make(chan struct{})
 	go func() {
@@ -71,13 +71,13 @@ func Run(c *exec.Cmd) (ended <-chan struct{}, err error) {
 		err := c.Start()
 		started <- err
 		if err == nil {
-			_ = c.Wait() // its state says how it ended
+			_ = c.Wait() // c.ProcessState has the exit status
 		}
 	}()
 	return done, <-started
 }
 
-// up tells whether the process runs, paused or not.
+// up reports whether the process is running or paused.
 func (n *Node) up() bool {
 	select {
 	case <-n.exited:
@@ -87,7 +87,7 @@ func (n *Node) up() bool {
 	}
 }
 
-// Pause stops the process as SIGSTOP does: it exists, but does nothing.
+// Pause suspends the process with SIGSTOP.
 func (n *Node) Pause() error { return n.pause(true, pause) }
 
 // Resume continues a paused process.
@@ -103,7 +103,7 @@ func (n *Node) pause(stop bool, act func(*os.Process) error) error {
 	return nil
 }
 
-// Kill ends the process at once, as SIGKILL does, and waits until it is gone.
+// Kill kills the process with SIGKILL and waits until it has exited.
 func (n *Node) Kill() error {
 	n.stopRequested.Store(true)
 	if err := n.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
@@ -115,7 +115,8 @@ func (n *Node) Kill() error {
 	return nil
 }
 
-// Stop lets the process end in order, and kills it if that takes too long.
+// Stop shuts the process down by closing its standard input. It kills the process if it is paused or exceeds
+// StopTimeout.
 func (n *Node) Stop() error {
 	n.stopRequested.Store(true)
 	n.in.Close()

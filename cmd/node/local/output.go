@@ -6,8 +6,7 @@ import (
 	"sync"
 )
 
-// output passes on what a node's process says, with a prefix for each line, and notices that the
-// node is ready.
+// output forwards a node's output with a prefix on each line, and detects the Ready line.
 type output struct {
 	prefix    string
 	to        io.Writer
@@ -15,8 +14,7 @@ type output struct {
 	ready     chan struct{} // Closed when the node is ready.
 }
 
-// Write takes whole lines. It never returns an error, because that would close the
-// node's output.
+// Write expects whole lines. It never returns an error, because that would close the node's output.
 func (o *output) Write(lines []byte) (int, error) {
 	for line := range bytes.Lines(lines) {
 		if string(line) == Ready+"\n" {

@@ -8,21 +8,19 @@ import (
 	"syscall"
 )
 
-// Nodes get ports below the range that systems use for outgoing connections. If a node
-// dials a dead peer on a port in that range, the system may give it the very same port
-// for its own end, and the node is then connected to itself.
+// Nodes listen below the ephemeral port range. When a node dials a dead peer on an ephemeral port, the kernel may
+// pick the same port as the source, which connects the node to itself.
 const (
 	firstPort = 20000
 	lastPort  = 30000
 )
 
-// ErrNoPorts is returned if too few ports are free, or none can be opened at all.
+// ErrNoPorts is returned if too few ports are free, or if the host cannot be bound.
 var ErrNoPorts = errors.New("too few free ports")
 
-// FreePorts returns count ports on which nobody listens at host. The search starts at a
-// place that depends on seed, so launchers that start together with different seeds, such
-// as their process ids, seldom collide. A port may be taken before its node has opened
-// it; the node then reports that.
+// FreePorts returns count unused TCP ports on host. The search starts at an offset derived from seed, so concurrent
+// launchers with different seeds, such as their process IDs, rarely collide. The ports are not reserved; a node
+// reports an error if its port has been taken in the meantime.
 func FreePorts(host string, count, seed int) ([]int, error) {
 	var found []int
 	for i := 0; i < lastPort-firstPort && len(found) < count; i++ {

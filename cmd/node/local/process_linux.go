@@ -8,14 +8,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// attributes put a node into a process group of its own, so that Ctrl-C in the launcher's
-// terminal does not reach it, and make the kernel kill it when the launcher is gone.
+// attributes puts a node in its own process group, so that Ctrl-C in the launcher's terminal does not reach it, and
+// has the kernel kill it when the launcher exits.
 func attributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// awaitStop waits until a child has stopped or ended, and leaves both events to be read
-// by others.
+// awaitStop waits until a child has stopped or exited, without consuming the event.
 func awaitStop(pid int) error {
 	for {
 		err := unix.Waitid(unix.P_PID, pid, nil, unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil)
@@ -29,6 +28,6 @@ func awaitStop(pid int) error {
 	}
 }
 
-// Attached are the attributes of a process that stays in the group of this one, and gets SIGTERM when
-// the thread that has started it ends.
+// Attached returns the attributes for a child that stays in this process group and receives SIGTERM when the thread
+// that started it exits.
 func Attached() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM} }

@@ -13,5 +13,5 @@ func attributes() *syscall.SysProcAttr { return nil }
 func pause(*os.Process) error  { return errors.ErrUnsupported }
 func resume(*os.Process) error { return errors.ErrUnsupported }
 
-// Attached are the attributes of a process that stays in the group of this one.
+// Attached returns the attributes for a child that stays in this process group.
 func Attached() *syscall.SysProcAttr { return nil }

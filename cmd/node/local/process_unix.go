@@ -4,13 +4,12 @@ package local
 
 import "syscall"
 
-// attributes put a node into a process group of its own. So Ctrl-C in the launcher's
-// terminal does not reach it, and when the launcher is gone the system continues a paused
-// node, because its group is orphaned.
+// attributes puts a node in its own process group, so that Ctrl-C in the launcher's terminal does not reach it. When
+// the launcher exits, the group is orphaned and the kernel continues a paused node.
 func attributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-// awaitStop does not wait: this system has no wait that leaves the event for others.
+// awaitStop returns at once: on this platform it cannot wait without consuming the event.
 func awaitStop(int) error { return nil }
 
-// Attached are the attributes of a process that stays in the group of this one.
+// Attached returns the attributes for a child that stays in this process group.
 func Attached() *syscall.SysProcAttr { return nil }

@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/doctor"
 )
 
-// one asks one node.
+// probeNode connects to the named node and fetches its report.
 func (p *prober) probeNode(ctx context.Context, name string) *doctor.Node {
 	n := &doctor.Node{Name: name}
 	if !p.resolveAddress(ctx, n) {
@@ -28,8 +28,8 @@ func (p *prober) probeNode(ctx context.Context, name string) *doctor.Node {
 	return n
 }
 
-// find finds out where a node listens, or why that is not known. If no port mapper knows,
-// it uses the address at which another node has reached it.
+// resolveAddress sets n.Address and reports success, or records in n why the address is unknown. If EPMD does not
+// know the node, it falls back to the address that a peer reported.
 func (p *prober) resolveAddress(ctx context.Context, n *doctor.Node) bool {
 	host := doctor.Host(n.Name)
 	if port := p.o.Ports[n.Name]; port != 0 {
@@ -40,7 +40,7 @@ func (p *prober) resolveAddress(ctx context.Context, n *doctor.Node) bool {
 	reported := p.addresses[n.Name]
 	p.mu.Unlock()
 	if reported != "" && len(p.o.Ports) > 0 {
-		n.Address = reported // a cluster without port mappers
+		n.Address = reported // a cluster without EPMD
 		return true
 	}
 	m := p.queryEPMD(ctx, host)
@@ -57,7 +57,7 @@ func (p *prober) resolveAddress(ctx context.Context, n *doctor.Node) bool {
 	return n.Address != ""
 }
 
-// Unreachable is a node that could not be reached.
+// Unreachable returns the facts for a node to which a connection attempt failed with err.
 func Unreachable(name string, err error) doctor.Node {
 	n := doctor.Node{Name: name, Asked: true}
 	if dial := (*net.OpError)(nil); errors.As(err, &dial) && dial.Addr != nil {

@@ -1,7 +1,6 @@
-// Package probe gathers the facts about a cluster for package doctor. It asks port
-// mappers, connects to every node that it is given or hears about, and asks each for its
-// status. For that it runs a hidden node of its own, which takes no seat, is registered
-// with no port mapper, and ends with the probe.
+// Package probe collects the facts about a cluster for package doctor. It queries EPMD, connects to the given nodes
+// and to every node that their reports mention, and requests a status report from each. It does so from a temporary
+// hidden node that never becomes a member and does not register with EPMD.
 package probe
 
 import (
@@ -18,21 +17,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Options say which nodes to ask, and how.
+// Options configures which nodes to probe and how to connect to them.
 type Options struct {
 	client.Options
-	// Nodes are the names to begin with.
+	// Nodes lists the node names to start from.
 	Nodes []string
-	// Registered says that they are from a port mapper, and not from somebody who knows them.
+	// Registered reports that Nodes came from EPMD rather than from the user, so their host parts may be aliases.
 	Registered bool
-	// Ports are the ports of nodes for which no port mapper should be asked.
+	// Ports maps node names to ports. EPMD is not queried for these nodes.
 	Ports map[string]int
 }
 
-// most bounds the nodes of one probe, so that a wrong report cannot make it endless.
+// maxNodes bounds the number of nodes in one probe, so that a faulty report cannot make it endless.
 const maxNodes = 1000
 
-// looking is a running probe.
+// prober is the state of one Look call.
 type prober struct {
 	o Options
 	*client.Client
@@ -40,12 +39,11 @@ type prober struct {
 	mu      sync.Mutex
 	nodes   map[string]*doctor.Node
 	mappers map[string]*epmdQuery
-	// ways are the addresses at which other nodes have reached nodes that no port mapper
-	// knows.
+	// addresses has the node addresses that peers reported, for nodes that EPMD does not know.
 	addresses map[string]string
 }
 
-// Look asks all nodes that it can find.
+// Look probes every node that it can find from o.Nodes and returns the results.
 func Look(ctx context.Context, o Options) (doctor.Facts, error) {
 	p := &prober{o: o, nodes: make(map[string]*doctor.Node), mappers: make(map[string]*epmdQuery), addresses: make(map[string]string)}
 	var err error
@@ -65,7 +63,7 @@ func Look(ctx context.Context, o Options) (doctor.Facts, error) {
 	return p.facts(), nil
 }
 
-// visit asks several nodes at the same time.
+// visit probes the named nodes concurrently.
 func (p *prober) visit(ctx context.Context, names []string) {
 	var all sync.WaitGroup
 	for _, name := range names {
@@ -74,7 +72,7 @@ func (p *prober) visit(ctx context.Context, names []string) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			n.Asked = p.nodes[name].Asked
-			if known := p.nodes[n.Name]; n.Name != name { // its host has several names
+			if known := p.nodes[n.Name]; n.Name != name { // the host has several names
 				delete(p.nodes, name)
 				if known != nil && known.Report != nil {
 					known.Asked = known.Asked || n.Asked
@@ -91,8 +89,8 @@ func (p *prober) visit(ctx context.Context, names []string) {
 	all.Wait()
 }
 
-// rename finds the real name of a node. A port mapper knows only the part before the @,
-// and a host may have several names, such as localhost and 127.0.0.1.
+// correctName replaces a name that was derived from EPMD with the node's real name. EPMD stores only the part before
+// the @, and a host may have several names, such as localhost and 127.0.0.1.
 func (p *prober) correctName(n *doctor.Node) {
 	if n.Reach != doctor.Misnamed || !p.o.Registered {
 		return
@@ -109,8 +107,8 @@ func (p *prober) correctName(n *doctor.Node) {
 	}
 }
 
-// hear records the nodes in a report, and where they were reached. It leaves out clients:
-// this probe is one, and there may be so many that no room is left for others.
+// addPeers queues the nodes that a report mentions and records their addresses. It skips clients, including this
+// probe, because they could use up maxNodes.
 func (p *prober) addPeers(r *status.Report) {
 	names := make([]string, 0, len(r.Peers)+len(r.Seats))
 	for _, peer := range r.Peers {
@@ -132,7 +130,7 @@ func (p *prober) addPeers(r *status.Report) {
 	}
 }
 
-// unvisited are the nodes that are known and have not been asked yet.
+// unvisited returns the known nodes that have not been probed yet.
 func (p *prober) unvisited() (names []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -160,7 +158,7 @@ func (p *prober) facts() (f doctor.Facts) {
 	return f
 }
 
-// mapper is the port mapper of a host. It is asked once in a probe.
+// epmdQuery caches the result of querying one host's EPMD, which a probe does only once.
 type epmdQuery struct {
 	once  sync.Once
 	ports map[string]int

@@ -12,14 +12,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// storeGrace is how much later than Erlang's own server the store may answer. After that
-// the node counts as one without a store.
+// storeGrace is how long to wait for the store's reply after the RPC server has replied. After that, the node is
+// classified as running no store.
 const storeGrace = time.Second
 
-// diskPoll is the delay between requests to a node that is probing its disk.
+// diskPollInterval is the delay between requests to a node that is probing its disk.
 const diskPollInterval = 20 * time.Millisecond
 
-// ask requests the status of a connected node, and again until its disk is known to work or to be stalled.
+// fetchReport requests the report of a connected node, and repeats until its disk is known to work or to be stalled.
 func (p *prober) fetchReport(ctx context.Context, n *doctor.Node) {
 	p.fetchReportOnce(ctx, n)
 	deadline := time.Now().Add(2 * status.DiskStallTimeout)
@@ -34,8 +34,8 @@ func (p *prober) fetchReport(ctx context.Context, n *doctor.Node) {
 	}
 }
 
-// askOnce asks a connected node for its status. It also asks Erlang's server for remote calls
-// for the release; nodes of the store refuse that.
+// fetchReportOnce requests the report of a connected node. To recognize Erlang nodes, it also requests the OTP
+// version from the RPC server rex; store nodes reject that call.
 func (p *prober) fetchReportOnce(ctx context.Context, n *doctor.Node) {
 	ctx, cancel := context.WithTimeout(ctx, p.o.Patience)
 	defer cancel()
@@ -50,7 +50,7 @@ func (p *prober) fetchReportOnce(ctx context.Context, n *doctor.Node) {
 			n.Take(a)
 			return
 		case a := <-release:
-			n.OTP, _ = a.Term.(string) // else it is a node that takes no remote calls
+			n.OTP, _ = a.Term.(string) // not a string if the node rejects RPC
 			n.Reach, grace, release = doctor.NoStore, time.After(storeGrace), nil
 		case <-grace:
 			return
@@ -60,7 +60,7 @@ func (p *prober) fetchReportOnce(ctx context.Context, n *doctor.Node) {
 	}
 }
 
-// call calls a gen_server of a node. If there is no answer, nothing comes from the
+// call starts a gen_server call and returns a channel for the reply. If the call fails, nothing is sent on the
 // channel.
 func (p *prober) call(ctx context.Context, node, server string, request etf.Term) <-chan remote.Answer {
 	c := make(chan remote.Answer, 1)

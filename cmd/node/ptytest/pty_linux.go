@@ -1,5 +1,5 @@
-// Package ptytest gives tests a terminal: a pair of files, one for the program under test
-// and one for the person who uses it.
+// Package ptytest provides a pseudo-terminal for tests. The program under test uses one end, and the test acts as the
+// user on the other.
 package ptytest
 
 import (
@@ -15,10 +15,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// deadline bounds a wait for output.
+// expectTimeout bounds the wait in Expect.
 const expectTimeout = 20 * time.Second
 
-// PTY is a terminal and what it has shown so far.
+// PTY is a pseudo-terminal that records its output.
 type PTY struct {
 	// Terminal is the end for the program under test.
 	Terminal *os.File
@@ -29,10 +29,10 @@ type PTY struct {
 	mu    sync.Mutex
 	more  *sync.Cond
 	shown strings.Builder
-	seen  int // Where the last Expect ended.
+	seen  int // The offset in shown at which the last Expect match ended.
 }
 
-// Open opens a terminal of 200 columns; the test's end closes it.
+// Open opens a pseudo-terminal with 200 columns, and closes it when the test finishes.
 func Open(t *testing.T) *PTY {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
@@ -49,8 +49,8 @@ func Open(t *testing.T) *PTY {
 	return p
 }
 
-// unlock makes the terminal usable and returns its number. It leaves the file
-// non-blocking, which Fd would not; otherwise Close would wait for a running Read.
+// unlock unlocks the pseudo-terminal, sets its size and returns its number. It avoids Fd, which would switch the file
+// to blocking mode and make Close wait for a pending Read.
 func unlock(t *testing.T, master *os.File) (number uint32) {
 	t.Helper()
 	conn, err := master.SyscallConn()
@@ -82,18 +82,18 @@ func (p *PTY) watch() {
 	}
 }
 
-// Type presses keys.
+// Type sends keys to the program as terminal input.
 func (p *PTY) Type(keys string) {
 	p.t.Helper()
 	_, err := p.master.WriteString(keys)
 	require.NoError(p.t, err)
 }
 
-// HangUp closes the person's end, as closing a window does.
+// HangUp closes the master end, as closing a terminal window does.
 func (p *PTY) HangUp() error { return p.master.Close() }
 
-// Expect waits until the terminal has shown text, after what the last Expect
-// waited for, and returns what was shown before it.
+// Expect waits until text appears after the previous match, and returns the output between the two. It fails the test
+// on timeout.
 func (p *PTY) Expect(text string) string {
 	p.t.Helper()
 	late := false
@@ -117,14 +117,14 @@ func (p *PTY) Expect(text string) string {
 	}
 }
 
-// Answers presses keys, and waits until the terminal has shown text.
+// Answers types keys and then expects text.
 func (p *PTY) Answers(keys, text string) {
 	p.t.Helper()
 	p.Type(keys)
 	p.Expect(text)
 }
 
-// Settings returns the terminal's state, to compare it with a later one.
+// Settings returns the current terminal attributes.
 func (p *PTY) Settings() unix.Termios {
 	p.t.Helper()
 	state, err := unix.IoctlGetTermios(int(p.Terminal.Fd()), unix.TCGETS)

@@ -1,4 +1,3 @@
-// Package shell reads lines, from a person at a terminal or from a script, and has them carried
-// out one after the other. It edits lines, remembers and completes them, and does not know what
-// they mean.
+// Package shell reads command lines from a terminal or a script and passes them to a callback, one at a time. It
+// provides line editing, history and completion, and does not interpret the commands.
 package shell

@@ -2,11 +2,10 @@ package shell
 
 import "strings"
 
-// historyLimit is how many lines a terminal remembers.
+// maxHistoryLines is the number of lines that a terminal's history retains.
 const maxHistoryLines = 1000
 
-// history is the list for the up and down keys. It has no blank lines, and a line that
-// was given twice in a row only once.
+// history is the line history for the up and down keys. It omits blank lines and consecutive duplicates.
 type history struct {
 	lines []string // The oldest first.
 }

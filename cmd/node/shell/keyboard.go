@@ -12,31 +12,29 @@ import (
 
 const ctrlC = 3
 
-// clearLine replaces Ctrl-C at the prompt: go to the end, delete to the start, and
-// return. The line editor itself would take Ctrl-C for the end of the input, which would
-// end the node.
+// clearLine replaces Ctrl-C at the prompt with the keys Ctrl-E, Ctrl-U and Enter. The line editor would treat Ctrl-C
+// as the end of input, which would stop the node.
 const clearLine = "\x05\x15\r"
 
-// What a terminal puts around pasted text. The line editor drops typed text beyond 4,096
-// characters, but accepts pasted text of any length.
+// The bracketed paste markers. The line editor drops typed text beyond 4,096 characters, but accepts pasted text of
+// any length.
 const (
 	pasteStart = "\x1b[200~"
 	pasteEnd   = "\x1b[201~"
 )
 
-// keyboard is the input of a terminal. It also reads while a command runs, because in raw
-// mode Ctrl-C is just another byte.
+// keyboard buffers terminal input. It keeps reading while a command runs, because in raw mode Ctrl-C arrives as a
+// byte instead of a signal.
 type keyboard struct {
 	mu          sync.Mutex
 	ready       *sync.Cond
 	pending     []byte
 	err         error
 	interrupt   func()
-	maxReadSize int // The most that Read was asked for.
+	maxReadSize int // The largest buffer passed to Read so far.
 }
 
-// newKeyboard reads from in until it ends. If ctx ends earlier, readers get its error.
-// The goroutine that it starts ends with in.
+// newKeyboard starts a goroutine that reads from in until a read fails. If ctx is done first, Read returns its error.
 func newKeyboard(ctx context.Context, in io.Reader) *keyboard {
 	k := &keyboard{}
 	k.ready = sync.NewCond(&k.mu)
@@ -58,9 +56,8 @@ func newKeyboard(ctx context.Context, in io.Reader) *keyboard {
 	return k
 }
 
-// Read implements io.Reader for the line editor. A Ctrl-C that is still unhandled was
-// meant for the line being edited. Text is passed on as if it were pasted, everything
-// else byte by byte.
+// Read implements io.Reader for the line editor. An unhandled Ctrl-C clears the line being edited. Printable text is
+// returned as a bracketed paste, and everything else byte by byte.
 func (k *keyboard) Read(p []byte) (int, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -75,7 +72,7 @@ func (k *keyboard) Read(p []byte) (int, error) {
 	}
 	k.maxReadSize = max(k.maxReadSize, len(p))
 	n := textLength(k.pending, len(p)-len(pasteStart+pasteEnd))
-	// The editor asks for less while it holds the first bytes of a key.
+	// The editor passes a shorter buffer while it has buffered the start of a key sequence.
 	if n == 0 || len(p) < k.maxReadSize {
 		p[0] = k.pending[0]
 		k.pending = k.pending[1:]
@@ -87,8 +84,8 @@ func (k *keyboard) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// textLength is how many bytes at the front of b, at most most, are whole characters
-// without any control character.
+// textLength returns the length of the longest prefix of b, up to maxBytes, that consists of complete non-control
+// characters.
 func textLength(b []byte, maxBytes int) (n int) {
 	for n < len(b) {
 		r, size := utf8.DecodeRune(b[n:])
@@ -100,9 +97,8 @@ func textLength(b []byte, maxBytes int) (n int) {
 	return n
 }
 
-// onInterrupt sets the function that Ctrl-C calls. It also calls it for a Ctrl-C just
-// before, between the end of a line and the start of its command, when the editor does
-// not read. With nil, Read handles Ctrl-C.
+// onInterrupt sets the function that Ctrl-C calls; with nil, Read handles Ctrl-C. It calls f at once if Ctrl-C was
+// pressed between the end of a line and the start of its command, when the editor is not reading.
 func (k *keyboard) onInterrupt(f func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -118,8 +114,8 @@ func (k *keyboard) enqueue(p []byte) {
 	k.ready.Broadcast()
 }
 
-// interruptPending calls the interrupt if Ctrl-C was pressed, and drops what was typed
-// before it, which was meant to follow the cancelled command.
+// interruptPending calls k.interrupt if Ctrl-C is pending. It discards the input before the Ctrl-C, which was typed
+// ahead to follow the canceled command.
 func (k *keyboard) interruptPending() {
 	i := bytes.LastIndexByte(k.pending, ctrlC)
 	if i < 0 || k.interrupt == nil {
@@ -129,7 +125,7 @@ func (k *keyboard) interruptPending() {
 	k.interrupt()
 }
 
-// end makes Read return err after the pending bytes, or at once if err is that of ctx.
+// end makes Read return err: after the pending bytes for io.EOF, otherwise at once.
 func (k *keyboard) end(err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// MaxLine is the length of the longest line, in bytes. Of a longer one only a part is read, which
-// is longer than that, too.
+// MaxLine is the maximum length of a script line, in bytes. A longer line is truncated to a length that still exceeds
+// MaxLine, so that Shell.Run can reject it.
 const MaxLine = 1 << 20
 
-// inputLine is a line of the input. The last one comes with the error that ended it.
+// inputLine is one line of input. The last line carries the read error or io.EOF.
 type inputLine struct {
 	text string
 	err  error
 }
 
-// readLines sends the lines of in until in ends, or until ctx ends.
+// readLines returns a channel of the lines of in. It stops reading on an error, at EOF, or when ctx is done.
 func readLines(ctx context.Context, in io.Reader) <-chan inputLine {
 	out := make(chan inputLine)
 	go func() {
@@ -35,7 +35,7 @@ func readLines(ctx context.Context, in io.Reader) <-chan inputLine {
 	return out
 }
 
-// readLine reads one line without its end.
+// readLine reads one line and strips its terminator.
 func readLine(r *bufio.Reader) (string, error) {
 	var b strings.Builder
 	for {

@@ -6,9 +6,8 @@ import (
 	"sync"
 )
 
-// Logs is a writer for log lines. While a terminal is open the lines go there, above the
-// line being edited; otherwise they go to the original writer. It writes only whole
-// lines, so that the lines of two loggers never mix.
+// Logs is a writer for log output. While a terminal is open, it prints above the line being edited; otherwise it
+// writes to the original writer. It buffers partial lines, so that it always writes whole lines.
 type Logs struct {
 	mu      sync.Mutex
 	to      io.Writer
@@ -23,7 +22,7 @@ func NewLogs(w io.Writer) *Logs {
 	return &Logs{to: w}
 }
 
-// Write implements io.Writer. It keeps an unfinished line until the rest comes.
+// Write implements io.Writer. It buffers a partial line until its newline arrives.
 func (l *Logs) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -12,9 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// Pipe runs the lines of a script until they end, or ctx does. A line that runs when ctx ends
-// still gets its answer. A read may still be running when Pipe returns, so do not use in
-// afterwards.
+// Pipe runs the lines of a script until EOF or until ctx is done. A command that is running at that moment still
+// prints its result. A read may be in flight when Pipe returns, so do not use in afterwards.
 func (s *Shell) Pipe(ctx context.Context, in io.Reader, out io.Writer) error {
 	lines := readLines(ctx, typed.Reader(in))
 	for number := 1; ; {
@@ -22,11 +21,11 @@ func (s *Shell) Pipe(ctx context.Context, in io.Reader, out io.Writer) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case line := <-lines:
-			last := errors.Is(line.err, io.EOF) // and may lack its end of line
+			last := errors.Is(line.err, io.EOF) // the last line may lack a newline
 			if line.err != nil && !last {
 				return fmt.Errorf("shell: %w", line.err)
 			}
-			for text := range strings.SplitSeq(line.text, "\r") { // the end of a line on old Macs
+			for text := range strings.SplitSeq(line.text, "\r") { // classic Mac OS line endings
 				if err := s.runLine(ctx, number, text, out); errors.Is(err, ErrEnd) {
 					return nil
 				} else if err != nil {
@@ -41,7 +40,8 @@ func (s *Shell) Pipe(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 }
 
-// runLine answers a line. Its answer says what went wrong, and scripts often do not look at that.
+// runLine runs one line of a script. It also logs usage errors, because scripts often ignore the output that reports
+// them.
 func (s *Shell) runLine(ctx context.Context, number int, line string, out io.Writer) error {
 	if isBlank(line) {
 		return nil

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/term"
 )
 
-// Terminal serves a person, until ctx ends. However it returns, it restores the state of the
-// terminal.
+// Terminal runs an interactive session until EOF, until Run returns ErrEnd, or until ctx is done. It always restores
+// the terminal's state.
 func (s *Shell) Terminal(ctx context.Context, in *os.File, out io.Writer) error {
 	fd := int(in.Fd())
 	state, err := term.MakeRaw(fd)
@@ -28,7 +28,7 @@ func (s *Shell) Terminal(ctx context.Context, in *os.File, out io.Writer) error 
 	defer s.Logs.redirect(t)()
 	defer followSize(fd, t)()
 
-	if ctx.Err() != nil { // Ctrl-C, while something was starting
+	if ctx.Err() != nil { // Ctrl-C during startup
 		return ctx.Err()
 	}
 	if s.Greeting != "" {
@@ -37,8 +37,7 @@ func (s *Shell) Terminal(ctx context.Context, in *os.File, out io.Writer) error 
 	for {
 		line, err := t.ReadLine()
 		if err != nil {
-			// The prompt is on the last line, so start a new one for what follows the
-			// shell.
+			// Move past the prompt, so that later output starts on a new line.
 			io.WriteString(out, "\r\n")
 			if errors.Is(err, io.EOF) {
 				return nil
@@ -80,8 +79,8 @@ func (s *Shell) completer(out io.Writer) func(string, int, rune) (string, int, b
 	}
 }
 
-// extend completes the word before pos as far as there is only one continuation. It returns the
-// new line, the new position, and the choices if there are several.
+// extend completes the word before pos to the longest common prefix of its completions. It returns the new line and
+// position, and the choices if the word could not be extended.
 func (s *Shell) extend(line string, pos int) (string, int, []string) {
 	word := line[strings.LastIndexAny(line[:pos], " \t")+1 : pos]
 	choices := s.Complete(line[:pos])

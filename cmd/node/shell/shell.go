@@ -7,25 +7,25 @@ import (
 	"strings"
 )
 
-// Shell gives each line to Run, except blank lines and comments, which begin with % or #.
+// Shell passes each input line to Run. It skips blank lines and comments, which begin with % or #.
 type Shell struct {
-	Prompt, Greeting string // Only for a terminal.
-	// Logs has its lines shown above the one that is being edited.
+	Prompt, Greeting string // Shown only on a terminal.
+	// Logs receives log output, which a terminal shows above the line being edited.
 	Logs *Logs
-	// StopOnError ends a script at the first line that fails.
+	// StopOnError stops a script at the first line that fails.
 	StopOnError bool
 
-	// Run carries out a line and writes its answer. After ErrEnd the shell ends. Other errors are
-	// in the answer already; their text is that of the answer.
+	// Run executes a line and writes the result to out. It returns ErrEnd to exit the shell. Run must write any other
+	// error to out itself; the shell does not print it.
 	Run func(ctx context.Context, line string, out io.Writer) error
-	// Complete lists the words that can replace the last one of a line.
+	// Complete returns the completions of the last word of line.
 	Complete func(line string) []string
 }
 
 var (
-	// ErrEnd ends the shell.
+	// ErrEnd is returned by Shell.Run to exit the shell.
 	ErrEnd = errors.New("the shell ends")
-	// ErrScript is returned by Pipe after a line that failed, with StopOnError.
+	// ErrScript is returned by Pipe when a line fails and StopOnError is set.
 	ErrScript = errors.New("a command of the script failed")
 )
 

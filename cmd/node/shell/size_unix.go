@@ -10,7 +10,7 @@ import (
 	"golang.org/x/term"
 )
 
-// followSize tells the line editor the width of the terminal whenever it changes.
+// followSize sets the line editor's size, and updates it on each SIGWINCH until stop is called.
 func followSize(fd int, t *term.Terminal) (stop func()) {
 	set := func() {
 		if width, height, err := term.GetSize(fd); err == nil && width > 0 {
