@@ -39,7 +39,7 @@ func (s *Store) Campaign(ctx context.Context, key any, lead func(ctx context.Con
 		}
 	}
 	var last error
-	for wait := campaignFirst; ; {
+	for wait := minCampaignBackoff; ; {
 		l, err := s.Lock(ctx, key)
 		if err != nil {
 			if last != nil {
@@ -57,22 +57,22 @@ func (s *Store) Campaign(ctx context.Context, key any, lead func(ctx context.Con
 		case err == nil || ctx.Err() != nil:
 			return err
 		case lost:
-			last, wait = nil, campaignFirst
-			pause(ctx)
+			last, wait = nil, minCampaignBackoff
+			sleepBeforeRetry(ctx)
 			continue
-		case time.Since(began) > campaignMost:
-			wait = campaignFirst
+		case time.Since(began) > maxCampaignBackoff:
+			wait = minCampaignBackoff
 		}
 		last = err
 		l.session.on.Logger().Warn("a leader's term ended with an error; it campaigns again after a pause",
 			"key", term.Format(key), "token", l.Token, "pause", wait, "err", err)
-		pauseFor(ctx, wait)
-		wait = min(2*wait, campaignMost)
+		sleepJittered(ctx, wait)
+		wait = min(2*wait, maxCampaignBackoff)
 	}
 }
 
 // Bounds of the exponential backoff after lead has failed, before jitter.
-const campaignFirst, campaignMost = 100 * time.Millisecond, 20 * time.Second
+const minCampaignBackoff, maxCampaignBackoff = 100 * time.Millisecond, 20 * time.Second
 
 // do calls f with the lock's context and fencing token, and then unlocks.
 func (l *Lock) do(ctx context.Context, f func(ctx context.Context, token uint64) error) error {
@@ -94,13 +94,13 @@ func (s *Store) Leader(ctx context.Context, key any) (<-chan Entry, error) {
 		return nil, err
 	}
 	leaders := make(chan Entry)
-	go tellLeaders(key, events, leaders)
+	go forwardLeaders(key, events, leaders)
 	return leaders, nil
 }
 
 // forwardLeaders converts the watch events of key into leader entries, keeping only the latest while
 // the receiver is busy. It closes leaders when events is closed.
-func tellLeaders(key any, events <-chan Event, leaders chan<- Entry) {
+func forwardLeaders(key any, events <-chan Event, leaders chan<- Entry) {
 	defer close(leaders)
 	leader, known := Entry{Key: key}, false
 	var to chan<- Entry // nil while there is nothing to send

@@ -10,7 +10,7 @@ import (
 // A leader that ended while events were missed does not stay.
 func TestLeaderThatEndedUnnoticed(t *testing.T) {
 	events, leaders := make(chan Event), make(chan Entry)
-	go tellLeaders("k", events, leaders)
+	go forwardLeaders("k", events, leaders)
 	events <- Event{Kind: Chosen, Entry: Entry{Key: "k", Value: 1, Rev: Rev{Token: 7}}}
 	require.Equal(t, 1, (<-leaders).Value)
 	events <- Event{Kind: Missed}

@@ -59,15 +59,15 @@ func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
 	infos := make(chan ClusterInfo)
 	go func() {
 		defer close(infos)
-		for told := (ClusterInfo{}); ; {
+		for sent := (ClusterInfo{}); ; {
 			changed := on.Changed()
 			now, to := infoOf(on), infos
-			if reflect.DeepEqual(now, told) {
+			if reflect.DeepEqual(now, sent) {
 				to = nil
 			}
 			select {
 			case to <- now:
-				told = now
+				sent = now
 			case <-changed:
 			case <-on.Ended():
 				return

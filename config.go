@@ -130,7 +130,7 @@ func (c *Config) fill(ctx context.Context, highest configVersion, listed map[int
 		if listed[number] {
 			continue
 		}
-		if _, err := c.kv.insist(ctx, c.keyOf(number), term.Raw(highest.entry.Raw)); errors.Is(err, ErrIndeterminate) {
+		if _, err := c.kv.putUntilDecided(ctx, c.keyOf(number), term.Raw(highest.entry.Raw)); errors.Is(err, ErrIndeterminate) {
 			// A filler does not change the value, whether it was chosen or not.
 			return cmp.Or(context.Cause(ctx), c.kv.Err(), ErrNoQuorum)
 		} else if err != nil {
@@ -154,7 +154,7 @@ func (c *Config) replace(known, next configVersion) {
 	}
 }
 
-func (c *Config) now() (latest configVersion, changed <-chan struct{}) {
+func (c *Config) snapshot() (latest configVersion, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.latest, c.changed
@@ -164,7 +164,7 @@ func (c *Config) now() (latest configVersion, changed <-chan struct{}) {
 func (c *Config) follow(ctx context.Context) {
 	for ctx.Err() == nil && c.kv.Err() == nil {
 		if c.awaitChange(ctx) != nil {
-			pause(ctx) // the bucket is restarting
+			sleepBeforeRetry(ctx) // the bucket is restarting
 		}
 	}
 }
@@ -174,7 +174,7 @@ func (c *Config) follow(ctx context.Context) {
 func (c *Config) awaitChange(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	known, changed := c.now()
+	known, changed := c.snapshot()
 	var own <-chan Event
 	if known.number > 0 {
 		var err error
@@ -227,7 +227,7 @@ func currentRev(events <-chan Event) (rev Rev) {
 // is superseded. It never blocks. While the store has no version, as before the first Set, the entry's
 // Rev is zero.
 func (c *Config) Latest() (latest Entry, changed <-chan struct{}) {
-	v, changed := c.now()
+	v, changed := c.snapshot()
 	return v.entry, changed
 }
 
@@ -248,13 +248,13 @@ func (c *Config) Set(ctx context.Context, value any) (Entry, error) {
 // concurrent update wins, Update calls change again with that version, so no update is lost. After
 // ErrIndeterminate, the update has been applied at most once.
 func (c *Config) Update(ctx context.Context, change func(latest Entry) (any, error)) (Entry, error) {
-	if known, _ := c.now(); !known.contiguous || !c.isStored(ctx, known) {
+	if known, _ := c.snapshot(); !known.contiguous || !c.isStored(ctx, known) {
 		if err := c.find(ctx, known); err != nil {
 			return Entry{}, err
 		}
 	}
 	for {
-		known, _ := c.now()
+		known, _ := c.snapshot()
 		value, err := change(known.entry)
 		if err != nil {
 			return Entry{}, err

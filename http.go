@@ -44,7 +44,7 @@ func (s *Store) Handler() http.Handler {
 	find := func() http.Handler { // the Default store may start later, or restart
 		mu.Lock()
 		defer mu.Unlock()
-		if on := s.any(); on != nil && on != last {
+		if on := s.resolve(); on != nil && on != last {
 			last, handler = on, web.Handler(on, false)
 		}
 		return handler
@@ -54,6 +54,6 @@ func (s *Store) Handler() http.Handler {
 			h.ServeHTTP(w, r)
 			return
 		}
-		http.Error(w, s.absent(), http.StatusServiceUnavailable)
+		http.Error(w, s.describeMissing(), http.StatusServiceUnavailable)
 	})
 }

@@ -30,7 +30,7 @@ func (s *Store) Scan(ctx context.Context) iter.Seq2[Entry, error] { return s.lis
 
 func (s *Store) list(ctx context.Context, list func(context.Context, *store.Bucket, func(string) bool) iter.Seq2[watch.Event, error]) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		wanted, err := s.wants()
+		wanted, err := s.keyFilter()
 		if err != nil {
 			yield(Entry{}, err)
 			return

@@ -150,7 +150,7 @@ func TestExamplesImportNothingInternal(t *testing.T) {
 
 // Elections, locks and the like only use what any program can use.
 func TestLocksAreBuiltOnTheAPI(t *testing.T) {
-	for _, file := range []string{"lock.go", "line.go", "campaign.go", "once.go", "config.go"} {
+	for _, file := range []string{"lock.go", "waitqueue.go", "campaign.go", "once.go", "config.go"} {
 		for _, i := range importsOf(t, file) {
 			require.NotContains(t, i, "/internal/", file)
 		}

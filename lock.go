@@ -42,10 +42,10 @@ func (s *Store) TryLock(ctx context.Context, key any) (*Lock, error) { return s.
 func (s *Store) lock(ctx context.Context, key any, wait bool) (*Lock, error) {
 	for {
 		l, err := s.tryLock(ctx, key, wait)
-		if err == nil || hopeless(ctx, err) {
+		if err == nil || isPermanentError(ctx, err) {
 			return l, err
 		}
-		pause(ctx)
+		sleepBeforeRetry(ctx)
 	}
 }
 
@@ -85,24 +85,24 @@ func (h *holder) has(p etf.Pid) bool {
 // or if the key cannot become free.
 func (s *Store) acquire(ctx context.Context, session *Session, key any, wait bool) (Entry, error) {
 	var value any = session.PID().Node
-	if s.held != nil {
-		value = *s.held
+	if s.lockValue != nil {
+		value = *s.lockValue
 	}
-	var told Rev // the last entry that was reported as erased
+	var reported Rev // the last entry that was reported as erased
 	first := false
 	for {
 		e, err := s.Put(ctx, key, value, TiedToPID(session.PID()))
 		switch {
 		case err != nil || e.HeldBy(session.PID()):
 			return e, err
-		case s.lasts(ctx, session, e):
+		case s.outlastsWait(ctx, session, e):
 			return e, fmt.Errorf("%w: %s holds %s, which is tied to nothing that ends while the caller waits",
 				ErrNeverFree, term.Format(key), term.Format(e.Value))
 		case !wait:
 			return e, fmt.Errorf("%w: %s holds %s", ErrLocked, term.Format(key), term.Format(e.Value))
 		}
 		if !first { // queue only now, so that no call queues for a key that is never free
-			leave, waited, err := s.standInLine(ctx, session, key)
+			leave, waited, err := s.enqueueWaiter(ctx, session, key)
 			if err != nil {
 				return e, err
 			}
@@ -111,8 +111,8 @@ func (s *Store) acquire(ctx context.Context, session *Session, key any, wait boo
 				continue // the holder may have changed meanwhile
 			}
 		}
-		held, stop := s.while(ctx, e, e.Rev != told) // if that entry survived, wait for a confirmed erasure
-		told = e.Rev
+		held, stop := s.while(ctx, e, e.Rev != reported) // if that entry survived, wait for a confirmed erasure
+		reported = e.Rev
 		select {
 		case <-held.Done():
 		case <-session.Done():
@@ -126,17 +126,17 @@ func (s *Store) acquire(ctx context.Context, session *Session, key any, wait boo
 
 // outlastsWait reports whether e cannot be erased while the caller waits: it has no deadline, and each
 // of its ties leads to this node or to a lock that the caller holds.
-func (s *Store) lasts(ctx context.Context, mine *Session, e Entry) bool {
+func (s *Store) outlastsWait(ctx context.Context, mine *Session, e Entry) bool {
 	t, before := e.Ties, holderIn(ctx)
 	ends := func(p etf.Pid) bool { return !before.has(p) }
 	// A tie to this node's name refers to this incarnation only if this incarnation put the entry.
-	other := func(node string) bool { return node != string(mine.PID().Node) || !mine.beside(e.Rev) }
+	other := func(node string) bool { return node != string(mine.PID().Node) || !mine.sameIncarnation(e.Rev) }
 	if !t.Until.IsZero() || slices.ContainsFunc(t.PIDs, ends) || slices.ContainsFunc(t.Nodes, other) {
 		return false
 	}
 	return !slices.ContainsFunc(t.Keys, func(key any) bool {
 		e, err := s.Get(ctx, key)
-		return err != nil || !s.lasts(ctx, mine, e)
+		return err != nil || !s.outlastsWait(ctx, mine, e)
 	})
 }
 
@@ -164,7 +164,7 @@ func (l *Lock) within(ctx context.Context) (context.Context, context.CancelFunc)
 
 // isPermanentError reports whether a retry is pointless: ctx is canceled, or another attempt would fail
 // with the same error.
-func hopeless(ctx context.Context, err error) bool {
+func isPermanentError(ctx context.Context, err error) bool {
 	if ctx.Err() != nil || errors.Is(err, ErrIndeterminate) {
 		return ctx.Err() != nil
 	}
@@ -178,10 +178,10 @@ func hopeless(ctx context.Context, err error) bool {
 
 // sleepBeforeRetry sleeps for about 100 ms. The jitter keeps the waiters for a key from all retrying at
 // once.
-func pause(ctx context.Context) { pauseFor(ctx, 100*time.Millisecond) }
+func sleepBeforeRetry(ctx context.Context) { sleepJittered(ctx, 100*time.Millisecond) }
 
 // sleepJittered sleeps for a random time between 0.5 and 1.5 times d, or until ctx is canceled.
-func pauseFor(ctx context.Context, d time.Duration) {
+func sleepJittered(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d/2 + rand.N(d)):
 	case <-ctx.Done():

@@ -50,7 +50,7 @@ func (s *Store) Once(ctx context.Context, key any, do func(ctx context.Context) 
 	if err != nil {
 		return Entry{}, err
 	}
-	return s.insist(ctx, key, result)
+	return s.putUntilDecided(ctx, key, result)
 }
 
 // whileFree returns a context that is canceled as soon as key has a value.
@@ -73,7 +73,7 @@ func (s *Store) whileFree(ctx context.Context, key any) (context.Context, contex
 }
 
 // putUntilDecided puts a permanent value, and retries while the outcome is indeterminate.
-func (s *Store) insist(ctx context.Context, key, value any) (Entry, error) {
+func (s *Store) putUntilDecided(ctx context.Context, key, value any) (Entry, error) {
 	e, err := s.Put(ctx, key, value)
 	for errors.Is(err, ErrIndeterminate) && ctx.Err() == nil {
 		if e, err = s.Put(ctx, key, value); !errors.Is(err, ErrIndeterminate) {

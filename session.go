@@ -42,7 +42,7 @@ func (s *Store) NewSession(ctx context.Context) (*Session, error) {
 	session.ctx, session.end = context.WithCancelCause(context.WithoutCancel(ctx))
 	cut := learner.NextCut(b)
 	p, err := b.Store().Node().Spawn("", ergofix.IdleOptions, &ergofix.Idle{End: session.ctx.Done(), Cut: cut.Over(), Ended: func(pid etf.Pid) {
-		session.end(session.whyEnded(cut.Err())) // before another holder can acquire its keys
+		session.end(session.exitCause(cut.Err())) // before another holder can acquire its keys
 		session.on.ProcessEnded(pid)
 		cut.Leave()
 	}})
@@ -56,7 +56,7 @@ func (s *Store) NewSession(ctx context.Context) (*Session, error) {
 
 // exitCause returns the cause to report when the session's process exits without Close. cut is the
 // error of a partition, if one occurred.
-func (s *Session) whyEnded(cut error) error {
+func (s *Session) exitCause(cut error) error {
 	switch {
 	case cut != nil:
 		return cut
@@ -70,7 +70,7 @@ func (s *Session) whyEnded(cut error) error {
 func (s *Session) PID() etf.Pid { return s.pid }
 
 // sameIncarnation reports whether r was proposed by this incarnation of the session's node.
-func (s *Session) beside(r Rev) bool { return r.internal().Proposer == s.on.Life() }
+func (s *Session) sameIncarnation(r Rev) bool { return r.internal().Proposer == s.on.Life() }
 
 // Done returns a channel that is closed when the session is closed, its process exits, the store stops,
 // or too few members are connected to confirm that the session's keys are live. [Store.While] does the
@@ -78,13 +78,13 @@ func (s *Session) beside(r Rev) bool { return r.internal().Proposer == s.on.Life
 func (s *Session) Done() <-chan struct{} { return s.ctx.Done() }
 
 // maxCloseWait is the timeout of Close and Unlock.
-const closeMost = 5 * time.Second
+const maxCloseWait = 5 * time.Second
 
 // Close closes the session and waits until its keys are free, so that a later Put on any node finds
 // them erased. It waits at most 5 s, and not at all without a quorum. Use CloseContext to choose the
 // timeout and get the outcome.
 func (s *Session) Close() {
-	ctx, cancel := context.WithTimeout(context.Background(), closeMost)
+	ctx, cancel := context.WithTimeout(context.Background(), maxCloseWait)
 	defer cancel()
 	_ = s.close(ctx)
 }
@@ -98,10 +98,10 @@ func (s *Session) CloseContext(ctx context.Context) error {
 		if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
 			err = fmt.Errorf("%w (%w)", err, cause)
 		}
-		if err == nil || hopeless(ctx, err) {
+		if err == nil || isPermanentError(ctx, err) {
 			return store.Indeterminate(explain(s.on, err))
 		}
-		pause(ctx)
+		sleepBeforeRetry(ctx)
 	}
 }
 

@@ -81,7 +81,7 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 	}
 	s := &Store{on: on, bucket: store.DefaultBucket}
 	if err == nil {
-		err = s.ready(ctx, buckets)
+		err = s.waitReady(ctx, buckets)
 	}
 	if err != nil {
 		on.Stop()
@@ -91,17 +91,17 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 }
 
 // quorumLogInterval is how often Start logs that it is still waiting for a quorum.
-const remind = 10 * time.Second
+const quorumLogInterval = 10 * time.Second
 
 // waitReady waits until all buckets are running and a quorum is reachable.
-func (s *Store) ready(ctx context.Context, buckets []string) error {
+func (s *Store) waitReady(ctx context.Context, buckets []string) error {
 	for _, name := range append([]string{s.bucket}, buckets...) {
 		if err := s.Bucket(name).WaitForBucket(ctx); err != nil {
 			return err
 		}
 	}
 	for {
-		short, cancel := context.WithTimeout(ctx, remind)
+		short, cancel := context.WithTimeout(ctx, quorumLogInterval)
 		err := s.WaitForQuorum(short)
 		cancel()
 		if !errors.Is(err, ErrNoQuorum) {

@@ -31,7 +31,7 @@ func (f startOption) start(o *startOptions) { f(o) }
 // comma-separated list of names.
 func Join(nodes ...string) StartOption {
 	return startOption(func(o *startOptions) {
-		for _, n := range listed(nodes) {
+		for _, n := range splitNodeLists(nodes) {
 			name, host, _ := strings.Cut(n, "@")
 			if host, port, found := strings.Cut(host, ":"); found {
 				n = name + "@" + host
@@ -44,7 +44,7 @@ func Join(nodes ...string) StartOption {
 
 // splitNodeLists expands the lists of names in nodes. An argument without any name is kept, so that
 // validation rejects it.
-func listed(nodes []string) (names []string) {
+func splitNodeLists(nodes []string) (names []string) {
 	for _, n := range nodes {
 		if list := typed.List(n); len(list) > 0 {
 			names = append(names, list...)
@@ -101,7 +101,9 @@ func TLS(c *tls.Config) StartOption {
 // Allow restricts connections to the listed nodes. The pattern "db*@host" matches every node on host
 // whose name starts with db.
 func Allow(nodes ...string) StartOption {
-	return startOption(func(o *startOptions) { o.node.Links.AllowNodes = append(o.node.Links.AllowNodes, listed(nodes)...) })
+	return startOption(func(o *startOptions) {
+		o.node.Links.AllowNodes = append(o.node.Links.AllowNodes, splitNodeLists(nodes)...)
+	})
 }
 
 // Listen sets the address, "host:port", for connections from other nodes. The default is the host in

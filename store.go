@@ -24,12 +24,12 @@ type Store struct {
 	last atomic.Pointer[store.Bucket]
 }
 
-var program = &Store{bucket: store.DefaultBucket}
+var defaultStore = &Store{bucket: store.DefaultBucket}
 
 // Default returns a handle that looks up this program's running store on each call, so it can be used
 // to wait for a node that has not started yet. If several stores run, it uses the first. The
 // package-level functions, such as Put and Get, use this handle.
-func Default() *Store { return program }
+func Default() *Store { return defaultStore }
 
 // Of returns the store of an ergo node on which this program runs package app or sup. It returns
 // ErrClosed if the node has no store yet.
@@ -48,7 +48,7 @@ func (s *Store) Bucket(name string) *Store { return &Store{on: s.on, bucket: nam
 // view is the per-handle state that WithValue and WithPrefix set.
 type view struct {
 	// lockValue is the value that locks put under their key; nil means the node name.
-	held *any
+	lockValue *any
 	// prefix restricts Keys, Scan and WatchAll; nil means all keys.
 	prefix *any
 }
@@ -58,7 +58,7 @@ type view struct {
 //
 //	err = kv.WithValue("10.0.0.1:9000").Campaign(ctx, "leader", lead)
 func (s *Store) WithValue(value any) *Store {
-	return &Store{on: s.on, bucket: s.bucket, view: view{held: &value, prefix: s.prefix}}
+	return &Store{on: s.on, bucket: s.bucket, view: view{lockValue: &value, prefix: s.prefix}}
 }
 
 // WithPrefix returns a handle whose Keys, Scan and WatchAll cover only keys that start with prefix. A
@@ -68,12 +68,12 @@ func (s *Store) WithValue(value any) *Store {
 //
 // The values of other keys are not read.
 func (s *Store) WithPrefix(prefix any) *Store {
-	return &Store{on: s.on, bucket: s.bucket, view: view{held: s.held, prefix: &prefix}}
+	return &Store{on: s.on, bucket: s.bucket, view: view{lockValue: s.lockValue, prefix: &prefix}}
 }
 
 // keyFilter returns a predicate that matches encoded keys against the prefix, or nil if there is no
 // prefix.
-func (v view) wants() (func(key string) bool, error) {
+func (v view) keyFilter() (func(key string) bool, error) {
 	if v.prefix == nil {
 		return nil, nil
 	}
@@ -87,7 +87,7 @@ func (v view) wants() (func(key string) bool, error) {
 // WaitForBucket waits until the bucket is running on this node. It returns ErrUnknownBucket if ctx is
 // canceled first, and ErrClosed if the store has stopped.
 func (s *Store) WaitForBucket(ctx context.Context) error {
-	return s.wait(ctx, s.unknown(), func(on *store.Store) bool { return on.Bucket(s.bucket) != nil })
+	return s.wait(ctx, s.errUnknownBucket(), func(on *store.Store) bool { return on.Bucket(s.bucket) != nil })
 }
 
 // WaitForQuorum waits until a quorum is reachable, directly or through a relay. It returns ErrNoQuorum
@@ -98,19 +98,19 @@ func (s *Store) WaitForQuorum(ctx context.Context) error {
 
 func (s *Store) waitForQuorum(ctx context.Context, holds func(*store.Store) bool) error {
 	err := s.wait(ctx, ErrNoQuorum, holds)
-	if on := s.any(); on != nil {
+	if on := s.resolve(); on != nil {
 		err = explain(on, err)
 	}
 	return err
 }
 
 func (s *Store) wait(ctx context.Context, missing error, holds func(*store.Store) bool) error {
-	err := store.Await(ctx, s.any, holds)
+	err := store.Await(ctx, s.resolve, holds)
 	if err == nil || ctx.Err() == nil {
 		return err
 	}
-	if s.any() == nil {
-		missing = fmt.Errorf("%w: %s", missing, s.absent())
+	if s.resolve() == nil {
+		missing = fmt.Errorf("%w: %s", missing, s.describeMissing())
 	}
 	return fmt.Errorf("%w (%w)", missing, err)
 }
@@ -119,7 +119,7 @@ func (s *Store) wait(ctx context.Context, missing error, holds func(*store.Store
 // A store that stops by itself, for example after a disk failure, also stops its node, so that a spare
 // can replace it. A program that depends on the store should then exit and be restarted.
 func (s *Store) Done() <-chan struct{} {
-	if on := s.any(); on != nil {
+	if on := s.resolve(); on != nil {
 		return on.Ended()
 	}
 	done := make(chan struct{})
@@ -136,7 +136,7 @@ func (s *Store) Err() error {
 // Close stops the store's node. Keys that are tied to the node or its processes are
 // erased.
 func (s *Store) Close() error {
-	on := s.any()
+	on := s.resolve()
 	if on == nil {
 		return s.Err()
 	}
@@ -145,7 +145,7 @@ func (s *Store) Close() error {
 }
 
 // resolve returns the handle's store, running or not, or nil if there is none.
-func (s *Store) any() *store.Store {
+func (s *Store) resolve() *store.Store {
 	if s.on != nil {
 		return s.on
 	}
@@ -154,19 +154,19 @@ func (s *Store) any() *store.Store {
 
 // running returns the store if it is running, and otherwise an ErrClosed with the cause.
 func (s *Store) running() (*store.Store, error) {
-	on := s.any()
+	on := s.resolve()
 	switch {
 	case on != nil && on.Running():
 		return on, nil
 	case on != nil && on.Err() != nil:
 		return nil, on.Err()
 	}
-	return nil, fmt.Errorf("%w: %s", ErrClosed, s.absent())
+	return nil, fmt.Errorf("%w: %s", ErrClosed, s.describeMissing())
 }
 
 // describeMissing returns the error text for a store that is not running, with the names of the stores
 // that are.
-func (s *Store) absent() string {
+func (s *Store) describeMissing() string {
 	names := store.Names()
 	if s.on == nil || len(names) == 0 {
 		return "no store runs in this program; Start starts one"
@@ -174,7 +174,7 @@ func (s *Store) absent() string {
 	return fmt.Sprintf("the store of %s does not run; these do: %s", s.on.Name(), strings.Join(names, ", "))
 }
 
-func (s *Store) unknown() error { return fmt.Errorf("%w: %q", ErrUnknownBucket, s.bucket) }
+func (s *Store) errUnknownBucket() error { return fmt.Errorf("%w: %q", ErrUnknownBucket, s.bucket) }
 
 // findBucket returns the handle's bucket. It waits briefly if an actor of the bucket or the store is
 // restarting.
@@ -182,7 +182,7 @@ func (s *Store) findBucket(ctx context.Context) (*store.Bucket, error) {
 	if b := s.last.Load(); b != nil && b.Up() {
 		return b, nil
 	}
-	if on := s.any(); on != nil {
+	if on := s.resolve(); on != nil {
 		if b := on.Started(s.bucket); b != nil && (b.Up() || b.Returns(ctx)) {
 			s.last.Store(b)
 			return b, nil
@@ -196,36 +196,36 @@ func (s *Store) findBucket(ctx context.Context) (*store.Bucket, error) {
 	case !on.Attached():
 		return nil, fmt.Errorf("%w: the cluster service of %s has ended", ErrClosed, on.Name())
 	}
-	return nil, s.unknown()
+	return nil, s.errUnknownBucket()
 }
 
 // Put calls [Store.Put] on the Default store.
 func Put(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
-	return program.Put(ctx, key, value, opts...)
+	return defaultStore.Put(ctx, key, value, opts...)
 }
 
 // Get calls [Store.Get] on the Default store.
 func Get(ctx context.Context, key any, opts ...GetOption) (Entry, error) {
-	return program.Get(ctx, key, opts...)
+	return defaultStore.Get(ctx, key, opts...)
 }
 
 // Keys calls [Store.Keys] on the Default store.
-func Keys(ctx context.Context) iter.Seq2[Entry, error] { return program.Keys(ctx) }
+func Keys(ctx context.Context) iter.Seq2[Entry, error] { return defaultStore.Keys(ctx) }
 
 // Scan calls [Store.Scan] on the Default store.
-func Scan(ctx context.Context) iter.Seq2[Entry, error] { return program.Scan(ctx) }
+func Scan(ctx context.Context) iter.Seq2[Entry, error] { return defaultStore.Scan(ctx) }
 
 // Info calls [Store.Info] on the Default store.
-func Info(ctx context.Context, key any) (KeyInfo, error) { return program.Info(ctx, key) }
+func Info(ctx context.Context, key any) (KeyInfo, error) { return defaultStore.Info(ctx, key) }
 
 // Watch calls [Store.Watch] on the Default store.
-func Watch(ctx context.Context, key any) (<-chan Event, error) { return program.Watch(ctx, key) }
+func Watch(ctx context.Context, key any) (<-chan Event, error) { return defaultStore.Watch(ctx, key) }
 
 // Cluster calls [Store.Cluster] on the Default store.
-func Cluster() ClusterInfo { return program.Cluster() }
+func Cluster() ClusterInfo { return defaultStore.Cluster() }
 
 // Resize calls [Store.Resize] on the Default store.
-func Resize(ctx context.Context, size int) error { return program.Resize(ctx, size) }
+func Resize(ctx context.Context, size int) error { return defaultStore.Resize(ctx, size) }
 
 // Close calls [Store.Close] on the Default store.
-func Close() error { return program.Close() }
+func Close() error { return defaultStore.Close() }

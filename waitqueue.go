@@ -13,36 +13,36 @@ import (
 // Otherwise each release would cost one put per waiter.
 
 // waitQueues has the wait queues of all nodes of this program.
-var lines = struct {
+var waitQueues = struct {
 	sync.Mutex
-	of map[lineName]*line
-}{of: make(map[lineName]*line)}
+	of map[waitQueueID]*waitQueue
+}{of: make(map[waitQueueID]*waitQueue)}
 
-type lineName struct {
+type waitQueueID struct {
 	node        etf.Atom
 	bucket, key string
 }
 
-type line struct {
+type waitQueue struct {
 	// head is a semaphore, held by the waiter at the head of the queue.
-	first chan struct{}
-	calls int // protected by the mutex of waitQueues
+	head    chan struct{}
+	waiters int // protected by the mutex of waitQueues
 }
 
 // enqueueWaiter blocks until session is at the head of its node's queue for key. waited reports that
 // the queue was not empty. It fails if ctx is canceled or the session closes; otherwise the caller must
 // call leave.
-func (s *Store) standInLine(ctx context.Context, session *Session, key any) (leave func(), waited bool, err error) {
+func (s *Store) enqueueWaiter(ctx context.Context, session *Session, key any) (leave func(), waited bool, err error) {
 	encoded, err := term.Key(key)
 	if err != nil {
 		return nil, false, err
 	}
-	name := lineName{session.PID().Node, s.bucket, string(encoded)}
+	name := waitQueueID{session.PID().Node, s.bucket, string(encoded)}
 	l, waited := name.join()
 	select {
-	case l.first <- struct{}{}:
+	case l.head <- struct{}{}:
 		return func() {
-			<-l.first
+			<-l.head
 			name.leave(l)
 		}, waited, nil
 	case <-ctx.Done():
@@ -55,21 +55,21 @@ func (s *Store) standInLine(ctx context.Context, session *Session, key any) (lea
 }
 
 // join counts a new waiter and returns the queue. others reports that it already had waiters.
-func (n lineName) join() (l *line, others bool) {
-	lines.Lock()
-	defer lines.Unlock()
-	if l, others = lines.of[n]; !others {
-		l = &line{first: make(chan struct{}, 1)}
-		lines.of[n] = l
+func (n waitQueueID) join() (l *waitQueue, others bool) {
+	waitQueues.Lock()
+	defer waitQueues.Unlock()
+	if l, others = waitQueues.of[n]; !others {
+		l = &waitQueue{head: make(chan struct{}, 1)}
+		waitQueues.of[n] = l
 	}
-	l.calls++
+	l.waiters++
 	return l, others
 }
 
-func (n lineName) leave(l *line) {
-	lines.Lock()
-	defer lines.Unlock()
-	if l.calls--; l.calls == 0 {
-		delete(lines.of, n)
+func (n waitQueueID) leave(l *waitQueue) {
+	waitQueues.Lock()
+	defer waitQueues.Unlock()
+	if l.waiters--; l.waiters == 0 {
+		delete(waitQueues.of, n)
 	}
 }
