@@ -3,74 +3,163 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
-	"unicode/utf16"
-	"unicode/utf8"
+	"slices"
+	"strings"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 const backupHelp = `
-Prints all keys of the bucket and what they hold, a line of JSON for each, however many there are, and a last
-line with their number. The nodes keep running. What is there from the beginning to the end is in it, and
-perhaps some of what comes or goes meanwhile. "./node restore" reads it:
+Prints the keys of all buckets with their values, one line of JSON for each, and a last line with their number.
+The nodes keep running. The backup has every key that exists from its start to its end, and perhaps keys that
+are put or erased meanwhile. "./node restore" reads it:
 
   ./node backup > keys.json
   ./node restore < keys.json`
 
-// asciiWriter writes JSON with all other characters as their codes. So whatever Windows takes the
-// encoding of a backup for, it stays what it is.
-type asciiWriter struct{ to io.Writer }
-
-func (w asciiWriter) Write(p []byte) (int, error) {
-	out := make([]byte, 0, len(p))
-	for _, r := range string(p) {
-		if r < utf8.RuneSelf {
-			out = append(out, byte(r))
-			continue
-		}
-		for _, unit := range utf16.AppendRune(nil, r) {
-			out = fmt.Appendf(out, `\u%04x`, unit)
-		}
-	}
-	_, err := w.to.Write(out)
-	return len(p), err
-}
-
 func backupCommand(s *session) *cobra.Command {
-	a := s.asking("json", "key", "value", "rev", "ties")
+	a := s.asking("json")
 	c := askCommand(a, "backup", "print all keys and what they hold, to restore them", backupHelp, nil)
 	c.Args = redirected("a backup is written to standard output: ./node backup >")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return a.asClient(c.Context(), func() error { return a.backup(c.Context()) })
+		only := a.chosenBucket(c)
+		return a.asClient(c.Context(), func() error { return a.backup(c.Context(), only, os.Stdout) })
 	}
 	a.ofBucket(c)
+	c.Flags().Lookup("bucket").Usage = "save only this `BUCKET` (default all)"
 	c.Flags().Lookup("output").Hidden = true
 	return c
 }
 
-// backup prints the keys as they come. The last line says that all are there.
-func (a *asking) backup(ctx context.Context) error {
-	w, keys := bufio.NewWriter(os.Stdout), 0
-	err := a.entries(ctx, true, func(page []entry) error {
+// chosenBucket is the value of --bucket, or nil without that flag.
+func (a *asking) chosenBucket(c *cobra.Command) *string {
+	if name := a.bucket; c.Flags().Changed("bucket") {
+		return &name
+	}
+	return nil
+}
+
+// backingUp is a running backup.
+type backingUp struct {
+	*asking
+	out  *bufio.Writer
+	keys int
+	// several is set if the backup covers more than one bucket.
+	several bool
+}
+
+// backup prints the keys as they arrive. Only a complete backup gets the last line.
+func (a *asking) backup(ctx context.Context, only *string, to io.Writer) error {
+	all, err := a.buckets(ctx)
+	if err != nil {
+		return err
+	}
+	names := slices.Sorted(maps.Keys(all))
+	if only != nil {
+		names = []string{resolveBucket(*only, all)}
+		if _, exists := all[names[0]]; !exists {
+			return outcomes["unknown_bucket"]
+		}
+	}
+	b := &backingUp{asking: a, out: bufio.NewWriter(to), several: len(names) > 1}
+	for _, name := range names {
+		if err := b.saveBucket(ctx, name, all[name]); err != nil {
+			return inContext(fmt.Sprintf("the backup is not complete: bucket %q", name), err)
+		}
+	}
+	if err := errors.Join(archive.Line{Keys: &b.keys}.Write(b.out), b.out.Flush()); err != nil {
+		return inContext("the backup is not complete", err)
+	}
+	return nil
+}
+
+// inContext prefixes the message of an error, and keeps its exit status.
+func inContext(prefix string, err error) error {
+	var o outcome
+	if errors.As(err, &o) {
+		o.text = prefix + ": " + o.text
+		return o
+	}
+	return fmt.Errorf("%s: %w", prefix, err)
+}
+
+func (b *backingUp) saveBucket(ctx context.Context, name string, bucket clusterBucket) error {
+	if err := b.use(name, bucket); err != nil {
+		return err
+	}
+	if b.several || name != store.DefaultBucket {
+		if err := (archive.Line{Bucket: name, Kind: bucket.kind}).Write(b.out); err != nil {
+			return err
+		}
+	}
+	versions := make(map[string][]int64) // by the encoded name of a Config
+	err := b.entries(ctx, true, func(page []entry) error {
 		for _, e := range page {
-			if err := a.print.object(asciiWriter{w}, []any{term.Format(e.key.term), term.Format(e.value.term), e.rev, e.ties}); err != nil {
+			if config, number := archive.Version(e.key.term); number > 0 && !slices.ContainsFunc(e.ties, isTie) {
+				encoded, _ := term.Key(config) // it is part of a valid key
+				versions[string(encoded)] = append(versions[string(encoded)], number)
+			}
+			if err := b.save(e); err != nil {
 				return err
 			}
 		}
-		keys += len(page)
-		return w.Flush()
-	})
-	if err == nil {
-		fmt.Fprintf(w, "{\"keys\":%d}\n", keys)
-		err = w.Flush()
+		return b.out.Flush()
+	}, etf.Atom("ties"), etf.Atom("unstarted"))
+	for config, numbers := range versions {
+		if err == nil {
+			err = b.saveGaps(ctx, term.Raw(config), numbers, bucket.kind)
+		}
 	}
-	if err != nil {
-		return fmt.Errorf("the backup is not complete: %w", err)
+	return err
+}
+
+// isTie reports whether an element of a list of ties is one: the list also names the previous rev.
+func isTie(text string) bool { return !strings.HasPrefix(text, "{prev,") }
+
+func (b *backingUp) save(e entry) error {
+	key, value := term.Format(e.key.term), term.Format(e.value.term)
+	l := archive.Line{Key: &key, Value: &value, Ties: e.ties, KeyRevs: e.keyRevs, Bucket: b.bucket}
+	if rev, ok := e.rev.(paxoskv.Rev); ok {
+		l.Rev = &rev
+	}
+	b.keys++
+	return l.Write(b.out)
+}
+
+// saveGaps saves the versions of a Config that were set after the listing had passed their position,
+// and lie below a version that it found.
+func (b *backingUp) saveGaps(ctx context.Context, config term.Raw, saved []int64, kind archive.Kind) error {
+	options := []etf.Term{etf.Atom("rev")}
+	if kind != archive.Undecided { // only a node that knows the option reports a kind
+		options = append(options, etf.Atom("unstarted"))
+	}
+	slices.Sort(saved)
+	below := int64(0)
+	for _, above := range saved {
+		for number := below + 1; number < above; number++ {
+			key := archive.VersionKey(config, number)
+			held, err := b.request(ctx, store.Learner, etf.Tuple{etf.Atom("get"), key}, options...)
+			if err == outcomes["not_found"] {
+				break
+			} else if err != nil {
+				return err
+			}
+			if err := b.save(entry{key: erlang{key}, value: erlang{held[0]}, rev: revOf(held[1]), ties: []string{}}); err != nil {
+				return err
+			}
+		}
+		below = above
 	}
 	return nil
 }

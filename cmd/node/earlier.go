@@ -36,7 +36,7 @@ func (a *asking) watched(ctx context.Context, tell func([]entry) error) error {
 			}
 			delete(held, string(key))
 			if t[0] == etf.Atom("chosen") && len(t) == 5 {
-				held[string(key)] = entry{erlang{t[1]}, erlang{t[3]}, revOf(t[2]), tiesOf(t[4])}
+				held[string(key)] = entry{erlang{t[1]}, erlang{t[3]}, revOf(t[2]), tiesOf(t[4]), nil}
 			}
 		}
 		return nil

@@ -83,7 +83,11 @@ func revOf(v any) any {
 func tiesOf(v any) []string {
 	texts := []string{}
 	for _, tie := range list(v) {
-		texts = append(texts, term.Format(tie))
+		if t, _ := tie.(etf.Tuple); len(t) >= 2 && t[0] == etf.Atom("key") {
+			texts = append(texts, "{key,"+term.Format(t[1])+"}") // the key may have the full depth
+		} else {
+			texts = append(texts, term.Format(tie))
+		}
 	}
 	return texts
 }

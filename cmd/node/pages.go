@@ -7,6 +7,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -15,16 +16,25 @@ type entry struct {
 	key, value erlang
 	rev        any
 	ties       []string
+	// keyRevs are the revs of the entries that ties to keys refer to, if the node has sent them.
+	keyRevs []paxoskv.Rev
 }
 
 // entries tells the keys of the bucket page by page, with what they hold if whole says so. If a
-// node goes, another one continues. Each page may take as long as the timeout.
-func (a *asking) entries(ctx context.Context, whole bool, tell func([]entry) error) error {
+// node goes, another one continues. Each page may take as long as the timeout. extensions are
+// options that are left out for nodes that lack them.
+func (a *asking) entries(ctx context.Context, whole bool, tell func([]entry) error, extensions ...etf.Term) error {
 	all := a.nodes
 	defer func() { a.nodes = all }()
 	begun := false
+	var nodes fallback
 	for next := any([]byte{}); next != etf.Atom("done"); {
-		reply, err := a.page(ctx, next, whole)
+		reply, err := nodes.try(func(extended bool) (etf.Tuple, error) {
+			if !extended {
+				return a.page(ctx, next, whole)
+			}
+			return a.page(ctx, next, whole, extensions...)
+		})
 		switch {
 		case !earlier(err):
 		case len(a.nodes) > 1:
@@ -42,7 +52,7 @@ func (a *asking) entries(ctx context.Context, whole bool, tell func([]entry) err
 		var page []entry
 		for _, e := range list(reply[0]) {
 			if held, _ := e.(etf.Tuple); whole && len(held) == 4 {
-				page = append(page, entry{erlang{held[0]}, erlang{held[1]}, revOf(held[2]), tiesOf(held[3])})
+				page = append(page, entry{erlang{held[0]}, erlang{held[1]}, revOf(held[2]), tiesOf(held[3]), keyRevsOf(held[3])})
 			} else {
 				page = append(page, entry{key: erlang{e}})
 			}
@@ -55,14 +65,25 @@ func (a *asking) entries(ctx context.Context, whole bool, tell func([]entry) err
 	return nil
 }
 
-func (a *asking) page(ctx context.Context, after any, whole bool) (etf.Tuple, error) {
+// keyRevsOf reads the revs of the ties {key, Key, Rev}.
+func keyRevsOf(ties any) (revs []paxoskv.Rev) {
+	for _, tie := range list(ties) {
+		if t, _ := tie.(etf.Tuple); len(t) == 3 {
+			rev, _ := revOf(t[2]).(paxoskv.Rev)
+			revs = append(revs, rev)
+		}
+	}
+	return revs
+}
+
+func (a *asking) page(ctx context.Context, after any, whole bool, more ...etf.Term) (etf.Tuple, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	reply, err := read(a.ask(ctx, store.ActorName(store.DefaultBucket, store.Acceptor), func(opts etf.List) etf.Term {
 		if opts = append(opts, etf.Tuple{etf.Atom("page"), after}); whole {
 			opts = append(opts, etf.Atom("entries"))
 		}
-		return etf.Tuple{etf.Atom("keys"), opts}
+		return etf.Tuple{etf.Atom("keys"), append(opts, more...)}
 	}))
 	if err == nil && len(reply) != 2 {
 		err = errors.New("the answer is no page of keys")

@@ -3,44 +3,45 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
-	"sync/atomic"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/transform"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/typed"
-	"github.com/paxoskv/paxoskv/term"
 )
 
 const restoreHelp = `
-Puts the keys that "./node backup" has printed, into any cluster. A key that holds something keeps it; if that is
-something else, the key is printed, and the exit status is 6. Keys that were tied to a process or a node are
-left out: those who hold them put them again. Tokens are new, and higher. It can be repeated.`
+Validates the output of "./node backup", and then puts each key into its bucket, in any cluster. A key that has a
+value keeps it; if that value differs, the key is printed and the exit status is 6. A key that was tied to a
+process, a node, or an entry that is not restored is left out. All later tokens are higher than those in the
+backup. The command can be repeated.
+
+With --bucket, a backup of one bucket is put into BUCKET. Of a backup of several, only BUCKET is restored.`
 
 func restoreCommand(s *session) *cobra.Command {
 	a := s.asking("term")
 	c := askCommand(a, "restore", "put the keys of a backup", restoreHelp, nil)
 	c.Args = redirected("a backup is read from standard input: ./node restore <")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		saved, err := readBackup(stdin(c.Context()))
+		file, err := archive.Read(stdin(c.Context()))
 		if err != nil {
 			return cmp.Or(c.Context().Err(), err)
 		}
-		return a.asClient(c.Context(), func() error { return a.restore(c.Context(), saved) })
+		defer file.Close()
+		if file.Parts, err = assignBuckets(file.Parts, a.chosenBucket(c), os.Stderr); err != nil {
+			return err
+		}
+		return a.asClient(c.Context(), func() error { return a.restore(c.Context(), file) })
 	}
 	a.ofBucket(c)
+	c.Flags().Lookup("bucket").Usage = "restore only this `BUCKET`, or into it (default the bucket of each key)"
 	c.Flags().Lookup("output").Hidden = true
 	return c
 }
@@ -55,176 +56,113 @@ func redirected(how string) cobra.PositionalArgs {
 	}
 }
 
-// saved is a key of a backup.
-type saved struct {
-	key, value any
-	// ties are options of a put.
-	ties etf.List
-	// left says that the key is left out, because what it was tied to is gone.
-	left bool
-}
-
-// line is a line of a backup: a key, or in the last one how many keys there are, at least 0.
-type line struct {
-	Key, Value *string
-	Ties       []string
-	Keys       int
-}
-
-// readBackup reads everything before anything is put. So a file that is damaged or cut off
-// changes nothing. Several backups may follow each other.
-func readBackup(r io.Reader) (all []*saved, err error) {
-	text := &lineCounter{Reader: transform.NewReader(typed.Reader(r), encoding.UTF8Validator)} // package json would replace what is wrong
-	lines := json.NewDecoder(text)
-	since, whole := 0, false // how many keys there are since the last line with a number, and whether that was the last line
-	for {
-		l := line{Keys: -1}
-		err = lines.Decode(&l)
-		switch {
-		case errors.Is(err, io.EOF) && whole:
-			return all, nil
-		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-			return nil, errors.New("the backup is cut off, so nothing was put: its last line is missing")
-		case err == nil && l.Keys < 0:
-			var s *saved
-			s, err = l.read()
-			all, since, whole = append(all, s), since+1, false
-		case err == nil && l.Keys != since:
-			err = fmt.Errorf("it says %d, and there are %d keys before it: if you have changed that, write %[2]d here", l.Keys, since)
-		case err == nil:
-			since, whole = 0, true
-		}
-		if unfit := (*json.UnmarshalTypeError)(nil); errors.As(err, &unfit) {
-			err = fmt.Errorf("%s is not expected there: a line is {\"key\":TEXT,\"value\":TEXT,\"ties\":[TEXT]}, and the last one {\"keys\":NUMBER}", unfit.Value)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("this is no backup, so nothing was put: line %d: %w", text.lineOf(err, lines.InputOffset()), err)
-		}
-	}
-}
-
-// lineCounter notes where lines end.
-type lineCounter struct {
-	io.Reader
-	read int64
-	ends []int64
-}
-
-func (c *lineCounter) Read(p []byte) (int, error) {
-	n, err := c.Reader.Read(p)
-	for i, b := range p[:n] {
-		if b == '\n' {
-			c.ends = append(c.ends, c.read+int64(i))
-		}
-	}
-	c.read += int64(n)
-	return n, err
-}
-
-// lineOf is the line of an error, or else of what ends at an offset.
-func (c *lineCounter) lineOf(err error, offset int64) int {
-	var syntax *json.SyntaxError
-	switch {
-	case errors.As(err, &syntax):
-		offset = syntax.Offset - 1
-	case errors.Is(err, encoding.ErrInvalidUTF8):
-		offset = c.read
-	}
-	before, _ := slices.BinarySearch(c.ends, offset)
-	return before + 1
-}
-
-func (l *line) read() (s *saved, err error) {
-	if l.Key == nil || l.Value == nil {
-		return nil, errors.New("it has no key and value")
-	}
-	s = &saved{}
-	if s.key, err = term.Parse(*l.Key); err != nil {
-		return nil, err
-	}
-	if s.value, err = term.Parse(*l.Value); err != nil {
-		return nil, err
-	}
-	for _, text := range l.Ties {
-		v, err := term.Parse(text)
-		if err != nil {
-			return nil, err
-		}
-		switch tie, _ := v.(etf.Tuple); {
-		case len(tie) != 2 || tie[0] == etf.Atom("prev"):
-		case tie[0] == etf.Atom("pid"), tie[0] == etf.Atom("node"):
-			s.left = true
-		default:
-			s.ties = append(s.ties, tie)
-		}
-	}
-	return s, nil
-}
-
-// restoring is how many puts run at a time.
-const restoring = 64
-
-// restore puts what was saved. A key that is tied to another one can only be put after that, so
-// what is refused is tried again as long as that helps.
-func (a *asking) restore(ctx context.Context, all []*saved) error {
-	var put, taken atomic.Int64
-	total := len(all)
-	all = slices.DeleteFunc(all, func(s *saved) bool { return s.left })
-	for before := len(all) + 1; len(all) > 0 && len(all) < before; {
-		before = len(all)
-		puts, going := errgroup.WithContext(ctx)
-		puts.SetLimit(restoring)
-		one := func(s *saved) error {
-			if going.Err() != nil {
-				return going.Err() // another one has failed
+// assignBuckets returns the parts to restore, each with the bucket that it goes into. chosen is the
+// value of --bucket, or nil.
+func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]*archive.Part, error) {
+	if chosen == nil {
+		for _, p := range parts {
+			if name := os.Getenv(config.EnvOf("bucket")); p.Bucket == "" && name != "" && name != store.DefaultBucket {
+				return nil, fmt.Errorf("%w: the backup does not record its bucket, and %s is ignored here: name the bucket with --bucket",
+					config.ErrUsage, config.EnvOf("bucket"))
 			}
-			held, err := a.putAgain(ctx, s)
-			switch {
-			case errors.Is(err, outcomes["invalid_value"]):
-				s.left = true
-				return nil
-			case err != nil:
-				return fmt.Errorf("%s: %w", text(erlang{s.key}), err)
-			case !same(held, s.value):
-				taken.Add(1)
-				fmt.Fprintf(os.Stderr, "node: %s holds something else, and keeps it\n", text(erlang{s.key}))
-			default:
-				put.Add(1)
-			}
-			s.left = false
-			return nil
+			p.Bucket = cmp.Or(p.Bucket, store.DefaultBucket)
 		}
-		for _, s := range all {
-			puts.Go(func() error { return one(s) })
+		return parts, nil
+	}
+	var recorded []string
+	for _, p := range parts {
+		if p.Bucket != "" {
+			recorded = append(recorded, p.Bucket)
 		}
-		if err := puts.Wait(); err != nil {
-			return fmt.Errorf("%d keys are there; the same command goes on from there: %w", put.Load(), err)
+	}
+	slices.Sort(recorded)
+	if recorded = slices.Compact(recorded); len(recorded) > 1 {
+		if !slices.Contains(recorded, *chosen) {
+			return nil, fmt.Errorf("%w: the backup has the buckets %q, and not %q: name one of them, or omit --bucket", config.ErrUsage, recorded, *chosen)
 		}
-		all = slices.DeleteFunc(all, func(s *saved) bool { return !s.left })
+		fmt.Fprintf(notices, "node: the backup has the buckets %q; only %q is restored\n", recorded, *chosen)
+		parts = slices.DeleteFunc(parts, func(p *archive.Part) bool { return p.Bucket != "" && p.Bucket != *chosen })
+	}
+	for _, p := range parts {
+		if p.Bucket != *chosen {
+			p.Bucket, p.Kind = *chosen, ""
+		}
+	}
+	return parts, nil
+}
+
+// restore checks the backup against the cluster, and then puts its keys.
+func (a *asking) restore(ctx context.Context, file *archive.Archive) error {
+	buckets, err := a.prepareRestore(ctx, file)
+	if err != nil {
+		return inContext("nothing was put", err)
+	}
+	r := &restoring{asking: a, file: file}
+	total := 0
+	for _, p := range file.Parts {
+		total += len(p.Records)
+		if err := r.restorePart(ctx, p, buckets[p.Bucket]); err != nil {
+			return inContext(fmt.Sprintf("the restore stopped after %d keys; repeat the command to continue", r.restored), err)
+		}
 	}
 	fmt.Printf("restored: %d, holding something else: %d, left out since what they were tied to is gone: %d\n",
-		put.Load(), taken.Load(), int64(total)-put.Load()-taken.Load())
-	if taken.Load() > 0 {
+		r.restored, r.taken, total-r.restored-r.taken)
+	if r.taken > 0 {
 		return exit(statusTaken)
 	}
 	return nil
 }
 
-// putAgain returns what the key holds after the put. The same put may be repeated.
-func (a *asking) putAgain(ctx context.Context, s *saved) (held any, err error) {
-	for range 3 {
-		asked, cancel := context.WithTimeout(ctx, a.timeout)
-		var reply etf.Tuple
-		reply, err = read(a.ask(asked, store.ActorName(store.DefaultBucket, store.Proposer), func(opts etf.List) etf.Term {
-			return etf.Tuple{etf.Atom("put"), s.key, s.value, append(append(opts, orNoQuorum), s.ties...)}
-		}))
-		cancel()
-		if err == nil {
-			return reply[0], nil
+// prepareRestore checks that the cluster can take every key, and raises its tokens. It returns the
+// buckets, with those that the restore creates.
+func (a *asking) prepareRestore(ctx context.Context, file *archive.Archive) (map[string]clusterBucket, error) {
+	buckets, err := a.buckets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	report, err := a.timelyReport(ctx)
+	if err != nil {
+		return nil, err
+	}
+	limit := func(name string) int {
+		n, _ := report.Setting("limit " + name) // 0 if the node does not report it
+		return int(n)
+	}
+	limits := store.Limits{Key: limit("key"), Value: limit("value"), Ties: limit("ties")}
+	old := buckets[store.DefaultBucket].reported
+	for _, p := range file.Parts {
+		if p.Kind == "" {
+			p.Bucket = resolveBucket(p.Bucket, buckets)
 		}
-		if ctx.Err() != nil || !errors.Is(err, errNoReply) && !errors.Is(err, outcomes["indeterminate"]) && !errors.Is(err, outcomes["busy"]) {
-			break
+		switch b := buckets[p.Bucket]; {
+		case len(b.nodes) > 0 || len(p.Records) == 0 && p.Kind != archive.Emptiable:
+		case !old && (p.Kind == archive.Emptiable || p.Kind == archive.Permanent):
+			buckets[p.Bucket] = clusterBucket{kind: archive.Undecided, nodes: a.nodes}
+		default:
+			return nil, fmt.Errorf("the node does not run the bucket %q: check --bucket, start the bucket there, or name another node with --at", p.Bucket)
+		}
+		for _, r := range p.Records {
+			if err := r.Check(p.Bucket, limits); err != nil && !r.Orphan {
+				return nil, fmt.Errorf("%s: %w", file.Describe(r), err)
+			}
 		}
 	}
-	return nil, err
+	return buckets, a.raiseTokens(ctx, file.MaxToken, report)
+}
+
+// raiseTokens makes all later tokens higher than token. Nodes up to c78995d cannot; their tokens start
+// at the time of day, which suffices unless a clock was ahead.
+func (a *asking) raiseTokens(ctx context.Context, token uint64, node status.Report) error {
+	if token == 0 {
+		return nil
+	}
+	_, err := a.request(ctx, store.Acceptor, etf.Tuple{etf.Atom("raise_tokens"), token})
+	switch {
+	case !isUnknownRequest(err) && err != outcomes["refused"]:
+		return err
+	case int64(token) < node.Now-node.Now%1000:
+		return nil
+	}
+	return fmt.Errorf("the backup has the token %d, which is ahead of the clock of %s, and the version of the nodes cannot raise tokens: "+
+		"upgrade the nodes, or wait until their clocks have passed it (microseconds since 1970)", token, node.Node)
 }

@@ -38,8 +38,8 @@ func (s *Store) LocalBuckets() []string {
 }
 
 // MaxTokenFloor is the highest token that PromiseTokens takes. It is the time of day in more than
-// 30,000 years, and leaves the counters room to grow.
-const MaxTokenFloor = 1 << 60
+// 18,000 years, and leaves the counters room to grow: above paxos.MaxCounter, no put with a window is valid.
+const MaxTokenFloor = paxos.MaxCounter / 2
 
 // durablePoll is how often PromiseTokens checks whether its write has finished.
 const durablePoll = 2 * time.Millisecond

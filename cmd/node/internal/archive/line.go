@@ -1,0 +1,102 @@
+// Package archive is the file format of "node backup": it writes and validates the lines, and
+// orders the keys for a restore. Values wait in a temporary file, so memory does not grow with
+// their size.
+//
+//	{"bucket":"jobs","kind":"emptiable"}       precedes the keys of a bucket; omitted in a backup of only the default bucket
+//	{"key":…,"value":…,"rev":…,"ties":[…],"key_revs":[…],"bucket":…}
+//	{"keys":1}                                 ends a backup
+//
+// Files of c78995d have no bucket and no key_revs. Its restore rejects the first kind of line, so it
+// cannot put keys into the wrong bucket.
+package archive
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv"
+)
+
+// Line is a line of a backup.
+type Line struct {
+	// Key, Value and Ties are Erlang terms as text.
+	Key   *string      `json:"key,omitempty"`
+	Value *string      `json:"value,omitempty"`
+	Rev   *paxoskv.Rev `json:"rev,omitempty"`
+	Ties  []string     `json:"ties,omitzero"`
+	// KeyRevs has the rev of the entry that each {key,K} of Ties refers to.
+	KeyRevs []paxoskv.Rev `json:"key_revs,omitempty"`
+	Bucket  string        `json:"bucket,omitempty"`
+	Kind    Kind          `json:"kind,omitempty"`
+	Keys    *int          `json:"keys,omitempty"`
+}
+
+// Kind is whether a bucket can be emptied.
+type Kind string
+
+// The kinds. A bucket is undecided until its first put.
+const (
+	Emptiable Kind = "emptiable"
+	Permanent Kind = "permanent"
+	Undecided Kind = "undecided"
+)
+
+// Write writes the line in ASCII, so that a program that assumes another encoding cannot change it.
+func (l Line) Write(w *bufio.Writer) error {
+	lines := json.NewEncoder(asciiWriter{w})
+	lines.SetEscapeHTML(false) // binaries begin with <<
+	return lines.Encode(l)
+}
+
+// asciiWriter escapes the non-ASCII characters of JSON.
+type asciiWriter struct{ to io.Writer }
+
+func (w asciiWriter) Write(p []byte) (int, error) {
+	written := 0
+	for i := 0; i < len(p); {
+		if p[i] < utf8.RuneSelf {
+			i++
+			continue
+		}
+		r, size := utf8.DecodeRune(p[i:])
+		if _, err := w.to.Write(p[written:i]); err != nil {
+			return written, err
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			if _, err := fmt.Fprintf(w.to, `\u%04x`, unit); err != nil {
+				return i, err
+			}
+		}
+		i += size
+		written = i
+	}
+	n, err := w.to.Write(p[written:])
+	return written + n, err
+}
+
+// Version splits the key of a version of a paxoskv.Config. number is 0 for any other key.
+func Version(key any) (name any, number int64) {
+	t, _ := key.(etf.Tuple)
+	if len(t) != 3 || t[0] != etf.Atom("config") {
+		return nil, 0
+	}
+	number, _ = integer(t[2])
+	return t[1], max(number, 0)
+}
+
+// VersionKey is the reverse of Version.
+func VersionKey(name any, number int64) etf.Tuple { return etf.Tuple{etf.Atom("config"), name, number} }
+
+func integer(v any) (int64, bool) {
+	if n, ok := v.(int); ok {
+		return int64(n), true
+	}
+	n, ok := v.(int64)
+	return n, ok
+}

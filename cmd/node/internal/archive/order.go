@@ -1,0 +1,86 @@
+package archive
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
+
+// link resolves the ties of the records, and chains the versions of each Config.
+func (p *Part) link() {
+	byKey, configs := make(map[digest]*Record, len(p.Records)), make(map[digest][]*Record)
+	for _, r := range p.Records {
+		if byKey[r.id] != nil {
+			continue
+		}
+		if byKey[r.id] = r; r.Version > 0 {
+			configs[r.config] = append(configs[r.config], r)
+		}
+	}
+	for _, r := range p.Records {
+		for _, tie := range r.ties {
+			if target := byKey[tie.id]; target != nil && r.refersTo(tie, target) {
+				r.Targets = append(r.Targets, target)
+			} else {
+				r.Orphan = true
+			}
+		}
+	}
+	for _, versions := range configs {
+		slices.SortFunc(versions, func(a, b *Record) int { return cmp.Compare(a.Version, b.Version) })
+		for i, r := range versions[1:] {
+			r.Previous = versions[i]
+		}
+	}
+}
+
+// refersTo reports whether a tie of r is to the entry in target, and not to an earlier entry of that
+// key: a backup reads the two keys at different times.
+//
+// Without the rev of the tie, a target is a successor if it is newer than r. Tokens of different
+// proposers are ordered only as well as their clocks, so then the entry that it replaced must be
+// newer, too.
+func (r *Record) refersTo(tie keyTie, target *Record) bool {
+	switch {
+	case tie.rev.Token != 0:
+		return tie.rev == target.rev
+	case r.rev.Token == 0:
+		return true
+	case r.rev.Node == target.rev.Node && r.rev.Incarnation == target.rev.Incarnation:
+		return target.rev.Token <= r.rev.Token
+	}
+	return target.prevToken <= r.rev.Token
+}
+
+// Waves yields the records in groups. Each record comes after its Targets and its Previous. Records in
+// or behind a cycle of ties are not yielded. The time is linear in records and ties.
+func (p *Part) Waves() iter.Seq[[]*Record] {
+	return func(yield func([]*Record) bool) {
+		var wave []*Record
+		waiting, dependents := make(map[*Record]int), make(map[*Record][]*Record)
+		for _, r := range p.Records {
+			before := r.Targets
+			if r.Previous != nil {
+				before = []*Record{r.Previous} // a version has no ties
+			}
+			for _, b := range before {
+				waiting[r]++
+				dependents[b] = append(dependents[b], r)
+			}
+			if len(before) == 0 {
+				wave = append(wave, r)
+			}
+		}
+		for len(wave) > 0 && yield(wave) {
+			var next []*Record
+			for _, r := range wave {
+				for _, d := range dependents[r] {
+					if waiting[d]--; waiting[d] == 0 {
+						next = append(next, d)
+					}
+				}
+			}
+			wave = next
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package archive
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/transform"
+
+	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/typed"
+)
+
+// Archive is a validated file: one backup, or several that were concatenated.
+type Archive struct {
+	Parts []*Part
+	// MaxToken is the highest fencing token in the file.
+	MaxToken uint64
+	spool    spool
+}
+
+// Part is the keys of one bucket in one backup.
+type Part struct {
+	// Bucket and Kind are empty if the file does not record them.
+	Bucket  string
+	Kind    Kind
+	Records []*Record
+}
+
+// Read reads and validates a whole file. Close the result.
+func Read(r io.Reader) (*Archive, error) {
+	a := &Archive{}
+	if err := a.read(r); err != nil {
+		a.Close()
+		return nil, err
+	}
+	for _, p := range a.Parts {
+		p.link()
+	}
+	return a, nil
+}
+
+// Close removes the temporary file.
+func (a *Archive) Close() { a.spool.close() }
+
+func (a *Archive) read(r io.Reader) error {
+	text := &lineCounter{Reader: transform.NewReader(typed.Reader(r), encoding.UTF8Validator)} // package json would replace invalid bytes
+	lines := json.NewDecoder(text)
+	parts, keys, complete := make(map[string]*Part), 0, false // of the current backup
+	part := func(bucket string) (*Part, error) {
+		if bucket != "" {
+			if err := store.CheckBucket(bucket); err != nil {
+				return nil, err
+			}
+		}
+		if parts[bucket] == nil {
+			parts[bucket] = &Part{Bucket: bucket}
+			a.Parts = append(a.Parts, parts[bucket])
+		}
+		return parts[bucket], nil
+	}
+	for {
+		var l Line
+		var p *Part
+		err := lines.Decode(&l)
+		number := text.lineOf(err, lines.InputOffset())
+		switch {
+		case errors.Is(err, io.EOF) && complete:
+			return nil
+		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
+			return errors.New("the backup is cut off, so nothing was put: its last line is missing")
+		case err != nil:
+		case l.Keys != nil && *l.Keys != keys:
+			err = fmt.Errorf("it says %d, and there are %d keys before it: if you have changed that, write %[2]d here", *l.Keys, keys)
+		case l.Keys != nil:
+			clear(parts)
+			keys = 0
+		case l.Kind != "" && l.Key == nil:
+			if l.Bucket == "" || !slices.Contains([]Kind{Emptiable, Permanent, Undecided}, l.Kind) {
+				err = errors.New("a bucket needs a name, and the kind emptiable, permanent or undecided")
+			} else if p, err = part(l.Bucket); err == nil {
+				p.Kind = l.Kind
+			}
+		default:
+			if p, err = part(l.Bucket); err == nil {
+				err = a.add(p, &l, number)
+			}
+			keys++
+		}
+		complete = l.Keys != nil
+		if unfit := (*json.UnmarshalTypeError)(nil); errors.As(err, &unfit) {
+			err = fmt.Errorf("%s is not expected there: a line is {\"key\":TEXT,\"value\":TEXT,\"ties\":[TEXT]}, and the last one {\"keys\":NUMBER}", unfit.Value)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot read the backup, so nothing was put: line %d: %w", number, err)
+		}
+	}
+}
+
+// lineCounter maps offsets, which must not decrease, to line numbers.
+type lineCounter struct {
+	io.Reader
+	read   int64
+	passed int     // lines before the last offset
+	ends   []int64 // offsets of the line ends after it
+}
+
+func (c *lineCounter) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	for i, b := range p[:n] {
+		if b == '\n' {
+			c.ends = append(c.ends, c.read+int64(i))
+		}
+	}
+	c.read += int64(n)
+	return n, err
+}
+
+// lineOf returns the line of an error, or else of the value that ends at offset.
+func (c *lineCounter) lineOf(err error, offset int64) int {
+	var syntax *json.SyntaxError
+	switch {
+	case errors.As(err, &syntax):
+		offset = syntax.Offset - 1
+	case errors.Is(err, encoding.ErrInvalidUTF8):
+		offset = c.read
+	}
+	before, _ := slices.BinarySearch(c.ends, offset)
+	c.passed, c.ends = c.passed+before, c.ends[before:]
+	return c.passed + 1
+}

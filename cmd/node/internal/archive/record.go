@@ -1,0 +1,203 @@
+package archive
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// Record is a key of a backup.
+type Record struct {
+	Line int
+	// Until is the deadline in milliseconds since 1970, or 0.
+	Until int64
+	// Targets are the records that the key is tied to.
+	Targets []*Record
+	// Orphan is set if the key was tied to a process, a node, or an entry that is not in the backup.
+	Orphan bool
+	// Version is the number of a permanent version of a paxoskv.Config, or 0. Previous is the next lower
+	// version in the backup.
+	Version  int64
+	Previous *Record
+
+	key, value span
+	id, config digest // of the key, and of the name of the Config
+	rev        paxoskv.Rev
+	prevToken  uint64 // of the entry or tombstone that this entry replaced
+	ties       []keyTie
+}
+
+type digest = [sha256.Size]byte
+
+// keyTie is a tie to a key. rev is zero if the file does not record it.
+type keyTie struct {
+	id  digest
+	rev paxoskv.Rev
+}
+
+// Permanent reports whether the key has no ties.
+func (r *Record) Permanent() bool { return r.Until == 0 && !r.Orphan && len(r.ties) == 0 }
+
+// Size is the size of the encoded key and value.
+func (r *Record) Size() int { return r.key.length + r.value.length }
+
+// Key returns the canonical form of the key of a record.
+func (a *Archive) Key(r *Record) (term.Raw, error) { return a.spool.read(r.key) }
+
+// Value returns the encoded value of a record.
+func (a *Archive) Value(r *Record) (term.Raw, error) { return a.spool.read(r.value) }
+
+// Describe names a record in a message.
+func (a *Archive) Describe(r *Record) string {
+	key, err := a.Key(r)
+	if err != nil {
+		return fmt.Sprintf("line %d", r.Line)
+	}
+	return fmt.Sprintf("line %d: key %s", r.Line, abbreviate(term.Format(key)))
+}
+
+func abbreviate(text string) string {
+	short := fmt.Sprintf("%.80s", text)
+	if short != text {
+		short += "..."
+	}
+	return status.OneLine(short)
+}
+
+// Check returns an error if a put of the record into bucket would exceed the limits of a node.
+func (r *Record) Check(bucket string, limits store.Limits) error {
+	ties, tiedBytes := len(r.Targets), 0
+	if r.Until != 0 {
+		ties++
+	}
+	for _, target := range r.Targets {
+		tiedBytes += 1 + len(bucket)/128 + len(bucket) + target.key.length // a stored key starts with its bucket, after a varint
+	}
+	for _, c := range []struct {
+		format, limit string
+		is, max       int
+	}{
+		{"the key has %d bytes", "key", r.key.length, limits.Key},
+		{"the value has %d bytes", "value", r.value.length, limits.Value},
+		{"it has %d ties", "ties", ties, limits.Ties},
+		{"the keys that it is tied to have %d bytes", "key", tiedBytes, limits.Key},
+	} {
+		if c.is > c.max && c.max > 0 {
+			return fmt.Errorf("%s, and the limit is %d; start the nodes with a higher --limits %s=", fmt.Sprintf(c.format, c.is), c.max, c.limit)
+		}
+	}
+	return nil
+}
+
+// add validates a line with a key, and appends its record to p.
+func (a *Archive) add(p *Part, l *Line, number int) error {
+	if l.Key == nil || l.Value == nil {
+		return errors.New("it has no key and value")
+	}
+	r := &Record{Line: number}
+	if err := a.parse(r, l); err != nil {
+		return fmt.Errorf("key %s: %w", abbreviate(*l.Key), err)
+	}
+	p.Records = append(p.Records, r)
+	return nil
+}
+
+func (a *Archive) parse(r *Record, l *Line) error {
+	key, canonical, err := parseKey(*l.Key)
+	if err != nil {
+		return err
+	}
+	value, err := term.Parse(*l.Value)
+	if err != nil {
+		return fmt.Errorf("value: %w", err)
+	}
+	encoded, err := term.Encode(value)
+	if err != nil {
+		return fmt.Errorf("value: %w", err)
+	}
+	for _, text := range l.Ties {
+		if err := r.parseTie(text); err != nil {
+			return fmt.Errorf("tie %s: %w", abbreviate(text), err)
+		}
+	}
+	if len(l.KeyRevs) > 0 && len(l.KeyRevs) != len(r.ties) {
+		return fmt.Errorf("it has %d ties to keys, and %d key_revs", len(r.ties), len(l.KeyRevs))
+	}
+	if l.Rev != nil {
+		r.rev = *l.Rev
+	}
+	a.MaxToken = max(a.MaxToken, r.rev.Token, r.prevToken)
+	for i, rev := range l.KeyRevs {
+		r.ties[i].rev, a.MaxToken = rev, max(a.MaxToken, rev.Token)
+	}
+	if a.MaxToken > store.MaxTokenFloor {
+		return fmt.Errorf("its token is %d, and the limit is %d", a.MaxToken, int64(store.MaxTokenFloor))
+	}
+	if name, number := Version(key); number > 0 && r.Permanent() {
+		config, _ := term.Key(name) // it is part of a valid key
+		r.Version, r.config = number, sha256.Sum256(config)
+	}
+	r.id = sha256.Sum256(canonical)
+	if r.key, err = a.spool.add(canonical); err == nil {
+		r.value, err = a.spool.add(encoded)
+	}
+	return err
+}
+
+func parseKey(text string) (key any, canonical []byte, err error) {
+	if key, err = term.Parse(text); err == nil {
+		canonical, err = term.Key(key)
+	}
+	return key, canonical, err
+}
+
+var errTie = errors.New("expected {key,Key}, {pid,Pid}, {node,Atom}, {prev,Rev} or one {until,Milliseconds}")
+
+func (r *Record) parseTie(text string) error {
+	v, err := term.Parse(text)
+	if inner, ok := strings.CutPrefix(text, "{key,"); ok && err != nil && strings.HasSuffix(inner, "}") {
+		var key any // a key of the full depth is too deep inside a tuple
+		key, err = term.Parse(inner[:len(inner)-1])
+		v = etf.Tuple{etf.Atom("key"), key}
+	}
+	if err != nil {
+		return err
+	}
+	tie, _ := v.(etf.Tuple)
+	if len(tie) != 2 {
+		return errTie
+	}
+	valid := false
+	switch name, _ := tie[0].(etf.Atom); name {
+	case "key":
+		canonical, err := term.Key(tie[1])
+		r.ties = append(r.ties, keyTie{id: sha256.Sum256(canonical)})
+		return err
+	case "pid":
+		_, valid = tie[1].(etf.Pid)
+		r.Orphan = true
+	case "node":
+		_, valid = tie[1].(etf.Atom)
+		r.Orphan = true
+	case "until":
+		ms, _ := integer(tie[1])
+		valid, r.Until = ms > 0 && r.Until == 0, ms
+	case "prev":
+		if rev, _ := tie[1].(etf.Tuple); len(rev) == 3 {
+			token, ok := integer(rev[0])
+			valid, r.prevToken = ok && token >= 0, uint64(token)
+		}
+	}
+	if !valid {
+		return errTie
+	}
+	return nil
+}

@@ -1,0 +1,59 @@
+package archive
+
+import (
+	"fmt"
+	"os"
+)
+
+// maxSpoolMemory is how many bytes a spool keeps in memory before it uses a temporary file.
+const maxSpoolMemory = 8 << 20
+
+// spool stores encoded keys and values between validation and restore.
+type spool struct {
+	memory []byte
+	file   *os.File
+	size   int64
+}
+
+// span is a position in a spool.
+type span struct {
+	offset int64
+	length int
+}
+
+func (s *spool) add(b []byte) (at span, err error) {
+	at = span{s.size, len(b)}
+	s.size += int64(len(b))
+	if s.size <= maxSpoolMemory {
+		s.memory = append(s.memory, b...)
+		return at, nil
+	}
+	if s.file == nil {
+		if s.file, err = os.CreateTemp("", "paxoskv-restore-"); err == nil {
+			_ = os.Remove(s.file.Name()) // a crash then leaves nothing; where this fails, close removes it
+		}
+	}
+	if err == nil {
+		_, err = s.file.Write(b)
+	}
+	if err != nil {
+		return at, fmt.Errorf("cannot write a temporary file: %w; set TMPDIR to a directory with room for the backup", err)
+	}
+	return at, nil
+}
+
+func (s *spool) read(at span) ([]byte, error) {
+	if end := at.offset + int64(at.length); end <= int64(len(s.memory)) {
+		return s.memory[at.offset:end:end], nil
+	}
+	b := make([]byte, at.length)
+	_, err := s.file.ReadAt(b, at.offset-int64(len(s.memory)))
+	return b, err
+}
+
+func (s *spool) close() {
+	if s.file != nil {
+		_ = s.file.Close() // its content is no longer needed
+		_ = os.Remove(s.file.Name())
+	}
+}

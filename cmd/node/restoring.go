@@ -1,0 +1,253 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+const (
+	// maxRestorePuts is how many puts run at a time.
+	maxRestorePuts = 64
+	// maxRestoreBytes bounds their size, well below the outbox of a node. A larger put runs alone.
+	maxRestoreBytes = 8 << 20
+	// maxRestoreAttempts is how often a put may fail as busy or timed out before the restore stops.
+	maxRestoreAttempts = 5
+	// bytesPerTimeout is the size for which a put gets another --timeout.
+	bytesPerTimeout = 2 << 20
+)
+
+// restoring puts the keys of a backup.
+type restoring struct {
+	*asking
+	file     *archive.Archive
+	fallback fallback
+	// unstarted is set if the current bucket need not run on the node. If its kind is unknown, only a
+	// node that runs it may decide that.
+	unstarted bool
+
+	mu              sync.Mutex
+	restored, taken int
+	// revs has the records whose entry in the cluster equals that of the backup, with its rev there.
+	revs map[*archive.Record]any
+}
+
+func (r *restoring) restorePart(ctx context.Context, p *archive.Part, bucket clusterBucket) error {
+	if len(p.Records) == 0 && p.Kind != archive.Emptiable {
+		return nil
+	}
+	if err := r.use(p.Bucket, bucket); err != nil {
+		return err
+	}
+	r.unstarted = !bucket.reported && (bucket.kind != archive.Undecided || p.Kind == archive.Emptiable || p.Kind == archive.Permanent)
+	r.revs = make(map[*archive.Record]any)
+	if p.Kind == archive.Emptiable && !bucket.reported {
+		reply, err := r.request(ctx, store.Acceptor, etf.Tuple{etf.Atom("declare_emptiable")})
+		if err != nil {
+			return err
+		} else if reply[0] != true {
+			fmt.Fprintf(os.Stderr, "node: the bucket %q is emptiable in the backup, but not in this cluster\n", p.Bucket)
+		}
+	}
+	room := semaphore.NewWeighted(maxRestoreBytes)
+	for wave := range p.Waves() {
+		puts, running := errgroup.WithContext(ctx)
+		for _, record := range wave {
+			weight := int64(min(max(record.Size(), maxRestoreBytes/maxRestorePuts), maxRestoreBytes))
+			if room.Acquire(running, weight) != nil {
+				break
+			}
+			puts.Go(func() error {
+				defer room.Release(weight)
+				if err := r.restoreKey(ctx, record); err != nil {
+					return inContext(r.file.Describe(record), err)
+				}
+				return nil
+			})
+		}
+		if err := puts.Wait(); err != nil {
+			return err
+		} else if ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// rev returns the rev of a restored record in the cluster, or nil.
+func (r *restoring) rev(record *archive.Record) any {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.revs[record]
+}
+
+// restoreKey puts one key, unless an entry that it was tied to is not restored, and counts the result.
+func (r *restoring) restoreKey(ctx context.Context, record *archive.Record) error {
+	if record.Orphan || slices.ContainsFunc(record.Targets, func(t *archive.Record) bool { return r.rev(t) == nil }) {
+		return nil
+	}
+	key, err := r.file.Key(record)
+	if err != nil {
+		return err
+	}
+	value, err := r.file.Value(record)
+	if err != nil {
+		return err
+	}
+	var ties etf.List
+	for _, target := range record.Targets {
+		key, err := r.file.Key(target)
+		if err != nil {
+			return err
+		}
+		ties = append(ties, etf.Tuple{etf.Atom("key"), key, r.rev(target)})
+	}
+	if record.Until != 0 {
+		ties = append(ties, etf.Tuple{etf.Atom("until"), record.Until})
+	}
+	diverged, err := r.hasDiverged(ctx, record, key)
+	if err != nil {
+		return err
+	}
+	var held etf.Tuple
+	if diverged {
+		held, err = r.get(ctx, key)
+	} else {
+		held, err = r.putKey(ctx, key, value, ties)
+	}
+	if err == outcomes["invalid_value"] { // the deadline has passed, or a target was erased meanwhile
+		return nil
+	} else if err != nil {
+		return err
+	}
+	equal := held != nil && same(held[0], value)
+	identical := equal && (len(held) < 4 || sameTies(list(held[3]), ties))
+	conflict := ""
+	switch {
+	case held == nil:
+		conflict = "is left out, because its configuration was set in this cluster and keeps its value"
+	case !equal:
+		conflict = "holds something else, and keeps it"
+	case !identical && record.Permanent():
+		conflict = "has the same value with ties, and keeps them"
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if conflict != "" {
+		r.taken++
+		where := ""
+		if r.bucket != store.DefaultBucket {
+			where = fmt.Sprintf("bucket %q: ", r.bucket)
+		}
+		fmt.Fprintf(os.Stderr, "node: %s%s %s\n", where, text(erlang{key}), conflict)
+		return nil
+	}
+	if r.restored++; identical {
+		r.revs[record] = held[1]
+	}
+	return nil
+}
+
+// sameTies reports whether an entry has exactly the wanted ties. The same value with other ties is
+// the entry of another holder.
+func sameTies(has, wanted etf.List) bool {
+	canonical := func(ties etf.List) (all []string) {
+		for _, tie := range ties {
+			if t, _ := tie.(etf.Tuple); len(t) > 0 && t[0] != etf.Atom("prev") {
+				var b []byte
+				for _, element := range t { // one by one: a key may have the full depth
+					b, _ = term.AppendKey(b, element)
+				}
+				all = append(all, string(b))
+			}
+		}
+		slices.Sort(all)
+		return slices.Compact(all)
+	}
+	return slices.Equal(canonical(has), canonical(wanted))
+}
+
+// hasDiverged reports whether record is a version of a Config that has other versions in the cluster
+// below it. A put of it would replace an acknowledged Set by an older value.
+func (r *restoring) hasDiverged(ctx context.Context, record *archive.Record, key term.Raw) (bool, error) {
+	below := int64(0)
+	if record.Previous != nil {
+		if below = record.Previous.Version; r.rev(record.Previous) == nil {
+			return true, nil
+		}
+	}
+	if record.Version <= below+1 {
+		return false, nil
+	}
+	decoded, err := term.Decode(key)
+	if err != nil {
+		return false, err
+	}
+	name, _ := archive.Version(decoded)
+	inGap, err := r.get(ctx, archive.VersionKey(name, below+1))
+	return inGap != nil, err
+}
+
+// get returns the value and rev of a key, or nil.
+func (r *restoring) get(ctx context.Context, key any) (etf.Tuple, error) {
+	held, err := r.fallback.try(func(extended bool) (etf.Tuple, error) {
+		options := etf.List{orNoQuorum, etf.Atom("rev")}
+		if extended && r.unstarted {
+			options = append(options, etf.Atom("unstarted"))
+		}
+		return r.request(ctx, store.Learner, etf.Tuple{etf.Atom("get"), key}, options...)
+	})
+	if err == outcomes["not_found"] {
+		return nil, nil
+	}
+	return held, err
+}
+
+// putKey returns the value and rev of the key after the put and, from nodes after c78995d, whether it
+// was created and its ties. It repeats only a put that has changed nothing: asking.put fences the
+// attempts of one call, and not those of the call before.
+func (r *restoring) putKey(ctx context.Context, key, value term.Raw, ties etf.List) (etf.Tuple, error) {
+	timeout := r.timeout * time.Duration(1+(len(key)+len(value))/bytesPerTimeout)
+	send := func(extended bool) (etf.Tuple, error) {
+		options := etf.List{orNoQuorum, etf.Atom("rev")}
+		for _, tie := range ties {
+			if !extended {
+				tie = tie.(etf.Tuple)[:2]
+			}
+			options = append(options, tie)
+		}
+		if extended {
+			options = append(options, etf.Atom("ties"))
+		}
+		if extended && r.unstarted {
+			options = append(options, etf.Atom("unstarted"))
+		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return r.put(ctx, value, len(ties) > 0, func(opts etf.List) etf.Term {
+			return etf.Tuple{etf.Atom("put"), key, value, append(opts, options...)}
+		})
+	}
+	for attempt := 1; ; attempt++ {
+		held, err := r.fallback.try(send)
+		if attempt == maxRestoreAttempts || err != outcomes["busy"] && err != outcomes["timeout"] {
+			return held, err
+		}
+		select {
+		case <-time.After(time.Duration(attempt) * again):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
