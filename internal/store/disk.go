@@ -11,7 +11,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/latency"
 	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
 // identity is who the node is: as a member, which stays the same over restarts if it has
@@ -68,7 +67,6 @@ type committer struct {
 // read, the store ends, but begin returns no error: ergo would wait for ever for an
 // application that does not start.
 func (s *Store) begin(o Options, creation uint32) {
-	s.log.Store(logqueue.Wrap(s.Logger())) // before the protocol can log
 	var err error
 	unused := false // the storage
 	made := make(chan struct{})

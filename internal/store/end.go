@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
 // The store ends with its node, and the node with its store. If a node went on without
@@ -48,6 +49,7 @@ func (s *Store) Fail(reason error) {
 		return
 	}
 	s.Logger().Error("the store has ended, and this node ends with it", "err", reason)
+	logqueue.Flush(s.Logger())
 	s.endOver(s.Err()) // and the program may end
 	if n, ok := s.node.(interface{ Stop() }); ok {
 		time.AfterFunc(farewell, n.Stop)

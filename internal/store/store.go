@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/latency"
 	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
 // Store is one node's store. It exists as long as the node, whatever happens to its
@@ -277,7 +278,7 @@ func (s *Store) Attach(p gen.Process, o Options, events func()) error {
 	}
 	o.Timing.Suspicion = paxos.SuspicionFor(s.Silence().Milliseconds())
 	if o.Logger != nil {
-		s.log.Store(o.Logger)
+		s.log.Store(logqueue.Wrap(o.Logger))
 	}
 	if o.Traces != nil {
 		s.tracer.Store(newTracer(o.Traces))
@@ -329,6 +330,7 @@ func (s *Store) Stop() {
 	if w, ok := s.distribution().(interface{ Stop() }); ok {
 		w.Stop()
 	}
+	logqueue.Flush(s.Logger())
 }
 
 // read calls f with the replica, under its lock.
