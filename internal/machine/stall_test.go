@@ -88,3 +88,14 @@ func TestStalledNodeBoundsBacklog(t *testing.T) {
 	}
 	require.Less(t, a.Backlog(), MaxBacklog+2*size)
 }
+
+func TestStalledNodeDoesNotVote(t *testing.T) {
+	l, a := hungDisk(t)
+	l.op("b", putOf("first"))
+	l.run(paxos.DefaultTiming.Stall + 200)
+	require.True(t, a.Stalled())
+	l.stop("c")
+	put := l.begin(l.nodes["b"], putOf("second"))
+	l.run(2000)
+	require.False(t, l.last[put].Mine, "the put counted a vote that is not durable")
+}
