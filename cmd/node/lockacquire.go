@@ -15,7 +15,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // held is a lock that this program holds or waits for.
@@ -43,7 +42,7 @@ func (l *held) acquire(ctx context.Context, once bool) (*guard, error) {
 		case err == nil:
 			return g, nil
 		case errors.Is(err, errLocked) && !once:
-			if err = l.watch(ctx, etf.List{l.key}, untilFree()); errors.Is(err, errFree) {
+			if err = l.watch(ctx, etf.List{l.key}, l.untilFree()); errors.Is(err, errFree) {
 				continue
 			}
 		}
@@ -73,15 +72,9 @@ func (l *held) attempt(ctx context.Context) (*guard, error) {
 		return nil, err
 	}
 	l.prefer(l.Reaches)
-	reply, err := read(l.askOnce(ctx, store.ActorName(store.DefaultBucket, store.Proposer), func(opts etf.List) etf.Term {
-		return etf.Tuple{etf.Atom("put"), l.key, l.holder, append(opts, orNoQuorum, etf.Atom("rev"), etf.Tuple{etf.Atom("pid"), l.pid})}
-	}))
-	if err != nil {
+	if l.rev, err = l.putKey(ctx); err != nil {
 		return nil, err
-	} else if !same(reply[0], l.holder) {
-		return nil, errLocked
 	}
-	l.rev = reply[1]
 	if tied, err := l.learn(ctx, "pid", l.key); errors.Is(err, outcomes["not_found"]) || err == nil && tied[0] != etf.Term(l.pid) {
 		return nil, errLocked // by an earlier process with the same number
 	} else if err != nil {
@@ -89,6 +82,23 @@ func (l *held) attempt(ctx context.Context) (*guard, error) {
 	}
 	return l.startGuard(ctx, r)
 }
+
+// putKey puts the key and returns its rev, or errLocked if it has another value. The put is fenced, so an attempt on a
+// paused member cannot take effect after either result.
+func (l *held) putKey(ctx context.Context) (rev any, err error) {
+	reply, err := l.put(ctx, l.holder, true, func(opts etf.List) etf.Term {
+		return etf.Tuple{etf.Atom("put"), l.key, l.holder, append(opts, orNoQuorum, etf.Atom("rev"), l.tie())}
+	})
+	if err != nil {
+		return nil, err
+	} else if !same(reply[0], l.holder) {
+		return nil, errLocked
+	}
+	return reply[1], nil
+}
+
+// tie returns the tie of the lock, as it appears in requests and events.
+func (l *held) tie() etf.Term { return etf.Tuple{etf.Atom("pid"), l.pid} }
 
 // connectMembers connects to all members at once, because a key can only be tied to a process that a quorum is connected
 // to. When it has a quorum it waits only briefly for the others.
@@ -165,8 +175,9 @@ func (l *held) prefer(responds func(node string) bool) {
 	l.nodes = slices.Concat(first, last)
 }
 
-// untilFree waits for the moment in which a key has no value.
-func untilFree() func(event any) error {
+// untilFree returns a handler of events that returns errFree when the key has no value. It also does so when an
+// indeterminate put of this process has acquired the key, because the process would otherwise wait for itself.
+func (l *held) untilFree() func(event any) error {
 	taken := false
 	return func(event any) error {
 		t, _ := event.(etf.Tuple)
@@ -174,6 +185,8 @@ func untilFree() func(event any) error {
 		case len(t) == 0:
 		case t[0] == etf.Atom("chosen") && len(list(t[4])) == 0:
 			return errors.New("the key is never free: what it holds is tied to nothing that ends")
+		case t[0] == etf.Atom("chosen") && same(list(t[4])[0], l.tie()):
+			return errFree
 		case t[0] == etf.Atom("chosen"):
 			taken = true
 		case t[0] == etf.Atom("missed"):
