@@ -13,7 +13,7 @@ import (
 )
 
 // neutralFlags select nodes, timeouts and output formats. They never change which data a command reads or writes.
-var neutralFlags = []string{"at", "timeout", "patience", "no-quorum", "wait", "grace", "output", "json"}
+var neutralFlags = []string{"at", "timeout", "patience", "no-quorum", "try", "wait", "grace", "output", "json"}
 
 // flagsFromEnv sets the flags of a command that were not given from their environment variables.
 //

@@ -74,7 +74,7 @@ func scriptWords(text string) (words []string, err error) {
 	var quoted rune
 	begun, escaped := false, false
 scan:
-	for _, r := range text {
+	for i, r := range text {
 		switch {
 		case escaped:
 			if quoted == '"' && !strings.ContainsRune("\"\\$`", r) {
@@ -88,7 +88,7 @@ scan:
 			word.WriteRune(r)
 		case r == '\\':
 			begun, escaped = true, true
-		case r == '$' || r == '`':
+		case r == '`' || r == '$' && expands(text[i+1:], quoted):
 			return nil, fmt.Errorf("%w: this shell does not expand %c: write the value, or put single quotes around it", config.ErrUsage, r)
 		case quoted != 0:
 			word.WriteRune(r)
@@ -115,6 +115,16 @@ scan:
 		words = append(words, word.String())
 	}
 	return words, nil
+}
+
+// expands reports whether a shell expands a dollar sign that precedes rest. quoted is the open quote, or 0.
+func expands(rest string, quoted rune) bool {
+	if rest == "" {
+		return false
+	}
+	c := rest[0]
+	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || strings.IndexByte("0123456789_{([@*#?-$!", c) >= 0 ||
+		quoted == 0 && (c == '\'' || c == '"')
 }
 
 // optionOf finds the option that a word with dashes names.

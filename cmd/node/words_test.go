@@ -48,6 +48,7 @@ func TestLines(t *testing.T) {
 		`./node put a '{b, c}' --new  # it's new`: "put|a|{b, c}|--new",
 		`./node get '"a b"' -o json`:              `get|"a b"|-o|json`,
 		`./node put a "\"b c\\n\"" d\ e '\n'`:     `put|a|"b c\n"|d e|\n`,
+		`./node put a$ "5 $" --text`:              "put|a$|5 $|--text",
 		"help put":                                "help|--|put",
 		"watch timeout --timeout 1s":              "watch|--timeout=1s|--|timeout",
 	} {
@@ -169,6 +170,7 @@ func TestCopiedLinesAreNotMisread(t *testing.T) {
 	for line, want := range map[string]string{
 		`./node put a 'b`: "quote", `./node put a "b`: "quote", `./node put a b\`: "backslash",
 		`./node put a $b`: "expand", `./node put a "$b"`: "expand", "./node put a `b`": "expand",
+		`./node put a $1`: "expand", `./node put a "${b}"`: "expand", `./node put a $'b'`: "expand",
 	} {
 		_, err := argumentsOf(newSession().table(), line)
 		require.ErrorContains(t, err, want, line)

@@ -165,8 +165,8 @@ func bucketNames(buckets *[]string) func(string) error {
 
 func (c *Config) setHTTP(s string) error {
 	c.Web.Addr = typed.Value(s)
-	_, port, err := net.SplitHostPort(c.Web.Addr)
-	return unless(err != nil || port == "", "%q is not of the form HOST:PORT, such as localhost:8080", s)
+	_, _, err := net.SplitHostPort(c.Web.Addr)
+	return unless(err != nil, "%q is not of the form HOST:PORT, such as localhost:8080", s)
 }
 
 func (c *Config) setRoutes(s string) error {
