@@ -34,12 +34,21 @@ func runHandshake(ctx context.Context, conn net.Conn, run func() (*connection, e
 	return c, err
 }
 
-// handshakeError wraps an I/O error in ErrHandshake. It strips the socket addresses so that the same fault
-// always has the same text; the log line names the peer.
+// protocolError marks a handshake that failed above the transport: TLS rejected it, or the peer sent a
+// malformed message. Most errors of crypto/tls and of its callbacks have no type of their own.
+type protocolError struct{ error }
+
+func (e protocolError) Unwrap() error { return e.error }
+
+// handshakeError wraps the error of a read, a write or the TLS handshake in ErrHandshake. It strips the
+// addresses from a socket error, so that the same fault always has the same text; the log line names the peer.
 func handshakeError(err error) error {
 	var op *net.OpError
-	if errors.As(err, &op) && op.Op != "remote error" {
+	switch {
+	case errors.As(err, &op) && op.Op != tlsAlertReceived && op.Op != tlsAlertSent:
 		err = op.Err
+	case !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF):
+		err = protocolError{err}
 	}
 	return fmt.Errorf("%w: %w", ErrHandshake, err)
 }

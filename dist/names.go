@@ -127,6 +127,9 @@ func (e misnamedError) Error() string {
 
 func (misnamedError) Unwrap() error { return ErrWrongName }
 
+// PeerName returns the peer's real name. Other packages find the method with errors.As.
+func (e misnamedError) PeerName() string { return e.real }
+
 // isAlias reports whether the two node names differ only in the spelling of the host.
 func (e misnamedError) isAlias() bool {
 	alive, asked, _ := strings.Cut(e.asked, "@")

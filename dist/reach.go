@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"strings"
 	"syscall"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
@@ -39,7 +38,8 @@ const (
 // ReachOf classifies the error of a failed connection attempt.
 func ReachOf(err error) Reach {
 	var opening *net.OpError
-	switch why := err.Error(); {
+	var query interface{ EPMDRequest() }
+	switch {
 	case errors.Is(err, ErrCookie), errors.Is(err, ErrStolen):
 		return ReachCookie
 	case errors.Is(err, ErrWrongName):
@@ -56,14 +56,14 @@ func ReachOf(err error) Reach {
 		return ReachUnregistered
 	case errors.Is(err, ErrNoAddress):
 		return ReachUnplaced
-	case strings.Contains(why, "epmd: "):
+	case errors.As(err, &query), errors.Is(err, epmd.ErrProtocol):
 		return ReachUnmapped
 	case errors.As(err, &opening) && opening.Op == "dial":
 		if errors.Is(err, syscall.ECONNREFUSED) {
 			return ReachRefused
 		}
 		return ReachUnreachable
-	case isClosedByPeer(err), errors.Is(err, shake.ErrMalformed), strings.Contains(why, "tls: "):
+	case isClosedByPeer(err), errors.Is(err, shake.ErrMalformed), errors.As(err, new(protocolError)):
 		return ReachHungUp
 	case errors.Is(err, ErrHandshake), errors.Is(err, context.DeadlineExceeded):
 		return ReachSilent

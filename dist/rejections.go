@@ -129,5 +129,5 @@ func (w *Wire) Knocks() map[string]error {
 func isCertificateError(err error) bool {
 	var theirs *tls.CertificateVerificationError
 	var ours *net.OpError // a TLS alert from the peer, which handshakeError preserves
-	return errors.As(err, &theirs) || errors.As(err, &ours) && ours.Op == "remote error"
+	return errors.As(err, &theirs) || errors.As(err, &ours) && ours.Op == tlsAlertReceived
 }

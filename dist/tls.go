@@ -38,6 +38,9 @@ func (o Options) withTLS() (Options, error) {
 // minTLSVersion is the oldest TLS version allowed between nodes.
 const minTLSVersion = tls.VersionTLS13
 
+// The values of net.OpError.Op with which crypto/tls reports an alert.
+const tlsAlertReceived, tlsAlertSent = "remote error", "local error"
+
 // certificateName returns the name for which a node's certificate must be valid.
 func (w *Wire) certificateName(peer string) string {
 	if name := w.opts.TLS.ServerName; name != "" {

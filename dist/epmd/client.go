@@ -11,6 +11,20 @@ import (
 	"time"
 )
 
+// requestError reports a request that did not reach EPMD or got no reply.
+type requestError struct {
+	request string
+	cause   error
+}
+
+func (e requestError) Error() string { return fmt.Sprintf("epmd: %s: %v", e.request, e.cause) }
+
+func (e requestError) Unwrap() error { return e.cause }
+
+// EPMDRequest is the marker method by which dist.ReachOf distinguishes a failure to reach EPMD from a failure
+// to reach the node.
+func (requestError) EPMDRequest() {}
+
 func dial(ctx context.Context, addr string) (net.Conn, error) {
 	d := net.Dialer{Timeout: stepTimeout}
 	return d.DialContext(ctx, "tcp", addr)
@@ -24,7 +38,7 @@ func Lookup(ctx context.Context, addr, name string) (port uint16, err error) {
 		return err
 	})
 	if err != nil && !errors.Is(err, ErrUnknownNode) && !errors.Is(err, ErrProtocol) {
-		err = fmt.Errorf("epmd: look up %s: %w", name, err)
+		err = requestError{"look up " + name, err}
 	}
 	return port, err
 }
@@ -36,7 +50,7 @@ func Names(ctx context.Context, addr string) (entries []Entry, err error) {
 		return err
 	})
 	if err != nil && !errors.Is(err, ErrProtocol) {
-		err = fmt.Errorf("epmd: names: %w", err)
+		err = requestError{"names", err}
 	}
 	return entries, err
 }
@@ -82,7 +96,7 @@ func Register(ctx context.Context, addr string, e Entry) (net.Conn, error) {
 func registerWithin(ctx context.Context, addr string, e Entry, timeout time.Duration) (net.Conn, error) {
 	conn, err := dial(ctx, addr)
 	if err != nil {
-		return nil, fmt.Errorf("epmd: register %s: %w", e.Name, err)
+		return nil, requestError{"register " + e.Name, err}
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	if err := register(conn, e, timeout); err != nil {
@@ -94,12 +108,12 @@ func registerWithin(ctx context.Context, addr string, e Entry, timeout time.Dura
 
 func register(conn net.Conn, e Entry, timeout time.Duration) error {
 	if err := writeRequest(conn, appendEntry([]byte{aliveRequest}, e)); err != nil {
-		return fmt.Errorf("epmd: register %s: %w", e.Name, err)
+		return requestError{"register " + e.Name, err}
 	}
 	conn.SetReadDeadline(time.Now().Add(timeout))
 	var head [2]byte
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
-		return fmt.Errorf("epmd: register %s: %w", e.Name, err)
+		return requestError{"register " + e.Name, err}
 	}
 	creation := 0
 	switch head[0] {

@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
 // errNoMapper is how a connection fails if something else answers in the place of EPMD.
@@ -18,7 +19,8 @@ var errNoMapper = fmt.Errorf("%w: node1@h: %w: look up node1", dist.ErrNoLink, e
 
 func TestReachOfTheMapper(t *testing.T) {
 	closed := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
-	for _, err := range []error{errNoMapper, fmt.Errorf("%w: node1@h: epmd: look up node1: %w", dist.ErrNoLink, closed)} {
+	_, lookup := epmd.Lookup(t.Context(), fmt.Sprintf("127.0.0.1:%d", ports.One(t)), "node1")
+	for _, err := range []error{errNoMapper, fmt.Errorf("%w: node1@h: %w", dist.ErrNoLink, lookup)} {
 		reach, _ := doctor.ReachOf(err)
 		require.Equal(t, doctor.Unmapped, reach, err)
 	}
