@@ -40,8 +40,8 @@ func appendMagnitude(dst []byte, sign byte, n uint64) []byte {
 	return appendBigBytes(dst, sign, le[:])
 }
 
-// appendBigBytes appends an integer of any size from its little-endian magnitude,
-// in the smallest form there is.
+// appendBigBytes appends an integer of any size, given its little-endian magnitude, in the shortest
+// encoding.
 func appendBigBytes(dst []byte, sign byte, le []byte) []byte {
 	for len(le) > 0 && le[len(le)-1] == 0 {
 		le = le[:len(le)-1]
@@ -93,7 +93,7 @@ func appendAtom[T string | []byte | etf.Atom](dst []byte, name T) []byte {
 	return append(dst, name...)
 }
 
-// atomFault says why a name cannot be an atom; "" if it can.
+// atomFault returns the reason why name is not a valid atom, or "" if it is.
 func atomFault(name string) string {
 	if !utf8.ValidString(name) {
 		return "an atom must be UTF-8"
@@ -163,9 +163,8 @@ func appendPidNumbers(dst []byte, id, serial, creation uint32) []byte {
 	return binary.BigEndian.AppendUint32(dst, creation)
 }
 
-// refWords is how many words of a reference are written. Words of zero at the end do not
-// count for =:=, so a reference is written with three words if the other two are zero, as
-// OTP's own are, and with five otherwise.
+// refWords returns how many words of a reference to encode. =:= ignores trailing zero words, so the
+// result is three, as for OTP's own references, if the last two are zero, and five otherwise.
 func refWords(id [maxRefWords]uint32) int {
 	if id[3] == 0 && id[4] == 0 {
 		return 3
@@ -193,7 +192,7 @@ func appendPort(dst []byte, p Port) []byte {
 	return appendPortNumbers(dst, p.ID, p.Creation)
 }
 
-// portTag chooses as term_to_binary does.
+// portTag returns the tag that term_to_binary uses for a port with this ID.
 func portTag(id uint64) byte {
 	if id < maxNewPortID {
 		return tagNewPort

@@ -9,20 +9,20 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// canon reads a term of the external format and appends its canonical form to dst:
-// one encoding for all terms that are =:= in OTP 27. It checks everything while it
-// reads, so its output can be decoded without further checks.
+// canon reads an encoded term and appends its canonical form to dst: the single encoding shared by all
+// terms that are =:= in OTP 27. It validates while it reads, so its output can be decoded without
+// further checks.
 //
-// Invariants: unless there is an error, each call of term reads exactly one term and appends
-// exactly one, or nothing if discard is set; pairs is a stack on which each map that is being
-// read owns the part above the length at which it started.
+// Invariants: unless there is an error, each call of term reads exactly one term and appends exactly
+// one, or nothing if discard is set; pairs is a stack on which each open map owns the part above the
+// length at which it started.
 type canon struct {
 	reader
 	dst     []byte
 	pairs   []span
 	scratch []byte
 
-	discard bool // Only check: append nothing.
+	discard bool // Validate only; append nothing.
 	keepPid bool // Keep the pid of closures, which =:= ignores.
 }
 
@@ -31,7 +31,7 @@ type span struct{ key, value, end int }
 
 var canons = sync.Pool{New: func() any { return new(canon) }}
 
-// maxPooled bounds the buffers that are kept for the next use.
+// maxPooled is the largest buffer, in bytes, that is returned to the pool.
 const maxPooled = 64 << 10
 
 func getCanon(b []byte) *canon {
@@ -55,7 +55,7 @@ func (c *canon) whole(depth int) error {
 	return c.end()
 }
 
-// end returns the error, which may be that something is left.
+// end returns the first error, and treats unread input as an error.
 func (c *canon) end() error {
 	if len(c.b) > 0 {
 		c.bad("%d bytes after the term", len(c.b))
@@ -108,8 +108,8 @@ func (c *canon) tuple(n, depth int) {
 	c.terms(n, depth+1)
 }
 
-// maps reads a map. It always writes the keys, even if it only checks, because it needs
-// them to find duplicates.
+// maps reads a map. Even in discard mode it writes the keys, if there are several, because it needs
+// them to detect duplicates.
 func (c *canon) maps(depth int) {
 	n := c.count(4, 2)
 	c.dst = appendMapHeader(c.dst, n)
@@ -132,7 +132,7 @@ func (c *canon) maps(depth int) {
 	c.pairs = c.pairs[:base]
 }
 
-// order sorts the pairs above base, which fill dst from start on, by their keys.
+// order sorts the pairs above base, which occupy dst[start:], by key, and rejects duplicate keys.
 func (c *canon) order(base, start int) {
 	pairs := c.pairs[base:]
 	key := func(s span) []byte { return c.dst[s.key:s.value] }
@@ -157,11 +157,10 @@ func (c *canon) order(base, start int) {
 	copy(c.dst[start:], c.scratch)
 }
 
-// nobody replaces the process that made a closure, which =:= ignores.
+// placeholderPid replaces a closure's creator in the canonical form, because =:= ignores it.
 var nobody = etf.Pid{Node: "nonode@nohost"}
 
-// fun reads a closure. It computes the size in the header itself, because OTP ignores it
-// too.
+// fun reads a closure. Like OTP it ignores the size in the header, and it writes the correct one.
 func (c *canon) fun(depth int) {
 	start := len(c.dst) + 1
 	fixed := c.take(4 + 1 + 16 + 4)
@@ -186,8 +185,8 @@ func appendSize(dst []byte, n int) []byte {
 
 func putSize(b []byte, n int) { binary.BigEndian.PutUint32(b, uint32(n)) }
 
-// listState is a list that is being read: where it starts in dst, how many elements it
-// has so far, and whether all of them are bytes.
+// listState tracks a list that is being read: its offset in dst, its element count so far, and whether
+// all elements are bytes.
 type listState struct {
 	start, total int
 	bytes        bool
@@ -235,8 +234,8 @@ func (c *canon) tail(l *listState, depth int) (end int) {
 	return len(c.dst) - 1
 }
 
-// packList rewrites a proper list of n bytes, which fills dst from start on, as a string.
-// It works in place, because a string is never longer than its list.
+// packList rewrites a proper list of n bytes, which occupies dst[start:], as a STRING_EXT. It works in
+// place, because the string is never longer than the list.
 func packList(dst []byte, start, n int) []byte {
 	const listHeader, stringHeader = 5, 3
 	from, to := dst[start+listHeader:], dst[start:]

@@ -15,7 +15,7 @@ func isPidTag(tag byte) bool { return tag == tagNewPid || tag == tagPid }
 
 func isIntTag(tag byte) bool { return tag == tagSmallInt || tag == tagInt }
 
-// expect reads one leaf whose tag must be of a kind.
+// expect reads one leaf whose tag must satisfy kind. what names the leaf in the error.
 func (c *canon) expect(what string, kind func(byte) bool) {
 	tag := c.peek()
 	if !kind(tag) {
@@ -26,7 +26,7 @@ func (c *canon) expect(what string, kind func(byte) bool) {
 	c.leaf(int(tag))
 }
 
-// leaf reads a term that holds no other terms, except atoms and numbers of its own.
+// leaf reads a term that is not a container, after its tag.
 func (c *canon) leaf(tag int) {
 	switch tag {
 	case tagSmallInt:
@@ -94,8 +94,8 @@ func (c *canon) float(f float64) {
 	c.dst = appendFloat(c.dst, f)
 }
 
-// floatText reads the old text form of a float, "%.20e" padded with zero bytes. Go would
-// read more forms than Erlang; those are refused.
+// floatText reads the old text form of a float, "%.20e" padded with zero bytes. It rejects the forms
+// that Go accepts and Erlang does not.
 func (c *canon) floatText(b []byte) {
 	text, _, _ := strings.Cut(string(b), "\x00")
 	digits := strings.TrimLeft(text, "+-")
@@ -109,7 +109,7 @@ func (c *canon) floatText(b []byte) {
 	c.dst = appendFloat(c.dst, f)
 }
 
-// isErlangFloat says whether s is digits, a point, digits, and perhaps an exponent.
+// isErlangFloat reports whether s is digits, a point, digits, and an optional exponent.
 func isErlangFloat(s string) bool {
 	whole, rest, ok := strings.Cut(s, ".")
 	fraction, exponent := rest, "0"
@@ -136,7 +136,7 @@ func (c *canon) atom(name []byte) {
 	c.dst = appendAtom(c.dst, name)
 }
 
-// latin1 appends an atom whose characters are bytes.
+// latin1 appends a Latin-1 atom, converted to UTF-8.
 func (c *canon) latin1(b []byte) {
 	if len(b) > maxAtomChars {
 		c.bad("an atom of more than 255 characters")
@@ -153,7 +153,7 @@ func (c *canon) latin1(b []byte) {
 // str reads what follows the tag of a STRING_EXT.
 func (c *canon) str() []byte { return c.take(int(c.number(2))) }
 
-// bits reads the n bytes of a binary, of whose last one so many bits count.
+// bits reads a bitstring of n bytes whose last byte has the given number of significant bits.
 func (c *canon) bits(n, bits int) {
 	if b := c.take(n); !c.discard {
 		c.dst = appendBits(c.dst, b, bits)

@@ -9,10 +9,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Decode returns the Go value of an external term, which begins with the version byte
-// 131. The package comment says which Go type each term becomes. Equal terms become equal
-// values, however they were encoded. Nothing is lost: Encode of the value gives a term
-// that is =:= to the original.
+// Decode returns the Go value of an encoded term, which starts with the version byte 131. The package
+// comment lists the Go type for each kind of term. Equal terms decode to equal values, however they
+// were encoded. Decoding is lossless: Encode of the result is =:= to the original.
 func Decode(b []byte) (any, error) {
 	if isPlain(b) {
 		return decode(b[1:])
@@ -31,14 +30,14 @@ func Decode(b []byte) (any, error) {
 	return decode(c.dst)
 }
 
-// Encodes says whether b is the encoding of s, a text of 1 to 65535 bytes. Decode would then
+// Encodes reports whether b is the encoding of s, a string of 1 to 65535 bytes. Decode would then
 // return a copy of s.
 func Encodes(b []byte, s string) bool {
 	return len(b) == len(s)+4 && isPlain(b) && b[1] == tagString && string(b[4:]) == s
 }
 
-// Text is the text that b encodes, without a copy; "" if it is none, or of more than 65535 bytes. Decode
-// returns the same.
+// Text returns the string that b encodes, as Decode would, but without copying. It returns "" if b is
+// not a string of at most 65535 bytes.
 func Text(b string) string {
 	if len(b) < 4 || b[0] != tagVersion || b[1] != tagString || len(b)-4 != int(b[2])<<8|int(b[3]) {
 		return ""
@@ -56,8 +55,8 @@ func decode(b []byte) (any, error) {
 	return v, nil
 }
 
-// decoder reads canonical terms only. Everything, depth too, was checked when they were
-// made canonical; its reads are checked again all the same.
+// decoder decodes terms in canonical form only. Canonicalization has already validated them, including
+// their depth; reads are bounds-checked anyway.
 type decoder struct{ reader }
 
 func (d *decoder) value() any {
@@ -142,8 +141,7 @@ func (d *decoder) name(tag int) etf.Atom {
 	return etf.Atom(d.take(int(d.number(size))))
 }
 
-// list reads a list that is not a string. If it has only bytes and was just too long for
-// a string, it becomes a Go string all the same.
+// list reads a LIST_EXT. A list of bytes that was too long for STRING_EXT still becomes a Go string.
 func (d *decoder) list() any {
 	l := d.values(d.count(4, 1))
 	if d.peek() != tagNil {
@@ -153,7 +151,8 @@ func (d *decoder) list() any {
 	return listValue(l)
 }
 
-// listValue is a proper list in the type that Decode uses for it.
+// listValue converts a proper list to the type that Decode returns for it: a string if it is a
+// non-empty list of bytes.
 func listValue(l etf.List) any {
 	for _, v := range l {
 		if n, ok := v.(int); !ok || n < 0 || n > math.MaxUint8 {
@@ -170,7 +169,8 @@ func listValue(l etf.List) any {
 	return string(s)
 }
 
-// PID returns the pid whose Key b is, without copying the name of its node. Decode returns the same.
+// PID returns the pid whose canonical form (see Key) is b, as Decode would, but without copying the
+// node name. ok is false if b is not such a pid.
 func PID(b string) (p etf.Pid, ok bool) {
 	const numbers = 12
 	name := 4
@@ -218,7 +218,7 @@ func (d *decoder) identifier(tag int) any {
 // atom reads an atom with its tag, as a name inside another term.
 func (d *decoder) atom() etf.Atom { return d.name(d.u8()) }
 
-// int reads a number that belongs to the term itself, which is never a big one.
+// int reads an integer field of a fun or export, which is never a bignum.
 func (d *decoder) int() int64 {
 	if d.u8() == tagSmallInt {
 		return int64(d.u8())
@@ -241,14 +241,13 @@ func (d *decoder) fun() any {
 	return f
 }
 
-// Open decodes only the outermost level of a term: the elements of a tuple or a list are
-// Raw, in an etf.Tuple, etf.List or etf.ListImproper. That takes about as much memory as
-// the term has bytes, whereas the decoded Go values may take forty times as much. A term
-// with more than most elements is refused with ErrTooLarge. Every other term is returned
-// as Raw.
+// Open decodes only the outermost level of a term. For a tuple or list it returns an etf.Tuple,
+// etf.List or etf.ListImproper whose elements are Raw; any other term is returned as Raw. The result
+// takes about as much memory as the input, whereas fully decoded values may take forty times as much.
+// If the element count exceeds the second argument, Open returns ErrTooLarge.
 //
-// The elements may nest a few levels deeper than MaxDepth, so that a message can be opened,
-// level by level, around a term of the full depth. Decode and Encode check the depth of a Raw.
+// The elements may nest a few levels deeper than MaxDepth, so that a message that wraps a term of the
+// full depth can be opened level by level. Decode and Encode check the depth of a Raw.
 func Open(b []byte, most int) (any, error) {
 	t, err := body(b)
 	if err != nil {
@@ -291,7 +290,7 @@ func Open(b []byte, most int) (any, error) {
 // maxEnvelopeDepth is how many levels of a message Open allows around a term of MaxDepth.
 const maxEnvelopeDepth = 8
 
-// next checks one term inside another, and returns it as Raw.
+// next validates one element of a container and returns a copy of it as Raw.
 func (c *canon) next() Raw {
 	start := c.b
 	c.term(1 - maxEnvelopeDepth)

@@ -12,10 +12,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Encode returns the external form of a Go value, which begins with the version byte 131.
-// The package comment says what each Go type becomes. Maps are written in the order of
-// the canonical forms of their keys, so that equal maps give equal bytes. If v itself is
-// a Raw, it is checked and returned as an unchanged copy.
+// Encode returns a Go value in the external term format, starting with the version byte 131. The
+// package comment lists the term for each Go type. Map pairs are sorted by the canonical forms of their
+// keys, so equal maps encode to equal bytes. If v is a Raw, Encode validates it and returns a copy.
 func Encode(v any) ([]byte, error) {
 	b, err := Append(make([]byte, 0, 64), v)
 	if err != nil {
@@ -24,7 +23,7 @@ func Encode(v any) ([]byte, error) {
 	return b, nil
 }
 
-// Append is Encode that appends the term to dst. On an error it returns dst.
+// Append is like Encode, but appends the term to dst. On error it returns dst unchanged.
 func Append(dst []byte, v any) ([]byte, error) {
 	if raw, ok := v.(Raw); ok {
 		if err := Valid(raw); err != nil {
@@ -39,18 +38,17 @@ func Append(dst []byte, v any) ([]byte, error) {
 	return e.b, nil
 }
 
-// encoder appends the external form of Go values to b. The two forms that it can
-// write differ only in closures, in terms that are already encoded, and in lists
-// that are the tail of another.
+// encoder appends Go values to b in the external term format, either as given or in canonical form. The
+// two differ only for closures, Raw terms, and lists that are the tail of another list.
 //
-// Invariant: if canon is set, or while plain holds, b is in canonical form.
+// Invariant: if canon or plain is set, b is in canonical form.
 type encoder struct {
 	b     []byte
-	canon bool // Write the canonical form, as Key needs it.
-	plain bool // All that was written so far is in canonical form too.
+	canon bool // Write the canonical form, for Key.
+	plain bool // The output so far is canonical even without canon.
 }
 
-// newEncoder starts with the version byte.
+// newEncoder returns an encoder whose buffer starts with the version byte.
 func newEncoder(canon bool) encoder {
 	return encoder{b: append(make([]byte, 0, 64), tagVersion), canon: canon, plain: true}
 }
@@ -128,7 +126,7 @@ func (e *encoder) special(v any, depth int) error {
 	return nil
 }
 
-// atom appends a name; errors name v.
+// atom appends an atom. v is the value to name in an error.
 func (e *encoder) atom(name etf.Atom, v any) error {
 	if why := atomFault(string(name)); why != "" {
 		return refuse(v, why)
@@ -167,7 +165,7 @@ func (e *encoder) binary(b []byte) error {
 	return nil
 }
 
-// charlist appends the list of the code points of a text.
+// charlist appends a string as a list of code points.
 func (e *encoder) charlist(s etf.Charlist, depth int) error {
 	if !utf8.ValidString(string(s)) {
 		return refuse(s, "a text that is not UTF-8 has no code points")
@@ -197,9 +195,8 @@ func (e *encoder) bitstring(s Bitstring) error {
 	return nil
 }
 
-// reflected appends a value of any other type by its kind. It does what ergo does for
-// types that are not registered with it, and also accepts named types of the basic kinds,
-// which ergo refuses.
+// reflected appends a value of any other type by its reflect.Kind. It follows ergo's rules for
+// unregistered types, and also accepts named types of the basic kinds, which ergo rejects.
 func (e *encoder) reflected(v any, depth int) error {
 	r := reflect.ValueOf(v)
 	if r.Kind() == reflect.Pointer && r.IsNil() {
@@ -255,8 +252,8 @@ func (e *encoder) composite(v any, r reflect.Value, depth int) error {
 	return refuse(v, "no Erlang term is like a "+r.Kind().String())
 }
 
-// structure appends a struct as a map from the names of its fields, as atoms. The tag
-// `etf:"name"` gives a field another name.
+// structure appends a struct as a map whose keys are the field names, as atoms. The tag `etf:"name"`
+// overrides a field's name.
 func (e *encoder) structure(v any, r reflect.Value, depth int) error {
 	pairs := make(Map, r.NumField())
 	for i := range pairs {
@@ -272,7 +269,7 @@ func (e *encoder) structure(v any, r reflect.Value, depth int) error {
 	return e.pairs(pairs, depth)
 }
 
-// text appends a value that only its own text tells, such as a time.
+// text appends the result of MarshalText as a binary, for opaque structs such as time.Time.
 func (e *encoder) text(v any, m encoding.TextMarshaler) error {
 	b, err := m.MarshalText()
 	if err != nil {

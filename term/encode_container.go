@@ -10,8 +10,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// enter refuses a container that lies inside MaxDepth others. This also ends the walk
-// through a value that contains itself.
+// checkDepth rejects a container that is nested inside MaxDepth others. This also stops the recursion
+// on a cyclic value.
 func enter(v any, depth int) error {
 	if depth < MaxDepth {
 		return nil
@@ -40,7 +40,8 @@ func (e *encoder) tuple(t etf.Tuple, depth int) error {
 	return e.elements(t, depth)
 }
 
-// list appends a proper list. If it has only bytes and is not too long, it becomes a string.
+// list appends a proper list, as a STRING_EXT if it has at most maxStringLen elements and all are
+// bytes.
 func (e *encoder) list(l etf.List, depth int) error {
 	if len(l) == 0 {
 		e.b = append(e.b, tagNil)
@@ -94,8 +95,8 @@ func (e *encoder) improper(l etf.ListImproper, depth int) error {
 	return nil
 }
 
-// canonicalFrom brings what was written for v, from start on, into canonical form, or
-// records that it is not.
+// canonicalFrom canonicalizes e.b[start:], the encoding of v, if canon is set. Otherwise it clears
+// plain.
 func (e *encoder) canonicalFrom(v any, start int) error {
 	if !e.canon {
 		e.plain = false
@@ -109,7 +110,7 @@ func (e *encoder) canonicalFrom(v any, start int) error {
 	return nil
 }
 
-// raw appends a term that is already encoded, after it has been checked.
+// raw validates and appends a term that is already encoded.
 func (e *encoder) raw(r Raw, depth int) error {
 	b, err := body(r)
 	if err == nil {
@@ -139,7 +140,7 @@ func (e *encoder) export(x Export) error {
 	return nil
 }
 
-// funOf is the closure that ergo's type holds.
+// funOf converts ergo's closure type to a Fun.
 func funOf(f etf.Function) Fun {
 	free := make([]any, len(f.FreeVars))
 	for i, v := range f.FreeVars {
@@ -152,7 +153,7 @@ func funOf(f etf.Function) Fun {
 	}
 }
 
-// fun appends a closure. Its size, which comes first, is known only at the end.
+// fun appends a closure. Its leading size field is filled in last.
 func (e *encoder) fun(f Fun, depth int) error {
 	if err := enter(f, depth); err != nil {
 		return err
@@ -188,8 +189,8 @@ func (e *encoder) fun(f Fun, depth int) error {
 	return nil
 }
 
-// keyed is one pair that will be written into a map: its key in canonical form, for
-// sorting and comparing, and the pair as it is written.
+// keyed is a map pair with its key in two encodings: canon for sorting and comparing, and enc for
+// output.
 type keyed struct {
 	canon, enc []byte
 	pair       Pair
@@ -240,7 +241,7 @@ func (e *encoder) onePair(p Pair, depth int) error {
 	return nil
 }
 
-// key writes the key of a pair, and also its canonical form if that is different.
+// key encodes the key of a pair, and separately its canonical form if that may differ.
 func (e *encoder) key(p Pair, depth int) (keyed, error) {
 	k := newEncoder(e.canon)
 	if err := k.value(p.Key, depth); err != nil {
@@ -258,7 +259,7 @@ func (e *encoder) key(p Pair, depth int) (keyed, error) {
 	return keyed{canon: canon, enc: k.b[1:], pair: p}, nil
 }
 
-// short prints a canonical key for an error message.
+// abbreviateKey formats a canonical key for an error message, truncated to 40 characters.
 func short(canon []byte) string {
 	const most = 40
 	s := []rune(Format(Raw(canon)))

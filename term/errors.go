@@ -10,38 +10,38 @@ import (
 var (
 	// ErrMisfit is returned by DecodeInto for a term that does not fit the Go value.
 	ErrMisfit = errors.New("term: the term does not fit the Go value")
-	// ErrBadTerm says that a Go value has no Erlang form. The message names the Go
-	// type and the path to it. Every error of Encode and Key wraps it.
+	// ErrBadTerm reports that a Go value cannot be encoded as an Erlang term. The message names the Go
+	// type and the path to the value. Every error of Encode and Key wraps it.
 	ErrBadTerm = errors.New("term: Go value has no Erlang form")
 
-	// ErrBadETF says that bytes are not one whole, well-formed term of the external
-	// format. Every error of Decode, KeyOfETF and Valid wraps it.
+	// ErrBadETF reports that the input is not exactly one well-formed term in the external term format.
+	// Every error of Decode, KeyOfETF and Valid wraps it.
 	ErrBadETF = errors.New("term: malformed external term")
 
-	// ErrSyntax says that a text is not an Erlang term. Every error of Parse and
-	// ParsePrefix wraps it, and holds a *SyntaxError that says where.
+	// ErrSyntax reports that a text is not an Erlang term. Every error of Parse and ParsePrefix wraps
+	// it, and is a *SyntaxError with the position.
 	ErrSyntax = errors.New("term: syntax error")
 
-	// ErrTooDeep says that a term nests deeper than MaxDepth.
+	// ErrTooDeep reports that a term nests deeper than MaxDepth.
 	ErrTooDeep = errors.New("term: nested too deeply")
 
-	// ErrDuplicateKey says that a map holds one key twice, as Erlang compares keys.
+	// ErrDuplicateKey reports that a map has two keys that are =:= equal.
 	ErrDuplicateKey = errors.New("term: duplicate map key")
 
-	// ErrTooLarge says that a compressed term is larger than MaxInflated, or that a
-	// list has more elements than its reader takes.
+	// ErrTooLarge reports that a compressed term inflates to more than MaxInflated, or that a list or
+	// tuple has more elements than the caller of Open allows.
 	ErrTooLarge = errors.New("term: too large")
 
-	// ErrLocalExt says that a term holds a LOCAL_EXT, which only the node that made
-	// it can read.
+	// ErrLocalExt reports that a term contains a LOCAL_EXT, which only the node that encoded it can
+	// decode.
 	ErrLocalExt = errors.New("term: LOCAL_EXT can be read only by its own node")
 
-	// ErrNativeRecord says that a term holds a native record, which OTP 29 introduced and
-	// other nodes cannot read.
+	// ErrNativeRecord reports that a term contains a native record, which OTP 29 introduced and other
+	// nodes cannot decode.
 	ErrNativeRecord = errors.New("term: native records are not supported")
 
-	// ErrAtomCache says that a term refers to the atom cache of a connection, or begins
-	// with a distribution header. Its atoms are then not in the term itself.
+	// ErrAtomCache reports that a term refers to a connection's atom cache or starts with a
+	// distribution header, so its atoms are not in the term itself.
 	ErrAtomCache = errors.New("term: atom cache references have no meaning here")
 )
 
@@ -53,8 +53,8 @@ func badETF(cause error, format string, args ...any) error {
 	return fmt.Errorf("%w: %w: "+format, append([]any{ErrBadETF, cause}, args...)...)
 }
 
-// refusedETF is the error for a term that is valid in Erlang and refused here. It is an
-// ErrBadETF too, but its message does not call the term malformed.
+// refusedETF is the error for a term that is valid in Erlang but unsupported here. It wraps ErrBadETF,
+// but its message does not call the term malformed.
 type refusedETF struct {
 	cause error
 	what  string
@@ -67,8 +67,8 @@ func refuseETF(cause error, format string, args ...any) error {
 func (e *refusedETF) Error() string   { return e.cause.Error() + ": " + e.what }
 func (e *refusedETF) Unwrap() []error { return []error{ErrBadETF, e.cause} }
 
-// termError is ErrBadTerm with the path to the value at fault. The path is kept innermost
-// first, because it grows while the error is returned outwards.
+// termError is an ErrBadTerm with the path to the offending value. The path is stored innermost first,
+// because steps are added as the recursion unwinds.
 type termError struct {
 	cause  error
 	goType string
@@ -76,7 +76,7 @@ type termError struct {
 	path   []string
 }
 
-// maxPathShown bounds the steps of a path in a message.
+// maxPathShown is the maximum number of path steps in an error message.
 const maxPathShown = 16
 
 func (e *termError) Error() string {
@@ -99,17 +99,17 @@ func (e *termError) Unwrap() []error {
 	return []error{ErrBadTerm, e.cause}
 }
 
-// refuse says why v has no Erlang form.
+// refuse returns an ErrBadTerm for v with the given reason.
 func refuse(v any, why string) error {
 	return &termError{goType: fmt.Sprintf("%T", v), why: why}
 }
 
-// refuseCause is refuse with a sentinel that errors.Is finds too.
+// refuseCause returns an ErrBadTerm for v that also wraps cause.
 func refuseCause(v any, cause error) error {
 	return &termError{goType: fmt.Sprintf("%T", v), why: cause.Error(), cause: cause}
 }
 
-// within adds one step to the front of the path of an error from a nested value.
+// within prepends one step to the path of an error from a nested value.
 func within(err error, format string, args ...any) error {
 	var e *termError
 	if errors.As(err, &e) {

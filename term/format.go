@@ -11,11 +11,11 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Format prints a Go value as an Erlang term, in one line, as Erlang's ~0tp does with the
-// printable range Unicode: lists and binaries that are text are printed as text. Maps are
-// printed in the order of their keys' text. An integer of more than 131,072 bits (about 39,000
-// digits) is printed in base 16, as in 16#FF. Parse reads the result as the same term. For a
-// value without an Erlang form it prints the error in angle brackets, which Parse refuses.
+// Format returns a Go value in Erlang syntax, on one line, as ~0tp does with the printable range
+// unicode: lists and binaries of printable characters appear as text. Map pairs are sorted by the text
+// of their keys. An integer of more than 131,072 bits (about 39,000 digits) is printed in base 16, as
+// in 16#FF. Parse reads the result back as the same term. For a value that cannot be encoded, Format
+// returns the error in angle brackets, which Parse rejects.
 func Format(v any) string {
 	b, err := Encode(v)
 	if err == nil {
@@ -114,8 +114,8 @@ func appendMapText(dst []byte, m Map) []byte {
 	return append(dst, '}')
 }
 
-// appendIdentifier prints terms for which Erlang has no syntax, or only one without the
-// node. The parser lists the forms.
+// appendIdentifier prints a pid, reference, port or fun. Erlang's own syntax for these is missing or
+// omits the node; the package comment lists the forms used here.
 func appendIdentifier(dst []byte, v any) []byte {
 	switch t := v.(type) {
 	case etf.Pid:
@@ -151,7 +151,7 @@ func appendNode(dst []byte, node etf.Atom) []byte {
 	return appendQuoted(dst, []rune(node), '\'')
 }
 
-// appendFunText prints a closure: its origin, for people, and then all of it, for the
+// appendFunText prints a closure: its module and arity for the reader, then its full encoding for the
 // parser.
 func appendFunText(dst []byte, f Fun) []byte {
 	b, err := Encode(f)

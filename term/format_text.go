@@ -11,8 +11,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// isPrintable says whether Erlang treats a character as text, if its printable range is
-// Unicode.
+// isPrintable reports whether Erlang treats r as printable when its printable range is unicode.
 func isPrintable(r rune) bool {
 	switch {
 	case r >= ' ' && r <= '~', r >= '\b' && r <= '\r', r == 27:
@@ -23,12 +22,12 @@ func isPrintable(r rune) bool {
 	return false
 }
 
-// isText says whether all characters are printable.
+// isText reports whether all characters are printable.
 func isText(runes []rune) bool {
 	return !slices.ContainsFunc(runes, func(r rune) bool { return !isPrintable(r) })
 }
 
-// printableList returns the characters of a list that is text.
+// printableList returns l as characters, and whether it is non-empty and printable.
 func printableList(l etf.List) ([]rune, bool) {
 	if len(l) == 0 {
 		return nil, false
@@ -52,7 +51,7 @@ func printableList(l etf.List) ([]rune, bool) {
 	return runes, true
 }
 
-// latin1 returns the characters of bytes that are text in Latin-1.
+// latin1 decodes b as Latin-1, and reports whether the result is printable.
 func latin1[T string | []byte](b T) ([]rune, bool) {
 	runes := make([]rune, len(b))
 	for i := range len(b) {
@@ -81,8 +80,8 @@ func appendByteItems(dst, items []byte) []byte {
 	return dst
 }
 
-// appendBinaryText prints a binary, as text if it is text in UTF-8 or else in Latin-1.
-// The mark /utf8 is needed only if the text is more than ASCII.
+// appendBinaryText prints a binary as a string if it is printable UTF-8 or Latin-1, and otherwise as
+// bytes. Only non-ASCII UTF-8 gets the suffix /utf8.
 func appendBinaryText(dst, b []byte) []byte {
 	dst = append(dst, "<<"...)
 	if runes := []rune(string(b)); utf8.Valid(b) && isText(runes) && len(b) > 0 {
@@ -115,8 +114,8 @@ func appendAtomText(dst []byte, a etf.Atom) []byte {
 	return appendQuoted(dst, []rune(a), '\'')
 }
 
-// isBareAtom says whether an atom needs no quotes. Words that only OTP 27 reserves are
-// quoted, which every release can read.
+// isBareAtom reports whether an atom needs no quotes. Words reserved only since OTP 27 are quoted too,
+// so that every OTP version can read them.
 func isBareAtom(s string) bool {
 	first, _ := utf8.DecodeRuneInString(s)
 	if !isLower(first) || slices.Contains(reserved, s) || s == "maybe" || s == "else" {
@@ -125,7 +124,7 @@ func isBareAtom(s string) bool {
 	return strings.IndexFunc(s, func(r rune) bool { return !isNameRune(r) }) < 0
 }
 
-// letters are the control characters that have a letter of their own.
+// letters maps control characters to their escape letters.
 var letters = map[rune]byte{
 	'\b': 'b', 127: 'd', 27: 'e', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't', '\v': 'v',
 }

@@ -10,19 +10,19 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// DecodeInto decodes an external term into the value that v points to. It is the reverse
-// of Encode.
+// DecodeInto decodes an encoded term into the variable that v points to. It is the inverse of Encode,
+// and accepts these conversions:
 //
-//   - an integer goes into every number type that can hold it, a float into the float types;
-//   - a binary, an atom or a list of characters goes into a string; a binary or a list of
-//     characters also into a []byte;
-//   - a list or a tuple goes into a slice, or an array of its length;
-//   - a map goes into a map, or into a struct by the names that Encode uses: keys without a
-//     field are ignored, and fields without a key keep their values;
-//   - the text of a time.Time and the like goes into one;
-//   - every term goes into an any, as the value that Decode returns.
+//   - an integer to any numeric type that can represent it, and a float to a float type;
+//   - a binary, an atom or a list of characters to a string, and a binary or a list of characters to a
+//     []byte;
+//   - a list or a tuple to a slice, or to an array of the same length;
+//   - a map to a map, or to a struct by the field names that Encode uses: keys without a field are
+//     ignored, and fields without a key keep their values;
+//   - a binary to a struct that implements encoding.TextUnmarshaler, such as time.Time;
+//   - any term to an any, as the value that Decode returns.
 //
-// If the term does not fit, the error is ErrMisfit, and v may be partly filled.
+// If the term does not fit, DecodeInto returns ErrMisfit, and v may be partly filled.
 func DecodeInto(b []byte, v any) error {
 	to := reflect.ValueOf(v)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
@@ -35,7 +35,7 @@ func DecodeInto(b []byte, v any) error {
 	return into(to.Elem(), t)
 }
 
-// into puts a decoded term into a Go value.
+// into assigns the decoded term t to v, converting it as DecodeInto describes.
 func into(v reflect.Value, t any) error {
 	if from := reflect.ValueOf(t); from.Type().AssignableTo(v.Type()) {
 		v.Set(from)
@@ -116,7 +116,7 @@ func intoNumber(v reflect.Value, t any) bool {
 	return true
 }
 
-// integer is a decoded integer, whatever its size.
+// integer converts a decoded integer of any size to a *big.Int.
 func integer(t any) (*big.Int, bool) {
 	switch n := t.(type) {
 	case int:
@@ -131,7 +131,7 @@ func integer(t any) (*big.Int, bool) {
 	return nil, false
 }
 
-// text is a decoded binary, atom or list of characters, any of which can be a string.
+// text converts a decoded binary, atom or list of characters to a string.
 func text(t any) (string, bool) {
 	switch s := t.(type) {
 	case string:

@@ -10,12 +10,11 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Key returns the canonical form of a Go value: bytes.Equal(Key(a), Key(b)) holds exactly
-// if OTP 27 says that the terms a =:= b. The bytes are an external term themselves, so
-// Decode(Key(v)) is the term again.
+// Key returns the canonical encoding of a Go value: Key(a) and Key(b) are equal if and only if a =:= b
+// in OTP 27. The result is itself a valid encoded term, which Decode accepts.
 func Key(v any) ([]byte, error) { return AppendKey(make([]byte, 0, 64), v) }
 
-// AppendKey appends the Key of a value to dst. With an error it returns dst unchanged.
+// AppendKey appends Key(v) to dst. On error it returns dst unchanged.
 func AppendKey(dst []byte, v any) ([]byte, error) {
 	if raw, ok := v.(Raw); ok {
 		b, err := KeyOfETF(raw)
@@ -31,7 +30,7 @@ func AppendKey(dst []byte, v any) ([]byte, error) {
 	return e.b, nil
 }
 
-// KeyOfETF is Key of the encoded term b, which begins with the version byte 131.
+// KeyOfETF is like Key for a term that is already encoded, starting with the version byte 131.
 func KeyOfETF(b []byte) ([]byte, error) {
 	if isPlain(b) {
 		return bytes.Clone(b), nil
@@ -54,9 +53,9 @@ func canonize(b []byte) ([]byte, error) {
 	return bytes.Clone(c.dst), nil
 }
 
-// Valid checks that Decode would accept b as one whole term: lengths, depth, numbers and
-// names, and that no map holds a key twice. It allocates nothing, except for compressed
-// terms and for maps with large keys.
+// Valid returns an error unless Decode would accept b as exactly one term. It checks lengths, depth,
+// numbers, names and duplicate map keys. It does not allocate, except for compressed terms and maps
+// with large keys.
 func Valid(b []byte) error {
 	if isPlain(b) {
 		return nil
@@ -68,7 +67,7 @@ func Valid(b []byte) error {
 	return validBody(t, 0)
 }
 
-// validBody is Valid of a term without its version byte, inside depth containers.
+// validBody is like Valid for a term without its version byte, nested inside depth containers.
 func validBody(b []byte, depth int) error {
 	c := getCanon(b)
 	defer putCanon(c)
@@ -76,9 +75,9 @@ func validBody(b []byte, depth int) error {
 	return c.whole(depth)
 }
 
-// Prefix returns a function that says whether a key, in the form of Key, begins with v: a tuple or
-// a list with the same first elements, a binary with the same first bytes. So a string begins with
-// the first of its characters. Every other key only begins with itself.
+// Prefix returns a predicate that reports whether a key, encoded by Key, starts with v. A tuple or list
+// prefix matches leading elements, so a string matches leading characters, and a binary prefix matches
+// leading bytes. Any other prefix matches only itself.
 func Prefix(v any) (func(key string) bool, error) {
 	canon, err := Key(v)
 	if err != nil {
@@ -86,7 +85,7 @@ func Prefix(v any) (func(key string) bool, error) {
 	}
 	whole := string(canon)
 	kind, count, first := parts(whole)
-	listed := first // the elements in the form of a list that is no string
+	listed := first // the elements as a LIST_EXT encodes them
 	switch {
 	case kind == 0:
 		return func(key string) bool { return key == whole }, nil
@@ -117,8 +116,8 @@ func Prefix(v any) (func(key string) bool, error) {
 
 func isImproper(v any) bool { _, yes := v.(etf.ListImproper); return yes }
 
-// parts returns the kind of a canonical form that has parts, how many there are, and their bytes.
-// The kind of others is 0.
+// splitSequence splits a canonical tuple, list or binary into its kind, its length and its encoded
+// elements. For other terms, kind is 0.
 func parts(key string) (kind byte, count uint32, content string) {
 	at := func(i int) uint32 { return binary.BigEndian.Uint32([]byte(key[i:])) }
 	switch key[1] {
@@ -138,15 +137,15 @@ func parts(key string) (kind byte, count uint32, content string) {
 	return 0, 0, ""
 }
 
-// maxPlain bounds the tuples and the elements that isPlain checks, and so the depth too.
+// Limits on the tuples and elements that isPlain examines. They also bound the depth.
 const (
 	maxPlainTuples   = 16
 	maxPlainElements = 64
 )
 
-// isPlain says whether b is surely one whole term in canonical form. It knows only the
-// commonest forms: small integers, short atoms, binaries, strings, empty lists, new pids,
-// and small tuples of those. False means that it does not know.
+// isPlain is a fast path that reports whether b is certainly one term in canonical form. It recognizes
+// only the most common forms: small integers, short atoms, binaries, strings, empty lists, new pids,
+// and small tuples of those. False means that the full check is needed.
 func isPlain(b []byte) bool {
 	if len(b) == 0 || b[0] != tagVersion {
 		return false
@@ -176,8 +175,8 @@ func isPlain(b []byte) bool {
 	return len(b) == 0
 }
 
-// plainLeaf returns the length of the canonical leaf at the front of b, which must not be
-// empty, or 0 if it does not know. The length may be more than b has.
+// plainLeaf returns the length of the canonical leaf at the start of the non-empty b, or 0 if it does
+// not recognize one. The length may exceed len(b).
 func plainLeaf(b []byte) int {
 	switch b[0] {
 	case tagSmallInt:

@@ -9,12 +9,12 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// SyntaxError says where a text stops being an Erlang term. errors.As finds it in every
-// error of Parse and ParsePrefix, and it wraps ErrSyntax.
+// SyntaxError describes where and why a text is not an Erlang term. errors.As finds it in every error
+// of Parse and ParsePrefix. It wraps ErrSyntax.
 type SyntaxError struct {
-	Line, Column int    // From 1; columns count characters.
-	Expected     string // What would have been right.
-	Found        string // What is there instead.
+	Line, Column int    // 1-based; columns count characters.
+	Expected     string // What the parser expected at this position.
+	Found        string // What it found instead.
 }
 
 func (e *SyntaxError) Error() string {
@@ -25,12 +25,11 @@ func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("%s: expected %s, found %s", where, e.Expected, e.Found)
 }
 
-// Unwrap makes every SyntaxError an ErrSyntax.
+// Unwrap returns ErrSyntax.
 func (e *SyntaxError) Unwrap() error { return ErrSyntax }
 
-// Parse reads one Erlang term. The text may also have blanks and comments, and a full
-// stop at its end, but nothing else. It returns the same Go value as Decode for the same
-// term.
+// Parse parses exactly one Erlang term, with optional whitespace, comments and a final full stop. It
+// returns the same Go value as Decode does for that term.
 func Parse(s string) (any, error) {
 	p := parser{s: s, concat: true}
 	p.utf8()
@@ -46,10 +45,9 @@ func Parse(s string) (any, error) {
 	return v, nil
 }
 
-// ParsePrefix reads one Erlang term from the front of a text and returns what follows it,
-// without leading blanks and comments; "" if there is nothing. There must be a blank
-// between the term and what follows. Unlike in Parse, two strings side by side are two
-// terms. A full stop at the end of the whole text is skipped too.
+// ParsePrefix parses one Erlang term at the start of s and returns the remaining text, without leading
+// whitespace and comments. Whitespace must separate the term from the rest. Unlike in Parse, adjacent
+// strings are separate terms. A full stop at the very end of s is skipped.
 func ParsePrefix(s string) (v any, rest string, err error) {
 	p := parser{s: s}
 	p.utf8()
@@ -66,22 +64,22 @@ func ParsePrefix(s string) (v any, rest string, err error) {
 	return v, s[p.pos:], nil
 }
 
-// parser is a recursive descent parser of s; pos is its position. It keeps the first error, and
-// then is at the end of the text, so its methods return no errors.
+// parser is a recursive descent parser over s. Its error is sticky: the first one moves pos to the end
+// of the text, so its methods need not return errors.
 type parser struct {
 	s      string
 	pos    int
 	err    error
-	concat bool // Whether strings side by side are one at the top level.
+	concat bool // Whether adjacent top-level strings are concatenated.
 
 	inKey    bool // Whether the position is inside a key of a map.
-	unsorted bool // Whether that key holds a map whose pairs are still to be sorted.
+	unsorted bool // Whether that key contains a map whose pairs still need sorting.
 }
 
-// fail ends the parsing with an error for the place at.
+// fail records a syntax error at offset at, unless there already is one.
 func (p *parser) fail(at int, expected string) { p.failFor(at, expected, at) }
 
-// failFor is fail where what is wrong was found at another place.
+// failFor is like fail, but takes the offending text from offset found.
 func (p *parser) failFor(at int, expected string, found int) {
 	if p.err != nil {
 		return
@@ -93,7 +91,7 @@ func (p *parser) failFor(at int, expected string, found int) {
 	p.pos = len(p.s)
 }
 
-// found describes the text at a place in a few characters.
+// found describes the character at an offset, for an error message.
 func (p *parser) found(at int) string {
 	if at >= len(p.s) {
 		return "the end of the text"
@@ -105,7 +103,7 @@ func (p *parser) found(at int) string {
 	return fmt.Sprintf("%q", string(r))
 }
 
-// utf8 refuses a text that is not UTF-8, so that no other function has to check.
+// utf8 rejects invalid UTF-8 up front, so that no other method has to check.
 func (p *parser) utf8() {
 	for i, r := range p.s {
 		if r == utf8.RuneError && !strings.HasPrefix(p.s[i:], "\uFFFD") {
@@ -116,7 +114,7 @@ func (p *parser) utf8() {
 
 func isBlank(c byte) bool { return c <= ' ' }
 
-// skip skips blanks and comments.
+// skip skips whitespace and comments.
 func (p *parser) skip() {
 	for p.pos < len(p.s) {
 		switch {
@@ -136,7 +134,7 @@ func (p *parser) skip() {
 	}
 }
 
-// fullStop skips a full stop if only blanks and comments follow.
+// fullStop skips a full stop if only whitespace and comments follow.
 func (p *parser) fullStop() {
 	start := p.pos
 	if p.peek() != '.' {
@@ -157,7 +155,7 @@ func (p *parser) peek() byte {
 	return 0
 }
 
-// has skips a token if it is next, after blanks, and returns whether it was.
+// accept skips whitespace, consumes token if it is next, and reports whether it was.
 func (p *parser) has(token string) bool {
 	p.skip()
 	if !strings.HasPrefix(p.s[p.pos:], token) {
@@ -167,7 +165,7 @@ func (p *parser) has(token string) bool {
 	return true
 }
 
-// need requires a token; expected is the text for the error.
+// expect consumes token, or fails with expected as the description.
 func (p *parser) need(token, expected string) {
 	if !p.has(token) {
 		p.fail(p.pos, expected)
@@ -193,8 +191,8 @@ func (p *parser) term(depth int) any {
 	return p.word()
 }
 
-// container reads a term that begins with a bracket or a #. Binaries, identifiers, the empty
-// list and strings are no level of nesting, as in the external format.
+// container reads a term that starts with a bracket or #. As in the external format, binaries,
+// identifiers, the empty list and strings do not count as a nesting level.
 func (p *parser) container(c byte, depth int) any {
 	start, rest := p.pos, p.s[p.pos:]
 	switch {
@@ -221,7 +219,7 @@ func (p *parser) container(c byte, depth int) any {
 	return nil
 }
 
-// isLeafList reports whether the external format has a form without elements for a list.
+// isLeafList reports whether the external format encodes the list v as a leaf: NIL_EXT or STRING_EXT.
 func isLeafList(v any) bool {
 	switch l := v.(type) {
 	case string:

@@ -11,12 +11,13 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// reserved are the words that are atoms only in quotes. OTP 27 adds maybe and else; the
-// parser accepts both, because older releases print them without quotes.
+// reserved lists the words that are atoms only when quoted. OTP 27 also reserves maybe and else; the
+// parser accepts both, because older OTP versions print them without quotes.
 var reserved = strings.Fields(`after and andalso band begin bnot bor bsl bsr bxor case
 	catch cond div end fun if let not of or orelse receive rem try when xor`)
 
-// Erlang's letters are those of Latin-1: the two signs × and ÷ among them are not.
+// isLower reports whether r is a lower-case letter in Erlang, whose letters are those of Latin-1. The
+// signs × and ÷ lie within the letter ranges and are excluded.
 
 func isLower(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'ß' && r <= 'ÿ' && r != '÷'
@@ -87,7 +88,7 @@ func (p *parser) quotedAtom() etf.Atom {
 	return etf.Atom(runes)
 }
 
-// atomValue is an atom in the type that Decode uses for it.
+// atomValue converts an atom to the type that Decode returns for it: true and false become bool.
 func atomValue(a etf.Atom) any {
 	switch a {
 	case "true":
@@ -109,8 +110,8 @@ func (p *parser) export() any {
 	return x
 }
 
-// The text forms of identifiers. Erlang's own, such as <0.1.2>, have neither the node nor
-// its creation, so no other node could read them.
+// The text forms of identifiers. Erlang's own, such as <0.1.2>, omit the node and its creation, so no
+// other node could parse them.
 const (
 	pidForm  = "#Pid<NODE.ID.SERIAL.CREATION>"
 	refForm  = "#Ref<NODE.WORD:WORD:WORD.CREATION>"
@@ -143,8 +144,8 @@ func (p *parser) identifier(depth int) any {
 	return nil
 }
 
-// fields reads a node name and n fields after it, separated by points, up to the closing
-// >. A node name without quotes may itself hold points.
+// fields reads a node name and n dot-separated fields, up to the closing >. An unquoted node name may
+// itself contain dots.
 func (p *parser) fields(n int, form string) (node etf.Atom, fields []string) {
 	start := p.pos
 	quoted := p.peek() == '\''
@@ -166,7 +167,7 @@ func (p *parser) fields(n int, form string) (node etf.Atom, fields []string) {
 	return node, fields[first:]
 }
 
-// closed reads up to the closing >.
+// untilClosingAngle returns the text up to the next >, and consumes both.
 func (p *parser) closed() string {
 	text, _, found := strings.Cut(p.s[p.pos:], ">")
 	if !found {
@@ -177,9 +178,8 @@ func (p *parser) closed() string {
 	return text
 }
 
-// isBareNode says whether a node name needs no quotes inside an identifier. It must have
-// an @, as the names of all real nodes do. Otherwise #Ref<0.1.2.3>, as Erlang prints it,
-// would be read as something else.
+// isBareNode reports whether a node name needs no quotes inside an identifier. It must contain an @, as
+// real node names do; otherwise Erlang's own form #Ref<0.1.2.3> would be misread.
 func isBareNode(s string) bool {
 	if !strings.Contains(s, "@") || len(s) > maxAtomChars {
 		return false
@@ -193,7 +193,8 @@ func isBareNode(s string) bool {
 	return true
 }
 
-// field reads a decimal field of so many bits, of a form that begins at a place.
+// field parses a decimal field that must fit in bits. On error it reports form as expected at offset
+// at.
 func (p *parser) field(at int, form, field string, bits int) uint64 {
 	n, err := strconv.ParseUint(field, 10, bits)
 	if err != nil || field[0] == '+' {
@@ -202,7 +203,7 @@ func (p *parser) field(at int, form, field string, bits int) uint64 {
 	return n
 }
 
-// numbers reads a node name and a decimal field for each number of bits.
+// numbers reads a node name and one decimal field for each width in bits.
 func (p *parser) numbers(form string, bits ...int) (node etf.Atom, n []uint64) {
 	at := p.pos
 	node, fields := p.fields(len(bits), form)
@@ -226,8 +227,7 @@ func (p *parser) ref() any {
 	return r
 }
 
-// fun reads a closure. The text holds its external form, and the part before that must
-// agree with it.
+// fun reads a closure. The text contains its encoding, which must match the module and arity before it.
 func (p *parser) fun(depth int) any {
 	at := p.pos
 	module := p.anyAtom()

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// maxDigits bounds the digits of an integer in any base but 16, because the time to read
-// them grows faster than their number.
+// maxDigits is the maximum number of digits of an integer in any base but 16, because conversion takes
+// superlinear time.
 const maxDigits = 1 << 20
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
@@ -120,7 +120,7 @@ func fromDigits(digits string, base int) *big.Int {
 	return z.Add(z, fromDigits(digits[len(digits)-low:], base))
 }
 
-// fraction reads a float from its point on.
+// fraction reads the rest of a float, starting at the decimal point.
 func (p *parser) fraction(start int, whole string) float64 {
 	p.pos++
 	text := whole + "." + p.digits(10)
@@ -143,8 +143,7 @@ func (p *parser) fraction(start int, whole string) float64 {
 	return f
 }
 
-// natural reads a plain decimal number of at most the given value. An error is for the place
-// at.
+// natural reads an unsigned decimal number of at most limit. On error it reports offset at.
 func (p *parser) natural(at int, most uint64, expected string) uint64 {
 	n, err := strconv.ParseUint(p.digits(10), 10, 64)
 	if err != nil || n > most {

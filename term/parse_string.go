@@ -8,7 +8,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// strings reads a string, and with concat those that follow it.
+// strings reads a string literal and, if concat is set, appends adjacent ones.
 func (p *parser) strings(concat bool) []rune {
 	runes := p.str()
 	for concat {
@@ -31,7 +31,7 @@ func (p *parser) str() []rune {
 	return p.quoted('"', false)
 }
 
-// runesValue is a list of code points in the type that Decode uses for it.
+// runesValue converts code points to the type that Decode returns for such a list.
 func runesValue(runes []rune) any {
 	l := make(etf.List, len(runes))
 	for i, r := range runes {
@@ -43,8 +43,8 @@ func runesValue(runes []rune) any {
 	return listValue(l)
 }
 
-// quoted reads from a quote to the one that ends it. Unless the text is verbatim, a backslash
-// has a meaning.
+// quoted reads from an opening delimiter to the closing quote. It processes backslash escapes unless
+// verbatim is set.
 func (p *parser) quoted(quote rune, verbatim bool) (out []rune) {
 	start := p.pos
 	p.pos++
@@ -65,13 +65,13 @@ func (p *parser) quoted(quote rune, verbatim bool) (out []rune) {
 	}
 }
 
-// unended is the error for a quote that is never closed. It points at the quote, because
-// the end of the text would not help to find it.
+// failUnterminated reports a quote that is never closed. The error points at the opening quote, because
+// the end of the text would not help to locate it.
 func (p *parser) unended(start int, quote rune) {
 	p.failFor(start, "a "+string(quote)+" that ends this", len(p.s))
 }
 
-// character reads a character, or what a backslash and those after it stand for.
+// character reads one character or escape sequence.
 func (p *parser) character() rune {
 	r, n := utf8.DecodeRuneInString(p.s[p.pos:])
 	if n == 0 {
@@ -84,7 +84,7 @@ func (p *parser) character() rune {
 	return r
 }
 
-// escapes are the letters that stand for a control character after a backslash.
+// escapes maps escape letters to the characters that they stand for.
 var escapes = map[rune]rune{
 	'b': '\b', 'd': 127, 'e': 27, 'f': '\f', 'n': '\n', 'r': '\r', 's': ' ', 't': '\t', 'v': '\v',
 }
@@ -162,13 +162,13 @@ func (p *parser) hexEscape() rune {
 
 // Sigils and triple-quoted strings came with OTP 27 [OTP, Reference Manual, Data Types].
 
-// ends are the characters that may begin the text of a sigil, and what ends it.
+// sigilDelimiters maps each opening delimiter of a sigil to its closing delimiter.
 var ends = map[byte]rune{
 	'(': ')', '[': ']', '{': '}', '<': '>', '/': '/', '|': '|', '#': '#', '`': '`', '\'': '\'', '"': '"',
 }
 
-// sigil reads ~"text", a binary, or a string with another letter before the quote. In ~B and
-// ~S a backslash is a backslash.
+// sigil reads a sigil: ~, ~b and ~B give a binary, ~s and ~S a string. ~B and ~S do not process
+// escapes.
 func (p *parser) sigil() any {
 	start := p.pos
 	p.pos++
@@ -196,12 +196,11 @@ func (p *parser) sigil() any {
 
 const tripleQuote = `"""`
 
-// isWhite says whether a character may stand before the quotes that end a triple-quoted
-// string.
+// isWhite reports whether r is whitespace within a line of a triple-quoted string.
 func isWhite(r rune) bool { return r <= ' ' && r != '\n' || r >= 0x80 && r <= 0xA0 }
 
-// triple reads a text that stands in lines of its own, between lines with three quotes or
-// more. What is before the last quotes is taken away from each line.
+// triple reads a triple-quoted string: the lines between two delimiters of three or more quotes. The
+// indentation of the closing delimiter is removed from each line.
 func (p *parser) triple(verbatim bool) []rune {
 	start := p.pos
 	rest := strings.TrimLeft(p.s[start:], `"`)
@@ -258,7 +257,7 @@ func (p *parser) lines(body, end int, indent string, verbatim bool) []rune {
 	return out
 }
 
-// binaryForms are what the parser reads of Erlang's bit syntax.
+// binaryForms describes the supported subset of Erlang's bit syntax, for error messages.
 const binaryForms = `bytes, "text" or "text"/utf8, and up to 7 bits at the end, as in 5:3`
 
 // binary reads a binary or bitstring as Format writes it.
@@ -316,7 +315,7 @@ func (p *parser) appendLatin1(b []byte, text []rune, at int) []byte {
 	return b
 }
 
-// lastBits reads how many bits n has, and the end of the bitstring.
+// lastBits reads the bit size of the final segment, whose value is n, and the closing >>.
 func (p *parser) lastBits(b []byte, n, at int) any {
 	p.skip()
 	bits := int(p.natural(at, 7, binaryForms))

@@ -7,14 +7,13 @@ import (
 	"io"
 )
 
-// reader takes bytes from the front of b. It keeps the first error, and then has nothing
-// left to read, so whoever uses it looks at err once, at the end. Every method first checks
-// how many bytes are left: a length in the bytes can never make us read outside of b or
-// allocate too much.
+// reader consumes bytes from the front of b. Its error is sticky: after the first one it has no input
+// left, so callers check err once, at the end. Every method checks the remaining length first, so a
+// forged length cannot cause an out-of-bounds read or a large allocation.
 //
-// Invariant: budget is at least the number of elements that are still promised by
-// the container headers read so far. Each element takes at least one byte, so all
-// containers together can never have more elements than there are bytes.
+// Invariant: budget is at least the number of elements still promised by the container headers read so
+// far. Each element takes at least one byte, so all containers together cannot have more elements than
+// the input has bytes.
 type reader struct {
 	b      []byte
 	budget int
@@ -23,14 +22,14 @@ type reader struct {
 
 func newReader(b []byte) reader { return reader{b: b, budget: len(b)} }
 
-// stop ends the reading with an error.
+// stop records err, if it is the first error, and discards the remaining input.
 func (r *reader) stop(err error) {
 	if r.err == nil {
 		r.b, r.err = nil, err
 	}
 }
 
-// bad ends the reading because the term is malformed.
+// bad stops the reader with an ErrBadETF.
 func (r *reader) bad(format string, args ...any) { r.stop(badETF(nil, format, args...)) }
 
 // take returns the next n bytes.
@@ -54,7 +53,7 @@ func (r *reader) u8() int {
 	return int(v)
 }
 
-// number reads a big-endian number of so many bytes.
+// number reads a big-endian unsigned integer of size bytes.
 func (r *reader) number(size int) (n uint64) {
 	for _, b := range r.take(size) {
 		n = n<<8 | uint64(b)
@@ -74,8 +73,8 @@ func (r *reader) size() int {
 	return int(n)
 }
 
-// count reads the number of elements of a container, which has so many bytes, and subtracts
-// them from the budget. Each element is perElement terms.
+// count reads a container's element count from a field of size bytes, and charges it to the budget.
+// Each element consists of perElement terms.
 func (r *reader) count(size int, perElement uint64) int {
 	n := r.number(size)
 	if n*perElement > uint64(min(len(r.b), r.budget)) {
@@ -112,9 +111,8 @@ func body(b []byte) ([]byte, error) {
 	return b[1:], nil
 }
 
-// inflate undoes the zlib compression of a term: the size of the result in four bytes,
-// then the stream. Its buffer grows only as bytes arrive, so that a false size costs
-// nothing.
+// inflate decompresses a term: a four-byte uncompressed size, then a zlib stream. The buffer grows only
+// with the actual output, so a forged size costs nothing.
 func inflate(b []byte) ([]byte, error) {
 	if len(b) < 4 {
 		return nil, badETF(nil, "compressed term ends early")

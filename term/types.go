@@ -6,14 +6,14 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Raw is one whole term that is already encoded, with its version byte 131. Encode
-// accepts it wherever it accepts a value and writes it unchanged, so that a value can
-// pass through without being decoded. Decode never returns it.
+// Raw is one complete encoded term, including the version byte 131. Encode accepts it in place of any
+// value and writes it unchanged, so that a value can pass through without being decoded. Decode never
+// returns it.
 type Raw []byte
 
-// Map is an Erlang map: pairs of any terms, whose order has no meaning. Decode and Parse
-// return this type for every map, because keys such as binaries, lists or maps cannot be
-// the keys of a Go map. No two keys of one Map are =:= equal.
+// Map is an Erlang map: an unordered list of pairs of arbitrary terms. Decode and Parse return this
+// type for every map, because binaries, lists and maps cannot be keys of a Go map. No two keys of one
+// Map are =:= equal.
 type Map []Pair
 
 // Pair is one association of a Map.
@@ -21,8 +21,8 @@ type Pair struct {
 	Key, Value any
 }
 
-// Get returns the value whose key is =:= equal to key. It compares canonical forms one by
-// one, so its time is proportional to the size of the map.
+// Get returns the value whose key is =:= equal to key. It compares canonical forms one by one, so it
+// takes linear time.
 func (m Map) Get(key any) (any, bool) {
 	want, err := Key(key)
 	if err != nil {
@@ -36,8 +36,8 @@ func (m Map) Get(key any) (any, bool) {
 	return nil, false
 }
 
-// Bitstring is a bitstring whose length is not a whole number of bytes. Bits, from
-// 1 to 7, says how many bits of the last byte count, from the top; the others are 0.
+// Bitstring is a bitstring whose length is not a whole number of bytes. Bits, from 1 to 7, is the
+// number of high bits of the last byte that are used; the rest must be 0.
 type Bitstring struct {
 	Bytes []byte
 	Bits  int
@@ -54,9 +54,8 @@ type Port struct {
 	Creation uint32
 }
 
-// Fun is a closure made by an Erlang node. It cannot be called here, only kept, passed on
-// and compared. As in OTP 26 and later, two closures are the same if everything but Pid,
-// the process that made them, is the same.
+// Fun is a closure created by an Erlang node. Go can store, forward and compare it, but not call it. As
+// in OTP 26 and later, comparison ignores Pid, the process that created the closure.
 type Fun struct {
 	Module   etf.Atom
 	Arity    uint8
@@ -108,8 +107,8 @@ const (
 )
 
 const (
-	// MaxDepth is how deep containers may nest in a term, in any of its forms. The
-	// elements of a list are one level below it, however long it is.
+	// MaxDepth is the maximum nesting depth of a term, in any representation. All elements of a list
+	// are one level below the list, whatever its length.
 	MaxDepth = 1024
 
 	// MaxInflated is the largest size, in bytes, that a compressed term may inflate to.
@@ -118,7 +117,7 @@ const (
 	maxAtomChars  = 255
 	maxStringLen  = 65535
 	maxRefWords   = 5
-	maxTinyCreate = 3       // Creations of one byte had two bits that counted.
-	maxTinyRefNum = 1 << 18 // The first word of an old reference had 18 bits.
+	maxTinyCreate = 3       // A one-byte creation has two significant bits.
+	maxTinyRefNum = 1 << 18 // The first word of an old reference has 18 bits.
 	maxNewPortID  = 1 << 28 // Larger ids need the V4 form.
 )
