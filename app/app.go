@@ -1,6 +1,5 @@
-// Package app is the ergo application of the store: the cluster service of the node
-// and the default bucket. It is for programs that start their own ergo node; others
-// call paxoskv.Start.
+// Package app provides the store as an ergo application, with the node's cluster service and the
+// default bucket. It is for programs that start their own ergo node; other programs call paxoskv.Start.
 //
 //	wire, n, err := dist.Start(ctx, "a@10.0.0.1", node.Options{
 //		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 3})},
@@ -8,12 +7,12 @@
 //	...
 //	kv, err := paxoskv.Of(n)
 //
-// Other applications of the node may wait for a quorum when they start. Then name the other
-// nodes in dist.Options.Connect.
+// If another application on the node waits for a quorum while it starts, list the peers in
+// dist.Options.Connect.
 //
-// Package dist says why ergo.StartNode is not used. If the application ends, or a part
-// of it ends for good, the node ends too. The program notices by the Done channel of the
-// Store.
+// Package dist explains why the example does not use ergo.StartNode. If the application exits, or one
+// of its supervisors exits permanently, the node stops too. The program can detect this with the Done
+// channel of paxoskv.Store.
 package app
 
 import (
@@ -26,16 +25,16 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 )
 
-// Name is the name of the application.
+// Name is the name under which ergo registers the application.
 const Name = tree.ApplicationName
 
-// Options are the options of the node's store.
+// Options configures the node's store.
 type Options = sup.Options
 
-// New returns the application.
+// New returns an application that runs the store with the default bucket.
 func New(o Options) gen.ApplicationBehavior { return NewWith(o, nil) }
 
-// NewWith is New with further buckets, by name.
+// NewWith is like New, but also starts the given buckets, keyed by name.
 func NewWith(o Options, buckets map[string]sup.BucketOptions) gen.ApplicationBehavior {
 	var further []tree.ExtraBucket
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {

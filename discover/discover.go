@@ -1,5 +1,5 @@
-// Package discover finds the nodes of a cluster with a list, with DNS, or with the port
-// mappers of given hosts. It keeps looking while a node runs, so nodes may come and go.
+// Package discover finds the nodes of a cluster from a static list, DNS, or the EPMD of given hosts.
+// Discovery is repeated while a node runs, so nodes may join and leave.
 package discover
 
 import (
@@ -15,41 +15,40 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// Node is a node that was found.
+// Node is a discovered node.
 type Node struct {
 	// Name is the node's name, NAME@HOST.
 	Name string
-	// Address is where it listens, HOST:PORT; empty if the port mapper of its host has to
-	// be asked.
+	// Address is the node's listen address, HOST:PORT. If it is empty, the port is looked up in the
+	// EPMD of the node's host.
 	Address string
 }
 
-// Discoverer finds nodes.
+// Discoverer is a source of the cluster's current nodes.
 type Discoverer interface {
-	// Discover returns the nodes that exist now. The node that asks may be among them. With an
-	// error they may be some of them: no other is given up.
+	// Discover returns the nodes that exist now, possibly including the calling node. With an error the
+	// list may be partial; the caller then keeps the nodes that it already knows.
 	Discover(ctx context.Context) ([]Node, error)
 }
 
-// Static is a list of nodes that does not change.
+// Static is a Discoverer for a fixed list of nodes.
 type Static []Node
 
 // Discover returns the list.
 func (s Static) Discover(context.Context) ([]Node, error) { return s, nil }
 
-// DNS finds nodes by the DNS records of a name. A name that begins with an underscore has
-// SRV records, each with the host and the port of a node. Any other name has an IPv4
-// address for each node, as a headless service of Kubernetes does. With IPv6 take SRV
-// records: the name of a node cannot have an IPv6 address.
+// DNS discovers nodes from the DNS records of Name. If Name starts with an underscore, each SRV record
+// gives the host and port of a node. Otherwise each IPv4 address is one node, as with a Kubernetes
+// headless service. IPv6 requires SRV records, because a node name cannot contain an IPv6 address.
 type DNS struct {
-	// Node is the part before the @ in the name of every node.
+	// Node is the part before the @ in every node's name.
 	Node string
 	Name string
-	// Resolver is the resolver to use; nil means that of this machine.
+	// Resolver is the DNS resolver; nil means the system's.
 	Resolver *net.Resolver
 }
 
-// Discover asks for the records.
+// Discover looks up the records and returns one node for each.
 func (d DNS) Discover(ctx context.Context) (nodes []Node, err error) {
 	r := d.Resolver
 	if r == nil {
@@ -65,7 +64,7 @@ func (d DNS) Discover(ctx context.Context) (nodes []Node, err error) {
 	_, records, err := r.LookupSRV(ctx, "", "", d.Name)
 	for _, s := range records {
 		host := strings.TrimSuffix(s.Target, ".")
-		if host == "" { // the target "." says that there is no such service, RFC 2782
+		if host == "" { // the target "." means that the service is unavailable (RFC 2782)
 			continue
 		}
 		nodes = append(nodes, Node{Name: d.Node + "@" + host, Address: net.JoinHostPort(host, strconv.Itoa(int(s.Port)))})
@@ -73,18 +72,17 @@ func (d DNS) Discover(ctx context.Context) (nodes []Node, err error) {
 	return nodes, err
 }
 
-// Mappers finds the nodes that are registered with Erlang's port mapper (epmd) on some
+// Mappers discovers the nodes that are registered with EPMD, the Erlang port mapper, on a list of
 // hosts.
 type Mappers struct {
-	// Node is the part before the @ in the nodes' names. With a * at its end it means all
-	// names that begin with it.
+	// Node is the part before the @ in the nodes' names. A trailing * matches any suffix.
 	Node  string
 	Hosts []string
-	// Port is the port of the port mappers; 0 means the same as on this machine.
+	// Port is the EPMD port on those hosts; 0 means the same as on this machine.
 	Port uint16
 }
 
-// Discover asks all hosts. It fails if none answers.
+// Discover queries EPMD on every host. It fails only if none replies.
 func (m Mappers) Discover(ctx context.Context) (nodes []Node, err error) {
 	port := m.Port
 	if port == 0 {
@@ -96,7 +94,7 @@ func (m Mappers) Discover(ctx context.Context) (nodes []Node, err error) {
 		answered, err = answered || failed == nil, errors.Join(err, failed)
 		for _, e := range entries {
 			if begin, any := strings.CutSuffix(m.Node, "*"); e.Name == m.Node || any && strings.HasPrefix(e.Name, begin) {
-				nodes = append(nodes, Node{Name: e.Name + "@" + host}) // its port changes with a restart
+				nodes = append(nodes, Node{Name: e.Name + "@" + host}) // no address: the port changes on restart
 			}
 		}
 	}
@@ -106,9 +104,9 @@ func (m Mappers) Discover(ctx context.Context) (nodes []Node, err error) {
 	return nodes, err
 }
 
-// Parse reads a description of where to find nodes:
+// Parse returns the Discoverer that a URL describes:
 //
-//	dns://node1@kv.example          DNS: the addresses of kv.example, each with a node1
+//	dns://node1@kv.example          DNS: node1 at each address of kv.example
 //	dns://node1@_kv._tcp.example    DNS: the hosts and ports of SRV records
 //	dns://10.0.0.2:53/node1@kv...   the same, with the DNS server 10.0.0.2
 //	epmd://node*@10.0.0.1,10.0.0.2  Mappers: the nodes on these hosts whose names begin with node
@@ -139,7 +137,8 @@ func Parse(text string) (Discoverer, error) {
 	return nil, wrong
 }
 
-// serverAddress reads HOST or HOST:PORT, where an address of IPv6 may be in brackets.
+// serverAddress normalizes HOST or HOST:PORT to HOST:PORT, with port 53 as the default. An IPv6 address
+// may be in brackets.
 func serverAddress(server string) (address string, ok bool) {
 	host, port, err := net.SplitHostPort(server)
 	if err != nil {
@@ -153,7 +152,7 @@ func serverAddress(server string) (address string, ok bool) {
 	return net.JoinHostPort(host, port), wrong == nil && host != "" && (notIP == nil || !strings.ContainsAny(host, "[]:"))
 }
 
-// resolver uses one DNS server.
+// resolver returns a resolver that sends all queries to server.
 func resolver(server string) *net.Resolver {
 	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, server)

@@ -7,26 +7,26 @@ import (
 	"time"
 )
 
-// Links are the connections of a node; a *dist.Wire has them.
+// Links is the connection manager that Follow controls. *dist.Wire implements it.
 type Links interface {
-	// Connect keeps a node connected, and Disconnect stops that.
+	// Connect keeps a node connected, redialing as needed, until Disconnect.
 	Connect(node string) error
 	Disconnect(node string)
 	SetAddress(node, address string)
-	// Link returns zeros if the node is not connected.
+	// Link returns the creation of a connected node and the serial number of its connection, or zeros
+	// if it is not connected.
 	Link(node string) (creation uint32, serial uint64)
 }
 
-// The pause between two searches is first after a change, and then doubles up to most. It
-// is randomly up to half longer or shorter, so that nodes that start together do not all
-// ask at the same time.
+// The polling interval is reset to minPollInterval after a change, and doubles up to maxPollInterval. A
+// jitter of ±50% keeps nodes that start together from polling in step.
 const first, most = 250 * time.Millisecond, 10 * time.Second
 
-// timeout bounds one search.
+// pollTimeout bounds one call of Discover.
 const timeout = 5 * time.Second
 
-// Follow connects a node, self, to the nodes that d finds, until ended is closed. If a
-// node is no longer found, it is given up once it is disconnected.
+// Follow polls d and connects the node named self to every node that d returns, until ended is closed.
+// A node that d stops returning is dropped once it is disconnected.
 func Follow(ended <-chan struct{}, d Discoverer, self string, links Links, log *slog.Logger) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -55,13 +55,13 @@ type follower struct {
 	self  string
 	links Links
 	log   *slog.Logger
-	// known are the nodes that were found and not given up, with their addresses.
+	// known maps each discovered node to its address, until the node is dropped.
 	known map[string]string
 	// failed is the last error that was logged.
 	failed string
 }
 
-// look searches once, and returns whether something has changed.
+// poll calls Discover once, adds and drops nodes accordingly, and reports whether anything changed.
 func (f *follower) look(ctx context.Context, d Discoverer) (changed bool) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -89,7 +89,7 @@ func (f *follower) look(ctx context.Context, d Discoverer) (changed bool) {
 	return changed
 }
 
-// connected says whether a node is, by this name of its host or another.
+// connected reports whether a node is connected, under this or another name of its host.
 func (f *follower) connected(name string) bool {
 	if l, ok := f.links.(interface{ Called(node string) string }); ok {
 		name = l.Called(name)
@@ -108,8 +108,8 @@ func (f *follower) add(n Node) {
 	f.known[n.Name] = n.Address
 }
 
-// forget gives up a node. Where nodes get new names all the time, as in Kubernetes, those that are
-// gone must not gather.
+// forget drops all state about a node. Where nodes keep getting new names, as in Kubernetes, that state
+// would otherwise grow without bound.
 func (f *follower) forget(name string) {
 	if f.known[name] != "" {
 		f.links.SetAddress(name, "")
@@ -122,7 +122,7 @@ func (f *follower) forget(name string) {
 	}
 }
 
-// tell logs an error once, and logs when it is over.
+// logResult logs a discovery error unless it repeats the previous one, and logs the recovery.
 func (f *follower) tell(err error) {
 	switch {
 	case err != nil && err.Error() != f.failed:

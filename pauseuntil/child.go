@@ -11,9 +11,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergofix"
 )
 
-// Child is the specification of a child that holds its supervisor until f returns nil,
-// but for timeout at most. The child is registered under name, which may be empty. With a
-// timeout of 0 or less, the context of f has already ended.
+// Child returns the specification of a child that blocks its supervisor until f returns nil, for at
+// most timeout. The child is registered under name, which may be empty. If timeout is zero or negative,
+// f is called with an expired context.
 func Child(name string, timeout time.Duration, f func(ctx context.Context) error, opts ...Option) gen.SupervisorChildSpec {
 	c := &child{timeout: timeout, f: f, log: slog.Default, onError: func(error) {}}
 	for _, o := range opts {
@@ -22,32 +22,30 @@ func Child(name string, timeout time.Duration, f func(ctx context.Context) error
 	return gen.SupervisorChildSpec{Name: name, Child: c}
 }
 
-// Option changes what a Child does.
+// Option configures a Child.
 type Option func(*child)
 
-// OnError sets a function that is called with the error when f fails, before the
-// supervisor ends. The error wraps ErrDeadline, ErrPanic or ErrEnded, and the error that
-// f returned.
+// OnError sets a function that is called when f fails, before the supervisor exits. Its argument wraps
+// the error that f returned, and ErrDeadline, ErrPanic or ErrEnded where one applies.
 func OnError(failed func(error)) Option { return func(c *child) { c.onError = failed } }
 
 // Log sets the logger for failures; the default is slog.Default().
 func Log(l *slog.Logger) Option { return func(c *child) { c.log = func() *slog.Logger { return l } } }
 
-// child is the behaviour of the process. It has no state, so a restart starts from the
-// beginning.
+// child is the ergo behaviour of the process. It keeps no state, so each restart calls f again.
 type child struct {
-	ergofix.Idle // once the pause is over
+	ergofix.Idle // the process loop, after f has returned
 	timeout      time.Duration
 	f            func(context.Context) error
 	log          func() *slog.Logger
 	onError      func(error)
 }
 
-// ProcessInit runs in the supervisor's goroutine, and so holds it.
+// ProcessInit calls f. It runs in the supervisor's goroutine, and so blocks the supervisor.
 func (c *child) ProcessInit(p gen.Process, _ ...etf.Term) (gen.ProcessState, error) {
 	state := gen.ProcessState{Process: p}
 	if p.Context().Err() != nil {
-		return state, nil // the supervisor has been killed, but still starts its other children
+		return state, nil // the supervisor was killed, but still starts its remaining children
 	}
 	if err := hold(p.Context(), c.timeout, c.f); err != nil {
 		err = &failure{child: p.Name(), supervisor: nameOf(p.Parent()), err: err}

@@ -1,5 +1,5 @@
-// Package pauseuntil has a child for a supervisor that holds it until a function
-// returns: the children after it start only then.
+// Package pauseuntil provides a supervisor child that blocks its supervisor until a function returns.
+// Later children start only after that.
 //
 //	func (s *tree) Init(...etf.Term) (gen.SupervisorSpec, error) {
 //		return gen.SupervisorSpec{
@@ -11,32 +11,28 @@
 //			}}, nil
 //	}
 //
-// The function is called once for each start of the child, in a goroutine of its
-// own, and has to block until the wait is over. Its context ends with the timeout,
-// with the supervisor and with the node. When it has returned nil, the child stays
-// as an idle process. If that process ends, the supervisor starts it again by its
-// strategy, and the new one holds the supervisor again; running children go on
-// meanwhile.
+// The function is called once per start of the child, in its own goroutine, and must block until its
+// condition is met. Its context is canceled when the timeout expires, the supervisor exits or the node
+// stops. After the function has returned nil, the child remains as an idle process. If that process
+// exits, the supervisor restarts it according to its strategy, and the new child blocks the supervisor
+// again. Children that are already running are not affected.
 //
-// # When it fails
+// # Failure
 //
-// The function fails if it returns an error, panics, or has not returned at the
-// deadline. The error is logged and passed to OnError. Then the supervisor ends.
-// (The child cannot just return an error from its start: in ergo, whoever started
-// the supervisor would then hang for ever.) The supervisor above may start it again,
-// by its strategy and intensity. How the supervisor ends depends on its kind:
+// The function fails if it returns an error, panics, or has not returned by the deadline. The error is
+// logged and passed to OnError, and then the supervisor exits. (The child cannot simply return an error
+// from its start: in ergo, the caller that started the supervisor would hang forever.) A parent
+// supervisor may restart it, according to its strategy and restart intensity. How the supervisor exits
+// depends on its type:
 //
-//   - One that embeds Supervisor of this package, instead of gen.Supervisor, ends at
-//     once. The children after the pause are never started. The reason of its end is
-//     the error's text.
-//   - A gen.Supervisor first starts the rest of its children, and cannot be stopped
-//     from doing so. It is killed, so the Init of these children is called with a
-//     context that has already ended, and they end as soon as they run. A second pause
-//     among them does not call its function. If a supervisor above starts it again,
-//     give its children no names: ergo may find the names still taken, and hang.
+//   - A supervisor that embeds this package's [Supervisor] instead of gen.Supervisor exits immediately,
+//     with the error text as the reason. Later children are never started.
+//   - A gen.Supervisor cannot be prevented from starting its remaining children. It is killed, so their
+//     Init is called with a canceled context, and they exit as soon as they run. A second pause among
+//     them does not call its function. If a parent restarts this supervisor, leave its children
+//     unnamed: ergo may find the names still registered, and hang.
 //   - A gen.Application that has the pause as a direct child fails to start.
 //
-// The Spawn that started the supervisor, and the start of an application around it,
-// return in each case. Spawn then returns no error, because ergo has no way to pass
-// it on.
+// In every case, the Spawn that started the supervisor returns, and so does the start of an enclosing
+// application. Spawn returns no error, because ergo cannot propagate one.
 package pauseuntil

@@ -8,22 +8,21 @@ import (
 	"time"
 )
 
-// The errors of a pause, for errors.Is. An error that the function returned is
-// wrapped too.
+// Errors of a pause, for errors.Is. The reported error also wraps the one that the function returned.
 var (
-	// ErrDeadline: the function had not returned nil at the deadline.
+	// ErrDeadline: the function had not returned nil by the deadline.
 	ErrDeadline = errors.New("the deadline has passed")
-	// ErrPanic: the function panicked; the text has the value and the stack.
+	// ErrPanic: the function panicked. The error text has the panic value and the stack.
 	ErrPanic = errors.New("panic")
-	// ErrEnded: the supervisor or the node ended during the pause.
+	// ErrEnded: the supervisor exited or the node stopped during the pause.
 	ErrEnded = errors.New("the supervisor ended")
 )
 
-// grace is how long a function may still run after its context has ended, so that its own
-// error can be reported. After that nobody waits for it.
+// cancelGrace is how long to wait for the function after its context is canceled, so that its own error
+// can be reported. After that the function is abandoned.
 const grace = time.Second
 
-// hold calls f and waits for its end.
+// callWithTimeout calls f in a new goroutine and waits for it, for at most timeout plus cancelGrace.
 func hold(ctx context.Context, timeout time.Duration, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -42,7 +41,8 @@ func hold(ctx context.Context, timeout time.Duration, f func(context.Context) er
 	}
 }
 
-// explain adds to a function's error why it may have failed.
+// explain wraps the function's error in ErrDeadline or ErrEnded if its context had expired or was
+// canceled.
 func explain(ctx context.Context, timeout time.Duration, err error) error {
 	switch {
 	case err == nil:
@@ -55,7 +55,7 @@ func explain(ctx context.Context, timeout time.Duration, err error) error {
 	return err
 }
 
-// tied turns a panic into an error.
+// recovering calls f and turns a panic into an ErrPanic.
 func tied(ctx context.Context, f func(context.Context) error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -65,7 +65,7 @@ func tied(ctx context.Context, f func(context.Context) error) (err error) {
 	return f(ctx)
 }
 
-// failure says which pause failed.
+// failure is an error that names the failed child and its supervisor.
 type failure struct {
 	child, supervisor string
 	err               error

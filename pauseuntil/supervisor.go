@@ -7,36 +7,34 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergofix"
 )
 
-// Supervisor replaces gen.Supervisor in a supervisor that has a Child: embed it. It ends
-// as soon as the Child fails. If any other child cannot be started, it ends with the
-// reason panic, whereas whoever starts a gen.Supervisor would hang for ever. After a
-// restart it waits until its earlier children have ended, if they have names.
+// Supervisor replaces gen.Supervisor in a supervisor that has a Child: embed it. It exits as soon as
+// the Child fails. If any other child fails to start, it exits with reason panic, where gen.Supervisor
+// would hang its spawner forever. After a restart it waits until its previous named children have
+// exited.
 type Supervisor struct{ gen.Supervisor }
 
-// ProcessInit waits for names.
+// ProcessInit initializes the supervisor and waits until its children's names are free.
 func (s *Supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessState, error) {
 	ps, err := s.Supervisor.ProcessInit(p, args...)
 	if err != nil {
 		return ps, err
 	}
 	for _, c := range ps.State.(*gen.SupervisorSpec).Children {
-		ergofix.AwaitName(p, c.Name) // if one still runs, ProcessLoop handles it
+		ergofix.AwaitName(p, c.Name) // ProcessLoop handles a name that is still in use
 	}
 	return ps, nil
 }
 
-// stopsAtOnce marks this kind of supervisor.
+// stopsAtOnce is a marker method by which stopSupervisor recognizes this type.
 func (s *Supervisor) stopsAtOnce() {}
 
-// failedKey is where a Child leaves its error, in the environment of its
-// supervisor.
+// failedKey is the key in the supervisor's environment under which a failed Child stores its error.
 const failedKey = gen.EnvKey("pauseuntil:failed")
 
 // ProcessLoop runs the supervisor.
 //
-// If a child cannot be started, gen.Supervisor panics before it has reported that it
-// started, and its spawner waits for that report. So the report passes through here,
-// and is sent in its place after a panic.
+// If a child fails to start, gen.Supervisor panics before it signals started, and its spawner would
+// wait forever. ProcessLoop therefore forwards that signal, and sends it itself after a panic.
 func (s *Supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reason string) {
 	up := make(chan bool, 1)
 	go func() { started <- <-up }()
@@ -44,7 +42,7 @@ func (s *Supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reas
 		ergofix.LinkAbove(ps)
 		select {
 		case up <- true:
-		default: // it had reported its start
+		default: // the supervisor has already signaled
 		}
 		if err, ok := ps.Env(failedKey).(error); ok {
 			recover() // the panic that the Child caused
@@ -54,8 +52,8 @@ func (s *Supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reas
 	return s.Supervisor.ProcessLoop(ps, up)
 }
 
-// end ends the supervisor of p because of err. The package comment describes the two
-// ways.
+// stopSupervisor makes the supervisor of p exit because of err. The package comment describes how this
+// differs by type of supervisor.
 func end(p gen.Process, err error) error {
 	parent := p.Parent()
 	if parent == nil {
@@ -65,14 +63,14 @@ func end(p gen.Process, err error) error {
 	case interface{ stopsAtOnce() }:
 		parent.SetEnv(failedKey, err)
 	case gen.SupervisorBehavior:
-		// Send the exit first, so that it arrives before the ends of the children. The
-		// supervisor would otherwise start those again.
+		// Send the exit signal first, so that it arrives before the exits of the children. Otherwise
+		// the supervisor would restart them.
 		ergofix.LinkAbove(parent)
 		_ = parent.Exit(err.Error())
 		parent.Kill()
 		return nil
 	}
-	// After a panic ergo cleans up this process; after an error its name would stay
-	// taken.
+	// Ergo cleans up this process after a panic. After a returned error, its name would stay
+	// registered.
 	panic(err.Error())
 }

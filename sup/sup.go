@@ -1,24 +1,25 @@
-// Package sup has the supervisors of the store, for use in your own supervision tree.
-// Package app has them in an ergo application.
+// Package sup provides the store's supervisors, for use in your own supervision tree. Package app wraps
+// them in an ergo application.
 //
 //	Cluster (one for each node)          Bucket (one for each bucket)
 //	├── PaxosKV.Monitor                  ├── NAME.Acceptor
 //	└── PaxosKV.Cluster                  ├── NAME.Learner
 //	                                     └── NAME.Proposer
 //
-// Both restart one for one: an actor that ends is started again alone, because none of
-// them holds state that another needs. Promises, votes, seat, ballots and what was
-// learned are in the node's store, which outlives every actor and the supervisors too. Callers
-// in Go notice nothing of a restart, but that it takes some milliseconds. Processes do: it loses the
-// running requests of a proposer, the subscribers of the cluster service, and the watches at a
-// learner. Callers and watching processes get a message about that. If a bucket or a cluster service is started again after its supervisor
-// ended, it goes on where the last one stopped.
+// Both use the one-for-one strategy, because no actor has state that another needs. Promises, votes,
+// membership, ballots and learned entries live in the node's store, which outlives the actors and their
+// supervisors. A bucket or cluster service that is started again after its supervisor exited therefore
+// resumes with the same state.
 //
-// More than ten restarts within ten seconds end the supervisor [OTP, Supervisor
-// Behaviour, "Maximum Restart Intensity"]. If there is no supervisor above it, as in
-// package app, it is not started again. Then the store ends and stops its node, so that
-// another node gets the seat. The same happens if no cluster service runs in a tree for
-// ten seconds. The program notices by Done of paxoskv.Store.
+// For Go callers, an actor restart is only a delay of a few milliseconds. Processes that use the actors
+// directly lose their requests in flight at a proposer, their subscriptions at the cluster service, and
+// their watches at a learner. Callers and watching processes are notified by a message.
+//
+// A supervisor exits after more than ten restarts within ten seconds [OTP, Supervisor Behaviour,
+// "Maximum Restart Intensity"]. If it has no parent supervisor, as in package app, it is not restarted.
+// The store then stops, and stops its node, so that a spare can replace it. The same happens if no
+// cluster service runs in a tree for ten seconds. The program can detect this with the Done channel of
+// paxoskv.Store.
 package sup
 
 import (
@@ -31,48 +32,50 @@ import (
 	"github.com/paxoskv/paxoskv/internal/tree"
 )
 
-// Options of a node's store. The zero value is a member of a cluster of three that keeps
-// its records in memory and logs nothing.
+// Options configures a node's store. The zero value describes an in-memory node of a three-member
+// cluster that logs nothing.
 type Options struct {
-	// Size is how many members the cluster should have; 0 means 3.
+	// Size is the number of members of a new cluster; 0 means 3.
 	Size int
-	// DataDir is the folder in which the node keeps its records over a restart, as with
-	// paxoskv.DataDir; "" means in memory.
+	// DataDir is the directory in which the node persists its records (see paxoskv.DataDir); "" keeps
+	// them in memory.
 	DataDir string
-	// IgnoreRefusals is that of paxoskv.IgnoreRefusals.
+	// IgnoreRefusals permits a bootstrap although a peer's handshake is rejected (see
+	// paxoskv.IgnoreRefusals).
 	IgnoreRefusals bool
-	// Limits of keys and values, and of the work that waits on this node.
+	// Limits bounds the size of entries and the node's memory use.
 	Limits paxoskv.Limits
-	// Logger is for the store's log lines; nil means none.
+	// Logger receives the store's log; nil disables logging.
 	Logger *slog.Logger
 }
 
-// BucketOptions are those of a bucket. Give all nodes the same: whoever uses the bucket first in the
-// cluster decides for ever whether it can be emptied, and all others follow.
+// BucketOptions configures a bucket. Use the same options on all nodes: the first node to use the
+// bucket determines permanently, for the whole cluster, whether it is emptiable.
 type BucketOptions struct {
-	// Emptiable lets the method Empty of paxoskv.Store erase all keys of the bucket at once. In other
-	// buckets a key that is tied to nothing stays for ever, and is read from memory. Here each get asks
-	// the members, and a put takes a round trip more. The default bucket cannot be emptied.
+	// Emptiable lets paxoskv.Store.Empty erase all keys of the bucket at once. Permanent keys then
+	// cannot be read from memory, so every get queries the members, and a put takes one more round
+	// trip. The default bucket is never emptiable.
 	Emptiable bool
-	// EndsWithLast makes the bucket Emptiable, and empties it when its last supervisor in the cluster is
-	// stopped in order: by Exit with the reason normal or shutdown, as by its own supervisor, while the
-	// node goes on for another second. A node that stops or is lost does not count, nor does a
-	// supervisor that was killed, or gave up. Those are expected back, for as long as it takes: each
-	// node on which the bucket was started has to stop it in order.
+	// EndsWithLast implies Emptiable, and empties the bucket when its last supervisor in the cluster
+	// shuts down cleanly. A clean shutdown is an Exit with reason normal or shutdown, as a parent
+	// supervisor sends it, after which the node keeps running for at least a second. A node that stops
+	// or disconnects does not count, nor does a supervisor that is killed or exceeds its restart
+	// intensity. Those are expected to return, without a time limit: every node that has started the
+	// bucket must shut it down cleanly.
 	EndsWithLast bool
 }
 
-// Bucket supervises the actors of a bucket. It does not start if the node already has
-// that bucket.
+// Bucket returns a supervisor for the actors of the named bucket. It fails to start if the node already
+// runs that bucket.
 func Bucket(name string) gen.SupervisorBehavior { return tree.Bucket(name) }
 
-// BucketWith is Bucket with options.
+// BucketWith is like Bucket, with options.
 func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 	return tree.BucketWith(name, tree.BucketOptions(o))
 }
 
-// Cluster supervises the cluster service and the monitor of a node. It does not start if
-// the node already has them.
+// Cluster returns a supervisor for the node's cluster service and monitor. It fails to start if the
+// node already runs them.
 func Cluster(o Options) gen.SupervisorBehavior {
 	return tree.Cluster(store.Options{Size: o.Size, DataDir: o.DataDir, IgnoreRefusals: o.IgnoreRefusals,
 		Limits: store.Limits(o.Limits), Logger: o.Logger})

@@ -1,5 +1,5 @@
-// Command election makes one of three nodes the leader, and another one when the leader
-// is gone. Each node gets its own name first, and then those of the others:
+// Command election elects one of three nodes as the leader, and another one when the leader fails. The
+// arguments are the node's own name, then the names of its peers:
 //
 //	go run ./examples/election -http localhost:8080 a@127.0.0.1 b@127.0.0.1 c@127.0.0.1
 //	go run ./examples/election b@127.0.0.1 c@127.0.0.1 a@127.0.0.1
@@ -37,12 +37,11 @@ func run(ctx context.Context, page, name string, others []string) error {
 	return kv.Campaign(ctx, "leader", work)
 }
 
-// work is what only the leader does. The context ends as soon as another may lead. Pass
-// the token to everything that the leader writes to, so that it can refuse earlier
-// leaders.
+// work runs only on the leader. Its context is canceled as soon as another node may lead. Pass the
+// fencing token with every write, so that the recipient can reject previous leaders.
 func work(ctx context.Context, token uint64) error {
 	fmt.Println("leads with token", token)
 	<-ctx.Done()
 	fmt.Println("stops leading:", context.Cause(ctx))
-	return ctx.Err() // and campaigns again; nil would end it
+	return ctx.Err() // an error rejoins the election; nil would make Campaign return
 }
