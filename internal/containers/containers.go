@@ -1,24 +1,26 @@
-// Package containers has what the parts of a node keep things in. All of it gives back the memory that a
-// flood has left.
+// Package containers provides generic collections that shrink after a burst, so that a node's memory
+// use follows its current load rather than its peak.
 package containers
 
 import "strings"
 
-// Keeps is for how many items there is always room: for the requests that run at once.
+// Keeps is the capacity, in items, at or below which a collection does not shrink. It covers the
+// requests in flight under normal load.
 const Keeps = 256
 
-// Sparse says whether most of the room for items is to be given back, because so few are left.
+// Sparse reports whether a collection with the given length and capacity should shrink: its capacity
+// exceeds Keeps and at most an eighth is in use.
 func Sparse(left, room int) bool { return room > Keeps && left <= room/8 }
 
-// Map is a map that gives back the memory that a flood has left. A Go map keeps
-// room for all that it once held. Read it through Items.
+// Map is a map that shrinks after a burst; a Go map keeps its peak capacity. Read it through Items, and
+// change it only through its methods.
 type Map[K comparable, V any] struct {
 	Items map[K]V
-	// most is how many items it has held since it was made.
+	// peak is the largest length of Items since it was allocated.
 	most int
 }
 
-// Set sets an item.
+// Set maps k to v.
 func (m *Map[K, V]) Set(k K, v V) {
 	if m.Items == nil {
 		m.Items = make(map[K]V)
@@ -27,7 +29,7 @@ func (m *Map[K, V]) Set(k K, v V) {
 	m.most = max(m.most, len(m.Items))
 }
 
-// Delete deletes an item, if it is there.
+// Delete removes k, and reallocates the map if it has become sparse.
 func (m *Map[K, V]) Delete(k K) {
 	delete(m.Items, k)
 	if !Sparse(len(m.Items), m.most) {
@@ -40,13 +42,13 @@ func (m *Map[K, V]) Delete(k K) {
 	m.Items, m.most = less, len(less)
 }
 
-// Room is for how many items it has memory.
+// Room returns the capacity in items, estimated as the peak length.
 func (m *Map[K, V]) Room() int { return m.most }
 
-// queueKeeps is how many places a Queue keeps for later, however few it needs now.
+// minQueueCap is the capacity, in items, at or below which a Queue does not shrink.
 const queueKeeps = 1024
 
-// Queue is a queue. It uses its memory again, but gives back what a flood has left.
+// Queue is a FIFO queue that reuses its backing array and shrinks after a burst.
 type Queue[T any] struct {
 	items []T
 	next  int
@@ -55,20 +57,19 @@ type Queue[T any] struct {
 // Len is the number of items.
 func (q *Queue[T]) Len() int { return len(q.items) - q.next }
 
-// Room is for how many items it has memory.
+// Room returns the capacity in items.
 func (q *Queue[T]) Room() int { return cap(q.items) }
 
-// Empty says whether there are none.
+// Empty reports whether the queue has no items.
 func (q *Queue[T]) Empty() bool { return q.next == len(q.items) }
 
-// First is the next one to pop, and Last the one that was pushed last. The queue must not be
-// empty.
+// First returns the oldest item, and Last the newest. The queue must not be empty.
 func (q *Queue[T]) First() *T { return &q.items[q.next] }
 func (q *Queue[T]) Last() *T  { return &q.items[len(q.items)-1] }
 
 // Push adds items at the end.
 func (q *Queue[T]) Push(xs ...T) {
-	if q.next > len(q.items)/2 && len(q.items)+len(xs) > cap(q.items) { // it may never be empty
+	if q.next > len(q.items)/2 && len(q.items)+len(xs) > cap(q.items) { // a queue that never drains must be compacted here
 		q.close()
 	}
 	q.items = append(q.items, xs...)
@@ -85,7 +86,8 @@ func (q *Queue[T]) Pop() T {
 	return x
 }
 
-// close moves what is left to the front, into less memory if it needs much less.
+// compact moves the items to the front of the array, or to a smaller array if they fill less than an
+// eighth of a large one.
 func (q *Queue[T]) close() {
 	left := q.items[q.next:]
 	if cap(q.items) > queueKeeps && len(left) < cap(q.items)/8 {
@@ -98,10 +100,10 @@ func (q *Queue[T]) close() {
 	q.next = 0
 }
 
-// Spares are things that are not needed any more, to be used again.
+// Spares is a free list of up to Keeps objects.
 type Spares[T any] []*T
 
-// Take returns one of them, or a new one if there is none.
+// Take returns an object from the free list, not zeroed, or a new one if the list is empty.
 func (s *Spares[T]) Take() *T {
 	last := len(*s) - 1
 	if last < 0 {
@@ -112,20 +114,21 @@ func (s *Spares[T]) Take() *T {
 	return x
 }
 
-// Keep keeps one for later, unless there are enough.
+// Keep returns x to the free list, unless the list is full.
 func (s *Spares[T]) Keep(x *T) {
 	if len(*s) < Keeps {
 		*s = append(*s, x)
 	}
 }
 
-// Texts copies texts, the short ones many into one piece of memory. It is for those that are
-// forgotten together: one that is kept keeps the others of its piece.
+// Texts is an arena for strings: it packs short strings into shared chunks to save allocations. Use it
+// for strings with similar lifetimes, because one live string retains its whole chunk.
 type Texts struct{ last strings.Builder }
 
+// textChunkBytes is the size of a chunk of Texts.
 const textsMost = 1 << 10
 
-// Add returns a copy of b.
+// Add returns a copy of b as a string.
 func (t *Texts) Add(b []byte) string {
 	if len(b) > textsMost/4 {
 		return string(b)

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Heap is a binary heap with the first element in front, for the timers of a node and the
-// events of the simulator. container/heap would allocate for each element.
+// Heap is a binary min-heap ordered by Before, used for a node's timers and the simulator's events.
+// container/heap would allocate for each element.
 type Heap[T any, P interface {
 	*T
 	Before(*T) bool
@@ -26,7 +26,7 @@ func (h *Heap[T, P]) Push(x T) {
 	*h = q
 }
 
-// Pop removes and returns the first element. The heap must not be empty.
+// Pop removes and returns the minimum. The heap must not be empty.
 func (h *Heap[T, P]) Pop() T {
 	var none T
 	q := *h
@@ -52,31 +52,32 @@ func (h *Heap[T, P]) Pop() T {
 	return top
 }
 
-// Places is a heap whose elements know their places, the first one in front. So each can be removed at once, as
-// most deadlines are, long before they pass.
+// Places is an indexed min-heap: each element stores its own position, so it can be removed in O(log
+// n). This suits deadlines, most of which are canceled long before they expire.
 type Places[T interface {
 	Before(T) bool
-	// Place is where the element keeps its place, from 1; 0 if it has none. It is in one heap at a time.
+	// Place returns the element's position field: 1-based, or 0 if it is in no heap. An element can be
+	// in only one heap at a time.
 	Place() *int
 }] struct{ all places[T] }
 
 // Len is the number of elements.
 func (p *Places[T]) Len() int { return len(p.all) }
 
-// Room is for how many it has memory.
+// Room returns the capacity in elements.
 func (p *Places[T]) Room() int { return cap(p.all) }
 
-// First is the first element. There must be one.
+// First returns the minimum. The heap must not be empty.
 func (p *Places[T]) First() T { return p.all[0] }
 
-// Add adds an element, unless it has a place.
+// Add inserts x, unless it is already in a heap.
 func (p *Places[T]) Add(x T) {
 	if *x.Place() == 0 {
 		heap.Push(&p.all, x)
 	}
 }
 
-// Remove removes an element, if it has a place.
+// Remove removes x, if it is in the heap.
 func (p *Places[T]) Remove(x T) {
 	if at := *x.Place(); at > 0 {
 		heap.Remove(&p.all, at-1)
@@ -109,7 +110,7 @@ func (p *places[T]) Pop() any {
 	x := (*p)[last]
 	(*p)[last], *x.Place() = none, 0
 	*p = (*p)[:last]
-	if Sparse(last, cap(*p)) { // a flood is over
+	if Sparse(last, cap(*p)) { // shrink after a burst
 		*p = slices.Clone(*p)
 	}
 	return x

@@ -1,6 +1,6 @@
-// Package cookie finds the secret that the nodes of a user share. It is where Erlang
-// keeps it: in the file .erlang.cookie in the home directory, or else in the erlang
-// folder of the user's configuration.
+// Package cookie reads and creates the user's Erlang cookie, the shared secret of a cluster. It looks
+// where Erlang does: for .erlang.cookie in the home directory, and then in the erlang subdirectory of
+// the user's configuration directory.
 package cookie
 
 import (
@@ -19,7 +19,7 @@ const (
 	maxSize  = 255 // A cookie is an atom, which has at most 255 characters.
 )
 
-// Errors of Read and Check, for errors.Is. Erlang refuses the same files.
+// Errors of Read and Check, for errors.Is. Erlang rejects the same files.
 var (
 	// ErrNoHome is returned if the home directory is not known.
 	ErrNoHome = errors.New("no home directory for the cookie file; give a cookie instead")
@@ -46,8 +46,8 @@ func Default() (string, error) {
 	return Find(home, config)
 }
 
-// Find returns the cookie for a home directory. The configuration folder, which may be
-// "", is used if the home directory has no cookie file.
+// Find returns the cookie from the home directory or, failing that, from the configuration directory,
+// which may be "". If neither has a cookie file, it creates one in home.
 func Find(home, config string) (string, error) {
 	path := filepath.Join(home, fileName)
 	cookie, err := Read(path)
@@ -89,8 +89,8 @@ func Read(path string) (string, error) {
 	return cookie, nil
 }
 
-// Line is the cookie in a text, which may end with line ends and blanks after them. Blanks before
-// them are part of it, as they are for Erlang (check_cookie in its module auth).
+// Line strips a trailing line break from text, with any line breaks and spaces after it. Spaces before
+// the break remain part of the cookie, as in Erlang (check_cookie in module auth).
 func Line(text string) string {
 	if end := strings.IndexAny(text, "\r\n"); end >= 0 && strings.Trim(text[end:], "\r\n ") == "" {
 		return text[:end]
@@ -98,7 +98,8 @@ func Line(text string) string {
 	return text
 }
 
-// Check checks a cookie. Spaces are part of it.
+// Check returns ErrBadCookie unless cookie is 1 to 255 printable ASCII characters. Spaces count as part
+// of the cookie.
 func Check(cookie string) error {
 	for i, r := range []rune(cookie) {
 		if r < ' ' || r > '~' {
@@ -111,8 +112,8 @@ func Check(cookie string) error {
 	return nil
 }
 
-// Doubt says what may have got into a cookie by mistake; "" if nothing has. Other nodes refuse one
-// that differs from theirs by a blank.
+// Warning returns a warning if cookie starts or ends with whitespace or a quote, and "" otherwise. Such
+// characters are usually accidental, and peers whose cookie lacks them reject the node.
 func Doubt(cookie string) string {
 	odd := func(r rune) bool { return r <= ' ' || r == '"' || r == '\'' }
 	if strings.TrimFunc(cookie, odd) == cookie {
@@ -121,8 +122,8 @@ func Doubt(cookie string) string {
 	return "the cookie begins or ends with a blank, a line end or a quote, which is a part of it: all nodes need the same, and it is easily lost"
 }
 
-// create makes the cookie file, unless another process does so first. The file appears
-// complete or not at all, so that nodes that start together all read the same cookie.
+// create creates the cookie file, unless another process does so first. It links a complete temporary
+// file into place, so that nodes that start together all read the same cookie.
 func create(path string) error {
 	temporary := path + "." + rand.Text()
 	if err := write(temporary); err != nil {
@@ -131,8 +132,8 @@ func create(path string) error {
 	defer os.Remove(temporary)
 	err := os.Link(temporary, path)
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		// This file system has no links. Here a fast reader may find the file empty, and
-		// reports that.
+		// The file system has no hard links. A concurrent reader may then find the file empty, and
+		// fails with ErrBadCookie.
 		err = write(path)
 	}
 	if errors.Is(err, fs.ErrExist) {
@@ -141,7 +142,7 @@ func create(path string) error {
 	return err
 }
 
-// write makes a file that only its owner can read, with a fresh cookie in it.
+// write creates a file with a random cookie, readable only by its owner.
 func write(path string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o400)
 	if err != nil {

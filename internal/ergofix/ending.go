@@ -6,20 +6,22 @@ import (
 	"github.com/ergo-services/ergo/gen"
 )
 
-// When the loop of a process has returned, core clears the process without a lock. Whoever uses it
-// in that moment calls a function that is nil, or at least races with core. So our processes end
-// with Ending, and others use them within While or Kill.
+// ending orders the exit of a process after its concurrent uses. When a process loop has returned, the
+// ergo runtime clears the process without a lock, so a concurrent caller races with it and may call a
+// nil function. Processes therefore call Ending before they exit, and other goroutines access them only
+// through While or Kill.
 var ending sync.RWMutex
 
-// Ending is called at the end of a process's loop.
+// Ending marks p as exiting and waits for running calls of While. A process calls it just before its
+// loop returns.
 func Ending(p gen.Process) {
-	p.Kill()  // so that While leaves it alone from now on
-	p.Links() // after those who have just told p of their end, with a lock held
+	p.Kill()  // later calls of While skip p
+	p.Links() // takes p's lock, to wait for linked processes that are delivering their exit
 	ending.Lock()
 	defer ending.Unlock()
 }
 
-// While calls use unless the process is ending, and returns whether it did. use must not wait.
+// While calls use unless p is exiting, and reports whether it did. use must not block.
 func While(p gen.Process, use func()) bool {
 	ending.RLock()
 	defer ending.RUnlock()
@@ -30,5 +32,5 @@ func While(p gen.Process, use func()) bool {
 	return true
 }
 
-// Kill is the method of p, for a process that may be ending.
+// Kill kills p. Unlike p.Kill, it is safe while p is exiting.
 func Kill(p gen.Process) { While(p, p.Kill) }

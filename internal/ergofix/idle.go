@@ -8,21 +8,21 @@ import (
 	"github.com/ergo-services/ergo/lib"
 )
 
-// Idle is a process that does nothing, to tie keys to. It is no gen.Server, and its
-// mailboxes have room for one message, because a program may have very many.
+// Idle is a process that does nothing but exist, so that keys can be tied to it. A program may have
+// very many, so it is not a gen.Server, and its mailboxes hold only one message.
 type Idle struct {
-	// End and Cut end the process when they are closed; they may be nil.
+	// The process exits when End or Cut is closed. Either may be nil.
 	End, Cut <-chan struct{}
-	// Ended is called when the process is about to end, for whatever reason, and tells the store. If it is
-	// nil, the store has to monitor the process.
+	// Ended is called just before the process exits, for any reason, to notify the store. If it is nil,
+	// the store must monitor the process.
 	Ended func(etf.Pid)
 	ends  atomic.Bool
 }
 
-// Tells says whether Ended will still be called.
+// WillNotify reports whether Ended is set and has not been called yet.
 func (i *Idle) Tells() bool { return i.Ended != nil && !i.ends.Load() }
 
-// IdleOptions are those for the start of an Idle.
+// IdleOptions are the process options with which to spawn an Idle.
 var IdleOptions = gen.ProcessOptions{MailboxSize: 1, DirectboxSize: 1}
 
 // ProcessInit does nothing.
@@ -30,9 +30,9 @@ func (*Idle) ProcessInit(p gen.Process, _ ...etf.Term) (gen.ProcessState, error)
 	return gen.ProcessState{Process: p}, nil
 }
 
-// ProcessLoop ignores messages: everybody can see the pid in the ties of a key. What it does
-// besides waiting is in functions of its own, so that most of these processes do with the
-// smallest stack.
+// ProcessLoop discards messages until the process exits; any client can read the pid from a key's ties
+// and send to it. All other work is in functions that are not inlined, so that most of these processes
+// keep the minimum goroutine stack.
 func (i *Idle) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
 	from, killed := p.ProcessChannels(), p.Context().Done()
 	started <- true
@@ -56,12 +56,12 @@ func refuse(p gen.Process, d *gen.ProcessDirectMessage) {
 	_ = p.PutSyncReply(d.Ref, nil, lib.ErrUnsupportedRequest)
 }
 
-// ended returns the reason for the end: that of whoever killed the process, if there is one.
+// exit calls Ended and returns the exit reason: that of a pending exit signal, or else reason.
 //
 //go:noinline
 func (i *Idle) ended(pid etf.Pid, reason string, killed <-chan gen.ProcessGracefulExitRequest) string {
 	if i.Ended != nil {
-		i.ends.Store(true) // before: see Tells
+		i.ends.Store(true) // first, so that WillNotify never promises a call that has been made
 		i.Ended(pid)
 	}
 	select {

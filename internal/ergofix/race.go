@@ -2,5 +2,5 @@
 
 package ergofix
 
-// Racing says that the race detector is on.
+// Racing reports whether the race detector is enabled.
 const Racing = true

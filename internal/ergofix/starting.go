@@ -1,5 +1,4 @@
-// Package ergofix helps processes in ergo to start, to fail to start and to end, without
-// harming others.
+// Package ergofix works around races and hangs in the way that ergo starts and stops processes.
 package ergofix
 
 import (
@@ -9,25 +8,24 @@ import (
 )
 
 const (
-	// patience is how long to wait for a process that is ending.
+	// nameTimeout is how long AwaitName waits for an exiting process to release its name.
 	patience = 5 * time.Second
-	// lookEvery is the pause between attempts, because nothing reports that a name is
-	// free.
+	// namePollInterval is the delay between attempts. Ergo has no notification that a name is free.
 	lookEvery = time.Millisecond
 )
 
-// AwaitName waits until a name can be registered, and then returns nil. If the process
-// with the name goes on, it returns that process. It is called during the start of p.
+// AwaitName waits until name can be registered, and returns nil. If a live process has the name, or an
+// exiting one keeps it beyond nameTimeout, it returns that process. It is called while p starts.
 //
-// ergo's supervisor does not wait for the end of its children. So if it is restarted at
-// once, their names are still taken. It would panic then, and whoever started it would
-// hang for ever.
+// An ergo supervisor does not wait for its children to exit. If it is restarted immediately, their
+// names are still registered, so it would panic and hang its spawner forever.
 func AwaitName(p gen.Process, name string) gen.Process {
 	if name == "" || p.Context().Err() != nil {
-		return nil // a process that has been killed could not release the name
+		return nil // a killed process could not unregister the name
 	}
 	for end := time.Now().Add(patience); ; time.Sleep(lookEvery) {
-		// The only way to know is to try, because core forgets a process before its name.
+		// Probe by registering: the ergo runtime removes a process before its name, so a lookup cannot
+		// show that the name is free.
 		if p.RegisterName(name) == nil {
 			_ = p.UnregisterName(name)
 			return nil
@@ -39,9 +37,8 @@ func AwaitName(p gen.Process, name string) gen.Process {
 	}
 }
 
-// LinkAbove links p with the supervisor or application that starts it. They do so
-// themselves, but only after p has started: if p ended at once, they might not notice. It
-// is called before p reports that it has started.
+// LinkAbove links p to its parent supervisor or application. The parent creates the same link, but only
+// after p has started, and could miss an immediate exit. Call it before p signals that it has started.
 func LinkAbove(p gen.Process) {
 	parent := p.Parent()
 	if parent == nil {

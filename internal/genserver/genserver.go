@@ -1,13 +1,12 @@
-// Package genserver is the base of this project's actors: ergo's gen_server with
-// a loop that runs the callbacks itself.
+// Package genserver is the base of this project's actors: ergo's gen_server with a loop that runs the
+// callbacks inline.
 //
-// gen.Server starts a goroutine for each message and waits for it, so that a
-// callback can use Call while the loop receives the reply. Our actors never wait:
-// if they cannot answer at once, another goroutine answers later. That saves two
-// changes of goroutine for each message.
+// gen.Server starts a goroutine for each message and waits for it, so that a callback can use Call
+// while the loop receives the reply. This project's actors never block: if a reply is not ready,
+// another goroutine sends it later. Running callbacks inline saves two goroutine switches per message.
 //
-// Everything else is as in gen.Server of ergo v1.999.224: the callbacks, the
-// statuses, exits, and a panic that ends the actor with the reason "panic".
+// Everything else is as in gen.Server of ergo v1.999.224: callbacks, statuses, exit signals, and the
+// exit reason "panic" after a panic.
 package genserver
 
 import (
@@ -21,12 +20,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergofix"
 )
 
-// Server is embedded instead of gen.Server.
+// Server is the base type that an actor embeds instead of gen.Server. It ignores messages for which the
+// actor has no callback.
 //
-// A callback must not use Call or CallWithTimeout of its process. It would wait for
-// ever, because it blocks the loop that receives the reply.
-//
-// It ignores messages for which an actor has no callback.
+// A callback must not use Call or CallWithTimeout of its process: it would block the loop that receives
+// the reply, and deadlock.
 type Server struct{ gen.Server }
 
 // HandleInfo ignores the message.
@@ -35,8 +33,8 @@ func (*Server) HandleInfo(*gen.ServerProcess, etf.Term) gen.ServerStatus { retur
 // HandleCast ignores the message.
 func (*Server) HandleCast(*gen.ServerProcess, etf.Term) gen.ServerStatus { return gen.ServerStatusOK }
 
-// Rester is a behaviour that gathers work from the messages that come together: Rest is called when
-// the mailbox is empty.
+// IdleHandler is implemented by actors that batch work across messages. The loop calls HandleIdle after
+// a message that leaves the mailbox empty.
 type Rester interface{ Rest(*gen.ServerProcess) }
 
 // loop runs one process.
@@ -45,7 +43,7 @@ type loop struct {
 	b gen.ServerBehavior
 }
 
-// ProcessLoop takes messages until the process has to end, and returns why.
+// ProcessLoop handles messages until the process exits, and returns the exit reason.
 func (*Server) ProcessLoop(ps gen.ProcessState, started chan<- bool) string {
 	// gen.Server's ProcessInit has just set both to these types.
 	l := loop{p: ps.State.(*gen.ServerProcess), b: ps.Behavior().(gen.ServerBehavior)}
@@ -74,8 +72,8 @@ func (l *loop) run(from gen.ProcessChannels) string {
 			reason = l.safely(func() string { return l.direct(d) })
 		case x := <-from.GracefulExit:
 			if !l.p.TrapExit() {
-				// Core kills the process as well. If this process ended before that, core
-				// would panic in the process whose exit it delivers.
+				// The ergo runtime also kills the process. If this process exited first, the runtime
+				// would panic in the process whose exit signal it is delivering.
 				<-killed
 				return x.Reason
 			}
@@ -83,7 +81,7 @@ func (l *loop) run(from gen.ProcessChannels) string {
 			_ = l.p.Send(l.p.Self(), gen.MessageExit{Pid: x.From, Reason: x.Reason})
 		case <-killed:
 			select {
-			case x := <-from.GracefulExit: // that is what killed it
+			case x := <-from.GracefulExit: // the exit signal that caused the kill
 				return x.Reason
 			default:
 				return "kill"
@@ -95,7 +93,7 @@ func (l *loop) run(from gen.ProcessChannels) string {
 	}
 }
 
-// safely runs a callback. It returns why the process has to end, or "".
+// runCallback runs callback and recovers from a panic. It returns the exit reason, or "" to continue.
 func (l *loop) safely(callback func() string) (reason string) {
 	if lib.CatchPanic() {
 		defer func() {
@@ -121,7 +119,7 @@ func (l *loop) message(message any) string {
 	case len(t) == 2 && t[0] == etf.Term(etf.Atom("$gen_cast")):
 		return reasonOf(l.b.HandleCast(l.p, t[1]))
 	case len(t) == 2:
-		// A reply to a goroutine that waits in the name of this process.
+		// A reply to a goroutine that made a call on behalf of this process.
 		if ref, ok := t[0].(etf.Ref); ok && l.p.PutSyncReply(ref, t[1], nil) == nil {
 			return ""
 		}
@@ -129,8 +127,8 @@ func (l *loop) message(message any) string {
 	return l.info(message)
 }
 
-// caller reads who asks: {Pid, Ref}, or {Pid, [alias|Ref]} as Erlang's gen sends it since
-// OTP 24.
+// parseFrom decodes the From of a call: {Pid, Ref}, or {Pid, [alias|Ref]} as Erlang's gen sends it
+// since OTP 24.
 func caller(term etf.Term) (from gen.ServerFrom, ok bool) {
 	t, _ := term.(etf.Tuple)
 	if len(t) != 2 {
@@ -162,12 +160,12 @@ func (l *loop) info(message any) string { return reasonOf(l.b.HandleInfo(l.p, me
 func (l *loop) direct(d gen.ProcessDirectMessage) string {
 	reply, status := l.b.HandleDirect(l.p, d.Ref, d.Message)
 	if status != gen.DirectStatusIgnore {
-		_ = l.p.PutSyncReply(d.Ref, reply, status) // or nobody waits any more
+		_ = l.p.PutSyncReply(d.Ref, reply, status) // fails if the caller has stopped waiting
 	}
 	return ""
 }
 
-// reasonOf says why a process with this status ends, or "" if it goes on.
+// reasonOf returns the exit reason for a callback's status, or "" if the process continues.
 func reasonOf(status gen.ServerStatus) string {
 	switch status {
 	case gen.ServerStatusOK, gen.ServerStatusIgnore:

@@ -1,5 +1,5 @@
-// Package latency measures how long requests take. An observation takes some nanoseconds
-// and no memory, so that every request can be measured.
+// Package latency provides a lock-free histogram of request latencies. An observation takes a few
+// nanoseconds and does not allocate, so every request can be measured.
 package latency
 
 import (
@@ -30,17 +30,17 @@ type Histogram struct {
 
 var epoch = time.Now()
 
-// Now returns the current time for Histogram.Since. It takes half as long as time.Now,
-// because it does not return the date.
+// Now returns a monotonic timestamp for Histogram.Since. It costs half as much as time.Now, because it
+// does not read the wall clock.
 func Now() time.Duration { return time.Since(epoch) }
 
-// Since counts the time since began.
+// Since records the time elapsed since began, a result of Now.
 func (h *Histogram) Since(began time.Duration) { h.Observe(Now() - began) }
 
-// Observe counts one duration.
+// Observe records one duration.
 func (h *Histogram) Observe(d time.Duration) {
 	i := 0
-	for i < len(Bounds) && d > Bounds[i] { // a short loop for most requests, because they are fast
+	for i < len(Bounds) && d > Bounds[i] { // linear search: most requests fall in the first buckets
 		i++
 	}
 	h.counts[i].Add(1)
@@ -57,14 +57,14 @@ func (h *Histogram) Read() Counts {
 	return c
 }
 
-// Counts is what a Histogram has counted.
+// Counts is a snapshot of a Histogram.
 type Counts struct {
-	// Buckets has the count of each bucket, not including those below it.
+	// Buckets has the count of each bucket. The counts are not cumulative.
 	Buckets [len(Bounds) + 1]uint64
 	Sum     time.Duration
 }
 
-// Since is what was counted after an earlier reading of the same Histogram.
+// Since returns the observations made after an earlier snapshot of the same Histogram.
 func (c Counts) Since(earlier Counts) Counts {
 	for i := range c.Buckets {
 		c.Buckets[i] -= earlier.Buckets[i]
@@ -73,7 +73,7 @@ func (c Counts) Since(earlier Counts) Counts {
 	return c
 }
 
-// Total is how many durations were counted.
+// Total returns the number of observations.
 func (c Counts) Total() (n uint64) {
 	for _, count := range c.Buckets {
 		n += count
@@ -81,7 +81,7 @@ func (c Counts) Total() (n uint64) {
 	return n
 }
 
-// UpTo is how many durations were at most d, which has to be one of Bounds.
+// UpTo returns the number of observations of at most d, which must be one of Bounds.
 func (c Counts) UpTo(d time.Duration) (n uint64) {
 	for i, bound := range Bounds {
 		if bound <= d {
@@ -91,9 +91,8 @@ func (c Counts) UpTo(d time.Duration) (n uint64) {
 	return n
 }
 
-// Quantile estimates the duration that the share q of all did not exceed, such as 0.99
-// for the 99th percentile. Like Prometheus, it assumes that durations are spread evenly
-// in their bucket. It returns 0 if nothing was counted.
+// Quantile estimates the q-quantile, such as 0.99 for p99. Like Prometheus, it interpolates linearly
+// within a bucket. It returns 0 if there are no observations.
 func (c Counts) Quantile(q float64) time.Duration {
 	rank := q * float64(c.Total())
 	var below time.Duration
@@ -108,5 +107,5 @@ func (c Counts) Quantile(q float64) time.Duration {
 	if c.Total() == 0 {
 		return 0
 	}
-	return below // the last bucket has no end
+	return below // the last bucket is unbounded
 }

@@ -7,21 +7,21 @@ import (
 	"time"
 )
 
-// Use is which certificates a configuration uses now.
+// Use describes the certificates that a TLS configuration currently uses.
 type Use struct {
-	// Shown are its own, with those that it sends along; Trusted are of authorities.
+	// Shown are the certificates that it presents, with their intermediates. Trusted are its CAs.
 	Shown, Trusted []*x509.Certificate
-	// Err is why it goes on with what its files held before; nil if they can be used.
+	// Err is why its files could not be reloaded, in which case their last valid content stays in use.
 	Err error
-	// Skipped says which authorities in its file cannot be used.
+	// Skipped describes the unusable entries of its CA file.
 	Skipped []string
 }
 
-// Look finds out what a configuration uses: it connects it with itself, in memory, as callbacks
-// may choose the certificates. own is the host of this node.
+// Inspect returns the certificates that c uses. Callbacks may choose them, so it runs an in-memory
+// handshake of c with itself. own is the host of this node.
 //
-// Nobody can list a pool of authorities that the program has made. Of such a pool it finds
-// those that have signed the certificates of this node.
+// An x509.CertPool cannot be enumerated. Of a pool that the program built itself, Inspect reports only
+// the CAs that signed this node's certificates.
 func Look(ctx context.Context, c *tls.Config, own string) (u Use) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -29,7 +29,7 @@ func Look(ctx context.Context, c *tls.Config, own string) (u Use) {
 	pools := []*x509.CertPool{nil, nil}
 	client, server := Client(c, tls.VersionTLS13, own, own), Server(c, tls.VersionTLS13, tls.RequireAnyClientCert)
 	pools[0] = client.RootCAs
-	client.InsecureSkipVerify = true // both ends are here, and a certificate that has ended is to be seen
+	client.InsecureSkipVerify = true // both sides are local, and an expired certificate must be reported
 	client.VerifyPeerCertificate = nil
 	client.VerifyConnection = func(s tls.ConnectionState) error { served = s.PeerCertificates; return nil }
 	choose := server.GetConfigForClient
@@ -62,8 +62,7 @@ func Look(ctx context.Context, c *tls.Config, own string) (u Use) {
 	return u
 }
 
-// signers are the authorities of a pool that have signed a certificate, also if one of the two
-// has ended.
+// signers returns the CAs in pool that the chain leads to, even if the leaf or the CA has expired.
 func signers(chain []*x509.Certificate, pool *x509.CertPool) (found []*x509.Certificate) {
 	if len(chain) == 0 || pool == nil {
 		return nil

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 )
 
-// Load makes a configuration from PEM files: the certificate of this host, its private key,
-// and the certificates of the authorities to trust. Server and Client read the files again, so
-// each new connection uses what they hold now. Files that cannot be used change nothing.
+// Load builds a TLS configuration from PEM files: this host's certificate, its private key, and the
+// trusted CAs. Server and Client reread the files for each new connection, so certificates can be
+// rotated without a restart. While the files are invalid, their last valid content stays in use.
 func Load(cert, key, ca string) (*tls.Config, error) {
 	f := &files{own: source[tls.Certificate]{paths: []string{cert, key}, parse: pair},
 		trusted: source[authorities]{paths: []string{ca}, parse: parseAuthorities}}
@@ -28,8 +28,8 @@ func Load(cert, key, ca string) (*tls.Config, error) {
 	return &tls.Config{Certificates: []tls.Certificate{f.first.own}, RootCAs: pool, ClientCAs: pool, ClientSessionCache: f}, nil
 }
 
-// files are what a configuration was loaded from. It has them in the place of its session
-// cache, where every copy of it keeps them. They keep no sessions.
+// files reloads the PEM files of a configuration. It is stored as the configuration's
+// ClientSessionCache, so that it survives tls.Config.Clone. It caches no sessions.
 type files struct {
 	first *content
 	now   atomic.Pointer[content]
@@ -45,15 +45,15 @@ func (*files) Get(string) (*tls.ClientSessionState, bool) { return nil, false }
 // Put implements tls.ClientSessionCache.
 func (*files) Put(string, *tls.ClientSessionState) {}
 
-// content is what is in force, and why the files do not replace it, if they hold something else.
+// content is the last valid certificate and CAs, and the error of the latest reload, if it failed.
 type content struct {
 	own     tls.Certificate
 	trusted authorities
 	err     error
 }
 
-// refresh reads the files. If that hangs, as a network's disk may, others go on with what is
-// in force.
+// refresh rereads the files, unless another call is doing so. If a read hangs, as it may on a network
+// file system, other callers continue with the current content.
 func (f *files) refresh() {
 	if !f.reading.TryLock() {
 		return
@@ -65,8 +65,8 @@ func (f *files) refresh() {
 	}
 }
 
-// Files reads the files of a configuration again. It returns another value than the last time
-// if they hold something else, and nil for a configuration that Load has not made.
+// Files rereads the files of c and returns a comparable value that changes whenever their content or
+// error does. It returns nil if c was not made by Load.
 func Files(c *tls.Config) any {
 	f, loaded := c.ClientSessionCache.(*files)
 	if !loaded {
@@ -76,17 +76,17 @@ func Files(c *tls.Config) any {
 	return f.now.Load()
 }
 
-// source is what some files hold together.
+// source is a value parsed from one or more files.
 type source[T any] struct {
 	paths []string
 	parse func(texts [][]byte) (T, error)
 
-	last [][]byte // as read last
-	good T        // the last that could be used
-	err  error    // of the last
+	last [][]byte // the content at the last read
+	good T        // the last valid value
+	err  error    // the error of the last read
 }
 
-// refresh returns whether the files, or what is wrong with them, have changed.
+// refresh rereads the files and reports whether their content or error has changed.
 func (s *source[T]) refresh() bool {
 	texts := make([][]byte, len(s.paths))
 	for i, path := range s.paths {
@@ -136,7 +136,7 @@ func pair(texts [][]byte) (tls.Certificate, error) {
 type authorities struct {
 	pool *x509.CertPool
 	all  []*x509.Certificate
-	// skipped says which of them cannot be used.
+	// skipped describes the unusable entries of the file.
 	skipped []string
 }
 
@@ -164,8 +164,8 @@ func parseAuthorities(texts [][]byte) (a authorities, err error) {
 	return a, nil
 }
 
-// current is a copy of a configuration, with what its files hold now in the place of what they
-// held when it was loaded. What the program has replaced stays.
+// current returns a copy of c in which the certificate and CAs from Load are replaced by the files'
+// current content. Fields that the program has overwritten are kept.
 func current(c *tls.Config) *tls.Config {
 	c = c.Clone()
 	f, loaded := c.ClientSessionCache.(*files)

@@ -1,6 +1,5 @@
-// Package mtls is TLS in which both sides show a certificate, whatever else a tls.Config
-// says: its callbacks may choose certificates and authorities, and refuse more, but not ask
-// for less.
+// Package mtls enforces mutual TLS on top of a caller's tls.Config. The configuration's callbacks may
+// choose certificates and CAs, and add checks, but cannot weaken authentication.
 package mtls
 
 import (
@@ -12,7 +11,8 @@ import (
 	"net"
 )
 
-// Check says whether a configuration can serve and dial, and whether it verifies both sides.
+// Check returns an error unless c has a certificate for both accepting and dialing, verifies peers in
+// both directions, and allows the minimum TLS version.
 func Check(c *tls.Config, least uint16) error {
 	switch {
 	case len(c.Certificates) == 0 && c.GetCertificate == nil && (c.GetConfigForClient == nil || c.GetClientCertificate == nil):
@@ -25,12 +25,12 @@ func Check(c *tls.Config, least uint16) error {
 	return nil
 }
 
-// Server is the configuration for those who connect to this node. They need a certificate,
-// or with VerifyClientCertIfGiven a right one or none.
+// Server returns the configuration for incoming connections. Clients must present a valid certificate;
+// with VerifyClientCertIfGiven they may also present none.
 //
-// For each client crypto/tls asks GetConfigForClient first, and what that returns replaces
-// everything else. So the demands are added there. A resumed session would not be verified
-// against the authorities of today, so there are none.
+// crypto/tls calls GetConfigForClient for each client, and its result replaces all other settings, so
+// the requirements are applied there. Session resumption is disabled, because a resumed session would
+// not be verified against the current CAs.
 func Server(c *tls.Config, least uint16, demand tls.ClientAuthType) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		chosen := c
@@ -45,7 +45,7 @@ func Server(c *tls.Config, least uint16, demand tls.ClientAuthType) *tls.Config 
 		}
 		s := strict(chosen, least)
 		s.ClientAuth, s.NextProtos = demand, c.NextProtos
-		if s.ClientCAs == nil { // crypto/tls would take the authorities of the machine
+		if s.ClientCAs == nil { // crypto/tls would trust the system's CAs
 			s.ClientCAs = current(c).ClientCAs
 		}
 		if demand == tls.VerifyClientCertIfGiven {
@@ -55,7 +55,8 @@ func Server(c *tls.Config, least uint16, demand tls.ClientAuthType) *tls.Config 
 	}}
 }
 
-// sparing calls the program's own checks of a certificate only where there is one.
+// skipChecksWithoutCert wraps the program's verification callbacks so that they run only if the client
+// presented a certificate.
 func sparing(s *tls.Config) {
 	if check := s.VerifyPeerCertificate; check != nil {
 		s.VerifyPeerCertificate = func(raw [][]byte, chains [][]*x509.Certificate) error {
@@ -75,9 +76,9 @@ func sparing(s *tls.Config) {
 	}
 }
 
-// Client is the configuration to dial somebody whose certificate has to be for peer. own is
-// the host of this node, for which GetCertificate is asked if nothing else has a certificate
-// to show.
+// Client returns the configuration for dialing a server whose certificate must be valid for the host
+// peer. If c has no client certificate, it presents the one that GetCertificate returns for own, the
+// host of this node.
 func Client(c *tls.Config, least uint16, peer, own string) *tls.Config {
 	s := strict(c, least)
 	s.ServerName, s.InsecureSkipVerify, s.ClientSessionCache = peer, false, nil
@@ -93,7 +94,8 @@ func Client(c *tls.Config, least uint16, peer, own string) *tls.Config {
 				return &s.Certificates[i], nil
 			}
 		}
-		// The peer refuses it and says why. Without one it would say that there is none.
+		// Present an unsuitable certificate rather than none, so that the peer's error names the real
+		// cause.
 		return &s.Certificates[0], nil
 	}
 	return s
@@ -108,10 +110,10 @@ func strict(c *tls.Config, least uint16) *tls.Config {
 
 var errEnough = errors.New("the certificate is chosen")
 
-// served is the certificate that GetCertificate chooses for a client who asks for a host. Only
-// crypto/tls can make such a question whole, so a client asks it, in memory.
+// serverCertificate returns the certificate that c.GetCertificate chooses for host. Only crypto/tls can
+// build a complete ClientHelloInfo, so it starts an in-memory handshake.
 func served(ctx context.Context, c *tls.Config, host string) (own *tls.Certificate, err error) {
-	client := &tls.Config{ServerName: host, RootCAs: c.RootCAs} // the server breaks off as soon as it has been asked
+	client := &tls.Config{ServerName: host, RootCAs: c.RootCAs} // the server aborts after the ClientHello
 	server := &tls.Config{GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		own, err = c.GetCertificate(hello)
 		return nil, errEnough
@@ -125,13 +127,15 @@ func served(ctx context.Context, c *tls.Config, host string) (own *tls.Certifica
 	return own, err
 }
 
-// local is an end of a connection in memory. Callbacks may take its addresses for those of TCP.
+// pipeConn is one end of an in-memory connection. It reports TCP addresses, because callbacks may
+// assume that type.
 type local struct{ net.Conn }
 
 func (local) LocalAddr() net.Addr  { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 func (local) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 
-// meet connects two configurations in memory, and returns why the server breaks off.
+// handshakeInMemory runs a handshake between two configurations over a pipe, and returns the server's
+// error.
 func meet(ctx context.Context, client, server *tls.Config) error {
 	a, b := net.Pipe()
 	defer a.Close()
@@ -141,7 +145,7 @@ func meet(ctx context.Context, client, server *tls.Config) error {
 		_ = tls.Client(local{a}, client).HandshakeContext(ctx)
 	}()
 	err := tls.Server(local{b}, server).HandshakeContext(ctx)
-	b.Close() // if the server has failed, the client may wait for it
+	b.Close() // unblocks the client if the server has failed
 	<-done
 	return err
 }

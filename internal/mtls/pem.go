@@ -12,25 +12,26 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// block is a PEM block, and the line of the file in which it begins.
+// block is a PEM block with the number of its first line.
 type block struct {
 	*pem.Block
 	line int
 }
 
-// begin matches where a block is meant to begin, also with the dashes that word processors make.
+// beginLine matches a line that is meant to start a block, even if a word processor has replaced its
+// dashes.
 var begin = regexp.MustCompile(`^[\p{Pd}−]+ *BEGIN `)
 
-// blocks reads the blocks of a file. Package pem skips what it cannot read, as a block that is
-// indented, that comes after a byte-order mark, or that somebody is still writing. Here the
-// first two are read, and the others are errors: an authority that is missing keeps hosts out.
+// parseBlocks returns the PEM blocks of a file. encoding/pem silently skips blocks that are indented,
+// follow a byte-order mark, or are incomplete. parseBlocks accepts the first two kinds and fails on the
+// rest, because a silently missing CA would lock hosts out.
 func blocks(file []byte) (all []block, err error) {
 	if bytes.HasPrefix(file, []byte{0x30, 0x82}) {
 		return nil, errors.New("it is in DER form: \"openssl x509 -inform der -in FILE -out NEW\" makes the PEM form of a certificate")
 	}
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "----------BEGIN ", "-----\v-----BEGIN ").Replace(string(typed.Text(file)))
 	var part strings.Builder
-	from := 0 // the line in which part begins; 0 before the first
+	from := 0 // the first line of part; 0 before the first block
 	end := func() error {
 		b, _ := pem.Decode([]byte(part.String()))
 		if b == nil && from > 0 {
@@ -45,7 +46,7 @@ func blocks(file []byte) (all []block, err error) {
 		if strings.ContainsRune(line, 0) {
 			return nil, fmt.Errorf("line %d: it is not plain text, or in another encoding than what is before it", i+1)
 		}
-		for piece := range strings.SplitSeq(line, "\v") { // files that were joined without a line end between them
+		for piece := range strings.SplitSeq(line, "\v") { // files concatenated without a newline
 			piece = strings.TrimFunc(piece, func(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' })
 			if begin.MatchString(piece) {
 				if err := end(); err != nil {
@@ -59,16 +60,16 @@ func blocks(file []byte) (all []block, err error) {
 	return all, end()
 }
 
-// encoded is the form that package tls reads.
+// encodeBlocks returns the blocks as normalized PEM, for crypto/tls.
 func encoded(all []block) []byte {
 	var b bytes.Buffer
 	for _, one := range all {
-		_ = pem.Encode(&b, one.Block) // what was decoded can be encoded, in memory
+		_ = pem.Encode(&b, one.Block) // cannot fail for a decoded block and a buffer
 	}
 	return b.Bytes()
 }
 
-// open says whether a key can be used without a password.
+// checkUnencrypted returns an error if a private key is protected by a password.
 func open(all []block) error {
 	for _, b := range all {
 		if b.Type == "ENCRYPTED PRIVATE KEY" || strings.HasSuffix(b.Type, "PRIVATE KEY") && strings.Contains(b.Headers["Proc-Type"], "ENCRYPTED") {

@@ -1,4 +1,4 @@
-// Package remote calls the gen_servers of other nodes from outside of any actor.
+// Package remote calls gen_servers on other nodes from ordinary goroutines.
 package remote
 
 import (
@@ -19,7 +19,8 @@ import (
 // ErrNoNode is returned if the caller's node cannot start a process.
 var ErrNoNode = errors.New("this node cannot ask others")
 
-// Answer is a decoded reply, with the times of the request and the reply.
+// Answer is a decoded reply, with the local times at which the request was sent and the reply was
+// received.
 type Answer struct {
 	Asked, Came time.Time
 	Term        any
@@ -30,7 +31,7 @@ type Spawner interface {
 	Spawn(name string, o gen.ProcessOptions, b gen.ProcessBehavior, args ...etf.Term) (gen.Process, error)
 }
 
-// Call calls a gen_server, and waits for its reply until ctx ends.
+// Call sends a gen_server call from a temporary process, and waits for the reply until ctx is canceled.
 func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term) (Answer, error) {
 	if ctx.Err() != nil {
 		return Answer{}, context.Cause(ctx)
@@ -73,7 +74,7 @@ type caller struct {
 	unsent error
 }
 
-// Init sends the request. It does not return the error of that, because ergo never removes a
+// Init sends the request. It stores a send error instead of returning it, because ergo never removes a
 // process whose Init fails.
 func (c *caller) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 	c.ref, c.asked = p.MakeRef(), time.Now()
@@ -81,7 +82,7 @@ func (c *caller) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 	return nil
 }
 
-// HandleInfo passes on the first reply.
+// HandleInfo delivers the first reply to Call.
 func (c *caller) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == etf.Term(c.ref) {
 		select {
@@ -92,13 +93,13 @@ func (c *caller) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerSt
 	return gen.ServerStatusOK
 }
 
-// HandleCall refuses the request.
+// HandleCall rejects every request.
 func (*caller) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf.Term, gen.ServerStatus) {
 	return etf.Tuple{etf.Atom("error"), etf.Atom("unsupported")}, gen.ServerStatusOK
 }
 
-// Ahead is how far a clock that showed now, in microseconds since 1970 UTC, while it answered
-// is ahead of this node's, give or take doubt.
+// ClockOffset estimates how far the peer's clock is ahead of this node's. now is the peer's time in the
+// reply, in Unix microseconds. The uncertainty is half of the round-trip time.
 func (a Answer) Ahead(now int64) (ahead, doubt time.Duration) {
 	doubt = a.Came.Sub(a.Asked) / 2
 	return time.UnixMicro(now).Sub(a.Asked.Add(doubt)), doubt

@@ -1,7 +1,7 @@
-// Package ticker sends actors a message at a steady pace, for their periodic work.
+// Package ticker sends an actor a periodic message.
 //
-// It never sends after the actor's end: ergo clears a process that ends while others may
-// still send to it, and a timer that was left behind would race with that.
+// It never sends after the actor has exited: ergo clears an exiting process without a lock, and a
+// leftover timer would race with that.
 package ticker
 
 import (
@@ -12,13 +12,13 @@ import (
 	"github.com/ergo-services/ergo/gen"
 )
 
-// Beat is how often an idle program wakes up. All periodic work is done at these times,
-// or at multiples of Beat. By default the connections are checked as often.
+// Beat is the interval at which an idle node wakes up. All periodic work is aligned to multiples of it,
+// including, by default, the connection checks.
 const Beat = time.Second
 
-// Next returns how long it is from now to the next multiple of d in Unix time, but at
-// least half of d. So periodic work happens at the same time on all nodes of a cluster.
-// Waking a program costs more than most of that work.
+// Next returns the delay from now to the first multiple of d in Unix time that is at least d/2 away.
+// This aligns periodic work within a node and across the cluster; a wakeup costs more than most of that
+// work.
 func Next(now time.Time, d time.Duration) time.Duration {
 	left := d - time.Duration(now.UnixNano())%d
 	if left < d/2 {
@@ -27,7 +27,7 @@ func Next(now time.Time, d time.Duration) time.Duration {
 	return left
 }
 
-// Pulse sends the same message again and again.
+// Pulse is a running ticker that sends one message to one process periodically.
 type Pulse struct {
 	every      time.Duration
 	quit, done chan struct{}
@@ -37,9 +37,8 @@ type Pulse struct {
 	paused bool
 }
 
-// Every sends message to p now, and then whenever Next says, until Stop, which the actor
-// calls in Terminate. If the mailbox is full, the message is lost, but the next one is
-// sent all the same.
+// Every sends message to p immediately and then at multiples of d (see Next). The actor must call Stop
+// in Terminate. A tick is dropped if the mailbox is full; later ticks are still sent.
 func Every(p gen.Process, d time.Duration, message etf.Term) *Pulse {
 	b := &Pulse{every: d, quit: make(chan struct{}), done: make(chan struct{}), timer: time.NewTimer(Next(time.Now(), d))}
 	go func() {
@@ -58,7 +57,7 @@ func Every(p gen.Process, d time.Duration, message etf.Term) *Pulse {
 	return b
 }
 
-// again restarts the timer, unless the Pulse is paused.
+// rearm restarts the timer, unless the Pulse is paused.
 func (b *Pulse) again() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -67,7 +66,7 @@ func (b *Pulse) again() {
 	}
 }
 
-// Pause sends no more messages until Resume.
+// Pause suspends the ticks until Resume.
 func (b *Pulse) Pause() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -75,7 +74,7 @@ func (b *Pulse) Pause() {
 	b.timer.Stop()
 }
 
-// Resume ends a Pause.
+// Resume restarts the ticks after Pause.
 func (b *Pulse) Resume() {
 	b.mu.Lock()
 	b.paused = false
@@ -83,7 +82,7 @@ func (b *Pulse) Resume() {
 	b.again()
 }
 
-// Stop ends the Pulse. After it has returned, nothing is sent.
+// Stop stops the Pulse. Nothing is sent after it has returned.
 func (b *Pulse) Stop() {
 	close(b.quit)
 	<-b.done

@@ -1,3 +1,3 @@
-// Package typed reads what people type, and files as they save them: sizes, times, lists, and
-// texts with marks.
+// Package typed parses user input leniently: sizes, durations, times, lists, booleans, and text files
+// with a byte-order mark or in UTF-16.
 package typed

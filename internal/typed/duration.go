@@ -11,7 +11,7 @@ import (
 
 const day = 24 * time.Hour
 
-// units has the units of a duration by all their names.
+// units maps every accepted unit name to its duration.
 var units = func() map[string]time.Duration {
 	all := make(map[string]time.Duration)
 	for names, unit := range map[string]time.Duration{
@@ -25,10 +25,10 @@ var units = func() map[string]time.Duration {
 	return all
 }()
 
-// piece is a number with its unit.
+// durationPart matches a leading number with its unit.
 var piece = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) *([\pL]*) *`)
 
-// Duration reads a duration, such as 500ms, 5s, 1h30m or 1d, which is 24 hours.
+// Duration parses a positive duration, such as 500ms, 5s, 1h30m or 1d (24 hours).
 func Duration(text string) (time.Duration, error) {
 	var sum float64
 	rest := strings.TrimSpace(text)
@@ -38,7 +38,7 @@ func Duration(text string) (time.Duration, error) {
 			return 0, fmt.Errorf("%q is not a duration longer than 0, such as 500ms, 5s, 1h30m or 1d", text)
 		}
 		number, name := found[1], found[2]
-		if name != "M" { // minutes or months
+		if name != "M" { // ambiguous, minutes or months, so it stays unknown
 			name = strings.ToLower(name)
 		}
 		unit, known := units[name]

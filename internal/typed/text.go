@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Reader reads a text as UTF-8 without a byte-order mark, also if it was saved as UTF-16, as
-// Windows does. Beyond that it changes nothing.
+// Reader returns a reader that strips a byte-order mark and converts UTF-16, as Windows tools write it,
+// to UTF-8. Other input passes through unchanged.
 func Reader(r io.Reader) io.Reader { return &reader{from: bufio.NewReader(r)} }
 
 type reader struct {
@@ -25,7 +25,8 @@ func (r *reader) Read(p []byte) (int, error) {
 	return r.text.Read(p)
 }
 
-// begin looks at the first characters. In all that the product reads they are ASCII.
+// detectEncoding returns a decoder chosen from the first bytes. UTF-16 without a mark is recognized by
+// a zero byte, because every supported format starts with an ASCII character.
 func (r *reader) begin() io.Reader {
 	first, _ := r.from.Peek(2) // if it fails, so does the next read
 	switch {
@@ -36,7 +37,7 @@ func (r *reader) begin() io.Reader {
 		return transform.NewReader(r.from, unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder())
 	case string(first) == mark[:2]:
 		if first, _ = r.from.Peek(len(mark)); string(first) == mark {
-			_, _ = r.from.Discard(len(mark)) // they are there
+			_, _ = r.from.Discard(len(mark)) // cannot fail after Peek
 		}
 	}
 	return r.from
@@ -44,8 +45,8 @@ func (r *reader) begin() io.Reader {
 
 const mark = "\uFEFF"
 
-// Text is what Reader reads from a whole file.
+// Text decodes a whole file as Reader does.
 func Text(file []byte) []byte {
-	text, _ := io.ReadAll(Reader(bytes.NewReader(file))) // memory can be read
+	text, _ := io.ReadAll(Reader(bytes.NewReader(file))) // reading from memory cannot fail
 	return text
 }

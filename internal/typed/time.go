@@ -13,8 +13,8 @@ var (
 	date   = regexp.MustCompile(`^[0-9]{4}-[0-9]`)
 )
 
-// Time reads a time: a distance from now, such as +5s or +1d, a date with its time and zone, or
-// milliseconds since 1970.
+// Time parses a point in time: an offset from now, such as +5s or +1d, an ISO 8601 date with time and
+// zone, or a Unix timestamp.
 func Time(text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
 	switch {
@@ -31,16 +31,16 @@ func Time(text string, now time.Time) (time.Time, error) {
 	return now.Add(d), nil
 }
 
-// since1970 reads milliseconds. As such, what most programs print as seconds would be a day of
-// the early seventies, when nobody had a store, and what others print as microseconds would
-// never come.
+// parseUnixTime parses a Unix timestamp in milliseconds. A value below 1e11 is taken as seconds,
+// because as milliseconds it would be before 1974. A value beyond the year 9999, such as a timestamp in
+// microseconds, is rejected.
 func since1970(text string) (time.Time, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
-	if n < 1e9 { // a distance, which lacks its unit
+	if n < 1e9 { // probably a duration without its unit
 		_, err = Duration(text)
 		return time.Time{}, err
 	}
-	if t, err := time.Parse("20060102150405", text); err == nil && t.Year()/100 == 20 { // as milliseconds, in the 27th century
+	if t, err := time.Parse("20060102150405", text); err == nil && t.Year()/100 == 20 { // as milliseconds, this would be in the 27th century
 		return time.Time{}, fmt.Errorf("%s looks like a date: write it with its zone, such as %s", text, t.Format(time.RFC3339))
 	}
 	t := time.UnixMilli(n)
@@ -53,7 +53,7 @@ func since1970(text string) (time.Time, error) {
 	return t, nil
 }
 
-// at reads a date in the forms of ISO 8601 that people use.
+// parseDate parses the common forms of an ISO 8601 date with time and zone.
 func at(text string) (time.Time, error) {
 	spelt := strings.Replace(strings.ToUpper(text), " ", "T", 1)
 	for _, utc := range []string{" UTC", " GMT", "UTC"} {

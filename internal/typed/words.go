@@ -5,13 +5,14 @@ import (
 	"unicode"
 )
 
-// List reads names with commas between them. Blanks, a comma at the end, and quotes that a
-// file of settings has left in are no part of a name.
+// List splits text into names at commas and whitespace. It drops empty names and any quotes left over
+// from a settings file.
 func List(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,"'`, r) })
 }
 
-// Bool is what strconv.ParseBool reads, for the words that YAML has.
+// Bool translates YAML's boolean words (yes, no, on, off, y, n) for strconv.ParseBool. It returns other
+// text unquoted and in lower case.
 func Bool(text string) string {
 	switch text = strings.ToLower(Value(text)); text {
 	case "yes", "on", "y":
@@ -22,7 +23,7 @@ func Bool(text string) string {
 	return text
 }
 
-// Value takes the quotes and the blanks off that a file of settings has left around a value.
+// Value trims the whitespace and one pair of quotes that a settings file may leave around a value.
 func Value(text string) string {
 	text = strings.TrimSpace(text)
 	for _, quote := range []string{`"`, `'`} {
