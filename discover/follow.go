@@ -20,10 +20,10 @@ type Links interface {
 
 // The polling interval is reset to minPollInterval after a change, and doubles up to maxPollInterval. A
 // jitter of ±50% keeps nodes that start together from polling in step.
-const first, most = 250 * time.Millisecond, 10 * time.Second
+const minPollInterval, maxPollInterval = 250 * time.Millisecond, 10 * time.Second
 
 // pollTimeout bounds one call of Discover.
-const timeout = 5 * time.Second
+const pollTimeout = 5 * time.Second
 
 // Follow polls d and connects the node named self to every node that d returns, until ended is closed.
 // A node that d stops returning is dropped once it is disconnected.
@@ -38,16 +38,16 @@ func Follow(ended <-chan struct{}, d Discoverer, self string, links Links, log *
 		}
 	}()
 	f := follower{self: self, links: links, log: log, known: make(map[string]string)}
-	pause := first
+	interval := minPollInterval
 	for ctx.Err() == nil {
-		if f.look(ctx, d) {
-			pause = first
+		if f.poll(ctx, d) {
+			interval = minPollInterval
 		}
 		select {
-		case <-time.After(pause/2 + rand.N(pause)):
+		case <-time.After(interval/2 + rand.N(interval)):
 		case <-ctx.Done():
 		}
-		pause = min(2*pause, most)
+		interval = min(2*interval, maxPollInterval)
 	}
 }
 
@@ -57,16 +57,16 @@ type follower struct {
 	log   *slog.Logger
 	// known maps each discovered node to its address, until the node is dropped.
 	known map[string]string
-	// failed is the last error that was logged.
-	failed string
+	// lastError is the last error that was logged.
+	lastError string
 }
 
 // poll calls Discover once, adds and drops nodes accordingly, and reports whether anything changed.
-func (f *follower) look(ctx context.Context, d Discoverer) (changed bool) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func (f *follower) poll(ctx context.Context, d Discoverer) (changed bool) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	nodes, err := d.Discover(ctx)
-	f.tell(err)
+	f.logResult(err)
 	there := make(map[string]bool)
 	for _, n := range nodes {
 		there[n.Name] = true
@@ -123,13 +123,13 @@ func (f *follower) forget(name string) {
 }
 
 // logResult logs a discovery error unless it repeats the previous one, and logs the recovery.
-func (f *follower) tell(err error) {
+func (f *follower) logResult(err error) {
 	switch {
-	case err != nil && err.Error() != f.failed:
-		f.failed = err.Error()
+	case err != nil && err.Error() != f.lastError:
+		f.lastError = err.Error()
 		f.log.Warn("not all nodes can be found; it is tried again", "error", err)
-	case err == nil && f.failed != "":
-		f.failed = ""
+	case err == nil && f.lastError != "":
+		f.lastError = ""
 		f.log.Info("nodes are found again")
 	}
 }

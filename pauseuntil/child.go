@@ -47,11 +47,11 @@ func (c *child) ProcessInit(p gen.Process, _ ...etf.Term) (gen.ProcessState, err
 	if p.Context().Err() != nil {
 		return state, nil // the supervisor was killed, but still starts its remaining children
 	}
-	if err := hold(p.Context(), c.timeout, c.f); err != nil {
+	if err := callWithTimeout(p.Context(), c.timeout, c.f); err != nil {
 		err = &failure{child: p.Name(), supervisor: nameOf(p.Parent()), err: err}
 		c.log().Error(err.Error())
 		c.onError(err)
-		return state, end(p, err)
+		return state, stopSupervisor(p, err)
 	}
 	return state, nil
 }

@@ -54,7 +54,7 @@ func (s *Supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reas
 
 // stopSupervisor makes the supervisor of p exit because of err. The package comment describes how this
 // differs by type of supervisor.
-func end(p gen.Process, err error) error {
+func stopSupervisor(p gen.Process, err error) error {
 	parent := p.Parent()
 	if parent == nil {
 		return err

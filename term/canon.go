@@ -158,7 +158,7 @@ func (c *canon) order(base, start int) {
 }
 
 // placeholderPid replaces a closure's creator in the canonical form, because =:= ignores it.
-var nobody = etf.Pid{Node: "nonode@nohost"}
+var placeholderPid = etf.Pid{Node: "nonode@nohost"}
 
 // fun reads a closure. Like OTP it ignores the size in the header, and it writes the correct one.
 func (c *canon) fun(depth int) {
@@ -173,7 +173,7 @@ func (c *canon) fun(depth int) {
 	pid := len(c.dst)
 	c.expect("pid of a fun", isPidTag)
 	if !c.keepPid {
-		c.dst = appendPid(c.dst[:pid], nobody)
+		c.dst = appendPid(c.dst[:pid], placeholderPid)
 	}
 	c.terms(free, depth+1)
 	putSize(c.dst[start:], len(c.dst)-start)

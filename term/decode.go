@@ -248,7 +248,7 @@ func (d *decoder) fun() any {
 //
 // The elements may nest a few levels deeper than MaxDepth, so that a message that wraps a term of the
 // full depth can be opened level by level. Decode and Encode check the depth of a Raw.
-func Open(b []byte, most int) (any, error) {
+func Open(b []byte, maxElements int) (any, error) {
 	t, err := body(b)
 	if err != nil {
 		return nil, err
@@ -265,8 +265,8 @@ func Open(b []byte, most int) (any, error) {
 	default:
 		return Raw(b), Valid(b)
 	}
-	if n > most {
-		return nil, refuseETF(ErrTooLarge, "%d elements, where at most %d are expected", n, most)
+	if n > maxElements {
+		return nil, refuseETF(ErrTooLarge, "%d elements, where at most %d are expected", n, maxElements)
 	}
 	if tag == tagList {
 		n++ // the tail

@@ -146,7 +146,7 @@ func (e *encoder) identifier(node etf.Atom, v any, appendIt func()) error {
 
 func (e *encoder) str(s string, depth int) error {
 	if len(s) > maxStringLen { // written as a list, which is a level of nesting
-		if err := enter(s, depth); err != nil {
+		if err := checkDepth(s, depth); err != nil {
 			return err
 		}
 	}
@@ -228,7 +228,7 @@ func (e *encoder) reflected(v any, depth int) error {
 }
 
 func (e *encoder) composite(v any, r reflect.Value, depth int) error {
-	if err := enter(v, depth); err != nil {
+	if err := checkDepth(v, depth); err != nil {
 		return err
 	}
 	switch r.Kind() {

@@ -12,7 +12,7 @@ import (
 
 // checkDepth rejects a container that is nested inside MaxDepth others. This also stops the recursion
 // on a cyclic value.
-func enter(v any, depth int) error {
+func checkDepth(v any, depth int) error {
 	if depth < MaxDepth {
 		return nil
 	}
@@ -33,7 +33,7 @@ func (e *encoder) elements(items []etf.Term, depth int) error {
 }
 
 func (e *encoder) tuple(t etf.Tuple, depth int) error {
-	if err := enter(t, depth); err != nil {
+	if err := checkDepth(t, depth); err != nil {
 		return err
 	}
 	e.b = appendTupleHeader(e.b, len(t))
@@ -47,7 +47,7 @@ func (e *encoder) list(l etf.List, depth int) error {
 		e.b = append(e.b, tagNil)
 		return nil
 	}
-	if err := enter(l, depth); err != nil {
+	if err := checkDepth(l, depth); err != nil {
 		return err
 	}
 	start, allBytes := len(e.b), true
@@ -73,7 +73,7 @@ func (e *encoder) improper(l etf.ListImproper, depth int) error {
 		e.b = append(e.b, tagNil)
 		return nil
 	}
-	if err := enter(l, depth); err != nil {
+	if err := checkDepth(l, depth); err != nil {
 		return err
 	}
 	if len(l) == 1 {
@@ -155,7 +155,7 @@ func funOf(f etf.Function) Fun {
 
 // fun appends a closure. Its leading size field is filled in last.
 func (e *encoder) fun(f Fun, depth int) error {
-	if err := enter(f, depth); err != nil {
+	if err := checkDepth(f, depth); err != nil {
 		return err
 	}
 	for _, name := range []etf.Atom{f.Module, f.Pid.Node} {
@@ -168,7 +168,7 @@ func (e *encoder) fun(f Fun, depth int) error {
 	}
 	e.plain = false
 	if e.canon {
-		f.Pid = nobody
+		f.Pid = placeholderPid
 	}
 	e.b = append(e.b, tagNewFun)
 	start := len(e.b)
@@ -201,7 +201,7 @@ func byCanon(a, b keyed) int { return bytes.Compare(a.canon, b.canon) }
 // pairs appends a map in the order of the canonical forms of its keys, so that the same
 // map always gives the same bytes and duplicate keys are found.
 func (e *encoder) pairs(m Map, depth int) error {
-	if err := enter(m, depth); err != nil {
+	if err := checkDepth(m, depth); err != nil {
 		return err
 	}
 	if len(m) == 1 {
@@ -218,11 +218,11 @@ func (e *encoder) pairs(m Map, depth int) error {
 	e.b = appendMapHeader(e.b, len(items))
 	for i, it := range items {
 		if i > 0 && bytes.Equal(items[i-1].canon, it.canon) {
-			return within(refuseCause(m, ErrDuplicateKey), "[%s]", short(it.canon))
+			return within(refuseCause(m, ErrDuplicateKey), "[%s]", abbreviateKey(it.canon))
 		}
 		e.b = append(e.b, it.enc...)
 		if err := e.value(it.pair.Value, depth+1); err != nil {
-			return within(err, "[%s]", short(it.canon))
+			return within(err, "[%s]", abbreviateKey(it.canon))
 		}
 	}
 	return nil
@@ -236,7 +236,7 @@ func (e *encoder) onePair(p Pair, depth int) error {
 	}
 	if err := e.value(p.Value, depth+1); err != nil {
 		canon, _ := Key(p.Key)
-		return within(err, "[%s]", short(canon))
+		return within(err, "[%s]", abbreviateKey(canon))
 	}
 	return nil
 }
@@ -260,11 +260,11 @@ func (e *encoder) key(p Pair, depth int) (keyed, error) {
 }
 
 // abbreviateKey formats a canonical key for an error message, truncated to 40 characters.
-func short(canon []byte) string {
-	const most = 40
+func abbreviateKey(canon []byte) string {
+	const maxRunes = 40
 	s := []rune(Format(Raw(canon)))
-	if len(s) > most {
-		return string(s[:most]) + "..."
+	if len(s) > maxRunes {
+		return string(s[:maxRunes]) + "..."
 	}
 	return string(s)
 }

@@ -84,7 +84,7 @@ func Prefix(v any) (func(key string) bool, error) {
 		return nil, err
 	}
 	whole := string(canon)
-	kind, count, first := parts(whole)
+	kind, count, first := splitSequence(whole)
 	listed := first // the elements as a LIST_EXT encodes them
 	switch {
 	case kind == 0:
@@ -103,7 +103,7 @@ func Prefix(v any) (func(key string) bool, error) {
 		listed = first
 	}
 	return func(key string) bool {
-		k, n, content := parts(key)
+		k, n, content := splitSequence(key)
 		switch {
 		case k != kind || n < count:
 			return false
@@ -118,7 +118,7 @@ func isImproper(v any) bool { _, yes := v.(etf.ListImproper); return yes }
 
 // splitSequence splits a canonical tuple, list or binary into its kind, its length and its encoded
 // elements. For other terms, kind is 0.
-func parts(key string) (kind byte, count uint32, content string) {
+func splitSequence(key string) (kind byte, count uint32, content string) {
 	at := func(i int) uint32 { return binary.BigEndian.Uint32([]byte(key[i:])) }
 	switch key[1] {
 	case tagSmallTuple:

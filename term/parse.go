@@ -156,7 +156,7 @@ func (p *parser) peek() byte {
 }
 
 // accept skips whitespace, consumes token if it is next, and reports whether it was.
-func (p *parser) has(token string) bool {
+func (p *parser) accept(token string) bool {
 	p.skip()
 	if !strings.HasPrefix(p.s[p.pos:], token) {
 		return false
@@ -166,8 +166,8 @@ func (p *parser) has(token string) bool {
 }
 
 // expect consumes token, or fails with expected as the description.
-func (p *parser) need(token, expected string) {
-	if !p.has(token) {
+func (p *parser) expect(token, expected string) {
+	if !p.accept(token) {
 		p.fail(p.pos, expected)
 	}
 }
@@ -234,7 +234,7 @@ func isLeafList(v any) bool {
 func (p *parser) sequence(depth int) (items []etf.Term) {
 	for {
 		items = append(items, p.term(depth+1))
-		if !p.has(",") {
+		if !p.accept(",") {
 			return items
 		}
 	}
@@ -242,11 +242,11 @@ func (p *parser) sequence(depth int) (items []etf.Term) {
 
 func (p *parser) tuple(depth int) any {
 	p.pos++
-	if p.has("}") {
+	if p.accept("}") {
 		return etf.Tuple{}
 	}
 	t := etf.Tuple(p.sequence(depth))
-	p.need("}", "',' or '}'")
+	p.expect("}", "',' or '}'")
 	return t
 }
 
@@ -257,19 +257,19 @@ func (p *parser) list(depth int) any {
 	l := etf.List{}
 	var tail any = etf.List{}
 	open := 0 // brackets of enclosing lists whose tail is being read
-	for !p.has("]") {
+	for !p.accept("]") {
 		l = append(l, p.sequence(depth)...)
-		if !p.has("|") {
-			p.need("]", "',', '|' or ']'")
+		if !p.accept("|") {
+			p.expect("]", "',', '|' or ']'")
 			break
 		}
-		if open++; !p.has("[") {
+		if open++; !p.accept("[") {
 			tail = p.term(depth + 1)
 			break
 		}
 	}
 	for range open {
-		p.need("]", "']'")
+		p.expect("]", "']'")
 	}
 	return joinTail(l, tail)
 }
@@ -293,10 +293,10 @@ func joinTail(l etf.List, tail any) any {
 // maps reads a map. Its pairs are sorted by the canonical forms of their keys, as Decode
 // does. Maps inside a key are left to key, which sorts them all in one pass.
 func (p *parser) maps(depth int) any {
-	p.need("#", "a term")
-	p.need("{", "'{'")
+	p.expect("#", "a term")
+	p.expect("{", "'{'")
 	m := Map{}
-	if p.has("}") {
+	if p.accept("}") {
 		return m
 	}
 	known := map[string]bool{}
@@ -308,14 +308,14 @@ func (p *parser) maps(depth int) any {
 		} else {
 			item = p.key(depth+1, known)
 		}
-		p.need("=>", "'=>'")
+		p.expect("=>", "'=>'")
 		item.pair.Value = p.term(depth + 1)
 		items = append(items, item)
-		if !p.has(",") {
+		if !p.accept(",") {
 			break
 		}
 	}
-	p.need("}", "',' or '}'")
+	p.expect("}", "',' or '}'")
 	if p.inKey {
 		p.unsorted = p.unsorted || len(items) > 1
 	} else {

@@ -102,9 +102,9 @@ func atomValue(a etf.Atom) any {
 // export reads `fun m:f/1` after its first word.
 func (p *parser) export() any {
 	x := Export{Module: p.anyAtom()}
-	p.need(":", "':'")
+	p.expect(":", "':'")
 	x.Function = p.anyAtom()
-	p.need("/", "'/'")
+	p.expect("/", "'/'")
 	p.skip()
 	x.Arity = int(p.natural(p.pos, math.MaxInt32, "an arity"))
 	return x
@@ -152,7 +152,7 @@ func (p *parser) fields(n int, form string) (node etf.Atom, fields []string) {
 	if quoted {
 		node = p.quotedAtom()
 	}
-	fields = strings.Split(p.closed(), ".")
+	fields = strings.Split(p.untilClosingAngle(), ".")
 	first := len(fields) - n
 	if first < 1 || quoted && (first > 1 || fields[0] != "") {
 		p.fail(start, form)
@@ -168,7 +168,7 @@ func (p *parser) fields(n int, form string) (node etf.Atom, fields []string) {
 }
 
 // untilClosingAngle returns the text up to the next >, and consumes both.
-func (p *parser) closed() string {
+func (p *parser) untilClosingAngle() string {
 	text, _, found := strings.Cut(p.s[p.pos:], ">")
 	if !found {
 		p.fail(len(p.s), "'>'")
@@ -231,10 +231,10 @@ func (p *parser) ref() any {
 func (p *parser) fun(depth int) any {
 	at := p.pos
 	module := p.anyAtom()
-	p.need("/", "'/'")
+	p.expect("/", "'/'")
 	arity := p.natural(p.pos, math.MaxUint8, "a number from 0 to 255")
-	p.need(":", "':'")
-	b, err := base64.RawURLEncoding.Strict().DecodeString(p.closed())
+	p.expect(":", "':'")
+	b, err := base64.RawURLEncoding.Strict().DecodeString(p.untilClosingAngle())
 	if err != nil || len(b) == 0 || b[0] != tagVersion || validBody(b[1:], depth) != nil {
 		p.fail(at, funForm)
 		return nil

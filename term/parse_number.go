@@ -144,9 +144,9 @@ func (p *parser) fraction(start int, whole string) float64 {
 }
 
 // natural reads an unsigned decimal number of at most limit. On error it reports offset at.
-func (p *parser) natural(at int, most uint64, expected string) uint64 {
+func (p *parser) natural(at int, limit uint64, expected string) uint64 {
 	n, err := strconv.ParseUint(p.digits(10), 10, 64)
-	if err != nil || n > most {
+	if err != nil || n > limit {
 		p.fail(at, expected)
 		return 0
 	}

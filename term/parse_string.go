@@ -51,7 +51,7 @@ func (p *parser) quoted(quote rune, verbatim bool) (out []rune) {
 	for {
 		r, n := utf8.DecodeRuneInString(p.s[p.pos:])
 		if n == 0 {
-			p.unended(start, quote)
+			p.failUnterminated(start, quote)
 			return nil
 		}
 		p.pos += n
@@ -67,7 +67,7 @@ func (p *parser) quoted(quote rune, verbatim bool) (out []rune) {
 
 // failUnterminated reports a quote that is never closed. The error points at the opening quote, because
 // the end of the text would not help to locate it.
-func (p *parser) unended(start int, quote rune) {
+func (p *parser) failUnterminated(start int, quote rune) {
 	p.failFor(start, "a "+string(quote)+" that ends this", len(p.s))
 }
 
@@ -163,7 +163,7 @@ func (p *parser) hexEscape() rune {
 // Sigils and triple-quoted strings came with OTP 27 [OTP, Reference Manual, Data Types].
 
 // sigilDelimiters maps each opening delimiter of a sigil to its closing delimiter.
-var ends = map[byte]rune{
+var sigilDelimiters = map[byte]rune{
 	'(': ')', '[': ']', '{': '}', '<': '>', '/': '/', '|': '|', '#': '#', '`': '`', '\'': '\'', '"': '"',
 }
 
@@ -173,7 +173,7 @@ func (p *parser) sigil() any {
 	start := p.pos
 	p.pos++
 	kind := strings.IndexFunc(p.s[p.pos:], func(r rune) bool { return !strings.ContainsRune("bBsS", r) })
-	if kind < 0 || kind > 1 || ends[p.s[p.pos+kind]] == 0 {
+	if kind < 0 || kind > 1 || sigilDelimiters[p.s[p.pos+kind]] == 0 {
 		p.fail(start, "~, ~b, ~B, ~s or ~S with a text in quotes")
 		return nil
 	}
@@ -183,7 +183,7 @@ func (p *parser) sigil() any {
 	if strings.HasPrefix(p.s[p.pos:], tripleQuote) {
 		text = p.triple(letter != "b" && letter != "s")
 	} else {
-		text = p.quoted(ends[p.peek()], letter == "B" || letter == "S")
+		text = p.quoted(sigilDelimiters[p.peek()], letter == "B" || letter == "S")
 	}
 	if r, _ := utf8.DecodeRuneInString(p.s[p.pos:]); r == '"' || isNameRune(r) {
 		p.fail(p.pos, "nothing directly after the text")
@@ -219,7 +219,7 @@ func (p *parser) triple(verbatim bool) []rune {
 			return p.lines(body, end, indent, verbatim)
 		}
 		if _, rest, found = strings.Cut(rest, "\n"); !found {
-			p.unended(start, '"')
+			p.failUnterminated(start, '"')
 			return nil
 		}
 	}
@@ -264,7 +264,7 @@ const binaryForms = `bytes, "text" or "text"/utf8, and up to 7 bits at the end, 
 func (p *parser) binary() any {
 	p.pos += len("<<")
 	b := []byte{}
-	if p.has(">>") {
+	if p.accept(">>") {
 		return b
 	}
 	for {
@@ -272,22 +272,22 @@ func (p *parser) binary() any {
 		at := p.pos
 		if p.peek() == '"' {
 			text := p.strings(true)
-			if p.has("/utf8") {
+			if p.accept("/utf8") {
 				b = append(b, string(text)...)
 			} else {
 				b = p.appendLatin1(b, text, at)
 			}
 		} else {
 			n := p.byte()
-			if p.has(":") {
+			if p.accept(":") {
 				return p.lastBits(b, n, at)
 			}
 			b = append(b, byte(n))
 		}
-		if p.has(">>") {
+		if p.accept(">>") {
 			return b
 		}
-		if p.need(",", "',' or '>>': a binary takes "+binaryForms); p.err != nil {
+		if p.expect(",", "',' or '>>': a binary takes "+binaryForms); p.err != nil {
 			return nil
 		}
 	}
@@ -319,7 +319,7 @@ func (p *parser) appendLatin1(b []byte, text []rune, at int) []byte {
 func (p *parser) lastBits(b []byte, n, at int) any {
 	p.skip()
 	bits := int(p.natural(at, 7, binaryForms))
-	if bits == 0 || n>>bits != 0 || !p.has(">>") {
+	if bits == 0 || n>>bits != 0 || !p.accept(">>") {
 		p.fail(at, binaryForms)
 		return nil
 	}

@@ -17,7 +17,7 @@ func Sparse(left, room int) bool { return room > Keeps && left <= room/8 }
 type Map[K comparable, V any] struct {
 	Items map[K]V
 	// peak is the largest length of Items since it was allocated.
-	most int
+	peak int
 }
 
 // Set maps k to v.
@@ -26,27 +26,27 @@ func (m *Map[K, V]) Set(k K, v V) {
 		m.Items = make(map[K]V)
 	}
 	m.Items[k] = v
-	m.most = max(m.most, len(m.Items))
+	m.peak = max(m.peak, len(m.Items))
 }
 
 // Delete removes k, and reallocates the map if it has become sparse.
 func (m *Map[K, V]) Delete(k K) {
 	delete(m.Items, k)
-	if !Sparse(len(m.Items), m.most) {
+	if !Sparse(len(m.Items), m.peak) {
 		return
 	}
 	less := make(map[K]V, len(m.Items))
 	for k, v := range m.Items {
 		less[k] = v
 	}
-	m.Items, m.most = less, len(less)
+	m.Items, m.peak = less, len(less)
 }
 
 // Room returns the capacity in items, estimated as the peak length.
-func (m *Map[K, V]) Room() int { return m.most }
+func (m *Map[K, V]) Room() int { return m.peak }
 
 // minQueueCap is the capacity, in items, at or below which a Queue does not shrink.
-const queueKeeps = 1024
+const minQueueCap = 1024
 
 // Queue is a FIFO queue that reuses its backing array and shrinks after a burst.
 type Queue[T any] struct {
@@ -70,7 +70,7 @@ func (q *Queue[T]) Last() *T  { return &q.items[len(q.items)-1] }
 // Push adds items at the end.
 func (q *Queue[T]) Push(xs ...T) {
 	if q.next > len(q.items)/2 && len(q.items)+len(xs) > cap(q.items) { // a queue that never drains must be compacted here
-		q.close()
+		q.compact()
 	}
 	q.items = append(q.items, xs...)
 }
@@ -80,17 +80,17 @@ func (q *Queue[T]) Pop() T {
 	var none T
 	x := q.items[q.next]
 	q.items[q.next] = none
-	if q.next++; q.Empty() || q.next >= queueKeeps && q.Len() < cap(q.items)/8 {
-		q.close()
+	if q.next++; q.Empty() || q.next >= minQueueCap && q.Len() < cap(q.items)/8 {
+		q.compact()
 	}
 	return x
 }
 
 // compact moves the items to the front of the array, or to a smaller array if they fill less than an
 // eighth of a large one.
-func (q *Queue[T]) close() {
+func (q *Queue[T]) compact() {
 	left := q.items[q.next:]
-	if cap(q.items) > queueKeeps && len(left) < cap(q.items)/8 {
+	if cap(q.items) > minQueueCap && len(left) < cap(q.items)/8 {
 		q.items = append(make([]T, 0, 2*len(left)), left...)
 	} else {
 		n := copy(q.items, left)
@@ -126,16 +126,16 @@ func (s *Spares[T]) Keep(x *T) {
 type Texts struct{ last strings.Builder }
 
 // textChunkBytes is the size of a chunk of Texts.
-const textsMost = 1 << 10
+const textChunkBytes = 1 << 10
 
 // Add returns a copy of b as a string.
 func (t *Texts) Add(b []byte) string {
-	if len(b) > textsMost/4 {
+	if len(b) > textChunkBytes/4 {
 		return string(b)
 	}
 	if t.last.Cap()-t.last.Len() < len(b) {
 		t.last.Reset()
-		t.last.Grow(textsMost)
+		t.last.Grow(textChunkBytes)
 	}
 	from := t.last.Len()
 	t.last.Write(b)

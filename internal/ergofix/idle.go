@@ -15,12 +15,12 @@ type Idle struct {
 	End, Cut <-chan struct{}
 	// Ended is called just before the process exits, for any reason, to notify the store. If it is nil,
 	// the store must monitor the process.
-	Ended func(etf.Pid)
-	ends  atomic.Bool
+	Ended   func(etf.Pid)
+	exiting atomic.Bool
 }
 
 // WillNotify reports whether Ended is set and has not been called yet.
-func (i *Idle) Tells() bool { return i.Ended != nil && !i.ends.Load() }
+func (i *Idle) Tells() bool { return i.Ended != nil && !i.exiting.Load() }
 
 // IdleOptions are the process options with which to spawn an Idle.
 var IdleOptions = gen.ProcessOptions{MailboxSize: 1, DirectboxSize: 1}
@@ -42,11 +42,11 @@ func (i *Idle) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
 		case d := <-from.Direct:
 			refuse(p.Process, &d)
 		case <-i.End:
-			return i.ended(p.Self(), "normal", nil)
+			return i.exit(p.Self(), "normal", nil)
 		case <-i.Cut:
-			return i.ended(p.Self(), "normal", nil)
+			return i.exit(p.Self(), "normal", nil)
 		case <-killed:
-			return i.ended(p.Self(), "kill", from.GracefulExit)
+			return i.exit(p.Self(), "kill", from.GracefulExit)
 		}
 	}
 }
@@ -59,9 +59,9 @@ func refuse(p gen.Process, d *gen.ProcessDirectMessage) {
 // exit calls Ended and returns the exit reason: that of a pending exit signal, or else reason.
 //
 //go:noinline
-func (i *Idle) ended(pid etf.Pid, reason string, killed <-chan gen.ProcessGracefulExitRequest) string {
+func (i *Idle) exit(pid etf.Pid, reason string, killed <-chan gen.ProcessGracefulExitRequest) string {
 	if i.Ended != nil {
-		i.ends.Store(true) // first, so that WillNotify never promises a call that has been made
+		i.exiting.Store(true) // first, so that WillNotify never promises a call that has been made
 		i.Ended(pid)
 	}
 	select {

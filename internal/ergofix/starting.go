@@ -9,9 +9,9 @@ import (
 
 const (
 	// nameTimeout is how long AwaitName waits for an exiting process to release its name.
-	patience = 5 * time.Second
+	nameTimeout = 5 * time.Second
 	// namePollInterval is the delay between attempts. Ergo has no notification that a name is free.
-	lookEvery = time.Millisecond
+	namePollInterval = time.Millisecond
 )
 
 // AwaitName waits until name can be registered, and returns nil. If a live process has the name, or an
@@ -23,7 +23,7 @@ func AwaitName(p gen.Process, name string) gen.Process {
 	if name == "" || p.Context().Err() != nil {
 		return nil // a killed process could not unregister the name
 	}
-	for end := time.Now().Add(patience); ; time.Sleep(lookEvery) {
+	for end := time.Now().Add(nameTimeout); ; time.Sleep(namePollInterval) {
 		// Probe by registering: the ergo runtime removes a process before its name, so a lookup cannot
 		// show that the name is free.
 		if p.RegisterName(name) == nil {

@@ -61,7 +61,7 @@ func (l *loop) run(from gen.ProcessChannels) string {
 		reason := ""
 		select {
 		case m := <-from.Mailbox:
-			reason = l.safely(func() string {
+			reason = l.runCallback(func() string {
 				why := l.message(m.Message)
 				if rests && why == "" && len(from.Mailbox) == 0 {
 					rester.Rest(l.p)
@@ -69,7 +69,7 @@ func (l *loop) run(from gen.ProcessChannels) string {
 				return why
 			})
 		case d := <-from.Direct:
-			reason = l.safely(func() string { return l.direct(d) })
+			reason = l.runCallback(func() string { return l.direct(d) })
 		case x := <-from.GracefulExit:
 			if !l.p.TrapExit() {
 				// The ergo runtime also kills the process. If this process exited first, the runtime
@@ -94,7 +94,7 @@ func (l *loop) run(from gen.ProcessChannels) string {
 }
 
 // runCallback runs callback and recovers from a panic. It returns the exit reason, or "" to continue.
-func (l *loop) safely(callback func() string) (reason string) {
+func (l *loop) runCallback(callback func() string) (reason string) {
 	if lib.CatchPanic() {
 		defer func() {
 			if r := recover(); r != nil {
@@ -113,7 +113,7 @@ func (l *loop) message(message any) string {
 	}
 	switch {
 	case len(t) == 3 && t[0] == etf.Term(etf.Atom("$gen_call")):
-		if from, ok := caller(t[1]); ok {
+		if from, ok := parseFrom(t[1]); ok {
 			return l.call(from, t[2])
 		}
 	case len(t) == 2 && t[0] == etf.Term(etf.Atom("$gen_cast")):
@@ -129,7 +129,7 @@ func (l *loop) message(message any) string {
 
 // parseFrom decodes the From of a call: {Pid, Ref}, or {Pid, [alias|Ref]} as Erlang's gen sends it
 // since OTP 24.
-func caller(term etf.Term) (from gen.ServerFrom, ok bool) {
+func parseFrom(term etf.Term) (from gen.ServerFrom, ok bool) {
 	t, _ := term.(etf.Tuple)
 	if len(t) != 2 {
 		return from, false

@@ -17,8 +17,8 @@ import (
 // trusted CAs. Server and Client reread the files for each new connection, so certificates can be
 // rotated without a restart. While the files are invalid, their last valid content stays in use.
 func Load(cert, key, ca string) (*tls.Config, error) {
-	f := &files{own: source[tls.Certificate]{paths: []string{cert, key}, parse: pair},
-		trusted: source[authorities]{paths: []string{ca}, parse: parseAuthorities}}
+	f := &files{own: source[tls.Certificate]{paths: []string{cert, key}, parse: parseKeyPair},
+		trusted: source[caBundle]{paths: []string{ca}, parse: parseCABundle}}
 	f.refresh()
 	if err := f.now.Load().err; err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ type files struct {
 
 	reading sync.Mutex
 	own     source[tls.Certificate]
-	trusted source[authorities]
+	trusted source[caBundle]
 }
 
 // Get implements tls.ClientSessionCache.
@@ -48,7 +48,7 @@ func (*files) Put(string, *tls.ClientSessionState) {}
 // content is the last valid certificate and CAs, and the error of the latest reload, if it failed.
 type content struct {
 	own     tls.Certificate
-	trusted authorities
+	trusted caBundle
 	err     error
 }
 
@@ -104,44 +104,44 @@ func (s *source[T]) refresh() bool {
 	s.last = texts
 	made, err := s.parse(texts)
 	if err != nil {
-		s.err = fmt.Errorf("%s: %w", joined(s.paths), err)
+		s.err = fmt.Errorf("%s: %w", describePaths(s.paths), err)
 		return true
 	}
 	s.good, s.err = made, nil
 	return true
 }
 
-func joined(paths []string) string {
+func describePaths(paths []string) string {
 	if len(paths) == 2 {
 		return "certificate " + paths[0] + " with key " + paths[1]
 	}
 	return "authorities in " + paths[0]
 }
 
-func pair(texts [][]byte) (tls.Certificate, error) {
-	certificates, err := blocks(texts[0])
+func parseKeyPair(texts [][]byte) (tls.Certificate, error) {
+	certificates, err := parseBlocks(texts[0])
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("certificate: %w", err)
 	}
-	key, err := blocks(texts[1])
+	key, err := parseBlocks(texts[1])
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("key: %w", err)
 	}
-	if err := open(key); err != nil {
+	if err := checkUnencrypted(key); err != nil {
 		return tls.Certificate{}, err
 	}
-	return tls.X509KeyPair(encoded(certificates), encoded(key))
+	return tls.X509KeyPair(encodeBlocks(certificates), encodeBlocks(key))
 }
 
-type authorities struct {
+type caBundle struct {
 	pool *x509.CertPool
 	all  []*x509.Certificate
 	// skipped describes the unusable entries of the file.
 	skipped []string
 }
 
-func parseAuthorities(texts [][]byte) (a authorities, err error) {
-	found, err := blocks(texts[0])
+func parseCABundle(texts [][]byte) (a caBundle, err error) {
+	found, err := parseBlocks(texts[0])
 	if err != nil {
 		return a, err
 	}

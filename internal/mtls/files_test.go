@@ -33,7 +33,7 @@ func TestAuthorityIsReplaced(t *testing.T) {
 	a, b := former.Issue(t.TempDir(), former), former.Issue(t.TempDir(), former)
 	one, two := load(t, a), load(t, b).Clone()
 	both := func() error {
-		dials, answers := meet(t, mtls.Client(one, tls.VersionTLS13, "127.0.0.1", ""), mtls.Server(two, tls.VersionTLS13, tls.RequireAndVerifyClientCert))
+		dials, answers := handshakeInMemory(t, mtls.Client(one, tls.VersionTLS13, "127.0.0.1", ""), mtls.Server(two, tls.VersionTLS13, tls.RequireAndVerifyClientCert))
 		return errors.Join(dials, answers)
 	}
 	require.NoError(t, both())

@@ -22,8 +22,8 @@ func load(t *testing.T, dir string) *tls.Config {
 	return c
 }
 
-// meet connects two configurations, and returns what each side thinks of it.
-func meet(t *testing.T, client, server *tls.Config) (dials, answers error) {
+// handshakeInMemory connects two configurations, and returns what each side thinks of it.
+func handshakeInMemory(t *testing.T, client, server *tls.Config) (dials, answers error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -83,21 +83,21 @@ func TestDemands(t *testing.T) {
 			client := func(from *tls.Config) *tls.Config {
 				return mtls.Client(from, tls.VersionTLS13, "127.0.0.1", "127.0.0.1")
 			}
-			dials, answers := meet(t, client(good), server)
+			dials, answers := handshakeInMemory(t, client(good), server)
 			require.NoError(t, errors.Join(dials, answers))
 
-			_, err := meet(t, &tls.Config{RootCAs: good.RootCAs, ServerName: "127.0.0.1"}, server)
+			_, err := handshakeInMemory(t, &tls.Config{RootCAs: good.RootCAs, ServerName: "127.0.0.1"}, server)
 			require.ErrorContains(t, err, "didn't provide a certificate")
-			_, err = meet(t, client(foreign), server)
+			_, err = handshakeInMemory(t, client(foreign), server)
 			require.ErrorContains(t, err, "unknown authority")
 			old := good.Clone()
 			old.ServerName, old.MaxVersion = "127.0.0.1", tls.VersionTLS12
-			_, err = meet(t, old, server)
+			_, err = handshakeInMemory(t, old, server)
 			require.ErrorContains(t, err, "unsupported versions")
 
-			err, _ = meet(t, client(c), &tls.Config{Certificates: foreign.Certificates})
+			err, _ = handshakeInMemory(t, client(c), &tls.Config{Certificates: foreign.Certificates})
 			require.ErrorContains(t, err, "unknown authority")
-			err, _ = meet(t, mtls.Client(c, tls.VersionTLS13, "127.0.0.2", "127.0.0.1"), server)
+			err, _ = handshakeInMemory(t, mtls.Client(c, tls.VersionTLS13, "127.0.0.2", "127.0.0.1"), server)
 			require.ErrorContains(t, err, "127.0.0.2")
 		})
 	}
@@ -122,11 +122,11 @@ func TestNoSessionIsResumed(t *testing.T) {
 	resumed := false
 	client.VerifyConnection = func(s tls.ConnectionState) error { resumed = s.DidResume; return nil }
 	for range 2 {
-		dials, answers := meet(t, client, lax)
+		dials, answers := handshakeInMemory(t, client, lax)
 		require.NoError(t, errors.Join(dials, answers))
 	}
 	require.True(t, resumed, "the test resumes sessions")
-	dials, answers := meet(t, client, strict)
+	dials, answers := handshakeInMemory(t, client, strict)
 	require.NoError(t, errors.Join(dials, answers))
 	require.False(t, resumed)
 }
@@ -147,9 +147,9 @@ func TestOwnChecksSeeCertificates(t *testing.T) {
 		checked := c.Clone()
 		change(checked)
 		server := mtls.Server(checked, tls.VersionTLS12, tls.VerifyClientCertIfGiven)
-		_, err := meet(t, &tls.Config{RootCAs: c.RootCAs, ServerName: "127.0.0.1"}, server)
+		_, err := handshakeInMemory(t, &tls.Config{RootCAs: c.RootCAs, ServerName: "127.0.0.1"}, server)
 		require.NoError(t, err, name)
-		_, err = meet(t, mtls.Client(c, tls.VersionTLS12, "127.0.0.1", ""), server)
+		_, err = handshakeInMemory(t, mtls.Client(c, tls.VersionTLS12, "127.0.0.1", ""), server)
 		require.ErrorIs(t, err, errOwn, name)
 	}
 }

@@ -20,12 +20,12 @@ type block struct {
 
 // beginLine matches a line that is meant to start a block, even if a word processor has replaced its
 // dashes.
-var begin = regexp.MustCompile(`^[\p{Pd}−]+ *BEGIN `)
+var beginLine = regexp.MustCompile(`^[\p{Pd}−]+ *BEGIN `)
 
 // parseBlocks returns the PEM blocks of a file. encoding/pem silently skips blocks that are indented,
 // follow a byte-order mark, or are incomplete. parseBlocks accepts the first two kinds and fails on the
 // rest, because a silently missing CA would lock hosts out.
-func blocks(file []byte) (all []block, err error) {
+func parseBlocks(file []byte) (all []block, err error) {
 	if bytes.HasPrefix(file, []byte{0x30, 0x82}) {
 		return nil, errors.New("it is in DER form: \"openssl x509 -inform der -in FILE -out NEW\" makes the PEM form of a certificate")
 	}
@@ -48,7 +48,7 @@ func blocks(file []byte) (all []block, err error) {
 		}
 		for piece := range strings.SplitSeq(line, "\v") { // files concatenated without a newline
 			piece = strings.TrimFunc(piece, func(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' })
-			if begin.MatchString(piece) {
+			if beginLine.MatchString(piece) {
 				if err := end(); err != nil {
 					return nil, err
 				}
@@ -61,7 +61,7 @@ func blocks(file []byte) (all []block, err error) {
 }
 
 // encodeBlocks returns the blocks as normalized PEM, for crypto/tls.
-func encoded(all []block) []byte {
+func encodeBlocks(all []block) []byte {
 	var b bytes.Buffer
 	for _, one := range all {
 		_ = pem.Encode(&b, one.Block) // cannot fail for a decoded block and a buffer
@@ -70,7 +70,7 @@ func encoded(all []block) []byte {
 }
 
 // checkUnencrypted returns an error if a private key is protected by a password.
-func open(all []block) error {
+func checkUnencrypted(all []block) error {
 	for _, b := range all {
 		if b.Type == "ENCRYPTED PRIVATE KEY" || strings.HasSuffix(b.Type, "PRIVATE KEY") && strings.Contains(b.Headers["Proc-Type"], "ENCRYPTED") {
 			return errors.New("the key has a password, which nodes cannot enter: \"openssl pkey -in KEY -out NEW\" takes it off")

@@ -42,8 +42,8 @@ func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term)
 		return Answer{}, err
 	}
 	defer ergofix.Kill(p)
-	if c.unsent != nil {
-		return Answer{}, c.unsent
+	if c.sendErr != nil {
+		return Answer{}, c.sendErr
 	}
 	select {
 	case a := <-c.replies:
@@ -69,16 +69,16 @@ type caller struct {
 	replies chan Answer
 
 	// Init sets these before Spawn returns.
-	ref    etf.Ref
-	asked  time.Time
-	unsent error
+	ref     etf.Ref
+	sentAt  time.Time
+	sendErr error
 }
 
 // Init sends the request. It stores a send error instead of returning it, because ergo never removes a
 // process whose Init fails.
 func (c *caller) Init(p *gen.ServerProcess, _ ...etf.Term) error {
-	c.ref, c.asked = p.MakeRef(), time.Now()
-	c.unsent = p.Send(c.to, etf.Tuple{etf.Atom("$gen_call"), etf.Tuple{p.Self(), c.ref}, c.request})
+	c.ref, c.sentAt = p.MakeRef(), time.Now()
+	c.sendErr = p.Send(c.to, etf.Tuple{etf.Atom("$gen_call"), etf.Tuple{p.Self(), c.ref}, c.request})
 	return nil
 }
 
@@ -86,7 +86,7 @@ func (c *caller) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 func (c *caller) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == etf.Term(c.ref) {
 		select {
-		case c.replies <- Answer{Asked: c.asked, Came: time.Now(), Term: t[1]}:
+		case c.replies <- Answer{Asked: c.sentAt, Came: time.Now(), Term: t[1]}:
 		default:
 		}
 	}

@@ -48,7 +48,7 @@ func Every(p gen.Process, d time.Duration, message etf.Term) *Pulse {
 			_ = p.Send(p.Self(), message)
 			select {
 			case <-b.timer.C:
-				b.again()
+				b.rearm()
 			case <-b.quit:
 				return
 			}
@@ -58,7 +58,7 @@ func Every(p gen.Process, d time.Duration, message etf.Term) *Pulse {
 }
 
 // rearm restarts the timer, unless the Pulse is paused.
-func (b *Pulse) again() {
+func (b *Pulse) rearm() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.paused {
@@ -79,7 +79,7 @@ func (b *Pulse) Resume() {
 	b.mu.Lock()
 	b.paused = false
 	b.mu.Unlock()
-	b.again()
+	b.rearm()
 }
 
 // Stop stops the Pulse. Nothing is sent after it has returned.

@@ -26,14 +26,14 @@ var units = func() map[string]time.Duration {
 }()
 
 // durationPart matches a leading number with its unit.
-var piece = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) *([\pL]*) *`)
+var durationPart = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) *([\pL]*) *`)
 
 // Duration parses a positive duration, such as 500ms, 5s, 1h30m or 1d (24 hours).
 func Duration(text string) (time.Duration, error) {
 	var sum float64
 	rest := strings.TrimSpace(text)
 	for rest != "" || sum < 1 {
-		found := piece.FindStringSubmatch(rest)
+		found := durationPart.FindStringSubmatch(rest)
 		if found == nil {
 			return 0, fmt.Errorf("%q is not a duration longer than 0, such as 500ms, 5s, 1h30m or 1d", text)
 		}

@@ -20,14 +20,14 @@ type reader struct {
 
 func (r *reader) Read(p []byte) (int, error) {
 	if r.text == nil {
-		r.text = r.begin()
+		r.text = r.detectEncoding()
 	}
 	return r.text.Read(p)
 }
 
 // detectEncoding returns a decoder chosen from the first bytes. UTF-16 without a mark is recognized by
 // a zero byte, because every supported format starts with an ASCII character.
-func (r *reader) begin() io.Reader {
+func (r *reader) detectEncoding() io.Reader {
 	first, _ := r.from.Peek(2) // if it fails, so does the next read
 	switch {
 	case len(first) < 2:
@@ -35,15 +35,15 @@ func (r *reader) begin() io.Reader {
 		return transform.NewReader(r.from, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder())
 	case string(first) == "\xfe\xff", first[0] == 0 && first[1] != 0:
 		return transform.NewReader(r.from, unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder())
-	case string(first) == mark[:2]:
-		if first, _ = r.from.Peek(len(mark)); string(first) == mark {
-			_, _ = r.from.Discard(len(mark)) // cannot fail after Peek
+	case string(first) == byteOrderMark[:2]:
+		if first, _ = r.from.Peek(len(byteOrderMark)); string(first) == byteOrderMark {
+			_, _ = r.from.Discard(len(byteOrderMark)) // cannot fail after Peek
 		}
 	}
 	return r.from
 }
 
-const mark = "\uFEFF"
+const byteOrderMark = "\uFEFF"
 
 // Text decodes a whole file as Reader does.
 func Text(file []byte) []byte {

@@ -19,9 +19,9 @@ func Time(text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
 	switch {
 	case number.MatchString(text):
-		return since1970(text)
+		return parseUnixTime(text)
 	case date.MatchString(text):
-		return at(text)
+		return parseDate(text)
 	}
 	d, err := Duration(strings.TrimPrefix(text, "+"))
 	if err != nil {
@@ -34,7 +34,7 @@ func Time(text string, now time.Time) (time.Time, error) {
 // parseUnixTime parses a Unix timestamp in milliseconds. A value below 1e11 is taken as seconds,
 // because as milliseconds it would be before 1974. A value beyond the year 9999, such as a timestamp in
 // microseconds, is rejected.
-func since1970(text string) (time.Time, error) {
+func parseUnixTime(text string) (time.Time, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if n < 1e9 { // probably a duration without its unit
 		_, err = Duration(text)
@@ -54,7 +54,7 @@ func since1970(text string) (time.Time, error) {
 }
 
 // parseDate parses the common forms of an ISO 8601 date with time and zone.
-func at(text string) (time.Time, error) {
+func parseDate(text string) (time.Time, error) {
 	spelt := strings.Replace(strings.ToUpper(text), " ", "T", 1)
 	for _, utc := range []string{" UTC", " GMT", "UTC"} {
 		spelt = strings.TrimSuffix(spelt, utc)

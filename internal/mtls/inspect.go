@@ -42,14 +42,14 @@ func Look(ctx context.Context, c *tls.Config, own string) (u Use) {
 		}
 		return s, err
 	}
-	_ = meet(ctx, client, server)
+	_ = handshakeInMemory(ctx, client, server)
 
 	u.Shown = append(served, dialed...)
 	f, _ := c.ClientSessionCache.(*files)
 	if f != nil {
 		u.Err = f.now.Load().err
 		for _, what := range f.now.Load().trusted.skipped {
-			u.Skipped = append(u.Skipped, joined(f.trusted.paths)+": "+what)
+			u.Skipped = append(u.Skipped, describePaths(f.trusted.paths)+": "+what)
 		}
 	}
 	for _, pool := range pools {
@@ -67,12 +67,12 @@ func signers(chain []*x509.Certificate, pool *x509.CertPool) (found []*x509.Cert
 	if len(chain) == 0 || pool == nil {
 		return nil
 	}
-	between := x509.NewCertPool()
+	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
-		between.AddCert(c)
+		intermediates.AddCert(c)
 	}
 	for _, at := range []time.Time{time.Now(), chain[0].NotBefore, chain[0].NotAfter} {
-		chains, err := chain[0].Verify(x509.VerifyOptions{Roots: pool, Intermediates: between, CurrentTime: at,
+		chains, err := chain[0].Verify(x509.VerifyOptions{Roots: pool, Intermediates: intermediates, CurrentTime: at,
 			KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 		for _, verified := range chains {
 			found = append(found, verified[len(verified)-1])

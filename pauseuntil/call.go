@@ -20,14 +20,14 @@ var (
 
 // cancelGrace is how long to wait for the function after its context is canceled, so that its own error
 // can be reported. After that the function is abandoned.
-const grace = time.Second
+const cancelGrace = time.Second
 
 // callWithTimeout calls f in a new goroutine and waits for it, for at most timeout plus cancelGrace.
-func hold(ctx context.Context, timeout time.Duration, f func(context.Context) error) error {
+func callWithTimeout(ctx context.Context, timeout time.Duration, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { done <- tied(ctx, f) }()
+	go func() { done <- recovering(ctx, f) }()
 	select {
 	case err := <-done:
 		return explain(ctx, timeout, err)
@@ -36,7 +36,7 @@ func hold(ctx context.Context, timeout time.Duration, f func(context.Context) er
 	select {
 	case err := <-done:
 		return explain(ctx, timeout, err)
-	case <-time.After(grace):
+	case <-time.After(cancelGrace):
 		return explain(ctx, timeout, errors.New("the function ignores its context"))
 	}
 }
@@ -56,7 +56,7 @@ func explain(ctx context.Context, timeout time.Duration, err error) error {
 }
 
 // recovering calls f and turns a panic into an ErrPanic.
-func tied(ctx context.Context, f func(context.Context) error) (err error) {
+func recovering(ctx context.Context, f func(context.Context) error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: %v\n%s", ErrPanic, r, debug.Stack())
