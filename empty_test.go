@@ -38,7 +38,7 @@ func puts(t *testing.T, kv *paxoskv.Store, key any) {
 	require.True(t, e.Created)
 }
 
-func splitNodeLists(t *testing.T, kv *paxoskv.Store) (keys []any) {
+func listKeys(t *testing.T, kv *paxoskv.Store) (keys []any) {
 	t.Helper()
 	for e, err := range kv.Keys(apptest.Context(t)) {
 		require.NoError(t, err)
@@ -65,9 +65,9 @@ func TestEmptiable(t *testing.T) {
 	require.Equal(t, paxoskv.Current, apptest.Receive(t, "the beginning", watched).Kind)
 	for i, kv := range jobs {
 		puts(t, kv, i)
-		require.Contains(t, splitNodeLists(t, jobs[(i+1)%3]), i)
+		require.Contains(t, listKeys(t, jobs[(i+1)%3]), i)
 		require.NoError(t, kv.Empty(ctx))
-		require.Empty(t, splitNodeLists(t, jobs[(i+1)%3]))
+		require.Empty(t, listKeys(t, jobs[(i+1)%3]))
 		_, err := jobs[(i+2)%3].Get(ctx, i)
 		require.ErrorIs(t, err, paxoskv.ErrNotFound)
 	}
@@ -81,7 +81,7 @@ func TestEmptiable(t *testing.T) {
 	for _, kv := range []*paxoskv.Store{same, old, stores[0]} {
 		require.ErrorIs(t, kv.Empty(ctx), paxoskv.ErrRefused)
 	}
-	require.Len(t, splitNodeLists(t, same), 1)
+	require.Len(t, listKeys(t, same), 1)
 	_, err = store.Any(nodes[0]).Node().Spawn("", gen.ProcessOptions{}, sup.BucketWith("PaxosKV", sup.BucketOptions{Emptiable: true}))
 	require.ErrorIs(t, err, paxoskv.ErrRefused)
 	over, cancel := context.WithCancel(ctx)
@@ -106,17 +106,17 @@ func TestEmptyOnDisk(t *testing.T) {
 	}
 	require.NoError(t, kv.Close())
 	kv = start()
-	require.Len(t, splitNodeLists(t, kv.Bucket("jobs")), 500)
+	require.Len(t, listKeys(t, kv.Bucket("jobs")), 500)
 	require.NoError(t, kv.Bucket("jobs").Empty(ctx))
 	require.NoError(t, kv.Close())
 	kv = start()
-	require.Empty(t, splitNodeLists(t, kv.Bucket("jobs")))
+	require.Empty(t, listKeys(t, kv.Bucket("jobs")))
 	puts(t, kv.Bucket("jobs"), 1)
 	apptest.Soon(t, "the others are forgotten", func() bool {
 		records, _, _ := store.Any("d@127.0.0.1").Held()
 		return records < 10
 	})
-	require.Len(t, splitNodeLists(t, kv.Bucket("jobs")), 1)
+	require.Len(t, listKeys(t, kv.Bucket("jobs")), 1)
 }
 
 // A bucket ends with its last supervisor if each one was stopped in order. A node that stops does
@@ -150,7 +150,7 @@ func TestEndsWithLast(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { again.Close() })
 	last, kv := startBucket(t, nodes[2], "jobs", sup.BucketOptions{EndsWithLast: true})
-	require.Len(t, splitNodeLists(t, kv), 1, "it has not ended")
+	require.Len(t, listKeys(t, kv), 1, "it has not ended")
 	require.NoError(t, last.Exit("shutdown"))
 	left()
 	apptest.Soon(t, "the bucket is empty", func() bool {
@@ -158,7 +158,7 @@ func TestEndsWithLast(t *testing.T) {
 	})
 	_, kv = startBucket(t, nodes[1], "jobs", sup.BucketOptions{EndsWithLast: true})
 	puts(t, kv, "k")
-	require.Len(t, splitNodeLists(t, kv), 1)
+	require.Len(t, listKeys(t, kv), 1)
 }
 
 // holdsAny says whether a bucket of the store's own holds keys that begin so.
