@@ -79,7 +79,7 @@ func TestErrors(t *testing.T) {
 		t.Run(name, func(t *testing.T) { require.ErrorIs(t, c.do(), c.want) })
 	}
 	require.ErrorIs(t, get(ctx, "k")(), paxoskv.ErrNotFound, "nothing of it was put")
-	require.EqualError(t, get(ctx, etf.Tuple{"job", 7})(), `not found: the key {"job",7} holds nothing`)
+	require.EqualError(t, get(ctx, etf.Tuple{"job", 7})(), `not found: the key {"job",7} has no value`)
 	store.Any(n.Name()).Bucket(store.DefaultBucket).Close(store.Learner) // as if it were about to start again
 	require.ErrorIs(t, get(gone, "k")(), context.Canceled)
 }

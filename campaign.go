@@ -43,7 +43,7 @@ func (s *Store) Campaign(ctx context.Context, key any, lead func(ctx context.Con
 		l, err := s.Lock(ctx, key)
 		if err != nil {
 			if last != nil {
-				err = fmt.Errorf("%w; lead failed before: %w", err, last)
+				err = fmt.Errorf("%w; last error of lead: %w", err, last)
 			}
 			return err
 		}

@@ -99,7 +99,7 @@ func (r *Rev) UnmarshalText(text []byte) error {
 	t, err := strconv.ParseUint(token, 10, 64)
 	n, err2 := strconv.ParseUint(rest[end+1:], 36, 64)
 	if end < 0 || err != nil || err2 != nil {
-		return fmt.Errorf("%q is no rev: it looks like 1797492000000000.a@10.0.0.1#8rc4kbdvss1s", text)
+		return fmt.Errorf("invalid rev %q: expected TOKEN.NODE#INCARNATION, such as 1797492000000000.a@10.0.0.1#8rc4kbdvss1s", text)
 	}
 	*r = Rev{Token: t, Node: rest[:end], Incarnation: n}
 	return nil

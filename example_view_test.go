@@ -26,7 +26,7 @@ func ExampleStore_TryLock() {
 	_, err = kv.TryLock(ctx, "printer")
 	fmt.Println(err)
 	// Output:
-	// true locked by another holder: "printer" holds "10.0.0.1:9000"
+	// true locked by another holder: key "printer" has the value "10.0.0.1:9000"
 	// <nil>
 }
 

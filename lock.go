@@ -96,10 +96,10 @@ func (s *Store) acquire(ctx context.Context, session *Session, key any, wait boo
 		case err != nil || e.HeldBy(session.PID()):
 			return e, err
 		case s.outlastsWait(ctx, session, e):
-			return e, fmt.Errorf("%w: %s holds %s, which is tied to nothing that ends while the caller waits",
+			return e, fmt.Errorf("%w: key %s has the value %s, and is permanent or tied only to this node or to locks that the caller holds",
 				ErrNeverFree, term.Format(key), term.Format(e.Value))
 		case !wait:
-			return e, fmt.Errorf("%w: %s holds %s", ErrLocked, term.Format(key), term.Format(e.Value))
+			return e, fmt.Errorf("%w: key %s has the value %s", ErrLocked, term.Format(key), term.Format(e.Value))
 		}
 		if !first { // queue only now, so that no call queues for a key that is never free
 			leave, waited, err := s.enqueueWaiter(ctx, session, key)

@@ -48,7 +48,7 @@ func (s *Store) NewSession(ctx context.Context) (*Session, error) {
 	}})
 	if err != nil {
 		cut.Leave()
-		return nil, fmt.Errorf("%w: no process for a session: %w", ErrClosed, err)
+		return nil, fmt.Errorf("%w: cannot spawn the session process: %w", ErrClosed, err)
 	}
 	session.pid = p.Self()
 	return session, nil
@@ -63,7 +63,7 @@ func (s *Session) exitCause(cut error) error {
 	case s.on.Over():
 		return ErrClosed
 	}
-	return fmt.Errorf("%w: the process of the session was ended", ErrErased)
+	return fmt.Errorf("%w: the session process has exited", ErrErased)
 }
 
 // PID returns the session's process, for TiedToPID and HeldBy.

@@ -167,7 +167,7 @@ func TestTryLock(t *testing.T) {
 	require.NoError(t, err)
 	_, err = kv.TryLock(ctx, "first")
 	require.ErrorIs(t, err, paxoskv.ErrLocked)
-	require.ErrorContains(t, err, `"first" holds "10.0.0.1:9000"`)
+	require.ErrorContains(t, err, `"first" has the value "10.0.0.1:9000"`)
 	_, err = kv.TryLock(first.Context(), "first")
 	require.ErrorIs(t, err, paxoskv.ErrNeverFree)
 	first.Unlock()

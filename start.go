@@ -108,10 +108,10 @@ func (s *Store) waitReady(ctx context.Context, buckets []string) error {
 			return err
 		}
 		report := s.on.Report()
-		who := report.WithoutQuorum()
+		missing := report.WithoutQuorum()
 		if ctx.Err() != nil {
-			return fmt.Errorf("%w: %s (%w)", ErrNoQuorum, who, context.Cause(ctx))
+			return fmt.Errorf("%w: %s (%w)", ErrNoQuorum, missing, context.Cause(ctx))
 		}
-		s.on.Logger().Warn("still no quorum: " + who)
+		s.on.Logger().Warn("still waiting for a quorum", "cause", missing)
 	}
 }

@@ -36,7 +36,7 @@ func Default() *Store { return defaultStore }
 func Of(n node.Node) (*Store, error) {
 	on := store.Any(n.Name())
 	if on == nil {
-		return nil, fmt.Errorf("%w: no store runs on node %s; give it package app as an application", ErrClosed, n.Name())
+		return nil, fmt.Errorf("%w: no store runs on node %s; add app.New to its applications", ErrClosed, n.Name())
 	}
 	return &Store{on: on, bucket: store.DefaultBucket}, nil
 }
@@ -169,9 +169,9 @@ func (s *Store) running() (*store.Store, error) {
 func (s *Store) describeMissing() string {
 	names := store.Names()
 	if s.on == nil || len(names) == 0 {
-		return "no store runs in this program; Start starts one"
+		return "no store runs in this program; call paxoskv.Start"
 	}
-	return fmt.Sprintf("the store of %s does not run; these do: %s", s.on.Name(), strings.Join(names, ", "))
+	return fmt.Sprintf("the store of %s is not running (running stores: %s)", s.on.Name(), strings.Join(names, ", "))
 }
 
 func (s *Store) errUnknownBucket() error { return fmt.Errorf("%w: %q", ErrUnknownBucket, s.bucket) }
@@ -194,7 +194,7 @@ func (s *Store) findBucket(ctx context.Context) (*store.Bucket, error) {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case !on.Attached():
-		return nil, fmt.Errorf("%w: the cluster service of %s has ended", ErrClosed, on.Name())
+		return nil, fmt.Errorf("%w: the cluster service of %s has exited", ErrClosed, on.Name())
 	}
 	return nil, s.errUnknownBucket()
 }

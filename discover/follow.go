@@ -83,7 +83,7 @@ func (f *follower) poll(ctx context.Context, d Discoverer) (changed bool) {
 		if !there[name] && !f.connected(name) {
 			changed = true
 			f.forget(name)
-			f.log.Info("a node is gone, and not looked for any more", "peer", name)
+			f.log.Info("dropped a peer that is disconnected and absent from discovery", "peer", name)
 		}
 	}
 	return changed
@@ -103,7 +103,7 @@ func (f *follower) add(n Node) {
 		f.links.SetAddress(n.Name, n.Address)
 	}
 	if err := f.links.Connect(n.Name); err != nil {
-		f.log.Warn("a node that was found cannot be connected to", "peer", n.Name, "error", err)
+		f.log.Warn("cannot connect to a discovered peer", "peer", n.Name, "error", err)
 	}
 	f.known[n.Name] = n.Address
 }
@@ -127,9 +127,9 @@ func (f *follower) logResult(err error) {
 	switch {
 	case err != nil && err.Error() != f.lastError:
 		f.lastError = err.Error()
-		f.log.Warn("not all nodes can be found; it is tried again", "error", err)
+		f.log.Warn("peer discovery failed; retrying", "error", err)
 	case err == nil && f.lastError != "":
 		f.lastError = ""
-		f.log.Info("nodes are found again")
+		f.log.Info("peer discovery recovered")
 	}
 }

@@ -15,7 +15,7 @@ var (
 	// ErrPanic: the function panicked. The error text has the panic value and the stack.
 	ErrPanic = errors.New("panic")
 	// ErrEnded: the supervisor exited or the node stopped during the pause.
-	ErrEnded = errors.New("the supervisor ended")
+	ErrEnded = errors.New("the supervisor exited")
 )
 
 // cancelGrace is how long to wait for the function after its context is canceled, so that its own error
@@ -37,7 +37,7 @@ func callWithTimeout(ctx context.Context, timeout time.Duration, f func(context.
 	case err := <-done:
 		return explain(ctx, timeout, err)
 	case <-time.After(cancelGrace):
-		return explain(ctx, timeout, errors.New("the function ignores its context"))
+		return explain(ctx, timeout, errors.New("the function did not return after its context was canceled"))
 	}
 }
 

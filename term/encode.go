@@ -168,7 +168,7 @@ func (e *encoder) binary(b []byte) error {
 // charlist appends a string as a list of code points.
 func (e *encoder) charlist(s etf.Charlist, depth int) error {
 	if !utf8.ValidString(string(s)) {
-		return refuse(s, "a text that is not UTF-8 has no code points")
+		return refuse(s, "a charlist must be valid UTF-8")
 	}
 	return e.value(runesValue([]rune(s)), depth)
 }
@@ -186,7 +186,7 @@ func (e *encoder) bitstring(s Bitstring) error {
 		return refuse(s, "a bitstring has 1 to 7 bits in its last byte")
 	}
 	if s.Bytes[len(s.Bytes)-1]<<s.Bits != 0 {
-		return refuse(s, "the bits that do not count must be 0")
+		return refuse(s, "the unused bits must be 0")
 	}
 	if uint64(len(s.Bytes)) > math.MaxUint32 {
 		return refuse(s, "longer than a bitstring in the external format may be")
@@ -249,7 +249,7 @@ func (e *encoder) composite(v any, r reflect.Value, depth int) error {
 	case reflect.Struct:
 		return e.structure(v, r, depth)
 	}
-	return refuse(v, "no Erlang term is like a "+r.Kind().String())
+	return refuse(v, "unsupported kind "+r.Kind().String())
 }
 
 // structure appends a struct as a map whose keys are the field names, as atoms. The tag `etf:"name"`

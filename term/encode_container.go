@@ -18,7 +18,7 @@ func checkDepth(v any, depth int) error {
 	}
 	return &termError{
 		goType: fmt.Sprintf("%T", v),
-		why:    fmt.Sprintf("nested deeper than %d levels, or it holds itself (cyclic)", MaxDepth),
+		why:    fmt.Sprintf("nested deeper than %d levels, or cyclic", MaxDepth),
 		cause:  ErrTooDeep,
 	}
 }

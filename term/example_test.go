@@ -27,7 +27,7 @@ func ExampleKey() {
 	// true
 	// true
 	// false
-	// term: Go value has no Erlang form: chan int at [1]: no Erlang term is like a chan
+	// term: Go value has no Erlang form: chan int at [1]: unsupported kind chan
 }
 
 func ExampleParse() {

@@ -56,7 +56,7 @@ func ParsePrefix(s string) (v any, rest string, err error) {
 	p.skip()
 	p.fullStop()
 	if p.pos == end && p.pos < len(s) {
-		p.fail(p.pos, "a blank after the term")
+		p.fail(p.pos, "whitespace after the term")
 	}
 	if p.err != nil {
 		return nil, s, p.err
@@ -343,7 +343,7 @@ func (p *parser) key(depth int, known map[string]bool) keyed {
 	}
 	switch {
 	case err != nil:
-		p.fail(at, "a key in which no map has a key twice")
+		p.fail(at, "a key without duplicate keys in its nested maps")
 	case known[string(canon)]:
 		p.fail(at, "a key that the map does not have yet")
 	}

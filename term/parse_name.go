@@ -161,7 +161,7 @@ func (p *parser) fields(n int, form string) (node etf.Atom, fields []string) {
 	if !quoted {
 		node = etf.Atom(strings.Join(fields[:first], "."))
 		if !isBareNode(string(node)) {
-			p.fail(start, form+" (a NODE without @ stands in quotes)")
+			p.fail(start, form+" (quote a NODE that has no @)")
 		}
 	}
 	return node, fields[first:]

@@ -68,7 +68,7 @@ func (p *parser) quoted(quote rune, verbatim bool) (out []rune) {
 // failUnterminated reports a quote that is never closed. The error points at the opening quote, because
 // the end of the text would not help to locate it.
 func (p *parser) failUnterminated(start int, quote rune) {
-	p.failFor(start, "a "+string(quote)+" that ends this", len(p.s))
+	p.failFor(start, "a closing "+string(quote), len(p.s))
 }
 
 // character reads one character or escape sequence.
@@ -234,7 +234,7 @@ func (p *parser) lines(body, end int, indent string, verbatim bool) []rune {
 		if line != "\n" && line != "\r\n" {
 			cut, found := strings.CutPrefix(line, indent)
 			if !found {
-				p.fail(at, "the same blanks as before the last quotes")
+				p.fail(at, "the indentation of the closing quotes")
 				return nil
 			}
 			line, at = cut, at+len(indent)
@@ -252,7 +252,7 @@ func (p *parser) lines(body, end int, indent string, verbatim bool) []rune {
 		out = append(out, inner.character())
 	}
 	if inner.err != nil {
-		p.fail(body, "a text without a wrong escape")
+		p.fail(body, "a string with valid escapes")
 	}
 	return out
 }

@@ -16,7 +16,7 @@ import (
 )
 
 func main() {
-	page := flag.String("http", "", "where a browser finds the node, such as localhost:8080")
+	page := flag.String("http", "", "serve the status page at this address, such as localhost:8080")
 	flag.Parse()
 	if flag.NArg() != 3 {
 		fmt.Fprintln(os.Stderr, "usage: election [-http HOST:PORT] NAME@HOST OTHER@HOST OTHER@HOST")

@@ -113,7 +113,7 @@ func lock(ctx context.Context, out io.Writer, n node.Node, kv *paxoskv.Store) er
 	if err := context.Cause(held); !errors.Is(err, paxoskv.ErrErased) {
 		return err
 	}
-	fmt.Fprintln(out, "the worker ended, and the key is gone")
+	fmt.Fprintln(out, "the worker exited, and the key was erased")
 
 	e, err = kv.Put(ctx, key, etf.Atom("third"))
 	if err != nil {

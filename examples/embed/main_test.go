@@ -23,7 +23,7 @@ const want = `a cluster of 1: [embed@127.0.0.1]
 put printer for the first: first has it, created: true
 put printer for the second: first has it, created: false
 the worker holds it: true
-the worker ended, and the key is gone
+the worker exited, and the key was erased
 put printer for the third: third has it, created: true
 `
 

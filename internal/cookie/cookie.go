@@ -22,7 +22,7 @@ const (
 // Errors of Read and Check, for errors.Is. Erlang rejects the same files.
 var (
 	// ErrNoHome is returned if the home directory is not known.
-	ErrNoHome = errors.New("no home directory for the cookie file; give a cookie instead")
+	ErrNoHome = errors.New("no home directory for the cookie file; set the cookie explicitly")
 	// ErrNotRegular is returned for a cookie file that is a directory or a device.
 	ErrNotRegular = errors.New("the cookie file is not a regular file")
 	// ErrNotPrivate is returned for a cookie file that others may read or write.
@@ -103,7 +103,7 @@ func Line(text string) string {
 func Check(cookie string) error {
 	for i, r := range []rune(cookie) {
 		if r < ' ' || r > '~' {
-			return fmt.Errorf("cookie: %w, and character %d is %U: save nothing but the cookie, as plain text", ErrBadCookie, i+1, r)
+			return fmt.Errorf("cookie: %w, and character %d is %U: store only the cookie, as plain text", ErrBadCookie, i+1, r)
 		}
 	}
 	if cookie == "" || len(cookie) > maxSize {

@@ -115,7 +115,7 @@ func describePaths(paths []string) string {
 	if len(paths) == 2 {
 		return "certificate " + paths[0] + " with key " + paths[1]
 	}
-	return "authorities in " + paths[0]
+	return "CA file " + paths[0]
 }
 
 func parseKeyPair(texts [][]byte) (tls.Certificate, error) {
@@ -155,11 +155,11 @@ func parseCABundle(texts [][]byte) (a caBundle, err error) {
 		case b.Type == "CERTIFICATE":
 			a.skipped = append(a.skipped, fmt.Sprintf("line %d: %v", b.line, err))
 		case strings.HasSuffix(b.Type, "CERTIFICATE"):
-			a.skipped = append(a.skipped, fmt.Sprintf("line %d: it is a %s, and a CERTIFICATE is expected", b.line, b.Type))
+			a.skipped = append(a.skipped, fmt.Sprintf("line %d: block type is %s, expected CERTIFICATE", b.line, b.Type))
 		}
 	}
 	if len(a.all) == 0 {
-		return a, fmt.Errorf("it holds no certificate in PEM form that can be used %s", a.skipped)
+		return a, fmt.Errorf("no usable PEM certificate %s", a.skipped)
 	}
 	return a, nil
 }

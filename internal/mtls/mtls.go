@@ -16,11 +16,11 @@ import (
 func Check(c *tls.Config, minVersion uint16) error {
 	switch {
 	case len(c.Certificates) == 0 && c.GetCertificate == nil && (c.GetConfigForClient == nil || c.GetClientCertificate == nil):
-		return errors.New("TLS without a certificate: give it Certificates or GetCertificate")
+		return errors.New("TLS configuration has no certificate: set Certificates or GetCertificate")
 	case c.RootCAs == nil || c.ClientCAs == nil || c.InsecureSkipVerify:
 		return errors.New("TLS must verify both sides (RootCAs, ClientCAs)")
 	case c.MaxVersion != 0 && c.MaxVersion < minVersion:
-		return fmt.Errorf("%s is needed, and MaxVersion forbids it", tls.VersionName(minVersion))
+		return fmt.Errorf("%s is required, but MaxVersion is lower", tls.VersionName(minVersion))
 	}
 	return nil
 }

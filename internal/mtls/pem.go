@@ -27,7 +27,7 @@ var beginLine = regexp.MustCompile(`^[\p{Pd}−]+ *BEGIN `)
 // rest, because a silently missing CA would lock hosts out.
 func parseBlocks(file []byte) (all []block, err error) {
 	if bytes.HasPrefix(file, []byte{0x30, 0x82}) {
-		return nil, errors.New("it is in DER form: \"openssl x509 -inform der -in FILE -out NEW\" makes the PEM form of a certificate")
+		return nil, errors.New("the file is DER, not PEM; convert a certificate with \"openssl x509 -inform der -in FILE -out NEW\"")
 	}
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n", "----------BEGIN ", "-----\v-----BEGIN ").Replace(string(typed.Text(file)))
 	var part strings.Builder
@@ -35,7 +35,7 @@ func parseBlocks(file []byte) (all []block, err error) {
 	end := func() error {
 		b, _ := pem.Decode([]byte(part.String()))
 		if b == nil && from > 0 {
-			return fmt.Errorf("line %d: what begins there is incomplete, or is not in PEM form", from)
+			return fmt.Errorf("line %d: incomplete or malformed PEM block", from)
 		} else if from > 0 {
 			all = append(all, block{b, from})
 		}
@@ -44,7 +44,7 @@ func parseBlocks(file []byte) (all []block, err error) {
 	}
 	for i, line := range strings.Split(text, "\n") {
 		if strings.ContainsRune(line, 0) {
-			return nil, fmt.Errorf("line %d: it is not plain text, or in another encoding than what is before it", i+1)
+			return nil, fmt.Errorf("line %d: not plain text, or in a different encoding from the preceding lines", i+1)
 		}
 		for piece := range strings.SplitSeq(line, "\v") { // files concatenated without a newline
 			piece = strings.TrimFunc(piece, func(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' })
@@ -73,7 +73,7 @@ func encodeBlocks(all []block) []byte {
 func checkUnencrypted(all []block) error {
 	for _, b := range all {
 		if b.Type == "ENCRYPTED PRIVATE KEY" || strings.HasSuffix(b.Type, "PRIVATE KEY") && strings.Contains(b.Headers["Proc-Type"], "ENCRYPTED") {
-			return errors.New("the key has a password, which nodes cannot enter: \"openssl pkey -in KEY -out NEW\" takes it off")
+			return errors.New("the private key is encrypted; remove its password with \"openssl pkey -in KEY -out NEW\"")
 		}
 	}
 	return nil

@@ -71,14 +71,14 @@ func TestUnusableFiles(t *testing.T) {
 		file string
 		text []byte
 	}{
-		"line 3: what begins there is incomplete":  {"ca.pem", append([]byte("\n\n"), bytes.Replace(good, []byte("-----END"), []byte("----END"), 1)...)},
-		"line 1: what begins there is incomplete":  {"ca.pem", append(bytes.ReplaceAll(good, []byte("-----"), []byte("\u2014-")), good...)},
-		"it is in DER form":                        {"ca.pem", der.Bytes},
-		"it is not plain text":                     {"ca.pem", append(good[:len(good):len(good)], inUTF16(good)...)},
-		"it holds no certificate in PEM form":      {"ca.pem", []byte("MIIB")},
-		"a TRUSTED CERTIFICATE, and a CERTIFICATE": {"ca.pem", bytes.ReplaceAll(good, []byte("CERTIFICATE"), []byte("TRUSTED CERTIFICATE"))},
-		"the key has a password":                   {"key.pem", pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("x")})},
-		"key: line 1: what begins":                 {"key.pem", read(t, dir, "key.pem")[:60]},
+		"line 3: incomplete or malformed":  {"ca.pem", append([]byte("\n\n"), bytes.Replace(good, []byte("-----END"), []byte("----END"), 1)...)},
+		"line 1: incomplete or malformed":  {"ca.pem", append(bytes.ReplaceAll(good, []byte("-----"), []byte("\u2014-")), good...)},
+		"the file is DER":                  {"ca.pem", der.Bytes},
+		"not plain text":                   {"ca.pem", append(good[:len(good):len(good)], inUTF16(good)...)},
+		"no usable PEM certificate":        {"ca.pem", []byte("MIIB")},
+		"is TRUSTED CERTIFICATE, expected": {"ca.pem", bytes.ReplaceAll(good, []byte("CERTIFICATE"), []byte("TRUSTED CERTIFICATE"))},
+		"the private key is encrypted":     {"key.pem", pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("x")})},
+		"key: line 1: incomplete":          {"key.pem", read(t, dir, "key.pem")[:60]},
 	} {
 		before := read(t, dir, spoil.file)
 		write(t, spoil.text, dir, spoil.file)
@@ -92,5 +92,5 @@ func TestUnusableFiles(t *testing.T) {
 	u := mtls.Look(t.Context(), load(t, dir), "127.0.0.1")
 	require.NoError(t, u.Err)
 	require.Len(t, u.Skipped, 1)
-	require.True(t, strings.HasPrefix(u.Skipped[0], "authorities in "+filepath.Join(dir, "ca.pem")+": line "+strconv.Itoa(lines+1)+": "), u.Skipped[0])
+	require.True(t, strings.HasPrefix(u.Skipped[0], "CA file "+filepath.Join(dir, "ca.pem")+": line "+strconv.Itoa(lines+1)+": "), u.Skipped[0])
 }

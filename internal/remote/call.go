@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNoNode is returned if the caller's node cannot start a process.
-var ErrNoNode = errors.New("this node cannot ask others")
+var ErrNoNode = errors.New("this node cannot call other nodes")
 
 // Answer is a decoded reply, with the local times at which the request was sent and the reply was
 // received.
