@@ -17,8 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 )
 
-// Every bad input gets its error, on a node with a quorum.
-func TestErrors(t *testing.T) {
+// The node has a quorum, so each error is caused by the input alone.
+func TestBadInputReturnsItsError(t *testing.T) {
 	n := apptest.Store(t)
 	ended := apptest.Spawn(t, n)
 	ended.Kill()
@@ -84,8 +84,7 @@ func TestErrors(t *testing.T) {
 	require.ErrorIs(t, get(gone, "k")(), context.Canceled)
 }
 
-// A deadline may be any time, however far away.
-func TestUntilAnyTime(t *testing.T) {
+func TestUntilAcceptsDistantDeadlines(t *testing.T) {
 	apptest.Store(t)
 	ctx := apptest.Context(t)
 	_, err := paxoskv.Put(ctx, "k", 1, paxoskv.Until(time.Unix(-1<<60, 0)))
@@ -97,8 +96,8 @@ func TestUntilAnyTime(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// If a program runs several nodes, Default is always the first of them that runs.
-func TestDefaultOfSeveral(t *testing.T) {
+// If a program runs several nodes, Default is always the first that is still running.
+func TestDefaultIsFirstRunningStore(t *testing.T) {
 	ctx := apptest.Context(t)
 	var nodes []*paxoskv.Store
 	for _, name := range []string{"a", "b", "c"} {
@@ -115,8 +114,8 @@ func TestDefaultOfSeveral(t *testing.T) {
 	}
 }
 
-// Without a node, or after its end, every call returns ErrClosed.
-func TestClosed(t *testing.T) {
+// Every call returns ErrClosed before a node has started and after it has stopped.
+func TestCallsWithoutRunningNodeReturnErrClosed(t *testing.T) {
 	closed := func(t *testing.T, kv *paxoskv.Store) {
 		ctx := context.Background()
 		_, err := kv.Put(ctx, "k", 1)
@@ -150,8 +149,8 @@ func TestClosed(t *testing.T) {
 	})
 }
 
-// Without a quorum a call waits until its context ends, or fails at once.
-func TestWithoutQuorum(t *testing.T) {
+// Without a quorum, a call waits until its context is canceled, or fails immediately.
+func TestCallsWithoutQuorumWaitOrFailFast(t *testing.T) {
 	apptest.Node(t, app.New(app.Options{Size: 3}))
 	kv := paxoskv.Default()
 	require.NoError(t, kv.WaitForBucket(apptest.Context(t)))
@@ -186,7 +185,7 @@ func TestWithoutQuorum(t *testing.T) {
 }
 
 // A program can wait for parts of the store before they exist, in any order.
-func TestWaitInAnyOrder(t *testing.T) {
+func TestWaitsMayPrecedeStartInAnyOrder(t *testing.T) {
 	ctx := apptest.Context(t)
 	kv := paxoskv.Default()
 	waits := make(chan error, 3)

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A leader that ended while events were missed does not stay.
-func TestLeaderThatEndedUnnoticed(t *testing.T) {
+// If the leader's key was erased while events were missed, Leader reports that there is none.
+func TestLeaderClearedAfterMissedErasure(t *testing.T) {
 	events, leaders := make(chan Event), make(chan Entry)
 	go forwardLeaders("k", events, leaders)
 	events <- Event{Kind: Chosen, Entry: Entry{Key: "k", Value: 1, Rev: Rev{Token: 7}}}

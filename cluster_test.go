@@ -19,8 +19,7 @@ func startThree(t testing.TB) []*paxoskv.Store {
 	})
 }
 
-// When the node of a leader stops, another one leads.
-func TestNextLeader(t *testing.T) {
+func TestNewLeaderElectedWhenNodeStops(t *testing.T) {
 	stores := startThree(t)
 	ctx := apptest.Context(t)
 	terms := make(chan int, len(stores))
@@ -36,8 +35,8 @@ func TestNextLeader(t *testing.T) {
 	require.NotEqual(t, first, apptest.Receive(t, "another leader", terms))
 }
 
-// A program is told when the quorum is lost and reached, and of other changes of the cluster.
-func TestWatchCluster(t *testing.T) {
+// WatchCluster reports the loss and return of the quorum, and other changes of the cluster.
+func TestWatchClusterReportsQuorumChanges(t *testing.T) {
 	_, err := paxoskv.Default().WatchCluster(t.Context())
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
 	stores := startThree(t)

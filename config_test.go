@@ -31,7 +31,7 @@ func latestValue(c *paxoskv.Config) any {
 }
 
 // With gaps in its versions, a Config has the highest one, and a Set is not replaced by an older value.
-func TestConfigWithGaps(t *testing.T) {
+func TestConfigUsesHighestVersionDespiteGaps(t *testing.T) {
 	apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()
 	for key, versions := range map[string][]int{"one gap": {1, 3}, "no first": {2}, "wide": {1, 2, 7, 100}} {
@@ -51,7 +51,7 @@ func TestConfigWithGaps(t *testing.T) {
 }
 
 // A gap that is too wide to fill costs no put for each missing version.
-func TestConfigWithHugeGap(t *testing.T) {
+func TestConfigDoesNotFillHugeGap(t *testing.T) {
 	apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()
 	putVersions(t, kv, "k", 1, 1<<30)

@@ -47,9 +47,9 @@ func listKeys(t *testing.T, kv *paxoskv.Store) (keys []any) {
 	return keys
 }
 
-// The first use of a bucket decides for all nodes whether it can be emptied, and later ones follow,
-// whatever they were told. A bucket that had keys before stays as it is.
-func TestEmptiable(t *testing.T) {
+// The first use of a bucket determines for all nodes whether it is emptiable, regardless of their own
+// options. A bucket that already had keys stays as it is.
+func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 	stores, ctx := startThree(t), apptest.Context(t)
 	nodes := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
 	var jobs []*paxoskv.Store
@@ -89,9 +89,9 @@ func TestEmptiable(t *testing.T) {
 	require.ErrorIs(t, jobs[0].Empty(over), context.Canceled)
 }
 
-// A node keeps on its disk what a bucket holds, and that it was emptied, although it stops before
-// the keys are forgotten.
-func TestEmptyOnDisk(t *testing.T) {
+// A node persists a bucket's entries and that it was emptied, even if it stops before the erased keys
+// are collected.
+func TestEmptySurvivesRestart(t *testing.T) {
 	dir, ctx := t.TempDir(), apptest.Context(t)
 	start := func() *paxoskv.Store {
 		kv, err := paxoskv.Start(ctx, "d@127.0.0.1", paxoskv.Size(1), paxoskv.DataDir(dir), paxoskv.Cookie("secret"),
@@ -119,9 +119,9 @@ func TestEmptyOnDisk(t *testing.T) {
 	require.Len(t, listKeys(t, kv.Bucket("jobs")), 1)
 }
 
-// A bucket ends with its last supervisor if each one was stopped in order. A node that stops does
-// not count: it is expected back.
-func TestEndsWithLast(t *testing.T) {
+// A bucket is emptied with its last supervisor if each one shut down cleanly. A node that stops does
+// not count, because it is expected to return.
+func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	stores := startThree(t)
 	nodes := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
 	supervisors := make([]gen.Process, 3)

@@ -22,9 +22,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
-// While a program waits in Start for other nodes, it reports by HTTP what it is waiting
-// for.
-func TestHTTPBeforeAQuorum(t *testing.T) {
+func TestHTTPReportsMissingQuorumDuringStart(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error)
 	addr := fmt.Sprintf("localhost:%d", ports.One(t))
@@ -58,8 +56,7 @@ func TestHTTPBeforeAQuorum(t *testing.T) {
 	require.ErrorContains(t, err, "give it a token or TLS")
 }
 
-// A program that restarts its node can keep its registry and its handler.
-func TestRegistry(t *testing.T) {
+func TestRegistryAndHandlerSurviveNodeRestart(t *testing.T) {
 	r := prometheus.NewPedanticRegistry()
 	h := paxoskv.Default().Handler()
 	get := func() int {
@@ -96,9 +93,9 @@ func next(t *testing.T, from *bufio.Scanner) (name string, data string) {
 	return "", ""
 }
 
-// What a browser is sent: the page and all that it loads, the state of the cluster, the
-// keys that change, and what a key holds.
-func TestPage(t *testing.T) {
+// A browser gets the page with its assets, the cluster state, key changes, and the state of a single
+// key.
+func TestStatusPageServesAssetsStateAndKeys(t *testing.T) {
 	n := apptest.Store(t)
 	site := httptest.NewServer(page.Handler(store.Any(n.Name())))
 	defer site.Close()

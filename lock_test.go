@@ -40,8 +40,7 @@ func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {
 	}
 }
 
-// However many wait for a lock on one node, a release wakes one of them.
-func TestReleaseWakesOne(t *testing.T) {
+func TestUnlockWakesOneWaiterPerNode(t *testing.T) {
 	const many = 100
 	ctx, kv := apptest.Context(t), startThree(t)[0]
 	first, err := kv.Lock(ctx, "lock")
@@ -53,8 +52,9 @@ func TestReleaseWakesOne(t *testing.T) {
 	require.Less(t, putsBegun()-before, uint64(6*many))
 }
 
-// Those who give up, first in line or not, hold up nobody. Nor does a long line hide from the holder that he would wait for himself.
-func TestLineOfALock(t *testing.T) {
+// A canceled waiter blocks no other, whether or not it is at the head of the queue. A long queue does
+// not prevent the detection of a self-deadlock.
+func TestWaitQueueSkipsCanceledWaiters(t *testing.T) {
 	ctx, kv := apptest.Context(t), startThree(t)[0]
 	first, err := kv.Lock(ctx, "lock")
 	require.NoError(t, err)
@@ -74,7 +74,7 @@ func TestLineOfALock(t *testing.T) {
 	patient.Wait()
 }
 
-// A program may rely on very many entries.
+// A program may call While for very many entries.
 func TestWhileTakesNoGoroutine(t *testing.T) {
 	const many = 1000
 	n, ctx := apptest.Store(t), apptest.Context(t)

@@ -37,9 +37,9 @@ func putTied(t *testing.T, by *paxoskv.Store, key string, value int, session *pa
 	}
 }
 
-// When a session is closed, or a lock released, whoever puts the key next finds it free, on any
-// node, whichever node had it, and whichever node had put it.
-func TestFreeWhenReleased(t *testing.T) {
+// After a session is closed or a lock is released, the next put finds the key free on any node,
+// regardless of which nodes held and put it.
+func TestKeyIsFreeOnAllNodesAfterRelease(t *testing.T) {
 	ctx, stores := apptest.Context(t), startFour(t)
 	for i := range 5 * len(stores) * len(stores) {
 		home, other := stores[i%len(stores)], stores[i/len(stores)%len(stores)]
@@ -98,8 +98,8 @@ func BenchmarkNextHolder(b *testing.B) {
 	}
 }
 
-// One key of a session is given up, and the others stay. Nobody else's entry goes by that.
-func TestRelease(t *testing.T) {
+// The session's other keys remain, and another holder's entry is never erased.
+func TestReleaseErasesOnlyTheGivenEntry(t *testing.T) {
 	ctx, stores := apptest.Context(t), startThree(t)
 	session, err := stores[0].NewSession(ctx)
 	require.NoError(t, err)

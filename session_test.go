@@ -22,9 +22,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// Keys that are tied to a session are erased when it ends, and the session ends with the
-// store.
-func TestSession(t *testing.T) {
+// A session also closes when the store stops.
+func TestSessionCloseErasesItsKeys(t *testing.T) {
 	n := apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()
 	session, err := kv.NewSession(ctx)
@@ -76,7 +75,7 @@ func (unlucky) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 }
 
 // A process that fails to start leaves no key behind if it kills itself.
-func TestProcessThatFailsToStart(t *testing.T) {
+func TestKillInFailedInitErasesKey(t *testing.T) {
 	n := apptest.Store(t)
 	_, err := n.Spawn("", gen.ProcessOptions{}, &unlucky{})
 	require.EqualError(t, err, "no luck")
@@ -86,9 +85,9 @@ func TestProcessThatFailsToStart(t *testing.T) {
 	})
 }
 
-// A session rests on the connections of its own node. So where that is connected to one member of three, there is none,
-// although the node puts and reads through that one.
-func TestSessionWithoutOwnQuorum(t *testing.T) {
+// A session depends on its own node's connections. A node connected to one of three members cannot
+// start one, although it can put and get through that member.
+func TestSessionNeedsDirectQuorum(t *testing.T) {
 	names := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
 	allowed := [][]string{{"*@127.0.0.1"}, names, names}
 	apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
@@ -106,8 +105,7 @@ func TestSessionWithoutOwnQuorum(t *testing.T) {
 	require.ErrorContains(t, err, "1 of 3 members connected")
 }
 
-// Whoever would wait for a lock for ever learns that at once.
-func TestLockThatIsNeverFree(t *testing.T) {
+func TestLockReturnsErrNeverFreeImmediately(t *testing.T) {
 	n := apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()
 	_, err := kv.Put(ctx, "for ever", 1)
@@ -156,9 +154,8 @@ func TestLockThatIsNeverFree(t *testing.T) {
 	free.Unlock()
 }
 
-// Whoever does not want to wait learns who holds a lock. Each lock is released alone, and its key
-// holds what its holder wants to tell.
-func TestTryLock(t *testing.T) {
+// TryLock's error has the holder's value, as set with WithValue. Each lock is released independently.
+func TestTryLockReportsHolder(t *testing.T) {
 	apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()
 	first, err := kv.WithValue("10.0.0.1:9000").TryLock(ctx, "first")
@@ -180,8 +177,7 @@ func TestTryLock(t *testing.T) {
 	require.Greater(t, again.Token, first.Token)
 }
 
-// A name stays registered: if its process is lost, it is registered again.
-func TestNameStaysRegistered(t *testing.T) {
+func TestCampaignRegistersNameAgainAfterLoss(t *testing.T) {
 	n := apptest.Store(t)
 	ctx, cancel := context.WithCancel(apptest.Context(t))
 	kv, name, ended := paxoskv.Default(), etf.Tuple{"worker", 7}, make(chan error, 1)
@@ -201,9 +197,8 @@ func TestNameStaysRegistered(t *testing.T) {
 	require.ErrorIs(t, apptest.Receive(t, "the end", ended), context.Canceled)
 }
 
-// The errors of lead are logged, each pause is longer than the one before, and the result
-// has the last error.
-func TestCampaignThatFails(t *testing.T) {
+// The errors of lead are logged, the backoff grows, and the result wraps the last error.
+func TestCampaignBacksOffAfterErrors(t *testing.T) {
 	var log spawn.Logs
 	apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
 	apptest.Ready(t)
@@ -226,9 +221,7 @@ func TestCampaignThatFails(t *testing.T) {
 	}
 }
 
-// Only one program holds a lock at a time, and each holder has a higher token than the
-// one before.
-func TestLock(t *testing.T) {
+func TestLockIsExclusiveWithIncreasingTokens(t *testing.T) {
 	apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()
 	var (
@@ -268,9 +261,8 @@ func TestLock(t *testing.T) {
 	require.NoError(t, l.Context().Err())
 }
 
-// Candidates lead one after the other. After an error they campaign again, after nil they
-// stop.
-func TestCampaign(t *testing.T) {
+// A candidate campaigns again after an error, and stops after nil.
+func TestCampaignElectsOneLeaderAtATime(t *testing.T) {
 	n := apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()
 	leaders, err := kv.Leader(ctx, "leader")
@@ -310,8 +302,8 @@ func TestCampaign(t *testing.T) {
 	require.ErrorIs(t, kv.Campaign(short, "leader", nil), context.Canceled)
 }
 
-// Everybody gets the result of the one that did it. After an error the next one tries.
-func TestOnce(t *testing.T) {
+// After an error, the next caller tries.
+func TestOnceGivesAllCallersOneResult(t *testing.T) {
 	ctx, stores := apptest.Context(t), startThree(t)
 	failed := errors.New("not today")
 	_, err := stores[0].Once(ctx, "schema", func(context.Context) (any, error) { return nil, failed })
@@ -351,8 +343,8 @@ func TestOnce(t *testing.T) {
 	}
 }
 
-// No update is lost, readers get all versions in order, and later readers get the latest.
-func TestConfig(t *testing.T) {
+// Readers get all versions in order, and later readers get the latest.
+func TestConfigLosesNoUpdate(t *testing.T) {
 	ctx, stores := apptest.Context(t), startThree(t)
 	reader, err := stores[0].Config(ctx, "count")
 	require.NoError(t, err)
@@ -388,8 +380,7 @@ func TestConfig(t *testing.T) {
 	require.Equal(t, "done", latest.Value)
 }
 
-// A program that starts finds the latest of many versions with few reads.
-func TestConfigOfManyVersions(t *testing.T) {
+func TestConfigFindsLatestVersionWithFewReads(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
 	reads := &store.Any(n.Name()).Stats.Gets
@@ -409,8 +400,8 @@ func TestConfigOfManyVersions(t *testing.T) {
 	}
 }
 
-// A program may have very many sessions, so each takes little memory.
-func TestMemoryOfSessions(t *testing.T) {
+// A program may have very many sessions.
+func TestSessionUsesLittleMemory(t *testing.T) {
 	heap, stack, _ := memoryOfSessions(t, 3000)
 	require.Less(t, heap+stack, 10_000.0, "bytes for each: %v of heap, and a stack of %v", heap, stack)
 }

@@ -28,8 +28,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// A program starts a node with one call, and still has its keys after a restart.
-func TestStart(t *testing.T) {
+func TestStartKeepsKeysAcrossRestart(t *testing.T) {
 	ctx, dir := apptest.Context(t), t.TempDir()
 	start := func() *paxoskv.Store {
 		kv, err := paxoskv.Start(ctx, "start@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie("secret"),
@@ -70,8 +69,7 @@ func startUntilErrorHas(t *testing.T, text, name string, opts ...paxoskv.StartOp
 	}
 }
 
-// A node that cannot reach the others says which, and why.
-func TestStartAlone(t *testing.T) {
+func TestStartErrorNamesUnreachablePeers(t *testing.T) {
 	address := fmt.Sprint("b@127.0.0.1:", ports.One(t))
 	err := startUntilErrorHas(t, "connection refused; c@127.0.0.1: ", "a@127.0.0.1", paxoskv.Join(address, "c@127.0.0.1"), paxoskv.Cookie("secret"))
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
@@ -80,8 +78,8 @@ func TestStartAlone(t *testing.T) {
 	require.ErrorIs(t, paxoskv.Default().Err(), paxoskv.ErrClosed, "the node does not stay")
 }
 
-// What cannot start says so at once, whoever starts it.
-func TestOptionsThatCannotBe(t *testing.T) {
+// This applies to every way of starting a store.
+func TestInvalidOptionsFailImmediately(t *testing.T) {
 	for name, c := range map[string]struct {
 		option paxoskv.StartOption
 		app    gen.ApplicationBehavior
@@ -106,8 +104,8 @@ func TestOptionsThatCannotBe(t *testing.T) {
 	}
 }
 
-// If the context ends at any moment of the start, the error says so, and the next start has the data directory.
-func TestStartUntilAnyMoment(t *testing.T) {
+// The error has the context's cause, and the next start can open the data directory.
+func TestStartCanBeCanceledAtAnyPoint(t *testing.T) {
 	dir := t.TempDir()
 	for d := time.Duration(0); ; d += 25 * time.Millisecond {
 		ctx, cancel := context.WithTimeout(context.Background(), d)
@@ -121,7 +119,7 @@ func TestStartUntilAnyMoment(t *testing.T) {
 	}
 }
 
-func TestKeysAndInfo(t *testing.T) {
+func TestKeysAndInfoReportEntries(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
 	owner := apptest.Spawn(t, n)
@@ -156,7 +154,7 @@ func TestKeysAndInfo(t *testing.T) {
 	require.Equal(t, etf.Atom("b"), info.Key)
 }
 
-func TestRevAsText(t *testing.T) {
+func TestRevRoundTripsAsText(t *testing.T) {
 	rev := paxoskv.Rev{Token: 1797492000000000, Node: "a.b#c@10.0.0.1", Incarnation: 1 << 60}
 	text, err := json.Marshal(map[string]paxoskv.Rev{"rev": rev})
 	require.NoError(t, err)
@@ -169,9 +167,9 @@ func TestRevAsText(t *testing.T) {
 	}
 }
 
-// Nodes that know one of the others find the rest through it. A list may have the node's own
-// name too, so that all nodes can have the same one.
-func TestJoinOne(t *testing.T) {
+// Nodes discover the other members through one seed. The list may include the node's own name, so that
+// all nodes can share it.
+func TestOneSeedIsEnoughToJoin(t *testing.T) {
 	nodes := []struct{ name, join, cookie string }{ // cookies as files have them
 		{"a@127.0.0.1", "a@127.0.0.1", "secret"}, {"b@127.0.0.1", "a@127.0.0.1", "secret\r\n"}, {"c@127.0.0.1", "a@127.0.0.1, c@127.0.0.1,", "secret\n"}}
 	for _, kv := range apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
@@ -194,9 +192,9 @@ func (u until) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// A node joins one that has another cookie and may hold the keys. It begins no cluster of its
-// own, though it could, and its log and Start say why, until it is told to.
-func TestStartBesideANodeThatRefuses(t *testing.T) {
+// A node joins a peer that has another cookie and may have the cluster's data. Although it could
+// bootstrap, it does not without IgnoreRefusals, and its log and Start's error give the cause.
+func TestRejectedHandshakeBlocksBootstrap(t *testing.T) {
 	start := func(ctx context.Context, name, cookie string, opts ...paxoskv.StartOption) error {
 		kv, err := paxoskv.Start(ctx, name, append(opts, paxoskv.Cookie(cookie), paxoskv.Size(1))...)
 		if err == nil {
@@ -215,9 +213,7 @@ func TestStartBesideANodeThatRefuses(t *testing.T) {
 	require.NoError(t, start(apptest.Context(t), "willing@127.0.0.1", "another", join, paxoskv.IgnoreRefusals()))
 }
 
-// Two nodes find each other by a list, with fixed ports and encrypted connections, and let
-// nobody else in.
-func TestEncryptedNodesWithFixedPorts(t *testing.T) {
+func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	authority := certs.New(t)
 	dir := authority.Issue(t.TempDir(), authority)
 	secure, err := dist.LoadTLS(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), filepath.Join(dir, "ca.pem"))

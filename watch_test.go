@@ -13,9 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/apptest"
 )
 
-// A watch of a key and one of the bucket report the entries of a key, with all their
-// options.
-func TestWatch(t *testing.T) {
+// Both Watch and WatchAll report the entries of a key, with all their options.
+func TestWatchReportsEntriesWithTheirTies(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
 	key := etf.Tuple{etf.Atom("lock"), 1}
@@ -57,8 +56,7 @@ func TestWatch(t *testing.T) {
 	require.Equal(t, paxoskv.Current, apptest.Receive(t, "the end of it", late).Kind)
 }
 
-// A watch ends with its context, and with the node.
-func TestWatchEnds(t *testing.T) {
+func TestWatchClosesWithContextOrNode(t *testing.T) {
 	n := apptest.Store(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	one, err := paxoskv.Watch(ctx, "k")
@@ -72,8 +70,8 @@ func TestWatchEnds(t *testing.T) {
 	apptest.Soon(t, "the channel is closed", func() bool { _, open := <-all; return !open })
 }
 
-// A receiver that does not read delays nobody, and gets Missed.
-func TestSlowWatch(t *testing.T) {
+// A receiver that does not read delays no other caller.
+func TestSlowWatcherGetsMissed(t *testing.T) {
 	apptest.Store(t)
 	ctx := apptest.Context(t)
 	all, err := paxoskv.Default().WatchAll(ctx)
@@ -110,8 +108,7 @@ func lost(ctx context.Context, kv *paxoskv.Store, e paxoskv.Entry) <-chan error 
 	return why
 }
 
-// The owner of an entry learns of its end, and of the end of the store.
-func TestWhile(t *testing.T) {
+func TestWhileCanceledOnErasureOrClose(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
 	owner := apptest.Spawn(t, n)
@@ -137,9 +134,9 @@ func TestWhile(t *testing.T) {
 	require.ErrorIs(t, apptest.Receive(t, "the end of the store", over), paxoskv.ErrClosed)
 }
 
-// A process that repeats its put learns that it already holds the key, and later of its
-// end.
-func TestWhileOfAnOwnerThatPutsAgain(t *testing.T) {
+// A process that repeats its put finds that it already holds the key, and is notified of the later
+// erasure.
+func TestWhileWorksAfterRepeatedPut(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
 	owner, other := apptest.Spawn(t, n), apptest.Spawn(t, n).Self()

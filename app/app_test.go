@@ -21,7 +21,7 @@ import (
 
 // The application starts the cluster service and the default bucket, and logs changes of
 // the quorum.
-func TestApplication(t *testing.T) {
+func TestApplicationStartsServiceAndDefaultBucket(t *testing.T) {
 	var log spawn.Logs
 	n := apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
 	apptest.Ready(t)
@@ -37,8 +37,7 @@ func TestApplication(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// The application can have more buckets, each once.
-func TestBucketsOfTheApplication(t *testing.T) {
+func TestApplicationStartsEachExtraBucketOnce(t *testing.T) {
 	apptest.Node(t, tree.Application(tree.Cluster(store.Options{Size: 1}), tree.ExtraBucket{Name: "more"}, tree.ExtraBucket{Name: store.DefaultBucket},
 		tree.ExtraBucket{Name: "more"}))
 	apptest.Ready(t)
@@ -48,9 +47,9 @@ func TestBucketsOfTheApplication(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// When the proposer ends, the processes that called it get an error, and so do those that read. Callers in Go
-// go on waiting. The end of the learner ends no request.
-func TestRequestsUnderWay(t *testing.T) {
+// When the proposer exits, processes with a put or read in flight get an error, while Go callers keep
+// waiting. An exit of the learner fails no request.
+func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 	n := withoutQuorum(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -95,9 +94,8 @@ func cast(n node.Node, request atom, pid etf.Pid) error {
 	return n.ProcessByPid(pid).Send(store.ClusterName, tuple{atom("$gen_cast"), tuple{request, pid}})
 }
 
-// A subscriber gets the current state. It is removed when it ends, or when the service
-// ends.
-func TestSubscribers(t *testing.T) {
+// A subscriber gets the current state. It is removed when it or the service exits.
+func TestSubscriberGetsStateUntilExit(t *testing.T) {
 	n := apptest.Store(t)
 	a := apptest.Spawn(t, n)
 	reached := func() {

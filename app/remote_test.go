@@ -23,7 +23,7 @@ func (*server) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, m etf.Term) (e
 	return nil, gen.ServerStatusIgnore
 }
 
-func TestCallFromNoActor(t *testing.T) {
+func TestRemoteCallWorksOutsideActors(t *testing.T) {
 	n := apptest.Node(t)
 	_, err := n.Spawn("s", gen.ProcessOptions{}, &server{})
 	require.NoError(t, err)

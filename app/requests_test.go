@@ -55,8 +55,8 @@ func requireBadRequest(t *testing.T, reply etf.Term) {
 	require.NotEmpty(t, why[1].([]byte))
 }
 
-// Every server answers a malformed request with bad_request; none stays silent.
-func TestMalformedCalls(t *testing.T) {
+// Every server replies to a malformed request with bad_request.
+func TestMalformedCallsGetBadRequest(t *testing.T) {
 	a := apptest.Spawn(t, apptest.Store(t))
 	for server, requests := range map[string]map[string]any{
 		toProposer: requesttest.Bucket(), toLearner: requesttest.Bucket(), store.ClusterName: requesttest.Cluster(),
@@ -82,8 +82,8 @@ func TestMalformedCalls(t *testing.T) {
 	}
 }
 
-// The requests and their replies, one after the other.
-func TestReplies(t *testing.T) {
+// The requests run in order, and later ones depend on earlier ones.
+func TestEachRequestGetsItsReply(t *testing.T) {
 	n := apptest.Node(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
 	apptest.Ready(t)
 	a, tied := apptest.Spawn(t, n), apptest.Spawn(t, n)
@@ -140,8 +140,7 @@ func TestReplies(t *testing.T) {
 	}
 }
 
-// Without a quorum there is an answer all the same, before the caller gives up.
-func TestNoQuorumReplies(t *testing.T) {
+func TestNoQuorumReplyPrecedesCallerTimeout(t *testing.T) {
 	a := apptest.Spawn(t, withoutQuorum(t))
 	for name, opts := range map[string]list{
 		"return": {tuple{atom("no_quorum"), atom("return")}},
@@ -167,8 +166,8 @@ func TestNoQuorumReplies(t *testing.T) {
 	require.Contains(t, []etf.Term{failed(atom("refused")), failed(atom("no_quorum"))}, resized)
 }
 
-// A bucket answers even if no cluster service runs, or if it has ended.
-func TestRepliesWithoutAClusterService(t *testing.T) {
+// A bucket replies even if the cluster service has not started, or has exited.
+func TestBucketRepliesWithoutClusterService(t *testing.T) {
 	n := apptest.Node(t)
 	_, err := n.Spawn("", gen.ProcessOptions{}, sup.Bucket(store.DefaultBucket))
 	require.NoError(t, err)
@@ -189,8 +188,7 @@ func TestRepliesWithoutAClusterService(t *testing.T) {
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
 }
 
-// An actor lists the keys of a bucket, and asks what the members hold of one.
-func TestKeysAndInfo(t *testing.T) {
+func TestActorListsKeysAndQueriesMemberState(t *testing.T) {
 	n := apptest.Store(t)
 	a := apptest.Spawn(t, n)
 	keys := func(opts ...etf.Term) tuple {

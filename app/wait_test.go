@@ -48,7 +48,7 @@ func (w *waiting) Init(...etf.Term) (gen.SupervisorSpec, error) {
 }
 
 // An application that starts with the node may wait until the store has a quorum of nodes.
-func TestApplicationThatNeedsAQuorum(t *testing.T) {
+func TestApplicationCanWaitForQuorumAtStart(t *testing.T) {
 	names := []string{"w1@127.0.0.1", "w2@127.0.0.1", "w3@127.0.0.1"}
 	port := ports.One(t)
 	var wait sync.WaitGroup

@@ -23,8 +23,8 @@ func revOf(e paxoskv.Entry) etf.Term {
 	return tuple{e.Rev.Token, []byte(e.Rev.Node), e.Rev.Incarnation}
 }
 
-// A process gets messages about a key, or about all, until it unsubscribes.
-func TestWatchers(t *testing.T) {
+// A process can watch one key or all keys.
+func TestWatcherGetsEventsUntilUnsubscribed(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
 	a, b, owner := apptest.Spawn(t, n), apptest.Spawn(t, n), apptest.Spawn(t, n)
@@ -68,9 +68,8 @@ func TestWatchers(t *testing.T) {
 		a.Ask(t, toLearner, tuple{atom("watch"), etf.Pid{Node: "no@where", ID: 1, Creation: 1}}))
 }
 
-// A process that ends is removed. When the learner ends, the watching processes get a
-// message.
-func TestWatchersEnd(t *testing.T) {
+// A watcher that exits is removed. When the learner exits, the watchers are notified.
+func TestWatchStopsWhenWatcherOrLearnerExits(t *testing.T) {
 	n := apptest.Store(t)
 	a, b := apptest.Spawn(t, n), apptest.Spawn(t, n)
 	for _, x := range []*apptest.Actor{a, b} {
@@ -109,9 +108,8 @@ func (s *sleeper) HandleDirect(*gen.ServerProcess, etf.Ref, any) (any, gen.Direc
 	return nil, errors.New("no requests")
 }
 
-// A process with a full mailbox delays nobody. It gets missed, and then the current
-// state.
-func TestFullMailbox(t *testing.T) {
+// A watcher with a full mailbox delays no other process. It gets missed, and then the current state.
+func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
 	log.SetOutput(io.Discard) // core has a line for each message that finds it full
 	t.Cleanup(func() { log.SetOutput(os.Stderr) })
 	n := apptest.Store(t)
@@ -151,9 +149,8 @@ func TestFullMailbox(t *testing.T) {
 	}
 }
 
-// The owner of an entry gets one message when the entry is lost, by its end or with the
-// learner, unless it has unsubscribed.
-func TestOwners(t *testing.T) {
+// A holder gets one message when its entry is erased or the learner exits, unless it has unsubscribed.
+func TestHolderNotifiedOnceOfLoss(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
 	a, owner := apptest.Spawn(t, n), apptest.Spawn(t, n)

@@ -93,9 +93,9 @@ func follow(t *testing.T, d discover.Discoverer) *links {
 	return l
 }
 
-// Nodes come and go with the addresses of a name. One that is connected stays, whatever DNS
-// says, and an answer that fails takes none away.
-func TestAddresses(t *testing.T) {
+// Nodes are added and dropped with the addresses of a name. A connected node is kept even if DNS omits
+// it, and a failed lookup drops none.
+func TestFollowTracksDNSAddresses(t *testing.T) {
 	z := startZone(t, "kv.test. 0 A 10.0.0.1", "kv.test. 0 A 10.0.0.2")
 	l := follow(t, parse(t, "dns://"+z.Address+"/n@kv.test."))
 	l.comes(t, map[string]string{"n@10.0.0.2": ""})
@@ -123,8 +123,8 @@ func TestAddresses(t *testing.T) {
 	l.comes(t, map[string]string{"n@10.0.0.5": ""})
 }
 
-// SRV records tell the ports too, which may change.
-func TestServices(t *testing.T) {
+// SRV records also give the ports, which may change.
+func TestFollowTracksSRVPorts(t *testing.T) {
 	z := startZone(t, "_kv._tcp.test. 0 SRV 0 0 9100 a.test.", "_kv._tcp.test. 0 SRV 0 0 9100 b.test.")
 	l := follow(t, parse(t, "dns://"+z.Address+"/n@_kv._tcp.test."))
 	l.comes(t, map[string]string{"n@a.test": "a.test:9100", "n@b.test": "b.test:9100"})
@@ -132,8 +132,8 @@ func TestServices(t *testing.T) {
 	l.comes(t, map[string]string{"n@a.test": "a.test:9200"})
 }
 
-// A target that cannot be used hides no other, and takes none away. The target "." is none.
-func TestServicesOfWhichOneIsWrong(t *testing.T) {
+// An unusable target neither hides nor drops other nodes. The target "." is ignored.
+func TestBadSRVTargetDoesNotAffectOthers(t *testing.T) {
 	const a, b = "_kv._tcp.test. 0 SRV 0 0 9100 a.test.", "_kv._tcp.test. 0 SRV 0 0 9100 b.test."
 	z := startZone(t, a, "_kv._tcp.test. 0 SRV 0 0 9100 .")
 	l := follow(t, parse(t, "dns://"+z.Address+"/n@_kv._tcp.test."))
@@ -144,16 +144,15 @@ func TestServicesOfWhichOneIsWrong(t *testing.T) {
 	l.comes(t, map[string]string{"n@b.test": "b.test:9100"})
 }
 
-// The address of a DNS server may be one of IPv6.
-func TestServerWithIPv6(t *testing.T) {
+func TestDNSServerAddressMayBeIPv6(t *testing.T) {
 	z := zone.Start(t, spawn.Main(), "[::1]:0", "kv.test. 0 A 10.0.0.2")
 	nodes, err := parse(t, "dns://"+z.Address+"/n@kv.test.").Discover(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, []discover.Node{{Name: "n@10.0.0.2"}}, nodes)
 }
 
-// Port mappers tell the nodes of their hosts. One that does not answer takes no others away.
-func TestMappers(t *testing.T) {
+// An EPMD that does not reply does not affect the nodes of other hosts.
+func TestMappersListNodesOfEachHost(t *testing.T) {
 	port := ports.One(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -172,12 +171,12 @@ func TestMappers(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestStatic(t *testing.T) {
+func TestFollowConnectsStaticNodes(t *testing.T) {
 	l := follow(t, discover.Static{{Name: "a@h"}, {Name: "b@h", Address: "h:1"}, {Name: "n@10.0.0.1"}})
 	l.comes(t, map[string]string{"a@h": "", "b@h": "h:1"})
 }
 
-func TestParse(t *testing.T) {
+func TestParseAcceptsOnlyValidURLs(t *testing.T) {
 	require.Equal(t, discover.DNS{Node: "n", Name: "kv.test"}, parse(t, "dns://n@kv.test"))
 	require.Equal(t, discover.Mappers{Node: "n*", Hosts: []string{"a", "b"}}, parse(t, "epmd://n*@a,b"))
 	for server, address := range map[string]string{"[::1]": "[::1]:53", "::1": "[::1]:53", "[::1]:54": "[::1]:54", "s": "s:53", "10.0.0.2:54": "10.0.0.2:54"} {

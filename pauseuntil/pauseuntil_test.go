@@ -27,7 +27,7 @@ func spawn(t *testing.T, n node.Node, name string, b gen.ProcessBehavior) gen.Pr
 	return p
 }
 
-func TestHoldsUntilTheFunctionReturns(t *testing.T) {
+func TestChildBlocksSupervisorUntilFunctionReturns(t *testing.T) {
 	for kind, supervisor := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			n := apptest.Node(t)
@@ -92,9 +92,8 @@ var failures = []struct {
 		[]error{pauseuntil.ErrDeadline, context.DeadlineExceeded}},
 }
 
-// A pause that fails ends its supervisor, with the children before it and after it, and
-// nobody hangs.
-func TestFailure(t *testing.T) {
+// The children before and after the pause exit too, and no caller hangs.
+func TestFailedPauseStopsSupervisor(t *testing.T) {
 	for kind, supervisor := range kinds {
 		for _, c := range failures {
 			t.Run(kind+"/"+c.name, func(t *testing.T) {
@@ -140,8 +139,7 @@ func TestFailure(t *testing.T) {
 
 func ready(context.Context) error { return nil }
 
-// The reason of the end is the error's text.
-func TestReason(t *testing.T) {
+func TestExitReasonIsErrorText(t *testing.T) {
 	n := apptest.Node(t)
 	watcher := apptest.Spawn(t, n)
 	release := make(chan struct{})
@@ -158,9 +156,8 @@ func TestReason(t *testing.T) {
 	require.Equal(t, `pauseuntil: child "pause" of supervisor "top": not ready`, down.Reason)
 }
 
-// A supervisor above starts the failed one again. With gen.Supervisor that works only if
-// its children have no names.
-func TestSupervisorAbove(t *testing.T) {
+// With gen.Supervisor this works only if its children have no names.
+func TestParentRestartsFailedSupervisor(t *testing.T) {
 	for kind, supervisor := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			var names map[string]string
@@ -192,9 +189,9 @@ func TestSupervisorAbove(t *testing.T) {
 	}
 }
 
-// An application starts even if a supervisor in it failed, but not if a pause that is its
-// own child fails.
-func TestApplication(t *testing.T) {
+// An application starts even if one of its supervisors fails, but not if a pause that is its direct
+// child fails.
+func TestApplicationFailsOnlyForDirectChild(t *testing.T) {
 	for kind, supervisor := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			after := newSibling()
@@ -214,8 +211,8 @@ func TestApplication(t *testing.T) {
 	})
 }
 
-// A restarted pause holds its supervisor again, and ends it if it fails.
-func TestRestart(t *testing.T) {
+// A restarted pause that fails also stops its supervisor.
+func TestRestartedPauseBlocksSupervisorAgain(t *testing.T) {
 	for kind, supervisor := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			n := apptest.Node(t)
@@ -245,8 +242,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// Any other child that cannot start ends a Supervisor too.
-func TestChildThatCannotStart(t *testing.T) {
+func TestSupervisorExitsIfOtherChildCannotStart(t *testing.T) {
 	n := apptest.Node(t)
 	spawn(t, n, "taken", newSibling())
 	p := spawn(t, n, "top", &exact{spec: spec(
@@ -255,8 +251,7 @@ func TestChildThatCannotStart(t *testing.T) {
 	require.NotNil(t, n.ProcessByName("taken"))
 }
 
-// A node that stops during a pause ends it.
-func TestNodeStops(t *testing.T) {
+func TestNodeStopCancelsPause(t *testing.T) {
 	for kind, supervisor := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			n := apptest.Node(t)

@@ -73,9 +73,8 @@ func holds(t *testing.T, kv *paxoskv.Store, key, value any) {
 	require.Equal(t, value, res.Value)
 }
 
-// The parts run in a user's own tree, under supervisors of any name or none, in any
-// order, and more buckets can follow later.
-func TestOwnTree(t *testing.T) {
+// The supervisors run in any order, named or not, and more buckets can be added later.
+func TestSupervisorsRunInUserTree(t *testing.T) {
 	for name, children := range map[string][]gen.SupervisorChildSpec{
 		"no names": children(),
 		"names":    children("my.cluster", "my.B", "my.pause", "my.C"),
@@ -106,9 +105,9 @@ func TestOwnTree(t *testing.T) {
 	}
 }
 
-// A part that exists already is refused: by an error from Spawn, and without a hang under
-// a supervisor.
-func TestStartedTwice(t *testing.T) {
+// Starting a running bucket or service again fails: Spawn returns an error, and a parent supervisor
+// does not hang.
+func TestSecondStartIsRejected(t *testing.T) {
 	for name, again := range map[string]func() gen.SupervisorBehavior{
 		"bucket":          func() gen.SupervisorBehavior { return sup.Bucket("B") },
 		"cluster service": func() gen.SupervisorBehavior { return sup.Cluster(sup.Options{Size: 1}) },
@@ -135,8 +134,7 @@ func goesOn(t *testing.T) {
 	put(t, in("B"), "after", true)
 }
 
-// Each actor that ends is started again alone, and the store keeps its state.
-func TestActorRestarts(t *testing.T) {
+func TestActorRestartsAloneAndKeepsState(t *testing.T) {
 	n := apptest.Store(t)
 	put(t, paxoskv.Default(), "kept", 7)
 	for _, name := range []string{store.ActorName(store.DefaultBucket, store.Acceptor),
@@ -176,8 +174,7 @@ func TestActorRestarts(t *testing.T) {
 	}
 }
 
-// Callers in Go do not notice that an actor ends and is started again.
-func TestCallersDuringRestarts(t *testing.T) {
+func TestGoCallersSurviveActorRestarts(t *testing.T) {
 	n := apptest.Store(t)
 	ctx, stop := context.WithCancel(apptest.Context(t))
 	kv, failed := paxoskv.Default(), make(chan error, 10)
@@ -244,9 +241,9 @@ func TestCallersDuringRestarts(t *testing.T) {
 	}
 }
 
-// If a part of the store ends for good, the store ends and says why, and then the node
-// ends, so that others get its seat.
-func TestNodeEndsWithItsStore(t *testing.T) {
+// If a part of the store exits permanently, the store stops and reports the cause. Then the node stops,
+// so that a spare can replace it.
+func TestNodeStopsWithItsStore(t *testing.T) {
 	kill := func(name string) func(*testing.T, node.Node) {
 		return func(_ *testing.T, n node.Node) { n.ProcessByName(name).Kill() }
 	}
@@ -303,9 +300,8 @@ func elevenEnds(t *testing.T, n node.Node, supervisor, name string) {
 	require.Equal(t, 11, kills, "ten restarts are allowed")
 }
 
-// If a supervisor of the store ends, the one above starts it again at once, with all its
-// state, and as often as needed.
-func TestSupervisorRestarts(t *testing.T) {
+// A parent restarts a supervisor of the store immediately, and as often as needed.
+func TestSupervisorRestartsWithItsState(t *testing.T) {
 	for _, name := range []string{"my.cluster", "my.B"} {
 		t.Run(name, func(t *testing.T) {
 			n := apptest.Node(t)
@@ -327,9 +323,9 @@ func TestSupervisorRestarts(t *testing.T) {
 	}
 }
 
-// A supervisor that is started again after a crash goes on with the same bucket. One that is stopped in
-// order, and was the last, ends it.
-func TestEndsWithLastInATree(t *testing.T) {
+// A supervisor that is restarted after a crash continues with the same bucket. A clean shutdown of the
+// last one empties it.
+func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	n := apptest.Node(t)
 	transient := permanent
 	transient.Restart = gen.SupervisorStrategyRestartTransient

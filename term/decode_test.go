@@ -49,8 +49,8 @@ func etfBytes(parts ...any) []byte {
 
 const atomAB = "\x77\x03a@b"
 
-// Every tag, in every form that a reader may meet, and its Go value.
-func TestDecodeTags(t *testing.T) {
+// The cases list every tag, in every valid form, with its Go value.
+func TestDecodeHandlesEveryTag(t *testing.T) {
 	pid := etf.Pid{Node: "a@b", ID: 2<<32 | 1, Creation: 3}
 	ref := etf.Ref{Node: "a@b", ID: [5]uint32{1, 2, 3}, Creation: 3}
 	for _, c := range []struct {
@@ -164,7 +164,7 @@ func requireBadETF(t *testing.T, b []byte, cause error) {
 	}
 }
 
-func TestDecodeRefuses(t *testing.T) {
+func TestDecodeRejectsMalformedInput(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		b     []byte
@@ -217,8 +217,8 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 }
 
-// A value at the limit of depth passes every function; one level more is refused by all.
-func TestDepth(t *testing.T) {
+// Every function accepts a value at the depth limit, and rejects one more level.
+func TestMaxDepthIsEnforcedEverywhere(t *testing.T) {
 	var v any = etf.Atom("x")
 	for i := range MaxDepth {
 		switch i % 3 {
@@ -257,8 +257,7 @@ func TestDepth(t *testing.T) {
 	require.ErrorIs(t, err, ErrSyntax)
 }
 
-// Bytes that announce a large length but are short use little memory.
-func TestNoLengthIsBelieved(t *testing.T) {
+func TestForgedLengthAllocatesLittle(t *testing.T) {
 	huge := []byte{0xff, 0xff, 0xff, 0xff}
 	lists := bytes.Repeat([]byte{108, 0, 0, 8, 0}, 1000)
 	for _, b := range [][]byte{
@@ -275,7 +274,7 @@ func TestNoLengthIsBelieved(t *testing.T) {
 }
 
 // A compressed term that grows a thousandfold is read up to the limit and no further.
-func TestInflateLimit(t *testing.T) {
+func TestInflateStopsAtLimit(t *testing.T) {
 	n := 1 << 20
 	body := append(binary.BigEndian.AppendUint32([]byte{tagBinary}, uint32(n)), make([]byte, n)...)
 	v, err := Decode(compress(t, body, len(body)))
@@ -283,7 +282,7 @@ func TestInflateLimit(t *testing.T) {
 	require.Len(t, v, n)
 }
 
-func TestEncodes(t *testing.T) {
+func TestEncodesAgreesWithDecode(t *testing.T) {
 	for _, s := range []string{"", "a", "text", strings.Repeat("x", 70_000), "\x00\xff"} {
 		b, err := Encode(s)
 		require.NoError(t, err)
@@ -306,7 +305,7 @@ func TestEncodes(t *testing.T) {
 	require.Empty(t, Text(""))
 }
 
-func TestPID(t *testing.T) {
+func TestPIDAgreesWithDecode(t *testing.T) {
 	for _, node := range []string{"a", "node1@127.0.0.1", strings.Repeat("ä", 255)} {
 		pid := etf.Pid{Node: etf.Atom(node), ID: 7<<32 | 1001, Creation: 1700000000}
 		b, err := Key(pid)

@@ -23,7 +23,7 @@ type marshaled struct{ err error }
 func (m marshaled) MarshalETF() ([]byte, error) { return []byte("m"), m.err }
 
 // Every row of the table in the package comment: a Go value and its term.
-func TestGoValues(t *testing.T) {
+func TestGoValuesEncodeAsDocumented(t *testing.T) {
 	seven := 7
 	for _, c := range []struct {
 		v    any
@@ -119,8 +119,7 @@ type hidden struct{ secret int }
 
 type node struct{ Next *node }
 
-// A value without an Erlang form is refused with its Go type and the path to it.
-func TestRefusedGoValues(t *testing.T) {
+func TestEncodeErrorNamesTypeAndPath(t *testing.T) {
 	cyclic := &node{}
 	cyclic.Next = cyclic
 	selfish := etf.List{nil}
@@ -195,8 +194,7 @@ func TestRefusedGoValues(t *testing.T) {
 	}
 }
 
-// A compressed term is kept as it is at the top, and inflated inside other terms.
-func TestRaw(t *testing.T) {
+func TestCompressedRawIsInflatedOnlyWhenNested(t *testing.T) {
 	raw := Raw(compress(t, bytes.Repeat([]byte{97, 7}, 1), 2))
 	b, err := Encode(raw)
 	require.NoError(t, err)
@@ -209,7 +207,7 @@ func TestRaw(t *testing.T) {
 	require.Equal(t, []byte{131, 104, 2, 97, 7, 98, 0, 0, 0, 1}, b)
 }
 
-func TestMapGet(t *testing.T) {
+func TestMapGetUsesExactEquality(t *testing.T) {
 	m := Map{{[]byte("a"), 1}, {etf.List{97}, 2}, {1.0, 3}}
 	for _, c := range []struct{ key, want any }{{[]byte("a"), 1}, {"a", 2}, {1.0, 3}, {1, nil}, {make(chan int), nil}} {
 		v, ok := m.Get(c.key)

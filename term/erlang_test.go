@@ -69,8 +69,8 @@ func TestKeyAgreesWithErlang(t *testing.T) {
 	require.Equal(t, len(keyOf), len(classOf))
 }
 
-// The table has no terms of nothing, and no -0.0, since OTP 25 made it.
-func TestKeysDiffer(t *testing.T) {
+// The table has no empty terms, and no -0.0, because OTP 25 generated it.
+func TestKeysOfZerosAndEmptyTermsDiffer(t *testing.T) {
 	seen := map[string]bool{}
 	for _, v := range []any{0.0, math.Copysign(0, -1), 0, etf.Tuple{}, etf.List{}, Map{}, []byte{}, etf.Atom("")} {
 		key, err := Key(v)
@@ -80,9 +80,8 @@ func TestKeysDiffer(t *testing.T) {
 	}
 }
 
-// What Erlang cannot read is refused here, and what it can read is accepted, with the
-// exceptions that are listed.
-func TestRefusesWhatErlangRefuses(t *testing.T) {
+// Decode accepts exactly the inputs that Erlang accepts, with the listed exceptions.
+func TestDecodeRejectsWhatErlangRejects(t *testing.T) {
 	verdicts := map[string]int{}
 	for _, row := range table(t, "refused.txt") {
 		b := unbase64(t, row[1])

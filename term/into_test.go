@@ -20,8 +20,7 @@ type place struct {
 	Notes map[string]any
 }
 
-// An encoded value decodes into its own type.
-func TestDecodeInto(t *testing.T) {
+func TestDecodeIntoRestoresOriginalType(t *testing.T) {
 	p := place{Host: "a", Ports: []uint16{80, 8080}, Next: &place{Host: "b", Ports: []uint16{}, Notes: map[string]any{}},
 		Notes: map[string]any{"n": 1}}
 	for name, v := range map[string]any{
@@ -41,8 +40,7 @@ func TestDecodeInto(t *testing.T) {
 	}
 }
 
-// A term also decodes into other types that can hold it, and others refuse it.
-func TestDecodeIntoOthers(t *testing.T) {
+func TestDecodeIntoConvertsOnlyToFittingTypes(t *testing.T) {
 	raw := func(text string) term.Raw {
 		v, err := term.Parse(text)
 		require.NoError(t, err)

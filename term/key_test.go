@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A key begins with the first elements, characters or bytes of one of its kind.
-func TestPrefix(t *testing.T) {
+// A prefix matches the leading elements, characters or bytes of a key of the same kind.
+func TestPrefixMatchesLeadingElements(t *testing.T) {
 	parse := func(text string) any {
 		v, err := term.Parse(text)
 		require.NoError(t, err)

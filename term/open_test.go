@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOpen(t *testing.T) {
+func TestOpenDecodesOnlyOutermostLevel(t *testing.T) {
 	raw := func(v any) Raw {
 		b, err := Encode(v)
 		require.NoError(t, err)

@@ -9,8 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Errors say where the text stops being a term and what should stand there.
-func TestSyntaxErrors(t *testing.T) {
+func TestSyntaxErrorsGivePositionAndExpectation(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"", "column 1: expected a term, found the end of the text"},
 		{" % note", "column 8: expected a term, found the end of the text"},
@@ -56,7 +55,7 @@ func TestSyntaxErrors(t *testing.T) {
 	}
 }
 
-func TestParsePrefix(t *testing.T) {
+func TestParsePrefixReturnsRemainingText(t *testing.T) {
 	for _, c := range []struct {
 		text, rest string
 		want       any
@@ -91,8 +90,8 @@ func TestParsePrefix(t *testing.T) {
 	}
 }
 
-// Closures survive as text, with the process that made them.
-func TestFunText(t *testing.T) {
+// The text includes the process that created the closure.
+func TestClosureRoundTripsAsText(t *testing.T) {
 	f := Fun{
 		Module: "a module", Arity: 3, Index: 9, Uniq: [16]byte{1, 2}, OldIndex: 4, OldUniq: -5,
 		Pid: etf.Pid{Node: "a@b", ID: 1}, Free: []any{etf.Atom("x"), Map{{1, "2"}}},
@@ -123,8 +122,7 @@ func TestFunText(t *testing.T) {
 	require.Equal(t, a, c)
 }
 
-// Maps are printed in the order of their keys' text.
-func TestMapOrder(t *testing.T) {
+func TestFormatSortsMapsByKeyText(t *testing.T) {
 	v, err := Parse(`#{b => 1, a => #{"x" => 1, 10 => 2, 2 => 3}, {a} => 4}`)
 	require.NoError(t, err)
 	require.Equal(t, `#{a => #{"x" => 1,10 => 2,2 => 3},b => 1,{a} => 4}`, Format(v))

@@ -18,8 +18,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// TestMain runs the program in place of the tests where a test asks for it: one
-// node to a process is the rule.
+// TestMain runs the program instead of the tests when a test requests it, because a process may run
+// only one node.
 func TestMain(m *testing.M) {
 	if os.Getenv("ELECTION_TEST_RUN") != "" {
 		main()
@@ -78,10 +78,9 @@ func next(t *testing.T, lines <-chan line, what string) *spawn.Process {
 	}
 }
 
-// A leader that hears nothing from the others stops leading. When they are back, the
-// key may still be its own: there is a leader again all the same. When it is killed,
-// another one leads.
-func TestThereIsALeaderAgain(t *testing.T) {
+// An isolated leader stops leading. When its peers return, the key may still be its own, and a leader
+// must be elected anyway. When the leader is killed, another node leads.
+func TestLeaderElectedAfterPartitionAndKill(t *testing.T) {
 	nodes, lines := startAll(t)
 	leader := next(t, lines, "leads")
 	followers := func(s syscall.Signal) {
@@ -103,7 +102,7 @@ func TestThereIsALeaderAgain(t *testing.T) {
 }
 
 // The Go code in the README is that of this example, and so compiles.
-func TestReadme(t *testing.T) {
+func TestReadmeCodeMatchesExample(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	require.NoError(t, err)
 	code, err := os.ReadFile("main.go")

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMain runs the program in place of the tests where a test asks for it: one
-// node to a process is the rule.
+// TestMain runs the program instead of the tests when a test requests it, because a process may run
+// only one node.
 func TestMain(m *testing.M) {
 	if os.Getenv("EMBED_TEST_RUN") != "" {
 		main()
@@ -27,7 +27,7 @@ the worker exited, and the key was erased
 put printer for the third: third has it, created: true
 `
 
-func TestOutput(t *testing.T) {
+func TestExamplePrintsExpectedOutput(t *testing.T) {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), self)

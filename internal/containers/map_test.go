@@ -6,8 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A map that was flooded gives back its memory.
-func TestMap(t *testing.T) {
+func TestMapShrinksAfterBurst(t *testing.T) {
 	var m Map[int, int]
 	for i := range 100_000 {
 		m.Set(i, i)

@@ -12,8 +12,8 @@ type ranked struct{ rank, place int }
 func (r *ranked) Before(o *ranked) bool { return r.rank < o.rank }
 func (r *ranked) Place() *int           { return &r.place }
 
-// The elements come out in order, except for those that were removed before, and leave no memory behind.
-func TestPlaces(t *testing.T) {
+// Elements come out in order, except those removed earlier, and the heap shrinks afterwards.
+func TestIndexedHeapOrdersRemovesAndShrinks(t *testing.T) {
 	var p Places[*ranked]
 	random := rand.New(rand.NewPCG(1, 2))
 	all := make([]ranked, 10_000)

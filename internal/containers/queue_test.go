@@ -6,9 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A flood leaves no more memory behind in a queue than it needs, even if the queue is never
-// empty.
-func TestQueue(t *testing.T) {
+// The queue shrinks even if it is never empty.
+func TestQueueShrinksAfterBurst(t *testing.T) {
 	var q Queue[int]
 	in, out := 0, 0
 	pop := func() {

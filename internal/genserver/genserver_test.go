@@ -95,7 +95,7 @@ func pair(t *testing.T, args ...etf.Term) (*teller, gen.Process, *apptest.Actor)
 }
 
 // Every message reaches the same callback as in gen.Server, in order.
-func TestCallbacks(t *testing.T) {
+func TestMessagesReachCallbacksInOrder(t *testing.T) {
 	s, p, a := pair(t)
 	require.Equal(t, etf.Tuple{"reply", "q"}, a.Ask(t, "teller", "q"))
 	require.Equal(t, "call q", s.heard(t))
@@ -119,8 +119,8 @@ func TestCallbacks(t *testing.T) {
 	}
 }
 
-// Erlang's gen asks for the reply at an alias of the caller.
-func TestReplyByAlias(t *testing.T) {
+// Erlang's gen expects the reply at an alias of the caller.
+func TestReplyGoesToCallerAlias(t *testing.T) {
 	s, _, a := pair(t)
 	var alias etf.Alias
 	a.Do(t, func(p *gen.ServerProcess) (_ etf.Term, err error) {
@@ -133,9 +133,8 @@ func TestReplyByAlias(t *testing.T) {
 	require.Equal(t, etf.Tuple{etf.ListImproper{etf.Atom("alias"), etf.Ref(alias)}, etf.Tuple{"reply", "q"}}, <-a.Messages)
 }
 
-// A goroutine that calls in the name of the process gets the reply, while callbacks go
-// on.
-func TestReplyToTheProcess(t *testing.T) {
+// A goroutine that calls on behalf of the process gets the reply while callbacks keep running.
+func TestGoroutineCallingAsProcessGetsReply(t *testing.T) {
 	_, p, a := pair(t)
 	ref := p.MakeRef()
 	require.NoError(t, p.PutSyncRequest(ref))
@@ -145,7 +144,7 @@ func TestReplyToTheProcess(t *testing.T) {
 	require.Equal(t, "the reply", reply)
 }
 
-func TestDirect(t *testing.T) {
+func TestDirectRequestGetsReply(t *testing.T) {
 	s, p, _ := pair(t)
 	v, err := p.Direct("d")
 	require.NoError(t, err)
@@ -155,8 +154,7 @@ func TestDirect(t *testing.T) {
 	require.EqualError(t, err, "refused")
 }
 
-// A process ends with the reason of whatever ended it, after its Terminate.
-func TestEnds(t *testing.T) {
+func TestExitRunsTerminateAndKeepsReason(t *testing.T) {
 	tuple := func(tag string, rest ...etf.Term) etf.Term { return append(etf.Tuple{etf.Atom(tag)}, rest...) }
 	for _, c := range []struct {
 		reason string
@@ -187,8 +185,7 @@ func TestEnds(t *testing.T) {
 	}
 }
 
-// A process that traps exits gets them as messages.
-func TestTrappedExit(t *testing.T) {
+func TestTrappedExitArrivesAsMessage(t *testing.T) {
 	s, p, a := pair(t, "trap")
 	require.NoError(t, p.Exit("an exit"))
 	require.Equal(t, "info exit an exit", s.heard(t))

@@ -26,9 +26,8 @@ func write(t *testing.T, text []byte, path ...string) {
 	require.NoError(t, os.WriteFile(filepath.Join(path...), text, 0o600))
 }
 
-// TestAuthorityIsReplaced renews certificates and then their authority, while both ends keep
-// the configurations with which they began.
-func TestAuthorityIsReplaced(t *testing.T) {
+// The certificates and then their CA are renewed, while both sides keep their original configurations.
+func TestCARotationNeedsNoNewConfig(t *testing.T) {
 	former, next := certs.New(t), certs.New(t)
 	a, b := former.Issue(t.TempDir(), former), former.Issue(t.TempDir(), former)
 	one, two := load(t, a), load(t, b).Clone()
@@ -57,8 +56,7 @@ func TestAuthorityIsReplaced(t *testing.T) {
 	require.ErrorContains(t, both(), "unknown authority", "the former one is not trusted any more")
 }
 
-// TestBadFilesChangeNothing replaces the files in the ways in which that goes wrong, or takes a
-// moment.
+// Each case is an invalid or half-finished replacement of the files.
 func TestBadFilesChangeNothing(t *testing.T) {
 	ca := certs.New(t)
 	dir, other := ca.Issue(t.TempDir(), ca), ca.Issue(t.TempDir(), ca)
@@ -99,8 +97,8 @@ func TestBadFilesChangeNothing(t *testing.T) {
 	require.ErrorIs(t, mtls.Look(t.Context(), c, "127.0.0.1").Err, os.ErrNotExist)
 }
 
-// TestMountedFiles replaces files as Kubernetes does: by a link to another folder.
-func TestMountedFiles(t *testing.T) {
+// Kubernetes replaces mounted files by pointing a symlink at another directory.
+func TestReloadFollowsSwappedSymlink(t *testing.T) {
 	ca, dir := certs.New(t), t.TempDir()
 	ca.Issue(filepath.Join(dir, "..1"), ca)
 	ca.Issue(filepath.Join(dir, "..2"), ca)
@@ -115,8 +113,7 @@ func TestMountedFiles(t *testing.T) {
 	require.NotEqual(t, before, mtls.Look(t.Context(), c, "127.0.0.1").Shown[0])
 }
 
-// What a program has put in the place of what the files held stays.
-func TestOwnFieldsStay(t *testing.T) {
+func TestReloadKeepsOverriddenFields(t *testing.T) {
 	ca, mine := certs.New(t), certs.New(t)
 	dir := ca.Issue(t.TempDir(), ca)
 	c, own := load(t, dir).Clone(), load(t, mine.Issue(t.TempDir(), mine))
@@ -127,8 +124,7 @@ func TestOwnFieldsStay(t *testing.T) {
 	require.Equal(t, mtls.Look(t.Context(), own, "127.0.0.1").Trusted[0], u.Trusted[0], "found by what it has signed")
 }
 
-// A certificate that has ended is still seen, and so is who has signed it.
-func TestLookAtTheEnd(t *testing.T) {
+func TestInspectReportsExpiredCertificateAndItsCA(t *testing.T) {
 	ca := certs.New(t)
 	ended := load(t, ca.IssueFor(t.TempDir(), ca, "127.0.0.1", time.Now().Add(-time.Minute)))
 	own := ended.Certificates[0]

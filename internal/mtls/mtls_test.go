@@ -53,8 +53,8 @@ func handshakeInMemory(t *testing.T, client, server *tls.Config) (dials, answers
 	return dials, <-done
 }
 
-// TestDemands tries every field and callback with which a configuration could ask for less.
-func TestDemands(t *testing.T) {
+// The cases cover every field and callback that could weaken it.
+func TestConfigCannotWeakenAuthentication(t *testing.T) {
 	ca, other := certs.New(t), certs.New(t)
 	good := load(t, ca.Issue(t.TempDir(), ca))
 	foreign := load(t, other.Issue(t.TempDir(), ca)) // trusts us, and we do not trust it
@@ -109,8 +109,8 @@ type cache struct{ session *tls.ClientSessionState }
 func (c *cache) Get(string) (*tls.ClientSessionState, bool) { return c.session, c.session != nil }
 func (c *cache) Put(_ string, s *tls.ClientSessionState)    { c.session = s }
 
-// A session that another server with the same keys has begun, and that knows no certificate or
-// one of former authorities, opens nothing.
+// A session ticket from another server with the same ticket keys grants no access, whether it has no
+// certificate or one of a previous CA.
 func TestNoSessionIsResumed(t *testing.T) {
 	ca := certs.New(t)
 	good := load(t, ca.Issue(t.TempDir(), ca))
@@ -131,8 +131,9 @@ func TestNoSessionIsResumed(t *testing.T) {
 	require.False(t, resumed)
 }
 
-// With a token readers need no certificate. The program's own checks are for those with one.
-func TestOwnChecksSeeCertificates(t *testing.T) {
+// With a token, clients need no certificate. The program's own checks apply only to clients that
+// present one.
+func TestCustomChecksRunOnlyWithCertificate(t *testing.T) {
 	ca := certs.New(t)
 	c := load(t, ca.Issue(t.TempDir(), ca))
 	errOwn := errors.New("not this one")

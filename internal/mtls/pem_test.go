@@ -22,8 +22,8 @@ func inUTF16(text []byte) (out []byte) {
 	return out
 }
 
-// Files mean the same however they were saved, pasted and joined: no authority of a bundle gets lost.
-func TestFilesSavedAgain(t *testing.T) {
+// However a file was saved, pasted or concatenated, no CA of a bundle is lost.
+func TestReformattedPEMFilesLoadTheSame(t *testing.T) {
 	ca, other := certs.New(t), certs.New(t)
 	dir := ca.Issue(t.TempDir(), ca)
 	second := read(t, other.Issue(t.TempDir(), other), "ca.pem")
@@ -60,8 +60,7 @@ func TestFilesSavedAgain(t *testing.T) {
 	}
 }
 
-// What cannot be used is named, with its line.
-func TestUnusableFiles(t *testing.T) {
+func TestUnusableFileErrorNamesFileAndLine(t *testing.T) {
 	ca := certs.New(t)
 	dir := ca.Issue(t.TempDir(), ca)
 	good := read(t, dir, "ca.pem")

@@ -13,7 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-func TestSize(t *testing.T) {
+func TestSizeParsesBinarySuffixes(t *testing.T) {
 	for text, want := range map[string]int{
 		"4096": 4096, "4096B": 4096, "1K": 1 << 10, "64k": 64 << 10, "1MB": 1 << 20, "1MiB": 1 << 20, "1Mi": 1 << 20, "8 mb": 8 << 20, "1G": 1 << 30,
 	} {
@@ -27,7 +27,7 @@ func TestSize(t *testing.T) {
 	}
 }
 
-func TestDuration(t *testing.T) {
+func TestDurationParsesUnitsAndRejectsBadInput(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"500ms": 500 * time.Millisecond, "5s": 5 * time.Second, "5S": 5 * time.Second, " 5 sec ": 5 * time.Second, "2.3s": 2300 * time.Millisecond,
 		"1h30m": 90 * time.Minute, "1 hour 30 min": 90 * time.Minute, "1d": 24 * time.Hour, "1D12H": 36 * time.Hour, "2w": 14 * 24 * time.Hour, "7µs": 7 * time.Microsecond,
@@ -45,7 +45,7 @@ func TestDuration(t *testing.T) {
 	}
 }
 
-func TestTime(t *testing.T) {
+func TestTimeParsesOffsetsDatesAndTimestamps(t *testing.T) {
 	now := time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC)
 	eight := time.Date(2026, 12, 24, 8, 0, 0, 0, time.UTC)
 	for text, want := range map[string]time.Time{
@@ -70,7 +70,7 @@ func TestTime(t *testing.T) {
 	}
 }
 
-func TestListAndValue(t *testing.T) {
+func TestListAndValueStripQuotesAndSpaces(t *testing.T) {
 	for _, text := range []string{"a@h,b@h", "a@h, b@h", " a@h , b@h,", "a@h,,b@h\r\n", `"a@h,b@h"`, `"a@h","b@h"`, "'a@h' b@h", "a@h\nb@h"} {
 		require.Equal(t, []string{"a@h", "b@h"}, typed.List(text), text)
 	}
@@ -80,8 +80,7 @@ func TestListAndValue(t *testing.T) {
 	}
 }
 
-// The same text comes out of all forms in which it was saved.
-func TestText(t *testing.T) {
+func TestTextDecodesEveryEncodingAlike(t *testing.T) {
 	const text = "put café \U0001F600\r\n"
 	little, big := "", ""
 	for _, unit := range []uint16{'p', 'u', 't', ' ', 'c', 'a', 'f', 0xe9, ' ', 0xd83d, 0xde00, '\r', '\n'} {
