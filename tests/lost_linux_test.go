@@ -30,3 +30,30 @@ func TestErlangOwnerIsCutOff(t *testing.T) {
 		e.Eval("receive M -> {M, element(3, element(3, M)) =:= R} after %d -> nothing end", cluster.Patience.Milliseconds()))
 	n.alone(3, false, 1, 2)
 }
+
+// An Erlang holder loses two members. It is notified while their connections to it have not timed out, so it does not
+// depend on its member learning of the erasure. A new request gets the loss before its reply.
+func TestErlangHolderNotifiedBeforeMembersSuspect(t *testing.T) {
+	parts.Need(t, parts.Network)
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	n := startNetwork(t, 4, 12*time.Second) // the notification is 4 s earlier than the first timeout
+	m := n.Machine(3)
+	e := startTies(t, beam.All()[0], "holder@"+m.Addr.String(), n.nodes, beam.Network{Cookie: n.cluster.Cookie(), Mapper: n.cluster.Mapper(), On: m.In})
+	lost := "gen_server:call({'PaxosKV.Learner', '" + n.nodes[0].Name + "'}, {lost, self(), k, R}, infinity)"
+	e.Eval("{ok, v, R} = gen_server:call({'PaxosKV.Proposer', '%s'}, {put, k, v, [rev, {pid, self()}]}), ok", n.nodes[0].Name)
+	require.Equal(t, "ok", e.Eval("%s", lost))
+	cluster.Eventually(t, "all members are connected", func() (bool, any) {
+		return n.nodes[1].Creation(e.Name) != 0 && n.nodes[2].Creation(e.Name) != 0, nil
+	})
+	require.Equal(t, "nothing", e.Eval("receive Early -> Early after 0 -> nothing end"))
+
+	n.alone(3, true, 1, 2)
+	defer n.alone(3, false, 1, 2)
+	reason := "receive {paxos_kv, _, {lost, k, R, no_quorum}} -> no_quorum; {paxos_kv, _, {lost, k, R, erased}} -> erased after %d -> nothing end"
+	require.Equal(t, "no_quorum", e.Eval(reason, cluster.Patience.Milliseconds()))
+	require.NotZero(t, n.nodes[1].Creation(e.Name))
+	require.NotZero(t, n.nodes[2].Creation(e.Name))
+	require.Equal(t, "ok", e.Eval("%s", lost))
+	require.NotEqual(t, "nothing", e.Eval(reason, 0))
+}

@@ -16,6 +16,9 @@
 //	{unwatch, Pid, Key}   -> ok                      ends both for a key
 //	{unwatch, Pid}        -> ok
 //
+// For a Pid on another node, the reply ok to lost is sent when the members have confirmed that
+// node, or else after the message that reports the loss.
+//
 // See package request for Opts and Reason.
 package learner
 
@@ -65,8 +68,16 @@ func (l *Learner) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 	s := p.State.(*server.State)
 	s.Store.Heard(string(from.Pid.Node))
 	w.Encoded = s.Store.TakesEncoded(string(w.PID.Node))
-	if err := s.Own.(*watchers).serve(p, w); err != nil {
+	// A client on another node relies on its entry from the reply on, so that waits for the members' confirmation.
+	deferred, confirmed := w.Name == "lost" && string(w.PID.Node) != s.Store.Name(), func() {}
+	if deferred {
+		confirmed = func() { server.Reply(s.Store, p, from, etf.Atom("ok"), 0) }
+	}
+	if err := s.Own.(*watchers).serve(p, w, confirmed); err != nil {
 		return request.Error(err), gen.ServerStatusOK
+	}
+	if deferred {
+		return nil, gen.ServerStatusIgnore
 	}
 	return etf.Atom("ok"), gen.ServerStatusOK
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
@@ -74,8 +75,8 @@ func newWatchers(ctx context.Context, s *server.State) *watchers {
 	return &watchers{ctx: ctx, store: s.Store, bucket: s.Bucket, pids: make(map[etf.Pid]*watcher)}
 }
 
-// serve carries out a request.
-func (ws *watchers) serve(p *gen.ServerProcess, w request.Watching) error {
+// serve carries out a request. If a lost request succeeds, confirmed is called once: see tellLost.
+func (ws *watchers) serve(p *gen.ServerProcess, w request.Watching, confirmed func()) error {
 	a := about{all: w.All, rev: w.Rev}
 	if !w.All {
 		key, err := term.Key(w.Key)
@@ -91,12 +92,12 @@ func (ws *watchers) serve(p *gen.ServerProcess, w request.Watching) error {
 	if node := string(w.PID.Node); !ws.store.Linked(node) {
 		return fmt.Errorf("%w: the node of %s is not connected", store.ErrInvalidValue, term.Format(w.PID))
 	}
-	return ws.watch(p, w, a)
+	return ws.watch(p, w, a, confirmed)
 }
 
 // watch starts a subscription. If there is one already, it starts from the beginning.
-func (ws *watchers) watch(p *gen.ServerProcess, w request.Watching, a about) error {
-	do, err := ws.subscribe(w)
+func (ws *watchers) watch(p *gen.ServerProcess, w request.Watching, a about, confirmed func()) error {
+	do, err := ws.subscribe(w, confirmed)
 	if err != nil {
 		return err
 	}
@@ -131,9 +132,9 @@ func (ws *watchers) done(pid etf.Pid, a about, t *telling) {
 }
 
 // subscribe prepares a subscription, and returns the function that sends its messages.
-func (ws *watchers) subscribe(w request.Watching) (func(context.Context, *telling), error) {
+func (ws *watchers) subscribe(w request.Watching, confirmed func()) (func(context.Context, *telling), error) {
 	if w.Name == "lost" {
-		return func(ctx context.Context, t *telling) { ws.tellLost(ctx, t, w) }, nil
+		return func(ctx context.Context, t *telling) { ws.tellLost(ctx, t, w, confirmed) }, nil
 	}
 	if w.All {
 		s := SubscribeAll(ws.bucket)
@@ -145,9 +146,19 @@ func (ws *watchers) subscribe(w request.Watching) (func(context.Context, *tellin
 
 // tellLost sends a process one message when the entry of a rev is lost, unless the
 // subscription ends before. When this actor ends, the message is the same as when the
-// store does.
-func (ws *watchers) tellLost(ctx context.Context, t *telling, w request.Watching) {
-	err := AwaitLoss(ctx, ws.bucket, w.Key, w.Rev)
+// store does. It calls confirmed when the process may rely on the entry, or else after the message.
+func (ws *watchers) tellLost(ctx context.Context, t *telling, w request.Watching, confirmed func()) {
+	reliable, lost := make(chan struct{}), make(chan error, 1)
+	holder := watch.Owner{Rev: w.Rev, Node: string(w.PID.Node), Confirmed: func() { close(reliable) }}
+	Rely(ctx, ws.bucket, w.Key, holder, func(why error) { lost <- why })
+	var err error
+	select {
+	case <-reliable:
+		confirmed()
+		err = <-lost
+	case err = <-lost:
+		defer confirmed()
+	}
 	if ws.ctx.Err() != nil {
 		ws.last(t, w.PID, request.ToldLost(ws.bucket.Name(), w, store.ErrClosed))
 		return

@@ -26,6 +26,9 @@ var types = [withContext]paxos.Body{
 	64: paxos.MergeRequest{}, paxos.MergeState{},
 
 	72: paxos.InventoryRequest{}, paxos.Inventory{},
+
+	// Extensions: see paxos.Requires.
+	88: paxos.Confirm{}, paxos.Confirmed{},
 }
 
 // message writes b, or returns a message that it reads, which has the type of b. This half of
@@ -194,6 +197,25 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		c.bool(&m.End)
 		c.ballot(&m.Floor)
 		list(c, &m.Held, leastHeldRev, (*coder).heldRev)
+		return result(c, &m)
+	}
+	return c.extension(b)
+}
+
+// extension is message for the types that require a capability.
+func (c *coder) extension(b paxos.Body) paxos.Body {
+	switch m := b.(type) {
+	case paxos.Confirm:
+		c.head(88)
+		c.uvarint(&m.Round)
+		c.tie(&m.Node)
+		return result(c, &m)
+	case paxos.Confirmed:
+		c.head(89)
+		c.uvarint(&m.Round)
+		c.bool(&m.Heard)
+		c.uvarint(&m.Suspected)
+		maybe(c, &m.Next, (*coder).config)
 		return result(c, &m)
 	}
 	c.fail(ErrMalformed, "no form for a %T", b)

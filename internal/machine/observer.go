@@ -9,7 +9,7 @@ type Observer interface {
 	Learned(paxos.Learned, *paxos.Output)
 	// Missed reports that something was chosen that this node has not got.
 	Missed(paxos.Chosen, *paxos.Output)
-	// Answered gets the answer of a member to a question that belongs to no operation.
+	// Answered gets the messages that belong to no operation: replies of members, and paxos.Confirm.
 	Answered(*paxos.Envelope, *paxos.Output)
 	// Adopted says that the node has another configuration.
 	Adopted(*paxos.Output)
@@ -50,8 +50,11 @@ func ForCaller(b paxos.Body) bool {
 
 // observes gives the observer what it waits for, and says whether this was for it.
 func (n *Node) observes(env *paxos.Envelope, out *paxos.Output) bool {
+	forMember := false
 	switch m := env.Body.(type) {
-	case paxos.Inventory:
+	case paxos.Inventory, paxos.Confirmed:
+	case paxos.Confirm:
+		forMember = true
 	case paxos.Inspected:
 		if m.Key != "" { // an operation has asked about the ties of an entry
 			return false
@@ -59,7 +62,7 @@ func (n *Node) observes(env *paxos.Envelope, out *paxos.Output) bool {
 	default:
 		return false
 	}
-	if n.observer != nil && env.To == n.Life() {
+	if n.observer != nil && (forMember || env.To == n.Life()) {
 		e := *env // or the memory of every message would come from the heap
 		n.propose(out, func(w *paxos.Output) { n.observer.Answered(&e, w) })
 	}

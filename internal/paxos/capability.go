@@ -10,11 +10,14 @@ type Capability string
 const (
 	// CapExchange is the exchange of capabilities itself.
 	CapExchange Capability = "capabilities"
+	// CapConfirm is the confirmation of a holder's node by the members: the messages Confirm and Confirmed.
+	CapConfirm Capability = "confirm"
 )
 
 // supported lists the capabilities of this version.
 var supported = []Capability{
 	CapExchange,
+	CapConfirm,
 }
 
 // Supported returns the capabilities of this version.
@@ -24,6 +27,10 @@ func Supported() []Capability { return slices.Clone(supported) }
 // frame that has a message it cannot decode, so such a message is sent or relayed only to a node that is known to have
 // the capability. Otherwise it is lost, as any message may be.
 func Requires(b Body) Capability {
+	switch b.(type) {
+	case Confirm, Confirmed:
+		return CapConfirm
+	}
 	return ""
 }
 

@@ -13,7 +13,7 @@ import (
 // newWatches gives the node of the protocol its watches.
 func (s *Store) newWatches(n *machine.Node) *watch.Watches {
 	w := watch.New(n, s.recall)
-	w.Clock, w.Lasting = monotonic, IsGeneration
+	w.Clock, w.Lasting, w.Probe = monotonic, IsGeneration, s.newProbe()
 	if silence := s.Silence(); silence > 0 {
 		w.Confirm = silence.Milliseconds() / 2
 	}

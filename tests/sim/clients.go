@@ -122,7 +122,8 @@ func (c *client) next() {
 			k.ties = c.w.drawTies(c.key)
 		}
 		if c.w.opt.Silence > 0 && c.w.cli.IntN(3) > 0 {
-			k.ties = []paxos.Tie{{Kind: paxos.TieNode, Node: l.name, Creation: l.creation}}
+			at := l.drawHolderNode()
+			k.ties = []paxos.Tie{{Kind: paxos.TieNode, Node: at.name, Creation: at.creation}}
 		}
 		c.w.puts[k.value] = k
 	}

@@ -94,7 +94,7 @@ func (o Options) timing() paxos.Timing {
 	t.Stall = o.Stall
 	if o.Silence > 0 {
 		t.Suspicion = paxos.SuspicionFor(o.Silence)
-		t.Replace = hour // a member that is away for longer than the silence keeps its seat
+		t.Replace = cmp.Or(o.Replace, hour)
 	}
 	again := 2*o.Delay + 8
 	t.Pauses = cmp.Or(o.Pauses, paxos.Pauses{Silence: again, Resend: again, ResendMost: 300, Backoff: 5, BackoffMost: 320, Turn: 150, Erase: 90,
@@ -125,6 +125,9 @@ func (h *host) start(size int) *life {
 	l.n.Trace = l.trace
 	l.watches = watch.New(l.n, nil)
 	l.watches.Confirm, l.watches.Clock = cmp.Or(w.opt.Silence, 400)/2, func() int64 { return w.now }
+	if w.opt.Probes {
+		l.watches.Probe = l.probe
+	}
 	if h.disk != nil {
 		l.n.Keep()
 	}
@@ -298,6 +301,7 @@ func (l *life) trace(out *paxos.Output) {
 func (l *life) poll() {
 	for i := range l.w.hosts {
 		l.look(i)
+		l.learnCapabilities(l.w.hosts[i])
 	}
 	for _, g := range slices.Clone(l.watched) {
 		l.resolve(g)

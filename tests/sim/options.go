@@ -43,6 +43,9 @@ const (
 	// Owners has clients that rely on what they put, and connections that fall silent before they are lost. Members
 	// stay.
 	Owners Profile = "owners"
+	// Holders is Owners with spares that replace disconnected members, and with holders that another node serves, as it
+	// does for an Erlang node.
+	Holders Profile = "holders"
 	// Mixed draws one of the others, Main most of the time. Somebody watches in one schedule of five.
 	Mixed Profile = "mixed"
 )
@@ -51,7 +54,7 @@ const (
 func (p Profile) brief() bool { return p == Churn || p == Fast }
 
 // Profiles lists all of them.
-var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Mixed}
+var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Mixed}
 
 // maxKeys is how many keys a schedule has at most.
 const maxKeys = 6
@@ -80,6 +83,10 @@ type Options struct {
 	Owners bool
 	// Silence is after how many milliseconds at most a silent connection is given up. If it is 0, that is at once.
 	Silence int64
+	// Replace is after how many milliseconds a spare replaces a disconnected member if Silence is set; 0 means never.
+	Replace int64
+	// Probes lets members probe nodes, and has clients rely on entries that are tied to other nodes than the one they call.
+	Probes bool
 	// Earlier has members answer those who watch like members of earlier releases.
 	Earlier bool
 	// Puts is the share of puts among the calls, Tied the share of puts with ties.
@@ -148,6 +155,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if o.Profile == Owners {
 		o.drawOwners(r)
+	}
+	if o.Profile == Holders {
+		o.drawHolders(r)
 	}
 	return o
 }

@@ -15,6 +15,9 @@ type owner struct {
 	told bool
 	// over says that the entry was over before the put ended.
 	over bool
+	// relies reports whether the client has begun to rely on the entry. stops is when it stops, once it was notified.
+	relies bool
+	stops  int64
 }
 
 // own makes a client rely on its entry, right after the put.
@@ -23,7 +26,10 @@ func (l *life) own(c *call) {
 		return
 	}
 	o := &owner{on: l, ties: c.ties, over: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, Owner: watch.Owner{Prefix: "x", Key: c.key, Rev: c.rev}}
-	o.Told = o.isTold
+	o.Told, o.Confirmed, o.Node, o.stops = o.isTold, o.isConfirmed, l.name, neverAt
+	if l.w.opt.Probes && c.ties[0].Kind == paxos.TieNode {
+		o.Node = c.ties[0].Node
+	}
 	l.w.owners = append(l.w.owners, o)
 	l.forWatches(func(out *paxos.Output) { l.watches.Own(&o.Owner, out) })
 }
@@ -40,7 +46,7 @@ func (o *owner) isTold(erased bool) {
 	case !erased && w.calm && w.now > w.calmAt+w.opt.Silence: // until then it may be for a silence before
 		w.fail("an owner told without cause", "%s, of %s of %s, while all are connected", o.on.id, o.Rev, o.Key)
 	}
-	o.told = true
+	o.told, o.stops = true, w.now+o.notificationDelay(erased)
 }
 
 // late says whether the clocks of a quorum have passed the deadline of the entry, as far as its node can know: it
@@ -62,14 +68,17 @@ func (o *owner) late() bool {
 // the entry.
 func (w *world) overtake(key paxos.Key, by *paxos.Entry) {
 	for _, o := range w.owners {
-		if w.opt.Silence == 0 || o.told || o.over || o.on.dead || o.Key != key || !o.Rev.Less(by.Rev) {
-			continue
-		}
-		elsewhere := func(g paxos.Tie) bool { return g.Node != o.on.name }
-		if !slices.ContainsFunc(o.ties, elsewhere) && w.downSince(o.ties) > w.now && !w.witness.givenUp(keyBallot{key, o.Rev}) {
+		if o.relies && o.stops > w.now && !o.over && o.Key == key && o.Rev.Less(by.Rev) && o.protected() {
 			w.fail("an owner who was not told in time", "%s relies on %s of %s, and %s is chosen", o.on.id, o.Rev, key, by)
 		}
 	}
+}
+
+// protected reports whether only silence can have erased the entry, so that the holder must be notified first.
+func (o *owner) protected() bool {
+	w, elsewhere := o.on.w, func(g paxos.Tie) bool { return g.Node != o.Node }
+	return w.opt.Silence > 0 && !o.on.dead && !slices.ContainsFunc(o.ties, elsewhere) && w.downSince(o.ties) > w.now &&
+		!w.witness.givenUp(keyBallot{o.Key, o.Rev})
 }
 
 // givenUp says whether anybody has released an entry.

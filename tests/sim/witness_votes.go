@@ -214,7 +214,7 @@ func (x *witness) ties(l *life, gs []paxos.Tie, s paxos.TieState) {
 		x.w.fail("suspected without cause", "%s suspects%s", l.id, showTies(gs))
 	case paxos.Holds:
 		for _, g := range gs {
-			if g.Node != "" && l.neverMet(g) {
+			if g.Node != "" && l.neverMet(g) && !l.mayHandOver() {
 				x.w.fail("a node that is never met is trusted", "%s holds on to%s", l.id, showTies(gs))
 			}
 		}

@@ -63,6 +63,9 @@ func (a *Acceptor) Step(now int64, cfg *paxos.Config, from paxos.NodeID, m paxos
 		reply = a.Answer(now, cfg, m)
 	case paxos.Inspect:
 		reply = paxos.Inspected{Key: m.Key, Round: m.Round, Tie: a.ties.worst(now, m.Ties)}
+		if m.Key != "" { // requests for holders have no key, and belong to no round
+			a.recordSuspicions(now, m.Ties, m.Round)
+		}
 	case paxos.Collect:
 		a.collect(cfg, m, out)
 	case paxos.Chosen:
@@ -95,7 +98,11 @@ func (a *Acceptor) prepare(now int64, cfg *paxos.Config, m paxos.Prepare, out *p
 // ballot is promised.
 func (a *Acceptor) Promise(now int64, cfg *paxos.Config, key paxos.Key, b paxos.Ballot, out *paxos.Output) paxos.Promise {
 	a.change(paxos.Write{Kind: paxos.WritePromise, Record: paxos.KeyRecord{Key: key, Promised: b}}, out)
-	return paxos.Promise{Key: key, Ballot: b, Vote: a.report(now, cfg, a.read(key)), Collected: a.locate(key).slot.collected}
+	vote := a.report(now, cfg, a.read(key))
+	if vote.Tie == paxos.Suspect {
+		a.recordSuspicions(now, vote.Entry.Ties, vote.Entry.Rev.Counter)
+	}
+	return paxos.Promise{Key: key, Ballot: b, Vote: vote, Collected: a.locate(key).slot.collected}
 }
 
 // accept is phase 2: vote unless a higher ballot was promised [the same section].
@@ -131,6 +138,9 @@ func (a *Acceptor) agrees(now int64, m paxos.Prepare) bool {
 	case m.Suspects() && now-int64(m.Entry.Rev.Counter/paxos.Micro) > a.suspicion: // it came late: see Proposer.view
 		return false
 	case m.Suspects():
+		if r != nil && r.held.Entry.Live() {
+			a.recordSuspicions(now, r.held.Entry.Ties, r.held.Entry.Rev.Counter)
+		}
 		return r != nil && r.held.Entry.Live() && r.held.Entry.Rev == m.Entry.Prev && a.ties.worst(now, r.held.Entry.Ties) != paxos.Holds
 	}
 	return !m.Entry.Prev.IsZero() || !m.Entry.After.Less(a.locate(m.Key).slot.collected)

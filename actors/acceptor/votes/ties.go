@@ -36,6 +36,10 @@ type ties struct {
 	// not lost; without this, members that restart together would erase everything that
 	// is tied to the nodes whose connections come up last.
 	met map[string]struct{}
+	// heard has the nodes from which data has arrived since a handover began; nil if there is no handover.
+	heard map[string]struct{}
+	// reported has the recent suspicions of each node.
+	reported map[string]reported
 }
 
 func newTies(self string) ties {
@@ -66,6 +70,7 @@ func (g *ties) judge(now int64, d paxos.Tie) paxos.TieState {
 			return paxos.Holds
 		case d.Node == g.self:
 			return paxos.Gone
+		case g.withholds(d.Node):
 		case !g.unmet(d.Node):
 			return paxos.Suspect
 		}
@@ -190,6 +195,7 @@ func (a *Acceptor) Observe(g paxos.Tie) {
 // NodeUp records that a node is connected, with its creation.
 func (a *Acceptor) NodeUp(name string, creation uint32) {
 	a.ties.nodes[name] = creation
+	a.NodeHeard(name)
 	if a.ties.met != nil {
 		a.ties.met[name] = struct{}{}
 	}

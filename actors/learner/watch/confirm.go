@@ -5,216 +5,172 @@ import (
 	"math"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// If an entry is tied to a node, or to a process on it, the others erase it once Q members have lost their
-// connection to that node. So its owner can be certain of it while more than N-Q members are connected, and this
-// node asks them. A member that answers that it is connected confirms that for a while: until then it does not
-// treat silence as a lost connection. When too few members confirm, the owner is told, before others may erase the
-// entry. Only a broken connection can be faster, and this node notices that itself. A member whose clock has passed
-// the deadline of an entry confirms nothing of it, as it suspects the entry already.
-//
-// If an entry is tied to something on another node, it is enough that a quorum answers: then this node learns of the
-// erasure.
+// An entry that is tied to a node, or to a process on it, can be erased once Q members have lost their connections to
+// that node. So its holder can rely on it while more than N-Q members confirm the node, and this node polls them. A
+// confirmation means that the member heard from the node after the request was sent, so its connection cannot time out
+// for two thirds of the silence timeout. The holder is notified earlier than that. Only a connection that is closed can
+// be faster. respond.go is the member's side, and docs/erasure.md has the argument.
 
-// ConfirmDefault is for how many milliseconds an answer counts if nobody says after how much silence connections
-// are closed. Otherwise it is half of that silence, which is less than two thirds, the earliest moment at which
-// package dist closes a silent connection.
+// ConfirmDefault is the default of Watches.Confirm, in milliseconds: half of the default silence timeout.
 const ConfirmDefault = 2500
 
-// confirming are the groups of owners of a node. look is when to look at them again.
-type confirming struct {
-	groups []*confirmers
-	group  uint64
-	look   int64
-	// size is the largest of the cluster since this node voted last: see sizeNow.
-	size int
-}
+// never is a time before all others, in milliseconds.
+const never = math.MinInt64 / 2
 
-// confirmers are the members that confirm some ties.
-type confirmers struct {
-	number uint64
-	// ties are to the nodes whose disconnection would end the entries. There are none if only their deadlines can.
-	ties []paxos.Tie
-	// elsewhere says that the entries are tied to something that is not on this node.
-	elsewhere bool
-	// owners have no deadline, and timed have one.
-	owners owners
-	timed  containers.Places[*Owner]
-	// until is how long the answer of each member counts, and again is from when on a member counts again that did
-	// not confirm for a while.
-	until, again map[paxos.NodeID]int64
-	asked        int64
-}
-
-// Before orders owners by their deadlines.
-func (o *Owner) Before(p *Owner) bool { return o.until < p.until }
-
-// Place is where an owner keeps his place among those with a deadline: see containers.Places.
-func (o *Owner) Place() *int { return &o.places[2] }
-
-// home is the tie to this start of this node.
-func (w *Watches) home() []paxos.Tie {
-	return []paxos.Tie{{Kind: paxos.TieNode, Node: w.node.Life().Name}}
-}
-
-// deadline is the first deadline among ties; 0 if there is none.
-func deadline(ties []paxos.Tie) (until int64) {
-	for _, g := range ties {
-		if g.Kind == paxos.TieTime && (until == 0 || g.Deadline < until) {
-			until = g.Deadline
-		}
-	}
-	return until
-}
-
-// nodesOf returns the nodes whose disconnection would end an entry with these ties, as ties to these nodes. If a
-// tie does not name a start of its node, the current one is used.
-func (w *Watches) nodesOf(ties []paxos.Tie) (nodes []paxos.Tie, elsewhere bool) {
-	me, emptiable := w.node.Life().Name, false
-	for _, g := range ties {
-		switch g.Kind {
-		case paxos.TiePID, paxos.TieNode:
-			n := paxos.Tie{Kind: paxos.TieNode, Node: g.Node, Creation: g.Creation}
-			if n.Creation == 0 {
-				n.Creation = w.node.Acceptor.Creation(me)
-			}
-			elsewhere = elsewhere || g.Node != me
-			if !slices.Contains(nodes, n) {
-				nodes = append(nodes, n)
-			}
-		case paxos.TieKey:
-			lasts := w.Lasting != nil && w.Lasting(g)
-			elsewhere, emptiable = elsewhere || !lasts, true
-		}
-	}
-	// Nobody can empty a bucket beside the members that confirm the connection to a node.
-	return nodes, elsewhere || emptiable && len(nodes) == 0
-}
-
-// join adds an owner to those with the same ties. If neither a lost connection nor a deadline can end the entry,
-// there is nothing to look at.
-func (w *Watches) join(o *Owner, ties []paxos.Tie) {
-	nodes, elsewhere := w.nodesOf(ties)
-	if o.until = deadline(ties); len(nodes) == 0 && !elsewhere && o.until == 0 {
-		return
-	}
-	i := slices.IndexFunc(w.groups, func(g *confirmers) bool { return g.elsewhere == elsewhere && slices.Equal(g.ties, nodes) })
-	if i < 0 {
-		w.group = (w.group + 1) % groupNumbers
-		i = len(w.groups)
-		w.groups = append(w.groups, &confirmers{number: w.group, ties: nodes, elsewhere: elsewhere, owners: owners{kind: 1},
-			again: make(map[paxos.NodeID]int64), asked: math.MinInt64 / 2})
-		w.look = 0
-	}
-	o.group = w.groups[i]
-	if o.until == 0 {
-		o.group.owners.add(o)
-	} else if o.group.timed.Add(o); o.group.timed.First() == o {
-		w.look = 0
-	}
-}
-
-// leave removes an owner from his group.
-func (w *Watches) leave(o *Owner) {
-	g := o.group
-	if g == nil {
-		return
-	}
-	o.group = nil
-	if o.until == 0 {
-		g.owners.remove(o)
-	} else {
-		g.timed.Remove(o)
-	}
-	if len(g.owners.of)+g.timed.Len() == 0 {
-		w.groups = slices.DeleteFunc(w.groups, func(x *confirmers) bool { return x == g })
-	}
-}
-
-// regroup moves an owner to those with the same ties. What the members have confirmed counts on, because a new group
-// would give him more time than the others do.
-func (w *Watches) regroup(o *Owner, ties []paxos.Tie) {
-	from := o.group
-	w.leave(o)
-	w.join(o, ties)
-	if g := o.group; from != nil && g != nil && g.until == nil {
-		g.until = maps.Clone(from.until)
-		maps.Copy(g.again, from.again)
-	}
-}
-
-// lookAtAll asks the members about all groups for which that is due, and tells the owners for whom too few confirm.
-func (w *Watches) lookAtAll(out *paxos.Output) {
-	w.look = math.MaxInt64
-	for _, g := range slices.Clone(w.groups) {
-		if now := w.time(); now-g.asked >= w.Confirm/5 {
-			g.asked = now
-			w.ask(g, out)
-		}
-		w.lookAt(g, out)
-	}
-}
-
-// The number of a question to a member says which group it is about, and when it was asked. The key in it is that of
-// no entry.
+// The Round of a request has the number of the group, and the time at which it was sent.
 const (
 	timeBits     = 40
 	timeMask     = 1<<timeBits - 1
 	groupNumbers = 1 << 23
 )
 
-// ask asks the members about a group. A member that is asked whether it would miss this node is to hear from it, so no
-// question goes through a relay.
-func (w *Watches) ask(g *confirmers, out *paxos.Output) {
-	if len(g.ties) == 0 && !g.elsewhere {
+// confirmation is what one member has replied about a group. Times are in milliseconds.
+type confirmation struct {
+	// until is when its confirmation of the node expires, and replied is when its last reply of any kind does.
+	until, replied int64
+	// again is the earliest time at which its confirmation counts.
+	again int64
+	// suspected and next are those of its last paxos.Confirmed.
+	suspected uint64
+	next      *paxos.Config
+}
+
+// validity is how long a confirmation counts after the request was sent, in milliseconds. For a remote holder it is a
+// third of the silence timeout, because the notification may be lost and the client then needs another 0.3 to time out.
+func (w *Watches) validity(g *group) int64 {
+	if g.remote {
+		return w.Confirm * 2 / 3
+	}
+	return w.Confirm
+}
+
+// lookAtAll polls and checks all groups.
+func (w *Watches) lookAtAll(out *paxos.Output) {
+	w.look = math.MaxInt64
+	for _, g := range slices.Clone(w.groups) {
+		w.poll(g, out)
+	}
+}
+
+// poll sends the requests of a group if they are due, and checks the group.
+func (w *Watches) poll(g *group, out *paxos.Output) {
+	now := w.time()
+	if g.members == nil {
+		w.beginGrace(g, now)
+	}
+	if now-g.asked >= w.Confirm/5 {
+		g.asked = now
+		w.ask(g, out)
+	}
+	w.lookAt(g, out)
+}
+
+// beginGrace gives the members of a new group time for their first replies. A local holder relies on its entry
+// meanwhile, because the members that voted for its put have just heard from this node. A remote holder waits.
+func (w *Watches) beginGrace(g *group, now int64) {
+	g.members, g.graceEnd = make(map[paxos.NodeID]*confirmation), now+w.Confirm*2/5
+	for _, m := range w.node.Member.Config().Members() {
+		if g.members[m] = (&confirmation{replied: g.graceEnd}); !g.remote {
+			g.members[m].until = g.graceEnd
+		}
+	}
+}
+
+// ask sends the requests of a group. No request is relayed, because the member has to hear from this node itself.
+// Members without paxos.CapConfirm get an Inspect without a key.
+func (w *Watches) ask(g *group, out *paxos.Output) {
+	if g.needs == (needs{}) {
 		return
 	}
-	cfg, me := w.node.Member.Config(), w.node.Life()
+	cfg, me, round := w.node.Member.Config(), w.node.Life(), g.number<<timeBits|uint64(g.asked)&timeMask
 	for _, m := range cfg.Members() {
-		if m.Name != me.Name {
-			out.Messages = append(out.Messages, paxos.Envelope{From: me, To: m, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Straight: true,
-				Body: paxos.Inspect{Round: g.number<<timeBits | uint64(g.asked)&timeMask, Ties: g.ties}})
+		var request paxos.Body
+		switch {
+		case m.Name == me.Name && !g.remote:
+			continue
+		case g.node.Node == "":
+			request = paxos.Inspect{Round: round}
+		case w.node.Member.Supports(m.Name, paxos.CapConfirm) == paxos.IsSupported:
+			request = paxos.Confirm{Round: round, Node: g.node}
+		default:
+			request = paxos.Inspect{Round: round, Ties: []paxos.Tie{g.node}}
 		}
+		out.Messages = append(out.Messages, paxos.Envelope{From: me, To: m, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Straight: true, Body: request})
 	}
 }
 
-// answered takes the answer of a member.
-func (w *Watches) answered(env *paxos.Envelope, m paxos.Inspected) {
+// onInspected handles the reply of a member that got an Inspect. It shows that the member has heard from this node. Of
+// a remote node it shows only that the connection has not timed out yet, which has to do if the member cannot probe.
+func (w *Watches) onInspected(env *paxos.Envelope, m paxos.Inspected, out *paxos.Output) {
+	if g := w.groupOf(env, m.Round); g != nil {
+		counts := !g.remote || w.node.Member.Supports(env.From.Name, paxos.CapConfirm) == paxos.Unsupported
+		w.record(g, env.From, paxos.Confirmed{Round: m.Round, Heard: m.Tie == paxos.Holds && counts}, out)
+	}
+}
+
+// onConfirmed handles the reply of a member that got a Confirm.
+func (w *Watches) onConfirmed(env *paxos.Envelope, m paxos.Confirmed, out *paxos.Output) {
+	if g := w.groupOf(env, m.Round); g != nil {
+		w.record(g, env.From, m, out)
+	}
+}
+
+// groupOf returns the group that a reply is for; nil if there is none, or if the reply is from another epoch.
+func (w *Watches) groupOf(env *paxos.Envelope, round uint64) *group {
 	cfg := w.node.Member.Config()
-	i := slices.IndexFunc(w.groups, func(g *confirmers) bool { return g.number == m.Round>>timeBits })
-	if i < 0 || env.Cluster != cfg.Cluster || env.Epoch != cfg.Epoch {
-		return
+	i := slices.IndexFunc(w.groups, func(g *group) bool { return g.number == round>>timeBits })
+	if i < 0 || w.groups[i].members == nil || env.Cluster != cfg.Cluster || env.Epoch != cfg.Epoch {
+		return nil
 	}
-	g := w.groups[i]
-	if m.Tie != paxos.Holds && !g.elsewhere {
-		g.until[env.From], w.look = 0, 0
-		return
-	}
-	g.until[env.From] = max(g.until[env.From], int64(m.Round&timeMask)+w.Confirm)
+	return w.groups[i]
 }
 
-// lookAt tells the owners of a group for whom too few members confirm, or whose deadlines have passed.
-func (w *Watches) lookAt(g *confirmers, out *paxos.Output) {
+// record stores the reply of a member.
+func (w *Watches) record(g *group, from paxos.NodeID, m paxos.Confirmed, out *paxos.Output) {
+	c, sent := g.member(from), int64(m.Round&timeMask)
+	c.replied = max(c.replied, sent+w.Confirm)
+	if !m.Heard {
+		c.until, w.look = 0, 0
+		return
+	}
+	if until := sent + w.validity(g); until >= c.until {
+		c.until, c.suspected, c.next = until, m.Suspected, m.Next
+	}
+	if len(g.waiting) > 0 || m.Next != nil || m.Suspected != 0 {
+		w.lookAt(g, out)
+	}
+}
+
+// member returns the record of a member, and creates it if necessary.
+func (g *group) member(m paxos.NodeID) *confirmation {
+	if g.members[m] == nil {
+		g.members[m] = &confirmation{}
+	}
+	return g.members[m]
+}
+
+// lookAt notifies the holders of a group if too few members confirm, or if their deadlines have passed.
+func (w *Watches) lookAt(g *group, out *paxos.Output) {
 	now, cfg, size := w.time(), w.node.Member.Config(), w.sizeNow()
-	up := w.confirmed(g, now)
-	need := max(1, size-paxos.Quorum(size)+1)
-	switch {
-	case g.elsewhere:
-		need = paxos.Quorum(size)
-	case len(g.ties) == 0:
-		need = 0
-	}
+	up := w.node.Member.Up()
 	w.look = min(w.look, g.asked+w.Confirm/5)
-	for _, m := range up {
-		if until := g.until[m]; until > now {
-			w.look = min(w.look, until)
+	safe := g.node.Node == "" || len(up) >= blocking(size) && w.blocksErasure(g, w.confirmers(g, now, up), size)
+	switch {
+	case g.elsewhere && w.replying(g, now, up) < paxos.Quorum(size):
+		w.loseAll(g, out)
+	case safe && g.remote:
+		for _, o := range g.waiting {
+			o.confirm()
 		}
-	}
-	if len(up) < need {
-		g.owners.each(func(o *Owner) { w.lose(o, false, out) })
+		g.waiting, g.graceEnd = nil, 0
+	case safe:
+	case g.remote && now < g.graceEnd && len(up) >= blocking(size):
+		w.look = min(w.look, g.graceEnd)
+	default:
+		w.loseAll(g, out)
 	}
 	for g.timed.Len() > 0 {
 		o := g.timed.First()
@@ -234,50 +190,114 @@ func (w *Watches) lookAt(g *confirmers, out *paxos.Output) {
 	}
 }
 
-// confirmed lists the members that confirm the ties of a group. When the first owner comes, they get just enough time to
-// answer. Who gets a seat later counts once it has answered.
-//
-// A member that did not confirm for a while may have said meanwhile that it suspects a tie, and a round may still count that.
-// So it counts again only when such a round is over.
-//
-// This node itself counts also while it merges after a resize. It votes for no erasure then, and for none of what is tied to it
-// later. So the others need as many votes without it, and one of these would be of a member that confirms.
-func (w *Watches) confirmed(g *confirmers, now int64) (ms []paxos.NodeID) {
-	up, members := w.node.Member.Up(), w.node.Member.Config().Members()
-	if g.until == nil {
-		g.until = make(map[paxos.NodeID]int64)
-		for _, m := range members {
-			g.until[m] = now + w.Confirm*2/5
+// loseAll notifies all holders of a group that their entries may be erased.
+func (w *Watches) loseAll(g *group, out *paxos.Output) {
+	g.owners.each(func(o *Owner) { w.lose(o, false, out) })
+	for g.timed.Len() > 0 {
+		w.lose(g.timed.First(), false, out)
+	}
+}
+
+// blocking is how many members of a cluster prevent an erasure if they suspect nothing.
+func blocking(size int) int { return max(1, size-paxos.Quorum(size)+1) }
+
+// blocksErasure reports whether the confirmers are enough, in this configuration and in each successor that one of them
+// has accepted: that one may be chosen although none of them learns it. Any later one needs the vote of a confirmer, so
+// it is chosen after the request, and its handover outlasts the confirmation.
+func (w *Watches) blocksErasure(g *group, confirmers []paxos.NodeID, size int) bool {
+	for _, m := range confirmers {
+		next := g.member(m).next
+		if m.Name == w.node.Life().Name {
+			next = w.acceptedConfig()
+		}
+		if next == nil || next.Epoch <= w.node.Member.Config().Epoch {
+			continue
+		}
+		seated := 0
+		for _, c := range confirmers {
+			if next.Has(c) {
+				seated++
+			}
+		}
+		if seated < blocking(next.Size) {
+			return false
 		}
 	}
-	for _, m := range members {
-		switch {
-		case m.Name == w.node.Life().Name:
-			if g.elsewhere || w.connected(g.ties) {
+	return len(confirmers) >= blocking(size)
+}
+
+// confirmers returns the members that confirm the node of a group.
+//
+// A member that has just reported a suspicion does not count, because a round may still add that suspicion to later
+// ones. For this node, that is any member that recently failed to confirm. The holder of a remote node may have come
+// from another node, so the member itself reports its suspicions. It also counts while it is disconnected from this
+// node: its connection to the remote node is what matters.
+//
+// This node confirms itself even while it merges after a resize. It votes for no erasure then, and later for none of
+// what is tied to it. So the others need as many votes without it.
+func (w *Watches) confirmers(g *group, now int64, up []paxos.NodeID) (ms []paxos.NodeID) {
+	for _, m := range w.node.Member.Config().Members() {
+		switch c := g.member(m); {
+		case !g.remote && m.Name == w.node.Life().Name:
+			if w.node.Acceptor.Creation(m.Name) == g.node.Creation {
 				ms = append(ms, m)
 			}
-		case now >= g.until[m] || !slices.Contains(up, m):
-			g.again[m] = now + paxos.SuspicionMost
-		case g.elsewhere || now >= g.again[m]:
-			ms = append(ms, m)
+		case !g.remote && (now >= c.until || !slices.Contains(up, m)):
+			c.again = now + paxos.SuspicionMost
+		case now >= c.until, g.remote && c.suspected >= g.oldest:
+		case now >= c.again:
+			ms, w.look = append(ms, m), min(w.look, c.until)
 		}
 	}
 	return ms
 }
 
-// sizeNow is the size of the cluster by which to count who confirms. While this node merges, the members of a larger
-// configuration may still erase something.
+// replying counts this node, if it is a member, and the connected members that have replied recently.
+func (w *Watches) replying(g *group, now int64, up []paxos.NodeID) (n int) {
+	for _, m := range up {
+		if m.Name == w.node.Life().Name {
+			n++
+		} else if until := g.member(m).replied; now < until {
+			n, w.look = n+1, min(w.look, until)
+		}
+	}
+	return n
+}
+
+// onAdopted has all groups polled in the new epoch, and forgets former members. A spare that became a member counts for
+// a remote node only when the rounds of the old epoch are over, because its predecessor may vote in them. That does not
+// apply to a member that restarted, so that a rolling restart notifies no holder.
+func (w *Watches) onAdopted() {
+	cfg, now := w.node.Member.Config(), w.time()
+	for _, g := range w.groups {
+		if g.members == nil {
+			continue
+		}
+		names := make(map[string]bool)
+		for m := range g.members {
+			names[m.Name] = true
+		}
+		for _, m := range cfg.Members() {
+			if c := g.member(m); g.remote && !names[m.Name] {
+				c.again = now + paxos.SuspicionMost
+			}
+		}
+		maps.DeleteFunc(g.members, func(m paxos.NodeID, _ *confirmation) bool { return !cfg.Has(m) })
+		g.asked = never
+	}
+	w.adoptedAt, w.look = now, 0
+	w.sizeNow()
+}
+
+// sizeNow returns the cluster size by which confirmations are counted. After a shrink, members of the larger
+// configuration may still erase an entry until a quorum of them has adopted the new one. That is certain once this node
+// has merged and the confirmations of the old epoch have expired.
 func (w *Watches) sizeNow() int {
 	m := w.node.Member
-	if cfg := m.Config(); m.Voting() || !cfg.Has(w.node.Life()) {
+	if cfg := m.Config(); (m.Voting() || !cfg.Has(w.node.Life())) && w.time()-w.adoptedAt >= w.Confirm {
 		w.size = cfg.Size
 	} else {
 		w.size = max(w.size, cfg.Size)
 	}
 	return w.size
-}
-
-// connected says whether this node is connected to the nodes of ties.
-func (w *Watches) connected(ties []paxos.Tie) bool {
-	return !slices.ContainsFunc(ties, func(g paxos.Tie) bool { return w.node.Acceptor.Creation(g.Node) != g.Creation })
 }

@@ -39,6 +39,8 @@ type hand struct {
 	results map[paxos.OpID]paxos.Result
 	// due is when the node needs the time.
 	due int64
+	// probed are the nodes whose replies to probes are on their way.
+	probed []string
 }
 
 func newCrew(t *testing.T) *crew { return newCrewOf(t, 3, "a", "b", "c", "d") }
@@ -163,6 +165,13 @@ func (c *crew) pass(ms int64) {
 			}
 		}
 		for _, n := range c.nodes {
+			probed := n.probed
+			n.probed = nil
+			for _, node := range probed {
+				if pair := [2]string{min(n.name, node), max(n.name, node)}; !c.muted[pair] && !c.apart[pair] {
+					n.watch(func(out *paxos.Output) { n.w.Heard(node, out) })
+				}
+			}
 			for id, r := range n.reads {
 				if result, ended := n.results[id]; ended {
 					delete(n.reads, id)

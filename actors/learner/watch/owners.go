@@ -23,6 +23,11 @@ type Owner struct {
 	Next bool
 	// Told is for whoever carries out the Loss.
 	Told func(erased bool)
+	// Node is the node on which the holder runs; empty means this one.
+	Node string
+	// Confirmed, if set, is called once when the holder may start to rely on the entry, unless it is notified of the
+	// loss first. For a holder on another node that is when enough members have confirmed its node. It must not block.
+	Confirmed func()
 
 	serial uint64
 	// places are his in the lists of his key and of his group, and among those with a deadline.
@@ -34,7 +39,7 @@ type Owner struct {
 	watch *Subscriber
 	// group are those with the same ties; nil if a lost connection cannot end the entry. known says that
 	// these are the ties of the entry.
-	group *confirmers
+	group *group
 	known bool
 	// until is the deadline of the entry, in milliseconds since 1970 UTC; 0 if it has none.
 	until int64
@@ -53,6 +58,7 @@ type owning struct {
 	// fresh are those who wait for news, the first one first.
 	fresh []*Owner
 	confirming
+	responder
 }
 
 // owners is a list from which each can be removed at once, because very many may rely on one thing.
@@ -89,8 +95,11 @@ func (w *Watches) Own(o *Owner, out *paxos.Output) {
 	w.serial++
 	o.serial = w.serial
 	if o.Key == "" {
-		w.join(o, w.home())
+		w.joinUnknown(o)
 		return
+	}
+	if !w.isRemote(o) {
+		o.confirm()
 	}
 	l := w.byKey.Items[o.Key]
 	if l == nil {
@@ -106,15 +115,28 @@ func (w *Watches) Own(o *Owner, out *paxos.Output) {
 		}
 	}
 	held := w.node.Acceptor.Holds(o.Key, o.Rev)
-	if !w.node.Member.Voting() || held != nil && deadline(held.Ties) != 0 { // no news comes, or too late
+	if !w.node.Member.Voting() || held != nil && deadline(held.Ties) != 0 || held == nil && w.isRemote(o) { // no news comes, or too late
 		w.follow(o, out)
 		return
+	}
+	if w.isRemote(o) { // it waits for the confirmation, so that cannot wait
+		if w.joinKnown(o, held.Ties); o.group != nil {
+			w.poll(o.group, out)
+		}
 	}
 	if held == nil && w.node.Member.Serves() { // the end may have been before
 		out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: forOwner | o.serial})
 	}
 	o.late = w.time() + soon
 	w.fresh = append(w.fresh, o)
+}
+
+// confirm calls Confirmed, at most once.
+func (o *Owner) confirm() {
+	if f := o.Confirmed; f != nil && !o.over {
+		o.Confirmed = nil
+		f()
+	}
 }
 
 // forOwner marks the serials of reads for owners.
@@ -153,11 +175,12 @@ func (w *Watches) follow(o *Owner, out *paxos.Output) {
 	if o.over || o.watch != nil {
 		return
 	}
-	if e := w.node.Acceptor.Holds(o.Key, o.Rev); e != nil {
-		o.known = true
-		w.join(o, e.Ties)
-	} else {
-		w.join(o, w.home())
+	switch e := w.node.Acceptor.Holds(o.Key, o.Rev); {
+	case o.known:
+	case e != nil:
+		w.joinKnown(o, e.Ties)
+	default:
+		w.joinUnknown(o)
 	}
 	o.watch = w.subscribe(o.Prefix, &Subscriber{key: o.Key, owner: o}, out)
 }
@@ -187,7 +210,6 @@ func (w *Watches) hear(out *paxos.Output) {
 			case !k.live() || k.rev() != o.Rev:
 				w.lose(o, true, out)
 			case !o.known:
-				o.known = true
 				w.regroup(o, k.entry.Ties)
 			}
 		}

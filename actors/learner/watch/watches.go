@@ -28,6 +28,9 @@ type Watches struct {
 	Clock func() int64
 	// Lasting says that a tie to a key is to one of the store's own, which nobody ends by chance. It may be nil.
 	Lasting func(paxos.Tie) bool
+	// Probe requests a sign of life from a node, and must not block. The caller reports the reply with Heard. It is
+	// nil if the distribution cannot probe; a member then confirms each connected node, and has no handover.
+	Probe func(node string)
 }
 
 // New gives a node its watches. recall is asked for entries without ties that the node's acceptor does not
@@ -130,11 +133,15 @@ func (w *Watches) Missed(m paxos.Chosen, out *paxos.Output) {
 	w.hear(out)
 }
 
-// Answered takes the inventory of a member, or its word for owners.
+// Answered handles the inventory of a member, and the messages that confirm holders.
 func (w *Watches) Answered(env *paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
 	case paxos.Inspected:
-		w.answered(env, m)
+		w.onInspected(env, m, out)
+	case paxos.Confirm:
+		w.onConfirm(env, m, out)
+	case paxos.Confirmed:
+		w.onConfirmed(env, m, out)
 	case paxos.Inventory:
 		if f := w.of(m.Prefix); f != nil && f.prefix == m.Prefix {
 			f.Polled(w.time(), *env, out)
@@ -148,8 +155,8 @@ func (w *Watches) Adopted(*paxos.Output) {
 	for _, f := range w.feeds {
 		f.Adopt(w.node.Member.Config())
 	}
-	w.sizeNow()
-	w.look = 0
+	w.onAdopted()
+	w.beginHandover()
 }
 
 // Lost tells those who watch that they may get events late. Others may now erase an entry as soon as this node can
@@ -185,6 +192,9 @@ func (w *Watches) Due() int64 {
 	if len(w.groups) > 0 {
 		at = min(at, w.look)
 	}
+	if w.handoverDue != 0 {
+		at = min(at, w.handoverDue)
+	}
 	if at == math.MaxInt64 {
 		return at
 	}
@@ -194,6 +204,7 @@ func (w *Watches) Due() int64 {
 // Tick does what is due.
 func (w *Watches) Tick(out *paxos.Output) {
 	now := w.time()
+	w.advanceHandover(now)
 	w.followAll(now, out)
 	if w.look <= now {
 		w.lookAtAll(out)

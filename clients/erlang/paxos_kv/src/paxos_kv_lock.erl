@@ -95,7 +95,11 @@ hold(#lock{key = Key, value = Value, common = Common, lost = Options} = L) ->
     case paxos_kv:put(Key, Value, [created, {pid, self()} | Common], left(L)) of
         {ok, _, Rev, true} ->
             case paxos_kv:lost(Key, Rev, Options) of
-                {ok, Watch} -> {Rev, Watch};
+                {ok, Watch} ->
+                    %% A lock that is lost already is not returned. This exit erases its key.
+                    receive {paxos_kv, Watch, {lost, _, _, _}} -> exit({error, indeterminate})
+                    after 0 -> {Rev, Watch}
+                    end;
                 {error, _} = Error -> exit(Error)
             end;
         {ok, _, _, false} -> exit(taken);

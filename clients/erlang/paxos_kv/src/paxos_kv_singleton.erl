@@ -158,8 +158,12 @@ campaign(Keeper, Key) ->
 await_loss(Key, Rev, Begun) ->
     case paxos_kv:lost(Key, Rev) of
         {ok, Watch} ->
-            _ = Begun(),
-            receive {paxos_kv, Watch, {lost, Key, Rev, Reason}} -> Reason end;
+            %% The child does not start if the key is lost already.
+            receive {paxos_kv, Watch, {lost, Key, Rev, Early}} -> Early
+            after 0 ->
+                _ = Begun(),
+                receive {paxos_kv, Watch, {lost, Key, Rev, Reason}} -> Reason end
+            end;
         {error, Reason} -> Reason
     end.
 

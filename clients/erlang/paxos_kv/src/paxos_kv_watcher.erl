@@ -3,11 +3,10 @@
 %%
 %% == What an owner can rely on ==
 %%
-%% The node of the store says when too few members are connected to what the key is tied to. That
-%% message does not arrive when this node is cut off. So this process also pings the node. A ping
-%% that was answered counts for a while from when it was sent, not from when the answer came. The
-%% members of the store wait longer than that before they erase the key, so the owner learns of
-%% it in time.
+%% The node of the store replies to a lost request when enough members have confirmed this node,
+%% and sends a message when too few do. That message does not arrive if this node is partitioned.
+%% So this process also pings the node. A reply counts for 0.3 of the silence timeout, from when the
+%% ping was sent. The members wait longer than both before they erase the key: see docs/erasure.md.
 %%
 %% A node that does not answer may only be slow, and send more events later. So its events come
 %% through a process of their own, which ends when another node is asked. That one also monitors the
@@ -178,9 +177,27 @@ ask(Node, Wait, #state{server = Server} = S) ->
     after Wait -> unknown
     end,
     case Answer of
-        {reply, ok} -> {noreply, begun(Asking#state{lost = undefined, asked = Asked})};
+        {reply, ok} -> accepted(early_loss(S#state.what, By, Wait), Asked, Asking);
         _ -> refused(Answer, Node, drop(Asking))
     end.
+
+%% A loss is forwarded before start/2 returns, so that the caller can check for it.
+accepted(none, Asked, S) -> {noreply, begun(S#state{lost = undefined, asked = Asked})};
+accepted({lost, _, _, closed}, _, #state{node = {Node, _}} = S) -> refused({reply, {error, closed}}, Node, drop(S));
+accepted(Lost, _, S) ->
+    tell(Lost, S),
+    {stop, normal, begun(S)}.
+
+%% The loss that the node has sent before its reply, if the members did not confirm this node.
+-spec early_loss(what(), pid(), timeout()) -> none | {lost, paxos_kv:key(), paxos_kv:rev(), term()}.
+early_loss({lost, _, _}, By, Wait) ->
+    By ! flushed,
+    receive
+        {By, {paxos_kv, _, {lost, _, _, _} = Lost}} -> Lost;
+        {By, flushed} -> none
+    after Wait -> none
+    end;
+early_loss(_, _, _) -> none.
 
 relay(To) ->
     receive Message ->

@@ -443,6 +443,14 @@ t_lost(Peers) ->
         end
     end).
 
+%% A loss that the node sends before its reply is in the mailbox when lost/2 returns.
+t_lost_before_reply(_) ->
+    {ok, v, Rev} = paxos_kv:put(k, v, [rev]),
+    [begin
+        {ok, Watch} = paxos_kv:lost(absent, Rev),
+        ?assertEqual(erased, receive {paxos_kv, Watch, {lost, absent, Rev, Reason}} -> Reason after 0 -> late end)
+     end || _ <- lists:seq(1, 50)].
+
 lost(Watch) ->
     case told(Watch) of
         {missed, _} -> lost(Watch);

@@ -1,0 +1,124 @@
+package watch
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// exchangeCapabilities has all nodes learn that the others have these capabilities. With paxos.CapConfirm they also
+// probe, and get the reply in the next millisecond.
+func (c *crew) exchangeCapabilities(names ...paxos.Capability) {
+	for _, n := range c.nodes {
+		for _, o := range c.nodes {
+			if incarnation, needs := n.Member.NeedsCapabilities(o.name); needs {
+				n.step(func(out *paxos.Output) { n.SetCapabilities(n.time(), o.name, incarnation, names, out) })
+			}
+		}
+		if len(names) > 0 {
+			n.w.Probe = func(node string) { n.probed = append(n.probed, node) }
+		}
+	}
+}
+
+// remoteHolder is a holder on another node than the one that serves it.
+type remoteHolder struct {
+	*told
+	confirmed bool
+}
+
+func (n *hand) serve(holder *hand, key paxos.Key, rev paxos.Rev) *remoteHolder {
+	x := &remoteHolder{}
+	x.told = n.own(Owner{Key: key, Rev: rev, Node: holder.name, Confirmed: func() { x.confirmed = true }})
+	return x
+}
+
+// The members' connections to the holder's node stop responding, and have not timed out yet.
+func TestRemoteHolderNeedsProbedMembers(t *testing.T) {
+	c := newCrew(t)
+	c.exchangeCapabilities(paxos.CapConfirm)
+	members, holder := c.seated()
+	rev := members[0].put(k, holder.tie())
+	x := members[0].serve(holder, k, rev)
+	require.False(t, x.confirmed)
+	c.pass(5)
+	require.True(t, x.confirmed)
+	c.mute(holder, members[1])
+	c.stays(x.told)
+	c.mute(holder, members[2])
+	c.within(ConfirmDefault*2/3, false, x.told)
+
+	late := members[0].serve(holder, k, rev)
+	c.within(ConfirmDefault*2/5, false, late.told)
+	require.False(t, late.confirmed)
+}
+
+// Members that cannot probe confirm a node until their connections to it close.
+func TestRemoteHolderWithMembersOfReleasedVersion(t *testing.T) {
+	c := newCrew(t)
+	c.exchangeCapabilities()
+	members, holder := c.seated()
+	x := members[0].serve(holder, k, members[0].put(k, holder.tie()))
+	c.cut(holder, members[1])
+	c.stays(x.told)
+	require.True(t, x.confirmed)
+	c.stalled = func(e paxos.Envelope) bool { _, erases := e.Body.(paxos.Prepare); return erases }
+	c.cut(holder, members[2])
+	c.within(ConfirmDefault/5+5, false, x.told)
+}
+
+// A member has suspected the holder's node in a round, and is connected to it again. The node that serves the holder
+// has not seen that, and the round may still count it.
+func TestRecentSuspicionWithholdsConfirmation(t *testing.T) {
+	c := newCrew(t)
+	c.exchangeCapabilities(paxos.CapConfirm)
+	members, holder := c.seated()
+	rev, suspecting := members[0].put(k, holder.tie()), members[1]
+	suspecting.Acceptor.NodeDown(holder.name)
+	ballot := paxos.Ballot{Counter: rev.Counter + 1, Proposer: rev.Proposer}
+	promise := suspecting.Acceptor.Promise(suspecting.time(), suspecting.Member.Config(), k, ballot, &paxos.Output{})
+	require.Equal(t, paxos.Suspect, promise.Vote.Tie)
+	suspecting.Acceptor.NodeUp(holder.name, holder.tie().Creation)
+	c.mute(holder, members[2])
+
+	early := members[0].serve(holder, k, rev)
+	c.within(ConfirmDefault*2/5, false, early.told)
+	require.False(t, early.confirmed)
+	c.pass(paxos.SuspicionMost)
+	later := members[0].serve(holder, k, rev)
+	c.stays(later.told)
+	require.True(t, later.confirmed)
+}
+
+func TestHolderWithDeadlineNotifiedInPartition(t *testing.T) {
+	c := newCrew(t)
+	members, _ := c.seated()
+	n := members[0]
+	x := n.own(Owner{Key: k, Rev: n.put(k, n.tie(), paxos.Tie{Kind: paxos.TieTime, Deadline: c.now + 1e6})})
+	c.stays(x)
+	c.mute(n, members[1])
+	c.mute(n, members[2])
+	c.within(ConfirmDefault, false, x)
+}
+
+// After a resize a member suspects a node at once only if it has heard from it since. Holders keep their entries.
+func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
+	c := newCrewOf(t, 3, "a", "b", "c", "d", "e")
+	c.exchangeCapabilities(paxos.CapConfirm)
+	members, spare := c.seated()
+	n := members[0]
+	unheard := paxos.Tie{Kind: paxos.TieNode, Node: "unheard", Creation: 1}
+	c.pass(paxos.DefaultTiming.Meet)
+	x := n.serve(spare, k, n.put(k, spare.tie()))
+	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), unheard))
+	n.step(func(out *paxos.Output) { n.Resize(n.time(), 4, out) })
+	c.pass(1000)
+	require.Equal(t, 4, n.Member.Config().Size)
+	c.cut(n, members[1])
+	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), members[1].tie()))
+	require.Equal(t, paxos.Holds, n.Acceptor.TieState(n.time(), unheard))
+	c.stays(x.told)
+	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), unheard))
+}

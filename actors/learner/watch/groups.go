@@ -1,0 +1,176 @@
+package watch
+
+import (
+	"math"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// confirming has the groups of holders of a node.
+type confirming struct {
+	groups []*group
+	// lastGroup is the number of the newest group.
+	lastGroup uint64
+	// look is when to check the groups again, in milliseconds.
+	look int64
+	// size is the result of sizeNow, and adoptedAt is when this node adopted its configuration, in milliseconds.
+	size      int
+	adoptedAt int64
+}
+
+// needs is what holders need from the members.
+type needs struct {
+	// node is the node whose connections the members have to confirm; zero if there is none.
+	node paxos.Tie
+	// remote reports whether node is not this one.
+	remote bool
+	// elsewhere reports whether the entry is also tied to something else that can end. A quorum has to reply then, so
+	// that this node learns of the erasure.
+	elsewhere bool
+}
+
+// group has the holders with the same needs, which share their requests.
+type group struct {
+	needs
+	number uint64
+	// owners have no deadline, and timed have one.
+	owners owners
+	timed  containers.Places[*Owner]
+	// waiting are the remote holders whose Confirmed has not been called.
+	waiting []*Owner
+	// oldest is the lowest rev counter of all holders that have joined.
+	oldest uint64
+	// members has the last replies.
+	members map[paxos.NodeID]*confirmation
+	// asked is when the last requests were sent, in milliseconds.
+	asked int64
+	// graceEnd is when the time for the first replies is over, in milliseconds. For a remote node it is set to 0 once
+	// enough members have confirmed it.
+	graceEnd int64
+}
+
+// Before orders holders by their deadlines.
+func (o *Owner) Before(p *Owner) bool { return o.until < p.until }
+
+// Place returns the holder's position among those with a deadline: see containers.Places.
+func (o *Owner) Place() *int { return &o.places[2] }
+
+// home is the tie to this incarnation of this node.
+func (w *Watches) home() []paxos.Tie {
+	return []paxos.Tie{{Kind: paxos.TieNode, Node: w.node.Life().Name}}
+}
+
+// deadline is the first deadline among ties; 0 if there is none.
+func deadline(ties []paxos.Tie) (until int64) {
+	for _, g := range ties {
+		if g.Kind == paxos.TieTime && (until == 0 || g.Deadline < until) {
+			until = g.Deadline
+		}
+	}
+	return until
+}
+
+// isRemote reports whether a holder runs on another node.
+func (w *Watches) isRemote(o *Owner) bool { return o.Node != "" && o.Node != w.node.Life().Name }
+
+// needsOf returns the needs of a holder of an entry with these ties. The node to confirm is the holder's if a tie names
+// it, and otherwise this one if a tie names it. A tie without a creation is to this incarnation.
+func (w *Watches) needsOf(o *Owner, ties []paxos.Tie) (n needs) {
+	name, emptiable := w.node.Life().Name, false
+	if n.remote = w.isRemote(o) && slices.ContainsFunc(ties, func(g paxos.Tie) bool { return g.Node == o.Node }); n.remote {
+		name = o.Node
+	}
+	for _, g := range ties {
+		switch {
+		case g.Kind == paxos.TieKey:
+			lasts := w.Lasting != nil && w.Lasting(g)
+			n.elsewhere, emptiable = n.elsewhere || !lasts, true
+		case g.Kind == paxos.TieTime:
+		case g.Node != name:
+			n.elsewhere = true
+		case g.Creation == 0:
+			n.node = paxos.Tie{Kind: paxos.TieNode, Node: name, Creation: w.node.Acceptor.Creation(name)}
+		default:
+			n.node = paxos.Tie{Kind: paxos.TieNode, Node: name, Creation: g.Creation}
+		}
+	}
+	// No quorum can empty a bucket without one of the members that confirm a node.
+	n.elsewhere = n.elsewhere || emptiable && n.node.Node == ""
+	return n
+}
+
+// join adds a holder to the group with its needs. If neither a lost connection nor a deadline can erase the entry, it
+// needs none.
+func (w *Watches) join(o *Owner, n needs, until int64) {
+	if o.known && !n.remote {
+		o.confirm()
+	}
+	if o.until = until; n == (needs{}) && until == 0 {
+		return
+	}
+	i := slices.IndexFunc(w.groups, func(g *group) bool { return g.needs == n })
+	if i < 0 {
+		w.lastGroup = (w.lastGroup + 1) % groupNumbers
+		i = len(w.groups)
+		w.groups = append(w.groups, &group{needs: n, number: w.lastGroup, owners: owners{kind: 1}, oldest: math.MaxUint64, asked: never})
+		w.look = 0
+	}
+	g := w.groups[i]
+	if o.group = g; n.remote {
+		g.waiting, g.oldest, w.look = append(g.waiting, o), min(g.oldest, o.Rev.Counter), 0
+	}
+	if o.until == 0 {
+		g.owners.add(o)
+	} else if g.timed.Add(o); g.timed.First() == o {
+		w.look = 0
+	}
+}
+
+// joinKnown adds a holder to the group for the ties of its entry.
+func (w *Watches) joinKnown(o *Owner, ties []paxos.Tie) {
+	o.known = true
+	w.join(o, w.needsOf(o, ties), deadline(ties))
+}
+
+// joinUnknown adds a holder to a group until the ties of its entry have been read. A local holder is assumed to depend
+// on this node. A remote holder does not rely on its entry yet.
+func (w *Watches) joinUnknown(o *Owner) {
+	if w.isRemote(o) {
+		w.join(o, needs{elsewhere: true}, 0)
+	} else {
+		w.join(o, w.needsOf(o, w.home()), 0)
+	}
+}
+
+// leave removes a holder from its group.
+func (w *Watches) leave(o *Owner) {
+	g := o.group
+	if g == nil {
+		return
+	}
+	o.group = nil
+	if o.until == 0 {
+		g.owners.remove(o)
+	} else {
+		g.timed.Remove(o)
+	}
+	if len(g.owners.of)+g.timed.Len() == 0 {
+		w.groups = slices.DeleteFunc(w.groups, func(x *group) bool { return x == g })
+	}
+}
+
+// regroup moves a holder to the group for the ties of its entry. A new group takes over the replies of the old one,
+// because a second grace period would give the holder more time than the members do.
+func (w *Watches) regroup(o *Owner, ties []paxos.Tie) {
+	from := o.group
+	w.leave(o)
+	w.joinKnown(o, ties)
+	if g := o.group; from != nil && from.members != nil && g != nil && g.members == nil && !g.remote && !w.isRemote(o) {
+		g.members = make(map[paxos.NodeID]*confirmation)
+		for m, c := range from.members {
+			g.members[m] = new(*c)
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package store
+
+import (
+	"context"
+
+	"github.com/paxoskv/paxoskv/internal/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// prober is a distribution that can probe a node, as package dist does.
+type prober interface {
+	Probe(ctx context.Context, name string) bool
+}
+
+// newProbe returns the function for watch.Watches.Probe, or nil if the distribution cannot probe. The function dials a
+// node if necessary, probes it, and reports the reply to the watches. One probe for each node is in flight at a time.
+func (s *Store) newProbe() func(node string) {
+	wire, ok := s.distribution().(prober)
+	if !ok {
+		return nil
+	}
+	inFlight := make(map[string]bool) // used only in steps of the node
+	probe := func(node string) {
+		ctx, cancel := context.WithTimeout(s.over, s.Silence())
+		defer cancel()
+		heard := wire.Probe(ctx, node)
+		s.step(func(n *machine.Node, out *paxos.Output) {
+			if delete(inFlight, node); heard {
+				n.Watch(now(), out, func(out *paxos.Output) { s.watches.Heard(node, out) })
+			}
+		})
+	}
+	return func(node string) {
+		if !inFlight[node] {
+			inFlight[node] = true
+			go s.Reach(node, 0, func(uint32) { go probe(node) })
+		}
+	}
+}
