@@ -141,3 +141,36 @@ func TestOversizedPutIsRefusedBeforeItIsSent(t *testing.T) {
 	_, err := a.put(ctx, huge, false, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("put"), "k", huge, opts} })
 	require.Equal(t, outcomes["too_large"], err)
 }
+
+// An empty whose node does not reply is repeated only if it names the generation, so that the
+// abandoned attempt cannot erase later keys.
+func TestEmptyIsRetriedOnlyForOneGeneration(t *testing.T) {
+	rev := etf.Tuple{1, []byte("n"), 1}
+	// node replies to an empty with done, and to any other request with generation.
+	node := func(generation, done etf.Term) etf.Term {
+		return func(request etf.Term) etf.Term {
+			r, err := requests.Parse(request)
+			switch {
+			case err != nil || r.Name != "empty":
+				return generation
+			case r.Released.IsZero() == (generation.(etf.Tuple)[0] == etf.Atom("ok")):
+				t.Errorf("unexpected request %v", request)
+			}
+			return done
+		}
+	}
+	current := etf.Tuple{etf.Atom("ok"), rev}
+	unknown := etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("expected")}}
+	for name, c := range map[string]struct {
+		generation etf.Term
+		err        error
+	}{"current nodes": {current, nil}, "nodes of c78995d": {unknown, mayBeEmptied}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := askingFakes(t, node(c.generation, nil), node(c.generation, etf.Atom("ok")))
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			require.Equal(t, c.err, a.empty(ctx))
+		})
+	}
+}
