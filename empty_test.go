@@ -161,7 +161,7 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	require.Len(t, listKeys(t, kv), 1)
 }
 
-// holdsAny says whether a bucket of the store's own holds keys that begin so.
+// holdsAny reports whether an internal bucket has keys with the given prefix.
 func holdsAny(t *testing.T, own *store.Bucket, begins any) bool {
 	t.Helper()
 	wanted, err := term.Prefix(begins)
@@ -173,7 +173,7 @@ func holdsAny(t *testing.T, own *store.Bucket, begins any) bool {
 	return false
 }
 
-// supervisorsIn are the nodes on which a supervisor has begun that was not stopped.
+// supervisorsIn returns the nodes on which a supervisor has started and has not shut down cleanly.
 func supervisorsIn(t *testing.T, own *store.Bucket) []string {
 	t.Helper()
 	begins, err := term.Prefix(store.OwnKey("supervisor", "jobs"))

@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// start starts a node that is a cluster of its own, and returns what stops it.
+// start starts a one-node cluster, and returns it with a function that stops it.
 func start(opts ...paxoskv.StartOption) (*paxoskv.Store, context.Context, func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	kv, err := paxoskv.Start(ctx, "example@127.0.0.1", append(opts, paxoskv.Size(1), paxoskv.Cookie("secret"))...)
@@ -72,7 +72,7 @@ func ExampleStore_Watch() {
 		case paxoskv.Erased:
 			fmt.Println("nobody leads any more")
 			return
-		case paxoskv.Current: // all that held when the watch began has been told
+		case paxoskv.Current: // all entries that existed when the watch started have been reported
 			fmt.Println("watching")
 			until := time.Now().Add(time.Second)
 			if _, err := kv.Put(ctx, "leader", etf.Atom("me"), paxoskv.Until(until)); err != nil {
@@ -116,7 +116,7 @@ func ExampleStore_WatchAll() {
 	// Output: map[colour:blue]
 }
 
-// The owner of a key stops its work as soon as it may have lost the key.
+// The holder of a key stops its work as soon as it may have lost the key.
 func ExampleStore_While() {
 	kv, ctx, stop := start()
 	defer stop()
@@ -138,7 +138,7 @@ func ExampleStore_Campaign() {
 	kv, ctx, stop := start()
 	defer stop()
 
-	var written uint64 // what a database would keep beside its data
+	var written uint64 // the highest token, which a database would store with its data
 	err := kv.Campaign(ctx, "leader", func(ctx context.Context, token uint64) error {
 		if token < written {
 			return errors.New("another one leads")
@@ -203,7 +203,7 @@ func ExampleStore_Config() {
 	// Output: <nil> 100
 }
 
-// A worker is in the list as long as it runs.
+// A worker stays registered as long as it runs.
 func ExampleStore_NewSession() {
 	kv, ctx, stop := start()
 	defer stop()

@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// Each lock is released alone. Its key holds what others have to know of the holder.
+// Each lock is released independently. Its value identifies the holder to other callers.
 func ExampleStore_TryLock() {
 	kv, ctx, stop := start()
 	defer stop()
@@ -30,7 +30,7 @@ func ExampleStore_TryLock() {
 	// <nil>
 }
 
-// The others find the leader at its address.
+// The leader publishes its address as the value of the key.
 func ExampleStore_WithValue() {
 	kv, ctx, stop := start()
 	defer stop()
@@ -74,7 +74,7 @@ func ExampleStore_WithPrefix() {
 	// told: [worker 7]
 }
 
-// What a call finds comes back as the type that was put.
+// As decodes a result into the type that was put.
 func ExampleAs() {
 	kv, ctx, stop := start()
 	defer stop()
@@ -107,7 +107,7 @@ func ExampleBuckets() {
 	// true
 }
 
-// A program can say that it will have to wait.
+// A program can report that it has lost the quorum.
 func ExampleStore_WatchCluster() {
 	kv, ctx, stop := start()
 	defer stop()

@@ -20,7 +20,7 @@ import (
 
 const module = "github.com/paxoskv/paxoskv"
 
-// picture matches a line of the picture in docs/design.md: who imports what.
+// picture matches an import edge of the package diagram in docs/design.md.
 var picture = regexp.MustCompile(`(?m)^    (\S+) --> (.*)$`)
 
 // The picture of the packages in docs/design.md shows what the code imports, and is also

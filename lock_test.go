@@ -15,7 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// waiters has many calls wait for a lock, and returns when each has found it held. got is called with what they get.
+// waiters starts many Lock calls, and returns when each has found the lock held. got is called with
+// each result.
 func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, many int, got func(*paxoskv.Lock, error)) *sync.WaitGroup {
 	t.Helper()
 	before, all := putsBegun(), new(sync.WaitGroup)
@@ -26,10 +27,11 @@ func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, many int, got
 	return all
 }
 
-// putsBegun counts those of the first node of startThree.
+// putsBegun returns the number of puts started on the first node of startThree.
 func putsBegun() uint64 { return store.Any("a@127.0.0.1").Stats.Puts.Load() }
 
-// useAndUnlock holds a lock until all who were woken with it have found it held: the puts of a node on one key keep their order.
+// useAndUnlock holds a lock until all waiters woken with it have found it held. It relies on a node
+// ordering its puts of one key.
 func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {
 	return func(l *paxoskv.Lock, err error) {
 		if assert.NoError(t, err) {

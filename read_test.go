@@ -11,8 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/apptest"
 )
 
-// putEach puts a key for each client that ends with a session, so that nobody may answer a read of it
-// from memory.
+// putEach puts one key per client, tied to a session so that reads cannot be served from memory.
 func putEach(t testing.TB, kv *paxoskv.Store, clients int) []any {
 	t.Helper()
 	session, err := kv.NewSession(apptest.Context(t))

@@ -13,7 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/apptest"
 )
 
-// startFour starts three members, and then a node without a seat.
+// startFour starts three members and then a spare.
 func startFour(t testing.TB) []*paxoskv.Store {
 	t.Helper()
 	stores := startThree(t)
@@ -24,8 +24,8 @@ func startFour(t testing.TB) []*paxoskv.Store {
 	return append(stores, d)
 }
 
-// putTied puts a key that ends with the session. It was put and erased a moment ago, and its
-// tombstone may be collected during the put, which then may not know whether it took effect.
+// putTied puts a key that is tied to the session. The key was just erased, and its tombstone may be
+// collected during the put, which can make the outcome indeterminate.
 func putTied(t *testing.T, by *paxoskv.Store, key string, value int, session *paxoskv.Session) paxoskv.Entry {
 	t.Helper()
 	for {
@@ -65,7 +65,7 @@ func TestKeyIsFreeOnAllNodesAfterRelease(t *testing.T) {
 	}
 }
 
-// How soon the next one has a lock: go test . -run '^$' -bench NextHolder -benchtime 100x
+// Measures the lock handover latency: go test . -run '^$' -bench NextHolder -benchtime 100x
 func BenchmarkNextHolder(b *testing.B) {
 	ctx, stores := b.Context(), startFour(b)
 	for _, i := range []int{1, 3} {

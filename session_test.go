@@ -38,7 +38,7 @@ func TestSessionCloseErasesItsKeys(t *testing.T) {
 	apptest.Receive(t, "the end of the entry", holds.Done())
 	require.ErrorIs(t, context.Cause(holds), paxoskv.ErrErased)
 
-	// Somebody else may end its process.
+	// Another process may kill the session's process.
 	session, err = kv.NewSession(ctx)
 	require.NoError(t, err)
 	require.NoError(t, n.ProcessByPid(session.PID()).Exit("enough"))
@@ -119,7 +119,7 @@ func TestLockReturnsErrNeverFreeImmediately(t *testing.T) {
 		require.ErrorIs(t, kv.Campaign(ctx, key, nil), paxoskv.ErrNeverFree)
 	}
 
-	// What is tied to this node stays as long as the caller, and does not wait for it.
+	// A key tied to this node outlasts the caller's wait, so Lock does not wait for it.
 	_, err = kv.Put(ctx, "node", 3, paxoskv.TiedToNode(n.Name()))
 	require.NoError(t, err)
 	_, err = kv.Lock(ctx, "node")
@@ -141,7 +141,7 @@ func TestLockReturnsErrNeverFreeImmediately(t *testing.T) {
 	require.ErrorIs(t, err, paxoskv.ErrNeverFree)
 	require.NoError(t, other.UnlockContext(ctx))
 
-	// But one that has a deadline, or ties to a process, is waited for.
+	// Lock does wait for a key with a deadline or a tie to a process.
 	shortLived(t, ctx, "soon", 500*time.Millisecond, paxoskv.TiedToPID(apptest.Spawn(t, n).Self()))
 	later, err := kv.Lock(ctx, "soon")
 	require.NoError(t, err)
@@ -187,11 +187,11 @@ func TestCampaignRegistersNameAgainAfterLoss(t *testing.T) {
 	for last, times := (paxoskv.Rev{}), 0; times < 3; {
 		e := apptest.Receive(t, "the holder of the name", leaders)
 		if e.Rev.Compare(last) <= 0 {
-			continue // nobody has it at the moment
+			continue // the name is unregistered at the moment
 		}
 		require.Equal(t, "10.0.0.7:9000", e.Value)
 		last, times = e.Rev, times+1
-		n.ProcessByPid(e.Ties.PIDs[0]).Kill() // as if the node had been cut off
+		n.ProcessByPid(e.Ties.PIDs[0]).Kill() // as after a partition
 	}
 	cancel()
 	require.ErrorIs(t, apptest.Receive(t, "the end", ended), context.Canceled)
@@ -292,7 +292,7 @@ func TestCampaignElectsOneLeaderAtATime(t *testing.T) {
 		}
 	}
 
-	// When the context of the campaign ends, so does that of the leader.
+	// Canceling the campaign's context cancels the leader's.
 	short, cancel := context.WithCancel(ctx)
 	require.ErrorIs(t, kv.Campaign(short, "leader", func(ctx context.Context, _ uint64) error {
 		cancel()
@@ -323,7 +323,7 @@ func TestOnceGivesAllCallersOneResult(t *testing.T) {
 	wait.Wait()
 	require.EqualValues(t, 1, calls.Load())
 
-	// Nobody who waits has to get the lock to see the result.
+	// A waiter sees the result without acquiring the lock.
 	_, err = stores[0].Lock(ctx, etf.Tuple{etf.Atom("once"), "later"})
 	require.NoError(t, err)
 	results := make(chan error, 3)
@@ -406,7 +406,7 @@ func TestSessionUsesLittleMemory(t *testing.T) {
 	require.Less(t, heap+stack, 10_000.0, "bytes for each: %v of heap, and a stack of %v", heap, stack)
 }
 
-// What sessions take in memory: go test . -run '^$' -bench Sessions -benchtime 100000x
+// Measures the memory per session: go test . -run '^$' -bench Sessions -benchtime 100000x
 func BenchmarkSessions(b *testing.B) {
 	heap, stack, sys := memoryOfSessions(b, b.N)
 	b.ReportMetric(heap, "heap-B/session")
@@ -414,7 +414,7 @@ func BenchmarkSessions(b *testing.B) {
 	b.ReportMetric(sys, "sys-B/session")
 }
 
-// memoryOfSessions starts some, and returns how many bytes each takes.
+// memoryOfSessions starts count sessions, and returns the bytes used per session.
 func memoryOfSessions(t testing.TB, count int) (heap, stack, sys float64) {
 	apptest.Store(t)
 	memory := func() (m runtime.MemStats) {

@@ -179,7 +179,7 @@ func TestOneSeedIsEnoughToJoin(t *testing.T) {
 	}
 }
 
-// until ends a context when a line of a log has some words.
+// until cancels a context when a log line contains the given text.
 type until struct {
 	words string
 	end   context.CancelFunc

@@ -100,7 +100,7 @@ func TestSlowWatcherGetsMissed(t *testing.T) {
 	require.Fail(t, "the watch has ended")
 }
 
-// lost returns why the context of While ends.
+// lost waits until the context of While is canceled, and returns the cause.
 func lost(ctx context.Context, kv *paxoskv.Store, e paxoskv.Entry) <-chan error {
 	why := make(chan error, 1)
 	holds, _ := kv.While(ctx, e)

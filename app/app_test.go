@@ -68,7 +68,7 @@ func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 	stats := &store.Any("").Stats
 	apptest.Soon(t, "all are under way", func() bool { return stats.Puts.Load() == 2 && stats.Gets.Load() == 1 })
 	end := func(name string) {
-		_, _ = n.ProcessByName("PaxosKV.Sup").Children() // it is done with the last restart
+		_, _ = n.ProcessByName("PaxosKV.Sup").Children() // returns once the supervisor has finished the last restart
 		apptest.Restarts(t, n, name)
 	}
 	end(toLearner)
@@ -76,7 +76,7 @@ func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 	require.Empty(t, ended)
 	all := func() bool { return len(replies[toProposer]) == 1 && len(replies[toLearner]) == 1 }
 	for kills := 0; !all(); kills++ {
-		// One that was counted may have begun just after: then the next end is its.
+		// A counted request may have started just after the kill; then the next kill fails it.
 		require.Less(t, kills, 9)
 		end(toProposer)
 		apptest.Within(time.Second, all)

@@ -13,7 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/remote"
 )
 
-// server answers one request, and no other.
+// server replies to one specific request only.
 type server struct{ gen.Server }
 
 func (*server) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, m etf.Term) (etf.Term, gen.ServerStatus) {

@@ -34,7 +34,7 @@ const (
 func ok(v any) etf.Term          { return tuple{atom("ok"), v} }
 func failed(reason any) etf.Term { return tuple{atom("error"), reason} }
 
-// withoutQuorum is a node that waits for two others.
+// withoutQuorum starts a node that is waiting for two peers.
 func withoutQuorum(t *testing.T) node.Node {
 	t.Helper()
 	n := apptest.Node(t, app.New(app.Options{Size: 3}))
@@ -154,8 +154,8 @@ func TestNoQuorumReplyPrecedesCallerTimeout(t *testing.T) {
 	}
 	require.Equal(t, false, a.Ask(t, store.ClusterName, atom("quorum")))
 	require.Equal(t, 3, a.Ask(t, store.ClusterName, atom("cluster_size")))
-	// By default a request goes on until just before the caller's five seconds end. On a
-	// slow machine that may be too late for the answer to arrive.
+	// By default a request runs until just before the caller's 5 s timeout. On a slow machine the reply
+	// may then arrive too late.
 	ask := func(server string, message etf.Term) etf.Term {
 		return a.Do(t, func(p *gen.ServerProcess) (etf.Term, error) {
 			return p.CallWithTimeout(server, message, int(apptest.Patience.Seconds()))

@@ -21,7 +21,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
-// service is an application of a user that needs the store.
+// service is a user's application that depends on the store.
 type service struct {
 	gen.Application
 	wait func(context.Context) error

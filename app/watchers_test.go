@@ -16,7 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/apptest"
 )
 
-// told is a message to a process that watches the default bucket.
+// told builds the message that a watcher of the default bucket receives.
 func told(what any) etf.Term { return tuple{atom("paxos_kv"), atom("PaxosKV"), what} }
 
 func revOf(e paxoskv.Entry) etf.Term {
@@ -84,7 +84,7 @@ func TestWatchStopsWhenWatcherOrLearnerExits(t *testing.T) {
 		if m.(tuple)[2] == atom("closed") {
 			break
 		}
-		// For a moment the feed had no learner. Its event about that may come first.
+		// The feed briefly had no learner, and the event about that may arrive first.
 		require.Contains(t, []etf.Term{told(atom("behind")), told(atom("current"))}, m)
 	}
 	require.Equal(t, atom("ok"), a.Ask(t, toLearner, tuple{atom("watch"), a.Self()}))
@@ -110,7 +110,7 @@ func (s *sleeper) HandleDirect(*gen.ServerProcess, etf.Ref, any) (any, gen.Direc
 
 // A watcher with a full mailbox delays no other process. It gets missed, and then the current state.
 func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
-	log.SetOutput(io.Discard) // core has a line for each message that finds it full
+	log.SetOutput(io.Discard) // the ergo runtime logs each message that finds the mailbox full
 	t.Cleanup(func() { log.SetOutput(os.Stderr) })
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
@@ -119,7 +119,7 @@ func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
 	require.NoError(t, err)
 	a := apptest.Spawn(t, n)
 	require.Equal(t, atom("ok"), a.Ask(t, toLearner, tuple{atom("watch"), p.Self()}))
-	// It has got everything that there was, and nothing more comes for now.
+	// The watcher has caught up, and no further event is pending.
 	require.Equal(t, atom("current"), apptest.Receive(t, "a message", s.got).(tuple)[2])
 	const keys = 3000
 	for i := range keys {

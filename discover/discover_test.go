@@ -23,7 +23,7 @@ func startZone(t *testing.T, records ...string) *zone.Zone {
 	return zone.Start(t, spawn.Main(), "127.0.0.1:0", records...)
 }
 
-// links are the connections of a node that is nowhere.
+// links is a fake discover.Links.
 type links struct {
 	mu     sync.Mutex
 	wanted map[string]string
@@ -58,7 +58,7 @@ func (l *links) Link(node string) (uint32, uint64) {
 	return 0, 0
 }
 
-// Called knows the host db by its address.
+// Called resolves the host db to its address.
 func (l *links) Called(node string) string { return strings.Replace(node, "@10.0.0.9", "@db", 1) }
 
 func (l *links) connect(nodes ...string) {
@@ -67,7 +67,7 @@ func (l *links) connect(nodes ...string) {
 	l.up = nodes
 }
 
-// comes waits until the node is to be connected to others, at their addresses.
+// comes waits until Follow has requested connections to exactly these nodes and addresses.
 func (l *links) comes(t *testing.T, want map[string]string) {
 	t.Helper()
 	require.EventuallyWithT(t, func(c *assert.CollectT) {

@@ -24,13 +24,13 @@ type (
 func (s *plain) Init(...etf.Term) (gen.SupervisorSpec, error) { return copied(s.spec), nil }
 func (s *exact) Init(...etf.Term) (gen.SupervisorSpec, error) { return copied(s.spec), nil }
 
-// copied keeps one start of a supervisor from finding the states of the one before.
+// copied copies spec, so that a restarted supervisor does not see the previous run's child states.
 func copied(spec gen.SupervisorSpec) gen.SupervisorSpec {
 	spec.Children = append([]gen.SupervisorChildSpec(nil), spec.Children...)
 	return spec
 }
 
-// kinds makes supervisors of both.
+// kinds has a constructor for each type of supervisor.
 var kinds = map[string]func(gen.SupervisorSpec) gen.SupervisorBehavior{
 	"gen.Supervisor":        func(s gen.SupervisorSpec) gen.SupervisorBehavior { return &plain{spec: s} },
 	"pauseuntil.Supervisor": func(s gen.SupervisorSpec) gen.SupervisorBehavior { return &exact{spec: s} },
@@ -42,8 +42,7 @@ func spec(children ...gen.SupervisorChildSpec) gen.SupervisorSpec {
 		Intensity: 5, Period: 10}}
 }
 
-// sibling is a child that counts its starts and ends, and records whether its context had
-// ended.
+// sibling is a child that counts its starts and exits, and records whether its context was canceled.
 type sibling struct {
 	gen.Server
 	starts, ends, dead atomic.Int32
@@ -63,7 +62,7 @@ func (s *sibling) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 
 func (s *sibling) Terminate(*gen.ServerProcess, string) { s.ends.Add(1) }
 
-// application is one with the given children.
+// application is an ergo application with the given children.
 type application struct {
 	gen.Application
 	children []gen.ApplicationChildSpec

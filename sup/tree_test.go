@@ -127,7 +127,7 @@ func TestSecondStartIsRejected(t *testing.T) {
 	}
 }
 
-// goesOn checks that the first store goes on.
+// goesOn checks that the first store is still running.
 func goesOn(t *testing.T) {
 	t.Helper()
 	require.NoError(t, paxoskv.Default().WaitForQuorum(apptest.Context(t)))
@@ -146,7 +146,7 @@ func TestActorRestartsAloneAndKeepsState(t *testing.T) {
 				others[o] = n.ProcessByName(o).Self()
 			}
 			for _, s := range []string{"PaxosKV.Sup", "PaxosKV.ClusterSup"} {
-				_, err := n.ProcessByName(s).Children() // it is done with the last restart
+				_, err := n.ProcessByName(s).Children() // returns once the supervisor has finished the last restart
 				require.NoError(t, err)
 			}
 			owner := apptest.Spawn(t, n)
@@ -221,7 +221,7 @@ func TestGoCallersSurviveActorRestarts(t *testing.T) {
 		store.ActorName(store.DefaultBucket, store.Proposer), store.ClusterName, store.MonitorName} {
 		for range 3 {
 			for _, s := range []string{"PaxosKV.Sup", "PaxosKV.ClusterSup"} {
-				_, err := n.ProcessByName(s).Children() // it is done with the last restart
+				_, err := n.ProcessByName(s).Children() // returns once the supervisor has finished the last restart
 				require.NoError(t, err)
 			}
 			old := n.ProcessByName(name)
@@ -281,7 +281,7 @@ func TestNodeStopsWithItsStore(t *testing.T) {
 	}
 }
 
-// elevenEnds kills an actor until its supervisor gives up.
+// elevenEnds kills an actor until its supervisor exceeds the restart intensity.
 func elevenEnds(t *testing.T, n node.Node, supervisor, name string) {
 	t.Helper()
 	s := n.ProcessByName(supervisor)
@@ -311,7 +311,7 @@ func TestSupervisorRestartsWithItsState(t *testing.T) {
 			require.NoError(t, paxoskv.Default().WaitForQuorum(apptest.Context(t)))
 			put(t, in("B"), "kept", 7)
 			for i := range 8 {
-				_, err := top.Children() // the one above is done with the last restart
+				_, err := top.Children() // returns once the parent has finished the last restart
 				require.NoError(t, err)
 				apptest.Restarts(t, n, name)
 				require.NoError(t, in("B").WaitForBucket(apptest.Context(t)))
@@ -351,7 +351,7 @@ func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	})
 	require.NoError(t, paxoskv.Default().Err(), "the node goes on")
 
-	// Without its cluster service the store is of no use, and will end.
+	// Without its cluster service the store is unusable, and will stop.
 	spawn(t, n, "", sup.Bucket("other"))
 	require.NoError(t, in("other").WaitForBucket(apptest.Context(t)))
 	require.NoError(t, n.ProcessByName("my.cluster").Exit("shutdown"))

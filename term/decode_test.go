@@ -31,7 +31,7 @@ func floatText31(s string) []byte {
 	return append([]byte(s), make([]byte, 31-len(s))...)
 }
 
-// term31 joins the parts of a term after the version byte.
+// etfBytes concatenates the version byte and the parts of a term.
 func etfBytes(parts ...any) []byte {
 	b := []byte{tagVersion}
 	for _, p := range parts {

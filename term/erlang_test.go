@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The tables in testdata are the answers of a real Erlang; gen.escript writes them.
+// gen.escript generates the tables in testdata with a real Erlang runtime.
 
 // table reads lines of two fields, separated by the first blank.
 func table(t testing.TB, name string) [][2]string {

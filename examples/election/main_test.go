@@ -63,7 +63,7 @@ func startAll(t *testing.T) (nodes []*spawn.Process, lines <-chan line) {
 	return nodes, all
 }
 
-// next waits until a node says what, and returns the node.
+// next waits until a node prints the given text, and returns that node.
 func next(t *testing.T, lines <-chan line, what string) *spawn.Process {
 	t.Helper()
 	for patience := time.After(30 * time.Second); ; {
@@ -97,7 +97,7 @@ func TestLeaderElectedAfterPartitionAndKill(t *testing.T) {
 	t.Logf("the same node leads again: %v", again == leader)
 
 	again.Kill()
-	for next(t, lines, "leads") == again { // what it said before it was killed
+	for next(t, lines, "leads") == again { // output from before it was killed
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/genserver"
 )
 
-// teller reports its callbacks to a test, and does what the messages say.
+// teller is an actor that reports its callbacks to the test and executes the commands that it receives.
 type teller struct {
 	genserver.Server
 	said chan string
@@ -85,7 +85,7 @@ func (s *teller) HandleDirect(_ *gen.ServerProcess, _ etf.Ref, message any) (any
 
 func (s *teller) Terminate(_ *gen.ServerProcess, reason string) { s.tell("terminate %s", reason) }
 
-// pair starts a teller and a process of ergo's own kind that calls it.
+// pair starts a teller, and a plain gen.Server that calls it.
 func pair(t *testing.T, args ...etf.Term) (*teller, gen.Process, *apptest.Actor) {
 	n := apptest.Node(t)
 	s := &teller{said: make(chan string, 1000)}

@@ -22,7 +22,7 @@ func load(t *testing.T, dir string) *tls.Config {
 	return c
 }
 
-// handshakeInMemory connects two configurations, and returns what each side thinks of it.
+// handshakeInMemory connects two configurations, and returns the error of each side.
 func handshakeInMemory(t *testing.T, client, server *tls.Config) (dials, answers error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -46,7 +46,7 @@ func handshakeInMemory(t *testing.T, client, server *tls.Config) (dials, answers
 	require.NoError(t, err)
 	defer conn.Close()
 	dialer := tls.Client(conn, client)
-	if dials = dialer.HandshakeContext(t.Context()); dials == nil { // a client of TLS 1.3 hears only later whether it is in
+	if dials = dialer.HandshakeContext(t.Context()); dials == nil { // a TLS 1.3 client learns of a rejection only when it reads
 		_, dials = dialer.Read(make([]byte, 2))
 	}
 	conn.Close()
