@@ -60,8 +60,8 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 		links.FormerCookies = append(links.FormerCookies, links.Cookie)
 		links.Cookie = cookie.Line(links.Cookie)
 	}
-	if doubt := cookie.Doubt(o.node.Links.Cookie); doubt != "" {
-		o.node.Store.Logger.Warn(doubt)
+	if warning := cookie.Warning(o.node.Links.Cookie); warning != "" {
+		o.node.Store.Logger.Warn(warning)
 	}
 	if err := o.node.Store.Check(); err != nil {
 		return nil, err

@@ -155,8 +155,8 @@ func (w *Watcher) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	return gen.ServerStatusOK
 }
 
-// Rest tells the store of the ends that came together.
-func (w *Watcher) Rest(p *gen.ServerProcess) { p.State.(*state).tell() }
+// HandleIdle implements genserver.IdleHandler. It reports the batch of process exits to the store.
+func (w *Watcher) HandleIdle(p *gen.ServerProcess) { p.State.(*state).tell() }
 
 // HandleCall ignores the request.
 func (w *Watcher) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf.Term, gen.ServerStatus) {

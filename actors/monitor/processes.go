@@ -114,7 +114,7 @@ func (s *state) tells(pid etf.Pid) bool {
 		return false
 	}
 	idle, ok := p.Behavior().(*ergofix.Idle)
-	return ok && idle.Tells()
+	return ok && idle.WillNotify()
 }
 
 // gone notes that a process has ended. Those that end together are told to the store together.

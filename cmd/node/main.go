@@ -130,8 +130,8 @@ func secret(cfg *config.Config) (err error) {
 	if cfg.Cookie == "" {
 		cfg.Cookie, err = cookie.Default()
 	}
-	if doubt := cookie.Doubt(cfg.Cookie); doubt != "" && !cfg.Child { // its launcher has said it
-		fmt.Fprintf(os.Stderr, "node: %s\n", doubt)
+	if warning := cookie.Warning(cfg.Cookie); warning != "" && !cfg.Child { // its launcher has said it
+		fmt.Fprintf(os.Stderr, "node: %s\n", warning)
 	}
 	return err
 }

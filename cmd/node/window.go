@@ -44,7 +44,7 @@ func (a *asking) window(ctx context.Context, node string, above uint64) (paxos.W
 			return paxos.Window{}, err
 		}
 		values, err := read(reply.Term, nil)
-		if s = (ballotSample{taken: reply.Came}); err == nil && len(values) == 2 {
+		if s = (ballotSample{taken: reply.Received}); err == nil && len(values) == 2 {
 			s.counter, s.supported = requests.Integer(values[0])
 			s.micros, _ = requests.Integer(values[1])
 		} else if isError(reply.Term, "busy") {

@@ -114,7 +114,7 @@ func Check(cookie string) error {
 
 // Warning returns a warning if cookie starts or ends with whitespace or a quote, and "" otherwise. Such
 // characters are usually accidental, and peers whose cookie lacks them reject the node.
-func Doubt(cookie string) string {
+func Warning(cookie string) string {
 	odd := func(r rune) bool { return r <= ' ' || r == '"' || r == '\'' }
 	if strings.TrimFunc(cookie, odd) == cookie {
 		return ""

@@ -20,7 +20,7 @@ type Idle struct {
 }
 
 // WillNotify reports whether Ended is set and has not been called yet.
-func (i *Idle) Tells() bool { return i.Ended != nil && !i.exiting.Load() }
+func (i *Idle) WillNotify() bool { return i.Ended != nil && !i.exiting.Load() }
 
 // IdleOptions are the process options with which to spawn an Idle.
 var IdleOptions = gen.ProcessOptions{MailboxSize: 1, DirectboxSize: 1}

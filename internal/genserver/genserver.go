@@ -35,7 +35,7 @@ func (*Server) HandleCast(*gen.ServerProcess, etf.Term) gen.ServerStatus { retur
 
 // IdleHandler is implemented by actors that batch work across messages. The loop calls HandleIdle after
 // a message that leaves the mailbox empty.
-type Rester interface{ Rest(*gen.ServerProcess) }
+type IdleHandler interface{ HandleIdle(*gen.ServerProcess) }
 
 // loop runs one process.
 type loop struct {
@@ -56,15 +56,15 @@ func (*Server) ProcessLoop(ps gen.ProcessState, started chan<- bool) string {
 
 func (l *loop) run(from gen.ProcessChannels) string {
 	killed := l.p.Context().Done()
-	rester, rests := l.b.(Rester)
+	idle, handlesIdle := l.b.(IdleHandler)
 	for {
 		reason := ""
 		select {
 		case m := <-from.Mailbox:
 			reason = l.runCallback(func() string {
 				why := l.message(m.Message)
-				if rests && why == "" && len(from.Mailbox) == 0 {
-					rester.Rest(l.p)
+				if handlesIdle && why == "" && len(from.Mailbox) == 0 {
+					idle.HandleIdle(l.p)
 				}
 				return why
 			})

@@ -22,8 +22,8 @@ var ErrNoNode = errors.New("this node cannot call other nodes")
 // Answer is a decoded reply, with the local times at which the request was sent and the reply was
 // received.
 type Answer struct {
-	Asked, Came time.Time
-	Term        any
+	Sent, Received time.Time
+	Term           any
 }
 
 // Spawner is the part of a node that Call needs.
@@ -86,7 +86,7 @@ func (c *caller) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 func (c *caller) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == etf.Term(c.ref) {
 		select {
-		case c.replies <- Answer{Asked: c.sentAt, Came: time.Now(), Term: t[1]}:
+		case c.replies <- Answer{Sent: c.sentAt, Received: time.Now(), Term: t[1]}:
 		default:
 		}
 	}
@@ -100,7 +100,7 @@ func (*caller) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf.Ter
 
 // ClockOffset estimates how far the peer's clock is ahead of this node's. now is the peer's time in the
 // reply, in Unix microseconds. The uncertainty is half of the round-trip time.
-func (a Answer) Ahead(now int64) (ahead, doubt time.Duration) {
-	doubt = a.Came.Sub(a.Asked) / 2
-	return time.UnixMicro(now).Sub(a.Asked.Add(doubt)), doubt
+func (a Answer) ClockOffset(now int64) (offset, uncertainty time.Duration) {
+	uncertainty = a.Received.Sub(a.Sent) / 2
+	return time.UnixMicro(now).Sub(a.Sent.Add(uncertainty)), uncertainty
 }

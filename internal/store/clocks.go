@@ -110,12 +110,12 @@ func (s *Store) readClock(name string, c *clock) {
 			return // soon again
 		}
 		if r, err := status.Parse(a.Term); err == nil {
-			ahead, doubt := a.Ahead(r.Now)
-			at := a.Came.Add(-doubt)
+			ahead, doubt := a.ClockOffset(r.Now)
+			at := a.Received.Add(-doubt)
 			s.clocks.mu.Lock()
 			first := c.at.IsZero()
 			c.showed, c.at, c.doubt, c.failed = at.Add(ahead).Round(0), at, doubt, false
-			c.took(a.Came.Sub(a.Asked), s.crowded())
+			c.took(a.Received.Sub(a.Sent), s.crowded())
 			s.clocks.mu.Unlock()
 			s.measureRoom()
 			if first {
