@@ -13,12 +13,12 @@ import (
 )
 
 // errErgo qualifies ErrMissingFlags for a peer that uses ergo's own network stack.
-var errErgo = errors.New("was started by ergo.StartNode; start it by dist.Start")
+var errErgo = errors.New("was started by ergo.StartNode; start it with dist.Start")
 
 // checkPeer validates a peer's claimed name and flags, and applies the allow list.
 func (w *Wire) checkPeer(them shake.Name) error {
 	if !shake.ValidName(them.Name) || them.Name == w.name {
-		return fmt.Errorf("%w: peer calls itself %q", ErrWrongName, them.Name)
+		return fmt.Errorf("%w: the peer's name %q is malformed or is this node's own", ErrWrongName, them.Name)
 	}
 	if !w.allows(them.Name) {
 		return fmt.Errorf("%w: %s", ErrNotAllowed, them.Name)
@@ -80,7 +80,7 @@ func (h handshake) answerChallenge(them shake.Challenge) error {
 	}
 	ack, err := receiveParsed(h, shake.ParseAck)
 	if isClosedByPeer(err) { // a peer rejects a digest by closing the connection
-		return fmt.Errorf("%w, as %s sees it (%w)", ErrCookie, them.Name.Name, err)
+		return fmt.Errorf("%w: rejected by %s (%w)", ErrCookie, them.Name.Name, err)
 	}
 	if err != nil {
 		return err

@@ -45,9 +45,9 @@ func TestCookieIsChanged(t *testing.T) {
 			eventually(t, "the refusals to be counted", func() bool { return refusals() >= c.refusals })
 			require.Equal(t, c.refusals, refusals())
 			if c.refusals > 0 {
-				b.awaitLog("handshake refused")
+				b.awaitLog("handshake rejected")
 			}
-			require.Len(t, b.said("handshake refused"), min(c.refusals, 1))
+			require.Len(t, b.said("handshake rejected"), min(c.refusals, 1))
 		})
 	}
 	t.Run("a round left out", func(t *testing.T) {

@@ -39,7 +39,7 @@ func (w *Wire) Allow(name string) error {
 // request validates name, applies f to its state, and starts a dialer if the node is wanted.
 func (w *Wire) request(name string, f func(*peerState)) error {
 	if name == w.name {
-		return fmt.Errorf("%w: %q is this node itself", ErrName, name)
+		return fmt.Errorf("%w: cannot connect to %q, which is this node", ErrName, name)
 	}
 	if err := checkName(name, w.table.get(name).address != ""); err != nil {
 		return err
@@ -249,7 +249,7 @@ func (w *Wire) recordDialFailure(name string, err error, logged string) string {
 	if logged == key || level == slog.LevelInfo && !w.isRequested(name) || errors.Is(err, ErrNameTaken) && w.isDuplicate() {
 		level = slog.LevelDebug // Dial returns the error to its caller, and duplicate names are logged separately
 	}
-	w.limited.Log(context.Background(), level, "no link to peer", "peer", name, "error", err)
+	w.limited.Log(context.Background(), level, "cannot connect to peer", "peer", name, "error", err)
 	return key
 }
 

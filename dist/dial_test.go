@@ -122,7 +122,7 @@ func TestStartThatWaits(t *testing.T) {
 	late.Go(func() { dist.Start(ctx, "late@no..host", node.Options{}, o) })
 	defer late.Wait()
 	defer giveUp()
-	eventually(t, "it to wait", func() bool { return strings.Contains(log.String(), "cannot listen yet") })
+	eventually(t, "it to wait", func() bool { return strings.Contains(log.String(), "cannot listen on this node's host yet") })
 	require.NoError(t, w.Connect(peer.name))
 	soon, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()

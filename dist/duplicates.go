@@ -29,13 +29,13 @@ const (
 	duplicateTTL, duplicateLogTTL = 6 * maxDuplicateBackoff, 10 * time.Minute
 )
 
+const duplicateHint = "stop or rename one of the two nodes"
+
 // duplicateNameError rejects a node because the node at address has the same name.
 type duplicateNameError struct{ name, address string }
 
-func (e duplicateNameError) Error() string { return ErrNameTaken.Error() + ": " + e.text() }
-
-func (e duplicateNameError) text() string {
-	return fmt.Sprintf("two nodes run as %s: here and at %s; stop one, or give it another name", e.name, e.address)
+func (e duplicateNameError) Error() string {
+	return fmt.Sprintf("%v: another node named %s is running at %s; %s", ErrNameTaken, e.name, e.address, duplicateHint)
 }
 
 func (duplicateNameError) Unwrap() error { return ErrNameTaken }
@@ -68,6 +68,13 @@ func (t *duplicates) add(name, keeps, other string) (isNew bool) {
 	return !known
 }
 
+// recordDuplicate records a conflict between the nodes at two addresses, and logs it if it is new.
+func (w *Wire) recordDuplicate(name, accepted, rejected string) {
+	if w.duplicates.add(name, accepted, rejected) {
+		w.log.Error("duplicate node name", "name", name, "accepted", accepted, "rejected", rejected, "hint", duplicateHint)
+	}
+}
+
 // Twins returns the duplicate node names seen recently, each with the addresses of the two nodes. The first
 // address is that of the accepted node.
 func (w *Wire) Twins() map[string][]string {
@@ -91,9 +98,7 @@ func (h handshake) checkAck(ack shake.Ack) error {
 		return nil
 	}
 	err := duplicateNameError{h.wire.name, ack.Rival}
-	if h.wire.duplicates.add(err.name, err.address, h.wire.listener.Addr().String()) {
-		h.wire.log.Error(err.text())
-	}
+	h.wire.recordDuplicate(err.name, err.address, h.wire.listener.Addr().String())
 	return err
 }
 
@@ -109,10 +114,7 @@ func (c *connection) resolveNameConflict(ctx context.Context, existing *connecti
 	if c.identity.Precedes(existing.identity) {
 		keeps, other, err = c, existing, nil
 	}
-	if c.wire.duplicates.add(c.peer.Name, keeps.listenAddress(), other.listenAddress()) {
-		c.wire.log.Error("two nodes run as "+c.peer.Name+"; stop one, or give it another name",
-			"connected", keeps.listenAddress(), "refused", other.listenAddress())
-	}
+	c.wire.recordDuplicate(c.peer.Name, keeps.listenAddress(), other.listenAddress())
 	return err
 }
 

@@ -47,15 +47,15 @@ func TestTwins(t *testing.T) {
 			return stats.Refused > 5
 		})
 		require.Equal(t, map[string][]string{first.name: {first.address(), second.address()}}, twinsOf(c))
-		require.Len(t, c.awaitLog("two nodes run as x@127.0.0.1"), 1)
-		require.Empty(t, c.said("handshake refused"))
+		require.Len(t, c.awaitLog("name=x@127.0.0.1 accepted="), 1)
+		require.Empty(t, c.said("handshake rejected"))
 		requireEvents(t, c, first.name+" true")
 		trouble := get[map[string]string](second, "trouble")
-		require.Equal(t, "dist: node name is taken: two nodes run as x@127.0.0.1: here and at "+first.address()+
-			"; stop one, or give it another name", trouble[c.name])
+		require.Equal(t, "dist: node name is taken: another node named x@127.0.0.1 is running at "+first.address()+
+			"; stop or rename one of the two nodes", trouble[c.name])
 		require.Equal(t, status.Refused, contact(second, c.name))
 	}
-	require.Len(t, second.awaitLog("two nodes run as x@127.0.0.1"), 1)
+	require.Len(t, second.awaitLog("name=x@127.0.0.1 accepted="), 1)
 	require.Empty(t, twinsOf(first))
 	first.Kill()
 	second.do(nil, "wait", a.name)

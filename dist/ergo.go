@@ -110,7 +110,7 @@ func (w *Wire) watchPlaceholder(conn net.Conn, c *connection) {
 	c.markGone()
 }
 
-var errNotOurs = errors.New("dist: connection is not from this wire")
+var errNotOurs = errors.New("dist: connection was not established by this Wire")
 
 // handshaker implements node.HandshakeInterface by claiming connections from the handoff.
 type handshaker struct{ w *Wire }

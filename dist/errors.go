@@ -4,14 +4,14 @@ import "errors"
 
 var (
 	// ErrOptions reports invalid Options.
-	ErrOptions = errors.New("dist: bad options")
+	ErrOptions = errors.New("dist: invalid options")
 	// ErrName reports a malformed node name, or an attempt to connect to this node's own name.
-	ErrName = errors.New("dist: bad node name")
+	ErrName = errors.New("dist: invalid node name")
 	// ErrNameTaken reports that another running node with this name is registered with EPMD or connected to
 	// the peer.
 	ErrNameTaken = errors.New("dist: node name is taken")
 	// ErrPortTaken reports that the listen address is in use.
-	ErrPortTaken = errors.New("dist: port is taken")
+	ErrPortTaken = errors.New("dist: port is in use")
 	// ErrStopped reports that the Wire has not started yet, or has stopped.
 	ErrStopped = errors.New("dist: not running")
 
@@ -19,7 +19,7 @@ var (
 	ErrCookie = errors.New("dist: wrong cookie")
 	// ErrStolen reports a relay or reflection attack: the peer sent a challenge issued by this node or by a
 	// third one, in order to authenticate with the response without knowing the cookie.
-	ErrStolen = errors.New("dist: the peer passes on the challenge of another node")
+	ErrStolen = errors.New("dist: peer relayed another node's challenge")
 	// ErrNotAllowed reports that one node is missing from the other's Options.AllowNodes, or has no
 	// certificate for its host.
 	ErrNotAllowed = errors.New("dist: node is not allowed")
@@ -30,25 +30,25 @@ var (
 	// ErrHandshake reports a handshake that was aborted, timed out or violated the protocol.
 	ErrHandshake = errors.New("dist: handshake failed")
 	// ErrNoAddress reports that neither the configuration nor EPMD has an address for the node.
-	ErrNoAddress = errors.New("dist: no address of node")
+	ErrNoAddress = errors.New("dist: no address for node")
 	// ErrNoLink reports that Dial could not connect.
-	ErrNoLink = errors.New("dist: no link to node")
+	ErrNoLink = errors.New("dist: cannot connect to node")
 	// ErrCrossed reports a simultaneous connect in which the peer's attempt won.
-	ErrCrossed = errors.New("dist: crossed with the peer's own attempt")
+	ErrCrossed = errors.New("dist: simultaneous connect")
 
 	// ErrSilent reports that a connection was closed because the peer sent nothing for Options.Silence.
-	ErrSilent = errors.New("dist: peer is silent")
+	ErrSilent = errors.New("dist: peer stopped responding")
 	// ErrStalled reports that a connection was closed because the peer stopped reading: its send queue
 	// overflowed, or a write made no progress for Options.Silence.
-	ErrStalled = errors.New("dist: peer does not read")
+	ErrStalled = errors.New("dist: peer stopped reading")
 	// ErrGarbled reports that a connection was closed because the peer sent a malformed frame.
-	ErrGarbled = errors.New("dist: garbled frame")
+	ErrGarbled = errors.New("dist: malformed frame")
 	// ErrReplaced reports that a connection was closed in favor of a newer one to the same node name.
-	ErrReplaced = errors.New("dist: replaced by a newer link")
+	ErrReplaced = errors.New("dist: replaced by a newer connection")
 	// ErrDisconnected reports that this node closed the connection deliberately.
 	ErrDisconnected = errors.New("dist: disconnected")
 	// ErrPeerClosed reports that the peer closed the connection.
-	ErrPeerClosed = errors.New("dist: peer closed the link")
+	ErrPeerClosed = errors.New("dist: peer closed the connection")
 
 	// ErrTooLarge reports that a message exceeds Options.MaxFrame. The message is not sent, and the
 	// connection stays up.

@@ -13,7 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 )
 
-var errHandshakeTimeout = fmt.Errorf("%w: took too long", ErrHandshake)
+var errHandshakeTimeout = fmt.Errorf("%w: timed out", ErrHandshake)
 
 // handshake is the state of one distribution handshake.
 type handshake struct {
@@ -150,7 +150,7 @@ func (h handshake) sendStatus(status shake.Status, peer string) error {
 			return err
 		}
 		if again != shake.True {
-			return fmt.Errorf("%w: %s keeps its old connection", ErrCrossed, peer)
+			return fmt.Errorf("%w: %s keeps its existing connection", ErrCrossed, peer)
 		}
 	}
 	return nil
@@ -217,15 +217,15 @@ func (h handshake) handleStatus(status shake.Status, peer string) error {
 	case shake.Alive, shake.AliveAsked:
 		if h.wire.opts.GiveWay || status == shake.Alive && h.wire.isDuplicate() {
 			h.send(shake.AppendStatus(nil, shake.False))
-			return fmt.Errorf("%w: %s is connected with another %s", ErrNameTaken, peer, h.own.Name)
+			return fmt.Errorf("%w: %s is already connected to another node named %s", ErrNameTaken, peer, h.own.Name)
 		}
 		return h.send(shake.AppendStatus(nil, shake.True))
 	case shake.NOK:
 		return fmt.Errorf("%w: %s", ErrCrossed, peer)
 	case shake.NotAllowed:
-		return fmt.Errorf("%w: by %s", ErrNotAllowed, peer)
+		return fmt.Errorf("%w: rejected by %s", ErrNotAllowed, peer)
 	}
-	return fmt.Errorf("%w: %s answered %q", ErrHandshake, peer, status)
+	return fmt.Errorf("%w: %s sent the unexpected status %q", ErrHandshake, peer, status)
 }
 
 // isClosedByPeer reports whether err means that the peer closed or reset the connection.

@@ -111,7 +111,7 @@ func TestSilentClientsDelayNobody(t *testing.T) {
 		return get[dist.Stats](a, "stats").Refused == 400-256
 	})
 	requireServing(t, a)
-	eventually(t, "a line about those", func() bool { return len(a.said("too many at once")) > 0 })
+	eventually(t, "a line about those", func() bool { return len(a.said("too many concurrent handshakes")) > 0 })
 }
 
 // nested is a payload of lists in lists.

@@ -105,7 +105,7 @@ func (w *Wire) listen(ctx context.Context) error {
 		}
 		if key := errorKey(err); key != logged {
 			logged = key
-			w.log.Warn("cannot listen yet at the host of this node; trying again", "host", host, "error", err)
+			w.log.Warn("cannot listen on this node's host yet; retrying", "host", host, "error", err)
 		}
 		if !sleep(ctx, delay.next(rand.Float64())) {
 			return fmt.Errorf("%w (%w)", err, context.Cause(ctx))
@@ -122,8 +122,8 @@ func (w *Wire) listenAt(ctx context.Context, host, port string, explicit bool) e
 	var l multiListener
 	if !explicit && standsForMachine(host, ips) {
 		if l, err = listenAll([]string{""}, port); err == nil {
-			w.log.Info("listening at all addresses of this machine; the option Listen (--listen) narrows it",
-				"reason", fmt.Sprintf("%s has only the address %s here, which others cannot reach", host, ips[0]))
+			w.log.Info("listening on all interfaces: the host name resolves only to loopback",
+				"host", host, "resolved", ips[0], "hint", "restrict it with Options.Listen (--listen)")
 		}
 	}
 	if l == nil {
@@ -133,16 +133,15 @@ func (w *Wire) listenAt(ctx context.Context, host, port string, explicit bool) e
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%w: %s", ErrPortTaken, net.JoinHostPort(host, port))
 	case isAddrUnavailable(err):
-		return fmt.Errorf("dist: listen: %w: is it an address of this machine? If others reach it in another way, "+
-			"say with the option Listen (--listen) where to listen", err)
+		return fmt.Errorf("dist: listen: %w; the address is not local: if peers reach this node through NAT, "+
+			"set a local address with Options.Listen (--listen)", err)
 	case err != nil:
 		return fmt.Errorf("dist: listen: %w", err)
 	}
 	w.listener, w.port = l, uint16(l.Addr().(*net.TCPAddr).Port)
 	if own := hostOf(w.name); !w.opts.EPMD.Unlisted && !isLoopbackHost(own) && !slices.ContainsFunc(w.listenIPs(), isExternal) {
-		w.log.Warn("only this machine can connect to this node: it listens at the loopback alone. If others should, "+
-			"correct the address of its host in /etc/hosts or DNS, or say with the option Listen (--listen) where to listen",
-			"host", own, "address", l.Addr().String())
+		w.log.Warn("listening on loopback only: other machines cannot connect", "host", own, "address", l.Addr().String(),
+			"hint", "correct the host's address in /etc/hosts or DNS, or set Options.Listen (--listen)")
 	}
 	return nil
 }
@@ -241,7 +240,7 @@ func (m multiListener) Close() (err error) {
 // legitimate handshake takes milliseconds, whereas a stalled one lasts until its timeout.
 const maxInboundHandshakes = 256
 
-var errTooManyHandshakes = fmt.Errorf("%w: too many at once", ErrHandshake)
+var errTooManyHandshakes = fmt.Errorf("%w: too many concurrent handshakes", ErrHandshake)
 
 // inboundHandshakes tracks the inbound handshakes in flight, to enforce maxInboundHandshakes.
 type inboundHandshakes struct {

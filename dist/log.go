@@ -55,7 +55,7 @@ const transientConnection = 5 * time.Second
 // transientConnection. It returns the function that logs the disconnection.
 func (c *connection) logUp() (down func()) {
 	up := func() {
-		c.wire.log.Info("link up", "peer", c.peer.Name, "address", c.peer.Address, "dialed", c.peer.Dialed)
+		c.wire.log.Info("connection up", "peer", c.peer.Name, "address", c.peer.Address, "dialed", c.peer.Dialed)
 	}
 	later := func() bool { return false }
 	if c.peer.Dialed || c.wire.isRequested(c.peer.Name) {
@@ -68,7 +68,7 @@ func (c *connection) logUp() (down func()) {
 		if later() {
 			level = slog.LevelDebug
 		}
-		c.wire.log.Log(context.Background(), level, "link down", "peer", c.peer.Name, "reason", context.Cause(c.ctx))
+		c.wire.log.Log(context.Background(), level, "connection down", "peer", c.peer.Name, "reason", context.Cause(c.ctx))
 	}
 }
 

@@ -93,9 +93,9 @@ func TestACutIsLoggedOnce(t *testing.T) {
 			said = w.recordDialFailure("b@h", &net.OpError{Op: "dial", Err: err}, said)
 		}
 	}
-	require.Equal(t, 1, strings.Count(log.String(), "no link to peer"), log)
+	require.Equal(t, 1, strings.Count(log.String(), "cannot connect to peer"), log)
 	w.recordDialFailure("b@h", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, said)
-	require.Equal(t, 2, strings.Count(log.String(), "no link to peer"), "it is another trouble")
+	require.Equal(t, 2, strings.Count(log.String(), "cannot connect to peer"), "it is another trouble")
 }
 
 // Commands that come and go leave no line. Who stays is logged.
@@ -113,9 +113,9 @@ func TestVisitsAreNotLogged(t *testing.T) {
 		down = l.logUp()
 		time.Sleep(2 * transientConnection)
 		synctest.Wait()
-		require.Contains(t, log.String(), "link up")
+		require.Contains(t, log.String(), "connection up")
 		down()
-		require.Contains(t, log.String(), "link down")
+		require.Contains(t, log.String(), "connection down")
 	})
 }
 
@@ -162,8 +162,8 @@ func TestReminders(t *testing.T) {
 	for now := end.AddDate(0, 0, -20); now.Before(end.Add(time.Hour)); now = now.Add(time.Minute) {
 		for _, line := range said.due(certWarnings(uses, mtls.Use{}, now), now) {
 			lines[line.level] = append(lines[line.level], now)
-			require.Contains(t, line.text, "a.example")
-			require.Contains(t, line.text, "2030-01-31 12:00 UTC")
+			require.Equal(t, "a.example", line.certificate)
+			require.Equal(t, "2030-01-31 12:00 UTC", line.expires)
 		}
 	}
 	require.Len(t, lines[slog.LevelWarn], 14, "one a day")

@@ -32,14 +32,14 @@ func checkName(name string, hasAddress bool) error {
 	}
 	switch {
 	case !shake.ValidName(name):
-		return fmt.Errorf("%w: %q; it has the form NAME@HOST, such as a@10.0.0.1", ErrName, name)
+		return fmt.Errorf("%w: %q; use the form NAME@HOST, such as a@10.0.0.1", ErrName, name)
 	case isAddress(host):
 	case port != "":
-		return fmt.Errorf("%w: %q; write %s@%s, and the port into the option Listen, or for another node into Addresses", ErrName, name, alive, bare)
+		return fmt.Errorf("%w: %q; write %s@%s, and put the port in Options.Listen, or in Options.Addresses for a peer", ErrName, name, alive, bare)
 	case isAddress(bare):
 		return fmt.Errorf("%w: %q; write %s@%s", ErrName, name, alive, bare)
 	case !hasAddress && strings.ContainsAny(host, "!\"#$%&'()*+,/:;<=>?[\\]^`{|}~"):
-		return fmt.Errorf("%w: %q; no host is called %s", ErrName, name, host)
+		return fmt.Errorf("%w: %q; %s is not a valid host name", ErrName, name, host)
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func isShortFormOf(host, of string) bool {
 
 // errSelf reports that a node dialed itself through an alias of its host. It wraps ErrCrossed so that the
 // attempt is treated as redundant, not as failed.
-var errSelf = fmt.Errorf("%w: it is this node itself", ErrCrossed)
+var errSelf = fmt.Errorf("%w: the address belongs to this node", ErrCrossed)
 
 // selfDialDetector detects a node dialing itself. It maps the local address of each outbound handshake to
 // whether this node also accepted that connection.
@@ -197,7 +197,8 @@ func (w *Wire) recordAlias(asked, real string) {
 	changed := false
 	w.table.change(asked, func(s *peerState) { changed, s.alias = s.alias != real, real })
 	if changed && real != w.name {
-		w.log.Info("a node is connected by the name that it has; to Erlang nodes it has no other", "asked", asked, "peer", real)
+		w.log.Info("node name is an alias; connecting under the real name", "alias", asked, "peer", real,
+			"hint", "Erlang nodes must use the real name")
 	}
 }
 

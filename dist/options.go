@@ -101,7 +101,7 @@ const (
 // withDefaults fills in defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
 	if o.Cookie == "" || slices.Contains(o.FormerCookies, "") {
-		return o, fmt.Errorf("%w: no cookie", ErrOptions)
+		return o, fmt.Errorf("%w: no cookie: Cookie and each of FormerCookies must be non-empty", ErrOptions)
 	}
 	o.Silence = cmp.Or(o.Silence, defaultSilence)
 	o.HandshakeTimeout = cmp.Or(o.HandshakeTimeout, defaultHandshake)
@@ -119,12 +119,12 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.Log = logqueue.Wrap(o.Log)
 	if o.Silence < minSilence {
-		return o, fmt.Errorf("%w: Silence under %v", ErrOptions, minSilence)
+		return o, fmt.Errorf("%w: Silence is %v; the minimum is %v", ErrOptions, o.Silence, minSilence)
 	}
 	if o.EPMD.Fixed {
 		if _, port, _ := net.SplitHostPort(o.Listen); port == "" || port == "0" {
-			return o, fmt.Errorf("%w: without a port mapper (EPMD) the node needs a fixed port, the same as the others: "+
-				"give one with the option Listen (--port)", ErrOptions)
+			return o, fmt.Errorf("%w: without EPMD, all nodes need the same fixed port; "+
+				"set it with Options.Listen (--port)", ErrOptions)
 		}
 		o.EPMD.Off = true
 	}

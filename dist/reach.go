@@ -86,7 +86,7 @@ func (r Reach) Cause() string {
 }
 
 // errDialing is reported for a node whose first connection attempt is still in flight.
-var errDialing = errors.New("dist: being dialled")
+var errDialing = errors.New("dist: first connection attempt in progress")
 
 // Trouble returns the last connection error of each disconnected node that Connect was called for. The
 // error is from this node's last attempt, or from a rejected attempt of the peer.
@@ -142,7 +142,7 @@ func (s *peerState) lastError(name string, rejected []rejection) error {
 		// A rejection without a node name is attributed to every node whose dial fails at the same host,
 		// unless the client merely opened and closed the port.
 		if r.peer.Name == name || r.peer.Name == "" && !isClosedByPeer(r.err) && failedAtHost(s.failed, r.from) {
-			return fmt.Errorf("its own attempt to connect fails here: %w", r.err)
+			return fmt.Errorf("inbound connection rejected: %w", r.err)
 		}
 	}
 	return s.failed

@@ -83,7 +83,7 @@ func (w *Wire) recordRejection(them shake.Name, from net.Addr, err error) {
 		level = slog.LevelDebug // a simultaneous connect in which the peer kept its own attempt
 	}
 	if times := w.rejections.add(them, from, err, w.rejectionTTL()); times > 0 {
-		w.limited.Log(context.Background(), level, "handshake refused", "address", from.String(), "error", err, "times", times)
+		w.limited.Log(context.Background(), level, "handshake rejected", "address", from.String(), "error", err, "times", times)
 	}
 }
 

@@ -132,14 +132,14 @@ func (w *Wire) watchCertificates() {
 				return
 			}
 			if state != nil && files != state && use.Err == nil {
-				w.log.Info("certificates renewed: new connections use what the files hold now")
+				w.log.Info("certificates reloaded; new connections use them")
 			}
 			inspected, state = now, files
 			known := expiries(use)
 			w.certificates.Store(&known)
 		}
-		for _, t := range logged.due(certWarnings(w.Certificates(), use, now), now) {
-			w.log.Log(context.Background(), t.level, t.text)
+		for _, warning := range logged.due(certWarnings(w.Certificates(), use, now), now) {
+			warning.log(w.log)
 		}
 		if !sleep(w.ctx, certFilePollInterval) {
 			return
@@ -179,27 +179,43 @@ func nameOf(c *x509.Certificate) string {
 
 // certWarning is a log line that is repeated while its condition lasts.
 type certWarning struct {
-	level slog.Level
-	text  string
+	level                slog.Level
+	message              string
+	certificate, expires string // set for expiry
+	cause                string // set for a file that cannot be used
+}
+
+func (c certWarning) log(to *slog.Logger) {
+	attrs := []any{"certificate", c.certificate, "expires", c.expires, "hint", "renew it"}
+	if c.cause != "" {
+		attrs = []any{"error", c.cause}
+	}
+	to.Log(context.Background(), c.level, c.message, attrs...)
 }
 
 // certWarnings returns the warnings that apply at now.
 func certWarnings(certificates []status.Certificate, use mtls.Use, now time.Time) (all []certWarning) {
-	if use.Err != nil {
-		all = append(all, certWarning{slog.LevelWarn, "certificates are not renewed: " + use.Err.Error()})
+	warn := func(message, cause string) {
+		all = append(all, certWarning{level: slog.LevelWarn, message: message, cause: cause})
 	}
-	for _, what := range use.Skipped {
-		all = append(all, certWarning{slog.LevelWarn, "an authority cannot be used, so hosts with its certificates stay out: " + what})
+	if use.Err != nil {
+		warn("cannot reload certificates; the previous ones stay in use", use.Err.Error())
+	}
+	for _, cause := range use.Skipped {
+		warn("invalid CA certificate skipped; hosts that it signed cannot connect", cause)
 	}
 	for _, c := range certificates {
 		until := time.Unix(c.Until, 0).UTC()
-		at := until.Format("2006-01-02 15:04 UTC")
+		w := certWarning{certificate: c.Name, expires: until.Format("2006-01-02 15:04 UTC")}
 		switch {
 		case !now.Before(until):
-			all = append(all, certWarning{slog.LevelError, fmt.Sprintf("the certificate %s has ended, at %s: no new connection is made with it", c.Name, at)})
+			w.level, w.message = slog.LevelError, "certificate has expired; new connections that use it fail"
 		case until.Sub(now) < certExpiryWarning:
-			all = append(all, certWarning{slog.LevelWarn, fmt.Sprintf("the certificate %s ends at %s: renew it before", c.Name, at)})
+			w.level, w.message = slog.LevelWarn, "certificate expires soon"
+		default:
+			continue
 		}
+		all = append(all, w)
 	}
 	return all
 }

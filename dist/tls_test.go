@@ -148,7 +148,9 @@ func TestCertificatesAreRenewed(t *testing.T) {
 		t.Parallel()
 		dir := ca.IssueFor(t.TempDir(), ca, "127.0.0.1", time.Now().Add(3*time.Second))
 		a := startChild(t, childConfig{Name: "a@127.0.0.1", TLSDir: dir, Verbose: true})
-		eventually(t, "the end", func() bool { return len(a.said("the certificate 127.0.0.1 has ended")) == 1 })
+		eventually(t, "the end", func() bool {
+			return len(a.said(`has expired; new connections that use it fail" node=a@127.0.0.1 certificate=127.0.0.1 `)) == 1
+		})
 	})
 	for by := range childTLSBy {
 		t.Run(by, func(t *testing.T) {
@@ -156,7 +158,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 			end := time.Now().Add(13 * 24 * time.Hour)
 			dir := ca.IssueFor(t.TempDir(), ca, "127.0.0.1", end)
 			a := startChild(t, childConfig{Name: "a@127.0.0.1", TLSDir: dir, TLSBy: by, Verbose: true})
-			eventually(t, "a warning", func() bool { return len(a.said("the certificate 127.0.0.1 ends at ")) == 1 })
+			eventually(t, "a warning", func() bool { return len(a.said(`expires soon" node=a@127.0.0.1 certificate=127.0.0.1 expires=`)) == 1 })
 			known := get[[]status.Certificate](a, "validity")
 			require.Contains(t, known, status.Certificate{Name: "127.0.0.1", Until: end.Unix()})
 			require.Equal(t, "authority test authority", known[1].Name)
@@ -171,7 +173,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 				a.do(&known, "validity")
 				return known[0] == status.Certificate{Name: "127.0.0.1", Until: end.Unix()}
 			})
-			a.awaitLog("certificates renewed") // twice if the node checks between the writes of two files
+			a.awaitLog("certificates reloaded") // twice if the node checks between the writes of two files
 		})
 	}
 }

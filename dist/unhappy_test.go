@@ -34,9 +34,9 @@ func TestUnhappyLinks(t *testing.T) {
 	good := ours.Issue(t.TempDir(), ours)
 	for _, u := range []unhappy{
 		{"cookie", childConfig{Cookie: "another"}, childConfig{},
-			"dist: wrong cookie, as b@127.0.0.1 sees it", "dist: wrong cookie: a@127.0.0.1"},
+			"dist: wrong cookie: rejected by b@127.0.0.1", "dist: wrong cookie: a@127.0.0.1"},
 		{"not on the list", childConfig{}, childConfig{Allow: []string{"c@127.0.0.1"}},
-			"dist: node is not allowed: by b@127.0.0.1", "dist: node is not allowed: a@127.0.0.1"},
+			"dist: node is not allowed: rejected by b@127.0.0.1", "dist: node is not allowed: a@127.0.0.1"},
 		{"not on our list", childConfig{Allow: []string{"c@127.0.0.1"}}, childConfig{},
 			"dist: node is not allowed: b@127.0.0.1", ""},
 		{"certificate of another authority", childConfig{TLSDir: others.Issue(t.TempDir(), ours)}, childConfig{TLSDir: good},
@@ -48,14 +48,14 @@ func TestUnhappyLinks(t *testing.T) {
 			"x509: certificate is valid for 127.0.0.2, not 127.0.0.1", "remote error: tls: bad certificate"},
 		{"certificate of another host, of the one who dials",
 			childConfig{TLSDir: ours.IssueFor(t.TempDir(), ours, "127.0.0.2", time.Now().Add(time.Hour))}, childConfig{TLSDir: good},
-			"dist: node is not allowed: by b@127.0.0.1", "a@127.0.0.1: x509: certificate is valid for 127.0.0.2, not 127.0.0.1"},
+			"dist: node is not allowed: rejected by b@127.0.0.1", "a@127.0.0.1: x509: certificate is valid for 127.0.0.2, not 127.0.0.1"},
 		{"certificate that is out of date",
 			childConfig{TLSDir: ours.IssueFor(t.TempDir(), ours, "127.0.0.1", time.Now().Add(-time.Minute))}, childConfig{TLSDir: good},
 			"remote error: tls: expired certificate", "x509: certificate has expired"},
 		{"no TLS to TLS", childConfig{}, childConfig{TLSDir: good},
 			"EOF", "tls: first record does not look like a TLS handshake"},
 		{"TLS to no TLS", childConfig{TLSDir: good}, childConfig{},
-			"connection reset by peer", "the other side speaks TLS"},
+			"connection reset by peer", "the peer uses TLS"},
 	} {
 		t.Run(u.name, func(t *testing.T) {
 			t.Parallel()
@@ -78,16 +78,16 @@ func TestUnhappyLinks(t *testing.T) {
 			require.Contains(t, trouble[b.name], u.dialer)
 			require.Equal(t, status.Refused, contact(a, b.name))
 			eventually(t, "b to know that a runs", func() bool { return contact(b, a.name) == status.Refused })
-			eventually(t, "a line of the dialer", func() bool { return len(a.said("no link to peer")) > 0 })
-			lines := a.said("no link to peer")
+			eventually(t, "a line of the dialer", func() bool { return len(a.said("cannot connect to peer")) > 0 })
+			lines := a.said("cannot connect to peer")
 			require.Len(t, lines, 1, "the same again is no news")
 			require.Contains(t, lines[0], u.dialer)
 			if u.acceptor == "" {
-				require.Empty(t, b.said("handshake refused"))
+				require.Empty(t, b.said("handshake rejected"))
 				return
 			}
-			eventually(t, "a line of the other", func() bool { return len(b.said("handshake refused")) > 0 })
-			lines = b.said("handshake refused")
+			eventually(t, "a line of the other", func() bool { return len(b.said("handshake rejected")) > 0 })
+			lines = b.said("handshake rejected")
 			require.Len(t, lines, 1, "the same again is no news")
 			require.Contains(t, lines[0], u.acceptor)
 		})
@@ -112,8 +112,8 @@ func TestUnhappyPeers(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Verbose: true})
 	for want, spoil := range map[string]func(p *rawPeer){
 		"dist: peer lacks mandatory flags: x@127.0.0.1 lacks 0x2000000": func(p *rawPeer) { p.self.Flags &^= shake.UnlinkID },
-		`dist: wrong node name: peer calls itself \"a@127.0.0.1\"`:      func(p *rawPeer) { p.self.Name = "a@127.0.0.1" },
-		`dist: wrong node name: peer calls itself \"x\"`:                func(p *rawPeer) { p.self.Name = "x" },
+		`dist: wrong node name: the peer's name \"a@127.0.0.1\"`:        func(p *rawPeer) { p.self.Name = "a@127.0.0.1" },
+		`dist: wrong node name: the peer's name \"x\"`:                  func(p *rawPeer) { p.self.Name = "x" },
 	} {
 		p := knock(t, a, "x@127.0.0.1")
 		spoil(p)
@@ -150,7 +150,7 @@ func TestHandshakeDeadline(t *testing.T) {
 			p := knock(t, a, "x@127.0.0.1")
 			require.NoError(t, slow(p))
 			require.True(t, p.cut())
-			eventually(t, "a line", func() bool { return len(a.said("took too long")) > 0 })
+			eventually(t, "a line", func() bool { return len(a.said("timed out")) > 0 })
 		})
 	}
 	t.Run("dialled", func(t *testing.T) {
@@ -160,7 +160,7 @@ func TestHandshakeDeadline(t *testing.T) {
 		a.do(nil, "address", "mute@127.0.0.1", l.Addr().String())
 		a.do(nil, "connect", "mute@127.0.0.1")
 		eventually(t, "one line", func() bool { return len(a.said("peer=mute@127.0.0.1")) == 1 })
-		require.Contains(t, a.said("peer=mute@127.0.0.1")[0], "dist: handshake failed: took too long")
+		require.Contains(t, a.said("peer=mute@127.0.0.1")[0], "dist: handshake failed: timed out")
 	})
 	requireServing(t, a)
 }
@@ -183,14 +183,14 @@ func TestUnhappyStarts(t *testing.T) {
 		{"m@localhost", dist.Options{Cookie: "x", EPMD: off, Listen: ":port"}, dist.ErrOptions, "unknown port"},
 		{"m@127.0.0.1", dist.Options{EPMD: off}, dist.ErrOptions, "no cookie"},
 		{"m@127.0.0.1", dist.Options{Cookie: "x", EPMD: off, Silence: time.Millisecond}, dist.ErrOptions, "Silence"},
-		{"m@127.0.0.1", dist.Options{Cookie: "x", EPMD: dist.EPMD{Fixed: true}}, dist.ErrOptions, "a fixed port"},
+		{"m@127.0.0.1", dist.Options{Cookie: "x", EPMD: dist.EPMD{Fixed: true}}, dist.ErrOptions, "the same fixed port"},
 		{"m", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "NAME@HOST"},
 		{strings.Repeat("m", 255) + "@127.0.0.1", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "NAME@HOST"},
-		{"m@127.0.0.1:9100", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, `write m@127.0.0.1, and the port into the option Listen`},
+		{"m@127.0.0.1:9100", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, `write m@127.0.0.1, and put the port in Options.Listen`},
 		{"m@127.0.0.1:9100", dist.Options{Cookie: "x", EPMD: off, Listen: "127.0.0.1:9100"}, dist.ErrName, "write m@127.0.0.1,"},
 		{"m@[::1]", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "write m@::1"},
-		{"'m@127.0.0.1'", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "no host is called 127.0.0.1'"},
-		{"m@http://h", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "no host is called http://h"},
+		{"'m@127.0.0.1'", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "127.0.0.1' is not a valid host name"},
+		{"m@http://h", dist.Options{Cookie: "x", EPMD: off}, dist.ErrName, "http://h is not a valid host name"},
 		{"m@127.0.0.1", dist.Options{Cookie: "x", EPMD: off, Connect: []string{"n@127.0.0.1:9100"}}, dist.ErrName, "write n@127.0.0.1,"},
 	} {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)

@@ -102,10 +102,10 @@ func (w *Wire) Plug(options *node.Options) {
 // Attach binds the Wire to the started node. The Wire then accepts peers and dials the requested nodes.
 func (w *Wire) Attach(n node.Node) error {
 	if w.listener == nil || n.Name() != w.name {
-		return fmt.Errorf("%w: the node was not started with this wire", ErrStopped)
+		return fmt.Errorf("%w: cannot attach a node that was started without this Wire; call Plug first", ErrStopped)
 	}
 	if w.ctx.Err() != nil || w.node != nil {
-		return fmt.Errorf("%w: a wire serves one start of one node", ErrStopped)
+		return fmt.Errorf("%w: the Wire is stopped or already attached; create a new Wire for each start of a node", ErrStopped)
 	}
 	w.node = n
 	go func() {

@@ -18,7 +18,7 @@ func TestNodesOnDebian(t *testing.T) {
 	h.know(1, "[0] alpha", "127.0.1.1 beta")
 	h.run(0, "kv@alpha", "--size", "2", "--no-shell")
 	b := h.run(1, "kv@beta", "--size", "2", "--no-shell", "--join", "kv@alpha")
-	says(t, b, "listening at all addresses")
+	says(t, b, "listening on all interfaces")
 	h.healthy(1, 2, "kv@alpha")
 	h.healthy(0, 2, "kv@beta")
 }
@@ -31,7 +31,7 @@ func TestNodeThatNobodyReaches(t *testing.T) {
 	h.know(0, "127.0.0.2 alpha")
 	h.know(1, "[0] alpha")
 	a := h.run(0, "kv@alpha", "--size", "1", "--no-shell")
-	says(t, a, "only this machine can connect")
+	says(t, a, "listening on loopback only")
 	h.healthy(0, 1, "kv@alpha")
 	local := h.run(1, "kv@localhost", "--size", "1", "--no-shell")
 	h.healthy(1, 1, "kv@localhost")

@@ -40,7 +40,7 @@ func serves(t *testing.T, nodes []*cluster.Node, when string) {
 	for i, n := range nodes {
 		r := put(t, n, atom("%s, node %d", when, i), i)
 		holds(t, nodes, atom("%s, node %d", when, i), r)
-		require.NotContains(t, n.Log(), "does not read", "no peer was cut off")
+		require.NotContains(t, n.Log(), "stopped reading", "no peer was disconnected")
 	}
 }
 

@@ -25,7 +25,7 @@ func TestTwoNodesOfOneName(t *testing.T) {
 		a.Connect = slices.DeleteFunc(a.Connect, func(name string) bool { return name == third })
 	})
 	for _, n := range []*cluster.Node{nodes[0], nodes[1], twin} {
-		says(t, n, "two nodes run as "+third)
+		says(t, n, "name="+third+" accepted=")
 	}
 	said, _, _ := doctor(t, nil, c, c.Cookie(), at(c, 1, 2)...)
 	require.Contains(t, said[0], "critical: two running nodes are called "+third)

@@ -75,7 +75,7 @@ func (k *Keeper) Start(ctx context.Context) error {
 	if err != nil && !k.noteIfHung(err) {
 		k.close()
 		if errors.Is(err, ErrProtocol) {
-			err = fmt.Errorf("%w: port %s of this machine belongs to %s; take another one, by %s for all nodes, or go without a port mapper",
+			err = fmt.Errorf("%w: local port %s is in use by %s; set %s to another port on all nodes, or disable EPMD",
 				err, k.Addr[strings.LastIndex(k.Addr, ":")+1:], portOwner(k.Addr), PortEnv)
 		}
 		return err
@@ -110,8 +110,8 @@ func (k *Keeper) noteIfHung(err error) bool {
 	}
 	if !k.hung {
 		k.hung = true
-		k.Log.Warn("the port mapper of this machine hangs: until its program goes on (kill -CONT) or ends, others do not find this node",
-			"node", k.Entry.Name, "address", k.Addr, "served by", portOwner(k.Addr))
+		k.Log.Warn("local EPMD does not respond; peers cannot look up this node",
+			"node", k.Entry.Name, "address", k.Addr, "owner", portOwner(k.Addr), "hint", "resume (kill -CONT) or stop its process")
 	}
 	return true
 }
@@ -141,7 +141,7 @@ func (k *Keeper) keepRegistered(ctx context.Context, conn net.Conn) {
 		if conn = k.reregister(ctx); conn == nil {
 			return
 		}
-		k.Log.Info("registered with the port mapper", "node", k.Entry.Name)
+		k.Log.Info("registered with EPMD", "node", k.Entry.Name)
 	}
 }
 
@@ -164,7 +164,8 @@ func (k *Keeper) reregister(ctx context.Context) net.Conn {
 		k.noteIfHung(err)
 		if errors.Is(err, ErrNameTaken) && !logged {
 			logged = true
-			k.Log.Warn("another node is registered under this name: peers that ask the port mapper find that node, not this one", "node", k.Entry.Name)
+			k.Log.Warn("cannot register with EPMD: another node has this name, and peers will find that node",
+				"node", k.Entry.Name, "hint", "stop or rename one of the two nodes")
 		}
 	}
 	return nil
@@ -202,11 +203,11 @@ func (k *Keeper) serve() bool {
 		case i == 0:
 			return false
 		case !isLoopback(addr):
-			k.Log.Warn("cannot serve the port mapper at this address: nodes on other hosts cannot ask it", "address", addr, "error", err)
+			k.Log.Warn("embedded EPMD cannot listen on an address; remote lookups there will fail", "address", addr, "error", err)
 		}
 	}
 	k.server = serve(listeners, os.Getenv(addressEnv) == "", k.Entry)
-	k.Log.Info("serving as the port mapper", "address", strings.Join(served, ", "))
+	k.Log.Info("embedded EPMD started", "address", strings.Join(served, ", "))
 	return true
 }
 
@@ -321,7 +322,7 @@ func portOwner(addr string) string {
 			return fmt.Sprintf("process %s (%s)", pid, strings.TrimSpace(string(name)))
 		}
 	}
-	return fmt.Sprintf("a process that \"ss -ltnp sport = :%s\" tells to root", port)
+	return fmt.Sprintf("an unknown process (as root, run \"ss -ltnp sport = :%s\")", port)
 }
 
 // listeningSockets returns the sockets that listen on port, named as in the links of /proc/PID/fd.

@@ -139,7 +139,7 @@ func TestNameTakenMeanwhile(t *testing.T) {
 	other.Write([]byte("\x00\x0e\x78\x00\x07M\x00\x00\x06\x00\x05\x00\x01n\x00\x00"))
 	other.Read(make([]byte, 6))
 	close(registered)
-	eventually(t, "the warning", func() bool { return strings.Contains(log.String(), "another node is registered under this name") })
+	eventually(t, "the warning", func() bool { return strings.Contains(log.String(), "another node has this name") })
 	other.Close()
 	eventually(t, "the name to be the keeper's again", func() bool {
 		port, err := epmd.Lookup(context.Background(), addr, "n")
@@ -221,7 +221,7 @@ func TestSomethingElseHasThePort(t *testing.T) {
 	k := &epmd.Keeper{Addr: l.Addr().String(), Entry: epmd.Entry{Name: "n", Port: 7}}
 	err = k.Start(context.Background())
 	require.ErrorIs(t, err, epmd.ErrProtocol)
-	require.ErrorContains(t, err, fmt.Sprintf("port %d of this machine belongs to process %d", l.Addr().(*net.TCPAddr).Port, os.Getpid()))
+	require.ErrorContains(t, err, fmt.Sprintf("local port %d is in use by process %d", l.Addr().(*net.TCPAddr).Port, os.Getpid()))
 }
 
 // A node serves the port mapper on the loopback, where Erlang nodes with IPv6 register at ::1, and

@@ -255,7 +255,7 @@ func (s *Server) onRegister(conn net.Conn, body []byte) {
 	s.mu.Unlock()
 }
 
-var errNoRoom = errors.New("epmd: no room for a registration")
+var errNoRoom = errors.New("epmd: cannot register: the server is full or closed")
 
 func (s *Server) register(r *registration) (creation uint32, err error) {
 	s.mu.Lock()

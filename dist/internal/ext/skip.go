@@ -9,7 +9,7 @@ var (
 	ErrMalformed = errors.New("ext: malformed term")
 	// ErrUnknownKind reports a term that is, or contains, a type that not every peer can decode. Except for
 	// native records, the length of such a term is unknown.
-	ErrUnknownKind = errors.New("ext: a term of a kind that other nodes may not know")
+	ErrUnknownKind = errors.New("ext: term type is not supported by all OTP versions")
 )
 
 // Skip skips one term without a version byte, and returns the remaining bytes.

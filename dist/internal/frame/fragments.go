@@ -19,7 +19,7 @@ const (
 var Header = []byte{version, tagHeader, 0}
 
 // ErrFragments reports a malformed or out-of-sequence fragment.
-var ErrFragments = errors.New("frame: fragments that do not fit together")
+var ErrFragments = errors.New("frame: malformed or out-of-sequence fragment")
 
 // Fragments iterates over the fragments of one outgoing message.
 type Fragments struct {

@@ -200,7 +200,7 @@ func Read(r io.Reader, lenSize int) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if n == tlsAlert || n == tlsHello {
-		return nil, fmt.Errorf("%w: the other side speaks TLS", ErrMalformed)
+		return nil, fmt.Errorf("%w: the peer uses TLS and this node does not", ErrMalformed)
 	}
 	if n == 0 || n > MaxMessage {
 		return nil, fmt.Errorf("%w: %d bytes", ErrMalformed, n)
