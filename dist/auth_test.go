@@ -15,9 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCookieIsChanged connects nodes of each moment at which a cluster changes its cookie,
-// whoever dials. The log of a node that refuses has one line, however often it is dialled.
-func TestCookieIsChanged(t *testing.T) {
+// Either side may dial. A rejecting node logs one line, however often it is dialed.
+func TestCookieRotationConnectsNodesAtEveryStage(t *testing.T) {
 	before := childConfig{Cookie: "old", Verbose: true}
 	between := childConfig{Cookie: "new", Former: []string{"older", "old"}, Verbose: true}
 	after := childConfig{Cookie: "new", Verbose: true}
@@ -59,9 +58,8 @@ func TestCookieIsChanged(t *testing.T) {
 	require.ErrorIs(t, err, dist.ErrOptions)
 }
 
-// TestOneCookieAtATime has an impostor that wants to see the other cookies of who dials it. It
-// sees the next one only if it hangs up, and never two on one connection.
-func TestOneCookieAtATime(t *testing.T) {
+// An impostor sees a proof for the next cookie only after it closes the connection.
+func TestDialerTriesOneCookiePerConnection(t *testing.T) {
 	port := mapper(t)
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", EPMD: port, Cookie: "new", Former: []string{"old"}})
 	i := startImpostor(t, port, "e")
@@ -157,10 +155,9 @@ func (i *impostor) relay(victim, target *child, claim string) (answered, satisfi
 	return true, err == nil
 }
 
-// TestAnswersCannotBeRelayed makes a victim dial a node that does not run, and answer the
-// challenge of a target: the victim itself, or another node. Both have two cookies, and the
-// victim shows each.
-func TestAnswersCannotBeRelayed(t *testing.T) {
+// A victim dials an impostor, which forwards the challenge of a target: the victim itself, or another node.
+// Both have two cookies, and the victim tries each.
+func TestRelayedChallengeIsNotAnswered(t *testing.T) {
 	port := mapper(t)
 	one := startChild(t, childConfig{Name: "node1@127.0.0.1", EPMD: port, Former: []string{"old"}})
 	three := startChild(t, childConfig{Name: "node3@127.0.0.1", EPMD: port, Former: []string{"old"}})
@@ -189,9 +186,9 @@ func TestAnswersCannotBeRelayed(t *testing.T) {
 	}
 }
 
-// TestQuestionsCannotBeRelayed has two impostors dialled: the challenge that the victim
-// sends to one is passed to the node that dials the other.
-func TestQuestionsCannotBeRelayed(t *testing.T) {
+// Two impostors are dialed, and the victim's challenge to one is forwarded to the node that dials the
+// other.
+func TestDialerChallengeCannotBeRelayed(t *testing.T) {
 	port := mapper(t)
 	a := startChild(t, childConfig{Name: "node1@127.0.0.1", EPMD: port})
 	b := startChild(t, childConfig{Name: "node3@127.0.0.1", EPMD: port})
@@ -218,9 +215,7 @@ func TestQuestionsCannotBeRelayed(t *testing.T) {
 	}
 }
 
-// TestUnluckyErlang links with an Erlang node whose first challenge happens to look like
-// one of this package.
-func TestUnluckyErlang(t *testing.T) {
+func TestErlangChallengeThatLooksMarkedIsRetried(t *testing.T) {
 	port := mapper(t)
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", EPMD: port})
 	e := startImpostor(t, port, "e")

@@ -29,7 +29,7 @@ func two(t testing.TB, a, b childConfig) (*child, *child) {
 	return x, y
 }
 
-func TestNobodyIsDialledUnasked(t *testing.T) {
+func TestSendDoesNotDialUnrequestedNode(t *testing.T) {
 	a, b := two(t, childConfig{}, childConfig{})
 	require.Equal(t, 1000, get[int](a, "burst", b.name, "agent", 1000, 10))
 	require.False(t, hasPeer(a, b.name))
@@ -44,7 +44,7 @@ func TestAllowDialsOnDemand(t *testing.T) {
 	a.requireCall(b.name, "x")
 }
 
-func TestDisconnect(t *testing.T) {
+func TestDisconnectClosesConnectionOnBothSides(t *testing.T) {
 	a, b := two(t, childConfig{}, childConfig{})
 	for range 20 {
 		a.connect(b.name)
@@ -54,9 +54,7 @@ func TestDisconnect(t *testing.T) {
 	requireEvents(t, a, slices.Repeat([]string{b.name + " true", b.name + " false"}, 20)...)
 }
 
-// TestGoQuickDeaths ends Go processes in the moment in which they are monitored and
-// linked.
-func TestGoQuickDeaths(t *testing.T) {
+func TestExitDuringMonitorOrLinkIsReported(t *testing.T) {
 	a, b := pair(t, childConfig{})
 	a.do(nil, "trap", "agent")
 	const n = 300
@@ -105,9 +103,8 @@ func TestStopLeavesNothingBehind(t *testing.T) {
 	eventually(t, "goroutines to end", func() bool { return runtime.NumGoroutine() <= before })
 }
 
-// A node that still waits for the address of its host keeps no other node of the program from
-// its peers.
-func TestStartThatWaits(t *testing.T) {
+// The other nodes run in the same process.
+func TestStartWaitingForDNSDoesNotBlockOtherNodes(t *testing.T) {
 	peer := startChild(t, childConfig{Name: "b@127.0.0.1"})
 	o := dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true}, Log: slog.New(slog.DiscardHandler),
 		Addresses: map[string]string{peer.name: peer.address()}}
@@ -129,8 +126,7 @@ func TestStartThatWaits(t *testing.T) {
 	require.NoError(t, w.Wait(soon, peer.name))
 }
 
-// Dial connects to a node that was given up a moment ago.
-func TestDialAfterForget(t *testing.T) {
+func TestDialConnectsRightAfterForget(t *testing.T) {
 	peer := startChild(t, childConfig{Name: "b@127.0.0.1"})
 	w, n, err := dist.Start(context.Background(), "here@127.0.0.1", node.Options{}, dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true},
 		Addresses: map[string]string{peer.name: peer.address()}, Log: slog.New(slog.DiscardHandler)})
@@ -147,8 +143,7 @@ func TestDialAfterForget(t *testing.T) {
 	}
 }
 
-// TestCoreGetsNoAddress shows that core itself gets no address, whatever it asks for.
-func TestCoreGetsNoAddress(t *testing.T) {
+func TestRegistrarGivesErgoNoAddress(t *testing.T) {
 	w, err := dist.New(dist.Options{Cookie: "x", Addresses: map[string]string{"b@h": "127.0.0.1:1"}})
 	require.NoError(t, err)
 	var o node.Options
@@ -164,7 +159,7 @@ func TestCoreGetsNoAddress(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestDial(t *testing.T) {
+func TestDialConnectsOrReturnsCause(t *testing.T) {
 	a, b := two(t, childConfig{}, childConfig{})
 	a.do(nil, "dial", b.name)
 	a.do(nil, "wait", b.name)
@@ -191,8 +186,7 @@ func TestDial(t *testing.T) {
 	require.ErrorContains(t, a.try(nil, "dial", b.name), dist.ErrNoLink.Error())
 }
 
-// A node that gives way does not end the link of another one with its name.
-func TestDialGivesWay(t *testing.T) {
+func TestGiveWayKeepsConnectionOfSameName(t *testing.T) {
 	first, b := pair(t, childConfig{})
 	second := startChild(t, childConfig{Name: first.name, Polite: true})
 	second.do(nil, "address", b.name, b.address())
@@ -203,8 +197,7 @@ func TestDialGivesWay(t *testing.T) {
 	eventually(t, "the name to be free", func() bool { return second.try(nil, "dial", b.name) == nil })
 }
 
-// A link that Dial made is not made again.
-func TestDialIsOneAttempt(t *testing.T) {
+func TestDialDoesNotReconnect(t *testing.T) {
 	a, b := two(t, childConfig{}, childConfig{})
 	a.do(nil, "dial", b.name)
 	a.do(nil, "wait", b.name)
@@ -218,8 +211,8 @@ func TestDialIsOneAttempt(t *testing.T) {
 	requireEvents(t, a, b.name+" true", b.name+" false")
 }
 
-// The methods in the environment tell one start of a peer from the next.
-func TestLinkTellsLives(t *testing.T) {
+// The methods are called through the process environment.
+func TestLinkDistinguishesIncarnations(t *testing.T) {
 	a, b := pair(t, childConfig{})
 	var before, after, none linkTo
 	a.do(&before, "link to", b.name)

@@ -29,9 +29,8 @@ func selfDialDetector(c *child, others ...*child) {
 	}
 }
 
-// TestTwins starts a second node with the name of one that runs. The others keep the first,
-// everybody says once what is wrong, and when the first ends, the second is let in.
-func TestTwins(t *testing.T) {
+// Each peer and the duplicate log the conflict once.
+func TestDuplicateNameIsRejectedUntilFirstNodeStops(t *testing.T) {
 	t.Parallel()
 	loud := func(name string) *child { return startChild(t, childConfig{Name: name, Verbose: true}) }
 	a, b, first := loud("a@127.0.0.1"), loud("b@127.0.0.1"), loud("x@127.0.0.1")
@@ -62,9 +61,9 @@ func TestTwins(t *testing.T) {
 	second.do(nil, "wait", b.name)
 }
 
-// TestTwinsApart has each of two nodes of one name connected to another part of the rest. As
-// soon as somebody sees both, all go to the one that started first.
-func TestTwinsApart(t *testing.T) {
+// Each of two nodes with one name is connected to a different part of the cluster, until some node sees
+// both.
+func TestDuplicateNamesConvergeOnFirstStarted(t *testing.T) {
 	t.Parallel()
 	a, b := startChild(t, childConfig{Name: "a@127.0.0.1"}), startChild(t, childConfig{Name: "b@127.0.0.1"})
 	first := startChild(t, childConfig{Name: "x@127.0.0.1"})
@@ -81,9 +80,9 @@ func TestTwinsApart(t *testing.T) {
 	requireEvents(t, b, "x@127.0.0.1 true", "x@127.0.0.1 false", "x@127.0.0.1 true")
 }
 
-// TestSuccessor starts a node again whose earlier start cannot tell anybody that it has ended,
-// because its host has died, or does not answer, because it is frozen.
-func TestSuccessor(t *testing.T) {
+// The earlier incarnation does not close its connections, because its host died or its process is
+// suspended.
+func TestNewIncarnationReplacesUnresponsiveOne(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(first *child, p *proxy){
 		"cut off": func(_ *child, p *proxy) { p.pass(false, false) },
@@ -107,9 +106,9 @@ func TestSuccessor(t *testing.T) {
 	}
 }
 
-// TestTwinsOfReleasedNodes has peers that do not say when they started, and know no rule: the
-// node decides by what it knows, and lets nobody in twice.
-func TestTwinsOfReleasedNodes(t *testing.T) {
+// The peers send no start time and do not implement the rule, so the node decides alone and never accepts
+// both.
+func TestDuplicatesWithoutStartTimeAreResolved(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	first := linked(t, a, "x@127.0.0.1") // its creation is 7
 	go first.answerProbes()
@@ -140,9 +139,8 @@ func TestTwinsOfReleasedNodes(t *testing.T) {
 	requireEvents(t, a, "x@127.0.0.1 true", "x@127.0.0.1 false", "x@127.0.0.1 true")
 }
 
-// TestTwinsAndErlang has an Erlang node and two Go nodes of one name. Erlang lets in whoever
-// comes last, so the one that hears from a Go node that it is the second has to give way.
-func TestTwinsAndErlang(t *testing.T) {
+// Erlang accepts the latest connection, so the node that a Go peer rejected as a duplicate has to back off.
+func TestDuplicateGivesWayAtErlangNode(t *testing.T) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)
 		e := beam.StartErlang(t, o, "e@127.0.0.1", network(port))
@@ -165,9 +163,8 @@ func TestTwinsAndErlang(t *testing.T) {
 	})
 }
 
-// TestTwinsOfErlang has two Erlang nodes of one name, on hosts that do not know of each other,
-// connect to a Go node. It keeps one of them, whichever comes first.
-func TestTwinsOfErlang(t *testing.T) {
+// The two Erlang nodes run on hosts that are unaware of each other, and connect in either order.
+func TestOneOfTwoDuplicateErlangNodesIsKept(t *testing.T) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		g := startChild(t, childConfig{Name: "g@127.0.0.1", EPMD: mapper(t)})
 		var nodes []*beam.Node

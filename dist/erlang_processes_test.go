@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestErlangCalls makes a call in each way that OTP has, and sends to aliases and by names of Elixir.
-func TestErlangCalls(t *testing.T) {
+// It also sends to aliases and to names with Elixir's prefix.
+func TestErlangCallsInEveryFormGetReplies(t *testing.T) {
 	besideErlang(t, childConfig{}, func(t *testing.T, g *child, e *beam.Node) {
 		for call, want := range map[string]string{
 			"gen_server:call(A, x, infinity)":                                   "x",
@@ -49,9 +49,8 @@ func wish(e *beam.Node, g *child, key, wish, with string) string {
 	return e.Eval("gen_server:call({%s, '%s'}, {wish, %s, %s}, 20000)", key, g.name, wish, with)
 }
 
-// TestErlangWatchesGo has processes end in ways that Erlang sees by a link and two monitors. No
-// reason may become an atom there, because Erlang nodes keep each for ever.
-func TestErlangWatchesGo(t *testing.T) {
+// Erlang uses a link and two monitors. Arbitrary reasons must not become atoms, which Erlang never frees.
+func TestErlangSeesExitOfGoProcess(t *testing.T) {
 	long := strings.Repeat("long ", 100)
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		e.Eval("process_flag(trap_exit, true)")
@@ -85,7 +84,7 @@ func TestErlangWatchesGo(t *testing.T) {
 	})
 }
 
-func TestGoWatchesErlang(t *testing.T) {
+func TestGoSeesExitOfErlangProcess(t *testing.T) {
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		e.Eval("S = fun() -> spawn(fun() -> receive {stop, R} -> exit(R) end end) end")
 		want := 0
@@ -112,8 +111,8 @@ func TestGoWatchesErlang(t *testing.T) {
 	})
 }
 
-// TestManyDieAtOnce monitors from a process with a mailbox of ten places.
-func TestManyDieAtOnce(t *testing.T) {
+// The monitoring process has a mailbox capacity of ten.
+func TestMassExitLosesNoDown(t *testing.T) {
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		const n = 10000
 		g.do(nil, "spawn", "small", "small", 10)
@@ -139,7 +138,7 @@ func count(log []string, start string) (n int) {
 	return n
 }
 
-func TestErlangLinks(t *testing.T) {
+func TestLinksWithErlangPropagateExits(t *testing.T) {
 	goAndErlang(t, func(t *testing.T, g *child, e *beam.Node) {
 		g.do(nil, "trap", "agent")
 		e.Eval("S = fun() -> spawn(fun() -> process_flag(trap_exit, true), receive {'EXIT', _, R} -> exit(R); {stop, R} -> exit(R) end end) end")

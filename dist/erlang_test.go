@@ -101,10 +101,9 @@ func TestErlangTermsPassUnaltered(t *testing.T) {
 	})
 }
 
-// TestErlangIdle leaves a link idle for longer than either side accepts silence: one peer
-// disconnects others after 2.5 s without a byte, the other sends nothing for 15 s unless
-// it is asked.
-func TestErlangIdle(t *testing.T) {
+// The idle time exceeds both timeouts. One peer disconnects after 2.5 s without traffic, and the other
+// sends nothing for 15 s unless probed.
+func TestIdleErlangConnectionStaysUp(t *testing.T) {
 	for _, ticktime := range []string{"2", "60"} {
 		t.Run("ticktime"+ticktime, func(t *testing.T) {
 			besideErlang(t, childConfig{Silence: 3 * time.Second}, func(t *testing.T, g *child, e *beam.Node) {
@@ -119,9 +118,8 @@ func TestErlangIdle(t *testing.T) {
 	}
 }
 
-// TestErlangOnASlowLink has a message take longer than a peer accepts silence. Erlang counts
-// whole frames, not bytes.
-func TestErlangOnASlowLink(t *testing.T) {
+// The message takes longer than the peer's timeout, and Erlang counts whole frames, not bytes.
+func TestSlowMessageKeepsErlangConnectionUp(t *testing.T) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
 		port := mapper(t)
@@ -138,9 +136,8 @@ func TestErlangOnASlowLink(t *testing.T) {
 	})
 }
 
-// TestErlangSimultaneousConnects has both sides dial at the same time, with the
-// greater name on either side.
-func TestErlangSimultaneousConnects(t *testing.T) {
+// Each side has the greater name in turn.
+func TestSimultaneousConnectWithErlangSucceeds(t *testing.T) {
 	for _, name := range []string{"a@127.0.0.1", "g@127.0.0.1"} {
 		besideErlang(t, childConfig{Name: name}, func(t *testing.T, g *child, e *beam.Node) {
 			for range 20 {
@@ -170,9 +167,7 @@ func nodeEvent(e *beam.Node) string {
 	return e.Eval("(fun() -> %s end)()", nextNodeEvent)
 }
 
-// TestErlangHearsOfNodes has Erlang monitor a Go node, and disconnect it, with Erlang's
-// own functions.
-func TestErlangHearsOfNodes(t *testing.T) {
+func TestErlangMonitorsAndDisconnectsGoNode(t *testing.T) {
 	besideErlang(t, childConfig{}, func(t *testing.T, g *child, e *beam.Node) {
 		up, down := "{nodeup,'g@127.0.0.1',hidden}", "{nodedown,'g@127.0.0.1',hidden}"
 		e.Eval("net_kernel:monitor_nodes(true, [{node_type, all}])")
@@ -205,9 +200,9 @@ func TestErlangHearsOfNodes(t *testing.T) {
 	})
 }
 
-// TestErlangKeepsTheOldLink restarts a Go node before Erlang has noticed its end. Erlang
-// still has its link to the earlier start, and has to give it up at once.
-func TestErlangKeepsTheOldLink(t *testing.T) {
+// The Go node restarts before Erlang notices that it stopped, and Erlang must drop the old connection
+// immediately.
+func TestRestartReplacesStaleErlangConnection(t *testing.T) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)
 		e := beam.StartErlang(t, o, "e@127.0.0.1", network(port))
@@ -235,10 +230,9 @@ func TestErlangKeepsTheOldLink(t *testing.T) {
 	})
 }
 
-// TestErlangMeshStays has three Erlang nodes in a full mesh, where global prevents
-// overlapping partitions, as is the default. One of them loses its link to a Go node: all
-// links between the Erlang nodes must stay.
-func TestErlangMeshStays(t *testing.T) {
+// Three Erlang nodes form a full mesh, with global's default prevention of overlapping partitions. One
+// loses its connection to a Go node, which must not disconnect the Erlang nodes from each other.
+func TestErlangMeshSurvivesLossOfGoConnection(t *testing.T) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)
 		g := startChild(t, childConfig{Name: "g@127.0.0.1", EPMD: port})

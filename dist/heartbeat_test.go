@@ -14,8 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A peer that probes is not probed, unless it stops.
-func TestPatience(t *testing.T) {
+func TestFollowerProbesOnlyIfPeerStopsProbing(t *testing.T) {
 	v := newLiveness(minBeats, true)
 	probe, tick, _ := v.beat(0, 0, false, 1)
 	require.False(t, probe || tick, "the peer is given a beat to probe")
@@ -23,8 +22,8 @@ func TestPatience(t *testing.T) {
 	require.True(t, probe, "it did not")
 }
 
-// However long a silence may be, Erlang nodes hear from this one twice in their net_ticktime.
-func TestRhythm(t *testing.T) {
+// With any silence timeout, an Erlang node receives traffic twice per net_ticktime.
+func TestBeatsFitErlangTickTime(t *testing.T) {
 	for silence, want := range map[time.Duration]struct {
 		every time.Duration
 		n     int
@@ -41,9 +40,7 @@ func TestRhythm(t *testing.T) {
 	}
 }
 
-// A loose link is closed later than others, but at the usual time if a process waits for
-// its end.
-func TestLooseLink(t *testing.T) {
+func TestLooseConnectionTimesOutLaterUnlessMonitored(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()
 	l := newConnection(w, scripted{}, shake.Name{Name: "p@h", Flags: shake.Announced}, false)
@@ -65,8 +62,8 @@ func TestLooseLink(t *testing.T) {
 	require.ErrorIs(t, context.Cause(l.ctx), ErrSilent)
 }
 
-// A probe and its answer are written without waking a writer.
-func TestProbesAreWrittenAtOnce(t *testing.T) {
+// Neither a probe nor its reply wakes the writer.
+func TestProbesAreWrittenInline(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()
 	here, there := connected(t)
@@ -83,9 +80,9 @@ func TestProbesAreWrittenAtOnce(t *testing.T) {
 	deliver(links[0])
 }
 
-// A peer that reads slowly does read, although the kernel takes more for it only when a third of a
-// full buffer has gone.
-func TestSlowReaderKeepsItsLink(t *testing.T) {
+// The kernel accepts more data only after a third of a full buffer drains, which must not look like a
+// stall.
+func TestSlowReaderStaysConnected(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()
 	here, there := connected(t)

@@ -55,7 +55,7 @@ var rudePeers = []rude{
 	{"status instead of a name", func(p *rawPeer) { p.send(shake.AppendStatus(nil, shake.OK)) }},
 }
 
-func TestRudePeers(t *testing.T) {
+func TestMalformedHandshakesAreRejected(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	for _, r := range rudePeers {
 		t.Run(r.name, func(t *testing.T) {
@@ -79,7 +79,7 @@ func requireServing(t testing.TB, c *child) {
 	require.Equal(t, etf.Atom("hello"), p.ask(etf.Atom("hello")))
 }
 
-func TestReplayedDigest(t *testing.T) {
+func TestReplayedDigestIsRejected(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	p := knock(t, a, "x@127.0.0.1")
 	_, err := p.hello()
@@ -98,9 +98,8 @@ func TestReplayedDigest(t *testing.T) {
 	require.Empty(t, names(a))
 }
 
-// TestSilentClientsDelayNobody has more silent clients than there may be handshakes. Each
-// may be silent for longer than the test waits.
-func TestSilentClientsDelayNobody(t *testing.T) {
+// The idle clients outnumber maxInboundHandshakes, and their timeout is longer than the test waits.
+func TestIdleClientsDoNotDelayHandshakes(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Verbose: true, Shake: 10 * patience})
 	for range 400 {
 		conn, err := net.Dial("tcp", a.address())
@@ -196,7 +195,7 @@ var cruelPeers = []cruel{
 	}},
 }
 
-func TestCruelPeers(t *testing.T) {
+func TestMalformedFramesAffectOnlyTheirConnection(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
 	other := linked(t, a, "other@127.0.0.1")
 	for i, c := range cruelPeers {
@@ -220,9 +219,7 @@ func TestCruelPeers(t *testing.T) {
 	require.Less(t, get[int](a, "heap"), 300<<20, "memory stays bounded")
 }
 
-// TestFloodWithoutReading has a peer send requests without end and never read the
-// answers.
-func TestFloodWithoutReading(t *testing.T) {
+func TestFloodingPeerThatNeverReadsIsDisconnected(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Queue: 4 << 20, Silence: 60 * time.Second})
 	p := linked(t, a, "flood@127.0.0.1")
 	nobody := control.Message{Op: control.Monitor, From: control.Who{Pid: p.pid(9)}, To: control.Who{Name: "nobody"}, Ref: p.ref(1)}
@@ -233,8 +230,8 @@ func TestFloodWithoutReading(t *testing.T) {
 	requireServing(t, a)
 }
 
-// A peer that had very many monitors here is cleaned up at once, and can come back.
-func TestPeerWithVeryManyMonitorsComesBack(t *testing.T) {
+// Its monitors are cleaned up promptly.
+func TestPeerWithManyMonitorsCanReconnect(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
 	p := linked(t, a, "many@127.0.0.1")
 	var monitors [][]byte

@@ -12,9 +12,9 @@ import (
 
 var expiries = linkset.Pair{Local: etf.Pid{Node: "a", ID: 1}, Remote: etf.Pid{Node: "b", ID: 2}}
 
-// TestTwoSidesAgree lets two sets talk over two ordered channels with random delays. They
-// must agree when all has arrived.
-func TestTwoSidesAgree(t *testing.T) {
+// Two sets communicate over ordered channels with random delays, and must agree once everything is
+// delivered.
+func TestLinkSetsConverge(t *testing.T) {
 	for seed := range uint64(2000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		w := newLinkWorld()

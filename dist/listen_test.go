@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A name of the loopback means the loopback, unless it is that of this machine.
-func TestStandsForMachine(t *testing.T) {
+// Any other name for loopback means loopback only.
+func TestOnlyOwnHostNameMeansAllInterfaces(t *testing.T) {
 	own, err := os.Hostname()
 	require.NoError(t, err)
 	for _, c := range []struct {
@@ -34,8 +34,7 @@ func TestStandsForMachine(t *testing.T) {
 	}
 }
 
-// A node listens with one port at those of its addresses that this machine has.
-func TestListensAtAllAddresses(t *testing.T) {
+func TestListenUsesOnePortOnAllLocalAddresses(t *testing.T) {
 	l, err := listenAll([]string{"127.0.0.2", "192.0.2.99", "127.0.0.3"}, "0")
 	require.NoError(t, err)
 	defer l.Close()
@@ -60,8 +59,7 @@ func TestListensAtAllAddresses(t *testing.T) {
 	require.True(t, isAddrUnavailable(err))
 }
 
-// The port of the port mapper is Erlang's, unless an option says another.
-func TestPortOfThePortMapper(t *testing.T) {
+func TestEPMDPortDefaultsToErlangs(t *testing.T) {
 	t.Setenv("ERL_EPMD_PORT", "4711")
 	o, err := Options{Cookie: "x"}.withDefaults()
 	require.NoError(t, err)

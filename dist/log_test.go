@@ -21,8 +21,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The same refusal again is logged once a minute, with how often it came.
-func TestRepeatedRefusals(t *testing.T) {
+// Each line has the number of occurrences.
+func TestRepeatedRejectionIsLoggedOncePerMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, log := loud(t)
 		defer w.stop()
@@ -44,9 +44,8 @@ func TestRepeatedRefusals(t *testing.T) {
 	})
 }
 
-// A node that comes again and again and is turned away is remembered for a while. A command
-// comes once, an Erlang node has no store, and whoever only opens the port wants nothing.
-func TestKnocks(t *testing.T) {
+// Commands (one attempt), Erlang nodes and port checks are omitted, and entries expire.
+func TestKnocksListsRepeatedlyRejectedGoNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := lonelyWire(t)
 		defer w.stop()
@@ -71,8 +70,7 @@ func TestKnocks(t *testing.T) {
 	})
 }
 
-// A node of Erlang that refuses this one holds no keys, whatever the reason.
-func TestErlangNodesAreStoreless(t *testing.T) {
+func TestErrorsOfErlangPeersAreMarkedStoreless(t *testing.T) {
 	var marked interface{ Storeless() }
 	err := markIfErlang(shake.Name{Name: "erlang@h"}, ErrCookie)
 	require.ErrorIs(t, err, ErrCookie)
@@ -82,8 +80,8 @@ func TestErlangNodesAreStoreless(t *testing.T) {
 	}
 }
 
-// During a cut the errors take turns. The log has one line for each peer.
-func TestACutIsLoggedOnce(t *testing.T) {
+// The dial errors alternate during a partition.
+func TestPartitionIsLoggedOncePerPeer(t *testing.T) {
 	w, log := loud(t)
 	defer w.stop()
 	require.NoError(t, w.Connect("b@h"))
@@ -98,8 +96,7 @@ func TestACutIsLoggedOnce(t *testing.T) {
 	require.Equal(t, 2, strings.Count(log.String(), "cannot connect to peer"), "it is another trouble")
 }
 
-// Commands that come and go leave no line. Who stays is logged.
-func TestVisitsAreNotLogged(t *testing.T) {
+func TestTransientConnectionsAreNotLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, log := loud(t)
 		defer w.stop()
@@ -127,7 +124,7 @@ func loud(t *testing.T) (*Wire, *bytes.Buffer) {
 	return w, log
 }
 
-func TestLogLimit(t *testing.T) {
+func TestLogQuotaLimitsLinesPerSecond(t *testing.T) {
 	b := logQuota{}
 	now := time.Unix(1000, 0)
 	passed := 0
@@ -140,8 +137,7 @@ func TestLogLimit(t *testing.T) {
 	require.True(t, b.spend(now.Add(time.Second)))
 }
 
-// Errors that differ only in a port or in the time are the same.
-func TestGist(t *testing.T) {
+func TestErrorKeyIgnoresPortsAndTimes(t *testing.T) {
 	reset := func(port int) error {
 		return &net.OpError{Op: "read", Net: "tcp", Source: &net.TCPAddr{IP: net.IPv6loopback, Port: 4000},
 			Addr: &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: port}, Err: syscall.ECONNRESET}
@@ -154,8 +150,8 @@ func TestGist(t *testing.T) {
 	require.NotEqual(t, errorKey(fmt.Errorf("%w: node1@10.0.0.1", ErrCookie)), errorKey(fmt.Errorf("%w: node2@10.0.0.1", ErrCookie)))
 }
 
-// TestReminders follows a certificate to its end and beyond, with a look each minute.
-func TestReminders(t *testing.T) {
+// It polls every minute, from 20 days before expiry until after it.
+func TestCertificateWarningsRepeatDaily(t *testing.T) {
 	end := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
 	uses := []status.Certificate{{Name: "a.example", Until: end.Unix()}}
 	said, lines := make(warningLog), map[slog.Level][]time.Time{}

@@ -57,7 +57,7 @@ func newPark(limit int) (*overflow, *mailboxes) {
 	return &overflow{limit: limit, stats: &counters{}, room: m.room}, m
 }
 
-func TestParkKeepsOrder(t *testing.T) {
+func TestOverflowKeepsOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, m := newPark(1 << 20)
 		a, b := etf.Pid{ID: 1}, etf.Pid{ID: 2}
@@ -84,7 +84,7 @@ func TestParkKeepsOrder(t *testing.T) {
 	})
 }
 
-func TestParkIsBoundedButLosesNoDown(t *testing.T) {
+func TestOverflowIsBoundedButLosesNoDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, m := newPark(10 * parkedOverhead)
 		a := etf.Pid{ID: 1}
@@ -111,7 +111,7 @@ func TestParkIsBoundedButLosesNoDown(t *testing.T) {
 	})
 }
 
-func TestParkForgetsTheDead(t *testing.T) {
+func TestOverflowDropsMessagesOfExitedProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, m := newPark(1 << 20)
 		a := etf.Pid{ID: 1}

@@ -23,9 +23,9 @@ func names(c *child) (names []string) {
 	return names
 }
 
-// A node that is asked for by other names of its host is connected once, by its own name, also
-// after a restart. One that finds itself lets it be.
-func TestOtherNamesOfAHost(t *testing.T) {
+// The node is connected under its real name, also after a restart. An alias of the dialing node itself is
+// ignored.
+func TestAliasesShareOneConnection(t *testing.T) {
 	t.Parallel()
 	port := mapper(t)
 	config := childConfig{Name: "a@localhost", EPMD: port}
@@ -60,9 +60,8 @@ func TestOtherNamesOfAHost(t *testing.T) {
 	require.Zero(t, get[int](a, "knocks"))
 }
 
-// Whichever name of its host a node is disconnected by, it is connected by none until somebody
-// asks for one of them again.
-func TestDisconnectByAnotherName(t *testing.T) {
+// The node stays disconnected until one of its names is requested again.
+func TestDisconnectAppliesToAllAliases(t *testing.T) {
 	t.Parallel()
 	port := mapper(t)
 	a := startChild(t, childConfig{Name: "a@localhost", EPMD: port})
@@ -87,9 +86,8 @@ func TestDisconnectByAnotherName(t *testing.T) {
 	}
 }
 
-// An Erlang node that is asked for by another name of its host is connected, too. It does not do
-// the same itself.
-func TestOtherNamesWithErlang(t *testing.T) {
+// Erlang does not resolve aliases when it dials.
+func TestAliasOfErlangNodeConnects(t *testing.T) {
 	besideErlang(t, childConfig{Name: "g@LOCALHOST"}, func(t *testing.T, g *child, e *beam.Node) {
 		require.Equal(t, "pang", e.Eval("net_adm:ping('g@127.0.0.1')"))
 		g.connect("e@localhost")
@@ -104,9 +102,8 @@ func known(port uint16, name string) bool {
 	return err == nil
 }
 
-// Where all nodes listen at the same port, none needs a port mapper. One at another port is
-// given with that.
-func TestWithoutPortMapper(t *testing.T) {
+// A node on a different port needs a static address.
+func TestFixedPortNeedsNoEPMD(t *testing.T) {
 	free := ports.Free(t, 2)
 	at := func(port int) string { return fmt.Sprintf(":%d", port) }
 	a := startChild(t, childConfig{Name: "a@127.0.0.2", Listen: at(free[0]), Fixed: true})
@@ -119,7 +116,7 @@ func TestWithoutPortMapper(t *testing.T) {
 	b.do(nil, "wait", c.name)
 }
 
-func TestNodesServeThePortMapperThemselves(t *testing.T) {
+func TestEmbeddedEPMDFailsOver(t *testing.T) {
 	port := ports.One(t)
 	nodes := map[string]*child{}
 	for _, name := range []string{"n1", "n2", "n3"} {

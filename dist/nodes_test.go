@@ -27,7 +27,7 @@ func pair(t testing.TB, config childConfig) (a, b *child) {
 	return a, b
 }
 
-func TestPeersAndEvents(t *testing.T) {
+func TestPeersAndEventsDescribeConnection(t *testing.T) {
 	a, b := pair(t, childConfig{})
 	there, here := get[[]dist.Peer](a, "peers"), get[[]dist.Peer](b, "peers")
 	require.Len(t, there, 1)
@@ -52,8 +52,7 @@ func requireEvents(t testing.TB, c *child, want ...string) {
 	require.Equal(t, want, events)
 }
 
-// TestOrderIsKept sends far more than the mailbox of one of the processes takes.
-func TestOrderIsKept(t *testing.T) {
+func TestOrderIsKeptWhenMailboxOverflows(t *testing.T) {
 	a, b := pair(t, childConfig{})
 	b.do(nil, "spawn", "small", "small", 50)
 	const n = 20000
@@ -66,8 +65,8 @@ func TestOrderIsKept(t *testing.T) {
 	}
 }
 
-// However a process is addressed, messages arrive in order, and wait for room in its mailbox.
-func TestOrderByPidNameAndAlias(t *testing.T) {
+// Messages wait for room in the mailbox, however the process is addressed.
+func TestOrderIsKeptAcrossPidNameAndAlias(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	p := linked(t, a, "p@127.0.0.1")
 	pid := get[etf.Pid](a, "spawn", "small", "small", 10)
@@ -85,9 +84,8 @@ func TestOrderByPidNameAndAlias(t *testing.T) {
 	}
 }
 
-// TestMonitorByPidAndName also monitors by a name that RegisterName gave, which core itself does
-// not support.
-func TestMonitorByPidAndName(t *testing.T) {
+// This includes names from RegisterName, which ergo itself cannot monitor.
+func TestMonitorWorksByPidAndName(t *testing.T) {
 	a, b := pair(t, childConfig{})
 	a.do(nil, "watch", "agent", get[etf.Pid](b, "spawn", "x", "worker", 0))
 	b.do(nil, "register", "x", "registered")
@@ -104,7 +102,7 @@ func TestMonitorByPidAndName(t *testing.T) {
 	requireClean(t, a)
 }
 
-func TestLinks(t *testing.T) {
+func TestLinksPropagateExitsUntilUnlinked(t *testing.T) {
 	a, b := pair(t, childConfig{})
 	a.do(nil, "trap", "agent")
 	var pids [4]etf.Pid
@@ -144,9 +142,8 @@ func requireClean(t testing.TB, c *child) {
 	eventually(t, "core's tables to be empty", func() bool { return get[int](c, "core") == 0 })
 }
 
-// TestOldForms links with a peer that has neither SEND_SENDER nor EXIT_PAYLOAD. It gets the
-// old forms, which have other numbers.
-func TestOldForms(t *testing.T) {
+// The peer announces neither SEND_SENDER nor EXIT_PAYLOAD.
+func TestOlderPeerGetsLegacyOperations(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
 	p := knock(t, a, "old@127.0.0.1")
 	p.self.Flags &^= shake.SendSender | shake.ExitPayload
@@ -177,9 +174,8 @@ var laterTerms = map[string]string{
 	"unknown tag":   "h\x02a\x01\x01and so on",
 }
 
-// TestLaterTerms has a peer send them in signals, messages and calls. None of these may be
-// lost without a word, and the connection stays.
-func TestLaterTerms(t *testing.T) {
+// The peer sends them in signals, messages and calls, none of which may be lost silently.
+func TestNewerTermTypesKeepConnectionUp(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
 	a.do(nil, "trap", "agent")
 	n := 0

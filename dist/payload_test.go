@@ -26,7 +26,7 @@ func encoded(t testing.TB, v any) []byte {
 // bare is a link without a network.
 func bare() *connection { return &connection{wire: &Wire{}} }
 
-func TestDecodeGivesErgoItsSkeletons(t *testing.T) {
+func TestDecodeBuildsGenServerEnvelopes(t *testing.T) {
 	request := etf.Tuple{etf.Atom("put"), []byte("key"), term.Map{{Key: []byte("k"), Value: etf.ListImproper{1, 2}}}}
 	raw := Raw(encoded(t, request))
 	alias := etf.ListImproper{etf.Atom("alias"), longRef}
@@ -57,9 +57,8 @@ func TestDecodeGivesErgoItsSkeletons(t *testing.T) {
 	}
 }
 
-// TestTagsComeBack has a call of each kind that Erlang makes, and the reply as gen.Server
-// writes it.
-func TestTagsComeBack(t *testing.T) {
+// It covers each kind of call that Erlang makes, with the reply as gen.Server builds it.
+func TestCallTagsRoundTrip(t *testing.T) {
 	alias := etf.ListImproper{etf.Atom("alias"), someRef}
 	for name, c := range map[string]struct{ tag, monitor, alias any }{
 		"call":                {alias, someRef, someRef},
@@ -85,15 +84,15 @@ func TestTagsComeBack(t *testing.T) {
 	}
 }
 
-// A peer cannot have bytes sent that are no term by putting them into a reference.
-func TestForgedTag(t *testing.T) {
+// A peer must not be able to smuggle invalid bytes into a reply through a reference.
+func TestForgedTagIsNotSentVerbatim(t *testing.T) {
 	for _, tag := range []string{"", "\x01", "a", "jj"} {
 		_, err := appendTerm([]byte{131}, etf.Tuple{wrapTag([]byte(tag)), 1}, 0)
 		require.ErrorIs(t, err, ext.ErrAtom, "%q", tag)
 	}
 }
 
-func TestPlainIsTheUsersChoice(t *testing.T) {
+func TestPlainConvertsOnlyPlainMessages(t *testing.T) {
 	l := bare()
 	l.wire.opts.Plain = func(raw Raw) (any, error) { return term.Decode(raw) }
 	got, err := l.decode(payload{b: encoded(t, etf.Tuple{etf.Atom("a"), []byte("b")})})
@@ -125,7 +124,7 @@ func TestAppendAgreesWithTheCodec(t *testing.T) {
 	require.Equal(t, encoded(t, longRef), got)
 }
 
-func TestAppendRefusesWhatIsNoTerm(t *testing.T) {
+func TestAppendRejectsInvalidTerms(t *testing.T) {
 	for _, v := range []any{Raw{}, Raw{131}, Raw{131, 106, 106}, Raw{1, 2}, make(chan int), etf.Tuple{Raw{131, 1}}} {
 		_, err := appendTerm([]byte{131}, v, 0)
 		require.Error(t, err, "%#v", v)

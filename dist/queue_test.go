@@ -46,9 +46,8 @@ func drain(q *queue) (out []byte) {
 	return out
 }
 
-// A long message leaves in fragments. Those of the program itself go between them, and the
-// messages of processes wait, so that they stay in order.
-func TestQueueLetsFramesPass(t *testing.T) {
+// Process messages wait behind the fragments, to stay in order.
+func TestAppFramesOvertakeFragmentedMessage(t *testing.T) {
 	q := newQueue(1 << 30)
 	q.canFragment = true
 	own := func(text string, n int) {
@@ -101,9 +100,9 @@ func (s *socket) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// TestQueueTries lets senders write themselves while a writer writes, to a socket that
-// takes only part. Every byte arrives once, and in order for each sender.
-func TestQueueTries(t *testing.T) {
+// Senders write inline, concurrently with the writer, to a socket that accepts partial writes. Every byte
+// arrives once, in order for each sender.
+func TestInlineWritesKeepOrder(t *testing.T) {
 	const senders, each = 4, 3000
 	s := &socket{}
 	l := &connection{conn: s, queue: newQueue(1 << 30)}
@@ -137,9 +136,8 @@ func TestQueueTries(t *testing.T) {
 	require.NotZero(t, tries)
 }
 
-// A node that only listens to many others sends them all a tick at the same moment. If each waited for
-// its writer, each would take a chunk meanwhile.
-func TestTicksTakeNoChunk(t *testing.T) {
+// A node with many peers sends all its ticks at once. If they were queued, each would occupy a chunk.
+func TestTicksAllocateNoChunk(t *testing.T) {
 	l := &connection{queue: newQueue(1 << 20), liveness: newLiveness(minBeats, true)}
 	var out []byte
 	l.queue.try = func(b []byte) int { out = append(out, b...); return len(b) }

@@ -42,9 +42,8 @@ func fullListener(t testing.TB) string {
 	return l.Addr().String()
 }
 
-// TestContacts has a node connect to others that do not answer as they should, for every kind
-// of reason; TestUnhappyLinks has the refusals between two Go nodes.
-func TestContacts(t *testing.T) {
+// TestRejectionIsLoggedAndCountedOnBothSides covers rejections between two Go nodes.
+func TestContactsClassifiesDialFailures(t *testing.T) {
 	t.Parallel()
 	port := mapper(t)
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", EPMD: port})
@@ -103,9 +102,8 @@ func TestContacts(t *testing.T) {
 	require.NotContains(t, get[map[string]string](a, "contacts"), running.name, "nobody asks for it")
 }
 
-// TestContactsWithErlang has two nodes with different cookies, one of them of Erlang. Only one
-// of them dials, and both kinds of Go nodes learn why.
-func TestContactsWithErlang(t *testing.T) {
+// The Go node reports a rejection whichever side dials.
+func TestContactsReportsErlangCookieMismatch(t *testing.T) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port := mapper(t)
 		e := beam.StartErlang(t, o, "e@127.0.0.1", network(port))

@@ -40,7 +40,7 @@ func posted(t *testing.T, l *connection) (ms []control.Message) {
 	}
 }
 
-func TestSignalsOfAPeerAreBounded(t *testing.T) {
+func TestPeerMonitorsAndLinksAreLimited(t *testing.T) {
 	for asks, answer := range map[control.Op]control.Op{control.Monitor: control.MonitorExit, control.Link: control.Exit} {
 		t.Run(fmt.Sprint(asks), func(t *testing.T) {
 			w := lonelyWire(t)
@@ -62,8 +62,7 @@ func TestSignalsOfAPeerAreBounded(t *testing.T) {
 	}
 }
 
-// Also where there is no room for another monitor, a peer learns that a process has ended.
-func TestNoProcessBeforeNoRoom(t *testing.T) {
+func TestNoprocTakesPrecedenceOverSystemLimit(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()
 	w.node, w.maxMonitors = emptyNode{}, 0
@@ -84,9 +83,8 @@ type asked struct {
 func (a asked) RouteMonitor(_, _ etf.Pid, ref etf.Ref) error { a.monitors[ref] = true; return nil }
 func (a asked) RouteDemonitor(_ etf.Pid, ref etf.Ref) error  { delete(a.monitors, ref); return nil }
 
-// Core has one monitor for all monitors of a peer on one process. When the process ends,
-// each monitor that still exists gets its DOWN, under its own reference.
-func TestOneMonitorOfCoreForAll(t *testing.T) {
+// When the process exits, each remaining monitor gets a DOWN with its own reference.
+func TestPeerMonitorsShareOneErgoMonitor(t *testing.T) {
 	w, core := lonelyWire(t), asked{monitors: map[etf.Ref]bool{}}
 	defer w.stop()
 	w.node = core
@@ -122,7 +120,7 @@ func TestOneMonitorOfCoreForAll(t *testing.T) {
 	require.Empty(t, core.monitors, "the last one ends core's too")
 }
 
-func TestAPanicCostsTheLinkOnly(t *testing.T) {
+func TestReaderPanicClosesOnlyItsConnection(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()
 	b := framed(t, true, control.Message{Op: control.AliasSend, From: control.Who{Pid: somePid}, Ref: someRef}, 1)
@@ -133,9 +131,8 @@ func TestAPanicCostsTheLinkOnly(t *testing.T) {
 	require.Equal(t, uint64(1), w.Stats().Panics)
 }
 
-// Core reports the end of one node at a time, whatever ends together: two reports would write to one
-// map of core's at once, and end the program.
-func TestOneNodeDownAtATime(t *testing.T) {
+// Concurrent reports would write to the same map in ergo and crash the process.
+func TestNodeDownReportsAreSerialized(t *testing.T) {
 	w := lonelyWire(t)
 	defer w.stop()
 	var reports atomic.Int32
@@ -169,8 +166,7 @@ func (c *listing) RouteUnlink(etf.Pid, etf.Pid) error {
 	return nil
 }
 
-// Core forgets a link that has ended, however many entries its list has for it.
-func TestUnlinkOfOneNamedTwice(t *testing.T) {
+func TestUnlinkRemovesDuplicateErgoEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core := &listing{}
 		core.names.Store(16)

@@ -63,7 +63,7 @@ func othersGoOn(t testing.TB, a, other *child) {
 	require.Equal(t, "others go on", got)
 }
 
-func TestFrozenPeer(t *testing.T) {
+func TestSuspendedPeerIsDisconnected(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, childConfig{Silence: time.Second})
 	c := startChild(t, childConfig{Name: "c@127.0.0.1", Silence: time.Second})
@@ -77,7 +77,7 @@ func TestFrozenPeer(t *testing.T) {
 	eventually(t, "a call after the thaw", func() bool { return a.try(&got, "call", b.name, "thawed") == nil })
 }
 
-func TestSilentCut(t *testing.T) {
+func TestPartitionIsDetectedInEitherDirection(t *testing.T) {
 	t.Parallel()
 	for _, cut := range []struct {
 		name        string
@@ -112,9 +112,9 @@ func TestSilentCut(t *testing.T) {
 	}
 }
 
-// TestPeerThatDoesNotRead has peers that run and send ticks, but read nothing. A node of this package may be cut off in one
-// direction. One of Erlang is busy, and stays as long as the queue has room.
-func TestPeerThatDoesNotRead(t *testing.T) {
+// The peers send ticks but read nothing. A Go peer may be behind a one-way partition. An Erlang peer is
+// treated as overloaded, and stays connected while its queue has room.
+func TestStalledGoPeerIsDisconnectedBeforeErlangPeer(t *testing.T) {
 	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: 3 * time.Second, Queue: 8 << 20})
 	p := linked(t, a, "deaf@127.0.0.1")
@@ -134,8 +134,7 @@ func TestPeerThatDoesNotRead(t *testing.T) {
 	require.True(t, hasPeer(a, "erlang@127.0.0.1"))
 }
 
-// TestAlive opens a second handshake under a name that is linked.
-func TestAlive(t *testing.T) {
+func TestSecondHandshakeForConnectedNameGetsAlive(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Silence: time.Minute})
 	old := linked(t, a, "x@127.0.0.1")
 	serial := func() uint64 {
@@ -170,9 +169,7 @@ func TestAlive(t *testing.T) {
 	requireEvents(t, a, "x@127.0.0.1 true", "x@127.0.0.1 false", "x@127.0.0.1 true")
 }
 
-// TestSimultaneousConnects has two nodes dial each other at the same time, again and
-// again: there must always be exactly one link.
-func TestSimultaneousConnects(t *testing.T) {
+func TestSimultaneousConnectsYieldOneConnection(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1"})
 	b := startChild(t, childConfig{Name: "b@127.0.0.1"})
 	a.do(nil, "address", b.name, b.address())
@@ -193,11 +190,10 @@ func TestSimultaneousConnects(t *testing.T) {
 	}
 }
 
-// TestLinksThatFallTogether ends links in one instant, three of them very often and many
-// a few times, each with links and monitors in both directions. When core reports two node
-// downs at once it may stop the program, and so may a process with links to two processes
-// of one node. The peers are sockets, so that only the node here takes time.
-func TestLinksThatFallTogether(t *testing.T) {
+// Connections with links and monitors in both directions close at the same instant: three of them many
+// times, and many a few times. ergo can crash on concurrent node-down reports, and on a process linked to
+// two processes of one node. The peers are raw sockets, to keep the test fast.
+func TestConcurrentDisconnectsDoNotCrashErgo(t *testing.T) {
 	parts.Long(t)
 	for _, c := range []struct{ falls, width int }{{200, 3}, {5, 200}} {
 		t.Run(fmt.Sprintf("%d times %d", c.falls, c.width), func(t *testing.T) {

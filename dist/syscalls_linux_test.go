@@ -26,8 +26,8 @@ func tcpPair(t *testing.T) (near, far *net.TCPConn) {
 	return near, far
 }
 
-// With the runtime or without it, a socket gives the same bytes, and ends in the same ways.
-func TestSocketsEndAlike(t *testing.T) {
+// Both return the same bytes and the same errors.
+func TestRawAndOrdinarySocketCallsAgree(t *testing.T) {
 	ends := map[error]func(near, far *net.TCPConn){
 		io.EOF:             func(_, far *net.TCPConn) { far.Close() },
 		syscall.ECONNRESET: func(_, far *net.TCPConn) { far.SetLinger(0); far.Close() },
@@ -50,8 +50,9 @@ func TestSocketsEndAlike(t *testing.T) {
 	}
 }
 
-// A span has to end by itself: its timer is what lets the runtime preempt goroutines again. A full socket takes nothing in it.
-func TestSpansEnd(t *testing.T) {
+// The span's timer is what lets the runtime preempt goroutines again. During a span, a full socket accepts
+// nothing.
+func TestRawCallSpanExpires(t *testing.T) {
 	near, _ := tcpPair(t)
 	write, frame := tryWriter(near, new(atomic.Uint64)), bytes.Repeat([]byte{1}, minBusyBytes)
 	began := false

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestBackoff(t *testing.T) {
+func TestBackoffDoublesUpToMaxAndResets(t *testing.T) {
 	b := backoff{min: 10, max: 100}
 	for _, want := range []time.Duration{10, 20, 40, 80, 100, 100} {
 		require.Equal(t, want, b.next(0))
@@ -56,9 +56,8 @@ func TestEventsAreNeverLost(t *testing.T) {
 	require.Len(t, w.Peers(), 2)
 }
 
-// Nothing is kept of nodes that are given up, however many there were. One that was disconnected
-// on purpose stays so.
-func TestForget(t *testing.T) {
+// A node passed to Disconnect stays disconnected.
+func TestForgetLeavesNoState(t *testing.T) {
 	w, err := New(Options{Cookie: "secret"})
 	require.NoError(t, err)
 	defer w.Stop()

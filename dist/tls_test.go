@@ -17,9 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTLS has nodes whose certificates come from files or from callbacks. They connect, and let
-// nobody in without a certificate, or with an older version than 1.3.
-func TestTLS(t *testing.T) {
+// Certificates come from files or from callbacks.
+func TestTLSRequiresClientCertificateAndVersion13(t *testing.T) {
 	ca := certs.New(t)
 	dir := ca.Issue(t.TempDir(), ca)
 	for by := range childTLSBy {
@@ -45,7 +44,7 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-func TestTLSOptions(t *testing.T) {
+func TestNewRejectsInsecureTLSOptions(t *testing.T) {
 	ca := certs.New(t)
 	good := childTLS(ca.Issue(t.TempDir(), ca))
 	for name, spoil := range map[string]func(*tls.Config){
@@ -68,9 +67,8 @@ func TestTLSOptions(t *testing.T) {
 	require.ErrorIs(t, err, dist.ErrOptions)
 }
 
-// TestErlangTLS links with Erlang nodes over TLS, where both sides check certificates. A
-// node in a chroot reads its certificate there.
-func TestErlangTLS(t *testing.T) {
+// A node in a chroot reads its certificate there.
+func TestMutualTLSWorksWithErlang(t *testing.T) {
 	ca := certs.New(t)
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		for _, dialer := range []string{"go", "erlang"} {
@@ -140,9 +138,8 @@ var childTLSBy = map[string]func(dir string) *tls.Config{
 	},
 }
 
-// TestCertificatesAreRenewed replaces the certificate of a node that runs. The node says before
-// that it ends, and lets others in with the new one.
-func TestCertificatesAreRenewed(t *testing.T) {
+// The node warns before the old certificate expires.
+func TestRenewedCertificateIsUsedWithoutRestart(t *testing.T) {
 	ca := certs.New(t)
 	t.Run("too late", func(t *testing.T) {
 		t.Parallel()

@@ -26,9 +26,9 @@ type unhappy struct {
 	dialer, acceptor string
 }
 
-// TestUnhappyLinks has a dial b in vain. Each logs why, in one line however often a tries,
-// and each counts. Both learn that the other runs, though b's own attempts never get through.
-func TestUnhappyLinks(t *testing.T) {
+// Each side logs one line, however often a dials b. Both conclude that the other is running, although b's
+// own attempts never get through.
+func TestRejectionIsLoggedAndCountedOnBothSides(t *testing.T) {
 	t.Parallel()
 	ours, others := certs.New(t), certs.New(t)
 	good := ours.Issue(t.TempDir(), ours)
@@ -94,8 +94,7 @@ func TestUnhappyLinks(t *testing.T) {
 	}
 }
 
-// TestAllowedNodesMayLink shows that the nodes on a list may link.
-func TestAllowedNodesMayLink(t *testing.T) {
+func TestAllowedNodesCanConnect(t *testing.T) {
 	a, b := two(t, childConfig{Allow: []string{"b@127.0.0.1"}}, childConfig{Allow: []string{"c@127.0.0.1", "a@127.0.0.1"}})
 	join(t, a, b)
 	c := startChild(t, childConfig{Name: "c@127.0.0.1", Allow: []string{"d@127.0.0.1", "worker*@127.0.0.1"}, Verbose: true})
@@ -107,8 +106,7 @@ func TestAllowedNodesMayLink(t *testing.T) {
 	}
 }
 
-// TestUnhappyPeers has hand-made peers that are refused because of what they send.
-func TestUnhappyPeers(t *testing.T) {
+func TestPeerWithInvalidNameOrFlagsIsRejected(t *testing.T) {
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Verbose: true})
 	for want, spoil := range map[string]func(p *rawPeer){
 		"dist: peer lacks mandatory flags: x@127.0.0.1 lacks 0x2000000": func(p *rawPeer) { p.self.Flags &^= shake.UnlinkID },
@@ -125,9 +123,9 @@ func TestUnhappyPeers(t *testing.T) {
 	}
 }
 
-// TestHandshakeDeadline has peers that send little, and slowly: the deadline is for the
-// whole handshake, at either end. It leaves enough time for honest peers.
-func TestHandshakeDeadline(t *testing.T) {
+// The peers trickle bytes, as dialer and as listener. The timeout must leave enough time for well-behaved
+// peers.
+func TestTimeoutCoversWholeHandshake(t *testing.T) {
 	t.Parallel()
 	a := startChild(t, childConfig{Name: "a@127.0.0.1", Verbose: true, Shake: 2 * time.Second})
 	for name, slow := range map[string]func(p *rawPeer) error{
@@ -165,8 +163,8 @@ func TestHandshakeDeadline(t *testing.T) {
 	requireServing(t, a)
 }
 
-// TestUnhappyStarts checks the sentinels of Start, which core passes on as text.
-func TestUnhappyStarts(t *testing.T) {
+// ergo itself preserves only their text.
+func TestStartReturnsSentinelErrors(t *testing.T) {
 	port := ports.One(t)
 	first := startChild(t, childConfig{Name: "n@127.0.0.1", EPMD: port})
 	mapped, off := dist.EPMD{Port: port}, dist.EPMD{Off: true}
@@ -202,9 +200,7 @@ func TestUnhappyStarts(t *testing.T) {
 	require.False(t, known(port, "m"), "a node that does not start is not registered")
 }
 
-// TestTooLong sends a message that is too long. The sender gets an error; the link stays
-// up and later messages arrive.
-func TestTooLong(t *testing.T) {
+func TestOversizedMessageFailsButKeepsConnection(t *testing.T) {
 	a, b := pair(t, childConfig{Frame: 100000})
 	failed := get[int](a, "burst", b.name, "agent", 3, 100000)
 	require.Equal(t, 3, failed)

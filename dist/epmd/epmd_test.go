@@ -79,7 +79,7 @@ func TestRegisterAndLookup(t *testing.T) {
 	})
 }
 
-func TestNames(t *testing.T) {
+func TestNamesListsRegisteredNodes(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		conn, err := epmd.Register(context.Background(), addr, epmd.Entry{Name: "n", Port: 4711})
 		require.NoError(t, err)
@@ -104,8 +104,7 @@ func TestNames(t *testing.T) {
 	})
 }
 
-// TestClientSurvivesTheRude has servers that answer nonsense, or nothing at all.
-func TestClientSurvivesTheRude(t *testing.T) {
+func TestClientFailsOnMalformedOrMissingReply(t *testing.T) {
 	for _, rude := range []string{"", "w", "w\x00", "w\x00\x01", "v", "x\x00", "w\x00" + strings.Repeat("x", 5000), "silent"} {
 		t.Run(fmt.Sprintf("%.4q", rude), func(t *testing.T) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -136,9 +135,8 @@ func TestClientSurvivesTheRude(t *testing.T) {
 	}
 }
 
-// Who asks a port mapper just as it ends gets the answer of the next one, once the node that is
-// looked up is registered there.
-func TestAskAcrossATakeover(t *testing.T) {
+// A query to a stopping EPMD gets its successor's reply, once the node has registered there.
+func TestQueryRetriesAcrossFailover(t *testing.T) {
 	for name, ask := range map[string]func(addr string) error{
 		"lookup": func(addr string) error {
 			port, err := epmd.Lookup(t.Context(), addr, "n")

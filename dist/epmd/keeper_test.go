@@ -19,9 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestKeepersTakeOver ends the serving keeper again and again: the others are registered
-// again each time.
-func TestKeepersTakeOver(t *testing.T) {
+func TestKeepersReregisterAfterEachFailover(t *testing.T) {
 	addr := freeAddress(t)
 	type kept struct {
 		*epmd.Keeper
@@ -59,9 +57,8 @@ func TestKeepersTakeOver(t *testing.T) {
 	}
 }
 
-// TestOneNameForOne starts keepers of one name at once where nobody serves: one gets the
-// name and keeps it, whichever of them serves.
-func TestOneNameForOne(t *testing.T) {
+// No server runs at first. The owner keeps the name, whichever keeper starts the server.
+func TestConcurrentKeepersYieldOneOwnerOfName(t *testing.T) {
 	for range 30 {
 		addr := freeAddress(t)
 		ctx, stop := context.WithCancel(context.Background())
@@ -92,8 +89,8 @@ func TestOneNameForOne(t *testing.T) {
 	}
 }
 
-// TestRestartAtOnce registers a node while the port mapper does not know yet that the last one of its name has ended.
-func TestRestartAtOnce(t *testing.T) {
+// EPMD has not yet noticed that the previous node with this name has stopped.
+func TestImmediateRestartRegisters(t *testing.T) {
 	last, conns := make(chan net.Conn, 1), 0
 	addr := server(t, func(conn net.Conn) net.Conn {
 		if conns++; conns == 3 { // the second was told that the name is taken
@@ -111,9 +108,8 @@ func TestRestartAtOnce(t *testing.T) {
 	k.Wait()
 }
 
-// TestNameTakenMeanwhile ends a port mapper, and the next one knows another node by the
-// same name. The keeper logs that once, and registers when the name is free.
-func TestNameTakenMeanwhile(t *testing.T) {
+// The keeper logs the conflict once, and registers when the name is free.
+func TestKeeperWaitsForNameTakenDuringFailover(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	before, addr := epmd.Serve(l), l.Addr().String()
@@ -150,15 +146,14 @@ func TestNameTakenMeanwhile(t *testing.T) {
 	require.Equal(t, 1, strings.Count(log.String(), "level=WARN"), log.String())
 }
 
-func TestKeeperWithoutAnyServer(t *testing.T) {
+func TestKeeperStartFailsWithoutServer(t *testing.T) {
 	k := &epmd.Keeper{Addr: freeAddress(t), Entry: epmd.Entry{Name: "n"}}
 	require.Error(t, k.Start(context.Background()))
 	require.False(t, k.Serving())
 }
 
-// A stopped program has the port of the port mapper. A node starts all the same, says which
-// program that is, and is registered as soon as the program goes on or ends.
-func TestPortMapperThatHangs(t *testing.T) {
+// A suspended process owns the port. The keeper logs that process, and registers when it resumes or exits.
+func TestKeeperStartsDespiteHungEPMD(t *testing.T) {
 	for _, goesOn := range []bool{true, false} {
 		t.Run(fmt.Sprint("it goes on: ", goesOn), func(t *testing.T) {
 			t.Parallel()
@@ -189,8 +184,7 @@ func TestPortMapperThatHangs(t *testing.T) {
 	}
 }
 
-// A node stops while it waits for a port mapper that hangs.
-func TestStopBesideAPortMapperThatHangs(t *testing.T) {
+func TestKeeperStopsWhileEPMDHangs(t *testing.T) {
 	t.Parallel()
 	hung, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -202,8 +196,7 @@ func TestStopBesideAPortMapperThatHangs(t *testing.T) {
 	k.Wait()
 }
 
-// Something else has the port: the error says what, and what to do.
-func TestSomethingElseHasThePort(t *testing.T) {
+func TestKeeperErrorNamesOwnerOfPort(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
@@ -224,11 +217,9 @@ func TestSomethingElseHasThePort(t *testing.T) {
 	require.ErrorContains(t, err, fmt.Sprintf("local port %d is in use by process %d", l.Addr().(*net.TCPAddr).Port, os.Getpid()))
 }
 
-// A node serves the port mapper on the loopback, where Erlang nodes with IPv6 register at ::1, and
-// at its own address, unless ERL_EPMD_ADDRESS says where others may ask.
-// The node that serves the port mapper may be reached at other addresses than the next ones of the
-// machine. Then it is served there, too, unless the first one was told where.
-func TestPortMapperForOtherAddresses(t *testing.T) {
+// Later nodes on a machine may use other addresses than the node that runs the server. The server listens
+// there too, unless ERL_EPMD_ADDRESS restricts it.
+func TestServerAddsAddressesOfRegisteredNodes(t *testing.T) {
 	for _, given := range []string{"", "127.0.0.1"} {
 		t.Run(given, func(t *testing.T) {
 			number := ports.One(t)
@@ -255,7 +246,9 @@ func TestPortMapperForOtherAddresses(t *testing.T) {
 	}
 }
 
-func TestWhereThePortMapperIsServed(t *testing.T) {
+// Loopback includes ::1, where Erlang nodes with IPv6 register. ERL_EPMD_ADDRESS replaces the node's
+// address.
+func TestServerListensOnLoopbackAndNodeAddress(t *testing.T) {
 	for given, at := range map[string]struct{ served, not []string }{
 		"":                     {[]string{"127.0.0.1", "::1", "127.0.0.4"}, []string{"127.0.0.5"}},
 		"127.0.0.5, 127.0.0.6": {[]string{"127.0.0.1", "::1", "127.0.0.5", "127.0.0.6"}, []string{"127.0.0.4"}},

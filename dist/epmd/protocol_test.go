@@ -20,8 +20,8 @@ func FuzzEntry(f *testing.F) {
 	})
 }
 
-// A comma too many opens the port mapper to nobody else.
-func TestServeAddrs(t *testing.T) {
+// A stray comma must not make the server listen on all interfaces.
+func TestServeAddrsIgnoresEmptyListItems(t *testing.T) {
 	for _, given := range []string{"10.0.0.1", "10.0.0.1,", " 10.0.0.1 ,127.0.0.1", `"10.0.0.1"`} {
 		require.Equal(t, []string{"127.0.0.1:1", "[::1]:1", "10.0.0.1:1"}, serveAddrs([]string{""}, given, "1"), given)
 	}

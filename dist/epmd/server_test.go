@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestServerSurvivesTheRude is for our own server; the original obeys "k" (kill).
-func TestServerSurvivesTheRude(t *testing.T) {
+// This covers only the embedded server: OTP's EPMD obeys the kill request, "k".
+func TestServerSurvivesMalformedRequests(t *testing.T) {
 	addr := server(t, plain)
 	for _, rude := range []string{"", "\x00", "\x00\x00", "\xff\xff", "\x00\x01\x78", "\x00\x0d\x78\x00\x01Mx\x00\x06\x00\x06\xff\xffn", "\x00\x01k", "GET / HTTP/1.0\r\n\r\n"} {
 		conn, err := net.Dial("tcp", addr)
@@ -38,9 +38,8 @@ func (c patientConn) SetDeadline(at time.Time) error {
 	return c.Conn.SetDeadline(at)
 }
 
-// The server waits for a node that is slow to ask, as on a busy machine, for about as
-// long as the node waits for an answer.
-func TestServerWaitsForTheSlow(t *testing.T) {
+// It waits about as long as an Erlang node waits for a reply.
+func TestServerWaitsForSlowClient(t *testing.T) {
 	waits := make(chan time.Duration, 10)
 	addr := server(t, func(conn net.Conn) net.Conn { return patientConn{conn, waits} })
 	conn, err := net.Dial("tcp", addr)
@@ -60,8 +59,7 @@ func (c *closingConn) Close() error {
 	return c.Conn.Close()
 }
 
-// Close also closes a connection that arrives while it runs.
-func TestCloseMeetsANewcomer(t *testing.T) {
+func TestCloseClosesConcurrentlyAcceptedConnection(t *testing.T) {
 	ours, first := net.Pipe()
 	theirs, late := net.Pipe()
 	closing := make(chan struct{})
@@ -149,7 +147,7 @@ func TestOnlyThisMachineRegisters(t *testing.T) {
 	require.Empty(t, names)
 }
 
-func TestNamesThatWouldGarbleTheList(t *testing.T) {
+func TestServerRejectsInvalidNames(t *testing.T) {
 	addr := server(t, plain)
 	for _, name := range []string{"a\nname b at port 1", "a b", "a@b", "\u202e", "\xff", string(make([]byte, 300))} {
 		require.Error(t, node(t, addr, name), "%q", name)
@@ -162,9 +160,8 @@ func TestNamesThatWouldGarbleTheList(t *testing.T) {
 	require.Len(t, names, 2)
 }
 
-// Somebody on this machine registers endless names and keeps them. A node that starts
-// then still registers at its first attempt.
-func TestFloodOfNamesKeepsNoNodeOut(t *testing.T) {
+// A real node still registers on its first attempt.
+func TestRegistrationFloodDoesNotLockOutNodes(t *testing.T) {
 	for what, port := range map[string]func(i int) uint16{
 		"at ports where nobody listens": func(i int) uint16 { return uint16(1 + i) },
 		"at the port of one listener":   func(int) uint16 { return 0 },
@@ -196,8 +193,7 @@ func TestFloodOfNamesKeepsNoNodeOut(t *testing.T) {
 	}
 }
 
-// Connections that say nothing do not keep others out either.
-func TestSilentConnectionsKeepNobodyOut(t *testing.T) {
+func TestIdleConnectionsDoNotLockOutClients(t *testing.T) {
 	addr := server(t, plain)
 	for range 700 {
 		conn, err := net.Dial("tcp", addr)

@@ -78,7 +78,7 @@ func encode(t testing.TB, tuple etf.Tuple) []byte {
 	return b[1:]
 }
 
-func TestEveryForm(t *testing.T) {
+func TestParseAcceptsEveryVariant(t *testing.T) {
 	for _, f := range forms {
 		b := encode(t, f.tuple)
 		m, rest, err := control.Parse(append(b, "payload"...), nil)
@@ -112,7 +112,7 @@ func TestEveryForm(t *testing.T) {
 	}
 }
 
-func TestUnknownOperations(t *testing.T) {
+func TestParseReportsUnknownOperations(t *testing.T) {
 	for _, n := range []any{0, 9, 38, 255, 1 << 40} {
 		_, _, err := control.Parse(encode(t, etf.Tuple{n, from}), nil)
 		require.ErrorIs(t, err, control.ErrUnknownOp)
@@ -127,8 +127,8 @@ func TestUnknownOperations(t *testing.T) {
 	require.ErrorIs(t, err, control.ErrMalformed)
 }
 
-// A token or a reason may hold a kind of term that is not known here.
-func TestUnknownTermsInsideTheTuple(t *testing.T) {
+// A trace token or exit reason may contain a term of an unknown type.
+func TestParseHandlesUnknownTermTypes(t *testing.T) {
 	const unknown = "\x01later"
 	b := encode(t, etf.Tuple{3, from, to, 0})
 	m, rest, err := control.Parse(append(b[:len(b)-2], unknown...), nil)
@@ -140,13 +140,13 @@ func TestUnknownTermsInsideTheTuple(t *testing.T) {
 	require.ErrorIs(t, err, control.ErrUnknownOp)
 }
 
-func TestAliasAsInOTP30(t *testing.T) {
+func TestAppendEncodesAltactAlias(t *testing.T) {
 	b, err := (&control.Message{Op: control.AltactAlias, From: control.Who{Pid: from}, Ref: ref}).Append(nil)
 	require.NoError(t, err)
 	require.Equal(t, encode(t, etf.Tuple{37, 4, from, ref}), b)
 }
 
-func TestBadNamesAreTheMessagesError(t *testing.T) {
+func TestAppendRejectsInvalidAtom(t *testing.T) {
 	_, err := (&control.Message{Op: control.RegSend, To: control.Who{Name: etf.Atom(strings.Repeat("x", 300))}}).Append(nil)
 	require.ErrorIs(t, err, ext.ErrAtom)
 }

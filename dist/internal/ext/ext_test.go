@@ -40,7 +40,7 @@ func TestSkipStepsOverEveryKind(t *testing.T) {
 	}
 }
 
-func TestSkipKnowsTheOldForms(t *testing.T) {
+func TestSkipAcceptsLegacyEncodings(t *testing.T) {
 	for name, b := range map[string]string{
 		"old pid":       "gd\x00\x01a\x00\x00\x00\x01\x00\x00\x00\x02\x03",
 		"old port":      "fd\x00\x01a\x00\x00\x00\x01\x03",
@@ -58,7 +58,7 @@ func TestSkipKnowsTheOldForms(t *testing.T) {
 // record is {badmatch, #m:point{x = 1}}, as OTP 29 writes it.
 const record = "\x83h\x02w\x08badmatch" + "C\x00\x00\x00\x01\x01w\x01mw\x05pointw\x01xa\x01"
 
-func TestTermsOfLaterReleases(t *testing.T) {
+func TestNewerTermTypesAreNotPortable(t *testing.T) {
 	require.NoError(t, ext.Validate([]byte(record)))
 	require.ErrorIs(t, ext.ValidatePortable([]byte(record)), ext.ErrUnknownKind)
 	require.Equal(t, "...", ext.Reason([]byte(record)[1:]))
@@ -85,7 +85,7 @@ func TestSkipNeedsNoMemoryForDepth(t *testing.T) {
 	}))
 }
 
-func TestReadWhatWasAppended(t *testing.T) {
+func TestAppendAndReadRoundTrip(t *testing.T) {
 	var b []byte
 	numbers := []uint64{0, 255, 256, math.MaxInt32, math.MaxInt32 + 1, math.MaxUint64}
 	atoms := []etf.Atom{"", "a", etf.Atom(strings.Repeat("€", 255))}
@@ -130,14 +130,14 @@ func TestReaderKeepsItsFirstError(t *testing.T) {
 	require.Nil(t, r.Skip())
 }
 
-func TestAtomsThatAreNone(t *testing.T) {
+func TestAppendAtomRejectsInvalidNames(t *testing.T) {
 	for _, a := range []string{strings.Repeat("a", 256), "\xff"} {
 		_, err := ext.AppendAtom(nil, etf.Atom(a))
 		require.ErrorIs(t, err, ext.ErrAtom)
 	}
 }
 
-func TestReasonsComeBack(t *testing.T) {
+func TestReasonsRoundTrip(t *testing.T) {
 	for _, reason := range []string{"normal", "strange", "", strings.Repeat("long ", 100)} {
 		require.Equal(t, reason, ext.Reason(ext.AppendReason(nil, reason)))
 	}
@@ -145,7 +145,7 @@ func TestReasonsComeBack(t *testing.T) {
 	require.Equal(t, "m\x00\x00\x00\x07strange", string(ext.AppendReason(nil, "strange")))
 }
 
-func TestReason(t *testing.T) {
+func TestReasonFormatsTerms(t *testing.T) {
 	for want, v := range map[string]any{
 		"shutdown":                 etf.Atom("shutdown"),
 		"{shutdown,[1,-2]}":        etf.Tuple{etf.Atom("shutdown"), etf.List{1, -2}},

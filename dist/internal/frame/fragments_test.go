@@ -18,8 +18,7 @@ func message(n int) []byte {
 	return b
 }
 
-// Two messages in fragments arrive whole, however their fragments are mixed.
-func TestFragmentsComeTogether(t *testing.T) {
+func TestInterleavedFragmentsAreReassembled(t *testing.T) {
 	const size = 100
 	for _, n := range []int{1, 76, 77, 78, 154, 155, 1000} {
 		var want int
@@ -53,8 +52,8 @@ func TestFragmentsComeTogether(t *testing.T) {
 	}
 }
 
-// The example of OTP's documentation, in its form without an atom cache.
-func TestFragmentBytes(t *testing.T) {
+// The example is from OTP's documentation, without an atom cache.
+func TestFragmentsMatchOTPExample(t *testing.T) {
 	f := frame.Split([]byte("control and message"), 0x2a800000553, 4+19+10)
 	first, more := f.Next(nil)
 	require.True(t, more)
@@ -69,7 +68,7 @@ func fragment(tag byte, number, left uint64, rest string) []byte {
 	return append(binary.BigEndian.AppendUint64(b, left), rest...)
 }
 
-func TestFragmentsThatDoNotFit(t *testing.T) {
+func TestJoinRejectsInvalidSequences(t *testing.T) {
 	for name, bad := range map[string][][]byte{
 		"cut short":         {{131, 69, 0, 0}},
 		"none begun":        {fragment(70, 1, 1, "x")},
@@ -93,9 +92,8 @@ func TestFragmentsThatDoNotFit(t *testing.T) {
 	}
 }
 
-// No message may be longer than the limit. But an Erlang node may send very many at the same time,
-// one for each of its processes.
-func TestFragmentsAreBounded(t *testing.T) {
+// An Erlang node may have one fragmented message in flight for each of its processes.
+func TestJoinerLimitsSizeButNotCount(t *testing.T) {
 	part := string(message(60))
 	j := frame.NewJoiner(100)
 	_, err := j.Join(fragment(69, 1, 9, "\x00"+part))

@@ -24,7 +24,7 @@ func framed(frames ...[]byte) []byte {
 	return out
 }
 
-func TestFramesOfEverySize(t *testing.T) {
+func TestScannerReadsFramesOfEverySize(t *testing.T) {
 	want := slices.Repeat([][]byte{[]byte("small")}, 1000) // more than the first buffer has room for
 	for _, n := range []int{0, 1, 4, 65531, 65532, 65533, 65536, 65537, 1 << 20, 1<<20 + 1, 5 << 20, 0, 7} {
 		want = append(want, bytes.Repeat([]byte{byte(n)}, n))
@@ -52,8 +52,7 @@ func TestFramesOfEverySize(t *testing.T) {
 	}
 }
 
-// TestLengthWithoutBytes has a peer announce much and send little.
-func TestLengthWithoutBytes(t *testing.T) {
+func TestLargeLengthAloneAllocatesLittle(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range 50 {
@@ -65,8 +64,8 @@ func TestLengthWithoutBytes(t *testing.T) {
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(50*(2<<20)))
 }
 
-// A connection that carries little takes little memory: a node may have a thousand.
-func TestBufferOfAQuietConnection(t *testing.T) {
+// A node may have a thousand connections.
+func TestQuietConnectionKeepsSmallBuffer(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range 50 {

@@ -28,8 +28,7 @@ func ours() said {
 	return said{"secret", node("a@h", 1), shake.Challenge{Name: node("b@h", 2), Challenge: 3}, 4}
 }
 
-// TestProofsCoverAll changes each thing that was said, one at a time.
-func TestProofsCoverAll(t *testing.T) {
+func TestProofsCoverWholeTranscript(t *testing.T) {
 	want := ours().prove()
 	require.Equal(t, want, ours().prove())
 	require.NotEqual(t, want.Dialer, want.Listener, "neither side can give back what it got")
@@ -59,8 +58,8 @@ func TestProofsCoverAll(t *testing.T) {
 	}
 }
 
-// A node of an earlier release ignores the start, and its proofs do not cover one.
-func TestProofsWithoutStarts(t *testing.T) {
+// An older Go node ignores Start, so its proofs do not cover it.
+func TestProofsOmitStartIfOneSideLacksIt(t *testing.T) {
 	there, here, released := ours(), ours(), ours()
 	there.dialer.Start = shake.Start{} // as the released node sees itself
 	released.dialer.Start, released.listener.Start = shake.Start{}, shake.Start{}
@@ -68,9 +67,7 @@ func TestProofsWithoutStarts(t *testing.T) {
 	require.NotEqual(t, released.prove(), here.prove())
 }
 
-// TestProofsOfErlang checks that the proofs are Erlang's if either side is an Erlang
-// node.
-func TestProofsOfErlang(t *testing.T) {
+func TestProofsAreErlangDigestsWithErlangPeer(t *testing.T) {
 	for name, change := range map[string]func(*said){
 		"Erlang dials":   func(s *said) { s.dialer.Nonce = shake.Nonce{} },
 		"Erlang listens": func(s *said) { s.listener.Nonce = shake.Nonce{} },
@@ -82,7 +79,7 @@ func TestProofsOfErlang(t *testing.T) {
 	}
 }
 
-func TestStolen(t *testing.T) {
+func TestMarkedChallengeWithoutNonceIsStolen(t *testing.T) {
 	listener, chance := ours().listener, 0
 	for range 100000 {
 		random := rand.Uint32()

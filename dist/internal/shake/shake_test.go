@@ -18,7 +18,7 @@ var (
 	reply     = shake.Reply{Challenge: 7, Digest: shake.Digest{4, 5, 6}}
 )
 
-func TestMessagesComeBack(t *testing.T) {
+func TestMessagesRoundTrip(t *testing.T) {
 	gotName, err := shake.ParseName(append(shake.AppendName(nil, name), "later additions"...))
 	require.NoError(t, err)
 	require.Equal(t, name, gotName)
@@ -38,8 +38,7 @@ func TestMessagesComeBack(t *testing.T) {
 	require.Equal(t, shake.Alive, gotStatus)
 }
 
-// TestBytes compares the messages with the bytes in the protocol's description.
-func TestBytes(t *testing.T) {
+func TestMessagesMatchProtocolSpecification(t *testing.T) {
 	small := shake.Name{Flags: 0x403070f94, Creation: 1, Name: "x@y"}
 	require.Equal(t, []byte("N\x00\x00\x00\x04\x03\x07\x0f\x94\x00\x00\x00\x01\x00\x03x@y"), shake.AppendName(nil, small))
 	require.Equal(t, []byte("N\x00\x00\x00\x04\x03\x07\x0f\x94\x00\x00\x00\x02\x00\x00\x00\x01\x00\x03x@y"),
@@ -52,7 +51,7 @@ func TestBytes(t *testing.T) {
 	require.Equal(t, []byte(released+"start\x00\x00\x00\x00\x00\x00\x00\x03\x01\x02"), shake.AppendName(nil, small))
 }
 
-func TestAnnouncedFlags(t *testing.T) {
+func TestAnnouncedFlagsIncludeMandatoryOnes(t *testing.T) {
 	require.Equal(t, uint64(0x2C07DF5FBC), shake.Announced)
 	require.Zero(t, shake.Missing(shake.Announced))
 	require.Zero(t, shake.Missing(0xd07df7fbd), "what OTP 25 and 27 announce")
@@ -61,7 +60,7 @@ func TestAnnouncedFlags(t *testing.T) {
 	require.NotZero(t, shake.Missing(0))
 }
 
-func TestMalformed(t *testing.T) {
+func TestParsersRejectMalformedMessages(t *testing.T) {
 	whole := [][]byte{
 		shake.AppendName(nil, name), shake.AppendChallenge(nil, challenge),
 		shake.AppendReply(nil, reply), shake.AppendAck(nil, shake.Ack{Digest: reply.Digest}),
@@ -105,7 +104,7 @@ func TestReadTakesExactlyOneMessage(t *testing.T) {
 	}
 }
 
-func TestReadRefusesSizes(t *testing.T) {
+func TestReadRejectsInvalidLengths(t *testing.T) {
 	for _, head := range []string{"\x00\x00", "\xff\xff", "\x08\x01"} {
 		_, err := shake.Read(strings.NewReader(head+strings.Repeat("x", 70000)), 2)
 		require.ErrorIs(t, err, shake.ErrMalformed)
@@ -123,9 +122,8 @@ func TestValidName(t *testing.T) {
 	}
 }
 
-// TestCrossedAttempts tries every order in which two nodes that dial each other can
-// answer. One attempt, or an existing link, must survive, and the same one on both sides.
-func TestCrossedAttempts(t *testing.T) {
+// It tries every order of replies. One attempt, or an existing connection, must survive.
+func TestSimultaneousConnectKeepsSameAttemptOnBothSides(t *testing.T) {
 	low := shake.Situation{Own: "a@x", Peer: "b@x"}
 	high := shake.Situation{Own: "b@x", Peer: "a@x"}
 	require.Equal(t, shake.OK, low.Answer())
@@ -138,7 +136,7 @@ func TestCrossedAttempts(t *testing.T) {
 	require.Equal(t, shake.AliveAsked, low.Answer(), "only to those who know what it means")
 }
 
-func TestYields(t *testing.T) {
+func TestYieldsSelectsSurvivingConnection(t *testing.T) {
 	low := shake.Situation{Own: "a@x", Peer: "b@x"}
 	high := shake.Situation{Own: "b@x", Peer: "a@x"}
 	// After "alive", and among two of the same direction, the newer one wins.
@@ -153,8 +151,7 @@ func TestYields(t *testing.T) {
 	require.False(t, high.Yields(shake.OK, false, true))
 }
 
-// TestPrecedes has two nodes of one name, of which exactly one goes first, whoever asks.
-func TestPrecedes(t *testing.T) {
+func TestExactlyOneDuplicatePrecedes(t *testing.T) {
 	at := func(time uint64, creation uint32) shake.Name {
 		return shake.Name{Creation: creation, Start: shake.Start{Time: time, Port: uint16(creation)}}
 	}
