@@ -10,7 +10,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 )
 
-// agent echoes calls, keeps what it is sent, and runs functions given to Direct.
+// agent echoes calls, records other messages, and runs functions passed to Direct.
 type agent struct{ gen.Server }
 
 // agentState is what an agent has received, in order, as text.
@@ -35,7 +35,7 @@ func (*agent) HandleCall(process *gen.ServerProcess, _ gen.ServerFrom, message e
 	return message, gen.ServerStatusOK
 }
 
-// serve does for a caller what processes do with each other.
+// serve sends, calls, monitors or links on behalf of a remote caller.
 func serve(process *gen.ServerProcess, wish etf.Atom, with any) etf.Term {
 	pids, _ := with.(etf.List)
 	if pid, ok := with.(etf.Pid); ok {
@@ -74,7 +74,7 @@ func (*agent) HandleCast(process *gen.ServerProcess, message etf.Term) gen.Serve
 	return keep(process, "cast "+show(message))
 }
 
-// end has a process end with a reason.
+// end makes a process exit with a reason.
 type end struct{ reason string }
 
 func (*agent) HandleInfo(process *gen.ServerProcess, message etf.Term) gen.ServerStatus {

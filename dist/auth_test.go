@@ -83,9 +83,8 @@ func TestDialerTriesOneCookiePerConnection(t *testing.T) {
 	require.False(t, hasPeer(a, i.name))
 }
 
-// impostor is an attacker who does not know the cookie. It registers the name of a node
-// that does not run, waits to be dialled, and makes those who dial answer the challenges
-// of other nodes.
+// impostor is an attacker without the cookie. It registers the name of a stopped node, and tries to make
+// nodes that dial it answer other nodes' challenges.
 type impostor struct {
 	t        testing.TB
 	name     string
@@ -105,7 +104,7 @@ func startImpostor(t testing.TB, mapper uint16, alive string) *impostor {
 	return &impostor{t: t, name: alive + "@127.0.0.1", listener: l}
 }
 
-// dialled has a victim dial, and returns the connection and the victim's hello.
+// dialled makes a victim dial the impostor, and returns the connection and the victim's hello.
 func (i *impostor) dialled(victim *child) (*rawPeer, []byte) {
 	i.t.Helper()
 	victim.do(nil, "connect", i.name)

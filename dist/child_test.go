@@ -28,16 +28,16 @@ type childConfig struct {
 	Former  []string // further cookies
 	Silence time.Duration
 	Listen  string
-	EPMD    uint16 // port of the port mapper; 0 is none
-	Fixed   bool   // without a port mapper, all listen at one port
+	EPMD    uint16 // EPMD port; 0 disables EPMD
+	Fixed   bool   // EPMD.Fixed
 	Queue   int
-	Frame   int           // longest message
-	Shake   time.Duration // deadline of a handshake
+	Frame   int           // MaxFrame
+	Shake   time.Duration // HandshakeTimeout
 	Allow   []string
-	Polite  bool // give way to another node of the same name
+	Polite  bool // GiveWay
 	TLSDir  string
 	TLSBy   string // the callback that the certificate comes from; see childTLSBy
-	Verbose bool   // log what goes on; the test reads it
+	Verbose bool   // log verbosely, for tests that read the log
 }
 
 // childNode is the state of a child.
@@ -57,12 +57,12 @@ type pipe struct {
 	io.WriteCloser
 }
 
-// answer is what a child answers.
+// answer is the result of a child's command.
 type answer = struct{ Result any }
 
 func runChild(config string) {
 	out := os.Stdout
-	os.Stdout = os.Stderr // core prints there
+	os.Stdout = os.Stderr // ergo prints to stdout
 	c := &childNode{procs: map[string]gen.Process{}}
 	must(json.Unmarshal([]byte(config), &c.config))
 	server := rpc.NewServer()
@@ -134,7 +134,7 @@ func arg[T any](a args, i int) (v T) {
 	return v
 }
 
-// linkTo is what Wire.Link says, and whether the environment has the same Wire.
+// linkTo holds the results of Wire.Link, and whether the environment has the same Wire.
 type linkTo struct {
 	Creation uint32
 	Serial   uint64
@@ -203,7 +203,7 @@ func (c *childNode) run(command string, a args) (any, error) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return c.events, nil
-	case "core": // the number of monitors and links that core remembers
+	case "core": // the number of monitors and links in ergo's tables
 		s := c.node.Stats()
 		return s.MonitorsByPid + s.MonitorsByName + s.Links, nil
 	case "heap": // bytes of the heap that are in use after a collection
@@ -241,7 +241,7 @@ func (c *childNode) runIn(p gen.Process, command string, a args) (any, error) {
 		p.MonitorProcess(arg[etf.Pid](a, 0))
 	case "watchname": // NODE NAME
 		p.MonitorProcess(gen.ProcessID{Node: arg[string](a, 0), Name: arg[string](a, 1)})
-	case "watchnode": // NODE: core's own monitor of a node
+	case "watchnode": // NODE: ergo's own node monitor
 		p.MonitorNode(arg[string](a, 0))
 	case "link":
 		return nil, p.Link(arg[etf.Pid](a, 0))
@@ -252,8 +252,8 @@ func (c *childNode) runIn(p gen.Process, command string, a args) (any, error) {
 	case "register": // NAME: another name
 		return nil, c.node.RegisterName(arg[string](a, 0), p.Self())
 	case "end": // REASON
-		// The process ends itself: after core's Exit it would end with "kill" instead, by
-		// chance, if it does not wait for a message in that moment.
+		// The process exits by itself. After ergo's Exit, its reason could be "kill" unless it is waiting
+		// for a message at that moment.
 		if reason := arg[string](a, 0); reason == "kill" {
 			p.Kill()
 		} else {

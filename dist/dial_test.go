@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// two starts two nodes that know each other's address and are not linked.
+// two starts two disconnected nodes that have each other's address.
 func two(t testing.TB, a, b childConfig) (*child, *child) {
 	a.Name, b.Name = "a@127.0.0.1", "b@127.0.0.1"
 	x, y := startChild(t, a), startChild(t, b)
@@ -171,8 +171,7 @@ func TestDialConnectsOrReturnsCause(t *testing.T) {
 	require.ErrorContains(t, a.try(nil, "dial", a.name), dist.ErrName.Error())
 	require.ErrorContains(t, a.try(nil, "dial", "nonsense"), dist.ErrName.Error())
 
-	// A node that was disconnected on purpose stays so until somebody asks for a
-	// connection.
+	// A node passed to Disconnect stays disconnected until the next Connect or Allow.
 	a.do(nil, "disconnect", b.name)
 	eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
 	require.ErrorContains(t, a.try(nil, "dial", b.name), dist.ErrNoLink.Error())
@@ -232,11 +231,11 @@ func TestLinkDistinguishesIncarnations(t *testing.T) {
 		a.do(&after, "link to", b.name)
 		return after.Serial > before.Serial
 	})
-	a.do(nil, "wait", b.name) // Link knows a link before core does
+	a.do(nil, "wait", b.name) // Link reports a connection before ergo has it
 	require.NotZero(t, after.Creation)
 	require.NotEqual(t, before.Creation, after.Creation)
 
-	// The new start is not asked about a process of the old one.
+	// No monitor is sent to the new incarnation for a process of the old one.
 	a.do(nil, "watch", "agent", pid)
 	require.Equal(t, []string{"DOWN pid incarnation"}, waitLog(t, a, "agent", 1))
 	requireClean(t, a)

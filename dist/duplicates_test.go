@@ -14,15 +14,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// twinsOf are the names under which a node sees two, with their addresses.
+// twinsOf returns the result of a child's Wire.Twins.
 func twinsOf(c *child) (twins map[string][]string) {
 	c.t.Helper()
 	c.do(&twins, "twins")
 	return twins
 }
 
-// selfDialDetector has a node connect to others, without waiting.
-func selfDialDetector(c *child, others ...*child) {
+// startConnecting makes a node connect to others, without waiting.
+func startConnecting(c *child, others ...*child) {
 	for _, o := range others {
 		c.do(nil, "address", o.name, o.address())
 		c.do(nil, "connect", o.name)
@@ -34,12 +34,12 @@ func TestDuplicateNameIsRejectedUntilFirstNodeStops(t *testing.T) {
 	t.Parallel()
 	loud := func(name string) *child { return startChild(t, childConfig{Name: name, Verbose: true}) }
 	a, b, first := loud("a@127.0.0.1"), loud("b@127.0.0.1"), loud("x@127.0.0.1")
-	selfDialDetector(first, a)
-	selfDialDetector(b, first)
+	startConnecting(first, a)
+	startConnecting(b, first)
 	first.do(nil, "wait", a.name)
 	first.do(nil, "wait", b.name)
 	second := loud(first.name)
-	selfDialDetector(second, a, b)
+	startConnecting(second, a, b)
 	for _, c := range []*child{a, b} {
 		eventually(t, "several attempts", func() bool {
 			stats := get[struct{ Refused int }](c, "stats")
@@ -68,12 +68,12 @@ func TestDuplicateNamesConvergeOnFirstStarted(t *testing.T) {
 	a, b := startChild(t, childConfig{Name: "a@127.0.0.1"}), startChild(t, childConfig{Name: "b@127.0.0.1"})
 	first := startChild(t, childConfig{Name: "x@127.0.0.1"})
 	second := startChild(t, childConfig{Name: first.name})
-	selfDialDetector(first, a)
-	selfDialDetector(second, b)
+	startConnecting(first, a)
+	startConnecting(second, b)
 	first.do(nil, "wait", a.name)
 	second.do(nil, "wait", b.name)
-	selfDialDetector(first, b)
-	selfDialDetector(second, a)
+	startConnecting(first, b)
+	startConnecting(second, a)
 	first.do(nil, "wait", b.name)
 	eventually(t, "the second to be alone", func() bool { return second.alone() && len(twinsOf(a)) == 1 })
 	requireEvents(t, a, "x@127.0.0.1 true")
@@ -98,8 +98,8 @@ func TestNewIncarnationReplacesUnresponsiveOne(t *testing.T) {
 			a.do(nil, "wait", first.name)
 			end(first, p)
 			second := startChild(t, childConfig{Name: first.name})
-			selfDialDetector(second, a)
-			second.do(nil, "wait", a.name) // patience is shorter than the silence
+			startConnecting(second, a)
+			second.do(nil, "wait", a.name) // the test's timeout is shorter than the silence timeout
 			requireEvents(t, a, "x@127.0.0.1 true", "x@127.0.0.1 false", "x@127.0.0.1 true")
 			require.Empty(t, twinsOf(a))
 		})
@@ -146,10 +146,10 @@ func TestDuplicateGivesWayAtErlangNode(t *testing.T) {
 		e := beam.StartErlang(t, o, "e@127.0.0.1", network(port))
 		at := erlangAddress(t, port, e)
 		a, first := startChild(t, childConfig{Name: "a@127.0.0.1"}), startChild(t, childConfig{Name: "x@127.0.0.1"})
-		selfDialDetector(first, a)
+		startConnecting(first, a)
 		first.do(nil, "wait", a.name)
 		second := startChild(t, childConfig{Name: first.name})
-		selfDialDetector(second, a)
+		startConnecting(second, a)
 		eventually(t, "the second to know", func() bool { return len(twinsOf(second)) == 1 })
 		for _, c := range []*child{first, second} {
 			c.do(nil, "address", e.Name, at)

@@ -44,7 +44,7 @@ func TestErlangCallsInEveryFormGetReplies(t *testing.T) {
 // receiveOne is an Erlang expression for the next message.
 const receiveOne = "receive M -> M after 10000 -> nothing end"
 
-// wish asks the agent of a Go node to do something for the Erlang node.
+// wish makes the Erlang node send a request to a Go node's agent.
 func wish(e *beam.Node, g *child, key, wish, with string) string {
 	return e.Eval("gen_server:call({%s, '%s'}, {wish, %s, %s}, 20000)", key, g.name, wish, with)
 }

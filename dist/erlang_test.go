@@ -21,10 +21,10 @@ func eachOTP(t *testing.T, f func(t *testing.T, o beam.OTP)) {
 	beam.Each(t, f)
 }
 
-// network is for Erlang nodes that find others through the port mapper at a port.
+// network configures Erlang nodes to use the EPMD at a port.
 func network(mapper uint16) beam.Network { return beam.Network{Cookie: "secret", Mapper: mapper} }
 
-// mapper serves a port mapper for a test.
+// mapper starts an EPMD server for a test.
 func mapper(t testing.TB) uint16 {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -43,7 +43,7 @@ func erlangAddress(t testing.TB, mapper uint16, e *beam.Node) string {
 	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
-// besideErlang starts a Go node, and an Erlang node of each release with one port mapper.
+// besideErlang starts a Go node and an Erlang node that share an EPMD, for each OTP version.
 func besideErlang(t *testing.T, config childConfig, f func(t *testing.T, g *child, e *beam.Node), flags ...string) {
 	eachOTP(t, func(t *testing.T, o beam.OTP) {
 		port, own := mapper(t), config
@@ -52,7 +52,7 @@ func besideErlang(t *testing.T, config childConfig, f func(t *testing.T, g *chil
 	})
 }
 
-// goAndErlang links the two, once dialled by the Go node and once by the Erlang node.
+// goAndErlang runs a test on two connected nodes, once with each side dialing.
 func goAndErlang(t *testing.T, f func(t *testing.T, g *child, e *beam.Node)) {
 	for _, dialer := range []string{"go", "erlang"} {
 		t.Run(dialer+"Dials", func(t *testing.T) {
@@ -172,8 +172,7 @@ func TestErlangMonitorsAndDisconnectsGoNode(t *testing.T) {
 		up, down := "{nodeup,'g@127.0.0.1',hidden}", "{nodedown,'g@127.0.0.1',hidden}"
 		e.Eval("net_kernel:monitor_nodes(true, [{node_type, all}])")
 
-		// Nobody asked the Go node for a link, so it does not reconnect when Erlang
-		// disconnects.
+		// Connect was not called on the Go node, so it does not reconnect when Erlang disconnects.
 		require.Equal(t, "pong", e.Eval("net_adm:ping('%s')", g.name))
 		require.Equal(t, up, nodeEvent(e))
 		e.Eval("monitor_node('%s', true)", g.name)
@@ -187,7 +186,7 @@ func TestErlangMonitorsAndDisconnectsGoNode(t *testing.T) {
 		g.do(nil, "disconnect", e.Name)
 		require.Equal(t, down, nodeEvent(e))
 
-		// The Go node was asked for the link, so it reconnects.
+		// Connect was called on the Go node, so it reconnects.
 		g.do(nil, "connect", e.Name)
 		require.Equal(t, up, nodeEvent(e))
 		require.Equal(t, "true", e.Eval("erlang:disconnect_node('%s')", g.name))
@@ -268,8 +267,7 @@ func TestErlangMeshSurvivesLossOfGoConnection(t *testing.T) {
 		for _, e := range mesh {
 			require.Equal(t, "none", e.Eval("receive {nodedown, _} = X -> X after 0 -> none end"), "%s", e.Name)
 		}
-		// To show that global is active: a lost link between two of the Erlang nodes
-		// takes others with it.
+		// Check that global is active: losing a connection between two Erlang nodes closes others.
 		e := mesh[2]
 		require.Equal(t, "true", mesh[0].Eval("erlang:disconnect_node('b@127.0.0.1')"))
 		require.NotEqual(t, "none", e.Eval("receive {nodedown, Y} -> Y after 10000 -> none end"))

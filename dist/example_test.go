@@ -16,8 +16,8 @@ import (
 // greeter answers gen_server:call({greeter, 'a@127.0.0.1'}, {hello, Who}).
 type greeter struct{ gen.Server }
 
-// HandleCall implements gen.ServerBehavior. Requests of other nodes arrive as Raw; those
-// of processes of this node arrive as they were sent.
+// HandleCall implements gen.ServerBehavior. Requests from other nodes arrive as Raw; requests from local
+// processes arrive unchanged.
 func (*greeter) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
 	raw, _ := request.(dist.Raw)
 	v, err := term.Decode(raw)
@@ -28,8 +28,8 @@ func (*greeter) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request etf.T
 	return etf.Tuple{etf.Atom("welcome"), hello[1]}, gen.ServerStatusOK
 }
 
-// A node with a greeter that Go, Erlang and Elixir nodes can call. The address of the
-// other node is given, so no port mapper is needed.
+// This example starts a node with a greeter that Go, Erlang and Elixir nodes can call. The peer has a
+// static address, so EPMD is not needed.
 func Example() {
 	wire, n, err := dist.Start(context.Background(), "a@127.0.0.1", node.Options{}, dist.Options{
 		Cookie:    "secret",
@@ -46,7 +46,7 @@ func Example() {
 		fmt.Println(err)
 		return
 	}
-	if err := wire.Connect("b@127.0.0.1"); err != nil { // dialled until it answers
+	if err := wire.Connect("b@127.0.0.1"); err != nil { // redials until it connects
 		fmt.Println(err)
 		return
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// emptyNode is a core without processes: it takes everything and knows nobody.
+// emptyNode is a fake ergo node that has no processes and accepts every call.
 type emptyNode struct {
 	node.Node
 	node.CoreRouter
@@ -61,14 +61,14 @@ func lonelyWire(t testing.TB) *Wire {
 	return w
 }
 
-// crowd is a core in which every pid is a living process.
+// crowd is a fake ergo node in which every pid is alive.
 type crowd struct{ emptyNode }
 
 type somebody struct{ gen.Process }
 
 func (crowd) ProcessByPid(etf.Pid) gen.Process { return somebody{} }
 
-// panicky is a core that panics at a message to an alias.
+// panicky is a fake ergo node that panics on a message to an alias.
 type panicky struct{ crowd }
 
 func (panicky) ProcessByAlias(etf.Alias) gen.Process { panic("a fault of core") }

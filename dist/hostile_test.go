@@ -120,8 +120,8 @@ func nested(depth int) []byte {
 	return append(b, bytes.Repeat([]byte{106}, depth+1)...)
 }
 
-// cruel is a peer that knows the cookie and then breaks the rules. fatal says whether its
-// link is closed for that.
+// cruel is an authenticated peer that violates the protocol. fatal is set if the violation must close its
+// connection.
 type cruel struct {
 	name  string
 	fatal bool

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var expiries = linkset.Pair{Local: etf.Pid{Node: "a", ID: 1}, Remote: etf.Pid{Node: "b", ID: 2}}
+var linkedPair = linkset.Pair{Local: etf.Pid{Node: "a", ID: 1}, Remote: etf.Pid{Node: "b", ID: 2}}
 
 // Two sets communicate over ordered channels with random delays, and must agree once everything is
 // delivered.
@@ -46,9 +46,9 @@ func newLinkWorld() *linkWorld { return &linkWorld{sides: [2]*linkset.Set{{}, {}
 
 func (w *linkWorld) pair(side int) linkset.Pair {
 	if side == 0 {
-		return expiries
+		return linkedPair
 	}
-	return linkset.Pair{Local: expiries.Remote, Remote: expiries.Local}
+	return linkset.Pair{Local: linkedPair.Remote, Remote: linkedPair.Local}
 }
 
 func (w *linkWorld) step(r *rand.Rand) {

@@ -116,7 +116,7 @@ func TestTransientConnectionsAreNotLogged(t *testing.T) {
 	})
 }
 
-// loud is a wire whose log can be read.
+// loud returns a Wire and its captured log.
 func loud(t *testing.T) (*Wire, *bytes.Buffer) {
 	w, log := lonelyWire(t), new(bytes.Buffer)
 	w.log = slog.New(slog.NewTextHandler(log, nil))

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mailboxes is a core with mailboxes of a few places.
+// mailboxes is a fake ergo router with small mailboxes.
 type mailboxes struct {
 	node.CoreRouter
 	mu    sync.Mutex

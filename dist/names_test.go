@@ -41,7 +41,7 @@ func TestAliasesShareOneConnection(t *testing.T) {
 	for _, asked := range append(others, a.name, others[0]) {
 		c.do(nil, "dial", asked)
 	}
-	c.do(nil, "wait", a.name) // Dial returns before core knows the link
+	c.do(nil, "wait", a.name) // Dial returns before ergo has the connection
 	require.Equal(t, []string{a.name}, names(c))
 	b.do(nil, "connect", a.name)
 	a.Kill()
@@ -96,7 +96,7 @@ func TestAliasOfErlangNodeConnects(t *testing.T) {
 	})
 }
 
-// known says whether a port mapper knows a node.
+// known reports whether a node is registered with an EPMD.
 func known(port uint16, name string) bool {
 	_, err := epmd.Lookup(context.Background(), fmt.Sprintf("127.0.0.1:%d", port), name)
 	return err == nil

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// pair starts two nodes and links them.
+// pair starts two nodes and connects them.
 func pair(t testing.TB, config childConfig) (a, b *child) {
 	config.Name = "a@127.0.0.1"
 	a = startChild(t, config)
@@ -136,7 +136,7 @@ func waitLog(t testing.TB, c *child, key string, n int) (log []string) {
 	return log
 }
 
-// requireClean waits until core remembers no monitor and no link.
+// requireClean waits until ergo's tables have no monitors or links.
 func requireClean(t testing.TB, c *child) {
 	t.Helper()
 	eventually(t, "core's tables to be empty", func() bool { return get[int](c, "core") == 0 })
@@ -167,8 +167,8 @@ func TestOlderPeerGetsLegacyOperations(t *testing.T) {
 	require.Equal(t, map[uint64]string{3: "killed", 21: "killed"}, seen)
 }
 
-// laterTerms are the ends of terms that this release cannot read: {badmatch, #m:point{x = 1}}
-// with a native record of OTP 29, and a tag that no release has.
+// laterTerms are encodings that this package cannot decode: {badmatch, #m:point{x = 1}} with a native
+// record of OTP 29, and a tag that no OTP version has.
 var laterTerms = map[string]string{
 	"native record": "h\x02w\x08badmatchC\x00\x00\x00\x01\x01w\x01mw\x05pointw\x01xa\x01",
 	"unknown tag":   "h\x02a\x01\x01and so on",
@@ -199,8 +199,8 @@ func TestNewerTermTypesKeepConnectionUp(t *testing.T) {
 			n += 3
 			require.Equal(t, []string{"DOWN pid ...", "EXIT ...", "bad term"}, waitLog(t, a, "agent", n)[n-3:])
 
-			// The agent answers with what it got, which not every node could read. The
-			// caller hears that by its monitor.
+			// The agent echoes a term that is not portable, so the caller receives a DOWN instead of a
+			// reply.
 			require.NoError(t, p.frame(p.monitorOfAgent(78)))
 			call, err := term.Encode(etf.Tuple{etf.Atom("$gen_call"),
 				etf.Tuple{p.pid(5), etf.ListImproper{etf.Atom("alias"), p.ref(78)}}, 0})

@@ -23,7 +23,7 @@ func encoded(t testing.TB, v any) []byte {
 	return b
 }
 
-// bare is a link without a network.
+// bare returns a connection without a socket.
 func bare() *connection { return &connection{wire: &Wire{}} }
 
 func TestDecodeBuildsGenServerEnvelopes(t *testing.T) {

@@ -17,13 +17,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// rawPeer is a hand-made node: a socket that can break every rule.
+// rawPeer is a scripted peer on a raw socket, which can violate the protocol.
 type rawPeer struct {
 	t      testing.TB
 	conn   net.Conn
 	self   shake.Name
 	cookie string
-	rival  string // the address of another node of its name, because of which it is not let in
+	rival  string // the address in an Ack that rejects it as a duplicate
 
 	monitors []etf.Ref // monitors that the child has made, recorded by next
 }
@@ -42,7 +42,7 @@ func knock(t testing.TB, c *child, name string) *rawPeer {
 func (p *rawPeer) send(message []byte) error { return shake.Write(p.conn, 2, message) }
 func (p *rawPeer) recv() ([]byte, error)     { return shake.Read(p.conn, 2) }
 
-// heard reads one message of the handshake with its parser.
+// heard reads and parses one handshake message.
 func heard[T any](p *rawPeer, parse func([]byte) (T, error)) (v T, err error) {
 	b, err := p.recv()
 	if err != nil {
@@ -77,9 +77,8 @@ func (p *rawPeer) prove() error {
 	return err
 }
 
-// linked does a whole handshake. A node may hold the name of the last link for an instant
-// after it has reported its end, and then asks whether that link is alive. The answer
-// lets the new link follow it, as between any two nodes.
+// linked completes a handshake. A node can keep a name for an instant after reporting its connection down,
+// and then sends the status "alive". linked replies as a real node would, so the new connection succeeds.
 func linked(t testing.TB, c *child, name string) *rawPeer {
 	t.Helper()
 	return knock(t, c, name).link(c)
@@ -179,7 +178,7 @@ func (p *rawPeer) ask(request any) any {
 	}
 }
 
-// cut says whether the other side closes the connection.
+// cut reports whether the other side closes the connection.
 func (p *rawPeer) cut() bool {
 	p.conn.SetDeadline(time.Now().Add(patience))
 	_, err := io.Copy(io.Discard, p.conn)
@@ -212,16 +211,15 @@ func (p *rawPeer) answerProbes() {
 	}
 }
 
-// tick keeps the peer from being silent while its link exists.
+// tick sends ticks for as long as the connection is open.
 func (p *rawPeer) tick() {
 	for p.raw([]byte{}) == nil {
 		time.Sleep(50 * time.Millisecond)
 	}
 }
 
-// proxy stands between two nodes and can fall silent, in either direction: it then reads
-// bytes and throws them away, and closes no connection. To the nodes it looks like a cut
-// cable.
+// proxy simulates a partition between two nodes, in either direction. It discards bytes without closing a
+// connection.
 type proxy struct {
 	listener net.Listener
 	target   string
@@ -268,8 +266,8 @@ func (p *proxy) run() {
 	}
 }
 
-// copy passes on bytes and the end of the connection. In a direction that is cut, both
-// are lost, so the other side keeps a connection to nobody.
+// copy forwards bytes and the close. A partitioned direction loses both, which leaves the other side with a
+// half-open connection.
 func (p *proxy) copy(to, from net.Conn, open *bool) {
 	b := make([]byte, 32<<10)
 	for {

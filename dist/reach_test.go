@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// contact is how a node stands with another.
+// contact returns a child's Wire.Contacts entry for a peer.
 func contact(c *child, peer string) string {
 	c.t.Helper()
 	contacts := get[map[string]string](c, "contacts")
@@ -22,8 +22,7 @@ func contact(c *child, peer string) string {
 	return contacts[peer]
 }
 
-// fullListener returns an address from which no packet comes back: the kernel answers no
-// further client of a listener that has as many as it may have.
+// fullListener returns an address that drops connection attempts: that of a listener whose backlog is full.
 func fullListener(t testing.TB) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -53,10 +52,10 @@ func TestContactsClassifiesDialFailures(t *testing.T) {
 	want := map[string]string{
 		running.name:          status.Linked,
 		stopped.name:          status.Silent,
-		"unknown@127.0.0.1":   status.Absent, // to the port mapper
+		"unknown@127.0.0.1":   status.Absent, // not registered with EPMD
 		"closed@127.0.0.1":    status.Absent,
 		"full@127.0.0.1":      status.Silent,
-		"unmapped@127.0.0.2":  status.Silent, // no port mapper there
+		"unmapped@127.0.0.2":  status.Silent, // no EPMD on that host
 		"nowhere@no..host":    status.Silent, // a name that no resolver has
 		"lost@127.0.0.1":      status.Silent, // at an address of such a name
 		"misnamed@127.0.0.1":  status.Refused,

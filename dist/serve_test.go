@@ -74,7 +74,7 @@ func TestNoprocTakesPrecedenceOverSystemLimit(t *testing.T) {
 	require.Equal(t, "noproc", answers[0].Reason)
 }
 
-// asked counts the monitors that core has.
+// asked is a fake ergo router that counts monitors.
 type asked struct {
 	crowd
 	monitors map[etf.Ref]bool
@@ -140,7 +140,7 @@ func TestNodeDownReportsAreSerialized(t *testing.T) {
 	for i := range 20 {
 		l := newConnection(w, scripted{}, shake.Name{Name: fmt.Sprintf("p%d@h", i)}, false)
 		l.close(ErrPeerClosed)
-		all.Go(func() { // what core does for each connection
+		all.Go(func() { // what ergo does for each connection
 			protocol{w}.Serve(l, emptyNode{})
 			assert.Equal(t, int32(1), reports.Add(1))
 			for range 1000 {
@@ -153,7 +153,7 @@ func TestNodeDownReportsAreSerialized(t *testing.T) {
 	all.Wait()
 }
 
-// listing is core's list of links, which names one several times.
+// listing is a fake of ergo's link list that has duplicate entries.
 type listing struct {
 	node.CoreRouter
 	names atomic.Int32

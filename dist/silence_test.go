@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// hasPeer says whether a node has a live link to another.
+// hasPeer reports whether a node is connected to another.
 func hasPeer(c *child, name string) bool { return slices.Contains(names(c), name) }
 
 // within waits for a condition and fails if that took longer than d. The bounds in these
@@ -30,8 +30,7 @@ func within(t testing.TB, d time.Duration, what string, f func() bool) {
 	require.Less(t, took, d+10*longest, what)
 }
 
-// heldUp measures the longest time for which this program got no processor. The returned
-// function ends the measurement.
+// heldUp measures this process's longest scheduling delay. The returned function stops the measurement.
 func heldUp() (longest func() time.Duration) {
 	const pause = 5 * time.Millisecond
 	stop, most := make(chan struct{}), make(chan time.Duration)
@@ -54,8 +53,8 @@ func heldUp() (longest func() time.Duration) {
 	}
 }
 
-// othersGoOn has a node that has lost a peer call another one. If a busy machine holds
-// that one up for 1 s, the silence, it loses its link for a moment too.
+// othersGoOn checks that a node that lost a peer can still call another. On a busy machine, a 1 s stall
+// (the silence timeout) can drop that connection briefly too.
 func othersGoOn(t testing.TB, a, other *child) {
 	t.Helper()
 	var got string
@@ -212,7 +211,7 @@ func TestConcurrentDisconnectsDoNotCrashErgo(t *testing.T) {
 	}
 }
 
-// fallOfSockets links a node with width peers, which then hang up at once.
+// fallOfSockets connects width peers to a node, and then closes all their sockets at once.
 func fallOfSockets(t testing.TB, a *child, width int) {
 	t.Helper()
 	var peers []*rawPeer
@@ -231,5 +230,5 @@ func fallOfSockets(t testing.TB, a *child, width int) {
 	eventually(t, "all to be gone", func() bool { return a.alone() })
 }
 
-// alone says whether a node has no link.
+// alone reports whether a node has no connections.
 func (c *child) alone() bool { return len(names(c)) == 0 }

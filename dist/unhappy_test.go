@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// unhappy is a link that must not come up. dialer and acceptor are what the two log about
-// it; "" is nothing.
+// unhappy is a connection that must be rejected. dialer and acceptor are the texts that each side must log;
+// "" means no line.
 type unhappy struct {
 	name             string
 	a, b             childConfig

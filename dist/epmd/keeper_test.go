@@ -123,7 +123,7 @@ func TestKeeperWaitsForNameTakenDuringFailover(t *testing.T) {
 	require.NoError(t, err)
 	other, ours := net.Pipe()
 	registered := make(chan struct{})
-	after := epmd.Serve(&listener{l, func() (net.Conn, error) { // it hears from the other node first
+	after := epmd.Serve(&listener{l, func() (net.Conn, error) { // the other node registers first
 		if first := ours; first != nil {
 			ours = nil
 			return first, nil

@@ -48,7 +48,7 @@ func TestServerWaitsForSlowClient(t *testing.T) {
 	require.Greater(t, <-waits, 5*time.Second)
 }
 
-// closingConn tells when it is being closed.
+// closingConn signals when Close is called.
 type closingConn struct {
 	net.Conn
 	closing func()
@@ -93,7 +93,7 @@ func TestCloseClosesConcurrentlyAcceptedConnection(t *testing.T) {
 	}
 }
 
-// listener accepts in a way of its own.
+// listener is a net.Listener with a custom Accept.
 type listener struct {
 	net.Listener
 	accept func() (net.Conn, error)
@@ -108,7 +108,7 @@ func (l *listener) Close() error {
 	return l.Listener.Close()
 }
 
-// server is a port mapper of the test's own, which sees its connections through wrap.
+// server starts an EPMD server whose connections are wrapped by wrap.
 func server(t *testing.T, wrap func(net.Conn) net.Conn) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -122,7 +122,7 @@ func server(t *testing.T, wrap func(net.Conn) net.Conn) string {
 
 func plain(conn net.Conn) net.Conn { return conn }
 
-// node is a node that listens, as every real one does, and registers.
+// node opens a listener, as a real node would, and registers its port.
 func node(t *testing.T, addr, name string) error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// said is what the proofs of a handshake are made from.
+// said is a handshake transcript.
 type said struct {
 	cookie   string
 	dialer   shake.Name
