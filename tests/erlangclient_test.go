@@ -13,15 +13,10 @@ import (
 // erlangClient is the folder of the application paxos_kv.
 const erlangClient = "../clients/erlang/paxos_kv"
 
-// buildErlangClient compiles a copy of the application, in the way that its documentation
-// describes for those without other tools, and returns its folder.
+// buildErlangClient compiles a copy of the application, and returns its directory.
 func buildErlangClient(t *testing.T, o beam.OTP) string {
 	t.Helper()
-	dir := o.Dir(t, erlangClient) + "/paxos_kv"
-	out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c",
-		"mkdir -p ebin && erlc -Werror -o ebin src/*.erl && cp src/paxos_kv.app.src ebin/paxos_kv.app").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return dir
+	return o.BuildClient(t, erlangClient)
 }
 
 // startErlangClient starts a node with the application, configured with some nodes of the

@@ -75,8 +75,12 @@ func (n *Node) start() (err error) {
 			return err
 		}
 	}
+	var buckets []tree.ExtraBucket
+	for _, name := range c.Emptiable {
+		buckets = append(buckets, tree.ExtraBucket{Name: name, BucketOptions: tree.BucketOptions{Emptiable: true}})
+	}
 	options := ergo.Options{System: ergo.System{DisableAnonMetrics: true},
-		Applications: []gen.ApplicationBehavior{tree.Application(tree.Cluster(o))}}
+		Applications: []gen.ApplicationBehavior{tree.Application(tree.Cluster(o), buckets...)}}
 	if c.Stock {
 		return n.startStock(options)
 	}

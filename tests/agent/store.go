@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/actors/cluster/seats"
@@ -12,13 +13,34 @@ import (
 // Put calls paxoskv.Put.
 func (n *Node) Put(r Request, reply *Reply) error {
 	return r.run(reply, func(ctx context.Context) (paxoskv.Entry, error) {
-		return paxoskv.Put(ctx, r.Key, r.Value, r.ofPut()...)
+		return r.store().Put(ctx, r.Key, r.Value, r.ofPut()...)
 	})
 }
 
 // Get calls paxoskv.Get.
 func (n *Node) Get(r Request, reply *Reply) error {
-	return r.run(reply, func(ctx context.Context) (paxoskv.Entry, error) { return paxoskv.Get(ctx, r.Key, r.ofGet()...) })
+	return r.run(reply, func(ctx context.Context) (paxoskv.Entry, error) { return r.store().Get(ctx, r.Key, r.ofGet()...) })
+}
+
+// Release releases the entry of the key, if that entry has the rev of the request.
+func (n *Node) Release(r Request, reply *Reply) error {
+	return r.run(reply, func(ctx context.Context) (paxoskv.Entry, error) {
+		e, err := r.store().Get(ctx, r.Key) // Release needs the entry's ties
+		if errors.Is(err, paxoskv.ErrNotFound) || err == nil && e.Rev != r.Rev {
+			return paxoskv.Entry{}, nil
+		} else if err != nil {
+			return paxoskv.Entry{}, err
+		}
+		return paxoskv.Entry{}, r.store().Release(ctx, e)
+	})
+}
+
+// store returns the bucket that the options name.
+func (o Options) store() *paxoskv.Store {
+	if o.Bucket == "" {
+		return paxoskv.Default()
+	}
+	return paxoskv.Default().Bucket(o.Bucket)
 }
 
 // run makes a call of the API.

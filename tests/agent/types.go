@@ -31,12 +31,15 @@ type Config struct {
 	// Disk is the folder for the data that the node keeps over restarts; empty means
 	// none.
 	Disk string
+	// Emptiable names the emptiable buckets that the node starts.
+	Emptiable []string
 	// Stock starts the node with ergo's own network code.
 	Stock bool
 }
 
 // Options are the options of a call of the API; the zero Options mean none.
 type Options struct {
+	Bucket   string // empty means the default bucket
 	PIDs     []etf.Pid
 	Nodes    []string
 	Keys     []any // atoms, strings and numbers
@@ -46,9 +49,10 @@ type Options struct {
 	Timeout  time.Duration // of the context
 }
 
-// Request is a call of Put or Get.
+// Request is a call of Put, Get or Release.
 type Request struct {
 	Key, Value term.Raw
+	Rev        paxoskv.Rev // of the entry that Release erases
 	Options
 }
 

@@ -95,6 +95,17 @@ func (o OTP) Dir(t testing.TB, paths ...string) string {
 	return "/" + inside
 }
 
+// BuildClient compiles a copy of the application paxos_kv from its source directory, as its
+// documentation describes for users without a build tool. It returns the directory of the copy.
+func (o OTP) BuildClient(t testing.TB, source string) string {
+	t.Helper()
+	dir := o.Dir(t, source) + "/paxos_kv"
+	out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c",
+		"mkdir -p ebin && erlc -Werror -o ebin src/*.erl && cp src/paxos_kv.app.src ebin/paxos_kv.app").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return dir
+}
+
 // Write writes a file, at a path in a folder of Dir.
 func (o OTP) Write(t testing.TB, path, text string) {
 	t.Helper()

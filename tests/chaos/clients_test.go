@@ -23,15 +23,16 @@ import (
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
 // load starts the clients.
 func (w *world) load() {
 	var e *beam.Node
-	if w.Len() > w.nodes {
-		m := w.Machine(w.nodes)
-		e = beam.StartErlang(w.t, beam.All()[0], "client@"+m.Addr.String(), beam.Network{Cookie: w.cluster.Cookie(), Mapper: w.cluster.Mapper(), On: m.In},
-			"-kernel", "net_ticktime", "6", "net_setuptime", "3", "logger_level", "none")
+	w.addRetryingClient(commandClient, w.newCommand())
+	if parts.Asked(parts.Erlang) {
+		e = w.startErlang("client")
+		w.addRetryingClient(libraryClient, w.newLibrary())
 	}
 	w.t.Cleanup(w.unload)
 	w.clients.Go(func() { w.measure(10*time.Millisecond, func() {}) })
@@ -55,7 +56,17 @@ func (w *world) load() {
 	if e != nil {
 		w.every(10, 10*time.Millisecond, func(r *rand.Rand) { w.callErlang(r, e) })
 	}
+	for i, c := range w.retrying {
+		w.every(40+uint64(i), 100*time.Millisecond, c.runNextScenario)
+	}
 	w.takeTurns()
+}
+
+// startErlang starts an Erlang node on the clients' machine, with further flags of erl.
+func (w *world) startErlang(name string, flags ...string) *beam.Node {
+	m := w.Machine(w.nodes)
+	return beam.StartErlang(w.t, beam.All()[0], name+"@"+m.Addr.String(), beam.Network{Cookie: w.cluster.Cookie(), Mapper: w.cluster.Mapper(), On: m.In},
+		append(flags, "-kernel", "net_ticktime", "6", "net_setuptime", "3", "logger_level", "none")...)
 }
 
 // every does something again and again until the end.
@@ -174,11 +185,15 @@ func (w *world) ask(n *cluster.Node, c *call, o cluster.Options) {
 	} else {
 		got, err = n.Get(etf.Atom(c.key), o)
 	}
+	w.ends(c, goAnswer(n, got, err))
+}
+
+// goAnswer converts the result of a call of the API that has just returned on a node.
+func goAnswer(n *cluster.Node, got cluster.Result, err error) answer {
 	a := answer{end: now(), err: err, gaveUp: errors.Is(err, context.DeadlineExceeded) || errors.Is(err, paxoskv.ErrNoQuorum)}
 	switch {
 	case err == nil:
-		a.outcome, a.got = found, fmt.Sprint(got.Value)
-		a.rev = paxos.Rev{Counter: got.Rev.Token, Proposer: paxos.NodeID{Name: got.Rev.Node, Incarnation: got.Rev.Incarnation}}
+		a.outcome, a.got, a.rev = found, fmt.Sprint(got.Value), internalRev(got.Rev)
 	case errors.Is(err, paxoskv.ErrNotFound):
 		a.outcome = absent
 	case errors.Is(err, cluster.ErrNoAnswer) && n.Running():
@@ -186,7 +201,11 @@ func (w *world) ask(n *cluster.Node, c *call, o cluster.Options) {
 	case !errors.Is(err, cluster.ErrNoAnswer) && !errors.Is(err, paxoskv.ErrIndeterminate):
 		a.outcome = refused
 	}
-	w.ends(c, a)
+	return a
+}
+
+func internalRev(r paxoskv.Rev) paxos.Rev {
+	return paxos.Rev{Counter: r.Token, Proposer: paxos.NodeID{Name: r.Node, Incarnation: r.Incarnation}}
 }
 
 // callErlang calls a gen_server of the store. What it puts is tied to a process of its own node, which
@@ -215,11 +234,16 @@ func (w *world) callErlang(r *rand.Rand, e *beam.Node) {
 	if tied {
 		c.tie.born, c.tie.end = c.begin, c.begin+int64(life)*1e6
 	}
-	text := e.Eval("catch gen_server:call({'PaxosKV.%s', '%s'}, %s, %d)", server, n.Name, request, c.timeout/1e6)
-	a := answer{end: now(), err: errors.New(text)}
+	a := w.erlangAnswer(e.Eval("catch gen_server:call({'PaxosKV.%s', '%s'}, %s, %d)", server, n.Name, request, c.timeout/1e6))
 	if tied {
 		c.tie.ended = a.end + int64(life)*1e6
 	}
+	w.ends(c, a)
+}
+
+// erlangAnswer parses the result of a call that has just returned on an Erlang node.
+func (w *world) erlangAnswer(text string) answer {
+	a := answer{end: now(), err: errors.New(text)}
 	v, _ := term.Parse(text)
 	if t, ok := v.(etf.Tuple); ok && len(t) == 3 && t[0] == etf.Atom("ok") {
 		rev := t[2].(etf.Tuple)
@@ -227,12 +251,14 @@ func (w *world) callErlang(r *rand.Rand, e *beam.Node) {
 		a.outcome, a.got, a.rev.Proposer.Name = found, fmt.Sprint(t[1]), string(rev[1].([]byte))
 		_, err := fmt.Sscan(fmt.Sprint(rev[0], rev[2]), &a.rev.Counter, &a.rev.Proposer.Incarnation)
 		require.NoError(w.t, err, text)
+	} else if text == "ok" {
+		a.outcome, a.err = absent, nil
 	} else if text == "{error,not_found}" {
 		a.outcome = absent
 	} else if strings.HasPrefix(text, "{error,") && text != "{error,indeterminate}" {
 		a.outcome = refused
 	}
-	w.ends(c, a)
+	return a
 }
 
 // turnOver starts a process on a node, to tie keys to, and ends another one if there are many.

@@ -72,7 +72,7 @@ type outcome int
 const (
 	unknown outcome = iota // the call may have taken effect, or may still do so
 	found
-	absent
+	absent  // also the success of a release or an empty
 	refused // nothing was done, and nothing will be
 )
 

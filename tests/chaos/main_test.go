@@ -2,7 +2,8 @@
 
 // Package chaos runs a cluster of real nodes, each a process in a network namespace of its own, under a
 // seeded schedule of faults. Meanwhile clients in Go and Erlang put and get the same keys. Afterwards all
-// answers are checked against the record of the faults (judge_test.go).
+// answers are checked against the record of the faults (judge_test.go). The Erlang client library and the
+// node command, which retry on other nodes, have keys and a checker of their own (retrying_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
@@ -111,6 +112,9 @@ func run(t *testing.T, o options) {
 	w.readAll()
 	w.unload()
 	found, values, erasable := w.judge(w.allowance())
+	for _, c := range w.retrying {
+		found = append(found, c.finish()...)
+	}
 	t.Logf("seed %d: %d calls, %d values of which %d might be erased; faults: %v; the run itself was held up for %v",
 		o.seed, len(w.calls), values, erasable, w.count, w.held)
 	for _, f := range found[:min(len(found), 10)] {

@@ -44,6 +44,12 @@ var planted = map[string]struct {
 	cs, whole, err := changesOf(ws)
 `}, {File: "internal/disk/append.go", Old: "// Append makes", New: "var late []paxos.Write\n\n// Append makes"}},
 		powerCuts, "not linearizable|one put took effect twice"},
+	"an empty that ignores its generation": {
+		[]overlay.Edit{{File: "actors/proposer/proposer.go", Old: "	if generation.IsZero() {\n", New: "	if true {\n"}},
+		[]string{"-faults=pause"}, lostEntry},
+	"a put that ignores its ballot window": {
+		[]overlay.Edit{{File: "actors/proposer/put.go", Old: ", Window: q.Window, Earlier: q.Earlier}", New: "}"}},
+		[]string{"-faults=pause"}, lateAttempt},
 	"a lock that two hold": {
 		[]overlay.Edit{{File: "lock.go", Old: "case err != nil || e.HeldBy(session.PID()):", New: "case true:"}},
 		[]string{"-faults=slow"}, "two held a lock at once|no higher token"},

@@ -19,7 +19,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/chaos/lan"
 	"github.com/paxoskv/paxoskv/tests/cluster"
-	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
 // now reads the clock of the record.
@@ -39,6 +38,8 @@ type world struct {
 	clients sync.WaitGroup
 	keys    keys
 	values  atomic.Int64 // how many were put
+	// retrying are the clients that retry a call on another node.
+	retrying []*retryingClient
 
 	mu    sync.Mutex
 	hosts []*host
@@ -64,10 +65,8 @@ func newWorld(t *testing.T, o *options) *world {
 	if o.faults == "" {
 		o.faults = map[bool]string{false: memory, true: disks}[o.disk]
 	}
-	nodes, machines := o.size+o.spares, o.size+o.spares
-	if parts.Asked(parts.Erlang) {
-		machines++
-	}
+	nodes := o.size + o.spares
+	machines := nodes + 1 // the last one runs the Erlang nodes and the commands
 	dir := t.TempDir()
 	w := &world{t: t, o: o, random: rand.New(rand.NewPCG(o.seed, 1)), count: make(map[string]int), touches: make(map[int]func(int, int) lan.Path),
 		stop: make(chan struct{}), record: record{nodes: nodes, size: o.size, wallAtZero: time.Now().UnixNano() - now()}}
@@ -88,10 +87,15 @@ func newWorld(t *testing.T, o *options) *world {
 		h := &host{index: i, clock: file}
 		w.hosts = append(w.hosts, h)
 		w.setClock(h, 0)
-		h.node = w.cluster.StartNode(i + 1)
+		h.node = w.startNode(h)
 	}
 	w.waitSeats()
 	return w
+}
+
+// startNode starts or restarts the node of a host.
+func (w *world) startNode(h *host) *cluster.Node {
+	return w.cluster.StartNode(h.index+1, func(c *agent.Config) { c.Emptiable = []string{commandClient, libraryClient} })
 }
 
 func (w *world) waitSeats() {
@@ -255,7 +259,7 @@ func (w *world) kill(kind string, hosts []*host) (over func()) {
 	}
 	return func() {
 		for _, i := range w.random.Perm(len(hosts)) {
-			w.set(hosts[i], w.cluster.StartNode(hosts[i].index+1), false)
+			w.set(hosts[i], w.startNode(hosts[i]), false)
 			hosts[i].back = ends[i]
 		}
 	}

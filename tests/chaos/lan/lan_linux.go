@@ -39,6 +39,7 @@ type LAN struct {
 	paths [][]atomic.Pointer[Path]
 	// lines[from][to] have the packets that are on their way and take a fixed time.
 	lines [][]chan late
+	tap   atomic.Pointer[Tap]
 
 	mu     sync.Mutex
 	chance *rand.Rand
@@ -84,6 +85,13 @@ func (l *LAN) Len() int { return len(l.machines) }
 // Set changes the path from one machine to another.
 func (l *LAN) Set(from, to int, p Path) { l.paths[from][to].Store(&p) }
 
+// Tap inspects a packet before the packet takes its path. The sender's later packets wait until it
+// returns. It must not keep the packet.
+type Tap func(from, to int, packet []byte)
+
+// SetTap installs a Tap for all packets; nil removes it.
+func (l *LAN) SetTap(tap Tap) { l.tap.Store(&tap) }
+
 // Close ends the machines, and the processes that run on them.
 func (l *LAN) Close() {
 	if l.closed.Swap(true) {
@@ -123,6 +131,9 @@ func (l *LAN) receiver(packet []byte) (int, bool) {
 }
 
 func (l *LAN) pass(from, to int, packet []byte) {
+	if tap := l.tap.Load(); tap != nil && *tap != nil {
+		(*tap)(from, to, packet)
+	}
 	p := l.paths[from][to].Load()
 	if p.Cut {
 		return
