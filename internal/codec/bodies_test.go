@@ -21,6 +21,7 @@ var bodies = []paxos.Body{
 	paxos.Hello{}, paxos.ConfigPrepare{}, paxos.ConfigPromise{}, paxos.ConfigNack{},
 	paxos.ConfigAccept{}, paxos.ConfigAccepted{}, paxos.ConfigChosen{}, paxos.ConfigRequest{},
 	paxos.MergeRequest{}, paxos.MergeState{}, paxos.InventoryRequest{}, paxos.Inventory{},
+	paxos.Progress{}, paxos.Marks{},
 	paxos.Confirm{}, paxos.Confirmed{},
 }
 

@@ -28,6 +28,7 @@ var types = [withContext]paxos.Body{
 	72: paxos.InventoryRequest{}, paxos.Inventory{},
 
 	// Extensions: see paxos.Requires.
+	80: paxos.Progress{}, paxos.Marks{},
 	88: paxos.Confirm{}, paxos.Confirmed{},
 }
 
@@ -205,6 +206,19 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 // extension is message for the types that require a capability.
 func (c *coder) extension(b paxos.Body) paxos.Body {
 	switch m := b.(type) {
+	case paxos.Progress:
+		c.head(80)
+		c.mark(&m.Mark)
+		return result(c, &m)
+	case paxos.Marks:
+		c.head(81)
+		list(c, &m.Marks, leastMark, (*coder).mark)
+		if c.byte((*byte)(&m.Standing)); m.Standing > paxos.RolledBack {
+			c.fail(ErrMalformed, "the standing %d", m.Standing)
+		}
+		c.bool(&m.Informed)
+		c.bool(&m.Reply)
+		return result(c, &m)
 	case paxos.Confirm:
 		c.head(88)
 		c.uvarint(&m.Round)
@@ -242,6 +256,7 @@ const (
 	leastRecord  = leastKey + leastBallot + leastHeld
 	leastState   = 1 + leastKey + leastKey + leastBallot + leastBallot + 1
 	leastHeldRev = leastKey + leastBallot + 1
+	leastMark    = leastID + 1 + 1
 )
 
 func (c *coder) ballot(b *paxos.Ballot) {
@@ -386,6 +401,12 @@ func (c *coder) heldRev(h *paxos.HeldRev) {
 	c.key(&h.Key)
 	c.ballot(&h.Rev)
 	c.bool(&h.Tombstone)
+}
+
+func (c *coder) mark(m *paxos.Mark) {
+	c.id(&m.Member)
+	c.uvarint(&m.Incarnation)
+	c.uvarint(&m.Commits)
 }
 
 // told are entries that votes told lately, by the ballots at which they are held. The answers to gets of

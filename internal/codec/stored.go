@@ -81,6 +81,23 @@ func (c *coder) member(s *paxos.MemberState) {
 	}
 }
 
+// AppendMarks appends saved marks to dst.
+func AppendMarks(dst []byte, s *paxos.SavedMarks) ([]byte, error) {
+	return value(dst, func(c *coder) { c.savedMarks(s) })
+}
+
+// ReadMarks reads what AppendMarks wrote.
+func ReadMarks(b []byte) (s paxos.SavedMarks, err error) {
+	return s, read(b, func(c *coder) { c.savedMarks(&s) })
+}
+
+func (c *coder) savedMarks(s *paxos.SavedMarks) {
+	c.uvarint((*uint64)(&s.Cluster))
+	c.uvarint(&s.Writer.Incarnation)
+	c.uvarint(&s.Writer.Commits)
+	list(c, &s.Marks, leastMark, (*coder).mark)
+}
+
 func value(dst []byte, form func(*coder)) ([]byte, error) {
 	c := coders.Get().(*coder)
 	defer c.release()

@@ -59,6 +59,9 @@ type disk struct {
 	db   *bbolt.DB
 	self paxos.NodeID
 	life uint64
+	// runs are the earlier incarnations.
+	runs  []paxos.Run
+	marks marksFile
 	// about and keys are what the buckets should hold. A transaction changes them.
 	about, keys tally
 
@@ -99,7 +102,7 @@ func openWith(dir, name string, draw uint64, sectors int) (Store, error) {
 }
 
 func newDisk(dir string) *disk {
-	return &disk{path: filepath.Join(dir, FileName), unfolded: make(changes)}
+	return &disk{path: filepath.Join(dir, FileName), unfolded: make(changes), marks: marksFile{path: filepath.Join(dir, MarksName)}}
 }
 
 // explain adds the file's name to an error of the system, and the error of this package
@@ -149,7 +152,7 @@ func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 	}
 	s.life = max(draw, s.life+1)
 	return s.commit(func(t *transaction) error {
-		return errors.Join(t.putFormat(format), t.putNode(s.self, s.life))
+		return errors.Join(t.putFormat(format), t.putNode(s.self, s.life), s.putStart(t))
 	})
 }
 
@@ -228,7 +231,7 @@ func (s *disk) fail(err error) error {
 // Close closes the files and releases their lock. What only the journals hold is folded by the
 // next start.
 func (s *disk) Close() error {
-	err := s.await()
+	err := errors.Join(s.await(), s.marks.close())
 	if s.db != nil {
 		err = errors.Join(err, tied(s.db.Close))
 	}

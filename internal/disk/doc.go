@@ -26,6 +26,7 @@
 //	                    commit that the tree has
 //	        node     -> name and incarnation of the member, and of its last start
 //	        member   -> paxos.MemberState
+//	        starts   -> the latest incarnations, each with its first commit
 //	        before   -> node and member before Rename, until the next start
 //	        sum      -> the transaction, and count and digest of each bucket
 //	keys    s SLOT   -> floor and collected of a slot
@@ -69,9 +70,8 @@
 //   - The commits in the journals follow the last one of the tree without a gap. So a lost
 //     write is detected if there is a later one, and so is a journal of an earlier moment.
 //
-// Two things cannot be detected: a disk that reports the very last writes as durable and has
-// lost them after a power cut, and an older copy in place of the files, or of the journal that
-// was written last. So never restore a node's directory from a copy. Delete it instead: the
-// node then joins as a new member, and has its seat again as soon as it has merged the state of
-// the others.
+// Two things cannot be detected from the files alone: a disk that reports the very last writes as
+// durable and has lost them after a power cut, and an older copy in place of the files, or of the
+// journal that was written last. The other members detect these, by comparing their marks (marks.go)
+// with the incarnations that the tree records (runs.go).
 package disk

@@ -14,12 +14,16 @@ type Memory struct {
 	self   paxos.NodeID
 	life   uint64
 	writes []paxos.Write
+	runs   []paxos.Run
+	marks  paxos.SavedMarks
 	open   *memoryStore
 }
 
 type memoryStore struct {
 	disk *Memory
+	self paxos.NodeID
 	life uint64
+	runs []paxos.Run
 }
 
 // Open begins a new start of a node. draw is its incarnation, unless an earlier start had
@@ -31,12 +35,30 @@ func (m *Memory) Open(name string, draw uint64) Store {
 	if m.self.IsZero() {
 		m.self = paxos.NodeID{Name: name, Incarnation: m.life}
 	}
-	m.open = &memoryStore{m, m.life}
+	m.open = &memoryStore{m, m.self, m.life, slices.Clone(m.runs[max(len(m.runs)-paxos.MaxRuns, 0):])}
+	m.runs = append(m.runs, paxos.Run{Incarnation: m.life})
 	return m.open
 }
 
-func (s *memoryStore) Self() paxos.NodeID { return s.disk.self }
+func (s *memoryStore) Self() paxos.NodeID { return s.self }
 func (s *memoryStore) Life() uint64       { return s.life }
+func (s *memoryStore) Runs() []paxos.Run  { return s.runs }
+
+func (s *memoryStore) Marks() paxos.SavedMarks {
+	s.disk.mu.Lock()
+	defer s.disk.mu.Unlock()
+	return s.disk.marks
+}
+
+func (s *memoryStore) SaveMarks(saved paxos.SavedMarks) error {
+	s.disk.mu.Lock()
+	defer s.disk.mu.Unlock()
+	if s.disk.open != s {
+		return ErrClosed
+	}
+	s.disk.marks = saved
+	return nil
+}
 
 func (s *memoryStore) Load(f func(paxos.Write)) error {
 	s.disk.mu.Lock()
@@ -54,7 +76,14 @@ func (s *memoryStore) Append(ws []paxos.Write) error {
 	if s.disk.open != s {
 		return ErrClosed
 	}
-	s.disk.writes = append(s.disk.writes, ws...)
+	for _, w := range ws {
+		if w.Kind == paxos.WriteSelf {
+			s.disk.self, s.disk.life = *w.Self, w.Self.Incarnation
+		} else {
+			s.disk.writes = append(s.disk.writes, w)
+		}
+	}
+	s.disk.runs[len(s.disk.runs)-1].Commits++
 	return nil
 }
 

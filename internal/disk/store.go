@@ -13,6 +13,13 @@ type Store interface {
 	// Life is the incarnation of the node's present start. It is higher than those of all
 	// earlier starts, and stored, so that no later start uses it again.
 	Life() uint64
+	// Runs returns the earlier incarnations that the store records, oldest first: the latest
+	// paxos.MaxRuns. Their batches are the calls of Append.
+	Runs() []paxos.Run
+	// Marks returns what SaveMarks saved last, or zero. After a power cut it may be older.
+	Marks() paxos.SavedMarks
+	// SaveMarks saves marks without a sync. It may be called concurrently with Append and Close.
+	SaveMarks(paxos.SavedMarks) error
 	// Load returns all that is stored, as writes that would produce it.
 	Load(f func(paxos.Write)) error
 	// Append makes writes durable before it returns. After an error nobody knows which of

@@ -54,6 +54,8 @@ func (t *transaction) write(ws []paxos.Write) (err error) {
 			err = t.disown()
 		case paxos.WriteWipe:
 			err = t.wipe()
+		case paxos.WriteSelf: // later incarnations have to be above the new ID
+			err = t.putNode(*ws[i].Self, ws[i].Self.Incarnation)
 		default:
 			var cs []change
 			if cs, err = appendChanges(nil, &ws[i]); err == nil {

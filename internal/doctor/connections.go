@@ -108,7 +108,7 @@ func checkEpochs(d *diagnosis) {
 				d.add(Warning, "It catches up by itself once it is connected to a member that knows: see what is said of its connections",
 					"%s is behind: it knows epoch %d, and %s epoch %d", n.Name, r.Epoch, c.latest.Node, c.latest.Epoch)
 			}
-			if r.Member() && !r.Voting && c.quorum {
+			if r.Member() && !r.Voting && !r.RolledBack && c.quorum {
 				d.add(Notice, "It votes when it is done: restart no other member before. If it makes no progress, it needs members that vote themselves",
 					"%s is taking over the state of the others (%d of %d parts) and does not vote yet", n.Name, r.Merged, r.ToMerge)
 			}

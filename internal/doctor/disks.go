@@ -2,11 +2,15 @@ package doctor
 
 import "time"
 
-// checkDisks reports nodes whose disk does not respond. Such a member stays connected, so the other nodes still count
-// it toward their quorum.
+// checkDisks reports nodes whose data directory was rolled back, or whose disk does not respond. A member with a hung disk
+// stays connected, so the other nodes still count it toward their quorum.
 func checkDisks(d *diagnosis) {
 	for _, c := range d.clusters {
 		for _, n := range c.nodes {
+			if n.Report.RolledBack {
+				d.add(Warning, "Start all other members; the node rejoins once enough of them are intact. If too few are, see \"Rollbacks\" in docs/storage.md",
+					"the data directory of %s was rolled back: it lacks writes that the member had made, so it cannot vote", n.Name)
+			}
 			if !n.Report.DiskStalled {
 				continue
 			}

@@ -36,6 +36,8 @@ var cases = map[string]struct {
 		[]string{"warning: node5@h does not run: nobody listens at h:4000 | tolerates the loss of 1 member more"}},
 	"a disk hangs": {3, 3, func(f *doctor.Facts) { stall(f, 2) },
 		[]string{"warning: the disk of node2@h has not responded for 7s | through the other members | Restart no other member"}},
+	"a data directory was rolled back": {3, 3, func(f *doctor.Facts) { r := node(f, 2).Report; r.RolledBack, r.Voting = true, false },
+		[]string{"warning: the data directory of node2@h was rolled back | Start all other members"}},
 	"two disks hang": {3, 3, func(f *doctor.Facts) { stall(f, 2); stall(f, 3) },
 		[]string{"critical: the disk of node2@h | nothing is decided", "critical: the disk of node3@h | nothing is decided"}},
 	"one hangs": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent) }, []string{"warning: node2@h hangs | kill -CONT"}},

@@ -103,6 +103,8 @@ func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, v
 		return "was restarted without its memory", true, false
 	case n.Report.DiskStalled:
 		return "waits for its disk", true, false
+	case n.Report.RolledBack:
+		return "has a rolled-back data directory", true, false
 	case !n.Report.Voting:
 		return "has not merged the state of the others yet", true, false
 	}

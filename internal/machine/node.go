@@ -222,6 +222,7 @@ func (n *Node) Written(now int64, out *paxos.Output) {
 	n.begin(now, out)
 	n.stall = stall{since: n.clock.steady}
 	n.Acceptor.SetReserved(n.reserving)
+	n.propose(out, n.Member.Committed)
 	for _, held := range n.commits.End() {
 		n.release(&held, out)
 	}
@@ -389,6 +390,10 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 	}
 	if _, ok := paxos.ForProposer(env.Body); ok {
 		n.propose(out, func(w *paxos.Output) { n.proposer.Step(*env, w) })
+		return
+	}
+	if m, ok := env.Body.(paxos.Progress); ok { // one for each commit of each member: it must not wait for writes
+		n.Member.OnProgress(env, m)
 		return
 	}
 	step := func(w *paxos.Output) { n.Replica.Step(n.clock.now, *env, w) }

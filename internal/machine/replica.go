@@ -10,7 +10,8 @@ import (
 type Replica struct {
 	Member   *seats.Member
 	Acceptor *votes.Acceptor
-	self     paxos.NodeID
+	// self is the member ID at the start. Only its name is certain to stay: see Member.Self.
+	self paxos.NodeID
 	// linked are the nodes whose creation the network has reported.
 	linked map[string]struct{}
 }
@@ -28,10 +29,14 @@ func NewReplica(self paxos.NodeID, creation uint32, size int, seed uint64, t pax
 // Step handles a message that is for this node and not for a proposer (see ForProposer).
 // now is in milliseconds since 1970 UTC.
 func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
-	if env.To.Name != r.self.Name || env.To.Incarnation != 0 && env.To != r.self {
+	m := r.Member
+	if marks, ok := env.Body.(paxos.Marks); ok { // addressed to the incarnation, not to the member
+		m.OnMarks(&env, marks, out)
+		return
+	}
+	if env.To.Name != r.self.Name || env.To.Incarnation != 0 && env.To != m.Self() {
 		return // for an earlier life of this node
 	}
-	m := r.Member
 	switch b := env.Body.(type) {
 	case paxos.Hello:
 		met := m.Met(env.From, b, out)
@@ -154,7 +159,7 @@ func (n own) Gone(g paxos.Tie) { n.Acceptor.Observe(g) }
 
 // show gives Trace the messages that a call stands for.
 func (n *Node) show(ask, answer paxos.Body) {
-	there := paxos.Envelope{From: n.Life(), To: n.self, Cluster: n.Member.Config().Cluster, Epoch: n.Member.Config().Epoch, Body: ask}
+	there := paxos.Envelope{From: n.Life(), To: n.Member.Self(), Cluster: n.Member.Config().Cluster, Epoch: n.Member.Config().Epoch, Body: ask}
 	back := there
 	back.From, back.To, back.Body = there.To, there.From, answer
 	n.Trace(&paxos.Output{Messages: []paxos.Envelope{there, back}})

@@ -10,6 +10,8 @@ type Capability string
 const (
 	// CapExchange is the exchange of capabilities itself.
 	CapExchange Capability = "capabilities"
+	// CapMarks is the detection of rolled-back data directories: the messages Progress and Marks.
+	CapMarks Capability = "marks"
 	// CapConfirm is the confirmation of a holder's node by the members: the messages Confirm and Confirmed.
 	CapConfirm Capability = "confirm"
 )
@@ -17,6 +19,7 @@ const (
 // supported lists the capabilities of this version.
 var supported = []Capability{
 	CapExchange,
+	CapMarks,
 	CapConfirm,
 }
 
@@ -28,6 +31,8 @@ func Supported() []Capability { return slices.Clone(supported) }
 // the capability. Otherwise it is lost, as any message may be.
 func Requires(b Body) Capability {
 	switch b.(type) {
+	case Progress, Marks:
+		return CapMarks
 	case Confirm, Confirmed:
 		return CapConfirm
 	}

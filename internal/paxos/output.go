@@ -118,6 +118,8 @@ type Write struct {
 	Slot *SlotState
 	// Member is for WriteMember.
 	Member *MemberState
+	// Self is for WriteSelf.
+	Self *NodeID
 }
 
 // WriteKind is the kind of change.
@@ -132,6 +134,7 @@ const (
 	WriteDisown                       // every vote is a copy from now on
 	WriteWipe                         // no record, floor or collected of any slot any more
 	WriteMember                       // all that a member must not forget
+	WriteSelf                         // a new member ID, after a rollback
 )
 
 // MemberState is what a member must not forget.

@@ -33,6 +33,8 @@ type Report struct {
 	// DiskStalled reports that the wait has reached DiskStallTimeout. The node cannot vote until it is over.
 	DiskWait    int64 `etf:"disk_wait" json:"disk_wait"`
 	DiskStalled bool  `etf:"disk_stalled" json:"disk_stalled"`
+	// RolledBack reports that the data directory lacks writes that the member had made. It cannot vote until it has rejoined.
+	RolledBack bool `etf:"rolled_back" json:"rolled_back"`
 	// Port is the distribution port; 0 if unknown. Mapper is the port of the EPMD with which the node is registered;
 	// 0 if there is none.
 	Port   int `etf:"port" json:"port"`

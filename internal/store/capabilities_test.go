@@ -23,3 +23,20 @@ func TestParseCapabilities(t *testing.T) {
 		require.Error(t, err, "%v must not count as a peer without capabilities", reply)
 	}
 }
+
+// A mark is dropped for a peer that cannot decode it. Otherwise it leaves even if no other message does.
+func TestMarkLeavesOnlyWithCapability(t *testing.T) {
+	h, p, peer := newFakeLink(t)
+	mark := func(commits uint64) paxos.Envelope {
+		return paxos.Envelope{From: h.Self(), To: peer, Body: paxos.Progress{Mark: paxos.Mark{Member: h.Self(), Commits: commits}}}
+	}
+	box := h.boxes.Load().of[peer.Name]
+	require.False(t, box.add(mark(1)))
+
+	box.mu.Lock()
+	box.capabilities = paxos.Supported()
+	box.mu.Unlock()
+	h.post([]paxos.Envelope{mark(2)})
+	_, envs := frame(t, receive(t, "the mark", p.Out))
+	require.Equal(t, []paxos.Envelope{mark(2)}, envs)
+}

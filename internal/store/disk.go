@@ -61,6 +61,7 @@ type committer struct {
 	// closed is closed when the disk is. ended is closed then too, or when the disk hangs after the node has stopped.
 	closed, ended chan struct{}
 	health        diskHealth
+	marks         marksSaver
 }
 
 // begin makes the replica of a node, from the disk if there is one. If the disk cannot be
@@ -129,7 +130,7 @@ func (s *Store) restore(o Options, creation uint32, out *paxos.Output) error {
 	s.id.Store(&identity{self, life})
 	s.core, s.watches = n, s.newWatches(n)
 	s.watch(watchesOf(n.Replica))
-	n.Continue(now(), life, out)
+	n.Resume(now(), life, o.Storage.Runs(), o.Storage.Marks(), out)
 	s.tellApart(n, out)
 	return nil
 }
@@ -140,7 +141,7 @@ func (d *committer) write() {
 	for {
 		select {
 		case <-d.stop:
-			_ = d.timed(func() error { d.store.closeDisk(d.disk); return nil })
+			_ = d.timed(func() error { d.saveMarks(); d.store.closeDisk(d.disk); return nil })
 			return
 		case <-d.probes:
 			d.probe()

@@ -263,6 +263,9 @@ func (t *task) settle(n *machine.Node) {
 	if r := n.Member.Relays(); r != s.relays.Load() {
 		s.relays.Store(r)
 	}
+	if s.disk != nil {
+		s.disk.followMember(n)
+	}
 	if s.disk != nil && n.Backlog() > 0 {
 		wakeUp(s.disk.wake)
 	}

@@ -22,6 +22,9 @@ const (
 	// newsPause is how many milliseconds the news of what was chosen may wait for a frame that is
 	// sent anyway. That of an erasure does not wait.
 	newsPause = 2
+	// marksPause is how many milliseconds a mark may wait for such a frame. Members that only vote have no other traffic
+	// between them, so without the pause every commit would cost them a frame.
+	marksPause = 20
 )
 
 // outbox holds the messages of the protocol for one connected peer. Whoever has driven the node writes
@@ -29,7 +32,7 @@ const (
 type outbox struct {
 	store *Store
 	peer  string
-	has   atomic.Int32 // nothing, news or urgent
+	has   atomic.Int32 // nothing, marks, news or urgent
 	// by is when news have to leave. Only whoever drives the node uses it.
 	by int64
 	// probing is the incarnation of the peer whose capabilities are being requested, or 0. The store's mu protects it.
@@ -53,7 +56,8 @@ type outbox struct {
 // What an outbox has.
 const (
 	nothing = iota
-	news    // of what was chosen, and nothing else
+	marks   // only paxos.Progress
+	news    // of what was chosen, and nothing more urgent
 	urgent  // what does not wait
 )
 
@@ -121,7 +125,10 @@ func (s *Store) sendTo(node string, env paxos.Envelope) {
 func (o *outbox) add(env paxos.Envelope) bool {
 	bytes := waitingBytes + paxos.Weight(env.Body)
 	has := int32(urgent)
-	if _, ok := env.Body.(paxos.Chosen); ok {
+	switch env.Body.(type) {
+	case paxos.Progress:
+		has = marks
+	case paxos.Chosen:
 		has = news
 	}
 	required := paxos.Requires(env.Body)
@@ -149,12 +156,15 @@ func (o *outbox) add(env paxos.Envelope) bool {
 func (s *Store) hold(now int64, erased bool) (at int64) {
 	at = never
 	for _, o := range s.boxes.Load().all {
-		switch {
-		case o.has.Load() != news:
+		switch has := o.has.Load(); {
+		case has != news && has != marks:
 			o.by = never
-		case erased || now >= o.by:
-			o.has.CompareAndSwap(news, urgent)
-			o.by = never
+		case erased && has == news || now >= o.by:
+			if o.has.CompareAndSwap(has, urgent) {
+				o.by = never
+			}
+		case has == marks:
+			o.by = min(o.by, now+marksPause)
 		default:
 			o.by = min(o.by, now+newsPause)
 		}

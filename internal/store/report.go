@@ -9,6 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/ergofix"
 	"github.com/paxoskv/paxoskv/internal/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -99,7 +100,7 @@ func (s *Store) reportMember(replica *machine.Replica, r *status.Report) {
 		r.Peers = append(r.Peers, status.Peer{Node: p.Name, Connected: p.Connected, Store: !p.ID.IsZero(),
 			RoundTrip: s.core.RoundTrip(p.Name)})
 	}
-	r.Disk = s.disk != nil
+	r.Disk, r.RolledBack = s.disk != nil, m.Standing() == paxos.RolledBack
 	if r.Disk {
 		s.disk.report(r)
 		r.Fills = append(r.Fills, status.Fill{Name: "queue to the disk", Used: int64(s.core.Backlog()), Most: machine.MaxBacklog})

@@ -50,6 +50,8 @@ func checkDisk(r status.Report) check {
 	switch {
 	case r.DiskStalled:
 		return check{"disk", false, fmt.Sprintf("no response for %d s, so this node cannot vote: check the device, and restart no other member", r.DiskWait/1000)}
+	case r.RolledBack:
+		return check{"disk", false, "the data directory was rolled back, so this node cannot vote: start all other members, and it rejoins"}
 	case r.Disk:
 		return check{"disk", true, "it responds"}
 	}

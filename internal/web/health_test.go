@@ -18,6 +18,7 @@ func TestReady(t *testing.T) {
 			r.Quorum, r.Peers[1] = false, status.Peer{Node: "c@h", Trouble: "refused"}
 		},
 		"disk: no response for 3 s":     func(r *status.Report) { r.DiskStalled, r.DiskWait = true, 3100 },
+		"disk: the data directory was":  func(r *status.Report) { r.RolledBack = true },
 		"seat: this node was restarted": func(r *status.Report) { r.Incarnation = 9 },
 		"seat: a seat is free":          func(r *status.Report) { r.Seats = r.Seats[1:] },
 		"merged: 3 of 8":                func(r *status.Report) { r.Voting, r.Merged, r.ToMerge = false, 3, 8 },

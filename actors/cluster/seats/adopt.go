@@ -76,6 +76,7 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	}
 	if !same {
 		m.done = 0
+		m.leaveSeat()
 	}
 	came := c.Cluster != m.cfg.Cluster
 	if came {
@@ -86,6 +87,7 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	m.cfg = &cfg
 	m.next, m.merge, m.round, m.resize.voted = paxos.BallotBox{}, nil, nil, 0
 	m.losses, m.lost, m.rest = 0, false, 0
+	m.adoptMarks(came)
 	m.keep(out)
 	m.reroute()
 	m.startMerge(out)

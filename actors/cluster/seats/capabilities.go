@@ -51,4 +51,6 @@ func (m *Member) SetCapabilities(name string, incarnation uint64, names []paxos.
 	}
 	p := m.peers[name]
 	p.capabilities = capabilities{known: true, names: names}
+	m.sendMarks(p, !p.exchange.received, out)
+	m.decideStanding(out)
 }

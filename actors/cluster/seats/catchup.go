@@ -156,7 +156,7 @@ func (m *Member) askLane(s *source, l *lane, out *paxos.Output) {
 // this node adopted the epoch. Its length is limited, so that this node is soon ready for
 // other requests.
 func (m *Member) mergeRequest(from paxos.NodeID, q paxos.MergeRequest, out *paxos.Output) {
-	if !m.cfg.Has(m.self) || q.From.Slot < 0 || q.From.Slot >= q.Until || q.Until > paxos.Slots {
+	if !m.cfg.Has(m.self) || m.suspended(m.self) || q.From.Slot < 0 || q.From.Slot >= q.Until || q.Until > paxos.Slots {
 		return
 	}
 	states, next := m.keys.Piece(q.From, q.Until, m.timing.Piece)

@@ -29,6 +29,7 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 		m.greeted = now
 		m.greetAgain(out)
 	}
+	m.tickCheck(now, out)
 	m.tellLinks(out)
 	m.checkResize(out)
 	s, ok := m.want()
@@ -59,7 +60,7 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 // or the network changes. Tick may then be called less often.
 func (m *Member) Idle() bool {
 	_, wants := m.want()
-	return m.Quorum() && m.merge == nil && m.resize.target == 0 && !wants
+	return m.Quorum() && m.merge == nil && m.resize.target == 0 && !wants && !m.suspended(m.self)
 }
 
 // endMeeting makes this life suspect the nodes that it has not met, once the time for

@@ -6,6 +6,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // there.
 func (m *Member) box(env paxos.Envelope, recovery bool, former paxos.ClusterID) *paxos.BallotBox {
 	switch {
+	case m.suspended(m.self):
 	case env.Cluster == 0 && env.Epoch == 0:
 		if m.cfg.Cluster == 0 || former == m.cfg.Cluster && m.mayLeave() {
 			return &m.founding

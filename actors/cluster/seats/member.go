@@ -74,6 +74,9 @@ type Member struct {
 	// relays and toldLinks are for messages between nodes that are not connected: see relay.go.
 	relays    *Relays
 	toldLinks []paxos.NodeID
+	// progress and check detect a rolled-back data directory: see progress.go and rollback.go.
+	progress progress
+	check    check
 }
 
 // peer is another node, by name: its current or last life.
@@ -89,6 +92,7 @@ type peer struct {
 	rerouted int64
 
 	capabilities capabilities
+	exchange     exchange
 }
 
 // NewMember starts a fresh node, without a configuration. seed determines the ids of the
@@ -112,8 +116,11 @@ func (m *Member) Size() int {
 	return m.size
 }
 
-// Voting says whether this node has a seat and does not have to merge.
-func (m *Member) Voting() bool {
+// Voting reports whether this node has merged and has passed the check of its data directory.
+func (m *Member) Voting() bool { return m.hasMerged() && m.check.standing == paxos.Current }
+
+// hasMerged reports whether this node has a seat and does not have to merge.
+func (m *Member) hasMerged() bool {
 	if s := &m.seat; s.of != m.cfg { // each message asks
 		s.of, s.taken, s.duty = m.cfg, m.cfg.Has(m.self), m.cfg.Duty(m.self)
 	}
@@ -124,7 +131,7 @@ func (m *Member) Voting() bool {
 // After a completed merge the answer holds for the whole epoch.
 func (m *Member) mayVote(n paxos.NodeID) bool {
 	if n == m.self {
-		return m.Voting()
+		return m.hasMerged()
 	}
 	if !m.cfg.Has(n) {
 		return false
@@ -165,7 +172,7 @@ func (m *Member) Serves() bool {
 }
 
 // votes says whether a member is connected and may vote.
-func (m *Member) votes(n paxos.NodeID) bool { return m.present(n) && m.mayVote(n) }
+func (m *Member) votes(n paxos.NodeID) bool { return m.present(n) && m.mayVote(n) && !m.suspended(n) }
 
 // majority says whether a quorum of the members is of some kind.
 func (m *Member) majority(is func(paxos.NodeID) bool) bool {
@@ -222,6 +229,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 		p.id = paxos.NodeID{}
 		m.route(name, "")
 	}
+	p.exchange = exchange{} // a reconnection may have lost marks
 	m.send(paxos.NodeID{Name: name}, m.hello(true), out)
 }
 
@@ -229,7 +237,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 func (m *Member) PeerDown(name string, out *paxos.Output) {
 	if p := m.peers[name]; p != nil {
 		p.connected, p.links = false, nil
-		p.capabilities = capabilities{}
+		p.capabilities, p.exchange = capabilities{}, exchange{}
 		m.forget(name)
 		m.reroute()
 		m.tellLinks(out)
@@ -261,7 +269,7 @@ func (m *Member) Met(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bool {
 		h.Done = p.hello.Done // a late Hello, older than the last one
 	}
 	if fresh {
-		p.capabilities = capabilities{}
+		p.capabilities, p.exchange = capabilities{}, exchange{}
 	}
 	p.id, p.hello, p.unanswered = from, h, 0
 	m.consider(from, &h.Config, out)
@@ -278,6 +286,7 @@ func (m *Member) Met(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bool {
 			m.TellLinks(from, out)
 		}
 	}
+	m.requestMarks(p, out)
 	return true
 }
 

@@ -41,7 +41,7 @@ func (m *Member) Merging() (read, slots int) {
 func (m *Member) Unmerged() []paxos.NodeID {
 	var ns []paxos.NodeID
 	for _, s := range m.cfg.Seats {
-		if !m.mayVote(s.Node) {
+		if !m.mayVote(s.Node) || m.suspended(s.Node) {
 			ns = append(ns, s.Node)
 		}
 	}

@@ -61,6 +61,8 @@ func passes(b paxos.Body) bool {
 	switch b.(type) {
 	case paxos.Hello, paxos.ConfigPrepare, paxos.ConfigPromise, paxos.ConfigNack, paxos.ConfigAccept, paxos.ConfigAccepted, paxos.MergeRequest, paxos.MergeState:
 		return false
+	case paxos.Progress, paxos.Marks:
+		return false
 	}
 	return true
 }

@@ -1,0 +1,73 @@
+package disk
+
+import (
+	"encoding/binary"
+	"errors"
+	"os"
+	"sync"
+
+	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// MarksName is the file that has the marks of the members: their length, a checksum, and the marks. It is overwritten
+// in place and synced only by Close, so it never delays a commit. If it is missing or damaged, there are no marks.
+const MarksName = "paxoskv.marks"
+
+// marksFile is that file. It has a lock of its own, because it is written concurrently with Append.
+type marksFile struct {
+	path   string
+	mu     sync.Mutex
+	file   *os.File // nil before the first write
+	closed bool
+}
+
+// Marks returns the marks that were saved last; zero if there are none.
+func (s *disk) Marks() paxos.SavedMarks {
+	b, err := os.ReadFile(s.marks.path)
+	if err != nil {
+		return paxos.SavedMarks{}
+	}
+	length, used := binary.Uvarint(b)
+	if used <= 0 || length > uint64(len(b)-used) {
+		return paxos.SavedMarks{}
+	}
+	value, intact := unseal([]byte(MarksName), b[used:used+int(length)])
+	saved, err := codec.ReadMarks(value)
+	if !intact || err != nil {
+		return paxos.SavedMarks{}
+	}
+	return saved
+}
+
+// SaveMarks replaces the saved marks.
+func (s *disk) SaveMarks(saved paxos.SavedMarks) error {
+	value, err := codec.AppendMarks(nil, &saved)
+	if err != nil {
+		return err
+	}
+	sealed := seal([]byte(MarksName), value)
+	f := &s.marks
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.closed {
+		return ErrClosed
+	}
+	if f.file == nil {
+		if f.file, err = os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600); err != nil {
+			return err
+		}
+	}
+	_, err = f.file.WriteAt(append(binary.AppendUvarint(nil, uint64(len(sealed))), sealed...), 0)
+	return err
+}
+
+func (f *marksFile) close() (err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.file != nil {
+		err = errors.Join(f.file.Sync(), f.file.Close())
+	}
+	f.file, f.closed = nil, true
+	return err
+}

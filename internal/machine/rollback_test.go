@@ -1,0 +1,364 @@
+package machine
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// directory is the data directory of a node in a diskLab.
+type directory struct {
+	self   paxos.NodeID
+	writes []paxos.Write
+	runs   []paxos.Run
+	marks  paxos.SavedMarks
+}
+
+// diskLab is a lab whose nodes have data directories and exchange capabilities.
+type diskLab struct {
+	*lab
+	size        int
+	dirs        map[string]directory
+	incarnation uint64
+	// released is the name of a node that has no capabilities.
+	released string
+	// drop, if set, selects messages that are lost.
+	drop func(paxos.Envelope) bool
+}
+
+// checkTime is more than a member needs to end its check without the disconnected members.
+var checkTime = 3 * paxos.DefaultTiming.Round
+
+// newDiskLab starts a cluster with one member for each letter.
+func newDiskLab(t *testing.T, names string) *diskLab {
+	l := &diskLab{lab: newLab(t, len(names)), size: len(names), dirs: make(map[string]directory)}
+	l.up(names)
+	l.run(checkTime)
+	require.Equal(t, names, l.voters())
+	return l
+}
+
+// up starts nodes from their directories.
+func (l *diskLab) up(names string) {
+	for name := range strings.SplitSeq(names, "") {
+		l.incarnation += 10
+		life, d := paxos.NodeID{Name: name, Incarnation: l.incarnation}, l.dirs[name]
+		if d.self.IsZero() {
+			d.self = life
+		}
+		n := newLabNode(d.self, NewNode(d.self, uint32(l.incarnation), l.size, l.incarnation, paxos.DefaultTiming))
+		n.Keep()
+		for _, w := range d.writes {
+			n.Load(w)
+		}
+		earlier := d.runs[max(len(d.runs)-paxos.MaxRuns, 0):]
+		l.step(n, func(out *paxos.Output) {
+			if name == l.released {
+				n.Continue(l.now, life, out)
+			} else {
+				n.Resume(l.now, life, earlier, d.marks, out)
+			}
+		})
+		d.runs = append(slices.Clone(d.runs), paxos.Run{Incarnation: life.Incarnation})
+		l.dirs[name] = d
+		l.join(n)
+	}
+}
+
+// down stops nodes, which save their marks.
+func (l *diskLab) down(names string) {
+	for name := range strings.SplitSeq(names, "") {
+		d := l.dirs[name]
+		d.marks = l.nodes[name].Member.SavedMarks()
+		l.dirs[name] = d
+		l.stop(name)
+	}
+}
+
+// drive does what the driver of a node does between two messages: it requests capabilities, and commits.
+func (l *diskLab) drive(n *labNode) {
+	name := n.id.Name
+	for peer := range l.nodes {
+		if incarnation, needs := n.Member.NeedsCapabilities(peer); needs && name != l.released {
+			names := []paxos.Capability{paxos.CapMarks}
+			if peer == l.released {
+				names = nil
+			}
+			l.step(n, func(out *paxos.Output) { n.SetCapabilities(l.now, peer, incarnation, names, out) })
+		}
+	}
+	for ws := n.Writes(); ws != nil; ws = n.Writes() {
+		d := l.dirs[name]
+		d.writes, d.runs = slices.Concat(d.writes, ws), slices.Clone(d.runs)
+		d.runs[len(d.runs)-1].Commits++
+		for _, w := range ws {
+			if w.Kind == paxos.WriteSelf {
+				d.self = *w.Self
+			}
+		}
+		l.dirs[name] = d
+		l.step(n, func(out *paxos.Output) { n.Written(l.now, out) })
+	}
+}
+
+func (l *diskLab) run(ms int64) {
+	for end := l.now + ms; l.now < end; l.now += 100 {
+		for _, n := range l.nodes {
+			l.step(n, func(out *paxos.Output) { n.Tick(l.now, out) })
+			l.drive(n)
+		}
+		for e := range l.pending {
+			require.False(l.t, e.To.Name == l.released && paxos.Requires(e.Body) != "", "a %T for a node that cannot decode it", e.Body)
+			if n := l.nodes[e.To.Name]; n != nil && (l.drop == nil || !l.drop(e)) {
+				l.deliver(e)
+				l.drive(n)
+			}
+		}
+	}
+}
+
+// put returns the value that a key has after a put.
+func (l *diskLab) put(at string, key paxos.Key, value paxos.Value) paxos.Value {
+	op := l.begin(l.nodes[at], paxos.Request{Kind: paxos.Put, Key: key, Value: value})
+	l.run(checkTime)
+	require.NotNil(l.t, l.last[op].Entry, "the put of %s at %s", key, at)
+	return l.last[op].Entry.Value
+}
+
+// voters returns the names of the nodes that vote.
+func (l *diskLab) voters() string {
+	var names []string
+	for name, n := range l.nodes {
+		if n.Member.Voting() {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, "")
+}
+
+// rollBack has a key chosen, stops a node, and returns its directory to the state before that put.
+func (l *diskLab) rollBack(name string) (snapshot directory) {
+	snapshot = l.dirs[name]
+	require.EqualValues(l.t, "alice", l.put("a", "owner", "alice"))
+	l.down(name)
+	l.dirs[name] = snapshot
+	return snapshot
+}
+
+// requireRejoined requires that a node votes under a later member ID than that of a snapshot, and has merged the key.
+func (l *diskLab) requireRejoined(snapshot directory) {
+	l.t.Helper()
+	n := l.nodes[snapshot.self.Name]
+	require.True(l.t, n.Member.Self().Follows(snapshot.self))
+	require.Equal(l.t, n.Member.Self(), l.dirs[snapshot.self.Name].self)
+	require.True(l.t, n.Member.Voting())
+	require.True(l.t, n.Acceptor.Lives(l.now, "owner"))
+}
+
+func TestRolledBackMemberRejoins(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	l.down("c")
+	snapshot := l.rollBack("b")
+	l.up("cb")
+	require.False(t, l.nodes["b"].Member.Voting())
+	l.run(checkTime)
+	l.requireRejoined(snapshot)
+	l.down("a")
+	require.EqualValues(t, "alice", l.put("c", "owner", "bob"))
+
+	l.down("b")
+	l.up("ab")
+	l.run(checkTime)
+	require.Equal(t, "abc", l.voters())
+	require.Equal(t, l.dirs["b"].self, l.nodes["b"].id, "a restart keeps the new ID")
+}
+
+// The only member that saw the lost write is down. The third member has learned the mark from it, and has saved it.
+func TestMarksSpreadAndSurviveRestarts(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	l.down("c")
+	snapshot := l.rollBack("b")
+	l.up("c")
+	l.run(checkTime)
+	l.down("ac")
+	l.up("cb")
+	l.run(checkTime)
+	require.Equal(t, "c", l.voters())
+	require.Equal(t, paxos.RolledBack, l.nodes["b"].Member.Standing())
+	require.False(t, l.nodes["c"].Member.Quorum(), "the rolled-back member does not count")
+
+	l.down("b")
+	l.up("b")
+	require.Equal(t, paxos.RolledBack, l.nodes["b"].Member.Standing(), "it has saved the evidence")
+	l.up("a")
+	l.run(checkTime)
+	l.requireRejoined(snapshot)
+}
+
+// A rollback that no connected member can prove is detected when a member with the evidence returns, also after the
+// rolled-back member has restarted and written again.
+func TestRollbackIsDetectedLate(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	l.down("c")
+	snapshot := l.rollBack("b")
+	l.down("a")
+	l.up("bc")
+	require.EqualValues(t, "v", l.put("b", "other", "v"))
+	l.up("a")
+	l.run(checkTime)
+	l.requireRejoined(snapshot)
+}
+
+func TestCheckWaitsForQuorum(t *testing.T) {
+	l := newDiskLab(t, "abcde")
+	l.down("abcde")
+	l.up("ab")
+	l.run(checkTime)
+	require.Empty(t, l.voters())
+
+	delete(l.dirs, "c")
+	l.up("c")
+	l.run(checkTime)
+	require.Empty(t, l.voters(), "a node that lost its directory has no marks")
+
+	l.up("d")
+	l.run(paxos.DefaultTiming.Round / 2)
+	require.Empty(t, l.voters(), "the last member gets time to connect")
+	l.run(2 * checkTime)
+	require.Equal(t, "abcd", l.voters())
+}
+
+// Until its check has ended, a member neither votes on a configuration nor serves a merge.
+func TestCheckingMemberIgnoresMembershipRequests(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	l.down("b")
+	l.drop = func(e paxos.Envelope) bool { _, marks := e.Body.(paxos.Marks); return marks }
+	l.up("b")
+	l.run(checkTime)
+	require.Equal(t, "ac", l.voters())
+	a, b := l.nodes["a"], l.nodes["b"]
+	replies := func(q paxos.Body) bool {
+		l.queue = nil
+		l.deliver(paxos.Envelope{From: a.id, To: b.id, Cluster: a.Member.Config().Cluster, Epoch: a.Member.Config().Epoch, Body: q})
+		l.drive(b)
+		return len(l.queue) > 0
+	}
+	requests := []paxos.Body{paxos.MergeRequest{Until: 1}, paxos.ConfigPrepare{Ballot: paxos.Ballot{Counter: 99, Proposer: a.id}, Recovery: true}}
+	for _, q := range requests {
+		require.False(t, replies(q), "%T", q)
+	}
+	l.drop = nil
+	l.run(checkTime)
+	for _, q := range requests {
+		require.True(t, replies(q), "%T", q)
+	}
+}
+
+// Marks for an earlier incarnation may lack what that incarnation wrote after they were sent.
+func TestLateMarksDoNotEndCheck(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	var late []paxos.Envelope
+	l.drop = func(e paxos.Envelope) bool {
+		if _, marks := e.Body.(paxos.Marks); marks && e.To.Name == "b" {
+			late = append(late, e)
+			return true
+		}
+		return false
+	}
+	l.down("b")
+	l.up("b")
+	l.run(checkTime)
+	early := slices.Clone(late)
+	require.NotEmpty(t, early)
+	l.down("b")
+	l.up("b")
+	l.run(checkTime)
+	for _, e := range early {
+		l.deliver(e)
+	}
+	require.Equal(t, "ac", l.voters())
+}
+
+// A write during the check can hold a reservation. So it is reported when the check ends, without a further write.
+func TestWritesDuringCheckAreReported(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	l.down("b")
+	l.drop = func(e paxos.Envelope) bool { _, marks := e.Body.(paxos.Marks); return marks }
+	l.up("b")
+	l.run(checkTime)
+	b := l.nodes["b"]
+	l.step(b, func(out *paxos.Output) {
+		b.replica(out, func(w *paxos.Output) { b.Member.Reserve(l.now+1e6, 0, w) })
+	})
+	l.drive(b)
+	mark := paxos.Mark{Member: b.id, Incarnation: b.Life().Incarnation, Commits: 1}
+	require.NotContains(t, b.Member.SavedMarks().Marks, mark)
+	l.drop = nil
+	l.run(checkTime)
+	require.Contains(t, l.nodes["a"].Member.SavedMarks().Marks, mark)
+}
+
+// One member with newer state must not make a majority discard what it has written since it was restored.
+func TestRolledBackMajorityKeepsItsState(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	b, c := l.dirs["b"], l.dirs["c"]
+	l.put("a", "owner", "alice")
+	l.down("abc")
+	l.dirs["b"], l.dirs["c"] = b, c
+	l.up("bc")
+	l.put("b", "other", "v")
+	l.up("a")
+	l.run(10 * checkTime)
+	require.Equal(t, "a", l.voters())
+	for _, name := range []string{"b", "c"} {
+		require.Equal(t, paxos.RolledBack, l.nodes[name].Member.Standing())
+		require.True(t, l.nodes[name].Acceptor.Lives(l.now, "other"))
+	}
+}
+
+// A copy of all directories is a cluster, even if the restore leaves the newer marks files in place.
+func TestRestoreOfAllDirectoriesIsNoRollback(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	copies := []directory{l.dirs["a"], l.dirs["b"], l.dirs["c"]}
+	l.put("a", "owner", "alice")
+	l.down("abc")
+	for _, d := range copies {
+		d.marks = l.dirs[d.self.Name].marks
+		l.dirs[d.self.Name] = d
+	}
+	l.up("abc")
+	l.run(checkTime)
+	require.Equal(t, "abc", l.voters())
+	require.EqualValues(t, "bob", l.put("a", "owner", "bob"))
+}
+
+// A directory records only its latest incarnations. A mark of an earlier one is no evidence.
+func TestMarkOlderThanAllRunsIsNoEvidence(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	l.put("a", "owner", "alice")
+	self := l.dirs["b"].self
+	for range paxos.MaxRuns + 1 {
+		l.down("b")
+		l.up("b")
+	}
+	l.run(checkTime)
+	require.Equal(t, "abc", l.voters())
+	require.Equal(t, self, l.nodes["b"].Member.Self())
+}
+
+func TestRollbackIsDetectedBesideReleasedMember(t *testing.T) {
+	l := newDiskLab(t, "abc")
+	l.down("c")
+	l.released = "c"
+	l.up("c")
+	l.run(checkTime)
+	snapshot := l.rollBack("b")
+	l.up("b")
+	l.run(checkTime)
+	l.requireRejoined(snapshot)
+}

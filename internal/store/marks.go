@@ -1,0 +1,67 @@
+package store
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/paxoskv/paxoskv/actors/cluster/seats"
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/machine"
+)
+
+// saveMarksDelay is how long changed marks wait before they are saved, so that many commits share one write.
+const saveMarksDelay = 20 * time.Millisecond
+
+// marksSaver saves the marks of the members beside the committer, so that no commit waits for them.
+type marksSaver struct {
+	// The store's mu protects these fields. member outlives the node, for the last save.
+	member    *seats.Member
+	version   uint64 // of the marks that were saved last
+	scheduled bool
+
+	// saving orders the saves, and protects failing.
+	saving  sync.Mutex
+	failing bool
+}
+
+// followMember schedules a save if the marks have changed, and publishes the member ID if the node has rejoined. It is
+// called after each step, with mu held.
+func (d *committer) followMember(n *machine.Node) {
+	if id := d.store.id.Load(); id.self != n.Member.Self() {
+		d.store.id.Store(&identity{n.Member.Self(), id.life})
+	}
+	if m := &d.marks; !m.scheduled && m.version != n.Member.MarksVersion() {
+		m.member, m.scheduled = n.Member, true
+		time.AfterFunc(saveMarksDelay, d.saveMarks)
+	}
+}
+
+// saveMarks saves the marks if a save is scheduled. A failure only weakens the detection of rollbacks, so the node
+// continues.
+func (d *committer) saveMarks() {
+	m := &d.marks
+	m.saving.Lock()
+	defer m.saving.Unlock()
+	d.store.mu.Lock()
+	if !m.scheduled {
+		d.store.mu.Unlock()
+		return
+	}
+	saved := m.member.SavedMarks()
+	m.version = m.member.MarksVersion()
+	d.store.mu.Unlock()
+
+	err := d.disk.SaveMarks(saved)
+	if err != nil && !m.failing && !errors.Is(err, disk.ErrClosed) {
+		d.store.Logger().Warn("cannot save the marks of the members; after a restart this node may miss a rollback of another member", "err", err)
+	}
+	m.failing = err != nil
+
+	// The next save is scheduled only now, so that a hung disk blocks one goroutine.
+	d.store.mu.Lock()
+	defer d.store.mu.Unlock()
+	if m.scheduled = m.version != m.member.MarksVersion(); m.scheduled {
+		time.AfterFunc(saveMarksDelay, d.saveMarks)
+	}
+}
