@@ -34,7 +34,7 @@ type coder struct {
 	lists int
 	names names
 	// passing holds texts that nobody keeps. passes says that those being read are such.
-	passing containers.Texts
+	passing containers.StringArena
 	passes  bool
 	// draft and ties are the memory in which toldEntry reads.
 	draft paxos.Entry

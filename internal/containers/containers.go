@@ -4,13 +4,13 @@ package containers
 
 import "strings"
 
-// Keeps is the capacity, in items, at or below which a collection does not shrink. It covers the
+// MinCapacity is the capacity, in items, at or below which a collection does not shrink. It covers the
 // requests in flight under normal load.
-const Keeps = 256
+const MinCapacity = 256
 
 // Sparse reports whether a collection with the given length and capacity should shrink: its capacity
-// exceeds Keeps and at most an eighth is in use.
-func Sparse(left, room int) bool { return room > Keeps && left <= room/8 }
+// exceeds MinCapacity and at most an eighth is in use.
+func Sparse(length, capacity int) bool { return capacity > MinCapacity && length <= capacity/8 }
 
 // Map is a map that shrinks after a burst; a Go map keeps its peak capacity. Read it through Items, and
 // change it only through its methods.
@@ -42,8 +42,8 @@ func (m *Map[K, V]) Delete(k K) {
 	m.Items, m.peak = less, len(less)
 }
 
-// Room returns the capacity in items, estimated as the peak length.
-func (m *Map[K, V]) Room() int { return m.peak }
+// Cap returns the capacity in items, estimated as the peak length.
+func (m *Map[K, V]) Cap() int { return m.peak }
 
 // minQueueCap is the capacity, in items, at or below which a Queue does not shrink.
 const minQueueCap = 1024
@@ -57,8 +57,8 @@ type Queue[T any] struct {
 // Len is the number of items.
 func (q *Queue[T]) Len() int { return len(q.items) - q.next }
 
-// Room returns the capacity in items.
-func (q *Queue[T]) Room() int { return cap(q.items) }
+// Cap returns the capacity in items.
+func (q *Queue[T]) Cap() int { return cap(q.items) }
 
 // Empty reports whether the queue has no items.
 func (q *Queue[T]) Empty() bool { return q.next == len(q.items) }
@@ -100,11 +100,11 @@ func (q *Queue[T]) compact() {
 	q.next = 0
 }
 
-// Spares is a free list of up to Keeps objects.
-type Spares[T any] []*T
+// FreeList keeps up to MinCapacity objects for reuse.
+type FreeList[T any] []*T
 
 // Take returns an object from the free list, not zeroed, or a new one if the list is empty.
-func (s *Spares[T]) Take() *T {
+func (s *FreeList[T]) Take() *T {
 	last := len(*s) - 1
 	if last < 0 {
 		return new(T)
@@ -115,21 +115,21 @@ func (s *Spares[T]) Take() *T {
 }
 
 // Keep returns x to the free list, unless the list is full.
-func (s *Spares[T]) Keep(x *T) {
-	if len(*s) < Keeps {
+func (s *FreeList[T]) Keep(x *T) {
+	if len(*s) < MinCapacity {
 		*s = append(*s, x)
 	}
 }
 
-// Texts is an arena for strings: it packs short strings into shared chunks to save allocations. Use it
-// for strings with similar lifetimes, because one live string retains its whole chunk.
-type Texts struct{ last strings.Builder }
+// StringArena packs short strings into shared chunks to save allocations. Use it for strings with
+// similar lifetimes, because one live string retains its whole chunk.
+type StringArena struct{ last strings.Builder }
 
-// textChunkBytes is the size of a chunk of Texts.
+// textChunkBytes is the size of a chunk of StringArena.
 const textChunkBytes = 1 << 10
 
 // Add returns a copy of b as a string.
-func (t *Texts) Add(b []byte) string {
+func (t *StringArena) Add(b []byte) string {
 	if len(b) > textChunkBytes/4 {
 		return string(b)
 	}

@@ -52,59 +52,59 @@ func (h *Heap[T, P]) Pop() T {
 	return top
 }
 
-// Places is an indexed min-heap: each element stores its own position, so it can be removed in O(log
-// n). This suits deadlines, most of which are canceled long before they expire.
-type Places[T interface {
+// IndexedHeap is a min-heap whose elements store their own positions, so that any of them can be
+// removed in logarithmic time. This suits deadlines, most of which are canceled before they expire.
+type IndexedHeap[T interface {
 	Before(T) bool
 	// Place returns the element's position field: 1-based, or 0 if it is in no heap. An element can be
 	// in only one heap at a time.
 	Place() *int
-}] struct{ all places[T] }
+}] struct{ all indexedSlice[T] }
 
 // Len is the number of elements.
-func (p *Places[T]) Len() int { return len(p.all) }
+func (p *IndexedHeap[T]) Len() int { return len(p.all) }
 
-// Room returns the capacity in elements.
-func (p *Places[T]) Room() int { return cap(p.all) }
+// Cap returns the capacity in elements.
+func (p *IndexedHeap[T]) Cap() int { return cap(p.all) }
 
 // First returns the minimum. The heap must not be empty.
-func (p *Places[T]) First() T { return p.all[0] }
+func (p *IndexedHeap[T]) First() T { return p.all[0] }
 
 // Add inserts x, unless it is already in a heap.
-func (p *Places[T]) Add(x T) {
+func (p *IndexedHeap[T]) Add(x T) {
 	if *x.Place() == 0 {
 		heap.Push(&p.all, x)
 	}
 }
 
 // Remove removes x, if it is in the heap.
-func (p *Places[T]) Remove(x T) {
+func (p *IndexedHeap[T]) Remove(x T) {
 	if at := *x.Place(); at > 0 {
 		heap.Remove(&p.all, at-1)
 	}
 }
 
-// places implements heap.Interface.
-type places[T interface {
+// indexedSlice implements heap.Interface.
+type indexedSlice[T interface {
 	Before(T) bool
 	Place() *int
 }] []T
 
-func (p *places[T]) Len() int           { return len(*p) }
-func (p *places[T]) Less(i, j int) bool { return (*p)[i].Before((*p)[j]) }
+func (p *indexedSlice[T]) Len() int           { return len(*p) }
+func (p *indexedSlice[T]) Less(i, j int) bool { return (*p)[i].Before((*p)[j]) }
 
-func (p *places[T]) Swap(i, j int) {
+func (p *indexedSlice[T]) Swap(i, j int) {
 	q := *p
 	q[i], q[j] = q[j], q[i]
 	*q[i].Place(), *q[j].Place() = i+1, j+1
 }
 
-func (p *places[T]) Push(x any) {
+func (p *indexedSlice[T]) Push(x any) {
 	*p = append(*p, x.(T))
 	*x.(T).Place() = len(*p)
 }
 
-func (p *places[T]) Pop() any {
+func (p *indexedSlice[T]) Pop() any {
 	var none T
 	last := len(*p) - 1
 	x := (*p)[last]

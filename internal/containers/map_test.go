@@ -16,5 +16,5 @@ func TestMapShrinksAfterBurst(t *testing.T) {
 	}
 	require.Len(t, m.Items, 10)
 	require.Equal(t, 99_995, m.Items[99_995])
-	require.LessOrEqual(t, m.Room(), Keeps)
+	require.LessOrEqual(t, m.Cap(), MinCapacity)
 }

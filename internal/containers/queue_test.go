@@ -25,7 +25,7 @@ func TestQueueShrinksAfterBurst(t *testing.T) {
 		for q.Len() > 10 {
 			pop()
 		}
-		require.LessOrEqual(t, q.Room(), 8*Keeps)
+		require.LessOrEqual(t, q.Cap(), 8*MinCapacity)
 	}
 	for !q.Empty() {
 		pop()

@@ -29,7 +29,7 @@ type Acceptor struct {
 	// proposers are those of the packed records.
 	proposers proposers
 	// spare are records that are not needed any more, to be used again.
-	spare containers.Spares[record]
+	spare containers.FreeList[record]
 	// recent is for watches; see inventory.go.
 	recent  *recent
 	counter *paxos.Counter

@@ -8,7 +8,7 @@ const dueMost = 1000
 // Before orders ties by their deadlines.
 func (w *watched) Before(o *watched) bool { return w.deadline < o.deadline }
 
-// Place is where a tie keeps its place among the deadlines: see containers.Places.
+// Place is where a tie keeps its place among the deadlines: see containers.IndexedHeap.
 func (w *watched) Place() *int { return &w.place }
 
 // UntilDeadline is how many milliseconds are left until the next deadline by the clocks of a

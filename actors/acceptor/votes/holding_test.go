@@ -83,20 +83,20 @@ func TestTiesOfAFloodLeaveNoRoom(t *testing.T) {
 			out.Reset()
 		}
 	}
-	for _, most := range []int{cap(a.tombstones.all), a.ties.byKey.Room(), a.ties.watched.get(ties[0]).keys.many.Room()} {
-		require.LessOrEqual(t, most, containers.Keeps)
+	for _, most := range []int{cap(a.tombstones.all), a.ties.byKey.Cap(), a.ties.watched.get(ties[0]).keys.many.Cap()} {
+		require.LessOrEqual(t, most, containers.MinCapacity)
 	}
 	for i := range a.ties.watched.parts {
-		require.LessOrEqual(t, a.ties.watched.parts[i].Room(), containers.Keeps)
+		require.LessOrEqual(t, a.ties.watched.parts[i].Cap(), containers.MinCapacity)
 	}
 	require.Equal(t, len(left), a.Len())
 	for _, key := range left {
 		require.Equal(t, key, a.read(key).key)
 	}
-	require.LessOrEqual(t, cap(a.open.records)+cap(a.open.free), 2*containers.Keeps)
+	require.LessOrEqual(t, cap(a.open.records)+cap(a.open.free), 2*containers.MinCapacity)
 	for _, g := range a.records {
 		if g != nil {
-			require.LessOrEqual(t, len(g.index), containers.Keeps)
+			require.LessOrEqual(t, len(g.index), containers.MinCapacity)
 		}
 	}
 }

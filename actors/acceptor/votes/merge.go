@@ -69,7 +69,7 @@ type keyed struct {
 // most of them. A slot may hold far more than fit into a piece, so not all are sorted.
 func (s *records) smallest(slot int, from paxos.Key, most int) []keyed {
 	var first []keyed
-	var keys containers.Texts
+	var keys containers.StringArena
 	full := false
 	for at := range s.refs(slot) {
 		key := s.keyOf(at, &keys)
@@ -124,7 +124,7 @@ func (a *Acceptor) behind(st paxos.SlotState) []paxos.Key {
 		return nil
 	}
 	g := a.records[st.Slot%groups]
-	var memory containers.Texts
+	var memory containers.StringArena
 	for at := range g.refs(st.Slot) {
 		promised, _ := g.ballots(at)
 		if key := g.keyOf(at, &memory); st.Covers(key) && promised.Less(st.Floor) && !st.Has(key) {

@@ -73,7 +73,7 @@ func (s *records) at(at ref) *record {
 }
 
 // keyOf returns the key of a record, from memory if it is packed.
-func (s *records) keyOf(at ref, memory *containers.Texts) paxos.Key {
+func (s *records) keyOf(at ref, memory *containers.StringArena) paxos.Key {
 	if at&isOpen != 0 {
 		return s.open.get(at).key
 	}
@@ -82,7 +82,7 @@ func (s *records) keyOf(at ref, memory *containers.Texts) paxos.Key {
 
 // copies has memory for records that are read together and forgotten together.
 type copies struct {
-	values  containers.Texts
+	values  containers.StringArena
 	entries []paxos.Entry
 }
 

@@ -43,7 +43,7 @@ type watchedTies struct {
 	// gone is how many of them are gone: as a rule none, and then nobody has to look for them.
 	gone int
 	// deadlines are those that have not passed as far as this node knows.
-	deadlines containers.Places[*watched]
+	deadlines containers.IndexedHeap[*watched]
 }
 
 // tiePart is the part of a tie.

@@ -37,7 +37,7 @@ type group struct {
 	number uint64
 	// owners have no deadline, and timed have one.
 	owners owners
-	timed  containers.Places[*Owner]
+	timed  containers.IndexedHeap[*Owner]
 	// waiting are the remote holders whose Confirmed has not been called.
 	waiting []*Owner
 	// oldest is the lowest rev counter of all holders that have joined.
@@ -54,7 +54,7 @@ type group struct {
 // Before orders holders by their deadlines.
 func (o *Owner) Before(p *Owner) bool { return o.until < p.until }
 
-// Place returns the holder's position among those with a deadline: see containers.Places.
+// Place returns the holder's position among those with a deadline: see containers.IndexedHeap.
 func (o *Owner) Place() *int { return &o.places[2] }
 
 // home is the tie to this incarnation of this node.

@@ -247,7 +247,7 @@ func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
 		out.Reset()
 	}
 	require.Equal(t, 1, p.Active())
-	require.LessOrEqual(t, p.looks.Room(), 4*containers.Keeps)
+	require.LessOrEqual(t, p.looks.Cap(), 4*containers.MinCapacity)
 }
 
 // Many puts of one key end at the same moment. That leaves neither them nor room for as many.
@@ -261,7 +261,7 @@ func TestPutsThatEndTogetherLeaveNothingBehind(t *testing.T) {
 	p.SetTime(1, 1)
 	require.Len(t, out.Results, 10_000)
 	require.Zero(t, p.Active())
-	require.LessOrEqual(t, cap(p.ended)+cap(p.spare), 3*containers.Keeps)
+	require.LessOrEqual(t, cap(p.ended)+cap(p.spare), 3*containers.MinCapacity)
 	require.Empty(t, p.lines.Items)
 }
 

@@ -45,7 +45,7 @@ type Proposer struct {
 	// ended are the operations that ended in this input, which may still be in use; spare
 	// are those of earlier ones, to be used again.
 	ended []*op
-	spare containers.Spares[op]
+	spare containers.FreeList[op]
 	// behind is how many of the callers' operations stand in them and are not the
 	// first.
 	behind      int
@@ -274,7 +274,7 @@ func (p *Proposer) reuse() {
 		p.spare.Keep(o)
 	}
 	clear(p.ended)
-	if p.ended = p.ended[:0]; cap(p.ended) > 2*containers.Keeps {
+	if p.ended = p.ended[:0]; cap(p.ended) > 2*containers.MinCapacity {
 		p.ended = nil
 	}
 }

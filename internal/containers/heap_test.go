@@ -14,7 +14,7 @@ func (r *ranked) Place() *int           { return &r.place }
 
 // Elements come out in order, except those removed earlier, and the heap shrinks afterwards.
 func TestIndexedHeapOrdersRemovesAndShrinks(t *testing.T) {
-	var p Places[*ranked]
+	var p IndexedHeap[*ranked]
 	random := rand.New(rand.NewPCG(1, 2))
 	all := make([]ranked, 10_000)
 	for i := range all {
@@ -38,5 +38,5 @@ func TestIndexedHeapOrdersRemovesAndShrinks(t *testing.T) {
 		require.Zero(t, r.place)
 	}
 	require.Zero(t, p.Len())
-	require.LessOrEqual(t, p.Room(), Keeps)
+	require.LessOrEqual(t, p.Cap(), MinCapacity)
 }
