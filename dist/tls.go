@@ -127,7 +127,7 @@ func (w *Wire) watchCertificates() {
 	for {
 		now, files := time.Now(), mtls.Files(w.opts.TLS)
 		if files != state || now.Sub(inspected) >= certRefreshInterval {
-			use = mtls.Look(w.ctx, w.opts.TLS, w.certificateName(w.name))
+			use = mtls.Inspect(w.ctx, w.opts.TLS, w.certificateName(w.name))
 			if w.ctx.Err() != nil {
 				return
 			}

@@ -63,7 +63,7 @@ func TestBadFilesChangeNothing(t *testing.T) {
 	c := load(t, dir)
 	began := mtls.Files(c)
 	shown := func() string {
-		u := mtls.Look(t.Context(), c, "127.0.0.1")
+		u := mtls.Inspect(t.Context(), c, "127.0.0.1")
 		require.Len(t, u.Shown, 2, "to who dials, and to who is dialled")
 		require.Equal(t, u.Shown[0], u.Shown[1])
 		require.Len(t, u.Trusted, 2)
@@ -85,16 +85,16 @@ func TestBadFilesChangeNothing(t *testing.T) {
 			good := read(t, dir, spoil.file)
 			write(t, spoil.text, dir, spoil.file)
 			require.NotSame(t, began, mtls.Files(c))
-			require.ErrorContains(t, mtls.Look(t.Context(), c, "127.0.0.1").Err, filepath.Join(dir, spoil.file))
+			require.ErrorContains(t, mtls.Inspect(t.Context(), c, "127.0.0.1").Err, filepath.Join(dir, spoil.file))
 			require.Equal(t, first, shown())
 			write(t, good, dir, spoil.file)
 			require.Equal(t, first, shown())
-			require.NoError(t, mtls.Look(t.Context(), c, "127.0.0.1").Err)
+			require.NoError(t, mtls.Inspect(t.Context(), c, "127.0.0.1").Err)
 		})
 	}
 	require.NoError(t, os.Remove(filepath.Join(dir, "ca.pem")))
 	require.Equal(t, first, shown())
-	require.ErrorIs(t, mtls.Look(t.Context(), c, "127.0.0.1").Err, os.ErrNotExist)
+	require.ErrorIs(t, mtls.Inspect(t.Context(), c, "127.0.0.1").Err, os.ErrNotExist)
 }
 
 // Kubernetes replaces mounted files by pointing a symlink at another directory.
@@ -107,10 +107,10 @@ func TestReloadFollowsSwappedSymlink(t *testing.T) {
 		require.NoError(t, os.Symlink(filepath.Join("..data", file), filepath.Join(dir, file)))
 	}
 	c := load(t, dir)
-	before := mtls.Look(t.Context(), c, "127.0.0.1").Shown[0]
+	before := mtls.Inspect(t.Context(), c, "127.0.0.1").Shown[0]
 	require.NoError(t, os.Symlink("..2", filepath.Join(dir, "..new")))
 	require.NoError(t, os.Rename(filepath.Join(dir, "..new"), filepath.Join(dir, "..data")))
-	require.NotEqual(t, before, mtls.Look(t.Context(), c, "127.0.0.1").Shown[0])
+	require.NotEqual(t, before, mtls.Inspect(t.Context(), c, "127.0.0.1").Shown[0])
 }
 
 func TestReloadKeepsOverriddenFields(t *testing.T) {
@@ -119,9 +119,9 @@ func TestReloadKeepsOverriddenFields(t *testing.T) {
 	c, own := load(t, dir).Clone(), load(t, mine.Issue(t.TempDir(), mine))
 	c.Certificates, c.RootCAs, c.ClientCAs = own.Certificates, own.RootCAs, own.ClientCAs
 	ca.Issue(dir, ca)
-	u := mtls.Look(t.Context(), c, "127.0.0.1")
+	u := mtls.Inspect(t.Context(), c, "127.0.0.1")
 	require.Equal(t, own.Certificates[0].Leaf, u.Shown[0])
-	require.Equal(t, mtls.Look(t.Context(), own, "127.0.0.1").Trusted[0], u.Trusted[0], "found by what it has signed")
+	require.Equal(t, mtls.Inspect(t.Context(), own, "127.0.0.1").Trusted[0], u.Trusted[0], "found by what it has signed")
 }
 
 func TestInspectReportsExpiredCertificateAndItsCA(t *testing.T) {
@@ -131,7 +131,7 @@ func TestInspectReportsExpiredCertificateAndItsCA(t *testing.T) {
 	c := &tls.Config{RootCAs: ended.RootCAs, ClientCAs: ended.ClientCAs, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		return &own, nil
 	}}
-	u := mtls.Look(t.Context(), c, "127.0.0.1")
+	u := mtls.Inspect(t.Context(), c, "127.0.0.1")
 	require.Equal(t, own.Leaf, u.Shown[0])
 	require.NotEmpty(t, u.Trusted)
 	require.Equal(t, "test authority", u.Trusted[0].Subject.CommonName)

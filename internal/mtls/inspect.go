@@ -22,7 +22,7 @@ type Use struct {
 //
 // An x509.CertPool cannot be enumerated. Of a pool that the program built itself, Inspect reports only
 // the CAs that signed this node's certificates.
-func Look(ctx context.Context, c *tls.Config, own string) (u Use) {
+func Inspect(ctx context.Context, c *tls.Config, own string) (u Use) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	var served, dialed []*x509.Certificate

@@ -51,7 +51,7 @@ func TestReformattedPEMFilesLoadTheSame(t *testing.T) {
 				bundle = again(append(first, second...))
 			}
 			write(t, bundle, saved, "ca.pem")
-			u := mtls.Look(t.Context(), load(t, saved), "127.0.0.1")
+			u := mtls.Inspect(t.Context(), load(t, saved), "127.0.0.1")
 			require.NoError(t, u.Err)
 			require.Empty(t, u.Skipped)
 			require.Equal(t, load(t, dir).Certificates[0].Certificate[0], u.Shown[0].Raw)
@@ -88,7 +88,7 @@ func TestUnusableFileErrorNamesFileAndLine(t *testing.T) {
 	}
 	odd := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("x")})
 	write(t, append(good[:len(good):len(good)], odd...), dir, "ca.pem") // such bundles were always taken
-	u := mtls.Look(t.Context(), load(t, dir), "127.0.0.1")
+	u := mtls.Inspect(t.Context(), load(t, dir), "127.0.0.1")
 	require.NoError(t, u.Err)
 	require.Len(t, u.Skipped, 1)
 	require.True(t, strings.HasPrefix(u.Skipped[0], "CA file "+filepath.Join(dir, "ca.pem")+": line "+strconv.Itoa(lines+1)+": "), u.Skipped[0])
