@@ -17,7 +17,13 @@ import (
 // onFirst runs a command on node 1, requires an exit status, and returns all output.
 func onFirst(t *testing.T, c *cluster.Cluster, want int, input string, args ...string) string {
 	t.Helper()
-	out, errs, status := command{cookie: c.Cookie(), input: input}.run(t, append(args, "--at", c.At(1), "--timeout", "30s")...)
+	return programOnFirst(t, "", c, want, input, args...)
+}
+
+// programOnFirst is onFirst with the command of another version.
+func programOnFirst(t *testing.T, program string, c *cluster.Cluster, want int, input string, args ...string) string {
+	t.Helper()
+	out, errs, status := command{program: program, cookie: c.Cookie(), input: input}.run(t, append(args, "--at", c.At(1), "--timeout", "30s")...)
 	require.Equal(t, want, status, errs)
 	return out + errs
 }
@@ -91,20 +97,25 @@ func TestBackupCoversCluster(t *testing.T) {
 	}
 	put(t, nodes[0], deep, deep)
 	onFirst(t, c, 0, "", "put", "tied", "1", "--key", term.Format(deep))
+	put(t, nodes[0], atom("target"), 1)
+	put(t, nodes[0], atom("on_target"), 1, cluster.Options{Keys: []any{atom("target")}})
 	spare := c.StartShell(2, "--size", "1", "--emptiable-bucket", "jobs", "--bucket", "plain")
 	spare.Expect("put a 1 --bucket jobs", "{ok,1}")
 	spare.Expect("put a 2 --bucket plain", "{ok,2}")
 	spare.Exit()
 	all, one := onFirst(t, c, 0, "", "backup"), onFirst(t, c, 0, "", "backup", "--bucket", "plain")
 	require.Contains(t, onFirst(t, c, 1, "", "backup", "--bucket", "typo"), "no bucket of that name")
+	target, err := nodes[0].Get(atom("target"))
+	require.NoError(t, err)
+	require.Contains(t, all, fmt.Sprintf(`"ties":["{key,target}"],"key_revs":["%s"]`, target.Rev))
 	nodes[0].Kill()
 
 	other, fresh := cluster.Start(t, 1, cluster.Setup{Size: 1})
 	require.Contains(t, onFirst(t, other, 0, one, "restore"), "restored: 1,")
 	gone(t, fresh, atom("a"))
-	require.Contains(t, onFirst(t, other, 0, all, "restore", "--bucket", "jobs"), "restored: 1,")
+	require.Regexp(t, `(?s)restored: 1,.*only "jobs" is restored`, onFirst(t, other, 0, all, "restore", "--bucket", "jobs"))
 	require.Contains(t, onFirst(t, other, 2, all, "restore", "--bucket", "typo"), "the backup has the buckets")
-	require.Contains(t, onFirst(t, other, 0, all, "restore"), "restored: 4,")
+	require.Contains(t, onFirst(t, other, 0, all, "restore"), "restored: 6,")
 	require.Equal(t, term.Format(deep)+"\n", onFirst(t, other, 0, "", "get", term.Format(deep)))
 	again := onFirst(t, other, 0, "", "backup")
 	require.Contains(t, again, `{"bucket":"jobs","kind":"emptiable"}`)
@@ -112,4 +123,56 @@ func TestBackupCoversCluster(t *testing.T) {
 	require.Regexp(t, `"key":"a","value":"2".*"bucket":"plain"`, again)
 	require.Contains(t, onFirst(t, other, 0, one, "restore", "--bucket", "PaxosKV"), "restored: 1,")
 	require.Equal(t, "2\n", onFirst(t, other, 0, "", "get", "a"))
+}
+
+// A restore sends only as many bytes at a time as a node admits.
+func TestRestoreBoundsBytesInFlight(t *testing.T) {
+	t.Parallel()
+	parts.Long(t)
+	c := cluster.New(t, cluster.Setup{Disk: t.TempDir()})
+	var nodes []*cluster.Shell
+	for number := 1; number <= 3; number++ {
+		nodes = append(nodes, c.StartShell(number, "--limits", "key=1K,value=256K,under-way=300K"))
+	}
+	nodes[0].Expect("cluster", clusterLine(3, 1, 2, 3))
+	var lines []string
+	for i := range 128 {
+		lines = append(lines, fmt.Sprintf(`{"key":"%d","value":"<<\"%s\">>"}`, i, strings.Repeat("x", 250_000)))
+	}
+	require.Contains(t, onFirst(t, c, 0, backupOf(lines...), "restore"), "restored: 128,")
+}
+
+// The commands of the last release and the current ones read each other's files of one bucket, on the
+// nodes of either version.
+func TestBackupAcrossVersions(t *testing.T) {
+	old, current := lastRelease(t).program, cluster.Program(t)
+	t.Parallel()
+	start := func(t *testing.T, program string) *cluster.Cluster {
+		c := cluster.New(t, cluster.Setup{Size: 1})
+		c.StartProgram(program, 1, "--size", "1", "--emptiable-bucket", "jobs").Expect("cluster", clusterLine(1, 1))
+		return c
+	}
+	for name, nodes := range map[string]string{"old nodes": old, "current nodes": current} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := start(t, nodes)
+			onFirst(t, c, 0, "", "put", "a", "1")
+			onFirst(t, c, 0, "", "put", "lease", "2", "--until", "+1h", "--bucket", "jobs")
+			onFirst(t, c, 0, "", "put", "tied", "3", "--key", "lease", "--bucket", "jobs")
+			for saves, restores := range map[string]string{old: current, current: old} {
+				other, file := start(t, nodes), programOnFirst(t, saves, c, 0, "", "backup", "--bucket", "jobs")
+				require.Contains(t, programOnFirst(t, restores, other, 0, file, "restore", "--bucket", "jobs"), "restored: 2,")
+				require.Equal(t, "3\n", onFirst(t, other, 0, "", "get", "tied", "--bucket", "jobs"))
+			}
+			other, all := start(t, nodes), onFirst(t, c, 0, "", "backup")
+			require.Contains(t, programOnFirst(t, old, other, 1, all, "restore"), "nothing was put")
+			require.Contains(t, onFirst(t, other, 0, all, "restore"), "restored: 3,")
+			require.Equal(t, "3\n", onFirst(t, other, 0, "", "get", "tied", "--bucket", "jobs"))
+			if nodes == old {
+				ahead := fmt.Sprintf(`{"key":"b","value":"1","rev":"%d.a@h#1"}`, time.Now().Add(time.Hour).UnixMicro())
+				require.Contains(t, onFirst(t, other, 1, backupOf(ahead), "restore"), "cannot raise tokens")
+				onFirst(t, other, 3, "", "get", "b")
+			}
+		})
+	}
 }

@@ -52,6 +52,11 @@ func TestTiesThatAreRefused(t *testing.T) {
 	refused(storetest.Nodes("e@host"), "not connected")
 	refused([]paxos.Tie{process}, "not connected")
 	refused([]paxos.Tie{another}, "holds nothing")
+	successor, err := put(t, h.Bucket, store.Query{Key: "another", Value: 1})
+	require.NoError(t, err)
+	another.Rev = successor.Rev
+	another.Rev.Counter--
+	refused([]paxos.Tie{another}, "has the rev")
 	l.Set("e@host", 8, 1)
 	h.Node.Connect(h, "e@host")
 	refused([]paxos.Tie{process}, "another life")

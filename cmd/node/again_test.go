@@ -45,11 +45,11 @@ func (m *member) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request etf.
 	if w, ok := reply.(windowed); ok {
 		reply = w.reply
 	}
-	if _, ok := reply.(unresponsive); ok {
-		return nil, gen.ServerStatusIgnore
-	}
 	if f, ok := reply.(func(etf.Term) etf.Term); ok {
 		reply = f(request)
+	}
+	if _, ok := reply.(unresponsive); ok {
+		return nil, gen.ServerStatusIgnore
 	}
 	if reply == nil {
 		go m.end()
@@ -73,7 +73,7 @@ func askingFakes(t *testing.T, replies ...etf.Term) *asking {
 		require.NoError(t, err)
 		t.Cleanup(n.Stop)
 		t.Cleanup(wire.Stop)
-		for _, role := range []store.Role{store.Proposer, store.Acceptor} {
+		for _, role := range []store.Role{store.Proposer, store.Acceptor, store.Learner} {
 			_, err = n.Spawn(store.ActorName(store.DefaultBucket, role), gen.ProcessOptions{}, &member{reply: reply, end: wire.Stop})
 			require.NoError(t, err)
 		}

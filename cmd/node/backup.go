@@ -30,7 +30,7 @@ are put or erased meanwhile. "./node restore" reads it:
 
 func backupCommand(s *session) *cobra.Command {
 	a := s.asking("json")
-	c := askCommand(a, "backup", "print all keys and what they hold, to restore them", backupHelp, nil)
+	c := askCommand(a, "backup", "print all keys and values, for a later restore", backupHelp, nil)
 	c.Args = redirected("a backup is written to standard output: ./node backup >")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		only := a.chosenBucket(c)
@@ -55,30 +55,38 @@ type backingUp struct {
 	*asking
 	out  *bufio.Writer
 	keys int
-	// several is set if the backup covers more than one bucket.
-	several bool
 }
 
 // backup prints the keys as they arrive. Only a complete backup gets the last line.
 func (a *asking) backup(ctx context.Context, only *string, to io.Writer) error {
 	all, err := a.buckets(ctx)
 	if err != nil {
-		return err
+		return inContext("the backup is not complete", err)
 	}
 	names := slices.Sorted(maps.Keys(all))
 	if only != nil {
 		names = []string{resolveBucket(*only, all)}
 		if _, exists := all[names[0]]; !exists {
-			return outcomes["unknown_bucket"]
+			return inContext(fmt.Sprintf("cannot back up %q", *only), outcomes["unknown_bucket"])
 		}
 	}
-	b := &backingUp{asking: a, out: bufio.NewWriter(to), several: len(names) > 1}
+	b := &backingUp{asking: a, out: bufio.NewWriter(to)}
+	last := archive.Line{Keys: &b.keys}
 	for _, name := range names {
-		if err := b.saveBucket(ctx, name, all[name]); err != nil {
+		var err error
+		if len(names) > 1 {
+			err = archive.Line{Bucket: name, Kind: all[name].kind}.Write(b.out)
+		} else if name != store.DefaultBucket {
+			last.Bucket, last.Kind = name, all[name].kind
+		}
+		if err == nil {
+			err = b.saveBucket(ctx, name, all[name])
+		}
+		if err != nil {
 			return inContext(fmt.Sprintf("the backup is not complete: bucket %q", name), err)
 		}
 	}
-	if err := errors.Join(archive.Line{Keys: &b.keys}.Write(b.out), b.out.Flush()); err != nil {
+	if err := errors.Join(last.Write(b.out), b.out.Flush()); err != nil {
 		return inContext("the backup is not complete", err)
 	}
 	return nil
@@ -97,11 +105,6 @@ func inContext(prefix string, err error) error {
 func (b *backingUp) saveBucket(ctx context.Context, name string, bucket clusterBucket) error {
 	if err := b.use(name, bucket); err != nil {
 		return err
-	}
-	if b.several || name != store.DefaultBucket {
-		if err := (archive.Line{Bucket: name, Kind: bucket.kind}).Write(b.out); err != nil {
-			return err
-		}
 	}
 	versions := make(map[string][]int64) // by the encoded name of a Config
 	err := b.entries(ctx, true, func(page []entry) error {

@@ -20,22 +20,30 @@ type entry struct {
 	keyRevs []paxoskv.Rev
 }
 
-// entries tells the keys of the bucket page by page, with what they hold if whole says so. If a
-// node goes, another one continues. Each page may take as long as the timeout. extensions are
+// maxLargeEntries is how many entries of the maximum size fit into a message. A node of c78995d may
+// put more into a page, and then cannot send it.
+const maxLargeEntries = 3
+
+// entries passes the keys of the bucket to tell page by page, with their entries if whole is set. If a
+// node fails, another one continues. Each page may take as long as the timeout. extensions are
 // options that are left out for nodes that lack them.
 func (a *asking) entries(ctx context.Context, whole bool, tell func([]entry) error, extensions ...etf.Term) error {
 	all := a.nodes
 	defer func() { a.nodes = all }()
 	begun := false
 	var nodes fallback
+	var bound etf.List // options that limit the pages of a node without the extensions
 	for next := any([]byte{}); next != etf.Atom("done"); {
 		reply, err := nodes.try(func(extended bool) (etf.Tuple, error) {
 			if !extended {
-				return a.page(ctx, next, whole)
+				return a.page(ctx, next, whole, bound...)
 			}
 			return a.page(ctx, next, whole, extensions...)
 		})
 		switch {
+		case errors.Is(err, errNoReply) && nodes.old.Load() && bound == nil && ctx.Err() == nil:
+			bound = etf.List{etf.Tuple{etf.Atom("limit"), maxLargeEntries}}
+			continue
 		case !earlier(err):
 		case len(a.nodes) > 1:
 			a.nodes = a.nodes[1:] // while a cluster gets a new release, others know pages

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
@@ -46,7 +47,7 @@ func restoreCommand(s *session) *cobra.Command {
 	return c
 }
 
-// redirected refuses the name of a file, and says how the shell of the system is given it.
+// redirected rejects a file name as an argument. The error shows the redirection to use instead.
 func redirected(how string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -93,11 +94,11 @@ func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]
 
 // restore checks the backup against the cluster, and then puts its keys.
 func (a *asking) restore(ctx context.Context, file *archive.Archive) error {
-	buckets, err := a.prepareRestore(ctx, file)
+	r := &restoring{asking: a, file: file}
+	buckets, err := r.prepare(ctx)
 	if err != nil {
 		return inContext("nothing was put", err)
 	}
-	r := &restoring{asking: a, file: file}
 	total := 0
 	for _, p := range file.Parts {
 		total += len(p.Records)
@@ -113,14 +114,14 @@ func (a *asking) restore(ctx context.Context, file *archive.Archive) error {
 	return nil
 }
 
-// prepareRestore checks that the cluster can take every key, and raises its tokens. It returns the
+// prepare checks that the cluster can take every key, and raises its tokens. It returns the
 // buckets, with those that the restore creates.
-func (a *asking) prepareRestore(ctx context.Context, file *archive.Archive) (map[string]clusterBucket, error) {
-	buckets, err := a.buckets(ctx)
+func (r *restoring) prepare(ctx context.Context) (map[string]clusterBucket, error) {
+	buckets, err := r.buckets(ctx)
 	if err != nil {
 		return nil, err
 	}
-	report, err := a.timelyReport(ctx)
+	report, err := r.timelyReport(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -129,25 +130,27 @@ func (a *asking) prepareRestore(ctx context.Context, file *archive.Archive) (map
 		return int(n)
 	}
 	limits := store.Limits{Key: limit("key"), Value: limit("value"), Ties: limit("ties")}
+	// Every node admits one put of the maximum size, however low its limit under-way is.
+	r.maxBytes = min(cmp.Or(2*limits.Key+limits.Value, maxRestoreBytes), maxRestoreBytes)
 	old := buckets[store.DefaultBucket].reported
-	for _, p := range file.Parts {
+	for _, p := range r.file.Parts {
 		if p.Kind == "" {
 			p.Bucket = resolveBucket(p.Bucket, buckets)
 		}
 		switch b := buckets[p.Bucket]; {
 		case len(b.nodes) > 0 || len(p.Records) == 0 && p.Kind != archive.Emptiable:
 		case !old && (p.Kind == archive.Emptiable || p.Kind == archive.Permanent):
-			buckets[p.Bucket] = clusterBucket{kind: archive.Undecided, nodes: a.nodes}
+			buckets[p.Bucket] = clusterBucket{kind: archive.Undecided, nodes: r.nodes}
 		default:
 			return nil, fmt.Errorf("the node does not run the bucket %q: check --bucket, start the bucket there, or name another node with --at", p.Bucket)
 		}
-		for _, r := range p.Records {
-			if err := r.Check(p.Bucket, limits); err != nil && !r.Orphan {
-				return nil, fmt.Errorf("%s: %w", file.Describe(r), err)
+		for _, record := range p.Records {
+			if err := record.Check(p.Bucket, limits); err != nil && !record.Orphan {
+				return nil, fmt.Errorf("%s: %w", r.file.Describe(record), err)
 			}
 		}
 	}
-	return buckets, a.raiseTokens(ctx, file.MaxToken, report)
+	return buckets, r.raiseTokens(ctx, r.file.MaxToken, report)
 }
 
 // raiseTokens makes all later tokens higher than token. Nodes up to c78995d cannot; their tokens start
@@ -164,5 +167,5 @@ func (a *asking) raiseTokens(ctx context.Context, token uint64, node status.Repo
 		return nil
 	}
 	return fmt.Errorf("the backup has the token %d, which is ahead of the clock of %s, and the version of the nodes cannot raise tokens: "+
-		"upgrade the nodes, or wait until their clocks have passed it (microseconds since 1970)", token, node.Node)
+		"upgrade the nodes, or wait until %s", token, node.Node, time.UnixMicro(int64(token)).UTC().Add(time.Second).Format(time.RFC3339))
 }

@@ -20,7 +20,7 @@ import (
 const (
 	// maxRestorePuts is how many puts run at a time.
 	maxRestorePuts = 64
-	// maxRestoreBytes bounds their size, well below the outbox of a node. A larger put runs alone.
+	// maxRestoreBytes bounds their size, well below the default outbox of a node.
 	maxRestoreBytes = 8 << 20
 	// maxRestoreAttempts is how often a put may fail as busy or timed out before the restore stops.
 	maxRestoreAttempts = 5
@@ -33,6 +33,8 @@ type restoring struct {
 	*asking
 	file     *archive.Archive
 	fallback fallback
+	// maxBytes bounds the size of the puts in flight. A larger put runs alone.
+	maxBytes int
 	// unstarted is set if the current bucket need not run on the node. If its kind is unknown, only a
 	// node that runs it may decide that.
 	unstarted bool
@@ -60,11 +62,11 @@ func (r *restoring) restorePart(ctx context.Context, p *archive.Part, bucket clu
 			fmt.Fprintf(os.Stderr, "node: the bucket %q is emptiable in the backup, but not in this cluster\n", p.Bucket)
 		}
 	}
-	room := semaphore.NewWeighted(maxRestoreBytes)
+	room := semaphore.NewWeighted(int64(r.maxBytes))
 	for wave := range p.Waves() {
 		puts, running := errgroup.WithContext(ctx)
 		for _, record := range wave {
-			weight := int64(min(max(record.Size(), maxRestoreBytes/maxRestorePuts), maxRestoreBytes))
+			weight := int64(min(max(record.Size(), r.maxBytes/maxRestorePuts, 1), r.maxBytes))
 			if room.Acquire(running, weight) != nil {
 				break
 			}

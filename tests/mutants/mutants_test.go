@@ -78,7 +78,7 @@ func TestPlantedFaults(t *testing.T) {
 	}
 }
 
-func faults() []fault { return slices.Concat(rounds, attempts, epochs, relays, stalled) }
+func faults() []fault { return slices.Concat(rounds, attempts, tokens, epochs, relays, stalled) }
 
 // found requires that the check of a fault finds it.
 func (f fault) found(t *testing.T) {

@@ -2,12 +2,14 @@
 // orders the keys for a restore. Values wait in a temporary file, so memory does not grow with
 // their size.
 //
-//	{"bucket":"jobs","kind":"emptiable"}       precedes the keys of a bucket; omitted in a backup of only the default bucket
+//	{"bucket":"jobs","kind":"emptiable"}       precedes the keys of each bucket, in a backup of several
 //	{"key":…,"value":…,"rev":…,"ties":[…],"key_revs":[…],"bucket":…}
 //	{"keys":1}                                 ends a backup
 //
-// Files of c78995d have no bucket and no key_revs. Its restore rejects the first kind of line, so it
-// cannot put keys into the wrong bucket.
+// In a backup of one bucket other than the default one, the last line has the bucket and its kind.
+//
+// Files of c78995d have no bucket, kind or key_revs. Its restore ignores these fields and rejects a
+// line of the first form, so it reads a backup of one bucket, and cannot mix the keys of several.
 package archive
 
 import (

@@ -62,6 +62,16 @@ func (a *Archive) read(r io.Reader) error {
 		}
 		return parts[bucket], nil
 	}
+	declare := func(l *Line) error {
+		if l.Bucket == "" || !slices.Contains([]Kind{Emptiable, Permanent, Undecided}, l.Kind) {
+			return errors.New("a bucket needs a name, and the kind emptiable, permanent or undecided")
+		}
+		p, err := part(l.Bucket)
+		if err == nil {
+			p.Kind = l.Kind
+		}
+		return err
+	}
 	for {
 		var l Line
 		var p *Part
@@ -74,16 +84,15 @@ func (a *Archive) read(r io.Reader) error {
 			return errors.New("the backup is cut off, so nothing was put: its last line is missing")
 		case err != nil:
 		case l.Keys != nil && *l.Keys != keys:
-			err = fmt.Errorf("it says %d, and there are %d keys before it: if you have changed that, write %[2]d here", *l.Keys, keys)
+			err = fmt.Errorf("the count is %d, but %d keys precede it: if you have edited the file, set it to %[2]d", *l.Keys, keys)
 		case l.Keys != nil:
+			if l.Kind != "" {
+				err = declare(&l)
+			}
 			clear(parts)
 			keys = 0
 		case l.Kind != "" && l.Key == nil:
-			if l.Bucket == "" || !slices.Contains([]Kind{Emptiable, Permanent, Undecided}, l.Kind) {
-				err = errors.New("a bucket needs a name, and the kind emptiable, permanent or undecided")
-			} else if p, err = part(l.Bucket); err == nil {
-				p.Kind = l.Kind
-			}
+			err = declare(&l)
 		default:
 			if p, err = part(l.Bucket); err == nil {
 				err = a.add(p, &l, number)

@@ -1,0 +1,14 @@
+package mutants
+
+// tokens are mutants of the promise with which a restore raises all fencing tokens.
+var tokens = []fault{
+	{"raised tokens that are not promised",
+		one("tokens.go", "		n.Acceptor.PromiseBelow(token + 1)\n", ""),
+		own("TestRaisedTokensBindOtherProposers"), "is not greater than"},
+	{"raised tokens that are not reserved on disk",
+		one("tokens.go", "			n.Member.Reserve(now, n.counter.Highest(), w)\n", ""),
+		own("TestRaisedTokensSurviveRestart"), "is not greater than"},
+	{"raised tokens that are acknowledged before they are durable",
+		one("tokens.go", "return !n.keeps || ", "return true || "),
+		own("TestRaisedTokensSurviveRestart"), "the write has not finished"},
+}
