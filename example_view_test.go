@@ -91,7 +91,7 @@ func ExampleAs() {
 	// 2026 <nil>
 	// [1 2 3] <nil>
 	// "" <nil>
-	// not found: the key "name" holds nothing
+	// not found: the key "name" has no value
 }
 
 func ExampleBuckets() {
