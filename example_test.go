@@ -40,7 +40,7 @@ func Example() {
 	// ergo true <nil>
 	// ergo false <nil>
 	// ergo true <nil>
-	// not found: the key "editor" holds nothing
+	// not found: the key "editor" has no value
 }
 
 func ExampleUntil() {
