@@ -64,5 +64,5 @@ func TestRolledBackMemberRejoins(t *testing.T) {
 	two = two.Restart()
 	two.Expect("put owner bob", "{ok,alice}")
 	script(t, three, "put owner bob", "{ok,alice}")
-	require.NotContains(t, two.Log(), "rolled back")
+	require.Equal(t, 1, strings.Count(two.Log(), "rejoining as"), "the new member ID survives a restart")
 }

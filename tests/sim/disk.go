@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -10,14 +11,20 @@ import (
 // durable. If a life ends during a batch of writes, the batch is durable either
 // completely or not at all, like a transaction.
 type disk struct {
-	who    *identity
-	writes []paxos.Write
+	who *identity
+	diskCopy
+	// copies are the contents before each batch of this identity.
+	copies []diskCopy
+	// rollback is nil unless the disk was rolled back. rejoining is the identity that replaces who once it is written.
+	rollback  *rollback
+	rejoining *identity
 	// flying is the batch that is being written, or nil.
 	flying []paxos.Write
 }
 
 // land makes the current batch durable.
 func (d *disk) land() {
+	d.countBatch()
 	d.writes = append(d.writes, d.flying...)
 	d.flying = nil
 }
@@ -75,8 +82,15 @@ func (d *disk) cutOff(chance *rand.Rand) {
 	d.flying = nil
 }
 
-// load makes a life begin with the state on the disk.
-func (l *life) load() {
+// load makes a life begin with the state on the disk. A first life has none, but counts its batches too.
+func (l *life) load(first bool) {
+	l.disk.runs = append(slices.Clip(l.disk.runs), paxos.Run{Incarnation: l.as.Incarnation})
+	if first {
+		if l.hasMarks() {
+			l.n.Member.Resume(l.as.Incarnation, nil, paxos.SavedMarks{}, nil)
+		}
+		return
+	}
 	for _, w := range l.disk.writes {
 		l.n.Load(w)
 	}
@@ -87,5 +101,11 @@ func (l *life) load() {
 	cfg := l.n.Member.Config()
 	l.w.witness.found(l, cfg)
 	l.in = cfg.Cluster
-	l.do(func(out *paxos.Output) { l.n.Continue(l.clockNow(), l.as, out) })
+	l.do(func(out *paxos.Output) {
+		if l.hasMarks() {
+			l.n.Resume(l.clockNow(), l.as, l.disk.runs[:len(l.disk.runs)-1], l.disk.marks, out)
+		} else {
+			l.n.Continue(l.clockNow(), l.as, out)
+		}
+	})
 }

@@ -23,12 +23,13 @@ const (
 	faultSlow                  // delays the messages of a connection, one way
 	faultPower                 // crashes every node with a disk
 	faultPart                  // cuts most connections, and leaves all nodes connected through others
+	faultRollback              // restarts a node from an earlier copy of its disk
 	faultKinds
 )
 
 // String returns the name of the fault.
 func (f fault) String() string {
-	return [...]string{"cut", "isolate", "crash", "pause", "proposer", "death", "clock", "join", "resize", "slow", "power", "part"}[f]
+	return [...]string{"cut", "isolate", "crash", "pause", "proposer", "death", "clock", "join", "resize", "slow", "power", "part", "rollback"}[f]
 }
 
 // faultCounts has a number for each kind of fault.
@@ -106,6 +107,8 @@ func (w *world) inject(kind fault) bool {
 	switch kind {
 	case faultCrash:
 		return w.crash(l)
+	case faultRollback:
+		return w.rollBack(l)
 	case faultPause:
 		return w.pause(l)
 	case faultProposer:
@@ -320,6 +323,9 @@ func (w *world) bears(l *life) bool {
 // holds says whether a life has the state for its seat in c: it may vote, or it had the
 // state before a change of size and only has to merge that of others.
 func (l *life) holds(c *paxos.Config, s paxos.Seat) bool {
+	if l.disk != nil && l.disk.rollback != nil && l.identity == l.disk.who && s.Since <= l.disk.rollback.epoch {
+		return false
+	}
 	mine := l.n.Member.Config()
 	seat, ok := mine.Seat(l.id)
 	if !ok || mine.Cluster != c.Cluster || seat.Since != s.Since {

@@ -62,14 +62,5 @@ func (l *life) probe(node string) {
 	})
 }
 
-// learnCapabilities gives l the capabilities of a connected node.
-func (l *life) learnCapabilities(h *host) {
-	if incarnation, needs := l.n.Member.NeedsCapabilities(h.name); needs && l.w.opt.Probes {
-		l.do(func(out *paxos.Output) {
-			l.n.SetCapabilities(l.clockNow(), h.name, incarnation, []paxos.Capability{paxos.CapConfirm}, out)
-		})
-	}
-}
-
 // mayHandOver reports whether l has had to merge, after which it withholds suspicions for a while.
 func (l *life) mayHandOver() bool { return l.w.opt.Probes && l.n.Member.Config().Duty(l.id) != 0 }

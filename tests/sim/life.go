@@ -22,6 +22,8 @@ type host struct {
 	offset int64
 	// disk is nil if the node keeps its records in memory.
 	disk *disk
+	// released is set if the node runs a version without marks.
+	released bool
 }
 
 // identity is a member, over all lives that it has as that member: one in memory, several
@@ -134,8 +136,8 @@ func (h *host) start(size int) *life {
 	h.life = l
 	w.tracef("%s starts as %s", l.as, l.id)
 	w.witness.started(l, !keeps)
-	if keeps {
-		l.load()
+	if h.disk != nil {
+		l.load(!keeps)
 	}
 	l.do(func(out *paxos.Output) { l.n.Tick(l.clockNow(), out) })
 	l.every(25, 70, l.poll)
@@ -219,6 +221,7 @@ func (l *life) do(step func(*paxos.Output)) {
 	}
 	l.ticked = min(l.ticked, w.now)
 	step(out)
+	l.checkStanding()
 	for _, x := range out.Watches {
 		l.watch(x)
 	}
@@ -276,6 +279,7 @@ func (l *life) clocks() machine.Clocks {
 
 // trace shows the witness the messages of the node's parts, also those between them.
 func (l *life) trace(out *paxos.Output) {
+	l.checkRolledBackVoter()
 	l.w.witness.decided(l, out.Messages)
 	for _, e := range out.Messages {
 		if e.To.Name == l.name && l.w.trace != nil {
@@ -302,6 +306,9 @@ func (l *life) poll() {
 	for i := range l.w.hosts {
 		l.look(i)
 		l.learnCapabilities(l.w.hosts[i])
+	}
+	if l.disk != nil && l.hasMarks() {
+		l.disk.marks = l.n.Member.SavedMarks()
 	}
 	for _, g := range slices.Clone(l.watched) {
 		l.resolve(g)

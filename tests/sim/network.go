@@ -10,6 +10,7 @@ func (w *world) send(from *life, e paxos.Envelope) {
 		return
 	}
 	w.stats.Messages++
+	w.observeMarks(to, e)
 	w.countFast(e.Body)
 	copies := 1
 	if w.faulty && w.net.Float64() < w.opt.Double {

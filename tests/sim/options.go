@@ -46,6 +46,8 @@ const (
 	// Holders is Owners with spares that replace disconnected members, and with holders that another node serves, as it
 	// does for an Erlang node.
 	Holders Profile = "holders"
+	// Rollbacks has members that exchange marks, and that restart from earlier copies of their disks.
+	Rollbacks Profile = "rollbacks"
 	// Mixed draws one of the others, Main most of the time. Somebody watches in one schedule of five.
 	Mixed Profile = "mixed"
 )
@@ -54,7 +56,7 @@ const (
 func (p Profile) brief() bool { return p == Churn || p == Fast }
 
 // Profiles lists all of them.
-var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Mixed}
+var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Mixed}
 
 // maxKeys is how many keys a schedule has at most.
 const maxKeys = 6
@@ -87,6 +89,9 @@ type Options struct {
 	Replace int64
 	// Probes lets members probe nodes, and has clients rely on entries that are tied to other nodes than the one they call.
 	Probes bool
+	// Marks has members detect rolled-back disks. Released is the share of nodes that lack this capability.
+	Marks    bool
+	Released float64
 	// Earlier has members answer those who watch like members of earlier releases.
 	Earlier bool
 	// Puts is the share of puts among the calls, Tied the share of puts with ties.
@@ -117,12 +122,15 @@ type Options struct {
 func Draw(p Profile, seed uint64) Options {
 	r := rand.New(rand.NewPCG(seed, 0x6f7074)) // "opt"
 	watched, watchers := p == Watches, 0
+	rollbacks, marks := p == Rollbacks, p == Mixed && seed%4 != 0
 	if p == Mixed && seed%5 == 0 {
 		watchers = 1 + int(seed/5%8) // no draw, so that the rest stays as it is
 	}
 	switch {
 	case watched:
 		p = [...]Profile{Main, Main, Seats, Disk, Recovery}[r.IntN(5)]
+	case rollbacks:
+		p = [...]Profile{Main, Main, Seats, Disk}[r.IntN(4)]
 	case p == Mixed:
 		p = [...]Profile{Main, Main, Main, Rounds, Seats, Seats, Merges, Disk, Disk, Recovery}[r.IntN(10)]
 	case p == Fast && r.IntN(8) == 0:
@@ -133,7 +141,7 @@ func Draw(p Profile, seed uint64) Options {
 		Keys: 1 + r.IntN(2)*r.IntN(3), Clients: 2 + r.IntN(4), Calls: 2 + r.IntN(4),
 		Duration: 400 + r.Int64N(900), Every: 10 + r.Int64N(60),
 		Delay: 2 + r.Int64N(15), Late: 50 + r.Int64N(200), Clock: 1_000_000,
-		Puts: 0.4, Tied: r.Float64(), Watchers: watchers}
+		Puts: 0.4, Tied: r.Float64(), Watchers: watchers, Marks: marks}
 	if r.IntN(3) > 0 {
 		o.Loss = 0.15 * r.Float64() * r.Float64()
 	}
@@ -152,6 +160,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if watched {
 		o.drawWatches(r)
+	}
+	if rollbacks {
+		o.drawRollbacks(r)
 	}
 	if o.Profile == Owners {
 		o.drawOwners(r)

@@ -22,6 +22,8 @@ type Stats struct {
 	Erasures, Releases, Collected   int
 	Epochs, Recoveries, Refoundings int
 	Faults                          faultCounts
+	// Rejoins counts the rollbacks that members detected, and Undetectable those that ended a schedule.
+	Rejoins, Undetectable int
 	// Told is what those who watch were told.
 	Told [watch.Current + 1]int
 	// Healing is the longest time, over all schedules, from the end of the faults until
@@ -59,6 +61,10 @@ func Run(o Options, trace io.Writer) (Stats, *Violation) {
 	w.tracef("%+v", o)
 	w.stats.Schedules = 1
 	w.run()
+	if w.violation != nil && w.violation.Rule == undetectable {
+		w.stats.Undetectable++
+		return w.stats, nil
+	}
 	return w.stats, w.violation
 }
 

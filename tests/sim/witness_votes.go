@@ -174,6 +174,9 @@ func (x *witness) found(l *life, cfg *paxos.Config) {
 	if cfg != l.seat && cfg.Epoch > 0 {
 		x.adopted(l, cfg)
 	}
+	if l.seatIsRolledBack() {
+		return // its votes were counted before the rollback
+	}
 	for w := range l.n.State {
 		if h := w.Record.Held; h.Own {
 			k := w.Record.Key

@@ -77,6 +77,7 @@ func newWorld(o Options, trace io.Writer) *world {
 		if w.dsk.Float64() < o.Disks {
 			h.disk = &disk{}
 		}
+		h.released = o.Released > 0 && w.dsk.Float64() < o.Released
 		w.hosts = append(w.hosts, h)
 		row := make([]bool, n)
 		for j := range row {

@@ -1,0 +1,23 @@
+package sim
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// capabilities returns those that the node on a host has in this schedule.
+func (h *host) capabilities() (names []paxos.Capability) {
+	if h.w.opt.Probes {
+		names = append(names, paxos.CapConfirm)
+	}
+	if h.hasMarks() {
+		names = append(names, paxos.CapMarks)
+	}
+	return names
+}
+
+func (h *host) hasMarks() bool { return h.w.opt.Marks && !h.released }
+
+// learnCapabilities gives l the capabilities of a connected node. A node that has none does not request them.
+func (l *life) learnCapabilities(h *host) {
+	if incarnation, needs := l.n.Member.NeedsCapabilities(h.name); needs && l.capabilities() != nil {
+		l.do(func(out *paxos.Output) { l.n.SetCapabilities(l.clockNow(), h.name, incarnation, h.capabilities(), out) })
+	}
+}
