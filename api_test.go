@@ -165,7 +165,7 @@ func TestCallsWithoutQuorumWaitOrFailFast(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	_, err = kv.Put(short, "k", 1)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "1 of 3 nodes connected, and a new cluster takes 2 (start more nodes")
+	require.ErrorContains(t, err, "1 of 3 nodes connected, and bootstrap needs 2 (start more nodes")
 	for name, call := range map[string]func() error{
 		"wait":    func() error { return kv.WaitForQuorum(short) },
 		"session": func() error { _, err := kv.NewSession(short); return err },

@@ -53,7 +53,7 @@ func TestHTTPReportsMissingQuorumDuringStart(t *testing.T) {
 	require.Zero(t, status, "the address is free again")
 
 	_, err := paxoskv.Start(context.Background(), "http@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.HTTP(":0"))
-	require.ErrorContains(t, err, "give it a token or TLS")
+	require.ErrorContains(t, err, "set a token, enable TLS")
 }
 
 func TestRegistryAndHandlerSurviveNodeRestart(t *testing.T) {
@@ -131,12 +131,12 @@ func TestStatusPageServesAssetsStateAndKeys(t *testing.T) {
 	require.NoError(t, err)
 	for name, data = next(t, live); name != "keys" || !strings.Contains(data, "chosen"); name, data = next(t, live) {
 	}
-	require.Regexp(t, `^\[{"kind":"chosen","at":\d+,"bucket":"PaxosKV","key":"\\"k\\"","whole":true,"value":"7","why":\[{"text":"for ever"}\],"by":"test`, data)
+	require.Regexp(t, `^\[{"kind":"chosen","at":\d+,"bucket":"PaxosKV","key":"\\"k\\"","whole":true,"value":"7","why":\[{"text":"permanent"}\],"by":"test`, data)
 
 	held := lookUp(t, site.URL, `"k"`)
 	require.Contains(t, held, `"answers":[{"bucket":"PaxosKV","value":"7"`)
 	require.Contains(t, held, `"holds":"the value"`)
-	require.Contains(t, lookUp(t, site.URL, `"none"`), `"error":"No bucket holds \"none\"."`)
+	require.Contains(t, lookUp(t, site.URL, `"none"`), `"error":"No bucket has the key \"none\"."`)
 	require.Contains(t, lookUp(t, site.URL, `{1,`), "not an Erlang term")
 }
 

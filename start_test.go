@@ -74,7 +74,7 @@ func TestStartErrorNamesUnreachablePeers(t *testing.T) {
 	err := startUntilErrorHas(t, "connection refused; c@127.0.0.1: ", "a@127.0.0.1", paxoskv.Join(address, "c@127.0.0.1"), paxoskv.Cookie("secret"))
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "no quorum: 1 of 3 nodes connected, and a new cluster takes 2 (b@127.0.0.1: ")
+	require.ErrorContains(t, err, "no quorum: 1 of 3 nodes connected, and bootstrap needs 2 (b@127.0.0.1: ")
 	require.ErrorIs(t, paxoskv.Default().Err(), paxoskv.ErrClosed, "the node does not stay")
 }
 

@@ -63,29 +63,29 @@ func TestDoctorOfMissingNodes(t *testing.T) {
 	parts.Long(t)
 	c, nodes := cluster.Start(t, 3, cluster.Setup{Silence: time.Second})
 	nodes[2].Pause()
-	finds(t, c, at(c, 1), "warning: node3@127.0.0.1 hangs | holds a seat | no further member")
+	finds(t, c, at(c, 1), "warning: node3@127.0.0.1 hangs | it is a member | no further failure")
 	nodes[2].Kill()
-	finds(t, c, at(c, 1), "warning: node3@127.0.0.1 does not run: nobody listens at | holds a seat")
+	finds(t, c, at(c, 1), "warning: node3@127.0.0.1 is not running: connection refused at | it is a member")
 	nodes[1].Kill()
 	waitQuorum(t, nodes[0], false)
-	finds(t, c, at(c, 1), "critical: | has no quorum | node2@127.0.0.1 does not run, node3@127.0.0.1 does not run | Start node2@127.0.0.1 and node3@127.0.0.1",
-		"warning: node2@127.0.0.1 does not run", "warning: node3@127.0.0.1 does not run")
+	finds(t, c, at(c, 1), "critical: | has no quorum | node2@127.0.0.1 is not running, node3@127.0.0.1 is not running | Start node2@127.0.0.1 and node3@127.0.0.1",
+		"warning: node2@127.0.0.1 is not running", "warning: node3@127.0.0.1 is not running")
 	nodes[0].Kill()
-	finds(t, c, at(c, 1, 2), "critical: no node of the store answers", "warning: node1@127.0.0.1 does not run", "warning: node2@127.0.0.1 does not run")
+	finds(t, c, at(c, 1, 2), "critical: no store node responds", "warning: node1@127.0.0.1 is not running", "warning: node2@127.0.0.1 is not running")
 }
 
-// First a node has another cookie than the others and the doctor, then the doctor has.
+// First a node has a different cookie from the others and the doctor, then the doctor has.
 func TestDoctorOfCookies(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
 	c, _ := cluster.Start(t, 2, cluster.Setup{Size: 3})
 	c.StartNode(3, func(a *agent.Config) { a.Cookie = "another" })
-	finds(t, c, at(c, 1, 3), "warning: node3@127.0.0.1 has another cookie than node1@127.0.0.1 and node2@127.0.0.1 | --cookie",
-		"warning: of 3 seats 1 is free")
+	finds(t, c, at(c, 1, 3), "warning: node3@127.0.0.1 has a different cookie from node1@127.0.0.1 and node2@127.0.0.1 | --cookie",
+		"warning: 1 of 3 seats is vacant")
 	found, _, status := doctor(t, nil, c, "wrong", c.At(1))
 	require.Equal(t, 1, status)
 	require.Len(t, found, 2)
-	require.Contains(t, found[1], "node1@127.0.0.1 has another cookie than this command")
+	require.Contains(t, found[1], "node1@127.0.0.1 has a different cookie from this command")
 }
 
 // What is registered with the port mapper, and what is missing there.
@@ -107,7 +107,7 @@ func TestDoctorOfThePortMapper(t *testing.T) {
 	other.Kill() // it would take the seat that becomes free
 	nodes[1].Kill()
 	storesSee(t, []*cluster.Node{nodes[0], nodes[2]}, 2)
-	finds(t, c, nil, "warning: node2@127.0.0.1 does not run")
+	finds(t, c, nil, "warning: node2@127.0.0.1 is not running")
 }
 
 // An Erlang node that is connected to the store is in the table, with its release, and is
@@ -139,7 +139,7 @@ func TestDoctorOfACut(t *testing.T) {
 	require.Equal(t, 1, status)
 	require.Len(t, said, 1)
 	require.Contains(t, said[0], n.nodes[0].Name+" and "+n.nodes[1].Name+" are not connected; ")
-	require.Contains(t, said[0], "see what stands between their hosts")
+	require.Contains(t, said[0], "check the network between their hosts")
 	n.alone(2, true, 0, 1, 3)
 	storesSee(t, n.nodes[:2], 1)
 	said, _, _ = doctor(t, on, n.cluster, n.cluster.Cookie(), n.nodes[0].Name)

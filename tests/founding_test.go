@@ -35,7 +35,7 @@ func TestRestartsWithAnotherCookie(t *testing.T) {
 		for _, what := range []string{said, n.Log()} {
 			require.Contains(t, what, "may hold the keys: "+s[2].Name+" (")
 			require.Contains(t, what, "wrong cookie")
-			require.Contains(t, what, "the same cookie")
+			require.Contains(t, what, "match the nodes' cookies")
 			require.Contains(t, what, "--ignore-refusals")
 		}
 	}

@@ -28,7 +28,7 @@ func TestTwoNodesOfOneName(t *testing.T) {
 		says(t, n, "name="+third+" accepted=")
 	}
 	said, _, _ := doctor(t, nil, c, c.Cookie(), at(c, 1, 2)...)
-	require.Contains(t, said[0], "critical: two running nodes are called "+third)
+	require.Contains(t, said[0], "critical: duplicate node name "+third)
 	p.progress(20)
 	require.Equal(t, before, clusterOf(nodes...))
 	require.Empty(t, twin.Peers())

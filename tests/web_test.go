@@ -56,7 +56,7 @@ func TestHealth(t *testing.T) {
 		return c.StartShell(number, "--http", at, "--join", cluster.Name(2)+","+cluster.Name(3)), site{t, "http://" + at}
 	}
 	_, first := start(1)
-	first.says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 nodes connected, and a new cluster takes 2", cluster.Name(2)+": ", "refused")
+	first.says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 nodes connected, and bootstrap needs 2", cluster.Name(2)+": ", "refused")
 	first.says("/livez", http.StatusOK, "ok")
 	second, _ := start(2)
 	third, _ := start(3)
@@ -75,6 +75,6 @@ func TestHealth(t *testing.T) {
 	second.Kill()
 	third.Kill()
 	first.says(key, http.StatusOK, `"found":true`, fmt.Sprintf(`{"node":"%s","state":"no_answer"`, cluster.Name(2)))
-	first.says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 members connected, and it takes 2", cluster.Name(2)+": ", cluster.Name(3)+": ")
+	first.says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 members connected, and a quorum needs 2", cluster.Name(2)+": ", cluster.Name(3)+": ")
 	first.says("/metrics", http.StatusOK, "\npaxoskv_has_quorum 0\n")
 }

@@ -107,9 +107,9 @@ func TestCommands(t *testing.T) {
 		{"get a --bucket jobs --at 2", statusNotFound, "", "node: not found"},
 		{"empty b", statusFailed, "", "no bucket of that name"},
 		{"empty PaxosKV", statusFailed, "", "the keys of this bucket stay"},
-		{"get leader --at 9", statusFailed, "", "node9@127.0.0.1 does not run"},
-		{"get leader --at a@127.0.0.1:1", statusFailed, "", "nobody listens at 127.0.0.1:1"},
-		{"get leader --cookie ANOTHER", statusFailed, "", "another cookie"},
+		{"get leader --at 9", statusFailed, "", "node9@127.0.0.1 is not running"},
+		{"get leader --at a@127.0.0.1:1", statusFailed, "", "connection refused at 127.0.0.1:1"},
+		{"get leader --cookie ANOTHER", statusFailed, "", "a different cookie"},
 
 		{"get \"leader\"", statusNotFound, "", `"leader" has no value, but leader has one: that is an atom`},
 		{"get none --default 7", statusOK, "7\n", ""},
@@ -223,7 +223,7 @@ func TestDoctorWaits(t *testing.T) {
 	cmd := r.command(t, "doctor 1 --wait")
 	said := lines(t, cmd, cmd.StderrPipe)
 	require.True(t, said.Scan(), "it has ended without waiting")
-	require.Contains(t, said.Text(), "waits: node3@127.0.0.1 does not run")
+	require.Contains(t, said.Text(), "waits: node3@127.0.0.1 is not running")
 	cancelled := r.command(t, "doctor 1 --wait")
 	waits := lines(t, cancelled, cancelled.StderrPipe)
 	require.True(t, waits.Scan())

@@ -134,7 +134,7 @@ func TestNodeByPipe(t *testing.T) {
 	out, errs, status := result(t, program(t, "db@127.0.0.1", "--size", "1", "--log-level", "warn"), in)
 	require.Regexp(t, `^{ok,b}\n{ok,b}\n{error,{bad_command,.*\n`+regexp.QuoteMeta("{ok,[{size,1},{nodes,['db@127.0.0.1']},{quorum,true}]}")+
 		`\n{ok,#Pid<db@127\.0\.0\.1\..*>}\n$`, out)
-	require.Equal(t, "shell: line 5 is not a command, and was skipped: its answer says why\n", errs)
+	require.Equal(t, "shell: line 5 is not a valid command and was skipped; see its output for the cause\n", errs)
 	require.Equal(t, statusOK, status)
 }
 
@@ -145,7 +145,7 @@ func TestStatusWithoutAStore(t *testing.T) {
 	_, errs, status := result(t, cmd, "")
 	require.Equal(t, statusFailed, status)
 	require.Contains(t, errs, "level=ERROR msg=\"the store has ended, and this node ends with it\"")
-	require.Contains(t, errs, "\nnode: the node failed: closed: the supervisor of the cluster service has ended")
+	require.Contains(t, errs, "\nnode: the node failed: closed: the supervisor of the cluster service exited")
 }
 
 // If others can read the cookie file, nothing starts.
@@ -171,10 +171,10 @@ func TestDoctorThatCannotLook(t *testing.T) {
 	}
 	out, errs, status := doctor()
 	require.Empty(t, out)
-	require.Contains(t, errs, "EPMD on 127.0.0.1 does not answer")
+	require.Contains(t, errs, "EPMD on 127.0.0.1 does not respond")
 	require.Equal(t, statusBlind, status)
 	out, _, status = doctor("1", "--json")
-	require.Contains(t, out, `"no node of the store answers"`)
+	require.Contains(t, out, `"no store node responds"`)
 	require.Equal(t, statusFindings, status)
 }
 
@@ -220,14 +220,14 @@ func TestScripts(t *testing.T) {
 	const wrong = "put a b\n\nptu c d\nget none\nget a\n"
 	out, errs, status := result(t, program(t, "1", "--size", "1", "--log-level", "error"), wrong)
 	require.Len(t, strings.Split(out, "\n"), 5)
-	require.Equal(t, "shell: line 3 is not a command, and was skipped: its answer says why\n", errs)
+	require.Equal(t, "shell: line 3 is not a valid command and was skipped; see its output for the cause\n", errs)
 	require.Equal(t, statusOK, status)
 	out, errs, status = result(t, program(t, "1", "--size", "1", "--log-level", "error", "--stop-on-error"), wrong)
 	require.Len(t, strings.Split(out, "\n"), 3)
-	require.Contains(t, errs, "what follows did not run: line 3: {error,{bad_command,")
+	require.Contains(t, errs, "the remaining lines were skipped: line 3: {error,{bad_command,")
 	require.Equal(t, statusScript, status)
 	_, errs, status = result(t, program(t, "local", "--nodes", "1", "--stop-on-error"), "get none\nput a b\n")
-	require.Contains(t, errs, "what follows did not run: line 1: {error,not_found}\n")
+	require.Contains(t, errs, "the remaining lines were skipped: line 1: {error,not_found}\n")
 	require.Equal(t, statusScript, status)
 }
 

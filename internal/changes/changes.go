@@ -92,7 +92,7 @@ func Format(raw []byte) (text string, whole bool) {
 	}
 	v, err := term.Decode(raw)
 	if err != nil {
-		return "a term that cannot be read", false
+		return "an undecodable term", false
 	}
 	return Truncate(term.Format(v))
 }
@@ -144,18 +144,18 @@ func describeLifetime(entryTies []paxos.Tie, value []byte) (why []Part) {
 			if len(itself) > 0 && slices.Equal(tie, itself[0]) {
 				tie = append([]Part{text("that process")}, tie[2:]...)
 			}
-			why = append(why, join("while ", tie, " lives")...)
+			why = append(why, join("while ", tie, " is alive")...)
 		case "node ":
 			why = append(why, join("while ", tie[1:], " runs")...)
 		case "key ":
-			why = append(why, join("while the ", tie, " stays")...)
+			why = append(why, join("while the ", tie, " exists")...)
 		default:
 			why = append(why, text("until "), tie[1])
 		}
 	}
 	switch {
 	case len(entryTies) == 0:
-		return []Part{text("for ever")}
+		return []Part{text("permanent")}
 	case len(why) == 0:
 		return []Part{text("until its bucket is emptied")}
 	}
@@ -169,15 +169,15 @@ func describeErasure(ended paxos.Tie, lost bool) []Part {
 	}
 	ties := TiesOf([]paxos.Tie{ended})
 	if len(ties) == 0 {
-		return []Part{text("what it was tied to has ended")}
+		return []Part{text("one of its ties is gone")}
 	}
 	switch what := ties[0][0].Text; {
 	case lost, what == "node ":
-		return []Part{text("its node "), {Node: ended.Node}, text(" is gone")}
+		return []Part{text("its node "), {Node: ended.Node}, text(" stopped or disconnected")}
 	case what == "process ":
-		return join("its ", ties[0], " ended")
+		return join("its ", ties[0], " exited")
 	case what == "key ":
-		return join("the ", ties[0], " that it was tied to is gone")
+		return join("the ", ties[0], " that it was tied to was erased")
 	}
-	return []Part{text("its deadline has passed")}
+	return []Part{text("its deadline expired")}
 }

@@ -20,12 +20,12 @@ func checkUninitialized(d *diagnosis) {
 		switch {
 		case why != "":
 			if blocked[why] != nil {
-				d.add(Critical, status.Unite, "%s %s: %s", list(blocked[why]), inflect(len(blocked[why]), "waits", "wait"), why)
+				d.add(Critical, status.Unite, "%s %s: %s", list(blocked[why]), inflect(len(blocked[why]), "is waiting", "are waiting"), why)
 				blocked[why] = nil
 			}
 		case len(d.clusters) > 0:
-			d.add(Warning, "It joins by itself once it is connected to a member: see what is said of its connections, or start it with --join",
-				"%s has joined no cluster, though there is one", n.Name)
+			d.add(Warning, "It joins automatically once it is connected to a member: check the findings about its connections, or start it with --join",
+				"%s has not joined the existing cluster", n.Name)
 		}
 	}
 	if len(d.uninitialized) > 0 && len(d.clusters) == 0 && len(blocked) == 0 {
@@ -40,13 +40,13 @@ func (d *diagnosis) addNoCluster() {
 		size = max(size, n.Report.Wished)
 	}
 	need := quorumOf(size)
-	advice := fmt.Sprintf("Start %s. If there was a cluster before, start its members instead, or repair the network to them: "+
-		"new nodes begin without its keys", plural(need-len(d.uninitialized), "more node"))
+	advice := fmt.Sprintf("Start %s. If a cluster existed before, start its members instead, or repair the network to them: "+
+		"new nodes would bootstrap without its keys", plural(need-len(d.uninitialized), "more node"))
 	if need <= len(d.uninitialized) {
-		advice = "They found a cluster within some seconds of being connected: see what is said of their connections, and look again"
+		advice = "They bootstrap a cluster within seconds of connecting: check the findings about their connections, then check again"
 	}
-	d.add(Critical, advice, "there is no cluster yet: %s of the %d that a cluster of %d begins with, %s",
-		plural(len(d.uninitialized), "node"), need, size, list(names(d.uninitialized)))
+	d.add(Critical, advice, "there is no cluster yet: found %s (%s), and bootstrapping a cluster of %d needs %d",
+		plural(len(d.uninitialized), "node"), list(names(d.uninitialized)), size, need)
 }
 
 // checkDataLoss reports clusters that were re-bootstrapped with possible loss of keys.
@@ -55,7 +55,7 @@ func checkDataLoss(d *diagnosis) {
 	for _, n := range d.reporting {
 		if why := n.Report.Loss; why != "" && !slices.Contains(reported, why) {
 			reported = append(reported, why)
-			d.addLasting(Critical, "Put again what is missing; disks prevent it: docs/storage.md", "keys were lost: %s", why)
+			d.addLasting(Critical, "Put the missing keys again. To prevent this, give the members data directories; see docs/storage.md", "keys were lost: %s", why)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func checkDuplicateNames(d *diagnosis) {
 	for _, n := range d.reporting {
 		for _, t := range n.Report.Twins {
 			if !reported[t.Node] && len(t.Addresses) > 1 {
-				d.add(Critical, d.duplicateAdvice(t), "two running nodes are called %s: %s lets in the one at %s, and not that at %s",
+				d.add(Critical, d.duplicateAdvice(t), "duplicate node name %s: %s accepts the node at %s and rejects %s",
 					t.Node, n.Name, t.Addresses[0], list(t.Addresses[1:]))
 			}
 			reported[t.Node] = true
@@ -76,11 +76,11 @@ func checkDuplicateNames(d *diagnosis) {
 
 // duplicateAdvice returns which of two nodes with the same name to keep.
 func (d *diagnosis) duplicateAdvice(t status.Twin) string {
-	const other = "give the other another name, or end it"
+	const other = "rename or stop the other"
 	if n := d.Node(t.Node); n != nil && n.Report != nil && n.Address != "" && isMember(d.clusters, n.Report) {
-		return fmt.Sprintf("Keep the one at %s, which is the member and holds its keys; %s", n.Address, other)
+		return fmt.Sprintf("Keep the one at %s, which is the member and stores its keys; %s", n.Address, other)
 	}
-	return fmt.Sprintf("Keep the one at %s, which takes part in the cluster; %s", t.Addresses[0], other)
+	return fmt.Sprintf("Keep the one at %s, which the cluster has accepted; %s", t.Addresses[0], other)
 }
 
 // isMember reports whether the incarnation that sent r is a member of one of the clusters.

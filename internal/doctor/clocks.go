@@ -28,8 +28,8 @@ func checkClocks(d *diagnosis) {
 	if skew-slow.uncertainty-fast.uncertainty < clockTolerance {
 		return
 	}
-	d.addLasting(Warning, "Set the clocks of the hosts, best by NTP: nothing has to be restarted",
-		"the clocks differ by %v: %s is ahead of %s; where those of most members are wrong, keys with a deadline go as much too early or too late",
+	d.addLasting(Warning, "Synchronize the hosts' clocks, preferably with NTP; no restart is needed",
+		"the clocks differ by %v: %s is ahead of %s; if most members' clocks are wrong, deadlines expire early or late by that amount",
 		skew.Round(10*time.Millisecond), fast.node, slow.node)
 }
 

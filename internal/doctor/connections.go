@@ -33,19 +33,19 @@ func checkConnections(d *diagnosis) {
 
 // addOneSided reports that a has a connection to b that b does not have.
 func (d *diagnosis) addOneSided(a, b *Node) {
-	d.add(Warning, fmt.Sprintf("Packets pass in one direction only, or the link is just coming or going: look again in 10 s; if it stays, see what stands between %s and %s",
-		Host(a.Name), Host(b.Name)), "%s is connected to %s, but not the other way round%s", a.Name, b.Name, connectErrorSuffix(b.Report, a.Name))
+	d.add(Warning, fmt.Sprintf("The connection is opening or closing, or the partition is one-way. Check again in 10 s; if it persists, check the network between %s and %s",
+		Host(a.Name), Host(b.Name)), "%s is connected to %s, but not in the other direction%s", a.Name, b.Name, connectErrorSuffix(b.Report, a.Name))
 }
 
 // addDisconnected reports that neither node has a connection to the other.
 func (d *diagnosis) addDisconnected(a, b *Node) {
 	why := connectErrorSuffix(a.Report, b.Name) + connectErrorSuffix(b.Report, a.Name)
-	advice := "Both run, so restart neither: see what stands between their hosts"
+	advice := "Both are running, so restart neither; check the network between their hosts"
 	if !isDialing(a.Report, b.Name) && !isDialing(b.Report, a.Name) {
 		if isSpare(a.Report) && isSpare(b.Report) {
 			return // for example, applications that are configured with the members only
 		}
-		advice = "Neither tries to: use the command connect in the shell of one, and give it the other in --join at its next start"
+		advice = "Neither is trying to connect: run \"connect\" in the shell of one, and add the other to its --join for the next start"
 	}
 	d.add(Warning, advice, "%s and %s are not connected%s", a.Name, b.Name, why)
 }
@@ -59,7 +59,7 @@ func isSpare(r *status.Report) bool {
 // connectErrorSuffix formats the node's last connection error for peer as the tail of a finding; "" if there is none.
 func connectErrorSuffix(r *status.Report, peer string) string {
 	if p, _ := r.Peer(peer); p.Trouble != "" {
-		return fmt.Sprintf("; %s says of %s: %s", r.Node, peer, p.Trouble)
+		return fmt.Sprintf("; last error from %s to %s: %s", r.Node, peer, p.Trouble)
 	}
 	return ""
 }
@@ -76,24 +76,24 @@ func checkSeats(d *diagnosis) {
 	for _, c := range d.clusters {
 		l := c.latest
 		if free := l.Size - len(l.Seats); free > 0 && c.quorum {
-			d.add(Warning, fmt.Sprintf("Start %s: a free seat is taken by whoever comes", plural(free, "more node")),
-				"of %s %d %s free", plural(l.Size, "seat"), free, inflect(free, "is", "are"))
+			d.add(Warning, fmt.Sprintf("Start %s: any new node fills a vacant seat", plural(free, "more node")),
+				"%d of %s %s vacant", free, plural(l.Size, "seat"), inflect(free, "is", "are"))
 		}
 		if l.Target != 0 && l.Target != l.Size {
-			d.add(Notice, "It goes on by itself where it can; stop asking for it where it cannot",
-				"a resize to %d is under way on %s, and the size is %d", l.Target, l.Node, l.Size)
+			d.add(Notice, "It continues automatically; if it makes no progress, cancel the resize command",
+				"a resize to %d is in progress on %s; the current size is %d", l.Target, l.Node, l.Size)
 		}
 		for _, s := range l.Seats {
 			n := d.Node(s.Node)
 			switch {
 			case !c.quorum || n == nil || n.Report == nil: // another check reports the quorum or the node
 			case n.Report.Cluster != "" && n.Report.Cluster != c.id:
-				d.add(Warning, "A spare takes the seat by itself: start another node if there is none",
-					"a seat of cluster %s is held by %s, which belongs to cluster %s now", c.id, s.Node, n.Report.Cluster)
+				d.add(Warning, "A spare replaces it automatically; start another node if there is no spare",
+					"cluster %s lists %s as a member, but that node now belongs to cluster %s", c.id, s.Node, n.Report.Cluster)
 			case n.Report.Failed != "":
 			case n.Report.Incarnation != s.Incarnation:
-				d.add(Warning, "It gets its seat back by itself within seconds of being connected to the others: look again in 10 s",
-					"%s was restarted and has not got its seat back", s.Node)
+				d.add(Warning, "It rejoins automatically within seconds of connecting to the other members; check again in 10 s",
+					"%s has restarted and is not a member again yet", s.Node)
 			}
 		}
 	}
@@ -105,12 +105,12 @@ func checkEpochs(d *diagnosis) {
 		for _, n := range c.nodes {
 			r := n.Report
 			if r.Epoch < c.latest.Epoch {
-				d.add(Warning, "It catches up by itself once it is connected to a member that knows: see what is said of its connections",
-					"%s is behind: it knows epoch %d, and %s epoch %d", n.Name, r.Epoch, c.latest.Node, c.latest.Epoch)
+				d.add(Warning, "It updates automatically once it is connected to an up-to-date member; check the findings about its connections",
+					"%s has a stale configuration: it is at epoch %d, and %s is at epoch %d", n.Name, r.Epoch, c.latest.Node, c.latest.Epoch)
 			}
 			if r.Member() && !r.Voting && !r.RolledBack && c.quorum {
-				d.add(Notice, "It votes when it is done: restart no other member before. If it makes no progress, it needs members that vote themselves",
-					"%s is taking over the state of the others (%d of %d parts) and does not vote yet", n.Name, r.Merged, r.ToMerge)
+				d.add(Notice, "Restart no other member until it votes. If the merge makes no progress, check that it is connected to voting members",
+					"%s is merging state from the other members (%d of %d slots) and does not vote yet", n.Name, r.Merged, r.ToMerge)
 			}
 		}
 	}

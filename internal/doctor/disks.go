@@ -16,7 +16,7 @@ func checkDisks(d *diagnosis) {
 			}
 			level, effect := Warning, "it cannot vote, and serves requests through the other members"
 			if n.Report.Member() && d.countVoters(c, "") < quorumOf(c.latest.Size) {
-				level, effect = Critical, "it cannot vote, and too few other members do, so nothing is decided"
+				level, effect = Critical, "it cannot vote, and too few other members do, so the cluster is unavailable"
 			}
 			d.add(level, "Restart no other member. Check the device and the kernel log on its host; the node recovers when the disk does. "+
 				"If the disk is lost, stop the node while a quorum of the others votes, and start it with an empty directory on another disk",

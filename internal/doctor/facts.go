@@ -28,6 +28,8 @@ type Node struct {
 	// Reach is the outcome of the request, and Why is the text of the error, if any.
 	Reach Reach  `json:"reach"`
 	Why   string `json:"why,omitempty"`
+	// Err is the connection error behind Why, if there is one.
+	Err error `json:"-"`
 	// Address is the address that was tried; "" if none is known.
 	Address string `json:"address,omitempty"`
 	// Report is the node's status report; nil if it sent none.

@@ -1,6 +1,7 @@
 package doctor_test
 
 import (
+	"net"
 	"os"
 	"regexp"
 	"slices"
@@ -31,54 +32,53 @@ var cases = map[string]struct {
 	}, nil},
 
 	"one down": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Unregistered) },
-		[]string{"warning: node3@h does not run | holds a seat | Start it again under the same name, on the same host, or start another node, which takes its seat | tolerates the loss of no further member"}},
+		[]string{"warning: node3@h is not running | it is a member | Start it again under the same name, on the same host, or start another node to replace it | tolerates no further failure"}},
 	"one down of five": {5, 5, func(f *doctor.Facts) { gone(f, 5, doctor.Refused) },
-		[]string{"warning: node5@h does not run: nobody listens at h:4000 | tolerates the loss of 1 member more"}},
+		[]string{"warning: node5@h is not running: connection refused at h:4000 | tolerates 1 more failure"}},
 	"a disk hangs": {3, 3, func(f *doctor.Facts) { stall(f, 2) },
 		[]string{"warning: the disk of node2@h has not responded for 7s | through the other members | Restart no other member"}},
 	"a data directory was rolled back": {3, 3, func(f *doctor.Facts) { r := node(f, 2).Report; r.RolledBack, r.Voting = true, false },
 		[]string{"warning: the data directory of node2@h was rolled back | Start all other members"}},
 	"two disks hang": {3, 3, func(f *doctor.Facts) { stall(f, 2); stall(f, 3) },
-		[]string{"critical: the disk of node2@h | nothing is decided", "critical: the disk of node3@h | nothing is decided"}},
+		[]string{"critical: the disk of node2@h | the cluster is unavailable", "critical: the disk of node3@h | the cluster is unavailable"}},
 	"one hangs": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent) }, []string{"warning: node2@h hangs | kill -CONT"}},
 	"one hangs, for a command that did not see where": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent); node(f, 2).Address = "" },
-		[]string{"warning: node2@h hangs: nothing came from it in time | kill -CONT"}},
-	"one hangs up":    {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.HungUp) }, []string{"warning: node2@h hangs up | --tls-cert"}},
+		[]string{"warning: node2@h hangs: the handshake timed out | kill -CONT"}},
+	"one hangs up":    {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.HungUp) }, []string{"warning: node2@h closed the connection | --tls-cert"}},
 	"one is mute":     {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Mute) }, []string{"warning: node2@h is connected, but | overloaded"}},
-	"its host is off": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Unreachable) }, []string{"warning: node2@h cannot be reached | firewall"}},
+	"its host is off": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Unreachable) }, []string{"warning: node2@h is unreachable | firewall"}},
 	"DNS": {3, 3, func(f *doctor.Facts) {
 		for i, reach := range []doctor.Reach{doctor.Unmapped, doctor.Unreachable} {
 			gone(f, 2+i, reach)
-			node(f, 2+i).Why = "dial tcp: lookup h on 127.0.0.53:53: no such host"
+			node(f, 2+i).Err = &net.OpError{Op: "dial", Err: &net.DNSError{Name: "h", Err: "no such host"}}
 		}
 		noQuorum(f)
-	}, []string{"critical: cluster abc has no quorum", "warning: node2@h cannot be reached: h has no address here (no such host) | DNS | !EPMD",
-		"warning: node3@h cannot be reached: h has no address | !firewall"}},
-	"odd":      {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Odd) }, []string{"warning: node2@h does not answer"}},
-	"misnamed": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Misnamed) }, []string{"warning: at h:4000, where EPMD has node2@h, is another node | registers again"}},
-	"barred":   {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Barred) }, []string{"warning: node2@h lets only certain nodes in"}},
-	"old":      {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Old) }, []string{"warning: node2@h is of an Erlang/OTP that is too old | OTP 25"}},
+	}, []string{"critical: cluster abc has no quorum", "warning: node2@h is unreachable: cannot resolve h (no such host) | DNS | !EPMD",
+		"warning: node3@h is unreachable: cannot resolve h | !firewall"}},
+	"odd":      {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Odd) }, []string{"warning: node2@h does not respond"}},
+	"misnamed": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Misnamed) }, []string{"warning: node2@h is registered at h:4000, but a different node listens there | registers again"}},
+	"barred":   {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Barred) }, []string{"warning: node2@h rejected this command"}},
+	"old":      {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Old) }, []string{"warning: node2@h runs an unsupported Erlang/OTP version | OTP 25"}},
 	"ergo's own network code": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Ergo) },
 		[]string{"warning: node2@h was started by ergo.StartNode | dist.Start | !Erlang"}},
 	"its name taken": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.NoStore); node(f, 2).OTP = "26" },
-		[]string{"warning: node2@h runs, and is no node of the store (Erlang/OTP 26) | has taken its name"}},
+		[]string{"warning: node2@h is running but has no store (Erlang/OTP 26) | has taken its name"}},
 	"reached by the others only": {3, 3, func(f *doctor.Facts) {
 		node(f, 3).Reach, node(f, 3).Report, node(f, 3).Address = doctor.Unreachable, nil, "h:4003"
-	}, []string{"warning: node3@h cannot be reached | yet node1@h and node2@h are connected to it. It runs, so let it: see what stands between here and h."}},
+	}, []string{"warning: node3@h is unreachable | however, node1@h and node2@h are connected to it. It is running, so do not restart it; check the network between here and h."}},
 	"another cookie": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Cookie) },
-		[]string{"warning: node3@h has another cookie than node1@h and node2@h | --cookie"}},
+		[]string{"warning: node3@h has a different cookie from node1@h and node2@h | --cookie"}},
 	"the doctor's cookie": {2, 2, func(f *doctor.Facts) { gone(f, 1, doctor.Cookie); gone(f, 2, doctor.Cookie) },
-		[]string{"critical: no node of the store answers", "warning: node1@h has another cookie than this command", "warning: node2@h has another"}},
+		[]string{"critical: no store node responds", "warning: node1@h has a different cookie from this command", "warning: node2@h has a different"}},
 	"another service has the port of EPMD": {1, 1, func(f *doctor.Facts) {
-		_, why := doctor.ReachOf(errNoMapper)
 		gone(f, 1, doctor.Unmapped)
-		node(f, 1).Why = why
-	}, []string{"critical: no node of the store answers", "warning: node1@h cannot be found: EPMD at h:4369 gives no valid answer: something else has its port"}},
+		node(f, 1).SetError(errNoMapper)
+	}, []string{"critical: no store node responds", "warning: node1@h cannot be found: EPMD at h:4369 sent an invalid reply: another service is using its port"}},
 	"nobody runs": {2, 2, func(f *doctor.Facts) { gone(f, 1, doctor.Unmapped); gone(f, 2, doctor.Refused) },
-		[]string{"critical: no node of the store answers", "warning: node1@h cannot be found: EPMD on h does not answer", "warning: node2@h does not run"}},
+		[]string{"critical: no store node responds", "warning: node1@h cannot be found: EPMD on h does not respond", "warning: node2@h is not running"}},
 
 	"no quorum": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Unregistered); gone(f, 3, doctor.Unregistered); noQuorum(f) },
-		[]string{"critical: cluster abc has no quorum | of 3 seats 2 have to vote | node1@h votes, node2@h does not run, node3@h does not run | Start node2@h and node3@h again, with the same name and host as before.",
+		[]string{"critical: cluster abc has no quorum | it needs 2 of 3 members connected and voting | node1@h votes, node2@h is not running, node3@h is not running | Start node2@h and node3@h again, with the same name and host as before.",
 			"warning: node2@h", "warning: node3@h"}},
 	"no quorum by cuts": {3, 3, func(f *doctor.Facts) { cut(f, 1, 2, true); cut(f, 1, 3, true); cut(f, 2, 3, true); noQuorum(f) },
 		[]string{"critical: cluster abc has no quorum | not connected to one another",
@@ -89,13 +89,13 @@ var cases = map[string]struct {
 			r.Incarnation, r.Cluster, r.Epoch, r.Seats, r.Voting = 77, "", 0, nil, false
 		}
 		noQuorum(f)
-	}, []string{"critical: cluster abc has no quorum | node2@h was restarted without its memory | recovers by itself",
-		"warning: node2@h has joined no cluster", "warning: node3@h has joined no cluster"}},
+	}, []string{"critical: cluster abc has no quorum | node2@h restarted without its state | recovers automatically",
+		"warning: node2@h has not joined the existing cluster", "warning: node3@h has not joined the existing cluster"}},
 	"the minority's side": {3, 3, func(f *doctor.Facts) {
 		cut(f, 1, 3, true)
 		cut(f, 2, 3, true)
 		node(f, 3).Report.Quorum = false
-	}, []string{"warning: node3@h sees no quorum, and others do: it is connected to no other member",
+	}, []string{"warning: node3@h has no quorum, although other nodes do: it is connected to no other member",
 		"warning: node1@h and node3@h are not connected", "warning: node2@h and node3@h are not connected"}},
 
 	// Whoever starts a node again that still runs and has no disk loses what it holds.
@@ -107,66 +107,66 @@ var cases = map[string]struct {
 		}
 		noQuorum(f)
 	}, []string{"critical: cluster abc has no quorum | Repair the network to node1@h, node2@h, node3@h and node4@h, and restart nothing there | !Start",
-		"warning: node1@h cannot be reached | Do not restart the node | !tart it", "warning: node2@h", "warning: node3@h", "warning: node4@h"}},
+		"warning: node1@h is unreachable | Do not restart the node | !tart it", "warning: node2@h", "warning: node3@h", "warning: node4@h"}},
 	"one cut off, one down": {3, 3, func(f *doctor.Facts) {
 		gone(f, 2, doctor.Refused)
 		gone(f, 3, doctor.Unmapped)
 		node(f, 3).Why = "i/o timeout"
 		noQuorum(f)
 	}, []string{"critical: | Start node2@h again | Repair the network to node3@h, and restart nothing there",
-		"warning: node2@h does not run | Start it again", "warning: node3@h cannot be found: EPMD on h does not answer (i/o timeout) | If not, start it; if it does, let it"}},
+		"warning: node2@h is not running | Start it again", "warning: node3@h cannot be found: EPMD on h does not respond (i/o timeout) | If not, start it. If it is, leave it running"}},
 	"others know that it is down": {3, 3, func(f *doctor.Facts) {
 		gone(f, 2, doctor.Unreachable)
 		gone(f, 3, doctor.Unreachable)
 		trouble(f, 1, 2, status.Absent)
 		trouble(f, 1, 3, status.Refused)
 		noQuorum(f)
-	}, []string{"critical: | Start node2@h again | Let node3@h run", "warning: node2@h", "warning: node3@h"}},
+	}, []string{"critical: | Start node2@h again | Leave node3@h running", "warning: node2@h", "warning: node3@h"}},
 	"two have another cookie": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Cookie); gone(f, 3, doctor.Cookie); noQuorum(f) },
-		[]string{"critical: cluster abc has no quorum | Let node2@h and node3@h run | !Start",
-			"warning: node2@h has another cookie than node1@h | See first which cookie most members have | !Start", "warning: node3@h has another cookie"}},
+		[]string{"critical: cluster abc has no quorum | Leave node2@h and node3@h running | !Start",
+			"warning: node2@h has a different cookie from node1@h | First find out which cookie most members have | !Start", "warning: node3@h has a different cookie"}},
 	"a store has ended, and the quorum with it": {2, 2, func(f *doctor.Facts) { node(f, 2).Report.Failed = "no space left"; noQuorum(f) },
-		[]string{"critical: | node2@h has ended its store | Start node2@h again", "warning: the store on node2@h has ended"}},
+		[]string{"critical: | node2@h has a failed store | Start node2@h again", "warning: the store on node2@h has failed"}},
 	"runs, and hears nobody": {3, 3, func(f *doctor.Facts) {
 		node(f, 2).Reach, node(f, 2).Report = doctor.Unreachable, nil
 		gone(f, 3, doctor.Unreachable)
 		noQuorum(f)
 		node(f, 1).Report.Voting = false
-	}, []string{"critical: | Repair the network to node3@h | Let node2@h run", "warning: node2@h cannot be reached | It runs, so let it", "warning: node3@h"}},
+	}, []string{"critical: | Repair the network to node3@h | Leave node2@h running", "warning: node2@h is unreachable | It is running, so do not restart it", "warning: node3@h"}},
 	"it runs, and its store does not answer": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.NoStore) },
-		[]string{"warning: node2@h runs, and is no node of the store | If it is only slow, let it run"}},
+		[]string{"warning: node2@h is running but has no store | if it is only slow, leave it running"}},
 	"one hangs, and no other may go": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent); gone(f, 3, doctor.Mute); noQuorum(f) },
-		[]string{"critical: | Let node2@h and node3@h run", "warning: node2@h hangs | restart it only if it has a disk", "warning: node3@h is connected, but | restart it only if"}},
+		[]string{"critical: | Leave node2@h and node3@h running", "warning: node2@h hangs | restart it only if it has a data directory", "warning: node3@h is connected, but | restart it only if"}},
 	"one hangs, and the others hold all": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent) },
-		[]string{"warning: node2@h hangs | restart it: the others hold all keys | !another node"}},
+		[]string{"warning: node2@h hangs | restart it: the other members have all keys | !another node"}},
 	"something else is the port mapper": {2, 2, func(f *doctor.Facts) {
-		another(f, doctor.Node{Name: name(3), Asked: true, Reach: doctor.Unmapped, Why: epmd.ErrProtocol.Error()})
-	}, []string{"warning: node3@h cannot be found: EPMD at h:4369 gives no valid answer"}},
+		another(f, doctor.Node{Name: name(3), Asked: true, Reach: doctor.Unmapped, Err: epmd.ErrProtocol})
+	}, []string{"warning: node3@h cannot be found: EPMD at h:4369 sent an invalid reply"}},
 	"a bucket that does not run, and one node less": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Refused); node(f, 2).Report.Down = []string{"b"} },
-		[]string{"warning: the bucket b on node2@h does not run | let it run until more of the others vote", "warning: node3@h does not run"}},
+		[]string{"warning: the bucket b on node2@h is not running | leave it running until more members vote", "warning: node3@h is not running"}},
 	"a bucket that does not run, with a disk": {2, 2, func(f *doctor.Facts) { r := node(f, 2).Report; r.Down, r.Disk = []string{"b"}, true },
-		[]string{"warning: the bucket b on node2@h does not run | cannot be done, restart it"}},
+		[]string{"warning: the bucket b on node2@h is not running | is not possible, restart it"}},
 
 	"withheld": {3, 3, func(f *doctor.Facts) {
 		fresh(node(f, 1).Report)
 		fresh(node(f, 2).Report)
 		gone(f, 3, doctor.Cookie)
 		node(f, 1).Report.Withheld, node(f, 2).Report.Withheld = "no new, empty cluster begins beside running nodes", "no new, empty cluster begins beside running nodes"
-	}, []string{"critical: node1@h and node2@h wait: no new, empty cluster begins | Do not restart a node that may hold them",
-		"warning: node3@h has another cookie"}},
+	}, []string{"critical: node1@h and node2@h are waiting: no new, empty cluster begins | Do not restart a node that may have the keys",
+		"warning: node3@h has a different cookie"}},
 	"a loss": {3, 3, func(f *doctor.Facts) {
 		for i := 1; i <= 3; i++ {
 			node(f, i).Report.Loss = "2 of 3 members"
 		}
-	}, []string{"critical: keys were lost: 2 of 3 members | Put again"}},
+	}, []string{"critical: keys were lost: 2 of 3 members | Put the missing keys again"}},
 	"twins": {3, 3, func(f *doctor.Facts) {
 		node(f, 1).Report.Twins = []status.Twin{{Node: name(3), Addresses: []string{"h:1", "i:1"}}}
 		node(f, 2).Report.Twins = node(f, 1).Report.Twins
 		node(f, 3).Address = "h:1"
-	}, []string{"critical: two running nodes are called node3@h: node1@h lets in the one at h:1, and not that at i:1 | Keep the one at h:1, which is the member"}},
+	}, []string{"critical: duplicate node name node3@h: node1@h accepts the node at h:1 and rejects i:1 | Keep the one at h:1, which is the member"}},
 	"twins of which neither answers": {3, 3, func(f *doctor.Facts) {
 		node(f, 1).Report.Twins = []status.Twin{{Node: "x@h", Addresses: []string{"h:1", "i:1"}}}
-	}, []string{"critical: two running nodes are called x@h | Keep the one at h:1, which takes part"}},
+	}, []string{"critical: duplicate node name x@h | Keep the one at h:1, which the cluster has accepted"}},
 	"certificates": {3, 3, func(f *doctor.Facts) {
 		now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 		for i := 1; i <= 3; i++ {
@@ -177,30 +177,30 @@ var cases = map[string]struct {
 		}
 		node(f, 2).Report.Certificates[1].Until = now.Add(-time.Hour).Unix()
 		node(f, 3).Report.Certificates[1].Until = now.Add(5 * time.Hour).Unix()
-	}, []string{"critical: the certificate cert.pem of node2@h ended at 2029-12-31 23:00 UTC | restart no node before",
-		"warning: the certificate ca.pem of node1@h, node2@h and node3@h ends in 9 days | Renew it",
-		"warning: the certificate cert.pem of node3@h ends in 5 h"}},
+	}, []string{"critical: the certificate cert.pem of node2@h expired at 2029-12-31 23:00 UTC | Restart no node until then",
+		"warning: the certificate ca.pem of node1@h, node2@h and node3@h expires in 9 days | Renew it",
+		"warning: the certificate cert.pem of node3@h expires in 5 h"}},
 	"a clock that only others see": {3, 3, func(f *doctor.Facts) {
 		gone(f, 3, doctor.Unreachable)
 		p := peer(node(f, 2).Report, 3)
 		p.Connected, p.Ahead, p.Doubt = true, -2_000_000, 300
-	}, []string{"warning: node3@h cannot be reached", "warning: the clocks differ by 2s: node2@h is ahead of node3@h"}},
+	}, []string{"warning: node3@h is unreachable", "warning: the clocks differ by 2s: node2@h is ahead of node3@h"}},
 
 	"one-sided": {3, 3, func(f *doctor.Facts) {
 		cut(f, 2, 1, false)
 		peer(node(f, 2).Report, 1).Trouble = "dist: no answer"
-	}, []string{"warning: node1@h is connected to node2@h, but not the other way round; node2@h says of node1@h: dist: no answer"}},
+	}, []string{"warning: node1@h is connected to node2@h, but not in the other direction; last error from node2@h to node1@h: dist: no answer"}},
 	"one-sided, the other way": {3, 3, func(f *doctor.Facts) { cut(f, 1, 2, false) },
-		[]string{"warning: node2@h is connected to node1@h, but not the other way round"}},
+		[]string{"warning: node2@h is connected to node1@h, but not in the other direction"}},
 	"apart": {3, 3, func(f *doctor.Facts) { cut(f, 1, 2, true); peer(node(f, 2).Report, 1).Trouble = "refused" },
-		[]string{"warning: node1@h and node2@h are not connected; node2@h says of node1@h: refused | what stands between"}},
+		[]string{"warning: node1@h and node2@h are not connected; last error from node2@h to node1@h: refused | check the network between"}},
 	"apart, and nobody tries": {3, 3, func(f *doctor.Facts) { cut(f, 1, 2, true) },
-		[]string{"warning: node1@h and node2@h are not connected | Neither tries to"}},
+		[]string{"warning: node1@h and node2@h are not connected | Neither is trying"}},
 
 	"a spare apart from a member": {4, 3, func(f *doctor.Facts) { cut(f, 1, 4, true) },
-		[]string{"warning: node1@h and node4@h are not connected | Neither tries to"}},
+		[]string{"warning: node1@h and node4@h are not connected | Neither is trying"}},
 	"spares apart": {5, 3, func(f *doctor.Facts) { cut(f, 4, 5, true); peer(node(f, 4).Report, 5).Trouble = "refused" },
-		[]string{"warning: node4@h and node5@h are not connected; node4@h says"}},
+		[]string{"warning: node4@h and node5@h are not connected; last error from node4@h"}},
 	"spares that know the members only": {5, 3, func(f *doctor.Facts) { cut(f, 4, 5, true) }, nil},
 
 	"two clusters": {4, 2, func(f *doctor.Facts) {
@@ -210,27 +210,27 @@ var cases = map[string]struct {
 			r.Counts = []status.Number{{Name: "records", Value: 12}, {Name: "tombstones", Value: 2}}
 		}
 		cut(f, 1, 3, true)
-	}, []string{"critical: there are 2 clusters | abc with node1@h and node2@h (epoch 3, 0 records); xyz with node3@h and node4@h (epoch 3, 10 records) | stop the nodes of the other"}},
+	}, []string{"critical: there are 2 independent clusters | abc with node1@h and node2@h (epoch 3, 0 records); xyz with node3@h and node4@h (epoch 3, 10 records) | stop the nodes of the other"}},
 	"no cluster yet": {1, 3, func(f *doctor.Facts) { fresh(node(f, 1).Report) },
-		[]string{"critical: there is no cluster yet: 1 node of the 2 that a cluster of 3 begins with | Start 1 more node"}},
+		[]string{"critical: there is no cluster yet: found 1 node (node1@h), and bootstrapping a cluster of 3 needs 2 | Start 1 more node"}},
 	"a cluster soon": {3, 3, func(f *doctor.Facts) {
 		for i := 1; i <= 3; i++ {
 			fresh(node(f, i).Report)
 		}
-	}, []string{"critical: there is no cluster yet: 3 nodes | within some seconds"}},
-	"one has not joined": {4, 3, func(f *doctor.Facts) { fresh(node(f, 4).Report) }, []string{"warning: node4@h has joined no cluster"}},
+	}, []string{"critical: there is no cluster yet: found 3 nodes | within seconds"}},
+	"one has not joined": {4, 3, func(f *doctor.Facts) { fresh(node(f, 4).Report) }, []string{"warning: node4@h has not joined the existing cluster"}},
 
-	"a free seat": {2, 3, func(f *doctor.Facts) {}, []string{"warning: of 3 seats 1 is free | Start 1 more node"}},
+	"a free seat": {2, 3, func(f *doctor.Facts) {}, []string{"warning: 1 of 3 seats is vacant | Start 1 more node"}},
 	"a seat of a former life": {3, 3, func(f *doctor.Facts) { node(f, 3).Report.Incarnation = 9; node(f, 3).Report.Voting = false },
-		[]string{"warning: node3@h was restarted and has not got its seat back"}},
+		[]string{"warning: node3@h has restarted and is not a member again yet"}},
 	"a seat of one that went elsewhere": {3, 3, func(f *doctor.Facts) { node(f, 3).Report.Cluster = "xyz"; node(f, 3).Report.Seats = nil },
-		[]string{"critical: there are 2 clusters", "warning: a seat of cluster abc is held by node3@h, which belongs to cluster xyz now",
-			"warning: of 3 seats 3 are free"}},
-	"a resize": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Target = 5 }, []string{"notice: a resize to 5 is under way on node1@h"}},
+		[]string{"critical: there are 2 independent clusters", "warning: cluster abc lists node3@h as a member, but that node now belongs to cluster xyz",
+			"warning: 3 of 3 seats are vacant"}},
+	"a resize": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Target = 5 }, []string{"notice: a resize to 5 is in progress on node1@h"}},
 	"behind": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Epoch = 2 },
-		[]string{"warning: node2@h is behind: it knows epoch 2, and node1@h epoch 3"}},
+		[]string{"warning: node2@h has a stale configuration: it is at epoch 2, and node1@h is at epoch 3"}},
 	"merging": {3, 3, func(f *doctor.Facts) { r := node(f, 3).Report; r.Voting, r.Merged, r.ToMerge = false, 100, 2048 },
-		[]string{"notice: node3@h is taking over the state of the others (100 of 2048 parts)"}},
+		[]string{"notice: node3@h is merging state from the other members (100 of 2048 slots)"}},
 
 	"clocks": {3, 3, func(f *doctor.Facts) { node(f, 2).Ahead = -90 * time.Second; node(f, 3).Ahead = 3 * time.Second },
 		[]string{"warning: the clocks differ by 1m33s: node3@h is ahead of node2@h | NTP"}},
@@ -238,13 +238,13 @@ var cases = map[string]struct {
 	"the doctor's clock":  {2, 2, func(f *doctor.Facts) { node(f, 1).Ahead, node(f, 2).Ahead = time.Hour, time.Hour }, nil},
 
 	"another size": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Wished = 5 },
-		[]string{"notice: node2@h was started for a cluster of 5, and the cluster has 3 seats | --size 3"}},
+		[]string{"notice: node2@h was started with size 5, but the cluster has 3 seats | --size 3"}},
 	"another size on two": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Wished, node(f, 2).Report.Wished = 4, 5 },
-		[]string{"notice: node1@h and node2@h were started for a cluster of 4 and 5, and the cluster has 3 seats"}},
+		[]string{"notice: node1@h and node2@h were started with size 4 and 5, but the cluster has 3 seats"}},
 	"another release": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Version = "" },
 		[]string{"notice: the release differs: v1 on node1@h and node3@h, unknown on node2@h"}},
 	"another wire": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Wire = 2 },
-		[]string{"warning: the version of messages differs: 1 on node1@h and node3@h, 2 on node2@h"}},
+		[]string{"warning: the wire version differs: 1 on node1@h and node3@h, 2 on node2@h"}},
 	"another limit": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.Settings[0].Value = 8 },
 		[]string{"notice: the limit key differs: 9 on node1@h and node3@h, 8 on node2@h"}},
 	"a setting that one does not know": {3, 3, func(f *doctor.Facts) { r := node(f, 2).Report; r.Settings = r.Settings[1:] }, nil},
@@ -254,26 +254,26 @@ var cases = map[string]struct {
 		r := node(f, 3).Report
 		fresh(r)
 		r.Failed, r.Disk, r.Peers = "no space left", true, nil
-	}, []string{"warning: the store on node3@h has ended: no space left | free some space"}},
+	}, []string{"warning: the store on node3@h has failed: no space left | free some space"}},
 	"a bucket that does not run": {2, 2, func(f *doctor.Facts) { node(f, 2).Report.Down = []string{"PaxosKV\x1b[2J\n"} },
-		[]string{"warning: the bucket PaxosKV\\x{1B}[2J\\x{A} on node2@h does not run | start the bucket again | restart it: the others hold all keys"}},
+		[]string{"warning: the bucket PaxosKV\\x{1B}[2J\\x{A} on node2@h is not running | start the bucket again | restart it: the other members have all keys"}},
 	"a full mailbox": {2, 2, func(f *doctor.Facts) { node(f, 2).Report.Fills[0].Used = 6144 },
-		[]string{"warning: node2@h: the mailbox of PaxosKV.Cluster is full to 75 % (6144 of 8192)"}},
+		[]string{"warning: node2@h: the mailbox of PaxosKV.Cluster is 75 % full (6144 of 8192)"}},
 	"a mailbox not full": {2, 2, func(f *doctor.Facts) { node(f, 2).Report.Fills[0].Used = 6143 }, nil},
 
 	"no port mapper": {2, 2, func(f *doctor.Facts) { f.Mappers[0] = doctor.Mapper{Host: "h", Err: "epmd: names: refused"} },
-		[]string{"warning: node1@h runs, but EPMD on h does not answer (names: refused)", "warning: node2@h runs, but EPMD"}},
+		[]string{"warning: node1@h is running, but EPMD on h does not respond (names: refused)", "warning: node2@h is running, but EPMD"}},
 	"not in the port mapper": {2, 2, func(f *doctor.Facts) { delete(f.Mappers[0].Ports, name(2)) },
-		[]string{"warning: node2@h runs, but EPMD on h does not have its name"}},
+		[]string{"warning: node2@h is running, but is not registered with EPMD on h"}},
 	"at another port": {2, 2, func(f *doctor.Facts) { f.Mappers[0].Ports[name(2)] = 9 },
-		[]string{"warning: node2@h listens on port 4002, and EPMD on h has port 9 for it"}},
+		[]string{"warning: node2@h listens on port 4002, but EPMD on h has port 9 for it"}},
 	"no port mapper, and none needed": {1, 1, func(f *doctor.Facts) {
 		f.Mappers[0] = doctor.Mapper{Host: "h", Err: "epmd: names: refused"}
 		node(f, 1).Report.Mapper = 0
 	}, nil},
 	"an old Erlang": {1, 1, func(f *doctor.Facts) {
 		another(f, doctor.Node{Name: "e@h", Reach: doctor.NoStore, OTP: "24"})
-	}, []string{"notice: e@h is of Erlang/OTP 24"}},
+	}, []string{"notice: e@h runs Erlang/OTP 24"}},
 }
 
 func TestJudge(t *testing.T) {

@@ -1,7 +1,9 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
+	"net"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
@@ -10,11 +12,11 @@ import (
 // summary returns the outcome as a phrase that follows a node name.
 func (r Reach) summary() string {
 	return map[Reach]string{
-		Answers: "answers", NoStore: "runs no store", Mute: "gives no answer", Unregistered: "does not run",
-		Unmapped: "cannot be found", Refused: "does not run", Unreachable: "cannot be reached",
-		Silent: "hangs", HungUp: "hangs up", Cookie: "has another cookie", Misnamed: "is not where its name is registered",
-		Unplaced: "cannot be found", Taken: "knows another of this name",
-		Barred: "refuses this command", Old: "runs an old Erlang", Ergo: "uses ergo's network", Odd: "does not answer",
+		Answers: "responds", NoStore: "runs no store", Mute: "does not reply", Unregistered: "is not running",
+		Unmapped: "cannot be found", Refused: "is not running", Unreachable: "is unreachable",
+		Silent: "hangs", HungUp: "closes the connection", Cookie: "has a different cookie", Misnamed: "has a stale EPMD entry",
+		Unplaced: "cannot be found", Taken: "rejects a duplicate name",
+		Barred: "rejects this command", Old: "runs an old OTP", Ergo: "uses ergo's network", Odd: "does not respond",
 	}[r]
 }
 
@@ -22,64 +24,64 @@ func (r Reach) summary() string {
 func (d *diagnosis) explain(n *Node) (text, advice string) {
 	at, start := n.Address, "Start it again under the same name, on the same host"
 	reason := n.Why[strings.LastIndex(": "+n.Why, ": "):]
-	if strings.Contains(n.Why, ": lookup ") {
-		return fmt.Sprintf("%s cannot be reached: %s has no address here (%s)", n.Name, Host(n.Name), reason),
-			"See whether the name of the host is right, and DNS or /etc/hosts have it. Kubernetes has no address of a pod that does not run"
+	if dns := (*net.DNSError)(nil); errors.As(n.Err, &dns) {
+		return fmt.Sprintf("%s is unreachable: cannot resolve %s (%s)", n.Name, Host(n.Name), dns.Err),
+			"Check the host name, and that DNS or /etc/hosts has it. In Kubernetes, a pod has no address unless it is running"
 	}
 	switch n.Reach {
 	case NoStore:
-		return n.Name + " runs, and is no node of the store" + n.otpSuffix(), d.noStoreAdvice(n)
+		return n.Name + " is running but has no store" + n.otpSuffix(), d.noStoreAdvice(n)
 	case Mute:
-		return n.Name + " is connected, but its store does not answer in time",
-			"It is overloaded, or hangs: look at its log and its load. If it does not recover, " + d.restartAdvice(n.Name)
+		return n.Name + " is connected, but its store did not reply in time",
+			"It is overloaded or stuck: check its log and its load. If it does not recover, " + d.restartAdvice(n.Name)
 	case Unregistered:
-		return fmt.Sprintf("%s does not run: EPMD on %s does not have the name", n.Name, Host(n.Name)), start
+		return fmt.Sprintf("%s is not running: it is not registered with EPMD on %s", n.Name, Host(n.Name)), start
 	case Unmapped:
 		port := epmd.Port()
-		why := fmt.Sprintf("on %s does not answer (%s)", Host(n.Name), reason)
-		if strings.Contains(n.Why, epmd.ErrProtocol.Error()) {
-			why = fmt.Sprintf("at %s:%d gives no valid answer: something else has its port", Host(n.Name), port)
+		why := fmt.Sprintf("on %s does not respond (%s)", Host(n.Name), reason)
+		if errors.Is(n.Err, epmd.ErrProtocol) {
+			why = fmt.Sprintf("at %s:%d sent an invalid reply: another service is using its port", Host(n.Name), port)
 		}
 		return fmt.Sprintf("%s cannot be found: EPMD %s", n.Name, why),
-			fmt.Sprintf("Look on that host whether it runs. If not, start it; if it does, let it, and open port %d there, or name the node with its port, as NODE:PORT", port)
+			fmt.Sprintf("Check on that host whether the node is running. If not, start it. If it is, leave it running, and open port %d there or specify the node as NODE:PORT", port)
 	case Refused:
-		return fmt.Sprintf("%s does not run: nobody listens at %s", n.Name, at), start
+		return fmt.Sprintf("%s is not running: connection refused at %s", n.Name, at), start
 	case Unreachable:
-		return fmt.Sprintf("%s cannot be reached: no answer from %s", n.Name, at),
-			"See whether its host runs, and what stands between: a firewall, a lost route, a cable. Do not restart the node: it may well run"
+		return fmt.Sprintf("%s is unreachable: no response from %s", n.Name, at),
+			"Check its host and the network path, such as firewalls and routes. Do not restart the node: it may still be running"
 	case Silent:
-		why := "nothing came from it in time"
+		why := "the handshake timed out"
 		if at != "" {
-			why = fmt.Sprintf("its port at %s is open, and nobody answers there", at)
+			why = fmt.Sprintf("its port at %s is open, but the handshake timed out", at)
 		}
 		return fmt.Sprintf("%s hangs: %s", n.Name, why),
-			"The process is stopped (kill -CONT lets it go on) or starved: see what holds it up. If nothing helps, " + d.restartAdvice(n.Name)
+			"The process is suspended (kill -CONT resumes it) or starved of resources. If it does not recover, " + d.restartAdvice(n.Name)
 	case HungUp:
-		return fmt.Sprintf("%s hangs up on this command (%s)", n.Name, n.Why),
-			"Where the nodes use TLS, give the command --tls-cert, --tls-key and --tls-ca too, and --host as in the certificate; where they do not, leave these out"
+		return fmt.Sprintf("%s closed the connection during the handshake (%s)", n.Name, n.Why),
+			"If the nodes use TLS, pass --tls-cert, --tls-key and --tls-ca to this command, and a --host that matches the certificate; otherwise omit these flags"
 	case Cookie:
 		return d.explainCookie(n)
 	case Misnamed:
-		return fmt.Sprintf("at %s, where EPMD has %s, is another node (%s)", at, n.Name, n.Why),
-			"The registration is an old one, or the port goes elsewhere. A node that runs registers again by itself; start it if it does not run"
+		return fmt.Sprintf("%s is registered at %s, but a different node listens there (%s)", n.Name, at, n.Why),
+			"The EPMD entry is stale, or the port is forwarded elsewhere. A running node registers again automatically; start the node if it is not running"
 	case Barred:
-		return n.Name + " lets only certain nodes in, and this command is not one of them",
-			"Give the nodes client*@HOST in their --allow too, at their next start, for the HOST of the command; with TLS that has to be the host in its certificate"
+		return n.Name + " rejected this command, which is not on its allow list",
+			"Add client*@HOST to the nodes' --allow at their next start, where HOST is this command's host; with TLS it must match the command's certificate"
 	case Old:
-		return fmt.Sprintf("%s is of an Erlang/OTP that is too old (%s)", n.Name, n.Why), "OTP 25 and later can be linked with"
+		return fmt.Sprintf("%s runs an unsupported Erlang/OTP version (%s)", n.Name, n.Why), "Upgrade it to OTP 25 or later"
 	case Ergo:
-		return n.Name + " was started by ergo.StartNode, and only nodes that were started so can be linked with it",
-			"In its program, put dist.Start in the place of ergo.StartNode, as in all programs of the cluster"
+		return n.Name + " was started by ergo.StartNode, and can connect only to nodes started the same way",
+			"Replace ergo.StartNode with dist.Start in its program, and in every other program of the cluster"
 	}
-	return fmt.Sprintf("%s does not answer: %s", n.Name, n.Why), "Look at its log"
+	return fmt.Sprintf("%s does not respond: %s", n.Name, n.Why), "Check its log"
 }
 
 // noStoreAdvice returns the advice for a node that is expected to run the store but does not.
 func (d *diagnosis) noStoreAdvice(n *Node) string {
 	if n.OTP != "" {
-		return "Another program has taken its name: end that, and start the node again"
+		return "Another program has taken its name: stop that program, and start the node again"
 	}
-	return "Its log says whether its store has ended: then start it again. If it is only slow, let it run"
+	return "Check its log. If its store has stopped, start it again; if it is only slow, leave it running"
 }
 
 // otpSuffix formats an Erlang node's OTP version in parentheses; "" for other nodes.
@@ -92,17 +94,17 @@ func (n *Node) otpSuffix() string {
 
 // explainCookie explains a cookie mismatch. Whether other nodes accepted the cookie shows which side is wrong.
 func (d *diagnosis) explainCookie(n *Node) (text, advice string) {
-	const give = "the cookie of the others (--cookie, PAXOSKV_COOKIE or ~/.erlang.cookie)"
+	const give = "the other nodes' cookie (--cookie, PAXOSKV_COOKIE or ~/.erlang.cookie)"
 	switch {
 	case len(d.reporting) == 0:
-		return fmt.Sprintf("%s has another cookie than this command", n.Name),
+		return fmt.Sprintf("%s has a different cookie from this command", n.Name),
 			"Give the command the cluster's cookie: --cookie, PAXOSKV_COOKIE or ~/.erlang.cookie"
 	case d.isRedundant(n.Name):
-		return fmt.Sprintf("%s has another cookie than %s", n.Name, list(names(d.reporting))),
+		return fmt.Sprintf("%s has a different cookie from %s", n.Name, list(names(d.reporting))),
 			"Start it again with " + give
 	}
-	return fmt.Sprintf("%s has another cookie than %s", n.Name, list(names(d.reporting))),
-		"See first which cookie most members have, and give this command that one: those with another need it too, and a restart without a disk loses what a node holds"
+	return fmt.Sprintf("%s has a different cookie from %s", n.Name, list(names(d.reporting))),
+		"First find out which cookie most members have, and pass that one to this command. The remaining nodes need it too, but an in-memory node loses its state when it restarts"
 }
 
 // checkUnresponsiveNodes reports nodes that should have sent a report but did not.
@@ -122,19 +124,19 @@ func checkUnresponsiveNodes(d *diagnosis) {
 		text, advice := d.explain(n)
 		switch {
 		case len(storePeers) > 0:
-			text += fmt.Sprintf("; yet %s %s connected to it", list(storePeers), inflect(len(storePeers), "is", "are"))
+			text += fmt.Sprintf("; however, %s %s connected to it", list(storePeers), inflect(len(storePeers), "is", "are"))
 			if n.Reach.runState() != stateRunning {
-				advice = fmt.Sprintf("It runs, so let it: see what stands between here and %s", Host(n.Name))
+				advice = fmt.Sprintf("It is running, so do not restart it; check the network between here and %s", Host(n.Name))
 			}
 		case len(seats) > 0:
-			text += "; it holds a seat"
+			text += "; it is a member"
 			if !d.hasQuorum() {
 				break
 			}
 			if d.runStateOf(n.Name) != stateRunning {
-				advice += ", or start another node, which takes its seat"
+				advice += ", or start another node to replace it"
 			}
-			advice += fmt.Sprintf("; until then the cluster tolerates the loss of %s", d.faultTolerance())
+			advice += fmt.Sprintf("; until then the cluster tolerates %s", d.faultTolerance())
 		}
 		d.add(Warning, advice, "%s", text)
 	}
@@ -163,9 +165,9 @@ func (d *diagnosis) hasQuorum() bool { return len(d.clusters) == 1 && d.clusters
 func (d *diagnosis) faultTolerance() string {
 	c := d.clusters[0]
 	if n := d.countVoters(c, "") - quorumOf(c.latest.Size); n > 0 {
-		return plural(n, "member") + " more"
+		return plural(n, "more failure")
 	}
-	return "no further member"
+	return "no further failure"
 }
 
 // checkEPMD reports running nodes that new nodes cannot find through EPMD.
@@ -178,14 +180,14 @@ func checkEPMD(d *diagnosis) {
 			port, found := m.Ports[n.Name]
 			switch {
 			case m.Err != "":
-				d.add(Warning, fmt.Sprintf("See that port %d of that host is open, and that EPMD runs there (epmd -daemon): the nodes register again by themselves", epmd.Port()),
-					"%s runs, but EPMD on %s does not answer (%s): new nodes cannot find it", n.Name, m.Host, strings.TrimPrefix(m.Err, "epmd: "))
+				d.add(Warning, fmt.Sprintf("Check that port %d of that host is open and that EPMD is running there (epmd -daemon); the nodes register again automatically", epmd.Port()),
+					"%s is running, but EPMD on %s does not respond (%s): new nodes cannot find it", n.Name, m.Host, strings.TrimPrefix(m.Err, "epmd: "))
 			case !found:
-				d.add(Warning, "It registers again by itself within seconds; if it does not, its log says why",
-					"%s runs, but EPMD on %s does not have its name: new nodes cannot find it", n.Name, m.Host)
+				d.add(Warning, "It registers again automatically within seconds; if it does not, check its log",
+					"%s is running, but is not registered with EPMD on %s: new nodes cannot find it", n.Name, m.Host)
 			case n.Report.Port != 0 && port != n.Report.Port:
-				d.add(Warning, "Something else has registered the name: see who listens there, and end that; then the node registers again by itself",
-					"%s listens on port %d, and EPMD on %s has port %d for it", n.Name, n.Report.Port, m.Host, port)
+				d.add(Warning, "Another process has registered the name: stop the process that listens on that port, and the node registers again automatically",
+					"%s listens on port %d, but EPMD on %s has port %d for it", n.Name, n.Report.Port, m.Host, port)
 			}
 		}
 	}
@@ -196,7 +198,7 @@ func checkOTPVersions(d *diagnosis) {
 	for i := range d.Nodes {
 		n := &d.Nodes[i]
 		if len(n.OTP) == 2 && n.OTP < "25" {
-			d.addLasting(Notice, "Use OTP 25 or later there", "%s is of Erlang/OTP %s, which the store is not tested with", n.Name, n.OTP)
+			d.addLasting(Notice, "Use OTP 25 or later there", "%s runs Erlang/OTP %s, which the store is not tested with", n.Name, n.OTP)
 		}
 	}
 }

@@ -17,9 +17,9 @@ func checkClusterIDs(d *diagnosis) {
 		parts = append(parts, fmt.Sprintf("%s with %s (epoch %d, %s)", c.id, list(names(c.nodes)),
 			c.latest.Epoch, plural(int(c.maxRecords()), "record")))
 	}
-	d.add(Critical, "Clusters never merge: decide which one stays, copy out what only the other holds, for that is given up, and then "+
-		"stop the nodes of the other, and start them again connected to the one that stays",
-		"there are %d clusters, and each decides for itself: %s", len(d.clusters), strings.Join(parts, "; "))
+	d.add(Critical, "Clusters never combine. Choose the one to keep, and copy out the keys that only the other has, because they will be lost. Then "+
+		"stop the nodes of the other, and start them again joined to the one that you keep",
+		"there are %d independent clusters: %s", len(d.clusters), strings.Join(parts, "; "))
 }
 
 // maxRecords returns the highest number of live records on any node of the cluster.
@@ -34,8 +34,8 @@ func (c *cluster) maxRecords() (most int64) {
 // nodes have.
 func checkQuorum(d *diagnosis) {
 	if len(d.reporting) == 0 {
-		d.add(Critical, "Each node's own line says why, and what to do",
-			"no node of the store answers")
+		d.add(Critical, "See each node's finding for the cause and the remedy",
+			"no store node responds")
 	}
 	for _, c := range d.clusters {
 		if !c.quorum {
@@ -44,8 +44,8 @@ func checkQuorum(d *diagnosis) {
 		}
 		for _, n := range c.nodes {
 			if !n.Report.Quorum {
-				d.add(Warning, "Requests on it wait or fail until it is connected to enough members: see what is said of its connections",
-					"%s sees no quorum, and others do: it is connected to %s", n.Name, d.connectedMembers(n.Report))
+				d.add(Warning, "Its requests wait or fail until it is connected to enough members; check the findings about its connections",
+					"%s has no quorum, although other nodes do: it is connected to %s", n.Name, d.connectedMembers(n.Report))
 			}
 		}
 	}
@@ -76,15 +76,15 @@ func (d *diagnosis) addNoQuorum(c *cluster) {
 			absent = append(absent, s.Node)
 		}
 	}
-	advice := "The cluster recovers by itself as soon as all of them are connected to one another: see what is said of their connections, restart nothing, and look again in 10 s"
+	advice := "The cluster recovers automatically once all members are connected to one another. Restart nothing, check the findings about their connections, and check again in 10 s"
 	switch {
 	case d.countVoters(c, "") >= quorumOf(l.Size):
-		advice = "Enough of them are there, but they are not connected to one another: restart nothing, and see what is said of their connections"
+		advice = "Enough members are running, but they are not connected to one another. Restart nothing, and check the findings about their connections"
 	case len(absent) > 0:
 		advice = d.recoveryAdvice(absent)
 	}
-	d.add(Critical, advice, "cluster %s has no quorum, so nothing is decided: of %s %s have to vote and be connected, and %s",
-		c.id, plural(l.Size, "seat"), fmt.Sprint(quorumOf(l.Size)), strings.Join(states, ", "))
+	d.add(Critical, advice, "cluster %s has no quorum and is unavailable: it needs %d of %s connected and voting; %s",
+		c.id, quorumOf(l.Size), plural(l.Size, "member"), strings.Join(states, ", "))
 }
 
 // seatState describes the member in seat s, and reports whether it is running in this cluster and whether it votes.
@@ -92,21 +92,21 @@ func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, v
 	n := d.Node(s.Node)
 	switch {
 	case n == nil:
-		return "was not looked at", false, false
+		return "was not probed", false, false
 	case n.Report == nil:
 		return n.Reach.summary(), false, false
 	case n.Report.Failed != "":
-		return "has ended its store", false, false
+		return "has a failed store", false, false
 	case n.Report.Cluster != "" && n.Report.Cluster != c.id:
 		return "belongs to cluster " + n.Report.Cluster, false, false
 	case n.Report.Incarnation != s.Incarnation:
-		return "was restarted without its memory", true, false
+		return "restarted without its state", true, false
 	case n.Report.DiskStalled:
-		return "waits for its disk", true, false
+		return "has a stalled disk", true, false
 	case n.Report.RolledBack:
 		return "has a rolled-back data directory", true, false
 	case !n.Report.Voting:
-		return "has not merged the state of the others yet", true, false
+		return "is still merging state", true, false
 	}
 	return "votes", true, true
 }
@@ -115,13 +115,13 @@ func (d *diagnosis) seatState(c *cluster, s status.Seat) (state string, there, v
 func checkFailedStores(d *diagnosis) {
 	for _, n := range d.reporting {
 		if n.Report.Failed != "" {
-			d.add(Warning, "Start the node again under the same name; if the disk was the reason, repair it or free some space first; docs/storage.md says what to do with a refused file",
-				"the store on %s has ended: %s", n.Name, n.Report.Failed)
+			d.add(Warning, "Start the node again under the same name; if the disk was the cause, repair it or free some space first. For a rejected file, see docs/storage.md",
+				"the store on %s has failed: %s", n.Name, n.Report.Failed)
 			continue
 		}
 		for _, bucket := range n.Report.Down {
-			d.add(Warning, "Have its program start the bucket again; its log says what ended it. If that cannot be done, "+d.restartAdvice(n.Name),
-				"the bucket %s on %s does not run: its requests there get no answer", bucket, n.Name)
+			d.add(Warning, "Check its log for the cause, and have its program start the bucket again. If that is not possible, "+d.restartAdvice(n.Name),
+				"the bucket %s on %s is not running: requests for it on that node get no reply", bucket, n.Name)
 		}
 	}
 }

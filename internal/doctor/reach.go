@@ -1,20 +1,26 @@
 package doctor
 
 import (
-	"strings"
+	"errors"
+	"fmt"
 
 	"github.com/paxoskv/paxoskv/dist"
 )
 
-// CallsItself comes before the real name of a node with an unexpected name.
-const CallsItself = "calls itself "
-
-// ReachOf says how far an attempt to connect to a node came, by its error, and returns
-// the reason: of a node with an unexpected name, what it calls itself.
-func ReachOf(err error) (Reach, string) {
-	reach, why := Reach(dist.ReachOf(err)), err.Error()
-	if i := strings.LastIndex(why, CallsItself); i >= 0 && reach == Misnamed {
-		why = "it " + why[i:]
+// SetError records that the attempt to connect to the node failed with err.
+func (n *Node) SetError(err error) {
+	n.Reach, n.Why, n.Err = Reach(dist.ReachOf(err)), err.Error(), err
+	if name := PeerName(err); name != "" {
+		n.Why = fmt.Sprintf("its name is %q", name)
 	}
-	return reach, why
+}
+
+// PeerName returns the name that a node gave in the handshake, if err reports that a different name was expected.
+// Otherwise it returns "".
+func PeerName(err error) string {
+	var misnamed interface{ PeerName() string }
+	if errors.As(err, &misnamed) {
+		return misnamed.PeerName()
+	}
+	return ""
 }

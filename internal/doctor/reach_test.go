@@ -1,6 +1,7 @@
 package doctor_test
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"syscall"
@@ -21,9 +22,24 @@ func TestReachOfTheMapper(t *testing.T) {
 	closed := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	_, lookup := epmd.Lookup(t.Context(), fmt.Sprintf("127.0.0.1:%d", ports.One(t)), "node1")
 	for _, err := range []error{errNoMapper, fmt.Errorf("%w: node1@h: %w", dist.ErrNoLink, lookup)} {
-		reach, _ := doctor.ReachOf(err)
+		reach := reachOf(err)
 		require.Equal(t, doctor.Unmapped, reach, err)
 	}
-	reach, _ := doctor.ReachOf(fmt.Errorf("%w: node1@h: %w", dist.ErrNoLink, closed))
+	reach := reachOf(fmt.Errorf("%w: node1@h: %w", dist.ErrNoLink, closed))
 	require.Equal(t, doctor.Refused, reach)
+}
+
+func reachOf(err error) doctor.Reach {
+	var n doctor.Node
+	n.SetError(err)
+	return n.Reach
+}
+
+// A peer chooses its own name and so controls part of an error's text. Only the error's type selects the finding.
+func TestErrorTextDoesNotSelectFinding(t *testing.T) {
+	for _, text := range []string{"peer: lookup x: no such host", epmd.ErrProtocol.Error()} {
+		n := doctor.Node{Name: "a@h", Asked: true, Reach: doctor.Unmapped, Why: text, Err: errors.New(text)}
+		found := doctor.Judge(doctor.Facts{Nodes: []doctor.Node{n}})
+		require.Contains(t, found[len(found)-1].Text, "a@h cannot be found: EPMD on h does not respond")
+	}
 }

@@ -68,11 +68,11 @@ func (d *diagnosis) restartAdvice(name string) string {
 	case reported && n.Report.Disk:
 		return "restart it"
 	case d.isRedundant(name):
-		return "restart it: the others hold all keys"
+		return "restart it: the other members have all keys"
 	case reported:
-		return "let it run until more of the others vote: it has no disk, and a restart would lose what only it holds"
+		return "leave it running until more members vote: it has no data directory, and a restart would lose the keys that only it has"
 	}
-	return "restart it only if it has a disk, or nothing that it holds is needed: too few of the others vote to hold all keys"
+	return "restart it only if it has a data directory or its keys are not needed: too few other members vote to have all keys"
 }
 
 // isRedundant reports whether the named node can lose its state without loss of keys, which is the case if the other
@@ -111,7 +111,7 @@ func (d *diagnosis) recoveryAdvice(absent []string) string {
 		}
 	}
 	add(stateStopped, "Start %s again, with the same name and host as before")
-	add(stateUnknown, "Repair the network to %s, and restart nothing there: what runs without a disk would lose what it holds")
-	add(stateRunning, "Let %s run, and see what else is said here of each")
+	add(stateUnknown, "Repair the network to %s, and restart nothing there: an in-memory node would lose its state")
+	add(stateRunning, "Leave %s running, and follow the other findings")
 	return strings.Join(steps, ". ")
 }

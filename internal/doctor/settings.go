@@ -17,8 +17,8 @@ func checkQueueUsage(d *diagnosis) {
 	for _, n := range d.reporting {
 		for _, f := range n.Report.Fills {
 			if f.Most > 0 && f.Used*100 >= f.Most*usageWarningPercent {
-				d.add(Warning, "It gets more than it can do: send less, or see what holds it up; a peer that reads slowly, a disk, a busy processor",
-					"%s: the %s is full to %d %% (%d of %d)", n.Name, f.Name, f.Used*100/f.Most, f.Used, f.Most)
+				d.add(Warning, "The node is overloaded: reduce the load, or find the bottleneck, such as a slow peer, a slow disk or a busy CPU",
+					"%s: the %s is %d %% full (%d of %d)", n.Name, f.Name, f.Used*100/f.Most, f.Used, f.Most)
 			}
 		}
 	}
@@ -29,14 +29,14 @@ func checkSettings(d *diagnosis) {
 	for _, c := range d.clusters {
 		d.checkSize(c)
 	}
-	d.checkUniform(Warning, "Nodes whose messages have another version cannot read each other: give those that are fewer the release of the others, one after the other, each when ./node doctor says that the last votes",
-		"version of messages", func(r *status.Report) string { return fmt.Sprint(r.Wire) })
-	d.checkUniform(Notice, "If an upgrade is under way, go on with it: one node after the other, each when the last votes", "release",
+	d.checkUniform(Warning, "Nodes with different wire versions cannot communicate. Move the minority to the majority's version one node at a time, and wait until ./node doctor shows each one voting",
+		"wire version", func(r *status.Report) string { return fmt.Sprint(r.Wire) })
+	d.checkUniform(Notice, "If an upgrade is in progress, continue it one node at a time, and wait until each one votes", "release",
 		func(r *status.Report) string { return cmp.Or(r.Version, "unknown") })
-	d.checkUniform(Warning, "Nodes answer for the buckets that they have: start it on the others too",
+	d.checkUniform(Warning, "A node serves only the buckets that it has started: start the same buckets on every node",
 		"list of buckets", func(r *status.Report) string { return strings.Join(r.Buckets, " ") })
 	for _, name := range d.settingNames() {
-		d.checkUniform(Notice, "Give all nodes the same at their next start: nothing has to be restarted for it", name, func(r *status.Report) string {
+		d.checkUniform(Notice, "Use the same value on all nodes at their next start; no restart is needed now", name, func(r *status.Report) string {
 			v, reported := r.Setting(name)
 			if !reported {
 				return ""
@@ -60,8 +60,8 @@ func (d *diagnosis) checkSize(c *cluster) {
 	if len(mismatched) == 0 {
 		return
 	}
-	d.addLasting(Notice, fmt.Sprintf("The cluster's size counts; give --size %d when they are started the next time, or change the cluster's by the command resize", c.latest.Size),
-		"%s %s started for a cluster of %s, and the cluster has %s", list(mismatched), inflect(len(mismatched), "was", "were"), list(sizes), plural(c.latest.Size, "seat"))
+	d.addLasting(Notice, fmt.Sprintf("The cluster's size takes precedence. Pass --size %d at the next start, or change the cluster's size with the resize command", c.latest.Size),
+		"%s %s started with size %s, but the cluster has %s", list(mismatched), inflect(len(mismatched), "was", "were"), list(sizes), plural(c.latest.Size, "seat"))
 }
 
 func (d *diagnosis) settingNames() (out []string) {

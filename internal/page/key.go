@@ -92,9 +92,9 @@ func (p *page) lookUp(ctx context.Context, text string) lookupResult {
 	}
 	if len(h.Answers) == 0 {
 		shown, _ := changes.Truncate(term.Format(k))
-		h.Error = fmt.Sprintf("No bucket holds %s.", shown)
+		h.Error = fmt.Sprintf("No bucket has the key %s.", shown)
 		if !p.store.Serves() {
-			h.Error = "There is no quorum, and no member that answers holds " + shown + "."
+			h.Error = "There is no quorum, and no responding member has the key " + shown + "."
 		}
 	}
 	return h
@@ -114,7 +114,7 @@ func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult
 	}
 	a, unsure, err := learner.Look(ctx, b, key)
 	if unsure {
-		f.Unsure = "Without a quorum nobody can say what the key holds now. This is what this node learned last."
+		f.Unsure = "There is no quorum, so the value may be stale. It is the last one that this node learned."
 	}
 	switch {
 	case err == nil:
@@ -123,7 +123,7 @@ func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult
 	case !holds:
 		return nil
 	case !errors.Is(err, store.ErrNotFound):
-		f.Unsure = "It cannot be read now: " + err.Error() + "."
+		f.Unsure = "Cannot read the key: " + err.Error() + "."
 	}
 	return f
 }

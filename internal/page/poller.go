@@ -217,7 +217,7 @@ func (l *poller) connectedElsewhere(name string, now time.Time) bool {
 func disconnectedNode(name string, self status.Report, why error) doctor.Node {
 	p, _ := self.Peer(name)
 	n := doctor.Node{Name: name, Address: p.Address}
-	n.Reach, n.Why = doctor.ReachOf(why)
+	n.SetError(why)
 	if n.Reach == doctor.Barred || n.Reach == doctor.HungUp {
 		n.Reach = doctor.Odd // the advice for these outcomes applies only to the command
 	}

@@ -37,7 +37,7 @@ func TestNodes(t *testing.T) {
 	}, v.Nodes)
 	require.Equal(t, map[string]string{"a@h": "a", "b@h": "b", "c@h": "c", "d@h": "d"}, v.Names)
 	require.Equal(t, []status.Number{{Name: "B", Value: 9}}, v.Buckets)
-	require.Contains(t, v.Findings[0].Text, "c@h does not run")
+	require.Contains(t, v.Findings[0].Text, "c@h is not running")
 }
 
 // A finding is shown when it stays, or is critical, or was there when somebody came.

@@ -89,7 +89,7 @@ func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *
 	if err == nil && s == nil {
 		n.Stop()
 		wire.Stop()
-		err = fmt.Errorf("%w: the node has ended; its log says why", store.ErrClosed)
+		err = fmt.Errorf("%w: the node stopped during startup; check its log for the cause", store.ErrClosed)
 	}
 	if err != nil && o.Store.Storage != nil {
 		err = errors.Join(err, o.Store.Storage.Close())

@@ -6,42 +6,42 @@ import (
 )
 
 // Unite is the advice for a node whose bootstrap is blocked; see Report.Withheld.
-const Unite = "To keep the keys, make the nodes let each other in: the same cookie, certificates that both trust, --allow. " +
-	"Do not restart a node that may hold them. To begin without them, start with --ignore-refusals (paxoskv.IgnoreRefusals)"
+const Unite = "To keep the keys, match the nodes' cookies, certificates and --allow lists. " +
+	"Do not restart a node that may have the keys. To bootstrap an empty cluster instead, start with --ignore-refusals (paxoskv.IgnoreRefusals)"
 
 // WithoutQuorum explains why the node has no quorum: how many members are connected, and why the others are not.
 func (r *Report) WithoutQuorum() string {
 	if r.Withheld != "" {
 		return r.Withheld + ". " + Unite
 	}
-	var away []string
+	var reasons []string
 	add := func(node string) {
 		if p, _ := r.Peer(node); node != r.Node && !p.Connected {
 			why := p.Trouble
 			if why == "" {
 				why = "not connected"
 			}
-			away = append(away, node+": "+why)
+			reasons = append(reasons, node+": "+why)
 		}
 	}
 	if r.Cluster == "" {
 		for _, p := range r.Peers {
 			add(p.Node)
 		}
-		if len(away) == 0 {
-			away = []string{"start more nodes that join this one, or this one with size 1"}
+		if len(reasons) == 0 {
+			reasons = []string{"start more nodes that join this one, or start this one with size 1"}
 		}
-		return fmt.Sprintf("%d of %d nodes connected, and a new cluster takes %d (%s)",
-			1+r.Others(), r.Size, r.Size/2+1, strings.Join(away, "; "))
+		return fmt.Sprintf("%d of %d nodes connected, and bootstrap needs %d (%s)",
+			1+r.Others(), r.Size, r.Size/2+1, strings.Join(reasons, "; "))
 	}
 	for _, s := range r.Seats {
 		add(s.Node)
 	}
-	if len(away) == 0 {
-		away = []string{"members that were restarted have not merged yet"}
+	if len(reasons) == 0 {
+		reasons = []string{"restarted members have not merged state yet"}
 	}
-	return fmt.Sprintf("%d of %d members connected, and it takes %d that vote (%s)",
-		len(r.Members()), r.Size, r.Size/2+1, strings.Join(away, "; "))
+	return fmt.Sprintf("%d of %d members connected, and a quorum needs %d voting (%s)",
+		len(r.Members()), r.Size, r.Size/2+1, strings.Join(reasons, "; "))
 }
 
 // Member reports whether this incarnation of the node is a member.

@@ -193,7 +193,7 @@ func find(numbers []Number, name string) (int64, bool) {
 }
 
 // ErrNotReport is returned for a term that is not a report.
-var ErrNotReport = errors.New("not a report of a node")
+var ErrNotReport = errors.New("not a status report")
 
 // Parse decodes a report from its term form, a map with atom keys. It ignores unknown keys and leaves missing fields
 // zero, so the sender may run another version.
@@ -206,7 +206,7 @@ func Parse(t any) (r Report, err error) {
 		return Report{}, fmt.Errorf("%w: %w", ErrNotReport, err)
 	}
 	if r.Node == "" {
-		return r, fmt.Errorf("%w: it names no node", ErrNotReport)
+		return r, fmt.Errorf("%w: the node name is missing", ErrNotReport)
 	}
 	return r, nil
 }

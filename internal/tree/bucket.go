@@ -76,8 +76,8 @@ func (r *bucketRun) decideEmptiable() {
 	r.retryWhile(r.isCurrent, func(ctx context.Context) error {
 		yes, err := r.bucket.Decide(ctx)
 		if err == nil && !yes {
-			h.Logger().Error(fmt.Sprintf("the bucket %q cannot be emptied, because it was used before on a node that "+
-				"started it without Emptiable; take another name", r.bucket.Name()))
+			h.Logger().Error(fmt.Sprintf("the bucket %q cannot be emptied: it was first used on a node that "+
+				"started it without Emptiable; use a different bucket name", r.bucket.Name()))
 		}
 		return err
 	})

@@ -74,7 +74,7 @@ func (r *bucketRun) leave() {
 		case err != nil:
 			return err
 		case string(a.Value) != string(mine):
-			return errors.New("another node looks")
+			return errors.New("another node holds the leave lock")
 		case !r.isCurrent(): // the next supervisor may have registered before the lock was taken
 			return nil
 		}

@@ -102,6 +102,6 @@ func supervised(p gen.Process) bool {
 // failStore stops the store after this supervisor has exited with no parent to restart it.
 func (s *supervisor) failStore(p gen.Process) {
 	if h, err := server.StoreOf(p); err == nil {
-		h.Fail(fmt.Errorf("the supervisor of the %s has ended: it was stopped, or its actors ended more than ten times in ten seconds", s.description))
+		h.Fail(fmt.Errorf("the supervisor of the %s exited: it was stopped, or its actors exited more than ten times in ten seconds", s.description))
 	}
 }

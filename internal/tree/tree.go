@@ -47,7 +47,7 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 	case name != store.DefaultBucket:
 		s.onStart = func(h *store.Store) func(string) bool { return startBucket(h, name, o) }
 	case o != BucketOptions{}:
-		s.startErr = fmt.Errorf("%w: the default bucket cannot be emptied; give the other one a name of its own", store.ErrRefused)
+		s.startErr = fmt.Errorf("%w: the default bucket cannot be emptied; use a named bucket instead", store.ErrRefused)
 	}
 	return s
 }

@@ -28,9 +28,9 @@ func (c check) String() string {
 // livenessChecks returns the checks for /livez. They cover only failures that a restart of the node would fix.
 func livenessChecks(r status.Report) []check {
 	if r.Failed != "" {
-		return []check{{"store", false, "it has ended, and the node ends with it: " + r.Failed}}
+		return []check{{"store", false, "failed, so the node is stopping: " + r.Failed}}
 	}
-	return []check{{"store", true, "it runs"}}
+	return []check{{"store", true, "running"}}
 }
 
 // readinessChecks returns the checks for /readyz: whether the node can serve requests. They do not show that the
@@ -41,7 +41,7 @@ func readinessChecks(r status.Report) []check {
 
 func checkBuckets(r status.Report) check {
 	if len(r.Down) > 0 {
-		return check{"buckets", false, strings.Join(r.Down, ", ") + " ended and did not start again: the log says why, and ./node doctor whether this node may be restarted"}
+		return check{"buckets", false, strings.Join(r.Down, ", ") + " stopped and did not restart: check the log for the cause, and run ./node doctor before restarting this node"}
 	}
 	return check{"buckets", len(r.Buckets) > 0, fmt.Sprintf("%d started", len(r.Buckets))}
 }
@@ -53,7 +53,7 @@ func checkDisk(r status.Report) check {
 	case r.RolledBack:
 		return check{"disk", false, "the data directory was rolled back, so this node cannot vote: start all other members, and it rejoins"}
 	case r.Disk:
-		return check{"disk", true, "it responds"}
+		return check{"disk", true, "responding"}
 	}
 	return check{"disk", true, "this node has no data directory"}
 }
@@ -75,17 +75,17 @@ func checkSeat(r status.Report) check {
 	case named && s.Incarnation == r.Incarnation:
 		return check{"seat", true, "this node is a member"}
 	case named:
-		return check{"seat", false, "this node was restarted without its records, and a quorum has to give it its seat back"}
+		return check{"seat", false, "this node restarted without its state, and is waiting for a quorum to make it a member again"}
 	case len(r.Seats) < r.Size:
-		return check{"seat", false, "a seat is free, and this node is about to take it"}
+		return check{"seat", false, "a seat is vacant, and this node is about to fill it"}
 	}
-	return check{"seat", true, "all are taken: this node is a spare, and serves requests through the members"}
+	return check{"seat", true, "all seats are filled: this node is a spare, and serves requests through the members"}
 }
 
 // checkMerged fails while the node is a member that is still merging state.
 func checkMerged(r status.Report) check {
 	if r.Member() && !r.Voting {
-		return check{"merged", false, fmt.Sprintf("%d of %d parts of the others' records merged; then this node votes", r.Merged, r.ToMerge)}
+		return check{"merged", false, fmt.Sprintf("%d of %d slots merged; this node votes when the merge completes", r.Merged, r.ToMerge)}
 	}
 	return check{"merged", true, "nothing is left to merge"}
 }
@@ -120,7 +120,7 @@ func healthHandler(s *store.Store, checks func(status.Report) []check) http.Hand
 		case r.URL.Query().Has("verbose"):
 			fmt.Fprint(w, details.String())
 		case failed != nil:
-			fmt.Fprintf(w, "failed: %s; ?verbose says why\n", strings.Join(failed, ", "))
+			fmt.Fprintf(w, "failed: %s; add ?verbose for details\n", strings.Join(failed, ", "))
 		default:
 			fmt.Fprintln(w, "ok")
 		}

@@ -11,17 +11,17 @@ import (
 // What is wrong with a node is found, and said.
 func TestReady(t *testing.T) {
 	for wrong, change := range map[string]func(*status.Report){
-		"":                                     func(*status.Report) {},
-		"store: it has":                        func(r *status.Report) { r.Failed = "the disk is full" },
-		"buckets: locks\\x{A}[+] quorum ended": func(r *status.Report) { r.Down = []string{"locks\n[+] quorum"} },
-		"quorum: 2 of 3 members connected, and it takes 2 that vote (c@h: refused)": func(r *status.Report) {
+		"":                                       func(*status.Report) {},
+		"store: failed":                          func(r *status.Report) { r.Failed = "the disk is full" },
+		"buckets: locks\\x{A}[+] quorum stopped": func(r *status.Report) { r.Down = []string{"locks\n[+] quorum"} },
+		"quorum: 2 of 3 members connected, and a quorum needs 2 voting (c@h: refused)": func(r *status.Report) {
 			r.Quorum, r.Peers[1] = false, status.Peer{Node: "c@h", Trouble: "refused"}
 		},
-		"disk: no response for 3 s":     func(r *status.Report) { r.DiskStalled, r.DiskWait = true, 3100 },
-		"disk: the data directory was":  func(r *status.Report) { r.RolledBack = true },
-		"seat: this node was restarted": func(r *status.Report) { r.Incarnation = 9 },
-		"seat: a seat is free":          func(r *status.Report) { r.Seats = r.Seats[1:] },
-		"merged: 3 of 8":                func(r *status.Report) { r.Voting, r.Merged, r.ToMerge = false, 3, 8 },
+		"disk: no response for 3 s":    func(r *status.Report) { r.DiskStalled, r.DiskWait = true, 3100 },
+		"disk: the data directory was": func(r *status.Report) { r.RolledBack = true },
+		"seat: this node restarted":    func(r *status.Report) { r.Incarnation = 9 },
+		"seat: a seat is vacant":       func(r *status.Report) { r.Seats = r.Seats[1:] },
+		"merged: 3 of 8":               func(r *status.Report) { r.Voting, r.Merged, r.ToMerge = false, 3, 8 },
 	} {
 		r := status.Report{Node: "a@h", Incarnation: 1, Cluster: "x", Size: 3, Quorum: true, Voting: true, Buckets: []string{"locks"},
 			Seats: []status.Seat{{Node: "a@h", Incarnation: 1}, {Node: "b@h"}, {Node: "c@h"}},

@@ -41,13 +41,13 @@ func serveKeys(s *store.Store) http.HandlerFunc {
 		if text := r.FormValue("limit"); text != "" {
 			var err error
 			if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > request.PageMost {
-				writeError(w, http.StatusBadRequest, fmt.Errorf("limit is not a number from 1 to %d", request.PageMost))
+				writeError(w, http.StatusBadRequest, fmt.Errorf("limit must be a number from 1 to %d", request.PageMost))
 				return
 			}
 		}
 		after, err := base64.RawURLEncoding.DecodeString(r.FormValue("after"))
 		if err != nil {
-			writeError(w, http.StatusBadRequest, errors.New("after is not the next of a page of keys"))
+			writeError(w, http.StatusBadRequest, errors.New("after is not a valid cursor: pass the next field of the previous page"))
 			return
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)

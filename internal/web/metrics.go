@@ -118,27 +118,27 @@ func (o output) histogram(name, help string, h *latency.Histogram) {
 }
 
 func (o output) report(r *status.Report) {
-	o.gauge("has_quorum", "Whether this node sees a quorum: 1 or 0. Without one nothing is decided.", boolValue(r.Quorum))
-	o.gauge("has_seat", "Whether this node is a member: 1 or 0. A node without a seat serves requests through the members.", boolValue(r.Member()))
+	o.gauge("has_quorum", "Whether this node has a quorum: 1 or 0. Without one, no value can be chosen.", boolValue(r.Quorum))
+	o.gauge("has_seat", "Whether this node is a member: 1 or 0. A spare serves requests through the members.", boolValue(r.Member()))
 	o.gauge("is_voting", "Whether the vote of this node counts: 1 or 0. A member votes once it has merged the state of the others, while its disk responds.", boolValue(r.Voting && !r.DiskStalled))
-	o.gauge("merge_remaining_slots", "Slots of the state that this node still has to merge before it votes.", float64(r.ToMerge-r.Merged))
-	o.gauge("cluster_size", "How many members the cluster is to have.", float64(r.Size))
-	o.gauge("seats_taken", "How many seats of the cluster are taken, by nodes that are connected or not.", float64(len(r.Seats)))
-	o.gauge("members_connected", "How many members are connected, as this node sees it, itself included.", float64(len(r.Members())))
-	o.gauge("peers_connected", "How many other nodes of the store are connected.", float64(r.Others()))
-	o.gauge("cluster_epoch", "Number of the cluster's configuration. It grows with each change of the members.", float64(r.Epoch))
-	o.gauge("founding_withheld", "Whether this node founds no cluster because a node that it was told of runs, and one refuses the other: 1 or 0.", boolValue(r.Withheld != ""))
-	o.gauge("has_lost_keys", "Whether the cluster began anew after more losses than it tolerates: 1 or 0.", boolValue(r.Loss != ""))
-	o.gauge("twin_names", "How many names two running nodes have, as this node sees it.", float64(len(r.Twins)))
-	o.gauge("foreign_clusters", "How many other clusters this node has met. They formed apart, and never merge.", float64(len(r.Foreign)))
-	o.gauge("buckets_down", "How many buckets were started on this node and do not run.", float64(len(r.Down)))
+	o.gauge("merge_remaining_slots", "Hash slots that this node still has to merge before it votes.", float64(r.ToMerge-r.Merged))
+	o.gauge("cluster_size", "Configured number of members.", float64(r.Size))
+	o.gauge("seats_taken", "Members in the current configuration, connected or not.", float64(len(r.Seats)))
+	o.gauge("members_connected", "Members connected to this node, including itself.", float64(len(r.Members())))
+	o.gauge("peers_connected", "Connected peers that run the store.", float64(r.Others()))
+	o.gauge("cluster_epoch", "Epoch of the cluster's configuration. It increases with each membership change.", float64(r.Epoch))
+	o.gauge("founding_withheld", "Whether bootstrap is blocked because the handshake with a running peer is rejected: 1 or 0.", boolValue(r.Withheld != ""))
+	o.gauge("has_lost_keys", "Whether the cluster was re-bootstrapped after more failures than it tolerates: 1 or 0.", boolValue(r.Loss != ""))
+	o.gauge("twin_names", "Node names that this node sees in use by more than one running node.", float64(len(r.Twins)))
+	o.gauge("foreign_clusters", "Other clusters that this node has detected. Separate clusters never combine.", float64(len(r.Foreign)))
+	o.gauge("buckets_down", "Buckets that were started on this node and are not running.", float64(len(r.Down)))
 	o.gauge("disk_stalled", "Whether the disk of this node has not responded for 2 s: 1 or 0. The node cannot vote until it does.", boolValue(r.DiskStalled))
-	o.gauge("keys", "Keys that this node holds a value of, as a member.", float64(r.Count("records")-r.Count("tombstones")))
-	o.gauge("tombstones", "Marks of erased keys that this node still holds, as a member.", float64(r.Count("tombstones")))
-	o.gauge("ties", "Processes, nodes, keys and deadlines that keys on this node live as long as.", float64(r.Count("ties")))
-	o.gauges("usage_ratio", "How much of a limit is used, from 0 to 1: the fullest mailbox, the fullest outbox, the requests under way, the queue to the disk.", "limit", maxUsage(r.Fills))
-	o.gauges("certificate_expiry_timestamp_seconds", "When a certificate ends that this node shows or trusts.", "certificate", expiryTimes(r.Certificates))
-	o.gauges("build_info", "Always 1; the label is the release.", "version", values{r.Version: 1})
+	o.gauge("keys", "Live keys that this node stores as a member.", float64(r.Count("records")-r.Count("tombstones")))
+	o.gauge("tombstones", "Tombstones that this node stores as a member.", float64(r.Count("tombstones")))
+	o.gauge("ties", "Processes, nodes, keys and deadlines that keys on this node are tied to.", float64(r.Count("ties")))
+	o.gauges("usage_ratio", "Usage of a limit, from 0 to 1: the fullest mailbox, the fullest outbox, in-flight requests or the disk queue.", "limit", maxUsage(r.Fills))
+	o.gauges("certificate_expiry_timestamp_seconds", "Expiry time of a certificate that this node presents or trusts, in Unix seconds.", "certificate", expiryTimes(r.Certificates))
+	o.gauges("build_info", "Always 1; the label is the software version.", "version", values{r.Version: 1})
 
 	causes, offsets, roundTrips := values{status.Absent: 0, status.Silent: 0, status.Refused: 0, "unknown": 0}, make(values), make(values)
 	for _, s := range r.Seats {
@@ -157,9 +157,9 @@ func (o output) report(r *status.Report) {
 			offsets[s.Node] = seconds(p.Ahead)
 		}
 	}
-	o.gauges("members_away", "How many members this node is not connected to, by what keeps it from them: absent (nobody listens there), silent (no answer), refused (one side refuses the other) or unknown.", "cause", causes)
+	o.gauges("members_away", "Members that this node is not connected to, by cause: absent (not running), silent (no response), refused (handshake rejected) or unknown.", "cause", causes)
 	o.gauges("member_clock_offset_seconds", "How far the clock of a member is ahead of this node's.", "member", offsets)
-	o.gauges("member_round_trip_seconds", "How long a message to a member and its answer take.", "member", roundTrips)
+	o.gauges("member_round_trip_seconds", "Round-trip time to a member.", "member", roundTrips)
 }
 
 func boolValue(holds bool) float64 {
@@ -193,21 +193,21 @@ func maxUsage(fills []status.Fill) values {
 }
 
 func (o output) stats(s *store.Stats) {
-	o.counters("requests_total", "Requests that were made on this node.", "operation", counts{"put": &s.Puts, "get": &s.Gets})
-	o.counters("request_failures_total", "Requests that ended with an error.", "reason", counts{"no_quorum": &s.NoQuorum, "indeterminate": &s.Indeterminate, "timeout": &s.Timeout, "busy": &s.Busy})
-	o.put(prometheus.CounterValue, "memory_answers_total", "Requests that this node answered from memory, without a message.", "",
+	o.counters("requests_total", "Requests made on this node.", "operation", counts{"put": &s.Puts, "get": &s.Gets})
+	o.counters("request_failures_total", "Requests that failed.", "reason", counts{"no_quorum": &s.NoQuorum, "indeterminate": &s.Indeterminate, "timeout": &s.Timeout, "busy": &s.Busy})
+	o.put(prometheus.CounterValue, "memory_answers_total", "Requests that this node served from memory, without contacting the members.", "",
 		values{"": float64(s.PutsKnown.Load() + s.GetsKnown.Load())})
-	o.counter("ballot_conflicts_total", "Refusals by members because another proposer had a higher ballot for the key.", &s.Nacks)
+	o.counter("ballot_conflicts_total", "Rejections by members because another proposer had a higher ballot for the key.", &s.Nacks)
 	o.counter("erased_total", "Keys that this node has seen erased.", &s.Erased)
-	o.counters("messages_total", "Messages between this node and others.", "direction", counts{"in": &s.MessagesIn, "out": &s.MessagesOut})
-	o.counters("message_bytes_total", "Size of these messages.", "direction", counts{"in": &s.BytesIn, "out": &s.BytesOut})
-	o.counter("messages_dropped_total", "Messages that were dropped because an outbox was full or a node was away. They are asked for again.", &s.Dropped)
-	o.counter("frames_refused_total", "Frames of other nodes that could not be read. Nodes of different releases cause them.", &s.BadFrames)
+	o.counters("messages_total", "Messages exchanged with other nodes.", "direction", counts{"in": &s.MessagesIn, "out": &s.MessagesOut})
+	o.counters("message_bytes_total", "Bytes of the messages exchanged with other nodes.", "direction", counts{"in": &s.BytesIn, "out": &s.BytesOut})
+	o.counter("messages_dropped_total", "Messages dropped because an outbox was full or a peer was disconnected. The protocol retries.", &s.Dropped)
+	o.counter("frames_refused_total", "Frames from peers that could not be decoded, usually because of incompatible versions.", &s.BadFrames)
 	o.put(prometheus.CounterValue, "log_lines_dropped_total", "Log lines that this process dropped because the log was blocked or failed.", "",
 		values{"": float64(logqueue.Dropped())})
-	o.counter("disk_commits_total", "Transactions that were written to the disk.", &s.Commits)
-	o.counter("disk_writes_total", "Records that were written to the disk.", &s.Writes)
-	o.histogram("put_duration_seconds", "How long puts took that asked the members, whatever became of them.", &s.PutTime)
-	o.histogram("get_duration_seconds", "How long gets took that asked the members, whatever became of them.", &s.GetTime)
-	o.histogram("disk_sync_duration_seconds", "How long the disk took for each transaction.", &s.SyncTime)
+	o.counter("disk_commits_total", "Transactions committed to disk.", &s.Commits)
+	o.counter("disk_writes_total", "Records written to disk.", &s.Writes)
+	o.histogram("put_duration_seconds", "Latency of puts that contacted the members, including failed ones.", &s.PutTime)
+	o.histogram("get_duration_seconds", "Latency of gets that contacted the members, including failed ones.", &s.GetTime)
+	o.histogram("disk_sync_duration_seconds", "Latency of disk transactions.", &s.SyncTime)
 }

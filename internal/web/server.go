@@ -26,7 +26,7 @@ type Access struct {
 }
 
 // ErrUnprotected is returned for a non-loopback address with neither a token nor TLS.
-var ErrUnprotected = errors.New("other machines can reach this address: give it a token or TLS, or listen on localhost")
+var ErrUnprotected = errors.New("other machines can reach this address: set a token, enable TLS, or listen on localhost")
 
 // Server serves a Handler on one address. A nil Server does nothing.
 type Server struct {
@@ -133,9 +133,9 @@ func (s *Server) authorize(h http.Handler) http.Handler {
 			w.Header().Set("WWW-Authenticate", `Basic realm="PaxosKV"`)
 			http.Error(w, "the token is missing or wrong: send it as a bearer token, or as a password", http.StatusUnauthorized)
 		case !s.loopback:
-			http.Error(w, "a certificate is needed", http.StatusForbidden)
+			http.Error(w, "a client certificate is required", http.StatusForbidden)
 		case !isLiteralHost(r.Host):
-			http.Error(w, "without a token this address answers to localhost only", http.StatusForbidden)
+			http.Error(w, "without a token, the Host header must be localhost or an IP address", http.StatusForbidden)
 		default:
 			h.ServeHTTP(w, r)
 		}

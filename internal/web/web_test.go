@@ -61,10 +61,10 @@ func (s site) fits(path, schema string) string {
 func TestWithoutQuorum(t *testing.T) {
 	s := serve(t, apptest.Node(t, app.New(app.Options{Size: 3})))
 	code, body := s.get("/readyz")
-	require.Equal(t, []any{http.StatusServiceUnavailable, "failed: quorum, seat; ?verbose says why\n"}, []any{code, body})
+	require.Equal(t, []any{http.StatusServiceUnavailable, "failed: quorum, seat; add ?verbose for details\n"}, []any{code, body})
 	code, body = s.get("/readyz?verbose")
 	require.Equal(t, http.StatusServiceUnavailable, code)
-	require.Contains(t, body, "[-] quorum: 1 of 3 nodes connected, and a new cluster takes 2 (start more nodes")
+	require.Contains(t, body, "[-] quorum: 1 of 3 nodes connected, and bootstrap needs 2 (start more nodes")
 	code, body = s.get("/livez")
 	require.Equal(t, []any{http.StatusOK, "ok\n"}, []any{code, body})
 	_, body = s.get("/metrics")

@@ -72,7 +72,7 @@ func state(nodes []string) object {
 	s := object{"now": time.Now().UnixMilli(), "self": nodes[0], "cluster": "2zkr7hh1k5zh1", "epoch": 2, "size": 3, "quorum": true,
 		"nodes": all, "names": page.Names(nodes), "marks": []object{{"at": ago(4 * time.Minute), "text": lost + " lost"}},
 		"buckets": []object{{"name": "PaxosKV", "value": 2}, {"name": "a_bucket_with_a_long_name", "value": 1234567}},
-		"findings": []object{{"level": "warning", "text": lost + " does not run: nobody listens at 10.0.3.17:9100; it holds a seat",
+		"findings": []object{{"level": "warning", "text": lost + " is not running: connection refused at 10.0.3.17:9100; it is a member",
 			"advice": "Start " + lost + " again under the same name"}},
 		"bounds": []int{10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000, 20000, 50000, 100000, 1000000, 10000000}}
 	for _, flow := range []string{"puts", "gets", "syncs"} {

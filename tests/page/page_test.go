@@ -103,7 +103,7 @@ func TestPage(t *testing.T) {
 	b.shows("#findings .critical", "Start 1 more node")
 	second, third := c.StartShell(2), c.StartShell(3)
 	b.shows("h1", "3 of 3 members vote")
-	b.shows("#findings", "All is well. 2 votes decide, so one member may fail.")
+	b.shows("#findings", "All is well. A quorum is 2 members, so one member may fail.")
 
 	// A key is put on another node, and the page finds it.
 	require.Equal(t, "{ok,{ada,3}}", valueOr(second.Do("put {user,42} {ada,3} node "+third.Name)))
@@ -115,7 +115,7 @@ func TestPage(t *testing.T) {
 	b.shows("#answer dl", "{ada,3}", "node node3")
 	b.is("[...document.querySelectorAll('#answer tbody tr')].filter(e => e.textContent.includes('the value')).length >= 2")
 	b.lookUp("{user,43}")
-	b.shows("#answer", "No bucket holds {user,43}.")
+	b.shows("#answer", "No bucket has the key {user,43}.")
 
 	// A node without a seat hears of it from a member.
 	spare := c.StartShell(4, "--http", elsewhere)
@@ -128,16 +128,16 @@ func TestPage(t *testing.T) {
 	require.Empty(t, b.console(), "neither an exception nor something that the policy keeps out")
 
 	third.Kill()
-	b.shows("#ring .away", "node3", "no answer")
-	b.shows("#nodes", "no answer for")
+	b.shows("#ring .away", "node3", "no response")
+	b.shows("#nodes", "no response for")
 	b.shows("h1", "2 of 3 members vote")
-	b.shows("#findings .warning", "node3 does not run: nobody listens at 127.0.0.1:", "it holds a seat")
-	b.shows("#events .erased", "{user,42}", "erased: its node node3 is gone")
+	b.shows("#findings .warning", "node3 is not running: connection refused at 127.0.0.1:", "it is a member")
+	b.shows("#events .erased", "{user,42}", "erased: its node node3 stopped or disconnected")
 	second.Kill()
 	b.shows("h1", "No quorum: 1 of 3 members votes")
-	b.shows("#findings .critical", "nothing is decided")
+	b.shows("#findings .critical", "is unavailable")
 	first.Kill()
-	b.shows("h1", "No word from node1 since")
+	b.shows("h1", "No update from node1 since")
 	b.shows("#live", "disconnected")
 
 	c.StartShell(1, "--http", at)

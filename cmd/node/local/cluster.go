@@ -17,9 +17,9 @@ var (
 	// ErrNodeDown is returned for a node that is not running.
 	ErrNodeDown = errors.New("the node is down")
 	// ErrNodeUp is returned by StartNode for a node that is running.
-	ErrNodeUp = errors.New("the node is up already")
+	ErrNodeUp = errors.New("the node is already running")
 	// ErrNotReady is returned if a node was started but did not report that it is ready.
-	ErrNotReady = errors.New("the node did not get ready")
+	ErrNotReady = errors.New("the node did not become ready")
 )
 
 // Options configures the nodes of a Cluster.

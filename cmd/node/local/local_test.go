@@ -112,14 +112,14 @@ func TestNodesComeAndGo(t *testing.T) {
 	require.NoError(t, c.Do(1, (*local.Node).Stop))
 	require.Equal(t, []string{"node2@h", "node3@h", "node4@h"}, c.Running())
 	require.NoError(t, c.Stop())
-	require.NotContains(t, logs.String(), "ended by itself")
+	require.NotContains(t, logs.String(), "exited unexpectedly")
 }
 
 func TestANodeThatEndsByItself(t *testing.T) {
 	opts, logs := options(1, "crashing")
 	c := start(t, opts)
 	require.Eventually(t, func() bool { return len(c.Running()) == 0 }, 20*time.Second, time.Millisecond)
-	require.Eventually(t, func() bool { return strings.Contains(logs.String(), "node1| ended by itself: exit status 4\n") },
+	require.Eventually(t, func() bool { return strings.Contains(logs.String(), "node1| exited unexpectedly: exit status 4\n") },
 		20*time.Second, time.Millisecond, logs)
 }
 

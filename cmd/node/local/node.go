@@ -52,7 +52,7 @@ func startNode(opts Options, n int) (*Node, error) {
 	go func() {
 		<-exited
 		if !c.stopRequested.Load() {
-			fmt.Fprintf(logs, "ended by itself: %v\n", c.cmd.ProcessState)
+			fmt.Fprintf(logs, "exited unexpectedly: %v\n", c.cmd.ProcessState)
 		}
 		close(c.exited)
 	}()
@@ -110,7 +110,7 @@ func (n *Node) Kill() error {
 		return fmt.Errorf("local: %w", err)
 	}
 	if !closedWithin(n.exited, killTimeout) {
-		return fmt.Errorf("local: process %d is still there %v after it was killed", n.cmd.Process.Pid, killTimeout)
+		return fmt.Errorf("local: process %d is still running %v after it was killed", n.cmd.Process.Pid, killTimeout)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func FreePorts(host string, count, seed int) ([]int, error) {
 		found = append(found, port)
 	}
 	if len(found) < count {
-		return nil, fmt.Errorf("%w: %d wanted on %s, %d found", ErrNoPorts, count, host, len(found))
+		return nil, fmt.Errorf("%w: need %d on %s, found %d", ErrNoPorts, count, host, len(found))
 	}
 	return found, nil
 }

@@ -20,7 +20,7 @@ func (p *prober) probeNode(ctx context.Context, name string) *doctor.Node {
 	dialing, cancel := context.WithTimeout(ctx, p.o.Patience)
 	defer cancel()
 	if err := p.Connect(dialing, name); err != nil {
-		n.Reach, n.Why = doctor.ReachOf(err)
+		n.SetError(err)
 		return n
 	}
 	n.Name = p.Wire.Called(name)
@@ -50,7 +50,7 @@ func (p *prober) resolveAddress(ctx context.Context, n *doctor.Node) bool {
 	case reported != "":
 		n.Address = reported
 	case m.err != nil:
-		n.Reach, n.Why = doctor.Unmapped, strings.TrimPrefix(m.err.Error(), "epmd: names: ")
+		n.Reach, n.Err, n.Why = doctor.Unmapped, m.err, strings.TrimPrefix(m.err.Error(), "epmd: names: ")
 	default:
 		n.Reach = doctor.Unregistered
 	}
@@ -63,6 +63,6 @@ func Unreachable(name string, err error) doctor.Node {
 	if dial := (*net.OpError)(nil); errors.As(err, &dial) && dial.Addr != nil {
 		n.Address = dial.Addr.String()
 	}
-	n.Reach, n.Why = doctor.ReachOf(err)
+	n.SetError(err)
 	return n
 }

@@ -95,9 +95,8 @@ func (p *prober) correctName(n *doctor.Node) {
 	if n.Reach != doctor.Misnamed || !p.o.Registered {
 		return
 	}
-	_, quoted, _ := strings.Cut(n.Why, doctor.CallsItself)
-	name, err := strconv.Unquote(quoted)
-	if err != nil || !strings.HasPrefix(name, n.Name[:strings.Index(n.Name, "@")+1]) {
+	name := doctor.PeerName(n.Err)
+	if !strings.HasPrefix(name, n.Name[:strings.Index(n.Name, "@")+1]) {
 		return
 	}
 	delete(p.nodes, n.Name)

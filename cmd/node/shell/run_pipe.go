@@ -55,9 +55,9 @@ func (s *Shell) runLine(ctx context.Context, number int, line string, out io.Wri
 	case errors.Is(err, ErrEnd):
 		return err
 	case err != nil && s.StopOnError:
-		return fmt.Errorf("%w, so what follows did not run: line %d: %w", ErrScript, number, err)
+		return fmt.Errorf("%w, so the remaining lines were skipped: line %d: %w", ErrScript, number, err)
 	case errors.Is(err, config.ErrUsage):
-		fmt.Fprintf(s.Logs, "shell: line %d is not a command, and was skipped: its answer says why\n", number)
+		fmt.Fprintf(s.Logs, "shell: line %d is not a valid command and was skipped; see its output for the cause\n", number)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ type Shell struct {
 
 var (
 	// ErrEnd is returned by Shell.Run to exit the shell.
-	ErrEnd = errors.New("the shell ends")
+	ErrEnd = errors.New("the shell is exiting")
 	// ErrScript is returned by Pipe when a line fails and StopOnError is set.
 	ErrScript = errors.New("a command of the script failed")
 )

@@ -1,4 +1,4 @@
-// What the other parts draw with. Everything that comes from the node goes in as text.
+// DOM helpers. Data from the node is always inserted as text, never as markup.
 
 export const $ = id => document.getElementById(id);
 
@@ -11,7 +11,7 @@ function fill(element, attributes, children) {
   return element;
 }
 
-// h and s make an element of HTML and of SVG.
+// h creates an HTML element, and s an SVG element.
 export const h = (tag, attributes, ...children) =>
   fill(document.createElement(tag), attributes, children);
 export const s = (tag, attributes, ...children) =>
@@ -19,13 +19,13 @@ export const s = (tag, attributes, ...children) =>
 
 export const put = (id, ...children) => $(id).replaceChildren(...children.flat(Infinity));
 
-// text leaves an element alone that has the text already: a screen reader would say it again.
+// text sets an element's text only if it differs, so that screen readers do not repeat it.
 export function text(id, value) {
   const element = $(id);
   if (element.textContent !== value) element.textContent = value;
 }
 
-// changed says whether something is not as it was at the last call.
+// changed reports whether data differs from the last call with the same name.
 const last = {};
 export function changed(what, ...data) {
   const now = JSON.stringify(data);

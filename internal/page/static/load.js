@@ -1,11 +1,10 @@
-// How many requests there are and how long they take: a column for every 10 seconds, a row
-// for every bound, the darker the more.
+// Request rates and latency heat maps: one column per 10 seconds, one row per histogram bucket, shaded by count.
 
 import {$, h, put, text, changed} from './dom.js';
 import {number, duration, since, minute, sentence} from './words.js';
 
 const titles = {puts: 'puts/s', gets: 'gets/s', syncs: 'disk syncs/s'};
-const labels = [100, 1e3, 1e4, 1e5, 1e6]; // the bounds that are named, in microseconds
+const labels = [100, 1e3, 1e4, 1e5, 1e6]; // the labeled bucket bounds, in microseconds
 
 for (const name in titles) {
   $(name).append(
@@ -18,18 +17,18 @@ export function drawLoad(state) {
     const flow = state[name];
     $(name).hidden = !flow;
     if (!flow) continue;
-    const times = flow.rate ? `half in ${duration(flow.p50)}, 99 % in ${duration(flow.p99)}` : 'none lately';
+    const times = flow.rate ? `p50 ${duration(flow.p50)}, p99 ${duration(flow.p99)}` : 'idle';
     const canvas = $(name + '-heat'), columns = [...state[name + 'Past'], flow.column];
     text(name + '-rate', flow.rate && flow.rate < 10 ? flow.rate.toFixed(1) : number(flow.rate));
     text(name + '-times', times);
-    canvas.setAttribute('aria-label', 'How long they took, over 10 minutes. Now ' + times);
+    canvas.setAttribute('aria-label', 'Latency over the last 10 minutes. Now: ' + times);
     const dark = matchMedia('(prefers-color-scheme:dark)').matches;
     if (changed(name, columns, canvas.clientWidth, canvas.clientHeight, devicePixelRatio, dark)) heat(canvas, columns, state.bounds);
   }
   drawTimes(state.marks);
 }
 
-// drawTimes writes below the columns what time it was, and what happened, as far as there is room.
+// drawTimes draws the time axis and as many event marks as fit, newest first.
 function drawTimes(marks) {
   const step = 12e4, latest = Date.now() % step;
   put('times', [0, 1, 2, 3, 4].map(i => label(latest + i * step, minute(Date.now() - latest - i * step))));
@@ -44,7 +43,7 @@ function drawTimes(marks) {
   }
 }
 
-// label stands below its time. One at the edge is beside it.
+// label positions a text on the time axis, shifted so that it stays within the edges.
 function label(age, words) {
   const at = Math.max(0, 100 - age / 6e3), label = h('i', {}, words);
   label.style.left = at + '%';
@@ -52,8 +51,7 @@ function label(age, words) {
   return label;
 }
 
-// rowsOf are the first and the last bound that are drawn: all that there were requests in,
-// and always those from 100 µs to 10 ms.
+// rowsOf returns the first and last bucket to draw: all nonempty buckets, and at least 100 µs to 10 ms.
 function rowsOf(columns, bounds) {
   let first = bounds.indexOf(1e2) - 1, last = bounds.indexOf(1e4);
   for (const column of columns) {
@@ -85,7 +83,7 @@ function heat(canvas, columns, bounds) {
   slowest(c, shown, w, r, height);
 }
 
-// axis names some of the bounds, as far as there is room, and draws a thin line at each.
+// axis labels as many bucket bounds as fit, and draws a grid line at each.
 function axis(c, bounds, r, width, height, rem) {
   c.fillStyle = getComputedStyle($('times')).color;
   c.font = `${0.75 * rem}px ${getComputedStyle(document.body).fontFamily}`;
@@ -104,7 +102,7 @@ function axis(c, bounds, r, width, height, rem) {
   }
 }
 
-// slowest draws the line below which 99 % of the requests were.
+// slowest draws the p99 line.
 function slowest(c, columns, w, r, height) {
   c.strokeStyle = getComputedStyle(document.body).color;
   c.lineWidth = 1.25;

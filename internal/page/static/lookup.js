@@ -1,10 +1,10 @@
-// What the members hold of a key.
+// Key lookup: shows a key's value and each member's record of it.
 
 import {$, h, put} from './dom.js';
 import {brief, spelled, parts} from './words.js';
 
-let term = ''; // the key that is looked at
-let chosen = false; // somebody asked for it
+let term = ''; // the displayed key
+let chosen = false; // whether the user has selected a key
 export const shown = () => term;
 
 export async function look(key) {
@@ -15,16 +15,16 @@ export async function look(key) {
     if (!response.ok) throw new Error(response.statusText);
     held = await response.json();
   } catch {
-    held = {error: 'The node does not answer: try again.'};
+    held = {error: 'The node did not respond. Try again.'};
   }
-  if (term !== key) return; // another was asked for meanwhile
+  if (term !== key) return; // a newer lookup has started
   put('answer', held.error ? h('p', {class: 'more'}, held.error) : held.answers.map(draw));
 }
 
-// again looks at the key that is shown, since something has changed.
+// again repeats the lookup of the displayed key.
 export const again = () => { if (term) look(term) };
 
-// share looks at a key and puts it into the address, so that it can be sent to a colleague.
+// share looks up a key and puts it in the URL fragment, so that the link can be shared.
 export function share(key) {
   chosen = true;
   history.replaceState(0, '', '#' + encodeURIComponent(key));
@@ -32,7 +32,7 @@ export function share(key) {
   look(key);
 }
 
-// suggest shows some key, until somebody asks for one.
+// suggest shows a key as an example, unless one is already displayed or entered.
 export function suggest(key) {
   if (chosen || term || $('key').value) return;
   $('key').value = key;
@@ -41,7 +41,7 @@ export function suggest(key) {
 
 export function lookAtAddress() {
   let key = '';
-  try { key = decodeURIComponent(location.hash.slice(1)) } catch { /* somebody typed it */ }
+  try { key = decodeURIComponent(location.hash.slice(1)) } catch { /* a malformed fragment is ignored */ }
   if (key) share(key);
 }
 addEventListener('hashchange', lookAtAddress);
@@ -59,14 +59,14 @@ function draw(found) {
     h('dl', {},
       row('value', found.value ? h('code', {}, found.value) : 'none'),
       found.value ? row('rev', [h('code', {}, `${found.rev.counter}.${brief(found.rev.node)}`), h('span', {class: 'soft'}, ` in ${found.bucket}`)]) : row('bucket', found.bucket),
-      found.value ? row('tied to', ...found.ties.length ? found.ties.map(parts) : ['nothing: it stays for ever']) : ''),
+      found.value ? row('tied to', ...found.ties.length ? found.ties.map(parts) : ['nothing: the key is permanent']) : ''),
     h('table', {},
       h('thead', {}, h('tr', {}, ['member', 'promised', 'accepted', 'holds'].map(t => h('th', {scope: 'col'}, t)))),
       h('tbody', {}, found.members.map(member))),
     h('p', {class: 'more soft'}, 'A value is chosen when a majority has accepted it in the same round.'));
 }
 
-// ballot leaves out the first digits of a long counter: those of one key have them in common.
+// ballot formats a ballot. It omits the leading digits of a long counter, which the ballots of one key share.
 function ballot({counter, node}) {
   const short = counter.length > 9 ? '…' + counter.slice(-6) : counter;
   return counter ? h('code', {title: `${counter}.${node}`}, `${short}.`, spelled(node)) : '–';
@@ -74,7 +74,7 @@ function ballot({counter, node}) {
 
 function member(m) {
   const name = h('th', {scope: 'row', title: m.node}, spelled(m.node));
-  if (!m.answered) return h('tr', {}, name, h('td', {colspan: 3, class: 'down'}, 'no answer'));
-  const ties = {suspect: ', its node is lost', gone: ', its tie ended'}[m.ties] || '';
+  if (!m.answered) return h('tr', {}, name, h('td', {colspan: 3, class: 'down'}, 'no reply'));
+  const ties = {suspect: ', tie suspect', gone: ', tie gone'}[m.ties] || '';
   return h('tr', {}, name, [m.promised, m.accepted].map(b => h('td', {}, ballot(b))), h('td', {class: ties ? 'down' : null}, m.holds + ties));
 }

@@ -1,4 +1,4 @@
-// The page of one node: it draws what the node sends.
+// Entry point of the status page: receives the node's events and renders them.
 
 import {$, h, put, text, changed} from './dom.js';
 import {number, clock, brief, sentence, setClock, setNames} from './words.js';
@@ -7,10 +7,10 @@ import {drawLoad} from './load.js';
 import {drawBuckets, take, flow} from './stream.js';
 import {look, again, lookAtAddress} from './lookup.js';
 
-let now = null; // the state of the cluster, as far as it was told
-let heard = 0; // when the node was heard last, by the clock of the browser
+let now = null; // the cluster state, accumulated from events
+let heard = 0; // when the last state event arrived, by the browser's clock
 
-// How bad it is: the colour of the panel, and the icon.
+// The favicon's color and shape for each severity.
 const icons = {
   well: ['#2a86ab', 'M8 1a7 7 0 100 14A7 7 0 008 1'],
   warning: ['#e3ae42', 'M8 1l7.5 14H.5z'],
@@ -29,28 +29,28 @@ function drawIcon(level) {
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16"><path fill="${colour}" d="${path}"/></svg>`);
 }
 
-// headline is in two parts, between which a line may end.
+// headline returns two parts, between which the line may wrap.
 function headline(state, voting, silent) {
-  if (silent) return [`No word from ${brief(state.self)} `, `since ${clock(state.now)}`];
+  if (silent) return [`No update from ${brief(state.self)} `, `since ${clock(state.now)}`];
   if (!state.cluster) return ['No cluster yet', ''];
   return [state.quorum ? '' : 'No quorum: ', `${voting} of ${state.size} members ${voting === 1 ? 'votes' : 'vote'}`];
 }
 
 function summary(state, voting, silent) {
-  if (silent) return [{text: 'What you see is as it was then. This page tries again by itself'}];
+  if (silent) return [{text: 'The page shows the last known state and reconnects automatically'}];
   if (state.findings.length) return state.findings;
   const need = (state.size >> 1) + 1, rest = voting - need;
-  if (state.size === 1) return [{text: 'All is well. This node decides alone'}];
+  if (state.size === 1) return [{text: 'All is well. This node is the only member'}];
   const may = rest > 1 ? rest + ' members' : rest ? 'one member' : 'no member';
-  const well = voting === state.size ? 'All is well. ' : ''; // what is wrong is found in a moment
-  return [{text: `${well}${need} votes decide, so ${may} may fail`}];
+  const well = voting === state.size ? 'All is well. ' : ''; // otherwise a finding will follow shortly
+  return [{text: `${well}A quorum is ${need} members, so ${may} may fail`}];
 }
 
-// Of many findings the first are shown: they are the worst, and often the cause of the others.
+// Only the first findings are shown. They are the most severe, and often cause the others.
 const most = 5;
 const rest = n => n > 0 ? h('li', {}, `and ${n} more: the command "node doctor" lists them all.`) : [];
 
-// finding draws what is wrong: the worst one with what to do, the others folded.
+// finding renders one finding. The first shows its advice; the others are collapsed.
 function finding(f, i) {
   const text = [f.level ? h('b', {}, f.level + ': ') : '', sentence(f.text)];
   if (!f.advice) return h('li', {class: f.level}, text);
@@ -91,8 +91,8 @@ function hear(event) {
   if (first) lookAtAddress();
 }
 
-// The browser connects again by itself, but not where the node, or what is before it, has
-// answered with an error.
+// EventSource reconnects automatically, except after an error response from the node or a proxy. The timer below
+// covers that case.
 let source;
 function connect() {
   let fresh = true;

@@ -1,14 +1,14 @@
-// The nodes and their connections, as a picture and as a table.
+// The nodes and their connections, as a diagram and as a table.
 
 import {$, h, s, put, text, changed, still} from './dom.js';
 import {number, duration, ago, since, brief, spelled} from './words.js';
 
 const words = {
-  votes: 'votes', merging: 'catching up', restarted: 'restarted', failed: 'store ended', away: 'no answer',
+  votes: 'votes', merging: 'merging', restarted: 'restarted', failed: 'store failed', away: 'no response',
   stalled: 'disk stalled', spare: 'spare', alone: 'no cluster yet', comes: 'connecting',
 };
 
-// Beyond so many nodes those without a seat are dots, and the table is folded.
+// Above this number of nodes, spares are drawn as dots and the table is collapsed.
 const many = 12;
 
 // All boxes are as wide as the longest name needs.
@@ -31,12 +31,11 @@ export function drawNodes(next) {
   drawTable();
 }
 
-// ---- The picture
+// ---- The diagram
 
 const isDot = n => state.nodes.length > many && !n.seat && n.name !== state.self;
 
-// stand puts boxes around the middle, beginning at the top. No more than two are in a row, so that
-// their names have room.
+// stand arranges boxes in a ring, starting at the top. A row has at most two, so that the names fit.
 function stand(boxes, rx, ry) {
   const all = boxes.length, odd = all % 2, last = Math.ceil(all / 2) - 1;
   boxes.forEach((n, i) => {
@@ -75,13 +74,13 @@ function drawRing() {
 }
 
 function caption(half, dots) {
-  if (half) return 'A line that stops half-way: only the end where it begins sees the connection.';
+  if (half) return 'A half line is a one-sided connection: only the node where it starts reports it.';
   if (dots) return `The ${dots} dots are spares. A line is drawn to a dot only where a connection is missing.`;
-  return 'PaxosKV has no leader. Any node puts a key to the vote, and the first value that a majority accepts stays.';
+  return 'PaxosKV has no leader. Any node can propose a value for a key, and the first value that a majority accepts is chosen.';
 }
 
-// drawLines draws how each end sees the connections, and says whether two disagree. If only
-// one end answers, its view counts.
+// drawLines draws each connection as its two ends report it, and returns whether any pair disagrees. If only one end
+// responds, its report is used.
 function drawLines(into) {
   let half = false;
   state.nodes.forEach((a, i) => state.nodes.slice(i + 1).forEach(b => {
@@ -135,7 +134,7 @@ function drawBox(n) {
   return group;
 }
 
-// pulse shows a vote: from the node that put a key to the members, and back.
+// pulse animates a Paxos round, from the proposer to the members and back.
 export function pulse(from) {
   const a = state?.nodes.find(n => n.name === from);
   if (still.matches || document.hidden || !a || !places[from] || $('pulses').childElementCount > 20) return;
@@ -150,7 +149,7 @@ export function pulse(from) {
 
 // ---- The table
 
-const columns = [['node'], ['peers', 'Other nodes that it is connected to'], ['tied keys', 'Keys that are erased when this node goes'], ['disk sync'], ['up']];
+const columns = [['node'], ['peers', 'Other nodes that it is connected to'], ['tied keys', 'Keys that are erased when this node stops or disconnects'], ['disk sync'], ['up']];
 
 let all = false;
 $('all').onclick = () => { all = !all; drawTable() };
@@ -168,11 +167,11 @@ function drawTable() {
   }
   $('all').hidden = !state.nodes.some(plain);
   $('all').setAttribute('aria-expanded', all);
-  text('all', all ? 'Show fewer' : `${folded.length} more, all well`);
+  text('all', all ? 'Show fewer' : `${folded.length} more, all healthy`);
 }
 
 function row(n) {
-  if (n.state === 'away') return [n.name, n.since ? `no answer for ${ago(since(n.since))}` : 'no answer'];
+  if (n.state === 'away') return [n.name, n.since ? `no response for ${ago(since(n.since))}` : 'no response'];
   if (n.state === 'comes') return [n.name, 'connecting'];
   const others = state.nodes.length - 1;
   return [n.name, `${others - n.lacks.length} of ${others}`, number(n.tied),

@@ -1,4 +1,4 @@
-// The keys that were chosen and erased, and why.
+// The list of recently chosen and erased keys.
 
 import {$, h, text} from './dom.js';
 import {number, clock, parts, since} from './words.js';
@@ -10,7 +10,7 @@ const waiting = [];
 let heard = {chosen: 0, erased: 0};
 let only = ''; // the bucket that is shown, '' for all
 
-// take takes changes of keys; fresh says that they are all that the node knows of.
+// take queues key changes. If fresh is set, they replace the list.
 export function take(changes, fresh) {
   if (fresh) {
     waiting.length = known.length = 0;
@@ -21,7 +21,7 @@ export function take(changes, fresh) {
   flow();
 }
 
-// isNew is false for what came already: a node without a seat may hear it from several members.
+// isNew filters out duplicates, which a spare may receive from several members.
 const known = [];
 function isNew(change) {
   const id = [change.kind, change.rev || change.at, change.bucket, change.key].join();
@@ -31,7 +31,7 @@ function isNew(change) {
   return true;
 }
 
-// The stream rests while somebody reads in it.
+// The list pauses while the user interacts with it.
 let touched = 0;
 for (const kind of ['pointermove', 'focusin', 'keydown']) $('events').addEventListener(kind, () => { touched = Date.now() });
 const paused = () => $('pause').getAttribute('aria-pressed') === 'true';
@@ -39,7 +39,7 @@ const rests = () => paused() || Date.now() - touched < 5e3;
 
 export function flow() {
   if (!rests()) for (const change of waiting.splice(0)) add(change);
-  text('pause', (paused() ? 'Go on' : 'Pause') + (waiting.length ? ` (${waiting.length} new)` : ''));
+  text('pause', (paused() ? 'Resume' : 'Pause') + (waiting.length ? ` (${waiting.length} new)` : ''));
   $('none').hidden = $('events').children.length > 0;
   sift();
 }
@@ -63,11 +63,11 @@ function line(change, recent) {
     h('span', {class: 'soft in', title: change.bucket}, change.bucket));
 }
 
-// cut leaves room for what comes after a value. The whole is in the title, and where the key is looked up.
+// cut truncates a value to leave room for the text after it. The tooltip and the key lookup show more.
 const cut = value => value.length > 80 ? [...value].slice(0, 80).join('') + '…' : value;
 
 const moreLine = change => h('li', {class: 'more'}, h('time', {class: 'soft'}, clock(change.at)),
-  h('p', {}, 'and more: of a second in which many keys change, the first 50 are shown'));
+  h('p', {}, 'more changes omitted: at most 50 are shown per second'));
 
 // ---- Buckets
 
@@ -101,7 +101,7 @@ $('pause').onclick = () => {
 };
 $('events').onclick = event => { if (event.target.matches('button')) share(event.target.textContent) };
 
-// Who listens gets a summary now and then, not each line.
+// Screen readers get a periodic summary instead of every line.
 setInterval(() => {
   if (heard.chosen + heard.erased && !document.hidden) text('said', `${heard.chosen} chosen, ${heard.erased} erased`);
   heard = {chosen: 0, erased: 0};

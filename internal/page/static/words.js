@@ -1,4 +1,4 @@
-// How names, figures and times are written.
+// Formatting of names, numbers and times.
 
 import {h} from './dom.js';
 
@@ -14,7 +14,7 @@ export function ago(ms) {
   return minutes < 1440 ? Math.round(minutes / 60) + ' h' : Math.round(minutes / 1440) + ' d';
 }
 
-// The clock of the node may differ from that of the browser, which shows its own.
+// Node times are converted to the browser's clock, which may differ.
 let skew = 0;
 export const setClock = nodeTime => { skew = Date.now() - nodeTime };
 export const since = nodeTime => Date.now() - skew - nodeTime;
@@ -24,24 +24,23 @@ export function clock(nodeTime) {
   return Math.abs(t - Date.now()) < 432e5 ? time : t.toLocaleDateString('en-CA') + ' ' + time;
 }
 
-// minute is a time of the browser.
+// minute formats a browser time as HH:MM.
 export const minute = time => new Date(time).toTimeString().slice(0, 5);
 
-// The node says what its cluster's nodes are called here. Others have their whole names.
+// The node supplies display names for its cluster. Other nodes keep their full names.
 let short = [];
 export const setNames = names => { short = Object.entries(names).sort(([a], [b]) => b.length - a.length) };
 export const brief = name => short.find(([whole]) => whole === name)?.[1] ?? name;
 
-// spelled is what a node is called, for a narrow column: its words may stand in several lines.
+// spelled returns a node's display name with line break opportunities, for narrow columns.
 export const spelled = name => brief(name).split(/(?<=[-_.@])/).map(word => [h('wbr'), word]);
 
-// sentence shortens the names in what the node says, and keeps figures and their units
-// together.
+// sentence replaces node names with display names, joins numbers to their units, and adds a period.
 export function sentence(words) {
   for (const [name, brief] of short) words = words.replaceAll(name, brief);
   return words.replace(/(\d) (?=(s|ms|µs|min|%)\b)/g, '$1\u00a0') + '.';
 }
 
-// parts are pieces of a sentence, of which some are terms, nodes or times.
+// parts renders the fragments of a description: terms, nodes, times and plain text.
 export const parts = list => list.map(p =>
   p.term ? h('code', {}, p.term) : p.node ? h('span', {title: p.node}, brief(p.node)) : p.time ? clock(p.time) : p.text);
