@@ -32,7 +32,7 @@ func FromEnv(f *pflag.FlagSet) error {
 	f.VisitAll(func(flag *pflag.Flag) {
 		name := EnvOf(flag.Name)
 		value := os.Getenv(name)
-		if strings.Trim(value, `"'`) == "" || !ofEnv(flag) || ofService(name, value) {
+		if strings.Trim(value, `"'`) == "" || !settableFromEnv(flag) || isServiceVariable(name, value) {
 			return
 		}
 		if flag.Value.Type() == "bool" {
@@ -50,7 +50,7 @@ func FromEnv(f *pflag.FlagSet) error {
 
 // whole is the environment variable with a whole configuration. Unlike a command line, other users of
 // the machine cannot read it.
-const whole = EnvPrefix + "CONFIG"
+const inheritedEnv = EnvPrefix + "CONFIG"
 
 // Env is the environment in which another start of this program has the same configuration.
 func (c Config) Env() []string {
@@ -61,35 +61,35 @@ func (c Config) Env() []string {
 	if err != nil {
 		panic(err) // it is plain data
 	}
-	return append(os.Environ(), whole+"="+b.String())
+	return append(os.Environ(), inheritedEnv+"="+b.String())
 }
 
 // Inherit replaces the configuration with that of the program that started this one with Env. Nothing else
 // is kept: variables such as PAXOSKV_DISCOVER belong to another node, and the launcher has no such flag.
 func (c *Config) Inherit() error {
-	text, given := os.LookupEnv(whole)
+	text, given := os.LookupEnv(inheritedEnv)
 	if !given {
 		return nil
 	}
 	inherited := Config{Ports: make(map[string]int)}
 	if err := gob.NewDecoder(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text))).Decode(&inherited); err != nil {
-		return fmt.Errorf("%s is reserved for the nodes of \"./node local\", and there is no configuration file: unset it (%w)", whole, err)
+		return fmt.Errorf("%s is reserved for the nodes of \"./node local\", and there is no configuration file: unset it (%w)", inheritedEnv, err)
 	}
 	*c = inherited
-	return os.Unsetenv(whole)
+	return os.Unsetenv(inheritedEnv)
 }
 
 // ofEnv says whether a flag can be set in the environment. An image may have the version of
 // this program in PAXOSKV_VERSION.
-func ofEnv(flag *pflag.Flag) bool {
+func settableFromEnv(flag *pflag.Flag) bool {
 	return !flag.Hidden && flag.Name != "help" && flag.Name != "version"
 }
 
 // service matches what Kubernetes tells of a service whose name begins with paxoskv.
-var service = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT_[0-9]+_(TCP|UDP|SCTP).*$`)
+var serviceVariable = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT_[0-9]+_(TCP|UDP|SCTP).*$`)
 
-func ofService(name, value string) bool {
-	return service.MatchString(name) || strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
+func isServiceVariable(name, value string) bool {
+	return serviceVariable.MatchString(name) || strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
 }
 
 // Doubts names the variables that look like those of flags and are none, since a spelling
@@ -101,11 +101,11 @@ func Doubts(environment, flags []string) (lines []string) {
 		if port := strings.TrimSpace(value); name == epmd.PortEnv && port != "" && port != fmt.Sprint(epmd.Port()) {
 			lines = append(lines, fmt.Sprintf("%q is not a port, so %d is used", variable, epmd.Port()))
 		}
-		if !strings.HasPrefix(letters(name), letters(EnvPrefix)) || name == EnvOf("version") || name == EnvOf("lock-token") || ofService(name, value) ||
+		if !strings.HasPrefix(letters(name), letters(EnvPrefix)) || name == EnvOf("version") || name == EnvOf("lock-token") || isServiceVariable(name, value) ||
 			slices.ContainsFunc(flags, func(flag string) bool { return EnvOf(flag) == name }) {
 			continue
 		}
-		nearest := slices.MaxFunc(flags, func(a, b string) int { return alike(name, EnvOf(a)) - alike(name, EnvOf(b)) })
+		nearest := slices.MaxFunc(flags, func(a, b string) int { return similarity(name, EnvOf(a)) - similarity(name, EnvOf(b)) })
 		lines = append(lines, fmt.Sprintf("nothing reads %q: the nearest that is read is %s", name, EnvOf(nearest)))
 	}
 	slices.Sort(lines)
@@ -113,13 +113,13 @@ func Doubts(environment, flags []string) (lines []string) {
 }
 
 // alike is how much of two names is the same at their begins and ends, less what is not.
-func alike(a, b string) int {
+func similarity(a, b string) int {
 	a, b = letters(a), letters(b)
-	begin, end, least := 0, 0, min(len(a), len(b))
-	for begin < least && a[begin] == b[begin] {
+	begin, end, shorter := 0, 0, min(len(a), len(b))
+	for begin < shorter && a[begin] == b[begin] {
 		begin++
 	}
-	for end < least-begin && a[len(a)-1-end] == b[len(b)-1-end] {
+	for end < shorter-begin && a[len(a)-1-end] == b[len(b)-1-end] {
 		end++
 	}
 	return 3*(begin+end) - len(a) - len(b)

@@ -29,7 +29,7 @@ const (
 func (c *Config) Connections(f *pflag.FlagSet) {
 	c.Host, c.Ports = "127.0.0.1", make(map[string]int)
 	f.Func("host", "`HOST` part of the node's name, and where it listens (127.0.0.1)", c.setHost)
-	c.secrets(f)
+	c.cookieFlags(f)
 	f.Func("tls-cert", "`FILE` with the certificate of this host, to encrypt connections", path(&c.TLS.Cert))
 	f.Func("tls-key", "`FILE` with the private key of that certificate", path(&c.TLS.Key))
 	f.Func("tls-ca", "`FILE` with the certificate authorities to trust; see docs/security.md", path(&c.TLS.CA))
@@ -43,7 +43,7 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 	f.Func("emptiable-bucket", "the same for `BUCKET,...` that the command empty can empty", bucketNames(&c.Emptiable))
 	f.Func("limits", "`NAME=SIZE,...` of "+strings.Join(limitNames, ", ")+": docs/limits.md", c.setLimits)
 	f.Func("data-dir", "keep the data on disk, in `DIR`; see docs/storage.md",
-		func(s string) error { return errors.Join(path(&c.DataDir)(s), unless(c.DataDir == "", "it is empty")) })
+		func(s string) error { return errors.Join(path(&c.DataDir)(s), errorIf(c.DataDir == "", "it is empty")) })
 	f.Func("log-level", "`LEVEL` of the log: debug, info, warn or error (info; with local, warn)", c.setLevel)
 	f.Func("http", "serve a status page and metrics at `HOST:PORT`, with local from this port on; see docs/monitoring.md", c.setHTTP)
 	f.StringVar(&c.Web.Token, "http-token", "", "`SECRET` for access by HTTP; other machines need it, or a certificate")
@@ -84,7 +84,7 @@ func (c *Config) Check() error {
 }
 
 // unless is an error where something is wrong.
-func unless(wrong bool, format string, args ...any) error {
+func errorIf(wrong bool, format string, args ...any) error {
 	if wrong {
 		return fmt.Errorf(format, args...)
 	}
@@ -95,7 +95,7 @@ func unless(wrong bool, format string, args ...any) error {
 func number(into *int, from, to int) func(string) error {
 	return func(s string) (err error) {
 		*into, err = strconv.Atoi(typed.Value(s))
-		return unless(err != nil || *into < from || *into > to, "it is not a number from %d to %d", from, to)
+		return errorIf(err != nil || *into < from || *into > to, "it is not a number from %d to %d", from, to)
 	}
 }
 
@@ -109,8 +109,8 @@ func path(into *string) func(string) error {
 			return nil
 		}
 		*into = typed.Value(s)
-		below, ofHome := strings.CutPrefix(*into, "~/")
-		if home, err := os.UserHomeDir(); ofHome && err == nil {
+		below, inHome := strings.CutPrefix(*into, "~/")
+		if home, err := os.UserHomeDir(); inHome && err == nil {
 			*into = filepath.Join(home, below)
 		}
 		return nil
@@ -119,7 +119,7 @@ func path(into *string) func(string) error {
 
 func (c *Config) setHost(s string) error {
 	c.Host = typed.Value(s)
-	return unless(!isHost(c.Host), "it is not a host: letters, digits, points and dashes are expected")
+	return errorIf(!isHost(c.Host), "it is not a host: letters, digits, points and dashes are expected")
 }
 
 func (c *Config) setJoin(s string) error {
@@ -134,7 +134,7 @@ func (c *Config) setJoin(s string) error {
 		}
 		c.Join = append(c.Join, name)
 	}
-	return unless(len(nodes) == 0, "it is empty")
+	return errorIf(len(nodes) == 0, "it is empty")
 }
 
 func (c *Config) setAllow(s string) error {
@@ -144,7 +144,7 @@ func (c *Config) setAllow(s string) error {
 			return fmt.Errorf("%q is not a node, such as node2@127.0.0.1 or node*@127.0.0.1", node)
 		}
 	}
-	return unless(len(c.Allow) == 0, "it is empty") // and would allow all
+	return errorIf(len(c.Allow) == 0, "it is empty") // and would allow all
 }
 
 // bucketNames adds names of buckets to a list.
@@ -159,14 +159,14 @@ func bucketNames(buckets *[]string) func(string) error {
 				*buckets = append(*buckets, name)
 			}
 		}
-		return unless(len(more) == 0, "it is empty")
+		return errorIf(len(more) == 0, "it is empty")
 	}
 }
 
 func (c *Config) setHTTP(s string) error {
 	c.Web.Addr = typed.Value(s)
 	_, _, err := net.SplitHostPort(c.Web.Addr)
-	return unless(err != nil, "%q is not of the form HOST:PORT, such as localhost:8080", s)
+	return errorIf(err != nil, "%q is not of the form HOST:PORT, such as localhost:8080", s)
 }
 
 func (c *Config) setRoutes(s string) error {
@@ -183,7 +183,7 @@ func (c *Config) setLevel(s string) error {
 	levels := map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "warning": slog.LevelWarn, "error": slog.LevelError}
 	level, known := levels[strings.ToLower(typed.Value(s))]
 	c.LogLevel = level
-	return unless(!known, "it is not one of debug, info, warn and error")
+	return errorIf(!known, "it is not one of debug, info, warn and error")
 }
 
 // setListen reads ADDRESS, ADDRESS:PORT or :PORT. setPort receives the port.
@@ -205,7 +205,7 @@ func (c *Config) setListen(s string, setPort func(string) error) error {
 		return fmt.Errorf("it is not an address: for a port, write :%s", s)
 	}
 	c.Listen = host
-	return unless(!isHost(host) && net.ParseIP(host) == nil, "it is not an address, such as 10.0.0.1, 10.0.0.1:9100 or :9100")
+	return errorIf(!isHost(host) && net.ParseIP(host) == nil, "it is not an address, such as 10.0.0.1, 10.0.0.1:9100 or :9100")
 }
 
 // portSetters returns the functions with which --port and --listen set the port. They refuse to contradict each other,
@@ -218,7 +218,7 @@ func (c *Config) portSetters() (byPort, byListen func(string) error) {
 				return err
 			}
 			c.Port = max(ports[0], ports[1])
-			return unless(min(ports[0], ports[1]) != 0 && ports[0] != ports[1], "--port and --listen name different ports, %d and %d", ports[0], ports[1])
+			return errorIf(min(ports[0], ports[1]) != 0 && ports[0] != ports[1], "--port and --listen name different ports, %d and %d", ports[0], ports[1])
 		}
 	}
 	return setter(0), setter(1)

@@ -19,11 +19,11 @@ func limitOf(l *store.Limits, name string) *int {
 var limitNames = []string{"key", "value", "ties", "under-way", "learned", "outbox"}
 
 // loose are the blanks in key = 1 MB, which part nothing.
-var loose = regexp.MustCompile(`\s*(=)\s*|(\d)\s+([KMGkmg]i?[Bb]?)\b`)
+var innerSpaces = regexp.MustCompile(`\s*(=)\s*|(\d)\s+([KMGkmg]i?[Bb]?)\b`)
 
 // setLimits reads limits such as key=1K,value=2M.
 func (c *Config) setLimits(s string) error {
-	limits := typed.List(loose.ReplaceAllString(s, "$1$2$3"))
+	limits := typed.List(innerSpaces.ReplaceAllString(s, "$1$2$3"))
 	for _, part := range limits {
 		name, size, _ := strings.Cut(part, "=")
 		limit := limitOf(&c.Limits, strings.ToLower(name))
@@ -36,5 +36,5 @@ func (c *Config) setLimits(s string) error {
 		}
 		*limit = n
 	}
-	return errors.Join(unless(len(limits) == 0, "it is empty"), c.Limits.Check())
+	return errors.Join(errorIf(len(limits) == 0, "it is empty"), c.Limits.Check())
 }

@@ -32,14 +32,14 @@ func (c Config) Numbered(n int) Config {
 // Node reads a node that somebody is to connect to: NUMBER, NODE or either with
 // :PORT, which is noted.
 func (c *Config) Node(s string) (name string, err error) {
-	name, port, ported := strings.Cut(s, ":")
+	name, port, hasPort := strings.Cut(s, ":")
 	if n, ok := Number(name); ok {
 		name = c.NameOf(n)
 	}
 	if !IsNode(name) {
 		return "", fmt.Errorf("%q is not a node: a number, such as 2, a name, such as node2@127.0.0.1, or either with :PORT is expected", s)
 	}
-	if !ported {
+	if !hasPort {
 		return name, nil
 	}
 	var n int
@@ -57,11 +57,11 @@ func Number(s string) (n int, ok bool) {
 }
 
 var (
-	hosts = regexp.MustCompile(`^[\w.-]+$`)
-	nodes = regexp.MustCompile(`^[\w.-]+@[\w.-]+$`)
+	hostPattern = regexp.MustCompile(`^[\w.-]+$`)
+	nodePattern = regexp.MustCompile(`^[\w.-]+@[\w.-]+$`)
 )
 
-func isHost(host string) bool { return hosts.MatchString(host) }
+func isHost(host string) bool { return hostPattern.MatchString(host) }
 
 // IsNode says whether a text is the name of a node, NAME@HOST.
-func IsNode(node string) bool { return nodes.MatchString(node) }
+func IsNode(node string) bool { return nodePattern.MatchString(node) }

@@ -11,7 +11,7 @@ import (
 const formerCookie = "former-cookie"
 
 // secrets adds the flags for what the nodes of a cluster share, and others must not know.
-func (c *Config) secrets(f *pflag.FlagSet) {
+func (c *Config) cookieFlags(f *pflag.FlagSet) {
 	f.Func("cookie", "`SECRET` that the nodes of a cluster share (that in ~/.erlang.cookie)",
 		func(s string) error { c.Cookie = cookie.Line(s); return cookie.Check(c.Cookie) })
 	f.Func(formerCookie, "`SECRET` that is taken too, while a cluster changes its cookie; several: one in each line", c.setFormer)
@@ -25,5 +25,5 @@ func (c *Config) setFormer(s string) error {
 		}
 		c.FormerCookies = append(c.FormerCookies, former)
 	}
-	return unless(s == "", "it is empty")
+	return errorIf(s == "", "it is empty")
 }
