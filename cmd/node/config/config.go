@@ -1,4 +1,4 @@
-// Package config holds the checked flags of the node program.
+// Package config defines and validates the flags of the node command.
 package config
 
 import (
@@ -12,68 +12,67 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// ErrUsage is returned for a wrong command line; its text says what is wrong.
+// ErrUsage is wrapped by errors that report an invalid command line.
 var ErrUsage = errors.New("usage")
 
-// Config holds the values of the flags. Each command has some of them.
+// Config holds the flag values. Each command uses a subset.
 type Config struct {
-	// For everything that connects to nodes.
-	Host   string // Without a port.
-	Cookie string // Empty if it has to be read from the cookie file.
-	// FormerCookies are taken too.
+	// For every command that connects to nodes.
+	Host   string // The host part of the node name, without a port.
+	Cookie string // Empty to read it from the cookie file.
+	// FormerCookies are also accepted, for cookie rotation.
 	FormerCookies []string
 	TLS           TLS
-	Ports         map[string]int // The ports of nodes by name: no EPMD is asked for them.
+	Ports         map[string]int // Ports by node name. EPMD is not queried for these nodes.
 
-	// For a node.
+	// For commands that run a node.
 	Name     string
 	Port     int                 // The port to listen on; 0 for any.
-	Listen   string              // A host; empty for the addresses of the host in the node's name.
-	NoEPMD   bool                // All nodes listen at the same fixed port, unless Ports has another.
+	Listen   string              // The host to listen on; empty for the addresses of the host in the node's name.
+	NoEPMD   bool                // Use no EPMD: all nodes listen on the same port, unless Ports overrides it.
 	Join     []string            // Names of nodes to connect to.
-	Discover discover.Discoverer // Finds more of them; nil for none.
-	Allow    []string            // Names that may connect, with * at the end of the part before the @; empty for all.
-	Size     int                 // How many nodes vote.
-	Buckets  []string            // That the node has beside the default one.
-	// Emptiable are further ones, which can be emptied.
+	Discover discover.Discoverer // Finds more nodes to connect to; may be nil.
+	Allow    []string            // Node names that may connect, with an optional * before the @; empty for all.
+	Size     int                 // The number of members.
+	Buckets  []string            // Buckets to start in addition to the default one.
+	// Emptiable lists additional buckets that can be emptied.
 	Emptiable []string
-	Limits    store.Limits // Those that are not given are 0.
-	DataDir   string       // Empty for none.
+	Limits    store.Limits // Limits that were not given are 0.
+	DataDir   string       // Empty for an in-memory node.
 	LogLevel  slog.Level
 	NoShell   bool
-	// StopOnError ends a script at the first command that fails.
+	// StopOnError stops a script at the first command that fails.
 	StopOnError bool
 	Web         Web
 
-	// IgnoreRefusals begins a new cluster even beside a running node that refuses this one.
+	// IgnoreRefusals bootstraps a new cluster even if the handshake with a running peer is rejected.
 	IgnoreRefusals bool
 
-	// Nodes is how many nodes a launcher starts.
+	// Nodes is the number of nodes that a launcher ("node local") starts.
 	Nodes int
 
-	// Only a launcher sets these, for its nodes.
-	Child  bool // There is no shell, the node ends with its standard input, and the launcher has registered it.
+	// Set only by a launcher, for its child nodes.
+	Child  bool // The node has no shell, exits at EOF on standard input, and is registered by the launcher.
 	Routed bool // Ports has all nodes of the launcher, including this one.
 }
 
-// TLS names the files for encrypted connections, in PEM form. They are empty if
-// connections are not encrypted.
+// TLS names the PEM files for encrypted connections. All are empty if TLS is off.
 type TLS struct {
-	Cert, Key string // Of this node's host.
-	CA        string // Of the authorities that the cluster trusts.
+	Cert, Key string // The certificate and private key of this node's host.
+	CA        string // The CA certificates that the cluster trusts.
 }
 
-// Web says what a node serves by HTTP, and who may read it.
+// Web configures a node's HTTP server.
 type Web struct {
-	Addr  string // Empty for nothing.
+	Addr  string // The listen address; empty for no server.
 	Token string
 	Pprof bool
-	// Nodes are the addresses of a launcher's nodes, from the first on.
+	// Nodes has the HTTP address of each of a launcher's nodes, starting with node 1.
 	Nodes []string
 }
 
-// ListenAddress is where the node listens, in the form that package dist takes. Nodes of a
-// launcher are for this machine, unless their host says otherwise.
+// ListenAddress returns the node's listen address in the form that package dist expects. A launcher's nodes listen
+// only on Host, which is loopback by default.
 func (c Config) ListenAddress() string {
 	host := c.Listen
 	if host == "" && c.Routed {
@@ -82,7 +81,7 @@ func (c Config) ListenAddress() string {
 	return net.JoinHostPort(host, strconv.Itoa(c.Port))
 }
 
-// OfLauncher is the configuration of node n of a launcher.
+// OfLauncher returns the configuration for the launcher's node n.
 func (c Config) OfLauncher(n int) Config {
 	name := c.NameOf(n)
 	c.Child, c.Routed, c.Port, c.Web.Addr = true, true, c.Ports[name], c.Web.Nodes[n-1]

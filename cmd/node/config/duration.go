@@ -8,13 +8,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// Duration adds a flag for a duration.
+// Duration defines a duration flag with the given default value.
 func Duration(f *pflag.FlagSet, into *time.Duration, name string, value time.Duration, usage string) {
 	*into = value
 	f.Var((*duration)(into), name, usage)
 }
 
-// duration is a pflag.Value that reads what people type.
+// duration is a pflag.Value that parses with typed.Duration.
 type duration time.Duration
 
 func (d *duration) Set(s string) error {

@@ -16,17 +16,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// EnvPrefix is the start of the names of environment variables for flags.
+// EnvPrefix is the prefix of the environment variables that set flags.
 const EnvPrefix = "PAXOSKV_"
 
-// EnvOf is the environment variable for a flag that is not given: PAXOSKV_DATA_DIR for
-// --data-dir.
+// EnvOf returns the environment variable for a flag, such as PAXOSKV_DATA_DIR for --data-dir.
 func EnvOf(flag string) string {
 	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// FromEnv sets the flags that are not given from the environment. It removes the
-// variables, because they are not meant for programs that this one starts.
+// FromEnv sets flags from the environment, unless they were given on the command line. It unsets the variables, so
+// that child processes do not inherit them.
 func FromEnv(f *pflag.FlagSet) error {
 	var all error
 	f.VisitAll(func(flag *pflag.Flag) {
@@ -48,24 +47,25 @@ func FromEnv(f *pflag.FlagSet) error {
 	return all
 }
 
-// whole is the environment variable with a whole configuration. Unlike a command line, other users of
-// the machine cannot read it.
+// inheritedEnv is the environment variable that passes an encoded Config to a child process. Unlike a command line,
+// the environment is not readable by other users.
 const inheritedEnv = EnvPrefix + "CONFIG"
 
-// Env is the environment in which another start of this program has the same configuration.
+// Env returns the environment for a child process that reads this configuration with Inherit. Discover is not passed
+// on.
 func (c Config) Env() []string {
 	c.Discover = nil
 	var b strings.Builder
 	text := base64.NewEncoder(base64.StdEncoding, &b)
 	err := errors.Join(gob.NewEncoder(text).Encode(c), text.Close())
 	if err != nil {
-		panic(err) // it is plain data
+		panic(err) // Config is plain data
 	}
 	return append(os.Environ(), inheritedEnv+"="+b.String())
 }
 
-// Inherit replaces the configuration with that of the program that started this one with Env. Nothing else
-// is kept: variables such as PAXOSKV_DISCOVER belong to another node, and the launcher has no such flag.
+// Inherit replaces c with the configuration that the parent process passed with Env, if there is one. It keeps
+// nothing from c: variables such as PAXOSKV_DISCOVER are meant for another node, and the launcher has no such flag.
 func (c *Config) Inherit() error {
 	text, given := os.LookupEnv(inheritedEnv)
 	if !given {
@@ -79,21 +79,21 @@ func (c *Config) Inherit() error {
 	return os.Unsetenv(inheritedEnv)
 }
 
-// ofEnv says whether a flag can be set in the environment. An image may have the version of
-// this program in PAXOSKV_VERSION.
+// settableFromEnv reports whether a flag may be set from the environment. --version may not, because a container
+// image may store its version in PAXOSKV_VERSION.
 func settableFromEnv(flag *pflag.Flag) bool {
 	return !flag.Hidden && flag.Name != "help" && flag.Name != "version"
 }
 
-// service matches what Kubernetes tells of a service whose name begins with paxoskv.
+// serviceVariable matches the variables that Kubernetes injects for a service, whose name may begin with paxoskv.
 var serviceVariable = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT_[0-9]+_(TCP|UDP|SCTP).*$`)
 
 func isServiceVariable(name, value string) bool {
 	return serviceVariable.MatchString(name) || strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
 }
 
-// Doubts names the variables that look like those of flags and are none, since a spelling
-// mistake may start a node without its disk, and a port that is none. flags are those of all
+// Doubts returns a warning for each variable that resembles a flag's variable but is not one, and for an invalid
+// ERL_EPMD_PORT. A misspelling could otherwise start a node without its data directory. flags lists the flags of all
 // commands.
 func Doubts(environment, flags []string) (lines []string) {
 	for _, variable := range environment {
@@ -112,7 +112,7 @@ func Doubts(environment, flags []string) (lines []string) {
 	return lines
 }
 
-// alike is how much of two names is the same at their begins and ends, less what is not.
+// similarity scores two names by the length of their common prefix and suffix, minus the length of the rest.
 func similarity(a, b string) int {
 	a, b = letters(a), letters(b)
 	begin, end, shorter := 0, 0, min(len(a), len(b))
@@ -125,7 +125,7 @@ func similarity(a, b string) int {
 	return 3*(begin+end) - len(a) - len(b)
 }
 
-// letters leaves out what people forget, double or replace.
+// letters returns the letters of name in upper case, so that comparisons ignore case and separators.
 func letters(name string) string {
 	return strings.Map(func(r rune) rune {
 		if r < 'A' || r > 'Z' {

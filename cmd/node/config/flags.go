@@ -25,7 +25,7 @@ const (
 	maxPort  = 65535
 )
 
-// Connections adds the flags of everything that connects to nodes.
+// Connections defines the flags of every command that connects to nodes.
 func (c *Config) Connections(f *pflag.FlagSet) {
 	c.Host, c.Ports = "127.0.0.1", make(map[string]int)
 	f.Func("host", "`HOST` part of the node's name, and where it listens (127.0.0.1)", c.setHost)
@@ -35,7 +35,7 @@ func (c *Config) Connections(f *pflag.FlagSet) {
 	f.Func("tls-ca", "`FILE` with the certificate authorities to trust; see docs/security.md", path(&c.TLS.CA))
 }
 
-// EveryNode adds the flags of nodes, whoever starts them.
+// EveryNode defines the flags that a single node and a launcher share.
 func (c *Config) EveryNode(f *pflag.FlagSet) {
 	c.Size = 3
 	f.Func("size", "number `N` of members, the nodes that vote (3; with local, as many as --nodes)", number(&c.Size, 1, maxSize))
@@ -52,7 +52,7 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 	f.BoolVar(&c.StopOnError, "stop-on-error", false, "end a script at the first command that fails, with the exit status 3")
 }
 
-// OneNode adds the flags of a node by itself.
+// OneNode defines the flags that apply only to a single node.
 func (c *Config) OneNode(f *pflag.FlagSet) {
 	f.Func("join", "connect to these nodes too: `NODE,...`, each NAME@HOST or NAME@HOST:PORT", c.setJoin)
 	f.Func("connect", "", c.setJoin)
@@ -66,16 +66,16 @@ func (c *Config) OneNode(f *pflag.FlagSet) {
 		func(s string) error { return c.setListen(s, setListenPort) })
 	f.BoolVar(&c.NoEPMD, "no-epmd", false, "do without EPMD: all nodes listen on the --port of this one, or on that which --join names")
 	f.Func("routes", "", c.setRoutes)
-	f.Lookup("connect").Hidden, f.Lookup("routes").Hidden = true, true // connect is the former name of join
+	f.Lookup("connect").Hidden, f.Lookup("routes").Hidden = true, true // --connect is an older name of --join
 }
 
-// SeveralNodes adds the flags of a launcher.
+// SeveralNodes defines the flags that apply only to a launcher.
 func (c *Config) SeveralNodes(f *pflag.FlagSet) {
 	c.Nodes = 3
 	f.Func("nodes", "number `N` of nodes to start (3)", number(&c.Nodes, 1, maxNodes))
 }
 
-// Check looks at flags that go together, once all have been read.
+// Check validates combinations of flags. Call it after all flags are parsed.
 func (c *Config) Check() error {
 	if given := (c.TLS != TLS{}); given && (c.TLS.Cert == "" || c.TLS.Key == "" || c.TLS.CA == "") {
 		return fmt.Errorf("%w: --tls-cert, --tls-key and --tls-ca go together, each with a file", ErrUsage)
@@ -83,7 +83,7 @@ func (c *Config) Check() error {
 	return nil
 }
 
-// unless is an error where something is wrong.
+// errorIf returns a formatted error if wrong is true, and otherwise nil.
 func errorIf(wrong bool, format string, args ...any) error {
 	if wrong {
 		return fmt.Errorf(format, args...)
@@ -91,7 +91,7 @@ func errorIf(wrong bool, format string, args ...any) error {
 	return nil
 }
 
-// number reads a number of a range.
+// number returns a flag parser for an integer in the range [from, to].
 func number(into *int, from, to int) func(string) error {
 	return func(s string) (err error) {
 		*into, err = strconv.Atoi(typed.Value(s))
@@ -99,9 +99,9 @@ func number(into *int, from, to int) func(string) error {
 	}
 }
 
-// path reads the name of a file or directory. Shells expand ~/ only at the start of a word, and
-// files of settings may leave quotes and blanks around a name. What has such a name is taken:
-// earlier releases have made directories like that.
+// path returns a flag parser for a file or directory name. It strips the quotes and spaces that environment files may
+// leave, and expands ~/, which shells expand only at the start of a word. A name that exists is used verbatim,
+// because older versions created directories with such names.
 func path(into *string) func(string) error {
 	return func(s string) error {
 		*into = s
@@ -125,7 +125,7 @@ func (c *Config) setHost(s string) error {
 func (c *Config) setJoin(s string) error {
 	nodes := typed.List(s)
 	for _, node := range nodes {
-		if !strings.Contains(node, "@") { // the host of a number may not be known yet
+		if !strings.Contains(node, "@") { // no node numbers here: --host may not be parsed yet
 			return fmt.Errorf("%q is not a node, such as node2@127.0.0.1", node)
 		}
 		name, err := c.Node(node)
@@ -144,10 +144,10 @@ func (c *Config) setAllow(s string) error {
 			return fmt.Errorf("%q is not a node, such as node2@127.0.0.1 or node*@127.0.0.1", node)
 		}
 	}
-	return errorIf(len(c.Allow) == 0, "it is empty") // and would allow all
+	return errorIf(len(c.Allow) == 0, "it is empty") // an empty list would allow every node
 }
 
-// bucketNames adds names of buckets to a list.
+// bucketNames returns a flag parser that appends bucket names to buckets, without duplicates.
 func bucketNames(buckets *[]string) func(string) error {
 	return func(s string) error {
 		more := typed.List(s)
@@ -186,7 +186,7 @@ func (c *Config) setLevel(s string) error {
 	return errorIf(!known, "it is not one of debug, info, warn and error")
 }
 
-// setListen reads ADDRESS, ADDRESS:PORT or :PORT. setPort receives the port.
+// setListen parses ADDRESS, ADDRESS:PORT or :PORT, and passes the port to setPort.
 func (c *Config) setListen(s string, setPort func(string) error) error {
 	s = typed.Value(s)
 	host, port, err := net.SplitHostPort(s)
@@ -208,7 +208,7 @@ func (c *Config) setListen(s string, setPort func(string) error) error {
 	return errorIf(!isHost(host) && net.ParseIP(host) == nil, "it is not an address, such as 10.0.0.1, 10.0.0.1:9100 or :9100")
 }
 
-// portSetters returns the functions with which --port and --listen set the port. They refuse to contradict each other,
+// portSetters returns the functions with which --port and --listen set the port. They reject conflicting ports,
 // because one of the two may come from the environment.
 func (c *Config) portSetters() (byPort, byListen func(string) error) {
 	var ports [2]int

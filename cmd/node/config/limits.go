@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// limitOf is a limit by its name on the command line; nil if there is none of that name.
+// limitOf returns the field of l with the given command-line name, or nil.
 func limitOf(l *store.Limits, name string) *int {
 	return map[string]*int{"key": &l.Key, "value": &l.Value, "ties": &l.Ties, "under-way": &l.UnderWay,
 		"learned": &l.Learned, "outbox": &l.Outbox}[name]
@@ -18,10 +18,10 @@ func limitOf(l *store.Limits, name string) *int {
 
 var limitNames = []string{"key", "value", "ties", "under-way", "learned", "outbox"}
 
-// loose are the blanks in key = 1 MB, which part nothing.
+// innerSpaces matches the spaces in "key = 1 MB", which do not separate list items.
 var innerSpaces = regexp.MustCompile(`\s*(=)\s*|(\d)\s+([KMGkmg]i?[Bb]?)\b`)
 
-// setLimits reads limits such as key=1K,value=2M.
+// setLimits parses a list such as key=1K,value=2M.
 func (c *Config) setLimits(s string) error {
 	limits := typed.List(innerSpaces.ReplaceAllString(s, "$1$2$3"))
 	for _, part := range limits {

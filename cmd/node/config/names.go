@@ -8,17 +8,15 @@ import (
 	"strings"
 )
 
-// MostNodes is the highest number of a node. A node with the number n tries 2n names, so this
-// bounds the cost of a typing error.
+// MostNodes is the highest node number. Node n dials 2n names, so this bounds the cost of a typo.
 const MostNodes = 999
 
-// NameOf is the name of node n under this configuration: node1@127.0.0.1.
+// NameOf returns the name of node n, such as node1@127.0.0.1.
 func (c Config) NameOf(n int) string { return fmt.Sprintf("node%d@%s", n, c.Host) }
 
-// Numbered is the configuration of node n. It is to connect to the nodes 0 to n-1 and the n nodes
-// after it: of any two nodes the later one connects to the earlier. Of a launcher's nodes these are
-// only those before it that have a port. The launcher names the nodes that it has already started in
-// Join, and later ones connect to the others themselves.
+// Numbered returns the configuration of node n. The node dials nodes 0 to 2n, so that in every pair the
+// higher-numbered node dials the lower. A launcher's node dials only the lower-numbered nodes that have a port: the
+// launcher lists the nodes that it has already started in Join, and later nodes dial for themselves.
 func (c Config) Numbered(n int) Config {
 	c.Name, c.Join = c.NameOf(n), slices.Clone(c.Join)
 	for i := range 2*n + 1 {
@@ -29,8 +27,7 @@ func (c Config) Numbered(n int) Config {
 	return c
 }
 
-// Node reads a node that somebody is to connect to: NUMBER, NODE or either with
-// :PORT, which is noted.
+// Node parses a node number or name, with an optional :PORT, and returns the name. It records the port in c.Ports.
 func (c *Config) Node(s string) (name string, err error) {
 	name, port, hasPort := strings.Cut(s, ":")
 	if n, ok := Number(name); ok {
@@ -50,7 +47,7 @@ func (c *Config) Node(s string) (name string, err error) {
 	return name, nil
 }
 
-// Number reads the number of a node.
+// Number parses a node number from 0 to MostNodes, without a sign or leading zeros.
 func Number(s string) (n int, ok bool) {
 	n, err := strconv.Atoi(s)
 	return n, err == nil && n >= 0 && n <= MostNodes && s == strconv.Itoa(n)
@@ -63,5 +60,5 @@ var (
 
 func isHost(host string) bool { return hostPattern.MatchString(host) }
 
-// IsNode says whether a text is the name of a node, NAME@HOST.
+// IsNode reports whether node has the form NAME@HOST.
 func IsNode(node string) bool { return nodePattern.MatchString(node) }

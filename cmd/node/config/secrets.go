@@ -10,7 +10,7 @@ import (
 
 const formerCookie = "former-cookie"
 
-// secrets adds the flags for what the nodes of a cluster share, and others must not know.
+// cookieFlags defines the flags for the cluster's shared secret.
 func (c *Config) cookieFlags(f *pflag.FlagSet) {
 	f.Func("cookie", "`SECRET` that the nodes of a cluster share (that in ~/.erlang.cookie)",
 		func(s string) error { c.Cookie = cookie.Line(s); return cookie.Check(c.Cookie) })
