@@ -238,7 +238,7 @@ func TestDoubts(t *testing.T) {
 	out, errs, status := result(t, cmd, "put a b\n")
 	require.Zero(t, status, errs)
 	require.Equal(t, "{ok,b}\n", out)
-	require.Equal(t, 1, strings.Count(errs, `nothing reads "PAXOSKV_DATADIR": the nearest that is read is PAXOSKV_DATA_DIR`), errs)
+	require.Equal(t, 1, strings.Count(errs, `ignoring unknown variable "PAXOSKV_DATADIR"; the closest known one is PAXOSKV_DATA_DIR`), errs)
 	require.Equal(t, 1, strings.Count(errs, "the cookie begins or ends with a blank"), errs)
 	require.Equal(t, 2, strings.Count(errs, "node: "), errs)
 }

@@ -120,7 +120,7 @@ func TestDoubts(t *testing.T) {
 		"\ufeffPAXOSKV_HOST=h": "HOST", "PAXOS_KV_PORT=1": "PORT", "PAXOSKV_LOGLEVL=x": "LOG_LEVEL", "PAXOSKV_TLS_CERTIFICATE=x": "TLS_CERT", "PAXOSKV_NDOES=3": "NODES"} {
 		lines := config.Doubts([]string{"PATH=/bin", variable, "PAXOSKV_HOST=h"}, known)
 		require.Len(t, lines, 1, variable)
-		require.Contains(t, lines[0], "the nearest that is read is PAXOSKV_"+nearest, variable)
+		require.Contains(t, lines[0], "the closest known one is PAXOSKV_"+nearest, variable)
 	}
 	require.Empty(t, config.Doubts([]string{"MY_PAXOSKV_X=1", "PAXOSKV_VERSION=1.2", "PAXOSKV_SERVICE_HOST=10.0.0.1", "PAXOSKV_SERVICE_PORT_KV=1",
 		"PAXOSKV_PORT=tcp://10.0.0.1:9100", "PAXOSKV_PORT_9100_TCP_ADDR=10.0.0.1", "PAXOSKV_WEB_PORT=tcp://10.0.0.1:80"}, known))
@@ -153,12 +153,12 @@ func TestWrongFlags(t *testing.T) {
 		"--join a":                             `"a" is not a node, such as node2@127.0.0.1`,
 		"--join a@b@c":                         `"a@b@c" is not a node`,
 		"--join @h":                            `"@h" is not a node`,
-		"--join a@h:x":                         `"a@h:x" has no port`,
+		"--join a@h:x":                         `"a@h:x" has an invalid port`,
 		"--allow a@h,b":                        `"b" is not a node, such as node2@127.0.0.1 or node*@127.0.0.1`,
 		"--allow a*b@h":                        `"a*b@h" is not a node`,
 		"--allow a@*":                          `"a@*" is not a node`,
-		"--tls-cert c":                         "--tls-cert, --tls-key and --tls-ca go together",
-		"--tls-cert c --tls-key k":             "--tls-cert, --tls-key and --tls-ca go together",
+		"--tls-cert c":                         "--tls-cert, --tls-key and --tls-ca must be used together",
+		"--tls-cert c --tls-key k":             "--tls-cert, --tls-key and --tls-ca must be used together",
 		"--data-dir=":                          "it is empty",
 		"--bucket=":                            "it is empty",
 		"--bucket " + strings.Repeat("b", 246): "the name of a bucket has 1 to 245 characters",
@@ -168,7 +168,7 @@ func TestWrongFlags(t *testing.T) {
 		"--cookie=":                            "a cookie is 1 to 255 printable ASCII characters",
 		"--cookie caf\u00e9":                   "a cookie is 1 to 255 printable ASCII characters",
 		"--limits=":                            "it is empty",
-		"--limits keys=1":                      `"keys=1" is not NAME=SIZE with a name of key, value, ties, under-way, learned, outbox`,
+		"--limits keys=1":                      `"keys=1" is not NAME=SIZE, where NAME is one of key, value, ties, under-way, learned, outbox`,
 		"--limits key":                         `"" is not a size of at least 1`,
 		"--limits key=0":                       `"0" is not a size of at least 1`,
 		"--limits key=-1":                      `"-1" is not a size`,
@@ -177,7 +177,7 @@ func TestWrongFlags(t *testing.T) {
 		"--limits key=2000G":                   `"2000G" is not a size`,
 		"--limits value=1G,under-way=2G":       "go into a message",
 		"--limits under-way=1":                 "1 bytes under way are less than one put may take",
-		"--routes a@h:0":                       `"a@h:0" has no port from 1 to 65535`,
+		"--routes a@h:0":                       `"a@h:0" has an invalid port: expected 1 to 65535`,
 		"--routes a:1":                         `"a:1" is not a node`,
 	} {
 		_, err := read(line)

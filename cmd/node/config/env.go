@@ -39,7 +39,7 @@ func FromEnv(f *pflag.FlagSet) error {
 		}
 		if !flag.Changed {
 			if err := f.Set(flag.Name, value); err != nil {
-				all = errors.Join(all, fmt.Errorf("%w: of %s: %w", ErrUsage, name, err))
+				all = errors.Join(all, fmt.Errorf("%w: environment variable %s: %w", ErrUsage, name, err))
 			}
 		}
 		all = errors.Join(all, os.Unsetenv(name))
@@ -106,7 +106,7 @@ func Doubts(environment, flags []string) (lines []string) {
 			continue
 		}
 		nearest := slices.MaxFunc(flags, func(a, b string) int { return similarity(name, EnvOf(a)) - similarity(name, EnvOf(b)) })
-		lines = append(lines, fmt.Sprintf("nothing reads %q: the nearest that is read is %s", name, EnvOf(nearest)))
+		lines = append(lines, fmt.Sprintf("ignoring unknown variable %q; the closest known one is %s", name, EnvOf(nearest)))
 	}
 	slices.Sort(lines)
 	return lines

@@ -28,43 +28,43 @@ const (
 // Connections defines the flags of every command that connects to nodes.
 func (c *Config) Connections(f *pflag.FlagSet) {
 	c.Host, c.Ports = "127.0.0.1", make(map[string]int)
-	f.Func("host", "`HOST` part of the node's name, and where it listens (127.0.0.1)", c.setHost)
+	f.Func("host", "`HOST` part of the node's name, and its listen address (default 127.0.0.1)", c.setHost)
 	c.cookieFlags(f)
-	f.Func("tls-cert", "`FILE` with the certificate of this host, to encrypt connections", path(&c.TLS.Cert))
+	f.Func("tls-cert", "`FILE` with this host's certificate; enables TLS", path(&c.TLS.Cert))
 	f.Func("tls-key", "`FILE` with the private key of that certificate", path(&c.TLS.Key))
-	f.Func("tls-ca", "`FILE` with the certificate authorities to trust; see docs/security.md", path(&c.TLS.CA))
+	f.Func("tls-ca", "`FILE` with the CA certificates to trust; see docs/security.md", path(&c.TLS.CA))
 }
 
 // EveryNode defines the flags that a single node and a launcher share.
 func (c *Config) EveryNode(f *pflag.FlagSet) {
 	c.Size = 3
-	f.Func("size", "number `N` of members, the nodes that vote (3; with local, as many as --nodes)", number(&c.Size, 1, maxSize))
-	f.Func("bucket", "also start these `BUCKET,...`, beside PaxosKV; give all nodes the same", bucketNames(&c.Buckets))
-	f.Func("emptiable-bucket", "the same for `BUCKET,...` that the command empty can empty", bucketNames(&c.Emptiable))
-	f.Func("limits", "`NAME=SIZE,...` of "+strings.Join(limitNames, ", ")+": docs/limits.md", c.setLimits)
-	f.Func("data-dir", "keep the data on disk, in `DIR`; see docs/storage.md",
+	f.Func("size", "number `N` of voting members (default 3; with local, the value of --nodes)", number(&c.Size, 1, maxSize))
+	f.Func("bucket", "start these `BUCKET,...` in addition to PaxosKV; use the same list on all nodes", bucketNames(&c.Buckets))
+	f.Func("emptiable-bucket", "start these `BUCKET,...` and allow the empty command on them", bucketNames(&c.Emptiable))
+	f.Func("limits", "set limits as `NAME=SIZE,...`, where NAME is one of "+strings.Join(limitNames, ", ")+"; see docs/limits.md", c.setLimits)
+	f.Func("data-dir", "store data in `DIR`; see docs/storage.md (default in memory)",
 		func(s string) error { return errors.Join(path(&c.DataDir)(s), errorIf(c.DataDir == "", "it is empty")) })
-	f.Func("log-level", "`LEVEL` of the log: debug, info, warn or error (info; with local, warn)", c.setLevel)
-	f.Func("http", "serve a status page and metrics at `HOST:PORT`, with local from this port on; see docs/monitoring.md", c.setHTTP)
-	f.StringVar(&c.Web.Token, "http-token", "", "`SECRET` for access by HTTP; other machines need it, or a certificate")
-	f.BoolVar(&c.Web.Pprof, "pprof", false, "also serve Go's profiles by HTTP")
-	f.BoolVar(&c.NoShell, "no-shell", false, "open no shell; run until a signal comes")
-	f.BoolVar(&c.StopOnError, "stop-on-error", false, "end a script at the first command that fails, with the exit status 3")
+	f.Func("log-level", "log `LEVEL`: debug, info, warn or error (default info; with local, warn)", c.setLevel)
+	f.Func("http", "serve the status page and metrics at `HOST:PORT` (with local, on consecutive ports); see docs/monitoring.md", c.setHTTP)
+	f.StringVar(&c.Web.Token, "http-token", "", "`SECRET` token for HTTP access; remote clients need it or a client certificate")
+	f.BoolVar(&c.Web.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/ on the --http address")
+	f.BoolVar(&c.NoShell, "no-shell", false, "run without a shell, until a signal arrives")
+	f.BoolVar(&c.StopOnError, "stop-on-error", false, "stop a script at the first command that fails, with exit status 3")
 }
 
 // OneNode defines the flags that apply only to a single node.
 func (c *Config) OneNode(f *pflag.FlagSet) {
-	f.Func("join", "connect to these nodes too: `NODE,...`, each NAME@HOST or NAME@HOST:PORT", c.setJoin)
+	f.Func("join", "connect to these `NODE,...`, each NAME@HOST or NAME@HOST:PORT", c.setJoin)
 	f.Func("connect", "", c.setJoin)
-	f.Func("discover", "find nodes to connect to with DNS or port mappers: `URL` such as dns://node1@kv.example; see docs/operations.md",
+	f.Func("discover", "discover nodes through DNS or EPMD, with a `URL` such as dns://node1@kv.example; see docs/operations.md",
 		func(s string) (err error) { c.Discover, err = discover.Parse(typed.Value(s)); return err })
-	f.BoolVar(&c.IgnoreRefusals, "ignore-refusals", false, "begin a new, empty cluster even beside a running node that refuses this one, and may hold the keys")
-	f.Func("allow", "accept only these nodes: `NODE,...`; node*@HOST means all names that begin with node", c.setAllow)
+	f.BoolVar(&c.IgnoreRefusals, "ignore-refusals", false, "bootstrap an empty cluster even if a running peer rejects this node and may have the keys")
+	f.Func("allow", "accept only these `NODE,...`; node*@HOST matches every name that begins with node (default all)", c.setAllow)
 	setPort, setListenPort := c.portSetters()
-	f.Func("port", "`PORT` to listen on (any free port, which EPMD tells the others)", setPort)
-	f.Func("listen", "`ADDRESS`, ADDRESS:PORT or :PORT to listen on, 0.0.0.0 for all (the addresses of HOST in the node's name)",
+	f.Func("port", "`PORT` to listen on (default any free port, published through EPMD)", setPort)
+	f.Func("listen", "`ADDRESS`, ADDRESS:PORT or :PORT to listen on, 0.0.0.0 for all (default the addresses of HOST in the node's name)",
 		func(s string) error { return c.setListen(s, setListenPort) })
-	f.BoolVar(&c.NoEPMD, "no-epmd", false, "do without EPMD: all nodes listen on the --port of this one, or on that which --join names")
+	f.BoolVar(&c.NoEPMD, "no-epmd", false, "run without EPMD: peers listen on this node's --port, unless --join gives another")
 	f.Func("routes", "", c.setRoutes)
 	f.Lookup("connect").Hidden, f.Lookup("routes").Hidden = true, true // --connect is an older name of --join
 }
@@ -72,13 +72,13 @@ func (c *Config) OneNode(f *pflag.FlagSet) {
 // SeveralNodes defines the flags that apply only to a launcher.
 func (c *Config) SeveralNodes(f *pflag.FlagSet) {
 	c.Nodes = 3
-	f.Func("nodes", "number `N` of nodes to start (3)", number(&c.Nodes, 1, maxNodes))
+	f.Func("nodes", "number `N` of nodes to start (default 3)", number(&c.Nodes, 1, maxNodes))
 }
 
 // Check validates combinations of flags. Call it after all flags are parsed.
 func (c *Config) Check() error {
 	if given := (c.TLS != TLS{}); given && (c.TLS.Cert == "" || c.TLS.Key == "" || c.TLS.CA == "") {
-		return fmt.Errorf("%w: --tls-cert, --tls-key and --tls-ca go together, each with a file", ErrUsage)
+		return fmt.Errorf("%w: --tls-cert, --tls-key and --tls-ca must be used together, each with a file", ErrUsage)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func path(into *string) func(string) error {
 
 func (c *Config) setHost(s string) error {
 	c.Host = typed.Value(s)
-	return errorIf(!isHost(c.Host), "it is not a host: letters, digits, points and dashes are expected")
+	return errorIf(!isHost(c.Host), "it is not a host: expected letters, digits, dots and dashes")
 }
 
 func (c *Config) setJoin(s string) error {
@@ -196,7 +196,7 @@ func (c *Config) setListen(s string, setPort func(string) error) error {
 			host = strings.TrimSuffix(inner, "]")
 		}
 	} else if err := cmp.Or(number(new(int), 1, maxPort)(port), setPort(port)); err != nil {
-		return fmt.Errorf("its port: %w", err)
+		return fmt.Errorf("invalid port: %w", err)
 	} else if host == "" {
 		c.Listen = ""
 		return nil

@@ -28,7 +28,7 @@ func (c *Config) setLimits(s string) error {
 		name, size, _ := strings.Cut(part, "=")
 		limit := limitOf(&c.Limits, strings.ToLower(name))
 		if limit == nil {
-			return fmt.Errorf("%q is not NAME=SIZE with a name of %s", part, strings.Join(limitNames, ", "))
+			return fmt.Errorf("%q is not NAME=SIZE, where NAME is one of %s", part, strings.Join(limitNames, ", "))
 		}
 		n, err := typed.Size(size)
 		if err != nil {

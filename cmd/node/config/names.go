@@ -34,14 +34,14 @@ func (c *Config) Node(s string) (name string, err error) {
 		name = c.NameOf(n)
 	}
 	if !IsNode(name) {
-		return "", fmt.Errorf("%q is not a node: a number, such as 2, a name, such as node2@127.0.0.1, or either with :PORT is expected", s)
+		return "", fmt.Errorf("%q is not a node: expected a number such as 2 or a name such as node2@127.0.0.1, optionally with :PORT", s)
 	}
 	if !hasPort {
 		return name, nil
 	}
 	var n int
 	if number(&n, 1, maxPort)(port) != nil {
-		return "", fmt.Errorf("%q has no port from 1 to %d", s, maxPort)
+		return "", fmt.Errorf("%q has an invalid port: expected 1 to %d", s, maxPort)
 	}
 	c.Ports[name] = n
 	return name, nil

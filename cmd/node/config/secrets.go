@@ -12,9 +12,9 @@ const formerCookie = "former-cookie"
 
 // cookieFlags defines the flags for the cluster's shared secret.
 func (c *Config) cookieFlags(f *pflag.FlagSet) {
-	f.Func("cookie", "`SECRET` that the nodes of a cluster share (that in ~/.erlang.cookie)",
+	f.Func("cookie", "`SECRET` that the nodes of a cluster share (default the contents of ~/.erlang.cookie)",
 		func(s string) error { c.Cookie = cookie.Line(s); return cookie.Check(c.Cookie) })
-	f.Func(formerCookie, "`SECRET` that is taken too, while a cluster changes its cookie; several: one in each line", c.setFormer)
+	f.Func(formerCookie, "additional `SECRET` to accept during cookie rotation; for several, put one on each line", c.setFormer)
 }
 
 func (c *Config) setFormer(s string) error {
