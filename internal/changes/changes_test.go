@@ -23,7 +23,7 @@ func say(parts []Part) string {
 	return b.String()
 }
 
-func TestWords(t *testing.T) {
+func TestTiesAndErasuresAreDescribed(t *testing.T) {
 	pid := etf.Pid{Node: "a@h", ID: 7, Creation: 3}
 	process, err := store.TieToPID(pid)
 	require.NoError(t, err)
@@ -47,8 +47,7 @@ func TestWords(t *testing.T) {
 	require.Equal(t, "one of its ties is gone", say(describeErasure(paxos.Tie{}, false)))
 }
 
-// What a term shows is what it is, and not too long.
-func TestCut(t *testing.T) {
+func TestTruncateLimitsLengthAndEscapesBidi(t *testing.T) {
 	long, whole := Truncate(strings.Repeat("ä", maxTermRunes+1))
 	require.Equal(t, strings.Repeat("ä", maxTermRunes)+"…", long)
 	require.False(t, whole)
@@ -57,8 +56,7 @@ func TestCut(t *testing.T) {
 	require.True(t, whole)
 }
 
-// Changes arrive as they were.
-func TestNewsTravel(t *testing.T) {
+func TestBatchSurvivesTermRoundTrip(t *testing.T) {
 	news := Batch{Total: 7, Changes: []Change{{Kind: "chosen", At: 1 << 42, Bucket: "B", Key: "“k”", Whole: true, Value: "1",
 		Why: []Part{text("while "), {Node: "a@h"}, text(" runs"), {Time: 9}}, By: "a@h", Rev: "7.a@h#1"}, {Kind: "more", Why: []Part{}}}}
 	raw, err := term.Encode(news)

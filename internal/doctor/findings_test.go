@@ -16,8 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// cases are facts and what must be said of them: for each finding, the worst first, its
-// level and words of it, separated by " | "; it must not have those after a "!".
+// cases pairs facts with the expected findings, most severe first. Each expectation lists substrings separated by " |
+// "; a substring that starts with "!" must not occur.
 var cases = map[string]struct {
 	nodes, size int
 	do          func(f *doctor.Facts)
@@ -98,7 +98,7 @@ var cases = map[string]struct {
 	}, []string{"warning: node3@h has no quorum, although other nodes do: it is connected to no other member",
 		"warning: node1@h and node3@h are not connected", "warning: node2@h and node3@h are not connected"}},
 
-	// Whoever starts a node again that still runs and has no disk loses what it holds.
+	// The advice must never be to restart an in-memory node that may still be running.
 	"the doctor is cut off with one": {5, 5, func(f *doctor.Facts) {
 		for _, i := range []int{1, 2, 3, 4} {
 			gone(f, i, doctor.Unreachable)
@@ -276,7 +276,7 @@ var cases = map[string]struct {
 	}, []string{"notice: e@h runs Erlang/OTP 24"}},
 }
 
-func TestJudge(t *testing.T) {
+func TestJudgeReportsExpectedFindings(t *testing.T) {
 	for what, c := range cases {
 		t.Run(what, func(t *testing.T) {
 			f := healthy(c.nodes, c.size)
@@ -301,9 +301,9 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// An upgrade is done while the releases differ, and long after a loss. It waits for members
-// that do not vote.
-func TestLasting(t *testing.T) {
+// A rolling upgrade proceeds despite differing versions or an earlier data loss, but waits for members that do not
+// vote.
+func TestLastingFindingsDoNotBlockUpgrade(t *testing.T) {
 	f := healthy(3, 3)
 	node(f, 2).Report.Version, node(f, 2).Report.Wished, node(f, 3).Report.Loss = "v2", 5, "all"
 	found := doctor.Judge(*f)
@@ -320,11 +320,10 @@ func stall(f *doctor.Facts, number int) {
 	r.Disk, r.DiskStalled, r.DiskWait = true, true, 7100
 }
 
-// filledIn is what a finding puts into its words, as the manual writes it.
+// filledIn matches the placeholders in the manual's quotation of a finding.
 var filledIn = regexp.MustCompile(`\\\.\\\.\\\.|\b[A-Z]+\b|\d+`)
 
-// The manual has each finding of the cases, and no other.
-func TestFindingsInTheManual(t *testing.T) {
+func TestManualListsExactlyTheFindings(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/operations.md")
 	require.NoError(t, err)
 	_, table, found := strings.Cut(string(manual), "## What the doctor says")

@@ -11,8 +11,8 @@ import (
 
 func name(i int) string { return fmt.Sprintf("node%d@h", i) }
 
-// healthy are nodes 1 to n of one cluster of a size: the first have its seats, the
-// others are spares, and all are connected.
+// healthy returns the facts for nodes 1 to n, all connected. The first size nodes are members and the rest are
+// spares.
 func healthy(n, size int) *doctor.Facts {
 	f := &doctor.Facts{Mappers: []doctor.Mapper{{Host: "h", Ports: map[string]int{}}}}
 	for i := 1; i <= n; i++ {
@@ -36,11 +36,11 @@ func healthy(n, size int) *doctor.Facts {
 	return f
 }
 
-// The rest are what happens to the facts.
+// The remaining helpers inject faults into the facts.
 
 func node(f *doctor.Facts, i int) *doctor.Node { return f.Node(name(i)) }
 
-// gone: a node does not answer, and the others have lost it.
+// gone makes node i fail with reach, and disconnects its peers from it.
 func gone(f *doctor.Facts, i int, reach doctor.Reach) {
 	n := node(f, i)
 	n.Reach, n.Report, n.Address = reach, nil, "h:4000"
@@ -57,7 +57,7 @@ func peer(r *status.Report, i int) *status.Peer {
 	return &r.Peers[at]
 }
 
-// cut: a has no link to b, and the other way round if both is set.
+// cut removes a's connection to b, and also b's connection to a if both is set.
 func cut(f *doctor.Facts, a, b int, both bool) {
 	peer(node(f, a).Report, b).Connected = false
 	if both {
@@ -65,7 +65,7 @@ func cut(f *doctor.Facts, a, b int, both bool) {
 	}
 }
 
-// trouble: what keeps a node from another.
+// trouble sets the cause of from's failure to connect to to.
 func trouble(f *doctor.Facts, from, to int, cause string) {
 	p := peer(node(f, from).Report, to)
 	p.Connected, p.Trouble, p.Cause = false, "no link", cause
@@ -79,7 +79,7 @@ func noQuorum(f *doctor.Facts) {
 	}
 }
 
-// another is a node that no report tells more of.
+// another adds a node that no report mentions.
 func another(f *doctor.Facts, n doctor.Node) {
 	f.Nodes = append(f.Nodes, n)
 	slices.SortFunc(f.Nodes, func(a, b doctor.Node) int { return doctor.Compare(a.Name, b.Name) })

@@ -14,7 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-func TestPrint(t *testing.T) {
+func TestPrintWritesSummaryAndTable(t *testing.T) {
 	f := healthy(4, 3)
 	another(f, doctor.Node{Name: "e@h", Reach: doctor.NoStore, OTP: "27"})
 	another(f, doctor.Node{Name: name(9), Reach: doctor.Unregistered})
@@ -39,7 +39,7 @@ func TestPrint(t *testing.T) {
 	}, lines)
 }
 
-func TestPrintJSON(t *testing.T) {
+func TestPrintJSONWritesFindingsAndFacts(t *testing.T) {
 	f := healthy(2, 3)
 	var out bytes.Buffer
 	require.NoError(t, doctor.PrintJSON(&out, *f, doctor.Judge(*f)))
@@ -60,7 +60,7 @@ func TestPrintJSON(t *testing.T) {
 	require.Contains(t, out.String(), `"findings": []`)
 }
 
-func TestCompare(t *testing.T) {
+func TestCompareSortsNamesNaturally(t *testing.T) {
 	names := []string{"node10@a", "node2@b", "x@a", "node2@a", "node1@a"}
 	slices.SortFunc(names, doctor.Compare)
 	require.Equal(t, []string{"node1@a", "node2@a", "node10@a", "x@a", "node2@b"}, names)

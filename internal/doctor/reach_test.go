@@ -15,10 +15,10 @@ import (
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
-// errNoMapper is how a connection fails if something else answers in the place of EPMD.
+// errNoMapper is the connection error if another service is using EPMD's port.
 var errNoMapper = fmt.Errorf("%w: node1@h: %w: look up node1", dist.ErrNoLink, epmd.ErrProtocol)
 
-func TestReachOfTheMapper(t *testing.T) {
+func TestEPMDErrorsAreClassifiedAsUnmapped(t *testing.T) {
 	closed := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	_, lookup := epmd.Lookup(t.Context(), fmt.Sprintf("127.0.0.1:%d", ports.One(t)), "node1")
 	for _, err := range []error{errNoMapper, fmt.Errorf("%w: node1@h: %w", dist.ErrNoLink, lookup)} {

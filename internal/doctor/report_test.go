@@ -30,7 +30,7 @@ func full() status.Report {
 	}
 }
 
-func TestAReportArrivesAsItWas(t *testing.T) {
+func TestReportSurvivesTermRoundTrip(t *testing.T) {
 	for _, want := range []status.Report{full(), {Node: "a@b"}} {
 		raw, err := term.Encode(want)
 		require.NoError(t, err)
@@ -40,7 +40,7 @@ func TestAReportArrivesAsItWas(t *testing.T) {
 	}
 }
 
-// normal has empty slices where a report has none: on the wire they are the same.
+// normal replaces nil slices with empty ones, which encode identically.
 func normal(r status.Report) status.Report {
 	if r.Seats == nil {
 		r.Seats, r.Peers, r.Fills = []status.Seat{}, []status.Peer{}, []status.Fill{}
@@ -52,8 +52,8 @@ func normal(r status.Report) status.Report {
 	return r
 }
 
-// A node of another release may tell more, or less.
-func TestReportOfAnotherRelease(t *testing.T) {
+// Another version may send more fields, or fewer.
+func TestParseToleratesUnknownAndMissingFields(t *testing.T) {
 	got, err := status.Parse(term.Map{
 		{Key: etf.Atom("node"), Value: etf.Atom("a@b")}, {Key: etf.Atom("mood"), Value: etf.Tuple{1}},
 		{Key: 7, Value: 8}, {Key: etf.Atom("version"), Value: []byte("next")},
@@ -62,7 +62,7 @@ func TestReportOfAnotherRelease(t *testing.T) {
 	require.Equal(t, status.Report{Node: "a@b", Version: "next"}, got)
 }
 
-func TestWhatIsNoReport(t *testing.T) {
+func TestParseRejectsInvalidReports(t *testing.T) {
 	with := func(name etf.Atom, v any) term.Map {
 		return term.Map{{Key: etf.Atom("node"), Value: etf.Atom("a@b")}, {Key: name, Value: v}}
 	}

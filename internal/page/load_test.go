@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// The load keeps ten minutes, and its figures are those of the last seconds.
-func TestLoad(t *testing.T) {
+// The history covers ten minutes, and the rate covers the last few seconds.
+func TestLoadKeepsHistoryAndCurrentRate(t *testing.T) {
 	var s store.Stats
 	l := newLoad(&s)
 	now := time.Now()

@@ -7,8 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The page shows the part of a name that differs.
-func TestNames(t *testing.T) {
+func TestNamesKeepOnlyDistinctParts(t *testing.T) {
 	for names, want := range map[string]string{
 		"":                                "",
 		"node1@127.0.0.1":                 "node1",

@@ -10,9 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// A node is only said not to answer after it had the time to, however long ago it was
-// connected, or somebody looked at the page.
-func TestSilence(t *testing.T) {
+// The timeout runs from the request, however long ago the peer connected or the page was last open.
+func TestPeerIsMuteOnlyAfterReplyTimeout(t *testing.T) {
 	now := time.Now()
 	s := &peerState{connected: true, since: now.Add(-time.Hour)}
 	l := poller{store: &store.Store{}, peers: map[string]*peerState{"b@h": s}}
@@ -45,9 +44,8 @@ func TestSilence(t *testing.T) {
 	}
 }
 
-// A spare that was stopped is no fault, and leaves the page soon. One that others are still
-// connected to stays, and so does a member.
-func TestStoppedSpares(t *testing.T) {
+// A stopped spare is not a fault. A member stays on the page, as does a spare that another node is connected to.
+func TestStoppedSpareLeavesThePage(t *testing.T) {
 	now := time.Now()
 	l := poller{store: &store.Store{}, peers: make(map[string]*peerState)}
 	l.updateConnections(*report("a@h", "b@h", "c@h", "d@h", "e@h"), now)

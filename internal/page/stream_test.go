@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
-func TestTeller(t *testing.T) {
+func TestChangeSourceIsVotingMember(t *testing.T) {
 	a, d := report("a@h", "b@h"), report("d@h", "b@h")
 	d.Voting = false
 	require.Equal(t, "a@h", changeSource(*a))
@@ -19,8 +19,8 @@ func TestTeller(t *testing.T) {
 	require.Equal(t, "x@h", changeSource(status.Report{Node: "x@h"}))
 }
 
-// Each change comes once, also if the member that tells of them is another one, which has counted less.
-func TestStream(t *testing.T) {
+// This also holds after a switch to a source with a lower change count.
+func TestStreamReturnsEachChangeOnce(t *testing.T) {
 	h := storetest.Start(t, store.Options{})
 	s := stream{source: "a@h", inFlight: true, fetched: changes.Batch{Total: 9, Changes: []changes.Change{{Rev: "8"}, {Rev: "9"}}}}
 	for after, want := range map[uint64][]changes.Change{0: s.fetched.Changes, 7: s.fetched.Changes, 8: {{Rev: "9"}}, 9: {}, 20: {}} {

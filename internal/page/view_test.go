@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// report is that of a node in a cluster of a@h, b@h and c@h, connected to some.
+// report returns the report of a node in the cluster of a@h, b@h and c@h, with the given connections.
 func report(name string, peers ...string) *status.Report {
 	r := &status.Report{Node: name, Incarnation: 1, Cluster: "x", Epoch: 1, Size: 3, Wished: 3, Quorum: true, Voting: true,
 		Now: 5_000_000, Up: 1000, Buckets: []string{"B"},
@@ -21,8 +21,8 @@ func report(name string, peers ...string) *status.Report {
 	return r
 }
 
-// Each node is drawn as it says itself, and the connections as each end sees them.
-func TestNodes(t *testing.T) {
+// Each end of a connection is shown as that node reports it.
+func TestViewShowsEachNodesOwnReport(t *testing.T) {
 	a, b, d := report("a@h", "b@h", "d@h"), report("b@h", "a@h", "c@h", "d@h"), report("d@h", "a@h", "b@h")
 	b.Voting, b.Merged, b.ToMerge = false, 1, 4
 	b.Keys, b.Tied = []status.Number{{Name: "B", Value: 9}}, []status.Number{{Name: "a@h", Value: 2}}
@@ -40,8 +40,8 @@ func TestNodes(t *testing.T) {
 	require.Contains(t, v.Findings[0].Text, "c@h is not running")
 }
 
-// A finding is shown when it stays, or is critical, or was there when somebody came.
-func TestSteadyFindings(t *testing.T) {
+// A finding is shown if it persists, is critical, or was present when the page opened.
+func TestTransientFindingsAreDebounced(t *testing.T) {
 	var s findingDebouncer
 	now := time.Now()
 	merging := func(n string) doctor.Finding { return doctor.Finding{Level: doctor.Notice, Text: n + " of 1024 parts"} }

@@ -31,9 +31,9 @@ func inUse(t *testing.T, s *store.Store, key string) *bucketRun {
 	return r
 }
 
-// The node of the last supervisor is cut off when it is about to empty the bucket. If another supervisor begins
-// meanwhile, its keys stay.
-func TestCutBeforeTheBucketIsEmptied(t *testing.T) {
+// The node of the last supervisor is partitioned just before it empties the bucket. The keys of a supervisor that
+// starts in the meantime must survive.
+func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 	n, bs := storetest.NewNet(t, 3, 3, nil)
 	own := bs[0].Store().Own()
 	generation, err := own.Key(store.OwnKey(etf.Atom("generation"), "jobs"))

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// The cluster is its members, and the other nodes of the store; not who only asks them.
-func TestNodesOfTheCluster(t *testing.T) {
+// Members and other store nodes are listed; clients are not.
+func TestClusterListsStoreNodesOnly(t *testing.T) {
 	c := clusterOf(status.Report{Node: "a@h", Incarnation: 1, Seats: []status.Seat{{Node: "a@h", Incarnation: 1}, {Node: "b@h"}, {Node: "c@h"}},
 		Peers: []status.Peer{{Node: "b@h", Connected: true}, {Node: "client7@h", Connected: true}, {Node: "d@h", Connected: true, Store: true},
 			{Node: "e@h", Trouble: "refused"}}})

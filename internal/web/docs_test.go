@@ -19,12 +19,11 @@ import (
 
 const docs = "../../docs/monitoring"
 
-// metric is the name of one, perhaps with the ending that a histogram gives it.
+// metric matches a metric name, with any histogram suffix.
 var metric = regexp.MustCompile(`paxoskv_[a-z_]+`)
 
-// The documentation, the dashboard and the alerts name metrics that there are, and the
-// documentation all of them.
-func TestMetricsInDocs(t *testing.T) {
+// The documentation names every metric. Neither it, the dashboard nor the alerts name an unknown one.
+func TestDocsMatchMetricNames(t *testing.T) {
 	descriptions := make(chan *prometheus.Desc, 1000)
 	web.Collector(store.Any(apptest.Store(t).Name())).Describe(descriptions)
 	close(descriptions)
@@ -49,8 +48,7 @@ func TestMetricsInDocs(t *testing.T) {
 	}
 }
 
-// Prometheus and Grafana can read the files.
-func TestDocsParse(t *testing.T) {
+func TestAlertsAndDashboardParse(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(docs, "alerts.yml"))
 	require.NoError(t, err)
 	var rules struct {

@@ -8,8 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// What is wrong with a node is found, and said.
-func TestReady(t *testing.T) {
+func TestReadinessExplainsEachFailure(t *testing.T) {
 	for wrong, change := range map[string]func(*status.Report){
 		"":                                       func(*status.Report) {},
 		"store: failed":                          func(r *status.Report) { r.Failed = "the disk is full" },

@@ -12,8 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/apptest"
 )
 
-// All keys come on small pages, each once.
-func TestKeys(t *testing.T) {
+func TestKeysPagesReturnEachKeyOnce(t *testing.T) {
 	s := serve(t, apptest.Store(t))
 	ctx := apptest.Context(t)
 	for n := range 100 {

@@ -19,7 +19,7 @@ type reported struct{ status.Report }
 func (reported) Describe(chan<- *prometheus.Desc)      {}
 func (r reported) Collect(ch chan<- prometheus.Metric) { output{metrics: ch}.report(&r.Report) }
 
-// read returns the gauges that a report becomes, each with its label if it has one.
+// read returns the gauges for a report, keyed by name and label.
 func read(t *testing.T, r status.Report) map[string]float64 {
 	registry := prometheus.NewPedanticRegistry()
 	require.NoError(t, registry.Register(reported{r}))
@@ -38,8 +38,8 @@ func read(t *testing.T, r status.Report) map[string]float64 {
 	return values
 }
 
-// What a report says of trouble is in the metrics. Only members are named.
-func TestMetricsOfTrouble(t *testing.T) {
+// Only members appear as label values.
+func TestMetricsExposeReportedFaults(t *testing.T) {
 	r := status.Report{Node: "a@h", Withheld: "d@h refuses", Loss: "2 of 3", Twins: []status.Twin{{Node: "b@h"}},
 		Certificates: []status.Certificate{{Name: "cert.pem", Until: 1_900_000_000}, {Name: "ca\xff.pem", Until: 1_800_000_000},
 			{Name: "ca\xfe.pem", Until: 1_700_000_000}},
@@ -65,8 +65,7 @@ func TestMetricsOfTrouble(t *testing.T) {
 	}
 }
 
-// The disk's syncs come as a histogram of seconds.
-func TestMetricOfSyncs(t *testing.T) {
+func TestDiskSyncHistogramIsInSeconds(t *testing.T) {
 	s := &store.Stats{}
 	s.SyncTime.Observe(2 * time.Second)
 	metrics := make(chan prometheus.Metric, 100)

@@ -22,7 +22,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/certs"
 )
 
-// listen serves a text at an address, and returns where it is reached from this machine.
+// listen serves a fixed text at an address and returns its loopback URL.
 func listen(t *testing.T, addr string, a web.Access) string {
 	s, err := web.Listen(addr, a)
 	require.NoError(t, err)
@@ -31,7 +31,7 @@ func listen(t *testing.T, addr string, a web.Access) string {
 	return strings.Replace(s.URL(), "[::]", "127.0.0.1", 1)
 }
 
-// read returns the status of an answer to a request that change has changed.
+// read sends a request modified by change and returns the response status.
 func read(t *testing.T, c *http.Client, url string, change func(*http.Request)) int {
 	r, err := http.NewRequest(http.MethodGet, url, nil)
 	require.NoError(t, err)
@@ -47,12 +47,12 @@ func read(t *testing.T, c *http.Client, url string, change func(*http.Request)) 
 
 func plainly(*http.Request) {}
 
-func TestOthersNeedToBeLetIn(t *testing.T) {
+func TestPublicAddressRequiresAuthentication(t *testing.T) {
 	_, err := web.Listen(":0", web.Access{})
 	require.ErrorIs(t, err, web.ErrUnprotected)
 }
 
-func TestToken(t *testing.T) {
+func TestTokenIsRequiredWhenSet(t *testing.T) {
 	_, err := web.Listen("localhost:0", web.Access{Token: "\n"})
 	require.ErrorContains(t, err, "the token is blank")
 	for addr, token := range map[string]string{":0": "t0ken", "localhost:0": "t0ken\r\n"} {
@@ -73,8 +73,8 @@ func TestToken(t *testing.T) {
 	}
 }
 
-// Who asks whether a node is well needs no token, and hears no more than that.
-func TestHealthWithoutToken(t *testing.T) {
+// Without the token, a client gets the result of a probe but no details.
+func TestHealthProbesNeedNoToken(t *testing.T) {
 	url := listen(t, "localhost:0", web.Access{Token: "t0ken"})
 	for path, status := range map[string]int{
 		"/livez": http.StatusOK, "/readyz": http.StatusOK,
@@ -84,9 +84,8 @@ func TestHealthWithoutToken(t *testing.T) {
 	}
 }
 
-// A web page that has its own name lead to this machine reads nothing. Load balancers, which look
-// whether a node is well by HTTP/1.0, name no host.
-func TestForeignNames(t *testing.T) {
+// This blocks DNS rebinding. HTTP/1.0 health checks send no Host header and are accepted.
+func TestForeignHostHeaderIsRejected(t *testing.T) {
 	url := listen(t, "localhost:0", web.Access{})
 	require.Equal(t, http.StatusOK, read(t, http.DefaultClient, url, plainly))
 	for host, status := range map[string]int{"localhost:80": http.StatusOK, "LocalHost": http.StatusOK, "evil.example": http.StatusForbidden} {
@@ -102,9 +101,8 @@ func TestForeignNames(t *testing.T) {
 	require.Equal(t, http.StatusOK, a.StatusCode)
 }
 
-// Load balancers look all the time whether a port is open. That is nothing for the log; what keeps a
-// reader out is.
-func TestWhoOnlyLooksAtThePort(t *testing.T) {
+// Load balancers check the port constantly. Real handshake failures are still logged.
+func TestPortChecksAreNotLogged(t *testing.T) {
 	authority := certs.New(t)
 	dir := authority.Issue(t.TempDir(), authority)
 	config, err := dist.LoadTLS(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), filepath.Join(dir, "ca.pem"))
@@ -128,7 +126,7 @@ func TestWhoOnlyLooksAtThePort(t *testing.T) {
 	}
 }
 
-func TestClientCertificates(t *testing.T) {
+func TestClientCertificateGrantsAccess(t *testing.T) {
 	authority := certs.New(t)
 	dir := authority.Issue(t.TempDir(), authority)
 	config, err := dist.LoadTLS(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), filepath.Join(dir, "ca.pem"))

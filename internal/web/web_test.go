@@ -33,14 +33,14 @@ func serve(t testing.TB, n node.Node) site {
 	return site{t, web.Handler(store.Any(n.Name()), false)}
 }
 
-// get returns the status and the body of an answer.
+// get returns the status and the body of a response.
 func (s site) get(path string) (int, string) {
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
 	return w.Code, w.Body.String()
 }
 
-// fits demands that an answer is as the description of the API says.
+// fits requires a response to match the OpenAPI schema.
 func (s site) fits(path, schema string) string {
 	s.t.Helper()
 	_, description := s.get("/v1/openapi.json")
@@ -57,8 +57,7 @@ func (s site) fits(path, schema string) string {
 	return body
 }
 
-// A node that waits for others answers all the same, and says what it waits for.
-func TestWithoutQuorum(t *testing.T) {
+func TestEndpointsExplainMissingQuorum(t *testing.T) {
 	s := serve(t, apptest.Node(t, app.New(app.Options{Size: 3})))
 	code, body := s.get("/readyz")
 	require.Equal(t, []any{http.StatusServiceUnavailable, "failed: quorum, seat; add ?verbose for details\n"}, []any{code, body})
@@ -73,7 +72,7 @@ func TestWithoutQuorum(t *testing.T) {
 	s.fits("/v1/status", "Status")
 }
 
-func TestWithQuorum(t *testing.T) {
+func TestEndpointsReportHealthyNode(t *testing.T) {
 	s := serve(t, apptest.Store(t))
 	code, body := s.get("/readyz")
 	require.Equal(t, []any{http.StatusOK, "ok\n"}, []any{code, body})
@@ -95,8 +94,8 @@ func TestWithQuorum(t *testing.T) {
 	}
 }
 
-// The names follow the rules of Prometheus, and a registry of the program's own can have them.
-func TestMetricNames(t *testing.T) {
+// The names follow Prometheus conventions, and a program can add the metrics to its own registry.
+func TestMetricsPassLintAndRegister(t *testing.T) {
 	n := apptest.Store(t)
 	r := prometheus.NewPedanticRegistry()
 	require.NoError(t, r.Register(web.Collector(store.Any(n.Name()))))
@@ -107,8 +106,7 @@ func TestMetricNames(t *testing.T) {
 	require.Empty(t, problems)
 }
 
-// The profiles are there for those who ask for them only.
-func TestPprof(t *testing.T) {
+func TestPprofIsOptIn(t *testing.T) {
 	n := apptest.Store(t)
 	code, _ := serve(t, n).get("/debug/pprof/cmdline")
 	require.Equal(t, http.StatusNotFound, code)
@@ -116,8 +114,7 @@ func TestPprof(t *testing.T) {
 	require.Equal(t, http.StatusOK, code)
 }
 
-// A key answers as text, whatever is in it.
-func TestKey(t *testing.T) {
+func TestKeyEndpointReturnsTermsAsText(t *testing.T) {
 	n := apptest.Store(t)
 	s := serve(t, n)
 	ask := func(key string) string { return s.fits("/v1/key?key="+url.QueryEscape(key), "Key") }

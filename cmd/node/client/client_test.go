@@ -10,9 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What a client does not read is lost, and ergo does not write about it between the lines
-// of a command.
-func TestNoWarningsOfErgo(t *testing.T) {
+// Ergo must not print warnings about unread messages into a command's output.
+func TestErgoWarningsAreDisabled(t *testing.T) {
 	var said strings.Builder
 	log.SetOutput(&said)
 	t.Cleanup(func() { log.SetOutput(os.Stderr) })

@@ -16,7 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/leaks"
 )
 
-func TestStoppedClientsLeaveNothing(t *testing.T) {
+func TestStoppedClientsDoNotLeak(t *testing.T) {
 	const name = "server@127.0.0.1"
 	leaks.Check(t, func() {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

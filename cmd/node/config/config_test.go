@@ -23,7 +23,7 @@ func flags(c *config.Config) *pflag.FlagSet {
 	return f
 }
 
-// read reads a command line with all flags that exist.
+// read parses a command line with all flags defined.
 func read(line string) (c config.Config, err error) {
 	f := flags(&c)
 	if err = f.Parse(strings.Fields(line)); err == nil {
@@ -41,7 +41,7 @@ func parse(t *testing.T, line string) config.Config {
 	return c
 }
 
-func TestFlags(t *testing.T) {
+func TestFlagsSetConfigFields(t *testing.T) {
 	for line, change := range map[string]func(*config.Config){
 		"":                                  func(*config.Config) {},
 		"--size 5 --no-shell --nodes=7":     func(c *config.Config) { c.Size, c.NoShell, c.Nodes = 5, true, 7 },
@@ -75,9 +75,8 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-// Values mean the same with the quotes, blanks and line ends that files of settings leave around
-// them, and as people type them.
-func TestSpellings(t *testing.T) {
+// Environment files may leave quotes, spaces and line endings around a value.
+func TestFlagValuesTolerateQuotesAndWhitespace(t *testing.T) {
 	for flag, values := range map[string][]string{
 		"join": {"a@h,b@h:7", "a@h, b@h:7,", `"a@h","b@h:7"`, "a@h b@h:7\r\n"}, "allow": {"a@h,b*@h", " a@h , b*@h ", "'a@h,b*@h'"},
 		"limits": {"key=1048576,value=2097152", "key=1M, value=2MB", "Key=1MiB,value=2m,", "key = 1 MB value = 2 MB"}, "size": {"5", " 5\r", `"5"`},
@@ -101,8 +100,8 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-// A directory that has got its quotes from an earlier release is still the one with the data.
-func TestOddDirectories(t *testing.T) {
+// An older version may have created a data directory with quotes in its name.
+func TestExistingPathIsUsedVerbatim(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("HOME", "/home/me")
 	for _, name := range []string{`"data"`, "data\r", "~/data"} {
@@ -114,7 +113,7 @@ func TestOddDirectories(t *testing.T) {
 	}
 }
 
-func TestDoubts(t *testing.T) {
+func TestDoubtsSuggestsClosestVariable(t *testing.T) {
 	known := []string{"data-dir", "host", "port", "log-level", "tls-cert", "at", "nodes"}
 	for variable, nearest := range map[string]string{"PAXOSKV_DATADIR=/data": "DATA_DIR", "PAXOSKV_DATA-DIR=": "DATA_DIR", "paxoskv_host=h": "HOST",
 		"\ufeffPAXOSKV_HOST=h": "HOST", "PAXOS_KV_PORT=1": "PORT", "PAXOSKV_LOGLEVL=x": "LOG_LEVEL", "PAXOSKV_TLS_CERTIFICATE=x": "TLS_CERT", "PAXOSKV_NDOES=3": "NODES"} {
@@ -134,7 +133,7 @@ func TestDoubts(t *testing.T) {
 	require.Zero(t, parse(t, "").Port)
 }
 
-func TestWrongFlags(t *testing.T) {
+func TestInvalidFlagsAreRejected(t *testing.T) {
 	for line, want := range map[string]string{
 		"--size x":                             "not a number from 1 to 99",
 		"--size 0":                             "not a number from 1 to 99",
@@ -185,8 +184,7 @@ func TestWrongFlags(t *testing.T) {
 	}
 }
 
-// Nodes to ask can also be given as numbers, and with their ports.
-func TestNode(t *testing.T) {
+func TestNodeParsesNumbersNamesAndPorts(t *testing.T) {
 	c := parse(t, "--host h")
 	for text, want := range map[string]string{"2": "node2@h", "a@b:7": "a@b", "3:9": "node3@h", "a@b": "a@b"} {
 		name, err := c.Node(text)
@@ -200,9 +198,8 @@ func TestNode(t *testing.T) {
 	}
 }
 
-// A flag that is not given is taken from the environment. The program does not pass these
-// variables on.
-func TestEnvironment(t *testing.T) {
+// The variables are also unset, so that child processes do not inherit them.
+func TestEnvironmentSetsMissingFlags(t *testing.T) {
 	t.Setenv(config.EnvOf("cookie"), "FROMENV")
 	t.Setenv("PAXOSKV_DATA_DIR", "/data")
 	t.Setenv("PAXOSKV_SIZE", "")
@@ -229,9 +226,8 @@ func TestEnvironment(t *testing.T) {
 	require.ErrorContains(t, err, config.EnvOf("cookie"))
 }
 
-// A node has a name and others to connect to by its number. Of any two nodes at least one connects to
-// the other; those of a launcher only to earlier ones.
-func TestNumbered(t *testing.T) {
+// In every pair, at least one node dials the other. A launcher's nodes dial only lower numbers.
+func TestNumberedDerivesNameAndPeers(t *testing.T) {
 	c := parse(t, "--join db@h")
 	for a := range 20 {
 		require.Equal(t, fmt.Sprintf("node%d@127.0.0.1", a), c.Numbered(a).Name)
@@ -245,8 +241,7 @@ func TestNumbered(t *testing.T) {
 		parse(t, "--routes node1@127.0.0.1:1,node2@127.0.0.1:2,node3@127.0.0.1:3").Numbered(2).Join)
 }
 
-// The nodes of a launcher have its configuration, but for what is their own.
-func TestOfLauncher(t *testing.T) {
+func TestLauncherNodesInheritConfig(t *testing.T) {
 	c := parse(t, "--nodes 2 --cookie SECRET --limits key=1K --data-dir d --tls-cert c\xff --tls-key k --tls-ca a --discover epmd://a@127.0.0.1")
 	c.Ports = map[string]int{"node1@127.0.0.1": 20001, "node2@127.0.0.1": 20002, "node3@127.0.0.1": 20003}
 	c.Web.Nodes = []string{":8080", ":8081", ":8082"}

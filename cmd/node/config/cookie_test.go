@@ -19,7 +19,7 @@ func writeCookie(t *testing.T, path, text string, mode os.FileMode) {
 	require.NoError(t, os.Chmod(path, mode))
 }
 
-func TestReadCookie(t *testing.T) {
+func TestReadCookieValidatesFile(t *testing.T) {
 	for _, test := range []struct {
 		name, text string
 		mode       os.FileMode
@@ -57,7 +57,7 @@ func TestReadCookie(t *testing.T) {
 	require.ErrorIs(t, err, cookie.ErrNotRegular)
 }
 
-func TestFindCookieMakesTheFile(t *testing.T) {
+func TestFindCookieCreatesFile(t *testing.T) {
 	home := t.TempDir()
 	made, err := cookie.Find(home, "")
 	require.NoError(t, err)
@@ -88,8 +88,8 @@ func TestFindCookiePrefersTheHomeDirectory(t *testing.T) {
 	require.Equal(t, "HOME", got)
 }
 
-// Nodes that start together end with the same cookie, and leave one file.
-func TestFindCookieTogether(t *testing.T) {
+// Nodes that start at the same time get the same cookie and leave one file.
+func TestConcurrentFindCookieAgrees(t *testing.T) {
 	for range 20 {
 		home := t.TempDir()
 		got := make([]string, 8)

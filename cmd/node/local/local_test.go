@@ -32,9 +32,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// fakeNode is a process that behaves like a node. A failing one never gets ready, a
-// silent one neither ends nor gets ready, one that crashes does so once it is ready, and a stubborn
-// one does not end with its launcher.
+// fakeNode imitates a node process. A failing one exits before it is ready, a silent one neither exits nor becomes
+// ready, a crashing one exits once it is ready, and a stubborn one ignores the launcher's exit.
 func fakeNode(sort, name string) int {
 	fmt.Fprintf(os.Stderr, "this is %s with the process %d\n", name, os.Getpid())
 	switch sort {
@@ -93,7 +92,7 @@ func requireGone(t *testing.T, pid int) {
 	require.ErrorIs(t, syscall.Kill(pid, 0), syscall.ESRCH)
 }
 
-func TestNodesComeAndGo(t *testing.T) {
+func TestNodesCanBeStoppedAndRestarted(t *testing.T) {
 	opts, logs := options(3, "good")
 	c, ctx := start(t, opts), context.Background()
 	require.Equal(t, []string{"node1@h", "node2@h", "node3@h"}, c.Running())
@@ -115,7 +114,7 @@ func TestNodesComeAndGo(t *testing.T) {
 	require.NotContains(t, logs.String(), "exited unexpectedly")
 }
 
-func TestANodeThatEndsByItself(t *testing.T) {
+func TestUnexpectedExitIsLogged(t *testing.T) {
 	opts, logs := options(1, "crashing")
 	c := start(t, opts)
 	require.Eventually(t, func() bool { return len(c.Running()) == 0 }, 20*time.Second, time.Millisecond)
@@ -123,7 +122,7 @@ func TestANodeThatEndsByItself(t *testing.T) {
 		20*time.Second, time.Millisecond, logs)
 }
 
-func TestStartFails(t *testing.T) {
+func TestStartFailsIfNodeIsNotReady(t *testing.T) {
 	t.Run("when a node ends at once", func(t *testing.T) {
 		opts, _ := options(2, "failing")
 		_, err := local.Start(context.Background(), opts)
@@ -153,7 +152,7 @@ func TestStartFails(t *testing.T) {
 	})
 }
 
-func TestStop(t *testing.T) {
+func TestStopTerminatesNodesInAnyState(t *testing.T) {
 	for _, test := range []struct {
 		name, sort string
 		before     func(*local.Node) error
@@ -180,7 +179,7 @@ func TestStop(t *testing.T) {
 	}
 }
 
-func TestFreePorts(t *testing.T) {
+func TestFreePortsAreDistinctAndNotEphemeral(t *testing.T) {
 	ports, err := local.FreePorts("127.0.0.1", 9, os.Getpid())
 	require.NoError(t, err)
 	require.Len(t, ports, 9)

@@ -10,9 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// A member names the clients that are connected. They must not take the places of the
-// cluster's nodes, even if one of these has a client's name.
-func TestClientsAreNotLookedAt(t *testing.T) {
+// A report lists the connected clients. They must not use up maxNodes, and a store node with a client-like name is
+// still probed.
+func TestClientsAreNotProbed(t *testing.T) {
 	p := &prober{nodes: make(map[string]*doctor.Node), addresses: make(map[string]string)}
 	r := &status.Report{Peers: []status.Peer{{Node: "client1@a", Store: true}, {Node: "clients@a"}, {Node: "node2@h"}},
 		Seats: []status.Seat{{Node: "node1@h"}, {Node: "client2@a"}}}

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestHistory(t *testing.T) {
+func TestHistorySkipsBlankAndRepeatedLines(t *testing.T) {
 	h := &history{}
 	for _, line := range []string{"a", "", "  ", "b", "b", "a"} {
 		h.Add(line)

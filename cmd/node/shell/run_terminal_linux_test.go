@@ -19,8 +19,7 @@ const (
 	ctrlD = "\x04"
 )
 
-// session is a shell at a terminal. At its end it checks that the terminal has the same
-// state as before.
+// session is a shell on a terminal. Its cleanup checks that the terminal's state was restored.
 type session struct {
 	*ptytest.PTY
 	waiting chan struct{}
@@ -58,7 +57,7 @@ func (s *session) end(t *testing.T) error {
 	return s.err
 }
 
-func TestTerminalAnswersAndEndsByCtrlD(t *testing.T) {
+func TestTerminalRunsCommandsAndExitsOnCtrlD(t *testing.T) {
 	s := openSession(t)
 	s.Answers("say ergo\r", "\r\nergo\r\nn1> ")
 	s.Answers("oops\r", "\r\nwrong\r\nn1> ")
@@ -85,7 +84,7 @@ func TestTerminalCompletes(t *testing.T) {
 	s.Answers("none\t\r", "none\r\nwrong\r\n")
 }
 
-func TestTerminalCtrlC(t *testing.T) {
+func TestTerminalCtrlCCancelsCommandOrLine(t *testing.T) {
 	s := openSession(t)
 	s.Type("wait\r")
 	within(t, s.waiting)
@@ -105,14 +104,14 @@ func TestTerminalCtrlC(t *testing.T) {
 }
 
 // The line editor by itself would drop what is typed beyond 4,096 characters.
-func TestTerminalTakesLongLines(t *testing.T) {
+func TestTerminalAcceptsLongLines(t *testing.T) {
 	s := openSession(t)
 	long := strings.Repeat("ключ value ", 2000)
 	s.Answers("say "+long+".\x1b[D\x7fs\r", "\r\n"+strings.TrimSuffix(long, " ")+"s.\r\nn1> ")
 }
 
 // A log line is shown above the line being edited, which is then drawn again.
-func TestTerminalLogLines(t *testing.T) {
+func TestTerminalPrintsLogsAbovePrompt(t *testing.T) {
 	s := openSession(t)
 	s.Answers("say a", "say a")
 	fmt.Fprintf(s.logs, "node2 is gone\n")
@@ -126,7 +125,7 @@ func TestTerminalLogLines(t *testing.T) {
 	s.Answers(ctrlC, "cancelled")
 }
 
-func TestTerminalEndsWithItsCtx(t *testing.T) {
+func TestTerminalReturnsOnContextCancel(t *testing.T) {
 	s := openSession(t)
 	s.Answers("say a", "say a")
 	s.cancel()

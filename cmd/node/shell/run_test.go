@@ -51,7 +51,7 @@ func newShell() (s *shell.Shell, waiting chan struct{}) {
 	}}, waiting
 }
 
-func TestPipe(t *testing.T) {
+func TestPipeRunsScriptLines(t *testing.T) {
 	long := strings.Repeat("x", shell.MaxLine)
 	for _, test := range []struct{ name, in, want string }{
 		{"empty", "", ""},
@@ -73,7 +73,7 @@ func TestPipe(t *testing.T) {
 	}
 }
 
-func TestPipeEnds(t *testing.T) {
+func TestPipeReturnsOnCancelOrIOError(t *testing.T) {
 	t.Run("with its ctx, answering what runs", func(t *testing.T) {
 		s, waiting := newShell()
 		ctx, cancel := context.WithCancel(context.Background())
