@@ -169,8 +169,11 @@ func TestBackupAcrossVersions(t *testing.T) {
 			require.Contains(t, onFirst(t, other, 0, all, "restore"), "restored: 3,")
 			require.Equal(t, "3\n", onFirst(t, other, 0, "", "get", "tied", "--bucket", "jobs"))
 			if nodes == old {
-				ahead := fmt.Sprintf(`{"key":"b","value":"1","rev":"%d.a@h#1"}`, time.Now().Add(time.Hour).UnixMicro())
-				require.Contains(t, onFirst(t, other, 1, backupOf(ahead), "restore"), "cannot raise tokens")
+				ahead := backupOf(fmt.Sprintf(`{"key":"b","value":"1","rev":"%d.a@h#1"}`, time.Now().Add(time.Hour).UnixMicro()))
+				require.Contains(t, onFirst(t, other, 1, ahead, "restore"), "cannot raise tokens")
+				other.StartShell(2, "--size", "1").Expect("get a", "{ok,1}") // a current spare of an old member
+				_, errs, _ := command{cookie: other.Cookie(), input: ahead}.run(t, "restore", "--at", other.At(2), "--timeout", "30s")
+				require.Contains(t, errs, "cannot raise tokens")
 				onFirst(t, other, 3, "", "get", "b")
 			}
 		})

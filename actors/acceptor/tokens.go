@@ -39,15 +39,19 @@ func raiseTokens(ctx context.Context, s *store.Store, token uint64) error {
 // promiseTimeout bounds the wait for the promise of one member before the request is repeated.
 const promiseTimeout = 2 * time.Second
 
-// collectPromises sends promise_tokens to all members, and waits for a quorum or for all replies.
-// unable are the members that do not know the request.
+// collectPromises sends promise_tokens to the members that are known to support it, and waits for a
+// quorum or for all replies. unable are the members that are known not to.
 func collectPromises(ctx context.Context, s *store.Store, cfg *paxos.Config, token uint64) (promised int, unable []string) {
-	type reply struct {
-		member string
-		term   etf.Tuple
+	var members []string
+	for _, member := range paxos.Names(cfg.Members()) {
+		switch s.Supports(member, paxos.CapPromiseTokens) {
+		case paxos.IsSupported:
+			members = append(members, member)
+		case paxos.Unsupported:
+			unable = append(unable, member)
+		}
 	}
-	members := paxos.Names(cfg.Members())
-	replies := make(chan reply, len(members))
+	replies := make(chan etf.Tuple, len(members))
 	request := etf.Tuple{etf.Atom("promise_tokens"), token, etf.List{etf.Tuple{etf.Atom("timeout"), promiseTimeout.Milliseconds()}}}
 	for _, member := range members {
 		go func() { // it outlasts the quorum, so that slower members promise too
@@ -55,19 +59,17 @@ func collectPromises(ctx context.Context, s *store.Store, cfg *paxos.Config, tok
 			defer cancel()
 			a, _ := s.Ask(ctx, member, store.ActorName(store.DefaultBucket, store.Acceptor), request) // a failure counts as no promise
 			t, _ := a.Term.(etf.Tuple)
-			replies <- reply{member, t}
+			replies <- t
 		}()
 	}
 	for left := len(members); left > 0 && promised < cfg.Quorum(); left-- {
 		select {
 		case r := <-replies:
-			if len(r.term) != 2 {
+			if len(r) != 2 {
 				continue
 			}
-			if id, _ := r.term[1].([]byte); string(id) == string(configurationID(cfg)) {
+			if id, _ := r[1].([]byte); string(id) == string(configurationID(cfg)) {
 				promised++
-			} else if why, _ := r.term[1].(etf.Tuple); len(why) == 2 && why[0] == etf.Atom("bad_request") {
-				unable = append(unable, r.member)
 			}
 		case <-ctx.Done():
 			return promised, unable

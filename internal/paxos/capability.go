@@ -14,6 +14,8 @@ const (
 	CapMarks Capability = "marks"
 	// CapConfirm is the confirmation of a holder's node by the members: the messages Confirm and Confirmed.
 	CapConfirm Capability = "confirm"
+	// CapPromiseTokens is the gen_server request promise_tokens, with which a restore raises all fencing tokens.
+	CapPromiseTokens Capability = "promise_tokens"
 )
 
 // supported lists the capabilities of this version.
@@ -21,6 +23,7 @@ var supported = []Capability{
 	CapExchange,
 	CapMarks,
 	CapConfirm,
+	CapPromiseTokens,
 }
 
 // Supported returns the capabilities of this version.
