@@ -122,7 +122,7 @@ type misnamedError struct {
 }
 
 func (e misnamedError) Error() string {
-	return fmt.Sprintf("%v: %s calls itself %q", ErrWrongName, e.asked, e.real)
+	return fmt.Sprintf("%v: dialed %s, but the peer is named %q", ErrWrongName, e.asked, e.real)
 }
 
 func (misnamedError) Unwrap() error { return ErrWrongName }

@@ -93,7 +93,7 @@ func TestContactsClassifiesDialFailures(t *testing.T) {
 	}
 	require.Len(t, got, len(want))
 	require.Equal(t, []string{running.name}, names(a))
-	require.Equal(t, `dist: wrong node name: misnamed@127.0.0.1 calls itself "running@127.0.0.1"`,
+	require.Equal(t, `dist: wrong node name: dialed misnamed@127.0.0.1, but the peer is named "running@127.0.0.1"`,
 		get[map[string]string](a, "trouble")["misnamed@127.0.0.1"])
 	running.Kill()
 	eventually(t, "news", func() bool { return contact(a, running.name) == status.Absent })
