@@ -24,7 +24,8 @@ test: ## the tests that take less than two minutes together; needs Go alone
 # What takes longest begins first. EXCEPT lists import paths to leave out.
 CHECKED = $(filter-out $(EXCEPT),$(shell $(GO) list -e ./tests ./tests/mutants ./dist ./tests/explore ./tests/chaos ./...))
 check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those that need more than Go
-	$(GO) test -count=1 -vet=off -ldflags=-w -p 3 -timeout 30m $(or $(CHECKED),$(error go list found no packages))
+	@test -n '$(firstword $(CHECKED))' || { echo 'go list found no packages'; exit 1; }
+	$(GO) test -count=1 -vet=off -ldflags=-w -p 3 -timeout 30m $(CHECKED)
 
 # Only tests/parts leaves tests out, so "make test" runs all tests of a package that does not import it.
 check-rest: ## check, without the packages that "make test" runs completely
