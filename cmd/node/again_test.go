@@ -73,8 +73,9 @@ func askingFakes(t *testing.T, replies ...etf.Term) *asking {
 		require.NoError(t, err)
 		t.Cleanup(n.Stop)
 		t.Cleanup(wire.Stop)
-		for _, role := range []store.Role{store.Proposer, store.Acceptor, store.Learner} {
-			_, err = n.Spawn(store.ActorName(store.DefaultBucket, role), gen.ProcessOptions{}, &member{reply: reply, end: wire.Stop})
+		for _, server := range []string{proposerName, store.ActorName(store.DefaultBucket, store.Acceptor),
+			store.ActorName(store.DefaultBucket, store.Learner), store.ClusterName} {
+			_, err = n.Spawn(server, gen.ProcessOptions{}, &member{reply: reply, end: wire.Stop})
 			require.NoError(t, err)
 		}
 		a.Wire.SetAddress(name, net.JoinHostPort("127.0.0.1", strconv.Itoa(int(wire.Port()))))
@@ -173,4 +174,13 @@ func TestEmptyIsRetriedOnlyForOneGeneration(t *testing.T) {
 			require.Equal(t, c.err, a.empty(ctx))
 		})
 	}
+}
+
+func TestResizeSkipsNodesWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	stalled := etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("no_quorum"), []byte("the disk does not respond")}}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(t, askingFakes(t, stalled, stalled, etf.Atom("ok")).askResize(ctx, 5))
+	require.EqualError(t, askingFakes(t, stalled, stalled).askResize(ctx, 5), "the disk does not respond")
 }

@@ -58,7 +58,7 @@ func (a *asking) resize(ctx context.Context, size int) error {
 // askResize asks until a node answers that it is done, or cannot be. The node works on it until
 // shortly before ctx ends.
 func (a *asking) askResize(ctx context.Context, size int) error {
-	for options := true; ; {
+	for options, untried := true, len(a.nodes)-1; ; {
 		reply, err := a.askOnce(ctx, store.ClusterName, func(opts etf.List) etf.Term {
 			request := etf.Tuple{etf.Atom("resize_cluster"), size}
 			if options {
@@ -74,6 +74,10 @@ func (a *asking) askResize(ctx context.Context, size int) error {
 			// No other node is asked: this one could undo a later resize when it resumes.
 			return outcome{status: statusIndeterminate, reason: "indeterminate",
 				text: fmt.Sprintf("the size may have changed, or may still: %v; check it with \"./node status\"", err)}
+		case o.reason == "no_quorum" && untried > 0 && hasTime(ctx) && a.last.Load() != nil: // the node is partitioned, or its disk hangs
+			untried--
+			a.slow.Store(a.last.Load())
+			continue
 		case options && o.reason == "bad_request":
 			options = false // a node of an earlier release: it works on a resize for some seconds
 			continue
