@@ -6,13 +6,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -86,20 +83,10 @@ func (c *Config) find(ctx context.Context, known configVersion) error {
 
 // list returns the numbers of all versions, and perhaps of some that were erased or never chosen.
 func (c *Config) list(ctx context.Context) (map[int]bool, error) {
-	b, err := c.kv.findBucket(ctx)
-	if err != nil {
-		return nil, err
-	}
-	zero, err := b.Key(c.keyOf(0))
-	if err != nil {
-		return nil, err
-	}
-	encoded := store.TermOf(zero)
-	prefix := string(encoded[:len(encoded)-2]) // the number 0 takes two bytes
 	listed := make(map[int]bool)
-	collect := func(key string) (read bool) {
+	err := c.kv.visitKeys(ctx, etf.Tuple{etf.Atom("config"), c.key}, func(key term.Raw) {
 		var parts [3]any
-		if strings.HasPrefix(key, prefix) && term.DecodeInto([]byte(key), &parts) == nil {
+		if term.DecodeInto(key, &parts) == nil {
 			switch number := parts[2].(type) {
 			case int:
 				listed[number] = true
@@ -107,13 +94,9 @@ func (c *Config) list(ctx context.Context) (map[int]bool, error) {
 				listed[int(number)] = true
 			}
 		}
-		return false
-	}
-	for _, err := range acceptor.Scan(ctx, b, collect) {
-		return nil, explain(b.Store(), err) // no key is read, so only an error is yielded
-	}
+	})
 	maps.DeleteFunc(listed, func(number int, _ bool) bool { return number < 1 })
-	return listed, nil
+	return listed, err
 }
 
 // maxConfigGaps is how many missing versions are filled at most.
@@ -233,15 +216,9 @@ func (c *Config) Latest() (latest Entry, changed <-chan struct{}) {
 
 // Set stores value as the next version.
 func (c *Config) Set(ctx context.Context, value any) (Entry, error) {
-	for sent := false; ; sent = true {
-		e, err := c.Update(ctx, func(Entry) (any, error) { return value, nil })
-		switch indeterminate := errors.Is(err, ErrIndeterminate); {
-		case err != nil && sent && !indeterminate: // an earlier attempt may still take effect
-			return e, store.Indeterminate(err)
-		case !indeterminate || ctx.Err() != nil:
-			return e, err
-		}
-	}
+	return untilDecided(ctx, func() (Entry, error) {
+		return c.Update(ctx, func(Entry) (any, error) { return value, nil })
+	})
 }
 
 // Update calls change with the latest version and stores the result as the next version. If a

@@ -3,10 +3,9 @@ package paxoskv
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/ergo-services/ergo/etf"
-
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Once runs do once per cluster, for example to initialize a database, and returns its result
@@ -74,10 +73,16 @@ func (s *Store) whileFree(ctx context.Context, key any) (context.Context, contex
 
 // putUntilDecided puts a permanent value, and retries while the outcome is indeterminate.
 func (s *Store) putUntilDecided(ctx context.Context, key, value any) (Entry, error) {
-	e, err := s.Put(ctx, key, value)
+	return untilDecided(ctx, func() (Entry, error) { return s.Put(ctx, key, value) })
+}
+
+// untilDecided repeats a change while its outcome is indeterminate. Any error after that is
+// indeterminate too, because the earlier attempt may still take effect.
+func untilDecided(ctx context.Context, change func() (Entry, error)) (Entry, error) {
+	e, err := change()
 	for errors.Is(err, ErrIndeterminate) && ctx.Err() == nil {
-		if e, err = s.Put(ctx, key, value); !errors.Is(err, ErrIndeterminate) {
-			return e, store.Indeterminate(err) // after an error, the earlier put may still take effect
+		if e, err = change(); err != nil && !errors.Is(err, ErrIndeterminate) {
+			return e, fmt.Errorf("%w (%w)", ErrIndeterminate, err)
 		}
 	}
 	return e, err
