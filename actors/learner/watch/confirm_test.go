@@ -122,3 +122,23 @@ func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
 	c.stays(x.told)
 	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), unheard))
 }
+
+// After a shrink from five members to four, the former member and two that lag are a quorum of the old epoch. So the
+// confirmations of two members do not suffice at first.
+func TestLargerSizeCountsAfterShrink(t *testing.T) {
+	c := newCrewOf(t, 5, "a", "b", "c", "d", "e", "f")
+	members, spare := c.seated()
+	x := spare.own(Owner{Key: k, Rev: spare.put(k, spare.tie())})
+	c.pass(1000)
+	for _, n := range members[:4] {
+		c.cut(n, members[4])
+	}
+	members[0].step(func(out *paxos.Output) { members[0].Resize(members[0].time(), 4, out) })
+	c.pass(1000)
+	require.Equal(t, 4, spare.Member.Config().Size)
+	c.cut(spare, members[0])
+	c.pass(1)
+	require.Zero(t, x.at)
+	c.cut(spare, members[1])
+	c.within(1, false, x)
+}
