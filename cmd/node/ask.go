@@ -302,7 +302,7 @@ func (a *asking) connect(ctx context.Context, node string, of int) error {
 // noneAnswers says for each node why it cannot be asked, and what to do.
 func noneAnswers(nodes []doctor.Node) error {
 	var lines strings.Builder
-	for _, f := range doctor.Judge(doctor.Facts{Nodes: nodes}) {
+	for _, f := range doctor.Diagnose(doctor.Facts{Nodes: nodes}) {
 		if f.Level != doctor.Critical { // the critical finding only says that no node answers
 			fmt.Fprintf(&lines, "\n  %s. %s.", f.Text, f.Advice)
 		}

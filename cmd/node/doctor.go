@@ -185,7 +185,7 @@ func examine(ctx context.Context, cfg config.Config, nodes []string, patience ti
 			}
 		}
 		facts, err = probe.Look(ctx, o)
-		found = doctor.Judge(facts)
+		found = doctor.Diagnose(facts)
 		return err
 	}
 	if err := look(); err != nil || len(found) == 0 {

@@ -39,7 +39,7 @@ type Finding struct {
 // String formats the finding as one line.
 func (f Finding) String() string { return fmt.Sprintf("%s: %s. %s.", f.Level, f.Text, f.Advice) }
 
-// diagnosis is the working state of one Judge call: the facts, indexes over them, and the findings so far.
+// diagnosis is the working state of one Diagnose call: the facts, indexes over them, and the findings so far.
 type diagnosis struct {
 	Facts
 	findings []Finding
@@ -59,8 +59,8 @@ type cluster struct {
 	quorum bool // some node has a quorum
 }
 
-// Judge runs every check on f and returns the findings, most severe first.
-func Judge(f Facts) []Finding {
+// Diagnose runs every check on f and returns the findings, most severe first.
+func Diagnose(f Facts) []Finding {
 	d := &diagnosis{Facts: f}
 	d.groupByCluster()
 	for _, rule := range []func(*diagnosis){

@@ -276,12 +276,12 @@ var cases = map[string]struct {
 	}, []string{"notice: e@h runs Erlang/OTP 24"}},
 }
 
-func TestJudgeReportsExpectedFindings(t *testing.T) {
+func TestDiagnoseReportsExpectedFindings(t *testing.T) {
 	for what, c := range cases {
 		t.Run(what, func(t *testing.T) {
 			f := healthy(c.nodes, c.size)
 			c.do(f)
-			found := doctor.Judge(*f)
+			found := doctor.Diagnose(*f)
 			var said []string
 			for _, x := range found {
 				said = append(said, x.String())
@@ -306,13 +306,13 @@ func TestJudgeReportsExpectedFindings(t *testing.T) {
 func TestLastingFindingsDoNotBlockUpgrade(t *testing.T) {
 	f := healthy(3, 3)
 	node(f, 2).Report.Version, node(f, 2).Report.Wished, node(f, 3).Report.Loss = "v2", 5, "all"
-	found := doctor.Judge(*f)
+	found := doctor.Diagnose(*f)
 	require.Len(t, found, 3)
 	for _, x := range found {
 		require.True(t, x.Lasting, x.Text)
 	}
 	node(f, 2).Report.Voting = false
-	require.True(t, slices.ContainsFunc(doctor.Judge(*f), func(x doctor.Finding) bool { return !x.Lasting }))
+	require.True(t, slices.ContainsFunc(doctor.Diagnose(*f), func(x doctor.Finding) bool { return !x.Lasting }))
 }
 
 func stall(f *doctor.Facts, number int) {
@@ -338,7 +338,7 @@ func TestManualListsExactlyTheFindings(t *testing.T) {
 	for _, c := range cases {
 		f := healthy(c.nodes, c.size)
 		c.do(f)
-		for _, x := range doctor.Judge(*f) {
+		for _, x := range doctor.Diagnose(*f) {
 			told := false
 			for row, words := range rows {
 				if words.MatchString(x.Text) {

@@ -42,7 +42,7 @@ func TestPrintWritesSummaryAndTable(t *testing.T) {
 func TestPrintJSONWritesFindingsAndFacts(t *testing.T) {
 	f := healthy(2, 3)
 	var out bytes.Buffer
-	require.NoError(t, doctor.PrintJSON(&out, *f, doctor.Judge(*f)))
+	require.NoError(t, doctor.PrintJSON(&out, *f, doctor.Diagnose(*f)))
 	var got struct {
 		Findings []struct{ Level, Text, Advice string }
 		Nodes    []struct {

@@ -51,7 +51,7 @@ const (
 // buildView builds the view from the local report and the facts. since returns when a node became unreachable.
 func buildView(self status.Report, f doctor.Facts, since func(string) time.Time) view {
 	v := view{Self: self.Node, Cluster: self.Cluster, Epoch: self.Epoch, Size: self.Size, Quorum: self.Quorum,
-		Nodes: []node{}, Findings: doctor.Judge(f)}
+		Nodes: []node{}, Findings: doctor.Diagnose(f)}
 	if v.Findings == nil {
 		v.Findings = []doctor.Finding{}
 	}
