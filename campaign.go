@@ -64,7 +64,7 @@ func (s *Store) Campaign(ctx context.Context, key any, lead func(ctx context.Con
 			wait = minCampaignBackoff
 		}
 		last = err
-		l.session.on.Logger().Warn("a leader's term ended with an error; it campaigns again after a pause",
+		l.session.on.Logger().Warn("leader function failed; campaigning again after a backoff",
 			"key", term.Format(key), "token", l.Token, "pause", wait, "err", err)
 		sleepJittered(ctx, wait)
 		wait = min(2*wait, maxCampaignBackoff)

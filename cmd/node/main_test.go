@@ -171,7 +171,7 @@ func TestDoctorThatCannotLook(t *testing.T) {
 	}
 	out, errs, status := doctor()
 	require.Empty(t, out)
-	require.Contains(t, errs, "EPMD on 127.0.0.1 does not respond")
+	require.Contains(t, errs, "EPMD on 127.0.0.1 does not answer")
 	require.Equal(t, statusBlind, status)
 	out, _, status = doctor("1", "--json")
 	require.Contains(t, out, `"no store node responds"`)
@@ -239,7 +239,7 @@ func TestDoubts(t *testing.T) {
 	require.Zero(t, status, errs)
 	require.Equal(t, "{ok,b}\n", out)
 	require.Equal(t, 1, strings.Count(errs, `ignoring unknown variable "PAXOSKV_DATADIR"; the closest known one is PAXOSKV_DATA_DIR`), errs)
-	require.Equal(t, 1, strings.Count(errs, "the cookie begins or ends with a blank"), errs)
+	require.Equal(t, 1, strings.Count(errs, "the cookie begins or ends with whitespace"), errs)
 	require.Equal(t, 2, strings.Count(errs, "node: "), errs)
 }
 

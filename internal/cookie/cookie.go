@@ -119,7 +119,7 @@ func Warning(cookie string) string {
 	if strings.TrimFunc(cookie, odd) == cookie {
 		return ""
 	}
-	return "the cookie begins or ends with a blank, a line end or a quote, which is a part of it: all nodes need the same, and it is easily lost"
+	return "the cookie begins or ends with whitespace or a quote, which counts as part of it and is easily lost; keep it on all nodes or remove it on all"
 }
 
 // create creates the cookie file, unless another process does so first. It links a complete temporary
