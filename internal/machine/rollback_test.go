@@ -209,7 +209,10 @@ func TestRollbackIsDetectedLate(t *testing.T) {
 	l.down("a")
 	l.up("bc")
 	require.EqualValues(t, "v", l.put("b", "other", "v"))
-	l.up("a")
+	l.drop = func(e paxos.Envelope) bool { _, marks := e.Body.(paxos.Marks); return marks && e.From.Name == "a" }
+	l.up("a") // it learns the newer marks before it can send the evidence
+	l.run(checkTime)
+	l.drop = nil
 	l.run(checkTime)
 	l.requireRejoined(snapshot)
 }
