@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv/actors/acceptor"
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
 	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -39,7 +39,7 @@ func (s *Store) Cluster() ClusterInfo {
 }
 
 func infoOf(on *store.Store) (i ClusterInfo) {
-	on.View(func(m *seats.Member) {
+	on.View(func(m *membership.Member) {
 		i = ClusterInfo{Size: m.Size(), Nodes: paxos.Names(m.Nodes()), Members: paxos.Names(m.Up()),
 			Seats: paxos.Names(m.Config().Members()), Quorum: m.Quorum()}
 	})

@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"github.com/paxoskv/paxoskv/actors/acceptor"
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )

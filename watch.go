@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/paxoskv/paxoskv/actors/learner"
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/store"
 )

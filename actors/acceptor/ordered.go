@@ -4,9 +4,9 @@ import (
 	"context"
 	"iter"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor/votes"
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -17,7 +17,7 @@ func Entries(ctx context.Context, b *store.Bucket, wanted func(key string) bool)
 }
 
 func inOrder(b *store.Bucket) *Listing {
-	l, order := List(b, paxos.Place{}), votes.NewOrdered(b.Prefix())
+	l, order := List(b, paxos.Place{}), acceptor.NewOrdered(b.Prefix())
 	l.find = func(ctx context.Context) error {
 		l.keys = nil // or the last ones stay in memory
 		for complete := false; !complete; {

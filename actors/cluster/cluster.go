@@ -41,10 +41,10 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
 	"github.com/paxoskv/paxoskv/internal/changes"
 	"github.com/paxoskv/paxoskv/internal/genserver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -218,7 +218,7 @@ func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 // view is what this node knows about its cluster, for a request. No other request has the nodes
 // listed: each of them reads the clocks of the members, and there may be very many.
 func (st *state) view(request string) (answer etf.Term) {
-	st.store.View(func(m *seats.Member) {
+	st.store.View(func(m *membership.Member) {
 		switch request {
 		case "cluster_size":
 			answer = m.Size()
@@ -233,7 +233,7 @@ func (st *state) view(request string) (answer etf.Term) {
 	return answer
 }
 
-func nodes(m *seats.Member) etf.List {
+func nodes(m *membership.Member) etf.List {
 	all := etf.List{}
 	for _, name := range slices.Sorted(slices.Values(paxos.Names(m.Nodes()))) {
 		all = append(all, etf.Atom(name))

@@ -7,8 +7,8 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )

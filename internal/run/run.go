@@ -12,10 +12,10 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/tree"
 	"github.com/paxoskv/paxoskv/internal/web"
@@ -138,7 +138,7 @@ func (o *peerDiscoverer) Discover(ctx context.Context) (nodes []discover.Node, e
 		nodes = slices.Clone(nodes)
 	}
 	var members []string
-	o.store.View(func(m *seats.Member) { members = paxos.Names(m.Config().Members()) })
+	o.store.View(func(m *membership.Member) { members = paxos.Names(m.Config().Members()) })
 	for _, name := range slices.Concat(o.join, members) {
 		if !slices.ContainsFunc(nodes, func(n discover.Node) bool { return n.Name == name }) {
 			nodes = append(nodes, discover.Node{Name: name})

@@ -11,8 +11,8 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 

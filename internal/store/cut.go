@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
 // Cut is the next moment at which this node is no longer certain of what is tied to it or to

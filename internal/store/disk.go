@@ -9,8 +9,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/latency"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // identity is who the node is: as a member, which stays the same over restarts if it has

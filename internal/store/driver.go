@@ -10,8 +10,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/latency"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // driver has what the node of the protocol is to be told next. Whoever adds an input while nobody

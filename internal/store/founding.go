@@ -8,15 +8,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // tellApart tells the replica which nodes run and refuse this one, or are refused by it.
 func (s *Store) tellApart(n *machine.Node, out *paxos.Output) {
-	a := seats.Apart{}
+	a := membership.Apart{}
 	if !n.Member.Quorum() { // else nothing depends on it
 		a = s.lookApart()
 	}
@@ -27,7 +27,7 @@ func (s *Store) tellApart(n *machine.Node, out *paxos.Output) {
 }
 
 // lookApart asks the distribution. It is called with mu held.
-func (s *Store) lookApart() (a seats.Apart) {
+func (s *Store) lookApart() (a membership.Apart) {
 	if s.opts.IgnoreRefusals {
 		return a
 	}
@@ -68,7 +68,7 @@ func (s *Store) knocks() map[string]error {
 
 // withheld says why this node and others found no cluster, though they are enough; "" if
 // nothing keeps them from it. See status.Report.
-func (s *Store) withheld(m *seats.Member) string {
+func (s *Store) withheld(m *membership.Member) string {
 	if !m.Withheld() {
 		return ""
 	}

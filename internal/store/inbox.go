@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 var decoders = sync.Pool{New: func() any { return new(codec.Decoder) }}

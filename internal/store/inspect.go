@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // MemberVote is what a member holds for a key. If Answered is false, it did not answer.

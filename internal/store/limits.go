@@ -8,7 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/latency"
-	"github.com/paxoskv/paxoskv/internal/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // Limits bound what one key may hold and how much a node keeps for others. Package paxoskv

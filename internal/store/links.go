@@ -6,7 +6,7 @@ import (
 
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // Links is the interface of a distribution that knows the creations of its peers, as

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
 	"github.com/paxoskv/paxoskv/internal/disk"
-	"github.com/paxoskv/paxoskv/internal/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
 // saveMarksDelay is how long changed marks wait before they are saved, so that many commits share one write.
@@ -16,7 +16,7 @@ const saveMarksDelay = 20 * time.Millisecond
 // marksSaver saves the marks of the members beside the committer, so that no commit waits for them.
 type marksSaver struct {
 	// The store's mu protects these fields. member outlives the node, for the last save.
-	member    *seats.Member
+	member    *membership.Member
 	version   uint64 // of the marks that were saved last
 	scheduled bool
 

@@ -1,8 +1,8 @@
 package store
 
 import (
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // Post sends messages that do not belong to an operation, such as questions of a listing.

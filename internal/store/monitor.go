@@ -7,8 +7,8 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // Gone records that ties ended for good.

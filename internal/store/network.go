@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
-	"github.com/paxoskv/paxoskv/internal/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
 func (s *Store) started() bool {
@@ -91,7 +91,7 @@ func (s *Store) noteChange() {
 
 // View calls f with what this node knows about its cluster, if it has begun. f must not keep that,
 // nor call the store.
-func (s *Store) View(f func(*seats.Member)) { s.read(func(r *machine.Replica) { f(r.Member) }) }
+func (s *Store) View(f func(*membership.Member)) { s.read(func(r *machine.Replica) { f(r.Member) }) }
 
 // Quorum says whether enough members are connected to this node itself.
 func (s *Store) Quorum() bool { return s.serves(true) }

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 
 	"github.com/paxoskv/paxoskv/internal/containers"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // WithoutQuorum says what happens to a request while there is no quorum.

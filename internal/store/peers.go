@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // Network compares the connections of the node with what the store knows about them. It

@@ -3,8 +3,8 @@ package store
 import (
 	"context"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // prober is a distribution that can probe a node, as package dist does.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
 // resizes are the callers that wait for a size. All of them wait for the same one. They begin and leave in steps of
@@ -107,7 +107,7 @@ func (s *Store) leaveResize(c *resizing, reason error) {
 
 // heldUp adds to an error of a resize which members, connected or not, still have to merge, as far as this node
 // knows. The size cannot change while there is one.
-func heldUp(m *seats.Member, err error) error {
+func heldUp(m *membership.Member, err error) error {
 	if names := paxos.Names(m.Unmerged()); len(names) > 0 {
 		return fmt.Errorf("%w: the size changes only after every member has merged after the last change; "+
 			"still to merge, as far as this node knows: %s", err, strings.Join(names, ", "))
@@ -142,7 +142,7 @@ func (s *Store) resized(r paxos.Resized) {
 	var err error
 	if r.Refused != "" && len(done) > 0 {
 		err = fmt.Errorf("%w: %s", ErrRefused, r.Refused)
-		s.View(func(m *seats.Member) { err = sizeAfter(m.Config(), err, r.May) })
+		s.View(func(m *membership.Member) { err = sizeAfter(m.Config(), err, r.May) })
 	}
 	endAll(done, err)
 }
@@ -163,7 +163,7 @@ func (r *resizes) over(reason error) error {
 
 // lastOfResizes records, before the replica is removed, what the end of the store means for a
 // resize.
-func (s *Store) lastOfResizes(m *seats.Member, reason error) {
+func (s *Store) lastOfResizes(m *membership.Member, reason error) {
 	reason = sizeAfter(m.Config(), reason, m.StopResize())
 	s.resizes.end.Store(&reason)
 }

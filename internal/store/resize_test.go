@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
 func resize(s *Store, ctx context.Context, size int) error {
@@ -19,7 +19,7 @@ func resize(s *Store, ctx context.Context, size int) error {
 }
 
 func unmerged(s *Store) (names []string) {
-	s.View(func(m *seats.Member) { names = paxos.Names(m.Unmerged()) })
+	s.View(func(m *membership.Member) { names = paxos.Names(m.Unmerged()) })
 	return names
 }
 

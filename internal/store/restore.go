@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // Unstarted returns a bucket for one request, whether or not it runs on this node. The members

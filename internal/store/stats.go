@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/latency"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 

@@ -14,12 +14,12 @@ import (
 	"github.com/ergo-services/ergo/node"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/latency"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
@@ -49,10 +49,10 @@ type Store struct {
 	cuts    cuts
 	calls   calls
 	opts    Options
-	begun   atomic.Int64    // when the replica was made, by monotonic
-	disk    *committer      // nil if the node has no disk
-	told    map[string]life // the connections that the replica knows about
-	apart   seats.Apart     // what it knows about the nodes that are not connected
+	begun   atomic.Int64     // when the replica was made, by monotonic
+	disk    *committer       // nil if the node has no disk
+	told    map[string]life  // the connections that the replica knows about
+	apart   membership.Apart // what it knows about the nodes that are not connected
 	ended   atomic.Pointer[ended]
 	// over ends when the store has ended, with the reason as its cause; endOver ends it.
 	over    context.Context
@@ -61,7 +61,7 @@ type Store struct {
 
 	boxes atomic.Pointer[boxes]
 	// relays are those of the node of the protocol, for senders.
-	relays atomic.Pointer[seats.Relays]
+	relays atomic.Pointer[membership.Relays]
 	driver driver
 	// service is the latest cluster service, if there is one: see server.
 	service atomic.Pointer[gen.Process]

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // task is what somebody who drives the node of the protocol does: inputs, and everything that

@@ -9,9 +9,9 @@ import (
 
 	"github.com/paxoskv/paxoskv/actors/acceptor"
 	"github.com/paxoskv/paxoskv/actors/learner"
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/actors/proposer"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )

@@ -3,13 +3,13 @@ package explore
 import (
 	"fmt"
 
-	"github.com/paxoskv/paxoskv/actors/proposer/rounds"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/proposer"
 )
 
 // driver runs a real proposer with one operation, by hand.
 type driver struct {
-	p    *rounds.Proposer
+	p    *proposer.Proposer
 	self paxos.NodeID
 	cfg  *paxos.Config
 	req  paxos.Request
@@ -26,7 +26,7 @@ func newDriver(cfg *paxos.Config, r paxos.Request) *driver {
 func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.Request, fast bool) *driver {
 	c := new(paxos.Counter)
 	c.Meet(paxos.Ballot{Counter: counter})
-	d := &driver{p: rounds.NewProposer(self, c), self: self, cfg: cfg, req: r, fast: fast}
+	d := &driver{p: proposer.NewProposer(self, c), self: self, cfg: cfg, req: r, fast: fast}
 	d.p.PutFast(func(*paxos.Request) bool { return fast })
 	d.p.SetUp(cfg.Members())
 	d.p.Adopt(cfg, &d.out)

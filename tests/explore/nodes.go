@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // nodes runs the real replica, with its acceptor, its gate and its merges: once for each pair

@@ -23,8 +23,8 @@ import (
 // root is the folder of the module, and core has those of the core in it.
 const root = "../.."
 
-var core = []string{"internal/paxos", "internal/machine", "actors/acceptor/votes", "actors/proposer/rounds", "actors/cluster/seats",
-	"actors/learner/watch"}
+var core = []string{"internal/paxos", "internal/paxos/machine", "internal/paxos/acceptor", "internal/paxos/proposer", "internal/paxos/membership",
+	"internal/paxos/watch"}
 
 // where is the folder of the core that has a file which holds some text.
 func where(files, text string) (folder string, err error) {

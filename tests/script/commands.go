@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
 // errUsage refuses a command that does not have one of the forms in doc.go.
@@ -62,7 +62,7 @@ func init() {
 		"resize": {2, everything, on((*lab).resize)},
 		"log":    {1, nothing, on(func(_ *lab, n *node, _ []string) error { n.logs = true; return nil })},
 		"refuses": {1, nothing, on(func(l *lab, n *node, w []string) error {
-			l.do(n, func(out *paxos.Output) { n.Apart(l.at(n), seats.Apart{Refused: w}, out) })
+			l.do(n, func(out *paxos.Output) { n.Apart(l.at(n), membership.Apart{Refused: w}, out) })
 			return nil
 		})},
 		"show":    {1, nothing, func(l *lab, w []string) error { l.show(paxos.Key(w[0])); return nil }},

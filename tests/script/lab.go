@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // lab holds the nodes of a text and the pending messages between them.

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"reflect"
 
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // checkKept requires that the writes of a life, loaded into a new replica, give the state

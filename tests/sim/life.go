@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
-	"github.com/paxoskv/paxoskv/internal/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
 // host is a name in the cluster, with all the lives (starts) of its node.

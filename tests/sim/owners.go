@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
 // owner is a client that relies on what it has put, until it is told that this may be over.

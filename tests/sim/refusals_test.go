@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/paxoskv/paxoskv/actors/cluster/seats"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
 // strangers runs a schedule in which all nodes but one are restarted without their memory, one
@@ -33,7 +33,7 @@ func strangers(seed uint64) *Violation {
 		}
 		l := h.start(o.Size)
 		look := func() {
-			var a seats.Apart
+			var a membership.Apart
 			for _, other := range w.hosts {
 				if h != ignorant && other.life != nil && !w.open[h.index][other.index] {
 					a.Refused = append(a.Refused, other.name)
@@ -41,7 +41,7 @@ func strangers(seed uint64) *Violation {
 			}
 			l.do(func(out *paxos.Output) { l.n.Apart(l.clockNow(), a, out) })
 		}
-		l.do(func(out *paxos.Output) { l.n.Apart(l.clockNow(), seats.Apart{Untried: h != ignorant}, out) })
+		l.do(func(out *paxos.Output) { l.n.Apart(l.clockNow(), membership.Apart{Untried: h != ignorant}, out) })
 		l.every(10, 50, look)
 		w.runUntil(w.now + between(w.flt, 0, 400))
 	}

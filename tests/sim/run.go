@@ -4,8 +4,8 @@ import (
 	"io"
 	"reflect"
 
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
 // Stats counts what happened.

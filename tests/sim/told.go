@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
 // This part holds what watchers are told against what the witness knows.

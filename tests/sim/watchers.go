@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
 // watcher is a client that watches a key on one node, or all keys. It holds what it is told against what the

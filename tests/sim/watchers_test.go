@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/actors/learner/watch"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
 // A node without a seat asks each member once a second while nothing changes, and hears of a change

@@ -1,8 +1,0 @@
-package machine
-
-import "github.com/paxoskv/paxoskv/internal/paxos"
-
-// SetCapabilities records the capabilities of a peer. See seats.Member.SetCapabilities.
-func (n *Node) SetCapabilities(now int64, name string, incarnation uint64, names []paxos.Capability, out *paxos.Output) {
-	n.do(now, out, func(w *paxos.Output) { n.Member.SetCapabilities(name, incarnation, names, w) })
-}

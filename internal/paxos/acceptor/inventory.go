@@ -1,0 +1,104 @@
+package acceptor
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+const (
+	// inventoryBytes is about how much one answer carries; inventoryScan is how many
+	// records it looks at.
+	inventoryBytes = 32 << 10
+	inventoryScan  = 1 << 14
+)
+
+// Inventory answers a request with what this acceptor holds. A reader whose cursor is of
+// another sequence, or too far behind, gets a new one that lists everything.
+func (a *Acceptor) Inventory(q paxos.InventoryRequest) paxos.Inventory {
+	if a.recent == nil {
+		a.recent = &recent{}
+	}
+	r := a.recent
+	r.ask()
+	ans := paxos.Inventory{Round: q.Round, Prefix: q.Prefix, From: q.From, Next: q.From}
+	listing := q.From.Slot < paxos.Slots
+	switch {
+	case q.From.Slot < 0, q.From.Log != r.log, !listing && !r.reaches(q.From):
+		ans.Next = paxos.Cursor{Log: r.log, Seq: r.next}
+	case listing && ordered(q.From):
+		a.first(&ans)
+	case listing:
+		a.list(&ans)
+	default:
+		r.since(q, &ans)
+	}
+	return ans
+}
+
+// since adds the changes after the cursor.
+func (r *recent) since(q paxos.InventoryRequest, ans *paxos.Inventory) {
+	next, bytes, scanned := &ans.Next.Seq, 0, 0
+	for c := range r.from(*next) {
+		if bytes >= inventoryBytes || scanned >= inventoryScan {
+			break
+		}
+		*next++
+		scanned++
+		if strings.HasPrefix(string(c.Key), string(q.Prefix)) && (len(q.Only) == 0 || slices.Contains(q.Only, c.Key)) {
+			ans.Held = append(ans.Held, c)
+			bytes += 20 + len(c.Key)
+		}
+	}
+	ans.End = *next == r.next
+}
+
+// list adds the keys after the cursor.
+func (a *Acceptor) list(ans *paxos.Inventory) {
+	next := &ans.Next
+	for bytes, scanned := 0, 0; next.Slot < paxos.Slots && bytes < inventoryBytes && scanned < inventoryScan; {
+		ans.Floor = paxos.MaxBallot(ans.Floor, a.slot(next.Slot).collected)
+		held, seen := a.after(next.Slot, ans.Prefix, next.After)
+		scanned += seen
+		for _, h := range held {
+			if bytes >= inventoryBytes {
+				return
+			}
+			ans.Held = append(ans.Held, h)
+			bytes += 20 + len(h.Key)
+			next.After = h.Key
+		}
+		next.Slot, next.After = next.Slot+1, ""
+	}
+}
+
+// after lists what the keys of a slot with a prefix hold that come after last, in order. seen
+// is how many records the slot has.
+func (a *Acceptor) after(slot int, prefix, last paxos.Key) (held []paxos.HeldRev, seen int) {
+	g := a.records[slot%groups]
+	for at := range g.refs(slot) {
+		seen++
+		if at&isOpen == 0 { // most are packed, and their values are not needed
+			if key := g.text(at - 1); string(key) > string(last) && begins(key, prefix) {
+				held = append(held, paxos.HeldRev{Key: paxos.Key(key), Rev: g.rev(at - 1)})
+			}
+		} else if r := g.open.get(at); r.key > last && begins(r.key, prefix) {
+			held = append(held, heldRev(r.key, r.held.Entry))
+		}
+	}
+	slices.SortFunc(held, func(x, y paxos.HeldRev) int { return cmp.Compare(x.Key, y.Key) })
+	return held, seen
+}
+
+func begins[T paxos.Key | []byte](key T, prefix paxos.Key) bool {
+	return len(key) >= len(prefix) && string(key[:len(prefix)]) == string(prefix)
+}
+
+func heldRev(key paxos.Key, e *paxos.Entry) paxos.HeldRev {
+	if e == nil {
+		return paxos.HeldRev{Key: key}
+	}
+	return paxos.HeldRev{Key: key, Rev: e.Rev, Tombstone: e.Tombstone}
+}

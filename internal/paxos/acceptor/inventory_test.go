@@ -1,0 +1,240 @@
+package acceptor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// shelf is an acceptor whose inventory is read.
+type shelf struct {
+	t *testing.T
+	a *Acceptor
+	n uint64
+}
+
+func newShelf(t *testing.T) *shelf {
+	a := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1})
+	a.recent = &recent{log: 7}
+	return &shelf{t: t, a: a}
+}
+
+var shelfConfig = &paxos.Config{Cluster: 1, Epoch: 1, Size: 1, Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "a", Incarnation: 1}, Since: 1}}}
+
+// put makes the acceptor accept a new entry, erase a tombstone.
+func (s *shelf) put(key paxos.Key) paxos.Rev   { return s.accept(key, false) }
+func (s *shelf) erase(key paxos.Key) paxos.Rev { return s.accept(key, true) }
+
+func (s *shelf) accept(key paxos.Key, tombstone bool) paxos.Rev {
+	s.n++
+	b := paxos.Ballot{Counter: s.n, Proposer: paxos.NodeID{Name: "a", Incarnation: 1}}
+	var out paxos.Output
+	s.a.Step(0, shelfConfig, paxos.NodeID{Name: "a", Incarnation: 1}, paxos.Accept{Key: key, Ballot: b, Entry: &paxos.Entry{Rev: b, Tombstone: tombstone}}, &out)
+	require.IsType(s.t, paxos.Accepted{}, out.Messages[0].Body)
+	return b
+}
+
+// read reads from a cursor to the end.
+func (s *shelf) read(prefix paxos.Key, c paxos.Cursor, only ...paxos.Key) (held []paxos.HeldRev, next paxos.Cursor, answers int) {
+	for {
+		ans := s.a.Inventory(paxos.InventoryRequest{Round: 5, Prefix: prefix, Only: only, From: c})
+		require.Equal(s.t, c, ans.From)
+		require.EqualValues(s.t, 5, ans.Round)
+		held, answers = append(held, ans.Held...), answers+1
+		require.Less(s.t, answers, 10000)
+		if c = ans.Next; ans.End {
+			return held, c, answers
+		}
+	}
+}
+
+// A reader gets all keys of its prefix once, and then what changes.
+func TestInventory(t *testing.T) {
+	s := newShelf(t)
+	want := map[paxos.Key]paxos.Rev{}
+	for i := range 5000 {
+		key := paxos.Key(fmt.Sprint("x/", i))
+		want[key] = s.put(key)
+		s.put(paxos.Key(fmt.Sprint("y/", i)))
+	}
+	want["x/7"] = s.erase("x/7")
+	held, c, answers := s.read("x/", paxos.Cursor{})
+	require.Greater(t, answers, 3, "in pages")
+	require.Len(t, held, len(want))
+	for _, h := range held {
+		require.Equal(t, want[h.Key], h.Rev)
+		require.Equal(t, h.Key == "x/7", h.Tombstone)
+		delete(want, h.Key)
+	}
+	held, c, answers = s.read("x/", c)
+	require.Empty(t, held)
+	require.Equal(t, 1, answers, "nothing new costs one answer")
+
+	first, stone := s.put("x/new"), s.erase("x/8")
+	s.put("y/new")
+	second := s.put("x/new")
+	changes := []paxos.HeldRev{{Key: "x/new", Rev: first, Tombstone: false}, {Key: "x/8", Rev: stone, Tombstone: true}, {Key: "x/new", Rev: second, Tombstone: false}}
+	held, _, _ = s.read("x/", c)
+	require.Equal(t, changes, held)
+	held, c, _ = s.read("x/", c, "x/8", "x/9")
+	require.Equal(t, changes[1:2], held)
+
+	var out paxos.Output
+	s.a.Step(0, shelfConfig, paxos.NodeID{Name: "a", Incarnation: 1}, paxos.Collect{Key: "x/8", Ballot: stone}, &out)
+	require.True(t, out.Learned[0].Collected, "a tombstone that is collected was chosen")
+	require.Equal(t, stone, out.Learned[0].Entry.Rev)
+	held, c, _ = s.read("x/", c)
+	require.Equal(t, []paxos.HeldRev{{Key: "x/8"}}, held)
+
+	// Accepting the same entry again is no change, and neither is a promise.
+	e := &paxos.Entry{Rev: second}
+	s.n++
+	again := paxos.Ballot{Counter: s.n, Proposer: paxos.NodeID{Name: "a", Incarnation: 1}}
+	s.a.Step(0, shelfConfig, paxos.NodeID{Name: "a", Incarnation: 1}, paxos.Accept{Key: "x/new", Ballot: again, Entry: e}, &out)
+	s.a.Step(0, shelfConfig, paxos.NodeID{Name: "a", Incarnation: 1}, paxos.Prepare{Key: "x/new", Ballot: paxos.Ballot{Counter: 1 << 40}}, &out)
+	held, _, _ = s.read("x/", c)
+	require.Empty(t, held)
+}
+
+// A slot with more keys than fit into an answer is read in parts.
+func TestInventoryOfACrowdedSlot(t *testing.T) {
+	s := newShelf(t)
+	for i := range 3000 {
+		s.put(inSlot(fmt.Sprint(i, "/"), paxos.Slots-1))
+	}
+	held, c, answers := s.read("", paxos.Cursor{})
+	require.Len(t, held, 3000)
+	require.Greater(t, answers, 1)
+	require.Equal(t, paxos.Cursor{Log: 7, Seq: 0, Slot: paxos.Slots}, c)
+}
+
+// A reader starts again if it is too far behind, or if its cursor is of another sequence.
+func TestInventoryStartsAgain(t *testing.T) {
+	s := newShelf(t)
+	_, c, _ := s.read("", paxos.Cursor{})
+	for s.a.recent.first() == c.Seq {
+		s.put(paxos.Key(fmt.Sprint(s.a.recent.next % 100)))
+		if s.a.recent.next%1000 == 0 {
+			s.a.recent.ask()
+		}
+	}
+	r := s.a.recent
+	held, last, _ := s.read("", paxos.Cursor{Log: c.Log, Seq: r.first(), Slot: paxos.Slots})
+	require.Len(t, held, int(r.next-r.first()), "those are remembered")
+	require.Equal(t, r.next, last.Seq)
+	held, _, _ = s.read("", c)
+	require.Len(t, held, 100, "a new list")
+
+	_, c, _ = s.read("", paxos.Cursor{})
+	s.a.Wipe(&paxos.Output{})
+	s.put("k")
+	held, next, _ := s.read("", c)
+	require.Len(t, held, 1)
+	require.NotEqual(t, c.Log, next.Log)
+}
+
+// Changes are not remembered for ever once nobody reads them any more.
+func TestInventoryThatNobodyReads(t *testing.T) {
+	s := newShelf(t)
+	_, c, _ := s.read("", paxos.Cursor{})
+	for i := 0; s.a.recent.asked; i++ {
+		s.put(paxos.Key(fmt.Sprint(i % 100)))
+	}
+	require.Nil(t, s.a.recent.sheets)
+	s.put("later")
+	require.Nil(t, s.a.recent.sheets)
+	held, c, _ := s.read("", c)
+	require.Len(t, held, 101, "a new list")
+	s.put("k")
+	held, _, _ = s.read("", c)
+	require.Len(t, held, 1)
+}
+
+// However long the keys are, and whoever puts them, what is remembered of changes stays small.
+func TestInventoryOfLongKeys(t *testing.T) {
+	s := newShelf(t)
+	_, c, _ := s.read("", paxos.Cursor{})
+	for i := range 200 {
+		s.put(paxos.Key(fmt.Sprint(i, strings.Repeat("x", 100<<10))))
+		s.a.recent.ask()
+	}
+	require.LessOrEqual(t, s.a.recent.bytes, recentMost+sheetMost+200<<10)
+	require.False(t, s.a.recent.reaches(c))
+
+	s = newShelf(t)
+	s.read("", paxos.Cursor{})
+	for i := range 2 * writersMost {
+		s.a.recent.add("k", &paxos.Entry{Rev: paxos.Ballot{Counter: 1, Proposer: paxos.NodeID{Name: "restarted", Incarnation: uint64(i)}}})
+		s.a.recent.ask()
+	}
+	require.LessOrEqual(t, len(s.a.recent.proposers.all), writersMost+1)
+}
+
+// A member that is busy with other keys looks at none of these changes for a question about one, and
+// moves its reader on, so that they can be forgotten.
+func TestAQuestionAboutAQuietKey(t *testing.T) {
+	s := newShelf(t)
+	_, c, _ := s.read("", paxos.Cursor{})
+	ask := func() []paxos.Inventory {
+		return s.wait(paxos.InventoryRequest{Prefix: "x/", Only: []paxos.Key{"x/1"}, From: c})
+	}
+	require.Empty(t, ask())
+	for i := range 100 {
+		key := paxos.Key(fmt.Sprint("x/other", i))
+		s.put(key)
+		require.False(t, s.a.Chose(key))
+	}
+	require.Equal(t, uint64(quiet), s.a.recent.polls.narrow["x/1"][0].since)
+	got := ask()
+	require.Len(t, got, 1)
+	require.Empty(t, got[0].Held)
+	require.Equal(t, c.Seq+100, got[0].Next.Seq)
+}
+
+// wait asks with the wish to wait for changes, and returns what is answered at once.
+func (s *shelf) wait(q paxos.InventoryRequest) (got []paxos.Inventory) {
+	var out paxos.Output
+	q.Round |= MayWait
+	s.a.Ask(shelfConfig, paxos.NodeID{Name: "d", Incarnation: 1}, true, q, &out)
+	for _, m := range out.Messages {
+		got = append(got, m.Body.(paxos.Inventory))
+	}
+	return got
+}
+
+// What ends a question that waits, and which do not wait at all.
+func TestNoQuestionWaitsForEver(t *testing.T) {
+	s := newShelf(t)
+	_, c, _ := s.read("", paxos.Cursor{})
+	p := &s.a.recent.polls
+	for name, end := range map[string]func(){
+		"a question that does not wait": func() {
+			s.a.Ask(shelfConfig, paxos.NodeID{Name: "d", Incarnation: 1}, true, paxos.InventoryRequest{Prefix: "x/", From: c}, &paxos.Output{})
+		},
+		"the end of the connection": func() { s.a.PeerDown(0, "d", &paxos.Output{}) },
+		"another epoch":             s.a.ForgetQuestions,
+	} {
+		for range 2 {
+			require.Empty(t, s.wait(paxos.InventoryRequest{Prefix: "x/", Only: []paxos.Key{"x/1", "x/2"}, From: c}), name)
+			require.Len(t, p.of["d"], 1, name)
+		}
+		end()
+		require.Empty(t, p.of, name)
+		require.Empty(t, p.narrow, name)
+		require.Empty(t, p.wide, name)
+	}
+	atOnce := func(why string, got []paxos.Inventory) {
+		t.Helper()
+		require.Len(t, got, 1, why)
+		require.NotZero(t, got[0].Round&MayWait, why)
+	}
+	atOnce("it is long", s.wait(paxos.InventoryRequest{Prefix: "x/", Only: []paxos.Key{paxos.Key(strings.Repeat("k", pollWeight))}, From: c}))
+	for i := range pollsMost {
+		require.Empty(t, s.wait(paxos.InventoryRequest{Prefix: paxos.Key(fmt.Sprint(i)), From: c}))
+	}
+	atOnce("there are many", s.wait(paxos.InventoryRequest{Prefix: "x/", From: c}))
+}

@@ -1,0 +1,189 @@
+package acceptor
+
+import (
+	"encoding/binary"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// rows are records as bytes, on pages that never move. A row has the length of the key and
+// the key, what else it has to say, the ballots, the epoch and the value. The ballot of the
+// vote is left out if it is that of the entry. A promise above it comes last, with the name of
+// its proposer: there may be a new one for each row.
+type rows struct {
+	proposers *proposers
+	pages     [][]byte
+	written   int // rows
+}
+
+const (
+	// rowMost is the most that a row takes besides them and the promise: 11 numbers and a
+	// byte.
+	rowMost = 11*binary.MaxVarintLen64 + 1
+	// promiseMost is the most that a promise takes besides the name: 3 numbers.
+	promiseMost = 3 * binary.MaxVarintLen64
+	pageBits    = 12
+	pageSize    = 1 << pageBits
+)
+
+const (
+	rowOwn     = 1 << iota // the acceptor has voted for the entry
+	rowFinal               // the entry is known to be chosen
+	rowAgain               // the vote has a later ballot than the entry
+	rowPromise             // a promise follows
+)
+
+// write adds the row of a record, and returns its place, unless there is no room.
+func (s *rows) write(r *record) (place uint32, ok bool) {
+	b := s.page(rowMost + len(r.key) + len(r.held.Entry.Value) + promiseMost + len(r.promised.Proposer.Name))
+	if b == nil {
+		return 0, false
+	}
+	place = uint32(len(s.pages)-1)<<pageBits | uint32(len(*b))
+	e, says := r.held.Entry, byte(0)
+	if r.held.Own {
+		says |= rowOwn
+	}
+	if r.final {
+		says |= rowFinal
+	}
+	ballots := [...]*paxos.Ballot{&e.Rev, &e.Prev, &e.After, &r.held.Ballot}
+	with := ballots[:3]
+	if r.held.Ballot != e.Rev {
+		says, with = says|rowAgain, ballots[:]
+	}
+	if r.promised != r.held.Ballot {
+		says |= rowPromise
+	}
+	*b = append(appendText(*b, string(r.key)), says)
+	for _, x := range with {
+		*b = binary.AppendUvarint(*b, x.Counter)
+		*b = binary.AppendUvarint(*b, s.proposers.number(x.Proposer))
+	}
+	*b = appendText(binary.AppendUvarint(*b, uint64(r.held.Epoch)), string(e.Value))
+	if says&rowPromise != 0 {
+		*b = binary.AppendUvarint(*b, r.promised.Counter)
+		*b = appendText(*b, r.promised.Proposer.Name)
+		*b = binary.AppendUvarint(*b, r.promised.Proposer.Incarnation)
+	}
+	s.written++
+	return place, true
+}
+
+// page returns a page with room for a row, or nil if there can be none. The first pages are
+// small, because most groups of slots have few keys.
+func (s *rows) page(room int) *[]byte {
+	size := 4 * room
+	if n := len(s.pages); n > 0 {
+		last := &s.pages[n-1]
+		if len(*last)+room <= cap(*last) {
+			return last
+		}
+		size = max(size, 2*cap(*last))
+	}
+	if len(s.pages) == (isOpen-1)>>pageBits {
+		return nil
+	}
+	s.pages = append(s.pages, make([]byte, 0, min(size, pageSize)))
+	return &s.pages[len(s.pages)-1]
+}
+
+func (s *rows) from(place uint32) []byte { return s.pages[place>>pageBits][place%pageSize:] }
+
+// has says whether the row at a place is that of a key.
+func (s *rows) has(place uint32, key paxos.Key) bool {
+	text, _ := cutText(s.from(place))
+	return string(text) == string(key)
+}
+
+// text is the key of the row at a place, to be read at once.
+func (s *rows) text(place uint32) []byte {
+	text, _ := cutText(s.from(place))
+	return text
+}
+
+func (s *rows) key(place uint32) paxos.Key { return paxos.Key(s.text(place)) }
+
+// rev is that of the entry in the row at a place.
+func (s *rows) rev(place uint32) paxos.Rev {
+	_, rest := cutText(s.from(place))
+	rev, _ := s.cutBallot(rest[1:])
+	return rev
+}
+
+// read reads the record at a place.
+func (s *rows) read(place uint32) *record {
+	var r struct { // one allocation for both
+		record
+		entry paxos.Entry
+	}
+	value := s.readTo(place, &r.record, &r.entry)
+	r.key, r.entry.Value = s.key(place), paxos.Value(value)
+	return &r.record
+}
+
+// readTo reads the record at a place without its key. It returns the value as it is on the page.
+func (s *rows) readTo(place uint32, r *record, e *paxos.Entry) (value []byte) {
+	_, rest := cutText(s.from(place))
+	says, rest := rest[0], rest[1:]
+	r.held.Own, r.final = says&rowOwn != 0, says&rowFinal != 0
+	e.Rev, rest = s.cutBallot(rest)
+	e.Prev, rest = s.cutBallot(rest)
+	e.After, rest = s.cutBallot(rest)
+	r.held.Ballot = e.Rev
+	if says&rowAgain != 0 {
+		r.held.Ballot, rest = s.cutBallot(rest)
+	}
+	epoch, rest := cutNumber(rest)
+	value, rest = cutText(rest)
+	r.promised, r.held.Epoch, r.held.Entry = r.held.Ballot, paxos.Epoch(epoch), e
+	if says&rowPromise != 0 {
+		r.promised = readPromise(rest)
+	}
+	return value
+}
+
+// ballots reads the promise and the ballot of the vote at a place.
+func (s *rows) ballots(place uint32) (promised, held paxos.Ballot) {
+	var r record
+	var e paxos.Entry
+	s.readTo(place, &r, &e)
+	return r.promised, r.held.Ballot
+}
+
+func (s *rows) cutBallot(b []byte) (paxos.Ballot, []byte) {
+	counter, b := cutNumber(b)
+	by, b := cutNumber(b)
+	return paxos.Ballot{Counter: counter, Proposer: s.proposers.all[by]}, b
+}
+
+func readPromise(b []byte) (p paxos.Ballot) {
+	p.Counter, b = cutNumber(b)
+	name, b := cutText(b)
+	p.Proposer.Name = string(name)
+	p.Proposer.Incarnation, _ = cutNumber(b)
+	return p
+}
+
+// disown turns the vote at a place into a copy that is not known to be chosen.
+func (s *rows) disown(place uint32) {
+	_, rest := cutText(s.from(place))
+	rest[0] &^= rowOwn | rowFinal
+}
+
+func appendText(b []byte, s string) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
+}
+
+func cutText(b []byte) (text, rest []byte) {
+	n, rest := cutNumber(b)
+	return rest[:n], rest[n:]
+}
+
+func cutNumber(b []byte) (uint64, []byte) {
+	if b[0] < 0x80 {
+		return uint64(b[0]), b[1:]
+	}
+	v, n := binary.Uvarint(b)
+	return v, b[n:]
+}

@@ -1,0 +1,96 @@
+package machine
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
+)
+
+// asker is a node without a seat that asks a member for changes.
+type asker struct {
+	*lab
+	cursor paxos.Cursor
+	round  uint64
+}
+
+func newAsker(t *testing.T) *asker {
+	r := &asker{lab: running(t, 3, "a", "b", "c")}
+	r.start("d", 1, 3)
+	r.run(1000)
+	require.False(t, r.nodes["d"].Member.Voting())
+	r.cursor = r.read(paxos.Cursor{Slot: paxos.Slots}) // names the log
+	r.cursor.Slot = paxos.Slots
+	return r
+}
+
+// read asks for a cursor without the wish to wait.
+func (r *asker) read(from paxos.Cursor) paxos.Cursor {
+	got := r.ask(paxos.InventoryRequest{From: from})
+	require.Len(r.t, got, 1)
+	return got[0].Next
+}
+
+func (r *asker) ask(q paxos.InventoryRequest) []paxos.Inventory {
+	a := r.nodes["a"].r.Member
+	env := paxos.Envelope{From: paxos.NodeID{Name: "d", Incarnation: 1}, To: r.nodes["a"].id, Cluster: a.Config().Cluster, Epoch: a.Config().Epoch, Body: q}
+	r.step(r.nodes["a"], func(out *paxos.Output) { r.nodes["a"].Step(r.now, env, out) })
+	return r.answers(r.deliver)
+}
+
+// wait asks for changes of some keys, or of all, with the wish to wait.
+func (r *asker) wait(only ...paxos.Key) []paxos.Inventory {
+	r.round++
+	return r.ask(paxos.InventoryRequest{Round: r.round | acceptor.MayWait, Prefix: "x/", Only: only, From: r.cursor})
+}
+
+// answers are those that the reader gets while all messages arrive. The cursor follows them.
+func (r *asker) answers(deliver func(paxos.Envelope)) (got []paxos.Inventory) {
+	for e := range r.pending {
+		if inv, ok := e.Body.(paxos.Inventory); ok && e.To.Name == "d" {
+			got = append(got, inv)
+			r.cursor = inv.Next
+			continue
+		}
+		deliver(e)
+	}
+	return got
+}
+
+func told(t *testing.T, key paxos.Key, got []paxos.Inventory) {
+	t.Helper()
+	require.Len(t, got, 1)
+	require.Len(t, got[0].Held, 1)
+	require.Equal(t, key, got[0].Held[0].Key)
+	require.True(t, got[0].End)
+	require.Zero(t, got[0].Round&acceptor.MayWait)
+}
+
+// Until an entry is known to be chosen, to read it would disturb its put. If nobody tells the member,
+// because that message was lost, the reader hears of it when it asks again.
+func TestAQuestionWaitsForWhatIsChosen(t *testing.T) {
+	for name, only := range map[string][]paxos.Key{"a key": {"x/1"}, "all keys": nil} {
+		for _, first := range []bool{true, false} { // the question is there first
+			t.Run(fmt.Sprint(name, first), func(t *testing.T) {
+				r := newAsker(t)
+				if first {
+					require.Empty(t, r.wait(only...))
+				}
+				r.begin(r.nodes["b"], paxos.Request{Kind: paxos.Put, Key: "x/1", Value: "v"})
+				require.Empty(t, r.answers(func(e paxos.Envelope) {
+					if _, chosen := e.Body.(paxos.Chosen); !chosen {
+						r.deliver(e)
+					}
+				}))
+				require.NotNil(t, r.nodes["a"].Acceptor.Entry("x/1"))
+				if !first {
+					require.Empty(t, r.wait(only...))
+				}
+				told(t, "x/1", r.wait(only...))
+			})
+		}
+	}
+}

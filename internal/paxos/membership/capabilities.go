@@ -1,0 +1,56 @@
+package membership
+
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// capabilities are the capabilities of a peer. They hold for one connection to one incarnation.
+type capabilities struct {
+	known bool
+	names []paxos.Capability
+}
+
+// Supports reports whether a directly connected node, or this node, has a capability.
+func (m *Member) Supports(name string, c paxos.Capability) paxos.Support {
+	switch p := m.peers[name]; {
+	case name == m.self.Name:
+		return paxos.IsSupported
+	case p == nil || !p.capabilities.known:
+		return paxos.SupportUnknown
+	case slices.Contains(p.capabilities.names, c):
+		return paxos.IsSupported
+	}
+	return paxos.Unsupported
+}
+
+// Capabilities returns the capabilities of a peer, or nil while they are unknown. The caller must not modify them.
+func (m *Member) Capabilities(name string) []paxos.Capability {
+	if p := m.peers[name]; p != nil {
+		return p.capabilities.names
+	}
+	return nil
+}
+
+// NeedsCapabilities reports whether a connected node has sent a Hello and its capabilities are unknown. The caller
+// then requests them, and passes the reply to SetCapabilities together with the returned incarnation.
+func (m *Member) NeedsCapabilities(name string) (incarnation uint64, needs bool) {
+	p := m.peers[name]
+	if p == nil || !p.connected || p.id.IsZero() || p.capabilities.known {
+		return 0, false
+	}
+	return p.hello.Life, true
+}
+
+// SetCapabilities records the capabilities of a peer. It ignores a reply to a request that was sent to another
+// incarnation, because the peer may run another version now.
+func (m *Member) SetCapabilities(name string, incarnation uint64, names []paxos.Capability, out *paxos.Output) {
+	if current, needs := m.NeedsCapabilities(name); !needs || current != incarnation {
+		return
+	}
+	p := m.peers[name]
+	p.capabilities = capabilities{known: true, names: names}
+	m.sendMarks(p, !p.exchange.received, out)
+	m.decideStanding(out)
+}

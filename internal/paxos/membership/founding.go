@@ -1,0 +1,113 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// Fresh nodes know nothing, and where they are a quorum they found a cluster. But a node
+// that was restarted is fresh, too, and one that refuses it, because of another cookie or
+// certificate, may hold what the cluster had. If the others are restarted in the same way,
+// they would begin anew beside it, and everything that it holds would be lost. So a
+// cluster that begins with nothing is neither proposed nor voted for by a node that such a
+// node was told of. One that does not answer holds up nothing: else a host that is off
+// would keep the others from starting.
+
+// Apart is what the network knows about the nodes that this one was told of, and that it
+// is not connected to.
+type Apart struct {
+	// Refused are those that run, and where one side refuses the other.
+	Refused []string
+	// Untried says that it has not tried to reach all of them yet.
+	Untried bool
+}
+
+// Refusal says that the node By was told of Node, which runs, and that one of the two
+// refuses the other.
+type Refusal struct{ Node, By string }
+
+// Apart records what the network knows about the nodes that are not connected.
+func (m *Member) Apart(a Apart, out *paxos.Output) {
+	news := !slices.Equal(a.Refused, m.apart.Refused)
+	m.apart = a
+	if news && m.cfg.Epoch == 0 {
+		m.greet(m.names, out)
+	}
+}
+
+// Refusals are those that keep this node from founding a cluster with others: its own, and
+// those of the fresh nodes that it is connected to.
+func (m *Member) Refusals() (rs []Refusal) {
+	add := func(node, by string) {
+		if p := m.peers[node]; node != m.self.Name && (p == nil || !p.connected) {
+			rs = append(rs, Refusal{Node: node, By: by})
+		}
+	}
+	for _, name := range m.apart.Refused {
+		add(name, m.self.Name)
+	}
+	for _, by := range m.names {
+		p := m.peers[by]
+		if !p.connected || p.hello.Config.Epoch > 0 {
+			continue
+		}
+		for _, s := range p.hello.Config.Seats {
+			add(s.Node.Name, by)
+		}
+	}
+	return rs
+}
+
+// withholds says whether this node takes no part in the beginning of a cluster by these
+// nodes. Those are known to have nothing, so it does not matter whom of them it refuses.
+func (m *Member) withholds(by []paxos.NodeID) bool {
+	return m.apart.Untried || slices.ContainsFunc(m.Refusals(), func(r Refusal) bool { return !named(by, r.Node) })
+}
+
+// Withheld says whether this node and others would found a cluster if there were no
+// Refusals.
+func (m *Member) Withheld() bool {
+	s, wants := m.want()
+	return wants && s.empty() && len(m.Refusals()) > 0
+}
+
+// empty says whether a cluster begins with nothing after this step.
+func (s *step) empty() bool {
+	return (s.kind == stepFound || s.kind == stepRefound) && len(s.kept) == 0
+}
+
+// hearsay is the configuration of a node that has none, in a Hello: the nodes that may
+// have one. They are its Seats, which nodes of all releases read and ignore.
+func (m *Member) hearsay() (c paxos.Config) {
+	for _, name := range m.apart.Refused {
+		c.Seats = append(c.Seats, paxos.Seat{Node: paxos.NodeID{Name: name}})
+	}
+	return c
+}
+
+// wantFound: a quorum of fresh nodes founds a cluster, some time after the last of them
+// came, or sooner if all seats can be taken. Because of the pause, nodes that start
+// together are all connected by then, and found one cluster.
+func (m *Member) wantFound() (step, bool) {
+	nodes := m.freshNodes()
+	if len(nodes) < paxos.Quorum(m.size) {
+		return step{}, false
+	}
+	s := step{name: fmt.Sprint("found ", nodes), kind: stepFound, others: nodes, patience: m.timing.Found}
+	if len(nodes) >= m.size {
+		s.patience = m.timing.Settle
+	}
+	return s, true
+}
+
+// freshNodes lists this node and the connected ones that have no cluster either.
+func (m *Member) freshNodes() []paxos.NodeID {
+	nodes := m.Nodes()
+	nodes = slices.DeleteFunc(nodes, func(n paxos.NodeID) bool {
+		return n != m.self && m.peers[n.Name].hello.Config.Epoch > 0
+	})
+	slices.SortFunc(nodes, paxos.NodeID.Compare)
+	return nodes
+}

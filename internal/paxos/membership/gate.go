@@ -1,0 +1,57 @@
+package membership
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// Step handles a message about configurations, or about state to merge.
+func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
+	switch b := env.Body.(type) {
+	case paxos.ConfigChosen:
+		m.consider(env.From, b.Config, out)
+		return
+	case paxos.ConfigRequest:
+		m.send(env.From, paxos.ConfigChosen{Config: m.cfg}, out)
+		return
+	}
+	if !m.Admits(&env, out) {
+		return
+	}
+	switch b := env.Body.(type) {
+	case paxos.ConfigPrepare:
+		m.configPrepare(env, b, out)
+	case paxos.ConfigAccept:
+		m.configAccept(env, b, out)
+	case paxos.ConfigPromise:
+		m.configPromise(now, env, b, out)
+	case paxos.ConfigNack:
+		m.configNack(env, b)
+	case paxos.ConfigAccepted:
+		m.configAccepted(env, b, out)
+	case paxos.MergeRequest:
+		m.mergeRequest(env.From, b, out)
+	case paxos.MergeState:
+		m.mergeState(env.From, b, out)
+	}
+}
+
+// Admits lets through messages of this node's epoch, and those for founding a cluster. It
+// answers an older epoch with the configuration, asks for the configuration of a newer
+// one, and refuses both messages. Nowhere else are epochs of questions compared.
+func (m *Member) Admits(env *paxos.Envelope, out *paxos.Output) bool {
+	asker := paxos.NodeID{Name: env.From.Name} // a member or a proposer asked; the answer goes to the node
+	switch {
+	case env.Cluster == 0 && env.Epoch == 0:
+		return true
+	case env.Cluster != m.cfg.Cluster:
+		if m.cfg.Cluster == 0 {
+			m.send(asker, paxos.ConfigRequest{}, out)
+		}
+		return false
+	case env.Epoch < m.cfg.Epoch:
+		m.send(asker, paxos.ConfigChosen{Config: m.cfg}, out)
+		return false
+	case env.Epoch > m.cfg.Epoch:
+		m.send(asker, paxos.ConfigRequest{}, out)
+		return false
+	}
+	return true
+}

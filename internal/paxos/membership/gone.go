@@ -1,0 +1,34 @@
+package membership
+
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// goneMost is how many nodes a member remembers that are gone and have no seat. Each
+// command that connects for a moment has a name of its own.
+const goneMost = 100
+
+// forget forgets a node that has left, if it has no store and so only came to ask. Of the
+// others without a seat it keeps some, for people to see.
+func (m *Member) forget(name string) {
+	var gone []string
+	for _, n := range m.names {
+		seat := func(s paxos.Seat) bool { return s.Node.Name == n }
+		if !m.peers[n].connected && !slices.ContainsFunc(m.cfg.Seats, seat) {
+			gone = append(gone, n)
+		}
+	}
+	switch {
+	case !slices.Contains(gone, name):
+		return
+	case m.peers[name].hello.Life != 0 && len(gone) <= goneMost:
+		return
+	case m.peers[name].hello.Life != 0 && gone[0] != name:
+		name = gone[0]
+	}
+	delete(m.peers, name)
+	i, _ := slices.BinarySearch(m.names, name)
+	m.names = slices.Delete(m.names, i, i+1)
+}

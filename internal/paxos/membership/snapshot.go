@@ -1,0 +1,53 @@
+package membership
+
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// MemberSnapshot is the state of a member, without what it knows about peers.
+type MemberSnapshot struct {
+	paxos.MemberState
+	// Need is how many sources the running merge has to read, and Read are those that it
+	// has read, sorted.
+	Need int
+	Read []paxos.NodeID
+
+	merge *merge
+}
+
+// Snapshot reads the state.
+func (m *Member) Snapshot() MemberSnapshot {
+	s := MemberSnapshot{MemberState: m.State()}
+	if m.merge != nil {
+		s.merge = m.merge.clone()
+		s.Need = m.merge.need
+		for _, src := range m.merge.sources {
+			if src.read() {
+				s.Read = append(s.Read, src.node)
+			}
+		}
+		slices.SortFunc(s.Read, paxos.NodeID.Compare)
+	}
+	return s
+}
+
+// Restore sets the state to s.
+func (m *Member) Restore(s MemberSnapshot) {
+	m.Load(s.MemberState)
+	if s.merge != nil {
+		m.merge = s.merge.clone()
+	}
+}
+
+func (g *merge) clone() *merge {
+	c := *g
+	c.sources = nil
+	for _, s := range g.sources {
+		d := *s
+		d.lanes = slices.Clone(s.lanes)
+		c.sources = append(c.sources, &d)
+	}
+	return &c
+}

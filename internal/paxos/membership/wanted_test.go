@@ -1,0 +1,142 @@
+package membership
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
+)
+
+// After a recovery, one of its two sources restarts before all had merged it. The member
+// that still has to merge it never can, so the seats are recovered again, from those that
+// may vote.
+func TestRecoveryWhoseSourceIsLost(t *testing.T) {
+	id := func(name string, inc uint64) paxos.NodeID { return paxos.NodeID{Name: name, Incarnation: inc} }
+	cfg := &paxos.Config{Cluster: 7, Epoch: 4, Size: 4,
+		Seats: []paxos.Seat{{Node: id("a", 3), Since: 3, Replaced: true}, {Node: id("b", 2), Since: 4, Replaced: true}, {Node: id("c", 2), Since: 4, Replaced: true}, {Node: id("d", 1), Since: 1, Replaced: false}},
+		Reset: paxos.Reset{Epoch: 4, Sources: []paxos.NodeID{id("a", 3), id("d", 1)}, Need: 2}}
+	m := NewMember(id("a", 3), 3, 4, 1, paxos.DefaultTiming, acceptor.NewAcceptor(id("a", 3)))
+	m.cfg, m.done = cfg, 4
+	for _, p := range []struct {
+		id   paxos.NodeID
+		done paxos.Epoch
+	}{{id("b", 2), 0}, {id("c", 2), 4}, {id("d", 2), 0}} {
+		m.peers[p.id.Name] = &peer{id: p.id, connected: true, hello: paxos.Hello{Config: *cfg, Done: p.done}}
+	}
+	s, ok := m.wantRecovery()
+	require.True(t, ok)
+	require.Equal(t, stepRecover, s.kind)
+	require.Equal(t, []paxos.NodeID{id("a", 3), id("c", 2)}, s.kept)
+	require.Equal(t, []paxos.NodeID{id("b", 2), id("d", 2)}, s.others)
+}
+
+// Five members shrink to four, and two of these lose their memory before the four have
+// merged each other. The two that are left have not merged, so an entry that three of the
+// five chose may be held by neither. Therefore a new cluster goes on. A member that had
+// merged would hold the entry.
+func TestRecoveryInAnUnfinishedChangeOfSize(t *testing.T) {
+	id := func(name string, inc uint64) paxos.NodeID { return paxos.NodeID{Name: name, Incarnation: inc} }
+	sources := []paxos.NodeID{id("a", 1), id("b", 1), id("c", 1), id("d", 1), id("e", 1)}
+	for _, c := range []struct {
+		merged paxos.Epoch
+		kind   stepKind
+		need   int
+	}{{0, stepRefound, 2}, {2, stepRecover, 2}} {
+		cfg := &paxos.Config{Cluster: 7, Epoch: 2, Size: 4, Reset: paxos.Reset{Epoch: 2, Sources: sources, Need: 3},
+			Seats: []paxos.Seat{{Node: id("a", 1), Since: 1, Replaced: false}, {Node: id("c", 1), Since: 1, Replaced: false}, {Node: id("d", 1), Since: 1, Replaced: false}, {Node: id("e", 1), Since: 1, Replaced: false}}}
+		m := NewMember(id("d", 1), 1, 5, 1, paxos.DefaultTiming, acceptor.NewAcceptor(id("d", 1)))
+		m.cfg, m.done = cfg, c.merged
+		for _, p := range []paxos.NodeID{id("a", 2), id("c", 2), id("e", 1)} {
+			m.peers[p.Name] = &peer{id: p, connected: true, hello: paxos.Hello{Config: *cfg}}
+		}
+		s, ok := m.wantRecovery()
+		require.True(t, ok)
+		require.Equal(t, c.kind, s.kind)
+		require.Equal(t, c.need, m.recoverFrom(s.kept))
+	}
+}
+
+// A node restarts and gets its seat back before another member notices the restart. That
+// member still sees the earlier life, without a seat, and must not give it a free one.
+func TestNoSeatForAnEarlierLife(t *testing.T) {
+	now, before := paxos.NodeID{Name: "d", Incarnation: 2}, paxos.NodeID{Name: "d", Incarnation: 1}
+	cfg := &paxos.Config{Cluster: 7, Epoch: 3, Size: 5, Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "a", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "b", Incarnation: 1}, Since: 1},
+		{Node: paxos.NodeID{Name: "c", Incarnation: 1}, Since: 1}, {Node: now, Since: 3, Replaced: true}}}
+	m := NewMember(paxos.NodeID{Name: "a", Incarnation: 1}, 1, 5, 1, paxos.DefaultTiming, acceptor.NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1}))
+	m.cfg = cfg
+	for _, n := range []paxos.NodeID{{Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}, before} {
+		m.peers[n.Name] = &peer{id: n, connected: true, hello: paxos.Hello{Config: *cfg}}
+		m.names = append(m.names, n.Name)
+	}
+	s, wants := m.want()
+	require.False(t, wants && s.patience < paxos.DefaultTiming.Replace, s.name)
+}
+
+// memberOf is the first member of a configuration.
+func memberOf(cfg *paxos.Config) *Member {
+	m := NewMember(cfg.Seats[0].Node, 1, cfg.Size, 1, paxos.DefaultTiming, acceptor.NewAcceptor(cfg.Seats[0].Node))
+	m.cfg = cfg
+	return m
+}
+
+// If a recovery is barred in epoch 1 of one cluster, that must not hold in epoch 1 of
+// the next.
+func TestBarEndsWithItsCluster(t *testing.T) {
+	cfg := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}})
+	m := memberOf(&cfg)
+	m.barred = cfg.Epoch
+	y := cfg.Refound(77, []paxos.NodeID{m.self}, []paxos.NodeID{{Name: "b", Incarnation: 2}, {Name: "c", Incarnation: 2}})
+	m.founding.Vote = paxos.ConfigVote{Config: &y}
+	m.consider(paxos.NodeID{Name: "b", Incarnation: 2}, &y, &paxos.Output{})
+	require.Equal(t, paxos.ClusterID(77), m.cfg.Cluster)
+	require.False(t, m.refused())
+}
+
+// Nodes that come and go, each under a name of its own, leave little behind.
+func TestVisitorsAreForgotten(t *testing.T) {
+	cfg, out := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}}), &paxos.Output{}
+	m := memberOf(&cfg)
+	m.PeerUp("c", out)
+	m.Met(paxos.NodeID{Name: "c", Incarnation: 1}, paxos.Hello{Size: 3, Life: 1, Config: cfg}, out)
+	for i := range 10 * goneMost {
+		name := fmt.Sprint("visitor", i)
+		m.PeerUp(name, out)
+		if i%2 == 0 { // it has a store
+			m.Met(paxos.NodeID{Name: name, Incarnation: uint64(i + 1)}, paxos.Hello{Size: 3, Life: uint64(i + 1)}, out)
+		}
+		m.PeerDown(name, out)
+		out.Reset()
+	}
+	require.Len(t, m.peers, 1+goneMost)
+	require.Len(t, m.names, 1+goneMost)
+	m.PeerDown("c", out)
+	require.Contains(t, m.peers, "c", "it has a seat")
+}
+
+// Clusters that come and go nearby, as those of tests do, leave little behind.
+func TestForeignClustersAreForgotten(t *testing.T) {
+	cfg, out := paxos.NewConfig(1<<40, 1, []paxos.NodeID{{Name: "a", Incarnation: 1}}), &paxos.Output{}
+	m := memberOf(&cfg)
+	for i := range paxos.ClusterID(10 * goneMost) {
+		m.noteForeign(&paxos.Config{Cluster: i + 1, Epoch: 1}, out)
+	}
+	require.Len(t, out.Notes, 10*goneMost)
+	require.LessOrEqual(t, len(m.foreign), goneMost)
+}
+
+// Each command that connects to one member for a moment is heard of by the others. They do not remember it for ever.
+func TestNodesBehindRelaysAreForgotten(t *testing.T) {
+	cfg, out := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "b", Incarnation: 1}, {Name: "a", Incarnation: 1}, {Name: "c", Incarnation: 1}}), &paxos.Output{}
+	m := memberOf(&cfg)
+	m.PeerUp("a", out)
+	known := len(m.names)
+	for i := range 5 * relayedMost {
+		m.Came(0, fmt.Sprint("command", i), "a")
+	}
+	require.Len(t, m.names, known)
+	require.LessOrEqual(t, len(m.relays.of), relayedMost+5)
+	require.True(t, m.relays.Has(fmt.Sprint("command", 5*relayedMost-1)))
+}

@@ -1,0 +1,295 @@
+package proposer
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// A put that sent accepts for its own value and lost the round finds an older entry,
+// known to be chosen, whose tie is no longer suspected. A member outside the quorum may
+// hold the put's own entry at the higher ballot. If the put returned the older value at
+// once, its own could be chosen after that.
+func TestRetriedPutOutlivesItsOwnEntryBeforeItAnswersAnother(t *testing.T) {
+	old := &paxos.Entry{Rev: paxos.Ballot{Counter: 1, Proposer: paxos.NodeID{Name: "c", Incarnation: 1}}, Value: "old", Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "b"}}}
+	r := &paxos.Request{Kind: paxos.Put, Value: "new", Sent: []paxos.Rev{{Counter: 2, Proposer: paxos.NodeID{Name: "c", Incarnation: 1}}}}
+	at := paxos.Ballot{Counter: 5, Proposer: paxos.NodeID{Name: "c", Incarnation: 1}}
+	d := decide(r, at, view{cur: paxos.Vote{Ballot: old.Rev, Entry: old, Own: true}, known: true})
+	require.Equal(t, old, d.propose)
+	require.Equal(t, paxos.Result{Kind: paxos.Found, Entry: old}, d.result)
+	above := paxos.Ballot{Counter: 3, Proposer: paxos.NodeID{Name: "c", Incarnation: 1}}
+	d = decide(r, at, view{cur: paxos.Vote{Ballot: above, Entry: old, Own: true}, known: true})
+	require.Nil(t, d.propose, "no later round can find ours below %s", above)
+}
+
+// All members are away when a turn is asked for again: the rounds continue without turns.
+func TestTurnWithoutAPrimary(t *testing.T) {
+	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 1}, new(paxos.Counter))
+	p.SetUp([]paxos.NodeID{{Name: "b", Incarnation: 1}})
+	var out paxos.Output
+	o := &op{id: 1, req: paxos.Request{Kind: paxos.Put, Key: "k"}, lost: 3}
+	p.ops.Set(1, o)
+	p.askTurn(o, &out)
+	require.Equal(t, paxos.NodeID{Name: "b", Incarnation: 1}, out.Messages[0].To)
+	p.SetUp(nil)
+	resend := out.Timers[0]
+	out.Reset()
+	p.Fire(resend, &out)
+	require.Empty(t, out.Messages)
+	require.Equal(t, paxos.TimerBackoff, out.Timers[0].Kind)
+}
+
+// A tombstone is collected even if the key's primary does not hold it.
+func TestTombstoneUnknownToThePrimary(t *testing.T) {
+	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 1}, new(paxos.Counter))
+	p.SetUp([]paxos.NodeID{{Name: "b", Incarnation: 1}})
+	var out paxos.Output
+	p.collectLater("k", &out)
+	require.Equal(t, []paxos.Timer{{Kind: paxos.TimerCollect, Attempt: 2, Key: "k"}}, out.Timers)
+}
+
+// A put over a tombstone whose caller is gone stays unfinished on one member. The collect
+// finishes it, because nobody else may ever use the key.
+func TestCollectFinishesAHalfDonePutOverATombstone(t *testing.T) {
+	ns := []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}}
+	stone := paxos.Vote{Ballot: paxos.Ballot{Counter: 2, Proposer: ns[0]}, Entry: &paxos.Entry{Rev: paxos.Ballot{Counter: 2, Proposer: ns[0]}, Tombstone: true}, Own: true}
+	live := paxos.Vote{Ballot: paxos.Ballot{Counter: 3, Proposer: ns[1]}, Entry: &paxos.Entry{Rev: paxos.Ballot{Counter: 3, Proposer: ns[1]}}, Own: true}
+	for _, c := range []struct {
+		votes               []paxos.Vote
+		collectable, finish bool
+	}{
+		{[]paxos.Vote{stone, stone, stone}, true, false},
+		{[]paxos.Vote{stone, stone, {}}, false, true},
+		{[]paxos.Vote{stone, stone, live}, false, true},
+		{[]paxos.Vote{stone, live, live}, false, false},
+		{[]paxos.Vote{live, live, live}, false, false},
+		{[]paxos.Vote{{}, {}, {}}, false, false},
+	} {
+		var answers paxos.Tally[paxos.Answer]
+		answers.Start(ns, 2)
+		for i, v := range c.votes {
+			answers.Yes(ns[i], paxos.Answer{Vote: v, Record: v.Entry != nil})
+		}
+		_, collectable, finish := collecting(2, &answers)
+		require.Equal(t, c.collectable, collectable, c.votes)
+		require.Equal(t, c.finish, finish, c.votes)
+	}
+}
+
+// A member that is cut off learns of a new epoch. Its erasures end, one behind the other, and
+// none of them begins again: it would hold up its key for ever.
+func TestErasuresEndTogetherInANewEpoch(t *testing.T) {
+	ns, cfg, p := proposerOfThree()
+	var out paxos.Output
+	for i := range ns[:2] {
+		p.Erase(paxos.Request{Kind: paxos.Erase, Key: "k", Rev: paxos.Ballot{Counter: 1, Proposer: ns[i]}}, &out)
+	}
+	for _, o := range p.sorted() {
+		p.open(o, &out)
+	}
+	require.Len(t, p.lines.Items["k"], 2, "both are in line")
+	next := cfg
+	next.Epoch++
+	p.SetUp(ns[:1])
+	p.Adopt(&next, &out)
+	require.Empty(t, p.ops.Items)
+	require.Empty(t, p.round.Items, "questions of operations that have ended")
+}
+
+// proposerOfThree is the proposer of the first of three members, which are all connected.
+func proposerOfThree() ([]paxos.NodeID, paxos.Config, *Proposer) {
+	ns := []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}}
+	p, cfg := NewProposer(ns[0], new(paxos.Counter)), paxos.NewConfig(1, 3, ns)
+	p.SetUp(ns)
+	p.Adopt(&cfg, &paxos.Output{})
+	return ns, cfg, p
+}
+
+// A put behind one that ends with its cluster begins in the next cluster, once.
+func TestNextInLineBeginsInTheNextCluster(t *testing.T) {
+	ns, cfg, p := proposerOfThree()
+	var out paxos.Output
+	for id := range paxos.OpID(3) {
+		p.Start(id, paxos.Request{Kind: paxos.Put, Key: "k"}, &out)
+	}
+	p.ops.Items[0].req.Sent = []paxos.Rev{{Counter: 1}}
+	next := cfg.Refound(2, ns, nil)
+	out.Reset()
+	p.Adopt(&next, &out)
+	require.Equal(t, []paxos.Result{{Op: 0, Kind: paxos.Indeterminate}}, out.Results)
+	require.Len(t, out.Messages, len(ns))
+	for _, m := range out.Messages {
+		require.Equal(t, next.Cluster, m.Cluster)
+		require.Equal(t, p.ops.Items[1].ballot, m.Body.(paxos.Prepare).Ballot)
+	}
+}
+
+// Collects that get no answers, as a member is silent, do not hold up an erasure.
+func TestCollectsDoNotHoldUpErasures(t *testing.T) {
+	ns, _, p := proposerOfThree()
+	var out paxos.Output
+	for i := range 10 * collectingMost {
+		p.collectLater(paxos.Key(fmt.Sprint("old", i)), &out)
+	}
+	timers := out.Timers
+	out = paxos.Output{}
+	for _, timer := range timers {
+		p.Fire(timer, &out)
+	}
+	require.Equal(t, collectingMost, len(p.ops.Items))
+	out = paxos.Output{}
+	p.Erase(paxos.Request{Kind: paxos.Erase, Key: "k", Rev: paxos.Ballot{Counter: 1, Proposer: ns[0]}}, &out)
+	require.Len(t, out.Messages, 3)
+}
+
+// An answer to a question of an earlier life does not count, even if this life has used
+// the same number.
+func TestAnswersToAnEarlierLifeAreDropped(t *testing.T) {
+	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 3,
+		Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "a", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "b", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "c", Incarnation: 1}, Since: 1}}}
+	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 5}, new(paxos.Counter))
+	var out paxos.Output
+	p.Adopt(cfg, &out)
+	p.Start(1, paxos.Request{Kind: paxos.Get, Key: "k"}, &out)
+	q := out.Messages[0].Body.(paxos.Query)
+	require.Equal(t, paxos.NodeID{Name: "a", Incarnation: 5}, out.Messages[0].From)
+	hear := func(life uint64) {
+		for _, from := range []string{"b", "c"} {
+			p.Step(paxos.Envelope{From: paxos.NodeID{Name: from, Incarnation: 1}, To: paxos.NodeID{Name: "a", Incarnation: life}, Cluster: 1, Epoch: 1,
+				Body: paxos.Answer{Key: "k", Round: q.Round}}, &out)
+		}
+	}
+	hear(1) // the member's identity, and its first life
+	hear(4)
+	require.Empty(t, out.Results)
+	hear(5)
+	require.Len(t, out.Results, 1)
+}
+
+// An entry that somebody began to put in place of the released one proves nothing until it is chosen:
+// the released one could be found again.
+func TestReleaseUnderAnUnfinishedPut(t *testing.T) {
+	a, b := paxos.NodeID{Name: "a", Incarnation: 1}, paxos.NodeID{Name: "b", Incarnation: 1}
+	next := &paxos.Entry{Rev: paxos.Ballot{Counter: 2, Proposer: b}, Prev: paxos.Ballot{Counter: 1, Proposer: a}, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "b", Creation: 1}}}
+	r := &paxos.Request{Kind: paxos.Release, Key: "k", Rev: next.Prev}
+	for _, down := range []bool{false, true} {
+		v := view{cur: paxos.Vote{Ballot: next.Rev, Entry: next}, down: down}
+		require.Equal(t, decision{propose: next, result: paxos.Result{Kind: paxos.Done}}, decide(r, paxos.Ballot{Counter: 3, Proposer: a}, v))
+		v.known = true
+		require.Equal(t, decision{result: paxos.Result{Kind: paxos.Done}}, decide(r, paxos.Ballot{Counter: 3, Proposer: a}, v))
+	}
+}
+
+// A question that needs a quorum does not wait for a member that is far away, however often it is
+// sent.
+func TestRepeatedQuestionAndAFarMember(t *testing.T) {
+	ns, _, p := proposerOfThree()
+	p.Join(silent{}, paxos.DefaultTiming)
+	for i := range p.trips.members {
+		if m := &p.trips.members[i]; m.id == ns[2] {
+			m.measured, m.mean = true, 1000*paxos.Micro
+		}
+	}
+	p.trips.conclude()
+	p.Start(1, paxos.Request{Kind: paxos.Get, Key: "k"}, &paxos.Output{})
+	again := paxos.Timer{Kind: paxos.TimerResend, Attempt: 2, Op: 1, Round: p.ops.Items[1].round}
+	require.Less(t, p.Pause(&again, 0), int64(200))
+	require.Greater(t, p.Patience(), int64(1000))
+}
+
+// silent is the acceptor of a node that answers no call.
+type silent struct{}
+
+func (silent) Promise(paxos.Key, paxos.Ballot, *paxos.Output) (paxos.Promise, bool) {
+	return paxos.Promise{}, false
+}
+func (silent) Vote(paxos.Accept, *paxos.Output) bool { return false }
+func (silent) Read(paxos.Query) (paxos.Answer, bool) { return paxos.Answer{}, false }
+func (silent) Gone(paxos.Tie)                        {}
+
+// An operation that waits for connections gives back the turn that it has.
+func TestNoTurnIsKeptAside(t *testing.T) {
+	ns, _, p := proposerOfThree()
+	var out paxos.Output
+	key := paxos.Key("k")
+	for paxos.Primary(key, ns).Name != "a" {
+		key += "k"
+	}
+	p.Start(1, paxos.Request{Kind: paxos.Put, Key: key, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "b", Creation: 1}}}, &out)
+	o := p.ops.Items[1]
+	o.turn, o.granted = true, true
+	p.SetUp(ns[:1])
+	resend := out.Timers[0]
+	out.Reset()
+	p.Fire(resend, &out)
+	require.False(t, o.holds)
+	require.Equal(t, paxos.TurnDone{Key: key, Op: 1}, out.Messages[0].Body)
+}
+
+// While requests overlap, as they do on a busy node, those that are over leave nothing in its queues.
+func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
+	ns, cfg, p := proposerOfThree()
+	p.Join(silent{}, paxos.DefaultTiming)
+	var out paxos.Output
+	for i := range paxos.OpID(20_000) {
+		p.SetTime(int64(i), int64(i))
+		p.Start(i+1, paxos.Request{Kind: paxos.Get, Key: "k"}, &out)
+		if before := p.ops.Items[i]; before != nil {
+			for _, from := range ns {
+				p.Step(paxos.Envelope{From: from, To: p.life, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
+					Body: paxos.Answer{Key: "k", Round: before.round}}, &out)
+			}
+		}
+		out.Reset()
+	}
+	require.Equal(t, 1, p.Active())
+	require.LessOrEqual(t, p.looks.Cap(), 4*containers.MinCapacity)
+}
+
+// Many puts of one key end at the same moment. That leaves neither them nor room for as many.
+func TestPutsThatEndTogetherLeaveNothingBehind(t *testing.T) {
+	_, cfg, p := proposerOfThree()
+	var out paxos.Output
+	for id := range paxos.OpID(10_000) {
+		p.Start(id+1, paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"}, &out)
+	}
+	p.Learn(paxos.Learned{Cluster: cfg.Cluster, Key: "k", Entry: &paxos.Entry{Rev: paxos.Ballot{Counter: 1 << 60, Proposer: p.life}}}, &out)
+	p.SetTime(1, 1)
+	require.Len(t, out.Results, 10_000)
+	require.Zero(t, p.Active())
+	require.LessOrEqual(t, cap(p.ended)+cap(p.spare), 3*containers.MinCapacity)
+	require.Empty(t, p.lines.Items)
+}
+
+// Of the operations of a node on a key only one at a time runs rounds.
+func TestOneOperationRunsRoundsOnAKey(t *testing.T) {
+	ns, _, p := proposerOfThree()
+	var out paxos.Output
+	for id := range paxos.OpID(3) {
+		p.Start(id, paxos.Request{Kind: paxos.Put, Key: "k"}, &out)
+	}
+	require.Len(t, out.Messages, len(ns), "two run rounds")
+}
+
+// Members that suspect a tie one after the other are no quorum: its owner may have relied on each of them meanwhile.
+func TestSuspicionsOfDifferentMoments(t *testing.T) {
+	for late, erased := range map[int64]bool{100: true, paxos.SuspicionMost + 1: false} {
+		ns, cfg, p := proposerOfThree()
+		held := paxos.Vote{Ballot: paxos.Ballot{Counter: 1, Proposer: ns[2]}, Own: true, Tie: paxos.Suspect}
+		held.Entry = &paxos.Entry{Rev: held.Ballot, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "c", Creation: 1}}}
+		var out paxos.Output
+		p.Erase(paxos.Request{Kind: paxos.Erase, Key: "k", Rev: held.Ballot, Lost: true}, &out)
+		opened := out.Messages[0].Body.(paxos.Prepare).Ballot
+		out.Reset()
+		for i, from := range ns[:2] {
+			p.SetTime(int64(i)*late, int64(i)*late)
+			p.Step(paxos.Envelope{From: from, To: p.life, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
+				Body: paxos.Promise{Key: "k", Ballot: opened, Vote: held}}, &out)
+		}
+		require.Equal(t, erased, len(out.Messages) > 0, late)
+	}
+}

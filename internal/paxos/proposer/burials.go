@@ -1,0 +1,99 @@
+package proposer
+
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// burials are tombstones that this node got chosen. If all members vote for one at its ballot, in
+// one epoch, then each has held it there, and it can be collected. So no member is asked what it
+// holds, as for those that a sweep finds. Whoever missed it gets it once more.
+type burials struct {
+	// open are those with votes missing, by the counters of their ballots.
+	open  containers.Map[uint64, *burial]
+	order containers.Queue[*burial]
+}
+
+type burial struct {
+	key    paxos.Key
+	ballot paxos.Ballot
+	entry  *paxos.Entry
+	// silent are the members that have not voted for it, as far as this node knows.
+	silent []paxos.NodeID
+	// due is when it is collected.
+	due   int64
+	again bool
+}
+
+// burialsMost is how many tombstones a step collects.
+const burialsMost = 512
+
+// bury follows a tombstone that was just chosen.
+func (p *Proposer) bury(o *op) {
+	if p.home.IsZero() || !p.whole() {
+		return
+	}
+	b := &burial{key: o.req.Key, ballot: o.ballot, entry: o.plan.propose, due: p.steady}
+	b.silent = slices.Clone(p.members)
+	if o.voted { // a fast round that two have promised, and voted in
+		o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) { b.vote(n) })
+	} else {
+		o.accepts.Each(func(n paxos.NodeID, _ *struct{}) { b.vote(n) })
+	}
+	if len(b.silent) > 0 {
+		p.burials.open.Set(b.ballot.Counter, b)
+	}
+	p.burials.order.Push(b)
+}
+
+func (b *burial) vote(n paxos.NodeID) {
+	if i := slices.Index(b.silent, n); i >= 0 {
+		b.silent = slices.Delete(b.silent, i, i+1)
+	}
+}
+
+// lateVote counts a vote that came after the round.
+func (p *Proposer) lateVote(b *burial, env *paxos.Envelope, m paxos.Accepted) {
+	if b.ballot != m.Ballot || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
+		return
+	}
+	if b.vote(env.From); len(b.silent) == 0 {
+		p.burials.open.Delete(m.Ballot.Counter)
+	}
+}
+
+// forget drops all, because votes of two epochs do not count together.
+func (x *burials) forget() { *x = burials{} }
+
+// CollectBuried collects the tombstones that this node got chosen and that are due. promised is what this node's own
+// member has promised for a key; zero if it has no record of it.
+func (p *Proposer) CollectBuried(promised func(paxos.Key) paxos.Ballot, out *paxos.Output) {
+	for left := burialsMost; left > 0 && p.BurialDue() <= p.steady; left-- {
+		b := p.burials.order.Pop()
+		_, runs := p.lines.Items[b.key]
+		switch {
+		case runs || promised(b.key) != b.ballot || slices.Contains(b.silent, p.home):
+			// Another round has begun, perhaps one of this node that its own member, which has a
+			// disk, has not heard of yet. While that merges, it cannot tell.
+			p.burials.open.Delete(b.ballot.Counter)
+		case len(b.silent) == 0:
+			p.send(paxos.Collect{Key: b.key, Ballot: b.ballot}, out, p.members...)
+		case b.again:
+			p.burials.open.Delete(b.ballot.Counter) // a sweep tries again
+		default:
+			p.send(paxos.Accept{Key: b.key, Ballot: b.ballot, Entry: b.entry}, out, b.silent...)
+			b.again, b.due = true, p.steady
+			p.burials.order.Push(b)
+		}
+	}
+}
+
+// BurialDue is when CollectBuried has something to do, by the steady time; the highest number if there is nothing.
+func (p *Proposer) BurialDue() int64 {
+	if p.burials.order.Empty() {
+		return 1<<63 - 1
+	}
+	return (*p.burials.order.First()).due + p.pauses.Collect
+}

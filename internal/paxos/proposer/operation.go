@@ -1,0 +1,314 @@
+package proposer
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// phase is the state of an operation.
+type phase uint8
+
+const (
+	waiting    phase = iota // for a config, its key, a turn or the end of a pause
+	querying                // for answers to a query
+	homing                  // for the promise of the own acceptor to a fast put
+	casting                 // for the votes of the others on it
+	preparing               // for promises
+	inspecting              // for what promisers that did not hold cur know about its ties
+	accepting               // for votes
+	ended
+)
+
+// op is a running operation. Each question to the members has a round number of its own,
+// which is never used again, so a late answer to an earlier question finds no op.
+type op struct {
+	id    paxos.OpID
+	req   paxos.Request
+	phase phase
+	round uint64
+	// asked is the question of this round, which is sent again to members that are
+	// silent, and since is when it was sent first.
+	asked paxos.Body
+	since int64
+	// resends counts how often that was done.
+	resends int
+	// choice is that of the members that a get asked; 0 if it has asked all.
+	choice int
+	// differs says that a member holds another entry than the own acceptor, so a brief question is no use.
+	differs bool
+	// straight says that it asks only members that are connected. A quorum of them has then heard of this
+	// node lately, and will not suspect what is tied to it soon: its owner relies on that. aside says that
+	// it waits for them out of the line of its key.
+	straight, aside bool
+	// lost counts the rounds lost to higher ballots.
+	lost int
+	// holds says that this op may run rounds on its key, which only one op of a node may
+	// do. turn says that it has, or waits for, a turn from the key's primary.
+	holds, turn bool
+	granted     bool
+
+	// triedFast says that it has tried a fast put.
+	triedFast bool
+	// voted says that the own acceptor has voted by a call. It reports the entry when it hears
+	// that it was chosen, in the same input.
+	voted bool
+
+	// erased is the last ballot at which a release sent the tombstone of its entry.
+	erased paxos.Ballot
+
+	ballot paxos.Ballot
+	// opened is when the round at the ballot began, and openedAt the same by the time of day, which goes on while the process
+	// is paused.
+	opened, openedAt int64
+	// tie is how many of several ties the members were asked about, one after the other.
+	tie       int
+	answers   paxos.Tally[paxos.Answer]
+	promises  paxos.Tally[paxos.Promise]
+	inspected paxos.Tally[paxos.TieState]
+	accepts   paxos.Tally[struct{}]
+	plan      decision
+	// collects counts the rounds that a collect needed to bring the members to one
+	// ballot.
+	collects int
+	// first is the memory of req.Sent, and line that of the line of its key: both rarely hold more than one.
+	first [1]paxos.Rev
+	line  [1]*op
+}
+
+// clear makes an operation that has ended ready for another one. Its tallies keep their
+// memory.
+func (o *op) clear() {
+	o.answers.Start(nil, 0)
+	o.promises.Start(nil, 0)
+	o.inspected.Start(nil, 0)
+	o.accepts.Start(nil, 0)
+	*o = op{answers: o.answers, promises: o.promises, inspected: o.inspected, accepts: o.accepts}
+}
+
+// silent lists the members that have not answered this round's question.
+func (o *op) silent() []paxos.NodeID {
+	switch o.phase {
+	case querying:
+		return o.answers.Silent()
+	case homing, casting, preparing:
+		return o.promises.Silent()
+	case inspecting:
+		return o.inspected.Silent()
+	case accepting:
+		return o.accepts.Silent()
+	}
+	return nil
+}
+
+// view combines the promises with what the other members know about the ties of cur.
+//
+// Where an entry has several ties, each member may suspect another one, which the others have not lost. So then only
+// answers about one of them count together: see judge.
+//
+// Members that suspect a tie one after the other are no quorum, as its owner may rely on each of them meanwhile. So in a round
+// that is not fresh any more suspicions do not count.
+func (p *Proposer) view(o *op) view {
+	var v view
+	o.promises.Each(func(_ paxos.NodeID, p *paxos.Promise) {
+		if v.cur.Ballot.Less(p.Vote.Ballot) {
+			v.cur = p.Vote
+		}
+		v.collected = paxos.MaxBallot(v.collected, p.Collected)
+	})
+	if v.cur.Entry == nil {
+		return v
+	}
+	quorum, fresh := p.cfg.Quorum(), max(p.steady-o.opened, p.now-o.openedAt) <= p.suspicion
+	own, gone := 0, false
+	judge := func(s paxos.TieState, counts bool) {
+		gone = gone || s == paxos.Gone
+		if s == paxos.Suspect && fresh && counts {
+			v.suspects++
+		}
+	}
+	o.promises.Each(func(_ paxos.NodeID, p *paxos.Promise) {
+		if p.Vote.Own && p.Vote.Ballot == v.cur.Ballot {
+			own++
+		}
+		if holdsEntry(p.Vote, v.cur.Entry) {
+			judge(p.Vote.Tie, o.tie == 0)
+		}
+	})
+	o.inspected.Each(func(_ paxos.NodeID, s *paxos.TieState) { judge(*s, true) })
+	v.known = own >= quorum
+	v.down = v.cur.Entry.Live() && (gone || v.suspects >= quorum && (o.tie > 0 || len(fragile(v.cur.Entry)) == 1))
+	return v
+}
+
+// fragile are the ties that members may suspect without an end: all but those to keys.
+func fragile(e *paxos.Entry) []paxos.Tie {
+	return slices.DeleteFunc(slices.Clone(e.Ties), func(g paxos.Tie) bool { return g.Kind == paxos.TieKey })
+}
+
+// holdsEntry says whether the tie state of a vote is about e. A rev names one entry,
+// whatever the ballot at which it is held.
+func holdsEntry(v paxos.Vote, e *paxos.Entry) bool { return v.Entry.Live() && v.Entry.Rev == e.Rev }
+
+// strangers lists the promisers that do not hold cur. They are asked what they know about
+// its ties.
+func (o *op) strangers(cur *paxos.Entry) []paxos.NodeID {
+	var s []paxos.NodeID
+	o.promises.Each(func(from paxos.NodeID, p *paxos.Promise) {
+		if !holdsEntry(p.Vote, cur) {
+			s = append(s, from)
+		}
+	})
+	return s
+}
+
+// enter puts an operation in the line of its key. Only the first one there may run rounds.
+func (p *Proposer) enter(o *op, out *paxos.Output) {
+	if o.aside {
+		p.comeBack(o)
+	}
+	l := p.lines.Items[o.req.Key]
+	if l == nil {
+		l = o.line[:0]
+	}
+	l = append(l, o)
+	p.lines.Set(o.req.Key, l)
+	if len(l) == 1 {
+		o.holds = true
+		p.prepare(o, out)
+		return
+	}
+	p.unask(o)
+	o.phase = waiting
+	p.noteBehind(o, 1)
+}
+
+// standAside lets the others in its line go first while an operation waits for connections that they do not
+// need. It enters the line again later.
+func (p *Proposer) standAside(o *op, out *paxos.Output) {
+	p.unask(o)
+	if o.turn {
+		p.giveBackTurn(o, out)
+	}
+	others := p.leave(o)
+	o.phase, o.holds = waiting, false
+	p.noteBehind(o, 1)
+	o.aside = true
+	p.pause(o, awaiting, out)
+	if others {
+		p.startFirst(o.req.Key, out)
+	}
+}
+
+// comeBack ends the time aside.
+func (p *Proposer) comeBack(o *op) {
+	p.noteBehind(o, -1)
+	o.aside = false
+}
+
+// leave takes an operation out of the line of its key, and returns whether others were in it.
+func (p *Proposer) leave(o *op) (others bool) {
+	l := p.lines.Items[o.req.Key]
+	i := slices.Index(l, o)
+	if i < 0 {
+		return false
+	}
+	if !o.holds {
+		p.noteBehind(o, -1)
+	}
+	switch {
+	case len(l) == 1:
+		p.lines.Delete(o.req.Key)
+	case i == 0: // as a rule, and a line may be very long
+		l[0] = nil
+		p.lines.Set(o.req.Key, l[1:])
+	default:
+		p.lines.Set(o.req.Key, slices.Delete(l, i, i+1))
+	}
+	return len(l) > 1
+}
+
+// first is the first operation in the line of a key, or nil.
+func (p *Proposer) first(key paxos.Key) *op {
+	if l := p.lines.Items[key]; len(l) > 0 {
+		return l[0]
+	}
+	return nil
+}
+
+// startFirst lets the first operation in a line run rounds, unless it does already.
+func (p *Proposer) startFirst(key paxos.Key, out *paxos.Output) {
+	if o := p.first(key); o != nil && !o.holds {
+		p.noteBehind(o, -1)
+		o.holds = true
+		p.prepare(o, out)
+	}
+}
+
+// noteBehind changes the count of operations that wait in a line, or aside.
+func (p *Proposer) noteBehind(o *op, n int) {
+	if o.id < backgroundOp {
+		p.behind += n
+	}
+}
+
+// sorted lists the operations by id, because outputs must not depend on the order of a
+// map.
+func (p *Proposer) sorted() []*op {
+	return slices.SortedFunc(maps.Values(p.ops.Items), func(a, b *op) int { return cmp.Compare(a.id, b.id) })
+}
+
+// lose ends a round that lost to a higher ballot. The operation tries again after a
+// pause, and from the third time on with a turn from the key's primary. Learn may end the
+// pause.
+func (p *Proposer) lose(o *op, out *paxos.Output) {
+	p.unask(o)
+	o.phase = waiting
+	o.lost++
+	if o.lost >= 3 && !o.turn {
+		p.askTurn(o, out)
+		return
+	}
+	p.pause(o, o.lost, out)
+}
+
+// pause arms the timer that starts the next round.
+func (p *Proposer) pause(o *op, attempt int, out *paxos.Output) {
+	o.round = p.counter.Draw(p.now)
+	p.round.Set(o.round, o)
+	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerBackoff, Attempt: attempt, Op: o.id, Round: o.round})
+}
+
+// Learn handles the news of what was chosen for a key. Operations on that key need not
+// compete any longer: an entry without ties is their answer. Any other entry may be over,
+// so a put reads it if its round is lost, or will be.
+func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
+	o := p.first(x.Key)
+	if o == nil || x.Cluster != p.cfg.Cluster {
+		return
+	}
+	if x.Entry.Live() && len(x.Entry.Ties) == 0 {
+		p.serve(x.Key, x.Entry, out)
+		p.startFirst(x.Key, out)
+		return
+	}
+	beaten := o.phase == waiting || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
+		o.phase == casting && o.plan.propose.Prev.Less(x.Entry.Rev) // not the news of what it replaces
+	if o.holds && o.req.Kind == paxos.Put && beaten {
+		p.query(o, out)
+	}
+}
+
+// looked is what a put that lost a round does with the answers to its query. It ends with
+// the entry that the quorum holds, if the table allows that, and otherwise goes on.
+func (p *Proposer) looked(o *op, r reading, v paxos.Vote, out *paxos.Output) {
+	if r == readEntry {
+		if d := decide(&o.req, paxos.Ballot{}, view{cur: v, known: true}); d.propose == nil {
+			p.finish(o, d.result, out)
+			return
+		}
+	}
+	p.open(o, out)
+}

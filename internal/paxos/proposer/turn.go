@@ -1,0 +1,133 @@
+package proposer
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// Turns settle the contention for a key: an operation that lost three rounds asks the
+// key's primary for a turn, and the primary gives out one at a time. The operation stays
+// with its own proposer, and so do the revs of its ballots. Turns only keep proposers
+// from disturbing each other. Safety does not depend on them, and an operation that gets
+// no turn goes on without one.
+
+// turns is the line for turns on a key, on its primary; the first has the turn.
+type turns struct {
+	waiting []turn
+	serial  uint64
+}
+
+type turn struct {
+	node paxos.NodeID
+	op   uint64
+}
+
+// askTurn asks the primary. Without a primary the rounds go on without turns.
+func (p *Proposer) askTurn(o *op, out *paxos.Output) {
+	primary := paxos.Primary(o.req.Key, p.reached)
+	if primary.IsZero() {
+		p.pause(o, o.lost, out)
+		return
+	}
+	o.turn = true
+	o.round = p.counter.Draw(p.now)
+	o.resends = 0
+	p.round.Set(o.round, o)
+	p.send(paxos.TurnRequest{Key: o.req.Key, Op: uint64(o.id)}, out, primary)
+	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerResend, Attempt: 1, Op: o.id, Round: o.round})
+}
+
+// resendTurn asks again, and after three times goes on without a turn.
+func (p *Proposer) resendTurn(o *op, t paxos.Timer, out *paxos.Output) {
+	primary := paxos.Primary(o.req.Key, p.reached)
+	if o.resends++; o.resends > 3 || primary.IsZero() {
+		p.unask(o)
+		p.pause(o, o.lost, out)
+		return
+	}
+	p.send(paxos.TurnRequest{Key: o.req.Key, Op: uint64(o.id)}, out, primary)
+	t.Attempt++
+	out.Timers = append(out.Timers, t)
+}
+
+// turnRequest adds a request to the line, once, and gives the first its turn.
+func (p *Proposer) turnRequest(from paxos.NodeID, m paxos.TurnRequest, out *paxos.Output) {
+	w := turn{from, m.Op}
+	ts := p.turns[m.Key]
+	if ts == nil {
+		ts = &turns{}
+		p.turns[m.Key] = ts
+	}
+	for i, x := range ts.waiting {
+		if x == w {
+			if i == 0 {
+				p.grant(m.Key, w, out) // the grant was lost
+			}
+			return
+		}
+	}
+	ts.waiting = append(ts.waiting, w)
+	if len(ts.waiting) == 1 {
+		p.giveTurn(m.Key, ts, out)
+	}
+}
+
+func (p *Proposer) grant(key paxos.Key, w turn, out *paxos.Output) {
+	p.send(paxos.TurnGrant{Key: key, Op: w.op}, out, w.node)
+}
+
+func (p *Proposer) giveTurn(key paxos.Key, ts *turns, out *paxos.Output) {
+	ts.serial = p.counter.Draw(p.now)
+	p.grant(key, ts.waiting[0], out)
+	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerTurn, Attempt: 1, Key: key, Round: ts.serial})
+}
+
+// turnGrant starts the round that waited for the turn.
+func (p *Proposer) turnGrant(from paxos.NodeID, m paxos.TurnGrant, out *paxos.Output) {
+	o := p.ops.Items[paxos.OpID(m.Op)]
+	if o == nil || !o.turn || o.req.Key != m.Key {
+		p.send(paxos.TurnDone(m), out, from)
+		return
+	}
+	if o.phase == waiting && o.holds && !o.granted {
+		o.granted = true
+		p.unask(o)
+		p.prepare(o, out)
+	}
+}
+
+// giveBackTurn tells the primary that an operation needs its turn no more.
+func (p *Proposer) giveBackTurn(o *op, out *paxos.Output) {
+	if primary := paxos.Primary(o.req.Key, p.reached); !primary.IsZero() {
+		p.send(paxos.TurnDone{Key: o.req.Key, Op: uint64(o.id)}, out, primary)
+	}
+	o.turn, o.granted = false, false
+}
+
+// turnDone removes a request from the line, wherever it is.
+func (p *Proposer) turnDone(from paxos.NodeID, m paxos.TurnDone, out *paxos.Output) {
+	ts := p.turns[m.Key]
+	if ts == nil {
+		return
+	}
+	for i, w := range ts.waiting {
+		if w == (turn{from, m.Op}) {
+			p.endTurn(m.Key, ts, i, out)
+			return
+		}
+	}
+}
+
+// turnExpired takes the turn from a holder that kept it too long.
+func (p *Proposer) turnExpired(t paxos.Timer, out *paxos.Output) {
+	if ts := p.turns[t.Key]; ts != nil && ts.serial == t.Round {
+		p.endTurn(t.Key, ts, 0, out)
+	}
+}
+
+func (p *Proposer) endTurn(key paxos.Key, ts *turns, i int, out *paxos.Output) {
+	ts.waiting = append(ts.waiting[:i], ts.waiting[i+1:]...)
+	switch {
+	case len(ts.waiting) == 0:
+		delete(p.turns, key)
+	case i == 0:
+		p.giveTurn(key, ts, out)
+	}
+}
