@@ -6,8 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor"
-	"github.com/paxoskv/paxoskv/actors/learner"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -127,12 +126,12 @@ func (s *Store) Info(ctx context.Context, key any) (KeyInfo, error) {
 	if err != nil {
 		return KeyInfo{}, err
 	}
-	held, err := acceptor.Inspect(ctx, b, key)
+	held, err := bucket.Inspect(ctx, b, key)
 	if err != nil {
 		return KeyInfo{}, err
 	}
 	info := KeyInfo{Entry: Entry{Key: key}}
-	a, _, err := learner.Look(ctx, b, key)
+	a, _, err := bucket.Look(ctx, b, key)
 	if err == nil {
 		info.Entry, err = entryOf(key, a, nil)
 	}

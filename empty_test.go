@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/actors/acceptor"
 	"github.com/paxoskv/paxoskv/internal/apptest"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/term"
@@ -166,7 +166,7 @@ func holdsAny(t *testing.T, own *store.Bucket, begins any) bool {
 	t.Helper()
 	wanted, err := term.Prefix(begins)
 	require.NoError(t, err)
-	for _, err := range acceptor.Scan(apptest.Context(t), own, wanted) {
+	for _, err := range bucket.Scan(apptest.Context(t), own, wanted) {
 		require.NoError(t, err)
 		return true
 	}
@@ -179,7 +179,7 @@ func supervisorsIn(t *testing.T, own *store.Bucket) []string {
 	begins, err := term.Prefix(store.OwnKey("supervisor", "jobs"))
 	require.NoError(t, err)
 	nodes := []string{}
-	for c, err := range acceptor.Scan(apptest.Context(t), own, begins) {
+	for c, err := range bucket.Scan(apptest.Context(t), own, begins) {
 		require.NoError(t, err)
 		key, err := term.Decode(store.TermOf(c.Key))
 		require.NoError(t, err)

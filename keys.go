@@ -4,7 +4,7 @@ import (
 	"context"
 	"iter"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -21,13 +21,13 @@ import (
 //
 // To sort the keys, Keys must list them all before it yields the first entry. [Store.Scan] does not.
 func (s *Store) Keys(ctx context.Context) iter.Seq2[Entry, error] {
-	return s.list(ctx, acceptor.Entries)
+	return s.list(ctx, bucket.Entries)
 }
 
 // Scan is like Keys but unordered: it yields the first entries immediately, whatever the size of the
 // bucket, and uses little memory. The caller may take any time per entry; a deadline on ctx bounds the
 // whole scan.
-func (s *Store) Scan(ctx context.Context) iter.Seq2[Entry, error] { return s.list(ctx, acceptor.Scan) }
+func (s *Store) Scan(ctx context.Context) iter.Seq2[Entry, error] { return s.list(ctx, bucket.Scan) }
 
 func (s *Store) list(ctx context.Context, list func(context.Context, *store.Bucket, func(string) bool) iter.Seq2[watch.Event, error]) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
@@ -64,7 +64,7 @@ func (s *Store) visitKeys(ctx context.Context, prefix any, visit func(key term.R
 	if err != nil {
 		return err
 	}
-	for _, err := range acceptor.Scan(ctx, b, func(key string) (read bool) {
+	for _, err := range bucket.Scan(ctx, b, func(key string) (read bool) {
 		if matches(key) {
 			visit(term.Raw(key))
 		}

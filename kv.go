@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/paxoskv/paxoskv/actors/learner"
-	"github.com/paxoskv/paxoskv/actors/proposer"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -25,7 +24,7 @@ func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Ent
 	if err != nil {
 		return Entry{}, err
 	}
-	a, err := proposer.Propose(ctx, b, q)
+	a, err := bucket.Propose(ctx, b, q)
 	if err != nil {
 		return Entry{}, explain(b.Store(), err)
 	}
@@ -45,7 +44,7 @@ func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (Entry, err
 	if err != nil {
 		return Entry{}, err
 	}
-	a, err := learner.Read(ctx, b, q)
+	a, err := bucket.Read(ctx, b, q)
 	if errors.Is(err, ErrNotFound) {
 		return Entry{}, &notFound{key}
 	}

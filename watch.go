@@ -3,7 +3,7 @@ package paxoskv
 import (
 	"context"
 
-	"github.com/paxoskv/paxoskv/actors/learner"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -52,22 +52,22 @@ type Event struct {
 //
 // Errors: ErrBadTerm, ErrUnknownBucket, ErrClosed.
 func (s *Store) Watch(ctx context.Context, key any) (<-chan Event, error) {
-	return s.follow(ctx, func(b *store.Bucket) (*learner.Subscription, error) { return learner.Subscribe(b, key) })
+	return s.follow(ctx, func(b *store.Bucket) (*bucket.Subscription, error) { return bucket.Subscribe(b, key) })
 }
 
 // WatchAll is like Watch for all keys of the bucket. It sends their current entries in any order, then
 // Current, then each change. On a spare, changes arrive up to 100 ms late. [Store.WithPrefix] restricts
 // the watch to a key prefix.
 func (s *Store) WatchAll(ctx context.Context) (<-chan Event, error) {
-	return s.follow(ctx, func(b *store.Bucket) (*learner.Subscription, error) {
+	return s.follow(ctx, func(b *store.Bucket) (*bucket.Subscription, error) {
 		if s.prefix != nil {
-			return learner.SubscribePrefix(b, *s.prefix)
+			return bucket.SubscribePrefix(b, *s.prefix)
 		}
-		return learner.SubscribeAll(b), nil
+		return bucket.SubscribeAll(b), nil
 	})
 }
 
-func (s *Store) follow(ctx context.Context, subscribe func(*store.Bucket) (*learner.Subscription, error)) (<-chan Event, error) {
+func (s *Store) follow(ctx context.Context, subscribe func(*store.Bucket) (*bucket.Subscription, error)) (<-chan Event, error) {
 	b, err := s.findBucket(ctx)
 	if err != nil {
 		return nil, err
@@ -137,13 +137,13 @@ func (s *Store) while(ctx context.Context, e Entry, next bool) (context.Context,
 	holds, end := context.WithCancelCause(ctx)
 	key, o := e.Key, watch.Owner{Rev: e.Rev.internal(), Next: next}
 	if b := s.last.Load(); b != nil && b.Up() {
-		learner.Rely(holds, b, key, o, end)
+		bucket.Rely(holds, b, key, o, end)
 	} else {
 		go func() { // the bucket may be restarting
 			if b, err := s.findBucket(holds); err != nil {
 				end(err)
 			} else {
-				learner.Rely(holds, b, key, o, end)
+				bucket.Rely(holds, b, key, o, end)
 			}
 		}()
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/tree"
@@ -58,7 +58,7 @@ func BenchmarkIdle(b *testing.B) {
 				x.measure("")
 				x.putOn(x.members[0])
 				for _, name := range x.others {
-					_, err := learner.Subscribe(store.Any(name).Bucket(store.DefaultBucket), "k")
+					_, err := bucket.Subscribe(store.Any(name).Bucket(store.DefaultBucket), "k")
 					require.NoError(b, err)
 				}
 				if len(x.others) > 0 {

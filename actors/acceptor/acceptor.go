@@ -1,6 +1,6 @@
 // Package acceptor shows the records of a bucket from outside: which keys have a value, and
 // what each member holds for a key. The records themselves, with their promises and votes,
-// are in package votes.
+// are in internal/paxos/acceptor.
 //
 // The package also has the gen_server that does so, under the name BUCKET.Acceptor:
 //
@@ -23,14 +23,11 @@ package acceptor
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
@@ -51,27 +48,27 @@ const keysMost = 16 << 20
 func look(ctx context.Context, b *store.Bucket, r request.Request) (etf.Term, int, error) {
 	switch s := b.Store(); r.Name {
 	case "info":
-		held, err := Inspect(ctx, b, r.Query.Key)
+		held, err := bucket.Inspect(ctx, b, r.Query.Key)
 		return request.Info(held), 0, err
 	case "buckets":
-		all, err := buckets(ctx, s)
+		all, err := bucket.Kinds(ctx, s)
 		return request.OK(all), 0, err
 	case "declare_emptiable":
-		emptiable, err := declareEmptiable(ctx, b)
+		emptiable, err := bucket.DeclareEmptiable(ctx, b)
 		return request.OK(emptiable), 0, err
 	case "raise_tokens":
-		return etf.Atom("ok"), 0, raiseTokens(ctx, s, r.Token)
+		return etf.Atom("ok"), 0, bucket.RaiseTokens(ctx, s, r.Token)
 	case "promise_tokens":
 		cfg, err := s.PromiseTokens(ctx, r.Token)
-		return request.OK(configurationID(cfg)), 0, err
+		return request.OK(bucket.ConfigurationID(cfg)), 0, err
 	}
 	if r.Paged {
-		entries, next, err := Page(ctx, b, r.Wanted, r.After, r.Limit)
+		entries, next, err := bucket.Page(ctx, b, r.Wanted, r.After, r.Limit)
 		return r.Page(entries, next), r.Weight(entries), err
 	}
 	var entries []watch.Event
 	bytes := 0
-	for c, err := range Entries(ctx, b, r.Wanted) {
+	for c, err := range bucket.Entries(ctx, b, r.Wanted) {
 		if err != nil {
 			return nil, 0, err
 		}
@@ -81,36 +78,4 @@ func look(ctx context.Context, b *store.Bucket, r request.Request) (etf.Term, in
 		entries = append(entries, c)
 	}
 	return r.Keys(entries), bytes, nil
-}
-
-// inspectPatience is how long a member may take to answer an inspection.
-const inspectPatience = 500 * time.Millisecond
-
-// Inspect asks every member what it holds for a key, and sorts the answers by the members'
-// names. A missing answer is reported as such.
-func Inspect(ctx context.Context, b *store.Bucket, key any) ([]store.MemberVote, error) {
-	k, err := b.Key(key)
-	if err != nil {
-		return nil, err
-	}
-	members, answers, end := b.Inspect(k)
-	defer end()
-	votes := make([]store.MemberVote, len(members))
-	for i, n := range members {
-		votes[i].Node = n.Name
-	}
-	ctx, cancel := context.WithTimeout(ctx, inspectPatience)
-	defer cancel()
-	for range members {
-		select {
-		case env := <-answers:
-			if i := slices.Index(members, env.From); i >= 0 {
-				a := env.Body.(paxos.Answer)
-				votes[i] = store.MemberVote{Node: env.From.Name, Answered: true, Vote: a.Vote, Promised: a.Promised}
-			}
-		case <-ctx.Done():
-		}
-	}
-	slices.SortFunc(votes, func(x, y store.MemberVote) int { return strings.Compare(x.Node, y.Node) })
-	return votes, nil
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -91,5 +92,8 @@ func (l *Learner) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 }
 
 func serve(ctx context.Context, b *store.Bucket, r request.Request, end func(store.Answer, error)) {
-	ReadThen(ctx, b, r.Query, end)
+	bucket.ReadThen(ctx, b, r.Query, end)
 }
+
+// WatchMost is how many events are queued for a watch before they are dropped.
+const WatchMost = bucket.MaxQueuedEvents

@@ -10,6 +10,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
@@ -137,10 +138,10 @@ func (ws *watchers) subscribe(w request.Watching, confirmed func()) (func(contex
 		return func(ctx context.Context, t *telling) { ws.tellLost(ctx, t, w, confirmed) }, nil
 	}
 	if w.All {
-		s := SubscribeAll(ws.bucket)
+		s := bucket.SubscribeAll(ws.bucket)
 		return func(ctx context.Context, t *telling) { ws.tell(ctx, t, s, w) }, nil
 	}
-	s, err := Subscribe(ws.bucket, w.Key)
+	s, err := bucket.Subscribe(ws.bucket, w.Key)
 	return func(ctx context.Context, t *telling) { ws.tell(ctx, t, s, w) }, err
 }
 
@@ -150,7 +151,7 @@ func (ws *watchers) subscribe(w request.Watching, confirmed func()) (func(contex
 func (ws *watchers) tellLost(ctx context.Context, t *telling, w request.Watching, confirmed func()) {
 	reliable, lost := make(chan struct{}), make(chan error, 1)
 	holder := watch.Owner{Rev: w.Rev, Node: string(w.PID.Node), Confirmed: func() { close(reliable) }}
-	Rely(ctx, ws.bucket, w.Key, holder, func(why error) { lost <- why })
+	bucket.Rely(ctx, ws.bucket, w.Key, holder, func(why error) { lost <- why })
 	var err error
 	select {
 	case <-reliable:
@@ -172,7 +173,7 @@ const fullFirst, fullMost = time.Millisecond, time.Second
 
 // tell sends a process the changes until it ends or unsubscribes. If the subscription
 // ends for another reason, it sends a last message about that.
-func (ws *watchers) tell(ctx context.Context, t *telling, s *Subscription, w request.Watching) {
+func (ws *watchers) tell(ctx context.Context, t *telling, s *bucket.Subscription, w request.Watching) {
 	defer s.Close()
 	for {
 		c, err := s.Next(ctx)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
@@ -43,9 +44,9 @@ func serve(ctx context.Context, b *store.Bucket, r request.Request, end func(sto
 			end(store.Answer{Entry: paxos.Entry{Rev: rev}}, err)
 		}()
 	case "release":
-		go func() { end(store.Answer{}, release(ctx, b, r.Query, r.Released)) }()
+		go func() { end(store.Answer{}, bucket.Release(ctx, b, r.Query, r.Released)) }()
 	default:
-		ProposeThen(ctx, b, r.Query, end)
+		bucket.ProposeThen(ctx, b, r.Query, end)
 	}
 }
 

@@ -9,8 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor"
-	"github.com/paxoskv/paxoskv/actors/learner"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/changes"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -103,7 +102,7 @@ func (p *page) lookUp(ctx context.Context, text string) lookupResult {
 // lookUpInBucket returns the state of key in b, or nil if b has no record of it.
 func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult {
 	f := &bucketResult{Bucket: b.Name(), Ties: [][]changes.Part{}, Members: []memberState{}}
-	votes, err := acceptor.Inspect(ctx, b, key)
+	votes, err := bucket.Inspect(ctx, b, key)
 	if err != nil {
 		return nil
 	}
@@ -112,7 +111,7 @@ func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult
 		f.Members = append(f.Members, memberOf(v))
 		holds = holds || v.Vote.Entry != nil
 	}
-	a, unsure, err := learner.Look(ctx, b, key)
+	a, unsure, err := bucket.Look(ctx, b, key)
 	if unsure {
 		f.Unsure = "There is no quorum, so the value may be stale. It is the last one that this node learned."
 	}

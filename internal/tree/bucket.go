@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -28,7 +28,7 @@ type bucketRun struct {
 func startBucket(h *store.Store, name string, o BucketOptions) (onExit func(reason string) bool) {
 	var d store.Declaration
 	if o.Emptiable || o.EndsWithLast {
-		d.Unused = acceptor.Unused
+		d.Unused = bucket.Unused
 	}
 	if o.EndsWithLast {
 		d.Joins = register

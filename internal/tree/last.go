@@ -7,9 +7,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor"
-	"github.com/paxoskv/paxoskv/actors/learner"
-	"github.com/paxoskv/paxoskv/actors/proposer"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -39,10 +37,10 @@ func register(ctx context.Context, b *store.Bucket) error {
 	me := store.Query{Key: store.OwnKey(supervisorKey, b.Name(), b.Store().Name()), Value: true}
 	me.Tie(store.TieToKey(store.OwnKey(store.Emptiable, b.Name()))) // a permanent key could not be released
 	for {
-		if _, err := proposer.Propose(ctx, own, me); err != nil {
+		if _, err := bucket.Propose(ctx, own, me); err != nil {
 			return err
 		}
-		_, err := learner.Read(ctx, own, store.Query{Key: store.OwnKey(leaveLockKey, b.Name())})
+		_, err := bucket.Read(ctx, own, store.Query{Key: store.OwnKey(leaveLockKey, b.Name())})
 		if errors.Is(err, store.ErrNotFound) {
 			return nil
 		}
@@ -69,7 +67,7 @@ func (r *bucketRun) leave() {
 		return
 	}
 	r.retryWhile(r.isCurrent, func(ctx context.Context) error {
-		a, err := proposer.Propose(ctx, own, lock)
+		a, err := bucket.Propose(ctx, own, lock)
 		switch {
 		case err != nil:
 			return err
@@ -80,11 +78,11 @@ func (r *bucketRun) leave() {
 		}
 		locked, lost := context.WithCancelCause(ctx)
 		defer lost(nil)
-		learner.Rely(locked, own, lock.Key, watch.Owner{Rev: a.Rev}, lost)
+		bucket.Rely(locked, own, lock.Key, watch.Owner{Rev: a.Rev}, lost)
 		return r.deregister(locked)
 	})
 	r.retryWhile(r.storeRunning, func(ctx context.Context) error {
-		a, err := learner.Read(ctx, own, store.Query{Key: lock.Key})
+		a, err := bucket.Read(ctx, own, store.Query{Key: lock.Key})
 		switch {
 		case errors.Is(err, store.ErrNotFound) || err == nil && string(a.Value) != string(mine):
 			return nil // the lock was already lost
@@ -105,7 +103,7 @@ func (r *bucketRun) deregister(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, err := range acceptor.Scan(ctx, own, another) {
+	for _, err := range bucket.Scan(ctx, own, another) {
 		return err
 	}
 	return r.bucket.Empty(ctx)
@@ -113,7 +111,7 @@ func (r *bucketRun) deregister(ctx context.Context) error {
 
 // release erases an internal key if it exists.
 func release(ctx context.Context, own *store.Bucket, key any) error {
-	a, err := learner.Read(ctx, own, store.Query{Key: key})
+	a, err := bucket.Read(ctx, own, store.Query{Key: key})
 	if errors.Is(err, store.ErrNotFound) {
 		return nil
 	}

@@ -8,9 +8,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor"
-	"github.com/paxoskv/paxoskv/actors/learner"
-	"github.com/paxoskv/paxoskv/actors/proposer"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -20,11 +18,11 @@ import (
 
 // inUse starts the bucket "jobs", which ends with its last supervisor, and puts a key.
 func inUse(t *testing.T, s *store.Store, key string) *bucketRun {
-	b := s.Declare("jobs", store.Declaration{Unused: acceptor.Unused, Joins: register})
+	b := s.Declare("jobs", store.Declaration{Unused: bucket.Unused, Joins: register})
 	for _, r := range []store.Role{store.Acceptor, store.Learner, store.Proposer} {
 		s.Open("jobs", r)
 	}
-	_, err := proposer.Propose(t.Context(), b, store.Query{Key: key, Value: 1})
+	_, err := bucket.Propose(t.Context(), b, store.Query{Key: key, Value: 1})
 	require.NoError(t, err)
 	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
 	close(r.decided)
@@ -79,6 +77,6 @@ func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 	n.Cut(bs[0], bs[1], false)
 	n.Cut(bs[0], bs[2], false)
 	faketest.Receive(t, "the end of the supervisor", left)
-	_, err = learner.Read(t.Context(), next.bucket, store.Query{Key: "new"})
+	_, err = bucket.Read(t.Context(), next.bucket, store.Query{Key: "new"})
 	require.NoError(t, err)
 }

@@ -9,8 +9,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor"
-	"github.com/paxoskv/paxoskv/actors/learner"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -67,14 +66,14 @@ func serveKey(s *store.Store) http.HandlerFunc {
 // inspectKey returns the chosen value of a key and each member's vote.
 func inspectKey(ctx context.Context, b *store.Bucket, k any) (keyState, error) {
 	found := keyState{Key: term.Format(k)}
-	votes, err := acceptor.Inspect(ctx, b, k)
+	votes, err := bucket.Inspect(ctx, b, k)
 	if err != nil {
 		return found, err
 	}
 	for _, v := range votes {
 		found.Members = append(found.Members, voteOf(v))
 	}
-	a, unsure, err := learner.Look(ctx, b, k)
+	a, unsure, err := bucket.Look(ctx, b, k)
 	found.Stale = unsure
 	switch {
 	case errors.Is(err, store.ErrNotFound), errors.Is(err, store.ErrNoQuorum):

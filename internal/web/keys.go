@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/paxoskv/paxoskv/actors/acceptor"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -52,7 +52,7 @@ func serveKeys(s *store.Store) http.HandlerFunc {
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)
 		defer cancel()
-		entries, next, err := acceptor.Page(ctx, b, nil, after, limit)
+		entries, next, err := bucket.Page(ctx, b, nil, after, limit)
 		if errors.Is(err, request.ErrBadRequest) {
 			writeError(w, http.StatusBadRequest, err)
 			return

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/actors/proposer"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -45,7 +45,7 @@ func (n *Node) Flood(f Flood, done *Flooded) error {
 	value := make([]byte, f.Value)
 	for i := range f.Requests {
 		ends.Add(1)
-		proposer.ProposeThen(ctx, b, store.Query{Key: fmt.Sprint(f.Prefix, i), Value: value}, func(_ store.Answer, err error) {
+		bucket.ProposeThen(ctx, b, store.Query{Key: fmt.Sprint(f.Prefix, i), Value: value}, func(_ store.Answer, err error) {
 			mu.Lock()
 			defer mu.Unlock()
 			defer ends.Done()

@@ -1,4 +1,4 @@
-package learner
+package bucket
 
 import (
 	"context"
@@ -216,17 +216,4 @@ func TestWatchOfABucketThatIsNotWhole(t *testing.T) {
 func watches(b *store.Bucket) (yes bool) {
 	b.Store().Watches(func(w *watch.Watches, _ *paxos.Output) { yes = w.Due() != math.MaxInt64 })
 	return yes
-}
-
-// A subscription that was ended sends nothing more, not even a message that it had ready.
-// So a process that watches a key again does not get the same change from both.
-func TestEndedTellsNothing(t *testing.T) {
-	told, cancelled := 0, 0
-	x := &telling{cancel: func() { cancelled++ }}
-	tell := func() bool { return x.unlessEnded(func() { told++ }) }
-	require.True(t, tell())
-	x.end()
-	require.False(t, tell())
-	require.Equal(t, 1, told)
-	require.Equal(t, 1, cancelled)
 }

@@ -1,4 +1,4 @@
-package acceptor
+package bucket
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 // Entries is Scan in the order of the encoded forms. Members find their keys by slot, so it has them
 // look through all for the first ones, and again for those that follow.
 func Entries(ctx context.Context, b *store.Bucket, wanted func(key string) bool) iter.Seq2[watch.Event, error] {
-	return all(ctx, wanted, func() *Listing { return inOrder(b) })
+	return iterate(ctx, wanted, func() *Listing { return inOrder(b) })
 }
 
 func inOrder(b *store.Bucket) *Listing {

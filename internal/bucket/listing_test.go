@@ -1,4 +1,4 @@
-package acceptor
+package bucket
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package acceptor
+package bucket
 
 import (
 	"cmp"
@@ -16,10 +16,10 @@ import (
 // that is there the whole time comes once; one that comes or goes meanwhile may come, once. An
 // error comes last. wanted says which keys to read, by their encoded terms; nil for all.
 func Scan(ctx context.Context, b *store.Bucket, wanted func(key string) bool) iter.Seq2[watch.Event, error] {
-	return all(ctx, wanted, func() *Listing { return List(b, paxos.Place{}) })
+	return iterate(ctx, wanted, func() *Listing { return List(b, paxos.Place{}) })
 }
 
-func all(ctx context.Context, wanted func(key string) bool, list func() *Listing) iter.Seq2[watch.Event, error] {
+func iterate(ctx context.Context, wanted func(key string) bool, list func() *Listing) iter.Seq2[watch.Event, error] {
 	return func(yield func(watch.Event, error) bool) {
 		l := list()
 		for l.wanted = wanted; !l.Done(); {

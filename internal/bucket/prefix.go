@@ -1,4 +1,4 @@
-package learner
+package bucket
 
 import (
 	"fmt"
@@ -23,7 +23,7 @@ func SubscribePrefix(b *store.Bucket, prefix any) (*Subscription, error) {
 		Has:    func(k paxos.Key) bool { return begins(string(k[skip:])) },
 	}
 	s := &Subscription{on: b.Store()}
-	s.on.Watches(func(w *watch.Watches, out *paxos.Output) { s.s = w.SubscribeSome(b.Prefix(), some, WatchMost, out) })
+	s.on.Watches(func(w *watch.Watches, out *paxos.Output) { s.s = w.SubscribeSome(b.Prefix(), some, MaxQueuedEvents, out) })
 	return s, nil
 }
 

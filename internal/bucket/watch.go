@@ -1,4 +1,4 @@
-package learner
+package bucket
 
 import (
 	"context"
@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// WatchMost is how many events wait for a watch before they are dropped.
-const WatchMost = 1024
+// MaxQueuedEvents is how many events wait for a watch before they are dropped.
+const MaxQueuedEvents = 1024
 
 // Subscription is a watch of a key or of a bucket. Except for Close, its methods are not
 // safe for concurrent use.
@@ -34,7 +34,7 @@ func SubscribeAll(b *store.Bucket) *Subscription { return subscribe(b, "") }
 
 func subscribe(b *store.Bucket, key paxos.Key) *Subscription {
 	s := &Subscription{on: b.Store()}
-	s.on.Watches(func(w *watch.Watches, out *paxos.Output) { s.s = w.Subscribe(b.Prefix(), key, WatchMost, out) })
+	s.on.Watches(func(w *watch.Watches, out *paxos.Output) { s.s = w.Subscribe(b.Prefix(), key, MaxQueuedEvents, out) })
 	return s
 }
 

@@ -1,4 +1,4 @@
-package proposer
+package bucket
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
@@ -36,28 +35,28 @@ func both(t *testing.T, b *store.Bucket, q store.Query,
 	return first.a, err
 }
 
-func put(t *testing.T, b *store.Bucket, q store.Query) (store.Answer, error) {
+func putBoth(t *testing.T, b *store.Bucket, q store.Query) (store.Answer, error) {
 	t.Helper()
 	return both(t, b, q, Propose, ProposeThen)
 }
 
-func get(t *testing.T, b *store.Bucket, q store.Query) (store.Answer, error) {
+func getBoth(t *testing.T, b *store.Bucket, q store.Query) (store.Answer, error) {
 	t.Helper()
-	return both(t, b, q, learner.Read, learner.ReadThen)
+	return both(t, b, q, Read, ReadThen)
 }
 
 // The first put of a key gets its value chosen; later ones get that value.
 func TestPut(t *testing.T) {
 	h := storetest.Alone(t, store.Options{})
-	first, err := put(t, h.Bucket, store.Query{Key: "k", Value: 1})
+	first, err := putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1})
 	require.NoError(t, err)
 	require.True(t, first.Created)
-	again, err := put(t, h.Bucket, store.Query{Key: "k", Value: 2})
+	again, err := putBoth(t, h.Bucket, store.Query{Key: "k", Value: 2})
 	require.NoError(t, err)
 	require.False(t, again.Created)
 	require.Equal(t, first.Value, again.Value)
 	for _, bad := range []store.Query{{Key: func() {}}, {Key: 1, Value: func() {}}} {
-		_, err = put(t, h.Bucket, bad)
+		_, err = putBoth(t, h.Bucket, bad)
 		require.ErrorIs(t, err, term.ErrBadTerm)
 	}
 }
@@ -69,7 +68,7 @@ func TestTimes(t *testing.T) {
 		do         func(context.Context, *store.Bucket, store.Query) (store.Answer, error)
 		key        string
 		puts, gets uint64
-	}{{Propose, "k", 1, 0}, {learner.Read, "k", 1, 0}, {Propose, "k", 1, 0}, {learner.Read, "other", 1, 1}} {
+	}{{Propose, "k", 1, 0}, {Read, "k", 1, 0}, {Propose, "k", 1, 0}, {Read, "other", 1, 1}} {
 		_, err := request.do(context.Background(), h.Bucket, store.Query{Key: request.key, Value: 1})
 		require.True(t, err == nil || errors.Is(err, store.ErrNotFound))
 		require.Equal(t, request.puts, h.Stats.PutTime.Read().Total())
@@ -82,13 +81,13 @@ func TestBusy(t *testing.T) {
 	h := storetest.Alone(t, store.Options{})
 	all, err := h.Admit(&h.Stats.PutTime, store.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err)
-	_, err = put(t, h.Bucket, store.Query{Key: "k", Value: 1})
+	_, err = putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1})
 	require.ErrorIs(t, err, store.ErrBusy)
-	_, err = get(t, h.Bucket, store.Query{Key: "k"})
+	_, err = getBoth(t, h.Bucket, store.Query{Key: "k"})
 	require.ErrorIs(t, err, store.ErrBusy)
 	require.EqualValues(t, 4, h.Stats.Busy.Load())
 	all.End()
-	_, err = put(t, h.Bucket, store.Query{Key: "k", Value: 1})
+	_, err = putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1})
 	require.NoError(t, err)
 	again, err := h.Admit(&h.Stats.PutTime, store.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err, "every request has ended")
@@ -108,10 +107,10 @@ func TestPutOfAKnownKeyNeedsNobody(t *testing.T) {
 	for i := range 300 {
 		ProposeThen(ctx, bs[0], store.Query{Key: i, Value: i}, func(store.Answer, error) {})
 	}
-	again, err := put(t, bs[0], store.Query{Key: "known", Value: 2})
+	again, err := putBoth(t, bs[0], store.Query{Key: "known", Value: 2})
 	require.NoError(t, err)
 	require.Equal(t, first.Rev, again.Rev)
-	_, err = put(t, bs[0], store.Query{Key: "known", Value: 3})
+	_, err = putBoth(t, bs[0], store.Query{Key: "known", Value: 3})
 	require.NoError(t, err)
 	require.NotZero(t, bs[0].Store().Stats.PutsKnown.Load())
 	require.Zero(t, bs[0].Store().Stats.GetsKnown.Load(), "it counts as a put")
@@ -147,40 +146,40 @@ func TestTooLarge(t *testing.T) {
 		"keys of ties": {toKeys(make([]byte, 600), make([]byte, 600)), "together"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := put(t, h.Bucket, c.q)
+			_, err := putBoth(t, h.Bucket, c.q)
 			require.ErrorIs(t, err, store.ErrTooLarge)
 			require.ErrorContains(t, err, c.want)
 		})
 	}
-	_, err := get(t, h.Bucket, store.Query{Key: make([]byte, 2000)})
+	_, err := getBoth(t, h.Bucket, store.Query{Key: make([]byte, 2000)})
 	require.ErrorIs(t, err, store.ErrTooLarge)
-	a, err := put(t, h.Bucket, store.Query{Key: key, Value: value, Ties: append(storetest.Nodes(h.Name(), h.Name()), storetest.Until(later)...)})
+	a, err := putBoth(t, h.Bucket, store.Query{Key: key, Value: value, Ties: append(storetest.Nodes(h.Name(), h.Name()), storetest.Until(later)...)})
 	require.NoError(t, err)
 	require.True(t, a.Created)
-	_, err = get(t, h.Bucket, store.Query{Key: 1})
+	_, err = getBoth(t, h.Bucket, store.Query{Key: 1})
 	require.ErrorIs(t, err, store.ErrNotFound, "nothing of what was refused was put")
 }
 
 // An entry with ties is given up by its rev. One that came later stays, and so does one without ties.
 func TestRelease(t *testing.T) {
 	h := storetest.Alone(t, store.Options{})
-	release := func(key any, rev paxos.Rev) error { return release(t.Context(), h.Bucket, store.Query{Key: key}, rev) }
+	release := func(key any, rev paxos.Rev) error { return Release(t.Context(), h.Bucket, store.Query{Key: key}, rev) }
 	tied := store.Query{Key: "k", Value: 1, Ties: storetest.Until(time.Now().Add(time.Hour))}
-	first, err := put(t, h.Bucket, tied)
+	first, err := putBoth(t, h.Bucket, tied)
 	require.NoError(t, err)
 	require.NoError(t, release("k", first.Rev))
-	_, err = get(t, h.Bucket, store.Query{Key: "k"})
+	_, err = getBoth(t, h.Bucket, store.Query{Key: "k"})
 	require.ErrorIs(t, err, store.ErrNotFound)
 	require.NoError(t, release("k", first.Rev), "once more")
 
-	later, err := put(t, h.Bucket, tied)
+	later, err := putBoth(t, h.Bucket, tied)
 	require.NoError(t, err)
 	require.NoError(t, release("k", first.Rev))
-	still, err := get(t, h.Bucket, store.Query{Key: "k"})
+	still, err := getBoth(t, h.Bucket, store.Query{Key: "k"})
 	require.NoError(t, err)
 	require.Equal(t, later.Rev, still.Rev)
 
-	stays, err := put(t, h.Bucket, store.Query{Key: "stays", Value: 1})
+	stays, err := putBoth(t, h.Bucket, store.Query{Key: "stays", Value: 1})
 	require.NoError(t, err)
 	require.ErrorIs(t, release("stays", stays.Rev), store.ErrRefused)
 	require.ErrorIs(t, release(func() {}, stays.Rev), term.ErrBadTerm)

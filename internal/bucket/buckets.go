@@ -1,4 +1,4 @@
-package acceptor
+package bucket
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// buckets lists the buckets of the cluster as {Name, Kind}, sorted by name, whichever nodes run them.
+// Kinds lists the buckets of the cluster as {Name, Kind}, sorted by name, whichever nodes run them.
 // The first put into a bucket records its kind in the cluster. A bucket without that record is
 // undecided: it has had no put, or only puts from nodes of 9fe3901.
-func buckets(ctx context.Context, s *store.Store) (etf.List, error) {
+func Kinds(ctx context.Context, s *store.Store) (etf.List, error) {
 	kinds := make(map[string]etf.Atom)
 	for _, name := range s.LocalBuckets() {
 		kinds[name] = "undecided"
@@ -43,9 +43,9 @@ func buckets(ctx context.Context, s *store.Store) (etf.List, error) {
 	return all, nil
 }
 
-// declareEmptiable makes a bucket emptiable unless the cluster has decided its kind, and reports
+// DeclareEmptiable makes a bucket emptiable unless the cluster has decided its kind, and reports
 // whether it is emptiable.
-func declareEmptiable(ctx context.Context, b *store.Bucket) (bool, error) {
+func DeclareEmptiable(ctx context.Context, b *store.Bucket) (bool, error) {
 	if b.Name() == store.DefaultBucket {
 		return false, nil
 	}

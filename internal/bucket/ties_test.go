@@ -1,4 +1,4 @@
-package proposer
+package bucket
 
 import (
 	"context"
@@ -52,7 +52,7 @@ func TestTiesThatAreRefused(t *testing.T) {
 	refused(storetest.Nodes("e@host"), "not connected")
 	refused([]paxos.Tie{process}, "not connected")
 	refused([]paxos.Tie{another}, "holds nothing")
-	successor, err := put(t, h.Bucket, store.Query{Key: "another", Value: 1})
+	successor, err := putBoth(t, h.Bucket, store.Query{Key: "another", Value: 1})
 	require.NoError(t, err)
 	another.Rev = successor.Rev
 	another.Rev.Counter--
@@ -66,7 +66,7 @@ func TestTiesThatAreRefused(t *testing.T) {
 	refused([]paxos.Tie{process}, "not alive")
 	m.Dead = false
 	node := paxos.Tie{Kind: paxos.TieNode, Node: "e@host"}
-	a, err := put(t, h.Bucket, store.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, node}})
+	a, err := putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, node}})
 	require.NoError(t, err)
 	node.Creation = 7
 	require.Equal(t, []paxos.Tie{process, node}, a.Ties)

@@ -1,4 +1,4 @@
-package proposer
+package bucket
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -130,7 +129,7 @@ func keyTie(ctx context.Context, b *store.Bucket, policy store.WithoutQuorum, g 
 		end(err)
 		return
 	}
-	learner.ReadThen(ctx, b, q, func(a store.Answer, err error) {
+	ReadThen(ctx, b, q, func(a store.Answer, err error) {
 		if errors.Is(err, store.ErrNotFound) {
 			err = invalid("the key %s holds nothing", term.Format(q.Key))
 		} else if err == nil && !g.Rev.IsZero() && g.Rev != a.Rev {

@@ -1,4 +1,4 @@
-package acceptor
+package bucket
 
 import (
 	"context"
@@ -7,17 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
-func put(b *store.Bucket, q store.Query) (store.Answer, error) {
-	return storetest.Put(context.Background(), b, q)
-}
-
 func get(b *store.Bucket, key any) (store.Answer, error) {
-	return learner.Read(context.Background(), b, store.Query{Key: key})
+	return Read(context.Background(), b, store.Query{Key: key})
 }
 
 // infoOf returns the result of Inspect by the names of the members.

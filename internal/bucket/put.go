@@ -1,4 +1,4 @@
-package proposer
+package bucket
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -135,10 +134,10 @@ func fits(b *store.Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 	return len(value) + keys + len(ties)*store.TieBytes, nil
 }
 
-// release gives up the entry of q.Key that has a rev although its ties hold. The rev does not tell
+// Release gives up the entry of q.Key that has a rev although its ties hold. The rev does not tell
 // whether it has any, so the entry is read first: one without ties stays.
-func release(ctx context.Context, b *store.Bucket, q store.Query, rev paxos.Rev) error {
-	a, err := learner.Read(ctx, b, q)
+func Release(ctx context.Context, b *store.Bucket, q store.Query, rev paxos.Rev) error {
+	a, err := Read(ctx, b, q)
 	switch {
 	case errors.Is(err, store.ErrNotFound) || err == nil && a.Rev != rev:
 		return nil // it has gone

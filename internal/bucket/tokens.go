@@ -1,4 +1,4 @@
-package acceptor
+package bucket
 
 import (
 	"context"
@@ -13,10 +13,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// raiseTokens returns once a quorum of one configuration rejects every ballot whose counter is not
+// RaiseTokens returns once a quorum of one configuration rejects every ballot whose counter is not
 // above token. Every later round needs one of these members, or a member that has merged the state
 // of one. So every later entry has a higher token, whichever node proposes it. ctx must have a deadline.
-func raiseTokens(ctx context.Context, s *store.Store, token uint64) error {
+func RaiseTokens(ctx context.Context, s *store.Store, token uint64) error {
 	for {
 		if cfg, _, _ := s.Membership(); cfg != nil {
 			promised, unable := collectPromises(ctx, s, cfg, token)
@@ -68,7 +68,7 @@ func collectPromises(ctx context.Context, s *store.Store, cfg *paxos.Config, tok
 			if len(r) != 2 {
 				continue
 			}
-			if id, _ := r[1].([]byte); string(id) == string(configurationID(cfg)) {
+			if id, _ := r[1].([]byte); string(id) == string(ConfigurationID(cfg)) {
 				promised++
 			}
 		case <-ctx.Done():
@@ -78,8 +78,8 @@ func collectPromises(ctx context.Context, s *store.Store, cfg *paxos.Config, tok
 	return promised, unable
 }
 
-// configurationID identifies a configuration in a reply. It is empty for nil.
-func configurationID(cfg *paxos.Config) []byte {
+// ConfigurationID identifies a configuration in a reply. It is empty for nil.
+func ConfigurationID(cfg *paxos.Config) []byte {
 	if cfg == nil {
 		return nil
 	}
