@@ -21,12 +21,12 @@ import (
 
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/tree"
+	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/sup"
 )
 
 // Name is the name under which ergo registers the application.
-const Name = tree.ApplicationName
+const Name = actors.ApplicationName
 
 // Options configures the node's store.
 type Options = sup.Options
@@ -36,9 +36,9 @@ func New(o Options) gen.ApplicationBehavior { return NewWith(o, nil) }
 
 // NewWith is like New, but also starts the given buckets, keyed by name.
 func NewWith(o Options, buckets map[string]sup.BucketOptions) gen.ApplicationBehavior {
-	var further []tree.ExtraBucket
+	var further []actors.ExtraBucket
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
-		further = append(further, tree.ExtraBucket{Name: name, BucketOptions: tree.BucketOptions(buckets[name])})
+		further = append(further, actors.ExtraBucket{Name: name, BucketOptions: actors.BucketOptions(buckets[name])})
 	}
-	return tree.Application(sup.Cluster(o), further...)
+	return actors.Application(sup.Cluster(o), further...)
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/apptest"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/tree"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
@@ -38,8 +38,8 @@ func TestApplicationStartsServiceAndDefaultBucket(t *testing.T) {
 }
 
 func TestApplicationStartsEachExtraBucketOnce(t *testing.T) {
-	apptest.Node(t, tree.Application(tree.Cluster(store.Options{Size: 1}), tree.ExtraBucket{Name: "more"}, tree.ExtraBucket{Name: store.DefaultBucket},
-		tree.ExtraBucket{Name: "more"}))
+	apptest.Node(t, actors.Application(actors.Cluster(store.Options{Size: 1}), actors.ExtraBucket{Name: "more"}, actors.ExtraBucket{Name: store.DefaultBucket},
+		actors.ExtraBucket{Name: "more"}))
 	apptest.Ready(t)
 	kv := paxoskv.Default().Bucket("more")
 	require.NoError(t, kv.WaitForBucket(apptest.Context(t)))

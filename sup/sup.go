@@ -28,8 +28,8 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/tree"
 )
 
 // Options configures a node's store. The zero value describes an in-memory node of a three-member
@@ -67,16 +67,16 @@ type BucketOptions struct {
 
 // Bucket returns a supervisor for the actors of the named bucket. It fails to start if the node already
 // runs that bucket.
-func Bucket(name string) gen.SupervisorBehavior { return tree.Bucket(name) }
+func Bucket(name string) gen.SupervisorBehavior { return actors.Bucket(name) }
 
 // BucketWith is like Bucket, with options.
 func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
-	return tree.BucketWith(name, tree.BucketOptions(o))
+	return actors.BucketWith(name, actors.BucketOptions(o))
 }
 
 // Cluster returns a supervisor for the node's cluster service and monitor. It fails to start if the
 // node already runs them.
 func Cluster(o Options) gen.SupervisorBehavior {
-	return tree.Cluster(store.Options{Size: o.Size, DataDir: o.DataDir, IgnoreRefusals: o.IgnoreRefusals,
+	return actors.Cluster(store.Options{Size: o.Size, DataDir: o.DataDir, IgnoreRefusals: o.IgnoreRefusals,
 		Limits: store.Limits(o.Limits), Logger: o.Logger})
 }

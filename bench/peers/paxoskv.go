@@ -14,9 +14,9 @@ import (
 	ergo "github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/tree"
 )
 
 // A paxosNode is this store. A key that Erase can remove is tied to a process of its own:
@@ -59,7 +59,7 @@ func startOurs(ctx context.Context, s seat, options store.Options) (node, error)
 	}
 	wire, n, err := dist.Start(context.Background(), nodeName(s, s.Number), ergo.Options{
 		System:       ergo.System{DisableAnonMetrics: true},
-		Applications: []gen.ApplicationBehavior{tree.Application(tree.Cluster(options))}}, o)
+		Applications: []gen.ApplicationBehavior{actors.Application(actors.Cluster(options))}}, o)
 	if err != nil {
 		return nil, err
 	}

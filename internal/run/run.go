@@ -12,12 +12,12 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
+	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/tree"
 	"github.com/paxoskv/paxoskv/internal/web"
 )
 
@@ -72,17 +72,17 @@ func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *
 			return nil, nil, err
 		}
 	}
-	var buckets []tree.ExtraBucket
+	var buckets []actors.ExtraBucket
 	for _, name := range o.Emptiable {
-		buckets = append(buckets, tree.ExtraBucket{Name: name, BucketOptions: tree.BucketOptions{Emptiable: true}})
+		buckets = append(buckets, actors.ExtraBucket{Name: name, BucketOptions: actors.BucketOptions{Emptiable: true}})
 	}
 	for _, name := range o.Buckets {
-		buckets = append(buckets, tree.ExtraBucket{Name: name})
+		buckets = append(buckets, actors.ExtraBucket{Name: name})
 	}
 	nodeCtx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
 	wire, n, err := dist.Start(nodeCtx, name, node.Options{
-		Applications: []gen.ApplicationBehavior{tree.Application(tree.Cluster(o.Store), buckets...)},
+		Applications: []gen.ApplicationBehavior{actors.Application(actors.Cluster(o.Store), buckets...)},
 		System:       node.System{DisableAnonMetrics: true},
 	}, o.Links)
 	s := store.Any(name)

@@ -14,9 +14,9 @@ import (
 	ergo "github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/tree"
 )
 
 // ConfigEnv holds the Config of the node, as JSON, in the environment of its
@@ -75,12 +75,12 @@ func (n *Node) start() (err error) {
 			return err
 		}
 	}
-	var buckets []tree.ExtraBucket
+	var buckets []actors.ExtraBucket
 	for _, name := range c.Emptiable {
-		buckets = append(buckets, tree.ExtraBucket{Name: name, BucketOptions: tree.BucketOptions{Emptiable: true}})
+		buckets = append(buckets, actors.ExtraBucket{Name: name, BucketOptions: actors.BucketOptions{Emptiable: true}})
 	}
 	options := ergo.Options{System: ergo.System{DisableAnonMetrics: true},
-		Applications: []gen.ApplicationBehavior{tree.Application(tree.Cluster(o), buckets...)}}
+		Applications: []gen.ApplicationBehavior{actors.Application(actors.Cluster(o), buckets...)}}
 	if c.Stock {
 		return n.startStock(options)
 	}

@@ -1,6 +1,6 @@
-// Package tree defines the store's supervision tree and the ergo application that contains it. Packages sup and app
+// Package actors defines the store's supervision tree and the ergo application that contains it. Packages sup and app
 // are its public API.
-package tree
+package actors
 
 import (
 	"fmt"
