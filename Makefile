@@ -33,7 +33,7 @@ check-rest: ## check, without the packages that "make test" runs completely
 
 # The packages whose goroutines share memory.
 SHARING = ./tests ./dist ./cmd/node ./internal/store . ./app ./sup ./pauseuntil ./actors/acceptor ./actors/cluster ./actors/learner ./actors/monitor ./actors/proposer ./dist/epmd ./discover \
-	./cmd/node/... ./internal/disk ./internal/page ./internal/web
+	./cmd/node/... ./internal/disk ./internal/web/page ./internal/web
 race: ## the quick tests under the race detector
 	PAXOSKV_QUICK=1 $(GO) test -count=1 -race -vet=off -ldflags=-w -p 4 -timeout 20m $(SHARING)
 	$(GO) test -count=1 -race -timeout 20m ./tests/sim -run 'TestSeeds$$' -sim.seeds=100

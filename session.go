@@ -9,7 +9,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -41,7 +41,7 @@ func (s *Store) NewSession(ctx context.Context) (*Session, error) {
 	session := &Session{on: b.Store()}
 	session.ctx, session.end = context.WithCancelCause(context.WithoutCancel(ctx))
 	cut := bucket.NextCut(b)
-	p, err := b.Store().Node().Spawn("", ergofix.IdleOptions, &ergofix.Idle{End: session.ctx.Done(), Cut: cut.Over(), Ended: func(pid etf.Pid) {
+	p, err := b.Store().Node().Spawn("", ergoext.IdleOptions, &ergoext.Idle{End: session.ctx.Done(), Cut: cut.Over(), Ended: func(pid etf.Pid) {
 		session.end(session.exitCause(cut.Err())) // before another holder can acquire its keys
 		session.on.ProcessEnded(pid)
 		cut.Leave()

@@ -7,7 +7,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -44,7 +44,7 @@ func (s *supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessSt
 	}
 	for _, c := range s.spec.Children {
 		// The previous supervisor's children may not have released their names yet.
-		old := ergofix.AwaitName(p, c.Name)
+		old := ergoext.AwaitName(p, c.Name)
 		if old == nil {
 			continue
 		}
@@ -76,7 +76,7 @@ func (s *supervisor) notifyStart(p gen.Process) (onExit func(reason string) bool
 // ProcessLoop runs the supervisor, or exits at once if ProcessInit rejected the start.
 func (s *supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reason string) {
 	if f, ok := ps.State.(failed); ok {
-		ergofix.LinkAbove(ps)
+		ergoext.LinkAbove(ps)
 		started <- true
 		return f.reason
 	}
@@ -86,7 +86,7 @@ func (s *supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reas
 			s.failStore(ps)
 		}
 	}()
-	defer ergofix.Ending(ps)
+	defer ergoext.Ending(ps)
 	return s.Supervisor.ProcessLoop(ps, started)
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/actors/monitor"
 	"github.com/paxoskv/paxoskv/actors/proposer"
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -111,7 +111,7 @@ func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 
 // ProcessLoop runs the application, and lets its children deliver their exit signals while it terminates.
 func (a *application) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
-	defer ergofix.Ending(p)
+	defer ergoext.Ending(p)
 	return a.Application.ProcessLoop(p, started)
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/apptest"
-	"github.com/paxoskv/paxoskv/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // server replies to one specific request only.
@@ -31,7 +31,7 @@ func TestRemoteCallWorksOutsideActors(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), apptest.Patience)
 	defer cancel()
-	a, err := remote.Call(ctx, n, to, etf.Atom("ping"))
+	a, err := ergoext.Call(ctx, n, to, etf.Atom("ping"))
 	require.NoError(t, err)
 	require.Equal(t, etf.Atom("pong"), a.Term)
 	require.False(t, a.Received.Before(a.Sent))
@@ -40,7 +40,7 @@ func TestRemoteCallWorksOutsideActors(t *testing.T) {
 
 	began := time.Now()
 	time.AfterFunc(50*time.Millisecond, cancel)
-	_, err = remote.Call(ctx, n, to, etf.Atom("silence"))
+	_, err = ergoext.Call(ctx, n, to, etf.Atom("silence"))
 	require.ErrorIs(t, err, context.Canceled)
 	require.Less(t, time.Since(began), apptest.Patience/2, "it does not wait for the deadline")
 }

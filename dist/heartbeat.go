@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/internal/control"
-	"github.com/paxoskv/paxoskv/internal/ticker"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 
 	"github.com/ergo-services/ergo/etf"
 )
@@ -99,12 +99,12 @@ func (w *Wire) heartbeat() {
 	defer w.work.Done()
 	every, _ := beatSchedule(w.opts.Silence)
 	loose := min(looseBeats, int(maxBeatInterval/every))
-	timer := time.NewTimer(ticker.Next(time.Now(), every))
+	timer := time.NewTimer(ergoext.Next(time.Now(), every))
 	defer timer.Stop()
 	for n := 1; ; n++ {
 		select {
 		case <-timer.C:
-			timer.Reset(ticker.Next(time.Now(), every))
+			timer.Reset(ergoext.Next(time.Now(), every))
 		case <-w.ctx.Done():
 			return
 		}

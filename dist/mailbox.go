@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -25,7 +25,7 @@ func (c *connection) sendPid(from, to etf.Pid, message etf.Term, size int) error
 // sendName delivers to a registered name without looking up its pid.
 func (c *connection) sendName(from etf.Pid, name string, message etf.Term, size int) error {
 	err := lib.ErrProcessUnknown
-	if !ergofix.Racing {
+	if !ergoext.Racing {
 		err = c.router.RouteSendReg(from, gen.ProcessID{Name: name, Node: c.wire.name}, message)
 	} else if c.wire.processByName(name) != nil { // see overflow.route
 		return c.sendParked(from, name, message, size)
@@ -83,7 +83,7 @@ func (w *Wire) processByName(name string) gen.Process {
 func (w *Wire) mailboxRoom(pid etf.Pid) int {
 	room := math.MaxInt
 	if p := w.process(pid); p != nil {
-		ergofix.While(p, func() {
+		ergoext.While(p, func() {
 			mailbox := p.ProcessChannels().Mailbox
 			room = cap(mailbox) - len(mailbox)
 		})
@@ -137,10 +137,10 @@ func (o *overflow) send(router node.CoreRouter, from, to etf.Pid, message etf.Te
 // message. That is harmless but is a data race, which would fail users' tests, so race builds synchronize
 // with the exit.
 func (o *overflow) route(router node.CoreRouter, from, to etf.Pid, message etf.Term) (err error) {
-	if ergofix.Racing && o.process != nil {
+	if ergoext.Racing && o.process != nil {
 		err = lib.ErrProcessUnknown // also just after the exit, when ergo may still have the mailbox
 		if p := o.process(to); p != nil {
-			ergofix.While(p, func() { err = router.RouteSend(from, to, message) })
+			ergoext.While(p, func() { err = router.RouteSend(from, to, message) })
 		}
 		return err
 	}

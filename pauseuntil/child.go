@@ -8,7 +8,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // Child returns the specification of a child that blocks its supervisor until f returns nil, for at
@@ -34,7 +34,7 @@ func Log(l *slog.Logger) Option { return func(c *child) { c.log = func() *slog.L
 
 // child is the ergo behaviour of the process. It keeps no state, so each restart calls f again.
 type child struct {
-	ergofix.Idle // the process loop, after f has returned
+	ergoext.Idle // the process loop, after f has returned
 	timeout      time.Duration
 	f            func(context.Context) error
 	log          func() *slog.Logger

@@ -4,7 +4,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // Supervisor replaces gen.Supervisor in a supervisor that has a Child: embed it. It exits as soon as
@@ -20,7 +20,7 @@ func (s *Supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessSt
 		return ps, err
 	}
 	for _, c := range ps.State.(*gen.SupervisorSpec).Children {
-		ergofix.AwaitName(p, c.Name) // ProcessLoop handles a name that is still in use
+		ergoext.AwaitName(p, c.Name) // ProcessLoop handles a name that is still in use
 	}
 	return ps, nil
 }
@@ -39,7 +39,7 @@ func (s *Supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reas
 	up := make(chan bool, 1)
 	go func() { started <- <-up }()
 	defer func() {
-		ergofix.LinkAbove(ps)
+		ergoext.LinkAbove(ps)
 		select {
 		case up <- true:
 		default: // the supervisor has already signaled
@@ -65,7 +65,7 @@ func stopSupervisor(p gen.Process, err error) error {
 	case gen.SupervisorBehavior:
 		// Send the exit signal first, so that it arrives before the exits of the children. Otherwise
 		// the supervisor would restart them.
-		ergofix.LinkAbove(parent)
+		ergoext.LinkAbove(parent)
 		_ = parent.Exit(err.Error())
 		parent.Kill()
 		return nil

@@ -42,14 +42,13 @@ import (
 	"github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv/internal/changes"
-	"github.com/paxoskv/paxoskv/internal/genserver"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/ticker"
 )
 
 const (
@@ -57,7 +56,7 @@ const (
 	// ties that went unnoticed. While a node has nothing to do it ticks only with the
 	// sweeps, because each message wakes the program.
 	tickEvery  = 100 * time.Millisecond
-	sweepEvery = ticker.Beat
+	sweepEvery = ergoext.Beat
 	// MailboxSize is the size of the service's mailbox.
 	MailboxSize = 8192
 )
@@ -69,7 +68,7 @@ type (
 
 // Service is the behaviour of the cluster service. Its arguments are store.Options and, if
 // requests may start buckets, the function that makes the supervisor of one.
-type Service struct{ genserver.Server }
+type Service struct{ ergoext.Server }
 
 // New returns the behaviour of the actor. A restart loses only its subscribers: the node's
 // identity, seat and records are in the store.
@@ -103,7 +102,7 @@ func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	if err := p.MonitorEvent(node.EventNetwork); err != nil {
 		return err
 	}
-	st.ticks, st.sweeps = ticker.Every(p, tickEvery, tick{}), ticker.Every(p, sweepEvery, sweep{})
+	st.ticks, st.sweeps = ergoext.Every(p, tickEvery, tick{}), ergoext.Every(p, sweepEvery, sweep{})
 	return nil
 }
 

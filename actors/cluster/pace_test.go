@@ -11,7 +11,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/ticker"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // diary is a process that records when it gets a message.
@@ -41,20 +41,20 @@ func TestOneWakeForAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var often, seldom diary
 		time.Sleep(123 * time.Millisecond)
-		a := ticker.Every(&often, ticker.Beat, nil)
+		a := ergoext.Every(&often, ergoext.Beat, nil)
 		time.Sleep(456 * time.Millisecond)
-		b := ticker.Every(&seldom, 2*ticker.Beat, nil)
-		time.Sleep(20*ticker.Beat + time.Millisecond)
+		b := ergoext.Every(&seldom, 2*ergoext.Beat, nil)
+		time.Sleep(20*ergoext.Beat + time.Millisecond)
 		require.InDelta(t, 21, len(often.at()), 1, "the first at once")
 		require.InDelta(t, 11, len(seldom.at()), 1)
 		require.Subset(t, often.at(), seldom.at()[1:])
 
 		a.Pause()
 		paused := len(often.at())
-		time.Sleep(10 * ticker.Beat)
+		time.Sleep(10 * ergoext.Beat)
 		require.Len(t, often.at(), paused)
 		a.Resume()
-		time.Sleep(10 * ticker.Beat)
+		time.Sleep(10 * ergoext.Beat)
 		require.InDelta(t, paused+10, len(often.at()), 1)
 		require.Subset(t, often.at(), seldom.at()[len(seldom.at())-3:])
 		a.Stop()
@@ -68,6 +68,6 @@ func TestNextBeat(t *testing.T) {
 	for left, want := range map[time.Duration]time.Duration{
 		d: d, 700 * time.Millisecond: 700 * time.Millisecond, time.Millisecond: d + time.Millisecond,
 	} {
-		require.Equal(t, want, ticker.Next(time.Unix(1000, 0).Add(-left), d))
+		require.Equal(t, want, ergoext.Next(time.Unix(1000, 0).Add(-left), d))
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/ticker"
 )
 
 // state is the state of the service. Several goroutines notice changes of the quorum and
@@ -16,7 +16,7 @@ import (
 type state struct {
 	store *store.Store
 	// ticks are paused while the node has nothing to do.
-	ticks, sweeps *ticker.Pulse
+	ticks, sweeps *ergoext.Pulse
 	resting       bool
 	// bucket makes the supervisor of a bucket; nil if requests may start none. starting is held
 	// while one is started, so that none is started twice.

@@ -14,12 +14,11 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/genserver"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/ticker"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -27,13 +26,13 @@ import (
 // until the next sweep.
 const MailboxSize = 65535
 
-const sweepEvery = 2 * ticker.Beat
+const sweepEvery = 2 * ergoext.Beat
 
 // togetherMost is how many ends are told together at most.
 const togetherMost = 1000
 
 // Watcher is the behaviour of the actor. It is started without arguments.
-type Watcher struct{ genserver.Server }
+type Watcher struct{ ergoext.Server }
 
 // New returns the behaviour of the actor. A restart loses nothing: the store gives the
 // new process all its ties again.
@@ -57,7 +56,7 @@ type state struct {
 	asks     []ask
 	ended    []paxos.Tie // processes of which the store has not been told yet
 	polls    polls
-	pulse    *ticker.Pulse // of the sweeps
+	pulse    *ergoext.Pulse // of the sweeps
 }
 
 // inbox holds the store's requests since the last wake. Unlike a mailbox it loses
@@ -89,7 +88,7 @@ func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	s := newState(h, p, core)
 	p.State = s
 	h.SetMonitor(s)
-	s.pulse = ticker.Every(p, sweepEvery, sweep{})
+	s.pulse = ergoext.Every(p, sweepEvery, sweep{})
 	return nil
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 func pid(id uint64, creation uint32) etf.Pid {
@@ -182,7 +182,7 @@ func TestProcessThatTells(t *testing.T) {
 	here := etf.Pid{Node: etf.Atom(w.Name()), ID: 1, Creation: 7}
 	w.alive[here] = true
 	end := make(chan struct{})
-	session := &ergofix.Idle{End: end, Ended: func(etf.Pid) { w.store.ProcessEnded(here) }}
+	session := &ergoext.Idle{End: end, Ended: func(etf.Pid) { w.store.ProcessEnded(here) }}
 	w.store.SetMonitor(w.s)
 	w.does = session
 	w.watch(here, false)
@@ -197,7 +197,7 @@ func TestProcessThatTells(t *testing.T) {
 	require.Len(t, w.asked, 1, "it has told, and core has not removed it yet")
 	w.watch(here, true)
 
-	w.does = &ergofix.Idle{}
+	w.does = &ergoext.Idle{}
 	w.watch(here, false)
 	require.Len(t, w.asked, 1, "it tells nobody")
 }

@@ -3,7 +3,7 @@ package monitor
 import (
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -113,7 +113,7 @@ func (s *state) tells(pid etf.Pid) bool {
 	if p == nil {
 		return false
 	}
-	idle, ok := p.Behavior().(*ergofix.Idle)
+	idle, ok := p.Behavior().(*ergoext.Idle)
 	return ok && idle.WillNotify()
 }
 

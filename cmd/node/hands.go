@@ -15,8 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/dist"
-	"github.com/paxoskv/paxoskv/internal/ergofix"
-	"github.com/paxoskv/paxoskv/internal/genserver"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/typed"
 	"github.com/paxoskv/paxoskv/sup"
@@ -29,7 +28,7 @@ const handsName = "PaxosKV.Program"
 // hands is that server. Its requests are {spawn}, {kill, Pid}, {bucket, Name}, {connect, Node} and
 // {disconnect, Node}.
 type hands struct {
-	genserver.Server
+	ergoext.Server
 	node ergo.Node
 	wire *dist.Wire
 
@@ -42,7 +41,7 @@ func (h *hands) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 	ctx := p.Context()
 	go func() {
 		reply := h.do(ctx, message)
-		ergofix.While(p, func() { _ = p.SendReply(from, reply) })
+		ergoext.While(p, func() { _ = p.SendReply(from, reply) })
 	}()
 	return nil, gen.ServerStatusIgnore
 }
@@ -84,7 +83,7 @@ func (h *hands) do(ctx context.Context, message etf.Term) etf.Term {
 }
 
 func (h *hands) spawn() etf.Term {
-	p, err := h.node.Spawn("", ergofix.IdleOptions, &ergofix.Idle{})
+	p, err := h.node.Spawn("", ergoext.IdleOptions, &ergoext.Idle{})
 	if err != nil {
 		return errorTerm("closed")
 	}

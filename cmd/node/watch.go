@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
-	"github.com/paxoskv/paxoskv/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -108,7 +108,7 @@ func (a *asking) watch(ctx context.Context, about etf.List, tell func(event any)
 // eventOf reads {paxos_kv, Bucket, Event}.
 func eventOf(message etf.Term) (event any, ok bool) {
 	if raw, encoded := message.(term.Raw); encoded {
-		message, _ = remote.Decode(raw)
+		message, _ = ergoext.Decode(raw)
 	}
 	t, _ := message.(etf.Tuple)
 	if len(t) != 3 || t[0] != etf.Atom("paxos_kv") {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist"
-	"github.com/paxoskv/paxoskv/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -76,7 +76,7 @@ const (
 )
 
 // Take records a node's reply to a report request, and derives the clock offset from it.
-func (n *Node) Take(a remote.Answer) {
+func (n *Node) Take(a ergoext.Answer) {
 	r, err := status.Parse(a.Term)
 	if err != nil {
 		n.Reach, n.Why = Odd, err.Error()

@@ -15,7 +15,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
-	"github.com/paxoskv/paxoskv/internal/genserver"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -28,7 +28,7 @@ type Serve func(ctx context.Context, b *store.Bucket, r request.Request, end fun
 
 // Actor is the behaviour of a bucket's actor. Its one argument is the bucket's name.
 type Actor struct {
-	genserver.Server
+	ergoext.Server
 	Role store.Role
 	// Names are the requests that it accepts, by their first element.
 	Names []string

@@ -8,9 +8,9 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/remote"
 )
 
 // A node learns the capabilities of a peer as a client does: it calls the peer's cluster service. A version without
@@ -68,7 +68,7 @@ func (s *Store) requestCapabilities(peer string) ([]paxos.Capability, error) {
 	defer cancel()
 	a, err := s.Ask(ctx, peer, ClusterName, etf.Atom("capabilities"))
 	switch {
-	case errors.Is(err, remote.ErrNoNode):
+	case errors.Is(err, ergoext.ErrNoNode):
 		return nil, nil // a node that cannot make calls uses no extensions
 	case err != nil:
 		return nil, err

@@ -8,9 +8,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/remote"
 )
 
 // reachTimeout is how long to dial a node that is not connected.
@@ -157,10 +157,10 @@ func (s *shared[K, V]) answer(k K, v V) {
 
 // Ask calls a gen_server of a node over the existing connections, and waits for its reply
 // until ctx ends. ctx must have a deadline.
-func (s *Store) Ask(ctx context.Context, node, server string, request etf.Term) (remote.Answer, error) {
-	from, ok := s.node.(remote.Spawner)
+func (s *Store) Ask(ctx context.Context, node, server string, request etf.Term) (ergoext.Answer, error) {
+	from, ok := s.node.(ergoext.Spawner)
 	if !ok {
-		return remote.Answer{}, remote.ErrNoNode
+		return ergoext.Answer{}, ergoext.ErrNoNode
 	}
-	return remote.Call(ctx, from, gen.ProcessID{Name: server, Node: node}, request)
+	return ergoext.Call(ctx, from, gen.ProcessID{Name: server, Node: node}, request)
 }

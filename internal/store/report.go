@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -161,7 +161,7 @@ func (s *Store) reportFills(r *status.Report) {
 	}
 	for _, name := range names {
 		if p := s.node.ProcessByName(name); p != nil {
-			ergofix.While(p, func() {
+			ergoext.While(p, func() {
 				mailbox := p.ProcessChannels().Mailbox
 				add("mailbox of "+name, len(mailbox), cap(mailbox))
 			})

@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/paxoskv/paxoskv/internal/page"
 	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/web/page"
 )
 
 // Handler returns the read-only HTTP handler of a store. If profiles is set, it also serves Go profiles at

@@ -13,7 +13,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // Work is a request for everything that a program does with a store, again and again, and of
@@ -80,7 +80,7 @@ func (w worker) tied(key string) error {
 			break
 		}
 	}
-	p, err := w.node.node.Spawn("", gen.ProcessOptions{}, &ergofix.Idle{})
+	p, err := w.node.node.Spawn("", gen.ProcessOptions{}, &ergoext.Idle{})
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/ergofix"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
@@ -43,7 +43,7 @@ func Program(t testing.TB) string {
 			return
 		}
 		args := []string{"build", "-o", built.dir}
-		if ergofix.Racing {
+		if ergoext.Racing {
 			args = append(args, "-race")
 		}
 		out, err := exec.Command("go", append(args, "github.com/paxoskv/paxoskv/cmd/node")...).CombinedOutput()

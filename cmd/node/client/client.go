@@ -20,8 +20,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
-	"github.com/paxoskv/paxoskv/internal/ergofix"
-	"github.com/paxoskv/paxoskv/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // Names is the size of the pool of client node names. The pool is bounded because a member remembers the name of
@@ -111,14 +110,14 @@ var ErrLost = errors.New("the connection was lost")
 
 // Call calls a gen_server on a connected node. It waits until the reply arrives, the connection closes or ctx is
 // done. ctx must have a deadline.
-func (c *Client) Call(ctx context.Context, node, server string, request etf.Term) (remote.Answer, error) {
+func (c *Client) Call(ctx context.Context, node, server string, request etf.Term) (ergoext.Answer, error) {
 	node = c.Wire.Called(node)
 	ctx, lost := context.WithCancelCause(ctx)
 	defer lost(nil)
 	links := c.Wire.Subscribe()
 	defer links.Close()
 	if !c.Reaches(node) {
-		return remote.Answer{}, ErrLost
+		return ergoext.Answer{}, ErrLost
 	}
 	go func() {
 		for e := range links.C {
@@ -127,7 +126,7 @@ func (c *Client) Call(ctx context.Context, node, server string, request etf.Term
 			}
 		}
 	}()
-	return remote.Call(ctx, c.node, gen.ProcessID{Name: server, Node: node}, request)
+	return ergoext.Call(ctx, c.node, gen.ProcessID{Name: server, Node: node}, request)
 }
 
 // Listen spawns a process and returns its pid and a channel of the messages that it receives. The process exits when
@@ -138,7 +137,7 @@ func (c *Client) Listen(ctx context.Context) (etf.Pid, <-chan etf.Term, error) {
 	if err != nil {
 		return etf.Pid{}, nil, err
 	}
-	context.AfterFunc(ctx, func() { ergofix.Kill(p) })
+	context.AfterFunc(ctx, func() { ergoext.Kill(p) })
 	return p.Self(), messages, nil
 }
 
@@ -151,7 +150,7 @@ type listener struct {
 
 // ProcessLoop runs the server, and makes it safe to send an exit signal to the process while it terminates.
 func (l *listener) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
-	defer ergofix.Ending(p)
+	defer ergoext.Ending(p)
 	return l.Server.ProcessLoop(p, started)
 }
 

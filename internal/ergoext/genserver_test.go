@@ -1,4 +1,4 @@
-package genserver_test
+package ergoext_test
 
 import (
 	"errors"
@@ -11,12 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/apptest"
-	"github.com/paxoskv/paxoskv/internal/genserver"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // teller is an actor that reports its callbacks to the test and executes the commands that it receives.
 type teller struct {
-	genserver.Server
+	ergoext.Server
 	said chan string
 }
 

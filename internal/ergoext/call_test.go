@@ -1,4 +1,4 @@
-package remote_test
+package ergoext_test
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/dist"
-	"github.com/paxoskv/paxoskv/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/tests/leaks"
 )
 
@@ -40,13 +40,13 @@ func TestAbandonedCallsLeaveNothing(t *testing.T) {
 	leaks.Check(t, func() {
 		for range 20 {
 			ctx, cancel := context.WithCancel(patient)
-			_, err := remote.Call(ctx, n, to, cancel)
+			_, err := ergoext.Call(ctx, n, to, cancel)
 			require.ErrorIs(t, err, context.Canceled)
 		}
-		a, err := remote.Call(patient, n, to, "echo")
+		a, err := ergoext.Call(patient, n, to, "echo")
 		require.NoError(t, err)
 		require.Equal(t, "echo", a.Term)
-		_, err = remote.Call(patient, n, gen.ProcessID{Name: "absent", Node: n.Name()}, "echo")
+		_, err = ergoext.Call(patient, n, gen.ProcessID{Name: "absent", Node: n.Name()}, "echo")
 		require.Error(t, err)
 	})
 	require.Len(t, n.ProcessList(), processes)

@@ -1,5 +1,4 @@
-// Package ergofix works around races and hangs in the way that ergo starts and stops processes.
-package ergofix
+package ergoext
 
 import (
 	"time"

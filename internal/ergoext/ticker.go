@@ -1,8 +1,4 @@
-// Package ticker sends an actor a periodic message.
-//
-// It never sends after the actor has exited: ergo clears an exiting process without a lock, and a
-// leftover timer would race with that.
-package ticker
+package ergoext
 
 import (
 	"sync"
@@ -28,6 +24,9 @@ func Next(now time.Time, d time.Duration) time.Duration {
 }
 
 // Pulse is a running ticker that sends one message to one process periodically.
+//
+// It never sends after the actor has exited: ergo clears an exiting process without a lock, and a
+// leftover timer would race with that.
 type Pulse struct {
 	every      time.Duration
 	quit, done chan struct{}

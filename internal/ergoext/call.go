@@ -1,5 +1,4 @@
-// Package remote calls gen_servers on other nodes from ordinary goroutines.
-package remote
+package ergoext
 
 import (
 	"cmp"
@@ -11,8 +10,6 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/lib"
 
-	"github.com/paxoskv/paxoskv/internal/ergofix"
-	"github.com/paxoskv/paxoskv/internal/genserver"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -41,7 +38,7 @@ func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term)
 	if err != nil {
 		return Answer{}, err
 	}
-	defer ergofix.Kill(p)
+	defer Kill(p)
 	if c.sendErr != nil {
 		return Answer{}, c.sendErr
 	}
@@ -63,7 +60,7 @@ func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term)
 // caller is a process that sends one request and receives the reply as a plain message. It does
 // not use ergo's Call: if a process is killed during that, the callback's goroutine never exits.
 type caller struct {
-	genserver.Server
+	Server
 	to      gen.ProcessID
 	request etf.Term
 	replies chan Answer

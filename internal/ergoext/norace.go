@@ -1,6 +1,6 @@
 //go:build !race
 
-package ergofix
+package ergoext
 
 // Racing reports whether the race detector is enabled.
 const Racing = false

@@ -1,4 +1,4 @@
-package ergofix
+package ergoext
 
 import (
 	"sync/atomic"

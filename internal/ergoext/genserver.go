@@ -1,13 +1,4 @@
-// Package genserver is the base of this project's actors: ergo's gen_server with a loop that runs the
-// callbacks inline.
-//
-// gen.Server starts a goroutine for each message and waits for it, so that a callback can use Call
-// while the loop receives the reply. This project's actors never block: if a reply is not ready,
-// another goroutine sends it later. Running callbacks inline saves two goroutine switches per message.
-//
-// Everything else is as in gen.Server of ergo v1.999.224: callbacks, statuses, exit signals, and the
-// exit reason "panic" after a panic.
-package genserver
+package ergoext
 
 import (
 	"fmt"
@@ -16,12 +7,16 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/lib"
-
-	"github.com/paxoskv/paxoskv/internal/ergofix"
 )
 
-// Server is the base type that an actor embeds instead of gen.Server. It ignores messages for which the
-// actor has no callback.
+// Server is the base type that an actor embeds instead of gen.Server. Its loop runs the callbacks
+// inline, and it ignores messages for which the actor has no callback.
+//
+// gen.Server starts a goroutine for each message and waits for it, so that a callback can use Call
+// while the loop receives the reply. This project's actors never block: if a reply is not ready,
+// another goroutine sends it later. Running callbacks inline saves two goroutine switches per message.
+// Everything else is as in gen.Server of ergo v1.999.224: callbacks, statuses, exit signals, and the
+// exit reason "panic" after a panic.
 //
 // A callback must not use Call or CallWithTimeout of its process: it would block the loop that receives
 // the reply, and deadlock.
@@ -50,7 +45,7 @@ func (*Server) ProcessLoop(ps gen.ProcessState, started chan<- bool) string {
 	started <- true
 	reason := l.run(ps.ProcessChannels())
 	l.b.Terminate(l.p, reason)
-	ergofix.Ending(ps)
+	Ending(ps)
 	return reason
 }
 
