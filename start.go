@@ -8,10 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/boot"
 	"github.com/paxoskv/paxoskv/internal/cookie"
-	"github.com/paxoskv/paxoskv/internal/run"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/web"
@@ -29,7 +30,7 @@ import (
 //
 // A program should run only one node, because ergo has global state.
 func Start(ctx context.Context, name string, opts ...StartOption) (*Store, error) {
-	o := startOptions{node: run.Options{
+	o := startOptions{node: boot.Options{
 		Store: store.Options{Logger: slog.Default()},
 		Links: dist.Options{EPMD: dist.EPMD{Port: epmd.Port()}, Addresses: make(map[string]string)},
 	}}
@@ -66,13 +67,14 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 	if err := o.node.Store.Check(); err != nil {
 		return nil, err
 	}
-	buckets := slices.Concat(o.node.Buckets, o.node.Emptiable)
+	buckets := slices.Concat(o.buckets, o.emptiable)
 	for _, name := range buckets {
 		if err := store.CheckBucket(name); err != nil {
 			return nil, err
 		}
 	}
-	on, _, err := run.Node(ctx, name, o.node)
+	o.node.Application = actors.Standalone(o.buckets, o.emptiable)
+	on, _, err := boot.Node(ctx, name, o.node)
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/paxoskv/paxoskv/discover"
-	"github.com/paxoskv/paxoskv/internal/run"
+	"github.com/paxoskv/paxoskv/internal/boot"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
@@ -17,8 +17,10 @@ import (
 type StartOption interface{ start(*startOptions) }
 
 type startOptions struct {
-	node     run.Options
+	node     boot.Options
 	registry prometheus.Registerer
+	// buckets and emptiable name the buckets to start in addition to the default one.
+	buckets, emptiable []string
 }
 
 type startOption func(*startOptions)
@@ -64,7 +66,7 @@ func Discover(d discover.Discoverer) StartOption {
 // Buckets starts additional buckets on the node. Each is a separate key namespace; select one with
 // [Store.Bucket].
 func Buckets(names ...string) StartOption {
-	return startOption(func(o *startOptions) { o.node.Buckets = append(o.node.Buckets, names...) })
+	return startOption(func(o *startOptions) { o.buckets = append(o.buckets, names...) })
 }
 
 // EmptiableBuckets is like Buckets, but starts buckets that support [Store.Empty]. Their permanent keys
@@ -72,7 +74,7 @@ func Buckets(names ...string) StartOption {
 // Configure all nodes alike: the first node to use a bucket determines for the whole cluster whether it
 // is emptiable.
 func EmptiableBuckets(names ...string) StartOption {
-	return startOption(func(o *startOptions) { o.node.Emptiable = append(o.node.Emptiable, names...) })
+	return startOption(func(o *startOptions) { o.emptiable = append(o.emptiable, names...) })
 }
 
 // Size sets the number of members of a new cluster; the default is 3. A quorum is more than half of

@@ -85,6 +85,19 @@ func Application(cluster gen.SupervisorBehavior, others ...ExtraBucket) gen.Appl
 	return &application{cluster: cluster, buckets: others}
 }
 
+// Standalone returns the constructor of the application of a standalone node, which starts the named buckets in
+// addition to the default one.
+func Standalone(buckets, emptiable []string) func(store.Options) gen.ApplicationBehavior {
+	var extra []ExtraBucket
+	for _, name := range emptiable {
+		extra = append(extra, ExtraBucket{Name: name, BucketOptions: BucketOptions{Emptiable: true}})
+	}
+	for _, name := range buckets {
+		extra = append(extra, ExtraBucket{Name: name})
+	}
+	return func(o store.Options) gen.ApplicationBehavior { return Application(Cluster(o), extra...) }
+}
+
 // Load returns the specification. It fails if a child would refuse to start, so that the error reaches the caller
 // that starts the node.
 func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {

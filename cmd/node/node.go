@@ -12,11 +12,12 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/boot"
 	"github.com/paxoskv/paxoskv/internal/doctor"
-	"github.com/paxoskv/paxoskv/internal/run"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -37,10 +38,10 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 	if err != nil {
 		return nil, err
 	}
-	on, wire, err := run.Node(ctx, cfg.Name, run.Options{DataDir: cfg.DataDir, Links: links, Join: cfg.Join, Discover: cfg.Discover,
-		Buckets: cfg.Buckets, Emptiable: cfg.Emptiable,
-		Store: store.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals},
-		HTTP:  cfg.Web.Addr, Token: cfg.Web.Token, Pprof: cfg.Web.Pprof})
+	on, wire, err := boot.Node(ctx, cfg.Name, boot.Options{DataDir: cfg.DataDir, Links: links, Join: cfg.Join, Discover: cfg.Discover,
+		Application: actors.Standalone(cfg.Buckets, cfg.Emptiable),
+		Store:       store.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals},
+		HTTP:        cfg.Web.Addr, Token: cfg.Web.Token, Pprof: cfg.Web.Pprof})
 	if errors.Is(err, dist.ErrNameTaken) {
 		return nil, fmt.Errorf("%w: %s", errNameTaken, cfg.Name)
 	} else if err != nil {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/disk"
-	"github.com/paxoskv/paxoskv/internal/latency"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // identity is who the node is: as a member, which stays the same over restarts if it has
@@ -169,7 +169,7 @@ func (d *committer) commit() bool {
 	if ws == nil {
 		return false
 	}
-	began := latency.Now()
+	began := status.Now()
 	if err := d.timed(func() error { return d.disk.Append(ws) }); err != nil {
 		d.store.Fail(fmt.Errorf("writing to the disk has failed: %w", err))
 		return false

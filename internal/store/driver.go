@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
-	"github.com/paxoskv/paxoskv/internal/latency"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // driver has what the node of the protocol is to be told next. Whoever adds an input while nobody
@@ -127,7 +127,7 @@ func (d *driver) take(t *task, enough int) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for more := true; more && d.calls < enough; {
-		before, began := len(d.queue), latency.Now()
+		before, began := len(d.queue), status.Now()
 		if began < d.alone {
 			break
 		}
@@ -139,7 +139,7 @@ func (d *driver) take(t *task, enough int) bool {
 			return false
 		}
 		d.yields = nil
-		d.wentFirst(began, latency.Now())
+		d.wentFirst(began, status.Now())
 		more = before < len(d.queue) && len(d.queue) < gatherMost
 	}
 	if d.messages > gatherMost {
@@ -341,7 +341,7 @@ func (s *Store) tick() {
 func now() int64 { return time.Now().UnixMilli() }
 
 // monotonic is a clock in milliseconds that only goes forward.
-func monotonic() int64 { return latency.Now().Milliseconds() }
+func monotonic() int64 { return status.Now().Milliseconds() }
 
 // up is for how many milliseconds the replica has run, whatever the time of day does.
 func (s *Store) up() int64 { return monotonic() - s.begun.Load() }

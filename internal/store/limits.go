@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
-	"github.com/paxoskv/paxoskv/internal/latency"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // Limits bound what one key may hold and how much a node keeps for others. Package paxoskv
@@ -84,19 +84,19 @@ const callBytes = 4 << 10
 type Admission struct {
 	store *Store
 	bytes int64
-	took  *latency.Histogram
+	took  *status.Histogram
 	began time.Duration
 }
 
 // Admit admits a request of that many bytes, or returns ErrBusy. took gets the time until
 // its end.
-func (s *Store) Admit(took *latency.Histogram, bytes int) (Admission, error) {
+func (s *Store) Admit(took *status.Histogram, bytes int) (Admission, error) {
 	n := int64(bytes + callBytes)
 	if s.underWay.Add(n) > int64(s.limits.Load().UnderWay) {
 		s.underWay.Add(-n)
 		return Admission{}, s.Busy()
 	}
-	return Admission{s, n, took, latency.Now()}, nil
+	return Admission{s, n, took, status.Now()}, nil
 }
 
 // End ends the request. It is called once.

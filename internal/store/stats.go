@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/latency"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -34,9 +33,9 @@ type Stats struct {
 	Watched, Monitors atomic.Uint64
 	// PutTime and GetTime are how long requests took, whatever their result, except those
 	// answered from memory.
-	PutTime, GetTime latency.Histogram
+	PutTime, GetTime status.Histogram
 	// SyncTime is how long the disk took for each of the Commits.
-	SyncTime latency.Histogram
+	SyncTime status.Histogram
 }
 
 // censusEvery is how old a census may be before the next report starts a new one.
@@ -48,7 +47,7 @@ type census struct {
 	mu    sync.Mutex
 	under bool // a census is running
 	at    time.Time
-	syncs latency.Counts
+	syncs status.Counts
 	last  Census
 }
 

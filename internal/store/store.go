@@ -15,11 +15,11 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/paxoskv/paxoskv/internal/disk"
-	"github.com/paxoskv/paxoskv/internal/latency"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
@@ -160,7 +160,7 @@ func Of(n Core, p gen.Process) *Store {
 		return s
 	}
 	s := &Store{
-		name: key.name, node: n, made: latency.Now(),
+		name: key.name, node: n, made: status.Now(),
 		buckets: make(map[string]*Bucket), links: make(map[string]*link), told: make(map[string]life),
 		changed: make(chan struct{}),
 		clocks:  clocks{of: make(map[string]*clock), off: make(map[string]bool)},

@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/paxoskv/paxoskv/internal/latency"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -104,14 +103,14 @@ func (o output) put(kind prometheus.ValueType, name, help, label string, vs valu
 	}
 }
 
-func (o output) histogram(name, help string, h *latency.Histogram) {
+func (o output) histogram(name, help string, h *status.Histogram) {
 	d, c := prometheus.NewDesc("paxoskv_"+name, help, nil, nil), h.Read()
 	if o.descriptions != nil {
 		o.descriptions <- d
 		return
 	}
-	buckets := make(map[float64]uint64, len(latency.Bounds))
-	for _, bound := range latency.Bounds {
+	buckets := make(map[float64]uint64, len(status.Bounds))
+	for _, bound := range status.Bounds {
 		buckets[bound.Seconds()] = c.UpTo(bound)
 	}
 	o.metrics <- prometheus.MustNewConstHistogram(d, c.Total(), c.Sum.Seconds(), buckets)

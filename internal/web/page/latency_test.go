@@ -7,17 +7,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/latency"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 func TestLatencyBuckets(t *testing.T) {
-	require.True(t, slices.IsSorted(latency.Bounds[:]))
-	var h latency.Histogram
+	require.True(t, slices.IsSorted(status.Bounds[:]))
+	var h status.Histogram
 	for _, d := range []time.Duration{-1, 0, 10 * time.Microsecond, 10*time.Microsecond + 1, 10 * time.Second, time.Hour} {
 		h.Observe(d)
 	}
 	c := h.Read()
-	last := len(latency.Bounds)
+	last := len(status.Bounds)
 	require.Equal(t, []uint64{3, 1, 1, 1}, []uint64{c.Buckets[0], c.Buckets[1], c.Buckets[last-1], c.Buckets[last]})
 	require.EqualValues(t, 6, c.Total())
 	require.EqualValues(t, 4, c.UpTo(time.Millisecond))
@@ -29,7 +29,7 @@ func TestLatencyBuckets(t *testing.T) {
 }
 
 func TestLatencyQuantile(t *testing.T) {
-	var h latency.Histogram
+	var h status.Histogram
 	require.Zero(t, h.Read().Quantile(0.5))
 	for range 98 {
 		h.Observe(60 * time.Microsecond)
@@ -43,6 +43,6 @@ func TestLatencyQuantile(t *testing.T) {
 }
 
 func TestLatencyAllocatesNothing(t *testing.T) {
-	var h latency.Histogram
-	require.Zero(t, testing.AllocsPerRun(100, func() { h.Since(latency.Now()) }))
+	var h status.Histogram
+	require.Zero(t, testing.AllocsPerRun(100, func() { h.Since(status.Now()) }))
 }

@@ -1,6 +1,4 @@
-// Package latency provides a lock-free histogram of request latencies. An observation takes a few
-// nanoseconds and does not allocate, so every request can be measured.
-package latency
+package status
 
 import (
 	"sync/atomic"
@@ -10,7 +8,6 @@ import (
 const (
 	us = time.Microsecond
 	ms = time.Millisecond
-	s  = time.Second
 )
 
 // Bounds are the upper bounds of the buckets. One more bucket is for longer durations.
@@ -18,11 +15,12 @@ var Bounds = [...]time.Duration{
 	10 * us, 15 * us, 20 * us, 30 * us, 50 * us, 70 * us,
 	100 * us, 150 * us, 200 * us, 300 * us, 500 * us, 700 * us,
 	1 * ms, 2 * ms, 5 * ms, 10 * ms, 20 * ms, 50 * ms, 100 * ms, 200 * ms, 500 * ms,
-	1 * s, 2 * s, 5 * s, 10 * s,
+	time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second,
 }
 
 // Histogram counts durations by bucket. The zero Histogram is ready to use, and safe for
-// concurrent use.
+// concurrent use. An observation takes a few nanoseconds, no lock and no allocation, so every
+// request can be measured.
 type Histogram struct {
 	counts [len(Bounds) + 1]atomic.Uint64
 	sum    atomic.Int64

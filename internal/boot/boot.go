@@ -1,6 +1,6 @@
-// Package run starts a standalone node: an ergo node with a store, an optional HTTP server, and connections to the
+// Package boot starts a standalone node: an ergo node with a store, an optional HTTP server, and connections to the
 // rest of its cluster.
-package run
+package boot
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
-	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -26,10 +25,9 @@ type Options struct {
 	// DataDir is the data directory; empty for an in-memory node.
 	DataDir string
 	Store   store.Options
-	// Buckets and Emptiable name the buckets to start in addition to the default one. Those in Emptiable can be
-	// emptied.
-	Buckets, Emptiable []string
-	Links              dist.Options
+	// Application returns the ergo application for the options of the store, once its storage is open.
+	Application func(store.Options) gen.ApplicationBehavior
+	Links       dist.Options
 	// Join lists nodes to connect to. Discover, if set, finds more.
 	Join     []string
 	Discover discover.Discoverer
@@ -72,17 +70,10 @@ func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *
 			return nil, nil, err
 		}
 	}
-	var buckets []actors.ExtraBucket
-	for _, name := range o.Emptiable {
-		buckets = append(buckets, actors.ExtraBucket{Name: name, BucketOptions: actors.BucketOptions{Emptiable: true}})
-	}
-	for _, name := range o.Buckets {
-		buckets = append(buckets, actors.ExtraBucket{Name: name})
-	}
 	nodeCtx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
 	wire, n, err := dist.Start(nodeCtx, name, node.Options{
-		Applications: []gen.ApplicationBehavior{actors.Application(actors.Cluster(o.Store), buckets...)},
+		Applications: []gen.ApplicationBehavior{o.Application(o.Store)},
 		System:       node.System{DisableAnonMetrics: true},
 	}, o.Links)
 	s := store.Any(name)
