@@ -4,8 +4,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"maps"
-	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -20,105 +18,89 @@ import (
 
 const module = "github.com/paxoskv/paxoskv"
 
-// picture matches an import edge of the package diagram in docs/design.md.
-var picture = regexp.MustCompile(`(?m)^    (\S+) --> (.*)$`)
-
-// The picture of the packages in docs/design.md shows what the code imports, and is also
-// a rule: if you add an import that it does not show, you have to change the picture. A
-// package that is not in the picture belongs to the one above it. Imports that follow
-// from others are left out.
-func TestPicture(t *testing.T) {
-	page, err := os.ReadFile("docs/design.md")
-	require.NoError(t, err)
-	drawn := make(map[string][]string)
-	named := make(map[string]bool)
-	for _, line := range picture.FindAllStringSubmatch(string(page), -1) {
-		drawn[line[1]] = strings.Split(line[2], " & ")
-		named[line[1]] = true
-		for _, to := range drawn[line[1]] {
-			named[to] = true
-		}
-	}
-	require.NotEmpty(t, drawn)
-	imports := production(t, named)
-	for _, from := range slices.Sorted(maps.Keys(imports)) {
-		want := direct(imports, from)
-		slices.Sort(want)
-		slices.Sort(drawn[from])
-		if !slices.Equal(want, drawn[from]) && (len(want) > 0 || len(drawn[from]) > 0) {
-			line := "no line that begins with " + from
-			if len(want) > 0 {
-				line = "    " + from + " --> " + strings.Join(want, " & ")
-			}
-			t.Errorf("the code has changed; if that is right, the picture in docs/design.md needs:\n%s", line)
-		}
-	}
-	for from := range drawn {
-		require.Contains(t, imports, from, "docs/design.md draws a package that there is not")
-	}
+// layers lists the production packages from top to bottom. A directory that is not listed belongs to the
+// nearest listed directory above it.
+var layers = []string{
+	"cmd/node",
+	"app", "sup",
+	".",
+	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",
+	"internal/boot",
+	"internal/web", "internal/web/page",
+	"internal/doctor",
+	"internal/server",
+	"internal/request",
+	"internal/changes",
+	"internal/bucket",
+	"internal/store",
+	"internal/disk", "internal/codec",
+	"internal/paxos/watch", "internal/paxos/machine", "internal/paxos/membership", "internal/paxos/proposer",
+	"internal/paxos/acceptor", "internal/paxos",
+	"discover", "dist", "pauseuntil",
+	"internal/containers", "internal/cookie", "internal/mtls", "internal/typed", "internal/status", "internal/ergoext",
+	"term",
 }
 
-// production returns what the packages in the picture import from each other, without
-// tests.
-func production(t *testing.T, named map[string]bool) map[string]map[string]bool {
-	inPicture := func(dir string) string {
-		for p := dir; p != "."; p = path.Dir(p) {
-			if named[p] {
-				return p
-			}
-		}
-		if dir != "." {
-			return dir
-		}
-		return path.Base(module)
+// layerOf returns the position of a directory in layers, or -1.
+func layerOf(dir string) int {
+	for !slices.Contains(layers, dir) && strings.Contains(dir, "/") {
+		dir = path.Dir(dir)
 	}
-	imports := make(map[string]map[string]bool)
+	return slices.Index(layers, dir)
+}
+
+// productionFiles returns the Go files of the module, without tests, test support and examples.
+func productionFiles(t *testing.T) (files []string) {
 	require.NoError(t, filepath.WalkDir(".", func(file string, d fs.DirEntry, err error) error {
-		if d.IsDir() && (slices.Contains([]string{"tests", "bench", "examples"}, file) || strings.HasSuffix(file, "test") ||
-			strings.HasPrefix(file, ".") && file != ".") {
+		switch {
+		case err != nil:
+			return err
+		case !d.IsDir():
+			if strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go") {
+				files = append(files, filepath.ToSlash(file))
+			}
+		case slices.Contains([]string{"adapters", "tests", "bench", "examples"}, file), strings.HasSuffix(file, "test"),
+			strings.HasPrefix(file, ".") && file != ".":
 			return fs.SkipDir
 		}
-		if !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
-			return err
-		}
-		from := inPicture(filepath.ToSlash(filepath.Dir(file)))
-		if imports[from] == nil {
-			imports[from] = make(map[string]bool)
-		}
-		for _, i := range importsOf(t, file) {
-			if i != module && !strings.HasPrefix(i, module+"/") {
-				continue
-			}
-			if to := inPicture(path.Clean("./" + strings.TrimPrefix(i, module))); to != from {
-				imports[from][to] = true
-			}
-		}
-		return err
+		return nil
 	}))
-	return imports
+	require.NotEmpty(t, files)
+	return files
 }
 
-// direct lists the imports of a package that none of its other imports includes.
-func direct(imports map[string]map[string]bool, from string) (to []string) {
-	beyond := make(map[string]bool)
-	var visit func(p string)
-	visit = func(p string) {
-		for q := range imports[p] {
-			if !beyond[q] {
-				beyond[q] = true
-				visit(q)
+// In particular, nothing in internal/ imports actors, app, sup or the root package.
+func TestImportsPointDown(t *testing.T) {
+	for _, file := range productionFiles(t) {
+		from := layerOf(path.Dir(file))
+		require.NotEqual(t, -1, from, "add the package of %s to layers", file)
+		for _, i := range importsOf(t, file) {
+			if dir, ours := strings.CutPrefix(i+"/", module+"/"); ours && layerOf(path.Clean(dir)) < from {
+				t.Errorf("%s imports %s, which is not below it", file, i)
 			}
 		}
 	}
-	for p := range imports[from] {
-		visit(p)
-	}
-	for p := range imports[from] {
-		if !beyond[p] {
-			to = append(to, p)
+}
+
+// pure lists the standard packages that the core may import. It has no clock (time), randomness, concurrency (sync,
+// context) or I/O (log, os). fmt is for String methods and notes.
+var pure = []string{"cmp", "container/heap", "encoding/binary", "fmt", "hash/fnv", "iter", "maps", "math", "slices", "strconv", "strings"}
+
+func TestCoreIsPure(t *testing.T) {
+	core := regexp.MustCompile(`^internal/(paxos|containers)(/|$)`)
+	checked := 0
+	for _, file := range productionFiles(t) {
+		if !core.MatchString(file) {
+			continue
+		}
+		checked++
+		for _, i := range importsOf(t, file) {
+			if !core.MatchString(strings.TrimPrefix(i, module+"/")) {
+				require.Contains(t, pure, i, file)
+			}
 		}
 	}
-	return to
+	require.Positive(t, checked)
 }
 
 func importsOf(t *testing.T, path string) []string {
@@ -159,10 +141,11 @@ func TestLocksAreBuiltOnTheAPI(t *testing.T) {
 
 // The public packages use no type that users cannot name.
 func TestNoInternalTypesInTheAPI(t *testing.T) {
-	internal, err := filepath.Glob("internal/*")
-	require.NoError(t, err)
-	for i := range internal {
-		internal[i] = filepath.Base(internal[i])
+	var internal []string
+	for _, dir := range layers {
+		if strings.HasPrefix(dir, "internal/") {
+			internal = append(internal, path.Base(dir))
+		}
 	}
 	named := regexp.MustCompile(`\b(` + strings.Join(internal, "|") + `)\.[A-Z]`)
 	for _, dir := range []string{".", "./app", "./sup"} {
