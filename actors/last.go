@@ -78,7 +78,7 @@ func (r *bucketRun) leave() {
 		}
 		locked, lost := context.WithCancelCause(ctx)
 		defer lost(nil)
-		bucket.Rely(locked, own, lock.Key, watch.Owner{Rev: a.Rev}, lost)
+		bucket.Rely(locked, own, lock.Key, watch.Holder{Rev: a.Rev}, lost)
 		return r.deregister(locked)
 	})
 	r.retryWhile(r.storeRunning, func(ctx context.Context) error {

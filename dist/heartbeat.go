@@ -99,12 +99,12 @@ func (w *Wire) heartbeat() {
 	defer w.work.Done()
 	every, _ := beatSchedule(w.opts.Silence)
 	loose := min(looseBeats, int(maxBeatInterval/every))
-	timer := time.NewTimer(ergoext.Next(time.Now(), every))
+	timer := time.NewTimer(ergoext.NextTick(time.Now(), every))
 	defer timer.Stop()
 	for n := 1; ; n++ {
 		select {
 		case <-timer.C:
-			timer.Reset(ergoext.Next(time.Now(), every))
+			timer.Reset(ergoext.NextTick(time.Now(), every))
 		case <-w.ctx.Done():
 			return
 		}

@@ -56,7 +56,7 @@ const (
 	// ties that went unnoticed. While a node has nothing to do it ticks only with the
 	// sweeps, because each message wakes the program.
 	tickEvery  = 100 * time.Millisecond
-	sweepEvery = ergoext.Beat
+	sweepEvery = ergoext.TickInterval
 	// MailboxSize is the size of the service's mailbox.
 	MailboxSize = 8192
 )
@@ -102,7 +102,7 @@ func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	if err := p.MonitorEvent(node.EventNetwork); err != nil {
 		return err
 	}
-	st.ticks, st.sweeps = ergoext.Every(p, tickEvery, tick{}), ergoext.Every(p, sweepEvery, sweep{})
+	st.ticks, st.sweeps = ergoext.NewTicker(p, tickEvery, tick{}), ergoext.NewTicker(p, sweepEvery, sweep{})
 	return nil
 }
 

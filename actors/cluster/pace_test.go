@@ -41,20 +41,20 @@ func TestOneWakeForAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var often, seldom diary
 		time.Sleep(123 * time.Millisecond)
-		a := ergoext.Every(&often, ergoext.Beat, nil)
+		a := ergoext.NewTicker(&often, ergoext.TickInterval, nil)
 		time.Sleep(456 * time.Millisecond)
-		b := ergoext.Every(&seldom, 2*ergoext.Beat, nil)
-		time.Sleep(20*ergoext.Beat + time.Millisecond)
+		b := ergoext.NewTicker(&seldom, 2*ergoext.TickInterval, nil)
+		time.Sleep(20*ergoext.TickInterval + time.Millisecond)
 		require.InDelta(t, 21, len(often.at()), 1, "the first at once")
 		require.InDelta(t, 11, len(seldom.at()), 1)
 		require.Subset(t, often.at(), seldom.at()[1:])
 
 		a.Pause()
 		paused := len(often.at())
-		time.Sleep(10 * ergoext.Beat)
+		time.Sleep(10 * ergoext.TickInterval)
 		require.Len(t, often.at(), paused)
 		a.Resume()
-		time.Sleep(10 * ergoext.Beat)
+		time.Sleep(10 * ergoext.TickInterval)
 		require.InDelta(t, paused+10, len(often.at()), 1)
 		require.Subset(t, often.at(), seldom.at()[len(seldom.at())-3:])
 		a.Stop()
@@ -68,6 +68,6 @@ func TestNextBeat(t *testing.T) {
 	for left, want := range map[time.Duration]time.Duration{
 		d: d, 700 * time.Millisecond: 700 * time.Millisecond, time.Millisecond: d + time.Millisecond,
 	} {
-		require.Equal(t, want, ergoext.Next(time.Unix(1000, 0).Add(-left), d))
+		require.Equal(t, want, ergoext.NextTick(time.Unix(1000, 0).Add(-left), d))
 	}
 }

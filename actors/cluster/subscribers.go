@@ -16,7 +16,7 @@ import (
 type state struct {
 	store *store.Store
 	// ticks are paused while the node has nothing to do.
-	ticks, sweeps *ergoext.Pulse
+	ticks, sweeps *ergoext.Ticker
 	resting       bool
 	// bucket makes the supervisor of a bucket; nil if requests may start none. starting is held
 	// while one is started, so that none is started twice.

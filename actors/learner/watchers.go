@@ -150,7 +150,7 @@ func (ws *watchers) subscribe(w request.Watching, confirmed func()) (func(contex
 // store does. It calls confirmed when the process may rely on the entry, or else after the message.
 func (ws *watchers) tellLost(ctx context.Context, t *telling, w request.Watching, confirmed func()) {
 	reliable, lost := make(chan struct{}), make(chan error, 1)
-	holder := watch.Owner{Rev: w.Rev, Node: string(w.PID.Node), Confirmed: func() { close(reliable) }}
+	holder := watch.Holder{Rev: w.Rev, Node: string(w.PID.Node), Confirmed: func() { close(reliable) }}
 	bucket.Rely(ctx, ws.bucket, w.Key, holder, func(why error) { lost <- why })
 	var err error
 	select {
@@ -189,7 +189,7 @@ func (ws *watchers) tell(ctx context.Context, t *telling, s *bucket.Subscription
 func (ws *watchers) deliver(ctx context.Context, t *telling, pid etf.Pid, message etf.Term, bytes int) {
 	for d := fullFirst; ; d = min(2*d, fullMost) {
 		var sent <-chan error
-		if !t.unlessEnded(func() { sent = ws.store.Hand(pid, message, bytes) }) {
+		if !t.unlessEnded(func() { sent = ws.store.Deliver(pid, message, bytes) }) {
 			return
 		}
 		select {

@@ -96,7 +96,7 @@ func (w *world) down(ref etf.Ref, reason string) {
 func (w *world) watch(pid etf.Pid, off bool) {
 	subject, err := term.Key(pid)
 	require.NoError(w.t, err)
-	w.s.Watch([]paxos.Watch{{Off: off, Tie: paxos.Tie{Kind: paxos.TiePID, Subject: string(subject),
+	w.s.Watch([]paxos.MonitorChange{{Off: off, Tie: paxos.Tie{Kind: paxos.TiePID, Subject: string(subject),
 		Node: string(pid.Node), Creation: pid.Creation}}})
 	w.s.empty()
 }

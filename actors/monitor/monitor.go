@@ -26,7 +26,7 @@ import (
 // until the next sweep.
 const MailboxSize = 65535
 
-const sweepEvery = 2 * ergoext.Beat
+const sweepEvery = 2 * ergoext.TickInterval
 
 // togetherMost is how many ends are told together at most.
 const togetherMost = 1000
@@ -56,7 +56,7 @@ type state struct {
 	asks     []ask
 	ended    []paxos.Tie // processes of which the store has not been told yet
 	polls    polls
-	pulse    *ergoext.Pulse // of the sweeps
+	pulse    *ergoext.Ticker // of the sweeps
 }
 
 // inbox holds the store's requests since the last wake. Unlike a mailbox it loses
@@ -88,7 +88,7 @@ func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	s := newState(h, p, core)
 	p.State = s
 	h.SetMonitor(s)
-	s.pulse = ergoext.Every(p, sweepEvery, sweep{})
+	s.pulse = ergoext.NewTicker(p, sweepEvery, sweep{})
 	return nil
 }
 

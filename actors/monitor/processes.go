@@ -23,8 +23,8 @@ type watchedPID struct {
 }
 
 // Watch takes the processes to observe from the store; see store.Monitor.
-func (s *state) Watch(ws []paxos.Watch) {
-	ws = append([]paxos.Watch(nil), ws...)
+func (s *state) Watch(ws []paxos.MonitorChange) {
+	ws = append([]paxos.MonitorChange(nil), ws...)
 	s.later(func() {
 		for _, w := range ws {
 			if w.Off {

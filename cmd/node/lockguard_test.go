@@ -48,5 +48,5 @@ func TestJobIsKilledBeforeMembersCanEraseTheKey(t *testing.T) {
 	grace, err := time.ParseDuration(lockCommand(&session{}).Flags().Lookup("grace").DefValue)
 	require.NoError(t, err)
 	require.Less(t, leaseTime+grace, silence*2/3)
-	require.Less(t, leaseTime+paxos.SuspicionMost*time.Millisecond, silence*2/3)
+	require.Less(t, leaseTime+paxos.MaxSuspicion*time.Millisecond, silence*2/3)
 }

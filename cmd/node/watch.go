@@ -108,7 +108,7 @@ func (a *asking) watch(ctx context.Context, about etf.List, tell func(event any)
 // eventOf reads {paxos_kv, Bucket, Event}.
 func eventOf(message etf.Term) (event any, ok bool) {
 	if raw, encoded := message.(term.Raw); encoded {
-		message, _ = ergoext.Decode(raw)
+		message, _ = ergoext.DecodeReply(raw)
 	}
 	t, _ := message.(etf.Tuple)
 	if len(t) != 3 || t[0] != etf.Atom("paxos_kv") {

@@ -131,7 +131,7 @@ func read(ctx context.Context, b *store.Bucket, keys []paxos.Key) ([]watch.Event
 			continue
 		}
 		wait.Add(1)
-		b.Glance(ctx, key, func(r paxos.Result, err error) {
+		b.GetUncached(ctx, key, func(r paxos.Result, err error) {
 			defer wait.Done()
 			if err != nil {
 				failed <- err

@@ -14,16 +14,16 @@ import (
 // ErrClosed: the store has stopped here. It returns the cause of ctx if that ends first.
 // Other errors are those of Subscribe. Package watch decides when that is.
 func AwaitLoss(ctx context.Context, b *store.Bucket, key any, rev paxos.Rev) error {
-	return await(ctx, b, key, watch.Owner{Rev: rev})
+	return await(ctx, b, key, watch.Holder{Rev: rev})
 }
 
 // AwaitNext is AwaitLoss for a candidate, who wants to put the key next. It also returns ErrErased when
 // this node, as a member, hears that the entry begins to end. The entry may still stay.
 func AwaitNext(ctx context.Context, b *store.Bucket, key any, rev paxos.Rev) error {
-	return await(ctx, b, key, watch.Owner{Rev: rev, Next: true})
+	return await(ctx, b, key, watch.Holder{Rev: rev, Next: true})
 }
 
-func await(ctx context.Context, b *store.Bucket, key any, o watch.Owner) error {
+func await(ctx context.Context, b *store.Bucket, key any, o watch.Holder) error {
 	lost := make(chan error, 1)
 	Rely(ctx, b, key, o, func(why error) { lost <- why })
 	return <-lost
@@ -31,7 +31,7 @@ func await(ctx context.Context, b *store.Bucket, key any, o watch.Owner) error {
 
 // Rely is AwaitLoss, or AwaitNext if the owner is a candidate, for callers that do not wait. It calls told once, from any
 // goroutine; told must not block.
-func Rely(ctx context.Context, b *store.Bucket, key any, o watch.Owner, told func(why error)) {
+func Rely(ctx context.Context, b *store.Bucket, key any, o watch.Holder, told func(why error)) {
 	var err error
 	if o.Key, err = b.Key(key); err != nil {
 		told(err)

@@ -45,7 +45,7 @@ func Since(s *store.Store, after uint64) Batch {
 	return n
 }
 
-func changeOf(p store.Past) Change {
+func changeOf(p store.Change) Change {
 	c := Change{Kind: p.Kind.String(), At: p.At.UnixMilli(), Bucket: p.Bucket}
 	if p.Kind == watch.Missed {
 		c.Kind = "more"

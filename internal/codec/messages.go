@@ -129,7 +129,7 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 	case paxos.Hello:
 		c.head(48)
 		c.within(&m.Size, math.MaxInt)
-		c.uvarint(&m.Life)
+		c.uvarint(&m.Incarnation)
 		c.uint32(&m.Creation)
 		c.config(&m.Config)
 		c.uvarint((*uint64)(&m.Done))

@@ -29,7 +29,7 @@ func (s *disk) append(ws []paxos.Write) error {
 		s.payload = nil // it is rarely that long
 		return s.commit(func(t *transaction) error { return t.change(cs...) })
 	case n > s.sectors-s.journals[s.current].used:
-		if err := s.turn(); err != nil {
+		if err := s.rotateJournal(); err != nil {
 			return err
 		}
 	}

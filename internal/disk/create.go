@@ -51,7 +51,7 @@ func (s *disk) makeJournals(dir string, sectors int) (err error) {
 
 // openDB opens a file whose pages were checked.
 func openDB(path string) (db *bbolt.DB, err error) {
-	err = tied(func() error {
+	err = recovering(func() error {
 		// The list of free pages is not stored but found by walking the tree, so that a
 		// damaged list cannot hand out a page that is in use.
 		db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockPatience, PageSize: pageSize, NoFreelistSync: true,

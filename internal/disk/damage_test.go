@@ -132,7 +132,7 @@ func TestEarlierPages(t *testing.T) {
 	var members, twins [][]paxos.Write
 	for i := range uint64(6) {
 		members = append(members, []paxos.Write{{Kind: paxos.WriteMember,
-			Member: &paxos.MemberState{Config: &paxos.Config{}, Next: paxos.BallotBox{Promised: paxos.Ballot{Counter: i}}}}})
+			Member: &paxos.MemberState{Config: &paxos.Config{}, Next: paxos.ConfigAcceptor{Promised: paxos.Ballot{Counter: i}}}}})
 		twins = append(twins, []paxos.Write{record("k1", 1+i, 900), record("k2", 1+i, 900)})
 	}
 	for what, all := range map[string][]files{

@@ -187,8 +187,8 @@ func (s *disk) read() (err error) {
 	return s.replay()
 }
 
-// tied turns a panic of bbolt, or a memory fault in the mapped file, into an error.
-func tied(f func() error) (err error) {
+// recovering turns a panic of bbolt, or a memory fault in the mapped file, into an error.
+func recovering(f func() error) (err error) {
 	old := debug.SetPanicOnFault(true)
 	defer func() {
 		debug.SetPanicOnFault(old)
@@ -200,14 +200,14 @@ func tied(f func() error) (err error) {
 }
 
 func (s *disk) view(f func(*bbolt.Tx) error) error {
-	return tied(func() error { return s.db.View(f) })
+	return recovering(func() error { return s.db.View(f) })
 }
 
 // Self is the node as a member.
 func (s *disk) Self() paxos.NodeID { return s.self }
 
-// Life is the incarnation of the node's present start.
-func (s *disk) Life() uint64 { return s.life }
+// Incarnation is the incarnation of the node's present start.
+func (s *disk) Incarnation() uint64 { return s.life }
 
 // usable says why nothing can be done any more.
 func (s *disk) usable() error {
@@ -233,7 +233,7 @@ func (s *disk) fail(err error) error {
 func (s *disk) Close() error {
 	err := errors.Join(s.await(), s.marks.close())
 	if s.db != nil {
-		err = errors.Join(err, tied(s.db.Close))
+		err = errors.Join(err, recovering(s.db.Close))
 	}
 	for _, f := range []*os.File{s.journals[0].file, s.journals[1].file, s.lock} {
 		if f != nil {

@@ -24,11 +24,11 @@ func TestLivesOnlyGrow(t *testing.T) {
 	last := uint64(0)
 	for i, draw := range []uint64{500, 400, 501, 502, 1000} {
 		s, m := open(t, dir, draw), memory.Open(nodeA, draw)
-		require.Equal(t, s.Life(), m.Life())
+		require.Equal(t, s.Incarnation(), m.Incarnation())
 		require.EqualValues(t, 500, s.Self().Incarnation)
-		require.Equal(t, []uint64{500, 501, 502, 503, 1000}[i], s.Life())
-		require.Greater(t, s.Life(), last)
-		last = s.Life()
+		require.Equal(t, []uint64{500, 501, 502, 503, 1000}[i], s.Incarnation())
+		require.Greater(t, s.Incarnation(), last)
+		last = s.Incarnation()
 		for _, closed := range []Store{s, m} {
 			require.NoError(t, closed.Close())
 			require.ErrorIs(t, closed.Append(nil), ErrClosed)
@@ -128,7 +128,7 @@ func TestRefused(t *testing.T) {
 func TestBrokenOffCreation(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, newName), []byte("half"), 0o600))
-	require.EqualValues(t, 9, open(t, dir, 9).Life())
+	require.EqualValues(t, 9, open(t, dir, 9).Incarnation())
 }
 
 // After a failed write nothing more is written, because nobody knows what the file holds.

@@ -3,9 +3,9 @@ package disk
 // Folding brings into the tree what a journal holds. It runs beside Append, which goes on in
 // the other journal. A journal is written again only when the tree has all of it.
 
-// turn goes on in the other journal, and begins to fold the one that was in use. It waits
+// rotateJournal goes on in the other journal, and begins to fold the one that was in use. It waits
 // if the other one is still being folded.
-func (s *disk) turn() error {
+func (s *disk) rotateJournal() error {
 	if err := s.await(); err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func drawWrites(r *rand.Rand) []paxos.Write {
 			w.Slot = &paxos.SlotState{Slot: r.IntN(paxos.Slots), Floor: ballot(), Collected: ballot()}
 		case paxos.WriteMember:
 			w.Member = &paxos.MemberState{Config: &paxos.Config{Cluster: 7, Epoch: paxos.Epoch(r.IntN(9)), Size: 3},
-				Done: 2, Next: paxos.BallotBox{Promised: ballot()}}
+				Done: 2, Next: paxos.ConfigAcceptor{Promised: ballot()}}
 		}
 		ws = append(ws, w)
 	}

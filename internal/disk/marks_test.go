@@ -19,7 +19,7 @@ func TestRunsCountEveryBatch(t *testing.T) {
 	for range paxos.MaxRuns + 3 {
 		s := openSmall(t, dir, 1, 8)
 		require.Equal(t, runs[max(len(runs)-paxos.MaxRuns, 0):], s.Runs())
-		run := paxos.Run{Incarnation: s.Life()}
+		run := paxos.Run{Incarnation: s.Incarnation()}
 		for range r.IntN(8) {
 			require.NoError(t, s.Append(append(drawWrites(r), record("k", 1, r.IntN(5000)))))
 			require.NoError(t, s.(*disk).Probe())
@@ -34,13 +34,13 @@ func TestNewMemberIDIsDurable(t *testing.T) {
 	dir := memoryDir(t)
 	s := open(t, dir, 5)
 	require.NoError(t, s.Append([]paxos.Write{record("k", 1, 1)}))
-	self := paxos.NodeID{Name: nodeA, Incarnation: s.Life() + 1}
+	self := paxos.NodeID{Name: nodeA, Incarnation: s.Incarnation() + 1}
 	require.NoError(t, s.Append([]paxos.Write{{Kind: paxos.WriteWipe}, {Kind: paxos.WriteSelf, Self: &self}}))
 	require.NoError(t, s.Close())
 
 	s = open(t, dir, 1)
 	require.Equal(t, self, s.Self())
-	require.Greater(t, s.Life(), self.Incarnation)
+	require.Greater(t, s.Incarnation(), self.Incarnation)
 	require.Zero(t, replica(t, s).Acceptor.Len())
 }
 

@@ -40,9 +40,9 @@ func (m *Memory) Open(name string, draw uint64) Store {
 	return m.open
 }
 
-func (s *memoryStore) Self() paxos.NodeID { return s.self }
-func (s *memoryStore) Life() uint64       { return s.life }
-func (s *memoryStore) Runs() []paxos.Run  { return s.runs }
+func (s *memoryStore) Self() paxos.NodeID  { return s.self }
+func (s *memoryStore) Incarnation() uint64 { return s.life }
+func (s *memoryStore) Runs() []paxos.Run   { return s.runs }
 
 func (s *memoryStore) Marks() paxos.SavedMarks {
 	s.disk.mu.Lock()

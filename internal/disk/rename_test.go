@@ -25,7 +25,7 @@ func clusterOf(self string) *paxos.MemberState {
 		Reset: paxos.Reset{Epoch: 2, Sources: []paxos.NodeID{id("a@1"), id("c@1")}, Need: 2}}
 	next := c.Replace(id("c@1"), id("d@1"))
 	b := paxos.Ballot{Counter: 5, Proposer: id(self)}
-	return &paxos.MemberState{Config: &c, Done: 3, Next: paxos.BallotBox{Promised: b, Vote: paxos.ConfigVote{Ballot: b, Config: &next}}}
+	return &paxos.MemberState{Config: &c, Done: 3, Next: paxos.ConfigAcceptor{Promised: b, Vote: paxos.ConfigVote{Ballot: b, Config: &next}}}
 }
 
 var moved = Names{New: map[string]string{"a@1": "z@2", "b@1": "b@2", "c@1": "c@1", "d@1": "a@1"}}
@@ -101,7 +101,7 @@ func TestRenamed(t *testing.T) {
 		require.Equal(t, was.Next.Promised, is.Next.Promised)
 		require.Equal(t, was.Done, is.Done)
 		for _, n := range was.Config.Members() {
-			require.Equal(t, was.Config.Duty(n), is.Config.Duty(paxos.NodeID{Name: moved.New[n.Name], Incarnation: 7}))
+			require.Equal(t, was.Config.MergeEpoch(n), is.Config.MergeEpoch(paxos.NodeID{Name: moved.New[n.Name], Incarnation: 7}))
 		}
 	}
 }

@@ -10,9 +10,9 @@ import (
 type Store interface {
 	// Self is the node as a member.
 	Self() paxos.NodeID
-	// Life is the incarnation of the node's present start. It is higher than those of all
+	// Incarnation is the incarnation of the node's present start. It is higher than those of all
 	// earlier starts, and stored, so that no later start uses it again.
-	Life() uint64
+	Incarnation() uint64
 	// Runs returns the earlier incarnations that the store records, oldest first: the latest
 	// paxos.MaxRuns. Their batches are the calls of Append.
 	Runs() []paxos.Run

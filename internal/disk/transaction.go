@@ -21,7 +21,7 @@ type transaction struct {
 // tree then contains.
 func (s *disk) update(last uint64, f func(*transaction) error) error {
 	t := &transaction{}
-	err := tied(func() error {
+	err := recovering(func() error {
 		return s.db.Update(func(tx *bbolt.Tx) (err error) {
 			t.tx, t.sums.about, t.sums.keys = tx, s.about, s.keys
 			if t.about, err = tx.CreateBucketIfNotExists(aboutBucket); err != nil {

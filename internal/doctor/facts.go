@@ -76,7 +76,7 @@ const (
 )
 
 // Take records a node's reply to a report request, and derives the clock offset from it.
-func (n *Node) Take(a ergoext.Answer) {
+func (n *Node) Take(a ergoext.Reply) {
 	r, err := status.Parse(a.Term)
 	if err != nil {
 		n.Reach, n.Why = Odd, err.Error()

@@ -16,9 +16,9 @@ import (
 // ErrNoNode is returned if the caller's node cannot start a process.
 var ErrNoNode = errors.New("this node cannot call other nodes")
 
-// Answer is a decoded reply, with the local times at which the request was sent and the reply was
+// Reply is a decoded reply, with the local times at which the request was sent and the reply was
 // received.
-type Answer struct {
+type Reply struct {
 	Sent, Received time.Time
 	Term           any
 }
@@ -29,31 +29,31 @@ type Spawner interface {
 }
 
 // Call sends a gen_server call from a temporary process, and waits for the reply until ctx is canceled.
-func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term) (Answer, error) {
+func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term) (Reply, error) {
 	if ctx.Err() != nil {
-		return Answer{}, context.Cause(ctx)
+		return Reply{}, context.Cause(ctx)
 	}
-	c := &caller{to: to, request: request, replies: make(chan Answer, 1)}
+	c := &caller{to: to, request: request, replies: make(chan Reply, 1)}
 	p, err := from.Spawn("", gen.ProcessOptions{}, c)
 	if err != nil {
-		return Answer{}, err
+		return Reply{}, err
 	}
 	defer Kill(p)
 	if c.sendErr != nil {
-		return Answer{}, c.sendErr
+		return Reply{}, c.sendErr
 	}
 	select {
 	case a := <-c.replies:
 		if raw, ok := a.Term.(term.Raw); ok {
-			if a.Term, err = Decode(raw); err != nil {
-				return Answer{}, err
+			if a.Term, err = DecodeReply(raw); err != nil {
+				return Reply{}, err
 			}
 		}
 		return a, nil
 	case <-ctx.Done():
-		return Answer{}, context.Cause(ctx)
+		return Reply{}, context.Cause(ctx)
 	case <-p.Context().Done():
-		return Answer{}, cmp.Or(context.Cause(ctx), lib.ErrProcessTerminated)
+		return Reply{}, cmp.Or(context.Cause(ctx), lib.ErrProcessTerminated)
 	}
 }
 
@@ -63,7 +63,7 @@ type caller struct {
 	Server
 	to      gen.ProcessID
 	request etf.Term
-	replies chan Answer
+	replies chan Reply
 
 	// Init sets these before Spawn returns.
 	ref     etf.Ref
@@ -83,7 +83,7 @@ func (c *caller) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 func (c *caller) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == etf.Term(c.ref) {
 		select {
-		case c.replies <- Answer{Sent: c.sentAt, Received: time.Now(), Term: t[1]}:
+		case c.replies <- Reply{Sent: c.sentAt, Received: time.Now(), Term: t[1]}:
 		default:
 		}
 	}
@@ -97,7 +97,7 @@ func (*caller) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf.Ter
 
 // ClockOffset estimates how far the peer's clock is ahead of this node's. now is the peer's time in the
 // reply, in Unix microseconds. The uncertainty is half of the round-trip time.
-func (a Answer) ClockOffset(now int64) (offset, uncertainty time.Duration) {
+func (a Reply) ClockOffset(now int64) (offset, uncertainty time.Duration) {
 	uncertainty = a.Received.Sub(a.Sent) / 2
 	return time.UnixMicro(now).Sub(a.Sent.Add(uncertainty)), uncertainty
 }

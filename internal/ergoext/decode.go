@@ -9,9 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Decode decodes a message. Unlike term.Decode it accepts the levels of tuples and lists that a
+// DecodeReply decodes a message. Unlike term.Decode it accepts the levels of tuples and lists that a
 // message adds around a key or value of term.MaxDepth.
-func Decode(raw term.Raw) (any, error) {
+func DecodeReply(raw term.Raw) (any, error) {
 	v, tooDeep := term.Decode(raw)
 	if !errors.Is(tooDeep, term.ErrTooDeep) {
 		return v, tooDeep
@@ -30,7 +30,7 @@ func Decode(raw term.Raw) (any, error) {
 		return nil, tooDeep
 	}
 	for i, e := range elements {
-		if elements[i], err = Decode(e.(term.Raw)); err != nil {
+		if elements[i], err = DecodeReply(e.(term.Raw)); err != nil {
 			return nil, err
 		}
 	}

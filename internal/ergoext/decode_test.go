@@ -14,12 +14,12 @@ func TestDecodeAllowsEnvelopeAroundDeepestTerm(t *testing.T) {
 	nested := func(levels int) term.Raw {
 		return append(append(term.Raw{131}, bytes.Repeat([]byte{104, 1}, levels)...), 97, 7)
 	}
-	v, err := Decode(nested(term.MaxDepth + 5))
+	v, err := DecodeReply(nested(term.MaxDepth + 5))
 	require.NoError(t, err)
 	for range term.MaxDepth + 5 {
 		v = v.(etf.Tuple)[0]
 	}
 	require.Equal(t, 7, v)
-	_, err = Decode(nested(2 * term.MaxDepth))
+	_, err = DecodeReply(nested(2 * term.MaxDepth))
 	require.ErrorIs(t, err, term.ErrTooDeep)
 }

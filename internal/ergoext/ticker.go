@@ -8,14 +8,14 @@ import (
 	"github.com/ergo-services/ergo/gen"
 )
 
-// Beat is the interval at which an idle node wakes up. All periodic work is aligned to multiples of it,
+// TickInterval is the interval at which an idle node wakes up. All periodic work is aligned to multiples of it,
 // including, by default, the connection checks.
-const Beat = time.Second
+const TickInterval = time.Second
 
-// Next returns the delay from now to the first multiple of d in Unix time that is at least d/2 away.
+// NextTick returns the delay from now to the first multiple of d in Unix time that is at least d/2 away.
 // This aligns periodic work within a node and across the cluster; a wakeup costs more than most of that
 // work.
-func Next(now time.Time, d time.Duration) time.Duration {
+func NextTick(now time.Time, d time.Duration) time.Duration {
 	left := d - time.Duration(now.UnixNano())%d
 	if left < d/2 {
 		left += d
@@ -23,11 +23,11 @@ func Next(now time.Time, d time.Duration) time.Duration {
 	return left
 }
 
-// Pulse is a running ticker that sends one message to one process periodically.
+// Ticker is a running ticker that sends one message to one process periodically.
 //
 // It never sends after the actor has exited: ergo clears an exiting process without a lock, and a
 // leftover timer would race with that.
-type Pulse struct {
+type Ticker struct {
 	every      time.Duration
 	quit, done chan struct{}
 
@@ -36,10 +36,10 @@ type Pulse struct {
 	paused bool
 }
 
-// Every sends message to p immediately and then at multiples of d (see Next). The actor must call Stop
+// NewTicker sends message to p immediately and then at multiples of d (see Next). The actor must call Stop
 // in Terminate. A tick is dropped if the mailbox is full; later ticks are still sent.
-func Every(p gen.Process, d time.Duration, message etf.Term) *Pulse {
-	b := &Pulse{every: d, quit: make(chan struct{}), done: make(chan struct{}), timer: time.NewTimer(Next(time.Now(), d))}
+func NewTicker(p gen.Process, d time.Duration, message etf.Term) *Ticker {
+	b := &Ticker{every: d, quit: make(chan struct{}), done: make(chan struct{}), timer: time.NewTimer(NextTick(time.Now(), d))}
 	go func() {
 		defer close(b.done)
 		defer b.Pause()
@@ -57,16 +57,16 @@ func Every(p gen.Process, d time.Duration, message etf.Term) *Pulse {
 }
 
 // rearm restarts the timer, unless the Pulse is paused.
-func (b *Pulse) rearm() {
+func (b *Ticker) rearm() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.paused {
-		b.timer.Reset(Next(time.Now(), b.every))
+		b.timer.Reset(NextTick(time.Now(), b.every))
 	}
 }
 
 // Pause suspends the ticks until Resume.
-func (b *Pulse) Pause() {
+func (b *Ticker) Pause() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.paused = true
@@ -74,7 +74,7 @@ func (b *Pulse) Pause() {
 }
 
 // Resume restarts the ticks after Pause.
-func (b *Pulse) Resume() {
+func (b *Ticker) Resume() {
 	b.mu.Lock()
 	b.paused = false
 	b.mu.Unlock()
@@ -82,7 +82,7 @@ func (b *Pulse) Resume() {
 }
 
 // Stop stops the Pulse. Nothing is sent after it has returned.
-func (b *Pulse) Stop() {
+func (b *Ticker) Stop() {
 	close(b.quit)
 	<-b.done
 }

@@ -118,8 +118,8 @@ func (c *Counter) Draw(now int64) uint64 {
 	return c.highest
 }
 
-// Meet records a ballot of another node.
-func (c *Counter) Meet(b Ballot) { c.highest = max(c.highest, b.Counter) }
+// Observe records a ballot of another node.
+func (c *Counter) Observe(b Ballot) { c.highest = max(c.highest, b.Counter) }
 
 // Highest is the highest counter so far.
 func (c *Counter) Highest() uint64 { return c.highest }

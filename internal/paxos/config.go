@@ -74,9 +74,9 @@ func (c *Config) Members() []NodeID {
 	return m
 }
 
-// Duty is the epoch of the change after which n has to merge before it votes: the one in
+// MergeEpoch is the epoch of the change after which n has to merge before it votes: the one in
 // which it took its seat, or a reset. It is 0 if n does not have to merge.
-func (c *Config) Duty(n NodeID) Epoch {
+func (c *Config) MergeEpoch(n NodeID) Epoch {
 	s, ok := c.Seat(n)
 	switch {
 	case !ok:
@@ -99,10 +99,10 @@ func (c *Config) Clone() Config {
 	return d
 }
 
-// Primary is the node that settles disputes over key: the highest of the candidates by
+// Coordinator is the node that settles disputes over key: the highest of the candidates by
 // rendezvous hash [Thaler and Ravishankar, 1998]. So nodes that see the same candidates
 // choose the same one. It is zero if there are none.
-func Primary(key Key, candidates []NodeID) NodeID {
+func Coordinator(key Key, candidates []NodeID) NodeID {
 	var best NodeID
 	var top uint64
 	for _, n := range candidates {
@@ -204,9 +204,9 @@ func (c *Config) unseat(n NodeID) {
 	c.Seats = slices.DeleteFunc(c.Seats, func(s Seat) bool { return s.Node == n })
 }
 
-// Loss says what was lost when the survivors of another cluster founded this one; "" if they
+// DataLoss says what was lost when the survivors of another cluster founded this one; "" if they
 // did not. A later change of the size leaves open who they were.
-func (c *Config) Loss() string {
+func (c *Config) DataLoss() string {
 	const many = "more members lost their memory than the cluster tolerates: a new cluster "
 	switch {
 	case c.Former == 0:
@@ -219,14 +219,14 @@ func (c *Config) Loss() string {
 	return many + fmt.Sprintf("goes on with what %s kept, and entries that only the others held are gone", strings.Join(Names(c.Reset.Sources), ", "))
 }
 
-// BallotBox is the acceptor of one Paxos instance on a configuration.
-type BallotBox struct {
+// ConfigAcceptor is the acceptor of one Paxos instance on a configuration.
+type ConfigAcceptor struct {
 	Promised Ballot
 	Vote     ConfigVote
 }
 
 // Prepare promises a ballot above the one promised.
-func (x *BallotBox) Prepare(b Ballot) bool {
+func (x *ConfigAcceptor) Prepare(b Ballot) bool {
 	if !x.Promised.Less(b) {
 		return false
 	}
@@ -235,7 +235,7 @@ func (x *BallotBox) Prepare(b Ballot) bool {
 }
 
 // Accept votes, unless a higher ballot was promised.
-func (x *BallotBox) Accept(v ConfigVote) bool {
+func (x *ConfigAcceptor) Accept(v ConfigVote) bool {
 	if v.Ballot.Less(x.Promised) {
 		return false
 	}

@@ -7,8 +7,8 @@ type Envelope struct {
 	Cluster  ClusterID
 	Epoch    Epoch
 	Body     Body
-	// Straight says that it must not go through a relay. That is not sent along.
-	Straight bool
+	// Direct says that it must not go through a relay. That is not sent along.
+	Direct bool
 }
 
 // Body is one of the message types below.
@@ -150,9 +150,9 @@ type (
 	Hello struct {
 		// Size is the size with which this node was started.
 		Size int
-		// Life is the incarnation of the node's current life; the sender of the envelope
+		// Incarnation is the incarnation of the node's current life; the sender of the envelope
 		// is the member.
-		Life uint64
+		Incarnation uint64
 		// Creation is the node's Erlang creation.
 		Creation uint32
 		// Config is the configuration that the node has adopted. If it has none, Epoch is 0,
@@ -298,9 +298,9 @@ func (MergeState) body()     {}
 func (InventoryRequest) body() {}
 func (Inventory) body()        {}
 
-// Brief is a bit in the Round of a Query. It says that whoever asks holds a live entry itself, and needs to hear only the
+// BallotOnly is a bit in the Round of a Query. It says that whoever asks holds a live entry itself, and needs to hear only the
 // ballot of one: a ballot carries one entry. Members of earlier releases tell the entry all the same.
-const Brief = 1 << 62
+const BallotOnly = 1 << 62
 
 // LeftOut says that a vote is for a live entry that it does not tell: see Brief.
 func (v *Vote) LeftOut() bool { return v.Entry == nil && !v.Ballot.IsZero() }

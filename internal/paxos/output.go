@@ -10,11 +10,11 @@ type Output struct {
 	// Messages have to be sent; they may be lost, duplicated and reordered.
 	Messages []Envelope
 	// Watches change the set of processes to observe, in this order.
-	Watches []Watch
+	Watches []MonitorChange
 	// Away are nodes that entries are tied to, and that are not connected, as a sweep found.
 	Away []string
 	// Losses are for those who rely on something.
-	Losses []Loss
+	Losses []LossNotice
 	// Results are the results of operations that ended.
 	Results []Result
 	// Timers have to be returned to Proposer.Fire after their pause.
@@ -49,8 +49,8 @@ func (o *Output) Since(before *Output) *Output {
 		Resized: o.Resized[len(before.Resized):], Adopted: o.Adopted}
 }
 
-// Watch asks to observe a process that entries are tied to, or to stop that.
-type Watch struct {
+// MonitorChange asks to observe a process that entries are tied to, or to stop that.
+type MonitorChange struct {
 	Tie Tie
 	// Off ends the watch.
 	Off bool
@@ -70,8 +70,8 @@ type Learned struct {
 	Found bool
 }
 
-// Loss tells an owner, once, that this node is not certain any more that what he relies on holds.
-type Loss struct {
+// LossNotice tells an owner, once, that this node is not certain any more that what he relies on holds.
+type LossNotice struct {
 	Told func(erased bool)
 	// Erased says that the entry is over, or that its deadline has passed on the clocks of a quorum. Otherwise too
 	// few members are connected to what it is tied to, so that others may erase it from now on.
@@ -145,7 +145,7 @@ type MemberState struct {
 	Done Epoch
 	// Next and Founding are the member's acceptors of two instances: the one that
 	// decides the successor of Config, and the one that founds a cluster.
-	Next, Founding BallotBox
+	Next, Founding ConfigAcceptor
 	// Reserved is above the counters of all ballots that were promised without a write: see
 	// Acceptor.Reserves.
 	Reserved uint64

@@ -83,8 +83,8 @@ func (t *Tally[T]) Answered() bool { return t.yes+t.no == len(t.members) }
 // Refused says whether any member said no.
 func (t *Tally[T]) Refused() bool { return t.no > 0 }
 
-// Silent lists the members that have not answered.
-func (t *Tally[T]) Silent() []NodeID {
+// Unanswered lists the members that have not answered.
+func (t *Tally[T]) Unanswered() []NodeID {
 	var s []NodeID
 	for i, m := range t.members {
 		if !t.replies[i].said {

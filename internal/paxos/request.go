@@ -30,8 +30,8 @@ type Request struct {
 	// Value and Ties are what a Put proposes.
 	Value Value
 	Ties  []Tie
-	// Far says that no lost connection can end what it is tied to, not even by way of a key.
-	Far bool
+	// Relayable says that no lost connection can end what it is tied to, not even by way of a key.
+	Relayable bool
 	// Rev is the entry that an Erase or a Release is for. Lost says that this node knows that a tie of
 	// it is gone, or has lost the connection, so a round is worth it at once.
 	Rev  Rev
@@ -53,10 +53,10 @@ func (r *Request) Changes() bool {
 // earlier attempt on another one.
 func (r *Request) IsRetry() bool { return len(r.Sent) > 0 || !r.Earlier.IsZero() }
 
-// Near says whether a put takes a quorum that is connected to its node itself: what it is tied to may end because
+// NeedsDirectQuorum says whether a put takes a quorum that is connected to its node itself: what it is tied to may end because
 // connections do.
-func (r *Request) Near() bool {
-	return !r.Far && slices.ContainsFunc(r.Ties, func(g Tie) bool { return g.Kind != TieTime })
+func (r *Request) NeedsDirectQuorum() bool {
+	return !r.Relayable && slices.ContainsFunc(r.Ties, func(g Tie) bool { return g.Kind != TieTime })
 }
 
 // OpID identifies an operation of a proposer; its caller chooses it.

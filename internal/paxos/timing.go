@@ -2,9 +2,9 @@ package paxos
 
 // Timing holds the pauses of a Member, in milliseconds, and the limits of a merge.
 type Timing struct {
-	// Found is how long fresh nodes that are a quorum wait for the others before they
+	// BootstrapDelay is how long fresh nodes that are a quorum wait for the others before they
 	// found a cluster. Settle is the same if there are enough for every seat.
-	Found, Settle int64
+	BootstrapDelay, Settle int64
 	// Replace is how long a member has to be disconnected before a waiting node takes its
 	// seat.
 	Replace int64
@@ -15,44 +15,44 @@ type Timing struct {
 	// member waits before it starts one, and how long an answer to a merge request may
 	// take.
 	Round int64
-	// Meet is how long after its start a node treats nodes that it has not met as
+	// StartupGrace is how long after its start a node treats nodes that it has not met as
 	// connected; 0 means the default.
-	Meet int64
+	StartupGrace int64
 	// Reserve is for how long a node with a disk reserves ballots; 0 means the default.
 	Reserve int64
 	// Stall is how long a node waits for its disk before it serves requests through the other
 	// members; 0 means the default.
 	Stall int64
-	// Greet is how often a node asks a connected one for its state, while what it knows
+	// HelloInterval is how often a node asks a connected one for its state, while what it knows
 	// of it cannot be up to date.
-	Greet int64
+	HelloInterval int64
 	// Suspicion is for how long after its beginning suspicions count in a round; 0 means
 	// SuspicionMost. See SuspicionFor.
 	Suspicion int64
-	// Piece is about how many bytes of state go into one answer; a longer record goes
+	// ChunkBytes is about how many bytes of state go into one answer; a longer record goes
 	// alone. Lanes is how many parts are requested from one source at the same time. 0
 	// means the defaults.
-	Piece, Lanes int
-	// Pauses are those of requests; zero means the default.
-	Pauses Pauses
+	ChunkBytes, Streams int
+	// Delays are those of requests; zero means the default.
+	Delays Delays
 }
 
 // DefaultTiming is for a local network.
-var DefaultTiming = Timing{Found: 2000, Settle: 200, Replace: 10000, Recover: 2000, Round: 1000, Meet: 10000, Reserve: 10000, Greet: 1000,
-	Stall: 250, Suspicion: SuspicionMost, Piece: 64 << 10, Lanes: 4, Pauses: defaultPauses}
+var DefaultTiming = Timing{BootstrapDelay: 2000, Settle: 200, Replace: 10000, Recover: 2000, Round: 1000, StartupGrace: 10000, Reserve: 10000, HelloInterval: 1000,
+	Stall: 250, Suspicion: MaxSuspicion, ChunkBytes: 64 << 10, Streams: 4, Delays: defaultDelays}
 
-// Pauses are those of a Proposer's timers, in milliseconds, where messages take no time.
+// Delays are those of a Proposer's timers, in milliseconds, where messages take no time.
 // What the node has measured is added: see trips.
-type Pauses struct {
+type Delays struct {
 	// Resend: a question is sent again to members that are silent, after pauses that
 	// double up to ResendMost. Silence is how long a connection may be silent before that, while
 	// others are not, until the question goes another way.
-	Silence, Resend, ResendMost int64
+	RelayAfter, Resend, MaxResend int64
 	// Rest: a get asks the rest of the members if those that it asked first are so late.
 	Rest int64
 	// Backoff: the pause after a lost round is random, about this long, and doubles up to
 	// BackoffMost.
-	Backoff, BackoffMost int64
+	Backoff, MaxBackoff int64
 	// Turn is how long an operation may keep a turn before the next one gets it.
 	Turn int64
 	// Erase is long enough for the primary to erase an entry.
@@ -63,17 +63,17 @@ type Pauses struct {
 	Collect, CollectAgain int64
 }
 
-var defaultPauses = Pauses{Silence: 30, Resend: 60, ResendMost: 1000, Rest: 5, Backoff: 2, BackoffMost: 500,
+var defaultDelays = Delays{RelayAfter: 30, Resend: 60, MaxResend: 1000, Rest: 5, Backoff: 2, MaxBackoff: 500,
 	Turn: 500, Erase: 150, Collect: 1000, CollectAgain: 3000}
 
 // Micro turns milliseconds into the microseconds in which estimates are kept: the clock
 // is coarse, but the mean of many measurements is not.
 const Micro = 1000
 
-// SuspicionMost is for how many milliseconds after its beginning suspicions count in a round, on any node.
-const SuspicionMost = 1500
+// MaxSuspicion is for how many milliseconds after its beginning suspicions count in a round, on any node.
+const MaxSuspicion = 1500
 
 // SuspicionFor is Timing.Suspicion where connections are given up after a silence. A member that has voted for a put
 // suspects its node two thirds of the silence later at the earliest. No round that counts this may be so old that it
 // also counts a suspicion from before the owner came, because he cannot know of that one.
-func SuspicionFor(silence int64) int64 { return min(SuspicionMost, silence*2/5) }
+func SuspicionFor(silence int64) int64 { return min(MaxSuspicion, silence*2/5) }

@@ -10,8 +10,8 @@ const (
 	ms = time.Millisecond
 )
 
-// Bounds are the upper bounds of the buckets. One more bucket is for longer durations.
-var Bounds = [...]time.Duration{
+// LatencyBounds are the upper bounds of the buckets. One more bucket is for longer durations.
+var LatencyBounds = [...]time.Duration{
 	10 * us, 15 * us, 20 * us, 30 * us, 50 * us, 70 * us,
 	100 * us, 150 * us, 200 * us, 300 * us, 500 * us, 700 * us,
 	1 * ms, 2 * ms, 5 * ms, 10 * ms, 20 * ms, 50 * ms, 100 * ms, 200 * ms, 500 * ms,
@@ -22,23 +22,23 @@ var Bounds = [...]time.Duration{
 // concurrent use. An observation takes a few nanoseconds, no lock and no allocation, so every
 // request can be measured.
 type Histogram struct {
-	counts [len(Bounds) + 1]atomic.Uint64
+	counts [len(LatencyBounds) + 1]atomic.Uint64
 	sum    atomic.Int64
 }
 
 var epoch = time.Now()
 
-// Now returns a monotonic timestamp for Histogram.Since. It costs half as much as time.Now, because it
+// Monotonic returns a monotonic timestamp for Histogram.Since. It costs half as much as time.Now, because it
 // does not read the wall clock.
-func Now() time.Duration { return time.Since(epoch) }
+func Monotonic() time.Duration { return time.Since(epoch) }
 
 // Since records the time elapsed since began, a result of Now.
-func (h *Histogram) Since(began time.Duration) { h.Observe(Now() - began) }
+func (h *Histogram) Since(began time.Duration) { h.Observe(Monotonic() - began) }
 
 // Observe records one duration.
 func (h *Histogram) Observe(d time.Duration) {
 	i := 0
-	for i < len(Bounds) && d > Bounds[i] { // linear search: most requests fall in the first buckets
+	for i < len(LatencyBounds) && d > LatencyBounds[i] { // linear search: most requests fall in the first buckets
 		i++
 	}
 	h.counts[i].Add(1)
@@ -46,8 +46,8 @@ func (h *Histogram) Observe(d time.Duration) {
 }
 
 // Read returns the current counts.
-func (h *Histogram) Read() Counts {
-	var c Counts
+func (h *Histogram) Read() HistogramCounts {
+	var c HistogramCounts
 	for i := range h.counts {
 		c.Buckets[i] = h.counts[i].Load()
 	}
@@ -55,15 +55,15 @@ func (h *Histogram) Read() Counts {
 	return c
 }
 
-// Counts is a snapshot of a Histogram.
-type Counts struct {
+// HistogramCounts is a snapshot of a Histogram.
+type HistogramCounts struct {
 	// Buckets has the count of each bucket. The counts are not cumulative.
-	Buckets [len(Bounds) + 1]uint64
+	Buckets [len(LatencyBounds) + 1]uint64
 	Sum     time.Duration
 }
 
 // Since returns the observations made after an earlier snapshot of the same Histogram.
-func (c Counts) Since(earlier Counts) Counts {
+func (c HistogramCounts) Since(earlier HistogramCounts) HistogramCounts {
 	for i := range c.Buckets {
 		c.Buckets[i] -= earlier.Buckets[i]
 	}
@@ -72,7 +72,7 @@ func (c Counts) Since(earlier Counts) Counts {
 }
 
 // Total returns the number of observations.
-func (c Counts) Total() (n uint64) {
+func (c HistogramCounts) Total() (n uint64) {
 	for _, count := range c.Buckets {
 		n += count
 	}
@@ -80,8 +80,8 @@ func (c Counts) Total() (n uint64) {
 }
 
 // UpTo returns the number of observations of at most d, which must be one of Bounds.
-func (c Counts) UpTo(d time.Duration) (n uint64) {
-	for i, bound := range Bounds {
+func (c HistogramCounts) UpTo(d time.Duration) (n uint64) {
+	for i, bound := range LatencyBounds {
 		if bound <= d {
 			n += c.Buckets[i]
 		}
@@ -91,10 +91,10 @@ func (c Counts) UpTo(d time.Duration) (n uint64) {
 
 // Quantile estimates the q-quantile, such as 0.99 for p99. Like Prometheus, it interpolates linearly
 // within a bucket. It returns 0 if there are no observations.
-func (c Counts) Quantile(q float64) time.Duration {
+func (c HistogramCounts) Quantile(q float64) time.Duration {
 	rank := q * float64(c.Total())
 	var below time.Duration
-	for i, bound := range Bounds {
+	for i, bound := range LatencyBounds {
 		n := float64(c.Buckets[i])
 		if n > 0 && rank <= n {
 			return below + time.Duration(float64(bound-below)*rank/n)

@@ -29,7 +29,7 @@ func (s *Store) NextCut() *Cut {
 	}
 	c := &Cut{cuts: &s.cuts, users: 1}
 	c.ctx, c.end = context.WithCancelCause(s.over)
-	s.Rely(c.ctx, &watch.Owner{}, c.end)
+	s.Rely(c.ctx, &watch.Holder{}, c.end)
 	s.cuts.share(c)
 	return c
 }

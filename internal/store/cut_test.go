@@ -13,7 +13,7 @@ import (
 
 // gathered has f called by whoever drives the node next.
 func gathered(s *Store, f func()) {
-	s.tell(input{do: func(t *task) { t.ends = append(t.ends, f) }}, true)
+	s.submit(input{do: func(t *task) { t.ends = append(t.ends, f) }}, true)
 }
 
 // Whoever drives the node calls the functions of others, which may do the same as he does.

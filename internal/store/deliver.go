@@ -7,12 +7,12 @@ import (
 	"github.com/ergo-services/ergo/lib"
 )
 
-// Hand sends a term of about that many bytes to a process, without waiting. The returned
+// Deliver sends a term of about that many bytes to a process, without waiting. The returned
 // channel gets a value once the term has left. A caller that waits for it before it sends
 // more never uses more room in an outbox than one message. The value is ErrBusy if there
 // is no room, and ErrClosed if the process has ended or its node is not connected.
 // Whether the term arrives on another node is not known.
-func (s *Store) Hand(to etf.Pid, term etf.Term, bytes int) <-chan error {
+func (s *Store) Deliver(to etf.Pid, term etf.Term, bytes int) <-chan error {
 	s.state.RLock()
 	l, p := s.links[string(to.Node)], s.server()
 	s.state.RUnlock()

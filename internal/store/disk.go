@@ -20,8 +20,8 @@ type identity struct{ self, life paxos.NodeID }
 // Self is the node's identity as a member.
 func (s *Store) Self() paxos.NodeID { return s.id.Load().self }
 
-// Life is its identity as a proposer, which is new for each start.
-func (s *Store) Life() paxos.NodeID { return s.id.Load().life }
+// ProposerID is its identity as a proposer, which is new for each start.
+func (s *Store) ProposerID() paxos.NodeID { return s.id.Load().life }
 
 // drawIncarnation draws the incarnation of a start; later starts get higher ones.
 func drawIncarnation() uint64 {
@@ -71,7 +71,7 @@ func (s *Store) begin(o Options, creation uint32) {
 	var err error
 	unused := false // the storage
 	made := make(chan struct{})
-	s.tell(input{do: func(t *task) {
+	s.submit(input{do: func(t *task) {
 		defer close(made) // even if build panics
 		if s.Err() == nil && s.core == nil {
 			err = s.build(o, creation, &t.out)
@@ -126,7 +126,7 @@ func (s *Store) restore(o Options, creation uint32, out *paxos.Output) error {
 			return fmt.Errorf("%w: %d", ErrSameCreation, creation)
 		}
 	}
-	life := paxos.NodeID{Name: s.name, Incarnation: o.Storage.Life()}
+	life := paxos.NodeID{Name: s.name, Incarnation: o.Storage.Incarnation()}
 	s.id.Store(&identity{self, life})
 	s.core, s.watches = n, s.newWatches(n)
 	s.watch(watchesOf(n.Replica))
@@ -169,7 +169,7 @@ func (d *committer) commit() bool {
 	if ws == nil {
 		return false
 	}
-	began := status.Now()
+	began := status.Monotonic()
 	if err := d.timed(func() error { return d.disk.Append(ws) }); err != nil {
 		d.store.Fail(fmt.Errorf("writing to the disk has failed: %w", err))
 		return false

@@ -386,22 +386,22 @@ func TestWhatIsUpBeforeTheStorage(t *testing.T) {
 	putThen(b, context.Background(), Query{Key: 1, Value: 2}, done.end)
 	require.NoError(t, h.Attach(proc, Options{Size: 1, Storage: s}, nil))
 	t.Cleanup(h.Close)
-	require.Equal(t, []paxos.Watch{{Tie: g}}, w.watches)
+	require.Equal(t, []paxos.MonitorChange{{Tie: g}}, w.watches)
 	require.Eventually(t, func() bool { h.Tick(); return h.Quorum() }, patience, time.Millisecond)
 	require.NoError(t, receive(t, "the end of the put", done.done))
 	a, err := get(b, 1)
 	require.NoError(t, err)
-	require.Equal(t, h.Life(), a.Rev.Proposer)
-	require.Equal(t, s.Life(), a.Rev.Proposer.Incarnation)
+	require.Equal(t, h.ProposerID(), a.Rev.Proposer)
+	require.Equal(t, s.Incarnation(), a.Rev.Proposer.Incarnation)
 }
 
 // listingWatcher records the ties that it should watch.
 type listingWatcher struct {
 	faketest.Monitor
-	watches []paxos.Watch
+	watches []paxos.MonitorChange
 }
 
-func (w *listingWatcher) Watch(ws []paxos.Watch) { w.watches = append(w.watches, ws...) }
+func (w *listingWatcher) Watch(ws []paxos.MonitorChange) { w.watches = append(w.watches, ws...) }
 
 // brokenDisk panics when it is read.
 type brokenDisk struct {

@@ -43,14 +43,14 @@ func (h *diskHealth) inFlight() time.Duration {
 	if !h.busy {
 		return 0
 	}
-	return status.Now() - h.began
+	return status.Monotonic() - h.began
 }
 
 // timed runs an operation on the disk under the watchdog.
 func (d *committer) timed(operation func() error) error {
 	h := &d.health
 	h.mu.Lock()
-	h.busy, h.began = true, status.Now()
+	h.busy, h.began = true, status.Monotonic()
 	if h.watchdog == nil {
 		h.watchdog = time.AfterFunc(status.DiskStallTimeout, d.onWatchdog)
 	} else {
@@ -66,7 +66,7 @@ func (d *committer) timed(operation func() error) error {
 	if recovered && err == nil {
 		d.store.Logger().Info("the disk responds again", "after", h.inFlight().Round(time.Millisecond))
 	}
-	h.busy, h.stalled, h.completed = false, false, status.Now()
+	h.busy, h.stalled, h.completed = false, false, status.Monotonic()
 	h.decide()
 	h.mu.Unlock()
 	if recovered {
@@ -95,7 +95,7 @@ func (d *committer) onWatchdog() {
 // closed when the state is known. It is called with the health's mu held.
 func (d *committer) check() <-chan struct{} {
 	h := &d.health
-	if h.stalled || h.completed != 0 && status.Now()-h.completed < diskProofAge {
+	if h.stalled || h.completed != 0 && status.Monotonic()-h.completed < diskProofAge {
 		return nil
 	}
 	if h.verdict == nil {

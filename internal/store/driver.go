@@ -72,8 +72,8 @@ func (s *Store) share() int {
 	return max(int(s.underWay.Load()/callBytes/2), shareLeast)
 }
 
-// tell gives the node an input. more says that another one follows at once.
-func (s *Store) tell(in input, more bool) {
+// submit gives the node an input. more says that another one follows at once.
+func (s *Store) submit(in input, more bool) {
 	d := &s.driver
 	d.mu.Lock()
 	d.queue = append(d.queue, in)
@@ -110,7 +110,7 @@ func (s *Store) drive() {
 			o.write()
 		}
 		if left && (turn == turnsMost || t.calls()) {
-			go s.tell(input{}, false)
+			go s.submit(input{}, false)
 			left = false
 		}
 		if t.finish(); !left || !s.driver.begin() {
@@ -127,7 +127,7 @@ func (d *driver) take(t *task, enough int) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for more := true; more && d.calls < enough; {
-		before, began := len(d.queue), status.Now()
+		before, began := len(d.queue), status.Monotonic()
 		if began < d.alone {
 			break
 		}
@@ -139,7 +139,7 @@ func (d *driver) take(t *task, enough int) bool {
 			return false
 		}
 		d.yields = nil
-		d.wentFirst(began, status.Now())
+		d.wentFirst(began, status.Monotonic())
 		more = before < len(d.queue) && len(d.queue) < gatherMost
 	}
 	if d.messages > gatherMost {
@@ -179,7 +179,7 @@ func (d *driver) begin() bool {
 
 // step gives the node an input, if there is one yet.
 func (s *Store) step(f func(n *machine.Node, out *paxos.Output)) {
-	s.tell(input{do: func(t *task) {
+	s.submit(input{do: func(t *task) {
 		if n := s.core; n != nil {
 			f(n, &t.out)
 		}
@@ -189,7 +189,7 @@ func (s *Store) step(f func(n *machine.Node, out *paxos.Output)) {
 // await is step for callers who need what f finds out. They must not hold a lock that a step needs.
 func (s *Store) await(f func(n *machine.Node, out *paxos.Output)) {
 	done := make(chan struct{})
-	s.tell(input{do: func(t *task) {
+	s.submit(input{do: func(t *task) {
 		defer close(done) // even if f panics
 		if n := s.core; n != nil {
 			f(n, &t.out)
@@ -329,7 +329,7 @@ func (c *timetable) plan(now, at int64) {
 // tick gives the node the time.
 func (s *Store) tick() {
 	clocks, _ := s.shown()
-	s.tell(input{do: func(t *task) {
+	s.submit(input{do: func(t *task) {
 		s.driver.clock.next = never
 		if n := s.core; n != nil {
 			n.Clocks(clocks)
@@ -341,7 +341,7 @@ func (s *Store) tick() {
 func now() int64 { return time.Now().UnixMilli() }
 
 // monotonic is a clock in milliseconds that only goes forward.
-func monotonic() int64 { return status.Now().Milliseconds() }
+func monotonic() int64 { return status.Monotonic().Milliseconds() }
 
 // up is for how many milliseconds the replica has run, whatever the time of day does.
 func (s *Store) up() int64 { return monotonic() - s.begun.Load() }

@@ -18,7 +18,7 @@ import (
 // occupy has somebody drive the node until release is called. What comes meanwhile gathers.
 func occupy(s *Store) (release func()) {
 	drives, free := make(chan struct{}), make(chan struct{})
-	go s.tell(input{do: func(*task) { close(drives); <-free }}, false)
+	go s.submit(input{do: func(*task) { close(drives); <-free }}, false)
 	<-drives
 	return func() { close(free) }
 }
@@ -127,7 +127,7 @@ func TestCallersGoFirst(t *testing.T) {
 			s := &Store{}
 			s.driver.driven = true
 			for range 10 {
-				go s.tell(input{}, false)
+				go s.submit(input{}, false)
 			}
 			var t task
 			s.driver.take(&t, enough)

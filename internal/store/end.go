@@ -38,9 +38,9 @@ func (s *Store) Ended() <-chan struct{} { return s.over.Done() }
 // Context ends then, and has that error as its cause.
 func (s *Store) Context() context.Context { return s.over }
 
-// farewell is how long a node outlives its store. The node may still be starting, and
+// nodeStopDelay is how long a node outlives its store. The node may still be starting, and
 // whoever starts it should get the node, with the reason in Err.
-const farewell = time.Second
+const nodeStopDelay = time.Second
 
 // Fail ends the store on this node for a reason, and then the node. If the node is
 // already ending, that is the reason instead.
@@ -52,7 +52,7 @@ func (s *Store) Fail(reason error) {
 	logqueue.Flush(s.Logger())
 	s.endOver(s.Err()) // and the program may end
 	if n, ok := s.node.(interface{ Stop() }); ok {
-		time.AfterFunc(farewell, n.Stop)
+		time.AfterFunc(nodeStopDelay, n.Stop)
 	}
 }
 

@@ -31,7 +31,7 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 			return err
 		}
 		w.End(pid, end, told.add)
-		if _, err = s.hear(ctx, told.whole, hearAgain); err != nil {
+		if _, err = s.awaitLatch(ctx, told.whole, hearAgain); err != nil {
 			return err
 		}
 	}
@@ -43,7 +43,7 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	}
 	free := newWord(len(members))
 	w.Free(members, pid, free.add)
-	if heard, err := s.hear(ctx, free.whole, freeSoon); heard || err != nil || free.count() >= needs.quorum {
+	if heard, err := s.awaitLatch(ctx, free.whole, freeSoon); heard || err != nil || free.count() >= needs.quorum {
 		return err
 	}
 	// Else it is enough that each quorum has a member that knows of the end: that one does not
@@ -59,7 +59,7 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 		}
 		know := newWord(needs.blocking)
 		w.Connected(members, s.name, s.Creation(s.name), func(bool) { know.add() })
-		heard, err := s.hear(ctx, know.whole, hearAgain)
+		heard, err := s.awaitLatch(ctx, know.whole, hearAgain)
 		if err != nil {
 			return err
 		}
@@ -93,25 +93,25 @@ func (s *Store) connectedMembers() (names []string, n needs, err error) {
 	return paxos.Names(up), needs{cfg.Quorum(), cfg.Size - cfg.Quorum() + 1}, nil
 }
 
-// word counts answers, and whole is closed when there are enough.
-type word struct {
+// latch counts answers, and whole is closed when there are enough.
+type latch struct {
 	enough int64
 	got    atomic.Int64
 	whole  chan struct{}
 }
 
-func newWord(enough int) *word { return &word{enough: int64(enough), whole: make(chan struct{})} }
+func newWord(enough int) *latch { return &latch{enough: int64(enough), whole: make(chan struct{})} }
 
-func (w *word) add() {
+func (w *latch) add() {
 	if w.got.Add(1) == w.enough {
 		close(w.whole)
 	}
 }
 
-func (w *word) count() int { return int(w.got.Load()) }
+func (w *latch) count() int { return int(w.got.Load()) }
 
-// hear waits for word for some time. It returns an error if the context or the store ends.
-func (s *Store) hear(ctx context.Context, word <-chan struct{}, most time.Duration) (heard bool, err error) {
+// awaitLatch waits for word for some time. It returns an error if the context or the store ends.
+func (s *Store) awaitLatch(ctx context.Context, word <-chan struct{}, most time.Duration) (heard bool, err error) {
 	late := time.NewTimer(most)
 	defer late.Stop()
 	select {

@@ -163,7 +163,7 @@ func newDrive(t *testing.T) *drive {
 
 // brisk is a timing for the choice of members that loses little time if messages are
 // lost.
-var brisk = paxos.Timing{Found: 200, Settle: 50, Replace: 10000, Recover: 2000, Round: 200, Greet: 100}
+var brisk = paxos.Timing{BootstrapDelay: 200, Settle: 50, Replace: 10000, Recover: 2000, Round: 200, HelloInterval: 100}
 
 // add starts a new node with a fakeDisk of its own.
 func (d *drive) add(size int) *lossyProcess {
@@ -256,7 +256,7 @@ func (p *fakeDisk) safe(env paxos.Envelope) bool {
 	return true
 }
 
-func box(env paxos.Envelope, m paxos.MemberState) paxos.BallotBox {
+func box(env paxos.Envelope, m paxos.MemberState) paxos.ConfigAcceptor {
 	if env.Epoch == 0 {
 		return m.Founding
 	}

@@ -13,7 +13,7 @@ func TestOutboxAfterAFlood(t *testing.T) {
 	h, _, _ := fakeHost(t, 3)
 	frames := 0
 	o := &outbox{store: h, peer: "b@host"}
-	o.open(way{write: func([]byte) error { frames++; return nil }})
+	o.open(transport{write: func([]byte) error { frames++; return nil }})
 	for _, n := range []int{10 * spareMost, 10, 10} {
 		for range n {
 			require.True(t, o.add(paxos.Envelope{From: h.Self(), To: paxos.NodeID{Name: "b@host", Incarnation: 1},

@@ -16,18 +16,18 @@ import (
 
 // tellApart tells the replica which nodes run and refuse this one, or are refused by it.
 func (s *Store) tellApart(n *machine.Node, out *paxos.Output) {
-	a := membership.Apart{}
+	a := membership.Unconnected{}
 	if !n.Member.Quorum() { // else nothing depends on it
 		a = s.lookApart()
 	}
 	if a.Untried != s.apart.Untried || !slices.Equal(a.Refused, s.apart.Refused) {
-		n.Apart(now(), a, out)
+		n.SetUnconnected(now(), a, out)
 		s.apart = a
 	}
 }
 
 // lookApart asks the distribution. It is called with mu held.
-func (s *Store) lookApart() (a membership.Apart) {
+func (s *Store) lookApart() (a membership.Unconnected) {
 	if s.opts.IgnoreRefusals {
 		return a
 	}
@@ -53,7 +53,7 @@ func (s *Store) lookApart() (a membership.Apart) {
 	}
 	slices.Sort(a.Refused)
 	// Every attempt ends, and so does a search. But if one should not, this node starts.
-	meet := cmp.Or(s.opts.Timing.Meet, paxos.DefaultTiming.Meet)
+	meet := cmp.Or(s.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
 	a.Untried = a.Untried && s.up() < meet
 	return a
 }
@@ -116,7 +116,7 @@ const lossMatters = 7 * 24 * time.Hour
 
 // loss says what was lost, and when, while that matters.
 func loss(c *paxos.Config, now time.Time) string {
-	what, when := c.Loss(), time.Unix(c.Cluster.Founded(), 0)
+	what, when := c.DataLoss(), time.Unix(c.Cluster.Founded(), 0)
 	if what == "" || now.Sub(when).Abs() > lossMatters { // ids of earlier releases begin with any time
 		return ""
 	}

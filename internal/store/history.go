@@ -26,12 +26,12 @@ type history struct {
 	taken atomic.Int32
 
 	mu    sync.Mutex
-	past  []Past
+	past  []Change
 	total uint64
 }
 
-// Past is an event: Chosen, Erased, or Missed if more keys changed in that second than are recorded.
-type Past struct {
+// Change is an event: Chosen, Erased, or Missed if more keys changed in that second than are recorded.
+type Change struct {
 	watch.Event
 	At     time.Time
 	Bucket string
@@ -46,7 +46,7 @@ type Past struct {
 // History returns the recorded changes of keys after the first after ones, and the total
 // number of changes. A member learns of every key, a node without a seat only of its own
 // puts.
-func (s *Store) History(after uint64) (past []Past, total uint64) {
+func (s *Store) History(after uint64) (past []Change, total uint64) {
 	h := &s.history
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -60,12 +60,12 @@ func (s *Store) remember(b *Bucket, l paxos.Learned) {
 	if l.Found || l.Collected || l.Entry.IsVoid() || h.taken.Load() > historyPace {
 		return
 	}
-	p := Past{Event: watch.EventOf(l.Key, l.Entry), At: time.Now(), Bucket: b.name, Size: len(l.Entry.Value)}
+	p := Change{Event: watch.EventOf(l.Key, l.Entry), At: time.Now(), Bucket: b.name, Size: len(l.Entry.Value)}
 	switch n := h.taken.Add(1); {
 	case n == 1:
 		time.AfterFunc(time.Second, func() { h.taken.Store(0) })
 	case n == historyPace+1:
-		h.add(Past{Event: watch.Event{Kind: watch.Missed}, At: p.At})
+		h.add(Change{Event: watch.Event{Kind: watch.Missed}, At: p.At})
 		return
 	case n > historyPace:
 		return
@@ -82,10 +82,10 @@ func (s *Store) remember(b *Bucket, l paxos.Learned) {
 }
 
 // add adds a change, unless it is known already: a node may learn of it in several ways.
-func (h *history) add(p Past) {
+func (h *history) add(p Change) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if p.Key != "" && slices.ContainsFunc(h.past, func(o Past) bool { return o.Kind == p.Kind && o.Rev == p.Rev && o.Key == p.Key }) {
+	if p.Key != "" && slices.ContainsFunc(h.past, func(o Change) bool { return o.Kind == p.Kind && o.Rev == p.Rev && o.Key == p.Key }) {
 		return
 	}
 	h.total++

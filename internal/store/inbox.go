@@ -19,7 +19,7 @@ func (s *Store) Receive(frame []byte) { s.receive("", frame, false) }
 // counted and dropped.
 func (s *Store) receive(peer string, frame []byte, more bool) {
 	if frame == nil {
-		s.tell(input{}, false)
+		s.submit(input{}, false)
 		return
 	}
 	d := decoders.Get().(*codec.Decoder)
@@ -34,7 +34,7 @@ func (s *Store) receive(peer string, frame []byte, more bool) {
 		s.unreadable(peer, err)
 	case to.Name != s.name: // this node is a relay
 		if s.boxes.Load().of[to.Name] == nil {
-			s.step(func(n *machine.Node, out *paxos.Output) { n.Strayed(now(), from.Name, out) })
+			s.step(func(n *machine.Node, out *paxos.Output) { n.OnRelayFailed(now(), from.Name, out) })
 		}
 		for _, env := range envs {
 			s.sendTo(to.Name, env)
@@ -42,16 +42,16 @@ func (s *Store) receive(peer string, frame []byte, more bool) {
 	default:
 		s.came(from.Name, peer)
 		for len(envs) > pieceMost {
-			s.tell(input{envs: envs[:pieceMost]}, true)
+			s.submit(input{envs: envs[:pieceMost]}, true)
 			envs = envs[pieceMost:]
 		}
 		if len(envs) > 0 {
-			s.tell(input{envs: envs, from: d}, more)
+			s.submit(input{envs: envs, from: d}, more)
 			return
 		}
 	}
 	decoders.Put(d)
-	s.tell(input{}, more)
+	s.submit(input{}, more)
 }
 
 // came records through which relay the messages of a node come. peer is the other side of the connection.
@@ -68,9 +68,9 @@ func (s *Store) came(from, peer string) {
 	} else if !s.relays.Load().Has(from) {
 		return // as usual
 	}
-	s.tell(input{do: func(*task) {
+	s.submit(input{do: func(*task) {
 		if n := s.core; n != nil {
-			n.Came(from, relay)
+			n.RecordRoute(from, relay)
 		}
 	}}, true)
 }

@@ -42,7 +42,7 @@ func (b *Bucket) Inspect(key paxos.Key) (members []paxos.NodeID, answers <-chan 
 	s.read(func(r *machine.Replica) { // this node's own member is asked directly
 		var out paxos.Output
 		if r.Member.Voting() {
-			r.Acceptor.Step(now(), r.Member.Config(), s.Life(), q, &out)
+			r.Acceptor.Step(now(), r.Member.Config(), s.ProposerID(), q, &out)
 		}
 		for _, env := range out.Messages {
 			s.inspections.answered(&env) // with the node's lock held, nothing may wait for room
@@ -106,7 +106,7 @@ func (b *Bucket) Inventories(cfg *paxos.Config) *Inventories {
 
 // Ask asks a member for the keys of the bucket from a cursor on.
 func (i *Inventories) Ask(member paxos.NodeID, from paxos.Cursor) {
-	i.bucket.Post([]paxos.Envelope{{From: i.bucket.store.Life(), To: member, Cluster: i.cfg.Cluster, Epoch: i.cfg.Epoch,
+	i.bucket.Post([]paxos.Envelope{{From: i.bucket.store.ProposerID(), To: member, Cluster: i.cfg.Cluster, Epoch: i.cfg.Epoch,
 		Body: paxos.InventoryRequest{Round: i.round, Prefix: i.bucket.Prefix(), From: from}}})
 }
 
@@ -132,9 +132,9 @@ func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 	return held
 }
 
-// Glance gets the entry of a key without remembering it, unless it was remembered before. end is
+// GetUncached gets the entry of a key without remembering it, unless it was remembered before. end is
 // called once, from any goroutine, and must not block.
-func (b *Bucket) Glance(ctx context.Context, key paxos.Key, end func(paxos.Result, error)) {
+func (b *Bucket) GetUncached(ctx context.Context, key paxos.Key, end func(paxos.Result, error)) {
 	before, _ := b.learned.get(key)
 	b.Start(ctx, paxos.Request{Kind: paxos.Get, Key: key}, Retry, func(r paxos.Result, err error) {
 		if before == nil {

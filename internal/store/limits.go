@@ -96,7 +96,7 @@ func (s *Store) Admit(took *status.Histogram, bytes int) (Admission, error) {
 		s.underWay.Add(-n)
 		return Admission{}, s.Busy()
 	}
-	return Admission{s, n, took, status.Now()}, nil
+	return Admission{s, n, took, status.Monotonic()}, nil
 }
 
 // End ends the request. It is called once.

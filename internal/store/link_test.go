@@ -74,12 +74,12 @@ func TestANodeThatEndsTellsItsProcessesNothing(t *testing.T) {
 	require.NoError(t, h.Attach(p, Options{Size: 1}, nil))
 	to := etf.Pid{Node: etf.Atom(n.Called), ID: 2000, Creation: 7}
 	h.Send(n.Called, to, "one")
-	require.NoError(t, <-h.Hand(to, "two", 0))
+	require.NoError(t, <-h.Deliver(to, "two", 0))
 	require.Len(t, p.Out, 2)
 
 	n.Ended.Store(true)
 	h.Send(n.Called, to, "three")
-	require.ErrorIs(t, <-h.Hand(to, "four", 0), ErrClosed)
+	require.ErrorIs(t, <-h.Deliver(to, "four", 0), ErrClosed)
 	require.Len(t, p.Out, 2)
 	require.EqualValues(t, 1, h.Stats.Dropped.Load())
 }

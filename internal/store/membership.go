@@ -19,11 +19,11 @@ func (b *Bucket) AskMembers(questions []paxos.Body) {
 	for _, q := range questions {
 		for _, n := range cfg.Members() {
 			if n != s.Self() {
-				s.sendTo(n.Name, paxos.Envelope{From: s.Life(), To: n, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Body: q})
+				s.sendTo(n.Name, paxos.Envelope{From: s.ProposerID(), To: n, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Body: q})
 			}
 		}
 	}
-	s.tell(input{}, false)
+	s.submit(input{}, false)
 }
 
 // Reached returns the configuration of the cluster, nil before the first, and the members that this node

@@ -27,7 +27,7 @@ func (s *Store) Observe(g paxos.Tie) {
 type Monitor interface {
 	// Watch starts and stops to observe processes, in order. It is called with a lock held, so
 	// it must not block or call the store.
-	Watch([]paxos.Watch)
+	Watch([]paxos.MonitorChange)
 	// Up says that a node is connected, perhaps again. It must not block.
 	Up(name string)
 	// Alive asks the node of a pid whether the process is running. It must not block. It
@@ -67,14 +67,14 @@ func (s *Store) SetMonitor(w Monitor) {
 }
 
 // watchesOf returns all ties that a replica wants observed.
-func watchesOf(r *machine.Replica) (ws []paxos.Watch) {
+func watchesOf(r *machine.Replica) (ws []paxos.MonitorChange) {
 	for _, g := range r.Acceptor.Watched() {
-		ws = append(ws, paxos.Watch{Tie: g})
+		ws = append(ws, paxos.MonitorChange{Tie: g})
 	}
 	return ws
 }
 
-func (s *Store) watch(ws []paxos.Watch) {
+func (s *Store) watch(ws []paxos.MonitorChange) {
 	if w := s.currentMonitor(); w != nil {
 		w.Watch(ws)
 	}

@@ -57,14 +57,14 @@ type calls struct {
 // start begins the operation of a call, unless ctx has already ended.
 func (b *Bucket) start(ctx context.Context, c *call) {
 	s := b.store
-	c.request.Far = !slices.ContainsFunc(c.request.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime && !IsGeneration(g) })
-	c.near, c.releases = c.request.Near(), c.request.Kind == paxos.Release
+	c.request.Relayable = !slices.ContainsFunc(c.request.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime && !IsGeneration(g) })
+	c.near, c.releases = c.request.NeedsDirectQuorum(), c.request.Kind == paxos.Release
 	if ctx.Err() != nil {
 		c.end(paxos.Result{}, s.account(c, context.Cause(ctx)))
 		return
 	}
 	c.id = paxos.OpID(s.calls.last.Add(1))
-	s.tell(input{call: c}, false)
+	s.submit(input{call: c}, false)
 }
 
 // begin adds a call, and starts its operation if there is room. A put whose answer the node has itself
@@ -143,7 +143,7 @@ func (s *Store) remove(id paxos.OpID) *call {
 
 // giveUp ends a call. If it has sent a change, the outcome is unknown.
 func (s *Store) giveUp(id paxos.OpID, reason error) {
-	s.tell(input{do: func(t *task) { t.giveUp(id, reason) }}, false)
+	s.submit(input{do: func(t *task) { t.giveUp(id, reason) }}, false)
 }
 
 func (t *task) giveUp(id paxos.OpID, reason error) {
@@ -204,7 +204,7 @@ func (s *Store) unchanged(err error) error {
 
 // endCalls gives up the calls for which which returns true.
 func (s *Store) endCalls(reason error, which func(*call) bool) {
-	s.tell(input{do: func(t *task) {
+	s.submit(input{do: func(t *task) {
 		for id, c := range maps.Clone(s.calls.all.Items) {
 			if which(c) {
 				t.giveUp(id, reason)

@@ -40,7 +40,7 @@ type outbox struct {
 
 	mu sync.Mutex
 	// way is how frames get to the peer; it changes with the connection.
-	way way
+	way transport
 	// capabilities are those that the peer is known to have.
 	capabilities []paxos.Capability
 
@@ -61,8 +61,8 @@ const (
 	urgent  // what does not wait
 )
 
-// way is how frames get to a peer. The zero way is for a node without a store.
-type way struct {
+// transport is how frames get to a peer. The zero way is for a node without a store.
+type transport struct {
 	// write does not wait for the network.
 	write func(frame []byte) error
 	// waiting is how much the distribution still has to write to the peer.
@@ -88,7 +88,7 @@ func (s *Store) post(messages []paxos.Envelope) {
 			s.send(env)
 		}
 	}
-	s.tell(input{envs: own}, false)
+	s.submit(input{envs: own}, false)
 }
 
 // mail puts what the protocol says to others into the outboxes.
@@ -102,7 +102,7 @@ func (t *task) mail() {
 	}
 	erased := slices.ContainsFunc(t.out.Learned, func(l paxos.Learned) bool { return l.Entry.Tombstone && !l.Collected })
 	at := monotonic()
-	t.store.driver.clock.plan(at, min(at+t.next, t.store.hold(at, erased)))
+	t.store.driver.clock.plan(at, min(at+t.next, t.store.deferChosen(at, erased)))
 }
 
 // send puts a message into the outbox of its receiver, or of the relay to it.
@@ -151,9 +151,9 @@ func (o *outbox) add(env paxos.Envelope) bool {
 	return true
 }
 
-// hold decides which news wait for another frame, and returns until when. After an erasure none do,
+// deferChosen decides which news wait for another frame, and returns until when. After an erasure none do,
 // because somebody may wait for the key.
-func (s *Store) hold(now int64, erased bool) (at int64) {
+func (s *Store) deferChosen(now int64, erased bool) (at int64) {
 	at = never
 	for _, o := range s.boxes.Load().all {
 		switch has := o.has.Load(); {
@@ -229,7 +229,7 @@ func emptied[T any](queue []T) []T {
 	return queue[:0]
 }
 
-func (o *outbox) open(w way) {
+func (o *outbox) open(w transport) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.way = w; w.write == nil { // the connection ended before the store noticed it
@@ -305,12 +305,12 @@ type framer interface {
 // wayTo returns the way to a peer: without waiting if the distribution can send a
 // program's own frames, otherwise as messages to the peer's cluster service. It is called
 // with state held.
-func (s *Store) wayTo(peer string) way {
+func (s *Store) wayTo(peer string) transport {
 	if d, ok := s.wire.(framer); ok {
-		return way{write: d.FrameWriter(peer), waiting: func() int { return d.Queued(peer) }}
+		return transport{write: d.FrameWriter(peer), waiting: func() int { return d.Queued(peer) }}
 	}
 	l := s.links[peer]
-	return way{write: func(frame []byte) error {
+	return transport{write: func(frame []byte) error {
 		to, term := gen.ProcessID{Name: ClusterName, Node: peer}, slices.Clone(frame[frameHead:])
 		if !l.push(len(term), func() { l.posts = append(l.posts, post{to: to, term: term}) }) {
 			return ErrBusy

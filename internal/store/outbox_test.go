@@ -88,7 +88,7 @@ func TestFullOutboxDrops(t *testing.T) {
 	behind.Store(writingMost + 1)
 	peer := paxos.NodeID{Name: "peer@host", Incarnation: 9}
 	o := &outbox{store: h, peer: peer.Name, by: never}
-	o.open(way{write: func([]byte) error { frames.Add(1); return nil }, waiting: func() int { return int(behind.Load()) }})
+	o.open(transport{write: func([]byte) error { frames.Add(1); return nil }, waiting: func() int { return int(behind.Load()) }})
 	h.boxes.Store(&boxes{of: map[string]*outbox{peer.Name: o}, all: []*outbox{o}})
 	long := query(0, h.Self(), peer)
 	long.Body = paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, DefaultLimits.Outbox/10))}}
@@ -111,7 +111,7 @@ func TestNobodyWritesForEver(t *testing.T) {
 	const many = 2 * turnsMost
 	frames, returned := 0, make(chan struct{})
 	all := make(chan struct{})
-	o.open(way{write: func([]byte) error {
+	o.open(transport{write: func([]byte) error {
 		switch frames++; {
 		case frames < many:
 			o.add(query(frames, h.Self(), peer))

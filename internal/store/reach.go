@@ -157,10 +157,10 @@ func (s *shared[K, V]) answer(k K, v V) {
 
 // Ask calls a gen_server of a node over the existing connections, and waits for its reply
 // until ctx ends. ctx must have a deadline.
-func (s *Store) Ask(ctx context.Context, node, server string, request etf.Term) (ergoext.Answer, error) {
+func (s *Store) Ask(ctx context.Context, node, server string, request etf.Term) (ergoext.Reply, error) {
 	from, ok := s.node.(ergoext.Spawner)
 	if !ok {
-		return ergoext.Answer{}, ergoext.ErrNoNode
+		return ergoext.Reply{}, ergoext.ErrNoNode
 	}
 	return ergoext.Call(ctx, from, gen.ProcessID{Name: server, Node: node}, request)
 }

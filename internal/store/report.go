@@ -107,8 +107,8 @@ func (s *Store) reportMember(replica *machine.Replica, r *status.Report) {
 	}
 	t, l := s.opts.Timing, s.limits.Load()
 	r.Settings = numbers(map[string]int64{
-		"timing found": t.Found, "timing settle": t.Settle, "timing replace": t.Replace, "timing recover": t.Recover,
-		"timing round": t.Round, "timing greet": t.Greet, "limit key": int64(l.Key), "limit value": int64(l.Value),
+		"timing found": t.BootstrapDelay, "timing settle": t.Settle, "timing replace": t.Replace, "timing recover": t.Recover,
+		"timing round": t.Round, "timing greet": t.HelloInterval, "limit key": int64(l.Key), "limit value": int64(l.Value),
 		"limit ties": int64(l.Ties),
 	})
 }

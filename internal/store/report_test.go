@@ -112,7 +112,7 @@ func TestWaitForTheOthersEndsWhateverTheClockDoes(t *testing.T) {
 	life := paxos.NodeID{Name: h.name, Incarnation: uint64(time.Now().AddDate(1, 0, 0).UnixMilli()) << 16}
 	h.id.Store(&identity{life, life})
 	require.True(t, h.lookApart().Untried)
-	h.begun.Add(-paxos.DefaultTiming.Meet)
+	h.begun.Add(-paxos.DefaultTiming.StartupGrace)
 	require.False(t, h.lookApart().Untried)
 }
 
@@ -123,8 +123,8 @@ func TestNacksAreOfOtherBallots(t *testing.T) {
 	key, err := b.Key("k")
 	require.NoError(t, err)
 	nack := func(asked, promised uint64) {
-		ballot := func(n uint64) paxos.Ballot { return paxos.Ballot{Counter: n, Proposer: h.Life()} }
-		h.post([]paxos.Envelope{{From: h.Self(), To: h.Life(),
+		ballot := func(n uint64) paxos.Ballot { return paxos.Ballot{Counter: n, Proposer: h.ProposerID()} }
+		h.post([]paxos.Envelope{{From: h.Self(), To: h.ProposerID(),
 			Body: paxos.Nack{Key: key, Ballot: ballot(asked), Promised: ballot(promised)}}})
 	}
 	nack(5, 5)

@@ -61,7 +61,7 @@ func TestRoomDoesNotGrowByItsOwnLoad(t *testing.T) {
 func TestNoRoomBehindAFullConnection(t *testing.T) {
 	h, _ := clocked(t, 3, 0, 0)
 	h.room.Store(2 * atOnce)
-	o := &outbox{store: h, way: way{write: func([]byte) error { return nil }}}
+	o := &outbox{store: h, way: transport{write: func([]byte) error { return nil }}}
 	h.boxes.Store(&boxes{all: []*outbox{o}})
 	b := openAll(h, "B")
 	running := func() (active int) {

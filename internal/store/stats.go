@@ -47,7 +47,7 @@ type census struct {
 	mu    sync.Mutex
 	under bool // a census is running
 	at    time.Time
-	syncs status.Counts
+	syncs status.HistogramCounts
 	last  Census
 }
 

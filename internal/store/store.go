@@ -49,10 +49,10 @@ type Store struct {
 	cuts    cuts
 	calls   calls
 	opts    Options
-	begun   atomic.Int64     // when the replica was made, by monotonic
-	disk    *committer       // nil if the node has no disk
-	told    map[string]life  // the connections that the replica knows about
-	apart   membership.Apart // what it knows about the nodes that are not connected
+	begun   atomic.Int64           // when the replica was made, by monotonic
+	disk    *committer             // nil if the node has no disk
+	told    map[string]life        // the connections that the replica knows about
+	apart   membership.Unconnected // what it knows about the nodes that are not connected
 	ended   atomic.Pointer[ended]
 	// over ends when the store has ended, with the reason as its cause; endOver ends it.
 	over    context.Context
@@ -160,7 +160,7 @@ func Of(n Core, p gen.Process) *Store {
 		return s
 	}
 	s := &Store{
-		name: key.name, node: n, made: status.Now(),
+		name: key.name, node: n, made: status.Monotonic(),
 		buckets: make(map[string]*Bucket), links: make(map[string]*link), told: make(map[string]life),
 		changed: make(chan struct{}),
 		clocks:  clocks{of: make(map[string]*clock), off: make(map[string]bool)},

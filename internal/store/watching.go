@@ -12,7 +12,7 @@ import (
 
 // newWatches gives the node of the protocol its watches.
 func (s *Store) newWatches(n *machine.Node) *watch.Watches {
-	w := watch.New(n, s.recall)
+	w := watch.New(n, s.cachedFinal)
 	w.Clock, w.Lasting, w.Probe = monotonic, IsGeneration, s.newProbe()
 	if silence := s.Silence(); silence > 0 {
 		w.Confirm = silence.Milliseconds() / 2
@@ -31,19 +31,19 @@ func (s *Store) Watches(f func(w *watch.Watches, out *paxos.Output)) {
 // Rely has the node look after an owner, and calls told once: with ErrErased or ErrNoQuorum, with the error of the store
 // if that ends first, or with the cause of ctx. It does not wait, and told must not block. An owner takes no goroutine,
 // because a program may have very many.
-func (s *Store) Rely(ctx context.Context, o *watch.Owner, told func(why error)) {
+func (s *Store) Rely(ctx context.Context, o *watch.Holder, told func(why error)) {
 	r := &reliance{told: told}
 	o.Told = r.lost
-	s.tell(input{do: func(t *task) {
+	s.submit(input{do: func(t *task) {
 		if n := s.core; n != nil {
-			n.Watch(now(), &t.out, func(out *paxos.Output) { s.watches.Own(o, out) })
+			n.Watch(now(), &t.out, func(out *paxos.Output) { s.watches.AddHolder(o, out) })
 		} else {
 			t.ends = append(t.ends, func() { r.end(cmp.Or(s.Err(), ErrClosed)) })
 		}
 	}}, false)
 	r.store.hold(s.over, func() { r.end(s.Err()) })
 	r.caller.hold(ctx, func() {
-		s.step(func(*machine.Node, *paxos.Output) { s.watches.Disown(o) })
+		s.step(func(*machine.Node, *paxos.Output) { s.watches.RemoveHolder(o) })
 		r.end(context.Cause(ctx))
 	})
 }
@@ -71,8 +71,8 @@ func (r *reliance) end(why error) {
 	}
 }
 
-// recall is the entry that a key holds for ever, if this node has read it.
-func (s *Store) recall(key paxos.Key) *paxos.Entry {
+// cachedFinal is the entry that a key holds for ever, if this node has read it.
+func (s *Store) cachedFinal(key paxos.Key) *paxos.Entry {
 	if b := s.BucketOf(key); b != nil {
 		if e, final := b.learned.get(key); final {
 			return e

@@ -109,8 +109,8 @@ func (o output) histogram(name, help string, h *status.Histogram) {
 		o.descriptions <- d
 		return
 	}
-	buckets := make(map[float64]uint64, len(status.Bounds))
-	for _, bound := range status.Bounds {
+	buckets := make(map[float64]uint64, len(status.LatencyBounds))
+	for _, bound := range status.LatencyBounds {
 		buckets[bound.Seconds()] = c.UpTo(bound)
 	}
 	o.metrics <- prometheus.MustNewConstHistogram(d, c.Total(), c.Sum.Seconds(), buckets)

@@ -33,7 +33,7 @@ const (
 
 // quick is the Timing of the nodes with an agent. It is shorter than the default, so that
 // tests wait less. The nodes of the program have the default.
-var quick = paxos.Timing{Found: 1000, Replace: 3000, Recover: 500, Round: 500, Greet: 300}
+var quick = paxos.Timing{BootstrapDelay: 1000, Replace: 3000, Recover: 500, Round: 500, HelloInterval: 300}
 
 // Setup describes a cluster.
 type Setup struct {

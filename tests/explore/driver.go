@@ -25,7 +25,7 @@ func newDriver(cfg *paxos.Config, r paxos.Request) *driver {
 // startDriver starts an operation. The next counter that it draws is counter + 1.
 func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.Request, fast bool) *driver {
 	c := new(paxos.Counter)
-	c.Meet(paxos.Ballot{Counter: counter})
+	c.Observe(paxos.Ballot{Counter: counter})
 	d := &driver{p: proposer.NewProposer(self, c), self: self, cfg: cfg, req: r, fast: fast}
 	d.p.PutFast(func(*paxos.Request) bool { return fast })
 	d.p.SetUp(cfg.Members())

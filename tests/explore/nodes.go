@@ -51,7 +51,7 @@ func newNodes(r *Run) *nodes {
 	}
 	for i := range n {
 		// A merge takes one piece, because a single key cannot be split.
-		a.real = append(a.real, machine.NewReplica(nodeID(i), 1, 3, 1, paxos.Timing{Lanes: 1}))
+		a.real = append(a.real, machine.NewReplica(nodeID(i), 1, 3, 1, paxos.Timing{Streams: 1}))
 	}
 	return a
 }

@@ -49,7 +49,7 @@ func (m *model) choices(s *state, emit emitter) {
 		if m.answer(i, at, e) != 0 {
 			votes++
 		}
-		owes = owes || cfg.Duty(nodeID(i)) > m.states.at(at).Done
+		owes = owes || cfg.MergeEpoch(nodeID(i)) > m.states.at(at).Done
 	}
 	if votes < cfg.quorum {
 		return

@@ -26,7 +26,7 @@ var abandoned = []fault{
 		one("window.go", "return !w.IsZero() && b.Counter > w.To", "return false"),
 		seeds("churn"), "took effect"},
 	{"a later attempt whose ballots are within the earlier windows",
-		one("proposer.go", "	p.counter.Meet(paxos.Ballot{Counter: max(r.Window.From, r.Earlier.To)})\n", ""),
+		one("proposer.go", "	p.counter.Observe(paxos.Ballot{Counter: max(r.Window.From, r.Earlier.To)})\n", ""),
 		seeds("rounds"), "took effect"},
 	{"a release that does not record its tombstone",
 		one("settle.go", "		o.erased = o.ballot\n", ""),

@@ -84,6 +84,6 @@ var epochs = []fault{
 		one("recovery.go", "append(missing, m.mayBeSeated()...)", "missing"),
 		text("recovery"), "Error Trace"},
 	{"a founding without the survivors that somebody voted for before",
-		one("configround.go", " || r.forsakes(last.Config)):\n", "):\n"),
+		one("configround.go", " || r.dropsSurvivorState(last.Config)):\n", "):\n"),
 		own("TestNobodyFinishesAFoundingWithoutTheSurvivors"), "Error Trace"},
 }

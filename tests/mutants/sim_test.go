@@ -15,7 +15,7 @@ import (
 var simulated = []fault{
 	{"a ballot run on into the next epoch",
 		[]edit{
-			{"proposer.go", "		p.unask(o)\n		switch {\n		case o.holds:\n",
+			{"proposer.go", "		p.cancelRequest(o)\n		switch {\n		case o.holds:\n",
 				"		switch {\n		case o.phase == preparing || o.phase == accepting:\n		case o.holds:\n"},
 			{"round.go", "	if env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {\n", "	if env.Cluster != p.cfg.Cluster {\n"},
 		},
@@ -29,7 +29,7 @@ var simulated = []fault{
 				"		p.unask(o)\n		switch {\n		case o.holds:\n"),
 		seeds("merges"), "collected before all hold it"},
 	{"suspicions of different ties that make a quorum",
-		one("operation.go", "o.tie > 0 || len(fragile(v.cur.Entry)) == 1", "true"),
+		one("operation.go", "o.tie > 0 || len(suspectableTies(v.cur.Entry)) == 1", "true"),
 		seeds("rounds"), "erased without cause"},
 	{"suspicion taken for the end of a tie",
 		one("ties.go", "		return paxos.Suspect\n", "		return paxos.Gone\n"),
@@ -53,7 +53,7 @@ var simulated = []fault{
 		one("operation.go", "decide(&o.req, paxos.Ballot{}, view{", "decide(&paxos.Request{Kind: paxos.Put}, paxos.Ballot{}, view{"),
 		seeds("churn"), "not linearizable"},
 	{"a put that answers an older entry which its own outlives",
-		one("decide.go", "		v.known = v.known && !outlived(r, v)\n", ""),
+		one("decide.go", "		v.known = v.known && !sentAtHigherBallot(r, v)\n", ""),
 		own("TestRetriedPutOutlivesItsOwnEntryBeforeItAnswersAnother"), "Error Trace"},
 	{"a release of whatever the key holds",
 		[]edit{
@@ -63,7 +63,7 @@ var simulated = []fault{
 		seeds("churn"), "erased without cause"},
 	{"the home of a fast put votes at once",
 		one("round.go", "	o.triedFast = true\n",
-			"	p.send(paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: e}, out, p.home)\n	o.triedFast = true\n"),
+			"	p.send(paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: e}, out, p.localMember)\n	o.triedFast = true\n"),
 		seeds("churn"), "seed "},
 	{"the home of a fast put does not promise",
 		one("replica.go", "	m := n.Acceptor.Promise(n.clock.now, n.Member.Config(), key, b, out)\n",
@@ -76,7 +76,7 @@ var simulated = []fault{
 		one("replica.go", "return n.quorum && ", "return n.Member.Config().Has(n.self) && "),
 		seeds("seats"), "seed "},
 	{"an own answer counted twice",
-		one("read.go", "			o.answers.Yes(p.home, a)\n", "			o.answers.Yes(p.home, a)\n			o.answers.Yes(p.others[0], a)\n"),
+		one("read.go", "			o.answers.Yes(p.localMember, a)\n", "			o.answers.Yes(p.localMember, a)\n			o.answers.Yes(p.others[0], a)\n"),
 		seeds("rounds"), "seed "},
 	{"a get that asks nobody else where the first answers do not agree",
 		one("read.go", "			p.askRest(o, out)\n", ""),
@@ -100,7 +100,7 @@ var simulated = []fault{
 		one("burials.go", "runs || promised(b.key) != b.ballot", "runs && promised(b.key).IsZero() || promised(b.key).Less(b.ballot)"),
 		seeds("fast"), "two rounds of one node on a key"},
 	{"a tombstone sent again by a member that merges",
-		one("burials.go", " || slices.Contains(b.silent, p.home)", ""),
+		one("burials.go", " || slices.Contains(b.silent, p.localMember)", ""),
 		seeds("merges"), "two rounds of one node on a key"},
 	{"a process that is left to another member for ever",
 		one("sweep.go", "	for _, d := range slices.SortedFunc(maps.Keys(left), paxos.Tie.Compare) {\n		left[d].observe(d, out)\n	}\n", ""),
@@ -136,7 +136,7 @@ var simulated = []fault{
 		one("recovery.go", " && (voters > 0 || sources >= m.cfg.Reset.Need)\n", " && voters+sources >= 0\n"),
 		own("TestRecoveryInAnUnfinishedChangeOfSize"), "Error Trace"},
 	{"a vote for a founding in spite of a refusal",
-		one("configvotes.go", "len(q.Vote.Config.Reset.Sources) == 0 && m.withholds(q.Vote.Config.Members())", "false"),
+		one("configvotes.go", "len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members())", "false"),
 		check{pkg: "sim", test: "^TestRefusals$"}, "a second cluster"},
 }
 

@@ -79,11 +79,11 @@ var watches = []fault{
 		one("decide.go", "	v.known = v.known && !holder(r, v.cur.Entry)\n", ""),
 		own("TestHalfAnErasureEndsNothingAfterAPut"), "Error Trace"},
 	{"suspicions that count for longer than a short silence allows",
-		one("timing.go", "min(SuspicionMost, silence*2/5)", "SuspicionMost"),
+		one("timing.go", "min(MaxSuspicion, silence*2/5)", "MaxSuspicion"),
 		own("TestLateSuspicionEndsNothing"), "Error Trace"},
 	{"an end that no owner is told",
-		one("owners.go", "	out.Losses = append(out.Losses, paxos.Loss{Told: o.Told, Erased: erased})\n",
-			"	if !erased {\n		out.Losses = append(out.Losses, paxos.Loss{Told: o.Told, Erased: erased})\n	}\n"),
+		one("owners.go", "	out.Losses = append(out.Losses, paxos.LossNotice{Told: o.Told, Erased: erased})\n",
+			"	if !erased {\n		out.Losses = append(out.Losses, paxos.LossNotice{Told: o.Told, Erased: erased})\n	}\n"),
 		seeds("owners"), "is not told that"},
 }
 

@@ -62,7 +62,7 @@ func init() {
 		"resize": {2, everything, on((*lab).resize)},
 		"log":    {1, nothing, on(func(_ *lab, n *node, _ []string) error { n.logs = true; return nil })},
 		"refuses": {1, nothing, on(func(l *lab, n *node, w []string) error {
-			l.do(n, func(out *paxos.Output) { n.Apart(l.at(n), membership.Apart{Refused: w}, out) })
+			l.do(n, func(out *paxos.Output) { n.SetUnconnected(l.at(n), membership.Unconnected{Refused: w}, out) })
 			return nil
 		})},
 		"show":    {1, nothing, func(l *lab, w []string) error { l.show(paxos.Key(w[0])); return nil }},

@@ -149,13 +149,13 @@ func (l *lab) deliver(e paxos.Envelope) {
 	switch {
 	case relay != to && l.cuts[pair(relay, to)] && !l.fails(from, relay, e):
 		by, _ := l.node(relay)
-		l.do(by, func(out *paxos.Output) { by.Strayed(l.at(by), from, out) })
+		l.do(by, func(out *paxos.Output) { by.OnRelayFailed(l.at(by), from, out) })
 		return
 	case err != nil, e.To.Incarnation != 0 && e.To != n.id, l.fails(from, relay, e), relay != to && l.fails(relay, to, e):
 		l.message(e, " is lost")
 		return
 	case relay != to:
-		n.Came(from, relay)
+		n.RecordRoute(from, relay)
 	}
 	l.message(e, "")
 	l.do(n, func(out *paxos.Output) { n.Step(l.at(n), e, out) })

@@ -174,7 +174,7 @@ func (l *lab) cluster() {
 		if !m.Idle() {
 			s += ", busy"
 		}
-		if loss := m.Config().Loss(); loss != "" {
+		if loss := m.Config().DataLoss(); loss != "" {
 			s += "; " + loss
 		}
 		l.say("%s", s)

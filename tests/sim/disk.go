@@ -96,7 +96,7 @@ func (l *life) load(first bool) {
 	}
 	l.writes = append(l.writes, l.disk.writes...)
 	for _, g := range l.n.Acceptor.Watched() {
-		l.watch(paxos.Watch{Tie: g})
+		l.watch(paxos.MonitorChange{Tie: g})
 	}
 	cfg := l.n.Member.Config()
 	l.w.witness.found(l, cfg)

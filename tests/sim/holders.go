@@ -63,4 +63,4 @@ func (l *life) probe(node string) {
 }
 
 // mayHandOver reports whether l has had to merge, after which it withholds suspicions for a while.
-func (l *life) mayHandOver() bool { return l.w.opt.Probes && l.n.Member.Config().Duty(l.id) != 0 }
+func (l *life) mayHandOver() bool { return l.w.opt.Probes && l.n.Member.Config().MergeEpoch(l.id) != 0 }

@@ -87,8 +87,8 @@ type life struct {
 
 // timing is the timing of the members: some tens of message delays, so that steps of the
 // cluster and rounds on keys overlap in every way. In a merge each record travels alone.
-var timing = paxos.Timing{Found: 60, Settle: 20, Replace: 120, Recover: 60, Round: 40, Greet: 100,
-	Meet: 150, Reserve: 50, Piece: 1, Lanes: 2}
+var timing = paxos.Timing{BootstrapDelay: 60, Settle: 20, Replace: 120, Recover: 60, Round: 40, HelloInterval: 100,
+	StartupGrace: 150, Reserve: 50, ChunkBytes: 1, Streams: 2}
 
 // timing adds the pauses of requests, which depend on the network.
 func (o Options) timing() paxos.Timing {
@@ -99,7 +99,7 @@ func (o Options) timing() paxos.Timing {
 		t.Replace = cmp.Or(o.Replace, hour)
 	}
 	again := 2*o.Delay + 8
-	t.Pauses = cmp.Or(o.Pauses, paxos.Pauses{Silence: again, Resend: again, ResendMost: 300, Backoff: 5, BackoffMost: 320, Turn: 150, Erase: 90,
+	t.Delays = cmp.Or(o.Pauses, paxos.Delays{RelayAfter: again, Resend: again, MaxResend: 300, Backoff: 5, MaxBackoff: 320, Turn: 150, Erase: 90,
 		Collect: 25, CollectAgain: 75})
 	return t
 }

@@ -69,7 +69,7 @@ func (w *world) deliver(from *life, to *host, e paxos.Envelope) {
 		switch to := w.hostOf(e.To.Name); {
 		case to != l.host: // this node is a relay
 			if l.linked[to.index] == nil {
-				l.do(func(out *paxos.Output) { l.n.Strayed(l.clockNow(), e.From.Name, out) })
+				l.do(func(out *paxos.Output) { l.n.OnRelayFailed(l.clockNow(), e.From.Name, out) })
 				return
 			}
 			w.stats.Relayed++
@@ -97,9 +97,9 @@ func (l *life) receive(from *life, e paxos.Envelope) {
 	}
 	_, hello := e.Body.(paxos.Hello)
 	if e.From.Name != from.name {
-		l.n.Came(e.From.Name, from.name)
+		l.n.RecordRoute(e.From.Name, from.name)
 	} else if l.n.Member.Relays().Has(from.name) {
-		l.n.Came(from.name, "")
+		l.n.RecordRoute(from.name, "")
 	}
 	l.met[from.index] = l.met[from.index] || hello
 	if hello && l.linked[from.index] == from {

@@ -78,7 +78,7 @@ type Options struct {
 	// twenty takes up to Late.
 	Delay, Late int64
 	// Pauses are those of requests; zero means some that suit Delay.
-	Pauses paxos.Pauses
+	Pauses paxos.Delays
 	// Watchers is how many clients begin to watch.
 	Watchers int
 	// Owners has clients rely on what they put.

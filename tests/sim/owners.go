@@ -9,7 +9,7 @@ import (
 
 // owner is a client that relies on what it has put, until it is told that this may be over.
 type owner struct {
-	watch.Owner
+	watch.Holder
 	on   *life
 	ties []paxos.Tie
 	told bool
@@ -25,13 +25,13 @@ func (l *life) own(c *call) {
 	if !l.w.opt.Owners {
 		return
 	}
-	o := &owner{on: l, ties: c.ties, over: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, Owner: watch.Owner{Prefix: "x", Key: c.key, Rev: c.rev}}
+	o := &owner{on: l, ties: c.ties, over: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, Holder: watch.Holder{Prefix: "x", Key: c.key, Rev: c.rev}}
 	o.Told, o.Confirmed, o.Node, o.stops = o.isTold, o.isConfirmed, l.name, neverAt
 	if l.w.opt.Probes && c.ties[0].Kind == paxos.TieNode {
 		o.Node = c.ties[0].Node
 	}
 	l.w.owners = append(l.w.owners, o)
-	l.forWatches(func(out *paxos.Output) { l.watches.Own(&o.Owner, out) })
+	l.forWatches(func(out *paxos.Output) { l.watches.AddHolder(&o.Holder, out) })
 }
 
 // isTold checks that an owner is told once, and only what is true.

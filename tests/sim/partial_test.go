@@ -27,7 +27,7 @@ func five(t *testing.T, seed uint64, sync, delay int64) *world {
 	o := Draw(Main, seed)
 	o.Size, o.Spares, o.Keys, o.Loss, o.Double, o.Faults = 5, 0, 1, 0, 0, [faultKinds]int{}
 	o.Stall = 0
-	o.Disks, o.Sync, o.Delay, o.Late, o.Pauses = float64(min(sync, 1)), sync, 1, 1, paxos.DefaultTiming.Pauses
+	o.Disks, o.Sync, o.Delay, o.Late, o.Pauses = float64(min(sync, 1)), sync, 1, 1, paxos.DefaultTiming.Delays
 	w := newWorld(o, nil)
 	require.True(t, w.foundCluster())
 	w.runUntil(w.now + 2000)
@@ -87,7 +87,7 @@ func TestNoRelaysWhileAllAreConnected(t *testing.T) {
 				o := Draw(Main, seed)
 				o.Size, o.Spares, o.Keys, o.Clients, o.Calls, o.Tied = 5, 0, 6, 4, 20, 0
 				o.Loss, o.Double, o.Faults, o.Disks, o.Sync, o.Delay, o.Late = 0, 0, [faultKinds]int{}, 1, c.sync, c.delay, c.delay
-				o.Pauses, o.Stall = paxos.DefaultTiming.Pauses, 0
+				o.Pauses, o.Stall = paxos.DefaultTiming.Delays, 0
 				s, v := Run(o, nil)
 				require.Nil(t, v)
 				sum.Add(s)

@@ -33,15 +33,17 @@ func strangers(seed uint64) *Violation {
 		}
 		l := h.start(o.Size)
 		look := func() {
-			var a membership.Apart
+			var a membership.Unconnected
 			for _, other := range w.hosts {
 				if h != ignorant && other.life != nil && !w.open[h.index][other.index] {
 					a.Refused = append(a.Refused, other.name)
 				}
 			}
-			l.do(func(out *paxos.Output) { l.n.Apart(l.clockNow(), a, out) })
+			l.do(func(out *paxos.Output) { l.n.SetUnconnected(l.clockNow(), a, out) })
 		}
-		l.do(func(out *paxos.Output) { l.n.Apart(l.clockNow(), membership.Apart{Untried: h != ignorant}, out) })
+		l.do(func(out *paxos.Output) {
+			l.n.SetUnconnected(l.clockNow(), membership.Unconnected{Untried: h != ignorant}, out)
+		})
 		l.every(10, 50, look)
 		w.runUntil(w.now + between(w.flt, 0, 400))
 	}

@@ -119,7 +119,7 @@ func (w *world) pidOf(g paxos.Tie) *pid {
 }
 
 // watch starts or stops to observe a tie.
-func (l *life) watch(x paxos.Watch) {
+func (l *life) watch(x paxos.MonitorChange) {
 	switch i := slices.Index(l.watched, x.Tie); {
 	case x.Off && i >= 0:
 		l.watched = slices.Delete(l.watched, i, i+1)

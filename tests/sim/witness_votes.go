@@ -233,14 +233,14 @@ func (l *life) suspects(g paxos.Tie) bool {
 // meets says whether a life has just begun and has not yet been connected to the node of
 // a tie. Such a connection was not lost.
 func (l *life) meets(g paxos.Tie) bool {
-	return !l.met[l.w.hostOf(g.Node).index] && (l.ticked == neverAt || l.w.now+l.jumped < l.ticked+timing.Meet)
+	return !l.met[l.w.hostOf(g.Node).index] && (l.ticked == neverAt || l.w.now+l.jumped < l.ticked+timing.StartupGrace)
 }
 
 // neverMet says whether a life has had more than enough time to meet the node of a tie, and
 // has never been connected to it.
 func (l *life) neverMet(g paxos.Tie) bool {
 	h := l.w.hostOf(g.Node)
-	return h != l.host && !l.met[h.index] && l.ticked != neverAt && l.w.now-l.rested > l.ticked+timing.Meet+2*timing.Greet
+	return h != l.host && !l.met[h.index] && l.ticked != neverAt && l.w.now-l.rested > l.ticked+timing.StartupGrace+2*timing.HelloInterval
 }
 
 func (x *witness) inspected(l *life, e paxos.Envelope, b paxos.Inspected) {
@@ -362,7 +362,7 @@ func (x *witness) cast(l *life, s *seatView, at epochOf, b keyBallot) {
 // whole is the vote of an answer, with the entry that it leaves out. Only who has asked for that can do without it.
 func (x *witness) whole(l *life, b paxos.Answer) paxos.Vote {
 	if b.Vote.LeftOut() {
-		if b.Vote.Entry = x.entries[keyBallot{b.Key, b.Vote.Ballot}]; !b.Vote.Entry.Live() || b.Round&paxos.Brief == 0 {
+		if b.Vote.Entry = x.entries[keyBallot{b.Key, b.Vote.Ballot}]; !b.Vote.Entry.Live() || b.Round&paxos.BallotOnly == 0 {
 			x.w.fail("an entry that is left out", "%s does not tell %s of %s", l.id, b.Vote.Entry, b.Key)
 		}
 	}

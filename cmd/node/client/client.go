@@ -110,14 +110,14 @@ var ErrLost = errors.New("the connection was lost")
 
 // Call calls a gen_server on a connected node. It waits until the reply arrives, the connection closes or ctx is
 // done. ctx must have a deadline.
-func (c *Client) Call(ctx context.Context, node, server string, request etf.Term) (ergoext.Answer, error) {
+func (c *Client) Call(ctx context.Context, node, server string, request etf.Term) (ergoext.Reply, error) {
 	node = c.Wire.Called(node)
 	ctx, lost := context.WithCancelCause(ctx)
 	defer lost(nil)
 	links := c.Wire.Subscribe()
 	defer links.Close()
 	if !c.Reaches(node) {
-		return ergoext.Answer{}, ErrLost
+		return ergoext.Reply{}, ErrLost
 	}
 	go func() {
 		for e := range links.C {

@@ -62,8 +62,8 @@ func (p *prober) fetchReportOnce(ctx context.Context, n *doctor.Node) {
 
 // call starts a gen_server call and returns a channel for the reply. If the call fails, nothing is sent on the
 // channel.
-func (p *prober) call(ctx context.Context, node, server string, request etf.Term) <-chan ergoext.Answer {
-	c := make(chan ergoext.Answer, 1)
+func (p *prober) call(ctx context.Context, node, server string, request etf.Term) <-chan ergoext.Reply {
+	c := make(chan ergoext.Reply, 1)
 	go func() {
 		if a, err := p.Call(ctx, node, server, request); err == nil {
 			c <- a

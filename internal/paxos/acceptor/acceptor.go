@@ -31,7 +31,7 @@ type Acceptor struct {
 	// spare are records that are not needed any more, to be used again.
 	spare containers.FreeList[record]
 	// recent is for watches; see inventory.go.
-	recent  *recent
+	recent  *changeLog
 	counter *paxos.Counter
 	// reserved is up to which counter promises take no write, and least is promised for every
 	// key: see PromiseBelow.
@@ -47,7 +47,7 @@ type Acceptor struct {
 // NewAcceptor starts with no records.
 func NewAcceptor(self paxos.NodeID) *Acceptor {
 	return &Acceptor{self: self, ties: newTies(self.Name), counter: new(paxos.Counter),
-		proposers: newProposers(), suspicion: paxos.SuspicionMost}
+		proposers: newProposers(), suspicion: paxos.MaxSuspicion}
 }
 
 // Step answers a message of the epoch of cfg. now is in milliseconds since 1970
@@ -87,7 +87,7 @@ func (a *Acceptor) prepare(now int64, cfg *paxos.Config, m paxos.Prepare, out *p
 	if p := a.Promised(m.Key); !p.Less(b) {
 		return paxos.Nack{Key: m.Key, Ballot: b, Promised: p}
 	}
-	if m.Entry != nil && a.agrees(now, m) {
+	if m.Entry != nil && a.canVoteFast(now, m) {
 		a.Vote(cfg, m.Key, b, m.Entry, out)
 		return paxos.Accepted{Key: m.Key, Ballot: b}
 	}
@@ -123,14 +123,14 @@ func (a *Acceptor) Vote(cfg *paxos.Config, key paxos.Key, b paxos.Ballot, e *pax
 	}
 }
 
-// agrees says whether this acceptor knows nothing newer than the node of a fast put. It
+// canVoteFast says whether this acceptor knows nothing newer than the node of a fast put. It
 // must hold nothing later than what the entry replaces. If the entry replaces nothing, it
 // must also have collected nothing later than the entry's After. Without that second
 // condition, a member that was just added could make a put take effect twice.
 //
 // If that node only suspects what the entry replaces, this acceptor has to hold the same, and to
 // suspect it, too: then two do, which are a quorum.
-func (a *Acceptor) agrees(now int64, m paxos.Prepare) bool {
+func (a *Acceptor) canVoteFast(now int64, m paxos.Prepare) bool {
 	r := a.read(m.Key)
 	switch {
 	case r != nil && m.Over.Less(r.held.Ballot):
@@ -198,7 +198,7 @@ func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Ans
 	ans := paxos.Answer{Key: m.Key, Round: m.Round, Vote: a.report(now, cfg, r), Record: r != nil || a.forgets(), Promised: a.Promised(m.Key)}
 	if ans.Vote.Entry == nil {
 		ans.Floor = ans.Promised
-	} else if m.Round&paxos.Brief != 0 && ans.Vote.Entry.Live() {
+	} else if m.Round&paxos.BallotOnly != 0 && ans.Vote.Entry.Live() {
 		ans.Vote.Entry = nil
 	}
 	return ans
@@ -284,7 +284,7 @@ func (a *Acceptor) change(w paxos.Write, out *paxos.Output) {
 }
 
 func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
-	a.counter.Meet(w.Record.Promised)
+	a.counter.Observe(w.Record.Promised)
 	switch w.Kind {
 	case paxos.WritePromise:
 		r := a.modify(w.Record.Key)
@@ -300,7 +300,7 @@ func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
 	case paxos.WriteSlot:
 		s := a.slot(w.Slot.Slot)
 		s.floor, s.collected = w.Slot.Floor, w.Slot.Collected
-		a.counter.Meet(w.Slot.Floor)
+		a.counter.Observe(w.Slot.Floor)
 	case paxos.WriteDisown:
 		a.disown()
 	case paxos.WriteWipe:
@@ -374,7 +374,7 @@ func (a *Acceptor) Reserves(b paxos.Ballot) bool { return b.Counter < a.reserved
 // node, or of one whose state it merges, may have promised any of them.
 func (a *Acceptor) PromiseBelow(reserved uint64) {
 	a.least = paxos.MaxBallot(a.least, paxos.Ballot{Counter: reserved})
-	a.counter.Meet(a.least)
+	a.counter.Observe(a.least)
 }
 
 // forgets says that earlier lives may have promised any key without a record that tells of it. So

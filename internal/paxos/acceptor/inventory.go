@@ -19,7 +19,7 @@ const (
 // another sequence, or too far behind, gets a new one that lists everything.
 func (a *Acceptor) Inventory(q paxos.InventoryRequest) paxos.Inventory {
 	if a.recent == nil {
-		a.recent = &recent{}
+		a.recent = &changeLog{}
 	}
 	r := a.recent
 	r.ask()
@@ -39,7 +39,7 @@ func (a *Acceptor) Inventory(q paxos.InventoryRequest) paxos.Inventory {
 }
 
 // since adds the changes after the cursor.
-func (r *recent) since(q paxos.InventoryRequest, ans *paxos.Inventory) {
+func (r *changeLog) since(q paxos.InventoryRequest, ans *paxos.Inventory) {
 	next, bytes, scanned := &ans.Next.Seq, 0, 0
 	for c := range r.from(*next) {
 		if bytes >= inventoryBytes || scanned >= inventoryScan {

@@ -19,7 +19,7 @@ type shelf struct {
 
 func newShelf(t *testing.T) *shelf {
 	a := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1})
-	a.recent = &recent{log: 7}
+	a.recent = &changeLog{log: 7}
 	return &shelf{t: t, a: a}
 }
 

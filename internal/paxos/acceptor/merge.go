@@ -151,8 +151,10 @@ func (a *Acceptor) mergeRecord(epoch paxos.Epoch, kr paxos.KeyRecord, out *paxos
 	}
 }
 
-// Disown turns all votes into copies: see Held.Own.
-func (a *Acceptor) Disown(out *paxos.Output) { a.change(paxos.Write{Kind: paxos.WriteDisown}, out) }
+// DemoteVotes turns all votes into copies: see Held.Own.
+func (a *Acceptor) DemoteVotes(out *paxos.Output) {
+	a.change(paxos.Write{Kind: paxos.WriteDisown}, out)
+}
 
 // Snapshot is everything that an acceptor holds in one slot, and what it knows about
 // ties. Two acceptors with equal snapshots answer every message about a key of the slot

@@ -18,10 +18,10 @@ const (
 	writersMost = 4096
 )
 
-// recent holds the last changes of what an acceptor holds, in order. It begins with the first
+// changeLog holds the last changes of what an acceptor holds, in order. It begins with the first
 // request. If so much changes without another request that some of it would be forgotten,
 // all is.
-type recent struct {
+type changeLog struct {
 	log   uint64
 	asked bool
 	// next is the number of the next change, read is what it was at the last request, and told is what
@@ -29,25 +29,25 @@ type recent struct {
 	next, read, told uint64
 	proposers        proposers
 	// sheets have the changes, the oldest first, and bytes is how long they are together.
-	sheets []sheet
+	sheets []logSegment
 	bytes  int
 	// polls are the questions that wait for changes.
 	polls polls
 }
 
-// sheet has changes as bytes, which costs the garbage collector nothing. first is the number of
+// logSegment has changes as bytes, which costs the garbage collector nothing. first is the number of
 // the first.
-type sheet struct {
+type logSegment struct {
 	first uint64
 	rows  []byte
 }
 
-func (r *recent) add(key paxos.Key, e *paxos.Entry) {
+func (r *changeLog) add(key paxos.Key, e *paxos.Entry) {
 	switch {
 	case r == nil || !r.asked:
 		return
 	case r.read < r.first(), len(r.proposers.all) > writersMost:
-		*r = recent{log: paxos.Mix(r.log)}
+		*r = changeLog{log: paxos.Mix(r.log)}
 		return
 	}
 	if n := len(r.sheets); n == 0 || len(r.sheets[n-1].rows) >= sheetMost {
@@ -70,7 +70,7 @@ func (r *recent) add(key paxos.Key, e *paxos.Entry) {
 }
 
 // begin begins a sheet, and forgets the oldest if there is too much.
-func (r *recent) begin() {
+func (r *changeLog) begin() {
 	var rows []byte
 	for r.bytes > recentMost {
 		oldest := r.sheets[0].rows
@@ -79,11 +79,11 @@ func (r *recent) begin() {
 			rows = oldest[:0]
 		}
 	}
-	r.sheets = append(r.sheets, sheet{r.next, rows})
+	r.sheets = append(r.sheets, logSegment{r.next, rows})
 }
 
 // first is the number of the oldest change that is remembered.
-func (r *recent) first() uint64 {
+func (r *changeLog) first() uint64 {
 	if len(r.sheets) == 0 {
 		return r.next
 	}
@@ -91,7 +91,7 @@ func (r *recent) first() uint64 {
 }
 
 // from yields the changes from a number on.
-func (r *recent) from(seq uint64) iter.Seq[paxos.HeldRev] {
+func (r *changeLog) from(seq uint64) iter.Seq[paxos.HeldRev] {
 	return func(yield func(paxos.HeldRev) bool) {
 		if seq == r.next {
 			return
@@ -121,7 +121,7 @@ func (r *recent) from(seq uint64) iter.Seq[paxos.HeldRev] {
 }
 
 // ask records a request.
-func (r *recent) ask() {
+func (r *changeLog) ask() {
 	if !r.asked {
 		r.asked, r.proposers = true, newProposers()
 	}
@@ -129,11 +129,11 @@ func (r *recent) ask() {
 }
 
 // restarted is the new sequence of changes after everything was deleted.
-func (r *recent) restarted() *recent {
+func (r *changeLog) restarted() *changeLog {
 	if r == nil {
 		return nil
 	}
-	next := &recent{log: paxos.Mix(r.log)}
+	next := &changeLog{log: paxos.Mix(r.log)}
 	if r.asked {
 		next.ask()
 	}
@@ -141,12 +141,12 @@ func (r *recent) restarted() *recent {
 }
 
 // reaches says whether all changes after a cursor are remembered.
-func (r *recent) reaches(c paxos.Cursor) bool {
+func (r *changeLog) reaches(c paxos.Cursor) bool {
 	return c.Log == r.log && r.first() <= c.Seq && c.Seq <= r.next
 }
 
 // Remember makes the acceptor remember its last changes. The seed must be random.
-func (a *Acceptor) Remember(seed uint64) { a.recent = &recent{log: paxos.Mix(seed)} }
+func (a *Acceptor) Remember(seed uint64) { a.recent = &changeLog{log: paxos.Mix(seed)} }
 
 // Nobody tells a node without a seat what was chosen. If it watches keys it asks the members for
 // changes, and a member keeps such a question until there is news for it. So a watch is quick, and

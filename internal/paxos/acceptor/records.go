@@ -441,8 +441,8 @@ func (a *Acceptor) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 	return nil
 }
 
-// Lives says whether key holds an entry here that is not down as far as this acceptor can tell.
-func (a *Acceptor) Lives(now int64, key paxos.Key) bool {
+// HasLiveEntry says whether key holds an entry here that is not down as far as this acceptor can tell.
+func (a *Acceptor) HasLiveEntry(now int64, key paxos.Key) bool {
 	r := a.read(key)
 	return r != nil && r.held.Entry.Live() && a.ties.worst(now, r.held.Entry.Ties) == paxos.Holds
 }
@@ -453,7 +453,7 @@ func (a *Acceptor) Wipe(out *paxos.Output) { a.change(paxos.Write{Kind: paxos.Wr
 
 func (a *Acceptor) wipe(out *paxos.Output) {
 	for _, g := range a.Watched() {
-		out.Watches = append(out.Watches, paxos.Watch{Tie: g, Off: true})
+		out.Watches = append(out.Watches, paxos.MonitorChange{Tie: g, Off: true})
 	}
 	next := NewAcceptor(a.self)
 	next.counter, next.suspicion, next.recent = a.counter, a.suspicion, a.recent.restarted()

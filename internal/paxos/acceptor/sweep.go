@@ -89,8 +89,8 @@ type Erasure struct {
 	of   *watched
 }
 
-// Down returns what was found down since the last call, to be erased.
-func (a *Acceptor) Down() []Erasure {
+// TakeErasures returns what was found down since the last call, to be erased.
+func (a *Acceptor) TakeErasures() []Erasure {
 	es := a.down
 	a.down = nil
 	return es

@@ -36,7 +36,7 @@ func TestSweepComesToAllTies(t *testing.T) {
 		for more := true; more; pieces++ {
 			var out paxos.Output
 			more = a.Sweep(0, &out)
-			down := a.Down()
+			down := a.TakeErasures()
 			require.LessOrEqual(t, len(down), sweepMost+keys/tieParts*2)
 			for _, e := range down {
 				for _, k := range e.Keys {

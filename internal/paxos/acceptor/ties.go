@@ -71,7 +71,7 @@ func (g *ties) judge(now int64, d paxos.Tie) paxos.TieState {
 		case d.Node == g.self:
 			return paxos.Gone
 		case g.withholds(d.Node):
-		case !g.unmet(d.Node):
+		case !g.inStartupGrace(d.Node):
 			return paxos.Suspect
 		}
 	}
@@ -87,8 +87,8 @@ func (g *ties) mayBeDown(now int64, d paxos.Tie) bool {
 	return g.judge(now, d) != paxos.Holds
 }
 
-// unmet says whether a node has not been met yet.
-func (g *ties) unmet(name string) bool {
+// inStartupGrace says whether a node has not been met yet.
+func (g *ties) inStartupGrace(name string) bool {
 	_, met := g.met[name]
 	return g.met != nil && !met
 }
@@ -102,11 +102,11 @@ func (g *ties) worst(now int64, ds []paxos.Tie) paxos.TieState {
 	return s
 }
 
-// leaves says whether this node leaves it to another member to observe a process there: the
+// delegatesMonitor says whether this node leaves it to another member to observe a process there: the
 // member that put the entry has it itself, and erases it when the process ends. Usually that is
 // long before this node would have asked about the process. Sweeps see to those that stay. While
 // the other member merges, it misses entries, so nothing is left to it.
-func (g *ties) leaves(e *paxos.Entry, d paxos.Tie) bool {
+func (g *ties) delegatesMonitor(e *paxos.Entry, d paxos.Tie) bool {
 	return d.Kind == paxos.TiePID && d.Node == e.Rev.Proposer.Name && d.Node != g.self && slices.Contains(g.voters, d.Node)
 }
 
@@ -121,7 +121,7 @@ func (g *ties) watch(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 				g.keys.begin(d, w)
 			}
 		}
-		if d.Kind == paxos.TiePID && !w.observed && !g.leaves(e, d) {
+		if d.Kind == paxos.TiePID && !w.observed && !g.delegatesMonitor(e, d) {
 			w.observe(d, out)
 		}
 		w.keys.add(key)
@@ -139,7 +139,7 @@ func (g *ties) unwatch(key paxos.Key, old, next *paxos.Entry, out *paxos.Output)
 		if w.keys.empty() {
 			g.forget(d)
 			if w.observed {
-				out.Watches = append(out.Watches, paxos.Watch{Tie: d, Off: true})
+				out.Watches = append(out.Watches, paxos.MonitorChange{Tie: d, Off: true})
 			}
 		}
 	}
@@ -232,16 +232,16 @@ func (a *Acceptor) Watched() []paxos.Tie {
 // Creation is the creation of a connected node, or 0 if it is not connected.
 func (a *Acceptor) Creation(name string) uint32 { return a.ties.nodes[name] }
 
-// Meet makes the acceptor wait, until HasMet, for the nodes that keys are tied to, before it suspects those
+// BeginStartupGrace makes the acceptor wait, until HasMet, for the nodes that keys are tied to, before it suspects those
 // that it has not met.
-func (a *Acceptor) Meet() {
+func (a *Acceptor) BeginStartupGrace() {
 	if g := &a.ties; g.met == nil {
 		g.met = map[string]struct{}{g.self: {}}
 	}
 }
 
-// HasMet ends what Meet began: every node that is not connected is suspected from now on.
-func (a *Acceptor) HasMet() { a.ties.met = nil }
+// EndStartupGrace ends what Meet began: every node that is not connected is suspected from now on.
+func (a *Acceptor) EndStartupGrace() { a.ties.met = nil }
 
 // PeerDown records that the connection to a node is lost, forgets the questions that it has asked, and begins
 // a new Sweep, which finds what is suspected because of that.

@@ -28,7 +28,7 @@ type watched struct {
 
 func (w *watched) observe(d paxos.Tie, out *paxos.Output) {
 	w.observed = true
-	out.Watches = append(out.Watches, paxos.Watch{Tie: d})
+	out.Watches = append(out.Watches, paxos.MonitorChange{Tie: d})
 }
 
 // tieParts is the number of parts in which the watched ties are kept. With a million

@@ -40,7 +40,7 @@ func TestWritesMakeTheSameAcceptor(t *testing.T) {
 			key, b := keys[r.IntN(len(keys))], ballot()
 			switch r.IntN(16) {
 			case 0:
-				live.Disown(&out)
+				live.DemoteVotes(&out)
 			case 1:
 				live.Wipe(&out)
 			case 2, 3, 4:

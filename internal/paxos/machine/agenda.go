@@ -32,9 +32,9 @@ func (d *due) Before(o *due) bool { return d.at < o.at }
 // because each time wakes the program.
 func (n *Node) tickEvery() int64 {
 	if n.idle {
-		return n.timing.Greet
+		return n.timing.HelloInterval
 	}
-	return n.timing.Greet / 4
+	return n.timing.HelloInterval / 4
 }
 
 // Tick does what is due. Call it when Next says so; later does no harm.
@@ -57,7 +57,7 @@ func (n *Node) Tick(now int64, out *paxos.Output) {
 		n.propose(out, func(w *paxos.Output) { n.fire(t, w) })
 		n.settle(out)
 	}
-	n.tidy(out)
+	n.runBackground(out)
 	if n.observer != nil && n.observer.Due() <= n.clock.steady {
 		n.tell(Observer.Tick, out)
 		n.settle(out)
@@ -68,7 +68,7 @@ func (n *Node) Tick(now int64, out *paxos.Output) {
 	n.propose(out, func(w *paxos.Output) { n.proposer.AskRest(false, w) })
 	n.settle(out)
 	for t, any := n.proposer.Overdue(); any; t, any = n.proposer.Overdue() {
-		if rest := n.timing.Pauses.Resend - n.timing.Pauses.Silence; rest > 0 && !n.detour(&t) {
+		if rest := n.timing.Delays.Resend - n.timing.Delays.RelayAfter; rest > 0 && !n.detour(&t) {
 			n.agenda.Push(due{at: n.clock.steady + rest, timer: t})
 			continue
 		}

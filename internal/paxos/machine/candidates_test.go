@@ -16,15 +16,15 @@ type candidate struct {
 
 func (c *candidate) Contested(key paxos.Key) bool { return key == "k" && c.told != nil }
 
-func (c *candidate) Fades(_ paxos.Key, _ paxos.Rev, out *paxos.Output) {
-	out.Losses = append(out.Losses, paxos.Loss{Told: c.told})
+func (c *candidate) OnErasureVote(_ paxos.Key, _ paxos.Rev, out *paxos.Output) {
+	out.Losses = append(out.Losses, paxos.LossNotice{Told: c.told})
 	c.told = nil
 }
 
 // The next one has a key after one round trip from when his node can know that the entry ends.
 func TestCandidateBeginsAtTheFirstSign(t *testing.T) {
 	primary := func(e *ending, key paxos.Key) (first, other *labNode) {
-		if paxos.Primary(key, []paxos.NodeID{e.b.id, e.c.id}) == e.b.id {
+		if paxos.Coordinator(key, []paxos.NodeID{e.b.id, e.c.id}) == e.b.id {
 			return e.b, e.c
 		}
 		return e.c, e.b
@@ -92,7 +92,7 @@ func TestCandidateWhoHasLeft(t *testing.T) {
 	e.gone(e.a, process(1))
 	e.settle()
 	require.Equal(t, 1, told)
-	e.pass(2 * paxos.DefaultTiming.Pauses.Erase)
+	e.pass(2 * paxos.DefaultTiming.Delays.Erase)
 	live, _ := e.held()
 	require.Zero(t, live)
 }

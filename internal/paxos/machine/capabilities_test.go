@@ -31,7 +31,7 @@ func TestCapabilitiesHoldForOneIncarnation(t *testing.T) {
 	reply(incarnation)
 	require.Equal(t, paxos.Unsupported, support())
 
-	hello := paxos.Hello{Size: 3, Life: 3, Creation: 3, Config: *a.Member.Config()}
+	hello := paxos.Hello{Size: 3, Incarnation: 3, Creation: 3, Config: *a.Member.Config()}
 	l.deliver(paxos.Envelope{From: l.nodes["b"].id, To: a.id, Body: hello})
 	require.Equal(t, paxos.SupportUnknown, support(), "a restart that the network has not reported")
 }

@@ -19,7 +19,7 @@ func TestForeignSeatHolderDoesNotCount(t *testing.T) {
 	y := paxos.NewConfig(77, 3, []paxos.NodeID{{Name: "c", Incarnation: 1}, {Name: "d", Incarnation: 1}, {Name: "e", Incarnation: 1}})
 	l.stop("b")
 	var out paxos.Output
-	a.r.Step(l.now, paxos.Envelope{From: paxos.NodeID{Name: "c", Incarnation: 1}, To: a.id, Body: paxos.Hello{Size: 3, Life: 1, Creation: 1, Config: y}}, &out)
+	a.r.Step(l.now, paxos.Envelope{From: paxos.NodeID{Name: "c", Incarnation: 1}, To: a.id, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: y}}, &out)
 	require.True(t, x.Has(paxos.NodeID{Name: "c", Incarnation: 1}))
 	require.False(t, a.r.Member.Quorum(), "a alone is left of its cluster, and says that it has a quorum")
 }
@@ -40,6 +40,6 @@ func TestSeatlessNodeStaysInHealthyCluster(t *testing.T) {
 	require.True(t, d.r.Member.Quorum())
 	y := x.Refound(77, []paxos.NodeID{{Name: "q", Incarnation: 1}}, []paxos.NodeID{{Name: "r", Incarnation: 1}, {Name: "s", Incarnation: 1}})
 	var out paxos.Output
-	d.r.Step(l.now, paxos.Envelope{From: paxos.NodeID{Name: "q", Incarnation: 1}, To: paxos.NodeID{Name: d.id.Name}, Body: paxos.Hello{Size: 3, Life: 1, Creation: 1, Config: y}}, &out)
+	d.r.Step(l.now, paxos.Envelope{From: paxos.NodeID{Name: "q", Incarnation: 1}, To: paxos.NodeID{Name: d.id.Name}, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: y}}, &out)
 	require.Equal(t, x.Cluster, d.r.Member.Config().Cluster, "it was connected to a quorum of its cluster")
 }

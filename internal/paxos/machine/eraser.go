@@ -40,8 +40,8 @@ const (
 	// something meanwhile, so then only erasingBeside do. With a disk more of them cost the same time,
 	// because most wait for a sync, which they share: then it is erasingOnDisk.
 	erasingMost, erasingBeside, erasingOnDisk = 512, 32, 96
-	// company is how long, in milliseconds, a put counts.
-	company = 20
+	// recentPutWindow is how long, in milliseconds, a put counts.
+	recentPutWindow = 20
 	// looksMost bounds how long a step takes that finds the work done, or that decides again who does
 	// it: a million processes may have ended with their node.
 	looksMost = 1024
@@ -50,7 +50,7 @@ const (
 // erasingNow is how many erasures may run.
 func (n *Node) erasingNow() int {
 	switch {
-	case n.eraser.met == 0 || n.clock.steady-n.eraser.met >= company:
+	case n.eraser.met == 0 || n.clock.steady-n.eraser.met >= recentPutWindow:
 		return erasingMost
 	case n.keeps:
 		return erasingOnDisk + n.Active()
@@ -65,7 +65,7 @@ func (n *Node) mayErase() bool {
 
 // eraseNext begins the next erasure, and returns false if none can begin now.
 func (n *Node) eraseNext(out *paxos.Output) bool {
-	for _, e := range n.Acceptor.Down() {
+	for _, e := range n.Acceptor.TakeErasures() {
 		n.eraser.now.Push(&losses{Erasure: e})
 	}
 	for x := &n.eraser; x.looks < looksMost && n.mayErase(); {
@@ -88,7 +88,7 @@ func (n *Node) eraseNext(out *paxos.Output) bool {
 		case l.Tie.Kind != paxos.TieTime && n.Acceptor.TieState(n.clock.now, l.Tie) == paxos.Holds: // it is back
 		case !l.late && l.Tie.Kind != paxos.TieTime && n.contested(key):
 			l.left++
-			n.tell(func(o Observer, w *paxos.Output) { o.Fades(key, e.Rev, w) }, out)
+			n.tell(func(o Observer, w *paxos.Output) { o.OnErasureVote(key, e.Rev, w) }, out)
 		default:
 			q := paxos.Request{Kind: paxos.Erase, Key: key, Rev: e.Rev, Lost: !l.late && !l.Stood() && n.Acceptor.Lost(n.clock.now, e.Ties)}
 			n.propose(out, func(w *paxos.Output) { n.proposer.Erase(q, w) })
@@ -103,7 +103,7 @@ func (n *Node) begins(e *acceptor.Erasure, key paxos.Key) bool {
 	if e.Gone && e.Tie.Kind == paxos.TiePID && n.proposer.IsUp(e.Tie.Node) {
 		return e.Tie.Node == n.self.Name
 	}
-	return n.proposer.Primary(key)
+	return n.proposer.IsCoordinator(key)
 }
 
 // putOff ends a look at entries, and plans the second one if there is to be one.
@@ -139,14 +139,14 @@ func (n *Node) againDue() int64 {
 		return 0
 	}
 	due := (*x.later.First()).due
-	return max(due, min(x.heard+n.timing.Pauses.Erase, due+int64(x.left)))
+	return max(due, min(x.heard+n.timing.Delays.Erase, due+int64(x.left)))
 }
 
-// tidy does what is due of the work without callers.
-func (n *Node) tidy(out *paxos.Output) {
+// runBackground does what is due of the work without callers.
+func (n *Node) runBackground(out *paxos.Output) {
 	n.lookAgain()
 	if n.proposer.BurialDue() <= n.clock.steady {
-		n.propose(out, func(w *paxos.Output) { n.proposer.CollectBuried(n.Acceptor.Recorded, w) })
+		n.propose(out, func(w *paxos.Output) { n.proposer.CollectDue(n.Acceptor.Recorded, w) })
 	}
 	n.settle(out)
 }

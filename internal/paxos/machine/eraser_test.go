@@ -73,7 +73,7 @@ func TestErasuresMakeRoomForPuts(t *testing.T) {
 	}
 	e.gone(e.a, process(0), process(1), process(2))
 	require.Equal(t, erasingBeside, e.a.Erasing())
-	e.now += company
+	e.now += recentPutWindow
 	e.step(e.a, func(out *paxos.Output) { e.a.Tick(e.now, out) })
 	require.Equal(t, erasingMost, e.a.Erasing())
 	e.settle()

@@ -10,9 +10,9 @@ import (
 )
 
 // apart tells a node which others run and refuse it.
-func (l *lab) apart(name string, a membership.Apart) {
+func (l *lab) apart(name string, a membership.Unconnected) {
 	n := l.nodes[name]
-	l.step(n, func(out *paxos.Output) { n.Apart(l.now, a, out) })
+	l.step(n, func(out *paxos.Output) { n.SetUnconnected(l.now, a, out) })
 }
 
 func (l *lab) fresh(t *testing.T, names ...string) {
@@ -26,11 +26,11 @@ func (l *lab) fresh(t *testing.T, names ...string) {
 // and refuse it.
 func TestNoClusterBeforeTheOthersWereTried(t *testing.T) {
 	l := newLab(t, 1, "a")
-	l.apart("a", membership.Apart{Untried: true})
+	l.apart("a", membership.Unconnected{Untried: true})
 	l.run(5000)
 	l.fresh(t, "a")
-	l.apart("a", membership.Apart{})
-	l.run(paxos.DefaultTiming.Greet / 4)
+	l.apart("a", membership.Unconnected{})
+	l.run(paxos.DefaultTiming.HelloInterval / 4)
 	require.True(t, l.nodes["a"].r.Member.Quorum(), "its patience was over long ago")
 }
 

@@ -40,7 +40,7 @@ func TestRestartedTogetherBeforeTheOthersConnect(t *testing.T) {
 	late := func(e paxos.Envelope) bool { return e.From.Name == "d" }
 
 	restart("k", 20)
-	l.runDrop(paxos.DefaultTiming.Meet/2, late)
+	l.runDrop(paxos.DefaultTiming.StartupGrace/2, late)
 	require.EqualValues(t, 0, l.nodes["b"].r.Acceptor.Creation("d"))
 	require.Equal(t, paxos.Found, l.op("b", paxos.Request{Kind: paxos.Get, Key: "k"}).Kind)
 	l.run(2000)
@@ -48,7 +48,7 @@ func TestRestartedTogetherBeforeTheOthersConnect(t *testing.T) {
 	require.Equal(t, paxos.Found, l.op("b", paxos.Request{Kind: paxos.Get, Key: "k"}).Kind)
 
 	restart("m", 30)
-	l.runDrop(paxos.DefaultTiming.Meet+1000, late)
+	l.runDrop(paxos.DefaultTiming.StartupGrace+1000, late)
 	require.Equal(t, paxos.NotFound, l.op("b", paxos.Request{Kind: paxos.Get, Key: "m"}).Kind)
 
 	l.run(2000)
@@ -62,7 +62,7 @@ func TestRestartedTogetherBeforeTheOthersConnect(t *testing.T) {
 func TestHelloOfAnEarlierLife(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a, b := l.nodes["a"], l.nodes["b"]
-	late := paxos.Envelope{From: b.id, To: paxos.NodeID{Name: "a"}, Body: paxos.Hello{Size: 3, Life: 1, Creation: 1, Config: *b.r.Member.Config()}}
+	late := paxos.Envelope{From: b.id, To: paxos.NodeID{Name: "a"}, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: *b.r.Member.Config()}}
 	l.again("b", 2)
 	l.run(1000)
 	require.EqualValues(t, 2, a.r.Acceptor.Creation("b"))

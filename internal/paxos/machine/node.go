@@ -61,14 +61,14 @@ type Node struct {
 // NewNode starts a fresh node. size is the wanted size of the cluster; seed must be
 // random.
 func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Node {
-	t.Pauses, t.Suspicion = cmp.Or(t.Pauses, paxos.DefaultTiming.Pauses), cmp.Or(t.Suspicion, paxos.SuspicionMost)
+	t.Delays, t.Suspicion = cmp.Or(t.Delays, paxos.DefaultTiming.Delays), cmp.Or(t.Suspicion, paxos.MaxSuspicion)
 	t.Stall = cmp.Or(t.Stall, paxos.DefaultTiming.Stall)
 	n := &Node{Replica: NewReplica(self, creation, size, seed, t), timing: t, random: seed,
-		ticked: -t.Greet} // so the member gets the first Tick
+		ticked: -t.HelloInterval} // so the member gets the first Tick
 	n.live(self)
 	n.Acceptor.Share(&n.counter)
 	n.Acceptor.SetSuspicion(t.Suspicion)
-	n.Acceptor.Meet()
+	n.Acceptor.BeginStartupGrace()
 	return n
 }
 
@@ -96,12 +96,12 @@ func (n *Node) live(life paxos.NodeID) {
 		if n.stall.active { // a fast put waits for the local acceptor
 			return false
 		}
-		return n.quorum && (!n.Acceptor.Lives(n.clock.now, r.Key) || r.Kind == paxos.Release && n.Acceptor.Holds(r.Key, r.Rev) != nil)
+		return n.quorum && (!n.Acceptor.HasLiveEntry(n.clock.now, r.Key) || r.Kind == paxos.Release && n.Acceptor.Holds(r.Key, r.Rev) != nil)
 	})
 }
 
-// Life is the identity of this start of the node, which its proposer uses.
-func (n *Node) Life() paxos.NodeID { return n.proposer.Life() }
+// ProposerID is the identity of this start of the node, which its proposer uses.
+func (n *Node) ProposerID() paxos.NodeID { return n.proposer.ID() }
 
 // RoundTrip is how many microseconds a member takes to answer this node; 0 if that was not
 // measured.
@@ -154,9 +154,9 @@ func (n *Node) PeerUp(now int64, name string, creation uint32, out *paxos.Output
 	})
 }
 
-// Apart records what the network knows about the nodes that are not connected: see Member.
-func (n *Node) Apart(now int64, a membership.Apart, out *paxos.Output) {
-	n.do(now, out, func(w *paxos.Output) { n.Member.Apart(a, w) })
+// SetUnconnected records what the network knows about the nodes that are not connected: see Member.
+func (n *Node) SetUnconnected(now int64, a membership.Unconnected, out *paxos.Output) {
+	n.do(now, out, func(w *paxos.Output) { n.Member.SetUnconnected(a, w) })
 }
 
 // PeerDown records that the connection to a node is lost.
@@ -166,7 +166,7 @@ func (n *Node) PeerDown(now int64, name string, out *paxos.Output) {
 	n.tell(func(o Observer, w *paxos.Output) { o.Lost(name, w) }, out)
 	n.propose(out, func(w *paxos.Output) { n.proposer.AskRest(true, w) })
 	n.settle(out)
-	n.tidy(out)
+	n.runBackground(out)
 }
 
 // Gone records that ties ended for good.
@@ -404,7 +404,7 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 	switch env.Body.(type) {
 	case paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen: // about a key, not about the members
 		n.about(key, out, step)
-		n.fades(key, out)
+		n.notifyCandidates(key, out)
 		return
 	case paxos.InventoryRequest: // about keys
 		n.replica(out, step)
@@ -424,7 +424,7 @@ func (n *Node) learn(l paxos.Learned, out *paxos.Output) {
 	switch {
 	case l.Entry.Live():
 		n.eraser.met = n.clock.steady
-	case !l.Collected && l.Entry.Rev.Proposer != n.Life():
+	case !l.Collected && l.Entry.Rev.Proposer != n.ProposerID():
 		n.eraser.heard = n.clock.steady
 	}
 	n.Acceptor.Learn(l.Key, l.Entry)

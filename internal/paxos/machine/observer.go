@@ -18,7 +18,7 @@ type Observer interface {
 	// Contested says whether anybody on this node wants to put a key as soon as its entry ends, and Fades tells
 	// them that it begins to end.
 	Contested(paxos.Key) bool
-	Fades(paxos.Key, paxos.Rev, *paxos.Output)
+	OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output)
 	// Tick does what is due, and Due is when that is by Steady.
 	Tick(*paxos.Output)
 	Due() int64
@@ -62,7 +62,7 @@ func (n *Node) observes(env *paxos.Envelope, out *paxos.Output) bool {
 	default:
 		return false
 	}
-	if n.observer != nil && (forMember || env.To == n.Life()) {
+	if n.observer != nil && (forMember || env.To == n.ProposerID()) {
 		e := *env // or the memory of every message would come from the heap
 		n.propose(out, func(w *paxos.Output) { n.observer.Answered(&e, w) })
 	}
@@ -84,19 +84,19 @@ func (n *Node) tell(f func(Observer, *paxos.Output), out *paxos.Output) {
 // contested says whether there are candidates for a key.
 func (n *Node) contested(key paxos.Key) bool { return n.observer != nil && n.observer.Contested(key) }
 
-// fades tells the candidates if this member has voted to erase the entry.
-func (n *Node) fades(key paxos.Key, out *paxos.Output) {
+// notifyCandidates tells the candidates if this member has voted to erase the entry.
+func (n *Node) notifyCandidates(key paxos.Key, out *paxos.Output) {
 	if !n.contested(key) {
 		return
 	}
-	if rev := n.Fading(key); !rev.IsZero() {
-		n.tell(func(o Observer, w *paxos.Output) { o.Fades(key, rev, w) }, out)
+	if rev := n.PendingErasure(key); !rev.IsZero() {
+		n.tell(func(o Observer, w *paxos.Output) { o.OnErasureVote(key, rev, w) }, out)
 	}
 }
 
-// Fading is the rev of the entry that this member has voted to erase; zero if there is none, or if a put
+// PendingErasure is the rev of the entry that this member has voted to erase; zero if there is none, or if a put
 // would not go by what this member holds.
-func (n *Node) Fading(key paxos.Key) paxos.Rev {
+func (n *Node) PendingErasure(key paxos.Key) paxos.Rev {
 	if e := n.Acceptor.Entry(key); n.quorum && e != nil && e.Tombstone {
 		return e.Prev
 	}

@@ -12,15 +12,15 @@ import (
 // heard is an observer that notes what it is told.
 type heard struct{ learned, missed, lost, adopted int }
 
-func (h *heard) Learned(paxos.Learned, *paxos.Output)      { h.learned++ }
-func (h *heard) Missed(paxos.Chosen, *paxos.Output)        { h.missed++ }
-func (h *heard) Answered(*paxos.Envelope, *paxos.Output)   {}
-func (h *heard) Adopted(*paxos.Output)                     { h.adopted++ }
-func (h *heard) Lost(string, *paxos.Output)                { h.lost++ }
-func (h *heard) Tick(*paxos.Output)                        {}
-func (h *heard) Contested(paxos.Key) bool                  { return false }
-func (h *heard) Fades(paxos.Key, paxos.Rev, *paxos.Output) {}
-func (h *heard) Due() int64                                { return math.MaxInt64 }
+func (h *heard) Learned(paxos.Learned, *paxos.Output)              { h.learned++ }
+func (h *heard) Missed(paxos.Chosen, *paxos.Output)                { h.missed++ }
+func (h *heard) Answered(*paxos.Envelope, *paxos.Output)           {}
+func (h *heard) Adopted(*paxos.Output)                             { h.adopted++ }
+func (h *heard) Lost(string, *paxos.Output)                        { h.lost++ }
+func (h *heard) Tick(*paxos.Output)                                {}
+func (h *heard) Contested(paxos.Key) bool                          { return false }
+func (h *heard) OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output) {}
+func (h *heard) Due() int64                                        { return math.MaxInt64 }
 
 // A member hears that something was chosen, and has not got the entry. Those who watch are told at once:
 // they do not wait until they ask the members for changes.
@@ -32,7 +32,7 @@ func TestObserverHears(t *testing.T) {
 	require.Equal(t, heard{learned: 1}, *h)
 	cfg := e.b.Member.Config()
 	e.step(e.b, func(out *paxos.Output) {
-		e.b.Step(e.now, paxos.Envelope{From: e.a.Life(), To: e.b.id, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
+		e.b.Step(e.now, paxos.Envelope{From: e.a.ProposerID(), To: e.b.id, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
 			Body: paxos.Chosen{Key: "other", Ballot: paxos.Ballot{Counter: 1 << 60, Proposer: e.a.id}}}, out)
 	})
 	require.Equal(t, heard{learned: 1, missed: 1}, *h)

@@ -67,7 +67,7 @@ func TestNewEntryFences(t *testing.T) {
 		a.r.Acceptor.Step(l.now, a.r.Member.Config(), a.id, paxos.Accept{Key: "j", Ballot: old.Rev, Entry: old}, out)
 	})
 	a.counter = paxos.Counter{}
-	a.counter.Meet(paxos.Ballot{Counter: 1<<61 - 1}) // the next counter that it draws is that of old
+	a.counter.Observe(paxos.Ballot{Counter: 1<<61 - 1}) // the next counter that it draws is that of old
 	res := l.op("a", paxos.Request{Kind: paxos.Put, Key: "j"})
 	require.Equal(t, old.Rev, res.Entry.Prev)
 	require.Greater(t, res.Entry.Rev.Counter, old.Rev.Counter)

@@ -43,7 +43,7 @@ func TestWhatGoesThroughRelays(t *testing.T) {
 	for _, m := range []paxos.Body{paxos.Prepare{}, paxos.Accept{}, paxos.Query{}, paxos.Accepted{}, paxos.Inventory{}, paxos.TurnRequest{}, paxos.ConfigRequest{}, paxos.ConfigChosen{}} {
 		require.Equal(t, "a", b.next(m), "%T", m)
 	}
-	require.Equal(t, "c", b.Member.Relays().Next(&paxos.Envelope{To: paxos.NodeID{Name: "c", Incarnation: 1}, Body: paxos.Accept{}, Straight: true}))
+	require.Equal(t, "c", b.Member.Relays().Next(&paxos.Envelope{To: paxos.NodeID{Name: "c", Incarnation: 1}, Body: paxos.Accept{}, Direct: true}))
 	var out paxos.Output
 	b.Member.TellLinks(paxos.NodeID{Name: "a", Incarnation: 1}, &out)
 	require.Equal(t, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}}, out.Messages[0].Body.(paxos.ConfigPromise).Connected, "it is no relay to what it reaches through one")
@@ -61,9 +61,9 @@ func TestRelaysAreGivenUp(t *testing.T) {
 	l.run(1000)
 	b.Member.Missed(l.now, 0, paxos.NodeID{Name: "c", Incarnation: 1}, []paxos.NodeID{{Name: "c", Incarnation: 1}})
 	require.Equal(t, "a", b.next(paxos.Query{}))
-	b.Came("c", "")
+	b.RecordRoute("c", "")
 	require.Equal(t, "c", b.next(paxos.Query{}))
-	b.Came("c", "a")
+	b.RecordRoute("c", "a")
 	require.Equal(t, "a", b.next(paxos.Query{}), "an answer goes back the way of its question")
 	l.step(b, func(out *paxos.Output) { b.PeerDown(l.now, "a", out) })
 	require.Equal(t, "c", b.next(paxos.Query{}))
@@ -93,7 +93,7 @@ func TestRelayThatHasNoWay(t *testing.T) {
 	l := hub(t)
 	b := l.nodes["b"]
 	require.True(t, b.Member.Serves())
-	gone := paxos.Hello{Size: 5, Life: 1, Creation: 1, Config: paxos.Config{Cluster: 77, Epoch: 1, Size: 5}}
+	gone := paxos.Hello{Size: 5, Incarnation: 1, Creation: 1, Config: paxos.Config{Cluster: 77, Epoch: 1, Size: 5}}
 	l.step(b, func(out *paxos.Output) {
 		b.Step(l.now, paxos.Envelope{From: paxos.NodeID{Name: "a", Incarnation: 1}, To: b.id, Body: gone}, out)
 	})
@@ -105,7 +105,7 @@ func TestTurnsInAPartialCut(t *testing.T) {
 	l := hub(t)
 	for _, key := range []paxos.Key{"k", "l", "m", "n", "o", "p"} {
 		for _, n := range l.nodes {
-			require.Equal(t, paxos.Primary(key, l.nodes["a"].Member.Reached()), paxos.Primary(key, n.Member.Reached()), key)
+			require.Equal(t, paxos.Coordinator(key, l.nodes["a"].Member.Reached()), paxos.Coordinator(key, n.Member.Reached()), key)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	}
 	switch b := env.Body.(type) {
 	case paxos.Hello:
-		met := m.Met(env.From, b, out)
+		met := m.OnHello(env.From, b, out)
 		if _, told := r.linked[env.From.Name]; met && !told && m.Connected(env.From) {
 			r.Acceptor.NodeUp(env.From.Name, b.Creation)
 		}
@@ -99,13 +99,13 @@ func (r *Replica) State(yield func(paxos.Write) bool) {
 	}
 }
 
-// Came records that a message of another node came through a relay or, if relay is empty, over the
+// RecordRoute records that a message of another node came through a relay or, if relay is empty, over the
 // own connection. Answers go back the same way.
-func (n *Node) Came(from, relay string) { n.Member.Came(n.clock.steady, from, relay) }
+func (n *Node) RecordRoute(from, relay string) { n.Member.RecordRoute(n.clock.steady, from, relay) }
 
-// Strayed records that another node sent this one a message to pass on, and there is no connection to do so. That node has
+// OnRelayFailed records that another node sent this one a message to pass on, and there is no connection to do so. That node has
 // missed what it was told.
-func (n *Node) Strayed(now int64, from string, out *paxos.Output) {
+func (n *Node) OnRelayFailed(now int64, from string, out *paxos.Output) {
 	n.ask(now, out, func(w *paxos.Output) { n.Member.TellLinks(paxos.NodeID{Name: from}, w) })
 }
 
@@ -159,7 +159,7 @@ func (n own) Gone(g paxos.Tie) { n.Acceptor.Observe(g) }
 
 // show gives Trace the messages that a call stands for.
 func (n *Node) show(ask, answer paxos.Body) {
-	there := paxos.Envelope{From: n.Life(), To: n.Member.Self(), Cluster: n.Member.Config().Cluster, Epoch: n.Member.Config().Epoch, Body: ask}
+	there := paxos.Envelope{From: n.ProposerID(), To: n.Member.Self(), Cluster: n.Member.Config().Cluster, Epoch: n.Member.Config().Epoch, Body: ask}
 	back := there
 	back.From, back.To, back.Body = there.To, there.From, answer
 	n.Trace(&paxos.Output{Messages: []paxos.Envelope{there, back}})

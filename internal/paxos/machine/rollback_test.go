@@ -157,7 +157,7 @@ func (l *diskLab) requireRejoined(snapshot directory) {
 	require.True(l.t, n.Member.Self().Follows(snapshot.self))
 	require.Equal(l.t, n.Member.Self(), l.dirs[snapshot.self.Name].self)
 	require.True(l.t, n.Member.Voting())
-	require.True(l.t, n.Acceptor.Lives(l.now, "owner"))
+	require.True(l.t, n.Acceptor.HasLiveEntry(l.now, "owner"))
 }
 
 func TestRolledBackMemberRejoins(t *testing.T) {
@@ -299,7 +299,7 @@ func TestWritesDuringCheckAreReported(t *testing.T) {
 		b.replica(out, func(w *paxos.Output) { b.Member.Reserve(l.now+1e6, 0, w) })
 	})
 	l.drive(b)
-	mark := paxos.Mark{Member: b.id, Incarnation: b.Life().Incarnation, Commits: 1}
+	mark := paxos.Mark{Member: b.id, Incarnation: b.ProposerID().Incarnation, Commits: 1}
 	require.NotContains(t, b.Member.SavedMarks().Marks, mark)
 	l.drop = nil
 	l.run(checkTime)
@@ -320,7 +320,7 @@ func TestRolledBackMajorityKeepsItsState(t *testing.T) {
 	require.Equal(t, "a", l.voters())
 	for _, name := range []string{"b", "c"} {
 		require.Equal(t, paxos.RolledBack, l.nodes[name].Member.Standing())
-		require.True(t, l.nodes[name].Acceptor.Lives(l.now, "other"))
+		require.True(t, l.nodes[name].Acceptor.HasLiveEntry(l.now, "other"))
 	}
 }
 

@@ -20,14 +20,14 @@ func TestTiedPutsAskStraight(t *testing.T) {
 		straight bool
 	}{
 		{paxos.Request{}, false}, {paxos.Request{Ties: []paxos.Tie{{Kind: paxos.TieTime, Deadline: 1 << 40}}}, false},
-		{paxos.Request{Ties: []paxos.Tie{node}}, true}, {paxos.Request{Ties: []paxos.Tie{key}}, true}, {paxos.Request{Ties: []paxos.Tie{key}, Far: true}, false},
+		{paxos.Request{Ties: []paxos.Tie{node}}, true}, {paxos.Request{Ties: []paxos.Tie{key}}, true}, {paxos.Request{Ties: []paxos.Tie{key}, Relayable: true}, false},
 	} {
 		var out paxos.Output
 		c.r.Kind, c.r.Key = paxos.Put, paxos.Key(rune('k'+i))
 		b.Start(l.now, paxos.OpID(i+1), c.r, &out)
 		require.Len(t, out.Messages, 4)
 		for _, e := range out.Messages {
-			require.Equal(t, c.straight, e.Straight, i)
+			require.Equal(t, c.straight, e.Direct, i)
 		}
 	}
 }
@@ -38,6 +38,6 @@ func TestSuspicionsFollowConnections(t *testing.T) {
 	b := l.nodes["b"]
 	require.Contains(t, b.Member.Reached(), paxos.NodeID{Name: "c", Incarnation: 1})
 	require.Equal(t, paxos.Suspect, b.Acceptor.TieState(l.now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
-	b.Came("c", "a")
+	b.RecordRoute("c", "a")
 	require.Equal(t, paxos.Suspect, b.Acceptor.TieState(l.now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
 }

@@ -16,7 +16,7 @@ func TestSuspectedEntryEndsInOneRoundTrip(t *testing.T) {
 		e.put(e.a, "k", node)
 		delete(e.nodes, "a")
 		for _, n := range []*labNode{e.b, e.c} {
-			e.step(n, func(out *paxos.Output) { n.Replica.PeerDown(e.now, "a", out); n.connected(); n.Acceptor.Down() })
+			e.step(n, func(out *paxos.Output) { n.Replica.PeerDown(e.now, "a", out); n.connected(); n.Acceptor.TakeErasures() })
 		}
 		return e
 	}

@@ -97,7 +97,7 @@ func TestPausesFollowTheRoundTrip(t *testing.T) {
 			w.way[b], w.way[c] = rtt[0]/2, rtt[1]/2
 			near, most := min(rtt[0], rtt[1]), int64(0)
 			calls(kind, 5, func(took int64, _ int) { most = max(most, took) })
-			require.LessOrEqual(t, most, 3*near+paxos.DefaultTiming.Pauses.Resend, "while it learns: %v", rtt)
+			require.LessOrEqual(t, most, 3*near+paxos.DefaultTiming.Delays.Resend, "while it learns: %v", rtt)
 			calls(kind, 20, func(took int64, questions int) {
 				require.Equal(t, near, took, "%v", rtt)
 				require.Equal(t, 2, questions, "%v", rtt)

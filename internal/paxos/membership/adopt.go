@@ -70,7 +70,7 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	survivor := c.Cluster != m.cfg.Cluster && slices.Contains(c.Reset.Sources, m.self)
 	switch {
 	case survivor:
-		m.keys.Disown(out) // votes of the former cluster are copies in this one
+		m.keys.DemoteVotes(out) // votes of the former cluster are copies in this one
 	case !same:
 		m.keys.Wipe(out)
 	}
@@ -80,12 +80,12 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	}
 	came := c.Cluster != m.cfg.Cluster
 	if came {
-		m.founding, m.barred, m.former = paxos.BallotBox{}, 0, m.cfg
+		m.founding, m.barred, m.former = paxos.ConfigAcceptor{}, 0, m.cfg
 	}
 	cfg := c.Clone()
 	m.tell(m.cfg, &cfg, out)
 	m.cfg = &cfg
-	m.next, m.merge, m.round, m.resize.voted = paxos.BallotBox{}, nil, nil, 0
+	m.next, m.merge, m.round, m.resize.voted = paxos.ConfigAcceptor{}, nil, nil, 0
 	m.losses, m.lost, m.rest = 0, false, 0
 	m.adoptMarks(came)
 	m.keep(out)

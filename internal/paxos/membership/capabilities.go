@@ -40,7 +40,7 @@ func (m *Member) NeedsCapabilities(name string) (incarnation uint64, needs bool)
 	if p == nil || !p.connected || p.id.IsZero() || p.capabilities.known {
 		return 0, false
 	}
-	return p.hello.Life, true
+	return p.hello.Incarnation, true
 }
 
 // SetCapabilities records the capabilities of a peer. It ignores a reply to a request that was sent to another

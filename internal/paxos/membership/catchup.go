@@ -46,7 +46,7 @@ type lane struct {
 // |members| - Q + 1 others that may themselves vote, by the numbers of the current
 // configuration. Then every quorum shares a member with the merged ones.
 func (m *Member) startMerge(out *paxos.Output) {
-	duty := m.cfg.Duty(m.self)
+	duty := m.cfg.MergeEpoch(m.self)
 	if duty <= m.done {
 		return
 	}
@@ -64,7 +64,7 @@ func (m *Member) startMerge(out *paxos.Output) {
 	}
 	for _, n := range sources {
 		if n != m.self {
-			g.sources = append(g.sources, newSource(n, m.timing.Lanes))
+			g.sources = append(g.sources, newSource(n, m.timing.Streams))
 		}
 	}
 	m.merge = g
@@ -159,7 +159,7 @@ func (m *Member) mergeRequest(from paxos.NodeID, q paxos.MergeRequest, out *paxo
 	if !m.cfg.Has(m.self) || m.suspended(m.self) || q.From.Slot < 0 || q.From.Slot >= q.Until || q.Until > paxos.Slots {
 		return
 	}
-	states, next := m.keys.Piece(q.From, q.Until, m.timing.Piece)
+	states, next := m.keys.Piece(q.From, q.Until, m.timing.ChunkBytes)
 	m.send(from, paxos.MergeState{From: q.From, Next: next, Voting: m.Voting(), States: states}, out)
 }
 
@@ -212,10 +212,10 @@ func (m *Member) endMerge(out *paxos.Output) bool {
 	if read < m.merge.need {
 		return false
 	}
-	m.done = m.cfg.Duty(m.self)
+	m.done = m.cfg.MergeEpoch(m.self)
 	m.reserved = max(m.reserved, m.keys.Reservation())
 	m.merge = nil
 	m.keep(out)
-	m.greet(m.names, out)
+	m.sendHello(m.names, out)
 	return true
 }

@@ -22,7 +22,7 @@ func (m *Member) tell(before, after *paxos.Config, out *paxos.Output) {
 			note("the cluster has size %d; this node was started with size %d and adopts the cluster's",
 				after.Size, m.size)
 		}
-		if loss := after.Loss(); loss != "" && after.Epoch == 1 && after.Has(m.self) {
+		if loss := after.DataLoss(); loss != "" && after.Epoch == 1 && after.Has(m.self) {
 			out.Notes = append(out.Notes, paxos.Note{Warn: true, Text: loss})
 		}
 	default:

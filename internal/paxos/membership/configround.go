@@ -25,7 +25,7 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 	if m.merge != nil {
 		m.askMerge(now, out)
 	}
-	if now-m.greeted >= m.timing.Greet {
+	if now-m.greeted >= m.timing.HelloInterval {
 		m.greeted = now
 		m.greetAgain(out)
 	}
@@ -68,9 +68,9 @@ func (m *Member) Idle() bool {
 func (m *Member) endMeeting(now int64) {
 	switch {
 	case m.meeting == 0:
-		m.meeting = now + m.timing.Meet
+		m.meeting = now + m.timing.StartupGrace
 	case now >= m.meeting:
-		m.keys.HasMet()
+		m.keys.EndStartupGrace()
 	}
 }
 
@@ -96,7 +96,7 @@ func (m *Member) rank(s step) int64 {
 
 // propose opens a round for a step.
 func (m *Member) propose(now int64, s step, out *paxos.Output) {
-	if s.kind.resizes() && len(m.Unmerged()) > 0 || s.empty() && m.withholds(s.others) {
+	if s.kind.resizes() && len(m.Unmerged()) > 0 || s.empty() && m.blocksBootstrap(s.others) {
 		return
 	}
 	m.counter = max(m.counter, m.next.Promised.Counter, m.founding.Promised.Counter) + 1
@@ -184,7 +184,7 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 	switch {
 	case last.Config != nil:
 		return m.again(now, s, last, r)
-	case s.kind == stepFinish, leaves && away < m.cfg.Quorum(), s.kind.resizes() && m.parts(r, out):
+	case s.kind == stepFinish, leaves && away < m.cfg.Quorum(), s.kind.resizes() && m.resizeWouldIsolate(r, out):
 		return nil
 	}
 	c := m.after(now, s, r)
@@ -204,16 +204,16 @@ func (m *Member) again(now int64, s step, last paxos.ConfigVote, r *configRound)
 		c := paxos.NewConfig(m.clusterID(now), m.size, foundersOf(r))
 		c.Former = last.Config.Former // of which nothing is left
 		return &c
-	case s.kind == stepRefound && (last.Config.Former != m.cfg.Cluster || r.forsakes(last.Config)):
+	case s.kind == stepRefound && (last.Config.Former != m.cfg.Cluster || r.dropsSurvivorState(last.Config)):
 		c := m.cfg.Refound(m.clusterID(now), s.kept, s.others)
 		return &c
 	}
 	return last.Config
 }
 
-// forsakes says whether c ends what a survivor holds that has not voted for it. To begin a
+// dropsSurvivorState says whether c ends what a survivor holds that has not voted for it. To begin a
 // cluster without its memory takes its vote, so c was not chosen.
-func (r *configRound) forsakes(c *paxos.Config) (yes bool) {
+func (r *configRound) dropsSurvivorState(c *paxos.Config) (yes bool) {
 	r.promises.Each(func(n paxos.NodeID, p *paxos.ConfigPromise) {
 		voted := p.Vote.Config != nil && p.Vote.Config.Cluster == c.Cluster
 		yes = yes || slices.Contains(r.step.kept, n) && !slices.Contains(c.Reset.Sources, n) && !voted

@@ -4,7 +4,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // box returns the instance that a message is about, or nil if this node has no vote
 // there.
-func (m *Member) box(env paxos.Envelope, recovery bool, former paxos.ClusterID) *paxos.BallotBox {
+func (m *Member) box(env paxos.Envelope, recovery bool, former paxos.ClusterID) *paxos.ConfigAcceptor {
 	switch {
 	case m.suspended(m.self):
 	case env.Cluster == 0 && env.Epoch == 0:
@@ -14,7 +14,7 @@ func (m *Member) box(env paxos.Envelope, recovery bool, former paxos.ClusterID) 
 	case env.Cluster == m.cfg.Cluster && env.Epoch == m.cfg.Epoch:
 		// In a recovery, a member with the state from before a reset may vote, although
 		// it could not merge.
-		if m.Voting() || recovery && m.remembers(m.self) {
+		if m.Voting() || recovery && m.hasState(m.self) {
 			return &m.next
 		}
 	}
@@ -50,7 +50,7 @@ func (m *Member) configAccept(env paxos.Envelope, q paxos.ConfigAccept, out *pax
 	if x == nil {
 		return
 	}
-	if x == &m.founding && len(q.Vote.Config.Reset.Sources) == 0 && m.withholds(q.Vote.Config.Members()) {
+	if x == &m.founding && len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members()) {
 		m.send(paxos.NodeID{Name: env.From.Name}, m.hello(false), out) // which says why
 		return
 	}

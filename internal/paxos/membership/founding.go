@@ -15,9 +15,9 @@ import (
 // node was told of. One that does not answer holds up nothing: else a host that is off
 // would keep the others from starting.
 
-// Apart is what the network knows about the nodes that this one was told of, and that it
+// Unconnected is what the network knows about the nodes that this one was told of, and that it
 // is not connected to.
-type Apart struct {
+type Unconnected struct {
 	// Refused are those that run, and where one side refuses the other.
 	Refused []string
 	// Untried says that it has not tried to reach all of them yet.
@@ -28,12 +28,12 @@ type Apart struct {
 // refuses the other.
 type Refusal struct{ Node, By string }
 
-// Apart records what the network knows about the nodes that are not connected.
-func (m *Member) Apart(a Apart, out *paxos.Output) {
+// SetUnconnected records what the network knows about the nodes that are not connected.
+func (m *Member) SetUnconnected(a Unconnected, out *paxos.Output) {
 	news := !slices.Equal(a.Refused, m.apart.Refused)
 	m.apart = a
 	if news && m.cfg.Epoch == 0 {
-		m.greet(m.names, out)
+		m.sendHello(m.names, out)
 	}
 }
 
@@ -60,9 +60,9 @@ func (m *Member) Refusals() (rs []Refusal) {
 	return rs
 }
 
-// withholds says whether this node takes no part in the beginning of a cluster by these
+// blocksBootstrap says whether this node takes no part in the beginning of a cluster by these
 // nodes. Those are known to have nothing, so it does not matter whom of them it refuses.
-func (m *Member) withholds(by []paxos.NodeID) bool {
+func (m *Member) blocksBootstrap(by []paxos.NodeID) bool {
 	return m.apart.Untried || slices.ContainsFunc(m.Refusals(), func(r Refusal) bool { return !named(by, r.Node) })
 }
 
@@ -78,24 +78,24 @@ func (s *step) empty() bool {
 	return (s.kind == stepFound || s.kind == stepRefound) && len(s.kept) == 0
 }
 
-// hearsay is the configuration of a node that has none, in a Hello: the nodes that may
+// refusalsAsConfig is the configuration of a node that has none, in a Hello: the nodes that may
 // have one. They are its Seats, which nodes of all releases read and ignore.
-func (m *Member) hearsay() (c paxos.Config) {
+func (m *Member) refusalsAsConfig() (c paxos.Config) {
 	for _, name := range m.apart.Refused {
 		c.Seats = append(c.Seats, paxos.Seat{Node: paxos.NodeID{Name: name}})
 	}
 	return c
 }
 
-// wantFound: a quorum of fresh nodes founds a cluster, some time after the last of them
+// wantBootstrap: a quorum of fresh nodes founds a cluster, some time after the last of them
 // came, or sooner if all seats can be taken. Because of the pause, nodes that start
 // together are all connected by then, and found one cluster.
-func (m *Member) wantFound() (step, bool) {
+func (m *Member) wantBootstrap() (step, bool) {
 	nodes := m.freshNodes()
 	if len(nodes) < paxos.Quorum(m.size) {
 		return step{}, false
 	}
-	s := step{name: fmt.Sprint("found ", nodes), kind: stepFound, others: nodes, patience: m.timing.Found}
+	s := step{name: fmt.Sprint("found ", nodes), kind: stepFound, others: nodes, patience: m.timing.BootstrapDelay}
 	if len(nodes) >= m.size {
 		s.patience = m.timing.Settle
 	}

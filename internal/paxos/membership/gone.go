@@ -23,9 +23,9 @@ func (m *Member) forget(name string) {
 	switch {
 	case !slices.Contains(gone, name):
 		return
-	case m.peers[name].hello.Life != 0 && len(gone) <= goneMost:
+	case m.peers[name].hello.Incarnation != 0 && len(gone) <= goneMost:
 		return
-	case m.peers[name].hello.Life != 0 && gone[0] != name:
+	case m.peers[name].hello.Incarnation != 0 && gone[0] != name:
 		name = gone[0]
 	}
 	delete(m.peers, name)

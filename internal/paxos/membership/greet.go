@@ -13,8 +13,8 @@ const (
 	greetSeldom = 30
 )
 
-// greet tells connected nodes the state of this one.
-func (m *Member) greet(names []string, out *paxos.Output) {
+// sendHello tells connected nodes the state of this one.
+func (m *Member) sendHello(names []string, out *paxos.Output) {
 	for _, name := range names {
 		if p := m.peers[name]; p != nil && p.connected {
 			m.send(paxos.NodeID{Name: name}, m.hello(false), out)
@@ -30,7 +30,7 @@ func (m *Member) announce(came bool, out *paxos.Output) {
 	if !came && !m.cfg.Has(m.self) {
 		whom = paxos.Names(m.cfg.Members())
 	}
-	m.greet(whom, out)
+	m.sendHello(whom, out)
 }
 
 // greetAgain repairs the effect of lost Hellos. Every change is sent at once to those whom it

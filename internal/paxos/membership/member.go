@@ -41,7 +41,7 @@ type Member struct {
 	done paxos.Epoch
 	// next and founding are this node's acceptors of two instances: the one that
 	// decides the successor of cfg, and the one that founds a cluster.
-	next, founding paxos.BallotBox
+	next, founding paxos.ConfigAcceptor
 	// reserved is MemberState.Reserved.
 	reserved uint64
 	merge    *merge
@@ -70,7 +70,7 @@ type Member struct {
 	// first Tick.
 	meeting int64
 	resize  resize
-	apart   Apart
+	apart   Unconnected
 	// relays and toldLinks are for messages between nodes that are not connected: see relay.go.
 	relays    *Relays
 	toldLinks []paxos.NodeID
@@ -98,8 +98,8 @@ type peer struct {
 // NewMember starts a fresh node, without a configuration. seed determines the ids of the
 // clusters that it founds, so it must be random.
 func NewMember(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing, keys *acceptor.Acceptor) *Member {
-	t.Piece, t.Lanes = cmp.Or(t.Piece, paxos.DefaultTiming.Piece), cmp.Or(t.Lanes, paxos.DefaultTiming.Lanes)
-	t.Meet, t.Reserve = cmp.Or(t.Meet, paxos.DefaultTiming.Meet), cmp.Or(t.Reserve, paxos.DefaultTiming.Reserve)
+	t.ChunkBytes, t.Streams = cmp.Or(t.ChunkBytes, paxos.DefaultTiming.ChunkBytes), cmp.Or(t.Streams, paxos.DefaultTiming.Streams)
+	t.StartupGrace, t.Reserve = cmp.Or(t.StartupGrace, paxos.DefaultTiming.StartupGrace), cmp.Or(t.Reserve, paxos.DefaultTiming.Reserve)
 	return &Member{self: self, life: self, creation: creation, size: size, seed: seed, timing: t, keys: keys,
 		cfg: &paxos.Config{}, peers: make(map[string]*peer), foreign: make(map[paxos.ClusterID]struct{}),
 		since: make(map[string]int64)}
@@ -122,7 +122,7 @@ func (m *Member) Voting() bool { return m.hasMerged() && m.check.standing == pax
 // hasMerged reports whether this node has a seat and does not have to merge.
 func (m *Member) hasMerged() bool {
 	if s := &m.seat; s.of != m.cfg { // each message asks
-		s.of, s.taken, s.duty = m.cfg, m.cfg.Has(m.self), m.cfg.Duty(m.self)
+		s.of, s.taken, s.duty = m.cfg, m.cfg.Has(m.self), m.cfg.MergeEpoch(m.self)
 	}
 	return m.seat.taken && m.seat.duty <= m.done
 }
@@ -136,7 +136,7 @@ func (m *Member) mayVote(n paxos.NodeID) bool {
 	if !m.cfg.Has(n) {
 		return false
 	}
-	duty := m.cfg.Duty(n)
+	duty := m.cfg.MergeEpoch(n)
 	p := m.peers[n.Name]
 	known := p != nil && p.id == n && p.hello.Config.Cluster == m.cfg.Cluster
 	return duty == 0 || known && duty <= p.hello.Done
@@ -247,9 +247,9 @@ func (m *Member) PeerDown(name string, out *paxos.Output) {
 func (m *Member) hello(reply bool) paxos.Hello {
 	cfg := *m.cfg
 	if cfg.Epoch == 0 {
-		cfg = m.hearsay()
+		cfg = m.refusalsAsConfig()
 	}
-	return paxos.Hello{Size: m.size, Life: m.life.Incarnation, Creation: m.creation, Config: cfg, Done: m.done, Reply: reply}
+	return paxos.Hello{Size: m.size, Incarnation: m.life.Incarnation, Creation: m.creation, Config: cfg, Done: m.done, Reply: reply}
 }
 
 func (m *Member) send(to paxos.NodeID, b paxos.Body, out *paxos.Output) {
@@ -257,14 +257,14 @@ func (m *Member) send(to paxos.NodeID, b paxos.Body, out *paxos.Output) {
 		Cluster: m.cfg.Cluster, Epoch: m.cfg.Epoch, Body: b})
 }
 
-// Met handles a Hello, and returns whether it is from the current life, as far as is
+// OnHello handles a Hello, and returns whether it is from the current life, as far as is
 // known.
-func (m *Member) Met(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bool {
+func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bool {
 	p := m.peer(from.Name) // PeerUp reports its connection, if there is one
-	if p.id.Name != "" && h.Life < p.hello.Life {
+	if p.id.Name != "" && h.Incarnation < p.hello.Incarnation {
 		return false
 	}
-	fresh := p.id != from || p.hello.Life != h.Life
+	fresh := p.id != from || p.hello.Incarnation != h.Incarnation
 	if p.id == from && h.Config.Cluster == p.hello.Config.Cluster && h.Done < p.hello.Done {
 		h.Done = p.hello.Done // a late Hello, older than the last one
 	}

@@ -16,7 +16,7 @@ type PeerView struct {
 func (m *Member) Peers() []PeerView {
 	var views []PeerView
 	for _, name := range m.names {
-		if p := m.peers[name]; p.connected || p.hello.Life != 0 {
+		if p := m.peers[name]; p.connected || p.hello.Incarnation != 0 {
 			views = append(views, PeerView{Name: name, ID: p.id, Connected: p.connected})
 		}
 	}

@@ -118,7 +118,7 @@ func (m *Member) recordMark(mark paxos.Mark) {
 
 // incarnation identifies the peer's current incarnation.
 func (p *peer) incarnation() paxos.NodeID {
-	return paxos.NodeID{Name: p.id.Name, Incarnation: p.hello.Life}
+	return paxos.NodeID{Name: p.id.Name, Incarnation: p.hello.Incarnation}
 }
 
 // exchangesMarks reports whether this node and a peer are connected members, and the peer has CapMarks.

@@ -14,9 +14,9 @@ import (
 // and none of them voted for a later configuration, they form the next epoch; otherwise
 // they found a new cluster.
 
-// remembers says whether n is connected and holds the state of its seat: it may vote, or
+// hasState says whether n is connected and holds the state of its seat: it may vote, or
 // it has not merged yet after a reset and holds what it held before.
-func (m *Member) remembers(n paxos.NodeID) bool {
+func (m *Member) hasState(n paxos.NodeID) bool {
 	if !m.present(n) || !m.cfg.Has(n) {
 		return false
 	}
@@ -29,7 +29,7 @@ func (m *Member) remembers(n paxos.NodeID) bool {
 func (m *Member) account() (kept, others []paxos.NodeID, missing []string) {
 	for _, s := range m.cfg.Seats {
 		switch n, up := m.runs(s.Node.Name); {
-		case m.remembers(s.Node):
+		case m.hasState(s.Node):
 			kept = append(kept, s.Node)
 		case !up:
 			missing = append(missing, s.Node.Name)

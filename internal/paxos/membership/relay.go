@@ -26,7 +26,7 @@ const relayedMost = 1000
 
 // Next is the node to which a message is sent first.
 func (r *Relays) Next(e *paxos.Envelope) string {
-	if r != nil && !e.Straight && passes(e.Body) {
+	if r != nil && !e.Direct && passes(e.Body) {
 		if relay := r.of[e.To.Name]; relay != "" {
 			return relay
 		}
@@ -144,8 +144,8 @@ func (m *Member) Reached() (ns []paxos.NodeID) {
 	return ns
 }
 
-// Came records the way of a message: see Node.Came.
-func (m *Member) Came(now int64, from, relay string) {
+// RecordRoute records the way of a message: see Node.Came.
+func (m *Member) RecordRoute(now int64, from, relay string) {
 	if p := m.peers[from]; p != nil {
 		p.rerouted = now
 	}

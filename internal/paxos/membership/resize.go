@@ -117,10 +117,10 @@ func (m *Member) endResize(refused string, out *paxos.Output) {
 	out.Resized = append(out.Resized, paxos.Resized{Number: r.number, Size: r.target, Refused: refused, May: m.StopResize()})
 }
 
-// parts says whether a change of size would part the cluster: members that are connected to fewer than a quorum could
+// resizeWouldIsolate says whether a change of size would part the cluster: members that are connected to fewer than a quorum could
 // not copy what that holds, and so not vote any more, whatever relays they have. The resize ends then, or
 // waits if it has begun.
-func (m *Member) parts(r *configRound, out *paxos.Output) bool {
+func (m *Member) resizeWouldIsolate(r *configRound, out *paxos.Output) bool {
 	var apart []string
 	r.promises.Each(func(n paxos.NodeID, p *paxos.ConfigPromise) {
 		near := 0

@@ -147,14 +147,14 @@ func (m *Member) isIntact(n paxos.NodeID) bool {
 func (m *Member) rejoin(out *paxos.Output) {
 	self := paxos.NodeID{Name: m.self.Name, Incarnation: m.life.Incarnation + 1}
 	m.self, m.life, m.seat.of = self, self, nil
-	m.done, m.next, m.founding, m.merge, m.round = 0, paxos.BallotBox{}, paxos.BallotBox{}, nil, nil
+	m.done, m.next, m.founding, m.merge, m.round = 0, paxos.ConfigAcceptor{}, paxos.ConfigAcceptor{}, nil, nil
 	m.check.standing = paxos.Current
 	m.keys.Rejoin(self, out)
 	m.keep(out)
 	m.adoptMarks(false)
 	out.Notes = append(out.Notes, paxos.Note{Text: fmt.Sprintf(
 		"discarded the rolled-back state; rejoining as %s, which merges the state of the other members before it votes", self)})
-	m.greet(m.names, out)
+	m.sendHello(m.names, out)
 }
 
 // leaveSeat handles the loss of the seat, which has discarded the state. The next seat may be one that the lost writes

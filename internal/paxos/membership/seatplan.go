@@ -41,7 +41,7 @@ func (k stepKind) resizes() bool { return k == stepGrow || k == stepShrink }
 // grows. It shrinks first, or else a spare would take the seat that is to go.
 func (m *Member) want() (step, bool) {
 	if m.cfg.Epoch == 0 {
-		return m.wantFound()
+		return m.wantBootstrap()
 	}
 	for _, f := range []func() (step, bool){m.wantRecovery, m.wantRestarted, m.wantShrink, m.wantAdd, m.wantGone, m.wantGrow, m.wantFinish} {
 		if s, ok := f(); ok {
@@ -68,10 +68,10 @@ func (m *Member) waitingNodes() []paxos.NodeID {
 
 func (m *Member) joins(c paxos.ClusterID) bool { return c == 0 || c == m.cfg.Cluster }
 
-// heir is the first waiting node that may take the seat of old, or a free one if old is
+// replacementFor is the first waiting node that may take the seat of old, or a free one if old is
 // zero. A node of which another life has a seat may take only that seat. Otherwise a member
 // that has not noticed a restart would give the ended life a second one.
-func (m *Member) heir(old paxos.NodeID) (paxos.NodeID, bool) {
+func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
 	for _, n := range m.waitingNodes() {
 		other := func(s paxos.Seat) bool { return s.Node.Name == n.Name && s.Node != old }
 		if !slices.ContainsFunc(m.cfg.Seats, other) {
@@ -97,7 +97,7 @@ func (m *Member) wantAdd() (step, bool) {
 	if len(m.cfg.Seats) >= m.cfg.Size {
 		return step{}, false
 	}
-	n, ok := m.heir(paxos.NodeID{})
+	n, ok := m.replacementFor(paxos.NodeID{})
 	return step{name: "add " + n.String(), kind: stepAdd, new: n}, ok
 }
 
@@ -107,7 +107,7 @@ func (m *Member) wantGone() (step, bool) {
 		if m.present(s.Node) {
 			continue
 		}
-		if n, ok := m.heir(s.Node); ok {
+		if n, ok := m.replacementFor(s.Node); ok {
 			return step{name: "gone " + s.Node.String(), kind: stepGone, old: s.Node, new: n,
 				patience: m.timing.Replace}, true
 		}

@@ -100,12 +100,12 @@ func TestVisitorsAreForgotten(t *testing.T) {
 	cfg, out := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}}), &paxos.Output{}
 	m := memberOf(&cfg)
 	m.PeerUp("c", out)
-	m.Met(paxos.NodeID{Name: "c", Incarnation: 1}, paxos.Hello{Size: 3, Life: 1, Config: cfg}, out)
+	m.OnHello(paxos.NodeID{Name: "c", Incarnation: 1}, paxos.Hello{Size: 3, Incarnation: 1, Config: cfg}, out)
 	for i := range 10 * goneMost {
 		name := fmt.Sprint("visitor", i)
 		m.PeerUp(name, out)
 		if i%2 == 0 { // it has a store
-			m.Met(paxos.NodeID{Name: name, Incarnation: uint64(i + 1)}, paxos.Hello{Size: 3, Life: uint64(i + 1)}, out)
+			m.OnHello(paxos.NodeID{Name: name, Incarnation: uint64(i + 1)}, paxos.Hello{Size: 3, Incarnation: uint64(i + 1)}, out)
 		}
 		m.PeerDown(name, out)
 		out.Reset()
@@ -134,7 +134,7 @@ func TestNodesBehindRelaysAreForgotten(t *testing.T) {
 	m.PeerUp("a", out)
 	known := len(m.names)
 	for i := range 5 * relayedMost {
-		m.Came(0, fmt.Sprint("command", i), "a")
+		m.RecordRoute(0, fmt.Sprint("command", i), "a")
 	}
 	require.Len(t, m.names, known)
 	require.LessOrEqual(t, len(m.relays.of), relayedMost+5)

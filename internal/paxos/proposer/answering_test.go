@@ -216,7 +216,7 @@ func TestNoTurnIsKeptAside(t *testing.T) {
 	ns, _, p := proposerOfThree()
 	var out paxos.Output
 	key := paxos.Key("k")
-	for paxos.Primary(key, ns).Name != "a" {
+	for paxos.Coordinator(key, ns).Name != "a" {
 		key += "k"
 	}
 	p.Start(1, paxos.Request{Kind: paxos.Put, Key: key, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "b", Creation: 1}}}, &out)
@@ -240,7 +240,7 @@ func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
 		p.Start(i+1, paxos.Request{Kind: paxos.Get, Key: "k"}, &out)
 		if before := p.ops.Items[i]; before != nil {
 			for _, from := range ns {
-				p.Step(paxos.Envelope{From: from, To: p.life, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
+				p.Step(paxos.Envelope{From: from, To: p.id, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
 					Body: paxos.Answer{Key: "k", Round: before.round}}, &out)
 			}
 		}
@@ -257,7 +257,7 @@ func TestPutsThatEndTogetherLeaveNothingBehind(t *testing.T) {
 	for id := range paxos.OpID(10_000) {
 		p.Start(id+1, paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"}, &out)
 	}
-	p.Learn(paxos.Learned{Cluster: cfg.Cluster, Key: "k", Entry: &paxos.Entry{Rev: paxos.Ballot{Counter: 1 << 60, Proposer: p.life}}}, &out)
+	p.Learn(paxos.Learned{Cluster: cfg.Cluster, Key: "k", Entry: &paxos.Entry{Rev: paxos.Ballot{Counter: 1 << 60, Proposer: p.id}}}, &out)
 	p.SetTime(1, 1)
 	require.Len(t, out.Results, 10_000)
 	require.Zero(t, p.Active())
@@ -277,7 +277,7 @@ func TestOneOperationRunsRoundsOnAKey(t *testing.T) {
 
 // Members that suspect a tie one after the other are no quorum: its owner may have relied on each of them meanwhile.
 func TestSuspicionsOfDifferentMoments(t *testing.T) {
-	for late, erased := range map[int64]bool{100: true, paxos.SuspicionMost + 1: false} {
+	for late, erased := range map[int64]bool{100: true, paxos.MaxSuspicion + 1: false} {
 		ns, cfg, p := proposerOfThree()
 		held := paxos.Vote{Ballot: paxos.Ballot{Counter: 1, Proposer: ns[2]}, Own: true, Tie: paxos.Suspect}
 		held.Entry = &paxos.Entry{Rev: held.Ballot, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "c", Creation: 1}}}
@@ -287,7 +287,7 @@ func TestSuspicionsOfDifferentMoments(t *testing.T) {
 		out.Reset()
 		for i, from := range ns[:2] {
 			p.SetTime(int64(i)*late, int64(i)*late)
-			p.Step(paxos.Envelope{From: from, To: p.life, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
+			p.Step(paxos.Envelope{From: from, To: p.id, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
 				Body: paxos.Promise{Key: "k", Ballot: opened, Vote: held}}, &out)
 		}
 		require.Equal(t, erased, len(out.Messages) > 0, late)

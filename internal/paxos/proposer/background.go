@@ -68,17 +68,17 @@ func (c *chores) forget(r paxos.Request) { c.known.Delete(chore{r.Key, r.Rev}) }
 // of that.
 func (p *Proposer) collectLater(key paxos.Key, out *paxos.Output) {
 	attempt := 1
-	if !p.Primary(key) {
+	if !p.IsCoordinator(key) {
 		attempt = 2
 	}
-	if p.whole() && p.background.collecting.note(paxos.Request{Key: key}) {
+	if p.allConnected() && p.background.collecting.note(paxos.Request{Key: key}) {
 		out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerCollect, Attempt: attempt, Key: key})
 	}
 }
 
-// whole says whether all members are connected. While one is away nothing can be
+// allConnected says whether all members are connected. While one is away nothing can be
 // collected, so nothing is begun: the sweeps find the tombstones when it is back.
-func (p *Proposer) whole() bool { return len(p.up) >= len(p.members) }
+func (p *Proposer) allConnected() bool { return len(p.up) >= len(p.members) }
 
 // Forget is called instead of Fire for a TimerCollect if this node's acceptor does not hold the
 // tombstone any more, because another node has done the work.
@@ -94,7 +94,7 @@ func (p *Proposer) collectNow(key paxos.Key, out *paxos.Output) {
 func (p *Proposer) collectMore(out *paxos.Output) {
 	for c := &p.background.collecting; c.running < collectingMost && !c.waiting.Empty(); {
 		r := c.waiting.Pop()
-		if !p.whole() {
+		if !p.allConnected() {
 			c.forget(r)
 			continue
 		}
@@ -147,21 +147,23 @@ func (p *Proposer) hasRead(r *paxos.Request, found paxos.ResultKind) {
 const readingMost = 64
 
 // MayReadTie says whether another ReadTie may begin now.
-func (p *Proposer) MayReadTie() bool { return p.background.reading.running < readingMost && !p.alone() }
+func (p *Proposer) MayReadTie() bool {
+	return p.background.reading.running < readingMost && !p.lacksQuorum()
+}
 
 // CollectHeld collects tombstones that this node still holds, up to most at a time: held lists them. While
 // many are under way, it leaves those of other primaries to them.
 func (p *Proposer) CollectHeld(most int, held func(most int) []paxos.Key, out *paxos.Output) {
 	known := func() int { return len(p.background.collecting.known.Items) }
-	if known() >= most || !p.whole() {
+	if known() >= most || !p.allConnected() {
 		return
 	}
 	for _, k := range held(most) {
-		if known() <= most/4 || known() < most && p.Primary(k) {
+		if known() <= most/4 || known() < most && p.IsCoordinator(k) {
 			p.collectLater(k, out)
 		}
 	}
 }
 
 // MayErase says whether another erasure may begin while most run.
-func (p *Proposer) MayErase(most int) bool { return p.Erasing() < most && !p.alone() }
+func (p *Proposer) MayErase(most int) bool { return p.Erasing() < most && !p.lacksQuorum() }

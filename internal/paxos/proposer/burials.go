@@ -7,16 +7,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// burials are tombstones that this node got chosen. If all members vote for one at its ballot, in
+// collectQueue are tombstones that this node got chosen. If all members vote for one at its ballot, in
 // one epoch, then each has held it there, and it can be collected. So no member is asked what it
 // holds, as for those that a sweep finds. Whoever missed it gets it once more.
-type burials struct {
+type collectQueue struct {
 	// open are those with votes missing, by the counters of their ballots.
-	open  containers.Map[uint64, *burial]
-	order containers.Queue[*burial]
+	open  containers.Map[uint64, *pendingCollect]
+	order containers.Queue[*pendingCollect]
 }
 
-type burial struct {
+type pendingCollect struct {
 	key    paxos.Key
 	ballot paxos.Ballot
 	entry  *paxos.Entry
@@ -30,12 +30,12 @@ type burial struct {
 // burialsMost is how many tombstones a step collects.
 const burialsMost = 512
 
-// bury follows a tombstone that was just chosen.
-func (p *Proposer) bury(o *op) {
-	if p.home.IsZero() || !p.whole() {
+// scheduleCollect follows a tombstone that was just chosen.
+func (p *Proposer) scheduleCollect(o *op) {
+	if p.localMember.IsZero() || !p.allConnected() {
 		return
 	}
-	b := &burial{key: o.req.Key, ballot: o.ballot, entry: o.plan.propose, due: p.steady}
+	b := &pendingCollect{key: o.req.Key, ballot: o.ballot, entry: o.plan.propose, due: p.steady}
 	b.silent = slices.Clone(p.members)
 	if o.voted { // a fast round that two have promised, and voted in
 		o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) { b.vote(n) })
@@ -48,14 +48,14 @@ func (p *Proposer) bury(o *op) {
 	p.burials.order.Push(b)
 }
 
-func (b *burial) vote(n paxos.NodeID) {
+func (b *pendingCollect) vote(n paxos.NodeID) {
 	if i := slices.Index(b.silent, n); i >= 0 {
 		b.silent = slices.Delete(b.silent, i, i+1)
 	}
 }
 
 // lateVote counts a vote that came after the round.
-func (p *Proposer) lateVote(b *burial, env *paxos.Envelope, m paxos.Accepted) {
+func (p *Proposer) lateVote(b *pendingCollect, env *paxos.Envelope, m paxos.Accepted) {
 	if b.ballot != m.Ballot || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
 		return
 	}
@@ -65,16 +65,16 @@ func (p *Proposer) lateVote(b *burial, env *paxos.Envelope, m paxos.Accepted) {
 }
 
 // forget drops all, because votes of two epochs do not count together.
-func (x *burials) forget() { *x = burials{} }
+func (x *collectQueue) forget() { *x = collectQueue{} }
 
-// CollectBuried collects the tombstones that this node got chosen and that are due. promised is what this node's own
+// CollectDue collects the tombstones that this node got chosen and that are due. promised is what this node's own
 // member has promised for a key; zero if it has no record of it.
-func (p *Proposer) CollectBuried(promised func(paxos.Key) paxos.Ballot, out *paxos.Output) {
+func (p *Proposer) CollectDue(promised func(paxos.Key) paxos.Ballot, out *paxos.Output) {
 	for left := burialsMost; left > 0 && p.BurialDue() <= p.steady; left-- {
 		b := p.burials.order.Pop()
 		_, runs := p.lines.Items[b.key]
 		switch {
-		case runs || promised(b.key) != b.ballot || slices.Contains(b.silent, p.home):
+		case runs || promised(b.key) != b.ballot || slices.Contains(b.silent, p.localMember):
 			// Another round has begun, perhaps one of this node that its own member, which has a
 			// disk, has not heard of yet. While that merges, it cannot tell.
 			p.burials.open.Delete(b.ballot.Counter)

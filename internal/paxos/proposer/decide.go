@@ -45,7 +45,7 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 		if d, settled := decideRetry(r, v); settled {
 			return d
 		}
-		v.known = v.known && !outlived(r, v)
+		v.known = v.known && !sentAtHigherBallot(r, v)
 	}
 	switch cur := v.cur.Entry; {
 	case cur == nil:
@@ -141,12 +141,12 @@ func holder(r *paxos.Request, cur *paxos.Entry) bool {
 	return cur.Live() && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Node != "" && slices.Contains(cur.Ties, g) })
 }
 
-// outlived reports whether this put, or an earlier attempt of it, may have sent an entry at a
+// sentAtHigherBallot reports whether this put, or an earlier attempt of it, may have sent an entry at a
 // ballot above that of cur. Then cur has to be accepted again at b before the put returns it, even if it is
 // known to be chosen. Otherwise a member outside this quorum might hold our entry, and a
 // later round that finds it there would get it chosen although the put has already
 // returned another value.
-func outlived(r *paxos.Request, v view) bool {
+func sentAtHigherBallot(r *paxos.Request, v view) bool {
 	return v.cur.Ballot.Counter <= r.Earlier.To ||
 		slices.ContainsFunc(r.Sent, func(s paxos.Ballot) bool { return v.cur.Ballot.Less(s) })
 }

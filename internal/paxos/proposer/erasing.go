@@ -14,9 +14,9 @@ import (
 // again. Then the other nodes begin: see Pauses.Erase.
 const tryAgain = 100
 
-// hearsMore says whether an erasure that has met some suspicions waits for other members,
+// awaitsMoreSuspicions says whether an erasure that has met some suspicions waits for other members,
 // which may complete a quorum of them.
-func (p *Proposer) hearsMore(o *op, suspects int) bool {
+func (p *Proposer) awaitsMoreSuspicions(o *op, suspects int) bool {
 	if o.req.Kind != paxos.Erase {
 		return false
 	}
@@ -29,9 +29,9 @@ func (p *Proposer) hearsMore(o *op, suspects int) bool {
 	return suspects < p.cfg.Quorum() && suspects+silent >= p.cfg.Quorum()
 }
 
-// stands is what an erasure does if the members that answered hold an entry that is not
+// onEntryStillLive is what an erasure does if the members that answered hold an entry that is not
 // down.
-func (p *Proposer) stands(o *op, e *paxos.Entry, out *paxos.Output) {
+func (p *Proposer) onEntryStillLive(o *op, e *paxos.Entry, out *paxos.Output) {
 	suspects, strangers := 0, 0
 	o.answers.Each(func(_ paxos.NodeID, a *paxos.Answer) {
 		switch {
@@ -46,7 +46,7 @@ func (p *Proposer) stands(o *op, e *paxos.Entry, out *paxos.Output) {
 	case e.Rev != o.req.Rev:
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 		return
-	case p.hearsMore(o, suspects+strangers):
+	case p.awaitsMoreSuspicions(o, suspects+strangers):
 		return
 	case suspects > 0 && suspects+strangers >= p.cfg.Quorum():
 		p.open(o, out) // only in a round are members asked about ties of what they do not hold
@@ -55,7 +55,7 @@ func (p *Proposer) stands(o *op, e *paxos.Entry, out *paxos.Output) {
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 		return
 	}
-	p.unask(o)
+	p.cancelRequest(o)
 	o.phase = waiting
 	attempt := 1
 	for ; late >= 4; late /= 2 { // as if each pause had been twice the one before

@@ -7,7 +7,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // node, so they cannot take effect.
 func (p *Proposer) BypassLocal(out *paxos.Output) {
 	for _, o := range p.sorted() {
-		if o.phase == homing {
+		if o.phase == fastPreparing {
 			p.prepare(o, out)
 		}
 	}

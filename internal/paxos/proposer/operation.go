@@ -12,13 +12,13 @@ import (
 type phase uint8
 
 const (
-	waiting    phase = iota // for a config, its key, a turn or the end of a pause
-	querying                // for answers to a query
-	homing                  // for the promise of the own acceptor to a fast put
-	casting                 // for the votes of the others on it
-	preparing               // for promises
-	inspecting              // for what promisers that did not hold cur know about its ties
-	accepting               // for votes
+	waiting       phase = iota // for a config, its key, a turn or the end of a pause
+	querying                   // for answers to a query
+	fastPreparing              // for the promise of the own acceptor to a fast put
+	fastAccepting              // for the votes of the others on it
+	preparing                  // for promises
+	inspecting                 // for what promisers that did not hold cur know about its ties
+	accepting                  // for votes
 	ended
 )
 
@@ -92,13 +92,13 @@ func (o *op) clear() {
 func (o *op) silent() []paxos.NodeID {
 	switch o.phase {
 	case querying:
-		return o.answers.Silent()
-	case homing, casting, preparing:
-		return o.promises.Silent()
+		return o.answers.Unanswered()
+	case fastPreparing, fastAccepting, preparing:
+		return o.promises.Unanswered()
 	case inspecting:
-		return o.inspected.Silent()
+		return o.inspected.Unanswered()
 	case accepting:
-		return o.accepts.Silent()
+		return o.accepts.Unanswered()
 	}
 	return nil
 }
@@ -139,12 +139,12 @@ func (p *Proposer) view(o *op) view {
 	})
 	o.inspected.Each(func(_ paxos.NodeID, s *paxos.TieState) { judge(*s, true) })
 	v.known = own >= quorum
-	v.down = v.cur.Entry.Live() && (gone || v.suspects >= quorum && (o.tie > 0 || len(fragile(v.cur.Entry)) == 1))
+	v.down = v.cur.Entry.Live() && (gone || v.suspects >= quorum && (o.tie > 0 || len(suspectableTies(v.cur.Entry)) == 1))
 	return v
 }
 
-// fragile are the ties that members may suspect without an end: all but those to keys.
-func fragile(e *paxos.Entry) []paxos.Tie {
+// suspectableTies are the ties that members may suspect without an end: all but those to keys.
+func suspectableTies(e *paxos.Entry) []paxos.Tie {
 	return slices.DeleteFunc(slices.Clone(e.Ties), func(g paxos.Tie) bool { return g.Kind == paxos.TieKey })
 }
 
@@ -167,7 +167,7 @@ func (o *op) strangers(cur *paxos.Entry) []paxos.NodeID {
 // enter puts an operation in the line of its key. Only the first one there may run rounds.
 func (p *Proposer) enter(o *op, out *paxos.Output) {
 	if o.aside {
-		p.comeBack(o)
+		p.unpark(o)
 	}
 	l := p.lines.Items[o.req.Key]
 	if l == nil {
@@ -180,15 +180,15 @@ func (p *Proposer) enter(o *op, out *paxos.Output) {
 		p.prepare(o, out)
 		return
 	}
-	p.unask(o)
+	p.cancelRequest(o)
 	o.phase = waiting
 	p.noteBehind(o, 1)
 }
 
-// standAside lets the others in its line go first while an operation waits for connections that they do not
+// park lets the others in its line go first while an operation waits for connections that they do not
 // need. It enters the line again later.
-func (p *Proposer) standAside(o *op, out *paxos.Output) {
-	p.unask(o)
+func (p *Proposer) park(o *op, out *paxos.Output) {
+	p.cancelRequest(o)
 	if o.turn {
 		p.giveBackTurn(o, out)
 	}
@@ -202,8 +202,8 @@ func (p *Proposer) standAside(o *op, out *paxos.Output) {
 	}
 }
 
-// comeBack ends the time aside.
-func (p *Proposer) comeBack(o *op) {
+// unpark ends the time aside.
+func (p *Proposer) unpark(o *op) {
 	p.noteBehind(o, -1)
 	o.aside = false
 }
@@ -264,7 +264,7 @@ func (p *Proposer) sorted() []*op {
 // pause, and from the third time on with a turn from the key's primary. Learn may end the
 // pause.
 func (p *Proposer) lose(o *op, out *paxos.Output) {
-	p.unask(o)
+	p.cancelRequest(o)
 	o.phase = waiting
 	o.lost++
 	if o.lost >= 3 && !o.turn {
@@ -295,15 +295,15 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 		return
 	}
 	beaten := o.phase == waiting || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
-		o.phase == casting && o.plan.propose.Prev.Less(x.Entry.Rev) // not the news of what it replaces
+		o.phase == fastAccepting && o.plan.propose.Prev.Less(x.Entry.Rev) // not the news of what it replaces
 	if o.holds && o.req.Kind == paxos.Put && beaten {
 		p.query(o, out)
 	}
 }
 
-// looked is what a put that lost a round does with the answers to its query. It ends with
+// onRetryQuery is what a put that lost a round does with the answers to its query. It ends with
 // the entry that the quorum holds, if the table allows that, and otherwise goes on.
-func (p *Proposer) looked(o *op, r reading, v paxos.Vote, out *paxos.Output) {
+func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Output) {
 	if r == readEntry {
 		if d := decide(&o.req, paxos.Ballot{}, view{cur: v, known: true}); d.propose == nil {
 			p.finish(o, d.result, out)

@@ -14,9 +14,9 @@ import (
 // Answers are matched to their questions in one place, route, by cluster, epoch and round
 // number.
 type Proposer struct {
-	// life is this start of the node. It is in every ballot, and every answer is
+	// id is this start of the node. It is in every ballot, and every answer is
 	// addressed to it.
-	life paxos.NodeID
+	id paxos.NodeID
 	// counter gives ballots and questions numbers that were never used before.
 	counter *paxos.Counter
 	// now is the time of the current step, in milliseconds since 1970 UTC.
@@ -25,12 +25,12 @@ type Proposer struct {
 	ahead int64
 	// steady is the time on a clock that never jumps: see clock.
 	steady int64
-	trips  trips
+	trips  rttEstimator
 	cfg    *paxos.Config
 	// members are the members in cfg; home is this node among them, zero if it has no
 	// seat, and others are the rest.
 	members, others []paxos.NodeID
-	home            paxos.NodeID
+	localMember     paxos.NodeID
 	// up lists the connected members, for the choice of who erases; reached are all that this node
 	// reaches.
 	up      []paxos.NodeID
@@ -51,9 +51,9 @@ type Proposer struct {
 	behind      int
 	turns       map[paxos.Key]*turns
 	background  backgroundOps
-	burials     burials
+	burials     collectQueue
 	settlements settlements
-	pauses      paxos.Pauses
+	pauses      paxos.Delays
 	// suspicion is Timing.Suspicion.
 	suspicion  int64
 	mayPutFast func(*paxos.Request) bool
@@ -64,7 +64,7 @@ type Proposer struct {
 // NewProposer makes a proposer for a life of a node. All parts of the node share one
 // counter.
 func NewProposer(life paxos.NodeID, counter *paxos.Counter) *Proposer {
-	return &Proposer{life: life, counter: counter, cfg: &paxos.Config{}, suspicion: paxos.SuspicionMost,
+	return &Proposer{id: life, counter: counter, cfg: &paxos.Config{}, suspicion: paxos.MaxSuspicion,
 		turns:      make(map[paxos.Key]*turns),
 		background: backgroundOps{next: backgroundOp}}
 }
@@ -79,11 +79,11 @@ func (p *Proposer) Active() int {
 // Start begins an operation. Its id must be below 1<<63 and not in use.
 func (p *Proposer) Start(id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	o := p.spare.Take()
-	o.id, o.req, o.straight = id, r, r.Near()
+	o.id, o.req, o.straight = id, r, r.NeedsDirectQuorum()
 	if r.Sent == nil {
 		o.req.Sent = o.first[:0]
 	}
-	p.counter.Meet(paxos.Ballot{Counter: max(r.Window.From, r.Earlier.To)})
+	p.counter.Observe(paxos.Ballot{Counter: max(r.Window.From, r.Earlier.To)})
 	p.ops.Set(id, o)
 	p.begin(o, out)
 }
@@ -100,9 +100,11 @@ func (p *Proposer) begin(o *op, out *paxos.Output) {
 	}
 }
 
-// Primary says whether this node is the key's primary. Members have other identities than
+// IsCoordinator says whether this node is the key's primary. Members have other identities than
 // lives, but the same names.
-func (p *Proposer) Primary(key paxos.Key) bool { return paxos.Primary(key, p.up).Name == p.life.Name }
+func (p *Proposer) IsCoordinator(key paxos.Key) bool {
+	return paxos.Coordinator(key, p.up).Name == p.id.Name
+}
 
 // Cancel ends an operation without a result, and reports whether it has sent a change, which may
 // still take effect. In that case the proposer settles the key in the background.
@@ -145,7 +147,7 @@ func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 		case o.phase == waiting && o.round != 0:
 			continue // a pause or a turn goes on, and the round after it is new
 		}
-		p.unask(o)
+		p.cancelRequest(o)
 		switch {
 		case o.holds:
 			p.prepare(o, out)
@@ -172,16 +174,16 @@ func (p *Proposer) leaveCluster(out *paxos.Output) {
 
 // follow changes to a configuration.
 func (p *Proposer) follow(cfg *paxos.Config) {
-	p.cfg, p.members, p.others, p.home = cfg, cfg.Members(), nil, paxos.NodeID{}
+	p.cfg, p.members, p.others, p.localMember = cfg, cfg.Members(), nil, paxos.NodeID{}
 	for _, n := range p.members {
-		if n.Name == p.life.Name {
-			p.home = n
+		if n.Name == p.id.Name {
+			p.localMember = n
 		} else {
 			p.others = append(p.others, n)
 		}
 	}
-	if p.trips.choice = 1 + slices.Index(p.members, p.home); p.home.IsZero() {
-		p.trips.choice = 1 + int(p.life.Incarnation%1024)
+	if p.trips.choice = 1 + slices.Index(p.members, p.localMember); p.localMember.IsZero() {
+		p.trips.choice = 1 + int(p.id.Incarnation%1024)
 	}
 	p.burials.forget()
 	p.trips.follow(p.others, cfg.Quorum()-len(p.members)+len(p.others))
@@ -255,9 +257,9 @@ func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 // end removes an operation from every table but the line of its key.
 func (p *Proposer) end(o *op, out *paxos.Output) {
 	p.ops.Delete(o.id)
-	p.unask(o)
+	p.cancelRequest(o)
 	if o.aside {
-		p.comeBack(o)
+		p.unpark(o)
 	}
 	if o.turn {
 		p.giveBackTurn(o, out)
@@ -294,7 +296,7 @@ type OwnAcceptor interface {
 
 // Join makes the proposer a part of a node.
 func (p *Proposer) Join(own OwnAcceptor, t paxos.Timing) {
-	p.own, p.pauses, p.suspicion, p.trips.patience = own, t.Pauses, t.Suspicion, t.Pauses.Silence
+	p.own, p.pauses, p.suspicion, p.trips.patience = own, t.Delays, t.Suspicion, t.Delays.RelayAfter
 }
 
 // SetTime begins an input. now is in milliseconds since 1970 UTC, and steady is the time on a clock that never jumps.
@@ -306,8 +308,8 @@ func (p *Proposer) SetTime(now, steady int64) {
 // SetAhead tells how far this node's clock is ahead of those of a quorum, in milliseconds.
 func (p *Proposer) SetAhead(ms int64) { p.ahead = ms }
 
-// Life is the identity of this start of the node.
-func (p *Proposer) Life() paxos.NodeID { return p.life }
+// ID is the identity of this start of the node.
+func (p *Proposer) ID() paxos.NodeID { return p.id }
 
 // Config is the configuration that the proposer follows.
 func (p *Proposer) Config() *paxos.Config { return p.cfg }

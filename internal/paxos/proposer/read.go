@@ -6,27 +6,27 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 func (p *Proposer) query(o *op, out *paxos.Output) {
 	o.answers.Start(p.members, p.cfg.Quorum())
 	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now)}, p.members
-	few := p.own != nil && p.home.IsZero()
+	few := p.own != nil && p.localMember.IsZero()
 	if p.own != nil {
 		if a, ok := p.own.Read(q); ok {
-			o.answers.Yes(p.home, a)
+			o.answers.Yes(p.localMember, a)
 			to, few = p.others, a.Vote.Own
 			if few && o.req.Kind == paxos.Get && a.Vote.Entry.Live() && !o.differs {
-				q.Round |= paxos.Brief
+				q.Round |= paxos.BallotOnly
 			}
 		}
 	}
 	if o.choice = 0; few && o.req.Kind == paxos.Get && !o.differs {
 		to = p.few(o, q.Round, to)
 	}
-	p.ask(o, querying, q.Round, to, q, out)
+	p.sendRequest(o, querying, q.Round, to, q, out)
 }
 
 // hear counts an answer to a query. One that leaves out its entry is for that of the own acceptor if it names the same
 // ballot. Otherwise all members are asked again, for their entries.
 func (p *Proposer) hear(o *op, from paxos.NodeID, m *paxos.Answer, out *paxos.Output) {
 	if m.Vote.LeftOut() {
-		own := o.answers.Of(p.home)
+		own := o.answers.Of(p.localMember)
 		if own == nil || own.Vote.Ballot != m.Vote.Ballot {
 			o.differs = true
 			p.query(o, out)
@@ -52,9 +52,9 @@ func (p *Proposer) answered(o *op, out *paxos.Output) {
 			p.askRest(o, out)
 		}
 	case o.req.Kind == paxos.Put:
-		p.looked(o, r, v, out)
+		p.onRetryQuery(o, r, v, out)
 	case r == readEntry && o.req.Kind == paxos.Erase:
-		p.stands(o, v.Entry, out)
+		p.onEntryStillLive(o, v.Entry, out)
 	case r == readEntry:
 		p.finish(o, paxos.Result{Kind: paxos.Found, Entry: v.Entry}, out)
 	case r == readNone && o.req.Kind == paxos.Erase:

@@ -2,10 +2,10 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// ask sends a question to the named members, under a new round number.
-func (p *Proposer) ask(o *op, ph phase, round uint64, to []paxos.NodeID, m paxos.Body, out *paxos.Output) {
+// sendRequest sends a question to the named members, under a new round number.
+func (p *Proposer) sendRequest(o *op, ph phase, round uint64, to []paxos.NodeID, m paxos.Body, out *paxos.Output) {
 	if o.round != round {
-		p.unask(o)
+		p.cancelRequest(o)
 		p.round.Set(round, o)
 	}
 	o.phase, o.round, o.asked, o.since, o.resends = ph, round, m, p.steady, 0
@@ -16,8 +16,8 @@ func (p *Proposer) ask(o *op, ph phase, round uint64, to []paxos.NodeID, m paxos
 	}
 }
 
-// unask forgets the question of an operation: its answers are ignored from now on.
-func (p *Proposer) unask(o *op) {
+// cancelRequest forgets the question of an operation: its answers are ignored from now on.
+func (p *Proposer) cancelRequest(o *op) {
 	if o.round != 0 {
 		p.round.Delete(o.round)
 		o.round = 0
@@ -27,14 +27,14 @@ func (p *Proposer) unask(o *op) {
 // sendQuestion sends members the question of this round.
 func (p *Proposer) sendQuestion(o *op, out *paxos.Output, to ...paxos.NodeID) {
 	for _, n := range to {
-		out.Messages = append(out.Messages, paxos.Envelope{From: p.life, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: o.asked, Straight: o.straight})
+		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: o.asked, Direct: o.straight})
 	}
 }
 
 // send sends a message that is no question of a round.
 func (p *Proposer) send(m paxos.Body, out *paxos.Output, to ...paxos.NodeID) {
 	for _, n := range to {
-		out.Messages = append(out.Messages, paxos.Envelope{From: p.life, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: m})
+		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: m})
 	}
 }
 
@@ -50,34 +50,34 @@ func (p *Proposer) open(o *op, out *paxos.Output) {
 
 // prepare opens a round at a new ballot: phase 1.
 func (p *Proposer) prepare(o *op, out *paxos.Output) {
-	if p.parted(o) {
-		p.standAside(o, out)
+	if p.lacksDirectQuorum(o) {
+		p.park(o, out)
 		return
 	}
-	if p.alone() {
+	if p.lacksQuorum() {
 		p.await(o, out)
 		return
 	}
 	o.promises.Start(p.members, p.cfg.Quorum())
 	o.inspected.Start(nil, 0)
 	o.tie = 0
-	o.ballot, o.opened, o.openedAt = paxos.Ballot{Counter: p.counter.Draw(p.now), Proposer: p.life}, p.steady, p.now
+	o.ballot, o.opened, o.openedAt = paxos.Ballot{Counter: p.counter.Draw(p.now), Proposer: p.id}, p.steady, p.now
 	if !p.fast(o, out) {
-		p.ask(o, preparing, o.ballot.Counter, p.members, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
+		p.sendRequest(o, preparing, o.ballot.Counter, p.members, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
 	}
 }
 
-// alone says whether this node reaches too few members for a quorum. Then it begins no rounds: its own acceptor would
+// lacksQuorum says whether this node reaches too few members for a quorum. Then it begins no rounds: its own acceptor would
 // keep a promise for good, for each key that is asked for.
-func (p *Proposer) alone() bool { return len(p.reached) > 0 && len(p.reached) < p.cfg.Quorum() }
+func (p *Proposer) lacksQuorum() bool { return len(p.reached) > 0 && len(p.reached) < p.cfg.Quorum() }
 
-// parted says whether an operation that asks straight has too few members to ask.
-func (p *Proposer) parted(o *op) bool { return o.straight && len(p.up) < p.cfg.Quorum() }
+// lacksDirectQuorum says whether an operation that asks straight has too few members to ask.
+func (p *Proposer) lacksDirectQuorum(o *op) bool { return o.straight && len(p.up) < p.cfg.Quorum() }
 
 // await looks again later whether there is a quorum. An operation without a caller ends: a sweep
 // begins it again.
 func (p *Proposer) await(o *op, out *paxos.Output) {
-	p.unask(o)
+	p.cancelRequest(o)
 	o.phase = waiting
 	if o.isRepeatable() {
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
@@ -98,7 +98,7 @@ func (p *Proposer) promised(o *op, out *paxos.Output) {
 			p.inspect(o, s, v.cur.Entry.Ties, out)
 			return
 		}
-		if p.hearsMore(o, v.suspects) {
+		if p.awaitsMoreSuspicions(o, v.suspects) {
 			return
 		}
 	}
@@ -110,7 +110,7 @@ func (p *Proposer) promised(o *op, out *paxos.Output) {
 func (p *Proposer) judge(o *op, out *paxos.Output) {
 	v := p.view(o)
 	if e := v.cur.Entry; e.Live() && !v.down && (o.tie > 0 || v.suspects >= p.cfg.Quorum()) {
-		if ties := fragile(e); o.tie < len(ties) {
+		if ties := suspectableTies(e); o.tie < len(ties) {
 			var promisers []paxos.NodeID
 			o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) { promisers = append(promisers, n) })
 			o.tie++
@@ -125,7 +125,7 @@ func (p *Proposer) judge(o *op, out *paxos.Output) {
 func (p *Proposer) inspect(o *op, who []paxos.NodeID, ties []paxos.Tie, out *paxos.Output) {
 	o.inspected.Start(who, len(who))
 	round := p.counter.Draw(p.now)
-	p.ask(o, inspecting, round, who, paxos.Inspect{Key: o.req.Key, Round: round, Ties: ties}, out)
+	p.sendRequest(o, inspecting, round, who, paxos.Inspect{Key: o.req.Key, Round: round, Ties: ties}, out)
 }
 
 // apply carries out the decision of the table.
@@ -139,13 +139,13 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 		p.finish(o, paxos.Result{Kind: paxos.Expired, Sent: o.sent()}, out)
 		return
 	case e.Rev == o.ballot && !e.Rises():
-		p.counter.Meet(e.After)
+		p.counter.Observe(e.After)
 		p.prepare(o, out)
 		return
 	}
 	o.noteSent()
 	o.accepts.Start(p.members, p.cfg.Quorum())
-	p.ask(o, accepting, o.ballot.Counter, p.members,
+	p.sendRequest(o, accepting, o.ballot.Counter, p.members,
 		paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}, out)
 }
 
@@ -155,7 +155,7 @@ func (p *Proposer) chosen(o *op, out *paxos.Output) {
 	p.send(paxos.Chosen{Key: o.req.Key, Ballot: o.ballot}, out, p.members...)
 	if e.Tombstone {
 		out.Learned = append(out.Learned, paxos.Learned{Cluster: p.cfg.Cluster, Key: o.req.Key, Entry: e})
-		p.bury(o)
+		p.scheduleCollect(o)
 	}
 	if o.req.Kind == paxos.CollectTombstone && o.collects < 3 {
 		o.collects++
@@ -181,21 +181,21 @@ func (p *Proposer) fast(o *op, out *paxos.Output) bool {
 	if o.req.Kind == paxos.Settle || o.req.Window.Expired(o.ballot) {
 		return false
 	}
-	if !o.req.Changes() || o.req.IsRetry() || o.triedFast || p.home.IsZero() || p.cfg.Quorum() != 2 || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
+	if !o.req.Changes() || o.req.IsRetry() || o.triedFast || p.localMember.IsZero() || p.cfg.Quorum() != 2 || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
 		return false
 	}
 	if p.own != nil {
 		if m, ok := p.own.Promise(o.req.Key, o.ballot, out); ok {
-			o.promises.Yes(p.home, m)
+			o.promises.Yes(p.localMember, m)
 			p.sendEntry(o, out)
 			return true
 		}
 	}
-	p.unask(o)
-	o.phase, o.round = homing, o.ballot.Counter
+	p.cancelRequest(o)
+	o.phase, o.round = fastPreparing, o.ballot.Counter
 	p.round.Set(o.round, o)
 	// This needs no timer, because messages to the own acceptor are not lost.
-	p.send(paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out, p.home)
+	p.send(paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out, p.localMember)
 	return true
 }
 
@@ -205,16 +205,16 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	v := p.view(o)
 	// One suspicion ends nothing. So the others vote only if they share it. With several ties they might suspect
 	// another one.
-	suspects := v.suspects > 0 && !v.down && o.req.Kind != paxos.Release && len(fragile(v.cur.Entry)) == 1
+	suspects := v.suspects > 0 && !v.down && o.req.Kind != paxos.Release && len(suspectableTies(v.cur.Entry)) == 1
 	v.down = v.down || suspects
 	o.plan = decide(&o.req, o.ballot, v)
 	e := o.plan.propose
 	switch {
 	case e == nil || e.Rev != o.ballot: // for anything else it takes the promises of a quorum
-		p.ask(o, preparing, o.ballot.Counter, p.others, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
+		p.sendRequest(o, preparing, o.ballot.Counter, p.others, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
 		return
 	case !e.Rises():
-		p.counter.Meet(e.After)
+		p.counter.Observe(e.After)
 		p.prepare(o, out)
 		return
 	}
@@ -224,14 +224,14 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	if suspects {
 		m.Ballot = paxos.Ballot{}
 	}
-	p.ask(o, casting, o.ballot.Counter, p.others, m, out)
+	p.sendRequest(o, fastAccepting, o.ballot.Counter, p.others, m, out)
 }
 
 // suspected is called when a member does not know prepares that carry a suspicion. An ordinary round
 // follows.
 func (p *Proposer) suspected(env *paxos.Envelope, key paxos.Key, out *paxos.Output) {
 	o := p.first(key)
-	if o == nil || o.phase != casting || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
+	if o == nil || o.phase != fastAccepting || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
 		return
 	}
 	if m, ok := o.asked.(paxos.Prepare); ok && m.Suspects() {
@@ -266,13 +266,13 @@ func (p *Proposer) answeredFast(o *op, out *paxos.Output) {
 	}
 }
 
-// carried continues after the first vote. Phase 1 is complete, so the own acceptor votes
+// onFirstFastVote continues after the first vote. Phase 1 is complete, so the own acceptor votes
 // too, and members that promised without a vote are asked for one.
-func (p *Proposer) carried(o *op, by paxos.NodeID, out *paxos.Output) {
+func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
 	m := paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}
 	// Who does not share a suspicion only promises. Tombstones are sent again by the burials.
 	if q, ok := o.asked.(paxos.Prepare); ok && q.Suspects() && !m.Entry.Tombstone {
-		p.send(m, out, o.promises.Silent()...)
+		p.send(m, out, o.promises.Unanswered()...)
 	}
 	if o.promises.Count() == 2 && p.own != nil && p.own.Vote(m, out) {
 		o.voted = true
@@ -281,7 +281,7 @@ func (p *Proposer) carried(o *op, by paxos.NodeID, out *paxos.Output) {
 	}
 	o.accepts.Start(p.members, p.cfg.Quorum())
 	o.accepts.Yes(by, struct{}{})
-	p.ask(o, accepting, o.ballot.Counter, nil, m, out)
+	p.sendRequest(o, accepting, o.ballot.Counter, nil, m, out)
 	o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) {
 		if n != by {
 			p.sendQuestion(o, out, n)
@@ -298,7 +298,7 @@ func (p *Proposer) Step(env paxos.Envelope, out *paxos.Output) {
 	case paxos.TurnDone:
 		p.turnDone(env.From, m, out)
 	default:
-		if env.To == p.life {
+		if env.To == p.id {
 			p.answer(&env, out)
 		}
 	}
@@ -353,11 +353,11 @@ func (p *Proposer) promise(env *paxos.Envelope, m paxos.Promise, out *paxos.Outp
 		return
 	}
 	switch o.phase {
-	case homing:
+	case fastPreparing:
 		if o.promises.Yes(env.From, m) {
 			p.sendEntry(o, out)
 		}
-	case casting:
+	case fastAccepting:
 		if o.promises.Yes(env.From, m) {
 			p.answeredFast(o, out)
 		}
@@ -379,9 +379,9 @@ func (p *Proposer) vote(env *paxos.Envelope, m paxos.Accepted, out *paxos.Output
 		if b := p.burials.open.Items[m.Ballot.Counter]; b != nil {
 			p.lateVote(b, env, m)
 		}
-	case o.phase == casting:
+	case o.phase == fastAccepting:
 		if o.promises.Yes(env.From, paxos.Promise{Key: m.Key, Ballot: m.Ballot}) { // a member that voted has promised too
-			p.carried(o, env.From, out)
+			p.onFirstFastVote(o, env.From, out)
 		}
 	case o.phase == accepting:
 		if o.accepts.Yes(env.From, struct{}{}); o.accepts.Outcome() == paxos.Reached {
@@ -392,7 +392,7 @@ func (p *Proposer) vote(env *paxos.Envelope, m paxos.Accepted, out *paxos.Output
 
 // nacked counts a refusal. The round continues while a quorum is still possible.
 func (p *Proposer) nacked(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) {
-	p.counter.Meet(m.Promised)
+	p.counter.Observe(m.Promised)
 	if m.Ballot.IsZero() {
 		p.suspected(env, m.Key, out)
 		return
@@ -402,9 +402,9 @@ func (p *Proposer) nacked(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) 
 		return
 	}
 	switch o.phase {
-	case homing:
+	case fastPreparing:
 		p.lose(o, out)
-	case casting:
+	case fastAccepting:
 		o.promises.No(env.From)
 		p.answeredFast(o, out)
 	case preparing:
@@ -451,12 +451,12 @@ func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 		p.query(o, out) // see stands
 	case t.Kind == paxos.TimerBackoff && !o.holds:
 		p.enter(o, out) // it stood aside
-	case t.Kind == paxos.TimerBackoff, o.phase == casting:
+	case t.Kind == paxos.TimerBackoff, o.phase == fastAccepting:
 		p.prepare(o, out)
 	case o.phase == waiting:
 		p.resendTurn(o, t, out)
-	case p.parted(o):
-		p.standAside(o, out)
+	case p.lacksDirectQuorum(o):
+		p.park(o, out)
 	case o.isRepeatable() && o.resends >= 3:
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // members are away: a later sweep tries again
 	case o.phase == querying && o.req.Kind != paxos.CollectTombstone && o.answers.Outcome() == paxos.Reached && !p.waits(o):

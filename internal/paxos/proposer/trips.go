@@ -16,11 +16,11 @@ const (
 	alike = 2
 )
 
-// trips estimate how long the other members take to answer this node: the way there and
+// rttEstimator estimate how long the other members take to answer this node: the way there and
 // back, and their disks. Each has one question at a time that is measured. An answer to a
 // question that was sent twice says nothing, as nobody knows to which one it belongs
 // [RFC 6298, section 3].
-type trips struct {
+type rttEstimator struct {
 	members []trip
 	// need is how many of them make a quorum, with this node if it is a member.
 	need int
@@ -57,7 +57,7 @@ type trip struct {
 type pace struct{ trip, slack int64 }
 
 // follow begins to measure the members of a new configuration, and keeps what is known.
-func (x *trips) follow(others []paxos.NodeID, need int) {
+func (x *rttEstimator) follow(others []paxos.NodeID, need int) {
 	old := x.members
 	x.need = need
 	x.members = make([]trip, len(others))
@@ -73,7 +73,7 @@ func (x *trips) follow(others []paxos.NodeID, need int) {
 }
 
 // connect says which members are connected. Only these count.
-func (x *trips) connect(up []paxos.NodeID) {
+func (x *rttEstimator) connect(up []paxos.NodeID) {
 	for i := range x.members {
 		x.members[i].up = slices.Contains(up, x.members[i].id)
 	}
@@ -81,7 +81,7 @@ func (x *trips) connect(up []paxos.NodeID) {
 }
 
 // ask measures a question if that is due for a member that it goes to.
-func (x *trips) ask(now int64, round uint64, to []paxos.NodeID) {
+func (x *rttEstimator) ask(now int64, round uint64, to []paxos.NodeID) {
 	if now == x.looked {
 		return
 	}
@@ -96,7 +96,7 @@ func (x *trips) ask(now int64, round uint64, to []paxos.NodeID) {
 // missed says whether the connection to a member may have fallen silent: it has owed an answer since some time, for longer
 // than it usually takes, and nothing else came, but perhaps what was on its way then. What comes proves nothing once a
 // question was sent often: the connection may work in one direction.
-func (x *trips) missed(now, since int64, n paxos.NodeID, resends int) bool {
+func (x *rttEstimator) missed(now, since int64, n paxos.NodeID, resends int) bool {
 	i := slices.IndexFunc(x.members, func(t trip) bool { return t.id == n })
 	if i < 0 {
 		return false
@@ -118,7 +118,7 @@ func (t *trip) usual(patience int64) int64 {
 
 // again is called before a question is sent again: its answer is not measured any more, and
 // the next one gets twice the time.
-func (x *trips) again(now int64, round uint64) {
+func (x *rttEstimator) again(now int64, round uint64) {
 	for i := range x.members {
 		if t := &x.members[i]; t.round == round {
 			t.round, t.least = 0, min(2*(now-t.asked), tripMost)*paxos.Micro
@@ -129,7 +129,7 @@ func (x *trips) again(now int64, round uint64) {
 
 // heard takes a message of a node, which may be the answer to the question with a round. If it is measured, that follows
 // [RFC 6298, section 2].
-func (x *trips) heard(now int64, from paxos.NodeID, round uint64, own bool) {
+func (x *rttEstimator) heard(now int64, from paxos.NodeID, round uint64, own bool) {
 	for i := range x.members {
 		t := &x.members[i]
 		if t.id.Name != from.Name {
@@ -159,7 +159,7 @@ func (x *trips) heard(now int64, from paxos.NodeID, round uint64, own bool) {
 }
 
 // conclude derives near and far from the members.
-func (x *trips) conclude() {
+func (x *rttEstimator) conclude() {
 	paces := make([]pace, 0, 8)
 	for i := range x.members {
 		if t := &x.members[i]; t.up {
@@ -182,7 +182,7 @@ func (x *trips) conclude() {
 }
 
 // of is the estimate for a member; 0 if there is none.
-func (x *trips) of(name string) int64 {
+func (x *rttEstimator) of(name string) int64 {
 	for i := range x.members {
 		if t := &x.members[i]; t.id.Name == name && t.measured {
 			return max(t.mean, 1)
@@ -214,7 +214,7 @@ func roundOf(b paxos.Body) uint64 {
 
 // choose finds the members to ask. Each node begins with another one of those that are equally near, and
 // with another one than before if a choice was no good.
-func (x *trips) choose() {
+func (x *rttEstimator) choose() {
 	x.soonest = x.soonest[:0]
 	for len(x.soonest) < x.need {
 		var best *trip
@@ -259,7 +259,7 @@ func (p *Proposer) askRest(o *op, out *paxos.Output) {
 }
 
 // late is how long to wait for answers to a question before the node looks who is silent.
-func (p *Proposer) late(x pace) int64 { return x.trip + max(p.pauses.Silence, x.slack) }
+func (p *Proposer) late(x pace) int64 { return x.trip + max(p.pauses.RelayAfter, x.slack) }
 
 func doubled(attempt int, first, most int64) int64 { return min(first<<min(attempt-1, 16), most) }
 
@@ -285,7 +285,7 @@ func (p *Proposer) Pause(t *paxos.Timer, draw uint64) int64 {
 	}
 	switch t.Kind {
 	case paxos.TimerBackoff: // long enough for another proposer to finish its round
-		return upTo(doubled(t.Attempt, 2*max(s.Backoff, x.trip), max(s.BackoffMost, 4*x.trip)), draw)
+		return upTo(doubled(t.Attempt, 2*max(s.Backoff, x.trip), max(s.MaxBackoff, 4*x.trip)), draw)
 	case paxos.TimerTurn:
 		return s.Turn + roundTrips*x.trip
 	case paxos.TimerCollect:
@@ -294,7 +294,7 @@ func (p *Proposer) Pause(t *paxos.Timer, draw uint64) int64 {
 		}
 		return spread(s.Collect, draw) + x.trip
 	}
-	return x.trip + max(spread(doubled(t.Attempt, s.Resend, s.ResendMost), draw), x.slack)
+	return x.trip + max(spread(doubled(t.Attempt, s.Resend, s.MaxResend), draw), x.slack)
 }
 
 // pace is that of the members whose answers an operation waits for.

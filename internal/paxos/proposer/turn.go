@@ -21,7 +21,7 @@ type turn struct {
 
 // askTurn asks the primary. Without a primary the rounds go on without turns.
 func (p *Proposer) askTurn(o *op, out *paxos.Output) {
-	primary := paxos.Primary(o.req.Key, p.reached)
+	primary := paxos.Coordinator(o.req.Key, p.reached)
 	if primary.IsZero() {
 		p.pause(o, o.lost, out)
 		return
@@ -36,9 +36,9 @@ func (p *Proposer) askTurn(o *op, out *paxos.Output) {
 
 // resendTurn asks again, and after three times goes on without a turn.
 func (p *Proposer) resendTurn(o *op, t paxos.Timer, out *paxos.Output) {
-	primary := paxos.Primary(o.req.Key, p.reached)
+	primary := paxos.Coordinator(o.req.Key, p.reached)
 	if o.resends++; o.resends > 3 || primary.IsZero() {
-		p.unask(o)
+		p.cancelRequest(o)
 		p.pause(o, o.lost, out)
 		return
 	}
@@ -88,14 +88,14 @@ func (p *Proposer) turnGrant(from paxos.NodeID, m paxos.TurnGrant, out *paxos.Ou
 	}
 	if o.phase == waiting && o.holds && !o.granted {
 		o.granted = true
-		p.unask(o)
+		p.cancelRequest(o)
 		p.prepare(o, out)
 	}
 }
 
 // giveBackTurn tells the primary that an operation needs its turn no more.
 func (p *Proposer) giveBackTurn(o *op, out *paxos.Output) {
-	if primary := paxos.Primary(o.req.Key, p.reached); !primary.IsZero() {
+	if primary := paxos.Coordinator(o.req.Key, p.reached); !primary.IsZero() {
 		p.send(paxos.TurnDone{Key: o.req.Key, Op: uint64(o.id)}, out, primary)
 	}
 	o.turn, o.granted = false, false

@@ -85,7 +85,7 @@ func (w *Watches) ask(g *group, out *paxos.Output) {
 	if g.needs == (needs{}) {
 		return
 	}
-	cfg, me, round := w.node.Member.Config(), w.node.Life(), g.number<<timeBits|uint64(g.asked)&timeMask
+	cfg, me, round := w.node.Member.Config(), w.node.ProposerID(), g.number<<timeBits|uint64(g.asked)&timeMask
 	for _, m := range cfg.Members() {
 		var request paxos.Body
 		switch {
@@ -98,7 +98,7 @@ func (w *Watches) ask(g *group, out *paxos.Output) {
 		default:
 			request = paxos.Inspect{Round: round, Ties: []paxos.Tie{g.node}}
 		}
-		out.Messages = append(out.Messages, paxos.Envelope{From: me, To: m, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Straight: true, Body: request})
+		out.Messages = append(out.Messages, paxos.Envelope{From: me, To: m, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Direct: true, Body: request})
 	}
 }
 
@@ -192,7 +192,7 @@ func (w *Watches) lookAt(g *group, out *paxos.Output) {
 
 // loseAll notifies all holders of a group that their entries may be erased.
 func (w *Watches) loseAll(g *group, out *paxos.Output) {
-	g.owners.each(func(o *Owner) { w.lose(o, false, out) })
+	g.owners.each(func(o *Holder) { w.lose(o, false, out) })
 	for g.timed.Len() > 0 {
 		w.lose(g.timed.First(), false, out)
 	}
@@ -207,7 +207,7 @@ func blocking(size int) int { return max(1, size-paxos.Quorum(size)+1) }
 func (w *Watches) blocksErasure(g *group, confirmers []paxos.NodeID, size int) bool {
 	for _, m := range confirmers {
 		next := g.member(m).next
-		if m.Name == w.node.Life().Name {
+		if m.Name == w.node.ProposerID().Name {
 			next = w.acceptedConfig()
 		}
 		if next == nil || next.Epoch <= w.node.Member.Config().Epoch {
@@ -238,12 +238,12 @@ func (w *Watches) blocksErasure(g *group, confirmers []paxos.NodeID, size int) b
 func (w *Watches) confirmers(g *group, now int64, up []paxos.NodeID) (ms []paxos.NodeID) {
 	for _, m := range w.node.Member.Config().Members() {
 		switch c := g.member(m); {
-		case !g.remote && m.Name == w.node.Life().Name:
+		case !g.remote && m.Name == w.node.ProposerID().Name:
 			if w.node.Acceptor.Creation(m.Name) == g.node.Creation {
 				ms = append(ms, m)
 			}
 		case !g.remote && (now >= c.until || !slices.Contains(up, m)):
-			c.again = now + paxos.SuspicionMost
+			c.again = now + paxos.MaxSuspicion
 		case now >= c.until, g.remote && c.suspected >= g.oldest:
 		case now >= c.again:
 			ms, w.look = append(ms, m), min(w.look, c.until)
@@ -255,7 +255,7 @@ func (w *Watches) confirmers(g *group, now int64, up []paxos.NodeID) (ms []paxos
 // replying counts this node, if it is a member, and the connected members that have replied recently.
 func (w *Watches) replying(g *group, now int64, up []paxos.NodeID) (n int) {
 	for _, m := range up {
-		if m.Name == w.node.Life().Name {
+		if m.Name == w.node.ProposerID().Name {
 			n++
 		} else if until := g.member(m).replied; now < until {
 			n, w.look = n+1, min(w.look, until)
@@ -279,7 +279,7 @@ func (w *Watches) onAdopted() {
 		}
 		for _, m := range cfg.Members() {
 			if c := g.member(m); g.remote && !names[m.Name] {
-				c.again = now + paxos.SuspicionMost
+				c.again = now + paxos.MaxSuspicion
 			}
 		}
 		maps.DeleteFunc(g.members, func(m paxos.NodeID, _ *confirmation) bool { return !cfg.Has(m) })
@@ -294,7 +294,7 @@ func (w *Watches) onAdopted() {
 // has merged and the confirmations of the old epoch have expired.
 func (w *Watches) sizeNow() int {
 	m := w.node.Member
-	if cfg := m.Config(); (m.Voting() || !cfg.Has(w.node.Life())) && w.time()-w.adoptedAt >= w.Confirm {
+	if cfg := m.Config(); (m.Voting() || !cfg.Has(w.node.ProposerID())) && w.time()-w.adoptedAt >= w.Confirm {
 		w.size = cfg.Size
 	} else {
 		w.size = max(w.size, cfg.Size)

@@ -31,7 +31,7 @@ type remoteHolder struct {
 
 func (n *hand) serve(holder *hand, key paxos.Key, rev paxos.Rev) *remoteHolder {
 	x := &remoteHolder{}
-	x.told = n.own(Owner{Key: key, Rev: rev, Node: holder.name, Confirmed: func() { x.confirmed = true }})
+	x.told = n.own(Holder{Key: key, Rev: rev, Node: holder.name, Confirmed: func() { x.confirmed = true }})
 	return x
 }
 
@@ -86,7 +86,7 @@ func TestRecentSuspicionWithholdsConfirmation(t *testing.T) {
 	early := members[0].serve(holder, k, rev)
 	c.within(ConfirmDefault*2/5, false, early.told)
 	require.False(t, early.confirmed)
-	c.pass(paxos.SuspicionMost)
+	c.pass(paxos.MaxSuspicion)
 	later := members[0].serve(holder, k, rev)
 	c.stays(later.told)
 	require.True(t, later.confirmed)
@@ -96,7 +96,7 @@ func TestHolderWithDeadlineNotifiedInPartition(t *testing.T) {
 	c := newCrew(t)
 	members, _ := c.seated()
 	n := members[0]
-	x := n.own(Owner{Key: k, Rev: n.put(k, n.tie(), paxos.Tie{Kind: paxos.TieTime, Deadline: c.now + 1e6})})
+	x := n.own(Holder{Key: k, Rev: n.put(k, n.tie(), paxos.Tie{Kind: paxos.TieTime, Deadline: c.now + 1e6})})
 	c.stays(x)
 	c.mute(n, members[1])
 	c.mute(n, members[2])
@@ -110,7 +110,7 @@ func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
 	members, spare := c.seated()
 	n := members[0]
 	unheard := paxos.Tie{Kind: paxos.TieNode, Node: "unheard", Creation: 1}
-	c.pass(paxos.DefaultTiming.Meet)
+	c.pass(paxos.DefaultTiming.StartupGrace)
 	x := n.serve(spare, k, n.put(k, spare.tie()))
 	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), unheard))
 	n.step(func(out *paxos.Output) { n.Resize(n.time(), 4, out) })
@@ -128,7 +128,7 @@ func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
 func TestLargerSizeCountsAfterShrink(t *testing.T) {
 	c := newCrewOf(t, 5, "a", "b", "c", "d", "e", "f")
 	members, spare := c.seated()
-	x := spare.own(Owner{Key: k, Rev: spare.put(k, spare.tie())})
+	x := spare.own(Holder{Key: k, Rev: spare.put(k, spare.tie())})
 	c.pass(1000)
 	for _, n := range members[:4] {
 		c.cut(n, members[4])

@@ -202,20 +202,20 @@ func (n *hand) put(key paxos.Key, ties ...paxos.Tie) paxos.Rev {
 
 // told is what an owner was told, and when.
 type told struct {
-	*Owner
+	*Holder
 	n      *hand
 	at     int64
 	erased bool
 }
 
-func (n *hand) own(o Owner) *told {
-	x := &told{Owner: &o, n: n}
+func (n *hand) own(o Holder) *told {
+	x := &told{Holder: &o, n: n}
 	o.Prefix = prefix
 	x.Told = func(erased bool) {
 		require.Zero(n.c.t, x.at, "once")
 		x.at, x.erased = n.c.now, erased
 	}
-	n.watch(func(out *paxos.Output) { n.w.Own(x.Owner, out) })
+	n.watch(func(out *paxos.Output) { n.w.AddHolder(x.Holder, out) })
 	return x
 }
 

@@ -2,10 +2,10 @@ package watch
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// doubt is about an entry that names none before it, because the tombstone of that one
+// possibleGap is about an entry that names none before it, because the tombstone of that one
 // was collected. That was either the last entry that was reported, or another one in
 // between. Once a quorum has reported what it had accepted by then, it is certain which.
-type doubt struct {
+type possibleGap struct {
 	from, to paxos.Rev
 	// round has to be complete for that.
 	round uint64
@@ -17,7 +17,7 @@ func (f *Feed) doubt(key paxos.Key, from, to paxos.Rev) bool {
 	if f.blindTo(key) || f.pending[key].between(from, to) {
 		return true
 	}
-	f.doubts[key] = append(f.doubts[key], doubt{from, to, f.round + 1})
+	f.doubts[key] = append(f.doubts[key], possibleGap{from, to, f.round + 1})
 	return false
 }
 

@@ -30,12 +30,12 @@ type Feed struct {
 
 	polling
 	refreshing
-	doubts map[paxos.Key][]doubt
+	doubts map[paxos.Key][]possibleGap
 	// eyes is a subscriber that gets no events. It waits until it no longer matters what
 	// a member cannot report about the past.
 	eyes *Subscriber
 	// news are the owners of keys about which there is some.
-	news []*Owner
+	news []*Holder
 }
 
 // stonesMost is how many erased keys are remembered.
@@ -46,7 +46,7 @@ func newFeed(life paxos.NodeID, prefix paxos.Key, final func(paxos.Key) *paxos.E
 	return &Feed{life: life, prefix: prefix, final: final, cfg: &paxos.Config{},
 		wide: make(map[*Subscriber]struct{}), narrow: make(map[paxos.Key]map[*Subscriber]struct{}),
 		polling:    polling{readers: make(map[paxos.NodeID]*reader)},
-		refreshing: refreshing{pending: make(map[paxos.Key]*pending)}, doubts: make(map[paxos.Key][]doubt),
+		refreshing: refreshing{pending: make(map[paxos.Key]*pending)}, doubts: make(map[paxos.Key][]possibleGap),
 		eyes: &Subscriber{slot: waiting}}
 }
 
@@ -177,12 +177,12 @@ func (f *Feed) set(key paxos.Key, k known) {
 	f.known[i][key] = k
 	f.paths.update(i, key, k.live())
 	if !k.live() {
-		f.bury(key)
+		f.rememberErased(key)
 	}
 }
 
-// bury records that a key was erased, and forgets the key that was erased first.
-func (f *Feed) bury(key paxos.Key) {
+// rememberErased records that a key was erased, and forgets the key that was erased first.
+func (f *Feed) rememberErased(key paxos.Key) {
 	f.stones = append(f.stones, key)
 	if len(f.stones) <= stonesMost {
 		return

@@ -37,9 +37,9 @@ type group struct {
 	number uint64
 	// owners have no deadline, and timed have one.
 	owners owners
-	timed  containers.IndexedHeap[*Owner]
+	timed  containers.IndexedHeap[*Holder]
 	// waiting are the remote holders whose Confirmed has not been called.
-	waiting []*Owner
+	waiting []*Holder
 	// oldest is the lowest rev counter of all holders that have joined.
 	oldest uint64
 	// members has the last replies.
@@ -52,14 +52,14 @@ type group struct {
 }
 
 // Before orders holders by their deadlines.
-func (o *Owner) Before(p *Owner) bool { return o.until < p.until }
+func (o *Holder) Before(p *Holder) bool { return o.until < p.until }
 
 // Place returns the holder's position among those with a deadline: see containers.IndexedHeap.
-func (o *Owner) Place() *int { return &o.places[2] }
+func (o *Holder) Place() *int { return &o.places[2] }
 
 // home is the tie to this incarnation of this node.
 func (w *Watches) home() []paxos.Tie {
-	return []paxos.Tie{{Kind: paxos.TieNode, Node: w.node.Life().Name}}
+	return []paxos.Tie{{Kind: paxos.TieNode, Node: w.node.ProposerID().Name}}
 }
 
 // deadline is the first deadline among ties; 0 if there is none.
@@ -73,12 +73,12 @@ func deadline(ties []paxos.Tie) (until int64) {
 }
 
 // isRemote reports whether a holder runs on another node.
-func (w *Watches) isRemote(o *Owner) bool { return o.Node != "" && o.Node != w.node.Life().Name }
+func (w *Watches) isRemote(o *Holder) bool { return o.Node != "" && o.Node != w.node.ProposerID().Name }
 
 // needsOf returns the needs of a holder of an entry with these ties. The node to confirm is the holder's if a tie names
 // it, and otherwise this one if a tie names it. A tie without a creation is to this incarnation.
-func (w *Watches) needsOf(o *Owner, ties []paxos.Tie) (n needs) {
-	name, emptiable := w.node.Life().Name, false
+func (w *Watches) needsOf(o *Holder, ties []paxos.Tie) (n needs) {
+	name, emptiable := w.node.ProposerID().Name, false
 	if n.remote = w.isRemote(o) && slices.ContainsFunc(ties, func(g paxos.Tie) bool { return g.Node == o.Node }); n.remote {
 		name = o.Node
 	}
@@ -103,7 +103,7 @@ func (w *Watches) needsOf(o *Owner, ties []paxos.Tie) (n needs) {
 
 // join adds a holder to the group with its needs. If neither a lost connection nor a deadline can erase the entry, it
 // needs none.
-func (w *Watches) join(o *Owner, n needs, until int64) {
+func (w *Watches) join(o *Holder, n needs, until int64) {
 	if o.known && !n.remote {
 		o.confirm()
 	}
@@ -129,14 +129,14 @@ func (w *Watches) join(o *Owner, n needs, until int64) {
 }
 
 // joinKnown adds a holder to the group for the ties of its entry.
-func (w *Watches) joinKnown(o *Owner, ties []paxos.Tie) {
+func (w *Watches) joinKnown(o *Holder, ties []paxos.Tie) {
 	o.known = true
 	w.join(o, w.needsOf(o, ties), deadline(ties))
 }
 
 // joinUnknown adds a holder to a group until the ties of its entry have been read. A local holder is assumed to depend
 // on this node. A remote holder does not rely on its entry yet.
-func (w *Watches) joinUnknown(o *Owner) {
+func (w *Watches) joinUnknown(o *Holder) {
 	if w.isRemote(o) {
 		w.join(o, needs{elsewhere: true}, 0)
 	} else {
@@ -145,7 +145,7 @@ func (w *Watches) joinUnknown(o *Owner) {
 }
 
 // leave removes a holder from its group.
-func (w *Watches) leave(o *Owner) {
+func (w *Watches) leave(o *Holder) {
 	g := o.group
 	if g == nil {
 		return
@@ -163,7 +163,7 @@ func (w *Watches) leave(o *Owner) {
 
 // regroup moves a holder to the group for the ties of its entry. A new group takes over the replies of the old one,
 // because a second grace period would give the holder more time than the members do.
-func (w *Watches) regroup(o *Owner, ties []paxos.Tie) {
+func (w *Watches) regroup(o *Holder, ties []paxos.Tie) {
 	from := o.group
 	w.leave(o)
 	w.joinKnown(o, ties)

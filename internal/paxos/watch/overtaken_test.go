@@ -14,12 +14,12 @@ const closes = 2 * ConfirmDefault * 2 / 3
 
 // erasedBy is a key whose erasure is begun by one of some members.
 func erasedBy(n *hand, others ...*hand) paxos.Key {
-	up := []paxos.NodeID{n.Life()}
+	up := []paxos.NodeID{n.ProposerID()}
 	for _, o := range others {
-		up = append(up, o.Life())
+		up = append(up, o.ProposerID())
 	}
 	key := k
-	for i := 0; paxos.Primary(key, up).Name != n.name; i++ {
+	for i := 0; paxos.Coordinator(key, up).Name != n.name; i++ {
 		key = k + paxos.Key(fmt.Sprint(i))
 	}
 	return key
@@ -39,7 +39,7 @@ func TestLateSuspicionEndsNothing(t *testing.T) {
 		c.pass(5)
 		c.heal(a, b)
 		c.pass(5)
-		x := a.own(Owner{Key: key, Rev: rev})
+		x := a.own(Holder{Key: key, Rev: rev})
 		c.mute(a, m)
 		c.pass(silence * 2 / 3)
 		c.cut(a, m)
@@ -75,7 +75,7 @@ func TestHalfAnErasureEndsNothingAfterAPut(t *testing.T) {
 	id := a.start(paxos.Request{Kind: paxos.Put, Key: key, Value: "v", Ties: []paxos.Tie{a.tie()}})
 	c.pass(100)
 	require.Equal(t, rev, a.results[id].Entry.Rev)
-	x := a.own(Owner{Key: key, Rev: rev})
+	x := a.own(Holder{Key: key, Rev: rev})
 	c.pass(2000)
 	c.heal(a, m)
 	c.heal(b, m)
@@ -89,7 +89,7 @@ func TestToldThoughASeatHasAnotherNode(t *testing.T) {
 	c := newCrewOf(t, 5, "a", "b", "c", "e", "f", "d")
 	members, d := c.seated()
 	a, b, m, e, f := members[0], members[1], members[2], members[3], members[4]
-	x := a.own(Owner{Key: k, Rev: a.put(k, a.tie())})
+	x := a.own(Holder{Key: k, Rev: a.put(k, a.tie())})
 	c.pass(5000)
 	for _, n := range []*hand{a, b, m, e, d} {
 		c.cut(n, f)
@@ -114,5 +114,5 @@ func TestToldWhenHeComesLateBesideAWrongClock(t *testing.T) {
 	c.mute(n, members[1])
 	c.mute(n, members[2])
 	c.pass(ConfirmDefault * 3 / 4)
-	c.within(ConfirmDefault/2, false, n.own(Owner{Key: k, Rev: rev}))
+	c.within(ConfirmDefault/2, false, n.own(Holder{Key: k, Rev: rev}))
 }

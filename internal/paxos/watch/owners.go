@@ -8,13 +8,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Owner is somebody who relies on the entry of a rev, or on all that is tied to this node. He is told once, by a
+// Holder is somebody who relies on the entry of a rev, or on all that is tied to this node. He is told once, by a
 // paxos.Loss, when this node is not certain any more that it holds.
 //
 // Many owners wait for a moment only, as they know that their process has ended. A member hears of most ends by
 // itself, because it votes for them. So an owner first waits for such news. After a while, or when such news may
 // not come, his key is watched, and the members are asked whether they are connected to what it is tied to.
-type Owner struct {
+type Holder struct {
 	// Key is empty for all that is tied to this node. Prefix is that of the keys of its bucket.
 	Prefix, Key paxos.Key
 	Rev         paxos.Rev
@@ -45,9 +45,9 @@ type Owner struct {
 	until int64
 }
 
-// soon is how long an owner waits for news, in milliseconds. It is short compared with the silence after which
+// holderWatchDelay is how long an owner waits for news, in milliseconds. It is short compared with the silence after which
 // others may erase the key.
-const soon = 50
+const holderWatchDelay = 50
 
 // owning are the owners of a node.
 type owning struct {
@@ -56,23 +56,23 @@ type owning struct {
 	next   int
 	serial uint64
 	// fresh are those who wait for news, the first one first.
-	fresh []*Owner
+	fresh []*Holder
 	confirming
 	responder
 }
 
 // owners is a list from which each can be removed at once, because very many may rely on one thing.
 type owners struct {
-	of   []*Owner
+	of   []*Holder
 	kind int
 }
 
-func (l *owners) add(o *Owner) {
+func (l *owners) add(o *Holder) {
 	o.places[l.kind] = len(l.of)
 	l.of = append(l.of, o)
 }
 
-func (l *owners) remove(o *Owner) {
+func (l *owners) remove(o *Holder) {
 	at, last := o.places[l.kind], len(l.of)-1
 	l.of[at] = l.of[last]
 	l.of[at].places[l.kind] = at
@@ -81,7 +81,7 @@ func (l *owners) remove(o *Owner) {
 }
 
 // each calls f for all, which may remove the one that it is called with.
-func (l *owners) each(f func(*Owner)) {
+func (l *owners) each(f func(*Holder)) {
 	if l == nil {
 		return
 	}
@@ -90,8 +90,8 @@ func (l *owners) each(f func(*Owner)) {
 	}
 }
 
-// Own begins to look after an owner. He may be told before it returns.
-func (w *Watches) Own(o *Owner, out *paxos.Output) {
+// AddHolder begins to look after an owner. He may be told before it returns.
+func (w *Watches) AddHolder(o *Holder, out *paxos.Output) {
 	w.serial++
 	o.serial = w.serial
 	if o.Key == "" {
@@ -109,7 +109,7 @@ func (w *Watches) Own(o *Owner, out *paxos.Output) {
 	l.add(o)
 	if o.Next {
 		w.next++
-		if w.node.Fading(o.Key) == o.Rev {
+		if w.node.PendingErasure(o.Key) == o.Rev {
 			w.lose(o, true, out)
 			return
 		}
@@ -127,12 +127,12 @@ func (w *Watches) Own(o *Owner, out *paxos.Output) {
 	if held == nil && w.node.Member.Serves() { // the end may have been before
 		out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: forOwner | o.serial})
 	}
-	o.late = w.time() + soon
+	o.late = w.time() + holderWatchDelay
 	w.fresh = append(w.fresh, o)
 }
 
 // confirm calls Confirmed, at most once.
-func (o *Owner) confirm() {
+func (o *Holder) confirm() {
 	if f := o.Confirmed; f != nil && !o.over {
 		o.Confirmed = nil
 		f()
@@ -142,8 +142,8 @@ func (o *Owner) confirm() {
 // forOwner marks the serials of reads for owners.
 const forOwner = 1 << 63
 
-// Disown ends what Own began. After a Loss it does nothing.
-func (w *Watches) Disown(o *Owner) {
+// RemoveHolder ends what Own began. After a Loss it does nothing.
+func (w *Watches) RemoveHolder(o *Holder) {
 	if o.over {
 		return
 	}
@@ -165,13 +165,13 @@ func (w *Watches) Disown(o *Owner) {
 	}
 }
 
-func (w *Watches) lose(o *Owner, erased bool, out *paxos.Output) {
-	w.Disown(o)
-	out.Losses = append(out.Losses, paxos.Loss{Told: o.Told, Erased: erased})
+func (w *Watches) lose(o *Holder, erased bool, out *paxos.Output) {
+	w.RemoveHolder(o)
+	out.Losses = append(out.Losses, paxos.LossNotice{Told: o.Told, Erased: erased})
 }
 
 // follow has the key of an owner watched who has waited for news long enough.
-func (w *Watches) follow(o *Owner, out *paxos.Output) {
+func (w *Watches) follow(o *Holder, out *paxos.Output) {
 	if o.over || o.watch != nil {
 		return
 	}
@@ -201,7 +201,7 @@ func (w *Watches) hear(out *paxos.Output) {
 		f := w.feeds[i]
 		news := f.news
 		f.news = nil
-		slices.SortFunc(news, func(a, b *Owner) int { return cmp.Compare(a.serial, b.serial) })
+		slices.SortFunc(news, func(a, b *Holder) int { return cmp.Compare(a.serial, b.serial) })
 		for _, o := range news {
 			if o.over || o.watch == nil || o.watch.slot == waiting {
 				continue
@@ -221,7 +221,7 @@ func (w *Watches) learned(l paxos.Learned, out *paxos.Output) {
 	if l.Cluster != w.node.Member.Config().Cluster {
 		return
 	}
-	w.byKey.Items[l.Key].each(func(o *Owner) {
+	w.byKey.Items[l.Key].each(func(o *Holder) {
 		if o.Rev.Less(l.Entry.Rev) {
 			w.lose(o, true, out)
 		}
@@ -230,7 +230,7 @@ func (w *Watches) learned(l paxos.Learned, out *paxos.Output) {
 
 // found takes the result of a read for an owner.
 func (w *Watches) found(r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
-	w.byKey.Items[r.Key].each(func(o *Owner) {
+	w.byKey.Items[r.Key].each(func(o *Holder) {
 		switch {
 		case forOwner|o.serial != r.Serial:
 		case ok && (result.Kind == paxos.NotFound || result.Entry != nil && o.Rev.Less(result.Entry.Rev)):
@@ -244,14 +244,14 @@ func (w *Watches) found(r paxos.Read, result paxos.Result, ok bool, out *paxos.O
 // Contested says whether anybody here wants to put a key next.
 func (w *Watches) Contested(key paxos.Key) (wanted bool) {
 	if w.next > 0 {
-		w.byKey.Items[key].each(func(o *Owner) { wanted = wanted || o.Next })
+		w.byKey.Items[key].each(func(o *Holder) { wanted = wanted || o.Next })
 	}
 	return wanted
 }
 
-// Fades tells them that an entry begins to end.
-func (w *Watches) Fades(key paxos.Key, rev paxos.Rev, out *paxos.Output) {
-	w.byKey.Items[key].each(func(o *Owner) {
+// OnErasureVote tells them that an entry begins to end.
+func (w *Watches) OnErasureVote(key paxos.Key, rev paxos.Rev, out *paxos.Output) {
+	w.byKey.Items[key].each(func(o *Holder) {
 		if o.Next && o.Rev == rev {
 			w.lose(o, true, out)
 		}

@@ -22,14 +22,14 @@ func TestToldInASilence(t *testing.T) {
 		clear(c.muted)
 		c.pass(ConfirmDefault)
 		key := k + paxos.Key(n.name)
-		x, all := n.own(Owner{Key: key, Rev: n.put(key, n.tie())}), n.own(Owner{})
+		x, all := n.own(Holder{Key: key, Rev: n.put(key, n.tie())}), n.own(Holder{})
 		c.stays(x, all)
 		others := members[len(members)-2:]
 		c.mute(n, others[0])
 		c.stays(x, all)
 		c.mute(n, others[1])
 		c.within(ConfirmDefault, false, x, all)
-		again := n.own(Owner{Key: key, Rev: x.Rev})
+		again := n.own(Holder{Key: key, Rev: x.Rev})
 		c.within(ConfirmDefault, false, again)
 		require.Equal(t, int64(math.MaxInt64), n.w.Due(), "nothing is left to do")
 	}
@@ -40,7 +40,7 @@ func TestToldOfBrokenConnections(t *testing.T) {
 	c := newCrew(t)
 	members, _ := c.seated()
 	n := members[0]
-	x := n.own(Owner{Key: k, Rev: n.put(k, n.tie())})
+	x := n.own(Holder{Key: k, Rev: n.put(k, n.tie())})
 	c.pass(1000)
 	c.cut(n, members[1])
 	c.pass(1000)
@@ -53,16 +53,16 @@ func TestToldOfBrokenConnections(t *testing.T) {
 func TestToldOfTheEnd(t *testing.T) {
 	c := newCrew(t)
 	members, spare := c.seated()
-	for _, late := range []int64{0, 10 * soon} { // he is told by news, or by a watch
+	for _, late := range []int64{0, 10 * holderWatchDelay} { // he is told by news, or by a watch
 		rev := members[0].put(k, members[0].tie())
-		hears, asks := members[1].own(Owner{Key: k, Rev: rev}), spare.own(Owner{Key: k, Rev: rev})
+		hears, asks := members[1].own(Holder{Key: k, Rev: rev}), spare.own(Holder{Key: k, Rev: rev})
 		c.pass(late)
 		require.Zero(t, hears.at+asks.at)
 		members[0].start(paxos.Request{Kind: paxos.Release, Key: k, Rev: rev})
 		c.within(5, true, hears)
 		c.within(500, true, asks)
-		c.within(5, true, members[1].own(Owner{Key: k, Rev: rev}))
-		c.within(500, true, spare.own(Owner{Key: k, Rev: rev}))
+		c.within(5, true, members[1].own(Holder{Key: k, Rev: rev}))
+		c.within(500, true, spare.own(Holder{Key: k, Rev: rev}))
 	}
 	for _, n := range c.nodes {
 		require.Equal(t, int64(math.MaxInt64), n.w.Due())
@@ -75,7 +75,7 @@ func TestTiedToAnotherNode(t *testing.T) {
 	c := newCrew(t)
 	members, spare := c.seated()
 	n := members[0]
-	x := n.own(Owner{Key: k, Rev: n.put(k, spare.tie())})
+	x := n.own(Holder{Key: k, Rev: n.put(k, spare.tie())})
 	c.cut(spare, n)
 	c.stays(x)
 	c.cut(spare, members[1])
@@ -98,7 +98,7 @@ func TestNothingIsLostByAResize(t *testing.T) {
 		var all []*told
 		for _, n := range owners {
 			mine, theirs := k+paxos.Key(n.name), k+k+paxos.Key(n.name)
-			all = append(all, n.own(Owner{Key: mine, Rev: n.put(mine, n.tie())}), n.own(Owner{Key: theirs, Rev: n.put(theirs, members[0].tie())}))
+			all = append(all, n.own(Holder{Key: mine, Rev: n.put(mine, n.tie())}), n.own(Holder{Key: theirs, Rev: n.put(theirs, members[0].tie())}))
 		}
 		c.pass(1000)
 		for _, size := range sizes {
@@ -113,13 +113,13 @@ func TestNothingIsLostByAResize(t *testing.T) {
 func TestFreeEntryIsKept(t *testing.T) {
 	c := newCrew(t)
 	members, _ := c.seated()
-	x := members[0].own(Owner{Key: k, Rev: members[0].put(k)})
+	x := members[0].own(Holder{Key: k, Rev: members[0].put(k)})
 	c.pass(1000)
 	c.cut(members[0], members[1])
 	c.cut(members[0], members[2])
 	c.stays(x)
-	members[0].w.Disown(x.Owner)
-	members[0].w.Disown(x.Owner)
+	members[0].w.RemoveHolder(x.Holder)
+	members[0].w.RemoveHolder(x.Holder)
 	require.Empty(t, members[0].w.feeds)
 }
 
@@ -132,14 +132,14 @@ func TestToldOfADeadline(t *testing.T) {
 	c.ahead[n.name] = -3000
 	until := c.now + 2000
 	time := paxos.Tie{Kind: paxos.TieTime, Deadline: until}
-	x, both := n.own(Owner{Key: k, Rev: n.put(k, time)}), n.own(Owner{Key: k + "2", Rev: n.put(k+"2", n.tie(), time)})
+	x, both := n.own(Holder{Key: k, Rev: n.put(k, time)}), n.own(Holder{Key: k + "2", Rev: n.put(k+"2", n.tie(), time)})
 	c.pass(until - c.now - 1)
 	require.Zero(t, x.at+both.at)
 	c.within(2, true, x, both)
 
 	c.ahead[n.name], c.ahead[members[1].name] = 0, 1e6
 	time.Deadline = c.now + 1e5
-	both = n.own(Owner{Key: k + "3", Rev: n.put(k+"3", n.tie(), time)})
+	both = n.own(Holder{Key: k + "3", Rev: n.put(k+"3", n.tie(), time)})
 	c.stays(both)
 	c.cut(n, members[2])
 	c.stays(both)
@@ -154,11 +154,11 @@ func TestToldOfManyDeadlines(t *testing.T) {
 	for i := range int64(40) {
 		key := k + paxos.Key(rune('a'+i))
 		until := first + i*7%40*10
-		all = append(all, n.own(Owner{Key: key, Rev: n.put(key, n.tie(), paxos.Tie{Kind: paxos.TieTime, Deadline: until})}))
+		all = append(all, n.own(Holder{Key: key, Rev: n.put(key, n.tie(), paxos.Tie{Kind: paxos.TieTime, Deadline: until})}))
 	}
 	for i, x := range all {
 		if i%3 == 0 {
-			n.watch(func(*paxos.Output) { n.w.Disown(x.Owner) })
+			n.watch(func(*paxos.Output) { n.w.RemoveHolder(x.Holder) })
 		}
 	}
 	c.pass(first + 400 - c.now)
@@ -178,7 +178,7 @@ func TestToldAfterAPause(t *testing.T) {
 	members, _ := c.seated()
 	n := members[0]
 	n.w.Clock = func() int64 { return c.now }
-	x := n.own(Owner{})
+	x := n.own(Holder{})
 	c.stays(x)
 	c.mute(n, members[1])
 	c.mute(n, members[2])
@@ -193,7 +193,7 @@ func TestToldAfterALateRead(t *testing.T) {
 	members, spare := c.seated()
 	rev := spare.put(k, spare.tie())
 	found := paxos.Result{Kind: paxos.Found, Entry: members[0].Acceptor.Holds(k, rev)}
-	x := spare.own(Owner{Key: k, Rev: rev})
+	x := spare.own(Holder{Key: k, Rev: rev})
 	var reads []paxos.Read
 	late := func(ms int) {
 		for range ms {
@@ -226,7 +226,7 @@ func TestToldWhenHeComesLate(t *testing.T) {
 	c.mute(n, members[1])
 	c.mute(n, members[2])
 	c.pass(ConfirmDefault * 3 / 4)
-	c.within(ConfirmDefault/2, false, n.own(Owner{Key: k, Rev: rev}))
+	c.within(ConfirmDefault/2, false, n.own(Holder{Key: k, Rev: rev}))
 }
 
 // A member that was away may have suspected the owner's node, and a round may still count that beside the suspicion of
@@ -236,7 +236,7 @@ func TestToldWhenOneIsLostAfterTheOther(t *testing.T) {
 	members, _ := c.seated()
 	n := members[0]
 	back := func(key paxos.Key) *told {
-		x := n.own(Owner{Key: key, Rev: n.put(key, n.tie())})
+		x := n.own(Holder{Key: key, Rev: n.put(key, n.tie())})
 		c.pass(1000)
 		c.cut(n, members[1])
 		c.pass(1000)
@@ -252,7 +252,7 @@ func TestToldWhenOneIsLostAfterTheOther(t *testing.T) {
 	c.heal(n, members[2])
 	c.pass(20_000)
 	x = back(k + "2")
-	c.pass(paxos.SuspicionMost + 1000)
+	c.pass(paxos.MaxSuspicion + 1000)
 	c.cut(n, members[2])
 	c.stays(x)
 }

@@ -36,7 +36,7 @@ type probedRequest struct {
 // onConfirm replies to a request, or probes the node that it names.
 func (w *Watches) onConfirm(env *paxos.Envelope, m paxos.Confirm, out *paxos.Output) {
 	member := w.node.Member
-	if env.To.Name != w.node.Life().Name || !member.Connected(env.To) || !member.Admits(env, out) || !member.Voting() {
+	if env.To.Name != w.node.ProposerID().Name || !member.Connected(env.To) || !member.Admits(env, out) || !member.Voting() {
 		return
 	}
 	r := probedRequest{Confirm: m, from: env.From, to: env.To, received: w.time()}
@@ -104,7 +104,7 @@ func (w *Watches) beginHandover() {
 	if i < 0 || w.Probe == nil {
 		return
 	}
-	duty := cfg.Duty(cfg.Seats[i].Node)
+	duty := cfg.MergeEpoch(cfg.Seats[i].Node)
 	if duty == 0 || duty == w.duty && cfg.Cluster == w.cluster {
 		return
 	}
@@ -116,7 +116,7 @@ func (w *Watches) beginHandover() {
 
 // seat returns the index of the seat with this node's name, or -1.
 func (w *Watches) seat() int {
-	return slices.IndexFunc(w.node.Member.Config().Seats, func(s paxos.Seat) bool { return s.Node.Name == w.node.Life().Name })
+	return slices.IndexFunc(w.node.Member.Config().Seats, func(s paxos.Seat) bool { return s.Node.Name == w.node.ProposerID().Name })
 }
 
 // mergePoll is how often a handover checks whether the merge has finished, in milliseconds.

@@ -13,7 +13,7 @@ type Subscriber struct {
 	// Wake holds a token if there may be something to take.
 	Wake chan struct{}
 	// owner is set instead for one who takes nothing, but looks at his key when there is news.
-	owner *Owner
+	owner *Holder
 
 	feed *Feed
 	key  paxos.Key
@@ -108,7 +108,7 @@ func (f *Feed) unwatched(key paxos.Key) {
 			delete(r.holds, key)
 		}
 	} else if k, _ := f.look(key); !k.live() {
-		f.bury(key)
+		f.rememberErased(key)
 	}
 }
 

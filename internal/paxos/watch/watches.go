@@ -68,7 +68,7 @@ func (w *Watches) Subscribe(prefix, key paxos.Key, most int, out *paxos.Output) 
 func (w *Watches) subscribe(prefix paxos.Key, s *Subscriber, out *paxos.Output) *Subscriber {
 	f := w.of(prefix)
 	if f == nil {
-		f = newFeed(w.node.Life(), prefix, w.final)
+		f = newFeed(w.node.ProposerID(), prefix, w.final)
 		f.serial, f.round = w.last, w.last
 		f.Adopt(w.node.Member.Config())
 		w.feeds = append(w.feeds, f)
@@ -122,7 +122,7 @@ func (w *Watches) Learned(l paxos.Learned, out *paxos.Output) {
 
 // Missed has the key read, and watched for owners who may not hear of the end.
 func (w *Watches) Missed(m paxos.Chosen, out *paxos.Output) {
-	w.byKey.Items[m.Key].each(func(o *Owner) {
+	w.byKey.Items[m.Key].each(func(o *Holder) {
 		if o.Rev.Less(m.Ballot) {
 			w.follow(o, out)
 		}

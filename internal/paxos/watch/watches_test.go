@@ -26,7 +26,7 @@ func TestReadsOfAnEarlierFeed(t *testing.T) {
 	require.NotEmpty(t, old)
 	spare.w.Unsubscribe(s)
 
-	x := spare.own(Owner{Key: k, Rev: members[0].put(k, members[0].tie())})
+	x := spare.own(Holder{Key: k, Rev: members[0].put(k, members[0].tie())})
 	for range 50 {
 		c.pass(1)
 		for r := range old {

@@ -71,7 +71,7 @@ type Monitor struct {
 }
 
 // Watch does nothing.
-func (m *Monitor) Watch([]paxos.Watch) {}
+func (m *Monitor) Watch([]paxos.MonitorChange) {}
 
 // Up records the name.
 func (m *Monitor) Up(name string) {

@@ -11,13 +11,13 @@ import (
 )
 
 func TestLatencyBuckets(t *testing.T) {
-	require.True(t, slices.IsSorted(status.Bounds[:]))
+	require.True(t, slices.IsSorted(status.LatencyBounds[:]))
 	var h status.Histogram
 	for _, d := range []time.Duration{-1, 0, 10 * time.Microsecond, 10*time.Microsecond + 1, 10 * time.Second, time.Hour} {
 		h.Observe(d)
 	}
 	c := h.Read()
-	last := len(status.Bounds)
+	last := len(status.LatencyBounds)
 	require.Equal(t, []uint64{3, 1, 1, 1}, []uint64{c.Buckets[0], c.Buckets[1], c.Buckets[last-1], c.Buckets[last]})
 	require.EqualValues(t, 6, c.Total())
 	require.EqualValues(t, 4, c.UpTo(time.Millisecond))
@@ -44,5 +44,5 @@ func TestLatencyQuantile(t *testing.T) {
 
 func TestLatencyAllocatesNothing(t *testing.T) {
 	var h status.Histogram
-	require.Zero(t, testing.AllocsPerRun(100, func() { h.Since(status.Now()) }))
+	require.Zero(t, testing.AllocsPerRun(100, func() { h.Since(status.Monotonic()) }))
 }

@@ -27,23 +27,23 @@ type load struct {
 // series is the latency history of one operation: puts, gets or disk syncs.
 type series struct {
 	name string
-	read func() status.Counts
+	read func() status.HistogramCounts
 	// samples covers the last rateWindow, oldest first. column is the histogram at the start of the current column,
 	// and past has the completed columns.
 	samples []sample
-	column  status.Counts
+	column  status.HistogramCounts
 	past    [][]uint64
 }
 
 type sample struct {
 	at     time.Time
-	counts status.Counts
+	counts status.HistogramCounts
 }
 
 func newLoad(s *store.Stats) *load {
 	now := time.Now()
-	with := func(timed *status.Histogram, known *atomic.Uint64) func() status.Counts {
-		return func() status.Counts {
+	with := func(timed *status.Histogram, known *atomic.Uint64) func() status.HistogramCounts {
+		return func() status.HistogramCounts {
 			c := timed.Read()
 			c.Buckets[0] += known.Load() // served from memory and not timed: below the first bound
 			return c
@@ -85,7 +85,7 @@ func (f *series) addSample(r sample) {
 }
 
 // column returns the histogram buckets of c without trailing zeros.
-func column(c status.Counts) []uint64 {
+func column(c status.HistogramCounts) []uint64 {
 	n := len(c.Buckets)
 	for n > 0 && c.Buckets[n-1] == 0 {
 		n--
@@ -130,8 +130,8 @@ func rateBetween(a, b sample) rate {
 
 // bounds returns the upper bounds of the histogram buckets, in microseconds.
 func bounds() []int64 {
-	us := make([]int64, len(status.Bounds))
-	for i, b := range status.Bounds {
+	us := make([]int64, len(status.LatencyBounds))
+	for i, b := range status.LatencyBounds {
 		us[i] = b.Microseconds()
 	}
 	return us
