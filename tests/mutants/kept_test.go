@@ -36,7 +36,7 @@ var forgotten = []fault{
 		one("configvotes.go", "	m.keep(out)\n	m.answerConfig(env, paxos.ConfigPromise{", "	m.answerConfig(env, paxos.ConfigPromise{"),
 		seeds("seats"), unwritten},
 	{"a merge whose end is not written",
-		one("catchup.go", "	m.keep(out)\n", ""),
+		one("statemerge.go", "	m.keep(out)\n", ""),
 		seeds("seats"), unwritten},
 }
 
@@ -79,7 +79,7 @@ var restarted = []fault{
 		one("member.go", " && h.Incarnation < p.hello.Incarnation {\n", " && h.Incarnation < 0 {\n"),
 		own("TestHelloOfAnEarlierLife"), "Error Trace"},
 	{"a merge that a restart ends",
-		one("kept.go", "	m.startMerge(out)\n", ""),
+		one("persist.go", "	m.startMerge(out)\n", ""),
 		seeds("disk"), "no progress"},
 }
 

@@ -24,7 +24,7 @@ var relays = []fault{
 		one("round.go", "case counts && !contended && ", "case false && counts && !contended && "),
 		check{pkg: "sim", test: "^TestPutsAtTheMomentOfACut$"}, "Error Trace"},
 	{"a look at who is silent that is too early for some",
-		one("trips.go", "if p.trip <= near+alike {", "if p.trip <= near {"),
+		one("rtt.go", "if p.trip <= near+alike {", "if p.trip <= near {"),
 		check{pkg: "sim", test: "^TestPutsAtTheMomentOfACut$"}, "Error Trace"},
 	{"a tied put that waits in the line of its key",
 		one("round.go", "		p.park(o, out)\n		return\n", "		p.await(o, out)\n		return\n"),

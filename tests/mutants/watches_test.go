@@ -82,7 +82,7 @@ var watches = []fault{
 		one("timing.go", "min(MaxSuspicion, silence*2/5)", "MaxSuspicion"),
 		own("TestLateSuspicionEndsNothing"), "Error Trace"},
 	{"an end that no owner is told",
-		one("owners.go", "	out.Losses = append(out.Losses, paxos.LossNotice{Told: o.Told, Erased: erased})\n",
+		one("holders.go", "	out.Losses = append(out.Losses, paxos.LossNotice{Told: o.Told, Erased: erased})\n",
 			"	if !erased {\n		out.Losses = append(out.Losses, paxos.LossNotice{Told: o.Told, Erased: erased})\n	}\n"),
 		seeds("owners"), "is not told that"},
 }
