@@ -1,9 +1,9 @@
 defmodule PaxosKV.Client do
   @moduledoc """
-  The client of a PaxosKV store, for programs in Elixir.
+  Elixir client for PaxosKV, a leaderless, linearizable key-value store for cluster coordination.
 
-  The first value that is put for a key is what the key holds, on all nodes, for ever or as
-  long as what it is tied to, such as a process:
+  Keys are write-once: the first value wins on all nodes. A key is permanent unless it is tied to
+  a process, a node, another key or a deadline.
 
       iex> PaxosKV.Client.put(:color, :red)
       {:ok, :red}
@@ -12,14 +12,14 @@ defmodule PaxosKV.Client do
       iex> PaxosKV.Client.get(:color)
       {:ok, :red}
 
-  Any term is a key or a value. Two keys are the same exactly when they are `===`.
+  Keys and values can be any term. Keys are compared with `===`.
 
-  ## How the cluster is found
+  ## Connecting to the cluster
 
-  Your node must be alive (`iex --name`, `Node.start/2`) and have the cookie of the store.
-  The client asks one node of the store, and another when that one goes. It finds them
-  among the nodes that yours is connected to, and among those that you name. Name them in
-  your supervision tree, before the children that use the store:
+  Your node must be distributed (`iex --name`, `Node.start/2`) and share the store's cookie. The
+  client sends requests to one node of the store, and fails over to another. It selects among the
+  connected nodes and the configured ones. Configure them in your supervision tree, before the
+  children that use the store:
 
       children = [
         {PaxosKV.Client, nodes: [:"node1@127.0.0.1", :"node2@127.0.0.1"], wait: 10_000},
@@ -32,71 +32,70 @@ defmodule PaxosKV.Client do
 
   ## Results
 
-  Functions return `{:ok, value}` or `{:error, reason}` within their `:timeout`. Those with
-  `!` return the value or raise `PaxosKV.Client.Error`. The reasons:
+  Functions return `{:ok, value}` or `{:error, reason}` within their `:timeout`. The `!` variants
+  return the value or raise `PaxosKV.Client.Error`. The reasons are:
 
-    * `:no_node` - no node of the store answers; the log says why
-    * `:no_quorum` - too few members are connected, and nothing was put
-    * `:not_found` - the key holds nothing, or is not tied to a process or node
-    * `:invalid_value` - the process, node or key to tie to has ended already
-    * `:indeterminate` - nobody knows whether the value was put; put the same value again
-    * `:timeout` - the time was too short, and nothing was put
+    * `:no_node` - no node of the store replies; the cause is logged
+    * `:no_quorum` - too few members are connected; nothing was stored
+    * `:not_found` - the key has no value, or is not tied to a process or node
+    * `:invalid_value` - the process, node or key of a tie does not exist any more
+    * `:indeterminate` - the put may or may not have taken effect; retry with the same value
+    * `:timeout` - the call timed out; nothing was stored
     * `:too_large` - the key, the value or its ties exceed a limit of the store
     * `:unknown_bucket` - the store has no such bucket
-    * `:busy`, `:closed` - the store has too much to do, or stops; try again later
-    * `:refused` - the new size would leave the cluster without a quorum
+    * `:busy`, `:closed` - the store is overloaded or stopping; retry later
+    * `:refused` - the store rejects a resize, a release or an empty; see those functions
     * `:locked` - another process holds the key, and `try_lock/2` does not wait
-    * `:never_free` - a lock would wait for ever: see `lock/2`
-    * `:no_connection` - the store cannot connect to that node
-    * `:not_started` - the application `:paxos_kv` does not run
-    * `{:bad_request, why}` - an option is wrong, or the function does not take it
+    * `:never_free` - waiting for the lock cannot succeed; see `lock/2`
+    * `:no_connection` - the store cannot connect to the given node
+    * `:not_started` - the `:paxos_kv` application is not running
+    * `{:bad_request, why}` - an option is invalid, or the function does not accept it
 
   ## Options
 
-  Options that all functions take:
+  All functions accept:
 
-    * `:timeout` - milliseconds, or `:infinity`; 5000 by default
-    * `:at` - ask this node and no other
+    * `:timeout` - milliseconds or `:infinity` (default 5000)
+    * `:at` - sends the request to this node only
 
-  Functions with a key also take:
+  Functions with a key also accept:
 
-    * `:bucket` - the bucket of the key; `PaxosKV` by default
-    * `:no_quorum` - what to do without a quorum: `:retry` within the timeout (the default),
-      `:return` the error at once, or `:fail`, which exits
+    * `:bucket` - the bucket of the key (default `PaxosKV`)
+    * `:no_quorum` - the behaviour without a quorum: `:retry` until the timeout (default),
+      `:return` the error immediately, or `:fail`, which exits
 
-  `put/3` takes what the key is tied to. When one of these ends, the key is erased:
+  `put/3` accepts ties. The key is erased as soon as one of them fails:
 
-    * `:pid` - a process; this and the next two may be given more than once
-    * `:node` - a node
-    * `:key` - another key of the same bucket
-    * `:until` - a time, as a `DateTime` or in milliseconds of the system's time
+    * `:pid` - the process exits; this option and the next two may be repeated
+    * `:node` - the node stops or disconnects
+    * `:key` - the other key, in the same bucket, is erased
+    * `:until` - the deadline passes; a `DateTime`, or system time in milliseconds
 
-  Reads take:
+  Reads accept:
 
-    * `:default` - what to return in place of `:not_found`
-    * `:stale` - `true` returns what the node has learned, without asking others
+    * `:default` - the value to return instead of `:not_found`
+    * `:stale` - if `true`, returns the node's last learned value without querying other nodes
 
-  Puts and reads take:
+  Puts and reads accept:
 
-    * `:rev` - with `true` the answer is `{:ok, value, rev}`. The revs of a key only grow, so
-      a rev is a fencing token: send it with every write to what the key protects, and refuse
-      lower ones there. Functions with `!` do not take it.
+    * `:rev` - if `true`, the result is `{:ok, value, rev}`. The revs of a key increase, so a rev
+      is a fencing token: send it with every write to the protected resource, and have the
+      resource reject lower revs. The `!` variants do not accept this option.
 
-  Puts take:
+  Puts accept:
 
-    * `:created` - with `true` the answer is `{:ok, value, rev, created}`, and the last says
-      whether it was this put that the key has its value from
+    * `:created` - if `true`, the result is `{:ok, value, rev, created}`, where `created` is true
+      if this put created the entry
 
-  `keys/1` and `stream_keys/1` take:
+  `keys/1` and `stream_keys/1` accept:
 
-    * `:entries` - with `true` each key comes as `{key, value, rev, ties}`
-    * `:prefix` - only keys that begin so: `{:worker}` is the beginning of `{:worker, 7}`, and
-      `"a"` that of `"abc"`
+    * `:entries` - if `true`, each key is returned as `{key, value, rev, ties}`
+    * `:prefix` - returns only keys with this prefix: `{:worker}` matches `{:worker, 7}`, and
+      `"a"` matches `"abc"`
 
-  `lost/3`, `lock/2` and `once/3` take:
+  `lost/3`, `lock/2` and `once/3` accept:
 
-    * `:silence` - the option of that name of the store's nodes, in milliseconds; 5000 by
-      default
+    * `:silence` - the silence timeout of the store's nodes, in milliseconds (default 5000)
   """
 
   import Kernel, except: [node: 0, node: 1]
@@ -132,16 +131,16 @@ defmodule PaxosKV.Client do
   @typedoc "Options, see the module's documentation."
   @type options :: [option]
 
-  @typedoc "What tells one value of a key from the next; see the option `:rev`."
+  @typedoc "The revision of an entry, usable as a fencing token; see the option `:rev`."
   @type rev :: :paxos_kv.rev()
 
   @typedoc "A watch, see `watch/2`."
   @type watch :: :paxos_kv.watch()
 
-  @typedoc "A process that lives as long as a lock, see `lock/2`."
+  @typedoc "A process that runs as long as the lock is held, see `lock/2`."
   @type lock :: pid
 
-  @typedoc "Why there is no answer, see the module's documentation."
+  @typedoc "An error reason, see the module's documentation."
   @type reason ::
           :no_node
           | :no_quorum
@@ -161,14 +160,12 @@ defmodule PaxosKV.Client do
           | {:bad_request, binary}
 
   @doc """
-  A child for your supervisor, which names nodes of the store. It starts no process. Options:
+  Returns a child spec that configures the store's nodes. It starts no process. Options:
 
-    * `:nodes` - a node of the store, or a list of them; they are added to those that the
-      client knows
-    * `:wait` - how long to wait for a quorum, in milliseconds or `:infinity`. Without one the
-      start fails, with `:no_quorum`, or with `:no_node` if no node answers. By default it
-      does not wait.
-    * `:id` - the id of the child; `PaxosKV.Client` by default
+    * `:nodes` - a node of the store or a list of nodes, added to those already configured
+    * `:wait` - how long to wait for a quorum, in milliseconds or `:infinity` (default: no wait).
+      On timeout the start fails with `:no_quorum`, or with `:no_node` if no node replies.
+    * `:id` - the child id (default `PaxosKV.Client`)
   """
   @spec child_spec(keyword) :: Supervisor.child_spec()
   def child_spec(options) do
@@ -177,7 +174,7 @@ defmodule PaxosKV.Client do
   end
 
   @doc """
-  Names nodes of the store, and waits for a quorum: see `child_spec/1`.
+  Configures the store's nodes, and optionally waits for a quorum: see `child_spec/1`.
   """
   @spec start_link(keyword) :: :ignore | {:error, reason}
   def start_link(options) do
@@ -188,7 +185,7 @@ defmodule PaxosKV.Client do
       raise ArgumentError, "nodes: expected a node or a list of nodes, got: #{inspect(nodes)}"
     end
 
-    # Loading it later would replace what is set here.
+    # Load the application first: loading it later would overwrite the environment.
     _ = Application.load(:paxos_kv)
     known = List.wrap(Application.get_env(:paxos_kv, :nodes, []))
     Application.put_env(:paxos_kv, :nodes, Enum.uniq(known ++ nodes))
@@ -203,8 +200,7 @@ defmodule PaxosKV.Client do
   defp wait(timeout), do: wait_for_quorum(timeout)
 
   @doc """
-  Puts `value` for `key`, unless the key holds something already, and returns what the key
-  holds.
+  Stores `value` under `key` unless the key already has a value, and returns the key's value.
 
       iex> {:ok, owner} = Agent.start(fn -> :idle end)
       iex> PaxosKV.Client.put(:owner, :me, pid: owner)
@@ -214,8 +210,8 @@ defmodule PaxosKV.Client do
       iex> Agent.stop(owner)
       :ok
 
-  A process that puts itself as the value learns whether it holds the key. The answer
-  is the same when it puts again:
+  A process that puts its own pid learns whether it is the holder. Repeating the put returns the
+  same result:
 
       iex> PaxosKV.Client.put(:leader, self(), pid: self()) == {:ok, self()}
       true
@@ -227,9 +223,10 @@ defmodule PaxosKV.Client do
   def put(key, value, options \\ []), do: :paxos_kv.put(key, value, to_erlang(options))
 
   @doc """
-  Gives up a key although what it is tied to goes on. It is for whoever holds the key, with the rev
-  that the put returned. Then the key is free on all nodes, or somebody has it who came later. The
-  error is `:refused` where the key is tied to nothing: then it stays.
+  Erases a tied key on request, although its ties still hold.
+
+  The holder calls it with the rev that its put returned. On success the key is free on all nodes,
+  or has a later holder. The error is `:refused` if the key is permanent.
 
       iex> {:ok, :mine, rev} = PaxosKV.Client.put(:desk, :mine, pid: self(), rev: true)
       iex> PaxosKV.Client.release(:desk, rev)
@@ -241,7 +238,7 @@ defmodule PaxosKV.Client do
   def release(key, rev, options \\ []), do: :paxos_kv.release(key, rev, options)
 
   @doc """
-  What `key` holds.
+  Returns the value of `key`.
 
       iex> PaxosKV.Client.get("nobody has put this")
       {:error, :not_found}
@@ -252,13 +249,13 @@ defmodule PaxosKV.Client do
   def get(key, options \\ []), do: :paxos_kv.get(key, to_erlang(options))
 
   @doc """
-  The process that `key` is tied to, the first where there are several.
+  Returns the process that `key` is tied to, or the first one if there are several.
   """
   @spec pid(key, options) :: {:ok, pid} | {:error, reason}
   def pid(key, options \\ []), do: :paxos_kv.pid(key, to_erlang(options))
 
   @doc """
-  The node that `key` is tied to, by itself or through a process.
+  Returns the node that `key` is tied to, directly or through a process.
 
       iex> [there | _] = PaxosKV.Client.nodes!()
       iex> PaxosKV.Client.put({:roof, there}, "tiles", node: there)
@@ -270,8 +267,8 @@ defmodule PaxosKV.Client do
   def node(key, options \\ []), do: :paxos_kv.node(key, to_erlang(options))
 
   @doc """
-  The keys of a bucket that hold something, or what they hold, with the option `:entries`.
-  `watch_all/1` also tells of changes.
+  Returns the live keys of a bucket, or their entries with the option `:entries`. To follow
+  changes, use `watch_all/1`.
 
       iex> PaxosKV.Client.put("a key", 1)
       {:ok, 1}
@@ -285,8 +282,10 @@ defmodule PaxosKV.Client do
   def keys(options \\ []), do: :paxos_kv.keys(options)
 
   @doc """
-  The same as a stream, for a bucket with very many keys. It asks for a page at a time, and raises
-  `PaxosKV.Client.Error` when it fails. A key that is there the whole time comes once, in no order.
+  Like `keys/1`, but returns a stream, for large buckets.
+
+  The stream reads one page at a time, and raises `PaxosKV.Client.Error` if a request fails. A key
+  that is live throughout is emitted exactly once. The order is unspecified.
 
       iex> PaxosKV.Client.put({:streamed, 1}, "a")
       {:ok, "a"}
@@ -310,9 +309,10 @@ defmodule PaxosKV.Client do
   end
 
   @doc """
-  What each member of the cluster holds of `key`, for those who want to know why `get/2`
-  answers what it does: `{:live, rev, ties, state}`, where the state of the ties is `:holds`,
-  `:suspect` or `:gone`; `{:erased, rev}`, `:nothing` or `:no_answer`.
+  Returns each member's record of `key`. Use it to diagnose an unexpected result of `get/2`.
+
+  A record is `{:live, rev, ties, state}`, `{:erased, rev}`, `:nothing` or `:no_answer`. `state`
+  is the state of the ties on that member: `:holds`, `:suspect` or `:gone`.
 
       iex> {:ok, 1, rev} = PaxosKV.Client.put(:looked_at, 1, rev: true)
       iex> held = PaxosKV.Client.info!(:looked_at)
@@ -323,19 +323,19 @@ defmodule PaxosKV.Client do
   def info(key, options \\ []), do: :paxos_kv.info(key, options)
 
   @doc """
-  The nodes of the store: the one that is asked, and all that it is connected to.
+  Returns the store's nodes: the node that serves the request and those connected to it.
   """
   @spec nodes(options) :: {:ok, [node]} | {:error, reason}
   def nodes(options \\ []), do: :paxos_kv.nodes(options)
 
   @doc """
-  The size of the cluster: how many members it has when it is complete.
+  Returns the cluster size: the number of members when no seat is vacant.
   """
   @spec cluster_size(options) :: {:ok, pos_integer} | {:error, reason}
   def cluster_size(options \\ []), do: :paxos_kv.cluster_size(options)
 
   @doc """
-  The nodes and the size, at the same moment.
+  Returns the store's nodes and the cluster size from one snapshot.
 
       iex> {nodes, size} = PaxosKV.Client.nodes_and_cluster_size!()
       iex> length(nodes) > size / 2
@@ -345,7 +345,7 @@ defmodule PaxosKV.Client do
   def nodes_and_cluster_size(options \\ []), do: :paxos_kv.nodes_and_cluster_size(options)
 
   @doc """
-  Whether more than half of the members are connected, so that keys can be put.
+  Returns whether a majority of the members is connected, which puts require.
 
       iex> PaxosKV.Client.quorum()
       {:ok, true}
@@ -354,7 +354,7 @@ defmodule PaxosKV.Client do
   def quorum(options \\ []), do: :paxos_kv.quorum(options)
 
   @doc """
-  Whether a node of the store answers.
+  Returns `:pong` if a node of the store replies, and `:pang` otherwise.
 
       iex> PaxosKV.Client.ping()
       :pong
@@ -363,10 +363,11 @@ defmodule PaxosKV.Client do
   def ping(options \\ []), do: :paxos_kv.ping(options)
 
   @doc """
-  Changes the size of the cluster, in steps of one. `{:error, :refused}` means that the nodes that
-  are there are not enough: stop or start some first. With the option `why: true` errors are
-  `{:error, {reason, text}}`, and the text says more. After `:indeterminate` the size may still
-  change.
+  Changes the cluster size, one member at a time.
+
+  The error is `:refused` if the running nodes do not allow the new size: start or stop nodes
+  first. With `why: true`, errors are `{:error, {reason, text}}`, where `text` is the store's
+  explanation. After `:indeterminate`, the size may still change.
 
       iex> size = PaxosKV.Client.cluster_size!()
       iex> PaxosKV.Client.resize_cluster(size)
@@ -376,7 +377,8 @@ defmodule PaxosKV.Client do
   def resize_cluster(size, options \\ []), do: :paxos_kv.resize_cluster(size, options)
 
   @doc """
-  Sends `:quorum_reached` or `:quorum_lost` to a process of this node, now and at each change.
+  Subscribes a local process to the quorum state. It receives `:quorum_reached` or `:quorum_lost`
+  for the current state and on each change.
 
       iex> PaxosKV.Client.subscribe()
       :ok
@@ -389,25 +391,25 @@ defmodule PaxosKV.Client do
   def subscribe(pid \\ self()), do: :paxos_kv.subscribe(pid)
 
   @doc """
-  Ends what `subscribe/1` began.
+  Cancels a subscription made by `subscribe/1`.
   """
   @spec unsubscribe(pid) :: :ok | {:error, reason}
   def unsubscribe(pid \\ self()), do: :paxos_kv.unsubscribe(pid)
 
   @doc """
-  Sends the calling process what `key` holds, and then each change, in messages
-  `{:paxos_kv, watch, event}`, until it ends or calls `unwatch/1`. The events:
+  Sends the calling process the current entry of `key` and then each change, as
+  `{:paxos_kv, watch, event}`, until the process exits or calls `unwatch/1`. The events are:
 
-    * `{:chosen, key, rev, value, ties}` - the key holds `value` now; `ties` are the options
-      that it was put with, and `{:prev, rev}` where it replaced something
-    * `{:erased, key, rev}` - the key holds nothing now
-    * `{:missed, key}` - some events are lost: treat the key as empty until the next event
-    * `{:behind, key}` - events may be late from now on, until `:current`
+    * `{:chosen, key, rev, value, ties}` - the key has `value`; `ties` are the tie options of its
+      put, plus `{:prev, rev}` if the entry replaced another
+    * `{:erased, key, rev}` - the key has no value
+    * `{:missed, key}` - events were dropped; treat the key as absent until its next event
+    * `{:behind, key}` - events may be delayed until the next `:current`
     * `{:current, key}` - the watch is up to date
-    * `:closed` - the application stops; this is the last event
+    * `:closed` - the application is stopping; this is the last event
 
-  When the node of the store that sends them goes, another one goes on, after `:behind` and
-  `:missed`. Options are `:bucket`, `:at` and `:timeout`.
+  If the serving node fails, the watch moves to another node, after `:behind` and `:missed`. The
+  options are `:bucket`, `:at` and `:timeout`.
 
       iex> PaxosKV.Client.put(:watched, 1)
       {:ok, 1}
@@ -423,30 +425,36 @@ defmodule PaxosKV.Client do
   def watch(key, options \\ []), do: :paxos_kv.watch(key, options)
 
   @doc """
-  Watches all keys of a bucket: see `watch/2`. Here `:missed`, `:behind` and `:current` come
-  without a key. After `:missed` forget all keys: those that hold something are sent again,
-  until `:current`. `{:missed, key}` comes too, and then what that key holds.
+  Watches all keys of a bucket: see `watch/2`.
+
+  `:missed`, `:behind` and `:current` have no key here. After `:missed`, discard all keys: the
+  live entries are sent again, followed by `:current`. `{:missed, key}` can also occur, followed
+  by the state of that key.
   """
   @spec watch_all(options) :: {:ok, watch} | {:error, reason}
   def watch_all(options \\ []), do: :paxos_kv.watch_all(options)
 
   @doc """
-  Ends a watch of the calling process, or what `lost/3` began, and removes its messages.
+  Cancels a watch started by `watch/2`, `watch_all/1` or `lost/3`, and flushes its messages from
+  the caller's mailbox.
   """
   @spec unwatch(watch) :: :ok
   def unwatch(watch), do: :paxos_kv.unwatch(watch)
 
   @doc """
-  Sends the calling process one message, `{:paxos_kv, watch, {:lost, key, rev, reason}}`, as
-  soon as it is uncertain whether the key still holds what was put with this rev. Call it
-  right after the put, on the node of the process that the key is tied to; after `:no_quorum`
-  or `:no_node`, put the key again first. The reasons:
+  Notifies the calling process when it may have lost a tied key.
 
-    * `:erased` - the key is erased
-    * `:no_quorum` - the store may erase the key at any moment: most of its members have lost
-      the connection to what the key is tied to
-    * `:no_node` - no node of the store answers this one
-    * `:closed` - the application stops
+  It sends one message, `{:paxos_kv, watch, {:lost, key, rev, reason}}`, as soon as the entry with
+  this rev cannot be confirmed as live. The reasons are:
+
+    * `:erased` - the entry was erased
+    * `:no_quorum` - a majority of the members has lost its connection to the node of the tie, and
+      may erase the key at any moment
+    * `:no_node` - no node of the store replies
+    * `:closed` - the application is stopping
+
+  Call it right after the put, on the node of the tied process. After `:no_quorum` or `:no_node`,
+  put the key again first.
 
       iex> {:ok, owner} = Agent.start(fn -> :idle end)
       iex> {:ok, :me, rev} = PaxosKV.Client.put(:owned, :me, pid: owner, rev: true)
@@ -470,13 +478,15 @@ defmodule PaxosKV.Client do
   def wait_for_quorum(timeout \\ 5000), do: :paxos_kv.wait_for_quorum(timeout)
 
   @doc """
-  Waits until the calling process holds `key`. Any of those who wait may be next. The error is
-  `:timeout` where another holds it for so long, and at once `:never_free` where that would not
-  end: the key is tied to nothing, or the caller holds it already.
+  Blocks until the calling process has acquired the lock on `key`.
 
-  The lock is a process. It ends with an error as soon as another may hold the key, and when the
-  calling process ends. So who calls `Process.link(lock)` ends with it, and who monitors it is
-  told.
+  Waiters are not served in order. The error is `:timeout` if another holder keeps the lock for
+  too long. It is `:never_free`, immediately, if waiting cannot succeed: the key is permanent, or
+  the caller already holds it.
+
+  The lock is a process. It exits abnormally as soon as another holder may acquire the key, and
+  when the calling process exits. Call `Process.link(lock)` to exit with it, or monitor it to be
+  notified.
 
       iex> {:ok, lock} = PaxosKV.Client.lock(:printer)
       iex> Process.link(lock)
@@ -485,51 +495,51 @@ defmodule PaxosKV.Client do
       iex> PaxosKV.Client.unlock(lock)
       :ok
 
-  With `rev: true` the answer is `{:ok, lock, rev}`. Each later holder has a higher one. For a
-  moment two may believe that they hold the lock, as when a machine is suspended. So send the
-  rev with every write to what the lock protects, and refuse lower ones there.
+  With `rev: true` the result is `{:ok, lock, rev}`. Each later holder gets a higher rev. Two
+  holders can overlap briefly, for example when a machine is suspended, so use the rev as a
+  fencing token: send it with every write to the protected resource, and have the resource reject
+  lower revs.
 
-  The key holds the name of this node, or what the option `:value` says.
+  The key's value is the name of this node, unless the option `:value` is given.
   """
   @spec lock(key, options) :: {:ok, lock} | {:ok, lock, rev} | {:error, reason}
   def lock(key, options \\ []), do: :paxos_kv.lock(key, options)
 
   @doc """
-  The same as `lock/2`, but does not wait for another holder: then the error is `:locked`.
+  Like `lock/2`, but returns the error `:locked` instead of waiting for another holder.
   """
   @spec try_lock(key, options) :: {:ok, lock} | {:ok, lock, rev} | {:error, reason}
   def try_lock(key, options \\ []), do: :paxos_kv.try_lock(key, options)
 
   @doc """
-  Ends a lock, and returns when its key is free on all nodes. After an error it is free as soon
-  as there is a quorum.
+  Releases a lock, and returns when its key is free on all nodes. After an error, the key is
+  erased as soon as there is a quorum.
   """
   @spec unlock(lock, timeout) :: :ok | {:error, reason}
   def unlock(lock, timeout \\ 5000), do: :paxos_kv.unlock(lock, timeout)
 
   @doc """
-  Does something once in the cluster, such as the first filling of a database, and returns the
-  result, whichever program did it. `key` holds the result for ever.
+  Runs `fun` once in the cluster, for example to initialize a database, and returns its result to
+  every caller. The result is stored permanently under `key`.
 
       iex> PaxosKV.Client.once("schema 7", fn -> :done end)
       {:ok, :done}
       iex> PaxosKV.Client.once("schema 7", fn -> :again end)
       {:ok, :done}
 
-  One process does it at a time, and others wait, as long as `:timeout` says. If `fun` raises, so
-  does this call, and the next one tries. `fun` may take any time.
+  One caller runs `fun` at a time. The others wait up to their `:timeout`, which does not limit
+  `fun` itself. If `fun` raises, this call raises too, and the next caller runs `fun`.
 
-  Everybody gets the same result, and `fun` is not called any more once there is one. But it may
-  be called twice: a node may end, or be cut off, before the result is put. So it has to be
-  something that can be repeated. It runs in a process of its own, which ends as soon as another
-  may begin.
+  `fun` is not called once a result is stored. It can run more than once if a node stops or is
+  partitioned before it stores the result, so it must be idempotent. It runs in a separate
+  process, which is terminated as soon as another caller may start.
   """
   @spec once(key, (() -> result), options) :: {:ok, result} | {:error, reason} when result: term
   def once(key, fun, options \\ []), do: :paxos_kv.once(key, fun, options)
 
   @doc """
-  Starts a bucket on all nodes of the store, where it does not run yet. Each bucket has keys of its
-  own. A node that starts later does not have it, unless it is started with `--bucket`.
+  Starts a bucket, a separate key namespace, on every node of the store that does not run it yet.
+  A node that starts later has the bucket only if it is started with `--bucket`.
 
       iex> PaxosKV.Client.start_bucket(:jobs)
       :ok
@@ -540,9 +550,8 @@ defmodule PaxosKV.Client do
   def start_bucket(bucket, options \\ []), do: :paxos_kv.start_bucket(bucket, options)
 
   @doc """
-  Erases all keys of a bucket at once. Then everybody finds them free, on any node. The error is
-  `:refused` where the bucket was not started as one that can be emptied, as `--emptiable-bucket`
-  does it.
+  Erases all keys of a bucket atomically. Afterwards they are free on every node. The error is
+  `:refused` unless the bucket was started as emptiable, for example with `--emptiable-bucket`.
 
       iex> PaxosKV.Client.start_bucket(:jobs)
       :ok
@@ -553,15 +562,15 @@ defmodule PaxosKV.Client do
   def empty(bucket, options \\ []), do: :paxos_kv.empty(bucket, options)
 
   @doc """
-  Waits until the store has a bucket. After the timeout the error is `:unknown_bucket`, or says why
-  nobody knows.
+  Waits until the store runs a bucket. On timeout the error is `:unknown_bucket`, or the reason
+  why the store could not be queried.
   """
   @spec wait_for_bucket(atom | binary, timeout) :: :ok | {:error, reason}
   def wait_for_bucket(bucket, timeout \\ 5000), do: :paxos_kv.wait_for_bucket(bucket, timeout)
 
   @doc """
-  Connects the store to a node, such as a further one of the store. The error is `:no_connection`
-  where that node does not let it in, or does not run.
+  Connects the store to `node`, for example to a new node of the store. The error is
+  `:no_connection` if `node` is not running or rejects the connection.
 
       iex> PaxosKV.Client.connect(Node.self())
       :ok
@@ -569,48 +578,48 @@ defmodule PaxosKV.Client do
   @spec connect(node, options) :: :ok | {:error, reason}
   def connect(node, options \\ []), do: :paxos_kv.connect(node, options)
 
-  @doc "As `put/3`, but returns the value or raises `PaxosKV.Client.Error`."
+  @doc "Like `put/3`, but returns the value or raises `PaxosKV.Client.Error`."
   @spec put!(key, value, options) :: value
   def put!(key, value, options \\ []), do: put(key, value, options) |> ok!("put", key)
 
-  @doc "As `get/2`, but returns the value or raises `PaxosKV.Client.Error`."
+  @doc "Like `get/2`, but returns the value or raises `PaxosKV.Client.Error`."
   @spec get!(key, options) :: value
   def get!(key, options \\ []), do: get(key, options) |> ok!("get", key)
 
-  @doc "As `pid/2`, but returns the process or raises `PaxosKV.Client.Error`."
+  @doc "Like `pid/2`, but returns the process or raises `PaxosKV.Client.Error`."
   @spec pid!(key, options) :: pid
   def pid!(key, options \\ []), do: pid(key, options) |> ok!("pid", key)
 
-  @doc "As `node/2`, but returns the node or raises `PaxosKV.Client.Error`."
+  @doc "Like `node/2`, but returns the node or raises `PaxosKV.Client.Error`."
   @spec node!(key, options) :: node
   def node!(key, options \\ []), do: node(key, options) |> ok!("node", key)
 
-  @doc "As `keys/1`, but returns the keys or raises `PaxosKV.Client.Error`."
+  @doc "Like `keys/1`, but returns the keys or raises `PaxosKV.Client.Error`."
   @spec keys!(options) :: [key | {key, value, rev, keyword}]
   def keys!(options \\ []), do: keys(options) |> ok!("keys")
 
-  @doc "As `info/2`, but returns what is held or raises `PaxosKV.Client.Error`."
+  @doc "Like `info/2`, but returns the records or raises `PaxosKV.Client.Error`."
   @spec info!(key, options) :: [{node, :paxos_kv.held()}]
   def info!(key, options \\ []), do: info(key, options) |> ok!("info", key)
 
-  @doc "As `nodes/1`, but returns the nodes or raises `PaxosKV.Client.Error`."
+  @doc "Like `nodes/1`, but returns the nodes or raises `PaxosKV.Client.Error`."
   @spec nodes!(options) :: [node]
   def nodes!(options \\ []), do: nodes(options) |> ok!("nodes")
 
-  @doc "As `cluster_size/1`, but returns the size or raises `PaxosKV.Client.Error`."
+  @doc "Like `cluster_size/1`, but returns the size or raises `PaxosKV.Client.Error`."
   @spec cluster_size!(options) :: pos_integer
   def cluster_size!(options \\ []), do: cluster_size(options) |> ok!("cluster_size")
 
-  @doc "As `nodes_and_cluster_size/1`, but returns both or raises `PaxosKV.Client.Error`."
+  @doc "Like `nodes_and_cluster_size/1`, but returns both or raises `PaxosKV.Client.Error`."
   @spec nodes_and_cluster_size!(options) :: {[node], pos_integer}
   def nodes_and_cluster_size!(options \\ []),
     do: nodes_and_cluster_size(options) |> ok!("nodes_and_cluster_size")
 
-  @doc "As `quorum/1`, but returns a boolean or raises `PaxosKV.Client.Error`."
+  @doc "Like `quorum/1`, but returns a boolean or raises `PaxosKV.Client.Error`."
   @spec quorum!(options) :: boolean
   def quorum!(options \\ []), do: quorum(options) |> ok!("quorum")
 
-  @doc "As `resize_cluster/2`, but raises `PaxosKV.Client.Error` when it fails."
+  @doc "Like `resize_cluster/2`, but raises `PaxosKV.Client.Error` when it fails."
   @spec resize_cluster!(pos_integer, options) :: :ok
   def resize_cluster!(size, options \\ []) do
     case resize_cluster(size, Keyword.put(options, :why, true)) do
@@ -622,15 +631,15 @@ defmodule PaxosKV.Client do
     end
   end
 
-  @doc "As `lock/2`, but returns the lock or raises `PaxosKV.Client.Error`."
+  @doc "Like `lock/2`, but returns the lock or raises `PaxosKV.Client.Error`."
   @spec lock!(key, options) :: lock
   def lock!(key, options \\ []), do: lock(key, options) |> ok!("lock", key)
 
-  @doc "As `once/3`, but returns the result or raises `PaxosKV.Client.Error`."
+  @doc "Like `once/3`, but returns the result or raises `PaxosKV.Client.Error`."
   @spec once!(key, (() -> result), options) :: result when result: term
   def once!(key, fun, options \\ []), do: once(key, fun, options) |> ok!("once", key)
 
-  @doc "As `wait_for_quorum/1`, but raises `PaxosKV.Client.Error` when it fails."
+  @doc "Like `wait_for_quorum/1`, but raises `PaxosKV.Client.Error` when it fails."
   @spec wait_for_quorum!(timeout) :: :ok
   def wait_for_quorum!(timeout \\ 5000), do: wait_for_quorum(timeout) |> ok!("wait_for_quorum")
 
@@ -640,7 +649,7 @@ defmodule PaxosKV.Client do
 
   defp ok!(result, call, argument), do: ok!(result, "#{call} #{inspect(argument, limit: 20)}")
 
-  # Erlang has no DateTime; it checks the other options itself.
+  # Converts a DateTime to milliseconds. The Erlang client validates the options.
   defp to_erlang([{:until, %DateTime{} = time} | options]),
     do: [{:until, DateTime.to_unix(time, :millisecond)} | to_erlang(options)]
 

@@ -1,7 +1,12 @@
-%% @doc The client of a PaxosKV store.
+%% @doc Erlang client for PaxosKV, a leaderless, linearizable key-value store for cluster
+%% coordination.
 %%
-%% Every function returns `{ok, Value}' or `{error, Reason}' within its timeout, which is 5
-%% seconds by default. None exits because a node is down or there is no quorum.
+%% Keys are write-once: the first value wins. A key can be tied to a process, a node, another key or a
+%% deadline, and is then erased when the process exits, the node disconnects, the other key is erased
+%% or the deadline passes.
+%%
+%% Requests return `{ok, Value}' or `{error, Reason}' within their timeout (default 5 seconds). They
+%% do not exit when a node is down or there is no quorum, except with the option `{no_quorum, fail}'.
 -module(paxos_kv).
 
 -compile({no_auto_import, [get/1, put/2, node/1, nodes/0, nodes/1]}).
@@ -23,70 +28,72 @@
 -type value() :: term().
 
 -type option() ::
-    %% What the key of a put is tied to; pid, node and key may be repeated.
+    %% Ties of a put; pid, node and key may be repeated.
       {pid, pid()} | {node, node()} | {key, key()}
     | {until, SystemTimeMs :: integer()}
-    %% The bucket; 'PaxosKV' where it is not given, which is PaxosKV in Elixir too.
+    %% The bucket (default 'PaxosKV', which is also the bucket PaxosKV of Elixir).
     | {bucket, atom() | string() | binary()}
-    %% What a read returns in place of not_found.
+    %% The value that a read returns instead of not_found.
     | {default, term()}
-    %% A read may return what the node learned last.
+    %% Lets a read return the node's last learned value, which may be out of date.
     | stale | {stale, boolean()}
-    %% keys/1 returns also what the keys hold.
+    %% Makes keys/1 return {Key, Value, Rev, Ties} for each key.
     | entries | {entries, boolean()}
-    %% keys/1 returns only keys that begin so: with these first bytes or characters, or these first
-    %% elements of a tuple or list.
+    %% Restricts keys/1 to keys with this prefix: leading bytes or characters, or leading elements of
+    %% a tuple or list.
     | {prefix, term()}
-    %% The answer is {ok, Value, Rev}.
+    %% Makes the result {ok, Value, Rev}.
     | rev | {rev, boolean()}
-    %% The answer of a put is {ok, Value, Rev, Created}: whether it was this put that created it.
+    %% Makes the result of a put {ok, Value, Rev, Created}. Created is true if this put created the
+    %% entry.
     | created | {created, boolean()}
-    %% What the key of a lock holds; by default the name of this node.
+    %% The value of a lock's key (default: the name of this node).
     | {value, value()}
-    %% What to do without a quorum: try until the timeout, return {error, no_quorum}, or exit
+    %% The behaviour without a quorum: retry until the timeout, return {error, no_quorum}, or exit
     %% with no_quorum.
     | {no_quorum, retry | return | fail}
     | {timeout, timeout()}
-    %% An error of resize_cluster/2 is {error, {Reason, Text}}, and the text says what to do.
+    %% Makes resize_cluster/2 return {error, {Reason, Text}}, where Text explains the next step.
     | why | {why, boolean()}
-    %% Ask this node, and no other.
+    %% Sends the request to this node only.
     | {at, node()}
-    %% Of lost/3 and locks: the option of that name of the store's nodes; 5000 by default.
+    %% For lost/3 and locks: the silence timeout of the store's nodes (default 5000).
     | {silence, Ms :: pos_integer()}.
 
-%% The revs of a key only grow, in the order of terms. So a rev is a fencing token: send it with
-%% every write to what the key protects, and refuse lower ones there.
+%% The revision of an entry. The revs of a key increase in term order, so a rev is a fencing token:
+%% send it with every write to the protected resource, and have the resource reject lower revs.
 -type rev() :: {Counter :: pos_integer(), Node :: binary(), Incarnation :: pos_integer()}.
 
-%% What a call returns: with a rev if the options ask for it, but not for a default.
+%% The result of a call. It includes the rev if the options request it, unless the value is the
+%% default.
 -type answer(Value) :: {ok, Value} | {ok, Value, rev()} | {ok, Value, rev(), boolean()} | {error, reason()}.
 
-%% What a key was put with, in the form of the options, and {prev, Rev} where it replaced
-%% something.
+%% The ties of an entry, in the form of put options, plus {prev, Rev} if the entry replaced another.
 -type ties() :: [{atom(), term()}].
 
-%% What a member holds of a key. The last of live is what it knows of the ties.
+%% One member's record of a key. The last element of a live record is the state of its ties on that
+%% member.
 -type held() :: {live, rev(), ties(), holds | suspect | gone} | {erased, rev()} | nothing | no_answer.
 
 -opaque watch() :: pid().
 
-%% A process that lives as long as the lock: see lock/2.
+%% A process that runs as long as the lock is held: see lock/2.
 -type lock() :: pid().
 
-%% The events of a watch, in messages {paxos_kv, watch(), event()}.
+%% The events of a watch, delivered as {paxos_kv, watch(), event()}.
 -type event() ::
-    %% The key holds Value now.
+    %% The key has this value.
       {chosen, key(), rev(), value(), ties()}
-    %% The key holds nothing now; what it held last had this rev.
+    %% The key has no value. The rev is that of its last entry.
     | {erased, key(), rev() | none}
-    %% Some events are lost. Treat the key as empty until its next event; without a key, forget
-    %% all keys: those that hold something are sent again, until current.
+    %% Events were dropped. Treat the key as absent until its next event. Without a key, discard all
+    %% keys: the live entries are sent again, followed by current.
     | missed | {missed, key()}
-    %% Events may be late from now on, until current.
+    %% Events may be delayed until the next current.
     | behind | {behind, key()}
     %% The watch is up to date.
     | current | {current, key()}
-    %% The application stops on this node; this is the last event.
+    %% The application is stopping on this node. This is the last event.
     | closed.
 
 -type options() :: [option()] | #{atom() => term()}.
@@ -101,9 +108,9 @@
 -spec put(key(), value()) -> {ok, value()} | {error, reason()}.
 put(Key, Value) -> put(Key, Value, []).
 
-%% @doc Puts Value for Key, unless the key holds something already, and returns what the key
-%% holds. A process that puts `self()', tied to itself, gets its own pid if it holds the key,
-%% also when it puts again.
+%% @doc Stores Value under Key unless the key already has a value, and returns the key's value. A
+%% process that puts `self()', tied to itself, gets its own pid back if it is the holder, also when it
+%% repeats the put.
 -spec put(key(), value(), options()) -> answer(value()).
 put(Key, Value, Options) ->
     ask({write, Value, erasable}, 'PaxosKV.Proposer', fun(Wire) -> {put, Key, Value, Wire} end, Options).
@@ -116,9 +123,9 @@ put(Key, Value, Options, Timeout) -> put(Key, Value, within(Timeout, Options)).
 -spec release(key(), rev()) -> ok | {error, reason()}.
 release(Key, Rev) -> release(Key, Rev, []).
 
-%% @doc Gives up a key although what it is tied to goes on. It is for whoever holds the key, with the rev
-%% that the put returned. Then the key is free on all nodes, or somebody has it who came later. The error is
-%% refused where the key is tied to nothing: then it stays.
+%% @doc Erases a tied key on request, although its ties still hold. The holder calls it with the rev
+%% that its put returned. On success the key is free on all nodes, or has a later holder. The error is
+%% refused if the key is permanent.
 -spec release(key(), rev(), options()) -> ok | {error, reason()}.
 release(Key, Rev, Options) ->
     ask(release, 'PaxosKV.Proposer', fun(Wire) -> {release, Key, Rev, Wire} end, Options).
@@ -127,7 +134,7 @@ release(Key, Rev, Options) ->
 -spec get(key()) -> {ok, value()} | {error, reason()}.
 get(Key) -> get(Key, []).
 
-%% @doc What Key holds.
+%% @doc Returns the value of Key.
 -spec get(key(), options()) -> answer(value()).
 get(Key, Options) -> read(get, Key, Options).
 
@@ -139,7 +146,7 @@ get(Key, Options, Timeout) -> get(Key, within(Timeout, Options)).
 -spec pid(key()) -> {ok, pid()} | {error, reason()}.
 pid(Key) -> pid(Key, []).
 
-%% @doc The process that Key is tied to, the first where there are several.
+%% @doc Returns the process that Key is tied to, or the first one if there are several.
 -spec pid(key(), options()) -> answer(pid() | term()).
 pid(Key, Options) -> read(pid, Key, Options).
 
@@ -151,7 +158,7 @@ pid(Key, Options, Timeout) -> pid(Key, within(Timeout, Options)).
 -spec node(key()) -> {ok, node()} | {error, reason()}.
 node(Key) -> node(Key, []).
 
-%% @doc The node that Key is tied to, by itself or through a process.
+%% @doc Returns the node that Key is tied to, directly or through a process.
 -spec node(key(), options()) -> answer(node() | term()).
 node(Key, Options) -> read(node, Key, Options).
 
@@ -163,8 +170,8 @@ node(Key, Options, Timeout) -> node(Key, within(Timeout, Options)).
 -spec keys() -> {ok, [key()]} | {error, reason()}.
 keys() -> keys([]).
 
-%% @doc The keys of a bucket that hold something; with the option entries also what they
-%% hold. Who wants to know of changes watches them: watch_all/1.
+%% @doc Returns the live keys of a bucket, or their entries with the option entries. To follow
+%% changes, use watch_all/1.
 -spec keys(options()) -> {ok, [key() | {key(), value(), rev(), ties()}]} | {error, reason()}.
 keys(Options) -> ask(read, 'PaxosKV.Acceptor', fun(Wire) -> {keys, Wire} end, Options).
 
@@ -172,8 +179,9 @@ keys(Options) -> ask(read, 'PaxosKV.Acceptor', fun(Wire) -> {keys, Wire} end, Op
 -spec fold_keys(fun((term(), Acc) -> Acc), Acc) -> {ok, Acc} | {error, reason()}.
 fold_keys(Fun, Acc) -> fold_keys(Fun, Acc, []).
 
-%% @doc Calls Fun with each key of a bucket, or with the option entries with what it holds, however
-%% many there are. A key that is there the whole time comes once, in no order.
+%% @doc Folds Fun over the keys of a bucket, or over their entries with the option entries. It reads
+%% one page at a time, so the bucket may be of any size. A key that is live throughout the fold is
+%% visited exactly once. The order is unspecified.
 -spec fold_keys(fun((term(), Acc) -> Acc), Acc, options()) -> {ok, Acc} | {error, reason()}.
 fold_keys(Fun, Acc, Options) -> fold_keys(Fun, Acc, Options, <<>>).
 
@@ -188,13 +196,13 @@ fold_keys(Fun, Acc, Options, Cursor) ->
 -spec keys_after(binary()) -> {ok, [key()], binary() | done} | {error, reason()}.
 keys_after(Cursor) -> keys_after(Cursor, []).
 
-%% @doc A page of the keys, and the cursor of the next one, or done. The first cursor is `<<>>'. Any
-%% node can go on from a cursor, at any time.
+%% @doc Returns one page of keys and the cursor of the next page, or done. The first cursor is `<<>>'.
+%% A cursor is valid on any node and does not expire.
 -spec keys_after(binary(), options()) ->
     {ok, [key() | {key(), value(), rev(), ties()}], binary() | done} | {error, reason()}.
 keys_after(Cursor, Options) ->
     case ask(read, 'PaxosKV.Acceptor', fun(Wire) -> {keys, [{page, Cursor} | Wire]} end, Options) of
-        %% A node of an earlier release has all keys on one page.
+        %% A node without paging returns all keys at once.
         {error, {bad_request, <<"unknown option {page,", _/binary>>}} when Cursor =:= <<>> ->
             case keys(Options) of
                 {ok, Keys} -> {ok, Keys, done};
@@ -207,8 +215,7 @@ keys_after(Cursor, Options) ->
 -spec info(key()) -> {ok, [{node(), held()}]} | {error, reason()}.
 info(Key) -> info(Key, []).
 
-%% @doc What each member holds of Key, for those who want to know why get/2 answers what it
-%% does.
+%% @doc Returns each member's record of Key. Use it to diagnose an unexpected result of get/2.
 -spec info(key(), options()) -> {ok, [{node(), held()}]} | {error, reason()}.
 info(Key, Options) -> ask(read, 'PaxosKV.Acceptor', fun(Wire) -> {info, Key, Wire} end, Options).
 
@@ -216,7 +223,7 @@ info(Key, Options) -> ask(read, 'PaxosKV.Acceptor', fun(Wire) -> {info, Key, Wir
 -spec cluster_size() -> {ok, pos_integer()} | {error, reason()}.
 cluster_size() -> cluster_size([]).
 
-%% @doc The size of the cluster: how many members it has when it is complete.
+%% @doc Returns the cluster size: the number of members when no seat is vacant.
 -spec cluster_size(options()) -> {ok, pos_integer()} | {error, reason()}.
 cluster_size(Options) -> cluster(cluster_size, Options).
 
@@ -224,7 +231,7 @@ cluster_size(Options) -> cluster(cluster_size, Options).
 -spec nodes() -> {ok, [node()]} | {error, reason()}.
 nodes() -> nodes([]).
 
-%% @doc The nodes of the store: the one that is asked, and all that it is connected to.
+%% @doc Returns the store's nodes: the node that serves the request and those connected to it.
 -spec nodes(options()) -> {ok, [node()]} | {error, reason()}.
 nodes(Options) -> cluster(nodes, Options).
 
@@ -232,7 +239,7 @@ nodes(Options) -> cluster(nodes, Options).
 -spec nodes_and_cluster_size() -> {ok, {[node()], pos_integer()}} | {error, reason()}.
 nodes_and_cluster_size() -> nodes_and_cluster_size([]).
 
-%% @doc The nodes and the size, at the same moment.
+%% @doc Returns the store's nodes and the cluster size from one snapshot.
 -spec nodes_and_cluster_size(options()) -> {ok, {[node()], pos_integer()}} | {error, reason()}.
 nodes_and_cluster_size(Options) -> cluster(nodes_and_cluster_size, Options).
 
@@ -240,7 +247,7 @@ nodes_and_cluster_size(Options) -> cluster(nodes_and_cluster_size, Options).
 -spec quorum() -> {ok, boolean()} | {error, reason()}.
 quorum() -> quorum([]).
 
-%% @doc Whether more than half of the members are connected, so that keys can be put.
+%% @doc Returns whether a majority of the members is connected, which puts require.
 -spec quorum(options()) -> {ok, boolean()} | {error, reason()}.
 quorum(Options) -> cluster(quorum, Options).
 
@@ -248,7 +255,7 @@ quorum(Options) -> cluster(quorum, Options).
 -spec ping() -> pong | pang.
 ping() -> ping([]).
 
-%% @doc Whether a node of the store answers.
+%% @doc Returns pong if a node of the store replies, and pang otherwise.
 -spec ping(options()) -> pong | pang.
 ping(Options) ->
     case cluster(ping, Options) of
@@ -260,13 +267,13 @@ ping(Options) ->
 -spec resize_cluster(pos_integer()) -> ok | {error, reason()}.
 resize_cluster(Size) -> resize_cluster(Size, []).
 
-%% @doc Changes the size of the cluster, in steps of one. refused: the nodes that are there are
-%% not enough, so stop or start some first; the option why has the store explain it. After
-%% indeterminate the size may still change.
+%% @doc Changes the cluster size, one member at a time. The error is refused if the running nodes do
+%% not allow the new size: start or stop nodes first. The option why adds the store's explanation.
+%% After indeterminate, the size may still change.
 -spec resize_cluster(pos_integer(), options()) -> ok | {error, reason() | {reason(), binary()}}.
 resize_cluster(Size, Options) ->
     case ask(resize, 'PaxosKV.Cluster', fun(Wire) -> {resize_cluster, Size, Wire} end, Options) of
-        {error, {bad_request, _}} -> % so says a store of the first release, which takes no options
+        {error, {bad_request, _}} -> % nodes of 9fe3901 accept no options here
             ask(resize, 'PaxosKV.Cluster', fun(_) -> {resize_cluster, Size} end, Options);
         Answer -> Answer
     end.
@@ -275,8 +282,8 @@ resize_cluster(Size, Options) ->
 -spec subscribe() -> ok | {error, reason()}.
 subscribe() -> subscribe(self()).
 
-%% @doc Sends `quorum_reached' or `quorum_lost' to a process of this node, now and at each
-%% change.
+%% @doc Subscribes a local process to the quorum state. It receives `quorum_reached' or `quorum_lost'
+%% for the current state and on each change.
 -spec subscribe(pid()) -> ok | {error, reason()}.
 subscribe(Pid) -> paxos_kv_finder:subscribe(Pid).
 
@@ -284,7 +291,7 @@ subscribe(Pid) -> paxos_kv_finder:subscribe(Pid).
 -spec unsubscribe() -> ok | {error, reason()}.
 unsubscribe() -> unsubscribe(self()).
 
-%% @doc Ends what subscribe/1 began.
+%% @doc Cancels a subscription made by subscribe/1.
 -spec unsubscribe(pid()) -> ok | {error, reason()}.
 unsubscribe(Pid) -> paxos_kv_finder:unsubscribe(Pid).
 
@@ -292,10 +299,10 @@ unsubscribe(Pid) -> paxos_kv_finder:unsubscribe(Pid).
 -spec watch(key()) -> {ok, watch()} | {error, reason()}.
 watch(Key) -> watch(Key, []).
 
-%% @doc Sends the calling process what Key holds, and then each change, in messages
-%% `{paxos_kv, Watch, Event}', until it ends or calls unwatch/1. When the node of the store
-%% that sends them goes, another one goes on, after the events behind and missed. Options are
-%% bucket, at and timeout.
+%% @doc Sends the calling process the current entry of Key and then each change, as
+%% `{paxos_kv, Watch, Event}', until the process exits or calls unwatch/1. If the serving node fails,
+%% the watch moves to another node, after the events behind and missed. The options are bucket, at and
+%% timeout.
 -spec watch(key(), options()) -> {ok, watch()} | {error, reason()}.
 watch(Key, Options) -> paxos_kv_watcher:start({watch, Key}, Options).
 
@@ -307,7 +314,8 @@ watch_all() -> watch_all([]).
 -spec watch_all(options()) -> {ok, watch()} | {error, reason()}.
 watch_all(Options) -> paxos_kv_watcher:start(watch, Options).
 
-%% @doc Ends a watch of the calling process, or what lost/2 began, and removes its messages.
+%% @doc Cancels a watch started by watch/2, watch_all/1 or lost/3, and flushes its messages from the
+%% caller's mailbox.
 -spec unwatch(watch()) -> ok.
 unwatch(Watch) -> paxos_kv_watcher:stop(Watch).
 
@@ -315,13 +323,17 @@ unwatch(Watch) -> paxos_kv_watcher:stop(Watch).
 -spec lost(key(), rev()) -> {ok, watch()} | {error, reason()}.
 lost(Key, Rev) -> lost(Key, Rev, []).
 
-%% @doc Sends the calling process one message, `{paxos_kv, Watch, {lost, Key, Rev, Reason}}', as
-%% soon as it is uncertain whether the key still holds what was put with this rev. The reason is
-%% erased; no_quorum, since most members have lost the connection to what the key is tied to, and
-%% may erase it at any moment; no_node, since no node of the store answers this one; or closed,
-%% since the application stops. Call it right after the put, on the node of the process that the
-%% key is tied to; after no_quorum or no_node, put the key again first. Options are those of
-%% watch/2, and {silence, Ms} if the nodes of the store have another silence than 5000 ms.
+%% @doc Notifies the calling process when it may have lost a tied key. It sends one message,
+%% `{paxos_kv, Watch, {lost, Key, Rev, Reason}}', as soon as the entry with this rev cannot be
+%% confirmed as live.
+%%
+%% Reason is erased if the entry was erased; no_quorum if a majority of the members has lost its
+%% connection to the node of the tie and may erase the key at any moment; no_node if no node of the
+%% store replies; or closed if the application is stopping.
+%%
+%% Call it right after the put, on the node of the tied process. After no_quorum or no_node, put the
+%% key again first. The options are those of watch/2, plus {silence, Ms} if the silence timeout of the
+%% store's nodes is not 5000 ms.
 -spec lost(key(), rev(), options()) -> {ok, watch()} | {error, reason()}.
 lost(Key, Rev, Options) -> paxos_kv_watcher:start({lost, Key, Rev}, Options).
 
@@ -329,7 +341,8 @@ lost(Key, Rev, Options) -> paxos_kv_watcher:start({lost, Key, Rev}, Options).
 -spec wait_for_quorum() -> ok | {error, no_quorum | no_node | not_started}.
 wait_for_quorum() -> wait_for_quorum(5000).
 
-%% @doc Waits until there is a quorum. The error says whether there is none, or no node answers.
+%% @doc Waits until there is a quorum. On timeout the error is no_quorum, or no_node if no node
+%% replies.
 -spec wait_for_quorum(timeout()) -> ok | {error, no_quorum | no_node | not_started}.
 wait_for_quorum(Timeout) ->
     wait(fun(Left) ->
@@ -340,7 +353,7 @@ wait_for_quorum(Timeout) ->
         end
     end, paxos_kv_retry:deadline(Timeout), no_quorum).
 
-%% Tries again until the deadline, and says what was known last.
+%% Polls Try until it succeeds or the deadline passes, and then returns the last informative error.
 wait(Try, Deadline, Before) ->
     Left = paxos_kv_retry:left(Deadline),
     case Try(Left) of
@@ -360,24 +373,24 @@ wait(Try, Deadline, Before) ->
 -spec lock(key()) -> {ok, lock()} | {error, reason()}.
 lock(Key) -> lock(Key, []).
 
-%% @doc Waits until the calling process holds Key. Any of those who wait may be next. The error is
-%% timeout where another holds it for so long, and at once never_free where that would not end: the
-%% key is tied to nothing, or the caller holds it already.
+%% @doc Blocks until the calling process has acquired the lock on Key. Waiters are not served in
+%% order. The error is timeout if another holder keeps the lock for too long. It is never_free,
+%% immediately, if waiting cannot succeed: the key is permanent, or the caller already holds it.
 %%
-%% The lock is a process. It ends with an error as soon as another may hold the key, and when the
-%% calling process ends. So who calls `link(Lock)' ends with it, and who monitors it is told.
+%% The lock is a process. It exits abnormally as soon as another holder may acquire the key, and when
+%% the calling process exits. Call `link(Lock)' to exit with it, or monitor it to be notified.
 %% ```
 %% {ok, Lock} = paxos_kv:lock(printer),
 %% true = link(Lock),
 %% ok = print(),
 %% ok = paxos_kv:unlock(Lock).
 %% '''
-%% With the option rev the answer is `{ok, Lock, Rev}'. Each later holder has a higher one. For a
-%% moment two may believe that they hold the lock, as when a machine is suspended. So send the rev
-%% with every write to what the lock protects, and refuse lower ones there.
+%% With the option rev the result is `{ok, Lock, Rev}'. Each later holder gets a higher rev. Two
+%% holders can overlap briefly, for example when a machine is suspended, so use the rev as a fencing
+%% token: send it with every write to the protected resource, and have the resource reject lower revs.
 %%
-%% The key holds the name of this node, or the option value. Others are bucket, at, timeout, and
-%% silence as for lost/3.
+%% The key's value is the name of this node, unless the option value is given. The other options are
+%% bucket, at, timeout, and silence as for lost/3.
 -spec lock(key(), options()) -> {ok, lock()} | {ok, lock(), rev()} | {error, reason()}.
 lock(Key, Options) -> paxos_kv_lock:lock(Key, wait, Options).
 
@@ -385,7 +398,7 @@ lock(Key, Options) -> paxos_kv_lock:lock(Key, wait, Options).
 -spec try_lock(key()) -> {ok, lock()} | {error, reason()}.
 try_lock(Key) -> try_lock(Key, []).
 
-%% @doc The same as lock/2, but does not wait for another holder: then the error is locked.
+%% @doc Like lock/2, but returns the error locked instead of waiting for another holder.
 -spec try_lock(key(), options()) -> {ok, lock()} | {ok, lock(), rev()} | {error, reason()}.
 try_lock(Key, Options) -> paxos_kv_lock:lock(Key, try_once, Options).
 
@@ -393,8 +406,8 @@ try_lock(Key, Options) -> paxos_kv_lock:lock(Key, try_once, Options).
 -spec unlock(lock()) -> ok | {error, reason()}.
 unlock(Lock) -> unlock(Lock, 5000).
 
-%% @doc Ends a lock, and returns when its key is free on all nodes. After an error it is free as soon
-%% as there is a quorum.
+%% @doc Releases a lock, and returns when its key is free on all nodes. After an error, the key is
+%% erased as soon as there is a quorum.
 -spec unlock(lock(), timeout()) -> ok | {error, reason()}.
 unlock(Lock, Timeout) -> paxos_kv_lock:unlock(Lock, Timeout).
 
@@ -402,15 +415,15 @@ unlock(Lock, Timeout) -> paxos_kv_lock:unlock(Lock, Timeout).
 -spec once(key(), fun(() -> Result)) -> {ok, Result} | {error, reason()}.
 once(Key, Do) -> once(Key, Do, []).
 
-%% @doc Does something once in the cluster, such as the first filling of a database, and returns the
-%% result, whichever program did it. Key holds the result for ever.
+%% @doc Runs Do once in the cluster, for example to initialize a database, and returns its result to
+%% every caller. The result is stored permanently under Key.
 %%
-%% One process does it at a time, and others wait, as long as timeout says. If Do raises an
-%% exception, so does this call, and the next one tries. Do may take any time.
+%% One caller runs Do at a time. The others wait up to their timeout, which does not limit Do itself.
+%% If Do raises an exception, this call raises it too, and the next caller runs Do.
 %%
-%% Everybody gets the same result, and Do is not called any more once there is one. But it may be
-%% called twice: a node may end, or be cut off, before the result is put. So it has to be something
-%% that can be repeated. It runs in a process of its own, which ends as soon as another may begin.
+%% Do is not called once a result is stored. It can run more than once if a node stops or is
+%% partitioned before it stores the result, so it must be idempotent. It runs in a separate process,
+%% which is terminated as soon as another caller may start.
 -spec once(key(), fun(() -> Result), options()) -> {ok, Result} | {error, reason()}.
 once(Key, Do, Options) -> paxos_kv_once:once(Key, Do, Options).
 
@@ -418,8 +431,8 @@ once(Key, Do, Options) -> paxos_kv_once:once(Key, Do, Options).
 -spec start_bucket(atom() | string() | binary()) -> ok | {error, reason()}.
 start_bucket(Bucket) -> start_bucket(Bucket, []).
 
-%% @doc Starts a bucket on all nodes of the store, where it does not run yet. A node that starts
-%% later does not have it, unless it is started with `--bucket'.
+%% @doc Starts a bucket on every node of the store that does not run it yet. A node that starts later
+%% has the bucket only if it is started with `--bucket'.
 -spec start_bucket(atom() | string() | binary(), options()) -> ok | {error, reason()}.
 start_bucket(Bucket, Options) ->
     case {paxos_kv_options:bucket(Bucket), nodes(Options)} of
@@ -432,8 +445,8 @@ start_bucket(Bucket, Options) ->
 -spec empty(atom() | string() | binary()) -> ok | {error, reason()}.
 empty(Bucket) -> empty(Bucket, []).
 
-%% @doc Erases all keys of a bucket at once. Then everybody finds them free, on any node. The error is
-%% refused where the bucket was not started as one that can be emptied, as `--emptiable-bucket' does it.
+%% @doc Erases all keys of a bucket atomically. Afterwards they are free on every node. The error is
+%% refused unless the bucket was started as emptiable, for example with `--emptiable-bucket'.
 -spec empty(atom() | string() | binary(), options()) -> ok | {error, reason()}.
 empty(Bucket, Options) ->
     case paxos_kv_options:bucket(Bucket) of
@@ -447,8 +460,8 @@ empty(Bucket, Options) ->
         {error, _} = Error -> Error
     end.
 
-%% Reads the generation of the bucket and ends that one, so that a late attempt cannot erase keys
-%% that were put after this call. Nodes of c78995d only take a plain empty, which is sent once.
+%% Reads the bucket's generation and ends that generation, so that a delayed attempt cannot erase keys
+%% that were put after this call. Nodes of c78995d accept only a plain empty, which is sent once.
 end_generation(#{timeout := Timeout, wire := Wire} = Call) ->
     Deadline = paxos_kv_retry:deadline(Timeout),
     Run = fun(Kind, Name, Extra) ->
@@ -475,12 +488,12 @@ first_error(Results) ->
 -spec wait_for_bucket(atom() | string() | binary()) -> ok | {error, reason()}.
 wait_for_bucket(Bucket) -> wait_for_bucket(Bucket, 5000).
 
-%% @doc Waits until the store has a bucket. After the timeout the error is unknown_bucket, or says why
-%% nobody knows.
+%% @doc Waits until the store runs a bucket. On timeout the error is unknown_bucket, or the reason why
+%% the store could not be queried.
 -spec wait_for_bucket(atom() | string() | binary(), timeout()) -> ok | {error, reason()}.
 wait_for_bucket(Bucket, Timeout) ->
     wait(fun(Left) ->
-        %% Any request that names the bucket tells.
+        %% Any request that names the bucket fails if the bucket is unknown.
         case get(?MODULE, [{bucket, Bucket}, stale, {no_quorum, return}], Left) of
             {error, Reason} = Error when Reason =/= not_found, Reason =/= no_quorum -> Error;
             _ -> ok
@@ -491,12 +504,12 @@ wait_for_bucket(Bucket, Timeout) ->
 -spec connect(node()) -> ok | {error, reason()}.
 connect(Node) -> connect(Node, []).
 
-%% @doc Connects the store to a node, such as a further one of the store. The error is no_connection
-%% where that node does not let it in, or does not run.
+%% @doc Connects the store to Node, for example to a new node of the store. The error is no_connection
+%% if Node is not running or rejects the connection.
 -spec connect(node(), options()) -> ok | {error, reason()}.
 connect(Node, Options) -> order({connect, Node}, Options).
 
-%% A request to the cluster service that answers ok.
+%% Sends the cluster service a request whose only successful reply is ok.
 order(Request, Options) ->
     case cluster(Request, Options) of
         {ok, ok} -> ok;
@@ -519,6 +532,7 @@ within(Timeout, Options) when is_map(Options) -> Options#{timeout => Timeout};
 within(Timeout, Options) when is_list(Options) -> Options ++ [{timeout, Timeout}];
 within(_, Options) -> Options.
 
+%% Validates the options, and runs the request with retries and telemetry.
 ask(Kind, Server, Request, Options) ->
     Of = options_of(Kind, Server),
     case paxos_kv_options:read(Of, Options) of
@@ -528,7 +542,8 @@ ask(Kind, Server, Request, Options) ->
         {error, _} = Error -> Error
     end.
 
-%% A key without ties is permanent in the default bucket. Any other bucket may be emptiable.
+%% Marks a put as permanent if it has no ties and uses the default bucket. Any other bucket may be
+%% emptiable.
 refined({write, Value, _} = Kind, #{wire := Wire}) ->
     case lists:all(fun is_permanent/1, Wire) of
         true -> {write, Value, permanent};
@@ -546,7 +561,8 @@ options_of(_, 'PaxosKV.Acceptor') -> records;
 options_of({write, _, _}, _) -> put;
 options_of(read, _) -> read.
 
-%% The cluster's other requests have no options.
+%% Returns a function that builds the request for an attempt of Ms milliseconds. Cluster requests
+%% other than a resize have no options.
 timed(Request, cluster, _) -> fun(_) -> Request end;
 timed(Request, records, #{wire := Wire}) -> fun(Ms) -> Request([{timeout, Ms} | Wire]) end;
 timed(Request, _, #{wire := Wire, no_quorum := Policy}) ->

@@ -1,4 +1,4 @@
-%% @private The application: see {@link paxos_kv}.
+%% @private Application callback module: see {@link paxos_kv}.
 -module(paxos_kv_app).
 
 -behaviour(application).

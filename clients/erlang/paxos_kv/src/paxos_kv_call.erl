@@ -1,20 +1,20 @@
-%% @private One gen_server request, which never blocks the caller longer than it wants to wait.
+%% @private Sends one gen_server request without blocking the caller beyond its timeout.
 %%
-%% This is what gen_server:call does, with three differences: it makes no connection, the outcome
-%% says whether the server may have got the request, and a process of its own sends it. For a node
-%% that is suspended takes nothing, and when the buffer of its connection is full, whoever begins or
-%% ends a monitor there waits until the connection breaks.
+%% It differs from gen_server:call in three ways: it never opens a connection, the outcome shows
+%% whether the server may have received the request, and a separate process sends the request. That
+%% process is needed because a suspended node stops reading: once the connection's buffer is full,
+%% creating or removing a monitor on that node blocks until the connection closes.
 -module(paxos_kv_call).
 
 -export([ask/3]).
 
 -export_type([outcome/0]).
 
-%% unsent: no server got the request. unknown: one may have.
+%% unsent: no server received the request. unknown: a server may have received it.
 -type outcome() :: {reply, term()} | unsent | unknown.
 
-%% The largest request that is sent, in bytes: twice what the highest limits of a store admit. A node
-%% closes the connection on a message above 128 MiB, and this node would lose its locks and names.
+%% The maximum request size in bytes: twice what the highest limits of a store allow. A node closes
+%% the connection on a message above 128 MiB, and this node would lose its locks and names.
 -define(MAX_REQUEST, 64 * 1024 * 1024).
 
 -spec ask({atom(), node()}, term(), timeout()) -> outcome().
@@ -25,7 +25,7 @@ ask(To, Request, Timeout) ->
     end.
 
 call({_, Node} = To, Request, Timeout) ->
-    %% A connection that is made only now could not be told from one that was lost.
+    %% Only an existing connection is used: a failure to connect would look like a lost connection.
     case Node =:= node() orelse lists:member(Node, nodes(connected)) of
         true ->
             {Pid, Ref} = spawn_monitor(fun() -> exit({?MODULE, send(To, Request)}) end),
@@ -42,7 +42,7 @@ call({_, Node} = To, Request, Timeout) ->
 
 send(To, Request) ->
     Ref = erlang:monitor(process, To),
-    %% noconnect: on the connection that the monitor is on, or not at all.
+    %% noconnect: send on the connection that has the monitor, or not at all.
     case erlang:send(To, {'$gen_call', {self(), Ref}, Request}, [noconnect, nosuspend]) of
         ok ->
             receive

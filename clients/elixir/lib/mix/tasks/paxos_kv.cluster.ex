@@ -1,21 +1,21 @@
 defmodule Mix.Tasks.PaxosKv.Cluster do
-  @shortdoc "Starts a PaxosKV cluster on this machine, to try things with"
+  @shortdoc "Starts a local PaxosKV cluster for development"
 
   @moduledoc """
-  Starts a PaxosKV cluster on this machine, to try things with. It needs Go.
+  Starts a local PaxosKV cluster for development. It requires Go.
 
       mix paxos_kv.cluster
       mix paxos_kv.cluster --nodes 5
 
-  It runs the program `node local`, and says which nodes there are, and where to see them in a
-  browser. Each line that you type is a command for its shell: `help` lists them, `kill-node 3`
-  and `start-node 3` show what a lost node does, and `exit` ends the cluster. The options are
-  those of the program: `mix paxos_kv.cluster --help`.
+  The task runs `node local`, and prints the node names and the address of the status page. Each
+  input line is a command for the cluster's shell: `help` lists the commands, `kill-node 3` and
+  `start-node 3` simulate a node failure and recovery, and `exit` stops the cluster. The options
+  are those of `node local`: see `mix paxos_kv.cluster --help`.
   """
 
   use Mix.Task
 
-  # A clone of the repository has the program beside the client.
+  # In a clone of the repository, the command is built from source next to the client.
   @repository Path.expand("../../../../..", __DIR__)
 
   @impl true
@@ -32,7 +32,7 @@ defmodule Mix.Tasks.PaxosKv.Cluster do
         args: ["run", program, "local" | arguments]
       ])
 
-    # It answers as soon as the nodes are up.
+    # The shell replies to this command as soon as the nodes are up.
     Port.command(cluster, "cluster\n")
     me = self()
     spawn_link(fn -> for line <- IO.stream(), do: send(me, {:typed, line}) end)

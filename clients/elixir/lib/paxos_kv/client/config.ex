@@ -1,15 +1,15 @@
 defmodule PaxosKV.Client.Config do
   @moduledoc """
-  A value that changes, such as a configuration, the same for all nodes.
+  A replicated, versioned value, such as a configuration.
 
-  Put it into the supervision tree of each node that needs it, after `PaxosKV.Client`:
+  Add it to the supervision tree of each node that needs it, after `PaxosKV.Client`:
 
       children = [
         {PaxosKV.Client, nodes: [:"node1@127.0.0.1"], wait: 10_000},
         {PaxosKV.Client.Config, key: :limits, name: MyApp.Limits}
       ]
 
-  Its process knows the latest version, and asks no other node for it:
+  The process caches the latest version, so reads are local:
 
       iex> {:ok, limits} = PaxosKV.Client.Config.start_link(key: :limits)
       iex> PaxosKV.Client.Config.set(limits, %{users: 100})
@@ -19,18 +19,18 @@ defmodule PaxosKV.Client.Config do
       iex> PaxosKV.Client.Config.latest(limits)
       {:ok, %{users: 200}}
 
-  Each version is a key of its own, `{:config, key, version}`, that is never erased. The highest
-  version is the latest, and all nodes see the same versions in the same order. Use it for what
-  changes only now and then: old versions take memory as long as the cluster exists.
+  Each version is a permanent key, `{:config, key, version}`. The highest version is the latest,
+  and all nodes see the same versions in the same order. Use it for values that change rarely: old
+  versions use memory for the lifetime of the cluster.
 
   If the store loses versions, because the cluster was restored from a backup or the bucket was
-  emptied, the process goes back to the latest version in the store, or to none.
+  emptied, the process reverts to the latest version in the store, or to none.
   """
 
   @type latest :: {:ok, PaxosKV.Client.value()} | {:error, :not_found}
 
   @doc """
-  A child for a supervisor. Options are those of `start_link/1`.
+  Returns a child spec. The options are those of `start_link/1`.
   """
   @spec child_spec(keyword) :: Supervisor.child_spec()
   def child_spec(options) do
@@ -39,10 +39,10 @@ defmodule PaxosKV.Client.Config do
   end
 
   @doc """
-  Starts the process, once it knows the latest version. Options:
+  Starts the process, and returns once it has read the latest version. Options:
 
     * `:key` - the key of the value in the cluster
-    * `:name` - a name for the process on its node, an atom
+    * `:name` - an atom under which the process is registered locally
     * `:bucket`, `:at`, `:timeout` - as for `PaxosKV.Client.watch/2`
   """
   @spec start_link(keyword) :: {:ok, pid} | {:error, term} | :ignore
@@ -56,22 +56,23 @@ defmodule PaxosKV.Client.Config do
   end
 
   @doc """
-  The latest version that this node knows.
+  Returns the latest version cached on this node.
   """
   @spec latest(GenServer.server()) :: latest
   defdelegate latest(config), to: :paxos_kv_config
 
   @doc """
-  Makes `value` the next version.
+  Stores `value` as the next version.
   """
   @spec set(GenServer.server(), value) :: {:ok, value} | {:error, PaxosKV.Client.reason()}
         when value: term
   defdelegate set(config, value), to: :paxos_kv_config
 
   @doc """
-  Calls `change` with what `latest/1` returns, and makes its result the next version. If somebody
-  else was faster, it calls `change` again with that version, so no update is lost. After
-  `:indeterminate` the update may have been made, once.
+  Calls `change` with the result of `latest/1`, and stores its result as the next version.
+
+  If a concurrent update wins, `change` is called again with that version, so no update is lost.
+  After `:indeterminate`, the update has been applied at most once.
   """
   @spec update(GenServer.server(), (latest -> value)) ::
           {:ok, value} | {:error, PaxosKV.Client.reason()}
@@ -79,8 +80,8 @@ defmodule PaxosKV.Client.Config do
   defdelegate update(config, change), to: :paxos_kv_config
 
   @doc """
-  Sends the calling process `{:paxos_kv_config, key, value}`, now if there is a value, and at each
-  change.
+  Subscribes the calling process. It receives `{:paxos_kv_config, key, value}` for the current
+  value, if there is one, and on each change.
   """
   @spec subscribe(GenServer.server()) :: :ok
   defdelegate subscribe(config), to: :paxos_kv_config

@@ -1,9 +1,9 @@
 defmodule PaxosKV.Client.Error do
   @moduledoc """
-  What the functions of `PaxosKV.Client` with `!` raise.
+  The exception raised by the `!` functions of `PaxosKV.Client`.
 
-  `:reason` is that of the error; see `PaxosKV.Client`. `:why` is the store's explanation, if it
-  gave one.
+  `:reason` is the error reason; see `PaxosKV.Client`. `:why` is the store's explanation, or
+  `nil`.
   """
 
   defexception [:reason, :call, :why]

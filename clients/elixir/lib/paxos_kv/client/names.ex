@@ -1,6 +1,6 @@
 defmodule PaxosKV.Client.Names do
   @moduledoc """
-  Names of processes, one for the whole cluster and all that use it.
+  A cluster-wide process registry for `:via` tuples, shared by all clients of the store.
 
       iex> name = {:via, PaxosKV.Client.Names, :counter}
       iex> {:ok, counter} = Agent.start(fn -> 1 end, name: name)
@@ -11,42 +11,43 @@ defmodule PaxosKV.Client.Names do
       iex> Agent.stop(name)
       :ok
 
-  A name is free again when its process or its node ends. Without a quorum names can be neither
-  registered nor found: the start of a process fails after 5 seconds with
-  `{:paxos_kv, :no_quorum}`, and a call by a name exits with that after 2.
+  A name is freed when its process exits or its node stops. Registration and lookup need a quorum.
+  Without one, starting a process fails after 5 seconds with `{:paxos_kv, :no_quorum}`, and a call
+  through a name exits with the same reason after 2 seconds.
 
-  ## Two processes with one name
+  ## Name conflicts
 
-  A node that loses the connection to the store loses its names, and other nodes may take
-  them, while its processes run on. When it reaches the store again, each process gets its
-  name back. If another process has the name by then, the first one is ended, by an exit with
-  the reason `{:name_conflict, name, other}`; if it traps exits, it is killed 5 seconds later.
+  A node that loses its connection to the store loses its names. Its processes keep running, and
+  other processes may register the names. When the node reconnects, each name is registered again.
+  If another process has the name by then, the original process is terminated with the exit reason
+  `{:name_conflict, name, other}`; if it traps exits, it is killed 5 seconds later.
 
-  For a process that runs once in the whole cluster use `PaxosKV.Client.Singleton`: it ends
-  the process as soon as another one may start.
+  For a process that must run only once in the cluster, use `PaxosKV.Client.Singleton`, which
+  stops the process as soon as another instance may start.
   """
 
   @doc """
-  Registers a process, for `:via`.
+  Registers `pid` under `name`. Returns `:no` if the name is taken.
   """
   @spec register_name(term, pid) :: :yes | :no
   defdelegate register_name(name, pid), to: :paxos_kv_names
 
   @doc """
-  Frees a name. Its process runs on.
+  Unregisters a name. The process keeps running.
   """
   @spec unregister_name(term) :: :ok | {:error, PaxosKV.Client.reason() | :nodedown}
   defdelegate unregister_name(name), to: :paxos_kv_names
 
   @doc """
-  The process of a name. It exits with `{:paxos_kv, reason}` if the store gives no answer.
+  Returns the process registered under `name`, or `:undefined`. It exits with
+  `{:paxos_kv, reason}` if the request to the store fails.
   """
   @spec whereis_name(term) :: pid | :undefined
   defdelegate whereis_name(name), to: :paxos_kv_names
 
   @doc """
-  Sends a message to the process of a name, and returns the process. It exits if
-  there is none.
+  Sends a message to the process registered under `name`, and returns its pid. It exits if the
+  name is not registered.
   """
   @spec send(term, message) :: pid when message: term
   defdelegate send(name, message), to: :paxos_kv_names

@@ -1,38 +1,39 @@
 defmodule PaxosKV.Client.Singleton do
   @moduledoc """
-  One process in the whole cluster, which moves when its node goes.
+  Runs one instance of a process in the cluster, with automatic failover.
 
-  Put it into the supervision tree of every node, after `PaxosKV.Client`:
+  Add it to the supervision tree of every node, after `PaxosKV.Client`:
 
       children = [
         {PaxosKV.Client, nodes: [:"node1@127.0.0.1"]},
         {PaxosKV.Client.Singleton, child: {MyApp.Scheduler, every: 1000}}
       ]
 
-  One node runs `MyApp.Scheduler`, and the others wait. When that node goes, or its program
-  ends, another starts it, as a rule within a fifth of a second. A process that crashes is
-  started again where it was; if it crashes again within five seconds, any node may start it.
+  One node runs `MyApp.Scheduler`, and the others stand by. When that node fails or its
+  application stops, another node starts the process, usually within 200 ms. A process that
+  crashes is restarted on the same node; if it crashes again within five seconds, any node may
+  start it.
 
-  Call it from any node by its name, which is the id of the child unless you give another:
+  Call it from any node by its name, which defaults to the child id:
 
       GenServer.call({:via, PaxosKV.Client.Singleton, MyApp.Scheduler}, :status)
 
-  ## What is promised
+  ## Guarantees
 
-  The store gives the process to one node at a time. A node that is cut off from the store ends
-  the process, which has half a second to stop, before another node may start it. Without a
-  quorum no node can be sure that it is the only one: the process ends, and starts again when
-  there is a quorum. The log says so.
+  The store assigns the process to one node at a time. A node that is partitioned from the store
+  stops the process, with a shutdown timeout of 500 ms, before another node may start it. Without
+  a quorum no node can confirm that it is the only one, so the process stops until there is a
+  quorum again, and a warning is logged.
 
-  Two may still run for a moment: when connections break, and another node learns of it first;
-  or when a machine is suspended, and goes on. If two must never write to the same thing, give
-  a function: it gets a rev, which is higher for each node that takes over. Send the rev with
-  every write, and refuse lower ones there:
+  Two instances can still overlap briefly: when a connection closes and another node detects that
+  first, or when a suspended machine resumes. If they must never write to the same resource, pass
+  a function. It receives a rev, which increases with each takeover. Use the rev as a fencing
+  token: send it with every write, and have the resource reject lower revs:
 
       {PaxosKV.Client.Singleton, name: :writer, child: fn rev -> {MyApp.Writer, token: rev} end}
   """
 
-  @typedoc "The process to run, as a supervisor takes it, or a function that returns it."
+  @typedoc "A child as a supervisor accepts it, or a function that builds it from the rev."
   @type child ::
           Supervisor.child_spec()
           | {module, term}
@@ -40,11 +41,11 @@ defmodule PaxosKV.Client.Singleton do
           | (PaxosKV.Client.rev() -> Supervisor.child_spec() | {module, term} | module)
 
   @doc """
-  The child for the supervisors of all nodes. Options:
+  Returns the child spec to add to a supervisor on every node. Options:
 
-    * `:child` - the process to run on one of them, as for `Supervisor.init/2`, or a function
-      that gets the rev and returns that
-    * `:name` - its name in the cluster; by default the id of the child. A function needs one.
+    * `:child` - the process to run, as for `Supervisor.init/2`, or a function that receives the
+      rev and returns such a child
+    * `:name` - the cluster-wide name (default: the child id); required if `:child` is a function
   """
   @spec child_spec(child: child, name: term) :: Supervisor.child_spec()
   def child_spec(options) do
@@ -60,15 +61,14 @@ defmodule PaxosKV.Client.Singleton do
   defp spec(child), do: Supervisor.child_spec(child, [])
 
   @doc """
-  The process of a name, or `:undefined`. It exits with `{:paxos_kv, reason}` if the store
-  gives no answer.
+  Returns the singleton's pid, or `:undefined`. It exits with `{:paxos_kv, reason}` if the request
+  to the store fails.
   """
   @spec whereis_name(term) :: pid | :undefined
   defdelegate whereis_name(name), to: :paxos_kv_singleton
 
   @doc """
-  Sends a message to the process of a name, and returns the process. It exits if there is
-  none.
+  Sends a message to the singleton, and returns its pid. It exits if the singleton is not running.
   """
   @spec send(term, message) :: pid when message: term
   defdelegate send(name, message), to: :paxos_kv_singleton
