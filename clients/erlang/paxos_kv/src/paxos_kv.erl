@@ -113,11 +113,11 @@ put(Key, Value) -> put(Key, Value, []).
 %% repeats the put.
 -spec put(key(), value(), options()) -> answer(value()).
 put(Key, Value, Options) ->
-    ask({write, Value, erasable}, 'PaxosKV.Proposer', fun(Wire) -> {put, Key, Value, Wire} end, Options).
+    request({write, Value, erasable}, 'PaxosKV.Proposer', fun(Wire) -> {put, Key, Value, Wire} end, Options).
 
 %% @equiv put(Key, Value, [{timeout, Timeout} | Options])
 -spec put(key(), value(), options(), timeout()) -> answer(value()).
-put(Key, Value, Options, Timeout) -> put(Key, Value, within(Timeout, Options)).
+put(Key, Value, Options, Timeout) -> put(Key, Value, with_timeout(Timeout, Options)).
 
 %% @equiv release(Key, Rev, [])
 -spec release(key(), rev()) -> ok | {error, reason()}.
@@ -128,7 +128,7 @@ release(Key, Rev) -> release(Key, Rev, []).
 %% refused if the key is permanent.
 -spec release(key(), rev(), options()) -> ok | {error, reason()}.
 release(Key, Rev, Options) ->
-    ask(release, 'PaxosKV.Proposer', fun(Wire) -> {release, Key, Rev, Wire} end, Options).
+    request(release, 'PaxosKV.Proposer', fun(Wire) -> {release, Key, Rev, Wire} end, Options).
 
 %% @equiv get(Key, [])
 -spec get(key()) -> {ok, value()} | {error, reason()}.
@@ -140,7 +140,7 @@ get(Key, Options) -> read(get, Key, Options).
 
 %% @equiv get(Key, [{timeout, Timeout} | Options])
 -spec get(key(), options(), timeout()) -> answer(value()).
-get(Key, Options, Timeout) -> get(Key, within(Timeout, Options)).
+get(Key, Options, Timeout) -> get(Key, with_timeout(Timeout, Options)).
 
 %% @equiv pid(Key, [])
 -spec pid(key()) -> {ok, pid()} | {error, reason()}.
@@ -152,7 +152,7 @@ pid(Key, Options) -> read(pid, Key, Options).
 
 %% @equiv pid(Key, [{timeout, Timeout} | Options])
 -spec pid(key(), options(), timeout()) -> answer(pid() | term()).
-pid(Key, Options, Timeout) -> pid(Key, within(Timeout, Options)).
+pid(Key, Options, Timeout) -> pid(Key, with_timeout(Timeout, Options)).
 
 %% @equiv node(Key, [])
 -spec node(key()) -> {ok, node()} | {error, reason()}.
@@ -164,7 +164,7 @@ node(Key, Options) -> read(node, Key, Options).
 
 %% @equiv node(Key, [{timeout, Timeout} | Options])
 -spec node(key(), options(), timeout()) -> answer(node() | term()).
-node(Key, Options, Timeout) -> node(Key, within(Timeout, Options)).
+node(Key, Options, Timeout) -> node(Key, with_timeout(Timeout, Options)).
 
 %% @equiv keys([])
 -spec keys() -> {ok, [key()]} | {error, reason()}.
@@ -173,7 +173,7 @@ keys() -> keys([]).
 %% @doc Returns the live keys of a bucket, or their entries with the option entries. To follow
 %% changes, use watch_all/1.
 -spec keys(options()) -> {ok, [key() | {key(), value(), rev(), ties()}]} | {error, reason()}.
-keys(Options) -> ask(read, 'PaxosKV.Acceptor', fun(Wire) -> {keys, Wire} end, Options).
+keys(Options) -> request(read, 'PaxosKV.Acceptor', fun(Wire) -> {keys, Wire} end, Options).
 
 %% @equiv fold_keys(Fun, Acc, [])
 -spec fold_keys(fun((term(), Acc) -> Acc), Acc) -> {ok, Acc} | {error, reason()}.
@@ -201,7 +201,7 @@ keys_after(Cursor) -> keys_after(Cursor, []).
 -spec keys_after(binary(), options()) ->
     {ok, [key() | {key(), value(), rev(), ties()}], binary() | done} | {error, reason()}.
 keys_after(Cursor, Options) ->
-    case ask(read, 'PaxosKV.Acceptor', fun(Wire) -> {keys, [{page, Cursor} | Wire]} end, Options) of
+    case request(read, 'PaxosKV.Acceptor', fun(Wire) -> {keys, [{page, Cursor} | Wire]} end, Options) of
         %% A node without paging returns all keys at once.
         {error, {bad_request, <<"unknown option {page,", _/binary>>}} when Cursor =:= <<>> ->
             case keys(Options) of
@@ -217,7 +217,7 @@ info(Key) -> info(Key, []).
 
 %% @doc Returns each member's record of Key. Use it to diagnose an unexpected result of get/2.
 -spec info(key(), options()) -> {ok, [{node(), held()}]} | {error, reason()}.
-info(Key, Options) -> ask(read, 'PaxosKV.Acceptor', fun(Wire) -> {info, Key, Wire} end, Options).
+info(Key, Options) -> request(read, 'PaxosKV.Acceptor', fun(Wire) -> {info, Key, Wire} end, Options).
 
 %% @equiv cluster_size([])
 -spec cluster_size() -> {ok, pos_integer()} | {error, reason()}.
@@ -272,9 +272,9 @@ resize_cluster(Size) -> resize_cluster(Size, []).
 %% After indeterminate, the size may still change.
 -spec resize_cluster(pos_integer(), options()) -> ok | {error, reason() | {reason(), binary()}}.
 resize_cluster(Size, Options) ->
-    case ask(resize, 'PaxosKV.Cluster', fun(Wire) -> {resize_cluster, Size, Wire} end, Options) of
+    case request(resize, 'PaxosKV.Cluster', fun(Wire) -> {resize_cluster, Size, Wire} end, Options) of
         {error, {bad_request, _}} -> % nodes of 9fe3901 accept no options here
-            ask(resize, 'PaxosKV.Cluster', fun(_) -> {resize_cluster, Size} end, Options);
+            request(resize, 'PaxosKV.Cluster', fun(_) -> {resize_cluster, Size} end, Options);
         Answer -> Answer
     end.
 
@@ -345,7 +345,7 @@ wait_for_quorum() -> wait_for_quorum(5000).
 %% replies.
 -spec wait_for_quorum(timeout()) -> ok | {error, no_quorum | no_node | not_started}.
 wait_for_quorum(Timeout) ->
-    wait(fun(Left) ->
+    poll(fun(Left) ->
         case quorum([{timeout, Left}]) of
             {ok, true} -> ok;
             {ok, false} -> {error, no_quorum};
@@ -354,7 +354,7 @@ wait_for_quorum(Timeout) ->
     end, paxos_kv_retry:deadline(Timeout), no_quorum).
 
 %% Polls Try until it succeeds or the deadline passes, and then returns the last informative error.
-wait(Try, Deadline, Before) ->
+poll(Try, Deadline, Before) ->
     Left = paxos_kv_retry:left(Deadline),
     case Try(Left) of
         {error, Reason} when Reason =/= not_started, is_atom(Reason) ->
@@ -364,7 +364,7 @@ wait(Try, Deadline, Before) ->
             end,
             case Left of
                 0 -> {error, Known};
-                _ -> receive after min(50, Left) -> wait(Try, Deadline, Known) end
+                _ -> receive after min(50, Left) -> poll(Try, Deadline, Known) end
             end;
         Result -> Result
     end.
@@ -436,7 +436,7 @@ start_bucket(Bucket) -> start_bucket(Bucket, []).
 -spec start_bucket(atom() | string() | binary(), options()) -> ok | {error, reason()}.
 start_bucket(Bucket, Options) ->
     case {paxos_kv_options:bucket(Bucket), nodes(Options)} of
-        {{ok, Name}, {ok, Nodes}} -> first_error([order({start_bucket, Name}, at(Node, Options)) || Node <- Nodes]);
+        {{ok, Name}, {ok, Nodes}} -> first_error([cluster_command({start_bucket, Name}, with_node(Node, Options)) || Node <- Nodes]);
         {{error, _} = Error, _} -> Error;
         {_, {error, _} = Error} -> Error
     end.
@@ -492,7 +492,7 @@ wait_for_bucket(Bucket) -> wait_for_bucket(Bucket, 5000).
 %% the store could not be queried.
 -spec wait_for_bucket(atom() | string() | binary(), timeout()) -> ok | {error, reason()}.
 wait_for_bucket(Bucket, Timeout) ->
-    wait(fun(Left) ->
+    poll(fun(Left) ->
         %% Any request that names the bucket fails if the bucket is unknown.
         case get(?MODULE, [{bucket, Bucket}, stale, {no_quorum, return}], Left) of
             {error, Reason} = Error when Reason =/= not_found, Reason =/= no_quorum -> Error;
@@ -507,63 +507,63 @@ connect(Node) -> connect(Node, []).
 %% @doc Connects the store to Node, for example to a new node of the store. The error is no_connection
 %% if Node is not running or rejects the connection.
 -spec connect(node(), options()) -> ok | {error, reason()}.
-connect(Node, Options) -> order({connect, Node}, Options).
+connect(Node, Options) -> cluster_command({connect, Node}, Options).
 
 %% Sends the cluster service a request whose only successful reply is ok.
-order(Request, Options) ->
+cluster_command(Request, Options) ->
     case cluster(Request, Options) of
         {ok, ok} -> ok;
         {error, _} = Error -> Error
     end.
 
-at(Node, Options) when is_map(Options) -> Options#{at => Node};
-at(Node, Options) -> Options ++ [{at, Node}].
+with_node(Node, Options) when is_map(Options) -> Options#{at => Node};
+with_node(Node, Options) -> Options ++ [{at, Node}].
 
 read(What, Key, Options) ->
-    ask(read, 'PaxosKV.Learner', fun(Wire) -> {What, Key, Wire} end, Options).
+    request(read, 'PaxosKV.Learner', fun(Wire) -> {What, Key, Wire} end, Options).
 
 cluster(Request, Options) ->
-    case ask(read, 'PaxosKV.Cluster', Request, Options) of
+    case request(read, 'PaxosKV.Cluster', Request, Options) of
         {error, _} = Error -> Error;
         Reply -> {ok, Reply}
     end.
 
-within(Timeout, Options) when is_map(Options) -> Options#{timeout => Timeout};
-within(Timeout, Options) when is_list(Options) -> Options ++ [{timeout, Timeout}];
-within(_, Options) -> Options.
+with_timeout(Timeout, Options) when is_map(Options) -> Options#{timeout => Timeout};
+with_timeout(Timeout, Options) when is_list(Options) -> Options ++ [{timeout, Timeout}];
+with_timeout(_, Options) -> Options.
 
 %% Validates the options, and runs the request with retries and telemetry.
-ask(Kind, Server, Request, Options) ->
-    Of = options_of(Kind, Server),
+request(Kind, Server, Request, Options) ->
+    Of = option_kind(Kind, Server),
     case paxos_kv_options:read(Of, Options) of
         {ok, Call} ->
-            Timed = timed(Request, Of, Call),
-            paxos_kv_telemetry:call(Timed(0), fun() -> paxos_kv_retry:run(refined(Kind, Call), {Server, Timed}, Call) end);
+            Timed = request_builder(Request, Of, Call),
+            paxos_kv_telemetry:call(Timed(0), fun() -> paxos_kv_retry:run(classify_put(Kind, Call), {Server, Timed}, Call) end);
         {error, _} = Error -> Error
     end.
 
 %% Marks a put as permanent if it has no ties and uses the default bucket. Any other bucket may be
 %% emptiable.
-refined({write, Value, _} = Kind, #{wire := Wire}) ->
+classify_put({write, Value, _} = Kind, #{wire := Wire}) ->
     case lists:all(fun is_permanent/1, Wire) of
         true -> {write, Value, permanent};
         false -> Kind
     end;
-refined(Kind, _) -> Kind.
+classify_put(Kind, _) -> Kind.
 
 is_permanent({bucket, Name}) -> lists:member(Name, ['PaxosKV', 'Elixir.PaxosKV', <<"PaxosKV">>]);
 is_permanent(Option) -> is_atom(Option).
 
-options_of(resize, _) -> resize;
-options_of(release, _) -> release;
-options_of(_, 'PaxosKV.Cluster') -> cluster;
-options_of(_, 'PaxosKV.Acceptor') -> records;
-options_of({write, _, _}, _) -> put;
-options_of(read, _) -> read.
+option_kind(resize, _) -> resize;
+option_kind(release, _) -> release;
+option_kind(_, 'PaxosKV.Cluster') -> cluster;
+option_kind(_, 'PaxosKV.Acceptor') -> records;
+option_kind({write, _, _}, _) -> put;
+option_kind(read, _) -> read.
 
 %% Returns a function that builds the request for an attempt of Ms milliseconds. Cluster requests
 %% other than a resize have no options.
-timed(Request, cluster, _) -> fun(_) -> Request end;
-timed(Request, records, #{wire := Wire}) -> fun(Ms) -> Request([{timeout, Ms} | Wire]) end;
-timed(Request, _, #{wire := Wire, no_quorum := Policy}) ->
+request_builder(Request, cluster, _) -> fun(_) -> Request end;
+request_builder(Request, records, #{wire := Wire}) -> fun(Ms) -> Request([{timeout, Ms} | Wire]) end;
+request_builder(Request, _, #{wire := Wire, no_quorum := Policy}) ->
     fun(Ms) -> Request([{timeout, Ms}, {no_quorum, Policy} | Wire]) end.

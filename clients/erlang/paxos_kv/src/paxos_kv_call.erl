@@ -6,7 +6,7 @@
 %% creating or removing a monitor on that node blocks until the connection closes.
 -module(paxos_kv_call).
 
--export([ask/3]).
+-export([request/3]).
 
 -export_type([outcome/0]).
 
@@ -17,8 +17,8 @@
 %% the connection on a message above 128 MiB, and this node would lose its locks and names.
 -define(MAX_REQUEST, 64 * 1024 * 1024).
 
--spec ask({atom(), node()}, term(), timeout()) -> outcome().
-ask(To, Request, Timeout) ->
+-spec request({atom(), node()}, term(), timeout()) -> outcome().
+request(To, Request, Timeout) ->
     case erlang:external_size(Request) > ?MAX_REQUEST of
         true -> {reply, {error, too_large}};
         false -> call(To, Request, Timeout)

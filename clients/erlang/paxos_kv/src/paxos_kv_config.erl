@@ -21,7 +21,7 @@
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 %% The pause before the store is asked again, if it gave no answer.
--define(PAUSE, 500).
+-define(RETRY_DELAY, 500).
 
 %% How many missing versions are filled at most.
 -define(MAX_GAPS, 10000).
@@ -38,7 +38,7 @@
 
 -record(state, {
     key :: paxos_kv:key(),
-    place :: paxos_kv:options(),
+    location :: paxos_kv:options(),
     version :: #version{},
     %% Whether this process has added a version after a search for gaps. Until then a restore may
     %% have put versions beyond a gap, so an update searches first.
@@ -90,53 +90,53 @@ set(Config, Value) ->
 %% indeterminate the update may have been made, once.
 -spec update(gen_server:server_ref(), fun((latest()) -> Value)) -> {ok, Value} | {error, paxos_kv:reason()}.
 update(Config, Change) ->
-    {Known, Contiguous, Key, Place} = gen_server:call(Config, latest),
-    case Contiguous andalso is_stored(Known, Key, Place) of
-        true -> update(Config, Change, Known, Key, Place);
-        false -> search_and_update(Config, Change, Known, Key, Place)
+    {Known, Contiguous, Key, Location} = gen_server:call(Config, latest),
+    case Contiguous andalso is_stored(Known, Key, Location) of
+        true -> update(Config, Change, Known, Key, Location);
+        false -> search_and_update(Config, Change, Known, Key, Location)
     end.
 
-search_and_update(Config, Change, Known, Key, Place) ->
-    case search(Config, Known, Key, Place) of
-        {ok, Base} -> update(Config, Change, Base, Key, Place);
+search_and_update(Config, Change, Known, Key, Location) ->
+    case search(Config, Known, Key, Location) of
+        {ok, Base} -> update(Config, Change, Base, Key, Location);
         {error, _} = Error -> Error
     end.
 
-update(Config, Change, #version{number = Number, latest = Latest} = Known, Key, Place) ->
-    case paxos_kv:put({config, Key, Number + 1}, Change(Latest), [created | Place]) of
+update(Config, Change, #version{number = Number, latest = Latest} = Known, Key, Location) ->
+    case paxos_kv:put({config, Key, Number + 1}, Change(Latest), [created | Location]) of
         {ok, Value, Rev, Created} ->
             Next = #version{number = Number + 1, rev = Rev, latest = {ok, Value}},
-            case {is_stored(Known, Key, Place), Created} of
+            case {is_stored(Known, Key, Location), Created} of
                 {true, true} ->
                     ok = gen_server:call(Config, {added, Known, Next}),
                     {ok, Value};
                 {true, false} ->
                     ok = gen_server:call(Config, {learned, Known, Next}),
-                    update(Config, Change, Next, Key, Place);
+                    update(Config, Change, Next, Key, Location);
                 %% The put has outlasted the cluster, and may have left a gap in the next one. If the
                 %% search fails, the follower searches again.
                 {false, true} ->
-                    _ = search(Config, Known, Key, Place),
+                    _ = search(Config, Known, Key, Location),
                     {ok, Value};
-                {false, false} -> search_and_update(Config, Change, Known, Key, Place)
+                {false, false} -> search_and_update(Config, Change, Known, Key, Location)
             end;
         {error, _} = Error -> Error
     end.
 
 %% Whether the store is known to still have a version.
 is_stored(#version{number = 0}, _, _) -> true;
-is_stored(#version{number = Number, rev = Rev}, Key, Place) ->
-    case paxos_kv:get({config, Key, Number}, [rev | Place]) of
+is_stored(#version{number = Number, rev = Rev}, Key, Location) ->
+    case paxos_kv:get({config, Key, Number}, [rev | Location]) of
         {ok, _, Rev} -> true;
         _ -> false
     end.
 
 %% Fills the gaps, and returns the version to continue from. That stays Known if the versions after it
 %% were all there, so that subscribers get each of them.
-search(Config, Known, Key, Place) ->
-    case find(Key, Place, none) of
+search(Config, Known, Key, Location) ->
+    case find(Key, Location, none) of
         {ok, Highest, Gaps} ->
-            case Gaps =:= 0 andalso is_stored(Known, Key, Place) of
+            case Gaps =:= 0 andalso is_stored(Known, Key, Location) of
                 true -> {ok, Known};
                 false ->
                     ok = gen_server:call(Config, {found, Known, Highest}, infinity),
@@ -154,56 +154,56 @@ subscribe(Config) -> gen_server:call(Config, {subscribe, self()}).
 init({Key, Options}) ->
     case paxos_kv_options:read(watch, Options) of
         {ok, #{timeout := Timeout} = Call} ->
-            Place = paxos_kv_options:place(Call),
-            case find(Key, Place, paxos_kv_retry:deadline(Timeout)) of
+            Location = paxos_kv_options:location(Call),
+            case find(Key, Location, paxos_kv_retry:deadline(Timeout)) of
                 {ok, Highest, _} ->
                     Self = self(),
                     Follower = spawn_link(fun() ->
                         _ = erlang:monitor(process, Self),
                         follow(Self)
                     end),
-                    {ok, #state{key = Key, place = Place, version = Highest, follower = Follower}};
+                    {ok, #state{key = Key, location = Location, version = Highest, follower = Follower}};
                 {error, Reason} -> {stop, Reason}
             end;
         {error, Reason} -> {stop, Reason}
     end.
 
 %% Returns the highest version in the store, and how many were missing below it.
-find(Key, Place, Deadline) ->
-    case list(Key, [{prefix, {config, Key}}], Place, Deadline) of
-        {ok, Numbers} -> highest(lists:reverse(lists:usort(Numbers)), Key, Place, Deadline);
+find(Key, Location, Deadline) ->
+    case list(Key, [{prefix, {config, Key}}], Location, Deadline) of
+        {ok, Numbers} -> highest(lists:reverse(lists:usort(Numbers)), Key, Location, Deadline);
         {error, _} = Error -> Error
     end.
 
 timeout(none) -> ?REQUEST_TIMEOUT;
 timeout(Deadline) -> paxos_kv_retry:left(Deadline).
 
-list(Key, Prefix, Place, Deadline) -> list(Key, Prefix, Place, Deadline, <<>>, []).
+list(Key, Prefix, Location, Deadline) -> list(Key, Prefix, Location, Deadline, <<>>, []).
 
 list(_, _, _, _, done, Numbers) -> {ok, Numbers};
-list(Key, Prefix, Place, Deadline, Cursor, Numbers) ->
-    case paxos_kv:keys_after(Cursor, [{timeout, timeout(Deadline)} | Prefix ++ Place]) of
+list(Key, Prefix, Location, Deadline, Cursor, Numbers) ->
+    case paxos_kv:keys_after(Cursor, [{timeout, timeout(Deadline)} | Prefix ++ Location]) of
         {ok, Keys, Next} ->
-            list(Key, Prefix, Place, Deadline, Next, [N || {config, K, N} <- Keys, K =:= Key, is_integer(N), N > 0] ++ Numbers);
+            list(Key, Prefix, Location, Deadline, Next, [N || {config, K, N} <- Keys, K =:= Key, is_integer(N), N > 0] ++ Numbers);
         %% Nodes of 9fe3901 have no prefixes.
-        {error, {bad_request, _}} when Prefix =/= [] -> list(Key, [], Place, Deadline);
+        {error, {bad_request, _}} when Prefix =/= [] -> list(Key, [], Location, Deadline);
         {error, _} = Error -> Error
     end.
 
 highest([], _, _, _) -> {ok, #version{}, 0};
-highest([Number | Lower], Key, Place, Deadline) ->
-    case paxos_kv:get({config, Key, Number}, [rev | Place], timeout(Deadline)) of
+highest([Number | Lower], Key, Location, Deadline) ->
+    case paxos_kv:get({config, Key, Number}, [rev | Location], timeout(Deadline)) of
         {ok, Value, Rev} ->
             Gaps = Number - 1 - length(Lower),
             Missing = case Gaps =< ?MAX_GAPS of
                 true -> lists:seq(Number - 1, 1, -1) -- Lower;
                 false -> []
             end,
-            case fill(Missing, Value, Key, Place, Deadline) of
+            case fill(Missing, Value, Key, Location, Deadline) of
                 ok -> {ok, #version{number = Number, rev = Rev, latest = {ok, Value}}, Gaps};
                 {error, _} = Error -> Error
             end;
-        {error, not_found} -> highest(Lower, Key, Place, Deadline);
+        {error, not_found} -> highest(Lower, Key, Location, Deadline);
         {error, _} = Error -> Error
     end.
 
@@ -211,9 +211,9 @@ highest([Number | Lower], Key, Place, Deadline) ->
 %% after their own, so they would never pass a gap. It fills from the top, so that they pass all gaps
 %% at once.
 fill([], _, _, _, _) -> ok;
-fill([Number | Lower], Value, Key, Place, Deadline) ->
-    case paxos_kv:put({config, Key, Number}, Value, Place, timeout(Deadline)) of
-        {ok, _} -> fill(Lower, Value, Key, Place, Deadline);
+fill([Number | Lower], Value, Key, Location, Deadline) ->
+    case paxos_kv:put({config, Key, Number}, Value, Location, timeout(Deadline)) of
+        {ok, _} -> fill(Lower, Value, Key, Location, Deadline);
         %% A filler does not change the value, whether it was chosen or not.
         {error, indeterminate} -> {error, timeout};
         {error, _} = Error -> Error
@@ -222,9 +222,9 @@ fill([Number | Lower], Value, Key, Place, Deadline) ->
 %% Waits for one version after the other. A server that is stopped does not end it by the link.
 follow(Server) ->
     flush_changes(),
-    {Known, _, Key, Place} = gen_server:call(Server, latest, infinity),
-    case await_change(Server, Known, Key, Place) of
-        {error, _} -> receive after ?PAUSE -> ok end;
+    {Known, _, Key, Location} = gen_server:call(Server, latest, infinity),
+    case await_change(Server, Known, Key, Location) of
+        {error, _} -> receive after ?RETRY_DELAY -> ok end;
         _ -> ok
     end,
     follow(Server).
@@ -233,13 +233,13 @@ flush_changes() -> receive changed -> flush_changes() after 0 -> ok end.
 
 %% Watches the latest version and the next one, and returns when the former may be lost or the latter
 %% is there.
-await_change(Server, #version{number = 0} = Known, Key, Place) -> await_next(Server, none, Known, Key, Place);
-await_change(Server, #version{number = Number, rev = Rev} = Known, Key, Place) ->
-    watching({config, Key, Number}, Place, fun(Own) ->
+await_change(Server, #version{number = 0} = Known, Key, Location) -> await_next(Server, none, Known, Key, Location);
+await_change(Server, #version{number = Number, rev = Rev} = Known, Key, Location) ->
+    with_watch({config, Key, Number}, Location, fun(Own) ->
         case current_rev(Server, Own, none) of
-            Rev -> await_next(Server, Own, Known, Key, Place);
+            Rev -> await_next(Server, Own, Known, Key, Location);
             _ ->
-                case search(Server, Known, Key, Place) of
+                case search(Server, Known, Key, Location) of
                     %% The node that was read and the node that is watched disagree.
                     {ok, Known} -> {error, stale};
                     Result -> Result
@@ -247,8 +247,8 @@ await_change(Server, #version{number = Number, rev = Rev} = Known, Key, Place) -
         end
     end).
 
-await_next(Server, Own, #version{number = Number} = Known, Key, Place) ->
-    watching({config, Key, Number + 1}, Place, fun Await(Next) ->
+await_next(Server, Own, #version{number = Number} = Known, Key, Location) ->
+    with_watch({config, Key, Number + 1}, Location, fun Await(Next) ->
         case event(Server, Own, Next) of
             {Next, {chosen, _, Rev, Value, _}} ->
                 gen_server:call(Server, {learned, Known, #version{number = Number + 1, rev = Rev, latest = {ok, Value}}}, infinity);
@@ -258,8 +258,8 @@ await_next(Server, Own, #version{number = Number} = Known, Key, Place) ->
         end
     end).
 
-watching(Key, Place, Fun) ->
-    case paxos_kv:watch(Key, Place) of
+with_watch(Key, Location, Fun) ->
+    case paxos_kv:watch(Key, Location) of
         {ok, Watch} ->
             Result = Fun(Watch),
             ok = paxos_kv:unwatch(Watch),
@@ -286,13 +286,13 @@ event(Server, A, B) ->
     end.
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
-handle_call(latest, _, #state{version = Version, contiguous = Contiguous, key = Key, place = Place} = S) ->
-    {reply, {Version, Contiguous, Key, Place}, S};
+handle_call(latest, _, #state{version = Version, contiguous = Contiguous, key = Key, location = Location} = S) ->
+    {reply, {Version, Contiguous, Key, Location}, S};
 handle_call({learned, Known, Next}, _, S) -> {reply, ok, replace(Known, Next, S)};
 handle_call({found, Known, Highest}, _, S) -> {reply, ok, replace(Known, Highest, S#state{contiguous = false})};
 handle_call({added, Known, Next}, _, S) -> {reply, ok, replace(Known, Next, S#state{contiguous = true})};
 handle_call({subscribe, Pid}, _, #state{subscribers = Subscribers} = S) ->
-    tell([Pid], (S#state.version)#version.latest, S),
+    notify([Pid], (S#state.version)#version.latest, S),
     case lists:keymember(Pid, 1, Subscribers) of
         true -> {reply, ok, S};
         false -> {reply, ok, S#state{subscribers = [{Pid, erlang:monitor(process, Pid)} | Subscribers]}}
@@ -301,13 +301,13 @@ handle_call(_, _, S) -> {reply, {error, bad_request}, S}.
 
 %% Makes Next the latest version, unless another process has replaced Known already.
 replace(#version{number = Number, rev = Rev} = Known, Next, #state{version = #version{number = Number, rev = Rev}} = S) when Next =/= Known ->
-    tell([Pid || {Pid, _} <- S#state.subscribers], Next#version.latest, S),
+    notify([Pid || {Pid, _} <- S#state.subscribers], Next#version.latest, S),
     S#state.follower ! changed,
     S#state{version = Next};
 replace(_, _, S) -> S.
 
-tell(Pids, {ok, Value}, #state{key = Key}) -> lists:foreach(fun(Pid) -> Pid ! {?MODULE, Key, Value} end, Pids);
-tell(_, {error, not_found}, _) -> ok.
+notify(Pids, {ok, Value}, #state{key = Key}) -> lists:foreach(fun(Pid) -> Pid ! {?MODULE, Key, Value} end, Pids);
+notify(_, {error, not_found}, _) -> ok.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast(_, S) -> {noreply, S}.

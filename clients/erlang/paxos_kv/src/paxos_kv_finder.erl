@@ -18,10 +18,10 @@
 
 -define(NODE, {?MODULE, node}).
 %% The pause between searches doubles. The longest is shorter than a call waits by default.
--define(PAUSE, 500).
--define(LONGEST_PAUSE, 4000).
+-define(MIN_BACKOFF, 500).
+-define(MAX_BACKOFF, 4000).
 
--type wanted() :: {gen_server:from(), once | retry, paxos_kv_retry:deadline()}.
+-type waiter() :: {gen_server:from(), once | retry, paxos_kv_retry:deadline()}.
 
 -record(state, {
     node = undefined :: node() | undefined,
@@ -30,11 +30,11 @@
     quorum = undefined :: boolean() | undefined,
     search = undefined :: undefined | {pid(), reference()},
     timer = undefined :: undefined | reference(),
-    waiting = [] :: [wanted()],
+    waiting = [] :: [waiter()],
     subscribers = #{} :: #{pid() => reference()},
     %% What the log has on why no node answers, since one did.
     logged = [] :: [[{node(), string()}]],
-    pause = ?PAUSE :: pos_integer()
+    backoff = ?MIN_BACKOFF :: pos_integer()
 }).
 
 -spec start_link() -> {ok, pid()} | {error, term()} | ignore.
@@ -56,14 +56,14 @@ subscribe(Pid) when is_pid(Pid) -> call({subscribe, Pid}, 5000, timeout).
 -spec unsubscribe(pid()) -> ok | {error, timeout | not_started}.
 unsubscribe(Pid) -> call({unsubscribe, Pid}, 5000, timeout).
 
-call(Request, Timeout, Late) ->
+call(Request, Timeout, TimeoutReason) ->
     try gen_server:call(?MODULE, Request, Timeout)
     catch
-        exit:{timeout, _} -> {error, Late};
+        exit:{timeout, _} -> {error, TimeoutReason};
         exit:_ ->
             case whereis(paxos_kv_sup) of
                 undefined -> {error, not_started};
-                _ -> {error, Late} % it is about to be started again
+                _ -> {error, TimeoutReason} % it is about to be started again
             end
     end.
 
@@ -79,16 +79,16 @@ init([]) ->
 handle_call({find, Lost, _, _}, _, #state{node = Node} = S) when Node =/= undefined, Node =/= Lost ->
     {reply, {ok, Node}, S};
 handle_call({find, Lost, How, Deadline}, From, S) ->
-    {noreply, search(Lost, drop(hurry(S#state{waiting = [{From, How, Deadline} | S#state.waiting]})))};
+    {noreply, search(Lost, drop_node(reset_backoff(S#state{waiting = [{From, How, Deadline} | S#state.waiting]})))};
 handle_call({subscribe, Pid}, _, #state{subscribers = Subscribers} = S) ->
     Ref = case Subscribers of
         #{Pid := Known} -> Known;
         #{} -> erlang:monitor(process, Pid)
     end,
-    tell([Pid], S#state.quorum),
+    notify([Pid], S#state.quorum),
     {reply, ok, S#state{subscribers = Subscribers#{Pid => Ref}}};
 handle_call({unsubscribe, Pid}, _, S) ->
-    {reply, ok, forget(Pid, S)};
+    {reply, ok, remove_subscriber(Pid, S)};
 handle_call(_, _, S) ->
     {reply, {error, bad_request}, S}.
 
@@ -97,67 +97,67 @@ handle_cast(_, S) -> {noreply, S}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
 handle_info({quorum, Listener, Quorum}, #state{listener = {Listener, _}} = S) ->
-    {noreply, rest(quorum(Quorum, S))};
+    {noreply, schedule_search(set_quorum(Quorum, S))};
 handle_info({'DOWN', Ref, process, _, Found}, #state{search = {_, Ref}} = S) ->
-    {noreply, rest(found(Found, S#state{search = undefined}))};
+    {noreply, schedule_search(on_search_result(Found, S#state{search = undefined}))};
 handle_info({'DOWN', Ref, process, _, _}, #state{listener = {_, Ref}, node = Node} = S) ->
-    {noreply, search(Node, drop(S))};
+    {noreply, search(Node, drop_node(S))};
 handle_info({'DOWN', _, process, Pid, _}, S) ->
-    {noreply, forget(Pid, S)};
+    {noreply, remove_subscriber(Pid, S)};
 handle_info(again, S) ->
-    {noreply, wanted(S#state{timer = undefined})};
+    {noreply, search_unless_quorum(S#state{timer = undefined})};
 handle_info({nodeup, _, _}, S) ->
-    {noreply, wanted(S)};
+    {noreply, search_unless_quorum(S)};
 handle_info(_, S) ->
     {noreply, S}.
 
 -spec terminate(term(), #state{}) -> ok.
 terminate(_, S) ->
-    _ = drop(S),
+    _ = drop_node(S),
     ok.
 
 search(Lost, #state{search = undefined} = S) -> S#state{search = paxos_kv_search:start(Lost)};
 search(_, S) -> S.
 
 %% Searches, unless the node has a quorum.
-wanted(#state{quorum = true} = S) -> S;
-wanted(#state{node = Node} = S) -> search(Node, S).
+search_unless_quorum(#state{quorum = true} = S) -> S;
+search_unless_quorum(#state{node = Node} = S) -> search(Node, S).
 
 %% Searches again after a pause, unless the node has a quorum.
-rest(#state{quorum = true} = S) -> S#state{pause = ?PAUSE};
-rest(#state{timer = undefined, search = undefined, pause = Pause} = S) ->
-    S#state{timer = erlang:send_after(Pause, self(), again), pause = min(2 * Pause, ?LONGEST_PAUSE)};
-rest(S) -> S.
+schedule_search(#state{quorum = true} = S) -> S#state{backoff = ?MIN_BACKOFF};
+schedule_search(#state{timer = undefined, search = undefined, backoff = Backoff} = S) ->
+    S#state{timer = erlang:send_after(Backoff, self(), again), backoff = min(2 * Backoff, ?MAX_BACKOFF)};
+schedule_search(S) -> S.
 
 %% Somebody waits, so the pauses are short again.
-hurry(#state{timer = undefined} = S) -> S#state{pause = ?PAUSE};
-hurry(#state{timer = Timer} = S) ->
+reset_backoff(#state{timer = undefined} = S) -> S#state{backoff = ?MIN_BACKOFF};
+reset_backoff(#state{timer = Timer} = S) ->
     _ = erlang:cancel_timer(Timer),
-    S#state{timer = undefined, pause = ?PAUSE}.
+    S#state{timer = undefined, backoff = ?MIN_BACKOFF}.
 
 %% Forgets the node.
-drop(#state{node = undefined} = S) -> S;
-drop(#state{listener = {Pid, Ref}} = S) ->
+drop_node(#state{node = undefined} = S) -> S;
+drop_node(#state{listener = {Pid, Ref}} = S) ->
     _ = persistent_term:erase(?NODE),
     paxos_kv_listener:stop(Pid, Ref),
     S#state{node = undefined, listener = undefined}.
 
-found({found, Node, _}, #state{node = Node} = S) ->
-    answer({ok, Node}, S);
-found({found, _, false}, #state{node = Node} = S) when Node =/= undefined ->
-    answer({ok, Node}, S); % the present node is as good
-found({found, Node, Quorum}, S) ->
-    Dropped = drop(S),
+on_search_result({found, Node, _}, #state{node = Node} = S) ->
+    reply_to_waiters({ok, Node}, S);
+on_search_result({found, _, false}, #state{node = Node} = S) when Node =/= undefined ->
+    reply_to_waiters({ok, Node}, S); % the present node is as good
+on_search_result({found, Node, Quorum}, S) ->
+    Dropped = drop_node(S),
     persistent_term:put(?NODE, Node),
     _ = S#state.logged =:= [] orelse ?LOG_NOTICE("paxos_kv: ~ts answers now", [Node]),
     Adopted = Dropped#state{node = Node, listener = paxos_kv_listener:start(Node), logged = []},
-    answer({ok, Node}, quorum(Quorum, Adopted));
-found(Found, #state{node = undefined} = Before) ->
+    reply_to_waiters({ok, Node}, set_quorum(Quorum, Adopted));
+on_search_result(Found, #state{node = undefined} = Before) ->
     S = log(Found, Before),
     Now = erlang:monotonic_time(millisecond),
     {Stay, Go} = lists:partition(fun({_, How, Deadline}) -> How =:= retry andalso Deadline > Now end, S#state.waiting),
-    (answer({error, no_node}, quorum(false, S#state{waiting = Go})))#state{waiting = Stay};
-found(_, S) -> S.
+    (reply_to_waiters({error, no_node}, set_quorum(false, S#state{waiting = Go})))#state{waiting = Stay};
+on_search_result(_, S) -> S.
 
 %% Says each reason once, and only if somebody wants a node: the program may yet start
 %% this one, or name others.
@@ -165,34 +165,34 @@ log({none, Why}, #state{logged = Logged, waiting = [_ | _]} = S) ->
     case lists:member(Why, Logged) of
         true -> S;
         false ->
-            ?LOG_WARNING("paxos_kv: no node of the store answers: ~ts", [in_words(Why)]),
+            ?LOG_WARNING("paxos_kv: no node of the store answers: ~ts", [format_reasons(Why)]),
             S#state{logged = [Why | Logged]}
     end;
 log(_, S) -> S.
 
-in_words(_) when node() =:= nonode@nohost ->
+format_reasons(_) when node() =:= nonode@nohost ->
     "this node is not alive: start it with a name (-name), or call net_kernel:start/2";
-in_words([]) ->
+format_reasons([]) ->
     "this one is connected to none, and knows none: name some in the parameter nodes of the application paxos_kv";
-in_words(Reasons) ->
+format_reasons(Reasons) ->
     lists:join("; ", [io_lib:format("~ts ~ts", [Node, Why]) || {Node, Why} <- Reasons]).
 
-answer(Reply, #state{waiting = Waiting} = S) ->
+reply_to_waiters(Reply, #state{waiting = Waiting} = S) ->
     lists:foreach(fun({From, _, _}) -> gen_server:reply(From, Reply) end, Waiting),
     S#state{waiting = []}.
 
 %% Subscribers learn of changes.
-quorum(Quorum, #state{quorum = Quorum} = S) -> S;
-quorum(Quorum, S) ->
-    tell(maps:keys(S#state.subscribers), Quorum),
+set_quorum(Quorum, #state{quorum = Quorum} = S) -> S;
+set_quorum(Quorum, S) ->
+    notify(maps:keys(S#state.subscribers), Quorum),
     paxos_kv_telemetry:event([quorum], #{}, #{reached => Quorum}),
     S#state{quorum = Quorum}.
 
-tell(_, undefined) -> ok;
-tell(Pids, true) -> lists:foreach(fun(Pid) -> Pid ! quorum_reached end, Pids);
-tell(Pids, false) -> lists:foreach(fun(Pid) -> Pid ! quorum_lost end, Pids).
+notify(_, undefined) -> ok;
+notify(Pids, true) -> lists:foreach(fun(Pid) -> Pid ! quorum_reached end, Pids);
+notify(Pids, false) -> lists:foreach(fun(Pid) -> Pid ! quorum_lost end, Pids).
 
-forget(Pid, #state{subscribers = Subscribers} = S) ->
+remove_subscriber(Pid, #state{subscribers = Subscribers} = S) ->
     case maps:take(Pid, Subscribers) of
         {Ref, Rest} ->
             true = erlang:demonitor(Ref, [flush]),

@@ -12,10 +12,10 @@
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 %% So many keep the store busy, and get their answers within milliseconds.
--define(MOST, 200).
+-define(MAX_CONCURRENT, 200).
 
 -record(state, {
-    free = ?MOST :: non_neg_integer(),
+    free = ?MAX_CONCURRENT :: non_neg_integer(),
     %% All that wait or have passed, with their monitors.
     callers = #{} :: #{pid() => {reference(), gen_server:from() | passed}},
     waiting = queue:new() :: queue:queue(pid())
@@ -41,33 +41,33 @@ init([]) -> {ok, #state{}}.
 -spec handle_call(pass, gen_server:from(), #state{}) -> {noreply, #state{}}.
 handle_call(pass, {Pid, _} = From, #state{callers = Callers, waiting = Waiting} = S) ->
     Ref = erlang:monitor(process, Pid),
-    {noreply, next(S#state{callers = Callers#{Pid => {Ref, From}}, waiting = queue:in(Pid, Waiting)})}.
+    {noreply, admit_waiters(S#state{callers = Callers#{Pid => {Ref, From}}, waiting = queue:in(Pid, Waiting)})}.
 
 -spec handle_cast({done, pid()}, #state{}) -> {noreply, #state{}}.
-handle_cast({done, Pid}, S) -> {noreply, done(Pid, S)}.
+handle_cast({done, Pid}, S) -> {noreply, remove_caller(Pid, S)}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
-handle_info({'DOWN', _, process, Pid, _}, S) -> {noreply, done(Pid, S)};
+handle_info({'DOWN', _, process, Pid, _}, S) -> {noreply, remove_caller(Pid, S)};
 handle_info(_, S) -> {noreply, S}.
 
-done(Pid, #state{callers = Callers, free = Free} = S) ->
+remove_caller(Pid, #state{callers = Callers, free = Free} = S) ->
     case maps:take(Pid, Callers) of
         {{Ref, Passed}, Rest} ->
             true = erlang:demonitor(Ref, [flush]),
-            next(S#state{callers = Rest, free = if Passed =:= passed -> Free + 1; true -> Free end});
+            admit_waiters(S#state{callers = Rest, free = if Passed =:= passed -> Free + 1; true -> Free end});
         error -> S
     end.
 
 %% Lets those pass whose turn it is, unless they have given up.
-next(#state{free = 0} = S) -> S;
-next(#state{free = Free, callers = Callers, waiting = Waiting} = S) ->
+admit_waiters(#state{free = 0} = S) -> S;
+admit_waiters(#state{free = Free, callers = Callers, waiting = Waiting} = S) ->
     case queue:out(Waiting) of
         {{value, Pid}, Rest} ->
             case Callers of
                 #{Pid := {Ref, From}} when From =/= passed ->
                     gen_server:reply(From, ok),
-                    next(S#state{free = Free - 1, callers = Callers#{Pid := {Ref, passed}}, waiting = Rest});
-                #{} -> next(S#state{waiting = Rest})
+                    admit_waiters(S#state{free = Free - 1, callers = Callers#{Pid := {Ref, passed}}, waiting = Rest});
+                #{} -> admit_waiters(S#state{waiting = Rest})
             end;
         {empty, _} -> S
     end.

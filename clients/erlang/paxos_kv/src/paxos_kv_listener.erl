@@ -6,7 +6,7 @@
 
 -define(SERVICE, 'PaxosKV.Cluster').
 %% How often it looks for nodes that are not connected.
--define(LOOK, 2000).
+-define(CONNECT_INTERVAL, 2000).
 
 %% @doc Starts a listener. The caller is told {quorum, Listener, boolean()}, the
 %% present state at once, and then each change.
@@ -14,10 +14,10 @@
 start(Node) ->
     Finder = self(),
     spawn_monitor(fun() ->
-        Ends = [erlang:monitor(process, Finder), erlang:monitor(process, {?SERVICE, Node})],
+        Monitors = [erlang:monitor(process, Finder), erlang:monitor(process, {?SERVICE, Node})],
         _ = erlang:send({?SERVICE, Node}, {'$gen_cast', {subscribe, self()}}, [noconnect, nosuspend]),
-        _ = erlang:send_after(?LOOK, self(), look),
-        listen(Node, Finder, Ends)
+        _ = erlang:send_after(?CONNECT_INTERVAL, self(), look),
+        listen(Node, Finder, Monitors)
     end).
 
 %% @doc Ends a listener. Its node sees that, and forgets it.
@@ -27,24 +27,24 @@ stop(Listener, Ref) ->
     true = exit(Listener, kill),
     ok.
 
-listen(Node, Finder, Ends) ->
+listen(Node, Finder, Monitors) ->
     receive
         quorum_reached ->
             Finder ! {quorum, self(), true},
-            listen(Node, Finder, Ends);
+            listen(Node, Finder, Monitors);
         quorum_lost ->
             Finder ! {quorum, self(), false},
-            listen(Node, Finder, Ends);
+            listen(Node, Finder, Monitors);
         look ->
             %% Not here: what the node says is not to wait.
-            _ = spawn(fun() -> paxos_kv_search:reach_all(Node) end),
-            _ = erlang:send_after(?LOOK, self(), look),
-            listen(Node, Finder, Ends);
+            _ = spawn(fun() -> paxos_kv_search:connect_to_peers(Node) end),
+            _ = erlang:send_after(?CONNECT_INTERVAL, self(), look),
+            listen(Node, Finder, Monitors);
         {'DOWN', Ref, process, _, Reason} ->
-            case lists:member(Ref, Ends) of
+            case lists:member(Ref, Monitors) of
                 true -> exit(Reason);
-                false -> listen(Node, Finder, Ends)
+                false -> listen(Node, Finder, Monitors)
             end;
         _ ->
-            listen(Node, Finder, Ends)
+            listen(Node, Finder, Monitors)
     end.

@@ -10,7 +10,7 @@
 -export([lock/3, unlock/2, caller/0, act_for/1, keep/3]).
 
 %% How long an attempt with an unknown outcome lets others go first.
--define(PAUSE, 20).
+-define(RETRY_DELAY, 20).
 
 %% Whether to wait for others: also until a watch has found something.
 -type how() :: wait | try_once | {unless, paxos_kv:watch()}.
@@ -31,7 +31,7 @@
 lock(Key, How, Options) ->
     case paxos_kv_options:read(lock, Options) of
         {ok, #{timeout := Timeout, wire := Wire} = Call} ->
-            Common = paxos_kv_options:place(Call),
+            Common = paxos_kv_options:location(Call),
             Held = acquire(#lock{key = Key, how = How, deadline = paxos_kv_retry:deadline(Timeout),
                                  value = proplists:get_value(value, Wire, node()), common = Common,
                                  lost = [Silence || {silence, _} = Silence <- Wire] ++ Common}),
@@ -50,8 +50,8 @@ acquire(L) ->
                 {error, _} = Error -> Error
             end;
         {error, indeterminate} = Error ->
-            case left(L) > ?PAUSE of
-                true -> receive after ?PAUSE -> acquire(L) end;
+            case left(L) > ?RETRY_DELAY of
+                true -> receive after ?RETRY_DELAY -> acquire(L) end;
                 false -> Error
             end;
         Result -> Result
@@ -64,9 +64,9 @@ attempt(L) ->
     {Lock, Ref} = spawn_monitor(fun() ->
         ok = act_for(Me),
         _ = erlang:monitor(process, Caller),
-        {Rev, Watch} = hold(L),
+        {Rev, Watch} = put_and_watch(L),
         Caller ! {Tag, Rev},
-        await(L, Rev, Watch)
+        hibernate(L, Rev, Watch)
     end),
     receive
         {Tag, Rev} ->
@@ -91,7 +91,7 @@ act_for(Caller) ->
     _ = put(?MODULE, Caller),
     ok.
 
-hold(#lock{key = Key, value = Value, common = Common, lost = Options} = L) ->
+put_and_watch(#lock{key = Key, value = Value, common = Common, lost = Options} = L) ->
     case paxos_kv:put(Key, Value, [created, {pid, self()} | Common], left(L)) of
         {ok, _, Rev, true} ->
             case paxos_kv:lost(Key, Rev, Options) of
@@ -107,8 +107,8 @@ hold(#lock{key = Key, value = Value, common = Common, lost = Options} = L) ->
     end.
 
 %% It may take long. So it runs no code of this module meanwhile, of which a new version may come.
--spec await(#lock{}, paxos_kv:rev(), paxos_kv:watch()) -> no_return().
-await(L, Rev, Watch) -> erlang:hibernate(?MODULE, keep, [L, Rev, Watch]).
+-spec hibernate(#lock{}, paxos_kv:rev(), paxos_kv:watch()) -> no_return().
+hibernate(L, Rev, Watch) -> erlang:hibernate(?MODULE, keep, [L, Rev, Watch]).
 
 %% @private
 -spec keep(#lock{}, paxos_kv:rev(), paxos_kv:watch()) -> term().
@@ -117,7 +117,7 @@ keep(#lock{key = Key, lost = Options} = L, Rev, Watch) ->
         {paxos_kv, Watch, {lost, _, _, Reason}} -> exit({lost, Key, Rev, Reason});
         {'DOWN', _, process, _, _} -> exit({lost, Key, Rev, erased}); % whoever had it has ended
         {unlock, From, Tag} -> From ! {Tag, Key, Rev, Options};
-        _ -> await(L, Rev, Watch)
+        _ -> hibernate(L, Rev, Watch)
     end.
 
 %% Waits until what the key holds has gone.
@@ -133,7 +133,7 @@ await_free(#lock{key = Key, common = Common} = L) ->
 await_free(L, Watch, Held) ->
     receive
         {paxos_kv, Watch, {chosen, _, _, _, Ties}} ->
-            case lasts(Ties, L) of
+            case outlasts_wait(Ties, L) of
                 true -> {error, never_free};
                 false when L#lock.how =:= try_once -> {error, locked};
                 false -> await_free(L, Watch, true)
@@ -149,18 +149,18 @@ await_free(L, Watch, Held) ->
 
 %% Whether what has these ties stays for as long as the caller waits: it is tied to nothing, or to
 %% the caller and what that has locked.
-lasts(Ties, L) -> lists:all(fun(Tie) -> tie_lasts(Tie, L) end, Ties).
+outlasts_wait(Ties, L) -> lists:all(fun(Tie) -> tie_outlasts_wait(Tie, L) end, Ties).
 
-tie_lasts({pid, Pid}, _) when node(Pid) =:= node() ->
+tie_outlasts_wait({pid, Pid}, _) when node(Pid) =:= node() ->
     Pid =:= caller() orelse case process_info(Pid, dictionary) of
         {dictionary, Known} -> lists:member({?MODULE, caller()}, Known);
         undefined -> false
     end;
-tie_lasts({key, Key}, #lock{common = Common} = L) ->
+tie_outlasts_wait({key, Key}, #lock{common = Common} = L) ->
     case paxos_kv:watch(Key, [{timeout, left(L)} | Common]) of
         {ok, Watch} ->
             Lasts = receive
-                {paxos_kv, Watch, {chosen, _, _, _, Ties}} -> lasts(Ties, L);
+                {paxos_kv, Watch, {chosen, _, _, _, Ties}} -> outlasts_wait(Ties, L);
                 {paxos_kv, Watch, _} -> false
             after left(L) -> false
             end,
@@ -168,8 +168,8 @@ tie_lasts({key, Key}, #lock{common = Common} = L) ->
             Lasts;
         {error, _} -> false
     end;
-tie_lasts({prev, _}, _) -> true; % which is no tie
-tie_lasts(_, _) -> false.
+tie_outlasts_wait({prev, _}, _) -> true; % which is no tie
+tie_outlasts_wait(_, _) -> false.
 
 %% @doc Ends a lock, and returns when its key is free.
 -spec unlock(pid(), timeout()) -> ok | {error, paxos_kv:reason()}.
@@ -178,7 +178,7 @@ unlock(Lock, Timeout) ->
     Ref = erlang:monitor(process, Lock, [{alias, reply_demonitor}]),
     Lock ! {unlock, Ref, Ref},
     receive
-        {Ref, Key, Rev, Options} -> await_end(Key, Rev, Options, Deadline);
+        {Ref, Key, Rev, Options} -> await_erasure(Key, Rev, Options, Deadline);
         {'DOWN', Ref, process, _, _} -> ok % it had ended before
     after paxos_kv_retry:left(Deadline) ->
         true = erlang:demonitor(Ref, [flush]),
@@ -186,7 +186,7 @@ unlock(Lock, Timeout) ->
         {error, timeout}
     end.
 
-await_end(Key, Rev, Options, Deadline) ->
+await_erasure(Key, Rev, Options, Deadline) ->
     case paxos_kv:lost(Key, Rev, [{timeout, paxos_kv_retry:left(Deadline)} | Options]) of
         {ok, Watch} ->
             receive

@@ -29,9 +29,9 @@
 
 -define(TIMEOUT, 5000).
 %% A call by a name has a time of its own, of which this function does not know.
--define(LOOKUP, 2000).
+-define(LOOKUP_TIMEOUT, 2000).
 %% The pause while a name that was given up is still there.
--define(PAUSE, 10).
+-define(POLL_INTERVAL, 10).
 
 %% @private The key of a name.
 -spec key(term()) -> paxos_kv:key().
@@ -63,7 +63,7 @@ unregister_name(Name) ->
     Deadline = paxos_kv_retry:deadline(?TIMEOUT),
     case paxos_kv:get(key(Name), [], ?TIMEOUT) of
         {ok, {Pid, Registration} = Holder} when is_pid(Pid), is_pid(Registration) ->
-            case paxos_kv_registration:give_up(Holder, Deadline) of
+            case paxos_kv_registration:unregister(Holder, Deadline) of
                 ok -> await_change(Name, Holder, Deadline);
                 {error, _} = Error -> Error
             end;
@@ -75,7 +75,7 @@ unregister_name(Name) ->
 await_change(Name, Holder, Deadline) ->
     case paxos_kv:get(key(Name), [], paxos_kv_retry:left(Deadline)) of
         {ok, Holder} ->
-            receive after ?PAUSE -> await_change(Name, Holder, Deadline) end;
+            receive after ?POLL_INTERVAL -> await_change(Name, Holder, Deadline) end;
         {ok, _} -> ok;
         {error, not_found} -> ok;
         {error, _} = Error -> Error
@@ -87,7 +87,7 @@ await_change(Name, Holder, Deadline) ->
 whereis_name(Name) ->
     Starting = is_starting(),
     Options = [{no_quorum, return} || Starting],
-    case paxos_kv:get(key(Name), Options, ?LOOKUP) of
+    case paxos_kv:get(key(Name), Options, ?LOOKUP_TIMEOUT) of
         {ok, {Pid, _}} when is_pid(Pid), node(Pid) =/= node() -> Pid;
         {ok, {Pid, _}} when is_pid(Pid) ->
             case is_process_alive(Pid) of

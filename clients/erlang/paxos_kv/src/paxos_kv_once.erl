@@ -4,47 +4,47 @@
 -export([once/3]).
 
 %% The pause before a put of the result is repeated.
--define(PAUSE, 20).
+-define(RETRY_DELAY, 20).
 
 %% @doc What Key holds; if it holds nothing, it gets what Fun returns.
 -spec once(paxos_kv:key(), fun(() -> Value), paxos_kv:options()) -> {ok, Value} | {error, paxos_kv:reason()}.
 once(Key, Fun, Options) ->
     case paxos_kv_options:read(once, Options) of
-        {ok, #{timeout := Timeout} = Call} -> once(Key, Fun, Options, paxos_kv_options:place(Call), Timeout);
+        {ok, #{timeout := Timeout} = Call} -> once(Key, Fun, Options, paxos_kv_options:location(Call), Timeout);
         {error, _} = Error -> Error
     end.
 
-once(Key, Fun, Options, Place, Timeout) ->
-    case paxos_kv:get(Key, Place, Timeout) of
+once(Key, Fun, Options, Location, Timeout) ->
+    case paxos_kv:get(Key, Location, Timeout) of
         {error, not_found} ->
-            case turn(Key, Options, Place, Timeout) of
+            case await_lock_or_result(Key, Options, Location, Timeout) of
                 {ok, Lock} ->
-                    Result = alone(Lock, fun() -> settle(Key, Fun, Place) end),
+                    Result = run_under_lock(Lock, fun() -> compute_if_absent(Key, Fun, Location) end),
                     _ = paxos_kv:unlock(Lock),
                     case Result of
-                        {returned, Answer} -> Answer;
+                        {returned, Reply} -> Reply;
                         {raised, Class, Reason, Stack} -> erlang:raise(Class, Reason, Stack);
-                        lost -> once(Key, Fun, Options, Place, Timeout)
+                        lost -> once(Key, Fun, Options, Location, Timeout)
                     end;
-                {error, found} -> once(Key, Fun, Options, Place, Timeout);
+                {error, found} -> once(Key, Fun, Options, Location, Timeout);
                 {error, _} = Error -> Error
             end;
-        Answer -> Answer
+        Reply -> Reply
     end.
 
 %% Waits for the lock, or until the result is there: with many who wait, that is long before it is this one's turn.
-turn(Key, Options, Place, Timeout) ->
-    case paxos_kv:watch(Key, [{timeout, Timeout} | Place]) of
+await_lock_or_result(Key, Options, Location, Timeout) ->
+    case paxos_kv:watch(Key, [{timeout, Timeout} | Location]) of
         {ok, Watch} ->
-            Turn = paxos_kv_lock:lock({once, Key}, {unless, Watch}, Options),
+            Result = paxos_kv_lock:lock({once, Key}, {unless, Watch}, Options),
             ok = paxos_kv:unwatch(Watch),
-            Turn;
+            Result;
         {error, _} = Error -> Error
     end.
 
 %% Calls Fun in a process that ends with the lock, since another may begin then. The caller may trap
 %% exits.
-alone(Lock, Fun) ->
+run_under_lock(Lock, Fun) ->
     Caller = paxos_kv_lock:caller(),
     {Pid, Ref} = spawn_monitor(fun() ->
         ok = paxos_kv_lock:act_for(Caller),
@@ -60,17 +60,17 @@ alone(Lock, Fun) ->
         {'DOWN', Ref, process, Pid, _} -> lost
     end.
 
-settle(Key, Fun, Place) ->
-    case paxos_kv:get(Key, Place) of
-        {error, not_found} -> insist(Key, Fun(), Place);
-        Answer -> Answer
+compute_if_absent(Key, Fun, Location) ->
+    case paxos_kv:get(Key, Location) of
+        {error, not_found} -> put_until_known(Key, Fun(), Location);
+        Reply -> Reply
     end.
 
 %% Repeats the put until the outcome is known, or the lock is lost.
-insist(Key, Value, Place) ->
-    case paxos_kv:put(Key, Value, Place) of
+put_until_known(Key, Value, Location) ->
+    case paxos_kv:put(Key, Value, Location) of
         {error, Reason} when Reason =:= indeterminate; Reason =:= no_quorum; Reason =:= no_node; Reason =:= timeout;
                              Reason =:= busy; Reason =:= closed ->
-            receive after ?PAUSE -> insist(Key, Value, Place) end;
-        Answer -> Answer
+            receive after ?RETRY_DELAY -> put_until_known(Key, Value, Location) end;
+        Reply -> Reply
     end.

@@ -2,7 +2,7 @@
 %% from those that travel.
 -module(paxos_kv_options).
 
--export([read/2, place/1, bucket/1]).
+-export([read/2, location/1, bucket/1]).
 
 -export_type([call/0, kind/0]).
 
@@ -21,7 +21,7 @@
 -define(IS_FLAG(Name), Name =:= stale; Name =:= rev; Name =:= created; Name =:= entries; Name =:= why).
 
 %% The servers of a bucket have its name, and up to ten characters more.
--define(LONGEST_BUCKET, 245).
+-define(MAX_BUCKET_LENGTH, 245).
 
 -define(DEFAULT, #{timeout => 5000, at => undefined, no_quorum => retry, wire => []}).
 
@@ -34,16 +34,16 @@ read([], _, #{wire := Wire} = Call) -> {ok, Call#{wire := lists:reverse(Wire)}};
 read([Flag | More], Kind, Call) when ?IS_FLAG(Flag) -> read([{Flag, true} | More], Kind, Call);
 read([{Name, Value} | More], Kind, Call) ->
     case option(Name) of
-        {Kinds, Takes, Suits} ->
-            case {lists:member(Kind, Kinds), Suits(Value)} of
-                {false, _} -> bad("this call has no option ~0tp", [Name]);
-                {_, false} -> bad("option ~0tp takes ~ts, not ~0tP", [Name, Takes, Value, 20]);
-                {true, true} -> read(More, Kind, take(Name, Value, Call))
+        {Kinds, Expected, IsValid} ->
+            case {lists:member(Kind, Kinds), IsValid(Value)} of
+                {false, _} -> bad_request("this call has no option ~0tp", [Name]);
+                {_, false} -> bad_request("option ~0tp takes ~ts, not ~0tP", [Name, Expected, Value, 20]);
+                {true, true} -> read(More, Kind, set_option(Name, Value, Call))
             end;
-        unknown -> bad("not an option: ~0tP", [{Name, Value}, 20])
+        unknown -> bad_request("not an option: ~0tP", [{Name, Value}, 20])
     end;
-read([Option | _], _, _) -> bad("not an option: ~0tP", [Option, 20]);
-read(Options, _, _) -> bad("options are a list or a map, not ~0tP", [Options, 20]).
+read([Option | _], _, _) -> bad_request("not an option: ~0tP", [Option, 20]);
+read(Options, _, _) -> bad_request("options are a list or a map, not ~0tP", [Options, 20]).
 
 %% Which calls have an option, and what it takes.
 option(timeout) -> {[put, release, read, records, resize, cluster, watch, lost, lock, once], "milliseconds or infinity", fun is_timeout/1};
@@ -66,8 +66,8 @@ option(silence) -> {[lost, lock, once], "milliseconds, 10 or more", fun(V) -> is
 option(_) -> unknown.
 
 %% @doc The options that say where the key of a call is, for other calls.
--spec place(call()) -> [{at, node()} | {bucket, term()}].
-place(#{at := At, wire := Wire}) -> [{at, At} || At =/= undefined] ++ [Bucket || {bucket, _} = Bucket <- Wire].
+-spec location(call()) -> [{at, node()} | {bucket, term()}].
+location(#{at := At, wire := Wire}) -> [{at, At} || At =/= undefined] ++ [Bucket || {bucket, _} = Bucket <- Wire].
 
 is_timeout(V) -> V =:= infinity orelse is_integer(V) andalso V >= 0.
 
@@ -75,7 +75,7 @@ is_timeout(V) -> V =:= infinity orelse is_integer(V) andalso V >= 0.
 -spec bucket(term()) -> {ok, atom() | binary()} | {error, {bad_request, binary()}}.
 bucket(V) ->
     case name(V) of
-        [] -> bad("~0tP is no name of a bucket", [V, 20]);
+        [] -> bad_request("~0tP is no name of a bucket", [V, 20]);
         Name -> {ok, Name}
     end.
 
@@ -83,16 +83,16 @@ bucket(V) ->
 name(V) when is_atom(V) -> case name(atom_to_binary(V)) of [] -> []; _ -> V end;
 name(V) ->
     try unicode:characters_to_list(V) of
-        Text when is_list(Text), Text =/= [], length(Text) =< ?LONGEST_BUCKET -> unicode:characters_to_binary(Text);
+        Text when is_list(Text), Text =/= [], length(Text) =< ?MAX_BUCKET_LENGTH -> unicode:characters_to_binary(Text);
         _ -> []
     catch error:badarg -> []
     end.
 
-take(Flag, true, #{wire := Wire} = Call) when ?IS_FLAG(Flag) -> Call#{wire := [Flag | Wire]};
-take(Flag, false, Call) when ?IS_FLAG(Flag) -> Call;
-take(bucket, Value, #{wire := Wire} = Call) -> Call#{wire := [{bucket, name(Value)} | Wire]};
-take(Name, Value, Call) when is_map_key(Name, Call) -> Call#{Name := Value};
-take(Name, Value, #{wire := Wire} = Call) -> Call#{wire := [{Name, Value} | Wire]}.
+set_option(Flag, true, #{wire := Wire} = Call) when ?IS_FLAG(Flag) -> Call#{wire := [Flag | Wire]};
+set_option(Flag, false, Call) when ?IS_FLAG(Flag) -> Call;
+set_option(bucket, Value, #{wire := Wire} = Call) -> Call#{wire := [{bucket, name(Value)} | Wire]};
+set_option(Name, Value, Call) when is_map_key(Name, Call) -> Call#{Name := Value};
+set_option(Name, Value, #{wire := Wire} = Call) -> Call#{wire := [{Name, Value} | Wire]}.
 
-bad(Format, Arguments) ->
+bad_request(Format, Arguments) ->
     {error, {bad_request, unicode:characters_to_binary(io_lib:format(Format, Arguments))}}.

@@ -2,11 +2,11 @@
 %% that want to know it within a while: there may be thousands, one for each name.
 -module(paxos_kv_ping).
 
--export([new/0, answered/2]).
+-export([new/0, last_reply/2]).
 
 -define(SERVICE, 'PaxosKV.Cluster').
 %% How long an answer is good for others.
--define(FRESH, 150).
+-define(CACHE_TTL, 150).
 
 %% @doc Makes the table of answers, which goes with the calling process.
 -spec new() -> ok.
@@ -16,16 +16,16 @@ new() ->
 
 %% @doc When the last question was asked that the node answered, in monotonic
 %% milliseconds, or none if it gives no answer in so many.
--spec answered(node(), timeout()) -> integer() | none.
-answered(Node, Timeout) ->
+-spec last_reply(node(), timeout()) -> integer() | none.
+last_reply(Node, Timeout) ->
     Now = erlang:monotonic_time(millisecond),
     case ets:lookup(?MODULE, Node) of
-        [{_, Asked}] when Now - Asked < ?FRESH -> Asked;
-        _ -> ask(Node, Now, Timeout)
+        [{_, SentAt}] when Now - SentAt < ?CACHE_TTL -> SentAt;
+        _ -> ping(Node, Now, Timeout)
     end.
 
-ask(Node, Now, Timeout) ->
-    case paxos_kv_call:ask({?SERVICE, Node}, ping, Timeout) of
+ping(Node, Now, Timeout) ->
+    case paxos_kv_call:request({?SERVICE, Node}, ping, Timeout) of
         {reply, pong} ->
             true = ets:insert(?MODULE, {Node, Now}),
             Now;

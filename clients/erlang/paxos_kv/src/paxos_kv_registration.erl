@@ -15,21 +15,21 @@
 
 -include_lib("kernel/include/logger.hrl").
 
--export([start_supervisor/0, register/3, give_up/2, stop/2]).
+-export([start_supervisor/0, register/3, unregister/2, stop/2]).
 -export([start_link/2, init/1, handle_call/3, handle_continue/2, handle_cast/2, handle_info/2, terminate/2]).
 
 %% The pause before the store is asked again begins with the first, and doubles up to the
 %% second. There has to be so much time for the answer.
--define(PAUSE, 10).
--define(AGAIN, 500).
--define(ENOUGH, 100).
+-define(MIN_BACKOFF, 10).
+-define(MAX_BACKOFF, 500).
+-define(MIN_RETRY_TIME, 100).
 %% How long one attempt to get a lost name back takes.
--define(ATTEMPT, 5000).
+-define(CLAIM_TIMEOUT, 5000).
 %% A lost name cannot come back before the store is reached again, so there is no hurry to notice
 %% a silence; and with many names, asking seldom is cheaper.
--define(SILENCE, 20000).
+-define(SILENCE_TIMEOUT, 20000).
 %% How long a process that traps exits may take to end.
--define(SHUTDOWN, 5000).
+-define(SHUTDOWN_TIMEOUT, 5000).
 
 %% No entry has this rev.
 -define(NO_REV, {1, <<>>, 1}).
@@ -41,7 +41,7 @@
     process :: reference() | undefined,
     watch = undefined :: reference() | undefined,
     %% When the store was asked for the name last.
-    asked :: integer()
+    claimed_at :: integer()
 }).
 
 %% @doc The supervisor of the registrations of this node.
@@ -51,18 +51,18 @@ start_supervisor() -> supervisor:start_link({local, paxos_kv_registrations}, pax
 %% @doc Gives a process a name, unless another has it. The registration runs on the node of the
 %% process, so that the name does not depend on the node that asks for it.
 -spec register(term(), pid(), timeout()) -> ok | {error, {taken, pid()} | paxos_kv:reason()}.
-register(Name, Pid, Timeout) when node(Pid) =:= node() -> register_here(Name, Pid, Timeout);
+register(Name, Pid, Timeout) when node(Pid) =:= node() -> register_locally(Name, Pid, Timeout);
 register(Name, Pid, Timeout) when is_pid(Pid) ->
     Deadline = paxos_kv_retry:deadline(Timeout),
     try erpc:call(node(Pid), ?MODULE, register, [Name, Pid, Timeout]) of
-        {error, not_started} -> register_here(Name, Pid, paxos_kv_retry:left(Deadline));
+        {error, not_started} -> register_locally(Name, Pid, paxos_kv_retry:left(Deadline));
         Result -> Result
     catch
         %% That node does not have this application, or no connection with this one.
-        error:_ -> register_here(Name, Pid, paxos_kv_retry:left(Deadline))
+        error:_ -> register_locally(Name, Pid, paxos_kv_retry:left(Deadline))
     end.
 
-register_here(Name, Pid, Timeout) ->
+register_locally(Name, Pid, Timeout) ->
     Deadline = paxos_kv_retry:deadline(Timeout),
     Register = fun() ->
         {ok, Registration} = supervisor:start_child(paxos_kv_registrations, [Name, Pid]),
@@ -73,22 +73,22 @@ register_here(Name, Pid, Timeout) ->
         Result -> Result
     catch
         exit:_ ->
-            case whereis(paxos_kv_registrations) =/= undefined andalso has_ended(Pid) of
+            case whereis(paxos_kv_registrations) =/= undefined andalso has_exited(Pid) of
                 true -> {error, invalid_value};
                 false -> {error, not_started}
             end
     end.
 
 %% @doc Ends what a name holds: its registration, on any node, and its anchor if it has one.
--spec give_up({pid(), pid()}, paxos_kv_retry:deadline()) -> ok | {error, paxos_kv:reason() | nodedown}.
-give_up({Pid, Registration}, Deadline) ->
+-spec unregister({pid(), pid()}, paxos_kv_retry:deadline()) -> ok | {error, paxos_kv:reason() | nodedown}.
+unregister({Pid, Registration}, Deadline) ->
     case stop(Registration, paxos_kv_retry:left(Deadline)) of
         {error, timeout} = Error -> Error;
         Stopped when node(Pid) =:= node(Registration) -> Stopped;
         Stopped ->
             %% It may run on, and come back to the store later: then it finds this.
             _ = Stopped =:= ok orelse
-                paxos_kv:put(given_up(Registration), true, [{pid, Pid}], paxos_kv_retry:left(Deadline)),
+                paxos_kv:put(unregistered_marker(Registration), true, [{pid, Pid}], paxos_kv_retry:left(Deadline)),
             case release(Registration, Deadline) of
                 {error, not_found} -> Stopped;
                 Released -> Released
@@ -114,14 +114,14 @@ start_link(Name, Pid) -> gen_server:start_link(?MODULE, {Name, Pid}, []).
 %% It traps no exits, so that it can be ended while it waits for the store.
 -spec init({term(), pid()}) -> {ok, #state{}}.
 init({Name, Pid}) ->
-    {ok, #state{name = Name, pid = Pid, process = erlang:monitor(process, Pid), asked = now_ms()}}.
+    {ok, #state{name = Name, pid = Pid, process = erlang:monitor(process, Pid), claimed_at = now_ms()}}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
     {reply, ok, #state{}, {continue, {watch, paxos_kv:rev()}}} | {reply, term(), #state{}} |
     {stop, normal, #state{}}.
 handle_call({register, Deadline}, From, S) ->
     case claim(S, Deadline) of
-        {ok, Rev} -> {reply, ok, S#state{asked = now_ms()}, {continue, {watch, Rev}}};
+        {ok, Rev} -> {reply, ok, S#state{claimed_at = now_ms()}, {continue, {watch, Rev}}};
         {error, _} = Error ->
             gen_server:reply(From, Error),
             {stop, normal, S}
@@ -131,10 +131,10 @@ handle_call(_, _, S) -> {reply, {error, bad_request}, S}.
 %% The watch ends when the key is lost. It begins when all that already wait have their names.
 -spec handle_continue({watch, paxos_kv:rev()}, #state{}) -> {noreply, #state{}}.
 handle_continue({watch, Rev}, #state{name = Name} = S) ->
-    Start = fun() -> paxos_kv_watcher:start({lost, paxos_kv_names:key(Name), Rev}, [{silence, ?SILENCE}]) end,
+    Start = fun() -> paxos_kv_watcher:start({lost, paxos_kv_names:key(Name), Rev}, [{silence, ?SILENCE_TIMEOUT}]) end,
     case paxos_kv_gate:pass(Start, infinity) of
         {ok, Watch} -> {noreply, S#state{watch = erlang:monitor(process, Watch)}};
-        {error, _} -> {noreply, again(S)}
+        {error, _} -> {noreply, schedule_claim(S)}
     end.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
@@ -144,24 +144,24 @@ handle_cast(_, S) -> {noreply, S}.
     {noreply, #state{}} | {noreply, #state{}, {continue, {watch, paxos_kv:rev()}}} | {stop, normal, #state{}}.
 %% The process runs on another node, and may still do so.
 handle_info({'DOWN', Ref, process, _, noconnection}, #state{process = Ref} = S) ->
-    _ = erlang:send_after(?AGAIN, self(), monitor),
+    _ = erlang:send_after(?MAX_BACKOFF, self(), monitor),
     {noreply, S#state{process = undefined}};
 handle_info(monitor, S) -> {noreply, S#state{process = erlang:monitor(process, S#state.pid)}};
 handle_info({'DOWN', Ref, process, _, _}, #state{process = Ref} = S) -> {stop, normal, S};
-handle_info({'DOWN', Ref, process, _, _}, #state{watch = Ref} = S) -> {noreply, again(S)};
+handle_info({'DOWN', Ref, process, _, _}, #state{watch = Ref} = S) -> {noreply, schedule_claim(S)};
 handle_info(claim, #state{pid = Pid} = S) ->
-    Asked = now_ms(),
-    Deadline = Asked + ?ATTEMPT,
+    ClaimedAt = now_ms(),
+    Deadline = ClaimedAt + ?CLAIM_TIMEOUT,
     case paxos_kv_gate:pass(fun() -> claim(S, Deadline) end, Deadline) of
-        {ok, Rev} -> {noreply, S#state{asked = Asked}, {continue, {watch, Rev}}};
+        {ok, Rev} -> {noreply, S#state{claimed_at = ClaimedAt}, {continue, {watch, Rev}}};
         {error, {taken, Pid}} -> {stop, normal, S}; % registered again by somebody else
         {error, given_up} -> {stop, normal, S};
         {error, {taken, Other}} ->
-            yield(Other, S),
+            terminate_on_conflict(Other, S),
             {stop, normal, S};
         %% Neither the store nor this node reaches the process.
         {error, invalid_value} when S#state.process =:= undefined -> {stop, normal, S};
-        _ -> {noreply, again(S#state{asked = Asked})}
+        _ -> {noreply, schedule_claim(S#state{claimed_at = ClaimedAt})}
     end;
 handle_info(_, S) -> {noreply, S}.
 
@@ -172,19 +172,19 @@ terminate(_, #state{pid = Pid}) ->
     ok.
 
 %% Asks the store for the name again: at once, unless that was just done.
-again(#state{asked = Asked} = S) ->
-    _ = erlang:send_after(max(0, Asked + ?AGAIN - now_ms()), self(), claim),
+schedule_claim(#state{claimed_at = ClaimedAt} = S) ->
+    _ = erlang:send_after(max(0, ClaimedAt + ?MAX_BACKOFF - now_ms()), self(), claim),
     S.
 
 %% Asks for the name until the answer is final, or the time is over.
-claim(S, Deadline) -> claim(S, Deadline, ?PAUSE, indeterminate).
+claim(S, Deadline) -> claim(S, Deadline, ?MIN_BACKOFF, indeterminate).
 
-claim(S, Deadline, Pause, Before) ->
-    case ask(S, Deadline) of
+claim(S, Deadline, Backoff, Before) ->
+    case put_name(S, Deadline) of
         {again, Answer} ->
             Reason = if Answer =:= indeterminate -> Before; true -> Answer end,
-            case paxos_kv_retry:left(Deadline) > Pause + ?ENOUGH of
-                true -> receive after Pause -> claim(S, Deadline, min(2 * Pause, ?AGAIN), Reason) end;
+            case paxos_kv_retry:left(Deadline) > Backoff + ?MIN_RETRY_TIME of
+                true -> receive after Backoff -> claim(S, Deadline, min(2 * Backoff, ?MAX_BACKOFF), Reason) end;
                 false -> {error, Reason}
             end;
         Final -> Final
@@ -192,15 +192,15 @@ claim(S, Deadline, Pause, Before) ->
 
 %% The name is tied to the process, and to its anchor or this one: so the key is erased when either
 %% ends, also after a put with an unknown outcome.
-ask(#state{name = Name, pid = Pid}, Deadline) ->
+put_name(#state{name = Name, pid = Pid}, Deadline) ->
     Mine = {Pid, self()},
-    Put = fun(Tie) -> paxos_kv:put(paxos_kv_names:key(Name), Mine, [rev, Tie, {pid, Pid} | in_time(Deadline)]) end,
+    Put = fun(Tie) -> paxos_kv:put(paxos_kv_names:key(Name), Mine, [rev, Tie, {pid, Pid} | attempt_options(Deadline)]) end,
     case with_anchor(Pid, Put, Deadline) of
         {ok, Mine, Rev} -> {ok, Rev};
         {ok, {Other, _}, _} when is_pid(Other) ->
             %% A supervisor that starts a process again is quicker than the erasure of
             %% the old one's name.
-            case has_ended(Other) of
+            case has_exited(Other) of
                 true -> {again, timeout};
                 false -> {error, {taken, Other}}
             end;
@@ -211,11 +211,11 @@ ask(#state{name = Name, pid = Pid}, Deadline) ->
 
 with_anchor(Pid, Put, _) when node(Pid) =:= node() -> Put({pid, self()});
 with_anchor(Pid, Put, Deadline) ->
-    case paxos_kv:release(anchor(self()), ?NO_REV, in_time(Deadline)) of
+    case paxos_kv:release(anchor(self()), ?NO_REV, attempt_options(Deadline)) of
         ok ->
-            case paxos_kv:put(anchor(self()), Pid, [{pid, Pid} | in_time(Deadline)]) of
+            case paxos_kv:put(anchor(self()), Pid, [{pid, Pid} | attempt_options(Deadline)]) of
                 {ok, _} ->
-                    case paxos_kv:get(given_up(self()), in_time(Deadline)) of
+                    case paxos_kv:get(unregistered_marker(self()), attempt_options(Deadline)) of
                         {error, not_found} -> Put({key, anchor(self())});
                         {ok, _} -> {error, given_up};
                         Error -> Error
@@ -227,11 +227,11 @@ with_anchor(Pid, Put, Deadline) ->
         Error -> Error
     end.
 
-in_time(Deadline) -> [{no_quorum, return}, {timeout, paxos_kv_retry:left(Deadline)}].
+attempt_options(Deadline) -> [{no_quorum, return}, {timeout, paxos_kv_retry:left(Deadline)}].
 
 %% The anchor of a registration, and the key that says that its name was given up.
 anchor(Registration) -> {?MODULE, Registration}.
-given_up(Registration) -> {?MODULE, Registration, given_up}.
+unregistered_marker(Registration) -> {?MODULE, Registration, given_up}.
 
 %% Releases an anchor.
 release(Registration, Deadline) ->
@@ -241,8 +241,8 @@ release(Registration, Deadline) ->
     end.
 
 %% When in doubt, the process runs.
-has_ended(Pid) when node(Pid) =:= node() -> not is_process_alive(Pid);
-has_ended(Pid) ->
+has_exited(Pid) when node(Pid) =:= node() -> not is_process_alive(Pid);
+has_exited(Pid) ->
     try erpc:call(node(Pid), erlang, is_process_alive, [Pid], 1000) of
         Alive -> not Alive
     catch
@@ -250,13 +250,13 @@ has_ended(Pid) ->
     end.
 
 %% Ends the process, since another has its name.
-yield(Other, #state{name = Name, pid = Pid, process = Ref}) ->
+terminate_on_conflict(Other, #state{name = Name, pid = Pid, process = Ref}) ->
     ?LOG_WARNING("paxos_kv: ~p is ended: it lost the name ~0tp while its node was cut off from the store, and ~p has it now",
         [Pid, Name, Other]),
     paxos_kv_telemetry:event([name, conflict], #{}, #{name => Name, pid => Pid, other => Other}),
     true = exit(Pid, {name_conflict, Name, Other}),
     receive {'DOWN', Ref, process, _, _} -> ok
-    after ?SHUTDOWN -> exit(Pid, kill)
+    after ?SHUTDOWN_TIMEOUT -> exit(Pid, kill)
     end.
 
 now_ms() -> erlang:monotonic_time(millisecond).

@@ -45,22 +45,22 @@
     %% Why the last attempt failed.
     reason = timeout :: atom(),
     resampled = false :: boolean(),
-    pause = 20 :: pos_integer()
+    backoff = 20 :: pos_integer()
 }).
 
 %% An attempt gets half of the time that is left, so that there is time for another node when
 %% this one does not answer; but no less than ?LEAST, and no more than ?MOST.
--define(LEAST, 500).
--define(MOST, 10000).
+-define(MIN_ATTEMPT_TIMEOUT, 500).
+-define(MAX_ATTEMPT_TIMEOUT, 10000).
 %% How much earlier than the client a node gives up, at least.
--define(MARGIN, 100).
+-define(REPLY_MARGIN, 100).
 %% After the first, no attempt has less time than this: it would end without an answer, and
 %% nobody would know whether it took effect.
--define(ENOUGH, 100).
+-define(MIN_RETRY_TIME, 100).
 %% A receive takes no longer timeout.
--define(MOST_OF_OTP, 16#ffffffff).
+-define(MAX_RECEIVE_TIMEOUT, 16#ffffffff).
 %% The pause between attempts begins with that of the record, and doubles.
--define(LONGEST_PAUSE, 500).
+-define(MAX_BACKOFF, 500).
 
 -spec deadline(timeout()) -> deadline().
 deadline(infinity) -> infinity;
@@ -68,7 +68,7 @@ deadline(Timeout) -> erlang:monotonic_time(millisecond) + Timeout.
 
 -spec left(deadline()) -> timeout().
 left(infinity) -> infinity;
-left(Deadline) -> min(?MOST_OF_OTP, max(0, Deadline - erlang:monotonic_time(millisecond))).
+left(Deadline) -> min(?MAX_RECEIVE_TIMEOUT, max(0, Deadline - erlang:monotonic_time(millisecond))).
 
 %% @doc Request makes the request for an attempt of so many milliseconds.
 -spec run(kind(), {atom(), fun((pos_integer()) -> term())}, paxos_kv_options:call()) -> term().
@@ -79,7 +79,7 @@ run(Kind, {Server, Request}, #{timeout := Timeout, at := At, no_quorum := Policy
 attempt(#run{deadline = Deadline} = R) ->
     case node_for(R) of
         {ok, Node} -> attempt(R, Node, left(Deadline));
-        {error, no_node} when R#run.policy =:= retry -> again(R#run{reason = no_node});
+        {error, no_node} when R#run.policy =:= retry -> retry(R#run{reason = no_node});
         {error, Reason} -> failed(R#run{reason = Reason})
     end.
 
@@ -96,75 +96,75 @@ node_for(#run{at = Node, deadline = Deadline}) ->
 %% At least one attempt is made.
 attempt(#run{kind = {write, _, _}, earlier = Earlier} = R, Node, Left) ->
     Above = case Earlier of {_, To} -> To; _ -> 0 end,
-    case paxos_kv_window:next(Node, Above, slice(R#run.kind, Left)) of
+    case paxos_kv_window:next(Node, Above, attempt_timeout(R#run.kind, Left)) of
         {ok, Window} -> send(R#run{window = Window}, Node, [{window, Window} | [{earlier, Earlier} || Above > 0]]);
         unsupported when R#run.unknown -> unfenced(R, fun(Unfenced) -> send(Unfenced, Node, []) end);
         unsupported -> send(R#run{window = none}, Node, []);
-        {error, busy} -> again(R#run{reason = busy});
-        {error, timeout} -> again(silent(R#run{lost = Node}));
-        {error, _} -> again(R#run{lost = Node, reason = no_node})
+        {error, busy} -> retry(R#run{reason = busy});
+        {error, timeout} -> retry(record_timeout(R#run{lost = Node}));
+        {error, _} -> retry(R#run{lost = Node, reason = no_node})
     end;
 attempt(R, Node, _) -> send(R, Node, []).
 
 send(#run{kind = Kind, server = Server, request = Request, deadline = Deadline} = R, Node, Options) ->
-    Slice = slice(Kind, left(Deadline)),
-    case paxos_kv_call:ask({Server, Node}, with_options(Request(given(Slice)), Options), Slice) of
-        {reply, Reply} -> replied(Reply, Node, R);
-        unsent -> again(R#run{lost = Node, reason = no_node});
+    Timeout = attempt_timeout(Kind, left(Deadline)),
+    case paxos_kv_call:request({Server, Node}, with_options(Request(server_timeout(Timeout)), Options), Timeout) of
+        {reply, Reply} -> on_reply(Reply, Node, R);
+        unsent -> retry(R#run{lost = Node, reason = no_node});
         unknown when Kind =:= resize; Kind =:= unrepeatable -> {error, indeterminate};
-        unknown -> doubt(R#run{lost = Node})
+        unknown -> on_unknown_outcome(R#run{lost = Node})
     end.
 
 with_options(Request, []) -> Request;
 with_options({put, Key, Value, Wire}, Options) -> {put, Key, Value, Options ++ Wire}.
 
 %% Continues after an attempt that may have taken effect.
-doubt(#run{kind = {write, _, _}, window = Window, earlier = Earlier} = R) ->
-    Unknown = silent(R#run{unknown = true}),
+on_unknown_outcome(#run{kind = {write, _, _}, window = Window, earlier = Earlier} = R) ->
+    Unknown = record_timeout(R#run{unknown = true}),
     case {Earlier, Window} of
-        {none, {_, _}} -> again(Unknown#run{earlier = Window});
-        {{From, _}, {_, To}} -> again(Unknown#run{earlier = {From, To}});
-        _ -> unfenced(Unknown, fun again/1)
+        {none, {_, _}} -> retry(Unknown#run{earlier = Window});
+        {{From, _}, {_, To}} -> retry(Unknown#run{earlier = {From, To}});
+        _ -> unfenced(Unknown, fun retry/1)
     end;
-doubt(R) -> again(silent(R#run{unknown = true})).
+on_unknown_outcome(R) -> retry(record_timeout(R#run{unknown = true})).
 
 %% Continues a put whose earlier attempts cannot be fenced, if its key is permanent.
 unfenced(#run{kind = {write, _, permanent}} = R, Continue) -> Continue(R#run{window = none, earlier = unfenced});
 unfenced(_, _) -> {error, indeterminate}.
 
-slice(_, 0) -> 1;
-slice(Kind, Left) when Kind =:= resize; Kind =:= unrepeatable -> min(Left, ?MOST); % no other node can take over
-slice(_, infinity) -> ?MOST;
-slice(_, Left) when Left =< 2 * ?LEAST -> Left;
-slice(_, Left) -> min(Left div 2, ?MOST).
+attempt_timeout(_, 0) -> 1;
+attempt_timeout(Kind, Left) when Kind =:= resize; Kind =:= unrepeatable -> min(Left, ?MAX_ATTEMPT_TIMEOUT); % no other node can take over
+attempt_timeout(_, infinity) -> ?MAX_ATTEMPT_TIMEOUT;
+attempt_timeout(_, Left) when Left =< 2 * ?MIN_ATTEMPT_TIMEOUT -> Left;
+attempt_timeout(_, Left) -> min(Left div 2, ?MAX_ATTEMPT_TIMEOUT).
 
 %% A node gives up a little earlier than the client, so that its answer still arrives.
-given(Slice) -> max(1, Slice - max(Slice div 10, min(?MARGIN, Slice div 2))).
+server_timeout(Timeout) -> max(1, Timeout - max(Timeout div 10, min(?REPLY_MARGIN, Timeout div 2))).
 
 %% The text of an error changes nothing about it.
-replied({error, {Reason, Text}}, Node, #run{kind = resize} = R) when Reason =/= bad_request ->
-    case replied({error, Reason}, Node, R) of
+on_reply({error, {Reason, Text}}, Node, #run{kind = resize} = R) when Reason =/= bad_request ->
+    case on_reply({error, Reason}, Node, R) of
         {error, Reason} -> {error, {Reason, Text}};
         Later -> Later
     end;
 %% First the answers after which another attempt may help. Only indeterminate leaves the
 %% outcome open.
-replied({error, Reason}, Node, #run{kind = unrepeatable, unknown = false} = R) when Reason =:= timeout; Reason =:= no_quorum ->
-    replied({error, Reason}, Node, R#run{unknown = true}); % c78995d does not report that it has sent a change
-replied({error, expired}, Node, R) -> resample(Node, R);
-replied({error, {bad_request, <<"unknown option {window,", _/binary>>}}, Node, R) -> resample(Node, R);
-replied({error, undecidable}, _, _) -> {error, indeterminate};
-replied({error, no_quorum}, _, #run{policy = retry} = R) -> again(R#run{reason = no_quorum});
-replied({error, no_quorum}, _, R) -> failed(R#run{reason = no_quorum});
-replied({error, indeterminate}, _, R) -> doubt(R);
-replied({error, closed}, Node, R) -> again(R#run{reason = closed, lost = Node});
-replied({error, Reason}, _, R) when Reason =:= timeout; Reason =:= busy -> again(R#run{reason = Reason});
-replied(Reply, _, #run{unknown = true} = R) ->
+on_reply({error, Reason}, Node, #run{kind = unrepeatable, unknown = false} = R) when Reason =:= timeout; Reason =:= no_quorum ->
+    on_reply({error, Reason}, Node, R#run{unknown = true}); % c78995d does not report that it has sent a change
+on_reply({error, expired}, Node, R) -> resample(Node, R);
+on_reply({error, {bad_request, <<"unknown option {window,", _/binary>>}}, Node, R) -> resample(Node, R);
+on_reply({error, undecidable}, _, _) -> {error, indeterminate};
+on_reply({error, no_quorum}, _, #run{policy = retry} = R) -> retry(R#run{reason = no_quorum});
+on_reply({error, no_quorum}, _, R) -> failed(R#run{reason = no_quorum});
+on_reply({error, indeterminate}, _, R) -> on_unknown_outcome(R);
+on_reply({error, closed}, Node, R) -> retry(R#run{reason = closed, lost = Node});
+on_reply({error, Reason}, _, R) when Reason =:= timeout; Reason =:= busy -> retry(R#run{reason = Reason});
+on_reply(Reply, _, #run{unknown = true} = R) ->
     case settles(R, Reply) of
         true -> Reply;
         false -> {error, indeterminate}
     end;
-replied(Reply, _, _) -> Reply.
+on_reply(Reply, _, _) -> Reply.
 
 %% Whether a reply proves that the attempts before it cannot take effect any more.
 settles(#run{kind = read}, _) -> true;
@@ -179,19 +179,19 @@ resample(Node, #run{resampled = Resampled} = R) ->
     ok = paxos_kv_window:forget(Node),
     case not Resampled andalso left(R#run.deadline) > 0 of
         true -> attempt(R#run{resampled = true});
-        false -> again(R)
+        false -> retry(R)
     end.
 
-again(#run{deadline = Deadline, pause = Pause} = R) ->
+retry(#run{deadline = Deadline, backoff = Backoff} = R) ->
     case left(Deadline) of
-        Left when Left > Pause + ?ENOUGH ->
-            receive after Pause -> attempt(R#run{pause = min(2 * Pause, ?LONGEST_PAUSE)}) end;
+        Left when Left > Backoff + ?MIN_RETRY_TIME ->
+            receive after Backoff -> attempt(R#run{backoff = min(2 * Backoff, ?MAX_BACKOFF)}) end;
         _ -> failed(R)
     end.
 
 %% An attempt without an answer changes nothing about what is known: that there is no quorum.
-silent(#run{reason = no_quorum} = R) -> R;
-silent(R) -> R#run{reason = timeout}.
+record_timeout(#run{reason = no_quorum} = R) -> R;
+record_timeout(R) -> R#run{reason = timeout}.
 
 failed(#run{kind = Kind, unknown = true}) when Kind =/= read -> {error, indeterminate};
 failed(#run{policy = fail, reason = no_quorum}) -> exit(no_quorum);

@@ -7,7 +7,7 @@
 %% that the first one knows.
 -module(paxos_kv_search).
 
--export([start/1, configured/0, reach_all/1, connect/2, speaks_tls/2]).
+-export([start/1, configured/0, connect_to_peers/1, connect/2, speaks_tls/2]).
 
 -export_type([found/0]).
 
@@ -16,16 +16,16 @@
 
 -define(SERVICE, 'PaxosKV.Cluster').
 %% How long each of the two steps waits for the nodes that it asks.
--define(PATIENCE, 1000).
+-define(STEP_TIMEOUT, 1000).
 
 %% @doc Starts a search. Lost is the node that another is wanted for.
 -spec start(node() | undefined) -> {pid(), reference()}.
 start(Lost) -> spawn_monitor(fun() -> exit(search(Lost)) end).
 
 search(Lost) ->
-    case first(ask_each(quorum, configured() ++ nodes(connected)), Lost, {none, []}, until()) of
+    case select_node(request_each(quorum, configured() ++ nodes(connected)), Lost, {none, []}, step_deadline()) of
         {found, Node, _} = Found ->
-            reach_all(Node),
+            connect_to_peers(Node),
             Found;
         {none, Reasons} -> {none, lists:sort(Reasons)}
     end.
@@ -38,10 +38,10 @@ configured() ->
 
 %% @doc Connects this node to all that Node is connected to, and waits until they
 %% have taken note of it, but not for long.
--spec reach_all(node()) -> ok.
-reach_all(Node) ->
-    case paxos_kv_call:ask({?SERVICE, Node}, nodes, ?PATIENCE) of
-        {reply, Nodes} when is_list(Nodes) -> all(ask_each(ping, Nodes -- nodes(connected)), until());
+-spec connect_to_peers(node()) -> ok.
+connect_to_peers(Node) ->
+    case paxos_kv_call:request({?SERVICE, Node}, nodes, ?STEP_TIMEOUT) of
+        {reply, Nodes} when is_list(Nodes) -> await_all(request_each(ping, Nodes -- nodes(connected)), step_deadline());
         _ -> ok
     end.
 
@@ -63,16 +63,16 @@ connect(Node) -> connected(Node) orelse net_kernel:connect_node(Node) =:= true.
 
 connected(Node) -> Node =:= node() orelse lists:member(Node, nodes(connected)).
 
-until() -> paxos_kv_retry:deadline(?PATIENCE).
+step_deadline() -> paxos_kv_retry:deadline(?STEP_TIMEOUT).
 
 %% Processes that connect to nodes and ask them; each ends with the answer.
-ask_each(Request, Nodes) ->
+request_each(Request, Nodes) ->
     maps:from_list([{Ref, Node} || Node <- lists:usort(Nodes), Node =/= node(),
-        {_, Ref} <- [spawn_monitor(fun() -> exit(ask(Node, Request)) end)]]).
+        {_, Ref} <- [spawn_monitor(fun() -> exit(request(Node, Request)) end)]]).
 
-ask(Node, Request) ->
+request(Node, Request) ->
     Connected = connect(Node),
-    case paxos_kv_call:ask({?SERVICE, Node}, Request, ?PATIENCE) of
+    case paxos_kv_call:request({?SERVICE, Node}, Request, ?STEP_TIMEOUT) of
         unsent when Connected -> {failed, "runs no store"};
         unsent -> {failed, why_not_connected(Node)};
         Answer -> Answer
@@ -80,33 +80,33 @@ ask(Node, Request) ->
 
 %% The first that sees a quorum, or else one that answers, and not Lost unless
 %% there is no other; or why none does.
-first(Asked, _, Best, _) when map_size(Asked) =:= 0 -> Best;
-first(Asked, Lost, Best, Until) ->
+select_node(Pending, _, Best, _) when map_size(Pending) =:= 0 -> Best;
+select_node(Pending, Lost, Best, Deadline) ->
     receive
-        {'DOWN', Ref, process, _, Answer} when is_map_key(Ref, Asked) ->
-            {Node, Rest} = maps:take(Ref, Asked),
+        {'DOWN', Ref, process, _, Answer} when is_map_key(Ref, Pending) ->
+            {Node, Rest} = maps:take(Ref, Pending),
             case Answer of
                 {reply, true} when Node =/= Lost -> {found, Node, true};
-                {reply, Quorum} when is_boolean(Quorum) -> first(Rest, Lost, better(Best, {found, Node, Quorum}, Lost), Until);
-                {failed, Reason} -> first(Rest, Lost, worse(Best, Node, Reason), Until);
-                _ -> first(Rest, Lost, worse(Best, Node, "does not answer"), Until)
+                {reply, Quorum} when is_boolean(Quorum) -> select_node(Rest, Lost, better(Best, {found, Node, Quorum}, Lost), Deadline);
+                {failed, Reason} -> select_node(Rest, Lost, add_failure(Best, Node, Reason), Deadline);
+                _ -> select_node(Rest, Lost, add_failure(Best, Node, "does not answer"), Deadline)
             end
-    after paxos_kv_retry:left(Until) ->
-        maps:fold(fun(_, Node, Sofar) -> worse(Sofar, Node, "does not answer") end, Best, Asked)
+    after paxos_kv_retry:left(Deadline) ->
+        maps:fold(fun(_, Node, Sofar) -> add_failure(Sofar, Node, "does not answer") end, Best, Pending)
     end.
 
 better({none, _}, Found, _) -> Found;
 better({found, Lost, false}, Found, Lost) -> Found;
 better(Best, _, _) -> Best.
 
-worse({none, Reasons}, Node, Reason) -> {none, [{Node, Reason} | Reasons]};
-worse(Best, _, _) -> Best.
+add_failure({none, Reasons}, Node, Reason) -> {none, [{Node, Reason} | Reasons]};
+add_failure(Best, _, _) -> Best.
 
-all(Asked, _) when map_size(Asked) =:= 0 -> ok;
-all(Asked, Until) ->
+await_all(Pending, _) when map_size(Pending) =:= 0 -> ok;
+await_all(Pending, Deadline) ->
     receive
-        {'DOWN', Ref, process, _, _} when is_map_key(Ref, Asked) -> all(maps:remove(Ref, Asked), Until)
-    after paxos_kv_retry:left(Until) -> ok
+        {'DOWN', Ref, process, _, _} when is_map_key(Ref, Pending) -> await_all(maps:remove(Ref, Pending), Deadline)
+    after paxos_kv_retry:left(Deadline) -> ok
     end.
 
 why_not_connected(Node) ->
@@ -122,7 +122,7 @@ why_not_connected(Node) ->
     end.
 
 why_refused(Name, Host) ->
-    case erl_epmd:port_please(Name, Host, ?PATIENCE) of
+    case erl_epmd:port_please(Name, Host, ?STEP_TIMEOUT) of
         {port, Port, _} -> refusal(speaks_tls(Host, Port), init:get_argument(proto_dist));
         _ -> "does not run, or the port mapper (epmd) of its host cannot be reached"
     end.
@@ -134,15 +134,15 @@ refusal(_, _) -> "does not let this node connect: do both have the same cookie?"
 
 %% The shortest beginning of a TLS connection (RFC 5246, 7.4.1.2). A node without TLS waits for
 %% the rest of what it takes for a long name.
--define(HELLO, <<22,3,1,45:16, 1,41:24, 3,3, 0:256, 0, 2:16,16#C0,16#2F, 1,0>>).
+-define(CLIENT_HELLO, <<22,3,1,45:16, 1,41:24, 3,3, 0:256, 0, 2:16,16#C0,16#2F, 1,0>>).
 
 %% @private Whether what listens at a port answers in TLS.
 -spec speaks_tls(inet:hostname(), inet:port_number()) -> boolean().
 speaks_tls(Host, Port) ->
-    case gen_tcp:connect(Host, Port, [binary, {active, false}], ?PATIENCE) of
+    case gen_tcp:connect(Host, Port, [binary, {active, false}], ?STEP_TIMEOUT) of
         {ok, Socket} ->
-            ok = gen_tcp:send(Socket, ?HELLO),
-            Answer = gen_tcp:recv(Socket, 2, ?PATIENCE div 4),
+            ok = gen_tcp:send(Socket, ?CLIENT_HELLO),
+            Answer = gen_tcp:recv(Socket, 2, ?STEP_TIMEOUT div 4),
             ok = gen_tcp:close(Socket),
             lists:member(Answer, [{ok, <<21,3>>}, {ok, <<22,3>>}]); % an alert, or a handshake
         {error, _} -> false

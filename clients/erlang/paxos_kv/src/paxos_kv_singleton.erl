@@ -40,12 +40,12 @@
 -type child() :: supervisor:child_spec() | fun((paxos_kv:rev()) -> supervisor:child_spec()).
 
 %% The pause before the store is asked again, if it gave no answer.
--define(PAUSE, 500).
+-define(RETRY_DELAY, 500).
 %% How long the process may take to end when another node may start it soon. A node that is cut
 %% off knows it 0.7 s before the others may: docs/erasure.md.
--define(GRACE, 500).
+-define(SHUTDOWN_TIMEOUT, 500).
 %% How long a lookup may take: the timeout of the call that needs it is not known here.
--define(LOOKUP, 2000).
+-define(LOOKUP_TIMEOUT, 2000).
 
 -record(state, {
     name :: term(),
@@ -71,9 +71,9 @@ start_link(Name, Child) -> gen_server:start_link(?MODULE, {Name, Child}, []).
 %% gives no answer, or the node of the process, or while the process takes long to start.
 -spec whereis_name(term()) -> pid() | undefined.
 whereis_name(Name) ->
-    case paxos_kv:get(key(Name), [], ?LOOKUP) of
+    case paxos_kv:get(key(Name), [], ?LOOKUP_TIMEOUT) of
         {ok, {Keeper, _}} ->
-            try erpc:call(node(Keeper), ?MODULE, child, [Keeper], ?LOOKUP)
+            try erpc:call(node(Keeper), ?MODULE, child, [Keeper], ?LOOKUP_TIMEOUT)
             catch
                 error:{erpc, timeout} -> exit({paxos_kv, timeout});
                 _:_ -> undefined
@@ -127,8 +127,8 @@ handle_info({holds, Campaign, Mine, Rev}, #state{campaign = Campaign} = S) ->
     Known = S#state{logged = none},
     {noreply, if Mine -> run(Rev, Known); true -> Known end};
 handle_info({lost, Campaign, Reason}, #state{campaign = Campaign} = S) ->
-    _ = erlang:send_after(if Reason =:= erased -> 0; true -> ?PAUSE end, self(), campaign),
-    {noreply, give_up(yield(Reason, S))};
+    _ = erlang:send_after(if Reason =:= erased -> 0; true -> ?RETRY_DELAY end, self(), campaign),
+    {noreply, stop_campaign(step_down(Reason, S))};
 handle_info(campaign, S) -> {noreply, campaign(S)};
 handle_info({'EXIT', Supervisor, Reason}, #state{supervisor = Supervisor} = S) ->
     {stop, Reason, S#state{supervisor = undefined}};
@@ -138,7 +138,7 @@ handle_info(_, S) -> {noreply, S}.
 -spec terminate(term(), #state{}) -> ok.
 terminate(Reason, S) ->
     ok = stop(infinity, Reason, S),
-    _ = give_up(S),
+    _ = stop_campaign(S),
     ok.
 
 campaign(#state{name = Name} = S) ->
@@ -155,21 +155,21 @@ campaign(Keeper, Key) ->
     Keeper ! {lost, self(), Reason},
     receive after infinity -> ok end.
 
-await_loss(Key, Rev, Begun) ->
+await_loss(Key, Rev, OnWatching) ->
     case paxos_kv:lost(Key, Rev) of
         {ok, Watch} ->
             %% The child does not start if the key is lost already.
             receive {paxos_kv, Watch, {lost, Key, Rev, Early}} -> Early
             after 0 ->
-                _ = Begun(),
+                _ = OnWatching(),
                 receive {paxos_kv, Watch, {lost, Key, Rev, Reason}} -> Reason end
             end;
         {error, Reason} -> Reason
     end.
 
 %% Ends the campaign, and so the key: not before the child has ended.
-give_up(#state{campaign = undefined} = S) -> S;
-give_up(#state{campaign = Campaign} = S) ->
+stop_campaign(#state{campaign = undefined} = S) -> S;
+stop_campaign(#state{campaign = Campaign} = S) ->
     true = unlink(Campaign),
     true = exit(Campaign, kill),
     S#state{campaign = undefined}.
@@ -192,13 +192,13 @@ start(Supervisor, Child, Rev) ->
     end.
 
 %% Logs each reason once in a row.
-yield(Reason, #state{supervisor = undefined, name = Name, logged = Logged} = S) when Reason =/= erased, Reason =/= Logged ->
+step_down(Reason, #state{supervisor = undefined, name = Name, logged = Logged} = S) when Reason =/= erased, Reason =/= Logged ->
     ?LOG_WARNING("paxos_kv: this node cannot learn which node runs ~0tp: ~0tp", [Name, Reason]),
     S#state{logged = Reason};
-yield(_, #state{supervisor = undefined} = S) -> S;
-yield(Reason, #state{name = Name} = S) ->
+step_down(_, #state{supervisor = undefined} = S) -> S;
+step_down(Reason, #state{name = Name} = S) ->
     ?LOG_WARNING("paxos_kv: ~0tp stops on this node, since another node may start it: ~0tp", [Name, Reason]),
-    ok = stop(?GRACE, Reason, S),
+    ok = stop(?SHUTDOWN_TIMEOUT, Reason, S),
     S#state{supervisor = undefined, logged = Reason}.
 
 stop(_, _, #state{supervisor = undefined}) -> ok;

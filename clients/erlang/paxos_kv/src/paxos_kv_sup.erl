@@ -18,13 +18,13 @@ init(top) ->
         #{id => watchers, start => {paxos_kv_watcher, start_supervisor, []}, type => supervisor},
         #{id => registrations, start => {paxos_kv_registration, start_supervisor, []}, type => supervisor}
     ]}};
-init(watchers) -> each(paxos_kv_watcher);
-init(registrations) -> each(paxos_kv_registration);
+init(watchers) -> temporary_children(paxos_kv_watcher);
+init(registrations) -> temporary_children(paxos_kv_registration);
 %% It gets its child later, from paxos_kv_singleton.
 init(singleton) -> {ok, {#{}, []}}.
 
 %% One that ends is not started again: the process that it was for knows, or has ended.
-each(Module) ->
+temporary_children(Module) ->
     {ok, {#{strategy => simple_one_for_one}, [
         #{id => Module, start => {Module, start_link, []}, restart => temporary}
     ]}}.

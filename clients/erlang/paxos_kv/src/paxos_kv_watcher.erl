@@ -23,9 +23,9 @@
 -type what() :: watch | {watch, paxos_kv:key()} | {lost, paxos_kv:key(), paxos_kv:rev()}.
 
 %% How long a node may take to answer, and the pause before the next is asked.
--define(PATIENCE, 1000).
--define(PAUSE, 50).
--define(BEAT, 300).
+-define(REQUEST_TIMEOUT, 1000).
+-define(RETRY_DELAY, 50).
+-define(PING_INTERVAL, 300).
 
 -record(state, {
     owner :: pid(),
@@ -38,8 +38,8 @@
     node = undefined :: {node(), pid()} | undefined,
     lost = undefined :: node() | undefined,
     %% When the last ping that was answered was sent, and for how long it counts.
-    asked :: integer(),
-    counts :: pos_integer()
+    confirmed_at :: integer(),
+    lease :: pos_integer()
 }).
 
 %% @doc The supervisor of these processes.
@@ -54,7 +54,7 @@ start(What, Options) ->
         {ok, Call} ->
             Tag = make_ref(),
             try supervisor:start_child(paxos_kv_watchers, [self(), Tag, Call#{what => What}]) of
-                {ok, Pid} -> started(Pid, Tag)
+                {ok, Pid} -> await_start(Pid, Tag)
             catch
                 exit:_ -> {error, not_started}
             end
@@ -63,7 +63,7 @@ start(What, Options) ->
 kind({lost, _, _}) -> lost;
 kind(_) -> watch.
 
-started(Pid, Tag) ->
+await_start(Pid, Tag) ->
     Ref = erlang:monitor(process, Pid),
     receive
         {Tag, Result} ->
@@ -79,7 +79,7 @@ stop(Pid) ->
     Pid ! stop,
     %% It answers in time, unless it is suspended, or no watch.
     receive {'DOWN', Ref, process, _, _} -> ok
-    after 5 * ?PATIENCE -> true = erlang:demonitor(Ref, [flush])
+    after 5 * ?REQUEST_TIMEOUT -> true = erlang:demonitor(Ref, [flush])
     end,
     flush(Pid).
 
@@ -96,11 +96,11 @@ init({Owner, Tag, #{what := What, at := At, timeout := Timeout, wire := Wire}}) 
     process_flag(trap_exit, true),
     _ = erlang:monitor(process, Owner),
     #{bucket := Bucket, silence := Silence} = maps:merge(#{bucket => 'PaxosKV', silence => 5000}, maps:from_list(Wire)),
-    {ok, next_beat(#state{owner = Owner, what = What, server = server(Bucket), at = At, asked = now_ms(), counts = Silence * 3 div 10,
+    {ok, schedule_ping(#state{owner = Owner, what = What, server = server(Bucket), at = At, confirmed_at = now_ms(), lease = Silence * 3 div 10,
                           caller = {Owner, Tag, paxos_kv_retry:deadline(Timeout)}}), {continue, connect}}.
 
-next_beat(#state{counts = Counts} = S) ->
-    _ = erlang:send_after(max(?BEAT, Counts div 5), self(), beat),
+schedule_ping(#state{lease = Lease} = S) ->
+    _ = erlang:send_after(max(?PING_INTERVAL, Lease div 5), self(), beat),
     S.
 
 server(Bucket) when is_atom(Bucket) -> server(atom_to_list(Bucket));
@@ -116,45 +116,45 @@ handle_call(_, _, S) -> {reply, {error, bad_request}, S}.
 handle_cast(_, S) -> {noreply, S}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, normal, #state{}}.
-handle_info({By, {paxos_kv, _, Event}}, #state{node = {_, By}} = S) ->
-    told(Event, S);
-handle_info({By, {'DOWN', _, process, _, _}}, #state{node = {_, By}} = S) ->
-    connect(leave(S));
+handle_info({Relay, {paxos_kv, _, Event}}, #state{node = {_, Relay}} = S) ->
+    on_event(Event, S);
+handle_info({Relay, {'DOWN', _, process, _, _}}, #state{node = {_, Relay}} = S) ->
+    connect(leave_node(S));
 %% As when code is loaded for the second time: that ends who still runs the first.
-handle_info({'EXIT', By, _}, #state{node = {_, By}} = S) ->
-    connect(leave(S));
+handle_info({'EXIT', Relay, _}, #state{node = {_, Relay}} = S) ->
+    connect(leave_node(S));
 handle_info({'DOWN', _, process, Owner, _}, #state{owner = Owner} = S) ->
     {stop, normal, S};
 handle_info(stop, S) ->
     {stop, normal, S};
 handle_info(connect, #state{node = undefined} = S) ->
     connect(S);
-handle_info(beat, S) -> beat(next_beat(S));
+handle_info(beat, S) -> ping_node(schedule_ping(S));
 handle_info(_, S) ->
     {noreply, S}.
 
 %% The server's end is noticed by its monitor as well.
-told(closed, S) -> {noreply, S};
-told({lost, _, _, closed}, S) -> {noreply, S};
-told({lost, _, _, _} = Lost, S) ->
-    tell(Lost, S),
+on_event(closed, S) -> {noreply, S};
+on_event({lost, _, _, closed}, S) -> {noreply, S};
+on_event({lost, _, _, _} = Lost, S) ->
+    notify(Lost, S),
     {stop, normal, S};
-told(Event, S) ->
-    tell(Event, S),
+on_event(Event, S) ->
+    notify(Event, S),
     {noreply, S}.
 
 %% The application stops.
 -spec terminate(term(), #state{}) -> ok.
 terminate(normal, _) -> ok;
-terminate(_, #state{what = {lost, Key, Rev}} = S) -> tell({lost, Key, Rev, closed}, S);
-terminate(_, S) -> tell(closed, S).
+terminate(_, #state{what = {lost, Key, Rev}} = S) -> notify({lost, Key, Rev, closed}, S);
+terminate(_, S) -> notify(closed, S).
 
 %% Asks a node for the events, now or after a pause.
 connect(S) ->
-    Wait = min(?PATIENCE, left(S)),
+    Wait = min(?REQUEST_TIMEOUT, lease_left(S)),
     case node_for(S, Wait) of
-        {ok, Node} -> ask(Node, Wait, S);
-        {error, Reason} -> again(Reason, S)
+        {ok, Node} -> subscribe(Node, Wait, S);
+        {error, Reason} -> retry(Reason, S)
     end.
 
 node_for(#state{at = undefined, lost = Lost}, Wait) -> paxos_kv_finder:find(Lost, once, Wait);
@@ -164,37 +164,37 @@ node_for(#state{at = Node}, Wait) ->
         false -> {error, no_node}
     end.
 
-ask(Node, Wait, #state{server = Server} = S) ->
+subscribe(Node, Wait, #state{server = Server} = S) ->
     Self = self(),
-    By = spawn_link(fun() ->
+    Relay = spawn_link(fun() ->
         _ = erlang:monitor(process, {Server, Node}),
         Self ! {self(), monitors},
         relay(Self)
     end),
-    Asked = now_ms(),
-    Asking = S#state{node = {Node, By}},
-    Answer = receive {By, monitors} -> paxos_kv_call:ask({Server, Node}, request(S#state.what, By), Wait)
+    SentAt = now_ms(),
+    Subscribing = S#state{node = {Node, Relay}},
+    Answer = receive {Relay, monitors} -> paxos_kv_call:request({Server, Node}, request(S#state.what, Relay), Wait)
     after Wait -> unknown
     end,
     case Answer of
-        {reply, ok} -> accepted(early_loss(S#state.what, By, Wait), Asked, Asking);
-        _ -> refused(Answer, Node, drop(Asking))
+        {reply, ok} -> accepted(early_loss(S#state.what, Relay, Wait), SentAt, Subscribing);
+        _ -> refused(Answer, Node, stop_relay(Subscribing))
     end.
 
 %% A loss is forwarded before start/2 returns, so that the caller can check for it.
-accepted(none, Asked, S) -> {noreply, begun(S#state{lost = undefined, asked = Asked})};
-accepted({lost, _, _, closed}, _, #state{node = {Node, _}} = S) -> refused({reply, {error, closed}}, Node, drop(S));
+accepted(none, SentAt, S) -> {noreply, on_started(S#state{lost = undefined, confirmed_at = SentAt})};
+accepted({lost, _, _, closed}, _, #state{node = {Node, _}} = S) -> refused({reply, {error, closed}}, Node, stop_relay(S));
 accepted(Lost, _, S) ->
-    tell(Lost, S),
-    {stop, normal, begun(S)}.
+    notify(Lost, S),
+    {stop, normal, on_started(S)}.
 
 %% The loss that the node has sent before its reply, if the members did not confirm this node.
 -spec early_loss(what(), pid(), timeout()) -> none | {lost, paxos_kv:key(), paxos_kv:rev(), term()}.
-early_loss({lost, _, _}, By, Wait) ->
-    By ! flushed,
+early_loss({lost, _, _}, Relay, Wait) ->
+    Relay ! flushed,
     receive
-        {By, {paxos_kv, _, {lost, _, _, _} = Lost}} -> Lost;
-        {By, flushed} -> none
+        {Relay, {paxos_kv, _, {lost, _, _, _} = Lost}} -> Lost;
+        {Relay, flushed} -> none
     after Wait -> none
     end;
 early_loss(_, _, _) -> none.
@@ -205,46 +205,46 @@ relay(To) ->
         relay(To)
     end.
 
-request(watch, By) -> {watch, By};
-request({watch, Key}, By) -> {watch, By, Key};
-request({lost, Key, Rev}, By) -> {lost, By, Key, Rev}.
+request(watch, Relay) -> {watch, Relay};
+request({watch, Key}, Relay) -> {watch, Relay, Key};
+request({lost, Key, Rev}, Relay) -> {lost, Relay, Key, Rev}.
 
 %% The node notices that the process for its events has ended, and sends no more.
-drop(#state{node = {Node, By}} = S) ->
-    true = unlink(By),
-    true = exit(By, kill),
+stop_relay(#state{node = {Node, Relay}} = S) ->
+    true = unlink(Relay),
+    true = exit(Relay, kill),
     S#state{node = undefined, lost = Node}.
 
-leave(S) ->
-    tell(about(behind, S), S),
-    drop(S).
+leave_node(S) ->
+    notify(scoped_event(behind, S), S),
+    stop_relay(S).
 
 %% A new node begins from the start, so events may be lost in between.
-begun(#state{caller = {Caller, Tag, _}} = S) ->
+on_started(#state{caller = {Caller, Tag, _}} = S) ->
     Caller ! {Tag, {ok, self()}},
     S#state{caller = undefined};
-begun(S) ->
-    tell(about(missed, S), S),
+on_started(S) ->
+    notify(scoped_event(missed, S), S),
     S.
 
 refused({reply, {error, {bad_request, _} = Reason}}, _, #state{caller = {_, _, _}} = S) -> failed(Reason, S);
-refused({reply, {error, Reason}}, _, S) -> again(Reason, S);
+refused({reply, {error, Reason}}, _, S) -> retry(Reason, S);
 refused(unsent, Node, S) ->
     case lists:member(Node, [node() | nodes(connected)]) of
-        true -> again(unknown_bucket, S);
-        false -> again(no_node, S)
+        true -> retry(unknown_bucket, S);
+        false -> retry(no_node, S)
     end;
-refused(_, _, S) -> again(timeout, S).
+refused(_, _, S) -> retry(timeout, S).
 
-again(Reason, #state{caller = {_, _, Deadline}} = S) ->
+retry(Reason, #state{caller = {_, _, Deadline}} = S) ->
     case paxos_kv_retry:left(Deadline) of
-        Left when Left > ?PAUSE -> later(S);
+        Left when Left > ?RETRY_DELAY -> schedule_connect(S);
         _ -> failed(Reason, S)
     end;
-again(_, S) -> later(S).
+retry(_, S) -> schedule_connect(S).
 
-later(S) ->
-    _ = erlang:send_after(?PAUSE, self(), connect),
+schedule_connect(S) ->
+    _ = erlang:send_after(?RETRY_DELAY, self(), connect),
     expire(S).
 
 failed(Reason, #state{caller = {Caller, Tag, _}} = S) ->
@@ -252,25 +252,25 @@ failed(Reason, #state{caller = {Caller, Tag, _}} = S) ->
     {stop, normal, S}.
 
 %% A node that does not answer is left: by an owner while there is time for another.
-beat(#state{node = {Node, _}} = S) ->
-    case paxos_kv_ping:answered(Node, min(?BEAT, left(S))) of
-        Asked when is_integer(Asked) -> {noreply, S#state{asked = max(Asked, S#state.asked)}};
+ping_node(#state{node = {Node, _}} = S) ->
+    case paxos_kv_ping:last_reply(Node, min(?PING_INTERVAL, lease_left(S))) of
+        SentAt when is_integer(SentAt) -> {noreply, S#state{confirmed_at = max(SentAt, S#state.confirmed_at)}};
         none ->
-            case now_ms() - S#state.asked > patience(S) of
-                true -> connect(leave(S));
+            case now_ms() - S#state.confirmed_at > failover_timeout(S) of
+                true -> connect(leave_node(S));
                 false -> expire(S)
             end
     end;
-beat(S) -> expire(S).
+ping_node(S) -> expire(S).
 
-patience(#state{what = {lost, _, _}, counts = Counts}) -> Counts div 2;
-patience(#state{counts = Counts}) -> Counts.
+failover_timeout(#state{what = {lost, _, _}, lease = Lease}) -> Lease div 2;
+failover_timeout(#state{lease = Lease}) -> Lease.
 
 %% Tells an owner, and ends, when no ping counts any more.
 expire(#state{what = {lost, Key, Rev}, caller = Caller} = S) ->
-    case left(S) of
+    case lease_left(S) of
         0 when Caller =:= undefined ->
-            tell({lost, Key, Rev, no_node}, S),
+            notify({lost, Key, Rev, no_node}, S),
             {stop, normal, S};
         0 -> failed(no_node, S);
         _ -> {noreply, S}
@@ -278,16 +278,16 @@ expire(#state{what = {lost, Key, Rev}, caller = Caller} = S) ->
 expire(S) -> {noreply, S}.
 
 %% For how long the last ping of an owner still counts.
-left(#state{what = {lost, _, _}, asked = Asked, counts = Counts}) -> max(0, Asked + Counts - now_ms());
-left(_) -> infinity.
+lease_left(#state{what = {lost, _, _}, confirmed_at = SentAt, lease = Lease}) -> max(0, SentAt + Lease - now_ms());
+lease_left(_) -> infinity.
 
 now_ms() -> erlang:monotonic_time(millisecond).
 
-about(What, #state{what = watch}) -> What;
-about(What, #state{what = {watch, Key}}) -> {What, Key};
-about(_, _) -> none.
+scoped_event(What, #state{what = watch}) -> What;
+scoped_event(What, #state{what = {watch, Key}}) -> {What, Key};
+scoped_event(_, _) -> none.
 
-tell(none, _) -> ok;
-tell(Event, #state{owner = Owner}) ->
+notify(none, _) -> ok;
+notify(Event, #state{owner = Owner}) ->
     Owner ! {paxos_kv, self(), Event},
     ok.

@@ -47,7 +47,7 @@ sample(Node, Timeout) ->
     case cached(fun() -> ets:lookup(?MODULE, Node) end) of
         [{_, Taken, Sample}] when Now - Taken < ?MAX_AGE -> Sample;
         _ ->
-            case paxos_kv_call:ask({'PaxosKV.Proposer', Node}, {ballot_clock, []}, Timeout) of
+            case paxos_kv_call:request({'PaxosKV.Proposer', Node}, {ballot_clock, []}, Timeout) of
                 {reply, {ok, Counter, Clock}} -> keep(Node, {ok, Counter, Clock - now_us()});
                 {reply, {error, {bad_request, _}}} -> keep(Node, unsupported);
                 {reply, {error, busy}} -> {error, busy};

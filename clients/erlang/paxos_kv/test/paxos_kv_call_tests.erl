@@ -6,16 +6,16 @@
 
 reply_test() ->
     Pid = paxos_kv_fake:start(?MODULE, [{reply, answer}]),
-    ?assertEqual({reply, answer}, paxos_kv_call:ask(?SERVER, question, 5000)),
+    ?assertEqual({reply, answer}, paxos_kv_call:request(?SERVER, question, 5000)),
     ?assertEqual([question], paxos_kv_fake:asked(Pid)),
     paxos_kv_fake:stop(Pid).
 
 nobody_test() ->
-    ?assertEqual(unsent, paxos_kv_call:ask(?SERVER, question, 5000)).
+    ?assertEqual(unsent, paxos_kv_call:request(?SERVER, question, 5000)).
 
 ended_while_asked_test() ->
     Pid = paxos_kv_fake:start(?MODULE, [die]),
-    ?assertEqual(unknown, paxos_kv_call:ask(?SERVER, question, 5000)),
+    ?assertEqual(unknown, paxos_kv_call:request(?SERVER, question, 5000)),
     paxos_kv_fake:await(fun() -> not is_process_alive(Pid) end).
 
 %% A reply that comes late leaves nothing in the mailbox.
@@ -26,7 +26,7 @@ late_test() ->
         receive done -> ok end
     end),
     paxos_kv_fake:await(fun() -> whereis(?MODULE) =:= Late end),
-    ?assertEqual(unknown, paxos_kv_call:ask(?SERVER, question, 1)),
+    ?assertEqual(unknown, paxos_kv_call:request(?SERVER, question, 1)),
     Late ! go,
     Late ! {flushed, self()},
     Late ! done,
@@ -35,6 +35,6 @@ late_test() ->
 
 %% To a node that cannot be reached.
 no_node_test() ->
-    ?assertEqual(unsent, paxos_kv_call:ask({?MODULE, 'nobody@127.0.0.1'}, question, 5000)),
+    ?assertEqual(unsent, paxos_kv_call:request({?MODULE, 'nobody@127.0.0.1'}, question, 5000)),
     ?assertEqual({error, no_node}, paxos_kv:get(k, [{at, 'nobody@127.0.0.1'}], 10)),
     ?assertEqual({error, no_node}, paxos_kv:get(k, [{at, 'nobody@127.0.0.1'}, {no_quorum, return}])).
