@@ -1,6 +1,6 @@
-%% Writes what h(paxos_kv) shows in a shell of Erlang, and `h :paxos_kv` in iex, from the comments of
-%% the sources. The form is that of EEP 48. edoc writes it too, but Debian has that in a package of
-%% its own, and people without it would find nothing.
+%% Generates EEP 48 documentation chunks from the source comments, for h(paxos_kv) in the Erlang shell
+%% and `h :paxos_kv` in iex. edoc can do this too, but Debian packages it separately, so it may be
+%% missing.
 -mode(compile).
 
 main([Folder]) ->
@@ -16,7 +16,7 @@ write(File, Chunk) ->
             lists:flatmap(fun entry/1, Forms)},
     ok = file:write_file(Chunk, term_to_binary(Docs, [compressed])).
 
-%% Each form with the comment before it. Those with macros cannot be parsed, and need not be.
+%% Returns each form with the comment before it. Forms with macros do not parse, and are not needed.
 forms([]) -> [];
 forms(Tokens) ->
     {Comments, Rest} = lists:splitwith(fun(T) -> element(1, T) =:= comment end, Tokens),
@@ -27,7 +27,7 @@ forms(Tokens) ->
             [{erl_parse:parse_form(Code), doc([string:trim(C, leading, "%") || {comment, _, C} <- Comments])} | forms(More)]
     end.
 
-%% A function without a text is there for a behaviour.
+%% A function without documentation is a behaviour callback, and is omitted.
 entry({{ok, {attribute, _, spec, _}}, none}) -> [];
 entry({{ok, {attribute, Line, spec, {{Name, Arity}, _}} = Spec}, Doc}) -> [entry(function, Name, Arity, Line, Spec, Doc)];
 entry({{ok, {attribute, Line, Kind, {Name, _, Parameters}} = Type}, Doc}) when Kind =:= type; Kind =:= opaque ->
@@ -56,7 +56,7 @@ blocks([Line | More], Words) -> blocks(More, [string:trim(Line) | Words]).
 paragraph([]) -> [];
 paragraph(Lines) -> [{p, [], inline(lists:append(lists:join(" ", lists:reverse(Lines))))}].
 
-%% Code is between ` and '.
+%% Inline code is delimited by ` and '.
 inline(Text) ->
     case string:split(Text, "`") of
         [Plain] -> [text(Plain)];

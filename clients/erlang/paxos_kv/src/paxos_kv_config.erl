@@ -1,18 +1,17 @@
-%% @doc A value that changes, such as a configuration, the same for all nodes.
+%% @doc A replicated, versioned value, such as a configuration.
 %%
-%% Each version is a key of its own, `{config, Key, Version}', that is never erased. The highest
-%% version is the latest, and all nodes see the same versions in the same order. Programs in Go
-%% share it by `kv.Config'.
+%% Each version is a permanent key, `{config, Key, Version}'. The highest version is the latest, and
+%% all nodes see the same versions in the same order. Go programs share the value through `kv.Config'.
 %% ```
 %% {ok, Limits} = paxos_kv_config:start_link(limits),
 %% {ok, 100} = paxos_kv_config:set(Limits, 100),
 %% {ok, 200} = paxos_kv_config:update(Limits, fun({ok, Users}) -> 2 * Users end),
 %% {ok, 200} = paxos_kv_config:latest(Limits).
 %% '''
-%% Use it for what changes only now and then: old versions take memory as long as the cluster exists.
+%% Use it for values that change rarely: old versions use memory for the lifetime of the cluster.
 %%
 %% If the store loses versions, because the cluster was restored from a backup or the bucket was
-%% emptied, the process goes back to the latest version in the store, or to none.
+%% emptied, the process reverts to the latest version in the store, or to none.
 -module(paxos_kv_config).
 
 -behaviour(gen_server).
@@ -20,16 +19,16 @@
 -export([start_link/1, start_link/2, start_link/3, child_spec/2, latest/1, set/2, update/2, subscribe/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
-%% The pause before the store is asked again, if it gave no answer.
+%% The delay before the follower retries after an error, in milliseconds.
 -define(RETRY_DELAY, 500).
 
-%% How many missing versions are filled at most.
+%% The maximum number of missing versions that a search fills.
 -define(MAX_GAPS, 10000).
 
 %% The timeout of each request of a search that has no deadline, in milliseconds.
 -define(REQUEST_TIMEOUT, 5000).
 
-%% The defaults stand for no version.
+%% One version of the value. The defaults mean that there is no version yet.
 -record(version, {
     number = 0 :: non_neg_integer(),
     rev = none :: paxos_kv:rev() | none,
@@ -53,26 +52,26 @@
 -spec start_link(paxos_kv:key()) -> {ok, pid()} | {error, term()} | ignore.
 start_link(Key) -> start_link(Key, []).
 
-%% @doc Starts a process that knows the latest version, once it does. Options are bucket, at, and
-%% timeout, for the start.
+%% @doc Starts a process that caches the latest version, and returns once it has read that version.
+%% The options are bucket, at, and timeout, which limits the start.
 -spec start_link(paxos_kv:key(), paxos_kv:options()) -> {ok, pid()} | {error, term()} | ignore.
 start_link(Key, Options) -> gen_server:start_link(?MODULE, {Key, Options}, []).
 
-%% @doc The same with a name, as gen_server:start_link/4 takes it.
+%% @doc Like start_link/2, and registers the process as gen_server:start_link/4 does.
 -spec start_link(gen_server:server_name(), paxos_kv:key(), paxos_kv:options()) -> {ok, pid()} | {error, term()} | ignore.
 start_link(Name, Key, Options) -> gen_server:start_link(Name, ?MODULE, {Key, Options}, []).
 
-%% @doc A child for a supervisor, which is registered on its node by Name.
+%% @doc Returns a child spec for a process that is registered locally as Name.
 -spec child_spec(atom(), paxos_kv:key()) -> supervisor:child_spec().
 child_spec(Name, Key) -> #{id => Name, start => {?MODULE, start_link, [{local, Name}, Key, []]}}.
 
-%% @doc The latest version that this node knows. It asks no other node.
+%% @doc Returns the latest version cached on this node, without contacting another node.
 -spec latest(gen_server:server_ref()) -> latest().
 latest(Config) ->
     {#version{latest = Latest}, _, _, _} = gen_server:call(Config, latest),
     Latest.
 
-%% @doc Makes Value the next version.
+%% @doc Stores Value as the next version.
 -spec set(gen_server:server_ref(), Value) -> {ok, Value} | {error, paxos_kv:reason()}.
 set(Config, Value) ->
     case update(Config, fun(_) -> Value end) of
@@ -85,9 +84,9 @@ set(Config, Value) ->
         Result -> Result
     end.
 
-%% @doc Calls Change with what latest/1 returns, and makes its result the next version. If another
-%% update was faster, it calls Change again with that version, so no update is lost. After
-%% indeterminate the update may have been made, once.
+%% @doc Calls Change with the result of latest/1, and stores its result as the next version. If a
+%% concurrent update wins, Change is called again with that version, so no update is lost. After
+%% indeterminate, the update has been applied at most once.
 -spec update(gen_server:server_ref(), fun((latest()) -> Value)) -> {ok, Value} | {error, paxos_kv:reason()}.
 update(Config, Change) ->
     {Known, Contiguous, Key, Location} = gen_server:call(Config, latest),
@@ -113,8 +112,8 @@ update(Config, Change, #version{number = Number, latest = Latest} = Known, Key, 
                 {true, false} ->
                     ok = gen_server:call(Config, {learned, Known, Next}),
                     update(Config, Change, Next, Key, Location);
-                %% The put has outlasted the cluster, and may have left a gap in the next one. If the
-                %% search fails, the follower searches again.
+                %% The store may have lost Known during the put, so the put may have left a gap. If
+                %% the search fails, the follower searches again.
                 {false, true} ->
                     _ = search(Config, Known, Key, Location),
                     {ok, Value};
@@ -123,7 +122,7 @@ update(Config, Change, #version{number = Number, latest = Latest} = Known, Key, 
         {error, _} = Error -> Error
     end.
 
-%% Whether the store is known to still have a version.
+%% Returns true if a read confirms that the store still has this version.
 is_stored(#version{number = 0}, _, _) -> true;
 is_stored(#version{number = Number, rev = Rev}, Key, Location) ->
     case paxos_kv:get({config, Key, Number}, [rev | Location]) of
@@ -131,8 +130,8 @@ is_stored(#version{number = Number, rev = Rev}, Key, Location) ->
         _ -> false
     end.
 
-%% Fills the gaps, and returns the version to continue from. That stays Known if the versions after it
-%% were all there, so that subscribers get each of them.
+%% Fills the gaps, and returns the version to continue from. It returns Known if that is still stored
+%% and there were no gaps, so that subscribers receive each later version.
 search(Config, Known, Key, Location) ->
     case find(Key, Location, none) of
         {ok, Highest, Gaps} ->
@@ -145,8 +144,8 @@ search(Config, Known, Key, Location) ->
         {error, _} = Error -> Error
     end.
 
-%% @doc Sends the calling process `{paxos_kv_config, Key, Value}', now if there is a value, and at
-%% each change.
+%% @doc Subscribes the calling process. It receives `{paxos_kv_config, Key, Value}' for the current
+%% value, if there is one, and on each change.
 -spec subscribe(gen_server:server_ref()) -> ok.
 subscribe(Config) -> gen_server:call(Config, {subscribe, self()}).
 
@@ -168,7 +167,7 @@ init({Key, Options}) ->
         {error, Reason} -> {stop, Reason}
     end.
 
-%% Returns the highest version in the store, and how many were missing below it.
+%% Returns the highest version in the store and the number of versions that were missing below it.
 find(Key, Location, Deadline) ->
     case list(Key, [{prefix, {config, Key}}], Location, Deadline) of
         {ok, Numbers} -> highest(lists:reverse(lists:usort(Numbers)), Key, Location, Deadline);
@@ -207,9 +206,8 @@ highest([Number | Lower], Key, Location, Deadline) ->
         {error, _} = Error -> Error
     end.
 
-%% Gives the missing versions the value of the highest one. Running programs wait for the version
-%% after their own, so they would never pass a gap. It fills from the top, so that they pass all gaps
-%% at once.
+%% Fills the missing versions with the value of the highest one. Followers wait for the version after
+%% their own, so they would never pass a gap. Filling from the top lets them pass all gaps at once.
 fill([], _, _, _, _) -> ok;
 fill([Number | Lower], Value, Key, Location, Deadline) ->
     case paxos_kv:put({config, Key, Number}, Value, Location, timeout(Deadline)) of
@@ -219,7 +217,8 @@ fill([Number | Lower], Value, Key, Location, Deadline) ->
         {error, _} = Error -> Error
     end.
 
-%% Waits for one version after the other. A server that is stopped does not end it by the link.
+%% Runs the follower, which waits for each next version. It monitors the server, because a normal exit
+%% does not propagate through the link.
 follow(Server) ->
     flush_changes(),
     {Known, _, Key, Location} = gen_server:call(Server, latest, infinity),
@@ -231,8 +230,8 @@ follow(Server) ->
 
 flush_changes() -> receive changed -> flush_changes() after 0 -> ok end.
 
-%% Watches the latest version and the next one, and returns when the former may be lost or the latter
-%% is there.
+%% Watches the latest version and the next one. Returns when the latest may be lost or the next is
+%% chosen.
 await_change(Server, #version{number = 0} = Known, Key, Location) -> await_next(Server, none, Known, Key, Location);
 await_change(Server, #version{number = Number, rev = Rev} = Known, Key, Location) ->
     with_watch({config, Key, Number}, Location, fun(Own) ->
@@ -276,7 +275,8 @@ current_rev(Server, Watch, Rev) ->
         _ -> current_rev(Server, Watch, none)
     end.
 
-%% The next event of either watch, or, with two watches, changed if the server has gone to another version.
+%% Returns the next event of either watch. With two distinct watches, it returns changed if the server
+%% has moved to another version.
 event(Server, A, B) ->
     receive
         {paxos_kv, Watch, closed} when Watch =:= A; Watch =:= B -> exit(closed);

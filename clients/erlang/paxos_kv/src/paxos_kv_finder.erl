@@ -1,12 +1,12 @@
-%% @private Knows which node of the store to ask, and whether that node has a quorum.
+%% @private Selects the store node that receives requests, and tracks whether it has a quorum.
 %%
-%% Callers read the node from a persistent term and ask it themselves, so this process is no
-%% bottleneck. Only a caller that got no answer from the node comes here, and waits for the
-%% search, of which there is one at a time. (The term is an atom, so changing it costs no
-%% garbage collection.)
+%% Callers read the node from a persistent term and send their requests directly, so this process is
+%% not a bottleneck. A caller contacts it only if there is no node or the node did not reply, and then
+%% waits for the search. At most one search runs at a time. The term is an atom, so updating it
+%% triggers no global garbage collection.
 %%
-%% The search goes on until it finds a node that has a quorum, after pauses that become longer: a
-%% node that does not let this one in has work with each attempt.
+%% Searches repeat until one finds a node with a quorum. They back off exponentially, because each
+%% attempt costs work on a node that rejects the connection.
 -module(paxos_kv_finder).
 
 -behaviour(gen_server).
@@ -17,8 +17,9 @@
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -define(NODE, {?MODULE, node}).
-%% The pause between searches doubles. The longest is shorter than a call waits by default.
+%% The initial delay between searches, in milliseconds. It doubles after each search.
 -define(MIN_BACKOFF, 500).
+%% The maximum delay between searches, in milliseconds. It is below the default timeout of a call.
 -define(MAX_BACKOFF, 4000).
 
 -type waiter() :: {gen_server:from(), once | retry, paxos_kv_retry:deadline()}.
@@ -26,13 +27,13 @@
 -record(state, {
     node = undefined :: node() | undefined,
     listener = undefined :: undefined | {pid(), reference()},
-    %% undefined: nothing is known yet.
+    %% undefined until the first search has finished.
     quorum = undefined :: boolean() | undefined,
     search = undefined :: undefined | {pid(), reference()},
     timer = undefined :: undefined | reference(),
     waiting = [] :: [waiter()],
     subscribers = #{} :: #{pid() => reference()},
-    %% What the log has on why no node answers, since one did.
+    %% The failure reasons that were logged since a node last replied.
     logged = [] :: [[{node(), string()}]],
     backoff = ?MIN_BACKOFF :: pos_integer()
 }).
@@ -40,8 +41,8 @@
 -spec start_link() -> {ok, pid()} | {error, term()} | ignore.
 start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
-%% @doc A node to ask: Lost only if there is no other. If there is none, once waits for the end of
-%% the search, and retry until Timeout.
+%% @doc Returns a node for requests, and returns Lost only if no other node replies. If no node is
+%% available, once waits for one search, and retry waits until Timeout.
 -spec find(node() | undefined, once | retry, timeout()) -> {ok, node()} | {error, no_node | not_started}.
 find(Lost, How, Timeout) ->
     case persistent_term:get(?NODE, undefined) of
@@ -49,7 +50,7 @@ find(Lost, How, Timeout) ->
         _ -> call({find, Lost, How, paxos_kv_retry:deadline(Timeout)}, Timeout, no_node)
     end.
 
-%% @doc Sends quorum_reached and quorum_lost to a process.
+%% @doc Subscribes a process to quorum_reached and quorum_lost.
 -spec subscribe(pid()) -> ok | {error, timeout | not_started}.
 subscribe(Pid) when is_pid(Pid) -> call({subscribe, Pid}, 5000, timeout).
 
@@ -63,7 +64,7 @@ call(Request, Timeout, TimeoutReason) ->
         exit:_ ->
             case whereis(paxos_kv_sup) of
                 undefined -> {error, not_started};
-                _ -> {error, TimeoutReason} % it is about to be started again
+                _ -> {error, TimeoutReason} % the supervisor is about to restart it
             end
     end.
 
@@ -119,23 +120,23 @@ terminate(_, S) ->
 search(Lost, #state{search = undefined} = S) -> S#state{search = paxos_kv_search:start(Lost)};
 search(_, S) -> S.
 
-%% Searches, unless the node has a quorum.
+%% Starts a search unless the current node has a quorum.
 search_unless_quorum(#state{quorum = true} = S) -> S;
 search_unless_quorum(#state{node = Node} = S) -> search(Node, S).
 
-%% Searches again after a pause, unless the node has a quorum.
+%% Schedules the next search with backoff, unless the current node has a quorum.
 schedule_search(#state{quorum = true} = S) -> S#state{backoff = ?MIN_BACKOFF};
 schedule_search(#state{timer = undefined, search = undefined, backoff = Backoff} = S) ->
     S#state{timer = erlang:send_after(Backoff, self(), again), backoff = min(2 * Backoff, ?MAX_BACKOFF)};
 schedule_search(S) -> S.
 
-%% Somebody waits, so the pauses are short again.
+%% Resets the backoff, because a caller is waiting.
 reset_backoff(#state{timer = undefined} = S) -> S#state{backoff = ?MIN_BACKOFF};
 reset_backoff(#state{timer = Timer} = S) ->
     _ = erlang:cancel_timer(Timer),
     S#state{timer = undefined, backoff = ?MIN_BACKOFF}.
 
-%% Forgets the node.
+%% Deselects the current node and stops its listener.
 drop_node(#state{node = undefined} = S) -> S;
 drop_node(#state{listener = {Pid, Ref}} = S) ->
     _ = persistent_term:erase(?NODE),
@@ -145,7 +146,7 @@ drop_node(#state{listener = {Pid, Ref}} = S) ->
 on_search_result({found, Node, _}, #state{node = Node} = S) ->
     reply_to_waiters({ok, Node}, S);
 on_search_result({found, _, false}, #state{node = Node} = S) when Node =/= undefined ->
-    reply_to_waiters({ok, Node}, S); % the present node is as good
+    reply_to_waiters({ok, Node}, S); % the current node is no worse
 on_search_result({found, Node, Quorum}, S) ->
     Dropped = drop_node(S),
     persistent_term:put(?NODE, Node),
@@ -159,8 +160,8 @@ on_search_result(Found, #state{node = undefined} = Before) ->
     (reply_to_waiters({error, no_node}, set_quorum(false, S#state{waiting = Go})))#state{waiting = Stay};
 on_search_result(_, S) -> S.
 
-%% Says each reason once, and only if somebody wants a node: the program may yet start
-%% this one, or name others.
+%% Logs each reason once, and only while a caller is waiting: before that, the program may still start
+%% distribution or configure other nodes.
 log({none, Why}, #state{logged = Logged, waiting = [_ | _]} = S) ->
     case lists:member(Why, Logged) of
         true -> S;
@@ -181,7 +182,7 @@ reply_to_waiters(Reply, #state{waiting = Waiting} = S) ->
     lists:foreach(fun({From, _, _}) -> gen_server:reply(From, Reply) end, Waiting),
     S#state{waiting = []}.
 
-%% Subscribers learn of changes.
+%% Records the quorum state, and notifies the subscribers if it has changed.
 set_quorum(Quorum, #state{quorum = Quorum} = S) -> S;
 set_quorum(Quorum, S) ->
     notify(maps:keys(S#state.subscribers), Quorum),

@@ -1,9 +1,8 @@
-%% @private Lets few processes of this node register names at the same time, and the others in the
-%% order in which they came.
+%% @private A FIFO semaphore that limits the concurrent name registrations of this node.
 %%
-%% A node that starts may register thousands at once. Without this, all requests wait in the mailbox
-%% of one supervisor, which looks through it for each process that it starts; and each answer of the
-%% store waits for all others, longer than a call waits before it asks another node the same.
+%% A starting node may register thousands of names at once. Without a limit, all requests queue in the
+%% mailbox of one supervisor, which scans the mailbox for each child that it starts. The store's
+%% replies also queue behind each other, so calls time out and retry on another node.
 -module(paxos_kv_gate).
 
 -behaviour(gen_server).
@@ -11,12 +10,13 @@
 -export([start_link/0, pass/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
-%% So many keep the store busy, and get their answers within milliseconds.
+%% The maximum number of concurrent registrations. It keeps the store busy, with replies within
+%% milliseconds.
 -define(MAX_CONCURRENT, 200).
 
 -record(state, {
     free = ?MAX_CONCURRENT :: non_neg_integer(),
-    %% All that wait or have passed, with their monitors.
+    %% The waiting and admitted callers, with their monitors.
     callers = #{} :: #{pid() => {reference(), gen_server:from() | passed}},
     waiting = queue:new() :: queue:queue(pid())
 }).
@@ -24,7 +24,7 @@
 -spec start_link() -> {ok, pid()} | {error, term()} | ignore.
 start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
-%% @doc Calls Fun when it is the caller's turn, or returns late if that is after the deadline.
+%% @doc Calls Fun once the caller is admitted, or returns late if the deadline passes first.
 -spec pass(fun(() -> Result), paxos_kv_retry:deadline()) -> Result | late.
 pass(Fun, Deadline) ->
     try gen_server:call(?MODULE, pass, paxos_kv_retry:left(Deadline)) of
@@ -58,7 +58,7 @@ remove_caller(Pid, #state{callers = Callers, free = Free} = S) ->
         error -> S
     end.
 
-%% Lets those pass whose turn it is, unless they have given up.
+%% Admits queued callers while there is capacity, and skips those that have timed out or exited.
 admit_waiters(#state{free = 0} = S) -> S;
 admit_waiters(#state{free = Free, callers = Callers, waiting = Waiting} = S) ->
     case queue:out(Waiting) of

@@ -1,15 +1,15 @@
-%% @private Listens to the node that is asked, for the finder, and keeps this node
-%% connected with the others of the cluster. It ends when the node goes.
+%% @private Forwards the quorum state of the selected node to the finder, and keeps this node
+%% connected to the store's other nodes. It exits when the selected node's cluster service is down.
 -module(paxos_kv_listener).
 
 -export([start/1, stop/2]).
 
 -define(SERVICE, 'PaxosKV.Cluster').
-%% How often it looks for nodes that are not connected.
+%% The interval between checks for unconnected store nodes, in milliseconds.
 -define(CONNECT_INTERVAL, 2000).
 
-%% @doc Starts a listener. The caller is told {quorum, Listener, boolean()}, the
-%% present state at once, and then each change.
+%% @doc Starts a listener. The caller receives {quorum, Listener, boolean()} for the current state and
+%% on each change.
 -spec start(node()) -> {pid(), reference()}.
 start(Node) ->
     Finder = self(),
@@ -20,7 +20,7 @@ start(Node) ->
         listen(Node, Finder, Monitors)
     end).
 
-%% @doc Ends a listener. Its node sees that, and forgets it.
+%% @doc Stops a listener. The store node monitors it and removes the subscription.
 -spec stop(pid(), reference()) -> ok.
 stop(Listener, Ref) ->
     true = erlang:demonitor(Ref, [flush]),
@@ -36,7 +36,7 @@ listen(Node, Finder, Monitors) ->
             Finder ! {quorum, self(), false},
             listen(Node, Finder, Monitors);
         look ->
-            %% Not here: what the node says is not to wait.
+            %% A separate process connects, so that quorum notifications are not delayed.
             _ = spawn(fun() -> paxos_kv_search:connect_to_peers(Node) end),
             _ = erlang:send_after(?CONNECT_INTERVAL, self(), look),
             listen(Node, Finder, Monitors);

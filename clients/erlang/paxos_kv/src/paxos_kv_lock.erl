@@ -1,18 +1,19 @@
-%% @private Keys that one process holds while others wait: see paxos_kv:lock/2.
+%% @private Distributed locks: see paxos_kv:lock/2.
 %%
-%% A lock is a process, and its key is tied to that. So the key is erased when the lock ends: when
-%% it is unlocked, with the process that wanted it, or when another may have the key.
+%% A lock is a process, and the lock's key is tied to it. The process exits, which erases the key,
+%% when the lock is unlocked, the caller exits, or another holder may have the key.
 %%
-%% Each attempt to put the key has a process of its own. If nobody knows whether the put took
-%% effect, its end erases the key.
+%% Each attempt to put the key runs in a new process. If the outcome of the put is unknown, the
+%% process exits, which erases any entry that the put created.
 -module(paxos_kv_lock).
 
 -export([lock/3, unlock/2, caller/0, act_for/1, keep/3]).
 
-%% How long an attempt with an unknown outcome lets others go first.
+%% The delay before the next attempt after an unknown outcome, in milliseconds. It lets other waiters
+%% acquire the lock.
 -define(RETRY_DELAY, 20).
 
-%% Whether to wait for others: also until a watch has found something.
+%% Whether to wait for another holder. {unless, Watch} waits, but stops when Watch reports an entry.
 -type how() :: wait | try_once | {unless, paxos_kv:watch()}.
 
 -record(lock, {
@@ -20,12 +21,12 @@
     value :: paxos_kv:value(),
     how :: how(),
     deadline :: paxos_kv_retry:deadline(),
-    %% Those of every call, and also of lost/3.
+    %% The options of every call, and those of paxos_kv:lost/3.
     common :: paxos_kv:options(),
     lost :: paxos_kv:options()
 }).
 
-%% @doc Waits until the caller has the key, or with try_once does not.
+%% @doc Acquires the lock on Key for the caller. With try_once it does not wait for another holder.
 -spec lock(paxos_kv:key(), how(), paxos_kv:options()) ->
     {ok, pid()} | {ok, pid(), paxos_kv:rev()} | {error, found | paxos_kv:reason()}.
 lock(Key, How, Options) ->
@@ -74,10 +75,10 @@ attempt(L) ->
             {ok, Lock, Rev};
         {'DOWN', Ref, process, _, taken} -> taken;
         {'DOWN', Ref, process, _, {error, _} = Error} -> Error;
-        {'DOWN', Ref, process, _, _} -> {error, indeterminate} % somebody has ended it
+        {'DOWN', Ref, process, _, _} -> {error, indeterminate} % another process has killed the attempt
     end.
 
-%% @doc The process that waits for this one, or else this one.
+%% @doc Returns the process that is blocked on this one (see act_for/1), or else self().
 -spec caller() -> pid().
 caller() ->
     case get(?MODULE) of
@@ -85,7 +86,8 @@ caller() ->
         Caller -> Caller
     end.
 
-%% @doc Says that Caller waits for this process: so this one would wait in vain for its locks.
+%% @doc Records that Caller is blocked on this process, so that waiting for a lock that Caller holds
+%% is detected as a deadlock.
 -spec act_for(pid()) -> ok.
 act_for(Caller) ->
     _ = put(?MODULE, Caller),
@@ -106,7 +108,8 @@ put_and_watch(#lock{key = Key, value = Value, common = Common, lost = Options} =
         {error, _} = Error -> exit(Error)
     end.
 
-%% It may take long. So it runs no code of this module meanwhile, of which a new version may come.
+%% Hibernates while the lock is held. A hibernating process runs no code of this module, so it
+%% survives code reloads.
 -spec hibernate(#lock{}, paxos_kv:rev(), paxos_kv:watch()) -> no_return().
 hibernate(L, Rev, Watch) -> erlang:hibernate(?MODULE, keep, [L, Rev, Watch]).
 
@@ -115,12 +118,12 @@ hibernate(L, Rev, Watch) -> erlang:hibernate(?MODULE, keep, [L, Rev, Watch]).
 keep(#lock{key = Key, lost = Options} = L, Rev, Watch) ->
     receive
         {paxos_kv, Watch, {lost, _, _, Reason}} -> exit({lost, Key, Rev, Reason});
-        {'DOWN', _, process, _, _} -> exit({lost, Key, Rev, erased}); % whoever had it has ended
+        {'DOWN', _, process, _, _} -> exit({lost, Key, Rev, erased}); % the holder has exited
         {unlock, From, Tag} -> From ! {Tag, Key, Rev, Options};
         _ -> hibernate(L, Rev, Watch)
     end.
 
-%% Waits until what the key holds has gone.
+%% Waits until the key's current entry is erased.
 await_free(#lock{key = Key, common = Common} = L) ->
     case paxos_kv:watch(Key, [{timeout, left(L)} | Common]) of
         {ok, Watch} ->
@@ -147,8 +150,8 @@ await_free(L, Watch, Held) ->
     after left(L) -> {error, timeout}
     end.
 
-%% Whether what has these ties stays for as long as the caller waits: it is tied to nothing, or to
-%% the caller and what that has locked.
+%% Returns true if an entry with these ties cannot be erased while the caller waits: it is permanent,
+%% or tied only to the caller and the caller's locks.
 outlasts_wait(Ties, L) -> lists:all(fun(Tie) -> tie_outlasts_wait(Tie, L) end, Ties).
 
 tie_outlasts_wait({pid, Pid}, _) when node(Pid) =:= node() ->
@@ -168,10 +171,10 @@ tie_outlasts_wait({key, Key}, #lock{common = Common} = L) ->
             Lasts;
         {error, _} -> false
     end;
-tie_outlasts_wait({prev, _}, _) -> true; % which is no tie
+tie_outlasts_wait({prev, _}, _) -> true; % prev is not a tie
 tie_outlasts_wait(_, _) -> false.
 
-%% @doc Ends a lock, and returns when its key is free.
+%% @doc Releases a lock, and returns when its key is free.
 -spec unlock(pid(), timeout()) -> ok | {error, paxos_kv:reason()}.
 unlock(Lock, Timeout) ->
     Deadline = paxos_kv_retry:deadline(Timeout),
@@ -179,7 +182,7 @@ unlock(Lock, Timeout) ->
     Lock ! {unlock, Ref, Ref},
     receive
         {Ref, Key, Rev, Options} -> await_erasure(Key, Rev, Options, Deadline);
-        {'DOWN', Ref, process, _, _} -> ok % it had ended before
+        {'DOWN', Ref, process, _, _} -> ok % the lock had already exited
     after paxos_kv_retry:left(Deadline) ->
         true = erlang:demonitor(Ref, [flush]),
         receive {Ref, _, _, _} -> ok after 0 -> ok end,

@@ -1,24 +1,26 @@
-%% @doc Names of processes, one for the whole cluster and all that use it:
+%% @doc A cluster-wide process registry, shared by all clients of the store:
 %% `{via, paxos_kv_names, Name}'.
 %%
-%% A name is free again when its process or its node ends, or the application paxos_kv stops
-%% there; it does not matter on which node the process was registered. Without a quorum names can
-%% be neither registered nor found.
+%% A name is freed when its process exits, or when the process's node or the paxos_kv application on
+%% that node stops. It does not matter which node registered the process. Registration and lookup need
+%% a quorum.
 %%
-%% If paxos_kv does not run on the node of the process, the name does not come back after such a loss
-%% as below once the node that registered it has ended. That is so for processes of Go nodes, too.
+%% == Name conflicts ==
 %%
-%% == Two processes with one name ==
+%% A node that loses its connection to the store loses its names. Its processes keep running, and
+%% other processes may register the names. When the node reconnects, each name is registered again. If
+%% another process has the name by then, the original process is terminated with
+%% `exit(Pid, {name_conflict, Name, Other})'; if it traps exits, it is killed five seconds later. For
+%% a process that must run only once in the cluster, use paxos_kv_singleton.
 %%
-%% A node that loses the connection to the store loses its names, and others may take them,
-%% while its processes run on. When it reaches the store again, each process gets its name back.
-%% If another process has the name by then, the first one is ended, by
-%% `exit(Pid, {name_conflict, Name, Other})'; if it traps exits, it is killed five seconds later.
-%% For a process that runs once in the whole cluster use paxos_kv_singleton.
+%% If the node of the process does not run paxos_kv, as with Go nodes, a lost name is registered again
+%% only while the node that registered it is running.
 %%
-%% A name is the key `{paxos_kv_names, Name}' of the default bucket. Its value is
-%% `{Pid, Registration}': Registration is a process that the client keeps beside the other, on the
-%% same node if that can be.
+%% == Storage ==
+%%
+%% A name is the key `{paxos_kv_names, Name}' in the default bucket. Its value is
+%% `{Pid, Registration}'. Registration is the client process that maintains the name, on the node of
+%% Pid if possible.
 -module(paxos_kv_names).
 
 -compile({no_auto_import, [register/2]}).
@@ -27,13 +29,15 @@
 -export([register/2, register/3]).
 -export([key/1]).
 
+%% The timeout of registering or unregistering a name, in milliseconds.
 -define(TIMEOUT, 5000).
-%% A call by a name has a time of its own, of which this function does not know.
+%% The timeout of a lookup, in milliseconds. The timeout of the call that needs the lookup is not
+%% known here.
 -define(LOOKUP_TIMEOUT, 2000).
-%% The pause while a name that was given up is still there.
+%% The interval between checks that an unregistered name has been erased, in milliseconds.
 -define(POLL_INTERVAL, 10).
 
-%% @private The key of a name.
+%% @private Returns the key of a name.
 -spec key(term()) -> paxos_kv:key().
 key(Name) -> {?MODULE, Name}.
 
@@ -41,14 +45,14 @@ key(Name) -> {?MODULE, Name}.
 -spec register(term(), pid()) -> ok | {error, {taken, pid()} | paxos_kv:reason()}.
 register(Name, Pid) -> register(Name, Pid, ?TIMEOUT).
 
-%% @doc Gives a process a name, unless another has it. After an error it does not have the name,
-%% and will not get it later.
+%% @doc Registers Pid under Name, unless the name is taken. After an error the process does not have
+%% the name, and will not get it later.
 -spec register(term(), pid(), timeout()) -> ok | {error, {taken, pid()} | paxos_kv:reason()}.
 register(Name, Pid, Timeout) -> paxos_kv_registration:register(Name, Pid, Timeout).
 
-%% @doc `yes', or `no' if another process has the name. If the store gives no answer, as without
-%% a quorum, it exits with the reason: a process that is started with this name then fails to
-%% start, with `{error, {paxos_kv, Reason}}'.
+%% @doc Registers Pid for via tuples. Returns `yes', or `no' if another process has the name. If the
+%% request fails, for example without a quorum, it exits, and a process that is starting under this
+%% name fails with `{error, {paxos_kv, Reason}}'.
 -spec register_name(term(), pid()) -> yes | no.
 register_name(Name, Pid) ->
     case register(Name, Pid) of
@@ -57,7 +61,8 @@ register_name(Name, Pid) ->
         {error, Reason} -> exit({paxos_kv, Reason})
     end.
 
-%% @doc Frees a name, on any node, and returns when it is free. Its process runs on.
+%% @doc Unregisters a name from any node, and returns when the name is free. The process keeps
+%% running.
 -spec unregister_name(term()) -> ok | {error, paxos_kv:reason() | nodedown}.
 unregister_name(Name) ->
     Deadline = paxos_kv_retry:deadline(?TIMEOUT),
@@ -81,8 +86,8 @@ await_change(Name, Holder, Deadline) ->
         {error, _} = Error -> Error
     end.
 
-%% @doc The process with the name, or `undefined'. It exits with `{paxos_kv, Reason}'
-%% if the store gives no answer, and so does a call by the name.
+%% @doc Returns the process registered under Name, or `undefined'. If the request fails, it exits with
+%% `{paxos_kv, Reason}', and so does a call through the name.
 -spec whereis_name(term()) -> pid() | undefined.
 whereis_name(Name) ->
     Starting = is_starting(),
@@ -100,14 +105,14 @@ whereis_name(Name) ->
         {error, Reason} -> exit({paxos_kv, Reason})
     end.
 
-%% Whether the caller is about to start a process: gen:start/6 looks the name up, and
-%% registers it next. That has time to wait for a quorum, and tells why there is none.
+%% Returns true if the caller is starting a process. gen:start/6 looks the name up and then registers
+%% it. Errors are left to the registration, which has time to wait for a quorum and reports the cause.
 is_starting() ->
     {current_stacktrace, Calls} = process_info(self(), current_stacktrace),
     lists:any(fun({Module, Function, _, _}) -> {Module, Function} =:= {gen, start} end, Calls).
 
-%% @doc Sends a message to the process with the name, and returns the process. It
-%% exits with `{badarg, {Name, Message}}' if there is none.
+%% @doc Sends a message to the process registered under Name, and returns its pid. It exits with
+%% `{badarg, {Name, Message}}' if the name is not registered.
 -spec send(term(), term()) -> pid().
 send(Name, Message) ->
     case whereis_name(Name) of

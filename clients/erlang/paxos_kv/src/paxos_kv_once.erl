@@ -1,12 +1,12 @@
-%% @private What is done once in the cluster: see paxos_kv:once/3.
+%% @private Runs a function once in the cluster: see paxos_kv:once/3.
 -module(paxos_kv_once).
 
 -export([once/3]).
 
-%% The pause before a put of the result is repeated.
+%% The delay before the put of the result is retried, in milliseconds.
 -define(RETRY_DELAY, 20).
 
-%% @doc What Key holds; if it holds nothing, it gets what Fun returns.
+%% @doc Returns the value of Key. If there is none, it stores the result of Fun.
 -spec once(paxos_kv:key(), fun(() -> Value), paxos_kv:options()) -> {ok, Value} | {error, paxos_kv:reason()}.
 once(Key, Fun, Options) ->
     case paxos_kv_options:read(once, Options) of
@@ -32,7 +32,8 @@ once(Key, Fun, Options, Location, Timeout) ->
         Reply -> Reply
     end.
 
-%% Waits for the lock, or until the result is there: with many who wait, that is long before it is this one's turn.
+%% Waits for the lock, or until the result is stored. With many waiters, the result is stored long
+%% before each of them could acquire the lock.
 await_lock_or_result(Key, Options, Location, Timeout) ->
     case paxos_kv:watch(Key, [{timeout, Timeout} | Location]) of
         {ok, Watch} ->
@@ -42,8 +43,8 @@ await_lock_or_result(Key, Options, Location, Timeout) ->
         {error, _} = Error -> Error
     end.
 
-%% Calls Fun in a process that ends with the lock, since another may begin then. The caller may trap
-%% exits.
+%% Calls Fun in a process that is linked to the lock, because another caller may start once the lock
+%% is lost. Fun does not run in the caller, which may trap exits.
 run_under_lock(Lock, Fun) ->
     Caller = paxos_kv_lock:caller(),
     {Pid, Ref} = spawn_monitor(fun() ->
@@ -66,7 +67,7 @@ compute_if_absent(Key, Fun, Location) ->
         Reply -> Reply
     end.
 
-%% Repeats the put until the outcome is known, or the lock is lost.
+%% Retries the put until its outcome is known or the lock is lost.
 put_until_known(Key, Value, Location) ->
     case paxos_kv:put(Key, Value, Location) of
         {error, Reason} when Reason =:= indeterminate; Reason =:= no_quorum; Reason =:= no_node; Reason =:= timeout;

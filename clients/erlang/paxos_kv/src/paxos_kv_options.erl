@@ -1,31 +1,32 @@
-%% @private Reads the options of a call, and parts those that the client needs
-%% from those that travel.
+%% @private Validates the options of a call, and separates those that the client uses from those that
+%% it sends to the store.
 -module(paxos_kv_options).
 
 -export([read/2, location/1, bucket/1]).
 
 -export_type([call/0, kind/0]).
 
-%% What the options are of: watch is that of watch/2 and watch_all/1, records that of
-%% keys/1 and info/2, lock also that of try_lock/2.
+%% The kind of call: watch covers watch/2 and watch_all/1, records covers keys/1 and info/2, and lock
+%% also covers try_lock/2.
 -type kind() :: put | release | read | records | resize | cluster | watch | lost | lock | once.
 
 -type call() :: #{
     timeout := timeout(),
     at := node() | undefined,
     no_quorum := retry | return | fail,
-    %% All others: what is sent with a request.
+    %% All other options, which are sent with the request.
     wire := [term()]
 }.
 
 -define(IS_FLAG(Name), Name =:= stale; Name =:= rev; Name =:= created; Name =:= entries; Name =:= why).
 
-%% The servers of a bucket have its name, and up to ten characters more.
+%% The maximum length of a bucket name, in characters. An atom has at most 255, and the names of a
+%% bucket's servers add up to ten.
 -define(MAX_BUCKET_LENGTH, 245).
 
 -define(DEFAULT, #{timeout => 5000, at => undefined, no_quorum => retry, wire => []}).
 
-%% @doc Later options win, where they can be given once only.
+%% @doc Parses the options of a call. If a single-valued option is repeated, the last one wins.
 -spec read(kind(), term()) -> {ok, call()} | {error, {bad_request, binary()}}.
 read(Kind, Options) when is_map(Options) -> read(Kind, maps:to_list(Options));
 read(Kind, Options) -> read(Options, Kind, ?DEFAULT).
@@ -45,7 +46,7 @@ read([{Name, Value} | More], Kind, Call) ->
 read([Option | _], _, _) -> bad_request("not an option: ~0tP", [Option, 20]);
 read(Options, _, _) -> bad_request("options are a list or a map, not ~0tP", [Options, 20]).
 
-%% Which calls have an option, and what it takes.
+%% Returns the kinds of call that accept an option, a description of its value, and a validator.
 option(timeout) -> {[put, release, read, records, resize, cluster, watch, lost, lock, once], "milliseconds or infinity", fun is_timeout/1};
 option(at) -> {[put, release, read, records, resize, cluster, watch, lost, lock, once], "a node", fun is_atom/1};
 option(no_quorum) -> {[put, release, read, records, resize, cluster], "retry, return or fail", fun(V) -> lists:member(V, [retry, return, fail]) end};
@@ -65,13 +66,14 @@ option(why) -> {[resize], "a boolean", fun is_boolean/1};
 option(silence) -> {[lost, lock, once], "milliseconds, 10 or more", fun(V) -> is_integer(V) andalso V >= 10 end};
 option(_) -> unknown.
 
-%% @doc The options that say where the key of a call is, for other calls.
+%% @doc Returns the options at and bucket of a call, for further calls on the same key.
 -spec location(call()) -> [{at, node()} | {bucket, term()}].
 location(#{at := At, wire := Wire}) -> [{at, At} || At =/= undefined] ++ [Bucket || {bucket, _} = Bucket <- Wire].
 
 is_timeout(V) -> V =:= infinity orelse is_integer(V) andalso V >= 0.
 
-%% @doc The name of a bucket as it travels: the store knows no strings beyond Latin-1.
+%% @doc Returns the wire form of a bucket name. A string becomes a binary, because the store accepts
+%% only Latin-1 in strings.
 -spec bucket(term()) -> {ok, atom() | binary()} | {error, {bad_request, binary()}}.
 bucket(V) ->
     case name(V) of
@@ -79,7 +81,7 @@ bucket(V) ->
         Name -> {ok, Name}
     end.
 
-%% An atom or a binary, or [].
+%% Returns a valid bucket name as an atom or a binary, and [] for an invalid one.
 name(V) when is_atom(V) -> case name(atom_to_binary(V)) of [] -> []; _ -> V end;
 name(V) ->
     try unicode:characters_to_list(V) of

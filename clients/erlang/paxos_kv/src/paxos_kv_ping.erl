@@ -1,21 +1,21 @@
-%% @private Whether a node of the store answers. One question serves all processes
-%% that want to know it within a while: there may be thousands, one for each name.
+%% @private Checks that a store node is responding. A reply is cached briefly and shared, because
+%% thousands of processes may check, one for each registered name.
 -module(paxos_kv_ping).
 
 -export([new/0, last_reply/2]).
 
 -define(SERVICE, 'PaxosKV.Cluster').
-%% How long an answer is good for others.
+%% How long a reply is cached, in milliseconds.
 -define(CACHE_TTL, 150).
 
-%% @doc Makes the table of answers, which goes with the calling process.
+%% @doc Creates the table of replies, which is owned by the calling process.
 -spec new() -> ok.
 new() ->
     ?MODULE = ets:new(?MODULE, [named_table, public, {read_concurrency, true}]),
     ok.
 
-%% @doc When the last question was asked that the node answered, in monotonic
-%% milliseconds, or none if it gives no answer in so many.
+%% @doc Returns the send time of the last ping that Node replied to, in monotonic milliseconds.
+%% Returns none if there is no cached reply and Node does not reply within Timeout.
 -spec last_reply(node(), timeout()) -> integer() | none.
 last_reply(Node, Timeout) ->
     Now = erlang:monotonic_time(millisecond),

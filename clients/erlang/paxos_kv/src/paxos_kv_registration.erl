@@ -1,14 +1,14 @@
-%% @private One name of one process: registers it, and keeps it registered while both processes
-%% live.
+%% @private Registers one name for one process, and keeps it registered while that process and this
+%% one run.
 %%
-%% The store erases the names of a node when most of its members have lost the connection to it,
-%% even for a moment, while the processes there run on. So this process watches its key, and
-%% registers the name again when the key was lost. If another process has the name by then, it
-%% ends the one on this node.
+%% The store erases a node's names when a majority of the members loses its connection to the node,
+%% even briefly, although the node's processes keep running. This process therefore watches its key,
+%% and registers the name again if the key is lost. If another process has the name by then, it
+%% terminates the original process.
 %%
-%% The name of a process on a node without this application does not need this node, except to come back
-%% after such a loss. It is tied to a key, the anchor, which lives as long as the process unless it is
-%% released: when the name is given up, or could not be had.
+%% If the named process runs on a node without this application, its name depends on this node only
+%% for re-registration. The name is tied to a second key, the anchor, which is tied to the process.
+%% The anchor is released when the name is unregistered or the registration fails.
 -module(paxos_kv_registration).
 
 -behaviour(gen_server).
@@ -18,38 +18,41 @@
 -export([start_supervisor/0, register/3, unregister/2, stop/2]).
 -export([start_link/2, init/1, handle_call/3, handle_continue/2, handle_cast/2, handle_info/2, terminate/2]).
 
-%% The pause before the store is asked again begins with the first, and doubles up to the
-%% second. There has to be so much time for the answer.
+%% The initial delay between attempts, in milliseconds. It doubles after each attempt.
 -define(MIN_BACKOFF, 10).
+%% The maximum delay between attempts, and the interval of re-registering and re-monitoring, in
+%% milliseconds.
 -define(MAX_BACKOFF, 500).
+%% The minimum time that must remain for another attempt, in milliseconds.
 -define(MIN_RETRY_TIME, 100).
-%% How long one attempt to get a lost name back takes.
+%% The timeout of one re-registration, in milliseconds.
 -define(CLAIM_TIMEOUT, 5000).
-%% A lost name cannot come back before the store is reached again, so there is no hurry to notice
-%% a silence; and with many names, asking seldom is cheaper.
+%% The silence timeout of the key's watch, in milliseconds. It is long because a lost name cannot be
+%% restored before the store is reachable again, and because frequent pings are costly with many
+%% names.
 -define(SILENCE_TIMEOUT, 20000).
-%% How long a process that traps exits may take to end.
+%% How long a process that traps exits has to terminate, in milliseconds.
 -define(SHUTDOWN_TIMEOUT, 5000).
 
-%% No entry has this rev.
+%% A rev that no entry has. Releasing it probes whether the store supports release.
 -define(NO_REV, {1, <<>>, 1}).
 
 -record(state, {
     name :: term(),
     pid :: pid(),
-    %% The monitors of the process, while its node is connected, and of the watch of the key.
+    %% The monitors of the named process (while its node is connected) and of the key's watch.
     process :: reference() | undefined,
     watch = undefined :: reference() | undefined,
-    %% When the store was asked for the name last.
+    %% When the name was last claimed, in monotonic milliseconds.
     claimed_at :: integer()
 }).
 
-%% @doc The supervisor of the registrations of this node.
+%% @doc Starts the supervisor of this node's registrations.
 -spec start_supervisor() -> {ok, pid()} | {error, term()}.
 start_supervisor() -> supervisor:start_link({local, paxos_kv_registrations}, paxos_kv_sup, registrations).
 
-%% @doc Gives a process a name, unless another has it. The registration runs on the node of the
-%% process, so that the name does not depend on the node that asks for it.
+%% @doc Registers Pid under Name, unless the name is taken. The registration runs on the node of Pid
+%% if possible, so that the name does not depend on the calling node.
 -spec register(term(), pid(), timeout()) -> ok | {error, {taken, pid()} | paxos_kv:reason()}.
 register(Name, Pid, Timeout) when node(Pid) =:= node() -> register_locally(Name, Pid, Timeout);
 register(Name, Pid, Timeout) when is_pid(Pid) ->
@@ -58,7 +61,7 @@ register(Name, Pid, Timeout) when is_pid(Pid) ->
         {error, not_started} -> register_locally(Name, Pid, paxos_kv_retry:left(Deadline));
         Result -> Result
     catch
-        %% That node does not have this application, or no connection with this one.
+        %% The node of Pid lacks this application or is unreachable.
         error:_ -> register_locally(Name, Pid, paxos_kv_retry:left(Deadline))
     end.
 
@@ -79,14 +82,15 @@ register_locally(Name, Pid, Timeout) ->
             end
     end.
 
-%% @doc Ends what a name holds: its registration, on any node, and its anchor if it has one.
+%% @doc Unregisters a name: stops its registration on any node, and releases its anchor, if any.
 -spec unregister({pid(), pid()}, paxos_kv_retry:deadline()) -> ok | {error, paxos_kv:reason() | nodedown}.
 unregister({Pid, Registration}, Deadline) ->
     case stop(Registration, paxos_kv_retry:left(Deadline)) of
         {error, timeout} = Error -> Error;
         Stopped when node(Pid) =:= node(Registration) -> Stopped;
         Stopped ->
-            %% It may run on, and come back to the store later: then it finds this.
+            %% An unreachable registration may still be running. It reads this marker when it
+            %% reconnects.
             _ = Stopped =:= ok orelse
                 paxos_kv:put(unregistered_marker(Registration), true, [{pid, Pid}], paxos_kv_retry:left(Deadline)),
             case release(Registration, Deadline) of
@@ -95,7 +99,7 @@ unregister({Pid, Registration}, Deadline) ->
             end
     end.
 
-%% @doc Ends a registration, on any node. It may have ended already.
+%% @doc Stops a registration on any node. It may have exited already.
 -spec stop(pid(), timeout()) -> ok | {error, timeout | nodedown}.
 stop(Registration, Timeout) ->
     Ref = erlang:monitor(process, Registration),
@@ -111,7 +115,7 @@ stop(Registration, Timeout) ->
 -spec start_link(term(), pid()) -> {ok, pid()} | {error, term()} | ignore.
 start_link(Name, Pid) -> gen_server:start_link(?MODULE, {Name, Pid}, []).
 
-%% It traps no exits, so that it can be ended while it waits for the store.
+%% The process does not trap exits, so that it can be stopped while it waits for the store.
 -spec init({term(), pid()}) -> {ok, #state{}}.
 init({Name, Pid}) ->
     {ok, #state{name = Name, pid = Pid, process = erlang:monitor(process, Pid), claimed_at = now_ms()}}.
@@ -128,7 +132,8 @@ handle_call({register, Deadline}, From, S) ->
     end;
 handle_call(_, _, S) -> {reply, {error, bad_request}, S}.
 
-%% The watch ends when the key is lost. It begins when all that already wait have their names.
+%% Starts the watch, which exits when the key is lost. It passes the gate, so that queued
+%% registrations run first.
 -spec handle_continue({watch, paxos_kv:rev()}, #state{}) -> {noreply, #state{}}.
 handle_continue({watch, Rev}, #state{name = Name} = S) ->
     Start = fun() -> paxos_kv_watcher:start({lost, paxos_kv_names:key(Name), Rev}, [{silence, ?SILENCE_TIMEOUT}]) end,
@@ -142,7 +147,7 @@ handle_cast(_, S) -> {noreply, S}.
 
 -spec handle_info(term(), #state{}) ->
     {noreply, #state{}} | {noreply, #state{}, {continue, {watch, paxos_kv:rev()}}} | {stop, normal, #state{}}.
-%% The process runs on another node, and may still do so.
+%% The node of the process has disconnected, but the process may still be running.
 handle_info({'DOWN', Ref, process, _, noconnection}, #state{process = Ref} = S) ->
     _ = erlang:send_after(?MAX_BACKOFF, self(), monitor),
     {noreply, S#state{process = undefined}};
@@ -154,29 +159,30 @@ handle_info(claim, #state{pid = Pid} = S) ->
     Deadline = ClaimedAt + ?CLAIM_TIMEOUT,
     case paxos_kv_gate:pass(fun() -> claim(S, Deadline) end, Deadline) of
         {ok, Rev} -> {noreply, S#state{claimed_at = ClaimedAt}, {continue, {watch, Rev}}};
-        {error, {taken, Pid}} -> {stop, normal, S}; % registered again by somebody else
+        {error, {taken, Pid}} -> {stop, normal, S}; % another registration has the name for this process
         {error, given_up} -> {stop, normal, S};
         {error, {taken, Other}} ->
             terminate_on_conflict(Other, S),
             {stop, normal, S};
-        %% Neither the store nor this node reaches the process.
+        %% Neither the store nor this node can reach the process.
         {error, invalid_value} when S#state.process =:= undefined -> {stop, normal, S};
         _ -> {noreply, schedule_claim(S#state{claimed_at = ClaimedAt})}
     end;
 handle_info(_, S) -> {noreply, S}.
 
-%% Comes after stop, but not when this node or the application ends: the name stays then.
+%% Releases the anchor. It runs only after a stop result, not when this node or the application stops,
+%% so the name survives those.
 -spec terminate(term(), #state{}) -> ok.
 terminate(_, #state{pid = Pid}) ->
     _ = node(Pid) =:= node() orelse release(self(), infinity),
     ok.
 
-%% Asks the store for the name again: at once, unless that was just done.
+%% Schedules a re-registration: immediately, unless the last one was less than ?MAX_BACKOFF ago.
 schedule_claim(#state{claimed_at = ClaimedAt} = S) ->
     _ = erlang:send_after(max(0, ClaimedAt + ?MAX_BACKOFF - now_ms()), self(), claim),
     S.
 
-%% Asks for the name until the answer is final, or the time is over.
+%% Puts the name, with backoff, until the result is definite or the deadline passes.
 claim(S, Deadline) -> claim(S, Deadline, ?MIN_BACKOFF, indeterminate).
 
 claim(S, Deadline, Backoff, Before) ->
@@ -190,16 +196,15 @@ claim(S, Deadline, Backoff, Before) ->
         Final -> Final
     end.
 
-%% The name is tied to the process, and to its anchor or this one: so the key is erased when either
-%% ends, also after a put with an unknown outcome.
+%% Puts the name, tied to the process and to either its anchor or this registration. The key is erased
+%% with either tie, also after a put with an unknown outcome.
 put_name(#state{name = Name, pid = Pid}, Deadline) ->
     Mine = {Pid, self()},
     Put = fun(Tie) -> paxos_kv:put(paxos_kv_names:key(Name), Mine, [rev, Tie, {pid, Pid} | attempt_options(Deadline)]) end,
     case with_anchor(Pid, Put, Deadline) of
         {ok, Mine, Rev} -> {ok, Rev};
         {ok, {Other, _}, _} when is_pid(Other) ->
-            %% A supervisor that starts a process again is quicker than the erasure of
-            %% the old one's name.
+            %% A supervisor can restart a process before the name of the old one is erased.
             case has_exited(Other) of
                 true -> {again, timeout};
                 false -> {error, {taken, Other}}
@@ -222,14 +227,14 @@ with_anchor(Pid, Put, Deadline) ->
                     end;
                 Error -> Error
             end;
-        %% A store of the first release cannot release keys. There the name ends with this process.
+        %% Nodes of 9fe3901 cannot release keys, so the name is tied to this process instead.
         {error, {bad_request, _}} -> Put({pid, self()});
         Error -> Error
     end.
 
 attempt_options(Deadline) -> [{no_quorum, return}, {timeout, paxos_kv_retry:left(Deadline)}].
 
-%% The anchor of a registration, and the key that says that its name was given up.
+%% The keys of a registration's anchor, and of the marker that its name was unregistered.
 anchor(Registration) -> {?MODULE, Registration}.
 unregistered_marker(Registration) -> {?MODULE, Registration, given_up}.
 
@@ -240,7 +245,7 @@ release(Registration, Deadline) ->
         {error, _} = Error -> Error
     end.
 
-%% When in doubt, the process runs.
+%% Returns true only if the process is known to have exited.
 has_exited(Pid) when node(Pid) =:= node() -> not is_process_alive(Pid);
 has_exited(Pid) ->
     try erpc:call(node(Pid), erlang, is_process_alive, [Pid], 1000) of
@@ -249,7 +254,7 @@ has_exited(Pid) ->
         _:_ -> false
     end.
 
-%% Ends the process, since another has its name.
+%% Terminates the named process, because Other has taken its name.
 terminate_on_conflict(Other, #state{name = Name, pid = Pid, process = Ref}) ->
     ?LOG_WARNING("paxos_kv: ~p is ended: it lost the name ~0tp while its node was cut off from the store, and ~p has it now",
         [Pid, Name, Other]),

@@ -36,11 +36,11 @@
     deadline :: deadline(),
     %% Whether an attempt may have taken effect.
     unknown = false :: boolean(),
-    %% Of a put: the window of the current attempt, and the one that covers the attempts that may
+    %% For a put: the window of the current attempt, and the window that covers all attempts that may
     %% have taken effect.
     window = none :: paxos_kv_window:window() | none,
     earlier = none :: paxos_kv_window:window() | none | unfenced,
-    %% The node that did not answer the last attempt.
+    %% The node that did not reply to the last attempt.
     lost = undefined :: node() | undefined,
     %% Why the last attempt failed.
     reason = timeout :: atom(),
@@ -48,29 +48,34 @@
     backoff = 20 :: pos_integer()
 }).
 
-%% An attempt gets half of the time that is left, so that there is time for another node when
-%% this one does not answer; but no less than ?LEAST, and no more than ?MOST.
+%% The minimum timeout of an attempt while that much time remains, in milliseconds. An attempt gets
+%% half of the remaining time, which leaves time for another node if this one does not reply.
 -define(MIN_ATTEMPT_TIMEOUT, 500).
+%% The maximum timeout of an attempt, in milliseconds.
 -define(MAX_ATTEMPT_TIMEOUT, 10000).
-%% How much earlier than the client a node gives up, at least.
+%% The minimum margin by which the node times out before the client, in milliseconds. Short attempts
+%% use half of their time instead.
 -define(REPLY_MARGIN, 100).
-%% After the first, no attempt has less time than this: it would end without an answer, and
-%% nobody would know whether it took effect.
+%% The minimum time that must remain for a retry, in milliseconds. A shorter attempt would time out
+%% with an unknown outcome.
 -define(MIN_RETRY_TIME, 100).
-%% A receive takes no longer timeout.
+%% The longest timeout that receive accepts, in milliseconds.
 -define(MAX_RECEIVE_TIMEOUT, 16#ffffffff).
-%% The pause between attempts begins with that of the record, and doubles.
+%% The maximum delay between attempts, in milliseconds. The delay starts at #run.backoff and doubles.
 -define(MAX_BACKOFF, 500).
 
+%% @doc Returns the deadline for a timeout, in monotonic milliseconds.
 -spec deadline(timeout()) -> deadline().
 deadline(infinity) -> infinity;
 deadline(Timeout) -> erlang:monotonic_time(millisecond) + Timeout.
 
+%% @doc Returns the milliseconds until a deadline, as a valid timeout for receive.
 -spec left(deadline()) -> timeout().
 left(infinity) -> infinity;
 left(Deadline) -> min(?MAX_RECEIVE_TIMEOUT, max(0, Deadline - erlang:monotonic_time(millisecond))).
 
-%% @doc Request makes the request for an attempt of so many milliseconds.
+%% @doc Runs a call to completion. Request builds the request for an attempt with the given timeout in
+%% milliseconds.
 -spec run(kind(), {atom(), fun((pos_integer()) -> term())}, paxos_kv_options:call()) -> term().
 run(Kind, {Server, Request}, #{timeout := Timeout, at := At, no_quorum := Policy}) ->
     attempt(#run{kind = Kind, server = Server, request = Request, policy = Policy, at = At,
@@ -138,17 +143,17 @@ attempt_timeout(_, infinity) -> ?MAX_ATTEMPT_TIMEOUT;
 attempt_timeout(_, Left) when Left =< 2 * ?MIN_ATTEMPT_TIMEOUT -> Left;
 attempt_timeout(_, Left) -> min(Left div 2, ?MAX_ATTEMPT_TIMEOUT).
 
-%% A node gives up a little earlier than the client, so that its answer still arrives.
+%% Returns the timeout to send to the node. It is shorter than the client's, so that the reply arrives
+%% in time.
 server_timeout(Timeout) -> max(1, Timeout - max(Timeout div 10, min(?REPLY_MARGIN, Timeout div 2))).
 
-%% The text of an error changes nothing about it.
+%% Handles a reply. The explanation of a resize error does not affect retries.
 on_reply({error, {Reason, Text}}, Node, #run{kind = resize} = R) when Reason =/= bad_request ->
     case on_reply({error, Reason}, Node, R) of
         {error, Reason} -> {error, {Reason, Text}};
         Later -> Later
     end;
-%% First the answers after which another attempt may help. Only indeterminate leaves the
-%% outcome open.
+%% Retryable errors come first. Among them, indeterminate leaves the outcome unknown.
 on_reply({error, Reason}, Node, #run{kind = unrepeatable, unknown = false} = R) when Reason =:= timeout; Reason =:= no_quorum ->
     on_reply({error, Reason}, Node, R#run{unknown = true}); % c78995d does not report that it has sent a change
 on_reply({error, expired}, Node, R) -> resample(Node, R);
@@ -166,7 +171,7 @@ on_reply(Reply, _, #run{unknown = true} = R) ->
     end;
 on_reply(Reply, _, _) -> Reply.
 
-%% Whether a reply proves that the attempts before it cannot take effect any more.
+%% Returns true if a reply proves that earlier attempts can no longer take effect.
 settles(#run{kind = read}, _) -> true;
 settles(#run{kind = release}, {error, refused}) -> true; % every attempt is refused
 settles(_, {error, _}) -> false;
@@ -174,7 +179,7 @@ settles(#run{kind = {write, _, _}, earlier = unfenced}, {ok, _, _Rev, Created}) 
 settles(#run{kind = {write, Value, _}, earlier = unfenced}, Reply) -> element(2, Reply) =:= Value;
 settles(_, _) -> true.
 
-%% Retries a put whose window the node has rejected. The first such retry needs no pause.
+%% Retries a put whose window the node has rejected. The first such retry has no delay.
 resample(Node, #run{resampled = Resampled} = R) ->
     ok = paxos_kv_window:forget(Node),
     case not Resampled andalso left(R#run.deadline) > 0 of
@@ -189,7 +194,7 @@ retry(#run{deadline = Deadline, backoff = Backoff} = R) ->
         _ -> failed(R)
     end.
 
-%% An attempt without an answer changes nothing about what is known: that there is no quorum.
+%% Records a timeout, but keeps no_quorum as the reason, because it is more informative.
 record_timeout(#run{reason = no_quorum} = R) -> R;
 record_timeout(R) -> R#run{reason = timeout}.
 

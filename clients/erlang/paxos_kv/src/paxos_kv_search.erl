@@ -1,24 +1,22 @@
-%% @private The search for a node to ask, as one process that ends with what it
-%% found as its reason.
+%% @private Searches for a store node. A search is a process whose exit reason is the result.
 %%
-%% A key that is tied to a process of this node lives as long as a quorum of the
-%% cluster is connected here, and the nodes of the cluster dial nobody on their
-%% own. So the search does not end with the first node: it connects all those
-%% that the first one knows.
+%% A key that is tied to a local process stays live only while a quorum of members is connected to
+%% this node, and store nodes do not dial clients. The search therefore also connects to every node
+%% that the selected node is connected to.
 -module(paxos_kv_search).
 
 -export([start/1, configured/0, connect_to_peers/1, connect/2, speaks_tls/2]).
 
 -export_type([found/0]).
 
-%% Or why each of the known nodes does not answer.
+%% The selected node, or the reason why each known node is unavailable.
 -type found() :: {found, node(), Quorum :: boolean()} | {none, [{node(), Why :: string()}]}.
 
 -define(SERVICE, 'PaxosKV.Cluster').
-%% How long each of the two steps waits for the nodes that it asks.
+%% The timeout of each step of a search, in milliseconds.
 -define(STEP_TIMEOUT, 1000).
 
-%% @doc Starts a search. Lost is the node that another is wanted for.
+%% @doc Starts a search. Lost is the node to replace, if any.
 -spec start(node() | undefined) -> {pid(), reference()}.
 start(Lost) -> spawn_monitor(fun() -> exit(search(Lost)) end).
 
@@ -30,14 +28,14 @@ search(Lost) ->
         {none, Reasons} -> {none, lists:sort(Reasons)}
     end.
 
-%% @doc The nodes that the configuration names. One needs no list.
+%% @doc Returns the nodes in the application environment, which may be a list or a single node.
 -spec configured() -> [node()].
 configured() ->
     {ok, Nodes} = application:get_env(paxos_kv, nodes),
     lists:flatten([Nodes]).
 
-%% @doc Connects this node to all that Node is connected to, and waits until they
-%% have taken note of it, but not for long.
+%% @doc Connects to every node that Node is connected to, and waits briefly for each to reply to a
+%% ping.
 -spec connect_to_peers(node()) -> ok.
 connect_to_peers(Node) ->
     case paxos_kv_call:request({?SERVICE, Node}, nodes, ?STEP_TIMEOUT) of
@@ -45,7 +43,7 @@ connect_to_peers(Node) ->
         _ -> ok
     end.
 
-%% @doc Connects this node to another, as long as Timeout lets it try.
+%% @doc Connects to Node, and returns whether that succeeded within Timeout.
 -spec connect(node(), timeout()) -> boolean().
 connect(Node, Timeout) ->
     connected(Node) orelse connect_within(Node, Timeout).
@@ -65,7 +63,7 @@ connected(Node) -> Node =:= node() orelse lists:member(Node, nodes(connected)).
 
 step_deadline() -> paxos_kv_retry:deadline(?STEP_TIMEOUT).
 
-%% Processes that connect to nodes and ask them; each ends with the answer.
+%% Spawns one process per node, which connects, sends Request and exits with the outcome.
 request_each(Request, Nodes) ->
     maps:from_list([{Ref, Node} || Node <- lists:usort(Nodes), Node =/= node(),
         {_, Ref} <- [spawn_monitor(fun() -> exit(request(Node, Request)) end)]]).
@@ -78,8 +76,8 @@ request(Node, Request) ->
         Answer -> Answer
     end.
 
-%% The first that sees a quorum, or else one that answers, and not Lost unless
-%% there is no other; or why none does.
+%% Selects the first node that has a quorum, or else any node that replies. Lost is selected only if
+%% no other node is as good. If no node replies, it returns the reasons.
 select_node(Pending, _, Best, _) when map_size(Pending) =:= 0 -> Best;
 select_node(Pending, Lost, Best, Deadline) ->
     receive
@@ -132,11 +130,11 @@ refusal(false, {ok, [["inet" ++ Kind] | _]}) when Kind =:= "_tls"; Kind =:= "6_t
     "uses no TLS, and this node does: start both with it, or none";
 refusal(_, _) -> "does not let this node connect: do both have the same cookie?".
 
-%% The shortest beginning of a TLS connection (RFC 5246, 7.4.1.2). A node without TLS waits for
-%% the rest of what it takes for a long name.
+%% A minimal TLS ClientHello (RFC 5246, 7.4.1.2). A node without TLS reads it as the start of a long
+%% name message, and waits for the rest.
 -define(CLIENT_HELLO, <<22,3,1,45:16, 1,41:24, 3,3, 0:256, 0, 2:16,16#C0,16#2F, 1,0>>).
 
-%% @private Whether what listens at a port answers in TLS.
+%% @private Returns whether the server at a port replies with TLS.
 -spec speaks_tls(inet:hostname(), inet:port_number()) -> boolean().
 speaks_tls(Host, Port) ->
     case gen_tcp:connect(Host, Port, [binary, {active, false}], ?STEP_TIMEOUT) of

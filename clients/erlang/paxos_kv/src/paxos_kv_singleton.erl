@@ -1,27 +1,27 @@
-%% @doc One process in the whole cluster, which moves when its node goes.
+%% @doc Runs one instance of a process in the cluster, with automatic failover.
 %%
-%% Every node has the same child in its supervision tree:
+%% Add the same child to the supervision tree of every node:
 %% ```
 %% init([]) ->
 %%     {ok, {#{}, [paxos_kv_singleton:child_spec(my_scheduler, #{id => it, start => {my_scheduler, start_link, []}})]}}.
 %% '''
-%% One node runs the process, and the others wait. When that node goes, or its program ends,
-%% another starts the process, as a rule within a fifth of a second.
-%% A process that crashes is started again where it was; if it crashes again within five seconds,
-%% any node may start it.
-%% `{via, paxos_kv_singleton, my_scheduler}' calls it from any node.
+%% One node runs the process, and the others stand by. When that node fails or its application stops,
+%% another node starts the process, usually within 200 ms. A process that crashes is restarted on the
+%% same node; if it crashes again within five seconds, any node may start it. Call it from any node
+%% through `{via, paxos_kv_singleton, my_scheduler}'.
 %%
-%% == What is promised ==
+%% == Guarantees ==
 %%
-%% The store gives the process to one node at a time. A node that is cut off from the store ends
-%% the process, which has half a second to stop, before another node may start it. Without a
-%% quorum no node can be sure that it is the only one: the process ends, and starts again when
-%% there is a quorum.
+%% The store assigns the process to one node at a time. A node that is partitioned from the store
+%% stops the process, with a shutdown timeout of 500 ms, before another node may start it. Without a
+%% quorum no node can confirm that it is the only one, so the process stops until there is a quorum
+%% again.
 %%
-%% Two may still run for a moment: when connections break, and another node learns of it first;
-%% or when a machine is suspended, and goes on. If two must never write to the same thing, give a
-%% function in place of the child: it gets a rev, which is higher for each node that takes over,
-%% and returns the child. Send the rev with every write, and refuse lower ones there.
+%% Two instances can still overlap briefly: when a connection closes and another node detects that
+%% first, or when a suspended machine resumes. If they must never write to the same resource, pass a
+%% function instead of the child spec. It receives a rev, which increases with each takeover, and
+%% returns the child spec. Use the rev as a fencing token: send it with every write, and have the
+%% resource reject lower revs.
 -module(paxos_kv_singleton).
 
 -behaviour(gen_server).
@@ -36,39 +36,41 @@
 
 -export_type([child/0]).
 
-%% The process to run, or a function that returns it.
+%% The child spec, or a function that builds it from the fencing token.
 -type child() :: supervisor:child_spec() | fun((paxos_kv:rev()) -> supervisor:child_spec()).
 
-%% The pause before the store is asked again, if it gave no answer.
+%% The delay before the next campaign after an error, in milliseconds.
 -define(RETRY_DELAY, 500).
-%% How long the process may take to end when another node may start it soon. A node that is cut
-%% off knows it 0.7 s before the others may: docs/erasure.md.
+%% The child's shutdown timeout after the key may be lost, in milliseconds. A partitioned node detects
+%% the loss 0.7 s before another node may take over: see docs/erasure.md.
 -define(SHUTDOWN_TIMEOUT, 500).
-%% How long a lookup may take: the timeout of the call that needs it is not known here.
+%% The timeout of a lookup, in milliseconds. The timeout of the call that needs the lookup is not
+%% known here.
 -define(LOOKUP_TIMEOUT, 2000).
 
 -record(state, {
     name :: term(),
     child :: child(),
-    %% The process that puts the key, and waits until it is lost. The key lives as long.
+    %% The process that puts the key and waits for its loss. The key is tied to it.
     campaign = undefined :: pid() | undefined,
-    %% The supervisor of the child, where this node runs it.
+    %% The child's supervisor, while this node runs the child.
     supervisor = undefined :: pid() | undefined,
-    %% The last reason in the log why no node can run the child.
+    %% The failure reason that was logged last.
     logged = none :: term()
 }).
 
-%% @doc A child for the supervisors of all nodes.
+%% @doc Returns the child spec to add to a supervisor on every node.
 -spec child_spec(Name :: term(), child()) -> supervisor:child_spec().
 child_spec(Name, Child) ->
     #{id => {?MODULE, Name}, start => {?MODULE, start_link, [Name, Child]}, type => supervisor}.
 
-%% @doc Waits until this node may run the child, and runs it.
+%% @doc Starts a process that campaigns for Name, and runs the child while this node is elected.
 -spec start_link(Name :: term(), child()) -> {ok, pid()} | {error, term()} | ignore.
 start_link(Name, Child) -> gen_server:start_link(?MODULE, {Name, Child}, []).
 
-%% @doc The process, on any node, or `undefined'. It exits with `{paxos_kv, Reason}' if the store
-%% gives no answer, or the node of the process, or while the process takes long to start.
+%% @doc Returns the singleton's pid, on any node, or `undefined'. It exits with `{paxos_kv, Reason}'
+%% if the request to the store fails, if the singleton's node does not reply, or if the singleton is
+%% slow to start.
 -spec whereis_name(term()) -> pid() | undefined.
 whereis_name(Name) ->
     case paxos_kv:get(key(Name), [], ?LOOKUP_TIMEOUT) of
@@ -82,8 +84,8 @@ whereis_name(Name) ->
         {error, Reason} -> exit({paxos_kv, Reason})
     end.
 
-%% @doc Sends a message to the process, and returns it. It exits with
-%% `{badarg, {Name, Message}}' if there is none.
+%% @doc Sends a message to the singleton, and returns its pid. It exits with
+%% `{badarg, {Name, Message}}' if the singleton is not running.
 -spec send(term(), term()) -> pid().
 send(Name, Message) ->
     case whereis_name(Name) of
@@ -93,7 +95,7 @@ send(Name, Message) ->
             Pid
     end.
 
-%% @private The child of a process of this node that start_link/2 started.
+%% @private Returns the child of a local process that start_link/2 started.
 -spec child(pid()) -> pid() | undefined.
 child(Keeper) ->
     case [Pid || Supervisor <- gen_server:call(Keeper, supervisor), {_, Pid, _, _} <- supervisor:which_children(Supervisor)] of
@@ -108,7 +110,7 @@ init({Name, Child}) ->
     process_flag(trap_exit, true),
     {ok, campaign(#state{name = Name, child = Child})}.
 
-%% Release upgrades and observer take this process for a supervisor, and ask it as one.
+%% Release upgrades and observer treat this process as a supervisor, and send it supervisor calls.
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
 handle_call(supervisor, _, S) -> {reply, supervisors(S), S};
 handle_call(which_children, _, S) -> {reply, [{child, Pid, supervisor, [paxos_kv_sup]} || Pid <- supervisors(S)], S};
@@ -167,14 +169,15 @@ await_loss(Key, Rev, OnWatching) ->
         {error, Reason} -> Reason
     end.
 
-%% Ends the campaign, and so the key: not before the child has ended.
+%% Stops the campaign process, which erases the key. The child must have exited first.
 stop_campaign(#state{campaign = undefined} = S) -> S;
 stop_campaign(#state{campaign = Campaign} = S) ->
     true = unlink(Campaign),
     true = exit(Campaign, kill),
     S#state{campaign = undefined}.
 
-%% The child may take long to start, and this process has to hear that it lost the key.
+%% Starts the child from a separate process: the start may be slow, and this process must still handle
+%% the loss of the key.
 run(Rev, #state{name = Name, child = Child} = S) ->
     {ok, Supervisor} = supervisor:start_link(paxos_kv_sup, singleton),
     _ = spawn_link(fun() -> start(Supervisor, Child, Rev) end),
@@ -191,7 +194,8 @@ start(Supervisor, Child, Rev) ->
         exit:{_, {gen_server, call, _}} -> ended
     end.
 
-%% Logs each reason once in a row.
+%% Stops the child, if it runs here, after the key may be lost. Repeats of the same reason are logged
+%% once.
 step_down(Reason, #state{supervisor = undefined, name = Name, logged = Logged} = S) when Reason =/= erased, Reason =/= Logged ->
     ?LOG_WARNING("paxos_kv: this node cannot learn which node runs ~0tp: ~0tp", [Name, Reason]),
     S#state{logged = Reason};
@@ -209,7 +213,7 @@ stop(Grace, Reason, #state{supervisor = Supervisor, name = Name}) ->
     end,
     paxos_kv_telemetry:event([singleton, stop], #{}, #{name => Name, reason => Reason}).
 
-%% The child too: it may trap exits.
+%% Kills the supervisor and also its child, which may trap exits.
 kill(Supervisor) ->
     Linked = case process_info(Supervisor, links) of
         {links, Links} -> [Pid || Pid <- Links, is_pid(Pid), Pid =/= self()];

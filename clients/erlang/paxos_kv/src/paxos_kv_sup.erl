@@ -20,10 +20,10 @@ init(top) ->
     ]}};
 init(watchers) -> temporary_children(paxos_kv_watcher);
 init(registrations) -> temporary_children(paxos_kv_registration);
-%% It gets its child later, from paxos_kv_singleton.
+%% paxos_kv_singleton adds the child later.
 init(singleton) -> {ok, {#{}, []}}.
 
-%% One that ends is not started again: the process that it was for knows, or has ended.
+%% Children are temporary: when one exits, its client has been notified or has exited.
 temporary_children(Module) ->
     {ok, {#{strategy => simple_one_for_one}, [
         #{id => Module, start => {Module, start_link, []}, restart => temporary}

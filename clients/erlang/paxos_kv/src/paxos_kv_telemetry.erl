@@ -1,10 +1,9 @@
-%% @private Tells telemetry what happens, in programs that have it. The client does not
-%% need it.
+%% @private Emits telemetry events if the program uses the telemetry library, which is optional.
 -module(paxos_kv_telemetry).
 
 -export([call/2, event/3]).
 
-%% @doc Makes a call to the store, and tells how long it took and what came of it.
+%% @doc Runs a call to the store, and emits its duration and result.
 -spec call(Request :: term(), fun(() -> Answer)) -> Answer.
 call(Request, Call) ->
     Began = erlang:monotonic_time(),
@@ -21,7 +20,7 @@ result(_) -> ok.
 
 -spec event([atom()], map(), map()) -> ok.
 event(Name, Measurements, Metadata) ->
-    %% The module is loaded as soon as somebody attaches a handler.
+    %% Attaching a handler loads the module, so there are no handlers if it is not loaded.
     case erlang:function_exported(telemetry, execute, 3) of
         true -> apply(telemetry, execute, [[paxos_kv | Name], Measurements, Metadata]);
         false -> ok

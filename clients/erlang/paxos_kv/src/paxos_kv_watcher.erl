@@ -1,16 +1,17 @@
-%% @private One watch of a process of this node: it gets the events from a node of the store, and
-%% from another one when that goes.
+%% @private Serves one watch for a local process. It forwards events from a store node, and fails over
+%% to another node.
 %%
-%% == What an owner can rely on ==
+%% == Loss detection ==
 %%
-%% The node of the store replies to a lost request when enough members have confirmed this node,
-%% and sends a message when too few do. That message does not arrive if this node is partitioned.
-%% So this process also pings the node. A reply counts for 0.3 of the silence timeout, from when the
-%% ping was sent. The members wait longer than both before they erase the key: see docs/erasure.md.
+%% The store node replies to a lost request once enough members have confirmed this node, and sends a
+%% loss notice when too few do. That notice does not arrive if this node is partitioned, so this
+%% process also pings the store node. A reply acts as a lease for 0.3 of the silence timeout, counted
+%% from when the ping was sent. The members wait longer than both periods before they erase the key:
+%% see docs/erasure.md.
 %%
-%% A node that does not answer may only be slow, and send more events later. So its events come
-%% through a process of their own, which ends when another node is asked. That one also monitors the
-%% server, which may block: see paxos_kv_call.
+%% A node that does not reply may only be slow, and send more events later. Its events therefore pass
+%% through a relay process, which is killed on failover. The relay also monitors the server, because
+%% that can block: see paxos_kv_call.
 -module(paxos_kv_watcher).
 
 -behaviour(gen_server).
@@ -22,9 +23,11 @@
 
 -type what() :: watch | {watch, paxos_kv:key()} | {lost, paxos_kv:key(), paxos_kv:rev()}.
 
-%% How long a node may take to answer, and the pause before the next is asked.
+%% The timeout of a request to a store node, in milliseconds.
 -define(REQUEST_TIMEOUT, 1000).
+%% The delay before the next attempt to start the watch, in milliseconds.
 -define(RETRY_DELAY, 50).
+%% The minimum interval between pings, and the timeout of a ping, in milliseconds.
 -define(PING_INTERVAL, 300).
 
 -record(state, {
@@ -34,15 +37,16 @@
     at :: node() | undefined,
     %% The process that waits for the start of the watch.
     caller :: {pid(), reference(), paxos_kv_retry:deadline()} | undefined,
-    %% The node that sends the events, and the process they come through.
+    %% The node that sends the events, and their relay process.
     node = undefined :: {node(), pid()} | undefined,
     lost = undefined :: node() | undefined,
-    %% When the last ping that was answered was sent, and for how long it counts.
+    %% The send time of the last ping that got a reply, and how long a reply is valid, in
+    %% milliseconds.
     confirmed_at :: integer(),
     lease :: pos_integer()
 }).
 
-%% @doc The supervisor of these processes.
+%% @doc Starts the supervisor of this node's watchers.
 -spec start_supervisor() -> {ok, pid()} | {error, term()}.
 start_supervisor() -> supervisor:start_link({local, paxos_kv_watchers}, paxos_kv_sup, watchers).
 
@@ -72,12 +76,12 @@ await_start(Pid, Tag) ->
         {'DOWN', Ref, process, _, _} -> {error, not_started}
     end.
 
-%% @doc Ends a watch, and removes its messages from the caller's mailbox.
+%% @doc Stops a watch, and flushes its messages from the caller's mailbox.
 -spec stop(pid()) -> ok.
 stop(Pid) ->
     Ref = erlang:monitor(process, Pid),
     Pid ! stop,
-    %% It answers in time, unless it is suspended, or no watch.
+    %% The watcher exits in time, unless it is suspended or Pid is not a watcher.
     receive {'DOWN', Ref, process, _, _} -> ok
     after 5 * ?REQUEST_TIMEOUT -> true = erlang:demonitor(Ref, [flush])
     end,
@@ -120,7 +124,7 @@ handle_info({Relay, {paxos_kv, _, Event}}, #state{node = {_, Relay}} = S) ->
     on_event(Event, S);
 handle_info({Relay, {'DOWN', _, process, _, _}}, #state{node = {_, Relay}} = S) ->
     connect(leave_node(S));
-%% As when code is loaded for the second time: that ends who still runs the first.
+%% The relay is killed when this module is reloaded twice, which purges the code that it runs.
 handle_info({'EXIT', Relay, _}, #state{node = {_, Relay}} = S) ->
     connect(leave_node(S));
 handle_info({'DOWN', _, process, Owner, _}, #state{owner = Owner} = S) ->
@@ -133,7 +137,8 @@ handle_info(beat, S) -> ping_node(schedule_ping(S));
 handle_info(_, S) ->
     {noreply, S}.
 
-%% The server's end is noticed by its monitor as well.
+%% Handles an event from the store. closed is ignored, because the server's monitor triggers the
+%% failover.
 on_event(closed, S) -> {noreply, S};
 on_event({lost, _, _, closed}, S) -> {noreply, S};
 on_event({lost, _, _, _} = Lost, S) ->
@@ -143,13 +148,13 @@ on_event(Event, S) ->
     notify(Event, S),
     {noreply, S}.
 
-%% The application stops.
+%% Notifies the watching process when the application stops.
 -spec terminate(term(), #state{}) -> ok.
 terminate(normal, _) -> ok;
 terminate(_, #state{what = {lost, Key, Rev}} = S) -> notify({lost, Key, Rev, closed}, S);
 terminate(_, S) -> notify(closed, S).
 
-%% Asks a node for the events, now or after a pause.
+%% Starts the watch on a store node, or schedules a retry.
 connect(S) ->
     Wait = min(?REQUEST_TIMEOUT, lease_left(S)),
     case node_for(S, Wait) of
@@ -188,7 +193,8 @@ accepted(Lost, _, S) ->
     notify(Lost, S),
     {stop, normal, on_started(S)}.
 
-%% The loss that the node has sent before its reply, if the members did not confirm this node.
+%% Returns the loss notice that the node sent before its reply, if the members did not confirm this
+%% node.
 -spec early_loss(what(), pid(), timeout()) -> none | {lost, paxos_kv:key(), paxos_kv:rev(), term()}.
 early_loss({lost, _, _}, Relay, Wait) ->
     Relay ! flushed,
@@ -209,7 +215,7 @@ request(watch, Relay) -> {watch, Relay};
 request({watch, Key}, Relay) -> {watch, Relay, Key};
 request({lost, Key, Rev}, Relay) -> {lost, Relay, Key, Rev}.
 
-%% The node notices that the process for its events has ended, and sends no more.
+%% Kills the relay. The store node monitors it and stops sending events.
 stop_relay(#state{node = {Node, Relay}} = S) ->
     true = unlink(Relay),
     true = exit(Relay, kill),
@@ -219,7 +225,8 @@ leave_node(S) ->
     notify(scoped_event(behind, S), S),
     stop_relay(S).
 
-%% A new node begins from the start, so events may be lost in between.
+%% Replies to the caller of start/2. After a failover it sends missed instead, because events may have
+%% been dropped in between.
 on_started(#state{caller = {Caller, Tag, _}} = S) ->
     Caller ! {Tag, {ok, self()}},
     S#state{caller = undefined};
@@ -251,7 +258,8 @@ failed(Reason, #state{caller = {Caller, Tag, _}} = S) ->
     Caller ! {Tag, {error, Reason}},
     {stop, normal, S}.
 
-%% A node that does not answer is left: by an owner while there is time for another.
+%% Pings the node, and fails over if it stops responding. A loss watch fails over after half of its
+%% lease, which leaves time to reach another node.
 ping_node(#state{node = {Node, _}} = S) ->
     case paxos_kv_ping:last_reply(Node, min(?PING_INTERVAL, lease_left(S))) of
         SentAt when is_integer(SentAt) -> {noreply, S#state{confirmed_at = max(SentAt, S#state.confirmed_at)}};
@@ -266,7 +274,7 @@ ping_node(S) -> expire(S).
 failover_timeout(#state{what = {lost, _, _}, lease = Lease}) -> Lease div 2;
 failover_timeout(#state{lease = Lease}) -> Lease.
 
-%% Tells an owner, and ends, when no ping counts any more.
+%% Notifies the holder and stops if the lease of a loss watch has expired.
 expire(#state{what = {lost, Key, Rev}, caller = Caller} = S) ->
     case lease_left(S) of
         0 when Caller =:= undefined ->
@@ -277,7 +285,7 @@ expire(#state{what = {lost, Key, Rev}, caller = Caller} = S) ->
     end;
 expire(S) -> {noreply, S}.
 
-%% For how long the last ping of an owner still counts.
+%% Returns the remaining lease of a loss watch, in milliseconds.
 lease_left(#state{what = {lost, _, _}, confirmed_at = SentAt, lease = Lease}) -> max(0, SentAt + Lease - now_ms());
 lease_left(_) -> infinity.
 
