@@ -188,7 +188,7 @@ func TestErlangClientWithAnotherCookie(t *testing.T) {
 		evals(t, e, [][2]string{
 			{"paxos_kv:wait_for_quorum(1000)", "{error,no_node}"},
 			{"{_, Search} = paxos_kv_search:start(undefined), receive {'DOWN', Search, _, _, Found} -> Found end",
-				"{none,[{'" + nodes[0].Name + `',"does not let this node connect: do both have the same cookie?"}]}`},
+				"{none,[{'" + nodes[0].Name + `',"rejects the connection: check that both nodes have the same cookie"}]}`},
 		})
 	})
 }

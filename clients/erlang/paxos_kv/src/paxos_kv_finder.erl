@@ -150,7 +150,7 @@ on_search_result({found, _, false}, #state{node = Node} = S) when Node =/= undef
 on_search_result({found, Node, Quorum}, S) ->
     Dropped = drop_node(S),
     persistent_term:put(?NODE, Node),
-    _ = S#state.logged =:= [] orelse ?LOG_NOTICE("paxos_kv: ~ts answers now", [Node]),
+    _ = S#state.logged =:= [] orelse ?LOG_NOTICE("paxos_kv: store node ~ts is reachable now", [Node]),
     Adopted = Dropped#state{node = Node, listener = paxos_kv_listener:start(Node), logged = []},
     reply_to_waiters({ok, Node}, set_quorum(Quorum, Adopted));
 on_search_result(Found, #state{node = undefined} = Before) ->
@@ -166,15 +166,15 @@ log({none, Why}, #state{logged = Logged, waiting = [_ | _]} = S) ->
     case lists:member(Why, Logged) of
         true -> S;
         false ->
-            ?LOG_WARNING("paxos_kv: no node of the store answers: ~ts", [format_reasons(Why)]),
+            ?LOG_WARNING("paxos_kv: no store node is reachable: ~ts", [format_reasons(Why)]),
             S#state{logged = [Why | Logged]}
     end;
 log(_, S) -> S.
 
 format_reasons(_) when node() =:= nonode@nohost ->
-    "this node is not alive: start it with a name (-name), or call net_kernel:start/2";
+    "distribution is not started on this node: start it with a name (-name), or call net_kernel:start/2";
 format_reasons([]) ->
-    "this one is connected to none, and knows none: name some in the parameter nodes of the application paxos_kv";
+    "no node is connected or configured: set the parameter nodes of the application paxos_kv";
 format_reasons(Reasons) ->
     lists:join("; ", [io_lib:format("~ts ~ts", [Node, Why]) || {Node, Why} <- Reasons]).
 

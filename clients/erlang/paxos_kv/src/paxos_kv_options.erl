@@ -60,7 +60,7 @@ option(key) -> {[put], "a key", fun(_) -> true end};
 option(until) -> {[put], "a system time in milliseconds", fun is_integer/1};
 option(default) -> {[read], "a term", fun(_) -> true end};
 option(stale) -> {[read], "a boolean", fun is_boolean/1};
-option(prefix) -> {[records], "the beginning of keys", fun(_) -> true end};
+option(prefix) -> {[records], "a key prefix", fun(_) -> true end};
 option(entries) -> {[records], "a boolean", fun is_boolean/1};
 option(why) -> {[resize], "a boolean", fun is_boolean/1};
 option(silence) -> {[lost, lock, once], "milliseconds, 10 or more", fun(V) -> is_integer(V) andalso V >= 10 end};
@@ -77,7 +77,7 @@ is_timeout(V) -> V =:= infinity orelse is_integer(V) andalso V >= 0.
 -spec bucket(term()) -> {ok, atom() | binary()} | {error, {bad_request, binary()}}.
 bucket(V) ->
     case name(V) of
-        [] -> bad_request("~0tP is no name of a bucket", [V, 20]);
+        [] -> bad_request("~0tP is not a valid bucket name", [V, 20]);
         Name -> {ok, Name}
     end.
 

@@ -256,7 +256,8 @@ has_exited(Pid) ->
 
 %% Terminates the named process, because Other has taken its name.
 terminate_on_conflict(Other, #state{name = Name, pid = Pid, process = Ref}) ->
-    ?LOG_WARNING("paxos_kv: ~p is ended: it lost the name ~0tp while its node was cut off from the store, and ~p has it now",
+    ?LOG_WARNING("paxos_kv: terminating ~p: its name ~0tp was erased while its node was partitioned from the store, "
+        "and ~p has registered it since",
         [Pid, Name, Other]),
     paxos_kv_telemetry:event([name, conflict], #{}, #{name => Name, pid => Pid, other => Other}),
     true = exit(Pid, {name_conflict, Name, Other}),

@@ -138,7 +138,8 @@ unfenced(#run{kind = {write, _, permanent}} = R, Continue) -> Continue(R#run{win
 unfenced(_, _) -> {error, indeterminate}.
 
 attempt_timeout(_, 0) -> 1;
-attempt_timeout(Kind, Left) when Kind =:= resize; Kind =:= unrepeatable -> min(Left, ?MAX_ATTEMPT_TIMEOUT); % no other node can take over
+attempt_timeout(Kind, Left) when Kind =:= resize; Kind =:= unrepeatable ->
+    min(Left, ?MAX_ATTEMPT_TIMEOUT); % no other node can take over
 attempt_timeout(_, infinity) -> ?MAX_ATTEMPT_TIMEOUT;
 attempt_timeout(_, Left) when Left =< 2 * ?MIN_ATTEMPT_TIMEOUT -> Left;
 attempt_timeout(_, Left) -> min(Left div 2, ?MAX_ATTEMPT_TIMEOUT).

@@ -71,7 +71,7 @@ request_each(Request, Nodes) ->
 request(Node, Request) ->
     Connected = connect(Node),
     case paxos_kv_call:request({?SERVICE, Node}, Request, ?STEP_TIMEOUT) of
-        unsent when Connected -> {failed, "runs no store"};
+        unsent when Connected -> {failed, "is connected but does not run the store"};
         unsent -> {failed, why_not_connected(Node)};
         Answer -> Answer
     end.
@@ -85,12 +85,13 @@ select_node(Pending, Lost, Best, Deadline) ->
             {Node, Rest} = maps:take(Ref, Pending),
             case Answer of
                 {reply, true} when Node =/= Lost -> {found, Node, true};
-                {reply, Quorum} when is_boolean(Quorum) -> select_node(Rest, Lost, better(Best, {found, Node, Quorum}, Lost), Deadline);
+                {reply, Quorum} when is_boolean(Quorum) ->
+                    select_node(Rest, Lost, better(Best, {found, Node, Quorum}, Lost), Deadline);
                 {failed, Reason} -> select_node(Rest, Lost, add_failure(Best, Node, Reason), Deadline);
-                _ -> select_node(Rest, Lost, add_failure(Best, Node, "does not answer"), Deadline)
+                _ -> select_node(Rest, Lost, add_failure(Best, Node, "does not reply"), Deadline)
             end
     after paxos_kv_retry:left(Deadline) ->
-        maps:fold(fun(_, Node, Sofar) -> add_failure(Sofar, Node, "does not answer") end, Best, Pending)
+        maps:fold(fun(_, Node, Sofar) -> add_failure(Sofar, Node, "does not reply") end, Best, Pending)
     end.
 
 better({none, _}, Found, _) -> Found;
@@ -110,7 +111,7 @@ await_all(Pending, Deadline) ->
 why_not_connected(Node) ->
     Domain = maps:get(name_domain, net_kernel:get_state(), none),
     case string:split(atom_to_list(Node), "@") of
-        [_] -> "is no name of a node: it lacks a host";
+        [_] -> "is not a valid node name: use name@host";
         [Name, Host] ->
             case {Domain, lists:member($., Host)} of
                 {shortnames, true} -> "has a long name: start this node with -name, not -sname";
@@ -122,13 +123,13 @@ why_not_connected(Node) ->
 why_refused(Name, Host) ->
     case erl_epmd:port_please(Name, Host, ?STEP_TIMEOUT) of
         {port, Port, _} -> refusal(speaks_tls(Host, Port), init:get_argument(proto_dist));
-        _ -> "does not run, or the port mapper (epmd) of its host cannot be reached"
+        _ -> "is not running, or EPMD on its host is unreachable"
     end.
 
 refusal(true, error) -> "uses TLS, and this node does not: start it with -proto_dist inet_tls and certificates";
 refusal(false, {ok, [["inet" ++ Kind] | _]}) when Kind =:= "_tls"; Kind =:= "6_tls" ->
-    "uses no TLS, and this node does: start both with it, or none";
-refusal(_, _) -> "does not let this node connect: do both have the same cookie?".
+    "does not use TLS, but this node does: enable TLS on both nodes or on neither";
+refusal(_, _) -> "rejects the connection: check that both nodes have the same cookie".
 
 %% A minimal TLS ClientHello (RFC 5246, 7.4.1.2). A node without TLS reads it as the start of a long
 %% name message, and waits for the rest.

@@ -181,7 +181,7 @@ stop_campaign(#state{campaign = Campaign} = S) ->
 run(Rev, #state{name = Name, child = Child} = S) ->
     {ok, Supervisor} = supervisor:start_link(paxos_kv_sup, singleton),
     _ = spawn_link(fun() -> start(Supervisor, Child, Rev) end),
-    ?LOG_INFO("paxos_kv: ~0tp starts on this node", [Name]),
+    ?LOG_INFO("paxos_kv: starting singleton ~0tp on this node", [Name]),
     paxos_kv_telemetry:event([singleton, start], #{}, #{name => Name, rev => Rev}),
     S#state{supervisor = Supervisor}.
 
@@ -197,11 +197,11 @@ start(Supervisor, Child, Rev) ->
 %% Stops the child, if it runs here, after the key may be lost. Repeats of the same reason are logged
 %% once.
 step_down(Reason, #state{supervisor = undefined, name = Name, logged = Logged} = S) when Reason =/= erased, Reason =/= Logged ->
-    ?LOG_WARNING("paxos_kv: this node cannot learn which node runs ~0tp: ~0tp", [Name, Reason]),
+    ?LOG_WARNING("paxos_kv: cannot determine which node runs singleton ~0tp: ~0tp; retrying", [Name, Reason]),
     S#state{logged = Reason};
 step_down(_, #state{supervisor = undefined} = S) -> S;
 step_down(Reason, #state{name = Name} = S) ->
-    ?LOG_WARNING("paxos_kv: ~0tp stops on this node, since another node may start it: ~0tp", [Name, Reason]),
+    ?LOG_WARNING("paxos_kv: stopping singleton ~0tp on this node, because another node may start it: ~0tp", [Name, Reason]),
     ok = stop(?SHUTDOWN_TIMEOUT, Reason, S),
     S#state{supervisor = undefined, logged = Reason}.
 

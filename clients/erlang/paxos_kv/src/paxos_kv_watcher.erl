@@ -100,8 +100,9 @@ init({Owner, Tag, #{what := What, at := At, timeout := Timeout, wire := Wire}}) 
     process_flag(trap_exit, true),
     _ = erlang:monitor(process, Owner),
     #{bucket := Bucket, silence := Silence} = maps:merge(#{bucket => 'PaxosKV', silence => 5000}, maps:from_list(Wire)),
-    {ok, schedule_ping(#state{owner = Owner, what = What, server = server(Bucket), at = At, confirmed_at = now_ms(), lease = Silence * 3 div 10,
-                          caller = {Owner, Tag, paxos_kv_retry:deadline(Timeout)}}), {continue, connect}}.
+    {ok, schedule_ping(#state{owner = Owner, what = What, server = server(Bucket), at = At,
+                              confirmed_at = now_ms(), lease = Silence * 3 div 10,
+                              caller = {Owner, Tag, paxos_kv_retry:deadline(Timeout)}}), {continue, connect}}.
 
 schedule_ping(#state{lease = Lease} = S) ->
     _ = erlang:send_after(max(?PING_INTERVAL, Lease div 5), self(), beat),

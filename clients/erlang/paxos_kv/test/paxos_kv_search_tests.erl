@@ -6,15 +6,15 @@
 -export([log/2]).
 
 %% One reason for each node, in its own words.
-why_test_() -> {timeout, 60, fun() ->
+search_reports_a_reason_per_node_test_() -> {timeout, 60, fun() ->
     Stranger = peer(["-setcookie", "another"]),
     Other = peer(["-setcookie", atom_to_list(erlang:get_cookie())]),
     Nobody = list_to_atom("nobody@" ++ host()),
-    ?assertEqual([{node_of(Stranger), "does not let this node connect: do both have the same cookie?"}], why([node_of(Stranger)])),
-    ?assertEqual([{node_of(Other), "runs no store"}], why(node_of(Other))), % one needs no list
+    ?assertEqual([{node_of(Stranger), "rejects the connection: check that both nodes have the same cookie"}], why([node_of(Stranger)])),
+    ?assertEqual([{node_of(Other), "is connected but does not run the store"}], why(node_of(Other))), % one needs no list
     true = erlang:disconnect_node(node_of(Other)),
-    ?assertEqual([{Nobody, "does not run, or the port mapper (epmd) of its host cannot be reached"}], why(Nobody)),
-    ?assertEqual([{nobody, "is no name of a node: it lacks a host"}], why(nobody)),
+    ?assertEqual([{Nobody, "is not running, or EPMD on its host is unreachable"}], why(Nobody)),
+    ?assertEqual([{nobody, "is not a valid node name: use name@host"}], why(nobody)),
     ?assertMatch([{_, "has a " ++ _}], why(case lists:member($., host()) of true -> short@name; false -> 'long@na.me' end)),
     ?assertMatch([_, _], why([node_of(Stranger), Nobody])),
     ?assertEqual([], why([])),
@@ -22,7 +22,7 @@ why_test_() -> {timeout, 60, fun() ->
 end}.
 
 %% A node with TLS refuses one without it, and neither can read what the other says.
-tls_test() ->
+tls_server_is_detected_test() ->
     {ok, Listener} = gen_tcp:listen(0, [binary, {active, false}, {ip, {127, 0, 0, 1}}]),
     {ok, Port} = inet:port(Listener),
     Answers = fun(Answer) ->
@@ -55,36 +55,36 @@ why(Nodes) ->
     {_, Ref} = paxos_kv_search:start(undefined),
     receive {'DOWN', Ref, process, _, {none, Why}} ->
         ok = application:set_env(paxos_kv, nodes, []),
-        case lists:keymember("does not answer", 2, Why) of
+        case lists:keymember("does not reply", 2, Why) of
             true -> why(Nodes); % it had no time on a busy machine
             false -> Why
         end
     end.
 
 %% A node that is not alive says so in its log, once, when somebody calls.
-not_alive_test_() -> {timeout, 60, fun() ->
+missing_distribution_is_logged_test_() -> {timeout, 60, fun() ->
     {Peer, nonode@nohost} = client(#{}),
     ?assertEqual({error, no_node}, peer:call(Peer, paxos_kv, get, [k, [{timeout, 1500}]])),
     ?assertEqual({error, no_node}, peer:call(Peer, paxos_kv, wait_for_quorum, [100])),
-    ?assertEqual(["paxos_kv: no node of the store answers: this node is not alive: "
+    ?assertEqual(["paxos_kv: no store node is reachable: distribution is not started on this node: "
         "start it with a name (-name), or call net_kernel:start/2"], logged(Peer)),
     peer:stop(Peer)
 end}.
 
 %% Each reason is in the log once, however many calls fail, and in whatever order.
-once_test_() -> {timeout, 60, fun() ->
+each_reason_is_logged_once_test_() -> {timeout, 60, fun() ->
     {Peer, _} = client(#{name => peer:random_name(), host => host()}),
     [begin
         ok = peer:call(Peer, application, set_env, [paxos_kv, nodes, [Node]]),
         ?assertEqual({error, no_node}, peer:call(Peer, paxos_kv, get, [k, [{no_quorum, return}]]))
     end || Node <- [a, a, b, a, b]],
-    ?assertEqual(["paxos_kv: no node of the store answers: " ++ Node ++ " is no name of a node: it lacks a host"
+    ?assertEqual(["paxos_kv: no store node is reachable: " ++ Node ++ " is not a valid node name: use name@host"
         || Node <- ["a", "b"]], logged(Peer)),
     peer:stop(Peer)
 end}.
 
 %% Searches that find nothing become rarer: a node that refuses this one has work with each.
-pauses_test_() -> {timeout, 60, fun() ->
+failed_searches_back_off_test_() -> {timeout, 60, fun() ->
     _ = application:load(paxos_kv),
     ok = application:set_env(paxos_kv, nodes, [nobody]),
     {ok, _} = application:ensure_all_started(paxos_kv),

@@ -20,15 +20,18 @@ defmodule Mix.Tasks.PaxosKv.Cluster do
 
   @impl true
   def run(arguments) do
-    go = System.find_executable("go") || Mix.raise("A cluster needs Go: https://go.dev/doc/install")
-    {folder, program} = program()
-    Mix.shell().info("Starts a cluster; the first time Go builds it, which takes a minute or two.")
+    go =
+      System.find_executable("go") ||
+        Mix.raise("Cannot start a cluster: go is not in PATH. See https://go.dev/doc/install")
+
+    {directory, program} = program()
+    Mix.shell().info("Starting a cluster. The first build takes a minute or two.")
 
     cluster =
       Port.open({:spawn_executable, go}, [
         :binary,
         :exit_status,
-        cd: folder,
+        cd: directory,
         args: ["run", program, "local" | arguments]
       ])
 
