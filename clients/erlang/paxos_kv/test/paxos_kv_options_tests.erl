@@ -2,7 +2,7 @@
 
 -include_lib("eunit/include/eunit.hrl").
 
-read_test_() ->
+valid_options_are_parsed_test_() ->
     Default = #{timeout => 5000, at => undefined, no_quorum => retry, wire => []},
     [?_assertEqual({ok, maps:merge(Default, Want)}, paxos_kv_options:read(Kind, Options)) || {Kind, Options, Want} <- [
         {read, [], #{}},
@@ -31,7 +31,7 @@ read_test_() ->
     ]].
 
 %% An error names the option and the value, and says what is wrong.
-refused_test_() ->
+invalid_options_are_rejected_test_() ->
     [?_assertEqual({error, {bad_request, Why}}, paxos_kv_options:read(Kind, Options)) || {Kind, Options, Why} <- [
         {put, [{pid, not_a_pid}], <<"option pid takes a pid, not not_a_pid">>},
         {put, #{node => "a@b"}, <<"option node takes a node, not \"a@b\"">>},
@@ -63,6 +63,6 @@ refused_test_() ->
     ]].
 
 %% The watcher registers nothing by this name, but asks a server of that name and ten characters more.
-too_long_test() ->
+overlong_bucket_name_is_rejected_test() ->
     [?assertMatch({error, {bad_request, _}}, paxos_kv_options:read(watch, [{bucket, Name}]))
      || Name <- [lists:duplicate(246, $b), binary:copy(<<"b">>, 246), list_to_atom(lists:duplicate(246, $b))]].

@@ -46,7 +46,7 @@ kill(Node, Name) ->
 next() -> receive Any -> Any after 10000 -> nothing end.
 
 %% Calls find a node by themselves.
-t_calls(_) ->
+t_calls_find_a_node(_) ->
     ?assertEqual(ok, paxos_kv:wait_for_quorum()),
     ?assertEqual({ok, v}, paxos_kv:put(k, v)),
     ?assertEqual({ok, v}, paxos_kv:put(k, w, #{})),
@@ -56,7 +56,7 @@ t_calls(_) ->
 
 %% A node that starts registers many names at once. The store is asked for some at a time, so that
 %% each answer comes soon.
-t_many_names(Peers) ->
+t_concurrent_registrations_are_limited(Peers) ->
     {Used, _} = used(Peers),
     Store = whereis(?MODULE),
     Self = self(),
@@ -78,14 +78,14 @@ t_many_names(Peers) ->
 waits(Pid) -> process_info(Pid, status) =:= {status, waiting}.
 
 %% The node that was used ends: the next call goes to the other.
-t_node_ends(Peers) ->
+t_calls_fail_over_when_node_stops(Peers) ->
     {Used, Other} = used(Peers),
     peer:stop(peer(Used, Peers)),
     ?assertEqual({ok, [Other]}, paxos_kv:nodes()),
     ?assertEqual({Other, Used}, used(Peers)).
 
 %% So it does when only the store on it ends, or a part of it.
-t_store_ends(Peers) ->
+t_calls_fail_over_when_store_stops(Peers) ->
     {Used, Other} = used(Peers),
     kill(Used, 'PaxosKV.Proposer'),
     ?assertEqual({ok, v}, paxos_kv:put(k, v)),
@@ -101,7 +101,7 @@ t_quorum_is_preferred(Peers) ->
     ?assertEqual({ok, true}, paxos_kv:quorum()).
 
 %% Where no node has a quorum, one is asked all the same.
-t_no_quorum(Peers) ->
+t_node_without_quorum_is_last_resort(Peers) ->
     [paxos_kv_fake:play({'PaxosKV.Cluster', Node}, {quorum, false}) || {_, Node} <- Peers],
     paxos_kv_fake:await(fun() -> paxos_kv:quorum() =:= {ok, false} end),
     ?assertEqual({error, no_quorum}, paxos_kv:wait_for_quorum(200)),
@@ -109,7 +109,7 @@ t_no_quorum(Peers) ->
     ?assertEqual(ok, paxos_kv:wait_for_quorum()).
 
 %% Nobody is left: errors, in time, for each way to ask.
-t_no_node(Peers) ->
+t_calls_fail_in_time_without_nodes(Peers) ->
     {_, _} = used(Peers),
     [peer:stop(Peer) || {Peer, _} <- Peers],
     paxos_kv_fake:await(fun() -> paxos_kv:ping([{no_quorum, return}]) =:= pang end),
@@ -124,7 +124,7 @@ t_no_node(Peers) ->
     ?assertExit({paxos_kv, no_node}, paxos_kv_names:send(name, hello)).
 
 %% There are telemetry events for calls, for the quorum, and for singletons.
-t_telemetry(Peers) ->
+t_telemetry_events_are_emitted(Peers) ->
     Self = self(),
     [ok = telemetry:attach(?MODULE, [paxos_kv | Event], fun(E, M, D, To) -> To ! {E, M, D} end, Self)
         || Event <- [[call, stop], [quorum], [singleton, start], [singleton, stop]]],
@@ -143,7 +143,7 @@ t_telemetry(Peers) ->
     receive {[paxos_kv, quorum], _, #{reached := false}} -> ok end.
 
 %% A singleton that is lost ends before its next turn, even if it does not want to.
-t_singleton_is_lost(_) ->
+t_lost_singleton_stops_before_restart(_) ->
     Self = self(),
     Deaf = fun(Rev) -> #{id => it, start => {?MODULE, start_deaf, [Self, Rev]}} end,
     {ok, Keeper} = paxos_kv_singleton:start_link(single, Deaf),
@@ -163,7 +163,7 @@ t_singleton_is_lost(_) ->
     ?assertEqual({'DOWN', Ended, process, Keeper, shutdown}, next()).
 
 %% A singleton that does not start leaves its turn to others, and says why.
-t_singleton_does_not_start(_) ->
+t_failed_singleton_start_frees_the_key(_) ->
     [begin
         {ok, Keeper} = paxos_kv_singleton:start_link(single, Child),
         true = unlink(Keeper),
@@ -177,7 +177,7 @@ t_singleton_does_not_start(_) ->
 
 %% While the process starts, a call by its name fails because of the time that it takes, and not
 %% because there were no such process.
-t_singleton_hangs(_) ->
+t_lookup_of_starting_singleton_times_out(_) ->
     {ok, Keeper} = paxos_kv_singleton:start_link(single, #{id => it, start => {?MODULE, hang, [self()]}}),
     true = unlink(Keeper),
     {hangs, Starting} = next(),
@@ -201,7 +201,7 @@ start_deaf(To, Rev) ->
     end)}.
 
 %% A call waits for a node that comes later.
-t_node_comes(Peers) ->
+t_call_waits_for_a_late_node(Peers) ->
     {_, _} = used(Peers),
     [peer:stop(Peer) || {Peer, _} <- Peers],
     paxos_kv_fake:await(fun() -> paxos_kv:ping([{no_quorum, return}]) =:= pang end),
@@ -215,7 +215,7 @@ t_node_comes(Peers) ->
     peer:stop(Peer).
 
 %% The nodes of the configuration are connected to, and all that those know.
-t_connects(Peers) ->
+t_configured_nodes_and_their_peers_are_connected(Peers) ->
     [{_, A}, {_, B}] = Peers,
     paxos_kv_fake:play({'PaxosKV.Cluster', A}, {nodes, [A, B, 'nobody@127.0.0.1']}),
     ok = application:stop(paxos_kv),
@@ -233,7 +233,7 @@ t_connects(Peers) ->
 
 %% Subscribers are told the present state, and each change, whatever node it is
 %% that tells.
-t_subscribers(Peers) ->
+t_subscribers_get_quorum_state_and_changes(Peers) ->
     ok = paxos_kv:subscribe(),
     ?assertEqual(quorum_reached, next()),
     ok = paxos_kv:subscribe(self()),
@@ -253,13 +253,13 @@ t_subscribers(Peers) ->
     ?assertEqual(nothing, receive Any -> Any after 0 -> nothing end).
 
 %% A subscriber that ends is forgotten.
-t_subscriber_ends(_) ->
+t_exited_subscriber_is_removed(_) ->
     Pid = spawn(fun() -> paxos_kv:subscribe(), receive quorum_reached -> ok end end),
     paxos_kv_fake:await(fun() -> not is_process_alive(Pid) end),
     paxos_kv_fake:await(fun() -> element(8, sys:get_state(paxos_kv_finder)) =:= #{} end).
 
 %% The finder is started again, and finds again.
-t_finder_ends(Peers) ->
+t_restarted_finder_finds_a_node(Peers) ->
     {_, _} = used(Peers),
     Finder = whereis(paxos_kv_finder),
     exit(Finder, kill),
@@ -269,7 +269,7 @@ t_finder_ends(Peers) ->
     ?assertEqual({ok, v}, paxos_kv:get(k)).
 
 %% What it does not know does it no harm.
-t_noise(Peers) ->
+t_unknown_messages_are_ignored(Peers) ->
     {Used, _} = used(Peers),
     Finder = whereis(paxos_kv_finder),
     ?assertEqual({error, bad_request}, gen_server:call(paxos_kv_finder, noise)),
@@ -290,7 +290,7 @@ t_noise(Peers) ->
 %% Names, as gen_server and others use them.
 holder() -> spawn(fun Loop() -> receive stop -> ok; {From, Text} -> From ! {heard, self(), Text}, Loop() end end).
 
-t_names(_) ->
+t_names_are_registered_and_resolved(_) ->
     {A, B} = {holder(), holder()},
     ?assertEqual(undefined, paxos_kv_names:whereis_name(name)),
     ?assertEqual(yes, paxos_kv_names:register_name(name, A)),
@@ -315,7 +315,7 @@ t_names(_) ->
         [{specs, 1}, {active, 0}, {supervisors, 0}, {workers, 0}] end).
 
 %% A process that lives gets a lost name back.
-t_name_is_lost(_) ->
+t_lost_name_is_registered_again(_) ->
     A = holder(),
     ok = paxos_kv_names:register(name, A),
     [begin
@@ -334,7 +334,7 @@ t_name_is_lost(_) ->
 
 %% Where another process has got the name the first one is ended, also one that takes no
 %% notice of exits.
-t_two_have_one_name(_) ->
+t_name_conflict_terminates_first_process(_) ->
     B = holder(),
     Deaf = spawn(fun() -> process_flag(trap_exit, true), receive stop -> ok end end),
     [begin
@@ -351,7 +351,7 @@ t_two_have_one_name(_) ->
 lose_name(Now) -> ok = paxos_kv_fake:play(whereis(?MODULE), {lose, paxos_kv_names:key(name), Now}).
 
 %% A registration of which the store does not know what became of it is settled.
-t_name_after_a_race(_) ->
+t_indeterminate_registration_is_resolved(_) ->
     {A, B} = {holder(), holder()},
     Indeterminate = {next, [{error, indeterminate}]},
     ok = paxos_kv_fake:play(whereis(?MODULE), Indeterminate),
@@ -360,7 +360,7 @@ t_name_after_a_race(_) ->
     ?assertEqual(no, paxos_kv_names:register_name(name, B)).
 
 %% A key of the names that holds something else is no name.
-t_no_name(_) ->
+t_foreign_value_is_not_a_name(_) ->
     {ok, _} = paxos_kv:put({paxos_kv_names, name}, strange),
     ?assertEqual(undefined, paxos_kv_names:whereis_name(name)),
     ?assertExit({paxos_kv, invalid_value}, paxos_kv_names:register_name(name, self())),
@@ -369,7 +369,7 @@ t_no_name(_) ->
 told(Watch) -> receive {paxos_kv, Watch, Event} -> Event after 10000 -> nothing end.
 
 %% What the store tells arrives, and nothing after unwatch.
-t_watch(_) ->
+t_watch_delivers_events_until_unwatch(_) ->
     {ok, One} = paxos_kv:watch(k),
     {ok, All} = paxos_kv:watch_all(#{timeout => 10000}),
     ?assertEqual({current, k}, told(One)),
@@ -384,7 +384,7 @@ t_watch(_) ->
     ?assertEqual(nothing, receive Any -> Any after 0 -> nothing end).
 
 %% When the node that tells goes, or the store on it, another tells.
-t_watch_moves_on(Peers) ->
+t_watch_fails_over(Peers) ->
     {Used, Other} = used(Peers),
     {ok, One} = paxos_kv:watch(k),
     ?assertEqual({current, k}, told(One)),
@@ -405,7 +405,7 @@ again(Name, Store) ->
     ok.
 
 %% The watch of a process that has ended ends.
-t_watch_ends(_) ->
+t_watch_stops_when_its_process_exits(_) ->
     Self = self(),
     {Pid, _} = spawn_monitor(fun() ->
         {ok, Watch} = paxos_kv:watch(k),
@@ -420,7 +420,7 @@ t_watch_ends(_) ->
     ?assertNot(is_process_alive(Mine)).
 
 %% An owner is told what the store says, once; and of silence, in time.
-t_lost(Peers) ->
+t_holder_is_notified_of_loss_once(Peers) ->
     {ok, v, Rev} = paxos_kv:put(k, v, [rev]),
     {ok, One} = paxos_kv:lost(k, Rev),
     kill(element(1, used(Peers)), 'PaxosKV.Learner'), % another node vouches from now on
@@ -444,7 +444,7 @@ t_lost(Peers) ->
     end).
 
 %% A loss that the node sends before its reply is in the mailbox when lost/2 returns.
-t_lost_before_reply(_) ->
+t_early_loss_arrives_before_lost_returns(_) ->
     {ok, v, Rev} = paxos_kv:put(k, v, [rev]),
     [begin
         {ok, Watch} = paxos_kv:lost(absent, Rev),
@@ -458,7 +458,7 @@ lost(Watch) ->
     end.
 
 %% Calls end in time, whatever they are given in place of a process of the client.
-t_what_does_not_answer(_) ->
+t_calls_time_out_on_unresponsive_process(_) ->
     ?assertEqual({error, timeout}, paxos_kv:unlock(whereis(init), 100)),
     Watch = element(2, paxos_kv:watch(k)),
     true = erlang:suspend_process(Watch),
@@ -468,7 +468,7 @@ t_what_does_not_answer(_) ->
     ?assertEqual(ok, paxos_kv:subscribe()).
 
 %% A receive takes no longer timeout than 32 bits have, and a call does.
-t_long_timeouts(_) ->
+t_timeouts_above_32_bits_are_accepted(_) ->
     Long = 1 bsl 40,
     ?assertEqual({ok, v}, paxos_kv:put(k, v, [], Long)),
     ?assertEqual(ok, paxos_kv:wait_for_quorum(Long)),
@@ -476,7 +476,7 @@ t_long_timeouts(_) ->
 
 %% The nodes take nothing any more, not even what is sent to them: calls end in time, and an owner learns
 %% that its key may be lost.
-t_nodes_hang(Peers) ->
+t_hung_nodes_cause_timeouts_and_loss_notice(Peers) ->
     ?assertEqual(ok, paxos_kv:wait_for_quorum()),
     {ok, v, Rev} = paxos_kv:put(k, v, [rev, {pid, self()}]),
     {ok, Watch} = paxos_kv:lost(k, Rev, [{silence, 2000}]),
@@ -495,7 +495,7 @@ t_nodes_hang(Peers) ->
     end.
 
 %% The client's code is loaded twice, which ends all who still run the first one. Watches go on.
-t_new_code(_) ->
+t_watches_survive_code_reload(_) ->
     {ok, Watch} = paxos_kv:watch_all(),
     Modules = [list_to_atom(filename:basename(File, ".beam"))
                || File <- filelib:wildcard(filename:join(filename:dirname(code:which(paxos_kv)), "paxos_kv*.beam"))],

@@ -9,39 +9,39 @@
 -define(RESIZE, fun() -> paxos_kv:resize_cluster(3, [{at, node()}]) end).
 
 %% {Name, Call, Steps of the server, Result, how often it was asked at the most}
-outcome_test_() ->
+replies_determine_result_and_retries_test_() ->
     Indeterminate = {error, indeterminate},
     [{Name, {timeout, 30, fun() -> outcome(Call, Steps, Want, Asked) end}} || {Name, Call, Steps, Want, Asked} <- [
         {"a put", ?PUT(v, []), [{reply, {ok, v}}], {ok, v}, 1},
-        {"a put that finds another's", ?PUT(v, []), [{reply, {ok, w}}], {ok, w}, 1},
+        {"a put returns the existing value", ?PUT(v, []), [{reply, {ok, w}}], {ok, w}, 1},
         {"a get", ?GET([]), [{reply, {ok, v}}], {ok, v}, 1},
-        {"a get of nothing", ?GET([]), [{reply, {error, not_found}}], {error, not_found}, 1},
-        {"in vain", ?PUT(v, []), [{reply, {error, invalid_value}}], {error, invalid_value}, 1},
-        {"malformed", ?PUT(v, []), [{reply, {error, {bad_request, <<"why">>}}}], {error, {bad_request, <<"why">>}}, 1},
+        {"a get of an absent key", ?GET([]), [{reply, {error, not_found}}], {error, not_found}, 1},
+        {"invalid_value is not retried", ?PUT(v, []), [{reply, {error, invalid_value}}], {error, invalid_value}, 1},
+        {"bad_request is not retried", ?PUT(v, []), [{reply, {error, {bad_request, <<"why">>}}}], {error, {bad_request, <<"why">>}}, 1},
         {"without a quorum for a while", ?PUT(v, []),
             [{reply, {error, no_quorum}}, {reply, {error, timeout}}, {reply, {error, busy}}, {reply, {error, closed}}, {reply, {ok, w}}], {ok, w}, 5},
         {"without a quorum", ?PUT(v, [{timeout, 2000}]), [{reply, {error, no_quorum}}], {error, no_quorum}, 100},
         {"without a quorum, return", ?PUT(v, [{no_quorum, return}]), [{reply, {error, no_quorum}}], {error, no_quorum}, 1},
         {"no answer to a get", ?GET([{timeout, 300}]), [silent], {error, timeout}, 1},
         {"no answer to a put", ?PUT(v, [{timeout, 300}]), [silent], Indeterminate, 1},
-        {"half of the time is left", ?GET([{timeout, 4000}]), [silent, {reply, {ok, v}}], {ok, v}, 2},
+        {"an attempt leaves half of the time for a retry", ?GET([{timeout, 4000}]), [silent, {reply, {ok, v}}], {ok, v}, 2},
         %% A put may have been chosen, and this answer says that it was, or another of the same.
-        {"a put of which another says that it was chosen", ?PUT(v, [{timeout, 4000}]), [silent, {reply, {ok, v}}], {ok, v}, 2},
+        {"a retry that returns the own value settles a put", ?PUT(v, [{timeout, 4000}]), [silent, {reply, {ok, v}}], {ok, v}, 2},
         %% It may have been chosen and erased before w was, or be chosen after w is erased.
         {"a put whose outcome stays unknown", ?PUT(v, [{timeout, 4000}]), [silent, {reply, {ok, w}}], Indeterminate, 2},
-        {"nor by an error", ?PUT(v, [{timeout, 4000}]), [silent, {reply, {error, invalid_value}}], Indeterminate, 2},
-        {"nor by a lack of quorum", ?PUT(v, [{timeout, 4000}, {no_quorum, return}]),
+        {"an error does not settle a put", ?PUT(v, [{timeout, 4000}]), [silent, {reply, {error, invalid_value}}], Indeterminate, 2},
+        {"no_quorum does not settle a put", ?PUT(v, [{timeout, 4000}, {no_quorum, return}]),
             [silent, {reply, {error, no_quorum}}], Indeterminate, 2},
         {"indeterminate, and chosen", ?PUT(v, []), [{reply, Indeterminate}, {reply, {ok, v}}], {ok, v}, 2},
         {"indeterminate", ?PUT(v, []), [{reply, Indeterminate}, {reply, {ok, w}}], Indeterminate, 2},
         {"indeterminate, and chosen, with its rev", ?PUT(v, [rev]), [{reply, Indeterminate}, {reply, {ok, v, rev}}], {ok, v, rev}, 2},
         {"indeterminate, with a rev", ?PUT(v, [rev]), [{reply, Indeterminate}, {reply, {ok, w, rev}}], Indeterminate, 2},
         {"indeterminate, and created", ?PUT(v, [created]), [{reply, Indeterminate}, {reply, {ok, v, rev, true}}], {ok, v, rev, true}, 2},
-        {"indeterminate, and created by whom?", ?PUT(v, [created]), [{reply, Indeterminate}, {reply, {ok, v, rev, false}}], Indeterminate, 2},
+        {"an equal value that was not created stays indeterminate", ?PUT(v, [created]), [{reply, Indeterminate}, {reply, {ok, v, rev, false}}], Indeterminate, 2},
         {"1 is not 1.0", ?PUT(1, []), [{reply, Indeterminate}, {reply, {ok, 1.0}}], Indeterminate, 2},
         %% Without windows, a late attempt could put an erasable key again.
         {"a tied put is not repeated without windows", ?PUT(v, [{pid, self()}, {timeout, 4000}]), [silent, {reply, {ok, v}}], Indeterminate, 1},
-        {"nor is a put into another bucket", ?PUT(v, [{bucket, jobs}]), [{reply, Indeterminate}, {reply, {ok, v}}], Indeterminate, 1},
+        {"a put into another bucket is not repeated without windows", ?PUT(v, [{bucket, jobs}]), [{reply, Indeterminate}, {reply, {ok, v}}], Indeterminate, 1},
         {"a fenced put returns another value", ?PUT(v, [{pid, self()}]), [windows, {reply, Indeterminate}, {reply, {ok, w}}], {ok, w}, 2},
         {"an error fences nothing", ?PUT(v, []), [windows, {reply, Indeterminate}, {reply, {error, invalid_value}}], Indeterminate, 2},
         {"an undecidable put is not repeated", ?PUT(v, []), [windows, {reply, Indeterminate}, {reply, {error, undecidable}}], Indeterminate, 2},
@@ -52,7 +52,7 @@ outcome_test_() ->
         {"an empty of an unused bucket", ?EMPTY(5000), [{reply, {ok, none}}], ok, 1},
         {"a plain empty without a quorum may have been sent", ?EMPTY(1000),
             [{reply, {error, {bad_request, <<"expected">>}}}, {reply, {error, no_quorum}}], Indeterminate, 100},
-        {"a get is told again whatever was", ?GET([{timeout, 4000}]), [silent, {reply, {error, not_found}}], {error, not_found}, 2},
+        {"a get is retried after a timeout", ?GET([{timeout, 4000}]), [silent, {reply, {error, not_found}}], {error, not_found}, 2},
         {"a resize", ?RESIZE, [{reply, ok}], ok, 1},
         {"a resize refused", ?RESIZE, [{reply, {error, refused}}], {error, refused}, 1},
         {"a resize refused, and why", fun() -> paxos_kv:resize_cluster(3, [why, {at, node()}]) end,
@@ -60,7 +60,7 @@ outcome_test_() ->
         {"a resize without a quorum for a while, and why", fun() -> paxos_kv:resize_cluster(3, [why, {at, node()}]) end,
             [{reply, {error, {no_quorum, <<"none">>}}}, {reply, ok}], ok, 2},
         {"a resize by a store that takes no options", ?RESIZE, [{reply, {error, {bad_request, <<"what?">>}}}, {reply, ok}], ok, 2},
-        {"a resize, and done", ?RESIZE, [{reply, {error, timeout}}, {reply, ok}], ok, 2}
+        {"a resize is retried after a reported timeout", ?RESIZE, [{reply, {error, timeout}}, {reply, ok}], ok, 2}
     ]].
 
 outcome(Call, Steps, Want, Most) ->
@@ -75,7 +75,7 @@ outcome(Call, Steps, Want, Most) ->
     end.
 
 %% The store works on a resize for as long as the caller waits.
-resize_timeout_test() ->
+resize_gets_the_whole_timeout_test() ->
     Server = paxos_kv_fake:start('PaxosKV.Cluster', [{reply, ok}]),
     ok = paxos_kv:resize_cluster(3, [{at, node()}, {timeout, 9000}, why]),
     [{resize_cluster, 3, Options}] = paxos_kv_fake:asked(Server),
@@ -118,13 +118,13 @@ oversized_request_is_not_sent_test() ->
     ?assertEqual([[], []], [paxos_kv_fake:asked(S) || S <- Servers]),
     lists:foreach(fun paxos_kv_fake:stop/1, Servers).
 
-fail_test() ->
+no_quorum_fail_exits_test() ->
     Server = paxos_kv_fake:start('PaxosKV.Proposer', [{reply, {error, no_quorum}}]),
     ?assertExit(no_quorum, (?PUT(v, [{no_quorum, fail}]))()),
     paxos_kv_fake:stop(Server).
 
 %% The server is told what it has to know, and to end before the caller does.
-wire_test() ->
+request_has_options_and_shorter_timeout_test() ->
     Server = paxos_kv_fake:start('PaxosKV.Proposer', [{reply, {ok, v}}]),
     Began = erlang:monotonic_time(millisecond),
     {ok, v} = paxos_kv:put(k, v, #{pid => self(), rev => true, no_quorum => return, at => node()}, 18000),
@@ -139,7 +139,7 @@ wire_test() ->
     paxos_kv_fake:stop(Server).
 
 %% A server that ends while it is asked, and is started again.
-restarted_test() ->
+put_is_retried_after_server_restart_test() ->
     First = paxos_kv_fake:start('PaxosKV.Proposer', [die]),
     spawn_link(fun() ->
         paxos_kv_fake:await(fun() -> not is_process_alive(First) end),
@@ -149,7 +149,7 @@ restarted_test() ->
     paxos_kv_fake:stop(whereis('PaxosKV.Proposer')).
 
 %% The pid and the node that a key is tied to, and the calls of the cluster.
-calls_test() ->
+tie_and_cluster_calls_return_replies_test() ->
     Learner = paxos_kv_fake:start('PaxosKV.Learner', [{reply, {ok, self()}}, {reply, {ok, node()}}]),
     Cluster = paxos_kv_fake:start('PaxosKV.Cluster',
         [{reply, R} || R <- [3, [node()], {[node()], 3}, true, pong, {error, {bad_request, <<"why">>}}]]),
@@ -167,7 +167,7 @@ calls_test() ->
     lists:foreach(fun paxos_kv_fake:stop/1, [Learner, Cluster]).
 
 %% The application is not started: a call without at says so.
-not_started_test() ->
+calls_fail_without_the_application_test() ->
     ?assertEqual({error, not_started}, paxos_kv:get(k)),
     ?assertEqual({error, not_started}, paxos_kv:subscribe()),
     ?assertEqual({error, not_started}, paxos_kv_names:register(name, self())),
