@@ -1,7 +1,7 @@
-// Package bench measures nodes that have nothing to do, what many of them tell each other, and the start with a
-// million keys on a disk:
+// Package bench measures the cost of idle nodes, the traffic within large clusters, and the startup time with a
+// million persistent keys:
 //
 //	make idle
 //
-// bench/peers measures puts and gets, beside other stores, and what happens to many keys at once.
+// bench/peers compares puts, gets and bulk operations with other stores.
 package bench

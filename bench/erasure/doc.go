@@ -1,10 +1,9 @@
-// Package erasure measures the time from the end of a process, node or deadline until the
-// keys that are tied to it are erased. It uses three real nodes, each in a process of its
-// own, and takes the time at which a watch on another node reports the erasure:
+// Package erasure measures erasure latency: the time from a process exit, a node stop or a deadline until the tied
+// keys are erased. It runs three nodes in separate processes, and stops the clock when a watch on another node
+// reports the erasure:
 //
 //	go test -run '^$' -bench . -benchtime 5x ./bench/erasure
 //
-// With PAXOSKV_REQUIRE=netns it also measures a node that falls silent, on machines of
-// their own, and how long it takes until the owner is notified. docs/erasure.md compares
-// the figures with the bounds.
+// With PAXOSKV_REQUIRE=netns it also measures, in network namespaces, a node that stops responding, and the time
+// until the holder is notified. docs/erasure.md compares the results with the bounds.
 package erasure

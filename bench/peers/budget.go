@@ -1,14 +1,14 @@
 package main
 
-// A budget is the target for a figure of this store: a number, or a multiple of the
-// floor's figure in the same run.
+// A budget is a performance target for PaxosKV: an absolute value, or a multiple of the baseline's result in the
+// same run.
 type budget struct {
 	name   string
 	of     scenario
 	metric int
-	floor  *scenario // nil where limit is a number
+	floor  *scenario // the baseline scenario; nil if limit is absolute
 	limit  float64
-	// disk says that this store on disk is compared, with etcd in place of the floor.
+	// disk selects persistent PaxosKV, which is compared with etcd instead of the baseline.
 	disk bool
 }
 
@@ -58,7 +58,7 @@ var budgets = []budget{
 	{"longest time without a put, chained, ms", cuts[2], longest, nil, 50, false},
 }
 
-// stores are the names of the store that is measured and the one that it is compared with.
+// stores returns the names of the measured store and of its reference.
 func (b budget) stores() (own, other string) {
 	if b.disk {
 		return oursDisk, "etcd on disk"
@@ -66,7 +66,7 @@ func (b budget) stores() (own, other string) {
 	return ours, floorName
 }
 
-// better says whether figure a is better than b, for the same metric.
+// better reports whether a is a better value of the metric than b.
 func better(metric int, a, b float64) bool {
 	if metric == rate {
 		return a > b
@@ -74,7 +74,7 @@ func better(metric int, a, b float64) bool {
 	return a < b
 }
 
-// measured is the figure in the unit of the budget.
+// measured returns the result in the unit of the budget.
 func (b budget) measured(r *results) float64 {
 	own, other := b.stores()
 	if b.floor == nil {

@@ -17,17 +17,17 @@ import (
 
 const nodes = 3
 
-// A cluster is the processes of a contender.
+// A cluster is the set of processes that run one contender.
 type cluster struct {
-	ctx       context.Context // when it ends, nobody waits for the processes any more
+	ctx       context.Context // canceling it aborts all waits for the processes
 	store     contender
-	machines  *lan.LAN // of the nodes; nil on loopback
+	machines  *lan.LAN // the nodes' network namespaces; nil on loopback
 	hosts     []string
 	processes []*spawn.Process // nil after kill
 	answers   []*json.Decoder
 	logs      spawn.Logs
 	dir       string
-	loads     int // each so far had keys of its own
+	loads     int // the number of loads so far; each uses distinct keys
 }
 
 // newCluster starts a cluster, and checks that it works.
@@ -57,7 +57,7 @@ func (o options) newCluster(ctx context.Context, store contender, over network) 
 	return c, c.check()
 }
 
-// connect gives each node a machine of its own.
+// connect puts each node in its own network namespace.
 func (c *cluster) connect(over network) (err error) {
 	if c.machines, err = lan.New(over.members, 1); err != nil {
 		return err
@@ -71,7 +71,7 @@ func (c *cluster) connect(over network) (err error) {
 	return nil
 }
 
-// start starts a node.
+// start starts the process of node i.
 func (c *cluster) start(i int) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -93,8 +93,8 @@ func (c *cluster) start(i int) error {
 	return nil
 }
 
-// hosts are loopback addresses that only this program uses, so that its ports are free.
-// Linux has all of 127.0.0.0/8.
+// hosts returns n loopback addresses that only this program uses, so that its ports are free. Linux routes all of
+// 127.0.0.0/8 to loopback.
 func hosts(n int) (all []string) {
 	for i := range n {
 		all = append(all, host(1+i))
@@ -116,7 +116,7 @@ func (c *cluster) close() {
 	_ = os.RemoveAll(c.dir)
 }
 
-// kill ends a node; it gets no orders any more.
+// kill kills node i, which receives no further orders.
 func (c *cluster) kill(i int) {
 	if p := c.processes[i]; p != nil {
 		p.Kill()
@@ -124,7 +124,7 @@ func (c *cluster) kill(i int) {
 	}
 }
 
-// ask gives a node an order, and returns its answer. A node that takes longer is killed.
+// ask sends an order to node i and returns the reply. It kills the node on timeout.
 func (c *cluster) ask(i int, o order, within time.Duration) (a answer, err error) {
 	p, answers := c.processes[i], c.answers[i]
 	ctx, cancel := context.WithTimeout(c.ctx, within)
@@ -142,7 +142,7 @@ func (c *cluster) ask(i int, o order, within time.Duration) (a answer, err error
 	return a, nil
 }
 
-// order gives each node that runs an order at the same time, and returns their answers.
+// order sends each running node its order concurrently, and returns the replies.
 func (c *cluster) order(orders []order, within time.Duration) ([]answer, error) {
 	all, errs := make([]answer, len(c.processes)), make([]error, len(c.processes))
 	var asked sync.WaitGroup
@@ -155,14 +155,14 @@ func (c *cluster) order(orders []order, within time.Duration) ([]answer, error) 
 	return all, errors.Join(errs...)
 }
 
-// leader is the node that leads, or 0 if there is no leader.
+// leader returns the index of the leader, or 0 for a leaderless store.
 func (c *cluster) leader() (int, error) {
 	all, err := c.order(make([]order, len(c.processes)), patience)
 	return max(slices.IndexFunc(all, func(a answer) bool { return a.Leads }), 0), err
 }
 
-// check makes sure that the store works: a value that was put on one node is read on the
-// others, the first value wins, and an erased key can be put again.
+// check verifies that the store works: a value put on one node is readable on the others, the first value wins, and
+// an erased key can be put again.
 func (c *cluster) check() error {
 	for _, s := range []struct {
 		node                   int
@@ -188,10 +188,10 @@ func (c *cluster) check() error {
 	return nil
 }
 
-// expect makes a call and checks its result. A local read may be late, so it is repeated.
+// expect makes a call and checks its result. A local read may be stale, so it is retried.
 func (c *cluster) expect(node int, call, key, value, want string) error {
 	for until := time.Now().Add(patience / 6); ; pause() {
-		a, err := c.ask(node, order{Call: call, Key: key, With: value}, 2*patience) // the first call waits for the start
+		a, err := c.ask(node, order{Call: call, Key: key, With: value}, 2*patience) // the first call waits for startup
 		if err != nil || a.Value == want {
 			return err
 		}

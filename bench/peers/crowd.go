@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// The operations of crowds: what happens to many keys at once. Each has a cluster of its
-// own. Its p50 and p99 are those of other clients meanwhile.
+// The bulk operations, which affect many keys at once. Each runs in a new cluster. Its p50 and p99 are the
+// latencies of concurrent clients.
 const (
 	names   = "names registered at once by one Erlang node"
 	orphans = "keys whose node is killed"
@@ -30,8 +30,8 @@ var crowds = []scenario{bootNames, someOrphans, manyOrphans, fiveOrphans, firstP
 
 func crowdKey(i int) string { return fmt.Sprint("crowd/", i) }
 
-// orphan kills a node with many keys, and measures how long the others hold some of them. The
-// loads are those of the others meanwhile.
+// orphan kills a node that has many tied keys, and measures the time until the other nodes have erased them. The
+// other nodes run loads meanwhile.
 func (c *cluster) orphan(keys, victim int, loads []order, most time.Duration) (figures, error) {
 	if _, err := c.ask(victim, order{Crowd: keys}, 2*patience); err != nil {
 		return figures{}, err
@@ -47,14 +47,14 @@ func (c *cluster) orphan(keys, victim int, loads []order, most time.Duration) (f
 	return f, err
 }
 
-// putBeside has a client put keys of its own for a while.
+// putBeside runs one client that puts new keys for the given duration, and returns its latencies.
 func (c *cluster) putBeside(long time.Duration) (histogram, error) {
 	c.loads++
 	a, err := c.ask(0, order{Load: &load{Operation: copied, Clients: 1, For: long, Name: fmt.Sprint(c.loads)}}, patience)
 	return a.Measured.Times, err
 }
 
-// fillKeys measures how long it takes to fill the store, and then puts beside those keys.
+// fillKeys measures the time to fill the store, and then the put latency in the full store.
 func (c *cluster) fillKeys(keys int) (f figures, err error) {
 	began := time.Now()
 	if _, err := c.ask(0, order{Keys: keys}, 2*patience); err != nil {
@@ -67,8 +67,8 @@ func (c *cluster) fillKeys(keys int) (f figures, err error) {
 	return f, err
 }
 
-// copyKeys fills the store and kills a node, which keeps nothing on a disk. It measures how long it takes from
-// its next start until it votes, and puts on another node meanwhile.
+// copyKeys measures state transfer. It fills the store, restarts an in-memory node, and measures the time until
+// that node votes and the concurrent put latency on another node.
 func (c *cluster) copyKeys(keys int) (f figures, err error) {
 	const victim = nodes - 1
 	if _, err := c.ask(0, order{Keys: keys}, 2*patience); err != nil {
@@ -82,7 +82,7 @@ func (c *cluster) copyKeys(keys int) (f figures, err error) {
 	var took time.Duration
 	votes := make(chan error, 1)
 	go func() {
-		_, err := c.ask(victim, order{}, 2*patience) // it answers when it votes
+		_, err := c.ask(victim, order{}, 2*patience) // the node replies once it votes
 		took = time.Since(began)
 		votes <- err
 	}()
@@ -103,7 +103,7 @@ func (c *cluster) copyKeys(keys int) (f figures, err error) {
 	}
 }
 
-// fill puts keys that stay.
+// fill puts permanent keys.
 func fill(ctx context.Context, n node, keys int) error {
 	errs := make([]error, 1000)
 	var all sync.WaitGroup

@@ -9,9 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/chaos/lan"
 )
 
-// One of three nodes is lost, or partial cuts leave five nodes connected in such a way that most reach a majority
-// only through another [Omni-Paxos, EuroSys 2023]. The nodes have places here: the last one led before the cut,
-// where a store has a leader.
+// The fault scenarios: the loss of one of three nodes, and partial partitions of five nodes in which most nodes
+// reach a majority only through another node [Omni-Paxos, EuroSys 2023]. Nodes are identified by position. If the
+// store has a leader, the leader before the fault has the last position.
 const (
 	quorumLoss  = "quorum loss"
 	constrained = "constrained election"
@@ -22,21 +22,22 @@ const (
 	inPart = "in part"
 
 	beforeCut, cutFor, afterCut = time.Second, 7 * time.Second, 2 * time.Second
-	// cutBefore is how much earlier the first of five places loses the last one, so that it lacks the last puts.
+	// cutBefore is how much earlier the first of five positions is disconnected from the last, so that it misses the
+	// latest puts.
 	cutBefore = 300 * time.Millisecond
-	// cutMost is what lasts as long as the cut, or nearly: it would last longer with a longer one.
+	// cutMost is the threshold at which an outage counts as lasting for the whole partition.
 	cutMost = 6 * time.Second
 )
 
 var three, five = network{members: nodes}, network{members: 5}
 
-// cuts and losses have a client on each node that is still connected to another.
+// cuts and losses are the fault scenarios. They run a client on each node that is still connected to another.
 var (
 	cuts   = []scenario{{quorumLoss, 5, inPart, five}, {constrained, 4, inPart, five}, {chained, 5, inPart, five}}
 	losses = []scenario{{cutOff, 2, inPart, three}, {killed, 2, inPart, three}}
 )
 
-// joined says whether two places are connected, of which a is before b.
+// joined reports whether positions a and b, with a < b, stay connected.
 func (s scenario) joined(a, b int) bool {
 	switch s.operation {
 	case quorumLoss:
@@ -51,7 +52,8 @@ func (s scenario) joined(a, b int) bool {
 	return b == a+1
 }
 
-// cut measures the longest time without a put from each place, over the cut and a while after it.
+// cut measures the longest interval without a successful put at each position, during the fault and shortly after
+// it.
 func (c *cluster) cut(s scenario) (f figures, err error) {
 	leader, err := c.leader()
 	if err != nil {
@@ -91,7 +93,7 @@ func (c *cluster) cut(s scenario) (f figures, err error) {
 	return f, nil
 }
 
-// gap is the longest time without a put, from the last one before a cut until the end.
+// gap returns the longest interval between acknowledgements, from the last one before cut until end.
 func gap(acks []time.Time, cut, end time.Time) (longest time.Duration) {
 	last := cut.Add(-beforeCut)
 	for _, at := range append(acks, end) {
@@ -106,7 +108,7 @@ func gap(acks []time.Time, cut, end time.Time) (longest time.Duration) {
 	return longest
 }
 
-// putOn puts fresh keys for a while, whatever happens to the cluster, and returns when each put was acknowledged.
+// putOn puts new keys for the given duration, ignoring errors, and returns the time of each acknowledgement.
 func putOn(n node, number int, long time.Duration) (acks []time.Time) {
 	ctx, cancel := context.WithTimeout(context.Background(), long)
 	defer cancel()

@@ -4,7 +4,7 @@ import (
 	"time"
 )
 
-// How soon another node leads.
+// The failover scenarios, which measure the time until the next leader is elected.
 const (
 	ended = "next leader, after the process of the last one ended"
 	lost  = "next leader, after the node of the last one was killed"
@@ -21,17 +21,17 @@ var (
 	putOfFive = scenario{put, 1, atLeader, farFive}
 )
 
-// distant are the scenarios of nodes that are far from each other, by cluster.
+// distant lists the high-latency scenarios, grouped by cluster.
 var distant = [][]scenario{
 	{farPut, farPuts, {put, 2000, atLeader, far}, {tied, 10, atLeader, far}, {again, 10, atLeader, far}},
-	{farEnded, farLost}, // without the keys of others, which would go with the node
+	{farEnded, farLost}, // a separate cluster, so that the killed node has no other tied keys
 	{putOfFive, {put, 1000, atLeader, farFive}},
 	{{put, 1000, atLeader, network{members: nodes, trip: 10 * time.Millisecond}}},
 	{{put, 1000, atLeader, network{members: nodes, trip: 200 * time.Millisecond}}},
 }
 
-// succeed measures how long it takes from the end of a leader until the next one leads. A process that has ended
-// campaigns again, some times. A node that was killed does not.
+// succeed measures failover time: from the loss of a leader until the next is elected. If only the leader's process
+// exits, it campaigns again and the measurement repeats. A killed node does not return.
 func (c *cluster) succeed(s scenario) (figures, error) {
 	type led struct {
 		node int
@@ -55,7 +55,7 @@ func (c *cluster) succeed(s scenario) (figures, error) {
 		if waiting--; leader.err != nil {
 			return figures{}, leader.err
 		}
-		time.Sleep(100*time.Millisecond + 4*s.over.trip) // until the others wait for the end
+		time.Sleep(100*time.Millisecond + 4*s.over.trip) // lets the other candidates start waiting
 		end := time.Now()
 		if s.operation == lost {
 			c.kill(leader.node)

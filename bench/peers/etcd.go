@@ -12,8 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 )
 
-// An etcdNode is an etcd server in this process, with etcd's own client, which calls it
-// without a connection. All options are the defaults.
+// An etcdNode is an embedded etcd server with etcd's in-process client. All options are the defaults.
 type etcdNode struct {
 	server *embed.Etcd
 	client *clientv3.Client
@@ -57,7 +56,7 @@ func (n *etcdNode) put(ctx context.Context, key, value string, options ...client
 	return string(done.Responses[0].GetResponseRange().Kvs[0].Value), nil
 }
 
-// Tie makes a lease.
+// Tie grants a lease.
 func (n *etcdNode) Tie(ctx context.Context) (putFunc, error) {
 	lease, err := n.client.Grant(ctx, 3600)
 	if err != nil {
@@ -68,8 +67,8 @@ func (n *etcdNode) Tie(ctx context.Context) (putFunc, error) {
 	}, nil
 }
 
-// Crowd gives the keys one lease, which lasts as long as this process, and two seconds: no
-// lease ends sooner.
+// Crowd attaches the keys to one lease, which is kept alive while this process runs. Its TTL is two seconds, etcd's
+// minimum.
 func (n *etcdNode) Crowd(ctx context.Context, keys int) error {
 	lease, err := n.client.Grant(ctx, 1)
 	if err != nil {
@@ -83,7 +82,7 @@ func (n *etcdNode) Crowd(ctx context.Context, keys int) error {
 		for range alive {
 		}
 	}()
-	const batch = 100 // etcd takes 128
+	const batch = 100 // etcd allows 128 operations per transaction
 	for first := 0; first < keys; first += batch {
 		var puts []clientv3.Op
 		for k := first; k < min(first+batch, keys); k++ {
@@ -96,7 +95,7 @@ func (n *etcdNode) Crowd(ctx context.Context, keys int) error {
 	return nil
 }
 
-// Crowded looks at one key: all go at once.
+// Crowded checks only one key, because all keys of a lease are deleted atomically.
 func (n *etcdNode) Crowded(ctx context.Context) (bool, error) {
 	found, err := n.client.Get(ctx, crowdKey(0), clientv3.WithSerializable(), clientv3.WithCountOnly())
 	return err == nil && found.Count > 0, err

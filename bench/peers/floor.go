@@ -2,10 +2,10 @@ package main
 
 import "context"
 
-// A floor is the least that a replicated store can cost in Go. Each operation is one
-// write to two peers and ends with the first answer, and the goroutine that reads a
-// connection does the work. There is no protocol, so two puts of the same key at once are
-// not safe: it only measures the cost of Go and the kernel.
+// A floor is the baseline: a lower bound on the cost of a replicated store in Go. Each operation writes to two
+// peers and completes with the first reply, and the goroutine that reads a connection handles its requests. There
+// is no consensus protocol, so concurrent puts of one key are unsafe. It measures only the cost of Go and the
+// kernel.
 type floor struct {
 	table
 	peers []*link
@@ -30,7 +30,8 @@ func startFloor(ctx context.Context, s seat) (node, error) {
 	return f, nil
 }
 
-// do returns what the key held on this node, or else on the first node that answers.
+// do applies an operation, and returns the key's previous value on this node, or else on the first peer that
+// replies.
 func (f *floor) do(op byte, key, value string) string {
 	inFlight.Add(1)
 	defer inFlight.Add(-1)

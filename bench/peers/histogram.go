@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// A histogram counts durations with a precision of 2%: there are 64 steps from each power
-// of two of nanoseconds to the next. Histograms can be added, also those of other
-// processes.
+// A histogram counts durations with 2% precision, in 64 buckets per power of two of nanoseconds. Histograms can be
+// merged, also across processes.
 type histogram map[int]int
 
 const steps = 64
@@ -31,7 +30,7 @@ func (h histogram) count() (all int) {
 	return all
 }
 
-// quantile is the duration that this part of all did not exceed.
+// quantile returns the duration that the given fraction of the samples does not exceed.
 func (h histogram) quantile(part float64) time.Duration {
 	left := min(int(part*float64(h.count())), h.count()-1)
 	for step := range steps * 64 {

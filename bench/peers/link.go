@@ -12,26 +12,26 @@ import (
 	"time"
 )
 
-// A link carries requests to another process, and their answers back. A sender that finds
-// it idle writes all that is queued, in one system call. If a link breaks, its requests
-// get no answer, and the run ends with a timeout.
+// A link is a connection that carries requests to another process, and their replies. Writes are batched: a sender
+// that finds the link idle writes the whole queue in one system call. If the connection fails, its requests get no
+// reply and the run times out.
 type link struct {
 	conn net.Conn
 
 	mu         sync.Mutex
-	out, spare []byte // queued, and the buffer of the last write
+	out, spare []byte // the queued bytes, and the buffer of the last write
 	writing    bool
 	last       uint64
 	waiting    map[uint64]chan<- string
 }
 
-// inFlight counts the requests that this process waits for or works on. If there are
-// many, a writer first lets other goroutines run, so that they add to the write.
+// inFlight counts the requests that this process has sent or is handling. If there are many, a writer yields first,
+// so that other goroutines can add to the batch.
 var inFlight atomic.Int64
 
 const many = 5
 
-// dial connects to a process that serves, and waits until it does.
+// dial connects to a serving process, and retries until the process listens.
 func dial(ctx context.Context, address string) (*link, error) {
 	for {
 		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
@@ -47,9 +47,8 @@ func dial(ctx context.Context, address string) (*link, error) {
 	}
 }
 
-// serve calls handle for each request, on the goroutine that reads. When no further
-// request has arrived, it writes the answers that are queued; a later answer needs a
-// flush. The request is valid until handle returns.
+// serve calls handle for each request, on the reading goroutine. It writes the queued replies when no further
+// request is buffered; a later reply needs a flush. The request is valid until handle returns.
 func serve(address string, handle func(from *link, id uint64, request []byte)) error {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
@@ -70,7 +69,7 @@ func serve(address string, handle func(from *link, id uint64, request []byte)) e
 	return nil
 }
 
-// ask sends a request. The answer comes on the channel, which must have room for it.
+// ask sends a request. The reply is delivered on the channel, which must have buffer space for it.
 func (l *link) ask(request []byte, answer chan<- string) {
 	l.mu.Lock()
 	l.last++
@@ -80,7 +79,7 @@ func (l *link) ask(request []byte, answer chan<- string) {
 	l.mu.Unlock()
 }
 
-// queue adds an answer to the next write.
+// queue adds a reply to the next write.
 func (l *link) queue(id uint64, answer string) {
 	l.mu.Lock()
 	l.out = appendFrame(l.out, id, answer)
@@ -95,15 +94,15 @@ func (l *link) answered(id uint64, answer []byte) {
 	caller <- string(answer)
 }
 
-// flush writes what is queued.
+// flush writes the queued frames.
 func (l *link) flush() {
 	l.mu.Lock()
 	l.write()
 	l.mu.Unlock()
 }
 
-// write is flush with the lock held; it releases the lock while it writes. If somebody is
-// writing already, that writer also writes what was added.
+// write is flush with the lock held; it releases the lock during the system call. If another goroutine is already
+// writing, that goroutine also writes the new frames.
 func (l *link) write() {
 	if l.writing || len(l.out) == 0 {
 		return
@@ -125,7 +124,7 @@ func (l *link) write() {
 	l.writing = false
 }
 
-// A frame is the length of its body, the number of the request, and the body.
+// frameHead is the size of a frame header in bytes: the body length and the request ID.
 const frameHead = 10
 
 func appendFrame[B []byte | string](out []byte, id uint64, body B) []byte {
@@ -133,8 +132,7 @@ func appendFrame[B []byte | string](out []byte, id uint64, body B) []byte {
 	return append(binary.BigEndian.AppendUint64(out, id), body...)
 }
 
-// read calls frame for each frame, and writes the answers to all frames that came
-// together.
+// read calls frame for each frame, and writes the replies to frames that arrived together in one batch.
 func (l *link) read(frame func(id uint64, body []byte)) {
 	in := bufio.NewReaderSize(l.conn, 64<<10)
 	head, body := make([]byte, frameHead), make([]byte, 1<<16)

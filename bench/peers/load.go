@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// The operations of clients.
+// The client operations.
 const (
 	put       = "put"
 	read      = "linearizable read"
@@ -27,25 +27,25 @@ const (
 	tied      = "put tied to a process of its own"
 )
 
-// operations begin with a table each. What the last two tie lives on, so they come last.
+// operations lists the operations that have a table each. The last two leave tied keys behind, so they run last.
 var operations = []string{put, read, local, contended, erase, sharing, tied}
 
-// A load is the work of one node for a while: a number of clients repeat an operation,
-// each after its last one has ended.
+// A load is the closed-loop workload of one node: for a fixed duration, each client starts an operation when its
+// previous one returns.
 type load struct {
 	Operation string
 	Clients   int
 	For       time.Duration
-	// Name is different for each load, and is the start of each of its keys.
+	// Name is unique to the load, and is the prefix of its keys.
 	Name string
-	// Profile is the file for a processor profile; empty for none.
+	// Profile is the file for a CPU profile; empty for none.
 	Profile string
 }
 
-// measured is what a load took in one process. It can be added up.
+// measured is the result of a load in one process. Results can be summed.
 type measured struct {
 	Times histogram
-	Rate  float64 // operations in a second
+	Rate  float64 // operations per second
 	CPU   time.Duration
 	// Allocations are only counted in processes with clients.
 	Allocations uint64
@@ -92,7 +92,8 @@ func (l load) run(ctx context.Context, n node, number int) (measured, error) {
 	return m, errors.Join(append(errs, err)...)
 }
 
-// await waits until the load is over: that beside orphans when this node holds none any more.
+// await blocks until the load is over. The load of the orphans scenario runs until this node has erased all
+// orphaned keys.
 func (l load) await(ctx context.Context, n node) error {
 	if l.Operation != orphans {
 		time.Sleep(l.For)
@@ -106,14 +107,13 @@ func (l load) await(ctx context.Context, n node) error {
 	return nil
 }
 
-// A step does an operation for the i-th time, and records how long it took.
+// A step runs the i-th operation and records its latency.
 type step func(i int, times histogram) error
 
-// Local reads are timed in groups of a hundred, because reading the clock takes as long
-// as one read.
+// reads is the number of local reads that are timed together, because reading the clock takes as long as one read.
 const reads = 100
 
-// All nodes put the same key at each beat of the machine's clock.
+// beat is the interval of contended puts: all nodes put the same key at each multiple of it on the shared clock.
 const beat = 5 * time.Millisecond
 
 // client prepares one client, and returns its step.
@@ -198,7 +198,7 @@ func (l load) client(ctx context.Context, n node, number, c int) (step, error) {
 			}
 			return timed(times, began, 1, err)
 		}, nil
-	case orphans, copied: // others put meanwhile
+	case orphans, copied: // concurrent puts on the other nodes
 		return func(i int, times histogram) error {
 			time.Sleep(time.Millisecond)
 			k, began := key(i), time.Now()
@@ -209,7 +209,7 @@ func (l load) client(ctx context.Context, n node, number, c int) (step, error) {
 	return nil, fmt.Errorf("unknown operation %q", l.Operation)
 }
 
-// profile writes a processor profile until stop is called.
+// profile writes a CPU profile until stop is called.
 func profile(file string) (stop func(), err error) {
 	if file == "" {
 		return func() {}, nil
@@ -222,7 +222,7 @@ func profile(file string) (stop func(), err error) {
 	return stop, pprof.StartCPUProfile(f)
 }
 
-// used is the processor time of this process.
+// used returns the CPU time of this process.
 func used() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -105,8 +105,8 @@ func (o options) run(ctx context.Context) error {
 	return os.Rename(file, done)
 }
 
-// resultsFile is where a run keeps its results. The name depends on the program and its
-// flags, so that a run never continues with the figures of other code.
+// resultsFile returns the path of the run's results. The name depends on the binary and its flags, so that a run
+// never resumes with the results of other code.
 func (o options) resultsFile() (string, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -120,7 +120,7 @@ func (o options) resultsFile() (string, error) {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("paxoskv-peers-%x.jsonl", name[:8])), nil
 }
 
-// readLoad records how busy the machine is before the stores run.
+// readLoad records the machine's CPU load before the stores run.
 func (s *summary) readLoad() error {
 	const noStore, load = "", "busy processors"
 	r := s.results.find(0, noStore, load)
@@ -138,7 +138,7 @@ func (s *summary) readLoad() error {
 	return nil
 }
 
-// busyTime is how long the machine's processors have worked; 0 where /proc does not say.
+// busyTime returns the machine's total busy CPU time, or 0 if /proc does not report it.
 func busyTime() time.Duration {
 	text, err := os.ReadFile("/proc/stat")
 	if err != nil {

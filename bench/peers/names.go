@@ -18,8 +18,8 @@ import (
 //go:embed names.erl
 var namesModule string
 
-// registerNames starts three Erlang nodes beside the store. One of them registers many names
-// at once.
+// registerNames starts three Erlang nodes next to the store, and measures one of them registering many names
+// concurrently.
 func (c *cluster) registerNames(count int, most time.Duration) (f figures, err error) {
 	if _, err := exec.LookPath("erlc"); err != nil {
 		log.Print("the names are left out: ", err)

@@ -19,8 +19,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// A paxosNode is this store. A key that Erase can remove is tied to a process of its own:
-// Erase ends the process, and waits until the key is free.
+// A paxosNode is a PaxosKV node. Each erasable key is tied to its own process: Erase stops the process, and waits
+// until the key is erased.
 type paxosNode struct {
 	ergo ergo.Node
 
@@ -45,7 +45,7 @@ func startPaxosKVOnDisk(ctx context.Context, s seat) (node, error) {
 	return startOurs(ctx, s, store.Options{Storage: storage})
 }
 
-// cookie is the secret of the nodes.
+// cookie is the distribution cookie of the nodes.
 const cookie = "peers"
 
 func nodeName(s seat, i int) string { return fmt.Sprintf("node%d@%s", i, s.Hosts[i]) }
@@ -74,7 +74,7 @@ func startOurs(ctx context.Context, s seat, options store.Options) (node, error)
 	return &paxosNode{ergo: n, held: make(map[string]holding)}, full(ctx, len(s.Hosts))
 }
 
-// full waits until all nodes may vote; with a missing member the figures would be wrong.
+// full waits until all nodes are voting members; a missing member would distort the results.
 func full(ctx context.Context, size int) error {
 	for {
 		c := paxoskv.Cluster()
@@ -92,7 +92,7 @@ func (n *paxosNode) Put(ctx context.Context, key, value string) (string, error) 
 	return text(paxoskv.Put(ctx, key, value))
 }
 
-// spawn starts a process that keys are tied to. Its mailbox is small: ergo's for 100 messages
+// spawn starts a process to tie keys to. Its mailbox is small, because allocating ergo's default of 100 messages
 // costs more than a put.
 func (n *paxosNode) spawn() (gen.Process, error) {
 	return n.ergo.Spawn("", gen.ProcessOptions{MailboxSize: 1}, &owner{})
@@ -126,7 +126,7 @@ func (n *paxosNode) Erase(ctx context.Context, key string) error {
 		if errors.Is(err, paxoskv.ErrErased) {
 			return nil
 		}
-		if !errors.Is(err, paxoskv.ErrNoQuorum) { // on a busy machine this only means that the outcome is not certain
+		if !errors.Is(err, paxoskv.ErrNoQuorum) { // on a busy machine this only means that the outcome is uncertain
 			return err
 		}
 		pause()
@@ -174,13 +174,12 @@ func (n *paxosNode) Get(ctx context.Context, key string) (string, error) {
 	return text(e, err)
 }
 
-// Local needs no option: a key without ties is read from memory, and the read is
-// linearizable all the same.
+// Local needs no option: a permanent key is read from memory, and the read is still linearizable.
 func (n *paxosNode) Local(ctx context.Context, key string) (string, error) { return n.Get(ctx, key) }
 
 func (n *paxosNode) Leads() bool { return false }
 
-// leadership is the lock of whoever leads.
+// leadership is the key of the leader's lock.
 const leadership = "leader"
 
 func (n *paxosNode) Lead(ctx context.Context) (time.Time, error) {
@@ -188,7 +187,7 @@ func (n *paxosNode) Lead(ctx context.Context) (time.Time, error) {
 	return time.Now(), err
 }
 
-// Resign ends the process that holds the lock.
+// Resign stops the process that holds the lock.
 func (n *paxosNode) Resign(ctx context.Context) (time.Time, error) {
 	e, err := paxoskv.Get(ctx, leadership)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// The plot has a row of bars for each operation: on the left the time for one client, on
-// the right the rate with 64 clients. Its scales are logarithmic.
+// The plot has a row of bars per operation: latency with one client on the left, and throughput with 64 clients on
+// the right. Both scales are logarithmic.
 const (
 	barHeight, barLength, labels, values = 16, 280, 110, 60
 	panelWidth                           = labels + barLength + values

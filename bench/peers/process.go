@@ -9,10 +9,11 @@ import (
 	"time"
 )
 
-// A process is one node of a contender, and its clients. It answers orders, one line of
-// JSON each, until its input ends.
+// Each process runs one node of a contender and its clients. It reads orders and writes replies, one line of JSON
+// each, until its input is closed.
 
-// processEnv turns this program into such a process. It holds a role as JSON.
+// processEnv is the environment variable that makes this program run as such a process. Its value is a role in
+// JSON.
 const processEnv = "PEERS_ROLE"
 
 type role struct {
@@ -20,16 +21,16 @@ type role struct {
 	Seat  seat
 }
 
-// An order is a load, a crowd, or a single call to check that the store works.
+// An order is a command to a process: a load, a bulk operation, or a single call that checks the store.
 type order struct {
 	Load *load
-	// Crowd is how many keys the node is to put that end with it.
+	// Crowd is the number of keys to put that are tied to the node.
 	Crowd int
-	// Keys is how many keys the node is to put that stay.
+	// Keys is the number of permanent keys to put.
 	Keys int
-	// Puts is for how long the node is to put one key after the other.
+	// Puts is how long to put keys sequentially.
 	Puts time.Duration
-	// Lead makes the node wait until it leads, and Resign makes it end that.
+	// Lead makes the node wait until it is elected, and Resign makes it step down.
 	Lead, Resign bool
 	Call         string // the name of a method of node
 	Key          string
@@ -41,11 +42,11 @@ type answer struct {
 	Value    string
 	Leads    bool
 	Measured measured
-	Acks     []time.Time // of Puts
-	At       time.Time   // when it began to lead, or resigned
+	Acks     []time.Time // the acknowledgement times of Puts
+	At       time.Time   // when the node was elected or resigned
 }
 
-// patience is how long a cluster may take to start, and an order in addition to its load.
+// patience is the timeout of a cluster's startup, and of an order beyond the duration of its load.
 const patience = time.Minute
 
 func serveOrders(spec string, in io.Reader, out io.Writer) error {
@@ -111,5 +112,5 @@ func (o order) follow(n node, number int) (a answer) {
 	return a
 }
 
-// pause waits a little before a condition is checked again.
+// pause sleeps for one polling interval.
 func pause() { time.Sleep(10 * time.Millisecond) }

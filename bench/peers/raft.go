@@ -13,13 +13,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A raftNode is hashicorp/raft with its log in memory. The library leaves it to the
-// program to forward requests, so a follower sends them to the leader over a link.
+// A raftNode is hashicorp/raft with an in-memory log. The library does not forward requests, so a follower sends
+// them to the leader over a link.
 type raftNode struct {
 	table
 	raft  *raft.Raft
 	hosts []string
-	links []*link // to the node at the same index
+	links []*link // indexed by node
 }
 
 func startRaft(ctx context.Context, s seat) (node, error) {
@@ -28,7 +28,7 @@ func startRaft(ctx context.Context, s seat) (node, error) {
 	config.LocalID = raft.ServerID(s.Hosts[s.Number])
 	config.LogLevel = "ERROR"
 	config.SnapshotThreshold = math.MaxUint64
-	config.BatchApplyCh = true // gives up to twice as many puts with 64 clients
+	config.BatchApplyCh = true // up to twice the put throughput with 64 clients
 	transport, err := raft.NewTCPTransport(s.Hosts[s.Number]+peerPort, nil, 3, 10*time.Second, os.Stderr)
 	if err != nil {
 		return nil, err
@@ -42,7 +42,7 @@ func startRaft(ctx context.Context, s seat) (node, error) {
 		servers = append(servers, raft.Server{ID: raft.ServerID(host), Address: raft.ServerAddress(host + peerPort)})
 	}
 	err = n.raft.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
-	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) { // another node was faster, and asked for a vote
+	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) { // another node bootstrapped first and requested a vote
 		return nil, err
 	}
 	if err := serve(s.Hosts[s.Number]+requestPort, n.forwarded); err != nil {
@@ -58,7 +58,7 @@ func startRaft(ctx context.Context, s seat) (node, error) {
 	return n, nil
 }
 
-// notLeader is the answer to a request that was sent to the wrong node.
+// notLeader is a follower's reply to a forwarded request.
 const notLeader = "\x00"
 
 func (n *raftNode) forwarded(from *link, id uint64, request []byte) {
@@ -75,7 +75,7 @@ func (n *raftNode) forwarded(from *link, id uint64, request []byte) {
 	}()
 }
 
-// lead runs a command on the leader, and returns what the key held before.
+// lead runs a command on the leader, and returns the key's previous value.
 func (n *raftNode) lead(c []byte) (string, error) {
 	if c[0] == cmdGet {
 		if err := n.raft.VerifyLeader().Error(); err != nil {
@@ -90,7 +90,7 @@ func (n *raftNode) lead(c []byte) (string, error) {
 	return applied.Response().(string), nil
 }
 
-// follow sends a command to the leader.
+// follow forwards a command to the leader.
 func (n *raftNode) follow(ctx context.Context, c []byte) (string, error) {
 	leader, _ := n.raft.LeaderWithID()
 	i := slices.Index(n.hosts, strings.TrimSuffix(string(leader), peerPort))
@@ -112,7 +112,7 @@ func (n *raftNode) follow(ctx context.Context, c []byte) (string, error) {
 	}
 }
 
-// do tries until a leader has run the command.
+// do retries a command until a leader has run it.
 func (n *raftNode) do(ctx context.Context, op byte, key, value string) (string, error) {
 	c := command(op, key, value)
 	for {
@@ -153,8 +153,7 @@ func (n *raftNode) Local(_ context.Context, key string) (string, error) { return
 
 func (n *raftNode) Leads() bool { return n.raft.State() == raft.Leader }
 
-// machine is the table in the form that the library needs. A run is too short for
-// snapshots.
+// machine adapts table to raft.FSM. A run is too short to need snapshots.
 type machine struct{ *table }
 
 var errSnapshot = errors.New("no snapshots are taken in a benchmark")

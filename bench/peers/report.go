@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// The report is a page of the documentation, with all figures filled in.
+// The report is docs/performance.md, generated from a template and the results.
 
 //go:embed performance.md.tmpl
 var page string
@@ -22,9 +22,9 @@ var page string
 type summary struct {
 	Rounds, Processors int
 	Each               string
-	Load               string // how many processors were busy before the run
+	Load               string // the number of busy CPUs before the run
 	Busy               bool
-	Missing            string // why nodes have no machines of their own; empty if they have
+	Missing            string // why network namespaces are unavailable; empty if they are available
 	most               time.Duration
 	results            *results
 }
@@ -52,12 +52,13 @@ func (s summary) write(dir string) error {
 	return os.WriteFile(file, []byte(b.String()), 0o644)
 }
 
-// byHand begins what people have written on the page, which stays.
+// byHand is the heading of the page's section that is not generated, and is preserved.
 const byHand = "\n### Why some are missed\n"
 
 const missed = "**missed**"
 
-// explained names the missed budgets that people have not explained yet, in a line that begins with the name.
+// explained prints the missed budgets that have no explanation in that section. An explanation is a line that
+// begins with the budget's name.
 func (s summary) explained(rest string) {
 	for row := range strings.Lines(s.Budgets()) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(row, "| "), " | ")
@@ -67,7 +68,7 @@ func (s summary) explained(rest string) {
 	}
 }
 
-// Short are the rows of the first table: what most users want to know.
+// Short returns the rows of the summary table.
 func (s summary) Short() string {
 	var b strings.Builder
 	for _, c := range s.results.stores {
@@ -79,20 +80,20 @@ func (s summary) Short() string {
 	return b.String()
 }
 
-// Most is how long many names, and keys of a killed node, are waited for.
+// Most returns the timeout for bulk name registration, and for the erasure of a killed node's keys.
 func (s summary) Most() time.Duration { return s.most }
 
-// Local is the time of a read from memory.
+// Local returns the median latency of a local read.
 func (s summary) Local() string { return short(s.results.value(ours, localRead, p50)) }
 
-// Budgets are the rows of the table of budgets.
+// Budgets returns the rows of the budget table.
 func (s summary) Budgets() string {
 	var b strings.Builder
 	for _, budget := range budgets {
 		own, _ := budget.stores()
 		value, got := s.results.value(own, budget.of, budget.metric), budget.measured(s.results)
 		if len(s.results.of(own, budget.of)) == 0 || budget.floor != nil && got == 0 {
-			continue // it was left out, or has failed
+			continue // skipped or failed
 		}
 		measured, times := short(value), ""
 		if budget.floor != nil {
@@ -111,7 +112,7 @@ func (s summary) Budgets() string {
 	return b.String()
 }
 
-// Tables are one table for each operation, and one for each kind of the other scenarios.
+// Tables returns one table per operation, and one per kind of the other scenarios.
 func (s summary) Tables() string {
 	var b strings.Builder
 	table := func(title, head string, of []scenario, show func(*strings.Builder, scenario, contender)) {
@@ -160,7 +161,7 @@ func (s summary) crowdRow(b *strings.Builder, of scenario, c contender) {
 
 func (s summary) farRow(b *strings.Builder, of scenario, c contender) {
 	if len(s.results.of(c.name, of)) == 0 {
-		return // left out
+		return // not measured
 	}
 	value := func(metric int) float64 { return s.results.value(c.name, of, metric) }
 	perSecond := short(value(rate))
@@ -173,7 +174,7 @@ func (s summary) farRow(b *strings.Builder, of scenario, c contender) {
 
 func (s summary) cutRow(b *strings.Builder, of scenario, c contender) {
 	if len(s.results.of(c.name, of)) == 0 {
-		return // left out
+		return // not measured
 	}
 	lost := cutOff
 	if of.operation == killed {
@@ -199,7 +200,7 @@ func (s summary) row(b *strings.Builder, of scenario, c contender) {
 		if of.floor() != of && c.untied != "" && c.name != floorName {
 			fmt.Fprintf(b, "| %d, %s | %s | %s |\n", of.clients, of.at, c.name, c.untied)
 		}
-		return // left out
+		return // not measured
 	}
 	fmt.Fprintf(b, "| %d, %s | %s", of.clients, of.at, c.name)
 	for metric := range allocations + 1 {
@@ -215,8 +216,8 @@ func (s summary) row(b *strings.Builder, of scenario, c contender) {
 	fmt.Fprintf(b, " | %s |\n", strings.Join(s.ahead(of, c), ", "))
 }
 
-// ahead lists where a peer is better than this store. Stores in memory are compared with
-// this store in memory, those on disk with this store on disk.
+// ahead lists the metrics in which a contender beats PaxosKV. In-memory stores are compared with in-memory PaxosKV,
+// and persistent stores with persistent PaxosKV.
 func (s summary) ahead(of scenario, c contender) (in []string) {
 	with := ours
 	if c.disk {
@@ -234,7 +235,7 @@ func (s summary) ahead(of scenario, c contender) (in []string) {
 	return in
 }
 
-// short is a number with three digits, or fewer if it is very small.
+// short formats v with three digits, or fewer if it is very small.
 func short(v float64) string {
 	switch {
 	case v == 0:

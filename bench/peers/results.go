@@ -11,21 +11,20 @@ import (
 	"time"
 )
 
-// figures are the measured values of a scenario, by metric. Zero means that there is
-// none.
+// figures are the results of a scenario, indexed by metric. Zero means not measured.
 type figures [metrics]float64
 
 const (
-	p50         = iota // in microseconds
-	p99                // in microseconds
-	rate               // operations in a second
-	cpu                // microseconds of all three processes for an operation
-	allocations        // for an operation, in the processes that have clients
-	seconds            // until all of a crowd is done; then p50 and p99 are of others meanwhile
-	failed             // how many of a crowd ended in an error
-	p50ms              // p50 in milliseconds, where that reads better
-	longest            // in milliseconds; of a cut, the longest time without a put
-	byPlace            // and that at the first of five places
+	p50         = iota // median latency in microseconds
+	p99                // p99 latency in microseconds
+	rate               // operations per second
+	cpu                // CPU microseconds per operation, over all three processes
+	allocations        // per operation, in the processes that have clients
+	seconds            // duration of a bulk operation; p50 and p99 are then those of concurrent clients
+	failed             // the number of failed calls in a bulk operation
+	p50ms              // p50 in milliseconds, for slow scenarios
+	longest            // in milliseconds; in a fault scenario, the longest interval without a put
+	byPlace            // the same interval per position, starting with the first of five
 	metrics     = byPlace + 5
 )
 
@@ -38,24 +37,24 @@ func newFigures(m measured) figures {
 		allocations: float64(m.Allocations) / count, p50ms: ms(m.Times.quantile(0.50)), longest: ms(m.Times.quantile(1))}
 }
 
-// A row is what a store did in a scenario in one round.
+// A row is the result of one store in one scenario and round.
 type row struct {
 	Round    int
 	Store    string
 	Scenario string
 	Figures  figures
-	Failed   string `json:",omitempty"` // why there are no figures
+	Failed   string `json:",omitempty"` // the error, if there are no figures
 }
 
-// results are also kept in a file, one line for each row, so that an interrupted run can
-// continue.
+// results holds all rows. They are also appended to a file, one line per row, so that an interrupted run can
+// resume.
 type results struct {
 	stores []contender
 	file   string
 	rows   []row
 }
 
-// openResults reads those of an earlier run. What failed in that is measured again.
+// openResults loads the results of an earlier run. Failed scenarios are measured again.
 func openResults(stores []contender, file string) (*results, error) {
 	r := &results{stores: stores, file: file}
 	f, err := os.Open(file)
@@ -101,7 +100,7 @@ func (r *results) find(round int, store, scenario string) *row {
 	return nil
 }
 
-// of are the rows of a store with figures, one for each round.
+// of returns a store's successful rows for a scenario, one per round.
 func (r *results) of(store string, s scenario) (some []row) {
 	for _, is := range r.rows {
 		if is.Store == store && is.Scenario == s.String() && is.Figures != (figures{}) {
@@ -111,7 +110,7 @@ func (r *results) of(store string, s scenario) (some []row) {
 	return some
 }
 
-// value is the median over the rounds.
+// value returns the median over the rounds.
 func (r *results) value(store string, s scenario, metric int) float64 {
 	var all []float64
 	for _, is := range r.of(store, s) {
@@ -120,8 +119,8 @@ func (r *results) value(store string, s scenario, metric int) float64 {
 	return median(all)
 }
 
-// multiple is the median ratio to the figure of another store in the same round. For a budget, that may
-// be of another scenario.
+// multiple returns the median ratio to another store's result in the same round. For a budget, that result may
+// belong to another scenario.
 func (r *results) multiple(store string, s scenario, other string, ofOther scenario, metric int) float64 {
 	var all []float64
 	for _, is := range r.of(store, s) {

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// A scenario is an operation, how many clients repeat it, on which nodes they are, and how these are
-// connected.
+// A scenario specifies an operation, the number of clients, the nodes that they run on, and the network.
 type scenario struct {
 	operation string
 	clients   int
@@ -17,8 +16,8 @@ type scenario struct {
 	over      network
 }
 
-// A network is where the nodes of a cluster are. Either all share this machine's loopback, or each has a machine of
-// its own (package lan), and it takes trip from one to another and back.
+// A network is the topology of a cluster. Either all nodes share the loopback interface, or each has its own
+// network namespace (package lan), with a round-trip time of trip between them.
 type network struct {
 	members int
 	trip    time.Duration
@@ -48,7 +47,7 @@ func (s scenario) String() string {
 	return fmt.Sprintf("%s, %s", s.what(), s.at)
 }
 
-// what is the operation, and by how many clients.
+// what describes the operation and the number of clients.
 func (s scenario) what() string {
 	switch {
 	case s.operation == ended, s.operation == lost:
@@ -59,7 +58,7 @@ func (s scenario) what() string {
 	return fmt.Sprintf("%s, %d clients", s.operation, s.clients)
 }
 
-// clusters are all scenarios, by the cluster that they share.
+// clusters returns all scenarios, grouped by the cluster that they share.
 func clusters() [][]scenario {
 	all := append([][]scenario{scenarios(), {firstPut, aMillion}}, distant...)
 	for _, s := range slices.Concat(crowds, cuts, losses) {
@@ -70,8 +69,8 @@ func clusters() [][]scenario {
 	return all
 }
 
-// scenarios are those of single operations on one machine. In a contended put each client competes with
-// one on each other node.
+// scenarios returns the single-operation scenarios on loopback. In a contended put, each client competes with one
+// client on every other node.
 func scenarios() (all []scenario) {
 	for _, o := range operations {
 		switch o {
@@ -87,8 +86,7 @@ func scenarios() (all []scenario) {
 	return all
 }
 
-// floor is the scenario with the floor's figures for this one: nothing can be tied to the
-// floor.
+// floor returns the baseline scenario for s. It can differ from s, because the baseline has no ties.
 func (s scenario) floor() scenario {
 	if s.operation == sharing || s.operation == tied {
 		s.operation = put
@@ -96,7 +94,7 @@ func (s scenario) floor() scenario {
 	return s
 }
 
-// clientsOf is how many of the clients are on a node.
+// clientsOf returns the number of clients that run on a node.
 func (s scenario) clientsOf(node, leader int) int {
 	switch {
 	case s.at == spread:
@@ -107,7 +105,7 @@ func (s scenario) clientsOf(node, leader int) int {
 	return 0
 }
 
-// measure runs a scenario for a while, and profiles it if there is a directory for that.
+// measure runs a scenario, and profiles it if a profile directory is set.
 func (c *cluster) measure(s scenario, o options) (figures, error) {
 	switch {
 	case s.operation == names:
@@ -139,17 +137,17 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 	all, err := c.order(orders, s.long(o.each)+patience)
 	f := newFigures(add(all))
 	if s.operation == contended {
-		f[rate] = 0 // the clock sets the pace
+		f[rate] = 0 // the rate is fixed by the clock
 	}
 	return f, err
 }
 
-// long is how long a scenario runs, where most take each.
+// long returns the duration of a scenario, given the default duration each.
 func (s scenario) long(each time.Duration) time.Duration {
 	switch {
-	case s.operation == local: // there are millions in a second
+	case s.operation == local: // millions of operations per second
 		return each / 4
-	case s.over != here && s.clients > 64: // TCP takes several round trips to gather speed
+	case s.over != here && s.clients > 64: // TCP slow start takes several round trips
 		return 4 * each
 	}
 	return each

@@ -8,10 +8,9 @@ import (
 	"time"
 )
 
-// A node is one of a store's cluster. It runs in this process.
+// A node is one node of the store under test. It runs in this process.
 type node interface {
-	// Put stores value for key, unless the key has a value, and returns the value that it
-	// has.
+	// Put stores value under key unless the key has a value, and returns the key's value.
 	Put(ctx context.Context, key, value string) (string, error)
 	// Hold is a Put of a key that Erase can remove.
 	Hold(ctx context.Context, key, value string) (string, error)
@@ -20,60 +19,60 @@ type node interface {
 	Get(ctx context.Context, key string) (string, error)
 	// Local reads a key that was put with Put from the memory of this node.
 	Local(ctx context.Context, key string) (string, error)
-	// Leads says whether this node is the leader, for stores that have one.
+	// Leads reports whether this node is the leader, for stores that have one.
 	Leads() bool
 }
 
 type putFunc func(ctx context.Context, key, value string) (string, error)
 
-// A tyingNode is one of a store whose keys can end with something else.
+// A tyingNode is a node of a store that supports tied keys or leases.
 type tyingNode interface {
 	node
-	// Tie starts something that keys can be tied to: a process, or a lease. It returns the
-	// Put of such keys.
+	// Tie creates a process or a lease, and returns a function that puts keys tied to it.
 	Tie(ctx context.Context) (putFunc, error)
-	// Crowd puts many keys that end with this node.
+	// Crowd puts many keys that are erased when this node stops.
 	Crowd(ctx context.Context, keys int) error
-	// Crowded says whether this node still holds some of a crowd.
+	// Crowded reports whether this node still stores keys that Crowd has put.
 	Crowded(ctx context.Context) (bool, error)
 }
 
-// A leadingNode is one of a store by which programs elect a leader among themselves.
+// A leadingNode is a node of a store that offers leader election to its clients.
 type leadingNode interface {
-	// Lead waits until a program on this node leads, and Resign ends that program. Both return when that was.
+	// Lead blocks until a client on this node is elected, and Resign stops that client. Both return the time of the
+	// event.
 	Lead(ctx context.Context) (time.Time, error)
 	Resign(ctx context.Context) (time.Time, error)
 }
 
-// A seat is the place where a node of a cluster runs.
+// A seat is the configuration of one node of a cluster.
 type seat struct {
 	// Number is the node's index in Hosts, which are addresses without a port.
 	Number int
 	Hosts  []string
-	// Dir is a fresh directory, on a disk or in memory.
+	// Dir is a new directory, on disk or in memory.
 	Dir string
 }
 
 const (
-	peerPort    = ":7101" // for the store's own messages
-	requestPort = ":7102" // for requests from outside, where the store needs it
+	peerPort    = ":7101" // for the store's internal messages
+	requestPort = ":7102" // for client requests, if the store needs it
 )
 
 // A contender is a store in one configuration.
 type contender struct {
 	name  string
 	start func(context.Context, seat) (node, error)
-	// disk says that the data is kept on disk. Only stores of the same kind are compared.
+	// disk is set for persistent stores. Only stores of the same kind are compared.
 	disk bool
-	// untied is the text of rows that need ties, for a store without them.
+	// untied is shown in rows that need ties, for a store without them.
 	untied string
-	// unchecked says that its nodes may hold different values, as nothing makes them agree.
+	// unchecked is set if the store has no consensus, so that its nodes may disagree.
 	unchecked bool
-	// names is the Erlang module that registers names with it, if there is one.
+	// names is the Erlang module that registers names with the store, if any.
 	names string
 }
 
-// does says whether a store has something to measure for a scenario.
+// does reports whether the store supports a scenario.
 func (c contender) does(s scenario) bool {
 	switch {
 	case s.operation == names:
@@ -104,7 +103,7 @@ var allContenders = []contender{
 	{name: "Erlang's global", names: "global"}, // three Erlang nodes without a store
 }
 
-// choose finds contenders by their names; an empty list is all of them.
+// choose returns the named contenders, or all of them if names is empty.
 func choose(names string) (some []contender, err error) {
 	if names == "" {
 		return allContenders, nil

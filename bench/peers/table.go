@@ -2,27 +2,26 @@ package main
 
 import "sync"
 
-// A table is the state machine of the floor and of hashicorp/raft: the first value of a
-// key wins.
+// A table is the write-once state machine of the baseline and of hashicorp/raft: the first value of a key wins.
 type table struct {
 	mu     sync.Mutex
 	values map[string]string
 }
 
-// The operations of commands.
+// The opcodes of commands.
 const (
 	cmdPut   = 'P'
 	cmdGet   = 'G'
 	cmdErase = 'E'
 )
 
-// command is its operation, the length of the key, the key and the value.
+// command encodes the opcode, the key length, the key and the value.
 func command(op byte, key, value string) []byte {
 	c := make([]byte, 0, 2+len(key)+len(value))
 	return append(append(append(c, op, byte(len(key))), key...), value...)
 }
 
-// apply runs a command, and returns what the key held before.
+// apply runs a command, and returns the key's previous value.
 func (t *table) apply(c []byte) string {
 	key, value := c[2:2+c[1]], c[2+c[1]:]
 	t.mu.Lock()

@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/chaos/lan"
 )
 
-// A turn is that of a store in a round: it measures what the results lack.
+// A turn is one store's part of a round. It measures the scenarios that have no result yet.
 type turn struct {
 	options
 	store   contender
@@ -19,7 +19,7 @@ type turn struct {
 	results *results
 }
 
-// run ends early only if ctx ends, or if the results cannot be kept.
+// run returns early only if ctx is canceled or the results cannot be saved.
 func (t turn) run(ctx context.Context, wanted func(scenario) bool) error {
 	for _, some := range clusters() {
 		some = slices.DeleteFunc(slices.Clone(some), func(s scenario) bool {
@@ -35,8 +35,8 @@ func (t turn) run(ctx context.Context, wanted func(scenario) bool) error {
 	return nil
 }
 
-// inCluster starts a cluster and measures scenarios until one fails. It returns the rest, which needs another
-// cluster.
+// inCluster starts a cluster and measures scenarios until one fails. It returns the remaining scenarios, which need
+// a new cluster.
 func (t turn) inCluster(ctx context.Context, some []scenario) (rest []scenario, err error) {
 	c, broken := t.newCluster(ctx, t.store, some[0].over)
 	defer c.close()
@@ -61,10 +61,10 @@ func (t turn) inCluster(ctx context.Context, some []scenario) (rest []scenario, 
 	return nil, nil
 }
 
-// networked is what missingNetwork leaves out.
+// networked describes the scenarios that are skipped without network namespaces.
 const networked = "nodes that are far from each other, and cuts between some nodes"
 
-// missingNetwork says why nodes cannot have machines of their own.
+// missingNetwork returns why network namespaces are unavailable, or "".
 func missingNetwork() string {
 	l, err := lan.New(1, 1)
 	if err != nil {
@@ -74,7 +74,7 @@ func missingNetwork() string {
 	return ""
 }
 
-// Failures are the rows that have no figures.
+// Failures lists the rows that have no figures.
 func (s summary) Failures() string {
 	var b strings.Builder
 	for _, r := range s.results.rows {
