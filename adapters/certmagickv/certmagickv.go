@@ -1,5 +1,5 @@
-// Package certmagickv gives github.com/caddyserver/certmagic locks that hold in a whole cluster, so
-// that one machine gets a certificate and the others use it.
+// Package certmagickv provides cluster-wide locks for github.com/caddyserver/certmagic, so that one machine obtains
+// a certificate and the others reuse it.
 package certmagickv
 
 import (
@@ -14,9 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// Storage keeps certificates where s does, such as in an S3 bucket or on a shared disk, and uses
-// the locks of the cluster. A lock is released when its machine fails, so it needs no timeout.
-// The result also implements certmagic.TryLocker.
+// Storage wraps s, such as an S3 bucket or a shared disk, and replaces its locks with the cluster's. A lock is
+// released when its machine fails, so it needs no timeout. The result also implements certmagic.TryLocker.
 //
 //	certmagic.Default.Storage = certmagickv.Storage(certmagic.Default.Storage, kv)
 //

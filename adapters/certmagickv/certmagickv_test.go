@@ -45,7 +45,7 @@ func (noLocks) Lock(context.Context, string) error   { return nil }
 func (noLocks) Unlock(context.Context, string) error { return nil }
 
 // Of several machines that need a certificate at the same time, one gets it.
-func TestStorage(t *testing.T) {
+func TestOneMachineObtainsTheCertificate(t *testing.T) {
 	apptest.Store(t)
 	ctx, shared, from := apptest.Context(t), noLocks{&certmagic.FileStorage{Path: t.TempDir()}}, &issuer{}
 	var machines sync.WaitGroup

@@ -1,8 +1,8 @@
-// Package cronkv lets schedulers on several machines run each job once. It is for
-// github.com/go-co-op/gocron/v2 and for github.com/robfig/cron/v3, on which that is built.
+// Package cronkv coordinates job schedulers on several machines, so that each scheduled run executes once. It
+// supports github.com/go-co-op/gocron/v2 and github.com/robfig/cron/v3.
 //
-// If another run has the job, the error is paxoskv.ErrLocked. A run that is skipped for any reason
-// other than that another node has it is logged as a warning, with the default logger of log/slog.
+// If another run has claimed the job, the error is paxoskv.ErrLocked. A run that is skipped for any reason other
+// than another node's claim is logged as a warning to the default logger of log/slog.
 package cronkv
 
 import (
@@ -22,30 +22,31 @@ import (
 // skipped is the log message for a skipped run.
 const skipped = "cronkv: a scheduled run is skipped on this node"
 
-// Locker lets one scheduler run a job of a name when several want to. For a time after such a run
-// began, none begins another, however short it was: schedulers do not come at the same moment. So
-// apart has to be longer than their clocks differ, and shorter than the time from one run to the
-// next. For jobs with a DurationJob, which each scheduler counts from its own start, take nearly
-// that whole duration.
+// Locker returns a gocron.Locker that lets one scheduler at a time run a job, identified by its name.
+//
+// Schedulers do not fire at exactly the same moment, so no run starts within minInterval of the start of the
+// previous run, even if that run has finished. minInterval must be longer than the clock skew between the machines
+// and shorter than the job's period. For a DurationJob, which each scheduler times from its own start, use nearly
+// the whole period.
 //
 //	gocron.NewScheduler(gocron.WithDistributedLocker(cronkv.Locker(kv, 30*time.Second)))
 //
-// A run is skipped if it cannot be claimed in time, such as without a quorum; AfterLockError gets
-// the reason. If the machine that runs a job fails, no other runs it instead.
-func Locker(kv *paxoskv.Store, apart time.Duration) gocron.Locker {
-	return &locker{kv: kv, apart: apart}
+// A run is skipped if it cannot be claimed within half of minInterval, for example without a quorum; AfterLockError
+// receives the reason. If a machine fails during a run, no other machine repeats the run.
+func Locker(kv *paxoskv.Store, minInterval time.Duration) gocron.Locker {
+	return &locker{kv: kv, minInterval: minInterval}
 }
 
 type locker struct {
-	kv    *paxoskv.Store
-	apart time.Duration
+	kv          *paxoskv.Store
+	minInterval time.Duration
 	// node is the name of this node, as a string. It is set by the first run.
 	node atomic.Value
 }
 
-// Lock claims a run, and logs the reason if it is skipped although no other node has it.
+// Lock claims a run. If that fails, it logs the reason, unless another node has claimed the run.
 func (l *locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.apart/2) // it would be too late for this run
+	ctx, cancel := context.WithTimeout(ctx, l.minInterval/2) // a later claim could overlap the next run
 	defer cancel()
 	lock, elsewhere, err := l.claim(ctx, job)
 	if err == nil {
@@ -57,8 +58,8 @@ func (l *locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
 	return nil, fmt.Errorf("run %s: %w", job, err)
 }
 
-// claim takes a lock for as long as the job runs, and puts a key that stays longer if the job is
-// short. elsewhere reports whether it failed because another node has the run.
+// claim acquires a lock for the duration of the run, and puts a key that expires after minInterval, which covers
+// short runs. elsewhere reports whether it failed because another node has claimed the run.
 func (l *locker) claim(ctx context.Context, job string) (lock *paxoskv.Lock, elsewhere bool, err error) {
 	key, self := etf.Tuple{etf.Atom("job"), job}, l.node.Load()
 	lock, err = l.kv.TryLock(ctx, key)
@@ -71,7 +72,7 @@ func (l *locker) claim(ctx context.Context, job string) (lock *paxoskv.Lock, els
 	if err != nil {
 		return nil, false, err
 	}
-	began, err := l.kv.Put(ctx, etf.Tuple{etf.Atom("began"), job}, true, paxoskv.Until(time.Now().Add(l.apart)))
+	began, err := l.kv.Put(ctx, etf.Tuple{etf.Atom("began"), job}, true, paxoskv.Until(time.Now().Add(l.minInterval)))
 	if err == nil && !began.Created {
 		elsewhere, err = began.Rev.Node != self, fmt.Errorf("%w: %s has just run it", paxoskv.ErrLocked, began.Rev.Node)
 	}
@@ -83,9 +84,10 @@ func (l *locker) claim(ctx context.Context, job string) (lock *paxoskv.Lock, els
 	return lock, false, nil
 }
 
+// run is a claimed run of a job. It implements gocron.Lock.
 type run struct{ lock *paxoskv.Lock }
 
-// Unlock does not wait until there is a quorum, because its context never ends.
+// Unlock does not wait for a quorum, because its context is never canceled.
 func (r run) Unlock(context.Context) error {
 	r.lock.Unlock()
 	return nil

@@ -51,7 +51,7 @@ func schedule(t *testing.T, number int, every time.Duration, ran chan<- int, opt
 }
 
 // One of three schedulers runs the job, also if the others come after it has ended.
-func TestLocker(t *testing.T) {
+func TestLockerRunsJobOnOneScheduler(t *testing.T) {
 	ran := make(chan int, 1000)
 	kvs := stores(t)
 	for i, kv := range kvs {
@@ -98,7 +98,7 @@ func TestLocker(t *testing.T) {
 }
 
 // One scheduler runs all jobs, and when it is gone, another.
-func TestElector(t *testing.T) {
+func TestElectorFailsOverToAnotherScheduler(t *testing.T) {
 	ran := make(chan int, 100000)
 	kvs := stores(t)
 	for i, kv := range kvs {
@@ -118,7 +118,7 @@ func TestElector(t *testing.T) {
 }
 
 // The same for robfig/cron.
-func TestOnce(t *testing.T) {
+func TestOnceRunsRobfigJobOnOneScheduler(t *testing.T) {
 	ran, came := make(chan int, 1000), make(chan int, 1000)
 	for i, kv := range stores(t) {
 		c := cron.New()

@@ -20,10 +20,10 @@ const (
 	retryDelay = 100 * time.Millisecond
 )
 
-// Elector lets one scheduler run all jobs: the holder of the lock on key, for which all of them
-// compete until ctx is canceled. A job that is due during an election, such as one that starts
-// immediately, waits up to 5 seconds for the result. When the leader fails, another follows, and
-// a job that was due at that moment may run twice or not at all.
+// Elector returns a gocron.Elector that lets one scheduler run all jobs: the holder of the lock on key, for which
+// the schedulers compete until ctx is canceled. A job that is due during an election, such as one that starts
+// immediately, waits up to 5 seconds for the result. When the leader fails, another scheduler takes over, and a job
+// that was due at that moment may run twice or not at all.
 //
 //	gocron.NewScheduler(gocron.WithDistributedElector(cronkv.Elector(ctx, kv, "scheduler")))
 func Elector(ctx context.Context, kv *paxoskv.Store, key any) gocron.Elector {

@@ -9,17 +9,17 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// Once does for a job of robfig/cron what Locker does for those of gocron. All schedulers have to
-// give the job the same name.
+// Once returns a robfig/cron job wrapper with the behaviour of Locker. All schedulers must use the same name for
+// the job.
 //
 //	c.AddJob("0 3 * * *", cronkv.Once(kv, "nightly", time.Minute)(cron.FuncJob(nightly)))
-func Once(kv *paxoskv.Store, name string, apart time.Duration) cron.JobWrapper {
-	locker := Locker(kv, apart)
+func Once(kv *paxoskv.Store, name string, minInterval time.Duration) cron.JobWrapper {
+	locker := Locker(kv, minInterval)
 	return func(job cron.Job) cron.Job {
 		return cron.FuncJob(func() {
 			run, err := locker.Lock(context.Background(), name)
 			if err != nil {
-				return // Lock has logged it, unless another node has the run
+				return // Lock has logged the error, unless another node has claimed the run
 			}
 			defer func() { _ = run.Unlock(context.Background()) }()
 			job.Run()
