@@ -41,8 +41,8 @@ func TestErlangDocumentation(t *testing.T) {
 	out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c",
 		"make && erl -noshell -pa ebin -eval 'c:h(paxos_kv_singleton), c:h(paxos_kv, put, 3), halt().'").CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "One process in the whole cluster")
-	require.Contains(t, string(out), "Puts Value for Key")
+	require.Contains(t, string(out), "Runs one instance of a process in the cluster")
+	require.Contains(t, string(out), "Stores Value under Key")
 }
 
 // The mix task starts a cluster, runs commands on it, and ends with it.
