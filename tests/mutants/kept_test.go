@@ -24,7 +24,7 @@ var forgotten = []fault{
 			"a.apply(paxos.Write{Kind: paxos.WritePromise, Record: paxos.KeyRecord{Key: key,"),
 		own("TestWritesMakeTheSameAcceptor"), "Error Trace"},
 	{"own marks taken off without a write",
-		one("merge.go", "{ a.change(paxos.Write{Kind: paxos.WriteDisown}, out) }", "{ a.apply(paxos.Write{Kind: paxos.WriteDisown}, out) }"),
+		one("merge.go", "a.change(paxos.Write{Kind: paxos.WriteDisown}, out)", "a.apply(paxos.Write{Kind: paxos.WriteDisown}, out)"),
 		seeds("recovery"), unwritten},
 	{"a wipe that is not written",
 		one("records.go", "{ a.change(paxos.Write{Kind: paxos.WriteWipe}, out) }", "{ a.apply(paxos.Write{Kind: paxos.WriteWipe}, out) }"),

@@ -24,9 +24,9 @@ var simulated = []fault{
 		one("gate.go", "	case env.Epoch < m.cfg.Epoch:\n", "	case env.Epoch < m.cfg.Epoch && false:\n"),
 		seeds("seats"), "seed "},
 	{"a collect asked over two epochs",
-		one("proposer.go", "		p.unask(o)\n		switch {\n		case o.holds:\n",
+		one("proposer.go", "		p.cancelRequest(o)\n		switch {\n		case o.holds:\n",
 			"		if o.req.Kind == paxos.CollectTombstone && o.phase == querying {\n			continue\n		}\n"+
-				"		p.unask(o)\n		switch {\n		case o.holds:\n"),
+				"		p.cancelRequest(o)\n		switch {\n		case o.holds:\n"),
 		seeds("merges"), "collected before all hold it"},
 	{"suspicions of different ties that make a quorum",
 		one("operation.go", "o.tie > 0 || len(suspectableTies(v.cur.Entry)) == 1", "true"),
