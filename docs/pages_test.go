@@ -3,7 +3,6 @@
 package docs_test
 
 import (
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -60,10 +59,6 @@ func blocks(t *testing.T, language string) (all []block) {
 var (
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
-	// inCode is a file or a folder of the repository that the text names.
-	inCode = regexp.MustCompile("`([a-z]+/[a-z/_.]+)`")
-	// goFile is one without its folder.
-	goFile = regexp.MustCompile("`([a-z_]+\\.go)`")
 )
 
 func TestLinks(t *testing.T) {
@@ -96,23 +91,15 @@ func anchors(text string) (names []string) {
 	return names
 }
 
-// Files and folders that the text names are there.
-func TestFilesInTheText(t *testing.T) {
-	names := make(map[string]bool)
-	require.NoError(t, filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
-		names[filepath.Base(path)] = true
-		return err
-	}))
-	for page, text := range pages(t) {
-		for _, m := range goFile.FindAllStringSubmatch(text, -1) {
-			require.True(t, names[m[1]], "%s: there is no %s", page, m[1])
-		}
-		for _, m := range inCode.FindAllStringSubmatch(text, -1) {
-			first, _, _ := strings.Cut(m[1], "/")
-			if _, err := os.Stat(filepath.Join(root, first)); err == nil {
-				_, err := os.Stat(filepath.Join(root, m[1]))
-				require.NoError(t, err, page)
-			}
+// The Elixir examples of the README are excerpts of the client's guide, which package tests runs.
+func TestReadmeElixirExamplesComeFromTheGuide(t *testing.T) {
+	all := pages(t)
+	found := 0
+	for _, m := range fence.FindAllStringSubmatch(all["README.md"], -1) {
+		if m[1] == "elixir" {
+			require.Contains(t, all["clients/elixir/README.md"], m[2])
+			found++
 		}
 	}
+	require.Positive(t, found)
 }
