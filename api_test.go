@@ -12,9 +12,9 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
-	"github.com/paxoskv/paxoskv/internal/apptest"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/sup"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 )
 
 // The node has a quorum, so each error is caused by the input alone.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/apptest"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 )
 
 func putVersions(t *testing.T, kv *paxoskv.Store, key string, versions ...int) {

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/apptest"
 	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 )
 
 // waiters starts many Lock calls, and returns when each has found the lock held. got is called with

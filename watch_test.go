@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/apptest"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 )
 
 // Both Watch and WatchAll report the entries of a key, with all their options.

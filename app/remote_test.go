@@ -9,8 +9,8 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/apptest"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 )
 
 // server replies to one specific request only.

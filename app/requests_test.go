@@ -13,10 +13,10 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
-	"github.com/paxoskv/paxoskv/internal/apptest"
 	"github.com/paxoskv/paxoskv/internal/request/requesttest"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/sup"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 )
 
 type (

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/apptest"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 )
 
 // told builds the message that a watcher of the default bucket receives.

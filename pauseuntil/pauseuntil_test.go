@@ -13,8 +13,8 @@ import (
 	"github.com/ergo-services/ergo/node"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/apptest"
 	"github.com/paxoskv/paxoskv/pauseuntil"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 )
 
 // long is a timeout that no test reaches.

@@ -10,8 +10,8 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/apptest"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 )
 
 // teller is an actor that reports its callbacks to the test and executes the commands that it receives.
