@@ -28,19 +28,21 @@ var (
 	ErrUndecidable = fmt.Errorf("%w: an earlier attempt may have taken effect", ErrIndeterminate)
 )
 
-// indeterminate is ErrIndeterminate for an operation that had sent a change when it ended for a reason.
-type indeterminate struct{ reason error }
+// IndeterminateError is ErrIndeterminate for an operation that had sent a change when it ended for a reason.
+type IndeterminateError struct{ Reason error }
 
-func (e *indeterminate) Error() string { return fmt.Sprintf("%v (%v)", ErrIndeterminate, e.reason) }
+func (e *IndeterminateError) Error() string {
+	return fmt.Sprintf("%v (%v)", ErrIndeterminate, e.Reason)
+}
 
-func (e *indeterminate) Unwrap() []error { return []error{ErrIndeterminate, e.reason} }
+func (e *IndeterminateError) Unwrap() []error { return []error{ErrIndeterminate, e.Reason} }
 
 // Indeterminate wraps reason in ErrIndeterminate, unless it is nil or indeterminate already.
 func Indeterminate(reason error) error {
 	if reason == nil || errors.Is(reason, ErrIndeterminate) {
 		return reason
 	}
-	return &indeterminate{reason}
+	return &IndeterminateError{reason}
 }
 
 var (

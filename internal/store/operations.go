@@ -192,14 +192,14 @@ func (s *Store) Unfinished(reason error, near bool) error {
 // unchanged removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome
 // does not affect the key that the caller asked for.
 func (s *Store) unchanged(err error) error {
-	var e *indeterminate
+	var e *IndeterminateError
 	switch {
 	case !errors.As(err, &e):
 		return err
-	case errors.Is(e.reason, ErrNoQuorum):
-		return e.reason
+	case errors.Is(e.Reason, ErrNoQuorum):
+		return e.Reason
 	}
-	return s.Unfinished(e.reason, false)
+	return s.Unfinished(e.Reason, false)
 }
 
 // endCalls gives up the calls for which which returns true.
