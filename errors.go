@@ -3,34 +3,34 @@ package paxoskv
 import (
 	"errors"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 // Errors returned by the store. Test for them with errors.Is; the returned error adds details.
 var (
 	// ErrNotFound: the key has no value.
-	ErrNotFound = store.ErrNotFound
+	ErrNotFound = status.ErrNotFound
 	// ErrNoQuorum: too few members are connected. Nothing was proposed. Retry later.
-	ErrNoQuorum = store.ErrNoQuorum
+	ErrNoQuorum = status.ErrNoQuorum
 	// ErrIndeterminate: a Put, Release, Empty or other change may have taken effect, or may still.
 	// It wraps the cause, which can be ErrNoQuorum or the error of the context, so test for it
 	// first. The node decides the outcome as soon as it has a quorum. To learn the outcome, use
 	// Get or repeat the call.
-	ErrIndeterminate = store.ErrIndeterminate
+	ErrIndeterminate = status.ErrIndeterminate
 	// ErrInvalidValue: the key cannot be tied, because the process or node is not running, too few
 	// members can reach it, the other key has no value, or the deadline has passed. Nothing was
 	// proposed.
-	ErrInvalidValue = store.ErrInvalidValue
+	ErrInvalidValue = status.ErrInvalidValue
 	// ErrBadTerm: the key or the value cannot be encoded as an Erlang term.
 	ErrBadTerm = term.ErrBadTerm
 	// ErrTooLarge: the key, the value or the ties exceed one of the Limits. Nothing was
 	// proposed.
-	ErrTooLarge = store.ErrTooLarge
+	ErrTooLarge = status.ErrTooLarge
 	// ErrBusy: this node has too many requests in flight. Nothing was proposed. Retry later.
-	ErrBusy = store.ErrBusy
+	ErrBusy = status.ErrBusy
 	// ErrErased: the entry was erased or replaced.
-	ErrErased = store.ErrErased
+	ErrErased = status.ErrErased
 	// ErrNeverFree: waiting for the lock would block forever, because its key is permanent or the
 	// caller already holds the lock.
 	ErrNeverFree = errors.New("the lock will never be free")
@@ -38,10 +38,10 @@ var (
 	ErrLocked = errors.New("locked by another holder")
 	// ErrUnknownBucket: no bucket of that name runs on this node. If it is starting, use
 	// WaitForBucket.
-	ErrUnknownBucket = store.ErrUnknownBucket
+	ErrUnknownBucket = status.ErrUnknownBucket
 	// ErrRefused: the cluster cannot be resized to that size now, the bucket is not emptiable, or
 	// Release was called for a permanent key.
-	ErrRefused = store.ErrRefused
+	ErrRefused = status.ErrRefused
 	// ErrClosed: the store is not running on this node.
-	ErrClosed = store.ErrClosed
+	ErrClosed = status.ErrClosed
 )

@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -99,7 +100,7 @@ func (s *Session) CloseContext(ctx context.Context) error {
 			err = fmt.Errorf("%w (%w)", err, cause)
 		}
 		if err == nil || isPermanentError(ctx, err) {
-			return store.Indeterminate(explain(s.on, err))
+			return status.Indeterminate(explain(s.on, err))
 		}
 		sleepBeforeRetry(ctx)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -41,7 +42,7 @@ func register(ctx context.Context, b *store.Bucket) error {
 			return err
 		}
 		_, err := bucket.Read(ctx, own, store.Query{Key: store.OwnKey(leaveLockKey, b.Name())})
-		if errors.Is(err, store.ErrNotFound) {
+		if errors.Is(err, status.ErrNotFound) {
 			return nil
 		}
 		select {
@@ -84,7 +85,7 @@ func (r *bucketRun) leave() {
 	r.retryWhile(r.storeRunning, func(ctx context.Context) error {
 		a, err := bucket.Read(ctx, own, store.Query{Key: lock.Key})
 		switch {
-		case errors.Is(err, store.ErrNotFound) || err == nil && string(a.Value) != string(mine):
+		case errors.Is(err, status.ErrNotFound) || err == nil && string(a.Value) != string(mine):
 			return nil // the lock was already lost
 		case err != nil:
 			return err
@@ -112,7 +113,7 @@ func (r *bucketRun) deregister(ctx context.Context) error {
 // release erases an internal key if it exists.
 func release(ctx context.Context, own *store.Bucket, key any) error {
 	a, err := bucket.Read(ctx, own, store.Query{Key: key})
-	if errors.Is(err, store.ErrNotFound) {
+	if errors.Is(err, status.ErrNotFound) {
 		return nil
 	}
 	if err != nil {

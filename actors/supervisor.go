@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/server"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -48,7 +49,7 @@ func (s *supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessSt
 		if old == nil {
 			continue
 		}
-		return s.refuse(p, fmt.Errorf("%s on node %s: %w as %s", s.description, p.NodeName(), store.ErrAlreadyStarted, old.Self()), "already_started")
+		return s.refuse(p, fmt.Errorf("%s on node %s: %w as %s", s.description, p.NodeName(), status.ErrAlreadyStarted, old.Self()), "already_started")
 	}
 	return s.Supervisor.ProcessInit(p, args...)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/actors/proposer"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/server"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -47,7 +48,7 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 	case name != store.DefaultBucket:
 		s.onStart = func(h *store.Store) func(string) bool { return startBucket(h, name, o) }
 	case o != BucketOptions{}:
-		s.startErr = fmt.Errorf("%w: the default bucket cannot be emptied; use a named bucket instead", store.ErrRefused)
+		s.startErr = fmt.Errorf("%w: the default bucket cannot be emptied; use a named bucket instead", status.ErrRefused)
 	}
 	return s
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/pauseuntil"
 	"github.com/paxoskv/paxoskv/sup"
@@ -116,7 +117,7 @@ func TestSecondStartIsRejected(t *testing.T) {
 			n := apptest.Node(t)
 			spawn(t, n, "", &tree{strategy: permanent, children: func() []gen.SupervisorChildSpec { return children() }})
 			_, err := apptest.Start(t, n, "", again())
-			require.ErrorIs(t, err, store.ErrAlreadyStarted)
+			require.ErrorIs(t, err, status.ErrAlreadyStarted)
 			require.ErrorContains(t, err, name)
 
 			second := spawn(t, n, "", &tree{strategy: permanent,

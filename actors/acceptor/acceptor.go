@@ -31,6 +31,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -73,7 +74,7 @@ func look(ctx context.Context, b *store.Bucket, r request.Request) (etf.Term, in
 			return nil, 0, err
 		}
 		if bytes += r.Weight([]watch.Event{c}); bytes > keysMost {
-			return nil, 0, fmt.Errorf("%w: the reply would take more than %d bytes; ask for pages", store.ErrTooLarge, keysMost)
+			return nil, 0, fmt.Errorf("%w: the reply would take more than %d bytes; ask for pages", status.ErrTooLarge, keysMost)
 		}
 		entries = append(entries, c)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -41,7 +42,7 @@ func (st *state) start(name string) error {
 		return fmt.Errorf("%w: this node has %d buckets, and for more it has to be told at its start", request.ErrBadRequest, n)
 	}
 	// Somebody else may be starting it.
-	if _, err := st.store.Node().Spawn("", gen.ProcessOptions{}, st.bucket(name)); err != nil && !errors.Is(err, store.ErrAlreadyStarted) {
+	if _, err := st.store.Node().Spawn("", gen.ProcessOptions{}, st.bucket(name)); err != nil && !errors.Is(err, status.ErrAlreadyStarted) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), request.DefaultTimeout)
@@ -66,7 +67,7 @@ var errCallerEnded = errors.New("the caller has ended")
 // what it did after that.
 func (st *state) resize(p *gen.ServerProcess, from gen.ServerFrom, r request.Resize) {
 	if r.Policy != store.Retry && !st.store.Quorum() {
-		server.Reply(st.store, p, from, request.Error(store.ErrNoQuorum), 0)
+		server.Reply(st.store, p, from, request.Error(status.ErrNoQuorum), 0)
 		return
 	}
 	ctx, cancel := context.WithCancelCause(p.Context())

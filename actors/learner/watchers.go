@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -91,7 +92,7 @@ func (ws *watchers) serve(p *gen.ServerProcess, w request.Watching, confirmed fu
 		return nil
 	}
 	if node := string(w.PID.Node); !ws.store.Linked(node) {
-		return fmt.Errorf("%w: the node of %s is not connected", store.ErrInvalidValue, term.Format(w.PID))
+		return fmt.Errorf("%w: the node of %s is not connected", status.ErrInvalidValue, term.Format(w.PID))
 	}
 	return ws.watch(p, w, a, confirmed)
 }
@@ -161,7 +162,7 @@ func (ws *watchers) tellLost(ctx context.Context, t *telling, w request.Watching
 		defer confirmed()
 	}
 	if ws.ctx.Err() != nil {
-		ws.last(t, w.PID, request.ToldLost(ws.bucket.Name(), w, store.ErrClosed))
+		ws.last(t, w.PID, request.ToldLost(ws.bucket.Name(), w, status.ErrClosed))
 		return
 	}
 	ws.deliver(ctx, t, w.PID, request.ToldLost(ws.bucket.Name(), w, err), 0)
@@ -195,10 +196,10 @@ func (ws *watchers) deliver(ctx context.Context, t *telling, pid etf.Pid, messag
 		select {
 		case err := <-sent:
 			switch {
-			case errors.Is(err, store.ErrClosed):
+			case errors.Is(err, status.ErrClosed):
 				ws.forget(pid)
 				return
-			case !errors.Is(err, store.ErrBusy):
+			case !errors.Is(err, status.ErrBusy):
 				return
 			}
 		case <-ctx.Done():

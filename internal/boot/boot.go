@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/web"
 )
@@ -80,7 +81,7 @@ func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *
 	if err == nil && s == nil {
 		n.Stop()
 		wire.Stop()
-		err = fmt.Errorf("%w: the node stopped during startup; check its log for the cause", store.ErrClosed)
+		err = fmt.Errorf("%w: the node stopped during startup; check its log for the cause", status.ErrClosed)
 	}
 	if err != nil && o.Store.Storage != nil {
 		err = errors.Join(err, o.Store.Storage.Close())

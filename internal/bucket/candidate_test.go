@@ -9,6 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
@@ -41,7 +42,7 @@ func TestCandidatesHearOfTheFirstVote(t *testing.T) {
 	erase(paxos.Rev{Counter: 1})
 	require.True(t, waits())
 	erase(held)
-	require.ErrorIs(t, <-ends, store.ErrErased)
-	require.ErrorIs(t, AwaitNext(t.Context(), h.Bucket, "lock", held), store.ErrErased)
+	require.ErrorIs(t, <-ends, status.ErrErased)
+	require.ErrorIs(t, AwaitNext(t.Context(), h.Bucket, "lock", held), status.ErrErased)
 	require.False(t, waits())
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
@@ -80,7 +81,7 @@ func TestEntriesWithoutQuorum(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
 	for _, err := range Entries(ctx, b, nil) {
-		require.ErrorIs(t, err, store.ErrNoQuorum)
+		require.ErrorIs(t, err, status.ErrNoQuorum)
 		return
 	}
 	require.Fail(t, "no error")

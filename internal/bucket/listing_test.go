@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
@@ -114,7 +115,7 @@ func TestEntries(t *testing.T) {
 		_, err := put(bs[0], store.Query{Key: fmt.Sprint(n, strings.Repeat("x", 40<<10)), Value: 1})
 		require.NoError(t, err)
 	}
-	require.Eventually(t, func() bool { _, err := get(bs[1], "gone"); return err == store.ErrNotFound }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { _, err := get(bs[1], "gone"); return err == status.ErrNotFound }, time.Minute, time.Millisecond)
 	for i, b := range bs {
 		var keys []string
 		counts := make(map[any]int)

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -117,7 +118,7 @@ func fits(b *store.Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 	case len(value) > l.Value:
 		return 0, store.TooLarge("value", len(value), l.Value)
 	case n > l.Ties:
-		return 0, fmt.Errorf("%w: tied to %d things, and at most %d are allowed", store.ErrTooLarge, n, l.Ties)
+		return 0, fmt.Errorf("%w: tied to %d things, and at most %d are allowed", status.ErrTooLarge, n, l.Ties)
 	}
 	keys := 0
 	for _, g := range ties {
@@ -128,7 +129,7 @@ func fits(b *store.Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 			return 0, store.TooLarge("key", n, l.Key)
 		}
 		if keys += len(b.Prefix()) + len(g.Subject); keys > l.Key {
-			return 0, fmt.Errorf("%w: tied to keys of more than the %d bytes that are allowed together", store.ErrTooLarge, l.Key)
+			return 0, fmt.Errorf("%w: tied to keys of more than the %d bytes that are allowed together", status.ErrTooLarge, l.Key)
 		}
 	}
 	return len(value) + keys + len(ties)*store.TieBytes, nil
@@ -139,12 +140,12 @@ func fits(b *store.Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 func Release(ctx context.Context, b *store.Bucket, q store.Query, rev paxos.Rev) error {
 	a, err := Read(ctx, b, q)
 	switch {
-	case errors.Is(err, store.ErrNotFound) || err == nil && a.Rev != rev:
+	case errors.Is(err, status.ErrNotFound) || err == nil && a.Rev != rev:
 		return nil // it has gone
 	case err != nil:
 		return err
 	case !slices.ContainsFunc(a.Ties, func(g paxos.Tie) bool { return !store.IsGeneration(g) }):
-		return fmt.Errorf("%w: %s is tied to nothing, so it stays", store.ErrRefused, term.Format(q.Key))
+		return fmt.Errorf("%w: %s is tied to nothing, so it stays", status.ErrRefused, term.Format(q.Key))
 	}
 	return b.Release(ctx, q.Key, rev, q.Policy)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
@@ -70,7 +71,7 @@ func TestTimes(t *testing.T) {
 		puts, gets uint64
 	}{{Propose, "k", 1, 0}, {Read, "k", 1, 0}, {Propose, "k", 1, 0}, {Read, "other", 1, 1}} {
 		_, err := request.do(context.Background(), h.Bucket, store.Query{Key: request.key, Value: 1})
-		require.True(t, err == nil || errors.Is(err, store.ErrNotFound))
+		require.True(t, err == nil || errors.Is(err, status.ErrNotFound))
 		require.Equal(t, request.puts, h.Stats.PutTime.Read().Total())
 		require.Equal(t, request.gets, h.Stats.GetTime.Read().Total())
 	}
@@ -82,9 +83,9 @@ func TestBusy(t *testing.T) {
 	all, err := h.Admit(&h.Stats.PutTime, store.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err)
 	_, err = putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1})
-	require.ErrorIs(t, err, store.ErrBusy)
+	require.ErrorIs(t, err, status.ErrBusy)
 	_, err = getBoth(t, h.Bucket, store.Query{Key: "k"})
-	require.ErrorIs(t, err, store.ErrBusy)
+	require.ErrorIs(t, err, status.ErrBusy)
 	require.EqualValues(t, 4, h.Stats.Busy.Load())
 	all.End()
 	_, err = putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1})
@@ -147,17 +148,17 @@ func TestTooLarge(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := putBoth(t, h.Bucket, c.q)
-			require.ErrorIs(t, err, store.ErrTooLarge)
+			require.ErrorIs(t, err, status.ErrTooLarge)
 			require.ErrorContains(t, err, c.want)
 		})
 	}
 	_, err := getBoth(t, h.Bucket, store.Query{Key: make([]byte, 2000)})
-	require.ErrorIs(t, err, store.ErrTooLarge)
+	require.ErrorIs(t, err, status.ErrTooLarge)
 	a, err := putBoth(t, h.Bucket, store.Query{Key: key, Value: value, Ties: append(storetest.Nodes(h.Name(), h.Name()), storetest.Until(later)...)})
 	require.NoError(t, err)
 	require.True(t, a.Created)
 	_, err = getBoth(t, h.Bucket, store.Query{Key: 1})
-	require.ErrorIs(t, err, store.ErrNotFound, "nothing of what was refused was put")
+	require.ErrorIs(t, err, status.ErrNotFound, "nothing of what was refused was put")
 }
 
 // An entry with ties is given up by its rev. One that came later stays, and so does one without ties.
@@ -169,7 +170,7 @@ func TestRelease(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, release("k", first.Rev))
 	_, err = getBoth(t, h.Bucket, store.Query{Key: "k"})
-	require.ErrorIs(t, err, store.ErrNotFound)
+	require.ErrorIs(t, err, status.ErrNotFound)
 	require.NoError(t, release("k", first.Rev), "once more")
 
 	later, err := putBoth(t, h.Bucket, tied)
@@ -181,6 +182,6 @@ func TestRelease(t *testing.T) {
 
 	stays, err := putBoth(t, h.Bucket, store.Query{Key: "stays", Value: 1})
 	require.NoError(t, err)
-	require.ErrorIs(t, release("stays", stays.Rev), store.ErrRefused)
+	require.ErrorIs(t, release("stays", stays.Rev), status.ErrRefused)
 	require.ErrorIs(t, release(func() {}, stays.Rev), term.ErrBadTerm)
 }

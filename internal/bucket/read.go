@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -46,7 +47,7 @@ func ReadThen(ctx context.Context, b *store.Bucket, q store.Query, end func(stor
 // learned last, and unsure is true.
 func Look(ctx context.Context, b *store.Bucket, key any) (a store.Answer, unsure bool, err error) {
 	a, err = Read(ctx, b, store.Query{Key: key, Policy: store.Return})
-	if unsure = errors.Is(err, store.ErrNoQuorum); unsure {
+	if unsure = errors.Is(err, status.ErrNoQuorum); unsure {
 		a, err = Read(ctx, b, store.Query{Key: key, Policy: store.Return, Stale: true})
 	}
 	return a, unsure, err
@@ -56,7 +57,7 @@ func Look(ctx context.Context, b *store.Bucket, key any) (a store.Answer, unsure
 func Resolve(ctx context.Context, s *store.Store, key paxos.Key, end func(paxos.Rev, error)) {
 	b := s.BucketOf(key)
 	if b == nil {
-		end(paxos.Rev{}, store.ErrUnknownBucket)
+		end(paxos.Rev{}, status.ErrUnknownBucket)
 		return
 	}
 	b.Start(ctx, paxos.Request{Kind: paxos.Get, Key: key}, store.Retry, func(r paxos.Result, err error) {

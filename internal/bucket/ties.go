@@ -11,12 +11,13 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 func invalid(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", store.ErrInvalidValue, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", status.ErrInvalidValue, fmt.Sprintf(format, args...))
 }
 
 // awaitTies is lookUpTies for callers that may wait.
@@ -130,7 +131,7 @@ func keyTie(ctx context.Context, b *store.Bucket, policy store.WithoutQuorum, g 
 		return
 	}
 	ReadThen(ctx, b, q, func(a store.Answer, err error) {
-		if errors.Is(err, store.ErrNotFound) {
+		if errors.Is(err, status.ErrNotFound) {
 			err = invalid("the key %s holds nothing", term.Format(q.Key))
 		} else if err == nil && !g.Rev.IsZero() && g.Rev != a.Rev {
 			err = invalid("the key %s has the rev %s, not %s", term.Format(q.Key), a.Rev, g.Rev)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
@@ -45,7 +46,7 @@ func TestTiesThatAreRefused(t *testing.T) {
 			},
 		} {
 			err := propose()
-			require.ErrorIs(t, err, store.ErrInvalidValue)
+			require.ErrorIs(t, err, status.ErrInvalidValue)
 			require.ErrorContains(t, err, why)
 		}
 	}

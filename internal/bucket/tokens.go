@@ -10,6 +10,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -25,7 +26,7 @@ func RaiseTokens(ctx context.Context, s *store.Store, token uint64) error {
 			}
 			if len(cfg.Seats)-len(unable) < cfg.Quorum() {
 				slices.Sort(unable)
-				return fmt.Errorf("%w: the version of %s cannot raise tokens", store.ErrRefused, strings.Join(unable, ", "))
+				return fmt.Errorf("%w: the version of %s cannot raise tokens", status.ErrRefused, strings.Join(unable, ", "))
 			}
 		}
 		select {

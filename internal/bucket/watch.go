@@ -5,6 +5,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -50,7 +51,7 @@ func (s *Subscription) Close() {
 func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 	for len(s.events) == 0 {
 		if s.s == nil {
-			return watch.Event{}, store.ErrClosed
+			return watch.Event{}, status.ErrClosed
 		}
 		s.on.Watches(func(w *watch.Watches, _ *paxos.Output) { s.events = w.Take(s.s, 64) })
 		if len(s.events) > 0 {
@@ -61,7 +62,7 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 		case <-ctx.Done():
 			return watch.Event{}, context.Cause(ctx)
 		case <-s.on.Ended():
-			return watch.Event{}, store.ErrClosed
+			return watch.Event{}, status.ErrClosed
 		}
 	}
 	e := s.events[0]

@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
@@ -79,7 +80,7 @@ func (f *follower) agrees(t *testing.T, key int, a store.Answer, err error) bool
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	e := f.view[string(raw)]
-	if errors.Is(err, store.ErrNotFound) {
+	if errors.Is(err, status.ErrNotFound) {
 		return f.current && e == nil
 	}
 	require.NoError(t, err)

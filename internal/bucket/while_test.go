@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
@@ -72,11 +73,11 @@ func TestLostBeforeTheOthersSuspect(t *testing.T) {
 			for _, o := range others[1:] {
 				net.Mute(b, o, true)
 			}
-			require.ErrorIs(t, faketest.Receive(t, "the loss", lost), store.ErrNoQuorum)
+			require.ErrorIs(t, faketest.Receive(t, "the loss", lost), status.ErrNoQuorum)
 			a, err := getNow(t, others[0], "k")
 			require.NoError(t, err)
 			require.Equal(t, rev, a.Rev)
-			require.ErrorIs(t, AwaitLoss(context.Background(), b, "k", rev), store.ErrNoQuorum, "asked again, in the silence")
+			require.ErrorIs(t, AwaitLoss(context.Background(), b, "k", rev), status.ErrNoQuorum, "asked again, in the silence")
 
 			for _, o := range others {
 				net.Cut(b, o, true)
@@ -90,7 +91,7 @@ func TestLostBeforeTheOthersSuspect(t *testing.T) {
 				net.Mute(b, o, false)
 			}
 			require.Eventually(t, func() bool { // the others confirm it again once it is back
-				return errors.Is(AwaitLoss(context.Background(), b, "k", rev), store.ErrErased)
+				return errors.Is(AwaitLoss(context.Background(), b, "k", rev), status.ErrErased)
 			}, faketest.Patience, time.Millisecond)
 			require.Eventually(t, func() bool { return !watches(b) }, faketest.Patience, time.Millisecond)
 		})
@@ -115,5 +116,5 @@ func TestLostByABrokenConnection(t *testing.T) {
 	lost := lose(context.Background(), bs[0], "k", rev)
 	net.Cut(bs[0], bs[1], true)
 	net.Cut(bs[0], bs[2], true)
-	require.ErrorIs(t, faketest.Receive(t, "the loss, not by waiting for answers", lost), store.ErrNoQuorum)
+	require.ErrorIs(t, faketest.Receive(t, "the loss, not by waiting for answers", lost), status.ErrNoQuorum)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -20,14 +21,14 @@ func (r *Request) Reply(a store.Answer, err error) etf.Term {
 		return generation(a.Rev)
 	}
 	if r.Created && a.Ambiguous {
-		err = store.ErrUndecidable
+		err = status.ErrUndecidable
 	}
 	var v any
 	if err == nil {
 		v, err = r.value(a)
 	}
 	switch {
-	case errors.Is(err, store.ErrNotFound) && r.HasDefault:
+	case errors.Is(err, status.ErrNotFound) && r.HasDefault:
 		return OK(r.Default)
 	case err != nil:
 		return Error(err)
@@ -72,7 +73,7 @@ func (r *Request) value(a store.Answer) (any, error) {
 	case r.Name == "node" && len(pids) > 0:
 		return pids[0].Node, nil
 	case r.Name == "pid" || r.Name == "node":
-		return nil, store.ErrNotFound
+		return nil, status.ErrNotFound
 	case r.Encoded:
 		return term.Raw(a.Value), nil
 	}

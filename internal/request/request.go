@@ -51,6 +51,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -170,18 +171,18 @@ var reasons = []struct {
 	err  error
 	atom etf.Atom
 }{
-	{store.ErrUndecidable, "undecidable"},
-	{store.ErrIndeterminate, "indeterminate"},
-	{store.ErrExpired, "expired"},
-	{store.ErrNoQuorum, "no_quorum"},
-	{store.ErrNotFound, "not_found"},
-	{store.ErrInvalidValue, "invalid_value"},
-	{store.ErrUnknownBucket, "unknown_bucket"},
-	{store.ErrErased, "erased"},
-	{store.ErrClosed, "closed"},
-	{store.ErrBusy, "busy"},
-	{store.ErrRefused, "refused"},
-	{store.ErrTooLarge, "too_large"},
+	{status.ErrUndecidable, "undecidable"},
+	{status.ErrIndeterminate, "indeterminate"},
+	{status.ErrExpired, "expired"},
+	{status.ErrNoQuorum, "no_quorum"},
+	{status.ErrNotFound, "not_found"},
+	{status.ErrInvalidValue, "invalid_value"},
+	{status.ErrUnknownBucket, "unknown_bucket"},
+	{status.ErrErased, "erased"},
+	{status.ErrClosed, "closed"},
+	{status.ErrBusy, "busy"},
+	{status.ErrRefused, "refused"},
+	{status.ErrTooLarge, "too_large"},
 }
 
 // Error is {error, Reason} for an error of the store.

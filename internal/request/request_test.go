@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/request/requesttest"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -232,19 +233,19 @@ func TestReply(t *testing.T) {
 		"node":               {request: request.Request{Name: "node"}, ties: byBoth, want: tuple{atom("ok"), atom("m@host")}},
 		"node of the pid":    {request: request.Request{Name: "node"}, ties: byPID, want: tuple{atom("ok"), atom("n@host")}},
 		"node, tied to none": {request: request.Request{Name: "node"}, want: tuple{atom("error"), atom("not_found")}},
-		"default": {request: request.Request{Name: "get", HasDefault: true, Default: 5}, err: store.ErrNotFound,
+		"default": {request: request.Request{Name: "get", HasDefault: true, Default: 5}, err: status.ErrNotFound,
 			want: tuple{atom("ok"), 5}},
 		"rev":     {request: request.Request{Name: "put", Rev: true}, want: tuple{atom("ok"), atom("v"), rev}},
 		"release": {request: request.Request{Name: "release"}, want: atom("ok")},
 		"created": {request: request.Request{Name: "put", Created: true}, want: tuple{atom("ok"), atom("v"), rev, true}},
 		"pid and rev": {request: request.Request{Name: "pid", Rev: true}, ties: byPID,
 			want: tuple{atom("ok"), pid, rev}},
-		"default, which has no rev": {request: request.Request{Name: "get", Rev: true, HasDefault: true, Default: 5}, err: store.ErrNotFound,
+		"default, which has no rev": {request: request.Request{Name: "get", Rev: true, HasDefault: true, Default: 5}, err: status.ErrNotFound,
 			want: tuple{atom("ok"), 5}},
-		"error, which has no rev": {request: request.Request{Name: "get", Rev: true}, err: store.ErrNotFound,
+		"error, which has no rev": {request: request.Request{Name: "get", Rev: true}, err: status.ErrNotFound,
 			want: tuple{atom("error"), atom("not_found")}},
 		"default of a pid": {request: request.Request{Name: "pid", HasDefault: true, Default: 5}, want: tuple{atom("ok"), 5}},
-		"default, another error": {request: request.Request{Name: "get", HasDefault: true}, err: store.ErrClosed,
+		"default, another error": {request: request.Request{Name: "get", HasDefault: true}, err: status.ErrClosed,
 			want: tuple{atom("error"), atom("closed")}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -258,15 +259,15 @@ func TestReply(t *testing.T) {
 // Each error of the store has its atom, even if it wraps others.
 func TestErrorAtoms(t *testing.T) {
 	for want, err := range map[atom]error{
-		"no_quorum":      store.ErrNoQuorum,
-		"not_found":      store.ErrNotFound,
-		"invalid_value":  store.ErrInvalidValue,
-		"indeterminate":  fmt.Errorf("%w (%w)", store.ErrIndeterminate, store.ErrNoQuorum),
-		"unknown_bucket": store.ErrUnknownBucket,
-		"closed":         store.ErrClosed,
-		"busy":           store.ErrBusy,
-		"refused":        store.ErrRefused,
-		"too_large":      store.ErrTooLarge,
+		"no_quorum":      status.ErrNoQuorum,
+		"not_found":      status.ErrNotFound,
+		"invalid_value":  status.ErrInvalidValue,
+		"indeterminate":  fmt.Errorf("%w (%w)", status.ErrIndeterminate, status.ErrNoQuorum),
+		"unknown_bucket": status.ErrUnknownBucket,
+		"closed":         status.ErrClosed,
+		"busy":           status.ErrBusy,
+		"refused":        status.ErrRefused,
+		"too_large":      status.ErrTooLarge,
 		"timeout":        errors.New("context deadline exceeded"),
 	} {
 		require.Equal(t, tuple{atom("error"), want}, request.Error(err))

@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -93,7 +93,7 @@ func TestTold(t *testing.T) {
 		})
 	}
 	lost := request.Watching{Name: "lost", PID: pid, Key: atom("k"), Rev: aRev}
-	for want, err := range map[atom]error{"erased": store.ErrErased, "no_quorum": store.ErrNoQuorum, "closed": store.ErrClosed} {
+	for want, err := range map[atom]error{"erased": status.ErrErased, "no_quorum": status.ErrNoQuorum, "closed": status.ErrClosed} {
 		require.Equal(t, tuple{atom("paxos_kv"), atom("B"), tuple{atom("lost"), atom("k"), told, want}},
 			request.ToldLost("B", lost, err))
 	}

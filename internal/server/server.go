@@ -17,6 +17,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -115,7 +116,7 @@ func (a *Actor) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 	case !slices.Contains(a.Names, r.Name):
 		return request.Error(fmt.Errorf("%w: this server takes %v", request.ErrBadRequest, a.Names)), gen.ServerStatusOK
 	case bucket == nil:
-		return request.Error(store.ErrUnknownBucket), gen.ServerStatusOK
+		return request.Error(status.ErrUnknownBucket), gen.ServerStatusOK
 	case r.Name == "ballot_clock":
 		return request.BallotClock(s.Store), gen.ServerStatusOK
 	}
@@ -140,7 +141,7 @@ func (a *Actor) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 func (a *Actor) look(ctx context.Context, b *store.Bucket, r request.Request) (etf.Term, int) {
 	defer a.looks.Add(-1)
 	if a.looks.Add(1) > looksMost {
-		return request.Error(store.ErrBusy), 0
+		return request.Error(status.ErrBusy), 0
 	}
 	reply, bytes, err := a.Look(ctx, b, r)
 	if err != nil {

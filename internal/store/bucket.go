@@ -13,6 +13,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -126,7 +127,7 @@ func (s *Store) newBucket(name string) *Bucket {
 
 // endCalls gives up the calls that came through the proposer.
 func (b *Bucket) endCalls() {
-	b.store.endCalls(ErrClosed, func(c *call) bool { return c.bucket == b && !c.waits })
+	b.store.endCalls(status.ErrClosed, func(c *call) bool { return c.bucket == b && !c.waits })
 }
 
 // gone says that the bucket was stopped, or that nobody has started its proposer again.
@@ -142,7 +143,7 @@ func (b *Bucket) leave() {
 }
 
 func (b *Bucket) errGone() error {
-	return fmt.Errorf("%w: %q was stopped", ErrUnknownBucket, b.name)
+	return fmt.Errorf("%w: %q was stopped", status.ErrUnknownBucket, b.name)
 }
 
 // Close records that the actor of a role has ended.

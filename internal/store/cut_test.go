@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // gathered has f called by whoever drives the node next.
@@ -62,7 +63,7 @@ func TestCutsThatBeginTogether(t *testing.T) {
 	release()
 	for _, c := range []*Cut{one, other} {
 		receive(t, "the cut", c.Over())
-		require.ErrorIs(t, c.Err(), ErrNoQuorum)
+		require.ErrorIs(t, c.Err(), status.ErrNoQuorum)
 		c.Leave()
 	}
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/lib"
+
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // Deliver sends a term of about that many bytes to a process, without waiting. The returned
@@ -21,9 +23,9 @@ func (s *Store) Deliver(to etf.Pid, term etf.Term, bytes int) <-chan error {
 	case string(to.Node) == s.name && p != nil:
 		sent <- undelivered(s.sendHere(p, to, term))
 	case l == nil:
-		sent <- ErrClosed
+		sent <- status.ErrClosed
 	case !l.push(bytes, func() { l.posts = append(l.posts, post{to, term, sent}) }):
-		sent <- ErrBusy
+		sent <- status.ErrBusy
 	}
 	return sent
 }
@@ -32,10 +34,10 @@ func undelivered(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, lib.ErrProcessUnknown), errors.Is(err, lib.ErrProcessIncarnation), errors.Is(err, ErrClosed):
-		return ErrClosed
+	case errors.Is(err, lib.ErrProcessUnknown), errors.Is(err, lib.ErrProcessIncarnation), errors.Is(err, status.ErrClosed):
+		return status.ErrClosed
 	}
-	return ErrBusy // or the cluster service is restarting
+	return status.ErrBusy // or the cluster service is restarting
 }
 
 // Linked says whether a node is connected, or is this one.
@@ -55,6 +57,6 @@ func (p post) end(err error) {
 // drop ends posts that will not leave.
 func drop(posts []post) {
 	for _, p := range posts {
-		p.end(ErrClosed)
+		p.end(status.ErrClosed)
 	}
 }

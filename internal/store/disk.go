@@ -123,7 +123,7 @@ func (s *Store) restore(o Options, creation uint32, out *paxos.Output) error {
 	}
 	for g := range n.Acceptor.Ties() {
 		if g.Node == s.name && g.Creation == creation {
-			return fmt.Errorf("%w: %d", ErrSameCreation, creation)
+			return fmt.Errorf("%w: %d", status.ErrSameCreation, creation)
 		}
 	}
 	life := paxos.NodeID{Name: s.name, Incarnation: o.Storage.Incarnation()}

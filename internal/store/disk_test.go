@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
@@ -302,14 +303,14 @@ func TestFailingDisk(t *testing.T) {
 	ended := make(chan error, 1)
 	bad.Store.Resize(context.Background(), 4, func(err error) { ended <- err })
 	_, err = put(inB(bad), Query{Key: "k", Value: 1})
-	require.ErrorIs(t, err, ErrClosed)
+	require.ErrorIs(t, err, status.ErrClosed)
 	require.ErrorIs(t, err, errDisk)
 	for _, p := range ps[1:] {
 		d.SetMute(bad.Store, p.Store, false)
 	}
 	receive(t, "the failure", broken)
 	receive(t, "the word of it", bad.Store.Ended())
-	require.ErrorIs(t, receive(t, "the end of the resize", ended), ErrClosed)
+	require.ErrorIs(t, receive(t, "the end of the resize", ended), status.ErrClosed)
 	require.ErrorIs(t, bad.Store.Err(), errDisk)
 	require.False(t, bad.Store.Running())
 	require.False(t, bad.Store.Quorum())
@@ -348,7 +349,7 @@ func TestStorageRefused(t *testing.T) {
 		h := Of(&faketest.Node{Called: name}, p)
 		require.NoError(t, h.Attach(p, Options{Size: 1, Storage: s}, nil))
 		receive(t, "the failure", h.Ended())
-		require.ErrorIs(t, h.Err(), ErrClosed)
+		require.ErrorIs(t, h.Err(), status.ErrClosed)
 		h.Tick()
 		require.False(t, h.Quorum())
 		_, err := put(openAll(h, "B"), Query{Key: 1, Value: 1})
@@ -366,7 +367,7 @@ func TestStorageRefused(t *testing.T) {
 	s := (&fakeDisk{name: name}).open()
 	require.NoError(t, s.Append([]paxos.Write{{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: "k",
 		Held: paxos.Held{Entry: &paxos.Entry{Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: name, Creation: 7}}}}}}}))
-	require.ErrorIs(t, attach(s, name), ErrSameCreation)
+	require.ErrorIs(t, attach(s, name), status.ErrSameCreation)
 }
 
 // A bucket that starts before its node has read its disk works like one that starts

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -54,7 +55,7 @@ func TestIdleNodeReportsHungDiskAndRecovers(t *testing.T) {
 	require.GreaterOrEqual(t, r.DiskWait, int64(2000))
 	resized := make(chan error, 1)
 	s.Resize(context.Background(), 2, func(err error) { resized <- err })
-	require.ErrorIs(t, receive(t, "the result of the resize", resized), ErrNoQuorum)
+	require.ErrorIs(t, receive(t, "the result of the resize", resized), status.ErrNoQuorum)
 
 	changed := s.Changed()
 	repair()

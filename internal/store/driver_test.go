@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // occupy has somebody drive the node until release is called. What comes meanwhile gathers.
@@ -52,7 +53,7 @@ func TestRequestsBehindAPanic(t *testing.T) {
 	putThen(b, t.Context(), Query{Key: "after", Value: 1}, after.end)
 	release()
 	require.NoError(t, receive(t, "the end of the first", before.done))
-	require.ErrorIs(t, receive(t, "the end of the last", after.done), ErrClosed)
+	require.ErrorIs(t, receive(t, "the end of the last", after.done), status.ErrClosed)
 	receive(t, "the end of the store", h.Ended())
 	require.ErrorContains(t, h.Err(), "planted")
 }
@@ -70,8 +71,8 @@ func TestPanicThatLeavesNothing(t *testing.T) {
 		panic("planted")
 	})
 	release()
-	require.ErrorIs(t, receive(t, "the end of the put", e.done), ErrIndeterminate)
-	require.ErrorIs(t, receive(t, "the end of the resize", resized), ErrIndeterminate)
+	require.ErrorIs(t, receive(t, "the end of the put", e.done), status.ErrIndeterminate)
+	require.ErrorIs(t, receive(t, "the end of the resize", resized), status.ErrIndeterminate)
 	receive(t, "the end of the store", h.Ended())
 	require.ErrorContains(t, h.Err(), "planted")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // Empty erases all keys of the bucket. When it returns nil, every later get or put on any node
@@ -24,7 +25,7 @@ func (b *Bucket) Generation(ctx context.Context) (paxos.Rev, error) {
 	case err != nil:
 		return paxos.Rev{}, err
 	case !ends:
-		return paxos.Rev{}, fmt.Errorf("%w: the bucket %q is not emptiable; a bucket must be started as emptiable before its first use", ErrRefused, b.name)
+		return paxos.Rev{}, fmt.Errorf("%w: the bucket %q is not emptiable; a bucket must be started as emptiable before its first use", status.ErrRefused, b.name)
 	}
 	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: b.ownKey(generation)}, Retry)
 	if err != nil || found.Kind != paxos.Found {

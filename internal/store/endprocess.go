@@ -9,6 +9,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 const (
@@ -77,7 +78,7 @@ func (s *Store) runningMonitor() (Monitor, error) {
 	case s.Err() != nil:
 		return nil, s.Err()
 	case w == nil:
-		return nil, fmt.Errorf("%w: the monitor of this node is starting", ErrBusy)
+		return nil, fmt.Errorf("%w: the monitor of this node is starting", status.ErrBusy)
 	}
 	return w, nil
 }
@@ -88,7 +89,7 @@ type needs struct{ quorum, blocking int }
 func (s *Store) connectedMembers() (names []string, n needs, err error) {
 	cfg, up, _ := s.Membership()
 	if cfg == nil || !s.Quorum() {
-		return nil, n, ErrNoQuorum
+		return nil, n, status.ErrNoQuorum
 	}
 	return paxos.Names(up), needs{cfg.Quorum(), cfg.Size - cfg.Quorum() + 1}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
@@ -43,7 +44,7 @@ func TestEndOfAProcess(t *testing.T) {
 	require.ErrorContains(t, h.EndProcess(short, etf.Pid{}, end), "too late")
 	h.SetMonitor(nil)
 	ends = 0
-	require.ErrorIs(t, h.EndProcess(t.Context(), etf.Pid{}, end), store.ErrBusy)
+	require.ErrorIs(t, h.EndProcess(t.Context(), etf.Pid{}, end), status.ErrBusy)
 	require.Equal(t, 1, ends, "it has ended all the same")
 }
 

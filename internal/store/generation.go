@@ -8,6 +8,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -98,7 +99,7 @@ func (b *Bucket) decide(ctx context.Context, p WithoutQuorum, uses bool) (bool, 
 		return k == emptiable, nil
 	}
 	if p != Retry && !b.store.Serves() {
-		return false, ErrNoQuorum
+		return false, status.ErrNoQuorum
 	}
 	d, cluster := b.declaration.Load(), b.store.clusterID()
 	g := paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(Emptiable))}
@@ -160,7 +161,7 @@ func (b *Bucket) insist(ctx context.Context, r paxos.Request, p WithoutQuorum) (
 		case err == nil && found.Kind == paxos.Found && !found.Past:
 			return found.Entry, nil
 		case err == nil:
-		case ctx.Err() != nil, errors.Is(err, ErrNoQuorum), !errors.Is(err, ErrIndeterminate), b.store.Err() != nil:
+		case ctx.Err() != nil, errors.Is(err, status.ErrNoQuorum), !errors.Is(err, status.ErrIndeterminate), b.store.Err() != nil:
 			return nil, b.store.unchanged(err)
 		}
 	}

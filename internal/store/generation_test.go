@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
@@ -76,13 +77,13 @@ func TestEmpty(t *testing.T) {
 		require.NoError(t, b.Empty(t.Context()))
 		for _, o := range bs {
 			_, err := get(t, o, i)
-			require.ErrorIs(t, err, store.ErrNotFound)
+			require.ErrorIs(t, err, status.ErrNotFound)
 		}
 		require.NoError(t, b.Empty(t.Context()), "it is empty")
 	}
 	_, err := get(t, others[3], "k")
 	require.NoError(t, err)
-	require.ErrorIs(t, others[0].Empty(t.Context()), store.ErrRefused, "nobody said that it can be emptied")
+	require.ErrorIs(t, others[0].Empty(t.Context()), status.ErrRefused, "nobody said that it can be emptied")
 }
 
 // To ask a bucket to be emptied decides nothing, where nobody has said what it is: the first use does.
@@ -90,13 +91,13 @@ func TestEmptyDecidesNothing(t *testing.T) {
 	_, others := storetest.NewNet(t, 2, 2, nil)
 	others[0].Store().Declare("jobs", store.Declaration{})
 	plain := open("jobs", others[0])
-	require.ErrorIs(t, plain.Empty(t.Context()), store.ErrRefused)
+	require.ErrorIs(t, plain.Empty(t.Context()), status.ErrRefused)
 	b := emptiable("jobs", others[1])[0]
 	put(t, b, "k", 1)
 	require.False(t, put(t, plain, "k", 2).Created)
 	require.NoError(t, plain.Empty(t.Context()))
 	_, err := get(t, b, "k")
-	require.ErrorIs(t, err, store.ErrNotFound)
+	require.ErrorIs(t, err, status.ErrNotFound)
 }
 
 // acts are what clients did with the keys of a bucket, in the order of their beginnings and ends.
@@ -137,9 +138,9 @@ func (a *acts) add(key int, x linear.Act, what string, own paxos.Value, r store.
 		x.Value = paxos.Value(fmt.Sprint(v))
 		x.Create = r.Created
 		a.revs[x.Value] = r.Rev
-	case errors.Is(err, store.ErrIndeterminate):
+	case errors.Is(err, status.ErrIndeterminate):
 		x.Value, x.Create, x.End = own, true, linear.Open
-	case !errors.Is(err, store.ErrNotFound):
+	case !errors.Is(err, status.ErrNotFound):
 		a.failed = err
 		return
 	}
@@ -266,5 +267,5 @@ func TestEmptyWithoutOne(t *testing.T) {
 	}
 	require.Equal(t, a.Rev, faketest.Receive(t, "the end of the put", late).Rev)
 	_, err := get(t, bs[2], "other")
-	require.ErrorIs(t, err, store.ErrNotFound)
+	require.ErrorIs(t, err, status.ErrNotFound)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
@@ -46,7 +47,7 @@ func TestCancelledPutIsSettled(t *testing.T) {
 		_, err := storetest.Put(ctx, bs[0], store.Query{Key: "k", Value: 1})
 		return err
 	})
-	require.ErrorIs(t, err, store.ErrIndeterminate)
+	require.ErrorIs(t, err, status.ErrIndeterminate)
 	n.Mute(bs[0], bs[1], false)
 	n.Mute(bs[0], bs[2], false)
 	key, err := bs[0].Key("k")
@@ -77,7 +78,7 @@ func TestCancelledReleaseIsIndeterminate(t *testing.T) {
 	held, err := storetest.Put(t.Context(), bs[0], store.Query{Key: "k", Value: 1, Ties: storetest.Until(time.Now().Add(time.Hour))})
 	require.NoError(t, err)
 	err = cancelOnceSent(t, n, bs, func(ctx context.Context) error { return bs[0].Release(ctx, "k", held.Rev, store.Retry) })
-	require.ErrorIs(t, err, store.ErrIndeterminate)
+	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, context.Canceled)
 }
 
@@ -90,7 +91,7 @@ func TestCancelledEmptyIsIndeterminate(t *testing.T) {
 	current, err := bs[0].Generation(t.Context())
 	require.NoError(t, err)
 	err = cancelOnceSent(t, n, bs, func(ctx context.Context) error { return bs[0].EndGeneration(ctx, current) })
-	require.ErrorIs(t, err, store.ErrIndeterminate)
+	require.ErrorIs(t, err, status.ErrIndeterminate)
 }
 
 func TestRepeatedEndGenerationKeepsLaterKeys(t *testing.T) {
@@ -103,7 +104,7 @@ func TestRepeatedEndGenerationKeepsLaterKeys(t *testing.T) {
 	put(t, bs[1], "new", 2)
 	require.NoError(t, bs[0].EndGeneration(t.Context(), first))
 	_, err = get(t, bs[2], "old")
-	require.ErrorIs(t, err, store.ErrNotFound)
+	require.ErrorIs(t, err, status.ErrNotFound)
 	_, err = get(t, bs[2], "new")
 	require.NoError(t, err)
 }

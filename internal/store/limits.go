@@ -31,7 +31,7 @@ func (l Limits) Check() error {
 // Check returns ErrLimits or ErrRefused if a node could not work with these options.
 func (o *Options) Check() error {
 	if o.Size < 0 {
-		return fmt.Errorf("%w: a cluster has 1 member or more, not %d", ErrRefused, o.Size)
+		return fmt.Errorf("%w: a cluster has 1 member or more, not %d", status.ErrRefused, o.Size)
 	}
 	return o.Limits.Check()
 }
@@ -73,7 +73,7 @@ func (s *Store) Limits() *Limits { return s.limits.Load() }
 
 // TooLarge is the error for a part of a request that exceeds its limit.
 func TooLarge(what string, is, most int) error {
-	return fmt.Errorf("%w: a %s of %d bytes, and at most %d are allowed", ErrTooLarge, what, is, most)
+	return fmt.Errorf("%w: a %s of %d bytes, and at most %d are allowed", status.ErrTooLarge, what, is, most)
 }
 
 // callBytes is what a running request counts for in addition to its content: about the
@@ -109,7 +109,7 @@ func (a Admission) End() {
 // error.
 func (s *Store) Busy() error {
 	s.Stats.Busy.Add(1)
-	return ErrBusy
+	return status.ErrBusy
 }
 
 // Operations that run at once share their frames. But more than the members can decide in one round

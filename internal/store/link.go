@@ -6,6 +6,8 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
+
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 const (
@@ -71,7 +73,7 @@ func (s *Store) SendLong(node string, to any, term etf.Term, bytes int) {
 // data race.
 func (s *Store) sendHere(p gen.Process, to any, term etf.Term) error {
 	if !s.node.IsAlive() {
-		return ErrClosed
+		return status.ErrClosed
 	}
 	return p.Send(to, term)
 }

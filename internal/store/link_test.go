@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
@@ -79,7 +80,7 @@ func TestANodeThatEndsTellsItsProcessesNothing(t *testing.T) {
 
 	n.Ended.Store(true)
 	h.Send(n.Called, to, "three")
-	require.ErrorIs(t, <-h.Deliver(to, "four", 0), ErrClosed)
+	require.ErrorIs(t, <-h.Deliver(to, "four", 0), status.ErrClosed)
 	require.Len(t, p.Out, 2)
 	require.EqualValues(t, 1, h.Stats.Dropped.Load())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
@@ -295,7 +296,7 @@ func TestLatestNewsOfTheQuorum(t *testing.T) {
 	}()
 	receive(t, "that the first one has looked", l.looked)
 	go func() {
-		h.end(ErrClosed)
+		h.end(status.ErrClosed)
 		close(second)
 	}()
 	select {

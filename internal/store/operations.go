@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // WithoutQuorum says what happens to a request while there is no quorum.
@@ -73,7 +74,7 @@ func (t *task) begin(c *call) {
 	s := t.store
 	err := c.bucket.refuses(c)
 	if c.policy != Retry && !s.serves(c.near) && !s.settled(&c.request) {
-		err = ErrNoQuorum
+		err = status.ErrNoQuorum
 	}
 	if err != nil {
 		t.results = append(t.results, callEnd{call: c, reason: err})
@@ -98,7 +99,7 @@ func (b *Bucket) refuses(c *call) error {
 	case b.store.Err() != nil:
 		return b.store.Err()
 	case !c.waits && !b.open[Proposer].Load():
-		return ErrClosed
+		return status.ErrClosed
 	case b.gone():
 		return b.errGone()
 	}
@@ -169,10 +170,10 @@ func (s *Store) account(c *call, reason error) error {
 	case c.sent:
 		s.Stats.Indeterminate.Add(1)
 		if c.releases { // programs written against c78995d test the error of a release for ErrNoQuorum
-			return Indeterminate(err)
+			return status.Indeterminate(err)
 		}
-		return Indeterminate(reason)
-	case errors.Is(err, ErrNoQuorum):
+		return status.Indeterminate(reason)
+	case errors.Is(err, status.ErrNoQuorum):
 		s.Stats.NoQuorum.Add(1)
 	case errors.Is(err, context.DeadlineExceeded):
 		s.Stats.Timeout.Add(1)
@@ -184,7 +185,7 @@ func (s *Store) account(c *call, reason error) error {
 // too short because there is no quorum for it. near says that it takes one that is connected to this node itself.
 func (s *Store) Unfinished(reason error, near bool) error {
 	if errors.Is(reason, context.DeadlineExceeded) && !s.serves(near) {
-		return fmt.Errorf("%w (%w)", ErrNoQuorum, reason)
+		return fmt.Errorf("%w (%w)", status.ErrNoQuorum, reason)
 	}
 	return reason
 }
@@ -192,11 +193,11 @@ func (s *Store) Unfinished(reason error, near bool) error {
 // unchanged removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome
 // does not affect the key that the caller asked for.
 func (s *Store) unchanged(err error) error {
-	var e *IndeterminateError
+	var e *status.IndeterminateError
 	switch {
 	case !errors.As(err, &e):
 		return err
-	case errors.Is(e.Reason, ErrNoQuorum):
+	case errors.Is(e.Reason, status.ErrNoQuorum):
 		return e.Reason
 	}
 	return s.Unfinished(e.Reason, false)
@@ -216,7 +217,7 @@ func (s *Store) endCalls(reason error, which func(*call) bool) {
 // quorumLost ends the calls that do not wait for a new quorum, or, if near is set, those of them that take one
 // that is connected to this node itself.
 func (s *Store) quorumLost(near bool) {
-	s.endCalls(ErrNoQuorum, func(c *call) bool { return c.policy != Retry && (c.near || !near) })
+	s.endCalls(status.ErrNoQuorum, func(c *call) bool { return c.policy != Retry && (c.near || !near) })
 }
 
 // Run runs an operation on a key of the bucket, and waits for its result or for the end of

@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -56,8 +57,8 @@ func TestCancelledAtAnyMoment(t *testing.T) {
 				if err != nil && !errors.Is(err, errGone) {
 					t.Errorf("key %s: %v", key, err)
 				}
-				if err == nil || !errors.Is(err, ErrIndeterminate) {
-					if _, got := get(b, key); errors.Is(got, ErrNotFound) != (err != nil) {
+				if err == nil || !errors.Is(err, status.ErrIndeterminate) {
+					if _, got := get(b, key); errors.Is(got, status.ErrNotFound) != (err != nil) {
 						t.Errorf("key %s: put %v, get %v", key, err, got)
 					}
 				}
@@ -89,7 +90,7 @@ func TestQuorumLostEndsCalls(t *testing.T) {
 			end: func(_ paxos.Result, err error) { done <- err }})
 	}
 	h.quorumLost(false)
-	require.Equal(t, ErrNoQuorum, <-done, "nothing was proposed")
+	require.Equal(t, status.ErrNoQuorum, <-done, "nothing was proposed")
 	require.Empty(t, done)
 	require.Len(t, h.calls.all.Items, 1)
 }
@@ -103,7 +104,7 @@ func TestNothingBeginsWithoutAProposer(t *testing.T) {
 		putThen(b, t.Context(), Query{Key: 1, Value: 1}, e.end)
 		return receive(t, "the end of the call", e.done)
 	}
-	require.ErrorIs(t, begin(), ErrClosed)
+	require.ErrorIs(t, begin(), status.ErrClosed)
 	b.store.Open("B", Proposer)
 	require.NoError(t, begin())
 }
@@ -117,8 +118,8 @@ func TestProposerRestartsAtAnyMoment(t *testing.T) {
 		wg.Go(func() { putThen(b, context.Background(), Query{Key: i, Value: i}, e.end) })
 		wg.Go(func() { b.store.Open("B", Proposer) })
 		wg.Wait()
-		if err := receive(t, "the end of the call", e.done); err != nil && !errors.Is(err, ErrIndeterminate) {
-			require.ErrorIs(t, err, ErrClosed)
+		if err := receive(t, "the end of the call", e.done); err != nil && !errors.Is(err, status.ErrIndeterminate) {
+			require.ErrorIs(t, err, status.ErrClosed)
 		}
 		require.EqualValues(t, 1, e.n.Load())
 	}
@@ -148,9 +149,9 @@ func TestErrorsOfCalls(t *testing.T) {
 	t.Run("no quorum", func(t *testing.T) {
 		h, _, _ := fakeHost(t, 3)
 		b := openAll(h, "B")
-		require.ErrorIs(t, do(b, context.Background(), Query{Policy: Return}), ErrNoQuorum)
+		require.ErrorIs(t, do(b, context.Background(), Query{Policy: Return}), status.ErrNoQuorum)
 		err := do(b, late, Query{})
-		require.ErrorIs(t, err, ErrNoQuorum, "a deadline says why")
+		require.ErrorIs(t, err, status.ErrNoQuorum, "a deadline says why")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Equal(t, errGone, do(b, cancelled, Query{}), "who cancels knows why")
 		require.EqualValues(t, 2, h.Stats.NoQuorum.Load())
@@ -159,10 +160,10 @@ func TestErrorsOfCalls(t *testing.T) {
 		h, b := alone(t)
 		require.Equal(t, errGone, do(b, cancelled, Query{}))
 		require.ErrorIs(t, do(b, late, Query{}), context.DeadlineExceeded)
-		require.NotErrorIs(t, do(b, late, Query{}), ErrNoQuorum)
+		require.NotErrorIs(t, do(b, late, Query{}), status.ErrNoQuorum)
 		require.EqualValues(t, 2, h.Stats.Timeout.Load())
 		b.Close(Proposer)
-		require.ErrorIs(t, do(b, context.Background(), Query{}), ErrClosed)
+		require.ErrorIs(t, do(b, context.Background(), Query{}), status.ErrClosed)
 		require.Nil(t, h.Bucket("B"), "a bucket that is not whole is not up")
 		h.Open("B", Proposer)
 		require.NoError(t, do(b, context.Background(), Query{}))
@@ -172,7 +173,7 @@ func TestErrorsOfCalls(t *testing.T) {
 		all, err := h.Admit(&h.Stats.PutTime, DefaultLimits.UnderWay-callBytes)
 		require.NoError(t, err)
 		_, err = h.Admit(&h.Stats.PutTime, 0)
-		require.ErrorIs(t, err, ErrBusy)
+		require.ErrorIs(t, err, status.ErrBusy)
 		require.EqualValues(t, 1, h.Stats.Busy.Load())
 		all.End()
 		require.Zero(t, h.underWay.Load())
@@ -180,9 +181,9 @@ func TestErrorsOfCalls(t *testing.T) {
 	t.Run("no cluster service", func(t *testing.T) {
 		n := &faketest.Node{Called: nodeName(t)}
 		b := openAll(Of(n, &faketest.Process{On: n.Called}), "B")
-		require.ErrorIs(t, do(b, context.Background(), Query{Policy: Return}), ErrNoQuorum)
-		require.ErrorIs(t, do(b, late, Query{}), ErrNoQuorum)
-		b.store.Resize(context.Background(), 3, func(err error) { require.ErrorIs(t, err, ErrClosed) })
+		require.ErrorIs(t, do(b, context.Background(), Query{Policy: Return}), status.ErrNoQuorum)
+		require.ErrorIs(t, do(b, late, Query{}), status.ErrNoQuorum)
+		b.store.Resize(context.Background(), 3, func(err error) { require.ErrorIs(t, err, status.ErrClosed) })
 		require.ErrorIs(t, b.store.Attach(&faketest.Process{On: n.Called}, Options{}, nil), nil)
 	})
 }
@@ -218,7 +219,7 @@ func (c *tiedContext) AfterFunc(f func()) func() bool {
 func TestAttachTwice(t *testing.T) {
 	h, _, p := fakeHost(t, 1)
 	require.NoError(t, h.Attach(p, Options{}, nil), "the same again")
-	require.ErrorIs(t, h.Attach(&faketest.Process{On: p.On, ID: 1}, Options{}, nil), ErrAlreadyStarted)
+	require.ErrorIs(t, h.Attach(&faketest.Process{On: p.On, ID: 1}, Options{}, nil), status.ErrAlreadyStarted)
 }
 
 // If there are more calls than may run at once, the others wait in order. A call that is
@@ -258,7 +259,7 @@ func TestCallsWaitForTheirTurn(t *testing.T) {
 	b.Close(Proposer)
 	for i, e := range ends {
 		if i != 0 && i != atOnce+1 {
-			require.Equal(t, ErrClosed, receive(t, "the end of the rest", e.done))
+			require.Equal(t, status.ErrClosed, receive(t, "the end of the rest", e.done))
 		}
 	}
 	requireRunning(0, 0)

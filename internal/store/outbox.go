@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 const (
@@ -313,7 +314,7 @@ func (s *Store) wayTo(peer string) transport {
 	return transport{write: func(frame []byte) error {
 		to, term := gen.ProcessID{Name: ClusterName, Node: peer}, slices.Clone(frame[frameHead:])
 		if !l.push(len(term), func() { l.posts = append(l.posts, post{to: to, term: term}) }) {
-			return ErrBusy
+			return status.ErrBusy
 		}
 		return nil
 	}}

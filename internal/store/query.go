@@ -8,6 +8,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -46,13 +47,13 @@ func Outcome(r paxos.Result, err error) (Answer, error) {
 	case r.Kind == paxos.Found:
 		return Answer{Entry: *r.Entry, Created: r.Mine}, nil
 	case r.Kind == paxos.Indeterminate:
-		return Answer{}, ErrIndeterminate
+		return Answer{}, status.ErrIndeterminate
 	case r.Kind == paxos.Expired && r.Sent:
-		return Answer{}, Indeterminate(ErrExpired)
+		return Answer{}, status.Indeterminate(status.ErrExpired)
 	case r.Kind == paxos.Expired:
-		return Answer{}, ErrExpired
+		return Answer{}, status.ErrExpired
 	}
-	return Answer{}, ErrNotFound
+	return Answer{}, status.ErrNotFound
 }
 
 // Tie ties a put to a node, or to what a function below returns. Package proposer looks up the rest:

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // connected is how many members are connected to a node, with itself.
@@ -46,9 +47,9 @@ func TestNodesThatAreConnectedToOneMember(t *testing.T) {
 		require.Eventually(t, func() bool { return connected(s) == 2 && s.Serves() }, patience, time.Millisecond)
 		require.NoError(t, put(s, fmt.Sprint(i)))
 		require.NoError(t, put(s, fmt.Sprint("timed ", i), until, generation), "no connection ends it")
-		require.ErrorIs(t, tied(s), ErrNoQuorum)
-		require.ErrorIs(t, s.Unfinished(context.DeadlineExceeded, true), ErrNoQuorum)
-		require.NotErrorIs(t, s.Unfinished(context.DeadlineExceeded, false), ErrNoQuorum, "it was only slow")
+		require.ErrorIs(t, tied(s), status.ErrNoQuorum)
+		require.ErrorIs(t, s.Unfinished(context.DeadlineExceeded, true), status.ErrNoQuorum)
+		require.NotErrorIs(t, s.Unfinished(context.DeadlineExceeded, false), status.ErrNoQuorum, "it was only slow")
 	}
 	cut(false)
 	require.Eventually(t, func() bool { return tied(ss[1]) == nil }, patience, time.Millisecond)
@@ -82,5 +83,5 @@ func TestPutsTiedToNodesThatAQuorumHasLost(t *testing.T) {
 	r := paxos.Request{Kind: paxos.Put, Key: makeKey("B", []byte("k")), Value: "\x83a\x01",
 		Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: c.Name(), Creation: c.Creation(c.Name())}}}
 	_, err := b.BucketOf(r.Key).Run(ctx, r, Return)
-	require.ErrorIs(t, err, ErrNoQuorum)
+	require.ErrorIs(t, err, status.ErrNoQuorum)
 }

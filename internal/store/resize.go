@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // resizes are the callers that wait for a size. All of them wait for the same one. They begin and leave in steps of
@@ -63,7 +64,7 @@ func endAll(cs []*resizing, err error) {
 // this one. After an error the size changes no more, unless it is ErrIndeterminate too.
 func (s *Store) Resize(ctx context.Context, size int, end func(error)) {
 	if !s.started() {
-		end(ErrClosed)
+		end(status.ErrClosed)
 		return
 	}
 	if err := ctx.Err(); err != nil {
@@ -71,7 +72,7 @@ func (s *Store) Resize(ctx context.Context, size int, end func(error)) {
 		return
 	}
 	if s.DiskStalled() { // the messages of a resize wait for the disk
-		end(fmt.Errorf("%w: the disk of %s does not respond; send the request to another node", ErrNoQuorum, s.name))
+		end(fmt.Errorf("%w: the disk of %s does not respond; send the request to another node", status.ErrNoQuorum, s.name))
 		return
 	}
 	r, c := &s.resizes, &resizing{size: size, end: end}
@@ -81,9 +82,9 @@ func (s *Store) Resize(ctx context.Context, size int, end func(error)) {
 		c.number = n.Resize(now(), size, out)
 		r.add(c)
 	})
-	endAll(others, fmt.Errorf("%w: another resize was asked for, to %d", ErrRefused, size))
+	endAll(others, fmt.Errorf("%w: another resize was asked for, to %d", status.ErrRefused, size))
 	if c.number == 0 {
-		end(r.over(ErrClosed))
+		end(r.over(status.ErrClosed))
 		return
 	}
 	s.Tick() // an idle node has ticked seldom until now
@@ -134,14 +135,14 @@ type goesOn struct {
 }
 
 func (g *goesOn) Error() string   { return fmt.Sprintf("indeterminate: %s (%v)", g.what, g.reason) }
-func (g *goesOn) Unwrap() []error { return []error{ErrIndeterminate, g.reason} }
+func (g *goesOn) Unwrap() []error { return []error{status.ErrIndeterminate, g.reason} }
 
 // resized ends the callers who wait for a resize.
 func (s *Store) resized(r paxos.Resized) {
 	done, _ := s.resizes.take(func(c *resizing) bool { return c.number == r.Number })
 	var err error
 	if r.Refused != "" && len(done) > 0 {
-		err = fmt.Errorf("%w: %s", ErrRefused, r.Refused)
+		err = fmt.Errorf("%w: %s", status.ErrRefused, r.Refused)
 		s.View(func(m *membership.Member) { err = sizeAfter(m.Config(), err, r.May) })
 	}
 	endAll(done, err)

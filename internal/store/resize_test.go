@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 func resize(s *Store, ctx context.Context, size int) error {
@@ -31,7 +32,7 @@ func TestResizeEndsWithTheNode(t *testing.T) {
 		go h.Resize(context.Background(), 4, func(err error) { ended <- err })
 		go h.Close()
 		err := receive(t, "the end of the resize", ended) // this one is in no cluster
-		require.True(t, errors.Is(err, ErrClosed) || errors.Is(err, ErrRefused), err)
+		require.True(t, errors.Is(err, status.ErrClosed) || errors.Is(err, status.ErrRefused), err)
 	}
 }
 
@@ -63,13 +64,13 @@ func TestResizeHeldUp(t *testing.T) {
 	defer cancelShort()
 	err := resize(ss[0], short, 4)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.NotErrorIs(t, err, ErrIndeterminate)
+	require.NotErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorContains(t, err, silent.name)
 	for _, s := range ss[:3] {
 		net.SetCut(s, silent, true)
 	}
 	err = resize(ss[0], ctx, 4)
-	require.ErrorIs(t, err, ErrRefused)
+	require.ErrorIs(t, err, status.ErrRefused)
 	require.ErrorContains(t, err, silent.name)
 	require.ErrorContains(t, err, "the size is 5, and stays so")
 
@@ -96,7 +97,7 @@ func TestResizeInVainIsNotDoneLater(t *testing.T) {
 	defer cancel()
 	err := resize(ss[0], short, 4)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.NotErrorIs(t, err, ErrIndeterminate)
+	require.NotErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorContains(t, err, "the size is 3, and stays so")
 	require.Zero(t, ss[0].Report().Target)
 	mute(false)
@@ -121,7 +122,7 @@ func TestResizeForTwo(t *testing.T) {
 	ss[0].Resize(context.Background(), 4, func(err error) { second <- err })
 	cancel()
 	err := receive(t, "the end of the first", first)
-	require.ErrorIs(t, err, ErrIndeterminate)
+	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, context.Canceled)
 	require.ErrorContains(t, err, "goes on")
 	net.SetMute(ss[0], ss[1], false)
@@ -144,7 +145,7 @@ func TestResizeTakesThePlaceOfAnother(t *testing.T) {
 	ss[0].Resize(context.Background(), 4, func(err error) { first <- err })
 	ss[0].Resize(context.Background(), 5, func(err error) { second <- err })
 	err := receive(t, "the end of the first", first)
-	require.ErrorIs(t, err, ErrRefused)
+	require.ErrorIs(t, err, status.ErrRefused)
 	require.ErrorContains(t, err, "another resize")
 	mute(false)
 	require.NoError(t, receive(t, "the end of the second", second))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // Unstarted returns a bucket for one request, whether or not it runs on this node. The members
@@ -50,7 +51,7 @@ const durablePoll = 2 * time.Millisecond
 func (s *Store) PromiseTokens(ctx context.Context, token uint64) (cfg *paxos.Config, err error) {
 	s.await(func(n *machine.Node, out *paxos.Output) { cfg = n.PromiseTokens(now(), token, out) })
 	if cfg == nil {
-		return nil, ErrNoQuorum
+		return nil, status.ErrNoQuorum
 	}
 	for {
 		durable := false

@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
@@ -45,7 +46,7 @@ const nodeStopDelay = time.Second
 // Fail ends the store on this node for a reason, and then the node. If the node is
 // already ending, that is the reason instead.
 func (s *Store) Fail(reason error) {
-	if !s.node.IsAlive() || !s.end(fmt.Errorf("%w: %w", ErrClosed, reason)) {
+	if !s.node.IsAlive() || !s.end(fmt.Errorf("%w: %w", status.ErrClosed, reason)) {
 		return
 	}
 	s.Logger().Error("the store has ended, and this node ends with it", "err", reason)
@@ -74,7 +75,7 @@ func (s *Store) Detach(p gen.Process) {
 
 // Close ends the store of a node that has ended, and closes its disk.
 func (s *Store) Close() {
-	if s.end(fmt.Errorf("%w: the node has ended", ErrClosed)) {
+	if s.end(fmt.Errorf("%w: the node has ended", status.ErrClosed)) {
 		s.endOver(s.Err())
 	}
 	<-s.Ended() // another goroutine may have been the first

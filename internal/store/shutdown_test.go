@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
@@ -31,7 +32,7 @@ func TestNodeWithoutAClusterService(t *testing.T) {
 
 	h.Detach(second)
 	receive(t, "the end of the store", h.Ended())
-	require.ErrorIs(t, h.Err(), ErrClosed)
+	require.ErrorIs(t, h.Err(), status.ErrClosed)
 	require.ErrorContains(t, h.Err(), "nobody has started it again")
 }
 
@@ -59,7 +60,7 @@ func TestEndOfTheStoreUnderAPut(t *testing.T) {
 	}, patience, time.Millisecond)
 	h.Fail(errGone)
 	err := receive(t, "the end of the put", e.done)
-	require.ErrorIs(t, err, ErrIndeterminate)
+	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, errGone)
 }
 

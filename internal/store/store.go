@@ -31,7 +31,7 @@ type Store struct {
 	made time.Duration // when, by latency.Now
 	// id changes once, when the node has read its identity from the disk.
 	id    atomic.Pointer[identity]
-	Stats Stats
+	Stats status.Stats
 	log   atomic.Pointer[slog.Logger]
 	// limits are those of the options; before these are known, the defaults.
 	limits atomic.Pointer[Limits]
@@ -265,7 +265,7 @@ func (s *Store) Attach(p gen.Process, o Options, events func()) error {
 	s.state.Lock()
 	if old := s.server(); old != nil && old.Self() != p.Self() && old.IsAlive() {
 		s.state.Unlock()
-		return ErrAlreadyStarted
+		return status.ErrAlreadyStarted
 	}
 	s.service.Store(&p)
 	s.events = events

@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -84,7 +85,7 @@ func (s *Span) End(created bool, err error) {
 
 // errorKinds are the errors that a span may name. Their texts are constant.
 var errorKinds = []error{
-	ErrIndeterminate, ErrNoQuorum, ErrInvalidValue, ErrErased, ErrUnknownBucket, ErrClosed, ErrBusy, ErrTooLarge, ErrRefused,
+	status.ErrIndeterminate, status.ErrNoQuorum, status.ErrInvalidValue, status.ErrErased, status.ErrUnknownBucket, status.ErrClosed, status.ErrBusy, status.ErrTooLarge, status.ErrRefused,
 	term.ErrBadTerm, term.ErrTooDeep, term.ErrDuplicateKey, context.DeadlineExceeded, context.Canceled,
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // newWatches gives the node of the protocol its watches.
@@ -38,7 +39,7 @@ func (s *Store) Rely(ctx context.Context, o *watch.Holder, told func(why error))
 		if n := s.core; n != nil {
 			n.Watch(now(), &t.out, func(out *paxos.Output) { s.watches.AddHolder(o, out) })
 		} else {
-			t.ends = append(t.ends, func() { r.end(cmp.Or(s.Err(), ErrClosed)) })
+			t.ends = append(t.ends, func() { r.end(cmp.Or(s.Err(), status.ErrClosed)) })
 		}
 	}}, false)
 	r.store.hold(s.over, func() { r.end(s.Err()) })
@@ -57,9 +58,9 @@ type reliance struct {
 
 func (r *reliance) lost(erased bool) {
 	if erased {
-		r.end(ErrErased)
+		r.end(status.ErrErased)
 	} else {
-		r.end(ErrNoQuorum)
+		r.end(status.ErrNoQuorum)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -76,7 +77,7 @@ func inspectKey(ctx context.Context, b *store.Bucket, k any) (keyState, error) {
 	a, unsure, err := bucket.Look(ctx, b, k)
 	found.Stale = unsure
 	switch {
-	case errors.Is(err, store.ErrNotFound), errors.Is(err, store.ErrNoQuorum):
+	case errors.Is(err, status.ErrNotFound), errors.Is(err, status.ErrNoQuorum):
 		return found, nil
 	case err != nil:
 		return found, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -73,7 +74,7 @@ func bucketOf(s *store.Store, w http.ResponseWriter, r *http.Request) *store.Buc
 	name := cmp.Or(r.FormValue("bucket"), store.DefaultBucket)
 	b := s.Bucket(name)
 	if b == nil {
-		writeError(w, http.StatusNotFound, fmt.Errorf("%w: %q", store.ErrUnknownBucket, name))
+		writeError(w, http.StatusNotFound, fmt.Errorf("%w: %q", status.ErrUnknownBucket, name))
 	}
 	return b
 }

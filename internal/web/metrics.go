@@ -41,7 +41,7 @@ type collector struct{ store atomic.Pointer[store.Store] }
 func (*collector) Describe(ch chan<- *prometheus.Desc) {
 	o := output{descriptions: ch}
 	o.report(&status.Report{})
-	o.stats(&store.Stats{})
+	o.stats(&status.Stats{})
 }
 
 // Collect implements prometheus.Collector.
@@ -191,7 +191,7 @@ func maxUsage(fills []status.Fill) values {
 	return most
 }
 
-func (o output) stats(s *store.Stats) {
+func (o output) stats(s *status.Stats) {
 	o.counters("requests_total", "Requests made on this node.", "operation", counts{"put": &s.Puts, "get": &s.Gets})
 	o.counters("request_failures_total", "Requests that failed.", "reason", counts{"no_quorum": &s.NoQuorum, "indeterminate": &s.Indeterminate, "timeout": &s.Timeout, "busy": &s.Busy})
 	o.put(prometheus.CounterValue, "memory_answers_total", "Requests that this node served from memory, without contacting the members.", "",

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // reported collects the metrics of one report.
@@ -66,7 +65,7 @@ func TestMetricsExposeReportedFaults(t *testing.T) {
 }
 
 func TestDiskSyncHistogramIsInSeconds(t *testing.T) {
-	s := &store.Stats{}
+	s := &status.Stats{}
 	s.SyncTime.Observe(2 * time.Second)
 	metrics := make(chan prometheus.Metric, 100)
 	output{metrics: metrics}.stats(s)

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // sentinels are the errors that are known by name on both sides of the pipe.
@@ -22,7 +22,7 @@ var sentinels = map[string]error{
 	"ErrRefused":        paxoskv.ErrRefused,
 	"ErrTooLarge":       paxoskv.ErrTooLarge,
 	"ErrErased":         paxoskv.ErrErased,
-	"ErrAlreadyStarted": store.ErrAlreadyStarted,
+	"ErrAlreadyStarted": status.ErrAlreadyStarted,
 	"DeadlineExceeded":  context.DeadlineExceeded,
 	"Canceled":          context.Canceled,
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/changes"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -121,7 +122,7 @@ func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult
 		f.Rev, f.Ties = ballotOf(a.Rev), changes.TiesOf(a.Ties)
 	case !holds:
 		return nil
-	case !errors.Is(err, store.ErrNotFound):
+	case !errors.Is(err, status.ErrNotFound):
 		f.Unsure = "Cannot read the key: " + err.Error() + "."
 	}
 	return f

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 const (
@@ -40,7 +39,7 @@ type sample struct {
 	counts status.HistogramCounts
 }
 
-func newLoad(s *store.Stats) *load {
+func newLoad(s *status.Stats) *load {
 	now := time.Now()
 	with := func(timed *status.Histogram, known *atomic.Uint64) func() status.HistogramCounts {
 		return func() status.HistogramCounts {

@@ -6,12 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // The history covers ten minutes, and the rate covers the last few seconds.
 func TestLoadKeepsHistoryAndCurrentRate(t *testing.T) {
-	var s store.Stats
+	var s status.Stats
 	l := newLoad(&s)
 	now := time.Now()
 	for range 100 {

@@ -1,4 +1,4 @@
-package store
+package status
 
 import (
 	"errors"

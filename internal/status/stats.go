@@ -1,0 +1,29 @@
+package status
+
+import "sync/atomic"
+
+// Stats counts what happens on a node. All counts are totals since the node's start,
+// unless their comment says otherwise.
+type Stats struct {
+	Puts, Gets                       atomic.Uint64 // requests
+	PutsKnown, GetsKnown             atomic.Uint64 // those answered from memory, without a message
+	Nacks                            atomic.Uint64 // refusals received, because a higher ballot was promised
+	NoQuorum, Indeterminate, Timeout atomic.Uint64 // requests that ended this way
+	Busy                             atomic.Uint64 // requests refused because too many were running
+	Erased                           atomic.Uint64 // tombstones learned
+	FramesIn, FramesOut              atomic.Uint64
+	MessagesIn, MessagesOut          atomic.Uint64
+	BytesIn, BytesOut                atomic.Uint64
+	Dropped                          atomic.Uint64 // messages that found an outbox full or a peer away
+	BadFrames                        atomic.Uint64
+	Commits, Writes                  atomic.Uint64 // batches that the disk has taken, and what they held
+	Downs, Sweeps                    atomic.Uint64 // lost ties noticed, and sweeps of the monitor
+	// Watched is how many processes the monitor observes now, and Monitors how many
+	// monitors it has.
+	Watched, Monitors atomic.Uint64
+	// PutTime and GetTime are how long requests took, whatever their result, except those
+	// answered from memory.
+	PutTime, GetTime Histogram
+	// SyncTime is how long the disk took for each of the Commits.
+	SyncTime Histogram
+}
