@@ -21,13 +21,13 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 )
 
-// handsName is the name of the server that does for the commands what only the node itself can do.
+// adminServerName is the name of the server that does for the commands what only the node itself can do.
 // Whoever may connect to a node may do more than that.
-const handsName = "PaxosKV.Program"
+const adminServerName = "PaxosKV.Program"
 
-// hands is that server. Its requests are {spawn}, {kill, Pid}, {bucket, Name}, {connect, Node} and
+// adminServer is that server. Its requests are {spawn}, {kill, Pid}, {bucket, Name}, {connect, Node} and
 // {disconnect, Node}.
-type hands struct {
+type adminServer struct {
 	ergoext.Server
 	node ergo.Node
 	wire *dist.Wire
@@ -37,16 +37,16 @@ type hands struct {
 }
 
 // HandleCall answers when the work is done, and does not keep others waiting for that.
-func (h *hands) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
+func (h *adminServer) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	ctx := p.Context()
 	go func() {
-		reply := h.do(ctx, message)
+		reply := h.handle(ctx, message)
 		ergoext.While(p, func() { _ = p.SendReply(from, reply) })
 	}()
 	return nil, gen.ServerStatusIgnore
 }
 
-func (h *hands) do(ctx context.Context, message etf.Term) etf.Term {
+func (h *adminServer) handle(ctx context.Context, message etf.Term) etf.Term {
 	message, err := request.Opened(message)
 	t, _ := message.(etf.Tuple)
 	if err != nil || len(t) == 0 {
@@ -82,7 +82,7 @@ func (h *hands) do(ctx context.Context, message etf.Term) etf.Term {
 	return etf.Atom("ok")
 }
 
-func (h *hands) spawn() etf.Term {
+func (h *adminServer) spawn() etf.Term {
 	p, err := h.node.Spawn("", ergoext.IdleOptions, &ergoext.Idle{})
 	if err != nil {
 		return errorTerm("closed")
@@ -94,7 +94,7 @@ func (h *hands) spawn() etf.Term {
 }
 
 // kill ends a process, but only one that spawn started: the node may need the others.
-func (h *hands) kill(pid etf.Pid) etf.Term {
+func (h *adminServer) kill(pid etf.Pid) etf.Term {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	ours := slices.Index(h.spawned, pid)
@@ -108,24 +108,24 @@ func (h *hands) kill(pid etf.Pid) etf.Term {
 	return etf.Atom("ok")
 }
 
-// handCommands are those that the hands of a node carry out.
-func handCommands(s *session) []*cobra.Command {
+// adminCommands are those that the hands of a node carry out.
+func adminCommands(s *session) []*cobra.Command {
 	name := func(text string) (any, error) { return etf.Atom(typed.Value(text)), nil }
 	node := func(text string) (any, error) {
 		name, err := s.cfg.Node(typed.Value(text))
 		return etf.Atom(name), err
 	}
 	return []*cobra.Command{
-		handCommand(s, "spawn", "start an idle process on a node, to tie keys to", nil),
-		handCommand(s, "kill PID", "end a process that spawn has started", pidOf),
-		handCommand(s, "bucket NAME", "start a bucket on a node, which then answers for it", name),
-		handCommand(s, "connect NODE", "connect a node to another", node),
-		handCommand(s, "disconnect NODE", "cut the connection of a node to another; unless that does the same, it may connect again at once", node),
+		adminCommand(s, "spawn", "start an idle process on a node, to tie keys to", nil),
+		adminCommand(s, "kill PID", "end a process that spawn has started", parsePID),
+		adminCommand(s, "bucket NAME", "start a bucket on a node, which then answers for it", name),
+		adminCommand(s, "connect NODE", "connect a node to another", node),
+		adminCommand(s, "disconnect NODE", "cut the connection of a node to another; unless that does the same, it may connect again at once", node),
 	}
 }
 
-// handHelp describes those commands.
-var handHelp = map[string]string{
+// adminHelp describes those commands.
+var adminHelp = map[string]string{
 	"spawn":   `Starts an idle process on a node, and prints its pid. Tie keys to it with "./node put --pid".`,
 	"kill":    `Stops a process that "./node spawn" started, which erases the keys tied to it. Name its node with --at.`,
 	"bucket":  `Starts a bucket on one node, until that node stops. Name the node with --at.`,
@@ -134,31 +134,31 @@ var handHelp = map[string]string{
 disconnected in the same way.`,
 }
 
-func handCommand(s *session, use, short string, parse func(string) (any, error)) *cobra.Command {
-	a := s.asking("term", "answer")
+func adminCommand(s *session, use, short string, parse func(string) (any, error)) *cobra.Command {
+	a := s.newRemoteCommand("term", "answer")
 	what, _ := cutWord(use)
-	order := etf.Tuple{etf.Atom(what)}
-	c := askCommand(a, use, short, handHelp[what], func(ctx context.Context, _ []string) error {
-		reply, err := a.askOnce(ctx, handsName, func(etf.List) etf.Term { return order })
+	message := etf.Tuple{etf.Atom(what)}
+	c := clusterCommand(a, use, short, adminHelp[what], func(ctx context.Context, _ []string) error {
+		reply, err := a.sendOnce(ctx, adminServerName, func(etf.List) etf.Term { return message })
 		if errors.Is(err, errNoReply) {
 			return fmt.Errorf("%w; only nodes of this program can do it", err)
 		}
-		held, err := read(reply, err)
+		result, err := parseReply(reply, err)
 		if err != nil {
 			return err
 		}
-		done := append(held, etf.Atom("ok"))[0]
-		return a.print.only(done, erlang{done})
+		done := append(result, etf.Atom("ok"))[0]
+		return a.print.printOne(done, termCell{done})
 	})
 	c.GroupID = groupTry
 	c.Args = func(c *cobra.Command, args []string) error {
-		err := arguments(c, args)
+		err := checkArgs(c, args)
 		for i := 0; i < len(args) && err == nil; i++ {
 			var v any
 			if v, err = parse(args[i]); err != nil {
 				err = fmt.Errorf("%w: %w", config.ErrUsage, err)
 			}
-			order = append(order, v)
+			message = append(message, v)
 		}
 		return err
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/doctor"
 )
 
-// running is a real cluster, started by "node local", for the commands of a test.
-type running struct {
+// testCluster is a real cluster, started by "node local", for the commands of a test.
+type testCluster struct {
 	cmd  *exec.Cmd
 	env  []string
 	in   io.WriteCloser
@@ -26,12 +26,12 @@ type running struct {
 	pids []int // of the nodes
 }
 
-func startCluster(t *testing.T, args ...string) *running {
+func startCluster(t *testing.T, args ...string) *testCluster {
 	t.Helper()
 	cmd := program(t, append([]string{"local"}, args...)...)
 	in, err := cmd.StdinPipe()
 	require.NoError(t, err)
-	r := &running{cmd: cmd, env: append(cmd.Env, "PAXOSKV_TIMEOUT=30s"), in: in, out: lines(t, cmd, cmd.StdoutPipe)}
+	r := &testCluster{cmd: cmd, env: append(cmd.Env, "PAXOSKV_TIMEOUT=30s"), in: in, out: lines(t, cmd, cmd.StdoutPipe)}
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
@@ -44,7 +44,7 @@ func startCluster(t *testing.T, args ...string) *running {
 }
 
 // shell runs a command in the shell of the cluster.
-func (r *running) shell(t *testing.T, line, want string) {
+func (r *testCluster) shell(t *testing.T, line, want string) {
 	t.Helper()
 	_, err := fmt.Fprintln(r.in, line)
 	require.NoError(t, err)
@@ -52,15 +52,15 @@ func (r *running) shell(t *testing.T, line, want string) {
 	require.Equal(t, want, r.out.Text(), line)
 }
 
-func (r *running) command(t *testing.T, line string) *exec.Cmd {
+func (r *testCluster) command(t *testing.T, line string) *exec.Cmd {
 	t.Helper()
 	cmd := program(t, strings.Fields(line)...)
 	cmd.Env = r.env
 	return cmd
 }
 
-// ask runs the program to its end. Its arguments must not have blanks.
-func (r *running) ask(t *testing.T, line string) (out, errs string, status int) {
+// run runs the program to its end. Its arguments must not have blanks.
+func (r *testCluster) run(t *testing.T, line string) (out, errs string, status int) {
 	t.Helper()
 	return result(t, r.command(t, line), "")
 }
@@ -140,7 +140,7 @@ func TestCommands(t *testing.T) {
 		{"get leader --at a", statusUsage, "", `"a" is not a node`},
 		{"resize many", statusUsage, "", "many is no number"},
 	} {
-		out, errs, status := r.ask(t, step.line)
+		out, errs, status := r.run(t, step.line)
 		require.Equal(t, step.status, status, "%s: %s", step.line, errs)
 		begin, end, cut := strings.Cut(step.out, "...")
 		if cut {
@@ -155,13 +155,13 @@ func TestCommands(t *testing.T) {
 	// Keys that are small numbers, of a bucket of their own, are a string to Erlang.
 	r.shell(t, "at node1 bucket numbers", "ok")
 	r.shell(t, "put 65 1 bucket numbers", "{ok,1}")
-	out, errs, _ := r.ask(t, "keys --bucket numbers")
+	out, errs, _ := r.run(t, "keys --bucket numbers")
 	require.Equal(t, "65\n", out, errs)
 
-	out, _, _ = r.ask(t, "__complete get l")
+	out, _, _ = r.run(t, "__complete get l")
 	require.True(t, strings.HasPrefix(out, "leader\n"), out)
 	r.env = append(r.env, "PAXOSKV_AT=9")
-	_, errs, _ = r.ask(t, "get leader")
+	_, errs, _ = r.run(t, "get leader")
 	require.Contains(t, errs, "node9@127.0.0.1")
 }
 
@@ -172,7 +172,7 @@ func TestCommandsAreQuick(t *testing.T) {
 	for _, line := range []string{"get ready", "put ready yes", "keys", "info ready", "members", "status"} {
 		require.Eventually(t, func() bool {
 			began := time.Now()
-			_, _, status := r.ask(t, line)
+			_, _, status := r.run(t, line)
 			return status == statusOK && time.Since(began) < 500*time.Millisecond
 		}, time.Minute, time.Millisecond, line)
 	}
@@ -185,7 +185,7 @@ func TestCommandsWithoutQuorum(t *testing.T) {
 		r.shell(t, fmt.Sprintf("put before%d 1", try), "{ok,1}")
 		r.shell(t, "pause-node 2", "ok")
 		r.shell(t, "pause-node 3", "ok")
-		_, errs, status := r.ask(t, fmt.Sprintf("put new%d 1 --at 1 --timeout 2s", try))
+		_, errs, status := r.run(t, fmt.Sprintf("put new%d 1 --at 1 --timeout 2s", try))
 		if status == statusIndeterminate {
 			break
 		}
@@ -193,25 +193,25 @@ func TestCommandsWithoutQuorum(t *testing.T) {
 		r.shell(t, "resume-node 2", "ok")
 		r.shell(t, "resume-node 3", "ok")
 	}
-	_, errs, status := r.ask(t, "resize 5 --at 1 --timeout 2s") // others may have noticed by now that they hang
+	_, errs, status := r.run(t, "resize 5 --at 1 --timeout 2s") // others may have noticed by now that they hang
 	require.Contains(t, []int{statusFailed, statusNoQuorum}, status, errs)
 	require.Regexp(t, "the size is 3, and stays so|nothing was changed", errs)
 	r.shell(t, "kill-node 2", "ok")
 	r.shell(t, "kill-node 3", "ok")
 	require.Eventually(t, func() bool { // until then a put may be sent, and nobody can tell
-		_, _, status := r.ask(t, "status")
+		_, _, status := r.run(t, "status")
 		return status == statusNoQuorum
 	}, time.Minute, 10*time.Millisecond)
 	before := r.withoutQuorum(t)
 	for _, line := range []string{"put other 1", "get other", "keys"} {
-		_, errs, status := r.ask(t, line+" --timeout 5s")
+		_, errs, status := r.run(t, line+" --timeout 5s")
 		require.Equal(t, statusNoQuorum, status, "%s: %s", line, errs)
 	}
 	require.EqualValues(t, 2, r.withoutQuorum(t)-before, "the put and the get count once each")
-	_, errs, status = r.ask(t, "resize 5 --at 1 --timeout 1s")
+	_, errs, status = r.run(t, "resize 5 --at 1 --timeout 1s")
 	require.Equal(t, statusNoQuorum, status, errs)
 	require.Contains(t, errs, "nothing was changed")
-	out, errs, status := r.ask(t, "get ready --stale")
+	out, errs, status := r.run(t, "get ready --stale")
 	require.Equal(t, "yes\n", out, errs)
 	require.Equal(t, statusOK, status)
 }
@@ -238,9 +238,9 @@ func TestDoctorWaits(t *testing.T) {
 }
 
 // withoutQuorum is how many requests node1 has counted that found no quorum.
-func (r *running) withoutQuorum(t *testing.T) int64 {
+func (r *testCluster) withoutQuorum(t *testing.T) int64 {
 	t.Helper()
-	out, errs, _ := r.ask(t, "doctor 1 --json")
+	out, errs, _ := r.run(t, "doctor 1 --json")
 	var facts doctor.Facts
 	require.NoError(t, json.Unmarshal([]byte(out), &facts), errs)
 	facts.Sort()
@@ -250,7 +250,7 @@ func (r *running) withoutQuorum(t *testing.T) int64 {
 // A growth takes as long as the members need. One of them hangs for a while here.
 func TestResizeWaits(t *testing.T) {
 	r := startCluster(t, "--nodes", "5", "--size", "3")
-	names, _, _ := r.ask(t, "members -o term")
+	names, _, _ := r.run(t, "members -o term")
 	members := regexp.MustCompile(`\d+@`).FindAllString(names, -1)
 	require.Len(t, members, 3)
 	at, hanging := strings.Trim(members[0], "@"), strings.Trim(members[1], "@")
@@ -269,7 +269,7 @@ func TestResizeWaits(t *testing.T) {
 		}
 	}
 	require.Eventually(t, func() bool { // the spares take the new seats
-		names, _, _ = r.ask(t, "members -o term")
+		names, _, _ = r.run(t, "members -o term")
 		return strings.Count(names, "\n") == 5
 	}, time.Minute, 10*time.Millisecond)
 }
@@ -323,7 +323,7 @@ func TestClientsOfOneName(t *testing.T) {
 	for events.Scan() && events.Text() != "current" {
 	}
 	for range 10 { // one in two begins with the name of the watch
-		_, errs, status := r.ask(t, "get ready --at 1")
+		_, errs, status := r.run(t, "get ready --at 1")
 		require.Equal(t, statusOK, status, errs)
 	}
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))

@@ -29,48 +29,48 @@ are put or erased meanwhile. "./node restore" reads it:
   ./node restore < keys.json`
 
 func backupCommand(s *session) *cobra.Command {
-	a := s.asking("json")
-	c := askCommand(a, "backup", "print all keys and values, for a later restore", backupHelp, nil)
-	c.Args = redirected("a backup is written to standard output: ./node backup >")
+	a := s.newRemoteCommand("json")
+	c := clusterCommand(a, "backup", "print all keys and values, for a later restore", backupHelp, nil)
+	c.Args = rejectFileArg("a backup is written to standard output: ./node backup >")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		only := a.chosenBucket(c)
-		return a.asClient(c.Context(), func() error { return a.backup(c.Context(), only, os.Stdout) })
+		only := a.bucketFlag(c)
+		return a.withClient(c.Context(), func() error { return a.backup(c.Context(), only, os.Stdout) })
 	}
-	a.ofBucket(c)
+	a.addBucketFlag(c)
 	c.Flags().Lookup("bucket").Usage = "save only this `BUCKET` (default all)"
 	c.Flags().Lookup("output").Hidden = true
 	return c
 }
 
-// chosenBucket is the value of --bucket, or nil without that flag.
-func (a *asking) chosenBucket(c *cobra.Command) *string {
+// bucketFlag is the value of --bucket, or nil without that flag.
+func (a *remoteCommand) bucketFlag(c *cobra.Command) *string {
 	if name := a.bucket; c.Flags().Changed("bucket") {
 		return &name
 	}
 	return nil
 }
 
-// backingUp is a running backup.
-type backingUp struct {
-	*asking
+// backupWriter is a running backup.
+type backupWriter struct {
+	*remoteCommand
 	out  *bufio.Writer
 	keys int
 }
 
 // backup prints the keys as they arrive. Only a complete backup gets the last line.
-func (a *asking) backup(ctx context.Context, only *string, to io.Writer) error {
+func (a *remoteCommand) backup(ctx context.Context, only *string, to io.Writer) error {
 	all, err := a.buckets(ctx)
 	if err != nil {
-		return inContext("the backup is not complete", err)
+		return withPrefix("the backup is not complete", err)
 	}
 	names := slices.Sorted(maps.Keys(all))
 	if only != nil {
 		names = []string{resolveBucket(*only, all)}
 		if _, exists := all[names[0]]; !exists {
-			return inContext(fmt.Sprintf("cannot back up %q", *only), outcomes["unknown_bucket"])
+			return withPrefix(fmt.Sprintf("cannot back up %q", *only), outcomes["unknown_bucket"])
 		}
 	}
-	b := &backingUp{asking: a, out: bufio.NewWriter(to)}
+	b := &backupWriter{remoteCommand: a, out: bufio.NewWriter(to)}
 	last := archive.Line{Keys: &b.keys}
 	for _, name := range names {
 		var err error
@@ -83,17 +83,17 @@ func (a *asking) backup(ctx context.Context, only *string, to io.Writer) error {
 			err = b.saveBucket(ctx, name, all[name])
 		}
 		if err != nil {
-			return inContext(fmt.Sprintf("the backup is not complete: bucket %q", name), err)
+			return withPrefix(fmt.Sprintf("the backup is not complete: bucket %q", name), err)
 		}
 	}
 	if err := errors.Join(last.Write(b.out), b.out.Flush()); err != nil {
-		return inContext("the backup is not complete", err)
+		return withPrefix("the backup is not complete", err)
 	}
 	return nil
 }
 
-// inContext prefixes the message of an error, and keeps its exit status.
-func inContext(prefix string, err error) error {
+// withPrefix prefixes the message of an error, and keeps its exit status.
+func withPrefix(prefix string, err error) error {
 	var o outcome
 	if errors.As(err, &o) {
 		o.text = prefix + ": " + o.text
@@ -102,12 +102,12 @@ func inContext(prefix string, err error) error {
 	return fmt.Errorf("%s: %w", prefix, err)
 }
 
-func (b *backingUp) saveBucket(ctx context.Context, name string, bucket clusterBucket) error {
-	if err := b.use(name, bucket); err != nil {
+func (b *backupWriter) saveBucket(ctx context.Context, name string, bucket clusterBucket) error {
+	if err := b.useBucket(name, bucket); err != nil {
 		return err
 	}
 	versions := make(map[string][]int64) // by the encoded name of a Config
-	err := b.entries(ctx, true, func(page []entry) error {
+	err := b.listEntries(ctx, true, func(page []entry) error {
 		for _, e := range page {
 			if config, number := archive.Version(e.key.term); number > 0 && !slices.ContainsFunc(e.ties, isTie) {
 				encoded, _ := term.Key(config) // it is part of a valid key
@@ -130,7 +130,7 @@ func (b *backingUp) saveBucket(ctx context.Context, name string, bucket clusterB
 // isTie reports whether an element of a list of ties is one: the list also names the previous rev.
 func isTie(text string) bool { return !strings.HasPrefix(text, "{prev,") }
 
-func (b *backingUp) save(e entry) error {
+func (b *backupWriter) save(e entry) error {
 	key, value := term.Format(e.key.term), term.Format(e.value.term)
 	l := archive.Line{Key: &key, Value: &value, Ties: e.ties, KeyRevs: e.keyRevs, Bucket: b.bucket}
 	if rev, ok := e.rev.(paxoskv.Rev); ok {
@@ -142,7 +142,7 @@ func (b *backingUp) save(e entry) error {
 
 // saveGaps saves the versions of a Config that were set after the listing had passed their position,
 // and lie below a version that it found.
-func (b *backingUp) saveGaps(ctx context.Context, config term.Raw, saved []int64, kind archive.Kind) error {
+func (b *backupWriter) saveGaps(ctx context.Context, config term.Raw, saved []int64, kind archive.Kind) error {
 	options := []etf.Term{etf.Atom("rev")}
 	if kind != archive.Undecided { // only a node that knows the option reports a kind
 		options = append(options, etf.Atom("unstarted"))
@@ -152,13 +152,13 @@ func (b *backingUp) saveGaps(ctx context.Context, config term.Raw, saved []int64
 	for _, above := range saved {
 		for number := below + 1; number < above; number++ {
 			key := archive.VersionKey(config, number)
-			held, err := b.request(ctx, store.Learner, etf.Tuple{etf.Atom("get"), key}, options...)
+			result, err := b.request(ctx, store.Learner, etf.Tuple{etf.Atom("get"), key}, options...)
 			if err == outcomes["not_found"] {
 				break
 			} else if err != nil {
 				return err
 			}
-			if err := b.save(entry{key: erlang{key}, value: erlang{held[0]}, rev: revOf(held[1]), ties: []string{}}); err != nil {
+			if err := b.save(entry{key: termCell{key}, value: termCell{result[0]}, rev: revOf(result[1]), ties: []string{}}); err != nil {
 				return err
 			}
 		}

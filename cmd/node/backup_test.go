@@ -32,14 +32,14 @@ func hasOption(request etf.Term, name etf.Atom) bool {
 func TestBackupSavesVersionsThatListingMissed(t *testing.T) {
 	t.Parallel()
 	version := func(n int64) etf.Tuple { return archive.VersionKey(etf.Atom("k"), n) }
-	a := askingFakes(t, func(request etf.Term) etf.Term {
+	a := commandWithFakes(t, func(request etf.Term) etf.Term {
 		switch r := request.(etf.Tuple); {
 		case r[0] == etf.Atom("buckets"):
 			return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{[]byte(store.DefaultBucket), etf.Atom("permanent")}}}
 		case r[0] == etf.Atom("keys"):
 			listed := etf.List{etf.Tuple{version(3), 3, anyRev, etf.List{}}, etf.Tuple{version(1), 1, anyRev, etf.List{}}}
 			return etf.Tuple{etf.Atom("ok"), listed, etf.Atom("done")}
-		case same(r[1], version(2)):
+		case sameTerm(r[1], version(2)):
 			return etf.Tuple{etf.Atom("ok"), etf.Atom("missed"), anyRev}
 		}
 		return errorTerm("not_found")
@@ -66,7 +66,7 @@ func TestRestoreFencesAbandonedPut(t *testing.T) {
 		return etf.Tuple{etf.Atom("ok"), etf.Atom("k"), anyRev}
 	}
 	put := func(replies ...etf.Term) error {
-		r := &restoring{asking: askingFakes(t, replies...)}
+		r := &restorer{remoteCommand: commandWithFakes(t, replies...)}
 		r.timeout = time.Minute
 		_, err := r.putKey(t.Context(), key, key, etf.List{etf.Tuple{etf.Atom("until"), 1}})
 		return err
@@ -81,7 +81,7 @@ func TestRestoreFencesAbandonedPut(t *testing.T) {
 func TestOversizedPageOfOldNodeIsShortened(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	a := askingFakes(t, func(request etf.Term) etf.Term {
+	a := commandWithFakes(t, func(request etf.Term) etf.Term {
 		switch {
 		case hasOption(request, "ties"):
 			return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("unknown option ties")}}
@@ -92,6 +92,6 @@ func TestOversizedPageOfOldNodeIsShortened(t *testing.T) {
 	})
 	a.timeout = 5 * time.Second
 	found := 0
-	require.NoError(t, a.entries(t.Context(), true, func(page []entry) error { found += len(page); return nil }, etf.Atom("ties")))
+	require.NoError(t, a.listEntries(t.Context(), true, func(page []entry) error { found += len(page); return nil }, etf.Atom("ties")))
 	require.Equal(t, 1, found)
 }

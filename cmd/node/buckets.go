@@ -26,7 +26,7 @@ type clusterBucket struct {
 }
 
 // buckets returns the buckets of the cluster by name.
-func (a *asking) buckets(ctx context.Context) (map[string]clusterBucket, error) {
+func (a *remoteCommand) buckets(ctx context.Context) (map[string]clusterBucket, error) {
 	a.bucket = store.DefaultBucket
 	reply, err := a.request(ctx, store.Acceptor, etf.Tuple{etf.Atom("buckets")})
 	if isUnknownRequest(err) {
@@ -46,22 +46,22 @@ func (a *asking) buckets(ctx context.Context) (map[string]clusterBucket, error) 
 }
 
 // reportedBuckets is buckets for nodes up to c78995d, which serve only the buckets that they run.
-func (a *asking) reportedBuckets(ctx context.Context) (map[string]clusterBucket, error) {
-	options, err := clientOptions(a.in.cfg, a.timeout)
+func (a *remoteCommand) reportedBuckets(ctx context.Context) (map[string]clusterBucket, error) {
+	options, err := clientOptions(a.session.cfg, a.timeout)
 	if err != nil {
 		return nil, err
 	}
-	facts, err := probe.Look(ctx, probe.Options{Options: options, Nodes: a.nodes, Ports: a.in.cfg.Ports})
+	facts, err := probe.Look(ctx, probe.Options{Options: options, Nodes: a.nodes, Ports: a.session.cfg.Ports})
 	if err != nil {
 		return nil, err
 	}
-	asked, err := a.timelyReport(ctx)
+	own, err := a.reportWithTimeout(ctx)
 	if err != nil {
 		return nil, err
 	}
 	all := make(map[string]clusterBucket)
 	for _, n := range facts.Nodes {
-		if n.Report == nil || n.Report.Cluster != asked.Cluster {
+		if n.Report == nil || n.Report.Cluster != own.Cluster {
 			continue
 		}
 		if !a.Reaches(n.Name) {
@@ -80,8 +80,8 @@ func (a *asking) reportedBuckets(ctx context.Context) (map[string]clusterBucket,
 	return all, nil
 }
 
-// use directs the following requests to a bucket.
-func (a *asking) use(name string, b clusterBucket) error {
+// useBucket directs the following requests to a bucket.
+func (a *remoteCommand) useBucket(name string, b clusterBucket) error {
 	if len(b.nodes) == 0 {
 		return fmt.Errorf("no reachable node runs the bucket %q: start it with \"./node bucket\", or name another with --bucket", name)
 	}
@@ -97,8 +97,8 @@ func resolveBucket(name string, all map[string]clusterBucket) string {
 	return strings.TrimPrefix(name, "Elixir.")
 }
 
-// timelyReport is report with a timeout of its own.
-func (a *asking) timelyReport(ctx context.Context) (status.Report, error) {
+// reportWithTimeout is report with a timeout of its own.
+func (a *remoteCommand) reportWithTimeout(ctx context.Context) (status.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	return a.report(ctx)
@@ -106,10 +106,10 @@ func (a *asking) timelyReport(ctx context.Context) (status.Report, error) {
 
 // request sends a request that is safe to repeat, with a timeout of its own. The options become its
 // last element.
-func (a *asking) request(ctx context.Context, to store.Role, head etf.Tuple, options ...etf.Term) (etf.Tuple, error) {
+func (a *remoteCommand) request(ctx context.Context, to store.Role, head etf.Tuple, options ...etf.Term) (etf.Tuple, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	return read(a.ask(ctx, store.ActorName(store.DefaultBucket, to), func(opts etf.List) etf.Term {
+	return parseReply(a.send(ctx, store.ActorName(store.DefaultBucket, to), func(opts etf.List) etf.Term {
 		return append(slices.Clip(head), append(opts, options...))
 	}))
 }
@@ -121,11 +121,11 @@ func isUnknownRequest(err error) bool {
 		(strings.HasPrefix(o.text, "unknown option") || strings.HasPrefix(o.text, "expected {put"))
 }
 
-// fallback remembers that a node lacks the options that came after c78995d.
-type fallback struct{ old atomic.Bool }
+// optionFallback remembers that a node lacks the options that came after c78995d.
+type optionFallback struct{ old atomic.Bool }
 
 // try calls send with extended set, and again without if the node rejects that.
-func (f *fallback) try(send func(extended bool) (etf.Tuple, error)) (etf.Tuple, error) {
+func (f *optionFallback) try(send func(extended bool) (etf.Tuple, error)) (etf.Tuple, error) {
 	if !f.old.Load() {
 		if reply, err := send(true); !isUnknownRequest(err) {
 			return reply, err

@@ -14,10 +14,10 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 )
 
-// claims registers the names of a launcher's nodes with the port mapper, running or not, until ctx
+// nameClaimer registers the names of a launcher's nodes with the port mapper, running or not, until ctx
 // ends. The port mapper gives a name to one owner only. So if two launchers start at the same moment,
 // one gets node1 and the other starts nothing.
-func claims(ctx context.Context, cfg config.Config, log *slog.Logger) func(n int) error {
+func nameClaimer(ctx context.Context, cfg config.Config, log *slog.Logger) func(n int) error {
 	claimed := make(map[int]bool)
 	return func(n int) error {
 		if claimed[n] {
@@ -31,18 +31,18 @@ func claims(ctx context.Context, cfg config.Config, log *slog.Logger) func(n int
 		keeper.Log = log
 		err = keeper.Start(ctx)
 		if errors.Is(err, epmd.ErrNameTaken) {
-			return taken(ctx, name)
+			return nameTakenError(ctx, name)
 		}
 		claimed[n] = err == nil
 		return err
 	}
 }
 
-// taken is the error for a name that another node has. It lists all running nodes,
+// nameTakenError is the error for a name that another node has. It lists all running nodes,
 // because there are usually several.
-func taken(ctx context.Context, name string) error {
-	mapper := epmd.Port()
-	running, _ := epmd.Names(ctx, net.JoinHostPort("127.0.0.1", strconv.Itoa(int(mapper))))
+func nameTakenError(ctx context.Context, name string) error {
+	epmdPort := epmd.Port()
+	running, _ := epmd.Names(ctx, net.JoinHostPort("127.0.0.1", strconv.Itoa(int(epmdPort))))
 	var names []string
 	for _, e := range running {
 		names = append(names, fmt.Sprintf("%s (port %d)", e.Name, e.Port))
@@ -51,5 +51,5 @@ func taken(ctx context.Context, name string) error {
 	return fmt.Errorf("%w: %s. On this machine run: %s. "+
 		"Use them (\"./node doctor\" checks them) or stop them first; or start more nodes beside them, "+
 		"with another port mapper: %s=%d ./node local",
-		errNameTaken, name, strings.Join(names, ", "), epmd.PortEnv, mapper+1)
+		errNameTaken, name, strings.Join(names, ", "), epmd.PortEnv, epmdPort+1)
 }

@@ -12,38 +12,38 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-var errWhole = errors.New("all keys are there")
+var errSnapshotComplete = errors.New("all keys are there")
 
-// watched tells the keys of nodes of earlier releases, which know no pages: all at once, when a
+// listByWatch tells the keys of nodes of earlier releases, which know no pages: all at once, when a
 // watch of all keys is complete. If nothing comes for as long as the timeout, there is no quorum.
-func (a *asking) watched(ctx context.Context, tell func([]entry) error) error {
+func (a *remoteCommand) listByWatch(ctx context.Context, yield func([]entry) error) error {
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
-	silence := time.AfterFunc(a.timeout, stop)
-	held := make(map[string]entry)
-	take := func(event any) error {
-		silence.Reset(a.timeout)
+	idle := time.AfterFunc(a.timeout, stop)
+	live := make(map[string]entry)
+	apply := func(event any) error {
+		idle.Reset(a.timeout)
 		t, _ := event.(etf.Tuple)
 		switch {
 		case event == etf.Atom("current"):
-			return errWhole
+			return errSnapshotComplete
 		case event == etf.Atom("missed"):
-			clear(held)
+			clear(live)
 		case len(t) > 1:
 			key, err := term.Key(t[1])
 			if err != nil {
 				return err
 			}
-			delete(held, string(key))
+			delete(live, string(key))
 			if t[0] == etf.Atom("chosen") && len(t) == 5 {
-				held[string(key)] = entry{erlang{t[1]}, erlang{t[3]}, revOf(t[2]), tiesOf(t[4]), nil}
+				live[string(key)] = entry{termCell{t[1]}, termCell{t[3]}, revOf(t[2]), tiesOf(t[4]), nil}
 			}
 		}
 		return nil
 	}
 	for watching.Err() == nil {
-		if err := a.watch(watching, nil, take); errors.Is(err, errWhole) {
-			return tell(slices.Collect(maps.Values(held)))
+		if err := a.watch(watching, nil, apply); errors.Is(err, errSnapshotComplete) {
+			return yield(slices.Collect(maps.Values(live)))
 		} else if err != nil {
 			return err
 		}

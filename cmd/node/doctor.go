@@ -20,16 +20,16 @@ import (
 
 // The exit statuses of the doctor, other than success.
 const (
-	statusFindings = 1
-	statusBlind    = 2 // It could not examine the cluster.
+	statusFindings    = 1
+	statusCannotCheck = 2 // It could not examine the cluster.
 )
 
-// lookAgain is the pause before findings are checked again: a node that is starting, a
+// recheckDelay is the pause before findings are checked again: a node that is starting, a
 // connection that is just being made, or a seat that changes hands is not a finding.
-const lookAgain = 1500 * time.Millisecond
+const recheckDelay = 1500 * time.Millisecond
 
-// ours are the names that nodes of this program have.
-var ours = regexp.MustCompile(`^node[0-9]+@`)
+// numberedNode are the names that nodes of this program have.
+var numberedNode = regexp.MustCompile(`^node[0-9]+@`)
 
 const doctorHelp = `Says what is wrong with a cluster and what to do about it, without joining the cluster. It
 starts with the given nodes (NUMBER, NODE or NODE:PORT) or, without any, with the nodes
@@ -39,28 +39,28 @@ The exit status is 0 if all is well, 1 if there are findings, and 2 if it could 
 is 0 also with findings that do not stand against restarting the next node, such as another release.`
 
 func doctorCommand(s *session) *cobra.Command {
-	var d diagnosis
+	var d doctorOptions
 	c := &cobra.Command{
 		Use: "doctor [NODE...]", Short: "say what is wrong with a cluster, and what to do", Long: doctorHelp, GroupID: groupNodes,
 		RunE: func(c *cobra.Command, nodes []string) error {
-			names, err := nodesOf(s.cfg, nodes)
+			names, err := parseNodes(s.cfg, nodes)
 			if err != nil {
 				return err
 			}
 			if s.shell {
-				return d.apart(c.Context(), s, names)
+				return d.runInSubprocess(c.Context(), s, names)
 			}
 			return d.run(c.Context(), *s.cfg, names)
 		},
 	}
 	c.Flags().BoolVar(&d.wait, "wait", false, "wait until the next node may be restarted: then the exit status is 0")
 	c.Flags().BoolVar(&d.json, "json", false, "print the findings, and the facts they rest on, as JSON")
-	config.Duration(c.Flags(), &d.patience, "patience", patience, "how long each step with a node may take: a `TIME` such as 500ms")
+	config.Duration(c.Flags(), &d.stepTimeout, "patience", defaultStepTimeout, "how long each step with a node may take: a `TIME` such as 500ms")
 	return c
 }
 
-// nodesOf reads the nodes on the command line.
-func nodesOf(cfg *config.Config, nodes []string) (names []string, err error) {
+// parseNodes reads the nodes on the command line.
+func parseNodes(cfg *config.Config, nodes []string) (names []string, err error) {
 	for _, node := range typed.List(strings.Join(nodes, ",")) {
 		name, err := cfg.Node(node)
 		if err != nil {
@@ -71,29 +71,29 @@ func nodesOf(cfg *config.Config, nodes []string) (names []string, err error) {
 	return names, nil
 }
 
-// diagnosis is how the command examines a cluster.
-type diagnosis struct {
-	json, wait bool
-	patience   time.Duration
+// doctorOptions is how the command examines a cluster.
+type doctorOptions struct {
+	json, wait  bool
+	stepTimeout time.Duration
 }
 
 // run examines a cluster and prints what is wrong with it.
-func (d diagnosis) run(ctx context.Context, cfg config.Config, nodes []string) error {
+func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []string) error {
 	var facts doctor.Facts
 	var found []doctor.Finding
-	err := secret(&cfg)
-	for said := ""; err == nil; {
-		facts, found, err = examine(ctx, cfg, nodes, d.patience)
-		why := against(found, err)
+	err := loadCookie(&cfg)
+	for printed := ""; err == nil; {
+		facts, found, err = examine(ctx, cfg, nodes, d.stepTimeout)
+		why := restartBlocker(found, err)
 		if !d.wait || why == "" || err != nil && !errors.Is(err, errNoNode) {
 			break
 		}
-		if why != said {
+		if why != printed {
 			fmt.Fprintf(os.Stderr, "node: waits: %s\n", why)
 		}
-		said, err = why, nil
+		printed, err = why, nil
 		select {
-		case <-time.After(lookAgain):
+		case <-time.After(recheckDelay):
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
@@ -105,17 +105,17 @@ func (d diagnosis) run(ctx context.Context, cfg config.Config, nodes []string) e
 	}
 	switch {
 	case err != nil:
-		text, _ := explain(err)
+		text, _ := describeError(err)
 		fmt.Fprintf(os.Stderr, "node: %s\n", text)
-		return exit(statusBlind)
+		return exit(statusCannotCheck)
 	case len(found) > 0 && !d.wait:
 		return exit(statusFindings)
 	}
 	return nil
 }
 
-// against is what stands against restarting the next node; "" if nothing does.
-func against(found []doctor.Finding, err error) string {
+// restartBlocker is what stands against restarting the next node; "" if nothing does.
+func restartBlocker(found []doctor.Finding, err error) string {
 	if err != nil {
 		return err.Error()
 	}
@@ -127,13 +127,13 @@ func against(found []doctor.Finding, err error) string {
 	return ""
 }
 
-// patience is how long each step with a node may take by default.
-const patience = 5 * time.Second
+// defaultStepTimeout is how long each step with a node may take by default.
+const defaultStepTimeout = 5 * time.Second
 
-// apart runs "node doctor" for a shell, as a process of its own, because the doctor is a node, and a
+// runInSubprocess runs "node doctor" for a shell, as a process of its own, because the doctor is a node, and a
 // process can have only one ergo node: ergo's core uses global variables. A script gets the findings
 // without the table.
-func (d diagnosis) apart(ctx context.Context, s *session, nodes []string) error {
+func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []string) error {
 	self, err := os.Executable()
 	if err == nil && len(nodes) == 0 {
 		nodes, err = s.targets(ctx)
@@ -141,7 +141,7 @@ func (d diagnosis) apart(ctx context.Context, s *session, nodes []string) error 
 	if err != nil {
 		return err
 	}
-	args := []string{"doctor", "--patience", d.patience.String(), fmt.Sprint("--json=", d.json), fmt.Sprint("--wait=", d.wait)}
+	args := []string{"doctor", "--patience", d.stepTimeout.String(), fmt.Sprint("--json=", d.json), fmt.Sprint("--wait=", d.wait)}
 	c := exec.CommandContext(ctx, self, append(args, nodes...)...)
 	c.Env = s.cfg.Env()
 	var errs strings.Builder
@@ -171,16 +171,16 @@ func (d diagnosis) apart(ctx context.Context, s *session, nodes []string) error 
 }
 
 // examine examines the cluster, and does so again if it finds something.
-func examine(ctx context.Context, cfg config.Config, nodes []string, patience time.Duration) (facts doctor.Facts, found []doctor.Finding, err error) {
-	as, err := clientOptions(&cfg, patience)
+func examine(ctx context.Context, cfg config.Config, nodes []string, stepTimeout time.Duration) (facts doctor.Facts, found []doctor.Finding, err error) {
+	options, err := clientOptions(&cfg, stepTimeout)
 	if err != nil {
 		return facts, nil, err
 	}
-	look := func() error {
-		o := probe.Options{Options: as, Nodes: nodes, Ports: cfg.Ports}
+	check := func() error {
+		o := probe.Options{Options: options, Nodes: nodes, Ports: cfg.Ports}
 		if len(nodes) == 0 {
 			o.Registered = true
-			if o.Nodes, err = registered(ctx, cfg.Host, `as in "./node doctor NODE"`); err != nil {
+			if o.Nodes, err = registeredNodes(ctx, cfg.Host, `as in "./node doctor NODE"`); err != nil {
 				return err
 			}
 		}
@@ -188,14 +188,14 @@ func examine(ctx context.Context, cfg config.Config, nodes []string, patience ti
 		found = doctor.Diagnose(facts)
 		return err
 	}
-	if err := look(); err != nil || len(found) == 0 {
+	if err := check(); err != nil || len(found) == 0 {
 		return facts, found, err
 	}
 	select {
-	case <-time.After(lookAgain):
+	case <-time.After(recheckDelay):
 	case <-ctx.Done():
 		return facts, nil, ctx.Err()
 	}
-	err = look()
+	err = check()
 	return facts, found, err
 }

@@ -10,28 +10,28 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// permanent is the outcome for a bucket whose keys stay.
-var permanent = outcome{status: statusFailed, reason: "refused",
+// errNotEmptiable is the outcome for a bucket whose keys stay.
+var errNotEmptiable = outcome{status: statusFailed, reason: "refused",
 	text: "the keys of this bucket stay: one that can be emptied is started with --emptiable-bucket before its first use"}
 
-// mayBeEmptied is the outcome of an empty whose effect is unknown.
-var mayBeEmptied = outcome{status: statusIndeterminate, reason: "indeterminate",
+// errEmptyIndeterminate is the outcome of an empty whose effect is unknown.
+var errEmptyIndeterminate = outcome{status: statusIndeterminate, reason: "indeterminate",
 	text: "the bucket may have been emptied, or may still be: a node did not reply in time; repeat the command before you put keys into it"}
 
 func emptyCommand(s *session) *cobra.Command {
-	a := s.asking("term", "answer")
-	c := askCommand(a, "empty BUCKET", "erase all keys of a bucket at once", `
+	a := s.newRemoteCommand("term", "answer")
+	c := clusterCommand(a, "empty BUCKET", "erase all keys of a bucket at once", `
 Erases all keys of a bucket that the nodes have started with --emptiable-bucket. When it returns, they are free on
 all nodes. What is put at the same time may go, too.`,
 		func(ctx context.Context, args []string) error {
 			a.bucket = typed.Value(args[0])
 			err := a.empty(ctx)
 			if err == outcomes["refused"] {
-				return permanent
+				return errNotEmptiable
 			} else if err != nil {
 				return err
 			}
-			return a.print.only(etf.Atom("ok"), "ok")
+			return a.print.printOne(etf.Atom("ok"), "ok")
 		})
 	c.SuggestFor = []string{"clear", "flush", "truncate", "purge"}
 	return c
@@ -39,38 +39,38 @@ all nodes. What is put at the same time may go, too.`,
 
 // empty reads the generation of the bucket and ends that one, so that a late attempt cannot erase
 // keys that were put after this command. Nodes of c78995d only take a plain empty, which is sent once.
-func (a *asking) empty(ctx context.Context) error {
-	current, err := read(a.ask(ctx, proposerName, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("generation"), opts} }))
+func (a *remoteCommand) empty(ctx context.Context) error {
+	current, err := parseReply(a.send(ctx, proposerName, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("generation"), opts} }))
 	if err == nil && current[0] != etf.Atom("none") {
-		err = a.endGeneration(ctx, current[0])
+		err = a.emptyGeneration(ctx, current[0])
 	}
 	var o outcome
 	if !errors.As(err, &o) || o.reason != "bad_request" {
 		return err
 	}
 	sent := false
-	_, err = read(a.askOnce(ctx, proposerName, func(opts etf.List) etf.Term {
+	_, err = parseReply(a.sendOnce(ctx, proposerName, func(opts etf.List) etf.Term {
 		sent = true
 		return etf.Tuple{etf.Atom("empty"), opts}
 	}))
 	if sent && (errors.Is(err, errNoReply) || err == outcomes["timeout"] || err == outcomes["no_quorum"]) {
-		return mayBeEmptied // c78995d does not report that it has sent a change
+		return errEmptyIndeterminate // c78995d does not report that it has sent a change
 	}
 	return err
 }
 
-// endGeneration erases one generation of the bucket, and retries that while its outcome is unknown.
-func (a *asking) endGeneration(ctx context.Context, rev etf.Term) error {
-	request := anyNode(func(opts etf.List) etf.Term {
+// emptyGeneration erases one generation of the bucket, and retries that while its outcome is unknown.
+func (a *remoteCommand) emptyGeneration(ctx context.Context, rev etf.Term) error {
+	request := sameRequest(func(opts etf.List) etf.Term {
 		return etf.Tuple{etf.Atom("empty"), append(opts, etf.Tuple{etf.Atom("generation"), rev})}
 	})
-	for doubt := false; ; doubt = true {
-		_, err := read(a.askInTurn(ctx, proposerName, true, request))
+	for uncertain := false; ; uncertain = true {
+		_, err := parseReply(a.tryNodes(ctx, proposerName, true, request))
 		unknown := errors.Is(err, errNoReply) || err == outcomes["indeterminate"]
 		switch {
 		case unknown && hasTime(ctx):
-		case unknown || doubt && err != nil:
-			return mayBeEmptied
+		case unknown || uncertain && err != nil:
+			return errEmptyIndeterminate
 		default:
 			return err
 		}

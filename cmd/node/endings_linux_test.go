@@ -55,7 +55,7 @@ func children(t *testing.T, parent int) (pids []int) {
 }
 
 // requireGone waits until no node is left, and leaves none behind.
-func (r *running) requireGone(t *testing.T) {
+func (r *testCluster) requireGone(t *testing.T) {
 	t.Helper()
 	for _, pid := range r.pids {
 		if !assert.Eventually(t, func() bool { return gone(t, pid) }, 20*time.Second, time.Millisecond, "process %d is left behind", pid) {
@@ -70,16 +70,16 @@ func TestEveryEndTakesTheNodesDown(t *testing.T) {
 	hangups := make(chan os.Signal, 1)
 	ossignal.Notify(hangups, syscall.SIGHUP)
 	defer ossignal.Stop(hangups)
-	signal := func(sig syscall.Signal) func(*testing.T, *running) {
-		return func(t *testing.T, r *running) { require.NoError(t, r.cmd.Process.Signal(sig)) }
+	signal := func(sig syscall.Signal) func(*testing.T, *testCluster) {
+		return func(t *testing.T, r *testCluster) { require.NoError(t, r.cmd.Process.Signal(sig)) }
 	}
 	for _, test := range []struct {
 		name   string
-		end    func(*testing.T, *running)
+		end    func(*testing.T, *testCluster)
 		status int // -1 means that a signal ended it.
 	}{
-		{"exit", func(t *testing.T, r *running) { r.shell(t, "exit", "ok") }, statusOK},
-		{"end of input", func(t *testing.T, r *running) { require.NoError(t, r.in.Close()) }, statusOK},
+		{"exit", func(t *testing.T, r *testCluster) { r.shell(t, "exit", "ok") }, statusOK},
+		{"end of input", func(t *testing.T, r *testCluster) { require.NoError(t, r.in.Close()) }, statusOK},
 		{"SIGINT", signal(syscall.SIGINT), statusOK},
 		{"SIGTERM", signal(syscall.SIGTERM), statusOK},
 		{"SIGHUP", signal(syscall.SIGHUP), statusOK},
@@ -193,7 +193,7 @@ func TestLocalAtATerminal(t *testing.T) {
 // would stop it, and /dev/null has no script.
 func TestNodesInTheBackground(t *testing.T) {
 	const said = "node: nobody can type here, so there is no shell; a signal ends it"
-	require.Equal(t, said, untilASignal(t, program(t, "1")))
+	require.Equal(t, said, firstLineThenStop(t, program(t, "1")))
 
 	pty := ptytest.Open(t)
 	node := program(t, "1")
@@ -217,7 +217,7 @@ func TestLocalTellsOfItsPage(t *testing.T) {
 		cmd := program(t, strings.Fields("local --nodes 1 --log-level error --http "+site+" "+args)...)
 		_, err := cmd.StdinPipe() // its end would end the shell
 		require.NoError(t, err)
-		require.Equal(t, "see the nodes in a browser at http://"+site, untilASignal(t, cmd))
+		require.Equal(t, "see the nodes in a browser at http://"+site, firstLineThenStop(t, cmd))
 	}
 }
 
@@ -225,7 +225,7 @@ func TestLocalTellsOfItsPage(t *testing.T) {
 func TestLocalAtATerminalThatGoes(t *testing.T) {
 	pty, cmd := startAtTerminal(t, "local")
 	pty.Expect("\r\nnode1@127.0.0.1> ")
-	r := &running{pids: children(t, cmd.Process.Pid)}
+	r := &testCluster{pids: children(t, cmd.Process.Pid)}
 	require.Len(t, r.pids, 3)
 	require.NoError(t, pty.Terminal.Close())
 	require.NoError(t, pty.HangUp())

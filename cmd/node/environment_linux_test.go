@@ -8,7 +8,7 @@ import (
 )
 
 // with returns the cluster for commands that have further environment variables.
-func (r *running) with(variables ...string) *running {
+func (r *testCluster) with(variables ...string) *testCluster {
 	other := *r
 	other.env = slices.Concat(r.env, variables)
 	return &other
@@ -28,13 +28,13 @@ func TestEnvironmentNeverChangesCommandsSilently(t *testing.T) {
 		{"PAXOSKV_AT=1", "get ready", ""},
 		{"PAXOSKV_OUTPUT=json", "get ready", ""},
 	} {
-		_, errs, status := r.with(step.variable).ask(t, step.line)
+		_, errs, status := r.with(step.variable).run(t, step.line)
 		require.Equal(t, statusOK, status, errs)
 		require.Contains(t, errs, step.notice, step)
 		require.Equal(t, step.notice == "", errs == "", "%v: %s", step, errs)
 	}
 
-	saved, errs, status := r.with("PAXOSKV_BUCKET=jobs").ask(t, "backup")
+	saved, errs, status := r.with("PAXOSKV_BUCKET=jobs").run(t, "backup")
 	require.Equal(t, statusOK, status, errs)
 	require.Contains(t, saved, `"ready"`, "a key of the default bucket")
 	require.Contains(t, errs, "backup ignores PAXOSKV_BUCKET")

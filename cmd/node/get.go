@@ -13,20 +13,20 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// learn reads what the learners know of a key.
-func (a *asking) learn(ctx context.Context, what etf.Atom, key any, more ...etf.Term) (etf.Tuple, error) {
-	return read(a.ask(ctx, store.ActorName(store.DefaultBucket, store.Learner), func(opts etf.List) etf.Term {
-		return etf.Tuple{what, key, append(append(opts, orNoQuorum), more...)}
+// queryLearner reads what the learners know of a key.
+func (a *remoteCommand) queryLearner(ctx context.Context, what etf.Atom, key any, more ...etf.Term) (etf.Tuple, error) {
+	return parseReply(a.send(ctx, store.ActorName(store.DefaultBucket, store.Learner), func(opts etf.List) etf.Term {
+		return etf.Tuple{what, key, append(append(opts, returnOnNoQuorum), more...)}
 	}))
 }
 
 func getCommand(s *session) *cobra.Command {
-	a := s.asking("term", "key", "value", "rev", "stale")
+	a := s.newRemoteCommand("term", "key", "value", "rev", "stale")
 	var stale, asText bool
 	options := etf.List{etf.Atom("rev")}
 	c := keyCommand(a, "get KEY", "print the value of a key", "Prints the value of KEY, an Erlang term.",
 		func(ctx context.Context, args []string) error {
-			key, err := s.terms(args)
+			key, err := s.parseTerms(args)
 			if err != nil {
 				return err
 			}
@@ -36,24 +36,24 @@ func getCommand(s *session) *cobra.Command {
 			if stale && s.reply != nil {
 				options = append(options, etf.Atom("marked"))
 			}
-			held, err := a.learn(ctx, "get", key[0], options...)
+			result, err := a.queryLearner(ctx, "get", key[0], options...)
 			if err == outcomes["not_found"] && s.reply == nil {
-				return a.namesake(ctx, key[0])
+				return a.notFoundWithHint(ctx, key[0])
 			} else if err != nil {
 				return err
 			}
 			var rev any
-			if len(held) > 1 { // a default has none
-				rev = revOf(held[1])
+			if len(result) > 1 { // a default has none
+				rev = revOf(result[1])
 			}
-			if text, ok := textOf(held[0]); ok && asText && s.reply == nil {
+			if text, ok := textOf(result[0]); ok && asText && s.reply == nil {
 				_, err = io.WriteString(s.out, text)
 				return err
 			}
 			if s.reply != nil {
-				s.reply.stale = len(held) > 2 && held[2] == true
+				s.reply.stale = len(result) > 2 && result[2] == true
 			}
-			return a.print.only(held[0], erlang{key[0]}, erlang{held[0]}, rev, stale)
+			return a.print.printOne(result[0], termCell{key[0]}, termCell{result[0]}, rev, stale)
 		})
 	c.SuggestFor = []string{"read", "show", "cat"}
 	c.Flags().BoolVar(&stale, "stale", false, "read what the node learned last: that needs no quorum, and may be out of date")
@@ -63,7 +63,7 @@ func getCommand(s *session) *cobra.Command {
 		options = append(options, etf.Tuple{etf.Atom("default"), v})
 		return err
 	})
-	a.withoutQuorum(c)
+	a.addNoQuorumFlag(c)
 	return c
 }
 
@@ -77,13 +77,13 @@ func textOf(v any) (string, bool) {
 	case []byte:
 		return string(v), true
 	}
-	text, ok := plain(v).(string)
+	text, ok := jsonValue(v).(string)
 	return text, ok && term.Format(v) != text
 }
 
-// namesake is the error for a key without a value. The same word is another key with quotes and
+// notFoundWithHint is the error for a key without a value. The same word is another key with quotes and
 // without, so it says if that has one.
-func (a *asking) namesake(ctx context.Context, key any) error {
+func (a *remoteCommand) notFoundWithHint(ctx context.Context, key any) error {
 	missing := outcomes["not_found"]
 	text, ok := textOf(key)
 	if !ok || text == "" || utf8.RuneCountInString(text) > 255 {
@@ -93,10 +93,10 @@ func (a *asking) namesake(ctx context.Context, key any) error {
 		key  any
 		what string
 	}{{text, "a string, as Go writes it"}, {etf.Atom(text), "an atom"}, {[]byte(text), "a binary, as Elixir writes strings"}} {
-		if same(key, other.key) {
+		if sameTerm(key, other.key) {
 			continue
 		}
-		if _, err := a.learn(ctx, "get", other.key); err == nil {
+		if _, err := a.queryLearner(ctx, "get", other.key); err == nil {
 			missing.text = fmt.Sprintf("not found: the key %s has no value, but %s has one: that is %s", term.Format(key), term.Format(other.key), other.what)
 			break
 		}
@@ -106,18 +106,18 @@ func (a *asking) namesake(ctx context.Context, key any) error {
 
 // tieCommand prints the process or the node that a key is tied to.
 func tieCommand(s *session, what, short string) *cobra.Command {
-	a := s.asking("term", "key", what)
+	a := s.newRemoteCommand("term", "key", what)
 	c := keyCommand(a, what+" KEY", short, "Prints the "+what+" that KEY is tied to.", func(ctx context.Context, args []string) error {
-		key, err := s.terms(args)
+		key, err := s.parseTerms(args)
 		if err != nil {
 			return err
 		}
-		held, err := a.learn(ctx, etf.Atom(what), key[0])
+		result, err := a.queryLearner(ctx, etf.Atom(what), key[0])
 		if err != nil {
 			return err
 		}
-		return a.print.only(held[0], erlang{key[0]}, erlang{held[0]})
+		return a.print.printOne(result[0], termCell{key[0]}, termCell{result[0]})
 	})
-	a.withoutQuorum(c)
+	a.addNoQuorumFlag(c)
 	return c
 }

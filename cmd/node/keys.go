@@ -18,27 +18,27 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// askCommand is a command that asks a cluster.
-func askCommand(a *asking, use, short, long string, do func(context.Context, []string) error) *cobra.Command {
+// clusterCommand is a command that asks a cluster.
+func clusterCommand(a *remoteCommand, use, short, long string, do func(context.Context, []string) error) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Long: strings.TrimSpace(long + "\n\n" + outcomesHelp), GroupID: groupStore,
-		Args: arguments, RunE: a.run(do)}
-	a.flags(c)
+		Args: checkArgs, RunE: a.run(do)}
+	a.addFlags(c)
 	return c
 }
 
 // keyCommand is a command about a key, which the shell can complete.
-func keyCommand(a *asking, use, short, long string, do func(context.Context, []string) error) *cobra.Command {
-	c := askCommand(a, use, short, long, do)
-	a.ofBucket(c)
-	c.ValidArgsFunction = a.complete
+func keyCommand(a *remoteCommand, use, short, long string, do func(context.Context, []string) error) *cobra.Command {
+	c := clusterCommand(a, use, short, long, do)
+	a.addBucketFlag(c)
+	c.ValidArgsFunction = a.completeKey
 	return c
 }
 
-// terms reads arguments as Erlang terms.
-func (s *session) terms(args []string) (vs etf.List, err error) {
+// parseTerms reads arguments as Erlang terms.
+func (s *session) parseTerms(args []string) (vs etf.List, err error) {
 	for _, arg := range args {
 		v, err := term.Parse(arg)
-		if err != nil && meansText(arg) {
+		if err != nil && looksLikeText(arg) {
 			return nil, fmt.Errorf("%w: %s is not an Erlang term: write %s for the text", config.ErrUsage, shorten(arg), s.quoted(shorten(arg)))
 		} else if err != nil {
 			return nil, fmt.Errorf("%w: %s is not an Erlang term: %w", config.ErrUsage, quote(arg), err)
@@ -48,8 +48,8 @@ func (s *session) terms(args []string) (vs etf.List, err error) {
 	return vs, nil
 }
 
-// meansText says whether somebody who typed this meant a text, such as user:1, and no list or tuple.
-func meansText(arg string) bool {
+// looksLikeText says whether somebody who typed this meant a text, such as user:1, and no list or tuple.
+func looksLikeText(arg string) bool {
 	v, err := term.Parse(`"` + arg + `"`)
 	return err == nil && term.Format(v) == `"`+arg+`"` && !strings.ContainsAny(arg, "{}[]<>'$#~`")
 }
@@ -62,8 +62,8 @@ func (s *session) quoted(text string) string {
 	return `'"` + text + `"'`
 }
 
-// same says whether two terms are the same value.
-func same(a, b any) bool {
+// sameTerm says whether two terms are the same value.
+func sameTerm(a, b any) bool {
 	x, err1 := term.Key(a)
 	y, err2 := term.Key(b)
 	return err1 == nil && err2 == nil && bytes.Equal(x, y)
@@ -118,25 +118,25 @@ const keysHelp = `
 Lists the keys of a bucket that have a value, each as soon as it is found. Up to a thousand are in order; for the
 order of more, pipe them to sort. What is there from the beginning to the end is printed, once.`
 
-// sortedMost is how many keys are printed in order.
-const sortedMost = 1000
+// maxSortedKeys is how many keys are printed in order.
+const maxSortedKeys = 1000
 
 func keysCommand(s *session) *cobra.Command {
-	a := s.asking("term", "key", "value", "rev", "ties")
+	a := s.newRemoteCommand("term", "key", "value", "rev", "ties")
 	a.print.list = true
-	c := askCommand(a, "keys", "list the keys that have a value", keysHelp, nil)
+	c := clusterCommand(a, "keys", "list the keys that have a value", keysHelp, nil)
 	c.SuggestFor = []string{"list", "ls", "scan"}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return a.asClient(c.Context(), func() error { return a.keys(c.Context()) })
+		return a.withClient(c.Context(), func() error { return a.printKeys(c.Context()) })
 	}
-	a.ofBucket(c)
+	a.addBucketFlag(c)
 	return c
 }
 
-// keys prints the keys as they come, unless they are few.
-func (a *asking) keys(ctx context.Context) error {
-	var few []entry
-	many := false
+// printKeys prints the keys as they come, unless they are few.
+func (a *remoteCommand) printKeys(ctx context.Context) error {
+	var buffered []entry
+	streaming := false
 	show := func(entries []entry) error {
 		for _, e := range entries {
 			if err := a.print.row(e.key.term, e.key, e.value, e.rev, e.ties); err != nil {
@@ -145,25 +145,25 @@ func (a *asking) keys(ctx context.Context) error {
 		}
 		return a.print.flush()
 	}
-	err := a.entries(ctx, a.print.form != "term", func(page []entry) error {
-		if page = append(few, page...); !many && len(page) <= sortedMost {
-			few = page
+	err := a.listEntries(ctx, a.print.format != "term", func(page []entry) error {
+		if page = append(buffered, page...); !streaming && len(page) <= maxSortedKeys {
+			buffered = page
 			return nil
 		}
-		few, many = nil, true
+		buffered, streaming = nil, true
 		return show(page)
 	})
-	slices.SortFunc(few, func(x, y entry) int { return strings.Compare(text(x.key), text(y.key)) })
-	return errors.Join(err, show(few))
+	slices.SortFunc(buffered, func(x, y entry) int { return strings.Compare(cellText(x.key), cellText(y.key)) })
+	return errors.Join(err, show(buffered))
 }
 
-// complete proposes existing keys.
-func (a *asking) complete(c *cobra.Command, args []string, word string) (keys []cobra.Completion, _ cobra.ShellCompDirective) {
+// completeKey proposes existing keys.
+func (a *remoteCommand) completeKey(c *cobra.Command, args []string, word string) (keys []cobra.Completion, _ cobra.ShellCompDirective) {
 	a.timeout = time.Second
 	_ = a.run(func(ctx context.Context, _ []string) error {
-		return a.entries(ctx, false, func(page []entry) error {
+		return a.listEntries(ctx, false, func(page []entry) error {
 			for _, e := range page {
-				if key := text(e.key); len(args) == 0 && strings.HasPrefix(key, word) {
+				if key := cellText(e.key); len(args) == 0 && strings.HasPrefix(key, word) {
 					keys = append(keys, key)
 				}
 			}
@@ -180,21 +180,21 @@ erased), or nothing. For the ties of a live entry it prints whether they all hol
 has lost the connection to one (suspect), or whether one is gone (gone). For the value use "./node get".`
 
 func infoCommand(s *session) *cobra.Command {
-	a := s.asking("table", "node", "holds", "rev", "ties", "state")
+	a := s.newRemoteCommand("table", "node", "holds", "rev", "ties", "state")
 	a.print.list = true
 	return keyCommand(a, "info KEY", "print what each member holds for a key", infoHelp,
 		func(ctx context.Context, args []string) error {
-			key, err := s.terms(args)
+			key, err := s.parseTerms(args)
 			if err != nil {
 				return err
 			}
-			held, err := read(a.ask(ctx, store.ActorName(store.DefaultBucket, store.Acceptor), func(opts etf.List) etf.Term {
+			result, err := parseReply(a.send(ctx, store.ActorName(store.DefaultBucket, store.Acceptor), func(opts etf.List) etf.Term {
 				return etf.Tuple{etf.Atom("info"), key[0], opts}
 			}))
 			if err != nil {
 				return err
 			}
-			for _, member := range list(held[0]) {
+			for _, member := range list(result[0]) {
 				m, _ := member.(etf.Tuple)
 				cells := []any{m[0], m[1], nil, nil, nil}
 				holds, _ := m[1].(etf.Tuple)

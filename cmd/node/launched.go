@@ -15,15 +15,15 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 )
 
-// launched are the nodes of "node local", for the shell over them.
-type launched struct {
+// localCluster are the nodes of "node local", for the shell over them.
+type localCluster struct {
 	*local.Cluster
 	cfg *config.Config
 	at  int // The node that the line is for; 0 for the first that runs.
 }
 
 // targets lists the nodes that a line is for.
-func (l *launched) targets(context.Context) ([]string, error) {
+func (l *localCluster) targets(context.Context) ([]string, error) {
 	running := l.Running()
 	if l.at != 0 {
 		running = slices.DeleteFunc(running, func(name string) bool { return name != l.cfg.NameOf(l.at) })
@@ -34,47 +34,47 @@ func (l *launched) targets(context.Context) ([]string, error) {
 	return running, nil
 }
 
-// turn takes "at N" off a line.
-func (l *launched) turn(line string) (rest string, err error) {
+// parseAt takes "at N" off a line.
+func (l *localCluster) parseAt(line string) (rest string, err error) {
 	l.at = 0
 	word, rest := cutWord(strings.TrimSpace(line))
 	if word != "at" {
 		return line, nil
 	}
 	number, rest := cutWord(strings.TrimSpace(rest))
-	l.at, err = l.number(number)
+	l.at, err = l.parseNumber(number)
 	return rest, err
 }
 
-// number reads the number of a node: 2, node2 or node2@127.0.0.1.
-func (l *launched) number(text string) (int, error) {
-	for n := 1; n <= spareNodes; n++ {
+// parseNumber reads the number of a node: 2, node2 or node2@127.0.0.1.
+func (l *localCluster) parseNumber(text string) (int, error) {
+	for n := 1; n <= maxLocalNodes; n++ {
 		name := l.cfg.NameOf(n)
 		short, _, _ := strings.Cut(name, "@")
 		if text == strconv.Itoa(n) || text == short || strings.Trim(text, "'") == name {
 			return n, nil
 		}
 	}
-	return 0, fmt.Errorf("%w: %s is not the number of a node, from 1 to %d", config.ErrUsage, quote(text), spareNodes)
+	return 0, fmt.Errorf("%w: %s is not the number of a node, from 1 to %d", config.ErrUsage, quote(text), maxLocalNodes)
 }
 
 // commands are those for the nodes themselves.
-func (l *launched) commands(s *session) []*cobra.Command {
+func (l *localCluster) commands(s *session) []*cobra.Command {
 	done := func(do func(*local.Node) error) func(context.Context, int) (any, error) {
 		return func(_ context.Context, n int) (any, error) { return etf.Atom("ok"), l.Do(n, do) }
 	}
 	command := func(use, short string, do func(context.Context, int) (any, error)) *cobra.Command {
-		a := s.asking("term", "answer")
-		return &cobra.Command{Use: use, Short: short, GroupID: groupNodes, Args: arguments, RunE: func(c *cobra.Command, args []string) error {
-			n, err := l.number(args[0])
+		a := s.newRemoteCommand("term", "answer")
+		return &cobra.Command{Use: use, Short: short, GroupID: groupNodes, Args: checkArgs, RunE: func(c *cobra.Command, args []string) error {
+			n, err := l.parseNumber(args[0])
 			if err != nil {
 				return err
 			}
 			answer, err := do(c.Context(), n)
 			if err != nil {
-				return reasoned(err)
+				return nodeOutcome(err)
 			}
-			return a.print.only(answer)
+			return a.print.printOne(answer)
 		}}
 	}
 	return []*cobra.Command{
@@ -88,8 +88,8 @@ func (l *launched) commands(s *session) []*cobra.Command {
 	}
 }
 
-// reasoned gives errors about nodes the reasons that scripts know.
-func reasoned(err error) error {
+// nodeOutcome gives errors about nodes the reasons that scripts know.
+func nodeOutcome(err error) error {
 	for known, reason := range map[error]etf.Atom{local.ErrNodeDown: "node_down", local.ErrNodeUp: "already_started"} {
 		if errors.Is(err, known) {
 			return outcomes[reason]

@@ -22,7 +22,7 @@ import (
 func localCommand(cfg *config.Config) *cobra.Command {
 	c := &cobra.Command{
 		Use: "local", Short: "start several nodes on this machine, and a shell over them",
-		GroupID: groupNodes, Args: arguments,
+		GroupID: groupNodes, Args: checkArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("size") {
 				cfg.Size = cfg.Nodes
@@ -30,7 +30,7 @@ func localCommand(cfg *config.Config) *cobra.Command {
 			if !c.Flags().Changed("log-level") {
 				cfg.LogLevel = slog.LevelWarn // people read this session, and can see the cluster's state with its commands
 			}
-			if err := secret(cfg); err != nil {
+			if err := loadCookie(cfg); err != nil {
 				return err
 			}
 			return withLog(*cfg, func(log nodeLog) error { return serveLocal(c.Context(), *cfg, log) })
@@ -42,15 +42,15 @@ func localCommand(cfg *config.Config) *cobra.Command {
 	return c
 }
 
-// spareNodes is how many nodes "node local" can run in total, including those that
+// maxLocalNodes is how many nodes "node local" can run in total, including those that
 // start-node adds.
-const spareNodes = 9
+const maxLocalNodes = 9
 
 // serveLocal runs several nodes in processes of their own, with a shell over them.
 // However it ends, the nodes end too.
 func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error) {
 	chooseShell(&cfg, log)
-	ports, err := local.FreePorts(cfg.Host, spareNodes, os.Getpid())
+	ports, err := local.FreePorts(cfg.Host, maxLocalNodes, os.Getpid())
 	if err != nil {
 		return err
 	}
@@ -60,14 +60,14 @@ func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error)
 	if cfg.Web.Nodes, err = webAddresses(cfg.Web.Addr); err != nil {
 		return err
 	}
-	held, release := context.WithCancel(context.WithoutCancel(ctx))
+	claimCtx, release := context.WithCancel(context.WithoutCancel(ctx))
 	defer release()
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	cluster, err := local.Start(ctx, local.Options{
-		Nodes: cfg.Nodes, Name: cfg.NameOf, Claim: claims(held, cfg, log.logger), Logs: log,
+		Nodes: cfg.Nodes, Name: cfg.NameOf, Claim: nameClaimer(claimCtx, cfg, log.logger), Logs: log,
 		Command: func(n int) *exec.Cmd {
 			c := exec.Command(self, strconv.Itoa(n))
 			c.Env = cfg.OfLauncher(n).Env()
@@ -79,35 +79,35 @@ func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, cluster.Stop()) }()
-	s := &session{cfg: &cfg, errs: log.lines, shell: true, local: &launched{Cluster: cluster, cfg: &cfg}}
+	s := &session{cfg: &cfg, errs: log.lines, shell: true, local: &localCluster{Cluster: cluster, cfg: &cfg}}
 	s.targets = s.local.targets
-	s.settle(ctx)
+	s.awaitCluster(ctx)
 	if cfg.NoShell || !atTerminal() { // there is no greeting
-		fmt.Fprintln(log, page(cfg))
+		fmt.Fprintln(log, statusPageNotice(cfg))
 	}
-	return s.talk(ctx, &shell.Shell{Prompt: cfg.NameOf(1) + "> ", Greeting: greeting(cfg) + "\n" + page(cfg), Logs: log.lines})
+	return s.runShell(ctx, &shell.Shell{Prompt: cfg.NameOf(1) + "> ", Greeting: greeting(cfg) + "\n" + statusPageNotice(cfg), Logs: log.lines})
 }
 
 const (
-	settleTimeout = 5 * time.Second
-	settlePause   = 10 * time.Millisecond
+	startupTimeout      = 5 * time.Second
+	startupPollInterval = 10 * time.Millisecond
 )
 
-// settle waits until the first node is connected to all others and has a quorum, so that
+// awaitCluster waits until the first node is connected to all others and has a quorum, so that
 // the first commands of a session work. It gives up after a while, because the shell is
 // useful even without that.
-func (s *session) settle(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+func (s *session) awaitCluster(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, startupTimeout)
 	defer cancel()
-	a := s.asking("term")
-	a.timeout = settleTimeout
-	_ = a.asClient(ctx, func() error {
+	a := s.newRemoteCommand("term")
+	a.timeout = startupTimeout
+	_ = a.withClient(ctx, func() error {
 		for {
 			r, err := a.report(ctx)
 			if err != nil || r.Quorum && 1+r.Others() >= s.cfg.Nodes {
 				return err
 			}
-			time.Sleep(settlePause)
+			time.Sleep(startupPollInterval)
 		}
 	})
 }
@@ -121,8 +121,8 @@ func greeting(cfg config.Config) string {
 	return who + "; help lists the commands"
 }
 
-// page says where to see the nodes.
-func page(cfg config.Config) string {
+// statusPageNotice says where to see the nodes.
+func statusPageNotice(cfg config.Config) string {
 	site, scheme := cfg.Web.Nodes[0], "http"
 	host, _, _ := net.SplitHostPort(site)
 	if cfg.TLS != (config.TLS{}) && host != "localhost" && !net.ParseIP(host).IsLoopback() { // as package web has it
@@ -138,15 +138,15 @@ func page(cfg config.Config) string {
 // after it, or else free ports on localhost.
 func webAddresses(first string) (addresses []string, err error) {
 	host := "127.0.0.1"
-	ports, err := local.FreePorts(host, 2*spareNodes, os.Getpid())
+	ports, err := local.FreePorts(host, 2*maxLocalNodes, os.Getpid())
 	if err != nil {
 		return nil, err
 	}
-	ports = ports[spareNodes:] // the others are those of the nodes, which do not have them yet
+	ports = ports[maxLocalNodes:] // the others are those of the nodes, which do not have them yet
 	if first != "" {
 		h, port, err := net.SplitHostPort(first)
-		number, wrong := strconv.Atoi(port)
-		if err != nil || wrong != nil || number == 0 {
+		number, portErr := strconv.Atoi(port)
+		if err != nil || portErr != nil || number == 0 {
 			return nil, fmt.Errorf("%w: --http %q: with local a port has to be given, as a number", config.ErrUsage, first)
 		}
 		host = h

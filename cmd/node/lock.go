@@ -42,9 +42,9 @@ type lockOptions struct {
 }
 
 func lockCommand(s *session) *cobra.Command {
-	a := s.asking("term")
+	a := s.newRemoteCommand("term")
 	var o lockOptions
-	c := askCommand(a, "lock KEY COMMAND...", "run a command while this program alone holds a key", lockHelp, nil)
+	c := clusterCommand(a, "lock KEY COMMAND...", "run a command while this program alone holds a key", lockHelp, nil)
 	c.Flags().SetInterspersed(false) // those after COMMAND are its own
 	c.Args = func(c *cobra.Command, args []string) error {
 		if err := c.ParseFlags(args[min(len(args), 1):]); err != nil {
@@ -57,7 +57,7 @@ func lockCommand(s *session) *cobra.Command {
 		return nil
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		key, err := s.terms(args[:1])
+		key, err := s.parseTerms(args[:1])
 		if err != nil {
 			return err
 		}
@@ -71,10 +71,10 @@ func lockCommand(s *session) *cobra.Command {
 			return err
 		}
 		host, _ := os.Hostname()
-		l := &held{asking: a, key: key[0], holder: fmt.Appendf(nil, "%s, process %d", host, keeper.WrapperPID())}
-		return a.asClient(ctx, func() error { return l.run(ctx, keeper, c.Flags().Args(), o) })
+		l := &clusterLock{remoteCommand: a, key: key[0], value: fmt.Appendf(nil, "%s, process %d", host, keeper.WrapperPID())}
+		return a.withClient(ctx, func() error { return l.run(ctx, keeper, c.Flags().Args(), o) })
 	}
-	a.ofBucket(c)
+	a.addBucketFlag(c)
 	c.Flags().BoolVar(&o.try, "try", false, "exit with status 6 if the key is locked, instead of waiting")
 	c.Flags().Func("wait", "exit with status 6 after waiting for this `TIME`; 0 means --try (default no limit)", o.setWait)
 	config.Duration(c.Flags(), &o.grace, "grace", defaultGrace, "`TIME` between SIGTERM and SIGKILL when COMMAND has to stop")
@@ -82,11 +82,11 @@ func lockCommand(s *session) *cobra.Command {
 	return c
 }
 
-// noTime matches a duration of zero, which needs no unit.
-var noTime = regexp.MustCompile(`^0(ms|s|m|h)?$`)
+// zeroDuration matches a duration of zero, which needs no unit.
+var zeroDuration = regexp.MustCompile(`^0(ms|s|m|h)?$`)
 
 func (o *lockOptions) setWait(text string) (err error) {
-	if text = typed.Value(text); noTime.MatchString(text) {
+	if text = typed.Value(text); zeroDuration.MatchString(text) {
 		o.try = true
 		return nil
 	}
@@ -95,8 +95,8 @@ func (o *lockOptions) setWait(text string) (err error) {
 }
 
 // run acquires the lock, runs the command, and releases the lock. ctx is canceled by a signal before the command starts.
-func (l *held) run(ctx context.Context, keeper *job.Keeper, command []string, o lockOptions) (err error) {
-	l.dialer = dialer{client: l.Client, timeout: l.timeout, ports: maps.Clone(l.in.cfg.Ports)}
+func (l *clusterLock) run(ctx context.Context, keeper *job.Keeper, command []string, o lockOptions) (err error) {
+	l.dialer = dialer{client: l.Client, timeout: l.timeout, ports: maps.Clone(l.session.cfg.Ports)}
 	holding, release := context.WithCancel(context.WithoutCancel(ctx))
 	defer release()
 	if l.pid, _, err = l.Listen(holding); err != nil {

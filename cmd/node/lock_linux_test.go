@@ -17,7 +17,7 @@ import (
 )
 
 // under starts a script under the lock of a key, and returns when that has begun.
-func (r *running) under(t *testing.T, key, grace, before, script string) (*exec.Cmd, *bufio.Scanner) {
+func (r *testCluster) under(t *testing.T, key, grace, before, script string) (*exec.Cmd, *bufio.Scanner) {
 	t.Helper()
 	cmd := program(t, "lock", key, "--grace", grace, "--", "bash", "-c", before+"\necho runs\n"+script)
 	cmd.Env = r.env
@@ -30,20 +30,20 @@ func (r *running) under(t *testing.T, key, grace, before, script string) (*exec.
 func TestLock(t *testing.T) {
 	r := startCluster(t)
 	first, out := r.under(t, "job", "1m", "trap 'echo stops; exit 7' TERM; sleep 60 &", "wait")
-	held, errs, _ := r.ask(t, "get job --text")
+	held, errs, _ := r.run(t, "get job --text")
 	require.Contains(t, held, "process", errs)
-	_, errs, status := r.ask(t, "lock job --wait 100ms -- true")
+	_, errs, status := r.run(t, "lock job --wait 100ms -- true")
 	require.Equal(t, statusTaken, status, errs)
 
 	// Options before COMMAND are for the lock, and all others for COMMAND.
-	said, errs, status := r.ask(t, "lock other --wait 1m echo -o --wait --")
+	said, errs, status := r.run(t, "lock other --wait 1m echo -o --wait --")
 	require.Equal(t, "-o --wait --\n", said, errs)
 	require.Equal(t, statusOK, status)
 	for _, wrong := range []string{"lock job", "lock", "lock job --", "lock job -n true"} {
-		_, _, status = r.ask(t, wrong)
+		_, _, status = r.run(t, wrong)
 		require.Equal(t, statusUsage, status, wrong)
 	}
-	help, _, _ := r.ask(t, "lock job --help")
+	help, _, _ := r.run(t, "lock job --help")
 	require.Contains(t, help, "Usage:")
 
 	// The next one gets the lock as soon as the first has ended, and has a higher token.
@@ -58,7 +58,7 @@ func TestLock(t *testing.T) {
 	r.shell(t, "get job", "{error,not_found}")
 
 	r.shell(t, "put fixed 1", "{ok,1}")
-	_, errs, status = r.ask(t, "lock fixed -- true")
+	_, errs, status = r.run(t, "lock fixed -- true")
 	require.Equal(t, statusFailed, status)
 	require.Contains(t, errs, "never free")
 
@@ -67,7 +67,7 @@ func TestLock(t *testing.T) {
 	require.NoError(t, killed.Process.Kill())
 	require.True(t, out.Scan())
 	require.Equal(t, "stops", out.Text())
-	_, errs, status = r.ask(t, "lock job -- true")
+	_, errs, status = r.run(t, "lock job -- true")
 	require.Equal(t, statusOK, status, errs)
 }
 
@@ -98,7 +98,7 @@ func nextPID(t *testing.T, out *bufio.Scanner) int {
 }
 
 // script runs a line of bash in which $0 is the program.
-func (r *running) script(t *testing.T, line string) (out, errs string, status int) {
+func (r *testCluster) script(t *testing.T, line string) (out, errs string, status int) {
 	t.Helper()
 	cmd := exec.Command("bash", "-c", line, program(t).Path)
 	cmd.Env = r.env
@@ -106,9 +106,9 @@ func (r *running) script(t *testing.T, line string) (out, errs string, status in
 }
 
 // requireNextHolderIsAlone checks that a process has exited when the next holder of the key "job" starts.
-func (r *running) requireNextHolderIsAlone(t *testing.T, pid int) {
+func (r *testCluster) requireNextHolderIsAlone(t *testing.T, pid int) {
 	t.Helper()
-	_, errs, status := r.ask(t, fmt.Sprintf("lock job -- test ! -e /proc/%d", pid))
+	_, errs, status := r.run(t, fmt.Sprintf("lock job -- test ! -e /proc/%d", pid))
 	require.Equal(t, statusOK, status, errs)
 }
 
@@ -149,7 +149,7 @@ func TestLockOutlastsAllProcessesOfTheJob(t *testing.T) {
 		pid := nextPID(t, out)
 		require.True(t, out.Scan())
 		require.Eventually(t, func() bool { _, err := os.Stat("/proc/" + out.Text()); return err != nil }, 20*time.Second, time.Millisecond)
-		_, errs, status := r.ask(t, "lock job --try true")
+		_, errs, status := r.run(t, "lock job --try true")
 		require.Equal(t, statusTaken, status, errs)
 		require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
 		require.Error(t, wait(t, cmd))
@@ -224,7 +224,7 @@ func TestLockSurvivesOneUnresponsiveMember(t *testing.T) {
 	r.shell(t, "pause-node 1", "ok") // the one that commands ask first
 	require.True(t, out.Scan(), "the job was stopped")
 	require.NoError(t, wait(t, cmd))
-	_, errs, status := r.with("PAXOSKV_TIMEOUT=10s").ask(t, "lock job --try true")
+	_, errs, status := r.with("PAXOSKV_TIMEOUT=10s").run(t, "lock job --try true")
 	require.Equal(t, statusOK, status, errs)
 }
 

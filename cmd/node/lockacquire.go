@@ -17,15 +17,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// held is a lock that this program holds or waits for.
-type held struct {
-	*asking
+// clusterLock is a lock that this program holds or waits for.
+type clusterLock struct {
+	*remoteCommand
 	dialer dialer
 	key    any
-	// holder is the value of the key, and pid the process that the key is tied to.
-	holder []byte
-	pid    etf.Pid
-	rev    any
+	// value is the value of the key, and pid the process that the key is tied to.
+	value []byte
+	pid   etf.Pid
+	rev   any
 }
 
 var (
@@ -35,7 +35,7 @@ var (
 
 // acquire puts the key each time it becomes free, until the members confirm that this process holds it. With
 // once it returns errLocked instead of waiting for another holder.
-func (l *held) acquire(ctx context.Context, once bool) (*guard, error) {
+func (l *clusterLock) acquire(ctx context.Context, once bool) (*guard, error) {
 	for began := time.Now(); ; {
 		g, err := l.attempt(ctx)
 		switch {
@@ -56,12 +56,12 @@ func (l *held) acquire(ctx context.Context, once bool) (*guard, error) {
 		case once && time.Since(began) > l.timeout/2: // another attempt would exceed the timeout by far
 			return nil, outcome{status: statusNoQuorum, text: "no quorum confirmed the lock in time, so the command did not run; \"./node doctor\" reports why"}
 		}
-		time.Sleep(again)
+		time.Sleep(retryDelay)
 	}
 }
 
 // attempt puts the key, and starts its guard.
-func (l *held) attempt(ctx context.Context) (*guard, error) {
+func (l *clusterLock) attempt(ctx context.Context) (*guard, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
 	r, err := l.report(ctx)
@@ -75,7 +75,7 @@ func (l *held) attempt(ctx context.Context) (*guard, error) {
 	if l.rev, err = l.putKey(ctx); err != nil {
 		return nil, err
 	}
-	if tied, err := l.learn(ctx, "pid", l.key); errors.Is(err, outcomes["not_found"]) || err == nil && tied[0] != etf.Term(l.pid) {
+	if tied, err := l.queryLearner(ctx, "pid", l.key); errors.Is(err, outcomes["not_found"]) || err == nil && tied[0] != etf.Term(l.pid) {
 		return nil, errLocked // by an earlier process with the same number
 	} else if err != nil {
 		return nil, err
@@ -85,24 +85,24 @@ func (l *held) attempt(ctx context.Context) (*guard, error) {
 
 // putKey puts the key and returns its rev, or errLocked if it has another value. The put is fenced, so an attempt on a
 // paused member cannot take effect after either result.
-func (l *held) putKey(ctx context.Context) (rev any, err error) {
-	reply, err := l.put(ctx, l.holder, true, func(opts etf.List) etf.Term {
-		return etf.Tuple{etf.Atom("put"), l.key, l.holder, append(opts, orNoQuorum, etf.Atom("rev"), l.tie())}
+func (l *clusterLock) putKey(ctx context.Context) (rev any, err error) {
+	reply, err := l.put(ctx, l.value, true, func(opts etf.List) etf.Term {
+		return etf.Tuple{etf.Atom("put"), l.key, l.value, append(opts, returnOnNoQuorum, etf.Atom("rev"), l.tie())}
 	})
 	if err != nil {
 		return nil, err
-	} else if !same(reply[0], l.holder) {
+	} else if !sameTerm(reply[0], l.value) {
 		return nil, errLocked
 	}
 	return reply[1], nil
 }
 
 // tie returns the tie of the lock, as it appears in requests and events.
-func (l *held) tie() etf.Term { return etf.Tuple{etf.Atom("pid"), l.pid} }
+func (l *clusterLock) tie() etf.Term { return etf.Tuple{etf.Atom("pid"), l.pid} }
 
 // connectMembers connects to all members at once, because a key can only be tied to a process that a quorum is connected
 // to. When it has a quorum it waits only briefly for the others.
-func (l *held) connectMembers(ctx context.Context, r status.Report) error {
+func (l *clusterLock) connectMembers(ctx context.Context, r status.Report) error {
 	results := make(chan error, len(r.Seats))
 	d := l.dialer
 	for _, seat := range r.Seats {
@@ -120,7 +120,7 @@ func (l *held) connectMembers(ctx context.Context, r status.Report) error {
 				continue
 			}
 			if connected++; connected == paxos.Quorum(r.Size) {
-				enough = time.After(again)
+				enough = time.After(retryDelay)
 			}
 		case <-enough:
 			return nil
@@ -163,7 +163,7 @@ func (d dialer) dial(ctx context.Context, node, reported string) error {
 }
 
 // prefer moves the nodes that respond to the front of those to ask.
-func (l *held) prefer(responds func(node string) bool) {
+func (l *clusterLock) prefer(responds func(node string) bool) {
 	var first, last []string
 	for _, node := range l.nodes {
 		if responds(node) {
@@ -177,7 +177,7 @@ func (l *held) prefer(responds func(node string) bool) {
 
 // untilFree returns a handler of events that returns errFree when the key has no value. It also does so when an
 // indeterminate put of this process has acquired the key, because the process would otherwise wait for itself.
-func (l *held) untilFree() func(event any) error {
+func (l *clusterLock) untilFree() func(event any) error {
 	taken := false
 	return func(event any) error {
 		t, _ := event.(etf.Tuple)
@@ -185,7 +185,7 @@ func (l *held) untilFree() func(event any) error {
 		case len(t) == 0:
 		case t[0] == etf.Atom("chosen") && len(list(t[4])) == 0:
 			return errors.New("the key is never free: what it holds is tied to nothing that ends")
-		case t[0] == etf.Atom("chosen") && same(list(t[4])[0], l.tie()):
+		case t[0] == etf.Atom("chosen") && sameTerm(list(t[4])[0], l.tie()):
 			return errFree
 		case t[0] == etf.Atom("chosen"):
 			taken = true
@@ -199,11 +199,11 @@ func (l *held) untilFree() func(event any) error {
 }
 
 // awaitRelease waits until the key is free, so that the next command gets it at once.
-func (l *held) awaitRelease() {
+func (l *clusterLock) awaitRelease() {
 	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
 	defer cancel()
 	for ctx.Err() == nil {
-		if tied, err := l.learn(ctx, "pid", l.key); err != nil || tied[0] != etf.Term(l.pid) {
+		if tied, err := l.queryLearner(ctx, "pid", l.key); err != nil || tied[0] != etf.Term(l.pid) {
 			return
 		}
 		time.Sleep(time.Millisecond)

@@ -18,7 +18,7 @@ func TestLockFencesAnAbandonedAttempt(t *testing.T) {
 		requests <- request
 		return etf.Tuple{etf.Atom("ok"), []byte("other"), etf.Tuple{1, []byte("n"), 1}}
 	}
-	l := &held{asking: askingFakes(t, windowed{nil}, windowed{locked}), key: "k", holder: []byte("mine")}
+	l := &clusterLock{remoteCommand: commandWithFakes(t, windowed{nil}, windowed{locked}), key: "k", value: []byte("mine")}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var err error
@@ -30,7 +30,7 @@ func TestLockFencesAnAbandonedAttempt(t *testing.T) {
 }
 
 func TestLockDoesNotWaitForItself(t *testing.T) {
-	l := &held{pid: etf.Pid{Node: "a@h", ID: 1001, Creation: 1}}
+	l := &clusterLock{pid: etf.Pid{Node: "a@h", ID: 1001, Creation: 1}}
 	chosen := func(pid etf.Pid) etf.Term {
 		return etf.Tuple{etf.Atom("chosen"), "k", nil, []byte("holder"), etf.List{etf.Tuple{etf.Atom("pid"), pid}}}
 	}

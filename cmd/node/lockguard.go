@@ -72,7 +72,7 @@ func (l *lease) degraded(now time.Time) bool {
 
 // guard pings all nodes of the cluster, each by itself, and reports when the lock may be lost.
 type guard struct {
-	lock   *held
+	lock   *clusterLock
 	cancel context.CancelFunc
 	probes sync.WaitGroup
 	pongs  chan pong
@@ -98,7 +98,7 @@ type pong struct {
 }
 
 // startGuard guards a key that was just put, and returns when the members have confirmed it. ctx bounds only that wait.
-func (l *held) startGuard(ctx context.Context, r status.Report) (*guard, error) {
+func (l *clusterLock) startGuard(ctx context.Context, r status.Report) (*guard, error) {
 	guarding, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	g := &guard{lock: l, cancel: cancel, pongs: make(chan pong), erased: make(chan struct{}, 1), confirmed: make(chan struct{}),
 		done: make(chan struct{}), lease: lease{view: r, pinged: make(map[string]time.Time)}}
@@ -204,7 +204,7 @@ func (g *guard) probe(ctx context.Context, node string) {
 		// A report costs the node a count of its keys, so it is requested only when the members may have changed.
 		if g.isMember(node) {
 			nodes := g.call(ctx, node, store.ClusterName, etf.Atom("nodes_and_cluster_size"))
-			if !same(nodes, known) || g.degraded.Load() && time.Since(reported) > sparePingInterval {
+			if !sameTerm(nodes, known) || g.degraded.Load() && time.Since(reported) > sparePingInterval {
 				r, err := status.Parse(g.call(ctx, node, store.ClusterName, etf.Atom("report")))
 				if err != nil {
 					continue

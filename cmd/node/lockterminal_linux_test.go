@@ -12,7 +12,7 @@ import (
 
 // atTerminal starts a command as the leader of a session with a terminal. $NODE is the program, and $ECHO a job that
 // repeats lines from the terminal.
-func (r *running) atTerminal(t *testing.T, args ...string) (*ptytest.PTY, *exec.Cmd) {
+func (r *testCluster) atTerminal(t *testing.T, args ...string) (*ptytest.PTY, *exec.Cmd) {
 	t.Helper()
 	pty := ptytest.Open(t)
 	cmd := exec.Command(args[0], args[1:]...)

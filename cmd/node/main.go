@@ -41,15 +41,15 @@ func execute(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	defer stop()
 	context.AfterFunc(ctx, stop)
-	c := commandLine()
+	c := rootCommand()
 	c.SetArgs(args)
 	c, err := c.ExecuteContextC(ctx)
-	return statusOf(err, c.CommandPath())
+	return reportError(err, c.CommandPath())
 }
 
-// statusOf prints the error of a command, and returns its exit status.
-func statusOf(err error, command string) int {
-	text, status := explain(err)
+// reportError prints the error of a command, and returns its exit status.
+func reportError(err error, command string) int {
+	text, status := describeError(err)
 	if text != "" {
 		fmt.Fprintf(os.Stderr, "node: %s\n", text)
 	}
@@ -59,8 +59,8 @@ func statusOf(err error, command string) int {
 	return status
 }
 
-// explain is what people read of an error, and its exit status.
-func explain(err error) (text string, status int) {
+// describeError is what people read of an error, and its exit status.
+func describeError(err error) (text string, status int) {
 	var o outcome
 	switch {
 	case err == nil:
@@ -77,8 +77,8 @@ func explain(err error) (text string, status int) {
 	return err.Error(), statusFailed
 }
 
-// commandLine is the command for a node, with the other commands below it.
-func commandLine() *cobra.Command {
+// rootCommand is the command for a node, with the other commands below it.
+func rootCommand() *cobra.Command {
 	cfg := &config.Config{}
 	root := newRoot(nodeCommand(cfg))
 	root.Version = version()
@@ -89,7 +89,7 @@ func commandLine() *cobra.Command {
 		}
 		err := errors.Join(flagsFromEnv(c, os.Stderr), cfg.Inherit(), cfg.Check())
 		if !cfg.Child { // its launcher has said it
-			for _, line := range config.Doubts(os.Environ(), flagsOf(root)) {
+			for _, line := range config.Doubts(os.Environ(), flagNames(root)) {
 				fmt.Fprintf(os.Stderr, "node: %s\n", line)
 			}
 		}
@@ -100,15 +100,15 @@ func commandLine() *cobra.Command {
 	root.SetCompletionCommandGroupID(groupMore)
 	s := &session{cfg: cfg, out: os.Stdout, errs: os.Stderr}
 	s.targets = func(ctx context.Context) ([]string, error) {
-		return registered(ctx, cfg.Host, "with --at NODE or "+config.EnvOf("at"))
+		return registeredNodes(ctx, cfg.Host, "with --at NODE or "+config.EnvOf("at"))
 	}
 	root.AddCommand(localCommand(cfg), renameCommand(), backupCommand(s), restoreCommand(s), lockCommand(s))
 	root.AddCommand(s.commands()...)
 	return root
 }
 
-// flagsOf lists the flags of a command and of those below it.
-func flagsOf(c *cobra.Command) (names []string) {
+// flagNames lists the flags of a command and of those below it.
+func flagNames(c *cobra.Command) (names []string) {
 	add := func(f *pflag.Flag) {
 		if !f.Hidden {
 			names = append(names, f.Name)
@@ -117,7 +117,7 @@ func flagsOf(c *cobra.Command) (names []string) {
 	c.PersistentFlags().VisitAll(add)
 	c.Flags().VisitAll(add)
 	for _, below := range c.Commands() {
-		names = append(names, flagsOf(below)...)
+		names = append(names, flagNames(below)...)
 	}
 	return names
 }
@@ -125,8 +125,8 @@ func flagsOf(c *cobra.Command) (names []string) {
 // Groups of commands in the help text.
 const groupStore, groupNodes, groupTry, groupMore = "store", "nodes", "try", "more"
 
-// secret finds the cookie if it is not on the command line.
-func secret(cfg *config.Config) (err error) {
+// loadCookie finds the cookie if it is not on the command line.
+func loadCookie(cfg *config.Config) (err error) {
 	if cfg.Cookie == "" {
 		cfg.Cookie, err = cookie.Default()
 	}
@@ -136,9 +136,9 @@ func secret(cfg *config.Config) (err error) {
 	return err
 }
 
-// arguments checks that a command has the arguments that its line of usage names. Those in
+// checkArgs checks that a command has the arguments that its line of usage names. Those in
 // brackets may be left out. A shell makes several of one that has blanks or braces.
-func arguments(c *cobra.Command, args []string) error {
+func checkArgs(c *cobra.Command, args []string) error {
 	wanted := strings.Fields(c.Use)[1:]
 	expected := c.Use
 	if len(args) > len(wanted) {

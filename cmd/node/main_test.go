@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	case twoNames:
 		client.Names = 2
 	case losesStore:
-		start = startLosing
+		start = startAndKillStore
 	}
 	panics := make(chan os.Signal, 1)
 	signal.Notify(panics, syscall.SIGUSR1)
@@ -56,8 +56,8 @@ func TestMain(m *testing.M) {
 	main()
 }
 
-// startLosing starts a real node whose cluster service ends for good.
-func startLosing(ctx context.Context, cfg config.Config, log *slog.Logger) (*node, error) {
+// startAndKillStore starts a real node whose cluster service ends for good.
+func startAndKillStore(ctx context.Context, cfg config.Config, log *slog.Logger) (*node, error) {
 	n, err := startNode(ctx, cfg, log)
 	if err == nil {
 		n.Node().ProcessByName("PaxosKV.ClusterSup").Kill()
@@ -150,7 +150,7 @@ func TestStatusWithoutAStore(t *testing.T) {
 
 // If others can read the cookie file, nothing starts.
 func TestBadCookieFile(t *testing.T) {
-	for command, want := range map[string]int{"1": statusFailed, "local": statusFailed, "doctor": statusBlind} {
+	for command, want := range map[string]int{"1": statusFailed, "local": statusFailed, "doctor": statusCannotCheck} {
 		cmd := program(t, command)
 		home := t.TempDir()
 		cmd.Env = append(cmd.Env, "HOME="+home)
@@ -172,7 +172,7 @@ func TestDoctorThatCannotLook(t *testing.T) {
 	out, errs, status := doctor()
 	require.Empty(t, out)
 	require.Contains(t, errs, "EPMD on 127.0.0.1 does not answer")
-	require.Equal(t, statusBlind, status)
+	require.Equal(t, statusCannotCheck, status)
 	out, _, status = doctor("1", "--json")
 	require.Contains(t, out, `"no store node responds"`)
 	require.Equal(t, statusFindings, status)
@@ -196,9 +196,9 @@ func TestNodesToName(t *testing.T) {
 	}
 }
 
-// untilASignal runs a program until it has written a line of error output, which it returns.
+// firstLineThenStop runs a program until it has written a line of error output, which it returns.
 // A signal is an orderly end.
-func untilASignal(t *testing.T, cmd *exec.Cmd) string {
+func firstLineThenStop(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
 	errs := lines(t, cmd, cmd.StderrPipe)
 	require.True(t, errs.Scan())

@@ -12,10 +12,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// connectedCommand is for scripts that wait until a cluster is complete.
-func connectedCommand(s *session) *cobra.Command {
-	a := s.asking("term", "size", "nodes", "quorum")
-	return askCommand(a, "cluster", "print the size, the nodes that are connected, and whether there is a quorum", `
+// clusterInfoCommand is for scripts that wait until a cluster is complete.
+func clusterInfoCommand(s *session) *cobra.Command {
+	a := s.newRemoteCommand("term", "size", "nodes", "quorum")
+	return clusterCommand(a, "cluster", "print the size, the nodes that are connected, and whether there is a quorum", `
 Prints the cluster size, the connected nodes and whether there is a quorum, as the first node that replies sees
 them. Unlike "./node status" it succeeds without a quorum.`,
 		func(ctx context.Context, _ []string) error {
@@ -34,14 +34,14 @@ them. Unlike "./node status" it succeeds without a quorum.`,
 			for _, name := range names {
 				nodes = append(nodes, etf.Atom(name))
 			}
-			return a.print.only(etf.List{etf.Tuple{etf.Atom("size"), r.Size}, etf.Tuple{etf.Atom("nodes"), nodes}, etf.Tuple{etf.Atom("quorum"), r.Quorum}},
-				r.Size, erlang{nodes}, r.Quorum)
+			return a.print.printOne(etf.List{etf.Tuple{etf.Atom("size"), r.Size}, etf.Tuple{etf.Atom("nodes"), nodes}, etf.Tuple{etf.Atom("quorum"), r.Quorum}},
+				r.Size, termCell{nodes}, r.Quorum)
 		})
 }
 
 // report is what a node says of itself.
-func (a *asking) report(ctx context.Context) (r status.Report, err error) {
-	reply, err := a.ask(ctx, store.ClusterName, func(etf.List) etf.Term { return etf.Atom("report") })
+func (a *remoteCommand) report(ctx context.Context) (r status.Report, err error) {
+	reply, err := a.send(ctx, store.ClusterName, func(etf.List) etf.Term { return etf.Atom("report") })
 	if err != nil {
 		return r, err
 	}
@@ -49,9 +49,9 @@ func (a *asking) report(ctx context.Context) (r status.Report, err error) {
 }
 
 func membersCommand(s *session) *cobra.Command {
-	a := s.asking("table", "node", "state")
+	a := s.newRemoteCommand("table", "node", "state")
 	a.print.list = true
-	return askCommand(a, "members", "list the members: the nodes that hold a seat", `
+	return clusterCommand(a, "members", "list the members: the nodes that hold a seat", `
 Lists the members, and the state in which one node sees them: connected, away (not connected), or restarted
 (it does not have its seat back yet). "./node doctor" asks all of them.`,
 		func(ctx context.Context, _ []string) error {
@@ -75,8 +75,8 @@ Lists the members, and the state in which one node sees them: connected, away (n
 }
 
 func statusCommand(s *session) *cobra.Command {
-	a := s.asking("table", "node", "cluster", "epoch", "members", "size", "quorum")
-	return askCommand(a, "status", "say whether there is a quorum", `
+	a := s.newRemoteCommand("table", "node", "cluster", "epoch", "members", "size", "quorum")
+	return clusterCommand(a, "status", "say whether there is a quorum", `
 Prints the state of the cluster as the first node that answers sees it. Without a quorum the exit status
 is 4; "./node doctor" then says why.`,
 		func(ctx context.Context, _ []string) error {

@@ -49,7 +49,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 	}
 	err = paxoskv.Default().WaitForBucket(ctx)
 	if err == nil {
-		_, err = on.Node().Spawn(handsName, gen.ProcessOptions{}, &hands{node: on.Node(), wire: wire})
+		_, err = on.Node().Spawn(adminServerName, gen.ProcessOptions{}, &adminServer{node: on.Node(), wire: wire})
 	}
 	if err != nil {
 		on.Stop()

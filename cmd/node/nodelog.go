@@ -28,7 +28,7 @@ func withLog(cfg config.Config, serve func(nodeLog) error) error {
 	l := nodeLog{logqueue.Writer(logger, lines), logger, lines}
 	log.SetOutput(l)
 	defer logqueue.Flush(logger)
-	text, status := explain(serve(l))
+	text, status := describeError(serve(l))
 	if text != "" {
 		fmt.Fprintf(l, "node: %s\n", text)
 	}

@@ -63,8 +63,8 @@ func withReasons(all map[etf.Atom]outcome) map[etf.Atom]outcome {
 	return all
 }
 
-// read returns what follows ok in a reply, or an error.
-func read(reply etf.Term, err error) (etf.Tuple, error) {
+// parseReply returns what follows ok in a reply, or an error.
+func parseReply(reply etf.Term, err error) (etf.Tuple, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -80,9 +80,9 @@ func read(reply etf.Term, err error) (etf.Tuple, error) {
 			return nil, o
 		}
 		if why, _ := t[1].(etf.Tuple); len(why) == 2 {
-			if said, ok := why[1].([]byte); ok {
+			if detail, ok := why[1].([]byte); ok {
 				reason, _ = why[0].(etf.Atom)
-				return nil, outcome{cmp.Or(outcomes[reason].status, statusFailed), status.OneLine(string(said)), reason, reason == "bad_request" || reason == "refused"}
+				return nil, outcome{cmp.Or(outcomes[reason].status, statusFailed), status.OneLine(string(detail)), reason, reason == "bad_request" || reason == "refused"}
 			}
 		}
 	}

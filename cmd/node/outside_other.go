@@ -8,4 +8,4 @@ import "os"
 
 func inBackground(*os.File) bool { return false }
 
-func unread(*os.File) bool { return false }
+func awaitReaderExit(*os.File) bool { return false }

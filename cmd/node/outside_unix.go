@@ -14,9 +14,9 @@ func inBackground(terminal *os.File) bool {
 	return err == nil && front != unix.Getpgrp()
 }
 
-// unread waits until the reader of a pipe has gone, which a write would notice only at the next
+// awaitReaderExit waits until the reader of a pipe has gone, which a write would notice only at the next
 // change. It returns false if the system does not tell.
-func unread(pipe *os.File) bool {
+func awaitReaderExit(pipe *os.File) bool {
 	fds := []unix.PollFd{{Fd: int32(pipe.Fd())}}
 	for {
 		if _, err := unix.Poll(fds, -1); err != unix.EINTR {

@@ -10,12 +10,12 @@ import (
 
 func TestAddressOfThePage(t *testing.T) {
 	cfg := config.Config{Web: config.Web{Nodes: []string{":8080"}}}
-	require.Contains(t, page(cfg), " http://localhost:8080")
+	require.Contains(t, statusPageNotice(cfg), " http://localhost:8080")
 	cfg.TLS = config.TLS{Cert: "node.pem", Key: "node.key", CA: "ca.pem"}
 	cfg.Web.Nodes[0] = "10.0.0.1:80"
-	require.Contains(t, page(cfg), " https://10.0.0.1:80")
+	require.Contains(t, statusPageNotice(cfg), " https://10.0.0.1:80")
 	for _, here := range []string{"127.0.0.1:80", "localhost:80", "[::1]:80"} {
 		cfg.Web.Nodes[0] = here
-		require.Contains(t, page(cfg), " http://"+here, "it is not encrypted there")
+		require.Contains(t, statusPageNotice(cfg), " http://"+here, "it is not encrypted there")
 	}
 }

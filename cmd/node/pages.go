@@ -13,7 +13,7 @@ import (
 
 // entry is a key and what belongs to it.
 type entry struct {
-	key, value erlang
+	key, value termCell
 	rev        any
 	ties       []string
 	// keyRevs are the revs of the entries that ties to keys refer to, if the node has sent them.
@@ -24,33 +24,33 @@ type entry struct {
 // put more into a page, and then cannot send it.
 const maxLargeEntries = 3
 
-// entries passes the keys of the bucket to tell page by page, with their entries if whole is set. If a
+// listEntries passes the keys of the bucket to tell page by page, with their entries if whole is set. If a
 // node fails, another one continues. Each page may take as long as the timeout. extensions are
 // options that are left out for nodes that lack them.
-func (a *asking) entries(ctx context.Context, whole bool, tell func([]entry) error, extensions ...etf.Term) error {
+func (a *remoteCommand) listEntries(ctx context.Context, withValues bool, yield func([]entry) error, extensions ...etf.Term) error {
 	all := a.nodes
 	defer func() { a.nodes = all }()
 	begun := false
-	var nodes fallback
+	var nodes optionFallback
 	var bound etf.List // options that limit the pages of a node without the extensions
 	for next := any([]byte{}); next != etf.Atom("done"); {
 		reply, err := nodes.try(func(extended bool) (etf.Tuple, error) {
 			if !extended {
-				return a.page(ctx, next, whole, bound...)
+				return a.fetchPage(ctx, next, withValues, bound...)
 			}
-			return a.page(ctx, next, whole, extensions...)
+			return a.fetchPage(ctx, next, withValues, extensions...)
 		})
 		switch {
 		case errors.Is(err, errNoReply) && nodes.old.Load() && bound == nil && ctx.Err() == nil:
 			bound = etf.List{etf.Tuple{etf.Atom("limit"), maxLargeEntries}}
 			continue
-		case !earlier(err):
+		case !lacksPaging(err):
 		case len(a.nodes) > 1:
 			a.nodes = a.nodes[1:] // while a cluster gets a new release, others know pages
 			continue
 		case !begun:
 			a.nodes = all
-			return a.watched(ctx, tell)
+			return a.listByWatch(ctx, yield)
 		default:
 			err = errors.New("the keys are not complete: the nodes that are left are of an earlier release; list them again")
 		}
@@ -59,13 +59,13 @@ func (a *asking) entries(ctx context.Context, whole bool, tell func([]entry) err
 		}
 		var page []entry
 		for _, e := range list(reply[0]) {
-			if held, _ := e.(etf.Tuple); whole && len(held) == 4 {
-				page = append(page, entry{erlang{held[0]}, erlang{held[1]}, revOf(held[2]), tiesOf(held[3]), keyRevsOf(held[3])})
+			if fields, _ := e.(etf.Tuple); withValues && len(fields) == 4 {
+				page = append(page, entry{termCell{fields[0]}, termCell{fields[1]}, revOf(fields[2]), tiesOf(fields[3]), keyRevsOf(fields[3])})
 			} else {
-				page = append(page, entry{key: erlang{e}})
+				page = append(page, entry{key: termCell{e}})
 			}
 		}
-		if err := tell(page); err != nil {
+		if err := yield(page); err != nil {
 			return err
 		}
 		begun, next = true, reply[1]
@@ -84,11 +84,11 @@ func keyRevsOf(ties any) (revs []paxoskv.Rev) {
 	return revs
 }
 
-func (a *asking) page(ctx context.Context, after any, whole bool, more ...etf.Term) (etf.Tuple, error) {
+func (a *remoteCommand) fetchPage(ctx context.Context, after any, withValues bool, more ...etf.Term) (etf.Tuple, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	reply, err := read(a.ask(ctx, store.ActorName(store.DefaultBucket, store.Acceptor), func(opts etf.List) etf.Term {
-		if opts = append(opts, etf.Tuple{etf.Atom("page"), after}); whole {
+	reply, err := parseReply(a.send(ctx, store.ActorName(store.DefaultBucket, store.Acceptor), func(opts etf.List) etf.Term {
+		if opts = append(opts, etf.Tuple{etf.Atom("page"), after}); withValues {
 			opts = append(opts, etf.Atom("entries"))
 		}
 		return etf.Tuple{etf.Atom("keys"), append(opts, more...)}
@@ -99,8 +99,8 @@ func (a *asking) page(ctx context.Context, after any, whole bool, more ...etf.Te
 	return reply, err
 }
 
-// earlier says whether a node has refused a page because its release knows none.
-func earlier(err error) bool {
+// lacksPaging says whether a node has refused a page because its release knows none.
+func lacksPaging(err error) bool {
 	var o outcome
 	return errors.As(err, &o) && strings.HasPrefix(o.text, "unknown option {page,")
 }

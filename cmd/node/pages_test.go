@@ -26,7 +26,7 @@ func TestPagesFromSeveralNodes(t *testing.T) {
 		}
 	}
 	first := page([]byte("c1"), "a", "b")
-	a := askingFakes(t, old, func(request etf.Term) etf.Term {
+	a := commandWithFakes(t, old, func(request etf.Term) etf.Term {
 		mu.Lock()
 		again := len(asked) > 0
 		mu.Unlock()
@@ -37,7 +37,7 @@ func TestPagesFromSeveralNodes(t *testing.T) {
 	}, page(etf.Atom("done"), "c"))
 	a.timeout = time.Minute
 	var keys []any
-	require.NoError(t, a.entries(context.Background(), false, func(page []entry) error {
+	require.NoError(t, a.listEntries(context.Background(), false, func(page []entry) error {
 		for _, e := range page {
 			keys = append(keys, e.key.term)
 		}

@@ -21,52 +21,52 @@ import (
 
 // printer prints answers in the chosen form.
 type printer struct {
-	in      *session
-	form    string
-	asked   bool // for this form
-	list    bool // There may be any number of rows.
-	columns []string
-	out     *bufio.Writer // until flush
-	table   *tabwriter.Writer
+	session  *session
+	format   string
+	explicit bool // for this form
+	list     bool // There may be any number of rows.
+	columns  []string
+	out      *bufio.Writer // until flush
+	table    *tabwriter.Writer
 }
 
-var forms = []string{"term", "json", "table"}
+var formats = []string{"term", "json", "table"}
 
-func (p *printer) flags(c *cobra.Command) {
+func (p *printer) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.VarP(p, "output", "o", "`FORM` of the answer: term, json (a line for each) or table, which cuts long values")
-	_ = c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp))
+	_ = c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // Set sets the form. It implements pflag.Value.
 func (p *printer) Set(form string) error {
-	p.form, p.asked = form, true
-	if !slices.Contains(forms, form) {
+	p.format, p.explicit = form, true
+	if !slices.Contains(formats, form) {
 		return errors.New("it is not one of term, json and table")
 	}
 	return nil
 }
 
-func (p *printer) String() string { return p.form }
+func (p *printer) String() string { return p.format }
 
 // Type implements pflag.Value.
 func (p *printer) Type() string { return "FORM" }
 
-// cellMost is how many characters a table shows of a value: the longest widens all rows.
-const cellMost = 100
+// maxCellWidth is how many characters a table shows of a value: the longest widens all rows.
+const maxCellWidth = 100
 
 // row prints an answer, with the next flush: the term whole, or cells with a value for each column.
 func (p *printer) row(whole any, cells ...any) error {
-	if r := p.in.reply; r != nil && !p.asked {
+	if r := p.session.reply; r != nil && !p.explicit {
 		r.rows = append(r.rows, whole)
 		return nil
 	}
 	if p.out == nil {
-		p.out = bufio.NewWriter(p.in.out)
+		p.out = bufio.NewWriter(p.session.out)
 	}
-	switch p.form {
+	switch p.format {
 	case "json":
-		return p.object(p.out, cells)
+		return p.printJSON(p.out, cells)
 	case "table":
 		if p.table == nil {
 			p.table = tabwriter.NewWriter(p.out, 8, 8, 2, ' ', 0)
@@ -74,24 +74,24 @@ func (p *printer) row(whole any, cells ...any) error {
 		}
 		texts := make([]string, len(cells))
 		for i, cell := range cells {
-			texts[i] = cut(text(cell), cellMost)
+			texts[i] = truncate(cellText(cell), maxCellWidth)
 		}
 		_, err := fmt.Fprintln(p.table, strings.Join(texts, "\t"))
 		return err
 	}
-	_, err := fmt.Fprintln(p.out, text(erlang{whole}))
+	_, err := fmt.Fprintln(p.out, cellText(termCell{whole}))
 	return err
 }
 
-// only prints an answer of one row.
-func (p *printer) only(whole any, cells ...any) error {
+// printOne prints an answer of one row.
+func (p *printer) printOne(whole any, cells ...any) error {
 	return errors.Join(p.row(whole, cells...), p.flush())
 }
 
 // flush prints the rows, and aligns those of a table.
 func (p *printer) flush() error {
-	if r := p.in.reply; r != nil {
-		r.list, r.plain = p.list, p.asked
+	if r := p.session.reply; r != nil {
+		r.list, r.plain = p.list, p.explicit
 	}
 	var err error
 	if p.table != nil {
@@ -103,13 +103,13 @@ func (p *printer) flush() error {
 	return err
 }
 
-// erlang is a cell with a term. Others hold words and numbers of the program's own.
-type erlang struct{ term any }
+// termCell is a cell with a term. Others hold words and numbers of the program's own.
+type termCell struct{ term any }
 
-// object prints the cells that have a value, with the names of their columns, as one line
+// printJSON prints the cells that have a value, with the names of their columns, as one line
 // of JSON. A term is there twice: as text that term.Parse reads, and for programs that know
 // JSON only. Many terms are the same in JSON.
-func (p *printer) object(w io.Writer, cells []any) error {
+func (p *printer) printJSON(w io.Writer, cells []any) error {
 	var b strings.Builder
 	fields := json.NewEncoder(&b)
 	fields.SetEscapeHTML(false) // binaries begin with <<
@@ -119,9 +119,9 @@ func (p *printer) object(w io.Writer, cells []any) error {
 		errs = errors.Join(errs, fields.Encode(v))
 	}
 	for i, cell := range cells {
-		if t, ok := cell.(erlang); ok {
+		if t, ok := cell.(termCell); ok {
 			field(p.columns[i], term.Format(t.term))
-			field(p.columns[i]+"_json", plain(t.term))
+			field(p.columns[i]+"_json", jsonValue(t.term))
 		} else if cell != nil {
 			field(p.columns[i], cell)
 		}
@@ -131,12 +131,12 @@ func (p *printer) object(w io.Writer, cells []any) error {
 	return errors.Join(errs, err)
 }
 
-// text is a cell of a table.
-func text(cell any) string {
+// cellText is a cell of a table.
+func cellText(cell any) string {
 	switch v := cell.(type) {
 	case nil:
 		return "-"
-	case erlang:
+	case termCell:
 		return status.OneLine(term.Format(v.term))
 	case []string:
 		return cmp.Or(status.OneLine(strings.Join(v, ", ")), "-")
@@ -144,9 +144,9 @@ func text(cell any) string {
 	return fmt.Sprint(cell)
 }
 
-// plain converts a term for JSON: an atom, a binary and a list of characters become strings,
+// jsonValue converts a term for JSON: an atom, a binary and a list of characters become strings,
 // a tuple an array. A term that JSON has no form for becomes its text.
-func plain(v any) any {
+func jsonValue(v any) any {
 	switch v := v.(type) {
 	case bool, int, int64, uint64, float64, etf.Atom:
 		return v
@@ -155,7 +155,7 @@ func plain(v any) any {
 			return string(v)
 		}
 	case string, etf.List:
-		if text, ok := characters(v); ok {
+		if text, ok := printableString(v); ok {
 			return text
 		}
 		return array(list(v))
@@ -164,7 +164,7 @@ func plain(v any) any {
 	case term.Map:
 		object := make(map[string]any, len(v))
 		for _, pair := range v {
-			object[fieldName(pair.Key)] = plain(pair.Value)
+			object[fieldName(pair.Key)] = jsonValue(pair.Value)
 		}
 		return object
 	}
@@ -176,15 +176,15 @@ func fieldName(key any) string {
 	if b, ok := key.([]byte); ok && utf8.Valid(b) {
 		return string(b)
 	}
-	if text, ok := characters(key); ok {
+	if text, ok := printableString(key); ok {
 		return text
 	}
 	return term.Format(key)
 }
 
-// characters returns the text of a list that Erlang prints as a string. It formats only flat
+// printableString returns the text of a list that Erlang prints as a string. It formats only flat
 // lists of numbers: formatting each level of a nested list would take quadratic time.
-func characters(v any) (text string, ok bool) {
+func printableString(v any) (text string, ok bool) {
 	var runes []rune
 	for _, item := range list(v) {
 		if number(item) == 0 {
@@ -201,7 +201,7 @@ func characters(v any) (text string, ok bool) {
 func array[T any, L ~[]T](list L) []any {
 	out := make([]any, len(list))
 	for i, v := range list {
-		out[i] = plain(any(v))
+		out[i] = jsonValue(any(v))
 	}
 	return out
 }

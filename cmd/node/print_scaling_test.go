@@ -28,7 +28,7 @@ func TestPrintingNestedTermsIsLinear(t *testing.T) {
 			require.NoError(t, err)
 			return allocatedBy(func() {
 				textOf(v)
-				require.NoError(t, p.object(io.Discard, []any{erlang{v}}))
+				require.NoError(t, p.printJSON(io.Discard, []any{termCell{v}}))
 			})
 		}
 		require.Less(t, cost(1000), 30*cost(100), name)

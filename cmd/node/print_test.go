@@ -35,7 +35,7 @@ func TestTermsInJSON(t *testing.T) {
 		v, err := term.Parse(text)
 		require.NoError(t, err, text)
 		var out strings.Builder
-		require.NoError(t, p.object(&out, []any{erlang{v}}))
+		require.NoError(t, p.printJSON(&out, []any{termCell{v}}))
 		quoted, err := json.Marshal(text)
 		require.NoError(t, err)
 		require.JSONEq(t, `{"key":`+string(quoted)+`,"key_json":`+plain+`}`, out.String())
@@ -46,9 +46,9 @@ func TestTermsInJSON(t *testing.T) {
 // A table aligns its columns, so one long value would widen every row.
 func TestLongValuesInTables(t *testing.T) {
 	var out strings.Builder
-	p := printer{in: &session{out: &out}, form: "table", columns: []string{"key", "value"}}
-	require.NoError(t, p.row(nil, erlang{"k"}, erlang{strings.Repeat("é", 1000)}))
-	require.NoError(t, p.only(nil, erlang{"long"}, erlang{"v"}))
+	p := printer{session: &session{out: &out}, format: "table", columns: []string{"key", "value"}}
+	require.NoError(t, p.row(nil, termCell{"k"}, termCell{strings.Repeat("é", 1000)}))
+	require.NoError(t, p.printOne(nil, termCell{"long"}, termCell{"v"}))
 	lines := strings.Split(out.String(), "\n")
 	require.LessOrEqual(t, utf8.RuneCountInString(lines[1]), 120)
 	require.True(t, strings.HasSuffix(lines[1], "..."))

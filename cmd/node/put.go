@@ -26,18 +26,18 @@ it is read from standard input; with --text it is no term, but any text or file.
   ./node put nightly started --new --until +1h && ./job   # on one host only`
 
 func putCommand(s *session) *cobra.Command {
-	a := s.asking("term", "key", "value", "rev")
+	a := s.newRemoteCommand("term", "key", "value", "rev")
 	var ties etf.List
 	var isNew, isText bool
 	c := keyCommand(a, "put KEY VALUE", "put a value under a key that has none", putHelp,
 		func(ctx context.Context, args []string) error {
-			kv, err := s.terms(args[:1])
+			kv, err := s.parseTerms(args[:1])
 			if err != nil {
 				return err
 			}
 			if isText {
 				kv = append(kv, []byte(args[1]))
-			} else if value, err := s.terms(args[1:]); err != nil && !meansText(args[1]) {
+			} else if value, err := s.parseTerms(args[1:]); err != nil && !looksLikeText(args[1]) {
 				return fmt.Errorf("%w; with --text it may be any text", err)
 			} else if err != nil {
 				return err
@@ -48,21 +48,21 @@ func putCommand(s *session) *cobra.Command {
 			if isNew { // only then: after a retry, the node may not know which attempt created the entry
 				reply = "created"
 			}
-			held, err := a.put(ctx, kv[1], isNew || len(ties) > 0, func(opts etf.List) etf.Term {
-				return etf.Tuple{etf.Atom("put"), kv[0], kv[1], append(append(opts, orNoQuorum, reply), ties...)}
+			result, err := a.put(ctx, kv[1], isNew || len(ties) > 0, func(opts etf.List) etf.Term {
+				return etf.Tuple{etf.Atom("put"), kv[0], kv[1], append(append(opts, returnOnNoQuorum, reply), ties...)}
 			})
 			if err != nil {
 				return err
 			}
-			err = a.print.only(held[0], erlang{kv[0]}, erlang{held[0]}, revOf(held[1]))
-			if s.shell && s.reply == nil && slices.ContainsFunc(kv, quotedTerm) {
+			err = a.print.printOne(result[0], termCell{kv[0]}, termCell{result[0]}, revOf(result[1]))
+			if s.shell && s.reply == nil && slices.ContainsFunc(kv, isQuotedTerm) {
 				fmt.Fprintln(s.out, "that is an atom, since this shell needs no quotes around terms")
 			}
 			switch {
 			case err != nil:
-			case isNew && held[2] != true:
+			case isNew && result[2] != true:
 				return exit(statusNotNew)
-			case !same(kv[1], held[0]):
+			case !sameTerm(kv[1], result[0]):
 				return exit(statusTaken)
 			}
 			return err
@@ -70,7 +70,7 @@ func putCommand(s *session) *cobra.Command {
 	ask := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if args[1] == "-" { // before the time for the answer begins
-			if args[1], err = s.input(c.Context()); err != nil {
+			if args[1], err = s.readValue(c.Context()); err != nil {
 				return err
 			}
 		}
@@ -91,23 +91,23 @@ func putCommand(s *session) *cobra.Command {
 		return etf.Atom(name), err
 	}))
 	c.Flags().Func("key", "tie it to another `KEY`", tie("key", term.Parse))
-	c.Flags().Func("pid", "tie it to a process, `PID`, as the command spawn prints it", tie("pid", pidOf))
-	c.Flags().Func("until", "erase the key at a `TIME`: +60s, +1d, 2026-12-24T08:00Z, or milliseconds since 1970", tie("until", until))
-	a.withoutQuorum(c)
+	c.Flags().Func("pid", "tie it to a process, `PID`, as the command spawn prints it", tie("pid", parsePID))
+	c.Flags().Func("until", "erase the key at a `TIME`: +60s, +1d, 2026-12-24T08:00Z, or milliseconds since 1970", tie("until", parseDeadline))
+	a.addNoQuorumFlag(c)
 	return c
 }
 
-// quotedTerm says whether somebody has put a term into quotes, as the shells of operating systems
+// isQuotedTerm says whether somebody has put a term into quotes, as the shells of operating systems
 // need it.
-func quotedTerm(v etf.Term) bool {
+func isQuotedTerm(v etf.Term) bool {
 	atom, _ := v.(etf.Atom)
 	inner, err := term.Parse(string(atom))
 	_, word := inner.(etf.Atom)
 	return err == nil && !word
 }
 
-// inputMost is more than any value may have, in bytes.
-const inputMost = 1 << 30
+// maxInputBytes is more than any value may have, in bytes.
+const maxInputBytes = 1 << 30
 
 // stdin is standard input until ctx ends: nothing else ends a read of a terminal.
 func stdin(ctx context.Context) io.Reader {
@@ -120,22 +120,22 @@ func stdin(ctx context.Context) io.Reader {
 	return r
 }
 
-// input reads a value from standard input.
-func (s *session) input(ctx context.Context) (string, error) {
+// readValue reads a value from standard input.
+func (s *session) readValue(ctx context.Context) (string, error) {
 	if s.shell {
 		return "", fmt.Errorf("%w: a shell reads its commands from there: write the value, or use the program: ./node put KEY -", config.ErrUsage)
 	}
-	text, err := io.ReadAll(io.LimitReader(stdin(ctx), inputMost+1))
-	if err == nil && len(text) > inputMost {
-		err = fmt.Errorf("standard input has more than %d bytes, which no value may have", inputMost)
+	text, err := io.ReadAll(io.LimitReader(stdin(ctx), maxInputBytes+1))
+	if err == nil && len(text) > maxInputBytes {
+		err = fmt.Errorf("standard input has more than %d bytes, which no value may have", maxInputBytes)
 	}
 	return string(text), err
 }
 
-// withoutQuorum adds the flag for what happens without a quorum.
-func (a *asking) withoutQuorum(c *cobra.Command) {
+// addNoQuorumFlag adds the flag for what happens without a quorum.
+func (a *remoteCommand) addNoQuorumFlag(c *cobra.Command) {
 	c.Flags().Func("no-quorum", "`WHAT` to do if there is no quorum: retry until the timeout, or return (retry)", func(what string) error {
-		a.hasty = what == "return"
+		a.failFast = what == "return"
 		if what != "return" && what != "retry" {
 			return fmt.Errorf("it is neither retry nor return")
 		}
@@ -143,12 +143,12 @@ func (a *asking) withoutQuorum(c *cobra.Command) {
 	})
 }
 
-// orNoQuorum makes a node answer at once if it has no quorum, so that another one is
+// returnOnNoQuorum makes a node answer at once if it has no quorum, so that another one is
 // asked.
-var orNoQuorum = etf.Tuple{etf.Atom("no_quorum"), etf.Atom("return")}
+var returnOnNoQuorum = etf.Tuple{etf.Atom("no_quorum"), etf.Atom("return")}
 
-// pidOf reads a process identifier.
-func pidOf(text string) (any, error) {
+// parsePID reads a process identifier.
+func parsePID(text string) (any, error) {
 	v, err := term.Parse(text)
 	if _, ok := v.(etf.Pid); !ok && err == nil {
 		err = fmt.Errorf("%s is not the pid of a process, such as #Pid<node1@127.0.0.1.1011.0.83169587>", shorten(text))
@@ -156,8 +156,8 @@ func pidOf(text string) (any, error) {
 	return v, err
 }
 
-// until reads a time for the store.
-func until(s string) (any, error) {
+// parseDeadline reads a time for the store.
+func parseDeadline(s string) (any, error) {
 	t, err := typed.Time(s, time.Now())
 	return t.UnixMilli(), err
 }

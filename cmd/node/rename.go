@@ -29,7 +29,7 @@ func renameCommand() *cobra.Command {
 			if dir == "" {
 				return fmt.Errorf("%w: --data-dir is missing: the directory of a node", config.ErrUsage)
 			}
-			if names.New, err = newNames(args); err != nil {
+			if names.New, err = parseNames(args); err != nil {
 				return err
 			}
 			r, err := disk.Rename(dir, names)
@@ -51,8 +51,8 @@ func renameCommand() *cobra.Command {
 	return c
 }
 
-// newNames reads OLD=NEW, or OLD for a node that keeps its name.
-func newNames(args []string) (map[string]string, error) {
+// parseNames reads OLD=NEW, or OLD for a node that keeps its name.
+func parseNames(args []string) (map[string]string, error) {
 	names := make(map[string]string)
 	for _, arg := range args {
 		old, name, changes := strings.Cut(arg, "=")

@@ -9,10 +9,10 @@ import (
 )
 
 func TestNewNames(t *testing.T) {
-	names, err := newNames([]string{"kv@old=kv@NEW", "KV@new", "kv@OLD=kv@other"})
+	names, err := parseNames([]string{"kv@old=kv@NEW", "KV@new", "kv@OLD=kv@other"})
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"kv@old": "kv@NEW", "KV@new": "KV@new", "kv@OLD": "kv@other"}, names)
-	_, err = newNames([]string{"kv@a=kv@NEW", "kv@b=kv@new"})
+	_, err = parseNames([]string{"kv@a=kv@NEW", "kv@b=kv@new"})
 	require.ErrorIs(t, err, config.ErrUsage)
 	require.ErrorContains(t, err, "same host")
 }

@@ -15,26 +15,26 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// reply is what a script in a shell gets for a line: {ok,Value}, {stale,Value}, ok or
+// scriptReply is what a script in a shell gets for a line: {ok,Value}, {stale,Value}, ok or
 // {error,Reason}, in one line.
-type reply struct {
+type scriptReply struct {
 	rows  etf.List
 	list  bool // Value is all rows, however many there are.
 	stale bool
 	plain bool // The rows were printed, in the form that the line asks for.
 }
 
-// refusal is an error that is in the reply, with the text of that.
-type refusal struct {
+// replyError is an error that is in the reply, with the text of that.
+type replyError struct {
 	error
 	text string
 }
 
-func (r refusal) Error() string { return r.text }
-func (r refusal) Unwrap() error { return r.error }
+func (r replyError) Error() string { return r.text }
+func (r replyError) Unwrap() error { return r.error }
 
 // write writes the reply, with help if that is what the line was for.
-func (r *reply) write(out io.Writer, help string, err error) error {
+func (r *scriptReply) write(out io.Writer, help string, err error) error {
 	var v any = etf.Atom("ok")
 	failed := err != nil && err != exit(statusTaken) && !errors.Is(err, shell.ErrEnd)
 	tag := etf.Atom("ok")
@@ -45,7 +45,7 @@ func (r *reply) write(out io.Writer, help string, err error) error {
 	case failed && err == exit(statusNotNew):
 		v = etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("not_new"), r.rows[0]}}
 	case failed:
-		v = etf.Tuple{etf.Atom("error"), termOf(err)}
+		v = etf.Tuple{etf.Atom("error"), errorReason(err)}
 	case r.plain:
 		return nil
 	case r.list:
@@ -58,13 +58,13 @@ func (r *reply) write(out io.Writer, help string, err error) error {
 	text := status.OneLine(term.Format(v))
 	fmt.Fprintln(out, text)
 	if failed {
-		return refusal{err, text}
+		return replyError{err, text}
 	}
 	return err
 }
 
-// termOf is the term for an error.
-func termOf(err error) any {
+// errorReason is the term for an error.
+func errorReason(err error) any {
 	var o outcome
 	why := strings.TrimPrefix(err.Error(), config.ErrUsage.Error()+": ")
 	switch {

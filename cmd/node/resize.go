@@ -17,9 +17,9 @@ import (
 )
 
 func resizeCommand(s *session) *cobra.Command {
-	a := s.asking("term", "size")
+	a := s.newRemoteCommand("term", "size")
 	a.timeout = time.Minute
-	return askCommand(a, "resize N", "change the number of members to N", `
+	return clusterCommand(a, "resize N", "change the number of members to N", `
 Changes how many nodes vote, in steps of one that the members decide. If the nodes that are there are not
 enough for all steps, it changes nothing, and says what to do. It returns when it is done, and says what it
 waits for. After an error the size stays what it is; only after status 5 it may still change.`,
@@ -31,42 +31,42 @@ waits for. After an error the size stays what it is; only after status 5 it may 
 			if err = a.resize(ctx, size); err != nil {
 				return err
 			}
-			return a.print.only(etf.Atom("ok"), size)
+			return a.print.printOne(etf.Atom("ok"), size)
 		})
 }
 
-// sayEvery is how often a resize says what it waits for, if that has changed.
-const sayEvery = 2 * time.Second
+// progressInterval is how often a resize says what it waits for, if that has changed.
+const progressInterval = 2 * time.Second
 
 // resize asks for a size, and says what it waits for.
-func (a *asking) resize(ctx context.Context, size int) error {
+func (a *remoteCommand) resize(ctx context.Context, size int) error {
 	done := make(chan error, 1)
-	go func() { done <- a.askResize(ctx, size) }()
-	for said := ""; ; {
+	go func() { done <- a.requestResize(ctx, size) }()
+	for printed := ""; ; {
 		select {
 		case err := <-done:
 			return err
-		case <-time.After(sayEvery):
+		case <-time.After(progressInterval):
 		}
-		if now := a.progress(ctx); now != said && ctx.Err() == nil {
-			fmt.Fprintf(a.in.errs, "node: %s\n", now)
-			said = now
+		if now := a.resizeProgress(ctx); now != printed && ctx.Err() == nil {
+			fmt.Fprintf(a.session.errs, "node: %s\n", now)
+			printed = now
 		}
 	}
 }
 
-// askResize asks until a node answers that it is done, or cannot be. The node works on it until
+// requestResize asks until a node answers that it is done, or cannot be. The node works on it until
 // shortly before ctx ends.
-func (a *asking) askResize(ctx context.Context, size int) error {
+func (a *remoteCommand) requestResize(ctx context.Context, size int) error {
 	for options, untried := true, len(a.nodes)-1; ; {
-		reply, err := a.askOnce(ctx, store.ClusterName, func(opts etf.List) etf.Term {
+		reply, err := a.sendOnce(ctx, store.ClusterName, func(opts etf.List) etf.Term {
 			request := etf.Tuple{etf.Atom("resize_cluster"), size}
 			if options {
 				request = append(request, etf.List{opts[0], etf.Tuple{etf.Atom("no_quorum"), etf.Atom("return")}, etf.Atom("why")})
 			}
 			return request
 		})
-		_, err = read(reply, err)
+		_, err = parseReply(reply, err)
 		var o outcome
 		errors.As(err, &o)
 		switch {
@@ -88,27 +88,27 @@ func (a *asking) askResize(ctx context.Context, size int) error {
 	}
 }
 
-// progress says how far a resize has come, and what it waits for. ctx may have ended.
-func (a *asking) progress(ctx context.Context) string {
+// resizeProgress says how far a resize has come, and what it waits for. ctx may have ended.
+func (a *remoteCommand) resizeProgress(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	r, err := a.report(ctx)
 	if err != nil {
 		return err.Error()
 	}
-	so := fmt.Sprintf("the size is %d so far", r.Size)
+	progress := fmt.Sprintf("the size is %d so far", r.Size)
 	if !r.Quorum {
-		return fmt.Sprintf("%s, and there is no quorum without %s", so, strings.Join(r.Missing, ", "))
+		return fmt.Sprintf("%s, and there is no quorum without %s", progress, strings.Join(r.Missing, ", "))
 	}
 	for i, s := range r.Seats {
 		if a.connect(ctx, s.Node, len(r.Seats)-i) != nil {
-			so += fmt.Sprintf("; %s does not answer", s.Node)
+			progress += fmt.Sprintf("; %s does not answer", s.Node)
 			continue
 		}
 		reply, err := a.Call(ctx, s.Node, store.ClusterName, etf.Atom("report"))
-		if member, wrong := status.Parse(reply.Term); err == nil && wrong == nil && !member.Voting {
-			so += fmt.Sprintf("; %s has copied %d of %d parts of what the others hold", s.Node, member.Merged, member.ToMerge)
+		if member, parseErr := status.Parse(reply.Term); err == nil && parseErr == nil && !member.Voting {
+			progress += fmt.Sprintf("; %s has copied %d of %d parts of what the others hold", s.Node, member.Merged, member.ToMerge)
 		}
 	}
-	return so
+	return progress
 }

@@ -27,28 +27,28 @@ backup. The command can be repeated.
 With --bucket, a backup of one bucket is put into BUCKET. Of a backup of several, only BUCKET is restored.`
 
 func restoreCommand(s *session) *cobra.Command {
-	a := s.asking("term")
-	c := askCommand(a, "restore", "put the keys of a backup", restoreHelp, nil)
-	c.Args = redirected("a backup is read from standard input: ./node restore <")
+	a := s.newRemoteCommand("term")
+	c := clusterCommand(a, "restore", "put the keys of a backup", restoreHelp, nil)
+	c.Args = rejectFileArg("a backup is read from standard input: ./node restore <")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		file, err := archive.Read(stdin(c.Context()))
 		if err != nil {
 			return cmp.Or(c.Context().Err(), err)
 		}
 		defer file.Close()
-		if file.Parts, err = assignBuckets(file.Parts, a.chosenBucket(c), os.Stderr); err != nil {
+		if file.Parts, err = assignBuckets(file.Parts, a.bucketFlag(c), os.Stderr); err != nil {
 			return err
 		}
-		return a.asClient(c.Context(), func() error { return a.restore(c.Context(), file) })
+		return a.withClient(c.Context(), func() error { return a.restore(c.Context(), file) })
 	}
-	a.ofBucket(c)
+	a.addBucketFlag(c)
 	c.Flags().Lookup("bucket").Usage = "restore only this `BUCKET`, or into it (default the bucket of each key)"
 	c.Flags().Lookup("output").Hidden = true
 	return c
 }
 
-// redirected rejects a file name as an argument. The error shows the redirection to use instead.
-func redirected(how string) cobra.PositionalArgs {
+// rejectFileArg rejects a file name as an argument. The error shows the redirection to use instead.
+func rejectFileArg(how string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			return fmt.Errorf("%w: %s %s", config.ErrUsage, how, status.OneLine(args[0]))
@@ -93,17 +93,17 @@ func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]
 }
 
 // restore checks the backup against the cluster, and then puts its keys.
-func (a *asking) restore(ctx context.Context, file *archive.Archive) error {
-	r := &restoring{asking: a, file: file}
+func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive) error {
+	r := &restorer{remoteCommand: a, file: file}
 	buckets, err := r.prepare(ctx)
 	if err != nil {
-		return inContext("nothing was put", err)
+		return withPrefix("nothing was put", err)
 	}
 	total := 0
 	for _, p := range file.Parts {
 		total += len(p.Records)
 		if err := r.restorePart(ctx, p, buckets[p.Bucket]); err != nil {
-			return inContext(fmt.Sprintf("the restore stopped after %d keys; repeat the command to continue", r.restored), err)
+			return withPrefix(fmt.Sprintf("the restore stopped after %d keys; repeat the command to continue", r.restored), err)
 		}
 	}
 	fmt.Printf("restored: %d, holding something else: %d, left out since what they were tied to is gone: %d\n",
@@ -116,12 +116,12 @@ func (a *asking) restore(ctx context.Context, file *archive.Archive) error {
 
 // prepare checks that the cluster can take every key, and raises its tokens. It returns the
 // buckets, with those that the restore creates.
-func (r *restoring) prepare(ctx context.Context) (map[string]clusterBucket, error) {
+func (r *restorer) prepare(ctx context.Context) (map[string]clusterBucket, error) {
 	buckets, err := r.buckets(ctx)
 	if err != nil {
 		return nil, err
 	}
-	report, err := r.timelyReport(ctx)
+	report, err := r.reportWithTimeout(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +155,7 @@ func (r *restoring) prepare(ctx context.Context) (map[string]clusterBucket, erro
 
 // raiseTokens makes all later tokens higher than token. Nodes up to c78995d cannot; their tokens start
 // at the time of day, which suffices unless a clock was ahead.
-func (a *asking) raiseTokens(ctx context.Context, token uint64, node status.Report) error {
+func (a *remoteCommand) raiseTokens(ctx context.Context, token uint64, node status.Report) error {
 	if token == 0 {
 		return nil
 	}

@@ -28,11 +28,11 @@ const (
 	bytesPerTimeout = 2 << 20
 )
 
-// restoring puts the keys of a backup.
-type restoring struct {
-	*asking
+// restorer puts the keys of a backup.
+type restorer struct {
+	*remoteCommand
 	file     *archive.Archive
-	fallback fallback
+	fallback optionFallback
 	// maxBytes bounds the size of the puts in flight. A larger put runs alone.
 	maxBytes int
 	// unstarted is set if the current bucket need not run on the node. If its kind is unknown, only a
@@ -45,11 +45,11 @@ type restoring struct {
 	revs map[*archive.Record]any
 }
 
-func (r *restoring) restorePart(ctx context.Context, p *archive.Part, bucket clusterBucket) error {
+func (r *restorer) restorePart(ctx context.Context, p *archive.Part, bucket clusterBucket) error {
 	if len(p.Records) == 0 && p.Kind != archive.Emptiable {
 		return nil
 	}
-	if err := r.use(p.Bucket, bucket); err != nil {
+	if err := r.useBucket(p.Bucket, bucket); err != nil {
 		return err
 	}
 	r.unstarted = !bucket.reported && (bucket.kind != archive.Undecided || p.Kind == archive.Emptiable || p.Kind == archive.Permanent)
@@ -73,7 +73,7 @@ func (r *restoring) restorePart(ctx context.Context, p *archive.Part, bucket clu
 			puts.Go(func() error {
 				defer room.Release(weight)
 				if err := r.restoreKey(ctx, record); err != nil {
-					return inContext(r.file.Describe(record), err)
+					return withPrefix(r.file.Describe(record), err)
 				}
 				return nil
 			})
@@ -88,14 +88,14 @@ func (r *restoring) restorePart(ctx context.Context, p *archive.Part, bucket clu
 }
 
 // rev returns the rev of a restored record in the cluster, or nil.
-func (r *restoring) rev(record *archive.Record) any {
+func (r *restorer) rev(record *archive.Record) any {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.revs[record]
 }
 
 // restoreKey puts one key, unless an entry that it was tied to is not restored, and counts the result.
-func (r *restoring) restoreKey(ctx context.Context, record *archive.Record) error {
+func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error {
 	if record.Orphan || slices.ContainsFunc(record.Targets, func(t *archive.Record) bool { return r.rev(t) == nil }) {
 		return nil
 	}
@@ -122,22 +122,22 @@ func (r *restoring) restoreKey(ctx context.Context, record *archive.Record) erro
 	if err != nil {
 		return err
 	}
-	var held etf.Tuple
+	var result etf.Tuple
 	if diverged {
-		held, err = r.get(ctx, key)
+		result, err = r.get(ctx, key)
 	} else {
-		held, err = r.putKey(ctx, key, value, ties)
+		result, err = r.putKey(ctx, key, value, ties)
 	}
 	if err == outcomes["invalid_value"] { // the deadline has passed, or a target was erased meanwhile
 		return nil
 	} else if err != nil {
 		return err
 	}
-	equal := held != nil && same(held[0], value)
-	identical := equal && (len(held) < 4 || sameTies(list(held[3]), ties))
+	equal := result != nil && sameTerm(result[0], value)
+	identical := equal && (len(result) < 4 || sameTies(list(result[3]), ties))
 	conflict := ""
 	switch {
-	case held == nil:
+	case result == nil:
 		conflict = "is left out, because its configuration was set in this cluster and keeps its value"
 	case !equal:
 		conflict = "holds something else, and keeps it"
@@ -152,11 +152,11 @@ func (r *restoring) restoreKey(ctx context.Context, record *archive.Record) erro
 		if r.bucket != store.DefaultBucket {
 			where = fmt.Sprintf("bucket %q: ", r.bucket)
 		}
-		fmt.Fprintf(os.Stderr, "node: %s%s %s\n", where, text(erlang{key}), conflict)
+		fmt.Fprintf(os.Stderr, "node: %s%s %s\n", where, cellText(termCell{key}), conflict)
 		return nil
 	}
 	if r.restored++; identical {
-		r.revs[record] = held[1]
+		r.revs[record] = result[1]
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func sameTies(has, wanted etf.List) bool {
 
 // hasDiverged reports whether record is a version of a Config that has other versions in the cluster
 // below it. A put of it would replace an acknowledged Set by an older value.
-func (r *restoring) hasDiverged(ctx context.Context, record *archive.Record, key term.Raw) (bool, error) {
+func (r *restorer) hasDiverged(ctx context.Context, record *archive.Record, key term.Raw) (bool, error) {
 	below := int64(0)
 	if record.Previous != nil {
 		if below = record.Previous.Version; r.rev(record.Previous) == nil {
@@ -202,9 +202,9 @@ func (r *restoring) hasDiverged(ctx context.Context, record *archive.Record, key
 }
 
 // get returns the value and rev of a key, or nil.
-func (r *restoring) get(ctx context.Context, key any) (etf.Tuple, error) {
-	held, err := r.fallback.try(func(extended bool) (etf.Tuple, error) {
-		options := etf.List{orNoQuorum, etf.Atom("rev")}
+func (r *restorer) get(ctx context.Context, key any) (etf.Tuple, error) {
+	result, err := r.fallback.try(func(extended bool) (etf.Tuple, error) {
+		options := etf.List{returnOnNoQuorum, etf.Atom("rev")}
 		if extended && r.unstarted {
 			options = append(options, etf.Atom("unstarted"))
 		}
@@ -213,16 +213,16 @@ func (r *restoring) get(ctx context.Context, key any) (etf.Tuple, error) {
 	if err == outcomes["not_found"] {
 		return nil, nil
 	}
-	return held, err
+	return result, err
 }
 
 // putKey returns the value and rev of the key after the put and, from nodes after c78995d, whether it
 // was created and its ties. It repeats only a put that has changed nothing: asking.put fences the
 // attempts of one call, and not those of the call before.
-func (r *restoring) putKey(ctx context.Context, key, value term.Raw, ties etf.List) (etf.Tuple, error) {
+func (r *restorer) putKey(ctx context.Context, key, value term.Raw, ties etf.List) (etf.Tuple, error) {
 	timeout := r.timeout * time.Duration(1+(len(key)+len(value))/bytesPerTimeout)
 	send := func(extended bool) (etf.Tuple, error) {
-		options := etf.List{orNoQuorum, etf.Atom("rev")}
+		options := etf.List{returnOnNoQuorum, etf.Atom("rev")}
 		for _, tie := range ties {
 			if !extended {
 				tie = tie.(etf.Tuple)[:2]
@@ -242,12 +242,12 @@ func (r *restoring) putKey(ctx context.Context, key, value term.Raw, ties etf.Li
 		})
 	}
 	for attempt := 1; ; attempt++ {
-		held, err := r.fallback.try(send)
+		result, err := r.fallback.try(send)
 		if attempt == maxRestoreAttempts || err != outcomes["busy"] && err != outcomes["timeout"] {
-			return held, err
+			return result, err
 		}
 		select {
-		case <-time.After(time.Duration(attempt) * again):
+		case <-time.After(time.Duration(attempt) * retryDelay):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

@@ -13,30 +13,30 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// restart is how long a node, or the port mapper that it served, may be away before a command
+// restartGrace is how long a node, or the port mapper that it served, may be away before a command
 // says so: others take over from a port mapper within that time.
-const restart = 300 * time.Millisecond
+const restartGrace = 300 * time.Millisecond
 
-// restarts says whether nodes that do not answer since a time may be about to.
-func restarts(nodes []doctor.Node, since time.Time) bool {
+// mayBeRestarting says whether nodes that do not answer since a time may be about to.
+func mayBeRestarting(nodes []doctor.Node, since time.Time) bool {
 	passing := []doctor.Reach{doctor.Unregistered, doctor.Unmapped, doctor.Refused, doctor.HungUp}
-	return time.Since(since) < restart &&
+	return time.Since(since) < restartGrace &&
 		!slices.ContainsFunc(nodes, func(n doctor.Node) bool { return !slices.Contains(passing, n.Reach) })
 }
 
 // hasTime says whether there is time to ask once more.
 func hasTime(ctx context.Context) bool {
 	deadline, bounded := ctx.Deadline()
-	return ctx.Err() == nil && (!bounded || time.Until(deadline) > 3*again)
+	return ctx.Err() == nil && (!bounded || time.Until(deadline) > 3*retryDelay)
 }
 
 // proposerName is the server that takes puts, for every bucket.
 var proposerName = store.ActorName(store.DefaultBucket, store.Proposer)
 
-// ask sends a request that is safe to repeat. If a node does not reply, it asks the next one.
-func (a *asking) ask(ctx context.Context, server string, request func(opts etf.List) etf.Term) (etf.Term, error) {
+// send sends a request that is safe to repeat. If a node does not reply, it asks the next one.
+func (a *remoteCommand) send(ctx context.Context, server string, request func(opts etf.List) etf.Term) (etf.Term, error) {
 	for {
-		reply, err := a.askInTurn(ctx, server, true, anyNode(request))
+		reply, err := a.tryNodes(ctx, server, true, sameRequest(request))
 		if !errors.Is(err, errNoReply) || !hasTime(ctx) {
 			return reply, err
 		}
@@ -49,10 +49,10 @@ func (a *asking) ask(ctx context.Context, server string, request func(opts etf.L
 // Nodes of c78995d and 9fe3901 have no windows. There, a put is retried only if its key is
 // permanent, and only its own value is a definite result. once rules that out: the put has ties, or
 // its caller needs to know whether it created the entry.
-func (a *asking) put(ctx context.Context, value any, once bool, request func(opts etf.List) etf.Term) (etf.Tuple, error) {
+func (a *remoteCommand) put(ctx context.Context, value any, once bool, request func(opts etf.List) etf.Term) (etf.Tuple, error) {
 	indeterminate, permanent := outcomes["indeterminate"], !once && a.bucket == store.DefaultBucket
 	var window, earlier paxos.Window
-	doubt, unfenced := false, false
+	uncertain, unfenced := false, false
 	attempt := func(ctx context.Context, node string, opts etf.List) (_ etf.Term, err error) {
 		switch window, err = a.window(ctx, node, earlier.To); {
 		case err != nil:
@@ -61,15 +61,15 @@ func (a *asking) put(ctx context.Context, value any, once bool, request func(opt
 			if opts = append(opts, windowOption("window", window)); !earlier.IsZero() {
 				opts = append(opts, windowOption("earlier", earlier))
 			}
-		case doubt && !permanent:
+		case uncertain && !permanent:
 			return nil, indeterminate
 		default:
-			unfenced = doubt
+			unfenced = uncertain
 		}
 		return request(opts), nil
 	}
 	for {
-		reply, err := a.askInTurn(ctx, proposerName, true, attempt)
+		reply, err := a.tryNodes(ctx, proposerName, true, attempt)
 		switch {
 		case isError(reply, "expired"):
 			if a.samples.Clear(); hasTime(ctx) {
@@ -79,7 +79,7 @@ func (a *asking) put(ctx context.Context, value any, once bool, request func(opt
 		case isError(reply, "undecidable"):
 			return nil, indeterminate
 		case errors.Is(err, errNoReply) || isError(reply, "indeterminate"):
-			doubt, unfenced = true, unfenced || window.IsZero()
+			uncertain, unfenced = true, unfenced || window.IsZero()
 			if !hasTime(ctx) || unfenced && !permanent {
 				return nil, indeterminate
 			}
@@ -89,10 +89,10 @@ func (a *asking) put(ctx context.Context, value any, once bool, request func(opt
 			earlier.To = max(earlier.To, window.To)
 			continue
 		}
-		held, err := read(reply, err)
-		if doubt && (err != nil || unfenced && !same(held[0], value)) {
+		result, err := parseReply(reply, err)
+		if uncertain && (err != nil || unfenced && !sameTerm(result[0], value)) {
 			return nil, indeterminate // an earlier attempt may still take effect
 		}
-		return held, err
+		return result, err
 	}
 }

@@ -19,9 +19,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// member is a server of a fake node, with a reply or a function that returns one. Without a reply
+// fakeServer is a server of a fake node, with a reply or a function that returns one. Without a reply
 // its node ends when it is asked.
-type member struct {
+type fakeServer struct {
 	gen.Server
 	reply etf.Term
 	end   func()
@@ -33,7 +33,7 @@ type windowed struct{ reply etf.Term }
 // unresponsive is the reply of a fake node that stays connected and never replies.
 type unresponsive struct{}
 
-func (m *member) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
+func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
 	reply := m.reply
 	request, _ = requests.Opened(request)
 	if t, _ := request.(etf.Tuple); len(t) > 0 && t[0] == etf.Atom("ballot_clock") {
@@ -58,10 +58,10 @@ func (m *member) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request etf.
 	return reply, gen.ServerStatusOK
 }
 
-// askingFakes is a command that asks nodes with these replies, in this order.
-func askingFakes(t *testing.T, replies ...etf.Term) *asking {
+// commandWithFakes is a command that asks nodes with these replies, in this order.
+func commandWithFakes(t *testing.T, replies ...etf.Term) *remoteCommand {
 	t.Helper()
-	a := &asking{bucket: store.DefaultBucket}
+	a := &remoteCommand{bucket: store.DefaultBucket}
 	var err error
 	a.Client, err = client.Start(t.Context(), client.Options{Host: "127.0.0.1", Cookie: "c", Patience: time.Minute})
 	require.NoError(t, err)
@@ -75,7 +75,7 @@ func askingFakes(t *testing.T, replies ...etf.Term) *asking {
 		t.Cleanup(wire.Stop)
 		for _, server := range []string{proposerName, store.ActorName(store.DefaultBucket, store.Acceptor),
 			store.ActorName(store.DefaultBucket, store.Learner), store.ClusterName} {
-			_, err = n.Spawn(server, gen.ProcessOptions{}, &member{reply: reply, end: wire.Stop})
+			_, err = n.Spawn(server, gen.ProcessOptions{}, &fakeServer{reply: reply, end: wire.Stop})
 			require.NoError(t, err)
 		}
 		a.Wire.SetAddress(name, net.JoinHostPort("127.0.0.1", strconv.Itoa(int(wire.Port()))))
@@ -110,7 +110,7 @@ func TestPutAfterTheEndOfANode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := askingFakes(t, c.replies...)
+			a := commandWithFakes(t, c.replies...)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			held, err := a.put(ctx, "v", c.once, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("put"), "k", "v", opts} })
@@ -126,16 +126,16 @@ func TestPutAfterTheEndOfANode(t *testing.T) {
 
 func TestUnresponsiveNodeLeavesTimeForTheNext(t *testing.T) {
 	t.Parallel()
-	a := askingFakes(t, unresponsive{}, etf.Atom("ok"))
+	a := commandWithFakes(t, unresponsive{}, etf.Atom("ok"))
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 	defer cancel()
-	_, err := read(a.ask(ctx, proposerName, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("get"), "k", opts} }))
+	_, err := parseReply(a.send(ctx, proposerName, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("get"), "k", opts} }))
 	require.NoError(t, err)
 }
 
 func TestOversizedPutIsRefusedBeforeItIsSent(t *testing.T) {
 	t.Parallel()
-	a := askingFakes(t, nil)
+	a := commandWithFakes(t, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	huge := make([]byte, 129<<20)
@@ -165,10 +165,10 @@ func TestEmptyIsRetriedOnlyForOneGeneration(t *testing.T) {
 	for name, c := range map[string]struct {
 		generation etf.Term
 		err        error
-	}{"current nodes": {current, nil}, "nodes of c78995d": {unknown, mayBeEmptied}} {
+	}{"current nodes": {current, nil}, "nodes of c78995d": {unknown, errEmptyIndeterminate}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := askingFakes(t, node(c.generation, nil), node(c.generation, etf.Atom("ok")))
+			a := commandWithFakes(t, node(c.generation, nil), node(c.generation, etf.Atom("ok")))
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			require.Equal(t, c.err, a.empty(ctx))
@@ -181,6 +181,6 @@ func TestResizeSkipsNodesWithoutQuorum(t *testing.T) {
 	stalled := etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("no_quorum"), []byte("the disk does not respond")}}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	require.NoError(t, askingFakes(t, stalled, stalled, etf.Atom("ok")).askResize(ctx, 5))
-	require.EqualError(t, askingFakes(t, stalled, stalled).askResize(ctx, 5), "the disk does not respond")
+	require.NoError(t, commandWithFakes(t, stalled, stalled, etf.Atom("ok")).requestResize(ctx, 5))
+	require.EqualError(t, commandWithFakes(t, stalled, stalled).requestResize(ctx, 5), "the disk does not respond")
 }

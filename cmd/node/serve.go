@@ -30,8 +30,8 @@ const stopTimeout = 5 * time.Second
 var start = startNode
 
 var (
-	errNodeFailed = errors.New("the node failed")
-	errNoStop     = errors.New("the node did not stop in time")
+	errNodeFailed  = errors.New("the node failed")
+	errStopTimeout = errors.New("the node did not stop in time")
 )
 
 const nodeHelp = `Starts a node of the store and opens a shell on it. In a terminal the shell edits lines; from a
@@ -54,17 +54,17 @@ func nodeCommand(cfg *config.Config) *cobra.Command {
 			if len(args) == 0 {
 				return fmt.Errorf("%w: a node is missing: its number, _ or NAME@HOST; to try things, \"./node local\" starts three", config.ErrUsage)
 			}
-			if _, err := numberOf(c, cfg, args[0]); err != nil || len(args) == 1 {
+			if _, err := parseNodeArg(c, cfg, args[0]); err != nil || len(args) == 1 {
 				return err
 			}
 			return fmt.Errorf("%w: %s is not expected here", config.ErrUsage, quote(args[1]))
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			number, err := numberOf(c, cfg, args[0])
+			number, err := parseNodeArg(c, cfg, args[0])
 			if err != nil {
 				return err
 			}
-			if err := secret(cfg); err != nil {
+			if err := loadCookie(cfg); err != nil {
 				return err
 			}
 			return withLog(*cfg, func(log nodeLog) error { return serveNode(c.Context(), *cfg, number, log) })
@@ -76,11 +76,11 @@ func nodeCommand(cfg *config.Config) *cobra.Command {
 	return c
 }
 
-// lowest stands for the lowest free number, and unnumbered for a node with a name.
-const lowest, unnumbered = -1, -2
+// lowestFree stands for the lowest free number, and unnumbered for a node with a name.
+const lowestFree, unnumbered = -1, -2
 
-// numberOf reads the node's number from the command line.
-func numberOf(c *cobra.Command, cfg *config.Config, who string) (int, error) {
+// parseNodeArg reads the node's number from the command line.
+func parseNodeArg(c *cobra.Command, cfg *config.Config, who string) (int, error) {
 	who = typed.Value(who)
 	n, numbered := config.Number(who)
 	switch {
@@ -89,13 +89,13 @@ func numberOf(c *cobra.Command, cfg *config.Config, who string) (int, error) {
 	case who == "_" && cfg.DataDir != "":
 		return 0, fmt.Errorf("%w: --data-dir belongs to one node: give that node's number or name instead of _", config.ErrUsage)
 	case who == "_":
-		return lowest, nil
+		return lowestFree, nil
 	case config.IsNode(who):
 		cfg.Name = who
 		_, cfg.Host, _ = strings.Cut(who, "@")
 		return unnumbered, nil
 	}
-	return 0, fmt.Errorf("%w: %s (a node is a number from 0 to %d, _ or NAME@HOST)", config.ErrUsage, noCommand(c, who), config.MostNodes)
+	return 0, fmt.Errorf("%w: %s (a node is a number from 0 to %d, _ or NAME@HOST)", config.ErrUsage, unknownCommandText(c, who), config.MostNodes)
 }
 
 // serveNode runs one node and its shell.
@@ -120,9 +120,9 @@ func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) 
 	if cfg.NoEPMD { // for the doctor
 		cfg.Ports[name] = cfg.Port
 	}
-	s := &session{cfg: &cfg, client: client.Of(n.wire, n.Node()), own: true}
+	s := &session{cfg: &cfg, client: client.Of(n.wire, n.Node()), embedded: true}
 	s.targets = func(context.Context) ([]string, error) { return []string{name}, nil }
-	err = s.talk(ctx, &shell.Shell{Prompt: name + "> ", Greeting: name + " is up; help lists the commands", Logs: log.lines})
+	err = s.runShell(ctx, &shell.Shell{Prompt: name + "> ", Greeting: name + " is up; help lists the commands", Logs: log.lines})
 	if cause := context.Cause(ctx); errors.Is(cause, errNodeFailed) {
 		return cause
 	}
@@ -136,7 +136,7 @@ func startAny(ctx context.Context, cfg config.Config, number int, log *slog.Logg
 		return start(ctx, cfg, log)
 	}
 	last := number
-	if number == lowest {
+	if number == lowestFree {
 		number, last = 1, config.MostNodes
 	}
 	for {
@@ -172,7 +172,7 @@ func stopNode(n *node) error {
 	case <-stopped:
 		return nil
 	case <-time.After(stopTimeout):
-		return errNoStop
+		return errStopTimeout
 	}
 }
 
@@ -181,8 +181,8 @@ func atTerminal() bool {
 	return term.IsTerminal(int(os.Stdin.Fd())) && term.IsTerminal(int(os.Stdout.Fd()))
 }
 
-// talk opens a shell, if there is to be one, and returns when that or ctx has ended.
-func (s *session) talk(ctx context.Context, sh *shell.Shell) (err error) {
+// runShell opens a shell, if there is to be one, and returns when that or ctx has ended.
+func (s *session) runShell(ctx context.Context, sh *shell.Shell) (err error) {
 	if s.cfg.Child {
 		fmt.Println(local.Ready)
 		var stop context.CancelFunc
@@ -199,7 +199,7 @@ func (s *session) talk(ctx context.Context, sh *shell.Shell) (err error) {
 	if atTerminal() {
 		err = sh.Terminal(ctx, os.Stdin, os.Stdout)
 	} else {
-		s.reply = &reply{}
+		s.reply = &scriptReply{}
 		err = sh.Pipe(ctx, os.Stdin, os.Stdout)
 	}
 	s.disconnect()

@@ -26,24 +26,24 @@ type session struct {
 	targets func(context.Context) ([]string, error)
 	client  *client.Client // nil until a command needs it
 
-	shell bool
-	own   bool      // The shell is that of a node, and client belongs to that.
-	local *launched // The nodes of "node local"; nil in other shells.
-	reply *reply    // For scripts in a shell; nil for people, and for the program.
+	shell    bool
+	embedded bool          // The shell is that of a node, and client belongs to that.
+	local    *localCluster // The nodes of "node local"; nil in other shells.
+	reply    *scriptReply  // For scripts in a shell; nil for people, and for the program.
 }
 
 // commands are those that the program and the shells have.
 func (s *session) commands() []*cobra.Command {
-	return append(handCommands(s), putCommand(s), getCommand(s), keysCommand(s), infoCommand(s), watchCommand(s), emptyCommand(s),
+	return append(adminCommands(s), putCommand(s), getCommand(s), keysCommand(s), infoCommand(s), watchCommand(s), emptyCommand(s),
 		tieCommand(s, "pid", "print the process that a key is tied to"), tieCommand(s, "node", "print the node that a key is tied to"),
-		membersCommand(s), resizeCommand(s), statusCommand(s), connectedCommand(s), doctorCommand(s))
+		membersCommand(s), resizeCommand(s), statusCommand(s), clusterInfoCommand(s), doctorCommand(s))
 }
 
 // newRoot is a command for others to be below.
 func newRoot(c *cobra.Command) *cobra.Command {
 	c.SilenceErrors, c.SilenceUsage, c.SuggestionsMinimumDistance = true, true, 2
-	c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: asInScripts} // node may be Node.js
-	c.SetHelpFunc(help)
+	c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: programName} // node may be Node.js
+	c.SetHelpFunc(printHelp)
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %w", config.ErrUsage, err) })
 	c.AddGroup(&cobra.Group{ID: groupStore, Title: "Use a cluster that runs, without joining it:"}, &cobra.Group{ID: groupNodes, Title: "Nodes:"},
 		&cobra.Group{ID: groupTry, Title: "Try things with nodes of this program:"}, &cobra.Group{ID: groupMore, Title: "More:"})
@@ -51,13 +51,13 @@ func newRoot(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// table has the commands of a shell. Each line gets new ones, because they keep their flags.
-func (s *session) table() *cobra.Command {
-	root := newRoot(&cobra.Command{Use: asInScripts, Long: "Each line is a command of the program, for this cluster. " +
-		"Leave out the " + asInScripts + ", and the quotes around terms."})
+// shellCommands has the commands of a shell. Each line gets new ones, because they keep their flags.
+func (s *session) shellCommands() *cobra.Command {
+	root := newRoot(&cobra.Command{Use: programName, Long: "Each line is a command of the program, for this cluster. " +
+		"Leave out the " + programName + ", and the quotes around terms."})
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(s.commands()...)
-	root.AddCommand(&cobra.Command{Use: "exit", Short: "end the shell and its nodes", GroupID: groupMore, Args: arguments,
+	root.AddCommand(&cobra.Command{Use: "exit", Short: "end the shell and its nodes", GroupID: groupMore, Args: checkArgs,
 		RunE: func(*cobra.Command, []string) error { return s.exit() }})
 	if s.local != nil {
 		root.AddCommand(s.local.commands(s)...)
@@ -68,7 +68,7 @@ func (s *session) table() *cobra.Command {
 
 func (s *session) exit() error {
 	if s.local != nil && s.local.at != 0 {
-		return reasoned(s.local.Do(s.local.at, (*local.Node).Stop))
+		return nodeOutcome(s.local.Do(s.local.at, (*local.Node).Stop))
 	}
 	return shell.ErrEnd
 }
@@ -79,19 +79,19 @@ func (s *session) run(ctx context.Context, line string, out io.Writer) error {
 	var help bytes.Buffer
 	s.out = out
 	if s.reply != nil {
-		s.reply = &reply{}
-		err := s.command(ctx, line, &help)
+		s.reply = &scriptReply{}
+		err := s.runCommand(ctx, line, &help)
 		return s.reply.write(out, help.String(), err)
 	}
-	err := s.command(ctx, line, out)
-	if text, _ := explain(err); text != "" && !errors.Is(err, shell.ErrEnd) {
+	err := s.runCommand(ctx, line, out)
+	if text, _ := describeError(err); text != "" && !errors.Is(err, shell.ErrEnd) {
 		fmt.Fprintln(out, strings.TrimPrefix(text, config.ErrUsage.Error()+": "))
 	}
 	return err
 }
 
-// command runs the command of a line. A panic ends only this, because the node serves others.
-func (s *session) command(ctx context.Context, line string, help io.Writer) (err error) {
+// runCommand runs the command of a line. A panic ends only this, because the node serves others.
+func (s *session) runCommand(ctx context.Context, line string, help io.Writer) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("the command has failed: %v", p)
@@ -101,14 +101,14 @@ func (s *session) command(ctx context.Context, line string, help io.Writer) (err
 		return fmt.Errorf("%w: the line is longer than %d bytes", config.ErrUsage, shell.MaxLine)
 	}
 	if s.local != nil {
-		if line, err = s.local.turn(line); err != nil {
+		if line, err = s.local.parseAt(line); err != nil {
 			return err
 		} else if strings.TrimSpace(line) == "" {
 			return fmt.Errorf("%w: COMMAND is missing; expected: at N COMMAND", config.ErrUsage)
 		}
 	}
-	root := s.table()
-	args, err := argumentsOf(root, line)
+	root := s.shellCommands()
+	args, err := parseLine(root, line)
 	if err != nil {
 		return err
 	}
@@ -119,11 +119,11 @@ func (s *session) command(ctx context.Context, line string, help io.Writer) (err
 }
 
 // connect returns the client, and starts one if there is none.
-func (s *session) connect(ctx context.Context, patience time.Duration) (*client.Client, error) {
+func (s *session) connect(ctx context.Context, timeout time.Duration) (*client.Client, error) {
 	if s.client != nil {
 		return s.client, nil
 	}
-	o, err := clientOptions(s.cfg, patience)
+	o, err := clientOptions(s.cfg, timeout)
 	if err == nil {
 		s.client, err = client.Start(ctx, o)
 	}
@@ -131,14 +131,14 @@ func (s *session) connect(ctx context.Context, patience time.Duration) (*client.
 }
 
 // clientOptions are for a client that connects to nodes as the command line says.
-func clientOptions(cfg *config.Config, patience time.Duration) (client.Options, error) {
+func clientOptions(cfg *config.Config, timeout time.Duration) (client.Options, error) {
 	files, err := loadTLS(cfg.TLS)
-	return client.Options{Host: cfg.Host, Cookie: cfg.Cookie, FormerCookies: cfg.FormerCookies, TLS: files, Patience: patience}, err
+	return client.Options{Host: cfg.Host, Cookie: cfg.Cookie, FormerCookies: cfg.FormerCookies, TLS: files, Patience: timeout}, err
 }
 
 // disconnect ends a client that belongs to no node.
 func (s *session) disconnect() {
-	if s.client != nil && !s.own {
+	if s.client != nil && !s.embedded {
 		s.client.Stop()
 		s.client = nil
 	}

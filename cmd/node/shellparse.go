@@ -15,20 +15,20 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// asInScripts begins a line that was copied from a script, or from the manual.
-const asInScripts = "./node"
+// programName begins a line that was copied from a script, or from the manual.
+const programName = "./node"
 
-// argumentsOf takes a line of a shell apart. Terms need no quotes, although they may have blanks.
+// parseLine takes a line of a shell apart. Terms need no quotes, although they may have blanks.
 // After the arguments of the command its options may stand without dashes: put a b until +5s.
-func argumentsOf(root *cobra.Command, line string) ([]string, error) {
+func parseLine(root *cobra.Command, line string) ([]string, error) {
 	name, rest := cutWord(strings.TrimSpace(line))
-	copied := name == asInScripts
+	copied := name == programName
 	if copied {
 		name, rest = cutWord(strings.TrimSpace(rest))
 	}
 	c, _, err := root.Find([]string{name})
 	if err != nil || c == root {
-		return nil, fmt.Errorf("%w: %s", config.ErrUsage, noCommand(root, name))
+		return nil, fmt.Errorf("%w: %s", config.ErrUsage, unknownCommandText(root, name))
 	}
 	if copied {
 		words, err := scriptWords(rest)
@@ -40,13 +40,13 @@ func argumentsOf(root *cobra.Command, line string) ([]string, error) {
 		word, after := cutWord(rest)
 		spelt, _, given := strings.Cut(word, "=")
 		var value string
-		f := optionOf(c, spelt)
+		f := lookupFlag(c, spelt)
 		if f == nil && len(others) >= len(strings.Fields(c.Use)) {
 			f = c.Flags().Lookup(strings.ReplaceAll(word, "_", "-"))
 		}
 		switch {
 		case f == nil:
-			value, rest, err = argument(rest)
+			value, rest, err = cutArgument(rest)
 			others = append(others, value)
 			if err != nil {
 				return nil, err
@@ -60,7 +60,7 @@ func argumentsOf(root *cobra.Command, line string) ([]string, error) {
 		case strings.TrimSpace(after) == "":
 			return nil, fmt.Errorf("%w: the value of %s is missing", config.ErrUsage, word)
 		}
-		if value, rest, err = argument(strings.TrimSpace(after)); err != nil {
+		if value, rest, err = cutArgument(strings.TrimSpace(after)); err != nil {
 			return nil, err
 		}
 		options = append(options, "--"+f.Name+"="+value)
@@ -127,8 +127,8 @@ func expands(rest string, quoted rune) bool {
 		quoted == 0 && (c == '\'' || c == '"')
 }
 
-// optionOf finds the option that a word with dashes names.
-func optionOf(c *cobra.Command, word string) *pflag.Flag {
+// lookupFlag finds the option that a word with dashes names.
+func lookupFlag(c *cobra.Command, word string) *pflag.Flag {
 	if name, long := strings.CutPrefix(word, "--"); long {
 		return c.Flags().Lookup(name)
 	}
@@ -138,8 +138,8 @@ func optionOf(c *cobra.Command, word string) *pflag.Flag {
 	return nil
 }
 
-// argument cuts off a term, or else a word.
-func argument(text string) (arg, rest string, err error) {
+// cutArgument cuts off a term, or else a word.
+func cutArgument(text string) (arg, rest string, err error) {
 	if _, rest, err = term.ParsePrefix(text); err == nil {
 		return strings.TrimSpace(text[:len(text)-len(rest)]), rest, nil
 	}
@@ -150,17 +150,17 @@ func argument(text string) (arg, rest string, err error) {
 	return arg, rest, nil
 }
 
-// never are commands that people expect, and that there cannot be.
-var never = []string{"delete", "del", "remove", "rm", "erase", "update", "replace", "cas", "incr", "expire"}
+// unsupportedCommands are commands that people expect, and that there cannot be.
+var unsupportedCommands = []string{"delete", "del", "remove", "rm", "erase", "update", "replace", "cas", "incr", "expire"}
 
-// noCommand says that there is no such command, and what there is instead.
-func noCommand(root *cobra.Command, word string) string {
+// unknownCommandText says that there is no such command, and what there is instead.
+func unknownCommandText(root *cobra.Command, word string) string {
 	text := "there is no command " + quote(word)
-	if slices.Contains(never, strings.ToLower(word)) {
+	if slices.Contains(unsupportedCommands, strings.ToLower(word)) {
 		return text + ": a key never changes, and ends with what it is tied to: a process, a node, another key or a time; \"put --help\" says how"
 	}
-	if c, _, err := commandLine().Find([]string{word}); err == nil && c.HasParent() { // such as lock
-		return text + " in this shell: give it in that of your system, as " + asInScripts + " " + word
+	if c, _, err := rootCommand().Find([]string{word}); err == nil && c.HasParent() { // such as lock
+		return text + " in this shell: give it in that of your system, as " + programName + " " + word
 	}
 	if root.Flags().Lookup(word) != nil {
 		return text + "; did you mean --" + word + "?"
@@ -185,13 +185,13 @@ func noCommand(root *cobra.Command, word string) string {
 // complete lists the words that can replace the last one of a line.
 func (s *session) complete(line string) (words []string) {
 	if s.local != nil {
-		rest, err := s.local.turn(line)
+		rest, err := s.local.parseAt(line)
 		if err != nil || rest == "" && line != "" {
 			return nil
 		}
 		line = rest
 	}
-	root := s.table()
+	root := s.shellCommands()
 	before := strings.Fields(line)
 	last := line[strings.LastIndexAny(line, " \t")+1:]
 	if last != "" {
@@ -234,12 +234,12 @@ func quote(text string) string {
 	return `"` + shorten(text) + `"`
 }
 
-func shorten(text string) string { return status.OneLine(cut(text, 40)) }
+func shorten(text string) string { return status.OneLine(truncate(text, 40)) }
 
-// cut leaves so many characters of a text.
-func cut(text string, most int) string {
-	if runes := []rune(text); len(runes) > most {
-		return string(runes[:most]) + "..."
+// truncate leaves so many characters of a text.
+func truncate(text string, limit int) string {
+	if runes := []rune(text); len(runes) > limit {
+		return string(runes[:limit]) + "..."
 	}
 	return text
 }

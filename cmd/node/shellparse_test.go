@@ -18,7 +18,7 @@ import (
 
 // newSession is a shell of a script, with no cluster behind it.
 func newSession() *session {
-	return &session{cfg: &config.Config{Host: "h"}, shell: true, reply: &reply{}, errs: &bytes.Buffer{},
+	return &session{cfg: &config.Config{Host: "h"}, shell: true, reply: &scriptReply{}, errs: &bytes.Buffer{},
 		targets: func(context.Context) ([]string, error) { return nil, outcomes["node_down"] }}
 }
 
@@ -52,7 +52,7 @@ func TestLines(t *testing.T) {
 		"help put":                                "help|--|put",
 		"watch timeout --timeout 1s":              "watch|--timeout=1s|--|timeout",
 	} {
-		args, err := argumentsOf(newSession().table(), line)
+		args, err := parseLine(newSession().shellCommands(), line)
 		require.NoError(t, err, line)
 		require.Equal(t, want, strings.Join(args, "|"))
 	}
@@ -100,8 +100,8 @@ func TestWrongLines(t *testing.T) {
 		})
 	}
 	s := newSession()
-	s.local = &launched{cfg: s.cfg}
-	require.NotContains(t, noCommand(s.table(), "$"), "did you mean at?")
+	s.local = &localCluster{cfg: s.cfg}
+	require.NotContains(t, unknownCommandText(s.shellCommands(), "$"), "did you mean at?")
 	var out bytes.Buffer
 	require.Error(t, newSession().run(context.Background(), "get a", &out))
 	require.ErrorIs(t, newSession().run(context.Background(), "exit", &out), shell.ErrEnd)
@@ -112,13 +112,13 @@ func TestWrongLines(t *testing.T) {
 func TestTextsThatAreNoTerms(t *testing.T) {
 	s := newSession()
 	for _, text := range []string{"user:1", "Bob", "10.0.0.1:80", "/config/db", "my-key", "a@b.c"} {
-		_, err := s.terms([]string{text})
+		_, err := s.parseTerms([]string{text})
 		require.EqualError(t, err, "usage: "+text+" is not an Erlang term: write \""+text+"\" for the text")
 	}
-	_, err := s.terms([]string{"{a b}"})
+	_, err := s.parseTerms([]string{"{a b}"})
 	require.ErrorContains(t, err, "column 4")
 	s.shell = false
-	_, err = s.terms([]string{"user:1"})
+	_, err = s.parseTerms([]string{"user:1"})
 	require.ErrorContains(t, err, `write '"user:1"' for the text`)
 }
 
@@ -128,7 +128,7 @@ func TestHelpInAShell(t *testing.T) {
 	s.reply = nil
 	var shown, program bytes.Buffer
 	require.NoError(t, s.run(context.Background(), "help put", &shown))
-	c := commandLine()
+	c := rootCommand()
 	c.SetOut(&program)
 	c.SetArgs([]string{"help", "put"})
 	require.NoError(t, c.Execute())
@@ -139,7 +139,7 @@ func TestHelpInAShell(t *testing.T) {
 
 // Help fits a terminal of 80 columns. What people copy from it does not run Node.js.
 func TestHelp(t *testing.T) {
-	program, shell := commandLine(), newSession().table()
+	program, shell := rootCommand(), newSession().shellCommands()
 	program.InitDefaultHelpCmd()
 	nodeJS := regexp.MustCompile(`(?m)("|^ +)node \w`)
 	for _, c := range slices.Concat([]*cobra.Command{program, shell}, program.Commands(), shell.Commands()) {
@@ -172,7 +172,7 @@ func TestCopiedLinesAreNotMisread(t *testing.T) {
 		`./node put a $b`: "expand", `./node put a "$b"`: "expand", "./node put a `b`": "expand",
 		`./node put a $1`: "expand", `./node put a "${b}"`: "expand", `./node put a $'b'`: "expand",
 	} {
-		_, err := argumentsOf(newSession().table(), line)
+		_, err := parseLine(newSession().shellCommands(), line)
 		require.ErrorContains(t, err, want, line)
 	}
 }

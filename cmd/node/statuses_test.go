@@ -16,7 +16,7 @@ func TestHelpListsTheExitStatusesOfEachCommand(t *testing.T) {
 		"status": "1 2 4", "backup": "1 2 4", "restore": "1 2 4 5 6", "lock": "1 2 4 6 126 127 128+N",
 		"members": "1 2", "cluster": "1 2", "spawn": "1 2", "kill": "1 2", "bucket": "1 2", "connect": "1 2", "disconnect": "1 2",
 	} {
-		c, _, err := commandLine().Find([]string{name})
+		c, _, err := rootCommand().Find([]string{name})
 		require.NoError(t, err)
 		var help bytes.Buffer
 		c.SetOut(&help)

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// framework is the module that says most about a node, besides the program's own.
-const framework = "github.com/ergo-services/ergo"
+// ergoModule is the module that says most about a node, besides the program's own.
+const ergoModule = "github.com/ergo-services/ergo"
 
 // version says what the program was built from: "paxoskv v1.2.3 4f2a9c1, ergo v1.999.224,
 // go1.26.0". Without a version stamp from go build it has "(devel)" and no revision.
@@ -25,7 +25,7 @@ func version() string {
 	}
 	out := strings.Join(slices.DeleteFunc(own, func(s string) bool { return s == "" }), " ")
 	for _, m := range b.Deps {
-		if m.Path == framework {
+		if m.Path == ergoModule {
 			out += ", ergo " + m.Version
 		}
 	}

@@ -30,13 +30,13 @@ signal comes:
 If the node goes down, another one is asked, and missed is printed.`
 
 func watchCommand(s *session) *cobra.Command {
-	a := s.asking("term", "event", "key", "value", "rev", "ties")
+	a := s.newRemoteCommand("term", "event", "key", "value", "rev", "ties")
 	c := keyCommand(a, "watch [KEY]", "print a key, or all keys, and each change", watchHelp, nil)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if s.reply != nil {
 			return fmt.Errorf("%w: watch has no end, so a script uses the program: ./node watch", config.ErrUsage)
 		}
-		about, err := s.terms(args)
+		about, err := s.parseTerms(args)
 		if err != nil {
 			return err
 		}
@@ -45,14 +45,14 @@ func watchCommand(s *session) *cobra.Command {
 		if !s.shell {
 			signal.Ignore(syscall.SIGPIPE)
 			go func() {
-				if unread(os.Stdout) {
+				if awaitReaderExit(os.Stdout) {
 					stop()
 				}
 			}()
 		}
-		return a.asClient(ctx, func() error {
+		return a.withClient(ctx, func() error {
 			for ctx.Err() == nil {
-				if err := a.watch(ctx, about, a.event); errors.Is(err, syscall.EPIPE) {
+				if err := a.watch(ctx, about, a.printEvent); errors.Is(err, syscall.EPIPE) {
 					return nil
 				} else if err != nil {
 					return err
@@ -65,19 +65,19 @@ func watchCommand(s *session) *cobra.Command {
 }
 
 // watch tells the events of one node until the node goes down, or ctx ends.
-func (a *asking) watch(ctx context.Context, about etf.List, tell func(event any) error) error {
+func (a *remoteCommand) watch(ctx context.Context, keys etf.List, handle func(event any) error) error {
 	listening, stop := context.WithCancel(ctx)
 	defer stop()
 	pid, messages, err := a.Listen(listening)
 	if err != nil {
 		return err
 	}
-	links := a.Wire.Subscribe()
-	defer links.Close()
-	asked, cancel := context.WithTimeout(ctx, a.timeout)
+	connections := a.Wire.Subscribe()
+	defer connections.Close()
+	requestCtx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	_, err = read(a.ask(asked, store.ActorName(a.bucket, store.Learner), func(etf.List) etf.Term {
-		return append(etf.Tuple{etf.Atom("watch"), pid}, about...)
+	_, err = parseReply(a.send(requestCtx, store.ActorName(a.bucket, store.Learner), func(etf.List) etf.Term {
+		return append(etf.Tuple{etf.Atom("watch"), pid}, keys...)
 	}))
 	if err != nil {
 		return err
@@ -87,14 +87,14 @@ func (a *asking) watch(ctx context.Context, about etf.List, tell func(event any)
 		case m := <-messages:
 			event, ours := eventOf(m)
 			if event == etf.Atom("closed") {
-				return tell(etf.Atom("missed"))
+				return handle(etf.Atom("missed"))
 			}
 			if ours {
-				err = tell(event)
+				err = handle(event)
 			}
-		case e := <-links.C:
+		case e := <-connections.C:
 			if !e.Up && e.Peer.Name == a.Wire.Called(a.last.Load().(string)) {
-				return tell(etf.Atom("missed"))
+				return handle(etf.Atom("missed"))
 			}
 		case <-ctx.Done():
 			return nil
@@ -117,16 +117,16 @@ func eventOf(message etf.Term) (event any, ok bool) {
 	return t[2], true
 }
 
-// event prints an event.
-func (a *asking) event(event any) error {
+// printEvent prints an event.
+func (a *remoteCommand) printEvent(event any) error {
 	cells := []any{event, nil, nil, nil, nil}
 	if t, ok := event.(etf.Tuple); ok {
-		cells[0], cells[1] = t[0], erlang{t[1]}
+		cells[0], cells[1] = t[0], termCell{t[1]}
 		if len(t) > 2 {
 			cells[3] = revOf(t[2])
 		}
 		if len(t) > 4 {
-			cells[2], cells[4] = erlang{t[3]}, tiesOf(t[4])
+			cells[2], cells[4] = termCell{t[3]}, tiesOf(t[4])
 		}
 	}
 	return errors.Join(a.print.row(event, cells...), a.print.flush())

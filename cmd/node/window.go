@@ -35,7 +35,7 @@ type ballotSamples struct{ sync.Map }
 // window returns the ballot window, above a counter, for an attempt of a put on node that ends
 // with ctx. It returns the zero Window if the node does not support windows. See "A put retried on
 // another node" in docs/protocol.md.
-func (a *asking) window(ctx context.Context, node string, above uint64) (paxos.Window, error) {
+func (a *remoteCommand) window(ctx context.Context, node string, above uint64) (paxos.Window, error) {
 	cached, _ := a.samples.Load(node)
 	s, ok := cached.(ballotSample)
 	if !ok || time.Since(s.taken) > maxSampleAge {
@@ -43,7 +43,7 @@ func (a *asking) window(ctx context.Context, node string, above uint64) (paxos.W
 		if err != nil {
 			return paxos.Window{}, err
 		}
-		values, err := read(reply.Term, nil)
+		values, err := parseReply(reply.Term, nil)
 		if s = (ballotSample{taken: reply.Received}); err == nil && len(values) == 2 {
 			s.counter, s.supported = requests.Integer(values[0])
 			s.micros, _ = requests.Integer(values[1])
