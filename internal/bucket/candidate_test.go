@@ -34,7 +34,7 @@ func TestCandidatesHearOfTheFirstVote(t *testing.T) {
 	}
 	ends := make(chan error, 1)
 	waits := func() (yes bool) {
-		h.Watches(func(w *watch.Watches, _ *paxos.Output) { yes = w.Contested(key) })
+		h.Watches(func(w *watch.Watches, _ *paxos.Output) { yes = w.HasCandidate(key) })
 		return yes
 	}
 	go func() { ends <- AwaitNext(t.Context(), h.Bucket, "lock", held) }()

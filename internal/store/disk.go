@@ -117,7 +117,7 @@ func (s *Store) restore(o Options, creation uint32, out *paxos.Output) error {
 		return fmt.Errorf("%w: it belongs to %s, but this node is %s", disk.ErrOtherNode, self.Name, s.name)
 	}
 	n := machine.NewNode(self, creation, o.Size, rand.Uint64(), o.Timing)
-	n.Keep()
+	n.EnablePersistence()
 	if err := o.Storage.Load(n.Load); err != nil {
 		return err
 	}

@@ -77,7 +77,7 @@ type atLoss struct {
 
 func (a atLoss) Lost(name string, out *paxos.Output) {
 	a.do()
-	a.Watches.Lost(name, out)
+	a.Watches.OnPeerDown(name, out)
 }
 
 // Those who watch look up buckets when a connection is lost. If state were held, and somebody else waited

@@ -6,7 +6,7 @@ var stalled = []fault{
 		one("node.go", "if n.stall.active { // a fast put", "if false { // a fast put"),
 		own("TestStalledNodeServesThroughOtherMembers"), "Error Trace"},
 	{"a stalled node that keeps waiting for the local promise",
-		one("stall.go", "	n.propose(out, n.proposer.BypassLocal)\n", ""),
+		one("stall.go", "	n.runVolatile(out, n.proposer.BypassLocal)\n", ""),
 		own("TestStalledNodeServesThroughOtherMembers"), "the put that waited for the local promise"},
 	{"a stalled proposer that stays in its epoch",
 		one("stall.go", "next.Epoch > ours.Epoch", "next.Epoch > ours.Epoch && false"),

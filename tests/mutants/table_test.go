@@ -154,7 +154,7 @@ var rounds = []fault{
 		one("acceptor.go", " && r.held.Entry.Rev == m.Entry.Prev", ""),
 		own("TestSuspectedEntryEndsInOneRoundTrip"), "an earlier entry"},
 	{"an entry left to a candidate for ever",
-		one("eraser.go", "n.contested(key):\n			l.left++\n", "n.contested(key):\n"),
+		one("eraser.go", "n.hasCandidate(key):\n			l.delegated++\n", "n.hasCandidate(key):\n"),
 		own("TestCandidateWhoHasLeft"), "Error Trace"},
 	{"a retried put that looks at nothing",
 		one("decide.go", "	if r.Kind == paxos.Put && r.IsRetry() {\n", "	if r.Kind == paxos.Put && len(r.Sent) > 99 {\n"),

@@ -9,6 +9,6 @@ var tokens = []fault{
 		one("tokens.go", "			n.Member.Reserve(now, n.counter.Highest(), w)\n", ""),
 		own("TestRaisedTokensSurviveRestart"), "is not greater than"},
 	{"raised tokens that are acknowledged before they are durable",
-		one("tokens.go", "return !n.keeps || ", "return true || "),
+		one("tokens.go", "return !n.persistent || ", "return true || "),
 		own("TestRaisedTokensSurviveRestart"), "the write has not finished"},
 }

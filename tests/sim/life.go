@@ -131,7 +131,7 @@ func (h *host) start(size int) *life {
 		l.watches.Probe = l.probe
 	}
 	if h.disk != nil {
-		l.n.Keep()
+		l.n.EnablePersistence()
 	}
 	h.life = l
 	w.tracef("%s starts as %s", l.as, l.id)

@@ -14,7 +14,7 @@ type candidate struct {
 	told func(bool)
 }
 
-func (c *candidate) Contested(key paxos.Key) bool { return key == "k" && c.told != nil }
+func (c *candidate) HasCandidate(key paxos.Key) bool { return key == "k" && c.told != nil }
 
 func (c *candidate) OnErasureVote(_ paxos.Key, _ paxos.Rev, out *paxos.Output) {
 	out.Losses = append(out.Losses, paxos.LossNotice{Told: c.told})

@@ -18,7 +18,7 @@ type Clocks map[string]ClockView
 // Quorum is the time that the clocks of a quorum show or have passed. Those that agree with the
 // node's own, as far as can be told, or were not read yet, count as the same.
 func (c Clocks) Quorum(cfg *paxos.Config) int64 {
-	return reached(cfg, func(member string) int64 {
+	return quorumOffset(cfg, func(member string) int64 {
 		if x := c[member]; max(x.Ahead, -x.Ahead) > x.Doubt {
 			return x.Ahead
 		}
@@ -27,13 +27,13 @@ func (c Clocks) Quorum(cfg *paxos.Config) int64 {
 }
 
 // Latest is the latest that Quorum may be. Who must stop before a deadline uses it.
-func (c Clocks) Latest(cfg *paxos.Config) int64 { return reached(cfg, c.Of) }
+func (c Clocks) Latest(cfg *paxos.Config) int64 { return quorumOffset(cfg, c.Of) }
 
 // Of is the latest that the clock of a member may show; 0 if it was not read yet.
 func (c Clocks) Of(member string) int64 { return c[member].Ahead + c[member].Doubt }
 
-// reached is the latest time that the clocks of a quorum have reached.
-func reached(cfg *paxos.Config, of func(member string) int64) int64 {
+// quorumOffset is the latest time that the clocks of a quorum have reached.
+func quorumOffset(cfg *paxos.Config, of func(member string) int64) int64 {
 	if cfg == nil || len(cfg.Seats) == 0 {
 		return 0
 	}

@@ -18,15 +18,15 @@ type Commits struct {
 	writing int
 	// weight is the weight of all held steps.
 	weight int
-	// ended is how many steps were let go. last is which step was the last to write something in a
+	// released is how many steps were let go. last is which step was the last to write something in a
 	// slot and, at Slots, something else.
-	ended uint64
-	last  [paxos.Slots + 1]uint64
+	released  uint64
+	lastWrite [paxos.Slots + 1]uint64
 }
 
 // Durable says whether all that was written in a slot is durable; for Slots, all that was written.
 func (c *Commits) Durable(slot int) bool {
-	return len(c.held) == 0 || slot != paxos.Slots && max(c.last[slot], c.last[paxos.Slots]) <= c.ended
+	return len(c.held) == 0 || slot != paxos.Slots && max(c.lastWrite[slot], c.lastWrite[paxos.Slots]) <= c.released
 }
 
 // Add takes the output of a step about a slot, or about anything if that is Slots, and returns
@@ -40,10 +40,10 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 	held.Watches = nil
 	c.held = append(c.held, held)
 	if slot != paxos.Slots { // later answers about it do not overtake this one
-		c.last[slot] = c.ended + uint64(len(c.held))
+		c.lastWrite[slot] = c.released + uint64(len(c.held))
 	}
 	for i := range held.Writes {
-		c.last[slotOfWrite(&held.Writes[i])] = c.ended + uint64(len(c.held))
+		c.lastWrite[slotOfWrite(&held.Writes[i])] = c.released + uint64(len(c.held))
 	}
 	c.weight += held.Weight()
 	*out = paxos.Output{Watches: out.Watches}
@@ -75,7 +75,7 @@ func (c *Commits) End() []paxos.Output {
 	for i := range out {
 		c.weight -= out[i].Weight()
 	}
-	c.held, c.writing, c.ended = slices.Clone(c.held[n:]), 0, c.ended+uint64(n)
+	c.held, c.writing, c.released = slices.Clone(c.held[n:]), 0, c.released+uint64(n)
 	return out
 }
 

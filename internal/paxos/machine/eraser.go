@@ -14,151 +14,151 @@ import (
 // One node begins, so that others do not get in its way: the one on which the process ran, or
 // else the primary of the key. The others look again later.
 type eraser struct {
-	now, later containers.Queue[*losses]
-	// left is how many entries are left to other nodes. The first anew of later are to be looked at
+	ready, deferred containers.Queue[*erasureBatch]
+	// delegated is how many entries are left to other nodes. The first anew of later are to be looked at
 	// again as if for the first time, because a node was lost.
-	left, anew int
-	// looks is how many entries were looked up since the last input.
-	looks int
-	// heard is when another node last erased something, and met when anybody last put
+	delegated, reassign int
+	// examined is how many entries were looked up since the last input.
+	examined int
+	// lastRemoteErasure is when another node last erased something, and met when anybody last put
 	// something.
-	heard, met int64
+	lastRemoteErasure, lastPut int64
 }
 
-// losses are entries that have lost the same tie.
-type losses struct {
+// erasureBatch are entries that have lost the same tie.
+type erasureBatch struct {
 	acceptor.Erasure
 	// next is the place of the next one; left is how many are left to other nodes.
-	next, left int
-	// late says that this is the second look, which was due at a time.
-	late bool
-	due  int64
+	next, delegated int
+	// recheck says that this is the second look, which was due at a time.
+	recheck bool
+	due     int64
 }
 
 const (
-	// erasingMost is how many erasures run at once. They take time from whoever puts
+	// maxErasures is how many erasures run at once. They take time from whoever puts
 	// something meanwhile, so then only erasingBeside do. With a disk more of them cost the same time,
 	// because most wait for a sync, which they share: then it is erasingOnDisk.
-	erasingMost, erasingBeside, erasingOnDisk = 512, 32, 96
+	maxErasures, maxErasuresDuringPuts, maxPersistentErasuresDuringPuts = 512, 32, 96
 	// recentPutWindow is how long, in milliseconds, a put counts.
 	recentPutWindow = 20
-	// looksMost bounds how long a step takes that finds the work done, or that decides again who does
+	// maxExaminedPerInput bounds how long a step takes that finds the work done, or that decides again who does
 	// it: a million processes may have ended with their node.
-	looksMost = 1024
+	maxExaminedPerInput = 1024
 )
 
-// erasingNow is how many erasures may run.
-func (n *Node) erasingNow() int {
+// erasureLimit is how many erasures may run.
+func (n *Node) erasureLimit() int {
 	switch {
-	case n.eraser.met == 0 || n.clock.steady-n.eraser.met >= recentPutWindow:
-		return erasingMost
-	case n.keeps:
-		return erasingOnDisk + n.Active()
+	case n.eraser.lastPut == 0 || n.clock.monotonic-n.eraser.lastPut >= recentPutWindow:
+		return maxErasures
+	case n.persistent:
+		return maxPersistentErasuresDuringPuts + n.Active()
 	}
-	return erasingBeside + n.Active()
+	return maxErasuresDuringPuts + n.Active()
 }
 
 // mayErase says whether an erasure is waiting and may begin.
 func (n *Node) mayErase() bool {
-	return !n.eraser.now.Empty() && n.proposer.MayErase(n.erasingNow())
+	return !n.eraser.ready.Empty() && n.proposer.MayErase(n.erasureLimit())
 }
 
 // eraseNext begins the next erasure, and returns false if none can begin now.
 func (n *Node) eraseNext(out *paxos.Output) bool {
 	for _, e := range n.Acceptor.TakeErasures() {
-		n.eraser.now.Push(&losses{Erasure: e})
+		n.eraser.ready.Push(&erasureBatch{Erasure: e})
 	}
-	for x := &n.eraser; x.looks < looksMost && n.mayErase(); {
-		l := *x.now.First()
+	for x := &n.eraser; x.examined < maxExaminedPerInput && n.mayErase(); {
+		l := *x.ready.First()
 		if l.next == len(l.Keys) {
-			x.looks++
-			n.putOff(x.now.Pop())
+			x.examined++
+			n.scheduleRecheck(x.ready.Pop())
 			continue
 		}
 		key := l.Keys[l.next]
 		l.next++
-		x.looks++
-		if !l.late && !n.begins(&l.Erasure, key) { // before its record is looked up, which takes longer
-			l.left++
+		x.examined++
+		if !l.recheck && !n.startsErasure(&l.Erasure, key) { // before its record is looked up, which takes longer
+			l.delegated++
 			continue
 		}
 		e := n.Acceptor.Entry(key)
 		switch {
 		case !e.Live() || !slices.Contains(e.Ties, l.Tie): // it is done
 		case l.Tie.Kind != paxos.TieTime && n.Acceptor.TieState(n.clock.now, l.Tie) == paxos.Holds: // it is back
-		case !l.late && l.Tie.Kind != paxos.TieTime && n.contested(key):
-			l.left++
-			n.tell(func(o Observer, w *paxos.Output) { o.OnErasureVote(key, e.Rev, w) }, out)
+		case !l.recheck && l.Tie.Kind != paxos.TieTime && n.hasCandidate(key):
+			l.delegated++
+			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnErasureVote(key, e.Rev, w) }, out)
 		default:
-			q := paxos.Request{Kind: paxos.Erase, Key: key, Rev: e.Rev, Lost: !l.late && !l.Stood() && n.Acceptor.Lost(n.clock.now, e.Ties)}
-			n.propose(out, func(w *paxos.Output) { n.proposer.Erase(q, w) })
+			q := paxos.Request{Kind: paxos.Erase, Key: key, Rev: e.Rev, Lost: !l.recheck && !l.Stood() && n.Acceptor.Lost(n.clock.now, e.Ties)}
+			n.runVolatile(out, func(w *paxos.Output) { n.proposer.Erase(q, w) })
 			return true
 		}
 	}
 	return false
 }
 
-// begins says whether this node is the one that begins to erase an entry.
-func (n *Node) begins(e *acceptor.Erasure, key paxos.Key) bool {
+// startsErasure says whether this node is the one that begins to erase an entry.
+func (n *Node) startsErasure(e *acceptor.Erasure, key paxos.Key) bool {
 	if e.Gone && e.Tie.Kind == paxos.TiePID && n.proposer.IsUp(e.Tie.Node) {
 		return e.Tie.Node == n.self.Name
 	}
 	return n.proposer.IsCoordinator(key)
 }
 
-// putOff ends a look at entries, and plans the second one if there is to be one.
-func (n *Node) putOff(l *losses) {
-	if l.End(l.late, l.left) {
+// scheduleRecheck ends a look at entries, and plans the second one if there is to be one.
+func (n *Node) scheduleRecheck(l *erasureBatch) {
+	if l.End(l.recheck, l.delegated) {
 		return
 	}
 	n.random++
-	l.due = n.clock.steady + n.proposer.LeaveErasure(paxos.Mix(n.random))
-	n.eraser.later.Push(l)
-	n.eraser.left += l.left
+	l.due = n.clock.monotonic + n.proposer.LeaveErasure(paxos.Mix(n.random))
+	n.eraser.deferred.Push(l)
+	n.eraser.delegated += l.delegated
 }
 
-// lookAgain takes up what other nodes should have erased by now, and what was left to one that is
+// recheckErasures takes up what other nodes should have erased by now, and what was left to one that is
 // lost.
-func (n *Node) lookAgain() {
+func (n *Node) recheckErasures() {
 	x := &n.eraser
-	for most := looksMost; most > 0 && !x.later.Empty() && n.againDue() <= n.clock.steady; most-- {
-		l := x.later.Pop()
-		x.left -= l.left
+	for budget := maxExaminedPerInput; budget > 0 && !x.deferred.Empty() && n.recheckDue() <= n.clock.monotonic; budget-- {
+		l := x.deferred.Pop()
+		x.delegated -= l.delegated
 		l.Again()
-		l.next, l.left, l.late = 0, 0, x.anew == 0
-		x.anew = max(x.anew-1, 0)
-		x.now.Push(l)
+		l.next, l.delegated, l.recheck = 0, 0, x.reassign == 0
+		x.reassign = max(x.reassign-1, 0)
+		x.ready.Push(l)
 	}
 }
 
-// againDue is when the first of later is due. While others erase something, they may be busy
+// recheckDue is when the first of later is due. While others erase something, they may be busy
 // with all that this node has left to them, for up to a millisecond each.
-func (n *Node) againDue() int64 {
+func (n *Node) recheckDue() int64 {
 	x := &n.eraser
-	if x.anew > 0 {
+	if x.reassign > 0 {
 		return 0
 	}
-	due := (*x.later.First()).due
-	return max(due, min(x.heard+n.timing.Delays.Erase, due+int64(x.left)))
+	due := (*x.deferred.First()).due
+	return max(due, min(x.lastRemoteErasure+n.timing.Delays.Erase, due+int64(x.delegated)))
 }
 
 // runBackground does what is due of the work without callers.
 func (n *Node) runBackground(out *paxos.Output) {
-	n.lookAgain()
-	if n.proposer.BurialDue() <= n.clock.steady {
-		n.propose(out, func(w *paxos.Output) { n.proposer.CollectDue(n.Acceptor.Recorded, w) })
+	n.recheckErasures()
+	if n.proposer.BurialDue() <= n.clock.monotonic {
+		n.runVolatile(out, func(w *paxos.Output) { n.proposer.CollectDue(n.Acceptor.Recorded, w) })
 	}
-	n.settle(out)
+	n.drain(out)
 }
 
-// tidyDue is when it has something to do.
-func (n *Node) tidyDue() int64 {
+// backgroundDue is when it has something to do.
+func (n *Node) backgroundDue() int64 {
 	at := int64(1<<63 - 1)
 	if n.mayErase() { // there was not time for all in one step
 		return 0
 	}
-	if !n.eraser.later.Empty() {
-		at = n.againDue()
+	if !n.eraser.deferred.Empty() {
+		at = n.recheckDue()
 	}
 	return min(at, n.proposer.BurialDue())
 }
@@ -171,7 +171,7 @@ func (n *Node) readNext(out *paxos.Output) bool {
 	}
 	d, any := n.Acceptor.Unread()
 	if any {
-		n.propose(out, func(w *paxos.Output) { n.proposer.ReadTie(d, w) })
+		n.runVolatile(out, func(w *paxos.Output) { n.proposer.ReadTie(d, w) })
 	}
 	return any
 }

@@ -66,16 +66,16 @@ func (e *ending) gone(n *labNode, gs ...paxos.Tie) {
 
 // While nobody puts anything, many erasures run at once; otherwise few.
 func TestErasuresMakeRoomForPuts(t *testing.T) {
-	const keys = 4 * erasingMost
+	const keys = 4 * maxErasures
 	e := newEnding(t)
 	for i := range keys {
 		e.put(e.a, paxos.Key(fmt.Sprint("k", i)), process(i%3))
 	}
 	e.gone(e.a, process(0), process(1), process(2))
-	require.Equal(t, erasingBeside, e.a.Erasing())
+	require.Equal(t, maxErasuresDuringPuts, e.a.Erasing())
 	e.now += recentPutWindow
 	e.step(e.a, func(out *paxos.Output) { e.a.Tick(e.now, out) })
-	require.Equal(t, erasingMost, e.a.Erasing())
+	require.Equal(t, maxErasures, e.a.Erasing())
 	e.settle()
 	live, stones := e.held()
 	require.Zero(t, live)

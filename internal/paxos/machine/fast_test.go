@@ -19,7 +19,7 @@ func TestFastPutWithOneVote(t *testing.T) {
 	e.step(e.b, func(out *paxos.Output) {
 		e.b.Acceptor.Step(e.now, e.b.Member.Config(), e.b.id, paxos.Accept{Key: "k", Ballot: paxos.Ballot{Counter: stone.Rev.Counter + 1, Proposer: e.b.id}, Entry: stone}, &paxos.Output{})
 	})
-	e.a.Keep()
+	e.a.EnablePersistence()
 	write := func() {
 		require.NotEmpty(t, e.a.Writes())
 		e.step(e.a, func(out *paxos.Output) { e.a.Written(e.now, out) })

@@ -90,8 +90,8 @@ func (l *lab) step(n *labNode, f func(*paxos.Output)) {
 func (l *lab) do(n *labNode, f func(*paxos.Output)) {
 	l.step(n, func(out *paxos.Output) {
 		n.clock.tick(l.now)
-		n.propose(out, f)
-		n.settle(out)
+		n.runVolatile(out, f)
+		n.drain(out)
 	})
 }
 

@@ -12,24 +12,24 @@ import (
 // Very many processes end with their node. What this node has left to another one it looks at in steps,
 // so that its callers do not wait: when it is due, and when the other one is lost, too.
 func TestManyEndsInSteps(t *testing.T) {
-	const keys = 3 * looksMost
+	const keys = 3 * maxExaminedPerInput
 	e := newEnding(t)
 	for i := range keys {
 		e.put(e.a, paxos.Key(fmt.Sprint("k", i)), process(i))
 	}
 	x := &e.b.eraser
 	e.step(e.b, func(out *paxos.Output) { e.b.PeerDown(e.now, "a", out) }) // and c does not notice
-	for more := true; more || x.now.Len() > 0; e.settle() {
+	for more := true; more || x.ready.Len() > 0; e.settle() {
 		e.step(e.b, func(out *paxos.Output) { more = e.b.Sweep(e.now, out) })
 	}
-	require.Greater(t, x.later.Len(), looksMost)
+	require.Greater(t, x.deferred.Len(), maxExaminedPerInput)
 	inSteps := func(input func(*paxos.Output)) {
-		before := x.later.Len()
+		before := x.deferred.Len()
 		e.step(e.b, input)
-		require.LessOrEqual(t, before-x.later.Len(), looksMost)
+		require.LessOrEqual(t, before-x.deferred.Len(), maxExaminedPerInput)
 	}
 	inSteps(func(out *paxos.Output) { e.b.PeerDown(e.now, "c", out) })
-	for x.later.Len() > 0 {
+	for x.deferred.Len() > 0 {
 		require.Zero(t, e.b.Next())
 		inSteps(func(out *paxos.Output) { e.b.Tick(e.now, out) })
 	}

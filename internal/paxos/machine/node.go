@@ -22,10 +22,10 @@ type Node struct {
 	counter  paxos.Counter
 	timing   paxos.Timing
 	random   uint64
-	// keeps says that the replica's outputs wait until its writes are durable.
-	keeps   bool
-	commits Commits
-	stall   stall
+	// persistent says that the replica's outputs wait until its writes are durable.
+	persistent bool
+	commits    Commits
+	stall      stall
 	// reserving is what will be reserved once the present write is durable.
 	reserving uint64
 	clock     clock
@@ -34,14 +34,14 @@ type Node struct {
 	// Trace, if set, gets the output of each part when it is carried out. It is for
 	// checks and for debugging.
 	Trace func(*paxos.Output)
-	// ticked is when the member last got the time.
-	ticked int64
-	idle   bool
-	// agenda holds the armed timers.
-	agenda containers.Heap[due, *due]
+	// lastMemberTick is when the member last got the time.
+	lastMemberTick int64
+	idle           bool
+	// timers holds the armed timers.
+	timers containers.Heap[armedTimer, *armedTimer]
 
-	// held is the output of a part that may have to wait until its writes are durable.
-	held paxos.Output
+	// scratch is the output of a part that may have to wait until its writes are durable.
+	scratch paxos.Output
 	// local and learned are what the parts put out for this node itself: messages that
 	// wait for their turn, and how many of out.Learned have been handled.
 	local   containers.Queue[paxos.Envelope]
@@ -51,9 +51,9 @@ type Node struct {
 	// observer may be nil. missed is how many of out.Missed it has heard of.
 	observer Observer
 	missed   int
-	// quorum says that enough members that may vote are connected, and that this node is one
+	// hasQuorum says that enough members that may vote are connected, and that this node is one
 	// of them.
-	quorum bool
+	hasQuorum bool
 	// voters are the names of the connected members that vote.
 	voters []string
 }
@@ -64,39 +64,39 @@ func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.
 	t.Delays, t.Suspicion = cmp.Or(t.Delays, paxos.DefaultTiming.Delays), cmp.Or(t.Suspicion, paxos.MaxSuspicion)
 	t.Stall = cmp.Or(t.Stall, paxos.DefaultTiming.Stall)
 	n := &Node{Replica: NewReplica(self, creation, size, seed, t), timing: t, random: seed,
-		ticked: -t.HelloInterval} // so the member gets the first Tick
-	n.live(self)
+		lastMemberTick: -t.HelloInterval} // so the member gets the first Tick
+	n.startProposer(self)
 	n.Acceptor.Share(&n.counter)
 	n.Acceptor.SetSuspicion(t.Suspicion)
 	n.Acceptor.BeginStartupGrace()
 	return n
 }
 
-// Keep makes all messages of the replica wait until the writes that they depend on are
+// EnablePersistence makes all messages of the replica wait until the writes that they depend on are
 // durable: see Writes.
-func (n *Node) Keep() { n.keeps = true }
+func (n *Node) EnablePersistence() { n.persistent = true }
 
 // Continue begins another life of the identity whose writes were loaded: see Replica.
-func (n *Node) Continue(now int64, life paxos.NodeID, out *paxos.Output) {
+func (n *Node) Continue(now int64, id paxos.NodeID, out *paxos.Output) {
 	n.begin(now, out)
-	n.replica(out, func(w *paxos.Output) { n.Replica.Continue(life.Incarnation, w) })
-	n.live(life)
+	n.runReplica(out, func(w *paxos.Output) { n.Replica.Continue(id.Incarnation, w) })
+	n.startProposer(id)
 	n.adopted = true
-	n.settle(out)
+	n.drain(out)
 }
 
-// live gives the node a proposer for a life.
-func (n *Node) live(life paxos.NodeID) {
-	n.proposer = proposer.NewProposer(life, &n.counter)
-	n.proposer.Join(own{n}, n.timing)
-	n.proposer.SetTime(n.clock.now, n.clock.steady)
+// startProposer gives the node a proposer for a life.
+func (n *Node) startProposer(id paxos.NodeID) {
+	n.proposer = proposer.NewProposer(id, &n.counter)
+	n.proposer.Join(localAcceptor{n}, n.timing)
+	n.proposer.SetTime(n.clock.now, n.clock.monotonic)
 	// Without a quorum an ordinary round ends before anything is proposed, so the caller
 	// gets a definite answer.
 	n.proposer.PutFast(func(r *paxos.Request) bool {
 		if n.stall.active { // a fast put waits for the local acceptor
 			return false
 		}
-		return n.quorum && (!n.Acceptor.HasLiveEntry(n.clock.now, r.Key) || r.Kind == paxos.Release && n.Acceptor.Holds(r.Key, r.Rev) != nil)
+		return n.hasQuorum && (!n.Acceptor.HasLiveEntry(n.clock.now, r.Key) || r.Kind == paxos.Release && n.Acceptor.Holds(r.Key, r.Rev) != nil)
 	})
 }
 
@@ -121,14 +121,14 @@ func (n *Node) Start(now int64, id paxos.OpID, r paxos.Request, out *paxos.Outpu
 		out.Results = append(out.Results, paxos.Result{Op: id, Kind: paxos.Found, Entry: e})
 		return
 	}
-	n.propose(out, func(w *paxos.Output) { n.proposer.Start(id, r, w) })
-	n.settle(out)
+	n.runVolatile(out, func(w *paxos.Output) { n.proposer.Start(id, r, w) })
+	n.drain(out)
 }
 
 // Cancel ends an operation without a result, and returns whether it may still take
 // effect.
 func (n *Node) Cancel(now int64, id paxos.OpID, out *paxos.Output) (sent bool) {
-	n.ask(now, out, func(w *paxos.Output) { sent = n.proposer.Cancel(id, w) })
+	n.stepVolatile(now, out, func(w *paxos.Output) { sent = n.proposer.Cancel(id, w) })
 	return sent
 }
 
@@ -140,13 +140,13 @@ func (n *Node) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	n.begin(now, out)
 	n.proposer.Heard(&env, !n.Member.Relays().Has(env.From.Name))
 	n.handle(&env, out)
-	n.settle(out)
+	n.drain(out)
 }
 
 // PeerUp records that a node is connected. creation is that of the node from the
 // handshake, or 0 if the handshake does not have it.
 func (n *Node) PeerUp(now int64, name string, creation uint32, out *paxos.Output) {
-	n.do(now, out, func(w *paxos.Output) {
+	n.stepMembership(now, out, func(w *paxos.Output) {
 		n.Member.PeerUp(name, w)
 		if creation != 0 {
 			n.Linked(name, creation)
@@ -156,16 +156,16 @@ func (n *Node) PeerUp(now int64, name string, creation uint32, out *paxos.Output
 
 // SetUnconnected records what the network knows about the nodes that are not connected: see Member.
 func (n *Node) SetUnconnected(now int64, a membership.Unconnected, out *paxos.Output) {
-	n.do(now, out, func(w *paxos.Output) { n.Member.SetUnconnected(a, w) })
+	n.stepMembership(now, out, func(w *paxos.Output) { n.Member.SetUnconnected(a, w) })
 }
 
 // PeerDown records that the connection to a node is lost.
 func (n *Node) PeerDown(now int64, name string, out *paxos.Output) {
-	n.eraser.anew = n.eraser.later.Len()
-	n.do(now, out, func(w *paxos.Output) { n.Replica.PeerDown(now, name, w) })
-	n.tell(func(o Observer, w *paxos.Output) { o.Lost(name, w) }, out)
-	n.propose(out, func(w *paxos.Output) { n.proposer.AskRest(true, w) })
-	n.settle(out)
+	n.eraser.reassign = n.eraser.deferred.Len()
+	n.stepMembership(now, out, func(w *paxos.Output) { n.Replica.PeerDown(now, name, w) })
+	n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnPeerDown(name, w) }, out)
+	n.runVolatile(out, func(w *paxos.Output) { n.proposer.AskRest(true, w) })
+	n.drain(out)
 	n.runBackground(out)
 }
 
@@ -175,31 +175,31 @@ func (n *Node) Gone(now int64, gs []paxos.Tie, out *paxos.Output) {
 	for _, g := range gs {
 		n.Acceptor.Observe(g)
 	}
-	n.settle(out)
+	n.drain(out)
 }
 
 // Observe has a tie observed at once that was left to another member.
 func (n *Node) Observe(now int64, g paxos.Tie, out *paxos.Output) {
-	n.ask(now, out, func(w *paxos.Output) { n.Acceptor.Observed(g, w) })
+	n.stepVolatile(now, out, func(w *paxos.Output) { n.Acceptor.Observed(g, w) })
 }
 
 // Sweep repairs what was lost: it looks for entries that are down among some of the ties,
 // and returns whether others are left.
 func (n *Node) Sweep(now int64, out *paxos.Output) (more bool) {
-	n.ask(now, out, func(w *paxos.Output) { more = n.Acceptor.Sweep(now, w) })
+	n.stepVolatile(now, out, func(w *paxos.Output) { more = n.Acceptor.Sweep(now, w) })
 	return more
 }
 
 // CollectHeld collects tombstones that this node still holds, up to most at a time. While
 // many are under way, it leaves those of other primaries to them.
-func (n *Node) CollectHeld(now int64, most int, out *paxos.Output) {
+func (n *Node) CollectHeld(now int64, limit int, out *paxos.Output) {
 	n.Acceptor.NextSweep()
-	n.ask(now, out, func(w *paxos.Output) { n.proposer.CollectHeld(most, n.Acceptor.Tombstones, w) })
+	n.stepVolatile(now, out, func(w *paxos.Output) { n.proposer.CollectHeld(limit, n.Acceptor.Tombstones, w) })
 }
 
 // Resize asks for a size: see Member.
 func (n *Node) Resize(now int64, size int, out *paxos.Output) (number uint64) {
-	n.do(now, out, func(w *paxos.Output) { number = n.Member.Resize(size, w) })
+	n.stepMembership(now, out, func(w *paxos.Output) { number = n.Member.Resize(size, w) })
 	return number
 }
 
@@ -220,26 +220,26 @@ func (n *Node) Backlog() int { return n.commits.weight }
 // Written records that the result of Writes is durable.
 func (n *Node) Written(now int64, out *paxos.Output) {
 	n.begin(now, out)
-	n.stall = stall{since: n.clock.steady}
+	n.stall = stall{since: n.clock.monotonic}
 	n.Acceptor.SetReserved(n.reserving)
-	n.propose(out, n.Member.Committed)
+	n.runVolatile(out, n.Member.Committed)
 	for _, held := range n.commits.End() {
 		n.release(&held, out)
 	}
-	n.settle(out)
+	n.drain(out)
 }
 
 // begin begins an input.
 func (n *Node) begin(now int64, out *paxos.Output) {
 	n.clock.tick(now)
-	n.eraser.looks = 0
+	n.eraser.examined = 0
 	n.learned, n.missed = len(out.Learned), len(out.Missed)
-	n.proposer.SetTime(now, n.clock.steady)
+	n.proposer.SetTime(now, n.clock.monotonic)
 }
 
-// connected tells the other parts which members are connected and vote. Call it when that may have
+// refreshVoters tells the other parts which members are connected and vote. Call it when that may have
 // changed.
-func (n *Node) connected() {
+func (n *Node) refreshVoters() {
 	n.voters = n.Member.Voters(n.voters[:0])
 	n.Acceptor.Follow(n.voters)
 	up := n.Member.Up()
@@ -247,36 +247,36 @@ func (n *Node) connected() {
 	if len(up) < len(n.Member.Config().Seats) {
 		n.proposer.Reach(n.Member.Reached())
 	}
-	n.quorum = n.Member.Voting() && n.Member.Serves()
+	n.hasQuorum = n.Member.Voting() && n.Member.Serves()
 }
 
-// do runs a step of the replica, and everything that follows from it.
-func (n *Node) do(now int64, out *paxos.Output, f func(*paxos.Output)) {
+// stepMembership runs a step of the replica, and everything that follows from it.
+func (n *Node) stepMembership(now int64, out *paxos.Output, f func(*paxos.Output)) {
 	n.begin(now, out)
-	n.replica(out, f)
+	n.runReplica(out, f)
 	n.idle = false
-	n.connected() // before erasures: a primary that is gone does none
-	n.settle(out)
+	n.refreshVoters() // before erasures: a primary that is gone does none
+	n.drain(out)
 }
 
-// ask runs a step after which nothing has to be written, and everything that follows from it.
-func (n *Node) ask(now int64, out *paxos.Output, f func(*paxos.Output)) {
+// stepVolatile runs a step after which nothing has to be written, and everything that follows from it.
+func (n *Node) stepVolatile(now int64, out *paxos.Output, f func(*paxos.Output)) {
 	n.begin(now, out)
-	n.propose(out, f)
-	n.settle(out)
+	n.runVolatile(out, f)
+	n.drain(out)
 }
 
-// replica runs a step of the replica. Its messages leave only once its writes are
+// runReplica runs a step of the replica. Its messages leave only once its writes are
 // durable, even those to this node's own proposer: a vote that counts must be on disk.
-func (n *Node) replica(out *paxos.Output, f func(*paxos.Output)) { n.about("", out, f) }
+func (n *Node) runReplica(out *paxos.Output, f func(*paxos.Output)) { n.runReplicaForKey("", out, f) }
 
-// about is replica for a step that is only about one key. It does not wait for writes about others.
-func (n *Node) about(key paxos.Key, out *paxos.Output, f func(*paxos.Output)) {
-	if !n.keeps {
-		n.propose(out, f)
+// runReplicaForKey is replica for a step that is only about one key. It does not wait for writes about others.
+func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.Output)) {
+	if !n.persistent {
+		n.runVolatile(out, f)
 		return
 	}
-	w := &n.held
+	w := &n.scratch
 	w.Reset()
 	f(w)
 	if len(w.Writes) > 0 {
@@ -294,8 +294,8 @@ func (n *Node) about(key paxos.Key, out *paxos.Output, f func(*paxos.Output)) {
 	}
 }
 
-// propose runs a step of the proposer. Its messages do not depend on writes.
-func (n *Node) propose(out *paxos.Output, f func(*paxos.Output)) {
+// runVolatile runs a step of the proposer. Its messages do not depend on writes.
+func (n *Node) runVolatile(out *paxos.Output, f func(*paxos.Output)) {
 	sent, adopted := len(out.Messages), out.Adopted
 	out.Adopted = nil
 	if n.Trace == nil {
@@ -305,7 +305,7 @@ func (n *Node) propose(out *paxos.Output, f func(*paxos.Output)) {
 		f(out)
 		n.Trace(out.Since(&before))
 	}
-	n.keepOwn(sent, out)
+	n.extractLocal(sent, out)
 	if out.Adopted == nil {
 		out.Adopted = adopted
 	} else {
@@ -315,7 +315,7 @@ func (n *Node) propose(out *paxos.Output, f func(*paxos.Output)) {
 
 // release puts out what was held back.
 func (n *Node) release(w, out *paxos.Output) {
-	n.propose(out, func(out *paxos.Output) {
+	n.runVolatile(out, func(out *paxos.Output) {
 		out.Messages = append(out.Messages, w.Messages...)
 		out.Timers = append(out.Timers, w.Timers...)
 		out.Learned = append(out.Learned, w.Learned...)
@@ -327,9 +327,9 @@ func (n *Node) release(w, out *paxos.Output) {
 	})
 }
 
-// keepOwn removes from the output of a part what is for this node, and keeps it for settle. kept is
+// extractLocal removes from the output of a part what is for this node, and keeps it for settle. kept is
 // how many messages were there before.
-func (n *Node) keepOwn(kept int, out *paxos.Output) {
+func (n *Node) extractLocal(kept int, out *paxos.Output) {
 	for i := kept; i < len(out.Messages); i++ {
 		e := &out.Messages[i]
 		if e.To.Name == n.self.Name {
@@ -346,22 +346,22 @@ func (n *Node) keepOwn(kept int, out *paxos.Output) {
 	out.Messages = out.Messages[:kept]
 	for _, t := range out.Timers {
 		n.random++
-		n.agenda.Push(due{at: n.clock.steady + n.proposer.Pause(&t, paxos.Mix(n.random)), timer: t})
+		n.timers.Push(armedTimer{at: n.clock.monotonic + n.proposer.Pause(&t, paxos.Mix(n.random)), timer: t})
 	}
 	out.Timers = out.Timers[:0]
 }
 
-// settle continues until nothing is left to do on this node. A new configuration comes
+// drain continues until nothing is left to do on this node. A new configuration comes
 // first, because messages that belong to it wait for it.
-func (n *Node) settle(out *paxos.Output) {
+func (n *Node) drain(out *paxos.Output) {
 	for {
 		switch {
 		case n.adopted:
 			n.adopted = false
 			n.Acceptor.ForgetQuestions()
-			n.connected()
-			n.propose(out, func(w *paxos.Output) { n.proposer.Adopt(n.Member.Config(), w) })
-			n.tell(Observer.Adopted, out)
+			n.refreshVoters()
+			n.runVolatile(out, func(w *paxos.Output) { n.proposer.Adopt(n.Member.Config(), w) })
+			n.notifyObserver(Observer.OnAdopted, out)
 		case !n.local.Empty():
 			env := n.local.Pop()
 			n.handle(&env, out)
@@ -371,7 +371,7 @@ func (n *Node) settle(out *paxos.Output) {
 		case n.missed < len(out.Missed):
 			m := out.Missed[n.missed]
 			n.missed++
-			n.tell(func(o Observer, w *paxos.Output) { o.Missed(m, w) }, out)
+			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnMissed(m, w) }, out)
 		default:
 			if !n.readNext(out) && !n.eraseNext(out) {
 				return
@@ -382,14 +382,14 @@ func (n *Node) settle(out *paxos.Output) {
 
 // handle gives a message to the part that it is for.
 func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
-	if n.observes(env, out) {
+	if n.routeToObserver(env, out) {
 		return
 	}
 	if m, ok := env.Body.(paxos.Promise); ok && !m.Collected.IsZero() && env.Epoch == n.Member.Config().Epoch && n.Member.Voting() {
-		n.replica(out, func(w *paxos.Output) { n.Acceptor.Heard(m, w) })
+		n.runReplica(out, func(w *paxos.Output) { n.Acceptor.Heard(m, w) })
 	}
 	if _, ok := paxos.ForProposer(env.Body); ok {
-		n.propose(out, func(w *paxos.Output) { n.proposer.Step(*env, w) })
+		n.runVolatile(out, func(w *paxos.Output) { n.proposer.Step(*env, w) })
 		return
 	}
 	if m, ok := env.Body.(paxos.Progress); ok { // one for each commit of each member: it must not wait for writes
@@ -403,31 +403,31 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 	}
 	switch env.Body.(type) {
 	case paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen: // about a key, not about the members
-		n.about(key, out, step)
+		n.runReplicaForKey(key, out, step)
 		n.notifyCandidates(key, out)
 		return
 	case paxos.InventoryRequest: // about keys
-		n.replica(out, step)
+		n.runReplica(out, step)
 		return
 	case paxos.Hello:
 		n.idle = false
 	}
-	n.replica(out, step)
-	n.connected()
+	n.runReplica(out, step)
+	n.refreshVoters()
 }
 
 // learn tells the parts about an entry that was chosen.
 func (n *Node) learn(l paxos.Learned, out *paxos.Output) {
 	if !l.Collected && n.Acceptor.Chose(l.Key) {
-		n.replica(out, func(w *paxos.Output) { n.Acceptor.Notify(n.Member.Config(), l.Key, w) })
+		n.runReplica(out, func(w *paxos.Output) { n.Acceptor.Notify(n.Member.Config(), l.Key, w) })
 	}
 	switch {
 	case l.Entry.Live():
-		n.eraser.met = n.clock.steady
+		n.eraser.lastPut = n.clock.monotonic
 	case !l.Collected && l.Entry.Rev.Proposer != n.ProposerID():
-		n.eraser.heard = n.clock.steady
+		n.eraser.lastRemoteErasure = n.clock.monotonic
 	}
 	n.Acceptor.Learn(l.Key, l.Entry)
-	n.propose(out, func(w *paxos.Output) { n.proposer.Learn(l, w) })
-	n.tell(func(o Observer, w *paxos.Output) { o.Learned(l, w) }, out)
+	n.runVolatile(out, func(w *paxos.Output) { n.proposer.Learn(l, w) })
+	n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnLearned(l, w) }, out)
 }

@@ -12,13 +12,13 @@ import (
 // heard is an observer that notes what it is told.
 type heard struct{ learned, missed, lost, adopted int }
 
-func (h *heard) Learned(paxos.Learned, *paxos.Output)              { h.learned++ }
-func (h *heard) Missed(paxos.Chosen, *paxos.Output)                { h.missed++ }
-func (h *heard) Answered(*paxos.Envelope, *paxos.Output)           {}
-func (h *heard) Adopted(*paxos.Output)                             { h.adopted++ }
-func (h *heard) Lost(string, *paxos.Output)                        { h.lost++ }
+func (h *heard) OnLearned(paxos.Learned, *paxos.Output)            { h.learned++ }
+func (h *heard) OnMissed(paxos.Chosen, *paxos.Output)              { h.missed++ }
+func (h *heard) OnMessage(*paxos.Envelope, *paxos.Output)          {}
+func (h *heard) OnAdopted(*paxos.Output)                           { h.adopted++ }
+func (h *heard) OnPeerDown(string, *paxos.Output)                  { h.lost++ }
 func (h *heard) Tick(*paxos.Output)                                {}
-func (h *heard) Contested(paxos.Key) bool                          { return false }
+func (h *heard) HasCandidate(paxos.Key) bool                       { return false }
 func (h *heard) OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output) {}
 func (h *heard) Due() int64                                        { return math.MaxInt64 }
 

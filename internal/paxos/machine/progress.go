@@ -4,8 +4,8 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // Resume is Continue for a node with a data directory: the member checks the directory against the marks of the other
 // members before it votes. See membership.Member.Resume.
-func (n *Node) Resume(now int64, life paxos.NodeID, earlier []paxos.Run, saved paxos.SavedMarks, out *paxos.Output) {
+func (n *Node) Resume(now int64, id paxos.NodeID, earlier []paxos.Run, saved paxos.SavedMarks, out *paxos.Output) {
 	n.begin(now, out)
-	n.replica(out, func(w *paxos.Output) { n.Member.Resume(life.Incarnation, earlier, saved, w) })
-	n.Continue(now, life, out)
+	n.runReplica(out, func(w *paxos.Output) { n.Member.Resume(id.Incarnation, earlier, saved, w) })
+	n.Continue(now, id, out)
 }

@@ -39,16 +39,16 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	}
 	switch b := env.Body.(type) {
 	case paxos.Hello:
-		met := m.OnHello(env.From, b, out)
-		if _, told := r.linked[env.From.Name]; met && !told && m.Connected(env.From) {
+		recorded := m.OnHello(env.From, b, out)
+		if _, linked := r.linked[env.From.Name]; recorded && !linked && m.Connected(env.From) {
 			r.Acceptor.NodeUp(env.From.Name, b.Creation)
 		}
 	case paxos.InventoryRequest, paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen:
 		if !m.Admits(&env, out) || env.Epoch == 0 || !m.Voting() {
 			return // a seat gives no promise, vote or answer before its state is merged
 		}
-		if ask, ok := b.(paxos.InventoryRequest); ok {
-			r.Acceptor.Ask(m.Config(), env.From, m.ConnectedTo(env.From.Name), ask, out)
+		if request, ok := b.(paxos.InventoryRequest); ok {
+			r.Acceptor.Ask(m.Config(), env.From, m.ConnectedTo(env.From.Name), request, out)
 		} else {
 			r.Acceptor.Step(now, m.Config(), env.From, b, out)
 		}
@@ -86,9 +86,9 @@ func (r *Replica) Load(w paxos.Write) {
 // Continue begins another life of the identity whose writes were loaded. Its proposals
 // have the new life's identity, and a merge that was running begins again. The life's
 // incarnation must be above those of all earlier ones.
-func (r *Replica) Continue(life uint64, out *paxos.Output) {
+func (r *Replica) Continue(incarnation uint64, out *paxos.Output) {
 	r.Acceptor.PromiseBelow(r.Member.Reserved())
-	r.Member.Continue(life, out)
+	r.Member.Continue(incarnation, out)
 }
 
 // State returns writes that give the current content of the replica, in a fixed order:
@@ -101,67 +101,67 @@ func (r *Replica) State(yield func(paxos.Write) bool) {
 
 // RecordRoute records that a message of another node came through a relay or, if relay is empty, over the
 // own connection. Answers go back the same way.
-func (n *Node) RecordRoute(from, relay string) { n.Member.RecordRoute(n.clock.steady, from, relay) }
+func (n *Node) RecordRoute(from, relay string) { n.Member.RecordRoute(n.clock.monotonic, from, relay) }
 
 // OnRelayFailed records that another node sent this one a message to pass on, and there is no connection to do so. That node has
 // missed what it was told.
 func (n *Node) OnRelayFailed(now int64, from string, out *paxos.Output) {
-	n.ask(now, out, func(w *paxos.Output) { n.Member.TellLinks(paxos.NodeID{Name: from}, w) })
+	n.stepVolatile(now, out, func(w *paxos.Output) { n.Member.TellLinks(paxos.NodeID{Name: from}, w) })
 }
 
-// calls says whether the proposer may call the acceptor. A call goes past the gate, so the
+// canCallLocal says whether the proposer may call the acceptor. A call goes past the gate, so the
 // epochs are compared here. In a cluster of one the answer would be the last before the question
 // is asked.
-func (n *Node) calls() bool {
-	return n.quorum && n.proposer.Config() == n.Member.Config() && n.Member.Config().Quorum() > 1
+func (n *Node) canCallLocal() bool {
+	return n.hasQuorum && n.proposer.Config() == n.Member.Config() && n.Member.Config().Quorum() > 1
 }
 
-// own is the acceptor of a node for its proposer.
-type own struct{ *Node }
+// localAcceptor is the acceptor of a node for its proposer.
+type localAcceptor struct{ *Node }
 
-func (n own) Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool) {
-	if !n.calls() || !n.Acceptor.Promised(key).Less(b) {
+func (n localAcceptor) Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool) {
+	if !n.canCallLocal() || !n.Acceptor.Promised(key).Less(b) {
 		return paxos.Promise{}, false
 	}
-	if n.keeps && !(n.commits.Durable(paxos.SlotOf(key)) && n.Acceptor.Reserves(b)) {
+	if n.persistent && !(n.commits.Durable(paxos.SlotOf(key)) && n.Acceptor.Reserves(b)) {
 		return paxos.Promise{}, false
 	}
 	m := n.Acceptor.Promise(n.clock.now, n.Member.Config(), key, b, out)
 	if n.Trace != nil {
-		n.show(paxos.Prepare{Key: key, Ballot: b}, m)
+		n.traceCall(paxos.Prepare{Key: key, Ballot: b}, m)
 	}
 	return m, true
 }
 
-func (n own) Vote(m paxos.Accept, out *paxos.Output) bool {
-	if n.keeps || !n.calls() || m.Ballot.Less(n.Acceptor.Promised(m.Key)) {
+func (n localAcceptor) Vote(m paxos.Accept, out *paxos.Output) bool {
+	if n.persistent || !n.canCallLocal() || m.Ballot.Less(n.Acceptor.Promised(m.Key)) {
 		return false
 	}
 	n.Acceptor.Vote(n.Member.Config(), m.Key, m.Ballot, m.Entry, out)
 	if n.Trace != nil {
-		n.show(m, paxos.Accepted{Key: m.Key, Ballot: m.Ballot})
+		n.traceCall(m, paxos.Accepted{Key: m.Key, Ballot: m.Ballot})
 	}
 	return true
 }
 
-func (n own) Read(q paxos.Query) (paxos.Answer, bool) {
-	if !n.calls() || n.keeps && !n.commits.Durable(paxos.SlotOf(q.Key)) {
+func (n localAcceptor) Read(q paxos.Query) (paxos.Answer, bool) {
+	if !n.canCallLocal() || n.persistent && !n.commits.Durable(paxos.SlotOf(q.Key)) {
 		return paxos.Answer{}, false
 	}
 	m := n.Acceptor.Answer(n.clock.now, n.Member.Config(), q)
 	if n.Trace != nil {
-		n.show(q, m)
+		n.traceCall(q, m)
 	}
 	return m, true
 }
 
-func (n own) Gone(g paxos.Tie) { n.Acceptor.Observe(g) }
+func (n localAcceptor) Gone(g paxos.Tie) { n.Acceptor.Observe(g) }
 
-// show gives Trace the messages that a call stands for.
-func (n *Node) show(ask, answer paxos.Body) {
-	there := paxos.Envelope{From: n.ProposerID(), To: n.Member.Self(), Cluster: n.Member.Config().Cluster, Epoch: n.Member.Config().Epoch, Body: ask}
+// traceCall gives Trace the messages that a call stands for.
+func (n *Node) traceCall(request, reply paxos.Body) {
+	there := paxos.Envelope{From: n.ProposerID(), To: n.Member.Self(), Cluster: n.Member.Config().Cluster, Epoch: n.Member.Config().Epoch, Body: request}
 	back := there
-	back.From, back.To, back.Body = there.To, there.From, answer
+	back.From, back.To, back.Body = there.To, there.From, reply
 	n.Trace(&paxos.Output{Messages: []paxos.Envelope{there, back}})
 }
 

@@ -51,7 +51,7 @@ func (l *diskLab) up(names string) {
 			d.self = life
 		}
 		n := newLabNode(d.self, NewNode(d.self, uint32(l.incarnation), l.size, l.incarnation, paxos.DefaultTiming))
-		n.Keep()
+		n.EnablePersistence()
 		for _, w := range d.writes {
 			n.Load(w)
 		}
@@ -296,7 +296,7 @@ func TestWritesDuringCheckAreReported(t *testing.T) {
 	l.run(checkTime)
 	b := l.nodes["b"]
 	l.step(b, func(out *paxos.Output) {
-		b.replica(out, func(w *paxos.Output) { b.Member.Reserve(l.now+1e6, 0, w) })
+		b.runReplica(out, func(w *paxos.Output) { b.Member.Reserve(l.now+1e6, 0, w) })
 	})
 	l.drive(b)
 	mark := paxos.Mark{Member: b.id, Incarnation: b.ProposerID().Incarnation, Commits: 1}

@@ -38,14 +38,14 @@ func (n *Node) stallDue() int64 {
 
 // checkStall starts to bypass the replica if that is due.
 func (n *Node) checkStall(out *paxos.Output) {
-	if n.clock.steady < n.stallDue() {
+	if n.clock.monotonic < n.stallDue() {
 		return
 	}
 	n.stall.active = true
 	n.followMember()
-	n.settle(out)
-	n.propose(out, n.proposer.BypassLocal)
-	n.settle(out)
+	n.drain(out)
+	n.runVolatile(out, n.proposer.BypassLocal)
+	n.drain(out)
 }
 
 // followMember has the proposer adopt the member's configuration before it is durable here. A member adopts only
@@ -58,7 +58,7 @@ func (n *Node) followMember() {
 // hold passes the output of a step of the replica to Commits, and reports whether it can be carried out now.
 func (n *Node) hold(slot int, w *paxos.Output) (ready bool) {
 	if n.commits.Durable(paxos.Slots) {
-		n.stall.since = n.clock.steady
+		n.stall.since = n.clock.monotonic
 	}
 	if n.stall.active {
 		n.followMember()
@@ -71,7 +71,7 @@ func (n *Node) hold(slot int, w *paxos.Output) (ready bool) {
 
 // sheds reports whether a stalled node drops messages instead of holding them.
 func (n *Node) sheds() bool {
-	return n.Backlog() >= MaxBacklog || n.clock.steady-n.stall.since >= shedFactor*n.timing.Stall
+	return n.Backlog() >= MaxBacklog || n.clock.monotonic-n.stall.since >= shedFactor*n.timing.Stall
 }
 
 // onlyMessages reports whether dropping the output of a step is the same as losing its messages.

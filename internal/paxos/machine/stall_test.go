@@ -15,7 +15,7 @@ func hungDisk(t *testing.T) (*lab, *labNode) {
 	l := running(t, 3, "a", "b", "c")
 	a := l.nodes["a"]
 	require.True(t, a.Member.Voting())
-	a.Keep()
+	a.EnablePersistence()
 	return l, a
 }
 
@@ -63,7 +63,7 @@ func TestStalledNodeNotifiesObserver(t *testing.T) {
 func TestStalledNodeFollowsNewEpoch(t *testing.T) {
 	l := running(t, 5, "a", "b", "c", "d", "e")
 	a := l.nodes["a"]
-	a.Keep()
+	a.EnablePersistence()
 	l.op("b", putOf("first"))
 	epoch := a.Member.Config().Epoch
 	l.stop("e")

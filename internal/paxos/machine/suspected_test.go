@@ -16,7 +16,11 @@ func TestSuspectedEntryEndsInOneRoundTrip(t *testing.T) {
 		e.put(e.a, "k", node)
 		delete(e.nodes, "a")
 		for _, n := range []*labNode{e.b, e.c} {
-			e.step(n, func(out *paxos.Output) { n.Replica.PeerDown(e.now, "a", out); n.connected(); n.Acceptor.TakeErasures() })
+			e.step(n, func(out *paxos.Output) {
+				n.Replica.PeerDown(e.now, "a", out)
+				n.refreshVoters()
+				n.Acceptor.TakeErasures()
+			})
 		}
 		return e
 	}

@@ -66,7 +66,7 @@ func ended(out *paxos.Output) (n int) {
 func TestSyncsOfOperations(t *testing.T) {
 	x := newTrio()
 	for _, n := range x.nodes {
-		n.Keep()
+		n.EnablePersistence()
 	}
 	x.now = 1_700_000_000_000
 	x.count(0)

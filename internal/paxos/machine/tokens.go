@@ -9,9 +9,9 @@ func (n *Node) PromiseTokens(now int64, token uint64, out *paxos.Output) *paxos.
 	if !n.Member.Voting() {
 		return nil
 	}
-	n.do(now, out, func(w *paxos.Output) {
+	n.stepMembership(now, out, func(w *paxos.Output) {
 		n.Acceptor.PromiseBelow(token + 1)
-		if n.keeps {
+		if n.persistent {
 			n.Member.Reserve(now, n.counter.Highest(), w)
 		}
 	})
@@ -20,5 +20,5 @@ func (n *Node) PromiseTokens(now int64, token uint64, out *paxos.Output) *paxos.
 
 // TokensDurable reports whether the promise of PromiseTokens survives a restart of this member.
 func (n *Node) TokensDurable(token uint64) bool {
-	return !n.keeps || n.Acceptor.Reserves(paxos.Ballot{Counter: token})
+	return !n.persistent || n.Acceptor.Reserves(paxos.Ballot{Counter: token})
 }

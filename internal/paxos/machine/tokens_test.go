@@ -44,7 +44,7 @@ func TestRaisedTokensSurviveReplacement(t *testing.T) {
 // A persistent member writes a reservation above the token, so the promise survives a restart.
 func TestRaisedTokensSurviveRestart(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
-	l.nodes["a"].Keep()
+	l.nodes["a"].EnablePersistence()
 	l.promiseTokens("a")
 	require.False(t, l.nodes["a"].TokensDurable(raised), "the write has not finished")
 	require.Greater(t, l.again("a", 11).Acceptor.Promised("k").Counter, uint64(raised))

@@ -123,7 +123,7 @@ func TestSilentMember(t *testing.T) {
 // A node with a disk learns as fast what a round trip takes, though its own vote comes last.
 func TestRoundTripsOfANodeWithADisk(t *testing.T) {
 	w := newWAN()
-	w.home.Keep()
+	w.home.EnablePersistence()
 	calls := func(rtt int64) {
 		w.way["b@127.0.0.1"], w.way["c@127.0.0.1"] = rtt/2, rtt/2
 		for range 40 {
@@ -151,7 +151,7 @@ func TestAnswerOfAMemberThatWasStopped(t *testing.T) {
 		late = append(late, w.road.Pop().env)
 	}
 	for range 3600 {
-		w.now += tickMost
+		w.now += maxClockStep
 		w.home.Tick(w.now, &w.out)
 	}
 	w.out.Reset()

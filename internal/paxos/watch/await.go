@@ -24,7 +24,7 @@ func (a *awaiting) add(s *Subscriber) {
 		a.subscribers = make(map[*Subscriber]struct{})
 	}
 	a.subscribers[s] = struct{}{}
-	a.minWanted = min(a.minWanted, s.wants)
+	a.minWanted = min(a.minWanted, s.wantedRound)
 }
 
 func (a *awaiting) drop(s *Subscriber) { delete(a.subscribers, s) }
@@ -32,19 +32,19 @@ func (a *awaiting) drop(s *Subscriber) { delete(a.subscribers, s) }
 // advance checks whether a round is complete that somebody waits for.
 func (f *Feed) advance() {
 	a := &f.awaiting
-	round := f.completed()
-	f.settle(round)
+	round := f.completedRound()
+	f.dismissGaps(round)
 	if a.round != 0 || len(a.subscribers) == 0 || round < a.minWanted {
 		return
 	}
 	for s := range a.subscribers {
-		if s.wants <= round {
+		if s.wantedRound <= round {
 			f.reread(round)
 			a.round, a.keys = round, make(map[paxos.Key]struct{}, len(f.pending))
 			for key := range maps.Keys(f.pending) {
 				a.keys[key] = struct{}{}
 			}
-			f.release()
+			f.releaseAwaiting()
 			return
 		}
 	}
@@ -57,61 +57,61 @@ func (f *Feed) advance() {
 func (f *Feed) reread(round uint64) {
 	var latest uint64
 	for s := range f.awaiting.subscribers {
-		if s.wants > round || s == f.eyes {
+		if s.wantedRound > round || s == f.sentinel {
 			continue
 		}
 		latest = max(latest, s.since)
 		if !s.wide {
-			f.readSince(s.since, s.key)
+			f.refreshAfter(s.since, s.key)
 		}
 	}
 	if len(f.wide) == 0 {
 		return
 	}
 	for _, r := range f.readers {
-		for key := range r.holds {
-			f.readSince(latest, key)
+		for key := range r.unreported {
+			f.refreshAfter(latest, key)
 		}
 	}
 }
 
-// readSince reads a key with a get that begins after the get with a serial.
-func (f *Feed) readSince(serial uint64, key paxos.Key) {
+// refreshAfter reads a key with a get that begins after the get with a serial.
+func (f *Feed) refreshAfter(serial uint64, key paxos.Key) {
 	if p := f.pending[key]; p == nil || p.serial != 0 && p.serial <= serial {
 		f.refresh(key).forced = true
 	}
 }
 
-// told deletes the revs that members hold for a key and that have been reported by now.
-func (f *Feed) told(key paxos.Key) {
-	k, _ := f.look(key)
+// dropReportedHints deletes the revs that members hold for a key and that have been reported by now.
+func (f *Feed) dropReportedHints(key paxos.Key) {
+	k, _ := f.lookup(key)
 	for _, r := range f.readers {
-		if rev, holds := r.holds[key]; holds && !k.rev().Less(rev) {
-			delete(r.holds, key)
+		if rev, holds := r.unreported[key]; holds && !k.rev().Less(rev) {
+			delete(r.unreported, key)
 		}
 	}
 }
 
-// done records that a key was refreshed.
-func (f *Feed) done(key paxos.Key) {
-	f.told(key)
+// onRefreshDone records that a key was refreshed.
+func (f *Feed) onRefreshDone(key paxos.Key) {
+	f.dropReportedHints(key)
 	if a := &f.awaiting; a.round != 0 {
 		delete(a.keys, key)
-		f.release()
+		f.releaseAwaiting()
 	}
 }
 
-// release releases those who have nothing left to wait for.
-func (f *Feed) release() {
+// releaseAwaiting releases those who have nothing left to wait for.
+func (f *Feed) releaseAwaiting() {
 	a := &f.awaiting
 	if len(a.keys) > 0 {
 		return
 	}
 	f.listed = f.listed || len(f.wide) > 0
 	for s := range a.subscribers {
-		if s.wants <= a.round {
+		if s.wantedRound <= a.round {
 			a.drop(s)
-			s.begin()
+			s.beginSnapshot()
 		}
 	}
 	a.round, a.keys = 0, nil

@@ -31,8 +31,8 @@ const (
 type confirmation struct {
 	// until is when its confirmation of the node expires, and replied is when its last reply of any kind does.
 	until, replied int64
-	// again is the earliest time at which its confirmation counts.
-	again int64
+	// notBefore is the earliest time at which its confirmation counts.
+	notBefore int64
 	// suspected and next are those of its last paxos.Confirmed.
 	suspected uint64
 	next      *paxos.Config
@@ -47,9 +47,9 @@ func (w *Watches) validity(g *group) int64 {
 	return w.Confirm
 }
 
-// lookAtAll polls and checks all groups.
-func (w *Watches) lookAtAll(out *paxos.Output) {
-	w.look = math.MaxInt64
+// pollGroups polls and checks all groups.
+func (w *Watches) pollGroups(out *paxos.Output) {
+	w.nextCheck = math.MaxInt64
 	for _, g := range slices.Clone(w.groups) {
 		w.poll(g, out)
 	}
@@ -61,11 +61,11 @@ func (w *Watches) poll(g *group, out *paxos.Output) {
 	if g.members == nil {
 		w.beginGrace(g, now)
 	}
-	if now-g.asked >= w.Confirm/5 {
-		g.asked = now
-		w.ask(g, out)
+	if now-g.lastRequest >= w.Confirm/5 {
+		g.lastRequest = now
+		w.requestConfirmations(g, out)
 	}
-	w.lookAt(g, out)
+	w.checkGroup(g, out)
 }
 
 // beginGrace gives the members of a new group time for their first replies. A local holder relies on its entry
@@ -79,13 +79,13 @@ func (w *Watches) beginGrace(g *group, now int64) {
 	}
 }
 
-// ask sends the requests of a group. No request is relayed, because the member has to hear from this node itself.
+// requestConfirmations sends the requests of a group. No request is relayed, because the member has to hear from this node itself.
 // Members without paxos.CapConfirm get an Inspect without a key.
-func (w *Watches) ask(g *group, out *paxos.Output) {
+func (w *Watches) requestConfirmations(g *group, out *paxos.Output) {
 	if g.needs == (needs{}) {
 		return
 	}
-	cfg, me, round := w.node.Member.Config(), w.node.ProposerID(), g.number<<timeBits|uint64(g.asked)&timeMask
+	cfg, me, round := w.node.Member.Config(), w.node.ProposerID(), g.number<<timeBits|uint64(g.lastRequest)&timeMask
 	for _, m := range cfg.Members() {
 		var request paxos.Body
 		switch {
@@ -133,14 +133,14 @@ func (w *Watches) record(g *group, from paxos.NodeID, m paxos.Confirmed, out *pa
 	c, sent := g.member(from), int64(m.Round&timeMask)
 	c.replied = max(c.replied, sent+w.Confirm)
 	if !m.Heard {
-		c.until, w.look = 0, 0
+		c.until, w.nextCheck = 0, 0
 		return
 	}
 	if until := sent + w.validity(g); until >= c.until {
 		c.until, c.suspected, c.next = until, m.Suspected, m.Next
 	}
 	if len(g.waiting) > 0 || m.Next != nil || m.Suspected != 0 {
-		w.lookAt(g, out)
+		w.checkGroup(g, out)
 	}
 }
 
@@ -152,54 +152,54 @@ func (g *group) member(m paxos.NodeID) *confirmation {
 	return g.members[m]
 }
 
-// lookAt notifies the holders of a group if too few members confirm, or if their deadlines have passed.
-func (w *Watches) lookAt(g *group, out *paxos.Output) {
-	now, cfg, size := w.time(), w.node.Member.Config(), w.sizeNow()
+// checkGroup notifies the holders of a group if too few members confirm, or if their deadlines have passed.
+func (w *Watches) checkGroup(g *group, out *paxos.Output) {
+	now, cfg, size := w.time(), w.node.Member.Config(), w.effectiveSize()
 	up := w.node.Member.Up()
-	w.look = min(w.look, g.asked+w.Confirm/5)
-	safe := g.node.Node == "" || len(up) >= blocking(size) && w.blocksErasure(g, w.confirmers(g, now, up), size)
+	w.nextCheck = min(w.nextCheck, g.lastRequest+w.Confirm/5)
+	safe := g.node.Node == "" || len(up) >= minConfirmers(size) && w.blocksErasure(g, w.confirmers(g, now, up), size)
 	switch {
 	case g.elsewhere && w.replying(g, now, up) < paxos.Quorum(size):
-		w.loseAll(g, out)
+		w.notifyGroupLoss(g, out)
 	case safe && g.remote:
 		for _, o := range g.waiting {
 			o.confirm()
 		}
 		g.waiting, g.graceEnd = nil, 0
 	case safe:
-	case g.remote && now < g.graceEnd && len(up) >= blocking(size):
-		w.look = min(w.look, g.graceEnd)
+	case g.remote && now < g.graceEnd && len(up) >= minConfirmers(size):
+		w.nextCheck = min(w.nextCheck, g.graceEnd)
 	default:
-		w.loseAll(g, out)
+		w.notifyGroupLoss(g, out)
 	}
 	for g.timed.Len() > 0 {
 		o := g.timed.First()
 		passed, left := 0, int64(math.MaxInt32)
 		for _, s := range cfg.Seats {
-			if l := o.until - w.node.ClockOf(s.Node.Name); l > 0 {
+			if l := o.deadline - w.node.ClockOf(s.Node.Name); l > 0 {
 				left = min(left, l)
 			} else {
 				passed++
 			}
 		}
 		if passed < cfg.Quorum() {
-			w.look = min(w.look, now+left)
+			w.nextCheck = min(w.nextCheck, now+left)
 			return // the others have more time
 		}
-		w.lose(o, true, out)
+		w.notifyLoss(o, true, out)
 	}
 }
 
-// loseAll notifies all holders of a group that their entries may be erased.
-func (w *Watches) loseAll(g *group, out *paxos.Output) {
-	g.owners.each(func(o *Holder) { w.lose(o, false, out) })
+// notifyGroupLoss notifies all holders of a group that their entries may be erased.
+func (w *Watches) notifyGroupLoss(g *group, out *paxos.Output) {
+	g.untimed.each(func(o *Holder) { w.notifyLoss(o, false, out) })
 	for g.timed.Len() > 0 {
-		w.lose(g.timed.First(), false, out)
+		w.notifyLoss(g.timed.First(), false, out)
 	}
 }
 
-// blocking is how many members of a cluster prevent an erasure if they suspect nothing.
-func blocking(size int) int { return max(1, size-paxos.Quorum(size)+1) }
+// minConfirmers is how many members of a cluster prevent an erasure if they suspect nothing.
+func minConfirmers(size int) int { return max(1, size-paxos.Quorum(size)+1) }
 
 // blocksErasure reports whether the confirmers are enough, in this configuration and in each successor that one of them
 // has accepted: that one may be chosen although none of them learns it. Any later one needs the vote of a confirmer, so
@@ -219,11 +219,11 @@ func (w *Watches) blocksErasure(g *group, confirmers []paxos.NodeID, size int) b
 				seated++
 			}
 		}
-		if seated < blocking(next.Size) {
+		if seated < minConfirmers(next.Size) {
 			return false
 		}
 	}
-	return len(confirmers) >= blocking(size)
+	return len(confirmers) >= minConfirmers(size)
 }
 
 // confirmers returns the members that confirm the node of a group.
@@ -243,10 +243,10 @@ func (w *Watches) confirmers(g *group, now int64, up []paxos.NodeID) (ms []paxos
 				ms = append(ms, m)
 			}
 		case !g.remote && (now >= c.until || !slices.Contains(up, m)):
-			c.again = now + paxos.MaxSuspicion
+			c.notBefore = now + paxos.MaxSuspicion
 		case now >= c.until, g.remote && c.suspected >= g.oldest:
-		case now >= c.again:
-			ms, w.look = append(ms, m), min(w.look, c.until)
+		case now >= c.notBefore:
+			ms, w.nextCheck = append(ms, m), min(w.nextCheck, c.until)
 		}
 	}
 	return ms
@@ -258,16 +258,16 @@ func (w *Watches) replying(g *group, now int64, up []paxos.NodeID) (n int) {
 		if m.Name == w.node.ProposerID().Name {
 			n++
 		} else if until := g.member(m).replied; now < until {
-			n, w.look = n+1, min(w.look, until)
+			n, w.nextCheck = n+1, min(w.nextCheck, until)
 		}
 	}
 	return n
 }
 
-// onAdopted has all groups polled in the new epoch, and forgets former members. A spare that became a member counts for
+// resetGroupsForEpoch has all groups polled in the new epoch, and forgets former members. A spare that became a member counts for
 // a remote node only when the rounds of the old epoch are over, because its predecessor may vote in them. That does not
 // apply to a member that restarted, so that a rolling restart notifies no holder.
-func (w *Watches) onAdopted() {
+func (w *Watches) resetGroupsForEpoch() {
 	cfg, now := w.node.Member.Config(), w.time()
 	for _, g := range w.groups {
 		if g.members == nil {
@@ -279,20 +279,20 @@ func (w *Watches) onAdopted() {
 		}
 		for _, m := range cfg.Members() {
 			if c := g.member(m); g.remote && !names[m.Name] {
-				c.again = now + paxos.MaxSuspicion
+				c.notBefore = now + paxos.MaxSuspicion
 			}
 		}
 		maps.DeleteFunc(g.members, func(m paxos.NodeID, _ *confirmation) bool { return !cfg.Has(m) })
-		g.asked = never
+		g.lastRequest = never
 	}
-	w.adoptedAt, w.look = now, 0
-	w.sizeNow()
+	w.adoptedAt, w.nextCheck = now, 0
+	w.effectiveSize()
 }
 
-// sizeNow returns the cluster size by which confirmations are counted. After a shrink, members of the larger
+// effectiveSize returns the cluster size by which confirmations are counted. After a shrink, members of the larger
 // configuration may still erase an entry until a quorum of them has adopted the new one. That is certain once this node
 // has merged and the confirmations of the old epoch have expired.
-func (w *Watches) sizeNow() int {
+func (w *Watches) effectiveSize() int {
 	m := w.node.Member
 	if cfg := m.Config(); (m.Voting() || !cfg.Has(w.node.ProposerID())) && w.time()-w.adoptedAt >= w.Confirm {
 		w.size = cfg.Size

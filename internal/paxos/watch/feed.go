@@ -8,8 +8,8 @@ import (
 
 // Feed is what one node knows about the watched keys of one bucket.
 type Feed struct {
-	// life is the identity under which the feed polls the members.
-	life   paxos.NodeID
+	// id is the identity under which the feed polls the members.
+	id     paxos.NodeID
 	prefix paxos.Key
 	// final looks up an entry without ties, which never changes.
 	final func(paxos.Key) *paxos.Entry
@@ -22,32 +22,32 @@ type Feed struct {
 
 	// known is by slot. If all keys are watched, it holds what was reported for each;
 	// once all were listed, a key that is not in it holds nothing.
-	known [paxos.Slots]map[paxos.Key]known
+	known [paxos.Slots]map[paxos.Key]keyState
 	// floor is the uncertain knowledge about the keys of a slot that are not in known.
 	floor [paxos.Slots]*paxos.Entry
-	// stones are erased keys, the oldest first, which are forgotten in this order.
-	stones []paxos.Key
+	// erasedKeys are erased keys, the oldest first, which are forgotten in this order.
+	erasedKeys []paxos.Key
 
 	polling
 	refreshing
-	doubts map[paxos.Key][]possibleGap
-	// eyes is a subscriber that gets no events. It waits until it no longer matters what
+	gaps map[paxos.Key][]possibleGap
+	// sentinel is a subscriber that gets no events. It waits until it no longer matters what
 	// a member cannot report about the past.
-	eyes *Subscriber
-	// news are the owners of keys about which there is some.
-	news []*Holder
+	sentinel *Subscriber
+	// holdersToCheck are the owners of keys about which there is some.
+	holdersToCheck []*Holder
 }
 
-// stonesMost is how many erased keys are remembered.
-const stonesMost = 1 << 15
+// maxErasedKeys is how many erased keys are remembered.
+const maxErasedKeys = 1 << 15
 
 // newFeed returns the feed of a start of a node for the keys that begin with prefix.
-func newFeed(life paxos.NodeID, prefix paxos.Key, final func(paxos.Key) *paxos.Entry) *Feed {
-	return &Feed{life: life, prefix: prefix, final: final, cfg: &paxos.Config{},
+func newFeed(id paxos.NodeID, prefix paxos.Key, final func(paxos.Key) *paxos.Entry) *Feed {
+	return &Feed{id: id, prefix: prefix, final: final, cfg: &paxos.Config{},
 		wide: make(map[*Subscriber]struct{}), narrow: make(map[paxos.Key]map[*Subscriber]struct{}),
 		polling:    polling{readers: make(map[paxos.NodeID]*reader)},
-		refreshing: refreshing{pending: make(map[paxos.Key]*pending)}, doubts: make(map[paxos.Key][]possibleGap),
-		eyes: &Subscriber{slot: waiting}}
+		refreshing: refreshing{pending: make(map[paxos.Key]*pending)}, gaps: make(map[paxos.Key][]possibleGap),
+		sentinel: &Subscriber{slot: waiting}}
 }
 
 // Adopt takes the configuration of the node. In another cluster revs start again, so
@@ -60,20 +60,20 @@ func (f *Feed) Adopt(cfg *paxos.Config) {
 	f.cfg = cfg
 	f.adoptReaders()
 	if another {
-		f.forget()
+		f.reset()
 		f.each(func(s *Subscriber) { s.restart(f) })
 	}
 }
 
-// forget deletes everything that was known.
-func (f *Feed) forget() {
+// reset deletes everything that was known.
+func (f *Feed) reset() {
 	clear(f.known[:])
 	clear(f.paths.keys[:])
 	clear(f.floor[:])
-	f.stones = nil
+	f.erasedKeys = nil
 	f.readers = make(map[paxos.NodeID]*reader)
 	f.refreshing = refreshing{pending: make(map[paxos.Key]*pending), serial: f.serial}
-	clear(f.doubts)
+	clear(f.gaps)
 	f.listed, f.awaiting.round, f.awaiting.keys = false, 0, nil
 }
 
@@ -95,22 +95,22 @@ func (f *Feed) watched(key paxos.Key) bool { return len(f.wide) > 0 || len(f.nar
 func (f *Feed) Learn(l paxos.Learned, out *paxos.Output) {
 	if l.Cluster == f.cfg.Cluster && f.watched(l.Key) {
 		f.learn(l.Key, l.Entry, false)
-		f.start(out)
+		f.startRefreshes(out)
 	}
 }
 
-// Missed takes word that something was chosen that the node has not got.
-func (f *Feed) Missed(m paxos.Chosen, out *paxos.Output) {
-	if k, _ := f.look(m.Key); f.watched(m.Key) && k.rev().Less(m.Ballot) {
+// OnMissed takes word that something was chosen that the node has not got.
+func (f *Feed) OnMissed(m paxos.Chosen, out *paxos.Output) {
+	if k, _ := f.lookup(m.Key); f.watched(m.Key) && k.rev().Less(m.Ballot) {
 		p := f.refresh(m.Key)
-		p.last = paxos.MaxBallot(p.last, m.Ballot)
-		f.start(out)
+		p.newest = paxos.MaxBallot(p.newest, m.Ballot)
+		f.startRefreshes(out)
 	}
 }
 
 // learn takes an entry that was chosen; sure says that it is not an old one.
 func (f *Feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
-	k, tracked := f.look(key)
+	k, tracked := f.lookup(key)
 	switch {
 	case !k.rev().Less(e.Rev):
 		return
@@ -118,61 +118,61 @@ func (f *Feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 		f.refresh(key).forced = true
 		return
 	}
-	missed := tracked && f.gap(key, k, e)
-	f.set(key, known{entry: e})
+	missed := tracked && f.hasGap(key, k, e)
+	f.set(key, keyState{entry: e})
 	switch {
 	case e.IsVoid() && (k.live() || missed): // it does not name the entry that is over
-		f.tell(key, missed, Event{Kind: Erased, Key: key, Rev: k.rev()})
+		f.publish(key, missed, Event{Kind: Erased, Key: key, Rev: k.rev()})
 	case !e.Tombstone || k.live() || k.rev().Less(e.Prev):
-		f.tell(key, missed, EventOf(key, e))
+		f.publish(key, missed, EventOf(key, e))
 	}
 }
 
-// gap says whether an entry between the last reported one and e was left out. An entry
+// hasGap says whether an entry between the last reported one and e was left out. An entry
 // that e replaced and that was not reported counts, although it may have ended before
 // anybody watched: it may also have come since.
 // If e names none before it, others may have come and gone, unless no tombstone of its slot was
 // collected since the key held nothing. A blind feed does not know since when that is.
-func (f *Feed) gap(key paxos.Key, k known, e *paxos.Entry) bool {
+func (f *Feed) hasGap(key paxos.Key, k keyState, e *paxos.Entry) bool {
 	switch {
-	case e.Prev.IsZero() && !k.live() && (!k.rev().IsZero() || k.floor().Less(e.After) || f.blindTo(key) && !e.After.IsZero()):
-		return f.doubt(key, k.rev(), e.Rev)
+	case e.Prev.IsZero() && !k.live() && (!k.rev().IsZero() || k.floor().Less(e.After) || f.lacksHistoryOf(key) && !e.After.IsZero()):
+		return f.suspectGap(key, k.rev(), e.Rev)
 	case e.Prev == k.rev():
 		return false
 	}
 	return true
 }
 
-// absent takes the result of a get that found nothing, not even a tombstone. Entries that
+// onNotFound takes the result of a get that found nothing, not even a tombstone. Entries that
 // were noticed but not reported may have come and gone.
-func (f *Feed) absent(key paxos.Key, p *pending, floor paxos.Rev) {
-	k, tracked := f.look(key)
+func (f *Feed) onNotFound(key paxos.Key, p *pending, floor paxos.Rev) {
+	k, tracked := f.lookup(key)
 	if k.rev() != p.rev {
 		return // learned since the get began
 	}
-	f.set(key, known{unsure: true,
+	f.set(key, keyState{inferred: true,
 		entry: &paxos.Entry{Tombstone: true, Prev: k.rev(), Rev: paxos.MaxBallot(k.floor(), floor)}})
-	came := slices.ContainsFunc(p.came, func(r paxos.Rev) bool { return k.rev().Less(r) })
+	came := slices.ContainsFunc(p.seenLive, func(r paxos.Rev) bool { return k.rev().Less(r) })
 	missed := tracked && (came || k.live() && p.forced)
 	if k.live() || missed {
-		f.tell(key, missed, Event{Kind: Erased, Key: key, Rev: k.rev()})
+		f.publish(key, missed, Event{Kind: Erased, Key: key, Rev: k.rev()})
 	}
 }
 
-// look returns what is known about a key, and whether the feed would know of everything
+// lookup returns what is known about a key, and whether the feed would know of everything
 // that was chosen before now.
-func (f *Feed) look(key paxos.Key) (k known, tracked bool) {
+func (f *Feed) lookup(key paxos.Key) (k keyState, tracked bool) {
 	i := paxos.SlotOf(key)
 	if k, ok := f.known[i][key]; ok {
 		return k, true
 	}
-	return known{entry: f.floor[i], unsure: true}, f.listed && len(f.wide) > 0
+	return keyState{entry: f.floor[i], inferred: true}, f.listed && len(f.wide) > 0
 }
 
-func (f *Feed) set(key paxos.Key, k known) {
+func (f *Feed) set(key paxos.Key, k keyState) {
 	i := paxos.SlotOf(key)
 	if f.known[i] == nil {
-		f.known[i] = make(map[paxos.Key]known)
+		f.known[i] = make(map[paxos.Key]keyState)
 	}
 	f.known[i][key] = k
 	f.paths.update(i, key, k.live())
@@ -183,32 +183,32 @@ func (f *Feed) set(key paxos.Key, k known) {
 
 // rememberErased records that a key was erased, and forgets the key that was erased first.
 func (f *Feed) rememberErased(key paxos.Key) {
-	f.stones = append(f.stones, key)
-	if len(f.stones) <= stonesMost {
+	f.erasedKeys = append(f.erasedKeys, key)
+	if len(f.erasedKeys) <= maxErasedKeys {
 		return
 	}
-	old := f.stones[0]
-	f.stones = f.stones[1:]
+	old := f.erasedKeys[0]
+	f.erasedKeys = f.erasedKeys[1:]
 	i := paxos.SlotOf(old)
 	if k, ok := f.known[i][old]; ok && !k.live() && len(f.narrow[old]) == 0 {
-		f.raise(i, k.past())
+		f.raiseFloor(i, k.floorAfterEviction())
 		delete(f.known[i], old)
 	}
 }
 
-// raise raises the floor of a slot.
-func (f *Feed) raise(slot int, floor paxos.Rev) {
+// raiseFloor raises the floor of a slot.
+func (f *Feed) raiseFloor(slot int, floor paxos.Rev) {
 	if e := f.floor[slot]; !floor.IsZero() && (e == nil || e.Rev.Less(floor)) {
 		f.floor[slot] = &paxos.Entry{Tombstone: true, Rev: floor}
 	}
 }
 
-// tell reports an event to all subscribers that it concerns, after Missed if events were
+// publish reports an event to all subscribers that it concerns, after Missed if events were
 // missed.
-func (f *Feed) tell(key paxos.Key, missed bool, e Event) {
+func (f *Feed) publish(key paxos.Key, missed bool, e Event) {
 	slot := paxos.SlotOf(key)
-	f.paths.each(key, func(s *Subscriber) { s.tell(f, slot, missed, e) })
+	f.paths.each(key, func(s *Subscriber) { s.deliver(f, slot, missed, e) })
 	for s := range f.narrow[key] {
-		s.tell(f, slot, missed, e)
+		s.deliver(f, slot, missed, e)
 	}
 }

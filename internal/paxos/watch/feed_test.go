@@ -69,11 +69,11 @@ func (b *bench) get(key paxos.Key) paxos.Read {
 }
 
 func (b *bench) found(g paxos.Read, e *paxos.Entry) {
-	b.f.Refreshed(g, paxos.Result{Kind: paxos.Found, Entry: e}, true, &b.out)
+	b.f.OnReadResult(g, paxos.Result{Kind: paxos.Found, Entry: e}, true, &b.out)
 }
 
 func (b *bench) notFound(g paxos.Read, e *paxos.Entry, floor uint64) {
-	b.f.Refreshed(g, paxos.Result{Kind: paxos.NotFound, Entry: e, Floor: rev(floor)}, true, &b.out)
+	b.f.OnReadResult(g, paxos.Result{Kind: paxos.NotFound, Entry: e, Floor: rev(floor)}, true, &b.out)
 }
 
 // poll has the member answer every question with what it holds, and the last one also
@@ -96,7 +96,7 @@ func (b *bench) poll(held ...paxos.HeldRev) {
 			b.seq += uint64(len(held))
 			inv.Held, held, inv.Next.Seq, inv.End = held, nil, b.seq, true
 		}
-		b.f.Polled(b.now, paxos.Envelope{From: me, To: me, Cluster: m.Cluster, Epoch: m.Epoch, Body: inv}, &b.out)
+		b.f.OnInventory(b.now, paxos.Envelope{From: me, To: me, Cluster: m.Cluster, Epoch: m.Epoch, Body: inv}, &b.out)
 	}
 }
 
@@ -197,7 +197,7 @@ func TestHints(t *testing.T) {
 	b.notFound(g, nil, 9)
 	b.takes(s, "missed k0", "chosen k12")
 
-	b.f.running = refreshMost
+	b.f.running = maxRefreshes
 	b.poll(paxos.HeldRev{Key: "k", Rev: rev(13)})
 	b.learn("k", live(13, 12))
 	b.f.running = 0
@@ -206,7 +206,7 @@ func TestHints(t *testing.T) {
 	b.takes(s, "chosen k13")
 
 	b.poll(paxos.HeldRev{Key: "k", Rev: rev(14)})
-	b.f.Refreshed(b.get("k"), paxos.Result{}, false, &b.out)
+	b.f.OnReadResult(b.get("k"), paxos.Result{}, false, &b.out)
 	require.Empty(t, b.gets())
 	b.poll()
 	b.found(b.get("k"), live(14, 13))
@@ -217,11 +217,11 @@ func TestHints(t *testing.T) {
 func TestMissed(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
-	b.f.Missed(paxos.Chosen{Key: "other", Ballot: rev(5)}, &b.out)
+	b.f.OnMissed(paxos.Chosen{Key: "other", Ballot: rev(5)}, &b.out)
 	require.Empty(t, b.gets(), "nobody watches that")
-	b.f.Missed(paxos.Chosen{Key: "k", Ballot: rev(5)}, &b.out)
+	b.f.OnMissed(paxos.Chosen{Key: "k", Ballot: rev(5)}, &b.out)
 	b.found(b.get("k"), live(5, 0))
-	b.f.Missed(paxos.Chosen{Key: "k", Ballot: rev(5)}, &b.out)
+	b.f.OnMissed(paxos.Chosen{Key: "k", Ballot: rev(5)}, &b.out)
 	require.Empty(t, b.gets(), "that is known")
 	b.takes(s, "chosen k5")
 }
@@ -277,7 +277,7 @@ func TestSlow(t *testing.T) {
 func TestSlowWithLongValues(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
-	long := paxos.Value(make([]byte, queueBytes/3))
+	long := paxos.Value(make([]byte, maxQueueBytes/3))
 	for i := range uint64(5) {
 		e := live(i+5, i+4)
 		e.Value = long
@@ -321,9 +321,9 @@ func TestBehindAndMissed(t *testing.T) {
 	b.poll()
 	b.takes(all, "current 0")
 	b.learn("k", live(5, 0))
-	b.f.Lost("somebody")
-	b.f.Lost("me")
-	b.f.Lost("me")
+	b.f.OnPeerDown("somebody")
+	b.f.OnPeerDown("me")
+	b.f.OnPeerDown("me")
 	b.takes(s, "chosen k5", "behind 0")
 	b.poll()
 	b.takes(s)
@@ -356,13 +356,13 @@ func TestChosenAfterTheGet(t *testing.T) {
 		b.takes(s, "missed k0", "erased k0")
 		b.poll()
 		require.Empty(t, b.gets())
-		b.f.Lost("me") // and then they have
+		b.f.OnPeerDown("me") // and then they have
 		b.takes(s, "behind 0")
 		b.poll()
 		b.takes(s)
 		b.found(b.get("k"), live(5, 0))
 		b.takes(s, "chosen k5", "current 0")
-		b.f.Lost("me")
+		b.f.OnPeerDown("me")
 		b.poll()
 		for _, g := range b.gets() {
 			require.NotEmpty(t, key, "it was told")
@@ -421,7 +421,7 @@ func TestNothingIsLeftOfAKey(t *testing.T) {
 		b.found(g, live(n, 0))
 	}
 	for _, r := range b.f.readers {
-		require.Empty(t, r.holds)
+		require.Empty(t, r.unreported)
 	}
 	require.Empty(t, b.f.pending)
 }
@@ -429,5 +429,5 @@ func TestNothingIsLeftOfAKey(t *testing.T) {
 // Subscribe adds a subscriber to a key, or to all keys if key is empty. At most most
 // events wait for it.
 func (f *Feed) Subscribe(key paxos.Key, most int) *Subscriber {
-	return f.add(&Subscriber{Wake: make(chan struct{}, 1), key: key, wide: key == "", most: most})
+	return f.add(&Subscriber{Wake: make(chan struct{}, 1), key: key, wide: key == "", maxQueued: most})
 }

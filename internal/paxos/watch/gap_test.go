@@ -55,7 +55,7 @@ func TestBelowTheFloor(t *testing.T) {
 	b.poll()
 	b.takes(all, "current 0")
 	b.poll()
-	b.f.raise(paxos.SlotOf("k"), rev(9))
+	b.f.raiseFloor(paxos.SlotOf("k"), rev(9))
 	b.learn("k", stone(11, 8))
 	b.takes(all, "missed k0", "erased k8")
 	b.learn("k", live(12, 11))
@@ -71,7 +71,7 @@ func TestOldEntryAfterItsTombstoneWasForgotten(t *testing.T) {
 	b.learn("k", live(5, 0))
 	b.learn("k", stone(6, 5))
 	b.takes(all, "chosen k5", "erased k5")
-	for i := range stonesMost {
+	for i := range maxErasedKeys {
 		b.learn(paxos.Key(fmt.Sprint("other", i)), stone(6, 5))
 	}
 	require.NotContains(t, b.f.known[paxos.SlotOf("k")], paxos.Key("k"), "it is forgotten")
@@ -110,7 +110,7 @@ func TestCollectedInBetween(t *testing.T) {
 	b.takes(s, "erased k9", "chosen k12")
 	b.poll(paxos.HeldRev{Key: "k", Rev: rev(10), Tombstone: true}, paxos.HeldRev{Key: "k"}, paxos.HeldRev{Key: "k", Rev: rev(12)})
 	b.takes(s)
-	require.Empty(t, b.f.doubts, "the doubt is over")
+	require.Empty(t, b.f.gaps, "the doubt is over")
 	require.Empty(t, b.gets())
 }
 
@@ -139,7 +139,7 @@ func TestCollectedUnread(t *testing.T) {
 	}
 	g := restarted()
 	b.takes(s, "missed k0", "chosen k9")
-	require.Empty(t, b.f.doubts)
+	require.Empty(t, b.f.gaps)
 	b.found(g, live(9, 0))
 	b.poll()
 	b.takes(s)
@@ -166,7 +166,7 @@ func TestCollectedUnreadBeforeTheFirst(t *testing.T) {
 	b.takes(all, "current 0")
 	b.f.readers[me].cursor = paxos.Cursor{}
 	b.poll(paxos.HeldRev{Key: "k", Rev: rev(12)})
-	b.f.raise(paxos.SlotOf("k"), rev(11))
+	b.f.raiseFloor(paxos.SlotOf("k"), rev(11))
 	first := live(12, 0)
 	first.After = rev(11)
 	b.found(b.get("k"), first)

@@ -11,71 +11,71 @@ type possibleGap struct {
 	round uint64
 }
 
-// doubt records a doubt, and says whether it is already certain that an entry between two
+// suspectGap records a doubt, and says whether it is already certain that an entry between two
 // revs was left out.
-func (f *Feed) doubt(key paxos.Key, from, to paxos.Rev) bool {
-	if f.blindTo(key) || f.pending[key].between(from, to) {
+func (f *Feed) suspectGap(key paxos.Key, from, to paxos.Rev) bool {
+	if f.lacksHistoryOf(key) || f.pending[key].between(from, to) {
 		return true
 	}
-	f.doubts[key] = append(f.doubts[key], possibleGap{from, to, f.round + 1})
+	f.gaps[key] = append(f.gaps[key], possibleGap{from, to, f.round + 1})
 	return false
 }
 
-// confirm takes what a member accepted. If that confirms a doubt, it reports that events
+// confirmGap takes what a member accepted. If that confirms a doubt, it reports that events
 // were missed.
-func (f *Feed) confirm(h paxos.HeldRev) {
-	for _, d := range f.doubts[h.Key] {
+func (f *Feed) confirmGap(h paxos.HeldRev) {
+	for _, d := range f.gaps[h.Key] {
 		if h.Tombstone || !d.from.Less(h.Rev) || !h.Rev.Less(d.to) {
 			continue
 		}
-		f.leftOut(h.Key)
+		f.reportGap(h.Key)
 		return
 	}
 }
 
-// leftOut reports that an entry of a key was left out, and the state of the key.
-func (f *Feed) leftOut(key paxos.Key) {
-	delete(f.doubts, key)
+// reportGap reports that an entry of a key was left out, and the state of the key.
+func (f *Feed) reportGap(key paxos.Key) {
+	delete(f.gaps, key)
 	e := Event{Kind: Erased, Key: key}
-	if k, _ := f.look(key); k.live() {
+	if k, _ := f.lookup(key); k.live() {
 		e.Kind, e.Rev, e.Entry = Chosen, k.rev(), k.entry
 	} else {
 		e.Rev = k.rev()
 	}
-	f.tell(key, true, e)
+	f.publish(key, true, e)
 }
 
-// unread records that a member cannot report what it accepted up to now. Doubts that
+// onHistoryLost records that a member cannot report what it accepted up to now. Doubts that
 // exist, or that arise before all that was chosen by now is known, then count as
 // confirmed.
-func (f *Feed) unread() {
-	f.eyes.await(f)
-	for key := range f.doubts {
-		f.leftOut(key)
+func (f *Feed) onHistoryLost() {
+	f.sentinel.await(f)
+	for key := range f.gaps {
+		f.reportGap(key)
 	}
 }
 
-// blind says whether the feed may have missed what was accepted since a key was reported.
-func (f *Feed) blind() bool {
-	_, waits := f.awaiting.subscribers[f.eyes]
+// lacksHistory says whether the feed may have missed what was accepted since a key was reported.
+func (f *Feed) lacksHistory() bool {
+	_, waits := f.awaiting.subscribers[f.sentinel]
 	return waits
 }
 
-// blindTo says whether it is, or was when there was news of a key that is being read.
-func (f *Feed) blindTo(key paxos.Key) bool {
+// lacksHistoryOf says whether it is, or was when there was news of a key that is being read.
+func (f *Feed) lacksHistoryOf(key paxos.Key) bool {
 	p := f.pending[key]
-	return f.blind() || p != nil && p.blind
+	return f.lacksHistory() || p != nil && p.lackedHistory
 }
 
-// settle drops the doubts that a complete round did not confirm.
-func (f *Feed) settle(round uint64) {
+// dismissGaps drops the doubts that a complete round did not confirm.
+func (f *Feed) dismissGaps(round uint64) {
 	if round == f.settled {
 		return
 	}
 	f.settled = round
-	for key, ds := range f.doubts {
+	for key, ds := range f.gaps {
 		if ds[len(ds)-1].round <= round {
-			delete(f.doubts, key)
+			delete(f.gaps, key)
 		}
 	}
 }

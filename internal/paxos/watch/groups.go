@@ -13,8 +13,8 @@ type confirming struct {
 	groups []*group
 	// lastGroup is the number of the newest group.
 	lastGroup uint64
-	// look is when to check the groups again, in milliseconds.
-	look int64
+	// nextCheck is when to check the groups again, in milliseconds.
+	nextCheck int64
 	// size is the result of sizeNow, and adoptedAt is when this node adopted its configuration, in milliseconds.
 	size      int
 	adoptedAt int64
@@ -35,35 +35,35 @@ type needs struct {
 type group struct {
 	needs
 	number uint64
-	// owners have no deadline, and timed have one.
-	owners owners
-	timed  containers.IndexedHeap[*Holder]
+	// untimed have no deadline, and timed have one.
+	untimed holderList
+	timed   containers.IndexedHeap[*Holder]
 	// waiting are the remote holders whose Confirmed has not been called.
 	waiting []*Holder
 	// oldest is the lowest rev counter of all holders that have joined.
 	oldest uint64
 	// members has the last replies.
 	members map[paxos.NodeID]*confirmation
-	// asked is when the last requests were sent, in milliseconds.
-	asked int64
+	// lastRequest is when the last requests were sent, in milliseconds.
+	lastRequest int64
 	// graceEnd is when the time for the first replies is over, in milliseconds. For a remote node it is set to 0 once
 	// enough members have confirmed it.
 	graceEnd int64
 }
 
 // Before orders holders by their deadlines.
-func (o *Holder) Before(p *Holder) bool { return o.until < p.until }
+func (o *Holder) Before(p *Holder) bool { return o.deadline < p.deadline }
 
 // Place returns the holder's position among those with a deadline: see containers.IndexedHeap.
-func (o *Holder) Place() *int { return &o.places[2] }
+func (o *Holder) Place() *int { return &o.positions[2] }
 
-// home is the tie to this incarnation of this node.
-func (w *Watches) home() []paxos.Tie {
+// localTies is the tie to this incarnation of this node.
+func (w *Watches) localTies() []paxos.Tie {
 	return []paxos.Tie{{Kind: paxos.TieNode, Node: w.node.ProposerID().Name}}
 }
 
-// deadline is the first deadline among ties; 0 if there is none.
-func deadline(ties []paxos.Tie) (until int64) {
+// earliestDeadline is the first deadline among ties; 0 if there is none.
+func earliestDeadline(ties []paxos.Tie) (until int64) {
 	for _, g := range ties {
 		if g.Kind == paxos.TieTime && (until == 0 || g.Deadline < until) {
 			until = g.Deadline
@@ -104,34 +104,34 @@ func (w *Watches) needsOf(o *Holder, ties []paxos.Tie) (n needs) {
 // join adds a holder to the group with its needs. If neither a lost connection nor a deadline can erase the entry, it
 // needs none.
 func (w *Watches) join(o *Holder, n needs, until int64) {
-	if o.known && !n.remote {
+	if o.tiesKnown && !n.remote {
 		o.confirm()
 	}
-	if o.until = until; n == (needs{}) && until == 0 {
+	if o.deadline = until; n == (needs{}) && until == 0 {
 		return
 	}
 	i := slices.IndexFunc(w.groups, func(g *group) bool { return g.needs == n })
 	if i < 0 {
 		w.lastGroup = (w.lastGroup + 1) % groupNumbers
 		i = len(w.groups)
-		w.groups = append(w.groups, &group{needs: n, number: w.lastGroup, owners: owners{kind: 1}, oldest: math.MaxUint64, asked: never})
-		w.look = 0
+		w.groups = append(w.groups, &group{needs: n, number: w.lastGroup, untimed: holderList{kind: 1}, oldest: math.MaxUint64, lastRequest: never})
+		w.nextCheck = 0
 	}
 	g := w.groups[i]
 	if o.group = g; n.remote {
-		g.waiting, g.oldest, w.look = append(g.waiting, o), min(g.oldest, o.Rev.Counter), 0
+		g.waiting, g.oldest, w.nextCheck = append(g.waiting, o), min(g.oldest, o.Rev.Counter), 0
 	}
-	if o.until == 0 {
-		g.owners.add(o)
+	if o.deadline == 0 {
+		g.untimed.add(o)
 	} else if g.timed.Add(o); g.timed.First() == o {
-		w.look = 0
+		w.nextCheck = 0
 	}
 }
 
 // joinKnown adds a holder to the group for the ties of its entry.
 func (w *Watches) joinKnown(o *Holder, ties []paxos.Tie) {
-	o.known = true
-	w.join(o, w.needsOf(o, ties), deadline(ties))
+	o.tiesKnown = true
+	w.join(o, w.needsOf(o, ties), earliestDeadline(ties))
 }
 
 // joinUnknown adds a holder to a group until the ties of its entry have been read. A local holder is assumed to depend
@@ -140,7 +140,7 @@ func (w *Watches) joinUnknown(o *Holder) {
 	if w.isRemote(o) {
 		w.join(o, needs{elsewhere: true}, 0)
 	} else {
-		w.join(o, w.needsOf(o, w.home()), 0)
+		w.join(o, w.needsOf(o, w.localTies()), 0)
 	}
 }
 
@@ -151,12 +151,12 @@ func (w *Watches) leave(o *Holder) {
 		return
 	}
 	o.group = nil
-	if o.until == 0 {
-		g.owners.remove(o)
+	if o.deadline == 0 {
+		g.untimed.remove(o)
 	} else {
 		g.timed.Remove(o)
 	}
-	if len(g.owners.of)+g.timed.Len() == 0 {
+	if len(g.untimed.items)+g.timed.Len() == 0 {
 		w.groups = slices.DeleteFunc(w.groups, func(x *group) bool { return x == g })
 	}
 }

@@ -30,63 +30,63 @@ type Holder struct {
 	Confirmed func()
 
 	serial uint64
-	// places are his in the lists of his key and of his group, and among those with a deadline.
-	places [3]int
-	over   bool
-	// late is when he has waited for news long enough.
-	late int64
+	// positions are his in the lists of his key and of his group, and among those with a deadline.
+	positions [3]int
+	removed   bool
+	// watchAt is when he has waited for news long enough.
+	watchAt int64
 	// watch is that of his key, nil while he waits for news.
 	watch *Subscriber
 	// group are those with the same ties; nil if a lost connection cannot end the entry. known says that
 	// these are the ties of the entry.
-	group *group
-	known bool
-	// until is the deadline of the entry, in milliseconds since 1970 UTC; 0 if it has none.
-	until int64
+	group     *group
+	tiesKnown bool
+	// deadline is the deadline of the entry, in milliseconds since 1970 UTC; 0 if it has none.
+	deadline int64
 }
 
 // holderWatchDelay is how long an owner waits for news, in milliseconds. It is short compared with the silence after which
 // others may erase the key.
 const holderWatchDelay = 50
 
-// owning are the owners of a node.
-type owning struct {
-	byKey containers.Map[paxos.Key, *owners]
-	// next is how many want to put a key next.
-	next   int
-	serial uint64
-	// fresh are those who wait for news, the first one first.
-	fresh []*Holder
+// holderState are the owners of a node.
+type holderState struct {
+	byKey containers.Map[paxos.Key, *holderList]
+	// candidates is how many want to put a key next.
+	candidates int
+	serial     uint64
+	// unwatched are those who wait for news, the first one first.
+	unwatched []*Holder
 	confirming
 	responder
 }
 
-// owners is a list from which each can be removed at once, because very many may rely on one thing.
-type owners struct {
-	of   []*Holder
-	kind int
+// holderList is a list from which each can be removed at once, because very many may rely on one thing.
+type holderList struct {
+	items []*Holder
+	kind  int
 }
 
-func (l *owners) add(o *Holder) {
-	o.places[l.kind] = len(l.of)
-	l.of = append(l.of, o)
+func (l *holderList) add(o *Holder) {
+	o.positions[l.kind] = len(l.items)
+	l.items = append(l.items, o)
 }
 
-func (l *owners) remove(o *Holder) {
-	at, last := o.places[l.kind], len(l.of)-1
-	l.of[at] = l.of[last]
-	l.of[at].places[l.kind] = at
-	l.of[last] = nil
-	l.of = l.of[:last]
+func (l *holderList) remove(o *Holder) {
+	at, last := o.positions[l.kind], len(l.items)-1
+	l.items[at] = l.items[last]
+	l.items[at].positions[l.kind] = at
+	l.items[last] = nil
+	l.items = l.items[:last]
 }
 
 // each calls f for all, which may remove the one that it is called with.
-func (l *owners) each(f func(*Holder)) {
+func (l *holderList) each(f func(*Holder)) {
 	if l == nil {
 		return
 	}
-	for i := len(l.of) - 1; i >= 0; i-- {
-		f(l.of[i])
+	for i := len(l.items) - 1; i >= 0; i-- {
+		f(l.items[i])
 	}
 }
 
@@ -103,20 +103,20 @@ func (w *Watches) AddHolder(o *Holder, out *paxos.Output) {
 	}
 	l := w.byKey.Items[o.Key]
 	if l == nil {
-		l = &owners{}
+		l = &holderList{}
 		w.byKey.Set(o.Key, l)
 	}
 	l.add(o)
 	if o.Next {
-		w.next++
+		w.candidates++
 		if w.node.PendingErasure(o.Key) == o.Rev {
-			w.lose(o, true, out)
+			w.notifyLoss(o, true, out)
 			return
 		}
 	}
 	held := w.node.Acceptor.Holds(o.Key, o.Rev)
-	if !w.node.Member.Voting() || held != nil && deadline(held.Ties) != 0 || held == nil && w.isRemote(o) { // no news comes, or too late
-		w.follow(o, out)
+	if !w.node.Member.Voting() || held != nil && earliestDeadline(held.Ties) != 0 || held == nil && w.isRemote(o) { // no news comes, or too late
+		w.watchKey(o, out)
 		return
 	}
 	if w.isRemote(o) { // it waits for the confirmation, so that cannot wait
@@ -125,125 +125,125 @@ func (w *Watches) AddHolder(o *Holder, out *paxos.Output) {
 		}
 	}
 	if held == nil && w.node.Member.Serves() { // the end may have been before
-		out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: forOwner | o.serial})
+		out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: holderReadFlag | o.serial})
 	}
-	o.late = w.time() + holderWatchDelay
-	w.fresh = append(w.fresh, o)
+	o.watchAt = w.time() + holderWatchDelay
+	w.unwatched = append(w.unwatched, o)
 }
 
 // confirm calls Confirmed, at most once.
 func (o *Holder) confirm() {
-	if f := o.Confirmed; f != nil && !o.over {
+	if f := o.Confirmed; f != nil && !o.removed {
 		o.Confirmed = nil
 		f()
 	}
 }
 
-// forOwner marks the serials of reads for owners.
-const forOwner = 1 << 63
+// holderReadFlag marks the serials of reads for owners.
+const holderReadFlag = 1 << 63
 
 // RemoveHolder ends what Own began. After a Loss it does nothing.
 func (w *Watches) RemoveHolder(o *Holder) {
-	if o.over {
+	if o.removed {
 		return
 	}
-	o.over = true
+	o.removed = true
 	w.leave(o)
 	if o.watch != nil {
 		w.Unsubscribe(o.watch)
 	}
 	if l := w.byKey.Items[o.Key]; l != nil {
-		if l.remove(o); len(l.of) == 0 {
+		if l.remove(o); len(l.items) == 0 {
 			w.byKey.Delete(o.Key)
 		}
 	}
 	if o.Next {
-		w.next--
+		w.candidates--
 	}
-	for len(w.fresh) > 0 && w.fresh[0].over {
-		w.fresh = w.fresh[1:]
+	for len(w.unwatched) > 0 && w.unwatched[0].removed {
+		w.unwatched = w.unwatched[1:]
 	}
 }
 
-func (w *Watches) lose(o *Holder, erased bool, out *paxos.Output) {
+func (w *Watches) notifyLoss(o *Holder, erased bool, out *paxos.Output) {
 	w.RemoveHolder(o)
 	out.Losses = append(out.Losses, paxos.LossNotice{Told: o.Told, Erased: erased})
 }
 
-// follow has the key of an owner watched who has waited for news long enough.
-func (w *Watches) follow(o *Holder, out *paxos.Output) {
-	if o.over || o.watch != nil {
+// watchKey has the key of an owner watched who has waited for news long enough.
+func (w *Watches) watchKey(o *Holder, out *paxos.Output) {
+	if o.removed || o.watch != nil {
 		return
 	}
 	switch e := w.node.Acceptor.Holds(o.Key, o.Rev); {
-	case o.known:
+	case o.tiesKnown:
 	case e != nil:
 		w.joinKnown(o, e.Ties)
 	default:
 		w.joinUnknown(o)
 	}
-	o.watch = w.subscribe(o.Prefix, &Subscriber{key: o.Key, owner: o}, out)
+	o.watch = w.subscribe(o.Prefix, &Subscriber{key: o.Key, holder: o}, out)
 }
 
-// followAll has the keys of all watched whose time is over, or of all.
-func (w *Watches) followAll(until int64, out *paxos.Output) {
-	for len(w.fresh) > 0 && w.fresh[0].late <= until {
-		o := w.fresh[0]
-		w.fresh[0] = nil
-		w.fresh = w.fresh[1:]
-		w.follow(o, out)
+// watchDueKeys has the keys of all watched whose time is over, or of all.
+func (w *Watches) watchDueKeys(until int64, out *paxos.Output) {
+	for len(w.unwatched) > 0 && w.unwatched[0].watchAt <= until {
+		o := w.unwatched[0]
+		w.unwatched[0] = nil
+		w.unwatched = w.unwatched[1:]
+		w.watchKey(o, out)
 	}
 }
 
-// hear tells the owners of keys whose watches have news if their entries are over.
-func (w *Watches) hear(out *paxos.Output) {
+// checkHolders tells the owners of keys whose watches have news if their entries are over.
+func (w *Watches) checkHolders(out *paxos.Output) {
 	for i := len(w.feeds) - 1; i >= 0; i-- { // a feed may end
 		f := w.feeds[i]
-		news := f.news
-		f.news = nil
+		news := f.holdersToCheck
+		f.holdersToCheck = nil
 		slices.SortFunc(news, func(a, b *Holder) int { return cmp.Compare(a.serial, b.serial) })
 		for _, o := range news {
-			if o.over || o.watch == nil || o.watch.slot == waiting {
+			if o.removed || o.watch == nil || o.watch.slot == waiting {
 				continue
 			}
-			switch k, _ := f.look(o.Key); {
+			switch k, _ := f.lookup(o.Key); {
 			case !k.live() || k.rev() != o.Rev:
-				w.lose(o, true, out)
-			case !o.known:
+				w.notifyLoss(o, true, out)
+			case !o.tiesKnown:
 				w.regroup(o, k.entry.Ties)
 			}
 		}
 	}
 }
 
-// learned tells the owners of a key that something later was chosen.
-func (w *Watches) learned(l paxos.Learned, out *paxos.Output) {
+// notifySuperseded tells the owners of a key that something later was chosen.
+func (w *Watches) notifySuperseded(l paxos.Learned, out *paxos.Output) {
 	if l.Cluster != w.node.Member.Config().Cluster {
 		return
 	}
 	w.byKey.Items[l.Key].each(func(o *Holder) {
 		if o.Rev.Less(l.Entry.Rev) {
-			w.lose(o, true, out)
+			w.notifyLoss(o, true, out)
 		}
 	})
 }
 
-// found takes the result of a read for an owner.
-func (w *Watches) found(r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
+// onHolderRead takes the result of a read for an owner.
+func (w *Watches) onHolderRead(r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
 	w.byKey.Items[r.Key].each(func(o *Holder) {
 		switch {
-		case forOwner|o.serial != r.Serial:
+		case holderReadFlag|o.serial != r.Serial:
 		case ok && (result.Kind == paxos.NotFound || result.Entry != nil && o.Rev.Less(result.Entry.Rev)):
-			w.lose(o, true, out)
+			w.notifyLoss(o, true, out)
 		default:
-			w.follow(o, out)
+			w.watchKey(o, out)
 		}
 	})
 }
 
-// Contested says whether anybody here wants to put a key next.
-func (w *Watches) Contested(key paxos.Key) (wanted bool) {
-	if w.next > 0 {
+// HasCandidate says whether anybody here wants to put a key next.
+func (w *Watches) HasCandidate(key paxos.Key) (wanted bool) {
+	if w.candidates > 0 {
 		w.byKey.Items[key].each(func(o *Holder) { wanted = wanted || o.Next })
 	}
 	return wanted
@@ -253,7 +253,7 @@ func (w *Watches) Contested(key paxos.Key) (wanted bool) {
 func (w *Watches) OnErasureVote(key paxos.Key, rev paxos.Rev, out *paxos.Output) {
 	w.byKey.Items[key].each(func(o *Holder) {
 		if o.Next && o.Rev == rev {
-			w.lose(o, true, out)
+			w.notifyLoss(o, true, out)
 		}
 	})
 }

@@ -167,7 +167,7 @@ func TestToldOfManyDeadlines(t *testing.T) {
 			require.Zero(t, x.at)
 		} else {
 			require.True(t, x.erased)
-			require.InDelta(t, x.until, x.at, 1)
+			require.InDelta(t, x.deadline, x.at, 1)
 		}
 	}
 }
@@ -212,7 +212,7 @@ func TestToldAfterALateRead(t *testing.T) {
 		reads = reads[1:]
 		spare.watch(func(out *paxos.Output) { spare.w.Got(r, found, true, out) })
 	}
-	require.True(t, x.known)
+	require.True(t, x.tiesKnown)
 	require.Zero(t, x.at)
 	c.within(ConfirmDefault/4, false, x)
 }

@@ -19,8 +19,8 @@ type Selection struct {
 }
 
 // SubscribeSome is Subscribe for the selected keys of a bucket. Other keys cost the subscriber nothing.
-func (w *Watches) SubscribeSome(bucket paxos.Key, some Selection, most int, out *paxos.Output) *Subscriber {
-	return w.subscribe(bucket, &Subscriber{Wake: make(chan struct{}, 1), wide: true, some: some, most: most}, out)
+func (w *Watches) SubscribeSome(bucket paxos.Key, some Selection, limit int, out *paxos.Output) *Subscriber {
+	return w.subscribe(bucket, &Subscriber{Wake: make(chan struct{}, 1), wide: true, some: some, maxQueued: limit}, out)
 }
 
 // pathIndex finds the wide subscribers of a key, and the live keys of a selection.

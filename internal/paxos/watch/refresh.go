@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// refreshMost is how many gets of a feed run at the same time.
-const refreshMost = 128
+// maxRefreshes is how many gets of a feed run at the same time.
+const maxRefreshes = 128
 
 // refreshing are the keys that have to be read, because something newer exists than was
 // reported.
@@ -30,17 +30,17 @@ type pending struct {
 	forced bool
 	// rev is what was known when it began.
 	rev paxos.Rev
-	// last is the newest rev that was noticed; came are the live entries that were newer
+	// newest is the newest rev that was noticed; came are the live entries that were newer
 	// than what was reported.
-	last paxos.Rev
-	came []paxos.Rev
-	// blind says that the feed was when there was news.
-	blind bool
+	newest   paxos.Rev
+	seenLive []paxos.Rev
+	// lackedHistory says that the feed was when there was news.
+	lackedHistory bool
 }
 
 // between says whether a live entry between two revs was noticed.
 func (p *pending) between(a, b paxos.Rev) bool {
-	return p != nil && slices.ContainsFunc(p.came, func(r paxos.Rev) bool { return a.Less(r) && r.Less(b) })
+	return p != nil && slices.ContainsFunc(p.seenLive, func(r paxos.Rev) bool { return a.Less(r) && r.Less(b) })
 }
 
 // refresh makes the feed read a key.
@@ -54,20 +54,20 @@ func (f *Feed) refresh(key paxos.Key) *pending {
 	case p.serial != 0:
 		p.again = true
 	}
-	p.blind = p.blind || f.blind()
+	p.lackedHistory = p.lackedHistory || f.lacksHistory()
 	return p
 }
 
-// start begins as many gets as may run.
-func (f *Feed) start(out *paxos.Output) {
-	for f.running < refreshMost && len(f.queue) > 0 {
+// startRefreshes begins as many gets as may run.
+func (f *Feed) startRefreshes(out *paxos.Output) {
+	for f.running < maxRefreshes && len(f.queue) > 0 {
 		key := f.queue[0]
 		f.queue = f.queue[1:]
 		p := f.pending[key]
-		k, _ := f.look(key)
-		if !p.forced && !k.rev().Less(p.last) { // learned meanwhile
+		k, _ := f.lookup(key)
+		if !p.forced && !k.rev().Less(p.newest) { // learned meanwhile
 			delete(f.pending, key)
-			f.done(key)
+			f.onRefreshDone(key)
 			continue
 		}
 		f.running++
@@ -77,8 +77,8 @@ func (f *Feed) start(out *paxos.Output) {
 	}
 }
 
-// Refreshed takes the result of a get; ok is false if it failed.
-func (f *Feed) Refreshed(r paxos.Read, res paxos.Result, ok bool, out *paxos.Output) {
+// OnReadResult takes the result of a get; ok is false if it failed.
+func (f *Feed) OnReadResult(r paxos.Read, res paxos.Result, ok bool, out *paxos.Output) {
 	p := f.pending[r.Key]
 	if p == nil || p.serial != r.Serial {
 		return
@@ -90,25 +90,25 @@ func (f *Feed) Refreshed(r paxos.Read, res paxos.Result, ok bool, out *paxos.Out
 		return
 	}
 	if f.watched(r.Key) {
-		f.read(r.Key, p, res)
+		f.applyReadResult(r.Key, p, res)
 	}
 	if p.forced = p.again; p.again {
 		f.queue = append(f.queue, r.Key)
 	} else {
 		delete(f.pending, r.Key)
-		f.done(r.Key)
+		f.onRefreshDone(r.Key)
 	}
-	f.start(out)
+	f.startRefreshes(out)
 }
 
-// read takes what a get found.
-func (f *Feed) read(key paxos.Key, p *pending, res paxos.Result) {
+// applyReadResult takes what a get found.
+func (f *Feed) applyReadResult(key paxos.Key, p *pending, res paxos.Result) {
 	switch {
 	case res.Entry != nil:
 		f.learn(key, res.Entry, true)
 	case res.Kind == paxos.NotFound:
-		f.absent(key, p, res.Floor)
+		f.onNotFound(key, p, res.Floor)
 	}
-	k, _ := f.look(key)
-	p.came = slices.DeleteFunc(p.came, func(r paxos.Rev) bool { return !k.rev().Less(r) })
+	k, _ := f.lookup(key)
+	p.seenLive = slices.DeleteFunc(p.seenLive, func(r paxos.Rev) bool { return !k.rev().Less(r) })
 }

@@ -18,8 +18,8 @@ type responder struct {
 	// pruned is when expired requests were last removed from probing, in milliseconds.
 	pruned int64
 	// cluster and duty identify the last change of the configuration that started a handover.
-	cluster paxos.ClusterID
-	duty    paxos.Epoch
+	cluster    paxos.ClusterID
+	mergeEpoch paxos.Epoch
 	// handoverDue is when to check the handover next, in milliseconds; 0 if there is none. merged reports whether
 	// this member has merged since it began.
 	handoverDue int64
@@ -104,11 +104,11 @@ func (w *Watches) beginHandover() {
 	if i < 0 || w.Probe == nil {
 		return
 	}
-	duty := cfg.MergeEpoch(cfg.Seats[i].Node)
-	if duty == 0 || duty == w.duty && cfg.Cluster == w.cluster {
+	mergeEpoch := cfg.MergeEpoch(cfg.Seats[i].Node)
+	if mergeEpoch == 0 || mergeEpoch == w.mergeEpoch && cfg.Cluster == w.cluster {
 		return
 	}
-	w.cluster, w.duty, w.handoverDue, w.merged = cfg.Cluster, duty, w.time()+mergePoll, false
+	w.cluster, w.mergeEpoch, w.handoverDue, w.merged = cfg.Cluster, mergeEpoch, w.time()+mergePoll, false
 	for _, node := range w.node.Acceptor.BeginHandover() {
 		w.Probe(node)
 	}

@@ -12,13 +12,13 @@ import (
 type Subscriber struct {
 	// Wake holds a token if there may be something to take.
 	Wake chan struct{}
-	// owner is set instead for one who takes nothing, but looks at his key when there is news.
-	owner *Holder
+	// holder is set instead for one who takes nothing, but looks at his key when there is news.
+	holder *Holder
 
-	feed *Feed
-	key  paxos.Key
-	wide bool
-	most int
+	feed      *Feed
+	key       paxos.Key
+	wide      bool
+	maxQueued int
 	// some restricts a wide subscriber; the zero value selects all keys.
 	some Selection
 
@@ -30,9 +30,9 @@ type Subscriber struct {
 	// paxos.Slots after the last. Events for later keys are left out, because the state
 	// that is reported later includes them.
 	slot int
-	// wants is the round that has to be complete for the subscriber to be current; 0 if
+	// wantedRound is the round that has to be complete for the subscriber to be current; 0 if
 	// it is current, or about to be.
-	wants uint64
+	wantedRound uint64
 	// since is the serial of the last get when it began to wait for that.
 	since uint64
 	// ready says that Current has to be sent after everything else.
@@ -43,8 +43,8 @@ type Subscriber struct {
 
 const waiting = -1
 
-// queueBytes is about how many bytes of entries wait for a subscriber.
-const queueBytes = 16 << 20
+// maxQueueBytes is about how many bytes of entries wait for a subscriber.
+const maxQueueBytes = 16 << 20
 
 func (f *Feed) add(s *Subscriber) *Subscriber {
 	s.feed, s.slot = f, waiting
@@ -63,7 +63,7 @@ func (f *Feed) add(s *Subscriber) *Subscriber {
 		s.await(f)
 	} else if e := f.final(key); e != nil {
 		f.learn(key, e, true)
-		s.begin() // nothing newer will ever be chosen
+		s.beginSnapshot() // nothing newer will ever be chosen
 	} else {
 		s.await(f)
 	}
@@ -83,7 +83,7 @@ func (f *Feed) Unsubscribe(s *Subscriber) (left bool) {
 		delete(subs, s)
 		if len(subs) == 0 {
 			delete(f.narrow, s.key)
-			f.unwatched(s.key)
+			f.onKeyUnwatched(s.key)
 		}
 	}
 	return len(f.wide)+len(f.narrow) > 0
@@ -99,15 +99,15 @@ func (f *Feed) widen() {
 	}
 }
 
-// unwatched takes note that a key has no subscriber of its own any more. Very many may go at
+// onKeyUnwatched takes note that a key has no subscriber of its own any more. Very many may go at
 // once, so it looks at this key alone.
-func (f *Feed) unwatched(key paxos.Key) {
+func (f *Feed) onKeyUnwatched(key paxos.Key) {
 	if len(f.wide) == 0 {
 		delete(f.known[paxos.SlotOf(key)], key)
 		for _, r := range f.readers {
-			delete(r.holds, key)
+			delete(r.unreported, key)
 		}
-	} else if k, _ := f.look(key); !k.live() {
+	} else if k, _ := f.lookup(key); !k.live() {
 		f.rememberErased(key)
 	}
 }
@@ -122,23 +122,23 @@ func (f *Feed) narrowDown() {
 		}
 	}
 	for _, r := range f.readers {
-		maps.DeleteFunc(r.holds, func(key paxos.Key, _ paxos.Rev) bool { return len(f.narrow[key]) == 0 })
+		maps.DeleteFunc(r.unreported, func(key paxos.Key, _ paxos.Rev) bool { return len(f.narrow[key]) == 0 })
 	}
-	f.stones = nil
+	f.erasedKeys = nil
 }
 
 // await makes the subscriber wait until everything that was chosen by now is known.
 func (s *Subscriber) await(f *Feed) {
-	s.ready, s.wants, s.since = false, f.round+1, f.serial
+	s.ready, s.wantedRound, s.since = false, f.round+1, f.serial
 	f.urgent = true
 	f.awaiting.add(s)
 }
 
-// begin reports the current state to the subscriber.
-func (s *Subscriber) begin() {
-	s.wants, s.ready, s.behind = 0, true, false
+// beginSnapshot reports the current state to the subscriber.
+func (s *Subscriber) beginSnapshot() {
+	s.wantedRound, s.ready, s.behind = 0, true, false
 	s.slot = max(s.slot, 0)
-	if s.owner != nil {
+	if s.holder != nil {
 		s.slot = paxos.Slots
 	}
 	s.wake()
@@ -161,7 +161,7 @@ func (s *Subscriber) fallBehind(f *Feed) {
 	}
 }
 
-func (s *Subscriber) tell(f *Feed, slot int, missed bool, e Event) {
+func (s *Subscriber) deliver(f *Feed, slot int, missed bool, e Event) {
 	if !s.wide {
 		slot = 0
 	}
@@ -176,10 +176,10 @@ func (s *Subscriber) tell(f *Feed, slot int, missed bool, e Event) {
 
 func (s *Subscriber) push(f *Feed, e Event) {
 	switch {
-	case s.owner != nil:
+	case s.holder != nil:
 		s.wake()
 	case s.slot == waiting: // its queue has just overflowed
-	case len(s.queue) >= s.most, s.bytes > queueBytes:
+	case len(s.queue) >= s.maxQueued, s.bytes > maxQueueBytes:
 		s.restart(f)
 	default:
 		s.queue = append(s.queue, e)
@@ -189,8 +189,8 @@ func (s *Subscriber) push(f *Feed, e Event) {
 }
 
 func (s *Subscriber) wake() {
-	if s.owner != nil {
-		s.feed.news = append(s.feed.news, s.owner)
+	if s.holder != nil {
+		s.feed.holdersToCheck = append(s.feed.holdersToCheck, s.holder)
 		return
 	}
 	select {
@@ -201,24 +201,24 @@ func (s *Subscriber) wake() {
 
 // Take returns the next events for the subscriber: about most of them, and none if there
 // is nothing now.
-func (f *Feed) Take(s *Subscriber, most int) []Event {
+func (f *Feed) Take(s *Subscriber, limit int) []Event {
 	var events []Event
 	if s.missed {
 		s.missed = false
 		events = append(events, Event{Kind: Missed})
 	}
-	for indexed := 0; s.slot != waiting && s.slot < paxos.Slots && len(events) < most; s.slot++ {
+	for indexed := 0; s.slot != waiting && s.slot < paxos.Slots && len(events) < limit; s.slot++ {
 		if indexed > maxIndexedPerTake {
 			s.wake() // the next Take continues
 			break
 		}
 		indexed += f.index(s)
-		events = f.standing(s, events)
+		events = f.appendSnapshot(s, events)
 	}
 	if s.slot < paxos.Slots {
 		return events
 	}
-	n := min(len(s.queue), max(0, most-len(events)))
+	n := min(len(s.queue), max(0, limit-len(events)))
 	events = append(events, s.queue[:n]...)
 	for _, e := range s.queue[:n] {
 		s.bytes -= e.Entry.Weight()
@@ -233,15 +233,15 @@ func (f *Feed) Take(s *Subscriber, most int) []Event {
 	return events
 }
 
-// standing adds what the keys of the subscriber's slot hold.
-func (f *Feed) standing(s *Subscriber, events []Event) []Event {
-	add := func(key paxos.Key, k known) {
+// appendSnapshot adds what the keys of the subscriber's slot hold.
+func (f *Feed) appendSnapshot(s *Subscriber, events []Event) []Event {
+	add := func(key paxos.Key, k keyState) {
 		if k.live() {
 			events = append(events, Event{Kind: Chosen, Key: key, Rev: k.rev(), Entry: k.entry})
 		}
 	}
 	if !s.wide {
-		k, _ := f.look(s.key)
+		k, _ := f.lookup(s.key)
 		add(s.key, k)
 		s.slot = paxos.Slots - 1 // the last
 		return events

@@ -14,13 +14,13 @@ import (
 type Watches struct {
 	node  *machine.Node
 	feeds []*Feed
-	// last is the last number that a feed that has ended gave to a get or to a round. Answers may still come, and the
+	// lastSerial is the last number that a feed that has ended gave to a get or to a round. Answers may still come, and the
 	// next feed must not take them for its own.
-	last uint64
-	// recall is the entry that a key holds for ever, or nil if this node does not know of one.
-	recall func(paxos.Key) *paxos.Entry
-	ticked int64
-	owning
+	lastSerial uint64
+	// cachedFinal is the entry that a key holds for ever, or nil if this node does not know of one.
+	cachedFinal func(paxos.Key) *paxos.Entry
+	lastTick    int64
+	holderState
 
 	// Confirm is for how many milliseconds the answer of a member counts that it is connected.
 	Confirm int64
@@ -35,22 +35,22 @@ type Watches struct {
 
 // New gives a node its watches. recall is asked for entries without ties that the node's acceptor does not
 // have; it may be nil.
-func New(n *machine.Node, recall func(paxos.Key) *paxos.Entry) *Watches {
-	w := &Watches{node: n, recall: recall, Confirm: ConfirmDefault}
+func New(n *machine.Node, cachedFinal func(paxos.Key) *paxos.Entry) *Watches {
+	w := &Watches{node: n, cachedFinal: cachedFinal, Confirm: ConfirmDefault}
 	n.SetObserver(w)
 	return w
 }
 
 func (w *Watches) final(key paxos.Key) *paxos.Entry {
 	e := w.node.Acceptor.Final(key)
-	if e == nil && w.recall != nil {
-		e = w.recall(key)
+	if e == nil && w.cachedFinal != nil {
+		e = w.cachedFinal(key)
 	}
 	return e
 }
 
-// of is the feed for a key, or nil.
-func (w *Watches) of(key paxos.Key) *Feed {
+// feedOf is the feed for a key, or nil.
+func (w *Watches) feedOf(key paxos.Key) *Feed {
 	for _, f := range w.feeds {
 		if strings.HasPrefix(string(key), string(f.prefix)) {
 			return f
@@ -61,15 +61,15 @@ func (w *Watches) of(key paxos.Key) *Feed {
 
 // Subscribe watches a key, or all that begin with prefix if key is empty. At most most events wait to be
 // taken.
-func (w *Watches) Subscribe(prefix, key paxos.Key, most int, out *paxos.Output) *Subscriber {
-	return w.subscribe(prefix, &Subscriber{Wake: make(chan struct{}, 1), key: key, wide: key == "", most: most}, out)
+func (w *Watches) Subscribe(prefix, key paxos.Key, limit int, out *paxos.Output) *Subscriber {
+	return w.subscribe(prefix, &Subscriber{Wake: make(chan struct{}, 1), key: key, wide: key == "", maxQueued: limit}, out)
 }
 
 func (w *Watches) subscribe(prefix paxos.Key, s *Subscriber, out *paxos.Output) *Subscriber {
-	f := w.of(prefix)
+	f := w.feedOf(prefix)
 	if f == nil {
 		f = newFeed(w.node.ProposerID(), prefix, w.final)
-		f.serial, f.round = w.last, w.last
+		f.serial, f.round = w.lastSerial, w.lastSerial
 		f.Adopt(w.node.Member.Config())
 		w.feeds = append(w.feeds, f)
 	}
@@ -81,60 +81,60 @@ func (w *Watches) subscribe(prefix paxos.Key, s *Subscriber, out *paxos.Output) 
 // Unsubscribe ends a subscription.
 func (w *Watches) Unsubscribe(s *Subscriber) {
 	if f := s.feed; !f.Unsubscribe(s) {
-		w.last = max(w.last, f.serial, f.round)
+		w.lastSerial = max(w.lastSerial, f.serial, f.round)
 		w.feeds = slices.DeleteFunc(w.feeds, func(o *Feed) bool { return o == f })
 	}
 }
 
 // Take returns the next events of a subscription: about most of them, and none if there is nothing now.
-func (w *Watches) Take(s *Subscriber, most int) []Event { return s.feed.Take(s, most) }
+func (w *Watches) Take(s *Subscriber, limit int) []Event { return s.feed.Take(s, limit) }
 
 // Got takes the result of a Read; ok is false if that failed.
 func (w *Watches) Got(r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
-	if r.Serial >= forOwner {
-		w.found(r, result, ok, out)
-	} else if f := w.of(r.Key); f != nil {
-		f.Refreshed(r, result, ok, out)
+	if r.Serial >= holderReadFlag {
+		w.onHolderRead(r, result, ok, out)
+	} else if f := w.feedOf(r.Key); f != nil {
+		f.OnReadResult(r, result, ok, out)
 	}
-	w.hear(out)
+	w.checkHolders(out)
 }
 
 // Interrupted says that those who watch keys with a prefix may get events late.
 func (w *Watches) Interrupted(prefix paxos.Key) {
-	if f := w.of(prefix); f != nil {
+	if f := w.feedOf(prefix); f != nil {
 		f.FallBehind()
 	}
 }
 
 // The rest is what the node tells: see paxos.Observer.
 
-// Learned tells those who watch, and those who own.
-func (w *Watches) Learned(l paxos.Learned, out *paxos.Output) {
+// OnLearned tells those who watch, and those who own.
+func (w *Watches) OnLearned(l paxos.Learned, out *paxos.Output) {
 	if len(w.feeds)+len(w.byKey.Items) == 0 {
 		return
 	}
-	w.learned(l, out)
-	if f := w.of(l.Key); f != nil {
+	w.notifySuperseded(l, out)
+	if f := w.feedOf(l.Key); f != nil {
 		f.Learn(l, out)
 	}
-	w.hear(out)
+	w.checkHolders(out)
 }
 
-// Missed has the key read, and watched for owners who may not hear of the end.
-func (w *Watches) Missed(m paxos.Chosen, out *paxos.Output) {
+// OnMissed has the key read, and watched for owners who may not hear of the end.
+func (w *Watches) OnMissed(m paxos.Chosen, out *paxos.Output) {
 	w.byKey.Items[m.Key].each(func(o *Holder) {
 		if o.Rev.Less(m.Ballot) {
-			w.follow(o, out)
+			w.watchKey(o, out)
 		}
 	})
-	if f := w.of(m.Key); f != nil {
-		f.Missed(m, out)
+	if f := w.feedOf(m.Key); f != nil {
+		f.OnMissed(m, out)
 	}
-	w.hear(out)
+	w.checkHolders(out)
 }
 
-// Answered handles the inventory of a member, and the messages that confirm holders.
-func (w *Watches) Answered(env *paxos.Envelope, out *paxos.Output) {
+// OnMessage handles the inventory of a member, and the messages that confirm holders.
+func (w *Watches) OnMessage(env *paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
 	case paxos.Inspected:
 		w.onInspected(env, m, out)
@@ -143,54 +143,54 @@ func (w *Watches) Answered(env *paxos.Envelope, out *paxos.Output) {
 	case paxos.Confirmed:
 		w.onConfirmed(env, m, out)
 	case paxos.Inventory:
-		if f := w.of(m.Prefix); f != nil && f.prefix == m.Prefix {
-			f.Polled(w.time(), *env, out)
-			w.hear(out)
+		if f := w.feedOf(m.Prefix); f != nil && f.prefix == m.Prefix {
+			f.OnInventory(w.time(), *env, out)
+			w.checkHolders(out)
 		}
 	}
 }
 
-// Adopted begins to read and to ask other members.
-func (w *Watches) Adopted(*paxos.Output) {
+// OnAdopted begins to read and to ask other members.
+func (w *Watches) OnAdopted(*paxos.Output) {
 	for _, f := range w.feeds {
 		f.Adopt(w.node.Member.Config())
 	}
-	w.onAdopted()
+	w.resetGroupsForEpoch()
 	w.beginHandover()
 }
 
-// Lost tells those who watch that they may get events late. Others may now erase an entry as soon as this node can
+// OnPeerDown tells those who watch that they may get events late. Others may now erase an entry as soon as this node can
 // know.
-func (w *Watches) Lost(name string, out *paxos.Output) {
+func (w *Watches) OnPeerDown(name string, out *paxos.Output) {
 	for _, f := range w.feeds {
-		f.Lost(name)
+		f.OnPeerDown(name)
 	}
-	w.followAll(math.MaxInt64, out)
-	w.look = 0
+	w.watchDueKeys(math.MaxInt64, out)
+	w.nextCheck = 0
 }
 
-// tickEvery is how often feeds look what is due.
-const tickEvery = 100
+// feedTickInterval is how often feeds look what is due.
+const feedTickInterval = 100
 
 // time is in milliseconds.
 func (w *Watches) time() int64 {
 	if w.Clock != nil {
 		return w.Clock()
 	}
-	return w.node.Steady()
+	return w.node.Monotonic()
 }
 
 // Due is when something is.
 func (w *Watches) Due() int64 {
 	at := int64(math.MaxInt64)
 	if len(w.feeds) > 0 {
-		at = w.ticked + tickEvery
+		at = w.lastTick + feedTickInterval
 	}
-	if len(w.fresh) > 0 {
-		at = min(at, w.fresh[0].late)
+	if len(w.unwatched) > 0 {
+		at = min(at, w.unwatched[0].watchAt)
 	}
 	if len(w.groups) > 0 {
-		at = min(at, w.look)
+		at = min(at, w.nextCheck)
 	}
 	if w.handoverDue != 0 {
 		at = min(at, w.handoverDue)
@@ -198,23 +198,23 @@ func (w *Watches) Due() int64 {
 	if at == math.MaxInt64 {
 		return at
 	}
-	return at - w.time() + w.node.Steady()
+	return at - w.time() + w.node.Monotonic()
 }
 
 // Tick does what is due.
 func (w *Watches) Tick(out *paxos.Output) {
 	now := w.time()
 	w.advanceHandover(now)
-	w.followAll(now, out)
-	if w.look <= now {
-		w.lookAtAll(out)
+	w.watchDueKeys(now, out)
+	if w.nextCheck <= now {
+		w.pollGroups(out)
 	}
-	if now-w.ticked >= tickEvery {
-		w.ticked = now
+	if now-w.lastTick >= feedTickInterval {
+		w.lastTick = now
 		for _, f := range w.feeds {
 			w.tick(f, out)
 		}
-		w.hear(out)
+		w.checkHolders(out)
 	}
 }
 
@@ -258,26 +258,26 @@ func EventOf(key paxos.Key, e *paxos.Entry) Event {
 	return Event{Kind: Chosen, Key: key, Rev: e.Rev, Entry: e}
 }
 
-// known is what was reported for a key.
-type known struct {
+// keyState is what was reported for a key.
+type keyState struct {
 	// entry is the newest one: live, or a tombstone.
 	entry *paxos.Entry
-	// unsure marks a tombstone that was not itself chosen. The key holds nothing, its
+	// inferred marks a tombstone that was not itself chosen. The key holds nothing, its
 	// Prev was the last live entry known, and an entry below its Rev may be an old one.
 	// An entry with exactly that rev is not old: it belongs to a put at the ballot of the
 	// reader, or at one that a member had promised when it was read.
-	unsure bool
+	inferred bool
 }
 
 // live says whether the key holds an entry.
-func (k known) live() bool { return k.entry.Live() }
+func (k keyState) live() bool { return k.entry.Live() }
 
 // rev is the rev of the newest entry known: an entry that is not above it is old.
-func (k known) rev() paxos.Rev {
+func (k keyState) rev() paxos.Rev {
 	switch {
 	case k.entry == nil:
 		return paxos.Rev{}
-	case k.unsure:
+	case k.inferred:
 		return k.entry.Prev
 	}
 	return k.entry.Rev
@@ -285,17 +285,17 @@ func (k known) rev() paxos.Rev {
 
 // floor is at or above rev. An entry at or above floor is new; one between rev and floor
 // may be old.
-func (k known) floor() paxos.Rev {
+func (k keyState) floor() paxos.Rev {
 	if k.entry == nil {
 		return paxos.Rev{}
 	}
 	return k.entry.Rev
 }
 
-// past is the floor that remains when a key is forgotten: its newest entry then counts as
+// floorAfterEviction is the floor that remains when a key is forgotten: its newest entry then counts as
 // old too.
-func (k known) past() paxos.Rev {
-	if k.unsure {
+func (k keyState) floorAfterEviction() paxos.Rev {
+	if k.inferred {
 		return k.floor()
 	}
 	return paxos.Rev{Counter: k.floor().Counter + 1}

@@ -17,7 +17,7 @@ func TestReadsOfAnEarlierFeed(t *testing.T) {
 	spare.watch(func(out *paxos.Output) { s = spare.w.Subscribe(prefix, k, 10, out) })
 	old := map[paxos.Read]bool{}
 	for i := range uint64(50) {
-		spare.watch(func(out *paxos.Output) { spare.w.Missed(paxos.Chosen{Key: k, Ballot: rev(i + 1)}, out) }) // one more get
+		spare.watch(func(out *paxos.Output) { spare.w.OnMissed(paxos.Chosen{Key: k, Ballot: rev(i + 1)}, out) }) // one more get
 		c.pass(1)
 		for _, r := range spare.reads {
 			old[r] = true
