@@ -69,7 +69,7 @@ func (s *Store) knocks() map[string]error {
 // withheld says why this node and others found no cluster, though they are enough; "" if
 // nothing keeps them from it. See status.Report.
 func (s *Store) withheld(m *membership.Member) string {
-	if !m.Withheld() {
+	if !m.BootstrapBlocked() {
 		return ""
 	}
 	trouble, knocks, all, seen := s.Trouble(), s.knocks(), []string(nil), make(map[string]bool)

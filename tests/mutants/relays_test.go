@@ -18,7 +18,7 @@ var relays = []fault{
 		one("tests/sim/network.go", "			w.travel(l, to, e)\n", "			e.From = l.id\n			w.travel(l, to, e)\n"),
 		seeds("main"), "seed "},
 	{"a silent connection that is used until it is given up",
-		one("relay.go", "; relay != was && now-p.rerouted >= pause {\n", "; relay != was && pause < 0 {\n"),
+		one("relay.go", "; relay != was && now-p.rerouted >= minDwell {\n", "; relay != was && minDwell < 0 {\n"),
 		check{pkg: "sim", test: "^TestPartialConnectivity$"}, "Error Trace"},
 	{"a promise that was lost in a cut, and is waited for",
 		one("round.go", "case counts && !contended && ", "case false && counts && !contended && "),

@@ -50,7 +50,7 @@ var rollbacks = []fault{
 		one("rollback.go", "m.present(n) && m.hasReported(n)", "m.hasReported(n)"),
 		own("TestCheckWaitsForQuorum"), "Error Trace"},
 	{"a check that ends by marks for an earlier incarnation",
-		one("progress.go", "env.To != m.life || ", ""),
+		one("progress.go", "env.To != m.incarnation || ", ""),
 		own("TestLateMarksDoNotEndCheck"), "Error Trace"},
 	{"writes during the check that are not reported",
 		one("rollback.go", "	m.reportProgress(out)\n", ""),
@@ -62,6 +62,6 @@ var rollbacks = []fault{
 		one("configvotes.go", "	case m.suspended(m.self):\n", ""),
 		own("TestCheckingMemberIgnoresMembershipRequests"), "Error Trace"},
 	{"a rejoin without enough intact members",
-		one("rollback.go", "m.countOthers(m.isIntact) >= m.least()", "m.countOthers(m.isIntact) > 0"),
+		one("rollback.go", "m.countOthers(m.isIntact) >= m.minIntersecting()", "m.countOthers(m.isIntact) > 0"),
 		own("TestRolledBackMajorityKeepsItsState"), "Error Trace"},
 }

@@ -45,7 +45,7 @@ func TestWhatGoesThroughRelays(t *testing.T) {
 	}
 	require.Equal(t, "c", b.Member.Relays().Next(&paxos.Envelope{To: paxos.NodeID{Name: "c", Incarnation: 1}, Body: paxos.Accept{}, Direct: true}))
 	var out paxos.Output
-	b.Member.TellLinks(paxos.NodeID{Name: "a", Incarnation: 1}, &out)
+	b.Member.SendLinks(paxos.NodeID{Name: "a", Incarnation: 1}, &out)
 	require.Equal(t, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}}, out.Messages[0].Body.(paxos.ConfigPromise).Connected, "it is no relay to what it reaches through one")
 	for _, m := range []paxos.Body{paxos.Hello{}, paxos.ConfigPrepare{}, paxos.ConfigPromise{}, paxos.ConfigAccepted{}, paxos.MergeRequest{}, paxos.MergeState{}} {
 		require.Equal(t, "c", b.next(m), "%T", m)
@@ -59,7 +59,7 @@ func TestRelaysAreGivenUp(t *testing.T) {
 	l.step(b, func(out *paxos.Output) { b.PeerUp(l.now, "c", 0, out) })
 	require.Equal(t, "c", b.next(paxos.Query{}))
 	l.run(1000)
-	b.Member.Missed(l.now, 0, paxos.NodeID{Name: "c", Incarnation: 1}, []paxos.NodeID{{Name: "c", Incarnation: 1}})
+	b.Member.OnReplyOverdue(l.now, 0, paxos.NodeID{Name: "c", Incarnation: 1}, []paxos.NodeID{{Name: "c", Incarnation: 1}})
 	require.Equal(t, "a", b.next(paxos.Query{}))
 	b.RecordRoute("c", "")
 	require.Equal(t, "c", b.next(paxos.Query{}))

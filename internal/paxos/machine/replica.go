@@ -106,7 +106,7 @@ func (n *Node) RecordRoute(from, relay string) { n.Member.RecordRoute(n.clock.mo
 // OnRelayFailed records that another node sent this one a message to pass on, and there is no connection to do so. That node has
 // missed what it was told.
 func (n *Node) OnRelayFailed(now int64, from string, out *paxos.Output) {
-	n.stepVolatile(now, out, func(w *paxos.Output) { n.Member.TellLinks(paxos.NodeID{Name: from}, w) })
+	n.stepVolatile(now, out, func(w *paxos.Output) { n.Member.SendLinks(paxos.NodeID{Name: from}, w) })
 }
 
 // canCallLocal says whether the proposer may call the acceptor. A call goes past the gate, so the

@@ -109,7 +109,7 @@ func (n *Node) fire(t paxos.Timer, out *paxos.Output) {
 func (n *Node) rerouteUnanswered(t *paxos.Timer) (helps bool) {
 	unanswered, unresponsive, direct := n.proposer.Owing(t)
 	for _, m := range unresponsive {
-		n.Member.Missed(n.clock.monotonic, n.proposer.Patience(), m, unanswered)
+		n.Member.OnReplyOverdue(n.clock.monotonic, n.proposer.Patience(), m, unanswered)
 		helps = helps || n.Member.Relays().Has(m.Name) && !direct
 	}
 	return helps

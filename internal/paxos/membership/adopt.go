@@ -7,10 +7,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// consider adopts a configuration that was chosen, if it is meant for this node: a newer
+// adoptIfNewer adopts a configuration that was chosen, if it is meant for this node: a newer
 // one of its own cluster; one of any cluster if this node is fresh; or one of a cluster
 // that survivors of its own founded.
-func (m *Member) consider(from paxos.NodeID, c *paxos.Config, out *paxos.Output) {
+func (m *Member) adoptIfNewer(from paxos.NodeID, c *paxos.Config, out *paxos.Output) {
 	switch {
 	case c.Epoch == 0:
 	case c.Cluster == m.cfg.Cluster:
@@ -31,7 +31,7 @@ func (m *Member) follows(c *paxos.Config) bool {
 	if c.Former != m.cfg.Cluster {
 		return false
 	}
-	voted := m.founding.Vote.Config
+	voted := m.bootstrap.Vote.Config
 	return !m.cfg.Has(m.self) && !m.Quorum() || voted != nil && voted.Cluster == c.Cluster
 }
 
@@ -41,7 +41,7 @@ func (m *Member) noteForeign(c *paxos.Config, out *paxos.Output) {
 	if _, known := m.foreign[c.Cluster]; known {
 		return
 	}
-	if len(m.foreign) >= goneMost { // then each is logged once more
+	if len(m.foreign) >= maxFormerPeers { // then each is logged once more
 		clear(m.foreign)
 	}
 	m.foreign[c.Cluster] = struct{}{}
@@ -70,27 +70,27 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	survivor := c.Cluster != m.cfg.Cluster && slices.Contains(c.Reset.Sources, m.self)
 	switch {
 	case survivor:
-		m.keys.DemoteVotes(out) // votes of the former cluster are copies in this one
+		m.acceptor.DemoteVotes(out) // votes of the former cluster are copies in this one
 	case !same:
-		m.keys.Wipe(out)
+		m.acceptor.Wipe(out)
 	}
 	if !same {
 		m.done = 0
 		m.leaveSeat()
 	}
-	came := c.Cluster != m.cfg.Cluster
-	if came {
-		m.founding, m.barred, m.former = paxos.ConfigAcceptor{}, 0, m.cfg
+	newCluster := c.Cluster != m.cfg.Cluster
+	if newCluster {
+		m.bootstrap, m.recoveryBarred, m.former = paxos.ConfigAcceptor{}, 0, m.cfg
 	}
 	cfg := c.Clone()
-	m.tell(m.cfg, &cfg, out)
+	m.noteConfigChange(m.cfg, &cfg, out)
 	m.cfg = &cfg
-	m.next, m.merge, m.round, m.resize.voted = paxos.ConfigAcceptor{}, nil, nil, 0
-	m.losses, m.lost, m.rest = 0, false, 0
-	m.adoptMarks(came)
-	m.keep(out)
+	m.next, m.merge, m.round, m.resize.proposed = paxos.ConfigAcceptor{}, nil, nil, 0
+	m.failedRounds, m.preempted, m.backoffUntil = 0, false, 0
+	m.adoptMarks(newCluster)
+	m.persist(out)
 	m.reroute()
 	m.startMerge(out)
 	out.Adopted = m.cfg
-	m.announce(came, out)
+	m.announce(newCluster, out)
 }

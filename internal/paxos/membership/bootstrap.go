@@ -30,9 +30,9 @@ type Refusal struct{ Node, By string }
 
 // SetUnconnected records what the network knows about the nodes that are not connected.
 func (m *Member) SetUnconnected(a Unconnected, out *paxos.Output) {
-	news := !slices.Equal(a.Refused, m.apart.Refused)
-	m.apart = a
-	if news && m.cfg.Epoch == 0 {
+	changed := !slices.Equal(a.Refused, m.unconnected.Refused)
+	m.unconnected = a
+	if changed && m.cfg.Epoch == 0 {
 		m.sendHello(m.names, out)
 	}
 }
@@ -45,7 +45,7 @@ func (m *Member) Refusals() (rs []Refusal) {
 			rs = append(rs, Refusal{Node: node, By: by})
 		}
 	}
-	for _, name := range m.apart.Refused {
+	for _, name := range m.unconnected.Refused {
 		add(name, m.self.Name)
 	}
 	for _, by := range m.names {
@@ -63,25 +63,25 @@ func (m *Member) Refusals() (rs []Refusal) {
 // blocksBootstrap says whether this node takes no part in the beginning of a cluster by these
 // nodes. Those are known to have nothing, so it does not matter whom of them it refuses.
 func (m *Member) blocksBootstrap(by []paxos.NodeID) bool {
-	return m.apart.Untried || slices.ContainsFunc(m.Refusals(), func(r Refusal) bool { return !named(by, r.Node) })
+	return m.unconnected.Untried || slices.ContainsFunc(m.Refusals(), func(r Refusal) bool { return !containsName(by, r.Node) })
 }
 
-// Withheld says whether this node and others would found a cluster if there were no
+// BootstrapBlocked says whether this node and others would found a cluster if there were no
 // Refusals.
-func (m *Member) Withheld() bool {
+func (m *Member) BootstrapBlocked() bool {
 	s, wants := m.want()
-	return wants && s.empty() && len(m.Refusals()) > 0
+	return wants && s.startsEmpty() && len(m.Refusals()) > 0
 }
 
-// empty says whether a cluster begins with nothing after this step.
-func (s *step) empty() bool {
-	return (s.kind == stepFound || s.kind == stepRefound) && len(s.kept) == 0
+// startsEmpty says whether a cluster begins with nothing after this step.
+func (s *step) startsEmpty() bool {
+	return (s.kind == stepBootstrap || s.kind == stepRebootstrap) && len(s.kept) == 0
 }
 
 // refusalsAsConfig is the configuration of a node that has none, in a Hello: the nodes that may
 // have one. They are its Seats, which nodes of all releases read and ignore.
 func (m *Member) refusalsAsConfig() (c paxos.Config) {
-	for _, name := range m.apart.Refused {
+	for _, name := range m.unconnected.Refused {
 		c.Seats = append(c.Seats, paxos.Seat{Node: paxos.NodeID{Name: name}})
 	}
 	return c
@@ -91,19 +91,19 @@ func (m *Member) refusalsAsConfig() (c paxos.Config) {
 // came, or sooner if all seats can be taken. Because of the pause, nodes that start
 // together are all connected by then, and found one cluster.
 func (m *Member) wantBootstrap() (step, bool) {
-	nodes := m.freshNodes()
+	nodes := m.uninitializedNodes()
 	if len(nodes) < paxos.Quorum(m.size) {
 		return step{}, false
 	}
-	s := step{name: fmt.Sprint("found ", nodes), kind: stepFound, others: nodes, patience: m.timing.BootstrapDelay}
+	s := step{name: fmt.Sprint("found ", nodes), kind: stepBootstrap, others: nodes, delay: m.timing.BootstrapDelay}
 	if len(nodes) >= m.size {
-		s.patience = m.timing.Settle
+		s.delay = m.timing.Settle
 	}
 	return s, true
 }
 
-// freshNodes lists this node and the connected ones that have no cluster either.
-func (m *Member) freshNodes() []paxos.NodeID {
+// uninitializedNodes lists this node and the connected ones that have no cluster either.
+func (m *Member) uninitializedNodes() []paxos.NodeID {
 	nodes := m.Nodes()
 	nodes = slices.DeleteFunc(nodes, func(n paxos.NodeID) bool {
 		return n != m.self && m.peers[n.Name].hello.Config.Epoch > 0

@@ -21,37 +21,37 @@ type configRound struct {
 // Tick does what the member has to do now: greet, continue a merge, propose a step. Call
 // it a few times a second (see Idle) with a time in milliseconds that only goes forward.
 func (m *Member) Tick(now int64, out *paxos.Output) {
-	m.endMeeting(now)
+	m.checkStartupGrace(now)
 	if m.merge != nil {
-		m.askMerge(now, out)
+		m.requestChunks(now, out)
 	}
-	if now-m.greeted >= m.timing.HelloInterval {
-		m.greeted = now
-		m.greetAgain(out)
+	if now-m.lastHelloResend >= m.timing.HelloInterval {
+		m.lastHelloResend = now
+		m.resendHellos(out)
 	}
 	m.tickCheck(now, out)
-	m.tellLinks(out)
+	m.broadcastLinks(out)
 	m.checkResize(out)
 	s, ok := m.want()
 	if !ok {
-		clear(m.since)
+		clear(m.wantedSince)
 		return
 	}
-	began, seen := m.since[s.name]
+	began, seen := m.wantedSince[s.name]
 	if !seen {
-		clear(m.since)
-		m.losses = 0
-		m.since[s.name] = now
+		clear(m.wantedSince)
+		m.failedRounds = 0
+		m.wantedSince[s.name] = now
 		began = now
 	}
-	if now-began < s.patience+m.rank(s)*m.timing.Round {
+	if now-began < s.delay+m.rank(s)*m.timing.Round {
 		return
 	}
-	if m.round != nil && now-m.round.began < m.timing.Round<<min(m.losses, 4) || m.resting(now) {
+	if m.round != nil && now-m.round.began < m.timing.Round<<min(m.failedRounds, 4) || m.inBackoff(now) {
 		return
 	}
-	if m.round != nil && m.losses < 2 {
-		m.losses++ // it took too long: the next one gets more time
+	if m.round != nil && m.failedRounds < 2 {
+		m.failedRounds++ // it took too long: the next one gets more time
 	}
 	m.propose(now, s, out)
 }
@@ -63,14 +63,14 @@ func (m *Member) Idle() bool {
 	return m.Quorum() && m.merge == nil && m.resize.target == 0 && !wants && !m.suspended(m.self)
 }
 
-// endMeeting makes this life suspect the nodes that it has not met, once the time for
+// checkStartupGrace makes this life suspect the nodes that it has not met, once the time for
 // meeting them is over.
-func (m *Member) endMeeting(now int64) {
+func (m *Member) checkStartupGrace(now int64) {
 	switch {
-	case m.meeting == 0:
-		m.meeting = now + m.timing.StartupGrace
-	case now >= m.meeting:
-		m.keys.EndStartupGrace()
+	case m.graceEnd == 0:
+		m.graceEnd = now + m.timing.StartupGrace
+	case now >= m.graceEnd:
+		m.acceptor.EndStartupGrace()
 	}
 }
 
@@ -82,9 +82,9 @@ func (m *Member) rank(s step) int64 {
 	}
 	group := m.Up()
 	switch s.kind {
-	case stepFound:
+	case stepBootstrap:
 		group = s.others
-	case stepRecover, stepRefound:
+	case stepRecover, stepRebootstrap:
 		group = append(slices.Clone(s.kept), s.others...)
 	}
 	i := slices.Index(group, m.self)
@@ -96,19 +96,19 @@ func (m *Member) rank(s step) int64 {
 
 // propose opens a round for a step.
 func (m *Member) propose(now int64, s step, out *paxos.Output) {
-	if s.kind.resizes() && len(m.Unmerged()) > 0 || s.empty() && m.blocksBootstrap(s.others) {
+	if s.kind.resizes() && len(m.Unmerged()) > 0 || s.startsEmpty() && m.blocksBootstrap(s.others) {
 		return
 	}
-	m.counter = max(m.counter, m.next.Promised.Counter, m.founding.Promised.Counter) + 1
-	r := &configRound{ballot: paxos.Ballot{Counter: m.counter, Proposer: m.life}, step: s, began: now,
+	m.counter = max(m.counter, m.next.Promised.Counter, m.bootstrap.Promised.Counter) + 1
+	r := &configRound{ballot: paxos.Ballot{Counter: m.counter, Proposer: m.incarnation}, step: s, began: now,
 		env: paxos.Envelope{From: m.self, Cluster: m.cfg.Cluster, Epoch: m.cfg.Epoch}}
 	need := m.cfg.Quorum()
 	switch s.kind {
-	case stepFound:
+	case stepBootstrap:
 		r.voters, need = s.others, max(paxos.Quorum(m.size), paxos.Quorum(len(s.others)))
 	case stepRecover:
 		r.voters, need = s.kept, len(s.kept)
-	case stepRefound:
+	case stepRebootstrap:
 		r.voters = append(slices.Clone(s.kept), s.others...)
 		need = len(r.voters)
 		r.env.Cluster, r.env.Epoch = 0, 0
@@ -119,13 +119,13 @@ func (m *Member) propose(now int64, s step, out *paxos.Output) {
 	r.accepts.Start(r.voters, need)
 	m.round = r
 	q := paxos.ConfigPrepare{Ballot: r.ballot, Recovery: s.kind == stepRecover}
-	if s.kind == stepRefound {
+	if s.kind == stepRebootstrap {
 		q.Former = m.cfg.Cluster
 	}
-	m.ask(r, q, out)
+	m.sendToVoters(r, q, out)
 }
 
-func (m *Member) ask(r *configRound, b paxos.Body, out *paxos.Output) {
+func (m *Member) sendToVoters(r *configRound, b paxos.Body, out *paxos.Output) {
 	for _, n := range r.voters {
 		e := r.env
 		e.To, e.Body = n, b
@@ -133,8 +133,8 @@ func (m *Member) ask(r *configRound, b paxos.Body, out *paxos.Output) {
 	}
 }
 
-// current finds the round that an answer belongs to.
-func (m *Member) current(env paxos.Envelope, b paxos.Ballot) *configRound {
+// roundOf finds the round that an answer belongs to.
+func (m *Member) roundOf(env paxos.Envelope, b paxos.Ballot) *configRound {
 	r := m.round
 	if r == nil || r.ballot != b || r.env.Cluster != env.Cluster || r.env.Epoch != env.Epoch {
 		return nil
@@ -142,12 +142,12 @@ func (m *Member) current(env paxos.Envelope, b paxos.Ballot) *configRound {
 	return r
 }
 
-func (m *Member) configPromise(now int64, env paxos.Envelope, p paxos.ConfigPromise, out *paxos.Output) {
+func (m *Member) onConfigPromise(now int64, env paxos.Envelope, p paxos.ConfigPromise, out *paxos.Output) {
 	if p.Ballot.IsZero() {
-		m.hearLinks(env.From, p.Connected, out)
+		m.onLinks(env.From, p.Connected, out)
 		return
 	}
-	r := m.current(env, p.Ballot)
+	r := m.roundOf(env, p.Ballot)
 	if r == nil || r.vote.Config != nil {
 		return
 	}
@@ -161,8 +161,8 @@ func (m *Member) configPromise(now int64, env paxos.Envelope, p paxos.ConfigProm
 		return
 	}
 	r.vote = paxos.ConfigVote{Ballot: r.ballot, Config: c, Recovery: r.step.kind == stepRecover}
-	m.putToVote(c)
-	m.ask(r, paxos.ConfigAccept{Vote: r.vote}, out)
+	m.recordProposedSize(c)
+	m.sendToVoters(r, paxos.ConfigAccept{Vote: r.vote}, out)
 }
 
 // choose returns the configuration to be voted on: the one that was voted for last, if a
@@ -170,41 +170,41 @@ func (m *Member) configPromise(now int64, env paxos.Envelope, p paxos.ConfigProm
 // still sees a reason for it. It returns nil if there is neither.
 func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Config {
 	var last paxos.ConfigVote
-	away := 0
+	disconnected := 0
 	r.promises.Each(func(_ paxos.NodeID, p *paxos.ConfigPromise) {
 		if p.Vote.Config != nil && last.Ballot.Less(p.Vote.Ballot) {
 			last = p.Vote
 		}
 		if !slices.Contains(p.Connected, r.step.old) {
-			away++
+			disconnected++
 		}
 	})
 	s := r.step
-	leaves := s.kind == stepGone || s.kind == stepShrink && !s.old.IsZero()
+	leaves := s.kind == stepDisconnected || s.kind == stepShrink && !s.old.IsZero()
 	switch {
 	case last.Config != nil:
-		return m.again(now, s, last, r)
-	case s.kind == stepFinish, leaves && away < m.cfg.Quorum(), s.kind.resizes() && m.resizeWouldIsolate(r, out):
+		return m.resumeAccepted(now, s, last, r)
+	case s.kind == stepFinish, leaves && disconnected < m.cfg.Quorum(), s.kind.resizes() && m.resizeWouldIsolate(r, out):
 		return nil
 	}
-	c := m.after(now, s, r)
+	c := m.configAfter(now, s, r)
 	return &c
 }
 
-// again is the configuration that was voted for before, if this round may complete it.
-func (m *Member) again(now int64, s step, last paxos.ConfigVote, r *configRound) *paxos.Config {
+// resumeAccepted is the configuration that was voted for before, if this round may complete it.
+func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *configRound) *paxos.Config {
 	switch {
 	case s.kind == stepRecover && !last.Recovery:
-		m.barred = m.cfg.Epoch
+		m.recoveryBarred = m.cfg.Epoch
 		return nil
-	case s.kind == stepFound && last.Config.Former != 0:
-		if slices.ContainsFunc(last.Config.Reset.Sources, func(n paxos.NodeID) bool { return !m.ended(n) }) {
+	case s.kind == stepBootstrap && last.Config.Former != 0:
+		if slices.ContainsFunc(last.Config.Reset.Sources, func(n paxos.NodeID) bool { return !m.hasRestarted(n) }) {
 			return nil // that one needs the survivors' votes
 		}
-		c := paxos.NewConfig(m.clusterID(now), m.size, foundersOf(r))
+		c := paxos.NewConfig(m.clusterID(now), m.size, initialMembers(r))
 		c.Former = last.Config.Former // of which nothing is left
 		return &c
-	case s.kind == stepRefound && (last.Config.Former != m.cfg.Cluster || r.dropsSurvivorState(last.Config)):
+	case s.kind == stepRebootstrap && (last.Config.Former != m.cfg.Cluster || r.dropsSurvivorState(last.Config)):
 		c := m.cfg.Refound(m.clusterID(now), s.kept, s.others)
 		return &c
 	}
@@ -221,11 +221,11 @@ func (r *configRound) dropsSurvivorState(c *paxos.Config) (yes bool) {
 	return yes
 }
 
-// after is the configuration after a step.
-func (m *Member) after(now int64, s step, r *configRound) paxos.Config {
+// configAfter is the configuration after a step.
+func (m *Member) configAfter(now int64, s step, r *configRound) paxos.Config {
 	switch s.kind {
-	case stepFound:
-		return paxos.NewConfig(m.clusterID(now), m.size, foundersOf(r))
+	case stepBootstrap:
+		return paxos.NewConfig(m.clusterID(now), m.size, initialMembers(r))
 	case stepAdd:
 		return m.cfg.Add(s.new)
 	case stepGrow:
@@ -233,16 +233,16 @@ func (m *Member) after(now int64, s step, r *configRound) paxos.Config {
 	case stepShrink:
 		return m.cfg.Shrink(s.old)
 	case stepRecover:
-		return m.cfg.Recover(s.kept, s.others, m.recoverFrom(s.kept))
-	case stepRefound:
+		return m.cfg.Recover(s.kept, s.others, m.recoverySources(s.kept))
+	case stepRebootstrap:
 		return m.cfg.Refound(m.clusterID(now), s.kept, s.others)
 	}
 	return m.cfg.Replace(s.old, s.new)
 }
 
-// foundersOf puts the nodes that promised first, because a seat for a node that does not
+// initialMembers puts the nodes that promised first, because a seat for a node that does not
 // answer is worth less.
-func foundersOf(r *configRound) []paxos.NodeID {
+func initialMembers(r *configRound) []paxos.NodeID {
 	var ns []paxos.NodeID
 	r.promises.Each(func(n paxos.NodeID, _ *paxos.ConfigPromise) { ns = append(ns, n) })
 	for _, n := range r.voters {
@@ -258,35 +258,35 @@ func (m *Member) clusterID(now int64) paxos.ClusterID {
 	return paxos.ClusterID(max(now, 0)/1000<<32) | paxos.ClusterID(uint32(paxos.Mix(m.seed+m.counter))) | 1
 }
 
-func (m *Member) configNack(env paxos.Envelope, n paxos.ConfigNack) {
-	if r := m.current(env, n.Ballot); r != nil {
+func (m *Member) onConfigNack(env paxos.Envelope, n paxos.ConfigNack) {
+	if r := m.roundOf(env, n.Ballot); r != nil {
 		m.counter = max(m.counter, n.Promised.Counter)
 		m.round = nil // a Tick after a pause tries again
-		m.losses++
-		m.lost = true
+		m.failedRounds++
+		m.preempted = true
 		m.postpone()
 	}
 }
 
-// resting says whether this node pauses after a round that it has lost. The pauses are
+// inBackoff says whether this node pauses after a round that it has lost. The pauses are
 // random and grow, so that one of many nodes that want a step succeeds.
-func (m *Member) resting(now int64) bool {
-	if m.lost {
-		m.lost = false
-		m.rest = now + int64(paxos.Mix(m.seed+m.counter)%uint64(m.timing.Round<<min(max(m.losses-1, 0), 3)))
+func (m *Member) inBackoff(now int64) bool {
+	if m.preempted {
+		m.preempted = false
+		m.backoffUntil = now + int64(paxos.Mix(m.seed+m.counter)%uint64(m.timing.Round<<min(max(m.failedRounds-1, 0), 3)))
 	}
-	return now < m.rest
+	return now < m.backoffUntil
 }
 
 // postpone lets the others go first for a while.
 func (m *Member) postpone() {
-	for k := range m.since {
-		m.since[k] += m.timing.Round / 2
+	for k := range m.wantedSince {
+		m.wantedSince[k] += m.timing.Round / 2
 	}
 }
 
-func (m *Member) configAccepted(env paxos.Envelope, a paxos.ConfigAccepted, out *paxos.Output) {
-	r := m.current(env, a.Ballot)
+func (m *Member) onConfigAccepted(env paxos.Envelope, a paxos.ConfigAccepted, out *paxos.Output) {
+	r := m.roundOf(env, a.Ballot)
 	if r == nil || r.vote.Config == nil {
 		return
 	}
@@ -296,14 +296,14 @@ func (m *Member) configAccepted(env paxos.Envelope, a paxos.ConfigAccepted, out 
 	}
 	c, to := r.vote.Config, r.voters
 	m.round = nil
-	m.consider(m.self, c, out)
+	m.adoptIfNewer(m.self, c, out)
 	for _, n := range append(slices.Clone(to), c.Members()...) {
 		m.send(n, paxos.ConfigChosen{Config: c}, out)
 	}
 }
 
-// ended says whether a later life runs under the name of n.
-func (m *Member) ended(n paxos.NodeID) bool {
+// hasRestarted says whether a later life runs under the name of n.
+func (m *Member) hasRestarted(n paxos.NodeID) bool {
 	p := m.peers[n.Name]
 	return m.self.Follows(n) || p != nil && p.id.Follows(n)
 }

@@ -6,7 +6,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	switch b := env.Body.(type) {
 	case paxos.ConfigChosen:
-		m.consider(env.From, b.Config, out)
+		m.adoptIfNewer(env.From, b.Config, out)
 		return
 	case paxos.ConfigRequest:
 		m.send(env.From, paxos.ConfigChosen{Config: m.cfg}, out)
@@ -17,19 +17,19 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	}
 	switch b := env.Body.(type) {
 	case paxos.ConfigPrepare:
-		m.configPrepare(env, b, out)
+		m.onConfigPrepare(env, b, out)
 	case paxos.ConfigAccept:
-		m.configAccept(env, b, out)
+		m.onConfigAccept(env, b, out)
 	case paxos.ConfigPromise:
-		m.configPromise(now, env, b, out)
+		m.onConfigPromise(now, env, b, out)
 	case paxos.ConfigNack:
-		m.configNack(env, b)
+		m.onConfigNack(env, b)
 	case paxos.ConfigAccepted:
-		m.configAccepted(env, b, out)
+		m.onConfigAccepted(env, b, out)
 	case paxos.MergeRequest:
-		m.mergeRequest(env.From, b, out)
+		m.onMergeRequest(env.From, b, out)
 	case paxos.MergeState:
-		m.mergeState(env.From, b, out)
+		m.onMergeState(env.From, b, out)
 	}
 }
 
@@ -37,20 +37,20 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 // answers an older epoch with the configuration, asks for the configuration of a newer
 // one, and refuses both messages. Nowhere else are epochs of questions compared.
 func (m *Member) Admits(env *paxos.Envelope, out *paxos.Output) bool {
-	asker := paxos.NodeID{Name: env.From.Name} // a member or a proposer asked; the answer goes to the node
+	sender := paxos.NodeID{Name: env.From.Name} // a member or a proposer asked; the answer goes to the node
 	switch {
 	case env.Cluster == 0 && env.Epoch == 0:
 		return true
 	case env.Cluster != m.cfg.Cluster:
 		if m.cfg.Cluster == 0 {
-			m.send(asker, paxos.ConfigRequest{}, out)
+			m.send(sender, paxos.ConfigRequest{}, out)
 		}
 		return false
 	case env.Epoch < m.cfg.Epoch:
-		m.send(asker, paxos.ConfigChosen{Config: m.cfg}, out)
+		m.send(sender, paxos.ConfigChosen{Config: m.cfg}, out)
 		return false
 	case env.Epoch > m.cfg.Epoch:
-		m.send(asker, paxos.ConfigRequest{}, out)
+		m.send(sender, paxos.ConfigRequest{}, out)
 		return false
 	}
 	return true

@@ -6,13 +6,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// goneMost is how many nodes a member remembers that are gone and have no seat. Each
+// maxFormerPeers is how many nodes a member remembers that are gone and have no seat. Each
 // command that connects for a moment has a name of its own.
-const goneMost = 100
+const maxFormerPeers = 100
 
-// forget forgets a node that has left, if it has no store and so only came to ask. Of the
+// prunePeers forgets a node that has left, if it has no store and so only came to ask. Of the
 // others without a seat it keeps some, for people to see.
-func (m *Member) forget(name string) {
+func (m *Member) prunePeers(name string) {
 	var gone []string
 	for _, n := range m.names {
 		seat := func(s paxos.Seat) bool { return s.Node.Name == n }
@@ -23,7 +23,7 @@ func (m *Member) forget(name string) {
 	switch {
 	case !slices.Contains(gone, name):
 		return
-	case m.peers[name].hello.Incarnation != 0 && len(gone) <= goneMost:
+	case m.peers[name].hello.Incarnation != 0 && len(gone) <= maxFormerPeers:
 		return
 	case m.peers[name].hello.Incarnation != 0 && gone[0] != name:
 		name = gone[0]

@@ -19,13 +19,13 @@ import (
 //  3. It votes, on keys and on configurations, only while Voting.
 type Member struct {
 	self paxos.NodeID
-	// life is this start of the node, which it uses in ballots on configurations.
-	life     paxos.NodeID
-	creation uint32
-	size     int
-	seed     uint64
-	timing   paxos.Timing
-	keys     *acceptor.Acceptor
+	// incarnation is this start of the node, which it uses in ballots on configurations.
+	incarnation paxos.NodeID
+	creation    uint32
+	size        int
+	seed        uint64
+	timing      paxos.Timing
+	acceptor    *acceptor.Acceptor
 
 	cfg *paxos.Config
 	// former is the last configuration of the cluster that this node left. Nodes that were away
@@ -33,15 +33,15 @@ type Member struct {
 	former *paxos.Config
 	// seat is this node's in cfg.
 	seat struct {
-		of    *paxos.Config
-		taken bool
-		duty  paxos.Epoch
+		of         *paxos.Config
+		taken      bool
+		mergeEpoch paxos.Epoch
 	}
 	// done is the highest epoch in this cluster for which it has completed its merge.
 	done paxos.Epoch
 	// next and founding are this node's acceptors of two instances: the one that
 	// decides the successor of cfg, and the one that founds a cluster.
-	next, founding paxos.ConfigAcceptor
+	next, bootstrap paxos.ConfigAcceptor
 	// reserved is MemberState.Reserved.
 	reserved uint64
 	merge    *merge
@@ -53,27 +53,27 @@ type Member struct {
 	foreign map[paxos.ClusterID]struct{}
 	counter uint64
 	round   *configRound
-	// losses counts the rounds for a wanted step that met a higher ballot or took too long.
+	// failedRounds counts the rounds for a wanted step that met a higher ballot or took too long.
 	// lost says that the last one met a higher ballot, and that its pause is not drawn yet.
 	// Until rest this node begins no new round.
-	losses int
-	lost   bool
-	rest   int64
-	// since records when each wanted change was first wanted.
-	since map[string]int64
-	// barred is the epoch in which a recovery found a vote that forbids it.
-	barred paxos.Epoch
-	// greeted is when greetAgain last ran, greetings how often it has run.
-	greeted   int64
-	greetings int
-	// meeting is when this life begins to suspect nodes that it has not met; 0 before its
+	failedRounds int
+	preempted    bool
+	backoffUntil int64
+	// wantedSince records when each wanted change was first wanted.
+	wantedSince map[string]int64
+	// recoveryBarred is the epoch in which a recovery found a vote that forbids it.
+	recoveryBarred paxos.Epoch
+	// lastHelloResend is when greetAgain last ran, greetings how often it has run.
+	lastHelloResend int64
+	helloResends    int
+	// graceEnd is when this life begins to suspect nodes that it has not met; 0 before its
 	// first Tick.
-	meeting int64
-	resize  resize
-	apart   Unconnected
+	graceEnd    int64
+	resize      resize
+	unconnected Unconnected
 	// relays and toldLinks are for messages between nodes that are not connected: see relay.go.
 	relays    *Relays
-	toldLinks []paxos.NodeID
+	sentLinks []paxos.NodeID
 	// progress and check detect a rolled-back data directory: see progress.go and rollback.go.
 	progress progress
 	check    check
@@ -100,9 +100,9 @@ type peer struct {
 func NewMember(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing, keys *acceptor.Acceptor) *Member {
 	t.ChunkBytes, t.Streams = cmp.Or(t.ChunkBytes, paxos.DefaultTiming.ChunkBytes), cmp.Or(t.Streams, paxos.DefaultTiming.Streams)
 	t.StartupGrace, t.Reserve = cmp.Or(t.StartupGrace, paxos.DefaultTiming.StartupGrace), cmp.Or(t.Reserve, paxos.DefaultTiming.Reserve)
-	return &Member{self: self, life: self, creation: creation, size: size, seed: seed, timing: t, keys: keys,
+	return &Member{self: self, incarnation: self, creation: creation, size: size, seed: seed, timing: t, acceptor: keys,
 		cfg: &paxos.Config{}, peers: make(map[string]*peer), foreign: make(map[paxos.ClusterID]struct{}),
-		since: make(map[string]int64)}
+		wantedSince: make(map[string]int64)}
 }
 
 // Config is the configuration that was adopted last; its Epoch is 0 before the first.
@@ -122,9 +122,9 @@ func (m *Member) Voting() bool { return m.hasMerged() && m.check.standing == pax
 // hasMerged reports whether this node has a seat and does not have to merge.
 func (m *Member) hasMerged() bool {
 	if s := &m.seat; s.of != m.cfg { // each message asks
-		s.of, s.taken, s.duty = m.cfg, m.cfg.Has(m.self), m.cfg.MergeEpoch(m.self)
+		s.of, s.taken, s.mergeEpoch = m.cfg, m.cfg.Has(m.self), m.cfg.MergeEpoch(m.self)
 	}
-	return m.seat.taken && m.seat.duty <= m.done
+	return m.seat.taken && m.seat.mergeEpoch <= m.done
 }
 
 // mayVote says whether n is a member that, as far as is known, does not have to merge.
@@ -136,10 +136,10 @@ func (m *Member) mayVote(n paxos.NodeID) bool {
 	if !m.cfg.Has(n) {
 		return false
 	}
-	duty := m.cfg.MergeEpoch(n)
+	mergeEpoch := m.cfg.MergeEpoch(n)
 	p := m.peers[n.Name]
 	known := p != nil && p.id == n && p.hello.Config.Cluster == m.cfg.Cluster
-	return duty == 0 || known && duty <= p.hello.Done
+	return mergeEpoch == 0 || known && mergeEpoch <= p.hello.Done
 }
 
 // Connected says whether the life n is connected. This node itself counts as connected.
@@ -159,23 +159,23 @@ func (m *Member) ConnectedTo(name string) bool {
 // present says whether a member is connected and belongs to this cluster. A node that got
 // a seat here and went to another cluster never votes here.
 func (m *Member) present(n paxos.NodeID) bool {
-	return n == m.self || m.Connected(n) && m.joins(m.peers[n.Name].hello.Config.Cluster)
+	return n == m.self || m.Connected(n) && m.compatibleCluster(m.peers[n.Name].hello.Config.Cluster)
 }
 
 // Quorum says whether enough members that vote are connected to this node itself. What is tied to it, and
 // changes of the configuration, take that.
-func (m *Member) Quorum() bool { return m.majority(m.votes) }
+func (m *Member) Quorum() bool { return m.isQuorum(m.votes) }
 
 // Serves says whether this node reaches enough members that vote, if necessary through relays.
 func (m *Member) Serves() bool {
-	return m.Quorum() || m.majority(func(n paxos.NodeID) bool { return m.votes(n) || m.relay(n, "", nil) != "" })
+	return m.Quorum() || m.isQuorum(func(n paxos.NodeID) bool { return m.votes(n) || m.findRelay(n, "", nil) != "" })
 }
 
 // votes says whether a member is connected and may vote.
 func (m *Member) votes(n paxos.NodeID) bool { return m.present(n) && m.mayVote(n) && !m.suspended(n) }
 
-// majority says whether a quorum of the members is of some kind.
-func (m *Member) majority(is func(paxos.NodeID) bool) bool {
+// isQuorum says whether a quorum of the members is of some kind.
+func (m *Member) isQuorum(is func(paxos.NodeID) bool) bool {
 	n := 0
 	for _, s := range m.cfg.Seats {
 		if is(s.Node) {
@@ -224,7 +224,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 	p := m.peer(name)
 	if !p.connected {
 		p.connected, p.unanswered = true, 0
-		m.losses = 0 // this node may have been what was missing
+		m.failedRounds = 0 // this node may have been what was missing
 		// Which life runs there is not known before its Hello.
 		p.id = paxos.NodeID{}
 		m.route(name, "")
@@ -238,9 +238,9 @@ func (m *Member) PeerDown(name string, out *paxos.Output) {
 	if p := m.peers[name]; p != nil {
 		p.connected, p.links = false, nil
 		p.capabilities, p.exchange = capabilities{}, exchange{}
-		m.forget(name)
+		m.prunePeers(name)
 		m.reroute()
-		m.tellLinks(out)
+		m.broadcastLinks(out)
 	}
 }
 
@@ -249,7 +249,7 @@ func (m *Member) hello(reply bool) paxos.Hello {
 	if cfg.Epoch == 0 {
 		cfg = m.refusalsAsConfig()
 	}
-	return paxos.Hello{Size: m.size, Incarnation: m.life.Incarnation, Creation: m.creation, Config: cfg, Done: m.done, Reply: reply}
+	return paxos.Hello{Size: m.size, Incarnation: m.incarnation.Incarnation, Creation: m.creation, Config: cfg, Done: m.done, Reply: reply}
 }
 
 func (m *Member) send(to paxos.NodeID, b paxos.Body, out *paxos.Output) {
@@ -264,26 +264,26 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 	if p.id.Name != "" && h.Incarnation < p.hello.Incarnation {
 		return false
 	}
-	fresh := p.id != from || p.hello.Incarnation != h.Incarnation
+	newIncarnation := p.id != from || p.hello.Incarnation != h.Incarnation
 	if p.id == from && h.Config.Cluster == p.hello.Config.Cluster && h.Done < p.hello.Done {
 		h.Done = p.hello.Done // a late Hello, older than the last one
 	}
-	if fresh {
+	if newIncarnation {
 		p.capabilities, p.exchange = capabilities{}, exchange{}
 	}
 	p.id, p.hello, p.unanswered = from, h, 0
-	m.consider(from, &h.Config, out)
+	m.adoptIfNewer(from, &h.Config, out)
 	if f := m.former; f != nil && f.Cluster == h.Config.Cluster && f.Epoch > h.Config.Epoch {
 		m.send(from, paxos.ConfigChosen{Config: f}, out)
 	}
 	if m.merge != nil {
-		m.askMerge(0, out) // it may know this epoch now
+		m.requestChunks(0, out) // it may know this epoch now
 	}
 	older := h.Config.Cluster == m.cfg.Cluster && h.Config.Epoch < m.cfg.Epoch
-	if h.Reply || fresh || older {
+	if h.Reply || newIncarnation || older {
 		m.send(from, m.hello(false), out)
-		if m.toldLinks != nil {
-			m.TellLinks(from, out)
+		if m.sentLinks != nil {
+			m.SendLinks(from, out)
 		}
 	}
 	m.requestMarks(p, out)

@@ -152,7 +152,7 @@ func (m *Member) requestAllMarks(out *paxos.Output) {
 // OnMarks handles the marks of another member. Marks that were sent to an earlier incarnation of this node may lack
 // what that incarnation wrote afterwards, so they do not count.
 func (m *Member) OnMarks(env *paxos.Envelope, b paxos.Marks, out *paxos.Output) {
-	if env.To != m.life || !m.Admits(env, out) || !m.cfg.Has(m.self) || !m.cfg.Has(env.From) || !m.Connected(env.From) {
+	if env.To != m.incarnation || !m.Admits(env, out) || !m.cfg.Has(m.self) || !m.cfg.Has(env.From) || !m.Connected(env.From) {
 		return
 	}
 	for _, mark := range b.Marks {

@@ -24,11 +24,11 @@ func (m *Member) hasState(n paxos.NodeID) bool {
 	return m.mayVote(n) || resetting
 }
 
-// account sorts the seats: kept hold their state, others run (a new life of the name, or
+// classifySeats sorts the seats: kept hold their state, others run (a new life of the name, or
 // without state), missing is the names of the rest.
-func (m *Member) account() (kept, others []paxos.NodeID, missing []string) {
+func (m *Member) classifySeats() (kept, others []paxos.NodeID, missing []string) {
 	for _, s := range m.cfg.Seats {
-		switch n, up := m.runs(s.Node.Name); {
+		switch n, up := m.runningAs(s.Node.Name); {
 		case m.hasState(s.Node):
 			kept = append(kept, s.Node)
 		case !up:
@@ -37,43 +37,43 @@ func (m *Member) account() (kept, others []paxos.NodeID, missing []string) {
 			others = append(others, n)
 		}
 	}
-	return kept, others, append(missing, m.mayBeSeated()...)
+	return kept, others, append(missing, m.missingInNextConfig()...)
 }
 
-// mayBeSeated names the nodes that run nowhere to be seen and have a seat in the next
+// missingInNextConfig names the nodes that run nowhere to be seen and have a seat in the next
 // configuration, if it was chosen: this node voted for it. What is chosen there may be held by
 // them alone.
-func (m *Member) mayBeSeated() (missing []string) {
+func (m *Member) missingInNextConfig() (missing []string) {
 	if m.next.Vote.Config == nil {
 		return nil
 	}
 	for _, s := range m.next.Vote.Config.Seats {
-		if _, up := m.runs(s.Node.Name); !up && !named(m.cfg.Members(), s.Node.Name) {
+		if _, up := m.runningAs(s.Node.Name); !up && !containsName(m.cfg.Members(), s.Node.Name) {
 			missing = append(missing, s.Node.Name)
 		}
 	}
 	return missing
 }
 
-// runs is the identity that now runs under a name, if it is connected and belongs to this
+// runningAs is the identity that now runs under a name, if it is connected and belongs to this
 // cluster or to none.
-func (m *Member) runs(name string) (paxos.NodeID, bool) {
+func (m *Member) runningAs(name string) (paxos.NodeID, bool) {
 	if name == m.self.Name {
 		return m.self, true
 	}
 	p := m.peers[name]
-	if p == nil || !p.connected || p.id.IsZero() || !m.joins(p.hello.Config.Cluster) {
+	if p == nil || !p.connected || p.id.IsZero() || !m.compatibleCluster(p.hello.Config.Cluster) {
 		return paxos.NodeID{}, false
 	}
 	return p.id, true
 }
 
-// stuck says whether the members that remember can never again become a quorum of voters
+// quorumLostPermanently says whether the members that remember can never again become a quorum of voters
 // by the ordinary rules.
-func (m *Member) stuck(kept []paxos.NodeID) bool {
-	voters, sources := m.merged(kept)
+func (m *Member) quorumLostPermanently(kept []paxos.NodeID) bool {
+	voters, sources := m.countMerged(kept)
 	need := m.cfg.Quorum()
-	merges := voters >= m.least()
+	merges := voters >= m.minIntersecting()
 	if m.cfg.Reset.Epoch == m.cfg.Epoch {
 		merges = sources >= m.cfg.Reset.Need // only these count, voters or not
 	}
@@ -89,9 +89,9 @@ func (m *Member) stuck(kept []paxos.NodeID) bool {
 	return voters < need
 }
 
-// merged counts the members of kept that may vote, and those that a reset names as its
+// countMerged counts the members of kept that may vote, and those that a reset names as its
 // sources.
-func (m *Member) merged(kept []paxos.NodeID) (voters, sources int) {
+func (m *Member) countMerged(kept []paxos.NodeID) (voters, sources int) {
 	for _, n := range kept {
 		if m.mayVote(n) {
 			voters++
@@ -103,49 +103,49 @@ func (m *Member) merged(kept []paxos.NodeID) (voters, sources int) {
 	return voters, sources
 }
 
-// enough says whether the members that kept their memory hold everything that was chosen.
+// coversChosen says whether the members that kept their memory hold everything that was chosen.
 // In this epoch entries were chosen by members that vote, and every quorum of them has a
 // member in kept. What was chosen before a reset is held by each member that has merged
 // since; if none in kept has, it takes as many of the sources as for a merge.
-func (m *Member) enough(kept []paxos.NodeID) bool {
-	voters, sources := m.merged(kept)
-	return len(kept) >= m.least() && (voters > 0 || sources >= m.cfg.Reset.Need)
+func (m *Member) coversChosen(kept []paxos.NodeID) bool {
+	voters, sources := m.countMerged(kept)
+	return len(kept) >= m.minIntersecting() && (voters > 0 || sources >= m.cfg.Reset.Need)
 }
 
-// least is how many members meet every quorum.
-func (m *Member) least() int { return len(m.cfg.Seats) - m.cfg.Quorum() + 1 }
+// minIntersecting is how many members meet every quorum.
+func (m *Member) minIntersecting() int { return len(m.cfg.Seats) - m.cfg.Quorum() + 1 }
 
-// recoverFrom is how many of kept every member has to merge in a recovery: enough to meet
+// recoverySources is how many of kept every member has to merge in a recovery: enough to meet
 // every quorum, or all of them if some have not merged themselves.
-func (m *Member) recoverFrom(kept []paxos.NodeID) int {
-	if voters, _ := m.merged(kept); voters < len(kept) {
+func (m *Member) recoverySources(kept []paxos.NodeID) int {
+	if voters, _ := m.countMerged(kept); voters < len(kept) {
 		return len(kept)
 	}
-	return m.least()
+	return m.minIntersecting()
 }
 
 // wantRecovery: see above. The members that kept their memory start it or, if none did,
 // the new lives under the names of the seats.
 func (m *Member) wantRecovery() (step, bool) {
-	kept, others, missing := m.account()
+	kept, others, missing := m.classifySeats()
 	mine := m.cfg.Has(m.self) || len(kept) == 0 && slices.Contains(others, m.self)
-	if !mine || len(missing) > 0 || len(others) == 0 || !m.stuck(kept) {
+	if !mine || len(missing) > 0 || len(others) == 0 || !m.quorumLostPermanently(kept) {
 		return step{}, false
 	}
-	s := step{kept: kept, others: others, patience: m.timing.Recover}
-	if m.enough(kept) && !m.refused() {
+	s := step{kept: kept, others: others, delay: m.timing.Recover}
+	if m.coversChosen(kept) && !m.recoveryForbidden() {
 		s.name, s.kind = fmt.Sprint("recover ", m.cfg.Epoch, others), stepRecover
 	} else {
-		s.name, s.kind = fmt.Sprint("refound ", m.cfg.Epoch, others), stepRefound
+		s.name, s.kind = fmt.Sprint("refound ", m.cfg.Epoch, others), stepRebootstrap
 	}
 	return s, true
 }
 
-// refused: a member that kept its memory said that it voted for a later configuration by
+// recoveryForbidden: a member that kept its memory said that it voted for a later configuration by
 // the ordinary rule. So there may be one that no node here knows.
-func (m *Member) refused() bool {
+func (m *Member) recoveryForbidden() bool {
 	v := m.next.Vote
-	return m.barred == m.cfg.Epoch || v.Config != nil && !v.Recovery
+	return m.recoveryBarred == m.cfg.Epoch || v.Config != nil && !v.Recovery
 }
 
 // Missing names the seats that are unaccounted for while there is no quorum.
@@ -153,6 +153,6 @@ func (m *Member) Missing() []string {
 	if m.Quorum() {
 		return nil
 	}
-	_, _, missing := m.account()
+	_, _, missing := m.classifySeats()
 	return missing
 }

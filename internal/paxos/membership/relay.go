@@ -21,12 +21,12 @@ type Relays struct {
 	of map[string]string
 }
 
-// relayedMost is how many nodes are remembered as behind relays. Of the others the next message tells it again.
-const relayedMost = 1000
+// maxRoutes is how many nodes are remembered as behind relays. Of the others the next message tells it again.
+const maxRoutes = 1000
 
 // Next is the node to which a message is sent first.
 func (r *Relays) Next(e *paxos.Envelope) string {
-	if r != nil && !e.Direct && passes(e.Body) {
+	if r != nil && !e.Direct && relayable(e.Body) {
 		if relay := r.of[e.To.Name]; relay != "" {
 			return relay
 		}
@@ -56,8 +56,8 @@ func (r *Relays) Has(name string) bool { return r.to(name) != "" }
 // Relays are the members through which messages go to other nodes now; nil if there are none.
 func (m *Member) Relays() *Relays { return m.relays }
 
-// passes says whether a message may go through a relay.
-func passes(b paxos.Body) bool {
+// relayable says whether a message may go through a relay.
+func relayable(b paxos.Body) bool {
 	switch b.(type) {
 	case paxos.Hello, paxos.ConfigPrepare, paxos.ConfigPromise, paxos.ConfigNack, paxos.ConfigAccept, paxos.ConfigAccepted, paxos.MergeRequest, paxos.MergeState:
 		return false
@@ -67,24 +67,24 @@ func passes(b paxos.Body) bool {
 	return true
 }
 
-// tellLinks tells all others which members this one is connected to, if that has changed. It is an answer to
+// broadcastLinks tells all others which members this one is connected to, if that has changed. It is an answer to
 // no question, and belongs to no cluster: so earlier releases ignore it.
-func (m *Member) tellLinks(out *paxos.Output) {
+func (m *Member) broadcastLinks(out *paxos.Output) {
 	links := m.links()
-	if slices.Equal(links, m.toldLinks) {
+	if slices.Equal(links, m.sentLinks) {
 		return
 	}
-	m.toldLinks = links
+	m.sentLinks = links
 	for _, name := range m.names {
 		if p := m.peers[name]; p.connected && !p.id.IsZero() {
-			m.TellLinks(p.id, out)
+			m.SendLinks(p.id, out)
 		}
 	}
 }
 
-// TellLinks tells one node to which members this one can be a relay. That node may have missed it.
-func (m *Member) TellLinks(n paxos.NodeID, out *paxos.Output) {
-	out.Messages = append(out.Messages, paxos.Envelope{From: m.self, To: n, Body: paxos.ConfigPromise{Connected: m.toldLinks}})
+// SendLinks tells one node to which members this one can be a relay. That node may have missed it.
+func (m *Member) SendLinks(n paxos.NodeID, out *paxos.Output) {
+	out.Messages = append(out.Messages, paxos.Envelope{From: m.self, To: n, Body: paxos.ConfigPromise{Connected: m.sentLinks}})
 }
 
 // links are the members to which this one can be a relay: they vote, and are of a release that answers
@@ -101,8 +101,8 @@ func (m *Member) links() (ns []paxos.NodeID) {
 	return ns
 }
 
-// hearLinks records what another member has told.
-func (m *Member) hearLinks(from paxos.NodeID, links []paxos.NodeID, out *paxos.Output) {
+// onLinks records what another member has told.
+func (m *Member) onLinks(from paxos.NodeID, links []paxos.NodeID, out *paxos.Output) {
 	if !m.Connected(from) {
 		return
 	}
@@ -113,17 +113,17 @@ func (m *Member) hearLinks(from paxos.NodeID, links []paxos.NodeID, out *paxos.O
 		}
 	}
 	m.reroute()
-	m.tellLinks(out) // if that is the first that it told
+	m.broadcastLinks(out) // if that is the first that it told
 }
 
-// relay finds a member that can be the relay to n, after the one named after; "" if there is none. Those that owe an
+// findRelay finds a member that can be the relay to n, after the one named after; "" if there is none. Those that owe an
 // answer do not count.
-func (m *Member) relay(n paxos.NodeID, after string, owing []paxos.NodeID) string {
+func (m *Member) findRelay(n paxos.NodeID, after string, unanswered []paxos.NodeID) string {
 	begun := after == ""
 	for _, s := range m.cfg.Seats {
 		p := m.peers[s.Node.Name]
 		links := p != nil && s.Node != n && m.present(s.Node) && slices.Contains(p.links, n)
-		if begun && links && !slices.Contains(owing, s.Node) {
+		if begun && links && !slices.Contains(unanswered, s.Node) {
 			return s.Node.Name
 		}
 		begun = begun || s.Node.Name == after
@@ -132,7 +132,7 @@ func (m *Member) relay(n paxos.NodeID, after string, owing []paxos.NodeID) strin
 }
 
 // reaches says whether messages get to a member that belongs to this cluster.
-func (m *Member) reaches(n paxos.NodeID) bool { return m.present(n) || m.relay(n, "", nil) != "" }
+func (m *Member) reaches(n paxos.NodeID) bool { return m.present(n) || m.findRelay(n, "", nil) != "" }
 
 // Reached lists the members that this node reaches, including itself if it has a seat.
 func (m *Member) Reached() (ns []paxos.NodeID) {
@@ -152,14 +152,14 @@ func (m *Member) RecordRoute(now int64, from, relay string) {
 	m.route(from, relay)
 }
 
-// Missed is told that a member has not answered in time. A connection may have been silent for seconds
+// OnReplyOverdue is told that a member has not answered in time. A connection may have been silent for seconds
 // before it is given up, so the next messages go another way. They stay with it once an answer has come
 // that way. pause is how long a way is tried at least. Only who has answered the same question can be the relay: if
 // all are slow, no way is better.
-func (m *Member) Missed(now, pause int64, n paxos.NodeID, owing []paxos.NodeID) {
+func (m *Member) OnReplyOverdue(now, minDwell int64, n paxos.NodeID, unanswered []paxos.NodeID) {
 	was := m.relays.to(n.Name)
-	relay := m.relay(n, was, owing)
-	if p := m.peer(n.Name); relay != was && now-p.rerouted >= pause {
+	relay := m.findRelay(n, was, unanswered)
+	if p := m.peer(n.Name); relay != was && now-p.rerouted >= minDwell {
 		p.rerouted = now
 		m.route(n.Name, relay)
 	}
@@ -171,7 +171,7 @@ func (m *Member) route(name, relay string) {
 		return
 	}
 	of := m.relays.copy()
-	full := len(of) >= relayedMost
+	full := len(of) >= maxRoutes
 	if full {
 		clear(of)
 	}
@@ -189,7 +189,7 @@ func (m *Member) reroute() {
 	maps.DeleteFunc(of, func(_, relay string) bool { return !up(relay) }) // "" is nobody, too
 	for _, s := range m.cfg.Seats {
 		if name := s.Node.Name; name != m.self.Name && of[name] == "" && !up(name) {
-			if relay := m.relay(s.Node, "", nil); relay != "" {
+			if relay := m.findRelay(s.Node, "", nil); relay != "" {
 				of[name] = relay
 			}
 		}

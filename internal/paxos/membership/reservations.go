@@ -12,7 +12,7 @@ func (m *Member) Reserve(now int64, highest uint64, out *paxos.Output) {
 	at, ahead := uint64(max(now, 0))*1000, uint64(m.timing.Reserve)*1000
 	if m.reserved < max(at+ahead/2, highest+ahead/200) {
 		m.reserved = max(at+ahead, highest+ahead/100)
-		m.keep(out)
+		m.persist(out)
 	}
 }
 

@@ -15,14 +15,14 @@ type resize struct {
 	number uint64
 	// target is the size that was asked for; 0 if there is no resize.
 	target int
-	// left is how much was missing to it at the last look.
-	left int
+	// remaining is how much was missing to it at the last look.
+	remaining int
 	// begun says that a step was made. Before that, a resize that a missing member would hold up
 	// is refused; from then on it waits for the member, or for another node in its seat.
 	begun bool
-	// voted is the size that this node has put to the vote in this epoch; 0 if none. Nobody
+	// proposed is the size that this node has put to the vote in this epoch; 0 if none. Nobody
 	// can take back a vote.
-	voted int
+	proposed int
 }
 
 // Resize asks for a size, and returns the number of the resize: that of the running one, if it is
@@ -33,17 +33,17 @@ func (m *Member) Resize(size int, out *paxos.Output) (number uint64) {
 	if size != r.target || size == 0 {
 		m.StopResize()
 		r.number++
-		r.target, r.left, r.begun = size, size-m.cfg.Size, false
+		r.target, r.remaining, r.begun = size, size-m.cfg.Size, false
 	}
 	if number = r.number; size == 0 {
-		out.Resized = append(out.Resized, paxos.Resized{Number: number, Refused: leastSize})
+		out.Resized = append(out.Resized, paxos.Resized{Number: number, Refused: invalidSize})
 		return number
 	}
 	m.checkResize(out)
 	return number
 }
 
-const leastSize = "a size is 1 or more"
+const invalidSize = "a size is 1 or more"
 
 // StopResize gives up a resize. It returns the size that may still come, because somebody may
 // have voted for it; 0 if nothing more happens.
@@ -52,31 +52,31 @@ func (m *Member) StopResize() (may int) {
 	if r := m.round; r != nil && r.vote.Config == nil && r.step.kind.resizes() {
 		m.round = nil // or late promises would continue it
 	}
-	return m.undecided()
+	return m.undecidedSize()
 }
 
-// undecided is a size that was put to the vote, and may be chosen, as far as this node knows;
+// undecidedSize is a size that was put to the vote, and may be chosen, as far as this node knows;
 // 0 if there is none.
-func (m *Member) undecided() int {
-	if size := m.unfinished(); size != 0 {
+func (m *Member) undecidedSize() int {
+	if size := m.acceptedSize(); size != 0 {
 		return size
 	}
-	return m.resize.voted
+	return m.resize.proposed
 }
 
-// unfinished is another size that this node itself voted for, without having heard that it was
+// acceptedSize is another size that this node itself voted for, without having heard that it was
 // chosen; 0 if there is none. See wantFinish.
-func (m *Member) unfinished() int {
+func (m *Member) acceptedSize() int {
 	if c := m.next.Vote.Config; c != nil && c.Size != m.cfg.Size {
 		return c.Size
 	}
 	return 0
 }
 
-// putToVote records that somebody may vote for c from now on.
-func (m *Member) putToVote(c *paxos.Config) {
+// recordProposedSize records that somebody may vote for c from now on.
+func (m *Member) recordProposedSize(c *paxos.Config) {
 	if m.cfg.Epoch > 0 && c.Size != m.cfg.Size {
-		m.resize.voted = c.Size
+		m.resize.proposed = c.Size
 	}
 }
 
@@ -86,7 +86,7 @@ func (m *Member) Target() int {
 	if m.resize.target != 0 {
 		return m.resize.target
 	}
-	return m.unfinished()
+	return m.acceptedSize()
 }
 
 // checkResize ends a resize that is complete or cannot continue. It is complete when the
@@ -96,18 +96,18 @@ func (m *Member) checkResize(out *paxos.Output) {
 	if r.target == 0 {
 		return
 	}
-	before, refused := r.left, ""
-	r.left = r.target - m.cfg.Size
-	r.begun = r.begun || r.left != before
+	before, refused := r.remaining, ""
+	r.remaining = r.target - m.cfg.Size
+	r.begun = r.begun || r.remaining != before
 	switch {
-	case r.left*before < 0, max(r.left, -r.left) > max(before, -before):
+	case r.remaining*before < 0, max(r.remaining, -r.remaining) > max(before, -before):
 		refused = fmt.Sprintf("the size has become %d meanwhile, by another resize or an earlier one", m.cfg.Size)
-	case r.left != 0:
+	case r.remaining != 0:
 		refused = m.refuseResize()
-	case !m.Quorum() || m.unfinished() != 0:
+	case !m.Quorum() || m.acceptedSize() != 0:
 		return
 	}
-	if r.left == 0 || refused != "" {
+	if r.remaining == 0 || refused != "" {
 		m.endResize(refused, out)
 	}
 }
@@ -121,23 +121,23 @@ func (m *Member) endResize(refused string, out *paxos.Output) {
 // not copy what that holds, and so not vote any more, whatever relays they have. The resize ends then, or
 // waits if it has begun.
 func (m *Member) resizeWouldIsolate(r *configRound, out *paxos.Output) bool {
-	var apart []string
+	var isolated []string
 	r.promises.Each(func(n paxos.NodeID, p *paxos.ConfigPromise) {
-		near := 0
+		connected := 0
 		for _, s := range m.cfg.Seats {
 			if slices.Contains(p.Connected, s.Node) {
-				near++
+				connected++
 			}
 		}
-		if near < m.cfg.Quorum() {
-			apart = append(apart, n.Name)
+		if connected < m.cfg.Quorum() {
+			isolated = append(isolated, n.Name)
 		}
 	})
-	if len(apart) > 0 && !m.resize.begun {
+	if len(isolated) > 0 && !m.resize.begun {
 		m.endResize(fmt.Sprintf("%s, and %s cannot, being connected to too few of them: connect them, and ask again",
-			copying, list(apart)), out)
+			mergeRequired, list(isolated)), out)
 	}
-	return len(apart) > 0
+	return len(isolated) > 0
 }
 
 // refuseResize says why the size that was asked for cannot be reached, and what to do; "" if
@@ -146,7 +146,7 @@ func (m *Member) refuseResize() string {
 	r, size := &m.resize, m.cfg.Size
 	switch {
 	case r.target < 1:
-		return leastSize
+		return invalidSize
 	case m.cfg.Epoch == 0:
 		return "this node belongs to no cluster yet: ask again when it does"
 	case size == 1:
@@ -156,86 +156,86 @@ func (m *Member) refuseResize() string {
 	case !m.Quorum():
 		return "" // nothing can be voted now, and other nodes may be there when it can
 	}
-	if r.left > 0 {
+	if r.remaining > 0 {
 		return m.refuseGrow()
 	}
 	return m.refuseShrink()
 }
 
-// copying is why a member that is away holds up a change of size.
-const copying = "after each change of size all members have to copy what the others hold before the next"
+// mergeRequired is why a member that is away holds up a change of size.
+const mergeRequired = "after each change of size all members have to copy what the others hold before the next"
 
 // refuseGrow: a majority of the larger size has to be there, or else the growth would end the
 // quorum. If members are away for which there is no other node, only one step is possible.
 func (m *Member) refuseGrow() string {
 	spares := 0
-	for _, n := range m.waitingNodes() {
-		if !named(m.cfg.Members(), n.Name) {
+	for _, n := range m.seatCandidates() {
+		if !containsName(m.cfg.Members(), n.Name) {
 			spares++
 		}
 	}
-	away := m.away()
-	nodes, need := len(m.cfg.Seats)-len(away)+spares, paxos.Quorum(m.resize.target)
+	disconnected := m.disconnectedMembers()
+	nodes, need := len(m.cfg.Seats)-len(disconnected)+spares, paxos.Quorum(m.resize.target)
 	if nodes < need {
 		return fmt.Sprintf("size %d takes at least %d connected nodes, and there are %d: start %d more, and ask again",
 			m.resize.target, need, nodes, need-nodes)
 	}
-	if m.resize.begun || spares-(m.cfg.Size-len(m.cfg.Seats)) >= len(away) {
+	if m.resize.begun || spares-(m.cfg.Size-len(m.cfg.Seats)) >= len(disconnected) {
 		return ""
 	}
-	if why := m.refuseBehind(away); why != "" || m.resize.left == 1 {
+	if why := m.refuseUnmerged(disconnected); why != "" || m.resize.remaining == 1 {
 		return why
 	}
 	return fmt.Sprintf("%s, and %s cannot, not being connected: start it, or another node in its place, and ask again",
-		copying, list(away))
+		mergeRequired, list(disconnected))
 }
 
 // refuseShrink: a seat goes that is free or, if none is, that of a member that is away. If
 // another one is away then, no further step is possible.
 func (m *Member) refuseShrink() string {
-	away, free, steps := m.away(), m.cfg.Size-len(m.cfg.Seats), -m.resize.left
+	disconnected, vacant, steps := m.disconnectedMembers(), m.cfg.Size-len(m.cfg.Seats), -m.resize.remaining
 	next := m.cfg.Size - 1
 	switch {
-	case len(away) == 0 && free == 0:
+	case len(disconnected) == 0 && vacant == 0:
 		return fmt.Sprintf("every seat is taken by a connected node: stop one first, and then resize to %d", next)
 	case m.resize.begun:
 		return ""
-	case len(away) == 0 && steps > free:
+	case len(disconnected) == 0 && steps > vacant:
 		return fmt.Sprintf("%d of %d seats are free, and the others are taken by connected nodes: resize to %d, "+
-			"stop another node, resize by one more, and so on", free, m.cfg.Size, m.cfg.Size-free)
-	case len(away) == 0:
+			"stop another node, resize by one more, and so on", vacant, m.cfg.Size, m.cfg.Size-vacant)
+	case len(disconnected) == 0:
 		return ""
 	}
-	if why := m.refuseBehind(away); why != "" || steps == 1 {
+	if why := m.refuseUnmerged(disconnected); why != "" || steps == 1 {
 		return why
 	}
-	if len(away) == 1 {
+	if len(disconnected) == 1 {
 		return fmt.Sprintf("only the seat of %s can go now: resize to %d, stop another node, resize by one more, and so on",
-			away[0], next)
+			disconnected[0], next)
 	}
 	return fmt.Sprintf("%s, and %s cannot, not being connected: start all but one of them again, or other nodes in their "+
-		"place; resize to %d, stop another node, resize by one more, and so on", copying, list(away), next)
+		"place; resize to %d, stop another node, resize by one more, and so on", mergeRequired, list(disconnected), next)
 }
 
-// refuseBehind: the size cannot change before a member has merged that is away.
-func (m *Member) refuseBehind(away []string) string {
-	var behind []string
+// refuseUnmerged: the size cannot change before a member has merged that is away.
+func (m *Member) refuseUnmerged(disconnected []string) string {
+	var unmerged []string
 	for _, n := range m.Unmerged() {
-		if slices.Contains(away, n.Name) {
-			behind = append(behind, n.Name)
+		if slices.Contains(disconnected, n.Name) {
+			unmerged = append(unmerged, n.Name)
 		}
 	}
-	if len(behind) == 0 {
+	if len(unmerged) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("%s, and as far as this node knows %s has not, and is not connected: start it, or another node in "+
-		"its place, and ask again", copying, list(behind))
+		"its place, and ask again", mergeRequired, list(unmerged))
 }
 
-// away are the members that are not connected and have not been started again.
-func (m *Member) away() (names []string) {
+// disconnectedMembers are the members that are not connected and have not been started again.
+func (m *Member) disconnectedMembers() (names []string) {
 	for _, s := range m.cfg.Seats {
-		if _, runs := m.runs(s.Node.Name); !runs {
+		if _, runs := m.runningAs(s.Node.Name); !runs {
 			names = append(names, s.Node.Name)
 		}
 	}
@@ -255,13 +255,13 @@ func (m *Member) wantShrink() (step, bool) {
 	if m.resize.target == 0 || m.resize.target >= m.cfg.Size || m.cfg.Size <= 2 || len(m.Unmerged()) > 0 {
 		return step{}, false
 	}
-	leaver, ok := m.leaver()
+	leaver, ok := m.memberToRemove()
 	return step{name: fmt.Sprint("shrink ", m.cfg.Epoch), kind: stepShrink, old: leaver}, ok
 }
 
-// leaver is the member that loses its seat in a shrink, zero if there is a free seat. There is
+// memberToRemove is the member that loses its seat in a shrink, zero if there is a free seat. There is
 // none while every seat is taken by a connected node.
-func (m *Member) leaver() (paxos.NodeID, bool) {
+func (m *Member) memberToRemove() (paxos.NodeID, bool) {
 	if len(m.cfg.Seats) < m.cfg.Size {
 		return paxos.NodeID{}, true
 	}
@@ -276,6 +276,6 @@ func (m *Member) leaver() (paxos.NodeID, bool) {
 // completes that soon, or else any later change of the seats would do it, when nobody expects
 // it.
 func (m *Member) wantFinish() (step, bool) {
-	return step{name: fmt.Sprint("finish ", m.cfg.Epoch), kind: stepFinish, patience: 2 * m.timing.Round},
-		m.unfinished() != 0 && m.Quorum()
+	return step{name: fmt.Sprint("finish ", m.cfg.Epoch), kind: stepFinish, delay: 2 * m.timing.Round},
+		m.acceptedSize() != 0 && m.Quorum()
 }

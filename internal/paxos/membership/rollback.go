@@ -81,7 +81,7 @@ func (m *Member) decideStanding(out *paxos.Output) {
 	case !m.cfg.Has(m.self):
 	case m.check.standing == paxos.Checking && m.countOthers(m.hasReported) == len(m.cfg.Seats)-1:
 		m.passCheck(out)
-	case m.check.standing == paxos.RolledBack && m.countOthers(m.isIntact) >= m.least():
+	case m.check.standing == paxos.RolledBack && m.countOthers(m.isIntact) >= m.minIntersecting():
 		m.rejoin(out)
 	}
 }
@@ -145,12 +145,12 @@ func (m *Member) isIntact(n paxos.NodeID) bool {
 // rejoin discards this member's state and continues under a new member ID. The members then replace the old ID by the
 // new one, which merges before it votes. The proposer keeps its incarnation, so running requests and ties continue.
 func (m *Member) rejoin(out *paxos.Output) {
-	self := paxos.NodeID{Name: m.self.Name, Incarnation: m.life.Incarnation + 1}
-	m.self, m.life, m.seat.of = self, self, nil
-	m.done, m.next, m.founding, m.merge, m.round = 0, paxos.ConfigAcceptor{}, paxos.ConfigAcceptor{}, nil, nil
+	self := paxos.NodeID{Name: m.self.Name, Incarnation: m.incarnation.Incarnation + 1}
+	m.self, m.incarnation, m.seat.of = self, self, nil
+	m.done, m.next, m.bootstrap, m.merge, m.round = 0, paxos.ConfigAcceptor{}, paxos.ConfigAcceptor{}, nil, nil
 	m.check.standing = paxos.Current
-	m.keys.Rejoin(self, out)
-	m.keep(out)
+	m.acceptor.Rejoin(self, out)
+	m.persist(out)
 	m.adoptMarks(false)
 	out.Notes = append(out.Notes, paxos.Note{Text: fmt.Sprintf(
 		"discarded the rolled-back state; rejoining as %s, which merges the state of the other members before it votes", self)})

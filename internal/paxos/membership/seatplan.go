@@ -17,22 +17,22 @@ type step struct {
 	old, new paxos.NodeID
 	// kept and others are the two kinds of seat holders in a recovery.
 	kept, others []paxos.NodeID
-	// patience is how long the step must be wanted before it is proposed.
-	patience int64
+	// delay is how long the step must be wanted before it is proposed.
+	delay int64
 }
 
 type stepKind uint8
 
 const (
-	stepFound stepKind = iota + 1
+	stepBootstrap stepKind = iota + 1
 	stepAdd
-	stepRestarted // old restarted under its name, as new
-	stepGone      // old is disconnected, new waits
+	stepRestarted    // old restarted under its name, as new
+	stepDisconnected // old is disconnected, new waits
 	stepGrow
 	stepShrink
 	stepFinish // a change of size that was voted for, and may not be decided
 	stepRecover
-	stepRefound
+	stepRebootstrap
 )
 
 func (k stepKind) resizes() bool { return k == stepGrow || k == stepShrink }
@@ -43,7 +43,7 @@ func (m *Member) want() (step, bool) {
 	if m.cfg.Epoch == 0 {
 		return m.wantBootstrap()
 	}
-	for _, f := range []func() (step, bool){m.wantRecovery, m.wantRestarted, m.wantShrink, m.wantAdd, m.wantGone, m.wantGrow, m.wantFinish} {
+	for _, f := range []func() (step, bool){m.wantRecovery, m.wantRestarted, m.wantShrink, m.wantAdd, m.wantDisconnected, m.wantGrow, m.wantFinish} {
 		if s, ok := f(); ok {
 			return s, true
 		}
@@ -51,14 +51,14 @@ func (m *Member) want() (step, bool) {
 	return step{}, false
 }
 
-// waitingNodes lists the connected nodes that have no seat and could take one.
-func (m *Member) waitingNodes() []paxos.NodeID {
+// seatCandidates lists the connected nodes that have no seat and could take one.
+func (m *Member) seatCandidates() []paxos.NodeID {
 	var w []paxos.NodeID
 	for _, n := range m.Nodes() {
 		if m.cfg.Has(n) {
 			continue
 		}
-		if n == m.self || m.joins(m.peers[n.Name].hello.Config.Cluster) {
+		if n == m.self || m.compatibleCluster(m.peers[n.Name].hello.Config.Cluster) {
 			w = append(w, n)
 		}
 	}
@@ -66,13 +66,13 @@ func (m *Member) waitingNodes() []paxos.NodeID {
 	return w
 }
 
-func (m *Member) joins(c paxos.ClusterID) bool { return c == 0 || c == m.cfg.Cluster }
+func (m *Member) compatibleCluster(c paxos.ClusterID) bool { return c == 0 || c == m.cfg.Cluster }
 
 // replacementFor is the first waiting node that may take the seat of old, or a free one if old is
 // zero. A node of which another life has a seat may take only that seat. Otherwise a member
 // that has not noticed a restart would give the ended life a second one.
 func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
-	for _, n := range m.waitingNodes() {
+	for _, n := range m.seatCandidates() {
 		other := func(s paxos.Seat) bool { return s.Node.Name == n.Name && s.Node != old }
 		if !slices.ContainsFunc(m.cfg.Seats, other) {
 			return n, true
@@ -85,7 +85,7 @@ func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
 // so the old one is gone for good.
 func (m *Member) wantRestarted() (step, bool) {
 	for _, s := range m.cfg.Seats {
-		if n, up := m.runs(s.Node.Name); up && n.Follows(s.Node) {
+		if n, up := m.runningAs(s.Node.Name); up && n.Follows(s.Node) {
 			return step{name: "restarted " + n.String(), kind: stepRestarted, old: s.Node, new: n}, true
 		}
 	}
@@ -101,15 +101,15 @@ func (m *Member) wantAdd() (step, bool) {
 	return step{name: "add " + n.String(), kind: stepAdd, new: n}, ok
 }
 
-// wantGone: the holder of a seat is disconnected and a node is waiting for one.
-func (m *Member) wantGone() (step, bool) {
+// wantDisconnected: the holder of a seat is disconnected and a node is waiting for one.
+func (m *Member) wantDisconnected() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		if m.present(s.Node) {
 			continue
 		}
 		if n, ok := m.replacementFor(s.Node); ok {
-			return step{name: "gone " + s.Node.String(), kind: stepGone, old: s.Node, new: n,
-				patience: m.timing.Replace}, true
+			return step{name: "gone " + s.Node.String(), kind: stepDisconnected, old: s.Node, new: n,
+				delay: m.timing.Replace}, true
 		}
 	}
 	return step{}, false

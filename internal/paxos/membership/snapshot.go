@@ -24,7 +24,7 @@ func (m *Member) Snapshot() MemberSnapshot {
 		s.merge = m.merge.clone()
 		s.Need = m.merge.need
 		for _, src := range m.merge.sources {
-			if src.read() {
+			if src.done() {
 				s.Read = append(s.Read, src.node)
 			}
 		}
@@ -46,7 +46,7 @@ func (g *merge) clone() *merge {
 	c.sources = nil
 	for _, s := range g.sources {
 		d := *s
-		d.lanes = slices.Clone(s.lanes)
+		d.streams = slices.Clone(s.streams)
 		c.sources = append(c.sources, &d)
 	}
 	return &c

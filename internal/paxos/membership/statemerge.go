@@ -22,20 +22,20 @@ type merge struct {
 // disconnected, because everything that was read belongs to this epoch, whenever it was
 // read.
 type source struct {
-	node  paxos.NodeID
-	lanes []lane
+	node    paxos.NodeID
+	streams []stream
 	// tries counts the repeated requests since its last answer.
 	tries int
 }
 
-// lane is a range of slots, read piece by piece.
-type lane struct {
+// stream is a range of slots, read piece by piece.
+type stream struct {
 	next  paxos.Place
 	until int
-	// asked says that the piece at next was requested; since is when, or 0 until the next
+	// requested says that the piece at next was requested; since is when, or 0 until the next
 	// Tick.
-	asked bool
-	since int64
+	requested bool
+	since     int64
 }
 
 // startMerge begins the merge that this node needs in the epoch that it has just adopted.
@@ -46,13 +46,13 @@ type lane struct {
 // |members| - Q + 1 others that may themselves vote, by the numbers of the current
 // configuration. Then every quorum shares a member with the merged ones.
 func (m *Member) startMerge(out *paxos.Output) {
-	duty := m.cfg.MergeEpoch(m.self)
-	if duty <= m.done {
+	mergeEpoch := m.cfg.MergeEpoch(m.self)
+	if mergeEpoch <= m.done {
 		return
 	}
 	g := &merge{}
 	sources := m.cfg.Reset.Sources
-	if duty == m.cfg.Epoch && duty == m.cfg.Reset.Epoch {
+	if mergeEpoch == m.cfg.Epoch && mergeEpoch == m.cfg.Reset.Epoch {
 		g.need = m.cfg.Reset.Need
 		if slices.Contains(sources, m.self) {
 			g.need--
@@ -69,45 +69,45 @@ func (m *Member) startMerge(out *paxos.Output) {
 	}
 	m.merge = g
 	if !m.endMerge(out) {
-		m.askMerge(0, out)
+		m.requestChunks(0, out)
 	}
 }
 
-func newSource(n paxos.NodeID, lanes int) *source {
-	s := &source{node: n, lanes: make([]lane, lanes)}
-	for i := range s.lanes {
-		s.lanes[i] = lane{next: paxos.Place{Slot: i * paxos.Slots / lanes}, until: (i + 1) * paxos.Slots / lanes}
+func newSource(n paxos.NodeID, streams int) *source {
+	s := &source{node: n, streams: make([]stream, streams)}
+	for i := range s.streams {
+		s.streams[i] = stream{next: paxos.Place{Slot: i * paxos.Slots / streams}, until: (i + 1) * paxos.Slots / streams}
 	}
 	return s
 }
 
-func (l *lane) read() bool { return l.next.Slot == l.until }
+func (l *stream) done() bool { return l.next.Slot == l.until }
 
-// read says whether the source was read completely, in every lane.
-func (s *source) read() bool {
-	return !slices.ContainsFunc(s.lanes, func(l lane) bool { return !l.read() })
+// done says whether the source was read completely, in every lane.
+func (s *source) done() bool {
+	return !slices.ContainsFunc(s.streams, func(l stream) bool { return !l.done() })
 }
 
 // progress is how many slots of the source have been read.
 func (s *source) progress() int {
 	n := paxos.Slots
-	for _, l := range s.lanes {
+	for _, l := range s.streams {
 		n -= l.until - l.next.Slot
 	}
 	return n
 }
 
-// toAsk chooses as many sources as are still needed, from those that are connected and know
+// activeSources chooses as many sources as are still needed, from those that are connected and know
 // this epoch: the others would not answer. It prefers those of which most has been read. If
 // one goes away or falls silent, another takes its place.
-func (m *Member) toAsk() []*source {
+func (m *Member) activeSources() []*source {
 	g, left := m.merge, m.merge.need
 	var open []*source
 	for _, s := range g.sources {
 		switch {
-		case s.read():
+		case s.done():
 			left--
-		case m.Connected(s.node) && m.knows(s.node) && (!g.voters || m.mayVote(s.node)):
+		case m.Connected(s.node) && m.inSameEpoch(s.node) && (!g.voters || m.mayVote(s.node)):
 			open = append(open, s)
 		}
 	}
@@ -117,28 +117,28 @@ func (m *Member) toAsk() []*source {
 	return open[:min(left, len(open))]
 }
 
-// knows says whether a node has adopted this configuration, as far as is known.
-func (m *Member) knows(n paxos.NodeID) bool {
+// inSameEpoch says whether a node has adopted this configuration, as far as is known.
+func (m *Member) inSameEpoch(n paxos.NodeID) bool {
 	c := &m.peers[n.Name].hello.Config
 	return c.Cluster == m.cfg.Cluster && c.Epoch == m.cfg.Epoch
 }
 
-// askMerge asks sources for the next pieces, and again for those that did not come in
+// requestChunks asks sources for the next pieces, and again for those that did not come in
 // time, because requests and answers may be lost. The longer a source is silent, the
 // longer the pause, because its connection may be slow.
-func (m *Member) askMerge(now int64, out *paxos.Output) {
-	for _, s := range m.toAsk() {
-		patience, again := m.timing.Round<<min(s.tries, 3), false
-		for i := range s.lanes {
-			switch l := &s.lanes[i]; {
-			case l.read():
-			case !l.asked:
-				m.askLane(s, l, out)
+func (m *Member) requestChunks(now int64, out *paxos.Output) {
+	for _, s := range m.activeSources() {
+		timeout, again := m.timing.Round<<min(s.tries, 3), false
+		for i := range s.streams {
+			switch l := &s.streams[i]; {
+			case l.done():
+			case !l.requested:
+				m.requestChunk(s, l, out)
 			case l.since == 0:
 				l.since = now
-			case now-l.since >= patience:
+			case now-l.since >= timeout:
 				again = true
-				m.askLane(s, l, out)
+				m.requestChunk(s, l, out)
 			}
 		}
 		if again {
@@ -147,29 +147,29 @@ func (m *Member) askMerge(now int64, out *paxos.Output) {
 	}
 }
 
-func (m *Member) askLane(s *source, l *lane, out *paxos.Output) {
-	l.asked, l.since = true, 0
+func (m *Member) requestChunk(s *source, l *stream, out *paxos.Output) {
+	l.requested, l.since = true, 0
 	m.send(s.node, paxos.MergeRequest{From: l.next, Until: l.until}, out)
 }
 
-// mergeRequest answers with a piece of the state. The piece is read at one moment, after
+// onMergeRequest answers with a piece of the state. The piece is read at one moment, after
 // this node adopted the epoch. Its length is limited, so that this node is soon ready for
 // other requests.
-func (m *Member) mergeRequest(from paxos.NodeID, q paxos.MergeRequest, out *paxos.Output) {
+func (m *Member) onMergeRequest(from paxos.NodeID, q paxos.MergeRequest, out *paxos.Output) {
 	if !m.cfg.Has(m.self) || m.suspended(m.self) || q.From.Slot < 0 || q.From.Slot >= q.Until || q.Until > paxos.Slots {
 		return
 	}
-	states, next := m.keys.Piece(q.From, q.Until, m.timing.ChunkBytes)
+	states, next := m.acceptor.Piece(q.From, q.Until, m.timing.ChunkBytes)
 	m.send(from, paxos.MergeState{From: q.From, Next: next, Voting: m.Voting(), States: states}, out)
 }
 
-// mergeState merges the next piece of a source.
-func (m *Member) mergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.Output) {
+// onMergeState merges the next piece of a source.
+func (m *Member) onMergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.Output) {
 	g := m.merge
 	if g == nil {
 		return
 	}
-	s, l := g.lane(from, p)
+	s, l := g.streamOf(from, p)
 	if l == nil {
 		return // not the piece that was asked for, or a duplicate
 	}
@@ -177,22 +177,22 @@ func (m *Member) mergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.Ou
 		return // its state may be incomplete: ask again later
 	}
 	for _, st := range p.States {
-		m.keys.Merge(m.cfg.Epoch, st, out)
+		m.acceptor.Merge(m.cfg.Epoch, st, out)
 	}
 	s.tries = 0
-	if l.next = p.Next; !l.read() {
-		m.askLane(s, l, out)
+	if l.next = p.Next; !l.done() {
+		m.requestChunk(s, l, out)
 		return
 	}
 	m.endMerge(out)
 }
 
-// lane finds the lane whose next piece is p, or nil.
-func (g *merge) lane(from paxos.NodeID, p paxos.MergeState) (*source, *lane) {
+// streamOf finds the lane whose next piece is p, or nil.
+func (g *merge) streamOf(from paxos.NodeID, p paxos.MergeState) (*source, *stream) {
 	for _, s := range g.sources {
-		for i := range s.lanes {
-			l := &s.lanes[i]
-			if s.node == from && !l.read() && l.next == p.From &&
+		for i := range s.streams {
+			l := &s.streams[i]
+			if s.node == from && !l.done() && l.next == p.From &&
 				p.From.Compare(p.Next) < 0 && p.Next.Compare(paxos.Place{Slot: l.until}) <= 0 {
 				return s, l
 			}
@@ -205,7 +205,7 @@ func (g *merge) lane(from paxos.NodeID, p paxos.MergeState) (*source, *lane) {
 func (m *Member) endMerge(out *paxos.Output) bool {
 	read := 0
 	for _, s := range m.merge.sources {
-		if s.read() {
+		if s.done() {
 			read++
 		}
 	}
@@ -213,9 +213,9 @@ func (m *Member) endMerge(out *paxos.Output) bool {
 		return false
 	}
 	m.done = m.cfg.MergeEpoch(m.self)
-	m.reserved = max(m.reserved, m.keys.Reservation())
+	m.reserved = max(m.reserved, m.acceptor.Reservation())
 	m.merge = nil
-	m.keep(out)
+	m.persist(out)
 	m.sendHello(m.names, out)
 	return true
 }

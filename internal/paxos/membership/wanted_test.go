@@ -44,7 +44,7 @@ func TestRecoveryInAnUnfinishedChangeOfSize(t *testing.T) {
 		merged paxos.Epoch
 		kind   stepKind
 		need   int
-	}{{0, stepRefound, 2}, {2, stepRecover, 2}} {
+	}{{0, stepRebootstrap, 2}, {2, stepRecover, 2}} {
 		cfg := &paxos.Config{Cluster: 7, Epoch: 2, Size: 4, Reset: paxos.Reset{Epoch: 2, Sources: sources, Need: 3},
 			Seats: []paxos.Seat{{Node: id("a", 1), Since: 1, Replaced: false}, {Node: id("c", 1), Since: 1, Replaced: false}, {Node: id("d", 1), Since: 1, Replaced: false}, {Node: id("e", 1), Since: 1, Replaced: false}}}
 		m := NewMember(id("d", 1), 1, 5, 1, paxos.DefaultTiming, acceptor.NewAcceptor(id("d", 1)))
@@ -55,7 +55,7 @@ func TestRecoveryInAnUnfinishedChangeOfSize(t *testing.T) {
 		s, ok := m.wantRecovery()
 		require.True(t, ok)
 		require.Equal(t, c.kind, s.kind)
-		require.Equal(t, c.need, m.recoverFrom(s.kept))
+		require.Equal(t, c.need, m.recoverySources(s.kept))
 	}
 }
 
@@ -72,7 +72,7 @@ func TestNoSeatForAnEarlierLife(t *testing.T) {
 		m.names = append(m.names, n.Name)
 	}
 	s, wants := m.want()
-	require.False(t, wants && s.patience < paxos.DefaultTiming.Replace, s.name)
+	require.False(t, wants && s.delay < paxos.DefaultTiming.Replace, s.name)
 }
 
 // memberOf is the first member of a configuration.
@@ -87,12 +87,12 @@ func memberOf(cfg *paxos.Config) *Member {
 func TestBarEndsWithItsCluster(t *testing.T) {
 	cfg := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}})
 	m := memberOf(&cfg)
-	m.barred = cfg.Epoch
+	m.recoveryBarred = cfg.Epoch
 	y := cfg.Refound(77, []paxos.NodeID{m.self}, []paxos.NodeID{{Name: "b", Incarnation: 2}, {Name: "c", Incarnation: 2}})
-	m.founding.Vote = paxos.ConfigVote{Config: &y}
-	m.consider(paxos.NodeID{Name: "b", Incarnation: 2}, &y, &paxos.Output{})
+	m.bootstrap.Vote = paxos.ConfigVote{Config: &y}
+	m.adoptIfNewer(paxos.NodeID{Name: "b", Incarnation: 2}, &y, &paxos.Output{})
 	require.Equal(t, paxos.ClusterID(77), m.cfg.Cluster)
-	require.False(t, m.refused())
+	require.False(t, m.recoveryForbidden())
 }
 
 // Nodes that come and go, each under a name of its own, leave little behind.
@@ -101,7 +101,7 @@ func TestVisitorsAreForgotten(t *testing.T) {
 	m := memberOf(&cfg)
 	m.PeerUp("c", out)
 	m.OnHello(paxos.NodeID{Name: "c", Incarnation: 1}, paxos.Hello{Size: 3, Incarnation: 1, Config: cfg}, out)
-	for i := range 10 * goneMost {
+	for i := range 10 * maxFormerPeers {
 		name := fmt.Sprint("visitor", i)
 		m.PeerUp(name, out)
 		if i%2 == 0 { // it has a store
@@ -110,8 +110,8 @@ func TestVisitorsAreForgotten(t *testing.T) {
 		m.PeerDown(name, out)
 		out.Reset()
 	}
-	require.Len(t, m.peers, 1+goneMost)
-	require.Len(t, m.names, 1+goneMost)
+	require.Len(t, m.peers, 1+maxFormerPeers)
+	require.Len(t, m.names, 1+maxFormerPeers)
 	m.PeerDown("c", out)
 	require.Contains(t, m.peers, "c", "it has a seat")
 }
@@ -120,11 +120,11 @@ func TestVisitorsAreForgotten(t *testing.T) {
 func TestForeignClustersAreForgotten(t *testing.T) {
 	cfg, out := paxos.NewConfig(1<<40, 1, []paxos.NodeID{{Name: "a", Incarnation: 1}}), &paxos.Output{}
 	m := memberOf(&cfg)
-	for i := range paxos.ClusterID(10 * goneMost) {
+	for i := range paxos.ClusterID(10 * maxFormerPeers) {
 		m.noteForeign(&paxos.Config{Cluster: i + 1, Epoch: 1}, out)
 	}
-	require.Len(t, out.Notes, 10*goneMost)
-	require.LessOrEqual(t, len(m.foreign), goneMost)
+	require.Len(t, out.Notes, 10*maxFormerPeers)
+	require.LessOrEqual(t, len(m.foreign), maxFormerPeers)
 }
 
 // Each command that connects to one member for a moment is heard of by the others. They do not remember it for ever.
@@ -133,10 +133,10 @@ func TestNodesBehindRelaysAreForgotten(t *testing.T) {
 	m := memberOf(&cfg)
 	m.PeerUp("a", out)
 	known := len(m.names)
-	for i := range 5 * relayedMost {
+	for i := range 5 * maxRoutes {
 		m.RecordRoute(0, fmt.Sprint("command", i), "a")
 	}
 	require.Len(t, m.names, known)
-	require.LessOrEqual(t, len(m.relays.of), relayedMost+5)
-	require.True(t, m.relays.Has(fmt.Sprint("command", 5*relayedMost-1)))
+	require.LessOrEqual(t, len(m.relays.of), maxRoutes+5)
+	require.True(t, m.relays.Has(fmt.Sprint("command", 5*maxRoutes-1)))
 }
