@@ -28,7 +28,7 @@ func inOrder(b *store.Bucket) *Listing {
 			complete = order.Take(answers, l.wants)
 		}
 		last := false
-		if l.keys, last = order.Piece(); last {
+		if l.keys, last = order.Chunk(); last {
 			l.until = end
 		}
 		return nil

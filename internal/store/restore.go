@@ -33,7 +33,7 @@ func (s *Store) LocalBuckets() []string {
 		}
 	}
 	for slot := range paxos.Slots { // the lock is released between slots
-		s.read(func(r *machine.Replica) { r.Acceptor.Living(slot, add) })
+		s.read(func(r *machine.Replica) { r.Acceptor.EachLive(slot, add) })
 	}
 	return slices.Collect(maps.Keys(names))
 }

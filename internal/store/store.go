@@ -369,7 +369,7 @@ func (s *Store) Held() (records, tombstones, ties int) {
 // Remains are what a member keeps besides entries: how many records are promises only, and how
 // many bytes it remembers of the last changes, for watches.
 func (s *Store) Remains() (promises, changes int) {
-	s.read(func(r *machine.Replica) { promises, changes = r.Acceptor.Remains() })
+	s.read(func(r *machine.Replica) { promises, changes = r.Acceptor.Overhead() })
 	return promises, changes
 }
 

@@ -10,7 +10,7 @@ var attempts = []fault{
 		one("decide.go", "v.cur.Ballot.Counter <= r.Earlier.To ||", "false ||"),
 		search("attempts-over"), "VIOLATION: retry"},
 	{"a later attempt that replaces the entry of an earlier one",
-		one("decide.go", "	case v.down && r.Earlier.Contains(cur.Rev) && ", "	case false && "),
+		one("decide.go", "	case v.erasable && r.Earlier.Contains(cur.Rev) && ", "	case false && "),
 		search("attempts-4"), "VIOLATION: retry"},
 	{"a settle that writes nothing where the quorum holds nothing",
 		one("decide.go", "propose: &paxos.Entry{Rev: b, After: v.collected, Tombstone: true}, result: done}", "result: done}"),

@@ -76,7 +76,7 @@ var watches = []fault{
 		one("confirm.go", "	for g.timed.Len() > 0 {\n		w.notifyLoss(g.timed.First(), false, out)\n	}\n", ""),
 		own("TestHolderWithDeadlineNotifiedInPartition"), "Error Trace"},
 	{"a holder who relies on what a tombstone at one member may end",
-		one("decide.go", "	v.known = v.known && !holder(r, v.cur.Entry)\n", ""),
+		one("decide.go", "	v.known = v.known && !isHolderPut(r, v.cur.Entry)\n", ""),
 		own("TestHalfAnErasureEndsNothingAfterAPut"), "Error Trace"},
 	{"suspicions that count for longer than a short silence allows",
 		one("timing.go", "min(MaxSuspicion, silence*2/5)", "MaxSuspicion"),

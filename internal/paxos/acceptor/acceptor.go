@@ -20,28 +20,28 @@ type Acceptor struct {
 	records [groups]*records
 	open    openRecords
 	ties    ties
-	// down is for Down.
-	down       []Erasure
-	tombstones tombstones
-	sweeps     uint32
+	// pendingErasures is for Down.
+	pendingErasures []Erasure
+	tombstones      tombstones
+	sweeps          uint32
 	// promises is how many records have no entry.
 	promises int
 	// proposers are those of the packed records.
 	proposers proposers
 	// spare are records that are not needed any more, to be used again.
 	spare containers.FreeList[record]
-	// recent is for watches; see inventory.go.
-	recent  *changeLog
+	// changes is for watches; see inventory.go.
+	changes *changeLog
 	counter *paxos.Counter
 	// reserved is up to which counter promises take no write, and least is promised for every
 	// key: see PromiseBelow.
-	reserved uint64
-	least    paxos.Ballot
+	reserved      uint64
+	promisedBelow paxos.Ballot
 	// suspicion is Timing.Suspicion.
 	suspicion int64
 	// last is the place of the key that was looked up last, because a step looks it up
 	// several times.
-	last spot
+	last location
 }
 
 // NewAcceptor starts with no records.
@@ -149,9 +149,9 @@ func (a *Acceptor) canVoteFast(now int64, m paxos.Prepare) bool {
 // SetSuspicion tells for how many milliseconds the suspicion of another member may be shared.
 func (a *Acceptor) SetSuspicion(ms int64) { a.suspicion = ms }
 
-// Heard takes over what another acceptor has collected. Otherwise this node's fast puts
+// AdoptCollected takes over what another acceptor has collected. Otherwise this node's fast puts
 // would get no votes until the next collect in the slot.
-func (a *Acceptor) Heard(p paxos.Promise, out *paxos.Output) {
+func (a *Acceptor) AdoptCollected(p paxos.Promise, out *paxos.Output) {
 	a.changeSlot(paxos.SlotOf(p.Key), paxos.Ballot{}, p.Collected, out)
 }
 
@@ -170,7 +170,7 @@ func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	if old.Live() && h.Entry.Live() && old.Rev == h.Entry.Rev {
 		return
 	}
-	a.recent.add(key, h.Entry)
+	a.changes.add(key, h.Entry)
 	if h.Entry != nil && len(h.Entry.Ties) > 0 { // before the old ones are released: some may be in both
 		a.ties.watch(key, h.Entry, out)
 	}
@@ -195,7 +195,7 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 // Answer says what the acceptor holds for a key, without a promise.
 func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
 	r := a.read(m.Key)
-	ans := paxos.Answer{Key: m.Key, Round: m.Round, Vote: a.report(now, cfg, r), Record: r != nil || a.forgets(), Promised: a.Promised(m.Key)}
+	ans := paxos.Answer{Key: m.Key, Round: m.Round, Vote: a.report(now, cfg, r), Record: r != nil || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
 	if ans.Vote.Entry == nil {
 		ans.Floor = ans.Promised
 	} else if m.Round&paxos.BallotOnly != 0 && ans.Vote.Entry.Live() {
@@ -252,8 +252,8 @@ func (a *Acceptor) Final(key paxos.Key) *paxos.Entry {
 	return nil
 }
 
-// Share makes the acceptor record the ballots that it meets in a counter from which a proposer draws.
-func (a *Acceptor) Share(c *paxos.Counter) { a.counter = c }
+// ShareCounter makes the acceptor record the ballots that it meets in a counter from which a proposer draws.
+func (a *Acceptor) ShareCounter(c *paxos.Counter) { a.counter = c }
 
 // record is what an acceptor keeps for a key. Invariants:
 //
@@ -302,17 +302,17 @@ func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
 		s.floor, s.collected = w.Slot.Floor, w.Slot.Collected
 		a.counter.Observe(w.Slot.Floor)
 	case paxos.WriteDisown:
-		a.disown()
+		a.demoteVotes()
 	case paxos.WriteWipe:
 		a.wipe(out)
 	}
 }
 
-func (a *Acceptor) disown() {
-	a.last = spot{} // it may be a copy of a packed record
+func (a *Acceptor) demoteVotes() {
+	a.last = location{} // it may be a copy of a packed record
 	for _, g := range a.records {
 		if g != nil {
-			g.disown()
+			g.demoteVotes()
 		}
 	}
 }
@@ -334,7 +334,7 @@ func (a *Acceptor) slotWrites(index int, yield func(paxos.Write) bool) bool {
 		}
 	}
 	g := a.records[index%groups]
-	for _, k := range g.smallest(index, "", everything) {
+	for _, k := range g.smallest(index, "", unlimited) {
 		r := g.at(k.at)
 		if !yield(paxos.Write{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: r.key, Promised: r.promised, Held: r.held}}) {
 			return false
@@ -373,26 +373,26 @@ func (a *Acceptor) Reserves(b paxos.Ballot) bool { return b.Counter < a.reserved
 // PromiseBelow promises, for every key, all ballots whose counters are below reserved: earlier lives of this
 // node, or of one whose state it merges, may have promised any of them.
 func (a *Acceptor) PromiseBelow(reserved uint64) {
-	a.least = paxos.MaxBallot(a.least, paxos.Ballot{Counter: reserved})
-	a.counter.Observe(a.least)
+	a.promisedBelow = paxos.MaxBallot(a.promisedBelow, paxos.Ballot{Counter: reserved})
+	a.counter.Observe(a.promisedBelow)
 }
 
-// forgets says that earlier lives may have promised any key without a record that tells of it. So
+// hasUnrecordedPromises says that earlier lives may have promised any key without a record that tells of it. So
 // where there is no record, this member does not claim to have collected a tombstone. Otherwise one
 // could be collected that was never chosen.
-func (a *Acceptor) forgets() bool { return !a.least.IsZero() }
+func (a *Acceptor) hasUnrecordedPromises() bool { return !a.promisedBelow.IsZero() }
 
 // mergedFloor is the floor of a slot for a member that merges it, without a proposer if that member has to
 // take over what was reserved.
 func (a *Acceptor) mergedFloor(s *slot) paxos.Ballot {
-	if !a.forgets() {
+	if !a.hasUnrecordedPromises() {
 		return s.floor
 	}
-	return paxos.Ballot{Counter: max(a.least.Counter, s.floor.Counter+1)}
+	return paxos.Ballot{Counter: max(a.promisedBelow.Counter, s.floor.Counter+1)}
 }
 
 // SetReserved records that a reservation is on the disk: promises of ballots with lower counters take no write.
 func (a *Acceptor) SetReserved(counter uint64) { a.reserved = counter }
 
 // Reservation is the counter below which earlier lives may have promised everything.
-func (a *Acceptor) Reservation() uint64 { return a.least.Counter }
+func (a *Acceptor) Reservation() uint64 { return a.promisedBelow.Counter }

@@ -9,28 +9,28 @@ import (
 )
 
 const (
-	// recentMost is about how many bytes of changes a member remembers: some 80,000 with short
+	// maxChangeLogBytes is about how many bytes of changes a member remembers: some 80,000 with short
 	// keys. A reader that is further behind has to list all keys again.
-	recentMost = 4 << 20
-	// sheetMost is how long a sheet is when the next one begins.
-	sheetMost = 64 << 10
-	// writersMost is how many proposers the changes may have. Each start of a node is one.
-	writersMost = 4096
+	maxChangeLogBytes = 4 << 20
+	// maxSegmentBytes is how long a sheet is when the next one begins.
+	maxSegmentBytes = 64 << 10
+	// maxLogProposers is how many proposers the changes may have. Each start of a node is one.
+	maxLogProposers = 4096
 )
 
 // changeLog holds the last changes of what an acceptor holds, in order. It begins with the first
 // request. If so much changes without another request that some of it would be forgotten,
 // all is.
 type changeLog struct {
-	log   uint64
-	asked bool
+	log     uint64
+	enabled bool
 	// next is the number of the next change, read is what it was at the last request, and told is what
 	// it was when something was chosen last.
-	next, read, told uint64
-	proposers        proposers
-	// sheets have the changes, the oldest first, and bytes is how long they are together.
-	sheets []logSegment
-	bytes  int
+	next, read, lastChosen uint64
+	proposers              proposers
+	// segments have the changes, the oldest first, and bytes is how long they are together.
+	segments []logSegment
+	bytes    int
 	// polls are the questions that wait for changes.
 	polls polls
 }
@@ -44,50 +44,50 @@ type logSegment struct {
 
 func (r *changeLog) add(key paxos.Key, e *paxos.Entry) {
 	switch {
-	case r == nil || !r.asked:
+	case r == nil || !r.enabled:
 		return
-	case r.read < r.first(), len(r.proposers.all) > writersMost:
+	case r.read < r.first(), len(r.proposers.all) > maxLogProposers:
 		*r = changeLog{log: paxos.Mix(r.log)}
 		return
 	}
-	if n := len(r.sheets); n == 0 || len(r.sheets[n-1].rows) >= sheetMost {
-		r.begin()
+	if n := len(r.segments); n == 0 || len(r.segments[n-1].rows) >= maxSegmentBytes {
+		r.startSegment()
 	}
-	rows := &r.sheets[len(r.sheets)-1].rows
+	rows := &r.segments[len(r.segments)-1].rows
 	before := len(*rows)
 	for _, q := range r.polls.narrow[key] {
 		q.since = min(q.since, r.next)
 	}
 	r.next++
-	c, stone := heldRev(key, e), byte(0)
+	c, isTombstone := heldRev(key, e), byte(0)
 	if c.Tombstone {
-		stone = 1
+		isTombstone = 1
 	}
-	*rows = append(appendText(*rows, string(key)), stone)
+	*rows = append(appendText(*rows, string(key)), isTombstone)
 	*rows = binary.AppendUvarint(*rows, c.Rev.Counter)
 	*rows = binary.AppendUvarint(*rows, r.proposers.number(c.Rev.Proposer))
 	r.bytes += len(*rows) - before
 }
 
-// begin begins a sheet, and forgets the oldest if there is too much.
-func (r *changeLog) begin() {
+// startSegment begins a sheet, and forgets the oldest if there is too much.
+func (r *changeLog) startSegment() {
 	var rows []byte
-	for r.bytes > recentMost {
-		oldest := r.sheets[0].rows
-		r.sheets, r.bytes = slices.Delete(r.sheets, 0, 1), r.bytes-len(oldest)
-		if cap(oldest) <= 2*sheetMost {
+	for r.bytes > maxChangeLogBytes {
+		oldest := r.segments[0].rows
+		r.segments, r.bytes = slices.Delete(r.segments, 0, 1), r.bytes-len(oldest)
+		if cap(oldest) <= 2*maxSegmentBytes {
 			rows = oldest[:0]
 		}
 	}
-	r.sheets = append(r.sheets, logSegment{r.next, rows})
+	r.segments = append(r.segments, logSegment{r.next, rows})
 }
 
 // first is the number of the oldest change that is remembered.
 func (r *changeLog) first() uint64 {
-	if len(r.sheets) == 0 {
+	if len(r.segments) == 0 {
 		return r.next
 	}
-	return r.sheets[0].first
+	return r.segments[0].first
 }
 
 // from yields the changes from a number on.
@@ -96,8 +96,8 @@ func (r *changeLog) from(seq uint64) iter.Seq[paxos.HeldRev] {
 		if seq == r.next {
 			return
 		}
-		for i, s := range r.sheets {
-			if i+1 < len(r.sheets) && r.sheets[i+1].first <= seq {
+		for i, s := range r.segments {
+			if i+1 < len(r.segments) && r.segments[i+1].first <= seq {
 				continue
 			}
 			for n, b := s.first, s.rows; len(b) > 0; n++ {
@@ -120,10 +120,10 @@ func (r *changeLog) from(seq uint64) iter.Seq[paxos.HeldRev] {
 	}
 }
 
-// ask records a request.
-func (r *changeLog) ask() {
-	if !r.asked {
-		r.asked, r.proposers = true, newProposers()
+// recordRead records a request.
+func (r *changeLog) recordRead() {
+	if !r.enabled {
+		r.enabled, r.proposers = true, newProposers()
 	}
 	r.read = r.next
 }
@@ -134,8 +134,8 @@ func (r *changeLog) restarted() *changeLog {
 		return nil
 	}
 	next := &changeLog{log: paxos.Mix(r.log)}
-	if r.asked {
-		next.ask()
+	if r.enabled {
+		next.recordRead()
 	}
 	return next
 }
@@ -145,8 +145,8 @@ func (r *changeLog) reaches(c paxos.Cursor) bool {
 	return c.Log == r.log && r.first() <= c.Seq && c.Seq <= r.next
 }
 
-// Remember makes the acceptor remember its last changes. The seed must be random.
-func (a *Acceptor) Remember(seed uint64) { a.recent = &changeLog{log: paxos.Mix(seed)} }
+// InitChangeLog makes the acceptor remember its last changes. The seed must be random.
+func (a *Acceptor) InitChangeLog(seed uint64) { a.changes = &changeLog{log: paxos.Mix(seed)} }
 
 // Nobody tells a node without a seat what was chosen. If it watches keys it asks the members for
 // changes, and a member keeps such a question until there is news for it. So a watch is quick, and
@@ -161,9 +161,9 @@ func (a *Acceptor) Remember(seed uint64) { a.recent = &changeLog{log: paxos.Mix(
 // do that do not know it.
 const MayWait = 1 << 62
 
-// pollsMost is how many questions of a node are kept, one for each bucket, and pollWeight is how
+// maxPollsPerNode is how many questions of a node are kept, one for each bucket, and pollWeight is how
 // much one may weigh.
-const pollsMost, pollWeight = 64, 4 << 10
+const maxPollsPerNode, maxPollBytes = 64, 4 << 10
 
 // poll is a question that is kept.
 type poll struct {
@@ -173,7 +173,7 @@ type poll struct {
 	since uint64
 }
 
-const quiet = 1<<64 - 1
+const noChange = 1<<64 - 1
 
 // polls are the questions that a member keeps: by node, and by the keys that they are about or, if
 // that is all keys of a bucket, by the prefix.
@@ -227,8 +227,8 @@ func (p *polls) take(node string, prefix paxos.Key) *poll {
 	return nil
 }
 
-// leave removes the questions of a node.
-func (p *polls) leave(node string) {
+// removeNode removes the questions of a node.
+func (p *polls) removeNode(node string) {
 	for _, q := range slices.Clone(p.of[node]) {
 		p.remove(q)
 	}
@@ -238,25 +238,25 @@ func (p *polls) leave(node string) {
 func (p *polls) about(key paxos.Key) []*poll {
 	qs := slices.Clone(p.narrow[key])
 	for prefix, all := range p.wide { // a few, and none begins another
-		if begins(key, prefix) {
+		if hasPrefix(key, prefix) {
 			qs = append(qs, all...)
 		}
 	}
 	return qs
 }
 
-// news looks for changes that concern a question.
-func (a *Acceptor) news(q *poll) paxos.Inventory {
+// pollChanges looks for changes that concern a question.
+func (a *Acceptor) pollChanges(q *poll) paxos.Inventory {
 	ask := q.InventoryRequest
-	if ask.From.Seq = q.since; q.since == quiet {
-		ask.From.Seq = a.recent.next
+	if ask.From.Seq = q.since; q.since == noChange {
+		ask.From.Seq = a.changes.next
 	}
 	ans := a.Inventory(ask)
 	ans.From = q.From
 	switch {
 	case len(ans.Held) > 0:
 	case len(q.Only) > 0:
-		q.since = quiet // until one of its keys changes
+		q.since = noChange // until one of its keys changes
 	default:
 		q.since = ans.Next.Seq
 	}
@@ -266,39 +266,39 @@ func (a *Acceptor) news(q *poll) paxos.Inventory {
 // Ask answers the question of a node what this member holds. If there is no news for that node, and it is connected
 // and agrees to wait (see MayWait), the question is kept until there is some: see Notify.
 func (a *Acceptor) Ask(cfg *paxos.Config, from paxos.NodeID, connected bool, ask paxos.InventoryRequest, out *paxos.Output) {
-	polls := &a.recent.polls
+	polls := &a.changes.polls
 	before, q := polls.take(from.Name, ask.Prefix), &poll{from, ask, ask.From.Seq}
 	again := before != nil && before.From == ask.From && slices.Equal(before.Only, ask.Only)
 	if again {
 		q.since = before.since
 	}
-	waits := ask.Round&MayWait != 0 && connected && paxos.Weight(ask) <= pollWeight && len(polls.of[from.Name]) < pollsMost
+	waits := ask.Round&MayWait != 0 && connected && paxos.Weight(ask) <= maxPollBytes && len(polls.of[from.Name]) < maxPollsPerNode
 	if waits {
 		q.Round &^= MayWait
 	}
-	ans := a.news(q)
-	if news := ans.Next != ask.From && (again || len(ans.Held) > 0 && ask.From.Seq < a.recent.told); waits && ans.End && !news {
+	ans := a.pollChanges(q)
+	if changed := ans.Next != ask.From && (again || len(ans.Held) > 0 && ask.From.Seq < a.changes.lastChosen); waits && ans.End && !changed {
 		polls.add(q)
 		return
 	}
 	a.send(cfg, from, ans, out)
 }
 
-// Chose records that something was chosen for a key, and returns whether kept questions wait for that.
-func (a *Acceptor) Chose(key paxos.Key) (asked bool) {
-	a.recent.told = a.recent.next
-	return len(a.recent.polls.of) > 0 && len(a.recent.polls.about(key)) > 0
+// RecordChosen records that something was chosen for a key, and returns whether kept questions wait for that.
+func (a *Acceptor) RecordChosen(key paxos.Key) (asked bool) {
+	a.changes.lastChosen = a.changes.next
+	return len(a.changes.polls.of) > 0 && len(a.changes.polls.about(key)) > 0
 }
 
 // Notify answers the kept questions that concern a key, if there is news for them.
 func (a *Acceptor) Notify(cfg *paxos.Config, key paxos.Key, out *paxos.Output) {
-	for _, q := range a.recent.polls.about(key) {
-		if ans := a.news(q); len(ans.Held) > 0 || !ans.End {
-			a.recent.polls.remove(q)
+	for _, q := range a.changes.polls.about(key) {
+		if ans := a.pollChanges(q); len(ans.Held) > 0 || !ans.End {
+			a.changes.polls.remove(q)
 			a.send(cfg, q.from, ans, out)
 		}
 	}
 }
 
-// ForgetQuestions forgets all questions that are kept: whoever asked will ask again, in the epoch that begins.
-func (a *Acceptor) ForgetQuestions() { a.recent.polls = polls{} }
+// DropPolls forgets all questions that are kept: whoever asked will ask again, in the epoch that begins.
+func (a *Acceptor) DropPolls() { a.changes.polls = polls{} }

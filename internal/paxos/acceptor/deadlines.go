@@ -2,8 +2,8 @@ package acceptor
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// dueMost is how many deadlines a step takes up: a million may pass at once.
-const dueMost = 1000
+// maxDeadlinesPerStep is how many deadlines a step takes up: a million may pass at once.
+const maxDeadlinesPerStep = 1000
 
 // Before orders ties by their deadlines.
 func (w *watched) Before(o *watched) bool { return w.deadline < o.deadline }
@@ -24,12 +24,12 @@ func (a *Acceptor) UntilDeadline(now int64) (left int64, any bool) {
 // Expire finds the entries whose deadlines have passed by now, for Down. The members decide whether
 // these are over; if they do not agree, a sweep looks again.
 func (a *Acceptor) Expire(now int64) {
-	for range dueMost {
+	for range maxDeadlinesPerStep {
 		if left, any := a.UntilDeadline(now); !any || left > 0 {
 			return
 		}
 		w := a.ties.watched.deadlines.First()
 		a.ties.watched.deadlines.Remove(w)
-		a.erasures(paxos.Tie{Kind: paxos.TieTime, Deadline: w.deadline}, w)
+		a.requestErasure(paxos.Tie{Kind: paxos.TieTime, Deadline: w.deadline}, w)
 	}
 }

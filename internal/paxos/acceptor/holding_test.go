@@ -13,7 +13,7 @@ import (
 // A node restarts, and a key is tied to its new life before an acceptor notices: the
 // acceptor still has a connection to the earlier life. That must not count as the end of
 // a process of the new life.
-func TestConnectionToAnEarlierLifeIsNoProof(t *testing.T) {
+func TestConnectionToEarlierIncarnationOnlySuspectsTie(t *testing.T) {
 	g := newTies("a")
 	g.nodes["a"], g.nodes["b"] = 5, 1
 	later := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "b", Creation: 2}
@@ -24,7 +24,7 @@ func TestConnectionToAnEarlierLifeIsNoProof(t *testing.T) {
 }
 
 // A Chosen may overtake the Accept that it belongs to.
-func TestChosenBeforeItsAccept(t *testing.T) {
+func TestChosenBeforeAcceptIsLearned(t *testing.T) {
 	self := paxos.NodeID{Name: "a", Incarnation: 1}
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 1, Seats: []paxos.Seat{{Node: self}}}
 	a, b := NewAcceptor(self), paxos.Ballot{Counter: 2, Proposer: self}
@@ -41,7 +41,7 @@ func TestChosenBeforeItsAccept(t *testing.T) {
 // L1, then T2, were chosen at a and b. b has collected T2, and c has just taken the free
 // seat, with nothing. A fast put of c claims that it comes after nothing, so b must not
 // vote for it: the retried put of L1 would take that as proof that L1 was never chosen.
-func TestAddedMemberAndFastPuts(t *testing.T) {
+func TestFastPutOfNewMemberGetsNoVoteAboveCollected(t *testing.T) {
 	a, b, c := paxos.NodeID{Name: "a", Incarnation: 1}, paxos.NodeID{Name: "b", Incarnation: 1}, paxos.NodeID{Name: "c", Incarnation: 1}
 	cfg := &paxos.Config{Cluster: 1, Epoch: 2, Size: 3, Seats: []paxos.Seat{{Node: a}, {Node: b}, {Node: c}}}
 	acceptor := NewAcceptor(b)
@@ -58,7 +58,7 @@ func TestAddedMemberAndFastPuts(t *testing.T) {
 }
 
 // A flood of keys that are tied to processes leaves no room in the maps of a member.
-func TestTiesOfAFloodLeaveNoRoom(t *testing.T) {
+func TestTieMapsShrinkAfterFlood(t *testing.T) {
 	a, out := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1}), &paxos.Output{}
 	ties := []paxos.Tie{{Kind: paxos.TieKey, Subject: "other"}}
 	change := func(key paxos.Key, e *paxos.Entry) {
@@ -73,7 +73,7 @@ func TestTiesOfAFloodLeaveNoRoom(t *testing.T) {
 		change(paxos.Key(fmt.Sprint(i)), &paxos.Entry{Tombstone: true})
 	}
 	require.Len(t, a.tombstones.all, flood-1)
-	a.Observe(ties[0])
+	a.MarkGone(ties[0])
 	var left []paxos.Key
 	for i := range flood {
 		if key := paxos.Key(fmt.Sprint(i)); i%10_000 == 9_999 {

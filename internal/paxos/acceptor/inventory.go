@@ -18,18 +18,18 @@ const (
 // Inventory answers a request with what this acceptor holds. A reader whose cursor is of
 // another sequence, or too far behind, gets a new one that lists everything.
 func (a *Acceptor) Inventory(q paxos.InventoryRequest) paxos.Inventory {
-	if a.recent == nil {
-		a.recent = &changeLog{}
+	if a.changes == nil {
+		a.changes = &changeLog{}
 	}
-	r := a.recent
-	r.ask()
+	r := a.changes
+	r.recordRead()
 	ans := paxos.Inventory{Round: q.Round, Prefix: q.Prefix, From: q.From, Next: q.From}
 	listing := q.From.Slot < paxos.Slots
 	switch {
 	case q.From.Slot < 0, q.From.Log != r.log, !listing && !r.reaches(q.From):
 		ans.Next = paxos.Cursor{Log: r.log, Seq: r.next}
 	case listing && ordered(q.From):
-		a.first(&ans)
+		a.listOrdered(&ans)
 	case listing:
 		a.list(&ans)
 	default:
@@ -81,10 +81,10 @@ func (a *Acceptor) after(slot int, prefix, last paxos.Key) (held []paxos.HeldRev
 	for at := range g.refs(slot) {
 		seen++
 		if at&isOpen == 0 { // most are packed, and their values are not needed
-			if key := g.text(at - 1); string(key) > string(last) && begins(key, prefix) {
+			if key := g.text(at - 1); string(key) > string(last) && hasPrefix(key, prefix) {
 				held = append(held, paxos.HeldRev{Key: paxos.Key(key), Rev: g.rev(at - 1)})
 			}
-		} else if r := g.open.get(at); r.key > last && begins(r.key, prefix) {
+		} else if r := g.open.get(at); r.key > last && hasPrefix(r.key, prefix) {
 			held = append(held, heldRev(r.key, r.held.Entry))
 		}
 	}
@@ -92,7 +92,7 @@ func (a *Acceptor) after(slot int, prefix, last paxos.Key) (held []paxos.HeldRev
 	return held, seen
 }
 
-func begins[T paxos.Key | []byte](key T, prefix paxos.Key) bool {
+func hasPrefix[T paxos.Key | []byte](key T, prefix paxos.Key) bool {
 	return len(key) >= len(prefix) && string(key[:len(prefix)]) == string(prefix)
 }
 

@@ -19,7 +19,7 @@ type shelf struct {
 
 func newShelf(t *testing.T) *shelf {
 	a := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1})
-	a.recent = &changeLog{log: 7}
+	a.changes = &changeLog{log: 7}
 	return &shelf{t: t, a: a}
 }
 
@@ -53,7 +53,7 @@ func (s *shelf) read(prefix paxos.Key, c paxos.Cursor, only ...paxos.Key) (held 
 }
 
 // A reader gets all keys of its prefix once, and then what changes.
-func TestInventory(t *testing.T) {
+func TestInventoryListsKeysThenChanges(t *testing.T) {
 	s := newShelf(t)
 	want := map[paxos.Key]paxos.Rev{}
 	for i := range 5000 {
@@ -101,7 +101,7 @@ func TestInventory(t *testing.T) {
 }
 
 // A slot with more keys than fit into an answer is read in parts.
-func TestInventoryOfACrowdedSlot(t *testing.T) {
+func TestInventorySplitsLargeSlot(t *testing.T) {
 	s := newShelf(t)
 	for i := range 3000 {
 		s.put(inSlot(fmt.Sprint(i, "/"), paxos.Slots-1))
@@ -113,16 +113,16 @@ func TestInventoryOfACrowdedSlot(t *testing.T) {
 }
 
 // A reader starts again if it is too far behind, or if its cursor is of another sequence.
-func TestInventoryStartsAgain(t *testing.T) {
+func TestInventoryRestartsForStaleCursor(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})
-	for s.a.recent.first() == c.Seq {
-		s.put(paxos.Key(fmt.Sprint(s.a.recent.next % 100)))
-		if s.a.recent.next%1000 == 0 {
-			s.a.recent.ask()
+	for s.a.changes.first() == c.Seq {
+		s.put(paxos.Key(fmt.Sprint(s.a.changes.next % 100)))
+		if s.a.changes.next%1000 == 0 {
+			s.a.changes.recordRead()
 		}
 	}
-	r := s.a.recent
+	r := s.a.changes
 	held, last, _ := s.read("", paxos.Cursor{Log: c.Log, Seq: r.first(), Slot: paxos.Slots})
 	require.Len(t, held, int(r.next-r.first()), "those are remembered")
 	require.Equal(t, r.next, last.Seq)
@@ -138,15 +138,15 @@ func TestInventoryStartsAgain(t *testing.T) {
 }
 
 // Changes are not remembered for ever once nobody reads them any more.
-func TestInventoryThatNobodyReads(t *testing.T) {
+func TestUnreadChangeLogIsDropped(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})
-	for i := 0; s.a.recent.asked; i++ {
+	for i := 0; s.a.changes.enabled; i++ {
 		s.put(paxos.Key(fmt.Sprint(i % 100)))
 	}
-	require.Nil(t, s.a.recent.sheets)
+	require.Nil(t, s.a.changes.segments)
 	s.put("later")
-	require.Nil(t, s.a.recent.sheets)
+	require.Nil(t, s.a.changes.segments)
 	held, c, _ := s.read("", c)
 	require.Len(t, held, 101, "a new list")
 	s.put("k")
@@ -155,28 +155,28 @@ func TestInventoryThatNobodyReads(t *testing.T) {
 }
 
 // However long the keys are, and whoever puts them, what is remembered of changes stays small.
-func TestInventoryOfLongKeys(t *testing.T) {
+func TestChangeLogStaysBoundedWithLongKeys(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})
 	for i := range 200 {
 		s.put(paxos.Key(fmt.Sprint(i, strings.Repeat("x", 100<<10))))
-		s.a.recent.ask()
+		s.a.changes.recordRead()
 	}
-	require.LessOrEqual(t, s.a.recent.bytes, recentMost+sheetMost+200<<10)
-	require.False(t, s.a.recent.reaches(c))
+	require.LessOrEqual(t, s.a.changes.bytes, maxChangeLogBytes+maxSegmentBytes+200<<10)
+	require.False(t, s.a.changes.reaches(c))
 
 	s = newShelf(t)
 	s.read("", paxos.Cursor{})
-	for i := range 2 * writersMost {
-		s.a.recent.add("k", &paxos.Entry{Rev: paxos.Ballot{Counter: 1, Proposer: paxos.NodeID{Name: "restarted", Incarnation: uint64(i)}}})
-		s.a.recent.ask()
+	for i := range 2 * maxLogProposers {
+		s.a.changes.add("k", &paxos.Entry{Rev: paxos.Ballot{Counter: 1, Proposer: paxos.NodeID{Name: "restarted", Incarnation: uint64(i)}}})
+		s.a.changes.recordRead()
 	}
-	require.LessOrEqual(t, len(s.a.recent.proposers.all), writersMost+1)
+	require.LessOrEqual(t, len(s.a.changes.proposers.all), maxLogProposers+1)
 }
 
 // A member that is busy with other keys looks at none of these changes for a question about one, and
 // moves its reader on, so that they can be forgotten.
-func TestAQuestionAboutAQuietKey(t *testing.T) {
+func TestPollOfUnchangedKeySkipsOtherChanges(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})
 	ask := func() []paxos.Inventory {
@@ -186,9 +186,9 @@ func TestAQuestionAboutAQuietKey(t *testing.T) {
 	for i := range 100 {
 		key := paxos.Key(fmt.Sprint("x/other", i))
 		s.put(key)
-		require.False(t, s.a.Chose(key))
+		require.False(t, s.a.RecordChosen(key))
 	}
-	require.Equal(t, uint64(quiet), s.a.recent.polls.narrow["x/1"][0].since)
+	require.Equal(t, uint64(noChange), s.a.changes.polls.narrow["x/1"][0].since)
 	got := ask()
 	require.Len(t, got, 1)
 	require.Empty(t, got[0].Held)
@@ -207,16 +207,16 @@ func (s *shelf) wait(q paxos.InventoryRequest) (got []paxos.Inventory) {
 }
 
 // What ends a question that waits, and which do not wait at all.
-func TestNoQuestionWaitsForEver(t *testing.T) {
+func TestEveryLongPollEnds(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})
-	p := &s.a.recent.polls
+	p := &s.a.changes.polls
 	for name, end := range map[string]func(){
 		"a question that does not wait": func() {
 			s.a.Ask(shelfConfig, paxos.NodeID{Name: "d", Incarnation: 1}, true, paxos.InventoryRequest{Prefix: "x/", From: c}, &paxos.Output{})
 		},
 		"the end of the connection": func() { s.a.PeerDown(0, "d", &paxos.Output{}) },
-		"another epoch":             s.a.ForgetQuestions,
+		"another epoch":             s.a.DropPolls,
 	} {
 		for range 2 {
 			require.Empty(t, s.wait(paxos.InventoryRequest{Prefix: "x/", Only: []paxos.Key{"x/1", "x/2"}, From: c}), name)
@@ -232,8 +232,8 @@ func TestNoQuestionWaitsForEver(t *testing.T) {
 		require.Len(t, got, 1, why)
 		require.NotZero(t, got[0].Round&MayWait, why)
 	}
-	atOnce("it is long", s.wait(paxos.InventoryRequest{Prefix: "x/", Only: []paxos.Key{paxos.Key(strings.Repeat("k", pollWeight))}, From: c}))
-	for i := range pollsMost {
+	atOnce("it is long", s.wait(paxos.InventoryRequest{Prefix: "x/", Only: []paxos.Key{paxos.Key(strings.Repeat("k", maxPollBytes))}, From: c}))
+	for i := range maxPollsPerNode {
 		require.Empty(t, s.wait(paxos.InventoryRequest{Prefix: paxos.Key(fmt.Sprint(i)), From: c}))
 	}
 	atOnce("there are many", s.wait(paxos.InventoryRequest{Prefix: "x/", From: c}))

@@ -19,24 +19,24 @@ import (
 const (
 	// orderedScan is how many records a member looks at, and one group at least. answerMost is about
 	// how many bytes of keys it answers with at most.
-	orderedScan, answerMost = 1 << 13, 512 << 10
-	// pieceFirst and pieceMost are about how many a reader wants at first, and later: the first keys
+	orderedScan, maxOrderedReplyBytes = 1 << 13, 512 << 10
+	// firstChunkBytes and pieceMost are about how many a reader wants at first, and later: the first keys
 	// come soon then. Up to twice as much is in memory.
-	pieceFirst, pieceMost = 32 << 10, 16 << 20
+	firstChunkBytes, maxChunkBytes = 32 << 10, 16 << 20
 )
 
-// first adds the first keys after the cursor's in some groups, without their revs. If there are more,
+// listOrdered adds the first keys after the cursor's in some groups, without their revs. If there are more,
 // the cursor of the answer has the last of them.
-func (a *Acceptor) first(ans *paxos.Inventory) {
-	questions := uint64(min(a.Len()/orderedScan+1, groups)) // until the reader has asked for all groups
-	f, group := firstKeys{most: int(min(ans.From.Seq/questions, answerMost))}, ans.From.Slot%groups
+func (a *Acceptor) listOrdered(ans *paxos.Inventory) {
+	requests := uint64(min(a.Len()/orderedScan+1, groups)) // until the reader has asked for all groups
+	f, group := firstKeys{maxBytes: int(min(ans.From.Seq/requests, maxOrderedReplyBytes))}, ans.From.Slot%groups
 	for scanned := 0; group < groups && scanned < orderedScan; group++ {
 		if g := a.records[group]; g != nil {
 			g.first(&f, ans.Prefix, ans.From.After)
 			scanned += g.live
 		}
 	}
-	f.cut()
+	f.trim()
 	ans.Held = make([]paxos.HeldRev, len(f.keys))
 	for i, key := range f.keys {
 		ans.Held[i].Key = key
@@ -50,11 +50,11 @@ func (s *records) first(f *firstKeys, prefix, after paxos.Key) {
 		switch at := ref(x); {
 		case x == 0 || at == removed:
 		case at&isOpen == 0:
-			if key := s.text(at - 1); between(key, after, f.until) && begins(key, prefix) {
+			if key := s.text(at - 1); between(key, after, f.until) && hasPrefix(key, prefix) {
 				f.add(paxos.Key(key))
 			}
 		default:
-			if r := s.open.get(at); r.held.Entry != nil && between(r.key, after, f.until) && begins(r.key, prefix) {
+			if r := s.open.get(at); r.held.Entry != nil && between(r.key, after, f.until) && hasPrefix(r.key, prefix) {
 				f.add(r.key)
 			}
 		}
@@ -76,7 +76,7 @@ type Ordered struct {
 
 // NewOrdered begins before the first key with a prefix.
 func NewOrdered(prefix paxos.Key) *Ordered {
-	return &Ordered{From: paxos.Cursor{Seq: pieceFirst, After: prefix}, found: firstKeys{most: pieceMost}}
+	return &Ordered{From: paxos.Cursor{Seq: firstChunkBytes, After: prefix}, found: firstKeys{maxBytes: maxChunkBytes}}
 }
 
 // Take takes what a quorum has answered, and returns whether the piece is complete.
@@ -105,34 +105,34 @@ func (o *Ordered) Take(answers []paxos.Inventory, wanted func(paxos.Key) bool) b
 	return o.From.Slot < 0
 }
 
-// Piece returns the keys of a complete piece, and whether it is the last. The next one begins.
-func (o *Ordered) Piece() (keys []paxos.Key, last bool) {
-	o.found.cut()
+// Chunk returns the keys of a complete piece, and whether it is the last. The next one begins.
+func (o *Ordered) Chunk() (keys []paxos.Key, last bool) {
+	o.found.trim()
 	keys, until := o.found.keys, o.found.until
-	most := o.found.most
-	*o = Ordered{From: paxos.Cursor{Seq: min(8*o.From.Seq, uint64(most)), After: until}, found: firstKeys{most: most}}
+	maxBytes := o.found.maxBytes
+	*o = Ordered{From: paxos.Cursor{Seq: min(8*o.From.Seq, uint64(maxBytes)), After: until}, found: firstKeys{maxBytes: maxBytes}}
 	return keys, until == ""
 }
 
 // firstKeys are the first of some keys, in order: as many as take most bytes, and two at least. If
 // there were one of each part of the slots, only the first of all would be known.
 type firstKeys struct {
-	most  int
-	keys  []paxos.Key
-	bytes int
+	maxBytes int
+	keys     []paxos.Key
+	bytes    int
 	// until is the last of them if others may follow.
 	until paxos.Key
 }
 
 func (f *firstKeys) add(key paxos.Key) {
 	f.keys = append(f.keys, key)
-	if f.bytes += sizeOf(key); f.bytes > 2*f.most {
-		f.cut()
+	if f.bytes += sizeOf(key); f.bytes > 2*f.maxBytes {
+		f.trim()
 	}
 }
 
-// cut leaves out what is too much.
-func (f *firstKeys) cut() {
+// trim leaves out what is too much.
+func (f *firstKeys) trim() {
 	slices.Sort(f.keys)
 	all := slices.Compact(f.keys)
 	f.keys, f.bytes = all[:0], 0
@@ -140,7 +140,7 @@ func (f *firstKeys) cut() {
 		if !between(key, "", f.until) {
 			break
 		}
-		if n := len(f.keys); n > 1 && f.bytes+sizeOf(key) > f.most {
+		if n := len(f.keys); n > 1 && f.bytes+sizeOf(key) > f.maxBytes {
 			f.until = f.keys[n-1]
 			break
 		}

@@ -30,7 +30,7 @@ func (s *shelf) released(q paxos.InventoryRequest) paxos.Inventory {
 
 // Keys come in order, and each once, whichever releases the members have. However long the keys are,
 // few are in memory.
-func TestOrdered(t *testing.T) {
+func TestOrderedListsEachKeyOnceInOrder(t *testing.T) {
 	const most = 64 << 10
 	a, b, want := newShelf(t), newShelf(t), make(map[paxos.Key]bool)
 	prefix := inSlot("x", 0) // so the first question looks like one for the rest of a slot
@@ -65,7 +65,7 @@ func TestOrdered(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var keys []paxos.Key
 			o, pieces := NewOrdered(prefix), 0
-			o.found.most = most
+			o.found.maxBytes = most
 			for last := false; !last; pieces++ {
 				for complete := false; !complete; {
 					q := paxos.InventoryRequest{Prefix: prefix, From: o.From}
@@ -74,7 +74,7 @@ func TestOrdered(t *testing.T) {
 					require.LessOrEqual(t, o.found.bytes, 2*most+longest)
 				}
 				var piece []paxos.Key
-				piece, last = o.Piece()
+				piece, last = o.Chunk()
 				keys = append(keys, piece...)
 			}
 			require.Equal(t, slices.Sorted(maps.Keys(want)), keys)

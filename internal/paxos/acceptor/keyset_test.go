@@ -12,7 +12,7 @@ import (
 )
 
 // A keySet holds the same keys as a map would.
-func TestKeySet(t *testing.T) {
+func TestKeySetMatchesMap(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 200 {
 		var s keySet

@@ -14,15 +14,15 @@ import (
 // A member that has missed an erasure does not see it in this way. But whatever was chosen, a member
 // of each quorum holds it: so one of those that hold the tied entry does see it.
 
-// unreadMost is how many ties to keys may wait to be looked up. Sweeps come to the others in turn.
-const unreadMost = 500
+// maxUnreadTies is how many ties to keys may wait to be looked up. Sweeps come to the others in turn.
+const maxUnreadTies = 500
 
 // keyTies are the ties to keys that are to be looked up.
 type keyTies struct {
 	unread containers.Queue[paxos.Tie]
 	// round tells those that had their turn in a sweep from the others, and rest says that there was no
 	// room for all of the latter.
-	round, rest bool
+	round, overflowed bool
 }
 
 // begin has a tie looked up that is new.
@@ -33,24 +33,24 @@ func (x *keyTies) begin(d paxos.Tie, w *watched) {
 
 // lookUp has a tie looked up soon, if there is room.
 func (x *keyTies) lookUp(d paxos.Tie, w *watched) {
-	if x.unread.Len() == unreadMost {
-		x.rest = true
+	if x.unread.Len() == maxUnreadTies {
+		x.overflowed = true
 		return
 	}
 	w.round = x.round
 	x.unread.Push(d)
 }
 
-// swept begins a new round when all had their turn.
-func (x *keyTies) swept() {
-	if !x.rest {
+// endSweep begins a new round when all had their turn.
+func (x *keyTies) endSweep() {
+	if !x.overflowed {
 		x.round = !x.round
 	}
-	x.rest = false
+	x.overflowed = false
 }
 
-// Unread returns the next tie to a key whose entry this acceptor does not hold; false if there is none.
-func (a *Acceptor) Unread() (paxos.Tie, bool) {
+// NextTieToRead returns the next tie to a key whose entry this acceptor does not hold; false if there is none.
+func (a *Acceptor) NextTieToRead() (paxos.Tie, bool) {
 	for unread := &a.ties.keys.unread; !unread.Empty(); {
 		if d := unread.Pop(); a.ties.watched.get(d) != nil && a.Holds(paxos.Key(d.Subject), d.Rev) == nil {
 			return d, true

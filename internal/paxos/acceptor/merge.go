@@ -9,18 +9,18 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// everything is more room than any state needs.
-const everything = int(^uint(0) >> 1)
+// unlimited is more room than any state needs.
+const unlimited = int(^uint(0) >> 1)
 
 // State returns everything that is held in a slot now.
 func (a *Acceptor) State(index int) paxos.SlotState {
-	return a.part(paxos.Place{Slot: index}, everything)
+	return a.part(paxos.Place{Slot: index}, unlimited)
 }
 
-// Piece returns the state from from to before the slot until, limited to about room
+// Chunk returns the state from from to before the slot until, limited to about room
 // bytes, and the place where the next piece begins. It has at least one record if there
 // are any, so its length is at most room and one record.
-func (a *Acceptor) Piece(from paxos.Place, until, room int) (states []paxos.SlotState, next paxos.Place) {
+func (a *Acceptor) Chunk(from paxos.Place, until, room int) (states []paxos.SlotState, next paxos.Place) {
 	for next = from; next.Slot < until && room > 0; {
 		st := a.part(next, room)
 		if len(st.Records) > 0 || !a.slot(next.Slot).floor.IsZero() || !st.Collected.IsZero() {
@@ -49,7 +49,7 @@ func (a *Acceptor) part(from paxos.Place, room int) paxos.SlotState {
 	var memory copies
 	for i, k := range first {
 		kr := g.copy(k, &memory)
-		kr.Promised = paxos.MaxBallot(kr.Promised, a.least)
+		kr.Promised = paxos.MaxBallot(kr.Promised, a.promisedBelow)
 		if room -= kr.Weight(); room < 0 && i > 0 {
 			st.To = k.key
 			break
@@ -67,23 +67,23 @@ type keyed struct {
 
 // smallest lists, in the order of their keys, the first records of a slot from a key on, at most
 // most of them. A slot may hold far more than fit into a piece, so not all are sorted.
-func (s *records) smallest(slot int, from paxos.Key, most int) []keyed {
+func (s *records) smallest(slot int, from paxos.Key, limit int) []keyed {
 	var first []keyed
 	var keys containers.StringArena
 	full := false
 	for at := range s.refs(slot) {
 		key := s.keyOf(at, &keys)
-		if key < from || full && first[most-1].key < key {
+		if key < from || full && first[limit-1].key < key {
 			continue
 		}
 		first = append(first, keyed{key, at})
-		if len(first)/2 >= most {
+		if len(first)/2 >= limit {
 			sortByKey(first)
-			first, full = first[:most], true
+			first, full = first[:limit], true
 		}
 	}
 	sortByKey(first)
-	return first[:min(most, len(first))]
+	return first[:min(limit, len(first))]
 }
 
 func sortByKey(ks []keyed) {
@@ -110,15 +110,15 @@ func (a *Acceptor) Merge(epoch paxos.Epoch, st paxos.SlotState, out *paxos.Outpu
 	for _, kr := range st.Records {
 		a.mergeRecord(epoch, kr, out)
 	}
-	for _, key := range a.behind(st) {
+	for _, key := range a.keysBelowFloor(st) {
 		a.change(paxos.Write{Kind: paxos.WritePromise, Record: paxos.KeyRecord{Key: key, Promised: st.Floor}}, out)
 	}
 	a.changeSlot(st.Slot, st.Floor, st.Collected, out)
 }
 
-// behind lists, in order, the keys of a part that have a record here with a promise below
+// keysBelowFloor lists, in order, the keys of a part that have a record here with a promise below
 // the part's floor, and no record in the part.
-func (a *Acceptor) behind(st paxos.SlotState) []paxos.Key {
+func (a *Acceptor) keysBelowFloor(st paxos.SlotState) []paxos.Key {
 	var keys []paxos.Key
 	if st.Floor.IsZero() {
 		return nil
@@ -136,7 +136,7 @@ func (a *Acceptor) behind(st paxos.SlotState) []paxos.Key {
 }
 
 func (a *Acceptor) mergeRecord(epoch paxos.Epoch, kr paxos.KeyRecord, out *paxos.Output) {
-	if !a.least.Less(kr.Promised) {
+	if !a.promisedBelow.Less(kr.Promised) {
 		kr.Promised = kr.Held.Ballot // the rest is promised for every key
 	}
 	promised, held := a.ballots(kr.Key)
@@ -183,7 +183,7 @@ func (a *Acceptor) Snapshot(slot int) Snapshot {
 // any other slot, such as a new one.
 func (a *Acceptor) Restore(s Snapshot) {
 	var out paxos.Output
-	a.last = spot{}
+	a.last = location{}
 	a.tombstones = tombstones{}
 	a.promises = 0
 	a.ties = newTies(a.self.Name)
@@ -195,7 +195,7 @@ func (a *Acceptor) Restore(s Snapshot) {
 	}
 	for _, g := range s.Gone {
 		if w := a.ties.watched.get(g); w != nil {
-			a.ties.watched.end(w)
+			a.ties.watched.markGone(w)
 		}
 	}
 }

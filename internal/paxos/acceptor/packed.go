@@ -17,51 +17,51 @@ type rows struct {
 }
 
 const (
-	// rowMost is the most that a row takes besides them and the promise: 11 numbers and a
+	// maxRowOverhead is the most that a row takes besides them and the promise: 11 numbers and a
 	// byte.
-	rowMost = 11*binary.MaxVarintLen64 + 1
-	// promiseMost is the most that a promise takes besides the name: 3 numbers.
-	promiseMost = 3 * binary.MaxVarintLen64
-	pageBits    = 12
-	pageSize    = 1 << pageBits
+	maxRowOverhead = 11*binary.MaxVarintLen64 + 1
+	// maxPromiseOverhead is the most that a promise takes besides the name: 3 numbers.
+	maxPromiseOverhead = 3 * binary.MaxVarintLen64
+	pageBits           = 12
+	pageSize           = 1 << pageBits
 )
 
 const (
-	rowOwn     = 1 << iota // the acceptor has voted for the entry
-	rowFinal               // the entry is known to be chosen
-	rowAgain               // the vote has a later ballot than the entry
-	rowPromise             // a promise follows
+	rowOwn        = 1 << iota // the acceptor has voted for the entry
+	rowFinal                  // the entry is known to be chosen
+	rowReaccepted             // the vote has a later ballot than the entry
+	rowPromise                // a promise follows
 )
 
 // write adds the row of a record, and returns its place, unless there is no room.
 func (s *rows) write(r *record) (place uint32, ok bool) {
-	b := s.page(rowMost + len(r.key) + len(r.held.Entry.Value) + promiseMost + len(r.promised.Proposer.Name))
+	b := s.page(maxRowOverhead + len(r.key) + len(r.held.Entry.Value) + maxPromiseOverhead + len(r.promised.Proposer.Name))
 	if b == nil {
 		return 0, false
 	}
 	place = uint32(len(s.pages)-1)<<pageBits | uint32(len(*b))
-	e, says := r.held.Entry, byte(0)
+	e, flags := r.held.Entry, byte(0)
 	if r.held.Own {
-		says |= rowOwn
+		flags |= rowOwn
 	}
 	if r.final {
-		says |= rowFinal
+		flags |= rowFinal
 	}
 	ballots := [...]*paxos.Ballot{&e.Rev, &e.Prev, &e.After, &r.held.Ballot}
 	with := ballots[:3]
 	if r.held.Ballot != e.Rev {
-		says, with = says|rowAgain, ballots[:]
+		flags, with = flags|rowReaccepted, ballots[:]
 	}
 	if r.promised != r.held.Ballot {
-		says |= rowPromise
+		flags |= rowPromise
 	}
-	*b = append(appendText(*b, string(r.key)), says)
+	*b = append(appendText(*b, string(r.key)), flags)
 	for _, x := range with {
 		*b = binary.AppendUvarint(*b, x.Counter)
 		*b = binary.AppendUvarint(*b, s.proposers.number(x.Proposer))
 	}
 	*b = appendText(binary.AppendUvarint(*b, uint64(r.held.Epoch)), string(e.Value))
-	if says&rowPromise != 0 {
+	if flags&rowPromise != 0 {
 		*b = binary.AppendUvarint(*b, r.promised.Counter)
 		*b = appendText(*b, r.promised.Proposer.Name)
 		*b = binary.AppendUvarint(*b, r.promised.Proposer.Incarnation)
@@ -125,19 +125,19 @@ func (s *rows) read(place uint32) *record {
 // readTo reads the record at a place without its key. It returns the value as it is on the page.
 func (s *rows) readTo(place uint32, r *record, e *paxos.Entry) (value []byte) {
 	_, rest := cutText(s.from(place))
-	says, rest := rest[0], rest[1:]
-	r.held.Own, r.final = says&rowOwn != 0, says&rowFinal != 0
+	flags, rest := rest[0], rest[1:]
+	r.held.Own, r.final = flags&rowOwn != 0, flags&rowFinal != 0
 	e.Rev, rest = s.cutBallot(rest)
 	e.Prev, rest = s.cutBallot(rest)
 	e.After, rest = s.cutBallot(rest)
 	r.held.Ballot = e.Rev
-	if says&rowAgain != 0 {
+	if flags&rowReaccepted != 0 {
 		r.held.Ballot, rest = s.cutBallot(rest)
 	}
 	epoch, rest := cutNumber(rest)
 	value, rest = cutText(rest)
 	r.promised, r.held.Epoch, r.held.Entry = r.held.Ballot, paxos.Epoch(epoch), e
-	if says&rowPromise != 0 {
+	if flags&rowPromise != 0 {
 		r.promised = readPromise(rest)
 	}
 	return value
@@ -165,8 +165,8 @@ func readPromise(b []byte) (p paxos.Ballot) {
 	return p
 }
 
-// disown turns the vote at a place into a copy that is not known to be chosen.
-func (s *rows) disown(place uint32) {
+// demoteVote turns the vote at a place into a copy that is not known to be chosen.
+func (s *rows) demoteVote(place uint32) {
 	_, rest := cutText(s.from(place))
 	rest[0] &^= rowOwn | rowFinal
 }

@@ -74,7 +74,7 @@ func (a *writtenTo) find(k paxos.Key) (paxos.KeyRecord, bool) {
 func readAll(t *testing.T, a *writtenTo, m *Acceptor, room int, between func()) {
 	var out paxos.Output
 	for from := (paxos.Place{}); from.Slot < paxos.Slots; {
-		states, next := a.Piece(from, paxos.Slots, room)
+		states, next := a.Chunk(from, paxos.Slots, room)
 		require.Positive(t, next.Compare(from))
 		weight, longest := 0, 0
 		for _, st := range states {
@@ -93,7 +93,7 @@ func readAll(t *testing.T, a *writtenTo, m *Acceptor, room int, between func()) 
 // A source is written to between two pieces of a slot: promises, votes, collected
 // tombstones. For every key, the reader gets at least what the source had promised and
 // accepted when the reading began.
-func TestPiecesReadAtDifferentMoments(t *testing.T) {
+func TestChunksReadAtDifferentTimesLoseNothing(t *testing.T) {
 	keys := slotMates(6)
 	for seed := range uint64(3000) {
 		a := newWrittenTo(seed, keys)

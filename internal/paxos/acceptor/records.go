@@ -214,8 +214,8 @@ func (s *records) refs(slot int) iter.Seq[ref] {
 	}
 }
 
-// disown turns all votes into copies that are not known to be chosen.
-func (s *records) disown() {
+// demoteVotes turns all votes into copies that are not known to be chosen.
+func (s *records) demoteVotes() {
 	for _, x := range s.index {
 		switch at := ref(x); {
 		case x == 0 || at == removed:
@@ -223,7 +223,7 @@ func (s *records) disown() {
 			r := s.open.get(at)
 			r.held.Own, r.final = false, false
 		default:
-			s.rows.disown(at - 1)
+			s.rows.demoteVote(at - 1)
 		}
 	}
 }
@@ -281,8 +281,8 @@ func (p *proposers) number(id paxos.NodeID) uint64 {
 
 // This is where an acceptor keeps the records of its keys, and how it finds them.
 
-// spot is the place of a key.
-type spot struct {
+// location is the place of a key.
+type location struct {
 	key  paxos.Key
 	hash uint64
 	slot *slot
@@ -321,11 +321,11 @@ func (a *Acceptor) group(slot int) *records {
 }
 
 // locate finds the place of a key.
-func (a *Acceptor) locate(key paxos.Key) *spot {
+func (a *Acceptor) locate(key paxos.Key) *location {
 	if a.last.key != key || key == "" {
 		h := paxos.Hash(key)
 		index := int(h % paxos.Slots)
-		a.last = spot{key: key, hash: h, slot: a.slot(index), in: a.group(index)}
+		a.last = location{key: key, hash: h, slot: a.slot(index), in: a.group(index)}
 		if x := a.last.in.find(key, h); x != nil {
 			a.last.at = ref(*x)
 		}
@@ -336,7 +336,7 @@ func (a *Acceptor) locate(key paxos.Key) *spot {
 // Promised is the promise for a key: lower ballots are refused.
 func (a *Acceptor) Promised(key paxos.Key) paxos.Ballot {
 	kept, _ := a.ballots(key)
-	return paxos.MaxBallot(kept, a.least)
+	return paxos.MaxBallot(kept, a.promisedBelow)
 }
 
 // ballots returns what was promised for a key by its record or, if it has none, by the floor, and the
@@ -385,7 +385,7 @@ func (a *Acceptor) pack(key paxos.Key) {
 		return
 	}
 	a.spare.Keep(at.record)
-	a.last = spot{}
+	a.last = location{}
 }
 
 // drop deletes the record of key, if there is one. The floor has to be raised before.
@@ -405,8 +405,8 @@ func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 	a.last.in.remove(key, a.last.hash)
 	a.shrink()
 	a.spare.Keep(r)
-	a.last = spot{}
-	a.recent.add(key, nil)
+	a.last = location{}
+	a.changes.add(key, nil)
 }
 
 // shrink gives back the room that a flood of open records has left. It moves the last of them to
@@ -456,8 +456,8 @@ func (a *Acceptor) wipe(out *paxos.Output) {
 		out.Watches = append(out.Watches, paxos.MonitorChange{Tie: g, Off: true})
 	}
 	next := NewAcceptor(a.self)
-	next.counter, next.suspicion, next.recent = a.counter, a.suspicion, a.recent.restarted()
-	next.ties.nodes, next.ties.met, next.ties.ahead = a.ties.nodes, a.ties.met, a.ties.ahead
+	next.counter, next.suspicion, next.changes = a.counter, a.suspicion, a.changes.restarted()
+	next.ties.nodes, next.ties.everConnected, next.ties.ahead = a.ties.nodes, a.ties.everConnected, a.ties.ahead
 	*a = *next
 }
 
@@ -478,17 +478,17 @@ func (a *Acceptor) Held() (records, tombstones, ties int) {
 	return a.Len() - a.promises, len(a.tombstones.all), a.ties.watched.n
 }
 
-// Remains returns the number of records that are promises only, and how many bytes of changes
+// Overhead returns the number of records that are promises only, and how many bytes of changes
 // are remembered.
-func (a *Acceptor) Remains() (promises, changes int) {
-	if a.recent != nil {
-		changes = a.recent.bytes
+func (a *Acceptor) Overhead() (promises, changes int) {
+	if a.changes != nil {
+		changes = a.changes.bytes
 	}
 	return a.promises, changes
 }
 
-// Living calls f for each live entry that this acceptor holds in a hash slot, with its ties.
-func (a *Acceptor) Living(slot int, f func(paxos.Key, []paxos.Tie)) {
+// EachLive calls f for each live entry that this acceptor holds in a hash slot, with its ties.
+func (a *Acceptor) EachLive(slot int, f func(paxos.Key, []paxos.Tie)) {
 	g := a.records[slot%groups]
 	for at := range g.refs(slot) {
 		if at&isOpen == 0 { // it is alive and has no ties: its key is enough

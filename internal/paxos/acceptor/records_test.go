@@ -34,7 +34,7 @@ func all(s *records) iter.Seq[*record] {
 
 // Whether a record is packed makes no difference to what is read. All keys are given one of
 // few hashes, so that they meet in the index.
-func TestPackedRecords(t *testing.T) {
+func TestPackedRecordsReadLikeOpenOnes(t *testing.T) {
 	for seed := range uint64(50) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		by := newProposers()
@@ -69,7 +69,7 @@ func TestPackedRecords(t *testing.T) {
 			got[r.key] = r
 		}
 		require.Equal(t, want, got, "seed %d", seed)
-		s.disown()
+		s.demoteVotes()
 		for r := range all(s) {
 			require.False(t, r.held.Own || r.final)
 		}

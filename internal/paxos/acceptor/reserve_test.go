@@ -34,7 +34,7 @@ func TestReservedBallotsOutliveARestart(t *testing.T) {
 	again, merged := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1}), NewAcceptor(paxos.NodeID{Name: "b", Incarnation: 1})
 	again.change(paxos.Write{Kind: paxos.WriteRecord, Record: record}, &paxos.Output{})
 	again.PromiseBelow(100)
-	states, next := again.Piece(paxos.Place{}, paxos.Slots, everything)
+	states, next := again.Chunk(paxos.Place{}, paxos.Slots, unlimited)
 	require.Equal(t, paxos.Place{Slot: paxos.Slots}, next)
 	var out paxos.Output
 	for _, st := range states {
@@ -63,7 +63,7 @@ func TestReservedBallotsOutliveARestart(t *testing.T) {
 
 // Who merges reserved ballots learns nothing of the floor below them. Its lists still say up to where
 // entries may be old.
-func TestListsAfterAMergeOfReservedBallots(t *testing.T) {
+func TestInventoryKeepsFloorAfterMergingReservation(t *testing.T) {
 	source, merged := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1}), NewAcceptor(paxos.NodeID{Name: "b", Incarnation: 1})
 	collected := paxos.Ballot{Counter: 50, Proposer: paxos.NodeID{Name: "p", Incarnation: 1}}
 	source.changeSlot(paxos.SlotOf("k"), collected, collected, &paxos.Output{})

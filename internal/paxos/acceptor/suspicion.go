@@ -23,7 +23,7 @@ type reported struct {
 func (a *Acceptor) recordSuspicions(now int64, ties []paxos.Tie, counter uint64) {
 	g := &a.ties
 	for _, d := range ties {
-		if d.Node == "" || g.judge(now, d) != paxos.Suspect {
+		if d.Node == "" || g.evaluate(now, d) != paxos.Suspect {
 			continue
 		}
 		highest := a.Suspected(now, d.Node)

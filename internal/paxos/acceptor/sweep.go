@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// sweepMost is about how many ties a Sweep checks.
-	sweepMost = 3_000
-	// observeMost is how many processes a Sweep has observed that were left to other members
+	// maxTiesPerSweep is about how many ties a Sweep checks.
+	maxTiesPerSweep = 3_000
+	// maxMonitorsPerSweep is how many processes a Sweep has observed that were left to other members
 	// so far: see ties.leaves.
-	observeMost = 100
-	// sortMost is how many keys are erased in their order. Of more, nobody can tell.
-	sortMost = 1_000
+	maxMonitorsPerSweep = 100
+	// maxSortedKeys is how many keys are erased in their order. Of more, nobody can tell.
+	maxSortedKeys = 1_000
 )
 
 // Sweep finds the entries that are down as far as this node knows, for Down. Call
@@ -25,19 +25,19 @@ const (
 // starts again from the beginning.
 func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 	g := &a.ties
-	down, left := make(map[paxos.Tie]*watched), make(map[paxos.Tie]*watched)
+	erasable, delegated := make(map[paxos.Tie]*watched), make(map[paxos.Tie]*watched)
 	var keys []paxos.Tie
-	away := make(map[string]struct{})
-	for looked := 0; g.swept < tieParts && looked < sweepMost; g.swept++ {
+	disconnected := make(map[string]struct{})
+	for checked := 0; g.swept < tieParts && checked < maxTiesPerSweep; g.swept++ {
 		part := g.watched.parts[g.swept].Items
-		looked += len(part)
+		checked += len(part)
 		for d, w := range part {
-			if _, up := g.nodes[d.Node]; d.Node != "" && !up && !w.gone && (w.observed || d.Kind == paxos.TieNode) {
-				away[d.Node] = struct{}{}
+			if _, up := g.nodes[d.Node]; d.Node != "" && !up && !w.gone && (w.monitored || d.Kind == paxos.TieNode) {
+				disconnected[d.Node] = struct{}{}
 			}
 			switch {
-			case w.gone || g.mayBeDown(now, d):
-				down[d] = w
+			case w.gone || g.mayBeErasable(now, d):
+				erasable[d] = w
 				continue
 			case d.Kind == paxos.TieTime: // perhaps it seemed to have passed, because a clock had jumped
 				g.watched.deadlines.Add(w)
@@ -45,38 +45,38 @@ func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 				if w.round != g.keys.round && a.Holds(paxos.Key(d.Subject), d.Rev) == nil {
 					keys = append(keys, d)
 				}
-			case d.Kind == paxos.TiePID && !w.observed && w.met && len(left) < observeMost:
-				left[d] = w
+			case d.Kind == paxos.TiePID && !w.monitored && w.swept && len(delegated) < maxMonitorsPerSweep:
+				delegated[d] = w
 			}
-			w.met, w.stood = true, false
+			w.swept, w.survived = true, false
 		}
 	}
-	for _, d := range slices.SortedFunc(maps.Keys(left), paxos.Tie.Compare) {
-		left[d].observe(d, out)
+	for _, d := range slices.SortedFunc(maps.Keys(delegated), paxos.Tie.Compare) {
+		delegated[d].startMonitor(d, out)
 	}
-	out.Away = append(out.Away, slices.Sorted(maps.Keys(away))...)
+	out.Away = append(out.Away, slices.Sorted(maps.Keys(disconnected))...)
 	slices.SortFunc(keys, paxos.Tie.Compare)
 	for _, d := range keys {
 		g.keys.lookUp(d, g.watched.get(d))
 	}
-	for _, d := range slices.SortedFunc(maps.Keys(down), paxos.Tie.Compare) {
-		a.erasures(d, down[d])
+	for _, d := range slices.SortedFunc(maps.Keys(erasable), paxos.Tie.Compare) {
+		a.requestErasure(d, erasable[d])
 	}
 	if g.swept < tieParts {
 		return true
 	}
 	g.swept = 0
-	g.keys.swept()
+	g.keys.endSweep()
 	return false
 }
 
-// erasures asks for the erasure of all entries that are tied to something.
-func (a *Acceptor) erasures(d paxos.Tie, w *watched) {
+// requestErasure asks for the erasure of all entries that are tied to something.
+func (a *Acceptor) requestErasure(d paxos.Tie, w *watched) {
 	if w.erasing {
 		return
 	}
 	w.erasing = true
-	a.down = append(a.down, Erasure{Tie: d, Gone: w.gone, Keys: w.sorted(), of: w})
+	a.pendingErasures = append(a.pendingErasures, Erasure{Tie: d, Gone: w.gone, Keys: w.sorted(), of: w})
 }
 
 // Erasure asks the node to erase all entries with a tie that is down. Each is looked up when
@@ -91,26 +91,26 @@ type Erasure struct {
 
 // TakeErasures returns what was found down since the last call, to be erased.
 func (a *Acceptor) TakeErasures() []Erasure {
-	es := a.down
-	a.down = nil
+	es := a.pendingErasures
+	a.pendingErasures = nil
 	return es
 }
 
-// Stood says whether entries have outlived a suspicion of the tie, as other members did not share it. So it is
+// Survived says whether entries have outlived a suspicion of the tie, as other members did not share it. So it is
 // worth to ask them before the next attempt.
-func (e *Erasure) Stood() bool { return e.of.stood }
+func (e *Erasure) Survived() bool { return e.of.survived }
 
-// Again lists the keys once more, for a second look.
-func (e *Erasure) Again() { e.Keys = e.of.sorted() }
+// RefreshKeys lists the keys once more, for a second look.
+func (e *Erasure) RefreshKeys() { e.Keys = e.of.sorted() }
 
 // End ends a look at the entries, and returns whether it was the last. There is a second one if some are left to
 // other nodes, or if the members may not have lost the connection at the same moment.
 func (e *Erasure) End(second bool, left int) (last bool) {
 	w := e.of
-	if last = second || w.keys.empty() || left == 0 && (e.Gone || w.stood); last {
+	if last = second || w.keys.empty() || left == 0 && (e.Gone || w.survived); last {
 		w.erasing = false // the next Sweep may find the tie again
 	} else {
-		w.stood = !e.Gone
+		w.survived = !e.Gone
 	}
 	return last
 }
@@ -118,16 +118,16 @@ func (e *Erasure) End(second bool, left int) (last bool) {
 // sorted returns the keys, in their order unless there are very many.
 func (w *watched) sorted() []paxos.Key {
 	keys := w.keys.all()
-	if len(keys) <= sortMost {
+	if len(keys) <= maxSortedKeys {
 		slices.Sort(keys)
 	}
 	return keys
 }
 
-// Observed has a process observed from now on that was left to another member so far.
-func (a *Acceptor) Observed(d paxos.Tie, out *paxos.Output) {
-	if w := a.ties.watched.get(d); w != nil && !w.observed {
-		w.observe(d, out)
+// StartMonitor has a process observed from now on that was left to another member so far.
+func (a *Acceptor) StartMonitor(d paxos.Tie, out *paxos.Output) {
+	if w := a.ties.watched.get(d); w != nil && !w.monitored {
+		w.startMonitor(d, out)
 	}
 }
 
@@ -161,15 +161,15 @@ func (s *tombstones) remove(r *record) {
 
 // Tombstones lists up to most keys that have held a tombstone for more than a sweep. Most of the
 // others are collected soon by the node that erased them.
-func (a *Acceptor) Tombstones(most int) []paxos.Key {
+func (a *Acceptor) Tombstones(limit int) []paxos.Key {
 	var keys []paxos.Key
 	all := a.tombstones.all
-	for i := range min(len(all), 4*most) {
-		t := all[(int(a.sweeps)*most+i)%len(all)] // each sweep begins elsewhere: some may have to stay
+	for i := range min(len(all), 4*limit) {
+		t := all[(int(a.sweeps)*limit+i)%len(all)] // each sweep begins elsewhere: some may have to stay
 		if a.sweeps-t.since > 1 {
 			keys = append(keys, t.of.key)
 		}
-		if len(keys) == most {
+		if len(keys) == limit {
 			break
 		}
 	}

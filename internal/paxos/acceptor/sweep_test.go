@@ -27,8 +27,8 @@ func tied(keys, each int) *Acceptor {
 
 // However many ties there are, each sweep checks only some of them, and together they
 // check all.
-func TestSweepComesToAllTies(t *testing.T) {
-	const keys = 3 * sweepMost
+func TestBoundedSweepsCoverAllTies(t *testing.T) {
+	const keys = 3 * maxTiesPerSweep
 	a := tied(keys, 1)
 	require.Len(t, a.Watched(), keys)
 	pass := func() (pieces int, found map[paxos.Key]bool) {
@@ -37,7 +37,7 @@ func TestSweepComesToAllTies(t *testing.T) {
 			var out paxos.Output
 			more = a.Sweep(0, &out)
 			down := a.TakeErasures()
-			require.LessOrEqual(t, len(down), sweepMost+keys/tieParts*2)
+			require.LessOrEqual(t, len(down), maxTiesPerSweep+keys/tieParts*2)
 			for _, e := range down {
 				for _, k := range e.Keys {
 					require.False(t, found[k], "twice")
@@ -59,7 +59,7 @@ func TestSweepComesToAllTies(t *testing.T) {
 }
 
 // Ties of every kind are spread evenly over the parts.
-func TestTieParts(t *testing.T) {
+func TestTiesSpreadEvenlyOverParts(t *testing.T) {
 	const n = 100 * tieParts
 	for name, tie := range map[string]func(i int) paxos.Tie{
 		"pid": func(i int) paxos.Tie {

@@ -31,11 +31,11 @@ type ties struct {
 	// far as that is known. It decides when to look at deadlines, and never what to say of
 	// them.
 	ahead int64
-	// met are the nodes that have been connected since this life began. It is nil once
+	// everConnected are the nodes that have been connected since this life began. It is nil once
 	// the life is old enough to have met them all. A connection that never existed was
 	// not lost; without this, members that restart together would erase everything that
 	// is tied to the nodes whose connections come up last.
-	met map[string]struct{}
+	everConnected map[string]struct{}
 	// heard has the nodes from which data has arrived since a handover began; nil if there is no handover.
 	heard map[string]struct{}
 	// reported has the recent suspicions of each node.
@@ -53,11 +53,11 @@ func (g *ties) state(now int64, d paxos.Tie) paxos.TieState {
 			return paxos.Gone
 		}
 	}
-	return g.judge(now, d)
+	return g.evaluate(now, d)
 }
 
-// judge is the state of a tie whose end was not reported.
-func (g *ties) judge(now int64, d paxos.Tie) paxos.TieState {
+// evaluate is the state of a tie whose end was not reported.
+func (g *ties) evaluate(now int64, d paxos.Tie) paxos.TieState {
 	switch d.Kind {
 	case paxos.TieTime:
 		if now >= d.Deadline {
@@ -78,19 +78,19 @@ func (g *ties) judge(now int64, d paxos.Tie) paxos.TieState {
 	return paxos.Holds
 }
 
-// mayBeDown says whether it is worth trying to erase what has this tie, if its end was not
+// mayBeErasable says whether it is worth trying to erase what has this tie, if its end was not
 // reported.
-func (g *ties) mayBeDown(now int64, d paxos.Tie) bool {
+func (g *ties) mayBeErasable(now int64, d paxos.Tie) bool {
 	if d.Kind == paxos.TieTime {
 		now -= g.ahead
 	}
-	return g.judge(now, d) != paxos.Holds
+	return g.evaluate(now, d) != paxos.Holds
 }
 
 // inStartupGrace says whether a node has not been met yet.
 func (g *ties) inStartupGrace(name string) bool {
-	_, met := g.met[name]
-	return g.met != nil && !met
+	_, connected := g.everConnected[name]
+	return g.everConnected != nil && !connected
 }
 
 // worst is the worst state of several ties.
@@ -121,8 +121,8 @@ func (g *ties) watch(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 				g.keys.begin(d, w)
 			}
 		}
-		if d.Kind == paxos.TiePID && !w.observed && !g.delegatesMonitor(e, d) {
-			w.observe(d, out)
+		if d.Kind == paxos.TiePID && !w.monitored && !g.delegatesMonitor(e, d) {
+			w.startMonitor(d, out)
 		}
 		w.keys.add(key)
 	}
@@ -138,7 +138,7 @@ func (g *ties) unwatch(key paxos.Key, old, next *paxos.Entry, out *paxos.Output)
 		w.keys.remove(key)
 		if w.keys.empty() {
 			g.forget(d)
-			if w.observed {
+			if w.monitored {
 				out.Watches = append(out.Watches, paxos.MonitorChange{Tie: d, Off: true})
 			}
 		}
@@ -178,17 +178,17 @@ func (a *Acceptor) SetAhead(ms int64) { a.ties.ahead = ms }
 func (a *Acceptor) Learn(key paxos.Key, e *paxos.Entry) {
 	for _, g := range slices.Clone(a.ties.byKey.Items[key]) {
 		if g.Rev.Less(e.Rev) {
-			a.Observe(g)
+			a.MarkGone(g)
 		}
 	}
 }
 
-// Observe records that a tie ended for good: what has it is down. This
+// MarkGone records that a tie ended for good: what has it is down. This
 // is never undone while the tie is watched.
-func (a *Acceptor) Observe(g paxos.Tie) {
+func (a *Acceptor) MarkGone(g paxos.Tie) {
 	if w := a.ties.watched.get(g); w != nil && !w.gone {
-		a.ties.watched.end(w)
-		a.erasures(g, w)
+		a.ties.watched.markGone(w)
+		a.requestErasure(g, w)
 	}
 }
 
@@ -196,8 +196,8 @@ func (a *Acceptor) Observe(g paxos.Tie) {
 func (a *Acceptor) NodeUp(name string, creation uint32) {
 	a.ties.nodes[name] = creation
 	a.NodeHeard(name)
-	if a.ties.met != nil {
-		a.ties.met[name] = struct{}{}
+	if a.ties.everConnected != nil {
+		a.ties.everConnected[name] = struct{}{}
 	}
 }
 
@@ -221,7 +221,7 @@ func (a *Acceptor) Ties() iter.Seq[paxos.Tie] {
 func (a *Acceptor) Watched() []paxos.Tie {
 	gs := make([]paxos.Tie, 0, a.ties.watched.n)
 	for g, w := range a.ties.watched.all() {
-		if w.observed {
+		if w.monitored {
 			gs = append(gs, g)
 		}
 	}
@@ -235,22 +235,22 @@ func (a *Acceptor) Creation(name string) uint32 { return a.ties.nodes[name] }
 // BeginStartupGrace makes the acceptor wait, until HasMet, for the nodes that keys are tied to, before it suspects those
 // that it has not met.
 func (a *Acceptor) BeginStartupGrace() {
-	if g := &a.ties; g.met == nil {
-		g.met = map[string]struct{}{g.self: {}}
+	if g := &a.ties; g.everConnected == nil {
+		g.everConnected = map[string]struct{}{g.self: {}}
 	}
 }
 
 // EndStartupGrace ends what Meet began: every node that is not connected is suspected from now on.
-func (a *Acceptor) EndStartupGrace() { a.ties.met = nil }
+func (a *Acceptor) EndStartupGrace() { a.ties.everConnected = nil }
 
 // PeerDown records that the connection to a node is lost, forgets the questions that it has asked, and begins
 // a new Sweep, which finds what is suspected because of that.
 func (a *Acceptor) PeerDown(now int64, name string, out *paxos.Output) {
-	a.recent.polls.leave(name)
+	a.changes.polls.removeNode(name)
 	a.NodeDown(name)
 	a.ties.swept = 0
 	a.Sweep(now, out)
 }
 
-// Follow tells the acceptor the names of the connected members that vote. It keeps the slice.
-func (a *Acceptor) Follow(voters []string) { a.ties.voters = voters }
+// SetVoters tells the acceptor the names of the connected members that vote. It keeps the slice.
+func (a *Acceptor) SetVoters(voters []string) { a.ties.voters = voters }

@@ -10,14 +10,14 @@ import (
 // watched is a tie of one or more entries.
 type watched struct {
 	gone bool
-	// observed says that the node was asked to observe it; met says that a sweep has seen
+	// monitored says that the node was asked to observe it; met says that a sweep has seen
 	// it before that.
-	observed, met bool
+	monitored, swept bool
 	// erasing says that the keys were put out to be erased, and not all have had their turn.
 	erasing bool
-	// stood says that entries have outlived a suspicion, as other members did not share it. So it is
+	// survived says that entries have outlived a suspicion, as other members did not share it. So it is
 	// worth to ask them before the next attempt.
-	stood bool
+	survived bool
 	// round is that of a tie to a key: see keyTies.
 	round bool
 	keys  keySet
@@ -26,8 +26,8 @@ type watched struct {
 	place    int
 }
 
-func (w *watched) observe(d paxos.Tie, out *paxos.Output) {
-	w.observed = true
+func (w *watched) startMonitor(d paxos.Tie, out *paxos.Output) {
+	w.monitored = true
 	out.Watches = append(out.Watches, paxos.MonitorChange{Tie: d})
 }
 
@@ -65,8 +65,8 @@ func (s *watchedTies) add(g paxos.Tie) *watched {
 	return w
 }
 
-// end records that a watched tie is gone.
-func (s *watchedTies) end(w *watched) {
+// markGone records that a watched tie is gone.
+func (s *watchedTies) markGone(w *watched) {
 	if !w.gone {
 		w.gone = true
 		s.gone++

@@ -90,7 +90,7 @@ func (n *Node) eraseNext(out *paxos.Output) bool {
 			l.delegated++
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnErasureVote(key, e.Rev, w) }, out)
 		default:
-			q := paxos.Request{Kind: paxos.Erase, Key: key, Rev: e.Rev, Lost: !l.recheck && !l.Stood() && n.Acceptor.Lost(n.clock.now, e.Ties)}
+			q := paxos.Request{Kind: paxos.Erase, Key: key, Rev: e.Rev, Lost: !l.recheck && !l.Survived() && n.Acceptor.Lost(n.clock.now, e.Ties)}
 			n.runVolatile(out, func(w *paxos.Output) { n.proposer.Erase(q, w) })
 			return true
 		}
@@ -112,7 +112,7 @@ func (n *Node) scheduleRecheck(l *erasureBatch) {
 		return
 	}
 	n.random++
-	l.due = n.clock.monotonic + n.proposer.LeaveErasure(paxos.Mix(n.random))
+	l.due = n.clock.monotonic + n.proposer.ErasureDelay(paxos.Mix(n.random))
 	n.eraser.deferred.Push(l)
 	n.eraser.delegated += l.delegated
 }
@@ -124,7 +124,7 @@ func (n *Node) recheckErasures() {
 	for budget := maxExaminedPerInput; budget > 0 && !x.deferred.Empty() && n.recheckDue() <= n.clock.monotonic; budget-- {
 		l := x.deferred.Pop()
 		x.delegated -= l.delegated
-		l.Again()
+		l.RefreshKeys()
 		l.next, l.delegated, l.recheck = 0, 0, x.reassign == 0
 		x.reassign = max(x.reassign-1, 0)
 		x.ready.Push(l)
@@ -145,7 +145,7 @@ func (n *Node) recheckDue() int64 {
 // runBackground does what is due of the work without callers.
 func (n *Node) runBackground(out *paxos.Output) {
 	n.recheckErasures()
-	if n.proposer.BurialDue() <= n.clock.monotonic {
+	if n.proposer.NextCollect() <= n.clock.monotonic {
 		n.runVolatile(out, func(w *paxos.Output) { n.proposer.CollectDue(n.Acceptor.Recorded, w) })
 	}
 	n.drain(out)
@@ -160,7 +160,7 @@ func (n *Node) backgroundDue() int64 {
 	if !n.eraser.deferred.Empty() {
 		at = n.recheckDue()
 	}
-	return min(at, n.proposer.BurialDue())
+	return min(at, n.proposer.NextCollect())
 }
 
 // readNext begins to read the next key whose entry this node does not hold, although others are tied
@@ -169,7 +169,7 @@ func (n *Node) readNext(out *paxos.Output) bool {
 	if !n.proposer.MayReadTie() {
 		return false
 	}
-	d, any := n.Acceptor.Unread()
+	d, any := n.Acceptor.NextTieToRead()
 	if any {
 		n.runVolatile(out, func(w *paxos.Output) { n.proposer.ReadTie(d, w) })
 	}

@@ -25,7 +25,7 @@ func TestRequestsWithoutAQuorumLeaveNothing(t *testing.T) {
 	for id := range puts - 1 {
 		l.step(a, func(out *paxos.Output) { require.False(t, a.Cancel(l.now, id+1, out)) })
 	}
-	promises, _ := a.Acceptor.Remains()
+	promises, _ := a.Acceptor.Overhead()
 	require.Zero(t, promises)
 	l.join(b)
 	l.run(1000)

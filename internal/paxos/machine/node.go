@@ -66,7 +66,7 @@ func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.
 	n := &Node{Replica: NewReplica(self, creation, size, seed, t), timing: t, random: seed,
 		lastMemberTick: -t.HelloInterval} // so the member gets the first Tick
 	n.startProposer(self)
-	n.Acceptor.Share(&n.counter)
+	n.Acceptor.ShareCounter(&n.counter)
 	n.Acceptor.SetSuspicion(t.Suspicion)
 	n.Acceptor.BeginStartupGrace()
 	return n
@@ -138,7 +138,7 @@ func (n *Node) Sent(id paxos.OpID) bool { return n.proposer.Sent(id) }
 // Step handles a message of another node.
 func (n *Node) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	n.begin(now, out)
-	n.proposer.Heard(&env, !n.Member.Relays().Has(env.From.Name))
+	n.proposer.RecordArrival(&env, !n.Member.Relays().Has(env.From.Name))
 	n.handle(&env, out)
 	n.drain(out)
 }
@@ -164,7 +164,7 @@ func (n *Node) PeerDown(now int64, name string, out *paxos.Output) {
 	n.eraser.reassign = n.eraser.deferred.Len()
 	n.stepMembership(now, out, func(w *paxos.Output) { n.Replica.PeerDown(now, name, w) })
 	n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnPeerDown(name, w) }, out)
-	n.runVolatile(out, func(w *paxos.Output) { n.proposer.AskRest(true, w) })
+	n.runVolatile(out, func(w *paxos.Output) { n.proposer.QueryRest(true, w) })
 	n.drain(out)
 	n.runBackground(out)
 }
@@ -173,14 +173,14 @@ func (n *Node) PeerDown(now int64, name string, out *paxos.Output) {
 func (n *Node) Gone(now int64, gs []paxos.Tie, out *paxos.Output) {
 	n.begin(now, out)
 	for _, g := range gs {
-		n.Acceptor.Observe(g)
+		n.Acceptor.MarkGone(g)
 	}
 	n.drain(out)
 }
 
 // Observe has a tie observed at once that was left to another member.
 func (n *Node) Observe(now int64, g paxos.Tie, out *paxos.Output) {
-	n.stepVolatile(now, out, func(w *paxos.Output) { n.Acceptor.Observed(g, w) })
+	n.stepVolatile(now, out, func(w *paxos.Output) { n.Acceptor.StartMonitor(g, w) })
 }
 
 // Sweep repairs what was lost: it looks for entries that are down among some of the ties,
@@ -241,7 +241,7 @@ func (n *Node) begin(now int64, out *paxos.Output) {
 // changed.
 func (n *Node) refreshVoters() {
 	n.voters = n.Member.Voters(n.voters[:0])
-	n.Acceptor.Follow(n.voters)
+	n.Acceptor.SetVoters(n.voters)
 	up := n.Member.Up()
 	n.proposer.SetUp(up)
 	if len(up) < len(n.Member.Config().Seats) {
@@ -346,7 +346,7 @@ func (n *Node) extractLocal(kept int, out *paxos.Output) {
 	out.Messages = out.Messages[:kept]
 	for _, t := range out.Timers {
 		n.random++
-		n.timers.Push(armedTimer{at: n.clock.monotonic + n.proposer.Pause(&t, paxos.Mix(n.random)), timer: t})
+		n.timers.Push(armedTimer{at: n.clock.monotonic + n.proposer.TimerDelay(&t, paxos.Mix(n.random)), timer: t})
 	}
 	out.Timers = out.Timers[:0]
 }
@@ -358,7 +358,7 @@ func (n *Node) drain(out *paxos.Output) {
 		switch {
 		case n.adopted:
 			n.adopted = false
-			n.Acceptor.ForgetQuestions()
+			n.Acceptor.DropPolls()
 			n.refreshVoters()
 			n.runVolatile(out, func(w *paxos.Output) { n.proposer.Adopt(n.Member.Config(), w) })
 			n.notifyObserver(Observer.OnAdopted, out)
@@ -386,7 +386,7 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 		return
 	}
 	if m, ok := env.Body.(paxos.Promise); ok && !m.Collected.IsZero() && env.Epoch == n.Member.Config().Epoch && n.Member.Voting() {
-		n.runReplica(out, func(w *paxos.Output) { n.Acceptor.Heard(m, w) })
+		n.runReplica(out, func(w *paxos.Output) { n.Acceptor.AdoptCollected(m, w) })
 	}
 	if _, ok := paxos.ForProposer(env.Body); ok {
 		n.runVolatile(out, func(w *paxos.Output) { n.proposer.Step(*env, w) })
@@ -418,7 +418,7 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 
 // learn tells the parts about an entry that was chosen.
 func (n *Node) learn(l paxos.Learned, out *paxos.Output) {
-	if !l.Collected && n.Acceptor.Chose(l.Key) {
+	if !l.Collected && n.Acceptor.RecordChosen(l.Key) {
 		n.runReplica(out, func(w *paxos.Output) { n.Acceptor.Notify(n.Member.Config(), l.Key, w) })
 	}
 	switch {

@@ -20,7 +20,7 @@ type Replica struct {
 // random.
 func NewReplica(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Replica {
 	a := acceptor.NewAcceptor(self)
-	a.Remember(seed)
+	a.InitChangeLog(seed)
 	a.NodeUp(self.Name, creation)
 	return &Replica{self: self, Acceptor: a, Member: membership.NewMember(self, creation, size, seed, t, a),
 		linked: make(map[string]struct{})}
@@ -155,7 +155,7 @@ func (n localAcceptor) Read(q paxos.Query) (paxos.Answer, bool) {
 	return m, true
 }
 
-func (n localAcceptor) Gone(g paxos.Tie) { n.Acceptor.Observe(g) }
+func (n localAcceptor) Gone(g paxos.Tie) { n.Acceptor.MarkGone(g) }
 
 // traceCall gives Trace the messages that a call stands for.
 func (n *Node) traceCall(request, reply paxos.Body) {

@@ -62,10 +62,10 @@ func (n *Node) Tick(now int64, out *paxos.Output) {
 		n.notifyObserver(Observer.Tick, out)
 		n.drain(out)
 	}
-	if n.proposer.NextLook() > n.clock.monotonic {
+	if n.proposer.NextCheck() > n.clock.monotonic {
 		return
 	}
-	n.runVolatile(out, func(w *paxos.Output) { n.proposer.AskRest(false, w) })
+	n.runVolatile(out, func(w *paxos.Output) { n.proposer.QueryRest(false, w) })
 	n.drain(out)
 	for t, any := n.proposer.Overdue(); any; t, any = n.proposer.Overdue() {
 		if rest := n.timing.Delays.Resend - n.timing.Delays.RelayAfter; rest > 0 && !n.rerouteUnanswered(&t) {
@@ -86,7 +86,7 @@ func (n *Node) Next() int64 {
 	if n.observer != nil {
 		at = min(at, n.observer.Due())
 	}
-	at = min(at, n.backgroundDue(), n.stallDue(), n.proposer.NextLook()) - n.clock.monotonic
+	at = min(at, n.backgroundDue(), n.stallDue(), n.proposer.NextCheck()) - n.clock.monotonic
 	if left, any := n.Acceptor.UntilDeadline(n.clock.now); any {
 		at = min(at, left)
 	}
@@ -97,7 +97,7 @@ func (n *Node) Next() int64 {
 // meanwhile.
 func (n *Node) fire(t paxos.Timer, out *paxos.Output) {
 	if t.Kind == paxos.TimerCollect && !n.Acceptor.HoldsTombstone(t.Key) {
-		n.proposer.Forget(t)
+		n.proposer.CancelCollect(t)
 		return
 	}
 	n.rerouteUnanswered(&t)
@@ -107,9 +107,9 @@ func (n *Node) fire(t paxos.Timer, out *paxos.Output) {
 // rerouteUnanswered has messages go another way to members that owe an answer and whose connections seem to be silent. It returns
 // whether that helps the operation that waits for them.
 func (n *Node) rerouteUnanswered(t *paxos.Timer) (helps bool) {
-	unanswered, unresponsive, direct := n.proposer.Owing(t)
+	unanswered, unresponsive, direct := n.proposer.Unanswered(t)
 	for _, m := range unresponsive {
-		n.Member.OnReplyOverdue(n.clock.monotonic, n.proposer.Patience(), m, unanswered)
+		n.Member.OnReplyOverdue(n.clock.monotonic, n.proposer.ReplyTimeout(), m, unanswered)
 		helps = helps || n.Member.Relays().Has(m.Name) && !direct
 	}
 	return helps

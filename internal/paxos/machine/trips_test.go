@@ -160,5 +160,5 @@ func TestAnswerOfAMemberThatWasStopped(t *testing.T) {
 	}
 	w.rest(10)
 	require.Zero(t, w.home.RoundTrip(c))
-	require.Less(t, w.home.proposer.Patience(), int64(1000))
+	require.Less(t, w.home.proposer.ReplyTimeout(), int64(1000))
 }

@@ -159,7 +159,7 @@ func (m *Member) onMergeRequest(from paxos.NodeID, q paxos.MergeRequest, out *pa
 	if !m.cfg.Has(m.self) || m.suspended(m.self) || q.From.Slot < 0 || q.From.Slot >= q.Until || q.Until > paxos.Slots {
 		return
 	}
-	states, next := m.acceptor.Piece(q.From, q.Until, m.timing.ChunkBytes)
+	states, next := m.acceptor.Chunk(q.From, q.Until, m.timing.ChunkBytes)
 	m.send(from, paxos.MergeState{From: q.From, Next: next, Voting: m.Voting(), States: states}, out)
 }
 

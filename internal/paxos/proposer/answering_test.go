@@ -14,7 +14,7 @@ import (
 // known to be chosen, whose tie is no longer suspected. A member outside the quorum may
 // hold the put's own entry at the higher ballot. If the put returned the older value at
 // once, its own could be chosen after that.
-func TestRetriedPutOutlivesItsOwnEntryBeforeItAnswersAnother(t *testing.T) {
+func TestRetriedPutReacceptsOlderEntryBeforeReturningIt(t *testing.T) {
 	old := &paxos.Entry{Rev: paxos.Ballot{Counter: 1, Proposer: paxos.NodeID{Name: "c", Incarnation: 1}}, Value: "old", Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "b"}}}
 	r := &paxos.Request{Kind: paxos.Put, Value: "new", Sent: []paxos.Rev{{Counter: 2, Proposer: paxos.NodeID{Name: "c", Incarnation: 1}}}}
 	at := paxos.Ballot{Counter: 5, Proposer: paxos.NodeID{Name: "c", Incarnation: 1}}
@@ -27,13 +27,13 @@ func TestRetriedPutOutlivesItsOwnEntryBeforeItAnswersAnother(t *testing.T) {
 }
 
 // All members are away when a turn is asked for again: the rounds continue without turns.
-func TestTurnWithoutAPrimary(t *testing.T) {
+func TestRoundsContinueWithoutCoordinator(t *testing.T) {
 	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 1}, new(paxos.Counter))
 	p.SetUp([]paxos.NodeID{{Name: "b", Incarnation: 1}})
 	var out paxos.Output
 	o := &op{id: 1, req: paxos.Request{Kind: paxos.Put, Key: "k"}, lost: 3}
 	p.ops.Set(1, o)
-	p.askTurn(o, &out)
+	p.requestTurn(o, &out)
 	require.Equal(t, paxos.NodeID{Name: "b", Incarnation: 1}, out.Messages[0].To)
 	p.SetUp(nil)
 	resend := out.Timers[0]
@@ -44,7 +44,7 @@ func TestTurnWithoutAPrimary(t *testing.T) {
 }
 
 // A tombstone is collected even if the key's primary does not hold it.
-func TestTombstoneUnknownToThePrimary(t *testing.T) {
+func TestCollectsTombstoneUnknownToCoordinator(t *testing.T) {
 	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 1}, new(paxos.Counter))
 	p.SetUp([]paxos.NodeID{{Name: "b", Incarnation: 1}})
 	var out paxos.Output
@@ -89,9 +89,9 @@ func TestErasuresEndTogetherInANewEpoch(t *testing.T) {
 		p.Erase(paxos.Request{Kind: paxos.Erase, Key: "k", Rev: paxos.Ballot{Counter: 1, Proposer: ns[i]}}, &out)
 	}
 	for _, o := range p.sorted() {
-		p.open(o, &out)
+		p.startRound(o, &out)
 	}
-	require.Len(t, p.lines.Items["k"], 2, "both are in line")
+	require.Len(t, p.queues.Items["k"], 2, "both are in line")
 	next := cfg
 	next.Epoch++
 	p.SetUp(ns[:1])
@@ -110,7 +110,7 @@ func proposerOfThree() ([]paxos.NodeID, paxos.Config, *Proposer) {
 }
 
 // A put behind one that ends with its cluster begins in the next cluster, once.
-func TestNextInLineBeginsInTheNextCluster(t *testing.T) {
+func TestQueuedPutStartsOnceInNextCluster(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
 	var out paxos.Output
 	for id := range paxos.OpID(3) {
@@ -132,7 +132,7 @@ func TestNextInLineBeginsInTheNextCluster(t *testing.T) {
 func TestCollectsDoNotHoldUpErasures(t *testing.T) {
 	ns, _, p := proposerOfThree()
 	var out paxos.Output
-	for i := range 10 * collectingMost {
+	for i := range 10 * maxCollecting {
 		p.collectLater(paxos.Key(fmt.Sprint("old", i)), &out)
 	}
 	timers := out.Timers
@@ -140,7 +140,7 @@ func TestCollectsDoNotHoldUpErasures(t *testing.T) {
 	for _, timer := range timers {
 		p.Fire(timer, &out)
 	}
-	require.Equal(t, collectingMost, len(p.ops.Items))
+	require.Equal(t, maxCollecting, len(p.ops.Items))
 	out = paxos.Output{}
 	p.Erase(paxos.Request{Kind: paxos.Erase, Key: "k", Rev: paxos.Ballot{Counter: 1, Proposer: ns[0]}}, &out)
 	require.Len(t, out.Messages, 3)
@@ -148,7 +148,7 @@ func TestCollectsDoNotHoldUpErasures(t *testing.T) {
 
 // An answer to a question of an earlier life does not count, even if this life has used
 // the same number.
-func TestAnswersToAnEarlierLifeAreDropped(t *testing.T) {
+func TestRepliesToEarlierIncarnationAreDropped(t *testing.T) {
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 3,
 		Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "a", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "b", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "c", Incarnation: 1}, Since: 1}}}
 	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 5}, new(paxos.Counter))
@@ -172,12 +172,12 @@ func TestAnswersToAnEarlierLifeAreDropped(t *testing.T) {
 
 // An entry that somebody began to put in place of the released one proves nothing until it is chosen:
 // the released one could be found again.
-func TestReleaseUnderAnUnfinishedPut(t *testing.T) {
+func TestReleaseCompletesUnfinishedPutFirst(t *testing.T) {
 	a, b := paxos.NodeID{Name: "a", Incarnation: 1}, paxos.NodeID{Name: "b", Incarnation: 1}
 	next := &paxos.Entry{Rev: paxos.Ballot{Counter: 2, Proposer: b}, Prev: paxos.Ballot{Counter: 1, Proposer: a}, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "b", Creation: 1}}}
 	r := &paxos.Request{Kind: paxos.Release, Key: "k", Rev: next.Prev}
 	for _, down := range []bool{false, true} {
-		v := view{cur: paxos.Vote{Ballot: next.Rev, Entry: next}, down: down}
+		v := view{cur: paxos.Vote{Ballot: next.Rev, Entry: next}, erasable: down}
 		require.Equal(t, decision{propose: next, result: paxos.Result{Kind: paxos.Done}}, decide(r, paxos.Ballot{Counter: 3, Proposer: a}, v))
 		v.known = true
 		require.Equal(t, decision{result: paxos.Result{Kind: paxos.Done}}, decide(r, paxos.Ballot{Counter: 3, Proposer: a}, v))
@@ -186,19 +186,19 @@ func TestReleaseUnderAnUnfinishedPut(t *testing.T) {
 
 // A question that needs a quorum does not wait for a member that is far away, however often it is
 // sent.
-func TestRepeatedQuestionAndAFarMember(t *testing.T) {
+func TestResendDelayIgnoresDistantMember(t *testing.T) {
 	ns, _, p := proposerOfThree()
 	p.Join(silent{}, paxos.DefaultTiming)
-	for i := range p.trips.members {
-		if m := &p.trips.members[i]; m.id == ns[2] {
+	for i := range p.rtt.members {
+		if m := &p.rtt.members[i]; m.id == ns[2] {
 			m.measured, m.mean = true, 1000*paxos.Micro
 		}
 	}
-	p.trips.conclude()
+	p.rtt.recompute()
 	p.Start(1, paxos.Request{Kind: paxos.Get, Key: "k"}, &paxos.Output{})
 	again := paxos.Timer{Kind: paxos.TimerResend, Attempt: 2, Op: 1, Round: p.ops.Items[1].round}
-	require.Less(t, p.Pause(&again, 0), int64(200))
-	require.Greater(t, p.Patience(), int64(1000))
+	require.Less(t, p.TimerDelay(&again, 0), int64(200))
+	require.Greater(t, p.ReplyTimeout(), int64(1000))
 }
 
 // silent is the acceptor of a node that answers no call.
@@ -212,7 +212,7 @@ func (silent) Read(paxos.Query) (paxos.Answer, bool) { return paxos.Answer{}, fa
 func (silent) Gone(paxos.Tie)                        {}
 
 // An operation that waits for connections gives back the turn that it has.
-func TestNoTurnIsKeptAside(t *testing.T) {
+func TestParkedOperationReleasesItsTurn(t *testing.T) {
 	ns, _, p := proposerOfThree()
 	var out paxos.Output
 	key := paxos.Key("k")
@@ -226,7 +226,7 @@ func TestNoTurnIsKeptAside(t *testing.T) {
 	resend := out.Timers[0]
 	out.Reset()
 	p.Fire(resend, &out)
-	require.False(t, o.holds)
+	require.False(t, o.ownsKey)
 	require.Equal(t, paxos.TurnDone{Key: key, Op: 1}, out.Messages[0].Body)
 }
 
@@ -247,7 +247,7 @@ func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
 		out.Reset()
 	}
 	require.Equal(t, 1, p.Active())
-	require.LessOrEqual(t, p.looks.Cap(), 4*containers.MinCapacity)
+	require.LessOrEqual(t, p.firstChecks.Cap(), 4*containers.MinCapacity)
 }
 
 // Many puts of one key end at the same moment. That leaves neither them nor room for as many.
@@ -262,7 +262,7 @@ func TestPutsThatEndTogetherLeaveNothingBehind(t *testing.T) {
 	require.Len(t, out.Results, 10_000)
 	require.Zero(t, p.Active())
 	require.LessOrEqual(t, cap(p.ended)+cap(p.spare), 3*containers.MinCapacity)
-	require.Empty(t, p.lines.Items)
+	require.Empty(t, p.queues.Items)
 }
 
 // Of the operations of a node on a key only one at a time runs rounds.
@@ -276,7 +276,7 @@ func TestOneOperationRunsRoundsOnAKey(t *testing.T) {
 }
 
 // Members that suspect a tie one after the other are no quorum: its owner may have relied on each of them meanwhile.
-func TestSuspicionsOfDifferentMoments(t *testing.T) {
+func TestSuspicionsOutsideWindowDoNotCount(t *testing.T) {
 	for late, erased := range map[int64]bool{100: true, paxos.MaxSuspicion + 1: false} {
 		ns, cfg, p := proposerOfThree()
 		held := paxos.Vote{Ballot: paxos.Ballot{Counter: 1, Proposer: ns[2]}, Own: true, Tie: paxos.Suspect}

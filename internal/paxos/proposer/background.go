@@ -5,37 +5,37 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// collectingMost bounds how many tombstones that a sweep found are collected at once. Without it,
+// maxCollecting bounds how many tombstones that a sweep found are collected at once. Without it,
 // ten thousand would mean ten thousand questions at once, three times over. Their answers would
 // come after the operations had given up, and the next attempt would do no better.
-const collectingMost = 256
+const maxCollecting = 256
 
 // backgroundOps are operations without a caller: they erase entries that are down and
 // collect tombstones, and read keys that others are tied to. Somebody may wait for an erasure, and
 // nobody for a collect, which needs all members. So they do not share their places.
 type backgroundOps struct {
-	erasing, collecting, reading chores
+	erasing, collecting, reading backgroundQueue
 	// next is the last id that was given out. These ids have the top bit set, unlike
 	// those of callers.
 	next paxos.OpID
 }
 
-// chores are such operations of one kind.
-type chores struct {
+// backgroundQueue are such operations of one kind.
+type backgroundQueue struct {
 	// known are those that run, those that wait for others to end, and those that wait
 	// for a timer.
-	known   containers.Map[chore, struct{}]
+	known   containers.Map[backgroundKey, struct{}]
 	waiting containers.Queue[paxos.Request]
 	running int
 }
 
-// chore identifies one.
-type chore struct {
+// backgroundKey identifies one.
+type backgroundKey struct {
 	key paxos.Key
 	rev paxos.Rev
 }
 
-func (w *backgroundOps) of(k paxos.Kind) *chores {
+func (w *backgroundOps) of(k paxos.Kind) *backgroundQueue {
 	switch k {
 	case paxos.CollectTombstone:
 		return &w.collecting
@@ -51,16 +51,16 @@ const backgroundOp paxos.OpID = 1 << 63
 // sweep repeats a Settle.
 func (o *op) isRepeatable() bool { return o.id >= backgroundOp && o.req.Kind != paxos.Settle }
 
-// note adds an operation and returns whether it is new.
-func (c *chores) note(r paxos.Request) bool {
-	if _, known := c.known.Items[chore{r.Key, r.Rev}]; known {
+// add adds an operation and returns whether it is new.
+func (c *backgroundQueue) add(r paxos.Request) bool {
+	if _, known := c.known.Items[backgroundKey{r.Key, r.Rev}]; known {
 		return false
 	}
-	c.known.Set(chore{r.Key, r.Rev}, struct{}{})
+	c.known.Set(backgroundKey{r.Key, r.Rev}, struct{}{})
 	return true
 }
 
-func (c *chores) forget(r paxos.Request) { c.known.Delete(chore{r.Key, r.Rev}) }
+func (c *backgroundQueue) remove(r paxos.Request) { c.known.Delete(backgroundKey{r.Key, r.Rev}) }
 
 // collectLater begins to collect a tombstone after a pause, because this node still holds it at
 // a sweep. Nodes other than the key's primary begin after a longer pause (Attempt is 2): the
@@ -71,7 +71,7 @@ func (p *Proposer) collectLater(key paxos.Key, out *paxos.Output) {
 	if !p.IsCoordinator(key) {
 		attempt = 2
 	}
-	if p.allConnected() && p.background.collecting.note(paxos.Request{Key: key}) {
+	if p.allConnected() && p.background.collecting.add(paxos.Request{Key: key}) {
 		out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerCollect, Attempt: attempt, Key: key})
 	}
 }
@@ -80,9 +80,11 @@ func (p *Proposer) collectLater(key paxos.Key, out *paxos.Output) {
 // collected, so nothing is begun: the sweeps find the tombstones when it is back.
 func (p *Proposer) allConnected() bool { return len(p.up) >= len(p.members) }
 
-// Forget is called instead of Fire for a TimerCollect if this node's acceptor does not hold the
+// CancelCollect is called instead of Fire for a TimerCollect if this node's acceptor does not hold the
 // tombstone any more, because another node has done the work.
-func (p *Proposer) Forget(t paxos.Timer) { p.background.collecting.forget(paxos.Request{Key: t.Key}) }
+func (p *Proposer) CancelCollect(t paxos.Timer) {
+	p.background.collecting.remove(paxos.Request{Key: t.Key})
+}
 
 // collectNow begins to collect a tombstone, now or when others have ended.
 func (p *Proposer) collectNow(key paxos.Key, out *paxos.Output) {
@@ -92,10 +94,10 @@ func (p *Proposer) collectNow(key paxos.Key, out *paxos.Output) {
 
 // collectMore starts as many operations as may run.
 func (p *Proposer) collectMore(out *paxos.Output) {
-	for c := &p.background.collecting; c.running < collectingMost && !c.waiting.Empty(); {
+	for c := &p.background.collecting; c.running < maxCollecting && !c.waiting.Empty(); {
 		r := c.waiting.Pop()
 		if !p.allConnected() {
-			c.forget(r)
+			c.remove(r)
 			continue
 		}
 		p.runBackground(r, out)
@@ -104,7 +106,7 @@ func (p *Proposer) collectMore(out *paxos.Output) {
 
 // Erase erases an entry that this node found down, unless it is at it already.
 func (p *Proposer) Erase(r paxos.Request, out *paxos.Output) {
-	if p.background.erasing.note(r) {
+	if p.background.erasing.add(r) {
 		p.runBackground(r, out)
 	}
 }
@@ -123,47 +125,47 @@ func (p *Proposer) endBackground(o *op, out *paxos.Output) {
 		return
 	}
 	c := p.background.of(o.req.Kind)
-	c.forget(o.req)
+	c.remove(o.req)
 	c.running--
 	p.collectMore(out)
 }
 
 // ReadTie reads a key to see whether it still holds what others are tied to.
 func (p *Proposer) ReadTie(d paxos.Tie, out *paxos.Output) {
-	if r := (paxos.Request{Kind: paxos.Get, Key: paxos.Key(d.Subject), Rev: d.Rev}); p.background.reading.note(r) {
+	if r := (paxos.Request{Kind: paxos.Get, Key: paxos.Key(d.Subject), Rev: d.Rev}); p.background.reading.add(r) {
 		p.runBackground(r, out)
 	}
 }
 
-// hasRead takes the result of such a read. If it found a later entry, the node learns that like any
+// onTieRead takes the result of such a read. If it found a later entry, the node learns that like any
 // other.
-func (p *Proposer) hasRead(r *paxos.Request, found paxos.ResultKind) {
+func (p *Proposer) onTieRead(r *paxos.Request, found paxos.ResultKind) {
 	if r.Kind == paxos.Get && found == paxos.NotFound {
-		p.own.Gone(paxos.Tie{Kind: paxos.TieKey, Subject: string(r.Key), Rev: r.Rev})
+		p.local.Gone(paxos.Tie{Kind: paxos.TieKey, Subject: string(r.Key), Rev: r.Rev})
 	}
 }
 
-// readingMost is how many keys that others are tied to are read at once.
-const readingMost = 64
+// maxTieReads is how many keys that others are tied to are read at once.
+const maxTieReads = 64
 
 // MayReadTie says whether another ReadTie may begin now.
 func (p *Proposer) MayReadTie() bool {
-	return p.background.reading.running < readingMost && !p.lacksQuorum()
+	return p.background.reading.running < maxTieReads && !p.lacksQuorum()
 }
 
 // CollectHeld collects tombstones that this node still holds, up to most at a time: held lists them. While
 // many are under way, it leaves those of other primaries to them.
-func (p *Proposer) CollectHeld(most int, held func(most int) []paxos.Key, out *paxos.Output) {
+func (p *Proposer) CollectHeld(limit int, held func(limit int) []paxos.Key, out *paxos.Output) {
 	known := func() int { return len(p.background.collecting.known.Items) }
-	if known() >= most || !p.allConnected() {
+	if known() >= limit || !p.allConnected() {
 		return
 	}
-	for _, k := range held(most) {
-		if known() <= most/4 || known() < most && p.IsCoordinator(k) {
+	for _, k := range held(limit) {
+		if known() <= limit/4 || known() < limit && p.IsCoordinator(k) {
 			p.collectLater(k, out)
 		}
 	}
 }
 
 // MayErase says whether another erasure may begin while most run.
-func (p *Proposer) MayErase(most int) bool { return p.Erasing() < most && !p.lacksQuorum() }
+func (p *Proposer) MayErase(limit int) bool { return p.Erasing() < limit && !p.lacksQuorum() }

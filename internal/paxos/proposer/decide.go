@@ -23,9 +23,9 @@ type view struct {
 	cur paxos.Vote
 	// known says that cur is known to be chosen.
 	known bool
-	// down says that cur is live, and that one of its ties is gone or is suspected by a
+	// erasable says that cur is live, and that one of its ties is gone or is suspected by a
 	// quorum.
-	down bool
+	erasable bool
 	// suspects is how many of the quorum suspect a tie of cur.
 	suspects int
 	// collected is the highest ballot of a tombstone that any of the quorum has
@@ -37,7 +37,7 @@ type view struct {
 // based on an entry that is known to be chosen. If cur is not, it is accepted again at b
 // first, and the answer waits for that.
 func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
-	v.known = v.known && !holder(r, v.cur.Entry)
+	v.known = v.known && !isHolderPut(r, v.cur.Entry)
 	if r.Kind == paxos.Settle {
 		return decideSettle(r, b, v)
 	}
@@ -54,10 +54,10 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 		return decideTombstone(r, b, v)
 	case r.Kind == paxos.Release && cur.Rev != r.Rev:
 		return v.finish(cur, paxos.Result{Kind: paxos.Done}) // the rev is over once cur is known to be chosen
-	case v.down, r.Kind == paxos.Release && len(cur.Ties) > 0:
-		return decideDown(r, b, cur)
+	case v.erasable, r.Kind == paxos.Release && len(cur.Ties) > 0:
+		return decideErasable(r, b, cur)
 	default:
-		return v.finish(cur, answerLive(r, cur))
+		return v.finish(cur, liveResult(r, cur))
 	}
 }
 
@@ -110,9 +110,9 @@ func decideTombstone(r *paxos.Request, b paxos.Ballot, v view) decision {
 	return v.finish(cur, paxos.Result{Kind: paxos.Done})
 }
 
-// decideDown: a put replaces an entry with a failed tie; every other operation replaces
+// decideErasable: a put replaces an entry with a failed tie; every other operation replaces
 // it by a tombstone. An erasure is for one rev, and does not touch a later entry.
-func decideDown(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
+func decideErasable(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
 	tombstone := &paxos.Entry{Rev: b, Prev: cur.Rev, Tombstone: true}
 	switch r.Kind {
 	case paxos.Put:
@@ -127,17 +127,17 @@ func decideDown(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
 	return decision{result: paxos.Result{Kind: paxos.Done}}
 }
 
-func answerLive(r *paxos.Request, cur *paxos.Entry) paxos.Result {
+func liveResult(r *paxos.Request, cur *paxos.Entry) paxos.Result {
 	if r.Kind == paxos.Put || r.Kind == paxos.Get {
 		return paxos.Result{Kind: paxos.Found, Entry: cur, Mine: slices.Contains(r.Sent, cur.Rev)}
 	}
 	return paxos.Result{Kind: paxos.Done}
 }
 
-// holder says whether a put has found an entry that is tied to its own process or node, so that its caller will rely on
+// isHolderPut says whether a put has found an entry that is tied to its own process or node, so that its caller will rely on
 // it. Then cur is accepted again, even if it is known to be chosen. A member outside this quorum may hold the tombstone of
 // an erasure that began during a cut and never ended, and any later round that met it there would end the entry at once.
-func holder(r *paxos.Request, cur *paxos.Entry) bool {
+func isHolderPut(r *paxos.Request, cur *paxos.Entry) bool {
 	return cur.Live() && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Node != "" && slices.Contains(cur.Ties, g) })
 }
 
@@ -173,7 +173,7 @@ func decideRetry(r *paxos.Request, v view) (decision, bool) {
 		took := paxos.Result{Kind: paxos.Found, Mine: true, Past: true,
 			Entry: &paxos.Entry{Rev: cur.Prev, Value: r.Value, Ties: r.Ties}}
 		return v.finish(cur, took), true
-	case v.down && r.Earlier.Contains(cur.Rev) && cur.Value == r.Value:
+	case v.erasable && r.Earlier.Contains(cur.Rev) && cur.Value == r.Value:
 		// cur may be the entry of an earlier attempt. To replace it would put the value twice.
 		return indeterminate, true
 	}

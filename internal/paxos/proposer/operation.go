@@ -29,26 +29,26 @@ type op struct {
 	req   paxos.Request
 	phase phase
 	round uint64
-	// asked is the question of this round, which is sent again to members that are
+	// message is the question of this round, which is sent again to members that are
 	// silent, and since is when it was sent first.
-	asked paxos.Body
-	since int64
+	message paxos.Body
+	since   int64
 	// resends counts how often that was done.
 	resends int
 	// choice is that of the members that a get asked; 0 if it has asked all.
 	choice int
 	// differs says that a member holds another entry than the own acceptor, so a brief question is no use.
 	differs bool
-	// straight says that it asks only members that are connected. A quorum of them has then heard of this
+	// direct says that it asks only members that are connected. A quorum of them has then heard of this
 	// node lately, and will not suspect what is tied to it soon: its owner relies on that. aside says that
 	// it waits for them out of the line of its key.
-	straight, aside bool
+	direct, parked bool
 	// lost counts the rounds lost to higher ballots.
 	lost int
-	// holds says that this op may run rounds on its key, which only one op of a node may
+	// ownsKey says that this op may run rounds on its key, which only one op of a node may
 	// do. turn says that it has, or waits for, a turn from the key's primary.
-	holds, turn bool
-	granted     bool
+	ownsKey, turn bool
+	granted       bool
 
 	// triedFast says that it has tried a fast put.
 	triedFast bool
@@ -73,9 +73,9 @@ type op struct {
 	// collects counts the rounds that a collect needed to bring the members to one
 	// ballot.
 	collects int
-	// first is the memory of req.Sent, and line that of the line of its key: both rarely hold more than one.
-	first [1]paxos.Rev
-	line  [1]*op
+	// sentBuf is the memory of req.Sent, and line that of the line of its key: both rarely hold more than one.
+	sentBuf  [1]paxos.Rev
+	queueBuf [1]*op
 }
 
 // clear makes an operation that has ended ready for another one. Its tallies keep their
@@ -88,8 +88,8 @@ func (o *op) clear() {
 	*o = op{answers: o.answers, promises: o.promises, inspected: o.inspected, accepts: o.accepts}
 }
 
-// silent lists the members that have not answered this round's question.
-func (o *op) silent() []paxos.NodeID {
+// unanswered lists the members that have not answered this round's question.
+func (o *op) unanswered() []paxos.NodeID {
 	switch o.phase {
 	case querying:
 		return o.answers.Unanswered()
@@ -121,7 +121,7 @@ func (p *Proposer) view(o *op) view {
 	if v.cur.Entry == nil {
 		return v
 	}
-	quorum, fresh := p.cfg.Quorum(), max(p.steady-o.opened, p.now-o.openedAt) <= p.suspicion
+	quorum, fresh := p.cfg.Quorum(), max(p.monotonic-o.opened, p.now-o.openedAt) <= p.suspicion
 	own, gone := 0, false
 	judge := func(s paxos.TieState, counts bool) {
 		gone = gone || s == paxos.Gone
@@ -139,7 +139,7 @@ func (p *Proposer) view(o *op) view {
 	})
 	o.inspected.Each(func(_ paxos.NodeID, s *paxos.TieState) { judge(*s, true) })
 	v.known = own >= quorum
-	v.down = v.cur.Entry.Live() && (gone || v.suspects >= quorum && (o.tie > 0 || len(suspectableTies(v.cur.Entry)) == 1))
+	v.erasable = v.cur.Entry.Live() && (gone || v.suspects >= quorum && (o.tie > 0 || len(suspectableTies(v.cur.Entry)) == 1))
 	return v
 }
 
@@ -152,9 +152,9 @@ func suspectableTies(e *paxos.Entry) []paxos.Tie {
 // whatever the ballot at which it is held.
 func holdsEntry(v paxos.Vote, e *paxos.Entry) bool { return v.Entry.Live() && v.Entry.Rev == e.Rev }
 
-// strangers lists the promisers that do not hold cur. They are asked what they know about
+// promisersWithout lists the promisers that do not hold cur. They are asked what they know about
 // its ties.
-func (o *op) strangers(cur *paxos.Entry) []paxos.NodeID {
+func (o *op) promisersWithout(cur *paxos.Entry) []paxos.NodeID {
 	var s []paxos.NodeID
 	o.promises.Each(func(from paxos.NodeID, p *paxos.Promise) {
 		if !holdsEntry(p.Vote, cur) {
@@ -164,25 +164,25 @@ func (o *op) strangers(cur *paxos.Entry) []paxos.NodeID {
 	return s
 }
 
-// enter puts an operation in the line of its key. Only the first one there may run rounds.
-func (p *Proposer) enter(o *op, out *paxos.Output) {
-	if o.aside {
+// enqueue puts an operation in the line of its key. Only the first one there may run rounds.
+func (p *Proposer) enqueue(o *op, out *paxos.Output) {
+	if o.parked {
 		p.unpark(o)
 	}
-	l := p.lines.Items[o.req.Key]
+	l := p.queues.Items[o.req.Key]
 	if l == nil {
-		l = o.line[:0]
+		l = o.queueBuf[:0]
 	}
 	l = append(l, o)
-	p.lines.Set(o.req.Key, l)
+	p.queues.Set(o.req.Key, l)
 	if len(l) == 1 {
-		o.holds = true
+		o.ownsKey = true
 		p.prepare(o, out)
 		return
 	}
 	p.cancelRequest(o)
 	o.phase = waiting
-	p.noteBehind(o, 1)
+	p.countQueued(o, 1)
 }
 
 // park lets the others in its line go first while an operation waits for connections that they do not
@@ -190,13 +190,13 @@ func (p *Proposer) enter(o *op, out *paxos.Output) {
 func (p *Proposer) park(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	if o.turn {
-		p.giveBackTurn(o, out)
+		p.releaseTurn(o, out)
 	}
-	others := p.leave(o)
-	o.phase, o.holds = waiting, false
-	p.noteBehind(o, 1)
-	o.aside = true
-	p.pause(o, awaiting, out)
+	others := p.dequeue(o)
+	o.phase, o.ownsKey = waiting, false
+	p.countQueued(o, 1)
+	o.parked = true
+	p.backOff(o, maxBackoffAttempt, out)
 	if others {
 		p.startFirst(o.req.Key, out)
 	}
@@ -204,35 +204,35 @@ func (p *Proposer) park(o *op, out *paxos.Output) {
 
 // unpark ends the time aside.
 func (p *Proposer) unpark(o *op) {
-	p.noteBehind(o, -1)
-	o.aside = false
+	p.countQueued(o, -1)
+	o.parked = false
 }
 
-// leave takes an operation out of the line of its key, and returns whether others were in it.
-func (p *Proposer) leave(o *op) (others bool) {
-	l := p.lines.Items[o.req.Key]
+// dequeue takes an operation out of the line of its key, and returns whether others were in it.
+func (p *Proposer) dequeue(o *op) (others bool) {
+	l := p.queues.Items[o.req.Key]
 	i := slices.Index(l, o)
 	if i < 0 {
 		return false
 	}
-	if !o.holds {
-		p.noteBehind(o, -1)
+	if !o.ownsKey {
+		p.countQueued(o, -1)
 	}
 	switch {
 	case len(l) == 1:
-		p.lines.Delete(o.req.Key)
+		p.queues.Delete(o.req.Key)
 	case i == 0: // as a rule, and a line may be very long
 		l[0] = nil
-		p.lines.Set(o.req.Key, l[1:])
+		p.queues.Set(o.req.Key, l[1:])
 	default:
-		p.lines.Set(o.req.Key, slices.Delete(l, i, i+1))
+		p.queues.Set(o.req.Key, slices.Delete(l, i, i+1))
 	}
 	return len(l) > 1
 }
 
 // first is the first operation in the line of a key, or nil.
 func (p *Proposer) first(key paxos.Key) *op {
-	if l := p.lines.Items[key]; len(l) > 0 {
+	if l := p.queues.Items[key]; len(l) > 0 {
 		return l[0]
 	}
 	return nil
@@ -240,17 +240,17 @@ func (p *Proposer) first(key paxos.Key) *op {
 
 // startFirst lets the first operation in a line run rounds, unless it does already.
 func (p *Proposer) startFirst(key paxos.Key, out *paxos.Output) {
-	if o := p.first(key); o != nil && !o.holds {
-		p.noteBehind(o, -1)
-		o.holds = true
+	if o := p.first(key); o != nil && !o.ownsKey {
+		p.countQueued(o, -1)
+		o.ownsKey = true
 		p.prepare(o, out)
 	}
 }
 
-// noteBehind changes the count of operations that wait in a line, or aside.
-func (p *Proposer) noteBehind(o *op, n int) {
+// countQueued changes the count of operations that wait in a line, or aside.
+func (p *Proposer) countQueued(o *op, n int) {
 	if o.id < backgroundOp {
-		p.behind += n
+		p.queued += n
 	}
 }
 
@@ -268,14 +268,14 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 	o.phase = waiting
 	o.lost++
 	if o.lost >= 3 && !o.turn {
-		p.askTurn(o, out)
+		p.requestTurn(o, out)
 		return
 	}
-	p.pause(o, o.lost, out)
+	p.backOff(o, o.lost, out)
 }
 
-// pause arms the timer that starts the next round.
-func (p *Proposer) pause(o *op, attempt int, out *paxos.Output) {
+// backOff arms the timer that starts the next round.
+func (p *Proposer) backOff(o *op, attempt int, out *paxos.Output) {
 	o.round = p.counter.Draw(p.now)
 	p.round.Set(o.round, o)
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerBackoff, Attempt: attempt, Op: o.id, Round: o.round})
@@ -296,7 +296,7 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 	}
 	beaten := o.phase == waiting || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
 		o.phase == fastAccepting && o.plan.propose.Prev.Less(x.Entry.Rev) // not the news of what it replaces
-	if o.holds && o.req.Kind == paxos.Put && beaten {
+	if o.ownsKey && o.req.Kind == paxos.Put && beaten {
 		p.query(o, out)
 	}
 }
@@ -310,5 +310,5 @@ func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Outpu
 			return
 		}
 	}
-	p.open(o, out)
+	p.startRound(o, out)
 }

@@ -23,10 +23,10 @@ type Proposer struct {
 	now int64
 	// ahead is how far this node's clock is ahead of those of a quorum, in milliseconds.
 	ahead int64
-	// steady is the time on a clock that never jumps: see clock.
-	steady int64
-	trips  rttEstimator
-	cfg    *paxos.Config
+	// monotonic is the time on a clock that never jumps: see clock.
+	monotonic int64
+	rtt       rttEstimator
+	cfg       *paxos.Config
 	// members are the members in cfg; home is this node among them, zero if it has no
 	// seat, and others are the rest.
 	members, others []paxos.NodeID
@@ -37,34 +37,34 @@ type Proposer struct {
 	reached []paxos.NodeID
 	ops     containers.Map[paxos.OpID, *op]
 	round   containers.Map[uint64, *op]
-	// lines are the operations that want to run rounds, by their keys.
-	lines containers.Map[paxos.Key, []*op]
-	// looks are questions whose first look at who is silent is to come, and gets are those that may not have asked
+	// queues are the operations that want to run rounds, by their keys.
+	queues containers.Map[paxos.Key, []*op]
+	// firstChecks are questions whose first look at who is silent is to come, and gets are those that may not have asked
 	// all members.
-	looks, gets containers.Queue[question]
+	firstChecks, gets containers.Queue[pendingRequest]
 	// ended are the operations that ended in this input, which may still be in use; spare
 	// are those of earlier ones, to be used again.
 	ended []*op
 	spare containers.FreeList[op]
-	// behind is how many of the callers' operations stand in them and are not the
+	// queued is how many of the callers' operations stand in them and are not the
 	// first.
-	behind      int
+	queued      int
 	turns       map[paxos.Key]*turns
 	background  backgroundOps
-	burials     collectQueue
+	collects    collectQueue
 	settlements settlements
-	pauses      paxos.Delays
+	delays      paxos.Delays
 	// suspicion is Timing.Suspicion.
 	suspicion  int64
 	mayPutFast func(*paxos.Request) bool
-	// own may be nil.
-	own OwnAcceptor
+	// local may be nil.
+	local LocalAcceptor
 }
 
 // NewProposer makes a proposer for a life of a node. All parts of the node share one
 // counter.
-func NewProposer(life paxos.NodeID, counter *paxos.Counter) *Proposer {
-	return &Proposer{id: life, counter: counter, cfg: &paxos.Config{}, suspicion: paxos.MaxSuspicion,
+func NewProposer(id paxos.NodeID, counter *paxos.Counter) *Proposer {
+	return &Proposer{id: id, counter: counter, cfg: &paxos.Config{}, suspicion: paxos.MaxSuspicion,
 		turns:      make(map[paxos.Key]*turns),
 		background: backgroundOps{next: backgroundOp}}
 }
@@ -73,15 +73,15 @@ func NewProposer(life paxos.NodeID, counter *paxos.Counter) *Proposer {
 // on their key.
 func (p *Proposer) Active() int {
 	b := &p.background
-	return len(p.ops.Items) - b.erasing.running - b.collecting.running - b.reading.running - p.settlements.running - p.behind
+	return len(p.ops.Items) - b.erasing.running - b.collecting.running - b.reading.running - p.settlements.running - p.queued
 }
 
 // Start begins an operation. Its id must be below 1<<63 and not in use.
 func (p *Proposer) Start(id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	o := p.spare.Take()
-	o.id, o.req, o.straight = id, r, r.NeedsDirectQuorum()
+	o.id, o.req, o.direct = id, r, r.NeedsDirectQuorum()
 	if r.Sent == nil {
-		o.req.Sent = o.first[:0]
+		o.req.Sent = o.sentBuf[:0]
 	}
 	p.counter.Observe(paxos.Ballot{Counter: max(r.Window.From, r.Earlier.To)})
 	p.ops.Set(id, o)
@@ -94,7 +94,7 @@ func (p *Proposer) begin(o *op, out *paxos.Output) {
 	case p.cfg.Epoch == 0:
 		o.phase = waiting
 	case o.req.Changes():
-		p.enter(o, out)
+		p.enqueue(o, out)
 	default:
 		p.query(o, out)
 	}
@@ -112,7 +112,7 @@ func (p *Proposer) Cancel(id paxos.OpID, out *paxos.Output) (sent bool) {
 	sent = p.Sent(id)
 	if o := p.ops.Items[id]; o != nil {
 		p.end(o, out)
-		if p.leave(o) {
+		if p.dequeue(o) {
 			p.startFirst(o.req.Key, out)
 		}
 		if sent {
@@ -149,9 +149,9 @@ func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 		}
 		p.cancelRequest(o)
 		switch {
-		case o.holds:
+		case o.ownsKey:
 			p.prepare(o, out)
-		case !slices.Contains(p.lines.Items[o.req.Key], o):
+		case !slices.Contains(p.queues.Items[o.req.Key], o):
 			p.begin(o, out)
 		case p.first(o.req.Key) == o:
 			p.startFirst(o.req.Key, out) // the put before it ended with its cluster
@@ -167,7 +167,7 @@ func (p *Proposer) leaveCluster(out *paxos.Output) {
 		if len(o.req.Sent) > 0 {
 			out.Results = append(out.Results, paxos.Result{Op: o.id, Kind: paxos.Indeterminate})
 			p.end(o, out)
-			p.leave(o)
+			p.dequeue(o)
 		}
 	}
 }
@@ -182,12 +182,12 @@ func (p *Proposer) follow(cfg *paxos.Config) {
 			p.others = append(p.others, n)
 		}
 	}
-	if p.trips.choice = 1 + slices.Index(p.members, p.localMember); p.localMember.IsZero() {
-		p.trips.choice = 1 + int(p.id.Incarnation%1024)
+	if p.rtt.choice = 1 + slices.Index(p.members, p.localMember); p.localMember.IsZero() {
+		p.rtt.choice = 1 + int(p.id.Incarnation%1024)
 	}
-	p.burials.forget()
-	p.trips.follow(p.others, cfg.Quorum()-len(p.members)+len(p.others))
-	p.trips.connect(p.reached)
+	p.collects.reset()
+	p.rtt.follow(p.others, cfg.Quorum()-len(p.members)+len(p.others))
+	p.rtt.connect(p.reached)
 }
 
 // SetUp sets the connected members, including this node if it is one.
@@ -199,7 +199,7 @@ func (p *Proposer) SetUp(up []paxos.NodeID) {
 // Reach sets the members that this node reaches: the connected ones, and those to which it has relays.
 func (p *Proposer) Reach(ns []paxos.NodeID) {
 	p.reached = ns
-	p.trips.connect(ns)
+	p.rtt.connect(ns)
 }
 
 // finish ends an operation with a result, but only once: serve may reach an operation
@@ -210,7 +210,7 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	}
 	r.Op = o.id
 	if o.id >= backgroundOp {
-		p.hasRead(&o.req, r.Kind)
+		p.onTieRead(&o.req, r.Kind)
 		defer p.endBackground(o, out)
 	} else {
 		out.Results = append(out.Results, r)
@@ -222,7 +222,7 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 		out.Learned = append(out.Learned, paxos.Learned{Cluster: p.cfg.Cluster, Key: o.req.Key, Entry: r.Entry, Found: !r.Mine})
 	}
 	p.end(o, out)
-	if !p.leave(o) {
+	if !p.dequeue(o) {
 		return
 	}
 	if r.Kind == paxos.Found && len(r.Entry.Ties) == 0 {
@@ -236,7 +236,7 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 // put of these can still take effect.
 func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	var rest []*op
-	for _, o := range p.lines.Items[key] {
+	for _, o := range p.queues.Items[key] {
 		if o.req.Kind != paxos.Put && o.req.Kind != paxos.Get || o.id >= backgroundOp {
 			rest = append(rest, o)
 			continue
@@ -244,13 +244,13 @@ func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 		r := decide(&o.req, paxos.Ballot{}, view{cur: paxos.Vote{Ballot: o.ballot, Entry: e}, known: true}).result
 		r.Op = o.id
 		out.Results = append(out.Results, r)
-		if !o.holds {
-			p.noteBehind(o, -1)
+		if !o.ownsKey {
+			p.countQueued(o, -1)
 		}
 		p.end(o, out)
 	}
-	if p.lines.Delete(key); len(rest) > 0 {
-		p.lines.Set(key, rest)
+	if p.queues.Delete(key); len(rest) > 0 {
+		p.queues.Set(key, rest)
 	}
 }
 
@@ -258,11 +258,11 @@ func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 func (p *Proposer) end(o *op, out *paxos.Output) {
 	p.ops.Delete(o.id)
 	p.cancelRequest(o)
-	if o.aside {
+	if o.parked {
 		p.unpark(o)
 	}
 	if o.turn {
-		p.giveBackTurn(o, out)
+		p.releaseTurn(o, out)
 	}
 	o.phase = ended
 	p.ended = append(p.ended, o)
@@ -281,11 +281,11 @@ func (p *Proposer) reuse() {
 	}
 }
 
-// OwnAcceptor is that of the proposer's node. Where it can answer at once, the
+// LocalAcceptor is that of the proposer's node. Where it can answer at once, the
 // proposer calls it, which costs less than the two messages that a call stands for. Where the
 // answer has to wait for a disk, or both are not in one epoch, the methods return false, and the
 // proposer sends a message.
-type OwnAcceptor interface {
+type LocalAcceptor interface {
 	// Promise, Vote and Read stand for a Prepare, an Accept and a Query.
 	Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool)
 	Vote(m paxos.Accept, out *paxos.Output) bool
@@ -295,13 +295,13 @@ type OwnAcceptor interface {
 }
 
 // Join makes the proposer a part of a node.
-func (p *Proposer) Join(own OwnAcceptor, t paxos.Timing) {
-	p.own, p.pauses, p.suspicion, p.trips.patience = own, t.Delays, t.Suspicion, t.Delays.RelayAfter
+func (p *Proposer) Join(local LocalAcceptor, t paxos.Timing) {
+	p.local, p.delays, p.suspicion, p.rtt.minSlack = local, t.Delays, t.Suspicion, t.Delays.RelayAfter
 }
 
 // SetTime begins an input. now is in milliseconds since 1970 UTC, and steady is the time on a clock that never jumps.
-func (p *Proposer) SetTime(now, steady int64) {
-	p.now, p.steady = now, steady
+func (p *Proposer) SetTime(now, monotonic int64) {
+	p.now, p.monotonic = now, monotonic
 	p.reuse()
 }
 
@@ -314,14 +314,14 @@ func (p *Proposer) ID() paxos.NodeID { return p.id }
 // Config is the configuration that the proposer follows.
 func (p *Proposer) Config() *paxos.Config { return p.cfg }
 
-// Heard notes that a message of another node came, to measure how long members take to answer. own says that it came
+// RecordArrival notes that a message of another node came, to measure how long members take to answer. own says that it came
 // over the own connection to that node, and not through a relay.
-func (p *Proposer) Heard(env *paxos.Envelope, own bool) {
-	p.trips.heard(p.steady, env.From, roundOf(env.Body), own)
+func (p *Proposer) RecordArrival(env *paxos.Envelope, direct bool) {
+	p.rtt.onArrival(p.monotonic, env.From, roundOf(env.Body), direct)
 }
 
 // RoundTrip is how many microseconds a member takes to answer; 0 if that was not measured.
-func (p *Proposer) RoundTrip(member string) int64 { return p.trips.of(member) }
+func (p *Proposer) RoundTrip(member string) int64 { return p.rtt.of(member) }
 
 // Erasing is how many erasures run.
 func (p *Proposer) Erasing() int { return p.background.erasing.running }

@@ -6,9 +6,9 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 func (p *Proposer) query(o *op, out *paxos.Output) {
 	o.answers.Start(p.members, p.cfg.Quorum())
 	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now)}, p.members
-	few := p.own != nil && p.localMember.IsZero()
-	if p.own != nil {
-		if a, ok := p.own.Read(q); ok {
+	few := p.local != nil && p.localMember.IsZero()
+	if p.local != nil {
+		if a, ok := p.local.Read(q); ok {
 			o.answers.Yes(p.localMember, a)
 			to, few = p.others, a.Vote.Own
 			if few && o.req.Kind == paxos.Get && a.Vote.Entry.Live() && !o.differs {
@@ -17,14 +17,14 @@ func (p *Proposer) query(o *op, out *paxos.Output) {
 		}
 	}
 	if o.choice = 0; few && o.req.Kind == paxos.Get && !o.differs {
-		to = p.few(o, q.Round, to)
+		to = p.firstTargets(o, q.Round, to)
 	}
 	p.sendRequest(o, querying, q.Round, to, q, out)
 }
 
-// hear counts an answer to a query. One that leaves out its entry is for that of the own acceptor if it names the same
+// onAnswer counts an answer to a query. One that leaves out its entry is for that of the own acceptor if it names the same
 // ballot. Otherwise all members are asked again, for their entries.
-func (p *Proposer) hear(o *op, from paxos.NodeID, m *paxos.Answer, out *paxos.Output) {
+func (p *Proposer) onAnswer(o *op, from paxos.NodeID, m *paxos.Answer, out *paxos.Output) {
 	if m.Vote.LeftOut() {
 		own := o.answers.Of(p.localMember)
 		if own == nil || own.Vote.Ballot != m.Vote.Ballot {
@@ -35,11 +35,11 @@ func (p *Proposer) hear(o *op, from paxos.NodeID, m *paxos.Answer, out *paxos.Ou
 		m.Vote.Entry = own.Vote.Entry
 	}
 	o.answers.Yes(from, *m)
-	p.answered(o, out)
+	p.evaluateAnswers(o, out)
 }
 
-// answered evaluates the answers to a query so far.
-func (p *Proposer) answered(o *op, out *paxos.Output) {
+// evaluateAnswers evaluates the answers to a query so far.
+func (p *Proposer) evaluateAnswers(o *op, out *paxos.Output) {
 	if o.req.Kind == paxos.CollectTombstone {
 		if o.answers.Answered() {
 			p.collect(o, out)
@@ -49,7 +49,7 @@ func (p *Proposer) answered(o *op, out *paxos.Output) {
 	switch r, v := read(p.cfg.Quorum(), &o.answers); {
 	case r == undecided:
 		if o.answers.Outcome() == paxos.Reached {
-			p.askRest(o, out)
+			p.queryRest(o, out)
 		}
 	case o.req.Kind == paxos.Put:
 		p.onRetryQuery(o, r, v, out)
@@ -62,7 +62,7 @@ func (p *Proposer) answered(o *op, out *paxos.Output) {
 	case r == readNone:
 		p.finish(o, paxos.Result{Kind: paxos.NotFound, Entry: v.Entry, Floor: floorOf(&o.answers)}, out)
 	default:
-		p.open(o, out)
+		p.startRound(o, out)
 	}
 }
 
@@ -140,7 +140,7 @@ func (p *Proposer) collect(o *op, out *paxos.Output) {
 	case collectable:
 		p.send(paxos.Collect{Key: o.req.Key, Ballot: at}, out, p.members...)
 	case finish && o.collects < 3:
-		p.open(o, out)
+		p.startRound(o, out)
 		return
 	}
 	p.finish(o, paxos.Result{Kind: paxos.Done}, out)
@@ -153,14 +153,14 @@ func (p *Proposer) collect(o *op, out *paxos.Output) {
 // that, because nobody may ever use the key again.
 func collecting(quorum int, t *paxos.Tally[paxos.Answer]) (at paxos.Ballot, collectable, finish bool) {
 	var highest paxos.Vote
-	stone := false
+	hasTombstone := false
 	t.Each(func(_ paxos.NodeID, a *paxos.Answer) {
 		if highest.Ballot.Less(a.Vote.Ballot) {
 			highest = a.Vote
 		}
-		stone = stone || a.Vote.Entry != nil && a.Vote.Entry.Tombstone
+		hasTombstone = hasTombstone || a.Vote.Entry != nil && a.Vote.Entry.Tombstone
 	})
-	if !stone {
+	if !hasTombstone {
 		return paxos.Ballot{}, false, false
 	}
 	same, votes := true, 0

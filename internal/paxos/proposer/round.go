@@ -8,10 +8,10 @@ func (p *Proposer) sendRequest(o *op, ph phase, round uint64, to []paxos.NodeID,
 		p.cancelRequest(o)
 		p.round.Set(round, o)
 	}
-	o.phase, o.round, o.asked, o.since, o.resends = ph, round, m, p.steady, 0
-	p.trips.ask(p.steady, round, to)
-	p.sendQuestion(o, out, to...)
-	if !p.planLook(o) {
+	o.phase, o.round, o.message, o.since, o.resends = ph, round, m, p.monotonic, 0
+	p.rtt.startSample(p.monotonic, round, to)
+	p.sendMessage(o, out, to...)
+	if !p.scheduleFirstCheck(o) {
 		out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerResend, Attempt: 1, Op: o.id, Round: round})
 	}
 }
@@ -24,10 +24,10 @@ func (p *Proposer) cancelRequest(o *op) {
 	}
 }
 
-// sendQuestion sends members the question of this round.
-func (p *Proposer) sendQuestion(o *op, out *paxos.Output, to ...paxos.NodeID) {
+// sendMessage sends members the question of this round.
+func (p *Proposer) sendMessage(o *op, out *paxos.Output, to ...paxos.NodeID) {
 	for _, n := range to {
-		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: o.asked, Direct: o.straight})
+		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: o.message, Direct: o.direct})
 	}
 }
 
@@ -38,13 +38,13 @@ func (p *Proposer) send(m paxos.Body, out *paxos.Output, to ...paxos.NodeID) {
 	}
 }
 
-// open starts a round for an operation, now or when its turn in the line of its key
+// startRound starts a round for an operation, now or when its turn in the line of its key
 // comes.
-func (p *Proposer) open(o *op, out *paxos.Output) {
-	if o.holds {
+func (p *Proposer) startRound(o *op, out *paxos.Output) {
+	if o.ownsKey {
 		p.prepare(o, out)
 	} else {
-		p.enter(o, out)
+		p.enqueue(o, out)
 	}
 }
 
@@ -55,14 +55,14 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 		return
 	}
 	if p.lacksQuorum() {
-		p.await(o, out)
+		p.awaitQuorum(o, out)
 		return
 	}
 	o.promises.Start(p.members, p.cfg.Quorum())
 	o.inspected.Start(nil, 0)
 	o.tie = 0
-	o.ballot, o.opened, o.openedAt = paxos.Ballot{Counter: p.counter.Draw(p.now), Proposer: p.id}, p.steady, p.now
-	if !p.fast(o, out) {
+	o.ballot, o.opened, o.openedAt = paxos.Ballot{Counter: p.counter.Draw(p.now), Proposer: p.id}, p.monotonic, p.now
+	if !p.tryFast(o, out) {
 		p.sendRequest(o, preparing, o.ballot.Counter, p.members, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
 	}
 }
@@ -72,29 +72,29 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 func (p *Proposer) lacksQuorum() bool { return len(p.reached) > 0 && len(p.reached) < p.cfg.Quorum() }
 
 // lacksDirectQuorum says whether an operation that asks straight has too few members to ask.
-func (p *Proposer) lacksDirectQuorum(o *op) bool { return o.straight && len(p.up) < p.cfg.Quorum() }
+func (p *Proposer) lacksDirectQuorum(o *op) bool { return o.direct && len(p.up) < p.cfg.Quorum() }
 
-// await looks again later whether there is a quorum. An operation without a caller ends: a sweep
+// awaitQuorum looks again later whether there is a quorum. An operation without a caller ends: a sweep
 // begins it again.
-func (p *Proposer) await(o *op, out *paxos.Output) {
+func (p *Proposer) awaitQuorum(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	o.phase = waiting
 	if o.isRepeatable() {
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 		return
 	}
-	p.pause(o, awaiting, out)
+	p.backOff(o, maxBackoffAttempt, out)
 }
 
-// awaiting is the attempt that has the longest pauses.
-const awaiting = 16
+// maxBackoffAttempt is the attempt that has the longest pauses.
+const maxBackoffAttempt = 16
 
-// promised handles the promises of a quorum. First the members that do not hold the entry
+// onPromiseQuorum handles the promises of a quorum. First the members that do not hold the entry
 // are asked about its ties; then the table decides.
-func (p *Proposer) promised(o *op, out *paxos.Output) {
+func (p *Proposer) onPromiseQuorum(o *op, out *paxos.Output) {
 	v := p.view(o)
-	if v.cur.Entry.Live() && len(v.cur.Entry.Ties) > 0 && !v.down {
-		if s := o.strangers(v.cur.Entry); len(s) > 0 {
+	if v.cur.Entry.Live() && len(v.cur.Entry.Ties) > 0 && !v.erasable {
+		if s := o.promisersWithout(v.cur.Entry); len(s) > 0 {
 			p.inspect(o, s, v.cur.Entry.Ties, out)
 			return
 		}
@@ -102,14 +102,14 @@ func (p *Proposer) promised(o *op, out *paxos.Output) {
 			return
 		}
 	}
-	p.judge(o, out)
+	p.inspectOrDecide(o, out)
 }
 
-// judge has the table decide. If a quorum suspects an entry with several ties, those who promised are asked about one after
+// inspectOrDecide has the table decide. If a quorum suspects an entry with several ties, those who promised are asked about one after
 // the other before that.
-func (p *Proposer) judge(o *op, out *paxos.Output) {
+func (p *Proposer) inspectOrDecide(o *op, out *paxos.Output) {
 	v := p.view(o)
-	if e := v.cur.Entry; e.Live() && !v.down && (o.tie > 0 || v.suspects >= p.cfg.Quorum()) {
+	if e := v.cur.Entry; e.Live() && !v.erasable && (o.tie > 0 || v.suspects >= p.cfg.Quorum()) {
 		if ties := suspectableTies(e); o.tie < len(ties) {
 			var promisers []paxos.NodeID
 			o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) { promisers = append(promisers, n) })
@@ -149,8 +149,8 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 		paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}, out)
 }
 
-// chosen: a quorum accepted the ballot, so its entry is chosen.
-func (p *Proposer) chosen(o *op, out *paxos.Output) {
+// onChosen: a quorum accepted the ballot, so its entry is chosen.
+func (p *Proposer) onChosen(o *op, out *paxos.Output) {
 	e := o.plan.propose
 	p.send(paxos.Chosen{Key: o.req.Key, Ballot: o.ballot}, out, p.members...)
 	if e.Tombstone {
@@ -176,16 +176,16 @@ func (p *Proposer) chosen(o *op, out *paxos.Output) {
 // be wasted.
 func (p *Proposer) PutFast(may func(*paxos.Request) bool) { p.mayPutFast = may }
 
-// fast makes a new round a fast put or erasure, if one is allowed. An operation tries that only once.
-func (p *Proposer) fast(o *op, out *paxos.Output) bool {
+// tryFast makes a new round a fast put or erasure, if one is allowed. An operation tries that only once.
+func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 	if o.req.Kind == paxos.Settle || o.req.Window.Expired(o.ballot) {
 		return false
 	}
 	if !o.req.Changes() || o.req.IsRetry() || o.triedFast || p.localMember.IsZero() || p.cfg.Quorum() != 2 || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
 		return false
 	}
-	if p.own != nil {
-		if m, ok := p.own.Promise(o.req.Key, o.ballot, out); ok {
+	if p.local != nil {
+		if m, ok := p.local.Promise(o.req.Key, o.ballot, out); ok {
 			o.promises.Yes(p.localMember, m)
 			p.sendEntry(o, out)
 			return true
@@ -205,8 +205,8 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	v := p.view(o)
 	// One suspicion ends nothing. So the others vote only if they share it. With several ties they might suspect
 	// another one.
-	suspects := v.suspects > 0 && !v.down && o.req.Kind != paxos.Release && len(suspectableTies(v.cur.Entry)) == 1
-	v.down = v.down || suspects
+	suspects := v.suspects > 0 && !v.erasable && o.req.Kind != paxos.Release && len(suspectableTies(v.cur.Entry)) == 1
+	v.erasable = v.erasable || suspects
 	o.plan = decide(&o.req, o.ballot, v)
 	e := o.plan.propose
 	switch {
@@ -234,13 +234,13 @@ func (p *Proposer) suspected(env *paxos.Envelope, key paxos.Key, out *paxos.Outp
 	if o == nil || o.phase != fastAccepting || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
 		return
 	}
-	if m, ok := o.asked.(paxos.Prepare); ok && m.Suspects() {
+	if m, ok := o.message.(paxos.Prepare); ok && m.Suspects() {
 		p.prepare(o, out)
 	}
 }
 
-// answeredFast continues after a member answered a fast put without a vote.
-func (p *Proposer) answeredFast(o *op, out *paxos.Output) {
+// onFastNonVote continues after a member answered a fast put without a vote.
+func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
 	switch {
 	case !o.promises.Answered():
 		// One round trip has passed. The others may still vote, or be away. Who does not share a suspicion
@@ -259,7 +259,7 @@ func (p *Proposer) answeredFast(o *op, out *paxos.Output) {
 		return
 	}
 	// The ballot never carries another entry.
-	if v.cur.Entry.Live() && !v.down {
+	if v.cur.Entry.Live() && !v.erasable {
 		p.lose(o, out) // that entry is about to be chosen
 	} else {
 		p.prepare(o, out)
@@ -271,12 +271,12 @@ func (p *Proposer) answeredFast(o *op, out *paxos.Output) {
 func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
 	m := paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}
 	// Who does not share a suspicion only promises. Tombstones are sent again by the burials.
-	if q, ok := o.asked.(paxos.Prepare); ok && q.Suspects() && !m.Entry.Tombstone {
+	if q, ok := o.message.(paxos.Prepare); ok && q.Suspects() && !m.Entry.Tombstone {
 		p.send(m, out, o.promises.Unanswered()...)
 	}
-	if o.promises.Count() == 2 && p.own != nil && p.own.Vote(m, out) {
+	if o.promises.Count() == 2 && p.local != nil && p.local.Vote(m, out) {
 		o.voted = true
-		p.chosen(o, out)
+		p.onChosen(o, out)
 		return
 	}
 	o.accepts.Start(p.members, p.cfg.Quorum())
@@ -284,7 +284,7 @@ func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
 	p.sendRequest(o, accepting, o.ballot.Counter, nil, m, out)
 	o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) {
 		if n != by {
-			p.sendQuestion(o, out, n)
+			p.sendMessage(o, out, n)
 		}
 	})
 }
@@ -294,12 +294,12 @@ func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
 func (p *Proposer) Step(env paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
 	case paxos.TurnRequest:
-		p.turnRequest(env.From, m, out)
+		p.onTurnRequest(env.From, m, out)
 	case paxos.TurnDone:
-		p.turnDone(env.From, m, out)
+		p.onTurnDone(env.From, m, out)
 	default:
 		if env.To == p.id {
-			p.answer(&env, out)
+			p.onReply(&env, out)
 		}
 	}
 }
@@ -314,41 +314,41 @@ func (p *Proposer) route(env *paxos.Envelope, round uint64) *op {
 	return p.round.Items[round]
 }
 
-// balloted finds the operation that is in a round at a ballot, in any phase.
-func (p *Proposer) balloted(env *paxos.Envelope, b paxos.Ballot) *op {
+// routeBallot finds the operation that is in a round at a ballot, in any phase.
+func (p *Proposer) routeBallot(env *paxos.Envelope, b paxos.Ballot) *op {
 	if o := p.route(env, b.Counter); o != nil && o.ballot == b {
 		return o
 	}
 	return nil
 }
 
-func (p *Proposer) answer(env *paxos.Envelope, out *paxos.Output) {
+func (p *Proposer) onReply(env *paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
 	case paxos.Answer:
 		if o := p.route(env, m.Round); o != nil && o.phase == querying && m.Key == o.req.Key {
-			p.hear(o, env.From, &m, out)
+			p.onAnswer(o, env.From, &m, out)
 		}
 	case paxos.Promise:
-		p.promise(env, m, out)
+		p.onPromise(env, m, out)
 	case paxos.Inspected:
 		if o := p.route(env, m.Round); o != nil && o.phase == inspecting && m.Key == o.req.Key {
 			o.inspected.Yes(env.From, m.Tie)
 			if o.inspected.Answered() {
-				p.judge(o, out)
+				p.inspectOrDecide(o, out)
 			}
 		}
 	case paxos.Accepted:
-		p.vote(env, m, out)
+		p.onAccepted(env, m, out)
 	case paxos.Nack:
-		p.nacked(env, m, out)
+		p.onNack(env, m, out)
 	case paxos.TurnGrant:
-		p.turnGrant(env.From, m, out)
+		p.onTurnGrant(env.From, m, out)
 	}
 }
 
-// promise counts a promise, in whichever phase the round of this ballot is.
-func (p *Proposer) promise(env *paxos.Envelope, m paxos.Promise, out *paxos.Output) {
-	o := p.balloted(env, m.Ballot)
+// onPromise counts a promise, in whichever phase the round of this ballot is.
+func (p *Proposer) onPromise(env *paxos.Envelope, m paxos.Promise, out *paxos.Output) {
+	o := p.routeBallot(env, m.Ballot)
 	if o == nil {
 		return
 	}
@@ -359,25 +359,25 @@ func (p *Proposer) promise(env *paxos.Envelope, m paxos.Promise, out *paxos.Outp
 		}
 	case fastAccepting:
 		if o.promises.Yes(env.From, m) {
-			p.answeredFast(o, out)
+			p.onFastNonVote(o, out)
 		}
 	case preparing:
 		o.promises.Yes(env.From, m)
 		if o.promises.Outcome() == paxos.Reached {
-			p.promised(o, out)
+			p.onPromiseQuorum(o, out)
 		}
 	case accepting: // a fast put went on without it
-		p.sendQuestion(o, out, env.From)
+		p.sendMessage(o, out, env.From)
 	}
 }
 
-// vote handles a vote. On a fast put it may be the first.
-func (p *Proposer) vote(env *paxos.Envelope, m paxos.Accepted, out *paxos.Output) {
-	o := p.balloted(env, m.Ballot)
+// onAccepted handles a vote. On a fast put it may be the first.
+func (p *Proposer) onAccepted(env *paxos.Envelope, m paxos.Accepted, out *paxos.Output) {
+	o := p.routeBallot(env, m.Ballot)
 	switch {
 	case o == nil:
-		if b := p.burials.open.Items[m.Ballot.Counter]; b != nil {
-			p.lateVote(b, env, m)
+		if b := p.collects.open.Items[m.Ballot.Counter]; b != nil {
+			p.onLateVote(b, env, m)
 		}
 	case o.phase == fastAccepting:
 		if o.promises.Yes(env.From, paxos.Promise{Key: m.Key, Ballot: m.Ballot}) { // a member that voted has promised too
@@ -385,19 +385,19 @@ func (p *Proposer) vote(env *paxos.Envelope, m paxos.Accepted, out *paxos.Output
 		}
 	case o.phase == accepting:
 		if o.accepts.Yes(env.From, struct{}{}); o.accepts.Outcome() == paxos.Reached {
-			p.chosen(o, out)
+			p.onChosen(o, out)
 		}
 	}
 }
 
-// nacked counts a refusal. The round continues while a quorum is still possible.
-func (p *Proposer) nacked(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) {
+// onNack counts a refusal. The round continues while a quorum is still possible.
+func (p *Proposer) onNack(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) {
 	p.counter.Observe(m.Promised)
 	if m.Ballot.IsZero() {
 		p.suspected(env, m.Key, out)
 		return
 	}
-	o := p.balloted(env, m.Ballot)
+	o := p.routeBallot(env, m.Ballot)
 	if o == nil {
 		return
 	}
@@ -406,7 +406,7 @@ func (p *Proposer) nacked(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) 
 		p.lose(o, out)
 	case fastAccepting:
 		o.promises.No(env.From)
-		p.answeredFast(o, out)
+		p.onFastNonVote(o, out)
 	case preparing:
 		contended := o.promises.Refused()
 		counts := o.promises.No(env.From)
@@ -414,7 +414,7 @@ func (p *Proposer) nacked(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) 
 		case outcome == paxos.Impossible:
 			p.lose(o, out)
 		case outcome == paxos.Reached:
-			p.promised(o, out) // it has waited for this answer: see hearsMore
+			p.onPromiseQuorum(o, out) // it has waited for this answer: see hearsMore
 		case counts && !contended && m.Promised == m.Ballot:
 			p.prepare(o, out) // its promise was lost, and it gives none twice; nobody competes
 		}
@@ -436,7 +436,7 @@ func (p *Proposer) Fire(t paxos.Timer, out *paxos.Output) {
 	case paxos.TimerCollect:
 		p.collectNow(t.Key, out)
 	case paxos.TimerTurn:
-		p.turnExpired(t, out)
+		p.onTurnExpired(t, out)
 	default:
 		if o := p.round.Items[t.Round]; o != nil && o.id == t.Op {
 			p.fire(o, t, out)
@@ -447,10 +447,10 @@ func (p *Proposer) Fire(t paxos.Timer, out *paxos.Output) {
 func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 	switch {
 	case t.Kind == paxos.TimerBackoff && o.phase == accepting: // a fast put has got its vote meanwhile
-	case t.Kind == paxos.TimerBackoff && o.req.Kind == paxos.Erase && !o.holds:
+	case t.Kind == paxos.TimerBackoff && o.req.Kind == paxos.Erase && !o.ownsKey:
 		p.query(o, out) // see stands
-	case t.Kind == paxos.TimerBackoff && !o.holds:
-		p.enter(o, out) // it stood aside
+	case t.Kind == paxos.TimerBackoff && !o.ownsKey:
+		p.enqueue(o, out) // it stood aside
 	case t.Kind == paxos.TimerBackoff, o.phase == fastAccepting:
 		p.prepare(o, out)
 	case o.phase == waiting:
@@ -459,16 +459,16 @@ func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 		p.park(o, out)
 	case o.isRepeatable() && o.resends >= 3:
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // members are away: a later sweep tries again
-	case o.phase == querying && o.req.Kind != paxos.CollectTombstone && o.answers.Outcome() == paxos.Reached && !p.waits(o):
-		p.open(o, out) // a quorum answered and does not agree
+	case o.phase == querying && o.req.Kind != paxos.CollectTombstone && o.answers.Outcome() == paxos.Reached && !p.awaitsMoreAnswers(o):
+		p.startRound(o, out) // a quorum answered and does not agree
 	case o.phase == inspecting:
-		p.judge(o, out) // a missing answer does not count as suspicion
+		p.inspectOrDecide(o, out) // a missing answer does not count as suspicion
 	case o.phase == preparing && o.promises.Refused(), o.phase == accepting && o.accepts.Refused():
 		p.lose(o, out) // those that might still outvote the refusal are silent
 	default:
 		o.resends++
-		p.trips.again(p.steady, o.round)
-		p.sendQuestion(o, out, o.silent()...)
+		p.rtt.onResend(p.monotonic, o.round)
+		p.sendMessage(o, out, o.unanswered()...)
 		t.Attempt++
 		out.Timers = append(out.Timers, t)
 	}

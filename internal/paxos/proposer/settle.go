@@ -74,7 +74,7 @@ func (p *Proposer) dropSettlements(out *paxos.Output) {
 	for _, o := range p.sorted() {
 		if o.req.Kind == paxos.Settle {
 			p.end(o, out)
-			p.leave(o)
+			p.dequeue(o)
 		}
 	}
 	p.settlements = settlements{}

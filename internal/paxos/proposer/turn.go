@@ -19,36 +19,36 @@ type turn struct {
 	op   uint64
 }
 
-// askTurn asks the primary. Without a primary the rounds go on without turns.
-func (p *Proposer) askTurn(o *op, out *paxos.Output) {
-	primary := paxos.Coordinator(o.req.Key, p.reached)
-	if primary.IsZero() {
-		p.pause(o, o.lost, out)
+// requestTurn asks the primary. Without a primary the rounds go on without turns.
+func (p *Proposer) requestTurn(o *op, out *paxos.Output) {
+	coordinator := paxos.Coordinator(o.req.Key, p.reached)
+	if coordinator.IsZero() {
+		p.backOff(o, o.lost, out)
 		return
 	}
 	o.turn = true
 	o.round = p.counter.Draw(p.now)
 	o.resends = 0
 	p.round.Set(o.round, o)
-	p.send(paxos.TurnRequest{Key: o.req.Key, Op: uint64(o.id)}, out, primary)
+	p.send(paxos.TurnRequest{Key: o.req.Key, Op: uint64(o.id)}, out, coordinator)
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerResend, Attempt: 1, Op: o.id, Round: o.round})
 }
 
 // resendTurn asks again, and after three times goes on without a turn.
 func (p *Proposer) resendTurn(o *op, t paxos.Timer, out *paxos.Output) {
-	primary := paxos.Coordinator(o.req.Key, p.reached)
-	if o.resends++; o.resends > 3 || primary.IsZero() {
+	coordinator := paxos.Coordinator(o.req.Key, p.reached)
+	if o.resends++; o.resends > 3 || coordinator.IsZero() {
 		p.cancelRequest(o)
-		p.pause(o, o.lost, out)
+		p.backOff(o, o.lost, out)
 		return
 	}
-	p.send(paxos.TurnRequest{Key: o.req.Key, Op: uint64(o.id)}, out, primary)
+	p.send(paxos.TurnRequest{Key: o.req.Key, Op: uint64(o.id)}, out, coordinator)
 	t.Attempt++
 	out.Timers = append(out.Timers, t)
 }
 
-// turnRequest adds a request to the line, once, and gives the first its turn.
-func (p *Proposer) turnRequest(from paxos.NodeID, m paxos.TurnRequest, out *paxos.Output) {
+// onTurnRequest adds a request to the line, once, and gives the first its turn.
+func (p *Proposer) onTurnRequest(from paxos.NodeID, m paxos.TurnRequest, out *paxos.Output) {
 	w := turn{from, m.Op}
 	ts := p.turns[m.Key]
 	if ts == nil {
@@ -79,30 +79,30 @@ func (p *Proposer) giveTurn(key paxos.Key, ts *turns, out *paxos.Output) {
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerTurn, Attempt: 1, Key: key, Round: ts.serial})
 }
 
-// turnGrant starts the round that waited for the turn.
-func (p *Proposer) turnGrant(from paxos.NodeID, m paxos.TurnGrant, out *paxos.Output) {
+// onTurnGrant starts the round that waited for the turn.
+func (p *Proposer) onTurnGrant(from paxos.NodeID, m paxos.TurnGrant, out *paxos.Output) {
 	o := p.ops.Items[paxos.OpID(m.Op)]
 	if o == nil || !o.turn || o.req.Key != m.Key {
 		p.send(paxos.TurnDone(m), out, from)
 		return
 	}
-	if o.phase == waiting && o.holds && !o.granted {
+	if o.phase == waiting && o.ownsKey && !o.granted {
 		o.granted = true
 		p.cancelRequest(o)
 		p.prepare(o, out)
 	}
 }
 
-// giveBackTurn tells the primary that an operation needs its turn no more.
-func (p *Proposer) giveBackTurn(o *op, out *paxos.Output) {
-	if primary := paxos.Coordinator(o.req.Key, p.reached); !primary.IsZero() {
-		p.send(paxos.TurnDone{Key: o.req.Key, Op: uint64(o.id)}, out, primary)
+// releaseTurn tells the primary that an operation needs its turn no more.
+func (p *Proposer) releaseTurn(o *op, out *paxos.Output) {
+	if coordinator := paxos.Coordinator(o.req.Key, p.reached); !coordinator.IsZero() {
+		p.send(paxos.TurnDone{Key: o.req.Key, Op: uint64(o.id)}, out, coordinator)
 	}
 	o.turn, o.granted = false, false
 }
 
-// turnDone removes a request from the line, wherever it is.
-func (p *Proposer) turnDone(from paxos.NodeID, m paxos.TurnDone, out *paxos.Output) {
+// onTurnDone removes a request from the line, wherever it is.
+func (p *Proposer) onTurnDone(from paxos.NodeID, m paxos.TurnDone, out *paxos.Output) {
 	ts := p.turns[m.Key]
 	if ts == nil {
 		return
@@ -115,8 +115,8 @@ func (p *Proposer) turnDone(from paxos.NodeID, m paxos.TurnDone, out *paxos.Outp
 	}
 }
 
-// turnExpired takes the turn from a holder that kept it too long.
-func (p *Proposer) turnExpired(t paxos.Timer, out *paxos.Output) {
+// onTurnExpired takes the turn from a holder that kept it too long.
+func (p *Proposer) onTurnExpired(t paxos.Timer, out *paxos.Output) {
 	if ts := p.turns[t.Key]; ts != nil && ts.serial == t.Round {
 		p.endTurn(t.Key, ts, 0, out)
 	}
