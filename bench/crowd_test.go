@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/tests/machinetest"
 )
 
 // voters is how many nodes of a crowd have a seat.
@@ -30,7 +31,7 @@ func BenchmarkNews(b *testing.B) {
 				x.sent, x.bytes = [2]int{}, [2]int{}
 				x.join(name(count - 1))
 				x.report(b, "join")
-				x.end(name(0))
+				x.Stop(name(0))
 				x.pass(15_000)
 				x.report(b, "seat")
 				b.ReportMetric(0, "ns/op")
@@ -46,11 +47,10 @@ func BenchmarkIdleWatchers(b *testing.B) {
 		for what, key := range map[string]paxos.Key{"key": "b/1", "all": ""} {
 			b.Run(fmt.Sprintf("nodes=%d/%s", count, what), func(b *testing.B) {
 				x := newCrowd(b, count, false)
-				for _, n := range x.nodes {
+				for _, n := range x.All() {
 					if !n.Member.Voting() {
-						w := watch.New(n, nil)
-						x.watches[n] = w
-						x.step(n, func(out *paxos.Output) { w.Subscribe("b/", key, 10, out) })
+						n.watches = watch.New(n.Node, nil)
+						x.Input(n, func(out *paxos.Output) { n.watches.Subscribe("b/", key, 10, out) })
 					}
 				}
 				x.pass(2000)
@@ -69,21 +69,28 @@ func BenchmarkIdleWatchers(b *testing.B) {
 
 func name(i int) string { return fmt.Sprintf("node%04d@10.0.0.1", i) }
 
-// crowd is the protocol of many nodes. Their messages arrive at once.
+// crowd is a machinetest cluster of many nodes that counts their messages.
 type crowd struct {
-	tb    testing.TB
-	nodes map[string]*machine.Node
-	// watches are those of the nodes that watch keys. What they read holds nothing.
-	watches map[*machine.Node]*watch.Watches
-	all     bool
-	now     int64
-	out     paxos.Output
-	// sent and bytes are what members and others have sent.
+	*machinetest.Cluster[*crowdNode]
+	tb testing.TB
+	// all connects spares to each other, not only to members.
+	all bool
+	// sent and bytes are the traffic sent by members (index 0) and by spares (index 1).
 	sent, bytes [2]int
 }
 
+type crowdNode struct {
+	*machine.Node
+	name string
+	// watches is nil unless the node watches keys.
+	watches *watch.Watches
+}
+
+func (n *crowdNode) Name() string { return n.name }
+
 func newCrowd(tb testing.TB, count int, all bool) *crowd {
-	x := &crowd{tb: tb, nodes: make(map[string]*machine.Node), watches: make(map[*machine.Node]*watch.Watches), all: all, now: 1}
+	x := &crowd{Cluster: machinetest.New[*crowdNode](1, 50), tb: tb, all: all}
+	x.OnOutput, x.Creation = x.onOutput, func(*crowdNode) uint32 { return 1 }
 	for i := range count {
 		x.join(name(i))
 		if i == voters-1 {
@@ -94,65 +101,42 @@ func newCrowd(tb testing.TB, count int, all bool) *crowd {
 }
 
 func (x *crowd) join(name string) {
-	n := machine.NewNode(paxos.NodeID{Name: name, Incarnation: 1}, 1, voters, 1, paxos.DefaultTiming)
-	for other, o := range x.nodes {
-		if x.all || len(x.nodes) < voters || o.Member.Voting() {
-			x.step(n, func(out *paxos.Output) { n.PeerUp(x.now, other, 1, out) })
-			x.step(o, func(out *paxos.Output) { o.PeerUp(x.now, name, 1, out) })
+	n := &crowdNode{Node: machine.NewNode(paxos.NodeID{Name: name, Incarnation: 1}, 1, voters, 1, paxos.DefaultTiming), name: name}
+	for _, peer := range x.All() {
+		if x.all || len(x.Nodes) < voters || peer.Member.Voting() {
+			x.Connect(n, peer)
 		}
 	}
-	x.nodes[name] = n
-	x.deliver()
+	x.Add(n)
+	x.DeliverAll()
 }
 
-func (x *crowd) end(name string) {
-	delete(x.nodes, name)
-	for _, o := range x.nodes {
-		x.step(o, func(out *paxos.Output) { o.PeerDown(x.now, name, out) })
-	}
-}
-
-func (x *crowd) step(n *machine.Node, f func(*paxos.Output)) {
-	who, before := 1, len(x.out.Messages)
+// onOutput counts the messages of a node, and completes the reads of its watches with NotFound.
+func (x *crowd) onOutput(n *crowdNode, out *paxos.Output) {
+	role := 1
 	if n.Member.Voting() {
-		who = 0
+		role = 0
 	}
-	f(&x.out)
-	for i := 0; i < len(x.out.Reads); i++ {
-		x.watches[n].Got(x.out.Reads[i], paxos.Result{Kind: paxos.NotFound}, true, &x.out)
-	}
-	x.out.Reads = x.out.Reads[:0]
-	for _, e := range x.out.Messages[before:] {
+	for _, e := range out.Messages {
 		frame, err := codec.AppendFrame(nil, e.From, e.To, []paxos.Envelope{e})
 		require.NoError(x.tb, err)
-		x.sent[who]++
-		x.bytes[who] += len(frame)
+		x.sent[role]++
+		x.bytes[role] += len(frame)
+	}
+	for _, r := range out.Reads {
+		x.Input(n, func(out *paxos.Output) { n.watches.Got(r, paxos.Result{Kind: paxos.NotFound}, true, out) })
 	}
 }
 
-func (x *crowd) deliver() {
-	for next := 0; next < len(x.out.Messages); next++ {
-		if e := x.out.Messages[next]; x.nodes[e.To.Name] != nil {
-			n := x.nodes[e.To.Name]
-			x.step(n, func(out *paxos.Output) { n.Step(x.now, e, out) })
-		}
-	}
-	x.out.Reset()
-}
-
-// pass lets time pass. Nodes do what is due.
+// pass advances the time and delivers all messages.
 func (x *crowd) pass(ms int64) {
-	for end := x.now + ms; x.now < end; x.now += 50 {
-		for _, n := range x.nodes {
-			x.step(n, func(out *paxos.Output) { n.Tick(x.now, out) })
-		}
-		x.deliver()
-	}
+	x.Run(ms)
+	x.DeliverAll()
 }
 
 func (x *crowd) report(b *testing.B, what string) {
 	for i, who := range []string{"member", "other"} {
-		n := float64([]int{voters, len(x.nodes) - voters}[i])
+		n := float64([]int{voters, len(x.Nodes) - voters}[i])
 		b.ReportMetric(float64(x.sent[i])/n, what+"-messages/"+who)
 		b.ReportMetric(float64(x.bytes[i])/n, what+"-bytes/"+who)
 	}

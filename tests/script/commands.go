@@ -21,7 +21,7 @@ var commands map[string]command
 type command struct {
 	least int
 	shows shown
-	run   func(l *lab, w []string) error
+	run   func(l *interpreter, w []string) error
 }
 
 // shown says what is shown of messages.
@@ -35,41 +35,41 @@ const (
 
 func init() {
 	commands = map[string]command{
-		"nodes":   {1, nothing, (*lab).found},
-		"start":   {1, nothing, func(l *lab, w []string) error { l.start(w[0]); return nil }},
-		"stop":    {1, nothing, on((*lab).stop)},
-		"restart": {1, nothing, on(func(l *lab, n *node, _ []string) error { l.start(n.id.Name); return nil })},
-		"put":     {3, everything, on((*lab).put)},
-		"get":     {2, everything, on((*lab).request)},
-		"release": {2, everything, on((*lab).request)},
-		"deliver": {0, everything, (*lab).handle},
-		"twice":   {0, everything, (*lab).handle},
-		"drop":    {0, everything, (*lab).handle},
-		"lose":    {1, nothing, func(l *lab, w []string) error { l.lost = append(l.lost, w); return nil }},
-		"heal":    {0, nothing, func(l *lab, _ []string) error { l.lost = nil; return nil }},
-		"settle":  {0, nothing, func(l *lab, _ []string) error { l.settle(); return nil }},
-		"run":     {1, nothing, (*lab).pass},
-		"follow":  {1, sending, (*lab).pass},
-		"clock":   {1, nothing, (*lab).clock},
-		"clocks":  {1, nothing, on((*lab).clocks)},
-		"cut":     {2, everything, on((*lab).cut)},
-		"join":    {2, everything, on((*lab).cut)},
-		"gone":    {2, everything, on((*lab).gone)},
-		"sweep": {1, everything, on(func(l *lab, n *node, _ []string) error {
-			l.do(n, func(out *paxos.Output) { n.Sweep(l.at(n), out) })
+		"nodes":   {1, nothing, (*interpreter).found},
+		"start":   {1, nothing, func(l *interpreter, w []string) error { l.start(w[0]); return nil }},
+		"stop":    {1, nothing, on(func(l *interpreter, n *node, _ []string) error { l.Stop(n.Name()); return nil })},
+		"restart": {1, nothing, on(func(l *interpreter, n *node, _ []string) error { l.start(n.id.Name); return nil })},
+		"put":     {3, everything, on((*interpreter).put)},
+		"get":     {2, everything, on((*interpreter).request)},
+		"release": {2, everything, on((*interpreter).request)},
+		"deliver": {0, everything, (*interpreter).handle},
+		"twice":   {0, everything, (*interpreter).handle},
+		"drop":    {0, everything, (*interpreter).handle},
+		"lose":    {1, nothing, func(l *interpreter, w []string) error { l.lost = append(l.lost, w); return nil }},
+		"heal":    {0, nothing, func(l *interpreter, _ []string) error { l.lost = nil; return nil }},
+		"settle":  {0, nothing, func(l *interpreter, _ []string) error { l.DeliverAll(); return nil }},
+		"run":     {1, nothing, (*interpreter).pass},
+		"follow":  {1, sending, (*interpreter).pass},
+		"clock":   {1, nothing, (*interpreter).clock},
+		"clocks":  {1, nothing, on((*interpreter).clocks)},
+		"cut":     {2, everything, on((*interpreter).cut)},
+		"join":    {2, everything, on((*interpreter).cut)},
+		"gone":    {2, everything, on((*interpreter).gone)},
+		"sweep": {1, everything, on(func(l *interpreter, n *node, _ []string) error {
+			l.Input(n, func(out *paxos.Output) { n.Sweep(l.Time(n), out) })
 			return nil
 		})},
-		"resize": {2, everything, on((*lab).resize)},
-		"log":    {1, nothing, on(func(_ *lab, n *node, _ []string) error { n.logs = true; return nil })},
-		"refuses": {1, nothing, on(func(l *lab, n *node, w []string) error {
-			l.do(n, func(out *paxos.Output) { n.SetUnconnected(l.at(n), membership.Unconnected{Refused: w}, out) })
+		"resize": {2, everything, on((*interpreter).resize)},
+		"log":    {1, nothing, on(func(_ *interpreter, n *node, _ []string) error { n.logs = true; return nil })},
+		"refuses": {1, nothing, on(func(l *interpreter, n *node, w []string) error {
+			l.Input(n, func(out *paxos.Output) { n.SetUnconnected(l.Time(n), membership.Unconnected{Refused: w}, out) })
 			return nil
 		})},
-		"show":    {1, nothing, func(l *lab, w []string) error { l.show(paxos.Key(w[0])); return nil }},
-		"cluster": {0, nothing, func(l *lab, _ []string) error { l.cluster(); return nil }},
-		"watches": {0, nothing, func(l *lab, _ []string) error { l.watches(); return nil }},
-		"pending": {0, nothing, func(l *lab, _ []string) error {
-			for _, e := range l.pending {
+		"show":    {1, nothing, func(l *interpreter, w []string) error { l.show(paxos.Key(w[0])); return nil }},
+		"cluster": {0, nothing, func(l *interpreter, _ []string) error { l.cluster(); return nil }},
+		"watches": {0, nothing, func(l *interpreter, _ []string) error { l.watches(); return nil }},
+		"pending": {0, nothing, func(l *interpreter, _ []string) error {
+			for _, e := range l.Queue {
 				l.say("%s", showMessage(e))
 			}
 			return nil
@@ -78,8 +78,8 @@ func init() {
 }
 
 // on makes a command of one that begins with the name of a node.
-func on(run func(l *lab, n *node, w []string) error) func(*lab, []string) error {
-	return func(l *lab, w []string) error {
+func on(run func(l *interpreter, n *node, w []string) error) func(*interpreter, []string) error {
+	return func(l *interpreter, w []string) error {
 		n, err := l.node(w[0])
 		if err != nil {
 			return err
@@ -89,7 +89,7 @@ func on(run func(l *lab, n *node, w []string) error) func(*lab, []string) error 
 }
 
 // command runs one line.
-func (l *lab) command(line string) error {
+func (l *interpreter) command(line string) error {
 	w := strings.Fields(line)
 	c, known := commands[w[0]]
 	if !known || len(w)-1 < c.least {
@@ -100,9 +100,9 @@ func (l *lab) command(line string) error {
 }
 
 // found starts the first nodes of a new cluster and waits until they have founded it.
-func (l *lab) found(w []string) error {
+func (l *interpreter) found(w []string) error {
 	size, err := strconv.Atoi(w[0])
-	*l = *newLab()
+	l.reset()
 	l.size = size
 	for _, name := range w[1:] {
 		l.start(name)
@@ -111,7 +111,7 @@ func (l *lab) found(w []string) error {
 	return err
 }
 
-func (l *lab) pass(w []string) error {
+func (l *interpreter) pass(w []string) error {
 	ms, err := strconv.ParseInt(w[0], 10, 64)
 	l.kinds = w[1:]
 	l.run(ms)
@@ -120,39 +120,37 @@ func (l *lab) pass(w []string) error {
 }
 
 // clock moves the clocks of some nodes, or of all.
-func (l *lab) clock(w []string) error {
+func (l *interpreter) clock(w []string) error {
 	ms, err := strconv.ParseInt(w[0], 10, 64)
 	if len(w) == 1 {
-		l.now += ms
+		l.Now += ms
 	}
 	for _, name := range w[1:] {
 		n, bad := l.node(name)
 		if bad != nil {
 			return bad
 		}
-		n.ahead += ms
+		l.ClockOffset[n.Name()] += ms
 	}
 	return err
 }
 
 // clocks has a node read the clocks of the others.
-func (l *lab) clocks(n *node, _ []string) error {
+func (l *interpreter) clocks(n *node, _ []string) error {
 	read := make(machine.Clocks)
-	for _, o := range l.nodes {
-		read[o.id.Name] = machine.ClockView{Ahead: 1000 * (o.ahead - n.ahead)}
+	for _, o := range l.All() {
+		read[o.id.Name] = machine.ClockView{Ahead: 1000 * (l.Time(o) - l.Time(n))}
 	}
 	n.Clocks(read)
 	return nil
 }
 
-func (l *lab) begin(n *node, r paxos.Request) {
-	l.calls++
-	id := paxos.OpID(l.calls)
-	n.calls[id] = call{l.what, r.Key}
-	l.do(n, func(out *paxos.Output) { n.Start(l.at(n), id, r, out) })
+func (l *interpreter) begin(n *node, r paxos.Request) {
+	n.calls[l.LastOp+1] = call{l.what, r.Key} // before Begin, which may report the result
+	l.Begin(n, r)
 }
 
-func (l *lab) request(n *node, w []string) error {
+func (l *interpreter) request(n *node, w []string) error {
 	r := paxos.Request{Kind: paxos.Get, Key: paxos.Key(w[0])}
 	if l.what == "release" {
 		r.Kind, r.Rev = paxos.Release, n.found[r.Key]
@@ -161,7 +159,7 @@ func (l *lab) request(n *node, w []string) error {
 	return nil
 }
 
-func (l *lab) put(n *node, w []string) error {
+func (l *interpreter) put(n *node, w []string) error {
 	r := paxos.Request{Kind: paxos.Put, Key: paxos.Key(w[0]), Value: paxos.Value(w[1])}
 	for w = w[2:]; len(w) > 0; w = w[2:] {
 		if len(w) < 2 || w[0] != "on" {
@@ -178,7 +176,7 @@ func (l *lab) put(n *node, w []string) error {
 }
 
 // tie reads what a put of n is to be tied to.
-func (l *lab) tie(n *node, s string) (paxos.Tie, error) {
+func (l *interpreter) tie(n *node, s string) (paxos.Tie, error) {
 	kind, subject, _ := strings.Cut(s, ":")
 	g := paxos.Tie{Kind: paxos.TieNode, Node: subject}
 	switch kind {
@@ -186,7 +184,7 @@ func (l *lab) tie(n *node, s string) (paxos.Tie, error) {
 		return paxos.Tie{Kind: paxos.TieKey, Subject: subject, Rev: n.found[paxos.Key(subject)]}, nil
 	case "time":
 		ms, err := strconv.ParseInt(subject, 10, 64)
-		return paxos.Tie{Kind: paxos.TieTime, Deadline: l.now + ms}, err
+		return paxos.Tie{Kind: paxos.TieTime, Deadline: l.Now + ms}, err
 	case "pid":
 		g.Kind = paxos.TiePID
 		g.Subject, g.Node, _ = strings.Cut(subject, "@")
@@ -199,11 +197,11 @@ func (l *lab) tie(n *node, s string) (paxos.Tie, error) {
 }
 
 // gone tells a node that a process ended, which some node watches.
-func (l *lab) gone(n *node, w []string) error {
-	for _, o := range l.nodes {
+func (l *interpreter) gone(n *node, w []string) error {
+	for _, o := range l.All() {
 		for _, g := range o.Acceptor.Watched() {
 			if g.Subject == w[0] {
-				l.do(n, func(out *paxos.Output) { n.Gone(l.at(n), []paxos.Tie{g}, out) })
+				l.Input(n, func(out *paxos.Output) { n.Gone(l.Time(n), []paxos.Tie{g}, out) })
 				return nil
 			}
 		}
@@ -211,7 +209,7 @@ func (l *lab) gone(n *node, w []string) error {
 	return fmt.Errorf("nobody watches %q", w[0])
 }
 
-func (l *lab) resize(n *node, w []string) error {
+func (l *interpreter) resize(n *node, w []string) error {
 	if w[0] == "stop" {
 		if size := n.Member.StopResize(); size != 0 {
 			l.say("%s: size %d may still come", life(n.id), size)
@@ -219,27 +217,30 @@ func (l *lab) resize(n *node, w []string) error {
 		return nil
 	}
 	size, err := strconv.Atoi(w[0])
-	l.do(n, func(out *paxos.Output) { n.Resize(l.at(n), size, out) })
+	l.Input(n, func(out *paxos.Output) { n.Resize(l.Time(n), size, out) })
 	return err
 }
 
 // cut ends or restores the connections of a node to others.
-func (l *lab) cut(n *node, w []string) error {
+func (l *interpreter) cut(n *node, w []string) error {
 	for _, name := range w {
 		o, err := l.node(name)
 		if err != nil {
 			return err
 		}
-		l.cuts[pair(n.id.Name, name)] = l.what == "cut"
-		l.link(n, o, l.what == "join")
+		if l.what == "cut" {
+			l.Partition(n, o)
+		} else {
+			l.Connect(n, o)
+		}
 	}
 	return nil
 }
 
 // handle does something to the pending messages that match a pattern.
-func (l *lab) handle(pattern []string) error {
+func (l *interpreter) handle(pattern []string) error {
 	var picked, rest []paxos.Envelope
-	for _, e := range l.pending {
+	for _, e := range l.Queue {
 		if matches(e.From.Name, e.To.Name, e, pattern) {
 			picked = append(picked, e)
 		} else {
@@ -250,14 +251,14 @@ func (l *lab) handle(pattern []string) error {
 		return fmt.Errorf("nothing is under way like %v", pattern)
 	}
 	if l.what != "twice" {
-		l.pending = rest
+		l.Queue = rest
 	}
 	for _, e := range picked {
 		if l.what == "drop" {
 			l.say("%s is lost", showMessage(e))
 			continue
 		}
-		l.deliver(e)
+		l.Deliver(e)
 	}
 	return nil
 }

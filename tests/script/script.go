@@ -10,7 +10,8 @@ const indent = "    "
 // Run runs a text and returns it with its real outcomes. If a command cannot be run, the
 // error names its line.
 func Run(text string) (string, error) {
-	l := newLab()
+	var l interpreter
+	l.reset()
 	var out strings.Builder
 	for i, line := range strings.Split(strings.TrimRight(text, "\n"), "\n") {
 		if strings.HasPrefix(line, indent) {

@@ -105,7 +105,7 @@ func showMessage(e paxos.Envelope) string {
 
 // sends reports outgoing messages; those with the same text share a line. What members tell of their connections
 // is left out.
-func (l *lab) sends(es []paxos.Envelope) {
+func (l *interpreter) sends(es []paxos.Envelope) {
 	es = slices.DeleteFunc(slices.Clone(es), func(e paxos.Envelope) bool {
 		p, is := e.Body.(paxos.ConfigPromise)
 		return is && p.Ballot.IsZero() || len(l.kinds) > 0 && !slices.Contains(l.kinds, kind(e.Body))
@@ -145,8 +145,8 @@ func showResult(r paxos.Result) string {
 }
 
 // show reports what each node holds for a key.
-func (l *lab) show(key paxos.Key) {
-	for _, n := range l.nodes {
+func (l *interpreter) show(key paxos.Key) {
+	for _, n := range l.All() {
 		st := n.Acceptor.State(paxos.SlotOf(key))
 		s := "no record"
 		if !st.Floor.IsZero() {
@@ -164,8 +164,8 @@ func (l *lab) show(key paxos.Key) {
 }
 
 // cluster reports the members, as each node sees them.
-func (l *lab) cluster() {
-	for _, n := range l.nodes {
+func (l *interpreter) cluster() {
+	for _, n := range l.All() {
 		m := n.Member
 		s := fmt.Sprintf("%s: %s; votes %t, quorum %t", life(n.id), showConfig(m.Config()), m.Voting(), m.Quorum())
 		if m.Serves() && !m.Quorum() {
@@ -182,8 +182,8 @@ func (l *lab) cluster() {
 }
 
 // watches reports the processes that each node watches.
-func (l *lab) watches() {
-	for _, n := range l.nodes {
+func (l *interpreter) watches() {
+	for _, n := range l.All() {
 		pids := ""
 		for _, g := range n.Acceptor.Watched() {
 			pids += " " + g.Subject

@@ -14,38 +14,38 @@ import (
 func TestErasuresWhileAMemberIsAway(t *testing.T) {
 	const keys = 2560
 	l := running(t, 3, "a", "b", "c")
-	a, late := l.nodes["a"], l.now+4000
+	a, late := l.Nodes["a"], l.Now+4000
 	for i := range keys {
 		tie := paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}
 		if i%2 == 1 {
 			tie = paxos.Tie{Kind: paxos.TieTime, Deadline: late}
 		}
-		l.begin(a, paxos.Request{Kind: paxos.Put, Key: paxos.Key(fmt.Sprint("k", i)), Value: "v", Ties: []paxos.Tie{tie}})
+		l.Begin(a, paxos.Request{Kind: paxos.Put, Key: paxos.Key(fmt.Sprint("k", i)), Value: "v", Ties: []paxos.Tie{tie}})
 	}
 	sweep := func() {
-		for _, n := range l.nodes {
-			l.step(n, func(out *paxos.Output) { n.Sweep(l.now, out) })
-			l.step(n, func(out *paxos.Output) { n.CollectHeld(l.now, keys, out) })
+		for _, n := range l.All() {
+			l.Input(n, func(out *paxos.Output) { n.Sweep(l.Now, out) })
+			l.Input(n, func(out *paxos.Output) { n.CollectHeld(l.Now, keys, out) })
 		}
 	}
-	l.run(100)
+	l.Run(100)
 	live, _ := l.held()
 	require.Equal(t, keys, live)
-	l.stop("c")
-	for l.now < late {
+	l.Stop("c")
+	for l.Now < late {
 		sweep()
-		l.run(500)
+		l.Run(500)
 	}
 	live, _ = l.held()
 	require.Equal(t, keys/2, live)
 	sweep()
-	l.run(300)
+	l.Run(300)
 	live, stones := l.held()
 	require.Zero(t, live)
 	require.Equal(t, keys, stones)
 	l.start("c", 2, 3)
 	for range 10 {
-		l.run(1000)
+		l.Run(1000)
 		sweep()
 	}
 	_, stones = l.held()

@@ -47,13 +47,13 @@ func TestCandidateBeginsAtTheFirstSign(t *testing.T) {
 			var puts []paxos.OpID
 			for _, n := range who {
 				n.SetObserver(&candidate{told: func(bool) {
-					puts = append(puts, e.begin(n, paxos.Request{Kind: paxos.Put, Key: "k", Value: paxos.Value(n.id.Name)}))
+					puts = append(puts, e.Begin(n, paxos.Request{Kind: paxos.Put, Key: "k", Value: paxos.Value(n.id.Name)}))
 				}})
 			}
 			if c.killed {
-				delete(e.nodes, "a")
+				e.Remove("a")
 				for _, n := range []*labNode{e.b, e.c} {
-					e.step(n, func(out *paxos.Output) { n.PeerDown(e.now, "a", out) })
+					e.Input(n, func(out *paxos.Output) { n.PeerDown(e.Now, "a", out) })
 				}
 			} else {
 				e.gone(e.a, process(1))
@@ -61,24 +61,24 @@ func TestCandidateBeginsAtTheFirstSign(t *testing.T) {
 			halves := 0
 			mine := func() (n int) {
 				for _, id := range puts {
-					if e.last[id].Mine {
+					if e.Results[id].Mine {
 						n++
 					}
 				}
 				return n
 			}
 			for ; mine() == 0; halves++ {
-				now := e.queue
+				now := e.Queue
 				require.NotEmpty(t, now)
-				e.queue = nil
+				e.Queue = nil
 				for _, m := range now {
-					e.deliver(m)
+					e.Deliver(m)
 				}
 			}
 			require.Equal(t, c.halves, halves)
 			e.pass(2000)
 			require.Equal(t, 1, mine())
-			require.Len(t, e.last, 1+len(puts))
+			require.Len(t, e.Results, 1+len(puts))
 		})
 	}
 }

@@ -12,14 +12,14 @@ import (
 // keep its seat because it is connected.
 func TestForeignSeatHolderDoesNotCount(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
-	a := l.nodes["a"]
+	a := l.Nodes["a"]
 	x := a.r.Member.Config()
 	// c was named as a founder without being asked ("a seat for a node that does not
 	// answer") and went to another cluster instead.
 	y := paxos.NewConfig(77, 3, []paxos.NodeID{{Name: "c", Incarnation: 1}, {Name: "d", Incarnation: 1}, {Name: "e", Incarnation: 1}})
-	l.stop("b")
+	l.Stop("b")
 	var out paxos.Output
-	a.r.Step(l.now, paxos.Envelope{From: paxos.NodeID{Name: "c", Incarnation: 1}, To: a.id, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: y}}, &out)
+	a.r.Step(l.Now, paxos.Envelope{From: paxos.NodeID{Name: "c", Incarnation: 1}, To: a.id, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: y}}, &out)
 	require.True(t, x.Has(paxos.NodeID{Name: "c", Incarnation: 1}))
 	require.False(t, a.r.Member.Quorum(), "a alone is left of its cluster, and says that it has a quorum")
 }
@@ -28,9 +28,9 @@ func TestForeignSeatHolderDoesNotCount(t *testing.T) {
 // founded.
 func TestSeatlessNodeStaysInHealthyCluster(t *testing.T) {
 	l := newLab(t, 3, "a", "b", "c", "d")
-	l.run(3000)
+	l.Run(3000)
 	var d *labNode
-	for _, n := range l.nodes {
+	for _, n := range l.All() {
 		if !n.r.Member.Config().Has(n.id) {
 			d = n
 		}
@@ -40,6 +40,6 @@ func TestSeatlessNodeStaysInHealthyCluster(t *testing.T) {
 	require.True(t, d.r.Member.Quorum())
 	y := x.Refound(77, []paxos.NodeID{{Name: "q", Incarnation: 1}}, []paxos.NodeID{{Name: "r", Incarnation: 1}, {Name: "s", Incarnation: 1}})
 	var out paxos.Output
-	d.r.Step(l.now, paxos.Envelope{From: paxos.NodeID{Name: "q", Incarnation: 1}, To: paxos.NodeID{Name: d.id.Name}, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: y}}, &out)
+	d.r.Step(l.Now, paxos.Envelope{From: paxos.NodeID{Name: "q", Incarnation: 1}, To: paxos.NodeID{Name: d.id.Name}, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: y}}, &out)
 	require.Equal(t, x.Cluster, d.r.Member.Config().Cluster, "it was connected to a quorum of its cluster")
 }

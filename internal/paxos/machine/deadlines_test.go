@@ -18,7 +18,7 @@ func TestManyDeadlines(t *testing.T) {
 	for name, early := range map[string]bool{"erased early": true, "passed": false} {
 		t.Run(name, func(t *testing.T) {
 			l := running(t, 1, "a")
-			n, until := l.nodes["a"], l.now+hour
+			n, until := l.Nodes["a"], l.Now+hour
 			revs := make([]paxos.Rev, keys)
 			for i := range revs {
 				revs[i] = l.op("a", paxos.Request{Kind: paxos.Put, Key: paxos.Key(fmt.Sprint(i)), Ties: []paxos.Tie{{Kind: paxos.TieTime, Deadline: until + int64(i)}}}).Entry.Rev
@@ -30,12 +30,12 @@ func TestManyDeadlines(t *testing.T) {
 			}
 			if !early {
 				require.LessOrEqual(t, n.Next(), int64(1000), "the member has work before")
-				l.now += 2 * hour
-				l.run(100)
-				left, any := n.Acceptor.UntilDeadline(l.now)
+				l.Now += 2 * hour
+				l.Run(100)
+				left, any := n.Acceptor.UntilDeadline(l.Now)
 				require.True(t, any && left == 0, "some are left")
 				require.Zero(t, n.Next())
-				l.run(100 * keys / step * 2)
+				l.Run(100 * keys / step * 2)
 			}
 			_, _, ties := n.Acceptor.Held()
 			require.Zero(t, ties)

@@ -20,7 +20,7 @@ type ending struct {
 
 func newEnding(t *testing.T) *ending {
 	e := &ending{lab: running(t, 3, "a", "b", "c"), sent: make(map[string]int)}
-	e.a, e.b, e.c = e.nodes["a"], e.nodes["b"], e.nodes["c"]
+	e.a, e.b, e.c = e.Nodes["a"], e.Nodes["b"], e.Nodes["c"]
 	return e
 }
 
@@ -30,23 +30,23 @@ func process(i int) paxos.Tie {
 
 // settle delivers all messages in no time.
 func (e *ending) settle() {
-	for m := range e.pending {
-		if _, keyed := paxos.KeyOf(m.Body); keyed && m.From.Name != m.To.Name && e.nodes[m.To.Name] != nil {
+	for m := range e.Pending {
+		if _, keyed := paxos.KeyOf(m.Body); keyed && m.From.Name != m.To.Name && e.Nodes[m.To.Name] != nil {
 			e.sent[fmt.Sprintf("%s %T", m.From.Name, m.Body)]++
 		}
 		if e.lose == nil || !e.lose(m) {
-			e.deliver(m)
+			e.Deliver(m)
 		}
 	}
 }
 
 // pass lets time pass, in small steps.
 func (e *ending) pass(ms int64) {
-	for end := e.now + ms; e.now < end; {
-		e.now += 10
+	for end := e.Now + ms; e.Now < end; {
+		e.Now += 10
 		for _, n := range []*labNode{e.a, e.b, e.c} {
-			if e.nodes[n.id.Name] != nil {
-				e.step(n, func(out *paxos.Output) { n.Tick(e.now, out) })
+			if e.Nodes[n.id.Name] != nil {
+				e.Tick(n)
 				e.settle()
 			}
 		}
@@ -54,14 +54,14 @@ func (e *ending) pass(ms int64) {
 }
 
 func (e *ending) put(n *labNode, key paxos.Key, ties ...paxos.Tie) {
-	id := e.begin(n, paxos.Request{Kind: paxos.Put, Key: key, Value: "v", Ties: ties})
+	id := e.Begin(n, paxos.Request{Kind: paxos.Put, Key: key, Value: "v", Ties: ties})
 	e.settle()
-	require.True(e.t, e.last[id].Mine)
+	require.True(e.t, e.Results[id].Mine)
 }
 
 func (e *ending) gone(n *labNode, gs ...paxos.Tie) {
 	clear(e.sent)
-	e.step(n, func(out *paxos.Output) { n.Gone(e.now, gs, out) })
+	e.Input(n, func(out *paxos.Output) { n.Gone(e.Now, gs, out) })
 }
 
 // While nobody puts anything, many erasures run at once; otherwise few.
@@ -73,8 +73,8 @@ func TestErasuresMakeRoomForPuts(t *testing.T) {
 	}
 	e.gone(e.a, process(0), process(1), process(2))
 	require.Equal(t, maxErasuresDuringPuts, e.a.Erasing())
-	e.now += recentPutWindow
-	e.step(e.a, func(out *paxos.Output) { e.a.Tick(e.now, out) })
+	e.Now += recentPutWindow
+	e.Tick(e.a)
 	require.Equal(t, maxErasures, e.a.Erasing())
 	e.settle()
 	live, stones := e.held()
@@ -93,15 +93,14 @@ func TestNodeEnds(t *testing.T) {
 		e.put(e.a, paxos.Key(fmt.Sprint("k", i)), process(i%100))
 	}
 	clear(e.sent)
-	e.stop("a")
-	delete(e.nodes, "a")
+	e.Stop("a")
 	e.settle()
 	for range 20 {
 		if live, _ := e.held(); live == 0 {
 			break
 		}
 		for _, n := range []*labNode{e.b, e.c} {
-			e.step(n, func(out *paxos.Output) { n.Sweep(e.now, out) })
+			e.Input(n, func(out *paxos.Output) { n.Sweep(e.Now, out) })
 		}
 		e.settle()
 	}
@@ -121,17 +120,17 @@ func TestNodeEndsWhileOthersPut(t *testing.T) {
 			for i := range keys {
 				e.put(e.a, paxos.Key(fmt.Sprint("k", i)), process(i%processes))
 			}
-			e.stop("a")
+			e.Stop("a")
 			e.settle()
 			for i := range 3000 {
 				if i%1000 == 999 {
 					for _, n := range []*labNode{e.b, e.c} {
-						e.step(n, func(out *paxos.Output) { n.Sweep(e.now, out) })
+						e.Input(n, func(out *paxos.Output) { n.Sweep(e.Now, out) })
 					}
 				}
-				e.now++
+				e.Now++
 				for _, n := range []*labNode{e.b, e.c} {
-					e.step(n, func(out *paxos.Output) { n.Tick(e.now, out) })
+					e.Tick(n)
 					e.put(n, paxos.Key(fmt.Sprint(n.id, i)))
 				}
 				_, _, b := e.b.Acceptor.Held()

@@ -16,24 +16,24 @@ func TestFastPutWithOneVote(t *testing.T) {
 	e.gone(e.a, process(1))
 	e.settle()
 	stone := e.a.Acceptor.Entry("k")
-	e.step(e.b, func(out *paxos.Output) {
-		e.b.Acceptor.Step(e.now, e.b.Member.Config(), e.b.id, paxos.Accept{Key: "k", Ballot: paxos.Ballot{Counter: stone.Rev.Counter + 1, Proposer: e.b.id}, Entry: stone}, &paxos.Output{})
+	e.Input(e.b, func(out *paxos.Output) {
+		e.b.Acceptor.Step(e.Now, e.b.Member.Config(), e.b.id, paxos.Accept{Key: "k", Ballot: paxos.Ballot{Counter: stone.Rev.Counter + 1, Proposer: e.b.id}, Entry: stone}, &paxos.Output{})
 	})
 	e.a.EnablePersistence()
 	write := func() {
 		require.NotEmpty(t, e.a.Writes())
-		e.step(e.a, func(out *paxos.Output) { e.a.Written(e.now, out) })
+		e.Input(e.a, func(out *paxos.Output) { e.a.Written(e.Now, out) })
 		e.settle()
 	}
 	clear(e.sent)
-	e.begin(e.a, paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"})
+	e.Begin(e.a, paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"})
 	write() // the promise
 	for range 5 {
-		e.now += 10
-		e.step(e.a, func(out *paxos.Output) { e.a.Tick(e.now, out) })
+		e.Now += 10
+		e.Tick(e.a)
 		e.settle()
 	}
 	write() // the vote
-	require.True(t, e.last[e.ids].Mine)
+	require.True(t, e.Results[e.LastOp].Mine)
 	require.Equal(t, 2, e.sent["a paxos.Prepare"])
 }

@@ -11,14 +11,14 @@ import (
 
 // apart tells a node which others run and refuse it.
 func (l *lab) apart(name string, a membership.Unconnected) {
-	n := l.nodes[name]
-	l.step(n, func(out *paxos.Output) { n.SetUnconnected(l.now, a, out) })
+	n := l.Nodes[name]
+	l.Input(n, func(out *paxos.Output) { n.SetUnconnected(l.Now, a, out) })
 }
 
 func (l *lab) fresh(t *testing.T, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		require.Zero(t, l.nodes[name].r.Member.Config().Epoch, name)
+		require.Zero(t, l.Nodes[name].r.Member.Config().Epoch, name)
 	}
 }
 
@@ -27,11 +27,11 @@ func (l *lab) fresh(t *testing.T, names ...string) {
 func TestNoClusterBeforeTheOthersWereTried(t *testing.T) {
 	l := newLab(t, 1, "a")
 	l.apart("a", membership.Unconnected{Untried: true})
-	l.run(5000)
+	l.Run(5000)
 	l.fresh(t, "a")
 	l.apart("a", membership.Unconnected{})
-	l.run(paxos.DefaultTiming.HelloInterval / 4)
-	require.True(t, l.nodes["a"].r.Member.Quorum(), "its patience was over long ago")
+	l.Run(paxos.DefaultTiming.HelloInterval / 4)
+	require.True(t, l.Nodes["a"].r.Member.Quorum(), "its patience was over long ago")
 }
 
 // All members seemed to have lost their memory, and a new cluster was put to the vote that
@@ -39,17 +39,17 @@ func TestNoClusterBeforeTheOthersWereTried(t *testing.T) {
 func TestNobodyFinishesAFoundingWithoutTheSurvivors(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	require.True(t, l.op("a", paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"}).Mine)
-	l.stop("b")
-	l.stop("c")
+	l.Stop("b")
+	l.Stop("c")
 	l.start("b", 3, 3)
 	l.start("c", 4, 3)
-	l.run(100)
-	m := l.nodes["b"].r.Member
+	l.Run(100)
+	m := l.Nodes["b"].r.Member
 	empty := m.Config().Refound(7, nil, []paxos.NodeID{{Name: "a", Incarnation: 2}, {Name: "b", Incarnation: 3}, {Name: "c", Incarnation: 4}})
 	b := paxos.Ballot{Counter: 1, Proposer: paxos.NodeID{Name: "a", Incarnation: 2}}
 	var out paxos.Output
-	l.nodes["b"].Step(l.now, paxos.Envelope{From: b.Proposer, To: l.nodes["b"].id, Body: paxos.ConfigAccept{Vote: paxos.ConfigVote{Ballot: b, Config: &empty}}}, &out)
+	l.Nodes["b"].Step(l.Now, paxos.Envelope{From: b.Proposer, To: l.Nodes["b"].id, Body: paxos.ConfigAccept{Vote: paxos.ConfigVote{Ballot: b, Config: &empty}}}, &out)
 	require.IsType(t, paxos.ConfigAccepted{}, out.Messages[0].Body)
-	l.run(9000)
+	l.Run(9000)
 	require.Equal(t, paxos.Found, l.op("b", paxos.Request{Kind: paxos.Get, Key: "k"}).Kind)
 }

@@ -11,15 +11,15 @@ import (
 // A node that does not run the store is greeted only seldom after a while.
 func TestNodeWithoutTheStoreIsGreetedSeldom(t *testing.T) {
 	l := newLab(t, 1, "a")
-	l.run(5000)
-	l.do(l.nodes["a"], func(out *paxos.Output) { l.nodes["a"].r.Member.PeerUp("erlang", out) })
-	l.queue = nil
+	l.Run(5000)
+	l.do(l.Nodes["a"], func(out *paxos.Output) { l.Nodes["a"].r.Member.PeerUp("erlang", out) })
+	l.Queue = nil
 	sent := 0
 	for range 640 { // 64 s, in ticks of 100 ms
-		l.now += 100
-		l.do(l.nodes["a"], func(out *paxos.Output) { l.nodes["a"].r.Member.Tick(l.now, out) })
-		sent += len(l.queue)
-		l.queue = nil
+		l.Now += 100
+		l.do(l.Nodes["a"], func(out *paxos.Output) { l.Nodes["a"].r.Member.Tick(l.Now, out) })
+		sent += len(l.Queue)
+		l.Queue = nil
 	}
 	require.Equal(t, 1+10+1, sent, "one on the connection, ten, and one in the seldom round")
 }

@@ -20,8 +20,8 @@ func TestManyKeysToLookUp(t *testing.T) {
 	const most = 500 // wait to be read at once
 	const ties = 3*most + 1
 	l := newLab(t, 1, "a")
-	l.run(1000)
-	n := l.nodes["a"]
+	l.Run(1000)
+	n := l.Nodes["a"]
 	asked := make(map[paxos.Key]int)
 	n.Trace = func(out *paxos.Output) {
 		for _, e := range out.Messages {
@@ -39,8 +39,8 @@ func TestManyKeysToLookUp(t *testing.T) {
 	for ; len(asked) < ties; sweeps++ {
 		require.Less(t, sweeps, 10)
 		before := len(asked)
-		l.step(n, func(out *paxos.Output) { n.Sweep(l.now, out) })
-		l.run(100)
+		l.Input(n, func(out *paxos.Output) { n.Sweep(l.Now, out) })
+		l.Run(100)
 		require.LessOrEqual(t, len(asked)-before, 2*most)
 	}
 	require.Greater(t, sweeps, 1)

@@ -18,19 +18,19 @@ func TestManyEndsInSteps(t *testing.T) {
 		e.put(e.a, paxos.Key(fmt.Sprint("k", i)), process(i))
 	}
 	x := &e.b.eraser
-	e.step(e.b, func(out *paxos.Output) { e.b.PeerDown(e.now, "a", out) }) // and c does not notice
+	e.Input(e.b, func(out *paxos.Output) { e.b.PeerDown(e.Now, "a", out) }) // and c does not notice
 	for more := true; more || x.ready.Len() > 0; e.settle() {
-		e.step(e.b, func(out *paxos.Output) { more = e.b.Sweep(e.now, out) })
+		e.Input(e.b, func(out *paxos.Output) { more = e.b.Sweep(e.Now, out) })
 	}
 	require.Greater(t, x.deferred.Len(), maxExaminedPerInput)
 	inSteps := func(input func(*paxos.Output)) {
 		before := x.deferred.Len()
-		e.step(e.b, input)
+		e.Input(e.b, input)
 		require.LessOrEqual(t, before-x.deferred.Len(), maxExaminedPerInput)
 	}
-	inSteps(func(out *paxos.Output) { e.b.PeerDown(e.now, "c", out) })
+	inSteps(func(out *paxos.Output) { e.b.PeerDown(e.Now, "c", out) })
 	for x.deferred.Len() > 0 {
 		require.Zero(t, e.b.Next())
-		inSteps(func(out *paxos.Output) { e.b.Tick(e.now, out) })
+		inSteps(func(out *paxos.Output) { e.b.Tick(e.Now, out) })
 	}
 }

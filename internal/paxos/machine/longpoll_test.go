@@ -20,8 +20,8 @@ type asker struct {
 func newAsker(t *testing.T) *asker {
 	r := &asker{lab: running(t, 3, "a", "b", "c")}
 	r.start("d", 1, 3)
-	r.run(1000)
-	require.False(t, r.nodes["d"].Member.Voting())
+	r.Run(1000)
+	require.False(t, r.Nodes["d"].Member.Voting())
 	r.cursor = r.read(paxos.Cursor{Slot: paxos.Slots}) // names the log
 	r.cursor.Slot = paxos.Slots
 	return r
@@ -35,10 +35,10 @@ func (r *asker) read(from paxos.Cursor) paxos.Cursor {
 }
 
 func (r *asker) ask(q paxos.InventoryRequest) []paxos.Inventory {
-	a := r.nodes["a"].r.Member
-	env := paxos.Envelope{From: paxos.NodeID{Name: "d", Incarnation: 1}, To: r.nodes["a"].id, Cluster: a.Config().Cluster, Epoch: a.Config().Epoch, Body: q}
-	r.step(r.nodes["a"], func(out *paxos.Output) { r.nodes["a"].Step(r.now, env, out) })
-	return r.answers(r.deliver)
+	a := r.Nodes["a"].r.Member
+	env := paxos.Envelope{From: paxos.NodeID{Name: "d", Incarnation: 1}, To: r.Nodes["a"].id, Cluster: a.Config().Cluster, Epoch: a.Config().Epoch, Body: q}
+	r.Input(r.Nodes["a"], func(out *paxos.Output) { r.Nodes["a"].Step(r.Now, env, out) })
+	return r.answers(r.Deliver)
 }
 
 // wait asks for changes of some keys, or of all, with the wish to wait.
@@ -49,7 +49,7 @@ func (r *asker) wait(only ...paxos.Key) []paxos.Inventory {
 
 // answers are those that the reader gets while all messages arrive. The cursor follows them.
 func (r *asker) answers(deliver func(paxos.Envelope)) (got []paxos.Inventory) {
-	for e := range r.pending {
+	for e := range r.Pending {
 		if inv, ok := e.Body.(paxos.Inventory); ok && e.To.Name == "d" {
 			got = append(got, inv)
 			r.cursor = inv.Next
@@ -79,13 +79,13 @@ func TestAQuestionWaitsForWhatIsChosen(t *testing.T) {
 				if first {
 					require.Empty(t, r.wait(only...))
 				}
-				r.begin(r.nodes["b"], paxos.Request{Kind: paxos.Put, Key: "x/1", Value: "v"})
+				r.Begin(r.Nodes["b"], paxos.Request{Kind: paxos.Put, Key: "x/1", Value: "v"})
 				require.Empty(t, r.answers(func(e paxos.Envelope) {
 					if _, chosen := e.Body.(paxos.Chosen); !chosen {
-						r.deliver(e)
+						r.Deliver(e)
 					}
 				}))
-				require.NotNil(t, r.nodes["a"].Acceptor.Entry("x/1"))
+				require.NotNil(t, r.Nodes["a"].Acceptor.Entry("x/1"))
 				if !first {
 					require.Empty(t, r.wait(only...))
 				}

@@ -31,11 +31,11 @@ func TestObserverHears(t *testing.T) {
 	e.pass(10)
 	require.Equal(t, heard{learned: 1}, *h)
 	cfg := e.b.Member.Config()
-	e.step(e.b, func(out *paxos.Output) {
-		e.b.Step(e.now, paxos.Envelope{From: e.a.ProposerID(), To: e.b.id, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
+	e.Input(e.b, func(out *paxos.Output) {
+		e.b.Step(e.Now, paxos.Envelope{From: e.a.ProposerID(), To: e.b.id, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
 			Body: paxos.Chosen{Key: "other", Ballot: paxos.Ballot{Counter: 1 << 60, Proposer: e.a.id}}}, out)
 	})
 	require.Equal(t, heard{learned: 1, missed: 1}, *h)
-	e.step(e.b, func(out *paxos.Output) { e.b.PeerDown(e.now, "a", out) })
+	e.Input(e.b, func(out *paxos.Output) { e.b.PeerDown(e.Now, "a", out) })
 	require.Equal(t, 1, h.lost)
 }

@@ -11,8 +11,8 @@ import (
 // Only a member that may vote answers, because it has merged what was chosen before.
 func TestInventoryOfOneThatMayNotVote(t *testing.T) {
 	l := newLab(t, 1, "a")
-	l.run(3000)
-	a := l.nodes["a"].r
+	l.Run(3000)
+	a := l.Nodes["a"].r
 	ask := func(epoch paxos.Epoch) int {
 		var out paxos.Output
 		a.Step(0, paxos.Envelope{From: paxos.NodeID{Name: "c", Incarnation: 1}, To: paxos.NodeID{Name: a.self.Name}, Cluster: a.Member.Config().Cluster, Epoch: epoch,
@@ -28,18 +28,18 @@ func TestInventoryOfOneThatMayNotVote(t *testing.T) {
 	require.Equal(t, 1, ask(1))
 	require.Zero(t, ask(0), "nor to one of another epoch")
 	l.start("b", 1, 1)
-	l.run(1000)
-	a = l.nodes["b"].r
+	l.Run(1000)
+	a = l.Nodes["b"].r
 	require.Zero(t, ask(1), "it has no seat")
 }
 
 // What a get that found nothing says about earlier entries.
 func TestNotFoundTellsOfThePast(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
-	g := paxos.Tie{Kind: paxos.TieTime, Deadline: l.now + 10}
+	g := paxos.Tie{Kind: paxos.TieTime, Deadline: l.Now + 10}
 	put := l.op("a", paxos.Request{Kind: paxos.Put, Key: "k", Value: "v", Ties: []paxos.Tie{g}})
 	require.True(t, put.Mine)
-	l.run(1000)
+	l.Run(1000)
 	res := l.op("b", paxos.Request{Kind: paxos.Get, Key: "k"})
 	require.Equal(t, paxos.NotFound, res.Kind)
 	require.True(t, res.Entry.Tombstone)
@@ -49,11 +49,11 @@ func TestNotFoundTellsOfThePast(t *testing.T) {
 	require.Equal(t, paxos.NotFound, again.Kind)
 	require.Equal(t, stone, again.Entry)
 
-	l.do(l.nodes["a"], func(out *paxos.Output) {
-		l.nodes["a"].p.Start(1<<62, paxos.Request{Kind: paxos.CollectTombstone, Key: "k"}, out)
+	l.do(l.Nodes["a"], func(out *paxos.Output) {
+		l.Nodes["a"].p.Start(1<<62, paxos.Request{Kind: paxos.CollectTombstone, Key: "k"}, out)
 	})
-	l.run(1000)
-	for _, n := range l.nodes {
+	l.Run(1000)
+	for _, n := range l.All() {
 		require.Zero(t, n.r.Acceptor.Len())
 	}
 	res = l.op("b", paxos.Request{Kind: paxos.Get, Key: "k"})
@@ -62,14 +62,14 @@ func TestNotFoundTellsOfThePast(t *testing.T) {
 	require.False(t, res.Floor.Less(stone.Rev))
 
 	// Promises alone do not hide it.
-	l.do(l.nodes["a"], func(out *paxos.Output) {
+	l.do(l.Nodes["a"], func(out *paxos.Output) {
 		b := paxos.Ballot{Counter: 1 << 30, Proposer: paxos.NodeID{Name: "a", Incarnation: 1}}
-		for _, n := range l.nodes {
+		for _, n := range l.All() {
 			out.Messages = append(out.Messages, paxos.Envelope{From: paxos.NodeID{Name: "a", Incarnation: 1}, To: n.id, Cluster: n.r.Member.Config().Cluster,
 				Epoch: n.r.Member.Config().Epoch, Body: paxos.Prepare{Key: "k", Ballot: b}})
 		}
 	})
-	l.run(100)
+	l.Run(100)
 	res = l.op("c", paxos.Request{Kind: paxos.Get, Key: "k"})
 	require.Equal(t, paxos.NotFound, res.Kind)
 	require.False(t, res.Floor.Less(stone.Rev))

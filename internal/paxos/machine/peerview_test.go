@@ -13,29 +13,29 @@ import (
 // knows.
 func TestViewOfAMember(t *testing.T) {
 	l := running(t, 5, "a", "b", "c", "d", "e")
-	l.stop("e")
-	l.run(300)
+	l.Stop("e")
+	l.Run(300)
 	l.start("e", 2, 5)
 	stopped := false
-	l.runDrop(1000, func(e paxos.Envelope) bool {
+	l.RunDropping(1000, func(e paxos.Envelope) bool {
 		_, piece := e.Body.(paxos.MergeState)
-		read, _ := l.nodes["e"].r.Member.Merging()
+		read, _ := l.Nodes["e"].r.Member.Merging()
 		stopped = stopped || piece && read > paxos.Slots
 		return piece && stopped
 	})
-	m := l.nodes["e"].r.Member
+	m := l.Nodes["e"].r.Member
 	read, slots := m.Merging()
 	require.Equal(t, 3*paxos.Slots, slots, "it owes the state of three of the four others")
 	require.Greater(t, read, paxos.Slots)
 	require.Less(t, read, slots)
 	require.False(t, m.Voting())
-	l.run(5000)
+	l.Run(5000)
 	read, slots = m.Merging()
 	require.Zero(t, read+slots)
 	require.True(t, m.Voting())
 
-	l.stop("a")
-	l.do(l.nodes["e"], func(out *paxos.Output) { m.PeerUp("stranger", out) })
+	l.Stop("a")
+	l.do(l.Nodes["e"], func(out *paxos.Output) { m.PeerUp("stranger", out) })
 	m.Resize(6, &paxos.Output{})
 	require.Equal(t, 6, m.Target())
 	views := m.Peers()

@@ -25,17 +25,17 @@ func TestPutHearsWhatWasChosen(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := running(t, 5, "a", "b", "c", "d", "e")
-			a := l.nodes["a"]
+			a := l.Nodes["a"]
 			l.do(a, func(out *paxos.Output) {
 				a.p.Start(1, paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"}, out)
 			})
-			for e := range l.pending {
-				if l.deliver(e); a.Sent(1) {
+			for e := range l.Pending {
+				if l.Deliver(e); a.Sent(1) {
 					break
 				}
 			}
-			rev := l.queue[len(l.queue)-1].Body.(paxos.Accept).Entry.Rev
-			l.queue = nil
+			rev := l.Queue[len(l.Queue)-1].Body.(paxos.Accept).Entry.Rev
+			l.Queue = nil
 			rev.Counter += uint64(x.later)
 			e := &paxos.Entry{Rev: rev, Ties: x.ties}
 			l.do(a, func(out *paxos.Output) {
@@ -44,8 +44,8 @@ func TestPutHearsWhatWasChosen(t *testing.T) {
 			if x.want.Kind != 0 {
 				x.want.Op, x.want.Entry = 1, e
 			}
-			require.Equal(t, x.want, l.last[1])
-			require.Equal(t, x.looks, len(l.queue) > 0)
+			require.Equal(t, x.want, l.Results[1])
+			require.Equal(t, x.looks, len(l.Queue) > 0)
 		})
 	}
 }
@@ -54,17 +54,17 @@ func TestPutHearsWhatWasChosen(t *testing.T) {
 // counter alone is a fencing token.
 func TestNewEntryFences(t *testing.T) {
 	l := running(t, 1, "a")
-	a := l.nodes["a"]
+	a := l.Nodes["a"]
 	before := paxos.Ballot{Counter: 1 << 60, Proposer: paxos.NodeID{Name: "0", Incarnation: 1}} // of the same counter, it would be below a's ballot
 	l.do(a, func(out *paxos.Output) {
 		a.r.Acceptor.Merge(1, paxos.SlotState{Slot: paxos.SlotOf("k"), Floor: before, Collected: before}, out)
 	})
 	require.Greater(t, l.op("a", paxos.Request{Kind: paxos.Put, Key: "k"}).Entry.Rev.Counter, before.Counter)
 
-	g := paxos.Tie{Kind: paxos.TieTime, Deadline: l.now}
+	g := paxos.Tie{Kind: paxos.TieTime, Deadline: l.Now}
 	old := &paxos.Entry{Rev: paxos.Ballot{Counter: 1 << 61, Proposer: paxos.NodeID{Name: "0", Incarnation: 1}}, Ties: []paxos.Tie{g}}
 	l.do(a, func(out *paxos.Output) {
-		a.r.Acceptor.Step(l.now, a.r.Member.Config(), a.id, paxos.Accept{Key: "j", Ballot: old.Rev, Entry: old}, out)
+		a.r.Acceptor.Step(l.Now, a.r.Member.Config(), a.id, paxos.Accept{Key: "j", Ballot: old.Rev, Entry: old}, out)
 	})
 	a.counter = paxos.Counter{}
 	a.counter.Observe(paxos.Ballot{Counter: 1<<61 - 1}) // the next counter that it draws is that of old
@@ -77,18 +77,18 @@ func TestNewEntryFences(t *testing.T) {
 // know.
 func TestPutEndsWithItsCluster(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
-	a := l.nodes["a"]
+	a := l.Nodes["a"]
 	l.do(a, func(out *paxos.Output) {
 		a.p.Start(1, paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"}, out)
 	})
 	l.do(a, func(out *paxos.Output) { a.p.Start(2, paxos.Request{Kind: paxos.Get, Key: "k"}, out) })
 	for !a.Sent(1) {
-		e := l.queue[0]
-		l.queue = l.queue[1:]
-		l.deliver(e)
+		e := l.Queue[0]
+		l.Queue = l.Queue[1:]
+		l.Deliver(e)
 	}
 	next := a.r.Member.Config().Refound(77, a.r.Member.Config().Members(), nil)
 	l.do(a, func(out *paxos.Output) { a.p.Adopt(&next, out) })
-	require.Equal(t, paxos.Indeterminate, l.last[1].Kind)
+	require.Equal(t, paxos.Indeterminate, l.Results[1].Kind)
 	require.Equal(t, 1, a.Active(), "the get goes on")
 }

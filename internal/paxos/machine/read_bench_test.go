@@ -13,25 +13,29 @@ func benchKey(i int) paxos.Key { return paxos.Key(fmt.Sprintf("bucket-some-key-%
 
 // tiedPut puts a key that is tied to a process of the home node.
 func (x *trio) tiedPut(i int) paxos.Tie {
-	g := paxos.Tie{Kind: paxos.TiePID, Subject: fmt.Sprint("process-", i), Node: x.home.self.Name, Creation: 1}
-	x.start(paxos.Request{Kind: paxos.Put, Key: benchKey(i), Value: "value-0123456789", Ties: []paxos.Tie{g}})
-	x.deliver()
+	g := paxos.Tie{Kind: paxos.TiePID, Subject: fmt.Sprint("process-", i), Node: x.local.self.Name, Creation: 1}
+	x.Begin(x.local, paxos.Request{Kind: paxos.Put, Key: benchKey(i), Value: "value-0123456789", Ties: []paxos.Tie{g}})
+	x.DeliverAll()
 	return g
 }
 
+// gone reports to the local node that the process of a tie has exited.
+func (x *trio) gone(tie paxos.Tie) {
+	x.Input(x.local, func(out *paxos.Output) { x.local.Gone(x.Now, []paxos.Tie{tie}, out) })
+}
+
 func (x *trio) read(key paxos.Key) {
-	x.start(paxos.Request{Kind: paxos.Get, Key: key})
-	x.deliver()
+	x.Begin(x.local, paxos.Request{Kind: paxos.Get, Key: key})
+	x.DeliverAll()
 }
 
 // hold puts a key, and ends the process that it is tied to. Meanwhile the tombstones of earlier ones
 // are collected.
 func (x *trio) hold(i int) {
-	g := x.tiedPut(i)
-	x.home.Gone(x.now, []paxos.Tie{g}, &x.out)
-	x.deliver()
+	x.gone(x.tiedPut(i))
+	x.DeliverAll()
 	if i%20 == 0 {
-		x.pass(1)
+		x.advance(1)
 	}
 }
 
@@ -71,7 +75,7 @@ func TestAllocations(t *testing.T) {
 		run  func()
 	}{
 		"read": {2, func() { x.read(key) }},
-		"put":  {8, next(func(i int) { x.put(i); x.deliver() })},
+		"put":  {8, next(func(i int) { x.put(i); x.DeliverAll() })},
 		"hold": {36, next(x.hold)},
 	} {
 		require.LessOrEqual(t, testing.AllocsPerRun(10_000, c.run), c.most, name)

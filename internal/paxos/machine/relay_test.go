@@ -11,7 +11,7 @@ import (
 // hub is a cluster of five nodes of which only a is connected to all.
 func hub(t *testing.T) *lab {
 	l := newLab(t, 5, "a", "b", "c", "d", "e")
-	l.run(5000)
+	l.Run(5000)
 	l.part()
 	return l
 }
@@ -21,10 +21,10 @@ func leaves(a, b string) bool { return a != "a" && b != "a" && a != b }
 
 // part ends all connections but those of a.
 func (l *lab) part() {
-	for name, n := range l.nodes {
-		for other := range l.nodes {
+	for name, n := range l.Nodes {
+		for other := range l.Nodes {
 			if leaves(name, other) {
-				l.step(n, func(out *paxos.Output) { n.PeerDown(l.now, other, out) })
+				l.Input(n, func(out *paxos.Output) { n.PeerDown(l.Now, other, out) })
 			}
 		}
 	}
@@ -37,7 +37,7 @@ func (n *labNode) next(b paxos.Body) string {
 
 // What rests on a connection, or says who is connected, does not go through a relay.
 func TestWhatGoesThroughRelays(t *testing.T) {
-	b := hub(t).nodes["b"]
+	b := hub(t).Nodes["b"]
 	require.True(t, b.Member.Serves())
 	require.False(t, b.Member.Quorum())
 	for _, m := range []paxos.Body{paxos.Prepare{}, paxos.Accept{}, paxos.Query{}, paxos.Accepted{}, paxos.Inventory{}, paxos.TurnRequest{}, paxos.ConfigRequest{}, paxos.ConfigChosen{}} {
@@ -55,17 +55,17 @@ func TestWhatGoesThroughRelays(t *testing.T) {
 // A connection that comes back is used again, and so is one that was only silent for a while.
 func TestRelaysAreGivenUp(t *testing.T) {
 	l := hub(t)
-	b := l.nodes["b"]
-	l.step(b, func(out *paxos.Output) { b.PeerUp(l.now, "c", 0, out) })
+	b := l.Nodes["b"]
+	l.Input(b, func(out *paxos.Output) { b.PeerUp(l.Now, "c", 0, out) })
 	require.Equal(t, "c", b.next(paxos.Query{}))
-	l.run(1000)
-	b.Member.OnReplyOverdue(l.now, 0, paxos.NodeID{Name: "c", Incarnation: 1}, []paxos.NodeID{{Name: "c", Incarnation: 1}})
+	l.Run(1000)
+	b.Member.OnReplyOverdue(l.Now, 0, paxos.NodeID{Name: "c", Incarnation: 1}, []paxos.NodeID{{Name: "c", Incarnation: 1}})
 	require.Equal(t, "a", b.next(paxos.Query{}))
 	b.RecordRoute("c", "")
 	require.Equal(t, "c", b.next(paxos.Query{}))
 	b.RecordRoute("c", "a")
 	require.Equal(t, "a", b.next(paxos.Query{}), "an answer goes back the way of its question")
-	l.step(b, func(out *paxos.Output) { b.PeerDown(l.now, "a", out) })
+	l.Input(b, func(out *paxos.Output) { b.PeerDown(l.Now, "a", out) })
 	require.Equal(t, "c", b.next(paxos.Query{}))
 	require.Equal(t, "c", b.Member.Relays().Next(&paxos.Envelope{To: paxos.NodeID{Name: "a", Incarnation: 1}, Body: paxos.Query{}}), "now c is the relay to a")
 }
@@ -74,12 +74,12 @@ func TestRelaysAreGivenUp(t *testing.T) {
 func TestRelaysOfEarlierReleases(t *testing.T) {
 	for _, old := range []string{"a", "c"} {
 		l := newLab(t, 5, "a", "b", "c", "d", "e")
-		l.runDrop(5000, func(e paxos.Envelope) bool {
+		l.RunDropping(5000, func(e paxos.Envelope) bool {
 			m, ok := e.Body.(paxos.ConfigPromise)
 			return ok && m.Ballot.IsZero() && e.From.Name == old
 		})
-		b := l.nodes["b"]
-		l.step(b, func(out *paxos.Output) { b.PeerDown(l.now, "c", out) })
+		b := l.Nodes["b"]
+		l.Input(b, func(out *paxos.Output) { b.PeerDown(l.Now, "c", out) })
 		if old == "c" {
 			require.Equal(t, "c", b.next(paxos.Query{}))
 		} else {
@@ -91,11 +91,11 @@ func TestRelaysOfEarlierReleases(t *testing.T) {
 // A relay that went to another cluster has no way to the members of this one.
 func TestRelayThatHasNoWay(t *testing.T) {
 	l := hub(t)
-	b := l.nodes["b"]
+	b := l.Nodes["b"]
 	require.True(t, b.Member.Serves())
 	gone := paxos.Hello{Size: 5, Incarnation: 1, Creation: 1, Config: paxos.Config{Cluster: 77, Epoch: 1, Size: 5}}
-	l.step(b, func(out *paxos.Output) {
-		b.Step(l.now, paxos.Envelope{From: paxos.NodeID{Name: "a", Incarnation: 1}, To: b.id, Body: gone}, out)
+	l.Input(b, func(out *paxos.Output) {
+		b.Step(l.Now, paxos.Envelope{From: paxos.NodeID{Name: "a", Incarnation: 1}, To: b.id, Body: gone}, out)
 	})
 	require.False(t, b.Member.Serves())
 }
@@ -104,8 +104,8 @@ func TestRelayThatHasNoWay(t *testing.T) {
 func TestTurnsInAPartialCut(t *testing.T) {
 	l := hub(t)
 	for _, key := range []paxos.Key{"k", "l", "m", "n", "o", "p"} {
-		for _, n := range l.nodes {
-			require.Equal(t, paxos.Coordinator(key, l.nodes["a"].Member.Reached()), paxos.Coordinator(key, n.Member.Reached()), key)
+		for _, n := range l.All() {
+			require.Equal(t, paxos.Coordinator(key, l.Nodes["a"].Member.Reached()), paxos.Coordinator(key, n.Member.Reached()), key)
 		}
 	}
 }
@@ -113,12 +113,12 @@ func TestTurnsInAPartialCut(t *testing.T) {
 // A node without a seat follows those that founded a new cluster, whatever it was told about connections before.
 func TestSpareFollowsDespiteLateNews(t *testing.T) {
 	l := newLab(t, 5, "a", "b", "c", "d", "e", "s")
-	l.run(5000)
-	s := l.nodes["s"].Member
+	l.Run(5000)
+	s := l.Nodes["s"].Member
 	for _, name := range []string{"b", "c", "d", "e"} {
-		l.step(l.nodes["s"], func(out *paxos.Output) { l.nodes["s"].PeerDown(l.now, name, out) })
+		l.Input(l.Nodes["s"], func(out *paxos.Output) { l.Nodes["s"].PeerDown(l.Now, name, out) })
 	}
 	next := s.Config().Refound(77, []paxos.NodeID{{Name: "b", Incarnation: 1}}, nil)
-	s.Step(l.now, paxos.Envelope{From: paxos.NodeID{Name: "b", Incarnation: 1}, Body: paxos.ConfigChosen{Config: &next}}, &paxos.Output{})
+	s.Step(l.Now, paxos.Envelope{From: paxos.NodeID{Name: "b", Incarnation: 1}, Body: paxos.ConfigChosen{Config: &next}}, &paxos.Output{})
 	require.Equal(t, paxos.ClusterID(77), s.Config().Cluster)
 }

@@ -37,7 +37,7 @@ var checkTime = 3 * paxos.DefaultTiming.Round
 func newDiskLab(t *testing.T, names string) *diskLab {
 	l := &diskLab{lab: newLab(t, len(names)), size: len(names), dirs: make(map[string]directory)}
 	l.up(names)
-	l.run(checkTime)
+	l.Run(checkTime)
 	require.Equal(t, names, l.voters())
 	return l
 }
@@ -56,16 +56,16 @@ func (l *diskLab) up(names string) {
 			n.Load(w)
 		}
 		earlier := d.runs[max(len(d.runs)-paxos.MaxRuns, 0):]
-		l.step(n, func(out *paxos.Output) {
+		l.Input(n, func(out *paxos.Output) {
 			if name == l.released {
-				n.Continue(l.now, life, out)
+				n.Continue(l.Now, life, out)
 			} else {
-				n.Resume(l.now, life, earlier, d.marks, out)
+				n.Resume(l.Now, life, earlier, d.marks, out)
 			}
 		})
 		d.runs = append(slices.Clone(d.runs), paxos.Run{Incarnation: life.Incarnation})
 		l.dirs[name] = d
-		l.join(n)
+		l.Join(n)
 	}
 }
 
@@ -73,22 +73,22 @@ func (l *diskLab) up(names string) {
 func (l *diskLab) down(names string) {
 	for name := range strings.SplitSeq(names, "") {
 		d := l.dirs[name]
-		d.marks = l.nodes[name].Member.SavedMarks()
+		d.marks = l.Nodes[name].Member.SavedMarks()
 		l.dirs[name] = d
-		l.stop(name)
+		l.Stop(name)
 	}
 }
 
 // drive does what the driver of a node does between two messages: it requests capabilities, and commits.
 func (l *diskLab) drive(n *labNode) {
 	name := n.id.Name
-	for peer := range l.nodes {
+	for peer := range l.Nodes {
 		if incarnation, needs := n.Member.NeedsCapabilities(peer); needs && name != l.released {
 			names := []paxos.Capability{paxos.CapMarks}
 			if peer == l.released {
 				names = nil
 			}
-			l.step(n, func(out *paxos.Output) { n.SetCapabilities(l.now, peer, incarnation, names, out) })
+			l.Input(n, func(out *paxos.Output) { n.SetCapabilities(l.Now, peer, incarnation, names, out) })
 		}
 	}
 	for ws := n.Writes(); ws != nil; ws = n.Writes() {
@@ -101,20 +101,20 @@ func (l *diskLab) drive(n *labNode) {
 			}
 		}
 		l.dirs[name] = d
-		l.step(n, func(out *paxos.Output) { n.Written(l.now, out) })
+		l.Input(n, func(out *paxos.Output) { n.Written(l.Now, out) })
 	}
 }
 
-func (l *diskLab) run(ms int64) {
-	for end := l.now + ms; l.now < end; l.now += 100 {
-		for _, n := range l.nodes {
-			l.step(n, func(out *paxos.Output) { n.Tick(l.now, out) })
+func (l *diskLab) Run(ms int64) {
+	for end := l.Now + ms; l.Now < end; l.Now += 100 {
+		for _, n := range l.All() {
+			l.Tick(n)
 			l.drive(n)
 		}
-		for e := range l.pending {
+		for e := range l.Pending {
 			require.False(l.t, e.To.Name == l.released && paxos.Requires(e.Body) != "", "a %T for a node that cannot decode it", e.Body)
-			if n := l.nodes[e.To.Name]; n != nil && (l.drop == nil || !l.drop(e)) {
-				l.deliver(e)
+			if n := l.Nodes[e.To.Name]; n != nil && (l.drop == nil || !l.drop(e)) {
+				l.Deliver(e)
 				l.drive(n)
 			}
 		}
@@ -123,16 +123,16 @@ func (l *diskLab) run(ms int64) {
 
 // put returns the value that a key has after a put.
 func (l *diskLab) put(at string, key paxos.Key, value paxos.Value) paxos.Value {
-	op := l.begin(l.nodes[at], paxos.Request{Kind: paxos.Put, Key: key, Value: value})
-	l.run(checkTime)
-	require.NotNil(l.t, l.last[op].Entry, "the put of %s at %s", key, at)
-	return l.last[op].Entry.Value
+	op := l.Begin(l.Nodes[at], paxos.Request{Kind: paxos.Put, Key: key, Value: value})
+	l.Run(checkTime)
+	require.NotNil(l.t, l.Results[op].Entry, "the put of %s at %s", key, at)
+	return l.Results[op].Entry.Value
 }
 
 // voters returns the names of the nodes that vote.
 func (l *diskLab) voters() string {
 	var names []string
-	for name, n := range l.nodes {
+	for name, n := range l.Nodes {
 		if n.Member.Voting() {
 			names = append(names, name)
 		}
@@ -153,11 +153,11 @@ func (l *diskLab) rollBack(name string) (snapshot directory) {
 // requireRejoined requires that a node votes under a later member ID than that of a snapshot, and has merged the key.
 func (l *diskLab) requireRejoined(snapshot directory) {
 	l.t.Helper()
-	n := l.nodes[snapshot.self.Name]
+	n := l.Nodes[snapshot.self.Name]
 	require.True(l.t, n.Member.Self().Follows(snapshot.self))
 	require.Equal(l.t, n.Member.Self(), l.dirs[snapshot.self.Name].self)
 	require.True(l.t, n.Member.Voting())
-	require.True(l.t, n.Acceptor.HasLiveEntry(l.now, "owner"))
+	require.True(l.t, n.Acceptor.HasLiveEntry(l.Now, "owner"))
 }
 
 func TestRolledBackMemberRejoins(t *testing.T) {
@@ -165,17 +165,17 @@ func TestRolledBackMemberRejoins(t *testing.T) {
 	l.down("c")
 	snapshot := l.rollBack("b")
 	l.up("cb")
-	require.False(t, l.nodes["b"].Member.Voting())
-	l.run(checkTime)
+	require.False(t, l.Nodes["b"].Member.Voting())
+	l.Run(checkTime)
 	l.requireRejoined(snapshot)
 	l.down("a")
 	require.EqualValues(t, "alice", l.put("c", "owner", "bob"))
 
 	l.down("b")
 	l.up("ab")
-	l.run(checkTime)
+	l.Run(checkTime)
 	require.Equal(t, "abc", l.voters())
-	require.Equal(t, l.dirs["b"].self, l.nodes["b"].id, "a restart keeps the new ID")
+	require.Equal(t, l.dirs["b"].self, l.Nodes["b"].id, "a restart keeps the new ID")
 }
 
 // The only member that saw the lost write is down. The third member has learned the mark from it, and has saved it.
@@ -184,19 +184,19 @@ func TestMarksSpreadAndSurviveRestarts(t *testing.T) {
 	l.down("c")
 	snapshot := l.rollBack("b")
 	l.up("c")
-	l.run(checkTime)
+	l.Run(checkTime)
 	l.down("ac")
 	l.up("cb")
-	l.run(checkTime)
+	l.Run(checkTime)
 	require.Equal(t, "c", l.voters())
-	require.Equal(t, paxos.RolledBack, l.nodes["b"].Member.Standing())
-	require.False(t, l.nodes["c"].Member.Quorum(), "the rolled-back member does not count")
+	require.Equal(t, paxos.RolledBack, l.Nodes["b"].Member.Standing())
+	require.False(t, l.Nodes["c"].Member.Quorum(), "the rolled-back member does not count")
 
 	l.down("b")
 	l.up("b")
-	require.Equal(t, paxos.RolledBack, l.nodes["b"].Member.Standing(), "it has saved the evidence")
+	require.Equal(t, paxos.RolledBack, l.Nodes["b"].Member.Standing(), "it has saved the evidence")
 	l.up("a")
-	l.run(checkTime)
+	l.Run(checkTime)
 	l.requireRejoined(snapshot)
 }
 
@@ -211,9 +211,9 @@ func TestRollbackIsDetectedLate(t *testing.T) {
 	require.EqualValues(t, "v", l.put("b", "other", "v"))
 	l.drop = func(e paxos.Envelope) bool { _, marks := e.Body.(paxos.Marks); return marks && e.From.Name == "a" }
 	l.up("a") // it learns the newer marks before it can send the evidence
-	l.run(checkTime)
+	l.Run(checkTime)
 	l.drop = nil
-	l.run(checkTime)
+	l.Run(checkTime)
 	l.requireRejoined(snapshot)
 }
 
@@ -221,18 +221,18 @@ func TestCheckWaitsForQuorum(t *testing.T) {
 	l := newDiskLab(t, "abcde")
 	l.down("abcde")
 	l.up("ab")
-	l.run(checkTime)
+	l.Run(checkTime)
 	require.Empty(t, l.voters())
 
 	delete(l.dirs, "c")
 	l.up("c")
-	l.run(checkTime)
+	l.Run(checkTime)
 	require.Empty(t, l.voters(), "a node that lost its directory has no marks")
 
 	l.up("d")
-	l.run(paxos.DefaultTiming.Round / 2)
+	l.Run(paxos.DefaultTiming.Round / 2)
 	require.Empty(t, l.voters(), "the last member gets time to connect")
-	l.run(2 * checkTime)
+	l.Run(2 * checkTime)
 	require.Equal(t, "abcd", l.voters())
 }
 
@@ -242,21 +242,21 @@ func TestCheckingMemberIgnoresMembershipRequests(t *testing.T) {
 	l.down("b")
 	l.drop = func(e paxos.Envelope) bool { _, marks := e.Body.(paxos.Marks); return marks }
 	l.up("b")
-	l.run(checkTime)
+	l.Run(checkTime)
 	require.Equal(t, "ac", l.voters())
-	a, b := l.nodes["a"], l.nodes["b"]
+	a, b := l.Nodes["a"], l.Nodes["b"]
 	replies := func(q paxos.Body) bool {
-		l.queue = nil
-		l.deliver(paxos.Envelope{From: a.id, To: b.id, Cluster: a.Member.Config().Cluster, Epoch: a.Member.Config().Epoch, Body: q})
+		l.Queue = nil
+		l.Deliver(paxos.Envelope{From: a.id, To: b.id, Cluster: a.Member.Config().Cluster, Epoch: a.Member.Config().Epoch, Body: q})
 		l.drive(b)
-		return len(l.queue) > 0
+		return len(l.Queue) > 0
 	}
 	requests := []paxos.Body{paxos.MergeRequest{Until: 1}, paxos.ConfigPrepare{Ballot: paxos.Ballot{Counter: 99, Proposer: a.id}, Recovery: true}}
 	for _, q := range requests {
 		require.False(t, replies(q), "%T", q)
 	}
 	l.drop = nil
-	l.run(checkTime)
+	l.Run(checkTime)
 	for _, q := range requests {
 		require.True(t, replies(q), "%T", q)
 	}
@@ -275,14 +275,14 @@ func TestLateMarksDoNotEndCheck(t *testing.T) {
 	}
 	l.down("b")
 	l.up("b")
-	l.run(checkTime)
+	l.Run(checkTime)
 	early := slices.Clone(late)
 	require.NotEmpty(t, early)
 	l.down("b")
 	l.up("b")
-	l.run(checkTime)
+	l.Run(checkTime)
 	for _, e := range early {
-		l.deliver(e)
+		l.Deliver(e)
 	}
 	require.Equal(t, "ac", l.voters())
 }
@@ -293,17 +293,17 @@ func TestWritesDuringCheckAreReported(t *testing.T) {
 	l.down("b")
 	l.drop = func(e paxos.Envelope) bool { _, marks := e.Body.(paxos.Marks); return marks }
 	l.up("b")
-	l.run(checkTime)
-	b := l.nodes["b"]
-	l.step(b, func(out *paxos.Output) {
-		b.runReplica(out, func(w *paxos.Output) { b.Member.Reserve(l.now+1e6, 0, w) })
+	l.Run(checkTime)
+	b := l.Nodes["b"]
+	l.Input(b, func(out *paxos.Output) {
+		b.runReplica(out, func(w *paxos.Output) { b.Member.Reserve(l.Now+1e6, 0, w) })
 	})
 	l.drive(b)
 	mark := paxos.Mark{Member: b.id, Incarnation: b.ProposerID().Incarnation, Commits: 1}
 	require.NotContains(t, b.Member.SavedMarks().Marks, mark)
 	l.drop = nil
-	l.run(checkTime)
-	require.Contains(t, l.nodes["a"].Member.SavedMarks().Marks, mark)
+	l.Run(checkTime)
+	require.Contains(t, l.Nodes["a"].Member.SavedMarks().Marks, mark)
 }
 
 // One member with newer state must not make a majority discard what it has written since it was restored.
@@ -316,11 +316,11 @@ func TestRolledBackMajorityKeepsItsState(t *testing.T) {
 	l.up("bc")
 	l.put("b", "other", "v")
 	l.up("a")
-	l.run(10 * checkTime)
+	l.Run(10 * checkTime)
 	require.Equal(t, "a", l.voters())
 	for _, name := range []string{"b", "c"} {
-		require.Equal(t, paxos.RolledBack, l.nodes[name].Member.Standing())
-		require.True(t, l.nodes[name].Acceptor.HasLiveEntry(l.now, "other"))
+		require.Equal(t, paxos.RolledBack, l.Nodes[name].Member.Standing())
+		require.True(t, l.Nodes[name].Acceptor.HasLiveEntry(l.Now, "other"))
 	}
 }
 
@@ -335,7 +335,7 @@ func TestRestoreOfAllDirectoriesIsNoRollback(t *testing.T) {
 		l.dirs[d.self.Name] = d
 	}
 	l.up("abc")
-	l.run(checkTime)
+	l.Run(checkTime)
 	require.Equal(t, "abc", l.voters())
 	require.EqualValues(t, "bob", l.put("a", "owner", "bob"))
 }
@@ -349,9 +349,9 @@ func TestMarkOlderThanAllRunsIsNoEvidence(t *testing.T) {
 		l.down("b")
 		l.up("b")
 	}
-	l.run(checkTime)
+	l.Run(checkTime)
 	require.Equal(t, "abc", l.voters())
-	require.Equal(t, self, l.nodes["b"].Member.Self())
+	require.Equal(t, self, l.Nodes["b"].Member.Self())
 }
 
 func TestRollbackIsDetectedBesideReleasedMember(t *testing.T) {
@@ -359,9 +359,9 @@ func TestRollbackIsDetectedBesideReleasedMember(t *testing.T) {
 	l.down("c")
 	l.released = "c"
 	l.up("c")
-	l.run(checkTime)
+	l.Run(checkTime)
 	snapshot := l.rollBack("b")
 	l.up("b")
-	l.run(checkTime)
+	l.Run(checkTime)
 	l.requireRejoined(snapshot)
 }

@@ -13,7 +13,7 @@ import (
 // hungDisk returns a cluster of three in which no write of node a completes.
 func hungDisk(t *testing.T) (*lab, *labNode) {
 	l := running(t, 3, "a", "b", "c")
-	a := l.nodes["a"]
+	a := l.Nodes["a"]
 	require.True(t, a.Member.Voting())
 	a.EnablePersistence()
 	return l, a
@@ -23,27 +23,20 @@ func putOf(key string) paxos.Request {
 	return paxos.Request{Kind: paxos.Put, Key: paxos.Key(key), Value: "v"}
 }
 
-// deliverAll delivers all messages without advancing the time.
-func (l *lab) deliverAll() {
-	for e := range l.pending {
-		l.deliver(e)
-	}
-}
-
 func TestStalledNodeServesThroughOtherMembers(t *testing.T) {
 	l, a := hungDisk(t)
-	waiting := l.begin(a, putOf("in flight"))
+	waiting := l.Begin(a, putOf("in flight"))
 	require.LessOrEqual(t, a.Next(), paxos.DefaultTiming.Stall)
-	l.run(paxos.DefaultTiming.Stall + 300)
-	require.True(t, l.last[waiting].Mine, "the put that waited for the local promise")
+	l.Run(paxos.DefaultTiming.Stall + 300)
+	require.True(t, l.Results[waiting].Mine, "the put that waited for the local promise")
 
-	later := l.begin(a, putOf("later"))
-	l.deliverAll()
-	require.True(t, l.last[later].Mine, "a later put waits for no timer")
+	later := l.Begin(a, putOf("later"))
+	l.DeliverAll()
+	require.True(t, l.Results[later].Mine, "a later put waits for no timer")
 
 	for a.Writes() != nil {
-		l.step(a, func(out *paxos.Output) { a.Written(l.now, out) })
-		l.deliverAll()
+		l.Input(a, func(out *paxos.Output) { a.Written(l.Now, out) })
+		l.DeliverAll()
 	}
 	require.False(t, a.Stalled())
 	require.NotNil(t, a.Acceptor.Entry("later"))
@@ -54,31 +47,31 @@ func TestStalledNodeNotifiesObserver(t *testing.T) {
 	h := &heard{}
 	a.SetObserver(h)
 	l.op("b", putOf("first"))
-	l.run(paxos.DefaultTiming.Stall + 200)
-	l.begin(l.nodes["b"], putOf("second"))
-	l.deliverAll()
+	l.Run(paxos.DefaultTiming.Stall + 200)
+	l.Begin(l.Nodes["b"], putOf("second"))
+	l.DeliverAll()
 	require.Equal(t, heard{missed: 1}, *h)
 }
 
 func TestStalledNodeFollowsNewEpoch(t *testing.T) {
 	l := running(t, 5, "a", "b", "c", "d", "e")
-	a := l.nodes["a"]
+	a := l.Nodes["a"]
 	a.EnablePersistence()
 	l.op("b", putOf("first"))
 	epoch := a.Member.Config().Epoch
-	l.stop("e")
+	l.Stop("e")
 	l.start("e", 2, 5)
-	l.run(10_000)
-	require.Greater(t, l.nodes["b"].Member.Config().Epoch, epoch)
+	l.Run(10_000)
+	require.Greater(t, l.Nodes["b"].Member.Config().Epoch, epoch)
 	require.True(t, l.op("a", putOf("second")).Mine)
 }
 
 func TestStalledNodeBoundsBacklog(t *testing.T) {
 	l, a := hungDisk(t)
 	l.op("b", putOf("first"))
-	l.run(shedFactor*paxos.DefaultTiming.Stall + 200)
+	l.Run(shedFactor*paxos.DefaultTiming.Stall + 200)
 	idle := a.Backlog()
-	l.run(5000)
+	l.Run(5000)
 	require.Equal(t, idle, a.Backlog(), "ticks and greetings do not accumulate")
 
 	const size = 1 << 20
@@ -92,10 +85,10 @@ func TestStalledNodeBoundsBacklog(t *testing.T) {
 func TestStalledNodeDoesNotVote(t *testing.T) {
 	l, a := hungDisk(t)
 	l.op("b", putOf("first"))
-	l.run(paxos.DefaultTiming.Stall + 200)
+	l.Run(paxos.DefaultTiming.Stall + 200)
 	require.True(t, a.Stalled())
-	l.stop("c")
-	put := l.begin(l.nodes["b"], putOf("second"))
-	l.run(2000)
-	require.False(t, l.last[put].Mine, "the put counted a vote that is not durable")
+	l.Stop("c")
+	put := l.Begin(l.Nodes["b"], putOf("second"))
+	l.Run(2000)
+	require.False(t, l.Results[put].Mine, "the put counted a vote that is not durable")
 }

@@ -12,8 +12,8 @@ import (
 // voted, and the owner would hear of that too late.
 func TestTiedPutsAskStraight(t *testing.T) {
 	l := newLab(t, 5, "a", "b", "c", "d", "e")
-	l.run(5000)
-	b := l.nodes["b"]
+	l.Run(5000)
+	b := l.Nodes["b"]
 	node, key := paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}, paxos.Tie{Kind: paxos.TieKey, Subject: "k", Rev: paxos.Rev{Counter: 1}}
 	for i, c := range []struct {
 		r        paxos.Request
@@ -24,7 +24,7 @@ func TestTiedPutsAskStraight(t *testing.T) {
 	} {
 		var out paxos.Output
 		c.r.Kind, c.r.Key = paxos.Put, paxos.Key(rune('k'+i))
-		b.Start(l.now, paxos.OpID(i+1), c.r, &out)
+		b.Start(l.Now, paxos.OpID(i+1), c.r, &out)
 		require.Len(t, out.Messages, 4)
 		for _, e := range out.Messages {
 			require.Equal(t, c.straight, e.Direct, i)
@@ -35,9 +35,9 @@ func TestTiedPutsAskStraight(t *testing.T) {
 // What a member says of ties follows its own connections, whomever it reaches.
 func TestSuspicionsFollowConnections(t *testing.T) {
 	l := hub(t)
-	b := l.nodes["b"]
+	b := l.Nodes["b"]
 	require.Contains(t, b.Member.Reached(), paxos.NodeID{Name: "c", Incarnation: 1})
-	require.Equal(t, paxos.Suspect, b.Acceptor.TieState(l.now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
+	require.Equal(t, paxos.Suspect, b.Acceptor.TieState(l.Now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
 	b.RecordRoute("c", "a")
-	require.Equal(t, paxos.Suspect, b.Acceptor.TieState(l.now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
+	require.Equal(t, paxos.Suspect, b.Acceptor.TieState(l.Now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
 }

@@ -14,10 +14,10 @@ func TestSuspectedEntryEndsInOneRoundTrip(t *testing.T) {
 	lost := func(t *testing.T) *ending {
 		e := newEnding(t)
 		e.put(e.a, "k", node)
-		delete(e.nodes, "a")
+		e.Remove("a")
 		for _, n := range []*labNode{e.b, e.c} {
-			e.step(n, func(out *paxos.Output) {
-				n.Replica.PeerDown(e.now, "a", out)
+			e.Input(n, func(out *paxos.Output) {
+				n.Replica.PeerDown(e.Now, "a", out)
 				n.refreshVoters()
 				n.Acceptor.TakeErasures()
 			})
@@ -32,18 +32,18 @@ func TestSuspectedEntryEndsInOneRoundTrip(t *testing.T) {
 		e.c.Acceptor.Vote(e.c.Member.Config(), "k", before.Rev, before, &paxos.Output{})
 		next := &paxos.Entry{Rev: paxos.Ballot{Counter: now.Ballot.Counter + 1, Proposer: e.b.id}, Prev: now.Entry.Rev}
 		var out paxos.Output
-		e.c.Acceptor.Step(e.now, e.c.Member.Config(), e.b.id, paxos.Prepare{Key: "k", Entry: next, Over: now.Ballot}, &out)
+		e.c.Acceptor.Step(e.Now, e.c.Member.Config(), e.b.id, paxos.Prepare{Key: "k", Entry: next, Over: now.Ballot}, &out)
 		require.IsType(t, paxos.Promise{}, out.Messages[0].Body, "it knows only the ties of an earlier entry")
 	})
 	t.Run("a member of an earlier release", func(t *testing.T) {
 		e := lost(t)
-		e.begin(e.b, put)
-		for m := range e.pending {
+		e.Begin(e.b, put)
+		for m := range e.Pending {
 			if p, ok := m.Body.(paxos.Prepare); ok && p.Ballot.IsZero() { // it compares this ballot with its promise
 				m.From, m.To, m.Body = e.c.id, m.From, paxos.Nack{Key: "k", Promised: e.c.Acceptor.Promised("k")}
 			}
-			e.deliver(m)
+			e.Deliver(m)
 		}
-		require.True(t, e.last[e.ids].Mine)
+		require.True(t, e.Results[e.LastOp].Mine)
 	})
 }

@@ -17,40 +17,29 @@ type cost struct {
 
 // count has operations run until there are so many results, or erasures, and nothing is left to write.
 // All members write at the same time, and that takes longer than all messages that are under way.
-func (x *trio) count(results int) (c cost) {
-	for ms := 0; ms < 50; ms++ {
+func (x *trio) count(results int, start func()) (c cost) {
+	x.OnOutput = func(_ *labNode, out *paxos.Output) { results -= ended(out) }
+	start()
+	for range 50 {
 		for wrote := true; wrote; {
-			for len(x.out.Messages) > 0 {
-				results -= ended(&x.out)
-				x.out, x.next = x.next, x.out
-				for _, e := range x.next.Messages {
-					x.nodes[e.To.Name].Step(x.now, e, &x.out)
-				}
-				x.next.Reset()
-			}
-			results -= ended(&x.out)
-			x.out.Reset()
+			x.DeliverAll()
 			wrote = false
-			for i, name := range trioNames {
-				if n := x.nodes[name]; n.Writes() != nil {
-					n.Written(x.now, &x.out)
+			waiting := results > 0
+			for i, n := range x.All() {
+				if n.Writes() != nil {
+					x.Input(n, func(out *paxos.Output) { n.Written(x.Now, out) })
 					c.each[i]++
 					wrote = true
 				}
 			}
-			if wrote && results > 0 {
+			if wrote && waiting {
 				c.waits++
 			}
 		}
-		x.now++
-		for _, name := range trioNames {
-			x.nodes[name].Tick(x.now, &x.out)
-		}
+		x.advance(1)
 	}
 	return c
 }
-
-var trioNames = [3]string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
 
 func ended(out *paxos.Output) (n int) {
 	for _, l := range out.Learned {
@@ -65,27 +54,27 @@ func ended(out *paxos.Output) (n int) {
 // writes once. Only a node that has written nothing for a while writes its promise first.
 func TestSyncsOfOperations(t *testing.T) {
 	x := newTrio()
-	for _, n := range x.nodes {
+	for _, n := range x.Nodes {
 		n.EnablePersistence()
 	}
-	x.now = 1_700_000_000_000
-	x.count(0)
+	x.Now = 1_700_000_000_000
+	x.count(0, func() {})
 	put := func(key paxos.Key, ties []paxos.Tie, at ...string) cost {
-		for _, name := range at {
-			x.last++
-			x.nodes[name].Start(x.now, x.last, paxos.Request{Kind: paxos.Put, Key: key, Value: "v", Ties: ties}, &x.out)
-		}
-		return x.count(len(at))
+		return x.count(len(at), func() {
+			for _, name := range at {
+				x.Begin(x.Nodes[name], paxos.Request{Kind: paxos.Put, Key: key, Value: "v", Ties: ties})
+			}
+		})
 	}
 	a, one := trioNames[0], cost{1, [3]int{1, 1, 1}}
 	process := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: a, Creation: 1}
 	put("first", nil, a)
 	require.Equal(t, one, put("key", nil, a))
 	require.Equal(t, one, put("tied", []paxos.Tie{process}, a))
-	x.home.Gone(x.now, []paxos.Tie{process}, &x.out)
-	require.Equal(t, one, x.count(1), "an erasure")
+	exit := func() { x.gone(process) }
+	require.Equal(t, one, x.count(1, exit), "an erasure")
 	require.Equal(t, one, put("tied", nil, a), "over a tombstone")
 	require.Equal(t, cost{2, [3]int{2, 1, 1}}, put("contended", nil, trioNames[:]...))
-	x.now += paxos.DefaultTiming.Reserve
+	x.Now += paxos.DefaultTiming.Reserve
 	require.Equal(t, cost{2, [3]int{2, 1, 1}}, put("late", nil, a))
 }

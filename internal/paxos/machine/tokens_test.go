@@ -13,8 +13,8 @@ const raised = 1 << 50
 
 func (l *lab) promiseTokens(names ...string) {
 	for _, name := range names {
-		n := l.nodes[name]
-		l.step(n, func(out *paxos.Output) { require.NotNil(l.t, n.PromiseTokens(l.now, raised, out)) })
+		n := l.Nodes[name]
+		l.Input(n, func(out *paxos.Output) { require.NotNil(l.t, n.PromiseTokens(l.Now, raised, out)) })
 	}
 }
 
@@ -22,7 +22,7 @@ func (l *lab) promiseTokens(names ...string) {
 func TestRaisedTokensBindOtherProposers(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	l.promiseTokens("a", "b")
-	l.stop("a")
+	l.Stop("a")
 	put := l.op("c", paxos.Request{Kind: paxos.Put, Key: "k", Value: "1"})
 	require.Greater(t, put.Entry.Rev.Counter, uint64(raised))
 }
@@ -32,11 +32,11 @@ func TestRaisedTokensSurviveReplacement(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	l.promiseTokens("a", "b")
 	for i, name := range []string{"a", "b", "c"} {
-		l.stop(name)
+		l.Stop(name)
 		l.start(name, uint64(10+i), 3)
-		l.run(5000)
+		l.Run(5000)
 	}
-	for _, n := range l.nodes {
+	for _, n := range l.All() {
 		require.Greater(t, n.Acceptor.Promised("k").Counter, uint64(raised), n.id)
 	}
 }
@@ -44,8 +44,8 @@ func TestRaisedTokensSurviveReplacement(t *testing.T) {
 // A persistent member writes a reservation above the token, so the promise survives a restart.
 func TestRaisedTokensSurviveRestart(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
-	l.nodes["a"].EnablePersistence()
+	l.Nodes["a"].EnablePersistence()
 	l.promiseTokens("a")
-	require.False(t, l.nodes["a"].TokensDurable(raised), "the write has not finished")
+	require.False(t, l.Nodes["a"].TokensDurable(raised), "the write has not finished")
 	require.Greater(t, l.again("a", 11).Acceptor.Promised("k").Counter, uint64(raised))
 }

@@ -17,6 +17,8 @@ type wan struct {
 	way  map[string]int64
 	road containers.Heap[onWay, *onWay]
 	sent int
+	// finished is the operation that got its result last.
+	finished paxos.OpID
 }
 
 type onWay struct {
@@ -27,21 +29,29 @@ type onWay struct {
 
 func (s *onWay) Before(o *onWay) bool { return s.at < o.at || s.at == o.at && s.n < o.n }
 
-func newWAN() *wan { return &wan{trio: newTrio(), way: make(map[string]int64)} }
+func newWAN() *wan {
+	w := &wan{trio: newTrio(), way: make(map[string]int64)}
+	w.OnOutput = func(_ *labNode, out *paxos.Output) {
+		for _, r := range out.Results {
+			w.finished = r.Op
+		}
+	}
+	return w
+}
 
 // call runs a request on the first node, and returns how long it takes, and how many
 // questions that needs.
 func (w *wan) call(r paxos.Request) (took int64, questions int) {
-	began := w.now
-	w.start(r)
+	began := w.Now
+	w.Begin(w.local, r)
 	for !w.step(&questions) {
 	}
-	return w.now - began, questions
+	return w.Now - began, questions
 }
 
 // rest lets time pass without requests.
 func (w *wan) rest(ms int64) {
-	for end := w.now + ms; w.now < end; {
+	for end := w.Now + ms; w.Now < end; {
 		w.step(new(int))
 	}
 }
@@ -49,32 +59,26 @@ func (w *wan) rest(ms int64) {
 // step sends what is to be sent, and delivers a message or lets a millisecond pass. It
 // returns whether the last request has ended before that.
 func (w *wan) step(questions *int) (ended bool) {
-	for _, e := range w.out.Messages {
+	for e := range w.Pending {
 		_, answer := paxos.ForProposer(e.Body)
 		if _, news := e.Body.(paxos.Chosen); !answer && !news {
 			*questions++
 		}
 		w.sent++
-		w.road.Push(onWay{w.now + w.way[e.From.Name] + w.way[e.To.Name], w.sent, e})
+		w.road.Push(onWay{w.Now + w.way[e.From.Name] + w.way[e.To.Name], w.sent, e})
 	}
-	for _, r := range w.out.Results {
-		ended = ended || r.Op == w.last
-	}
-	w.out.Reset()
+	ended, w.finished = w.finished != 0 && w.finished == w.LastOp, 0
 	switch {
 	case ended:
-	case len(w.road) > 0 && w.road[0].at <= w.now:
-		e := w.road.Pop().env
-		w.nodes[e.To.Name].Step(w.now, e, &w.out)
+	case len(w.road) > 0 && w.road[0].at <= w.Now:
+		w.Deliver(w.road.Pop().env)
 	default:
-		w.now++
-		for _, n := range w.nodes {
-			n.Tick(w.now, &w.out)
-		}
+		w.Now++
+		w.TickAll()
 	}
-	for _, n := range w.nodes {
+	for _, n := range w.Nodes {
 		if n.Writes() != nil {
-			n.Written(w.now, &w.out)
+			w.Input(n, func(out *paxos.Output) { n.Written(w.Now, out) })
 		}
 	}
 	return ended
@@ -103,8 +107,8 @@ func TestPausesFollowTheRoundTrip(t *testing.T) {
 				require.Equal(t, 2, questions, "%v", rtt)
 			})
 			calls(kind, 50, func(int64, int) { w.rest(max(rtt[0], rtt[1])) })
-			require.InDelta(t, rtt[0]*1000, w.home.RoundTrip(b), 3000)
-			require.InDelta(t, rtt[1]*1000, w.home.RoundTrip(c), 3000)
+			require.InDelta(t, rtt[0]*1000, w.local.RoundTrip(b), 3000)
+			require.InDelta(t, rtt[1]*1000, w.local.RoundTrip(c), 3000)
 		}
 	}
 }
@@ -123,7 +127,7 @@ func TestSilentMember(t *testing.T) {
 // A node with a disk learns as fast what a round trip takes, though its own vote comes last.
 func TestRoundTripsOfANodeWithADisk(t *testing.T) {
 	w := newWAN()
-	w.home.EnablePersistence()
+	w.local.EnablePersistence()
 	calls := func(rtt int64) {
 		w.way["b@127.0.0.1"], w.way["c@127.0.0.1"] = rtt/2, rtt/2
 		for range 40 {
@@ -131,7 +135,7 @@ func TestRoundTripsOfANodeWithADisk(t *testing.T) {
 			w.call(paxos.Request{Kind: paxos.Put, Key: paxos.Key(fmt.Sprint("k", w.sent)), Value: "v"})
 			w.rest(5)
 		}
-		require.InDelta(t, rtt*1000, w.home.RoundTrip("b@127.0.0.1"), 5000)
+		require.InDelta(t, rtt*1000, w.local.RoundTrip("b@127.0.0.1"), 5000)
 	}
 	calls(20)
 	calls(100)
@@ -151,14 +155,14 @@ func TestAnswerOfAMemberThatWasStopped(t *testing.T) {
 		late = append(late, w.road.Pop().env)
 	}
 	for range 3600 {
-		w.now += maxClockStep
-		w.home.Tick(w.now, &w.out)
+		w.Now += maxClockStep
+		w.Tick(w.local)
 	}
-	w.out.Reset()
+	w.Queue = nil
 	for _, e := range late {
-		w.nodes[e.To.Name].Step(w.now, e, &w.out)
+		w.Deliver(e)
 	}
 	w.rest(10)
-	require.Zero(t, w.home.RoundTrip(c))
-	require.Less(t, w.home.proposer.ReplyTimeout(), int64(1000))
+	require.Zero(t, w.local.RoundTrip(c))
+	require.Less(t, w.local.proposer.ReplyTimeout(), int64(1000))
 }

@@ -10,9 +10,9 @@ import (
 
 // exchangeCapabilities has all nodes learn that the others have these capabilities. With paxos.CapConfirm they also
 // probe, and get the reply in the next millisecond.
-func (c *crew) exchangeCapabilities(names ...paxos.Capability) {
-	for _, n := range c.nodes {
-		for _, o := range c.nodes {
+func (c *testCluster) exchangeCapabilities(names ...paxos.Capability) {
+	for _, n := range c.All() {
+		for _, o := range c.All() {
 			if incarnation, needs := n.Member.NeedsCapabilities(o.name); needs {
 				n.step(func(out *paxos.Output) { n.SetCapabilities(n.time(), o.name, incarnation, names, out) })
 			}
@@ -29,7 +29,7 @@ type remoteHolder struct {
 	confirmed bool
 }
 
-func (n *hand) serve(holder *hand, key paxos.Key, rev paxos.Rev) *remoteHolder {
+func (n *testNode) serve(holder *testNode, key paxos.Key, rev paxos.Rev) *remoteHolder {
 	x := &remoteHolder{}
 	x.told = n.own(Holder{Key: key, Rev: rev, Node: holder.name, Confirmed: func() { x.confirmed = true }})
 	return x
@@ -37,7 +37,7 @@ func (n *hand) serve(holder *hand, key paxos.Key, rev paxos.Rev) *remoteHolder {
 
 // The members' connections to the holder's node stop responding, and have not timed out yet.
 func TestRemoteHolderNeedsProbedMembers(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	c.exchangeCapabilities(paxos.CapConfirm)
 	members, holder := c.seated()
 	rev := members[0].put(k, holder.tie())
@@ -45,9 +45,9 @@ func TestRemoteHolderNeedsProbedMembers(t *testing.T) {
 	require.False(t, x.confirmed)
 	c.pass(5)
 	require.True(t, x.confirmed)
-	c.mute(holder, members[1])
+	c.Mute(holder, members[1])
 	c.stays(x.told)
-	c.mute(holder, members[2])
+	c.Mute(holder, members[2])
 	c.within(ConfirmDefault*2/3, false, x.told)
 
 	late := members[0].serve(holder, k, rev)
@@ -57,22 +57,22 @@ func TestRemoteHolderNeedsProbedMembers(t *testing.T) {
 
 // Members that cannot probe confirm a node until their connections to it close.
 func TestRemoteHolderWithMembersOfReleasedVersion(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	c.exchangeCapabilities()
 	members, holder := c.seated()
 	x := members[0].serve(holder, k, members[0].put(k, holder.tie()))
-	c.cut(holder, members[1])
+	c.Partition(holder, members[1])
 	c.stays(x.told)
 	require.True(t, x.confirmed)
 	c.stalled = func(e paxos.Envelope) bool { _, erases := e.Body.(paxos.Prepare); return erases }
-	c.cut(holder, members[2])
+	c.Partition(holder, members[2])
 	c.within(ConfirmDefault/5+5, false, x.told)
 }
 
 // A member has suspected the holder's node in a round, and is connected to it again. The node that serves the holder
 // has not seen that, and the round may still count it.
 func TestRecentSuspicionWithholdsConfirmation(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	c.exchangeCapabilities(paxos.CapConfirm)
 	members, holder := c.seated()
 	rev, suspecting := members[0].put(k, holder.tie()), members[1]
@@ -81,7 +81,7 @@ func TestRecentSuspicionWithholdsConfirmation(t *testing.T) {
 	promise := suspecting.Acceptor.Promise(suspecting.time(), suspecting.Member.Config(), k, ballot, &paxos.Output{})
 	require.Equal(t, paxos.Suspect, promise.Vote.Tie)
 	suspecting.Acceptor.NodeUp(holder.name, holder.tie().Creation)
-	c.mute(holder, members[2])
+	c.Mute(holder, members[2])
 
 	early := members[0].serve(holder, k, rev)
 	c.within(ConfirmDefault*2/5, false, early.told)
@@ -93,19 +93,19 @@ func TestRecentSuspicionWithholdsConfirmation(t *testing.T) {
 }
 
 func TestHolderWithDeadlineNotifiedInPartition(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
-	x := n.own(Holder{Key: k, Rev: n.put(k, n.tie(), paxos.Tie{Kind: paxos.TieTime, Deadline: c.now + 1e6})})
+	x := n.own(Holder{Key: k, Rev: n.put(k, n.tie(), paxos.Tie{Kind: paxos.TieTime, Deadline: c.Now + 1e6})})
 	c.stays(x)
-	c.mute(n, members[1])
-	c.mute(n, members[2])
+	c.Mute(n, members[1])
+	c.Mute(n, members[2])
 	c.within(ConfirmDefault, false, x)
 }
 
 // After a resize a member suspects a node at once only if it has heard from it since. Holders keep their entries.
 func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
-	c := newCrewOf(t, 3, "a", "b", "c", "d", "e")
+	c := newClusterOf(t, 3, "a", "b", "c", "d", "e")
 	c.exchangeCapabilities(paxos.CapConfirm)
 	members, spare := c.seated()
 	n := members[0]
@@ -116,7 +116,7 @@ func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
 	n.step(func(out *paxos.Output) { n.Resize(n.time(), 4, out) })
 	c.pass(1000)
 	require.Equal(t, 4, n.Member.Config().Size)
-	c.cut(n, members[1])
+	c.Partition(n, members[1])
 	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), members[1].tie()))
 	require.Equal(t, paxos.Holds, n.Acceptor.TieState(n.time(), unheard))
 	c.stays(x.told)
@@ -126,19 +126,19 @@ func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
 // After a shrink from five members to four, the former member and two that lag are a quorum of the old epoch. So the
 // confirmations of two members do not suffice at first.
 func TestLargerSizeCountsAfterShrink(t *testing.T) {
-	c := newCrewOf(t, 5, "a", "b", "c", "d", "e", "f")
+	c := newClusterOf(t, 5, "a", "b", "c", "d", "e", "f")
 	members, spare := c.seated()
 	x := spare.own(Holder{Key: k, Rev: spare.put(k, spare.tie())})
 	c.pass(1000)
 	for _, n := range members[:4] {
-		c.cut(n, members[4])
+		c.Partition(n, members[4])
 	}
 	members[0].step(func(out *paxos.Output) { members[0].Resize(members[0].time(), 4, out) })
 	c.pass(1000)
 	require.Equal(t, 4, spare.Member.Config().Size)
-	c.cut(spare, members[0])
+	c.Partition(spare, members[0])
 	c.pass(1)
 	require.Zero(t, x.at)
-	c.cut(spare, members[1])
+	c.Partition(spare, members[1])
 	c.within(1, false, x)
 }

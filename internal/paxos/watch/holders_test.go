@@ -16,18 +16,18 @@ const k = paxos.Key(prefix + "k")
 // While the network is silent, an owner is told before others treat his node as lost: on a member, on a node without a
 // seat, and who relies on all that is tied to his node. One member that is silent changes nothing.
 func TestToldInASilence(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, spare := c.seated()
-	for _, n := range []*hand{members[0], spare} {
-		clear(c.muted)
+	for _, n := range []*testNode{members[0], spare} {
+		c.UnmuteAll()
 		c.pass(ConfirmDefault)
 		key := k + paxos.Key(n.name)
 		x, all := n.own(Holder{Key: key, Rev: n.put(key, n.tie())}), n.own(Holder{})
 		c.stays(x, all)
 		others := members[len(members)-2:]
-		c.mute(n, others[0])
+		c.Mute(n, others[0])
 		c.stays(x, all)
-		c.mute(n, others[1])
+		c.Mute(n, others[1])
 		c.within(ConfirmDefault, false, x, all)
 		again := n.own(Holder{Key: key, Rev: x.Rev})
 		c.within(ConfirmDefault, false, again)
@@ -37,21 +37,21 @@ func TestToldInASilence(t *testing.T) {
 
 // Broken connections are noticed at once.
 func TestToldOfBrokenConnections(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
 	x := n.own(Holder{Key: k, Rev: n.put(k, n.tie())})
 	c.pass(1000)
-	c.cut(n, members[1])
+	c.Partition(n, members[1])
 	c.pass(1000)
 	require.Zero(t, x.at)
-	c.cut(n, members[2])
+	c.Partition(n, members[2])
 	c.within(1, false, x)
 }
 
 // An owner hears of the end of an entry at once on a member, and soon elsewhere; also if it was before he came.
 func TestToldOfTheEnd(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, spare := c.seated()
 	for _, late := range []int64{0, 10 * holderWatchDelay} { // he is told by news, or by a watch
 		rev := members[0].put(k, members[0].tie())
@@ -64,7 +64,7 @@ func TestToldOfTheEnd(t *testing.T) {
 		c.within(5, true, members[1].own(Holder{Key: k, Rev: rev}))
 		c.within(500, true, spare.own(Holder{Key: k, Rev: rev}))
 	}
-	for _, n := range c.nodes {
+	for _, n := range c.All() {
 		require.Equal(t, int64(math.MaxInt64), n.w.Due())
 		require.Empty(t, n.w.byKey.Items)
 	}
@@ -72,25 +72,25 @@ func TestToldOfTheEnd(t *testing.T) {
 
 // An entry that is tied to another node stays while a quorum answers, whoever has lost that node.
 func TestTiedToAnotherNode(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, spare := c.seated()
 	n := members[0]
 	x := n.own(Holder{Key: k, Rev: n.put(k, spare.tie())})
-	c.cut(spare, n)
+	c.Partition(spare, n)
 	c.stays(x)
-	c.cut(spare, members[1])
+	c.Partition(spare, members[1])
 	c.within(1000, true, x)
 }
 
 // When the size changes, the members copy from each other before they vote again. Nobody has lost anything by that.
 func TestNothingIsLostByAResize(t *testing.T) {
 	for _, sizes := range [][]int{{4}, {5, 3}} {
-		c := newCrew(t)
+		c := newCluster(t)
 		members, spare := c.seated()
 		owners := append(slices.Clone(members), spare)
 		if sizes[0] == 5 { // there may be nobody yet for the new seats
 			for _, n := range members {
-				c.cut(n, spare)
+				c.Partition(n, spare)
 			}
 			c.pass(2 * ConfirmDefault)
 			owners = members
@@ -111,12 +111,12 @@ func TestNothingIsLostByAResize(t *testing.T) {
 
 // What is tied to nothing is never lost.
 func TestFreeEntryIsKept(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, _ := c.seated()
 	x := members[0].own(Holder{Key: k, Rev: members[0].put(k)})
 	c.pass(1000)
-	c.cut(members[0], members[1])
-	c.cut(members[0], members[2])
+	c.Partition(members[0], members[1])
+	c.Partition(members[0], members[2])
 	c.stays(x)
 	members[0].w.RemoveHolder(x.Holder)
 	members[0].w.RemoveHolder(x.Holder)
@@ -126,30 +126,30 @@ func TestFreeEntryIsKept(t *testing.T) {
 // A deadline has passed when it has on the clocks of a quorum, whatever that of the own node shows. One wrong clock and one lost
 // member are no quorum.
 func TestToldOfADeadline(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
-	c.ahead[n.name] = -3000
-	until := c.now + 2000
+	c.ClockOffset[n.name] = -3000
+	until := c.Now + 2000
 	time := paxos.Tie{Kind: paxos.TieTime, Deadline: until}
 	x, both := n.own(Holder{Key: k, Rev: n.put(k, time)}), n.own(Holder{Key: k + "2", Rev: n.put(k+"2", n.tie(), time)})
-	c.pass(until - c.now - 1)
+	c.pass(until - c.Now - 1)
 	require.Zero(t, x.at+both.at)
 	c.within(2, true, x, both)
 
-	c.ahead[n.name], c.ahead[members[1].name] = 0, 1e6
-	time.Deadline = c.now + 1e5
+	c.ClockOffset[n.name], c.ClockOffset[members[1].name] = 0, 1e6
+	time.Deadline = c.Now + 1e5
 	both = n.own(Holder{Key: k + "3", Rev: n.put(k+"3", n.tie(), time)})
 	c.stays(both)
-	c.cut(n, members[2])
+	c.Partition(n, members[2])
 	c.stays(both)
 }
 
 // Very many may have a deadline. Each is told by his own, whoever leaves meanwhile.
 func TestToldOfManyDeadlines(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, _ := c.seated()
-	n, first := members[0], c.now+2000
+	n, first := members[0], c.Now+2000
 	var all []*told
 	for i := range int64(40) {
 		key := k + paxos.Key(rune('a'+i))
@@ -161,7 +161,7 @@ func TestToldOfManyDeadlines(t *testing.T) {
 			n.watch(func(*paxos.Output) { n.w.RemoveHolder(x.Holder) })
 		}
 	}
-	c.pass(first + 400 - c.now)
+	c.pass(first + 400 - c.Now)
 	for i, x := range all {
 		if i%3 == 0 {
 			require.Zero(t, x.at)
@@ -174,22 +174,22 @@ func TestToldOfManyDeadlines(t *testing.T) {
 
 // What was confirmed before the program was stopped counts by a clock that went on.
 func TestToldAfterAPause(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
-	n.w.Clock = func() int64 { return c.now }
+	n.w.Clock = func() int64 { return c.Now }
 	x := n.own(Holder{})
 	c.stays(x)
-	c.mute(n, members[1])
-	c.mute(n, members[2])
-	c.now += ConfirmDefault
+	c.Mute(n, members[1])
+	c.Mute(n, members[2])
+	c.Now += ConfirmDefault
 	c.within(1, false, x)
 }
 
 // Without a seat a node reads first what the entry is tied to. If that takes long, what the members have confirmed
 // meanwhile does not count for longer.
 func TestToldAfterALateRead(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, spare := c.seated()
 	rev := spare.put(k, spare.tie())
 	found := paxos.Result{Kind: paxos.Found, Entry: members[0].Acceptor.Holds(k, rev)}
@@ -204,7 +204,7 @@ func TestToldAfterALateRead(t *testing.T) {
 	}
 	late(ConfirmDefault)
 	for _, m := range members {
-		c.mute(spare, m)
+		c.Mute(spare, m)
 	}
 	late(ConfirmDefault * 3 / 4)
 	for ; len(reads) > 0; late(1) {
@@ -219,12 +219,12 @@ func TestToldAfterALateRead(t *testing.T) {
 
 // Who owns an entry only long after the round that chose it cannot rely on the members of that round.
 func TestToldWhenHeComesLate(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
 	rev := n.put(k, n.tie())
-	c.mute(n, members[1])
-	c.mute(n, members[2])
+	c.Mute(n, members[1])
+	c.Mute(n, members[2])
 	c.pass(ConfirmDefault * 3 / 4)
 	c.within(ConfirmDefault/2, false, n.own(Holder{Key: k, Rev: rev}))
 }
@@ -232,27 +232,27 @@ func TestToldWhenHeComesLate(t *testing.T) {
 // A member that was away may have suspected the owner's node, and a round may still count that beside the suspicion of
 // another member. So for a while its word is not enough.
 func TestToldWhenOneIsLostAfterTheOther(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
 	back := func(key paxos.Key) *told {
 		x := n.own(Holder{Key: key, Rev: n.put(key, n.tie())})
 		c.pass(1000)
-		c.cut(n, members[1])
+		c.Partition(n, members[1])
 		c.pass(1000)
-		c.heal(n, members[1])
+		c.Connect(n, members[1])
 		return x
 	}
 	x := back(k)
 	c.pass(1000)
 	require.Zero(t, x.at)
-	c.cut(n, members[2])
+	c.Partition(n, members[2])
 	c.within(1, false, x)
 
-	c.heal(n, members[2])
+	c.Connect(n, members[2])
 	c.pass(20_000)
 	x = back(k + "2")
 	c.pass(paxos.MaxSuspicion + 1000)
-	c.cut(n, members[2])
+	c.Partition(n, members[2])
 	c.stays(x)
 }

@@ -11,7 +11,7 @@ import (
 // Gets for a feed that has ended may come back when there is another one for the same bucket. They say nothing of what
 // was put since.
 func TestReadsOfAnEarlierFeed(t *testing.T) {
-	c := newCrew(t)
+	c := newCluster(t)
 	members, spare := c.seated()
 	var s *Subscriber
 	spare.watch(func(out *paxos.Output) { s = spare.w.Subscribe(prefix, k, 10, out) })

@@ -1,0 +1,140 @@
+package script
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/tests/machinetest"
+)
+
+// interpreter is the state of a running script: a machinetest cluster, and the transcript of the current command.
+type interpreter struct {
+	*machinetest.Cluster[*node]
+	size int
+	// incarnations counts the starts of each node.
+	incarnations map[string]uint64
+	// lost are the patterns of the messages that the network drops.
+	lost [][]string
+	// what is the command that runs, and shows what is shown of messages; said collects the outcome.
+	what  string
+	shows shown
+	// kinds are those of the messages that are shown; all if there are none.
+	kinds []string
+	said  []string
+}
+
+type node struct {
+	*machine.Node
+	id    paxos.NodeID
+	calls map[paxos.OpID]call
+	logs  bool
+	// found has the last rev of each key that a call got.
+	found map[paxos.Key]paxos.Rev
+}
+
+func (n *node) Name() string { return n.id.Name }
+
+type call struct {
+	what string
+	key  paxos.Key
+}
+
+// reset discards all nodes. The clock starts before 1970, so that ballots count from 1.
+func (l *interpreter) reset() {
+	*l = interpreter{Cluster: machinetest.New[*node](-1e9, 10), incarnations: make(map[string]uint64)}
+	l.OnOutput, l.Route = l.report, l.route
+}
+
+func (l *interpreter) say(format string, args ...any) {
+	l.said = append(l.said, fmt.Sprintf(format, args...))
+}
+
+// message reports what happens to a single message.
+func (l *interpreter) message(e paxos.Envelope, what string) {
+	if l.shows == everything {
+		l.say("%s%s", showMessage(e), what)
+	}
+}
+
+func (l *interpreter) node(name string) (*node, error) {
+	if n := l.Nodes[name]; n != nil {
+		return n, nil
+	}
+	return nil, fmt.Errorf("no node %q", name)
+}
+
+// start starts a node, in place of its earlier life if that runs, and connects it to all others.
+func (l *interpreter) start(name string) {
+	if l.Nodes[name] != nil {
+		l.Stop(name)
+	}
+	delete(l.ClockOffset, name)
+	l.incarnations[name]++
+	id := paxos.NodeID{Name: name, Incarnation: l.incarnations[name]}
+	n := &node{id: id, calls: make(map[paxos.OpID]call), found: make(map[paxos.Key]paxos.Rev),
+		Node: machine.NewNode(id, uint32(id.Incarnation), l.size, 1+uint64(name[0])*id.Incarnation, paxos.DefaultTiming)}
+	l.Join(n)
+}
+
+// report adds the output of a node to the transcript.
+func (l *interpreter) report(n *node, out *paxos.Output) {
+	if l.shows != nothing {
+		l.sends(out.Messages)
+	}
+	for _, r := range out.Results {
+		c := n.calls[r.Op]
+		if r.Kind == paxos.Found {
+			n.found[c.key] = r.Entry.Rev
+		}
+		l.say("%s: %s %s -> %s", life(n.id), c.what, c.key, showResult(r))
+	}
+	for _, r := range out.Resized {
+		if r.Refused != "" {
+			l.say("%s: resize refused: %s", life(n.id), r.Refused)
+		}
+	}
+	for _, note := range out.Notes {
+		if note.Warn || n.logs { // as a rule the other notes only repeat what an adoption shows
+			l.say("%s notes: %s", life(n.id), note.Text)
+		}
+	}
+	if cfg := out.Adopted; cfg != nil {
+		l.say("%s adopts %s", life(n.id), showConfig(cfg))
+	}
+}
+
+// route sends a message directly or through a relay, and reports whether it arrives. A partition, a lose command or a
+// restart of the destination drops it.
+func (l *interpreter) route(e paxos.Envelope) bool {
+	from, to, relay := e.From.Name, e.To.Name, e.To.Name
+	if n, err := l.node(from); err == nil {
+		relay = n.Member.Relays().Next(&e)
+	}
+	n, err := l.node(to)
+	switch {
+	case relay != to && l.Partitioned(relay, to) && !l.fails(from, relay, e):
+		by, _ := l.node(relay)
+		l.Input(by, func(out *paxos.Output) { by.OnRelayFailed(l.Time(by), from, out) })
+		return false
+	case err != nil, e.To.Incarnation != 0 && e.To != n.id, l.fails(from, relay, e), relay != to && l.fails(relay, to, e):
+		l.message(e, " is lost")
+		return false
+	case relay != to:
+		n.RecordRoute(from, relay)
+	}
+	l.message(e, "")
+	return true
+}
+
+// fails says whether a message is lost on a connection.
+func (l *interpreter) fails(from, to string, e paxos.Envelope) bool {
+	return l.Partitioned(from, to) || slices.ContainsFunc(l.lost, func(pattern []string) bool { return matches(from, to, e, pattern) })
+}
+
+// run advances the time and delivers all messages.
+func (l *interpreter) run(ms int64) {
+	l.Run(ms)
+	l.DeliverAll()
+}
