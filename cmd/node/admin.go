@@ -21,12 +21,12 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 )
 
-// adminServerName is the name of the server that does for the commands what only the node itself can do.
-// Whoever may connect to a node may do more than that.
+// adminServerName is the registered name of the adminServer. The server has no access control of its own, because any
+// node that may connect can already do more than it offers.
 const adminServerName = "PaxosKV.Program"
 
-// adminServer is that server. Its requests are {spawn}, {kill, Pid}, {bucket, Name}, {connect, Node} and
-// {disconnect, Node}.
+// adminServer is a gen_server that executes the commands which must run on the node itself. Its requests are {spawn},
+// {kill, Pid}, {bucket, Name}, {connect, Node} and {disconnect, Node}.
 type adminServer struct {
 	ergoext.Server
 	node ergo.Node
@@ -36,7 +36,7 @@ type adminServer struct {
 	spawned []etf.Pid
 }
 
-// HandleCall answers when the work is done, and does not keep others waiting for that.
+// HandleCall runs each request in its own goroutine, so that a slow request does not block the others.
 func (h *adminServer) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	ctx := p.Context()
 	go func() {
@@ -55,7 +55,7 @@ func (h *adminServer) handle(ctx context.Context, message etf.Term) etf.Term {
 	t = append(t, nil) // spawn has no argument
 	atom, _ := t[1].(etf.Atom)
 	name := string(atom)
-	ctx, cancel := context.WithTimeout(ctx, request.DefaultTimeout*4/5) // the answer still arrives in time
+	ctx, cancel := context.WithTimeout(ctx, request.DefaultTimeout*4/5) // leave time for the reply
 	defer cancel()
 	switch t[0] {
 	case etf.Atom("spawn"):
@@ -93,7 +93,7 @@ func (h *adminServer) spawn() etf.Term {
 	return request.OK(p.Self())
 }
 
-// kill ends a process, but only one that spawn started: the node may need the others.
+// kill kills a process that spawn started. It rejects any other pid, because the node may depend on that process.
 func (h *adminServer) kill(pid etf.Pid) etf.Term {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -108,7 +108,7 @@ func (h *adminServer) kill(pid etf.Pid) etf.Term {
 	return etf.Atom("ok")
 }
 
-// adminCommands are those that the hands of a node carry out.
+// adminCommands returns the commands that a node's adminServer executes.
 func adminCommands(s *session) []*cobra.Command {
 	name := func(text string) (any, error) { return etf.Atom(typed.Value(text)), nil }
 	node := func(text string) (any, error) {
@@ -124,7 +124,7 @@ func adminCommands(s *session) []*cobra.Command {
 	}
 }
 
-// adminHelp describes those commands.
+// adminHelp has the long help text of each admin command.
 var adminHelp = map[string]string{
 	"spawn":   `Starts an idle process on a node, and prints its pid. Tie keys to it with "./node put --pid".`,
 	"kill":    `Stops a process that "./node spawn" started, which erases the keys tied to it. Name its node with --at.`,

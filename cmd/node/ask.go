@@ -25,30 +25,30 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// remoteCommand is a command that asks a cluster, as a client that is not a member.
+// remoteCommand is the state of a command that sends requests to a cluster as a client, without joining it.
 type remoteCommand struct {
 	session *session
 	at      []string
 	timeout time.Duration
 	bucket  string
 	print   printer
-	// failFast says that nodes without a quorum are asked once.
+	// failFast makes a request fail after one pass over the nodes if none has a quorum.
 	failFast bool
 
 	*client.Client
 	nodes []string
-	last  atomic.Value // The name of the node that was asked last.
-	// slow is the name of the last node that did not reply in time. It is asked after the others.
+	last  atomic.Value // The name of the node that replied last.
+	// slow is the name of the node that most recently failed to respond. It is tried last.
 	slow    atomic.Value
 	samples ballotSamples
 }
 
-// newRemoteCommand is a command that prints rows with these columns.
+// newRemoteCommand returns a command that prints rows with the given columns, by default in format.
 func (s *session) newRemoteCommand(form string, columns ...string) *remoteCommand {
 	return &remoteCommand{session: s, print: printer{session: s, format: form, columns: columns}}
 }
 
-// addFlags adds those that all such commands have.
+// addFlags defines the flags that all remote commands share.
 func (a *remoteCommand) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
@@ -58,13 +58,13 @@ func (a *remoteCommand) addFlags(c *cobra.Command) {
 	a.print.addFlags(c)
 }
 
-// addBucketFlag adds the flag of commands about keys.
+// addBucketFlag defines --bucket.
 func (a *remoteCommand) addBucketFlag(c *cobra.Command) {
 	a.bucket = store.DefaultBucket
 	c.Flags().Func("bucket", "the `BUCKET` that the keys are in ("+a.bucket+")", func(s string) error { a.bucket = typed.Value(s); return nil })
 }
 
-// run runs a command with a client.
+// run returns a cobra RunE function that calls do with a client, within --timeout.
 func (a *remoteCommand) run(do func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		ctx, cancel := context.WithTimeout(c.Context(), a.timeout)
@@ -73,8 +73,8 @@ func (a *remoteCommand) run(do func(ctx context.Context, args []string) error) f
 	}
 }
 
-// withClient does something with a client, and begins again with another one if the name of
-// that was taken.
+// withClient starts a client and calls do. If another client has the same node name, it retries with a new client. A
+// shell keeps the client for its next command.
 func (a *remoteCommand) withClient(ctx context.Context, do func() error) error {
 	for {
 		if err := a.startClient(ctx); err != nil {
@@ -91,7 +91,7 @@ func (a *remoteCommand) withClient(ctx context.Context, do func() error) error {
 	}
 }
 
-// startClient finds out which nodes it may ask, and starts the client.
+// startClient determines the nodes to query, and starts or reuses the session's client.
 func (a *remoteCommand) startClient(ctx context.Context) (err error) {
 	if a.nodes, err = parseNodes(a.session.cfg, a.at); err != nil {
 		return err
@@ -117,11 +117,11 @@ func (a *remoteCommand) startClient(ctx context.Context) (err error) {
 	return nil
 }
 
-// errNoNode is returned if no node is named, and none is found.
+// errNoNode is returned if the user names no node and EPMD lists none.
 var errNoNode = errors.New("no node to ask")
 
-// registeredNodes are the nodes of this program that are registered with the port mapper of a host. how
-// says how to name others.
+// registeredNodes returns the numbered nodes that are registered with EPMD on host. If there are none, it retries for
+// restartGrace. how explains, for the error message, how to specify a node.
 func registeredNodes(ctx context.Context, host, how string) (nodes []string, err error) {
 	var others []string
 	for began := time.Now(); ; time.Sleep(retryDelay / 5) {
@@ -156,30 +156,30 @@ func registeredNodes(ctx context.Context, host, how string) (nodes []string, err
 	return nil, fmt.Errorf("%w: EPMD on %s knows none: start one, or name one, %s", errNoNode, host, how)
 }
 
-// retryDelay is the pause before nodes without a quorum are asked again.
+// retryDelay is the delay before a request is retried, for example while there is no quorum.
 const retryDelay = 100 * time.Millisecond
 
-// errNoReply: the node was asked, but nobody knows whether it did what was asked.
+// errNoReply means that a request was sent and no reply arrived, so its outcome is unknown.
 var errNoReply = errors.New("no reply")
 
-// A requestBuilder builds the request for a node from the options timeout and bucket. ctx ends when the
-// time for that node is over. An error means that nothing was sent.
+// A requestBuilder builds the request for one node. opts has the options timeout and bucket, and ctx expires with the
+// attempt on that node. An error means that nothing was sent.
 type requestBuilder func(ctx context.Context, node string, opts etf.List) (etf.Term, error)
 
-// sameRequest is the requestFor of a request that is the same for all nodes.
+// sameRequest returns a requestBuilder that builds the same request for every node.
 func sameRequest(request func(opts etf.List) etf.Term) requestBuilder {
 	return func(_ context.Context, _ string, opts etf.List) (etf.Term, error) { return request(opts), nil }
 }
 
-// sendOnce sends a request that must not be carried out twice. The node that takes it has all the
-// time of ctx. See ask for a request that is safe to repeat.
+// sendOnce sends a request that must not be executed twice. The node that accepts it may use all the time that ctx has
+// left. For idempotent requests use send.
 func (a *remoteCommand) sendOnce(ctx context.Context, server string, request func(opts etf.List) etf.Term) (etf.Term, error) {
 	return a.tryNodes(ctx, server, false, sameRequest(request))
 }
 
-// tryNodes asks the nodes in turn until one with a quorum replies. It moves on only from a node
-// that has changed nothing; if a node does not reply, it returns errNoReply. With failover, each
-// node gets half of the remaining time, so that the caller can still try another one.
+// tryNodes sends a request to each node in turn until one with a quorum replies. It moves on only from a node that has
+// changed nothing; if a node does not reply, it returns errNoReply. With failover, each node gets half of the remaining
+// time, so that the caller can still try another one.
 func (a *remoteCommand) tryNodes(ctx context.Context, server string, failover bool, request requestBuilder) (etf.Term, error) {
 	noQuorum := make(map[string]bool) // nodes that had no quorum
 	lastReply := time.Now()
@@ -196,7 +196,7 @@ func (a *remoteCommand) tryNodes(ctx context.Context, server string, failover bo
 				continue
 			}
 			if noQuorum[node] && !a.hasQuorum(ctx, node) {
-				continue // each request would count as one that failed
+				continue // another request would inflate the node's count of failed requests
 			}
 			reply, err := a.tryNode(ctx, node, server, failover, request)
 			switch {
@@ -205,7 +205,7 @@ func (a *remoteCommand) tryNodes(ctx context.Context, server string, failover bo
 			case errors.Is(err, errSlow):
 			case err != nil:
 				return nil, err
-			case isError(reply, "closed"): // it is about to end
+			case isError(reply, "closed"): // the node is stopping
 				closed = reply
 			case isError(reply, "no_quorum"):
 				noQuorum[node], lastReply = true, time.Now()
@@ -213,7 +213,7 @@ func (a *remoteCommand) tryNodes(ctx context.Context, server string, failover bo
 				return reply, nil
 			}
 		}
-		// A request that is cut off by the end of the time would be one without a reply.
+		// Do not retry just before the deadline: a request that expires in flight has an unknown outcome.
 		wait := hasTime(ctx) && !a.failFast
 		switch allDown := len(unreachable) == len(a.nodes) || closed != nil; {
 		case allDown && wait && mayBeRestarting(unreachable, lastReply):
@@ -232,23 +232,23 @@ func (a *remoteCommand) tryNodes(ctx context.Context, server string, failover bo
 	}
 }
 
-// orderedNodes returns the nodes in the order in which they are asked.
+// orderedNodes returns the nodes in the order in which to try them, with the slow node last.
 func (a *remoteCommand) orderedNodes() []string {
 	slow, _ := a.slow.Load().(string)
 	next := slices.Index(a.nodes, slow) + 1
 	return slices.Concat(a.nodes[next:], a.nodes[:next])
 }
 
-// The attempts after which askInTurn moves on to the next node, because nothing was changed.
+// After these errors tryNodes moves on to the next node, because the attempt changed nothing.
 var (
 	errUnsent = errors.New("the request was not sent")
 	errSlow   = errors.New("the node timed out within its share of the time")
 )
 
-// minAttemptTime is the least time that a node gets when the time is shared.
+// minAttemptTime is the shortest timeout of an attempt when several nodes share the time.
 const minAttemptTime = 500 * time.Millisecond
 
-// tryNode makes one attempt on a connected node.
+// tryNode sends a request to one connected node and returns its reply.
 func (a *remoteCommand) tryNode(ctx context.Context, node, server string, failover bool, request requestBuilder) (etf.Term, error) {
 	deadline, _ := ctx.Deadline()
 	shared := failover && len(a.nodes) > 1 && time.Until(deadline) > 2*minAttemptTime
@@ -284,14 +284,14 @@ func (a *remoteCommand) tryNode(ctx context.Context, node, server string, failov
 	return reply.Term, nil
 }
 
-// hasQuorum says whether a node has one.
+// hasQuorum reports whether node replies that it has a quorum.
 func (a *remoteCommand) hasQuorum(ctx context.Context, node string) bool {
 	reply, err := a.Call(ctx, node, store.ClusterName, etf.Atom("quorum"))
 	return err == nil && reply.Term == true
 }
 
-// connect connects to a node, unless it is connected already. It leaves time for the others:
-// the node is one of so many that are to be tried.
+// connect connects to node unless it is already connected. candidates is the number of nodes still to try, including
+// this one; each gets an equal share of the remaining time.
 func (a *remoteCommand) connect(ctx context.Context, node string, candidates int) error {
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(candidates))
@@ -299,11 +299,11 @@ func (a *remoteCommand) connect(ctx context.Context, node string, candidates int
 	return a.Connect(ctx, node)
 }
 
-// unreachableError says for each node why it cannot be asked, and what to do.
+// unreachableError returns an error with the doctor's finding and advice for each unreachable node.
 func unreachableError(nodes []doctor.Node) error {
 	var lines strings.Builder
 	for _, f := range doctor.Diagnose(doctor.Facts{Nodes: nodes}) {
-		if f.Level != doctor.Critical { // the critical finding only says that no node answers
+		if f.Level != doctor.Critical { // the critical finding only repeats that no node responds
 			fmt.Fprintf(&lines, "\n  %s. %s.", f.Text, f.Advice)
 		}
 	}
@@ -312,7 +312,7 @@ func unreachableError(nodes []doctor.Node) error {
 
 func errorTerm(reason etf.Atom) etf.Term { return etf.Tuple{etf.Atom("error"), reason} }
 
-// isError says whether a reply is {error, Reason}.
+// isError reports whether reply is {error, reason}.
 func isError(reply etf.Term, reason etf.Atom) bool {
 	t, _ := reply.(etf.Tuple)
 	return len(t) == 2 && t[0] == etf.Atom("error") && t[1] == reason

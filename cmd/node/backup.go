@@ -42,7 +42,7 @@ func backupCommand(s *session) *cobra.Command {
 	return c
 }
 
-// bucketFlag is the value of --bucket, or nil without that flag.
+// bucketFlag returns the value of --bucket, or nil if the flag was not given.
 func (a *remoteCommand) bucketFlag(c *cobra.Command) *string {
 	if name := a.bucket; c.Flags().Changed("bucket") {
 		return &name
@@ -50,14 +50,15 @@ func (a *remoteCommand) bucketFlag(c *cobra.Command) *string {
 	return nil
 }
 
-// backupWriter is a running backup.
+// backupWriter writes the lines of a backup and counts its keys.
 type backupWriter struct {
 	*remoteCommand
 	out  *bufio.Writer
 	keys int
 }
 
-// backup prints the keys as they arrive. Only a complete backup gets the last line.
+// backup writes the keys of all buckets, or of the bucket only, as they arrive. It writes the last line, with the
+// count, only if the backup is complete.
 func (a *remoteCommand) backup(ctx context.Context, only *string, to io.Writer) error {
 	all, err := a.buckets(ctx)
 	if err != nil {
@@ -127,7 +128,7 @@ func (b *backupWriter) saveBucket(ctx context.Context, name string, bucket clust
 	return err
 }
 
-// isTie reports whether an element of a list of ties is one: the list also names the previous rev.
+// isTie reports whether a formatted element of a list of ties is a tie. The list also contains the previous rev.
 func isTie(text string) bool { return !strings.HasPrefix(text, "{prev,") }
 
 func (b *backupWriter) save(e entry) error {
@@ -140,8 +141,8 @@ func (b *backupWriter) save(e entry) error {
 	return l.Write(b.out)
 }
 
-// saveGaps saves the versions of a Config that were set after the listing had passed their position,
-// and lie below a version that it found.
+// saveGaps saves the versions of a Config that are missing below a saved version. The listing misses a version that is
+// set after the cursor has passed its position.
 func (b *backupWriter) saveGaps(ctx context.Context, config term.Raw, saved []int64, kind archive.Kind) error {
 	options := []etf.Term{etf.Atom("rev")}
 	if kind != archive.Undecided { // only a node that knows the option reports a kind

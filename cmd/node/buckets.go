@@ -16,12 +16,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// clusterBucket is a bucket of the cluster.
+// clusterBucket describes a bucket of the cluster: its kind, and where to send its requests.
 type clusterBucket struct {
 	kind archive.Kind
 	// nodes are the nodes that can serve it.
 	nodes []string
-	// reported is set if the nodes are too old to serve a bucket that they do not run.
+	// reported is set if the bucket was found in the reports of nodes up to c78995d, which serve only the buckets that
+	// they run.
 	reported bool
 }
 
@@ -45,7 +46,8 @@ func (a *remoteCommand) buckets(ctx context.Context) (map[string]clusterBucket, 
 	return all, nil
 }
 
-// reportedBuckets is buckets for nodes up to c78995d, which serve only the buckets that they run.
+// reportedBuckets collects the buckets from the reports of all nodes. It replaces the request buckets for nodes up to
+// c78995d.
 func (a *remoteCommand) reportedBuckets(ctx context.Context) (map[string]clusterBucket, error) {
 	options, err := clientOptions(a.session.cfg, a.timeout)
 	if err != nil {
@@ -80,7 +82,7 @@ func (a *remoteCommand) reportedBuckets(ctx context.Context) (map[string]cluster
 	return all, nil
 }
 
-// useBucket directs the following requests to a bucket.
+// useBucket directs subsequent requests to a bucket and to the nodes that serve it.
 func (a *remoteCommand) useBucket(name string, b clusterBucket) error {
 	if len(b.nodes) == 0 {
 		return fmt.Errorf("no reachable node runs the bucket %q: start it with \"./node bucket\", or name another with --bucket", name)
@@ -89,7 +91,7 @@ func (a *remoteCommand) useBucket(name string, b clusterBucket) error {
 	return nil
 }
 
-// resolveBucket applies the rule of the nodes that Elixir.Name also means the bucket Name.
+// resolveBucket resolves a bucket name as the nodes do: Elixir.Name means Name unless a bucket has the full name.
 func resolveBucket(name string, all map[string]clusterBucket) string {
 	if _, exists := all[name]; exists {
 		return name
@@ -97,15 +99,14 @@ func resolveBucket(name string, all map[string]clusterBucket) string {
 	return strings.TrimPrefix(name, "Elixir.")
 }
 
-// reportWithTimeout is report with a timeout of its own.
+// reportWithTimeout fetches a node's report within --timeout.
 func (a *remoteCommand) reportWithTimeout(ctx context.Context) (status.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	return a.report(ctx)
 }
 
-// request sends a request that is safe to repeat, with a timeout of its own. The options become its
-// last element.
+// request sends an idempotent request within --timeout. The request is head with the list of options appended.
 func (a *remoteCommand) request(ctx context.Context, to store.Role, head etf.Tuple, options ...etf.Term) (etf.Tuple, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
@@ -121,10 +122,10 @@ func isUnknownRequest(err error) bool {
 		(strings.HasPrefix(o.text, "unknown option") || strings.HasPrefix(o.text, "expected {put"))
 }
 
-// optionFallback remembers that a node lacks the options that came after c78995d.
+// optionFallback remembers that a node rejected the request options that were added after c78995d.
 type optionFallback struct{ old atomic.Bool }
 
-// try calls send with extended set, and again without if the node rejects that.
+// try calls send with extended set, and again without it if the node does not support the options.
 func (f *optionFallback) try(send func(extended bool) (etf.Tuple, error)) (etf.Tuple, error) {
 	if !f.old.Load() {
 		if reply, err := send(true); !isUnknownRequest(err) {

@@ -14,9 +14,9 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 )
 
-// nameClaimer registers the names of a launcher's nodes with the port mapper, running or not, until ctx
-// ends. The port mapper gives a name to one owner only. So if two launchers start at the same moment,
-// one gets node1 and the other starts nothing.
+// nameClaimer returns a function that registers the name of node n with EPMD until ctx is canceled, whether or not the
+// node is running. EPMD grants each name once, so of two launchers that start together, one gets node1 and the other
+// starts nothing.
 func nameClaimer(ctx context.Context, cfg config.Config, log *slog.Logger) func(n int) error {
 	claimed := make(map[int]bool)
 	return func(n int) error {
@@ -38,8 +38,8 @@ func nameClaimer(ctx context.Context, cfg config.Config, log *slog.Logger) func(
 	}
 }
 
-// nameTakenError is the error for a name that another node has. It lists all running nodes,
-// because there are usually several.
+// nameTakenError returns the error for a name that is already registered. It lists all running nodes, because a whole
+// local cluster is usually running.
 func nameTakenError(ctx context.Context, name string) error {
 	epmdPort := epmd.Port()
 	running, _ := epmd.Names(ctx, net.JoinHostPort("127.0.0.1", strconv.Itoa(int(epmdPort))))

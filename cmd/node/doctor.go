@@ -18,17 +18,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// The exit statuses of the doctor, other than success.
+// Exit statuses of the doctor command, besides statusOK.
 const (
 	statusFindings    = 1
-	statusCannotCheck = 2 // It could not examine the cluster.
+	statusCannotCheck = 2 // The cluster could not be examined.
 )
 
-// recheckDelay is the pause before findings are checked again: a node that is starting, a
-// connection that is just being made, or a seat that changes hands is not a finding.
+// recheckDelay is the delay before findings are checked again. It filters out transient states, such as a starting
+// node, an opening connection or the replacement of a member.
 const recheckDelay = 1500 * time.Millisecond
 
-// numberedNode are the names that nodes of this program have.
+// numberedNode matches the names that this program gives to numbered nodes.
 var numberedNode = regexp.MustCompile(`^node[0-9]+@`)
 
 const doctorHelp = `Says what is wrong with a cluster and what to do about it, without joining the cluster. It
@@ -59,7 +59,7 @@ func doctorCommand(s *session) *cobra.Command {
 	return c
 }
 
-// parseNodes reads the nodes on the command line.
+// parseNodes converts node arguments, each of which may be a comma-separated list, to full node names.
 func parseNodes(cfg *config.Config, nodes []string) (names []string, err error) {
 	for _, node := range typed.List(strings.Join(nodes, ",")) {
 		name, err := cfg.Node(node)
@@ -71,13 +71,14 @@ func parseNodes(cfg *config.Config, nodes []string) (names []string, err error) 
 	return names, nil
 }
 
-// doctorOptions is how the command examines a cluster.
+// doctorOptions are the flags of the doctor command.
 type doctorOptions struct {
 	json, wait  bool
 	stepTimeout time.Duration
 }
 
-// run examines a cluster and prints what is wrong with it.
+// run examines the cluster and prints the findings. With --wait it first repeats the examination until nothing blocks a
+// restart.
 func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []string) error {
 	var facts doctor.Facts
 	var found []doctor.Finding
@@ -114,7 +115,7 @@ func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []strin
 	return nil
 }
 
-// restartBlocker is what stands against restarting the next node; "" if nothing does.
+// restartBlocker returns the reason why the next node of a rolling restart must not be restarted yet, or "".
 func restartBlocker(found []doctor.Finding, err error) string {
 	if err != nil {
 		return err.Error()
@@ -127,12 +128,11 @@ func restartBlocker(found []doctor.Finding, err error) string {
 	return ""
 }
 
-// defaultStepTimeout is how long each step with a node may take by default.
+// defaultStepTimeout is the default of --patience, the timeout of each step in probing a node.
 const defaultStepTimeout = 5 * time.Second
 
-// runInSubprocess runs "node doctor" for a shell, as a process of its own, because the doctor is a node, and a
-// process can have only one ergo node: ergo's core uses global variables. A script gets the findings
-// without the table.
+// runInSubprocess runs "node doctor" on behalf of a shell. The doctor starts its own ergo node, and a process can have
+// only one, because the ergo runtime uses global variables. A script receives the findings without the table.
 func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []string) error {
 	self, err := os.Executable()
 	if err == nil && len(nodes) == 0 {
@@ -170,7 +170,8 @@ func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []
 	return nil
 }
 
-// examine examines the cluster, and does so again if it finds something.
+// examine probes the cluster and diagnoses it. If there are findings, it repeats that after recheckDelay and returns
+// the second result.
 func examine(ctx context.Context, cfg config.Config, nodes []string, stepTimeout time.Duration) (facts doctor.Facts, found []doctor.Finding, err error) {
 	options, err := clientOptions(&cfg, stepTimeout)
 	if err != nil {

@@ -10,11 +10,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// errNotEmptiable is the outcome for a bucket whose keys stay.
+// errNotEmptiable is returned for a bucket that was not declared emptiable.
 var errNotEmptiable = outcome{status: statusFailed, reason: "refused",
 	text: "the keys of this bucket stay: one that can be emptied is started with --emptiable-bucket before its first use"}
 
-// errEmptyIndeterminate is the outcome of an empty whose effect is unknown.
+// errEmptyIndeterminate is returned if it is unknown whether the bucket was emptied.
 var errEmptyIndeterminate = outcome{status: statusIndeterminate, reason: "indeterminate",
 	text: "the bucket may have been emptied, or may still be: a node did not reply in time; repeat the command before you put keys into it"}
 
@@ -37,8 +37,8 @@ all nodes. What is put at the same time may go, too.`,
 	return c
 }
 
-// empty reads the generation of the bucket and ends that one, so that a late attempt cannot erase
-// keys that were put after this command. Nodes of c78995d only take a plain empty, which is sent once.
+// empty reads the current generation of the bucket and erases exactly that generation, so that a delayed attempt cannot
+// erase keys that are put after this command. Nodes of c78995d support only an unconditional empty, which is sent once.
 func (a *remoteCommand) empty(ctx context.Context) error {
 	current, err := parseReply(a.send(ctx, proposerName, func(opts etf.List) etf.Term { return etf.Tuple{etf.Atom("generation"), opts} }))
 	if err == nil && current[0] != etf.Atom("none") {
@@ -59,7 +59,7 @@ func (a *remoteCommand) empty(ctx context.Context) error {
 	return err
 }
 
-// emptyGeneration erases one generation of the bucket, and retries that while its outcome is unknown.
+// emptyGeneration erases one generation of the bucket, and retries while the outcome is unknown.
 func (a *remoteCommand) emptyGeneration(ctx context.Context, rev etf.Term) error {
 	request := sameRequest(func(opts etf.List) etf.Term {
 		return etf.Tuple{etf.Atom("empty"), append(opts, etf.Tuple{etf.Atom("generation"), rev})}

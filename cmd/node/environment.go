@@ -15,10 +15,10 @@ import (
 // neutralFlags select nodes, timeouts and output formats. They never change which data a command reads or writes.
 var neutralFlags = []string{"at", "timeout", "patience", "no-quorum", "try", "wait", "grace", "output", "json"}
 
-// flagsFromEnv sets the flags of a command that were not given from their environment variables.
+// flagsFromEnv sets each flag that was not given from its environment variable.
 //
-// A command often runs in the environment of a node, where PAXOSKV_BUCKET lists the buckets to start. So each
-// variable that changes the data of a command is reported to notices. The commands backup and restore ignore such
+// A command often runs in the environment of a node, where PAXOSKV_BUCKET lists the buckets to start. Each variable
+// that changes which data a command uses is therefore reported to notices. The commands backup and restore ignore such
 // variables, because a partial backup is noticed too late.
 func flagsFromEnv(c *cobra.Command, notices io.Writer) error {
 	if !c.HasParent() || c.Name() == "local" {

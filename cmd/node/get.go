@@ -13,7 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// queryLearner reads what the learners know of a key.
+// queryLearner sends the read request {what, key, Opts} to a learner, and returns the elements of the reply after ok.
 func (a *remoteCommand) queryLearner(ctx context.Context, what etf.Atom, key any, more ...etf.Term) (etf.Tuple, error) {
 	return parseReply(a.send(ctx, store.ActorName(store.DefaultBucket, store.Learner), func(opts etf.List) etf.Term {
 		return etf.Tuple{what, key, append(append(opts, returnOnNoQuorum), more...)}
@@ -43,7 +43,7 @@ func getCommand(s *session) *cobra.Command {
 				return err
 			}
 			var rev any
-			if len(result) > 1 { // a default has none
+			if len(result) > 1 { // a default value has no rev
 				rev = revOf(result[1])
 			}
 			if text, ok := textOf(result[0]); ok && asText && s.reply == nil {
@@ -67,7 +67,7 @@ func getCommand(s *session) *cobra.Command {
 	return c
 }
 
-// textOf is the text that a term is: an atom, a string or a binary.
+// textOf returns the text of an atom, a string or a binary, and false for any other term.
 func textOf(v any) (string, bool) {
 	switch v := v.(type) {
 	case etf.Atom:
@@ -81,8 +81,8 @@ func textOf(v any) (string, bool) {
 	return text, ok && term.Format(v) != text
 }
 
-// notFoundWithHint is the error for a key without a value. The same word is another key with quotes and
-// without, so it says if that has one.
+// notFoundWithHint returns the not_found error for key. An atom, a string and a binary with the same text are different
+// keys, so if one of the other forms has a value, the message names it.
 func (a *remoteCommand) notFoundWithHint(ctx context.Context, key any) error {
 	missing := outcomes["not_found"]
 	text, ok := textOf(key)
@@ -104,7 +104,7 @@ func (a *remoteCommand) notFoundWithHint(ctx context.Context, key any) error {
 	return missing
 }
 
-// tieCommand prints the process or the node that a key is tied to.
+// tieCommand returns the command pid or node, which prints the process or node that a key is tied to.
 func tieCommand(s *session, what, short string) *cobra.Command {
 	a := s.newRemoteCommand("term", "key", what)
 	c := keyCommand(a, what+" KEY", short, "Prints the "+what+" that KEY is tied to.", func(ctx context.Context, args []string) error {

@@ -9,17 +9,17 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// helpWidth is how wide most terminals are.
+// helpWidth is the width of help text, in columns.
 const helpWidth = 80
 
 var (
-	// softBreak matches where a line of a paragraph ends.
+	// softBreak matches a line break inside a paragraph.
 	softBreak = regexp.MustCompile(`(\S)\n(\S)`)
-	// listIndent matches a line of a list up to what it says of the item.
+	// listIndent matches the indentation of a line and, in a list, the item's label.
 	listIndent = regexp.MustCompile(`^ *(\S.*?  +)?`)
 )
 
-// printHelp prints the help text of a command.
+// printHelp prints the help of a command, rewrapped to helpWidth.
 func printHelp(c *cobra.Command, _ []string) {
 	text := strings.TrimSpace(cmp.Or(c.Long, c.Short)) + statusesHelp[c.Name()] + "\n\n" + c.UsageString()
 	for line := range strings.Lines(softBreak.ReplaceAllString(text, "$1 $2")) {
@@ -27,7 +27,7 @@ func printHelp(c *cobra.Command, _ []string) {
 	}
 }
 
-// wrapLine breaks a line that is too wide.
+// wrapLine wraps a line at helpWidth, and aligns the continuation lines after its listIndent.
 func wrapLine(line string) string {
 	indent := len(listIndent.FindString(line))
 	end := strings.LastIndex(line[:min(len(line), helpWidth+1)], " ")

@@ -18,7 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// clusterCommand is a command that asks a cluster.
+// clusterCommand returns a cobra command that calls do with a client, and has the flags of all remote commands.
 func clusterCommand(a *remoteCommand, use, short, long string, do func(context.Context, []string) error) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Long: strings.TrimSpace(long + "\n\n" + outcomesHelp), GroupID: groupStore,
 		Args: checkArgs, RunE: a.run(do)}
@@ -26,7 +26,7 @@ func clusterCommand(a *remoteCommand, use, short, long string, do func(context.C
 	return c
 }
 
-// keyCommand is a command about a key, which the shell can complete.
+// keyCommand is clusterCommand with --bucket and with completion of the key argument.
 func keyCommand(a *remoteCommand, use, short, long string, do func(context.Context, []string) error) *cobra.Command {
 	c := clusterCommand(a, use, short, long, do)
 	a.addBucketFlag(c)
@@ -34,7 +34,7 @@ func keyCommand(a *remoteCommand, use, short, long string, do func(context.Conte
 	return c
 }
 
-// parseTerms reads arguments as Erlang terms.
+// parseTerms parses arguments as Erlang terms.
 func (s *session) parseTerms(args []string) (vs etf.List, err error) {
 	for _, arg := range args {
 		v, err := term.Parse(arg)
@@ -48,13 +48,13 @@ func (s *session) parseTerms(args []string) (vs etf.List, err error) {
 	return vs, nil
 }
 
-// looksLikeText says whether somebody who typed this meant a text, such as user:1, and no list or tuple.
+// looksLikeText reports whether arg was probably meant as plain text, such as user:1, rather than as a malformed term.
 func looksLikeText(arg string) bool {
 	v, err := term.Parse(`"` + arg + `"`)
 	return err == nil && term.Format(v) == `"`+arg+`"` && !strings.ContainsAny(arg, "{}[]<>'$#~`")
 }
 
-// quoted is how a text is written here. The shells of operating systems take one pair of quotes off.
+// quoted returns text as the user must type it to get an Erlang string. A POSIX shell strips one pair of quotes.
 func (s *session) quoted(text string) string {
 	if s.shell {
 		return `"` + text + `"`
@@ -62,14 +62,14 @@ func (s *session) quoted(text string) string {
 	return `'"` + text + `"'`
 }
 
-// sameTerm says whether two terms are the same value.
+// sameTerm reports whether two terms have the same canonical encoding.
 func sameTerm(a, b any) bool {
 	x, err1 := term.Key(a)
 	y, err2 := term.Key(b)
 	return err1 == nil && err2 == nil && bytes.Equal(x, y)
 }
 
-// revOf reads a rev.
+// revOf converts {Token, Node, Incarnation} to a paxoskv.Rev. It returns nil for any other term.
 func revOf(v any) any {
 	t, _ := v.(etf.Tuple)
 	if len(t) != 3 {
@@ -79,12 +79,12 @@ func revOf(v any) any {
 	return paxoskv.Rev{Token: number(t[0]), Node: string(node), Incarnation: number(t[2])}
 }
 
-// tiesOf reads what an entry is tied to: a list of terms, each as text.
+// tiesOf formats each tie in a list of ties.
 func tiesOf(v any) []string {
 	texts := []string{}
 	for _, tie := range list(v) {
 		if t, _ := tie.(etf.Tuple); len(t) >= 2 && t[0] == etf.Atom("key") {
-			texts = append(texts, "{key,"+term.Format(t[1])+"}") // the key may have the full depth
+			texts = append(texts, "{key,"+term.Format(t[1])+"}") // formatted separately, because the key may have the maximum depth
 		} else {
 			texts = append(texts, term.Format(tie))
 		}
@@ -104,7 +104,7 @@ func number(v any) uint64 {
 	return 0
 }
 
-// list reads a list: one of small numbers is decoded as a string.
+// list returns the elements of an Erlang list. It also accepts a string, because a list of bytes is decoded as one.
 func list(v any) etf.List {
 	l, _ := v.(etf.List)
 	s, _ := v.(string)
@@ -118,7 +118,7 @@ const keysHelp = `
 Lists the keys of a bucket that have a value, each as soon as it is found. Up to a thousand are in order; for the
 order of more, pipe them to sort. What is there from the beginning to the end is printed, once.`
 
-// maxSortedKeys is how many keys are printed in order.
+// maxSortedKeys is the largest number of keys that is buffered and printed in sorted order.
 const maxSortedKeys = 1000
 
 func keysCommand(s *session) *cobra.Command {
@@ -133,7 +133,7 @@ func keysCommand(s *session) *cobra.Command {
 	return c
 }
 
-// printKeys prints the keys as they come, unless they are few.
+// printKeys prints the keys of the bucket: sorted if there are at most maxSortedKeys, otherwise as they arrive.
 func (a *remoteCommand) printKeys(ctx context.Context) error {
 	var buffered []entry
 	streaming := false
@@ -157,7 +157,7 @@ func (a *remoteCommand) printKeys(ctx context.Context) error {
 	return errors.Join(err, show(buffered))
 }
 
-// completeKey proposes existing keys.
+// completeKey returns the existing keys that start with word, for shell completion.
 func (a *remoteCommand) completeKey(c *cobra.Command, args []string, word string) (keys []cobra.Completion, _ cobra.ShellCompDirective) {
 	a.timeout = time.Second
 	_ = a.run(func(ctx context.Context, _ []string) error {

@@ -15,14 +15,14 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 )
 
-// localCluster are the nodes of "node local", for the shell over them.
+// localCluster gives the shell of "node local" access to the nodes that it started.
 type localCluster struct {
 	*local.Cluster
 	cfg *config.Config
-	at  int // The node that the line is for; 0 for the first that runs.
+	at  int // The node that the current line addresses; 0 for the first running node.
 }
 
-// targets lists the nodes that a line is for.
+// targets returns the running nodes that the current line may use.
 func (l *localCluster) targets(context.Context) ([]string, error) {
 	running := l.Running()
 	if l.at != 0 {
@@ -34,7 +34,7 @@ func (l *localCluster) targets(context.Context) ([]string, error) {
 	return running, nil
 }
 
-// parseAt takes "at N" off a line.
+// parseAt strips the prefix "at N" from a line, and sets l.at to N, or to 0 without the prefix.
 func (l *localCluster) parseAt(line string) (rest string, err error) {
 	l.at = 0
 	word, rest := cutWord(strings.TrimSpace(line))
@@ -46,7 +46,7 @@ func (l *localCluster) parseAt(line string) (rest string, err error) {
 	return rest, err
 }
 
-// parseNumber reads the number of a node: 2, node2 or node2@127.0.0.1.
+// parseNumber returns the number of the node that text names: 2, node2 or node2@127.0.0.1.
 func (l *localCluster) parseNumber(text string) (int, error) {
 	for n := 1; n <= maxLocalNodes; n++ {
 		name := l.cfg.NameOf(n)
@@ -58,7 +58,7 @@ func (l *localCluster) parseNumber(text string) (int, error) {
 	return 0, fmt.Errorf("%w: %s is not the number of a node, from 1 to %d", config.ErrUsage, quote(text), maxLocalNodes)
 }
 
-// commands are those for the nodes themselves.
+// commands returns the shell commands that control the node processes.
 func (l *localCluster) commands(s *session) []*cobra.Command {
 	done := func(do func(*local.Node) error) func(context.Context, int) (any, error) {
 		return func(_ context.Context, n int) (any, error) { return etf.Atom("ok"), l.Do(n, do) }
@@ -88,7 +88,7 @@ func (l *localCluster) commands(s *session) []*cobra.Command {
 	}
 }
 
-// nodeOutcome gives errors about nodes the reasons that scripts know.
+// nodeOutcome converts an error of package local to the outcome whose reason scripts expect.
 func nodeOutcome(err error) error {
 	for known, reason := range map[error]etf.Atom{local.ErrNodeDown: "node_down", local.ErrNodeUp: "already_started"} {
 		if errors.Is(err, known) {

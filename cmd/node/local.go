@@ -18,7 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
 )
 
-// localCommand starts several nodes on this machine.
+// localCommand returns the command that starts a cluster on this machine.
 func localCommand(cfg *config.Config) *cobra.Command {
 	c := &cobra.Command{
 		Use: "local", Short: "start several nodes on this machine, and a shell over them",
@@ -28,7 +28,7 @@ func localCommand(cfg *config.Config) *cobra.Command {
 				cfg.Size = cfg.Nodes
 			}
 			if !c.Flags().Changed("log-level") {
-				cfg.LogLevel = slog.LevelWarn // people read this session, and can see the cluster's state with its commands
+				cfg.LogLevel = slog.LevelWarn // keep the interactive session quiet; its commands show the cluster's state
 			}
 			if err := loadCookie(cfg); err != nil {
 				return err
@@ -42,12 +42,11 @@ func localCommand(cfg *config.Config) *cobra.Command {
 	return c
 }
 
-// maxLocalNodes is how many nodes "node local" can run in total, including those that
-// start-node adds.
+// maxLocalNodes is the maximum number of nodes of "node local", including those that start-node adds.
 const maxLocalNodes = 9
 
-// serveLocal runs several nodes in processes of their own, with a shell over them.
-// However it ends, the nodes end too.
+// serveLocal runs each node in a child process, and one shell for all of them. The nodes stop whenever this process
+// exits.
 func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error) {
 	chooseShell(&cfg, log)
 	ports, err := local.FreePorts(cfg.Host, maxLocalNodes, os.Getpid())
@@ -93,9 +92,8 @@ const (
 	startupPollInterval = 10 * time.Millisecond
 )
 
-// awaitCluster waits until the first node is connected to all others and has a quorum, so that
-// the first commands of a session work. It gives up after a while, because the shell is
-// useful even without that.
+// awaitCluster waits until the first node is connected to all others and has a quorum, so that the first commands of a
+// session succeed. It returns after startupTimeout anyway, because the shell is useful without a quorum.
 func (s *session) awaitCluster(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, startupTimeout)
 	defer cancel()
@@ -112,7 +110,7 @@ func (s *session) awaitCluster(ctx context.Context) {
 	})
 }
 
-// greeting lists the nodes.
+// greeting returns the first line of an interactive shell, which names the nodes.
 func greeting(cfg config.Config) string {
 	who := cfg.NameOf(1) + " is up"
 	if cfg.Nodes > 1 {
@@ -121,11 +119,11 @@ func greeting(cfg config.Config) string {
 	return who + "; help lists the commands"
 }
 
-// statusPageNotice says where to see the nodes.
+// statusPageNotice returns the line that gives the URL of the first node's status page.
 func statusPageNotice(cfg config.Config) string {
 	site, scheme := cfg.Web.Nodes[0], "http"
 	host, _, _ := net.SplitHostPort(site)
-	if cfg.TLS != (config.TLS{}) && host != "localhost" && !net.ParseIP(host).IsLoopback() { // as package web has it
+	if cfg.TLS != (config.TLS{}) && host != "localhost" && !net.ParseIP(host).IsLoopback() { // the rule of package web
 		scheme = "https"
 	}
 	if host == "" {
@@ -134,15 +132,15 @@ func statusPageNotice(cfg config.Config) string {
 	return "see the nodes in a browser at " + scheme + "://" + site
 }
 
-// webAddresses are the HTTP addresses of the nodes: the requested address and the ports
-// after it, or else free ports on localhost.
+// webAddresses returns the HTTP address of each node: consecutive ports starting at first or, if first is empty, free
+// ports on localhost.
 func webAddresses(first string) (addresses []string, err error) {
 	host := "127.0.0.1"
 	ports, err := local.FreePorts(host, 2*maxLocalNodes, os.Getpid())
 	if err != nil {
 		return nil, err
 	}
-	ports = ports[maxLocalNodes:] // the others are those of the nodes, which do not have them yet
+	ports = ports[maxLocalNodes:] // the first half are the distribution ports, which are not yet bound
 	if first != "" {
 		h, port, err := net.SplitHostPort(first)
 		number, portErr := strconv.Atoi(port)

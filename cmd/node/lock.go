@@ -31,8 +31,8 @@ resource that the lock protects, which should reject lower tokens.
 If the lock may be lost, as in a partition, or if this program is killed, the process group receives SIGTERM, and
 SIGKILL after --grace. With a longer --grace than the default, COMMAND may overlap with the next holder.`
 
-// defaultGrace makes SIGKILL arrive before the members can erase the key: leaseTime and defaultGrace together are less
-// than 2/3 of the default silence timeout.
+// defaultGrace is the default of --grace. SIGKILL then arrives before the members can erase the key, because leaseTime
+// plus defaultGrace is less than 2/3 of the default silence timeout.
 const defaultGrace = 1500 * time.Millisecond
 
 // lockOptions are the flags of the lock command.
@@ -45,7 +45,7 @@ func lockCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
 	var o lockOptions
 	c := clusterCommand(a, "lock KEY COMMAND...", "run a command while this program alone holds a key", lockHelp, nil)
-	c.Flags().SetInterspersed(false) // those after COMMAND are its own
+	c.Flags().SetInterspersed(false) // flags after COMMAND belong to COMMAND
 	c.Args = func(c *cobra.Command, args []string) error {
 		if err := c.ParseFlags(args[min(len(args), 1):]); err != nil {
 			return c.FlagErrorFunc()(c, err)
@@ -82,7 +82,7 @@ func lockCommand(s *session) *cobra.Command {
 	return c
 }
 
-// zeroDuration matches a duration of zero, which needs no unit.
+// zeroDuration matches a duration of zero, with or without a unit.
 var zeroDuration = regexp.MustCompile(`^0(ms|s|m|h)?$`)
 
 func (o *lockOptions) setWait(text string) (err error) {

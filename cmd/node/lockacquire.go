@@ -17,12 +17,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// clusterLock is a lock that this program holds or waits for.
+// clusterLock is a lock that this process holds or waits for: a key that is tied to one of its ergo processes.
 type clusterLock struct {
 	*remoteCommand
 	dialer dialer
 	key    any
-	// value is the value of the key, and pid the process that the key is tied to.
+	// value identifies the holder, and pid is the process that the key is tied to.
 	value []byte
 	pid   etf.Pid
 	rev   any
@@ -60,7 +60,8 @@ func (l *clusterLock) acquire(ctx context.Context, once bool) (*guard, error) {
 	}
 }
 
-// attempt puts the key, and starts its guard.
+// attempt makes one attempt to acquire the lock, and starts its guard. It returns errLocked if another process holds
+// it.
 func (l *clusterLock) attempt(ctx context.Context) (*guard, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
@@ -76,7 +77,7 @@ func (l *clusterLock) attempt(ctx context.Context) (*guard, error) {
 		return nil, err
 	}
 	if tied, err := l.queryLearner(ctx, "pid", l.key); errors.Is(err, outcomes["not_found"]) || err == nil && tied[0] != etf.Term(l.pid) {
-		return nil, errLocked // by an earlier process with the same number
+		return nil, errLocked // held by an earlier process with the same host name and process ID
 	} else if err != nil {
 		return nil, err
 	}
@@ -100,8 +101,8 @@ func (l *clusterLock) putKey(ctx context.Context) (rev any, err error) {
 // tie returns the tie of the lock, as it appears in requests and events.
 func (l *clusterLock) tie() etf.Term { return etf.Tuple{etf.Atom("pid"), l.pid} }
 
-// connectMembers connects to all members at once, because a key can only be tied to a process that a quorum is connected
-// to. When it has a quorum it waits only briefly for the others.
+// connectMembers connects to all members concurrently, because a key can only be tied to a process that a quorum is
+// connected to. Once a quorum is connected, it waits only briefly for the rest.
 func (l *clusterLock) connectMembers(ctx context.Context, r status.Report) error {
 	results := make(chan error, len(r.Seats))
 	d := l.dialer
@@ -129,14 +130,15 @@ func (l *clusterLock) connectMembers(ctx context.Context, r status.Report) error
 	return nil
 }
 
-// dialer has copies of what a connection attempt needs, because the attempt may outlive its client.
+// dialer connects to nodes. It copies the settings that it needs, because an attempt may outlive the command's use of
+// the client.
 type dialer struct {
 	client  *client.Client
 	timeout time.Duration
 	ports   map[string]int
 }
 
-// dial connects to a node as the command line says, or else at the address that another node has reported for it.
+// dial connects to node at its configured address or, failing that, at the address that another node reported for it.
 func (d dialer) dial(ctx context.Context, node, reported string) error {
 	c := d.client
 	connect := func() error {
@@ -162,7 +164,7 @@ func (d dialer) dial(ctx context.Context, node, reported string) error {
 	return err
 }
 
-// prefer moves the nodes that respond to the front of those to ask.
+// prefer moves the nodes that respond to the front of the list of nodes to try.
 func (l *clusterLock) prefer(responds func(node string) bool) {
 	var first, last []string
 	for _, node := range l.nodes {
@@ -175,7 +177,7 @@ func (l *clusterLock) prefer(responds func(node string) bool) {
 	l.nodes = slices.Concat(first, last)
 }
 
-// untilFree returns a handler of events that returns errFree when the key has no value. It also does so when an
+// untilFree returns a watch handler that returns errFree when the key has no value. It also does so when an
 // indeterminate put of this process has acquired the key, because the process would otherwise wait for itself.
 func (l *clusterLock) untilFree() func(event any) error {
 	taken := false
@@ -198,7 +200,7 @@ func (l *clusterLock) untilFree() func(event any) error {
 	}
 }
 
-// awaitRelease waits until the key is free, so that the next command gets it at once.
+// awaitRelease waits until the key is no longer tied to this process, so that the next command acquires it at once.
 func (l *clusterLock) awaitRelease() {
 	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
 	defer cancel()

@@ -17,36 +17,38 @@ import (
 )
 
 const (
-	// leaseTime is how long the reply of a member confirms the lock, counted from the request. The member does not
-	// suspect this program for 2/3 of the silence timeout (3.3 s) after the request. That is more than leaseTime plus
-	// paxos.SuspicionMost, so members that lose the connection one after the other erase nothing unnoticed.
+	// leaseTime is how long a member's reply confirms the lock, counted from when the request was sent. The member does
+	// not suspect this process for 2/3 of the silence timeout (3.3 s) after the request. That exceeds leaseTime plus
+	// paxos.MaxSuspicion, so members that disconnect one after another cannot erase the key unnoticed.
 	leaseTime = 1500 * time.Millisecond
 	// memberPingInterval is the delay between two pings of a member.
 	memberPingInterval = 300 * time.Millisecond
-	// sparePingInterval is the same for a spare, which has to be connected by the time it becomes a member.
+	// sparePingInterval is the delay between two pings of a spare, which must be connected by the time it becomes a
+	// member.
 	sparePingInterval = time.Second
 )
 
-// lease computes until when a lock is certain. The key is erased only when a quorum has lost the connection to this
-// program, so the lock is certain while enough members reply to deny that quorum. See docs/erasure.md.
+// lease computes until when the lock is guaranteed to be held. The key is erased only when a quorum has lost its
+// connection to this process, so the lock is safe while enough members reply to rule out such a quorum. See
+// docs/erasure.md.
 type lease struct {
 	// view is the latest report of a node with a quorum.
 	view status.Report
-	// pinged is when the latest ping that a node has replied to was sent.
+	// pinged has, for each node, the send time of the latest ping that it replied to.
 	pinged map[string]time.Time
 }
 
-// observe takes the members from a report unless it is out of date.
+// observe adopts the membership in r, unless r is stale or comes from a node without a quorum.
 func (l *lease) observe(r status.Report) {
 	if r.Quorum && (r.Cluster != l.view.Cluster || r.Epoch >= l.view.Epoch) {
 		l.view = r
 	}
 }
 
-// needed is how many members have to reply.
+// needed returns how many members must reply so that the remaining members cannot form a quorum.
 func (l *lease) needed() int { return max(1, l.view.Size-paxos.Quorum(l.view.Size)+1) }
 
-// expiry returns when the lock stops being certain; the zero time if too few members have ever replied.
+// expiry returns when the lease expires, or the zero time if too few members have ever replied.
 func (l *lease) expiry() time.Time {
 	var times []time.Time
 	for _, seat := range l.view.Seats {
@@ -65,12 +67,14 @@ func (l *lease) responds(node string, now time.Time) bool {
 	return now.Sub(l.pinged[node]) < 2*memberPingInterval
 }
 
-// degraded reports whether a seat is vacant or its member does not respond, so that a spare may take it at any time.
+// degraded reports whether a seat is vacant or a member does not respond, so that a spare may become a member at any
+// time.
 func (l *lease) degraded(now time.Time) bool {
 	return len(l.view.Seats) < l.view.Size || slices.ContainsFunc(l.view.Seats, func(s status.Seat) bool { return !l.responds(s.Node, now) })
 }
 
-// guard pings all nodes of the cluster, each by itself, and reports when the lock may be lost.
+// guard renews the lease of a lock. It pings each node of the cluster independently, and reports when the lock may be
+// lost.
 type guard struct {
 	lock   *clusterLock
 	cancel context.CancelFunc
@@ -97,7 +101,8 @@ type pong struct {
 	report *status.Report // nil unless the members may have changed
 }
 
-// startGuard guards a key that was just put, and returns when the members have confirmed it. ctx bounds only that wait.
+// startGuard starts a guard for a key that was just put, and returns when the members have confirmed the lock. ctx
+// limits only that wait.
 func (l *clusterLock) startGuard(ctx context.Context, r status.Report) (*guard, error) {
 	guarding, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	g := &guard{lock: l, cancel: cancel, pongs: make(chan pong), erased: make(chan struct{}, 1), confirmed: make(chan struct{}),
@@ -113,7 +118,7 @@ func (l *clusterLock) startGuard(ctx context.Context, r status.Report) (*guard, 
 	return nil, outcomes["no_quorum"]
 }
 
-// stop returns when the guard no longer uses the client.
+// stop stops the guard, and waits until it no longer uses the client.
 func (g *guard) stop() {
 	g.cancel()
 	<-g.done
@@ -184,7 +189,7 @@ func (g *guard) isMember(node string) bool {
 	return slices.ContainsFunc(g.view.Load().Seats, func(s status.Seat) bool { return s.Node == node })
 }
 
-// probe keeps a node connected, and pings it.
+// probe keeps node connected, pings it, and sends each reply to g.pongs.
 func (g *guard) probe(ctx context.Context, node string) {
 	g.probes.Go(func() { g.awaitErasure(ctx, node) })
 	var known etf.Term // the nodes and the size at the time of the last report
@@ -201,7 +206,7 @@ func (g *guard) probe(ctx context.Context, node string) {
 		if g.call(ctx, node, store.ClusterName, etf.Atom("quorum")) != true {
 			continue
 		}
-		// A report costs the node a count of its keys, so it is requested only when the members may have changed.
+		// A report makes the node count its keys, so request one only when the membership may have changed.
 		if g.isMember(node) {
 			nodes := g.call(ctx, node, store.ClusterName, etf.Atom("nodes_and_cluster_size"))
 			if !sameTerm(nodes, known) || g.degraded.Load() && time.Since(reported) > sparePingInterval {
@@ -219,8 +224,8 @@ func (g *guard) probe(ctx context.Context, node string) {
 	}
 }
 
-// awaitErasure keeps a lost request open on a member. The reasons no_quorum and closed describe only that member, so the
-// request is repeated after them, and after a new connection.
+// awaitErasure keeps a {lost, ...} subscription open on a member, and signals g.erased if the key is erased. The
+// reasons no_quorum and closed concern only that member, so it subscribes again after them and after a reconnection.
 func (g *guard) awaitErasure(ctx context.Context, node string) {
 	l := g.lock
 	pid, messages, err := l.Listen(ctx)
@@ -252,7 +257,7 @@ func (g *guard) awaitErasure(ctx context.Context, node string) {
 	}
 }
 
-// call returns the reply of a node, or nil if none arrives in time to be of use.
+// call returns the reply of a node, or nil if none arrives within leaseTime.
 func (g *guard) call(ctx context.Context, node, server string, request etf.Term) etf.Term {
 	ctx, cancel := context.WithTimeout(ctx, leaseTime)
 	defer cancel()
@@ -260,7 +265,7 @@ func (g *guard) call(ctx context.Context, node, server string, request etf.Term)
 	return reply.Term
 }
 
-// sleep waits for a time, and reports whether ctx is still live.
+// sleep waits for d or until ctx is canceled, and reports whether ctx is still live.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

@@ -1,5 +1,5 @@
-// Command node runs a PaxosKV node, or several on one machine, and opens a shell on it.
-// It also uses and examines a running cluster. "node --help" says how.
+// Command node runs one PaxosKV node, or a local cluster, and opens a shell on it. Its subcommands are clients of a
+// running cluster. See "node --help".
 package main
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/cookie"
 )
 
-// The exit statuses of the program; the doctor has others.
+// Exit statuses. The doctor command has its own.
 const (
 	statusOK     = 0
 	statusFailed = 1 // The node failed, or could not start.
@@ -31,8 +31,8 @@ const (
 
 func main() { os.Exit(execute(os.Args[1:])) }
 
-// execute runs the program with its arguments, and returns its exit status. A second signal
-// ends it at once. Under nohup it goes on when its terminal is closed.
+// execute runs the program and returns its exit status. The first signal cancels the command, and a second one kills
+// the process. SIGHUP stays ignored if it was inherited as ignored, as under nohup.
 func execute(args []string) int {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {
@@ -47,7 +47,7 @@ func execute(args []string) int {
 	return reportError(err, c.CommandPath())
 }
 
-// reportError prints the error of a command, and returns its exit status.
+// reportError prints the error of a command, if any, and returns the exit status.
 func reportError(err error, command string) int {
 	text, status := describeError(err)
 	if text != "" {
@@ -59,7 +59,7 @@ func reportError(err error, command string) int {
 	return status
 }
 
-// describeError is what people read of an error, and its exit status.
+// describeError returns the message for the user and the exit status that belong to err.
 func describeError(err error) (text string, status int) {
 	var o outcome
 	switch {
@@ -77,7 +77,7 @@ func describeError(err error) (text string, status int) {
 	return err.Error(), statusFailed
 }
 
-// rootCommand is the command for a node, with the other commands below it.
+// rootCommand returns the command that starts a node, with all subcommands.
 func rootCommand() *cobra.Command {
 	cfg := &config.Config{}
 	root := newRoot(nodeCommand(cfg))
@@ -88,7 +88,7 @@ func rootCommand() *cobra.Command {
 			return flagsFromEnv(c, io.Discard)
 		}
 		err := errors.Join(flagsFromEnv(c, os.Stderr), cfg.Inherit(), cfg.Check())
-		if !cfg.Child { // its launcher has said it
+		if !cfg.Child { // a launcher prints this once for all its nodes
 			for _, line := range config.Doubts(os.Environ(), flagNames(root)) {
 				fmt.Fprintf(os.Stderr, "node: %s\n", line)
 			}
@@ -107,7 +107,7 @@ func rootCommand() *cobra.Command {
 	return root
 }
 
-// flagNames lists the flags of a command and of those below it.
+// flagNames returns the names of the visible flags of c and its subcommands.
 func flagNames(c *cobra.Command) (names []string) {
 	add := func(f *pflag.Flag) {
 		if !f.Hidden {
@@ -125,19 +125,19 @@ func flagNames(c *cobra.Command) (names []string) {
 // Groups of commands in the help text.
 const groupStore, groupNodes, groupTry, groupMore = "store", "nodes", "try", "more"
 
-// loadCookie finds the cookie if it is not on the command line.
+// loadCookie sets the default cookie if none is configured, and warns about a questionable one.
 func loadCookie(cfg *config.Config) (err error) {
 	if cfg.Cookie == "" {
 		cfg.Cookie, err = cookie.Default()
 	}
-	if warning := cookie.Warning(cfg.Cookie); warning != "" && !cfg.Child { // its launcher has said it
+	if warning := cookie.Warning(cfg.Cookie); warning != "" && !cfg.Child { // a launcher prints this once for all its nodes
 		fmt.Fprintf(os.Stderr, "node: %s\n", warning)
 	}
 	return err
 }
 
-// checkArgs checks that a command has the arguments that its line of usage names. Those in
-// brackets may be left out. A shell makes several of one that has blanks or braces.
+// checkArgs checks args against the usage line of c, where brackets mark optional arguments. Surplus arguments often
+// come from an unquoted term that the user's shell has split, so the error suggests quotes.
 func checkArgs(c *cobra.Command, args []string) error {
 	wanted := strings.Fields(c.Use)[1:]
 	expected := c.Use

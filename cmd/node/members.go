@@ -12,7 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// clusterInfoCommand is for scripts that wait until a cluster is complete.
+// clusterInfoCommand returns the command cluster, which scripts use to wait until all nodes are connected.
 func clusterInfoCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "size", "nodes", "quorum")
 	return clusterCommand(a, "cluster", "print the size, the nodes that are connected, and whether there is a quorum", `
@@ -39,7 +39,7 @@ them. Unlike "./node status" it succeeds without a quorum.`,
 		})
 }
 
-// report is what a node says of itself.
+// report returns the status report of the first node that replies.
 func (a *remoteCommand) report(ctx context.Context) (r status.Report, err error) {
 	reply, err := a.send(ctx, store.ClusterName, func(etf.List) etf.Term { return etf.Atom("report") })
 	if err != nil {

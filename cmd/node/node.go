@@ -27,12 +27,11 @@ type node struct {
 	wire *dist.Wire
 }
 
-// errNameTaken is returned by startNode if another node has the name. "node _" then tries
-// the next number.
+// errNameTaken is returned by startNode if another node has the name. "node _" then tries the next number.
 var errNameTaken = errors.New("a node of this name is running already")
 
-// startNode starts a node with its store, and returns when it can be asked. Only here
-// does the program start a store.
+// startNode starts a node with its store and its adminServer, and returns when the node accepts requests. It is the
+// only place where the program starts a store.
 func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node, error) {
 	links, err := wireOptions(cfg, log)
 	if err != nil {
@@ -58,8 +57,8 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 	return &node{on, wire}, nil
 }
 
-// wireOptions says how the node connects to others. The nodes of a launcher do not use
-// the port mapper, or use it only to find others if the launcher has registered them.
+// wireOptions returns the distribution options of a node. A node with static routes does not register with EPMD. If a
+// launcher started it, the launcher has registered it, and it uses EPMD only to find other nodes.
 func wireOptions(cfg config.Config, log *slog.Logger) (o dist.Options, err error) {
 	o = dist.Options{Cookie: cfg.Cookie, FormerCookies: cfg.FormerCookies, AllowNodes: cfg.Allow, Log: log,
 		Listen: cfg.ListenAddress()}
@@ -75,7 +74,7 @@ func wireOptions(cfg config.Config, log *slog.Logger) (o dist.Options, err error
 	return o, err
 }
 
-// loadTLS reads the files for encrypted connections; nil if none are given.
+// loadTLS loads the TLS configuration. It returns nil if no files are given.
 func loadTLS(files config.TLS) (*tls.Config, error) {
 	if files == (config.TLS{}) {
 		return nil, nil

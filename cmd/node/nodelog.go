@@ -11,17 +11,18 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
-// nodeLog is the standard error of a process that runs nodes. Neither a full nor a closed pipe stops that process.
+// nodeLog is the standard error of a process that runs nodes. It queues its output, so neither a full nor a closed pipe
+// stops the process.
 type nodeLog struct {
-	// Writer takes plain text, and logger takes records. Both use one queue.
+	// Writer accepts plain text, and logger accepts records. Both use one queue.
 	io.Writer
 	logger *slog.Logger
 	// lines is the destination of the queue, which a shell redirects to its terminal.
 	lines *shell.Logs
 }
 
-// withLog calls serve with a log that also takes the output of package log, which ergo uses. It prints the error of
-// serve there, and flushes the log.
+// withLog calls serve with a nodeLog, which also receives the output of package log, as used by ergo. It then logs the
+// error of serve and flushes the queue.
 func withLog(cfg config.Config, serve func(nodeLog) error) error {
 	lines := shell.NewLogs(stderrWithoutSIGPIPE())
 	logger := logqueue.Wrap(newLogger(cfg, lines))

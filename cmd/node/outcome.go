@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Further exit statuses of the commands that ask a cluster.
+// Additional exit statuses of the remote commands.
 const (
 	statusNotFound      = 3
 	statusNoQuorum      = 4
@@ -19,21 +19,21 @@ const (
 	statusNotNew        = 7
 )
 
-// outcome is an answer other than success, with its exit status.
+// outcome is an error that carries the exit status of the command and the reason atom for scripts.
 type outcome struct {
 	status int
 	text   string
-	reason etf.Atom // What the store calls it.
-	// detailed says that the text belongs to the reason.
+	reason etf.Atom // The error reason in replies; empty if there is none.
+	// detailed is set if a script receives {reason, text} instead of the reason alone.
 	detailed bool
 }
 
 func (o outcome) Error() string { return o.text }
 
-// exit is an exit status without an error message.
+// exit returns an error that sets the exit status and prints no message.
 func exit(status int) error { return outcome{status: status} }
 
-// outcomes are the reasons that the store returns.
+// outcomes maps the error reasons in replies to their messages and exit statuses.
 var outcomes = withReasons(map[etf.Atom]outcome{
 	"not_found": {status: statusNotFound, text: "not found: the key has no value"},
 	"no_quorum": {status: statusNoQuorum, text: "no quorum, so nothing was changed: too few members are connected to each other; " +
@@ -48,7 +48,7 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	"closed":      {status: statusFailed, text: "the store on that node has stopped: see its log, and ask another node with --at"},
 	"timeout":     {status: statusFailed, text: "no answer in time: try again with a longer --timeout"},
 	"bad_request": {status: statusUsage, text: "the node does not know the request: use the version that it runs"},
-	// Of hands and of "node local".
+	// Reasons of the adminServer and of "node local".
 	"noproc":          {status: statusFailed, text: "spawn has started no such process on that node, or it has ended"},
 	"already_started": {status: statusFailed, text: "it runs already"},
 	"no_connection":   {status: statusFailed, text: "no connection: \"./node doctor\" says why"},
@@ -63,7 +63,8 @@ func withReasons(all map[etf.Atom]outcome) map[etf.Atom]outcome {
 	return all
 }
 
-// parseReply returns what follows ok in a reply, or an error.
+// parseReply returns the elements that follow ok in a reply, and converts an error reply to an outcome. It passes a
+// non-nil err through.
 func parseReply(reply etf.Term, err error) (etf.Tuple, error) {
 	if err != nil {
 		return nil, err

@@ -4,7 +4,7 @@ package main
 
 import "os"
 
-// Only Unix tells these.
+// These conditions can be detected only on Unix.
 
 func inBackground(*os.File) bool { return false }
 

@@ -8,14 +8,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inBackground says whether a terminal would stop this program when it reads.
+// inBackground reports whether this process is in a background process group of terminal, so that a read would stop it.
 func inBackground(terminal *os.File) bool {
 	front, err := unix.IoctlGetInt(int(terminal.Fd()), unix.TIOCGPGRP)
 	return err == nil && front != unix.Getpgrp()
 }
 
-// awaitReaderExit waits until the reader of a pipe has gone, which a write would notice only at the next
-// change. It returns false if the system does not tell.
+// awaitReaderExit blocks until the read end of pipe is closed, which a watch would otherwise notice only at its next
+// write. It returns false if poll(2) cannot detect that.
 func awaitReaderExit(pipe *os.File) bool {
 	fds := []unix.PollFd{{Fd: int32(pipe.Fd())}}
 	for {

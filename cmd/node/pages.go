@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// entry is a key and what belongs to it.
+// entry is one key of a listing, with its value, rev and ties if they were requested.
 type entry struct {
 	key, value termCell
 	rev        any
@@ -20,13 +20,13 @@ type entry struct {
 	keyRevs []paxoskv.Rev
 }
 
-// maxLargeEntries is how many entries of the maximum size fit into a message. A node of c78995d may
-// put more into a page, and then cannot send it.
+// maxLargeEntries is how many entries of the maximum size fit into a message. A node of c78995d may put more into a
+// page, and then cannot send it.
 const maxLargeEntries = 3
 
-// listEntries passes the keys of the bucket to tell page by page, with their entries if whole is set. If a
-// node fails, another one continues. Each page may take as long as the timeout. extensions are
-// options that are left out for nodes that lack them.
+// listEntries passes the keys of the bucket to yield page by page, with their values, revs and ties if withValues is
+// set. If a node fails, another one continues from the same cursor. The timeout applies to each page. extensions are
+// request options that are omitted for nodes that do not support them.
 func (a *remoteCommand) listEntries(ctx context.Context, withValues bool, yield func([]entry) error, extensions ...etf.Term) error {
 	all := a.nodes
 	defer func() { a.nodes = all }()
@@ -46,7 +46,7 @@ func (a *remoteCommand) listEntries(ctx context.Context, withValues bool, yield 
 			continue
 		case !lacksPaging(err):
 		case len(a.nodes) > 1:
-			a.nodes = a.nodes[1:] // while a cluster gets a new release, others know pages
+			a.nodes = a.nodes[1:] // during a rolling upgrade another node may support paging
 			continue
 		case !begun:
 			a.nodes = all
@@ -73,7 +73,7 @@ func (a *remoteCommand) listEntries(ctx context.Context, withValues bool, yield 
 	return nil
 }
 
-// keyRevsOf reads the revs of the ties {key, Key, Rev}.
+// keyRevsOf returns the revs of the ties of the form {key, Key, Rev}.
 func keyRevsOf(ties any) (revs []paxoskv.Rev) {
 	for _, tie := range list(ties) {
 		if t, _ := tie.(etf.Tuple); len(t) == 3 {

@@ -19,14 +19,14 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// printer prints answers in the chosen form.
+// printer prints the results of a command in the format that --output selects.
 type printer struct {
 	session  *session
 	format   string
-	explicit bool // for this form
-	list     bool // There may be any number of rows.
+	explicit bool // The user selected the format.
+	list     bool // The result is a list of any number of rows.
 	columns  []string
-	out      *bufio.Writer // until flush
+	out      *bufio.Writer // buffers rows until flush
 	table    *tabwriter.Writer
 }
 
@@ -38,7 +38,7 @@ func (p *printer) addFlags(c *cobra.Command) {
 	_ = c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// Set sets the form. It implements pflag.Value.
+// Set sets the format. It implements pflag.Value.
 func (p *printer) Set(form string) error {
 	p.format, p.explicit = form, true
 	if !slices.Contains(formats, form) {
@@ -52,10 +52,12 @@ func (p *printer) String() string { return p.format }
 // Type implements pflag.Value.
 func (p *printer) Type() string { return "FORM" }
 
-// maxCellWidth is how many characters a table shows of a value: the longest widens all rows.
+// maxCellWidth is the number of characters after which a table cell is truncated, because the longest cell widens every
+// row.
 const maxCellWidth = 100
 
-// row prints an answer, with the next flush: the term whole, or cells with a value for each column.
+// row buffers one result until the next flush. The format term prints whole; json and table print cells, one per
+// column.
 func (p *printer) row(whole any, cells ...any) error {
 	if r := p.session.reply; r != nil && !p.explicit {
 		r.rows = append(r.rows, whole)
@@ -83,12 +85,12 @@ func (p *printer) row(whole any, cells ...any) error {
 	return err
 }
 
-// printOne prints an answer of one row.
+// printOne prints a result that consists of one row.
 func (p *printer) printOne(whole any, cells ...any) error {
 	return errors.Join(p.row(whole, cells...), p.flush())
 }
 
-// flush prints the rows, and aligns those of a table.
+// flush prints the buffered rows, and aligns them if they form a table.
 func (p *printer) flush() error {
 	if r := p.session.reply; r != nil {
 		r.list, r.plain = p.list, p.explicit
@@ -103,12 +105,11 @@ func (p *printer) flush() error {
 	return err
 }
 
-// termCell is a cell with a term. Others hold words and numbers of the program's own.
+// termCell is a cell that contains an Erlang term. Other cells contain plain Go values.
 type termCell struct{ term any }
 
-// printJSON prints the cells that have a value, with the names of their columns, as one line
-// of JSON. A term is there twice: as text that term.Parse reads, and for programs that know
-// JSON only. Many terms are the same in JSON.
+// printJSON prints the non-nil cells as one line of JSON, keyed by column name. A term appears twice: as text that
+// term.Parse accepts, and under NAME_json as a native JSON value. The second form is lossy.
 func (p *printer) printJSON(w io.Writer, cells []any) error {
 	var b strings.Builder
 	fields := json.NewEncoder(&b)
@@ -126,12 +127,12 @@ func (p *printer) printJSON(w io.Writer, cells []any) error {
 			field(p.columns[i], cell)
 		}
 	}
-	line := strings.ReplaceAll(strings.TrimPrefix(b.String(), ","), "\n", "") // those of the encoder
+	line := strings.ReplaceAll(strings.TrimPrefix(b.String(), ","), "\n", "") // the encoder appends a newline to each value
 	_, err := fmt.Fprintf(w, "{%s}\n", line)
 	return errors.Join(errs, err)
 }
 
-// cellText is a cell of a table.
+// cellText formats a cell for a table.
 func cellText(cell any) string {
 	switch v := cell.(type) {
 	case nil:
@@ -144,8 +145,8 @@ func cellText(cell any) string {
 	return fmt.Sprint(cell)
 }
 
-// jsonValue converts a term for JSON: an atom, a binary and a list of characters become strings,
-// a tuple an array. A term that JSON has no form for becomes its text.
+// jsonValue converts a term to a JSON value. Atoms, binaries and charlists become strings, and tuples become arrays. A
+// term without a JSON equivalent becomes its Erlang text.
 func jsonValue(v any) any {
 	switch v := v.(type) {
 	case bool, int, int64, uint64, float64, etf.Atom:
@@ -182,8 +183,8 @@ func fieldName(key any) string {
 	return term.Format(key)
 }
 
-// printableString returns the text of a list that Erlang prints as a string. It formats only flat
-// lists of numbers: formatting each level of a nested list would take quadratic time.
+// printableString returns the text of a list that Erlang prints as a string. It formats only flat lists of numbers,
+// because formatting each level of a nested list would take quadratic time.
 func printableString(v any) (text string, ok bool) {
 	var runes []rune
 	for _, item := range list(v) {

@@ -45,7 +45,7 @@ func putCommand(s *session) *cobra.Command {
 				kv = append(kv, value...)
 			}
 			reply := etf.Atom("rev")
-			if isNew { // only then: after a retry, the node may not know which attempt created the entry
+			if isNew { // only on request: after a retry, the node may not know which attempt created the entry
 				reply = "created"
 			}
 			result, err := a.put(ctx, kv[1], isNew || len(ties) > 0, func(opts etf.List) etf.Term {
@@ -69,7 +69,7 @@ func putCommand(s *session) *cobra.Command {
 		})
 	ask := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
-		if args[1] == "-" { // before the time for the answer begins
+		if args[1] == "-" { // read it before the timeout starts
 			if args[1], err = s.readValue(c.Context()); err != nil {
 				return err
 			}
@@ -97,8 +97,8 @@ func putCommand(s *session) *cobra.Command {
 	return c
 }
 
-// isQuotedTerm says whether somebody has put a term into quotes, as the shells of operating systems
-// need it.
+// isQuotedTerm reports whether v is an atom whose text is another kind of term, such as '[1]'. The user has then
+// probably quoted the term as a POSIX shell would require.
 func isQuotedTerm(v etf.Term) bool {
 	atom, _ := v.(etf.Atom)
 	inner, err := term.Parse(string(atom))
@@ -106,10 +106,11 @@ func isQuotedTerm(v etf.Term) bool {
 	return err == nil && !word
 }
 
-// maxInputBytes is more than any value may have, in bytes.
+// maxInputBytes limits a value that is read from standard input. It exceeds every value limit of a node.
 const maxInputBytes = 1 << 30
 
-// stdin is standard input until ctx ends: nothing else ends a read of a terminal.
+// stdin returns a reader of standard input that fails when ctx is canceled. A direct read from a terminal cannot be
+// interrupted.
 func stdin(ctx context.Context) io.Reader {
 	r, w := io.Pipe()
 	context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) })
@@ -120,7 +121,7 @@ func stdin(ctx context.Context) io.Reader {
 	return r
 }
 
-// readValue reads a value from standard input.
+// readValue reads the VALUE argument from standard input.
 func (s *session) readValue(ctx context.Context) (string, error) {
 	if s.shell {
 		return "", fmt.Errorf("%w: a shell reads its commands from there: write the value, or use the program: ./node put KEY -", config.ErrUsage)
@@ -132,7 +133,7 @@ func (s *session) readValue(ctx context.Context) (string, error) {
 	return string(text), err
 }
 
-// addNoQuorumFlag adds the flag for what happens without a quorum.
+// addNoQuorumFlag defines --no-quorum.
 func (a *remoteCommand) addNoQuorumFlag(c *cobra.Command) {
 	c.Flags().Func("no-quorum", "`WHAT` to do if there is no quorum: retry until the timeout, or return (retry)", func(what string) error {
 		a.failFast = what == "return"
@@ -143,11 +144,11 @@ func (a *remoteCommand) addNoQuorumFlag(c *cobra.Command) {
 	})
 }
 
-// returnOnNoQuorum makes a node answer at once if it has no quorum, so that another one is
-// asked.
+// returnOnNoQuorum is the request option that makes a node without a quorum reply at once, so that the command can try
+// another node.
 var returnOnNoQuorum = etf.Tuple{etf.Atom("no_quorum"), etf.Atom("return")}
 
-// parsePID reads a process identifier.
+// parsePID parses a process identifier.
 func parsePID(text string) (any, error) {
 	v, err := term.Parse(text)
 	if _, ok := v.(etf.Pid); !ok && err == nil {
@@ -156,7 +157,7 @@ func parsePID(text string) (any, error) {
 	return v, err
 }
 
-// parseDeadline reads a time for the store.
+// parseDeadline parses the value of --until into milliseconds since the Unix epoch.
 func parseDeadline(s string) (any, error) {
 	t, err := typed.Time(s, time.Now())
 	return t.UnixMilli(), err

@@ -15,16 +15,16 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// scriptReply is what a script in a shell gets for a line: {ok,Value}, {stale,Value}, ok or
-// {error,Reason}, in one line.
+// scriptReply collects the result of one line of a shell script. It is printed as one line: {ok,Value}, {stale,Value},
+// ok or {error,Reason}.
 type scriptReply struct {
 	rows  etf.List
-	list  bool // Value is all rows, however many there are.
+	list  bool // Value is the list of all rows, even if there is only one.
 	stale bool
-	plain bool // The rows were printed, in the form that the line asks for.
+	plain bool // The rows were already printed in the format that the line selected.
 }
 
-// replyError is an error that is in the reply, with the text of that.
+// replyError is an error that has been printed as a reply. Its message is the text of that reply.
 type replyError struct {
 	error
 	text string
@@ -33,7 +33,7 @@ type replyError struct {
 func (r replyError) Error() string { return r.text }
 func (r replyError) Unwrap() error { return r.error }
 
-// write writes the reply, with help if that is what the line was for.
+// write prints the reply for a command that returned err. help is the output of a help command, if any.
 func (r *scriptReply) write(out io.Writer, help string, err error) error {
 	var v any = etf.Atom("ok")
 	failed := err != nil && err != exit(statusTaken) && !errors.Is(err, shell.ErrEnd)
@@ -63,7 +63,7 @@ func (r *scriptReply) write(out io.Writer, help string, err error) error {
 	return err
 }
 
-// errorReason is the term for an error.
+// errorReason returns the Reason of {error,Reason} for err.
 func errorReason(err error) any {
 	var o outcome
 	why := strings.TrimPrefix(err.Error(), config.ErrUsage.Error()+": ")
@@ -82,7 +82,7 @@ func errorReason(err error) any {
 	return etf.Tuple{etf.Atom("failed"), charlist(why)}
 }
 
-// charlist converts a text to an Erlang string. Without that it would be the list of its bytes.
+// charlist converts text to an Erlang string of code points. A Go string would be encoded as a list of bytes.
 func charlist(text string) any {
 	return etf.Charlist(strings.ToValidUTF8(strings.TrimSpace(text), "\uFFFD"))
 }

@@ -35,10 +35,10 @@ waits for. After an error the size stays what it is; only after status 5 it may 
 		})
 }
 
-// progressInterval is how often a resize says what it waits for, if that has changed.
+// progressInterval is how often a resize checks its progress, which it prints if it has changed.
 const progressInterval = 2 * time.Second
 
-// resize asks for a size, and says what it waits for.
+// resize requests a new cluster size, and prints the progress while it waits.
 func (a *remoteCommand) resize(ctx context.Context, size int) error {
 	done := make(chan error, 1)
 	go func() { done <- a.requestResize(ctx, size) }()
@@ -55,8 +55,8 @@ func (a *remoteCommand) resize(ctx context.Context, size int) error {
 	}
 }
 
-// requestResize asks until a node answers that it is done, or cannot be. The node works on it until
-// shortly before ctx ends.
+// requestResize sends the resize request, and returns when the resize has finished or failed. The node works on it
+// until shortly before the deadline of ctx.
 func (a *remoteCommand) requestResize(ctx context.Context, size int) error {
 	for options, untried := true, len(a.nodes)-1; ; {
 		reply, err := a.sendOnce(ctx, store.ClusterName, func(opts etf.List) etf.Term {
@@ -71,7 +71,7 @@ func (a *remoteCommand) requestResize(ctx context.Context, size int) error {
 		errors.As(err, &o)
 		switch {
 		case errors.Is(err, errNoReply):
-			// No other node is asked: this one could undo a later resize when it resumes.
+			// Do not fail over: if this node resumes, it could undo a later resize.
 			return outcome{status: statusIndeterminate, reason: "indeterminate",
 				text: fmt.Sprintf("the size may have changed, or may still: %v; check it with \"./node status\"", err)}
 		case o.reason == "no_quorum" && untried > 0 && hasTime(ctx) && a.last.Load() != nil: // the node is partitioned, or its disk hangs
@@ -88,7 +88,7 @@ func (a *remoteCommand) requestResize(ctx context.Context, size int) error {
 	}
 }
 
-// resizeProgress says how far a resize has come, and what it waits for. ctx may have ended.
+// resizeProgress describes the current size and what the resize is waiting for. It works even if ctx has expired.
 func (a *remoteCommand) resizeProgress(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

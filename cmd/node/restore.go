@@ -47,7 +47,7 @@ func restoreCommand(s *session) *cobra.Command {
 	return c
 }
 
-// rejectFileArg rejects a file name as an argument. The error shows the redirection to use instead.
+// rejectFileArg returns an argument check that rejects a file name, and shows the redirection to use instead.
 func rejectFileArg(how string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -57,8 +57,8 @@ func rejectFileArg(how string) cobra.PositionalArgs {
 	}
 }
 
-// assignBuckets returns the parts to restore, each with the bucket that it goes into. chosen is the
-// value of --bucket, or nil.
+// assignBuckets returns the parts to restore, each with its destination bucket. chosen is the value of --bucket, or
+// nil.
 func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]*archive.Part, error) {
 	if chosen == nil {
 		for _, p := range parts {
@@ -114,8 +114,8 @@ func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive) erro
 	return nil
 }
 
-// prepare checks that the cluster can take every key, and raises its tokens. It returns the
-// buckets, with those that the restore creates.
+// prepare checks that the cluster can accept every key, and raises its fencing tokens above those in the backup. It
+// returns the cluster's buckets, including those that the restore will create.
 func (r *restorer) prepare(ctx context.Context) (map[string]clusterBucket, error) {
 	buckets, err := r.buckets(ctx)
 	if err != nil {
@@ -153,8 +153,8 @@ func (r *restorer) prepare(ctx context.Context) (map[string]clusterBucket, error
 	return buckets, r.raiseTokens(ctx, r.file.MaxToken, report)
 }
 
-// raiseTokens makes all later tokens higher than token. Nodes up to c78995d cannot; their tokens start
-// at the time of day, which suffices unless a clock was ahead.
+// raiseTokens makes all later fencing tokens higher than token. Nodes up to c78995d cannot do so; their tokens start at
+// the wall-clock time, which suffices unless a clock was ahead.
 func (a *remoteCommand) raiseTokens(ctx context.Context, token uint64, node status.Report) error {
 	if token == 0 {
 		return nil

@@ -18,30 +18,30 @@ import (
 )
 
 const (
-	// maxRestorePuts is how many puts run at a time.
+	// maxRestorePuts is the maximum number of puts in flight.
 	maxRestorePuts = 64
-	// maxRestoreBytes bounds their size, well below the default outbox of a node.
+	// maxRestoreBytes limits the total size of the puts in flight. It is well below the default outbox limit of a node.
 	maxRestoreBytes = 8 << 20
-	// maxRestoreAttempts is how often a put may fail as busy or timed out before the restore stops.
+	// maxRestoreAttempts is the number of attempts of a put that fails with busy or timeout.
 	maxRestoreAttempts = 5
-	// bytesPerTimeout is the size for which a put gets another --timeout.
+	// bytesPerTimeout scales the timeout of a put: it gets one more --timeout for each multiple of this size.
 	bytesPerTimeout = 2 << 20
 )
 
-// restorer puts the keys of a backup.
+// restorer puts the keys of a backup into a cluster.
 type restorer struct {
 	*remoteCommand
 	file     *archive.Archive
 	fallback optionFallback
 	// maxBytes bounds the size of the puts in flight. A larger put runs alone.
 	maxBytes int
-	// unstarted is set if the current bucket need not run on the node. If its kind is unknown, only a
-	// node that runs it may decide that.
+	// unstarted is set if requests may go to a node that does not run the current bucket. It is not set for a bucket of
+	// unknown kind, because only a node that runs the bucket may decide its kind.
 	unstarted bool
 
 	mu              sync.Mutex
 	restored, taken int
-	// revs has the records whose entry in the cluster equals that of the backup, with its rev there.
+	// revs maps each record whose entry in the cluster equals the backup's to the rev of that entry.
 	revs map[*archive.Record]any
 }
 
@@ -161,14 +161,14 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 	return nil
 }
 
-// sameTies reports whether an entry has exactly the wanted ties. The same value with other ties is
-// the entry of another holder.
+// sameTies reports whether an entry has exactly the wanted ties. An entry with the same value and other ties belongs to
+// another holder.
 func sameTies(has, wanted etf.List) bool {
 	canonical := func(ties etf.List) (all []string) {
 		for _, tie := range ties {
 			if t, _ := tie.(etf.Tuple); len(t) > 0 && t[0] != etf.Atom("prev") {
 				var b []byte
-				for _, element := range t { // one by one: a key may have the full depth
+				for _, element := range t { // separately, because a key may have the maximum depth
 					b, _ = term.AppendKey(b, element)
 				}
 				all = append(all, string(b))
@@ -180,8 +180,8 @@ func sameTies(has, wanted etf.List) bool {
 	return slices.Equal(canonical(has), canonical(wanted))
 }
 
-// hasDiverged reports whether record is a version of a Config that has other versions in the cluster
-// below it. A put of it would replace an acknowledged Set by an older value.
+// hasDiverged reports whether record is a version of a Config whose lower versions in the cluster differ from the
+// backup's. Putting it would replace an acknowledged Set with an older value.
 func (r *restorer) hasDiverged(ctx context.Context, record *archive.Record, key term.Raw) (bool, error) {
 	below := int64(0)
 	if record.Previous != nil {
@@ -201,7 +201,7 @@ func (r *restorer) hasDiverged(ctx context.Context, record *archive.Record, key 
 	return inGap != nil, err
 }
 
-// get returns the value and rev of a key, or nil.
+// get returns the value and rev of a key, or nil if the key has no value.
 func (r *restorer) get(ctx context.Context, key any) (etf.Tuple, error) {
 	result, err := r.fallback.try(func(extended bool) (etf.Tuple, error) {
 		options := etf.List{returnOnNoQuorum, etf.Atom("rev")}
@@ -216,9 +216,9 @@ func (r *restorer) get(ctx context.Context, key any) (etf.Tuple, error) {
 	return result, err
 }
 
-// putKey returns the value and rev of the key after the put and, from nodes after c78995d, whether it
-// was created and its ties. It repeats only a put that has changed nothing: asking.put fences the
-// attempts of one call, and not those of the call before.
+// putKey puts a key and returns its value and rev. Nodes after c78995d add whether the entry was created, and its ties.
+// putKey retries only a put that has changed nothing, because remoteCommand.put fences only the attempts within one
+// call.
 func (r *restorer) putKey(ctx context.Context, key, value term.Raw, ties etf.List) (etf.Tuple, error) {
 	timeout := r.timeout * time.Duration(1+(len(key)+len(value))/bytesPerTimeout)
 	send := func(extended bool) (etf.Tuple, error) {

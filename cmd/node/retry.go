@@ -13,27 +13,28 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// restartGrace is how long a node, or the port mapper that it served, may be away before a command
-// says so: others take over from a port mapper within that time.
+// restartGrace is how long a node or EPMD may be unreachable before a command reports it. If the node that served EPMD
+// stops, another node takes over within this time.
 const restartGrace = 300 * time.Millisecond
 
-// mayBeRestarting says whether nodes that do not answer since a time may be about to.
+// mayBeRestarting reports whether since is less than restartGrace ago, and all nodes failed in a way that a restart
+// explains.
 func mayBeRestarting(nodes []doctor.Node, since time.Time) bool {
 	passing := []doctor.Reach{doctor.Unregistered, doctor.Unmapped, doctor.Refused, doctor.HungUp}
 	return time.Since(since) < restartGrace &&
 		!slices.ContainsFunc(nodes, func(n doctor.Node) bool { return !slices.Contains(passing, n.Reach) })
 }
 
-// hasTime says whether there is time to ask once more.
+// hasTime reports whether ctx has enough time left for another attempt.
 func hasTime(ctx context.Context) bool {
 	deadline, bounded := ctx.Deadline()
 	return ctx.Err() == nil && (!bounded || time.Until(deadline) > 3*retryDelay)
 }
 
-// proposerName is the server that takes puts, for every bucket.
+// proposerName is the registered name of the server that accepts puts for all buckets.
 var proposerName = store.ActorName(store.DefaultBucket, store.Proposer)
 
-// send sends a request that is safe to repeat. If a node does not reply, it asks the next one.
+// send sends an idempotent request. If a node does not reply, it fails over to the next one.
 func (a *remoteCommand) send(ctx context.Context, server string, request func(opts etf.List) etf.Term) (etf.Term, error) {
 	for {
 		reply, err := a.tryNodes(ctx, server, true, sameRequest(request))
@@ -43,12 +44,12 @@ func (a *remoteCommand) send(ctx context.Context, server string, request func(op
 	}
 }
 
-// put sends a put of value, and retries it while its outcome is unknown. Each attempt has a ballot
-// window and fences the attempts before it, so none of them takes effect after a definite result.
+// put sends a put of value, and retries it while its outcome is unknown. Each attempt has a ballot window and fences
+// the earlier attempts, so none of them takes effect after a definite result.
 //
-// Nodes of c78995d and 9fe3901 have no windows. There, a put is retried only if its key is
-// permanent, and only its own value is a definite result. once rules that out: the put has ties, or
-// its caller needs to know whether it created the entry.
+// Nodes of c78995d and 9fe3901 do not support windows. With them, a put is retried only if its key is permanent, and
+// only a reply with its own value is a definite result. once forbids such an unfenced retry: the put has ties, or the
+// caller needs to know whether it created the entry.
 func (a *remoteCommand) put(ctx context.Context, value any, once bool, request func(opts etf.List) etf.Term) (etf.Tuple, error) {
 	indeterminate, permanent := outcomes["indeterminate"], !once && a.bucket == store.DefaultBucket
 	var window, earlier paxos.Window

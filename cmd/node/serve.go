@@ -22,11 +22,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
-// stopTimeout bounds the end of a node. If it takes longer nothing is lost, because the
-// other nodes notice its end either way.
+// stopTimeout limits how long the program waits for its node to stop. Exiting earlier is safe, because the other nodes
+// detect the exit anyway.
 const stopTimeout = 5 * time.Second
 
-// start is startNode; tests of the program replace it by a node without a store.
+// start is startNode. Tests replace it with a function that makes the store fail.
 var start = startNode
 
 var (
@@ -46,7 +46,7 @@ line is wrong, and 3 if a command of a script failed and --stop-on-error is give
 
 Each flag can also be set in the environment: --data-dir as PAXOSKV_DATA_DIR.`
 
-// nodeCommand starts one node.
+// nodeCommand returns the command that starts one node.
 func nodeCommand(cfg *config.Config) *cobra.Command {
 	c := &cobra.Command{
 		Use: "node NUMBER | _ | NAME@HOST", Long: nodeHelp,
@@ -76,10 +76,10 @@ func nodeCommand(cfg *config.Config) *cobra.Command {
 	return c
 }
 
-// lowestFree stands for the lowest free number, and unnumbered for a node with a name.
+// Special results of parseNodeArg: lowestFree selects the lowest free number, and unnumbered means NAME@HOST.
 const lowestFree, unnumbered = -1, -2
 
-// parseNodeArg reads the node's number from the command line.
+// parseNodeArg returns the node number that the argument selects. For NAME@HOST it stores the name and host in cfg.
 func parseNodeArg(c *cobra.Command, cfg *config.Config, who string) (int, error) {
 	who = typed.Value(who)
 	n, numbered := config.Number(who)
@@ -105,7 +105,7 @@ func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) 
 	if err != nil && ctx.Err() == nil {
 		return err
 	} else if err != nil {
-		return nil // a signal is an orderly end
+		return nil // a signal causes a clean exit
 	}
 	name := n.Name()
 	ctx, end := context.WithCancelCause(ctx)
@@ -129,8 +129,8 @@ func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) 
 	return errors.Join(err, stopNode(n))
 }
 
-// startAny starts the node that the command line names, or the one with the lowest free
-// number. The port mapper decides between nodes that start at the same time.
+// startAny starts the node that the command line names, or the one with the lowest free number. EPMD arbitrates between
+// nodes that start at the same time.
 func startAny(ctx context.Context, cfg config.Config, number int, log *slog.Logger) (*node, error) {
 	if number == unnumbered {
 		return start(ctx, cfg, log)
@@ -148,9 +148,9 @@ func startAny(ctx context.Context, cfg config.Config, number int, log *slog.Logg
 	}
 }
 
-// chooseShell decides whether there is a shell. A service has none, and goes on when it gets SIGHUP: by
-// that, daemons are told that their files have changed, and a node reads its certificates again by
-// itself. At a terminal the signal says that this is closed.
+// chooseShell disables the shell if standard input cannot provide commands. A service, which has neither a shell nor a
+// terminal, ignores SIGHUP: service managers send it to request a reload, and a node reloads its certificates
+// automatically. At a terminal SIGHUP means a hangup, and stops the node.
 func chooseShell(cfg *config.Config, log io.Writer) {
 	terminal := term.IsTerminal(int(os.Stdin.Fd()))
 	in, err := os.Stdin.Stat()
@@ -164,7 +164,7 @@ func chooseShell(cfg *config.Config, log io.Writer) {
 	}
 }
 
-// stopNode ends a node, and waits for a limited time.
+// stopNode stops a node, and waits at most stopTimeout for it.
 func stopNode(n *node) error {
 	stopped := make(chan struct{})
 	go func() { n.Stop(); close(stopped) }()
@@ -176,12 +176,13 @@ func stopNode(n *node) error {
 	}
 }
 
-// atTerminal says whether a person reads and types.
+// atTerminal reports whether standard input and standard output are terminals.
 func atTerminal() bool {
 	return term.IsTerminal(int(os.Stdin.Fd())) && term.IsTerminal(int(os.Stdout.Fd()))
 }
 
-// runShell opens a shell, if there is to be one, and returns when that or ctx has ended.
+// runShell runs the shell until it exits or ctx is canceled. Without a shell it only waits for ctx. The child of a
+// launcher reports that it is ready, and returns when its standard input closes.
 func (s *session) runShell(ctx context.Context, sh *shell.Shell) (err error) {
 	if s.cfg.Child {
 		fmt.Println(local.Ready)
@@ -204,12 +205,12 @@ func (s *session) runShell(ctx context.Context, sh *shell.Shell) (err error) {
 	}
 	s.disconnect()
 	if ctx.Err() != nil {
-		return nil // A signal is an orderly end; a failed node reports that itself.
+		return nil // a signal causes a clean exit, and the caller reports a failed node
 	}
 	return err
 }
 
-// newLogger writes each record as one line, as the shell's terminal needs it.
+// newLogger returns a logger that writes each record as one line, which the shell's terminal requires.
 func newLogger(cfg config.Config, to io.Writer) *slog.Logger {
 	return slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: cfg.LogLevel}))
 }

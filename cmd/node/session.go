@@ -17,29 +17,28 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
 )
 
-// session is what the commands share. The program carries out one of them, and a shell one for
-// each line.
+// session is the state that commands share. The program runs one command in a session, and a shell runs one per line.
 type session struct {
 	cfg       *config.Config
 	out, errs io.Writer
-	// targets lists the nodes to ask, if --at names none.
+	// targets returns the nodes to query if --at is not given.
 	targets func(context.Context) ([]string, error)
 	client  *client.Client // nil until a command needs it
 
 	shell    bool
-	embedded bool          // The shell is that of a node, and client belongs to that.
+	embedded bool          // The shell runs inside a node, which owns client.
 	local    *localCluster // The nodes of "node local"; nil in other shells.
-	reply    *scriptReply  // For scripts in a shell; nil for people, and for the program.
+	reply    *scriptReply  // The reply to the current line of a script; nil at a terminal and outside a shell.
 }
 
-// commands are those that the program and the shells have.
+// commands returns the commands that are available both on the command line and in a shell.
 func (s *session) commands() []*cobra.Command {
 	return append(adminCommands(s), putCommand(s), getCommand(s), keysCommand(s), infoCommand(s), watchCommand(s), emptyCommand(s),
 		tieCommand(s, "pid", "print the process that a key is tied to"), tieCommand(s, "node", "print the node that a key is tied to"),
 		membersCommand(s), resizeCommand(s), statusCommand(s), clusterInfoCommand(s), doctorCommand(s))
 }
 
-// newRoot is a command for others to be below.
+// newRoot configures c as a root command, with the program's help format, error handling and command groups.
 func newRoot(c *cobra.Command) *cobra.Command {
 	c.SilenceErrors, c.SilenceUsage, c.SuggestionsMinimumDistance = true, true, 2
 	c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: programName} // node may be Node.js
@@ -51,7 +50,8 @@ func newRoot(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// shellCommands has the commands of a shell. Each line gets new ones, because they keep their flags.
+// shellCommands returns the command tree of a shell. It is rebuilt for each line, because commands retain their flag
+// values.
 func (s *session) shellCommands() *cobra.Command {
 	root := newRoot(&cobra.Command{Use: programName, Long: "Each line is a command of the program, for this cluster. " +
 		"Leave out the " + programName + ", and the quotes around terms."})
@@ -73,8 +73,7 @@ func (s *session) exit() error {
 	return shell.ErrEnd
 }
 
-// run carries out a line of a shell. A script gets one line with a term, and people what the program
-// prints.
+// run executes one line of a shell. It prints one term for a script, and the program's usual output at a terminal.
 func (s *session) run(ctx context.Context, line string, out io.Writer) error {
 	var help bytes.Buffer
 	s.out = out
@@ -90,7 +89,8 @@ func (s *session) run(ctx context.Context, line string, out io.Writer) error {
 	return err
 }
 
-// runCommand runs the command of a line. A panic ends only this, because the node serves others.
+// runCommand parses and executes one line. It converts a panic to an error, because the process may be a node that
+// serves other clients.
 func (s *session) runCommand(ctx context.Context, line string, help io.Writer) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -118,7 +118,7 @@ func (s *session) runCommand(ctx context.Context, line string, help io.Writer) (
 	return root.ExecuteContext(ctx)
 }
 
-// connect returns the client, and starts one if there is none.
+// connect returns the session's client, and starts it if necessary.
 func (s *session) connect(ctx context.Context, timeout time.Duration) (*client.Client, error) {
 	if s.client != nil {
 		return s.client, nil
@@ -130,13 +130,13 @@ func (s *session) connect(ctx context.Context, timeout time.Duration) (*client.C
 	return s.client, err
 }
 
-// clientOptions are for a client that connects to nodes as the command line says.
+// clientOptions returns the client options that correspond to the connection flags.
 func clientOptions(cfg *config.Config, timeout time.Duration) (client.Options, error) {
 	files, err := loadTLS(cfg.TLS)
 	return client.Options{Host: cfg.Host, Cookie: cfg.Cookie, FormerCookies: cfg.FormerCookies, TLS: files, Patience: timeout}, err
 }
 
-// disconnect ends a client that belongs to no node.
+// disconnect stops the session's client, unless it belongs to the node that runs the shell.
 func (s *session) disconnect() {
 	if s.client != nil && !s.embedded {
 		s.client.Stop()

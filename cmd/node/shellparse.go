@@ -15,11 +15,12 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// programName begins a line that was copied from a script, or from the manual.
+// programName is the program's name in help and documentation. A shell line that starts with it was copied from there,
+// and is split by POSIX rules.
 const programName = "./node"
 
-// parseLine takes a line of a shell apart. Terms need no quotes, although they may have blanks.
-// After the arguments of the command its options may stand without dashes: put a b until +5s.
+// parseLine splits a shell line into arguments for root. A term needs no quotes, even if it contains spaces. After the
+// positional arguments, options may omit their dashes: put a b until +5s.
 func parseLine(root *cobra.Command, line string) ([]string, error) {
 	name, rest := cutWord(strings.TrimSpace(line))
 	copied := name == programName
@@ -68,7 +69,8 @@ func parseLine(root *cobra.Command, line string) ([]string, error) {
 	return append(options, others...), nil
 }
 
-// scriptWords splits a text as a POSIX shell does, with its quotes and backslashes. It refuses what that would expand.
+// scriptWords splits text into words as a POSIX shell does, honoring quotes and backslashes. It rejects text that a
+// shell would expand.
 func scriptWords(text string) (words []string, err error) {
 	var word strings.Builder
 	var quoted rune
@@ -127,7 +129,7 @@ func expands(rest string, quoted rune) bool {
 		quoted == 0 && (c == '\'' || c == '"')
 }
 
-// lookupFlag finds the option that a word with dashes names.
+// lookupFlag returns the flag of c that word names as --name or -n, or nil.
 func lookupFlag(c *cobra.Command, word string) *pflag.Flag {
 	if name, long := strings.CutPrefix(word, "--"); long {
 		return c.Flags().Lookup(name)
@@ -138,7 +140,7 @@ func lookupFlag(c *cobra.Command, word string) *pflag.Flag {
 	return nil
 }
 
-// cutArgument cuts off a term, or else a word.
+// cutArgument splits text after its first Erlang term or, if it does not start with a term, after its first word.
 func cutArgument(text string) (arg, rest string, err error) {
 	if _, rest, err = term.ParsePrefix(text); err == nil {
 		return strings.TrimSpace(text[:len(text)-len(rest)]), rest, nil
@@ -150,10 +152,10 @@ func cutArgument(text string) (arg, rest string, err error) {
 	return arg, rest, nil
 }
 
-// unsupportedCommands are commands that people expect, and that there cannot be.
+// unsupportedCommands are commands of other key-value stores that cannot exist here, because keys are write-once.
 var unsupportedCommands = []string{"delete", "del", "remove", "rm", "erase", "update", "replace", "cas", "incr", "expire"}
 
-// unknownCommandText says that there is no such command, and what there is instead.
+// unknownCommandText returns the message for an unknown command, with a suggestion if there is one.
 func unknownCommandText(root *cobra.Command, word string) string {
 	text := "there is no command " + quote(word)
 	if slices.Contains(unsupportedCommands, strings.ToLower(word)) {
@@ -165,7 +167,7 @@ func unknownCommandText(root *cobra.Command, word string) string {
 	if root.Flags().Lookup(word) != nil {
 		return text + "; did you mean --" + word + "?"
 	}
-	root.SuggestionsMinimumDistance = min(2, len(word)-1) // other words are not near a short one
+	root.SuggestionsMinimumDistance = min(2, len(word)-1) // any word is within distance 2 of a short one
 	near := root.SuggestionsFor(word)
 	slices.Sort(near)
 	for _, c := range root.Commands() {
@@ -182,7 +184,7 @@ func unknownCommandText(root *cobra.Command, word string) string {
 	return text + "; \"help\" lists them"
 }
 
-// complete lists the words that can replace the last one of a line.
+// complete returns the completions of the last word of a line.
 func (s *session) complete(line string) (words []string) {
 	if s.local != nil {
 		rest, err := s.local.parseAt(line)
@@ -213,7 +215,7 @@ func (s *session) complete(line string) (words []string) {
 		})
 	}
 	for i := range words {
-		words[i], _, _ = strings.Cut(words[i], "\t") // what it is
+		words[i], _, _ = strings.Cut(words[i], "\t") // drop the description
 	}
 	return slices.DeleteFunc(words, func(w string) bool { return !strings.HasPrefix(w, last) })
 }
@@ -226,7 +228,7 @@ func cutWord(text string) (word, rest string) {
 	return text, ""
 }
 
-// quote shows what somebody typed: shortened, and with codes for invisible characters.
+// quote formats user input for a message: shortened, in quotes, and with control characters escaped.
 func quote(text string) string {
 	if strings.Contains(text, `"`) {
 		return "'" + shorten(text) + "'"
@@ -236,7 +238,7 @@ func quote(text string) string {
 
 func shorten(text string) string { return status.OneLine(truncate(text, 40)) }
 
-// truncate leaves so many characters of a text.
+// truncate shortens text to limit characters, and appends "..." if it was longer.
 func truncate(text string, limit int) string {
 	if runes := []rune(text); len(runes) > limit {
 		return string(runes[:limit]) + "..."

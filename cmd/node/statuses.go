@@ -1,6 +1,6 @@
 package main
 
-// outcomesHelp lists the exit statuses that all commands for a cluster have.
+// outcomesHelp lists the exit statuses that all remote commands share.
 const outcomesHelp = `The exit status is 0 after success, or
   1  failed, for the reason that is printed
   2  wrong command line`

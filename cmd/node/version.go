@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// ergoModule is the module that says most about a node, besides the program's own.
+// ergoModule is the one dependency whose version is printed.
 const ergoModule = "github.com/ergo-services/ergo"
 
-// version says what the program was built from: "paxoskv v1.2.3 4f2a9c1, ergo v1.999.224,
-// go1.26.0". Without a version stamp from go build it has "(devel)" and no revision.
+// version returns the build information, for example "paxoskv v1.2.3 4f2a9c1, ergo v1.999.224, go1.26.0". Without a
+// version stamp from go build, the version is "(devel)" and the revision is omitted.
 func version() string {
 	b, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -64,7 +64,8 @@ func watchCommand(s *session) *cobra.Command {
 	return c
 }
 
-// watch tells the events of one node until the node goes down, or ctx ends.
+// watch subscribes to a key, or to the whole bucket if keys is empty, and passes each event to handle. It returns when
+// handle fails or ctx is canceled, or after passing missed when the node stops or disconnects.
 func (a *remoteCommand) watch(ctx context.Context, keys etf.List, handle func(event any) error) error {
 	listening, stop := context.WithCancel(ctx)
 	defer stop()
@@ -105,7 +106,7 @@ func (a *remoteCommand) watch(ctx context.Context, keys etf.List, handle func(ev
 	}
 }
 
-// eventOf reads {paxos_kv, Bucket, Event}.
+// eventOf extracts Event from the message {paxos_kv, Bucket, Event}.
 func eventOf(message etf.Term) (event any, ok bool) {
 	if raw, encoded := message.(term.Raw); encoded {
 		message, _ = ergoext.DecodeReply(raw)
@@ -117,7 +118,7 @@ func eventOf(message etf.Term) (event any, ok bool) {
 	return t[2], true
 }
 
-// printEvent prints an event.
+// printEvent prints a watch event as one row.
 func (a *remoteCommand) printEvent(event any) error {
 	cells := []any{event, nil, nil, nil, nil}
 	if t, ok := event.(etf.Tuple); ok {

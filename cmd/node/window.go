@@ -15,7 +15,7 @@ const (
 	// maxSampleAge is how long a sample of a node's ballot clock is used. It bounds the effect of
 	// clock drift.
 	maxSampleAge = 30 * time.Second
-	// maxWindow bounds how far a retry moves the ballots of the cluster ahead of the time of day.
+	// maxWindow limits how far a retry moves the cluster's ballots ahead of the wall clock.
 	maxWindow = 10 * time.Second
 	// minWindow is the smallest window, in counters. It applies while a node's counter is ahead of
 	// its clock.
@@ -32,9 +32,9 @@ type ballotSample struct {
 // ballotSamples caches a ballotSample for each node name.
 type ballotSamples struct{ sync.Map }
 
-// window returns the ballot window, above a counter, for an attempt of a put on node that ends
-// with ctx. It returns the zero Window if the node does not support windows. See "A put retried on
-// another node" in docs/protocol.md.
+// window returns the ballot window for an attempt of a put on node. The window starts no lower than the counter above,
+// and its length follows the deadline of ctx. It is the zero Window if the node does not support windows. See "A put
+// retried on another node" in docs/protocol.md.
 func (a *remoteCommand) window(ctx context.Context, node string, above uint64) (paxos.Window, error) {
 	cached, _ := a.samples.Load(node)
 	s, ok := cached.(ballotSample)

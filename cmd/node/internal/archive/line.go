@@ -39,10 +39,10 @@ type Line struct {
 	Keys    *int          `json:"keys,omitempty"`
 }
 
-// Kind is whether a bucket can be emptied.
+// Kind records whether a bucket can be emptied.
 type Kind string
 
-// The kinds. A bucket is undecided until its first put.
+// The kinds of bucket. A bucket is undecided until its first put.
 const (
 	Emptiable Kind = "emptiable"
 	Permanent Kind = "permanent"
@@ -92,7 +92,7 @@ func Version(key any) (name any, number int64) {
 	return t[1], max(number, 0)
 }
 
-// VersionKey is the reverse of Version.
+// VersionKey returns the key of a version of a paxoskv.Config. It is the inverse of Version.
 func VersionKey(name any, number int64) etf.Tuple { return etf.Tuple{etf.Atom("config"), name, number} }
 
 func integer(v any) (int64, bool) {

@@ -22,7 +22,7 @@ type Archive struct {
 	spool    spool
 }
 
-// Part is the keys of one bucket in one backup.
+// Part contains the keys of one bucket in one backup.
 type Part struct {
 	// Bucket and Kind are empty if the file does not record them.
 	Bucket  string
@@ -30,7 +30,7 @@ type Part struct {
 	Records []*Record
 }
 
-// Read reads and validates a whole file. Close the result.
+// Read reads and validates a whole file. The caller must close the Archive.
 func Read(r io.Reader) (*Archive, error) {
 	a := &Archive{}
 	if err := a.read(r); err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Record is a key of a backup.
+// Record describes one key of a backup. The Archive stores its encoded key and value.
 type Record struct {
 	Line int
 	// Until is the deadline in milliseconds since 1970, or 0.
@@ -46,7 +46,7 @@ type keyTie struct {
 // Permanent reports whether the key has no ties.
 func (r *Record) Permanent() bool { return r.Until == 0 && !r.Orphan && len(r.ties) == 0 }
 
-// Size is the size of the encoded key and value.
+// Size returns the size of the encoded key and value, in bytes.
 func (r *Record) Size() int { return r.key.length + r.value.length }
 
 // Key returns the canonical form of the key of a record.
@@ -55,7 +55,7 @@ func (a *Archive) Key(r *Record) (term.Raw, error) { return a.spool.read(r.key) 
 // Value returns the encoded value of a record.
 func (a *Archive) Value(r *Record) (term.Raw, error) { return a.spool.read(r.value) }
 
-// Describe names a record in a message.
+// Describe returns the line number and key of a record, for error messages.
 func (a *Archive) Describe(r *Record) string {
 	key, err := a.Key(r)
 	if err != nil {
@@ -164,7 +164,7 @@ var errTie = errors.New("expected {key,Key}, {pid,Pid}, {node,Atom}, {prev,Rev} 
 func (r *Record) parseTie(text string) error {
 	v, err := term.Parse(text)
 	if inner, ok := strings.CutPrefix(text, "{key,"); ok && err != nil && strings.HasSuffix(inner, "}") {
-		var key any // a key of the full depth is too deep inside a tuple
+		var key any // a key of the maximum depth is too deep inside a tuple
 		key, err = term.Parse(inner[:len(inner)-1])
 		v = etf.Tuple{etf.Atom("key"), key}
 	}

@@ -15,7 +15,7 @@ type spool struct {
 	size   int64
 }
 
-// span is a position in a spool.
+// span is a byte range in a spool.
 type span struct {
 	offset int64
 	length int

@@ -11,12 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans makes this process the parent of orphaned descendants. So they remain its descendants, and their zombies
-// do not keep the process group alive in a container whose first process reaps nothing.
+// adoptOrphans makes this process a child subreaper. Orphans then remain its descendants, and their zombies do not keep
+// the process group alive in a container whose init process does not reap them.
 func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) } // without it, init adopts them
 
 // descendantGroups returns the process groups of the running descendants of this process. A program such as timeout(1)
-// forms a group of its own. A daemon, which has started another session, is left out.
+// creates its own group. Daemons, which have started another session, are excluded.
 func descendantGroups() (groups []int) {
 	if errors.Is(unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil), unix.ECHILD) {
 		return nil
@@ -42,7 +42,7 @@ type process struct {
 	zombie     bool
 }
 
-// sessionProcesses returns the processes of a session by the ID of their parent.
+// sessionProcesses returns the processes of a session, indexed by parent process ID.
 func sessionProcesses(session int) map[int][]process {
 	children := make(map[int][]process)
 	entries, _ := os.ReadDir("/proc") // returns what it could read

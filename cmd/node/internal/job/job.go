@@ -36,7 +36,7 @@ type Spec struct {
 	Command []string
 	// Env is added to the environment in which the wrapper was started.
 	Env []string
-	// Stop makes the job receive SIGTERM at once, and SIGKILL at the time that is sent.
+	// Stop delivers a deadline. The job then receives SIGTERM at once, and SIGKILL at the deadline.
 	Stop <-chan time.Time
 	// Grace is the time between SIGTERM and SIGKILL after the wrapper was killed.
 	Grace time.Duration
@@ -55,7 +55,8 @@ const keeperEnv = "PAXOSKV_LOCK_KEEPER"
 
 var keeperSocket, environ = takeEnvironment()
 
-// takeEnvironment runs before flags are read, because that removes their variables from the environment.
+// takeEnvironment removes keeperEnv from the environment, and returns its value and a copy of the rest. It runs before
+// flags are parsed, because parsing removes their variables from the environment.
 func takeEnvironment() (socket string, env []string) {
 	socket = os.Getenv(keeperEnv)
 	_ = os.Unsetenv(keeperEnv) // fails only for an invalid name

@@ -24,7 +24,7 @@ func (*Keeper) WrapperPID() int { return os.Getpid() }
 // Interrupted returns the exit status after the context of NewKeeper was canceled.
 func (*Keeper) Interrupted() int { return StatusSignal + int(syscall.SIGINT) }
 
-// Run runs the command until it exits. Without signals to send, Spec.Stop kills it at once.
+// Run runs the command until it exits. This system cannot send SIGTERM, so Spec.Stop kills the command at once.
 func (*Keeper) Run(spec Spec) (r Result, err error) {
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM) // the console sends these to the command too
 	c := command(spec.Command, spec.Env)

@@ -21,10 +21,11 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 )
 
-// pollInterval is how often the keeper checks for processes that outlive the command. Not all are its children.
+// pollInterval is how often the keeper checks for processes that outlive the command. It must poll, because not all of
+// them are its children.
 const pollInterval = 100 * time.Millisecond
 
-// Keeper runs a job for a wrapper.
+// Keeper runs and supervises the job, in the process that holds the lock.
 type Keeper struct {
 	socket                *os.File
 	wrapper, wrapperGroup int
@@ -36,12 +37,12 @@ type Keeper struct {
 	interruption     syscall.Signal
 
 	terminal terminal
-	// interactive reports that the job gets the terminal whenever the wrapper is in the foreground. Otherwise it gets
-	// the terminal when it first uses it, because the wrapper shares its group with a script or a pipeline.
+	// interactive is set if the job gets the terminal whenever the wrapper is in the foreground. Otherwise the wrapper
+	// shares its group with a script or a pipeline, and the job gets the terminal only when it first uses it.
 	interactive bool
 	// group is the process group of the job, and the ID of the command.
 	group int
-	// suspending reports that SIGTSTP was forwarded, and interrupting that SIGINT was.
+	// suspending is set after SIGTSTP was forwarded, and interrupting after SIGINT.
 	suspending, interrupting bool
 }
 
@@ -216,7 +217,7 @@ func (k *Keeper) reap() (status syscall.WaitStatus, exited bool) {
 	}
 }
 
-// running reports whether a process of the job is left.
+// running reports whether any process of the job still exists.
 func (k *Keeper) running() bool { return groupExists(k.group) || len(descendantGroups()) > 0 }
 
 func groupExists(group int) bool { return !errors.Is(unix.Kill(-group, 0), unix.ESRCH) }
@@ -231,7 +232,7 @@ func (k *Keeper) signal(s syscall.Signal) {
 	}
 }
 
-// forward passes a signal of the wrapper on to the job.
+// forward sends a signal that the wrapper received to the job.
 func (k *Keeper) forward(s syscall.Signal) {
 	switch s {
 	case unix.SIGTSTP:
@@ -247,7 +248,7 @@ func (k *Keeper) forward(s syscall.Signal) {
 	k.signal(s)
 }
 
-// onStop makes a stop of the job look to the user's shell like a stop of the wrapper.
+// onStop propagates a stop of the job to the wrapper, so that the user's shell sees a stopped job.
 func (k *Keeper) onStop(s syscall.Signal) {
 	hasTerminal := k.terminal.foreground() == k.group
 	switch {
@@ -270,7 +271,7 @@ func (k *Keeper) onStop(s syscall.Signal) {
 	k.suspending = false
 }
 
-// reclaimTerminal returns the terminal to the wrapper if a group that has exited has it, and reports whether it did.
+// reclaimTerminal returns the terminal to the wrapper if the foreground group has exited, and reports whether it did.
 func (k *Keeper) reclaimTerminal() bool {
 	group := k.terminal.foreground()
 	return group != 0 && !groupExists(group) && k.terminal.pass(group, k.wrapperGroup)

@@ -13,11 +13,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The keeper sends the wrapper one number in each line: the process group of the job when that starts, or one of these.
+// The keeper sends the wrapper one number per line: the process group of the job when it starts, and then one of these.
 const (
-	// jobGone: all processes of the job have exited.
+	// jobGone means that all processes of the job have exited.
 	jobGone = 0
-	// jobInterrupted: the same, after Ctrl-C that only the job received.
+	// jobInterrupted means that the job has exited after a Ctrl-C that the wrapper did not receive.
 	jobInterrupted = -1
 )
 
@@ -25,7 +25,8 @@ const (
 // for these two, and only until they are handled.
 var ignored = map[os.Signal]bool{unix.SIGHUP: signal.Ignored(unix.SIGHUP), unix.SIGINT: signal.Ignored(unix.SIGINT)}
 
-// notifyForwarded returns the signals that are meant for the job. An ignored signal stays ignored, also in the job.
+// notifyForwarded returns a channel of the signals to forward to the job. An ignored signal stays ignored, also in the
+// job.
 func notifyForwarded() chan os.Signal {
 	signals := make(chan os.Signal, 16)
 	for _, s := range []os.Signal{unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGALRM, unix.SIGWINCH, unix.SIGCONT} {
