@@ -39,6 +39,7 @@ var layers = []string{
 	"discover", "dist", "pauseuntil",
 	"internal/containers", "internal/cookie", "internal/mtls", "internal/typed", "internal/status", "internal/ergoext",
 	"term",
+	"internal/termfmt",
 }
 
 // layerOf returns the position of a directory in layers, or -1.

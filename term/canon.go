@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // canon reads an encoded term and appends its canonical form to dst: the single encoding shared by all
@@ -67,7 +69,7 @@ func (c *canon) end() error {
 func (c *canon) term(depth int) {
 	start := len(c.dst)
 	switch tag := c.u8(); tag {
-	case tagSmallTuple, tagLargeTuple, tagMap, tagList, tagNewFun:
+	case termfmt.TagSmallTuple, termfmt.TagLargeTuple, termfmt.TagMap, termfmt.TagList, termfmt.TagNewFun:
 		c.container(tag, depth)
 	default:
 		c.leaf(tag)
@@ -90,13 +92,13 @@ func (c *canon) container(tag, depth int) {
 		return
 	}
 	switch tag {
-	case tagSmallTuple:
+	case termfmt.TagSmallTuple:
 		c.tuple(c.count(1, 1), depth)
-	case tagLargeTuple:
+	case termfmt.TagLargeTuple:
 		c.tuple(c.count(4, 1), depth)
-	case tagMap:
+	case termfmt.TagMap:
 		c.maps(depth)
-	case tagList:
+	case termfmt.TagList:
 		c.list(depth)
 	default:
 		c.fun(depth)
@@ -104,7 +106,7 @@ func (c *canon) container(tag, depth int) {
 }
 
 func (c *canon) tuple(n, depth int) {
-	c.dst = appendTupleHeader(c.dst, n)
+	c.dst = termfmt.AppendTupleHeader(c.dst, n)
 	c.terms(n, depth+1)
 }
 
@@ -112,7 +114,7 @@ func (c *canon) tuple(n, depth int) {
 // them to detect duplicates.
 func (c *canon) maps(depth int) {
 	n := c.count(4, 2)
-	c.dst = appendMapHeader(c.dst, n)
+	c.dst = termfmt.AppendMapHeader(c.dst, n)
 	base, start := len(c.pairs), len(c.dst)
 	discard := c.discard
 	for range n {
@@ -165,7 +167,7 @@ func (c *canon) fun(depth int) {
 	start := len(c.dst) + 1
 	fixed := c.take(4 + 1 + 16 + 4)
 	free := c.count(4, 1)
-	c.dst = append(append(c.dst, tagNewFun), fixed...)
+	c.dst = append(append(c.dst, termfmt.TagNewFun), fixed...)
 	c.dst = appendSize(c.dst, free)
 	c.expect("module of a fun", isAtomTag)
 	c.expect("integer of a fun", isIntTag) // the old index
@@ -173,7 +175,7 @@ func (c *canon) fun(depth int) {
 	pid := len(c.dst)
 	c.expect("pid of a fun", isPidTag)
 	if !c.keepPid {
-		c.dst = appendPid(c.dst[:pid], placeholderPid)
+		c.dst = termfmt.AppendPid(c.dst[:pid], placeholderPid)
 	}
 	c.terms(free, depth+1)
 	putSize(c.dst[start:], len(c.dst)-start)
@@ -197,9 +199,9 @@ type listState struct {
 // bytes is written as a string, as term_to_binary does.
 func (c *canon) list(depth int) {
 	l := listState{start: len(c.dst), bytes: true}
-	c.dst = appendListHeader(c.dst, 0)
+	c.dst = termfmt.AppendListHeader(c.dst, 0)
 	c.elements(&l, depth)
-	for c.peek() == tagList {
+	for c.peek() == termfmt.TagList {
 		c.b = c.b[1:]
 		c.elements(&l, depth)
 	}
@@ -210,7 +212,7 @@ func (c *canon) list(depth int) {
 		c.dst = append(c.dst[:l.start], c.dst[end:]...)
 	default:
 		putSize(c.dst[l.start+1:], l.total)
-		if c.dst[end] == tagNil && l.bytes && l.total <= maxStringLen {
+		if c.dst[end] == termfmt.TagNil && l.bytes && l.total <= termfmt.MaxStringLen {
 			c.dst = packList(c.dst, l.start, l.total)
 		}
 	}
@@ -219,7 +221,7 @@ func (c *canon) list(depth int) {
 // tail reads what follows the elements of a list and returns where in dst it begins. The
 // characters of a string count as further elements.
 func (c *canon) tail(l *listState, depth int) (end int) {
-	if c.peek() != tagString {
+	if c.peek() != termfmt.TagString {
 		end = len(c.dst)
 		c.term(depth + 1)
 		return end
@@ -228,9 +230,9 @@ func (c *canon) tail(l *listState, depth int) (end int) {
 	s := c.str()
 	l.total += len(s)
 	for _, b := range s {
-		c.dst = append(c.dst, tagSmallInt, b)
+		c.dst = append(c.dst, termfmt.TagSmallInt, b)
 	}
-	c.dst = append(c.dst, tagNil)
+	c.dst = append(c.dst, termfmt.TagNil)
 	return len(c.dst) - 1
 }
 
@@ -239,7 +241,7 @@ func (c *canon) tail(l *listState, depth int) (end int) {
 func packList(dst []byte, start, n int) []byte {
 	const listHeader, stringHeader = 5, 3
 	from, to := dst[start+listHeader:], dst[start:]
-	to[0] = tagString
+	to[0] = termfmt.TagString
 	binary.BigEndian.PutUint16(to[1:], uint16(n))
 	for i := range n {
 		to[stringHeader+i] = from[2*i+1]
@@ -254,6 +256,6 @@ func (c *canon) elements(l *listState, depth int) {
 	for ; n > 0 && c.err == nil; n-- {
 		at := len(c.dst)
 		c.term(depth + 1)
-		l.bytes = l.bytes && len(c.dst) > at && c.dst[at] == tagSmallInt
+		l.bytes = l.bytes && len(c.dst) > at && c.dst[at] == termfmt.TagSmallInt
 	}
 }

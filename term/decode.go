@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // Decode returns the Go value of an encoded term, which starts with the version byte 131. The package
@@ -33,13 +35,13 @@ func Decode(b []byte) (any, error) {
 // Encodes reports whether b is the encoding of s, a string of 1 to 65535 bytes. Decode would then
 // return a copy of s.
 func Encodes(b []byte, s string) bool {
-	return len(b) == len(s)+4 && isPlain(b) && b[1] == tagString && string(b[4:]) == s
+	return len(b) == len(s)+4 && isPlain(b) && b[1] == termfmt.TagString && string(b[4:]) == s
 }
 
 // Text returns the string that b encodes, as Decode would, but without copying. It returns "" if b is
 // not a string of at most 65535 bytes.
 func Text(b string) string {
-	if len(b) < 4 || b[0] != tagVersion || b[1] != tagString || len(b)-4 != int(b[2])<<8|int(b[3]) {
+	if len(b) < 4 || b[0] != termfmt.TagVersion || b[1] != termfmt.TagString || len(b)-4 != int(b[2])<<8|int(b[3]) {
 		return ""
 	}
 	return b[4:]
@@ -61,34 +63,34 @@ type decoder struct{ reader }
 
 func (d *decoder) value() any {
 	switch tag := d.u8(); tag {
-	case tagSmallInt:
+	case termfmt.TagSmallInt:
 		return d.u8()
-	case tagInt:
+	case termfmt.TagInt:
 		return int64(int32(d.u32()))
-	case tagSmallBig:
+	case termfmt.TagSmallBig:
 		return d.big(d.u8())
-	case tagLargeBig:
+	case termfmt.TagLargeBig:
 		return d.big(d.size())
-	case tagFloat:
+	case termfmt.TagFloat:
 		return math.Float64frombits(d.number(8))
-	case tagSmallUTF8, tagAtomUTF8:
+	case termfmt.TagSmallUTF8, termfmt.TagAtomUTF8:
 		return atomValue(d.name(tag))
-	case tagNil:
+	case termfmt.TagNil:
 		return etf.List{}
-	case tagString:
+	case termfmt.TagString:
 		return string(d.take(int(d.number(2))))
-	case tagBinary:
+	case termfmt.TagBinary:
 		return append([]byte{}, d.take(d.size())...)
-	case tagBitBinary:
+	case termfmt.TagBitBinary:
 		n, bits := d.size(), d.u8()
 		return Bitstring{Bytes: slices.Clone(d.take(n)), Bits: bits}
-	case tagSmallTuple:
+	case termfmt.TagSmallTuple:
 		return etf.Tuple(d.values(d.count(1, 1)))
-	case tagLargeTuple:
+	case termfmt.TagLargeTuple:
 		return etf.Tuple(d.values(d.count(4, 1)))
-	case tagList:
+	case termfmt.TagList:
 		return d.list()
-	case tagMap:
+	case termfmt.TagMap:
 		m := make(Map, d.count(4, 2))
 		for i := range m {
 			m[i] = Pair{Key: d.value(), Value: d.value()}
@@ -135,7 +137,7 @@ func smallest(z *big.Int) any {
 // name reads what follows the tag of an atom.
 func (d *decoder) name(tag int) etf.Atom {
 	size := 2
-	if tag == tagSmallUTF8 {
+	if tag == termfmt.TagSmallUTF8 {
 		size = 1
 	}
 	return etf.Atom(d.take(int(d.number(size))))
@@ -144,7 +146,7 @@ func (d *decoder) name(tag int) etf.Atom {
 // list reads a LIST_EXT. A list of bytes that was too long for STRING_EXT still becomes a Go string.
 func (d *decoder) list() any {
 	l := d.values(d.count(4, 1))
-	if d.peek() != tagNil {
+	if d.peek() != termfmt.TagNil {
 		return append(etf.ListImproper(l), d.value())
 	}
 	d.b = d.b[1:]
@@ -175,10 +177,10 @@ func PID(b string) (p etf.Pid, ok bool) {
 	const numbers = 12
 	name := 4
 	switch {
-	case len(b) < name+1+numbers || b[0] != tagVersion || b[1] != tagNewPid:
+	case len(b) < name+1+numbers || b[0] != termfmt.TagVersion || b[1] != termfmt.TagNewPid:
 		return p, false
-	case b[2] == tagSmallUTF8 && len(b) == name+int(b[3])+numbers:
-	case b[2] == tagAtomUTF8 && len(b) == name+1+(int(b[3])<<8|int(b[4]))+numbers:
+	case b[2] == termfmt.TagSmallUTF8 && len(b) == name+int(b[3])+numbers:
+	case b[2] == termfmt.TagAtomUTF8 && len(b) == name+1+(int(b[3])<<8|int(b[4]))+numbers:
 		name++
 	default:
 		return p, false
@@ -192,23 +194,23 @@ func PID(b string) (p etf.Pid, ok bool) {
 // identifier reads a pid, a reference, a port or a fun.
 func (d *decoder) identifier(tag int) any {
 	switch tag {
-	case tagNewPid:
+	case termfmt.TagNewPid:
 		node, id, serial := d.atom(), d.number(4), d.number(4)
 		return etf.Pid{Node: node, ID: serial<<32 | id, Creation: d.u32()}
-	case tagNewerRef:
+	case termfmt.TagNewerRef:
 		words := d.number(2)
 		r := etf.Ref{Node: d.atom(), Creation: d.u32()}
-		for i := range min(words, maxRefWords) {
+		for i := range min(words, termfmt.MaxRefWords) {
 			r.ID[i] = d.u32()
 		}
 		return r
-	case tagNewPort:
+	case termfmt.TagNewPort:
 		return Port{Node: d.atom(), ID: d.number(4), Creation: d.u32()}
-	case tagV4Port:
+	case termfmt.TagV4Port:
 		return Port{Node: d.atom(), ID: d.number(8), Creation: d.u32()}
-	case tagExport:
+	case termfmt.TagExport:
 		return Export{Module: d.atom(), Function: d.atom(), Arity: int(d.int())}
-	case tagNewFun:
+	case termfmt.TagNewFun:
 		return d.fun()
 	}
 	d.bad("unknown tag %d", tag)
@@ -220,7 +222,7 @@ func (d *decoder) atom() etf.Atom { return d.name(d.u8()) }
 
 // int reads an integer field of a fun or export, which is never a bignum.
 func (d *decoder) int() int64 {
-	if d.u8() == tagSmallInt {
+	if d.u8() == termfmt.TagSmallInt {
 		return int64(d.u8())
 	}
 	return int64(int32(d.u32()))
@@ -258,9 +260,9 @@ func Open(b []byte, maxElements int) (any, error) {
 	c.discard = true
 	n, tag := 0, c.u8()
 	switch tag {
-	case tagSmallTuple:
+	case termfmt.TagSmallTuple:
 		n = c.count(1, 1)
-	case tagLargeTuple, tagList:
+	case termfmt.TagLargeTuple, termfmt.TagList:
 		n = c.count(4, 1)
 	default:
 		return Raw(b), Valid(b)
@@ -268,7 +270,7 @@ func Open(b []byte, maxElements int) (any, error) {
 	if n > maxElements {
 		return nil, refuseETF(ErrTooLarge, "%d elements, where at most %d are expected", n, maxElements)
 	}
-	if tag == tagList {
+	if tag == termfmt.TagList {
 		n++ // the tail
 	}
 	elements := make([]etf.Term, n)
@@ -278,10 +280,10 @@ func Open(b []byte, maxElements int) (any, error) {
 	if err := c.end(); err != nil {
 		return nil, err
 	}
-	if tag != tagList {
+	if tag != termfmt.TagList {
 		return etf.Tuple(elements), nil
 	}
-	if tail := elements[n-1].(Raw); len(tail) == 2 && tail[1] == tagNil {
+	if tail := elements[n-1].(Raw); len(tail) == 2 && tail[1] == termfmt.TagNil {
 		return etf.List(elements[:n-1]), nil
 	}
 	return etf.ListImproper(elements), nil
@@ -295,5 +297,5 @@ func (c *canon) next() Raw {
 	start := c.b
 	c.term(1 - maxEnvelopeDepth)
 	t := start[:len(start)-len(c.b)]
-	return append(append(make(Raw, 0, 1+len(t)), tagVersion), t...)
+	return append(append(make(Raw, 0, 1+len(t)), termfmt.TagVersion), t...)
 }

@@ -12,13 +12,15 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // compress builds a compressed term; size is what it announces.
 func compress(t testing.TB, body []byte, size int) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	b.Write([]byte{tagVersion, tagCompressed})
+	b.Write([]byte{termfmt.TagVersion, termfmt.TagCompressed})
 	b.Write(binary.BigEndian.AppendUint32(nil, uint32(size)))
 	z := zlib.NewWriter(&b)
 	_, err := z.Write(body)
@@ -33,7 +35,7 @@ func floatText31(s string) []byte {
 
 // etfBytes concatenates the version byte and the parts of a term.
 func etfBytes(parts ...any) []byte {
-	b := []byte{tagVersion}
+	b := []byte{termfmt.TagVersion}
 	for _, p := range parts {
 		switch p := p.(type) {
 		case int:
@@ -242,7 +244,7 @@ func TestMaxDepthIsEnforcedEverywhere(t *testing.T) {
 	_, err = Encode(etf.Tuple{v})
 	require.ErrorIs(t, err, ErrTooDeep)
 	require.ErrorContains(t, err, "deeper than 1024 levels")
-	_, err = Decode(append([]byte{tagVersion, tagSmallTuple, 1}, b[1:]...))
+	_, err = Decode(append([]byte{termfmt.TagVersion, termfmt.TagSmallTuple, 1}, b[1:]...))
 	require.ErrorIs(t, err, ErrBadETF)
 	require.EqualError(t, err, "term: nested too deeply: more than 1024 levels", "it is not malformed")
 	_, err = Encode(etf.Tuple{Raw(b)})
@@ -276,7 +278,7 @@ func TestForgedLengthAllocatesLittle(t *testing.T) {
 // A compressed term that grows a thousandfold is read up to the limit and no further.
 func TestInflateStopsAtLimit(t *testing.T) {
 	n := 1 << 20
-	body := append(binary.BigEndian.AppendUint32([]byte{tagBinary}, uint32(n)), make([]byte, n)...)
+	body := append(binary.BigEndian.AppendUint32([]byte{termfmt.TagBinary}, uint32(n)), make([]byte, n)...)
 	v, err := Decode(compress(t, body, len(body)))
 	require.NoError(t, err)
 	require.Len(t, v, n)
@@ -289,7 +291,7 @@ func TestEncodesAgreesWithDecode(t *testing.T) {
 		v, err := Decode(b)
 		require.NoError(t, err)
 		text, ok := v.(string)
-		require.Equal(t, ok && len(s) <= maxStringLen, Encodes(b, s), "%.10q", s)
+		require.Equal(t, ok && len(s) <= termfmt.MaxStringLen, Encodes(b, s), "%.10q", s)
 		require.True(t, !ok || text == s)
 		require.Equal(t, Encodes(b, s), Text(string(b)) != "", "%.10q", s)
 		require.Contains(t, []string{"", s}, Text(string(b)))

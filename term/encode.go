@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // Encode returns a Go value in the external term format, starting with the version byte 131. The
@@ -31,7 +33,7 @@ func Append(dst []byte, v any) ([]byte, error) {
 		}
 		return append(dst, raw...), nil
 	}
-	e := encoder{b: append(dst, tagVersion), plain: true}
+	e := encoder{b: append(dst, termfmt.TagVersion), plain: true}
 	if err := e.value(v, 0); err != nil {
 		return dst, err
 	}
@@ -50,16 +52,16 @@ type encoder struct {
 
 // newEncoder returns an encoder whose buffer starts with the version byte.
 func newEncoder(canon bool) encoder {
-	return encoder{b: append(make([]byte, 0, 64), tagVersion), canon: canon, plain: true}
+	return encoder{b: append(make([]byte, 0, 64), termfmt.TagVersion), canon: canon, plain: true}
 }
 
 // value appends one term that lies inside depth containers.
 func (e *encoder) value(v any, depth int) error {
 	switch t := v.(type) {
 	case nil:
-		e.b = append(e.b, tagNil)
+		e.b = append(e.b, termfmt.TagNil)
 	case bool:
-		e.b = appendAtom(e.b, strconv.FormatBool(t))
+		e.b = termfmt.AppendAtom(e.b, strconv.FormatBool(t))
 	case string:
 		return e.str(t, depth)
 	case []byte:
@@ -83,7 +85,7 @@ func (e *encoder) value(v any, depth int) error {
 	case float64:
 		return e.float(t, v)
 	case int:
-		e.b = appendInt(e.b, int64(t))
+		e.b = termfmt.AppendInt(e.b, int64(t))
 	default:
 		return e.special(v, depth)
 	}
@@ -94,19 +96,19 @@ func (e *encoder) value(v any, depth int) error {
 func (e *encoder) special(v any, depth int) error {
 	switch t := v.(type) {
 	case big.Int:
-		e.b = appendBig(e.b, &t)
+		e.b = termfmt.AppendBig(e.b, &t)
 	case *big.Int:
 		if t == nil {
-			e.b = append(e.b, tagNil)
+			e.b = append(e.b, termfmt.TagNil)
 			return nil
 		}
-		e.b = appendBig(e.b, t)
+		e.b = termfmt.AppendBig(e.b, t)
 	case etf.Pid:
-		return e.identifier(t.Node, v, func() { e.b = appendPid(e.b, t) })
+		return e.identifier(t.Node, v, func() { e.b = termfmt.AppendPid(e.b, t) })
 	case etf.Ref:
-		return e.identifier(t.Node, v, func() { e.b = appendRef(e.b, t) })
+		return e.identifier(t.Node, v, func() { e.b = termfmt.AppendRef(e.b, t) })
 	case etf.Alias:
-		return e.identifier(t.Node, v, func() { e.b = appendRef(e.b, etf.Ref(t)) })
+		return e.identifier(t.Node, v, func() { e.b = termfmt.AppendRef(e.b, etf.Ref(t)) })
 	case Port:
 		return e.identifier(t.Node, v, func() { e.b = appendPort(e.b, t) })
 	case etf.Port:
@@ -128,16 +130,16 @@ func (e *encoder) special(v any, depth int) error {
 
 // atom appends an atom. v is the value to name in an error.
 func (e *encoder) atom(name etf.Atom, v any) error {
-	if why := atomFault(string(name)); why != "" {
+	if why := termfmt.AtomFault(string(name)); why != "" {
 		return refuse(v, why)
 	}
-	e.b = appendAtom(e.b, name)
+	e.b = termfmt.AppendAtom(e.b, name)
 	return nil
 }
 
 // identifier checks the node name of a pid, reference or port before it is appended.
 func (e *encoder) identifier(node etf.Atom, v any, appendIt func()) error {
-	if why := atomFault(string(node)); why != "" {
+	if why := termfmt.AtomFault(string(node)); why != "" {
 		return within(refuse(v, why), ".Node")
 	}
 	appendIt()
@@ -145,7 +147,7 @@ func (e *encoder) identifier(node etf.Atom, v any, appendIt func()) error {
 }
 
 func (e *encoder) str(s string, depth int) error {
-	if len(s) > maxStringLen { // written as a list, which is a level of nesting
+	if len(s) > termfmt.MaxStringLen { // written as a list, which is a level of nesting
 		if err := checkDepth(s, depth); err != nil {
 			return err
 		}
@@ -153,7 +155,7 @@ func (e *encoder) str(s string, depth int) error {
 	if uint64(len(s)) > math.MaxUint32 {
 		return refuse(s, "longer than a list in the external format may be")
 	}
-	e.b = appendBytesList(e.b, s)
+	e.b = termfmt.AppendBytesList(e.b, s)
 	return nil
 }
 
@@ -161,7 +163,7 @@ func (e *encoder) binary(b []byte) error {
 	if uint64(len(b)) > math.MaxUint32 {
 		return refuse(b, "longer than a binary in the external format may be")
 	}
-	e.b = appendBinary(e.b, b)
+	e.b = termfmt.AppendBinary(e.b, b)
 	return nil
 }
 
@@ -177,7 +179,7 @@ func (e *encoder) float(f float64, v any) error {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		return refuse(v, "Erlang floats are finite")
 	}
-	e.b = appendFloat(e.b, f)
+	e.b = termfmt.AppendFloat(e.b, f)
 	return nil
 }
 
@@ -191,7 +193,7 @@ func (e *encoder) bitstring(s Bitstring) error {
 	if uint64(len(s.Bytes)) > math.MaxUint32 {
 		return refuse(s, "longer than a bitstring in the external format may be")
 	}
-	e.b = appendBits(e.b, s.Bytes, s.Bits)
+	e.b = termfmt.AppendBits(e.b, s.Bytes, s.Bits)
 	return nil
 }
 
@@ -200,7 +202,7 @@ func (e *encoder) bitstring(s Bitstring) error {
 func (e *encoder) reflected(v any, depth int) error {
 	r := reflect.ValueOf(v)
 	if r.Kind() == reflect.Pointer && r.IsNil() {
-		e.b = append(e.b, tagNil)
+		e.b = append(e.b, termfmt.TagNil)
 		return nil
 	}
 	if m, ok := v.(etf.Marshaler); ok {
@@ -212,11 +214,11 @@ func (e *encoder) reflected(v any, depth int) error {
 	}
 	switch r.Kind() {
 	case reflect.Bool:
-		e.b = appendAtom(e.b, strconv.FormatBool(r.Bool()))
+		e.b = termfmt.AppendAtom(e.b, strconv.FormatBool(r.Bool()))
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		e.b = appendInt(e.b, r.Int())
+		e.b = termfmt.AppendInt(e.b, r.Int())
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		e.b = appendUint(e.b, r.Uint())
+		e.b = termfmt.AppendUint(e.b, r.Uint())
 	case reflect.Float32, reflect.Float64:
 		return e.float(r.Float(), v)
 	case reflect.String:
@@ -279,3 +281,8 @@ func (e *encoder) text(v any, m encoding.TextMarshaler) error {
 }
 
 func fieldName(f reflect.StructField) string { return cmp.Or(f.Tag.Get("etf"), f.Name) }
+
+func appendPort(dst []byte, p Port) []byte {
+	dst = termfmt.AppendAtom(append(dst, termfmt.PortTag(p.ID)), p.Node)
+	return termfmt.AppendPortNumbers(dst, p.ID, p.Creation)
+}

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // checkDepth rejects a container that is nested inside MaxDepth others. This also stops the recursion
@@ -36,7 +38,7 @@ func (e *encoder) tuple(t etf.Tuple, depth int) error {
 	if err := checkDepth(t, depth); err != nil {
 		return err
 	}
-	e.b = appendTupleHeader(e.b, len(t))
+	e.b = termfmt.AppendTupleHeader(e.b, len(t))
 	return e.elements(t, depth)
 }
 
@@ -44,23 +46,23 @@ func (e *encoder) tuple(t etf.Tuple, depth int) error {
 // bytes.
 func (e *encoder) list(l etf.List, depth int) error {
 	if len(l) == 0 {
-		e.b = append(e.b, tagNil)
+		e.b = append(e.b, termfmt.TagNil)
 		return nil
 	}
 	if err := checkDepth(l, depth); err != nil {
 		return err
 	}
 	start, allBytes := len(e.b), true
-	e.b = appendListHeader(e.b, len(l))
+	e.b = termfmt.AppendListHeader(e.b, len(l))
 	for i, item := range l {
 		at := len(e.b)
 		if err := e.value(item, depth+1); err != nil {
 			return within(err, "[%d]", i)
 		}
-		allBytes = allBytes && e.b[at] == tagSmallInt
+		allBytes = allBytes && e.b[at] == termfmt.TagSmallInt
 	}
-	e.b = append(e.b, tagNil)
-	if allBytes && len(l) <= maxStringLen {
+	e.b = append(e.b, termfmt.TagNil)
+	if allBytes && len(l) <= termfmt.MaxStringLen {
 		e.b = packList(e.b, start, len(l))
 	}
 	return nil
@@ -70,7 +72,7 @@ func (e *encoder) list(l etf.List, depth int) error {
 // just that element, as in the external format and in ergo.
 func (e *encoder) improper(l etf.ListImproper, depth int) error {
 	if len(l) == 0 {
-		e.b = append(e.b, tagNil)
+		e.b = append(e.b, termfmt.TagNil)
 		return nil
 	}
 	if err := checkDepth(l, depth); err != nil {
@@ -80,7 +82,7 @@ func (e *encoder) improper(l etf.ListImproper, depth int) error {
 		return e.elements(l, depth)
 	}
 	start, last := len(e.b), len(l)-1
-	e.b = appendListHeader(e.b, last)
+	e.b = termfmt.AppendListHeader(e.b, last)
 	if err := e.elements(l[:last], depth); err != nil {
 		return err
 	}
@@ -89,7 +91,7 @@ func (e *encoder) improper(l etf.ListImproper, depth int) error {
 		return within(err, "[%d]", last)
 	}
 	switch e.b[tail] {
-	case tagNil, tagString, tagList:
+	case termfmt.TagNil, termfmt.TagString, termfmt.TagList:
 		return e.canonicalFrom(l, start)
 	}
 	return nil
@@ -129,14 +131,14 @@ func (e *encoder) export(x Export) error {
 		return refuse(x, "arity out of range")
 	}
 	for _, name := range []etf.Atom{x.Module, x.Function} {
-		if why := atomFault(string(name)); why != "" {
+		if why := termfmt.AtomFault(string(name)); why != "" {
 			return refuse(x, why)
 		}
 	}
-	e.b = append(e.b, tagExport)
-	e.b = appendAtom(e.b, x.Module)
-	e.b = appendAtom(e.b, x.Function)
-	e.b = appendInt(e.b, int64(x.Arity))
+	e.b = append(e.b, termfmt.TagExport)
+	e.b = termfmt.AppendAtom(e.b, x.Module)
+	e.b = termfmt.AppendAtom(e.b, x.Function)
+	e.b = termfmt.AppendInt(e.b, int64(x.Arity))
 	return nil
 }
 
@@ -159,7 +161,7 @@ func (e *encoder) fun(f Fun, depth int) error {
 		return err
 	}
 	for _, name := range []etf.Atom{f.Module, f.Pid.Node} {
-		if why := atomFault(string(name)); why != "" {
+		if why := termfmt.AtomFault(string(name)); why != "" {
 			return refuse(f, why)
 		}
 	}
@@ -170,16 +172,16 @@ func (e *encoder) fun(f Fun, depth int) error {
 	if e.canon {
 		f.Pid = placeholderPid
 	}
-	e.b = append(e.b, tagNewFun)
+	e.b = append(e.b, termfmt.TagNewFun)
 	start := len(e.b)
 	e.b = append(e.b, 0, 0, 0, 0, f.Arity)
 	e.b = append(e.b, f.Uniq[:]...)
 	e.b = binary.BigEndian.AppendUint32(e.b, f.Index)
 	e.b = binary.BigEndian.AppendUint32(e.b, uint32(len(f.Free)))
-	e.b = appendAtom(e.b, f.Module)
-	e.b = appendInt(e.b, f.OldIndex)
-	e.b = appendInt(e.b, f.OldUniq)
-	e.b = appendPid(e.b, f.Pid)
+	e.b = termfmt.AppendAtom(e.b, f.Module)
+	e.b = termfmt.AppendInt(e.b, f.OldIndex)
+	e.b = termfmt.AppendInt(e.b, f.OldUniq)
+	e.b = termfmt.AppendPid(e.b, f.Pid)
 	for i, v := range f.Free {
 		if err := e.value(v, depth+1); err != nil {
 			return within(err, ".Free[%d]", i)
@@ -215,7 +217,7 @@ func (e *encoder) pairs(m Map, depth int) error {
 		}
 	}
 	slices.SortFunc(items, byCanon)
-	e.b = appendMapHeader(e.b, len(items))
+	e.b = termfmt.AppendMapHeader(e.b, len(items))
 	for i, it := range items {
 		if i > 0 && bytes.Equal(items[i-1].canon, it.canon) {
 			return within(refuseCause(m, ErrDuplicateKey), "[%s]", abbreviateKey(it.canon))
@@ -230,7 +232,7 @@ func (e *encoder) pairs(m Map, depth int) error {
 
 // onePair appends a map of one pair. There is nothing to sort, so the key is written in place.
 func (e *encoder) onePair(p Pair, depth int) error {
-	e.b = appendMapHeader(e.b, 1)
+	e.b = termfmt.AppendMapHeader(e.b, 1)
 	if err := e.value(p.Key, depth+1); err != nil {
 		return within(err, "[key]")
 	}

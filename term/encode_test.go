@@ -11,6 +11,8 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 type tagged struct {
@@ -200,7 +202,7 @@ func TestCompressedRawIsInflatedOnlyWhenNested(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []byte(raw), b)
 	b[0] = 0
-	require.EqualValues(t, tagVersion, raw[0], "Encode must copy")
+	require.EqualValues(t, termfmt.TagVersion, raw[0], "Encode must copy")
 
 	b, err = Encode(etf.Tuple{raw, Raw{131, 98, 0, 0, 0, 1}})
 	require.NoError(t, err)

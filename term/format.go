@@ -9,6 +9,8 @@ import (
 	"strconv"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // Format returns a Go value in Erlang syntax, on one line, as ~0tp does with the printable range
@@ -123,7 +125,7 @@ func appendIdentifier(dst []byte, v any) []byte {
 		return fmt.Appendf(dst, ".%d.%d.%d>", uint32(t.ID), t.ID>>32, t.Creation)
 	case etf.Ref:
 		dst = appendNode(append(dst, "#Ref<"...), t.Node)
-		for i, w := range t.ID[:refWords(t.ID)] {
+		for i, w := range t.ID[:termfmt.RefWords(t.ID)] {
 			sep := byte(':')
 			if i == 0 {
 				sep = '.'

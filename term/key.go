@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // Key returns the canonical encoding of a Go value: Key(a) and Key(b) are equal if and only if a =:= b
@@ -23,7 +25,7 @@ func AppendKey(dst []byte, v any) ([]byte, error) {
 		}
 		return append(dst, b...), nil
 	}
-	e := encoder{b: append(dst, tagVersion), canon: true, plain: true}
+	e := encoder{b: append(dst, termfmt.TagVersion), canon: true, plain: true}
 	if err := e.value(v, 0); err != nil {
 		return dst, err
 	}
@@ -46,7 +48,7 @@ func KeyOfETF(b []byte) ([]byte, error) {
 func canonize(b []byte) ([]byte, error) {
 	c := getCanon(b)
 	defer putCanon(c)
-	c.dst = append(slices.Grow(c.dst, 1+len(b)), tagVersion)
+	c.dst = append(slices.Grow(c.dst, 1+len(b)), termfmt.TagVersion)
 	if err := c.whole(0); err != nil {
 		return nil, err
 	}
@@ -89,13 +91,13 @@ func Prefix(v any) (func(key string) bool, error) {
 	switch {
 	case kind == 0:
 		return func(key string) bool { return key == whole }, nil
-	case whole[1] == tagString:
+	case whole[1] == termfmt.TagString:
 		b := make([]byte, 0, 2*len(first))
 		for i := range len(first) {
-			b = append(b, tagSmallInt, first[i])
+			b = append(b, termfmt.TagSmallInt, first[i])
 		}
 		listed = string(b)
-	case whole[1] == tagList:
+	case whole[1] == termfmt.TagList:
 		if decoded, _ := Decode(canon); isImproper(decoded) {
 			return func(key string) bool { return key == whole }, nil
 		}
@@ -107,10 +109,10 @@ func Prefix(v any) (func(key string) bool, error) {
 		switch {
 		case k != kind || n < count:
 			return false
-		case key[1] == tagList:
+		case key[1] == termfmt.TagList:
 			return strings.HasPrefix(content, listed)
 		}
-		return whole[1] != tagList && strings.HasPrefix(content, first)
+		return whole[1] != termfmt.TagList && strings.HasPrefix(content, first)
 	}, nil
 }
 
@@ -121,18 +123,18 @@ func isImproper(v any) bool { _, yes := v.(etf.ListImproper); return yes }
 func splitSequence(key string) (kind byte, count uint32, content string) {
 	at := func(i int) uint32 { return binary.BigEndian.Uint32([]byte(key[i:])) }
 	switch key[1] {
-	case tagSmallTuple:
-		return tagSmallTuple, uint32(key[2]), key[3:]
-	case tagLargeTuple:
-		return tagSmallTuple, at(2), key[6:]
-	case tagNil:
-		return tagList, 0, ""
-	case tagString:
-		return tagList, uint32(len(key) - 4), key[4:]
-	case tagList:
-		return tagList, at(2), key[6:]
-	case tagBinary:
-		return tagBinary, at(2), key[6:]
+	case termfmt.TagSmallTuple:
+		return termfmt.TagSmallTuple, uint32(key[2]), key[3:]
+	case termfmt.TagLargeTuple:
+		return termfmt.TagSmallTuple, at(2), key[6:]
+	case termfmt.TagNil:
+		return termfmt.TagList, 0, ""
+	case termfmt.TagString:
+		return termfmt.TagList, uint32(len(key) - 4), key[4:]
+	case termfmt.TagList:
+		return termfmt.TagList, at(2), key[6:]
+	case termfmt.TagBinary:
+		return termfmt.TagBinary, at(2), key[6:]
 	}
 	return 0, 0, ""
 }
@@ -147,7 +149,7 @@ const (
 // only the most common forms: small integers, short atoms, binaries, strings, empty lists, new pids,
 // and small tuples of those. False means that the full check is needed.
 func isPlain(b []byte) bool {
-	if len(b) == 0 || b[0] != tagVersion {
+	if len(b) == 0 || b[0] != termfmt.TagVersion {
 		return false
 	}
 	b = b[1:]
@@ -156,7 +158,7 @@ func isPlain(b []byte) bool {
 		if len(b) == 0 {
 			return false
 		}
-		if b[0] == tagSmallTuple && len(b) > 1 {
+		if b[0] == termfmt.TagSmallTuple && len(b) > 1 {
 			tuples++
 			elements += int(b[1])
 			if tuples > maxPlainTuples || elements > maxPlainElements {
@@ -179,28 +181,28 @@ func isPlain(b []byte) bool {
 // not recognize one. The length may exceed len(b).
 func plainLeaf(b []byte) int {
 	switch b[0] {
-	case tagSmallInt:
+	case termfmt.TagSmallInt:
 		return 2
-	case tagInt:
+	case termfmt.TagInt:
 		if len(b) >= 5 && (b[1]|b[2]|b[3]) != 0 {
 			return 5
 		}
-	case tagNil:
+	case termfmt.TagNil:
 		return 1
-	case tagSmallUTF8:
+	case termfmt.TagSmallUTF8:
 		return plainAtom(b)
-	case tagString:
+	case termfmt.TagString:
 		if len(b) >= 3 && (b[1]|b[2]) != 0 {
 			return 3 + int(binary.BigEndian.Uint16(b[1:]))
 		}
-	case tagBinary:
+	case termfmt.TagBinary:
 		if len(b) >= 5 {
 			if n := binary.BigEndian.Uint32(b[1:]); uint64(n) <= uint64(len(b)) {
 				return 5 + int(n)
 			}
 		}
-	case tagNewPid:
-		if len(b) > 1 && b[1] == tagSmallUTF8 {
+	case termfmt.TagNewPid:
+		if len(b) > 1 && b[1] == termfmt.TagSmallUTF8 {
 			if n := plainAtom(b[1:]); n > 0 {
 				return 1 + n + 12
 			}

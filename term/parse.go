@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // SyntaxError describes where and why a text is not an Erlang term. errors.As finds it in every error
@@ -223,7 +225,7 @@ func (p *parser) container(c byte, depth int) any {
 func isLeafList(v any) bool {
 	switch l := v.(type) {
 	case string:
-		return len(l) <= maxStringLen
+		return len(l) <= termfmt.MaxStringLen
 	case etf.List:
 		return len(l) == 0
 	}

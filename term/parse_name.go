@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // reserved lists the words that are atoms only when quoted. OTP 27 also reserves maybe and else; the
@@ -62,7 +64,7 @@ func (p *parser) bareAtom(expected string) etf.Atom {
 		p.fail(p.pos, expected+" ("+w+" is a reserved word: quote it)")
 	case w == "" || !isLower(first):
 		p.fail(p.pos, expected)
-	case utf8.RuneCountInString(w) > maxAtomChars:
+	case utf8.RuneCountInString(w) > termfmt.MaxAtomChars:
 		p.fail(p.pos, "an atom of at most 255 characters")
 	default:
 		p.pos += len(w)
@@ -82,7 +84,7 @@ func (p *parser) anyAtom() etf.Atom {
 func (p *parser) quotedAtom() etf.Atom {
 	at := p.pos
 	runes := p.quoted('\'', false)
-	if len(runes) > maxAtomChars {
+	if len(runes) > termfmt.MaxAtomChars {
 		p.fail(at, "an atom of at most 255 characters")
 	}
 	return etf.Atom(runes)
@@ -181,7 +183,7 @@ func (p *parser) untilClosingAngle() string {
 // isBareNode reports whether a node name needs no quotes inside an identifier. It must contain an @, as
 // real node names do; otherwise Erlang's own form #Ref<0.1.2.3> would be misread.
 func isBareNode(s string) bool {
-	if !strings.Contains(s, "@") || len(s) > maxAtomChars {
+	if !strings.Contains(s, "@") || len(s) > termfmt.MaxAtomChars {
 		return false
 	}
 	for i := range len(s) {
@@ -218,7 +220,7 @@ func (p *parser) ref() any {
 	node, fields := p.fields(2, refForm)
 	r := etf.Ref{Node: node, Creation: uint32(p.field(at, refForm, fields[1], 32))}
 	for i, word := range strings.Split(fields[0], ":") {
-		if i == maxRefWords {
+		if i == termfmt.MaxRefWords {
 			p.fail(at, refForm)
 			break
 		}
@@ -235,7 +237,7 @@ func (p *parser) fun(depth int) any {
 	arity := p.natural(p.pos, math.MaxUint8, "a number from 0 to 255")
 	p.expect(":", "':'")
 	b, err := base64.RawURLEncoding.Strict().DecodeString(p.untilClosingAngle())
-	if err != nil || len(b) == 0 || b[0] != tagVersion || validBody(b[1:], depth) != nil {
+	if err != nil || len(b) == 0 || b[0] != termfmt.TagVersion || validBody(b[1:], depth) != nil {
 		p.fail(at, funForm)
 		return nil
 	}

@@ -5,6 +5,8 @@ import (
 	"compress/zlib"
 	"encoding/binary"
 	"io"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // reader consumes bytes from the front of b. Its error is sticky: after the first one it has no input
@@ -99,13 +101,13 @@ func body(b []byte) ([]byte, error) {
 	if len(b) == 0 {
 		return nil, badETF(nil, "no bytes")
 	}
-	if b[0] != tagVersion {
-		return nil, badETF(nil, "version byte %d instead of %d", b[0], tagVersion)
+	if b[0] != termfmt.TagVersion {
+		return nil, badETF(nil, "version byte %d instead of %d", b[0], termfmt.TagVersion)
 	}
-	if len(b) > 1 && b[1] == tagCompressed {
+	if len(b) > 1 && b[1] == termfmt.TagCompressed {
 		return inflate(b[2:])
 	}
-	if len(b) > 1 && b[1] == tagDistHeader {
+	if len(b) > 1 && b[1] == termfmt.TagDistHeader {
 		return nil, refuseETF(ErrAtomCache, "distribution header")
 	}
 	return b[1:], nil

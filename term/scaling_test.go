@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // allocated returns how many bytes f allocates.
@@ -62,7 +64,7 @@ func TestMapsInKeysAreParsedInCanonicalOrder(t *testing.T) {
 
 func TestParseReadsWhatEncodeAcceptsAtMaxDepth(t *testing.T) {
 	for _, leaf := range []any{
-		[]byte("a"), Bitstring{Bytes: []byte{128}, Bits: 1}, etf.List{}, "\x01\x02", "text", strings.Repeat("\x01", maxStringLen+1),
+		[]byte("a"), Bitstring{Bytes: []byte{128}, Bits: 1}, etf.List{}, "\x01\x02", "text", strings.Repeat("\x01", termfmt.MaxStringLen+1),
 		etf.Pid{Node: "a@b"}, etf.Ref{Node: "a@b"}, Port{Node: "a@b"}, etf.Tuple{}, Map{}, etf.List{true}, etf.ListImproper{1, 2},
 	} {
 		v := leaf

@@ -67,45 +67,6 @@ type Fun struct {
 	Free     []any
 }
 
-// Tags of the external term format, as the OTP document erl_ext_dist lists them.
-const (
-	tagVersion     = 131
-	tagCompressed  = 80
-	tagDistHeader  = 68
-	tagCacheRef    = 82
-	tagLocal       = 121
-	tagRecord      = 67
-	tagSmallInt    = 97
-	tagInt         = 98
-	tagSmallBig    = 110
-	tagLargeBig    = 111
-	tagFloatText   = 99
-	tagFloat       = 70
-	tagAtomLatin1  = 100
-	tagSmallLatin1 = 115
-	tagAtomUTF8    = 118
-	tagSmallUTF8   = 119
-	tagSmallTuple  = 104
-	tagLargeTuple  = 105
-	tagMap         = 116
-	tagNil         = 106
-	tagString      = 107
-	tagList        = 108
-	tagBinary      = 109
-	tagBitBinary   = 77
-	tagNewPid      = 88
-	tagPid         = 103
-	tagPort        = 102
-	tagNewPort     = 89
-	tagV4Port      = 120
-	tagRef         = 101
-	tagNewRef      = 114
-	tagNewerRef    = 90
-	tagExport      = 113
-	tagOldFun      = 117
-	tagNewFun      = 112
-)
-
 const (
 	// MaxDepth is the maximum nesting depth of a term, in any representation. All elements of a list
 	// are one level below the list, whatever its length.
@@ -114,10 +75,6 @@ const (
 	// MaxInflated is the largest size, in bytes, that a compressed term may inflate to.
 	MaxInflated = 64 << 20
 
-	maxAtomChars  = 255
-	maxStringLen  = 65535
-	maxRefWords   = 5
 	maxTinyCreate = 3       // A one-byte creation has two significant bits.
 	maxTinyRefNum = 1 << 18 // The first word of an old reference has 18 bits.
-	maxNewPortID  = 1 << 28 // Larger ids need the V4 form.
 )
