@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/dist/internal/ext"
-	"github.com/paxoskv/paxoskv/term"
-
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/dist/internal/ext"
+	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 // Raw is one term in the external term format, including the version byte (131). Processes receive terms
@@ -32,7 +33,7 @@ const maxEnvelopeDepth = 8
 func appendTerm(dst []byte, value any, depth int) ([]byte, error) {
 	switch v := value.(type) {
 	case []byte:
-		return ext.AppendBinary(dst, v), nil
+		return termfmt.AppendBinary(dst, v), nil
 	case Raw:
 		if err := ext.ValidatePortable(v); err != nil {
 			return dst, err
@@ -74,12 +75,12 @@ func appendTerm(dst []byte, value any, depth int) ([]byte, error) {
 }
 
 func appendTuple(dst []byte, t etf.Tuple, depth int) ([]byte, error) {
-	return appendElements(ext.AppendTuple(dst, len(t)), t, depth)
+	return appendElements(termfmt.AppendTupleHeader(dst, len(t)), t, depth)
 }
 
 func appendList(dst []byte, l etf.List, depth int) ([]byte, error) {
-	dst, err := appendElements(ext.AppendList(dst, len(l)), l, depth)
-	return ext.AppendNil(dst), err
+	dst, err := appendElements(termfmt.AppendListHeader(dst, len(l)), l, depth)
+	return append(dst, termfmt.TagNil), err
 }
 
 func appendElements(dst []byte, elements []etf.Term, depth int) ([]byte, error) {

@@ -7,9 +7,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/paxoskv/paxoskv/dist/internal/ext"
-
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/dist/internal/ext"
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // Op is a protocol operation number. All variants of an operation map to the lowest number.
@@ -211,7 +212,7 @@ func (m *Message) IsMessage() bool {
 func (m *Message) Append(dst []byte) ([]byte, error) {
 	number := m.number()
 	layout := forms[number].layout
-	dst = ext.AppendUint(ext.AppendTuple(dst, len(layout)+1), uint64(number))
+	dst = termfmt.AppendUint(termfmt.AppendTupleHeader(dst, len(layout)+1), uint64(number))
 	for _, letter := range layout {
 		var err error
 		switch letter {
@@ -222,9 +223,9 @@ func (m *Message) Append(dst []byte) ([]byte, error) {
 		case 'r':
 			dst, err = ext.AppendRef(dst, m.Ref)
 		case 'i':
-			dst = ext.AppendUint(dst, m.ID)
+			dst = termfmt.AppendUint(dst, m.ID)
 		case 'a':
-			dst = ext.AppendUint(dst, altactAlias)
+			dst = termfmt.AppendUint(dst, altactAlias)
 		case 's':
 			dst = ext.AppendReason(dst, m.Reason)
 		default: // the cookie, which is always empty

@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/paxoskv/paxoskv/dist/internal/ext"
-	"github.com/paxoskv/paxoskv/term"
-
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/dist/internal/ext"
+	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 var (
@@ -90,7 +91,7 @@ func TestAppendAndReadRoundTrip(t *testing.T) {
 	numbers := []uint64{0, 255, 256, math.MaxInt32, math.MaxInt32 + 1, math.MaxUint64}
 	atoms := []etf.Atom{"", "a", etf.Atom(strings.Repeat("€", 255))}
 	for _, n := range numbers {
-		b = ext.AppendUint(b, n)
+		b = termfmt.AppendUint(b, n)
 	}
 	for _, a := range atoms {
 		b, _ = ext.AppendAtom(b, a)
@@ -99,7 +100,7 @@ func TestAppendAndReadRoundTrip(t *testing.T) {
 	b, _ = ext.AppendRef(b, ref3)
 	b, _ = ext.AppendRef(b, ref5)
 	b, _ = ext.AppendAliasTag(b, ref3)
-	b = ext.AppendBinary(ext.AppendTuple(b, 300), []byte("x"))
+	b = termfmt.AppendBinary(termfmt.AppendTupleHeader(b, 300), []byte("x"))
 	for _, intern := range []*ext.Intern{nil, {}} {
 		r := ext.Reader{B: b, Intern: intern}
 		for _, n := range numbers {

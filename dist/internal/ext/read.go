@@ -5,6 +5,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 // Reader consumes terms from the front of a byte slice. Errors are sticky: after the first, reads return
@@ -67,9 +69,9 @@ func (r *Reader) Last() []byte {
 // Tuple reads a tuple header and returns the arity.
 func (r *Reader) Tuple() int {
 	switch r.number(1) {
-	case tagSmallTuple:
+	case termfmt.TagSmallTuple:
 		return r.number(1)
-	case tagLargeTuple:
+	case termfmt.TagLargeTuple:
 		return r.number(4)
 	}
 	r.fail()
@@ -79,13 +81,13 @@ func (r *Reader) Tuple() int {
 // IsTuple reports whether the next term is a tuple.
 func (r *Reader) IsTuple() bool {
 	tag := r.Peek()
-	return tag == tagSmallTuple || tag == tagLargeTuple
+	return tag == termfmt.TagSmallTuple || tag == termfmt.TagLargeTuple
 }
 
 // IsAtom reports whether the next term is an atom.
 func (r *Reader) IsAtom() bool {
 	switch r.Peek() {
-	case tagSmallAtomUTF8, tagAtomUTF8, tagSmallAtomL1, tagAtomLatin1:
+	case termfmt.TagSmallUTF8, termfmt.TagAtomUTF8, termfmt.TagSmallLatin1, termfmt.TagAtomLatin1:
 		return true
 	}
 	return false
@@ -94,25 +96,25 @@ func (r *Reader) IsAtom() bool {
 // IsRef reports whether the next term is a reference.
 func (r *Reader) IsRef() bool {
 	tag := r.Peek()
-	return tag == tagNewerRef || tag == tagNewRef
+	return tag == termfmt.TagNewerRef || tag == termfmt.TagNewRef
 }
 
 // IsPid reports whether the next term is a pid.
 func (r *Reader) IsPid() bool {
 	tag := r.Peek()
-	return tag == tagNewPid || tag == tagPid
+	return tag == termfmt.TagNewPid || tag == termfmt.TagPid
 }
 
 // Atom reads an atom; Latin-1 forms become UTF-8.
 func (r *Reader) Atom() etf.Atom {
 	switch r.number(1) {
-	case tagSmallAtomUTF8:
+	case termfmt.TagSmallUTF8:
 		return r.Intern.Atom(r.take(r.number(1)))
-	case tagAtomUTF8:
+	case termfmt.TagAtomUTF8:
 		return r.Intern.Atom(r.take(r.number(2)))
-	case tagSmallAtomL1:
+	case termfmt.TagSmallLatin1:
 		return r.Intern.Atom(latin1(r.take(r.number(1))))
-	case tagAtomLatin1:
+	case termfmt.TagAtomLatin1:
 		return r.Intern.Atom(latin1(r.take(r.number(2))))
 	}
 	r.fail()
@@ -122,14 +124,14 @@ func (r *Reader) Atom() etf.Atom {
 // Pid reads a process identifier.
 func (r *Reader) Pid() etf.Pid {
 	tag := r.number(1)
-	if tag != tagNewPid && tag != tagPid {
+	if tag != termfmt.TagNewPid && tag != termfmt.TagPid {
 		r.fail()
 		return etf.Pid{}
 	}
 	pid := etf.Pid{Node: r.Atom()}
 	id, serial := uint64(r.number(4)), uint64(r.number(4))
 	pid.ID = serial<<32 | id
-	pid.Creation = r.creation(tag == tagNewPid)
+	pid.Creation = r.creation(tag == termfmt.TagNewPid)
 	return pid
 }
 
@@ -137,12 +139,12 @@ func (r *Reader) Pid() etf.Pid {
 func (r *Reader) Ref() etf.Ref {
 	tag := r.number(1)
 	words := r.number(2)
-	if (tag != tagNewerRef && tag != tagNewRef) || words > 5 {
+	if (tag != termfmt.TagNewerRef && tag != termfmt.TagNewRef) || words > 5 {
 		r.fail()
 		return etf.Ref{}
 	}
 	ref := etf.Ref{Node: r.Atom()}
-	ref.Creation = r.creation(tag == tagNewerRef)
+	ref.Creation = r.creation(tag == termfmt.TagNewerRef)
 	for i := range words {
 		ref.ID[i] = uint32(r.number(4))
 	}
@@ -159,13 +161,13 @@ func (r *Reader) creation(wide bool) uint32 {
 // Uint reads a non-negative integer of at most 64 bits.
 func (r *Reader) Uint() uint64 {
 	switch r.number(1) {
-	case tagSmallInt:
+	case termfmt.TagSmallInt:
 		return uint64(r.number(1))
-	case tagInt:
+	case termfmt.TagInt:
 		if n := int32(r.number(4)); n >= 0 {
 			return uint64(n)
 		}
-	case tagSmallBig:
+	case termfmt.TagSmallBig:
 		n, sign := r.number(1), r.number(1)
 		if n <= 8 && sign == 0 {
 			var wide [8]byte
@@ -179,7 +181,7 @@ func (r *Reader) Uint() uint64 {
 
 // Binary reads a binary and returns its bytes, which alias the input.
 func (r *Reader) Binary() []byte {
-	if r.number(1) != tagBinary {
+	if r.number(1) != termfmt.TagBinary {
 		r.fail()
 		return nil
 	}
@@ -187,13 +189,13 @@ func (r *Reader) Binary() []byte {
 }
 
 // IsBinary reports whether the next term is a binary.
-func (r *Reader) IsBinary() bool { return r.Peek() == tagBinary }
+func (r *Reader) IsBinary() bool { return r.Peek() == termfmt.TagBinary }
 
 // AliasTag reads the improper list [alias|Ref], the tag of gen_server:call since OTP 24. For any other
 // term, it consumes nothing and returns false.
 func (r *Reader) AliasTag() (ref etf.Ref, ok bool) {
 	probe := *r
-	if probe.number(1) != tagList || probe.number(4) != 1 || !probe.IsAtom() ||
+	if probe.number(1) != termfmt.TagList || probe.number(4) != 1 || !probe.IsAtom() ||
 		probe.Atom() != "alias" || !probe.IsRef() {
 		return etf.Ref{}, false
 	}
@@ -208,7 +210,7 @@ func (r *Reader) AliasTag() (ref etf.Ref, ok bool) {
 // MultiTag reads [[alias|Alias]|Monitor], the tag of gen_server:multi_call since OTP 26. It returns zeros
 // for any other term.
 func (r *Reader) MultiTag() (monitor, alias etf.Ref) {
-	if r.number(1) != tagList || r.number(4) != 1 {
+	if r.number(1) != termfmt.TagList || r.number(4) != 1 {
 		return monitor, alias
 	}
 	ref, ok := r.AliasTag()

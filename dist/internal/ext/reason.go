@@ -4,9 +4,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/paxoskv/paxoskv/term"
-
 	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 const (
@@ -30,7 +31,7 @@ func AppendReason(dst []byte, reason string) []byte {
 		dst, _ = AppendAtom(dst, atom)
 		return dst
 	}
-	return AppendBinary(dst, []byte(reason))
+	return termfmt.AppendBinary(dst, []byte(reason))
 }
 
 // Reason converts an encoded exit reason, without a version byte, to the string that ergo needs. An atom or

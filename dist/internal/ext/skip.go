@@ -2,6 +2,8 @@ package ext
 
 import (
 	"errors"
+
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 )
 
 var (
@@ -23,7 +25,7 @@ func skip(b []byte, records bool) ([]byte, error) {
 	for pending > 0 {
 		size, children, ok := measure(b)
 		switch {
-		case size == unknown, ok && b[0] == tagRecord && !records:
+		case size == unknown, ok && b[0] == termfmt.TagRecord && !records:
 			return nil, ErrUnknownKind
 		case !ok || size > len(b):
 			return nil, ErrMalformed
@@ -61,27 +63,27 @@ func validate(b []byte, records bool) error {
 type shape struct{ head, at, width, bytes, terms, more uint8 }
 
 var shapes = [256]shape{
-	tagNil: {head: 1}, tagSmallInt: {head: 2}, tagInt: {head: 5}, tagNewFloat: {head: 9}, tagFloat: {head: 32},
+	termfmt.TagNil: {head: 1}, termfmt.TagSmallInt: {head: 2}, termfmt.TagInt: {head: 5}, termfmt.TagFloat: {head: 9}, termfmt.TagFloatText: {head: 32},
 
-	tagSmallAtomL1: {head: 2, at: 1, width: 1, bytes: 1}, tagSmallAtomUTF8: {head: 2, at: 1, width: 1, bytes: 1},
-	tagAtomLatin1: {head: 3, at: 1, width: 2, bytes: 1}, tagAtomUTF8: {head: 3, at: 1, width: 2, bytes: 1},
-	tagString: {head: 3, at: 1, width: 2, bytes: 1}, tagBinary: {head: 5, at: 1, width: 4, bytes: 1},
-	tagSmallBig: {head: 3, at: 1, width: 1, bytes: 1}, tagLargeBig: {head: 6, at: 1, width: 4, bytes: 1},
-	tagBitBinary: {head: 6, at: 1, width: 4, bytes: 1},
+	termfmt.TagSmallLatin1: {head: 2, at: 1, width: 1, bytes: 1}, termfmt.TagSmallUTF8: {head: 2, at: 1, width: 1, bytes: 1},
+	termfmt.TagAtomLatin1: {head: 3, at: 1, width: 2, bytes: 1}, termfmt.TagAtomUTF8: {head: 3, at: 1, width: 2, bytes: 1},
+	termfmt.TagString: {head: 3, at: 1, width: 2, bytes: 1}, termfmt.TagBinary: {head: 5, at: 1, width: 4, bytes: 1},
+	termfmt.TagSmallBig: {head: 3, at: 1, width: 1, bytes: 1}, termfmt.TagLargeBig: {head: 6, at: 1, width: 4, bytes: 1},
+	termfmt.TagBitBinary: {head: 6, at: 1, width: 4, bytes: 1},
 
-	tagSmallTuple: {head: 2, at: 1, width: 1, terms: 1}, tagLargeTuple: {head: 5, at: 1, width: 4, terms: 1},
-	tagList: {head: 5, at: 1, width: 4, terms: 1, more: 1}, tagMap: {head: 5, at: 1, width: 4, terms: 2},
-	tagExport: {head: 1, more: 3},
+	termfmt.TagSmallTuple: {head: 2, at: 1, width: 1, terms: 1}, termfmt.TagLargeTuple: {head: 5, at: 1, width: 4, terms: 1},
+	termfmt.TagList: {head: 5, at: 1, width: 4, terms: 1, more: 1}, termfmt.TagMap: {head: 5, at: 1, width: 4, terms: 2},
+	termfmt.TagExport: {head: 1, more: 3},
 	// The number of fields and flags; then module, name, all names, all values.
-	tagRecord: {head: 6, at: 1, width: 4, terms: 2, more: 2},
+	termfmt.TagRecord: {head: 6, at: 1, width: 4, terms: 2, more: 2},
 	// Size, arity, unique, index and the number of free variables; then module, old index, old
 	// unique, pid, and the variables.
-	tagNewFun: {head: 1 + 4 + 1 + 16 + 4 + 4, at: 26, width: 4, terms: 1, more: 4},
+	termfmt.TagNewFun: {head: 1 + 4 + 1 + 16 + 4 + 4, at: 26, width: 4, terms: 1, more: 4},
 }
 
 // atomFirst gives, for each tag that starts with an atom, the number of bytes after that atom.
 var atomFirst = [256]uint8{
-	tagPid: 9, tagNewPid: 12, tagPort: 5, tagNewPort: 8, tagV4Port: 12, tagRef: 5,
+	termfmt.TagPid: 9, termfmt.TagNewPid: 12, termfmt.TagPort: 5, termfmt.TagNewPort: 8, termfmt.TagV4Port: 12, termfmt.TagRef: 5,
 }
 
 // unknown is the size that measure returns for an unrecognized tag.
@@ -104,9 +106,9 @@ func measure(b []byte) (size, children int, ok bool) {
 		return afterAtom(b, 1, int(n))
 	}
 	switch b[0] {
-	case tagNewRef, tagNewerRef:
+	case termfmt.TagNewRef, termfmt.TagNewerRef:
 		return measureRef(b)
-	case tagCompressed, tagCacheRef, tagOldFun, tagLocal:
+	case termfmt.TagCompressed, termfmt.TagCacheRef, termfmt.TagOldFun, termfmt.TagLocal:
 		return 0, 0, false // never valid in a message
 	}
 	return unknown, 0, false
@@ -118,7 +120,7 @@ func measureRef(b []byte) (size, children int, ok bool) {
 		return 0, 0, false
 	}
 	words, creation := bigEndian(b[1:3]), 4
-	if b[0] == tagNewRef {
+	if b[0] == termfmt.TagNewRef {
 		creation = 1
 	}
 	if words > 5 {
@@ -144,41 +146,5 @@ func bigEndian(b []byte) (n int) {
 	return n
 }
 
-// Tags of the external term format, see "External Term Format" of ERTS.
-const (
-	Version = 131
-
-	tagRecord        = 67
-	tagNewFloat      = 70
-	tagBitBinary     = 77
-	tagCompressed    = 80
-	tagCacheRef      = 82
-	tagNewPid        = 88
-	tagNewPort       = 89
-	tagNewerRef      = 90
-	tagSmallInt      = 97
-	tagInt           = 98
-	tagFloat         = 99
-	tagAtomLatin1    = 100
-	tagRef           = 101
-	tagPort          = 102
-	tagPid           = 103
-	tagSmallTuple    = 104
-	tagLargeTuple    = 105
-	tagNil           = 106
-	tagString        = 107
-	tagList          = 108
-	tagBinary        = 109
-	tagSmallBig      = 110
-	tagLargeBig      = 111
-	tagNewFun        = 112
-	tagExport        = 113
-	tagNewRef        = 114
-	tagSmallAtomL1   = 115
-	tagMap           = 116
-	tagOldFun        = 117
-	tagAtomUTF8      = 118
-	tagSmallAtomUTF8 = 119
-	tagV4Port        = 120
-	tagLocal         = 121
-)
+// Version is the byte that precedes an encoded term.
+const Version = termfmt.TagVersion
