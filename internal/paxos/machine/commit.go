@@ -6,32 +6,32 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Commits holds back the outputs of a replica's steps until their writes are durable. Every
-// step goes through it in turn, so that outputs only report durable state: a step that
-// changed nothing may report what an earlier one changed. If that cannot be, because no write for
-// the keys of its slot is on its way, it does not wait.
+// Commits implements group commit. It holds back the outputs of a replica's steps until their writes are durable.
+// Steps that arrive during a write are written together as the next batch.
 //
-// While writes are in progress, further steps gather and are then written together.
+// Every step passes through Commits in order, because a step that writes nothing may still report the change of an
+// earlier step. Such a step is not delayed if no write is pending for its hash slot.
 type Commits struct {
+	// held are the outputs that wait for a write, oldest first.
 	held []paxos.Output
-	// writing is how many of the held steps are being written.
+	// writing is the number of held steps in the batch that is being written.
 	writing int
-	// weight is the weight of all held steps.
+	// weight is the approximate size of the held steps, in bytes.
 	weight int
-	// released is how many steps were let go. last is which step was the last to write something in a
-	// slot and, at Slots, something else.
+	// released is the number of held steps that have been released so far. lastWrite is the sequence number of the
+	// last held step for each hash slot and, at index Slots, of the last one with a write that belongs to no slot.
 	released  uint64
 	lastWrite [paxos.Slots + 1]uint64
 }
 
-// Durable says whether all that was written in a slot is durable; for Slots, all that was written.
+// Durable reports whether all writes that affect a hash slot are durable. For Slots it covers all writes.
 func (c *Commits) Durable(slot int) bool {
 	return len(c.held) == 0 || slot != paxos.Slots && max(c.lastWrite[slot], c.lastWrite[paxos.Slots]) <= c.released
 }
 
-// Add takes the output of a step about a slot, or about anything if that is Slots, and returns
-// whether to carry it out now. If not, it is kept for End, and out is empty. Only watches always
-// have to be carried out now, because no other node learns of them.
+// Add takes the output of a step and reports whether the caller may carry it out now. slot is the hash slot of the
+// step, or Slots if it is not limited to one. A held output is returned later by End, and out keeps only its
+// monitor changes: no other node sees them, so they never wait.
 func (c *Commits) Add(slot int, out *paxos.Output) bool {
 	if len(out.Writes) == 0 && c.Durable(slot) {
 		return true
@@ -39,7 +39,7 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 	held := *out
 	held.Watches = nil
 	c.held = append(c.held, held)
-	if slot != paxos.Slots { // later answers about it do not overtake this one
+	if slot != paxos.Slots { // later replies for the slot must not overtake this one
 		c.lastWrite[slot] = c.released + uint64(len(c.held))
 	}
 	for i := range held.Writes {
@@ -50,8 +50,8 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 	return false
 }
 
-// Begin returns the writes that have to be made durable now, all or none of them. It
-// returns nil if there are none, or if writes are already in progress.
+// Begin returns the next batch of writes, which the caller must make durable atomically. It returns nil if nothing
+// is pending or a batch is in progress.
 func (c *Commits) Begin() []paxos.Write {
 	if c.writing > 0 {
 		return nil
@@ -64,8 +64,7 @@ func (c *Commits) Begin() []paxos.Write {
 	return ws
 }
 
-// End records that the writes of Begin are durable, and returns what has to be carried
-// out now, in order.
+// End records that the batch from Begin is durable, and returns the outputs that may be carried out now, in order.
 func (c *Commits) End() []paxos.Output {
 	n := c.writing
 	for n < len(c.held) && len(c.held[n].Writes) == 0 {
@@ -79,7 +78,7 @@ func (c *Commits) End() []paxos.Output {
 	return out
 }
 
-// slotOfWrite is the one whose keys the write is about, or Slots.
+// slotOfWrite returns the hash slot that a write affects, or Slots if it is not limited to one.
 func slotOfWrite(w *paxos.Write) int {
 	switch w.Kind {
 	case paxos.WritePromise, paxos.WriteRecord, paxos.WriteDrop:

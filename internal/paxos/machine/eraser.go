@@ -8,46 +8,52 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// eraser erases what has lost a tie. That can be very many entries at once, when a node ends.
-// So only some are erased at a time, and each is looked up when its turn comes.
+// eraser schedules the erasure of entries whose ties are suspect or gone. One node failure can affect very many
+// entries, so it limits the number of concurrent erasures and looks up each entry only when its turn comes.
 //
-// One node begins, so that others do not get in its way: the one on which the process ran, or
-// else the primary of the key. The others look again later.
+// To avoid dueling proposers, one node starts each erasure: the member on which the tied process ran, or else the
+// key's coordinator. The other members check the entry again after a delay.
 type eraser struct {
+	// ready are the batches to process now, and deferred are those that wait for their recheck.
 	ready, deferred containers.Queue[*erasureBatch]
-	// delegated is how many entries are left to other nodes. The first anew of later are to be looked at
-	// again as if for the first time, because a node was lost.
+	// delegated is the number of deferred entries that other nodes should erase. The first reassign batches of
+	// deferred are processed again at once as a first pass, because a peer disconnected and its share needs a new
+	// coordinator.
 	delegated, reassign int
-	// examined is how many entries were looked up since the last input.
+	// examined counts the entries and batches examined during the current input.
 	examined int
-	// lastRemoteErasure is when another node last erased something, and met when anybody last put
-	// something.
+	// lastRemoteErasure and lastPut are the monotonic times at which this node last learned of a tombstone from
+	// another proposer, and of a live entry from any proposer.
 	lastRemoteErasure, lastPut int64
 }
 
-// erasureBatch are entries that have lost the same tie.
+// erasureBatch has the entries of one tie that is suspect or gone.
 type erasureBatch struct {
 	acceptor.Erasure
-	// next is the place of the next one; left is how many are left to other nodes.
+	// next is the index of the next key. delegated is the number of keys left to other nodes or to a local
+	// candidate.
 	next, delegated int
-	// recheck says that this is the second look, which was due at a time.
+	// recheck marks the second pass, in which this node erases whatever remains. due is its monotonic start time.
 	recheck bool
 	due     int64
 }
 
 const (
-	// maxErasures is how many erasures run at once. They take time from whoever puts
-	// something meanwhile, so then only erasingBeside do. With a disk more of them cost the same time,
-	// because most wait for a sync, which they share: then it is erasingOnDisk.
-	maxErasures, maxErasuresDuringPuts, maxPersistentErasuresDuringPuts = 512, 32, 96
-	// recentPutWindow is how long, in milliseconds, a put counts.
+	// maxErasures is the number of concurrent erasures while there are no puts.
+	maxErasures = 512
+	// maxErasuresDuringPuts is the lower limit that keeps erasures from delaying concurrent puts.
+	maxErasuresDuringPuts = 32
+	// maxPersistentErasuresDuringPuts is that limit on a persistent node. It is higher because erasures mostly
+	// wait for a sync, which they share.
+	maxPersistentErasuresDuringPuts = 96
+	// recentPutWindow is how long the lower limits apply after a put, in milliseconds.
 	recentPutWindow = 20
-	// maxExaminedPerInput bounds how long a step takes that finds the work done, or that decides again who does
-	// it: a million processes may have ended with their node.
+	// maxExaminedPerInput bounds the time that one input spends on entries that are already erased or are
+	// delegated. A million processes may have exited with their node.
 	maxExaminedPerInput = 1024
 )
 
-// erasureLimit is how many erasures may run.
+// erasureLimit returns the current limit of concurrent erasures.
 func (n *Node) erasureLimit() int {
 	switch {
 	case n.eraser.lastPut == 0 || n.clock.monotonic-n.eraser.lastPut >= recentPutWindow:
@@ -58,12 +64,12 @@ func (n *Node) erasureLimit() int {
 	return maxErasuresDuringPuts + n.Active()
 }
 
-// mayErase says whether an erasure is waiting and may begin.
+// mayErase reports whether an erasure is queued and may start.
 func (n *Node) mayErase() bool {
 	return !n.eraser.ready.Empty() && n.proposer.MayErase(n.erasureLimit())
 }
 
-// eraseNext begins the next erasure, and returns false if none can begin now.
+// eraseNext starts the next erasure, and reports false if none can start now.
 func (n *Node) eraseNext(out *paxos.Output) bool {
 	for _, e := range n.Acceptor.TakeErasures() {
 		n.eraser.ready.Push(&erasureBatch{Erasure: e})
@@ -78,14 +84,14 @@ func (n *Node) eraseNext(out *paxos.Output) bool {
 		key := l.Keys[l.next]
 		l.next++
 		x.examined++
-		if !l.recheck && !n.startsErasure(&l.Erasure, key) { // before its record is looked up, which takes longer
+		if !l.recheck && !n.startsErasure(&l.Erasure, key) { // before the record lookup, which is slower
 			l.delegated++
 			continue
 		}
 		e := n.Acceptor.Entry(key)
 		switch {
-		case !e.Live() || !slices.Contains(e.Ties, l.Tie): // it is done
-		case l.Tie.Kind != paxos.TieTime && n.Acceptor.TieState(n.clock.now, l.Tie) == paxos.Holds: // it is back
+		case !e.Live() || !slices.Contains(e.Ties, l.Tie): // already erased or replaced
+		case l.Tie.Kind != paxos.TieTime && n.Acceptor.TieState(n.clock.now, l.Tie) == paxos.Holds: // the suspicion has ended
 		case !l.recheck && l.Tie.Kind != paxos.TieTime && n.hasCandidate(key):
 			l.delegated++
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnErasureVote(key, e.Rev, w) }, out)
@@ -98,7 +104,8 @@ func (n *Node) eraseNext(out *paxos.Output) bool {
 	return false
 }
 
-// startsErasure says whether this node is the one that begins to erase an entry.
+// startsErasure reports whether this node is the first to erase an entry: the member on which the process ran, or
+// else the key's coordinator.
 func (n *Node) startsErasure(e *acceptor.Erasure, key paxos.Key) bool {
 	if e.Gone && e.Tie.Kind == paxos.TiePID && n.proposer.IsUp(e.Tie.Node) {
 		return e.Tie.Node == n.self.Name
@@ -106,7 +113,7 @@ func (n *Node) startsErasure(e *acceptor.Erasure, key paxos.Key) bool {
 	return n.proposer.IsCoordinator(key)
 }
 
-// scheduleRecheck ends a look at entries, and plans the second one if there is to be one.
+// scheduleRecheck finishes a pass over a batch, and schedules a second pass if one is needed.
 func (n *Node) scheduleRecheck(l *erasureBatch) {
 	if l.End(l.recheck, l.delegated) {
 		return
@@ -117,8 +124,8 @@ func (n *Node) scheduleRecheck(l *erasureBatch) {
 	n.eraser.delegated += l.delegated
 }
 
-// recheckErasures takes up what other nodes should have erased by now, and what was left to one that is
-// lost.
+// recheckErasures requeues the deferred batches that other nodes should have erased by now, or that have to be
+// reassigned because a peer disconnected.
 func (n *Node) recheckErasures() {
 	x := &n.eraser
 	for budget := maxExaminedPerInput; budget > 0 && !x.deferred.Empty() && n.recheckDue() <= n.clock.monotonic; budget-- {
@@ -131,8 +138,8 @@ func (n *Node) recheckErasures() {
 	}
 }
 
-// recheckDue is when the first of later is due. While others erase something, they may be busy
-// with all that this node has left to them, for up to a millisecond each.
+// recheckDue returns the monotonic time at which the first deferred batch is due. While other nodes are erasing,
+// they may still be working through the delegated entries, so they get up to 1 ms more for each.
 func (n *Node) recheckDue() int64 {
 	x := &n.eraser
 	if x.reassign > 0 {
@@ -142,7 +149,7 @@ func (n *Node) recheckDue() int64 {
 	return max(due, min(x.lastRemoteErasure+n.timing.Delays.Erase, due+int64(x.delegated)))
 }
 
-// runBackground does what is due of the work without callers.
+// runBackground runs the erasure rechecks and tombstone collections that are due.
 func (n *Node) runBackground(out *paxos.Output) {
 	n.recheckErasures()
 	if n.proposer.NextCollect() <= n.clock.monotonic {
@@ -151,10 +158,10 @@ func (n *Node) runBackground(out *paxos.Output) {
 	n.drain(out)
 }
 
-// backgroundDue is when it has something to do.
+// backgroundDue returns the monotonic time at which runBackground next has work.
 func (n *Node) backgroundDue() int64 {
 	at := int64(1<<63 - 1)
-	if n.mayErase() { // there was not time for all in one step
+	if n.mayErase() { // the last input reached maxExaminedPerInput
 		return 0
 	}
 	if !n.eraser.deferred.Empty() {
@@ -163,8 +170,8 @@ func (n *Node) backgroundDue() int64 {
 	return min(at, n.proposer.NextCollect())
 }
 
-// readNext begins to read the next key whose entry this node does not hold, although others are tied
-// to it. It returns false if there is none, or none can begin now.
+// readNext starts a read of the next key that local entries are tied to but whose entry this node does not store.
+// It reports false if there is none, or if no read can start now.
 func (n *Node) readNext(out *paxos.Output) bool {
 	if !n.proposer.MayReadTie() {
 		return false

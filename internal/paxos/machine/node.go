@@ -9,62 +9,60 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/proposer"
 )
 
-// Node is one node of the protocol as one state machine: its member, its acceptor and its
-// proposer. Messages, requests, the time, and observations of other nodes and of processes
-// go in. Messages for other nodes, results, writes and ties to watch come out. Messages
-// between the parts, retries and timers stay inside.
+// Node is the protocol state machine of one node: its membership, acceptor and proposer. Its inputs are messages,
+// requests, the time, and the status of peers and processes. Its outputs are messages to other nodes, results,
+// writes and monitor changes. Messages between the components, retries and timers are handled internally.
 //
-// now is the time of day in milliseconds since 1970 UTC, which may jump. The same inputs in
-// the same order give the same outputs.
+// The parameter now is the wall clock in milliseconds since 1970 UTC, which may jump. The same inputs in the same
+// order produce the same outputs. A Node is not safe for concurrent use.
 type Node struct {
 	*Replica
 	proposer *proposer.Proposer
 	counter  paxos.Counter
 	timing   paxos.Timing
 	random   uint64
-	// persistent says that the replica's outputs wait until its writes are durable.
+	// persistent reports whether the replica's outputs wait until its writes are durable.
 	persistent bool
 	commits    Commits
 	stall      stall
-	// reserving is what will be reserved once the present write is durable.
+	// reserving is the ballot reservation that takes effect when the current batch is durable.
 	reserving uint64
 	clock     clock
-	// clocks are those of the members, as of the last Tick.
+	// clocks are the clock offsets of the members, as of the last Tick.
 	clocks Clocks
-	// Trace, if set, gets the output of each part when it is carried out. It is for
-	// checks and for debugging.
+	// Trace, if set, receives the output of each component when it is released. It is for checkers and debugging.
 	Trace func(*paxos.Output)
-	// lastMemberTick is when the member last got the time.
+	// lastMemberTick is the monotonic time of the last Member.Tick, and idle is the result of Member.Idle since
+	// then.
 	lastMemberTick int64
 	idle           bool
-	// timers holds the armed timers.
+	// timers are the proposer's armed timers, earliest first.
 	timers containers.Heap[armedTimer, *armedTimer]
 
-	// scratch is the output of a part that may have to wait until its writes are durable.
+	// scratch receives the output of a replica step, which may have to wait until its writes are durable.
 	scratch paxos.Output
-	// local and learned are what the parts put out for this node itself: messages that
-	// wait for their turn, and how many of out.Learned have been handled.
-	local   containers.Queue[paxos.Envelope]
-	eraser  eraser
+	// local queues the messages that the components have sent to this node.
+	local  containers.Queue[paxos.Envelope]
+	eraser eraser
+	// learned is the number of items of out.Learned that have been handled.
 	learned int
+	// adopted is set while the other components have not been given the member's new configuration.
 	adopted bool
-	// observer may be nil. missed is how many of out.Missed it has heard of.
+	// observer may be nil. missed is the number of items of out.Missed that were passed to it.
 	observer Observer
 	missed   int
-	// hasQuorum says that enough members that may vote are connected, and that this node is one
-	// of them.
+	// hasQuorum reports whether this node is a voting member and reaches a quorum, directly or through relays.
 	hasQuorum bool
-	// voters are the names of the connected members that vote.
+	// voters are the names of the connected voting members.
 	voters []string
 }
 
-// NewNode starts a fresh node. size is the wanted size of the cluster; seed must be
-// random.
+// NewNode returns an uninitialized node. size is the size of a cluster that it bootstraps. seed must be random.
 func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Node {
 	t.Delays, t.Suspicion = cmp.Or(t.Delays, paxos.DefaultTiming.Delays), cmp.Or(t.Suspicion, paxos.MaxSuspicion)
 	t.Stall = cmp.Or(t.Stall, paxos.DefaultTiming.Stall)
 	n := &Node{Replica: NewReplica(self, creation, size, seed, t), timing: t, random: seed,
-		lastMemberTick: -t.HelloInterval} // so the member gets the first Tick
+		lastMemberTick: -t.HelloInterval} // so that the first Tick runs Member.Tick
 	n.startProposer(self)
 	n.Acceptor.ShareCounter(&n.counter)
 	n.Acceptor.SetSuspicion(t.Suspicion)
@@ -72,11 +70,11 @@ func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.
 	return n
 }
 
-// EnablePersistence makes all messages of the replica wait until the writes that they depend on are
-// durable: see Writes.
+// EnablePersistence makes all messages of the replica wait until the writes that they depend on are durable. See
+// Writes.
 func (n *Node) EnablePersistence() { n.persistent = true }
 
-// Continue begins another life of the identity whose writes were loaded: see Replica.
+// Continue starts the incarnation id of the member whose state was loaded. See Replica.Continue.
 func (n *Node) Continue(now int64, id paxos.NodeID, out *paxos.Output) {
 	n.begin(now, out)
 	n.runReplica(out, func(w *paxos.Output) { n.Replica.Continue(id.Incarnation, w) })
@@ -85,13 +83,13 @@ func (n *Node) Continue(now int64, id paxos.NodeID, out *paxos.Output) {
 	n.drain(out)
 }
 
-// startProposer gives the node a proposer for a life.
+// startProposer creates the proposer for an incarnation.
 func (n *Node) startProposer(id paxos.NodeID) {
 	n.proposer = proposer.NewProposer(id, &n.counter)
 	n.proposer.Join(localAcceptor{n}, n.timing)
 	n.proposer.SetTime(n.clock.now, n.clock.monotonic)
-	// Without a quorum an ordinary round ends before anything is proposed, so the caller
-	// gets a definite answer.
+	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes anything, so the caller
+	// gets a definite result.
 	n.proposer.PutFast(func(r *paxos.Request) bool {
 		if n.stall.active { // a fast put waits for the local acceptor
 			return false
@@ -100,21 +98,20 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	})
 }
 
-// ProposerID is the identity of this start of the node, which its proposer uses.
+// ProposerID returns the identity of this incarnation, which the proposer uses in ballots and messages.
 func (n *Node) ProposerID() paxos.NodeID { return n.proposer.ID() }
 
-// RoundTrip is how many microseconds a member takes to answer this node; 0 if that was not
-// measured.
+// RoundTrip returns the estimated round-trip time to a member in microseconds, or 0 if it has not been measured.
 func (n *Node) RoundTrip(member string) int64 { return n.proposer.RoundTrip(member) }
 
-// Active is the number of callers' operations, except those that wait behind another one
-// on their key.
+// Active returns the number of running client operations. Those queued behind another one on their key do not
+// count.
 func (n *Node) Active() int { return n.proposer.Active() }
 
-// Erasing is the number of running erasures.
+// Erasing returns the number of running erasures.
 func (n *Node) Erasing() int { return n.proposer.Erasing() }
 
-// Start begins an operation. Its id must be below 1<<63 and not in use.
+// Start starts an operation. id must be below 1<<63 and not in use.
 func (n *Node) Start(now int64, id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	n.begin(now, out)
 	if e := n.Acceptor.Final(r.Key); e != nil && len(r.Sent) == 0 && (r.Kind == paxos.Put || r.Kind == paxos.Get) {
@@ -125,17 +122,16 @@ func (n *Node) Start(now int64, id paxos.OpID, r paxos.Request, out *paxos.Outpu
 	n.drain(out)
 }
 
-// Cancel ends an operation without a result, and returns whether it may still take
-// effect.
+// Cancel aborts an operation without a result, and reports whether it may still take effect.
 func (n *Node) Cancel(now int64, id paxos.OpID, out *paxos.Output) (sent bool) {
 	n.stepVolatile(now, out, func(w *paxos.Output) { sent = n.proposer.Cancel(id, w) })
 	return sent
 }
 
-// Sent says whether an operation may take effect even if nobody gets its result.
+// Sent reports whether an operation has sent its change, so that it may take effect even if it is canceled.
 func (n *Node) Sent(id paxos.OpID) bool { return n.proposer.Sent(id) }
 
-// Step handles a message of another node.
+// Step handles a message from another node.
 func (n *Node) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	n.begin(now, out)
 	n.proposer.RecordArrival(&env, !n.Member.Relays().Has(env.From.Name))
@@ -143,8 +139,8 @@ func (n *Node) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	n.drain(out)
 }
 
-// PeerUp records that a node is connected. creation is that of the node from the
-// handshake, or 0 if the handshake does not have it.
+// PeerUp records a new connection. creation is the peer's creation from the handshake, or 0 if the handshake has
+// none.
 func (n *Node) PeerUp(now int64, name string, creation uint32, out *paxos.Output) {
 	n.stepMembership(now, out, func(w *paxos.Output) {
 		n.Member.PeerUp(name, w)
@@ -154,12 +150,12 @@ func (n *Node) PeerUp(now int64, name string, creation uint32, out *paxos.Output
 	})
 }
 
-// SetUnconnected records what the network knows about the nodes that are not connected: see Member.
+// SetUnconnected records the status of the configured peers that are not connected. See membership.Unconnected.
 func (n *Node) SetUnconnected(now int64, a membership.Unconnected, out *paxos.Output) {
 	n.stepMembership(now, out, func(w *paxos.Output) { n.Member.SetUnconnected(a, w) })
 }
 
-// PeerDown records that the connection to a node is lost.
+// PeerDown records that the connection to a peer is lost.
 func (n *Node) PeerDown(now int64, name string, out *paxos.Output) {
 	n.eraser.reassign = n.eraser.deferred.Len()
 	n.stepMembership(now, out, func(w *paxos.Output) { n.Replica.PeerDown(now, name, w) })
@@ -169,7 +165,7 @@ func (n *Node) PeerDown(now int64, name string, out *paxos.Output) {
 	n.runBackground(out)
 }
 
-// Gone records that ties ended for good.
+// Gone records that ties are permanently gone, for example because their processes have exited.
 func (n *Node) Gone(now int64, gs []paxos.Tie, out *paxos.Output) {
 	n.begin(now, out)
 	for _, g := range gs {
@@ -178,33 +174,33 @@ func (n *Node) Gone(now int64, gs []paxos.Tie, out *paxos.Output) {
 	n.drain(out)
 }
 
-// Observe has a tie observed at once that was left to another member.
+// Observe starts to monitor a process locally, if its monitoring was delegated to another member.
 func (n *Node) Observe(now int64, g paxos.Tie, out *paxos.Output) {
 	n.stepVolatile(now, out, func(w *paxos.Output) { n.Acceptor.StartMonitor(g, w) })
 }
 
-// Sweep repairs what was lost: it looks for entries that are down among some of the ties,
-// and returns whether others are left.
+// Sweep scans some of the ties for erasable entries that were overlooked, and reports whether ties remain to be
+// scanned.
 func (n *Node) Sweep(now int64, out *paxos.Output) (more bool) {
 	n.stepVolatile(now, out, func(w *paxos.Output) { more = n.Acceptor.Sweep(now, w) })
 	return more
 }
 
-// CollectHeld collects tombstones that this node still holds, up to most at a time. While
-// many are under way, it leaves those of other primaries to them.
+// CollectHeld starts to collect tombstones that this node still stores, up to limit at a time. While many
+// collections are in flight, it only adds keys of which it is the coordinator.
 func (n *Node) CollectHeld(now int64, limit int, out *paxos.Output) {
 	n.Acceptor.NextSweep()
 	n.stepVolatile(now, out, func(w *paxos.Output) { n.proposer.CollectHeld(limit, n.Acceptor.Tombstones, w) })
 }
 
-// Resize asks for a size: see Member.
+// Resize requests a cluster size. See membership.Member.Resize.
 func (n *Node) Resize(now int64, size int, out *paxos.Output) (number uint64) {
 	n.stepMembership(now, out, func(w *paxos.Output) { number = n.Member.Resize(size, w) })
 	return number
 }
 
-// Writes returns what has to be made durable now, all or none of it. It returns nil if
-// there is nothing, or if a write is in progress. Call Written once it is durable.
+// Writes returns the next batch of writes, which the caller must make durable atomically and then report with
+// Written. It returns nil if nothing is pending or a batch is in progress.
 func (n *Node) Writes() []paxos.Write {
 	ws := n.commits.Begin()
 	if ws != nil {
@@ -213,11 +209,10 @@ func (n *Node) Writes() []paxos.Write {
 	return ws
 }
 
-// Backlog is about how many bytes wait to be written, including the outputs that depend
-// on them.
+// Backlog returns the approximate size in bytes of the pending writes and of the outputs that wait for them.
 func (n *Node) Backlog() int { return n.commits.weight }
 
-// Written records that the result of Writes is durable.
+// Written records that the batch from Writes is durable, and releases the outputs that waited for it.
 func (n *Node) Written(now int64, out *paxos.Output) {
 	n.begin(now, out)
 	n.stall = stall{since: n.clock.monotonic}
@@ -229,7 +224,7 @@ func (n *Node) Written(now int64, out *paxos.Output) {
 	n.drain(out)
 }
 
-// begin begins an input.
+// begin advances the clock and resets the per-input counters. Every input calls it first.
 func (n *Node) begin(now int64, out *paxos.Output) {
 	n.clock.tick(now)
 	n.eraser.examined = 0
@@ -237,8 +232,8 @@ func (n *Node) begin(now int64, out *paxos.Output) {
 	n.proposer.SetTime(now, n.clock.monotonic)
 }
 
-// refreshVoters tells the other parts which members are connected and vote. Call it when that may have
-// changed.
+// refreshVoters passes the connected voting members to the acceptor and the proposer. Call it whenever they may
+// have changed.
 func (n *Node) refreshVoters() {
 	n.voters = n.Member.Voters(n.voters[:0])
 	n.Acceptor.SetVoters(n.voters)
@@ -250,27 +245,29 @@ func (n *Node) refreshVoters() {
 	n.hasQuorum = n.Member.Voting() && n.Member.Serves()
 }
 
-// stepMembership runs a step of the replica, and everything that follows from it.
+// stepMembership handles an input that may change the membership or the connections. It runs f as a replica step,
+// refreshes the voters and drains the resulting local work.
 func (n *Node) stepMembership(now int64, out *paxos.Output, f func(*paxos.Output)) {
 	n.begin(now, out)
 	n.runReplica(out, f)
 	n.idle = false
-	n.refreshVoters() // before erasures: a primary that is gone does none
+	n.refreshVoters() // before erasures, so that none is delegated to a disconnected coordinator
 	n.drain(out)
 }
 
-// stepVolatile runs a step after which nothing has to be written, and everything that follows from it.
+// stepVolatile handles an input that writes nothing. It runs f and drains the resulting local work.
 func (n *Node) stepVolatile(now int64, out *paxos.Output, f func(*paxos.Output)) {
 	n.begin(now, out)
 	n.runVolatile(out, f)
 	n.drain(out)
 }
 
-// runReplica runs a step of the replica. Its messages leave only once its writes are
-// durable, even those to this node's own proposer: a vote that counts must be on disk.
+// runReplica runs a step of the replica. On a persistent node its messages are released only when its writes are
+// durable, even those to the local proposer, because a vote must be on disk before it counts.
 func (n *Node) runReplica(out *paxos.Output, f func(*paxos.Output)) { n.runReplicaForKey("", out, f) }
 
-// runReplicaForKey is replica for a step that is only about one key. It does not wait for writes about others.
+// runReplicaForKey is runReplica for a step that concerns one key, and does not wait for writes to other hash
+// slots. An empty key means that the step may depend on any write.
 func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.Output)) {
 	if !n.persistent {
 		n.runVolatile(out, f)
@@ -294,7 +291,7 @@ func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.
 	}
 }
 
-// runVolatile runs a step of the proposer. Its messages do not depend on writes.
+// runVolatile runs a step whose output does not wait for the disk, such as one of the proposer or the observer.
 func (n *Node) runVolatile(out *paxos.Output, f func(*paxos.Output)) {
 	sent, adopted := len(out.Messages), out.Adopted
 	out.Adopted = nil
@@ -313,7 +310,7 @@ func (n *Node) runVolatile(out *paxos.Output, f func(*paxos.Output)) {
 	}
 }
 
-// release puts out what was held back.
+// release appends the held output w to out.
 func (n *Node) release(w, out *paxos.Output) {
 	n.runVolatile(out, func(out *paxos.Output) {
 		out.Messages = append(out.Messages, w.Messages...)
@@ -327,8 +324,8 @@ func (n *Node) release(w, out *paxos.Output) {
 	})
 }
 
-// extractLocal removes from the output of a part what is for this node, and keeps it for settle. kept is
-// how many messages were there before.
+// extractLocal moves messages for this node from out to the local queue, and arms the timers in out. It starts at
+// the message with index kept.
 func (n *Node) extractLocal(kept int, out *paxos.Output) {
 	for i := kept; i < len(out.Messages); i++ {
 		e := &out.Messages[i]
@@ -351,8 +348,8 @@ func (n *Node) extractLocal(kept int, out *paxos.Output) {
 	out.Timers = out.Timers[:0]
 }
 
-// drain continues until nothing is left to do on this node. A new configuration comes
-// first, because messages that belong to it wait for it.
+// drain processes local work until none is left. A new configuration comes first, because queued messages may
+// belong to its epoch.
 func (n *Node) drain(out *paxos.Output) {
 	for {
 		switch {
@@ -380,7 +377,7 @@ func (n *Node) drain(out *paxos.Output) {
 	}
 }
 
-// handle gives a message to the part that it is for.
+// handle dispatches a message to the observer, the proposer or the replica.
 func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 	if n.routeToObserver(env, out) {
 		return
@@ -392,7 +389,7 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 		n.runVolatile(out, func(w *paxos.Output) { n.proposer.Step(*env, w) })
 		return
 	}
-	if m, ok := env.Body.(paxos.Progress); ok { // one for each commit of each member: it must not wait for writes
+	if m, ok := env.Body.(paxos.Progress); ok { // sent for every batch of every member, so it must not wait for writes
 		n.Member.OnProgress(env, m)
 		return
 	}
@@ -402,11 +399,11 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 		return
 	}
 	switch env.Body.(type) {
-	case paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen: // about a key, not about the members
+	case paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen: // one key; the voters cannot change
 		n.runReplicaForKey(key, out, step)
 		n.notifyCandidates(key, out)
 		return
-	case paxos.InventoryRequest: // about keys
+	case paxos.InventoryRequest: // many keys; the voters cannot change
 		n.runReplica(out, step)
 		return
 	case paxos.Hello:
@@ -416,7 +413,7 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 	n.refreshVoters()
 }
 
-// learn tells the parts about an entry that was chosen.
+// learn passes a chosen entry to the acceptor, the proposer and the observer.
 func (n *Node) learn(l paxos.Learned, out *paxos.Output) {
 	if !l.Collected && n.Acceptor.RecordChosen(l.Key) {
 		n.runReplica(out, func(w *paxos.Output) { n.Acceptor.Notify(n.Member.Config(), l.Key, w) })

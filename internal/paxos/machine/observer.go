@@ -2,44 +2,48 @@ package machine
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Observer is the part of a node that tells those who watch keys what becomes of them: package watch
-// has it. Like the other parts it has neither clock nor goroutine, and puts out what is to be done.
+// Observer is the component of a Node that serves watches and holders; package watch implements it. Like the other
+// components it has no goroutine, and appends its effects to an Output.
 type Observer interface {
-	// OnLearned reports an entry that was chosen.
+	// OnLearned reports a chosen entry.
 	OnLearned(paxos.Learned, *paxos.Output)
-	// OnMissed reports that something was chosen that this node has not got.
+	// OnMissed reports that an entry was chosen that this node does not store.
 	OnMissed(paxos.Chosen, *paxos.Output)
-	// OnMessage gets the messages that belong to no operation: replies of members, and paxos.Confirm.
+	// OnMessage receives the messages that belong to no operation: Inventory, Confirm, Confirmed, and Inspected
+	// without a key.
 	OnMessage(*paxos.Envelope, *paxos.Output)
-	// OnAdopted says that the node has another configuration.
+	// OnAdopted reports that the node has adopted a new configuration.
 	OnAdopted(*paxos.Output)
-	// OnPeerDown says that the connection to a node is lost.
+	// OnPeerDown reports that the connection to a node is lost.
 	OnPeerDown(name string, out *paxos.Output)
-	// HasCandidate says whether anybody on this node wants to put a key as soon as its entry ends, and Fades tells
-	// them that it begins to end.
+	// HasCandidate reports whether a local client waits to put a key as soon as its entry is erased.
 	HasCandidate(paxos.Key) bool
+	// OnErasureVote notifies the candidates for a key that the erasure of the entry with this rev has started, or
+	// that they should replace it.
 	OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output)
-	// Tick does what is due, and Due is when that is by Steady.
+	// Tick runs the work that is due.
 	Tick(*paxos.Output)
+	// Due returns when Tick next has work, on the clock of Node.Monotonic.
 	Due() int64
 }
 
-// SetObserver gives the node an observer, before anything else.
+// SetObserver sets the observer. Call it before the first input.
 func (n *Node) SetObserver(o Observer) { n.observer = o }
 
-// Watch runs a step of the observer: whatever concerns those who watch.
+// Watch runs f, a call of the observer's methods, as an input of the node.
 func (n *Node) Watch(now int64, out *paxos.Output, f func(*paxos.Output)) {
 	n.stepVolatile(now, out, f)
 }
 
-// Monotonic is a time in milliseconds that never jumps: it goes by the inputs of the node.
+// Monotonic returns the node's monotonic time in milliseconds. It advances only with inputs.
 func (n *Node) Monotonic() int64 { return n.clock.monotonic }
 
-// Listing is the first Round of questions that no part of the node asks, such as those of
-// listings. Whoever drives the node asks them, and takes the answers out of the node's messages: see ForCaller.
+// Listing is the lowest Round reserved for requests that the driver sends itself, such as those of key listings.
+// The driver takes their replies from the output messages: see ForCaller.
 const Listing = 1 << 63
 
-// ForCaller says whether a message answers a question with a Round from Listing on.
+// ForCaller reports whether a message is a reply to a request of the driver, that is, whether its Round is at least
+// Listing.
 func ForCaller(b paxos.Body) bool {
 	switch m := b.(type) {
 	case paxos.Inventory:
@@ -50,7 +54,8 @@ func ForCaller(b paxos.Body) bool {
 	return false
 }
 
-// routeToObserver gives the observer what it waits for, and says whether this was for it.
+// routeToObserver reports whether a message is of a type that the observer handles, and passes it on unless it is a
+// reply to an earlier incarnation.
 func (n *Node) routeToObserver(env *paxos.Envelope, out *paxos.Output) bool {
 	forMember := false
 	switch m := env.Body.(type) {
@@ -58,37 +63,37 @@ func (n *Node) routeToObserver(env *paxos.Envelope, out *paxos.Output) bool {
 	case paxos.Confirm:
 		forMember = true
 	case paxos.Inspected:
-		if m.Key != "" { // an operation has asked about the ties of an entry
+		if m.Key != "" { // the reply to an operation's request about the ties of an entry
 			return false
 		}
 	default:
 		return false
 	}
 	if n.observer != nil && (forMember || env.To == n.ProposerID()) {
-		e := *env // or the memory of every message would come from the heap
+		e := *env // a copy, so that env does not escape to the heap for every message
 		n.runVolatile(out, func(w *paxos.Output) { n.observer.OnMessage(&e, w) })
 	}
 	return true
 }
 
-// notifyObserver tells the observer what this node has learned, or missed.
+// notifyObserver calls f with the observer, if there is one.
 func (n *Node) notifyObserver(f func(Observer, *paxos.Output), out *paxos.Output) {
 	if n.observer != nil {
 		n.runVolatile(out, func(w *paxos.Output) { f(n.observer, w) })
 	}
 }
 
-// A candidate is somebody on this node who wants to put a key as soon as its entry ends. He need not
-// wait until an erasure has ended, but begins when this member hears of it. His put then follows the
-// tombstone on its way. Where this node would begin the erasure, he puts in its place. The entry may still
-// stay, if nobody finishes that.
+// A candidate is a local client that waits to put a key as soon as its entry is erased. It does not wait until the
+// tombstone is chosen: it is notified when this member accepts the tombstone, so its put follows directly. Where
+// this node would start the erasure, the candidate's put replaces the entry instead. The entry may survive if no
+// proposer completes the round.
 
-// hasCandidate says whether there are candidates for a key.
+// hasCandidate reports whether a key has a local candidate.
 func (n *Node) hasCandidate(key paxos.Key) bool {
 	return n.observer != nil && n.observer.HasCandidate(key)
 }
 
-// notifyCandidates tells the candidates if this member has voted to erase the entry.
+// notifyCandidates notifies the candidates for a key if this member has accepted a tombstone for it.
 func (n *Node) notifyCandidates(key paxos.Key, out *paxos.Output) {
 	if !n.hasCandidate(key) {
 		return
@@ -98,8 +103,8 @@ func (n *Node) notifyCandidates(key paxos.Key, out *paxos.Output) {
 	}
 }
 
-// PendingErasure is the rev of the entry that this member has voted to erase; zero if there is none, or if a put
-// would not go by what this member holds.
+// PendingErasure returns the rev of the entry whose tombstone this member has accepted. It returns zero if there is
+// none, or if this node is not a voting member with a quorum, because a put would not use the local record then.
 func (n *Node) PendingErasure(key paxos.Key) paxos.Rev {
 	if e := n.Acceptor.Entry(key); n.hasQuorum && e != nil && e.Tombstone {
 		return e.Prev

@@ -6,17 +6,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// Replica is the part of a Node that votes: its Member and its Acceptor.
+// Replica is the voting part of a Node: its Member and its Acceptor.
 type Replica struct {
 	Member   *membership.Member
 	Acceptor *acceptor.Acceptor
-	// self is the member ID at the start. Only its name is certain to stay: see Member.Self.
+	// self is the member ID at startup. Only its name is constant: see Member.Self.
 	self paxos.NodeID
-	// linked are the nodes whose creation the network has reported.
+	// linked are the connected nodes whose creation is known from the handshake.
 	linked map[string]struct{}
 }
 
-// NewReplica starts a fresh node. size is the wanted size of the cluster; seed must be
+// NewReplica returns an uninitialized replica. size is the size of a cluster that it bootstraps. seed must be
 // random.
 func NewReplica(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Replica {
 	a := acceptor.NewAcceptor(self)
@@ -26,8 +26,8 @@ func NewReplica(self paxos.NodeID, creation uint32, size int, seed uint64, t pax
 		linked: make(map[string]struct{})}
 }
 
-// Step handles a message that is for this node and not for a proposer (see ForProposer).
-// now is in milliseconds since 1970 UTC.
+// Step handles a message for the member or the acceptor; see paxos.ForProposer for the others. now is in
+// milliseconds since 1970 UTC.
 func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	m := r.Member
 	if marks, ok := env.Body.(paxos.Marks); ok { // addressed to the incarnation, not to the member
@@ -35,7 +35,7 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 		return
 	}
 	if env.To.Name != r.self.Name || env.To.Incarnation != 0 && env.To != m.Self() {
-		return // for an earlier life of this node
+		return // for another node, or for an earlier member ID of this one
 	}
 	switch b := env.Body.(type) {
 	case paxos.Hello:
@@ -45,7 +45,7 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 		}
 	case paxos.InventoryRequest, paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen:
 		if !m.Admits(&env, out) || env.Epoch == 0 || !m.Voting() {
-			return // a seat gives no promise, vote or answer before its state is merged
+			return // a member does not promise, vote or reply before it has merged
 		}
 		if request, ok := b.(paxos.InventoryRequest); ok {
 			r.Acceptor.Ask(m.Config(), env.From, m.ConnectedTo(env.From.Name), request, out)
@@ -57,24 +57,22 @@ func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	}
 }
 
-// Linked records the creation that a connected node gave in the handshake of the
-// connection, even if it does not run the store. That holds until PeerDown, whatever a
-// Hello says, because a Hello of an earlier life may come late.
+// Linked records the creation from the handshake of a connected node, which need not run a store. Until PeerDown it
+// takes precedence over the creation in a Hello, because a Hello of an earlier incarnation may arrive late.
 func (r *Replica) Linked(name string, creation uint32) {
 	r.linked[name] = struct{}{}
 	r.Acceptor.NodeUp(name, creation)
 }
 
-// PeerDown records that the connection to a node is lost, and has the acceptor find what
-// is suspected because of that.
+// PeerDown records that the connection to a node is lost. The acceptor then suspects the ties to that node.
 func (r *Replica) PeerDown(now int64, name string, out *paxos.Output) {
 	r.Member.PeerDown(name, out)
 	delete(r.linked, name)
 	r.Acceptor.PeerDown(now, name, out)
 }
 
-// Load applies one write of an earlier life. A new replica that loads all writes of a
-// life in order, or the result of its State, has the same content as that life.
+// Load applies one write of an earlier incarnation. Loading all its writes in order, or the result of its State,
+// restores the state of that incarnation.
 func (r *Replica) Load(w paxos.Write) {
 	if w.Kind == paxos.WriteMember {
 		r.Member.Load(*w.Member)
@@ -83,40 +81,40 @@ func (r *Replica) Load(w paxos.Write) {
 	}
 }
 
-// Continue begins another life of the identity whose writes were loaded. Its proposals
-// have the new life's identity, and a merge that was running begins again. The life's
-// incarnation must be above those of all earlier ones.
+// Continue starts a new incarnation of the member whose state was loaded. It promises all reserved ballots and
+// restarts an unfinished merge. incarnation must be higher than all earlier ones.
 func (r *Replica) Continue(incarnation uint64, out *paxos.Output) {
 	r.Acceptor.PromiseBelow(r.Member.Reserved())
 	r.Member.Continue(incarnation, out)
 }
 
-// State returns writes that give the current content of the replica, in a fixed order:
-// the member, and slot by slot the floor and the records. Use it with range.
+// State iterates over writes that reproduce the replica's state, in a fixed order: the member state, then the floor
+// and the records of each hash slot.
 func (r *Replica) State(yield func(paxos.Write) bool) {
 	if s := r.Member.State(); yield(paxos.Write{Kind: paxos.WriteMember, Member: &s}) {
 		r.Acceptor.Writes(yield)
 	}
 }
 
-// RecordRoute records that a message of another node came through a relay or, if relay is empty, over the
-// own connection. Answers go back the same way.
+// RecordRoute records that a message from a node arrived through relay, or directly if relay is empty. Replies take
+// the same route.
 func (n *Node) RecordRoute(from, relay string) { n.Member.RecordRoute(n.clock.monotonic, from, relay) }
 
-// OnRelayFailed records that another node sent this one a message to pass on, and there is no connection to do so. That node has
-// missed what it was told.
+// OnRelayFailed handles a message that this node was asked to relay but cannot, for lack of a connection. The
+// sender's list of this member's connections is stale, so the list is sent again.
 func (n *Node) OnRelayFailed(now int64, from string, out *paxos.Output) {
 	n.stepVolatile(now, out, func(w *paxos.Output) { n.Member.SendLinks(paxos.NodeID{Name: from}, w) })
 }
 
-// canCallLocal says whether the proposer may call the acceptor. A call goes past the gate, so the
-// epochs are compared here. In a cluster of one the answer would be the last before the question
-// is asked.
+// canCallLocal reports whether the proposer may call the local acceptor directly. Such a call bypasses
+// Member.Admits, so the configurations are compared here. A cluster of one is excluded, because the reply would
+// complete the quorum before the request is registered.
 func (n *Node) canCallLocal() bool {
 	return n.hasQuorum && n.proposer.Config() == n.Member.Config() && n.Member.Config().Quorum() > 1
 }
 
-// localAcceptor is the acceptor of a node for its proposer.
+// localAcceptor implements the proposer's direct calls to the acceptor of the same node. A method reports false if
+// the proposer has to send a message instead, for example because the reply must wait for a write.
 type localAcceptor struct{ *Node }
 
 func (n localAcceptor) Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool) {
@@ -157,7 +155,7 @@ func (n localAcceptor) Read(q paxos.Query) (paxos.Answer, bool) {
 
 func (n localAcceptor) Gone(g paxos.Tie) { n.Acceptor.MarkGone(g) }
 
-// traceCall gives Trace the messages that a call stands for.
+// traceCall passes Trace the request and the reply that a direct call replaces.
 func (n *Node) traceCall(request, reply paxos.Body) {
 	there := paxos.Envelope{From: n.ProposerID(), To: n.Member.Self(), Cluster: n.Member.Config().Cluster, Epoch: n.Member.Config().Epoch, Body: request}
 	back := there
@@ -165,20 +163,19 @@ func (n *Node) traceCall(request, reply paxos.Body) {
 	n.Trace(&paxos.Output{Messages: []paxos.Envelope{there, back}})
 }
 
-// ReplicaSnapshot is what a replica holds in a slot, and its state in the chain of
-// configurations. That decides how it answers messages about keys of the slot, merges,
-// and configurations that were chosen.
+// ReplicaSnapshot has the state of one hash slot and the membership state of a replica. Together they determine how
+// it replies to messages about keys of the slot, merges and chosen configurations.
 type ReplicaSnapshot struct {
 	Keys acceptor.Snapshot
 	membership.MemberSnapshot
 }
 
-// Snapshot reads one slot and the state of the member, but not what it knows about peers.
+// Snapshot returns the state of one hash slot and of the member, without the state of its peers.
 func (r *Replica) Snapshot(slot int) ReplicaSnapshot {
 	return ReplicaSnapshot{Keys: r.Acceptor.Snapshot(slot), MemberSnapshot: r.Member.Snapshot()}
 }
 
-// Restore sets the state of r to s. r must hold nothing in other slots and have no peers.
+// Restore sets the state of r to s. r must store nothing in other slots and have no peers.
 func (r *Replica) Restore(s ReplicaSnapshot) {
 	r.Acceptor.Restore(s.Keys)
 	r.Member.Restore(s.MemberSnapshot)

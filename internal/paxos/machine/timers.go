@@ -2,16 +2,15 @@ package machine
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// clock turns a time of day, which may jump, into a steady time for measuring pauses. The
-// steady time only goes forward, by the time between two inputs. If that is more than a
-// second, the clock jumped or the process was stopped, and this node heard nothing
-// meanwhile.
+// clock derives a monotonic time from the wall clock, which may jump. Both are in milliseconds. The monotonic time
+// advances by the interval between two inputs, up to maxClockStep: a longer interval means that the clock jumped or
+// the process was paused, and the node received nothing meanwhile.
 type clock struct{ now, monotonic int64 }
 
-// maxClockStep is the most time, in milliseconds, that counts as having passed between two
-// inputs.
+// maxClockStep is the most that the monotonic time advances between two inputs, in milliseconds.
 const maxClockStep = 1000
 
+// tick advances the clock to the wall time now.
 func (c *clock) tick(now int64) {
 	if c.now != 0 {
 		c.monotonic += min(max(now-c.now, 0), maxClockStep)
@@ -19,17 +18,17 @@ func (c *clock) tick(now int64) {
 	c.now = now
 }
 
-// armedTimer is an armed timer. If it is out of date when it fires, it does nothing.
+// armedTimer is a proposer's timer with the monotonic time at which it fires. A stale timer has no effect.
 type armedTimer struct {
 	at    int64
 	timer paxos.Timer
 }
 
-// Before orders timers by the time when they are due.
+// Before orders timers by the time at which they fire.
 func (d *armedTimer) Before(o *armedTimer) bool { return d.at < o.at }
 
-// memberTickInterval is how often the member checks what it has to do: seldom while it is idle,
-// because each time wakes the program.
+// memberTickInterval returns the interval of Member.Tick in milliseconds. It is longer while the member is idle,
+// because each tick wakes the process.
 func (n *Node) memberTickInterval() int64 {
 	if n.idle {
 		return n.timing.HelloInterval
@@ -37,7 +36,7 @@ func (n *Node) memberTickInterval() int64 {
 	return n.timing.HelloInterval / 4
 }
 
-// Tick does what is due. Call it when Next says so; later does no harm.
+// Tick runs the work that is due. Call it after the delay that Next returns; a later call is safe.
 func (n *Node) Tick(now int64, out *paxos.Output) {
 	n.begin(now, out)
 	n.checkStall(out)
@@ -77,7 +76,7 @@ func (n *Node) Tick(now int64, out *paxos.Output) {
 	}
 }
 
-// Next is how many milliseconds it takes until Tick has something to do.
+// Next returns the number of milliseconds until Tick has work.
 func (n *Node) Next() int64 {
 	at := n.lastMemberTick + n.memberTickInterval()
 	if len(n.timers) > 0 {
@@ -93,8 +92,7 @@ func (n *Node) Next() int64 {
 	return max(at, 0)
 }
 
-// fire gives a timer to the proposer. It forgets a collect that another node has carried out
-// meanwhile.
+// fire passes a timer to the proposer. It drops the timer of a tombstone that another node has collected meanwhile.
 func (n *Node) fire(t paxos.Timer, out *paxos.Output) {
 	if t.Kind == paxos.TimerCollect && !n.Acceptor.HoldsTombstone(t.Key) {
 		n.proposer.CancelCollect(t)
@@ -104,8 +102,8 @@ func (n *Node) fire(t paxos.Timer, out *paxos.Output) {
 	n.proposer.Fire(t, out)
 }
 
-// rerouteUnanswered has messages go another way to members that owe an answer and whose connections seem to be silent. It returns
-// whether that helps the operation that waits for them.
+// rerouteUnanswered tries another route to each member that has not replied to the timer's request and whose
+// connection seems unresponsive. It reports whether the request can now be resent through a relay.
 func (n *Node) rerouteUnanswered(t *paxos.Timer) (helps bool) {
 	unanswered, unresponsive, direct := n.proposer.Unanswered(t)
 	for _, m := range unresponsive {

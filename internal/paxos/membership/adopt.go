@@ -7,9 +7,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// adoptIfNewer adopts a configuration that was chosen, if it is meant for this node: a newer
-// one of its own cluster; one of any cluster if this node is fresh; or one of a cluster
-// that survivors of its own founded.
+// adoptIfNewer adopts a chosen configuration if it is a newer one of this node's cluster, if this node is
+// uninitialized, or if this node follows a re-bootstrap of its cluster. It logs any other cluster as foreign.
 func (m *Member) adoptIfNewer(from paxos.NodeID, c *paxos.Config, out *paxos.Output) {
 	switch {
 	case c.Epoch == 0:
@@ -20,13 +19,13 @@ func (m *Member) adoptIfNewer(from paxos.NodeID, c *paxos.Config, out *paxos.Out
 	case m.cfg.Cluster == 0, m.follows(c):
 		m.adopt(c, out)
 	case m.cfg.Former != c.Cluster || c.Has(from) && !m.cfg.Has(from):
-		// A node that will follow as soon as it hears of this cluster is not left alone.
+		// A node of the former cluster is not logged if it will follow as soon as it learns of this one.
 		m.noteForeign(c, out)
 	}
 }
 
-// follows says whether this node leaves its cluster for c, which survivors of it founded.
-// It does if it voted for that, or if it has no seat and so no vote to lose.
+// follows reports whether this node leaves its cluster for c, a re-bootstrap of it. It does if it voted for c, or
+// if it is a spare without a quorum and so has no vote to lose.
 func (m *Member) follows(c *paxos.Config) bool {
 	if c.Former != m.cfg.Cluster {
 		return false
@@ -35,13 +34,12 @@ func (m *Member) follows(c *paxos.Config) bool {
 	return !m.cfg.Has(m.self) && !m.Quorum() || voted != nil && voted.Cluster == c.Cluster
 }
 
-// noteForeign logs, once for each, that there is another cluster: two clusters never
-// merge.
+// noteForeign logs a warning, once per cluster, about another cluster. Two clusters never combine.
 func (m *Member) noteForeign(c *paxos.Config, out *paxos.Output) {
 	if _, known := m.foreign[c.Cluster]; known {
 		return
 	}
-	if len(m.foreign) >= maxFormerPeers { // then each is logged once more
+	if len(m.foreign) >= maxFormerPeers { // bound the memory; each cluster is then logged once more
 		clear(m.foreign)
 	}
 	m.foreign[c.Cluster] = struct{}{}
@@ -50,7 +48,7 @@ func (m *Member) noteForeign(c *paxos.Config, out *paxos.Output) {
 			"restart the nodes of one of them", c.Cluster, c.Members(), m.cfg.Cluster)})
 }
 
-// Foreign lists the other clusters that this node has met.
+// Foreign returns the IDs of the other clusters that this node has detected, in order.
 func (m *Member) Foreign() []paxos.ClusterID {
 	var ids []paxos.ClusterID
 	for id := range m.foreign {
@@ -60,9 +58,8 @@ func (m *Member) Foreign() []paxos.ClusterID {
 	return ids
 }
 
-// adopt changes to a configuration that was chosen. A node that takes a seat starts with
-// no records, whatever it held before. The survivors of a refounding keep theirs, because
-// nobody else has any.
+// adopt switches to a chosen configuration. A node that gains or loses a seat discards its records. The survivors
+// of a re-bootstrap keep theirs, because no other member has any.
 func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	before, was := m.cfg.Seat(m.self)
 	seat, is := c.Seat(m.self)

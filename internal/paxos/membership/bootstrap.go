@@ -7,28 +7,25 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Fresh nodes know nothing, and where they are a quorum they found a cluster. But a node
-// that was restarted is fresh, too, and one that refuses it, because of another cookie or
-// certificate, may hold what the cluster had. If the others are restarted in the same way,
-// they would begin anew beside it, and everything that it holds would be lost. So a
-// cluster that begins with nothing is neither proposed nor voted for by a node that such a
-// node was told of. One that does not answer holds up nothing: else a host that is off
-// would keep the others from starting.
+// A quorum of uninitialized nodes bootstraps a cluster. But a node that restarted without its state is
+// uninitialized too, and a peer that rejects it, because of a different cookie or certificate, may have the
+// cluster's data. If the other nodes were restarted in the same way, they would bootstrap an empty cluster and that
+// data would be lost. So a node neither proposes nor accepts an empty cluster while it knows of such a peer. An
+// unreachable peer does not block the bootstrap, because a host that is switched off would otherwise keep the
+// others from starting.
 
-// Unconnected is what the network knows about the nodes that this one was told of, and that it
-// is not connected to.
+// Unconnected is the status of the configured peers that are not connected.
 type Unconnected struct {
-	// Refused are those that run, and where one side refuses the other.
+	// Refused are the peers that are running, but reject this node or are rejected by it.
 	Refused []string
-	// Untried says that it has not tried to reach all of them yet.
+	// Untried is set until a connection to every configured peer has been attempted.
 	Untried bool
 }
 
-// Refusal says that the node By was told of Node, which runs, and that one of the two
-// refuses the other.
+// Refusal records that Node, a configured peer of By, is running and that one of the two rejects the other.
 type Refusal struct{ Node, By string }
 
-// SetUnconnected records what the network knows about the nodes that are not connected.
+// SetUnconnected records the status of the unconnected peers. An uninitialized node announces changed refusals.
 func (m *Member) SetUnconnected(a Unconnected, out *paxos.Output) {
 	changed := !slices.Equal(a.Refused, m.unconnected.Refused)
 	m.unconnected = a
@@ -37,8 +34,8 @@ func (m *Member) SetUnconnected(a Unconnected, out *paxos.Output) {
 	}
 }
 
-// Refusals are those that keep this node from founding a cluster with others: its own, and
-// those of the fresh nodes that it is connected to.
+// Refusals returns the refusals that block a bootstrap: those of this node, and those reported by connected
+// uninitialized nodes.
 func (m *Member) Refusals() (rs []Refusal) {
 	add := func(node, by string) {
 		if p := m.peers[node]; node != m.self.Name && (p == nil || !p.connected) {
@@ -60,26 +57,25 @@ func (m *Member) Refusals() (rs []Refusal) {
 	return rs
 }
 
-// blocksBootstrap says whether this node takes no part in the beginning of a cluster by these
-// nodes. Those are known to have nothing, so it does not matter whom of them it refuses.
+// blocksBootstrap reports whether this node declines to bootstrap an empty cluster with the nodes in by. A refusal
+// that concerns one of them does not count, because they are known to have no data.
 func (m *Member) blocksBootstrap(by []paxos.NodeID) bool {
 	return m.unconnected.Untried || slices.ContainsFunc(m.Refusals(), func(r Refusal) bool { return !containsName(by, r.Node) })
 }
 
-// BootstrapBlocked says whether this node and others would found a cluster if there were no
-// Refusals.
+// BootstrapBlocked reports whether this node would bootstrap an empty cluster if there were no Refusals.
 func (m *Member) BootstrapBlocked() bool {
 	s, wants := m.want()
 	return wants && s.startsEmpty() && len(m.Refusals()) > 0
 }
 
-// startsEmpty says whether a cluster begins with nothing after this step.
+// startsEmpty reports whether the step creates a cluster without any data.
 func (s *step) startsEmpty() bool {
 	return (s.kind == stepBootstrap || s.kind == stepRebootstrap) && len(s.kept) == 0
 }
 
-// refusalsAsConfig is the configuration of a node that has none, in a Hello: the nodes that may
-// have one. They are its Seats, which nodes of all releases read and ignore.
+// refusalsAsConfig encodes the refused peers as the Seats of a configuration with epoch 0, for the Hello of an
+// uninitialized node. Every version can decode that, and those without the rule ignore it.
 func (m *Member) refusalsAsConfig() (c paxos.Config) {
 	for _, name := range m.unconnected.Refused {
 		c.Seats = append(c.Seats, paxos.Seat{Node: paxos.NodeID{Name: name}})
@@ -87,9 +83,9 @@ func (m *Member) refusalsAsConfig() (c paxos.Config) {
 	return c
 }
 
-// wantBootstrap: a quorum of fresh nodes founds a cluster, some time after the last of them
-// came, or sooner if all seats can be taken. Because of the pause, nodes that start
-// together are all connected by then, and found one cluster.
+// wantBootstrap returns the bootstrap step if a quorum of uninitialized nodes is connected. Its delay restarts
+// whenever that set changes, so that nodes that start together form one cluster. It is shorter if they fill all
+// seats.
 func (m *Member) wantBootstrap() (step, bool) {
 	nodes := m.uninitializedNodes()
 	if len(nodes) < paxos.Quorum(m.size) {
@@ -102,7 +98,7 @@ func (m *Member) wantBootstrap() (step, bool) {
 	return s, true
 }
 
-// uninitializedNodes lists this node and the connected ones that have no cluster either.
+// uninitializedNodes returns this node and the connected nodes without a configuration, in order.
 func (m *Member) uninitializedNodes() []paxos.NodeID {
 	nodes := m.Nodes()
 	nodes = slices.DeleteFunc(nodes, func(n paxos.NodeID) bool {

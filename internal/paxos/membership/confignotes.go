@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// noteConfigChange adds notes for the log about a new configuration: who took which seat, the size,
-// and what it means for this node. before is the configuration adopted before.
+// noteConfigChange logs the adoption of a configuration: the changes of members and size, and whether this node has
+// become a spare.
 func (m *Member) noteConfigChange(before, after *paxos.Config, out *paxos.Output) {
 	note := func(format string, args ...any) {
 		out.Notes = append(out.Notes, paxos.Note{Text: fmt.Sprintf(format, args...)})
@@ -35,7 +35,7 @@ func (m *Member) noteConfigChange(before, after *paxos.Config, out *paxos.Output
 	}
 }
 
-// describeChanges describes the difference between two configurations.
+// describeChanges describes the difference between two configurations for the log.
 func describeChanges(before, after *paxos.Config) string {
 	added, removed := nonMembers(after.Members(), before), nonMembers(before.Members(), after)
 	restarted := slices.DeleteFunc(slices.Clone(added), func(n paxos.NodeID) bool { return !containsName(removed, n.Name) })
@@ -67,7 +67,7 @@ func containsName(ns []paxos.NodeID, name string) bool {
 	return slices.ContainsFunc(ns, func(n paxos.NodeID) bool { return n.Name == name })
 }
 
-// nonMembers lists the nodes that have no seat in c.
+// nonMembers removes the members of c from ns, in place, and returns the rest.
 func nonMembers(ns []paxos.NodeID, c *paxos.Config) []paxos.NodeID {
 	return slices.DeleteFunc(ns, c.Has)
 }

@@ -6,9 +6,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// configRound is a round of an instance that decides a configuration.
+// configRound is the proposer's state of one Paxos round on a configuration.
 type configRound struct {
-	env      paxos.Envelope // the instance: Cluster and Epoch of its messages
+	env      paxos.Envelope // the Cluster and Epoch of its messages identify the instance
 	ballot   paxos.Ballot
 	step     step
 	began    int64
@@ -18,8 +18,8 @@ type configRound struct {
 	vote     paxos.ConfigVote
 }
 
-// Tick does what the member has to do now: greet, continue a merge, propose a step. Call
-// it a few times a second (see Idle) with a time in milliseconds that only goes forward.
+// Tick resends Hellos and merge requests, advances a resize, and proposes the next configuration when that is due.
+// Call it a few times per second, or less often while Idle. now is monotonic, in milliseconds.
 func (m *Member) Tick(now int64, out *paxos.Output) {
 	m.checkStartupGrace(now)
 	if m.merge != nil {
@@ -51,20 +51,19 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 		return
 	}
 	if m.round != nil && m.failedRounds < 2 {
-		m.failedRounds++ // it took too long: the next one gets more time
+		m.failedRounds++ // the round timed out, so the next one gets more time
 	}
 	m.propose(now, s, out)
 }
 
-// Idle says that there is a quorum, and nothing to do for this node until a message comes
-// or the network changes. Tick may then be called less often.
+// Idle reports whether the member has a quorum and nothing to do until a message arrives or a connection changes.
 func (m *Member) Idle() bool {
 	_, wants := m.want()
 	return m.Quorum() && m.merge == nil && m.resize.target == 0 && !wants && !m.suspended(m.self)
 }
 
-// checkStartupGrace makes this life suspect the nodes that it has not met, once the time for
-// meeting them is over.
+// checkStartupGrace starts the startup grace period at the first Tick, and ends it when it has expired. The
+// acceptor then also suspects nodes to which it has never been connected.
 func (m *Member) checkStartupGrace(now int64) {
 	switch {
 	case m.graceEnd == 0:
@@ -74,11 +73,11 @@ func (m *Member) checkStartupGrace(now int64) {
 	}
 }
 
-// rank spreads out the nodes that want the same step: the first proposes it at once, the
-// others one after the other if it has not been done by then.
+// rank returns this node's position among the nodes that want the same step. Each position adds Timing.Round to the
+// delay, so that they propose one after the other.
 func (m *Member) rank(s step) int64 {
 	if s.kind.resizes() {
-		return 0 // only wanted on the node that was asked to resize
+		return 0 // only the node that received the request wants this step
 	}
 	group := m.Up()
 	switch s.kind {
@@ -94,7 +93,7 @@ func (m *Member) rank(s step) int64 {
 	return int64(i)
 }
 
-// propose opens a round for a step.
+// propose starts phase 1 for a step, unless unmerged members block a resize or refusals block a bootstrap.
 func (m *Member) propose(now int64, s step, out *paxos.Output) {
 	if s.kind.resizes() && len(m.Unmerged()) > 0 || s.startsEmpty() && m.blocksBootstrap(s.others) {
 		return
@@ -125,6 +124,7 @@ func (m *Member) propose(now int64, s step, out *paxos.Output) {
 	m.sendToVoters(r, q, out)
 }
 
+// sendToVoters sends a message to all acceptors of a round.
 func (m *Member) sendToVoters(r *configRound, b paxos.Body, out *paxos.Output) {
 	for _, n := range r.voters {
 		e := r.env
@@ -133,7 +133,7 @@ func (m *Member) sendToVoters(r *configRound, b paxos.Body, out *paxos.Output) {
 	}
 }
 
-// roundOf finds the round that an answer belongs to.
+// roundOf returns the running round if a reply belongs to it, or nil.
 func (m *Member) roundOf(env paxos.Envelope, b paxos.Ballot) *configRound {
 	r := m.round
 	if r == nil || r.ballot != b || r.env.Cluster != env.Cluster || r.env.Epoch != env.Epoch {
@@ -142,6 +142,7 @@ func (m *Member) roundOf(env paxos.Envelope, b paxos.Ballot) *configRound {
 	return r
 }
 
+// onConfigPromise counts a promise, and starts phase 2 once enough acceptors have promised.
 func (m *Member) onConfigPromise(now int64, env paxos.Envelope, p paxos.ConfigPromise, out *paxos.Output) {
 	if p.Ballot.IsZero() {
 		m.onLinks(env.From, p.Connected, out)
@@ -165,9 +166,9 @@ func (m *Member) onConfigPromise(now int64, env paxos.Envelope, p paxos.ConfigPr
 	m.sendToVoters(r, paxos.ConfigAccept{Vote: r.vote}, out)
 }
 
-// choose returns the configuration to be voted on: the one that was voted for last, if a
-// promise reports one [Paxos Made Simple, P2c], or else the wanted step, if a quorum
-// still sees a reason for it. It returns nil if there is neither.
+// choose returns the configuration for phase 2: the highest-ballot vote among the promises [Paxos Made Simple,
+// P2c], or else the result of the wanted step, if the connections that the promises report still justify it. It
+// returns nil if there is neither.
 func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Config {
 	var last paxos.ConfigVote
 	disconnected := 0
@@ -191,7 +192,9 @@ func (m *Member) choose(now int64, r *configRound, out *paxos.Output) *paxos.Con
 	return &c
 }
 
-// resumeAccepted is the configuration that was voted for before, if this round may complete it.
+// resumeAccepted returns the configuration to propose when a promise reports the earlier vote last. That is usually
+// the same configuration. It is a new cluster if the earlier one cannot have been chosen or has lost all its
+// survivors, and nil if this round must not complete it.
 func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *configRound) *paxos.Config {
 	switch {
 	case s.kind == stepRecover && !last.Recovery:
@@ -199,10 +202,10 @@ func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *con
 		return nil
 	case s.kind == stepBootstrap && last.Config.Former != 0:
 		if slices.ContainsFunc(last.Config.Reset.Sources, func(n paxos.NodeID) bool { return !m.hasRestarted(n) }) {
-			return nil // that one needs the survivors' votes
+			return nil // completing it needs the votes of the survivors
 		}
 		c := paxos.NewConfig(m.clusterID(now), m.size, initialMembers(r))
-		c.Former = last.Config.Former // of which nothing is left
+		c.Former = last.Config.Former // none of its state is left
 		return &c
 	case s.kind == stepRebootstrap && (last.Config.Former != m.cfg.Cluster || r.dropsSurvivorState(last.Config)):
 		c := m.cfg.Refound(m.clusterID(now), s.kept, s.others)
@@ -211,8 +214,8 @@ func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *con
 	return last.Config
 }
 
-// dropsSurvivorState says whether c ends what a survivor holds that has not voted for it. To begin a
-// cluster without its memory takes its vote, so c was not chosen.
+// dropsSurvivorState reports whether c would discard the state of a survivor that has not voted for it. Such a
+// configuration needs that survivor's vote, so c was not chosen.
 func (r *configRound) dropsSurvivorState(c *paxos.Config) (yes bool) {
 	r.promises.Each(func(n paxos.NodeID, p *paxos.ConfigPromise) {
 		voted := p.Vote.Config != nil && p.Vote.Config.Cluster == c.Cluster
@@ -221,7 +224,7 @@ func (r *configRound) dropsSurvivorState(c *paxos.Config) (yes bool) {
 	return yes
 }
 
-// configAfter is the configuration after a step.
+// configAfter returns the configuration that results from a step.
 func (m *Member) configAfter(now int64, s step, r *configRound) paxos.Config {
 	switch s.kind {
 	case stepBootstrap:
@@ -240,8 +243,8 @@ func (m *Member) configAfter(now int64, s step, r *configRound) paxos.Config {
 	return m.cfg.Replace(s.old, s.new)
 }
 
-// initialMembers puts the nodes that promised first, because a seat for a node that does not
-// answer is worth less.
+// initialMembers returns the voters of a bootstrap in the order in which they get seats. Those that promised come
+// first, because the others may be unreachable.
 func initialMembers(r *configRound) []paxos.NodeID {
 	var ns []paxos.NodeID
 	r.promises.Each(func(n paxos.NodeID, _ *paxos.ConfigPromise) { ns = append(ns, n) })
@@ -253,23 +256,24 @@ func initialMembers(r *configRound) []paxos.NodeID {
 	return ns
 }
 
-// clusterID draws an id for a new cluster. now is the time of day.
+// clusterID generates the ID of a new cluster from the wall clock now and a random number.
 func (m *Member) clusterID(now int64) paxos.ClusterID {
 	return paxos.ClusterID(max(now, 0)/1000<<32) | paxos.ClusterID(uint32(paxos.Mix(m.seed+m.counter))) | 1
 }
 
+// onConfigNack abandons a round that a higher ballot has preempted.
 func (m *Member) onConfigNack(env paxos.Envelope, n paxos.ConfigNack) {
 	if r := m.roundOf(env, n.Ballot); r != nil {
 		m.counter = max(m.counter, n.Promised.Counter)
-		m.round = nil // a Tick after a pause tries again
+		m.round = nil // Tick retries after a backoff
 		m.failedRounds++
 		m.preempted = true
 		m.postpone()
 	}
 }
 
-// inBackoff says whether this node pauses after a round that it has lost. The pauses are
-// random and grow, so that one of many nodes that want a step succeeds.
+// inBackoff reports whether this node is backing off after a preempted round. The backoff is random and
+// exponential, so that one of several competing proposers succeeds.
 func (m *Member) inBackoff(now int64) bool {
 	if m.preempted {
 		m.preempted = false
@@ -278,13 +282,15 @@ func (m *Member) inBackoff(now int64) bool {
 	return now < m.backoffUntil
 }
 
-// postpone lets the others go first for a while.
+// postpone delays the wanted step by half of Timing.Round, to yield to other proposers.
 func (m *Member) postpone() {
 	for k := range m.wantedSince {
 		m.wantedSince[k] += m.timing.Round / 2
 	}
 }
 
+// onConfigAccepted counts a vote. Once the configuration is chosen, it adopts it and announces it to the voters and
+// the new members.
 func (m *Member) onConfigAccepted(env paxos.Envelope, a paxos.ConfigAccepted, out *paxos.Output) {
 	r := m.roundOf(env, a.Ballot)
 	if r == nil || r.vote.Config == nil {
@@ -302,7 +308,7 @@ func (m *Member) onConfigAccepted(env paxos.Envelope, a paxos.ConfigAccepted, ou
 	}
 }
 
-// hasRestarted says whether a later life runs under the name of n.
+// hasRestarted reports whether a later member ID is known for the name of n.
 func (m *Member) hasRestarted(n paxos.NodeID) bool {
 	p := m.peers[n.Name]
 	return m.self.Follows(n) || p != nil && p.id.Follows(n)

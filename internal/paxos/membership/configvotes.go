@@ -2,8 +2,8 @@ package membership
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// configAcceptorFor returns the instance that a message is about, or nil if this node has no vote
-// there.
+// configAcceptorFor returns the acceptor of the instance that a message belongs to, or nil if this node may not
+// vote in it.
 func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former paxos.ClusterID) *paxos.ConfigAcceptor {
 	switch {
 	case m.suspended(m.self):
@@ -12,8 +12,7 @@ func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former pax
 			return &m.bootstrap
 		}
 	case env.Cluster == m.cfg.Cluster && env.Epoch == m.cfg.Epoch:
-		// In a recovery, a member with the state from before a reset may vote, although
-		// it could not merge.
+		// In a recovery, a member that has its state from before a reset may vote although it could not merge.
 		if m.Voting() || recovery && m.hasState(m.self) {
 			return &m.next
 		}
@@ -21,14 +20,15 @@ func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former pax
 	return nil
 }
 
-// mayLeave says whether this node may vote to found a cluster that replaces its own. It
-// may if it has no seat, or if it sees for itself that its own cluster can never vote
-// again.
+// mayLeave reports whether this node may vote for a re-bootstrap of its cluster. It may if it is a spare without a
+// quorum, or if it has itself determined that the cluster can never reach a quorum again.
 func (m *Member) mayLeave() bool {
 	kept, _, missing := m.classifySeats()
 	return !m.cfg.Has(m.self) && !m.Quorum() || len(missing) == 0 && m.quorumLostPermanently(kept)
 }
 
+// onConfigPrepare handles phase 1a. The promise also lists this node's connections, which the proposer needs for
+// removals and resizes.
 func (m *Member) onConfigPrepare(env paxos.Envelope, q paxos.ConfigPrepare, out *paxos.Output) {
 	x := m.configAcceptorFor(env, q.Recovery, q.Former)
 	if x == nil {
@@ -42,6 +42,7 @@ func (m *Member) onConfigPrepare(env paxos.Envelope, q paxos.ConfigPrepare, out 
 	m.replyConfig(env, paxos.ConfigPromise{Ballot: q.Ballot, Vote: x.Vote, Connected: m.Nodes()}, out)
 }
 
+// onConfigAccept handles phase 2a.
 func (m *Member) onConfigAccept(env paxos.Envelope, q paxos.ConfigAccept, out *paxos.Output) {
 	if q.Vote.Config == nil {
 		return
@@ -51,7 +52,7 @@ func (m *Member) onConfigAccept(env paxos.Envelope, q paxos.ConfigAccept, out *p
 		return
 	}
 	if x == &m.bootstrap && len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members()) {
-		m.send(paxos.NodeID{Name: env.From.Name}, m.hello(false), out) // which says why
+		m.send(paxos.NodeID{Name: env.From.Name}, m.hello(false), out) // the Hello lists the refusals
 		return
 	}
 	if !x.Accept(q.Vote) {
@@ -62,7 +63,7 @@ func (m *Member) onConfigAccept(env paxos.Envelope, q paxos.ConfigAccept, out *p
 	m.replyConfig(env, paxos.ConfigAccepted{Ballot: q.Vote.Ballot}, out)
 }
 
-// replyConfig answers in the instance that was asked about.
+// replyConfig replies with the cluster and epoch of the request, which identify the instance.
 func (m *Member) replyConfig(env paxos.Envelope, b paxos.Body, out *paxos.Output) {
 	out.Messages = append(out.Messages, paxos.Envelope{From: m.self, To: env.From,
 		Cluster: env.Cluster, Epoch: env.Epoch, Body: b})

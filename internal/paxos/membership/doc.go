@@ -1,4 +1,5 @@
-// Package membership has a node as a member of its cluster: the configuration that it has adopted, its vote on the next one,
-// the state that it merges before it votes in a new seat, and the members that pass on its messages to nodes that it is not
-// connected to. It is a plain state machine, and a part of the store: see package machine.
+// Package membership implements the reconfiguration protocol of one node: bootstrap, replacement of members,
+// resize, recovery from the loss of a quorum, state transfer (merge) and the detection of rolled-back data
+// directories. It also tracks the peers and selects relays. Member is a deterministic state machine; package
+// machine composes it with the acceptor and the proposer.
 package membership

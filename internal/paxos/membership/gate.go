@@ -2,7 +2,7 @@ package membership
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Step handles a message about configurations, or about state to merge.
+// Step handles a configuration or merge message.
 func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	switch b := env.Body.(type) {
 	case paxos.ConfigChosen:
@@ -33,11 +33,11 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	}
 }
 
-// Admits lets through messages of this node's epoch, and those for founding a cluster. It
-// answers an older epoch with the configuration, asks for the configuration of a newer
-// one, and refuses both messages. Nowhere else are epochs of questions compared.
+// Admits reports whether a message belongs to this node's epoch or to a bootstrap. For an older epoch it sends the
+// current configuration, and for a newer one it requests the sender's. This is the only place where the epochs of
+// requests are compared.
 func (m *Member) Admits(env *paxos.Envelope, out *paxos.Output) bool {
-	sender := paxos.NodeID{Name: env.From.Name} // a member or a proposer asked; the answer goes to the node
+	sender := paxos.NodeID{Name: env.From.Name} // the sender may be a member or a proposer, so address the node
 	switch {
 	case env.Cluster == 0 && env.Epoch == 0:
 		return true

@@ -6,14 +6,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A node that does not answer, such as one without the store, is greeted greetOften times
-// at the interval in Timing, and after that only every greetSeldom times.
+// The pace of Hello requests to a node that does not reply, such as one without a store.
 const (
+	// slowHelloFactor is the number of intervals between later requests.
+	// maxFastHellos is the number of requests that are sent once per Timing.HelloInterval.
 	maxFastHellos   = 10
 	slowHelloFactor = 30
 )
 
-// sendHello tells connected nodes the state of this one.
+// sendHello sends this node's state to those of the named nodes that are connected.
 func (m *Member) sendHello(names []string, out *paxos.Output) {
 	for _, name := range names {
 		if p := m.peers[name]; p != nil && p.connected {
@@ -22,9 +23,9 @@ func (m *Member) sendHello(names []string, out *paxos.Output) {
 	}
 }
 
-// announce tells of the configuration that was just adopted. The members tell all others, and a
-// node without a seat only them, unless it has come from another cluster. Otherwise a thousand
-// nodes would tell each other of each change, in a million messages.
+// announce sends a Hello after a configuration was adopted. A member sends it to all peers, and a spare only to the
+// members, unless it has changed clusters. Otherwise each change would cost a million messages among a thousand
+// nodes.
 func (m *Member) announce(newCluster bool, out *paxos.Output) {
 	receivers := m.names
 	if !newCluster && !m.cfg.Has(m.self) {
@@ -33,12 +34,12 @@ func (m *Member) announce(newCluster bool, out *paxos.Output) {
 	m.sendHello(receivers, out)
 }
 
-// resendHellos repairs the effect of lost Hellos. Every change is sent at once to those whom it
-// concerns. If one of these Hellos is lost, its sender or its receiver sees the other in a state that
-// cannot last, and asks. So nodes that agree stay silent, however many there are.
+// resendHellos repairs the effects of lost Hellos. Every change is announced at once. If that Hello is lost, its
+// sender or receiver sees the other in a transient state, and requests a new one. So nodes that agree exchange no
+// Hellos, however many there are.
 //
-// A node without a quorum may have missed who the members are, and be connected to none who would
-// tell it. It asks one node after the other.
+// A node without a quorum may have a stale configuration, and be connected to no node that would announce the new
+// one. It also polls its peers in turn.
 func (m *Member) resendHellos(out *paxos.Output) {
 	m.helloResends++
 	noQuorum := m.cfg.Epoch > 0 && !m.Quorum()
@@ -55,17 +56,17 @@ func (m *Member) resendHellos(out *paxos.Output) {
 	}
 }
 
-// needsLinks says whether a Hello would help to find a way: a member may be a relay to others, or be
-// silent itself, or what one of both told about its connections was lost.
+// needsLinks reports whether a Hello to a peer could improve the routes: the peer is behind a relay, its list of
+// connections omits this member, or it is a member and this node reaches no quorum.
 func (m *Member) needsLinks(name string) bool {
 	p := m.peers[name]
 	unheard := p.links != nil && m.Voting() && !slices.Contains(p.links, m.self)
 	return m.relays.Has(name) || m.cfg.Has(p.id) && (unheard || !m.Serves())
 }
 
-// awaitsHello says whether a connected node should still send a Hello: it has sent none, it
-// has another configuration, it is a member that has not merged yet, or a fresh node that is
-// refused. Two nodes without a seat leave it to the members which configuration the other has.
+// awaitsHello reports whether a newer Hello is expected from a peer: it has sent none, has a different
+// configuration, is a member that has not merged, or is uninitialized and reports refusals. Two spares ignore a
+// difference of their epochs, because the members update both.
 func (m *Member) awaitsHello(p *peer) bool {
 	c := &p.hello.Config
 	return p.id.IsZero() || c.Cluster != m.cfg.Cluster ||

@@ -8,18 +8,18 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// Member is one node's part in the chain of configurations: what it adopted, what it voted
-// for, what it has merged, and which change it proposes next.
+// Member is the membership state of one node, whether it is a voting member or a spare: the adopted configuration,
+// its votes on the next one, its merge, and the change that it proposes.
 //
 // Invariants:
 //
-//  1. A configuration is adopted only after it was chosen, and epochs only grow.
-//  2. With one identity a member adopts only one cluster. The exception is a refounding
-//     that it voted for, or that finds it without a seat.
+//  1. A configuration is adopted only after it was chosen, and epochs only increase.
+//  2. One member ID adopts only one cluster. The exception is a re-bootstrap that it voted for, or that it learns
+//     of as a spare.
 //  3. It votes, on keys and on configurations, only while Voting.
 type Member struct {
 	self paxos.NodeID
-	// incarnation is this start of the node, which it uses in ballots on configurations.
+	// incarnation identifies this run of the node in ballots on configurations.
 	incarnation paxos.NodeID
 	creation    uint32
 	size        int
@@ -28,50 +28,49 @@ type Member struct {
 	acceptor    *acceptor.Acceptor
 
 	cfg *paxos.Config
-	// former is the last configuration of the cluster that this node left. Nodes that were away
-	// may know an older one, in which they have a seat.
+	// former is the last configuration of the cluster that this node has left. It is sent to nodes that have an
+	// older one, in which they may still be members.
 	former *paxos.Config
-	// seat is this node's in cfg.
+	// seat caches whether this node is a member of the configuration of, and its merge epoch there.
 	seat struct {
 		of         *paxos.Config
 		taken      bool
 		mergeEpoch paxos.Epoch
 	}
-	// done is the highest epoch in this cluster for which it has completed its merge.
+	// done is the highest epoch of this cluster for which this node has completed its merge.
 	done paxos.Epoch
-	// next and founding are this node's acceptors of two instances: the one that
-	// decides the successor of cfg, and the one that founds a cluster.
+	// next and bootstrap are this node's acceptors in two Paxos instances: the one that decides the successor of
+	// cfg, and the one that bootstraps a cluster.
 	next, bootstrap paxos.ConfigAcceptor
 	// reserved is MemberState.Reserved.
 	reserved uint64
 	merge    *merge
 
 	peers map[string]*peer
-	// names are those of the peers, in order.
+	// names are the keys of peers, sorted.
 	names []string
-	// foreign are the other clusters that were met and logged.
+	// foreign are the other clusters that were detected and logged.
 	foreign map[paxos.ClusterID]struct{}
 	counter uint64
 	round   *configRound
-	// failedRounds counts the rounds for a wanted step that met a higher ballot or took too long.
-	// lost says that the last one met a higher ballot, and that its pause is not drawn yet.
-	// Until rest this node begins no new round.
+	// failedRounds counts the rounds for the wanted step that were preempted or timed out. preempted is set from a
+	// nack until its backoff is drawn. No round starts before backoffUntil.
 	failedRounds int
 	preempted    bool
 	backoffUntil int64
-	// wantedSince records when each wanted change was first wanted.
+	// wantedSince is when the wanted step was first wanted, by its name.
 	wantedSince map[string]int64
 	// recoveryBarred is the epoch in which a recovery found a vote that forbids it.
 	recoveryBarred paxos.Epoch
-	// lastHelloResend is when greetAgain last ran, greetings how often it has run.
+	// lastHelloResend is when resendHellos last ran, and helloResends counts its runs.
 	lastHelloResend int64
 	helloResends    int
-	// graceEnd is when this life begins to suspect nodes that it has not met; 0 before its
-	// first Tick.
+	// graceEnd is when the startup grace period expires, or 0 before the first Tick.
 	graceEnd    int64
 	resize      resize
 	unconnected Unconnected
-	// relays and toldLinks are for messages between nodes that are not connected: see relay.go.
+	// relays are the current routes, and sentLinks is the list of connections that was last broadcast: see
+	// relay.go.
 	relays    *Relays
 	sentLinks []paxos.NodeID
 	// progress and check detect a rolled-back data directory: see progress.go and rollback.go.
@@ -79,15 +78,15 @@ type Member struct {
 	check    check
 }
 
-// peer is another node, by name: its current or last life.
+// peer is the state of the current or last incarnation of another node.
 type peer struct {
 	id        paxos.NodeID
 	connected bool
 	hello     paxos.Hello
-	// unanswered is how often it was asked for a Hello since its last one.
+	// unanswered counts the Hello requests since its last Hello.
 	unanswered int
-	// links are the members that it says it is connected to. rerouted is when something last came from it, as
-	// far as that matters for relays, or when messages to it began to go another way for want of an answer.
+	// links are the members to which it can relay, as it last reported. rerouted is when the route to it was last
+	// confirmed by a message, or changed for lack of a reply.
 	links    []paxos.NodeID
 	rerouted int64
 
@@ -95,8 +94,8 @@ type peer struct {
 	exchange     exchange
 }
 
-// NewMember starts a fresh node, without a configuration. seed determines the ids of the
-// clusters that it founds, so it must be random.
+// NewMember returns an uninitialized member. seed must be random, because it determines the IDs of the clusters
+// that the node bootstraps.
 func NewMember(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing, keys *acceptor.Acceptor) *Member {
 	t.ChunkBytes, t.Streams = cmp.Or(t.ChunkBytes, paxos.DefaultTiming.ChunkBytes), cmp.Or(t.Streams, paxos.DefaultTiming.Streams)
 	t.StartupGrace, t.Reserve = cmp.Or(t.StartupGrace, paxos.DefaultTiming.StartupGrace), cmp.Or(t.Reserve, paxos.DefaultTiming.Reserve)
@@ -105,10 +104,10 @@ func NewMember(self paxos.NodeID, creation uint32, size int, seed uint64, t paxo
 		wantedSince: make(map[string]int64)}
 }
 
-// Config is the configuration that was adopted last; its Epoch is 0 before the first.
+// Config returns the adopted configuration. Its Epoch is 0 on an uninitialized node.
 func (m *Member) Config() *paxos.Config { return m.cfg }
 
-// Size is how many members the cluster is to have, also before there is one.
+// Size returns the cluster size or, on an uninitialized node, the size with which it was started.
 func (m *Member) Size() int {
 	if m.cfg.Epoch > 0 {
 		return m.cfg.Size
@@ -121,14 +120,13 @@ func (m *Member) Voting() bool { return m.hasMerged() && m.check.standing == pax
 
 // hasMerged reports whether this node has a seat and does not have to merge.
 func (m *Member) hasMerged() bool {
-	if s := &m.seat; s.of != m.cfg { // each message asks
+	if s := &m.seat; s.of != m.cfg { // cached, because every message calls this
 		s.of, s.taken, s.mergeEpoch = m.cfg, m.cfg.Has(m.self), m.cfg.MergeEpoch(m.self)
 	}
 	return m.seat.taken && m.seat.mergeEpoch <= m.done
 }
 
-// mayVote says whether n is a member that, as far as is known, does not have to merge.
-// After a completed merge the answer holds for the whole epoch.
+// mayVote reports whether n is a member that is known to need no merge. Once true, it stays true for the epoch.
 func (m *Member) mayVote(n paxos.NodeID) bool {
 	if n == m.self {
 		return m.hasMerged()
@@ -142,7 +140,7 @@ func (m *Member) mayVote(n paxos.NodeID) bool {
 	return mergeEpoch == 0 || known && mergeEpoch <= p.hello.Done
 }
 
-// Connected says whether the life n is connected. This node itself counts as connected.
+// Connected reports whether the node with exactly this member ID is connected. This node counts as connected.
 func (m *Member) Connected(n paxos.NodeID) bool {
 	if n == m.self {
 		return true
@@ -150,31 +148,31 @@ func (m *Member) Connected(n paxos.NodeID) bool {
 	return m.ConnectedTo(n.Name) && m.peers[n.Name].id == n
 }
 
-// ConnectedTo says whether another node is connected.
+// ConnectedTo reports whether a peer is directly connected.
 func (m *Member) ConnectedTo(name string) bool {
 	p := m.peers[name]
 	return p != nil && p.connected
 }
 
-// present says whether a member is connected and belongs to this cluster. A node that got
-// a seat here and went to another cluster never votes here.
+// present reports whether n is connected and has not joined another cluster, in which case it never votes in this
+// one.
 func (m *Member) present(n paxos.NodeID) bool {
 	return n == m.self || m.Connected(n) && m.compatibleCluster(m.peers[n.Name].hello.Config.Cluster)
 }
 
-// Quorum says whether enough members that vote are connected to this node itself. What is tied to it, and
-// changes of the configuration, take that.
+// Quorum reports whether this node is directly connected to a quorum of voting members. Ties to this node and
+// configuration changes require that.
 func (m *Member) Quorum() bool { return m.isQuorum(m.votes) }
 
-// Serves says whether this node reaches enough members that vote, if necessary through relays.
+// Serves reports whether this node reaches a quorum of voting members, directly or through relays.
 func (m *Member) Serves() bool {
 	return m.Quorum() || m.isQuorum(func(n paxos.NodeID) bool { return m.votes(n) || m.findRelay(n, "", nil) != "" })
 }
 
-// votes says whether a member is connected and may vote.
+// votes reports whether a member is connected and may vote.
 func (m *Member) votes(n paxos.NodeID) bool { return m.present(n) && m.mayVote(n) && !m.suspended(n) }
 
-// isQuorum says whether a quorum of the members is of some kind.
+// isQuorum reports whether the members that satisfy a condition are a quorum.
 func (m *Member) isQuorum(is func(paxos.NodeID) bool) bool {
 	n := 0
 	for _, s := range m.cfg.Seats {
@@ -185,7 +183,7 @@ func (m *Member) isQuorum(is func(paxos.NodeID) bool) bool {
 	return m.cfg.Epoch > 0 && n >= m.cfg.Quorum()
 }
 
-// Up lists the connected members, including this node if it has a seat.
+// Up returns the connected members, including this node if it is one.
 func (m *Member) Up() []paxos.NodeID {
 	var up []paxos.NodeID
 	for _, s := range m.cfg.Seats {
@@ -196,7 +194,7 @@ func (m *Member) Up() []paxos.NodeID {
 	return up
 }
 
-// Nodes lists the identities of this node and of all connected nodes.
+// Nodes returns the member IDs of this node and of all connected nodes that have sent a Hello.
 func (m *Member) Nodes() []paxos.NodeID {
 	ns := append(make([]paxos.NodeID, 0, 1+len(m.names)), m.self)
 	for _, name := range m.names {
@@ -207,7 +205,7 @@ func (m *Member) Nodes() []paxos.NodeID {
 	return ns
 }
 
-// peer returns the record of a name, and makes one if there is none.
+// peer returns the state of a peer, and creates it if necessary.
 func (m *Member) peer(name string) *peer {
 	p := m.peers[name]
 	if p == nil {
@@ -219,13 +217,13 @@ func (m *Member) peer(name string) *peer {
 	return p
 }
 
-// PeerUp records that a node is connected, and greets it.
+// PeerUp records a new connection, and requests the peer's Hello.
 func (m *Member) PeerUp(name string, out *paxos.Output) {
 	p := m.peer(name)
 	if !p.connected {
 		p.connected, p.unanswered = true, 0
-		m.failedRounds = 0 // this node may have been what was missing
-		// Which life runs there is not known before its Hello.
+		m.failedRounds = 0 // the earlier rounds may have failed for lack of this peer
+		// Its member ID is unknown until its Hello arrives.
 		p.id = paxos.NodeID{}
 		m.route(name, "")
 	}
@@ -233,7 +231,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 	m.send(paxos.NodeID{Name: name}, m.hello(true), out)
 }
 
-// PeerDown records that the connection is lost.
+// PeerDown records that the connection to a peer is lost, and updates the routes.
 func (m *Member) PeerDown(name string, out *paxos.Output) {
 	if p := m.peers[name]; p != nil {
 		p.connected, p.links = false, nil
@@ -244,6 +242,7 @@ func (m *Member) PeerDown(name string, out *paxos.Output) {
 	}
 }
 
+// hello returns this node's Hello. reply requests one in return.
 func (m *Member) hello(reply bool) paxos.Hello {
 	cfg := *m.cfg
 	if cfg.Epoch == 0 {
@@ -257,16 +256,15 @@ func (m *Member) send(to paxos.NodeID, b paxos.Body, out *paxos.Output) {
 		Cluster: m.cfg.Cluster, Epoch: m.cfg.Epoch, Body: b})
 }
 
-// OnHello handles a Hello, and returns whether it is from the current life, as far as is
-// known.
+// OnHello handles a Hello. It reports false if it ignored the Hello as one of an earlier incarnation.
 func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bool {
-	p := m.peer(from.Name) // PeerUp reports its connection, if there is one
+	p := m.peer(from.Name) // only PeerUp marks it as connected
 	if p.id.Name != "" && h.Incarnation < p.hello.Incarnation {
 		return false
 	}
 	newIncarnation := p.id != from || p.hello.Incarnation != h.Incarnation
 	if p.id == from && h.Config.Cluster == p.hello.Config.Cluster && h.Done < p.hello.Done {
-		h.Done = p.hello.Done // a late Hello, older than the last one
+		h.Done = p.hello.Done // a reordered Hello must not undo a completed merge
 	}
 	if newIncarnation {
 		p.capabilities, p.exchange = capabilities{}, exchange{}
@@ -277,7 +275,7 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 		m.send(from, paxos.ConfigChosen{Config: f}, out)
 	}
 	if m.merge != nil {
-		m.requestChunks(0, out) // it may know this epoch now
+		m.requestChunks(0, out) // the peer may have adopted this epoch now
 	}
 	older := h.Config.Cluster == m.cfg.Cluster && h.Config.Epoch < m.cfg.Epoch
 	if h.Reply || newIncarnation || older {
@@ -290,7 +288,7 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 	return true
 }
 
-// Voters adds the names of the connected members that vote to names.
+// Voters appends the names of the connected voting members to names.
 func (m *Member) Voters(names []string) []string {
 	for _, s := range m.cfg.Seats {
 		if m.votes(s.Node) {

@@ -2,17 +2,16 @@ package membership
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// PeerView is what a member knows about another node.
+// PeerView is the status of a peer, for reports.
 type PeerView struct {
-	// Name is the node's name; ID is its current or last life, zero if it never sent a
-	// Hello.
+	// Name is the node name. ID is its current or last member ID, or zero if it has sent no Hello.
 	Name      string
 	ID        paxos.NodeID
 	Connected bool
 }
 
-// Peers lists the connected nodes, and those that were connected and have sent a Hello, by
-// name. Others that are gone only came to ask, and there may be many.
+// Peers returns the connected nodes, and the disconnected ones that have sent a Hello, sorted by name. Other
+// disconnected nodes were only clients, and may be many.
 func (m *Member) Peers() []PeerView {
 	var views []PeerView
 	for _, name := range m.names {
@@ -23,8 +22,8 @@ func (m *Member) Peers() []PeerView {
 	return views
 }
 
-// Merging returns how many slots of state have been merged, and how many there are to
-// merge before this node votes; 0 of 0 if it does not have to merge.
+// Merging returns the number of hash slots merged so far and the total, summed over the required sources. Both are
+// 0 if no merge is running.
 func (m *Member) Merging() (read, slots int) {
 	if m.merge == nil {
 		return 0, 0
@@ -36,8 +35,8 @@ func (m *Member) Merging() (read, slots int) {
 	return min(read, slots), slots
 }
 
-// Unmerged lists the members that still have to merge, as far as this node knows. The
-// size cannot change while there is one.
+// Unmerged returns the members that are not known to have merged, or whose standing keeps them from voting. They
+// block a resize.
 func (m *Member) Unmerged() []paxos.NodeID {
 	var ns []paxos.NodeID
 	for _, s := range m.cfg.Seats {

@@ -7,15 +7,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This is for losses of more members than the cluster tolerates: fewer than a quorum keep
-// their memory. Then nothing can be voted by the ordinary rule, now or later, because a
-// restarted member has another identity. When every seat is accounted for, the members
-// that kept their memory go on. If they are enough to hold everything that was chosen,
-// and none of them voted for a later configuration, they form the next epoch; otherwise
-// they found a new cluster.
+// Recovery handles the loss of more members than the cluster tolerates: fewer than a quorum still have their state.
+// The ordinary rules can then never choose anything, because a member that restarts without its state has a new
+// member ID. Once a node is running for every seat, the survivors continue. They form the next epoch if they store
+// everything that was chosen and none of them has voted for a later configuration. Otherwise they re-bootstrap as a
+// new cluster.
 
-// hasState says whether n is connected and holds the state of its seat: it may vote, or
-// it has not merged yet after a reset and holds what it held before.
+// hasState reports whether member n is connected and has the state of its seat: it has merged, or it is a source of
+// this epoch's reset and has its state from before.
 func (m *Member) hasState(n paxos.NodeID) bool {
 	if !m.present(n) || !m.cfg.Has(n) {
 		return false
@@ -24,8 +23,8 @@ func (m *Member) hasState(n paxos.NodeID) bool {
 	return m.mayVote(n) || resetting
 }
 
-// classifySeats sorts the seats: kept hold their state, others run (a new life of the name, or
-// without state), missing is the names of the rest.
+// classifySeats partitions the members. kept are connected and have their state. others are the nodes that run
+// under a member's name without that state. missing are the names of the rest, and of missingInNextConfig.
 func (m *Member) classifySeats() (kept, others []paxos.NodeID, missing []string) {
 	for _, s := range m.cfg.Seats {
 		switch n, up := m.runningAs(s.Node.Name); {
@@ -40,9 +39,9 @@ func (m *Member) classifySeats() (kept, others []paxos.NodeID, missing []string)
 	return kept, others, append(missing, m.missingInNextConfig()...)
 }
 
-// missingInNextConfig names the nodes that run nowhere to be seen and have a seat in the next
-// configuration, if it was chosen: this node voted for it. What is chosen there may be held by
-// them alone.
+// missingInNextConfig returns the names of the disconnected nodes that are members only in the successor
+// configuration that this node has accepted. That configuration may have been chosen, and they alone may store its
+// entries.
 func (m *Member) missingInNextConfig() (missing []string) {
 	if m.next.Vote.Config == nil {
 		return nil
@@ -55,8 +54,8 @@ func (m *Member) missingInNextConfig() (missing []string) {
 	return missing
 }
 
-// runningAs is the identity that now runs under a name, if it is connected and belongs to this
-// cluster or to none.
+// runningAs returns the member ID of the node with a name, if it is connected and belongs to this cluster or to
+// none.
 func (m *Member) runningAs(name string) (paxos.NodeID, bool) {
 	if name == m.self.Name {
 		return m.self, true
@@ -68,17 +67,17 @@ func (m *Member) runningAs(name string) (paxos.NodeID, bool) {
 	return p.id, true
 }
 
-// quorumLostPermanently says whether the members that remember can never again become a quorum of voters
-// by the ordinary rules.
+// quorumLostPermanently reports whether the ordinary rules can never again produce a quorum of voters from the
+// survivors in kept.
 func (m *Member) quorumLostPermanently(kept []paxos.NodeID) bool {
 	voters, sources := m.countMerged(kept)
 	need := m.cfg.Quorum()
 	merges := voters >= m.minIntersecting()
 	if m.cfg.Reset.Epoch == m.cfg.Epoch {
-		merges = sources >= m.cfg.Reset.Need // only these count, voters or not
+		merges = sources >= m.cfg.Reset.Need // only the sources count, whether they vote or not
 	}
 	if merges {
-		// Every member that runs can still merge these, and vote.
+		// Every connected member can still merge from the survivors, and then vote.
 		voters = 0
 		for _, s := range m.cfg.Seats {
 			if m.present(s.Node) {
@@ -89,8 +88,7 @@ func (m *Member) quorumLostPermanently(kept []paxos.NodeID) bool {
 	return voters < need
 }
 
-// countMerged counts the members of kept that may vote, and those that a reset names as its
-// sources.
+// countMerged counts the members of kept that have merged, and those that are sources of the last reset.
 func (m *Member) countMerged(kept []paxos.NodeID) (voters, sources int) {
 	for _, n := range kept {
 		if m.mayVote(n) {
@@ -103,20 +101,19 @@ func (m *Member) countMerged(kept []paxos.NodeID) (voters, sources int) {
 	return voters, sources
 }
 
-// coversChosen says whether the members that kept their memory hold everything that was chosen.
-// In this epoch entries were chosen by members that vote, and every quorum of them has a
-// member in kept. What was chosen before a reset is held by each member that has merged
-// since; if none in kept has, it takes as many of the sources as for a merge.
+// coversChosen reports whether the survivors in kept store everything that was chosen. Entries of this epoch were
+// chosen by a quorum, so kept must intersect every quorum. Entries from before a reset are stored by each member
+// that has merged since; if no survivor has, as many sources are needed as for a merge.
 func (m *Member) coversChosen(kept []paxos.NodeID) bool {
 	voters, sources := m.countMerged(kept)
 	return len(kept) >= m.minIntersecting() && (voters > 0 || sources >= m.cfg.Reset.Need)
 }
 
-// minIntersecting is how many members meet every quorum.
+// minIntersecting returns the smallest number of members that intersects every quorum.
 func (m *Member) minIntersecting() int { return len(m.cfg.Seats) - m.cfg.Quorum() + 1 }
 
-// recoverySources is how many of kept every member has to merge in a recovery: enough to meet
-// every quorum, or all of them if some have not merged themselves.
+// recoverySources returns how many survivors every member has to merge in a recovery: enough to intersect every
+// quorum, or all of them if some have not merged themselves.
 func (m *Member) recoverySources(kept []paxos.NodeID) int {
 	if voters, _ := m.countMerged(kept); voters < len(kept) {
 		return len(kept)
@@ -124,8 +121,8 @@ func (m *Member) recoverySources(kept []paxos.NodeID) int {
 	return m.minIntersecting()
 }
 
-// wantRecovery: see above. The members that kept their memory start it or, if none did,
-// the new lives under the names of the seats.
+// wantRecovery returns a recovery or re-bootstrap step if the quorum is permanently lost and no seat is missing.
+// The members propose it or, if there are no survivors, the nodes that run under their names.
 func (m *Member) wantRecovery() (step, bool) {
 	kept, others, missing := m.classifySeats()
 	mine := m.cfg.Has(m.self) || len(kept) == 0 && slices.Contains(others, m.self)
@@ -141,14 +138,14 @@ func (m *Member) wantRecovery() (step, bool) {
 	return s, true
 }
 
-// recoveryForbidden: a member that kept its memory said that it voted for a later configuration by
-// the ordinary rule. So there may be one that no node here knows.
+// recoveryForbidden reports whether a survivor has accepted a successor configuration by the ordinary rules. A
+// later epoch may then exist that no connected node knows, so only a re-bootstrap is safe.
 func (m *Member) recoveryForbidden() bool {
 	v := m.next.Vote
 	return m.recoveryBarred == m.cfg.Epoch || v.Config != nil && !v.Recovery
 }
 
-// Missing names the seats that are unaccounted for while there is no quorum.
+// Missing returns the names of the members that a recovery waits for, or nil if this node has a quorum.
 func (m *Member) Missing() []string {
 	if m.Quorum() {
 		return nil

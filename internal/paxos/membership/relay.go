@@ -7,24 +7,25 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Two nodes that cannot connect may both be connected to a third. If that is a member, it is their
-// relay, and passes their messages on. For whoever gets them, such a message is one that was
-// late. A relay uses only its own connections, so no message goes in circles. That is enough: in a
-// cluster of up to five members that hang together at all, each is at most one relay away from a quorum.
+// If two nodes cannot connect but are both connected to a member, that member relays their messages. To the
+// receiver a relayed message is only a delayed one. A relay uses only its direct connections, so there are no
+// routing loops. One hop is enough: in a connected cluster of up to five members, each is at most one relay away
+// from a quorum.
 //
-// What rests on a connection does not go through relays, and neither does what says who is connected: see
-// passes. So ties, and who has a seat, follow a node's own connections.
+// Messages that depend on a connection or describe connections are not relayed: see relayable. So ties and
+// membership depend only on direct connections.
 
-// Relays say through which members messages go. They do not change; Node.Relays has the present ones.
+// Relays is an immutable routing table. Member.Relays returns the current one. A nil table routes everything
+// directly.
 type Relays struct {
-	// of has the names of the relays by those of the receivers.
+	// of maps the name of a receiver to the name of its relay.
 	of map[string]string
 }
 
-// maxRoutes is how many nodes are remembered as behind relays. Of the others the next message tells it again.
+// maxRoutes bounds the routing table. A route that is dropped is learned again from the node's next message.
 const maxRoutes = 1000
 
-// Next is the node to which a message is sent first.
+// Next returns the name of the next hop of a message: its relay or its receiver.
 func (r *Relays) Next(e *paxos.Envelope) string {
 	if r != nil && !e.Direct && relayable(e.Body) {
 		if relay := r.of[e.To.Name]; relay != "" {
@@ -34,7 +35,7 @@ func (r *Relays) Next(e *paxos.Envelope) string {
 	return e.To.Name
 }
 
-// to is the relay to a node; "" if there is none.
+// to returns the relay for a node, or "".
 func (r *Relays) to(name string) string {
 	if r == nil {
 		return ""
@@ -42,7 +43,7 @@ func (r *Relays) to(name string) string {
 	return r.of[name]
 }
 
-// copy returns a copy to be changed.
+// copy returns a mutable copy of the table.
 func (r *Relays) copy() map[string]string {
 	if r == nil {
 		return make(map[string]string)
@@ -50,13 +51,13 @@ func (r *Relays) copy() map[string]string {
 	return maps.Clone(r.of)
 }
 
-// Has says whether messages to a node go through a relay.
+// Has reports whether messages to a node are relayed.
 func (r *Relays) Has(name string) bool { return r.to(name) != "" }
 
-// Relays are the members through which messages go to other nodes now; nil if there are none.
+// Relays returns the current routing table, or nil if all routes are direct.
 func (m *Member) Relays() *Relays { return m.relays }
 
-// relayable says whether a message may go through a relay.
+// relayable reports whether a message of this type may be relayed.
 func relayable(b paxos.Body) bool {
 	switch b.(type) {
 	case paxos.Hello, paxos.ConfigPrepare, paxos.ConfigPromise, paxos.ConfigNack, paxos.ConfigAccept, paxos.ConfigAccepted, paxos.MergeRequest, paxos.MergeState:
@@ -67,8 +68,7 @@ func relayable(b paxos.Body) bool {
 	return true
 }
 
-// broadcastLinks tells all others which members this one is connected to, if that has changed. It is an answer to
-// no question, and belongs to no cluster: so earlier releases ignore it.
+// broadcastLinks sends this member's links to all peers if they have changed.
 func (m *Member) broadcastLinks(out *paxos.Output) {
 	links := m.links()
 	if slices.Equal(links, m.sentLinks) {
@@ -82,13 +82,14 @@ func (m *Member) broadcastLinks(out *paxos.Output) {
 	}
 }
 
-// SendLinks tells one node to which members this one can be a relay. That node may have missed it.
+// SendLinks sends one node the list of members to which this one can relay. The message is a ConfigPromise without
+// a ballot or a cluster, which versions without relays ignore.
 func (m *Member) SendLinks(n paxos.NodeID, out *paxos.Output) {
 	out.Messages = append(out.Messages, paxos.Envelope{From: m.self, To: n, Body: paxos.ConfigPromise{Connected: m.sentLinks}})
 }
 
-// links are the members to which this one can be a relay: they vote, and are of a release that answers
-// through relays, as they tell this, too. This node is among them, so that no member tells an empty list.
+// links returns the members to which this one can relay: the connected voters that have sent their own links, which
+// shows that their version supports relays. It includes this node, so that a member's list is never empty.
 func (m *Member) links() (ns []paxos.NodeID) {
 	if !m.cfg.Has(m.self) {
 		return nil
@@ -101,7 +102,7 @@ func (m *Member) links() (ns []paxos.NodeID) {
 	return ns
 }
 
-// onLinks records what another member has told.
+// onLinks records the links of another member, and updates the routes.
 func (m *Member) onLinks(from paxos.NodeID, links []paxos.NodeID, out *paxos.Output) {
 	if !m.Connected(from) {
 		return
@@ -113,11 +114,11 @@ func (m *Member) onLinks(from paxos.NodeID, links []paxos.NodeID, out *paxos.Out
 		}
 	}
 	m.reroute()
-	m.broadcastLinks(out) // if that is the first that it told
+	m.broadcastLinks(out) // the sender's first list adds it to this member's links
 }
 
-// findRelay finds a member that can be the relay to n, after the one named after; "" if there is none. Those that owe an
-// answer do not count.
+// findRelay returns the first member that can relay to n and is not in unanswered, or "". If after is not empty,
+// the search starts after the member with that name.
 func (m *Member) findRelay(n paxos.NodeID, after string, unanswered []paxos.NodeID) string {
 	begun := after == ""
 	for _, s := range m.cfg.Seats {
@@ -131,10 +132,10 @@ func (m *Member) findRelay(n paxos.NodeID, after string, unanswered []paxos.Node
 	return ""
 }
 
-// reaches says whether messages get to a member that belongs to this cluster.
+// reaches reports whether a member of this cluster is reachable, directly or through a relay.
 func (m *Member) reaches(n paxos.NodeID) bool { return m.present(n) || m.findRelay(n, "", nil) != "" }
 
-// Reached lists the members that this node reaches, including itself if it has a seat.
+// Reached returns the reachable members, including this node if it is one.
 func (m *Member) Reached() (ns []paxos.NodeID) {
 	for _, s := range m.cfg.Seats {
 		if m.reaches(s.Node) {
@@ -144,7 +145,8 @@ func (m *Member) Reached() (ns []paxos.NodeID) {
 	return ns
 }
 
-// RecordRoute records the way of a message: see Node.Came.
+// RecordRoute records that a message from a node arrived through relay, or directly if relay is empty, and makes
+// that the route to the node.
 func (m *Member) RecordRoute(now int64, from, relay string) {
 	if p := m.peers[from]; p != nil {
 		p.rerouted = now
@@ -152,10 +154,10 @@ func (m *Member) RecordRoute(now int64, from, relay string) {
 	m.route(from, relay)
 }
 
-// OnReplyOverdue is told that a member has not answered in time. A connection may have been silent for seconds
-// before it is given up, so the next messages go another way. They stay with it once an answer has come
-// that way. pause is how long a way is tried at least. Only who has answered the same question can be the relay: if
-// all are slow, no way is better.
+// OnReplyOverdue switches to the next route to a member that has not replied in time, because a dead connection
+// takes seconds to time out. A route is tried for at least minDwell milliseconds, and is kept once a reply arrives
+// over it. Members in unanswered, which have not replied to the same request, are not used as relays: if all are
+// slow, no route is better.
 func (m *Member) OnReplyOverdue(now, minDwell int64, n paxos.NodeID, unanswered []paxos.NodeID) {
 	was := m.relays.to(n.Name)
 	relay := m.findRelay(n, was, unanswered)
@@ -165,7 +167,7 @@ func (m *Member) OnReplyOverdue(now, minDwell int64, n paxos.NodeID, unanswered 
 	}
 }
 
-// route makes the messages to a node go through a relay or, if that is "", over the own connection.
+// route sets the relay for a node. An empty relay selects the direct connection.
 func (m *Member) route(name, relay string) {
 	if m.relays.to(name) == relay {
 		return
@@ -182,11 +184,11 @@ func (m *Member) route(name, relay string) {
 	}
 }
 
-// reroute forgets relays that are lost, and looks for some to the members that are not connected.
+// reroute drops the routes through disconnected relays, and finds relays for the disconnected members.
 func (m *Member) reroute() {
 	of := m.relays.copy()
 	up := func(name string) bool { return m.peers[name] != nil && m.peers[name].connected }
-	maps.DeleteFunc(of, func(_, relay string) bool { return !up(relay) }) // "" is nobody, too
+	maps.DeleteFunc(of, func(_, relay string) bool { return !up(relay) }) // also drops the direct routes, whose relay is ""
 	for _, s := range m.cfg.Seats {
 		if name := s.Node.Name; name != m.self.Name && of[name] == "" && !up(name) {
 			if relay := m.findRelay(s.Node, "", nil); relay != "" {

@@ -8,26 +8,25 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// resize is a change of size that this node was asked for. It goes in steps of one, and only
-// while every member may vote: after each step all of them merge first.
+// resize is the state of a resize that was requested on this node. The size changes by one per step, and every
+// member has to merge between two steps.
 type resize struct {
-	// number distinguishes it from the others of this node.
+	// number identifies the resize on this node.
 	number uint64
-	// target is the size that was asked for; 0 if there is no resize.
+	// target is the requested size, or 0 if no resize is running.
 	target int
-	// remaining is how much was missing to it at the last look.
+	// remaining is target minus the cluster size at the last check.
 	remaining int
-	// begun says that a step was made. Before that, a resize that a missing member would hold up
-	// is refused; from then on it waits for the member, or for another node in its seat.
+	// begun is set after the first step. Before that, a resize that a disconnected member would block is refused.
+	// Afterwards it waits for that member or its replacement.
 	begun bool
-	// proposed is the size that this node has put to the vote in this epoch; 0 if none. Nobody
-	// can take back a vote.
+	// proposed is the size for which this node has started phase 2 in this epoch, or 0. Votes cannot be withdrawn.
 	proposed int
 }
 
-// Resize asks for a size, and returns the number of the resize: that of the running one, if it is
-// for the same size. Output.Resized reports its result. Nothing is changed if the nodes that are
-// there are not enough for all steps.
+// Resize starts a resize and returns its number, with which Output.Resized reports the result. A running resize to
+// the same size is continued, and any other is canceled. If the connected nodes do not suffice for all steps, the
+// resize is refused without a change.
 func (m *Member) Resize(size int, out *paxos.Output) (number uint64) {
 	r := &m.resize
 	if size != r.target || size == 0 {
@@ -43,20 +42,21 @@ func (m *Member) Resize(size int, out *paxos.Output) (number uint64) {
 	return number
 }
 
+// invalidSize is the refusal of a size below 1.
 const invalidSize = "a size is 1 or more"
 
-// StopResize gives up a resize. It returns the size that may still come, because somebody may
-// have voted for it; 0 if nothing more happens.
+// StopResize cancels the running resize. It returns the size that may still be chosen because a member may have
+// voted for it, or 0.
 func (m *Member) StopResize() (may int) {
 	m.resize.target = 0
 	if r := m.round; r != nil && r.vote.Config == nil && r.step.kind.resizes() {
-		m.round = nil // or late promises would continue it
+		m.round = nil // otherwise late promises would continue it
 	}
 	return m.undecidedSize()
 }
 
-// undecidedSize is a size that was put to the vote, and may be chosen, as far as this node knows;
-// 0 if there is none.
+// undecidedSize returns a different size that this node has accepted or proposed and that may still be chosen, or
+// 0.
 func (m *Member) undecidedSize() int {
 	if size := m.acceptedSize(); size != 0 {
 		return size
@@ -64,8 +64,8 @@ func (m *Member) undecidedSize() int {
 	return m.resize.proposed
 }
 
-// acceptedSize is another size that this node itself voted for, without having heard that it was
-// chosen; 0 if there is none. See wantFinish.
+// acceptedSize returns the size of the successor configuration that this node has accepted, if it differs from the
+// current size, or 0. See wantFinish.
 func (m *Member) acceptedSize() int {
 	if c := m.next.Vote.Config; c != nil && c.Size != m.cfg.Size {
 		return c.Size
@@ -73,15 +73,15 @@ func (m *Member) acceptedSize() int {
 	return 0
 }
 
-// recordProposedSize records that somebody may vote for c from now on.
+// recordProposedSize records that phase 2 for c has started, if c changes the size.
 func (m *Member) recordProposedSize(c *paxos.Config) {
 	if m.cfg.Epoch > 0 && c.Size != m.cfg.Size {
 		m.resize.proposed = c.Size
 	}
 }
 
-// Target is the size of a running resize, or else one that this node voted for and that may
-// still come; 0 if there is neither.
+// Target returns the target of the running resize, or else a different size that this node has accepted and that
+// may still be chosen, or 0.
 func (m *Member) Target() int {
 	if m.resize.target != 0 {
 		return m.resize.target
@@ -89,8 +89,8 @@ func (m *Member) Target() int {
 	return m.acceptedSize()
 }
 
-// checkResize ends a resize that is complete or cannot continue. It is complete when the
-// members vote again: after a change of size each has to merge first.
+// checkResize finishes a resize that is complete or cannot continue. It is complete when a quorum has merged and
+// votes at the target size.
 func (m *Member) checkResize(out *paxos.Output) {
 	r := &m.resize
 	if r.target == 0 {
@@ -112,14 +112,15 @@ func (m *Member) checkResize(out *paxos.Output) {
 	}
 }
 
+// endResize outputs the result of the resize and stops it. refused is empty on success.
 func (m *Member) endResize(refused string, out *paxos.Output) {
 	r := m.resize
 	out.Resized = append(out.Resized, paxos.Resized{Number: r.number, Size: r.target, Refused: refused, May: m.StopResize()})
 }
 
-// resizeWouldIsolate says whether a change of size would part the cluster: members that are connected to fewer than a quorum could
-// not copy what that holds, and so not vote any more, whatever relays they have. The resize ends then, or
-// waits if it has begun.
+// resizeWouldIsolate reports whether a member that has promised is connected to fewer than a quorum. Merges are not
+// relayed, so after the resize that member could neither merge nor vote. The resize is then refused, or waits if it
+// has already made a step.
 func (m *Member) resizeWouldIsolate(r *configRound, out *paxos.Output) bool {
 	var isolated []string
 	r.promises.Each(func(n paxos.NodeID, p *paxos.ConfigPromise) {
@@ -140,8 +141,8 @@ func (m *Member) resizeWouldIsolate(r *configRound, out *paxos.Output) bool {
 	return len(isolated) > 0
 }
 
-// refuseResize says why the size that was asked for cannot be reached, and what to do; "" if
-// it can, or if that is not known yet.
+// refuseResize returns why the target size cannot be reached and what to do, or "" if it can or that is not known
+// yet.
 func (m *Member) refuseResize() string {
 	r, size := &m.resize, m.cfg.Size
 	switch {
@@ -154,7 +155,7 @@ func (m *Member) refuseResize() string {
 	case r.target == 1:
 		return "size 1 cannot be voted, since a quorum of size 2 would have to lose a member: 2 is the least"
 	case !m.Quorum():
-		return "" // nothing can be voted now, and other nodes may be there when it can
+		return "" // nothing can be chosen now, and other nodes may be connected by then
 	}
 	if r.remaining > 0 {
 		return m.refuseGrow()
@@ -162,11 +163,11 @@ func (m *Member) refuseResize() string {
 	return m.refuseShrink()
 }
 
-// mergeRequired is why a member that is away holds up a change of size.
+// mergeRequired explains why a disconnected member blocks a resize.
 const mergeRequired = "after each change of size all members have to copy what the others hold before the next"
 
-// refuseGrow: a majority of the larger size has to be there, or else the growth would end the
-// quorum. If members are away for which there is no other node, only one step is possible.
+// refuseGrow is refuseResize for a larger size. A quorum of the target size must be connected, or growing would
+// lose the quorum. While a disconnected member has no replacement, only one step is possible.
 func (m *Member) refuseGrow() string {
 	spares := 0
 	for _, n := range m.seatCandidates() {
@@ -190,8 +191,8 @@ func (m *Member) refuseGrow() string {
 		mergeRequired, list(disconnected))
 }
 
-// refuseShrink: a seat goes that is free or, if none is, that of a member that is away. If
-// another one is away then, no further step is possible.
+// refuseShrink is refuseResize for a smaller size. Each step removes a vacant seat or, if there is none, a
+// disconnected member. While another member is disconnected, no further step is possible.
 func (m *Member) refuseShrink() string {
 	disconnected, vacant, steps := m.disconnectedMembers(), m.cfg.Size-len(m.cfg.Seats), -m.resize.remaining
 	next := m.cfg.Size - 1
@@ -217,7 +218,7 @@ func (m *Member) refuseShrink() string {
 		"place; resize to %d, stop another node, resize by one more, and so on", mergeRequired, list(disconnected), next)
 }
 
-// refuseUnmerged: the size cannot change before a member has merged that is away.
+// refuseUnmerged returns a refusal if a disconnected member is not known to have merged, or "".
 func (m *Member) refuseUnmerged(disconnected []string) string {
 	var unmerged []string
 	for _, n := range m.Unmerged() {
@@ -232,7 +233,7 @@ func (m *Member) refuseUnmerged(disconnected []string) string {
 		"its place, and ask again", mergeRequired, list(unmerged))
 }
 
-// disconnectedMembers are the members that are not connected and have not been started again.
+// disconnectedMembers returns the names of the members under which no node of this cluster is connected.
 func (m *Member) disconnectedMembers() (names []string) {
 	for _, s := range m.cfg.Seats {
 		if _, runs := m.runningAs(s.Node.Name); !runs {
@@ -244,13 +245,15 @@ func (m *Member) disconnectedMembers() (names []string) {
 
 func list(names []string) string { return strings.Join(names, ", ") }
 
-// wantGrow: a resize to a larger size is running.
+// wantGrow returns a grow step during a resize to a larger size, once all members have merged and a quorum of the
+// next size is connected.
 func (m *Member) wantGrow() (step, bool) {
 	s := step{name: fmt.Sprint("grow ", m.cfg.Epoch), kind: stepGrow}
 	return s, m.resize.target > m.cfg.Size && len(m.Up()) >= paxos.Quorum(m.cfg.Size+1) && len(m.Unmerged()) == 0
 }
 
-// wantShrink: a resize to a smaller size is running.
+// wantShrink returns a shrink step during a resize to a smaller size, once all members have merged and a seat can
+// be removed.
 func (m *Member) wantShrink() (step, bool) {
 	if m.resize.target == 0 || m.resize.target >= m.cfg.Size || m.cfg.Size <= 2 || len(m.Unmerged()) > 0 {
 		return step{}, false
@@ -259,8 +262,8 @@ func (m *Member) wantShrink() (step, bool) {
 	return step{name: fmt.Sprint("shrink ", m.cfg.Epoch), kind: stepShrink, old: leaver}, ok
 }
 
-// memberToRemove is the member that loses its seat in a shrink, zero if there is a free seat. There is
-// none while every seat is taken by a connected node.
+// memberToRemove returns the member that a shrink removes, or zero if a seat is vacant. It reports false while
+// every seat has a connected member.
 func (m *Member) memberToRemove() (paxos.NodeID, bool) {
 	if len(m.cfg.Seats) < m.cfg.Size {
 		return paxos.NodeID{}, true
@@ -272,9 +275,8 @@ func (m *Member) memberToRemove() (paxos.NodeID, bool) {
 	return m.cfg.Seats[i].Node, true
 }
 
-// wantFinish: this node voted for another size, and has not heard that it was chosen. It
-// completes that soon, or else any later change of the seats would do it, when nobody expects
-// it.
+// wantFinish returns a step that completes a resize that this node has accepted but has not seen chosen. Otherwise
+// the next unrelated configuration change would complete it unexpectedly.
 func (m *Member) wantFinish() (step, bool) {
 	return step{name: fmt.Sprint("finish ", m.cfg.Epoch), kind: stepFinish, delay: 2 * m.timing.Round},
 		m.acceptedSize() != 0 && m.Quorum()

@@ -6,39 +6,39 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// step is the change of the configuration that a node wants. It only depends on the
-// current configuration and on what is known, so that it can be checked again with what a
-// quorum knows.
+// step is a configuration change that a node wants to propose. It is derived from the current configuration and the
+// peers' states alone, so it can be checked again against the promises of a quorum.
 type step struct {
-	// name identifies the step, to measure for how long it has been wanted.
+	// name identifies the step, to measure how long it has been wanted.
 	name string
 	kind stepKind
-	// old loses its seat to new.
+	// old is the member to remove, and new is the node to add.
 	old, new paxos.NodeID
-	// kept and others are the two kinds of seat holders in a recovery.
+	// kept are the survivors of a recovery. others are the nodes without state in a recovery or a bootstrap.
 	kept, others []paxos.NodeID
-	// delay is how long the step must be wanted before it is proposed.
+	// delay is how long the step must be wanted before it is proposed, in milliseconds.
 	delay int64
 }
 
+// stepKind is the kind of a configuration change.
 type stepKind uint8
 
 const (
 	stepBootstrap stepKind = iota + 1
 	stepAdd
-	stepRestarted    // old restarted under its name, as new
-	stepDisconnected // old is disconnected, new waits
+	stepRestarted    // old has restarted without its state, as new
+	stepDisconnected // old is disconnected, and the spare new replaces it
 	stepGrow
 	stepShrink
-	stepFinish // a change of size that was voted for, and may not be decided
+	stepFinish // complete a resize that was accepted but may not be chosen
 	stepRecover
 	stepRebootstrap
 )
 
 func (k stepKind) resizes() bool { return k == stepGrow || k == stepShrink }
 
-// want is the step that this node would propose now. Seats are repaired before the cluster
-// grows. It shrinks first, or else a spare would take the seat that is to go.
+// want returns the step that this node would propose now. Members are replaced before the cluster grows. A shrink
+// comes before a spare is added, because the spare would fill the seat that is to be removed.
 func (m *Member) want() (step, bool) {
 	if m.cfg.Epoch == 0 {
 		return m.wantBootstrap()
@@ -51,7 +51,7 @@ func (m *Member) want() (step, bool) {
 	return step{}, false
 }
 
-// seatCandidates lists the connected nodes that have no seat and could take one.
+// seatCandidates returns the connected non-members that could become members, in order.
 func (m *Member) seatCandidates() []paxos.NodeID {
 	var w []paxos.NodeID
 	for _, n := range m.Nodes() {
@@ -66,11 +66,12 @@ func (m *Member) seatCandidates() []paxos.NodeID {
 	return w
 }
 
+// compatibleCluster reports whether a node of cluster c is uninitialized or belongs to this cluster.
 func (m *Member) compatibleCluster(c paxos.ClusterID) bool { return c == 0 || c == m.cfg.Cluster }
 
-// replacementFor is the first waiting node that may take the seat of old, or a free one if old is
-// zero. A node of which another life has a seat may take only that seat. Otherwise a member
-// that has not noticed a restart would give the ended life a second one.
+// replacementFor returns the first candidate that may replace old, or fill a vacant seat if old is zero. A node
+// whose name already has a seat may take only that one. Otherwise a member that has not noticed a restart could
+// give the earlier incarnation a second seat.
 func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
 	for _, n := range m.seatCandidates() {
 		other := func(s paxos.Seat) bool { return s.Node.Name == n.Name && s.Node != old }
@@ -81,8 +82,8 @@ func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
 	return paxos.NodeID{}, false
 }
 
-// wantRestarted: the holder of a seat has restarted under its name with a new identity,
-// so the old one is gone for good.
+// wantRestarted returns a step that replaces a member that has restarted without its state. It has no delay,
+// because the old member ID can never return.
 func (m *Member) wantRestarted() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		if n, up := m.runningAs(s.Node.Name); up && n.Follows(s.Node) {
@@ -92,7 +93,7 @@ func (m *Member) wantRestarted() (step, bool) {
 	return step{}, false
 }
 
-// wantAdd: a seat is free and a node is waiting for one.
+// wantAdd returns a step that fills a vacant seat with a spare.
 func (m *Member) wantAdd() (step, bool) {
 	if len(m.cfg.Seats) >= m.cfg.Size {
 		return step{}, false
@@ -101,7 +102,7 @@ func (m *Member) wantAdd() (step, bool) {
 	return step{name: "add " + n.String(), kind: stepAdd, new: n}, ok
 }
 
-// wantDisconnected: the holder of a seat is disconnected and a node is waiting for one.
+// wantDisconnected returns a step that replaces a disconnected member by a spare, after Timing.Replace.
 func (m *Member) wantDisconnected() (step, bool) {
 	for _, s := range m.cfg.Seats {
 		if m.present(s.Node) {

@@ -6,18 +6,18 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// MemberSnapshot is the state of a member, without what it knows about peers.
+// MemberSnapshot is the state of a member without that of its peers, for the model checker.
 type MemberSnapshot struct {
 	paxos.MemberState
-	// Need is how many sources the running merge has to read, and Read are those that it
-	// has read, sorted.
+	// Need is the number of sources that the running merge requires. Read are those that it has read completely,
+	// sorted.
 	Need int
 	Read []paxos.NodeID
 
 	merge *merge
 }
 
-// Snapshot reads the state.
+// Snapshot returns a copy of the member's state.
 func (m *Member) Snapshot() MemberSnapshot {
 	s := MemberSnapshot{MemberState: m.State()}
 	if m.merge != nil {
@@ -33,7 +33,7 @@ func (m *Member) Snapshot() MemberSnapshot {
 	return s
 }
 
-// Restore sets the state to s.
+// Restore sets the member's state to s.
 func (m *Member) Restore(s MemberSnapshot) {
 	m.Load(s.MemberState)
 	if s.merge != nil {

@@ -7,44 +7,40 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// merge is the state that a member has to merge from others before it votes. A new epoch
-// starts it again.
+// merge is a running state transfer, which a member completes before it votes. A new epoch restarts it.
 type merge struct {
-	// need is how many sources must be read completely, besides this node itself.
+	// need is the number of other members whose state must be read completely.
 	need    int
 	sources []*source
-	// voters says that a source must itself be allowed to vote.
+	// voters is set if only voting members qualify as sources.
 	voters bool
 }
 
-// source is a member whose state is read, in several lanes at once, so that the next
-// pieces are on their way while one is being merged. It keeps its places while it is
-// disconnected, because everything that was read belongs to this epoch, whenever it was
-// read.
+// source is a member whose state is read in several parallel streams, so that chunks are in flight while one is
+// being merged. Its positions survive a disconnection, because any chunk that was read in this epoch stays valid.
 type source struct {
 	node    paxos.NodeID
 	streams []stream
-	// tries counts the repeated requests since its last answer.
+	// tries counts the retries since its last reply.
 	tries int
 }
 
-// stream is a range of slots, read piece by piece.
+// stream reads a range of hash slots chunk by chunk, from next to before the slot until.
 type stream struct {
 	next  paxos.Place
 	until int
-	// requested says that the piece at next was requested; since is when, or 0 until the next
-	// Tick.
+	// requested is set once the chunk at next has been requested. since is the time of the first Tick after that,
+	// or 0.
 	requested bool
 	since     int64
 }
 
-// startMerge begins the merge that this node needs in the epoch that it has just adopted.
+// startMerge starts the merge that this node needs in the adopted epoch, if any.
 //
-// In the epoch of a reset it merges Need of the Sources, including itself, whether they may
-// vote or not, because their state is from before the reset. Otherwise, for a seat that it
-// took over (or for a reset that the next epoch has overtaken), it merges
-// |members| - Q + 1 others that may themselves vote, by the numbers of the current
-// configuration. Then every quorum shares a member with the merged ones.
+// In the epoch of a reset it merges Need of the Sources, counting itself. They need not be voters, because their
+// state is from before the reset. After replacing a member, or if a later epoch has superseded the reset, it merges
+// |members| - Q + 1 other voting members of the current configuration. In both cases the sources intersect every
+// quorum.
 func (m *Member) startMerge(out *paxos.Output) {
 	mergeEpoch := m.cfg.MergeEpoch(m.self)
 	if mergeEpoch <= m.done {
@@ -73,6 +69,7 @@ func (m *Member) startMerge(out *paxos.Output) {
 	}
 }
 
+// newSource divides the hash slots evenly among the streams of a source.
 func newSource(n paxos.NodeID, streams int) *source {
 	s := &source{node: n, streams: make([]stream, streams)}
 	for i := range s.streams {
@@ -83,12 +80,12 @@ func newSource(n paxos.NodeID, streams int) *source {
 
 func (l *stream) done() bool { return l.next.Slot == l.until }
 
-// done says whether the source was read completely, in every lane.
+// done reports whether all streams of the source are complete.
 func (s *source) done() bool {
 	return !slices.ContainsFunc(s.streams, func(l stream) bool { return !l.done() })
 }
 
-// progress is how many slots of the source have been read.
+// progress returns the number of hash slots that have been read from the source.
 func (s *source) progress() int {
 	n := paxos.Slots
 	for _, l := range s.streams {
@@ -97,9 +94,9 @@ func (s *source) progress() int {
 	return n
 }
 
-// activeSources chooses as many sources as are still needed, from those that are connected and know
-// this epoch: the others would not answer. It prefers those of which most has been read. If
-// one goes away or falls silent, another takes its place.
+// activeSources selects as many sources as are still needed. Only connected members that have adopted this epoch
+// would reply. It prefers the fewest retries and then the most progress, so a source that disconnects or stops
+// responding is replaced.
 func (m *Member) activeSources() []*source {
 	g, left := m.merge, m.merge.need
 	var open []*source
@@ -117,15 +114,14 @@ func (m *Member) activeSources() []*source {
 	return open[:min(left, len(open))]
 }
 
-// inSameEpoch says whether a node has adopted this configuration, as far as is known.
+// inSameEpoch reports whether a peer's last Hello had this node's cluster and epoch.
 func (m *Member) inSameEpoch(n paxos.NodeID) bool {
 	c := &m.peers[n.Name].hello.Config
 	return c.Cluster == m.cfg.Cluster && c.Epoch == m.cfg.Epoch
 }
 
-// requestChunks asks sources for the next pieces, and again for those that did not come in
-// time, because requests and answers may be lost. The longer a source is silent, the
-// longer the pause, because its connection may be slow.
+// requestChunks requests the next chunk of each idle stream, and repeats requests that have timed out. The timeout
+// grows exponentially, because the connection may be slow. now is 0 outside Tick.
 func (m *Member) requestChunks(now int64, out *paxos.Output) {
 	for _, s := range m.activeSources() {
 		timeout, again := m.timing.Round<<min(s.tries, 3), false
@@ -152,9 +148,8 @@ func (m *Member) requestChunk(s *source, l *stream, out *paxos.Output) {
 	m.send(s.node, paxos.MergeRequest{From: l.next, Until: l.until}, out)
 }
 
-// onMergeRequest answers with a piece of the state. The piece is read at one moment, after
-// this node adopted the epoch. Its length is limited, so that this node is soon ready for
-// other requests.
+// onMergeRequest replies with one chunk of the state. The chunk is read atomically, after this node has adopted the
+// epoch. Its size is limited so that other requests are not delayed.
 func (m *Member) onMergeRequest(from paxos.NodeID, q paxos.MergeRequest, out *paxos.Output) {
 	if !m.cfg.Has(m.self) || m.suspended(m.self) || q.From.Slot < 0 || q.From.Slot >= q.Until || q.Until > paxos.Slots {
 		return
@@ -163,7 +158,7 @@ func (m *Member) onMergeRequest(from paxos.NodeID, q paxos.MergeRequest, out *pa
 	m.send(from, paxos.MergeState{From: q.From, Next: next, Voting: m.Voting(), States: states}, out)
 }
 
-// onMergeState merges the next piece of a source.
+// onMergeState merges a chunk from a source, and requests the next one.
 func (m *Member) onMergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.Output) {
 	g := m.merge
 	if g == nil {
@@ -171,10 +166,10 @@ func (m *Member) onMergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.
 	}
 	s, l := g.streamOf(from, p)
 	if l == nil {
-		return // not the piece that was asked for, or a duplicate
+		return // a stale or duplicated chunk
 	}
 	if g.voters && !p.Voting {
-		return // its state may be incomplete: ask again later
+		return // its state may be incomplete; the request is repeated later
 	}
 	for _, st := range p.States {
 		m.acceptor.Merge(m.cfg.Epoch, st, out)
@@ -187,7 +182,7 @@ func (m *Member) onMergeState(from paxos.NodeID, p paxos.MergeState, out *paxos.
 	m.endMerge(out)
 }
 
-// streamOf finds the lane whose next piece is p, or nil.
+// streamOf returns the stream that waits for the chunk p, and its source, or nil.
 func (g *merge) streamOf(from paxos.NodeID, p paxos.MergeState) (*source, *stream) {
 	for _, s := range g.sources {
 		for i := range s.streams {
@@ -201,7 +196,7 @@ func (g *merge) streamOf(from paxos.NodeID, p paxos.MergeState) (*source, *strea
 	return nil, nil
 }
 
-// endMerge ends the merge once enough sources have been read.
+// endMerge completes the merge if enough sources have been read, and reports whether it did.
 func (m *Member) endMerge(out *paxos.Output) bool {
 	read := 0
 	for _, s := range m.merge.sources {

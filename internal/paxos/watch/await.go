@@ -6,15 +6,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// awaiting are the subscribers that wait to be current. First they wait for a round of
-// polling that began after they were added, then for the keys that have to be refreshed
-// by then.
+// awaiting has the subscribers that wait for Current. They wait first for a poll round that started after they were
+// added, and then for the refreshes that are pending when it completes.
 type awaiting struct {
 	subscribers map[*Subscriber]struct{}
-	// minWanted is at most the lowest round that a subscriber waits for. It saves a scan of all
-	// subscribers for each new one.
+	// minWanted is a lower bound of the rounds that the subscribers wait for. It avoids a scan of all subscribers
+	// for each new one.
 	minWanted uint64
-	// round is the complete round for whose keys they wait, or 0.
+	// round is the completed round whose refreshes are awaited, or 0. keys are those still pending.
 	round uint64
 	keys  map[paxos.Key]struct{}
 }
@@ -29,7 +28,8 @@ func (a *awaiting) add(s *Subscriber) {
 
 func (a *awaiting) drop(s *Subscriber) { delete(a.subscribers, s) }
 
-// advance checks whether a round is complete that somebody waits for.
+// advance dismisses the gaps that a completed poll round has ruled out. If a subscriber waits for that round, it
+// starts to wait for the pending refreshes.
 func (f *Feed) advance() {
 	a := &f.awaiting
 	round := f.completedRound()
@@ -51,9 +51,9 @@ func (f *Feed) advance() {
 	a.minWanted = round + 1
 }
 
-// reread reads keys again for those who wait for a round, because something may have been
-// chosen unnoticed since the last read. For a watched key that is the key itself; for a
-// watch of all keys it is everything that a member holds and that was not reported.
+// reread refreshes keys for the subscribers that wait for a round, because an entry may have been chosen unnoticed
+// since the last get. For a subscriber to one key it refreshes that key. For a wide subscriber it refreshes every
+// key for which a member stores an unreported rev.
 func (f *Feed) reread(round uint64) {
 	var latest uint64
 	for s := range f.awaiting.subscribers {
@@ -75,14 +75,14 @@ func (f *Feed) reread(round uint64) {
 	}
 }
 
-// refreshAfter reads a key with a get that begins after the get with a serial.
+// refreshAfter ensures that a key is read by a get with a serial above the given one.
 func (f *Feed) refreshAfter(serial uint64, key paxos.Key) {
 	if p := f.pending[key]; p == nil || p.serial != 0 && p.serial <= serial {
 		f.refresh(key).forced = true
 	}
 }
 
-// dropReportedHints deletes the revs that members hold for a key and that have been reported by now.
+// dropReportedHints forgets the members' unreported revs of a key that have now been reported.
 func (f *Feed) dropReportedHints(key paxos.Key) {
 	k, _ := f.lookup(key)
 	for _, r := range f.readers {
@@ -92,7 +92,7 @@ func (f *Feed) dropReportedHints(key paxos.Key) {
 	}
 }
 
-// onRefreshDone records that a key was refreshed.
+// onRefreshDone records that a key was refreshed, which may release waiting subscribers.
 func (f *Feed) onRefreshDone(key paxos.Key) {
 	f.dropReportedHints(key)
 	if a := &f.awaiting; a.round != 0 {
@@ -101,7 +101,7 @@ func (f *Feed) onRefreshDone(key paxos.Key) {
 	}
 }
 
-// releaseAwaiting releases those who have nothing left to wait for.
+// releaseAwaiting starts the snapshot for the subscribers of the awaited round, once all its refreshes are done.
 func (f *Feed) releaseAwaiting() {
 	a := &f.awaiting
 	if len(a.keys) > 0 {

@@ -8,11 +8,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// An entry that is tied to a node, or to a process on it, can be erased once Q members have lost their connections to
-// that node. So its holder can rely on it while more than N-Q members confirm the node, and this node polls them. A
-// confirmation means that the member heard from the node after the request was sent, so its connection cannot time out
-// for two thirds of the silence timeout. The holder is notified earlier than that. Only a connection that is closed can
-// be faster. respond.go is the member's side, and docs/erasure.md has the argument.
+// An entry that is tied to a node, or to a process on it, can be erased once Q members have lost their connections
+// to that node. So its holder can rely on it while more than N-Q members confirm the node, and this node polls
+// them. A confirmation means that the member received data from the node after the request was sent, so its
+// connection cannot time out for two thirds of the silence timeout. The holder is notified earlier than that. Only
+// a connection that is closed can be faster. respond.go is the member's side, and docs/erasure.md has the argument.
 
 // ConfirmDefault is the default of Watches.Confirm, in milliseconds: half of the default silence timeout.
 const ConfirmDefault = 2500
@@ -69,7 +69,8 @@ func (w *Watches) poll(g *group, out *paxos.Output) {
 }
 
 // beginGrace gives the members of a new group time for their first replies. A local holder relies on its entry
-// meanwhile, because the members that voted for its put have just heard from this node. A remote holder waits.
+// meanwhile, because the members that voted for its put have just received data from this node. A remote holder
+// waits.
 func (w *Watches) beginGrace(g *group, now int64) {
 	g.members, g.graceEnd = make(map[paxos.NodeID]*confirmation), now+w.Confirm*2/5
 	for _, m := range w.node.Member.Config().Members() {
@@ -79,8 +80,8 @@ func (w *Watches) beginGrace(g *group, now int64) {
 	}
 }
 
-// requestConfirmations sends the requests of a group. No request is relayed, because the member has to hear from this node itself.
-// Members without paxos.CapConfirm get an Inspect without a key.
+// requestConfirmations sends the requests of a group. No request is relayed, because the member has to receive data
+// from this node directly. Members without paxos.CapConfirm get an Inspect without a key.
 func (w *Watches) requestConfirmations(g *group, out *paxos.Output) {
 	if g.needs == (needs{}) {
 		return
@@ -102,8 +103,9 @@ func (w *Watches) requestConfirmations(g *group, out *paxos.Output) {
 	}
 }
 
-// onInspected handles the reply of a member that got an Inspect. It shows that the member has heard from this node. Of
-// a remote node it shows only that the connection has not timed out yet, which has to do if the member cannot probe.
+// onInspected handles the reply of a member that got an Inspect. It shows that the member has received data from
+// this node. For a remote node it shows only that the connection has not timed out yet, which is accepted only from
+// a member that cannot probe.
 func (w *Watches) onInspected(env *paxos.Envelope, m paxos.Inspected, out *paxos.Output) {
 	if g := w.groupOf(env, m.Round); g != nil {
 		counts := !g.remote || w.node.Member.Supports(env.From.Name, paxos.CapConfirm) == paxos.Unsupported
@@ -184,7 +186,7 @@ func (w *Watches) checkGroup(g *group, out *paxos.Output) {
 		}
 		if passed < cfg.Quorum() {
 			w.nextCheck = min(w.nextCheck, now+left)
-			return // the others have more time
+			return // the remaining deadlines are later
 		}
 		w.notifyLoss(o, true, out)
 	}
@@ -198,7 +200,7 @@ func (w *Watches) notifyGroupLoss(g *group, out *paxos.Output) {
 	}
 }
 
-// minConfirmers is how many members of a cluster prevent an erasure if they suspect nothing.
+// minConfirmers returns N-Q+1, the number of members that prevent an erasure if they suspect nothing.
 func minConfirmers(size int) int { return max(1, size-paxos.Quorum(size)+1) }
 
 // blocksErasure reports whether the confirmers are enough, in this configuration and in each successor that one of them
@@ -264,9 +266,9 @@ func (w *Watches) replying(g *group, now int64, up []paxos.NodeID) (n int) {
 	return n
 }
 
-// resetGroupsForEpoch has all groups polled in the new epoch, and forgets former members. A spare that became a member counts for
-// a remote node only when the rounds of the old epoch are over, because its predecessor may vote in them. That does not
-// apply to a member that restarted, so that a rolling restart notifies no holder.
+// resetGroupsForEpoch schedules a poll of all groups in the new epoch, and forgets former members. A spare that
+// became a member counts for a remote node only when the rounds of the old epoch are over, because its predecessor
+// may vote in them. That does not apply to a member that restarted, so that a rolling restart notifies no holder.
 func (w *Watches) resetGroupsForEpoch() {
 	cfg, now := w.node.Member.Config(), w.time()
 	for _, g := range w.groups {

@@ -6,42 +6,42 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Feed is what one node knows about the watched keys of one bucket.
+// Feed tracks the watched keys of one bucket on one node, and publishes their events.
 type Feed struct {
-	// id is the identity under which the feed polls the members.
+	// id is the identity with which the feed polls the members.
 	id     paxos.NodeID
 	prefix paxos.Key
-	// final looks up an entry without ties, which never changes.
+	// final looks up a permanent entry, which never changes.
 	final func(paxos.Key) *paxos.Entry
 	cfg   *paxos.Config
 
-	// wide are the subscribers to all keys, narrow those to one, by key.
+	// wide are the subscribers to all keys or to a Selection. narrow are the subscribers to one key, by key.
 	wide   map[*Subscriber]struct{}
 	narrow map[paxos.Key]map[*Subscriber]struct{}
 	paths  pathIndex
 
-	// known is by slot. If all keys are watched, it holds what was reported for each;
-	// once all were listed, a key that is not in it holds nothing.
+	// known has the reported state of the watched keys, by hash slot. Once a wide subscriber's listing is complete,
+	// a key that is absent has no value.
 	known [paxos.Slots]map[paxos.Key]keyState
-	// floor is the uncertain knowledge about the keys of a slot that are not in known.
+	// floor has an inferred tombstone for each slot, which stands for its keys that are not in known.
 	floor [paxos.Slots]*paxos.Entry
-	// erasedKeys are erased keys, the oldest first, which are forgotten in this order.
+	// erasedKeys are the erased keys in the order in which they are evicted from known, oldest first.
 	erasedKeys []paxos.Key
 
 	polling
 	refreshing
 	gaps map[paxos.Key][]possibleGap
-	// sentinel is a subscriber that gets no events. It waits until it no longer matters what
-	// a member cannot report about the past.
+	// sentinel is a subscriber that receives no events. It waits for Current after a member has lost its change
+	// history; until then the feed may have missed entries. See lacksHistory.
 	sentinel *Subscriber
-	// holdersToCheck are the owners of keys about which there is some.
+	// holdersToCheck are the holders whose keys have had an event since the last checkHolders.
 	holdersToCheck []*Holder
 }
 
-// maxErasedKeys is how many erased keys are remembered.
+// maxErasedKeys is the number of erased keys whose state a feed keeps.
 const maxErasedKeys = 1 << 15
 
-// newFeed returns the feed of a start of a node for the keys that begin with prefix.
+// newFeed returns a feed for the keys with a prefix. id is the incarnation of the node.
 func newFeed(id paxos.NodeID, prefix paxos.Key, final func(paxos.Key) *paxos.Entry) *Feed {
 	return &Feed{id: id, prefix: prefix, final: final, cfg: &paxos.Config{},
 		wide: make(map[*Subscriber]struct{}), narrow: make(map[paxos.Key]map[*Subscriber]struct{}),
@@ -50,8 +50,8 @@ func newFeed(id paxos.NodeID, prefix paxos.Key, final func(paxos.Key) *paxos.Ent
 		sentinel: &Subscriber{slot: waiting}}
 }
 
-// Adopt takes the configuration of the node. In another cluster revs start again, so
-// everything that was reported becomes invalid.
+// Adopt switches the feed to a newer configuration. Revs of different clusters are not comparable, so a new cluster
+// invalidates everything that was reported.
 func (f *Feed) Adopt(cfg *paxos.Config) {
 	if cfg.Cluster == f.cfg.Cluster && cfg.Epoch <= f.cfg.Epoch {
 		return
@@ -65,7 +65,7 @@ func (f *Feed) Adopt(cfg *paxos.Config) {
 	}
 }
 
-// reset deletes everything that was known.
+// reset discards the state of all keys, polls and refreshes.
 func (f *Feed) reset() {
 	clear(f.known[:])
 	clear(f.paths.keys[:])
@@ -77,6 +77,7 @@ func (f *Feed) reset() {
 	f.listed, f.awaiting.round, f.awaiting.keys = false, 0, nil
 }
 
+// each calls do for every subscriber.
 func (f *Feed) each(do func(*Subscriber)) {
 	for s := range f.wide {
 		do(s)
@@ -88,10 +89,10 @@ func (f *Feed) each(do func(*Subscriber)) {
 	}
 }
 
-// watched says whether anybody watches a key.
+// watched reports whether a key may have a subscriber.
 func (f *Feed) watched(key paxos.Key) bool { return len(f.wide) > 0 || len(f.narrow[key]) > 0 }
 
-// Learn takes an entry that was chosen.
+// Learn handles a chosen entry that the node has learned.
 func (f *Feed) Learn(l paxos.Learned, out *paxos.Output) {
 	if l.Cluster == f.cfg.Cluster && f.watched(l.Key) {
 		f.learn(l.Key, l.Entry, false)
@@ -99,7 +100,7 @@ func (f *Feed) Learn(l paxos.Learned, out *paxos.Output) {
 	}
 }
 
-// OnMissed takes word that something was chosen that the node has not got.
+// OnMissed refreshes a watched key if an entry newer than the reported one was chosen without this node.
 func (f *Feed) OnMissed(m paxos.Chosen, out *paxos.Output) {
 	if k, _ := f.lookup(m.Key); f.watched(m.Key) && k.rev().Less(m.Ballot) {
 		p := f.refresh(m.Key)
@@ -108,7 +109,8 @@ func (f *Feed) OnMissed(m paxos.Chosen, out *paxos.Output) {
 	}
 }
 
-// learn takes an entry that was chosen; sure says that it is not an old one.
+// learn records and publishes a chosen entry, unless it is stale. If it may be stale, the key is refreshed instead.
+// sure means that the entry is known to be current.
 func (f *Feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 	k, tracked := f.lookup(key)
 	switch {
@@ -121,18 +123,18 @@ func (f *Feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 	missed := tracked && f.hasGap(key, k, e)
 	f.set(key, keyState{entry: e})
 	switch {
-	case e.IsVoid() && (k.live() || missed): // it does not name the entry that is over
+	case e.IsVoid() && (k.live() || missed): // a void tombstone does not name the erased entry
 		f.publish(key, missed, Event{Kind: Erased, Key: key, Rev: k.rev()})
 	case !e.Tombstone || k.live() || k.rev().Less(e.Prev):
 		f.publish(key, missed, EventOf(key, e))
 	}
 }
 
-// hasGap says whether an entry between the last reported one and e was left out. An entry
-// that e replaced and that was not reported counts, although it may have ended before
-// anybody watched: it may also have come since.
-// If e names none before it, others may have come and gone, unless no tombstone of its slot was
-// collected since the key held nothing. A blind feed does not know since when that is.
+// hasGap reports whether an entry between the last reported one and e is known to have been skipped. An unreported
+// predecessor of e counts: it may have been erased before the watch started, but it may also have been put since.
+//
+// If e names no predecessor, other entries may have been put and erased, unless no tombstone of its slot was
+// collected since the key was last seen empty. A feed that lacks history cannot tell when that was.
 func (f *Feed) hasGap(key paxos.Key, k keyState, e *paxos.Entry) bool {
 	switch {
 	case e.Prev.IsZero() && !k.live() && (!k.rev().IsZero() || k.floor().Less(e.After) || f.lacksHistoryOf(key) && !e.After.IsZero()):
@@ -143,12 +145,12 @@ func (f *Feed) hasGap(key paxos.Key, k keyState, e *paxos.Entry) bool {
 	return true
 }
 
-// onNotFound takes the result of a get that found nothing, not even a tombstone. Entries that
-// were noticed but not reported may have come and gone.
+// onNotFound handles a get that found nothing, not even a tombstone. Entries that were seen in inventories but not
+// reported may have been put and erased, which counts as a gap.
 func (f *Feed) onNotFound(key paxos.Key, p *pending, floor paxos.Rev) {
 	k, tracked := f.lookup(key)
 	if k.rev() != p.rev {
-		return // learned since the get began
+		return // a newer entry was learned during the get
 	}
 	f.set(key, keyState{inferred: true,
 		entry: &paxos.Entry{Tombstone: true, Prev: k.rev(), Rev: paxos.MaxBallot(k.floor(), floor)}})
@@ -159,8 +161,8 @@ func (f *Feed) onNotFound(key paxos.Key, p *pending, floor paxos.Rev) {
 	}
 }
 
-// lookup returns what is known about a key, and whether the feed would know of everything
-// that was chosen before now.
+// lookup returns the state of a key, and whether the feed has been tracking it, so that an unreported entry would
+// be a gap.
 func (f *Feed) lookup(key paxos.Key) (k keyState, tracked bool) {
 	i := paxos.SlotOf(key)
 	if k, ok := f.known[i][key]; ok {
@@ -169,6 +171,7 @@ func (f *Feed) lookup(key paxos.Key) (k keyState, tracked bool) {
 	return keyState{entry: f.floor[i], inferred: true}, f.listed && len(f.wide) > 0
 }
 
+// set stores the state of a key.
 func (f *Feed) set(key paxos.Key, k keyState) {
 	i := paxos.SlotOf(key)
 	if f.known[i] == nil {
@@ -181,7 +184,7 @@ func (f *Feed) set(key paxos.Key, k keyState) {
 	}
 }
 
-// rememberErased records that a key was erased, and forgets the key that was erased first.
+// rememberErased records an erased key. Beyond maxErasedKeys it evicts the oldest one into the floor of its slot.
 func (f *Feed) rememberErased(key paxos.Key) {
 	f.erasedKeys = append(f.erasedKeys, key)
 	if len(f.erasedKeys) <= maxErasedKeys {
@@ -196,15 +199,14 @@ func (f *Feed) rememberErased(key paxos.Key) {
 	}
 }
 
-// raiseFloor raises the floor of a slot.
+// raiseFloor raises the floor of a slot to at least floor.
 func (f *Feed) raiseFloor(slot int, floor paxos.Rev) {
 	if e := f.floor[slot]; !floor.IsZero() && (e == nil || e.Rev.Less(floor)) {
 		f.floor[slot] = &paxos.Entry{Tombstone: true, Rev: floor}
 	}
 }
 
-// publish reports an event to all subscribers that it concerns, after Missed if events were
-// missed.
+// publish delivers an event to all subscribers of a key, preceded by Missed if missed is set.
 func (f *Feed) publish(key paxos.Key, missed bool, e Event) {
 	slot := paxos.SlotOf(key)
 	f.paths.each(key, func(s *Subscriber) { s.deliver(f, slot, missed, e) })

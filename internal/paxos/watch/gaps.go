@@ -2,17 +2,17 @@ package watch
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// possibleGap is about an entry that names none before it, because the tombstone of that one
-// was collected. That was either the last entry that was reported, or another one in
-// between. Once a quorum has reported what it had accepted by then, it is certain which.
+// possibleGap is recorded for an entry that names no predecessor because the predecessor's tombstone was collected.
+// The predecessor was either the last reported entry, from, or a skipped entry between from and to. The inventories
+// of a quorum decide which.
 type possibleGap struct {
 	from, to paxos.Rev
-	// round has to be complete for that.
+	// round is the poll round whose completion rules out the gap.
 	round uint64
 }
 
-// suspectGap records a doubt, and says whether it is already certain that an entry between two
-// revs was left out.
+// suspectGap reports whether an entry between two revs must count as skipped. If that is undecided, it records a
+// possible gap.
 func (f *Feed) suspectGap(key paxos.Key, from, to paxos.Rev) bool {
 	if f.lacksHistoryOf(key) || f.pending[key].between(from, to) {
 		return true
@@ -21,8 +21,7 @@ func (f *Feed) suspectGap(key paxos.Key, from, to paxos.Rev) bool {
 	return false
 }
 
-// confirmGap takes what a member accepted. If that confirms a doubt, it reports that events
-// were missed.
+// confirmGap reports a gap if a member has accepted a live entry within a possible gap of its key.
 func (f *Feed) confirmGap(h paxos.HeldRev) {
 	for _, d := range f.gaps[h.Key] {
 		if h.Tombstone || !d.from.Less(h.Rev) || !h.Rev.Less(d.to) {
@@ -33,7 +32,7 @@ func (f *Feed) confirmGap(h paxos.HeldRev) {
 	}
 }
 
-// reportGap reports that an entry of a key was left out, and the state of the key.
+// reportGap publishes Missed for a key, followed by its current state.
 func (f *Feed) reportGap(key paxos.Key) {
 	delete(f.gaps, key)
 	e := Event{Kind: Erased, Key: key}
@@ -45,9 +44,8 @@ func (f *Feed) reportGap(key paxos.Key) {
 	f.publish(key, true, e)
 }
 
-// onHistoryLost records that a member cannot report what it accepted up to now. Doubts that
-// exist, or that arise before all that was chosen by now is known, then count as
-// confirmed.
+// onHistoryLost records that a member cannot report its earlier changes. All possible gaps then count as real,
+// including those that arise before the feed has caught up.
 func (f *Feed) onHistoryLost() {
 	f.sentinel.await(f)
 	for key := range f.gaps {
@@ -55,19 +53,20 @@ func (f *Feed) onHistoryLost() {
 	}
 }
 
-// lacksHistory says whether the feed may have missed what was accepted since a key was reported.
+// lacksHistory reports whether the feed has not caught up since a member lost its change history.
 func (f *Feed) lacksHistory() bool {
 	_, waits := f.awaiting.subscribers[f.sentinel]
 	return waits
 }
 
-// lacksHistoryOf says whether it is, or was when there was news of a key that is being read.
+// lacksHistoryOf reports whether the feed lacks history now, or did when the pending refresh of a key was
+// requested.
 func (f *Feed) lacksHistoryOf(key paxos.Key) bool {
 	p := f.pending[key]
 	return f.lacksHistory() || p != nil && p.lackedHistory
 }
 
-// dismissGaps drops the doubts that a complete round did not confirm.
+// dismissGaps drops the possible gaps that a completed round did not confirm.
 func (f *Feed) dismissGaps(round uint64) {
 	if round == f.settled {
 		return

@@ -8,14 +8,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// confirming has the groups of holders of a node.
+// confirming has the holder groups of a node.
 type confirming struct {
 	groups []*group
 	// lastGroup is the number of the newest group.
 	lastGroup uint64
-	// nextCheck is when to check the groups again, in milliseconds.
+	// nextCheck is when to poll the groups again, in milliseconds.
 	nextCheck int64
-	// size is the result of sizeNow, and adoptedAt is when this node adopted its configuration, in milliseconds.
+	// size is the last result of effectiveSize. adoptedAt is when this node adopted its configuration, in
+	// milliseconds.
 	size      int
 	adoptedAt int64
 }
@@ -26,8 +27,8 @@ type needs struct {
 	node paxos.Tie
 	// remote reports whether node is not this one.
 	remote bool
-	// elsewhere reports whether the entry is also tied to something else that can end. A quorum has to reply then, so
-	// that this node learns of the erasure.
+	// elsewhere reports whether the entry also has another tie that can fail. A quorum has to reply then, so that
+	// this node learns of the erasure.
 	elsewhere bool
 }
 
@@ -35,7 +36,7 @@ type needs struct {
 type group struct {
 	needs
 	number uint64
-	// untimed have no deadline, and timed have one.
+	// untimed are the holders without a deadline, and timed are those with one.
 	untimed holderList
 	timed   containers.IndexedHeap[*Holder]
 	// waiting are the remote holders whose Confirmed has not been called.
@@ -57,12 +58,12 @@ func (o *Holder) Before(p *Holder) bool { return o.deadline < p.deadline }
 // Place returns the holder's position among those with a deadline: see containers.IndexedHeap.
 func (o *Holder) Place() *int { return &o.positions[2] }
 
-// localTies is the tie to this incarnation of this node.
+// localTies returns a tie to this incarnation of this node.
 func (w *Watches) localTies() []paxos.Tie {
 	return []paxos.Tie{{Kind: paxos.TieNode, Node: w.node.ProposerID().Name}}
 }
 
-// earliestDeadline is the first deadline among ties; 0 if there is none.
+// earliestDeadline returns the earliest deadline among ties, or 0 if there is none.
 func earliestDeadline(ties []paxos.Tie) (until int64) {
 	for _, g := range ties {
 		if g.Kind == paxos.TieTime && (until == 0 || g.Deadline < until) {

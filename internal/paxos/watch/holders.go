@@ -8,20 +8,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Holder is somebody who relies on the entry of a rev, or on all that is tied to this node. He is told once, by a
-// paxos.Loss, when this node is not certain any more that it holds.
+// A Holder is a client that relies on one entry, or on every entry tied to this node. It receives at most one
+// paxos.LossNotice, as soon as the node can no longer confirm that the entry is live.
 //
-// Many owners wait for a moment only, as they know that their process has ended. A member hears of most ends by
-// itself, because it votes for them. So an owner first waits for such news. After a while, or when such news may
-// not come, his key is watched, and the members are asked whether they are connected to what it is tied to.
+// Many holders wait only briefly, such as candidates that know that the tied process has exited, and a member
+// learns of most erasures anyway because it votes on them. So a holder starts without a watch. After
+// holderWatchDelay, or at once if the node might not learn of the erasure, its key is watched and the members are
+// polled for confirmations.
 type Holder struct {
-	// Key is empty for all that is tied to this node. Prefix is that of the keys of its bucket.
+	// Prefix is the key prefix of the bucket. Key is empty for a holder of every entry tied to this node.
 	Prefix, Key paxos.Key
 	Rev         paxos.Rev
-	// Next says that he wants to put the key next: he is told at the first sign of an end. The entry may still
-	// stay then.
+	// Next marks a candidate, which wants to put the key next. It is notified as soon as an erasure starts,
+	// although the entry may then survive.
 	Next bool
-	// Told is for whoever carries out the Loss.
+	// Told is the callback that the driver calls to deliver the LossNotice.
 	Told func(erased bool)
 	// Node is the node on which the holder runs; empty means this one.
 	Node string
@@ -30,38 +31,40 @@ type Holder struct {
 	Confirmed func()
 
 	serial uint64
-	// positions are his in the lists of his key and of his group, and among those with a deadline.
+	// positions are the holder's indexes in the list of its key, the list of its group, and the deadline heap.
 	positions [3]int
 	removed   bool
-	// watchAt is when he has waited for news long enough.
+	// watchAt is when its key starts to be watched, in milliseconds.
 	watchAt int64
-	// watch is that of his key, nil while he waits for news.
+	// watch is the subscription to its key, or nil before that time.
 	watch *Subscriber
-	// group are those with the same ties; nil if a lost connection cannot end the entry. known says that
-	// these are the ties of the entry.
+	// group has the holders with the same needs. It is nil before the holder joins one, and if neither a lost
+	// connection nor a deadline can erase the entry. tiesKnown reports whether it was chosen by the entry's actual
+	// ties.
 	group     *group
 	tiesKnown bool
-	// deadline is the deadline of the entry, in milliseconds since 1970 UTC; 0 if it has none.
+	// deadline is the entry's earliest deadline in milliseconds since 1970 UTC, or 0.
 	deadline int64
 }
 
-// holderWatchDelay is how long an owner waits for news, in milliseconds. It is short compared with the silence after which
-// others may erase the key.
+// holderWatchDelay is how long a holder goes without a watch, in milliseconds. It is much shorter than the silence
+// timeout, after which other nodes may erase the key.
 const holderWatchDelay = 50
 
-// holderState are the owners of a node.
+// holderState has the holders of a node and both sides of their confirmations.
 type holderState struct {
 	byKey containers.Map[paxos.Key, *holderList]
-	// candidates is how many want to put a key next.
+	// candidates is the number of holders with Next set.
 	candidates int
 	serial     uint64
-	// unwatched are those who wait for news, the first one first.
+	// unwatched are the holders that wait for their watchAt, oldest first.
 	unwatched []*Holder
 	confirming
 	responder
 }
 
-// holderList is a list from which each can be removed at once, because very many may rely on one thing.
+// holderList is an unordered list with constant-time removal, because very many holders may rely on one key or
+// node. kind is its index in Holder.positions.
 type holderList struct {
 	items []*Holder
 	kind  int
@@ -80,7 +83,7 @@ func (l *holderList) remove(o *Holder) {
 	l.items = l.items[:last]
 }
 
-// each calls f for all, which may remove the one that it is called with.
+// each calls f for every holder. f may remove the holder that it receives.
 func (l *holderList) each(f func(*Holder)) {
 	if l == nil {
 		return
@@ -90,7 +93,7 @@ func (l *holderList) each(f func(*Holder)) {
 	}
 }
 
-// AddHolder begins to look after an owner. He may be told before it returns.
+// AddHolder registers a holder. The output of this call may already contain its LossNotice.
 func (w *Watches) AddHolder(o *Holder, out *paxos.Output) {
 	w.serial++
 	o.serial = w.serial
@@ -115,16 +118,17 @@ func (w *Watches) AddHolder(o *Holder, out *paxos.Output) {
 		}
 	}
 	held := w.node.Acceptor.Holds(o.Key, o.Rev)
-	if !w.node.Member.Voting() || held != nil && earliestDeadline(held.Ties) != 0 || held == nil && w.isRemote(o) { // no news comes, or too late
+	// In these cases the node would learn of the loss too late, or never, without a watch.
+	if !w.node.Member.Voting() || held != nil && earliestDeadline(held.Ties) != 0 || held == nil && w.isRemote(o) {
 		w.watchKey(o, out)
 		return
 	}
-	if w.isRemote(o) { // it waits for the confirmation, so that cannot wait
+	if w.isRemote(o) { // a remote holder is blocked until it is confirmed, so poll at once
 		if w.joinKnown(o, held.Ties); o.group != nil {
 			w.poll(o.group, out)
 		}
 	}
-	if held == nil && w.node.Member.Serves() { // the end may have been before
+	if held == nil && w.node.Member.Serves() { // the entry may be erased already
 		out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: holderReadFlag | o.serial})
 	}
 	o.watchAt = w.time() + holderWatchDelay
@@ -139,10 +143,10 @@ func (o *Holder) confirm() {
 	}
 }
 
-// holderReadFlag marks the serials of reads for owners.
+// holderReadFlag marks the serials of the gets that run for a holder instead of a feed.
 const holderReadFlag = 1 << 63
 
-// RemoveHolder ends what Own began. After a Loss it does nothing.
+// RemoveHolder unregisters a holder. It does nothing if the holder was already notified or removed.
 func (w *Watches) RemoveHolder(o *Holder) {
 	if o.removed {
 		return
@@ -165,12 +169,13 @@ func (w *Watches) RemoveHolder(o *Holder) {
 	}
 }
 
+// notifyLoss removes a holder and outputs its LossNotice.
 func (w *Watches) notifyLoss(o *Holder, erased bool, out *paxos.Output) {
 	w.RemoveHolder(o)
 	out.Losses = append(out.Losses, paxos.LossNotice{Told: o.Told, Erased: erased})
 }
 
-// watchKey has the key of an owner watched who has waited for news long enough.
+// watchKey subscribes to a holder's key, and adds the holder to its group.
 func (w *Watches) watchKey(o *Holder, out *paxos.Output) {
 	if o.removed || o.watch != nil {
 		return
@@ -185,7 +190,7 @@ func (w *Watches) watchKey(o *Holder, out *paxos.Output) {
 	o.watch = w.subscribe(o.Prefix, &Subscriber{key: o.Key, holder: o}, out)
 }
 
-// watchDueKeys has the keys of all watched whose time is over, or of all.
+// watchDueKeys calls watchKey for the holders whose watchAt is at or before until.
 func (w *Watches) watchDueKeys(until int64, out *paxos.Output) {
 	for len(w.unwatched) > 0 && w.unwatched[0].watchAt <= until {
 		o := w.unwatched[0]
@@ -195,9 +200,10 @@ func (w *Watches) watchDueKeys(until int64, out *paxos.Output) {
 	}
 }
 
-// checkHolders tells the owners of keys whose watches have news if their entries are over.
+// checkHolders checks the holders whose keys have had an event. It notifies those whose entries were erased or
+// replaced, and regroups those whose ties are now known.
 func (w *Watches) checkHolders(out *paxos.Output) {
-	for i := len(w.feeds) - 1; i >= 0; i-- { // a feed may end
+	for i := len(w.feeds) - 1; i >= 0; i-- { // backwards, because a notification may close the feed
 		f := w.feeds[i]
 		news := f.holdersToCheck
 		f.holdersToCheck = nil
@@ -216,7 +222,7 @@ func (w *Watches) checkHolders(out *paxos.Output) {
 	}
 }
 
-// notifySuperseded tells the owners of a key that something later was chosen.
+// notifySuperseded notifies the holders of a key whose revs are older than a chosen entry.
 func (w *Watches) notifySuperseded(l paxos.Learned, out *paxos.Output) {
 	if l.Cluster != w.node.Member.Config().Cluster {
 		return
@@ -228,7 +234,7 @@ func (w *Watches) notifySuperseded(l paxos.Learned, out *paxos.Output) {
 	})
 }
 
-// onHolderRead takes the result of a read for an owner.
+// onHolderRead handles the result of the get that AddHolder started.
 func (w *Watches) onHolderRead(r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
 	w.byKey.Items[r.Key].each(func(o *Holder) {
 		switch {
@@ -241,7 +247,7 @@ func (w *Watches) onHolderRead(r paxos.Read, result paxos.Result, ok bool, out *
 	})
 }
 
-// HasCandidate says whether anybody here wants to put a key next.
+// HasCandidate reports whether a holder of a key waits to put it next.
 func (w *Watches) HasCandidate(key paxos.Key) (wanted bool) {
 	if w.candidates > 0 {
 		w.byKey.Items[key].each(func(o *Holder) { wanted = wanted || o.Next })
@@ -249,7 +255,7 @@ func (w *Watches) HasCandidate(key paxos.Key) (wanted bool) {
 	return wanted
 }
 
-// OnErasureVote tells them that an entry begins to end.
+// OnErasureVote notifies the candidates for an entry that its erasure has started.
 func (w *Watches) OnErasureVote(key paxos.Key, rev paxos.Rev, out *paxos.Output) {
 	w.byKey.Items[key].each(func(o *Holder) {
 		if o.Next && o.Rev == rev {

@@ -7,50 +7,49 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// Pauses, in milliseconds.
+// Poll intervals and timeouts, in milliseconds.
 const (
-	// memberPollInterval is how often a member polls the others: it hears of most chosen entries at
-	// once. A node without a seat does not, so its questions wait at the members until there
-	// is news. unseated is how often it asks those that answer at once.
-	memberPollInterval, sparePollInterval = 1000, 100
-	// pollTimeout is how long to wait for an answer before asking again.
+	// memberPollInterval is long because a member learns most chosen entries at once.
+	memberPollInterval = 1000
+	// sparePollInterval is for spares, which learn nothing by voting. They use long polls, and this interval for
+	// members that reply at once.
+	sparePollInterval = 100
+	// pollTimeout is how long to wait for a reply before the request is sent again.
 	pollTimeout = 1000
 )
 
-// maxNamedKeys is how many keys a request names. If more are watched, it asks for everything
-// that has changed.
+// maxNamedKeys is the number of keys that an inventory request may name. If more are watched, it requests all
+// changes of the bucket.
 const maxNamedKeys = 16
 
-// polling reads what the members hold, in rounds.
+// polling is the state of a feed's polls of the members' inventories, which run in numbered rounds.
 type polling struct {
 	round   uint64
-	polled  int64 // when the last round began
+	polled  int64 // when the last round started
 	urgent  bool
 	readers map[paxos.NodeID]*reader
-	// listed says that a quorum has listed all keys since somebody watches all of them.
+	// listed reports whether a quorum has listed all keys since the first wide subscriber was added.
 	listed   bool
 	awaiting awaiting
-	// settled is the last complete round for which doubts were checked.
+	// settled is the last completed round for which possible gaps were dismissed.
 	settled uint64
 }
 
-// reader is how far one member has been read.
+// reader is the position of a feed in the inventory of one member.
 type reader struct {
 	cursor paxos.Cursor
-	// inFlight is the round of the question that is not answered yet, or 0. It has paxos.MayWait
-	// if the question may wait.
+	// inFlight is the round of the unanswered request, or 0. It has acceptor.MayWait set for a long poll.
 	inFlight uint64
 	sentAt   int64
-	// complete is the last round in which the member was read to the end.
+	// complete is the last round in which the inventory was read to its end.
 	complete uint64
-	// unreported are the keys for which the member holds something newer than was reported, as
-	// far as it was read. If a get found less, it came too early, or the entry was never
-	// chosen.
+	// unreported has the revs that the member stores and that are newer than the reported ones. If a get found an
+	// older entry, it ran too early or the member's entry was never chosen.
 	unreported map[paxos.Key]paxos.Rev
 }
 
-// Tick does what is due. now is in milliseconds of a monotonic clock; up are the
-// connected members, including this node if it is one.
+// Tick starts the polls and refreshes that are due. now is monotonic, in milliseconds. up are the reachable
+// members, including this node if it is one.
 func (f *Feed) Tick(now int64, up []paxos.NodeID, out *paxos.Output) {
 	f.queue = append(f.queue, f.failed...)
 	f.failed = nil
@@ -80,14 +79,15 @@ func (f *Feed) Tick(now int64, up []paxos.NodeID, out *paxos.Output) {
 	f.startRefreshes(out)
 }
 
-// isMember says whether this node has a seat.
+// isMember reports whether the configuration has a member with this node's name.
 func (f *Feed) isMember() bool {
 	return slices.ContainsFunc(f.cfg.Seats, func(s paxos.Seat) bool { return s.Node.Name == f.id.Name })
 }
 
-// needsRound says whether something depends on the end of a round.
+// needsRound reports whether a subscriber or a possible gap waits for a poll round to complete.
 func (f *Feed) needsRound() bool { return len(f.awaiting.subscribers)+len(f.gaps) > 0 }
 
+// requestInventory requests the next page of a member's inventory. A spare that has caught up uses a long poll.
 func (f *Feed) requestInventory(now int64, n paxos.NodeID, r *reader, out *paxos.Output) {
 	r.inFlight, r.sentAt = f.round, now
 	if !f.isMember() && r.cursor.Slot == paxos.Slots && (r.complete == f.round || !f.needsRound()) {
@@ -97,7 +97,7 @@ func (f *Feed) requestInventory(now int64, n paxos.NodeID, r *reader, out *paxos
 		Body: paxos.InventoryRequest{Round: r.inFlight, Prefix: f.prefix, Only: f.namedKeys(), From: r.cursor}})
 }
 
-// namedKeys lists the watched keys, if they are few.
+// namedKeys returns the watched keys in order, or nil if the request has to cover the whole bucket.
 func (f *Feed) namedKeys() []paxos.Key {
 	if len(f.wide) > 0 || len(f.narrow) > maxNamedKeys {
 		return nil
@@ -110,7 +110,7 @@ func (f *Feed) namedKeys() []paxos.Key {
 	return keys
 }
 
-// OnInventory takes the answer of a member.
+// OnInventory handles a page of a member's inventory, and requests the next one if necessary.
 func (f *Feed) OnInventory(now int64, env paxos.Envelope, out *paxos.Output) {
 	inv, ok := env.Body.(paxos.Inventory)
 	r := f.readers[env.From]
@@ -118,8 +118,8 @@ func (f *Feed) OnInventory(now int64, env paxos.Envelope, out *paxos.Output) {
 		r.inFlight == 0 || inv.Round|acceptor.MayWait != r.inFlight|acceptor.MayWait || inv.From != r.cursor {
 		return
 	}
-	// A member that keeps questions gets the next one now. If that is about all keys there may always
-	// be news, so it goes out with the next round.
+	// A member that supports long polls gets the next request at once. A request for all keys might always find
+	// changes, so it waits for the next round.
 	next := !f.isMember() && inv.Round&acceptor.MayWait == 0 && (r.inFlight&acceptor.MayWait == 0 || len(f.namedKeys()) > 0)
 	inv.Round &^= acceptor.MayWait
 	r.cursor, r.inFlight = inv.Next, 0
@@ -142,8 +142,8 @@ func (f *Feed) OnInventory(now int64, env paxos.Envelope, out *paxos.Output) {
 	f.startRefreshes(out)
 }
 
-// startOver makes the member list all keys. If only some keys are watched they are read
-// instead, because changes may have gone unnoticed.
+// startOver handles a member whose change log has restarted, so that changes may have been missed. With wide
+// subscribers the member lists all keys again; otherwise the watched keys are refreshed.
 func (f *Feed) startOver(r *reader) {
 	f.onHistoryLost()
 	r.unreported = nil
@@ -156,8 +156,8 @@ func (f *Feed) startOver(r *reader) {
 	}
 }
 
-// applyInventory takes the answer of a member. That it holds nothing for a key counts only if it
-// said so last.
+// applyInventory applies a page of an inventory. An item without a rev counts only if it is the last one for its
+// key.
 func (f *Feed) applyInventory(r *reader, inv paxos.Inventory) {
 	last := make(map[paxos.Key]int, len(inv.Held))
 	for i, h := range inv.Held {
@@ -173,7 +173,8 @@ func (f *Feed) applyInventory(r *reader, inv paxos.Inventory) {
 	}
 }
 
-// applyHint takes the rev that a member held for a key, or that it holds nothing now.
+// applyHint compares a member's rev of a key with the reported one, and refreshes the key if the member's is newer.
+// A zero rev means that the member stores nothing for the key.
 func (f *Feed) applyHint(r *reader, h paxos.HeldRev) {
 	delete(r.unreported, h.Key)
 	if !f.watched(h.Key) {
@@ -205,8 +206,8 @@ func (f *Feed) applyHint(r *reader, h paxos.HeldRev) {
 	}
 }
 
-// refreshUnlisted handles keys that a page of a member's list should have and does not: they may
-// have been erased.
+// refreshUnlisted refreshes the live keys that a page of a full listing covers but omits, because they may have
+// been erased.
 func (f *Feed) refreshUnlisted(inv paxos.Inventory, held map[paxos.Key]int) {
 	for i := inv.From.Slot; i <= inv.Next.Slot && i < paxos.Slots; i++ {
 		f.raiseFloor(i, inv.Floor)
@@ -219,12 +220,12 @@ func (f *Feed) refreshUnlisted(inv paxos.Inventory, held map[paxos.Key]int) {
 	}
 }
 
-// pageCovers says whether a page covers a key of a slot.
+// pageCovers reports whether a key of a slot is within the range of a page.
 func pageCovers(key paxos.Key, slot int, inv paxos.Inventory) bool {
 	return (slot > inv.From.Slot || key > inv.From.After) && (slot < inv.Next.Slot || key <= inv.Next.After)
 }
 
-// adoptReaders begins a new epoch: answers of two epochs do not make a quorum.
+// adoptReaders restarts the polls in a new epoch, because replies from different epochs do not form a quorum.
 func (f *Feed) adoptReaders() {
 	for n, r := range f.readers {
 		if !f.cfg.Has(n) {
@@ -236,7 +237,7 @@ func (f *Feed) adoptReaders() {
 	f.urgent = true
 }
 
-// OnPeerDown records that the connection to a node is lost.
+// OnPeerDown sends Behind to all subscribers if the disconnected node is a member.
 func (f *Feed) OnPeerDown(name string) {
 	for _, s := range f.cfg.Seats {
 		if s.Node.Name == name {
@@ -249,10 +250,10 @@ func (f *Feed) OnPeerDown(name string) {
 	}
 }
 
-// FallBehind tells all subscribers that the node may miss chosen entries.
+// FallBehind sends Behind to all subscribers, because the node may miss chosen entries.
 func (f *Feed) FallBehind() { f.each(func(s *Subscriber) { s.fallBehind(f) }) }
 
-// completedRound is the last round in which a quorum was read to the end.
+// completedRound returns the last round in which the inventories of a quorum were read to the end.
 func (f *Feed) completedRound() uint64 {
 	var rounds []uint64
 	for _, r := range f.readers {

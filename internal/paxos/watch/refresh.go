@@ -6,44 +6,42 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// maxRefreshes is how many gets of a feed run at the same time.
+// maxRefreshes is the number of concurrent gets of a feed.
 const maxRefreshes = 128
 
-// refreshing are the keys that have to be read, because something newer exists than was
-// reported.
+// refreshing has the keys that must be read with a get, because they may have changed since they were reported.
 type refreshing struct {
 	pending map[paxos.Key]*pending
-	// queue are the keys to be read next; failed are those whose get failed, which are
-	// read again at the next tick.
+	// queue are the keys to read next. failed are those whose get failed; they are retried at the next tick.
 	queue, failed []paxos.Key
 	running       int
 	serial        uint64
 }
 
-// pending is a key that has to be read.
+// pending is the state of the refresh of one key.
 type pending struct {
-	// serial of the running get; 0 before it runs.
+	// serial identifies the running get, or is 0.
 	serial uint64
-	// again says that there was news after the get began.
+	// again is set if another refresh was requested after the get started.
 	again bool
-	// forced says that the key is read even if the news is learned meanwhile.
+	// forced is set if the get must run even if the newest hinted entry is learned first.
 	forced bool
-	// rev is what was known when it began.
+	// rev is the reported rev at the start of the get.
 	rev paxos.Rev
-	// newest is the newest rev that was noticed; came are the live entries that were newer
-	// than what was reported.
+	// newest is the highest hinted rev. seenLive are the hinted revs of live entries that are newer than the
+	// reported one.
 	newest   paxos.Rev
 	seenLive []paxos.Rev
-	// lackedHistory says that the feed was when there was news.
+	// lackedHistory is set if the feed lacked history when a refresh was requested.
 	lackedHistory bool
 }
 
-// between says whether a live entry between two revs was noticed.
+// between reports whether a live entry strictly between two revs was seen in an inventory.
 func (p *pending) between(a, b paxos.Rev) bool {
 	return p != nil && slices.ContainsFunc(p.seenLive, func(r paxos.Rev) bool { return a.Less(r) && r.Less(b) })
 }
 
-// refresh makes the feed read a key.
+// refresh queues a get of a key, or marks a running one to be repeated, and returns its state.
 func (f *Feed) refresh(key paxos.Key) *pending {
 	p := f.pending[key]
 	switch {
@@ -58,7 +56,7 @@ func (f *Feed) refresh(key paxos.Key) *pending {
 	return p
 }
 
-// startRefreshes begins as many gets as may run.
+// startRefreshes starts queued gets, up to maxRefreshes at a time.
 func (f *Feed) startRefreshes(out *paxos.Output) {
 	for f.running < maxRefreshes && len(f.queue) > 0 {
 		key := f.queue[0]
@@ -77,7 +75,7 @@ func (f *Feed) startRefreshes(out *paxos.Output) {
 	}
 }
 
-// OnReadResult takes the result of a get; ok is false if it failed.
+// OnReadResult handles the result of a get. ok is false if the get failed.
 func (f *Feed) OnReadResult(r paxos.Read, res paxos.Result, ok bool, out *paxos.Output) {
 	p := f.pending[r.Key]
 	if p == nil || p.serial != r.Serial {
@@ -86,7 +84,7 @@ func (f *Feed) OnReadResult(r paxos.Read, res paxos.Result, ok bool, out *paxos.
 	f.running--
 	p.serial = 0
 	if !ok {
-		f.failed = append(f.failed, r.Key) // do not start it again now: it might fail at once
+		f.failed = append(f.failed, r.Key) // wait for the next tick: an immediate retry might fail at once
 		return
 	}
 	if f.watched(r.Key) {
@@ -101,7 +99,7 @@ func (f *Feed) OnReadResult(r paxos.Read, res paxos.Result, ok bool, out *paxos.
 	f.startRefreshes(out)
 }
 
-// applyReadResult takes what a get found.
+// applyReadResult records and publishes the result of a successful get.
 func (f *Feed) applyReadResult(key paxos.Key, p *pending, res paxos.Result) {
 	switch {
 	case res.Entry != nil:

@@ -17,7 +17,7 @@ type responder struct {
 	probing map[string][]probedRequest
 	// pruned is when expired requests were last removed from probing, in milliseconds.
 	pruned int64
-	// cluster and duty identify the last change of the configuration that started a handover.
+	// cluster and mergeEpoch identify the last configuration change that started a handover.
 	cluster    paxos.ClusterID
 	mergeEpoch paxos.Epoch
 	// handoverDue is when to check the handover next, in milliseconds; 0 if there is none. merged reports whether
@@ -96,9 +96,10 @@ func (w *Watches) acceptedConfig() *paxos.Config { return w.node.Member.State().
 
 // beginHandover starts a handover if this member has just replaced another one, or the size has changed.
 //
-// A partitioned holder does not learn of the new epoch. It relies on confirmations of the old members, which are too
-// few in the new configuration. Until these have expired, this member suspects only nodes that it has heard from in the
-// new epoch: their connections cannot time out sooner, and the keys of a node that is killed are still erased at once.
+// A partitioned holder does not learn of the new epoch. It relies on confirmations of the old members, which are
+// too few in the new configuration. Until these have expired, this member suspects only nodes from which it has
+// received data in the new epoch: their connections cannot time out sooner, and the keys of a node that is killed
+// are still erased at once.
 func (w *Watches) beginHandover() {
 	cfg, i := w.node.Member.Config(), w.seat()
 	if i < 0 || w.Probe == nil {

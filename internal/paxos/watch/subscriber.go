@@ -6,13 +6,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Subscriber watches one key, or all keys of the bucket. Its events wait until it takes
-// them. If there are too many, they are dropped, and the subscriber gets Missed and the
-// current state.
+// Subscriber watches one key, a Selection or all keys of a bucket. Its events are queued until Take removes them.
+// If the queue overflows, they are dropped, and the subscriber receives Missed and a snapshot of the current state.
 type Subscriber struct {
-	// Wake holds a token if there may be something to take.
+	// Wake is signaled when Take may have events to return.
 	Wake chan struct{}
-	// holder is set instead for one who takes nothing, but looks at his key when there is news.
+	// holder is set for the subscription of a Holder, which has no queue: each event schedules a check of the
+	// holder instead.
 	holder *Holder
 
 	feed      *Feed
@@ -22,30 +22,30 @@ type Subscriber struct {
 	// some restricts a wide subscriber; the zero value selects all keys.
 	some Selection
 
-	// missed says that everything that was reported is invalid.
+	// missed is set if the next event is Missed for all keys, which invalidates everything reported so far.
 	missed bool
 	queue  []Event
-	bytes  int // about what queue holds
-	// slot is the first slot whose keys have not been reported: waiting before the first,
-	// paxos.Slots after the last. Events for later keys are left out, because the state
-	// that is reported later includes them.
+	bytes  int // approximate size of the entries in queue
+	// slot is the next hash slot of the snapshot: waiting before the snapshot starts, and paxos.Slots after it.
+	// Events for this and later slots are dropped, because the snapshot will include their effects.
 	slot int
-	// wantedRound is the round that has to be complete for the subscriber to be current; 0 if
-	// it is current, or about to be.
+	// wantedRound is the poll round that must complete before Current, or 0 if the subscriber waits for none.
 	wantedRound uint64
-	// since is the serial of the last get when it began to wait for that.
+	// since is the serial of the feed's last get when that wait started.
 	since uint64
-	// ready says that Current has to be sent after everything else.
+	// ready is set if Current is to follow the snapshot and the queued events.
 	ready bool
-	// behind says that Behind was sent since.
+	// behind is set if Behind was sent and the subscriber has not caught up since.
 	behind bool
 }
 
+// waiting is the value of Subscriber.slot before the snapshot starts.
 const waiting = -1
 
-// maxQueueBytes is about how many bytes of entries wait for a subscriber.
+// maxQueueBytes bounds the approximate size of the entries queued for one subscriber.
 const maxQueueBytes = 16 << 20
 
+// add registers a subscriber. Its snapshot starts once the feed has caught up, or at once for a permanent entry.
 func (f *Feed) add(s *Subscriber) *Subscriber {
 	s.feed, s.slot = f, waiting
 	key := s.key
@@ -70,7 +70,7 @@ func (f *Feed) add(s *Subscriber) *Subscriber {
 	return s
 }
 
-// Unsubscribe removes a subscriber, and returns whether any are left.
+// Unsubscribe removes a subscriber, and reports whether the feed has others.
 func (f *Feed) Unsubscribe(s *Subscriber) (left bool) {
 	f.awaiting.drop(s)
 	if s.wide {
@@ -89,7 +89,7 @@ func (f *Feed) Unsubscribe(s *Subscriber) (left bool) {
 	return len(f.wide)+len(f.narrow) > 0
 }
 
-// widen prepares for the first subscriber to all keys: they have to be listed.
+// widen restarts the polls for the first wide subscriber, which needs a full listing.
 func (f *Feed) widen() {
 	if len(f.wide) == 0 {
 		f.listed = false
@@ -99,8 +99,8 @@ func (f *Feed) widen() {
 	}
 }
 
-// onKeyUnwatched takes note that a key has no subscriber of its own any more. Very many may go at
-// once, so it looks at this key alone.
+// onKeyUnwatched releases the state of a key that has lost its last narrow subscriber. It takes constant time,
+// because very many subscriptions may be canceled at once.
 func (f *Feed) onKeyUnwatched(key paxos.Key) {
 	if len(f.wide) == 0 {
 		delete(f.known[paxos.SlotOf(key)], key)
@@ -112,7 +112,7 @@ func (f *Feed) onKeyUnwatched(key paxos.Key) {
 	}
 }
 
-// narrowDown forgets the keys that nobody watches any more.
+// narrowDown releases the state of the keys without a narrow subscriber, after the last wide one was removed.
 func (f *Feed) narrowDown() {
 	for _, keys := range f.known {
 		for key := range keys {
@@ -127,14 +127,14 @@ func (f *Feed) narrowDown() {
 	f.erasedKeys = nil
 }
 
-// await makes the subscriber wait until everything that was chosen by now is known.
+// await makes the subscriber wait until the feed has learned everything that was chosen up to now.
 func (s *Subscriber) await(f *Feed) {
 	s.ready, s.wantedRound, s.since = false, f.round+1, f.serial
 	f.urgent = true
 	f.awaiting.add(s)
 }
 
-// beginSnapshot reports the current state to the subscriber.
+// beginSnapshot ends that wait. Take then returns the rest of the snapshot, the queued events and Current.
 func (s *Subscriber) beginSnapshot() {
 	s.wantedRound, s.ready, s.behind = 0, true, false
 	s.slot = max(s.slot, 0)
@@ -144,7 +144,7 @@ func (s *Subscriber) beginSnapshot() {
 	s.wake()
 }
 
-// restart sends Missed, and the current state as soon as it is known.
+// restart drops the queued events. The subscriber receives Missed, and a new snapshot once the feed has caught up.
 func (s *Subscriber) restart(f *Feed) {
 	s.missed = s.missed || s.slot != waiting
 	s.queue, s.bytes, s.slot = nil, 0, waiting
@@ -152,7 +152,7 @@ func (s *Subscriber) restart(f *Feed) {
 	s.wake()
 }
 
-// fallBehind sends Behind, once.
+// fallBehind sends Behind, at most once until the subscriber has caught up.
 func (s *Subscriber) fallBehind(f *Feed) {
 	s.await(f)
 	if s.slot != waiting && !s.behind {
@@ -161,6 +161,8 @@ func (s *Subscriber) fallBehind(f *Feed) {
 	}
 }
 
+// deliver queues an event, preceded by Missed if missed is set, unless the snapshot has yet to reach the key's
+// slot.
 func (s *Subscriber) deliver(f *Feed, slot int, missed bool, e Event) {
 	if !s.wide {
 		slot = 0
@@ -174,6 +176,7 @@ func (s *Subscriber) deliver(f *Feed, slot int, missed bool, e Event) {
 	s.push(f, e)
 }
 
+// push queues an event, or restarts the subscriber if its queue is full.
 func (s *Subscriber) push(f *Feed, e Event) {
 	switch {
 	case s.holder != nil:
@@ -188,6 +191,7 @@ func (s *Subscriber) push(f *Feed, e Event) {
 	}
 }
 
+// wake signals Wake, or schedules a check of the subscriber's holder.
 func (s *Subscriber) wake() {
 	if s.holder != nil {
 		s.feed.holdersToCheck = append(s.feed.holdersToCheck, s.holder)
@@ -199,8 +203,7 @@ func (s *Subscriber) wake() {
 	}
 }
 
-// Take returns the next events for the subscriber: about most of them, and none if there
-// is nothing now.
+// Take removes and returns the next events of a subscriber, up to about limit. It does not wait.
 func (f *Feed) Take(s *Subscriber, limit int) []Event {
 	var events []Event
 	if s.missed {
@@ -233,7 +236,7 @@ func (f *Feed) Take(s *Subscriber, limit int) []Event {
 	return events
 }
 
-// appendSnapshot adds what the keys of the subscriber's slot hold.
+// appendSnapshot appends a Chosen event for each live key that the subscriber watches in its current slot.
 func (f *Feed) appendSnapshot(s *Subscriber, events []Event) []Event {
 	add := func(key paxos.Key, k keyState) {
 		if k.live() {
@@ -243,7 +246,7 @@ func (f *Feed) appendSnapshot(s *Subscriber, events []Event) []Event {
 	if !s.wide {
 		k, _ := f.lookup(s.key)
 		add(s.key, k)
-		s.slot = paxos.Slots - 1 // the last
+		s.slot = paxos.Slots - 1 // one key completes the snapshot
 		return events
 	}
 	if s.some.Has != nil {

@@ -9,38 +9,41 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// Watches are all that is watched on a node: a feed for each bucket of which somebody watches keys. They
-// are the node's observer, so its methods may be called only where those of the node may.
+// Watches has the watches and holders of a node, with one Feed for each watched bucket. It is the node's
+// machine.Observer, so calls of its methods must be serialized with those of the node.
 type Watches struct {
 	node  *machine.Node
 	feeds []*Feed
-	// lastSerial is the last number that a feed that has ended gave to a get or to a round. Answers may still come, and the
-	// next feed must not take them for its own.
+	// lastSerial is the highest get serial or poll round of any closed feed. A new feed starts above it, so that it
+	// does not accept late replies to an earlier feed.
 	lastSerial uint64
-	// cachedFinal is the entry that a key holds for ever, or nil if this node does not know of one.
+	// cachedFinal returns the permanent entry of a key, or nil if this node has not cached one.
 	cachedFinal func(paxos.Key) *paxos.Entry
 	lastTick    int64
 	holderState
 
-	// Confirm is for how many milliseconds the answer of a member counts that it is connected.
+	// Confirm is how long a member's confirmation of a node is valid, in milliseconds.
 	Confirm int64
-	// Clock goes on while the program is stopped, in milliseconds. Without it the time is that of the node.
+	// Clock returns a time in milliseconds that advances even while the process is paused. If it is nil, the node's
+	// monotonic time is used.
 	Clock func() int64
-	// Lasting says that a tie to a key is to one of the store's own, which nobody ends by chance. It may be nil.
+	// Lasting reports whether a tie is to an internal key that is erased only on request, such as the generation of
+	// a bucket. It may be nil.
 	Lasting func(paxos.Tie) bool
 	// Probe requests a sign of life from a node, and must not block. The caller reports the reply with Heard. It is
 	// nil if the distribution cannot probe; a member then confirms each connected node, and has no handover.
 	Probe func(node string)
 }
 
-// New gives a node its watches. recall is asked for entries without ties that the node's acceptor does not
-// have; it may be nil.
+// New returns the watches of a node and sets them as its observer. cachedFinal looks up permanent entries that the
+// local acceptor does not store; it may be nil.
 func New(n *machine.Node, cachedFinal func(paxos.Key) *paxos.Entry) *Watches {
 	w := &Watches{node: n, cachedFinal: cachedFinal, Confirm: ConfirmDefault}
 	n.SetObserver(w)
 	return w
 }
 
+// final returns the permanent entry of a key if this node has it, or nil.
 func (w *Watches) final(key paxos.Key) *paxos.Entry {
 	e := w.node.Acceptor.Final(key)
 	if e == nil && w.cachedFinal != nil {
@@ -49,7 +52,7 @@ func (w *Watches) final(key paxos.Key) *paxos.Entry {
 	return e
 }
 
-// feedOf is the feed for a key, or nil.
+// feedOf returns the feed of a key's bucket, or nil.
 func (w *Watches) feedOf(key paxos.Key) *Feed {
 	for _, f := range w.feeds {
 		if strings.HasPrefix(string(key), string(f.prefix)) {
@@ -59,12 +62,13 @@ func (w *Watches) feedOf(key paxos.Key) *Feed {
 	return nil
 }
 
-// Subscribe watches a key, or all that begin with prefix if key is empty. At most most events wait to be
-// taken.
+// Subscribe watches one key of the bucket with this prefix, or all its keys if key is empty. At most limit events
+// are queued for the subscriber.
 func (w *Watches) Subscribe(prefix, key paxos.Key, limit int, out *paxos.Output) *Subscriber {
 	return w.subscribe(prefix, &Subscriber{Wake: make(chan struct{}, 1), key: key, wide: key == "", maxQueued: limit}, out)
 }
 
+// subscribe adds s to the feed of a bucket, and creates the feed if necessary.
 func (w *Watches) subscribe(prefix paxos.Key, s *Subscriber, out *paxos.Output) *Subscriber {
 	f := w.feedOf(prefix)
 	if f == nil {
@@ -78,7 +82,7 @@ func (w *Watches) subscribe(prefix paxos.Key, s *Subscriber, out *paxos.Output) 
 	return s
 }
 
-// Unsubscribe ends a subscription.
+// Unsubscribe cancels a subscription, and closes its feed if it was the last one.
 func (w *Watches) Unsubscribe(s *Subscriber) {
 	if f := s.feed; !f.Unsubscribe(s) {
 		w.lastSerial = max(w.lastSerial, f.serial, f.round)
@@ -86,10 +90,10 @@ func (w *Watches) Unsubscribe(s *Subscriber) {
 	}
 }
 
-// Take returns the next events of a subscription: about most of them, and none if there is nothing now.
+// Take removes and returns the next events of a subscription, up to about limit. It does not wait.
 func (w *Watches) Take(s *Subscriber, limit int) []Event { return s.feed.Take(s, limit) }
 
-// Got takes the result of a Read; ok is false if that failed.
+// Got handles the result of a Read. ok is false if the get failed.
 func (w *Watches) Got(r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
 	if r.Serial >= holderReadFlag {
 		w.onHolderRead(r, result, ok, out)
@@ -99,16 +103,14 @@ func (w *Watches) Got(r paxos.Read, result paxos.Result, ok bool, out *paxos.Out
 	w.checkHolders(out)
 }
 
-// Interrupted says that those who watch keys with a prefix may get events late.
+// Interrupted sends Behind to the subscribers of a bucket, because their events may be delayed.
 func (w *Watches) Interrupted(prefix paxos.Key) {
 	if f := w.feedOf(prefix); f != nil {
 		f.FallBehind()
 	}
 }
 
-// The rest is what the node tells: see paxos.Observer.
-
-// OnLearned tells those who watch, and those who own.
+// OnLearned passes a chosen entry to the subscribers and holders of its key.
 func (w *Watches) OnLearned(l paxos.Learned, out *paxos.Output) {
 	if len(w.feeds)+len(w.byKey.Items) == 0 {
 		return
@@ -120,7 +122,8 @@ func (w *Watches) OnLearned(l paxos.Learned, out *paxos.Output) {
 	w.checkHolders(out)
 }
 
-// OnMissed has the key read, and watched for owners who may not hear of the end.
+// OnMissed refreshes a key whose chosen entry this node does not store. It also starts to watch the key for its
+// holders, which might otherwise not learn of an erasure.
 func (w *Watches) OnMissed(m paxos.Chosen, out *paxos.Output) {
 	w.byKey.Items[m.Key].each(func(o *Holder) {
 		if o.Rev.Less(m.Ballot) {
@@ -150,7 +153,7 @@ func (w *Watches) OnMessage(env *paxos.Envelope, out *paxos.Output) {
 	}
 }
 
-// OnAdopted begins to read and to ask other members.
+// OnAdopted switches the feeds and the confirmations to the members of a new configuration.
 func (w *Watches) OnAdopted(*paxos.Output) {
 	for _, f := range w.feeds {
 		f.Adopt(w.node.Member.Config())
@@ -159,8 +162,8 @@ func (w *Watches) OnAdopted(*paxos.Output) {
 	w.beginHandover()
 }
 
-// OnPeerDown tells those who watch that they may get events late. Others may now erase an entry as soon as this node can
-// know.
+// OnPeerDown sends Behind to all subscribers if the peer is a member. It also watches the keys of all holders and
+// checks their groups at once, because a closed connection can make an entry erasable without a timeout.
 func (w *Watches) OnPeerDown(name string, out *paxos.Output) {
 	for _, f := range w.feeds {
 		f.OnPeerDown(name)
@@ -169,10 +172,10 @@ func (w *Watches) OnPeerDown(name string, out *paxos.Output) {
 	w.nextCheck = 0
 }
 
-// feedTickInterval is how often feeds look what is due.
+// feedTickInterval is the interval of Feed.Tick, in milliseconds.
 const feedTickInterval = 100
 
-// time is in milliseconds.
+// time returns the time of Clock or, without one, the node's monotonic time, in milliseconds.
 func (w *Watches) time() int64 {
 	if w.Clock != nil {
 		return w.Clock()
@@ -180,7 +183,7 @@ func (w *Watches) time() int64 {
 	return w.node.Monotonic()
 }
 
-// Due is when something is.
+// Due returns when Tick next has work, in the node's monotonic time, or math.MaxInt64.
 func (w *Watches) Due() int64 {
 	at := int64(math.MaxInt64)
 	if len(w.feeds) > 0 {
@@ -201,7 +204,7 @@ func (w *Watches) Due() int64 {
 	return at - w.time() + w.node.Monotonic()
 }
 
-// Tick does what is due.
+// Tick runs the polls, confirmations and handover checks that are due.
 func (w *Watches) Tick(out *paxos.Output) {
 	now := w.time()
 	w.advanceHandover(now)
@@ -222,10 +225,10 @@ func (w *Watches) tick(f *Feed, out *paxos.Output) {
 	f.Tick(w.time(), w.node.Member.Reached(), out)
 }
 
-// Kind is the kind of an event. The constants of paxoskv.EventKind say what each means.
+// Kind is the kind of an event. The constants of paxoskv.EventKind document each one.
 type Kind uint8
 
-// The kinds.
+// The kinds of events.
 const (
 	Chosen Kind = iota + 1
 	Erased
@@ -234,23 +237,23 @@ const (
 	Current
 )
 
-// String returns the kind as a word.
+// String returns the lowercase name of the kind.
 func (k Kind) String() string {
 	return [...]string{"none", "chosen", "erased", "missed", "behind", "current"}[k]
 }
 
-// Event is an event for a subscriber.
+// Event is a notification for a subscriber.
 type Event struct {
 	Kind Kind
-	// Key of Chosen and Erased, and of Missed unless that is about all keys.
+	// Key is set for Chosen and Erased, and for Missed unless that concerns all keys.
 	Key paxos.Key
-	// Rev of the entry that was chosen, or is over.
+	// Rev is the rev of the entry that was chosen or erased.
 	Rev paxos.Rev
 	// Entry is set for Chosen.
 	Entry *paxos.Entry
 }
 
-// EventOf is the event of what was chosen for a key: an entry, or the tombstone of one.
+// EventOf returns the event for a chosen entry: Erased for a tombstone, and Chosen otherwise.
 func EventOf(key paxos.Key, e *paxos.Entry) Event {
 	if e.Tombstone {
 		return Event{Kind: Erased, Key: key, Rev: e.Prev}
@@ -258,21 +261,20 @@ func EventOf(key paxos.Key, e *paxos.Entry) Event {
 	return Event{Kind: Chosen, Key: key, Rev: e.Rev, Entry: e}
 }
 
-// keyState is what was reported for a key.
+// keyState is the last reported state of a key.
 type keyState struct {
-	// entry is the newest one: live, or a tombstone.
+	// entry is the newest known entry, live or a tombstone.
 	entry *paxos.Entry
-	// inferred marks a tombstone that was not itself chosen. The key holds nothing, its
-	// Prev was the last live entry known, and an entry below its Rev may be an old one.
-	// An entry with exactly that rev is not old: it belongs to a put at the ballot of the
-	// reader, or at one that a member had promised when it was read.
+	// inferred marks a tombstone that was not chosen but stands for a read that found nothing. Its Prev is the last
+	// known live entry, and an entry below its Rev may be stale. An entry with exactly that rev is not stale: it
+	// belongs to a put at the reader's ballot, or at a ballot that a member had promised at the time of the read.
 	inferred bool
 }
 
-// live says whether the key holds an entry.
+// live reports whether the key has a value.
 func (k keyState) live() bool { return k.entry.Live() }
 
-// rev is the rev of the newest entry known: an entry that is not above it is old.
+// rev returns the rev of the newest known entry. An entry at or below it is stale.
 func (k keyState) rev() paxos.Rev {
 	switch {
 	case k.entry == nil:
@@ -283,8 +285,7 @@ func (k keyState) rev() paxos.Rev {
 	return k.entry.Rev
 }
 
-// floor is at or above rev. An entry at or above floor is new; one between rev and floor
-// may be old.
+// floor returns a bound at or above rev. An entry at or above floor is new; one between rev and floor may be stale.
 func (k keyState) floor() paxos.Rev {
 	if k.entry == nil {
 		return paxos.Rev{}
@@ -292,8 +293,8 @@ func (k keyState) floor() paxos.Rev {
 	return k.entry.Rev
 }
 
-// floorAfterEviction is the floor that remains when a key is forgotten: its newest entry then counts as
-// old too.
+// floorAfterEviction returns the floor that the slot needs when the key's state is evicted, so that its newest
+// entry also counts as stale.
 func (k keyState) floorAfterEviction() paxos.Rev {
 	if k.inferred {
 		return k.floor()

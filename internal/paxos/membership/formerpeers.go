@@ -6,12 +6,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// maxFormerPeers is how many nodes a member remembers that are gone and have no seat. Each
-// command that connects for a moment has a name of its own.
+// maxFormerPeers is the number of disconnected non-members that a member remembers. Each short-lived command
+// connects under a new name.
 const maxFormerPeers = 100
 
-// prunePeers forgets a node that has left, if it has no store and so only came to ask. Of the
-// others without a seat it keeps some, for people to see.
+// prunePeers bounds the peer table after the node name has disconnected. It forgets that node at once if it never
+// sent a Hello, because it was only a client. It keeps all members, and up to maxFormerPeers other nodes for status
+// reports.
 func (m *Member) prunePeers(name string) {
 	var gone []string
 	for _, n := range m.names {
