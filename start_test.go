@@ -232,7 +232,7 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	e, err := stores[1].Get(apptest.Context(t), "k")
 	require.NoError(t, err)
 	require.Equal(t, "v", e.Value)
-	apptest.Soon(t, "the configuration is logged", func() bool { return strings.Contains(log.String(), "2 of 2 seats taken") })
+	apptest.Soon(t, "the configuration is logged", func() bool { return strings.Contains(log.String(), "2 of 2 seats filled") })
 
 	conn, err := tls.Dial("tcp", address(0), secure)
 	require.NoError(t, err, "the port is encrypted")

@@ -76,7 +76,7 @@ func TestRenamedNodes(t *testing.T) {
 	for _, n := range append(slices.Clone(nodes), moved...) {
 		cluster.Eventually(t, n.Name+" has a cluster of three, and says that there is another", func() (bool, any) {
 			info := n.Cluster()
-			return info.Quorum && len(info.Members) == 3 && strings.Contains(n.Log(), "two clusters never merge"), info
+			return info.Quorum && len(info.Members) == 3 && strings.Contains(n.Log(), "two clusters never combine"), info
 		})
 	}
 	gone(t, nodes, "after")

@@ -94,8 +94,8 @@ func TestCommands(t *testing.T) {
 		{"members -o term", statusOK, "'node1@127.0.0.1'\n'node2@127.0.0.1'\n'node3@127.0.0.1'\n", ""},
 		{"status -o term", statusOK, "{quorum,true}\n", ""},
 		{"resize 3", statusOK, "ok\n", ""},
-		{"resize 1", statusFailed, "", "size 1 cannot be voted"},
-		{"resize 100", statusFailed, "", "size 100 takes at least 51 connected nodes, and there are 3: start 48 more, and ask again; the size is 3, and stays so"},
+		{"resize 1", statusFailed, "", "cannot shrink to size 1"},
+		{"resize 100", statusFailed, "", "size 100 needs at least 51 connected nodes, but has only 3: start 48 more, then retry; the size is 3, and stays so"},
 		{"resize 0", statusUsage, "", "0 is no number of members from 1 to 1024"},
 		{"resize 1025", statusUsage, "", "1025 is no number of members from 1 to 1024"},
 

@@ -44,8 +44,8 @@ func (m *Member) noteForeign(c *paxos.Config, out *paxos.Output) {
 	}
 	m.foreign[c.Cluster] = struct{}{}
 	out.Notes = append(out.Notes, paxos.Note{Warn: true, Text: fmt.Sprintf(
-		"met another cluster: %s (members %v), while this node belongs to %s; two clusters never merge, "+
-			"restart the nodes of one of them", c.Cluster, c.Members(), m.cfg.Cluster)})
+		"detected another cluster: %s (members %v), while this node belongs to %s; two clusters never combine, "+
+			"so restart the nodes of one of them without their state", c.Cluster, c.Members(), m.cfg.Cluster)})
 }
 
 // Foreign returns the IDs of the other clusters that this node has detected, in order.

@@ -91,7 +91,7 @@ func (m *Member) wantBootstrap() (step, bool) {
 	if len(nodes) < paxos.Quorum(m.size) {
 		return step{}, false
 	}
-	s := step{name: fmt.Sprint("found ", nodes), kind: stepBootstrap, others: nodes, delay: m.timing.BootstrapDelay}
+	s := step{name: fmt.Sprint("bootstrap ", nodes), kind: stepBootstrap, others: nodes, delay: m.timing.BootstrapDelay}
 	if len(nodes) >= m.size {
 		s.delay = m.timing.Settle
 	}

@@ -16,7 +16,7 @@ func (m *Member) noteConfigChange(before, after *paxos.Config, out *paxos.Output
 	}
 	switch {
 	case before.Cluster != after.Cluster:
-		note("epoch %d of cluster %s: %d of %d seats taken, by %s", after.Epoch, after.Cluster,
+		note("epoch %d of cluster %s: %d of %d seats filled by %s", after.Epoch, after.Cluster,
 			len(after.Seats), after.Size, joinNames(after.Members()))
 		if after.Size != m.size {
 			note("the cluster has size %d; this node was started with size %d and adopts the cluster's",
@@ -30,8 +30,8 @@ func (m *Member) noteConfigChange(before, after *paxos.Config, out *paxos.Output
 	}
 	full := len(after.Seats) == after.Size && !containsName(after.Members(), m.self.Name)
 	if full && (before.Has(m.self) || before.Cluster != after.Cluster) {
-		note("this node is a spare: all %d seats are taken; it serves requests through the members, "+
-			"and takes the next seat that falls free", after.Size)
+		note("this node is a spare: all %d seats are filled; it serves requests through the members, "+
+			"and can replace one of them", after.Size)
 	}
 }
 
@@ -47,18 +47,18 @@ func describeChanges(before, after *paxos.Config) string {
 			parts = append(parts, joinNames(ns)+fmt.Sprintf(format, args...))
 		}
 	}
-	add(restarted, " restarted, seated again")
+	add(restarted, " rejoined after a restart")
 	if len(removed) > 0 && len(added) > 0 {
-		add(added, " in the place of %s", joinNames(removed))
+		add(added, " replaced %s", joinNames(removed))
 	} else {
-		add(added, " in a free seat")
-		add(removed, " without a seat from now on")
+		add(added, " joined")
+		add(removed, " removed")
 	}
 	if before.Size != after.Size {
-		parts = append(parts, fmt.Sprintf("size %d instead of %d", after.Size, before.Size))
+		parts = append(parts, fmt.Sprintf("resized from %d to %d", before.Size, after.Size))
 	}
 	if len(parts) == 0 {
-		return "the same seats"
+		return "no change of members or size"
 	}
 	return strings.Join(parts, "; ")
 }

@@ -133,7 +133,7 @@ func (m *Member) wantRecovery() (step, bool) {
 	if m.coversChosen(kept) && !m.recoveryForbidden() {
 		s.name, s.kind = fmt.Sprint("recover ", m.cfg.Epoch, others), stepRecover
 	} else {
-		s.name, s.kind = fmt.Sprint("refound ", m.cfg.Epoch, others), stepRebootstrap
+		s.name, s.kind = fmt.Sprint("re-bootstrap ", m.cfg.Epoch, others), stepRebootstrap
 	}
 	return s, true
 }

@@ -43,7 +43,7 @@ func (m *Member) Resize(size int, out *paxos.Output) (number uint64) {
 }
 
 // invalidSize is the refusal of a size below 1.
-const invalidSize = "a size is 1 or more"
+const invalidSize = "the size must be at least 1"
 
 // StopResize cancels the running resize. It returns the size that may still be chosen because a member may have
 // voted for it, or 0.
@@ -101,7 +101,7 @@ func (m *Member) checkResize(out *paxos.Output) {
 	r.begun = r.begun || r.remaining != before
 	switch {
 	case r.remaining*before < 0, max(r.remaining, -r.remaining) > max(before, -before):
-		refused = fmt.Sprintf("the size has become %d meanwhile, by another resize or an earlier one", m.cfg.Size)
+		refused = fmt.Sprintf("another resize changed the size to %d meanwhile: retry if you still need this one", m.cfg.Size)
 	case r.remaining != 0:
 		refused = m.refuseResize()
 	case !m.Quorum() || m.acceptedSize() != 0:
@@ -135,8 +135,8 @@ func (m *Member) resizeWouldIsolate(r *configRound, out *paxos.Output) bool {
 		}
 	})
 	if len(isolated) > 0 && !m.resize.begun {
-		m.endResize(fmt.Sprintf("%s, and %s cannot, being connected to too few of them: connect them, and ask again",
-			mergeRequired, list(isolated)), out)
+		m.endResize(fmt.Sprintf("%s cannot connect directly to a quorum, and %s: restore the connections, then retry",
+			list(isolated), mergeRequired), out)
 	}
 	return len(isolated) > 0
 }
@@ -149,11 +149,11 @@ func (m *Member) refuseResize() string {
 	case r.target < 1:
 		return invalidSize
 	case m.cfg.Epoch == 0:
-		return "this node belongs to no cluster yet: ask again when it does"
+		return "this node is uninitialized: retry once it has joined a cluster"
 	case size == 1:
-		return "a cluster of size 1 cannot grow: start a new one, with a larger size from the beginning"
+		return "a cluster of size 1 cannot grow: bootstrap a new cluster with the larger size"
 	case r.target == 1:
-		return "size 1 cannot be voted, since a quorum of size 2 would have to lose a member: 2 is the least"
+		return "a cluster cannot shrink to size 1, because at size 2 the quorum includes the member to remove: use size 2 or more"
 	case !m.Quorum():
 		return "" // nothing can be chosen now, and other nodes may be connected by then
 	}
@@ -164,7 +164,10 @@ func (m *Member) refuseResize() string {
 }
 
 // mergeRequired explains why a disconnected member blocks a resize.
-const mergeRequired = "after each change of size all members have to copy what the others hold before the next"
+const mergeRequired = "every member must merge state after each step of a resize"
+
+// shrinkStepwise is the advice for shrinking by more than one seat.
+const shrinkStepwise = "then stop one member and shrink by one for each further step"
 
 // refuseGrow is refuseResize for a larger size. A quorum of the target size must be connected, or growing would
 // lose the quorum. While a disconnected member has no replacement, only one step is possible.
@@ -178,7 +181,7 @@ func (m *Member) refuseGrow() string {
 	disconnected := m.disconnectedMembers()
 	nodes, need := len(m.cfg.Seats)-len(disconnected)+spares, paxos.Quorum(m.resize.target)
 	if nodes < need {
-		return fmt.Sprintf("size %d takes at least %d connected nodes, and there are %d: start %d more, and ask again",
+		return fmt.Sprintf("size %d needs at least %d connected nodes, but has only %d: start %d more, then retry",
 			m.resize.target, need, nodes, need-nodes)
 	}
 	if m.resize.begun || spares-(m.cfg.Size-len(m.cfg.Seats)) >= len(disconnected) {
@@ -187,8 +190,8 @@ func (m *Member) refuseGrow() string {
 	if why := m.refuseUnmerged(disconnected); why != "" || m.resize.remaining == 1 {
 		return why
 	}
-	return fmt.Sprintf("%s, and %s cannot, not being connected: start it, or another node in its place, and ask again",
-		mergeRequired, list(disconnected))
+	return fmt.Sprintf("%s, and %s: start a node for each disconnected member, then retry",
+		areDisconnected(disconnected), mergeRequired)
 }
 
 // refuseShrink is refuseResize for a smaller size. Each step removes a vacant seat or, if there is none, a
@@ -198,12 +201,12 @@ func (m *Member) refuseShrink() string {
 	next := m.cfg.Size - 1
 	switch {
 	case len(disconnected) == 0 && vacant == 0:
-		return fmt.Sprintf("every seat is taken by a connected node: stop one first, and then resize to %d", next)
+		return fmt.Sprintf("all members are connected, so none can be removed: stop one, then resize to %d", next)
 	case m.resize.begun:
 		return ""
 	case len(disconnected) == 0 && steps > vacant:
-		return fmt.Sprintf("%d of %d seats are free, and the others are taken by connected nodes: resize to %d, "+
-			"stop another node, resize by one more, and so on", vacant, m.cfg.Size, m.cfg.Size-vacant)
+		return fmt.Sprintf("only %d of %d seats can be removed, because all members are connected: resize to %d, %s",
+			vacant, m.cfg.Size, m.cfg.Size-vacant, shrinkStepwise)
 	case len(disconnected) == 0:
 		return ""
 	}
@@ -211,11 +214,11 @@ func (m *Member) refuseShrink() string {
 		return why
 	}
 	if len(disconnected) == 1 {
-		return fmt.Sprintf("only the seat of %s can go now: resize to %d, stop another node, resize by one more, and so on",
-			disconnected[0], next)
+		return fmt.Sprintf("only the disconnected member %s can be removed now: resize to %d, %s",
+			disconnected[0], next, shrinkStepwise)
 	}
-	return fmt.Sprintf("%s, and %s cannot, not being connected: start all but one of them again, or other nodes in their "+
-		"place; resize to %d, stop another node, resize by one more, and so on", mergeRequired, list(disconnected), next)
+	return fmt.Sprintf("%s, and %s: restart or replace all but one of them, resize to %d, %s",
+		areDisconnected(disconnected), mergeRequired, next, shrinkStepwise)
 }
 
 // refuseUnmerged returns a refusal if a disconnected member is not known to have merged, or "".
@@ -229,8 +232,8 @@ func (m *Member) refuseUnmerged(disconnected []string) string {
 	if len(unmerged) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s, and as far as this node knows %s has not, and is not connected: start it, or another node in "+
-		"its place, and ask again", mergeRequired, list(unmerged))
+	return fmt.Sprintf("%s and not known to have merged, and %s: start a node for each disconnected member, then retry",
+		areDisconnected(unmerged), mergeRequired)
 }
 
 // disconnectedMembers returns the names of the members under which no node of this cluster is connected.
@@ -241,6 +244,14 @@ func (m *Member) disconnectedMembers() (names []string) {
 		}
 	}
 	return names
+}
+
+// areDisconnected returns the clause that names disconnected members in a refusal.
+func areDisconnected(names []string) string {
+	if len(names) == 1 {
+		return "member " + names[0] + " is disconnected"
+	}
+	return "members " + list(names) + " are disconnected"
 }
 
 func list(names []string) string { return strings.Join(names, ", ") }

@@ -109,7 +109,7 @@ func (m *Member) wantDisconnected() (step, bool) {
 			continue
 		}
 		if n, ok := m.replacementFor(s.Node); ok {
-			return step{name: "gone " + s.Node.String(), kind: stepDisconnected, old: s.Node, new: n,
+			return step{name: "disconnected " + s.Node.String(), kind: stepDisconnected, old: s.Node, new: n,
 				delay: m.timing.Replace}, true
 		}
 	}
