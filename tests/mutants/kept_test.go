@@ -77,7 +77,7 @@ var restarted = []fault{
 		own("TestRepliesToEarlierIncarnationAreDropped"), "Error Trace"},
 	{"a Hello of an earlier life heard",
 		one("member.go", " && h.Incarnation < p.hello.Incarnation {\n", " && h.Incarnation < 0 {\n"),
-		own("TestHelloOfAnEarlierLife"), "Error Trace"},
+		own("TestStaleHelloDoesNotRestoreOldCreation"), "Error Trace"},
 	{"a merge that a restart ends",
 		one("persist.go", "	m.startMerge(out)\n", ""),
 		seeds("disk"), "no progress"},
@@ -97,7 +97,7 @@ var met = []fault{
 		seeds("seats"), "suspected without cause"},
 	{"nodes not met that are waited for without end",
 		one("configround.go", "		m.acceptor.EndStartupGrace()\n", ""),
-		own("TestRestartedTogetherBeforeTheOthersConnect"), "Error Trace"},
+		own("TestStartupGraceDelaysSuspicion"), "Error Trace"},
 }
 
 const unwritten = "a change without its write"

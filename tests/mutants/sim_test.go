@@ -134,7 +134,7 @@ var simulated = []fault{
 		seeds("seats"), "a resize that had ended goes on"},
 	{"a recovery from members that have not merged",
 		one("recovery.go", " && (voters > 0 || sources >= m.cfg.Reset.Need)\n", " && voters+sources >= 0\n"),
-		own("TestRecoveryInAnUnfinishedChangeOfSize"), "Error Trace"},
+		own("TestRecoveryDuringResizeNeedsMergedSurvivor"), "Error Trace"},
 	{"a vote for a founding in spite of a refusal",
 		one("configvotes.go", "len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members())", "false"),
 		check{pkg: "sim", test: "^TestRefusals$"}, "a second cluster"},

@@ -9,9 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// While a member is away, no tombstone can be collected. That does not delay erasures, and
-// when it is back, all are collected.
-func TestErasuresWhileAMemberIsAway(t *testing.T) {
+// No tombstone can be collected while a member is disconnected. All are collected when it returns.
+func TestDisconnectedMemberDelaysCollectionNotErasure(t *testing.T) {
 	const keys = 2560
 	l := running(t, 3, "a", "b", "c")
 	a, late := l.Nodes["a"], l.Now+4000

@@ -21,8 +21,8 @@ func (c *candidate) OnErasureVote(_ paxos.Key, _ paxos.Rev, out *paxos.Output) {
 	c.told = nil
 }
 
-// The next one has a key after one round trip from when his node can know that the entry ends.
-func TestCandidateBeginsAtTheFirstSign(t *testing.T) {
+// The round trip starts as soon as the candidate's node can know that the entry is erasable.
+func TestCandidateWinsKeyInOneRoundTrip(t *testing.T) {
 	primary := func(e *ending, key paxos.Key) (first, other *labNode) {
 		if paxos.Coordinator(key, []paxos.NodeID{e.b.id, e.c.id}) == e.b.id {
 			return e.b, e.c
@@ -83,8 +83,8 @@ func TestCandidateBeginsAtTheFirstSign(t *testing.T) {
 	}
 }
 
-// A candidate may leave at the moment when he is told. Then the entry is erased a little later.
-func TestCandidateWhoHasLeft(t *testing.T) {
+// A candidate may leave just as it is notified. The recheck then erases the entry.
+func TestEntryErasedAfterCandidateLeaves(t *testing.T) {
 	e := newEnding(t)
 	e.put(e.a, "k", process(1))
 	told := 0

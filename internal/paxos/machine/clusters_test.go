@@ -8,9 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A seat holder that belongs to another cluster must not count for the quorum, nor
-// keep its seat because it is connected.
-func TestForeignSeatHolderDoesNotCount(t *testing.T) {
+// A member that has joined another cluster must neither count for the quorum nor keep its seat because it is
+// connected.
+func TestMemberOfOtherClusterDoesNotCount(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a := l.Nodes["a"]
 	x := a.r.Member.Config()
@@ -24,9 +24,8 @@ func TestForeignSeatHolderDoesNotCount(t *testing.T) {
 	require.False(t, a.r.Member.Quorum(), "a alone is left of its cluster, and says that it has a quorum")
 }
 
-// A node without a seat must not leave a healthy cluster for one that a survivor
-// founded.
-func TestSeatlessNodeStaysInHealthyCluster(t *testing.T) {
+// A spare must not leave a healthy cluster for one that a survivor has re-bootstrapped.
+func TestSpareStaysInHealthyCluster(t *testing.T) {
 	l := newLab(t, 3, "a", "b", "c", "d")
 	l.Run(3000)
 	var d *labNode

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Answers about the keys of a slot leave in the order of their steps, whatever else is being written.
-func TestAnswersOfASlotKeepTheirOrder(t *testing.T) {
+// Replies about the keys of a hash slot are released in the order of their steps, whatever else is being written.
+func TestRepliesOfOneSlotKeepTheirOrder(t *testing.T) {
 	var c Commits
 	write := func(key paxos.Key) bool {
 		return c.Add(paxos.SlotOf(key), &paxos.Output{Writes: []paxos.Write{{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: key}}}})

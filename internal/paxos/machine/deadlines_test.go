@@ -11,9 +11,9 @@ import (
 
 const hour = 3600_000
 
-// Very many keys with deadlines leave nothing: those that are erased long before, and those whose
-// deadlines pass at once. The latter take several steps.
-func TestManyDeadlines(t *testing.T) {
+// This covers keys that are erased long before their deadlines, and keys that expire together, which takes several
+// steps.
+func TestManyDeadlinesLeaveNoState(t *testing.T) {
 	const keys, step = 5001, 1000
 	for name, early := range map[string]bool{"erased early": true, "passed": false} {
 		t.Run(name, func(t *testing.T) {

@@ -64,8 +64,7 @@ func (e *ending) gone(n *labNode, gs ...paxos.Tie) {
 	e.Input(n, func(out *paxos.Output) { n.Gone(e.Now, gs, out) })
 }
 
-// While nobody puts anything, many erasures run at once; otherwise few.
-func TestErasuresMakeRoomForPuts(t *testing.T) {
+func TestErasuresAreThrottledDuringPuts(t *testing.T) {
 	const keys = 4 * maxErasures
 	e := newEnding(t)
 	for i := range keys {
@@ -84,9 +83,9 @@ func TestErasuresMakeRoomForPuts(t *testing.T) {
 	require.Zero(t, e.a.Erasing())
 }
 
-// A node ends to which very many keys are tied. The two that are left share the work, and it is
-// done long before one begins with what it has left to the other.
-func TestNodeEnds(t *testing.T) {
+// Very many keys are tied to the stopped node. The two other members finish long before either rechecks the keys
+// that it delegated.
+func TestSurvivorsShareErasuresOfStoppedNode(t *testing.T) {
 	const keys = 10_000
 	e := newEnding(t)
 	for i := range keys {
@@ -111,8 +110,8 @@ func TestNodeEnds(t *testing.T) {
 	require.Zero(t, e.sent["b paxos.Query"]+e.sent["c paxos.Query"])
 }
 
-// The same while others put, and with all keys tied to one process.
-func TestNodeEndsWhileOthersPut(t *testing.T) {
+// Like the previous test, with concurrent puts and all keys tied to one process.
+func TestSurvivorsShareErasuresDuringPuts(t *testing.T) {
 	for name, processes := range map[string]int{"one process": 1, "a process each": 5000} {
 		t.Run(name, func(t *testing.T) {
 			const keys = 5000

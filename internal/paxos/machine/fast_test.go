@@ -8,9 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// One member answers a fast put without a vote, and the other votes. Then the put goes on at its
-// ballot, even if the own disk takes longer than a pause after a lost round.
-func TestFastPutWithOneVote(t *testing.T) {
+// One member only promises, and the other votes. The put continues at its ballot, even if the local disk is slower
+// than the backoff after a lost round.
+func TestFastPutCompletesWithOneRemoteVote(t *testing.T) {
 	e := newEnding(t)
 	e.put(e.a, "k", process(1))
 	e.gone(e.a, process(1))

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A get of a key has to open a round while a put of that key is under way. Both get their answer.
-func TestGetBesideAPutOfItsKey(t *testing.T) {
+// The get has to start a round while the put is in flight.
+func TestGetAndPutOfOneKeyBothComplete(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	b := l.Nodes["b"]
 	tied := []paxos.Tie{{Kind: paxos.TieTime, Deadline: 1 << 60}}
@@ -44,9 +44,9 @@ func TestGetBesideAPutOfItsKey(t *testing.T) {
 	require.Equal(t, l.Results[500].Entry.Rev, l.Results[502].Entry.Rev)
 }
 
-// The clock of a node went back before it started again, so its identity is lower than that
-// of its earlier life. It gets its seat all the same, as any waiting node does.
-func TestRestartAfterTheClockWentBack(t *testing.T) {
+// The node's clock was set back before it restarted, so its new member ID is lower than the old one. It gets its
+// seat like any spare.
+func TestNodeWithLowerIncarnationRegainsSeat(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	l.Stop("c")
 	l.start("c", 9, 3)

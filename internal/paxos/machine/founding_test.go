@@ -22,9 +22,8 @@ func (l *lab) fresh(t *testing.T, names ...string) {
 	}
 }
 
-// A node founds no cluster before it has tried to reach all that it was told of: one of them may run
-// and refuse it.
-func TestNoClusterBeforeTheOthersWereTried(t *testing.T) {
+// An untried peer may be running and reject this node.
+func TestBootstrapWaitsUntilAllPeersWereTried(t *testing.T) {
 	l := newLab(t, 1, "a")
 	l.apart("a", membership.Unconnected{Untried: true})
 	l.Run(5000)
@@ -34,9 +33,9 @@ func TestNoClusterBeforeTheOthersWereTried(t *testing.T) {
 	require.True(t, l.Nodes["a"].r.Member.Quorum(), "its patience was over long ago")
 }
 
-// All members seemed to have lost their memory, and a new cluster was put to the vote that
-// keeps nothing. Then one of them comes back with its memory, as after a start without its disk.
-func TestNobodyFinishesAFoundingWithoutTheSurvivors(t *testing.T) {
+// All members seemed to have lost their state, and an empty cluster was proposed. Then one returns with its state,
+// as after one start without its data directory.
+func TestEmptyRebootstrapIsAbandonedWhenSurvivorReturns(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	require.True(t, l.op("a", paxos.Request{Kind: paxos.Put, Key: "k", Value: "v"}).Mine)
 	l.Stop("b")

@@ -8,8 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A node that does not run the store is greeted only seldom after a while.
-func TestNodeWithoutTheStoreIsGreetedSeldom(t *testing.T) {
+func TestHellosToNodeWithoutStoreSlowDown(t *testing.T) {
 	l := newLab(t, 1, "a")
 	l.Run(5000)
 	l.do(l.Nodes["a"], func(out *paxos.Output) { l.Nodes["a"].r.Member.PeerUp("erlang", out) })

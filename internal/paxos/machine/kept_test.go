@@ -24,9 +24,9 @@ func (l *lab) again(name string, life uint64) *labNode {
 	return n
 }
 
-// Members that restart together wait for a while until the node that a key is tied to is
-// connected. A node that was connected and went away is suspected at once.
-func TestRestartedTogetherBeforeTheOthersConnect(t *testing.T) {
+// Members that restart together wait for the node of a tie to connect. A node that has connected and disconnected
+// is suspected at once.
+func TestStartupGraceDelaysSuspicion(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	l.start("d", 9, 3)
 	l.Run(1000)
@@ -58,8 +58,8 @@ func TestRestartedTogetherBeforeTheOthersConnect(t *testing.T) {
 	require.Equal(t, paxos.NotFound, l.op("b", paxos.Request{Kind: paxos.Get, Key: "n"}).Kind)
 }
 
-// A late Hello of an earlier life of the same member does not bring its creation back.
-func TestHelloOfAnEarlierLife(t *testing.T) {
+// The Hello is from an earlier incarnation of the same member.
+func TestStaleHelloDoesNotRestoreOldCreation(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a, b := l.Nodes["a"], l.Nodes["b"]
 	late := paxos.Envelope{From: b.id, To: paxos.NodeID{Name: "a"}, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: *b.r.Member.Config()}}

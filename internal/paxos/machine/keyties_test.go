@@ -14,9 +14,9 @@ func tieTo(key paxos.Key, rev paxos.Rev) []paxos.Tie {
 	return []paxos.Tie{{Kind: paxos.TieKey, Subject: string(key), Rev: rev}}
 }
 
-// If this node does not hold very many of the entries that keys are tied to, sweeps come to all of
-// them in turn, and only some are read at a time.
-func TestManyKeysToLookUp(t *testing.T) {
+// Very many keys are tied to entries that this node does not store. The sweeps reach all of them, with a bounded
+// number of concurrent reads.
+func TestSweepsReadAllTiedKeysInBatches(t *testing.T) {
 	const most = 500 // wait to be read at once
 	const ties = 3*most + 1
 	l := newLab(t, 1, "a")

@@ -9,9 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Very many processes end with their node. What this node has left to another one it looks at in steps,
-// so that its callers do not wait: when it is due, and when the other one is lost, too.
-func TestManyEndsInSteps(t *testing.T) {
+// Very many processes exit with their node. Callers must not wait for the recheck, whether it is due or the other
+// node has disconnected too.
+func TestDelegatedErasuresAreRecheckedInBoundedSteps(t *testing.T) {
 	const keys = 3 * maxExaminedPerInput
 	e := newEnding(t)
 	for i := range keys {

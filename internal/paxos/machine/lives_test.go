@@ -8,9 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// The creation of a node from the handshake is not replaced by a late Hello of an earlier
-// life, and it is used for a node that never sends a Hello.
-func TestHandshakeTellsTheCreation(t *testing.T) {
+// A late Hello of an earlier incarnation does not replace it, and it also covers a node that never sends a Hello.
+func TestHandshakeCreationTakesPrecedence(t *testing.T) {
 	a := NewReplica(paxos.NodeID{Name: "a", Incarnation: 1}, 1, 3, 5, paxos.DefaultTiming)
 	var out paxos.Output
 	hello := func(creation uint32) {
@@ -37,9 +36,9 @@ func TestHandshakeTellsTheCreation(t *testing.T) {
 	require.Len(t, a.Member.Nodes(), 2, "only a and b are nodes of the store")
 }
 
-// A node that gets a seat again starts with nothing, even if it has not heard that it lost its seat:
-// what it holds may have been erased and collected since.
-func TestBackToASeat(t *testing.T) {
+// This holds even if the node never learned of its removal, because its entries may have been erased and collected
+// since.
+func TestReaddedMemberStartsEmpty(t *testing.T) {
 	a, out := paxos.NodeID{Name: "a", Incarnation: 1}, &paxos.Output{}
 	r := NewReplica(a, 1, 1, 1, paxos.DefaultTiming)
 	for _, epoch := range []paxos.Epoch{1, 3} {

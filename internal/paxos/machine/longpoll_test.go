@@ -69,9 +69,9 @@ func told(t *testing.T, key paxos.Key, got []paxos.Inventory) {
 	require.Zero(t, got[0].Round&acceptor.MayWait)
 }
 
-// Until an entry is known to be chosen, to read it would disturb its put. If nobody tells the member,
-// because that message was lost, the reader hears of it when it asks again.
-func TestAQuestionWaitsForWhatIsChosen(t *testing.T) {
+// Reading an entry before it is chosen would disturb its put. If the Chosen message is lost, the reader learns of
+// the entry with its next request.
+func TestLongPollWaitsUntilEntryIsChosen(t *testing.T) {
 	for name, only := range map[string][]paxos.Key{"a key": {"x/1"}, "all keys": nil} {
 		for _, first := range []bool{true, false} { // the question is there first
 			t.Run(fmt.Sprint(name, first), func(t *testing.T) {

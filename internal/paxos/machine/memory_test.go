@@ -9,9 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// While a member is cut off from a quorum, requests for keys that nobody has leave nothing on it,
-// however many there are. They go on as soon as there is a quorum.
-func TestRequestsWithoutAQuorumLeaveNothing(t *testing.T) {
+// A partitioned member keeps no records for absent keys, however many are requested. The requests continue once
+// there is a quorum.
+func TestRequestsWithoutQuorumLeaveNoState(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a, b, puts := l.Nodes["a"], l.Nodes["b"], paxos.OpID(1000)
 	l.Stop("b")

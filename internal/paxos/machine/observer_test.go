@@ -22,9 +22,8 @@ func (h *heard) HasCandidate(paxos.Key) bool                       { return fals
 func (h *heard) OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output) {}
 func (h *heard) Due() int64                                        { return math.MaxInt64 }
 
-// A member hears that something was chosen, and has not got the entry. Those who watch are told at once:
-// they do not wait until they ask the members for changes.
-func TestObserverHears(t *testing.T) {
+// A member receives Chosen for an entry that it does not store. Watches must not have to wait for their next poll.
+func TestObserverIsNotifiedOfMissedEntry(t *testing.T) {
 	e, h := newEnding(t), &heard{}
 	e.b.SetObserver(h)
 	e.put(e.a, "k", process(1))

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Only a member that may vote answers, because it has merged what was chosen before.
-func TestInventoryOfOneThatMayNotVote(t *testing.T) {
+// Only a voting member has merged everything that was chosen before.
+func TestNonVotingMemberServesNoInventory(t *testing.T) {
 	l := newLab(t, 1, "a")
 	l.Run(3000)
 	a := l.Nodes["a"].r
@@ -33,8 +33,7 @@ func TestInventoryOfOneThatMayNotVote(t *testing.T) {
 	require.Zero(t, ask(1), "it has no seat")
 }
 
-// What a get that found nothing says about earlier entries.
-func TestNotFoundTellsOfThePast(t *testing.T) {
+func TestNotFoundBoundsEarlierRevs(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	g := paxos.Tie{Kind: paxos.TieTime, Deadline: l.Now + 10}
 	put := l.op("a", paxos.Request{Kind: paxos.Put, Key: "k", Value: "v", Ties: []paxos.Tie{g}})

@@ -9,9 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// What a member reports about itself while it merges: its progress, and the nodes that it
-// knows.
-func TestViewOfAMember(t *testing.T) {
+func TestMemberReportsMergeProgressAndPeers(t *testing.T) {
 	l := running(t, 5, "a", "b", "c", "d", "e")
 	l.Stop("e")
 	l.Run(300)

@@ -8,9 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A put that has sent its entry learns what was chosen. An entry without ties is its
-// answer. An entry that may be over is read first, if the put's own round is lost.
-func TestPutHearsWhatWasChosen(t *testing.T) {
+// A put that has sent its entry learns which entry was chosen. It returns a permanent entry at once. If its own
+// round is lost, it first reads a tied entry, which may have been erased.
+func TestPutUsesLearnedEntry(t *testing.T) {
 	tied := []paxos.Tie{{Kind: paxos.TieNode, Node: "b", Creation: 1}}
 	for name, x := range map[string]struct {
 		later int // than what the put sent
@@ -50,9 +50,8 @@ func TestPutHearsWhatWasChosen(t *testing.T) {
 	}
 }
 
-// The counter of an entry is above those of all earlier entries of its key, so that the
-// counter alone is a fencing token.
-func TestNewEntryFences(t *testing.T) {
+// The counter of an entry is above those of all earlier entries of its key.
+func TestNewEntryHasHigherFencingToken(t *testing.T) {
 	l := running(t, 1, "a")
 	a := l.Nodes["a"]
 	before := paxos.Ballot{Counter: 1 << 60, Proposer: paxos.NodeID{Name: "0", Incarnation: 1}} // of the same counter, it would be below a's ballot
@@ -73,9 +72,8 @@ func TestNewEntryFences(t *testing.T) {
 	require.Greater(t, res.Entry.Rev.Counter, old.Rev.Counter)
 }
 
-// What a put sent to another cluster may have taken effect there, and no node here can
-// know.
-func TestPutEndsWithItsCluster(t *testing.T) {
+// The put may have taken effect in the former cluster, and no node of the new one can know.
+func TestPutIsIndeterminateAfterClusterChange(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a := l.Nodes["a"]
 	l.do(a, func(out *paxos.Output) {

@@ -64,8 +64,8 @@ func BenchmarkHold(b *testing.B) {
 	}
 }
 
-// Each message that gets memory of its own costs as much as a tenth of a put. No other test notices.
-func TestAllocations(t *testing.T) {
+// One heap allocation per message costs about a tenth of a put, and no other test would notice it.
+func TestAllocationsStayWithinBudget(t *testing.T) {
 	x, i := newTrio(), 0
 	next := func(f func(int)) func() { return func() { i++; f(i) } }
 	x.tiedPut(0)

@@ -35,8 +35,8 @@ func (n *labNode) next(b paxos.Body) string {
 	return n.Member.Relays().Next(&paxos.Envelope{From: n.id, To: paxos.NodeID{Name: "c", Incarnation: 1}, Body: b})
 }
 
-// What rests on a connection, or says who is connected, does not go through a relay.
-func TestWhatGoesThroughRelays(t *testing.T) {
+// This covers messages that depend on a connection, and those that describe connections.
+func TestConnectionDependentMessagesAreNotRelayed(t *testing.T) {
 	b := hub(t).Nodes["b"]
 	require.True(t, b.Member.Serves())
 	require.False(t, b.Member.Quorum())
@@ -52,8 +52,8 @@ func TestWhatGoesThroughRelays(t *testing.T) {
 	}
 }
 
-// A connection that comes back is used again, and so is one that was only silent for a while.
-func TestRelaysAreGivenUp(t *testing.T) {
+// This applies after a reconnection, and after a connection was only unresponsive for a while.
+func TestDirectRouteIsRestored(t *testing.T) {
 	l := hub(t)
 	b := l.Nodes["b"]
 	l.Input(b, func(out *paxos.Output) { b.PeerUp(l.Now, "c", 0, out) })
@@ -70,8 +70,8 @@ func TestRelaysAreGivenUp(t *testing.T) {
 	require.Equal(t, "c", b.Member.Relays().Next(&paxos.Envelope{To: paxos.NodeID{Name: "a", Incarnation: 1}, Body: paxos.Query{}}), "now c is the relay to a")
 }
 
-// Members of an earlier release do not list their connections. They are no relays, and get no relayed messages.
-func TestRelaysOfEarlierReleases(t *testing.T) {
+// They do not list their connections, so they neither relay nor receive relayed messages.
+func TestMembersWithoutRelaySupportAreNotUsed(t *testing.T) {
 	for _, old := range []string{"a", "c"} {
 		l := newLab(t, 5, "a", "b", "c", "d", "e")
 		l.RunDropping(5000, func(e paxos.Envelope) bool {
@@ -88,8 +88,7 @@ func TestRelaysOfEarlierReleases(t *testing.T) {
 	}
 }
 
-// A relay that went to another cluster has no way to the members of this one.
-func TestRelayThatHasNoWay(t *testing.T) {
+func TestMemberOfOtherClusterIsNoRelay(t *testing.T) {
 	l := hub(t)
 	b := l.Nodes["b"]
 	require.True(t, b.Member.Serves())
@@ -100,8 +99,8 @@ func TestRelayThatHasNoWay(t *testing.T) {
 	require.False(t, b.Member.Serves())
 }
 
-// All ask the same node for turns on a key, whomever they are connected to.
-func TestTurnsInAPartialCut(t *testing.T) {
+// All nodes request turns on a key from the same node, whatever their direct connections.
+func TestCoordinatorIsUniqueInPartialPartition(t *testing.T) {
 	l := hub(t)
 	for _, key := range []paxos.Key{"k", "l", "m", "n", "o", "p"} {
 		for _, n := range l.All() {
@@ -110,8 +109,7 @@ func TestTurnsInAPartialCut(t *testing.T) {
 	}
 }
 
-// A node without a seat follows those that founded a new cluster, whatever it was told about connections before.
-func TestSpareFollowsDespiteLateNews(t *testing.T) {
+func TestSpareFollowsRebootstrapDespiteStaleLinks(t *testing.T) {
 	l := newLab(t, 5, "a", "b", "c", "d", "e", "s")
 	l.Run(5000)
 	s := l.Nodes["s"].Member

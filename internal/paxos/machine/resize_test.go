@@ -8,9 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// With a disk, the result of a resize may be told when the next one for the same size has begun.
-// It is told apart by its number.
-func TestResizesHaveNumbers(t *testing.T) {
+// On a persistent node, the result of a resize may be released after the next one to the same size has started.
+func TestResizeResultsCarryTheirNumber(t *testing.T) {
 	l := running(t, 3, "a", "b", "c", "d")
 	a := l.Nodes["a"]
 	var out paxos.Output

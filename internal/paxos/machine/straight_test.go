@@ -8,9 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A put whose ties a lost connection can end asks straight: else a quorum could suspect them a moment after it
-// voted, and the owner would hear of that too late.
-func TestTiedPutsAskStraight(t *testing.T) {
+// Otherwise a quorum could suspect the ties just after it voted, and the holder would be notified too late.
+func TestTiedPutsAreNotRelayed(t *testing.T) {
 	l := newLab(t, 5, "a", "b", "c", "d", "e")
 	l.Run(5000)
 	b := l.Nodes["b"]
@@ -32,8 +31,8 @@ func TestTiedPutsAskStraight(t *testing.T) {
 	}
 }
 
-// What a member says of ties follows its own connections, whomever it reaches.
-func TestSuspicionsFollowConnections(t *testing.T) {
+// A member suspects a disconnected node even if it reaches that node through a relay.
+func TestSuspicionsFollowDirectConnections(t *testing.T) {
 	l := hub(t)
 	b := l.Nodes["b"]
 	require.Contains(t, b.Member.Reached(), paxos.NodeID{Name: "c", Incarnation: 1})

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// What is tied to a node that was killed ends in one round trip, if two members suspect the same entry.
-func TestSuspectedEntryEndsInOneRoundTrip(t *testing.T) {
+// The tied node was killed, and two members suspect the same entry.
+func TestSuspectedEntryIsErasedInOneRoundTrip(t *testing.T) {
 	node := paxos.Tie{Kind: paxos.TieNode, Node: "a", Creation: 1}
 	lost := func(t *testing.T) *ending {
 		e := newEnding(t)

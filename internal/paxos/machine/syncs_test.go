@@ -50,9 +50,9 @@ func ended(out *paxos.Output) (n int) {
 	return n + len(out.Results)
 }
 
-// Where nobody competes, an operation waits for one sync, on all members at the same time, and each
-// writes once. Only a node that has written nothing for a while writes its promise first.
-func TestSyncsOfOperations(t *testing.T) {
+// All members sync concurrently, and each writes once. Only a node whose ballot reservation has expired writes its
+// promise first.
+func TestUncontendedOperationWaitsForOneSync(t *testing.T) {
 	x := newTrio()
 	for _, n := range x.Nodes {
 		n.EnablePersistence()

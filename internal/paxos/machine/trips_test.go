@@ -84,9 +84,9 @@ func (w *wan) step(questions *int) (ended bool) {
 	return ended
 }
 
-// However long a round trip is, a put and a get take one, and nothing is asked twice.
-// When it changes, the node has learned that after a few calls.
-func TestPausesFollowTheRoundTrip(t *testing.T) {
+// At any latency, a put and a get take one round trip and resend nothing. The estimate follows a change within a
+// few calls.
+func TestTimeoutsAdaptToRoundTripTime(t *testing.T) {
 	w, key := newWAN(), 0
 	calls := func(kind paxos.Kind, n int, each func(took int64, questions int)) {
 		for range n {
@@ -113,8 +113,7 @@ func TestPausesFollowTheRoundTrip(t *testing.T) {
 	}
 }
 
-// A member that does not answer any more does not change how long the others have.
-func TestSilentMember(t *testing.T) {
+func TestUnresponsiveMemberDoesNotAffectTimeouts(t *testing.T) {
 	w := newWAN()
 	w.way["c@127.0.0.1"] = 1 << 40
 	for i := range 100 {
@@ -124,8 +123,8 @@ func TestSilentMember(t *testing.T) {
 	}
 }
 
-// A node with a disk learns as fast what a round trip takes, though its own vote comes last.
-func TestRoundTripsOfANodeWithADisk(t *testing.T) {
+// The estimate converges as fast as on an in-memory node, although the local vote arrives last.
+func TestPersistentNodeEstimatesRoundTripTime(t *testing.T) {
 	w := newWAN()
 	w.local.EnablePersistence()
 	calls := func(rtt int64) {
@@ -141,9 +140,8 @@ func TestRoundTripsOfANodeWithADisk(t *testing.T) {
 	calls(100)
 }
 
-// A member was stopped for an hour, and answers what it was asked before. That says nothing
-// about how long it takes.
-func TestAnswerOfAMemberThatWasStopped(t *testing.T) {
+// A member is paused for an hour, and then replies to earlier requests.
+func TestReplyAfterPauseIsNoRoundTripSample(t *testing.T) {
 	w := newWAN()
 	const c = "c@127.0.0.1"
 	w.way[c] = 3_600_000

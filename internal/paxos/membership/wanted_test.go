@@ -10,10 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// After a recovery, one of its two sources restarts before all had merged it. The member
-// that still has to merge it never can, so the seats are recovered again, from those that
-// may vote.
-func TestRecoveryWhoseSourceIsLost(t *testing.T) {
+// One of the two sources of a recovery restarts without its state before all members have merged from it. That
+// merge can never complete, so the voting members recover again.
+func TestRecoveryRepeatsAfterSourceIsLost(t *testing.T) {
 	id := func(name string, inc uint64) paxos.NodeID { return paxos.NodeID{Name: name, Incarnation: inc} }
 	cfg := &paxos.Config{Cluster: 7, Epoch: 4, Size: 4,
 		Seats: []paxos.Seat{{Node: id("a", 3), Since: 3, Replaced: true}, {Node: id("b", 2), Since: 4, Replaced: true}, {Node: id("c", 2), Since: 4, Replaced: true}, {Node: id("d", 1), Since: 1, Replaced: false}},
@@ -33,11 +32,9 @@ func TestRecoveryWhoseSourceIsLost(t *testing.T) {
 	require.Equal(t, []paxos.NodeID{id("b", 2), id("d", 2)}, s.others)
 }
 
-// Five members shrink to four, and two of these lose their memory before the four have
-// merged each other. The two that are left have not merged, so an entry that three of the
-// five chose may be held by neither. Therefore a new cluster goes on. A member that had
-// merged would hold the entry.
-func TestRecoveryInAnUnfinishedChangeOfSize(t *testing.T) {
+// Five members shrink to four, and two of those lose their state before the merge. An entry that three of the five
+// chose may be on neither survivor, so they re-bootstrap. A survivor that has merged stores the entry.
+func TestRecoveryDuringResizeNeedsMergedSurvivor(t *testing.T) {
 	id := func(name string, inc uint64) paxos.NodeID { return paxos.NodeID{Name: name, Incarnation: inc} }
 	sources := []paxos.NodeID{id("a", 1), id("b", 1), id("c", 1), id("d", 1), id("e", 1)}
 	for _, c := range []struct {
@@ -59,9 +56,9 @@ func TestRecoveryInAnUnfinishedChangeOfSize(t *testing.T) {
 	}
 }
 
-// A node restarts and gets its seat back before another member notices the restart. That
-// member still sees the earlier life, without a seat, and must not give it a free one.
-func TestNoSeatForAnEarlierLife(t *testing.T) {
+// A node restarts and regains its seat before another member notices. That member still sees the earlier
+// incarnation as a spare, and must not give it a vacant seat.
+func TestEarlierIncarnationGetsNoSeat(t *testing.T) {
 	now, before := paxos.NodeID{Name: "d", Incarnation: 2}, paxos.NodeID{Name: "d", Incarnation: 1}
 	cfg := &paxos.Config{Cluster: 7, Epoch: 3, Size: 5, Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "a", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "b", Incarnation: 1}, Since: 1},
 		{Node: paxos.NodeID{Name: "c", Incarnation: 1}, Since: 1}, {Node: now, Since: 3, Replaced: true}}}
@@ -82,9 +79,8 @@ func memberOf(cfg *paxos.Config) *Member {
 	return m
 }
 
-// If a recovery is barred in epoch 1 of one cluster, that must not hold in epoch 1 of
-// the next.
-func TestBarEndsWithItsCluster(t *testing.T) {
+// A recovery that is barred in epoch 1 of one cluster must be possible in epoch 1 of the next.
+func TestRecoveryBarIsResetInNewCluster(t *testing.T) {
 	cfg := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}})
 	m := memberOf(&cfg)
 	m.recoveryBarred = cfg.Epoch
@@ -95,8 +91,8 @@ func TestBarEndsWithItsCluster(t *testing.T) {
 	require.False(t, m.recoveryForbidden())
 }
 
-// Nodes that come and go, each under a name of its own, leave little behind.
-func TestVisitorsAreForgotten(t *testing.T) {
+// Each short-lived node has a new name.
+func TestFormerPeersAreBounded(t *testing.T) {
 	cfg, out := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}}), &paxos.Output{}
 	m := memberOf(&cfg)
 	m.PeerUp("c", out)
@@ -116,8 +112,8 @@ func TestVisitorsAreForgotten(t *testing.T) {
 	require.Contains(t, m.peers, "c", "it has a seat")
 }
 
-// Clusters that come and go nearby, as those of tests do, leave little behind.
-func TestForeignClustersAreForgotten(t *testing.T) {
+// Short-lived clusters, such as those of tests, may appear on the same network.
+func TestForeignClustersAreBounded(t *testing.T) {
 	cfg, out := paxos.NewConfig(1<<40, 1, []paxos.NodeID{{Name: "a", Incarnation: 1}}), &paxos.Output{}
 	m := memberOf(&cfg)
 	for i := range paxos.ClusterID(10 * maxFormerPeers) {
@@ -127,8 +123,8 @@ func TestForeignClustersAreForgotten(t *testing.T) {
 	require.LessOrEqual(t, len(m.foreign), maxFormerPeers)
 }
 
-// Each command that connects to one member for a moment is heard of by the others. They do not remember it for ever.
-func TestNodesBehindRelaysAreForgotten(t *testing.T) {
+// Each command that connects briefly to one member creates a route on the others.
+func TestRoutesAreBounded(t *testing.T) {
 	cfg, out := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "b", Incarnation: 1}, {Name: "a", Incarnation: 1}, {Name: "c", Incarnation: 1}}), &paxos.Output{}
 	m := memberOf(&cfg)
 	m.PeerUp("a", out)

@@ -103,7 +103,8 @@ func TestHolderWithDeadlineNotifiedInPartition(t *testing.T) {
 	c.within(ConfirmDefault, false, x)
 }
 
-// After a resize a member suspects a node at once only if it has heard from it since. Holders keep their entries.
+// After a resize a member suspects a node at once only if it has received data from it since. Holders keep their
+// entries.
 func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
 	c := newClusterOf(t, 3, "a", "b", "c", "d", "e")
 	c.exchangeCapabilities(paxos.CapConfirm)

@@ -133,9 +133,8 @@ func (b *bench) watch(key paxos.Key) *Subscriber {
 	return s
 }
 
-// The events that a subscriber to a key gets for entries that are learned in a given
-// order.
-func TestEventsOfAKey(t *testing.T) {
+// Each case lists the entries in the order in which they are learned, and the subscriber's events.
+func TestEventsFollowLearnedEntries(t *testing.T) {
 	for name, c := range map[string]struct {
 		entries []*paxos.Entry
 		want    []string
@@ -169,9 +168,8 @@ func TestEventsOfAKey(t *testing.T) {
 	}
 }
 
-// A hint causes a key to be read, again if it comes during a get, and not if its news was
-// learned meanwhile.
-func TestHints(t *testing.T) {
+// A hint during a get repeats it. No get runs if the hinted entry is learned first.
+func TestHintRefreshesKey(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
 	b.poll(paxos.HeldRev{Key: "k", Rev: rev(5)}, paxos.HeldRev{Key: "other", Rev: rev(5)})
@@ -213,8 +211,8 @@ func TestHints(t *testing.T) {
 	b.takes(s, "chosen k14")
 }
 
-// A member hears that something was chosen for which it did not vote.
-func TestMissed(t *testing.T) {
+// A member receives Chosen for an entry that it did not vote for.
+func TestMissedEntryRefreshesKey(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
 	b.f.OnMissed(paxos.Chosen{Key: "other", Ballot: rev(5)}, &b.out)
@@ -226,8 +224,7 @@ func TestMissed(t *testing.T) {
 	b.takes(s, "chosen k5")
 }
 
-// If a list does not name a key that was reported, the key is read.
-func TestListed(t *testing.T) {
+func TestKeyAbsentFromListingIsRefreshed(t *testing.T) {
 	b := newBench(t)
 	b.final["final"] = live(3, 0)
 	all := b.f.Subscribe("", 10)
@@ -244,9 +241,7 @@ func TestListed(t *testing.T) {
 	b.takes(all, "erased k5")
 }
 
-// A subscriber that is too slow gets Missed and then the current state. Its queue is
-// bounded.
-func TestSlow(t *testing.T) {
+func TestSlowSubscriberGetsMissedAndSnapshot(t *testing.T) {
 	b := newBench(t)
 	s, all := b.watch("k"), b.f.Subscribe("", 10)
 	b.poll()
@@ -273,8 +268,7 @@ func TestSlow(t *testing.T) {
 	require.Equal(t, Current, told[1001].Kind)
 }
 
-// The queue of a subscriber is bounded in bytes too.
-func TestSlowWithLongValues(t *testing.T) {
+func TestSubscriberQueueIsBoundedInBytes(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
 	long := paxos.Value(make([]byte, maxQueueBytes/3))
@@ -291,9 +285,8 @@ func TestSlowWithLongValues(t *testing.T) {
 	require.Zero(t, s.bytes)
 }
 
-// A new subscriber gets at least what was known, and Current only after a poll that began
-// later.
-func TestSubscribe(t *testing.T) {
+// It receives at least the known state, and Current only after a poll that started later.
+func TestNewSubscriberGetsCurrentAfterNewPoll(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
 	b.learn("k", live(5, 0))
@@ -314,8 +307,7 @@ func TestSubscribe(t *testing.T) {
 	require.False(t, f.Unsubscribe(final))
 }
 
-// A lost member, and another cluster.
-func TestBehindAndMissed(t *testing.T) {
+func TestPeerDownSendsBehindAndNewClusterSendsMissed(t *testing.T) {
 	b := newBench(t)
 	s, all := b.watch("k"), b.f.Subscribe("", 10)
 	b.poll()
@@ -344,10 +336,9 @@ func TestBehindAndMissed(t *testing.T) {
 	b.takes(s)
 }
 
-// A get that began before a subscriber started to wait for Current says nothing about
-// what was chosen by then, and neither does the round: a member may have reported the
-// entry before.
-func TestChosenAfterTheGet(t *testing.T) {
+// A get that started before the subscriber's wait may miss entries chosen since. The poll round may miss them too,
+// because a member may have reported the entry earlier.
+func TestEarlierGetDoesNotMakeSubscriberCurrent(t *testing.T) {
 	for _, key := range []paxos.Key{"", "k"} {
 		b := newBench(t)
 		s := b.watch(key)
@@ -372,8 +363,7 @@ func TestChosenAfterTheGet(t *testing.T) {
 	}
 }
 
-// A key that nobody watches any more is forgotten.
-func TestUnsubscribe(t *testing.T) {
+func TestUnwatchedKeyIsForgotten(t *testing.T) {
 	b := newBench(t)
 	s, all := b.watch("k"), b.f.Subscribe("", 10)
 	b.poll()
@@ -388,9 +378,9 @@ func TestUnsubscribe(t *testing.T) {
 	require.False(t, b.f.Unsubscribe(s))
 }
 
-// When a node goes that owned very many keys, each owner's watch ends. That must not take
-// longer for each, the more there are: 25 s, where every end goes through all keys.
-func TestVeryManyUnsubscribe(t *testing.T) {
+// When a node that held very many keys stops, all their watches are canceled. A scan of all keys for each one would
+// take 25 s.
+func TestUnsubscribeTakesConstantTime(t *testing.T) {
 	b := newBench(t)
 	var all []*Subscriber
 	for i := range 50_000 {
@@ -408,8 +398,7 @@ func TestVeryManyUnsubscribe(t *testing.T) {
 	}
 }
 
-// Nothing is left of a key that nobody watches any more, even if it had just changed.
-func TestNothingIsLeftOfAKey(t *testing.T) {
+func TestUnwatchedKeyLeavesNoStateAfterRecentChange(t *testing.T) {
 	b := newBench(t)
 	b.watch("b/other") // so the feed goes on
 	key, all := b.watch("b/k"), b.watch("")

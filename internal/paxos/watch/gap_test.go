@@ -9,8 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// An entry that may be old is reported only after a get has found it.
-func TestPerhapsOld(t *testing.T) {
+func TestPossiblyStaleEntryIsReadBeforeReported(t *testing.T) {
 	b := newBench(t)
 	s := b.f.Subscribe("k", 10)
 	b.poll()
@@ -27,9 +26,8 @@ func TestPerhapsOld(t *testing.T) {
 	require.Empty(t, b.gets())
 }
 
-// An entry at exactly the ballot of the get that found nothing belongs to a put that the
-// same node made after it, and is not old.
-func TestAtTheFloor(t *testing.T) {
+// An entry at exactly the ballot of a get that found nothing belongs to a later put of the same node.
+func TestEntryAtFloorIsNotStale(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
 	b.poll(paxos.HeldRev{Key: "k", Rev: rev(5)}, paxos.HeldRev{Key: "k"})
@@ -47,9 +45,9 @@ func TestAtTheFloor(t *testing.T) {
 	b.takes(s, "missed k0", "chosen k15")
 }
 
-// A list has a floor above an entry that is chosen afterwards, by members that have
-// promised less. If only the end of that entry is learned, it was left out.
-func TestBelowTheFloor(t *testing.T) {
+// A listing has a floor above an entry that is chosen later, by members with lower promises. If only its erasure is
+// learned, the entry was skipped.
+func TestSkippedEntryBelowFloorSendsMissed(t *testing.T) {
 	b := newBench(t)
 	all := b.f.Subscribe("", 10)
 	b.poll()
@@ -62,8 +60,7 @@ func TestBelowTheFloor(t *testing.T) {
 	b.takes(all, "chosen k12")
 }
 
-// An entry that comes late, after its tombstone was forgotten, is not reported.
-func TestOldEntryAfterItsTombstoneWasForgotten(t *testing.T) {
+func TestStaleEntryIsDroppedAfterTombstoneEviction(t *testing.T) {
 	b := newBench(t)
 	all := b.f.Subscribe("", 10)
 	b.poll()
@@ -99,8 +96,8 @@ func reborn(t *testing.T) (*bench, *Subscriber) {
 	return b, s
 }
 
-// A doubt is reported as soon as a member's changes confirm it.
-func TestCollectedInBetween(t *testing.T) {
+// A possible gap is reported as soon as a member's changes confirm it.
+func TestConfirmedGapSendsMissed(t *testing.T) {
 	b, s := reborn(t)
 	b.poll(paxos.HeldRev{Key: "k", Rev: rev(6), Tombstone: true}, paxos.HeldRev{Key: "k", Rev: rev(7)},
 		paxos.HeldRev{Key: "k", Rev: rev(8), Tombstone: true}, paxos.HeldRev{Key: "k", Rev: rev(9)})
@@ -114,9 +111,9 @@ func TestCollectedInBetween(t *testing.T) {
 	require.Empty(t, b.gets())
 }
 
-// Before the first entry that is known of a key there may have been others. That can only be if something of its
-// slot was collected since the key held nothing.
-func TestCollectedBeforeTheFirst(t *testing.T) {
+// Other entries can precede the first known one only if a tombstone of the slot was collected since the key was
+// seen empty.
+func TestGapBeforeFirstEntryNeedsCollection(t *testing.T) {
 	b := newBench(t)
 	s := b.watch("k")
 	first := live(9, 0)
@@ -127,10 +124,9 @@ func TestCollectedBeforeTheFirst(t *testing.T) {
 	b.takes(s, "missed k0", "chosen k9")
 }
 
-// What a member can no longer report, because it has restarted, counts as left out: for
-// doubts that exist then, and for those that arise before all that was chosen by then is
-// known.
-func TestCollectedUnread(t *testing.T) {
+// A restarted member cannot report its earlier changes. Possible gaps then count as real, including those that
+// arise before the feed has caught up.
+func TestLostHistoryConfirmsPossibleGaps(t *testing.T) {
 	b, s := reborn(t)
 	restarted := func() paxos.Read {
 		b.f.readers[me].cursor = paxos.Cursor{}
@@ -158,8 +154,9 @@ func TestCollectedUnread(t *testing.T) {
 	b.takes(s)
 }
 
-// A member that has restarted lists its keys again, with the floors that they have now. Those hide what came and went meanwhile.
-func TestCollectedUnreadBeforeTheFirst(t *testing.T) {
+// A restarted member lists its keys again with its current floors, which hide entries that were put and erased
+// meanwhile.
+func TestLostHistoryConfirmsGapBeforeFirstEntry(t *testing.T) {
 	b := newBench(t)
 	all := b.f.Subscribe("", 10)
 	b.poll()

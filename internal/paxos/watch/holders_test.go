@@ -13,9 +13,9 @@ import (
 
 const k = paxos.Key(prefix + "k")
 
-// While the network is silent, an owner is told before others treat his node as lost: on a member, on a node without a
-// seat, and who relies on all that is tied to his node. One member that is silent changes nothing.
-func TestToldInASilence(t *testing.T) {
+// This holds on a member, on a spare, and for a holder of everything tied to its node. One unresponsive member
+// causes no notification.
+func TestHolderNotifiedBeforeSilenceTimeout(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
 	for _, n := range []*testNode{members[0], spare} {
@@ -35,8 +35,7 @@ func TestToldInASilence(t *testing.T) {
 	}
 }
 
-// Broken connections are noticed at once.
-func TestToldOfBrokenConnections(t *testing.T) {
+func TestHolderNotifiedAtOnceWhenConnectionsClose(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
@@ -49,8 +48,8 @@ func TestToldOfBrokenConnections(t *testing.T) {
 	c.within(1, false, x)
 }
 
-// An owner hears of the end of an entry at once on a member, and soon elsewhere; also if it was before he came.
-func TestToldOfTheEnd(t *testing.T) {
+// The notification is immediate on a member and prompt on a spare, even if the erasure preceded the registration.
+func TestHolderNotifiedOfErasure(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
 	for _, late := range []int64{0, 10 * holderWatchDelay} { // he is told by news, or by a watch
@@ -70,8 +69,9 @@ func TestToldOfTheEnd(t *testing.T) {
 	}
 }
 
-// An entry that is tied to another node stays while a quorum answers, whoever has lost that node.
-func TestTiedToAnotherNode(t *testing.T) {
+// The holder keeps an entry that is tied to another node while a quorum replies, whichever members have lost that
+// node.
+func TestHolderOfEntryTiedElsewhereNeedsOnlyQuorum(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
 	n := members[0]
@@ -82,8 +82,8 @@ func TestTiedToAnotherNode(t *testing.T) {
 	c.within(1000, true, x)
 }
 
-// When the size changes, the members copy from each other before they vote again. Nobody has lost anything by that.
-func TestNothingIsLostByAResize(t *testing.T) {
+// The members merge before they vote again, which is no loss for a holder.
+func TestResizeNotifiesNoHolder(t *testing.T) {
 	for _, sizes := range [][]int{{4}, {5, 3}} {
 		c := newCluster(t)
 		members, spare := c.seated()
@@ -109,8 +109,7 @@ func TestNothingIsLostByAResize(t *testing.T) {
 	}
 }
 
-// What is tied to nothing is never lost.
-func TestFreeEntryIsKept(t *testing.T) {
+func TestHolderOfPermanentEntryIsNeverNotified(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()
 	x := members[0].own(Holder{Key: k, Rev: members[0].put(k)})
@@ -123,9 +122,8 @@ func TestFreeEntryIsKept(t *testing.T) {
 	require.Empty(t, members[0].w.feeds)
 }
 
-// A deadline has passed when it has on the clocks of a quorum, whatever that of the own node shows. One wrong clock and one lost
-// member are no quorum.
-func TestToldOfADeadline(t *testing.T) {
+// The local clock alone does not count. One wrong clock and one disconnected member are no quorum.
+func TestHolderNotifiedWhenQuorumPassesDeadline(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
@@ -145,8 +143,8 @@ func TestToldOfADeadline(t *testing.T) {
 	c.stays(both)
 }
 
-// Very many may have a deadline. Each is told by his own, whoever leaves meanwhile.
-func TestToldOfManyDeadlines(t *testing.T) {
+// There are very many holders, and some are removed meanwhile.
+func TestEachHolderNotifiedAtItsOwnDeadline(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()
 	n, first := members[0], c.Now+2000
@@ -172,8 +170,8 @@ func TestToldOfManyDeadlines(t *testing.T) {
 	}
 }
 
-// What was confirmed before the program was stopped counts by a clock that went on.
-func TestToldAfterAPause(t *testing.T) {
+// Confirmations expire by a clock that advances while the process is paused.
+func TestHolderNotifiedAfterPause(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
@@ -186,9 +184,8 @@ func TestToldAfterAPause(t *testing.T) {
 	c.within(1, false, x)
 }
 
-// Without a seat a node reads first what the entry is tied to. If that takes long, what the members have confirmed
-// meanwhile does not count for longer.
-func TestToldAfterALateRead(t *testing.T) {
+// A spare first reads the ties of the entry. Confirmations that arrive meanwhile still expire on time.
+func TestSlowReadDoesNotExtendConfirmations(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
 	rev := spare.put(k, spare.tie())
@@ -217,8 +214,8 @@ func TestToldAfterALateRead(t *testing.T) {
 	c.within(ConfirmDefault/4, false, x)
 }
 
-// Who owns an entry only long after the round that chose it cannot rely on the members of that round.
-func TestToldWhenHeComesLate(t *testing.T) {
+// The holder registers long after the round that chose its entry.
+func TestLateHolderCannotRelyOnVotesOfPut(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]
@@ -229,9 +226,9 @@ func TestToldWhenHeComesLate(t *testing.T) {
 	c.within(ConfirmDefault/2, false, n.own(Holder{Key: k, Rev: rev}))
 }
 
-// A member that was away may have suspected the owner's node, and a round may still count that beside the suspicion of
-// another member. So for a while its word is not enough.
-func TestToldWhenOneIsLostAfterTheOther(t *testing.T) {
+// A member that was disconnected may have suspected the holder's node, and a round may still add that to the
+// suspicion of another member. So its confirmation does not count for a while.
+func TestHolderNotifiedWhenMembersDisconnectInTurn(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]

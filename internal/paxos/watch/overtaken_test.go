@@ -25,9 +25,9 @@ func erasedBy(n *testNode, others ...*testNode) paxos.Key {
 	return key
 }
 
-// b suspects a for a moment only, and its erasure gets to another member much later, when that one has lost a. These are no
-// quorum, however short the silence is, and also for an owner who came too late to know of that moment.
-func TestLateSuspicionEndsNothing(t *testing.T) {
+// b suspects a briefly, and its erasure reaches another member much later, when that member has lost a. The two are
+// no quorum for any silence timeout, even for a holder that registered after b's suspicion.
+func TestSuspicionsFarApartEraseNothing(t *testing.T) {
 	for _, silence := range []int64{1000, 2 * ConfirmDefault} {
 		c := newClusterWithTimeout(t, silence, 3, "a", "b", "c")
 		members, _ := c.seated()
@@ -51,9 +51,10 @@ func TestLateSuspicionEndsNothing(t *testing.T) {
 	}
 }
 
-// During a cut an erasure got its tombstone to one member, which is away since. The holder puts the key again, finds it his, and
-// relies on it. The tombstone must not take it from him when that member is back, however much later.
-func TestHalfAnErasureEndsNothingAfterAPut(t *testing.T) {
+// During a partition one member accepted a tombstone, and it is still disconnected. The holder puts the key again,
+// finds its own entry and relies on it. The tombstone must not erase the entry when that member returns, however
+// late.
+func TestMinorityTombstoneErasesNothingAfterRepeatedPut(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
 	a, b, m := members[0], members[1], members[2]
@@ -84,8 +85,7 @@ func TestHalfAnErasureEndsNothingAfterAPut(t *testing.T) {
 	require.Equal(t, rev, c.Results[id].Entry.Rev)
 }
 
-// A node that gets a seat confirms nothing before it has answered.
-func TestToldThoughASeatHasAnotherNode(t *testing.T) {
+func TestNewMemberConfirmsNothingBeforeItReplies(t *testing.T) {
 	c := newClusterOf(t, 5, "a", "b", "c", "e", "f", "d")
 	members, d := c.seated()
 	a, b, m, e, f := members[0], members[1], members[2], members[3], members[4]
@@ -102,8 +102,8 @@ func TestToldThoughASeatHasAnotherNode(t *testing.T) {
 	require.True(t, d.Member.Voting())
 }
 
-// Ballots do not tell how old an entry is: the clock of another member may be ahead.
-func TestToldWhenHeComesLateBesideAWrongClock(t *testing.T) {
+// A ballot does not show the age of an entry, because the clock of another member may be ahead.
+func TestLateHolderNotifiedDespiteClockSkew(t *testing.T) {
 	c := newCluster(t)
 	members, _ := c.seated()
 	n := members[0]

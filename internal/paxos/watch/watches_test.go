@@ -8,9 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Gets for a feed that has ended may come back when there is another one for the same bucket. They say nothing of what
-// was put since.
-func TestReadsOfAnEarlierFeed(t *testing.T) {
+// Gets of a closed feed may return when the bucket has a new one. They may miss entries that were put since.
+func TestFeedIgnoresReadsOfClosedFeed(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
 	var s *Subscriber
