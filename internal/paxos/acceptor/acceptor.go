@@ -5,53 +5,49 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Acceptor holds what one node promised and accepted for every key, with the ties. It
-// ignores epochs: the Replica in front of it passes on only messages of its
-// configuration's epoch, and only while it may vote.
+// Acceptor stores one node's promises and votes for all keys, and tracks the ties of their entries. It does not
+// check epochs: machine.Replica passes it only messages of the current epoch, and only while the member may
+// vote.
 //
-// Invariant: an answer is put out only after the state that it reports has been set, in
-// the same step.
+// Invariant: a reply is output only after the state that it reports has been set, in the same step.
 type Acceptor struct {
 	self paxos.NodeID
-	// slots are created when they are needed.
+	// slots are allocated on demand.
 	slots [paxos.Slots]*slot
-	// records are those of all slots, by slot modulo groups. They are created when they are
-	// needed, too.
+	// records has the records of all slots, indexed by slot modulo groups, and allocated on demand.
 	records [groups]*records
 	open    openRecords
 	ties    ties
-	// pendingErasures is for Down.
+	// pendingErasures is drained by TakeErasures.
 	pendingErasures []Erasure
 	tombstones      tombstones
 	sweeps          uint32
-	// promises is how many records have no entry.
+	// promises is the number of records without an entry.
 	promises int
-	// proposers are those of the packed records.
+	// proposers interns the proposer IDs of packed records.
 	proposers proposers
-	// spare are records that are not needed any more, to be used again.
+	// spare has unused records for reuse.
 	spare containers.FreeList[record]
-	// changes is for watches; see inventory.go.
+	// changes is the change log that serves watches: see inventory.go.
 	changes *changeLog
 	counter *paxos.Counter
-	// reserved is up to which counter promises take no write, and least is promised for every
-	// key: see PromiseBelow.
+	// reserved is the ballot counter below which a promise needs no write. promisedBelow is the minimum
+	// promise for every key: see PromiseBelow.
 	reserved      uint64
 	promisedBelow paxos.Ballot
-	// suspicion is Timing.Suspicion.
+	// suspicion is the suspicion window in milliseconds: see paxos.Timing.Suspicion.
 	suspicion int64
-	// last is the place of the key that was looked up last, because a step looks it up
-	// several times.
+	// last caches the latest key lookup, because a step looks up its key several times.
 	last location
 }
 
-// NewAcceptor starts with no records.
+// NewAcceptor returns an empty acceptor for the member self.
 func NewAcceptor(self paxos.NodeID) *Acceptor {
 	return &Acceptor{self: self, ties: newTies(self.Name), counter: new(paxos.Counter),
 		proposers: newProposers(), suspicion: paxos.MaxSuspicion}
 }
 
-// Step answers a message of the epoch of cfg. now is in milliseconds since 1970
-// UTC.
+// Step handles a message of the epoch of cfg, and outputs the reply. now is in milliseconds since 1970 UTC.
 func (a *Acceptor) Step(now int64, cfg *paxos.Config, from paxos.NodeID, m paxos.Body, out *paxos.Output) {
 	var reply paxos.Body
 	switch m := m.(type) {
@@ -94,8 +90,8 @@ func (a *Acceptor) prepare(now int64, cfg *paxos.Config, m paxos.Prepare, out *p
 	return a.Promise(now, cfg, m.Key, b, out)
 }
 
-// Promise promises a ballot for a key, and returns what the acceptor holds there. The caller has seen that no higher
-// ballot is promised.
+// Promise promises ballot b for a key and returns the promise, with the current vote. The caller must have
+// checked that b is above the key's promise.
 func (a *Acceptor) Promise(now int64, cfg *paxos.Config, key paxos.Key, b paxos.Ballot, out *paxos.Output) paxos.Promise {
 	a.change(paxos.Write{Kind: paxos.WritePromise, Record: paxos.KeyRecord{Key: key, Promised: b}}, out)
 	vote := a.report(now, cfg, a.read(key))
@@ -114,7 +110,7 @@ func (a *Acceptor) accept(cfg *paxos.Config, m paxos.Accept, out *paxos.Output) 
 	return paxos.Accepted{Key: m.Key, Ballot: m.Ballot}
 }
 
-// Vote votes for an entry. The caller has seen that no higher ballot is promised.
+// Vote accepts e at ballot b. The caller must have checked that no higher ballot is promised.
 func (a *Acceptor) Vote(cfg *paxos.Config, key paxos.Key, b paxos.Ballot, e *paxos.Entry, out *paxos.Output) {
 	a.change(paxos.Write{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: key, Promised: b,
 		Held: paxos.Held{Ballot: b, Entry: e, Epoch: cfg.Epoch, Own: true}}}, out)
@@ -123,19 +119,19 @@ func (a *Acceptor) Vote(cfg *paxos.Config, key paxos.Key, b paxos.Ballot, e *pax
 	}
 }
 
-// canVoteFast says whether this acceptor knows nothing newer than the node of a fast put. It
-// must hold nothing later than what the entry replaces. If the entry replaces nothing, it
-// must also have collected nothing later than the entry's After. Without that second
-// condition, a member that was just added could make a put take effect twice.
+// canVoteFast reports whether this acceptor may vote for the entry in a fast Prepare, because it has nothing
+// newer than the proposer's node. Its vote must not be above the ballot of the entry being replaced. If the
+// entry replaces nothing, the acceptor must also have collected nothing above the entry's After; otherwise a
+// newly added member could make a put take effect twice.
 //
-// If that node only suspects what the entry replaces, this acceptor has to hold the same, and to
-// suspect it, too: then two do, which are a quorum.
+// If the proposer's node only suspects the entry being replaced, this acceptor must store the same entry and
+// suspect it too. The two suspicions are then a quorum.
 func (a *Acceptor) canVoteFast(now int64, m paxos.Prepare) bool {
 	r := a.read(m.Key)
 	switch {
 	case r != nil && m.Over.Less(r.held.Ballot):
 		return false
-	case m.Suspects() && now-int64(m.Entry.Rev.Counter/paxos.Micro) > a.suspicion: // it came late: see Proposer.view
+	case m.Suspects() && now-int64(m.Entry.Rev.Counter/paxos.Micro) > a.suspicion: // outside the suspicion window
 		return false
 	case m.Suspects():
 		if r != nil && r.held.Entry.Live() {
@@ -146,16 +142,17 @@ func (a *Acceptor) canVoteFast(now int64, m paxos.Prepare) bool {
 	return !m.Entry.Prev.IsZero() || !m.Entry.After.Less(a.locate(m.Key).slot.collected)
 }
 
-// SetSuspicion tells for how many milliseconds the suspicion of another member may be shared.
+// SetSuspicion sets the suspicion window: for how many milliseconds another member's suspicion may be combined
+// with this one's.
 func (a *Acceptor) SetSuspicion(ms int64) { a.suspicion = ms }
 
-// AdoptCollected takes over what another acceptor has collected. Otherwise this node's fast puts
-// would get no votes until the next collect in the slot.
+// AdoptCollected raises the slot's collected ballot to the one in another acceptor's promise. Otherwise this
+// node's fast puts would get no votes until the next collect in the slot.
 func (a *Acceptor) AdoptCollected(p paxos.Promise, out *paxos.Output) {
 	a.changeSlot(paxos.SlotOf(p.Key), paxos.Ballot{}, p.Collected, out)
 }
 
-// setHeld changes the content of r to h, and updates the watched ties.
+// setHeld sets the vote of r to h, and updates the tombstone list, the change log and the watched ties.
 func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	key, old := r.key, r.held.Entry
 	if old == nil && h.Entry != nil {
@@ -171,7 +168,7 @@ func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 		return
 	}
 	a.changes.add(key, h.Entry)
-	if h.Entry != nil && len(h.Entry.Ties) > 0 { // before the old ones are released: some may be in both
+	if h.Entry != nil && len(h.Entry.Ties) > 0 { // before unwatching the old ties, because the entries may share some
 		a.ties.watch(key, h.Entry, out)
 	}
 	if old != nil && len(old.Ties) > 0 {
@@ -179,8 +176,8 @@ func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	}
 }
 
-// report is the content of a record for an answer in the epoch of cfg: what was accepted before the
-// last reset counts as a copy.
+// report returns the vote of r as it appears in a reply in the epoch of cfg. A vote cast before the
+// configuration's last reset is reported as a copy.
 func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 	if r == nil || r.held.Entry == nil {
 		return paxos.Vote{}
@@ -192,7 +189,7 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 	return v
 }
 
-// Answer says what the acceptor holds for a key, without a promise.
+// Answer returns the reply to a query: the acceptor's vote for the key, without a new promise.
 func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
 	r := a.read(m.Key)
 	ans := paxos.Answer{Key: m.Key, Round: m.Round, Vote: a.report(now, cfg, r), Record: r != nil || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
@@ -204,24 +201,22 @@ func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Ans
 	return ans
 }
 
-// collect deletes the tombstone that was accepted at the ballot, unless something later
-// is promised: a running round may have been told about this tombstone, and about an
-// older one elsewhere. The floor takes over the promise, so that no old message finds the
-// key open below it.
+// collect deletes the tombstone accepted at m.Ballot, unless a higher ballot is promised: the round of that
+// ballot may have seen this tombstone, and an older one on another member. The slot's floor takes over the
+// promise, so that delayed messages with lower ballots are still rejected.
 func (a *Acceptor) collect(cfg *paxos.Config, m paxos.Collect, out *paxos.Output) {
 	r := a.read(m.Key)
 	if r == nil || r.held.Entry == nil || !r.held.Entry.Tombstone || r.held.Ballot != m.Ballot || m.Ballot.Less(a.Promised(m.Key)) {
 		return
 	}
 	a.changeSlot(paxos.SlotOf(m.Key), m.Ballot, m.Ballot, out)
-	// Every member held it, so it was chosen, although the message about that may be
-	// lost.
+	// Every member stored the tombstone, so it was chosen, even if the Chosen message was lost.
 	out.Learned = append(out.Learned, paxos.Learned{Cluster: cfg.Cluster, Key: m.Key, Entry: r.held.Entry, Collected: true})
 	a.change(paxos.Write{Kind: paxos.WriteDrop, Record: paxos.KeyRecord{Key: m.Key}}, out)
 }
 
-// chosen learns that the entry held at the ballot was chosen. Messages may overtake each
-// other, so if the entry is not accepted yet, the news is kept until then.
+// chosen learns that the entry accepted at m.Ballot was chosen. Messages may be reordered, so a Chosen that
+// arrives before its Accept is kept, one per slot.
 func (a *Acceptor) chosen(cfg *paxos.Config, m paxos.Chosen, out *paxos.Output) {
 	r := a.read(m.Key)
 	if r == nil || r.held.Ballot.Less(m.Ballot) {
@@ -243,8 +238,7 @@ func (a *Acceptor) chosen(cfg *paxos.Config, m paxos.Chosen, out *paxos.Output) 
 	out.Learned = append(out.Learned, paxos.Learned{Cluster: cfg.Cluster, Key: r.key, Entry: e, Final: final})
 }
 
-// Final is the entry that key holds for ever, or nil if this acceptor does not know of
-// one.
+// Final returns the key's entry if it is permanent and known to be chosen, and nil otherwise.
 func (a *Acceptor) Final(key paxos.Key) *paxos.Entry {
 	if r := a.read(key); r != nil && r.final {
 		return r.held.Entry
@@ -252,30 +246,28 @@ func (a *Acceptor) Final(key paxos.Key) *paxos.Entry {
 	return nil
 }
 
-// ShareCounter makes the acceptor record the ballots that it meets in a counter from which a proposer draws.
+// ShareCounter makes the acceptor record the ballots that it observes in c, so that the local proposer draws
+// higher ones.
 func (a *Acceptor) ShareCounter(c *paxos.Counter) { a.counter = c }
 
-// record is what an acceptor keeps for a key. Invariants:
+// record is an acceptor's state for one key. Invariants:
 //
-//  1. promised never falls, and is at or above held.Ballot.
-//  2. held.Ballot never falls. The exception is a collect, which deletes the record and
-//     leaves the floor of its slot at or above promised.
+//  1. promised never decreases, and is at or above held.Ballot.
+//  2. held.Ballot never decreases, except that a collect deletes the record and leaves the slot's floor at or
+//     above promised.
 type record struct {
-	// key is the only copy of the key on this node; everything refers to it.
+	// key is the node's only copy of the key string; other structures share it.
 	key      paxos.Key
 	promised paxos.Ballot
 	held     paxos.Held
-	// final says that the entry is known to be chosen and has no ties, so the key holds
-	// it for ever.
+	// final is set if the entry is known to be chosen and has no ties, so it never changes.
 	final bool
-	// tombstone is its place among the tombstones, from 1; 0 if it holds none.
+	// tombstone is the record's 1-based index in Acceptor.tombstones, or 0 if its entry is not a tombstone.
 	tombstone uint32
 }
 
-// This is how the records of an acceptor change.
-
-// change carries out a write and puts it out. Records and slots change in no other way,
-// so the stored state always matches.
+// change applies a write and outputs it for persistence, unless it is a promise that the reservation covers.
+// Every change to promises and votes goes through it, so the persistent state matches.
 func (a *Acceptor) change(w paxos.Write, out *paxos.Output) {
 	a.apply(w, out)
 	if w.Kind != paxos.WritePromise || !a.Reserves(w.Record.Promised) {
@@ -283,6 +275,7 @@ func (a *Acceptor) change(w paxos.Write, out *paxos.Output) {
 	}
 }
 
+// apply applies a write to the in-memory state.
 func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
 	a.counter.Observe(w.Record.Promised)
 	switch w.Kind {
@@ -317,7 +310,7 @@ func (a *Acceptor) demoteVotes() {
 	}
 }
 
-// changeSlot raises the values for all keys of a slot.
+// changeSlot raises a slot's floor and collected ballot to at least the given values.
 func (a *Acceptor) changeSlot(index int, floor, collected paxos.Ballot, out *paxos.Output) {
 	s := a.slot(index)
 	floor, collected = paxos.MaxBallot(s.floor, floor), paxos.MaxBallot(s.collected, collected)
@@ -343,16 +336,16 @@ func (a *Acceptor) slotWrites(index int, yield func(paxos.Write) bool) bool {
 	return true
 }
 
-// Load applies one write of an earlier life.
+// Load applies one persisted write of an earlier incarnation.
 func (a *Acceptor) Load(w paxos.Write) {
-	var out paxos.Output // the monitor gets all ties from Watched later
+	var out paxos.Output // discarded: the monitor gets all ties from Watched later
 	a.apply(w, &out)
 	if w.Kind == paxos.WriteRecord {
 		a.pack(w.Record.Key)
 	}
 }
 
-// Writes yields writes that give the current content, slot by slot the floor and the records.
+// Writes yields a sequence of writes that reproduces the current state: each slot's floor, then its records.
 func (a *Acceptor) Writes(yield func(paxos.Write) bool) {
 	for i, s := range a.slots {
 		if s != nil && !a.slotWrites(i, yield) {
@@ -361,29 +354,28 @@ func (a *Acceptor) Writes(yield func(paxos.Write) bool) {
 	}
 }
 
-// A promise has to outlive a restart, but it need not be written by itself. A node with a disk
-// reserves ballots: it writes a counter that is some seconds ahead. Every ballot below it can then
-// be promised for any key without another write, because a life that finds the counter on the disk
-// takes all of them for promised, for every key. So it may promise more than its earlier lives did,
-// as an acceptor always may, and never less.
+// A promise must survive a restart, but needs no write of its own. A persistent node reserves ballots by
+// writing a counter that is some seconds ahead. It can then promise any lower ballot for any key without a
+// write, because after a restart it treats all of those ballots as promised for every key. It may thus promise
+// more than its earlier incarnations did, which is always safe, but never less.
 
-// Reserves says whether a promise of b takes no write.
+// Reserves reports whether the durable reservation covers b, so that promising b needs no write.
 func (a *Acceptor) Reserves(b paxos.Ballot) bool { return b.Counter < a.reserved }
 
-// PromiseBelow promises, for every key, all ballots whose counters are below reserved: earlier lives of this
-// node, or of one whose state it merges, may have promised any of them.
+// PromiseBelow promises, for every key, all ballots with a counter below reserved. Earlier incarnations of this
+// node, or of a member whose state it merges, may have promised any of them.
 func (a *Acceptor) PromiseBelow(reserved uint64) {
 	a.promisedBelow = paxos.MaxBallot(a.promisedBelow, paxos.Ballot{Counter: reserved})
 	a.counter.Observe(a.promisedBelow)
 }
 
-// hasUnrecordedPromises says that earlier lives may have promised any key without a record that tells of it. So
-// where there is no record, this member does not claim to have collected a tombstone. Otherwise one
-// could be collected that was never chosen.
+// hasUnrecordedPromises reports whether earlier incarnations may have made promises that left no record. The
+// absence of a record then does not prove that this member collected a tombstone, so its replies do not claim
+// that. Otherwise a tombstone that was never chosen could be collected.
 func (a *Acceptor) hasUnrecordedPromises() bool { return !a.promisedBelow.IsZero() }
 
-// mergedFloor is the floor of a slot for a member that merges it, without a proposer if that member has to
-// take over what was reserved.
+// mergedFloor returns the floor of a slot as it is sent to a merging member. It has no proposer if that member
+// must take over the reservation.
 func (a *Acceptor) mergedFloor(s *slot) paxos.Ballot {
 	if !a.hasUnrecordedPromises() {
 		return s.floor
@@ -391,8 +383,8 @@ func (a *Acceptor) mergedFloor(s *slot) paxos.Ballot {
 	return paxos.Ballot{Counter: max(a.promisedBelow.Counter, s.floor.Counter+1)}
 }
 
-// SetReserved records that a reservation is on the disk: promises of ballots with lower counters take no write.
+// SetReserved records that a reservation is durable: promising a ballot with a lower counter needs no write.
 func (a *Acceptor) SetReserved(counter uint64) { a.reserved = counter }
 
-// Reservation is the counter below which earlier lives may have promised everything.
+// Reservation returns the counter below which all ballots count as promised for every key.
 func (a *Acceptor) Reservation() uint64 { return a.promisedBelow.Counter }

@@ -9,39 +9,40 @@ import (
 )
 
 const (
-	// maxChangeLogBytes is about how many bytes of changes a member remembers: some 80,000 with short
-	// keys. A reader that is further behind has to list all keys again.
+	// maxChangeLogBytes is the approximate capacity of the change log: about 80,000 changes with short keys. A
+	// reader that is further behind must list all keys again.
 	maxChangeLogBytes = 4 << 20
-	// maxSegmentBytes is how long a sheet is when the next one begins.
+	// maxSegmentBytes is the size at which a new log segment starts.
 	maxSegmentBytes = 64 << 10
-	// maxLogProposers is how many proposers the changes may have. Each start of a node is one.
+	// maxLogProposers is the number of distinct proposer IDs above which the log is reset. Each incarnation of
+	// a node has its own ID.
 	maxLogProposers = 4096
 )
 
-// changeLog holds the last changes of what an acceptor holds, in order. It begins with the first
-// request. If so much changes without another request that some of it would be forgotten,
-// all is.
+// changeLog records the latest changes to an acceptor's entries, in order. Recording starts with the first
+// inventory request. If the log overflows without another request, it is discarded and recording stops.
 type changeLog struct {
 	log     uint64
 	enabled bool
-	// next is the number of the next change, read is what it was at the last request, and told is what
-	// it was when something was chosen last.
+	// next is the sequence number of the next change. read is its value at the last request, and lastChosen
+	// its value when an entry was last chosen.
 	next, read, lastChosen uint64
 	proposers              proposers
-	// segments have the changes, the oldest first, and bytes is how long they are together.
+	// segments has the changes, oldest first, and bytes is their total size.
 	segments []logSegment
 	bytes    int
-	// polls are the questions that wait for changes.
+	// polls has the long polls that wait for changes.
 	polls polls
 }
 
-// logSegment has changes as bytes, which costs the garbage collector nothing. first is the number of
-// the first.
+// logSegment stores consecutive changes as bytes, which the garbage collector need not scan. first is the
+// sequence number of the first change.
 type logSegment struct {
 	first uint64
 	rows  []byte
 }
 
+// add appends a change: key now stores e, which is nil if its record was deleted.
 func (r *changeLog) add(key paxos.Key, e *paxos.Entry) {
 	switch {
 	case r == nil || !r.enabled:
@@ -69,7 +70,7 @@ func (r *changeLog) add(key paxos.Key, e *paxos.Entry) {
 	r.bytes += len(*rows) - before
 }
 
-// startSegment begins a sheet, and forgets the oldest if there is too much.
+// startSegment starts a new segment, and drops the oldest ones while the log exceeds its capacity.
 func (r *changeLog) startSegment() {
 	var rows []byte
 	for r.bytes > maxChangeLogBytes {
@@ -82,7 +83,7 @@ func (r *changeLog) startSegment() {
 	r.segments = append(r.segments, logSegment{r.next, rows})
 }
 
-// first is the number of the oldest change that is remembered.
+// first returns the sequence number of the oldest change in the log.
 func (r *changeLog) first() uint64 {
 	if len(r.segments) == 0 {
 		return r.next
@@ -90,7 +91,7 @@ func (r *changeLog) first() uint64 {
 	return r.segments[0].first
 }
 
-// from yields the changes from a number on.
+// from yields the changes from sequence number seq on.
 func (r *changeLog) from(seq uint64) iter.Seq[paxos.HeldRev] {
 	return func(yield func(paxos.HeldRev) bool) {
 		if seq == r.next {
@@ -120,7 +121,7 @@ func (r *changeLog) from(seq uint64) iter.Seq[paxos.HeldRev] {
 	}
 }
 
-// recordRead records a request.
+// recordRead records an inventory request, and enables the log if necessary.
 func (r *changeLog) recordRead() {
 	if !r.enabled {
 		r.enabled, r.proposers = true, newProposers()
@@ -128,7 +129,7 @@ func (r *changeLog) recordRead() {
 	r.read = r.next
 }
 
-// restarted is the new sequence of changes after everything was deleted.
+// restarted returns the empty log, with a new ID, that replaces r after a wipe.
 func (r *changeLog) restarted() *changeLog {
 	if r == nil {
 		return nil
@@ -140,43 +141,45 @@ func (r *changeLog) restarted() *changeLog {
 	return next
 }
 
-// reaches says whether all changes after a cursor are remembered.
+// reaches reports whether the log has all changes after a cursor.
 func (r *changeLog) reaches(c paxos.Cursor) bool {
 	return c.Log == r.log && r.first() <= c.Seq && c.Seq <= r.next
 }
 
-// InitChangeLog makes the acceptor remember its last changes. The seed must be random.
+// InitChangeLog creates the acceptor's change log. The seed must be random, so that cursors from an earlier
+// incarnation do not match.
 func (a *Acceptor) InitChangeLog(seed uint64) { a.changes = &changeLog{log: paxos.Mix(seed)} }
 
-// Nobody tells a node without a seat what was chosen. If it watches keys it asks the members for
-// changes, and a member keeps such a question until there is news for it. So a watch is quick, and
-// costs next to nothing while nothing changes.
+// Spares receive no Chosen messages. A spare that watches keys long-polls the members instead: a member keeps
+// its inventory request until there is a matching change. So a watch has low latency, and costs almost nothing
+// while no key changes.
 //
-// Whoever asks repeats the question after a second. The answer then also has changes that the member
-// does not know to be chosen, because the message about that may be lost. To read them sooner would
-// disturb a put.
+// The spare repeats its request after a second. The reply then also includes changes that the member does not
+// know to be chosen, because the Chosen message may have been lost. Reporting them sooner would trigger reads
+// that disturb the put.
 
-// MayWait is set in the Round of an InventoryRequest that may be kept. A member takes it out of the
-// answer. If it cannot keep the question, it answers at once and leaves it in, as members of releases
-// do that do not know it.
+// MayWait is set in the Round of an InventoryRequest that may be kept as a long poll. A member clears it in the
+// reply. A member that cannot keep the request replies immediately with the bit still set, as do versions
+// without long polls.
 const MayWait = 1 << 62
 
-// maxPollsPerNode is how many questions of a node are kept, one for each bucket, and pollWeight is how
-// much one may weigh.
+// maxPollsPerNode is the maximum number of long polls kept for one node, which has one per bucket. maxPollBytes
+// is the maximum size of one.
 const maxPollsPerNode, maxPollBytes = 64, 4 << 10
 
-// poll is a question that is kept.
+// poll is a long poll: an inventory request that waits for a change.
 type poll struct {
 	from paxos.NodeID
 	paxos.InventoryRequest
-	// since is the number of the first change that may concern it, or quiet.
+	// since is the sequence number of the first change that may match the poll, or noChange.
 	since uint64
 }
 
+// noChange is the value of poll.since while none of the poll's keys has changed.
 const noChange = 1<<64 - 1
 
-// polls are the questions that a member keeps: by node, and by the keys that they are about or, if
-// that is all keys of a bucket, by the prefix.
+// polls indexes a member's long polls by requesting node (of), and by key (narrow) or, for polls of a whole
+// bucket, by prefix (wide).
 type polls struct {
 	of     map[string][]*poll
 	narrow map[paxos.Key][]*poll
@@ -216,7 +219,7 @@ func removeFrom[K comparable](by map[K][]*poll, key K, q *poll) {
 	}
 }
 
-// take removes the question of a node about a bucket, and returns it, or nil.
+// take removes and returns a node's poll of the bucket with the given prefix, or returns nil.
 func (p *polls) take(node string, prefix paxos.Key) *poll {
 	for _, q := range p.of[node] {
 		if q.Prefix == prefix {
@@ -227,17 +230,17 @@ func (p *polls) take(node string, prefix paxos.Key) *poll {
 	return nil
 }
 
-// removeNode removes the questions of a node.
+// removeNode removes all polls of a node.
 func (p *polls) removeNode(node string) {
 	for _, q := range slices.Clone(p.of[node]) {
 		p.remove(q)
 	}
 }
 
-// about lists the questions that a key concerns.
+// about returns the polls that match a key.
 func (p *polls) about(key paxos.Key) []*poll {
 	qs := slices.Clone(p.narrow[key])
-	for prefix, all := range p.wide { // a few, and none begins another
+	for prefix, all := range p.wide { // there are few prefixes, and none is a prefix of another
 		if hasPrefix(key, prefix) {
 			qs = append(qs, all...)
 		}
@@ -245,7 +248,8 @@ func (p *polls) about(key paxos.Key) []*poll {
 	return qs
 }
 
-// pollChanges looks for changes that concern a question.
+// pollChanges returns the reply to a poll, with the matching changes. If there are none, it advances the poll
+// so that the same changes are not scanned again.
 func (a *Acceptor) pollChanges(q *poll) paxos.Inventory {
 	ask := q.InventoryRequest
 	if ask.From.Seq = q.since; q.since == noChange {
@@ -263,8 +267,8 @@ func (a *Acceptor) pollChanges(q *poll) paxos.Inventory {
 	return ans
 }
 
-// Ask answers the question of a node what this member holds. If there is no news for that node, and it is connected
-// and agrees to wait (see MayWait), the question is kept until there is some: see Notify.
+// Ask handles an inventory request. If there is nothing new, and the requester is connected and allows waiting,
+// the request is kept as a long poll until Notify finds a change.
 func (a *Acceptor) Ask(cfg *paxos.Config, from paxos.NodeID, connected bool, ask paxos.InventoryRequest, out *paxos.Output) {
 	polls := &a.changes.polls
 	before, q := polls.take(from.Name, ask.Prefix), &poll{from, ask, ask.From.Seq}
@@ -284,13 +288,13 @@ func (a *Acceptor) Ask(cfg *paxos.Config, from paxos.NodeID, connected bool, ask
 	a.send(cfg, from, ans, out)
 }
 
-// RecordChosen records that something was chosen for a key, and returns whether kept questions wait for that.
+// RecordChosen records that an entry was chosen for key, and reports whether a long poll matches the key.
 func (a *Acceptor) RecordChosen(key paxos.Key) (asked bool) {
 	a.changes.lastChosen = a.changes.next
 	return len(a.changes.polls.of) > 0 && len(a.changes.polls.about(key)) > 0
 }
 
-// Notify answers the kept questions that concern a key, if there is news for them.
+// Notify replies to the long polls that match key and have changes to report.
 func (a *Acceptor) Notify(cfg *paxos.Config, key paxos.Key, out *paxos.Output) {
 	for _, q := range a.changes.polls.about(key) {
 		if ans := a.pollChanges(q); len(ans.Held) > 0 || !ans.End {
@@ -300,5 +304,5 @@ func (a *Acceptor) Notify(cfg *paxos.Config, key paxos.Key, out *paxos.Output) {
 	}
 }
 
-// DropPolls forgets all questions that are kept: whoever asked will ask again, in the epoch that begins.
+// DropPolls discards all long polls at the start of an epoch. Their senders repeat them in the new epoch.
 func (a *Acceptor) DropPolls() { a.changes.polls = polls{} }

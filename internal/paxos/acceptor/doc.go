@@ -1,4 +1,7 @@
-// Package acceptor has the acceptor of a node: what it has promised and accepted for every key, the ties of what it
-// accepted, and what it tells those who watch keys. It is a plain state machine, and a part of the store: see package
-// machine.
+// Package acceptor implements the Paxos acceptor of a node. It stores the promise and the vote for every key,
+// tracks the ties of the accepted entries, and serves state transfers and the inventories that watches and
+// listings read.
+//
+// The acceptor is a deterministic state machine without I/O. Package machine combines it with the other roles,
+// and docs/protocol.md explains its rules.
 package acceptor

@@ -10,9 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// A node restarts, and a key is tied to its new life before an acceptor notices: the
-// acceptor still has a connection to the earlier life. That must not count as the end of
-// a process of the new life.
+// A node restarts, and a key is tied to its new incarnation while an acceptor is still connected to the old
+// one. That must not count as the exit of a process of the new incarnation.
 func TestConnectionToEarlierIncarnationOnlySuspectsTie(t *testing.T) {
 	g := newTies("a")
 	g.nodes["a"], g.nodes["b"] = 5, 1
@@ -23,7 +22,7 @@ func TestConnectionToEarlierIncarnationOnlySuspectsTie(t *testing.T) {
 	require.Equal(t, paxos.Gone, g.state(0, paxos.Tie{Kind: paxos.TieNode, Node: "a", Creation: 4}))
 }
 
-// A Chosen may overtake the Accept that it belongs to.
+// A Chosen may arrive before its Accept.
 func TestChosenBeforeAcceptIsLearned(t *testing.T) {
 	self := paxos.NodeID{Name: "a", Incarnation: 1}
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 1, Seats: []paxos.Seat{{Node: self}}}
@@ -57,7 +56,7 @@ func TestFastPutOfNewMemberGetsNoVoteAboveCollected(t *testing.T) {
 		"no vote; c takes over what was collected, and its next fast put gets the vote")
 }
 
-// A flood of keys that are tied to processes leaves no room in the maps of a member.
+// The maps of a member shrink again after a flood of keys that are tied to processes.
 func TestTieMapsShrinkAfterFlood(t *testing.T) {
 	a, out := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1}), &paxos.Output{}
 	ties := []paxos.Tie{{Kind: paxos.TieKey, Subject: "other"}}

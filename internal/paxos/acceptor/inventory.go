@@ -9,14 +9,15 @@ import (
 )
 
 const (
-	// inventoryBytes is about how much one answer carries; inventoryScan is how many
-	// records it looks at.
+	// inventoryBytes is the approximate maximum size of one inventory reply, in bytes.
 	inventoryBytes = 32 << 10
-	inventoryScan  = 1 << 14
+	// inventoryScan is the approximate maximum number of records or changes scanned for one reply.
+	inventoryScan = 1 << 14
 )
 
-// Inventory answers a request with what this acceptor holds. A reader whose cursor is of
-// another sequence, or too far behind, gets a new one that lists everything.
+// Inventory returns the keys and revs that follow the request's cursor: first a full listing, then changes. If
+// the cursor belongs to another change log, or is too far behind, the reply has a new cursor that restarts the
+// listing.
 func (a *Acceptor) Inventory(q paxos.InventoryRequest) paxos.Inventory {
 	if a.changes == nil {
 		a.changes = &changeLog{}
@@ -38,7 +39,7 @@ func (a *Acceptor) Inventory(q paxos.InventoryRequest) paxos.Inventory {
 	return ans
 }
 
-// since adds the changes after the cursor.
+// since adds the matching changes after the request's cursor to ans.
 func (r *changeLog) since(q paxos.InventoryRequest, ans *paxos.Inventory) {
 	next, bytes, scanned := &ans.Next.Seq, 0, 0
 	for c := range r.from(*next) {
@@ -55,7 +56,7 @@ func (r *changeLog) since(q paxos.InventoryRequest, ans *paxos.Inventory) {
 	ans.End = *next == r.next
 }
 
-// list adds the keys after the cursor.
+// list adds the keys after the cursor to ans, slot by slot.
 func (a *Acceptor) list(ans *paxos.Inventory) {
 	next := &ans.Next
 	for bytes, scanned := 0, 0; next.Slot < paxos.Slots && bytes < inventoryBytes && scanned < inventoryScan; {
@@ -74,13 +75,13 @@ func (a *Acceptor) list(ans *paxos.Inventory) {
 	}
 }
 
-// after lists what the keys of a slot with a prefix hold that come after last, in order. seen
-// is how many records the slot has.
+// after returns the sorted keys and revs of a slot that have the prefix and sort after last. seen is the number
+// of records in the slot.
 func (a *Acceptor) after(slot int, prefix, last paxos.Key) (held []paxos.HeldRev, seen int) {
 	g := a.records[slot%groups]
 	for at := range g.refs(slot) {
 		seen++
-		if at&isOpen == 0 { // most are packed, and their values are not needed
+		if at&isOpen == 0 { // most records are packed; skip decoding their values
 			if key := g.text(at - 1); string(key) > string(last) && hasPrefix(key, prefix) {
 				held = append(held, paxos.HeldRev{Key: paxos.Key(key), Rev: g.rev(at - 1)})
 			}

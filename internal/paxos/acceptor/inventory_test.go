@@ -137,7 +137,7 @@ func TestInventoryRestartsForStaleCursor(t *testing.T) {
 	require.NotEqual(t, c.Log, next.Log)
 }
 
-// Changes are not remembered for ever once nobody reads them any more.
+// The change log is discarded once it overflows without a reader.
 func TestUnreadChangeLogIsDropped(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})
@@ -154,7 +154,7 @@ func TestUnreadChangeLogIsDropped(t *testing.T) {
 	require.Len(t, held, 1)
 }
 
-// However long the keys are, and whoever puts them, what is remembered of changes stays small.
+// The change log stays bounded, however long the keys are and however many proposers put them.
 func TestChangeLogStaysBoundedWithLongKeys(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})
@@ -174,8 +174,8 @@ func TestChangeLogStaysBoundedWithLongKeys(t *testing.T) {
 	require.LessOrEqual(t, len(s.a.changes.proposers.all), maxLogProposers+1)
 }
 
-// A member that is busy with other keys looks at none of these changes for a question about one, and
-// moves its reader on, so that they can be forgotten.
+// A poll of one key scans none of the changes to other keys, and advances the reader's cursor so that they can
+// be dropped.
 func TestPollOfUnchangedKeySkipsOtherChanges(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})
@@ -206,7 +206,7 @@ func (s *shelf) wait(q paxos.InventoryRequest) (got []paxos.Inventory) {
 	return got
 }
 
-// What ends a question that waits, and which do not wait at all.
+// Checks which events end a long poll, and which requests are not kept at all.
 func TestEveryLongPollEnds(t *testing.T) {
 	s := newShelf(t)
 	_, c, _ := s.read("", paxos.Cursor{})

@@ -6,29 +6,28 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Members find their keys by slot, and some readers want them in order. Such a reader goes through
-// all slots for the first keys, as many as it has room for, and again for those that follow. So
-// nobody keeps an order, and few keys are in memory, however long they are.
+// Members index their keys by hash slot, but some readers need them sorted. Such a reader scans all slots for
+// the smallest keys, up to a byte budget, and then repeats the scan for the keys that follow. So no member
+// maintains an order, and memory stays bounded however long the keys are.
 //
-// In its cursor After is the last key that it has, of any slot, and Seq is about how many bytes of
-// keys it wants of all slots together. A member looks through whole groups of slots, because their
-// records are together in memory, and answers with the group that is next in Seq. Releases that do
-// not know this leave Seq as it is, and answer with what follows in the slot of the cursor and with
-// all keys of some slots behind it. The reader takes that, too.
+// In the reader's cursor, After is the last key received, from any slot, and Seq is the byte budget for all
+// slots together. A member scans whole groups of slots, whose records are adjacent in memory, and returns the
+// next group in Seq. A member of 9fe3901 leaves Seq unchanged, and returns the rest of the cursor's slot and
+// all keys of some following slots. The reader accepts both forms.
 
 const (
-	// orderedScan is how many records a member looks at, and one group at least. answerMost is about
-	// how many bytes of keys it answers with at most.
+	// orderedScan is the number of records after which a member scans no further group for a reply.
+	// maxOrderedReplyBytes is the approximate maximum size of the keys in a reply.
 	orderedScan, maxOrderedReplyBytes = 1 << 13, 512 << 10
-	// firstChunkBytes and pieceMost are about how many a reader wants at first, and later: the first keys
-	// come soon then. Up to twice as much is in memory.
+	// firstChunkBytes is a reader's initial budget, which is small so that the first keys arrive soon. The
+	// budget grows to maxChunkBytes. Up to twice the budget is in memory.
 	firstChunkBytes, maxChunkBytes = 32 << 10, 16 << 20
 )
 
-// listOrdered adds the first keys after the cursor's in some groups, without their revs. If there are more,
-// the cursor of the answer has the last of them.
+// listOrdered adds the smallest keys after the cursor from some groups to ans, without their revs. If those
+// groups have more keys, the reply's cursor has the last key added.
 func (a *Acceptor) listOrdered(ans *paxos.Inventory) {
-	requests := uint64(min(a.Len()/orderedScan+1, groups)) // until the reader has asked for all groups
+	requests := uint64(min(a.Len()/orderedScan+1, groups)) // how many requests cover all groups
 	f, group := firstKeys{maxBytes: int(min(ans.From.Seq/requests, maxOrderedReplyBytes))}, ans.From.Slot%groups
 	for scanned := 0; group < groups && scanned < orderedScan; group++ {
 		if g := a.records[group]; g != nil {
@@ -44,7 +43,7 @@ func (a *Acceptor) listOrdered(ans *paxos.Inventory) {
 	ans.Next.Seq, ans.Next.After = uint64(group), f.until
 }
 
-// first adds the keys with a prefix that come after one and hold something.
+// first adds to f the keys that have the prefix, sort after after, and have an entry.
 func (s *records) first(f *firstKeys, prefix, after paxos.Key) {
 	for _, x := range s.index {
 		switch at := ref(x); {
@@ -61,25 +60,26 @@ func (s *records) first(f *firstKeys, prefix, after paxos.Key) {
 	}
 }
 
+// between reports whether after < key <= until. An empty until means no upper bound.
 func between[T paxos.Key | []byte](key T, after, until paxos.Key) bool {
 	return string(key) > string(after) && (until == "" || string(key) <= string(until))
 }
 
-// Ordered finds the keys of a bucket in order, piece by piece.
+// Ordered assembles the sorted keys of a bucket from inventory replies, one chunk at a time.
 type Ordered struct {
-	// From is what to ask members for.
+	// From is the cursor for the next request.
 	From paxos.Cursor
-	// done are the slots whose keys are found.
+	// done marks the slots that the current chunk covers.
 	done  [paxos.Slots]bool
 	found firstKeys
 }
 
-// NewOrdered begins before the first key with a prefix.
+// NewOrdered returns an Ordered positioned before the first key with the prefix.
 func NewOrdered(prefix paxos.Key) *Ordered {
 	return &Ordered{From: paxos.Cursor{Seq: firstChunkBytes, After: prefix}, found: firstKeys{maxBytes: maxChunkBytes}}
 }
 
-// Take takes what a quorum has answered, and returns whether the piece is complete.
+// Take adds the wanted keys from the replies of a quorum, and reports whether the current chunk is complete.
 func (o *Ordered) Take(answers []paxos.Inventory, wanted func(paxos.Key) bool) bool {
 	for i := range answers {
 		if until := untilOf(&answers[i]); between(until, "", o.found.until) {
@@ -87,7 +87,7 @@ func (o *Ordered) Take(answers []paxos.Inventory, wanted func(paxos.Key) bool) b
 		}
 	}
 	for i, a := range answers {
-		before := answers[0].Held // as a rule they have all keys of the others, in the same order
+		before := answers[0].Held // usually it has all keys of the other replies, in the same order
 		for _, h := range a.Held {
 			for i > 0 && len(before) > 0 && before[0].Key < h.Key {
 				before = before[1:]
@@ -105,7 +105,7 @@ func (o *Ordered) Take(answers []paxos.Inventory, wanted func(paxos.Key) bool) b
 	return o.From.Slot < 0
 }
 
-// Chunk returns the keys of a complete piece, and whether it is the last. The next one begins.
+// Chunk returns the keys of the complete chunk and whether it is the last, and starts the next chunk.
 func (o *Ordered) Chunk() (keys []paxos.Key, last bool) {
 	o.found.trim()
 	keys, until := o.found.keys, o.found.until
@@ -114,13 +114,13 @@ func (o *Ordered) Chunk() (keys []paxos.Key, last bool) {
 	return keys, until == ""
 }
 
-// firstKeys are the first of some keys, in order: as many as take most bytes, and two at least. If
-// there were one of each part of the slots, only the first of all would be known.
+// firstKeys retains the smallest of the keys added to it: as many as fit into maxBytes, and at least two. With
+// only one key from each group of slots, a scan would establish only the smallest key overall.
 type firstKeys struct {
 	maxBytes int
 	keys     []paxos.Key
 	bytes    int
-	// until is the last of them if others may follow.
+	// until is the largest retained key if larger ones were dropped, and empty otherwise.
 	until paxos.Key
 }
 
@@ -131,7 +131,7 @@ func (f *firstKeys) add(key paxos.Key) {
 	}
 }
 
-// trim leaves out what is too much.
+// trim sorts and deduplicates the keys, and drops those beyond until or the budget.
 func (f *firstKeys) trim() {
 	slices.Sort(f.keys)
 	all := slices.Compact(f.keys)
@@ -146,13 +146,13 @@ func (f *firstKeys) trim() {
 		}
 		f.keys, f.bytes = append(f.keys, key), f.bytes+sizeOf(key)
 	}
-	clear(all[len(f.keys):]) // or they stay in memory
+	clear(all[len(f.keys):]) // so that the dropped keys can be freed
 }
 
-// sizeOf is about how many bytes a key takes in memory.
+// sizeOf returns the approximate memory use of a key, in bytes.
 func sizeOf(key paxos.Key) int { return 32 + len(key) }
 
-// covers says whether an answer to such a reader has the keys of a slot.
+// covers reports whether a reply to an ordered request includes the keys of a slot.
 func covers(inv *paxos.Inventory, slot int) bool {
 	from, next := &inv.From, &inv.Next
 	if next.Seq <= groups {
@@ -161,13 +161,14 @@ func covers(inv *paxos.Inventory, slot int) bool {
 	return slot == from.Slot || slot > from.Slot && slot < next.Slot
 }
 
-// untilOf is the key up to which it has them, or empty if it has all.
+// untilOf returns the key up to which a reply is complete for the slots that it covers, or "" if it has all
+// their keys.
 func untilOf(inv *paxos.Inventory) paxos.Key {
 	if inv.Next.Seq <= groups || inv.Next.Slot == inv.From.Slot {
 		return inv.Next.After
 	}
-	return "" // an answer by slot has a part of the last one, which is asked for again
+	return "" // a reply by slot does not cover its partial last slot, which is requested again
 }
 
-// ordered says whether the reader wants keys in order.
+// ordered reports whether a cursor requests keys in sorted order.
 func ordered(c paxos.Cursor) bool { return c.After != "" && paxos.SlotOf(c.After) != c.Slot }

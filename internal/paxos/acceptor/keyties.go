@@ -5,33 +5,32 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Keys can be tied to what another key holds. As a rule a node learns when that is erased or replaced:
-// see Acceptor.Learn. But such news can be lost, and can come before the node knows of the tie. So it
-// looks whether its own acceptor still holds the other entry. If not, it reads the key. That read
-// begins after somebody found the entry chosen, to tie a key to it. So if it finds nothing, or a later
-// entry, then that one is gone for good.
+// A key can be tied to the entry of another key, the target. A node usually learns when the target is erased or
+// replaced: see Acceptor.Learn. But that notification can be lost, or arrive before the tie does. So the node
+// also checks whether its acceptor still stores the target, and reads the target's key if not. That read starts
+// after the tying put found the target chosen. So if it finds nothing, or a later entry, the tie is gone.
 //
-// A member that has missed an erasure does not see it in this way. But whatever was chosen, a member
-// of each quorum holds it: so one of those that hold the tied entry does see it.
+// A member that missed the erasure of the target does not notice it this way. But quorums intersect, so at
+// least one member that stores the tied entry does.
 
-// maxUnreadTies is how many ties to keys may wait to be looked up. Sweeps come to the others in turn.
+// maxUnreadTies is the maximum number of ties to keys that are queued for a check. Later sweeps queue the rest.
 const maxUnreadTies = 500
 
-// keyTies are the ties to keys that are to be looked up.
+// keyTies schedules the checks of ties to keys, round-robin.
 type keyTies struct {
 	unread containers.Queue[paxos.Tie]
-	// round tells those that had their turn in a sweep from the others, and rest says that there was no
-	// room for all of the latter.
+	// round flips with each pass over the ties; a tie whose watched.round equals it was queued in this pass.
+	// overflowed is set if the current sweep found the queue full.
 	round, overflowed bool
 }
 
-// begin has a tie looked up that is new.
+// begin queues the check of a new tie, and leaves it due in the current pass.
 func (x *keyTies) begin(d paxos.Tie, w *watched) {
 	x.lookUp(d, w)
 	w.round = !x.round
 }
 
-// lookUp has a tie looked up soon, if there is room.
+// lookUp queues the check of a tie, unless the queue is full.
 func (x *keyTies) lookUp(d paxos.Tie, w *watched) {
 	if x.unread.Len() == maxUnreadTies {
 		x.overflowed = true
@@ -41,7 +40,7 @@ func (x *keyTies) lookUp(d paxos.Tie, w *watched) {
 	x.unread.Push(d)
 }
 
-// endSweep begins a new round when all had their turn.
+// endSweep starts a new pass if all ties were queued in the current one.
 func (x *keyTies) endSweep() {
 	if !x.overflowed {
 		x.round = !x.round
@@ -49,7 +48,8 @@ func (x *keyTies) endSweep() {
 	x.overflowed = false
 }
 
-// NextTieToRead returns the next tie to a key whose entry this acceptor does not hold; false if there is none.
+// NextTieToRead returns the next queued tie to a key whose target entry this acceptor does not store, or false
+// if there is none.
 func (a *Acceptor) NextTieToRead() (paxos.Tie, bool) {
 	for unread := &a.ties.keys.unread; !unread.Empty(); {
 		if d := unread.Pop(); a.ties.watched.get(d) != nil && a.Holds(paxos.Key(d.Subject), d.Rev) == nil {

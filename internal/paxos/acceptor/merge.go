@@ -9,24 +9,24 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// unlimited is more room than any state needs.
+// unlimited is a size limit that no state reaches.
 const unlimited = int(^uint(0) >> 1)
 
-// State returns everything that is held in a slot now.
+// State returns the complete current state of a slot.
 func (a *Acceptor) State(index int) paxos.SlotState {
 	return a.part(paxos.Place{Slot: index}, unlimited)
 }
 
-// Chunk returns the state from from to before the slot until, limited to about room
-// bytes, and the place where the next piece begins. It has at least one record if there
-// are any, so its length is at most room and one record.
+// Chunk returns about room bytes of state for a merge, starting at from and ending before the slot until, and
+// the position of the next chunk. It includes at least one record if there are any, so it exceeds room by at
+// most one record.
 func (a *Acceptor) Chunk(from paxos.Place, until, room int) (states []paxos.SlotState, next paxos.Place) {
 	for next = from; next.Slot < until && room > 0; {
 		st := a.part(next, room)
 		if len(st.Records) > 0 || !a.slot(next.Slot).floor.IsZero() || !st.Collected.IsZero() {
 			states = append(states, st)
 			room -= st.Weight()
-		} else if !st.Floor.IsZero() { // what is promised for every key takes no room: there may be very many such slots
+		} else if !st.Floor.IsZero() { // only the reservation: not counted against room, as very many slots may be like this
 			states = append(states, st)
 		}
 		if st.To != "" {
@@ -59,14 +59,14 @@ func (a *Acceptor) part(from paxos.Place, room int) paxos.SlotState {
 	return st
 }
 
-// keyed is where the record of a key is.
+// keyed is a key with the reference to its record.
 type keyed struct {
 	key paxos.Key
 	at  ref
 }
 
-// smallest lists, in the order of their keys, the first records of a slot from a key on, at most
-// most of them. A slot may hold far more than fit into a piece, so not all are sorted.
+// smallest returns the first limit records of a slot from the key from on, in key order. A slot may have far
+// more records than fit into a chunk, so it avoids sorting all of them.
 func (s *records) smallest(slot int, from paxos.Key, limit int) []keyed {
 	var first []keyed
 	var keys containers.StringArena
@@ -90,18 +90,17 @@ func sortByKey(ks []keyed) {
 	slices.SortFunc(ks, func(x, y keyed) int { return strings.Compare(string(x.key), string(y.key)) })
 }
 
-// Merge merges the state of a slot, or of a part of it, that another member had in the given
-// epoch. For each key it takes the higher promise, where the slot's floor counts for a side
-// without a record, and the accepted entry with the higher ballot, as a copy if it is not our
-// own. It also takes the higher floor and collected.
+// Merge merges another member's state of a slot, or of part of one, read in the given epoch. For each key it
+// keeps the higher promise, using the slot's floor for a side without a record, and the vote with the higher
+// ballot. A vote taken from the other member is stored as a copy. It also keeps the higher floor and collected
+// ballot.
 //
-// The parts of a slot may be read at different moments. Rounds on two keys are independent, so
-// it is enough if the state of each key is from one moment. Each key is in only one part, with
-// its record or, if the source had none at that moment, with the floor that the source had
-// then. That is why each part carries the floor. A tombstone that is collected between two
-// parts is in neither of them, but its promise is in the floor, which is then higher in the
-// later part. A part's floor may also raise promises of keys in other parts that have no
-// record here. That does no harm, because a promise may always be higher.
+// The parts of a slot may be read at different times. Keys are independent Paxos instances, so only each key's
+// state must be from a single moment. Each key falls into exactly one part, which has its record or else the
+// source's floor at that moment; that is why every part carries the floor. A tombstone collected between two
+// parts appears in neither, but the later part's floor includes its promise. A part's floor may also raise the
+// promises of keys in other parts that have no record here, which is safe because a promise may always be
+// raised.
 func (a *Acceptor) Merge(epoch paxos.Epoch, st paxos.SlotState, out *paxos.Output) {
 	if st.Floor.Proposer.IsZero() { // see mergedFloor
 		a.PromiseBelow(st.Floor.Counter)
@@ -116,8 +115,8 @@ func (a *Acceptor) Merge(epoch paxos.Epoch, st paxos.SlotState, out *paxos.Outpu
 	a.changeSlot(st.Slot, st.Floor, st.Collected, out)
 }
 
-// keysBelowFloor lists, in order, the keys of a part that have a record here with a promise below
-// the part's floor, and no record in the part.
+// keysBelowFloor returns the sorted keys in the range of st that have no record in st, and a local record with
+// a promise below the floor of st.
 func (a *Acceptor) keysBelowFloor(st paxos.SlotState) []paxos.Key {
 	var keys []paxos.Key
 	if st.Floor.IsZero() {
@@ -137,7 +136,7 @@ func (a *Acceptor) keysBelowFloor(st paxos.SlotState) []paxos.Key {
 
 func (a *Acceptor) mergeRecord(epoch paxos.Epoch, kr paxos.KeyRecord, out *paxos.Output) {
 	if !a.promisedBelow.Less(kr.Promised) {
-		kr.Promised = kr.Held.Ballot // the rest is promised for every key
+		kr.Promised = kr.Held.Ballot // promisedBelow already covers the promise
 	}
 	promised, held := a.ballots(kr.Key)
 	mine := paxos.KeyRecord{Key: kr.Key, Promised: paxos.MaxBallot(promised, kr.Promised)}
@@ -151,23 +150,22 @@ func (a *Acceptor) mergeRecord(epoch paxos.Epoch, kr paxos.KeyRecord, out *paxos
 	}
 }
 
-// DemoteVotes turns all votes into copies: see Held.Own.
+// DemoteVotes turns all votes into copies, which do not prove that an entry was chosen: see paxos.Held.Own.
 func (a *Acceptor) DemoteVotes(out *paxos.Output) {
 	a.change(paxos.Write{Kind: paxos.WriteDisown}, out)
 }
 
-// Snapshot is everything that an acceptor holds in one slot, and what it knows about
-// ties. Two acceptors with equal snapshots answer every message about a key of the slot
-// in the same way.
+// Snapshot is an acceptor's state for one slot, with its tie states. Two acceptors with equal snapshots reply
+// identically to every message about a key of that slot.
 type Snapshot struct {
 	State paxos.SlotState
-	// Gone are the watched ties that ended for good, sorted.
+	// Gone lists the watched ties that are gone, sorted.
 	Gone []paxos.Tie
 	// Nodes holds the creation of each connected node.
 	Nodes map[string]uint32
 }
 
-// Snapshot reads one slot. Later steps of a do not change the result.
+// Snapshot returns the snapshot of one slot. Later steps of a do not change the result.
 func (a *Acceptor) Snapshot(slot int) Snapshot {
 	s := Snapshot{State: a.State(slot), Nodes: maps.Clone(a.ties.nodes)}
 	for g, w := range a.ties.watched.all() {
@@ -179,8 +177,7 @@ func (a *Acceptor) Snapshot(slot int) Snapshot {
 	return s
 }
 
-// Restore sets the content of that slot to s. It is for an acceptor that holds nothing in
-// any other slot, such as a new one.
+// Restore replaces the acceptor's state with s. The acceptor must have no state in any other slot.
 func (a *Acceptor) Restore(s Snapshot) {
 	var out paxos.Output
 	a.last = location{}

@@ -6,34 +6,35 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// rows are records as bytes, on pages that never move. A row has the length of the key and
-// the key, what else it has to say, the ballots, the epoch and the value. The ballot of the
-// vote is left out if it is that of the entry. A promise above it comes last, with the name of
-// its proposer: there may be a new one for each row.
+// rows stores packed records as byte strings on pages that never move. A row has the length-prefixed key, a
+// flags byte, the ballots, the epoch and the value. The vote's ballot is omitted if it equals the entry's rev.
+// A promise above the vote comes last, with its proposer's name inline: interning it could add a new proposer
+// for each row.
 type rows struct {
 	proposers *proposers
 	pages     [][]byte
-	written   int // rows
+	written   int // number of rows, including obsolete ones
 }
 
 const (
-	// maxRowOverhead is the most that a row takes besides them and the promise: 11 numbers and a
-	// byte.
+	// maxRowOverhead is the maximum size of a row in bytes without its key, value and promise: 11 varints and
+	// the flags.
 	maxRowOverhead = 11*binary.MaxVarintLen64 + 1
-	// maxPromiseOverhead is the most that a promise takes besides the name: 3 numbers.
+	// maxPromiseOverhead is the maximum size of a promise in bytes without the proposer's name: 3 varints.
 	maxPromiseOverhead = 3 * binary.MaxVarintLen64
 	pageBits           = 12
 	pageSize           = 1 << pageBits
 )
 
+// The flags of a row.
 const (
 	rowOwn        = 1 << iota // the acceptor has voted for the entry
 	rowFinal                  // the entry is known to be chosen
-	rowReaccepted             // the vote has a later ballot than the entry
+	rowReaccepted             // the vote has a higher ballot than the entry's rev
 	rowPromise                // a promise follows
 )
 
-// write adds the row of a record, and returns its place, unless there is no room.
+// write appends the row of a record and returns its position, or false if no page can be added.
 func (s *rows) write(r *record) (place uint32, ok bool) {
 	b := s.page(maxRowOverhead + len(r.key) + len(r.held.Entry.Value) + maxPromiseOverhead + len(r.promised.Proposer.Name))
 	if b == nil {
@@ -70,8 +71,8 @@ func (s *rows) write(r *record) (place uint32, ok bool) {
 	return place, true
 }
 
-// page returns a page with room for a row, or nil if there can be none. The first pages are
-// small, because most groups of slots have few keys.
+// page returns a page with room bytes free, or nil if the page limit is reached. The first pages are small,
+// because most groups of slots have few keys.
 func (s *rows) page(room int) *[]byte {
 	size := 4 * room
 	if n := len(s.pages); n > 0 {
@@ -90,13 +91,13 @@ func (s *rows) page(room int) *[]byte {
 
 func (s *rows) from(place uint32) []byte { return s.pages[place>>pageBits][place%pageSize:] }
 
-// has says whether the row at a place is that of a key.
+// has reports whether the row at place belongs to key.
 func (s *rows) has(place uint32, key paxos.Key) bool {
 	text, _ := cutText(s.from(place))
 	return string(text) == string(key)
 }
 
-// text is the key of the row at a place, to be read at once.
+// text returns the key of the row at place. The result aliases the page and must not be retained.
 func (s *rows) text(place uint32) []byte {
 	text, _ := cutText(s.from(place))
 	return text
@@ -104,14 +105,14 @@ func (s *rows) text(place uint32) []byte {
 
 func (s *rows) key(place uint32) paxos.Key { return paxos.Key(s.text(place)) }
 
-// rev is that of the entry in the row at a place.
+// rev returns the rev of the entry in the row at place.
 func (s *rows) rev(place uint32) paxos.Rev {
 	_, rest := cutText(s.from(place))
 	rev, _ := s.cutBallot(rest[1:])
 	return rev
 }
 
-// read reads the record at a place.
+// read decodes the row at place into a new record.
 func (s *rows) read(place uint32) *record {
 	var r struct { // one allocation for both
 		record
@@ -122,7 +123,8 @@ func (s *rows) read(place uint32) *record {
 	return &r.record
 }
 
-// readTo reads the record at a place without its key. It returns the value as it is on the page.
+// readTo decodes the row at place into r and e, except for the key and value. It returns the value, which
+// aliases the page.
 func (s *rows) readTo(place uint32, r *record, e *paxos.Entry) (value []byte) {
 	_, rest := cutText(s.from(place))
 	flags, rest := rest[0], rest[1:]
@@ -143,7 +145,7 @@ func (s *rows) readTo(place uint32, r *record, e *paxos.Entry) (value []byte) {
 	return value
 }
 
-// ballots reads the promise and the ballot of the vote at a place.
+// ballots returns the promise and the vote's ballot of the row at place.
 func (s *rows) ballots(place uint32) (promised, held paxos.Ballot) {
 	var r record
 	var e paxos.Entry
@@ -165,7 +167,7 @@ func readPromise(b []byte) (p paxos.Ballot) {
 	return p
 }
 
-// demoteVote turns the vote at a place into a copy that is not known to be chosen.
+// demoteVote turns the vote in the row at place into a copy that is not known to be chosen.
 func (s *rows) demoteVote(place uint32) {
 	_, rest := cutText(s.from(place))
 	rest[0] &^= rowOwn | rowFinal

@@ -8,34 +8,32 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// records are the records of a group of hash slots. One index leads to all of them. Most keys
-// hold an entry for ever: their records are packed, as rows of bytes. So a million keys take
-// a fraction of the memory, and the garbage collector has nothing to look at. The others are
-// open.
+// records stores the records of a group of hash slots under one index. Most keys have a permanent entry, and
+// their records are packed into rows of bytes, which take a fraction of the memory and need no scanning by the
+// garbage collector. The other records are open: ordinary structs.
 type records struct {
 	rows
 	open *openRecords
-	// index is a hash table with linear probing. An element has the lower half of a key's
-	// hash and, below it, a ref to its record. Zero is free.
+	// index is a hash table with linear probing. An element has the low 32 bits of the key's hash in its upper
+	// half, and the ref of the record in its lower half. Zero marks a free element.
 	index []uint64
-	// used is how many elements are not free, live is how many have a record, and packed is
-	// how many of those are packed.
+	// used counts the elements that are not free, live those with a record, and packed those with a packed
+	// record.
 	used, live, packed int
 }
 
-// groups is how many groups of slots have records of their own. A new record changes memory
-// in three places of its group. With many groups these would never be in a cache; with few,
-// the index of one would take long to rebuild.
+// groups is the number of slot groups, each with its own index and pages. A new record writes to three places
+// in its group. With many groups those would rarely be in the CPU cache; with few, an index would take long to
+// rebuild.
 const groups = 64
 
-// ref says where a record is: the place of its row plus 1 if it is packed, or its number with
-// isOpen.
+// ref locates a record: its row position plus 1 if it is packed, or its number with the isOpen bit.
 type ref = uint32
 
 const (
+	// isOpen marks the ref of an open record.
 	isOpen = 1 << 31
-	// removed is left where a record was removed, so that the elements behind it are still
-	// found.
+	// removed marks a deleted element, so that probing continues past it.
 	removed = 1<<32 - 1
 )
 
@@ -53,7 +51,7 @@ func (s *records) find(key paxos.Key, hash uint64) *uint64 {
 	return nil
 }
 
-// holds says whether a record is that of a key.
+// holds reports whether the record at at belongs to key.
 func (s *records) holds(at ref, key paxos.Key) bool {
 	switch {
 	case at == removed:
@@ -72,7 +70,7 @@ func (s *records) at(at ref) *record {
 	return s.read(at - 1)
 }
 
-// keyOf returns the key of a record, from memory if it is packed.
+// keyOf returns the key of a record. The key of a packed record is copied into memory.
 func (s *records) keyOf(at ref, memory *containers.StringArena) paxos.Key {
 	if at&isOpen != 0 {
 		return s.open.get(at).key
@@ -80,13 +78,13 @@ func (s *records) keyOf(at ref, memory *containers.StringArena) paxos.Key {
 	return paxos.Key(memory.Add(s.text(at - 1)))
 }
 
-// copies has memory for records that are read together and forgotten together.
+// copies is an arena for record copies that share a lifetime.
 type copies struct {
 	values  containers.StringArena
 	entries []paxos.Entry
 }
 
-// copy returns a record.
+// copy returns a record as a KeyRecord. A packed record is decoded into memory.
 func (s *records) copy(k keyed, memory *copies) paxos.KeyRecord {
 	if k.at&isOpen != 0 {
 		r := s.open.get(k.at)
@@ -111,7 +109,7 @@ func (s *records) ballots(at ref) (promised, held paxos.Ballot) {
 	return s.rows.ballots(at - 1)
 }
 
-// add adds an open record, of a key that has none, and returns where it is.
+// add adds an open record for a key that has no record, and returns its ref.
 func (s *records) add(r *record, hash uint64) ref {
 	if s.used >= len(s.index)/4*3 {
 		s.rebuild()
@@ -132,9 +130,9 @@ func (s *records) insert(half uint32, at ref) {
 	s.used++
 }
 
-// pack packs an open record, and returns whether there was room.
+// pack packs an open record, and reports whether there was room.
 func (s *records) pack(r *record, hash uint64) bool {
-	if s.written > 2*s.packed+s.live/4+8 { // a rebuild costs as much as there are records
+	if s.written > 2*s.packed+s.live/4+8 { // amortizes the rebuild, whose cost is linear in the records
 		s.rebuild()
 	}
 	place, ok := s.write(r)
@@ -146,7 +144,7 @@ func (s *records) pack(r *record, hash uint64) bool {
 	return true
 }
 
-// unpack opens a record that is packed, of which r is the copy, and returns where it is.
+// unpack replaces a packed record with its decoded copy r, and returns the new ref.
 func (s *records) unpack(r *record, hash uint64) ref {
 	at := s.open.add(r)
 	s.move(r.key, hash, at)
@@ -162,7 +160,7 @@ func (s *records) remove(key paxos.Key, hash uint64) {
 	}
 }
 
-// move changes where a key's record is, and returns where it was.
+// move sets the ref of a key's record, and returns the previous one.
 func (s *records) move(key paxos.Key, hash uint64, to ref) (from ref) {
 	x := s.find(key, hash)
 	from = ref(*x)
@@ -170,8 +168,7 @@ func (s *records) move(key paxos.Key, hash uint64, to ref) (from ref) {
 	return from
 }
 
-// rebuild makes a new index, with room for as many records again. If most rows are of records
-// that are not packed any more, it drops those.
+// rebuild creates a new index that is at most half full. If most rows are obsolete, it also compacts the pages.
 func (s *records) rebuild() {
 	old, size := *s, 8
 	for size < 2*s.live {
@@ -195,8 +192,8 @@ func (s *records) rebuild() {
 	}
 }
 
-// refs yields where the records of a hash slot are, in any order. The search for a key of the slot
-// begins at every 16th position of the index, so it looks at what is found from there.
+// refs yields the refs of the records of a hash slot, in no particular order. The probe sequences of a slot's
+// keys start at every 16th position of the index, so only those sequences are scanned.
 func (s *records) refs(slot int) iter.Seq[ref] {
 	return func(yield func(ref) bool) {
 		if s == nil || s.live == 0 {
@@ -228,7 +225,7 @@ func (s *records) demoteVotes() {
 	}
 }
 
-// openRecords are the records of an acceptor that are not packed. Each has a number.
+// openRecords stores an acceptor's unpacked records by number.
 type openRecords struct {
 	records []*record
 	free    []ref
@@ -251,8 +248,7 @@ func (o *openRecords) remove(at ref) {
 	o.free = append(o.free, at)
 }
 
-// proposers numbers the proposers in the ballots of packed records. The first is the zero
-// NodeID, of no ballot.
+// proposers interns the proposer IDs of packed ballots as small numbers. Number 0 is the zero NodeID.
 type proposers struct {
 	all     []paxos.NodeID
 	numbers map[paxos.NodeID]uint64
@@ -279,9 +275,7 @@ func (p *proposers) number(id paxos.NodeID) uint64 {
 	return n
 }
 
-// This is where an acceptor keeps the records of its keys, and how it finds them.
-
-// location is the place of a key.
+// location is the result of looking up a key.
 type location struct {
 	key  paxos.Key
 	hash uint64
@@ -289,21 +283,21 @@ type location struct {
 	in   *records
 	// at is 0 if there is no record.
 	at ref
-	// record is nil if there is none, or if it was not read yet. If it is packed, this is a copy.
+	// record is nil if there is none, or if it has not been read yet. For a packed record it is a copy.
 	record *record
 }
 
-// slot holds the state for all keys of a hash slot.
+// slot is the state shared by all keys of a hash slot.
 type slot struct {
 	// floor is the promise of every key without a record.
 	floor paxos.Ballot
 	// collected is the highest ballot of a tombstone collected here.
 	collected paxos.Ballot
-	// early is the last Chosen that came before its Accept.
+	// early is the latest Chosen that arrived before its Accept.
 	early paxos.Chosen
 }
 
-// slot returns a slot, which may be empty.
+// slot returns the slot with the given index, and allocates it if necessary.
 func (a *Acceptor) slot(index int) *slot {
 	if a.slots[index] == nil {
 		a.slots[index] = new(slot)
@@ -311,7 +305,7 @@ func (a *Acceptor) slot(index int) *slot {
 	return a.slots[index]
 }
 
-// group returns the records of a slot and of others.
+// group returns the records of the group that a slot belongs to, and allocates them if necessary.
 func (a *Acceptor) group(slot int) *records {
 	g := &a.records[slot%groups]
 	if *g == nil {
@@ -320,7 +314,7 @@ func (a *Acceptor) group(slot int) *records {
 	return *g
 }
 
-// locate finds the place of a key.
+// locate looks up a key. The result is valid until the next lookup.
 func (a *Acceptor) locate(key paxos.Key) *location {
 	if a.last.key != key || key == "" {
 		h := paxos.Hash(key)
@@ -333,14 +327,13 @@ func (a *Acceptor) locate(key paxos.Key) *location {
 	return &a.last
 }
 
-// Promised is the promise for a key: lower ballots are refused.
+// Promised returns the promise for a key: lower ballots are rejected.
 func (a *Acceptor) Promised(key paxos.Key) paxos.Ballot {
 	kept, _ := a.ballots(key)
 	return paxos.MaxBallot(kept, a.promisedBelow)
 }
 
-// ballots returns what was promised for a key by its record or, if it has none, by the floor, and the
-// ballot of what is accepted.
+// ballots returns a key's promise, from its record or else its slot's floor, and the ballot of its vote.
 func (a *Acceptor) ballots(key paxos.Key) (promised, held paxos.Ballot) {
 	switch at := a.locate(key); {
 	case at.at == 0:
@@ -352,7 +345,7 @@ func (a *Acceptor) ballots(key paxos.Key) (promised, held paxos.Ballot) {
 	}
 }
 
-// read returns the record of key, for reading only, or nil.
+// read returns the record of key, or nil. The caller must not modify it.
 func (a *Acceptor) read(key paxos.Key) *record {
 	at := a.locate(key)
 	if at.record == nil && at.at != 0 {
@@ -361,8 +354,8 @@ func (a *Acceptor) read(key paxos.Key) *record {
 	return at.record
 }
 
-// modify returns the record of key, to be changed. If there is none, it makes one with the
-// floor as its promise.
+// modify returns the record of key for modification, unpacking it if necessary. If there is none, it creates
+// one with the floor as its promise.
 func (a *Acceptor) modify(key paxos.Key) *record {
 	r, at := a.read(key), &a.last
 	switch {
@@ -377,8 +370,8 @@ func (a *Acceptor) modify(key paxos.Key) *record {
 	return at.record
 }
 
-// pack packs the record of key if it holds an entry that can stay for ever. Until the next
-// record is made, the packed one can still be read.
+// pack packs the record of key if its entry is permanent and small. Pointers to the open record stay readable
+// until the next record is created.
 func (a *Acceptor) pack(key paxos.Key) {
 	at := a.locate(key)
 	if at.at&isOpen == 0 || !paxos.Packs(key, a.read(key).held.Entry) || !at.in.pack(at.record, at.hash) {
@@ -388,12 +381,12 @@ func (a *Acceptor) pack(key paxos.Key) {
 	a.last = location{}
 }
 
-// drop deletes the record of key, if there is one. The floor has to be raised before.
+// drop deletes the record of key, if there is one. The caller must raise the floor first.
 func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 	if a.read(key) == nil {
 		return
 	}
-	r := a.modify(key) // if it is packed, it is not any more
+	r := a.modify(key) // unpacks it
 	switch e := r.held.Entry; {
 	case e == nil:
 		a.promises--
@@ -409,8 +402,8 @@ func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 	a.changes.add(key, nil)
 }
 
-// shrink gives back the room that a flood of open records has left. It moves the last of them to
-// the places that are free.
+// shrink releases the capacity left by a burst of open records. It moves the highest-numbered records into the
+// free positions.
 func (a *Acceptor) shrink() {
 	all := a.open.records
 	left := len(all) - len(a.open.free)
@@ -433,7 +426,7 @@ func (a *Acceptor) shrink() {
 	a.open.records, a.open.free = slices.Clone(all[:left]), nil
 }
 
-// Holds returns the live entry with this rev if key holds it here, or nil.
+// Holds returns the acceptor's entry for key if it is live and has the given rev, and nil otherwise.
 func (a *Acceptor) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 	if r := a.read(key); r != nil && r.held.Entry.Live() && r.held.Entry.Rev == rev {
 		return r.held.Entry
@@ -441,14 +434,13 @@ func (a *Acceptor) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 	return nil
 }
 
-// HasLiveEntry says whether key holds an entry here that is not down as far as this acceptor can tell.
+// HasLiveEntry reports whether the acceptor stores a live entry for key whose ties all hold.
 func (a *Acceptor) HasLiveEntry(now int64, key paxos.Key) bool {
 	r := a.read(key)
 	return r != nil && r.held.Entry.Live() && a.ties.worst(now, r.held.Entry.Ties) == paxos.Holds
 }
 
-// Wipe deletes every record, floor and watch: a node that takes a seat starts with
-// nothing, whatever it held before.
+// Wipe deletes every record, floor and watched tie. A node that becomes a member must start empty.
 func (a *Acceptor) Wipe(out *paxos.Output) { a.change(paxos.Write{Kind: paxos.WriteWipe}, out) }
 
 func (a *Acceptor) wipe(out *paxos.Output) {
@@ -461,7 +453,7 @@ func (a *Acceptor) wipe(out *paxos.Output) {
 	*a = *next
 }
 
-// Len is the number of records.
+// Len returns the number of records.
 func (a *Acceptor) Len() int {
 	n := 0
 	for _, g := range a.records {
@@ -472,14 +464,12 @@ func (a *Acceptor) Len() int {
 	return n
 }
 
-// Held returns the number of records with an entry, of tombstones among them, and of watched
-// ties.
+// Held returns the numbers of records with an entry, of tombstones among them, and of watched ties.
 func (a *Acceptor) Held() (records, tombstones, ties int) {
 	return a.Len() - a.promises, len(a.tombstones.all), a.ties.watched.n
 }
 
-// Overhead returns the number of records that are promises only, and how many bytes of changes
-// are remembered.
+// Overhead returns the number of records that have only a promise, and the size of the change log in bytes.
 func (a *Acceptor) Overhead() (promises, changes int) {
 	if a.changes != nil {
 		changes = a.changes.bytes
@@ -487,11 +477,11 @@ func (a *Acceptor) Overhead() (promises, changes int) {
 	return a.promises, changes
 }
 
-// EachLive calls f for each live entry that this acceptor holds in a hash slot, with its ties.
+// EachLive calls f with the key and ties of each live entry in a hash slot.
 func (a *Acceptor) EachLive(slot int, f func(paxos.Key, []paxos.Tie)) {
 	g := a.records[slot%groups]
 	for at := range g.refs(slot) {
-		if at&isOpen == 0 { // it is alive and has no ties: its key is enough
+		if at&isOpen == 0 { // a packed entry is live and has no ties
 			f(g.key(at-1), nil)
 		} else if r := g.open.get(at); r.held.Entry.Live() {
 			f(r.key, r.held.Entry.Ties)
@@ -499,7 +489,7 @@ func (a *Acceptor) EachLive(slot int, f func(paxos.Key, []paxos.Tie)) {
 	}
 }
 
-// Entry is what key holds here, or nil.
+// Entry returns the entry accepted for key, or nil.
 func (a *Acceptor) Entry(key paxos.Key) *paxos.Entry {
 	if r := a.read(key); r != nil {
 		return r.held.Entry
@@ -507,7 +497,7 @@ func (a *Acceptor) Entry(key paxos.Key) *paxos.Entry {
 	return nil
 }
 
-// Recorded is the promise in the record of key; zero if it has none.
+// Recorded returns the promise in the record of key, or zero if the key has no record.
 func (a *Acceptor) Recorded(key paxos.Key) paxos.Ballot {
 	if r := a.read(key); r != nil {
 		return r.promised

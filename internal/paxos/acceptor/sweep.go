@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	// maxTiesPerSweep is about how many ties a Sweep checks.
+	// maxTiesPerSweep is the approximate maximum number of ties that one call of Sweep checks.
 	maxTiesPerSweep = 3_000
-	// maxMonitorsPerSweep is how many processes a Sweep has observed that were left to other members
-	// so far: see ties.leaves.
+	// maxMonitorsPerSweep is the maximum number of delegated processes that one call of Sweep starts to
+	// monitor: see ties.delegatesMonitor.
 	maxMonitorsPerSweep = 100
-	// maxSortedKeys is how many keys are erased in their order. Of more, nobody can tell.
+	// maxSortedKeys is the maximum number of keys of one tie that are erased in sorted order. Larger sets are
+	// not worth sorting.
 	maxSortedKeys = 1_000
 )
 
-// Sweep finds the entries that are down as far as this node knows, for Down. Call
-// it after a change of connections, and periodically to repair what was lost. It checks
-// only some of the ties and continues where the last one stopped, so that this node is
-// soon ready for other work. more says that some are left; if none are, the next Sweep
-// starts again from the beginning.
+// Sweep requests the erasure of entries with a tie that this node considers gone or suspect: see TakeErasures.
+// Call it after connections change, and periodically to recover from lost messages. To keep steps short, each
+// call checks a bounded number of ties, continuing where the previous call stopped. more reports that ties
+// remain; otherwise the next call starts a new pass.
 func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 	g := &a.ties
 	erasable, delegated := make(map[paxos.Tie]*watched), make(map[paxos.Tie]*watched)
@@ -39,7 +39,7 @@ func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 			case w.gone || g.mayBeErasable(now, d):
 				erasable[d] = w
 				continue
-			case d.Kind == paxos.TieTime: // perhaps it seemed to have passed, because a clock had jumped
+			case d.Kind == paxos.TieTime: // a clock jump may have removed it from the heap too early
 				g.watched.deadlines.Add(w)
 			case d.Kind == paxos.TieKey:
 				if w.round != g.keys.round && a.Holds(paxos.Key(d.Subject), d.Rev) == nil {
@@ -70,7 +70,7 @@ func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 	return false
 }
 
-// requestErasure asks for the erasure of all entries that are tied to something.
+// requestErasure queues an Erasure for the entries tied to d, unless one is in progress.
 func (a *Acceptor) requestErasure(d paxos.Tie, w *watched) {
 	if w.erasing {
 		return
@@ -79,32 +79,32 @@ func (a *Acceptor) requestErasure(d paxos.Tie, w *watched) {
 	a.pendingErasures = append(a.pendingErasures, Erasure{Tie: d, Gone: w.gone, Keys: w.sorted(), of: w})
 }
 
-// Erasure asks the node to erase all entries with a tie that is down. Each is looked up when
-// its turn comes. Call End when all have had theirs.
+// Erasure asks the node to erase all entries with a tie that is gone or suspect. The node looks up the keys one
+// at a time, and calls End after the last.
 type Erasure struct {
 	Tie paxos.Tie
-	// Gone says that the tie is gone for good, and not only suspected.
+	// Gone is set if the tie is gone rather than suspected.
 	Gone bool
 	Keys []paxos.Key
 	of   *watched
 }
 
-// TakeErasures returns what was found down since the last call, to be erased.
+// TakeErasures returns and clears the erasures requested since the last call.
 func (a *Acceptor) TakeErasures() []Erasure {
 	es := a.pendingErasures
 	a.pendingErasures = nil
 	return es
 }
 
-// Survived says whether entries have outlived a suspicion of the tie, as other members did not share it. So it is
-// worth to ask them before the next attempt.
+// Survived reports whether entries survived an earlier suspicion of the tie, because other members did not
+// share it. The next attempt should then query them before it starts a round.
 func (e *Erasure) Survived() bool { return e.of.survived }
 
-// RefreshKeys lists the keys once more, for a second look.
+// RefreshKeys reloads Keys for a second pass.
 func (e *Erasure) RefreshKeys() { e.Keys = e.of.sorted() }
 
-// End ends a look at the entries, and returns whether it was the last. There is a second one if some are left to
-// other nodes, or if the members may not have lost the connection at the same moment.
+// End ends a pass over the keys, and reports whether it was the last. A first pass is followed by a second if
+// left keys were delegated to other nodes, or if the other members may lose the connection slightly later.
 func (e *Erasure) End(second bool, left int) (last bool) {
 	w := e.of
 	if last = second || w.keys.empty() || left == 0 && (e.Gone || w.survived); last {
@@ -115,7 +115,7 @@ func (e *Erasure) End(second bool, left int) (last bool) {
 	return last
 }
 
-// sorted returns the keys, in their order unless there are very many.
+// sorted returns the keys of the tie, sorted if there are at most maxSortedKeys.
 func (w *watched) sorted() []paxos.Key {
 	keys := w.keys.all()
 	if len(keys) <= maxSortedKeys {
@@ -124,20 +124,20 @@ func (w *watched) sorted() []paxos.Key {
 	return keys
 }
 
-// StartMonitor has a process observed from now on that was left to another member so far.
+// StartMonitor starts to monitor a tied process whose monitoring was delegated to another member.
 func (a *Acceptor) StartMonitor(d paxos.Tie, out *paxos.Output) {
 	if w := a.ties.watched.get(d); w != nil && !w.monitored {
 		w.startMonitor(d, out)
 	}
 }
 
-// tombstones are the records that hold one, in any order. A record knows its place among them, because
-// each erasure comes and goes here on every member.
+// tombstones is the set of records whose entry is a tombstone. Each record stores its index, so adding and
+// removing take constant time: every erasure does both on every member.
 type tombstones struct{ all []tombstone }
 
 type tombstone struct {
 	of *record
-	// since is the sweep after which the record began to hold it.
+	// since is the sweep count at which the record accepted the tombstone.
 	since uint32
 }
 
@@ -159,13 +159,13 @@ func (s *tombstones) remove(r *record) {
 	}
 }
 
-// Tombstones lists up to most keys that have held a tombstone for more than a sweep. Most of the
-// others are collected soon by the node that erased them.
+// Tombstones returns up to limit keys whose tombstone is older than one sweep. Most newer ones are about to be
+// collected by the node that erased them.
 func (a *Acceptor) Tombstones(limit int) []paxos.Key {
 	var keys []paxos.Key
 	all := a.tombstones.all
 	for i := range min(len(all), 4*limit) {
-		t := all[(int(a.sweeps)*limit+i)%len(all)] // each sweep begins elsewhere: some may have to stay
+		t := all[(int(a.sweeps)*limit+i)%len(all)] // rotate the start, because some may not be collectable
 		if a.sweeps-t.since > 1 {
 			keys = append(keys, t.of.key)
 		}
@@ -177,11 +177,11 @@ func (a *Acceptor) Tombstones(limit int) []paxos.Key {
 	return keys
 }
 
-// HoldsTombstone says whether this member holds a tombstone for a key.
+// HoldsTombstone reports whether the acceptor's entry for key is a tombstone.
 func (a *Acceptor) HoldsTombstone(key paxos.Key) bool {
 	r := a.read(key)
 	return r != nil && r.tombstone != 0
 }
 
-// NextSweep begins another sweep of the tombstones: see Tombstones.
+// NextSweep advances the sweep count by which Tombstones measures age.
 func (a *Acceptor) NextSweep() { a.sweeps++ }

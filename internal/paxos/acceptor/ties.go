@@ -8,33 +8,29 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// ties is what an acceptor knows about the ties of the live entries that it holds. Nodes
-// are known by their creation. If a node is not connected with the creation that a tie
-// names, the tie is suspected. A connection with another creation does not prove that the
-// tie is gone: creations have no order, and if this node has not noticed a restart, the
-// tie may belong to the later life. Only for its own name does this node know that no
-// other life runs.
+// ties tracks the state of the ties of an acceptor's live entries. A tie names its node's creation, and is
+// suspected unless the node is connected with that creation. A connection with another creation does not prove
+// that the tie is gone: creations are unordered, so if this node has not noticed a restart, the tie may belong
+// to the newer incarnation. Only for its own name does a node know that no other incarnation is running.
 type ties struct {
 	// self is the name of this node.
 	self    string
 	watched watchedTies
-	// swept is how many parts the current sweep has checked.
+	// swept is the number of parts that the current sweep has checked.
 	swept int
 	// voters are the names of the connected members that vote.
 	voters []string
-	// byKey finds the watched ties to a key.
+	// byKey indexes the watched ties to keys by their target key.
 	byKey containers.Map[paxos.Key, []paxos.Tie]
 	keys  keyTies
 	// nodes holds the creation of each connected node, and of this one.
 	nodes map[string]uint32
-	// ahead is how far this node's clock is ahead of those of a quorum, in milliseconds, as
-	// far as that is known. It decides when to look at deadlines, and never what to say of
-	// them.
+	// ahead is the estimated lead of this node's clock over the clocks of a quorum, in milliseconds. It
+	// determines when deadlines are checked, and never the state reported for them.
 	ahead int64
-	// everConnected are the nodes that have been connected since this life began. It is nil once
-	// the life is old enough to have met them all. A connection that never existed was
-	// not lost; without this, members that restart together would erase everything that
-	// is tied to the nodes whose connections come up last.
+	// everConnected has the nodes that have been connected since this incarnation started; it is nil outside
+	// the startup grace period. Other nodes are not suspected yet. Otherwise members that restart together
+	// would erase the keys tied to whichever node reconnects last.
 	everConnected map[string]struct{}
 	// heard has the nodes from which data has arrived since a handover began; nil if there is no handover.
 	heard map[string]struct{}
@@ -46,7 +42,7 @@ func newTies(self string) ties {
 	return ties{self: self, nodes: make(map[string]uint32)}
 }
 
-// state is the state of a tie at now (milliseconds since 1970 UTC).
+// state returns the state of a tie at now (milliseconds since 1970 UTC).
 func (g *ties) state(now int64, d paxos.Tie) paxos.TieState {
 	if g.watched.gone > 0 {
 		if w := g.watched.get(d); w != nil && w.gone {
@@ -56,7 +52,7 @@ func (g *ties) state(now int64, d paxos.Tie) paxos.TieState {
 	return g.evaluate(now, d)
 }
 
-// evaluate is the state of a tie whose end was not reported.
+// evaluate derives the state of a tie that is not marked as gone from the clock and the connections.
 func (g *ties) evaluate(now int64, d paxos.Tie) paxos.TieState {
 	switch d.Kind {
 	case paxos.TieTime:
@@ -78,8 +74,8 @@ func (g *ties) evaluate(now int64, d paxos.Tie) paxos.TieState {
 	return paxos.Holds
 }
 
-// mayBeErasable says whether it is worth trying to erase what has this tie, if its end was not
-// reported.
+// mayBeErasable reports whether an erasure is worth trying for a tie that is not marked as gone. It evaluates
+// deadlines on the estimated clock of a quorum.
 func (g *ties) mayBeErasable(now int64, d paxos.Tie) bool {
 	if d.Kind == paxos.TieTime {
 		now -= g.ahead
@@ -87,13 +83,13 @@ func (g *ties) mayBeErasable(now int64, d paxos.Tie) bool {
 	return g.evaluate(now, d) != paxos.Holds
 }
 
-// inStartupGrace says whether a node has not been met yet.
+// inStartupGrace reports whether the startup grace period is running and the named node has not connected yet.
 func (g *ties) inStartupGrace(name string) bool {
 	_, connected := g.everConnected[name]
 	return g.everConnected != nil && !connected
 }
 
-// worst is the worst state of several ties.
+// worst returns the worst state among ds: gone, then suspect, then holds.
 func (g *ties) worst(now int64, ds []paxos.Tie) paxos.TieState {
 	s := paxos.Holds
 	for _, d := range ds {
@@ -102,10 +98,10 @@ func (g *ties) worst(now int64, ds []paxos.Tie) paxos.TieState {
 	return s
 }
 
-// delegatesMonitor says whether this node leaves it to another member to observe a process there: the
-// member that put the entry has it itself, and erases it when the process ends. Usually that is
-// long before this node would have asked about the process. Sweeps see to those that stay. While
-// the other member merges, it misses entries, so nothing is left to it.
+// delegatesMonitor reports whether this node leaves the monitoring of a tied process to the member on which it
+// runs. That member put the entry, stores it, and erases it when the process exits, usually long before a
+// remote monitor would be set up. Sweeps start monitors for entries that last longer. A merging member misses
+// entries, so nothing is delegated to it.
 func (g *ties) delegatesMonitor(e *paxos.Entry, d paxos.Tie) bool {
 	return d.Kind == paxos.TiePID && d.Node == e.Rev.Proposer.Name && d.Node != g.self && slices.Contains(g.voters, d.Node)
 }
@@ -128,7 +124,7 @@ func (g *ties) watch(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	}
 }
 
-// unwatch ends what watch began for old, except for the ties that next has, too; next may be nil.
+// unwatch stops watching the ties of old for key, except those that next also has. next may be nil.
 func (g *ties) unwatch(key paxos.Key, old, next *paxos.Entry, out *paxos.Output) {
 	for _, d := range old.Ties {
 		w := g.watched.get(d)
@@ -158,23 +154,20 @@ func (g *ties) forget(d paxos.Tie) {
 	}
 }
 
-// TieState is the state of a tie at now (milliseconds since 1970 UTC).
+// TieState returns the state of a tie at now (milliseconds since 1970 UTC).
 func (a *Acceptor) TieState(now int64, d paxos.Tie) paxos.TieState { return a.ties.state(now, d) }
 
-// Lost says whether one of several ties is gone, or its node is not connected. Deadlines do not
-// count, because the clocks of the members may be apart.
+// Lost reports whether any of the ties is gone, or suspected because its node is disconnected. Deadlines do not
+// count, because the members' clocks may differ.
 func (a *Acceptor) Lost(now int64, ds []paxos.Tie) bool {
 	return slices.ContainsFunc(ds, func(d paxos.Tie) bool { return d.Kind != paxos.TieTime && a.ties.state(now, d) != paxos.Holds })
 }
 
-// SetAhead tells how far this node's clock is ahead of those of a quorum, in milliseconds, as far as that is
-// known.
+// SetAhead sets the estimated lead of this node's clock over the clocks of a quorum, in milliseconds.
 func (a *Acceptor) SetAhead(ms int64) { a.ties.ahead = ms }
 
-// This is what an acceptor is told about the ties of its entries.
-
-// Learn records that e was chosen for key. Earlier revs of key are erased or replaced, so
-// keys that are tied to them are erased. Entries that were only accepted do not count.
+// Learn records that e was chosen for key. That erases or replaces all earlier revs of key, so ties to them are
+// marked as gone. An entry that is only accepted must not be passed.
 func (a *Acceptor) Learn(key paxos.Key, e *paxos.Entry) {
 	for _, g := range slices.Clone(a.ties.byKey.Items[key]) {
 		if g.Rev.Less(e.Rev) {
@@ -183,8 +176,8 @@ func (a *Acceptor) Learn(key paxos.Key, e *paxos.Entry) {
 	}
 }
 
-// MarkGone records that a tie ended for good: what has it is down. This
-// is never undone while the tie is watched.
+// MarkGone marks a watched tie as gone and requests the erasure of its entries. The mark stays for as long as
+// the tie is watched.
 func (a *Acceptor) MarkGone(g paxos.Tie) {
 	if w := a.ties.watched.get(g); w != nil && !w.gone {
 		a.ties.watched.markGone(w)
@@ -201,11 +194,11 @@ func (a *Acceptor) NodeUp(name string, creation uint32) {
 	}
 }
 
-// NodeDown records that the connection to a node is lost. What runs there is suspected
-// from now on, but not gone.
+// NodeDown records that the connection to a node is lost. Ties to the node and its processes become suspect,
+// not gone.
 func (a *Acceptor) NodeDown(name string) { delete(a.ties.nodes, name) }
 
-// Ties yields what entries here are tied to, in any order.
+// Ties yields the ties of the acceptor's entries, in no particular order.
 func (a *Acceptor) Ties() iter.Seq[paxos.Tie] {
 	return func(yield func(paxos.Tie) bool) {
 		for g := range a.ties.watched.all() {
@@ -216,8 +209,8 @@ func (a *Acceptor) Ties() iter.Seq[paxos.Tie] {
 	}
 }
 
-// Watched lists the processes, in order, that this acceptor wants observed. A monitor that was
-// restarted has to observe them again.
+// Watched returns the sorted ties to processes that must be monitored, so that a restarted monitor can set them
+// up again.
 func (a *Acceptor) Watched() []paxos.Tie {
 	gs := make([]paxos.Tie, 0, a.ties.watched.n)
 	for g, w := range a.ties.watched.all() {
@@ -229,22 +222,22 @@ func (a *Acceptor) Watched() []paxos.Tie {
 	return gs
 }
 
-// Creation is the creation of a connected node, or 0 if it is not connected.
+// Creation returns the creation of a connected node, or 0 if it is not connected.
 func (a *Acceptor) Creation(name string) uint32 { return a.ties.nodes[name] }
 
-// BeginStartupGrace makes the acceptor wait, until HasMet, for the nodes that keys are tied to, before it suspects those
-// that it has not met.
+// BeginStartupGrace starts the startup grace period: until EndStartupGrace, the acceptor does not suspect a
+// node that has never been connected.
 func (a *Acceptor) BeginStartupGrace() {
 	if g := &a.ties; g.everConnected == nil {
 		g.everConnected = map[string]struct{}{g.self: {}}
 	}
 }
 
-// EndStartupGrace ends what Meet began: every node that is not connected is suspected from now on.
+// EndStartupGrace ends the startup grace period: every disconnected node is suspected from now on.
 func (a *Acceptor) EndStartupGrace() { a.ties.everConnected = nil }
 
-// PeerDown records that the connection to a node is lost, forgets the questions that it has asked, and begins
-// a new Sweep, which finds what is suspected because of that.
+// PeerDown records that the connection to a node is lost, drops the node's long polls, and restarts the sweep
+// to find the ties that are now suspect.
 func (a *Acceptor) PeerDown(now int64, name string, out *paxos.Output) {
 	a.changes.polls.removeNode(name)
 	a.NodeDown(name)
@@ -252,5 +245,5 @@ func (a *Acceptor) PeerDown(now int64, name string, out *paxos.Output) {
 	a.Sweep(now, out)
 }
 
-// SetVoters tells the acceptor the names of the connected members that vote. It keeps the slice.
+// SetVoters sets the names of the connected members that vote. It retains the slice.
 func (a *Acceptor) SetVoters(voters []string) { a.ties.voters = voters }

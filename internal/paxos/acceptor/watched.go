@@ -7,21 +7,20 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// watched is a tie of one or more entries.
+// watched is the local state of one tie, shared by all entries that have it.
 type watched struct {
 	gone bool
-	// monitored says that the node was asked to observe it; met says that a sweep has seen
-	// it before that.
+	// monitored is set once a monitor was requested for the process. swept is set once a sweep has seen the
+	// tie; the next sweep then ends a delegation.
 	monitored, swept bool
-	// erasing says that the keys were put out to be erased, and not all have had their turn.
+	// erasing is set while an Erasure for the tie is in progress.
 	erasing bool
-	// survived says that entries have outlived a suspicion, as other members did not share it. So it is
-	// worth to ask them before the next attempt.
+	// survived is the value of Erasure.Survived.
 	survived bool
-	// round is that of a tie to a key: see keyTies.
+	// round is the pass in which a tie to a key was last queued: see keyTies.
 	round bool
 	keys  keySet
-	// deadline is that of a TieTime, and place its place among the deadlines.
+	// deadline is the deadline of a TieTime, and place its index in the deadline heap.
 	deadline int64
 	place    int
 }
@@ -31,22 +30,21 @@ func (w *watched) startMonitor(d paxos.Tie, out *paxos.Output) {
 	out.Watches = append(out.Watches, paxos.MonitorChange{Tie: d})
 }
 
-// tieParts is the number of parts in which the watched ties are kept. With a million
-// ties, a part has some 4,000.
+// tieParts is the number of partitions of the watched ties. With a million ties, each has about 4,000.
 const tieParts = 256
 
-// watchedTies are kept in parts, by a hash, so that checking all of them takes several
-// steps: there may be a million.
+// watchedTies is the set of watched ties. It is partitioned by hash, so that a sweep of a million ties can be
+// spread over several steps.
 type watchedTies struct {
 	parts [tieParts]containers.Map[paxos.Tie, *watched]
 	n     int
-	// gone is how many of them are gone: as a rule none, and then nobody has to look for them.
+	// gone counts the ties marked as gone. It is usually 0, which saves a lookup in ties.state.
 	gone int
-	// deadlines are those that have not passed as far as this node knows.
+	// deadlines is a min-heap of the deadlines that this node has not seen pass.
 	deadlines containers.IndexedHeap[*watched]
 }
 
-// tiePart is the part of a tie.
+// tiePart returns the partition of a tie.
 func tiePart(g paxos.Tie) int {
 	return int(paxos.Mix(uint64(g.Deadline)+paxos.Hash(paxos.Key(g.Subject))) % tieParts)
 }
@@ -65,7 +63,7 @@ func (s *watchedTies) add(g paxos.Tie) *watched {
 	return w
 }
 
-// markGone records that a watched tie is gone.
+// markGone marks a watched tie as gone.
 func (s *watchedTies) markGone(w *watched) {
 	if !w.gone {
 		w.gone = true
@@ -105,6 +103,7 @@ type keySet struct {
 	many containers.Map[paxos.Key, struct{}]
 }
 
+// fewKeys is the maximum number of keys that a keySet keeps in a slice.
 const fewKeys = 8
 
 func (s *keySet) add(key paxos.Key) {

@@ -26,7 +26,7 @@ func TestRetriedPutReacceptsOlderEntryBeforeReturningIt(t *testing.T) {
 	require.Nil(t, d.propose, "no later round can find ours below %s", above)
 }
 
-// All members are away when a turn is asked for again: the rounds continue without turns.
+// If no member is reachable when a turn request is repeated, the rounds continue without turns.
 func TestRoundsContinueWithoutCoordinator(t *testing.T) {
 	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 1}, new(paxos.Counter))
 	p.SetUp([]paxos.NodeID{{Name: "b", Incarnation: 1}})
@@ -43,7 +43,7 @@ func TestRoundsContinueWithoutCoordinator(t *testing.T) {
 	require.Equal(t, paxos.TimerBackoff, out.Timers[0].Kind)
 }
 
-// A tombstone is collected even if the key's primary does not hold it.
+// A tombstone is collected even if the key's coordinator does not store it.
 func TestCollectsTombstoneUnknownToCoordinator(t *testing.T) {
 	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 1}, new(paxos.Counter))
 	p.SetUp([]paxos.NodeID{{Name: "b", Incarnation: 1}})
@@ -80,8 +80,8 @@ func TestCollectFinishesAHalfDonePutOverATombstone(t *testing.T) {
 	}
 }
 
-// A member that is cut off learns of a new epoch. Its erasures end, one behind the other, and
-// none of them begins again: it would hold up its key for ever.
+// A partitioned member learns of a new epoch. Its queued erasures all end, and none restarts, which would block
+// its key permanently.
 func TestErasuresEndTogetherInANewEpoch(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
 	var out paxos.Output
@@ -128,7 +128,7 @@ func TestQueuedPutStartsOnceInNextCluster(t *testing.T) {
 	}
 }
 
-// Collects that get no answers, as a member is silent, do not hold up an erasure.
+// Collects that wait for an unresponsive member do not delay an erasure.
 func TestCollectsDoNotHoldUpErasures(t *testing.T) {
 	ns, _, p := proposerOfThree()
 	var out paxos.Output
@@ -146,8 +146,8 @@ func TestCollectsDoNotHoldUpErasures(t *testing.T) {
 	require.Len(t, out.Messages, 3)
 }
 
-// An answer to a question of an earlier life does not count, even if this life has used
-// the same number.
+// A reply to an earlier incarnation's request does not count, even if this incarnation has used the same round
+// number.
 func TestRepliesToEarlierIncarnationAreDropped(t *testing.T) {
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 3,
 		Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "a", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "b", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "c", Incarnation: 1}, Since: 1}}}
@@ -170,8 +170,8 @@ func TestRepliesToEarlierIncarnationAreDropped(t *testing.T) {
 	require.Len(t, out.Results, 1)
 }
 
-// An entry that somebody began to put in place of the released one proves nothing until it is chosen:
-// the released one could be found again.
+// An incomplete put over the released entry proves nothing until it is chosen: a later round could find the
+// released entry again.
 func TestReleaseCompletesUnfinishedPutFirst(t *testing.T) {
 	a, b := paxos.NodeID{Name: "a", Incarnation: 1}, paxos.NodeID{Name: "b", Incarnation: 1}
 	next := &paxos.Entry{Rev: paxos.Ballot{Counter: 2, Proposer: b}, Prev: paxos.Ballot{Counter: 1, Proposer: a}, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "b", Creation: 1}}}
@@ -184,8 +184,7 @@ func TestReleaseCompletesUnfinishedPutFirst(t *testing.T) {
 	}
 }
 
-// A question that needs a quorum does not wait for a member that is far away, however often it is
-// sent.
+// A request that needs a quorum does not wait for a distant member, however often it is resent.
 func TestResendDelayIgnoresDistantMember(t *testing.T) {
 	ns, _, p := proposerOfThree()
 	p.Join(silent{}, paxos.DefaultTiming)
@@ -230,7 +229,7 @@ func TestParkedOperationReleasesItsTurn(t *testing.T) {
 	require.Equal(t, paxos.TurnDone{Key: key, Op: 1}, out.Messages[0].Body)
 }
 
-// While requests overlap, as they do on a busy node, those that are over leave nothing in its queues.
+// Completed requests are removed from the queues even if requests always overlap, as on a busy node.
 func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
 	p.Join(silent{}, paxos.DefaultTiming)
@@ -250,7 +249,7 @@ func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
 	require.LessOrEqual(t, p.firstChecks.Cap(), 4*containers.MinCapacity)
 }
 
-// Many puts of one key end at the same moment. That leaves neither them nor room for as many.
+// When many puts on one key finish together, neither the operations nor their capacity are retained.
 func TestPutsThatEndTogetherLeaveNothingBehind(t *testing.T) {
 	_, cfg, p := proposerOfThree()
 	var out paxos.Output
@@ -275,7 +274,7 @@ func TestOneOperationRunsRoundsOnAKey(t *testing.T) {
 	require.Len(t, out.Messages, len(ns), "two run rounds")
 }
 
-// Members that suspect a tie one after the other are no quorum: its owner may have relied on each of them meanwhile.
+// Suspicions raised at different times are not a quorum: the holder may have relied on each member in between.
 func TestSuspicionsOutsideWindowDoNotCount(t *testing.T) {
 	for late, erased := range map[int64]bool{100: true, paxos.MaxSuspicion + 1: false} {
 		ns, cfg, p := proposerOfThree()

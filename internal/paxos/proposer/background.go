@@ -5,31 +5,29 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// maxCollecting bounds how many tombstones that a sweep found are collected at once. Without it,
-// ten thousand would mean ten thousand questions at once, three times over. Their answers would
-// come after the operations had given up, and the next attempt would do no better.
+// maxCollecting is the maximum number of concurrent collect operations started by sweeps. Without a limit, ten
+// thousand tombstones would send ten thousand requests to each member at once. The replies would arrive after
+// the operations had timed out, and so would those of every retry.
 const maxCollecting = 256
 
-// backgroundOps are operations without a caller: they erase entries that are down and
-// collect tombstones, and read keys that others are tied to. Somebody may wait for an erasure, and
-// nobody for a collect, which needs all members. So they do not share their places.
+// backgroundOps tracks the operations that have no caller: erasures, tombstone collection, and reads of keys
+// that other keys are tied to. Each kind has its own concurrency limit, so that collects, which need every
+// member, cannot delay an erasure that a client waits for.
 type backgroundOps struct {
 	erasing, collecting, reading backgroundQueue
-	// next is the last id that was given out. These ids have the top bit set, unlike
-	// those of callers.
+	// next is the last ID assigned. Background IDs have the top bit set; callers' IDs do not.
 	next paxos.OpID
 }
 
-// backgroundQueue are such operations of one kind.
+// backgroundQueue deduplicates and counts the background operations of one kind.
 type backgroundQueue struct {
-	// known are those that run, those that wait for others to end, and those that wait
-	// for a timer.
+	// known contains the operations that are running, queued, or waiting for a timer.
 	known   containers.Map[backgroundKey, struct{}]
 	waiting containers.Queue[paxos.Request]
 	running int
 }
 
-// backgroundKey identifies one.
+// backgroundKey identifies a background operation within its kind.
 type backgroundKey struct {
 	key paxos.Key
 	rev paxos.Rev
@@ -45,13 +43,14 @@ func (w *backgroundOps) of(k paxos.Kind) *backgroundQueue {
 	return &w.erasing
 }
 
+// backgroundOp is the lowest ID of a background operation.
 const backgroundOp paxos.OpID = 1 << 63
 
 // isRepeatable reports whether o may end without a result because a sweep starts it again. No
 // sweep repeats a Settle.
 func (o *op) isRepeatable() bool { return o.id >= backgroundOp && o.req.Kind != paxos.Settle }
 
-// add adds an operation and returns whether it is new.
+// add registers the operation r and reports whether it is new.
 func (c *backgroundQueue) add(r paxos.Request) bool {
 	if _, known := c.known.Items[backgroundKey{r.Key, r.Rev}]; known {
 		return false
@@ -62,10 +61,9 @@ func (c *backgroundQueue) add(r paxos.Request) bool {
 
 func (c *backgroundQueue) remove(r paxos.Request) { c.known.Delete(backgroundKey{r.Key, r.Rev}) }
 
-// collectLater begins to collect a tombstone after a pause, because this node still holds it at
-// a sweep. Nodes other than the key's primary begin after a longer pause (Attempt is 2): the
-// primary may not know of the tombstone, or it may have collected it and this node did not hear
-// of that.
+// collectLater arms a timer to collect a tombstone that a sweep found on this node. Nodes other than the key's
+// coordinator use a longer delay (Attempt 2). They are the fallback for a coordinator that lacks the tombstone,
+// or whose Collect message was lost.
 func (p *Proposer) collectLater(key paxos.Key, out *paxos.Output) {
 	attempt := 1
 	if !p.IsCoordinator(key) {
@@ -76,23 +74,22 @@ func (p *Proposer) collectLater(key paxos.Key, out *paxos.Output) {
 	}
 }
 
-// allConnected says whether all members are connected. While one is away nothing can be
-// collected, so nothing is begun: the sweeps find the tombstones when it is back.
+// allConnected reports whether all members are connected. Collection needs every member, so none is started
+// otherwise; sweeps find the tombstones again after the member reconnects.
 func (p *Proposer) allConnected() bool { return len(p.up) >= len(p.members) }
 
-// CancelCollect is called instead of Fire for a TimerCollect if this node's acceptor does not hold the
-// tombstone any more, because another node has done the work.
+// CancelCollect replaces Fire for a TimerCollect whose tombstone another node has already collected.
 func (p *Proposer) CancelCollect(t paxos.Timer) {
 	p.background.collecting.remove(paxos.Request{Key: t.Key})
 }
 
-// collectNow begins to collect a tombstone, now or when others have ended.
+// collectNow queues the collection of a tombstone, and starts it if maxCollecting allows.
 func (p *Proposer) collectNow(key paxos.Key, out *paxos.Output) {
 	p.background.collecting.waiting.Push(paxos.Request{Kind: paxos.CollectTombstone, Key: key})
 	p.collectMore(out)
 }
 
-// collectMore starts as many operations as may run.
+// collectMore starts queued collect operations, up to maxCollecting.
 func (p *Proposer) collectMore(out *paxos.Output) {
 	for c := &p.background.collecting; c.running < maxCollecting && !c.waiting.Empty(); {
 		r := c.waiting.Pop()
@@ -104,7 +101,8 @@ func (p *Proposer) collectMore(out *paxos.Output) {
 	}
 }
 
-// Erase erases an entry that this node found down, unless it is at it already.
+// Erase starts a background erasure of an entry that this node considers erasable, unless one is already
+// running.
 func (p *Proposer) Erase(r paxos.Request, out *paxos.Output) {
 	if p.background.erasing.add(r) {
 		p.runBackground(r, out)
@@ -117,7 +115,7 @@ func (p *Proposer) runBackground(r paxos.Request, out *paxos.Output) {
 	p.Start(p.background.next, r, out)
 }
 
-// endBackground records that one has ended.
+// endBackground unregisters a finished background operation and starts queued ones.
 func (p *Proposer) endBackground(o *op, out *paxos.Output) {
 	if o.req.Kind == paxos.Settle {
 		p.settlements.running--
@@ -130,31 +128,31 @@ func (p *Proposer) endBackground(o *op, out *paxos.Output) {
 	p.collectMore(out)
 }
 
-// ReadTie reads a key to see whether it still holds what others are tied to.
+// ReadTie starts a background read of the key that d refers to, to check whether the entry of d still exists.
 func (p *Proposer) ReadTie(d paxos.Tie, out *paxos.Output) {
 	if r := (paxos.Request{Kind: paxos.Get, Key: paxos.Key(d.Subject), Rev: d.Rev}); p.background.reading.add(r) {
 		p.runBackground(r, out)
 	}
 }
 
-// onTieRead takes the result of such a read. If it found a later entry, the node learns that like any
-// other.
+// onTieRead marks a tie to a key as gone if ReadTie did not find the key. If the read found a later entry, the
+// node learns that entry in the usual way, which has the same effect.
 func (p *Proposer) onTieRead(r *paxos.Request, found paxos.ResultKind) {
 	if r.Kind == paxos.Get && found == paxos.NotFound {
 		p.local.Gone(paxos.Tie{Kind: paxos.TieKey, Subject: string(r.Key), Rev: r.Rev})
 	}
 }
 
-// maxTieReads is how many keys that others are tied to are read at once.
+// maxTieReads is the maximum number of concurrent ReadTie operations.
 const maxTieReads = 64
 
-// MayReadTie says whether another ReadTie may begin now.
+// MayReadTie reports whether another ReadTie may start now.
 func (p *Proposer) MayReadTie() bool {
 	return p.background.reading.running < maxTieReads && !p.lacksQuorum()
 }
 
-// CollectHeld collects tombstones that this node still holds, up to most at a time: held lists them. While
-// many are under way, it leaves those of other primaries to them.
+// CollectHeld schedules the collection of the local tombstones that held lists, with at most limit pending.
+// Above a quarter of the limit, it only schedules keys that this node coordinates.
 func (p *Proposer) CollectHeld(limit int, held func(limit int) []paxos.Key, out *paxos.Output) {
 	known := func() int { return len(p.background.collecting.known.Items) }
 	if known() >= limit || !p.allConnected() {
@@ -167,5 +165,5 @@ func (p *Proposer) CollectHeld(limit int, held func(limit int) []paxos.Key, out 
 	}
 }
 
-// MayErase says whether another erasure may begin while most run.
+// MayErase reports whether another erasure may start: fewer than limit are running, and a quorum is reachable.
 func (p *Proposer) MayErase(limit int) bool { return p.Erasing() < limit && !p.lacksQuorum() }

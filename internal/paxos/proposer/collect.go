@@ -7,37 +7,38 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// collectQueue are tombstones that this node got chosen. If all members vote for one at its ballot, in
-// one epoch, then each has held it there, and it can be collected. So no member is asked what it
-// holds, as for those that a sweep finds. Whoever missed it gets it once more.
+// collectQueue tracks the tombstones that this node got chosen, until they are collected. If all members vote
+// for a tombstone at one ballot in one epoch, it can be collected without the query that a tombstone found by a
+// sweep needs. Members whose vote is missing get the Accept once more.
 type collectQueue struct {
-	// open are those with votes missing, by the counters of their ballots.
+	// open indexes the tombstones with missing votes by ballot counter.
 	open  containers.Map[uint64, *pendingCollect]
 	order containers.Queue[*pendingCollect]
 }
 
+// pendingCollect is a chosen tombstone that awaits collection.
 type pendingCollect struct {
 	key    paxos.Key
 	ballot paxos.Ballot
 	entry  *paxos.Entry
-	// missing are the members that have not voted for it, as far as this node knows.
+	// missing lists the members whose vote has not arrived.
 	missing []paxos.NodeID
-	// due is when it is collected.
+	// due is the monotonic time at which the delay Delays.Collect started.
 	due    int64
 	resent bool
 }
 
-// maxCollectsPerStep is how many tombstones a step collects.
+// maxCollectsPerStep is the maximum number of tombstones that one call of CollectDue handles.
 const maxCollectsPerStep = 512
 
-// scheduleCollect follows a tombstone that was just chosen.
+// scheduleCollect queues the tombstone that o just got chosen for collection.
 func (p *Proposer) scheduleCollect(o *op) {
 	if p.localMember.IsZero() || !p.allConnected() {
 		return
 	}
 	b := &pendingCollect{key: o.req.Key, ballot: o.ballot, entry: o.plan.propose, due: p.monotonic}
 	b.missing = slices.Clone(p.members)
-	if o.voted { // a fast round that two have promised, and voted in
+	if o.voted { // a fast round: both promisers have voted
 		o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) { b.vote(n) })
 	} else {
 		o.accepts.Each(func(n paxos.NodeID, _ *struct{}) { b.vote(n) })
@@ -54,7 +55,7 @@ func (b *pendingCollect) vote(n paxos.NodeID) {
 	}
 }
 
-// onLateVote counts a vote that came after the round.
+// onLateVote counts a vote for a tombstone that arrived after its round finished.
 func (p *Proposer) onLateVote(b *pendingCollect, env *paxos.Envelope, m paxos.Accepted) {
 	if b.ballot != m.Ballot || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
 		return
@@ -64,19 +65,19 @@ func (p *Proposer) onLateVote(b *pendingCollect, env *paxos.Envelope, m paxos.Ac
 	}
 }
 
-// reset drops all, because votes of two epochs do not count together.
+// reset drops all pending tombstones, because votes from different epochs must not be combined.
 func (x *collectQueue) reset() { *x = collectQueue{} }
 
-// CollectDue collects the tombstones that this node got chosen and that are due. promised is what this node's own
-// member has promised for a key; zero if it has no record of it.
+// CollectDue collects the tombstones that this node got chosen and whose delay has expired. promised returns
+// the local acceptor's promise for a key, or zero if it has no record.
 func (p *Proposer) CollectDue(promised func(paxos.Key) paxos.Ballot, out *paxos.Output) {
 	for left := maxCollectsPerStep; left > 0 && p.NextCollect() <= p.monotonic; left-- {
 		b := p.collects.order.Pop()
 		_, runs := p.queues.Items[b.key]
 		switch {
 		case runs || promised(b.key) != b.ballot || slices.Contains(b.missing, p.localMember):
-			// Another round has begun, perhaps one of this node that its own member, which has a
-			// disk, has not heard of yet. While that merges, it cannot tell.
+			// Another round has started, possibly a local one that a persistent local acceptor has not
+			// processed yet. While the local member merges, that cannot be ruled out.
 			p.collects.open.Delete(b.ballot.Counter)
 		case len(b.missing) == 0:
 			p.send(paxos.Collect{Key: b.key, Ballot: b.ballot}, out, p.members...)
@@ -90,7 +91,8 @@ func (p *Proposer) CollectDue(promised func(paxos.Key) paxos.Ballot, out *paxos.
 	}
 }
 
-// NextCollect is when CollectBuried has something to do, by the steady time; the highest number if there is nothing.
+// NextCollect returns the monotonic time at which CollectDue has work to do, or the maximum int64 if it has
+// none.
 func (p *Proposer) NextCollect() int64 {
 	if p.collects.order.Empty() {
 		return 1<<63 - 1

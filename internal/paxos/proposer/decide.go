@@ -8,34 +8,28 @@ import (
 
 // decision is what a proposer does with the promises of a quorum.
 type decision struct {
-	// propose is the entry that has to be accepted first; nil if the answer can be given
-	// at once.
+	// propose is the entry to get accepted in phase 2; nil if the result can be returned without phase 2.
 	propose *paxos.Entry
-	// result is the answer, once propose (if any) is known to be chosen.
+	// result is the operation's result, valid once propose (if any) is known to be chosen.
 	result paxos.Result
 }
 
-// view is what the promises of a quorum say about a key. All are of one ballot and one
-// epoch.
+// view summarizes the promises of a quorum for one key, all of one ballot and one epoch.
 type view struct {
-	// cur is the accepted entry with the highest ballot; its Entry is nil if the quorum
-	// holds nothing.
+	// cur is the vote with the highest ballot; its Entry is nil if no promiser has voted.
 	cur paxos.Vote
-	// known says that cur is known to be chosen.
+	// known reports that cur is known to be chosen.
 	known bool
-	// erasable says that cur is live, and that one of its ties is gone or is suspected by a
-	// quorum.
+	// erasable reports that cur is live, and that one of its ties is gone or suspected by a quorum.
 	erasable bool
-	// suspects is how many of the quorum suspect a tie of cur.
+	// suspects is the number of members that suspect a tie of cur.
 	suspects int
-	// collected is the highest ballot of a tombstone that any of the quorum has
-	// collected.
+	// collected is the highest ballot of a tombstone that any promiser has collected in the key's slot.
 	collected paxos.Ballot
 }
 
-// decide is the decision table of the protocol: what ballot b does for r. Every answer is
-// based on an entry that is known to be chosen. If cur is not, it is accepted again at b
-// first, and the answer waits for that.
+// decide implements "The decision table" of docs/protocol.md: it returns what the round at ballot b does for r.
+// Every result is based on an entry that is known to be chosen. If cur is not, it is first re-accepted at b.
 func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 	v.known = v.known && !isHolderPut(r, v.cur.Entry)
 	if r.Kind == paxos.Settle {
@@ -53,7 +47,7 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 	case cur.Tombstone:
 		return decideTombstone(r, b, v)
 	case r.Kind == paxos.Release && cur.Rev != r.Rev:
-		return v.finish(cur, paxos.Result{Kind: paxos.Done}) // the rev is over once cur is known to be chosen
+		return v.finish(cur, paxos.Result{Kind: paxos.Done}) // the rev has been replaced once cur is known to be chosen
 	case v.erasable, r.Kind == paxos.Release && len(cur.Ties) > 0:
 		return decideErasable(r, b, cur)
 	default:
@@ -61,8 +55,7 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 	}
 }
 
-// finish answers at once if cur is known to be chosen. Otherwise it gets cur accepted
-// again first.
+// finish returns the result directly if cur is known to be chosen, and re-accepts cur first otherwise.
 func (v view) finish(cur *paxos.Entry, answer paxos.Result) decision {
 	if v.known {
 		return decision{result: answer}
@@ -82,7 +75,8 @@ func decideSettle(r *paxos.Request, b paxos.Ballot, v view) decision {
 	return v.finish(v.cur.Entry, done)
 }
 
-// decideEmpty: nothing prevents a new entry. e has its revs.
+// decideEmpty decides for a key that is free for a new entry. A put proposes e, whose Rev, Prev and After are
+// already set.
 func decideEmpty(r *paxos.Request, b paxos.Ballot, e *paxos.Entry) decision {
 	switch r.Kind {
 	case paxos.Put:
@@ -94,6 +88,7 @@ func decideEmpty(r *paxos.Request, b paxos.Ballot, e *paxos.Entry) decision {
 	return decision{result: paxos.Result{Kind: paxos.Done}}
 }
 
+// decideTombstone decides for a key whose latest entry is a tombstone.
 func decideTombstone(r *paxos.Request, b paxos.Ballot, v view) decision {
 	cur := v.cur.Entry
 	switch r.Kind {
@@ -104,14 +99,14 @@ func decideTombstone(r *paxos.Request, b paxos.Ballot, v view) decision {
 	case paxos.Get:
 		return v.finish(cur, paxos.Result{Kind: paxos.NotFound, Entry: cur})
 	case paxos.CollectTombstone:
-		// All members have to hold it at one ballot, so known chosen is not enough.
+		// Collection needs all members to store it at one ballot, so known chosen is not enough.
 		return decision{propose: cur, result: paxos.Result{Kind: paxos.Done}}
 	}
 	return v.finish(cur, paxos.Result{Kind: paxos.Done})
 }
 
-// decideErasable: a put replaces an entry with a failed tie; every other operation replaces
-// it by a tombstone. An erasure is for one rev, and does not touch a later entry.
+// decideErasable decides for an erasable entry: a put replaces it with a new entry, and a get with a tombstone.
+// An erasure or release replaces it with a tombstone only if it has the requested rev.
 func decideErasable(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
 	tombstone := &paxos.Entry{Rev: b, Prev: cur.Rev, Tombstone: true}
 	switch r.Kind {
@@ -127,6 +122,7 @@ func decideErasable(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision
 	return decision{result: paxos.Result{Kind: paxos.Done}}
 }
 
+// liveResult returns the result of r for a live entry that stays in place.
 func liveResult(r *paxos.Request, cur *paxos.Entry) paxos.Result {
 	if r.Kind == paxos.Put || r.Kind == paxos.Get {
 		return paxos.Result{Kind: paxos.Found, Entry: cur, Mine: slices.Contains(r.Sent, cur.Rev)}
@@ -134,26 +130,25 @@ func liveResult(r *paxos.Request, cur *paxos.Entry) paxos.Result {
 	return paxos.Result{Kind: paxos.Done}
 }
 
-// isHolderPut says whether a put has found an entry that is tied to its own process or node, so that its caller will rely on
-// it. Then cur is accepted again, even if it is known to be chosen. A member outside this quorum may hold the tombstone of
-// an erasure that began during a cut and never ended, and any later round that met it there would end the entry at once.
+// isHolderPut reports whether r has found an entry that shares one of its process or node ties, so that the
+// caller will rely on the entry. cur is then re-accepted even if it is known to be chosen. A member outside
+// this quorum may store the tombstone of an erasure that a partition interrupted, and any later round that
+// included that member would erase the entry immediately.
 func isHolderPut(r *paxos.Request, cur *paxos.Entry) bool {
 	return cur.Live() && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Node != "" && slices.Contains(cur.Ties, g) })
 }
 
-// sentAtHigherBallot reports whether this put, or an earlier attempt of it, may have sent an entry at a
-// ballot above that of cur. Then cur has to be accepted again at b before the put returns it, even if it is
-// known to be chosen. Otherwise a member outside this quorum might hold our entry, and a
-// later round that finds it there would get it chosen although the put has already
-// returned another value.
+// sentAtHigherBallot reports whether this put, or an earlier attempt of it, may have sent an entry at a ballot
+// above that of cur. cur must then be re-accepted before the put returns it, even if it is known to be chosen.
+// Otherwise a member outside this quorum might store the put's entry, and a later round could choose that entry
+// after the put had returned another value.
 func sentAtHigherBallot(r *paxos.Request, v view) bool {
 	return v.cur.Ballot.Counter <= r.Earlier.To ||
 		slices.ContainsFunc(r.Sent, func(s paxos.Ballot) bool { return v.cur.Ballot.Less(s) })
 }
 
-// decideRetry decides a put that has sent entries of its own before, if that is enough to
-// decide it: "A put tried again" in docs/protocol.md. If not, none of them was chosen or
-// ever will be, and the put goes on as if it had just begun.
+// decideRetry decides a put that has already sent entries of its own: see "Retried puts" in docs/protocol.md.
+// If it returns false, none of those entries was chosen, and the put continues like a new one.
 func decideRetry(r *paxos.Request, v view) (decision, bool) {
 	earliest := paxos.Ballot{Counter: r.Earlier.From + 1} // below every ballot with that counter
 	if r.Earlier.IsZero() {
@@ -174,14 +169,14 @@ func decideRetry(r *paxos.Request, v view) (decision, bool) {
 			Entry: &paxos.Entry{Rev: cur.Prev, Value: r.Value, Ties: r.Ties}}
 		return v.finish(cur, took), true
 	case v.erasable && r.Earlier.Contains(cur.Rev) && cur.Value == r.Value:
-		// cur may be the entry of an earlier attempt. To replace it would put the value twice.
+		// cur may be the entry of an earlier attempt. Replacing it would apply the put twice.
 		return indeterminate, true
 	}
 	return indeterminate, earliest.Less(cur.Rev) && !precludes(cur, earliest)
 }
 
-// precludes says whether a later entry proves that none of the revs from s on was chosen
-// before it: otherwise it would have replaced that one, or come after its tombstone.
+// precludes reports whether the later entry e proves that no rev from s on was chosen before it. Otherwise e
+// would have replaced that rev, or followed its tombstone.
 func precludes(e *paxos.Entry, s paxos.Rev) bool {
 	if e.Prev.IsZero() {
 		return !s.Less(e.After)

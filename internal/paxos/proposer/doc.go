@@ -1,4 +1,7 @@
-// Package proposer has the proposer of a node. It drives operations (put, get, erase, release, collect) to their end, one
-// ballot at a time for each key. decide is the decision table of the protocol: what a proposer does with the promises of a
-// quorum. It is a plain state machine, and a part of the store: see package machine.
+// Package proposer implements the Paxos proposer of a node. It runs operations (put, get, erase, release,
+// settle, collect) to completion, with one ballot at a time per key. The function decide is the protocol's
+// decision table: it maps the promises of a quorum to an entry to propose and a result.
+//
+// The proposer is a deterministic state machine without I/O. Package machine combines it with the other roles,
+// and docs/protocol.md explains its rules.
 package proposer

@@ -6,16 +6,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// An erasure needs the suspicions of a quorum in one round, and clocks and connections are
-// never quite alike. So, unlike a get or a put, it hears more than the first quorum if that
-// does not suffice, and it tries again where a deadline has only just passed.
+// An erasure needs the suspicions of a quorum in one round, but members differ slightly in their clocks and
+// connections. So, unlike a get or a put, an erasure waits for replies beyond the first quorum if that quorum
+// has too few suspicions, and it retries if a deadline has only just passed.
 
-// deadlineRetryWindow is for how long after a deadline, in milliseconds, this node asks again and
-// again. Then the other nodes begin: see Pauses.Erase.
+// deadlineRetryWindow is how long after a deadline this node retries the erasure, in milliseconds. After that
+// the other nodes take over: see paxos.Delays.Erase.
 const deadlineRetryWindow = 100
 
-// awaitsMoreSuspicions says whether an erasure that has met some suspicions waits for other members,
-// which may complete a quorum of them.
+// awaitsMoreSuspicions reports whether o is an erasure with too few suspicions that reachable members could
+// still complete to a quorum.
 func (p *Proposer) awaitsMoreSuspicions(o *op, suspects int) bool {
 	if o.req.Kind != paxos.Erase {
 		return false
@@ -29,8 +29,8 @@ func (p *Proposer) awaitsMoreSuspicions(o *op, suspects int) bool {
 	return suspects < p.cfg.Quorum() && suspects+pending >= p.cfg.Quorum()
 }
 
-// onEntryStillLive is what an erasure does if the members that answered hold an entry that is not
-// down.
+// onEntryStillLive continues an erasure whose query found the live entry e without enough suspicions. The
+// erasure waits for more replies, starts a round, retries after a backoff, or finishes.
 func (p *Proposer) onEntryStillLive(o *op, e *paxos.Entry, out *paxos.Output) {
 	suspects, without := 0, 0
 	o.answers.Each(func(_ paxos.NodeID, a *paxos.Answer) {
@@ -49,7 +49,7 @@ func (p *Proposer) onEntryStillLive(o *op, e *paxos.Entry, out *paxos.Output) {
 	case p.awaitsMoreSuspicions(o, suspects+without):
 		return
 	case suspects > 0 && suspects+without >= p.cfg.Quorum():
-		p.startRound(o, out) // only in a round are members asked about ties of what they do not hold
+		p.startRound(o, out) // only a round asks members about the ties of an entry that they do not store
 		return
 	case !just:
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
@@ -58,14 +58,14 @@ func (p *Proposer) onEntryStillLive(o *op, e *paxos.Entry, out *paxos.Output) {
 	p.cancelRequest(o)
 	o.phase = waiting
 	attempt := 1
-	for ; late >= 4; late /= 2 { // as if each pause had been twice the one before
+	for ; late >= 4; late /= 2 { // as if the backoff had doubled since the deadline
 		attempt++
 	}
 	p.backOff(o, attempt, out)
 }
 
-// justPassed says whether a deadline of e passed a moment ago, and how long. As the other
-// clocks are not known exactly, it may also be just ahead.
+// justPassed reports whether a deadline of e has just passed, and by how many milliseconds. The other clocks
+// are not known exactly, so a deadline slightly in the future also counts.
 func justPassed(now int64, e *paxos.Entry) (late int64, just bool) {
 	for _, g := range e.Ties {
 		if late = now - g.Deadline; g.Kind == paxos.TieTime && late > -deadlineRetryWindow/10 && late < deadlineRetryWindow {
@@ -75,7 +75,7 @@ func justPassed(now int64, e *paxos.Entry) (late int64, just bool) {
 	return 0, false
 }
 
-// awaitsMoreAnswers says whether an erasure waits for more answers to its query.
+// awaitsMoreAnswers reports whether o is an erasure that waits for more replies to its query.
 func (p *Proposer) awaitsMoreAnswers(o *op) bool {
 	r, _ := read(p.cfg.Quorum(), &o.answers)
 	return o.req.Kind == paxos.Erase && r == readEntry

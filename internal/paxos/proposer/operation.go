@@ -8,78 +8,79 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// phase is the state of an operation.
+// phase is the state of an operation, named for what the operation waits for.
 type phase uint8
 
 const (
-	waiting       phase = iota // for a config, its key, a turn or the end of a pause
-	querying                   // for answers to a query
-	fastPreparing              // for the promise of the own acceptor to a fast put
-	fastAccepting              // for the votes of the others on it
-	preparing                  // for promises
-	inspecting                 // for what promisers that did not hold cur know about its ties
-	accepting                  // for votes
+	waiting       phase = iota // a configuration, its key's queue, a turn or a backoff timer
+	querying                   // replies to a query
+	fastPreparing              // the local acceptor's promise on the fast path
+	fastAccepting              // the other members' votes on the fast path
+	preparing                  // promises
+	inspecting                 // the members' states of the ties of cur
+	accepting                  // votes
 	ended
 )
 
-// op is a running operation. Each question to the members has a round number of its own,
-// which is never used again, so a late answer to an earlier question finds no op.
+// op is a running operation. Each request to the members has a round number that no other round uses, so a late
+// reply to an earlier request matches no op.
 type op struct {
 	id    paxos.OpID
 	req   paxos.Request
 	phase phase
 	round uint64
-	// message is the question of this round, which is sent again to members that are
-	// silent, and since is when it was sent first.
+	// message is the pending request, which is resent to members that have not replied. since is the monotonic
+	// time at which it was first sent.
 	message paxos.Body
 	since   int64
-	// resends counts how often that was done.
+	// resends counts how often message was resent.
 	resends int
-	// choice is that of the members that a get asked; 0 if it has asked all.
+	// choice is the rttEstimator.choice with which a get selected a subset of the members; 0 if it has queried
+	// all of them.
 	choice int
-	// differs says that a member holds another entry than the own acceptor, so a brief question is no use.
+	// differs is set once a member has reported another ballot than the local acceptor, so that a ballot-only
+	// query cannot succeed.
 	differs bool
-	// direct says that it asks only members that are connected. A quorum of them has then heard of this
-	// node lately, and will not suspect what is tied to it soon: its owner relies on that. aside says that
-	// it waits for them out of the line of its key.
+	// direct is set if the requests must not be relayed. A quorum has then recently received data from this
+	// node and will not suspect it soon, which holders rely on. parked is set while the operation waits for
+	// direct connections outside its key's queue.
 	direct, parked bool
 	// lost counts the rounds lost to higher ballots.
 	lost int
-	// ownsKey says that this op may run rounds on its key, which only one op of a node may
-	// do. turn says that it has, or waits for, a turn from the key's primary.
+	// ownsKey is set for the one operation of this node that may run rounds on the key. turn is set while it
+	// has requested a turn from the key's coordinator, and granted once it has received it.
 	ownsKey, turn bool
 	granted       bool
 
-	// triedFast says that it has tried a fast put.
+	// triedFast is set once the operation has used the fast path.
 	triedFast bool
-	// voted says that the own acceptor has voted by a call. It reports the entry when it hears
-	// that it was chosen, in the same input.
+	// voted is set if the local acceptor voted through a direct call. The acceptor then reports the entry as
+	// learned when it receives Chosen, in the same input.
 	voted bool
 
 	// erased is the last ballot at which a release sent the tombstone of its entry.
 	erased paxos.Ballot
 
 	ballot paxos.Ballot
-	// opened is when the round at the ballot began, and openedAt the same by the time of day, which goes on while the process
-	// is paused.
+	// opened and openedAt are the start of the round at ballot, in monotonic and wall-clock time. The wall
+	// clock keeps running while the process is suspended.
 	opened, openedAt int64
-	// tie is how many of several ties the members were asked about, one after the other.
+	// tie counts the ties inspected so far, for an entry whose ties are inspected one at a time.
 	tie       int
 	answers   paxos.Tally[paxos.Answer]
 	promises  paxos.Tally[paxos.Promise]
 	inspected paxos.Tally[paxos.TieState]
 	accepts   paxos.Tally[struct{}]
 	plan      decision
-	// collects counts the rounds that a collect needed to bring the members to one
-	// ballot.
+	// collects counts the rounds that a collect has run to bring all members to one ballot.
 	collects int
-	// sentBuf is the memory of req.Sent, and line that of the line of its key: both rarely hold more than one.
+	// sentBuf backs req.Sent and queueBuf backs the key's queue, which saves allocations: both rarely have
+	// more than one element.
 	sentBuf  [1]paxos.Rev
 	queueBuf [1]*op
 }
 
-// clear makes an operation that has ended ready for another one. Its tallies keep their
-// memory.
+// clear resets a finished operation for reuse. Its tallies keep their memory.
 func (o *op) clear() {
 	o.answers.Start(nil, 0)
 	o.promises.Start(nil, 0)
@@ -88,7 +89,7 @@ func (o *op) clear() {
 	*o = op{answers: o.answers, promises: o.promises, inspected: o.inspected, accepts: o.accepts}
 }
 
-// unanswered lists the members that have not answered this round's question.
+// unanswered lists the members that have not replied to the pending request.
 func (o *op) unanswered() []paxos.NodeID {
 	switch o.phase {
 	case querying:
@@ -103,13 +104,13 @@ func (o *op) unanswered() []paxos.NodeID {
 	return nil
 }
 
-// view combines the promises with what the other members know about the ties of cur.
+// view combines the promises and the inspection replies of a round.
 //
-// Where an entry has several ties, each member may suspect another one, which the others have not lost. So then only
-// answers about one of them count together: see judge.
+// If an entry has several ties, each member may suspect a different one. Only suspicions of the same tie count
+// together: see inspectOrDecide.
 //
-// Members that suspect a tie one after the other are no quorum, as its owner may rely on each of them meanwhile. So in a round
-// that is not fresh any more suspicions do not count.
+// Suspicions raised at different times are not a quorum, because the holder may have relied on each of those
+// members in between. So a round older than the suspicion window counts no suspicions.
 func (p *Proposer) view(o *op) view {
 	var v view
 	o.promises.Each(func(_ paxos.NodeID, p *paxos.Promise) {
@@ -143,17 +144,17 @@ func (p *Proposer) view(o *op) view {
 	return v
 }
 
-// suspectableTies are the ties that members may suspect without an end: all but those to keys.
+// suspectableTies returns the ties of e that a member can suspect: all except ties to keys.
 func suspectableTies(e *paxos.Entry) []paxos.Tie {
 	return slices.DeleteFunc(slices.Clone(e.Ties), func(g paxos.Tie) bool { return g.Kind == paxos.TieKey })
 }
 
-// holdsEntry says whether the tie state of a vote is about e. A rev names one entry,
-// whatever the ballot at which it is held.
+// holdsEntry reports whether v is a vote for the live entry e, so that its tie state refers to e. A rev
+// identifies one entry, at whichever ballot it was accepted.
 func holdsEntry(v paxos.Vote, e *paxos.Entry) bool { return v.Entry.Live() && v.Entry.Rev == e.Rev }
 
-// promisersWithout lists the promisers that do not hold cur. They are asked what they know about
-// its ties.
+// promisersWithout lists the promisers that do not store cur. Their promises have no state for its ties, so
+// they are sent an Inspect.
 func (o *op) promisersWithout(cur *paxos.Entry) []paxos.NodeID {
 	var s []paxos.NodeID
 	o.promises.Each(func(from paxos.NodeID, p *paxos.Promise) {
@@ -164,7 +165,7 @@ func (o *op) promisersWithout(cur *paxos.Entry) []paxos.NodeID {
 	return s
 }
 
-// enqueue puts an operation in the line of its key. Only the first one there may run rounds.
+// enqueue appends an operation to its key's queue. Only the head of the queue runs rounds.
 func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 	if o.parked {
 		p.unpark(o)
@@ -185,8 +186,8 @@ func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 	p.countQueued(o, 1)
 }
 
-// park lets the others in its line go first while an operation waits for connections that they do not
-// need. It enters the line again later.
+// park removes an operation from its key's queue while it waits for direct connections, so that it does not
+// block operations that can use relays. A timer enqueues it again.
 func (p *Proposer) park(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	if o.turn {
@@ -202,13 +203,13 @@ func (p *Proposer) park(o *op, out *paxos.Output) {
 	}
 }
 
-// unpark ends the time aside.
+// unpark clears the parked state of an operation.
 func (p *Proposer) unpark(o *op) {
 	p.countQueued(o, -1)
 	o.parked = false
 }
 
-// dequeue takes an operation out of the line of its key, and returns whether others were in it.
+// dequeue removes an operation from its key's queue, and reports whether others remain.
 func (p *Proposer) dequeue(o *op) (others bool) {
 	l := p.queues.Items[o.req.Key]
 	i := slices.Index(l, o)
@@ -221,7 +222,7 @@ func (p *Proposer) dequeue(o *op) (others bool) {
 	switch {
 	case len(l) == 1:
 		p.queues.Delete(o.req.Key)
-	case i == 0: // as a rule, and a line may be very long
+	case i == 0: // the common case, in constant time: a queue can be very long
 		l[0] = nil
 		p.queues.Set(o.req.Key, l[1:])
 	default:
@@ -230,7 +231,7 @@ func (p *Proposer) dequeue(o *op) (others bool) {
 	return len(l) > 1
 }
 
-// first is the first operation in the line of a key, or nil.
+// first returns the head of a key's queue, or nil.
 func (p *Proposer) first(key paxos.Key) *op {
 	if l := p.queues.Items[key]; len(l) > 0 {
 		return l[0]
@@ -238,7 +239,7 @@ func (p *Proposer) first(key paxos.Key) *op {
 	return nil
 }
 
-// startFirst lets the first operation in a line run rounds, unless it does already.
+// startFirst starts a round for the head of a key's queue, unless it already owns the key.
 func (p *Proposer) startFirst(key paxos.Key, out *paxos.Output) {
 	if o := p.first(key); o != nil && !o.ownsKey {
 		p.countQueued(o, -1)
@@ -247,22 +248,20 @@ func (p *Proposer) startFirst(key paxos.Key, out *paxos.Output) {
 	}
 }
 
-// countQueued changes the count of operations that wait in a line, or aside.
+// countQueued adds n to the number of queued or parked operations, if o has a caller.
 func (p *Proposer) countQueued(o *op, n int) {
 	if o.id < backgroundOp {
 		p.queued += n
 	}
 }
 
-// sorted lists the operations by id, because outputs must not depend on the order of a
-// map.
+// sorted lists the operations by ID, because outputs must not depend on map order.
 func (p *Proposer) sorted() []*op {
 	return slices.SortedFunc(maps.Values(p.ops.Items), func(a, b *op) int { return cmp.Compare(a.id, b.id) })
 }
 
-// lose ends a round that lost to a higher ballot. The operation tries again after a
-// pause, and from the third time on with a turn from the key's primary. Learn may end the
-// pause.
+// lose abandons a round that lost to a higher ballot. The operation retries after a backoff, and requests a
+// turn from the key's coordinator after three losses. Learn may cut the backoff short.
 func (p *Proposer) lose(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	o.phase = waiting
@@ -274,16 +273,16 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 	p.backOff(o, o.lost, out)
 }
 
-// backOff arms the timer that starts the next round.
+// backOff arms the timer that starts the operation's next round.
 func (p *Proposer) backOff(o *op, attempt int, out *paxos.Output) {
 	o.round = p.counter.Draw(p.now)
 	p.round.Set(o.round, o)
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerBackoff, Attempt: attempt, Op: o.id, Round: o.round})
 }
 
-// Learn handles the news of what was chosen for a key. Operations on that key need not
-// compete any longer: an entry without ties is their answer. Any other entry may be over,
-// so a put reads it if its round is lost, or will be.
+// Learn handles a notification that an entry was chosen, so that the operations on its key stop competing. A
+// permanent entry is their result. Any other entry may already have been erased, so a put that has lost its
+// round, or will lose it, queries the members.
 func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 	o := p.first(x.Key)
 	if o == nil || x.Cluster != p.cfg.Cluster {
@@ -295,14 +294,14 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 		return
 	}
 	beaten := o.phase == waiting || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
-		o.phase == fastAccepting && o.plan.propose.Prev.Less(x.Entry.Rev) // not the news of what it replaces
+		o.phase == fastAccepting && o.plan.propose.Prev.Less(x.Entry.Rev) // x is not the entry that the put replaces
 	if o.ownsKey && o.req.Kind == paxos.Put && beaten {
 		p.query(o, out)
 	}
 }
 
-// onRetryQuery is what a put that lost a round does with the answers to its query. It ends with
-// the entry that the quorum holds, if the table allows that, and otherwise goes on.
+// onRetryQuery handles the query result of a put that lost a round. The put returns the entry that the quorum
+// stores if the decision table allows it, and starts another round otherwise.
 func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Output) {
 	if r == readEntry {
 		if d := decide(&o.req, paxos.Ballot{}, view{cur: v, known: true}); d.propose == nil {

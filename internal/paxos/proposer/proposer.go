@@ -7,76 +7,73 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Proposer drives the operations of one node to their end. Operations on different keys do not
-// wait for each other. Of those on one key only one at a time runs rounds, because a node
-// that competes with itself only loses time.
+// Proposer runs the operations of one node to completion. Operations on different keys are independent.
+// Operations on one key run their rounds one at a time, because a node that competes with itself only loses
+// time.
 //
-// Answers are matched to their questions in one place, route, by cluster, epoch and round
-// number.
+// The method route matches every reply to its request by cluster, epoch and round number.
 type Proposer struct {
-	// id is this start of the node. It is in every ballot, and every answer is
-	// addressed to it.
+	// id identifies this incarnation of the node. It is part of every ballot, and replies are addressed to it.
 	id paxos.NodeID
-	// counter gives ballots and questions numbers that were never used before.
+	// counter generates unique ballot counters and round numbers.
 	counter *paxos.Counter
 	// now is the time of the current step, in milliseconds since 1970 UTC.
 	now int64
 	// ahead is how far this node's clock is ahead of those of a quorum, in milliseconds.
 	ahead int64
-	// monotonic is the time on a clock that never jumps: see clock.
+	// monotonic is the time of the current step on a clock that never jumps, in milliseconds.
 	monotonic int64
 	rtt       rttEstimator
 	cfg       *paxos.Config
-	// members are the members in cfg; home is this node among them, zero if it has no
-	// seat, and others are the rest.
+	// members lists the members of cfg. localMember is this node's entry, or zero on a spare, and others lists
+	// the rest.
 	members, others []paxos.NodeID
 	localMember     paxos.NodeID
-	// up lists the connected members, for the choice of who erases; reached are all that this node
-	// reaches.
+	// up lists the directly connected members, among which the coordinator of an erasure is selected. reached
+	// also includes those behind a relay.
 	up      []paxos.NodeID
 	reached []paxos.NodeID
 	ops     containers.Map[paxos.OpID, *op]
 	round   containers.Map[uint64, *op]
-	// queues are the operations that want to run rounds, by their keys.
+	// queues has, for each key, the operations that run rounds or wait to do so.
 	queues containers.Map[paxos.Key, []*op]
-	// firstChecks are questions whose first look at who is silent is to come, and gets are those that may not have asked
-	// all members.
+	// firstChecks queues the requests whose first timeout has not expired. gets queues the queries that went
+	// to a subset of the members.
 	firstChecks, gets containers.Queue[pendingRequest]
-	// ended are the operations that ended in this input, which may still be in use; spare
-	// are those of earlier ones, to be used again.
+	// ended lists the operations that finished in the current input and may still be referenced. spare has
+	// those of earlier inputs, for reuse.
 	ended []*op
 	spare containers.FreeList[op]
-	// queued is how many of the callers' operations stand in them and are not the
-	// first.
+	// queued is the number of callers' operations that are parked, or wait behind another operation on their
+	// key.
 	queued      int
 	turns       map[paxos.Key]*turns
 	background  backgroundOps
 	collects    collectQueue
 	settlements settlements
 	delays      paxos.Delays
-	// suspicion is Timing.Suspicion.
+	// suspicion is the suspicion window in milliseconds: see paxos.Timing.Suspicion.
 	suspicion  int64
 	mayPutFast func(*paxos.Request) bool
-	// local may be nil.
+	// local is nil until Join is called.
 	local LocalAcceptor
 }
 
-// NewProposer makes a proposer for a life of a node. All parts of the node share one
-// counter.
+// NewProposer returns the proposer for the node incarnation id. All roles of a node share one counter.
 func NewProposer(id paxos.NodeID, counter *paxos.Counter) *Proposer {
 	return &Proposer{id: id, counter: counter, cfg: &paxos.Config{}, suspicion: paxos.MaxSuspicion,
 		turns:      make(map[paxos.Key]*turns),
 		background: backgroundOps{next: backgroundOp}}
 }
 
-// Active is the number of callers' operations, except those that wait behind another one
+// Active returns the number of callers' operations that are neither parked nor queued behind another operation
 // on their key.
 func (p *Proposer) Active() int {
 	b := &p.background
 	return len(p.ops.Items) - b.erasing.running - b.collecting.running - b.reading.running - p.settlements.running - p.queued
 }
 
-// Start begins an operation. Its id must be below 1<<63 and not in use.
+// Start starts an operation. A caller's id must be below 1<<63 and not in use.
 func (p *Proposer) Start(id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	o := p.spare.Take()
 	o.id, o.req, o.direct = id, r, r.NeedsDirectQuorum()
@@ -88,7 +85,7 @@ func (p *Proposer) Start(id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	p.begin(o, out)
 }
 
-// begin sends the first question: a query if a read may be enough, a round for what changes something.
+// begin sends an operation's first request: a Prepare if it changes the key, and a Query otherwise.
 func (p *Proposer) begin(o *op, out *paxos.Output) {
 	switch {
 	case p.cfg.Epoch == 0:
@@ -100,8 +97,8 @@ func (p *Proposer) begin(o *op, out *paxos.Output) {
 	}
 }
 
-// IsCoordinator says whether this node is the key's primary. Members have other identities than
-// lives, but the same names.
+// IsCoordinator reports whether this node is the key's coordinator. It compares names, because a member ID can
+// differ from the ID of the node's current incarnation.
 func (p *Proposer) IsCoordinator(key paxos.Key) bool {
 	return paxos.Coordinator(key, p.up).Name == p.id.Name
 }
@@ -129,9 +126,9 @@ func (p *Proposer) Sent(id paxos.OpID) bool {
 	return o != nil && o.sent()
 }
 
-// Adopt begins a new epoch. Every running round starts again with a new ballot, because
-// votes of two epochs must not be added. A put that sent an entry of its own to another
-// cluster ends: this cluster does not know what was chosen and erased there.
+// Adopt switches to a newer configuration. Every running round restarts at a new ballot, because votes from
+// different epochs must not be combined. If the cluster ID changes, puts that have sent an entry end as
+// indeterminate: the new cluster has no record of what the old one chose or erased.
 func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 	if cfg.Cluster == p.cfg.Cluster && cfg.Epoch <= p.cfg.Epoch {
 		return
@@ -143,9 +140,9 @@ func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 	for _, o := range p.sorted() {
 		switch {
 		case o.phase == ended:
-			continue // it was behind one that has just ended, and has ended too
+			continue // it finished together with an earlier operation on its key
 		case o.phase == waiting && o.round != 0:
-			continue // a pause or a turn goes on, and the round after it is new
+			continue // the backoff or turn continues, and the next round uses a new ballot
 		}
 		p.cancelRequest(o)
 		switch {
@@ -154,13 +151,13 @@ func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 		case !slices.Contains(p.queues.Items[o.req.Key], o):
 			p.begin(o, out)
 		case p.first(o.req.Key) == o:
-			p.startFirst(o.req.Key, out) // the put before it ended with its cluster
+			p.startFirst(o.req.Key, out) // its predecessor ended with the old cluster
 		}
 	}
 }
 
-// leaveCluster ends the puts that may have taken effect in the cluster that this node leaves. The
-// operations behind them begin in the next one.
+// leaveCluster ends the puts that may have taken effect in the cluster that this node leaves. The operations
+// queued behind them start in the next cluster.
 func (p *Proposer) leaveCluster(out *paxos.Output) {
 	p.dropSettlements(out)
 	for _, o := range p.sorted() {
@@ -172,7 +169,7 @@ func (p *Proposer) leaveCluster(out *paxos.Output) {
 	}
 }
 
-// follow changes to a configuration.
+// follow sets the configuration and the state derived from it.
 func (p *Proposer) follow(cfg *paxos.Config) {
 	p.cfg, p.members, p.others, p.localMember = cfg, cfg.Members(), nil, paxos.NodeID{}
 	for _, n := range p.members {
@@ -190,20 +187,21 @@ func (p *Proposer) follow(cfg *paxos.Config) {
 	p.rtt.connect(p.reached)
 }
 
-// SetUp sets the connected members, including this node if it is one.
+// SetUp sets the directly connected members, including this node if it is one. It also resets the reachable
+// members to that list.
 func (p *Proposer) SetUp(up []paxos.NodeID) {
 	p.up = up
 	p.Reach(up)
 }
 
-// Reach sets the members that this node reaches: the connected ones, and those to which it has relays.
+// Reach sets the members that this node can reach, directly or through a relay.
 func (p *Proposer) Reach(ns []paxos.NodeID) {
 	p.reached = ns
 	p.rtt.connect(ns)
 }
 
-// finish ends an operation with a result, but only once: serve may reach an operation
-// that was already served through another one.
+// finish ends an operation with a result and starts the next one on its key. It ignores an operation that has
+// already ended, as one may have through serve.
 func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	if o.phase == ended {
 		return
@@ -226,14 +224,13 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 		return
 	}
 	if r.Kind == paxos.Found && len(r.Entry.Ties) == 0 {
-		p.serve(o.req.Key, r.Entry, out) // first, because these need no round
+		p.serve(o.req.Key, r.Entry, out) // before startFirst, because these need no round
 	}
 	p.startFirst(o.req.Key, out)
 }
 
-// serve answers the callers' operations in line with an entry that never changes, because it has
-// no ties. No other entry has a vote at a higher ballot than the one that chose it, so no
-// put of these can still take effect.
+// serve completes the callers' queued puts and gets on key with the permanent entry e. No other entry has a
+// vote above the ballot that chose e, so none of those puts can still take effect.
 func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	var rest []*op
 	for _, o := range p.queues.Items[key] {
@@ -254,7 +251,7 @@ func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	}
 }
 
-// end removes an operation from every table but the line of its key.
+// end removes an operation from every table except its key's queue.
 func (p *Proposer) end(o *op, out *paxos.Output) {
 	p.ops.Delete(o.id)
 	p.cancelRequest(o)
@@ -268,8 +265,7 @@ func (p *Proposer) end(o *op, out *paxos.Output) {
 	p.ended = append(p.ended, o)
 }
 
-// reuse is called between inputs: only then nothing refers any more to the operations that have
-// ended.
+// reuse recycles the finished operations. It must run between inputs, when nothing uses them.
 func (p *Proposer) reuse() {
 	for _, o := range p.ended {
 		o.clear()
@@ -281,52 +277,53 @@ func (p *Proposer) reuse() {
 	}
 }
 
-// LocalAcceptor is that of the proposer's node. Where it can answer at once, the
-// proposer calls it, which costs less than the two messages that a call stands for. Where the
-// answer has to wait for a disk, or both are not in one epoch, the methods return false, and the
-// proposer sends a message.
+// LocalAcceptor is the acceptor on the proposer's node. The proposer calls it directly, which is cheaper than a
+// request and a reply. If the reply must wait for a disk write, or the two roles are in different epochs, a
+// method returns false and the proposer sends a message instead.
 type LocalAcceptor interface {
-	// Promise, Vote and Read stand for a Prepare, an Accept and a Query.
+	// Promise, Vote and Read are the equivalents of Prepare, Accept and Query.
 	Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool)
 	Vote(m paxos.Accept, out *paxos.Output) bool
 	Read(q paxos.Query) (paxos.Answer, bool)
-	// Gone says that a tie to a key has ended for good.
+	// Gone marks a tie to a key as gone.
 	Gone(paxos.Tie)
 }
 
-// Join makes the proposer a part of a node.
+// Join connects the proposer to its node's acceptor and sets its timing.
 func (p *Proposer) Join(local LocalAcceptor, t paxos.Timing) {
 	p.local, p.delays, p.suspicion, p.rtt.minSlack = local, t.Delays, t.Suspicion, t.Delays.RelayAfter
 }
 
-// SetTime begins an input. now is in milliseconds since 1970 UTC, and steady is the time on a clock that never jumps.
+// SetTime starts an input. now is in milliseconds since 1970 UTC, and monotonic in milliseconds on a clock that
+// never jumps.
 func (p *Proposer) SetTime(now, monotonic int64) {
 	p.now, p.monotonic = now, monotonic
 	p.reuse()
 }
 
-// SetAhead tells how far this node's clock is ahead of those of a quorum, in milliseconds.
+// SetAhead sets how far this node's clock is ahead of the clocks of a quorum, in milliseconds.
 func (p *Proposer) SetAhead(ms int64) { p.ahead = ms }
 
-// ID is the identity of this start of the node.
+// ID returns the ID of this incarnation of the node.
 func (p *Proposer) ID() paxos.NodeID { return p.id }
 
-// Config is the configuration that the proposer follows.
+// Config returns the proposer's current configuration.
 func (p *Proposer) Config() *paxos.Config { return p.cfg }
 
-// RecordArrival notes that a message of another node came, to measure how long members take to answer. own says that it came
-// over the own connection to that node, and not through a relay.
+// RecordArrival updates the round-trip estimates with a message from another node. direct is false if the
+// message came through a relay.
 func (p *Proposer) RecordArrival(env *paxos.Envelope, direct bool) {
 	p.rtt.onArrival(p.monotonic, env.From, roundOf(env.Body), direct)
 }
 
-// RoundTrip is how many microseconds a member takes to answer; 0 if that was not measured.
+// RoundTrip returns the estimated round-trip time to a member in microseconds, or 0 if it has not been
+// measured.
 func (p *Proposer) RoundTrip(member string) int64 { return p.rtt.of(member) }
 
-// Erasing is how many erasures run.
+// Erasing returns the number of running background erasures.
 func (p *Proposer) Erasing() int { return p.background.erasing.running }
 
-// IsUp says whether the member with a name is connected.
+// IsUp reports whether the named member is directly connected.
 func (p *Proposer) IsUp(name string) bool {
 	return slices.ContainsFunc(p.up, func(m paxos.NodeID) bool { return m.Name == name })
 }

@@ -2,7 +2,8 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// query asks all members what they hold, without a promise.
+// query reads the members' votes without requesting a promise. A get starts with the nearest quorum if it can:
+// see firstTargets.
 func (p *Proposer) query(o *op, out *paxos.Output) {
 	o.answers.Start(p.members, p.cfg.Quorum())
 	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now)}, p.members
@@ -22,8 +23,8 @@ func (p *Proposer) query(o *op, out *paxos.Output) {
 	p.sendRequest(o, querying, q.Round, to, q, out)
 }
 
-// onAnswer counts an answer to a query. One that leaves out its entry is for that of the own acceptor if it names the same
-// ballot. Otherwise all members are asked again, for their entries.
+// onAnswer counts a reply to a query. A reply that omits its entry refers to the local acceptor's entry if the
+// ballots match. Otherwise the query is repeated with all members, for their full entries.
 func (p *Proposer) onAnswer(o *op, from paxos.NodeID, m *paxos.Answer, out *paxos.Output) {
 	if m.Vote.LeftOut() {
 		own := o.answers.Of(p.localMember)
@@ -38,7 +39,7 @@ func (p *Proposer) onAnswer(o *op, from paxos.NodeID, m *paxos.Answer, out *paxo
 	p.evaluateAnswers(o, out)
 }
 
-// evaluateAnswers evaluates the answers to a query so far.
+// evaluateAnswers continues an operation according to the query replies received so far.
 func (p *Proposer) evaluateAnswers(o *op, out *paxos.Output) {
 	if o.req.Kind == paxos.CollectTombstone {
 		if o.answers.Answered() {
@@ -66,19 +67,19 @@ func (p *Proposer) evaluateAnswers(o *op, out *paxos.Output) {
 	}
 }
 
-// reading is the conclusion from the answers to a query.
+// reading is the conclusion drawn from the replies to a query.
 type reading uint8
 
 const (
 	undecided reading = iota
-	readEntry         // a quorum holds one live entry at one ballot, not down
-	readNone          // a quorum is empty, or holds one tombstone at one ballot, which is returned too
+	readEntry         // a quorum has voted for one live entry at one ballot, and it is not erasable
+	readNone          // a quorum stores nothing, or has voted for one tombstone at one ballot
 	readRound         // anything else: a full round is needed
 )
 
-// read evaluates the answers to a query, all of one epoch. They agree only if they are
-// own votes at the same ballot. The same rev at two ballots proves nothing, because
-// another entry may have been chosen between the two.
+// read evaluates the replies to a query, all of one epoch, and returns the vote that a quorum agrees on, if
+// any. Replies agree only if they are the members' own votes at the same ballot. The same rev at two ballots
+// proves nothing, because another entry may have been chosen between the two.
 func read(quorum int, t *paxos.Tally[paxos.Answer]) (reading, paxos.Vote) {
 	groups := make([]paxos.Vote, 0, 4)
 	counts := make([]int, 0, 4)
@@ -125,15 +126,15 @@ func read(quorum int, t *paxos.Tally[paxos.Answer]) (reading, paxos.Vote) {
 	return undecided, paxos.Vote{}
 }
 
-// floorOf is a ballot above those of all tombstones that the members that answered have
-// collected.
+// floorOf returns a ballot at or above that of every tombstone that the replying members have collected for the
+// key.
 func floorOf(t *paxos.Tally[paxos.Answer]) (f paxos.Ballot) {
 	t.Each(func(_ paxos.NodeID, a *paxos.Answer) { f = paxos.MaxBallot(f, a.Floor) })
 	return f
 }
 
-// collect deletes the tombstone if every member holds it at one ballot. If they hold it
-// at several, it is first accepted again at one.
+// collect sends Collect if every member stores the tombstone at one ballot. If they differ, it first runs a
+// round to re-accept the latest entry.
 func (p *Proposer) collect(o *op, out *paxos.Output) {
 	at, collectable, finish := collecting(p.cfg.Quorum(), &o.answers)
 	switch {
@@ -146,11 +147,10 @@ func (p *Proposer) collect(o *op, out *paxos.Output) {
 	p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 }
 
-// collecting evaluates the answers to the query of a collect. If collectable, every
-// member holds the tombstone at the ballot at and has promised nothing later. finish says
-// that a round is needed first: a member has promised more, the members hold the
-// tombstone at several ballots, or a put over it is unfinished. Somebody has to finish
-// that, because nobody may ever use the key again.
+// collecting evaluates the replies of all members to a collect's query. collectable means that each member has
+// voted for the tombstone at ballot at and promised nothing higher, or has already collected it. finish means
+// that a round is needed first: a member has a higher promise, the ballots differ, or a put over the tombstone
+// is incomplete. The collect must run that round, because no client may ever use the key again.
 func collecting(quorum int, t *paxos.Tally[paxos.Answer]) (at paxos.Ballot, collectable, finish bool) {
 	var highest paxos.Vote
 	hasTombstone := false

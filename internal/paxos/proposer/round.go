@@ -2,7 +2,8 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// sendRequest sends a question to the named members, under a new round number.
+// sendRequest makes m the operation's pending request with the given round number, sends it, and schedules its
+// timeout.
 func (p *Proposer) sendRequest(o *op, ph phase, round uint64, to []paxos.NodeID, m paxos.Body, out *paxos.Output) {
 	if o.round != round {
 		p.cancelRequest(o)
@@ -16,7 +17,7 @@ func (p *Proposer) sendRequest(o *op, ph phase, round uint64, to []paxos.NodeID,
 	}
 }
 
-// cancelRequest forgets the question of an operation: its answers are ignored from now on.
+// cancelRequest forgets an operation's pending request, so that replies to it are ignored.
 func (p *Proposer) cancelRequest(o *op) {
 	if o.round != 0 {
 		p.round.Delete(o.round)
@@ -24,22 +25,22 @@ func (p *Proposer) cancelRequest(o *op) {
 	}
 }
 
-// sendMessage sends members the question of this round.
+// sendMessage sends the operation's pending request to the given members.
 func (p *Proposer) sendMessage(o *op, out *paxos.Output, to ...paxos.NodeID) {
 	for _, n := range to {
 		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: o.message, Direct: o.direct})
 	}
 }
 
-// send sends a message that is no question of a round.
+// send sends a message that is not tracked as a pending request.
 func (p *Proposer) send(m paxos.Body, out *paxos.Output, to ...paxos.NodeID) {
 	for _, n := range to {
 		out.Messages = append(out.Messages, paxos.Envelope{From: p.id, To: n, Cluster: p.cfg.Cluster, Epoch: p.cfg.Epoch, Body: m})
 	}
 }
 
-// startRound starts a round for an operation, now or when its turn in the line of its key
-// comes.
+// startRound starts a round for an operation, immediately if it owns its key and otherwise when it reaches the
+// head of the key's queue.
 func (p *Proposer) startRound(o *op, out *paxos.Output) {
 	if o.ownsKey {
 		p.prepare(o, out)
@@ -48,7 +49,7 @@ func (p *Proposer) startRound(o *op, out *paxos.Output) {
 	}
 }
 
-// prepare opens a round at a new ballot: phase 1.
+// prepare starts phase 1 at a new ballot.
 func (p *Proposer) prepare(o *op, out *paxos.Output) {
 	if p.lacksDirectQuorum(o) {
 		p.park(o, out)
@@ -67,15 +68,16 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 	}
 }
 
-// lacksQuorum says whether this node reaches too few members for a quorum. Then it begins no rounds: its own acceptor would
-// keep a promise for good, for each key that is asked for.
+// lacksQuorum reports whether this node reaches fewer members than a quorum. It then starts no rounds, because
+// each would leave a permanent promise record in the local acceptor.
 func (p *Proposer) lacksQuorum() bool { return len(p.reached) > 0 && len(p.reached) < p.cfg.Quorum() }
 
-// lacksDirectQuorum says whether an operation that asks straight has too few members to ask.
+// lacksDirectQuorum reports whether o must not be relayed and fewer than a quorum of members are directly
+// connected.
 func (p *Proposer) lacksDirectQuorum(o *op) bool { return o.direct && len(p.up) < p.cfg.Quorum() }
 
-// awaitQuorum looks again later whether there is a quorum. An operation without a caller ends: a sweep
-// begins it again.
+// awaitQuorum schedules a retry of an operation that lacks a quorum. An operation that a sweep will start again
+// ends instead.
 func (p *Proposer) awaitQuorum(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	o.phase = waiting
@@ -86,11 +88,11 @@ func (p *Proposer) awaitQuorum(o *op, out *paxos.Output) {
 	p.backOff(o, maxBackoffAttempt, out)
 }
 
-// maxBackoffAttempt is the attempt that has the longest pauses.
+// maxBackoffAttempt is an attempt number that selects the longest backoff.
 const maxBackoffAttempt = 16
 
-// onPromiseQuorum handles the promises of a quorum. First the members that do not hold the entry
-// are asked about its ties; then the table decides.
+// onPromiseQuorum continues a round that has a quorum of promises. Before deciding, it requests the tie states
+// from the promisers that do not store the latest entry.
 func (p *Proposer) onPromiseQuorum(o *op, out *paxos.Output) {
 	v := p.view(o)
 	if v.cur.Entry.Live() && len(v.cur.Entry.Ties) > 0 && !v.erasable {
@@ -105,8 +107,8 @@ func (p *Proposer) onPromiseQuorum(o *op, out *paxos.Output) {
 	p.inspectOrDecide(o, out)
 }
 
-// inspectOrDecide has the table decide. If a quorum suspects an entry with several ties, those who promised are asked about one after
-// the other before that.
+// inspectOrDecide applies the decision table. If a quorum suspects an entry with several ties, it first asks
+// the promisers about one tie at a time, because a quorum must suspect the same tie.
 func (p *Proposer) inspectOrDecide(o *op, out *paxos.Output) {
 	v := p.view(o)
 	if e := v.cur.Entry; e.Live() && !v.erasable && (o.tie > 0 || v.suspects >= p.cfg.Quorum()) {
@@ -121,14 +123,14 @@ func (p *Proposer) inspectOrDecide(o *op, out *paxos.Output) {
 	p.apply(o, v, out)
 }
 
-// inspect asks members about ties of the entry that the round has found.
+// inspect requests the members' states of ties of the entry that the round found.
 func (p *Proposer) inspect(o *op, who []paxos.NodeID, ties []paxos.Tie, out *paxos.Output) {
 	o.inspected.Start(who, len(who))
 	round := p.counter.Draw(p.now)
 	p.sendRequest(o, inspecting, round, who, paxos.Inspect{Key: o.req.Key, Round: round, Ties: ties}, out)
 }
 
-// apply carries out the decision of the table.
+// apply runs the decision table, and either finishes the operation or starts phase 2.
 func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 	o.plan = decide(&o.req, o.ballot, v)
 	switch e := o.plan.propose; {
@@ -149,7 +151,7 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 		paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}, out)
 }
 
-// onChosen: a quorum accepted the ballot, so its entry is chosen.
+// onChosen announces the entry that a quorum has accepted, and finishes the operation.
 func (p *Proposer) onChosen(o *op, out *paxos.Output) {
 	e := o.plan.propose
 	p.send(paxos.Chosen{Key: o.req.Key, Ballot: o.ballot}, out, p.members...)
@@ -159,24 +161,23 @@ func (p *Proposer) onChosen(o *op, out *paxos.Output) {
 	}
 	if o.req.Kind == paxos.CollectTombstone && o.collects < 3 {
 		o.collects++
-		p.query(o, out) // what does every member hold now?
+		p.query(o, out) // check whether every member stores it now
 		return
 	}
 	p.finish(o, o.plan.result, out)
 }
 
-// A fast put takes one round trip if two members are a quorum. First this node's own
-// acceptor promises a ballot. Then the prepare to the others carries the entry that
-// follows from what the own acceptor holds. A member that knows nothing newer votes for
-// it at once: its promise and the own one are phase 1, and its vote is an ordinary vote.
-// docs/protocol.md has the rules and their reasons.
+// A fast put takes one round trip if two members are a quorum. The local acceptor first promises a ballot. The
+// Prepare to the other members then carries the entry that follows from the local state. A member that stores
+// nothing newer votes for it immediately: its promise and the local one complete phase 1, and its vote is an
+// ordinary vote. See "The fast path" in docs/protocol.md.
 
-// PutFast makes the proposer put fast if may allows it for the key. The node provides
-// may, because it can look at its acceptor: for a key with a live entry, a fast put would
-// be wasted.
+// PutFast enables the fast path for the requests that may allows. The node supplies may because it can read its
+// acceptor: a fast put on a key with a live entry would be wasted.
 func (p *Proposer) PutFast(may func(*paxos.Request) bool) { p.mayPutFast = may }
 
-// tryFast makes a new round a fast put or erasure, if one is allowed. An operation tries that only once.
+// tryFast starts the new round on the fast path, and reports whether that was allowed. An operation sends at
+// most one fast proposal.
 func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 	if o.req.Kind == paxos.Settle || o.req.Window.Expired(o.ballot) {
 		return false
@@ -194,23 +195,23 @@ func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 	p.cancelRequest(o)
 	o.phase, o.round = fastPreparing, o.ballot.Counter
 	p.round.Set(o.round, o)
-	// This needs no timer, because messages to the own acceptor are not lost.
+	// No timer is needed, because messages to the local acceptor are never lost.
 	p.send(paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out, p.localMember)
 	return true
 }
 
-// sendEntry sends the entry that follows from what the own acceptor holds. If none does, as that
-// may be alive or somebody may have erased it, the round continues as an ordinary one.
+// sendEntry sends a Prepare with the entry that follows from the local acceptor's promise. If the local state
+// alone justifies no new entry, the round continues as an ordinary one.
 func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	v := p.view(o)
-	// One suspicion ends nothing. So the others vote only if they share it. With several ties they might suspect
-	// another one.
+	// One suspicion erases nothing, so the other members vote only if they share it. That is not enough for an
+	// entry with several ties, of which they might suspect a different one.
 	suspects := v.suspects > 0 && !v.erasable && o.req.Kind != paxos.Release && len(suspectableTies(v.cur.Entry)) == 1
 	v.erasable = v.erasable || suspects
 	o.plan = decide(&o.req, o.ballot, v)
 	e := o.plan.propose
 	switch {
-	case e == nil || e.Rev != o.ballot: // for anything else it takes the promises of a quorum
+	case e == nil || e.Rev != o.ballot: // anything but a new entry needs the promises of a quorum
 		p.sendRequest(o, preparing, o.ballot.Counter, p.others, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
 		return
 	case !e.Rises():
@@ -227,8 +228,8 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	p.sendRequest(o, fastAccepting, o.ballot.Counter, p.others, m, out)
 }
 
-// suspected is called when a member does not know prepares that carry a suspicion. An ordinary round
-// follows.
+// suspected falls back to an ordinary round when a member of 9fe3901 rejects a Prepare that carries a
+// suspicion, which that version does not support.
 func (p *Proposer) suspected(env *paxos.Envelope, key paxos.Key, out *paxos.Output) {
 	o := p.first(key)
 	if o == nil || o.phase != fastAccepting || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
@@ -239,26 +240,26 @@ func (p *Proposer) suspected(env *paxos.Envelope, key paxos.Key, out *paxos.Outp
 	}
 }
 
-// onFastNonVote continues after a member answered a fast put without a vote.
+// onFastNonVote handles a member's reply to a fast proposal that is not a vote.
 func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
 	switch {
 	case !o.promises.Answered():
-		// One round trip has passed. The others may still vote, or be away. Who does not share a suspicion
-		// may do so in a moment.
+		// One round trip has passed. The remaining members may still vote, or be unreachable. A member that
+		// does not share a suspicion may do so shortly. So retry after a backoff.
 		out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerBackoff, Attempt: 1, Op: o.id, Round: o.round})
 		return
 	case o.promises.Refused():
-		p.lose(o, out) // a refusal does not say whether there was a vote before
+		p.lose(o, out) // a Nack does not show whether the member voted earlier
 		return
 	}
-	// Nobody voted, and nobody will: each member promises a ballot once.
+	// No member voted, and none will: each promises a ballot only once.
 	o.req.Sent = nil
 	v := p.view(o)
 	if o.plan = decide(&o.req, o.ballot, v); o.plan.propose == nil {
 		p.finish(o, o.plan.result, out)
 		return
 	}
-	// The ballot never carries another entry.
+	// A ballot never carries a second entry.
 	if v.cur.Entry.Live() && !v.erasable {
 		p.lose(o, out) // that entry is about to be chosen
 	} else {
@@ -266,11 +267,12 @@ func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
 	}
 }
 
-// onFirstFastVote continues after the first vote. Phase 1 is complete, so the own acceptor votes
-// too, and members that promised without a vote are asked for one.
+// onFirstFastVote handles the first vote for a fast proposal. Phase 1 is now complete, so the local acceptor
+// votes too, and members that only promised are sent an Accept.
 func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
 	m := paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}
-	// Who does not share a suspicion only promises. Tombstones are sent again by the burials.
+	// A member that does not share the suspicion only promises, so it needs an Accept. For tombstones,
+	// CollectDue sends one.
 	if q, ok := o.message.(paxos.Prepare); ok && q.Suspects() && !m.Entry.Tombstone {
 		p.send(m, out, o.promises.Unanswered()...)
 	}
@@ -289,8 +291,8 @@ func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
 	})
 }
 
-// Step handles a message for the proposer. Requests to a primary are addressed to the
-// member, whichever life it has. An answer to an earlier life of this node is dropped.
+// Step handles a message for the proposer. Turn requests are addressed to the member, in any incarnation.
+// Replies addressed to an earlier incarnation of this node are dropped.
 func (p *Proposer) Step(env paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
 	case paxos.TurnRequest:
@@ -304,9 +306,8 @@ func (p *Proposer) Step(env paxos.Envelope, out *paxos.Output) {
 	}
 }
 
-// route finds the operation that waits for an answer. The answer must be of this cluster
-// and epoch, and for the round of the operation's last question; all others are dropped
-// here.
+// route returns the operation that waits for a reply, or nil. The reply must be from the current cluster and
+// epoch, and have the round number of the operation's pending request.
 func (p *Proposer) route(env *paxos.Envelope, round uint64) *op {
 	if env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
 		return nil
@@ -314,7 +315,7 @@ func (p *Proposer) route(env *paxos.Envelope, round uint64) *op {
 	return p.round.Items[round]
 }
 
-// routeBallot finds the operation that is in a round at a ballot, in any phase.
+// routeBallot returns the operation that is running a round at ballot b, in any phase, or nil.
 func (p *Proposer) routeBallot(env *paxos.Envelope, b paxos.Ballot) *op {
 	if o := p.route(env, b.Counter); o != nil && o.ballot == b {
 		return o
@@ -346,7 +347,7 @@ func (p *Proposer) onReply(env *paxos.Envelope, out *paxos.Output) {
 	}
 }
 
-// onPromise counts a promise, in whichever phase the round of this ballot is.
+// onPromise handles a promise according to the phase of its round.
 func (p *Proposer) onPromise(env *paxos.Envelope, m paxos.Promise, out *paxos.Output) {
 	o := p.routeBallot(env, m.Ballot)
 	if o == nil {
@@ -366,12 +367,12 @@ func (p *Proposer) onPromise(env *paxos.Envelope, m paxos.Promise, out *paxos.Ou
 		if o.promises.Outcome() == paxos.Reached {
 			p.onPromiseQuorum(o, out)
 		}
-	case accepting: // a fast put went on without it
+	case accepting: // a fast put reached phase 2 without this member
 		p.sendMessage(o, out, env.From)
 	}
 }
 
-// onAccepted handles a vote. On a fast put it may be the first.
+// onAccepted counts a vote. On the fast path, the first vote also completes phase 1.
 func (p *Proposer) onAccepted(env *paxos.Envelope, m paxos.Accepted, out *paxos.Output) {
 	o := p.routeBallot(env, m.Ballot)
 	switch {
@@ -390,7 +391,7 @@ func (p *Proposer) onAccepted(env *paxos.Envelope, m paxos.Accepted, out *paxos.
 	}
 }
 
-// onNack counts a refusal. The round continues while a quorum is still possible.
+// onNack counts a rejection. The round continues while a quorum is still possible.
 func (p *Proposer) onNack(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) {
 	p.counter.Observe(m.Promised)
 	if m.Ballot.IsZero() {
@@ -414,12 +415,12 @@ func (p *Proposer) onNack(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) 
 		case outcome == paxos.Impossible:
 			p.lose(o, out)
 		case outcome == paxos.Reached:
-			p.onPromiseQuorum(o, out) // it has waited for this answer: see hearsMore
+			p.onPromiseQuorum(o, out) // an erasure was waiting for this reply: see awaitsMoreSuspicions
 		case counts && !contended && m.Promised == m.Ballot:
-			p.prepare(o, out) // its promise was lost, and it gives none twice; nobody competes
+			p.prepare(o, out) // no contention: the promise was lost, and a member never repeats one
 		}
 	case accepting:
-		// A prepare that arrives twice is refused because of its own promise. That does not affect votes.
+		// A member rejects a duplicated Prepare because of its own promise. That does not affect its vote.
 		if m.Promised == m.Ballot {
 			return
 		}
@@ -430,7 +431,7 @@ func (p *Proposer) onNack(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) 
 	}
 }
 
-// Fire handles a timer whose pause is over.
+// Fire handles an expired timer.
 func (p *Proposer) Fire(t paxos.Timer, out *paxos.Output) {
 	switch t.Kind {
 	case paxos.TimerCollect:
@@ -444,13 +445,14 @@ func (p *Proposer) Fire(t paxos.Timer, out *paxos.Output) {
 	}
 }
 
+// fire handles the expiry of an operation's backoff or resend timer.
 func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 	switch {
-	case t.Kind == paxos.TimerBackoff && o.phase == accepting: // a fast put has got its vote meanwhile
+	case t.Kind == paxos.TimerBackoff && o.phase == accepting: // a fast put has received its vote in the meantime
 	case t.Kind == paxos.TimerBackoff && o.req.Kind == paxos.Erase && !o.ownsKey:
-		p.query(o, out) // see stands
+		p.query(o, out) // see onEntryStillLive
 	case t.Kind == paxos.TimerBackoff && !o.ownsKey:
-		p.enqueue(o, out) // it stood aside
+		p.enqueue(o, out) // it was parked
 	case t.Kind == paxos.TimerBackoff, o.phase == fastAccepting:
 		p.prepare(o, out)
 	case o.phase == waiting:
@@ -458,13 +460,13 @@ func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 	case p.lacksDirectQuorum(o):
 		p.park(o, out)
 	case o.isRepeatable() && o.resends >= 3:
-		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // members are away: a later sweep tries again
+		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // members are unreachable: a later sweep retries
 	case o.phase == querying && o.req.Kind != paxos.CollectTombstone && o.answers.Outcome() == paxos.Reached && !p.awaitsMoreAnswers(o):
-		p.startRound(o, out) // a quorum answered and does not agree
+		p.startRound(o, out) // a quorum replied and disagrees
 	case o.phase == inspecting:
-		p.inspectOrDecide(o, out) // a missing answer does not count as suspicion
+		p.inspectOrDecide(o, out) // a missing reply does not count as a suspicion
 	case o.phase == preparing && o.promises.Refused(), o.phase == accepting && o.accepts.Refused():
-		p.lose(o, out) // those that might still outvote the refusal are silent
+		p.lose(o, out) // the members that could outvote the Nack are not replying
 	default:
 		o.resends++
 		p.rtt.onResend(p.monotonic, o.round)

@@ -8,55 +8,55 @@ import (
 )
 
 const (
-	// maxRTT is how long an answer may take to be measured, in milliseconds. After that
-	// the question or its answer counts as lost.
+	// maxRTT is the longest round trip that is sampled, in milliseconds. After that the request or its reply
+	// counts as lost.
 	maxRTT = 3000
-	// rttTolerance is how much longer members may take that count as just as near, in milliseconds. The first look at who is
-	// silent has to find all of them, as the next one is long after it.
+	// rttTolerance is how much slower a member may be and still count as equally near, in milliseconds. The
+	// first timeout of a request must cover all such members, because the second comes much later.
 	rttTolerance = 2
 )
 
-// rttEstimator estimate how long the other members take to answer this node: the way there and
-// back, and their disks. Each has one question at a time that is measured. An answer to a
-// question that was sent twice says nothing, as nobody knows to which one it belongs
-// [RFC 6298, section 3].
+// rttEstimator estimates the round-trip time to each other member, including its disk writes. It samples one
+// request per member at a time. A resent request is not sampled, because its reply is ambiguous (Karn's
+// algorithm) [RFC 6298, section 3].
 type rttEstimator struct {
 	members []memberRTT
-	// need is how many of them make a quorum, with this node if it is a member.
+	// need is the number of other members in a quorum, which includes this node if it is a member.
 	need int
-	// sampledAt is when questions to measure were last chosen.
+	// sampledAt is when startSample last selected requests.
 	sampledAt int64
-	// quorum is for questions that need a quorum, far for those that need every connected
+	// quorum is the latency of a request that needs a quorum, and all of one that needs every reachable
 	// member.
 	quorum, all latency
-	// minSlack is how long an answer may take at least, in milliseconds: see Pauses.Silence.
+	// minSlack is the minimum margin for a reply, in milliseconds: see paxos.Delays.RelayAfter.
 	minSlack int64
-	// nearest are the members that a get asks first, and choice is where the search for them begins:
-	// see choose.
+	// nearest lists the members that a get queries first. choice is the offset at which choose starts, which
+	// breaks ties between equally near members.
 	nearest []paxos.NodeID
 	choice  int
 }
 
-// memberRTT is the estimate for one member, in microseconds.
+// memberRTT is the round-trip estimate for one member. Durations are in microseconds, and points in time in
+// monotonic milliseconds.
 type memberRTT struct {
 	id paxos.NodeID
 	up bool
-	// round is that of the question that is measured, which was asked at asked; 0 for none.
+	// round is the round number of the request being sampled, or 0. It was sent at sentAt.
 	round     uint64
 	sentAt    int64
 	measured  bool
 	mean      int64
 	deviation int64
-	// lastArrival is when something last came over the own connection.
+	// lastArrival is when a message last arrived over the direct connection.
 	lastArrival int64
-	// minTimeout is how long the next answer may take at least, after one did not come in time.
+	// minTimeout is the lower bound for the next timeout, after a reply was late.
 	minTimeout int64
 }
 
-// latency is how long an answer takes, and how much later it may come, in milliseconds.
+// latency is an expected round-trip time and the margin to allow on top of it, in milliseconds.
 type latency struct{ rtt, slack int64 }
 
-// follow begins to measure the members of a new configuration, and keeps what is known.
+// follow switches to the members of a new configuration, and keeps the estimates of those that remain.
 func (x *rttEstimator) follow(others []paxos.NodeID, need int) {
 	old := x.members
 	x.need = need
@@ -72,7 +72,7 @@ func (x *rttEstimator) follow(others []paxos.NodeID, need int) {
 	}
 }
 
-// connect says which members are connected. Only these count.
+// connect sets the reachable members. Only their estimates count.
 func (x *rttEstimator) connect(up []paxos.NodeID) {
 	for i := range x.members {
 		x.members[i].up = slices.Contains(up, x.members[i].id)
@@ -80,7 +80,8 @@ func (x *rttEstimator) connect(up []paxos.NodeID) {
 	x.recompute()
 }
 
-// startSample measures a question if that is due for a member that it goes to.
+// startSample starts timing a request for each recipient that has no sample in flight, at most once per
+// millisecond.
 func (x *rttEstimator) startSample(now int64, round uint64, to []paxos.NodeID) {
 	if now == x.sampledAt {
 		return
@@ -93,9 +94,9 @@ func (x *rttEstimator) startSample(now int64, round uint64, to []paxos.NodeID) {
 	}
 }
 
-// seemsUnresponsive says whether the connection to a member may have fallen silent: it has owed an answer since some time, for longer
-// than it usually takes, and nothing else came, but perhaps what was on its way then. What comes proves nothing once a
-// question was sent often: the connection may work in one direction.
+// seemsUnresponsive reports whether the direct connection to n may have failed: a reply has been outstanding
+// for longer than usual, and nothing has arrived except what may have been in flight. After several resends,
+// arrivals are ignored, because the connection may work in only one direction.
 func (x *rttEstimator) seemsUnresponsive(now, since int64, n paxos.NodeID, resends int) bool {
 	i := slices.IndexFunc(x.members, func(t memberRTT) bool { return t.id == n })
 	if i < 0 {
@@ -104,20 +105,20 @@ func (x *rttEstimator) seemsUnresponsive(now, since int64, n paxos.NodeID, resen
 	timeout := x.members[i].timeout(x.minSlack)
 	if !x.members[i].measured {
 		for _, t := range x.members {
-			timeout = max(timeout, t.timeout(x.minSlack)) // perhaps it is as slow as the others
+			timeout = max(timeout, t.timeout(x.minSlack)) // it may be as slow as the others
 		}
 	}
 	return now-since >= timeout && (now-x.members[i].lastArrival >= timeout-x.minSlack/3 || resends > 3)
 }
 
-// timeout is how long nearly all answers take, in milliseconds, with some patience. A question that gets no answer does not
-// change that.
+// timeout returns the time within which nearly all replies arrive, in milliseconds, with a margin of at least
+// minSlack. Unanswered requests do not affect it.
 func (t *memberRTT) timeout(minSlack int64) int64 {
 	return t.mean/paxos.Micro + max(minSlack, 4*t.deviation/paxos.Micro)
 }
 
-// onResend is called before a question is sent again: its answer is not measured any more, and
-// the next one gets twice the time.
+// onResend discards the samples of a request that is about to be resent, and doubles the timeout of the next
+// request.
 func (x *rttEstimator) onResend(now int64, round uint64) {
 	for i := range x.members {
 		if t := &x.members[i]; t.round == round {
@@ -127,7 +128,7 @@ func (x *rttEstimator) onResend(now int64, round uint64) {
 	}
 }
 
-// onArrival takes a message of a node, which may be the answer to the question with a round. If it is measured, that follows
+// onArrival records a message from a node. If it is the reply to the sampled request, it updates the estimate
 // [RFC 6298, section 2].
 func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, round uint64, direct bool) {
 	for i := range x.members {
@@ -142,7 +143,7 @@ func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, round uint64, dir
 			return
 		}
 		if now-t.sentAt > maxRTT {
-			t.round = 0 // the member may have been stopped meanwhile
+			t.round = 0 // the member may have been suspended
 			return
 		}
 		took := (now - t.sentAt) * paxos.Micro
@@ -158,7 +159,7 @@ func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, round uint64, dir
 	}
 }
 
-// recompute derives near and far from the members.
+// recompute derives quorum, all and nearest from the members' estimates.
 func (x *rttEstimator) recompute() {
 	latencies := make([]latency, 0, 8)
 	for i := range x.members {
@@ -181,7 +182,7 @@ func (x *rttEstimator) recompute() {
 	x.choose()
 }
 
-// of is the estimate for a member; 0 if there is none.
+// of returns a member's mean round-trip time in microseconds, or 0 if it has not been measured.
 func (x *rttEstimator) of(name string) int64 {
 	for i := range x.members {
 		if t := &x.members[i]; t.id.Name == name && t.measured {
@@ -191,7 +192,7 @@ func (x *rttEstimator) of(name string) int64 {
 	return 0
 }
 
-// roundOf is the round of the question that a message answers, or 0.
+// roundOf returns the round number of the request that b replies to, or 0.
 func roundOf(b paxos.Body) uint64 {
 	switch m := b.(type) {
 	case paxos.Accepted:
@@ -208,12 +209,11 @@ func roundOf(b paxos.Body) uint64 {
 	return 0
 }
 
-// An answer costs its two nodes more than anything else in a get. So a get that this node's own vote
-// may answer asks only as many other members as a quorum takes: those that answer soonest. It asks the
-// rest if the answers do not agree, or one is late.
+// Messages are the main cost of a get. So a get first queries only as many members as a quorum needs, the
+// nearest ones. It queries the rest if the replies disagree or one is late.
 
-// choose finds the members to ask. Each node begins with another one of those that are equally near, and
-// with another one than before if a choice was no good.
+// choose selects the members that a get queries first. To spread the load, each node prefers a different one of
+// the equally near members, and it rotates after a selection has failed.
 func (x *rttEstimator) choose() {
 	x.nearest = x.nearest[:0]
 	for len(x.nearest) < x.need {
@@ -231,10 +231,11 @@ func (x *rttEstimator) choose() {
 	}
 }
 
-// distance is how long an answer takes, in whole milliseconds: what is less is chance.
+// distance returns the round-trip time in whole milliseconds. Smaller differences are noise.
 func (t *memberRTT) distance() int64 { return max(t.mean, t.minTimeout) / paxos.Micro }
 
-// firstTargets are the members that a get asks first: all, if there is no choice.
+// firstTargets returns the members that a get queries first: the nearest ones, or all if no smaller set makes a
+// quorum.
 func (p *Proposer) firstTargets(o *op, round uint64, all []paxos.NodeID) []paxos.NodeID {
 	some := p.rtt.nearest
 	if len(some) < p.rtt.need || len(some) >= len(all) {
@@ -245,7 +246,7 @@ func (p *Proposer) firstTargets(o *op, round uint64, all []paxos.NodeID) []paxos
 	return some
 }
 
-// queryRest asks the members that a get has left out, if it has.
+// queryRest sends a get's query to the remaining members, if it went to a subset.
 func (p *Proposer) queryRest(o *op, out *paxos.Output) {
 	if o.choice == 0 {
 		return
@@ -254,28 +255,29 @@ func (p *Proposer) queryRest(o *op, out *paxos.Output) {
 		p.rtt.choice++
 		p.rtt.choose()
 	}
-	o.choice, o.since = 0, p.monotonic // the rest owes an answer from now on
+	o.choice, o.since = 0, p.monotonic // the timeout of the remaining members starts now
 	p.sendMessage(o, out, o.unanswered()...)
 }
 
-// replyTimeout is how long to wait for answers to a question before the node looks who is silent.
+// replyTimeout returns the first timeout of a request with latency x, in milliseconds.
 func (p *Proposer) replyTimeout(x latency) int64 { return x.rtt + max(p.delays.RelayAfter, x.slack) }
 
+// doubled returns the exponential backoff for an attempt: first, doubled for each further attempt, up to limit.
 func doubled(attempt int, first, limit int64) int64 { return min(first<<min(attempt-1, 16), limit) }
 
-// upTo and spread make a pause of a random number: from 0 to ms, and about ms.
+// upTo and spread map the random number draw to a delay: from 0 to ms, and within 25 % of ms.
 func upTo(ms int64, draw uint64) int64   { return int64(draw % uint64(ms+1)) }
 func spread(ms int64, draw uint64) int64 { return ms*3/4 + upTo(ms/2, draw) }
 
-// ReplyTimeout is how long the answers of all members may take, in milliseconds, before the node looks who is silent.
+// ReplyTimeout returns how long to wait for the replies of all reachable members, in milliseconds.
 func (p *Proposer) ReplyTimeout() int64 { return p.replyTimeout(p.rtt.all) }
 
-// ErasureDelay is how long to leave an erasure to another node, in milliseconds; draw is a random number.
+// ErasureDelay returns how long to leave an erasure to another node, in milliseconds. draw is a random number.
 func (p *Proposer) ErasureDelay(draw uint64) int64 {
 	return spread(p.delays.Erase, draw) + roundTrips*p.rtt.all.rtt
 }
 
-// TimerDelay is how long to wait until a timer is given to Fire, in milliseconds; draw is a random number.
+// TimerDelay returns the delay in milliseconds after which t must be passed to Fire. draw is a random number.
 func (p *Proposer) TimerDelay(t *paxos.Timer, draw uint64) int64 {
 	x, s := p.rtt.all, &p.delays
 	if o := p.round.Items[t.Round]; t.Kind == paxos.TimerBackoff {
@@ -297,7 +299,7 @@ func (p *Proposer) TimerDelay(t *paxos.Timer, draw uint64) int64 {
 	return x.rtt + max(spread(doubled(t.Attempt, s.Resend, s.MaxResend), draw), x.slack)
 }
 
-// latencyOf is that of the members whose answers an operation waits for.
+// latencyOf returns the latency of the members whose replies an operation needs.
 func (p *Proposer) latencyOf(o *op) latency {
 	if o.phase != inspecting && o.req.Kind != paxos.CollectTombstone {
 		return p.rtt.quorum
@@ -305,18 +307,20 @@ func (p *Proposer) latencyOf(o *op) latency {
 	return p.rtt.all
 }
 
-// roundTrips is how many round trips an operation takes if it needs a query and a round.
+// roundTrips is the number of round trips of an operation that needs a query and a full round.
 const roundTrips = 4
 
-// pendingRequest is one that was asked for the first time, and at is when to look who has answered.
+// pendingRequest is a queued reference to a request. at is its timeout in Proposer.firstChecks, and the time at
+// which it was sent in Proposer.gets.
 type pendingRequest struct {
 	at    int64
 	op    *op
 	round uint64
 }
 
-// scheduleFirstCheck plans the first look at who is silent. Most questions are answered long before, and it costs less to forget
-// that at the end of a queue than anywhere among the timers.
+// scheduleFirstCheck queues the first timeout of o's request. It returns false if that would break the queue's
+// order; the caller then arms a timer. Most replies arrive long before the timeout, and an entry is cheaper to
+// discard from a FIFO queue than from the timers.
 func (p *Proposer) scheduleFirstCheck(o *op) bool {
 	q := pendingRequest{at: p.monotonic + p.replyTimeout(p.latencyOf(o)), op: o, round: o.round}
 	if p.local == nil || oldest(&p.firstChecks) != nil && p.firstChecks.Last().at > q.at {
@@ -326,8 +330,8 @@ func (p *Proposer) scheduleFirstCheck(o *op) bool {
 	return true
 }
 
-// oldest is the first question in a queue that waits for answers, or nil. The numbers of
-// rounds are never used again, though operations are.
+// oldest discards completed requests from the head of a queue and returns the first pending one, or nil. It
+// compares round numbers, which are never reused, although op values are.
 func oldest(asked *containers.Queue[pendingRequest]) *pendingRequest {
 	for !asked.Empty() {
 		if q := asked.First(); q.op.round == q.round {
@@ -338,7 +342,8 @@ func oldest(asked *containers.Queue[pendingRequest]) *pendingRequest {
 	return nil
 }
 
-// Overdue returns the timer of the next question whose first look is due; false if there is none.
+// Overdue returns a resend timer for the next request whose first timeout has expired, or false if there is
+// none.
 func (p *Proposer) Overdue() (t paxos.Timer, any bool) {
 	q := oldest(&p.firstChecks)
 	if q == nil || q.at > p.monotonic {
@@ -349,8 +354,8 @@ func (p *Proposer) Overdue() (t paxos.Timer, any bool) {
 	return t, true
 }
 
-// Unanswered lists the members that owe an answer to the question of a timer, and those of them whose connections seem to be
-// silent. straight says that the question must not go through a relay.
+// Unanswered returns the members that have not replied to the request of timer t, and those among them whose
+// connection seems to have failed. direct reports that the request must not be relayed.
 func (p *Proposer) Unanswered(t *paxos.Timer) (unanswered, unresponsive []paxos.NodeID, direct bool) {
 	o := p.round.Items[t.Round]
 	if o == nil {
@@ -365,12 +370,12 @@ func (p *Proposer) Unanswered(t *paxos.Timer) (unanswered, unresponsive []paxos.
 	return unanswered, unresponsive, o.direct
 }
 
-// restTimeout is how long a get waits for the members that it asked first.
+// restTimeout returns how long a get waits for the members that it queried first, in milliseconds.
 func (p *Proposer) restTimeout() int64 {
 	return p.rtt.quorum.rtt + max(p.delays.Rest, p.rtt.quorum.slack)
 }
 
-// QueryRest asks the rest of the members for all gets that wait too long for those that they asked first; for all gets,
+// QueryRest queries the remaining members for each get whose first targets are late, or for every pending get
 // if now is set.
 func (p *Proposer) QueryRest(now bool, out *paxos.Output) {
 	timeout := p.restTimeout()
@@ -384,7 +389,8 @@ func (p *Proposer) QueryRest(now bool, out *paxos.Output) {
 	}
 }
 
-// NextCheck is when Overdue or AskRest has something to do, by the steady time; the highest number if there is nothing.
+// NextCheck returns the monotonic time at which Overdue or QueryRest has work to do, or the maximum int64 if
+// neither has any.
 func (p *Proposer) NextCheck() int64 {
 	at := int64(1<<63 - 1)
 	if q := oldest(&p.firstChecks); q != nil {

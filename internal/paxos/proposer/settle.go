@@ -9,9 +9,9 @@ import (
 // indeterminate operations, and their rounds must not delay those of callers when it heals.
 const maxSettling = 64
 
-// settlements are the keys on which an operation ended with an unknown outcome. A minority may
-// store its entry or tombstone, and any later round that meets that minority would choose it,
-// possibly hours later. A Settle operation decides the outcome as soon as there is a quorum.
+// settlements queues the keys on which an operation ended with an unknown outcome. A minority may store its
+// entry or tombstone, and any later round that includes that minority would choose it, possibly hours later. A
+// Settle operation decides the outcome as soon as there is a quorum.
 type settlements struct {
 	// upTo is, for each key in queue, the highest ballot at which the change may have been sent.
 	upTo    containers.Map[paxos.Key, paxos.Ballot]

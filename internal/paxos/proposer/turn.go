@@ -2,24 +2,25 @@ package proposer
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Turns settle the contention for a key: an operation that lost three rounds asks the
-// key's primary for a turn, and the primary gives out one at a time. The operation stays
-// with its own proposer, and so do the revs of its ballots. Turns only keep proposers
-// from disturbing each other. Safety does not depend on them, and an operation that gets
-// no turn goes on without one.
+// Turns resolve contention on a key. An operation that has lost three rounds requests a turn from the key's
+// coordinator, which grants one at a time. The operation and the revs of its ballots stay with its own
+// proposer. Turns only prevent dueling proposers: safety does not depend on them, and an operation that gets no
+// turn continues without one.
 
-// turns is the line for turns on a key, on its primary; the first has the turn.
+// turns is the coordinator's queue of turn requests for one key. The first request has the turn.
 type turns struct {
 	waiting []turn
 	serial  uint64
 }
 
+// turn identifies the operation that requested a turn.
 type turn struct {
 	node paxos.NodeID
 	op   uint64
 }
 
-// requestTurn asks the primary. Without a primary the rounds go on without turns.
+// requestTurn requests a turn from the key's coordinator. If there is none, the operation retries without a
+// turn.
 func (p *Proposer) requestTurn(o *op, out *paxos.Output) {
 	coordinator := paxos.Coordinator(o.req.Key, p.reached)
 	if coordinator.IsZero() {
@@ -34,7 +35,7 @@ func (p *Proposer) requestTurn(o *op, out *paxos.Output) {
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerResend, Attempt: 1, Op: o.id, Round: o.round})
 }
 
-// resendTurn asks again, and after three times goes on without a turn.
+// resendTurn repeats a turn request. After three repetitions the operation continues without a turn.
 func (p *Proposer) resendTurn(o *op, t paxos.Timer, out *paxos.Output) {
 	coordinator := paxos.Coordinator(o.req.Key, p.reached)
 	if o.resends++; o.resends > 3 || coordinator.IsZero() {
@@ -47,7 +48,7 @@ func (p *Proposer) resendTurn(o *op, t paxos.Timer, out *paxos.Output) {
 	out.Timers = append(out.Timers, t)
 }
 
-// onTurnRequest adds a request to the line, once, and gives the first its turn.
+// onTurnRequest queues a turn request, unless it is a duplicate, and grants the turn if it is first.
 func (p *Proposer) onTurnRequest(from paxos.NodeID, m paxos.TurnRequest, out *paxos.Output) {
 	w := turn{from, m.Op}
 	ts := p.turns[m.Key]
@@ -79,7 +80,7 @@ func (p *Proposer) giveTurn(key paxos.Key, ts *turns, out *paxos.Output) {
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerTurn, Attempt: 1, Key: key, Round: ts.serial})
 }
 
-// onTurnGrant starts the round that waited for the turn.
+// onTurnGrant starts the round that waited for the turn, or returns a turn that is not needed.
 func (p *Proposer) onTurnGrant(from paxos.NodeID, m paxos.TurnGrant, out *paxos.Output) {
 	o := p.ops.Items[paxos.OpID(m.Op)]
 	if o == nil || !o.turn || o.req.Key != m.Key {
@@ -93,7 +94,7 @@ func (p *Proposer) onTurnGrant(from paxos.NodeID, m paxos.TurnGrant, out *paxos.
 	}
 }
 
-// releaseTurn tells the primary that an operation needs its turn no more.
+// releaseTurn returns an operation's turn to the coordinator, or withdraws its request.
 func (p *Proposer) releaseTurn(o *op, out *paxos.Output) {
 	if coordinator := paxos.Coordinator(o.req.Key, p.reached); !coordinator.IsZero() {
 		p.send(paxos.TurnDone{Key: o.req.Key, Op: uint64(o.id)}, out, coordinator)
@@ -101,7 +102,7 @@ func (p *Proposer) releaseTurn(o *op, out *paxos.Output) {
 	o.turn, o.granted = false, false
 }
 
-// onTurnDone removes a request from the line, wherever it is.
+// onTurnDone removes a turn request from any position in the queue.
 func (p *Proposer) onTurnDone(from paxos.NodeID, m paxos.TurnDone, out *paxos.Output) {
 	ts := p.turns[m.Key]
 	if ts == nil {
@@ -115,7 +116,7 @@ func (p *Proposer) onTurnDone(from paxos.NodeID, m paxos.TurnDone, out *paxos.Ou
 	}
 }
 
-// onTurnExpired takes the turn from a holder that kept it too long.
+// onTurnExpired revokes a turn that was kept for too long.
 func (p *Proposer) onTurnExpired(t paxos.Timer, out *paxos.Output) {
 	if ts := p.turns[t.Key]; ts != nil && ts.serial == t.Round {
 		p.endTurn(t.Key, ts, 0, out)
