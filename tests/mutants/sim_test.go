@@ -62,7 +62,7 @@ var simulated = []fault{
 		},
 		seeds("churn"), "erased without cause"},
 	{"the home of a fast put votes at once",
-		one("round.go", "	o.triedFast = true\n",
+		one("fast.go", "	o.triedFast = true\n",
 			"	p.send(paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: e}, out, p.localMember)\n	o.triedFast = true\n"),
 		seeds("churn"), "seed "},
 	{"the home of a fast put does not promise",

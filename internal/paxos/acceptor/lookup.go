@@ -1,0 +1,238 @@
+package acceptor
+
+import (
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// location is the result of looking up a key.
+type location struct {
+	key  paxos.Key
+	hash uint64
+	slot *slot
+	in   *records
+	// at is 0 if there is no record.
+	at ref
+	// record is nil if there is none, or if it has not been read yet. For a packed record it is a copy.
+	record *record
+}
+
+// slot is the state shared by all keys of a hash slot.
+type slot struct {
+	// floor is the promise of every key without a record.
+	floor paxos.Ballot
+	// collected is the highest ballot of a tombstone collected here.
+	collected paxos.Ballot
+	// early is the latest Chosen that arrived before its Accept.
+	early paxos.Chosen
+}
+
+// slot returns the slot with the given index, and allocates it if necessary.
+func (a *Acceptor) slot(index int) *slot {
+	if a.slots[index] == nil {
+		a.slots[index] = new(slot)
+	}
+	return a.slots[index]
+}
+
+// group returns the records of the group that a slot belongs to, and allocates them if necessary.
+func (a *Acceptor) group(slot int) *records {
+	g := &a.records[slot%groups]
+	if *g == nil {
+		*g = &records{rows: rows{proposers: &a.proposers}, open: &a.open}
+	}
+	return *g
+}
+
+// locate looks up a key. The result is valid until the next lookup.
+func (a *Acceptor) locate(key paxos.Key) *location {
+	if a.last.key != key || key == "" {
+		h := paxos.Hash(key)
+		index := int(h % paxos.Slots)
+		a.last = location{key: key, hash: h, slot: a.slot(index), in: a.group(index)}
+		if x := a.last.in.find(key, h); x != nil {
+			a.last.at = ref(*x)
+		}
+	}
+	return &a.last
+}
+
+// Promised returns the promise for a key: lower ballots are rejected.
+func (a *Acceptor) Promised(key paxos.Key) paxos.Ballot {
+	kept, _ := a.ballots(key)
+	return paxos.MaxBallot(kept, a.promisedBelow)
+}
+
+// ballots returns a key's promise, from its record or else its slot's floor, and the ballot of its vote.
+func (a *Acceptor) ballots(key paxos.Key) (promised, held paxos.Ballot) {
+	switch at := a.locate(key); {
+	case at.at == 0:
+		return at.slot.floor, paxos.Ballot{}
+	case at.record != nil:
+		return at.record.promised, at.record.held.Ballot
+	default:
+		return at.in.ballots(at.at)
+	}
+}
+
+// read returns the record of key, or nil. The caller must not modify it.
+func (a *Acceptor) read(key paxos.Key) *record {
+	at := a.locate(key)
+	if at.record == nil && at.at != 0 {
+		at.record = at.in.at(at.at)
+	}
+	return at.record
+}
+
+// modify returns the record of key for modification, unpacking it if necessary. If there is none, it creates
+// one with the floor as its promise.
+func (a *Acceptor) modify(key paxos.Key) *record {
+	r, at := a.read(key), &a.last
+	switch {
+	case r == nil:
+		at.record = a.spare.Take()
+		*at.record = record{key: key, promised: at.slot.floor}
+		at.at = at.in.add(at.record, at.hash)
+		a.promises++
+	case at.at&isOpen == 0:
+		at.at = at.in.unpack(r, at.hash)
+	}
+	return at.record
+}
+
+// pack packs the record of key if its entry is permanent and small. Pointers to the open record stay readable
+// until the next record is created.
+func (a *Acceptor) pack(key paxos.Key) {
+	at := a.locate(key)
+	if at.at&isOpen == 0 || !paxos.Packs(key, a.read(key).held.Entry) || !at.in.pack(at.record, at.hash) {
+		return
+	}
+	a.spare.Keep(at.record)
+	a.last = location{}
+}
+
+// drop deletes the record of key, if there is one. The caller must raise the floor first.
+func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
+	if a.read(key) == nil {
+		return
+	}
+	r := a.modify(key) // unpacks it
+	switch e := r.held.Entry; {
+	case e == nil:
+		a.promises--
+	case e.Tombstone:
+		a.tombstones.remove(r)
+	default:
+		a.ties.unwatch(key, e, nil, out)
+	}
+	a.last.in.remove(key, a.last.hash)
+	a.shrink()
+	a.spare.Keep(r)
+	a.last = location{}
+	a.changes.add(key, nil)
+}
+
+// shrink releases the capacity left by a burst of open records. It moves the highest-numbered records into the
+// free positions.
+func (a *Acceptor) shrink() {
+	all := a.open.records
+	left := len(all) - len(a.open.free)
+	if !containers.Sparse(left, len(all)) {
+		return
+	}
+	free := 0
+	for i, r := range all[left:] {
+		if r == nil {
+			continue
+		}
+		for all[free] != nil {
+			free++
+		}
+		all[free] = r
+		h := paxos.Hash(r.key)
+		a.group(int(h%paxos.Slots)).move(r.key, h, ref(free)|isOpen)
+		all[left+i] = nil
+	}
+	a.open.records, a.open.free = slices.Clone(all[:left]), nil
+}
+
+// Holds returns the acceptor's entry for key if it is live and has the given rev, and nil otherwise.
+func (a *Acceptor) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
+	if r := a.read(key); r != nil && r.held.Entry.Live() && r.held.Entry.Rev == rev {
+		return r.held.Entry
+	}
+	return nil
+}
+
+// HasLiveEntry reports whether the acceptor stores a live entry for key whose ties all hold.
+func (a *Acceptor) HasLiveEntry(now int64, key paxos.Key) bool {
+	r := a.read(key)
+	return r != nil && r.held.Entry.Live() && a.ties.worst(now, r.held.Entry.Ties) == paxos.Holds
+}
+
+// Wipe deletes every record, floor and watched tie. A node that becomes a member must start empty.
+func (a *Acceptor) Wipe(out *paxos.Output) { a.change(paxos.Write{Kind: paxos.WriteWipe}, out) }
+
+func (a *Acceptor) wipe(out *paxos.Output) {
+	for _, g := range a.Watched() {
+		out.Watches = append(out.Watches, paxos.MonitorChange{Tie: g, Off: true})
+	}
+	next := NewAcceptor(a.self)
+	next.counter, next.suspicion, next.changes = a.counter, a.suspicion, a.changes.restarted()
+	next.ties.nodes, next.ties.everConnected, next.ties.ahead = a.ties.nodes, a.ties.everConnected, a.ties.ahead
+	*a = *next
+}
+
+// Len returns the number of records.
+func (a *Acceptor) Len() int {
+	n := 0
+	for _, g := range a.records {
+		if g != nil {
+			n += g.live
+		}
+	}
+	return n
+}
+
+// Held returns the numbers of records with an entry, of tombstones among them, and of watched ties.
+func (a *Acceptor) Held() (records, tombstones, ties int) {
+	return a.Len() - a.promises, len(a.tombstones.all), a.ties.watched.n
+}
+
+// Overhead returns the number of records that have only a promise, and the size of the change log in bytes.
+func (a *Acceptor) Overhead() (promises, changes int) {
+	if a.changes != nil {
+		changes = a.changes.bytes
+	}
+	return a.promises, changes
+}
+
+// EachLive calls f with the key and ties of each live entry in a hash slot.
+func (a *Acceptor) EachLive(slot int, f func(paxos.Key, []paxos.Tie)) {
+	g := a.records[slot%groups]
+	for at := range g.refs(slot) {
+		if at&isOpen == 0 { // a packed entry is live and has no ties
+			f(g.key(at-1), nil)
+		} else if r := g.open.get(at); r.held.Entry.Live() {
+			f(r.key, r.held.Entry.Ties)
+		}
+	}
+}
+
+// Entry returns the entry accepted for key, or nil.
+func (a *Acceptor) Entry(key paxos.Key) *paxos.Entry {
+	if r := a.read(key); r != nil {
+		return r.held.Entry
+	}
+	return nil
+}
+
+// Recorded returns the promise in the record of key, or zero if the key has no record.
+func (a *Acceptor) Recorded(key paxos.Key) paxos.Ballot {
+	if r := a.read(key); r != nil {
+		return r.promised
+	}
+	return paxos.Ballot{}
+}

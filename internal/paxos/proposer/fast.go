@@ -1,0 +1,127 @@
+package proposer
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// A fast put takes one round trip if two members are a quorum. The local acceptor first promises a ballot. The
+// Prepare to the other members then carries the entry that follows from the local state. A member that stores
+// nothing newer votes for it immediately: its promise and the local one complete phase 1, and its vote is an
+// ordinary vote. See "The fast path" in docs/protocol.md.
+
+// PutFast enables the fast path for the requests that may allows. The node supplies may because it can read its
+// acceptor: a fast put on a key with a live entry would be wasted.
+func (p *Proposer) PutFast(may func(*paxos.Request) bool) { p.mayPutFast = may }
+
+// tryFast starts the new round on the fast path, and reports whether that was allowed. An operation sends at
+// most one fast proposal.
+func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
+	if o.req.Kind == paxos.Settle || o.req.Window.Expired(o.ballot) {
+		return false
+	}
+	if !o.req.Changes() || o.req.IsRetry() || o.triedFast || p.localMember.IsZero() || p.cfg.Quorum() != 2 || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
+		return false
+	}
+	if p.local != nil {
+		if m, ok := p.local.Promise(o.req.Key, o.ballot, out); ok {
+			o.promises.Yes(p.localMember, m)
+			p.sendEntry(o, out)
+			return true
+		}
+	}
+	p.cancelRequest(o)
+	o.phase, o.round = fastPreparing, o.ballot.Counter
+	p.round.Set(o.round, o)
+	// No timer is needed, because messages to the local acceptor are never lost.
+	p.send(paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out, p.localMember)
+	return true
+}
+
+// sendEntry sends a Prepare with the entry that follows from the local acceptor's promise. If the local state
+// alone justifies no new entry, the round continues as an ordinary one.
+func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
+	v := p.view(o)
+	// One suspicion erases nothing, so the other members vote only if they share it. That is not enough for an
+	// entry with several ties, of which they might suspect a different one.
+	suspects := v.suspects > 0 && !v.erasable && o.req.Kind != paxos.Release && len(suspectableTies(v.cur.Entry)) == 1
+	v.erasable = v.erasable || suspects
+	o.plan = decide(&o.req, o.ballot, v)
+	e := o.plan.propose
+	switch {
+	case e == nil || e.Rev != o.ballot: // anything but a new entry needs the promises of a quorum
+		p.sendRequest(o, preparing, o.ballot.Counter, p.others, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
+		return
+	case !e.Rises():
+		p.counter.Observe(e.After)
+		p.prepare(o, out)
+		return
+	}
+	o.triedFast = true
+	o.noteSent()
+	m := paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, Entry: e, Over: v.cur.Ballot}
+	if suspects {
+		m.Ballot = paxos.Ballot{}
+	}
+	p.sendRequest(o, fastAccepting, o.ballot.Counter, p.others, m, out)
+}
+
+// suspected falls back to an ordinary round when a member of 9fe3901 rejects a Prepare that carries a
+// suspicion, which that version does not support.
+func (p *Proposer) suspected(env *paxos.Envelope, key paxos.Key, out *paxos.Output) {
+	o := p.first(key)
+	if o == nil || o.phase != fastAccepting || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
+		return
+	}
+	if m, ok := o.message.(paxos.Prepare); ok && m.Suspects() {
+		p.prepare(o, out)
+	}
+}
+
+// onFastNonVote handles a member's reply to a fast proposal that is not a vote.
+func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
+	switch {
+	case !o.promises.Answered():
+		// One round trip has passed. The remaining members may still vote, or be unreachable. A member that
+		// does not share a suspicion may do so shortly. So retry after a backoff.
+		out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerBackoff, Attempt: 1, Op: o.id, Round: o.round})
+		return
+	case o.promises.Refused():
+		p.lose(o, out) // a Nack does not show whether the member voted earlier
+		return
+	}
+	// No member voted, and none will: each promises a ballot only once.
+	o.req.Sent = nil
+	v := p.view(o)
+	if o.plan = decide(&o.req, o.ballot, v); o.plan.propose == nil {
+		p.finish(o, o.plan.result, out)
+		return
+	}
+	// A ballot never carries a second entry.
+	if v.cur.Entry.Live() && !v.erasable {
+		p.lose(o, out) // that entry is about to be chosen
+	} else {
+		p.prepare(o, out)
+	}
+}
+
+// onFirstFastVote handles the first vote for a fast proposal. Phase 1 is now complete, so the local acceptor
+// votes too, and members that only promised are sent an Accept.
+func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
+	m := paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}
+	// A member that does not share the suspicion only promises, so it needs an Accept. For tombstones,
+	// CollectDue sends one.
+	if q, ok := o.message.(paxos.Prepare); ok && q.Suspects() && !m.Entry.Tombstone {
+		p.send(m, out, o.promises.Unanswered()...)
+	}
+	if o.promises.Count() == 2 && p.local != nil && p.local.Vote(m, out) {
+		o.voted = true
+		p.onChosen(o, out)
+		return
+	}
+	o.accepts.Start(p.members, p.cfg.Quorum())
+	o.accepts.Yes(by, struct{}{})
+	p.sendRequest(o, accepting, o.ballot.Counter, nil, m, out)
+	o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) {
+		if n != by {
+			p.sendMessage(o, out, n)
+		}
+	})
+}
