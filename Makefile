@@ -60,13 +60,13 @@ sim: ## the simulator, over SEEDS seeds
 	$(GO) test -count=1 -timeout 0 -v ./tests/sim -run 'TestSeeds$$' -sim.seeds=$(SEEDS)
 
 chaos: ## real nodes under faults for CHAOSTIME; needs root, CHAOSFLAGS=-help says more
-	PAXOSKV_REQUIRE=netns,$$PAXOSKV_REQUIRE $(GO) test -count=1 -timeout 0 -v ./tests/chaos -run 'TestRun$$' -args -time $(CHAOSTIME) -seed $$(date +%s) $(CHAOSFLAGS)
+	PAXOSKV_REQUIRE=netns,$$PAXOSKV_REQUIRE $(GO) test -count=1 -timeout 0 -v ./tests/chaos -run 'TestClusterIsCorrectUnderFaults$$' -args -time $(CHAOSTIME) -seed $$(date +%s) $(CHAOSFLAGS)
 
 chaosfaults: ## faults planted in real nodes, each of which a chaos run has to find; needs root
-	PAXOSKV_REQUIRE=netns $(GO) test -count=1 ./tests/chaos -run TestPlantedFaults -planted.seeds 5 -timeout 60m -v
+	PAXOSKV_REQUIRE=netns $(GO) test -count=1 ./tests/chaos -run TestChaosDetectsMutants -planted.seeds 5 -timeout 60m -v
 
 chaosstarts: ## 1,000 starts of three real nodes: each has to be one cluster within 10 s
-	$(GO) test -count=1 ./tests/chaos -run TestStarts -starts.count 1000 -timeout 0 -v
+	$(GO) test -count=1 ./tests/chaos -run TestConcurrentStartsFormOneCluster -starts.count 1000 -timeout 0 -v
 
 explore: ## the exhaustive search of the core, in larger bounds than CI's
 	$(GO) test -count=1 -timeout 0 -v ./tests/explore -run TestSearch -explore.ballots=6
@@ -91,7 +91,7 @@ idle: ## what connected nodes cost each other that have nothing to do, up to 300
 	$(GO) test -run '^$$' -bench 'Idle|News' -benchtime 1x ./bench
 
 memory: ## what three nodes hold after each of 20 equal stretches of work
-	$(GO) test -count=1 -timeout 0 -v ./tests -run 'TestMemory$$' -memory.stretches 20 -memory.rounds 50
+	$(GO) test -count=1 -timeout 0 -v ./tests -run 'TestMemoryDoesNotGrowWithWork$$' -memory.stretches 20 -memory.rounds 50
 
 ci: ## what CI runs
 	./.ci/run

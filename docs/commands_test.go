@@ -42,7 +42,7 @@ PATH=$TOOLS
 var indented = regexp.MustCompile(`(?m)^    (\./node|node|go|make) .*$`)
 
 // The commands on the pages are those that there are.
-func TestCommands(t *testing.T) {
+func TestDocumentedCommandsExist(t *testing.T) {
 	program, tools := cluster.Program(t), t.TempDir()
 	make, err := exec.LookPath("make")
 	require.NoError(t, err)

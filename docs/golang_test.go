@@ -57,7 +57,7 @@ var (
 var declares = regexp.MustCompile(`(?m)^(func|type) `)
 
 // The Go on the pages compiles.
-func TestGo(t *testing.T) {
+func TestGoExamplesCompile(t *testing.T) {
 	imports := exports(t, ".", "./app", "./discover", "./dist", "./sup")
 	all := blocks(t, "go")
 	for _, task := range tasks(t) {

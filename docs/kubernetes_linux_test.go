@@ -63,7 +63,7 @@ const (
 
 func host(pod int) string { return fmt.Sprintf("kv-%d.%s", pod, domain) }
 
-func TestKubernetes(t *testing.T) {
+func TestKubernetesManifestFormsCluster(t *testing.T) {
 	parts.Need(t, parts.Network)
 	p := &pods{t: t, program: cluster.Program(t), objects: make(map[string]manifest), dir: t.TempDir()}
 	for _, b := range blocks(t, "yaml") {

@@ -61,7 +61,7 @@ var (
 	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
 )
 
-func TestLinks(t *testing.T) {
+func TestLinksResolve(t *testing.T) {
 	all := pages(t)
 	for page, text := range all {
 		for _, m := range link.FindAllStringSubmatch(text, -1) {

@@ -22,7 +22,7 @@ import (
 // Sessions on the pages go as they are shown. The first line starts the nodes; then each
 // "$ COMMAND" is run, and what follows "node1@127.0.0.1> " is typed at the terminal of the
 // nodes. "..." stands for anything, and a pid for any pid, the same from there on.
-func TestSessions(t *testing.T) {
+func TestConsoleSessionsMatchOutput(t *testing.T) {
 	program := cluster.Program(t)
 	for _, b := range blocks(t, "console") {
 		t.Run(b.page, func(t *testing.T) {

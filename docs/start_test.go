@@ -18,7 +18,7 @@ import (
 
 // The steps of "Start here, with Go" lead from an empty folder to what the page says: one of
 // three programs leads, and another when that one ends.
-func TestStartHere(t *testing.T) {
+func TestGoTutorialElectsLeader(t *testing.T) {
 	top, err := filepath.Abs(root)
 	require.NoError(t, err)
 	steps := `git() { ln -s "$ROOT" "${2##*/}"; }` + "\n" // instead of a clone, what is being tested

@@ -13,7 +13,7 @@ import (
 )
 
 // The tasks in the table of docs/tasks.md have the same answers in the shell and in a script.
-func TestTasks(t *testing.T) {
+func TestTasksGiveSameResultsInShellAndScript(t *testing.T) {
 	tasks := tasks(t)
 	require.Len(t, tasks, 10)
 	w := startWorld(t, cluster.Program(t))

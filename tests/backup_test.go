@@ -20,7 +20,7 @@ func onCluster(t *testing.T, c *cluster.Cluster, input, name string) (out, errs 
 
 // A backup of a cluster that runs, larger than the longest answer of a node, is restored in
 // another cluster. That has all keys then, except those that were tied to processes and nodes.
-func TestBackupAndRestore(t *testing.T) {
+func TestRestoredBackupHasAllKeysExceptProcessAndNodeTies(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
 	c, nodes := cluster.Start(t, 3, cluster.Setup{})

@@ -49,7 +49,7 @@ func allGone(t *testing.T, nodes []*cluster.Node, old map[etf.Atom]cluster.Resul
 // Keys are erased when the Erlang node ends that they, or their process, are tied to:
 // when it stops in order, when it is killed, and when it restarts under its name before
 // anybody notices.
-func TestKeysGoWithTheirErlangNode(t *testing.T) {
+func TestKeysErasedWhenErlangNodeStops(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -175,7 +175,7 @@ func TestMembersDialTheNodeOfATie(t *testing.T) {
 
 // A put is refused if too few members can connect to the node of its tie, because they
 // would erase the key at once. One member that cannot connect makes no difference.
-func TestTiesNeedAQuorumOfLinks(t *testing.T) {
+func TestTiedPutNeedsQuorumConnectedToItsNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)

@@ -50,7 +50,7 @@ func tell(t *testing.T, n *cluster.Node, e *beam.Node) {
 }
 
 // A key is erased when the Erlang process ends that it is tied to, whatever the reason.
-func TestKeyGoesWithItsErlangProcess(t *testing.T) {
+func TestKeyErasedWhenErlangProcessExits(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -128,7 +128,7 @@ func swept(t *testing.T, nodes []*cluster.Node) {
 
 // Processes that end as soon as their put is answered, or during it, leave nothing
 // behind.
-func TestErlangProcessesThatEndRightAfterThePut(t *testing.T) {
+func TestShortLivedErlangProcessesLeaveNoKeys(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)

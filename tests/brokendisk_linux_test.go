@@ -21,7 +21,7 @@ import (
 // an exit status and the reason, also when it is started again, and the others go on. With a disk
 // that works it is the same member as before: the configuration has not changed, its vote counts, and
 // all that was acknowledged is there.
-func TestBrokenDisk(t *testing.T) {
+func TestNodeExitsOnDiskErrorAndRejoins(t *testing.T) {
 	if _, err := exec.LookPath("strace"); err != nil {
 		parts.Need(t, parts.Strace)
 	}

@@ -10,7 +10,7 @@ import (
 
 // Debian's /etc/hosts gives a machine's own name an address of the loopback. The others reach it
 // at its real address all the same.
-func TestNodesOnDebian(t *testing.T) {
+func TestNodesConnectDespiteDebianLoopbackHostname(t *testing.T) {
 	parts.Need(t, parts.Network)
 	t.Parallel()
 	h := newHosts(t, 2)
@@ -24,7 +24,7 @@ func TestNodesOnDebian(t *testing.T) {
 }
 
 // A name that means the loopback keeps a node there, and the log says so.
-func TestNodeThatNobodyReaches(t *testing.T) {
+func TestLoopbackHostnameIsLogged(t *testing.T) {
 	parts.Need(t, parts.Network)
 	t.Parallel()
 	h := newHosts(t, 2)
@@ -39,7 +39,7 @@ func TestNodeThatNobodyReaches(t *testing.T) {
 }
 
 // The name of a node reaches DNS after the node has started, at first with an old address.
-func TestNameThatComesLate(t *testing.T) {
+func TestNodeConnectsAfterLateDNSUpdate(t *testing.T) {
 	parts.Need(t, parts.Network)
 	t.Parallel()
 	h := newHosts(t, 2)
@@ -53,7 +53,7 @@ func TestNameThatComesLate(t *testing.T) {
 }
 
 // Nodes are called by the names of their hosts, and DNS tells their addresses.
-func TestNodesFoundByAddress(t *testing.T) {
+func TestNodesDiscoveredByDNSAddress(t *testing.T) {
 	parts.Need(t, parts.Network)
 	t.Parallel()
 	h := newHosts(t, 3)
@@ -67,7 +67,7 @@ func TestNodesFoundByAddress(t *testing.T) {
 }
 
 // DNS does not tell ALPHA from alpha, so neither do nodes and commands.
-func TestHostsInUpperCase(t *testing.T) {
+func TestHostnamesAreCaseInsensitive(t *testing.T) {
 	parts.Need(t, parts.Network)
 	t.Parallel()
 	h := newHosts(t, 2)

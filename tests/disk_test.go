@@ -10,7 +10,7 @@ import (
 // A key that is tied to a process or a node is erased when the node restarts, with a disk
 // or without. A key that is tied to a node that keeps running stays, even if all members
 // were away.
-func TestTiesOverRestartsFromDisk(t *testing.T) {
+func TestRestartErasesOnlyKeysTiedToRestartedNodes(t *testing.T) {
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{Disk: t.TempDir()})
 	fourth := c.StartNode(4)

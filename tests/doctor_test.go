@@ -58,7 +58,7 @@ func clusterOf(nodes ...*cluster.Node) (infos []agent.Cluster) {
 }
 
 // One member is killed, one is paused, and there is no quorum.
-func TestDoctorOfMissingNodes(t *testing.T) {
+func TestDoctorReportsUnreachableMembers(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
 	c, nodes := cluster.Start(t, 3, cluster.Setup{Silence: time.Second})
@@ -75,7 +75,7 @@ func TestDoctorOfMissingNodes(t *testing.T) {
 }
 
 // First a node has a different cookie from the others and the doctor, then the doctor has.
-func TestDoctorOfCookies(t *testing.T) {
+func TestDoctorReportsCookieMismatch(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
 	c, _ := cluster.Start(t, 2, cluster.Setup{Size: 3})
@@ -89,7 +89,7 @@ func TestDoctorOfCookies(t *testing.T) {
 }
 
 // What is registered with the port mapper, and what is missing there.
-func TestDoctorOfThePortMapper(t *testing.T) {
+func TestDoctorReportsEPMDRegistrations(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
 	c, nodes := cluster.Start(t, 3, cluster.Setup{Mapper: true})
@@ -112,7 +112,7 @@ func TestDoctorOfThePortMapper(t *testing.T) {
 
 // An Erlang node that is connected to the store is in the table, with its release, and is
 // no finding.
-func TestDoctorOfErlang(t *testing.T) {
+func TestDoctorListsErlangNodeWithoutFinding(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	c, nodes, network := mapped(t)
@@ -126,7 +126,7 @@ func TestDoctorOfErlang(t *testing.T) {
 }
 
 // Two nodes are cut off from each other, but the doctor reaches both.
-func TestDoctorOfACut(t *testing.T) {
+func TestDoctorReportsPartition(t *testing.T) {
 	parts.Need(t, parts.Network)
 	t.Parallel()
 	n := startNetwork(t, 4, time.Second)

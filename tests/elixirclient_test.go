@@ -12,7 +12,7 @@ import (
 
 // The tests and examples of clients/elixir pass with a real cluster. Without one, those
 // that need none pass, and the others are reported as skipped.
-func TestElixirClient(t *testing.T) {
+func TestElixirClientSuitePasses(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
 	_, nodes, network := mapped(t)

@@ -11,7 +11,7 @@ import (
 )
 
 // The steps of the guide for Elixir users work as written.
-func TestElixirGuide(t *testing.T) {
+func TestElixirGuideStepsWork(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
@@ -36,7 +36,7 @@ func TestElixirGuide(t *testing.T) {
 		edit("mix.exs", deps, strings.Replace(g.take("path:"), "../paxoskv/", "../", 1))
 		edit("lib/tick/application.ex", children, g.take("children ="))
 		o.Write(t, dir+"/tick/lib/tick/clock.ex", g.take("defmodule Tick.Clock"))
-		g.take("mix paxos_kv.cluster") // TestMixCluster runs it; here the nodes are those of the test
+		g.take("mix paxos_kv.cluster") // TestMixTaskRunsCluster runs it; here the nodes are those of the test
 
 		all := make(map[string]*terminal)
 		iex := func(folder, line string) *terminal {

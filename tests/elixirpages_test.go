@@ -57,7 +57,7 @@ func column(t *testing.T, page, title string) (cells [][]string) {
 }
 
 // What the page for people who know the calls says, can be said.
-func TestElixirCallsOnThePage(t *testing.T) {
+func TestDocumentedElixirCallsWork(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -67,7 +67,7 @@ func TestElixirCallsOnThePage(t *testing.T) {
 	erlang := startErlangClient(t, o, "erlang@127.0.0.1", network, nodes...)
 	for title, e := range map[string]*beam.Node{"Elixir": elixir, "Erlang": erlang} {
 		for _, code := range slices.Concat(column(t, "../docs/beam.md", title)...) {
-			if !strings.HasPrefix(code, "mix ") { // TestMixCluster runs that
+			if !strings.HasPrefix(code, "mix ") { // TestMixTaskRunsCluster runs that
 				require.Regexp(t, `^:?ok$|^{:?ok, ?:?(me|true)}$|^true$`, e.Eval("%s", code), code)
 			}
 		}

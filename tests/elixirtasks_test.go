@@ -17,7 +17,7 @@ import (
 const tasksPage = "../docs/tasks.md"
 
 // Each task in the table can be done from Elixir as it says there, and seen by HTTP.
-func TestElixirAndHTTPTasks(t *testing.T) {
+func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{Mapper: true})

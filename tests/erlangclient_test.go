@@ -90,7 +90,7 @@ func eventually(t *testing.T, e *beam.Node, expression, want string) {
 }
 
 // Every function of the client, on a node that knows one node of three.
-func TestErlangClient(t *testing.T) {
+func TestErlangClientWorksWithOneKnownNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -178,7 +178,7 @@ func TestErlangClient(t *testing.T) {
 
 // A node with another cookie is told that no node answers and why, not that there is no
 // quorum.
-func TestErlangClientWithAnotherCookie(t *testing.T) {
+func TestErlangClientReportsCookieMismatch(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -194,7 +194,7 @@ func TestErlangClientWithAnotherCookie(t *testing.T) {
 }
 
 // The unit tests of the client.
-func TestErlangClientUnits(t *testing.T) {
+func TestErlangClientUnitTestsPass(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	mapper := cluster.New(t, cluster.Setup{Mapper: true}).Mapper()

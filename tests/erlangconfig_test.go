@@ -10,7 +10,7 @@ import (
 )
 
 // With gaps in its versions, a configuration has the highest one, and a set is not replaced by an older value.
-func TestErlangConfigWithGaps(t *testing.T) {
+func TestErlangConfigReturnsHighestVersionDespiteGaps(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -25,7 +25,7 @@ func TestErlangConfigWithGaps(t *testing.T) {
 }
 
 // Processes that keep running while the cluster is replaced follow the versions of the new cluster.
-func TestErlangConfigAcrossClusters(t *testing.T) {
+func TestErlangConfigFollowsReplacedCluster(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	c, nodes := cluster.Start(t, 1, cluster.Setup{Mapper: true, Size: 1})

@@ -11,7 +11,7 @@ import (
 
 // The client's node is killed while puts run, and the next one is paused. Each put
 // succeeds before its deadline, at another node.
-func TestErlangClientMovesOn(t *testing.T) {
+func TestErlangClientFailsOver(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
@@ -37,7 +37,7 @@ func TestErlangClientMovesOn(t *testing.T) {
 
 // Without a quorum, and without any node, every call ends with an error in time. Nodes
 // that come back are found.
-func TestErlangClientWithoutAQuorum(t *testing.T) {
+func TestErlangClientFailsInTimeWithoutQuorum(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {

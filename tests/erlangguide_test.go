@@ -11,7 +11,7 @@ import (
 )
 
 // The steps of the guide for Erlang users work as written.
-func TestErlangGuide(t *testing.T) {
+func TestErlangGuideStepsWork(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {

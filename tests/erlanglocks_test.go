@@ -24,7 +24,7 @@ func lockingNodes(t *testing.T) (nodes []*cluster.Node, a, b *beam.Node) {
 
 // A lock has one holder. It is free when it is unlocked, when its holder ends, and when the node of
 // that does; and a process that is linked with it ends when it is lost.
-func TestErlangLocks(t *testing.T) {
+func TestErlangLockHasOneHolder(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	nodes, a, b := lockingNodes(t)
@@ -82,7 +82,7 @@ func TestErlangLocks(t *testing.T) {
 }
 
 // What is done once has one result, also if it fails at first, or its node ends in the middle.
-func TestErlangOnce(t *testing.T) {
+func TestErlangOnceHasOneResult(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, a, b := lockingNodes(t)
@@ -104,7 +104,7 @@ func TestErlangOnce(t *testing.T) {
 }
 
 // No update of a configuration is lost, whoever makes it, and all see the same versions.
-func TestErlangConfig(t *testing.T) {
+func TestErlangConfigLosesNoUpdate(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	nodes, a, b := lockingNodes(t)

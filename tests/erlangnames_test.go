@@ -34,7 +34,7 @@ func namingNodesOf(t *testing.T, nodes []*cluster.Node, network beam.Network) (a
 
 // A server is started under a name that a server on another node has: it learns who has
 // the name. After the end of that one, for whatever reason, it can have the name.
-func TestErlangNames(t *testing.T) {
+func TestErlangNameIsFreedWhenItsServerExits(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	a, b := namingNodes(t)
@@ -70,7 +70,7 @@ func TestErlangNames(t *testing.T) {
 }
 
 // A name lives as long as its process, whoever registered it.
-func TestErlangNamesOfOtherNodes(t *testing.T) {
+func TestErlangNameIsTiedToRemoteProcess(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	a, b := namingNodes(t)
@@ -94,7 +94,7 @@ func TestErlangNamesOfOtherNodes(t *testing.T) {
 }
 
 // The same holds for a process of a node without the client, and whoever wants to can free its name.
-func TestErlangNamesOnPlainNodes(t *testing.T) {
+func TestErlangNameIsTiedToProcessWithoutClient(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -122,7 +122,7 @@ func TestErlangNamesOnPlainNodes(t *testing.T) {
 }
 
 // The same holds for a process of a Go node.
-func TestErlangNamesOfGoProcesses(t *testing.T) {
+func TestErlangNameIsTiedToGoProcess(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -166,7 +166,7 @@ func TestErlangNamesOfGoProcesses(t *testing.T) {
 
 // A store of 9fe3901 cannot release a key. There the name of such a process is erased with the
 // node that registered it.
-func TestErlangNamesInStoreWithoutRelease(t *testing.T) {
+func TestErlangNameIsTiedToNodeIfStoreCannotRelease(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	program := releaseAt(t, firstRelease).program
@@ -198,7 +198,7 @@ func TestErlangNamesInStoreWithoutRelease(t *testing.T) {
 
 // Two nodes start servers under the same names at the same time: each name goes to one
 // server.
-func TestErlangNamesAreHadByOne(t *testing.T) {
+func TestContendedErlangNameHasOneHolder(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	a, b := namingNodes(t)
@@ -213,7 +213,7 @@ func TestErlangNamesAreHadByOne(t *testing.T) {
 
 // A node loses its connections to the store for a moment. Its names are erased, and each
 // process that still runs gets its own name back.
-func TestErlangNamesComeBack(t *testing.T) {
+func TestErlangNamesAreRegisteredAgainAfterReconnect(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	a, b := namingNodes(t)
@@ -235,7 +235,7 @@ func TestErlangNamesComeBack(t *testing.T) {
 
 // A node is stopped for so long that its name goes to a process of another node. When it
 // continues, there are two processes: the first is ended and told why.
-func TestErlangNameOfAPausedNode(t *testing.T) {
+func TestErlangProcessExitsAfterLosingNameInPause(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{Mapper: true, Silence: time.Second})

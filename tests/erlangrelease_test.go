@@ -10,7 +10,7 @@ import (
 
 // An application with a singleton runs in a release, whose modules are loaded at the start, and only
 // those that an application names; and its code can be upgraded while it runs.
-func TestErlangRelease(t *testing.T) {
+func TestErlangSingletonRunsInOTPRelease(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)

@@ -27,7 +27,7 @@ receive started -> ok end`
 // An Erlang process goes on watching when the node that sends the events is killed or
 // paused. In the end it knows the current state, and it was told that it may have missed
 // something.
-func TestErlangWatchMovesOn(t *testing.T) {
+func TestErlangWatchFailsOver(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
@@ -56,7 +56,7 @@ func TestErlangWatchMovesOn(t *testing.T) {
 
 // The client tells an owner when the nodes of the store are gone, and when its entry is
 // over, even if the node that it used was killed.
-func TestErlangClientTellsOwners(t *testing.T) {
+func TestErlangClientNotifiesHolders(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {

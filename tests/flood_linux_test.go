@@ -47,7 +47,7 @@ func serves(t *testing.T, nodes []*cluster.Node, when string) {
 // More requests at once than a node accepts, with short and with long values. Each gets
 // its answer or ErrBusy, the memory stays bounded, no peer is disconnected, and the
 // cluster goes on.
-func TestFlood(t *testing.T) {
+func TestFloodIsShedWithBoundedMemory(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -77,7 +77,7 @@ func TestFlood(t *testing.T) {
 }
 
 // The same with calls of Erlang processes: each gets an answer.
-func TestFloodOfErlangCalls(t *testing.T) {
+func TestFloodOfErlangCallsGetsAllReplies(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)

@@ -12,7 +12,7 @@ import (
 // Nodes without disks are restarted one after the other with another cookie. Two of three
 // would be a new cluster, and the third one holds all keys. Neither of them was told of it: it
 // is the one that keeps trying to connect.
-func TestRestartsWithAnotherCookie(t *testing.T) {
+func TestCookieMismatchBlocksBootstrap(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
 	c := cluster.New(t, cluster.Setup{})

@@ -13,7 +13,7 @@ import (
 
 // An Erlang node is cut off from the members one by one. The member that still reaches it
 // notifies its process when the others would erase its key.
-func TestErlangOwnerIsCutOff(t *testing.T) {
+func TestPartitionedErlangHolderIsNotified(t *testing.T) {
 	parts.Need(t, parts.Network)
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

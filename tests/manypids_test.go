@@ -13,7 +13,7 @@ import (
 
 // Processes put a key each, and then end all at once, by themselves or with their node: all keys are erased,
 // and nothing is left behind.
-func TestManyErlangProcessesDieAtOnce(t *testing.T) {
+func TestMassExitOfErlangProcessesErasesAllKeys(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	const count = 10_000

@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	memoryStretches = flag.Int("memory.stretches", 3, "how many equal stretches of work TestMemory measures")
+	memoryStretches = flag.Int("memory.stretches", 3, "how many equal stretches of work TestMemoryDoesNotGrowWithWork measures")
 	memoryRounds    = flag.Int("memory.rounds", 8, "how many rounds of work each has, on each node and in each lane")
 	memoryProfiles  = flag.String("memory.profiles", "", "a folder for a heap profile of each node after each stretch")
 )
@@ -100,7 +100,7 @@ func (s *stretch) use(t *testing.T, n *cluster.Node) agent.Usage {
 
 // A node that runs for years uses as much memory as one that has just been started: nothing
 // grows with what was done, only with what there is.
-func TestMemory(t *testing.T) {
+func TestMemoryDoesNotGrowWithWork(t *testing.T) {
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{})
 	s := &stretch{cluster: c, nodes: nodes}

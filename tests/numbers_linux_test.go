@@ -20,7 +20,7 @@ func alone(t *testing.T, epmd int, args ...string) *cluster.Shell {
 // Three nodes that are started at once with "node _" get three numbers and form one
 // cluster, although no port mapper was running. A name that is in use is refused. The
 // number of a killed node becomes free.
-func TestLowestFreeNumbers(t *testing.T) {
+func TestNodesTakeLowestFreeNumbers(t *testing.T) {
 	t.Parallel()
 	epmd := ports.Free(t, 1)[0] // from a range that outgoing connections do not use
 	var nodes []*cluster.Shell

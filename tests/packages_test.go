@@ -14,7 +14,7 @@ import (
 
 // The packages of both clients are complete: built only from their own files, they pass
 // the tests that need no cluster, and rebar3 builds the Erlang one as well.
-func TestPackages(t *testing.T) {
+func TestClientPackagesAreSelfContained(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
 	o := beam.All()[0] // the other has no rebar3
@@ -33,7 +33,7 @@ func TestPackages(t *testing.T) {
 }
 
 // After make, h shows the documentation in an Erlang shell.
-func TestErlangDocumentation(t *testing.T) {
+func TestErlangShellShowsDocumentation(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	o := beam.All()[0]
@@ -46,7 +46,7 @@ func TestErlangDocumentation(t *testing.T) {
 }
 
 // The mix task starts a cluster, runs commands on it, and ends with it.
-func TestMixCluster(t *testing.T) {
+func TestMixTaskRunsCluster(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
 	o := beam.All()[0]

@@ -89,7 +89,7 @@ func read(t *testing.T, path string) string {
 }
 
 // Scripts go on: every command and flag that was released is still taken. A hidden one is enough.
-func TestReleasedFlags(t *testing.T) {
+func TestReleasedFlagsAreAccepted(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r released) {
 		require.Empty(t, untaken(t, r.program, cluster.Program(t)))
 	})
@@ -136,7 +136,7 @@ func untaken(t *testing.T, program, by string) (lacks []string) {
 
 // Programs that ask a node by HTTP go on: what the description of a release has is in
 // today's, which is tested against the server.
-func TestReleasedHTTP(t *testing.T) {
+func TestReleasedHTTPAPIIsServed(t *testing.T) {
 	const description = "internal/web/openapi.json"
 	eachRelease(t, func(t *testing.T, r released) {
 		var old, now any
@@ -176,7 +176,7 @@ func missing(old, now any, at string) (lacks []string) {
 
 // Erlang and Elixir nodes go on: the clients of each release pass their own tests with nodes of
 // today. The Elixir one uses the Erlang one.
-func TestReleasedClients(t *testing.T) {
+func TestReleasedClientsPassTheirTests(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	eachRelease(t, func(t *testing.T, r released) {
 		_, nodes, network := mapped(t)
@@ -190,7 +190,7 @@ func TestReleasedClients(t *testing.T) {
 
 // Dashboards and alerts go on: each metric has its name and labels. The page that lists them is
 // tested against the server.
-func TestReleasedMetrics(t *testing.T) {
+func TestReleasedMetricsKeepNamesAndLabels(t *testing.T) {
 	metrics := func(page string) []string {
 		return regexp.MustCompile("`paxoskv_[a-z_]+(?:{[a-z,]+})?`").FindAllString(page, -1)
 	}

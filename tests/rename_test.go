@@ -38,7 +38,7 @@ func copyDisk(t *testing.T, from, to string) {
 // All nodes get other names. With a part of the disks renamed, a majority goes on, and the
 // rest is refused until it is renamed too. If the old cluster runs again, from a copy, each
 // keeps to itself.
-func TestRenamedNodes(t *testing.T) {
+func TestRenamedMajorityServesAndRejectsOldNames(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
 	c, nodes := cluster.Start(t, 3, cluster.Setup{Disk: t.TempDir()})

@@ -12,7 +12,7 @@ import (
 )
 
 // A resize ends with the process that asked for it, and does not go on when the members answer.
-func TestResizeEndsWithItsCaller(t *testing.T) {
+func TestResizeIsCanceledWhenCallerExits(t *testing.T) {
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{})
 	for _, n := range nodes[1:] {

@@ -29,7 +29,7 @@ func waitQuorum(t *testing.T, n *cluster.Node, want bool) {
 // Two of three nodes lose their memory. Until both are back, the running ones say who is missing, and
 // only what is final is read, or what may be over by those who take that. Then the cluster goes on with
 // the survivor's data.
-func TestMajorityThatLostItsMemory(t *testing.T) {
+func TestClusterRecoversAfterMajorityLosesState(t *testing.T) {
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{})
 	// Every put is held by a quorum, so by the survivor or by both of the others. While

@@ -12,10 +12,10 @@ import (
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
-// TestSecretsAreChanged follows the manual on three nodes without disks: the cookie is changed in
+// TestSecretsRotateWithoutDowntime follows the manual on three nodes without disks: the cookie is changed in
 // two rounds of restarts. Between them the certificates and their authority are replaced, and
 // the nodes of the second round connect with those. Puts go on all the time.
-func TestSecretsAreChanged(t *testing.T) {
+func TestSecretsRotateWithoutDowntime(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	former, next := certs.New(t), certs.New(t)

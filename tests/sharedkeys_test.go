@@ -49,7 +49,7 @@ func keysOn(t *testing.T, page string) (rows []map[string]string) {
 }
 
 // What the guides call the same key in several languages is the same.
-func TestSharedKeys(t *testing.T) {
+func TestKeysAreEqualAcrossLanguages(t *testing.T) {
 	beam.Need(t, beam.Erlang, beam.Elixir)
 	t.Parallel()
 	c := cluster.New(t, cluster.Setup{Mapper: true})

@@ -47,7 +47,7 @@ func runs(t *testing.T, all []*beam.Node) (one *beam.Node, others []*beam.Node) 
 // A singleton moves when its node is killed, and when the supervisor of its node stops
 // it. All nodes can find it, and its revs grow. When it crashes it is restarted on the
 // same node.
-func TestSingletonMoves(t *testing.T) {
+func TestSingletonFailsOver(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -75,7 +75,7 @@ func TestSingletonMoves(t *testing.T) {
 
 // A node is stopped for so long that another one runs its singleton. When it continues,
 // it ends its own.
-func TestSingletonOfAPausedNode(t *testing.T) {
+func TestSingletonStopsAfterTakeoverInPause(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{Mapper: true, Silence: time.Second})
@@ -90,7 +90,7 @@ func TestSingletonOfAPausedNode(t *testing.T) {
 }
 
 // Without a quorum no node runs the singleton; with a quorum one runs it again.
-func TestSingletonWithoutQuorum(t *testing.T) {
+func TestSingletonRunsOnlyWithQuorum(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)

@@ -12,7 +12,7 @@ import (
 
 // The store also runs with ergo's own network code. There, keys can be tied to processes
 // and nodes that run the store, but not to other nodes.
-func TestOnErgosOwnWire(t *testing.T) {
+func TestStoreRunsOnErgoNetworkStack(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Setup{})
 	var nodes []*cluster.Node

@@ -49,7 +49,7 @@ func startTerms(t *testing.T, o beam.OTP, name string, n beam.Network) *beam.Nod
 // Whatever key and value an Erlang node puts through one node of the cluster, it reads a
 // term that is =:= through another, and so does an Erlang node of another OTP release. The
 // terms of Elixir are the same.
-func TestTerms(t *testing.T) {
+func TestTermsRoundTripAcrossNodesAndOTPVersions(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)
@@ -94,7 +94,7 @@ func TestTooDeepTermsAreRefused(t *testing.T) {
 }
 
 // A call over a connection that is too new for the store to know is answered too.
-func TestFirstCallOfALinkIsAnswered(t *testing.T) {
+func TestFirstCallOnNewConnectionGetsReply(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	_, nodes, network := mapped(t)

@@ -10,7 +10,7 @@ import (
 
 // Keys go with the node that they, or their processes, are tied to: when it restarts under its name
 // before anybody notices, and when it is killed.
-func TestKeysGoWithTheirNode(t *testing.T) {
+func TestKeysErasedWhenTheirNodeStops(t *testing.T) {
 	t.Parallel()
 	_, nodes := cluster.Start(t, 3, cluster.Setup{})
 	for _, restarts := range []bool{true, false} {

@@ -12,7 +12,7 @@ import (
 
 // A fourth node is started with the name of the third. No call fails, and no seat changes
 // hands, until the third ends; then the fourth takes its place.
-func TestTwoNodesOfOneName(t *testing.T) {
+func TestDuplicateNodeNameDoesNotDisplaceMember(t *testing.T) {
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{})
 	third := nodes[2].Name

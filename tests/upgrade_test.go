@@ -13,9 +13,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/cluster"
 )
 
-// TestUpgrade replaces the nodes of each release by current ones, one at a time while puts continue,
+// TestRollingUpgradeKeepsServing replaces the nodes of each release by current ones, one at a time while puts continue,
 // and downgrades one of them on the way. The commands of both versions run at each step.
-func TestUpgrade(t *testing.T) { eachRelease(t, upgradeFrom) }
+func TestRollingUpgradeKeepsServing(t *testing.T) { eachRelease(t, upgradeFrom) }
 
 func upgradeFrom(t *testing.T, r released) {
 	old, today := r.program, cluster.Program(t)

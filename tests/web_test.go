@@ -47,7 +47,7 @@ func (s site) says(path string, status int, words ...string) {
 
 // A node reports its state by HTTP: alone, with a quorum, without a seat, and when the
 // others are gone.
-func TestHealth(t *testing.T) {
+func TestHealthEndpointReportsNodeState(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Setup{})
 	free := ports.Free(t, 4)

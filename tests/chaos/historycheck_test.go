@@ -44,7 +44,7 @@ func (o *operation) tied(tie tieKind) *operation {
 	return o
 }
 
-func TestCheckHistory(t *testing.T) {
+func TestHistoryCheckerDetectsViolations(t *testing.T) {
 	type history = []*operation
 	a := func() *operation { return opPut("a", "a", 1) }
 	free := opGet("", 0)
@@ -99,7 +99,7 @@ func TestCheckHistory(t *testing.T) {
 	}
 }
 
-func TestMissingWork(t *testing.T) {
+func TestMissingOperationKindsAreDetected(t *testing.T) {
 	require.Equal(t, putOp, missingWork(nil))
 	history := []*operation{opPut("a", "a", 1), opRelease(1), opGet("", 0), opEmpty("b").with(unknown), opEmpty("b").with(refused)}
 	require.Equal(t, emptyOp, missingWork(history))

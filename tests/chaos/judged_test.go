@@ -33,7 +33,7 @@ func with(c *call, change func(*call)) *call {
 }
 
 // The judge accepts good records, and says what is wrong with bad ones.
-func TestJudge(t *testing.T) {
+func TestCheckerDetectsBadRecords(t *testing.T) {
 	const early, linear, wrong = "before a value below could be erased", "not linearizable", "a call failed though nothing was wrong"
 	tied := func(p process) []*call {
 		p.born = s

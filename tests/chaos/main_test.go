@@ -60,10 +60,10 @@ const (
 	disks   = "kill kill crash crash wipe outage outage" + network
 )
 
-func TestRun(t *testing.T) { run(t, flags) }
+func TestClusterIsCorrectUnderFaults(t *testing.T) { run(t, flags) }
 
 // The same with disks, which are wiped and lose power.
-func TestRunWithDisks(t *testing.T) {
+func TestPersistentClusterIsCorrectUnderFaults(t *testing.T) {
 	o := flags
 	o.disk, o.time = true, o.time*2/3
 	run(t, o)

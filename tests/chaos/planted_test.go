@@ -61,7 +61,7 @@ var planted = map[string]struct {
 var powerCuts = []string{"-disk", "-faults=crash crash crash outage oneway"}
 
 // Every planted fault is found within a limited number of seeds. The same run without it finds nothing.
-func TestPlantedFaults(t *testing.T) {
+func TestChaosDetectsMutants(t *testing.T) {
 	parts.Need(t, parts.Network)
 	if *plantedSeeds == 0 {
 		t.Skip("left out: takes minutes; ask for it with -planted.seeds")
@@ -69,7 +69,7 @@ func TestPlantedFaults(t *testing.T) {
 	for name, p := range planted {
 		t.Run(name, func(t *testing.T) {
 			run := func(seed int, plant string) (string, error) {
-				args := append([]string{"-test.run=^TestRun$", "-time=20s", fmt.Sprint("-seed=", seed), "-plant=" + plant}, p.args...)
+				args := append([]string{"-test.run=^TestClusterIsCorrectUnderFaults$", "-time=20s", fmt.Sprint("-seed=", seed), "-plant=" + plant}, p.args...)
 				out, err := exec.Command(os.Args[0], args...).CombinedOutput()
 				return string(out), err
 			}
@@ -90,7 +90,7 @@ func TestPlantedFaults(t *testing.T) {
 }
 
 // Every edit still fits the source.
-func TestEditsApply(t *testing.T) {
+func TestMutantEditsMatchSource(t *testing.T) {
 	for name, p := range planted {
 		_, err := overlay.Write(t.TempDir(), "../..", slices.Concat(hooks, p.edits))
 		require.NoError(t, err, name)

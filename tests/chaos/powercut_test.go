@@ -16,7 +16,7 @@ import (
 )
 
 // A power cut loses only what a killed program wrote and did not sync, all of it or some sectors.
-func TestPowerCut(t *testing.T) {
+func TestPowerLossDropsOnlyUnsyncedWrites(t *testing.T) {
 	parts.Need(t, parts.Network) // as the runs that cut the power: it takes a build of all of Go
 	dir, disk := t.TempDir(), t.TempDir()
 	source, path := filepath.Join(dir, "main.go"), filepath.Join(disk, "file")

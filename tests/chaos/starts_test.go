@@ -22,7 +22,7 @@ var startsCount = flag.Int("starts.count", 6, "how many times a cluster is start
 
 // Three nodes are one cluster 10 s after the last of them, whether they start at the same moment or in random
 // order with pauses between them.
-func TestStarts(t *testing.T) {
+func TestConcurrentStartsFormOneCluster(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	for i := range *startsCount {

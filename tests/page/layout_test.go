@@ -17,7 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
-var pictures = flag.String("pictures", "", "a folder for pictures of the pages that TestLayout looks at")
+var pictures = flag.String("pictures", "", "a folder for pictures of the pages that TestStatusPageFitsAllScreenSizes looks at")
 
 func numbered(n int, format string) (names []string) {
 	for i := range n {
@@ -62,7 +62,7 @@ const misplaced = `(() => {
 
 // The page on a phone, a laptop and a wall, with names of nodes and keys as there are in
 // production.
-func TestLayout(t *testing.T) {
+func TestStatusPageFitsAllScreenSizes(t *testing.T) {
 	parts.Need(t, parts.Chromium)
 	t.Parallel()
 	b := openBrowser(t, "about:blank")

@@ -91,7 +91,7 @@ func (b *browser) console() []string {
 
 // The live page in Chromium, with real nodes: it finds keys, shows who is gone, and says
 // when nobody answers it.
-func TestPage(t *testing.T) {
+func TestStatusPageShowsKeysAndFailures(t *testing.T) {
 	parts.Need(t, parts.Chromium)
 	t.Parallel()
 	c := cluster.New(t, cluster.Setup{})
