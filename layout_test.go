@@ -30,7 +30,7 @@ var layers = []string{
 	"internal/doctor",
 	"internal/server",
 	"internal/request",
-	"internal/changes",
+	"internal/report",
 	"internal/bucket",
 	"internal/store",
 	"internal/disk", "internal/codec",

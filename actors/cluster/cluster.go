@@ -41,10 +41,10 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
-	"github.com/paxoskv/paxoskv/internal/changes"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -200,7 +200,7 @@ func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 	case "clock":
 		return status.Report{Node: st.store.Name(), Now: time.Now().UnixMicro()}, gen.ServerStatusOK
 	case "changes":
-		return changes.Since(st.store, uint64(arg.(int))), gen.ServerStatusOK
+		return report.ChangesSince(st.store, uint64(arg.(int))), gen.ServerStatusOK
 	case "subscribe", "unsubscribe":
 		s.subscription(p, name, arg)
 		return etf.Atom("ok"), gen.ServerStatusOK

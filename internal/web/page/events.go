@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/changes"
+	"github.com/paxoskv/paxoskv/internal/report"
 )
 
 const (
@@ -70,7 +70,7 @@ func (v *viewer) sendState(fields map[string]json.RawMessage) {
 func (v *viewer) sendKeys(p *page, first bool) {
 	batch := p.stream.since(v.cursor, p.store)
 	if v.cursor = batch.Total; len(batch.Changes) > 0 || first {
-		v.send("keys", append([]changes.Change{}, batch.Changes...)) // the browser expects [], not null
+		v.send("keys", append([]report.Change{}, batch.Changes...)) // the browser expects [], not null
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/changes"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -27,9 +27,9 @@ type lookupResult struct {
 type bucketResult struct {
 	Bucket string `json:"bucket"`
 	// Value is empty if the key has no live entry, for example if the members store only a tombstone.
-	Value string           `json:"value"`
-	Rev   ballot           `json:"rev"`
-	Ties  [][]changes.Part `json:"ties"`
+	Value string          `json:"value"`
+	Rev   ballot          `json:"rev"`
+	Ties  [][]report.Part `json:"ties"`
 	// Unsure explains why Value may be stale; "" if it is current.
 	Unsure  string        `json:"unsure"`
 	Members []memberState `json:"members"`
@@ -91,7 +91,7 @@ func (p *page) lookUp(ctx context.Context, text string) lookupResult {
 		}
 	}
 	if len(h.Answers) == 0 {
-		shown, _ := changes.Truncate(term.Format(k))
+		shown, _ := report.Truncate(term.Format(k))
 		h.Error = fmt.Sprintf("No bucket has the key %s.", shown)
 		if !p.store.Serves() {
 			h.Error = "There is no quorum, and no responding member has the key " + shown + "."
@@ -102,7 +102,7 @@ func (p *page) lookUp(ctx context.Context, text string) lookupResult {
 
 // lookUpInBucket returns the state of key in b, or nil if b has no record of it.
 func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult {
-	f := &bucketResult{Bucket: b.Name(), Ties: [][]changes.Part{}, Members: []memberState{}}
+	f := &bucketResult{Bucket: b.Name(), Ties: [][]report.Part{}, Members: []memberState{}}
 	votes, err := bucket.Inspect(ctx, b, key)
 	if err != nil {
 		return nil
@@ -118,8 +118,8 @@ func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult
 	}
 	switch {
 	case err == nil:
-		f.Value, _ = changes.Format([]byte(a.Value))
-		f.Rev, f.Ties = ballotOf(a.Rev), changes.TiesOf(a.Ties)
+		f.Value, _ = report.FormatTerm([]byte(a.Value))
+		f.Rev, f.Ties = ballotOf(a.Rev), report.TiesOf(a.Ties)
 	case !holds:
 		return nil
 	case !errors.Is(err, status.ErrNotFound):

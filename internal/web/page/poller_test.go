@@ -17,7 +17,7 @@ func TestPeerIsMuteOnlyAfterReplyTimeout(t *testing.T) {
 	l := poller{store: &store.Store{}, peers: map[string]*peerState{"b@h": s}}
 	known := func() map[string]doctor.Reach {
 		all := map[string]doctor.Reach{}
-		for _, n := range l.facts(*report("a@h", "b@h"), now).Nodes {
+		for _, n := range l.facts(*reportOf("a@h", "b@h"), now).Nodes {
 			all[n.Name] = n.Reach
 		}
 		return all
@@ -48,12 +48,12 @@ func TestPeerIsMuteOnlyAfterReplyTimeout(t *testing.T) {
 func TestStoppedSpareLeavesThePage(t *testing.T) {
 	now := time.Now()
 	l := poller{store: &store.Store{}, peers: make(map[string]*peerState)}
-	l.updateConnections(*report("a@h", "b@h", "c@h", "d@h", "e@h"), now)
-	self := *report("a@h", "b@h")
+	l.updateConnections(*reportOf("a@h", "b@h", "c@h", "d@h", "e@h"), now)
+	self := *reportOf("a@h", "b@h")
 	l.updateConnections(self, now)
 	known := func(after time.Duration) (names []string) {
 		b := l.peers["b@h"]
-		b.repliedAt, b.reply = now.Add(after), doctor.Node{Name: "b@h", Report: report("b@h", "a@h", "e@h")}
+		b.repliedAt, b.reply = now.Add(after), doctor.Node{Name: "b@h", Report: reportOf("b@h", "a@h", "e@h")}
 		for _, n := range l.facts(self, now.Add(after)).Nodes {
 			names = append(names, n.Name)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/changes"
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -19,7 +19,7 @@ type stream struct {
 	mu sync.Mutex
 	// source is the node that supplies the changes. If that is a peer, fetched is its latest reply.
 	source   string
-	fetched  changes.Batch
+	fetched  report.ChangeBatch
 	sentAt   time.Time
 	inFlight bool
 }
@@ -44,11 +44,11 @@ func (s *stream) follow(source string) {
 
 // since returns the changes that follow position after in the source's history. When the source changes, some may be
 // returned twice.
-func (s *stream) since(after uint64, on *store.Store) changes.Batch {
+func (s *stream) since(after uint64, on *store.Store) report.ChangeBatch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.source == on.Name() {
-		return changes.Since(on, after)
+		return report.ChangesSince(on, after)
 	}
 	if !s.inFlight && time.Since(s.sentAt) >= pollInterval {
 		s.inFlight, s.sentAt = true, time.Now()
@@ -65,7 +65,7 @@ func (s *stream) fetch(on *store.Store, source string) {
 	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
 	a, err := on.Ask(ctx, source, store.ClusterName, etf.Tuple{etf.Atom("changes"), 0})
-	var batch changes.Batch
+	var batch report.ChangeBatch
 	if err == nil {
 		var raw []byte
 		if raw, err = term.Encode(a.Term); err == nil {

@@ -5,14 +5,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/changes"
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
 func TestChangeSourceIsVotingMember(t *testing.T) {
-	a, d := report("a@h", "b@h"), report("d@h", "b@h")
+	a, d := reportOf("a@h", "b@h"), reportOf("d@h", "b@h")
 	d.Voting = false
 	require.Equal(t, "a@h", changeSource(*a))
 	require.Equal(t, "b@h", changeSource(*d))
@@ -22,8 +22,8 @@ func TestChangeSourceIsVotingMember(t *testing.T) {
 // This also holds after a switch to a source with a lower change count.
 func TestStreamReturnsEachChangeOnce(t *testing.T) {
 	h := storetest.Start(t, store.Options{})
-	s := stream{source: "a@h", inFlight: true, fetched: changes.Batch{Total: 9, Changes: []changes.Change{{Rev: "8"}, {Rev: "9"}}}}
-	for after, want := range map[uint64][]changes.Change{0: s.fetched.Changes, 7: s.fetched.Changes, 8: {{Rev: "9"}}, 9: {}, 20: {}} {
+	s := stream{source: "a@h", inFlight: true, fetched: report.ChangeBatch{Total: 9, Changes: []report.Change{{Rev: "8"}, {Rev: "9"}}}}
+	for after, want := range map[uint64][]report.Change{0: s.fetched.Changes, 7: s.fetched.Changes, 8: {{Rev: "9"}}, 9: {}, 20: {}} {
 		batch := s.since(after, h.Store)
 		require.Equal(t, want, batch.Changes)
 		require.EqualValues(t, 9, batch.Total)

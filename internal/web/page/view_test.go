@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// report returns the report of a node in the cluster of a@h, b@h and c@h, with the given connections.
-func report(name string, peers ...string) *status.Report {
+// reportOf returns the report of a node in the cluster of a@h, b@h and c@h, with the given connections.
+func reportOf(name string, peers ...string) *status.Report {
 	r := &status.Report{Node: name, Incarnation: 1, Cluster: "x", Epoch: 1, Size: 3, Wished: 3, Quorum: true, Voting: true,
 		Now: 5_000_000, Up: 1000, Buckets: []string{"B"},
 		Seats: []status.Seat{{Node: "a@h", Incarnation: 1}, {Node: "b@h", Incarnation: 1}, {Node: "c@h", Incarnation: 1}}}
@@ -23,7 +23,7 @@ func report(name string, peers ...string) *status.Report {
 
 // Each end of a connection is shown as that node reports it.
 func TestViewShowsEachNodesOwnReport(t *testing.T) {
-	a, b, d := report("a@h", "b@h", "d@h"), report("b@h", "a@h", "c@h", "d@h"), report("d@h", "a@h", "b@h")
+	a, b, d := reportOf("a@h", "b@h", "d@h"), reportOf("b@h", "a@h", "c@h", "d@h"), reportOf("d@h", "a@h", "b@h")
 	b.Voting, b.Merged, b.ToMerge = false, 1, 4
 	b.Keys, b.Tied = []status.Number{{Name: "B", Value: 9}}, []status.Number{{Name: "a@h", Value: 2}}
 	f := doctor.Facts{Nodes: []doctor.Node{{Name: "a@h", Report: a}, {Name: "b@h", Report: b}, {Name: "c@h", Reach: doctor.Refused}, {Name: "d@h", Report: d}}}

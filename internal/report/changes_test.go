@@ -1,4 +1,4 @@
-package changes
+package report
 
 import (
 	"strings"
@@ -57,11 +57,11 @@ func TestTruncateLimitsLengthAndEscapesBidi(t *testing.T) {
 }
 
 func TestBatchSurvivesTermRoundTrip(t *testing.T) {
-	news := Batch{Total: 7, Changes: []Change{{Kind: "chosen", At: 1 << 42, Bucket: "B", Key: "“k”", Whole: true, Value: "1",
+	news := ChangeBatch{Total: 7, Changes: []Change{{Kind: "chosen", At: 1 << 42, Bucket: "B", Key: "“k”", Whole: true, Value: "1",
 		Why: []Part{text("while "), {Node: "a@h"}, text(" runs"), {Time: 9}}, By: "a@h", Rev: "7.a@h#1"}, {Kind: "more", Why: []Part{}}}}
 	raw, err := term.Encode(news)
 	require.NoError(t, err)
-	var got Batch
+	var got ChangeBatch
 	require.NoError(t, term.DecodeInto(raw, &got))
 	require.Equal(t, news, got)
 }

@@ -1,6 +1,4 @@
-// Package changes formats a node's recent key changes for display: which keys were chosen or erased, and why. The
-// types can be encoded as terms, so that the status page of a spare can fetch them from a member.
-package changes
+package report
 
 import (
 	"fmt"
@@ -29,16 +27,16 @@ type Change struct {
 	Rev string `json:"rev" etf:"rev"`
 }
 
-// Batch is a node's most recent changes, with the total number of changes that the node has recorded.
-type Batch struct {
+// ChangeBatch is a node's most recent changes, with the total number of changes that the node has recorded.
+type ChangeBatch struct {
 	Total   uint64   `etf:"total"`
 	Changes []Change `etf:"changes"`
 }
 
-// Since returns the retained changes that follow position after in the store's history.
-func Since(s *store.Store, after uint64) Batch {
+// ChangesSince returns the retained changes that follow position after in the store's history.
+func ChangesSince(s *store.Store, after uint64) ChangeBatch {
 	past, total := s.History(after)
-	n := Batch{Total: total, Changes: make([]Change, len(past))}
+	n := ChangeBatch{Total: total, Changes: make([]Change, len(past))}
 	for i := range past {
 		n.Changes[i] = changeOf(past[i])
 	}
@@ -52,13 +50,13 @@ func changeOf(p store.Change) Change {
 		return c
 	}
 	c.By, c.Rev = p.Rev.Proposer.Name, p.Rev.String()
-	c.Key, c.Whole = Format(store.TermOf(p.Key))
+	c.Key, c.Whole = FormatTerm(store.TermOf(p.Key))
 	if p.Kind == watch.Erased {
 		c.Why = describeErasure(p.Ended, p.Lost)
 		return c
 	}
 	value := []byte(p.Entry.Value)
-	if c.Value, _ = Format(value); len(value) < p.Size { // the history omits large values
+	if c.Value, _ = FormatTerm(value); len(value) < p.Size { // the history omits large values
 		c.Value = fmt.Sprintf("%d KiB", p.Size>>10)
 	}
 	c.Why = describeLifetime(p.Entry.Ties, value)
@@ -79,14 +77,14 @@ func text(s string) Part { return Part{Text: s} }
 const (
 	// maxTermRunes is the number of characters at which a formatted term is truncated.
 	maxTermRunes = 300
-	// maxDecodeBytes is the size of the largest encoded term that Format decodes.
+	// maxDecodeBytes is the size of the largest encoded term that FormatTerm decodes.
 	maxDecodeBytes = 64 << 10
 )
 
 var bidiControls = regexp.MustCompile("[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
 
-// Format formats an encoded term for display, and reports whether the text is complete.
-func Format(raw []byte) (text string, whole bool) {
+// FormatTerm formats an encoded term for display, and reports whether the text is complete.
+func FormatTerm(raw []byte) (text string, whole bool) {
 	if len(raw) > maxDecodeBytes {
 		return fmt.Sprintf("a term of %d KiB", len(raw)>>10), false
 	}
