@@ -52,13 +52,13 @@ func (st *state) start(name string) error {
 
 // connect connects this node to another, which may be one of the store or not.
 func (st *state) connect(p gen.Process, from gen.ServerFrom, name string) {
-	st.store.Reach(name, 0, func(creation uint32) {
+	go func() {
 		answer := etf.Term(etf.Atom("ok"))
-		if creation == 0 {
+		if st.store.Reach(context.Background(), name, 0) == 0 {
 			answer = etf.Tuple{etf.Atom("error"), etf.Atom("no_connection")}
 		}
 		server.Reply(st.store, p, from, answer, 0)
-	})
+	}()
 }
 
 var errCallerEnded = errors.New("the caller has ended")

@@ -91,8 +91,12 @@ func (l *Learner) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	return gen.ServerStatusOK
 }
 
-func serve(ctx context.Context, b *store.Bucket, r request.Request, end func(store.Answer, error)) {
-	bucket.ReadThen(ctx, b, r.Query, end)
+func serve(ctx context.Context, b *store.Bucket, r request.Request, _ etf.Pid, end func(store.Answer, error)) {
+	if read := bucket.BeginRead(ctx, b, r.Query); read.Done() {
+		end(read.Wait(ctx))
+	} else {
+		go func() { end(read.Wait(ctx)) }()
+	}
 }
 
 // WatchMost is how many events are queued for a watch before they are dropped.

@@ -66,9 +66,14 @@ func (s *state) peer(m etf.Tuple) {
 		}
 		number, _ := request.Integer(m[4])
 		creation := uint32(number)
-		s.store.Reach(string(name), creation, func(known uint32) {
-			s.store.Send(string(asker.Node), asker, etf.Tuple{answerSeen, m[2], known == creation})
-		})
+		reply := func() {
+			s.store.Send(string(asker.Node), asker, etf.Tuple{answerSeen, m[2], s.store.Creation(string(name)) == creation})
+		}
+		if dialed := s.store.Dial(string(name), creation); dialed != nil {
+			go func() { <-dialed; reply() }()
+		} else {
+			reply()
+		}
 	case len(m) == 4 && m[0] == askFree:
 		asker, ok := m[1].(etf.Pid)
 		pid, known := m[3].(etf.Pid)

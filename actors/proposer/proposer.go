@@ -17,6 +17,7 @@ package proposer
 import (
 	"context"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -31,10 +32,12 @@ import (
 // A restart ends the running requests: the processes that sent them get closed, or indeterminate if a
 // value had been proposed. Callers in Go go on.
 func New() gen.ServerBehavior {
-	return &server.Actor{Role: store.Proposer, Names: []string{"put", "release", "empty", "generation", "ballot_clock"}, Serve: serve}
+	return &server.Actor{Role: store.Proposer, Names: []string{"put", "release", "empty", "generation", "ballot_clock"}, Serve: new(puts).serve}
 }
 
-func serve(ctx context.Context, b *store.Bucket, r request.Request, end func(store.Answer, error)) {
+type puts struct{ order bucket.PutOrder }
+
+func (p *puts) serve(ctx context.Context, b *store.Bucket, r request.Request, from etf.Pid, end func(store.Answer, error)) {
 	switch r.Name {
 	case "empty":
 		go func() { end(store.Answer{}, empty(ctx, b, r.Released)) }()
@@ -46,7 +49,11 @@ func serve(ctx context.Context, b *store.Bucket, r request.Request, end func(sto
 	case "release":
 		go func() { end(store.Answer{}, bucket.Release(ctx, b, r.Query, r.Released)) }()
 	default:
-		bucket.ProposeThen(ctx, b, r.Query, end)
+		if put := bucket.BeginPut(ctx, b, r.Query, bucket.Sender{Order: &p.order, PID: from}); put.Done() {
+			end(put.Wait(ctx))
+		} else {
+			go func() { end(put.Wait(ctx)) }()
+		}
 	}
 }
 

@@ -37,12 +37,16 @@ func TestCandidatesHearOfTheFirstVote(t *testing.T) {
 		h.Watches(func(w *watch.Watches, _ *paxos.Output) { yes = w.HasCandidate(key) })
 		return yes
 	}
-	go func() { ends <- AwaitNext(t.Context(), h.Bucket, "lock", held) }()
+	await := func() {
+		Rely(t.Context(), h.Bucket, "lock", watch.Holder{Rev: held, Next: true}, func(err error) { ends <- err })
+	}
+	await()
 	require.Eventually(t, waits, time.Minute, time.Millisecond)
 	erase(paxos.Rev{Counter: 1})
 	require.True(t, waits())
 	erase(held)
 	require.ErrorIs(t, <-ends, status.ErrErased)
-	require.ErrorIs(t, AwaitNext(t.Context(), h.Bucket, "lock", held), status.ErrErased)
+	await()
+	require.ErrorIs(t, <-ends, status.ErrErased)
 	require.False(t, waits())
 }

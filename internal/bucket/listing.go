@@ -3,7 +3,8 @@ package bucket
 import (
 	"context"
 	"slices"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
@@ -124,27 +125,21 @@ func placeOf(key paxos.Key) paxos.Place { return paxos.Place{Slot: paxos.SlotOf(
 // read returns the entries of those keys that hold something.
 func read(ctx context.Context, b *store.Bucket, keys []paxos.Key) ([]watch.Event, error) {
 	held := b.Finals(keys)
-	var wait sync.WaitGroup
-	failed := make(chan error, len(keys))
+	var gets errgroup.Group
 	for i, key := range keys {
 		if held[i] != nil {
 			continue
 		}
-		wait.Add(1)
-		b.GetUncached(ctx, key, func(r paxos.Result, err error) {
-			defer wait.Done()
-			if err != nil {
-				failed <- err
-			} else if r.Kind == paxos.Found {
+		gets.Go(func() error {
+			r, err := b.GetUncached(ctx, key)
+			if err == nil && r.Kind == paxos.Found {
 				held[i] = r.Entry
 			}
+			return err
 		})
 	}
-	wait.Wait()
-	select {
-	case err := <-failed:
+	if err := gets.Wait(); err != nil {
 		return nil, err
-	default:
 	}
 	entries := make([]watch.Event, 0, len(keys))
 	for i, e := range held {

@@ -13,51 +13,82 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Propose has q.Value chosen for q.Key unless another value is, and returns the chosen one.
-// It waits for that, or for the end of ctx.
+// Propose proposes q.Value for q.Key, and returns the chosen value, which may be another one. It blocks until then, or
+// until ctx is done.
 func Propose(ctx context.Context, b *store.Bucket, q store.Query) (a store.Answer, err error) {
 	span := b.Trace(ctx, q.Key)
 	defer func() { span.End(a.Created, err) }()
-	r, known, admission, err := admit(b, &q)
-	if err != nil || known != nil {
-		return store.PutOutcome(&r, paxos.Result{Kind: paxos.Found, Entry: known}, err)
+	var put PendingPut
+	put.begin(ctx, b, &q, Sender{})
+	return put.Wait(ctx)
+}
+
+// PendingPut is a put between BeginPut and Wait.
+type PendingPut struct {
+	bucket  *store.Bucket
+	request paxos.Request
+	policy  store.WithoutQuorum
+	// known and err are the result of a put that was not admitted.
+	known *paxos.Entry
+	err   error
+
+	admission store.Admission
+	// op is nil while the put has to wait for the checks of its ties, or for its turn.
+	op        *store.Operation
+	checkTies bool
+	turn      *turn
+}
+
+// BeginPut is the first half of Propose, for an actor. It admits the put without blocking, so that a rejected put
+// costs no goroutine, and fixes its position among the sender's puts. The caller must call Wait once.
+func BeginPut(ctx context.Context, b *store.Bucket, q store.Query, from Sender) *PendingPut {
+	put := new(PendingPut)
+	put.begin(ctx, b, &q, from)
+	return put
+}
+
+func (p *PendingPut) begin(ctx context.Context, b *store.Bucket, q *store.Query, from Sender) {
+	p.bucket, p.policy = b, q.Policy
+	if p.request, p.known, p.admission, p.err = admit(b, q); p.Done() {
+		return
 	}
-	defer admission.End()
 	if len(q.Ties) > 0 {
-		if r.Ties, err = awaitTies(ctx, b, q.Ties, q.Policy); err != nil {
+		p.request.Ties, p.checkTies = q.Ties, !onlyLocalProcess(b.Store(), q.Ties)
+	}
+	if p.turn = from.takeTurn(p.request.Key, p.checkTies); p.turn == nil && !p.checkTies {
+		p.op = b.Begin(ctx, p.request, p.policy)
+	}
+}
+
+// Done reports whether the put was rejected or answered from memory, so that Wait does not block.
+func (p *PendingPut) Done() bool { return p.err != nil || p.known != nil }
+
+// Wait returns the result of the put. ctx is the context that BeginPut was given.
+func (p *PendingPut) Wait(ctx context.Context) (store.Answer, error) {
+	if p.Done() {
+		return store.PutOutcome(&p.request, paxos.Result{Kind: paxos.Found, Entry: p.known}, p.err)
+	}
+	defer p.admission.End()
+	if p.op == nil {
+		if err := p.submit(ctx); err != nil {
 			return store.Answer{}, err
 		}
 	}
-	result, err := b.Run(ctx, r, q.Policy)
-	return store.PutOutcome(&r, result, err)
+	result, err := p.op.Wait(ctx)
+	return store.PutOutcome(&p.request, result, err)
 }
 
-// ProposeThen is Propose for callers that must not wait, such as actors. It calls end once
-// with the result, from any goroutine; end must not block.
-func ProposeThen(ctx context.Context, b *store.Bucket, q store.Query, end func(store.Answer, error)) {
-	r, known, admission, err := admit(b, &q)
-	if err != nil || known != nil {
-		end(store.PutOutcome(&r, paxos.Result{Kind: paxos.Found, Entry: known}, err))
-		return
-	}
-	done := func(result paxos.Result, err error) {
-		admission.End()
-		end(store.PutOutcome(&r, result, err))
-	}
-	if len(q.Ties) == 0 {
-		b.Start(ctx, r, q.Policy, done)
-		return
-	}
-	policy := q.Policy
-	lookUpTies(ctx, b, q.Ties, policy, func(ts []paxos.Tie, err error) {
-		if err != nil {
-			done(paxos.Result{}, err)
-			return
+// submit checks the ties, waits for the put's turn, and begins its operation.
+func (p *PendingPut) submit(ctx context.Context) (err error) {
+	defer p.turn.finish()
+	if p.checkTies {
+		if p.request.Ties, err = resolveTies(ctx, p.bucket, p.request.Ties, p.policy); err != nil {
+			return err
 		}
-		tied := r
-		tied.Ties = ts
-		b.Start(ctx, tied, policy, done)
-	})
+	}
+	p.turn.wait(ctx)
+	p.op = p.bucket.Begin(ctx, p.request, p.policy)
+	return nil
 }
 
 // admit encodes a put, and checks it against the limits of this node. If the node remembers that the

@@ -11,53 +11,24 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/internal/store/storetest"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 var errGone = errors.New("gone")
 
-// both makes the same request as a caller that waits and as one that must not.
-func both(t *testing.T, b *store.Bucket, q store.Query,
-	wait func(context.Context, *store.Bucket, store.Query) (store.Answer, error),
-	then func(context.Context, *store.Bucket, store.Query, func(store.Answer, error))) (store.Answer, error) {
-	t.Helper()
-	type end struct {
-		a   store.Answer
-		err error
-	}
-	done := make(chan end, 1)
-	then(context.Background(), b, q, func(a store.Answer, err error) { done <- end{a, err} })
-	first := faketest.Receive(t, "the end of the request", done)
-	a, err := wait(context.Background(), b, q)
-	require.Equal(t, first.err, err)
-	require.Equal(t, first.a.Rev, a.Rev)
-	return first.a, err
-}
-
-func putBoth(t *testing.T, b *store.Bucket, q store.Query) (store.Answer, error) {
-	t.Helper()
-	return both(t, b, q, Propose, ProposeThen)
-}
-
-func getBoth(t *testing.T, b *store.Bucket, q store.Query) (store.Answer, error) {
-	t.Helper()
-	return both(t, b, q, Read, ReadThen)
-}
-
 // The first put of a key gets its value chosen; later ones get that value.
 func TestPut(t *testing.T) {
 	h := storetest.Alone(t, store.Options{})
-	first, err := putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1})
+	first, err := Propose(t.Context(), h.Bucket, store.Query{Key: "k", Value: 1})
 	require.NoError(t, err)
 	require.True(t, first.Created)
-	again, err := putBoth(t, h.Bucket, store.Query{Key: "k", Value: 2})
+	again, err := Propose(t.Context(), h.Bucket, store.Query{Key: "k", Value: 2})
 	require.NoError(t, err)
 	require.False(t, again.Created)
 	require.Equal(t, first.Value, again.Value)
 	for _, bad := range []store.Query{{Key: func() {}}, {Key: 1, Value: func() {}}} {
-		_, err = putBoth(t, h.Bucket, bad)
+		_, err = Propose(t.Context(), h.Bucket, bad)
 		require.ErrorIs(t, err, term.ErrBadTerm)
 	}
 }
@@ -82,13 +53,13 @@ func TestBusy(t *testing.T) {
 	h := storetest.Alone(t, store.Options{})
 	all, err := h.Admit(&h.Stats.PutTime, store.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err)
-	_, err = putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1})
+	_, err = Propose(t.Context(), h.Bucket, store.Query{Key: "k", Value: 1})
 	require.ErrorIs(t, err, status.ErrBusy)
-	_, err = getBoth(t, h.Bucket, store.Query{Key: "k"})
+	_, err = Read(t.Context(), h.Bucket, store.Query{Key: "k"})
 	require.ErrorIs(t, err, status.ErrBusy)
-	require.EqualValues(t, 4, h.Stats.Busy.Load())
+	require.EqualValues(t, 2, h.Stats.Busy.Load())
 	all.End()
-	_, err = putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1})
+	_, err = Propose(t.Context(), h.Bucket, store.Query{Key: "k", Value: 1})
 	require.NoError(t, err)
 	again, err := h.Admit(&h.Stats.PutTime, store.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err, "every request has ended")
@@ -106,12 +77,12 @@ func TestPutOfAKnownKeyNeedsNobody(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	for i := range 300 {
-		ProposeThen(ctx, bs[0], store.Query{Key: i, Value: i}, func(store.Answer, error) {})
+		go BeginPut(ctx, bs[0], store.Query{Key: i, Value: i}, Sender{}).Wait(ctx)
 	}
-	again, err := putBoth(t, bs[0], store.Query{Key: "known", Value: 2})
+	again, err := Propose(t.Context(), bs[0], store.Query{Key: "known", Value: 2})
 	require.NoError(t, err)
 	require.Equal(t, first.Rev, again.Rev)
-	_, err = putBoth(t, bs[0], store.Query{Key: "known", Value: 3})
+	_, err = Propose(t.Context(), bs[0], store.Query{Key: "known", Value: 3})
 	require.NoError(t, err)
 	require.NotZero(t, bs[0].Store().Stats.PutsKnown.Load())
 	require.Zero(t, bs[0].Store().Stats.GetsKnown.Load(), "it counts as a put")
@@ -147,17 +118,17 @@ func TestTooLarge(t *testing.T) {
 		"keys of ties": {toKeys(make([]byte, 600), make([]byte, 600)), "together"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := putBoth(t, h.Bucket, c.q)
+			_, err := Propose(t.Context(), h.Bucket, c.q)
 			require.ErrorIs(t, err, status.ErrTooLarge)
 			require.ErrorContains(t, err, c.want)
 		})
 	}
-	_, err := getBoth(t, h.Bucket, store.Query{Key: make([]byte, 2000)})
+	_, err := Read(t.Context(), h.Bucket, store.Query{Key: make([]byte, 2000)})
 	require.ErrorIs(t, err, status.ErrTooLarge)
-	a, err := putBoth(t, h.Bucket, store.Query{Key: key, Value: value, Ties: append(storetest.Nodes(h.Name(), h.Name()), storetest.Until(later)...)})
+	a, err := Propose(t.Context(), h.Bucket, store.Query{Key: key, Value: value, Ties: append(storetest.Nodes(h.Name(), h.Name()), storetest.Until(later)...)})
 	require.NoError(t, err)
 	require.True(t, a.Created)
-	_, err = getBoth(t, h.Bucket, store.Query{Key: 1})
+	_, err = Read(t.Context(), h.Bucket, store.Query{Key: 1})
 	require.ErrorIs(t, err, status.ErrNotFound, "nothing of what was refused was put")
 }
 
@@ -166,21 +137,21 @@ func TestRelease(t *testing.T) {
 	h := storetest.Alone(t, store.Options{})
 	release := func(key any, rev paxos.Rev) error { return Release(t.Context(), h.Bucket, store.Query{Key: key}, rev) }
 	tied := store.Query{Key: "k", Value: 1, Ties: storetest.Until(time.Now().Add(time.Hour))}
-	first, err := putBoth(t, h.Bucket, tied)
+	first, err := Propose(t.Context(), h.Bucket, tied)
 	require.NoError(t, err)
 	require.NoError(t, release("k", first.Rev))
-	_, err = getBoth(t, h.Bucket, store.Query{Key: "k"})
+	_, err = Read(t.Context(), h.Bucket, store.Query{Key: "k"})
 	require.ErrorIs(t, err, status.ErrNotFound)
 	require.NoError(t, release("k", first.Rev), "once more")
 
-	later, err := putBoth(t, h.Bucket, tied)
+	later, err := Propose(t.Context(), h.Bucket, tied)
 	require.NoError(t, err)
 	require.NoError(t, release("k", first.Rev))
-	still, err := getBoth(t, h.Bucket, store.Query{Key: "k"})
+	still, err := Read(t.Context(), h.Bucket, store.Query{Key: "k"})
 	require.NoError(t, err)
 	require.Equal(t, later.Rev, still.Rev)
 
-	stays, err := putBoth(t, h.Bucket, store.Query{Key: "stays", Value: 1})
+	stays, err := Propose(t.Context(), h.Bucket, store.Query{Key: "stays", Value: 1})
 	require.NoError(t, err)
 	require.ErrorIs(t, release("stays", stays.Rev), status.ErrRefused)
 	require.ErrorIs(t, release(func() {}, stays.Rev), term.ErrBadTerm)

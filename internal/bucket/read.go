@@ -9,38 +9,52 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Read returns the chosen value of q.Key, or store.ErrNotFound. It waits for that, or for
-// the end of ctx.
+// Read returns the chosen value of q.Key, or ErrNotFound. It blocks until then, or until ctx is done.
 func Read(ctx context.Context, b *store.Bucket, q store.Query) (store.Answer, error) {
-	a, key, bytes, err := recall(b, &q)
-	if err != nil || key == "" {
-		return a, err
-	}
-	admission, err := b.Store().Admit(&b.Store().Stats.GetTime, bytes)
-	if err != nil {
-		return a, err
-	}
-	defer admission.End()
-	return store.Outcome(b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, q.Policy))
+	var read PendingRead
+	read.begin(ctx, b, &q)
+	return read.Wait(ctx)
 }
 
-// ReadThen is Read for callers that must not wait, such as actors. It calls end once with
-// the result, from any goroutine; end must not block.
-func ReadThen(ctx context.Context, b *store.Bucket, q store.Query, end func(store.Answer, error)) {
-	a, key, bytes, err := recall(b, &q)
-	if err != nil || key == "" {
-		end(a, err)
+// PendingRead is a read between BeginRead and Wait.
+type PendingRead struct {
+	// answer and err are the result if op is nil.
+	answer store.Answer
+	err    error
+
+	admission store.Admission
+	op        *store.Operation
+}
+
+// BeginRead is the first half of Read, for an actor. It admits the read without blocking, so that a rejected or cached
+// read costs no goroutine. The caller must call Wait once.
+func BeginRead(ctx context.Context, b *store.Bucket, q store.Query) *PendingRead {
+	read := new(PendingRead)
+	read.begin(ctx, b, &q)
+	return read
+}
+
+func (r *PendingRead) begin(ctx context.Context, b *store.Bucket, q *store.Query) {
+	var key paxos.Key
+	var bytes int
+	if r.answer, key, bytes, r.err = recall(b, q); r.err != nil || key == "" {
 		return
 	}
-	admission, err := b.Store().Admit(&b.Store().Stats.GetTime, bytes)
-	if err != nil {
-		end(a, err)
-		return
+	if r.admission, r.err = b.Store().Admit(&b.Store().Stats.GetTime, bytes); r.err == nil {
+		r.op = b.Begin(ctx, paxos.Request{Kind: paxos.Get, Key: key}, q.Policy)
 	}
-	b.Start(ctx, paxos.Request{Kind: paxos.Get, Key: key}, q.Policy, func(r paxos.Result, err error) {
-		admission.End()
-		end(store.Outcome(r, err))
-	})
+}
+
+// Done reports whether the read was rejected or answered from memory, so that Wait does not block.
+func (r *PendingRead) Done() bool { return r.op == nil }
+
+// Wait returns the result of the read. ctx is the context that BeginRead was given.
+func (r *PendingRead) Wait(ctx context.Context) (store.Answer, error) {
+	if r.Done() {
+		return r.answer, r.err
+	}
+	defer r.admission.End()
+	return store.Outcome(r.op.Wait(ctx))
 }
 
 // Look is Read that does not wait for a quorum. If there is none, it returns what this node
@@ -51,19 +65,6 @@ func Look(ctx context.Context, b *store.Bucket, key any) (a store.Answer, unsure
 		a, err = Read(ctx, b, store.Query{Key: key, Policy: store.Return, Stale: true})
 	}
 	return a, unsure, err
-}
-
-// Resolve calls end with the current rev of a key of any bucket.
-func Resolve(ctx context.Context, s *store.Store, key paxos.Key, end func(paxos.Rev, error)) {
-	b := s.BucketOf(key)
-	if b == nil {
-		end(paxos.Rev{}, status.ErrUnknownBucket)
-		return
-	}
-	b.Start(ctx, paxos.Request{Kind: paxos.Get, Key: key}, store.Retry, func(r paxos.Result, err error) {
-		a, err := store.Outcome(r, err)
-		end(a.Rev, err)
-	})
 }
 
 // recall answers a read by what this node knows, if that is final or may be stale. Otherwise it

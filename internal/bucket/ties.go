@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/ergo-services/ergo/etf"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -20,24 +19,9 @@ func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", status.ErrInvalidValue, fmt.Sprintf(format, args...))
 }
 
-// awaitTies is lookUpTies for callers that may wait.
-func awaitTies(ctx context.Context, b *store.Bucket, named []paxos.Tie, policy store.WithoutQuorum) ([]paxos.Tie, error) {
-	if ownProcess(b.Store(), named) {
-		return named, nil
-	}
-	type found struct {
-		ties []paxos.Tie
-		err  error
-	}
-	done := make(chan found, 1)
-	lookUpTies(ctx, b, named, policy, func(ts []paxos.Tie, err error) { done <- found{ts, err} })
-	f := <-done
-	return f.ties, f.err
-}
-
-// ownProcess says whether all that is named is one running process of this node, as most are: that
-// needs no questions.
-func ownProcess(s *store.Store, named []paxos.Tie) bool {
+// onlyLocalProcess reports whether the only tie is a running process of this node. That is the common case, and needs
+// no further check.
+func onlyLocalProcess(s *store.Store, named []paxos.Tie) bool {
 	if len(named) != 1 || named[0].Kind != paxos.TiePID || named[0].Node != s.Name() {
 		return false
 	}
@@ -45,34 +29,37 @@ func ownProcess(s *store.Store, named []paxos.Tie) bool {
 	return ok && s.Runs(p)
 }
 
-// lookUpTies looks up what a key is to be tied to, and calls end with that. It ends with
-// ErrInvalidValue if one of the ties is already down.
-func lookUpTies(ctx context.Context, b *store.Bucket, named []paxos.Tie, policy store.WithoutQuorum, end func([]paxos.Tie, error)) {
-	s, gs := b.Store(), slices.Clone(named)
-	parts := &all{left: len(gs) + 1, end: func(err error) {
-		switch {
-		case err == nil:
-			end(gs, nil)
-		case ctx.Err() != nil:
-			end(nil, s.GivenUp(context.Cause(ctx)))
-		default:
-			end(nil, err)
+// resolveTies checks the ties of a put concurrently, and returns them with the creations of nodes and the revs of keys
+// filled in. It returns ErrInvalidValue if one of them is already gone.
+func resolveTies(ctx context.Context, b *store.Bucket, named []paxos.Tie, policy store.WithoutQuorum) (_ []paxos.Tie, err error) {
+	ties := slices.Clone(named)
+	if len(ties) == 1 {
+		err = resolveTie(ctx, b, &ties[0], policy)
+	} else {
+		checks, ctx := errgroup.WithContext(ctx)
+		for i := range ties {
+			checks.Go(func() error { return resolveTie(ctx, b, &ties[i], policy) })
 		}
-	}}
-	parts.endWith(ctx)
-	for i := range gs {
-		switch g := &gs[i]; g.Kind {
-		case paxos.TieTime:
-			s.WithClocks(func() { parts.done(passed(s, time.UnixMilli(g.Deadline))) })
-		case paxos.TieNode:
-			nodeTie(s, g, parts.done)
-		case paxos.TiePID:
-			pidTie(s, *g, parts.done)
-		case paxos.TieKey:
-			keyTie(ctx, b, policy, g, parts.done)
-		}
+		err = checks.Wait()
 	}
-	parts.done(nil) // all have begun
+	if ctx.Err() != nil { // the checks were cut short
+		return nil, b.Store().GivenUp(context.Cause(ctx))
+	}
+	return ties, err
+}
+
+func resolveTie(ctx context.Context, b *store.Bucket, tie *paxos.Tie, policy store.WithoutQuorum) error {
+	switch s := b.Store(); tie.Kind {
+	case paxos.TieTime:
+		s.AwaitClocks(ctx)
+		return passed(s, time.UnixMilli(tie.Deadline))
+	case paxos.TieNode:
+		return resolveNode(ctx, s, tie)
+	case paxos.TiePID:
+		return checkProcess(ctx, s, *tie)
+	default:
+		return resolveKey(ctx, b, tie, policy)
+	}
 }
 
 // passed refuses a deadline that has passed by the clocks of a quorum. If this node's clock is
@@ -87,114 +74,62 @@ func passed(s *store.Store, until time.Time) error {
 	return invalid("the time %s has passed", until.Format(time.RFC3339Nano))
 }
 
-// all ends when all its parts have ended, or with the first error.
-type all struct {
-	mu   sync.Mutex
-	left int
-	over bool
-	end  func(error)
-	// free stops waiting for a context; it may be nil.
-	free func() bool
-}
-
-// endWith ends when ctx does, if that is sooner. It is called before any part can end.
-func (a *all) endWith(ctx context.Context) {
-	if ctx.Done() == nil {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.free = context.AfterFunc(ctx, func() { a.done(context.Cause(ctx)) })
-}
-
-func (a *all) done(err error) {
-	a.mu.Lock()
-	a.left--
-	end := !a.over && (err != nil || a.left == 0)
-	a.over = a.over || end
-	a.mu.Unlock()
-	if !end {
-		return
-	}
-	if a.free != nil {
-		a.free()
-	}
-	a.end(err)
-}
-
-// keyTie makes a tie to the entry of another key. If g has a rev, the entry must have it.
-func keyTie(ctx context.Context, b *store.Bucket, policy store.WithoutQuorum, g *paxos.Tie, end func(error)) {
-	q := store.Query{Key: term.Raw(g.Subject), Policy: policy}
+// resolveKey fills in the rev of a tie to another key. If the tie names a rev, the entry must have it.
+func resolveKey(ctx context.Context, b *store.Bucket, tie *paxos.Tie, policy store.WithoutQuorum) error {
+	q := store.Query{Key: term.Raw(tie.Subject), Policy: policy}
 	key, err := b.Key(q.Key)
 	if err != nil {
-		end(err)
-		return
+		return err
 	}
-	ReadThen(ctx, b, q, func(a store.Answer, err error) {
-		if errors.Is(err, status.ErrNotFound) {
-			err = invalid("the key %s holds nothing", term.Format(q.Key))
-		} else if err == nil && !g.Rev.IsZero() && g.Rev != a.Rev {
-			err = invalid("the key %s has the rev %s, not %s", term.Format(q.Key), a.Rev, g.Rev)
-		}
-		g.Subject, g.Rev = string(key), a.Rev
-		end(err)
-	})
-}
-
-// nodeTie makes a tie to the current start of a node.
-func nodeTie(s *store.Store, g *paxos.Tie, end func(error)) {
-	s.Reach(g.Node, 0, func(creation uint32) {
-		if creation == 0 {
-			end(invalid("the node %s is not connected", g.Node))
-			return
-		}
-		g.Creation = creation
-		checkSeen(s, *g, end)
-	})
-}
-
-// pidTie checks the tie to a process.
-func pidTie(s *store.Store, g paxos.Tie, end func(error)) {
-	p, _ := term.PID(g.Subject)
-	s.Reach(g.Node, g.Creation, func(creation uint32) {
-		switch {
-		case creation == 0:
-			end(invalid("the node of %s is not connected", term.Format(p)))
-			return
-		case creation != g.Creation:
-			end(invalid("%s is of another life of its node", term.Format(p)))
-			return
-		}
-		parts := &all{left: 2, end: end}
-		checkAlive(s, p, parts.done)
-		checkSeen(s, g, parts.done)
-	})
-}
-
-// checkSeen ends with an error if too few members are connected to the node of a tie. For
-// this node no check is needed: the members are connected to it, or it has no quorum.
-func checkSeen(s *store.Store, g paxos.Tie, end func(error)) {
-	if g.Node == s.Name() {
-		end(nil)
-		return
+	switch a, err := Read(ctx, b, q); {
+	case errors.Is(err, status.ErrNotFound):
+		return invalid("the key %s holds nothing", term.Format(q.Key))
+	case err != nil:
+		return err
+	case !tie.Rev.IsZero() && tie.Rev != a.Rev:
+		return invalid("the key %s has the rev %s, not %s", term.Format(q.Key), a.Rev, tie.Rev)
+	default:
+		tie.Subject, tie.Rev = string(key), a.Rev
+		return nil
 	}
-	s.Unconnected(g.Node, g.Creation, func(without, need, of int) {
-		if of-without < need {
-			end(invalid("the node %s is not connected to %d of %d members, and has to be to %d",
-				g.Node, without, of, need))
-			return
-		}
-		end(nil)
-	})
 }
 
-// checkAlive ends with an error if a process is not running.
-func checkAlive(s *store.Store, p etf.Pid, end func(error)) {
-	s.Alive(p, func(alive bool) {
-		if !alive {
-			end(invalid("%s is not alive", term.Format(p)))
-			return
+// resolveNode fills in the current creation of a tie to a node.
+func resolveNode(ctx context.Context, s *store.Store, tie *paxos.Tie) error {
+	if tie.Creation = s.Reach(ctx, tie.Node, 0); tie.Creation == 0 {
+		return invalid("the node %s is not connected", tie.Node)
+	}
+	return checkConnected(ctx, s, *tie)
+}
+
+// checkProcess returns an error unless the process of a tie is running on a node that is connected to a quorum.
+func checkProcess(ctx context.Context, s *store.Store, tie paxos.Tie) error {
+	pid, _ := term.PID(tie.Subject)
+	switch creation := s.Reach(ctx, tie.Node, tie.Creation); {
+	case creation == 0:
+		return invalid("the node of %s is not connected", term.Format(pid))
+	case creation != tie.Creation:
+		return invalid("%s is of another life of its node", term.Format(pid))
+	}
+	checks, ctx := errgroup.WithContext(ctx)
+	checks.Go(func() error {
+		if !s.Alive(ctx, pid) {
+			return invalid("%s is not alive", term.Format(pid))
 		}
-		end(nil)
+		return nil
 	})
+	checks.Go(func() error { return checkConnected(ctx, s, tie) })
+	return checks.Wait()
+}
+
+// checkConnected returns an error if too few members are connected to the node of a tie. This node needs no check:
+// the members are connected to it, or it has no quorum.
+func checkConnected(ctx context.Context, s *store.Store, tie paxos.Tie) error {
+	if tie.Node == s.Name() {
+		return nil
+	}
+	if without, need, of := s.Unconnected(ctx, tie.Node, tie.Creation); of-without < need {
+		return invalid("the node %s is not connected to %d of %d members, and has to be to %d", tie.Node, without, of, need)
+	}
+	return nil
 }

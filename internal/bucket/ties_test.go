@@ -33,27 +33,14 @@ func TestTiesThatAreRefused(t *testing.T) {
 	require.NoError(t, err)
 	refused := func(ties []paxos.Tie, why string) {
 		t.Helper()
-		for _, propose := range []func() error{
-			func() error {
-				_, err := Propose(context.Background(), h.Bucket, store.Query{Key: "k", Value: 1, Ties: ties})
-				return err
-			},
-			func() error {
-				done := make(chan error, 1)
-				ProposeThen(context.Background(), h.Bucket, store.Query{Key: "k", Value: 1, Ties: ties},
-					func(_ store.Answer, err error) { done <- err })
-				return faketest.Receive(t, "the end of the put", done)
-			},
-		} {
-			err := propose()
-			require.ErrorIs(t, err, status.ErrInvalidValue)
-			require.ErrorContains(t, err, why)
-		}
+		_, err := Propose(t.Context(), h.Bucket, store.Query{Key: "k", Value: 1, Ties: ties})
+		require.ErrorIs(t, err, status.ErrInvalidValue)
+		require.ErrorContains(t, err, why)
 	}
 	refused(storetest.Nodes("e@host"), "not connected")
 	refused([]paxos.Tie{process}, "not connected")
 	refused([]paxos.Tie{another}, "holds nothing")
-	successor, err := putBoth(t, h.Bucket, store.Query{Key: "another", Value: 1})
+	successor, err := Propose(t.Context(), h.Bucket, store.Query{Key: "another", Value: 1})
 	require.NoError(t, err)
 	another.Rev = successor.Rev
 	another.Rev.Counter--
@@ -67,15 +54,13 @@ func TestTiesThatAreRefused(t *testing.T) {
 	refused([]paxos.Tie{process}, "not alive")
 	m.Dead = false
 	node := paxos.Tie{Kind: paxos.TieNode, Node: "e@host"}
-	a, err := putBoth(t, h.Bucket, store.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, node}})
+	a, err := Propose(t.Context(), h.Bucket, store.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, node}})
 	require.NoError(t, err)
 	node.Creation = 7
 	require.Equal(t, []paxos.Tie{process, node}, a.Ties)
 
 	// The only member is connected to another start of the node.
-	done := make(chan error, 1)
-	checkSeen(h.Store, paxos.Tie{Kind: paxos.TieNode, Node: "e@host", Creation: 6}, func(err error) { done <- err })
-	require.ErrorContains(t, faketest.Receive(t, "the refusal", done), "1 of 1 members")
+	require.ErrorContains(t, checkConnected(t.Context(), h.Store, paxos.Tie{Kind: paxos.TieNode, Node: "e@host", Creation: 6}), "1 of 1 members")
 }
 
 // A put that waits for answers about its ties ends with its context.
@@ -86,9 +71,35 @@ func TestTiesEndWithTheContext(t *testing.T) {
 		return errors.New("over")
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
-	done := make(chan error, 1)
-	ProposeThen(ctx, h.Bucket, store.Query{Key: "k", Value: 1, Ties: storetest.Nodes("e@host")},
-		func(_ store.Answer, err error) { done <- err })
+	put := BeginPut(ctx, h.Bucket, store.Query{Key: "k", Value: 1, Ties: storetest.Nodes("e@host")}, Sender{})
 	cancel(errGone)
-	require.ErrorIs(t, faketest.Receive(t, "the end of the put", done), errGone)
+	_, err := put.Wait(ctx)
+	require.ErrorIs(t, err, errGone)
+}
+
+// Of one sender's pipelined puts to a key the first wins, even if its goroutine runs last and a put in between fails.
+func TestPipelinedPutsKeepTheirOrder(t *testing.T) {
+	h := storetest.Alone(t, store.Options{})
+	_, err := Propose(t.Context(), h.Bucket, store.Query{Key: "first use", Value: 0})
+	require.NoError(t, err)
+	from := Sender{Order: new(PutOrder), PID: etf.Pid{Node: "e@host", ID: 1}}
+	begin := func(key string, ties []paxos.Tie) *PendingPut {
+		return BeginPut(t.Context(), h.Bucket, store.Query{Key: key, Value: 1, Ties: ties}, from)
+	}
+	created := func(put *PendingPut) bool {
+		a, err := put.Wait(t.Context())
+		return err == nil && a.Created
+	}
+	first, failing, last := begin("tied", storetest.Nodes(h.Name())), begin("tied", storetest.Nodes("no@host")), begin("tied", nil)
+	lastCreated := make(chan bool, 1)
+	go func() { lastCreated <- created(last) }()
+	require.False(t, created(failing))
+	require.True(t, created(begin("other key", nil)), "other keys do not wait")
+	require.True(t, created(first))
+	require.False(t, faketest.Receive(t, "the last put", lastCreated))
+	require.Empty(t, from.Order.last)
+
+	first, last = begin("permanent", nil), begin("permanent", nil)
+	require.False(t, created(last))
+	require.True(t, created(first))
 }

@@ -14,23 +14,14 @@ import (
 // ErrClosed: the store has stopped here. It returns the cause of ctx if that ends first.
 // Other errors are those of Subscribe. Package watch decides when that is.
 func AwaitLoss(ctx context.Context, b *store.Bucket, key any, rev paxos.Rev) error {
-	return await(ctx, b, key, watch.Holder{Rev: rev})
-}
-
-// AwaitNext is AwaitLoss for a candidate, who wants to put the key next. It also returns ErrErased when
-// this node, as a member, hears that the entry begins to end. The entry may still stay.
-func AwaitNext(ctx context.Context, b *store.Bucket, key any, rev paxos.Rev) error {
-	return await(ctx, b, key, watch.Holder{Rev: rev, Next: true})
-}
-
-func await(ctx context.Context, b *store.Bucket, key any, o watch.Holder) error {
 	lost := make(chan error, 1)
-	Rely(ctx, b, key, o, func(why error) { lost <- why })
+	Rely(ctx, b, key, watch.Holder{Rev: rev}, func(why error) { lost <- why })
 	return <-lost
 }
 
-// Rely is AwaitLoss, or AwaitNext if the owner is a candidate, for callers that do not wait. It calls told once, from any
-// goroutine; told must not block.
+// Rely calls told once, with the error that AwaitLoss describes, and uses no goroutine meanwhile. If o.Next is set, it
+// also reports ErrErased when this member votes to erase the entry, although the entry may survive. told may be called
+// from any goroutine, and must not block.
 func Rely(ctx context.Context, b *store.Bucket, key any, o watch.Holder, told func(why error)) {
 	var err error
 	if o.Key, err = b.Key(key); err != nil {

@@ -25,7 +25,7 @@ import (
 const MailboxSize = 8192
 
 // Serve carries out a request on a bucket.
-type Serve func(ctx context.Context, b *store.Bucket, r request.Request, end func(store.Answer, error))
+type Serve func(ctx context.Context, b *store.Bucket, r request.Request, from etf.Pid, end func(store.Answer, error))
 
 // Actor is the behaviour of a bucket's actor. Its one argument is the bucket's name.
 type Actor struct {
@@ -122,7 +122,11 @@ func (a *Actor) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 	}
 	// This is not the context of p: when this actor ends, the bucket ends its requests
 	// and says why.
-	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
+	parent := context.Background()
+	if slices.Contains([]string{"put", "get", "pid", "node"}, r.Name) {
+		parent = bucket.ProposerContext()
+	}
+	ctx, cancel := context.WithTimeout(parent, r.Timeout)
 	if a.Look != nil {
 		go func() {
 			defer cancel()
@@ -131,7 +135,7 @@ func (a *Actor) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 		}()
 		return nil, gen.ServerStatusIgnore
 	}
-	a.Serve(ctx, bucket, r, func(got store.Answer, err error) {
+	a.Serve(ctx, bucket, r, from.Pid, func(got store.Answer, err error) {
 		cancel()
 		Reply(s.Store, p, from, r.Reply(got, err), len(got.Value))
 	})

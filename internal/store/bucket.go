@@ -37,6 +37,8 @@ type Bucket struct {
 	stopped     atomic.Bool
 	// closed is when the proposer has ended last, by monotonic.
 	closed atomic.Int64
+	// proposer is the lifetime of the latest proposer actor; nil if there has been none.
+	proposer atomic.Pointer[lifetime]
 
 	learned learned
 }
@@ -100,8 +102,9 @@ func (s *Store) Open(name string, r Role) *Bucket {
 	b := s.bucketNamed(name)
 	if r == Proposer {
 		b.closed.Store(monotonic()) // an actor that crashed did not call Close
-		b.open[r].Store(false)
-		b.endCalls()
+		next := new(lifetime)
+		next.ctx, next.cancel = context.WithCancelCause(context.Background())
+		b.proposer.Swap(next).end()
 	}
 	b.open[r].Store(true)
 	s.catchUp()
@@ -125,9 +128,25 @@ func (s *Store) newBucket(name string) *Bucket {
 	return &Bucket{store: s, name: name, prefix: string(makeKey(name, nil)), learned: learned{limits: &s.limits}}
 }
 
-// endCalls gives up the calls that came through the proposer.
-func (b *Bucket) endCalls() {
-	b.store.endCalls(status.ErrClosed, func(c *call) bool { return c.bucket == b && !c.waits })
+// lifetime is the context of one run of a proposer actor.
+type lifetime struct {
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+}
+
+func (l *lifetime) end() {
+	if l != nil {
+		l.cancel(status.ErrClosed)
+	}
+}
+
+// ProposerContext returns a context that is canceled with ErrClosed when the bucket's current proposer actor exits.
+// Puts and reads that arrive as gen_server requests run under it; those of Go callers do not.
+func (b *Bucket) ProposerContext() context.Context {
+	if l := b.proposer.Load(); l != nil {
+		return l.ctx
+	}
+	return context.Background()
 }
 
 // gone says that the bucket was stopped, or that nobody has started its proposer again.
@@ -156,7 +175,7 @@ func (b *Bucket) Close(r Role) {
 	}
 	b.open[r].Store(false)
 	if r == Proposer {
-		b.endCalls()
+		b.proposer.Load().end()
 	}
 	b.store.Watches(func(w *watch.Watches, _ *paxos.Output) { w.Interrupted(b.Prefix()) })
 	b.store.noteChange()

@@ -160,19 +160,15 @@ func (s *Store) LatestClock() time.Time {
 	return own.Add(microseconds(of.Latest(cfg)))
 }
 
-// WithClocks calls f when the clocks of a quorum are known, or after clockPatience. Until then this
-// node would go by its own clock, which may be wrong. f must not block.
-func (s *Store) WithClocks(f func()) {
+// AwaitClocks waits until the clocks of a quorum are known, for at most clockPatience, or until ctx is done. Before
+// that, this node would use its own clock, which may be wrong.
+func (s *Store) AwaitClocks(ctx context.Context) {
 	if s.knowsClocks() {
-		f()
 		return
 	}
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), clockPatience)
-		defer cancel()
-		_ = Await(ctx, func() *Store { return s }, (*Store).knowsClocks)
-		f()
-	}()
+	ctx, cancel := context.WithTimeout(ctx, clockPatience)
+	defer cancel()
+	_ = Await(ctx, func() *Store { return s }, (*Store).knowsClocks)
 }
 
 func (s *Store) knowsClocks() bool {

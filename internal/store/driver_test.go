@@ -77,14 +77,14 @@ func TestPanicThatLeavesNothing(t *testing.T) {
 	require.ErrorContains(t, h.Err(), "planted")
 }
 
-// Somebody who is told a result, and takes time, holds up nobody else.
+// A callback that blocks after a step does not delay later inputs.
 func TestCallbackThatWaits(t *testing.T) {
-	h, b := alone(t)
+	h, _ := alone(t)
 	stopClock(h)
 	release := occupy(h)
 	waits, others := make(chan struct{}), make(chan struct{})
-	putThen(b, t.Context(), Query{Key: "k", Value: 1}, func(Answer, error) { <-waits })
-	h.step(func(*machine.Node, *paxos.Output) { // this comes while the put is handled
+	h.submit(input{do: func(t *task) { t.ends = append(t.ends, func() { <-waits }) }}, false)
+	h.step(func(*machine.Node, *paxos.Output) { // this comes while the first input is handled
 		h.step(func(*machine.Node, *paxos.Output) { close(others) })
 	})
 	release()
@@ -152,7 +152,7 @@ func TestHalfOfTheCallersAreEnough(t *testing.T) {
 	ended := 0
 	for range callers / 2 {
 		require.Zero(t, ended)
-		b.Start(context.Background(), paxos.Request{Kind: paxos.Get, Key: b.Prefix()}, Retry, func(paxos.Result, error) { ended++ })
+		b.start(context.Background(), &call{bucket: b, request: paxos.Request{Kind: paxos.Get, Key: b.Prefix()}, end: func(paxos.Result, error) { ended++ }})
 	}
 	require.Equal(t, callers/2, ended)
 }

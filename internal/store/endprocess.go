@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -27,12 +26,13 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	defer end() // also if the monitor is starting again
 	var w Monitor
 	var err error
-	for told := newWord(1); told.count() == 0; { // a monitor may end before it tells
+	exited := make(replies, 1)
+	for got := 0; got == 0; { // the monitor may exit before it replies
 		if w, err = s.runningMonitor(); err != nil {
 			return err
 		}
-		w.End(pid, end, told.add)
-		if _, err = s.awaitLatch(ctx, told.whole, hearAgain); err != nil {
+		w.End(pid, end, exited.add)
+		if got, err = s.awaitReplies(ctx, exited, hearAgain); err != nil {
 			return err
 		}
 	}
@@ -42,9 +42,9 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	if err != nil {
 		return err
 	}
-	free := newWord(len(members))
+	free := make(replies, len(members))
 	w.Free(members, pid, free.add)
-	if heard, err := s.awaitLatch(ctx, free.whole, freeSoon); heard || err != nil || free.count() >= needs.quorum {
+	if got, err := s.awaitReplies(ctx, free, freeSoon); err != nil || got >= min(len(members), needs.quorum) {
 		return err
 	}
 	// Else it is enough that each quorum has a member that knows of the end: that one does not
@@ -58,13 +58,13 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 		if w, err = s.runningMonitor(); err != nil { // it may have ended since, with what it was asked
 			return err
 		}
-		know := newWord(needs.blocking)
+		know := make(replies, needs.blocking)
 		w.Connected(members, s.name, s.Creation(s.name), func(bool) { know.add() })
-		heard, err := s.awaitLatch(ctx, know.whole, hearAgain)
+		got, err := s.awaitReplies(ctx, know, hearAgain)
 		if err != nil {
 			return err
 		}
-		if heard {
+		if got == needs.blocking {
 			answers++
 		}
 	}
@@ -94,35 +94,32 @@ func (s *Store) connectedMembers() (names []string, n needs, err error) {
 	return paxos.Names(up), needs{cfg.Quorum(), cfg.Size - cfg.Quorum() + 1}, nil
 }
 
-// latch counts answers, and whole is closed when there are enough.
-type latch struct {
-	enough int64
-	got    atomic.Int64
-	whole  chan struct{}
-}
+// replies carries acknowledgements from the monitor. Its capacity is the number that the caller waits for.
+type replies chan struct{}
 
-func newWord(enough int) *latch { return &latch{enough: int64(enough), whole: make(chan struct{})} }
-
-func (w *latch) add() {
-	if w.got.Add(1) == w.enough {
-		close(w.whole)
-	}
-}
-
-func (w *latch) count() int { return int(w.got.Load()) }
-
-// awaitLatch waits for word for some time. It returns an error if the context or the store ends.
-func (s *Store) awaitLatch(ctx context.Context, word <-chan struct{}, most time.Duration) (heard bool, err error) {
-	late := time.NewTimer(most)
-	defer late.Stop()
+// add records an acknowledgement without blocking.
+func (r replies) add() {
 	select {
-	case <-word:
-		return true, nil
-	case <-late.C:
-		return false, nil
-	case <-ctx.Done():
-		return false, s.Unfinished(context.Cause(ctx), true)
-	case <-s.Ended():
-		return false, s.Err()
+	case r <- struct{}{}:
+	default: // enough have arrived
 	}
+}
+
+// awaitReplies waits for cap(r) replies or the timeout, and returns how many arrived. It returns an error if ctx is
+// done or the store stops.
+func (s *Store) awaitReplies(ctx context.Context, r replies, timeout time.Duration) (got int, err error) {
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	for ; got < cap(r); got++ {
+		select {
+		case <-r:
+		case <-timer.C:
+			return min(got+len(r), cap(r)), nil
+		case <-ctx.Done():
+			return got, s.Unfinished(context.Cause(ctx), true)
+		case <-s.Ended():
+			return got, s.Err()
+		}
+	}
+	return got, nil
 }

@@ -107,8 +107,8 @@ func putThen(b *Bucket, ctx context.Context, q Query, end func(Answer, error)) {
 	if err != nil || badValue != nil {
 		panic("a request of a test has no encoding")
 	}
-	b.Start(ctx, paxos.Request{Kind: paxos.Put, Key: key, Value: paxos.Value(value), Ties: tiesFor(b, q.Ties)}, q.Policy,
-		func(r paxos.Result, err error) { end(Outcome(r, err)) })
+	op := b.Begin(ctx, paxos.Request{Kind: paxos.Put, Key: key, Value: paxos.Value(value), Ties: tiesFor(b, q.Ties)}, q.Policy)
+	go func() { end(Outcome(op.Wait(ctx))) }()
 }
 
 func tiesFor(b *Bucket, named []paxos.Tie) []paxos.Tie { // none of them keys

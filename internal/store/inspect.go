@@ -132,16 +132,14 @@ func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 	return held
 }
 
-// GetUncached gets the entry of a key without remembering it, unless it was remembered before. end is
-// called once, from any goroutine, and must not block.
-func (b *Bucket) GetUncached(ctx context.Context, key paxos.Key, end func(paxos.Result, error)) {
+// GetUncached reads the entry of a key and leaves it out of the cache, unless the key was cached before.
+func (b *Bucket) GetUncached(ctx context.Context, key paxos.Key) (paxos.Result, error) {
 	before, _ := b.learned.get(key)
-	b.Start(ctx, paxos.Request{Kind: paxos.Get, Key: key}, Retry, func(r paxos.Result, err error) {
-		if before == nil {
-			b.learned.release(key, r.Entry)
-		}
-		end(r, err)
-	})
+	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, Retry)
+	if before == nil {
+		b.learned.release(key, r.Entry)
+	}
+	return r, err
 }
 
 // release forgets an entry if it is the one that is remembered.

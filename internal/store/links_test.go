@@ -100,10 +100,15 @@ func TestStateIsFreeWhenAConnectionIsLost(t *testing.T) {
 	require.True(t, free)
 }
 
-// reached collects the results of Reach.
+// reached starts a dial immediately, and delivers the node's creation when the dial is over.
 func reached(s *Store, name string, want uint32) <-chan uint32 {
-	c := make(chan uint32, 2)
-	s.Reach(name, want, func(creation uint32) { c <- creation })
+	c, done := make(chan uint32, 1), s.Dial(name, want)
+	go func() {
+		if done != nil {
+			<-done
+		}
+		c <- s.Creation(name)
+	}()
 	return c
 }
 
@@ -177,17 +182,15 @@ func TestPoll(t *testing.T) {
 		{"of five", 3, 5, []bool{false, true, false, false}, true, 3},
 		{"silence", 2, 3, nil, false, 0},
 	} {
-		ends := 0
-		p := &poll{need: test.need, of: test.of, end: func(no int) {
-			ends++
-			require.Equal(t, test.no, no, test.name)
-		}}
+		votes, timeout, counted := make(chan bool), make(chan time.Time), make(chan int, 1)
+		go func() { counted <- countNoVotes(votes, test.need, test.of, timeout) }()
 		for _, yes := range test.answers {
-			p.add(yes)
+			votes <- yes
 		}
-		require.Equal(t, test.ended, ends == 1, test.name)
-		p.finish()
-		require.Equal(t, 1, ends, test.name)
+		if !test.ended {
+			timeout <- time.Time{}
+		}
+		require.Equal(t, test.no, receive(t, "the count", counted), test.name)
 	}
 }
 
@@ -195,16 +198,21 @@ func TestPoll(t *testing.T) {
 func TestUnconnected(t *testing.T) {
 	h, _, _, _ := linkedHost(t)
 	require.Eventually(t, func() bool { h.Tick(); return h.Quorum() }, patience, time.Millisecond)
-	answers := make(chan int, 2)
-	h.asking.join(peerLife{"e@host", 7}, func(without int) { answers <- without })
-	h.Unconnected("e@host", 7, func(without, need, of int) {
-		require.Equal(t, []int{1, 1}, []int{need, of})
-		answers <- without
-	})
-	require.Empty(t, answers)
-	h.asking.answer(peerLife{"e@host", 7}, 1)
-	require.Equal(t, 1, receive(t, "the first answer", answers))
-	require.Equal(t, 1, receive(t, "the same for the other", answers))
+	finish := make(chan struct{})
+	h.polls.DoChan("e@host/7", func() (any, error) { <-finish; return 42, nil })
+	without, need, of := h.Unconnected(&notifyingContext{t.Context(), finish}, "e@host", 7)
+	require.Equal(t, []int{42, 1, 1}, []int{without, need, of})
+}
+
+// notifyingContext closes waiting when a caller starts to wait for it.
+type notifyingContext struct {
+	context.Context
+	waiting chan struct{}
+}
+
+func (c *notifyingContext) Done() <-chan struct{} {
+	close(c.waiting)
+	return c.Context.Done()
 }
 
 // easyLinks records how the connections are eased.

@@ -1,8 +1,8 @@
 package store
 
 import (
+	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -96,24 +96,25 @@ func (s *Store) Runs(pid etf.Pid) bool {
 // goes on: if the process has ended, the key is erased soon after.
 const aliveTimeout = time.Second
 
-// Alive calls end with whether a process is running. If it is on another node and there is
-// no answer in time, Alive assumes so.
-func (s *Store) Alive(pid etf.Pid, end func(bool)) {
+// Alive reports whether a process is running. It assumes so if the process is on another node and no reply arrives
+// within aliveTimeout, or before ctx is done.
+func (s *Store) Alive(ctx context.Context, pid etf.Pid) bool {
 	if string(pid.Node) == s.name {
-		end(s.node.ProcessByPid(pid) != nil)
-		return
+		return s.node.ProcessByPid(pid) != nil
 	}
 	w := s.currentMonitor()
 	if w == nil {
-		end(true)
-		return
+		return true
 	}
-	var once sync.Once
-	timer := time.AfterFunc(aliveTimeout, func() { once.Do(func() { end(true) }) })
-	w.Alive(pid, func(alive bool) {
-		timer.Stop()
-		once.Do(func() { end(alive) })
-	})
+	reply := make(chan bool, 1)
+	w.Alive(pid, func(alive bool) { reply <- alive })
+	select {
+	case alive := <-reply:
+		return alive
+	case <-time.After(aliveTimeout):
+	case <-ctx.Done():
+	}
+	return true
 }
 
 const (
@@ -131,7 +132,7 @@ const (
 // next time.
 func (s *Store) Sweep() {
 	for _, name := range s.sweep(sweepPieces) {
-		s.Reach(name, 0, func(uint32) {})
+		s.Dial(name, 0)
 	}
 	s.step(func(n *machine.Node, out *paxos.Output) { n.CollectHeld(now(), sweepStones, out) })
 }

@@ -42,9 +42,7 @@ type call struct {
 	near bool
 	// releases says that the operation is a release.
 	releases bool
-	// waits says that its caller waits for the context itself.
-	waits bool
-	// end is called once, without locks held.
+	// end wakes the caller. It is called once, without locks held, and must not block.
 	end func(paxos.Result, error)
 }
 
@@ -93,13 +91,11 @@ func (s *Store) settled(r *paxos.Request) bool {
 	return s.core != nil && r.Kind == paxos.Put && len(r.Ties) == 0 && s.core.Acceptor.Final(r.Key) != nil
 }
 
-// refuses returns an error if the store, the bucket or the proposer that a call came through has ended.
+// refuses returns an error if the store or the bucket has stopped.
 func (b *Bucket) refuses(c *call) error {
 	switch {
 	case b.store.Err() != nil:
 		return b.store.Err()
-	case !c.waits && !b.open[Proposer].Load():
-		return status.ErrClosed
 	case b.gone():
 		return b.errGone()
 	}
@@ -236,23 +232,9 @@ func (b *Bucket) Run(ctx context.Context, r paxos.Request, p WithoutQuorum) (pax
 
 // run is Run for a bucket that cannot be emptied.
 func (b *Bucket) run(ctx context.Context, r paxos.Request, p WithoutQuorum) (paxos.Result, error) {
-	c := callers.Get().(*caller)
-	c.call = call{bucket: b, policy: p, request: r, end: c.wake, waits: true}
-	b.start(ctx, &c.call)
-	if over := ctx.Done(); over == nil {
-		<-c.done // a select costs more
-	} else {
-		select {
-		case <-c.done:
-		case <-over:
-			b.store.giveUp(c.id, context.Cause(ctx))
-			<-c.done
-		}
-	}
-	result, err := c.result, c.err
-	c.call, c.result, c.err = call{}, paxos.Result{}, nil
-	callers.Put(c)
-	return result, err
+	o := b.newOperation(r, p)
+	o.submit(ctx)
+	return o.Wait(ctx)
 }
 
 // Release gives up the entry of a key that has a rev, although its ties hold.
@@ -264,40 +246,69 @@ func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p WithoutQ
 	return err
 }
 
-// Start is Run for callers that must not wait, such as actors. It calls end once with the
-// result, from any goroutine; end must not block.
-func (b *Bucket) Start(ctx context.Context, r paxos.Request, p WithoutQuorum, end func(paxos.Result, error)) {
-	if b.kind.Load() != permanent { // it may take several operations, one after the other
-		go func() { end(b.Run(ctx, r, p)) }()
-		return
+// Begin is the first half of Run: it does not block, and the caller must call Wait once. In a bucket that cannot be
+// emptied, operations reach the state machine in the order of the calls of Begin. In other buckets a request may take
+// several operations in sequence, so it runs entirely in Wait.
+func (b *Bucket) Begin(ctx context.Context, r paxos.Request, p WithoutQuorum) *Operation {
+	o := b.newOperation(r, p)
+	if b.kind.Load() == permanent {
+		o.submit(ctx)
 	}
-	var w waiter
-	c := &call{bucket: b, policy: p, request: r, end: func(r paxos.Result, err error) {
-		w.release()
-		end(r, err)
-	}}
-	b.start(ctx, c)
-	w.hold(ctx, func() { b.store.giveUp(c.id, context.Cause(ctx)) })
+	return o
 }
 
-// caller is a goroutine that waits for the result of its call.
-type caller struct {
+// Operation is a call whose result has not been collected yet. Operations are pooled.
+type Operation struct {
 	call
-	done   chan struct{}
-	result paxos.Result
-	err    error
-	// wake is the end function of every call of this caller.
+	submitted bool
+	done      chan struct{}
+	result    paxos.Result
+	err       error
+	// wake is the end function of every call that uses this Operation.
 	wake func(paxos.Result, error)
 }
 
-var callers = sync.Pool{New: func() any {
-	c := &caller{done: make(chan struct{}, 1)}
-	c.wake = func(r paxos.Result, err error) {
-		c.result, c.err = r, err
-		c.done <- struct{}{}
+var operationPool = sync.Pool{New: func() any {
+	o := &Operation{done: make(chan struct{}, 1)}
+	o.wake = func(r paxos.Result, err error) {
+		o.result, o.err = r, err
+		o.done <- struct{}{}
 	}
-	return c
+	return o
 }}
+
+func (b *Bucket) newOperation(r paxos.Request, p WithoutQuorum) *Operation {
+	o := operationPool.Get().(*Operation)
+	o.call = call{bucket: b, policy: p, request: r, end: o.wake}
+	return o
+}
+
+func (o *Operation) submit(ctx context.Context) {
+	o.submitted = true
+	o.bucket.start(ctx, &o.call)
+}
+
+// Wait returns the result of the operation. If ctx is done first, it cancels the operation. o must not be used
+// afterwards.
+func (o *Operation) Wait(ctx context.Context) (paxos.Result, error) {
+	switch canceled := ctx.Done(); {
+	case !o.submitted:
+		o.result, o.err = o.bucket.Run(ctx, o.request, o.policy)
+	case canceled == nil:
+		<-o.done // a select costs more
+	default:
+		select {
+		case <-o.done:
+		case <-canceled:
+			o.bucket.store.giveUp(o.id, context.Cause(ctx))
+			<-o.done
+		}
+	}
+	result, err := o.result, o.err
+	o.call, o.submitted, o.result, o.err = call{}, false, paxos.Result{}, nil
+	operationPool.Put(o)
+	return result, err
+}
 
 // waiter waits for the end of a context, until it is released, which may happen before it
 // begins to wait.

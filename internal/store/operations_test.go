@@ -95,13 +95,13 @@ func TestQuorumLostEndsCalls(t *testing.T) {
 	require.Len(t, h.calls.all.Items, 1)
 }
 
-// No call begins on a bucket whose proposer has ended, because nobody would end the call.
+// No gen_server request begins on a bucket whose proposer has exited.
 func TestNothingBeginsWithoutAProposer(t *testing.T) {
 	_, b := alone(t)
-	b.open[Proposer].Store(false)
+	b.Close(Proposer)
 	begin := func() error {
 		e := newEnding()
-		putThen(b, t.Context(), Query{Key: 1, Value: 1}, e.end)
+		putThen(b, b.ProposerContext(), Query{Key: 1, Value: 1}, e.end)
 		return receive(t, "the end of the call", e.done)
 	}
 	require.ErrorIs(t, begin(), status.ErrClosed)
@@ -115,7 +115,7 @@ func TestProposerRestartsAtAnyMoment(t *testing.T) {
 	for i := range 1000 {
 		e := newEnding()
 		var wg sync.WaitGroup
-		wg.Go(func() { putThen(b, context.Background(), Query{Key: i, Value: i}, e.end) })
+		wg.Go(func() { putThen(b, b.ProposerContext(), Query{Key: i, Value: i}, e.end) })
 		wg.Go(func() { b.store.Open("B", Proposer) })
 		wg.Wait()
 		if err := receive(t, "the end of the call", e.done); err != nil && !errors.Is(err, status.ErrIndeterminate) {
@@ -125,15 +125,15 @@ func TestProposerRestartsAtAnyMoment(t *testing.T) {
 	}
 }
 
-// A proposer that crashed did not say when it ended. While the next one begins, the bucket is not gone.
-func TestBucketStaysWhileACrashedProposerRestarts(t *testing.T) {
+// A proposer that crashed has not called Close. Its successor cancels its requests, and the bucket stays available.
+func TestProposerRestartCancelsRequestsOfPredecessor(t *testing.T) {
 	h, b := alone(t)
-	stopClock(h)
 	b.closed.Store(-restartMost.Milliseconds()) // however young the program is
-	gone := make(chan bool, 1)
-	gathered(h, func() { gone <- b.gone() })
+	before := b.ProposerContext()
 	h.Open("B", Proposer)
-	require.False(t, receive(t, "the look at the bucket", gone))
+	require.Equal(t, status.ErrClosed, context.Cause(before))
+	require.NoError(t, b.ProposerContext().Err())
+	require.False(t, b.gone())
 }
 
 func TestErrorsOfCalls(t *testing.T) {
@@ -163,10 +163,10 @@ func TestErrorsOfCalls(t *testing.T) {
 		require.NotErrorIs(t, do(b, late, Query{}), status.ErrNoQuorum)
 		require.EqualValues(t, 2, h.Stats.Timeout.Load())
 		b.Close(Proposer)
-		require.ErrorIs(t, do(b, context.Background(), Query{}), status.ErrClosed)
+		require.ErrorIs(t, do(b, b.ProposerContext(), Query{}), status.ErrClosed)
 		require.Nil(t, h.Bucket("B"), "a bucket that is not whole is not up")
 		h.Open("B", Proposer)
-		require.NoError(t, do(b, context.Background(), Query{}))
+		require.NoError(t, do(b, b.ProposerContext(), Query{}))
 	})
 	t.Run("busy", func(t *testing.T) {
 		h, _, _ := fakeHost(t, 3)
@@ -234,7 +234,7 @@ func TestCallsWaitForTheirTurn(t *testing.T) {
 	cancels := make([]context.CancelCauseFunc, atOnce+more)
 	ends := make([]*ending, atOnce+more)
 	for i := range ends {
-		ctx, cancel := context.WithCancelCause(context.Background())
+		ctx, cancel := context.WithCancelCause(b.ProposerContext())
 		cancels[i], ends[i] = cancel, newEnding()
 		putThen(b, ctx, Query{Key: i, Value: i}, ends[i].end)
 	}

@@ -21,6 +21,7 @@ func (s *Store) newProbe() func(node string) {
 	}
 	inFlight := make(map[string]bool) // used only in steps of the node
 	probe := func(node string) {
+		s.Reach(s.over, node, 0)
 		ctx, cancel := context.WithTimeout(s.over, s.Silence())
 		defer cancel()
 		heard := wire.Probe(ctx, node)
@@ -33,7 +34,7 @@ func (s *Store) newProbe() func(node string) {
 	return func(node string) {
 		if !inFlight[node] {
 			inFlight[node] = true
-			go s.Reach(node, 0, func(uint32) { go probe(node) })
+			go probe(node)
 		}
 	}
 }

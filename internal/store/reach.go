@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -16,26 +17,49 @@ import (
 // reachTimeout is how long to dial a node that is not connected.
 const reachTimeout = 700 * time.Millisecond
 
-// Reach calls end with the creation of another node as this node knows it; 0 if it is not
-// connected. If necessary it dials the node, and waits for a while. want is the creation
-// that the question is about, 0 for any.
-func (s *Store) Reach(name string, want uint32, end func(creation uint32)) {
+// Reach returns the creation of another node, or 0 if it is not connected. It first waits for Dial, unless ctx is done.
+func (s *Store) Reach(ctx context.Context, name string, want uint32) uint32 {
+	if done := s.Dial(name, want); done != nil {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+	return s.Creation(name)
+}
+
+// dials are the connection attempts in progress, by node name.
+type dials struct {
+	mu   sync.Mutex
+	done map[string]chan struct{}
+}
+
+// Dial starts a connection attempt to a node, or joins the one in progress, and returns a channel that is closed when
+// the attempt is over. It returns nil if no attempt is needed or possible. want is the creation that the caller
+// expects, or 0 for any.
+func (s *Store) Dial(name string, want uint32) <-chan struct{} {
 	known := s.Creation(name)
 	wire := s.distribution()
 	if wire == nil || known != 0 && (want == 0 || want == known) {
-		end(known)
-		return
+		return nil
 	}
 	if linked, _ := wire.Link(name); linked != 0 && linked == known {
-		end(known)
-		return
+		return nil
 	}
-	if s.reaching.join(name, end) {
+	d := &s.dials
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.done[name] == nil {
+		if d.done == nil {
+			d.done = make(map[string]chan struct{})
+		}
+		d.done[name] = make(chan struct{})
 		go s.dial(wire, name)
 	}
+	return d.done[name]
 }
 
-// dial ends what Reach began, if the attempt fails or takes too long. After a success,
+// dial ends what Dial began, if the attempt fails or takes too long. After a success,
 // Network ends it sooner.
 func (s *Store) dial(wire Links, name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), reachTimeout)
@@ -48,111 +72,74 @@ func (s *Store) dial(wire Links, name string) {
 	s.reached(name)
 }
 
-func (s *Store) reached(name string) { s.reaching.answer(name, s.Creation(name)) }
+// reached wakes the callers that wait for a connection attempt to a node, if there are any.
+func (s *Store) reached(name string) {
+	d := &s.dials
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if done := d.done[name]; done != nil {
+		close(done)
+		delete(d.done, name)
+	}
+}
 
 // connectedTimeout is how long a put waits for the members' answers about the node that
 // its key should be tied to. They may take reachTimeout.
 const connectedTimeout = reachTimeout + 300*time.Millisecond
 
-// peerLife is a question to the members: are you connected to this start of a node?
-type peerLife struct {
-	name     string
-	creation uint32
-}
-
-// Unconnected calls end with the number of members that are not connected to this start
-// of a node, once it is known whether they are too many: more than of - need. Then a key
-// that is tied to it would be erased as soon as it is put. A missing answer does not
-// count. Without a quorum nobody is asked, because the put itself will report that.
-func (s *Store) Unconnected(node string, creation uint32, end func(without, need, of int)) {
-	q := peerLife{node, creation}
+// Unconnected returns the number of members that are not connected to this incarnation of a node, as soon as it is
+// known whether that is more than of - need. If it is, a key tied to the node would be erased immediately. A member
+// that does not reply is not counted. Without a quorum, or if ctx is done first, it returns zeros: the put itself
+// reports these conditions.
+func (s *Store) Unconnected(ctx context.Context, node string, creation uint32) (without, need, of int) {
 	var cfg *paxos.Config
 	var quorum bool
 	s.read(func(r *machine.Replica) { cfg, quorum = r.Member.Config(), r.Member.Quorum() })
 	w := s.currentMonitor()
 	if w == nil || !quorum {
-		end(0, 0, 0)
-		return
+		return 0, 0, 0
 	}
-	need, of := cfg.Quorum(), len(cfg.Seats)
-	if !s.asking.join(q, func(without int) { end(without, need, of) }) {
-		return
+	poll := func() (any, error) { return s.pollMembers(w, cfg, node, creation), nil }
+	select {
+	case r := <-s.polls.DoChan(fmt.Sprint(node, "/", creation), poll):
+		return r.Val.(int), cfg.Quorum(), len(cfg.Seats)
+	case <-ctx.Done():
+		return 0, 0, 0
 	}
-	p := &poll{need: need, of: of, end: func(no int) { s.asking.answer(q, no) }}
-	time.AfterFunc(connectedTimeout, p.finish)
+}
+
+// pollMembers queries the members of cfg, and returns how many are not connected to this incarnation of a node.
+func (s *Store) pollMembers(w Monitor, cfg *paxos.Config, node string, creation uint32) int {
+	votes := make(chan bool, len(cfg.Seats))
 	var others []string
 	for _, n := range cfg.Members() {
 		if n != s.Self() {
 			others = append(others, n.Name)
 		}
 	}
-	if len(others) < of {
-		p.add(s.Creation(q.name) == q.creation)
+	if len(others) < len(cfg.Seats) {
+		votes <- s.Creation(node) == creation
 	}
-	w.Connected(others, q.name, q.creation, p.add)
+	w.Connected(others, node, creation, func(connected bool) { votes <- connected })
+	return countNoVotes(votes, cfg.Quorum(), len(cfg.Seats), time.After(connectedTimeout))
 }
 
-// poll counts answers until enough agree.
-type poll struct {
-	need, of int
-	end      func(no int)
-	once     sync.Once
-
-	mu      sync.Mutex
-	yes, no int
-}
-
-func (p *poll) add(yes bool) {
-	p.mu.Lock()
-	if yes {
-		p.yes++
-	} else {
-		p.no++
+// countNoVotes receives the votes of up to of members until need of them have voted yes, that has become impossible,
+// or the timeout fires. It returns the number that voted no.
+func countNoVotes(votes <-chan bool, need, of int, timeout <-chan time.Time) (no int) {
+	for yes := 0; yes < need && of-no >= need; {
+		select {
+		case vote := <-votes:
+			if vote {
+				yes++
+			} else {
+				no++
+			}
+		case <-timeout:
+			return no
+		}
 	}
-	decided := p.yes >= p.need || p.of-p.no < p.need
-	p.mu.Unlock()
-	if decided {
-		p.finish()
-	}
-}
-
-func (p *poll) finish() {
-	p.once.Do(func() {
-		p.mu.Lock()
-		no := p.no
-		p.mu.Unlock()
-		p.end(no)
-	})
-}
-
-// shared gives all who ask the same question at the same time one answer.
-type shared[K comparable, V any] struct {
-	mu      sync.Mutex
-	waiting map[K][]func(V)
-}
-
-// join calls end with the next answer for k. It returns true for the first caller, who
-// has to make sure that there is an answer.
-func (s *shared[K, V]) join(k K, end func(V)) (first bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.waiting == nil {
-		s.waiting = make(map[K][]func(V))
-	}
-	first = len(s.waiting[k]) == 0
-	s.waiting[k] = append(s.waiting[k], end)
-	return first
-}
-
-// answer gives the answer to all who wait for k; there may be none.
-func (s *shared[K, V]) answer(k K, v V) {
-	s.mu.Lock()
-	ends := s.waiting[k]
-	delete(s.waiting, k)
-	s.mu.Unlock()
-	for _, end := range ends {
-		end(v)
-	}
+	return no
 }
 
 // Ask calls a gen_server of a node over the existing connections, and waits for its reply

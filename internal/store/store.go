@@ -13,6 +13,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 	"go.opentelemetry.io/otel/trace"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -90,9 +91,9 @@ type Store struct {
 	clocks  clocks
 	history history
 
-	// reaching and seeing are the open questions about nodes.
-	reaching shared[string, uint32]
-	asking   shared[peerLife, int]
+	dials dials
+	// polls deduplicates concurrent calls of Unconnected.
+	polls singleflight.Group
 
 	inspections inspections
 	// tracer is nil if nobody wants spans.

@@ -50,8 +50,7 @@ func (t *task) finish() {
 
 // calls says that finish calls something that may take its time. To wake a caller takes none.
 func (t *task) calls() bool {
-	return len(t.ends)+len(t.out.Notes)+len(t.out.Losses)+len(t.out.Resized) > 0 || t.out.Adopted != nil ||
-		slices.ContainsFunc(t.results, func(e callEnd) bool { return !e.call.waits })
+	return len(t.ends)+len(t.out.Notes)+len(t.out.Losses)+len(t.out.Resized) > 0 || t.out.Adopted != nil
 }
 
 // take passes the output of a step to the rest of the store.

@@ -90,8 +90,10 @@ func (s *Store) readWatched(rs []paxos.Read) {
 		if b == nil {
 			continue // nobody watches a bucket that is not here
 		}
-		b.Start(context.Background(), paxos.Request{Kind: paxos.Get, Key: r.Key}, Retry, func(result paxos.Result, err error) {
+		op := b.Begin(context.Background(), paxos.Request{Kind: paxos.Get, Key: r.Key}, Retry)
+		go func() {
+			result, err := op.Wait(context.Background())
 			s.Watches(func(w *watch.Watches, out *paxos.Output) { w.Got(r, result, err == nil, out) })
-		})
+		}()
 	}
 }

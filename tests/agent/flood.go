@@ -45,7 +45,9 @@ func (n *Node) Flood(f Flood, done *Flooded) error {
 	value := make([]byte, f.Value)
 	for i := range f.Requests {
 		ends.Add(1)
-		bucket.ProposeThen(ctx, b, store.Query{Key: fmt.Sprint(f.Prefix, i), Value: value}, func(_ store.Answer, err error) {
+		put := bucket.BeginPut(ctx, b, store.Query{Key: fmt.Sprint(f.Prefix, i), Value: value}, bucket.Sender{})
+		count := func() {
+			_, err := put.Wait(ctx)
 			mu.Lock()
 			defer mu.Unlock()
 			defer ends.Done()
@@ -57,7 +59,12 @@ func (n *Node) Flood(f Flood, done *Flooded) error {
 			default:
 				done.Others[err.Error()]++
 			}
-		})
+		}
+		if put.Done() {
+			count()
+		} else {
+			go count()
+		}
 	}
 	ends.Wait()
 	done.Took = time.Since(began)
