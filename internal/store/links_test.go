@@ -75,7 +75,7 @@ type atLoss struct {
 	do func()
 }
 
-func (a atLoss) Lost(name string, out *paxos.Output) {
+func (a atLoss) OnPeerDown(name string, out *paxos.Output) {
 	a.do()
 	a.Watches.OnPeerDown(name, out)
 }
