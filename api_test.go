@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // The node has a quorum, so each error is caused by the input alone.
@@ -204,6 +205,6 @@ func TestWaitsMayPrecedeStartInAnyOrder(t *testing.T) {
 		require.NoError(t, err)
 	}
 	for range cap(waits) {
-		require.NoError(t, apptest.Receive(t, "the end of a wait", waits))
+		require.NoError(t, expect.Receive(t, "the end of a wait", waits))
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // startThree starts the nodes of a cluster in this program.
@@ -30,9 +31,9 @@ func TestNewLeaderElectedWhenNodeStops(t *testing.T) {
 			return context.Cause(ctx)
 		})
 	}
-	first := apptest.Receive(t, "a leader", terms)
+	first := expect.Receive(t, "a leader", terms)
 	require.NoError(t, stores[first].Close())
-	require.NotEqual(t, first, apptest.Receive(t, "another leader", terms))
+	require.NotEqual(t, first, expect.Receive(t, "another leader", terms))
 }
 
 // WatchCluster reports the loss and return of the quorum, and other changes of the cluster.
@@ -45,7 +46,7 @@ func TestWatchClusterReportsQuorumChanges(t *testing.T) {
 	require.NoError(t, err)
 	until := func(what string, holds func(paxoskv.ClusterInfo) bool) {
 		t.Helper()
-		for !holds(apptest.Receive(t, what, infos)) {
+		for !holds(expect.Receive(t, what, infos)) {
 		}
 	}
 	until("the quorum", func(i paxoskv.ClusterInfo) bool { return i.Quorum && len(i.Members) == 3 })

@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func putVersions(t *testing.T, kv *paxoskv.Store, key string, versions ...int) {
@@ -42,7 +43,7 @@ func TestConfigUsesHighestVersionDespiteGaps(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, "new", latestValue(setter))
 			require.Equal(t, "new", latestValue(openConfig(t, kv, key)))
-			apptest.Soon(t, "the reader passes the gap", func() bool { return latestValue(reader) == "new" })
+			expect.Eventually(t, "the reader passes the gap", func() bool { return latestValue(reader) == "new" })
 
 			putVersions(t, kv, key+" unopened", versions...)
 			require.Equal(t, versions[len(versions)-1], latestValue(openConfig(t, kv, key+" unopened")))
@@ -76,7 +77,7 @@ func TestConfigFollowsEmptiedBucket(t *testing.T) {
 		_, err := setter.Set(ctx, value)
 		require.NoError(t, err)
 	}
-	apptest.Soon(t, "the reader has the last version", func() bool { return latestValue(reader) == "three" })
+	expect.Eventually(t, "the reader has the last version", func() bool { return latestValue(reader) == "three" })
 	require.NoError(t, kv.Empty(ctx))
 	_, err = setter.Update(ctx, func(latest paxoskv.Entry) (any, error) {
 		require.Zero(t, latest.Rev)
@@ -84,5 +85,5 @@ func TestConfigFollowsEmptiedBucket(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.Equal(t, "after", latestValue(openConfig(t, kv, "k")))
-	apptest.Soon(t, "the reader starts again", func() bool { return latestValue(reader) == "after" })
+	expect.Eventually(t, "the reader starts again", func() bool { return latestValue(reader) == "after" })
 }

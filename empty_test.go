@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // startBucket starts a bucket on the node with a name.
@@ -62,7 +63,7 @@ func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 	}
 	watched, err := jobs[2].Watch(ctx, 0)
 	require.NoError(t, err)
-	require.Equal(t, paxoskv.Current, apptest.Receive(t, "the beginning", watched).Kind)
+	require.Equal(t, paxoskv.Current, expect.Receive(t, "the beginning", watched).Kind)
 	for i, kv := range jobs {
 		puts(t, kv, i)
 		require.Contains(t, listKeys(t, jobs[(i+1)%3]), i)
@@ -72,8 +73,8 @@ func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 		require.ErrorIs(t, err, paxoskv.ErrNotFound)
 	}
 
-	require.Equal(t, paxoskv.Chosen, apptest.Receive(t, "the put", watched).Kind)
-	require.Equal(t, paxoskv.Erased, apptest.Receive(t, "its end", watched).Kind)
+	require.Equal(t, paxoskv.Chosen, expect.Receive(t, "the put", watched).Kind)
+	require.Equal(t, paxoskv.Erased, expect.Receive(t, "its end", watched).Kind)
 
 	_, old := startBucket(t, nodes[1], "old", sup.BucketOptions{})
 	puts(t, old, "k")
@@ -112,7 +113,7 @@ func TestEmptySurvivesRestart(t *testing.T) {
 	kv = start()
 	require.Empty(t, listKeys(t, kv.Bucket("jobs")))
 	puts(t, kv.Bucket("jobs"), 1)
-	apptest.Soon(t, "the others are forgotten", func() bool {
+	expect.Eventually(t, "the others are forgotten", func() bool {
 		records, _, _ := store.Any("d@127.0.0.1").Held()
 		return records < 10
 	})
@@ -134,7 +135,7 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	}
 	left := func(nodes ...string) {
 		t.Helper()
-		apptest.Soon(t, fmt.Sprint("these are left: ", nodes), func() bool {
+		expect.Eventually(t, fmt.Sprint("these are left: ", nodes), func() bool {
 			return slices.Equal(nodes, supervisorsIn(t, store.Any("a@127.0.0.1").Own()))
 		})
 	}
@@ -153,7 +154,7 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	require.Len(t, listKeys(t, kv), 1, "it has not ended")
 	require.NoError(t, last.Exit("shutdown"))
 	left()
-	apptest.Soon(t, "the bucket is empty", func() bool {
+	expect.Eventually(t, "the bucket is empty", func() bool {
 		return !holdsAny(t, store.Any(nodes[0]).Own(), store.OwnKey("ending"))
 	})
 	_, kv = startBucket(t, nodes[1], "jobs", sup.BucketOptions{EndsWithLast: true})

@@ -19,6 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/web/page"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
@@ -43,7 +44,7 @@ func TestHTTPReportsMissingQuorumDuringStart(t *testing.T) {
 		require.NoError(t, err)
 		return a.StatusCode, string(body)
 	}
-	apptest.Soon(t, "it answers", func() bool { status, _ := ask(""); return status == http.StatusUnauthorized })
+	expect.Eventually(t, "it answers", func() bool { status, _ := ask(""); return status == http.StatusUnauthorized })
 	status, text := ask("t0ken")
 	require.Equal(t, http.StatusServiceUnavailable, status)
 	require.Contains(t, text, "1 of 3 nodes connected")
@@ -107,7 +108,7 @@ func TestStatusPageServesAssetsStateAndKeys(t *testing.T) {
 		require.Contains(t, r.Header.Get("Content-Security-Policy"), "default-src 'none'; script-src 'self';")
 	}
 
-	ctx, cancel := context.WithTimeout(t.Context(), apptest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, site.URL+"/live", nil)
 	require.NoError(t, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/leaks"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
@@ -114,7 +115,7 @@ func TestClosedStoreReleasesItsRecords(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, kv.Close())
-	apptest.Soon(t, "the values are collected", func() bool { return heap() < before+size })
+	expect.Eventually(t, "the values are collected", func() bool { return heap() < before+size })
 	runtime.KeepAlive(kv)
 }
 

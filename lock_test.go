@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // waiters starts many Lock calls, and returns when each has found the lock held. got is called with
@@ -23,7 +24,7 @@ func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, many int, got
 	for range many {
 		all.Go(func() { got(kv.Lock(ctx, "lock")) })
 	}
-	apptest.Soon(t, "all have asked", func() bool { return putsBegun() >= before+uint64(many) })
+	expect.Eventually(t, "all have asked", func() bool { return putsBegun() >= before+uint64(many) })
 	return all
 }
 
@@ -92,7 +93,7 @@ func TestWhileTakesNoGoroutine(t *testing.T) {
 	require.Less(t, runtime.NumGoroutine(), before+many/2)
 	require.NoError(t, paxoskv.Default().Release(ctx, e))
 	for _, holds := range all {
-		apptest.Receive(t, "the loss", holds.Done())
+		expect.Receive(t, "the loss", holds.Done())
 		require.ErrorIs(t, context.Cause(holds), paxoskv.ErrErased)
 	}
 }

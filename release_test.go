@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // startFour starts three members and then a spare.
@@ -20,7 +21,7 @@ func startFour(t testing.TB) []*paxoskv.Store {
 	d, err := paxoskv.Start(apptest.Context(t), "d@127.0.0.1", paxoskv.Join("a@127.0.0.1"), paxoskv.Cookie("secret"))
 	require.NoError(t, err)
 	t.Cleanup(func() { d.Close() })
-	apptest.Soon(t, "it is connected to all members", func() bool { return len(d.Cluster().Members) == 3 })
+	expect.Eventually(t, "it is connected to all members", func() bool { return len(d.Cluster().Members) == 3 })
 	return append(stores, d)
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
@@ -32,24 +33,24 @@ func TestSessionCloseErasesItsKeys(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, e.HeldBy(session.PID()))
 	session.Close()
-	apptest.Receive(t, "the end of the session", session.Done())
+	expect.Receive(t, "the end of the session", session.Done())
 	holds, stop := kv.While(ctx, e)
 	defer stop()
-	apptest.Receive(t, "the end of the entry", holds.Done())
+	expect.Receive(t, "the end of the entry", holds.Done())
 	require.ErrorIs(t, context.Cause(holds), paxoskv.ErrErased)
 
 	// Another process may kill the session's process.
 	session, err = kv.NewSession(ctx)
 	require.NoError(t, err)
 	require.NoError(t, n.ProcessByPid(session.PID()).Exit("enough"))
-	apptest.Receive(t, "the end of the session", session.Done())
+	expect.Receive(t, "the end of the session", session.Done())
 	require.NoError(t, session.CloseContext(ctx), "once more")
 	l, err := kv.Lock(ctx, "l")
 	require.NoError(t, err)
 	got, err := kv.Get(ctx, "l")
 	require.NoError(t, err)
 	n.ProcessByPid(got.Ties.PIDs[0]).Kill()
-	apptest.Receive(t, "the end of the lock", l.Context().Done())
+	expect.Receive(t, "the end of the lock", l.Context().Done())
 	require.ErrorIs(t, context.Cause(l.Context()), paxoskv.ErrErased)
 
 	kv, err = paxoskv.Of(n)
@@ -57,7 +58,7 @@ func TestSessionCloseErasesItsKeys(t *testing.T) {
 	session, err = kv.NewSession(ctx)
 	require.NoError(t, err)
 	n.Stop()
-	apptest.Receive(t, "the end of the session", session.Done())
+	expect.Receive(t, "the end of the session", session.Done())
 	err = session.CloseContext(ctx)
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
 	require.ErrorIs(t, err, paxoskv.ErrIndeterminate, "its keys are erased later")
@@ -79,7 +80,7 @@ func TestKillInFailedInitErasesKey(t *testing.T) {
 	n := apptest.Store(t)
 	_, err := n.Spawn("", gen.ProcessOptions{}, &unlucky{})
 	require.EqualError(t, err, "no luck")
-	apptest.Soon(t, "the key is free", func() bool {
+	expect.Eventually(t, "the key is free", func() bool {
 		_, err := paxoskv.Get(apptest.Context(t), "k")
 		return errors.Is(err, paxoskv.ErrNotFound)
 	})
@@ -185,7 +186,7 @@ func TestCampaignRegistersNameAgainAfterLoss(t *testing.T) {
 	require.NoError(t, err)
 	go func() { ended <- kv.WithValue("10.0.0.7:9000").Campaign(ctx, name, nil) }()
 	for last, times := (paxoskv.Rev{}), 0; times < 3; {
-		e := apptest.Receive(t, "the holder of the name", leaders)
+		e := expect.Receive(t, "the holder of the name", leaders)
 		if e.Rev.Compare(last) <= 0 {
 			continue // the name is unregistered at the moment
 		}
@@ -194,7 +195,7 @@ func TestCampaignRegistersNameAgainAfterLoss(t *testing.T) {
 		n.ProcessByPid(e.Ties.PIDs[0]).Kill() // as after a partition
 	}
 	cancel()
-	require.ErrorIs(t, apptest.Receive(t, "the end", ended), context.Canceled)
+	require.ErrorIs(t, expect.Receive(t, "the end", ended), context.Canceled)
 }
 
 // The errors of lead are logged, the backoff grows, and the result wraps the last error.
@@ -206,7 +207,7 @@ func TestCampaignBacksOffAfterErrors(t *testing.T) {
 	defer cancel()
 	terms, failed := 0, errors.New("not today")
 	go func() {
-		apptest.Within(apptest.Patience, func() bool { return strings.Count(log.String(), "not today") >= 3 })
+		expect.Within(expect.Timeout, func() bool { return strings.Count(log.String(), "not today") >= 3 })
 		cancel()
 	}()
 	err := paxoskv.Default().Campaign(ctx, "leader", func(context.Context, uint64) error {
@@ -267,7 +268,7 @@ func TestCampaignElectsOneLeaderAtATime(t *testing.T) {
 	ctx, kv := apptest.Context(t), paxoskv.Default()
 	leaders, err := kv.Leader(ctx, "leader")
 	require.NoError(t, err)
-	require.Zero(t, apptest.Receive(t, "that nobody leads", leaders).Rev)
+	require.Zero(t, expect.Receive(t, "that nobody leads", leaders).Rev)
 
 	failed, tokens := errors.New("not today"), []uint64{}
 	err = kv.Campaign(ctx, "leader", func(ctx context.Context, token uint64) error {
@@ -339,7 +340,7 @@ func TestOnceGivesAllCallersOneResult(t *testing.T) {
 	_, err = stores[1].Put(ctx, "later", "there")
 	require.NoError(t, err)
 	for range stores {
-		require.NoError(t, apptest.Receive(t, "the result", results))
+		require.NoError(t, expect.Receive(t, "the result", results))
 	}
 }
 
@@ -366,7 +367,7 @@ func TestConfigLosesNoUpdate(t *testing.T) {
 		})
 	}
 	for last := 0; last < 40; {
-		apptest.Receive(t, "a change", changed)
+		expect.Receive(t, "a change", changed)
 		latest, changed = reader.Latest()
 		require.Greater(t, latest.Value, last)
 		last = latest.Value.(int)

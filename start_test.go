@@ -24,6 +24,7 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/certs"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
@@ -62,7 +63,7 @@ func startUntilErrorHas(t *testing.T, text, name string, opts ...paxoskv.StartOp
 		_, err := paxoskv.Start(ctx, name, opts...)
 		cancel()
 		require.Error(t, err)
-		if strings.Contains(err.Error(), text) || timeout > apptest.Patience/4 {
+		if strings.Contains(err.Error(), text) || timeout > expect.Timeout/4 {
 			require.ErrorContains(t, err, text)
 			return err
 		}
@@ -147,7 +148,7 @@ func TestKeysAndInfoReportEntries(t *testing.T) {
 	require.Equal(t, paxoskv.MemberInfo{Node: n.Name(), Answered: true, Promised: m.Promised, Accepted: b.Rev, Rev: b.Rev, Ties: "holds"}, m)
 
 	owner.Kill()
-	apptest.Soon(t, "it is erased", func() bool { return len(keys()) == 1 })
+	expect.Eventually(t, "it is erased", func() bool { return len(keys()) == 1 })
 	info, err = paxoskv.Info(ctx, etf.Atom("b"))
 	require.NoError(t, err)
 	require.Zero(t, info.Rev)
@@ -175,7 +176,7 @@ func TestOneSeedIsEnoughToJoin(t *testing.T) {
 	for _, kv := range apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
 		return paxoskv.Start(apptest.Context(t), nodes[i].name, paxoskv.Join(nodes[i].join), paxoskv.Cookie(nodes[i].cookie))
 	}) {
-		apptest.Soon(t, "it sees all", func() bool { return len(kv.Cluster().Nodes) == 3 })
+		expect.Eventually(t, "it sees all", func() bool { return len(kv.Cluster().Nodes) == 3 })
 	}
 }
 
@@ -232,7 +233,7 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	e, err := stores[1].Get(apptest.Context(t), "k")
 	require.NoError(t, err)
 	require.Equal(t, "v", e.Value)
-	apptest.Soon(t, "the configuration is logged", func() bool { return strings.Contains(log.String(), "2 of 2 seats filled") })
+	expect.Eventually(t, "the configuration is logged", func() bool { return strings.Contains(log.String(), "2 of 2 seats filled") })
 
 	conn, err := tls.Dial("tcp", address(0), secure)
 	require.NoError(t, err, "the port is encrypted")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // Both Watch and WatchAll report the entries of a key, with all their options.
@@ -23,15 +24,15 @@ func TestWatchReportsEntriesWithTheirTies(t *testing.T) {
 	all, err := paxoskv.Default().WatchAll(ctx)
 	require.NoError(t, err)
 	both := func(what string) paxoskv.Event {
-		e := apptest.Receive(t, what, one)
-		require.Equal(t, e, apptest.Receive(t, what, all))
+		e := expect.Receive(t, what, one)
+		require.Equal(t, e, expect.Receive(t, what, all))
 		return e
 	}
 	require.Equal(t, paxoskv.Event{Kind: paxoskv.Current}, both("nothing is there"))
 
 	_, err = paxoskv.Put(ctx, "other", 0)
 	require.NoError(t, err)
-	require.Equal(t, "other", apptest.Receive(t, "another key", all).Key)
+	require.Equal(t, "other", expect.Receive(t, "another key", all).Key)
 	owner := apptest.Spawn(t, n)
 	until := time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
 	first, err := paxoskv.Put(ctx, key, etf.Map{"a": 1}, paxoskv.TiedToPID(owner.Self()), paxoskv.TiedToNode(n.Name()),
@@ -52,8 +53,8 @@ func TestWatchReportsEntriesWithTheirTies(t *testing.T) {
 	// A later watch first gets the current entry.
 	late, err := paxoskv.Watch(ctx, key)
 	require.NoError(t, err)
-	require.Equal(t, e, apptest.Receive(t, "what holds", late))
-	require.Equal(t, paxoskv.Current, apptest.Receive(t, "the end of it", late).Kind)
+	require.Equal(t, e, expect.Receive(t, "what holds", late))
+	require.Equal(t, paxoskv.Current, expect.Receive(t, "the end of it", late).Kind)
 }
 
 func TestWatchClosesWithContextOrNode(t *testing.T) {
@@ -62,12 +63,12 @@ func TestWatchClosesWithContextOrNode(t *testing.T) {
 	one, err := paxoskv.Watch(ctx, "k")
 	require.NoError(t, err)
 	cancel()
-	apptest.Soon(t, "the channel is closed", func() bool { _, open := <-one; return !open })
+	expect.Eventually(t, "the channel is closed", func() bool { _, open := <-one; return !open })
 
 	all, err := paxoskv.Default().WatchAll(context.Background())
 	require.NoError(t, err)
 	n.Stop()
-	apptest.Soon(t, "the channel is closed", func() bool { _, open := <-all; return !open })
+	expect.Eventually(t, "the channel is closed", func() bool { _, open := <-all; return !open })
 }
 
 // A receiver that does not read delays no other caller.
@@ -76,7 +77,7 @@ func TestSlowWatcherGetsMissed(t *testing.T) {
 	ctx := apptest.Context(t)
 	all, err := paxoskv.Default().WatchAll(ctx)
 	require.NoError(t, err)
-	require.Equal(t, paxoskv.Current, apptest.Receive(t, "nothing is there", all).Kind)
+	require.Equal(t, paxoskv.Current, expect.Receive(t, "nothing is there", all).Kind)
 	const keys = 5000
 	for i := range keys {
 		_, err := paxoskv.Put(ctx, i, i)
@@ -116,10 +117,10 @@ func TestWhileCanceledOnErasureOrClose(t *testing.T) {
 	require.NoError(t, err)
 	over := lost(ctx, paxoskv.Default(), first)
 	owner.Kill()
-	require.ErrorIs(t, apptest.Receive(t, "the loss", over), paxoskv.ErrErased)
+	require.ErrorIs(t, expect.Receive(t, "the loss", over), paxoskv.ErrErased)
 
 	until := shortLived(t, ctx, "u", 20*time.Millisecond)
-	require.ErrorIs(t, apptest.Receive(t, "the loss", lost(ctx, paxoskv.Default(), until)), paxoskv.ErrErased)
+	require.ErrorIs(t, expect.Receive(t, "the loss", lost(ctx, paxoskv.Default(), until)), paxoskv.ErrErased)
 
 	short, cancel := context.WithCancelCause(ctx)
 	second, err := paxoskv.Put(ctx, "k", 2, paxoskv.TiedToNode(n.Name()))
@@ -127,11 +128,11 @@ func TestWhileCanceledOnErasureOrClose(t *testing.T) {
 	over = lost(short, paxoskv.Default(), second)
 	why := errors.New("no more")
 	cancel(why)
-	require.ErrorIs(t, apptest.Receive(t, "the end", over), why)
+	require.ErrorIs(t, expect.Receive(t, "the end", over), why)
 
 	over = lost(context.Background(), paxoskv.Default(), second)
 	n.Stop()
-	require.ErrorIs(t, apptest.Receive(t, "the end of the store", over), paxoskv.ErrClosed)
+	require.ErrorIs(t, expect.Receive(t, "the end of the store", over), paxoskv.ErrClosed)
 }
 
 // A process that repeats its put finds that it already holds the key, and is notified of the later
@@ -156,7 +157,7 @@ func TestWhileWorksAfterRepeatedPut(t *testing.T) {
 	}
 	over := lost(ctx, paxoskv.Default(), again)
 	owner.Kill()
-	require.ErrorIs(t, apptest.Receive(t, "the loss", over), paxoskv.ErrErased)
+	require.ErrorIs(t, expect.Receive(t, "the loss", over), paxoskv.ErrErased)
 }
 
 // shortLived puts a key with a deadline after d, or later if the put takes that long.
@@ -164,7 +165,7 @@ func shortLived(t *testing.T, ctx context.Context, key any, d time.Duration, opt
 	t.Helper()
 	for ; ; d *= 2 {
 		res, err := paxoskv.Put(ctx, key, 1, append(opts, paxoskv.Until(time.Now().Add(d)))...)
-		if errors.Is(err, paxoskv.ErrInvalidValue) && d < apptest.Patience {
+		if errors.Is(err, paxoskv.ErrInvalidValue) && d < expect.Timeout {
 			continue
 		}
 		require.NoError(t, err)

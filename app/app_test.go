@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
@@ -25,7 +26,7 @@ func TestApplicationStartsServiceAndDefaultBucket(t *testing.T) {
 	var log spawn.Logs
 	n := apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
 	apptest.Ready(t)
-	apptest.Soon(t, "the log tells of the quorum", func() bool {
+	expect.Eventually(t, "the log tells of the quorum", func() bool {
 		return bytes.Contains([]byte(log.String()), []byte("nodes connected: 1; size of the cluster: 1 [quorum:yes]"))
 	})
 	for _, name := range []string{"PaxosKV.Cluster", "PaxosKV.Monitor", "PaxosKV.Proposer", "PaxosKV.Acceptor", "PaxosKV.Learner"} {
@@ -66,7 +67,7 @@ func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 		go func() { replies[server] <- callers[server].Ask(t, server, message) }()
 	}
 	stats := &store.Any("").Stats
-	apptest.Soon(t, "all are under way", func() bool { return stats.Puts.Load() == 2 && stats.Gets.Load() == 1 })
+	expect.Eventually(t, "all are under way", func() bool { return stats.Puts.Load() == 2 && stats.Gets.Load() == 1 })
 	end := func(name string) {
 		_, _ = n.ProcessByName("PaxosKV.Sup").Children() // returns once the supervisor has finished the last restart
 		apptest.Restarts(t, n, name)
@@ -79,13 +80,13 @@ func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 		// A counted request may have started just after the kill; then the next kill fails it.
 		require.Less(t, kills, 9)
 		end(toProposer)
-		apptest.Within(time.Second, all)
+		expect.Within(time.Second, all)
 	}
 	require.Empty(t, ended)
 	cancel()
-	require.ErrorIs(t, apptest.Receive(t, "the Go caller", ended), context.Canceled)
+	require.ErrorIs(t, expect.Receive(t, "the Go caller", ended), context.Canceled)
 	for server, c := range replies {
-		require.Equal(t, failed(atom("closed")), apptest.Receive(t, server, c))
+		require.Equal(t, failed(atom("closed")), expect.Receive(t, server, c))
 	}
 }
 
@@ -100,7 +101,7 @@ func TestSubscriberGetsStateUntilExit(t *testing.T) {
 	a := apptest.Spawn(t, n)
 	reached := func() {
 		t.Helper()
-		require.Equal(t, atom("quorum_reached"), apptest.Receive(t, "the present state", a.Messages))
+		require.Equal(t, atom("quorum_reached"), expect.Receive(t, "the present state", a.Messages))
 	}
 	require.NoError(t, cast(n, "subscribe", a.Self()))
 	reached()
@@ -109,20 +110,20 @@ func TestSubscriberGetsStateUntilExit(t *testing.T) {
 	service := func() []etf.Pid { return n.ProcessByName(store.ClusterName).Monitors() }
 	require.Equal(t, []etf.Pid{a.Self()}, service(), "it is monitored once")
 	require.NoError(t, cast(n, "unsubscribe", a.Self()))
-	apptest.Soon(t, "it is forgotten", func() bool { return len(service()) == 0 })
+	expect.Eventually(t, "it is forgotten", func() bool { return len(service()) == 0 })
 
 	require.Equal(t, atom("ok"), a.Ask(t, store.ClusterName, tuple{atom("subscribe"), a.Self()}))
 	reached()
 	apptest.Restarts(t, n, store.ClusterName)
-	apptest.Soon(t, "the service takes calls again", func() bool { return paxoskv.Default().Err() == nil })
+	expect.Eventually(t, "the service takes calls again", func() bool { return paxoskv.Default().Err() == nil })
 	require.Empty(t, service(), "a restart loses subscribers")
 	require.NoError(t, cast(n, "subscribe", a.Self()))
 	reached()
 
 	b := apptest.Spawn(t, n)
 	require.NoError(t, cast(n, "subscribe", b.Self()))
-	require.Equal(t, atom("quorum_reached"), apptest.Receive(t, "the present state", b.Messages))
+	require.Equal(t, atom("quorum_reached"), expect.Receive(t, "the present state", b.Messages))
 	b.Kill()
-	apptest.Soon(t, "one that ended is forgotten", func() bool { return len(service()) == 1 })
+	expect.Eventually(t, "one that ended is forgotten", func() bool { return len(service()) == 1 })
 	require.Empty(t, a.Messages)
 }

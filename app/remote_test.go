@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // server replies to one specific request only.
@@ -29,7 +30,7 @@ func TestRemoteCallWorksOutsideActors(t *testing.T) {
 	require.NoError(t, err)
 	to := gen.ProcessID{Name: "s", Node: n.Name()}
 
-	ctx, cancel := context.WithTimeout(t.Context(), apptest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
 	defer cancel()
 	a, err := ergoext.Call(ctx, n, to, etf.Atom("ping"))
 	require.NoError(t, err)
@@ -42,5 +43,5 @@ func TestRemoteCallWorksOutsideActors(t *testing.T) {
 	time.AfterFunc(50*time.Millisecond, cancel)
 	_, err = ergoext.Call(ctx, n, to, etf.Atom("silence"))
 	require.ErrorIs(t, err, context.Canceled)
-	require.Less(t, time.Since(began), apptest.Patience/2, "it does not wait for the deadline")
+	require.Less(t, time.Since(began), expect.Timeout/2, "it does not wait for the deadline")
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 type (
@@ -158,7 +159,7 @@ func TestNoQuorumReplyPrecedesCallerTimeout(t *testing.T) {
 	// may then arrive too late.
 	ask := func(server string, message etf.Term) etf.Term {
 		return a.Do(t, func(p *gen.ServerProcess) (etf.Term, error) {
-			return p.CallWithTimeout(server, message, int(apptest.Patience.Seconds()))
+			return p.CallWithTimeout(server, message, int(expect.Timeout.Seconds()))
 		})
 	}
 	require.Equal(t, failed(atom("no_quorum")), ask(toProposer, tuple{atom("put"), "k", 1, list{}}))
@@ -182,7 +183,7 @@ func TestBucketRepliesWithoutClusterService(t *testing.T) {
 	get := func() etf.Term { return a.Ask(t, toLearner, tuple{atom("get"), "k", list{}}) }
 	require.Equal(t, ok(1), get(), "and the node remembers it")
 	service.Kill()
-	apptest.Soon(t, "the store ends", func() bool { return reflect.DeepEqual(failed(atom("closed")), get()) })
+	expect.Eventually(t, "the store ends", func() bool { return reflect.DeepEqual(failed(atom("closed")), get()) })
 	require.Equal(t, failed(atom("closed")), put())
 	_, err = paxoskv.Get(apptest.Context(t), "k")
 	require.ErrorIs(t, err, paxoskv.ErrClosed)

@@ -17,7 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/pauseuntil"
-	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
@@ -43,7 +43,7 @@ func (w *waiting) Init(...etf.Term) (gen.SupervisorSpec, error) {
 	return gen.SupervisorSpec{
 		Strategy: gen.SupervisorStrategy{Type: gen.SupervisorStrategyOneForOne,
 			Restart: gen.SupervisorStrategyRestartPermanent, Intensity: 5, Period: 10},
-		Children: []gen.SupervisorChildSpec{pauseuntil.Child("", apptest.Patience, w.wait)},
+		Children: []gen.SupervisorChildSpec{pauseuntil.Child("", expect.Timeout, w.wait)},
 	}, nil
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // told builds the message that a watcher of the default bucket receives.
@@ -34,7 +35,7 @@ func TestWatcherGetsEventsUntilUnsubscribed(t *testing.T) {
 	}
 	hears := func(x *apptest.Actor, what any) {
 		t.Helper()
-		require.Equal(t, told(what), apptest.Receive(t, "a message", x.Messages))
+		require.Equal(t, told(what), expect.Receive(t, "a message", x.Messages))
 	}
 	ask(atom("watch"), a.Self(), atom("k"))
 	ask(atom("watch"), b.Self())
@@ -58,7 +59,7 @@ func TestWatcherGetsEventsUntilUnsubscribed(t *testing.T) {
 	ask(atom("unwatch"), a.Self(), atom("k"))
 	ask(atom("unwatch"), a.Self(), atom("k"))
 	ask(atom("unwatch"), b.Self())
-	apptest.Soon(t, "they are forgotten", func() bool { return len(service()) == 0 })
+	expect.Eventually(t, "they are forgotten", func() bool { return len(service()) == 0 })
 	_, err = paxoskv.Put(ctx, atom("k"), atom("w"))
 	require.NoError(t, err)
 	a.Silent(t)
@@ -74,13 +75,13 @@ func TestWatchStopsWhenWatcherOrLearnerExits(t *testing.T) {
 	a, b := apptest.Spawn(t, n), apptest.Spawn(t, n)
 	for _, x := range []*apptest.Actor{a, b} {
 		require.Equal(t, atom("ok"), x.Ask(t, toLearner, tuple{atom("watch"), x.Self()}))
-		require.Equal(t, told(atom("current")), apptest.Receive(t, "a message", x.Messages))
+		require.Equal(t, told(atom("current")), expect.Receive(t, "a message", x.Messages))
 	}
 	b.Kill()
-	apptest.Soon(t, "it is forgotten", func() bool { return len(n.ProcessByName(toLearner).Monitors()) == 1 })
+	expect.Eventually(t, "it is forgotten", func() bool { return len(n.ProcessByName(toLearner).Monitors()) == 1 })
 	apptest.Restarts(t, n, toLearner)
 	for {
-		m := apptest.Receive(t, "a message", a.Messages)
+		m := expect.Receive(t, "a message", a.Messages)
 		if m.(tuple)[2] == atom("closed") {
 			break
 		}
@@ -88,7 +89,7 @@ func TestWatchStopsWhenWatcherOrLearnerExits(t *testing.T) {
 		require.Contains(t, []etf.Term{told(atom("behind")), told(atom("current"))}, m)
 	}
 	require.Equal(t, atom("ok"), a.Ask(t, toLearner, tuple{atom("watch"), a.Self()}))
-	require.Equal(t, told(atom("current")), apptest.Receive(t, "a message", a.Messages))
+	require.Equal(t, told(atom("current")), expect.Receive(t, "a message", a.Messages))
 }
 
 // sleeper is a process that reads nothing from its mailbox until it is woken.
@@ -120,7 +121,7 @@ func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
 	a := apptest.Spawn(t, n)
 	require.Equal(t, atom("ok"), a.Ask(t, toLearner, tuple{atom("watch"), p.Self()}))
 	// The watcher has caught up, and no further event is pending.
-	require.Equal(t, atom("current"), apptest.Receive(t, "a message", s.got).(tuple)[2])
+	require.Equal(t, atom("current"), expect.Receive(t, "a message", s.got).(tuple)[2])
 	const keys = 3000
 	for i := range keys {
 		_, err := paxoskv.Put(ctx, i, i)
@@ -128,9 +129,9 @@ func TestWatcherWithFullMailboxGetsMissed(t *testing.T) {
 	}
 	close(s.wake)
 	view, missed := map[any]bool{}, 0
-	for deadline := time.Now().Add(apptest.Patience); ; {
+	for deadline := time.Now().Add(expect.Timeout); ; {
 		require.True(t, time.Now().Before(deadline), "%d keys, %d times missed", len(view), missed)
-		what := apptest.Receive(t, "a message", s.got).(tuple)[2]
+		what := expect.Receive(t, "a message", s.got).(tuple)[2]
 		if x, ok := what.(tuple); ok {
 			require.Equal(t, atom("chosen"), x[0])
 			view[x[1]] = true
@@ -170,16 +171,16 @@ func TestHolderNotifiedOnceOfLoss(t *testing.T) {
 	require.Equal(t, atom("ok"), a.Ask(t, toLearner, tuple{atom("unwatch"), a.Self(), atom("two")}))
 	owner.Kill()
 	require.Equal(t, told(tuple{atom("lost"), atom("one"), one, atom("erased")}),
-		apptest.Receive(t, "the loss", a.Messages))
+		expect.Receive(t, "the loss", a.Messages))
 	lost(atom("two"), two) // afterwards
 	require.Equal(t, told(tuple{atom("lost"), atom("two"), two, atom("erased")}),
-		apptest.Receive(t, "the loss", a.Messages))
+		expect.Receive(t, "the loss", a.Messages))
 
 	owner = apptest.Spawn(t, n)
 	three := put(atom("three"))
 	lost(atom("three"), three)
 	n.ProcessByName(toLearner).Kill()
 	require.Equal(t, told(tuple{atom("lost"), atom("three"), three, atom("closed")}),
-		apptest.Receive(t, "the end of the learner", a.Messages))
+		expect.Receive(t, "the end of the learner", a.Messages))
 	a.Silent(t)
 }

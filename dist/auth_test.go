@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
+	"github.com/paxoskv/paxoskv/tests/expect"
 
 	"github.com/stretchr/testify/require"
 )
@@ -38,10 +39,10 @@ func TestCookieRotationConnectsNodesAtEveryStage(t *testing.T) {
 				a.connect(b.name)
 				b.do(nil, "wait", a.name)
 				a.do(nil, "disconnect", b.name)
-				eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
+				expect.Eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
 			}
 			refusals := func() int { return int(get[dist.Stats](b, "stats").Refused) }
-			eventually(t, "the refusals to be counted", func() bool { return refusals() >= c.refusals })
+			expect.Eventually(t, "the refusals to be counted", func() bool { return refusals() >= c.refusals })
 			require.Equal(t, c.refusals, refusals())
 			if c.refusals > 0 {
 				b.awaitLog("handshake rejected")

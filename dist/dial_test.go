@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 
@@ -49,7 +50,7 @@ func TestDisconnectClosesConnectionOnBothSides(t *testing.T) {
 	for range 20 {
 		a.connect(b.name)
 		a.do(nil, "disconnect", b.name)
-		eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
+		expect.Eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
 	}
 	requireEvents(t, a, slices.Repeat([]string{b.name + " true", b.name + " false"}, 20)...)
 }
@@ -100,7 +101,7 @@ func TestStopLeavesNothingBehind(t *testing.T) {
 		events.Close()
 		require.ErrorIs(t, w.Attach(n), dist.ErrStopped)
 	}
-	eventually(t, "goroutines to end", func() bool { return runtime.NumGoroutine() <= before })
+	expect.Eventually(t, "goroutines to end", func() bool { return runtime.NumGoroutine() <= before })
 }
 
 // The other nodes run in the same process.
@@ -119,7 +120,7 @@ func TestStartWaitingForDNSDoesNotBlockOtherNodes(t *testing.T) {
 	late.Go(func() { dist.Start(ctx, "late@no..host", node.Options{}, o) })
 	defer late.Wait()
 	defer giveUp()
-	eventually(t, "it to wait", func() bool { return strings.Contains(log.String(), "cannot listen on this node's host yet") })
+	expect.Eventually(t, "it to wait", func() bool { return strings.Contains(log.String(), "cannot listen on this node's host yet") })
 	require.NoError(t, w.Connect(peer.name))
 	soon, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -173,7 +174,7 @@ func TestDialConnectsOrReturnsCause(t *testing.T) {
 
 	// A node passed to Disconnect stays disconnected until the next Connect or Allow.
 	a.do(nil, "disconnect", b.name)
-	eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
+	expect.Eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
 	require.ErrorContains(t, a.try(nil, "dial", b.name), dist.ErrNoLink.Error())
 	require.False(t, hasPeer(a, b.name))
 	a.connect(b.name)
@@ -181,7 +182,7 @@ func TestDialConnectsOrReturnsCause(t *testing.T) {
 
 	// Dial leaves a node that Connect was called for to the background attempts.
 	b.Kill()
-	eventually(t, "the link to be gone", func() bool { return !hasPeer(a, b.name) })
+	expect.Eventually(t, "the link to be gone", func() bool { return !hasPeer(a, b.name) })
 	require.ErrorContains(t, a.try(nil, "dial", b.name), dist.ErrNoLink.Error())
 }
 
@@ -193,7 +194,7 @@ func TestGiveWayKeepsConnectionOfSameName(t *testing.T) {
 	requireEvents(t, b, first.name+" true")
 
 	first.Kill()
-	eventually(t, "the name to be free", func() bool { return second.try(nil, "dial", b.name) == nil })
+	expect.Eventually(t, "the name to be free", func() bool { return second.try(nil, "dial", b.name) == nil })
 }
 
 func TestDialDoesNotReconnect(t *testing.T) {
@@ -227,7 +228,7 @@ func TestLinkDistinguishesIncarnations(t *testing.T) {
 	b = startChild(t, childConfig{Name: b.name})
 	a.do(nil, "address", b.name, b.address())
 	// One end may count the link as up before the other does.
-	eventually(t, "the new link is known", func() bool {
+	expect.Eventually(t, "the new link is known", func() bool {
 		a.do(&after, "link to", b.name)
 		return after.Serial > before.Serial
 	})

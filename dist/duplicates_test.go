@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/beam"
+	"github.com/paxoskv/paxoskv/tests/expect"
 
 	"github.com/stretchr/testify/require"
 )
@@ -41,7 +42,7 @@ func TestDuplicateNameIsRejectedUntilFirstNodeStops(t *testing.T) {
 	second := loud(first.name)
 	startConnecting(second, a, b)
 	for _, c := range []*child{a, b} {
-		eventually(t, "several attempts", func() bool {
+		expect.Eventually(t, "several attempts", func() bool {
 			stats := get[struct{ Refused int }](c, "stats")
 			return stats.Refused > 5
 		})
@@ -75,7 +76,7 @@ func TestDuplicateNamesConvergeOnFirstStarted(t *testing.T) {
 	startConnecting(first, b)
 	startConnecting(second, a)
 	first.do(nil, "wait", b.name)
-	eventually(t, "the second to be alone", func() bool { return second.alone() && len(twinsOf(a)) == 1 })
+	expect.Eventually(t, "the second to be alone", func() bool { return second.alone() && len(twinsOf(a)) == 1 })
 	requireEvents(t, a, "x@127.0.0.1 true")
 	requireEvents(t, b, "x@127.0.0.1 true", "x@127.0.0.1 false", "x@127.0.0.1 true")
 }
@@ -150,13 +151,13 @@ func TestDuplicateGivesWayAtErlangNode(t *testing.T) {
 		first.do(nil, "wait", a.name)
 		second := startChild(t, childConfig{Name: first.name})
 		startConnecting(second, a)
-		eventually(t, "the second to know", func() bool { return len(twinsOf(second)) == 1 })
+		expect.Eventually(t, "the second to know", func() bool { return len(twinsOf(second)) == 1 })
 		for _, c := range []*child{first, second} {
 			c.do(nil, "address", e.Name, at)
 			c.do(nil, "connect", e.Name)
 		}
 		first.do(nil, "wait", e.Name)
-		eventually(t, "the second to be refused", func() bool { return contact(second, e.Name) == status.Refused })
+		expect.Eventually(t, "the second to be refused", func() bool { return contact(second, e.Name) == status.Refused })
 		first.Kill()
 		second.do(nil, "wait", e.Name)
 		require.Equal(t, "still", e.Eval("gen_server:call({agent, '%s'}, still)", second.name))

@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/tests/beam"
+	"github.com/paxoskv/paxoskv/tests/expect"
 
 	"github.com/stretchr/testify/require"
 )
@@ -108,7 +109,7 @@ func TestIdleErlangConnectionStaysUp(t *testing.T) {
 		t.Run("ticktime"+ticktime, func(t *testing.T) {
 			besideErlang(t, childConfig{Silence: 3 * time.Second}, func(t *testing.T, g *child, e *beam.Node) {
 				g.connect(e.Name)
-				eventually(t, "the link to have stood for some time", func() bool {
+				expect.Eventually(t, "the link to have stood for some time", func() bool {
 					peers := get[[]dist.Peer](g, "peers")
 					return len(peers) == 1 && time.Since(peers[0].Since) > 6*time.Second
 				})
@@ -148,11 +149,11 @@ func TestSimultaneousConnectWithErlangSucceeds(t *testing.T) {
 				require.Contains(t, []string{"pong", "pang"}, e.Eval("net_adm:ping('%s')", g.name))
 				require.NoError(t, <-done)
 				g.do(nil, "wait", e.Name)
-				eventually(t, "pong", func() bool { return e.Eval("net_adm:ping('%s')", g.name) == "pong" })
+				expect.Eventually(t, "pong", func() bool { return e.Eval("net_adm:ping('%s')", g.name) == "pong" })
 				require.Equal(t, "x", e.Eval("gen_server:call({agent, '%s'}, x)", g.name))
 				require.Equal(t, fmt.Sprintf("['%s']", g.name), e.Eval("nodes(hidden)"))
 				g.do(nil, "disconnect", e.Name)
-				eventually(t, "both to be apart", func() bool { return g.alone() && e.Eval("nodes(hidden)") == "[]" })
+				expect.Eventually(t, "both to be apart", func() bool { return g.alone() && e.Eval("nodes(hidden)") == "[]" })
 			}
 		})
 	}
@@ -178,7 +179,7 @@ func TestErlangMonitorsAndDisconnectsGoNode(t *testing.T) {
 		e.Eval("monitor_node('%s', true)", g.name)
 		require.Equal(t, "true", e.Eval("erlang:disconnect_node('%s')", g.name))
 		require.ElementsMatch(t, []string{down, "{nodedown,'g@127.0.0.1'}"}, []string{nodeEvent(e), nodeEvent(e)})
-		eventually(t, "the Go node to be alone", g.alone)
+		expect.Eventually(t, "the Go node to be alone", g.alone)
 		require.Equal(t, "pong", e.Eval("net_adm:ping('%s')", g.name))
 		require.Equal(t, up, nodeEvent(e))
 
@@ -247,7 +248,7 @@ func TestErlangMeshSurvivesLossOfGoConnection(t *testing.T) {
 		whole := func() {
 			for _, e := range mesh {
 				require.Equal(t, "ok", e.Eval("global:sync()"))
-				eventually(t, e.Name+" to see the others", func() bool { return e.Eval("length(nodes())") == "2" })
+				expect.Eventually(t, e.Name+" to see the others", func() bool { return e.Eval("length(nodes())") == "2" })
 			}
 		}
 		whole()
@@ -255,12 +256,12 @@ func TestErlangMeshSurvivesLossOfGoConnection(t *testing.T) {
 			e.Eval("net_kernel:monitor_nodes(true)")
 		}
 		require.Equal(t, "true", mesh[0].Eval("erlang:disconnect_node('%s')", g.name))
-		eventually(t, "the Go node to be apart from one", func() bool { return !hasPeer(g, "a@127.0.0.1") })
+		expect.Eventually(t, "the Go node to be apart from one", func() bool { return !hasPeer(g, "a@127.0.0.1") })
 		require.Equal(t, "yes", mesh[0].Eval("global:register_name(still, self())"))
 		whole()
 		g.Kill()
 		for _, e := range mesh {
-			eventually(t, "Erlang to miss the Go node", func() bool { return e.Eval("nodes(hidden)") == "[]" })
+			expect.Eventually(t, "Erlang to miss the Go node", func() bool { return e.Eval("nodes(hidden)") == "[]" })
 		}
 		require.Equal(t, "yes", mesh[1].Eval("global:register_name(yet, self())"))
 		whole()

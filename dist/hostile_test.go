@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/control"
 	"github.com/paxoskv/paxoskv/dist/internal/ext"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
+	"github.com/paxoskv/paxoskv/tests/expect"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
@@ -66,7 +67,7 @@ func TestMalformedHandshakesAreRejected(t *testing.T) {
 	}
 	requireServing(t, a)
 	require.Len(t, names(a), 1)
-	eventually(t, "all to be refused", func() bool {
+	expect.Eventually(t, "all to be refused", func() bool {
 		s := get[dist.Stats](a, "stats")
 		return s.Refused == uint64(len(rudePeers)) && s.Panics == 0
 	})
@@ -106,11 +107,11 @@ func TestIdleClientsDoNotDelayHandshakes(t *testing.T) {
 		require.NoError(t, err)
 		t.Cleanup(func() { conn.Close() })
 	}
-	eventually(t, "all to begin their handshakes, and the oldest to be refused", func() bool {
+	expect.Eventually(t, "all to begin their handshakes, and the oldest to be refused", func() bool {
 		return get[dist.Stats](a, "stats").Refused == 400-256
 	})
 	requireServing(t, a)
-	eventually(t, "a line about those", func() bool { return len(a.said("too many concurrent handshakes")) > 0 })
+	expect.Eventually(t, "a line about those", func() bool { return len(a.said("too many concurrent handshakes")) > 0 })
 }
 
 // nested is a payload of lists in lists.
@@ -226,7 +227,7 @@ func TestFloodingPeerThatNeverReadsIsDisconnected(t *testing.T) {
 	frame, err := nobody.Append([]byte{112, 131})
 	require.NoError(t, err)
 	batch := slices.Repeat([][]byte{frame}, 1000)
-	eventually(t, "the flood to be cut off", func() bool { return p.raw(batch...) != nil })
+	expect.Eventually(t, "the flood to be cut off", func() bool { return p.raw(batch...) != nil })
 	requireServing(t, a)
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 
 	"github.com/stretchr/testify/require"
@@ -77,7 +78,7 @@ func (c *child) said(text string) (lines []string) {
 // awaitLog waits until the child has logged a line that contains text, and returns all such lines.
 func (c *child) awaitLog(text string) []string {
 	c.t.Helper()
-	eventually(c.t, fmt.Sprintf("%s to log %q", c.name, text), func() bool { return len(c.said(text)) > 0 })
+	expect.Eventually(c.t, fmt.Sprintf("%s to log %q", c.name, text), func() bool { return len(c.said(text)) > 0 })
 	return c.said(text)
 }
 
@@ -122,16 +123,4 @@ func join(t testing.TB, a, b *child) {
 	a.do(nil, "address", b.name, b.address())
 	a.connect(b.name)
 	b.do(nil, "wait", a.name)
-}
-
-// eventually waits for a condition.
-func eventually(t testing.TB, what string, f func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !f() {
-		if time.Now().After(deadline) {
-			require.Fail(t, "waited too long for "+what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
 }

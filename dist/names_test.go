@@ -9,6 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/beam"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 
 	"github.com/stretchr/testify/require"
@@ -45,16 +46,16 @@ func TestAliasesShareOneConnection(t *testing.T) {
 	require.Equal(t, []string{a.name}, names(c))
 	b.do(nil, "connect", a.name)
 	a.Kill()
-	eventually(t, "the end to show", func() bool { return contact(b, others[0]) == status.Absent && contact(b, others[1]) == status.Absent })
+	expect.Eventually(t, "the end to show", func() bool { return contact(b, others[0]) == status.Absent && contact(b, others[1]) == status.Absent })
 	a = startChild(t, config)
 	for _, asked := range append(others, a.name) {
-		eventually(t, "a new connection", func() bool { return contact(b, asked) == status.Linked })
+		expect.Eventually(t, "a new connection", func() bool { return contact(b, asked) == status.Linked })
 	}
 	b.do(nil, "wait", a.name)
 	require.Equal(t, []string{a.name}, names(b))
 
 	a.do(nil, "connect", "a@127.0.0.1")
-	eventually(t, "the node to know itself", func() bool {
+	expect.Eventually(t, "the node to know itself", func() bool {
 		return len(get[map[string]string](a, "contacts")) == 0 && len(get[map[string]string](a, "trouble")) == 0
 	})
 	require.Zero(t, get[int](a, "knocks"))
@@ -70,14 +71,14 @@ func TestDisconnectAppliesToAllAliases(t *testing.T) {
 	for _, by := range all { // also if the node was asked for by its own name alone
 		b.connect(a.name)
 		b.do(nil, "disconnect", by)
-		eventually(t, "both to be apart, by "+by, func() bool { return len(names(b)) == 0 && len(names(a)) == 0 })
+		expect.Eventually(t, "both to be apart, by "+by, func() bool { return len(names(b)) == 0 && len(names(a)) == 0 })
 	}
 	for _, by := range all {
 		for _, asked := range all {
 			b.connect(asked)
 		}
 		b.do(nil, "disconnect", by)
-		eventually(t, "both to be apart, by "+by, func() bool { return len(names(b)) == 0 && len(names(a)) == 0 })
+		expect.Eventually(t, "both to be apart, by "+by, func() bool { return len(names(b)) == 0 && len(names(a)) == 0 })
 		require.Empty(t, get[map[string]string](b, "contacts"), "nobody asks for it")
 		for _, asked := range all {
 			b.connect(asked)
@@ -111,7 +112,7 @@ func TestFixedPortNeedsNoEPMD(t *testing.T) {
 	c := startChild(t, childConfig{Name: "c@127.0.0.3", Listen: at(free[1]), Fixed: true})
 	a.connect(b.name)
 	b.do(nil, "connect", c.name)
-	eventually(t, "an attempt at a port that nobody knows", func() bool { return contact(b, c.name) == status.Silent })
+	expect.Eventually(t, "an attempt at a port that nobody knows", func() bool { return contact(b, c.name) == status.Silent })
 	b.do(nil, "address", c.name, "127.0.0.3"+at(free[1]))
 	b.do(nil, "wait", c.name)
 }
@@ -128,7 +129,7 @@ func TestEmbeddedEPMDFailsOver(t *testing.T) {
 	connect("n2", "n1")
 	connect("n2", "n3")
 	nodes["n1"].Kill() // it was the first, so it served
-	eventually(t, "the others to register again", func() bool {
+	expect.Eventually(t, "the others to register again", func() bool {
 		return known(port, "n2") && known(port, "n3") && !known(port, "n1")
 	})
 	nodes["n1"] = startChild(t, childConfig{Name: "n1@127.0.0.1", EPMD: port})

@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/ext"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/expect"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
@@ -45,7 +46,7 @@ func TestPeersAndEventsDescribeConnection(t *testing.T) {
 func requireEvents(t testing.TB, c *child, want ...string) {
 	t.Helper()
 	var events []string
-	eventually(t, "events", func() bool {
+	expect.Eventually(t, "events", func() bool {
 		c.do(&events, "events")
 		return len(events) >= len(want)
 	})
@@ -129,7 +130,7 @@ func (c *child) settle(other *child) {
 // waitLog waits until a process has received n messages and returns them.
 func waitLog(t testing.TB, c *child, key string, n int) (log []string) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%d messages at %s", n, c.name), func() bool {
+	expect.Eventually(t, fmt.Sprintf("%d messages at %s", n, c.name), func() bool {
 		c.do(&log, "log", key)
 		return len(log) >= n
 	})
@@ -139,7 +140,7 @@ func waitLog(t testing.TB, c *child, key string, n int) (log []string) {
 // requireClean waits until ergo's tables have no monitors or links.
 func requireClean(t testing.TB, c *child) {
 	t.Helper()
-	eventually(t, "core's tables to be empty", func() bool { return get[int](c, "core") == 0 })
+	expect.Eventually(t, "core's tables to be empty", func() bool { return get[int](c, "core") == 0 })
 }
 
 // The peer announces neither SEND_SENDER nor EXIT_PAYLOAD.

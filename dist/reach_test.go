@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/beam"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 
 	"github.com/stretchr/testify/require"
@@ -31,7 +32,7 @@ func fullListener(t testing.TB) string {
 	raw, err := l.(*net.TCPListener).SyscallConn()
 	require.NoError(t, err)
 	require.NoError(t, raw.Control(func(fd uintptr) { require.NoError(t, syscall.Listen(int(fd), 0)) }))
-	eventually(t, "the listener to be full", func() bool {
+	expect.Eventually(t, "the listener to be full", func() bool {
 		conn, err := net.DialTimeout("tcp", l.Addr().String(), 100*time.Millisecond)
 		if err == nil {
 			t.Cleanup(func() { conn.Close() })
@@ -86,7 +87,7 @@ func TestContactsClassifiesDialFailures(t *testing.T) {
 	}
 	var got map[string]string
 	for name := range want { // under load the first attempt at any node may time out
-		eventually(t, name+" to be "+want[name], func() bool {
+		expect.Eventually(t, name+" to be "+want[name], func() bool {
 			a.do(&got, "contacts")
 			return got[name] == want[name]
 		})
@@ -96,7 +97,7 @@ func TestContactsClassifiesDialFailures(t *testing.T) {
 	require.Equal(t, `dist: wrong node name: dialed misnamed@127.0.0.1, but the peer is named "running@127.0.0.1"`,
 		get[map[string]string](a, "trouble")["misnamed@127.0.0.1"])
 	running.Kill()
-	eventually(t, "news", func() bool { return contact(a, running.name) == status.Absent })
+	expect.Eventually(t, "news", func() bool { return contact(a, running.name) == status.Absent })
 	a.do(nil, "disconnect", running.name)
 	require.NotContains(t, get[map[string]string](a, "contacts"), running.name, "nobody asks for it")
 }
@@ -108,12 +109,12 @@ func TestContactsReportsErlangCookieMismatch(t *testing.T) {
 		e := beam.StartErlang(t, o, "e@127.0.0.1", network(port))
 		g := startChild(t, childConfig{Name: "g@127.0.0.1", EPMD: port, Cookie: "another"})
 		g.do(nil, "connect", e.Name)
-		eventually(t, "the Go node to learn it", func() bool { return contact(g, e.Name) == status.Refused })
+		expect.Eventually(t, "the Go node to learn it", func() bool { return contact(g, e.Name) == status.Refused })
 
 		deaf := startChild(t, childConfig{Name: "deaf@127.0.0.1", EPMD: port, Cookie: "another"})
 		deaf.do(nil, "address", e.Name, fullListener(t))
 		deaf.do(nil, "connect", e.Name)
-		eventually(t, "silence", func() bool { return contact(deaf, e.Name) == status.Silent })
+		expect.Eventually(t, "silence", func() bool { return contact(deaf, e.Name) == status.Silent })
 		require.Equal(t, "pang", e.Eval("net_adm:ping('%s')", deaf.name))
 		require.Equal(t, status.Refused, contact(deaf, e.Name))
 	})

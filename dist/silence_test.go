@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 
 	"github.com/ergo-services/ergo/etf"
@@ -24,7 +25,7 @@ func hasPeer(c *child, name string) bool { return slices.Contains(names(c), name
 func within(t testing.TB, d time.Duration, what string, f func() bool) {
 	t.Helper()
 	held, start := heldUp(), time.Now()
-	eventually(t, what, f)
+	expect.Eventually(t, what, f)
 	took, longest := time.Since(start), held()
 	t.Logf("%s: %v, held up for %v", what, took.Round(time.Millisecond), longest.Round(time.Millisecond))
 	require.Less(t, took, d+10*longest, what)
@@ -58,7 +59,7 @@ func heldUp() (longest func() time.Duration) {
 func othersGoOn(t testing.TB, a, other *child) {
 	t.Helper()
 	var got string
-	eventually(t, "others to go on", func() bool { return a.try(&got, "call", other.name, "others go on") == nil })
+	expect.Eventually(t, "others to go on", func() bool { return a.try(&got, "call", other.name, "others go on") == nil })
 	require.Equal(t, "others go on", got)
 }
 
@@ -73,7 +74,7 @@ func TestSuspendedPeerIsDisconnected(t *testing.T) {
 	require.NoError(t, b.Signal(syscall.SIGCONT))
 	within(t, 5*time.Second, "link after the thaw", func() bool { return hasPeer(a, b.name) })
 	var got string
-	eventually(t, "a call after the thaw", func() bool { return a.try(&got, "call", b.name, "thawed") == nil })
+	expect.Eventually(t, "a call after the thaw", func() bool { return a.try(&got, "call", b.name, "thawed") == nil })
 }
 
 func TestPartitionIsDetectedInEitherDirection(t *testing.T) {
@@ -106,7 +107,7 @@ func TestPartitionIsDetectedInEitherDirection(t *testing.T) {
 			p.pass(true, true)
 			within(t, 7*time.Second, "link after the heal", func() bool { return hasPeer(a, b.name) && hasPeer(b, a.name) })
 			var got string
-			eventually(t, "a call after the heal", func() bool { return a.try(&got, "call", b.name, "healed") == nil })
+			expect.Eventually(t, "a call after the heal", func() bool { return a.try(&got, "call", b.name, "healed") == nil })
 		})
 	}
 }
@@ -120,7 +121,7 @@ func TestStalledGoPeerIsDisconnectedBeforeErlangPeer(t *testing.T) {
 	go p.tick()
 	failed := get[int](a, "burst", p.self.Name, "x", 2000, 10000)
 	require.NotZero(t, failed, "the queue is bounded")
-	eventually(t, "cut", func() bool { return !hasPeer(a, p.self.Name) })
+	expect.Eventually(t, "cut", func() bool { return !hasPeer(a, p.self.Name) })
 
 	p = knock(t, a, "go@127.0.0.1")
 	p.self.Nonce = shake.Nonce{1}
@@ -181,11 +182,11 @@ func TestSimultaneousConnectsYieldOneConnection(t *testing.T) {
 		a.do(nil, "wait", b.name)
 		b.do(nil, "wait", a.name)
 		var got string
-		eventually(t, "a call", func() bool { return a.try(&got, "call", b.name, "x") == nil })
+		expect.Eventually(t, "a call", func() bool { return a.try(&got, "call", b.name, "x") == nil })
 		go func() { done <- a.try(nil, "disconnect", b.name) }()
 		b.do(nil, "disconnect", a.name)
 		require.NoError(t, <-done)
-		eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
+		expect.Eventually(t, "both to be apart", func() bool { return !hasPeer(a, b.name) && !hasPeer(b, a.name) })
 	}
 }
 
@@ -227,7 +228,7 @@ func fallOfSockets(t testing.TB, a *child, width int) {
 	for _, p := range peers {
 		p.conn.Close()
 	}
-	eventually(t, "all to be gone", func() bool { return a.alone() })
+	expect.Eventually(t, "all to be gone", func() bool { return a.alone() })
 }
 
 // alone reports whether a node has no connections.

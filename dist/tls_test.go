@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/certs"
+	"github.com/paxoskv/paxoskv/tests/expect"
 
 	"github.com/stretchr/testify/require"
 )
@@ -145,7 +146,7 @@ func TestRenewedCertificateIsUsedWithoutRestart(t *testing.T) {
 		t.Parallel()
 		dir := ca.IssueFor(t.TempDir(), ca, "127.0.0.1", time.Now().Add(3*time.Second))
 		a := startChild(t, childConfig{Name: "a@127.0.0.1", TLSDir: dir, Verbose: true})
-		eventually(t, "the end", func() bool {
+		expect.Eventually(t, "the end", func() bool {
 			return len(a.said(`has expired; new connections that use it fail" node=a@127.0.0.1 certificate=127.0.0.1 `)) == 1
 		})
 	})
@@ -155,7 +156,7 @@ func TestRenewedCertificateIsUsedWithoutRestart(t *testing.T) {
 			end := time.Now().Add(13 * 24 * time.Hour)
 			dir := ca.IssueFor(t.TempDir(), ca, "127.0.0.1", end)
 			a := startChild(t, childConfig{Name: "a@127.0.0.1", TLSDir: dir, TLSBy: by, Verbose: true})
-			eventually(t, "a warning", func() bool { return len(a.said(`expires soon" node=a@127.0.0.1 certificate=127.0.0.1 expires=`)) == 1 })
+			expect.Eventually(t, "a warning", func() bool { return len(a.said(`expires soon" node=a@127.0.0.1 certificate=127.0.0.1 expires=`)) == 1 })
 			known := get[[]status.Certificate](a, "validity")
 			require.Contains(t, known, status.Certificate{Name: "127.0.0.1", Until: end.Unix()})
 			require.Equal(t, "authority test authority", known[1].Name)
@@ -166,7 +167,7 @@ func TestRenewedCertificateIsUsedWithoutRestart(t *testing.T) {
 			ca.IssueFor(dir, ca, "127.0.0.1", end)
 			b := startChild(t, childConfig{Name: "b@127.0.0.1", TLSDir: ca.Issue(t.TempDir(), ca)})
 			join(t, a, b)
-			eventually(t, "the new end", func() bool {
+			expect.Eventually(t, "the new end", func() bool {
 				a.do(&known, "validity")
 				return known[0] == status.Certificate{Name: "127.0.0.1", Until: end.Unix()}
 			})

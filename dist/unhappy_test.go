@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/certs"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 
 	"github.com/ergo-services/ergo/node"
@@ -63,10 +64,10 @@ func TestRejectionIsLoggedAndCountedOnBothSides(t *testing.T) {
 			a, b := two(t, u.a, u.b)
 			b.do(nil, "address", a.name, fullListener(t))
 			b.do(nil, "connect", a.name)
-			eventually(t, "b to try", func() bool { return contact(b, a.name) == status.Silent })
+			expect.Eventually(t, "b to try", func() bool { return contact(b, a.name) == status.Silent })
 			a.do(nil, "connect", b.name)
 			var here, there dist.Stats
-			eventually(t, "some tries", func() bool {
+			expect.Eventually(t, "some tries", func() bool {
 				a.do(&here, "stats")
 				b.do(&there, "stats")
 				return here.FailedDials > 2 && there.Refused > 2
@@ -77,8 +78,8 @@ func TestRejectionIsLoggedAndCountedOnBothSides(t *testing.T) {
 			require.Len(t, trouble, 1)
 			require.Contains(t, trouble[b.name], u.dialer)
 			require.Equal(t, status.Refused, contact(a, b.name))
-			eventually(t, "b to know that a runs", func() bool { return contact(b, a.name) == status.Refused })
-			eventually(t, "a line of the dialer", func() bool { return len(a.said("cannot connect to peer")) > 0 })
+			expect.Eventually(t, "b to know that a runs", func() bool { return contact(b, a.name) == status.Refused })
+			expect.Eventually(t, "a line of the dialer", func() bool { return len(a.said("cannot connect to peer")) > 0 })
 			lines := a.said("cannot connect to peer")
 			require.Len(t, lines, 1, "the same again is no news")
 			require.Contains(t, lines[0], u.dialer)
@@ -86,7 +87,7 @@ func TestRejectionIsLoggedAndCountedOnBothSides(t *testing.T) {
 				require.Empty(t, b.said("handshake rejected"))
 				return
 			}
-			eventually(t, "a line of the other", func() bool { return len(b.said("handshake rejected")) > 0 })
+			expect.Eventually(t, "a line of the other", func() bool { return len(b.said("handshake rejected")) > 0 })
 			lines = b.said("handshake rejected")
 			require.Len(t, lines, 1, "the same again is no news")
 			require.Contains(t, lines[0], u.acceptor)
@@ -119,7 +120,7 @@ func TestPeerWithInvalidNameOrFlagsIsRejected(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, shake.NotAllowed, status)
 		require.True(t, p.cut())
-		eventually(t, "one line", func() bool { return len(a.said(want)) == 1 })
+		expect.Eventually(t, "one line", func() bool { return len(a.said(want)) == 1 })
 	}
 }
 
@@ -148,7 +149,7 @@ func TestTimeoutCoversWholeHandshake(t *testing.T) {
 			p := knock(t, a, "x@127.0.0.1")
 			require.NoError(t, slow(p))
 			require.True(t, p.cut())
-			eventually(t, "a line", func() bool { return len(a.said("timed out")) > 0 })
+			expect.Eventually(t, "a line", func() bool { return len(a.said("timed out")) > 0 })
 		})
 	}
 	t.Run("dialled", func(t *testing.T) {
@@ -157,7 +158,7 @@ func TestTimeoutCoversWholeHandshake(t *testing.T) {
 		t.Cleanup(func() { l.Close() })
 		a.do(nil, "address", "mute@127.0.0.1", l.Addr().String())
 		a.do(nil, "connect", "mute@127.0.0.1")
-		eventually(t, "one line", func() bool { return len(a.said("peer=mute@127.0.0.1")) == 1 })
+		expect.Eventually(t, "one line", func() bool { return len(a.said("peer=mute@127.0.0.1")) == 1 })
 		require.Contains(t, a.said("peer=mute@127.0.0.1")[0], "dist: handshake failed: timed out")
 	})
 	requireServing(t, a)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/pauseuntil"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // long is a timeout that no test reaches.
@@ -50,12 +51,12 @@ func TestChildBlocksSupervisorUntilFunctionReturns(t *testing.T) {
 					gen.SupervisorChildSpec{Child: before}, pauseuntil.Child("pause", long, f), gen.SupervisorChildSpec{Child: after})))
 				spawned <- p
 			}()
-			apptest.Receive(t, "the function is called", asked)
+			expect.Receive(t, "the function is called", asked)
 			require.EqualValues(t, 1, before.starts.Load())
 			require.Zero(t, after.starts.Load(), "the child after the pause waits")
 			require.Empty(t, spawned, "so does who started the supervisor")
 			close(release)
-			p := apptest.Receive(t, "the supervisor is up", spawned)
+			p := expect.Receive(t, "the supervisor is up", spawned)
 			require.EqualValues(t, 1, after.starts.Load())
 			require.EqualValues(t, 1, calls.Load(), "it is asked once")
 
@@ -110,7 +111,7 @@ func TestFailedPauseStopsSupervisor(t *testing.T) {
 					pauseuntil.Child("second", long, func(context.Context) error { later.Add(1); return nil })))
 				p := spawn(t, n, "top", tree)
 
-				err := apptest.Receive(t, "the error", failed)
+				err := expect.Receive(t, "the error", failed)
 				for _, want := range c.want {
 					require.ErrorIs(t, err, want)
 				}
@@ -122,14 +123,14 @@ func TestFailedPauseStopsSupervisor(t *testing.T) {
 				for _, name := range []string{"top", "before", "pause", "after", "second"} {
 					apptest.Free(t, n, name)
 				}
-				apptest.Soon(t, "what ran was terminated", func() bool { return before.ends.Load() == 1 })
+				expect.Eventually(t, "what ran was terminated", func() bool { return before.ends.Load() == 1 })
 				require.Empty(t, failed, "it is told once")
 				require.Zero(t, later.Load(), "no pause after it asks")
 				if kind == "pauseuntil.Supervisor" {
 					require.Zero(t, after.starts.Load(), "no child after it starts")
 				} else {
 					require.Equal(t, after.starts.Load(), after.dead.Load(), "each child after it has a context that ended")
-					apptest.Soon(t, "and ends", func() bool { return after.ends.Load() == after.starts.Load() })
+					expect.Eventually(t, "and ends", func() bool { return after.ends.Load() == after.starts.Load() })
 				}
 				spawn(t, n, "top", supervisor(spec(pauseuntil.Child("pause", long, ready))))
 			})
@@ -149,10 +150,10 @@ func TestExitReasonIsErrorText(t *testing.T) {
 	go func() {
 		_, _ = n.Spawn("top", gen.ProcessOptions{}, kinds["pauseuntil.Supervisor"](spec(first, child)))
 	}()
-	apptest.Receive(t, "the supervisor starts", asked)
+	expect.Receive(t, "the supervisor starts", asked)
 	watcher.MonitorProcess(n.ProcessByName("top").Self())
 	close(release)
-	down := apptest.Receive(t, "the end of the supervisor", watcher.Messages).(gen.MessageDown)
+	down := expect.Receive(t, "the end of the supervisor", watcher.Messages).(gen.MessageDown)
 	require.Equal(t, `pauseuntil: child "pause" of supervisor "top": not ready`, down.Reason)
 }
 
@@ -178,7 +179,7 @@ func TestParentRestartsFailedSupervisor(t *testing.T) {
 				gen.SupervisorChildSpec{Child: after}))
 			top := spawn(t, n, "top", &plain{spec: spec(gen.SupervisorChildSpec{Name: "inner", Child: inner})})
 			var up gen.Process
-			apptest.Soon(t, "the third start succeeds", func() bool {
+			expect.Eventually(t, "the third start succeeds", func() bool {
 				for len(after.inits) > 0 {
 					up = <-after.inits
 				}
@@ -200,8 +201,8 @@ func TestApplicationFailsOnlyForDirectChild(t *testing.T) {
 				pauseuntil.Child("pause", time.Millisecond, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
 					pauseuntil.OnError(func(err error) { failed <- err })),
 				gen.SupervisorChildSpec{Child: after}))}}})
-			require.ErrorIs(t, apptest.Receive(t, "the error", failed), pauseuntil.ErrDeadline)
-			apptest.Soon(t, "the supervisor ends", func() bool { return n.ProcessByName("inner") == nil })
+			require.ErrorIs(t, expect.Receive(t, "the error", failed), pauseuntil.ErrDeadline)
+			expect.Eventually(t, "the supervisor ends", func() bool { return n.ProcessByName("inner") == nil })
 		})
 	}
 	t.Run("of its own", func(t *testing.T) {
@@ -225,19 +226,19 @@ func TestRestartedPauseBlocksSupervisorAgain(t *testing.T) {
 			require.EqualValues(t, 1, after.starts.Load())
 
 			n.ProcessByName("pause").Kill()
-			apptest.Receive(t, "the function is called again", asked)
+			expect.Receive(t, "the function is called again", asked)
 			n.ProcessByName("after").Kill()
-			apptest.Soon(t, "a child ends", func() bool { return after.ends.Load() == 1 })
+			expect.Eventually(t, "a child ends", func() bool { return after.ends.Load() == 1 })
 			require.EqualValues(t, 1, after.starts.Load(), "the supervisor is held")
 			answer <- nil
-			apptest.Soon(t, "it starts the child again", func() bool { return after.starts.Load() == 2 })
+			expect.Eventually(t, "it starts the child again", func() bool { return after.starts.Load() == 2 })
 			require.True(t, p.IsAlive())
 
 			n.ProcessByName("pause").Kill()
-			apptest.Receive(t, "the function is called again", asked)
+			expect.Receive(t, "the function is called again", asked)
 			answer <- errNotReady
 			apptest.Ended(t, n, p.Self())
-			apptest.Soon(t, "the children end", func() bool { return after.ends.Load() == 2 })
+			expect.Eventually(t, "the children end", func() bool { return after.ends.Load() == 2 })
 		})
 	}
 }
@@ -265,10 +266,10 @@ func TestNodeStopCancelsPause(t *testing.T) {
 				_, _ = n.Spawn("", gen.ProcessOptions{}, tree)
 				close(spawned)
 			}()
-			apptest.Receive(t, "the function is called", asked)
+			expect.Receive(t, "the function is called", asked)
 			n.Stop()
-			require.ErrorIs(t, apptest.Receive(t, "the error", failed), pauseuntil.ErrEnded)
-			apptest.Receive(t, "Spawn returns", spawned)
+			require.ErrorIs(t, expect.Receive(t, "the error", failed), pauseuntil.ErrEnded)
+			expect.Receive(t, "Spawn returns", spawned)
 		})
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/pauseuntil"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // tree is a user's own supervisor.
@@ -53,7 +54,7 @@ func children(names ...string) []gen.SupervisorChildSpec {
 	return []gen.SupervisorChildSpec{
 		{Name: name(0), Child: sup.Cluster(sup.Options{Size: 1})},
 		{Name: name(1), Child: sup.Bucket("B")},
-		pauseuntil.Child(name(2), apptest.Patience, in("B").WaitForBucket),
+		pauseuntil.Child(name(2), expect.Timeout, in("B").WaitForBucket),
 		{Name: name(3), Child: sup.Bucket("C")},
 	}
 }
@@ -81,10 +82,10 @@ func TestSupervisorsRunInUserTree(t *testing.T) {
 		"names":    children("my.cluster", "my.B", "my.pause", "my.C"),
 		"pause first on the bucket, cluster last": {
 			{Child: sup.Bucket("B")},
-			pauseuntil.Child("", apptest.Patience, in("B").WaitForBucket),
+			pauseuntil.Child("", expect.Timeout, in("B").WaitForBucket),
 			{Child: sup.Bucket("C")},
 			{Child: sup.Cluster(sup.Options{Size: 1})},
-			pauseuntil.Child("", apptest.Patience, paxoskv.Default().WaitForQuorum),
+			pauseuntil.Child("", expect.Timeout, paxoskv.Default().WaitForQuorum),
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -167,7 +168,7 @@ func TestActorRestartsAloneAndKeepsState(t *testing.T) {
 			put(t, paxoskv.Default(), "after "+name, 9)
 			holds(t, paxoskv.Default(), "after "+name, 9)
 			owner.Kill()
-			apptest.Soon(t, "what was observed is observed again", func() bool {
+			expect.Eventually(t, "what was observed is observed again", func() bool {
 				_, err := paxoskv.Get(apptest.Context(t), "tied before "+name)
 				return errors.Is(err, paxoskv.ErrNotFound)
 			})
@@ -227,7 +228,7 @@ func TestGoCallersSurviveActorRestarts(t *testing.T) {
 			}
 			old := n.ProcessByName(name)
 			old.Kill()
-			apptest.Soon(t, "it runs again", func() bool {
+			expect.Eventually(t, "it runs again", func() bool {
 				p := n.ProcessByName(name)
 				return p != nil && p.Self() != old.Self() && p.IsAlive()
 			})
@@ -273,11 +274,11 @@ func TestNodeStopsWithItsStore(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, kv.Err())
 			c.end(t, n)
-			apptest.Receive(t, "the end of the store", kv.Done())
+			expect.Receive(t, "the end of the store", kv.Done())
 			why := kv.Err()
 			require.ErrorIs(t, why, paxoskv.ErrClosed)
 			require.ErrorContains(t, why, "the supervisor of the "+c.what)
-			require.NoError(t, n.WaitWithTimeout(apptest.Patience), "the node ends too")
+			require.NoError(t, n.WaitWithTimeout(expect.Timeout), "the node ends too")
 		})
 	}
 }
@@ -287,7 +288,7 @@ func elevenEnds(t *testing.T, n node.Node, supervisor, name string) {
 	t.Helper()
 	s := n.ProcessByName(supervisor)
 	kills, last := 0, etf.Pid{}
-	apptest.Soon(t, "the supervisor gives up", func() bool {
+	expect.Eventually(t, "the supervisor gives up", func() bool {
 		// A child that the supervisor knows is linked with it. If a child ends before
 		// that, its name stays taken for a moment longer than ergo's supervisor expects.
 		children, _ := s.Children()
@@ -342,11 +343,11 @@ func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	require.NoError(t, in("jobs").WaitForBucket(apptest.Context(t)))
 	holds(t, in("jobs"), "k", 1)
 	again := n.ProcessByName("my.jobs")
-	apptest.Soon(t, "its tree is linked to it", func() bool { // and would start what ends before that again
+	expect.Eventually(t, "its tree is linked to it", func() bool { // and would start what ends before that again
 		return slices.Contains(again.Links(), again.Parent().Self())
 	})
 	require.NoError(t, again.Exit("shutdown"))
-	apptest.Soon(t, "nothing is left but what the bucket is", func() bool {
+	expect.Eventually(t, "nothing is left but what the bucket is", func() bool {
 		records, _, _ := store.Any(n.Name()).Held()
 		return records == 1
 	})
@@ -356,7 +357,7 @@ func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	spawn(t, n, "", sup.Bucket("other"))
 	require.NoError(t, in("other").WaitForBucket(apptest.Context(t)))
 	require.NoError(t, n.ProcessByName("my.cluster").Exit("shutdown"))
-	apptest.Soon(t, "it has ended", func() bool { return n.ProcessByName("my.cluster") == nil })
+	expect.Eventually(t, "it has ended", func() bool { return n.ProcessByName("my.cluster") == nil })
 	_, err := in("other").Get(apptest.Context(t), "k")
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // tied puts two keys that are tied to an Erlang node: one to a process, one to the node.
@@ -88,7 +89,7 @@ func TestKeysErasedWhenErlangNodeStops(t *testing.T) {
 func unmapped(t *testing.T, n beam.Network, name string) {
 	t.Helper()
 	alive, _, _ := strings.Cut(name, "@")
-	cluster.Eventually(t, "the port mapper has dropped "+alive, func() (bool, any) {
+	expect.Eventually(t, "the port mapper has dropped "+alive, func() (bool, any) {
 		_, err := epmd.Lookup(context.Background(), fmt.Sprintf("127.0.0.1:%d", n.Mapper), alive)
 		return errors.Is(err, epmd.ErrUnknownNode), err
 	})
@@ -99,7 +100,7 @@ func unmapped(t *testing.T, n beam.Network, name string) {
 func linked(t *testing.T, nodes []*cluster.Node, name string, want bool) {
 	t.Helper()
 	for _, n := range nodes {
-		cluster.Eventually(t, fmt.Sprintf("%s is linked with %s: %v", n.Name, name, want), func() (bool, any) {
+		expect.Eventually(t, fmt.Sprintf("%s is linked with %s: %v", n.Name, name, want), func() (bool, any) {
 			peers := n.Peers()
 			known := n.Creation(name)
 			return slices.Contains(peers, name) == want && (known != 0) == want, fmt.Sprint(known, peers)
@@ -114,7 +115,7 @@ const dialTime = 700 * time.Millisecond
 // the machine was so busy that the members did not connect in time.
 func dialled(t *testing.T, key any, put func() error) {
 	t.Helper()
-	cluster.Eventually(t, fmt.Sprintf("the members dial in time for %v", key), func() (bool, any) {
+	expect.Eventually(t, fmt.Sprintf("the members dial in time for %v", key), func() (bool, any) {
 		began := time.Now()
 		err := put()
 		if took := time.Since(began); took >= dialTime && errors.Is(err, paxoskv.ErrInvalidValue) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // server is a proposer in Erlang's notation.
@@ -43,7 +44,7 @@ func tell(t *testing.T, n *cluster.Node, e *beam.Node) {
 	t.Helper()
 	link(t, n, e)
 	life := e.Eval("erlang:system_info(creation)")
-	cluster.Eventually(t, fmt.Sprintf("%s knows of life %s of %s", n.Name, life, e.Name), func() (bool, any) {
+	expect.Eventually(t, fmt.Sprintf("%s knows of life %s of %s", n.Name, life, e.Name), func() (bool, any) {
 		known := n.Creation(e.Name)
 		return fmt.Sprint(known) == life, known
 	})
@@ -119,7 +120,7 @@ func swept(t *testing.T, nodes []*cluster.Node) {
 	t.Helper()
 	for _, n := range nodes {
 		before := n.Held()
-		cluster.Eventually(t, "two sweeps of "+n.Name, func() (bool, any) {
+		expect.Eventually(t, "two sweeps of "+n.Name, func() (bool, any) {
 			now := n.Held()
 			return now.Sweeps >= before.Sweeps+2, now
 		})
@@ -152,7 +153,7 @@ func nothingLeft(t *testing.T, nodes []*cluster.Node) {
 	t.Helper()
 	began := time.Now()
 	for _, n := range nodes {
-		cluster.Eventually(t, n.Name+" holds on to nothing", func() (bool, any) {
+		expect.Eventually(t, n.Name+" holds on to nothing", func() (bool, any) {
 			held := n.Held()
 			return held.Ties == 0 && held.Watched == 0 && held.Monitors == 0 && held.Core == 0 && held.Stones == 0, held
 		})

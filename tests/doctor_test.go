@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -43,7 +44,7 @@ func at(c *cluster.Cluster, numbers ...int) (patients []string) {
 func storesSee(t *testing.T, nodes []*cluster.Node, count int) {
 	t.Helper()
 	for _, n := range nodes {
-		cluster.Eventually(t, fmt.Sprintf("the store on %s sees %d nodes", n.Name, count), func() (bool, any) {
+		expect.Eventually(t, fmt.Sprintf("the store on %s sees %d nodes", n.Name, count), func() (bool, any) {
 			i := n.Cluster()
 			return len(i.Nodes) == count && i.Quorum == (count > 1), i
 		})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
@@ -39,7 +40,7 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 			case strings.HasPrefix(code, "{:paxos_kv"): // a message
 				code = "receive do " + code + " -> {:ok, event} end"
 			case strings.HasPrefix(code, "GenServer.whereis("):
-				cluster.Eventually(t, code, func() (bool, any) { return e.Eval("is_pid(%s)", code) == "true", nil })
+				expect.Eventually(t, code, func() (bool, any) { return e.Eval("is_pid(%s)", code) == "true", nil })
 				continue
 			}
 			require.Regexp(t, `^(:ok|{:ok, .*})$`, e.Eval("%s", code), code)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // erlangClient is the folder of the application paxos_kv.
@@ -80,10 +81,10 @@ func evals(t *testing.T, e *beam.Node, rows [][2]string) {
 	}
 }
 
-// eventually waits until an expression has a value.
-func eventually(t *testing.T, e *beam.Node, expression, want string) {
+// awaitEval waits until an expression evaluates to want.
+func awaitEval(t *testing.T, e *beam.Node, expression, want string) {
 	t.Helper()
-	cluster.Eventually(t, expression+" is "+want, func() (bool, any) {
+	expect.Eventually(t, expression+" is "+want, func() (bool, any) {
 		got := e.Eval("%s", expression)
 		return got == want, got
 	})
@@ -102,7 +103,7 @@ func TestErlangClientWorksWithOneKnownNode(t *testing.T) {
 			{"paxos_kv:wait_for_quorum()", "ok"},
 			{"paxos_kv:start_bucket(other)", "ok"},
 		})
-		eventually(t, e, "lists:sort(nodes(connected))", all) // the call waits for them, but not for long
+		awaitEval(t, e, "lists:sort(nodes(connected))", all) // the call waits for them, but not for long
 		evals(t, e, [][2]string{
 			{"paxos_kv:get(K(k))", "{error,not_found}"},
 			{"paxos_kv:get(K(k), [{default, d}])", "{ok,d}"},
@@ -168,7 +169,7 @@ func TestErlangClientWorksWithOneKnownNode(t *testing.T) {
 			{"receive Any -> Any after 10000 -> nothing end", "quorum_reached"},
 			{"paxos_kv:unsubscribe()", "ok"},
 		})
-		eventually(t, e, "[paxos_kv:get(K(Key)) || Key <- [p, m, r]]", "[{error,not_found},{error,not_found},{error,not_found}]")
+		awaitEval(t, e, "[paxos_kv:get(K(Key)) || Key <- [p, m, r]]", "[{error,not_found},{error,not_found},{error,not_found}]")
 		// A put at the moment in which the tombstone is collected may have an unknown
 		// outcome.
 		require.Equal(t, "true", e.Eval("(fun Anew() -> case paxos_kv:put(K(r), b, [rev]) of "+

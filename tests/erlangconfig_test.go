@@ -21,7 +21,7 @@ func TestErlangConfigReturnsHighestVersionDespiteGaps(t *testing.T) {
 		{"paxos_kv_config:set(Setter, new)", "{ok,new}"},
 		{"Latest = fun(Key) -> {ok, C} = paxos_kv_config:start_link(Key), paxos_kv_config:latest(C) end, [Latest(running), Latest(unopened)]", "[{ok,new},{ok,7}]"},
 	})
-	eventually(t, e, "[paxos_kv_config:latest(P) || P <- [Setter, Reader]]", "[{ok,new},{ok,new}]")
+	awaitEval(t, e, "[paxos_kv_config:latest(P) || P <- [Setter, Reader]]", "[{ok,new},{ok,new}]")
 }
 
 // Processes that keep running while the cluster is replaced follow the versions of the new cluster.
@@ -35,13 +35,13 @@ func TestErlangConfigFollowsReplacedCluster(t *testing.T) {
 		{"[{ok, _} = paxos_kv_config:set(Setter, V) || V <- [monday, tuesday, wednesday]], ok", "ok"},
 	})
 	const both = "[paxos_kv_config:latest(P) || P <- [Setter, Reader]]"
-	eventually(t, e, both, "[{ok,wednesday},{ok,wednesday}]")
+	awaitEval(t, e, both, "[{ok,wednesday},{ok,wednesday}]")
 
 	nodes[0].Kill()
 	restarted := nodes[0].Restart()
 	c.WaitReady(restarted)
 	put(t, restarted, etf.Tuple{atom("config"), atom("limits"), 1}, atom("monday"))
-	eventually(t, e, both, "[{ok,monday},{ok,monday}]")
+	awaitEval(t, e, both, "[{ok,monday},{ok,monday}]")
 	evals(t, e, [][2]string{{"paxos_kv_config:set(Setter, thursday)", "{ok,thursday}"}, {"paxos_kv:get({config, limits, 2})", "{ok,thursday}"}})
-	eventually(t, e, both, "[{ok,thursday},{ok,thursday}]")
+	awaitEval(t, e, both, "[{ok,thursday},{ok,thursday}]")
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/beam"
-	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // The client's node is killed while puts run, and the next one is paused. Each put
@@ -18,13 +18,13 @@ func TestErlangClientFailsOver(t *testing.T) {
 		t.Parallel()
 		_, nodes, network := mapped(t)
 		e := startErlangClient(t, o, "moves@127.0.0.1", network, nodes[0])
-		eventually(t, e, "length(nodes(connected))", "3")
+		awaitEval(t, e, "length(nodes(connected))", "3")
 		e.LoadErlang("testdata/stream.erl")
 		for _, strike := range []string{"kill", "pause"} {
 			e.Eval("stream:start(%s)", strike)
 			first := used(t, e, nodes)
 			undo := struck(t, nodes, first, strike)
-			cluster.Eventually(t, "another node is asked", func() (bool, any) {
+			expect.Eventually(t, "another node is asked", func() (bool, any) {
 				now := used(t, e, nodes)
 				return now.Name != first.Name, now.Name
 			})
@@ -64,11 +64,11 @@ func TestErlangClientFailsInTimeWithoutQuorum(t *testing.T) {
 			"Within(500, fun() -> paxos_kv:get(k2, [], 500) end)",
 			"Within(3000, fun() -> paxos_kv_names:register(name, self(), 3000) end)",
 		} {
-			eventually(t, e, call, "{error,no_quorum}")
+			awaitEval(t, e, call, "{error,no_quorum}")
 		}
-		eventually(t, e, "Within(5000, fun() -> named:start(name) end)", "{error,{paxos_kv,no_quorum}}")
-		eventually(t, e, "Within(2000, fun() -> try named:who(name) catch exit:{Why, _} -> Why end end)", "{paxos_kv,no_quorum}")
-		eventually(t, e, "Within(0, fun() -> paxos_kv:pid(k2, [{no_quorum, return}]) end)", "{error,no_quorum}")
+		awaitEval(t, e, "Within(5000, fun() -> named:start(name) end)", "{error,{paxos_kv,no_quorum}}")
+		awaitEval(t, e, "Within(2000, fun() -> try named:who(name) catch exit:{Why, _} -> Why end end)", "{paxos_kv,no_quorum}")
+		awaitEval(t, e, "Within(0, fun() -> paxos_kv:pid(k2, [{no_quorum, return}]) end)", "{error,no_quorum}")
 		evals(t, e, [][2]string{
 			{"catch paxos_kv:node(k2, [{no_quorum, fail}])", "{'EXIT',no_quorum}"},
 			{"paxos_kv:get(k, [stale])", "{ok,v}"},
@@ -76,9 +76,9 @@ func TestErlangClientFailsInTimeWithoutQuorum(t *testing.T) {
 			{"paxos_kv:wait_for_quorum(300)", "{error,no_quorum}"},
 		})
 		nodes[2].Kill()
-		eventually(t, e, "paxos_kv:ping(#{timeout => 100})", "pang")
-		eventually(t, e, "Within(1000, fun() -> paxos_kv:put(k2, v, [], 1000) end)", "{error,no_node}")
-		eventually(t, e, "Within(0, fun() -> paxos_kv:get(k2, [], 0) end)", "{error,no_node}")
+		awaitEval(t, e, "paxos_kv:ping(#{timeout => 100})", "pang")
+		awaitEval(t, e, "Within(1000, fun() -> paxos_kv:put(k2, v, [], 1000) end)", "{error,no_node}")
+		awaitEval(t, e, "Within(0, fun() -> paxos_kv:get(k2, [], 0) end)", "{error,no_node}")
 		evals(t, e, [][2]string{
 			{"Waiting = spawn_monitor(fun() -> exit(paxos_kv:put(later, v, [], infinity)) end), ok", "ok"},
 		})

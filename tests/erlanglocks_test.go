@@ -73,7 +73,7 @@ func TestErlangLockHasOneHolder(t *testing.T) {
 	// The holder's node goes, and then the store does.
 	a.Eval("{Waiting, Ref} = spawn_monitor(fun() -> {ok, L} = paxos_kv:lock(l, #{timeout => infinity}), true = link(L), receive after infinity -> ok end end), ok")
 	b.Kill()
-	eventually(t, a, "paxos_kv:get(l)", "{ok,'"+a.Name+"'}")
+	awaitEval(t, a, "paxos_kv:get(l)", "{ok,'"+a.Name+"'}")
 	for _, n := range nodes[:2] {
 		n.Kill()
 	}
@@ -118,11 +118,11 @@ func TestErlangConfigLosesNoUpdate(t *testing.T) {
 	count := fmt.Sprintf("[{ok, _} = paxos_kv_config:update(C, fun({ok, N}) -> N + 1; ({error, not_found}) -> 1 end) || _ <- lists:seq(1, %d)], ok", each)
 	together(func() { a.Eval("%s", count) }, func() { b.Eval("%s", count) })
 	for _, e := range []*beam.Node{a, b} {
-		eventually(t, e, "paxos_kv_config:latest(C)", fmt.Sprintf("{ok,%d}", 2*each))
+		awaitEval(t, e, "paxos_kv_config:latest(C)", fmt.Sprintf("{ok,%d}", 2*each))
 		require.Equal(t, "true", e.Eval("(fun Seen() -> receive {paxos_kv_config, limits, N} -> [N | Seen()] after 0 -> [] end end)() =:= lists:seq(1, %d)", 2*each))
 	}
 	require.Equal(t, "{ok,done}", a.Eval("paxos_kv_config:set(C, done)"))
-	eventually(t, b, "paxos_kv_config:latest(C)", "{ok,done}")
+	awaitEval(t, b, "paxos_kv_config:latest(C)", "{ok,done}")
 	require.Equal(t, "{ok,done}", b.Eval("{ok, Later} = paxos_kv_config:start_link({local, later}, limits, []), paxos_kv_config:latest(later)"))
 
 	// Programs in Go read and write the same keys.
@@ -130,7 +130,7 @@ func TestErlangConfigLosesNoUpdate(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, atom("done"), r.Value)
 	put(t, nodes[1], etf.Tuple{atom("config"), atom("limits"), 2*each + 2}, 7, cluster.Options{})
-	eventually(t, b, "paxos_kv_config:latest(later)", "{ok,7}")
+	awaitEval(t, b, "paxos_kv_config:latest(later)", "{ok,7}")
 }
 
 // A bucket that the client starts is there on all nodes. The store connects to a node that dials
@@ -140,7 +140,7 @@ func TestErlangStartsBucketsAndConnects(t *testing.T) {
 	t.Parallel()
 	_, nodes, network := mapped(t)
 	e := startErlangClient(t, beam.All()[0], "starts@127.0.0.1", network, nodes[0])
-	eventually(t, e, "paxos_kv:wait_for_bucket(jobs, 100)", "{error,unknown_bucket}") // on a busy machine it may be a timeout
+	awaitEval(t, e, "paxos_kv:wait_for_bucket(jobs, 100)", "{error,unknown_bucket}") // on a busy machine it may be a timeout
 	evals(t, e, [][2]string{
 		{"paxos_kv:wait_for_bucket(1)", "{error,{bad_request,<<\"option bucket takes the name of a bucket, not 1\">>}}"},
 		{"Me = self(), spawn(fun() -> Me ! paxos_kv:wait_for_bucket(jobs, infinity) end), paxos_kv:start_bucket(jobs)", "ok"},
@@ -154,5 +154,5 @@ func TestErlangStartsBucketsAndConnects(t *testing.T) {
 	passive := beam.StartErlang(t, beam.All()[0], "passive@127.0.0.1", network)
 	require.Equal(t, "[]", passive.Eval("nodes(connected)"))
 	require.Equal(t, "ok", e.Eval("paxos_kv:connect('%s', #{at => '%s'})", passive.Name, nodes[1].Name))
-	eventually(t, passive, "nodes(connected)", "['"+nodes[1].Name+"']")
+	awaitEval(t, passive, "nodes(connected)", "['"+nodes[1].Name+"']")
 }

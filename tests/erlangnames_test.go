@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // namingNodes are nodes of two OTP releases, with the client and some servers to be
@@ -52,7 +53,7 @@ func TestErlangNameIsFreedWhenItsServerExits(t *testing.T) {
 				e.Eval("(fun({error, {What, Pid}}) -> {error, What, node(Pid)} end)(named:start(%s))", name), name)
 		}
 		require.Equal(t, "ok", b.Eval("%s", end), name)
-		eventually(t, b, "element(1, named:start("+name+"))", "ok")
+		awaitEval(t, b, "element(1, named:start("+name+"))", "ok")
 		for _, e := range []*beam.Node{a, b} {
 			require.Equal(t, "'"+b.Name+"'", e.Eval("named:who(%s)", name), name)
 		}
@@ -66,7 +67,7 @@ func TestErlangNameIsFreedWhenItsServerExits(t *testing.T) {
 	require.Equal(t, "{badarg,{nobody,hello}}", b.Eval("try paxos_kv_names:send(nobody, hello) catch exit:R -> R end"))
 	// The names of a node are erased when it ends.
 	b.Kill()
-	eventually(t, a, "element(1, named:start(given))", "ok")
+	awaitEval(t, a, "element(1, named:start(given))", "ok")
 }
 
 // A name lives as long as its process, whoever registered it.
@@ -87,7 +88,7 @@ func TestErlangNameIsTiedToRemoteProcess(t *testing.T) {
 	require.Equal(t, "true", b.Eval("Far =:= paxos_kv_names:whereis_name(far)"))
 	require.Equal(t, first, rev(), "it was never lost")
 	b.Eval("Far ! stop")
-	eventually(t, b, "paxos_kv_names:whereis_name(far)", "undefined")
+	awaitEval(t, b, "paxos_kv_names:whereis_name(far)", "undefined")
 	require.Equal(t, "{error,invalid_value}", b.Eval("paxos_kv_names:register(far, Far)"), "it has ended")
 	b.Eval("application:stop(paxos_kv)")
 	require.Equal(t, "{error,not_started}", b.Eval("paxos_kv_names:register(far, self())"))
@@ -116,7 +117,7 @@ func TestErlangNameIsTiedToProcessWithoutClient(t *testing.T) {
 		a.Eval("application:stop(paxos_kv), application:start(paxos_kv)")
 		require.Equal(t, "true", b.Eval("%s =:= paxos_kv_names:whereis_name(%[1]s)", far), "it does not need who registered it")
 		plain.Eval("far ! stop")
-		eventually(t, b, "paxos_kv_names:whereis_name("+far+")", "undefined")
+		awaitEval(t, b, "paxos_kv_names:whereis_name("+far+")", "undefined")
 		require.Equal(t, "{error,invalid_value}", b.Eval("paxos_kv_names:register(%s, %[1]s)", far), "it has ended")
 	}
 }
@@ -147,11 +148,11 @@ func TestErlangNameIsTiedToGoProcess(t *testing.T) {
 		{"true = erlang:set_cookie('" + a.Name + "', another), erlang:disconnect_node('" + a.Name + "'), paxos_kv_names:unregister_name(apart)", "ok"},
 		{"paxos_kv_names:register(apart, self())", "ok"},
 	})
-	eventually(t, a, "proplists:get_value(active, supervisor:count_children(paxos_kv_registrations))", "2")
+	awaitEval(t, a, "proplists:get_value(active, supervisor:count_children(paxos_kv_registrations))", "2")
 	require.Equal(t, "true", b.Eval("self() =:= paxos_kv_names:whereis_name(apart)"))
 	a.Kill()
 	// The store has noticed: what is tied to that node goes.
-	eventually(t, b, "paxos_kv:put({node, erlang:unique_integer()}, 1, [{node, '"+a.Name+"'}])", "{error,invalid_value}")
+	awaitEval(t, b, "paxos_kv:put({node, erlang:unique_integer()}, 1, [{node, '"+a.Name+"'}])", "{error,invalid_value}")
 	evals(t, b, [][2]string{
 		{"[Far =:= paxos_kv_names:whereis_name(Name) || Name <- [far, left]]", "[true,true]"},
 		{"{ok, _, Rev} = paxos_kv:get({paxos_kv_names, far}, [rev]), same", "same"},
@@ -160,8 +161,8 @@ func TestErlangNameIsTiedToGoProcess(t *testing.T) {
 		{"gen_server:call({via, paxos_kv_names, far}, hello)", "probe"},
 	})
 	nodes[1].KillPID(pid)
-	eventually(t, b, "paxos_kv_names:whereis_name(far)", "undefined")
-	eventually(t, b, "[K || {ok, Keys} <- [paxos_kv:keys()], K <- Keys, element(1, K) =:= paxos_kv_registration]", "[]")
+	awaitEval(t, b, "paxos_kv_names:whereis_name(far)", "undefined")
+	awaitEval(t, b, "[K || {ok, Keys} <- [paxos_kv:keys()], K <- Keys, element(1, K) =:= paxos_kv_registration]", "[]")
 }
 
 // A store of 9fe3901 cannot release a key. There the name of such a process is erased with the
@@ -193,7 +194,7 @@ func TestErlangNameIsTiedToNodeIfStoreCannotRelease(t *testing.T) {
 		{"paxos_kv_names:register(given, self())", "ok"},
 	})
 	a.Kill()
-	eventually(t, b, "paxos_kv_names:whereis_name(far)", "undefined")
+	awaitEval(t, b, "paxos_kv_names:whereis_name(far)", "undefined")
 }
 
 // Two nodes start servers under the same names at the same time: each name goes to one
@@ -224,11 +225,11 @@ func TestErlangNamesAreRegisteredAgainAfterReconnect(t *testing.T) {
 			"Held = fun() -> [case paxos_kv:get({paxos_kv_names, {node(), Name}}, [rev]) of {ok, {Pid, _}, Rev} -> {Pid, Rev}; _ -> none end || Name <- %[1]s] end, "+
 			"Before = Held(), ok", names)
 		require.Equal(t, "true", e.Eval("Holders =:= [Pid || {Pid, _} <- Before]"))
-		cluster.Eventually(t, "names are erased", func() (bool, any) {
+		expect.Eventually(t, "names are erased", func() (bool, any) {
 			e.Eval("[erlang:disconnect_node(N) || N <- nodes(connected)], timer:sleep(100)")
 			return e.Eval("Held() =/= Before") == "true", nil
 		})
-		eventually(t, e, "[Pid || {Pid, _} <- Held()] =:= Holders", "true")
+		awaitEval(t, e, "[Pid || {Pid, _} <- Held()] =:= Holders", "true")
 		require.Equal(t, "true", e.Eval("lists:all(fun erlang:is_process_alive/1, Holders)"))
 	}
 }
@@ -244,7 +245,7 @@ func TestErlangProcessExitsAfterLosingNameInPause(t *testing.T) {
 		first, second := two[0], two[1]
 		first.Eval("{ok, Single} = named:start(single), Ref = monitor(process, Single), ok")
 		first.Pause()
-		eventually(t, second, "element(1, named:start(single))", "ok")
+		awaitEval(t, second, "element(1, named:start(single))", "ok")
 		first.Continue()
 		require.Equal(t, "{name_conflict,single,'"+second.Name+"'}", first.Eval(
 			"receive {'DOWN', Ref, process, _, {What, Name, Other}} -> {What, Name, node(Other)} after 30000 -> nothing end"))

@@ -23,7 +23,7 @@ func TestErlangSingletonRunsInOTPRelease(t *testing.T) {
 	e := beam.StartErlang(t, o, "released@127.0.0.1", network, "-boot", dir+"/my", "-mode", "embedded",
 		"-paxos_kv", "nodes", erlangList(nodes), "-kernel", "logger_level", "none")
 	const clock = "is_pid(paxos_kv_singleton:whereis_name(clock))"
-	eventually(t, e, clock, "true")
+	awaitEval(t, e, clock, "true")
 	require.Equal(t, "ok", e.Eval("file:set_cwd(%q)", dir))
 	require.Regexp(t, `^{ok,`, e.Eval("my_app:upgrade()"))
 	evals(t, e, [][2]string{

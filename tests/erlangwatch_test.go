@@ -34,19 +34,19 @@ func TestErlangWatchFailsOver(t *testing.T) {
 		t.Parallel()
 		_, nodes, network := mapped(t)
 		e := startErlangClient(t, o, "watches@127.0.0.1", network, nodes[0])
-		eventually(t, e, "length(nodes(connected))", "3")
+		awaitEval(t, e, "length(nodes(connected))", "3")
 		require.Equal(t, "ok", e.Eval("%s", watcherEval))
 		for _, strike := range []string{"kill", "pause"} {
 			e.Eval("Owner_%[1]s = spawn(fun() -> receive stop -> ok end end), "+
 				"{ok, v} = paxos_kv:put({%[1]s, stays}, v), "+
 				"{ok, v, Rev_%[1]s} = paxos_kv:put({%[1]s, goes}, v, [rev, {pid, Owner_%[1]s}]), ok", strike)
-			eventually(t, e, fmt.Sprintf("(fun({C, M, _}) -> {C, maps:get({%[1]s, goes}, M, none) =:= {Rev_%[1]s, v}} end)(View(Viewer))", strike),
+			awaitEval(t, e, fmt.Sprintf("(fun({C, M, _}) -> {C, maps:get({%[1]s, goes}, M, none) =:= {Rev_%[1]s, v}} end)(View(Viewer))", strike),
 				"{true,true}")
 			first := used(t, e, nodes)
 			undo := struck(t, nodes, first, strike)
 			e.Eval("Owner_%s ! stop, ok", strike)
 			require.Equal(t, "{ok,w}", e.Eval("paxos_kv:put({%s, late}, w)", strike))
-			eventually(t, e, fmt.Sprintf("(fun({C, M, _}) -> {C, lists:sort([K || {%[1]s, K} <- maps:keys(M)])} end)(View(Viewer))", strike),
+			awaitEval(t, e, fmt.Sprintf("(fun({C, M, _}) -> {C, lists:sort([K || {%[1]s, K} <- maps:keys(M)])} end)(View(Viewer))", strike),
 				"{true,[late,stays]}")
 			require.Equal(t, "true", e.Eval("lists:member(missed, element(3, View(Viewer)))"))
 			undo()
@@ -62,7 +62,7 @@ func TestErlangClientNotifiesHolders(t *testing.T) {
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		_, nodes, network := mapped(t)
 		e := startErlangClient(t, o, "owner"+o.Release+"@127.0.0.1", network, nodes[0])
-		eventually(t, e, "length(nodes(connected))", "3")
+		awaitEval(t, e, "length(nodes(connected))", "3")
 		e.Eval("Other = spawn(fun() -> receive stop -> ok end end), " +
 			"{ok, v, R} = paxos_kv:put(k, v, [rev, {pid, self()}, {pid, Other}]), {ok, W} = paxos_kv:lost(k, R), ok")
 		first := used(t, e, nodes)

@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -64,7 +65,7 @@ func TestFloodIsShedWithBoundedMemory(t *testing.T) {
 				nodes = append(nodes, cl.StartNode(i+1, func(a *agent.Config) { a.Limits = c.limits }))
 			}
 			cl.WaitReady(nodes...)
-			c.flood.Timeout = 4 * cluster.Patience
+			c.flood.Timeout = 4 * expect.Timeout
 			done := nodes[0].Flood(c.flood)
 			t.Logf("%d answered, %d busy, %v", done.OK, done.Busy, done.Took)
 			require.Empty(t, done.Others)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	processes "github.com/paxoskv/paxoskv/tests/spawn"
 )
 
@@ -106,7 +106,7 @@ func (s *terminal) enter(lines string) {
 // reads waits until the program has printed a text.
 func (s *terminal) reads(text string) {
 	s.t.Helper()
-	cluster.Eventually(s.t, "it prints "+text, func() (bool, any) {
+	expect.Eventually(s.t, "it prints "+text, func() (bool, any) {
 		printed := s.printed()
 		return strings.Contains(printed, text), printed
 	})
@@ -121,7 +121,7 @@ func (s *terminal) kill() {
 // that one first.
 func ticks(t testing.TB, all map[string]*terminal) (one, other string) {
 	t.Helper()
-	cluster.Eventually(t, "one of them ticks", func() (bool, any) {
+	expect.Eventually(t, "one of them ticks", func() (bool, any) {
 		for name, s := range all {
 			if strings.Contains(s.printed(), name+"@127.0.0.1 ticks: ") || strings.Contains(s.printed(), name+"@127.0.0.1' ticks: ") {
 				one = name

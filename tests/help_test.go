@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // atom is short for an atom.
@@ -62,7 +63,7 @@ func holds(t *testing.T, nodes []*cluster.Node, key any, want cluster.Result) {
 func gone(t *testing.T, nodes []*cluster.Node, key any) {
 	t.Helper()
 	for _, n := range nodes {
-		cluster.Eventually(t, fmt.Sprintf("%v is gone on %s", key, n.Name), func() (bool, any) {
+		expect.Eventually(t, fmt.Sprintf("%v is gone on %s", key, n.Name), func() (bool, any) {
 			r, err := n.Get(key)
 			if err != nil && !errors.Is(err, paxoskv.ErrNotFound) {
 				require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/chaos/lan"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	processes "github.com/paxoskv/paxoskv/tests/spawn"
 )
 
@@ -58,7 +59,7 @@ func (h *hosts) run(machine int, args ...string) *processes.Process {
 // healthy waits until the doctor of a machine finds nothing, and there are so many nodes.
 func (h *hosts) healthy(machine, nodes int, at string) {
 	h.t.Helper()
-	cluster.Eventually(h.t, "the doctor to find nothing", func() (bool, any) {
+	expect.Eventually(h.t, "the doctor to find nothing", func() (bool, any) {
 		p := h.run(machine, "doctor", at)
 		out, err := io.ReadAll(p.Out)
 		require.NoError(h.t, err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
@@ -50,7 +51,7 @@ func TestHungDiskIsReportedAndBypassed(t *testing.T) {
 	web.says("/livez", http.StatusOK)
 	web.says("/metrics", http.StatusOK, "paxoskv_disk_stalled 1")
 	attempt := 0
-	cluster.Eventually(t, "the program reports its disk", func() (bool, any) {
+	expect.Eventually(t, "the program reports its disk", func() (bool, any) {
 		attempt++
 		put(t, program, attempt, "v")
 		return program.Cluster().DiskStalled, attempt
@@ -65,7 +66,7 @@ func TestHungDiskIsReportedAndBypassed(t *testing.T) {
 
 	holds(t, nodes, "lock", lock)
 	program.KillPID(holder)
-	cluster.Eventually(t, "the lock of the exited process is erased", func() (bool, any) {
+	expect.Eventually(t, "the lock of the exited process is erased", func() (bool, any) {
 		_, err := program.Get("lock")
 		return errors.Is(err, paxoskv.ErrNotFound), err
 	})
@@ -74,7 +75,7 @@ func TestHungDiskIsReportedAndBypassed(t *testing.T) {
 		repair()
 	}
 	web.says("/readyz", http.StatusOK)
-	cluster.Eventually(t, "both nodes recover", func() (bool, any) {
+	expect.Eventually(t, "both nodes recover", func() (bool, any) {
 		return !program.Cluster().DiskStalled && strings.Contains(shell.Log(), "the disk responds again"), shell.Log()
 	})
 	nodes[1].Kill()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -23,11 +24,11 @@ func TestPartitionedErlangHolderIsNotified(t *testing.T) {
 	e.Eval("{ok, v, R} = gen_server:call({'PaxosKV.Proposer', '%s'}, {put, k, v, [rev, {pid, self()}]}), ok", n.nodes[0].Name)
 	require.Equal(t, "ok", e.Eval("gen_server:call({'PaxosKV.Learner', '%s'}, {lost, self(), k, R})", n.nodes[0].Name))
 	n.alone(3, true, 1)
-	cluster.Eventually(t, "one member notices", func() (bool, any) { return n.nodes[1].Creation(e.Name) == 0, n.nodes[1].Peers() })
+	expect.Eventually(t, "one member notices", func() (bool, any) { return n.nodes[1].Creation(e.Name) == 0, n.nodes[1].Peers() })
 	require.Equal(t, "nothing", e.Eval("receive Early -> Early after 100 -> nothing end"))
 	n.alone(3, true, 2)
 	require.Regexp(t, "^{{paxos_kv,'PaxosKV',{lost,k,.*,(no_quorum|erased)}},true}$",
-		e.Eval("receive M -> {M, element(3, element(3, M)) =:= R} after %d -> nothing end", cluster.Patience.Milliseconds()))
+		e.Eval("receive M -> {M, element(3, element(3, M)) =:= R} after %d -> nothing end", expect.Timeout.Milliseconds()))
 	n.alone(3, false, 1, 2)
 }
 
@@ -43,7 +44,7 @@ func TestErlangHolderNotifiedBeforeMembersSuspect(t *testing.T) {
 	lost := "gen_server:call({'PaxosKV.Learner', '" + n.nodes[0].Name + "'}, {lost, self(), k, R}, infinity)"
 	e.Eval("{ok, v, R} = gen_server:call({'PaxosKV.Proposer', '%s'}, {put, k, v, [rev, {pid, self()}]}), ok", n.nodes[0].Name)
 	require.Equal(t, "ok", e.Eval("%s", lost))
-	cluster.Eventually(t, "all members are connected", func() (bool, any) {
+	expect.Eventually(t, "all members are connected", func() (bool, any) {
 		return n.nodes[1].Creation(e.Name) != 0 && n.nodes[2].Creation(e.Name) != 0, nil
 	})
 	require.Equal(t, "nothing", e.Eval("receive Early -> Early after 0 -> nothing end"))
@@ -51,7 +52,7 @@ func TestErlangHolderNotifiedBeforeMembersSuspect(t *testing.T) {
 	n.alone(3, true, 1, 2)
 	defer n.alone(3, false, 1, 2)
 	reason := "receive {paxos_kv, _, {lost, k, R, no_quorum}} -> no_quorum; {paxos_kv, _, {lost, k, R, erased}} -> erased after %d -> nothing end"
-	require.Equal(t, "no_quorum", e.Eval(reason, cluster.Patience.Milliseconds()))
+	require.Equal(t, "no_quorum", e.Eval(reason, expect.Timeout.Milliseconds()))
 	require.NotZero(t, n.nodes[1].Creation(e.Name))
 	require.NotZero(t, n.nodes[2].Creation(e.Name))
 	require.Equal(t, "ok", e.Eval("%s", lost))

@@ -8,7 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/beam"
-	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // Processes put a key each, and then end all at once, by themselves or with their node: all keys are erased,
@@ -27,7 +27,7 @@ func TestMassExitOfErlangProcessesErasesAllKeys(t *testing.T) {
 		}
 		e.Eval("Ps = ties:many(%d, %s, %s, 1), ok", count, servers(nodes), tag)
 		for i, n := range nodes {
-			cluster.Eventually(t, n.Name+" holds all keys", func() (bool, any) {
+			expect.Eventually(t, n.Name+" holds all keys", func() (bool, any) {
 				held := n.Held()
 				return held.Ties == count && held.Watched == uint64(count), held
 			})

@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 var (
@@ -45,7 +46,7 @@ func (s *stretch) work(t *testing.T) {
 	var all []func()
 	for _, n := range s.nodes {
 		all = append(all, func() {
-			w := agent.Work{Prefix: fmt.Sprint(s.number, "/", n.Number, "/"), Rounds: *memoryRounds, Lanes: lanes, Timeout: cluster.Patience}
+			w := agent.Work{Prefix: fmt.Sprint(s.number, "/", n.Number, "/"), Rounds: *memoryRounds, Lanes: lanes, Timeout: expect.Timeout}
 			n.Work(w)
 		})
 	}
@@ -66,7 +67,7 @@ func (s *stretch) work(t *testing.T) {
 // service, and ends.
 func visit(ctx context.Context, c *cluster.Cluster, n *cluster.Node, name string, request etf.Term) (any, error) {
 	_, address, _ := strings.Cut(c.At(n.Number), "@")
-	ctx, cancel := context.WithTimeout(ctx, cluster.Patience)
+	ctx, cancel := context.WithTimeout(ctx, expect.Timeout)
 	defer cancel()
 	wire, visitor, err := dist.Start(ctx, name, ergo.Options{System: ergo.System{DisableAnonMetrics: true}},
 		dist.Options{Cookie: c.Cookie(), Listen: "127.0.0.1:0", EPMD: dist.EPMD{Off: true},
@@ -118,7 +119,7 @@ func TestMemoryDoesNotGrowWithWork(t *testing.T) {
 	}
 	rounds := *memoryRounds * lanes * len(nodes) * (*memoryStretches - 1)
 	for i, n := range nodes {
-		cluster.Eventually(t, "the memory of "+n.Name+" has not grown", func() (bool, any) {
+		expect.Eventually(t, "the memory of "+n.Name+" has not grown", func() (bool, any) {
 			u, was := s.use(t, n), first[i]
 			return u.Heap < was.Heap+1<<20+rounds*16 && u.Objects < was.Objects+800+rounds/4 && u.Goroutines < was.Goroutines+10,
 				fmt.Sprintf("after %d rounds %+v, before them %+v", rounds, u, was)

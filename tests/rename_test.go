@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -74,7 +75,7 @@ func TestRenamedMajorityServesAndRejectsOldNames(t *testing.T) {
 		nodes[i] = nodes[i].Restart()
 	}
 	for _, n := range append(slices.Clone(nodes), moved...) {
-		cluster.Eventually(t, n.Name+" has a cluster of three, and says that there is another", func() (bool, any) {
+		expect.Eventually(t, n.Name+" has a cluster of three, and says that there is another", func() (bool, any) {
 			info := n.Cluster()
 			return info.Quorum && len(info.Members) == 3 && strings.Contains(n.Log(), "two clusters never combine"), info
 		})

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // A resize ends with the process that asked for it, and does not go on when the members answer.
@@ -19,7 +20,7 @@ func TestResizeIsCanceledWhenCallerExits(t *testing.T) {
 		n.Pause()
 	}
 	target := func(size int) {
-		cluster.Eventually(t, fmt.Sprint("the target of the resize is ", size), func() (bool, any) {
+		expect.Eventually(t, fmt.Sprint("the target of the resize is ", size), func() (bool, any) {
 			i := nodes[0].Cluster()
 			return i.Target == size, i
 		})

@@ -21,7 +21,7 @@ func retryingClient(t *testing.T) (e *beam.Node, asked *cluster.Node) {
 	c.WaitReady(nodes...)
 	e = startErlangClient(t, beam.All()[0], "retrying@127.0.0.1", beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()}, nodes...)
 	evals(t, e, [][2]string{{"paxos_kv:put(first, 1, [{bucket, jobs}, {timeout, 60000}])", "{ok,1}"}})
-	eventually(t, e, "lists:sort(nodes(connected))", erlangList(nodes))
+	awaitEval(t, e, "lists:sort(nodes(connected))", erlangList(nodes))
 	asked = used(t, e, nodes)
 	e.Eval("Asked = '%s'", asked.Name)
 	// Succeeds repeats a call until it has a definite result, which an overloaded machine can delay.

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -25,7 +26,7 @@ func TestRolledBackMemberRejoins(t *testing.T) {
 		require.Zero(t, s.Status())
 	}
 	diagnosis := func(want string, number int) {
-		cluster.Eventually(t, "the doctor reports: "+want, func() (bool, any) {
+		expect.Eventually(t, "the doctor reports: "+want, func() (bool, any) {
 			out, _, _ := command{cookie: c.Cookie()}.run(t, append([]string{"doctor"}, at(c, number)...)...)
 			return strings.Contains(out, want), out
 		})
@@ -55,7 +56,7 @@ func TestRolledBackMemberRejoins(t *testing.T) {
 
 	one = one.Restart()
 	diagnosis(healthy, 1)
-	cluster.Eventually(t, "node 2 logs the cause", func() (bool, any) {
+	expect.Eventually(t, "node 2 logs the cause", func() (bool, any) {
 		log := two.Log()
 		return strings.Contains(log, "the data directory was rolled back") && strings.Contains(log, "rejoining as"), log
 	})

@@ -9,18 +9,19 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // says waits until the log of a process has a text.
 func says(t *testing.T, p interface{ Log() string }, text string) {
 	t.Helper()
-	cluster.Eventually(t, fmt.Sprintf("the log says %q", text), func() (bool, any) { return strings.Contains(p.Log(), text), p.Log() })
+	expect.Eventually(t, fmt.Sprintf("the log says %q", text), func() (bool, any) { return strings.Contains(p.Log(), text), p.Log() })
 }
 
 // waitQuorum waits until a node says that there is a quorum, or none.
 func waitQuorum(t *testing.T, n *cluster.Node, want bool) {
 	t.Helper()
-	cluster.Eventually(t, "the quorum changes", func() (bool, any) {
+	expect.Eventually(t, "the quorum changes", func() (bool, any) {
 		i := n.Cluster()
 		return i.Quorum == want, i
 	})
@@ -61,7 +62,7 @@ func TestClusterRecoversAfterMajorityLosesState(t *testing.T) {
 	require.Equal(t, tied.Rev, r.Rev)
 	waiting := make(chan error, 1)
 	go func() {
-		_, err := nodes[0].Put("patient", 1, cluster.Options{Timeout: cluster.Patience})
+		_, err := nodes[0].Put("patient", 1, cluster.Options{Timeout: expect.Timeout})
 		waiting <- err
 	}()
 

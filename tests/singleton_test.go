@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // supervised starts nodes of both OTP releases, each with the singleton of
@@ -27,7 +28,7 @@ func supervised(t *testing.T, nodes []*cluster.Node, network beam.Network, names
 // runs waits until one of the nodes runs the singleton, and no other does.
 func runs(t *testing.T, all []*beam.Node) (one *beam.Node, others []*beam.Node) {
 	t.Helper()
-	cluster.Eventually(t, "one node runs the singleton", func() (bool, any) {
+	expect.Eventually(t, "one node runs the singleton", func() (bool, any) {
 		one, others = nil, nil
 		for _, e := range all {
 			switch {
@@ -58,11 +59,11 @@ func TestSingletonFailsOver(t *testing.T) {
 		one, others := runs(t, all)
 		rev := one.Eval("single:here()")
 		for _, e := range all {
-			eventually(t, e, found, rev)
+			awaitEval(t, e, found, rev)
 		}
 		require.Equal(t, "true", one.Eval("%s > %s", rev, before), "a fencing token")
 		require.Equal(t, "asked", one.Eval("Old = whereis(single), try gen_server:call(single, crash) catch exit:{R, _} -> R end"))
-		eventually(t, one, "whereis(single) =/= Old andalso single:here()", rev)
+		awaitEval(t, one, "whereis(single) =/= Old andalso single:here()", rev)
 		before, all = rev, others
 		if len(others) == 2 {
 			one.Kill()
@@ -84,7 +85,7 @@ func TestSingletonStopsAfterTakeoverInPause(t *testing.T) {
 	one.Pause()
 	second, _ := runs(t, others)
 	one.Continue()
-	eventually(t, one, "single:here()", "none")
+	awaitEval(t, one, "single:here()", "none")
 	still, _ := runs(t, all)
 	require.Equal(t, second, still)
 }
@@ -99,7 +100,7 @@ func TestSingletonRunsOnlyWithQuorum(t *testing.T) {
 	nodes[1].Kill()
 	nodes[2].Kill()
 	for _, e := range all {
-		eventually(t, e, "single:here()", "none")
+		awaitEval(t, e, "single:here()", "none")
 	}
 	nodes[1].Restart()
 	nodes[2].Restart()

@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // The servers of the default bucket.
@@ -29,7 +30,7 @@ func mapped(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network) {
 func link(t *testing.T, n *cluster.Node, p *beam.Node) {
 	t.Helper()
 	n.Connect(p.Name)
-	cluster.Eventually(t, n.Name+" is linked with "+p.Name, func() (bool, any) {
+	expect.Eventually(t, n.Name+" is linked with "+p.Name, func() (bool, any) {
 		peers := n.Peers()
 		known := n.Creation(p.Name)
 		return slices.Contains(peers, p.Name) && known != 0, fmt.Sprint(known, peers)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // TestRollingUpgradeKeepsServing replaces the nodes of each release by current ones, one at a time while puts continue,
@@ -105,7 +106,7 @@ func (u *upgrading) replace(number int, program string, all ...string) {
 // well waits until a program has nothing to say but that the releases differ, and uses the cluster
 // by its commands.
 func (u *upgrading) well(program string) {
-	cluster.Eventually(u.t, "the doctor is content", func() (bool, any) {
+	expect.Eventually(u.t, "the doctor is content", func() (bool, any) {
 		out, _, _ := command{program: program, cookie: u.c.Cookie()}.run(u.t, append([]string{"doctor"}, at(u.c, 1, 2, 3)...)...)
 		said, _, _ := strings.Cut(out, "\n\n")
 		return !slices.ContainsFunc(strings.Split(said, "\n"), func(line string) bool {

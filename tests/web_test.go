@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
@@ -34,7 +35,7 @@ func (s site) get(path string) (int, string) {
 // says waits for an answer with a status and some words.
 func (s site) says(path string, status int, words ...string) {
 	s.t.Helper()
-	cluster.Eventually(s.t, fmt.Sprintf("%s answers %d and %q", path, status, words), func() (bool, any) {
+	expect.Eventually(s.t, fmt.Sprintf("%s answers %d and %q", path, status, words), func() (bool, any) {
 		code, body := s.get(path)
 		for _, w := range words {
 			if !strings.Contains(body, w) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // keeper is a node of either kind.
@@ -75,7 +76,7 @@ func (p *putting[N]) round() {
 func (p *putting[N]) progress(rounds int64) {
 	p.t.Helper()
 	goal := p.rounds.Load() + rounds + 1 // one has begun
-	cluster.Eventually(p.t, "puts go on", func() (bool, any) { return p.rounds.Load() >= goal, p.rounds.Load() })
+	expect.Eventually(p.t, "puts go on", func() (bool, any) { return p.rounds.Load() >= goal, p.rounds.Load() })
 }
 
 // replace kills a node, and puts go on at the others until start returns the one in its place.

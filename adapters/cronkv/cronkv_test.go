@@ -19,6 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/adapters/cronkv"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
@@ -57,15 +58,15 @@ func TestLockerRunsJobOnOneScheduler(t *testing.T) {
 	for i, kv := range kvs {
 		missed := schedule(t, i, time.Hour, ran, gocron.WithDistributedLocker(cronkv.Locker(kv, time.Minute)))
 		if i == 0 {
-			require.Equal(t, 0, apptest.Receive(t, "the run", ran))
+			require.Equal(t, 0, expect.Receive(t, "the run", ran))
 		} else {
-			require.ErrorIs(t, apptest.Receive(t, "the refusal", missed), paxoskv.ErrLocked)
+			require.ErrorIs(t, expect.Receive(t, "the refusal", missed), paxoskv.ErrLocked)
 		}
 	}
 	require.Empty(t, ran)
 
 	ctx, brief := apptest.Context(t), time.Second
-	apptest.Soon(t, "the refusal says why", func() bool {
+	expect.Eventually(t, "the refusal says why", func() bool {
 		_, err := cronkv.Locker(kvs[1], time.Minute).Lock(ctx, "job")
 		return err.Error() == "run job: locked by another holder: cron0@127.0.0.1 has just run it"
 	})
@@ -73,14 +74,14 @@ func TestLockerRunsJobOnOneScheduler(t *testing.T) {
 	// The next run begins when its time has come, but not while this one goes on.
 	first, err := cronkv.Locker(kvs[0], brief).Lock(ctx, "long")
 	require.NoError(t, err)
-	apptest.Soon(t, "the time for the next run comes", func() bool {
+	expect.Eventually(t, "the time for the next run comes", func() bool {
 		_, err := kvs[1].Get(ctx, etf.Tuple{etf.Atom("began"), "long"})
 		return errors.Is(err, paxoskv.ErrNotFound)
 	})
 	_, err = cronkv.Locker(kvs[1], brief).Lock(ctx, "long")
 	require.ErrorIs(t, err, paxoskv.ErrLocked)
 	require.NoError(t, first.Unlock(ctx))
-	apptest.Soon(t, "the next run begins", func() bool {
+	expect.Eventually(t, "the next run begins", func() bool {
 		next, err := cronkv.Locker(kvs[2], brief).Lock(ctx, "long")
 		return err == nil && next.Unlock(ctx) == nil
 	})
@@ -88,7 +89,7 @@ func TestLockerRunsJobOnOneScheduler(t *testing.T) {
 	// Without a quorum nobody knows whose turn it is.
 	require.NoError(t, kvs[0].Close())
 	require.NoError(t, kvs[1].Close())
-	apptest.Soon(t, "the quorum is lost", func() bool {
+	expect.Eventually(t, "the quorum is lost", func() bool {
 		l, err := cronkv.Locker(kvs[2], brief).Lock(ctx, "alone")
 		if err == nil {
 			require.NoError(t, l.Unlock(ctx))
@@ -104,15 +105,15 @@ func TestElectorFailsOverToAnotherScheduler(t *testing.T) {
 	for i, kv := range kvs {
 		schedule(t, i, 10*time.Millisecond, ran, gocron.WithDistributedElector(cronkv.Elector(t.Context(), kv, "scheduler")))
 	}
-	leader := apptest.Receive(t, "the first run", ran)
+	leader := expect.Receive(t, "the first run", ran)
 	for range 20 {
-		require.Equal(t, leader, apptest.Receive(t, "a run", ran))
+		require.Equal(t, leader, expect.Receive(t, "a run", ran))
 	}
 	require.NoError(t, kvs[leader].Close())
-	apptest.Soon(t, "another leads", func() bool { return apptest.Receive(t, "a run", ran) != leader })
+	expect.Eventually(t, "another leads", func() bool { return expect.Receive(t, "a run", ran) != leader })
 
 	other := cronkv.Elector(t.Context(), kvs[leader], "scheduler")
-	apptest.Soon(t, "it says why it does not lead", func() bool {
+	expect.Eventually(t, "it says why it does not lead", func() bool {
 		return other.IsLeader(context.Background()) != nil && !errors.Is(other.IsLeader(context.Background()), paxoskv.ErrLocked)
 	})
 }
@@ -129,7 +130,7 @@ func TestOnceRunsRobfigJobOnOneScheduler(t *testing.T) {
 		t.Cleanup(func() { <-c.Stop().Done() })
 	}
 	for range 5 {
-		apptest.Receive(t, "a scheduler", came)
+		expect.Receive(t, "a scheduler", came)
 	}
 	require.Len(t, ran, 1)
 }
@@ -144,7 +145,7 @@ func TestElectorRunsJobThatStartsImmediately(t *testing.T) {
 		}
 		leaders := 0
 		for range kvs {
-			if err := apptest.Receive(t, "a result", results); err == nil {
+			if err := expect.Receive(t, "a result", results); err == nil {
 				leaders++
 			} else {
 				require.ErrorIs(t, err, paxoskv.ErrLocked)
@@ -155,7 +156,7 @@ func TestElectorRunsJobThatStartsImmediately(t *testing.T) {
 
 	ran := make(chan int, 1)
 	schedule(t, 0, time.Hour, ran, gocron.WithDistributedElector(cronkv.Elector(t.Context(), kvs[0], "scheduler")))
-	apptest.Receive(t, "the first run", ran)
+	expect.Receive(t, "the first run", ran)
 }
 
 // logBuffer collects the lines of the default logger.
@@ -204,7 +205,7 @@ func TestSkippedRunIsLoggedUnlessAnotherNodeHasIt(t *testing.T) {
 
 	require.NoError(t, kvs[1].Close())
 	require.NoError(t, kvs[0].Close())
-	apptest.Soon(t, "the elector logs a run that it skips without a quorum", func() bool {
+	expect.Eventually(t, "the elector logs a run that it skips without a quorum", func() bool {
 		short, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
 		defer cancel()
 		err := follower.IsLeader(short)

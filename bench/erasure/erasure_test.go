@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func TestMain(m *testing.M) { cluster.Main(m) }
@@ -26,7 +27,7 @@ type lab struct {
 func start(b *testing.B, s cluster.Setup) (*cluster.Cluster, *lab) {
 	c, nodes := cluster.Start(b, 3, s)
 	nodes[0].Watch()
-	cluster.Eventually(b, "the watch is current", func() (bool, any) {
+	expect.Eventually(b, "the watch is current", func() (bool, any) {
 		seen := nodes[0].Watched()
 		return len(seen) > 0 && seen[len(seen)-1].Kind == paxoskv.Current, seen
 	})
@@ -44,7 +45,7 @@ func (l *lab) put(n *cluster.Node, o cluster.Options) (key etf.Atom, r cluster.R
 
 // erased waits until a key is erased, and returns when the watch reported that.
 func (l *lab) erased(key etf.Atom) (at int64) {
-	cluster.Eventually(l.b, string(key)+" is erased", func() (bool, any) {
+	expect.Eventually(l.b, string(key)+" is erased", func() (bool, any) {
 		seen := l.nodes[0].Watched()
 		for _, s := range slices.Backward(seen) {
 			if s.Kind == paxoskv.Erased && s.Key == key {

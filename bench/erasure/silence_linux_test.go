@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/chaos/lan"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -32,7 +33,7 @@ func BenchmarkSilentCut(b *testing.B) {
 			for range b.N {
 				owner := l.nodes[2]
 				key, r := l.put(owner, cluster.Options{Nodes: []string{owner.Name}})
-				lost := owner.Lost(key, r.Rev, cluster.Patience)
+				lost := owner.Lost(key, r.Rev, expect.Timeout)
 				time.Sleep(time.Duration(len(erased)) * 130 * time.Millisecond) // so that the cuts come at all phases of the pulse
 				began := agent.Now()
 				pass(false)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 	"github.com/paxoskv/paxoskv/tests/ports"
 
@@ -20,11 +21,6 @@ import (
 
 // patience is how long a test waits for something that must happen.
 const patience = 10 * time.Second
-
-func eventually(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	require.Eventually(t, f, patience, 5*time.Millisecond, what)
-}
 
 // freeAddress returns a free address.
 func freeAddress(t *testing.T) string {
@@ -44,7 +40,7 @@ func eachServer(t *testing.T, f func(t *testing.T, addr string)) {
 		cmd := exec.Command("epmd", "-port", port, "-address", "127.0.0.1")
 		require.NoError(t, cmd.Start())
 		t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-		eventually(t, "epmd to listen", func() bool {
+		expect.Eventually(t, "epmd to listen", func() bool {
 			conn, err := net.Dial("tcp", addr)
 			if err == nil {
 				conn.Close()
@@ -68,7 +64,7 @@ func TestRegisterAndLookup(t *testing.T) {
 		_, err = epmd.Register(ctx, addr, epmd.Entry{Name: "n", Port: 1})
 		require.ErrorIs(t, err, epmd.ErrNameTaken)
 		conn.Close()
-		eventually(t, "the name to be free", func() bool {
+		expect.Eventually(t, "the name to be free", func() bool {
 			again, err := epmd.Register(ctx, addr, epmd.Entry{Name: "n", Port: 2})
 			if err == nil {
 				again.Close()

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 
@@ -49,7 +50,7 @@ func TestKeepersReregisterAfterEachFailover(t *testing.T) {
 		server.stop()
 		server.Wait()
 		for name := range keepers {
-			eventually(t, name+" to be known again", func() bool {
+			expect.Eventually(t, name+" to be known again", func() bool {
 				_, err := epmd.Lookup(context.Background(), addr, name)
 				return err == nil
 			})
@@ -135,9 +136,9 @@ func TestKeeperWaitsForNameTakenDuringFailover(t *testing.T) {
 	other.Write([]byte("\x00\x0e\x78\x00\x07M\x00\x00\x06\x00\x05\x00\x01n\x00\x00"))
 	other.Read(make([]byte, 6))
 	close(registered)
-	eventually(t, "the warning", func() bool { return strings.Contains(log.String(), "another node has this name") })
+	expect.Eventually(t, "the warning", func() bool { return strings.Contains(log.String(), "another node has this name") })
 	other.Close()
-	eventually(t, "the name to be the keeper's again", func() bool {
+	expect.Eventually(t, "the name to be the keeper's again", func() bool {
 		port, err := epmd.Lookup(context.Background(), addr, "n")
 		return err == nil && port == 8
 	})
@@ -176,7 +177,7 @@ func TestKeeperStartsDespiteHungEPMD(t *testing.T) {
 			} else {
 				require.NoError(t, hung.Close())
 			}
-			eventually(t, "the node to be known", func() bool {
+			expect.Eventually(t, "the node to be known", func() bool {
 				_, err := epmd.Lookup(ctx, hung.Addr().String(), "n")
 				return err == nil
 			})
@@ -241,7 +242,7 @@ func TestServerAddsAddressesOfRegisteredNodes(t *testing.T) {
 			require.Equal(t, given == "", finds("first"))
 			require.Equal(t, given == "", finds("second"))
 			first()
-			eventually(t, "the second to serve", func() bool { return finds("second") })
+			expect.Eventually(t, "the second to serve", func() bool { return finds("second") })
 		})
 	}
 }

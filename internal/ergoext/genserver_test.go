@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // teller is an actor that reports its callbacks to the test and executes the commands that it receives.
@@ -27,7 +28,7 @@ func (s *teller) heard(t *testing.T) string {
 	select {
 	case text := <-s.said:
 		return text
-	case <-time.After(apptest.Patience):
+	case <-time.After(expect.Timeout):
 		require.Fail(t, "no callback was run")
 		return ""
 	}
@@ -139,7 +140,7 @@ func TestGoroutineCallingAsProcessGetsReply(t *testing.T) {
 	ref := p.MakeRef()
 	require.NoError(t, p.PutSyncRequest(ref))
 	require.NoError(t, a.Send("teller", etf.Tuple{ref, "the reply"}))
-	reply, err := p.WaitSyncReply(ref, int(apptest.Patience.Seconds()))
+	reply, err := p.WaitSyncReply(ref, int(expect.Timeout.Seconds()))
 	require.NoError(t, err)
 	require.Equal(t, "the reply", reply)
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // Actor is a process that does what a test says, and keeps its messages.
@@ -39,14 +41,14 @@ func Start(t testing.TB, n node.Node, name string, b gen.ProcessBehavior) (p gen
 		defer close(done)
 		p, err = n.Spawn(name, gen.ProcessOptions{}, b)
 	}()
-	Receive(t, "Spawn returns", done)
+	expect.Receive(t, "Spawn returns", done)
 	return p, err
 }
 
 // Do runs f in the actor, where it may call other processes.
 func (a *Actor) Do(t testing.TB, f func(p *gen.ServerProcess) (etf.Term, error)) etf.Term {
 	t.Helper()
-	v, err := a.DirectWithTimeout(f, int(Patience.Seconds()))
+	v, err := a.DirectWithTimeout(f, int(expect.Timeout.Seconds()))
 	require.NoError(t, err)
 	return v
 }

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -24,11 +23,8 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/dist"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
-
-// Patience is how long a test waits for something that must happen.
-const Patience = faketest.Patience
 
 var serial atomic.Int64
 
@@ -95,39 +91,15 @@ func Ready(t testing.TB) {
 
 // Context is a context that ends with the patience of the test.
 func Context(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// Soon waits until a condition holds, by checking it again and again.
-func Soon(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	require.True(t, Within(Patience, holds), "not so: "+what)
-}
-
-// Within waits for a condition, for d at most, and returns whether it holds.
-func Within(d time.Duration, holds func() bool) bool {
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(d); !holds(); <-tick.C {
-		if time.Now().After(end) {
-			return false
-		}
-	}
-	return true
-}
-
-// Receive waits for a value from a channel.
-func Receive[T any](t testing.TB, what string, c <-chan T) T {
-	t.Helper()
-	return faketest.Receive(t, what, c)
 }
 
 // Ended waits until a process has ended.
 func Ended(t testing.TB, n node.Node, pid etf.Pid) {
 	t.Helper()
-	Soon(t, "the process ends", func() bool { return n.ProcessByPid(pid) == nil })
+	expect.Eventually(t, "the process ends", func() bool { return n.ProcessByPid(pid) == nil })
 }
 
 // Restarts kills a process, and waits until its supervisor has started it again.
@@ -135,7 +107,7 @@ func Restarts(t testing.TB, n node.Node, name string) {
 	t.Helper()
 	old := n.ProcessByName(name)
 	old.Kill()
-	Soon(t, name+" runs again", func() bool {
+	expect.Eventually(t, name+" runs again", func() bool {
 		p := n.ProcessByName(name)
 		return p != nil && p.Self() != old.Self() && p.IsAlive()
 	})
@@ -145,6 +117,6 @@ func Restarts(t testing.TB, n node.Node, name string) {
 // the only way to know is to try.
 func Free(t testing.TB, n node.Node, name string) {
 	t.Helper()
-	Soon(t, name+" is free", func() bool { return n.RegisterName(name, etf.Pid{}) == nil })
+	expect.Eventually(t, name+" is free", func() bool { return n.RegisterName(name, etf.Pid{}) == nil })
 	require.NoError(t, n.UnregisterName(name))
 }

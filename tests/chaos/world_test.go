@@ -19,6 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/chaos/lan"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // now reads the clock of the record.
@@ -305,7 +306,7 @@ func (w *world) recover() {
 	w.healed = now()
 	began := time.Now()
 	for _, h := range w.hosts {
-		cluster.Eventually(w.t, h.node.Name+" serves", func() (bool, any) {
+		expect.Eventually(w.t, h.node.Name+" serves", func() (bool, any) {
 			_, err := h.node.Put(fmt.Sprint("alive", now()), 1, cluster.Options{Timeout: time.Second})
 			return err == nil, err
 		})

@@ -21,6 +21,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/agent"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
@@ -271,7 +272,7 @@ func (c *Cluster) WaitSeatsOnAll(connected, seats int, nodes ...*Node) {
 func (n *Node) WaitSeats(nodes, seats int) {
 	t := n.cluster.t
 	t.Helper()
-	Eventually(t, fmt.Sprintf("%s sees %d nodes and %d seats", n.Name, nodes, seats), func() (bool, any) {
+	expect.Eventually(t, fmt.Sprintf("%s sees %d nodes and %d seats", n.Name, nodes, seats), func() (bool, any) {
 		i := n.Cluster()
 		seated := len(i.Members) == seats && len(i.Nodes) == nodes
 		merged := !slices.ContainsFunc(i.Unmerged, func(name string) bool { return slices.Contains(i.Members, name) })

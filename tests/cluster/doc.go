@@ -7,6 +7,6 @@
 // it ends: on Linux the kernel kills them when the test binary is gone, and each ends when
 // its standard input does.
 //
-// Tests wait with Eventually, which has a deadline; no test relies on a sleep. TestMain
+// Tests wait with expect.Eventually, which has a deadline; no test relies on a sleep. TestMain
 // must call Main.
 package cluster

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
@@ -50,7 +51,7 @@ func (s *Shell) Do(command string) (string, error) {
 	if _, err := io.WriteString(s.In, command+"\n"); err != nil {
 		return "", fmt.Errorf("%w: %s: %w", ErrNoAnswer, s.Name, err)
 	}
-	timer := time.NewTimer(Patience)
+	timer := time.NewTimer(expect.Timeout)
 	defer timer.Stop()
 	select {
 	case line, ok := <-s.lines:
@@ -59,7 +60,7 @@ func (s *Shell) Do(command string) (string, error) {
 		}
 		return line, nil
 	case <-timer.C:
-		return "", fmt.Errorf("%w: %s: %s: nothing for %v", ErrNoAnswer, s.Name, command, Patience)
+		return "", fmt.Errorf("%w: %s: %s: nothing for %v", ErrNoAnswer, s.Name, command, expect.Timeout)
 	}
 }
 
@@ -90,7 +91,7 @@ func (s *Shell) valueOf(command string) (r Result, err error) {
 func (s *Shell) Expect(command, want string) {
 	t := s.cluster.t
 	t.Helper()
-	Eventually(t, fmt.Sprintf("%s: %s answers %s", s.Name, command, want), func() (bool, any) {
+	expect.Eventually(t, fmt.Sprintf("%s: %s answers %s", s.Name, command, want), func() (bool, any) {
 		got, err := s.Do(command)
 		if err != nil {
 			t.Fatal(err)
@@ -113,7 +114,7 @@ func (s *Shell) Exit() int {
 func (s *Shell) Status() int {
 	select {
 	case <-s.Gone:
-	case <-time.After(Patience):
+	case <-time.After(expect.Timeout):
 		require.FailNow(s.cluster.t, s.Name+" does not end")
 	}
 	return s.Cmd.ProcessState.ExitCode()

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 	"weak"
+
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // timeout is how long resources may take to be released.
@@ -26,7 +28,7 @@ func Check(t *testing.T, f func()) {
 	before := resources()
 	f()
 	var left map[string]string
-	if !eventually(func() bool {
+	if !expect.Within(timeout, func() bool {
 		left = resources()
 		maps.DeleteFunc(left, func(id, _ string) bool { return before[id] != "" })
 		return len(left) == 0
@@ -40,22 +42,13 @@ func Check(t *testing.T, f func()) {
 func Collected[T any](t *testing.T, objects []weak.Pointer[T]) {
 	t.Helper()
 	left := slices.Clone(objects)
-	if !eventually(func() bool {
+	if !expect.Within(timeout, func() bool {
 		runtime.GC()
 		left = slices.DeleteFunc(left, func(p weak.Pointer[T]) bool { return p.Value() == nil })
 		return len(left) == 0
 	}) {
 		t.Fatalf("%d of %d objects are still reachable", len(left), len(objects))
 	}
-}
-
-func eventually(holds func() bool) bool {
-	for end := time.Now().Add(timeout); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			return false
-		}
-	}
-	return true
 }
 
 // resources returns a description of each goroutine and descriptor, by its identity.

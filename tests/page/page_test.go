@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
@@ -53,7 +54,7 @@ func openBrowser(t *testing.T, url string) *browser {
 func (b *browser) is(expression string) {
 	b.t.Helper()
 	_, err := chromedp.Run(b.ctx, chromedp.Poll[bool]("!!("+expression+")", chromedp.WithPollingInterval(50*time.Millisecond),
-		chromedp.WithPollingTimeout(cluster.Patience)))
+		chromedp.WithPollingTimeout(expect.Timeout)))
 	if err != nil {
 		text, _ := chromedp.Run(b.ctx, chromedp.Evaluate[string]("document.body.innerText"))
 		b.t.Fatalf("waited for %s: %v; the page says:\n%s", expression, err, text)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/ptytest"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 const (
@@ -43,7 +44,7 @@ func openSession(t *testing.T) *session {
 	}()
 	t.Cleanup(func() {
 		cancel()
-		within(t, ses.ended)
+		expect.Receive(t, "the end of the shell", ses.ended)
 		require.Equal(t, before, pty.Settings(), "the terminal was left in another state")
 		require.Empty(t, stray.String(), "log lines left the terminal while it was open")
 	})
@@ -53,7 +54,7 @@ func openSession(t *testing.T) *session {
 }
 
 func (s *session) end(t *testing.T) error {
-	within(t, s.ended)
+	expect.Receive(t, "the end of the shell", s.ended)
 	return s.err
 }
 
@@ -87,7 +88,7 @@ func TestTerminalCompletes(t *testing.T) {
 func TestTerminalCtrlCCancelsCommandOrLine(t *testing.T) {
 	s := openSession(t)
 	s.Type("wait\r")
-	within(t, s.waiting)
+	expect.Receive(t, "a running command", s.waiting)
 	s.Answers("typed ahead"+ctrlC, "cancelled\r\nn1> ")
 
 	s.Answers("wait\r"+ctrlC, "cancelled\r\nn1> ")
@@ -119,7 +120,7 @@ func TestTerminalPrintsLogsAbovePrompt(t *testing.T) {
 	s.Answers("b\r", "\r\nab\r\n")
 
 	s.Type("wait\r")
-	within(t, s.waiting)
+	expect.Receive(t, "a running command", s.waiting)
 	fmt.Fprintf(s.logs, "node3 is gone\n")
 	s.Expect("wait\r\nnode3 is gone\r\n")
 	s.Answers(ctrlC, "cancelled")
@@ -133,7 +134,7 @@ func TestTerminalReturnsOnContextCancel(t *testing.T) {
 
 	s = openSession(t)
 	s.Type("wait\r")
-	within(t, s.waiting)
+	expect.Receive(t, "a running command", s.waiting)
 	s.cancel()
 	s.Expect("cancelled\r\n")
 	require.ErrorIs(t, s.end(t), context.Canceled)

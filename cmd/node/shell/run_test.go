@@ -10,7 +10,6 @@ import (
 	"sync"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -124,16 +123,4 @@ func TestLogsKeepLinesWhole(t *testing.T) {
 	}
 	all.Wait()
 	require.Equal(t, "f"+strings.Repeat("line\n", 400), out.String())
-}
-
-// within waits for a value. It takes long only if something is wrong.
-func within[T any](t *testing.T, c <-chan T) T {
-	t.Helper()
-	select {
-	case v := <-c:
-		return v
-	case <-time.After(20 * time.Second):
-		require.Fail(t, "nothing came")
-		panic("unreachable")
-	}
 }
