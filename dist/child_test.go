@@ -4,10 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
-	"net/rpc"
-	"net/rpc/jsonrpc"
 	"os"
 	"runtime"
 	"strconv"
@@ -15,6 +12,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/tests/spawn"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -51,25 +49,15 @@ type childNode struct {
 	procs  map[string]gen.Process
 }
 
-// pipe joins the two standard streams of a child.
-type pipe struct {
-	io.Reader
-	io.WriteCloser
-}
-
-// answer is the result of a child's command.
-type answer = struct{ Result any }
-
-func runChild(config string) {
-	out := os.Stdout
-	os.Stdout = os.Stderr // ergo prints to stdout
+// serveChild reports whether this process is a child. If so, it first runs a node until the parent closes standard input.
+func serveChild() bool {
 	c := &childNode{procs: map[string]gen.Process{}}
-	must(json.Unmarshal([]byte(config), &c.config))
-	server := rpc.NewServer()
-	must(server.RegisterName("child", c))
-	server.ServeCodec(jsonrpc.NewServerCodec(pipe{os.Stdin, out}))
+	if !spawn.Serve(childEnv, func(config childConfig) (any, error) { c.config = config; return c, nil }) {
+		return false
+	}
 	c.node.Stop()
 	c.wire.Stop()
+	return true
 }
 
 func must(err error) {
@@ -142,13 +130,18 @@ type linkTo struct {
 }
 
 // Run runs one command, whose name is the first argument.
-func (c *childNode) Run(call args, a *answer) (err error) {
+func (c *childNode) Run(request []byte, result *[]byte) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("panic: %v", r)
 		}
 	}()
-	a.Result, err = c.run(arg[string](call, 0), call[1:])
+	var call args
+	must(json.Unmarshal(request, &call))
+	v, err := c.run(arg[string](call, 0), call[1:])
+	if err == nil {
+		*result, err = json.Marshal(v)
+	}
 	return err
 }
 

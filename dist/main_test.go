@@ -3,8 +3,6 @@ package dist_test
 import (
 	"encoding/json"
 	"fmt"
-	"net/rpc"
-	"net/rpc/jsonrpc"
 	"os"
 	"strings"
 	"sync"
@@ -24,8 +22,7 @@ import (
 const childEnv = "PAXOSKV_DIST_CHILD"
 
 func TestMain(m *testing.M) {
-	if config := os.Getenv(childEnv); config != "" {
-		runChild(config)
+	if serveChild() {
 		return
 	}
 	os.Exit(m.Run())
@@ -40,7 +37,7 @@ type child struct {
 	t     testing.TB
 	name  string
 	mu    sync.Mutex
-	calls *rpc.Client
+	calls spawn.Client
 	port  int
 }
 
@@ -59,7 +56,7 @@ func startChild(t testing.TB, config childConfig) *child {
 			t.Errorf("%s %s logged:\n%s", config.Name, fault, p.Logs.Show())
 		}
 	})
-	c := &child{Process: p, t: t, name: config.Name, calls: jsonrpc.NewClient(pipe{p.Out, p.In})}
+	c := &child{Process: p, t: t, name: config.Name, calls: spawn.NewClient(p)}
 	c.do(&c.port, "start")
 	return c
 }
@@ -95,10 +92,19 @@ func get[T any](c *child, command string, args ...any) (result T) {
 	return result
 }
 
+// try runs a command in the child. Arguments and results are encoded as JSON, because their types vary by command.
 func (c *child) try(out any, command string, args ...any) error {
+	call, err := json.Marshal(append([]any{command}, args...))
+	if err != nil {
+		return err
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.calls.Call("child.Run", append([]any{command}, args...), &answer{out})
+	var result []byte
+	if err := c.calls.Call("Run", call, &result, expect.Timeout); err != nil || out == nil {
+		return err
+	}
+	return json.Unmarshal(result, out)
 }
 
 // address is where the child listens.

@@ -2,12 +2,9 @@ package agent
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"log"
 	"log/slog"
-	"net/rpc"
 	"os"
 
 	"github.com/ergo-services/ergo/gen"
@@ -17,44 +14,22 @@ import (
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
 // ConfigEnv holds the Config of the node, as JSON, in the environment of its
 // process.
 const ConfigEnv = "PAXOSKV_TEST_NODE"
 
-// Service is the name under which the methods of Node are called.
-const Service = "Node"
-
-// pipe joins the two standard streams.
-type pipe struct {
-	io.Reader
-	io.WriteCloser
-}
-
-// Main runs a node and never returns, if ConfigEnv is set.
+// Main runs a node and never returns if ConfigEnv is set. Otherwise it does nothing.
 func Main() {
-	text := os.Getenv(ConfigEnv)
-	if text == "" {
-		return
+	served := spawn.Serve(ConfigEnv, func(config Config) (any, error) {
+		n := &Node{config: config, log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
+		return n, n.start()
+	})
+	if served {
+		os.Exit(0)
 	}
-	_ = os.Unsetenv(ConfigEnv) // it is for this process only
-	out := os.Stdout
-	os.Stdout = os.Stderr // standard output carries only answers
-	log.SetFlags(log.Ltime | log.Lmicroseconds)
-	n := &Node{log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
-	if err := json.Unmarshal([]byte(text), &n.config); err != nil {
-		log.Fatalf("configuration: %v", err)
-	}
-	if err := n.start(); err != nil {
-		log.Fatalf("node does not start: %v", err)
-	}
-	server := rpc.NewServer()
-	if err := server.RegisterName(Service, n); err != nil {
-		log.Fatalf("service: %v", err)
-	}
-	server.ServeConn(pipe{os.Stdin, out})
-	os.Exit(0)
 }
 
 // Node has everything that a test can do with a node. net/rpc calls its exported methods,

@@ -24,6 +24,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
 	"github.com/paxoskv/paxoskv/tests/parts"
+	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
 // load starts the clients.
@@ -196,9 +197,9 @@ func goAnswer(n *cluster.Node, got cluster.Result, err error) answer {
 		a.outcome, a.got, a.rev = found, fmt.Sprint(got.Value), internalRev(got.Rev)
 	case errors.Is(err, paxoskv.ErrNotFound):
 		a.outcome = absent
-	case errors.Is(err, cluster.ErrNoAnswer) && n.Running():
+	case errors.Is(err, spawn.ErrNoReply) && n.Running():
 		a.end = 0
-	case !errors.Is(err, cluster.ErrNoAnswer) && !errors.Is(err, paxoskv.ErrIndeterminate):
+	case !errors.Is(err, spawn.ErrNoReply) && !errors.Is(err, paxoskv.ErrIndeterminate):
 		a.outcome = refused
 	}
 	return a
@@ -274,7 +275,7 @@ func (w *world) turnOver(r *rand.Rand) {
 	}
 	w.mu.Unlock()
 	if old != nil {
-		err := old.node.Agent.Ask("End", agent.End{PID: old.pid, Kill: r.IntN(2) == 0, Reason: "done"}, &struct{}{}, patience)
+		err := old.node.Agent.Call("End", agent.End{PID: old.pid, Kill: r.IntN(2) == 0, Reason: "done"}, &struct{}{}, patience)
 		if err == nil || !old.node.Running() {
 			w.mu.Lock()
 			old.ended = now()
@@ -286,7 +287,7 @@ func (w *world) turnOver(r *rand.Rand) {
 		return
 	}
 	p := &process{machine: at, born: now(), node: n}
-	if n.Agent.Ask("Spawn", struct{}{}, &p.pid, patience) == nil {
+	if n.Agent.Call("Spawn", struct{}{}, &p.pid, patience) == nil {
 		w.mu.Lock()
 		w.procs = append(w.procs, p)
 		w.mu.Unlock()

@@ -163,7 +163,7 @@ func (w *world) releaseInGo(r *rand.Rand, o *operation) answer {
 	assert.NoError(w.t, err)
 	rev := paxoskv.Rev{Token: o.target.Counter, Node: o.target.Proposer.Name, Incarnation: o.target.Proposer.Incarnation}
 	var reply agent.Reply
-	err = n.Agent.Ask("Release", agent.Request{Key: key, Rev: rev, Options: agent.Options{Timeout: o.timeout}}, &reply, time.Minute)
+	err = n.Agent.Call("Release", agent.Request{Key: key, Rev: rev, Options: agent.Options{Timeout: o.timeout}}, &reply, time.Minute)
 	if err == nil && reply.Err == nil {
 		return answer{end: now(), outcome: absent}
 	} else if err == nil {

@@ -53,10 +53,10 @@ func (w *world) countUp(r *rand.Rand, n *number) {
 	asked, earlier := now(), n.token
 	n.mu.Unlock()
 	var token uint64
-	if node.Agent.Ask("Lock", time.Second, &token, patience) != nil {
+	if node.Agent.Call("Lock", time.Second, &token, patience) != nil {
 		return
 	}
-	defer func() { _ = node.Agent.Ask("Unlock", token, &struct{}{}, patience) }()
+	defer func() { _ = node.Agent.Call("Unlock", token, &struct{}{}, patience) }()
 	assert.Greater(w.t, token, earlier, "a later holder of a lock has no higher token")
 	read := 0
 	for _, write := range []bool{false, true} {

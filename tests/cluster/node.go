@@ -15,9 +15,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// ErrNoAnswer is that of package agent.
-var ErrNoAnswer = agent.ErrNoAnswer
-
 // DefaultTimeout is for calls of the API without a timeout.
 const DefaultTimeout = 30 * time.Second
 
@@ -25,23 +22,23 @@ const DefaultTimeout = 30 * time.Second
 const grace = 30 * time.Second
 
 // Node is a node that a test controls through the API. Its methods are safe for concurrent
-// use. Those that call the API return its errors, or ErrNoAnswer; the others fail the test.
+// use. Those that call the API return its errors, or spawn.ErrNoReply; the others fail the test.
 type Node struct {
 	*spawn.Process
 	Name    string
 	Number  int
 	cluster *Cluster
 	// Agent takes requests to a node that may end meanwhile.
-	Agent agent.Client
+	Agent spawn.Client
 }
 
 func newNode(c *Cluster, number int, p *spawn.Process) *Node {
-	return &Node{Process: p, Name: c.Name(number), Number: number, cluster: c, Agent: agent.NewClient(p)}
+	return &Node{Process: p, Name: c.Name(number), Number: number, cluster: c, Agent: spawn.NewClient(p)}
 }
 
 // Started waits until the node answers.
 func (n *Node) Started() error {
-	return n.Agent.Ask("Peers", struct{}{}, &[]string{}, DefaultTimeout+grace)
+	return n.Agent.Call("Peers", struct{}{}, &[]string{}, DefaultTimeout+grace)
 }
 
 // Pause stops the process with SIGSTOP, and Continue lets it go on.
@@ -69,7 +66,7 @@ func (n *Node) call(method string, key, value any, opts []Options) (Result, erro
 	}
 	r.Timeout = cmp.Or(r.Timeout, DefaultTimeout)
 	var reply agent.Reply
-	if err := n.Agent.Ask(method, r, &reply, r.Timeout+grace); err != nil {
+	if err := n.Agent.Call(method, r, &reply, r.Timeout+grace); err != nil {
 		return Result{}, fmt.Errorf("%s: %w", n.Name, err)
 	}
 	res := Result{reply.Entry, time.Duration(reply.Ended - reply.Began)}
@@ -108,7 +105,7 @@ func (n *Node) Lost(key any, rev paxoskv.Rev, timeout time.Duration) <-chan Loss
 	lost, l := make(chan Loss, 1), agent.Loss{Key: n.encode(key), Rev: rev, Timeout: timeout}
 	go func() {
 		var told agent.Told
-		err := n.Agent.Ask("Lost", l, &told, timeout+grace)
+		err := n.Agent.Call("Lost", l, &told, timeout+grace)
 		if err == nil && told.Err != nil {
 			err = told.Err
 		}
@@ -120,7 +117,7 @@ func (n *Node) Lost(key any, rev paxoskv.Rev, timeout time.Duration) <-chan Loss
 // ask calls a method of the agent that fails only if the test is wrong, or the node hangs.
 func ask[R any](n *Node, method string, args any, timeout time.Duration) (reply R) {
 	n.cluster.t.Helper()
-	require.NoError(n.cluster.t, n.Agent.Ask(method, args, &reply, timeout+grace), "%s: %s", n.Name, method)
+	require.NoError(n.cluster.t, n.Agent.Call(method, args, &reply, timeout+grace), "%s: %s", n.Name, method)
 	return reply
 }
 

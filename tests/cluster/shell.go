@@ -49,18 +49,18 @@ func (s *Shell) Do(command string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, err := io.WriteString(s.In, command+"\n"); err != nil {
-		return "", fmt.Errorf("%w: %s: %w", ErrNoAnswer, s.Name, err)
+		return "", fmt.Errorf("%w: %s: %w", spawn.ErrNoReply, s.Name, err)
 	}
 	timer := time.NewTimer(expect.Timeout)
 	defer timer.Stop()
 	select {
 	case line, ok := <-s.lines:
 		if !ok {
-			return "", fmt.Errorf("%w: %s has ended", ErrNoAnswer, s.Name)
+			return "", fmt.Errorf("%w: %s has ended", spawn.ErrNoReply, s.Name)
 		}
 		return line, nil
 	case <-timer.C:
-		return "", fmt.Errorf("%w: %s: %s: nothing for %v", ErrNoAnswer, s.Name, command, expect.Timeout)
+		return "", fmt.Errorf("%w: %s: %s: nothing for %v", spawn.ErrNoReply, s.Name, command, expect.Timeout)
 	}
 }
 
