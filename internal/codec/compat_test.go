@@ -1,0 +1,63 @@
+package codec_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+var (
+	older     = paxos.Ballot{Counter: 5, Proposer: bob}
+	newer     = paxos.Ballot{Counter: 6, Proposer: alice}
+	liveEntry = &paxos.Entry{Rev: newer, Prev: older, Value: "v"}
+	nodeTie   = paxos.Tie{Kind: paxos.TieNode, Node: alice.Name, Creation: 3}
+	// otherSlot is a slot that does not contain the key "b/k".
+	otherSlot = (paxos.SlotOf("b/k") + 1) % paxos.Slots
+	ordered   = paxos.Cursor{Log: 7, Seq: 32 << 10, Slot: otherSlot, After: "b/k"}
+)
+
+// compatCases has a message for each meaning that version 2 encodes as a special value of another field.
+var compatCases = []struct {
+	name string
+	body paxos.Body
+}{
+	{"ballot-only-query", paxos.Query{Key: "k", Round: 9 | 1<<62}},
+	{"ballot-only-answer-with-entry", paxos.Answer{Key: "k", Round: 9 | 1<<62, Vote: paxos.Vote{Ballot: newer, Entry: liveEntry}}},
+	{"omitted-entry", paxos.Answer{Key: "k", Round: 9 | 1<<62, Vote: paxos.Vote{Ballot: newer, Own: true}}},
+	{"may-wait", paxos.InventoryRequest{Round: 9 | 1<<62, Prefix: "b/"}},
+	{"wait-declined", paxos.Inventory{Round: 9 | 1<<62, Prefix: "b/"}},
+	{"caller-query", paxos.Query{Key: "k", Round: 9 | 1<<63}},
+	{"caller-answer", paxos.Answer{Key: "k", Round: 9 | 1<<63}},
+	{"caller-inventory-request", paxos.InventoryRequest{Round: 9 | 1<<63, Prefix: "b/"}},
+	{"caller-inventory", paxos.Inventory{Round: 9 | 1<<63, Prefix: "b/"}},
+	{"heartbeat", paxos.Inspect{Round: 3<<40 | 1234, Ties: []paxos.Tie{nodeTie}}},
+	{"heartbeat-reply", paxos.Inspected{Round: 3<<40 | 1234, Tie: paxos.Suspect}},
+	{"confirm-id", paxos.Confirm{Round: 3<<40 | 1234, Node: nodeTie}},
+	{"confirmed-id", paxos.Confirmed{Round: 3<<40 | 1234, Heard: true}},
+	{"suspects", paxos.Prepare{Key: "k", Entry: liveEntry, Over: older}},
+	{"suspects-unsupported", paxos.Nack{Key: "k", Promised: older}},
+	{"connections", paxos.ConfigPromise{Connected: []paxos.NodeID{alice, bob}}},
+	{"refused", paxos.Hello{Size: 3, Config: paxos.Config{Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "c@h"}}, {Node: paxos.NodeID{Name: "d@h"}}}}}},
+	{"ordered-request", paxos.InventoryRequest{Prefix: "b/", From: ordered}},
+	{"ordered-reply", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 7, Seq: 12, Slot: otherSlot, After: "b/z"}}},
+	{"ordered-reply-by-slot", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 7, Seq: 32 << 10, Slot: paxos.Slots}}},
+	{"ordered-reply-with-new-log", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 8, Seq: 12}}},
+	{"reserved", paxos.MergeState{States: []paxos.SlotState{{Slot: 4, Floor: paxos.Ballot{Counter: 100}, Collected: older}}}},
+}
+
+// Released nodes send and expect exactly these frames.
+func TestGoldenFramesOfCompatEncodings(t *testing.T) {
+	var text strings.Builder
+	for _, c := range compatCases {
+		frame, err := codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(c.body)})
+		require.NoError(t, err, c.name)
+		fmt.Fprintf(&text, "%s %x\n", c.name, frame)
+		requireRoundTrip(t, new(codec.Decoder), envelope(c.body))
+	}
+	requireGolden(t, "v2-compat.golden", text.String())
+}
