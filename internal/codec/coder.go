@@ -11,40 +11,39 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// coder writes the parts of a frame, or reads them, one after the other. So each part has one
-// description for both: a function that names its fields, in their order. It gets a pointer to
-// what it writes, and leaves that as it is, or to what it sets.
+// coder encodes or decodes a frame. Each type has one function for both directions, which visits its fields in order
+// by pointer. Encoding never modifies a value, because other goroutines may be reading it.
 //
-// A coder keeps the first error. What is written after it does not matter; reading gives zeros
-// and empty lists from then on. So descriptions need no checks for errors and end soon.
+// The first error is sticky. After it, output is discarded and reads return zeros and empty lists, so the functions
+// need no error checks and terminate quickly.
 type coder struct {
 	buf     []byte
 	reading bool
 	err     error
 	ids     identities
 
-	// next is the context of the message being written; changed says whether it differs
-	// from the one before.
+	// next is the context of the message being encoded, and changed reports whether it differs from the previous
+	// one.
 	next    context
 	changed bool
 
-	// pos is how far buf was read.
+	// pos is the read offset in buf.
 	pos int
-	// lists is how many bytes the lists of the frame have taken in memory.
+	// lists is the memory of the frame's decoded lists, in bytes.
 	lists int
 	names names
-	// passing holds texts that nobody keeps. passes says that those being read are such.
+	// passing is an arena for short-lived strings. While passes is set, decoded strings are allocated in it.
 	passing containers.StringArena
 	passes  bool
-	// draft and ties are the memory in which toldEntry reads.
+	// draft and ties are scratch space for toldEntry.
 	draft paxos.Entry
 	ties  []paxos.Tie
 }
 
-// coders keeps the tables of identities and names for the next frame.
+// coders pools coders, so that their tables of IDs and names are reused.
 var coders = sync.Pool{New: func() any { return new(coder) }}
 
-// reset forgets the frame, but not the names.
+// reset clears the state of the frame and keeps the interned names.
 func (c *coder) reset() {
 	if ids := &c.ids; cap(ids.all) > keep {
 		*ids = identities{}
@@ -71,13 +70,13 @@ func (c *coder) fail(sentinel error, format string, args ...any) {
 	c.pos = len(c.buf)
 }
 
-// left is how many bytes remain to be read; none after an error.
+// left returns the number of unread bytes; 0 after an error.
 func (c *coder) left() int { return len(c.buf) - c.pos }
 
-// head writes what every message begins with.
+// head encodes the tag of a message, and its context if that has changed.
 func (c *coder) head(tag byte) {
 	switch {
-	case c.reading: // it was read before, since it says which type to read
+	case c.reading: // already consumed, to select the type
 	case !c.changed:
 		c.buf = append(c.buf, tag)
 	default:
@@ -121,7 +120,7 @@ func (c *coder) uvarint(v *uint64) {
 	c.write(*v)
 }
 
-// write is a function of its own so that it is small enough to be inlined.
+// write encodes an unsigned varint. It is separate from uvarint so that it can be inlined.
 func (c *coder) write(v uint64) {
 	if v < 0x80 {
 		c.buf = append(c.buf, byte(v))
@@ -150,7 +149,7 @@ func (c *coder) varint(v *int64) {
 	c.skip(n)
 }
 
-// skip goes on after a number of n bytes.
+// skip advances past a varint. n is the length or error code from encoding/binary.
 func (c *coder) skip(n int) {
 	switch {
 	case n == 0:
@@ -172,7 +171,7 @@ func (c *coder) uint32(v *uint32) {
 	}
 }
 
-// within is for a number from 0 to top.
+// within codes an int from 0 to top.
 func (c *coder) within(v *int, top int) {
 	n := uint64(*v)
 	if c.uvarint(&n); n > uint64(top) {
@@ -200,14 +199,14 @@ func (c *coder) text(s *string) {
 
 func (c *coder) key(k *paxos.Key) { c.text((*string)(k)) }
 
-// passingKey is for a key that the receiver forgets soon, such as that of a vote.
+// passingKey codes a key that the receiver discards soon, such as that of a vote.
 func (c *coder) passingKey(k *paxos.Key) {
 	c.passes = c.reading
 	c.key(k)
 	c.passes = false
 }
 
-// bytes reads a text without copying it.
+// bytes decodes a string without copying it.
 func (c *coder) bytes() []byte {
 	n := c.readUvarint()
 	if n > uint64(c.left()) {
@@ -219,7 +218,7 @@ func (c *coder) bytes() []byte {
 	return b
 }
 
-// maybe is for what may be absent.
+// maybe codes an optional value.
 func maybe[T any](c *coder, p **T, form func(*coder, *T)) {
 	is := *p != nil
 	if c.bool(&is); is {
@@ -227,7 +226,7 @@ func maybe[T any](c *coder, p **T, form func(*coder, *T)) {
 	}
 }
 
-// required is for what has to be there.
+// required codes a pointer that must not be nil.
 func required[T any](c *coder, p **T, form func(*coder, *T)) {
 	if c.reading {
 		*p = new(T)
@@ -239,11 +238,11 @@ func required[T any](c *coder, p **T, form func(*coder, *T)) {
 	form(c, *p)
 }
 
-// list is for a list whose elements take at least least bytes each.
+// list codes a slice whose elements each take at least least bytes in the frame.
 func list[T any](c *coder, all *[]T, least int, form func(*coder, *T)) {
 	n := uint64(len(*all))
 	switch c.uvarint(&n); {
-	case !c.reading: // others may read the list meanwhile
+	case !c.reading: // other goroutines may be reading the slice
 	case n == 0:
 		*all = nil
 	default:
@@ -254,9 +253,9 @@ func list[T any](c *coder, all *[]T, least int, form func(*coder, *T)) {
 	}
 }
 
-// room has the n elements of a list, in the memory of another one if that is enough. A count that does not fit into
-// the rest of the frame is refused before anything is allocated for it. In memory the elements take
-// many times as much as in the frame, so the memory of all lists of a frame is bounded too.
+// room returns a slice of n elements, reusing old if it is large enough. Before it allocates, it rejects a count
+// that cannot fit into the rest of the frame. Decoded elements are much larger than encoded ones, so it also
+// enforces maxLists.
 func room[T any](c *coder, old []T, n uint64, least int) []T {
 	size := int(reflect.TypeFor[T]().Size())
 	switch {
@@ -274,22 +273,22 @@ func room[T any](c *coder, old []T, n uint64, least int) []T {
 	return make([]T, n)
 }
 
-// few is how many identities are found by linear search: a frame rarely has more
-// than the members of the cluster. The others are in a map.
+// few is the number of IDs that are found by linear search; further ones are in a map. A frame rarely has more IDs
+// than the cluster has members.
 const few = 16
 
-// keep is the largest table, in elements, that is kept for the next frame, so that one
-// huge frame does not keep its memory for ever.
+// keep is the capacity of the largest table that is reused for the next frame, so that one huge frame does not pin
+// its memory.
 const keep = 1024
 
-// identities are those of a frame. Their numbers count from 1.
+// identities is the table of the node IDs in a frame, numbered from 1.
 type identities struct {
 	all []paxos.NodeID
-	// index has the numbers of those after the first few, for writing.
+	// index maps the IDs beyond the linearly searched ones to their numbers, for encoding.
 	index map[paxos.NodeID]int
 }
 
-// id writes out an identity where it first occurs, and from then on its number. 0 is none.
+// id codes a node ID: in full at its first occurrence, and by number afterwards. 0 is the zero ID.
 func (c *coder) id(n *paxos.NodeID) {
 	if c.reading {
 		c.readID(n)
@@ -349,9 +348,8 @@ func (t *identities) number(n *paxos.NodeID) (number uint64, isNew bool) {
 	return uint64(len(t.all)), true
 }
 
-// names holds one copy of each node name that was read lately, so that a name is not
-// allocated for each frame. It starts over when it is full. A cluster never has that many
-// names, and a peer that invents names cannot fill the memory.
+// names interns node names, so that they are not allocated for each frame. It is cleared when it is full, so a peer
+// that invents names cannot exhaust memory.
 type names map[string]string
 
 const maxNames = 1024

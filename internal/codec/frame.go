@@ -6,10 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// AppendFrame appends to dst one frame that carries envs from one node to another, and
-// returns the longer slice. Every envelope must be from and to these two. On an error it
-// returns dst unchanged: ErrTooLarge if a limit is exceeded, ErrMalformed if an envelope
-// holds something that the codec cannot write.
+// AppendFrame encodes envs as one frame and appends it to dst. Every envelope must have the given sender and
+// receiver. On failure it returns dst unchanged, with ErrTooLarge or ErrMalformed.
 func AppendFrame(dst []byte, from, to paxos.NodeID, envs []paxos.Envelope) ([]byte, error) {
 	if len(envs) > MaxMessages {
 		return dst, fmt.Errorf("%w: %d messages in a frame", ErrTooLarge, len(envs))
@@ -55,22 +53,22 @@ func (c *coder) messages(from, to paxos.NodeID, envs []paxos.Envelope) error {
 	return nil
 }
 
-// context is what an envelope usually has in common with the one before.
+// context is the cluster and epoch of an envelope, which usually equal those of the previous one.
 type context struct {
 	cluster paxos.ClusterID
 	epoch   paxos.Epoch
 }
 
-// Decoder reads frames, one after the other. The zero Decoder is ready for use. It keeps
-// a limited number of node names from frame to frame. It is not safe for concurrent use.
+// Decoder decodes frames. The zero Decoder is ready for use. It interns a bounded number of node names across
+// frames, and is not safe for concurrent use.
 type Decoder struct {
 	coder
 	envs []paxos.Envelope
 }
 
-// Decode reads one frame. The next Decode reuses the slice of envelopes, but what the
-// envelopes hold may be kept. Nothing of the frame is kept. On an error it returns no
-// envelope: ErrVersion, ErrTruncated, ErrMalformed or ErrTooLarge.
+// Decode decodes one frame and keeps no reference to it. The next call reuses the returned slice, but the contents
+// of the envelopes remain valid. On failure it returns no envelopes, and ErrVersion, ErrTruncated, ErrMalformed or
+// ErrTooLarge.
 func (d *Decoder) Decode(frame []byte) (from, to paxos.NodeID, envs []paxos.Envelope, err error) {
 	if cap(d.envs) > keep {
 		d.envs = nil

@@ -8,11 +8,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// withContext is set in the byte of a tag if cluster and epoch follow it.
+// withContext is set in a tag byte if cluster and epoch follow.
 const withContext = 0x80
 
-// types has a message of each type, at its tag. The tags are part of the format: none is ever
-// used again for another type.
+// types maps each tag to the zero message of its type. Tags are part of the format and are never reused.
 var types = [withContext]paxos.Body{
 	1: paxos.Prepare{}, paxos.Accept{}, paxos.Query{}, paxos.Inspect{}, paxos.Collect{}, paxos.Chosen{},
 
@@ -32,8 +31,8 @@ var types = [withContext]paxos.Body{
 	88: paxos.Confirm{}, paxos.Confirmed{},
 }
 
-// message writes b, or returns a message that it reads, which has the type of b. This half of
-// the types is about keys.
+// message encodes b, or decodes and returns a message with the tag of b. It handles the frequent messages about keys
+// itself.
 func (c *coder) message(b paxos.Body) paxos.Body {
 	switch m := b.(type) {
 	case paxos.Prepare:
@@ -122,8 +121,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 	return c.memberMessage(b)
 }
 
-// memberMessage is message for the rarer types, which members send each other, and nodes with
-// watches.
+// memberMessage continues message for the types about membership, merges and inventories.
 func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 	switch m := b.(type) {
 	case paxos.Hello:
@@ -203,7 +201,7 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 	return c.extension(b)
 }
 
-// extension is message for the types that require a capability.
+// extension continues message for the types that require a capability.
 func (c *coder) extension(b paxos.Body) paxos.Body {
 	switch m := b.(type) {
 	case paxos.Progress:
@@ -236,8 +234,7 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 	return nil
 }
 
-// result is a message that was read. Of one that was written nobody needs it, and it would take
-// memory.
+// result returns the decoded message. When encoding it returns nil, which avoids an allocation.
 func result[M paxos.Body](c *coder, m *M) paxos.Body {
 	if c.reading {
 		return *m
@@ -245,7 +242,7 @@ func result[M paxos.Body](c *coder, m *M) paxos.Body {
 	return nil
 }
 
-// The least lengths, in bytes, of elements of lists.
+// Minimum encoded lengths of list elements, in bytes.
 const (
 	leastID      = 1
 	leastKey     = 1
@@ -264,7 +261,7 @@ func (c *coder) ballot(b *paxos.Ballot) {
 	c.id(&b.Proposer)
 }
 
-// The bits of the byte that says what an entry is.
+// Flags of an entry.
 const (
 	isTombstone = 1 << iota
 	hasAfter    // After follows the entry, even if it is zero
@@ -292,12 +289,12 @@ func (c *coder) entry(n *paxos.Entry) {
 	case is&hasAfter != 0:
 		c.ballot(&n.After)
 	case !n.Tombstone && n.Prev.IsZero():
-		n.After = paxos.Unknown // an older release wrote it to disk
+		n.After = paxos.Unknown // a stored entry that predates After
 	}
 }
 
-// tie has the name of a node as an identity without an incarnation, so that it is written only
-// once in a frame, and interned.
+// tie codes a tie. Its node name is coded as an ID without an incarnation, so that it is written once per frame and
+// interned.
 func (c *coder) tie(g *paxos.Tie) {
 	c.byte((*byte)(&g.Kind))
 	if g.Kind < paxos.TiePID || g.Kind > paxos.TieTime {
@@ -356,7 +353,7 @@ func (c *coder) configVote(v *paxos.ConfigVote) {
 	c.bool(&v.Recovery)
 }
 
-// place may be the end of the last slot.
+// place codes a position, which may be the end of the last slot.
 func (c *coder) place(p *paxos.Place) {
 	c.within(&p.Slot, paxos.Slots)
 	c.key(&p.Key)
@@ -371,8 +368,8 @@ func (c *coder) slotState(s *paxos.SlotState) {
 	list(c, &s.Records, leastRecord, (*coder).keyRecord)
 }
 
-// keyRecord is for a record of a merge. Whoever merges it packs most of them, and keeps nothing of
-// what was read.
+// keyRecord codes a record of a merge. Its strings go into the arena, because the receiver packs most records and
+// then drops the strings. The other records are detached.
 func (c *coder) keyRecord(r *paxos.KeyRecord) {
 	c.passes = c.reading
 	c.key(&r.Key)
@@ -409,15 +406,14 @@ func (c *coder) mark(m *paxos.Mark) {
 	c.uvarint(&m.Commits)
 }
 
-// told are entries that votes told lately, by the ballots at which they are held. The answers to gets of
-// a key tell the same entry again and again, and then it takes no new memory. Entries never change,
-// so all decoders share these.
+// told caches the entries of recently decoded votes, indexed by ballot. Repeated gets of a tied key return the same
+// entry, which then needs no allocation. Entries are immutable, so all decoders share the cache.
 var told [256]atomic.Pointer[paxos.Entry]
 
-// toldMost is the weight up to which an entry is kept, so that all take no more than a quarter of a megabyte.
+// toldMost is the maximum weight of a cached entry, which limits the cache to 256 KiB.
 const toldMost = 1 << 10
 
-// toldEntry reads the entry of a vote at a ballot; nil if there is none.
+// toldEntry decodes the optional entry of a vote at ballot b, and returns the cached copy if that is equal.
 func (c *coder) toldEntry(b *paxos.Ballot) *paxos.Entry {
 	is := false
 	if c.bool(&is); !is {
@@ -428,7 +424,7 @@ func (c *coder) toldEntry(b *paxos.Ballot) *paxos.Entry {
 	if last == nil {
 		last = &paxos.Entry{}
 	}
-	// What is equal is left as it is: see text.
+	// Decode over a copy of the cached entry: text does not allocate a string that is unchanged.
 	e, ties := &c.draft, append(c.ties[:0], last.Ties...)
 	*e = *last
 	e.Ties, e.After = ties, paxos.Ballot{}

@@ -2,9 +2,8 @@ package codec
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Values on disk have the same form as in a frame, each with identities of its own. A
-// change of these forms needs a new format of the files (package disk), just as a change
-// of the messages needs a new Version.
+// Stored values use the same encoding as frames, with a separate ID table for each value. Changing it needs a new
+// disk format (package disk).
 
 // AppendBallot appends a ballot to dst.
 func AppendBallot(dst []byte, b paxos.Ballot) ([]byte, error) {
@@ -16,7 +15,7 @@ func ReadBallot(b []byte) (x paxos.Ballot, err error) {
 	return x, read(b, func(c *coder) { c.ballot(&x) })
 }
 
-// AppendHeld appends to dst what an acceptor accepted.
+// AppendHeld appends an accepted entry and its ballot to dst.
 func AppendHeld(dst []byte, h paxos.Held) ([]byte, error) {
 	return value(dst, func(c *coder) { c.held(&h) })
 }
@@ -26,7 +25,7 @@ func ReadHeld(b []byte) (x paxos.Held, err error) {
 	return x, read(b, func(c *coder) { c.held(&x) })
 }
 
-// AppendSlot appends the floor of a slot, and up to where it was collected, to dst.
+// AppendSlot appends the floor and the collected ballot of a slot to dst.
 func AppendSlot(dst []byte, floor, collected paxos.Ballot) ([]byte, error) {
 	return value(dst, func(c *coder) { c.slot(&floor, &collected) })
 }
@@ -51,10 +50,10 @@ func ReadMember(b []byte) (s paxos.MemberState, err error) {
 	return s, read(b, func(c *coder) { c.member(&s) })
 }
 
-// The bits of the byte with which the state of a member begins.
+// Flags in the first byte of a MemberState.
 const (
 	hasConfig   = 1 << iota
-	hasReserved // earlier releases reserved nothing
+	hasReserved // absent before disk format 3
 )
 
 func (c *coder) member(s *paxos.MemberState) {

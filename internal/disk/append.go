@@ -2,8 +2,8 @@ package disk
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// Append makes writes durable in the journal, with one sync. What does not fit there, or
-// changes everything, goes into the tree.
+// Append makes writes durable in the journal, with one sync. A batch that is too long for a journal, or cannot be
+// journaled, goes directly into the tree.
 func (s *disk) Append(ws []paxos.Write) error {
 	if err := s.usable(); err != nil {
 		return err
@@ -26,7 +26,7 @@ func (s *disk) append(ws []paxos.Write) error {
 	n := sectorsFor(len(s.payload))
 	switch {
 	case n > s.sectors:
-		s.payload = nil // it is rarely that long
+		s.payload = nil // do not keep an unusually large buffer
 		return s.commit(func(t *transaction) error { return t.change(cs...) })
 	case n > s.sectors-s.journals[s.current].used:
 		if err := s.rotateJournal(); err != nil {

@@ -10,12 +10,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// change gives a name in the tree a value. value is sealed, and so never empty. An empty one
-// says that the name is removed.
+// change sets the value of a name in the tree. A sealed value is never empty, so an empty one means deletion.
 type change struct{ name, value []byte }
 
-// changesOf returns what writes change in the tree. whole says that one of them changes
-// everything that is there, which only a transaction can do.
+// changesOf translates writes into changes. whole reports instead that one of the writes cannot be journaled and
+// needs a transaction.
 func changesOf(ws []paxos.Write) (cs []change, whole bool, err error) {
 	cs = make([]change, 0, 2*len(ws))
 	for i := range ws {
@@ -48,15 +47,15 @@ func appendChanges(cs []change, w *paxos.Write) ([]change, error) {
 	return cs, fmt.Errorf("%w: a write of kind %d", ErrFormat, w.Kind)
 }
 
-// appendPromise stores a promise apart from what was accepted, so that a promise for a long
-// value does not write the value again.
+// appendPromise adds the change for a promise. It is stored separately from the accepted entry, so that a promise
+// does not rewrite a long value.
 func appendPromise(cs []change, k paxos.Key, b paxos.Ballot) ([]change, error) {
 	name, value := recordName(k, partAbove)
 	value, err := codec.AppendBallot(value, b)
 	return append(cs, change{name, seal(name, value)}), err
 }
 
-// appendRecord stores what was accepted, and the promise only if that is higher.
+// appendRecord adds the changes for a record. The promise is stored only if it is above the accepted ballot.
 func appendRecord(cs []change, r *paxos.KeyRecord) (_ []change, err error) {
 	if r.Held.Entry != nil && r.Promised == r.Held.Ballot {
 		cs = append(cs, removed(r.Key, partAbove))
@@ -80,8 +79,8 @@ func removed(k paxos.Key, part byte) change {
 	return change{name: name}
 }
 
-// encode appends changes to b in the form in which a journal holds them: the length of the
-// name, the name, the length of the value, the value.
+// encode appends the journal encoding of changes to b: for each, the length-prefixed name and the length-prefixed
+// value.
 func encode(b []byte, cs []change) []byte {
 	for _, c := range cs {
 		for _, part := range [][]byte{c.name, c.value} {
@@ -108,7 +107,7 @@ func decode(b []byte) (cs []change, err error) {
 	return cs, err
 }
 
-// changes are the last changes of each name: all that matters for the tree.
+// changes maps each changed name to its latest value.
 type changes map[string][]byte
 
 func (all changes) add(cs []change) {
@@ -117,7 +116,7 @@ func (all changes) add(cs []change) {
 	}
 }
 
-// apply makes the changes in the tree, in the order of their names, which is the tree's own.
+// apply writes the changes to the tree, in the tree's key order.
 func (all changes) apply(t *transaction) error {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if err := t.change(change{[]byte(name), all[name]}); err != nil {

@@ -1,10 +1,10 @@
 package disk
 
-// Folding brings into the tree what a journal holds. It runs beside Append, which goes on in
-// the other journal. A journal is written again only when the tree has all of it.
+// A checkpoint applies a full journal to the tree, while Append continues in the other journal. A journal is reused
+// only after its checkpoint has completed.
 
-// rotateJournal goes on in the other journal, and begins to fold the one that was in use. It waits
-// if the other one is still being folded.
+// rotateJournal switches to the other journal and starts a checkpoint of the full one. It first waits for the
+// previous checkpoint.
 func (s *disk) rotateJournal() error {
 	if err := s.await(); err != nil {
 		return err
@@ -18,7 +18,7 @@ func (s *disk) rotateJournal() error {
 	return nil
 }
 
-// await waits until nothing is being folded, and returns the error of the folding.
+// await waits for the running checkpoint, if any, and returns its error.
 func (s *disk) await() error {
 	if s.folding == nil {
 		return nil
@@ -28,7 +28,7 @@ func (s *disk) await() error {
 	return err
 }
 
-// folded returns the error of a folding that has ended. It does not wait.
+// folded returns the error of a completed checkpoint without blocking.
 func (s *disk) folded() error {
 	if len(s.folding) == 0 {
 		return nil
@@ -36,9 +36,8 @@ func (s *disk) folded() error {
 	return s.await()
 }
 
-// commit makes a change in the tree itself, after all that the journals hold, and in the same
-// transaction. It is a commit with a number of its own, so that the journals show a gap if
-// the tree is replaced by an earlier one.
+// commit applies the journaled changes and then f to the tree, in one transaction. It consumes a commit number, so
+// that the journals show a gap if the tree is replaced by an older copy.
 func (s *disk) commit(f func(*transaction) error) error {
 	if err := s.await(); err != nil {
 		return err

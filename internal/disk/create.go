@@ -12,8 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// create makes the file of a new member. The file gets its name only when it is complete,
-// so that an interrupted creation leaves no file.
+// create creates the tree of a new member. It writes a temporary file and renames it, so that an interruption leaves
+// no partial tree.
 func create(dir, name string, draw uint64) error {
 	made := filepath.Join(dir, newName)
 	if err := os.Remove(made); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -26,7 +26,7 @@ func create(dir, name string, draw uint64) error {
 	s := &disk{db: db}
 	err = s.update(0, func(t *transaction) error {
 		first := paxos.NodeID{Name: name, Incarnation: draw}
-		return errors.Join(t.putFormat(formatBare), t.putNode(first, draw-1)) // the first start is counted after this
+		return errors.Join(t.putFormat(formatBare), t.putNode(first, draw-1)) // open then increments it to draw
 	})
 	if err := errors.Join(err, db.Close()); err != nil {
 		return err
@@ -37,10 +37,9 @@ func create(dir, name string, draw uint64) error {
 	return syncDir(dir)
 }
 
-// makeJournals makes the journals of a tree that has none yet. There may be some of a tree
-// that was deleted: they are overwritten.
+// makeJournals creates the journals of a tree that has none. It overwrites any that remain from a deleted tree.
 func (s *disk) makeJournals(dir string, sectors int) (err error) {
-	s.journalID, s.sectors = rand.Uint64()|1, sectors // 0 says that there are none
+	s.journalID, s.sectors = rand.Uint64()|1, sectors // never 0, which means no journals
 	for i, name := range JournalNames {
 		if s.journals[i], err = makeJournal(filepath.Join(dir, name), s.journalID+uint64(i), sectors); err != nil {
 			return err
@@ -49,11 +48,11 @@ func (s *disk) makeJournals(dir string, sectors int) (err error) {
 	return syncDir(dir)
 }
 
-// openDB opens a file whose pages were checked.
+// openDB opens a new tree, or one that checkFile has verified.
 func openDB(path string) (db *bbolt.DB, err error) {
 	err = recovering(func() error {
-		// The list of free pages is not stored but found by walking the tree, so that a
-		// damaged list cannot hand out a page that is in use.
+		// Rebuild the freelist from the tree instead of storing it, so that a corrupt freelist cannot hand out a
+		// page that is in use.
 		db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockPatience, PageSize: pageSize, NoFreelistSync: true,
 			FreelistType: bbolt.FreelistMapType, NoStatistics: true})
 		return err

@@ -17,28 +17,26 @@ import (
 )
 
 const (
-	// FileName is the name of the tree in a node's directory. If it is deleted, the journals
-	// beside it count no longer.
+	// FileName is the name of the tree in a data directory. If the tree is deleted, its journals are ignored.
 	FileName = "paxoskv.db"
 	lockName = "lock"
 	newName  = "paxoskv.new"
 	// format is the format of the files written here.
 	format = 3
-	// formatWritten is that in which each promise was written. Earlier releases would not know what
-	// a member has reserved.
+	// formatWritten is the format without ballot reservations. Versions that write it would ignore a reservation, so
+	// they must not open a later format.
 	formatWritten = 2
-	// formatBare is that of a tree without journals. Earlier releases wrote it, and a new tree
-	// has it until its first start has made the journals.
+	// formatBare is the format without journals. A new tree also has it until its first start has created them.
 	formatBare = 1
-	// journalSectors is the length of a new journal: 1 MiB.
+	// journalSectors is the length of a new journal in sectors: 1 MiB.
 	journalSectors = 2048
-	// pageSize is the page size of new files, whatever the machine uses.
+	// pageSize is the page size of a new tree in bytes, regardless of the system's page size.
 	pageSize = 4096
-	// lockPatience is how long to wait for a process that is ending to release the file.
+	// lockPatience is how long to wait for an exiting process to release the lock.
 	lockPatience = time.Second
 )
 
-// JournalNames are the journals beside the tree, which are used in turn.
+// JournalNames are the file names of the two alternating journals.
 var JournalNames = [2]string{"paxoskv.journal1", "paxoskv.journal2"}
 
 var (
@@ -52,7 +50,7 @@ var (
 	sumName      = []byte("sum")
 )
 
-// disk is a Store in the files of a directory: a tree, and two journals before it.
+// disk is a Store in a data directory: a tree and two write-ahead journals.
 type disk struct {
 	path string
 	lock *os.File
@@ -62,36 +60,35 @@ type disk struct {
 	// runs are the earlier incarnations.
 	runs  []paxos.Run
 	marks marksFile
-	// about and keys are what the buckets should hold. A transaction changes them.
+	// about and keys are the expected tallies of the two buckets. Each transaction updates them.
 	about, keys tally
 
-	// journalID tells the journals of this tree from all others; 0 if it has none yet.
+	// journalID distinguishes the journals of this tree from all others; 0 if it has none yet.
 	journalID uint64
-	// sectors is the length of each journal. Without journals every batch is a transaction.
+	// sectors is the length of each journal; 0 if there are none.
 	sectors  int
 	journals [2]journal
-	// current is the journal that is written now.
+	// current is the index of the journal being written.
 	current int
-	// number is that of the last commit.
+	// number is the number of the last commit.
 	number uint64
-	// unfolded is what the current journal holds and the tree does not.
+	// unfolded has the changes that are in the current journal and not yet in the tree.
 	unfolded changes
-	// folding gets the result when the other journal is in the tree; nil if it is.
+	// folding receives the result of the running checkpoint; nil if there is none.
 	folding chan error
 	payload []byte
 
-	// failed is the error after which nothing more is written.
+	// failed is the first error, after which nothing is written.
 	failed error
 }
 
-// Open opens the store of a node in a directory, and creates both if they are missing.
-// draw is the incarnation of this start, unless an earlier start had a higher one. It
-// returns the errors of this package.
+// Open opens the data directory of the named node, and creates it if necessary. The new incarnation is draw, or one
+// above the last incarnation if that is higher. Errors wrap the sentinel errors of this package where one applies.
 func Open(dir, name string, draw uint64) (Store, error) {
 	return openWith(dir, name, draw, journalSectors)
 }
 
-// openWith is Open, with the length of the journals if they have to be made.
+// openWith is Open with a given length for new journals, in sectors.
 func openWith(dir, name string, draw uint64, sectors int) (Store, error) {
 	s := newDisk(dir)
 	if err := s.open(dir, name, draw, sectors); err != nil {
@@ -105,8 +102,7 @@ func newDisk(dir string) *disk {
 	return &disk{path: filepath.Join(dir, FileName), unfolded: make(changes), marks: marksFile{path: filepath.Join(dir, MarksName)}}
 }
 
-// explain adds the file's name to an error of the system, and the error of this package
-// that fits.
+// explain prefixes an error with the file name, and maps system errors to the sentinel errors.
 func explain(path string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS), errors.Is(err, syscall.ENOTDIR):
@@ -119,7 +115,7 @@ func explain(path string, err error) error {
 
 func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 	if err = os.MkdirAll(dir, 0o700); errors.Is(err, fs.ErrExist) {
-		_, err = os.Stat(dir) // says what a link lacks
+		_, err = os.Stat(dir) // reports the missing target of a symbolic link
 	}
 	if err != nil {
 		return err
@@ -127,7 +123,7 @@ func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 	if s.lock, err = lockFile(filepath.Join(dir, lockName), os.O_CREATE); err != nil {
 		return err
 	}
-	if _, err := os.Lstat(s.path); errors.Is(err, fs.ErrNotExist) { // a link to a disk that is not mounted is there
+	if _, err := os.Lstat(s.path); errors.Is(err, fs.ErrNotExist) { // Lstat, so that a link to an unmounted disk does not count as missing
 		if err := create(dir, name, draw); err != nil {
 			return err
 		}
@@ -143,7 +139,7 @@ func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 			return fmt.Errorf("%w: it belongs to %s, and this node is %s. If the nodes of the cluster have other names now, "+
 				"run \"./node rename\" on each directory; else start the node with its own", ErrOtherNode, s.self.Name, name)
 		}
-		s.self = paxos.NodeID{Name: name, Incarnation: draw} // the name of that start was mistyped, say
+		s.self = paxos.NodeID{Name: name, Incarnation: draw} // for example, the first start had a mistyped name
 	}
 	if s.journalID == 0 {
 		if err := s.makeJournals(dir, sectors); err != nil {
@@ -156,7 +152,7 @@ func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 	})
 }
 
-// unused says that the node has never written anything. So it has never had a seat, nor promised or voted.
+// unused reports whether the node has never written any state, and so has never been a member, promised or voted.
 func (s *disk) unused() (unused bool, err error) {
 	err = s.view(func(tx *bbolt.Tx) error {
 		unused = len(s.unfolded) == 0 && s.keys == tally{} && tx.Bucket(aboutBucket).Get(memberName) == nil
@@ -165,8 +161,9 @@ func (s *disk) unused() (unused bool, err error) {
 	return unused, err
 }
 
-// read opens the files without changing them. The tree is tried, too, in case somebody has deleted
-// the lock of a node that runs: what it writes would be taken for damage, and be deleted next.
+// read opens and verifies the files without changing them. It also tests the lock on the tree itself, in case the
+// lock file of a running node was deleted: that node's writes would look like corruption, and an operator might
+// delete the directory.
 func (s *disk) read() (err error) {
 	tree, err := lockFile(s.path, 0)
 	if err == nil {
@@ -203,13 +200,13 @@ func (s *disk) view(f func(*bbolt.Tx) error) error {
 	return recovering(func() error { return s.db.View(f) })
 }
 
-// Self is the node as a member.
+// Self implements Store.
 func (s *disk) Self() paxos.NodeID { return s.self }
 
-// Incarnation is the incarnation of the node's present start.
+// Incarnation implements Store.
 func (s *disk) Incarnation() uint64 { return s.life }
 
-// usable says why nothing can be done any more.
+// usable returns an error if the store is closed or has failed.
 func (s *disk) usable() error {
 	switch {
 	case s.db == nil:
@@ -220,7 +217,7 @@ func (s *disk) usable() error {
 	return nil
 }
 
-// fail makes an error the last one.
+// fail records a non-nil err as the store's permanent failure, and returns that failure.
 func (s *disk) fail(err error) error {
 	if err != nil {
 		s.failed = explain(s.path, err)
@@ -228,8 +225,7 @@ func (s *disk) fail(err error) error {
 	return s.failed
 }
 
-// Close closes the files and releases their lock. What only the journals hold is folded by the
-// next start.
+// Close closes the files and releases the lock. The next start replays the journals.
 func (s *disk) Close() error {
 	err := errors.Join(s.await(), s.marks.close())
 	if s.db != nil {

@@ -9,20 +9,19 @@ import (
 	"os"
 )
 
-// journal is a file in which commits are durable before the tree has them. It is written from
-// its beginning again and again, and never emptied: the numbers of the commits tell what is
-// old.
+// journal is a write-ahead log of fixed length. It is overwritten from the start and never truncated; commit numbers
+// identify obsolete sectors.
 type journal struct {
 	file *os.File
-	// id differs between all journals of all nodes.
+	// id is unique among the journals of all nodes.
 	id uint64
-	// used is the number of sectors that the present commits take.
+	// used is the number of sectors written since the journal was last restarted.
 	used int
 	buf  []byte
 }
 
-// makeJournal makes a journal that is as long as it will ever be, and all on the disk. So
-// later writes change nothing else in the file system, and a sync is cheap.
+// makeJournal creates a journal and fills it with zeros. Later writes then change no file system metadata, which
+// keeps syncs cheap.
 func makeJournal(path string, id uint64, sectors int) (j journal, err error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -45,7 +44,7 @@ func openJournal(path string, id uint64) (j journal, err error) {
 	return journal{file: f, id: id}, err
 }
 
-// write makes a commit durable after those that are there. There has to be room.
+// write appends a commit and syncs it. The caller must ensure that it fits.
 func (j *journal) write(number uint64, payload []byte) error {
 	n := sectorsFor(len(payload))
 	if cap(j.buf) < n*sectorSize {
@@ -62,7 +61,7 @@ func (j *journal) write(number uint64, payload []byte) error {
 	return syncData(j.file)
 }
 
-// read calls f for each sector that was ever written, in their order. All others have to be
+// read calls f for each written sector, in order. It returns ErrDamaged for a sector that is neither intact nor all
 // zeros.
 func (j *journal) read(sectors int, f func(number uint64, length int, payload []byte)) error {
 	b, err := io.ReadAll(j.file)

@@ -10,9 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lockFile takes a lock that ends with the process. It is taken before the file is read,
-// because another process might change the file meanwhile. create is os.O_CREATE for a file that
-// may be missing, or 0.
+// lockFile opens a file with an exclusive lock, which is released when the file is closed or the process exits. The
+// lock must precede any read, because another process could be writing. create is os.O_CREATE or 0.
 func lockFile(path string, create int) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|create, 0o600)
 	if err != nil {
@@ -34,7 +33,7 @@ func lockFile(path string, create int) (*os.File, error) {
 	return nil, err
 }
 
-// syncDir makes the names in a directory durable.
+// syncDir makes the entries of a directory durable.
 func syncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

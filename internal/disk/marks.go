@@ -14,7 +14,7 @@ import (
 // in place and synced only by Close, so it never delays a commit. If it is missing or damaged, there are no marks.
 const MarksName = "paxoskv.marks"
 
-// marksFile is that file. It has a lock of its own, because it is written concurrently with Append.
+// marksFile writes the file MarksName. It has its own mutex, because it is used concurrently with Append.
 type marksFile struct {
 	path   string
 	mu     sync.Mutex

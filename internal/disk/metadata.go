@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// readAbout reads which node the file belongs to.
+// readAbout reads the metadata of the tree: its format, journals, tallies and node.
 func (s *disk) readAbout() error {
 	return s.view(func(tx *bbolt.Tx) error {
 		about, keys := tx.Bucket(aboutBucket), tx.Bucket(keysBucket)
@@ -33,8 +33,7 @@ func (s *disk) readAbout() error {
 	})
 }
 
-// readLayout reads the format and, unless that is the one without journals, which journals
-// belong to the tree.
+// readLayout reads the format and, if it has journals, their ID and length and the last commit in the tree.
 func (s *disk) readLayout(about *bbolt.Bucket) error {
 	v, ok := unseal(formatName, about.Get(formatName))
 	f, n := binary.Uvarint(v)
@@ -55,8 +54,8 @@ func (s *disk) readLayout(about *bbolt.Bucket) error {
 	return nil
 }
 
-// readSum reads what the buckets should hold. Every transaction writes it, so it must be
-// that of the last one.
+// readSum reads the expected tallies of the buckets. Every transaction writes them, so they must come from the last
+// one.
 func (s *disk) readSum(tx *bbolt.Tx, about *bbolt.Bucket) error {
 	v, ok := unseal(sumName, about.Get(sumName))
 	if !ok || len(v) != 5*8 {
@@ -70,8 +69,8 @@ func (s *disk) readSum(tx *bbolt.Tx, about *bbolt.Bucket) error {
 	return nil
 }
 
-// The value of node: the name's length and the name, the member's incarnation, and the
-// incarnation of its last start.
+// readNode decodes the value of node and reports whether it is valid. It has the length-prefixed name, the
+// incarnation of the member ID, and the latest incarnation.
 func (s *disk) readNode(v []byte) bool {
 	n, used := binary.Uvarint(v)
 	if used <= 0 || uint64(len(v)-used) != n+16 {

@@ -13,19 +13,19 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// ErrNames: the names do not fit the directory, or each other.
+// ErrNames means that the new names are invalid, or do not cover the members in the directory.
 var ErrNames = errors.New("storage: wrong names")
 
-// Names are other names for the nodes of a cluster.
+// Names describes a renaming of the nodes of a cluster.
 type Names struct {
-	// New has the new name of each member, by the one that it ran under. A name may stay.
+	// New maps the name under which each member last ran to its new name, which may be the same.
 	New map[string]string
-	// Copy is a word for the directories of a copy, by which its cluster differs from the
-	// original and from all other copies.
+	// Copy is a label for a copy of a cluster. It gives the copy a cluster ID that differs from those of the
+	// original and of other copies.
 	Copy string
 }
 
-// check refuses one name for two nodes, and names that no node can have.
+// check rejects invalid and duplicate new names.
 func (n Names) check() error {
 	old := make(map[string]string)
 	for _, was := range slices.Sorted(maps.Keys(n.New)) {
@@ -41,16 +41,15 @@ func (n Names) check() error {
 	return nil
 }
 
-// owner is the member that a directory belongs to.
+// owner is the member to which a directory belongs.
 type owner struct {
 	name string
 	// state is nil if none was ever stored.
 	state *paxos.MemberState
 }
 
-// rename returns the owner with the new names. They have to include all nodes that it knows as
-// members: with a part of them, one directory after the other would end up in a cluster of its
-// own.
+// rename returns o with the new names. They must cover every member that o knows; with partial mappings, each
+// directory could end up in a cluster of its own.
 func (n Names) rename(o owner) (owner, error) {
 	var missing []string
 	name := func(old string) string {
@@ -90,7 +89,7 @@ func (n Names) config(old *paxos.Config, name func(string) string) *paxos.Config
 	return &c
 }
 
-// cluster is the id that a cluster gets with these names. 0, for none, stays.
+// cluster derives the new cluster ID from the old one and the names. The zero ID is unchanged.
 func (n Names) cluster(id paxos.ClusterID) paxos.ClusterID {
 	if id == 0 {
 		return 0
@@ -99,7 +98,7 @@ func (n Names) cluster(id paxos.ClusterID) paxos.ClusterID {
 	add := func(s string) { b = append(binary.AppendUvarint(b, uint64(len(s))), s...) }
 	add(n.Copy)
 	for _, old := range slices.Sorted(maps.Keys(n.New)) {
-		if n.New[old] != old { // naming those that stay makes no difference
+		if n.New[old] != old { // unchanged names do not affect the ID
 			add(old)
 			add(n.New[old])
 		}
@@ -108,8 +107,7 @@ func (n Names) cluster(id paxos.ClusterID) paxos.ClusterID {
 	return paxos.ClusterID(binary.BigEndian.Uint64(sum[:]) | 1)
 }
 
-// encode returns the form in which an owner is kept: the incarnation of the last start, the
-// length of the name, the name, and the state.
+// encode returns the stored form of o: the latest incarnation, the length-prefixed name, and the state.
 func (o owner) encode(life uint64) ([]byte, error) {
 	b := binary.BigEndian.AppendUint64(nil, life)
 	b = append(binary.AppendUvarint(b, uint64(len(o.name))), o.name...)

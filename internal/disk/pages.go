@@ -9,9 +9,9 @@ import (
 	"os"
 )
 
-// The pages of a file of bbolt, version 2, in the byte order of the machine: see
-// go.etcd.io/bbolt/internal/common. bbolt follows the references in a page wherever they
-// lead, even in circles. So the tree is checked first.
+// This file verifies the page structure of a bbolt file (version 2, native byte order; see
+// go.etcd.io/bbolt/internal/common). bbolt follows page references without checks, even in cycles, so it must not
+// open a corrupt tree.
 
 const (
 	pageHeader    = 16 // id 8, flags 2, count 2, overflow 4
@@ -27,22 +27,21 @@ const (
 
 var native = binary.NativeEndian
 
-// metaPage is what the last transaction left: its root and how many pages there
-// are.
+// metaPage is the content of a bbolt meta page: the root and the page count after a transaction.
 type metaPage struct {
 	pageSize    int
 	root, pages uint64
 	transaction uint64
 }
 
-// pages is a walk over a file, which reaches every page at most once.
+// pages is a traversal of a tree that visits each page at most once.
 type pages struct {
 	file *os.File
 	metaPage
 	seen []bool
 }
 
-// checkFile returns what is wrong with the file: ErrForeign or ErrDamaged.
+// checkFile verifies the page structure of a tree. It returns ErrForeign or ErrDamaged if that is invalid.
 func checkFile(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -65,8 +64,7 @@ func checkFile(path string) error {
 	return p.tree(p.root, bounds{}, 0)
 }
 
-// lastMeta reads the meta pages, which have to be those of the last two
-// transactions.
+// lastMeta returns the newer meta page. The two must be from consecutive transactions.
 func lastMeta(f io.ReaderAt) (metaPage, error) {
 	first, err := readMeta(f, 0, 0)
 	if err != nil {
@@ -109,8 +107,8 @@ func readMeta(f io.ReaderAt, at int64, id uint64) (m metaPage, err error) {
 	return m, nil
 }
 
-// bounds are the limits for the keys in a part of the tree: its first key, and a key that
-// all of them come before. nil is no limit.
+// bounds constrains the keys of a subtree: it starts with first, and all keys are below end. nil means no
+// constraint.
 type bounds struct{ first, end []byte }
 
 // order checks that a key is within the bounds, and comes after the last one.
@@ -122,7 +120,7 @@ func (b bounds) order(last, key []byte) error {
 	return nil
 }
 
-// depthMost is deeper than any tree of pages with two elements or more.
+// depthMost exceeds the depth of any tree whose branch pages have at least two elements.
 const depthMost = 64
 
 // tree checks the page id and all pages below it.
@@ -137,7 +135,7 @@ func (p *pages) tree(id uint64, in bounds, depth int) error {
 	return p.walk(id, page, in, depth)
 }
 
-// walk checks a page and those below it. A small bucket is a page within a value.
+// walk checks a page and its subtrees. The page may be an inline bucket, which is stored within a value.
 func (p *pages) walk(id uint64, page []byte, in bounds, depth int) error {
 	flags, count := native.Uint16(page[8:]), int(native.Uint16(page[10:]))
 	if pageHeader+count*pageElement > len(page) || flags != branchFlag && flags != leafFlag ||
@@ -162,8 +160,8 @@ func (p *pages) walk(id uint64, page []byte, in bounds, depth int) error {
 	return nil
 }
 
-// branch checks what is below an element of a branch page. It has to begin with the
-// element's key, which bbolt relies on, and to end before the key of the next element.
+// branch checks the subtree of element i of a branch page. The subtree must start with the element's key, which
+// bbolt relies on, and end before the next element's key.
 func (p *pages) branch(page []byte, i int, in bounds, depth int) (key []byte, err error) {
 	element := func(i int) (key []byte, id uint64, err error) {
 		at := pageHeader + i*pageElement
@@ -209,8 +207,8 @@ func (p *pages) leaf(page []byte, i int, _ bounds, depth int) (key []byte, err e
 	return nil, fmt.Errorf("%w: the bucket %.100q", ErrDamaged, key)
 }
 
-// part returns what an element points to. pos is counted from the element; a key is never
-// empty.
+// part returns the bytes to which the element at offset at refers. pos is relative to the element. The first size is
+// that of the key, which must not be empty.
 func part(page []byte, at int, pos uint32, sizes ...uint32) ([]byte, error) {
 	from, to := uint64(at)+uint64(pos), uint64(at)+uint64(pos)
 	for _, n := range sizes {

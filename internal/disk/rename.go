@@ -13,26 +13,23 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Renamed says whose a directory is after Rename.
+// Renamed is the result of Rename.
 type Renamed struct {
-	// Node is the node that it belongs to, and Was the name under which that ran.
+	// Node is the new name of the directory's node, and Was is the name under which it last ran.
 	Node, Was string
 	// Cluster is 0 if the node has none yet.
 	Cluster paxos.ClusterID
 }
 
-// Rename gives all nodes of a cluster other names, in the directory of one of them, which must
-// not run. It happens as a whole or not at all. Names are those under which the nodes ran last:
-// until the node starts again, another Rename takes the place of this one.
+// Rename atomically renames all nodes of a cluster in the data directory of one stopped node. The old names are
+// those under which the nodes last ran, so until the node starts again, another Rename replaces this one.
 //
-// The cluster gets another id, too, which follows from the old one and the names. So the
-// directories that got the same names are the cluster that they were. A directory that got none,
-// or others, belongs to another cluster. For the protocol, it is that of a member whose messages
-// are lost, until it gets the same names. A member is only in one of these clusters at a time,
-// and so at most one of them has a majority.
+// The cluster also gets a new ID, derived from the old ID and the names. Directories with the same renaming
+// therefore form one cluster again. A directory with another renaming, or none, belongs to another cluster, which
+// for the protocol equals a member whose messages are lost. Each member is in only one of these clusters, so at most
+// one of them has a quorum.
 //
-// Ballots keep the names of their proposers: all that matters is that they differ, and how they
-// are ordered.
+// Ballots keep the names of their proposers, because only their uniqueness and order matter.
 func Rename(dir string, n Names) (r Renamed, err error) {
 	s := newDisk(dir)
 	if err = n.check(); err == nil {
@@ -80,9 +77,9 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	})
 }
 
-// owner returns the member that the directory belonged to when its node ran last. The changes
-// are for entries that are tied to one of the nodes, or to a process there. These have ended, but
-// nobody will meet a node of that name to find out. So they are tied to a time long ago instead.
+// owner returns the member that owned the directory when its node last ran. It also returns changes that give an
+// expired deadline to the entries tied to a renamed node or its processes. Those ties have ended, but no node with
+// the old name will connect to reveal that.
 func (s *disk) owner(n Names) (o owner, ended []change, err error) {
 	o.name = s.self.Name
 	var failed error

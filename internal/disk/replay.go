@@ -5,18 +5,17 @@ import (
 	"path/filepath"
 )
 
-// found is a commit in a journal, as far as its sectors are there.
+// found is a commit in a journal, which may lack sectors.
 type found struct {
 	length  int
 	payload []byte
 }
 
-// replay reads what the journals hold and the tree does not. These commits have to follow the
-// last one of the tree without a gap. A crash may leave a part of the last one: nobody was
-// told that it is durable, so it is ignored.
+// replay reads the journaled commits that are not in the tree. They must follow the last commit in the tree without
+// a gap. A torn last commit is ignored, because it was never reported as durable.
 //
-// No later commit in a journal has its number, because the next transaction of the tree takes
-// that (see commit). So parts of two commits are never taken for one.
+// The next transaction of the tree takes the number of a torn commit (see commit). No later commit in a journal has
+// that number, so sectors of two commits are never combined.
 func (s *disk) replay() error {
 	all, err := s.readJournals()
 	if err != nil {

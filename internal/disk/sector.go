@@ -5,26 +5,26 @@ import (
 	"hash/crc32"
 )
 
-// A journal consists of sectors, because a disk writes a sector as a whole. The sectors of a
-// commit follow each other, and each of them has
+// A journal consists of sectors, the unit that a disk writes atomically. A commit occupies consecutive sectors, each
+// with this layout:
 //
 //	checksum  4 bytes
 //	length    4 bytes, of the payload of the whole commit
 //	number    8 bytes, of the commit
-//	payload   the next part of it, and zeros after its end
+//	payload   the next part of the payload, padded with zeros
 //
-// The checksum covers the rest of the sector and its place: the journal, and where it is
-// there. So a sector that was written elsewhere is not mistaken for one that belongs here.
+// The checksum covers the rest of the sector, the journal's ID and the sector's index, so it also detects
+// misdirected writes.
 const (
 	sectorSize   = 512
 	sectorHeader = 16
 	sectorRoom   = sectorSize - sectorHeader
 )
 
-// sectorsFor is the number of sectors for a payload.
+// sectorsFor returns the number of sectors that a payload needs.
 func sectorsFor(length int) int { return (length + sectorRoom - 1) / sectorRoom }
 
-// place is where a sector belongs.
+// place identifies a sector by journal ID and index.
 type place struct {
 	journal uint64
 	at      int
@@ -37,7 +37,7 @@ func (p place) checksum(sector []byte) uint32 {
 	return crc32.Update(crc32.Checksum(b[:], castagnoli), castagnoli, sector[4:])
 }
 
-// fill makes a sector with the beginning of rest, and returns what is left of that.
+// fill writes a sector with the first bytes of rest, and returns the remaining bytes.
 func (p place) fill(sector []byte, number uint64, length int, rest []byte) []byte {
 	binary.BigEndian.PutUint32(sector[4:], uint32(length))
 	binary.BigEndian.PutUint64(sector[8:], number)
@@ -47,7 +47,7 @@ func (p place) fill(sector []byte, number uint64, length int, rest []byte) []byt
 	return rest[n:]
 }
 
-// intact says whether a sector was written in this place.
+// intact reports whether a sector is undamaged and was written at this position.
 func (p place) intact(sector []byte) bool {
 	return binary.BigEndian.Uint32(sector) == p.checksum(sector)
 }

@@ -6,12 +6,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Store keeps on disk what a node must not forget. It is not safe for concurrent use.
+// Store persists the state of a node. It is not safe for concurrent use.
 type Store interface {
-	// Self is the node as a member.
+	// Self returns the node's member ID.
 	Self() paxos.NodeID
-	// Incarnation is the incarnation of the node's present start. It is higher than those of all
-	// earlier starts, and stored, so that no later start uses it again.
+	// Incarnation returns the node's current incarnation. It is higher than all earlier ones and already durable, so
+	// it is never reused.
 	Incarnation() uint64
 	// Runs returns the earlier incarnations that the store records, oldest first: the latest
 	// paxos.MaxRuns. Their batches are the calls of Append.
@@ -20,33 +20,31 @@ type Store interface {
 	Marks() paxos.SavedMarks
 	// SaveMarks saves marks without a sync. It may be called concurrently with Append and Close.
 	SaveMarks(paxos.SavedMarks) error
-	// Load returns all that is stored, as writes that would produce it.
+	// Load calls f with writes that reproduce the stored state.
 	Load(f func(paxos.Write)) error
-	// Append makes writes durable before it returns. After an error nobody knows which of
-	// them are on disk, and the store refuses further writes.
+	// Append makes writes durable before it returns. After an error it is unknown whether they are on disk, and the
+	// store rejects further writes.
 	Append(ws []paxos.Write) error
 	Close() error
 }
 
-// The errors of this package; the text names the file and says more.
+// Sentinel errors, for errors.Is. The returned errors add the file name and the cause.
 var (
-	// ErrDamaged: the file does not hold what was written to it. Delete the
-	// directory, and the node joins again and merges the state of the others.
+	// ErrDamaged means that a file is corrupt. After the directory is deleted, the node rejoins and merges the state
+	// of the other members.
 	ErrDamaged = errors.New("storage: damaged")
-	// ErrForeign: the file was not written by this package.
+	// ErrForeign means that the file was not written by this package.
 	ErrForeign = errors.New("storage: not a file of this store")
-	// ErrFormat: another release wrote the file, in a format that this one does
-	// not know.
+	// ErrFormat means that the file has a format that this version does not support.
 	ErrFormat = errors.New("storage: unknown format")
-	// ErrOtherNode: the file belongs to a node with another name.
+	// ErrOtherNode means that the directory belongs to a node with another name.
 	ErrOtherNode = errors.New("storage: belongs to another node")
-	// ErrLocked: another process uses the file, or another node of this process.
+	// ErrLocked means that another process, or another node in this process, uses the directory.
 	ErrLocked = errors.New("storage: in use")
-	// ErrNotWritable: the directory or the file cannot be written to.
+	// ErrNotWritable means that the directory or a file in it is not writable.
 	ErrNotWritable = errors.New("storage: not writable")
-	// ErrFailed: an earlier write failed, so nobody knows what the file holds. Restart
-	// the node.
+	// ErrFailed means that an earlier write failed, so the content of the files is unknown. The node must restart.
 	ErrFailed = errors.New("storage: failed")
-	// ErrClosed: the store was closed.
+	// ErrClosed means that the store is closed.
 	ErrClosed = errors.New("storage: closed")
 )

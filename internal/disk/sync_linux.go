@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// syncData makes the content of a file durable, without the time of its last change.
+// syncData makes the content of a file durable. It uses fdatasync, which skips the modification time.
 func syncData(f *os.File) error {
 	for {
 		err := syscall.Fdatasync(int(f.Fd()))

@@ -10,15 +10,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// transaction is a batch of writes in progress.
+// transaction is an open bbolt transaction with the running tallies of both buckets.
 type transaction struct {
 	tx          *bbolt.Tx
 	about, keys *bbolt.Bucket
 	sums        struct{ about, keys tally }
 }
 
-// update runs a transaction, which ends by writing the sum. last is the last commit that the
-// tree then contains.
+// update runs f in a transaction and then writes the tallies. last is the number of the last commit that the tree
+// then contains.
 func (s *disk) update(last uint64, f func(*transaction) error) error {
 	t := &transaction{}
 	err := recovering(func() error {
@@ -69,8 +69,8 @@ func (t *transaction) write(ws []paxos.Write) (err error) {
 	return nil
 }
 
-// change makes changes in the tree. The member is in the bucket about, and everything else
-// that a write changes in the bucket of keys.
+// change applies changes to the tree. The member state goes into the about bucket, and everything else into the keys
+// bucket.
 func (t *transaction) change(cs ...change) (err error) {
 	for _, c := range cs {
 		switch {
@@ -88,7 +88,7 @@ func (t *transaction) change(cs ...change) (err error) {
 	return nil
 }
 
-// put stores a sealed value and replaces the one before it.
+// put stores a sealed value and updates the bucket's tally.
 func put(b *bbolt.Bucket, sum *tally, name, sealed []byte) error {
 	if err := forget(b, sum, name); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (t *transaction) putAbout(name, value []byte) error {
 	return put(t.about, &t.sums.about, name, seal(name, value))
 }
 
-// remove deletes the value with a name.
+// remove deletes a name from the keys bucket.
 func (t *transaction) remove(name []byte) error {
 	if t.keys.Get(name) == nil {
 		return nil
@@ -112,7 +112,7 @@ func (t *transaction) remove(name []byte) error {
 	return t.keys.Delete(name)
 }
 
-// forget subtracts the value with a name from the sum, if it is intact.
+// forget subtracts the current value of a name from the tally. It returns ErrDamaged if that value is corrupt.
 func forget(b *bbolt.Bucket, sum *tally, name []byte) error {
 	old := b.Get(name)
 	if old == nil {
@@ -125,7 +125,7 @@ func forget(b *bbolt.Bucket, sum *tally, name []byte) error {
 	return nil
 }
 
-// disown removes this node's own marks from everything it holds.
+// disown turns all stored votes into copies.
 func (t *transaction) disown() error {
 	var cs []change
 	c := t.keys.Cursor()
@@ -163,8 +163,7 @@ func (t *transaction) putFormat(f uint64) error {
 	return t.putAbout(formatName, binary.AppendUvarint(nil, f))
 }
 
-// putJournals stores which journals belong to the tree, how many sectors each has, and the
-// last commit that they need not have any more.
+// putJournals stores the ID and the length of the tree's journals, and the number of the last commit in the tree.
 func (t *transaction) putJournals(id uint64, sectors int, last uint64) error {
 	var v []byte
 	for _, n := range []uint64{id, uint64(sectors), last} {
@@ -173,7 +172,7 @@ func (t *transaction) putJournals(id uint64, sectors int, last uint64) error {
 	return t.putAbout(journalsName, v)
 }
 
-// putSum stores the sum of the buckets after this transaction.
+// putSum stores the transaction ID and the tallies of both buckets.
 func (t *transaction) putSum() error {
 	var v []byte
 	for _, n := range []uint64{uint64(t.tx.ID()), t.sums.about.count, t.sums.about.digest, t.sums.keys.count, t.sums.keys.digest} {

@@ -10,21 +10,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// keyMost is the longest key that is stored in the tree itself, because a page should
-// hold several.
+// keyMost is the maximum length of a key that is stored as a name, in bytes, so that a page fits several. Longer
+// keys are hashed.
 const keyMost = 512
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 const sealLength = 4
 
-// seal puts a checksum before a value.
+// seal prefixes a value with a checksum of its key and content.
 func seal(key, value []byte) []byte {
 	sum := crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 	return append(binary.BigEndian.AppendUint32(make([]byte, 0, sealLength+len(value)), sum), value...)
 }
 
-// unseal removes the checksum, and returns whether it is right.
+// unseal strips the checksum and reports whether it matches.
 func unseal(key, sealed []byte) (value []byte, ok bool) {
 	if len(sealed) < sealLength {
 		return nil, false
@@ -33,8 +33,7 @@ func unseal(key, sealed []byte) (value []byte, ok bool) {
 	return value, binary.BigEndian.Uint32(sealed) == crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
 
-// tally is what a bucket should hold: the number of values, and a digest of their
-// checksums and lengths. Values can be added and removed in any order.
+// tally summarizes a bucket: the number of values, and an order-independent digest of their checksums and lengths.
 type tally struct{ count, digest uint64 }
 
 func (t *tally) add(sealed []byte) {
@@ -47,8 +46,8 @@ func (t *tally) remove(sealed []byte) {
 	t.digest ^= weigh(sealed)
 }
 
-// weigh returns a number in which all bits depend on each bit of the checksum (the
-// finalizer of SplitMix64).
+// weigh hashes the checksum and the length of a sealed value with the finalizer of SplitMix64. The result is part of
+// the disk format.
 func weigh(sealed []byte) uint64 {
 	x := uint64(binary.BigEndian.Uint32(sealed))<<32 | uint64(uint32(len(sealed)))
 	x ^= x >> 30
@@ -58,7 +57,7 @@ func weigh(sealed []byte) uint64 {
 	return x ^ x>>31
 }
 
-// The kinds of what is kept in the bucket of keys.
+// The first (kind) and last (part) bytes of the names in the keys bucket.
 const (
 	kindSlot  = 's'
 	kindKey   = 'k'
@@ -71,8 +70,8 @@ func slotName(slot int) []byte {
 	return binary.BigEndian.AppendUint16([]byte{kindSlot}, uint16(slot))
 }
 
-// recordName is the name under which a part of a key's record is stored. If the name
-// holds only a hash of the key, prefix is the key itself and is stored before the value.
+// recordName returns the name under which a part of a key's record is stored. If the name contains only a hash of
+// the key, prefix is the encoded key, which must precede the value.
 func recordName(k paxos.Key, part byte) (name, prefix []byte) {
 	if len(k) <= keyMost {
 		name = make([]byte, 0, len(k)+2)

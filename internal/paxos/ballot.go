@@ -6,18 +6,18 @@ import (
 	"strconv"
 )
 
-// Ballot numbers a round on a key. Ballots are totally ordered, and never used twice: a
-// proposer never repeats a counter in its life, and no two lives share an identity.
+// Ballot numbers a Paxos round. Ballots are totally ordered and unique: a proposer never repeats a counter within an
+// incarnation, and no two incarnations share an ID.
 type Ballot struct {
 	Counter  uint64
 	Proposer NodeID
 }
 
-// Rev names an entry by the ballot that created it. The revs of a key only
-// grow, so a rev serves as a fencing token.
+// Rev is the revision of an entry: the ballot that created it. The revs of a key only increase, so a rev serves as a
+// fencing token.
 type Rev = Ballot
 
-// IsZero says whether b is below every ballot.
+// IsZero reports whether b is the zero ballot, which is below all others.
 func (b Ballot) IsZero() bool { return b.Counter == 0 }
 
 // Compare orders ballots by counter, then by proposer.
@@ -28,10 +28,10 @@ func (b Ballot) Compare(o Ballot) int {
 	return b.Proposer.Compare(o.Proposer)
 }
 
-// Less says whether b comes before o.
+// Less reports whether b is lower than o.
 func (b Ballot) Less(o Ballot) bool { return b.Compare(o) < 0 }
 
-// String prints COUNTER.PROPOSER, or "-" for no ballot.
+// String returns COUNTER.PROPOSER, or "-" for the zero ballot.
 func (b Ballot) String() string {
 	if b.IsZero() {
 		return "-"
@@ -39,10 +39,10 @@ func (b Ballot) String() string {
 	return fmt.Sprintf("%d.%s", b.Counter, b.Proposer)
 }
 
-// Unknown is above every ballot: the After of an entry that does not tell it.
+// Unknown is above every ballot. It is the After of a stored entry that predates that field.
 var Unknown = Ballot{Counter: 1<<64 - 1}
 
-// MaxBallot is the higher of two ballots.
+// MaxBallot returns the higher of two ballots.
 func MaxBallot(a, b Ballot) Ballot {
 	if a.Less(b) {
 		return b
@@ -50,23 +50,22 @@ func MaxBallot(a, b Ballot) Ballot {
 	return a
 }
 
-// NodeID names a node as a member, or one life (start) of it. A node that restarts
-// without its records is another member, with the same Name and another Incarnation; a
-// node that keeps its records stays the same member. A proposer asks with the identity of
-// its life, so that no ballot is used twice and no answer to an earlier life counts for
-// this one. For a node without a disk the two are the same.
+// NodeID identifies a member, or one incarnation (run) of a node.
+//
+// A node that restarts with its state keeps its member ID. One that restarts without it is a new member with the
+// same Name and a higher Incarnation. A proposer always uses the ID of the current incarnation, so that no ballot is
+// used twice and replies to an earlier incarnation are ignored. On an in-memory node the two IDs are equal.
 type NodeID struct {
 	// Name is the node's name in the cluster, such as node1@127.0.0.1.
 	Name string
-	// Incarnation is drawn at a start and never 0. Later starts of a name draw higher
-	// ones.
+	// Incarnation is drawn at startup and is never 0. It increases with each restart.
 	Incarnation uint64
 }
 
-// IsZero says whether n is the zero NodeID.
+// IsZero reports whether n is the zero NodeID.
 func (n NodeID) IsZero() bool { return n == NodeID{} }
 
-// Compare orders identities, by name first.
+// Compare orders IDs by name, then by incarnation.
 func (n NodeID) Compare(o NodeID) int {
 	if c := cmp.Compare(n.Name, o.Name); c != 0 {
 		return c
@@ -74,7 +73,7 @@ func (n NodeID) Compare(o NodeID) int {
 	return cmp.Compare(n.Incarnation, o.Incarnation)
 }
 
-// Names are the names of nodes.
+// Names returns the names of the nodes.
 func Names(nodes []NodeID) (names []string) {
 	for _, n := range nodes {
 		names = append(names, n.Name)
@@ -82,37 +81,37 @@ func Names(nodes []NodeID) (names []string) {
 	return names
 }
 
-// Follows says whether n is a later start than o of a node of the same name.
+// Follows reports whether n is a later incarnation of the same node as o.
 func (n NodeID) Follows(o NodeID) bool { return n.Name == o.Name && n.Incarnation > o.Incarnation }
 
-// String prints the identity as NAME#INCARNATION, the incarnation in base 36.
+// String returns NAME#INCARNATION, with the incarnation in base 36.
 func (n NodeID) String() string {
 	return n.Name + "#" + strconv.FormatUint(n.Incarnation, 36)
 }
 
-// ClusterID is drawn when a cluster is founded. Clusters with different ids never merge.
-// Zero means no cluster. Its upper half is the time, in seconds since 1970 UTC, and the lower
-// one is random; earlier releases drew all of it.
+// ClusterID identifies a cluster; zero means none. It is drawn at bootstrap, and clusters with different IDs never
+// combine. The upper half is the Unix time in seconds and the lower half is random. In clusters that 9fe3901
+// bootstrapped, all of it is random.
 type ClusterID uint64
 
-// Founded is when the cluster was founded, in seconds since 1970 UTC.
+// Founded returns the Unix time of the cluster's bootstrap, in seconds.
 func (c ClusterID) Founded() int64 { return int64(c >> 32) }
 
-// String prints the id in base 36.
+// String returns the ID in base 36.
 func (c ClusterID) String() string { return strconv.FormatUint(uint64(c), 36) }
 
 // Epoch numbers the configurations of a cluster from 1. Zero means that a node has
 // adopted none.
 type Epoch uint64
 
-// Counter is the highest ballot counter that a node has drawn or met. The parts of a node
-// share it: the proposer draws from it, so that no ballot is used twice, and the acceptor
-// records what others drew, so that a new ballot is seldom refused.
+// Counter tracks the highest ballot counter that a node has drawn or observed. The proposer draws from it, so that
+// no ballot is used twice. The acceptor records the ballots of other nodes in it, so that a new ballot is seldom
+// rejected.
 type Counter struct{ highest uint64 }
 
-// Draw returns a counter that is above all others and at least the time of day in
-// microseconds. So fencing tokens keep growing even after a whole cluster lost its
-// memory. now is in milliseconds since 1970 UTC.
+// Draw returns a counter that is above all earlier ones and at least the wall-clock time in microseconds. Fencing
+// tokens therefore keep increasing even if all members restart without their state. now is the Unix time in
+// milliseconds.
 func (c *Counter) Draw(now int64) uint64 {
 	c.highest = max(c.highest+1, uint64(max(now, 0))*1000)
 	return c.highest
@@ -121,5 +120,5 @@ func (c *Counter) Draw(now int64) uint64 {
 // Observe records a ballot of another node.
 func (c *Counter) Observe(b Ballot) { c.highest = max(c.highest, b.Counter) }
 
-// Highest is the highest counter so far.
+// Highest returns the highest counter drawn or observed.
 func (c *Counter) Highest() uint64 { return c.highest }

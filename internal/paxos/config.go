@@ -7,39 +7,37 @@ import (
 	"strings"
 )
 
-// Quorum is how many of size seats decide: any two quorums share a seat.
+// Quorum returns the majority of size seats. Any two quorums intersect.
 func Quorum(size int) int { return size/2 + 1 }
 
-// Config says who votes. Config e+1 is decided by one Paxos instance among the members of
-// config e. A Config that was chosen is never changed, so its slices are shared and must
-// not be written to.
+// Config lists the members of a cluster in one epoch. The members of epoch e decide epoch e+1 in one Paxos instance.
+// A chosen Config is immutable, and its slices are shared.
 type Config struct {
 	Cluster ClusterID
 	Epoch   Epoch
-	// Size is N, the number of seats; some of them may be free.
+	// Size is the number of seats, including vacant ones.
 	Size int
-	// Seats are the taken ones, ordered by node identity.
+	// Seats are the filled seats, ordered by member ID.
 	Seats []Seat
-	// Former is the cluster whose survivors founded this one; 0 if there was none.
+	// Former is the cluster whose survivors bootstrapped this one; 0 if there was none.
 	Former ClusterID
-	// Reset is the last change after which every member had to merge: a change of size,
-	// or a recovery. Its Epoch is 0 if there was none.
+	// Reset is the last change after which every member had to merge: a resize or a recovery. Its Epoch is 0 if
+	// there was none.
 	Reset Reset
 }
 
-// Seat is a member, and how it got its seat.
+// Seat is a filled voting position.
 type Seat struct {
 	Node NodeID
 	// Since is the epoch in which Node took the seat.
 	Since Epoch
-	// Replaced says that the seat belonged to another node before, so Node merges before
-	// it votes. A seat that was free, or that came with the founding, needs no merge.
+	// Replaced reports that Node replaced another member, so it must merge before it votes. A seat that was vacant,
+	// or was filled at bootstrap, needs no merge.
 	Replaced bool
 }
 
-// Reset requires every member of Config.Epoch == Reset.Epoch to merge before it votes:
-// the state of Need of the Sources, including itself, each read after that source adopted
-// the epoch. Votes from before the epoch count as copies from then on.
+// Reset is a change after which every member must merge before it votes. Each member reads the state of Need of the
+// Sources, counting itself, after those have adopted Epoch. Votes from earlier epochs then count as copies.
 type Reset struct {
 	Epoch   Epoch
 	Sources []NodeID
@@ -56,16 +54,16 @@ func (c *Config) Seat(n NodeID) (Seat, bool) {
 	return Seat{}, false
 }
 
-// Has says whether n is a member.
+// Has reports whether n is a member.
 func (c *Config) Has(n NodeID) bool {
 	_, ok := c.Seat(n)
 	return ok
 }
 
-// Quorum is how many members decide.
+// Quorum returns the size of a quorum.
 func (c *Config) Quorum() int { return Quorum(c.Size) }
 
-// Members lists the identities that hold a seat.
+// Members returns the IDs of the members.
 func (c *Config) Members() []NodeID {
 	m := make([]NodeID, len(c.Seats))
 	for i, s := range c.Seats {
@@ -74,8 +72,8 @@ func (c *Config) Members() []NodeID {
 	return m
 }
 
-// MergeEpoch is the epoch of the change after which n has to merge before it votes: the one in
-// which it took its seat, or a reset. It is 0 if n does not have to merge.
+// MergeEpoch returns the epoch after which n must merge before it votes: that in which it replaced a member, or that
+// of the last reset. It returns 0 if n need not merge.
 func (c *Config) MergeEpoch(n NodeID) Epoch {
 	s, ok := c.Seat(n)
 	switch {
@@ -99,9 +97,8 @@ func (c *Config) Clone() Config {
 	return d
 }
 
-// Coordinator is the node that settles disputes over key: the highest of the candidates by
-// rendezvous hash [Thaler and Ravishankar, 1998]. So nodes that see the same candidates
-// choose the same one. It is zero if there are none.
+// Coordinator returns the candidate that coordinates turns and erasures for key; zero if there are none. It uses
+// rendezvous hashing [Thaler and Ravishankar, 1998], so nodes with the same candidates choose the same one.
 func Coordinator(key Key, candidates []NodeID) NodeID {
 	var best NodeID
 	var top uint64
@@ -117,8 +114,7 @@ func Coordinator(key Key, candidates []NodeID) NodeID {
 	return best
 }
 
-// The steps from one configuration to the next. Each returns a new Config of the next
-// epoch and leaves c unchanged.
+// Configuration changes. Each returns a new Config and leaves c unchanged.
 
 func (c *Config) next() Config {
 	n := c.Clone()
@@ -126,7 +122,7 @@ func (c *Config) next() Config {
 	return n
 }
 
-// Add gives a free seat to n, which starts with nothing and may vote at once.
+// Add gives a vacant seat to n, which may vote without a merge.
 func (c *Config) Add(n NodeID) Config {
 	d := c.next()
 	d.seat(Seat{Node: n, Since: d.Epoch})
@@ -141,7 +137,7 @@ func (c *Config) Replace(old, n NodeID) Config {
 	return d
 }
 
-// Grow adds a free seat. Every member merges a quorum of the smaller size.
+// Grow adds a vacant seat. Every member then merges a quorum of the old configuration.
 func (c *Config) Grow() Config {
 	d := c.next()
 	d.Size++
@@ -149,7 +145,8 @@ func (c *Config) Grow() Config {
 	return d
 }
 
-// Shrink removes a seat: that of leaver, or a free one if leaver is zero.
+// Shrink removes the seat of leaver, or a vacant seat if leaver is zero. Every member then merges a quorum of the
+// old configuration.
 func (c *Config) Shrink(leaver NodeID) Config {
 	d := c.next()
 	d.Size--
@@ -158,9 +155,8 @@ func (c *Config) Shrink(leaver NodeID) Config {
 	return d
 }
 
-// Recover gives the seats to the nodes that now run under their names. The kept members
-// keep theirs, and every member merges need of them, which is enough to have everything
-// that was chosen.
+// Recover replaces the members that lost their state with others, the nodes that now run under their names. Every
+// member then merges need of the kept members, which together store everything that was chosen.
 func (c *Config) Recover(kept, others []NodeID, need int) Config {
 	d := c.next()
 	d.Reset = Reset{Epoch: d.Epoch, Sources: slices.Clone(kept), Need: need}
@@ -168,7 +164,7 @@ func (c *Config) Recover(kept, others []NodeID, need int) Config {
 	return d
 }
 
-// Refound starts a new cluster with the state of the kept members.
+// Refound bootstraps a new cluster from the state of the kept members.
 func (c *Config) Refound(id ClusterID, kept, others []NodeID) Config {
 	d := Config{Cluster: id, Epoch: 1, Size: c.Size, Former: c.Cluster, Seats: slices.Clone(c.Seats)}
 	d.Reset = Reset{Epoch: 1, Sources: slices.Clone(kept), Need: len(kept)}
@@ -186,7 +182,7 @@ func (c *Config) reseat(kept, others []NodeID) {
 	}
 }
 
-// NewConfig is the first configuration of a cluster, with seats for the first size of the nodes.
+// NewConfig returns the first configuration of a cluster. At most size of the nodes become members.
 func NewConfig(id ClusterID, size int, nodes []NodeID) Config {
 	c := Config{Cluster: id, Epoch: 1, Size: size}
 	for _, n := range nodes[:min(size, len(nodes))] {
@@ -204,8 +200,8 @@ func (c *Config) unseat(n NodeID) {
 	c.Seats = slices.DeleteFunc(c.Seats, func(s Seat) bool { return s.Node == n })
 }
 
-// DataLoss says what was lost when the survivors of another cluster founded this one; "" if they
-// did not. A later change of the size leaves open who they were.
+// DataLoss describes the data that was lost when survivors of another cluster bootstrapped this one; "" if they did
+// not. After a later reset the survivors are no longer known.
 func (c *Config) DataLoss() string {
 	const many = "more members lost their memory than the cluster tolerates: a new cluster "
 	switch {
@@ -219,13 +215,13 @@ func (c *Config) DataLoss() string {
 	return many + fmt.Sprintf("goes on with what %s kept, and entries that only the others held are gone", strings.Join(Names(c.Reset.Sources), ", "))
 }
 
-// ConfigAcceptor is the acceptor of one Paxos instance on a configuration.
+// ConfigAcceptor is the acceptor state of the Paxos instance that decides one configuration.
 type ConfigAcceptor struct {
 	Promised Ballot
 	Vote     ConfigVote
 }
 
-// Prepare promises a ballot above the one promised.
+// Prepare promises b if it is above the current promise, and reports whether it did.
 func (x *ConfigAcceptor) Prepare(b Ballot) bool {
 	if !x.Promised.Less(b) {
 		return false
@@ -234,7 +230,7 @@ func (x *ConfigAcceptor) Prepare(b Ballot) bool {
 	return true
 }
 
-// Accept votes, unless a higher ballot was promised.
+// Accept records the vote unless a higher ballot is promised, and reports whether it did.
 func (x *ConfigAcceptor) Accept(v ConfigVote) bool {
 	if v.Ballot.Less(x.Promised) {
 		return false

@@ -1,14 +1,12 @@
-// Package paxos has the words of the protocol: what the parts of a node, and nodes, say to each other. There is one
-// register for each key, decided by its own Basic Paxos rounds [Lamport, Paxos Made
-// Simple, 2001] and erased by chosen tombstones. The nodes that vote hold seats. A
-// chain of configurations, each decided by one Paxos instance, says who has them.
+// Package paxos defines the types of the protocol: ballots, entries, configurations, messages and outputs. Each key
+// is a register that is decided by its own Basic Paxos instance [Lamport, Paxos Made Simple, 2001] and erased by
+// choosing a tombstone. A chain of configurations, each decided by one Paxos instance, lists the members that vote.
 //
-// The parts use these words: package votes has the acceptor, rounds the proposer, seats the member, and machine makes
-// one node of them. All of them are plain state machines. Messages and observations go in; messages, results, ties to
-// watch and timers to arm come out, collected in an Output. The same inputs in the same order give the same outputs. The
-// search, the simulator and the golden conversations in tests/ depend on that.
+// The subpackages acceptor, proposer and membership implement the roles, and machine combines them into one node.
+// All are deterministic state machines without I/O: they take messages and observations as inputs, and append
+// messages, results, writes and timers to an Output. The model checker, the simulator and the golden scenarios in
+// tests/ rely on that determinism.
 //
-// docs/protocol.md explains the words: ballot, rev, record, floor, collected, tie,
-// epoch, seat. A quorum of N seats is N/2 + 1 of them. Votes are sets keyed by node
-// identity, so that a member that answers twice counts once.
+// docs/protocol.md defines the terms: ballot, rev, record, floor, collected, tie, epoch and seat. A quorum of N
+// seats is N/2 + 1. Votes are counted by member ID, so a duplicated reply counts once.
 package paxos

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// Key is the canonical name of a register: two keys have the same bytes exactly if they
-// are the same key. The core does not interpret it.
+// Key is the canonical encoding of a register's name: two keys are the same exactly if their bytes are equal. The
+// core does not interpret it.
 type Key string
 
-// Mix is the finalizer of SplitMix64, because FNV alone hardly mixes the last bytes.
+// Mix scrambles the bits of x with the finalizer of SplitMix64. FNV alone barely mixes the last bytes of its input.
 func Mix(x uint64) uint64 {
 	x ^= x >> 30
 	x *= 0xbf58476d1ce4e5b9
@@ -20,60 +20,56 @@ func Mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// Slots is the number of hash slots for keys. Floors are kept, and state is merged, by
-// slot.
+// Slots is the number of hash slots. Acceptors keep one floor per slot, and merges transfer state slot by slot.
 const Slots = 1024
 
-// SlotOf is the slot of key.
+// SlotOf returns the hash slot of key.
 func SlotOf(key Key) int { return int(Hash(key) % Slots) }
 
-// Hash spreads keys evenly.
+// Hash returns a uniformly distributed hash of key. All nodes must compute the same one.
 func Hash(key Key) uint64 {
-	h := uint64(14695981039346656037) // FNV-1a, written out: this is the hot path
+	h := uint64(14695981039346656037) // FNV-1a, inlined because this is the hot path
 	for i := 0; i < len(key); i++ {
 		h = (h ^ uint64(key[i])) * 1099511628211
 	}
 	return Mix(h)
 }
 
-// Value is the term that was put, encoded. The core does not interpret it.
+// Value is an encoded term. The core does not interpret it.
 type Value string
 
-// Entry is what a round decides for a key: a value with its ties, or the tombstone of
-// one.
+// Entry is what a round chooses for a key: a value with its ties, or a tombstone.
 type Entry struct {
 	// Rev is the ballot that created this entry.
 	Rev Rev
-	// Prev is the rev that it replaced or, for a tombstone, erased; zero if there was
-	// none.
+	// Prev is the rev of the entry that this one replaced or erased; zero if there was none.
 	Prev Rev
-	// After belongs to an entry that replaced nothing: when a quorum held nothing, no
-	// tombstone collected in the key's slot was above After. From that, a retried put
-	// learns whether an earlier entry of its own may have been erased.
+	// After is set if the entry replaced nothing. It is the highest tombstone that the proposer's quorum had
+	// collected in the key's slot. A retried put uses it to decide whether its own earlier entry may have been
+	// erased.
 	After Ballot
-	// Tombstone says that the key is erased; Value and Ties are empty then.
+	// Tombstone marks an erased key. Value and Ties are then empty.
 	Tombstone bool
 	Value     Value
-	// Ties keep a live entry: it is erased when one of them is down. Without ties it
-	// stays for ever.
+	// Ties bound the lifetime of a live entry: it is erased when any one of them ends. An entry without ties is
+	// permanent.
 	Ties []Tie
 }
 
-// Live says whether e holds a value.
+// Live reports whether e is neither nil nor a tombstone.
 func (e *Entry) Live() bool { return e != nil && !e.Tombstone }
 
 // IsVoid reports whether e is a tombstone that erased nothing. A Settle writes one where the
 // quorum holds no entry.
 func (e *Entry) IsVoid() bool { return e.Tombstone && e.Prev.IsZero() }
 
-// Rises says whether the counter of a new entry is above those of all earlier entries,
-// so that the counter alone is a fencing token.
+// Rises reports whether the counter of a new entry is above those of all earlier entries of its key, which makes the
+// counter a fencing token.
 func (e *Entry) Rises() bool {
 	return e.Tombstone || e.Rev.Counter > max(e.Prev.Counter, e.After.Counter)
 }
 
-// String returns L or T with the rev, and the rev that it replaced or, after a slash, its
-// After.
+// String returns L (live) or T (tombstone) and the rev, followed in parentheses by Prev or by a slash and After.
 func (e *Entry) String() string {
 	if e == nil {
 		return "nothing"
@@ -88,30 +84,29 @@ func (e *Entry) String() string {
 	return fmt.Sprintf("%s%s(%s)", kind, e.Rev, e.Prev)
 }
 
-// TieKind is the kind of a tie. A new one also needs a look at package codec, which checks
-// kinds, at ties.go of package proposer, at query.go of package store, and at package monitor, which
-// watches.
+// TieKind is the kind of a tie. A new kind also needs support in the codec, which validates kinds, in the request
+// code that builds and checks ties, and in package monitor.
 type TieKind uint8
 
 // The kinds of ties.
 const (
-	TiePID  TieKind = iota + 1 // a process: down when it ended
-	TieNode                    // a start of a node: down when it ended
-	TieKey                     // another key's rev: down when erased or replaced
+	TiePID  TieKind = iota + 1 // a process: gone when it exits
+	TieNode                    // an incarnation of a node: gone when it stops
+	TieKey                     // another key's rev: gone when it is erased or replaced
 	TieTime                    // a deadline: suspected once it has passed
 )
 
-// Tie is something that keeps an entry alive. Equal ties are the same tie.
+// Tie binds the lifetime of an entry to a process, a node, another key or a deadline. Ties are comparable with ==.
 type Tie struct {
 	Kind TieKind
 	// Subject is the encoded pid of TiePID and the Key of TieKey.
 	Subject string
-	// Node and Creation name the start of the node, for TiePID and TieNode.
+	// Node and Creation identify the node's incarnation, for TiePID and TieNode.
 	Node     string
 	Creation uint32
 	// Rev is the entry of the other key, for TieKey.
 	Rev Rev
-	// Deadline is in milliseconds since 1970 UTC, for TieTime.
+	// Deadline is a Unix time in milliseconds, for TieTime.
 	Deadline int64
 }
 
@@ -121,19 +116,18 @@ func (g Tie) Compare(o Tie) int {
 		cmp.Compare(g.Creation, o.Creation), g.Rev.Compare(o.Rev), cmp.Compare(g.Deadline, o.Deadline))
 }
 
-// TieState is what one acceptor knows about the ties of an entry. Higher is worse; the
-// state of an entry is that of its worst tie.
+// TieState is one acceptor's view of a tie. Higher is worse, and the state of an entry is that of its worst tie.
 type TieState uint8
 
-// The states.
+// The states of a tie.
 const (
-	// Holds: no tie is known to have a problem.
+	// Holds means that the tie is neither suspected nor known to be gone.
 	Holds TieState = iota
-	// Suspect: the connection to a tie's node is lost, or a deadline has passed on this
-	// node's clock. That ends when the node is connected again with the same creation, or
-	// when the clock is set back. Only a quorum that suspects it ends an entry.
+	// Suspect means that the tie's node is disconnected, or that its deadline has passed on the local clock. It
+	// reverts if the node reconnects with the same creation or the clock is set back. An erasure needs the
+	// suspicions of a quorum.
 	Suspect
-	// Gone: a tie ended for good. This never changes.
+	// Gone means that the tie has ended permanently.
 	Gone
 )
 
@@ -142,10 +136,10 @@ func (s TieState) String() string {
 	return [...]string{"holds", "suspect", "gone"}[s]
 }
 
-// Held is what an acceptor accepted last for a key.
+// Held is the entry that an acceptor accepted last for a key, with its ballot.
 type Held struct {
 	Ballot Ballot
-	// Entry is shared, and never changed after it was stored here.
+	// Entry is shared and immutable.
 	Entry *Entry
 	// Epoch is the epoch in which it was accepted or merged.
 	Epoch Epoch
@@ -153,18 +147,18 @@ type Held struct {
 	Own bool
 }
 
-// PackMost is the length of the longest key and value that are packed: longer ones are few.
+// PackMost is the limit on the combined length of key and value in a packed record. Longer records are rare.
 const PackMost = 1 << 10
 
-// Packs says whether an entry may stay for ever, so that packing its record is worth it.
+// Packs reports whether the record of an entry is worth packing: the entry is permanent and small.
 func Packs(key Key, e *Entry) bool {
 	return e.Live() && len(e.Ties) == 0 && len(key)+len(e.Value) <= PackMost
 }
 
-// Packs says whether an acceptor that merges r packs it, and keeps nothing of its memory.
+// Packs reports whether an acceptor that merges r packs it, and so keeps no reference to its strings.
 func (r *KeyRecord) Packs() bool { return Packs(r.Key, r.Held.Entry) }
 
-// Detach gives the texts of r memory of their own, before r is kept.
+// Detach copies the strings of r, so that keeping r does not pin a shared buffer.
 func (r *KeyRecord) Detach() {
 	r.Key = Key(strings.Clone(string(r.Key)))
 	if e := r.Held.Entry; e != nil {
@@ -175,15 +169,15 @@ func (r *KeyRecord) Detach() {
 	}
 }
 
-// Compare orders places as the state is read.
+// Compare orders positions by slot, then by key.
 func (c Place) Compare(o Place) int {
 	return cmp.Or(cmp.Compare(c.Slot, o.Slot), cmp.Compare(c.Key, o.Key))
 }
 
-// Covers says whether the state includes key, a key of its slot.
+// Covers reports whether key, which must belong to the slot, is within the range of s.
 func (s *SlotState) Covers(key Key) bool { return s.From <= key && (s.To == "" || key < s.To) }
 
-// Has says whether the state holds a record of key.
+// Has reports whether s contains a record of key.
 func (s *SlotState) Has(key Key) bool {
 	_, ok := slices.BinarySearchFunc(s.Records, key,
 		func(r KeyRecord, k Key) int { return cmp.Compare(r.Key, k) })

@@ -1,32 +1,32 @@
 package paxos
 
-// Envelope carries a message between nodes. Cluster and Epoch are those of the sender's
-// configuration when it sent the message; the receiver's gate compares them.
+// Envelope carries a message between nodes. Cluster and Epoch identify the sender's configuration; the receiver
+// compares them with its own (Member.Admits).
 type Envelope struct {
 	From, To NodeID
 	Cluster  ClusterID
 	Epoch    Epoch
 	Body     Body
-	// Direct says that it must not go through a relay. That is not sent along.
+	// Direct forbids sending the message through a relay. It is not encoded.
 	Direct bool
 }
 
-// Body is one of the message types below.
+// Body is a protocol message.
 type Body interface{ body() }
 
-// Vote is what an acceptor holds for a key: the entry that it accepted last, and the
-// ballot at which it accepted it. The zero Vote holds nothing.
+// Vote reports the entry that an acceptor accepted last for a key, and the ballot at which it did. The zero Vote
+// means that it has accepted nothing.
 type Vote struct {
 	Ballot Ballot
 	Entry  *Entry
-	// Own says that this is the acceptor's own vote, cast since the last reset of the
-	// configuration. A copy from a merge is not.
+	// Own reports that the acceptor cast this vote itself, since the last reset of the configuration. It is false
+	// for a copy from a merge.
 	Own bool
-	// Tie is what the acceptor knows about the ties of a live Entry.
+	// Tie is the acceptor's view of the ties of a live Entry.
 	Tie TieState
 }
 
-// From a proposer to an acceptor.
+// Messages from a proposer to an acceptor.
 type (
 	// Prepare opens a round: phase 1a. In a fast put it carries the put's Entry. Over is
 	// then the ballot at which the putting node holds what Entry replaces, or zero.
@@ -40,7 +40,7 @@ type (
 		Entry  *Entry
 		Over   Ballot
 	}
-	// Accept asks for a vote: phase 2a.
+	// Accept requests a vote for Entry at Ballot: phase 2a.
 	Accept struct {
 		Key    Key
 		Ballot Ballot
@@ -51,14 +51,14 @@ type (
 		Key   Key
 		Round uint64
 	}
-	// Inspect asks an acceptor that did not hold an entry what it knows about the entry's
-	// ties. Round is the counter of the ballot that asks.
+	// Inspect requests an acceptor's view of the ties of the entry that a round has found. Round matches replies to
+	// requests. It is a ballot counter that was drawn after the entry was found, so it is above the entry's rev.
 	Inspect struct {
 		Key   Key
 		Round uint64
 		Ties  []Tie
 	}
-	// Collect deletes a tombstone that every member holds at Ballot.
+	// Collect deletes a tombstone that every member has accepted at Ballot.
 	Collect struct {
 		Key    Key
 		Ballot Ballot
@@ -82,30 +82,31 @@ func (m *Prepare) Opens() Ballot {
 	return m.Ballot
 }
 
-// From an acceptor to a proposer.
+// Messages from an acceptor to a proposer.
 type (
-	// Promise answers Prepare: phase 1b. Collected is the highest ballot of a
-	// tombstone that this acceptor collected in the key's slot.
+	// Promise is the reply to Prepare: phase 1b. Collected is the highest ballot of a tombstone that the acceptor
+	// has collected in the key's slot.
 	Promise struct {
 		Key       Key
 		Ballot    Ballot
 		Vote      Vote
 		Collected Ballot
 	}
-	// Accepted answers Accept: phase 2b. It also answers a Prepare with an entry, if the
-	// member promised the ballot and voted at once.
+	// Accepted is the reply to Accept: phase 2b. It is also the reply to a Prepare with an entry, if the member
+	// promised and voted in one step.
 	Accepted struct {
 		Key    Key
 		Ballot Ballot
 	}
-	// Nack refuses Prepare or Accept at Ballot because Promised is higher.
+	// Nack rejects a Prepare or an Accept at Ballot because of the promise Promised.
 	Nack struct {
 		Key      Key
 		Ballot   Ballot
 		Promised Ballot
 	}
-	// Answer answers Query. Promised is the promise for the key. If nothing is accepted,
-	// Floor is the same promise; without a record that is the slot's floor.
+	// Answer is the reply to Query. Promised is the promise for the key, and Floor repeats it if nothing is
+	// accepted. Record is false only if the acceptor has no record of the key and cannot have lost one in a restart;
+	// the promise is then the floor of the slot.
 	Answer struct {
 		Key      Key
 		Round    uint64
@@ -114,7 +115,7 @@ type (
 		Promised Ballot
 		Floor    Ballot
 	}
-	// Inspected answers Inspect.
+	// Inspected is the reply to Inspect. Tie is the state of the worst tie.
 	Inspected struct {
 		Key   Key
 		Round uint64
@@ -122,14 +123,14 @@ type (
 	}
 )
 
-// Between proposers: turns at the primary of a contended key.
+// Messages between proposers. The coordinator of a contended key grants turns, one at a time.
 type (
-	// TurnRequest asks for a turn on Key; Op is the operation that needs it.
+	// TurnRequest requests a turn on Key for the operation Op.
 	TurnRequest struct {
 		Key Key
 		Op  uint64
 	}
-	// TurnGrant gives it.
+	// TurnGrant grants the requested turn.
 	TurnGrant struct {
 		Key Key
 		Op  uint64
@@ -141,31 +142,28 @@ type (
 	}
 )
 
-// Between nodes: configurations. The ballots here belong to the instance that decides the
-// successor of the configuration in the envelope's epoch. If the envelope has no cluster,
-// they belong to the founding of one.
+// Messages about configurations. Their ballots belong to the instance that decides the successor of the envelope's
+// epoch or, if the envelope has no cluster, to the bootstrap instance.
 type (
-	// Hello says who a node is and what state it is in. Each node sends it to all
-	// connected nodes on every change, and when it is asked.
+	// Hello announces the identity and the state of a node. A node sends it to its peers on every change and on
+	// request.
 	Hello struct {
 		// Size is the size with which this node was started.
 		Size int
-		// Incarnation is the incarnation of the node's current life; the sender of the envelope
-		// is the member.
+		// Incarnation is the node's current incarnation. The envelope's From is its member ID.
 		Incarnation uint64
 		// Creation is the node's Erlang creation.
 		Creation uint32
 		// Config is the configuration that the node has adopted. If it has none, Epoch is 0,
 		// and the Seats are nodes that may have one: those that refuse it (see Refusal).
 		Config Config
-		// Done is the highest epoch for which it has completed its merge.
+		// Done is the highest epoch for which the node has completed its merge.
 		Done Epoch
-		// Reply asks for a Hello in return.
+		// Reply requests a Hello in return.
 		Reply bool
 	}
-	// ConfigPrepare opens a round. Recovery says that it follows the rule for the loss of
-	// more members than the cluster tolerates. Former is the cluster whose survivors
-	// found a new one.
+	// ConfigPrepare is phase 1a of a configuration round. Recovery marks a round that recovers from the loss of more
+	// members than the cluster tolerates. Former is the cluster whose survivors are bootstrapping a new one.
 	ConfigPrepare struct {
 		Ballot   Ballot
 		Recovery bool
@@ -179,19 +177,18 @@ type (
 		Vote      ConfigVote
 		Connected []NodeID
 	}
-	// ConfigNack refuses Ballot.
+	// ConfigNack rejects a ConfigPrepare or a ConfigAccept at Ballot because of the promise Promised.
 	ConfigNack struct {
 		Ballot   Ballot
 		Promised Ballot
 	}
-	// ConfigAccept asks for a vote.
+	// ConfigAccept requests a vote for a configuration: phase 2a.
 	ConfigAccept struct{ Vote ConfigVote }
-	// ConfigAccepted gives it.
+	// ConfigAccepted is the reply to ConfigAccept: phase 2b.
 	ConfigAccepted struct{ Ballot Ballot }
 	// ConfigChosen reports a configuration that was chosen.
 	ConfigChosen struct{ Config *Config }
-	// ConfigRequest asks for it, because the sender has met an epoch that it does not
-	// know.
+	// ConfigRequest requests a ConfigChosen, because the sender has seen an unknown epoch.
 	ConfigRequest struct{}
 )
 
@@ -202,15 +199,15 @@ type ConfigVote struct {
 	Recovery bool
 }
 
-// Between members: state for a merge.
+// Messages between members that transfer state in a merge.
 type (
-	// MergeRequest asks for the state from the place From to before the slot Until.
+	// MergeRequest requests the acceptor state from the position From up to, but excluding, the slot Until.
 	MergeRequest struct {
 		From  Place
 		Until int
 	}
-	// MergeState answers with a part of it, from From to before Next. Empty slots are
-	// left out. Voting says whether the source may itself vote.
+	// MergeState is the reply to MergeRequest: one chunk, from From up to, but excluding, Next. Empty slots are
+	// omitted. Voting reports whether the source may vote.
 	MergeState struct {
 		From, Next Place
 		Voting     bool
@@ -218,14 +215,14 @@ type (
 	}
 )
 
-// Place is a position in the order in which the state of an acceptor is read: by slot,
-// and within a slot by key. A slot begins at the empty key.
+// Place is a position in the state of an acceptor, which is ordered by slot and then by key. A slot starts at the
+// empty key.
 type Place struct {
 	Slot int
 	Key  Key
 }
 
-// Between a node with watches and a member; see inventory.go.
+// Messages between a member and a node that watches or lists keys.
 type (
 	// InventoryRequest asks which entries a member holds for keys with the prefix Prefix,
 	// from a cursor on. If Only is not empty, it asks only for changes of these keys.
@@ -236,24 +233,24 @@ type (
 		Only   []Key
 		From   Cursor
 	}
-	// Inventory answers with the entries from From to before Next. If Next is the
-	// beginning of another sequence of changes, the reader has to start again.
+	// Inventory is the reply to InventoryRequest. It covers the range from From up to Next. If Next belongs to
+	// another change log, the reader must start over.
 	Inventory struct {
 		Round  uint64
 		Prefix Key
 		From   Cursor
 		Next   Cursor
-		// End says that there is nothing more for now.
+		// End reports that the reader has caught up with the change log.
 		End bool
-		// Floor is the highest ballot of a tombstone collected in the listed slots: an entry below it may
-		// be over.
+		// Floor is the highest ballot of a tombstone collected in the listed slots. An entry below it may have been
+		// erased.
 		Floor Ballot
 		Held  []HeldRev
 	}
 )
 
-// SlotState is what an acceptor holds in a slot for the keys from From to before To, or
-// to the end of the slot if To is empty. All of it was read at one moment.
+// SlotState is an atomic snapshot of an acceptor's state in one slot, for the keys from From up to, but excluding,
+// To. An empty To means the end of the slot.
 type SlotState struct {
 	Slot      int
 	From, To  Key
@@ -263,7 +260,7 @@ type SlotState struct {
 	Records []KeyRecord
 }
 
-// KeyRecord is the record of a key.
+// KeyRecord is an acceptor's promise and vote for one key.
 type KeyRecord struct {
 	Key      Key
 	Promised Ballot
@@ -305,7 +302,7 @@ const BallotOnly = 1 << 62
 // LeftOut says that a vote is for a live entry that it does not tell: see Brief.
 func (v *Vote) LeftOut() bool { return v.Entry == nil && !v.Ballot.IsZero() }
 
-// KeyOf is the key of a message, or the prefix of its keys, if it is about keys.
+// KeyOf returns the key or key prefix of a message, and whether the message is about keys.
 func KeyOf(b Body) (Key, bool) {
 	switch b := b.(type) {
 	case Prepare:
@@ -328,7 +325,7 @@ func KeyOf(b Body) (Key, bool) {
 	return ForProposer(b)
 }
 
-// ForProposer says whether a message is for a proposer, and returns its key.
+// ForProposer returns the key of a message that is addressed to a proposer, and whether it is one.
 func ForProposer(b Body) (Key, bool) {
 	switch b := b.(type) {
 	case Promise:
@@ -351,14 +348,12 @@ func ForProposer(b Body) (Key, bool) {
 	return "", false
 }
 
-// An inventory tells a node with watches which entries a member holds, without their
-// values: all of them, slot by slot, and from then on what has changed. It is a hint, not
-// a vote: a watch reports an entry only after reading it.
+// An inventory lists the keys and revs that a member stores, without values: first all of them, slot by slot, and
+// then the changes. It is a hint, not a vote: a watch reports an entry only after reading it.
 
 // Cursor is a reader's position in the inventory of one member.
 type Cursor struct {
-	// Log identifies a sequence of changes of the member, and Seq is the first change
-	// that the reader has not seen.
+	// Log identifies a change log of the member, and Seq is the first change in it that the reader has not seen.
 	Log, Seq uint64
 	// Slot is the first slot that has not been listed completely, Slots if all have;
 	// After is the last key in it that was listed. A key of another slot asks for keys in order;
@@ -367,21 +362,20 @@ type Cursor struct {
 	After Key
 }
 
-// HeldRev is the rev of the entry that a member holds for a key; zero if it holds none.
+// HeldRev is the rev of the entry that a member stores for a key; zero if it stores none.
 type HeldRev struct {
 	Key       Key
 	Rev       Rev
 	Tombstone bool
 }
 
-// Weights are about how many bytes something takes on the network and, within a factor of
-// two or three, in memory.
+// A weight approximates a size in bytes on the wire and, within a factor of two or three, in memory.
 const (
 	LeastWeight = 64
 	tieWeight   = 48
 )
 
-// Weight is about how many bytes a message takes. It is used to limit queues.
+// Weight returns the approximate size of a message in bytes. Queues are limited by it.
 func Weight(b Body) int {
 	key, _ := KeyOf(b)
 	w := LeastWeight + len(key)
@@ -412,7 +406,7 @@ func Weight(b Body) int {
 	return w
 }
 
-// Weight is about how many bytes an entry takes; 0 for nil.
+// Weight returns the approximate size of the entry in bytes; 0 for nil.
 func (e *Entry) Weight() int {
 	if e == nil {
 		return 0
@@ -424,7 +418,7 @@ func (e *Entry) Weight() int {
 	return w
 }
 
-// Weight is about how many bytes the state takes.
+// Weight returns the approximate size of the state in bytes.
 func (s *SlotState) Weight() int {
 	w := LeastWeight
 	for i := range s.Records {
@@ -433,11 +427,11 @@ func (s *SlotState) Weight() int {
 	return w
 }
 
-// Weight is about how many bytes a record takes.
+// Weight returns the approximate size of the record in bytes.
 func (r *KeyRecord) Weight() int { return LeastWeight + len(r.Key) + r.Held.Entry.Weight() }
 
-// Weight is the weight of an output, including its writes, which only the output refers
-// to.
+// Weight returns the approximate size of the output in bytes. It includes the writes, because only the output
+// references them.
 func (o *Output) Weight() int {
 	w := LeastWeight * 8
 	for i := range o.Writes {

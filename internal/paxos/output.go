@@ -1,36 +1,33 @@
 package paxos
 
-// Output collects what a step asks its caller to do. A caller may pass the same Output to
-// many steps and carry all of it out at once. It must send the messages of a step only
-// after the step's writes are safe: at once if records are in memory, after the write if
-// they are on disk.
+// Output collects the effects of state machine steps, which the caller carries out. One Output may batch many steps.
+// A persistent node must send the messages of a step only after the step's writes are durable.
 type Output struct {
 	// Writes are the changes that must survive a restart.
 	Writes []Write
-	// Messages have to be sent; they may be lost, duplicated and reordered.
+	// Messages are to be sent. They may be lost, duplicated and reordered.
 	Messages []Envelope
-	// Watches change the set of processes to observe, in this order.
+	// Watches start and stop process monitors, in this order.
 	Watches []MonitorChange
-	// Away are nodes that entries are tied to, and that are not connected, as a sweep found.
+	// Away lists the disconnected nodes to which a sweep found entries tied.
 	Away []string
-	// Losses are for those who rely on something.
+	// Losses are notifications for holders.
 	Losses []LossNotice
-	// Results are the results of operations that ended.
+	// Results are the results of completed operations.
 	Results []Result
-	// Timers have to be returned to Proposer.Fire after their pause.
+	// Timers are to be passed to Proposer.Fire after their delays.
 	Timers []Timer
 	// Learned are entries that this node has learned to be chosen.
 	Learned []Learned
-	// Missed are entries that were chosen although this node has not accepted them. It does not have
-	// them, and may never get them.
+	// Missed identifies chosen entries that this node has not accepted and may never receive.
 	Missed []Chosen
-	// Reads are gets to run for those who watch.
+	// Reads are the gets that watches need.
 	Reads []Read
 	// Adopted is the configuration that was adopted last; nil if it did not change.
 	Adopted *Config
 	// Resized are the results of resizes.
 	Resized []Resized
-	// Notes are for the log.
+	// Notes are log messages.
 	Notes []Note
 }
 
@@ -40,7 +37,7 @@ func (o *Output) Reset() {
 		Losses: o.Losses[:0], Results: o.Results[:0], Timers: o.Timers[:0], Learned: o.Learned[:0], Notes: o.Notes[:0], Missed: o.Missed[:0], Reads: o.Reads[:0]}
 }
 
-// Since returns what was added since before.
+// Since returns the effects that were appended after the copy before was taken.
 func (o *Output) Since(before *Output) *Output {
 	return &Output{Writes: o.Writes[len(before.Writes):], Messages: o.Messages[len(before.Messages):],
 		Watches: o.Watches[len(before.Watches):],
@@ -49,70 +46,65 @@ func (o *Output) Since(before *Output) *Output {
 		Resized: o.Resized[len(before.Resized):], Adopted: o.Adopted}
 }
 
-// MonitorChange asks to observe a process that entries are tied to, or to stop that.
+// MonitorChange starts or stops the monitor of a process to which entries are tied.
 type MonitorChange struct {
 	Tie Tie
-	// Off ends the watch.
+	// Off stops the monitor.
 	Off bool
 }
 
 // Learned is an entry known to be chosen.
 type Learned struct {
-	// Cluster is the cluster that chose it; another one may not have kept it.
+	// Cluster is the cluster that chose the entry. A successor cluster may have lost it.
 	Cluster ClusterID
 	Key     Key
 	Entry   *Entry
-	// Collected says that Entry is a tombstone that is not held here any more.
+	// Collected reports that Entry is a tombstone that this node has just collected.
 	Collected bool
-	// Final says that the node's acceptor holds it for ever: see Acceptor.Final.
+	// Final reports that the entry is permanent and stored by the local acceptor: see Acceptor.Final.
 	Final bool
-	// Found says that an operation found it: it may have been chosen long ago.
+	// Found reports that an operation found the entry, so it may have been chosen long ago.
 	Found bool
 }
 
-// LossNotice tells an owner, once, that this node is not certain any more that what he relies on holds.
+// LossNotice notifies a holder, at most once, that this node can no longer confirm that its entry is live.
 type LossNotice struct {
 	Told func(erased bool)
-	// Erased says that the entry is over, or that its deadline has passed on the clocks of a quorum. Otherwise too
-	// few members are connected to what it is tied to, so that others may erase it from now on.
+	// Erased reports that the entry was erased, or that its deadline has passed on the clocks of a quorum. Otherwise
+	// too few members confirm its ties, and it may be erased at any time.
 	Erased bool
 }
 
-// Resized is the result of a resize to Size. With a disk, another one may have begun since.
+// Resized is the result of a resize to Size. On a persistent node another resize may have started since.
 type Resized struct {
 	// Number is what Resize returned.
 	Number uint64
 	Size   int
-	// Refused is why it ended before that; "" if the size was reached.
+	// Refused is the reason why the resize stopped early; "" if it reached Size.
 	Refused string
-	// May is the size that may still come, because it was put to the vote; 0 if nothing more
-	// happens.
+	// May is a size that was proposed and may still be chosen; 0 if there is none.
 	May int
 }
 
-// Note is something for the log, such as a meeting with another cluster. Warn marks notes
-// that an operator has to see.
+// Note is a log message. Warn marks those that need an operator's attention.
 type Note struct {
 	Warn bool
 	Text string
 }
 
-// Read asks for a get of a key that is watched. The observer takes its result, and knows by Serial to
-// which Read it belongs.
+// Read requests a get of a watched key. The observer matches the result to the request by Serial.
 type Read struct {
 	Key    Key
 	Serial uint64
 }
 
-// Write is one change of what a replica must not forget: what it promised and accepted, and
-// where it is in the chain of configurations. It finds out everything else again (peers,
-// watches, a running merge).
+// Write is one change to the persistent state of a replica: its promises, votes and configuration. Peers, monitors
+// and a running merge are rebuilt after a restart.
 //
-// The writes of a step belong together: store all of them, or none.
+// The writes of one step must be stored atomically.
 type Write struct {
 	Kind WriteKind
-	// Record is for WriteRecord. For WritePromise only its Key and Promised count, for
-	// WriteDrop only its Key.
+	// Record is for WriteRecord. WritePromise uses only its Key and Promised, and WriteDrop only its Key.
 	Record KeyRecord
 	// Slot is for WriteSlot, without records.
 	Slot *SlotState
@@ -122,29 +114,29 @@ type Write struct {
 	Self *NodeID
 }
 
-// WriteKind is the kind of change.
+// WriteKind is the kind of a Write.
 type WriteKind uint8
 
-// The kinds.
+// The kinds of writes.
 const (
-	WritePromise WriteKind = iota + 1 // the promise of a key, which makes its record
-	WriteRecord                       // the record of a key
-	WriteDrop                         // no record of a key any more
-	WriteSlot                         // floor and collected of a slot
-	WriteDisown                       // every vote is a copy from now on
-	WriteWipe                         // no record, floor or collected of any slot any more
-	WriteMember                       // all that a member must not forget
-	WriteSelf                         // a new member ID, after a rollback
+	WritePromise WriteKind = iota + 1 // sets the promise of a key, and creates its record if necessary
+	WriteRecord                       // sets the record of a key
+	WriteDrop                         // deletes the record of a key
+	WriteSlot                         // sets the floor and the collected ballot of a slot
+	WriteDisown                       // turns all votes into copies
+	WriteWipe                         // deletes all records and slots
+	WriteMember                       // sets the MemberState
+	WriteSelf                         // sets a new member ID, after a rollback
 )
 
-// MemberState is what a member must not forget.
+// MemberState is the persistent state of a member, apart from its keys.
 type MemberState struct {
 	// Config is the configuration that was adopted last.
 	Config *Config
 	// Done is the highest epoch in its cluster for which the merge was completed.
 	Done Epoch
-	// Next and Founding are the member's acceptors of two instances: the one that
-	// decides the successor of Config, and the one that founds a cluster.
+	// Next is the acceptor state of the instance that decides the successor of Config. Founding is that of the
+	// instance that bootstraps a cluster.
 	Next, Founding ConfigAcceptor
 	// Reserved is above the counters of all ballots that were promised without a write: see
 	// Acceptor.Reserves.

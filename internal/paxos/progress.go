@@ -36,7 +36,7 @@ const (
 	RolledBack
 )
 
-// Between members that have CapMarks.
+// Messages between members that have CapMarks.
 type (
 	// Progress reports that the sender has made a batch of writes durable.
 	Progress struct{ Mark Mark }

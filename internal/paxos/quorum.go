@@ -2,19 +2,18 @@ package paxos
 
 import "slices"
 
-// Outcome of a vote.
+// Outcome is the state of a Tally.
 type Outcome uint8
 
 // The outcomes.
 const (
-	Pending    Outcome = iota // not decided by the answers so far
-	Reached                   // enough members said yes
-	Impossible                // too many said no
+	Pending    Outcome = iota // the replies so far decide nothing
+	Reached                   // enough members agreed
+	Impossible                // too many members rejected the request
 )
 
-// Tally counts the votes of one phase of one round, by member. So an answer that comes
-// twice counts once, and one from a stranger never counts. Only the first answer of a
-// member counts.
+// Tally counts the replies to one phase of one round. Only the first reply of each member counts, so duplicates and
+// replies of non-members are ignored.
 type Tally[T any] struct {
 	members []NodeID
 	need    int
@@ -22,20 +21,20 @@ type Tally[T any] struct {
 	yes, no int
 }
 
-// reply is the answer of a member.
+// reply is the reply of one member.
 type reply[T any] struct {
 	said, yes bool
 	answer    T
 }
 
-// Start begins to count until need members have said yes, in the memory of the last count.
+// Start resets the tally to wait for need of the members. It reuses the tally's memory.
 func (t *Tally[T]) Start(members []NodeID, need int) {
 	clear(t.replies)
 	replies := slices.Grow(t.replies[:0], len(members))[:len(members)]
 	*t = Tally[T]{members: members, need: need, replies: replies}
 }
 
-// Yes records the answer of a member, and says whether it counts.
+// Yes records a positive reply, and reports whether it counts.
 func (t *Tally[T]) Yes(from NodeID, answer T) bool {
 	v := t.open(from)
 	if v == nil {
@@ -46,7 +45,7 @@ func (t *Tally[T]) Yes(from NodeID, answer T) bool {
 	return true
 }
 
-// No records a refusal, and says whether it counts.
+// No records a rejection, and reports whether it counts.
 func (t *Tally[T]) No(from NodeID) bool {
 	if v := t.open(from); v != nil {
 		v.said = true
@@ -56,7 +55,7 @@ func (t *Tally[T]) No(from NodeID) bool {
 	return false
 }
 
-// open is the vote of a member that has not answered yet, or nil.
+// open returns the empty reply of a member that has not replied yet, or nil.
 func (t *Tally[T]) open(from NodeID) *reply[T] {
 	for i := range t.members {
 		if t.members[i] == from && !t.replies[i].said {
@@ -77,13 +76,13 @@ func (t *Tally[T]) Outcome() Outcome {
 	return Pending
 }
 
-// Answered says whether every member has answered.
+// Answered reports whether every member has replied.
 func (t *Tally[T]) Answered() bool { return t.yes+t.no == len(t.members) }
 
-// Refused says whether any member said no.
+// Refused reports whether any member has rejected the request.
 func (t *Tally[T]) Refused() bool { return t.no > 0 }
 
-// Unanswered lists the members that have not answered.
+// Unanswered returns the members that have not replied.
 func (t *Tally[T]) Unanswered() []NodeID {
 	var s []NodeID
 	for i, m := range t.members {
@@ -94,7 +93,7 @@ func (t *Tally[T]) Unanswered() []NodeID {
 	return s
 }
 
-// Each calls f for every yes, in the order of the members.
+// Each calls f for every positive reply, in the order of the members.
 func (t *Tally[T]) Each(f func(from NodeID, answer *T)) {
 	for i, m := range t.members {
 		if t.replies[i].yes {
@@ -103,7 +102,7 @@ func (t *Tally[T]) Each(f func(from NodeID, answer *T)) {
 	}
 }
 
-// Of is the answer of a member that has said yes, or nil.
+// Of returns the positive reply of n, or nil.
 func (t *Tally[T]) Of(n NodeID) *T {
 	if i := slices.Index(t.members, n); i >= 0 && t.replies[i].yes {
 		return &t.replies[i].answer
@@ -111,5 +110,5 @@ func (t *Tally[T]) Of(n NodeID) *T {
 	return nil
 }
 
-// Count is how many members have said yes.
+// Count returns the number of positive replies.
 func (t *Tally[T]) Count() int { return t.yes }

@@ -5,18 +5,18 @@ import "slices"
 // Kind is the kind of an operation.
 type Kind uint8
 
-// The kinds.
+// The kinds of operations.
 const (
-	// Put gets a value chosen, unless one is already, and returns the chosen one.
+	// Put proposes a value unless one is already chosen, and returns the chosen value.
 	Put Kind = iota + 1
 	// Get returns the chosen value.
 	Get
-	// Erase erases the entry with a rev if it is down.
+	// Erase erases the entry with a given rev if it is erasable.
 	Erase
-	// CollectTombstone deletes a chosen tombstone once every member holds it.
+	// CollectTombstone deletes a chosen tombstone once every member stores it.
 	CollectTombstone
-	// Release erases the entry with a rev although its ties hold: whoever put it gives it up. One
-	// without ties stays.
+	// Release erases the entry with a given rev on request, although its ties hold. It never erases a permanent
+	// entry.
 	Release
 	// Settle decides the outcome of the changes that were sent at ballots up to Rev: once it is
 	// done, each of them has either taken effect or never will.
@@ -30,13 +30,13 @@ type Request struct {
 	// Value and Ties are what a Put proposes.
 	Value Value
 	Ties  []Tie
-	// Relayable says that no lost connection can end what it is tied to, not even by way of a key.
+	// Relayable reports that no lost connection can end any of the ties, not even through a tied key.
 	Relayable bool
-	// Rev is the entry that an Erase or a Release is for. Lost says that this node knows that a tie of
-	// it is gone, or has lost the connection, so a round is worth it at once.
+	// Rev is the entry that an Erase or a Release targets. Lost reports that this node knows one of its ties to be
+	// gone or suspects it, so the erasure starts with a round instead of a query.
 	Rev  Rev
 	Lost bool
-	// Sent holds the ballots in which this put sent an entry of its own.
+	// Sent lists the ballots at which this put has sent an entry of its own.
 	Sent []Rev
 	// Window limits the ballots at which a Put may create its entry; zero means no limit.
 	Window Window
@@ -44,7 +44,7 @@ type Request struct {
 	Earlier Window
 }
 
-// Changes says whether a request begins with a round, as it will change something.
+// Changes reports whether the request is expected to write, and therefore starts with a round instead of a query.
 func (r *Request) Changes() bool {
 	return r.Kind == Put || r.Kind == Release || r.Kind == Settle || r.Lost
 }
@@ -53,8 +53,8 @@ func (r *Request) Changes() bool {
 // earlier attempt on another one.
 func (r *Request) IsRetry() bool { return len(r.Sent) > 0 || !r.Earlier.IsZero() }
 
-// NeedsDirectQuorum says whether a put takes a quorum that is connected to its node itself: what it is tied to may end because
-// connections do.
+// NeedsDirectQuorum reports whether a put needs direct connections to a quorum, because lost connections can end its
+// ties.
 func (r *Request) NeedsDirectQuorum() bool {
 	return !r.Relayable && slices.ContainsFunc(r.Ties, func(g Tie) bool { return g.Kind != TieTime })
 }
@@ -66,14 +66,13 @@ type OpID uint64
 type Result struct {
 	Op   OpID
 	Kind ResultKind
-	// Entry is the entry that was found, for Found; for NotFound it is the tombstone, if
-	// it still exists.
+	// Entry is the live entry for Found. For NotFound it is the tombstone, unless that was collected.
 	Entry *Entry
-	// Floor is set for NotFound without a tombstone: everything that was chosen and
-	// erased before has a rev below it.
+	// Floor is set for NotFound without a tombstone. Every entry of the key that was chosen and erased has a lower
+	// rev.
 	Floor Ballot
-	// Mine says that Entry is the one that this put proposed. Past says that another
-	// entry has replaced it since; what it had replaced itself is then unknown.
+	// Mine reports that this put proposed Entry. Past reports that Entry has since been replaced; its predecessor is
+	// then unknown.
 	Mine, Past bool
 	// Sent is set for Expired if the put has sent an entry, which may still take effect.
 	Sent bool
@@ -84,37 +83,37 @@ type ResultKind uint8
 
 // The kinds of results.
 const (
-	// Found: Entry is a live entry that is known to be chosen.
+	// Found means that Entry is live and known to be chosen.
 	Found ResultKind = iota + 1
-	// NotFound: there is no entry, or a tombstone that is known to be chosen.
+	// NotFound means that the key has no entry, or a tombstone that is known to be chosen.
 	NotFound
-	// Indeterminate: the put may have taken effect, and nobody can know.
+	// Indeterminate means that the put may or may not have taken effect.
 	Indeterminate
-	// Done ends an Erase, a CollectTombstone, a Release and a Settle.
+	// Done is the result of an Erase, a CollectTombstone, a Release and a Settle.
 	Done
-	// Expired: the put would have to create its entry at a ballot above its Window.
+	// Expired means that the put would have to create its entry at a ballot above its Window.
 	Expired
 )
 
 // TimerKind is the purpose of a timer.
 type TimerKind uint8
 
-// The kinds of timers, with their pauses.
+// The kinds of timers.
 const (
-	// TimerResend: somewhat longer than a round trip; Attempt counts from 1. The question
-	// is sent again to the members that have not answered.
+	// TimerResend resends a request to the members that have not replied, after slightly more than a round trip.
+	// Attempt counts from 1.
 	TimerResend TimerKind = iota + 1
-	// TimerBackoff: a random pause that doubles with Attempt, after a lost round.
+	// TimerBackoff retries after a lost round. Its random delay doubles with Attempt.
 	TimerBackoff
-	// TimerTurn: how long a holder may keep a turn before the next gets it.
+	// TimerTurn revokes a turn that was not returned in time.
 	TimerTurn
-	// TimerCollect: long enough for the tombstone to reach every member, and several
-	// times that if Attempt is 2.
+	// TimerCollect starts a collection once the tombstone has had time to reach every member. The delay is longer if
+	// Attempt is 2.
 	TimerCollect
 )
 
-// Timer has to be returned to Proposer.Fire once its pause is over. It may be returned
-// late, or be lost when its proposer ends. A timer that is out of date does nothing.
+// Timer is a timer that the caller passes to Proposer.Fire after its delay. It may fire late, or never if its
+// proposer stops. An outdated timer has no effect.
 type Timer struct {
 	Kind    TimerKind
 	Attempt int

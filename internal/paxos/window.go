@@ -8,8 +8,8 @@ package paxos
 // on another node" in docs/protocol.md.
 type Window struct{ From, To uint64 }
 
-// MaxCounter is the highest bound of a Window. It is far above the time of day in microseconds,
-// and leaves room below the flag bits of round numbers.
+// MaxCounter is the highest bound of a Window. It is far above the wall-clock time in microseconds, and well below
+// the highest round number that the codec can encode.
 const MaxCounter = 1 << 60
 
 // IsZero reports whether no window is set.
