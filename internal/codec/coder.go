@@ -105,7 +105,7 @@ func (c *coder) bool(v *bool) {
 		b = 1
 	}
 	if c.byte(&b); b > 1 {
-		c.fail(ErrMalformed, "the bool %d", b)
+		c.fail(ErrMalformed, "invalid bool %d", b)
 	}
 	if c.reading {
 		*v = b == 1
@@ -153,9 +153,9 @@ func (c *coder) varint(v *int64) {
 func (c *coder) skip(n int) {
 	switch {
 	case n == 0:
-		c.fail(ErrTruncated, "a number is cut")
+		c.fail(ErrTruncated, "incomplete varint")
 	case n < 0:
-		c.fail(ErrMalformed, "a number of more than 64 bits")
+		c.fail(ErrMalformed, "varint overflows 64 bits")
 	default:
 		c.pos += n
 	}
@@ -210,7 +210,7 @@ func (c *coder) passingKey(k *paxos.Key) {
 func (c *coder) bytes() []byte {
 	n := c.readUvarint()
 	if n > uint64(c.left()) {
-		c.fail(ErrTruncated, "a text of %d bytes, %d left", n, c.left())
+		c.fail(ErrTruncated, "a string of %d bytes, %d left", n, c.left())
 		return nil
 	}
 	b := c.buf[c.pos : c.pos+int(n)]
@@ -232,7 +232,7 @@ func required[T any](c *coder, p **T, form func(*coder, *T)) {
 		*p = new(T)
 	}
 	if *p == nil {
-		c.fail(ErrMalformed, "no %s", reflect.TypeFor[T]().Name())
+		c.fail(ErrMalformed, "missing %s", reflect.TypeFor[T]().Name())
 		return
 	}
 	form(c, *p)
@@ -318,7 +318,7 @@ func (c *coder) readID(n *paxos.NodeID) {
 		*n = c.ids.all[number-1]
 		return
 	case number > known+1:
-		c.fail(ErrMalformed, "identity %d of %d", number, known)
+		c.fail(ErrMalformed, "reference to node ID %d, but only %d are defined", number, known)
 	}
 	name := c.bytes()
 	if len(name) > MaxName {

@@ -77,7 +77,7 @@ func (d *Decoder) Decode(frame []byte) (from, to paxos.NodeID, envs []paxos.Enve
 	d.envs = d.envs[:0]
 	switch {
 	case len(frame) == 0:
-		return from, to, nil, fmt.Errorf("%w: no bytes at all", ErrTruncated)
+		return from, to, nil, fmt.Errorf("%w: the frame is empty", ErrTruncated)
 	case frame[0] != Version:
 		return from, to, nil, fmt.Errorf("%w: frame of version %d, this node reads version %d",
 			ErrVersion, frame[0], Version)

@@ -177,7 +177,7 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		c.bool(&m.Voting)
 		list(c, &m.States, leastState, (*coder).slotState)
 		if len(m.States) > paxos.Slots {
-			c.fail(ErrMalformed, "the state of %d slots", len(m.States))
+			c.fail(ErrMalformed, "too many slot states: %d", len(m.States))
 		}
 		return result(c, &m)
 	case paxos.InventoryRequest:
@@ -212,7 +212,7 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 		c.head(81)
 		list(c, &m.Marks, leastMark, (*coder).mark)
 		if c.byte((*byte)(&m.Standing)); m.Standing > paxos.RolledBack {
-			c.fail(ErrMalformed, "the standing %d", m.Standing)
+			c.fail(ErrMalformed, "invalid standing %d", m.Standing)
 		}
 		c.bool(&m.Informed)
 		c.bool(&m.Reply)
@@ -230,7 +230,7 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 		maybe(c, &m.Next, (*coder).config)
 		return result(c, &m)
 	}
-	c.fail(ErrMalformed, "no form for a %T", b)
+	c.fail(ErrMalformed, "no encoding for %T", b)
 	return nil
 }
 
@@ -278,7 +278,7 @@ func (c *coder) entry(n *paxos.Entry) {
 		is |= hasAfter
 	}
 	if c.byte(&is); is > isTombstone|hasAfter {
-		c.fail(ErrMalformed, "the kind of entry %d", is)
+		c.fail(ErrMalformed, "invalid entry flags %d", is)
 	}
 	if c.reading {
 		n.Tombstone = is&isTombstone != 0
@@ -298,12 +298,12 @@ func (c *coder) entry(n *paxos.Entry) {
 func (c *coder) tie(g *paxos.Tie) {
 	c.byte((*byte)(&g.Kind))
 	if g.Kind < paxos.TiePID || g.Kind > paxos.TieTime {
-		c.fail(ErrMalformed, "the kind of tie %d", g.Kind)
+		c.fail(ErrMalformed, "invalid tie kind %d", g.Kind)
 	}
 	c.text(&g.Subject)
 	node := paxos.NodeID{Name: g.Node}
 	if c.id(&node); node.Incarnation != 0 {
-		c.fail(ErrMalformed, "the incarnation of a bare name")
+		c.fail(ErrMalformed, "the node name of a tie has an incarnation")
 	}
 	if c.reading {
 		g.Node = node.Name
@@ -315,7 +315,7 @@ func (c *coder) tie(g *paxos.Tie) {
 
 func (c *coder) tieState(s *paxos.TieState) {
 	if c.byte((*byte)(s)); *s > paxos.Gone {
-		c.fail(ErrMalformed, "the state of ties %d", *s)
+		c.fail(ErrMalformed, "invalid tie state %d", *s)
 	}
 }
 

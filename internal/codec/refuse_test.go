@@ -201,8 +201,8 @@ func TestRefusedEnvelopes(t *testing.T) {
 // TestErrorsSayWhere checks that the text of an error names the message at fault.
 func TestErrorsSayWhere(t *testing.T) {
 	_, _, _, err := new(codec.Decoder).Decode([]byte(top + "\x02" + request + query))
-	require.EqualError(t, err, "message 1, tag 3: wire: truncated frame: a number is cut at byte 14")
+	require.EqualError(t, err, "message 1, tag 3: wire: truncated frame: incomplete varint at byte 14")
 	_, err = codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(paxos.Inspected{Tie: 9})})
 	require.EqualError(t, err, "message 0, "+reflect.TypeOf(paxos.Inspected{}).String()+
-		": wire: malformed: the state of ties 9")
+		": wire: malformed: invalid tie state 9")
 }

@@ -65,7 +65,7 @@ func (c *coder) member(s *paxos.MemberState) {
 		has |= hasReserved
 	}
 	if c.byte(&has); has > hasConfig|hasReserved {
-		c.fail(ErrMalformed, "a member with %d", has)
+		c.fail(ErrMalformed, "invalid member flags %d", has)
 	}
 	if has&hasConfig != 0 {
 		required(c, &s.Config, (*coder).config)
@@ -112,7 +112,7 @@ func read(b []byte, form func(*coder)) error {
 	defer c.release()
 	c.buf, c.reading = b, true
 	if form(c); c.left() > 0 {
-		c.fail(ErrMalformed, "%d bytes too many", c.left())
+		c.fail(ErrMalformed, "%d trailing bytes", c.left())
 	}
 	return c.err
 }

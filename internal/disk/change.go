@@ -44,7 +44,7 @@ func appendChanges(cs []change, w *paxos.Write) ([]change, error) {
 		v, err := codec.AppendMember(nil, w.Member)
 		return append(cs, change{memberName, seal(memberName, v)}), err
 	}
-	return cs, fmt.Errorf("%w: a write of kind %d", ErrFormat, w.Kind)
+	return cs, fmt.Errorf("%w: unsupported write kind %d", ErrFormat, w.Kind)
 }
 
 // appendPromise adds the change for a promise. It is stored separately from the accepted entry, so that a promise
@@ -95,7 +95,7 @@ func decode(b []byte) (cs []change, err error) {
 	next := func() (part []byte) {
 		n, used := binary.Uvarint(b)
 		if used <= 0 || n > uint64(len(b)-used) {
-			b, err = nil, fmt.Errorf("%w: a change in a journal", ErrDamaged)
+			b, err = nil, fmt.Errorf("%w: truncated change in a journal", ErrDamaged)
 			return nil
 		}
 		part, b = b[used:used+int(n)], b[used+int(n):]

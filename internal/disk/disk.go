@@ -136,8 +136,8 @@ func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 		case err != nil:
 			return err
 		case !unused:
-			return fmt.Errorf("%w: it belongs to %s, and this node is %s. If the nodes of the cluster have other names now, "+
-				"run \"./node rename\" on each directory; else start the node with its own", ErrOtherNode, s.self.Name, name)
+			return fmt.Errorf("%w: it belongs to %s, but this node is %s; start the node under that name or, "+
+				"if the nodes of the cluster were renamed, run \"./node rename\" on each directory", ErrOtherNode, s.self.Name, name)
 		}
 		s.self = paxos.NodeID{Name: name, Incarnation: draw} // for example, the first start had a mistyped name
 	}

@@ -69,7 +69,7 @@ func (j *journal) read(sectors int, f func(number uint64, length int, payload []
 		return err
 	}
 	if len(b) != sectors*sectorSize {
-		return fmt.Errorf("%w: %s has %d bytes, and should have %d", ErrDamaged, j.file.Name(), len(b), sectors*sectorSize)
+		return fmt.Errorf("%w: %s has %d bytes, expected %d", ErrDamaged, j.file.Name(), len(b), sectors*sectorSize)
 	}
 	for i := range sectors {
 		sector := b[i*sectorSize:][:sectorSize]
@@ -78,7 +78,7 @@ func (j *journal) read(sectors int, f func(number uint64, length int, payload []
 		case place{j.id, i}.intact(sector):
 			f(binary.BigEndian.Uint64(sector[8:]), int(binary.BigEndian.Uint32(sector[4:])), sector[sectorHeader:])
 		default:
-			return fmt.Errorf("%w: %s, sector %d", ErrDamaged, j.file.Name(), i)
+			return fmt.Errorf("%w: %s: checksum mismatch in sector %d", ErrDamaged, j.file.Name(), i)
 		}
 	}
 	return nil

@@ -51,7 +51,7 @@ func (s *disk) loadAbout(b *bbolt.Bucket, f func(paxos.Write)) error {
 	for name, sealed := c.First(); name != nil; name, sealed = c.Next() {
 		v, ok := unseal(name, sealed)
 		if !ok {
-			return fmt.Errorf("%w: the value of %q", ErrDamaged, name)
+			return fmt.Errorf("%w: checksum mismatch in the value of %q", ErrDamaged, name)
 		}
 		switch string(name) {
 		case string(sumName):
@@ -59,7 +59,7 @@ func (s *disk) loadAbout(b *bbolt.Bucket, f func(paxos.Write)) error {
 		case string(memberName):
 			m, err := codec.ReadMember(v)
 			if err != nil {
-				return fmt.Errorf("%w: the member: %w", ErrDamaged, err)
+				return fmt.Errorf("%w: invalid member state: %w", ErrDamaged, err)
 			}
 			f(paxos.Write{Kind: paxos.WriteMember, Member: &m})
 		}
@@ -70,7 +70,7 @@ func (s *disk) loadAbout(b *bbolt.Bucket, f func(paxos.Write)) error {
 
 func (t tally) compare(want tally, bucket []byte) error {
 	if t != want {
-		return fmt.Errorf("%w: %s holds %d values with the digest %x, and should hold %d with %x",
+		return fmt.Errorf("%w: bucket %s has %d values with digest %x, expected %d with %x",
 			ErrDamaged, bucket, t.count, t.digest, want.count, want.digest)
 	}
 	return nil
@@ -81,7 +81,7 @@ func (t tally) compare(want tally, bucket []byte) error {
 func readKey(name, sealed []byte) (w paxos.Write, err error) {
 	value, ok := unseal(name, sealed)
 	if !ok {
-		return w, fmt.Errorf("%w: the value of %q", ErrDamaged, name)
+		return w, fmt.Errorf("%w: checksum mismatch in the value of %q", ErrDamaged, name)
 	}
 	if name[0] == kindSlot {
 		return readSlot(name, value)
@@ -100,10 +100,10 @@ func readKey(name, sealed []byte) (w paxos.Write, err error) {
 		w.Kind = paxos.WritePromise
 		w.Record.Promised, err = codec.ReadBallot(rest)
 	default:
-		err = fmt.Errorf("the part %q", part)
+		err = fmt.Errorf("unknown part %q", part)
 	}
 	if err != nil {
-		return w, fmt.Errorf("%w: the record of %q: %w", ErrDamaged, key, err)
+		return w, fmt.Errorf("%w: invalid record of %q: %w", ErrDamaged, key, err)
 	}
 	return w, nil
 }
@@ -111,10 +111,10 @@ func readKey(name, sealed []byte) (w paxos.Write, err error) {
 func readSlot(name, value []byte) (w paxos.Write, err error) {
 	s := paxos.SlotState{}
 	if s.Floor, s.Collected, err = codec.ReadSlot(value); err != nil || len(name) != 3 {
-		return w, fmt.Errorf("%w: the slot %x: %w", ErrDamaged, name, err)
+		return w, fmt.Errorf("%w: invalid slot %x: %w", ErrDamaged, name, err)
 	}
 	if s.Slot = int(name[1])<<8 | int(name[2]); s.Slot >= paxos.Slots {
-		return w, fmt.Errorf("%w: the slot %d", ErrDamaged, s.Slot)
+		return w, fmt.Errorf("%w: slot %d is out of range", ErrDamaged, s.Slot)
 	}
 	return paxos.Write{Kind: paxos.WriteSlot, Slot: &s}, nil
 }

@@ -39,14 +39,14 @@ func (s *disk) readLayout(about *bbolt.Bucket) error {
 	f, n := binary.Uvarint(v)
 	switch {
 	case !ok || n <= 0:
-		return fmt.Errorf("%w: its format", ErrDamaged)
+		return fmt.Errorf("%w: the format number is unreadable", ErrDamaged)
 	case f == formatBare:
 		return nil
 	case f != formatWritten && f != format:
-		return fmt.Errorf("%w: %d; this release knows %d to %d", ErrFormat, f, formatBare, format)
+		return fmt.Errorf("%w: %d; this version supports %d to %d, so run a later one", ErrFormat, f, formatBare, format)
 	}
 	if v, ok = unseal(journalsName, about.Get(journalsName)); !ok || len(v) != 3*8 {
-		return fmt.Errorf("%w: which journals belong to it", ErrDamaged)
+		return fmt.Errorf("%w: the journal metadata is unreadable", ErrDamaged)
 	}
 	s.journalID = binary.BigEndian.Uint64(v)
 	s.sectors = int(binary.BigEndian.Uint64(v[8:]))
@@ -59,11 +59,11 @@ func (s *disk) readLayout(about *bbolt.Bucket) error {
 func (s *disk) readSum(tx *bbolt.Tx, about *bbolt.Bucket) error {
 	v, ok := unseal(sumName, about.Get(sumName))
 	if !ok || len(v) != 5*8 {
-		return fmt.Errorf("%w: the sum", ErrDamaged)
+		return fmt.Errorf("%w: the digest is unreadable", ErrDamaged)
 	}
 	word := func(i int) uint64 { return binary.BigEndian.Uint64(v[8*i:]) }
 	if word(0) != uint64(tx.ID()) {
-		return fmt.Errorf("%w: the sum is of transaction %d, and the last was %d", ErrDamaged, word(0), tx.ID())
+		return fmt.Errorf("%w: the digest is from transaction %d, but the last transaction is %d", ErrDamaged, word(0), tx.ID())
 	}
 	s.about, s.keys = tally{word(1), word(2)}, tally{word(3), word(4)}
 	return nil

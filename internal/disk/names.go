@@ -31,10 +31,10 @@ func (n Names) check() error {
 	for _, was := range slices.Sorted(maps.Keys(n.New)) {
 		name := n.New[was]
 		if was == "" || name == "" || len(name) > codec.MaxName {
-			return fmt.Errorf("%w: %q cannot become %q", ErrNames, was, name)
+			return fmt.Errorf("%w: cannot rename %q to %q: a name is empty or too long", ErrNames, was, name)
 		}
 		if other, taken := old[name]; taken {
-			return fmt.Errorf("%w: %s and %s cannot both become %s", ErrNames, other, was, name)
+			return fmt.Errorf("%w: cannot rename both %s and %s to %s", ErrNames, other, was, name)
 		}
 		old[name] = was
 	}
@@ -70,8 +70,8 @@ func (n Names) rename(o owner) (owner, error) {
 	}
 	if len(missing) > 0 {
 		slices.Sort(missing)
-		return r, fmt.Errorf("%w: the directory belongs to %s, and nothing is said of %s: "+
-			"name all members, also those whose names stay", ErrNames, o.name, strings.Join(missing, ", "))
+		return r, fmt.Errorf("%w: the directory belongs to %s, and no new name is given for %s; "+
+			"list all members, including those that keep their names", ErrNames, o.name, strings.Join(missing, ", "))
 	}
 	return r, nil
 }
@@ -120,12 +120,12 @@ func (o owner) encode(life uint64) ([]byte, error) {
 // decodeOwner is the reverse of encode.
 func decodeOwner(b []byte) (o owner, life uint64, err error) {
 	if len(b) < 8 {
-		return o, 0, fmt.Errorf("%w: the names before the last ones", ErrDamaged)
+		return o, 0, fmt.Errorf("%w: the record of the previous names is truncated", ErrDamaged)
 	}
 	life, b = binary.BigEndian.Uint64(b), b[8:]
 	n, used := binary.Uvarint(b)
 	if used <= 0 || n > uint64(len(b)-used) {
-		return o, 0, fmt.Errorf("%w: the names before the last ones", ErrDamaged)
+		return o, 0, fmt.Errorf("%w: the record of the previous names is truncated", ErrDamaged)
 	}
 	o.name, b = string(b[used:used+int(n)]), b[used+int(n):]
 	if len(b) > 0 {

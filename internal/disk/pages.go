@@ -57,7 +57,7 @@ func checkFile(path string) error {
 		return err
 	}
 	if p.pages > uint64(info.Size())/uint64(p.pageSize) || p.pages < 2 {
-		return fmt.Errorf("%w: it has %d bytes, and should have %d pages of %d", ErrDamaged, info.Size(), p.pages, p.pageSize)
+		return fmt.Errorf("%w: it has %d bytes, expected %d pages of %d bytes", ErrDamaged, info.Size(), p.pages, p.pageSize)
 	}
 	p.seen = make([]bool, p.pages)
 	p.seen[0], p.seen[1] = true, true
@@ -75,13 +75,13 @@ func lastMeta(f io.ReaderAt) (metaPage, error) {
 	case err != nil:
 		return second, err
 	case first.pageSize != second.pageSize:
-		return first, fmt.Errorf("%w: pages of %d bytes, and of %d", ErrDamaged, first.pageSize, second.pageSize)
+		return first, fmt.Errorf("%w: the meta pages have different page sizes, %d and %d", ErrDamaged, first.pageSize, second.pageSize)
 	case second.transaction == first.transaction+1:
 		return second, nil
 	case first.transaction == second.transaction+1:
 		return first, nil
 	}
-	return first, fmt.Errorf("%w: its last transactions are %d and %d", ErrDamaged, first.transaction, second.transaction)
+	return first, fmt.Errorf("%w: the meta pages are from transactions %d and %d, which are not consecutive", ErrDamaged, first.transaction, second.transaction)
 }
 
 func readMeta(f io.ReaderAt, at int64, id uint64) (m metaPage, err error) {
@@ -97,12 +97,12 @@ func readMeta(f io.ReaderAt, at int64, id uint64) (m metaPage, err error) {
 	case !magic && !version:
 		return m, ErrForeign
 	case !magic, !version, native.Uint64(body[56:]) != sum.Sum64(), native.Uint64(b) != id, native.Uint16(b[8:]) != metaFlag:
-		return m, fmt.Errorf("%w: meta page %d", ErrDamaged, id)
+		return m, fmt.Errorf("%w: invalid meta page %d", ErrDamaged, id)
 	}
 	m = metaPage{pageSize: int(native.Uint32(body[8:])), root: native.Uint64(body[16:]),
 		pages: native.Uint64(body[40:]), transaction: native.Uint64(body[48:])}
 	if m.pageSize < 1024 || m.pageSize > 1<<20 {
-		return m, fmt.Errorf("%w: pages of %d bytes", ErrDamaged, m.pageSize)
+		return m, fmt.Errorf("%w: invalid page size %d", ErrDamaged, m.pageSize)
 	}
 	return m, nil
 }
@@ -115,7 +115,7 @@ type bounds struct{ first, end []byte }
 func (b bounds) order(last, key []byte) error {
 	begins := last != nil || b.first == nil || bytes.Equal(key, b.first)
 	if !begins || bytes.Compare(last, key) >= 0 || b.end != nil && bytes.Compare(key, b.end) >= 0 {
-		return fmt.Errorf("%w: the key %.100q is in the wrong place", ErrDamaged, key)
+		return fmt.Errorf("%w: the key %.100q is out of order", ErrDamaged, key)
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (p *pages) walk(id uint64, page []byte, in bounds, depth int) error {
 	flags, count := native.Uint16(page[8:]), int(native.Uint16(page[10:]))
 	if pageHeader+count*pageElement > len(page) || flags != branchFlag && flags != leafFlag ||
 		count == 0 && (flags == branchFlag || in.first != nil) {
-		return fmt.Errorf("%w: page %d", ErrDamaged, id)
+		return fmt.Errorf("%w: invalid header of page %d", ErrDamaged, id)
 	}
 	element := p.leaf
 	if flags == branchFlag {
@@ -196,7 +196,7 @@ func (p *pages) leaf(page []byte, i int, _ bounds, depth int) (key []byte, err e
 		return key, nil
 	}
 	if flags != bucketElement || len(value) < bucketHeader {
-		return nil, fmt.Errorf("%w: the value of %.100q", ErrDamaged, key)
+		return nil, fmt.Errorf("%w: invalid element %.100q", ErrDamaged, key)
 	}
 	if root := native.Uint64(value); root != 0 {
 		return key, p.tree(root, bounds{}, depth+1)
@@ -204,7 +204,7 @@ func (p *pages) leaf(page []byte, i int, _ bounds, depth int) (key []byte, err e
 	if inline := value[bucketHeader:]; len(inline) >= pageHeader && native.Uint16(inline[8:]) == leafFlag {
 		return key, p.walk(0, inline, bounds{}, depth+1)
 	}
-	return nil, fmt.Errorf("%w: the bucket %.100q", ErrDamaged, key)
+	return nil, fmt.Errorf("%w: invalid inline bucket %.100q", ErrDamaged, key)
 }
 
 // part returns the bytes to which the element at offset at refers. pos is relative to the element. The first size is
@@ -215,7 +215,7 @@ func part(page []byte, at int, pos uint32, sizes ...uint32) ([]byte, error) {
 		to += uint64(n)
 	}
 	if to > uint64(len(page)) || sizes[0] == 0 || pos < pageElement {
-		return nil, fmt.Errorf("%w: an element leads out of its page", ErrDamaged)
+		return nil, fmt.Errorf("%w: an element points outside its page", ErrDamaged)
 	}
 	return page[from:to], nil
 }
@@ -231,7 +231,7 @@ func (p *pages) page(id uint64) ([]byte, error) {
 	}
 	more := uint64(native.Uint32(header[12:]))
 	if native.Uint64(header) != id || id+more >= p.pages {
-		return nil, fmt.Errorf("%w: page %d says that it is page %d with %d more", ErrDamaged, id, native.Uint64(header), more)
+		return nil, fmt.Errorf("%w: page %d has the ID %d and %d overflow pages", ErrDamaged, id, native.Uint64(header), more)
 	}
 	for next := id + 1; next <= id+more; next++ {
 		if err := p.reach(next); err != nil {

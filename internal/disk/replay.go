@@ -33,7 +33,7 @@ func (s *disk) replay() error {
 			s.unfolded.add(cs)
 			s.number = next
 		case !ok || next < last:
-			return fmt.Errorf("%w: commit %d is missing in the journals, and a later one is there", ErrDamaged, next)
+			return fmt.Errorf("%w: commit %d is missing from the journals, but a later one exists", ErrDamaged, next)
 		}
 	}
 	return nil

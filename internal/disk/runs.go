@@ -23,7 +23,7 @@ func (s *disk) putStart(t *transaction) error {
 	if sealed := t.about.Get(startsName); sealed != nil {
 		v, ok := unseal(startsName, sealed)
 		if !ok || len(v)%startBytes != 0 {
-			return fmt.Errorf("%w: the list of starts", ErrDamaged)
+			return fmt.Errorf("%w: the list of incarnations is unreadable", ErrDamaged)
 		}
 		starts = append(starts, v[max(len(v)-paxos.MaxRuns*startBytes, 0):]...)
 	}

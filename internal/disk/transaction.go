@@ -119,7 +119,7 @@ func forget(b *bbolt.Bucket, sum *tally, name []byte) error {
 		return nil
 	}
 	if _, ok := unseal(name, old); !ok {
-		return fmt.Errorf("%w: the value of %q", ErrDamaged, name)
+		return fmt.Errorf("%w: checksum mismatch in the value of %q", ErrDamaged, name)
 	}
 	sum.remove(old)
 	return nil

@@ -86,7 +86,7 @@ func recordName(k paxos.Key, part byte) (name, prefix []byte) {
 // splitRecord is the reverse of recordName.
 func splitRecord(name, value []byte) (k paxos.Key, part byte, rest []byte, err error) {
 	if len(name) < 2 {
-		return "", 0, nil, fmt.Errorf("%w: the name %x", ErrDamaged, name)
+		return "", 0, nil, fmt.Errorf("%w: invalid record name %x", ErrDamaged, name)
 	}
 	part, body := name[len(name)-1], name[1:len(name)-1]
 	if name[0] == kindKey {
@@ -94,11 +94,11 @@ func splitRecord(name, value []byte) (k paxos.Key, part byte, rest []byte, err e
 	}
 	n, used := binary.Uvarint(value)
 	if used <= 0 || n > uint64(len(value)-used) {
-		return "", 0, nil, fmt.Errorf("%w: a long key of %d bytes", ErrDamaged, n)
+		return "", 0, nil, fmt.Errorf("%w: a long key of %d bytes is truncated", ErrDamaged, n)
 	}
 	key, rest := value[used:used+int(n)], value[used+int(n):]
 	if sum := sha256.Sum256(key); !bytes.Equal(sum[:], body) {
-		return "", 0, nil, fmt.Errorf("%w: a long key under another name", ErrDamaged)
+		return "", 0, nil, fmt.Errorf("%w: a long key does not match its hash", ErrDamaged)
 	}
 	return paxos.Key(key), part, rest, nil
 }
