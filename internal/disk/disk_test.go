@@ -20,19 +20,16 @@ import (
 
 // A start has a higher incarnation than all before it, even if the clock went back.
 func TestLivesOnlyGrow(t *testing.T) {
-	dir, memory := t.TempDir(), &Memory{}
+	dir := t.TempDir()
 	last := uint64(0)
 	for i, draw := range []uint64{500, 400, 501, 502, 1000} {
-		s, m := open(t, dir, draw), memory.Open(nodeA, draw)
-		require.Equal(t, s.Incarnation(), m.Incarnation())
+		s := open(t, dir, draw)
 		require.EqualValues(t, 500, s.Self().Incarnation)
 		require.Equal(t, []uint64{500, 501, 502, 503, 1000}[i], s.Incarnation())
 		require.Greater(t, s.Incarnation(), last)
 		last = s.Incarnation()
-		for _, closed := range []Store{s, m} {
-			require.NoError(t, closed.Close())
-			require.ErrorIs(t, closed.Append(nil), ErrClosed)
-		}
+		require.NoError(t, s.Close())
+		require.ErrorIs(t, s.Append(nil), ErrClosed)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/disktest"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
@@ -38,7 +39,7 @@ func stalledStore(t *testing.T) (*Store, *hangingDisk, func()) {
 	parts.Long(t)
 	t.Parallel()
 	name := nodeName(t)
-	d := &hangingDisk{Store: new(disk.Memory).Open(name, 1), resume: make(chan struct{}), closed: make(chan struct{})}
+	d := &hangingDisk{Store: new(disktest.Memory).Open(name, 1), resume: make(chan struct{}), closed: make(chan struct{})}
 	repair := sync.OnceFunc(func() { close(d.resume) })
 	s := emptyNet(t).start(name, Options{Size: 1, Storage: d, Timing: brisk}).Store
 	t.Cleanup(repair)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/disktest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
@@ -19,7 +20,7 @@ import (
 // fakeDisk is a disk that knows what is safe on it, and that a test can break.
 type fakeDisk struct {
 	name   string
-	memory disk.Memory
+	memory disktest.Memory
 
 	mu sync.Mutex
 	// before, if not nil, is called before a batch is written, and can make it fail.

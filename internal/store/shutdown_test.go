@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/disktest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
@@ -112,7 +113,7 @@ func TestDiskOfAStoreThatNeverBegan(t *testing.T) {
 	p := &faketest.Process{On: nodeName(t), Out: make(chan faketest.Sent)}
 	h := Of(&faketest.Node{Called: p.On}, p)
 	h.Close()
-	closed := &closedDisk{Store: new(disk.Memory).Open(p.On, 1)}
+	closed := &closedDisk{Store: new(disktest.Memory).Open(p.On, 1)}
 	require.NoError(t, h.Attach(p, Options{Storage: closed}, nil))
 	require.EqualValues(t, 1, closed.times.Load())
 }

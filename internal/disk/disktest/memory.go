@@ -1,14 +1,15 @@
-package disk
+// Package disktest provides an in-memory disk.Store for tests.
+package disktest
 
 import (
 	"slices"
 	"sync"
 
+	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Memory replaces the disk in tests. It survives the stores that are opened on it, one
-// after the other, and their nodes.
+// Memory is an in-memory data directory. It outlives the stores that are opened on it, so a test can restart a node.
 type Memory struct {
 	mu     sync.Mutex
 	self   paxos.NodeID
@@ -26,9 +27,8 @@ type memoryStore struct {
 	runs []paxos.Run
 }
 
-// Open begins a new start of a node. draw is its incarnation, unless an earlier start had
-// a higher one. The store that was opened before is closed.
-func (m *Memory) Open(name string, draw uint64) Store {
+// Open starts a new incarnation, like disk.Open, and closes the previous store.
+func (m *Memory) Open(name string, draw uint64) disk.Store {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.life = max(draw, m.life+1)
@@ -54,7 +54,7 @@ func (s *memoryStore) SaveMarks(saved paxos.SavedMarks) error {
 	s.disk.mu.Lock()
 	defer s.disk.mu.Unlock()
 	if s.disk.open != s {
-		return ErrClosed
+		return disk.ErrClosed
 	}
 	s.disk.marks = saved
 	return nil
@@ -74,7 +74,7 @@ func (s *memoryStore) Append(ws []paxos.Write) error {
 	s.disk.mu.Lock()
 	defer s.disk.mu.Unlock()
 	if s.disk.open != s {
-		return ErrClosed
+		return disk.ErrClosed
 	}
 	for _, w := range ws {
 		if w.Kind == paxos.WriteSelf {
