@@ -25,9 +25,9 @@ var bodies = []paxos.Body{
 	paxos.Confirm{}, paxos.Confirmed{},
 }
 
-// TestBodiesAreAll compares the list above, which the other tests use, with the types
+// TestBodiesListsEveryMessageType compares the list above, which the other tests use, with the types
 // that have a method body in the source of package paxos.
-func TestBodiesAreAll(t *testing.T) {
+func TestBodiesListsEveryMessageType(t *testing.T) {
 	var listed []string
 	for _, b := range bodies {
 		listed = append(listed, reflect.TypeOf(b).Name())

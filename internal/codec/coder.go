@@ -32,10 +32,10 @@ type coder struct {
 	// lists is the memory of the frame's decoded lists, in bytes.
 	lists int
 	names names
-	// passing is an arena for short-lived strings. While passes is set, decoded strings are allocated in it.
-	passing containers.StringArena
-	passes  bool
-	// draft and ties are scratch space for toldEntry.
+	// arena is an arena for short-lived strings. While useArena is set, decoded strings are allocated in it.
+	arena    containers.StringArena
+	useArena bool
+	// draft and ties are scratch space for cachedEntry.
 	draft paxos.Entry
 	ties  []paxos.Tie
 }
@@ -45,7 +45,7 @@ var coders = sync.Pool{New: func() any { return new(coder) }}
 
 // reset clears the state of the frame and keeps the interned names.
 func (c *coder) reset() {
-	if ids := &c.ids; cap(ids.all) > keep {
+	if ids := &c.ids; cap(ids.all) > maxPooledTable {
 		*ids = identities{}
 	} else {
 		clear(ids.all)
@@ -186,8 +186,8 @@ func (c *coder) text(s *string) {
 	if c.reading {
 		switch b := c.bytes(); {
 		case string(b) == *s:
-		case c.passes:
-			*s = c.passing.Add(b)
+		case c.useArena:
+			*s = c.arena.Add(b)
 		default:
 			*s = string(b)
 		}
@@ -199,11 +199,11 @@ func (c *coder) text(s *string) {
 
 func (c *coder) key(k *paxos.Key) { c.text((*string)(k)) }
 
-// passingKey codes a key that the receiver discards soon, such as that of a vote.
-func (c *coder) passingKey(k *paxos.Key) {
-	c.passes = c.reading
+// transientKey codes a key that the receiver discards soon, such as that of a vote.
+func (c *coder) transientKey(k *paxos.Key) {
+	c.useArena = c.reading
 	c.key(k)
-	c.passes = false
+	c.useArena = false
 }
 
 // bytes decodes a string without copying it.
@@ -218,8 +218,8 @@ func (c *coder) bytes() []byte {
 	return b
 }
 
-// maybe codes an optional value.
-func maybe[T any](c *coder, p **T, form func(*coder, *T)) {
+// optional codes an optional value.
+func optional[T any](c *coder, p **T, form func(*coder, *T)) {
 	is := *p != nil
 	if c.bool(&is); is {
 		required(c, p, form)
@@ -238,32 +238,32 @@ func required[T any](c *coder, p **T, form func(*coder, *T)) {
 	form(c, *p)
 }
 
-// list codes a slice whose elements each take at least least bytes in the frame.
-func list[T any](c *coder, all *[]T, least int, form func(*coder, *T)) {
+// list codes a slice whose elements each take at least minBytes bytes in the frame.
+func list[T any](c *coder, all *[]T, minBytes int, form func(*coder, *T)) {
 	n := uint64(len(*all))
 	switch c.uvarint(&n); {
 	case !c.reading: // other goroutines may be reading the slice
 	case n == 0:
 		*all = nil
 	default:
-		*all = room(c, *all, n, least)
+		*all = allocList(c, *all, n, minBytes)
 	}
 	for i := range *all {
 		form(c, &(*all)[i])
 	}
 }
 
-// room returns a slice of n elements, reusing old if it is large enough. Before it allocates, it rejects a count
+// allocList returns a slice of n elements, reusing old if it is large enough. Before it allocates, it rejects a count
 // that cannot fit into the rest of the frame. Decoded elements are much larger than encoded ones, so it also
-// enforces maxLists.
-func room[T any](c *coder, old []T, n uint64, least int) []T {
+// enforces maxListBytes.
+func allocList[T any](c *coder, old []T, n uint64, minBytes int) []T {
 	size := int(reflect.TypeFor[T]().Size())
 	switch {
-	case n > uint64(c.left()/least):
+	case n > uint64(c.left()/minBytes):
 		c.fail(ErrTruncated, "%d elements announced, %d bytes left", n, c.left())
 		return nil
 	}
-	if c.lists += int(n) * size; c.lists > maxLists {
+	if c.lists += int(n) * size; c.lists > maxListBytes {
 		c.fail(ErrTooLarge, "a list of %d elements of %d bytes each", n, size)
 		return nil
 	}
@@ -273,13 +273,13 @@ func room[T any](c *coder, old []T, n uint64, least int) []T {
 	return make([]T, n)
 }
 
-// few is the number of IDs that are found by linear search; further ones are in a map. A frame rarely has more IDs
+// maxLinearIDs is the number of IDs that are found by linear search; further ones are in a map. A frame rarely has more IDs
 // than the cluster has members.
-const few = 16
+const maxLinearIDs = 16
 
-// keep is the capacity of the largest table that is reused for the next frame, so that one huge frame does not pin
+// maxPooledTable is the capacity of the largest table that is reused for the next frame, so that one huge frame does not pin
 // its memory.
-const keep = 1024
+const maxPooledTable = 1024
 
 // identities is the table of the node IDs in a frame, numbered from 1.
 type identities struct {
@@ -331,7 +331,7 @@ func (c *coder) readID(n *paxos.NodeID) {
 
 // number returns the number of n, and whether it is new.
 func (t *identities) number(n *paxos.NodeID) (number uint64, isNew bool) {
-	for i := range t.all[:min(len(t.all), few)] {
+	for i := range t.all[:min(len(t.all), maxLinearIDs)] {
 		if t.all[i].Incarnation == n.Incarnation && t.all[i].Name == n.Name {
 			return uint64(i + 1), false
 		}
@@ -339,7 +339,7 @@ func (t *identities) number(n *paxos.NodeID) (number uint64, isNew bool) {
 	if i, ok := t.index[*n]; ok {
 		return uint64(i), false
 	}
-	if t.all = append(t.all, *n); len(t.all) > few {
+	if t.all = append(t.all, *n); len(t.all) > maxLinearIDs {
 		if t.index == nil {
 			t.index = make(map[paxos.NodeID]int)
 		}

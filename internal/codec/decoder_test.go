@@ -26,8 +26,8 @@ func frameOf(t *testing.T, bodies ...paxos.Body) []byte {
 	return frame
 }
 
-// TestNothingOfTheFrameIsKept overwrites the frame after it has been read.
-func TestNothingOfTheFrameIsKept(t *testing.T) {
+// TestDecodedValuesDoNotAliasFrame overwrites the frame after it has been read.
+func TestDecodedValuesDoNotAliasFrame(t *testing.T) {
 	sent := paxos.Accept{
 		Key:    "the key",
 		Ballot: paxos.Ballot{Counter: 1, Proposer: ann},
@@ -69,8 +69,8 @@ func TestNamesAreSharedBetweenFrames(t *testing.T) {
 	require.Same(t, at[0], at[1])
 }
 
-// TestMadeUpNamesDoNotPileUp feeds more names than are kept.
-func TestMadeUpNamesDoNotPileUp(t *testing.T) {
+// TestInternedNamesAreBounded feeds more names than are kept.
+func TestInternedNamesAreBounded(t *testing.T) {
 	var d Decoder
 	for i := range 3 * maxNames {
 		p := paxos.NodeID{Name: fmt.Sprintf("made%d@up", i), Incarnation: 1}
@@ -81,10 +81,10 @@ func TestMadeUpNamesDoNotPileUp(t *testing.T) {
 	}
 }
 
-// TestHugeFrameIsForgotten checks that the tables of a huge frame are freed by the next.
-func TestHugeFrameIsForgotten(t *testing.T) {
+// TestHugeFrameIsNotRetained checks that the tables of a huge frame are freed by the next.
+func TestHugeFrameIsNotRetained(t *testing.T) {
 	var many []paxos.Body
-	for i := range 4 * keep {
+	for i := range 4 * maxPooledTable {
 		p := paxos.NodeID{Name: "n", Incarnation: uint64(i)}
 		many = append(many, paxos.ConfigAccepted{Ballot: paxos.Ballot{Counter: 1, Proposer: p}})
 	}
@@ -94,13 +94,13 @@ func TestHugeFrameIsForgotten(t *testing.T) {
 	require.Len(t, envs, len(many))
 	_, _, _, err = d.Decode(frameOf(t, paxos.ConfigRequest{}))
 	require.NoError(t, err)
-	require.LessOrEqual(t, cap(d.envs), keep)
-	require.LessOrEqual(t, cap(d.ids.all), keep)
+	require.LessOrEqual(t, cap(d.envs), maxPooledTable)
+	require.LessOrEqual(t, cap(d.ids.all), maxPooledTable)
 }
 
-// TestLongFrameIsForgotten checks that the reused slice keeps no body of an earlier,
+// TestLongFrameIsNotRetained checks that the reused slice keeps no body of an earlier,
 // longer frame.
-func TestLongFrameIsForgotten(t *testing.T) {
+func TestLongFrameIsNotRetained(t *testing.T) {
 	var d Decoder
 	_, _, _, err := d.Decode(frameOf(t, paxos.Query{Key: "a"}, paxos.Query{Key: "b"}, paxos.Query{Key: "c"}))
 	require.NoError(t, err)
@@ -111,10 +111,10 @@ func TestLongFrameIsForgotten(t *testing.T) {
 	}
 }
 
-// TestWrittenIsForgotten checks that the pool keeps no identity of a written frame, and
+// TestEncodedValuesAreNotRetained checks that the pool keeps no identity of a written frame, and
 // only small tables.
-func TestWrittenIsForgotten(t *testing.T) {
-	for _, n := range []int{1, few + 1, keep, keep + 1} {
+func TestEncodedValuesAreNotRetained(t *testing.T) {
+	for _, n := range []int{1, maxLinearIDs + 1, maxPooledTable, maxPooledTable + 1} {
 		var c coder
 		for i := range n {
 			c.ids.number(&paxos.NodeID{Name: "n", Incarnation: uint64(i)})
@@ -122,16 +122,16 @@ func TestWrittenIsForgotten(t *testing.T) {
 		c.reset()
 		ids := &c.ids
 		require.Empty(t, ids.index)
-		require.LessOrEqual(t, cap(ids.all), keep)
+		require.LessOrEqual(t, cap(ids.all), maxPooledTable)
 		for _, id := range ids.all[:cap(ids.all)] {
 			require.Zero(t, id)
 		}
 	}
 }
 
-// TestAnnouncedListCostsNothing checks that memory for a list is allocated only if the
+// TestOversizedCountAllocatesNothing checks that memory for a list is allocated only if the
 // frame is long enough to hold the list.
-func TestAnnouncedListCostsNothing(t *testing.T) {
+func TestOversizedCountAllocatesNothing(t *testing.T) {
 	frame := frameOf(t, paxos.Inspect{Key: "k"})
 	frame = append(frame[:len(frame)-1], 0xff, 0xff, 0xff, 0xff, 0x7f) // 2^35-1 ties
 	var d Decoder

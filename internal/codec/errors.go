@@ -14,8 +14,8 @@ const (
 	MaxMessages = 1 << 16
 	// MaxName is the maximum length of a node name, in bytes: an atom of 255 four-byte characters.
 	MaxName = 4 * 255
-	// maxLists limits the memory of all decoded lists of a frame, in bytes. Real frames need at most a MiB.
-	maxLists = 64 << 20
+	// maxListBytes limits the memory of all decoded lists of a frame, in bytes. Real frames need at most a MiB.
+	maxListBytes = 64 << 20
 )
 
 // Sentinel errors, for errors.Is. Each invalidates the whole frame, which the caller must treat as lost.

@@ -70,7 +70,7 @@ type Decoder struct {
 // of the envelopes remain valid. On failure it returns no envelopes, and ErrVersion, ErrTruncated, ErrMalformed or
 // ErrTooLarge.
 func (d *Decoder) Decode(frame []byte) (from, to paxos.NodeID, envs []paxos.Envelope, err error) {
-	if cap(d.envs) > keep {
+	if cap(d.envs) > maxPooledTable {
 		d.envs = nil
 	}
 	clear(d.envs)

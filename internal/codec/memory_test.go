@@ -38,7 +38,7 @@ func TestListsAreBounded(t *testing.T) {
 
 // Most records of a merge are packed by whoever merges them, so their texts are read into common
 // pieces of memory. One that is kept as it is does not keep those of others.
-func TestAKeptRecordIsAlone(t *testing.T) {
+func TestKeptRecordDoesNotPinArena(t *testing.T) {
 	const count, kept = 8000, 1000
 	from, to := paxos.NodeID{Name: "a@h", Incarnation: 1}, paxos.NodeID{Name: "b@h", Incarnation: 1}
 	state := paxos.SlotState{Records: make([]paxos.KeyRecord, count)}

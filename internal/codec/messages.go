@@ -39,7 +39,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 		c.head(1)
 		c.key(&m.Key)
 		c.ballot(&m.Ballot)
-		maybe(c, &m.Entry, (*coder).entry)
+		optional(c, &m.Entry, (*coder).entry)
 		c.ballot(&m.Over)
 		return result(c, &m)
 	case paxos.Accept:
@@ -50,14 +50,14 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 		return result(c, &m)
 	case paxos.Query:
 		c.head(3)
-		c.passingKey(&m.Key)
+		c.transientKey(&m.Key)
 		c.uvarint(&m.Round)
 		return result(c, &m)
 	case paxos.Inspect:
 		c.head(4)
 		c.key(&m.Key)
 		c.uvarint(&m.Round)
-		list(c, &m.Ties, leastTie, (*coder).tie)
+		list(c, &m.Ties, minTieBytes, (*coder).tie)
 		return result(c, &m)
 	case paxos.Collect:
 		c.head(5)
@@ -78,7 +78,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 		return result(c, &m)
 	case paxos.Accepted:
 		c.head(17)
-		c.passingKey(&m.Key)
+		c.transientKey(&m.Key)
 		c.ballot(&m.Ballot)
 		return result(c, &m)
 	case paxos.Nack:
@@ -89,7 +89,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 		return result(c, &m)
 	case paxos.Answer:
 		c.head(19)
-		c.passingKey(&m.Key)
+		c.transientKey(&m.Key)
 		c.uvarint(&m.Round)
 		c.vote(&m.Vote)
 		c.bool(&m.Record)
@@ -143,7 +143,7 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		c.head(50)
 		c.ballot(&m.Ballot)
 		c.configVote(&m.Vote)
-		list(c, &m.Connected, leastID, (*coder).id)
+		list(c, &m.Connected, minIDBytes, (*coder).id)
 		return result(c, &m)
 	case paxos.ConfigNack:
 		c.head(51)
@@ -175,7 +175,7 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		c.place(&m.From)
 		c.place(&m.Next)
 		c.bool(&m.Voting)
-		list(c, &m.States, leastState, (*coder).slotState)
+		list(c, &m.States, minStateBytes, (*coder).slotState)
 		if len(m.States) > paxos.Slots {
 			c.fail(ErrMalformed, "too many slot states: %d", len(m.States))
 		}
@@ -184,7 +184,7 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		c.head(72)
 		c.uvarint(&m.Round)
 		c.key(&m.Prefix)
-		list(c, &m.Only, leastKey, (*coder).key)
+		list(c, &m.Only, minKeyBytes, (*coder).key)
 		c.cursor(&m.From)
 		return result(c, &m)
 	case paxos.Inventory:
@@ -195,7 +195,7 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		c.cursor(&m.Next)
 		c.bool(&m.End)
 		c.ballot(&m.Floor)
-		list(c, &m.Held, leastHeldRev, (*coder).heldRev)
+		list(c, &m.Held, minHeldRevBytes, (*coder).heldRev)
 		return result(c, &m)
 	}
 	return c.extension(b)
@@ -210,7 +210,7 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 		return result(c, &m)
 	case paxos.Marks:
 		c.head(81)
-		list(c, &m.Marks, leastMark, (*coder).mark)
+		list(c, &m.Marks, minMarkBytes, (*coder).mark)
 		if c.byte((*byte)(&m.Standing)); m.Standing > paxos.RolledBack {
 			c.fail(ErrMalformed, "invalid standing %d", m.Standing)
 		}
@@ -227,7 +227,7 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 		c.uvarint(&m.Round)
 		c.bool(&m.Heard)
 		c.uvarint(&m.Suspected)
-		maybe(c, &m.Next, (*coder).config)
+		optional(c, &m.Next, (*coder).config)
 		return result(c, &m)
 	}
 	c.fail(ErrMalformed, "no encoding for %T", b)
@@ -244,16 +244,16 @@ func result[M paxos.Body](c *coder, m *M) paxos.Body {
 
 // Minimum encoded lengths of list elements, in bytes.
 const (
-	leastID      = 1
-	leastKey     = 1
-	leastBallot  = 1 + leastID
-	leastSeat    = leastID + 1 + 1
-	leastTie     = 1 + 1 + leastID + 1 + leastBallot + 1
-	leastHeld    = leastBallot + 1 + 1 + 1
-	leastRecord  = leastKey + leastBallot + leastHeld
-	leastState   = 1 + leastKey + leastKey + leastBallot + leastBallot + 1
-	leastHeldRev = leastKey + leastBallot + 1
-	leastMark    = leastID + 1 + 1
+	minIDBytes      = 1
+	minKeyBytes     = 1
+	minBallotBytes  = 1 + minIDBytes
+	minSeatBytes    = minIDBytes + 1 + 1
+	minTieBytes     = 1 + 1 + minIDBytes + 1 + minBallotBytes + 1
+	minHeldBytes    = minBallotBytes + 1 + 1 + 1
+	minRecordBytes  = minKeyBytes + minBallotBytes + minHeldBytes
+	minStateBytes   = 1 + minKeyBytes + minKeyBytes + minBallotBytes + minBallotBytes + 1
+	minHeldRevBytes = minKeyBytes + minBallotBytes + 1
+	minMarkBytes    = minIDBytes + 1 + 1
 )
 
 func (c *coder) ballot(b *paxos.Ballot) {
@@ -284,7 +284,7 @@ func (c *coder) entry(n *paxos.Entry) {
 		n.Tombstone = is&isTombstone != 0
 	}
 	c.text((*string)(&n.Value))
-	list(c, &n.Ties, leastTie, (*coder).tie)
+	list(c, &n.Ties, minTieBytes, (*coder).tie)
 	switch {
 	case is&hasAfter != 0:
 		c.ballot(&n.After)
@@ -322,9 +322,9 @@ func (c *coder) tieState(s *paxos.TieState) {
 func (c *coder) vote(v *paxos.Vote) {
 	c.ballot(&v.Ballot)
 	if c.reading {
-		v.Entry = c.toldEntry(&v.Ballot)
+		v.Entry = c.cachedEntry(&v.Ballot)
 	} else {
-		maybe(c, &v.Entry, (*coder).entry)
+		optional(c, &v.Entry, (*coder).entry)
 	}
 	c.bool(&v.Own)
 	c.tieState(&v.Tie)
@@ -334,10 +334,10 @@ func (c *coder) config(g *paxos.Config) {
 	c.uvarint((*uint64)(&g.Cluster))
 	c.uvarint((*uint64)(&g.Epoch))
 	c.within(&g.Size, math.MaxInt)
-	list(c, &g.Seats, leastSeat, (*coder).seat)
+	list(c, &g.Seats, minSeatBytes, (*coder).seat)
 	c.uvarint((*uint64)(&g.Former))
 	c.uvarint((*uint64)(&g.Reset.Epoch))
-	list(c, &g.Reset.Sources, leastID, (*coder).id)
+	list(c, &g.Reset.Sources, minIDBytes, (*coder).id)
 	c.within(&g.Reset.Need, math.MaxInt)
 }
 
@@ -349,7 +349,7 @@ func (c *coder) seat(s *paxos.Seat) {
 
 func (c *coder) configVote(v *paxos.ConfigVote) {
 	c.ballot(&v.Ballot)
-	maybe(c, &v.Config, (*coder).config)
+	optional(c, &v.Config, (*coder).config)
 	c.bool(&v.Recovery)
 }
 
@@ -365,24 +365,24 @@ func (c *coder) slotState(s *paxos.SlotState) {
 	c.key(&s.To)
 	c.ballot(&s.Floor)
 	c.ballot(&s.Collected)
-	list(c, &s.Records, leastRecord, (*coder).keyRecord)
+	list(c, &s.Records, minRecordBytes, (*coder).keyRecord)
 }
 
 // keyRecord codes a record of a merge. Its strings go into the arena, because the receiver packs most records and
 // then drops the strings. The other records are detached.
 func (c *coder) keyRecord(r *paxos.KeyRecord) {
-	c.passes = c.reading
+	c.useArena = c.reading
 	c.key(&r.Key)
 	c.ballot(&r.Promised)
 	c.held(&r.Held)
-	if c.passes = false; c.reading && !r.Packs() {
+	if c.useArena = false; c.reading && !r.Packs() {
 		r.Detach()
 	}
 }
 
 func (c *coder) held(h *paxos.Held) {
 	c.ballot(&h.Ballot)
-	maybe(c, &h.Entry, (*coder).entry)
+	optional(c, &h.Entry, (*coder).entry)
 	c.uvarint((*uint64)(&h.Epoch))
 	c.bool(&h.Own)
 }
@@ -406,20 +406,20 @@ func (c *coder) mark(m *paxos.Mark) {
 	c.uvarint(&m.Commits)
 }
 
-// told caches the entries of recently decoded votes, indexed by ballot. Repeated gets of a tied key return the same
+// entryCache caches the entries of recently decoded votes, indexed by ballot. Repeated gets of a tied key return the same
 // entry, which then needs no allocation. Entries are immutable, so all decoders share the cache.
-var told [256]atomic.Pointer[paxos.Entry]
+var entryCache [256]atomic.Pointer[paxos.Entry]
 
-// toldMost is the maximum weight of a cached entry, which limits the cache to 256 KiB.
-const toldMost = 1 << 10
+// maxCachedWeight is the maximum weight of a cached entry, which limits the cache to 256 KiB.
+const maxCachedWeight = 1 << 10
 
-// toldEntry decodes the optional entry of a vote at ballot b, and returns the cached copy if that is equal.
-func (c *coder) toldEntry(b *paxos.Ballot) *paxos.Entry {
+// cachedEntry decodes the optional entry of a vote at ballot b, and returns the cached copy if that is equal.
+func (c *coder) cachedEntry(b *paxos.Ballot) *paxos.Entry {
 	is := false
 	if c.bool(&is); !is {
 		return nil
 	}
-	at := &told[b.Counter%uint64(len(told))]
+	at := &entryCache[b.Counter%uint64(len(entryCache))]
 	last := at.Load()
 	if last == nil {
 		last = &paxos.Entry{}
@@ -428,14 +428,14 @@ func (c *coder) toldEntry(b *paxos.Ballot) *paxos.Entry {
 	e, ties := &c.draft, append(c.ties[:0], last.Ties...)
 	*e = *last
 	e.Ties, e.After = ties, paxos.Ballot{}
-	if c.entry(e); !same(e, last) {
+	if c.entry(e); !equalEntries(e, last) {
 		last = new(paxos.Entry)
 		*last = *e
-		if last.Ties = slices.Clone(e.Ties); len(last.Ties) > 0 && last.Weight() <= toldMost && c.err == nil {
+		if last.Ties = slices.Clone(e.Ties); len(last.Ties) > 0 && last.Weight() <= maxCachedWeight && c.err == nil {
 			at.Store(last)
 		}
 	}
-	if cap(e.Ties) > cap(ties) && cap(e.Ties) <= few {
+	if cap(e.Ties) > cap(ties) && cap(e.Ties) <= maxLinearIDs {
 		ties = e.Ties
 	}
 	clear(ties[:cap(ties)])
@@ -443,7 +443,7 @@ func (c *coder) toldEntry(b *paxos.Ballot) *paxos.Entry {
 	return last
 }
 
-func same(a, b *paxos.Entry) bool {
+func equalEntries(a, b *paxos.Entry) bool {
 	return a.Rev == b.Rev && a.Prev == b.Prev && a.After == b.After && a.Tombstone == b.Tombstone &&
 		a.Value == b.Value && slices.Equal(a.Ties, b.Ties)
 }

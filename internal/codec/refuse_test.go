@@ -83,9 +83,9 @@ func TestRefusedFrames(t *testing.T) {
 	requireRefused(t, huge, codec.ErrTooLarge)
 }
 
-// TestPartsByHandAreRight checks that the frames above are refused only for their one
+// TestHandwrittenFramesDecode checks that the frames above are refused only for their one
 // fault.
-func TestPartsByHandAreRight(t *testing.T) {
+func TestHandwrittenFramesDecode(t *testing.T) {
 	for _, messages := range []string{
 		"\x00", "\x01" + request, "\x02" + request + request, "\x01\xb7\x05\x06", "\x01" + query + "\x00",
 		"\x01" + inspect + "\x01\x02\x00\x00\x00\x00\x00\x00", "\x01\x14\x01k\x00\x02",
@@ -119,8 +119,8 @@ func TestVersionIsNamed(t *testing.T) {
 	require.EqualError(t, err, fmt.Sprintf("wire: unknown version: frame of version 9, this node reads version %d", codec.Version))
 }
 
-// TestCutFrames cuts the frame of each body at every place, and adds a byte to it.
-func TestCutFrames(t *testing.T) {
+// TestTruncatedFramesAreRejected cuts the frame of each body at every place, and adds a byte to it.
+func TestTruncatedFramesAreRejected(t *testing.T) {
 	var d codec.Decoder
 	for _, b := range bodies {
 		frame, err := codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(filled(t, &distinct{}, b))})
@@ -134,9 +134,9 @@ func TestCutFrames(t *testing.T) {
 	}
 }
 
-// TestChangedBytes changes each byte of the frame of each body, bit by bit and to the
+// TestCorruptFramesNeverPanic changes each byte of the frame of each body, bit by bit and to the
 // extremes. The result must be a frame or a named error.
-func TestChangedBytes(t *testing.T) {
+func TestCorruptFramesNeverPanic(t *testing.T) {
 	var d codec.Decoder
 	for _, b := range bodies {
 		frame, err := codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(filled(t, &distinct{}, b))})
@@ -198,8 +198,8 @@ func TestRefusedEnvelopes(t *testing.T) {
 	require.ErrorIs(t, err, codec.ErrTooLarge)
 }
 
-// TestErrorsSayWhere checks that the text of an error names the message at fault.
-func TestErrorsSayWhere(t *testing.T) {
+// TestErrorsNameMessageAndOffset checks that the text of an error names the message at fault.
+func TestErrorsNameMessageAndOffset(t *testing.T) {
 	_, _, _, err := new(codec.Decoder).Decode([]byte(top + "\x02" + request + query))
 	require.EqualError(t, err, "message 1, tag 3: wire: truncated frame: incomplete varint at byte 14")
 	_, err = codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(paxos.Inspected{Tie: 9})})

@@ -36,7 +36,7 @@ func requireRoundTrip(t *testing.T, d *codec.Decoder, envs ...paxos.Envelope) {
 	}
 }
 
-func TestEveryBodyComesBack(t *testing.T) {
+func TestEveryMessageRoundTrips(t *testing.T) {
 	sources := map[string]func() source{
 		"every field": func() source { return &distinct{} },
 		"highest":     func() source { return highest{} },
@@ -51,9 +51,9 @@ func TestEveryBodyComesBack(t *testing.T) {
 	}
 }
 
-// TestRandomBatchesComeBack sends batches of random messages with changing
+// TestRandomBatchesRoundTrip sends batches of random messages with changing
 // contexts through one decoder.
-func TestRandomBatchesComeBack(t *testing.T) {
+func TestRandomBatchesRoundTrip(t *testing.T) {
 	r := random{rand.New(rand.NewSource(1))}
 	var d codec.Decoder
 	for range 3000 {
@@ -93,7 +93,7 @@ func TestIdentityIsWrittenOnce(t *testing.T) {
 	require.Equal(t, 1+1+3+1+1+1+2, len(two)-len(one)) // tag, key, counter, proposer, no entry, over nothing
 }
 
-func TestAppendKeepsWhatIsThere(t *testing.T) {
+func TestAppendFramePreservesPrefix(t *testing.T) {
 	envs := []paxos.Envelope{envelope(paxos.ConfigRequest{})}
 	frame, err := codec.AppendFrame([]byte("before"), alice, bob, envs)
 	require.NoError(t, err)

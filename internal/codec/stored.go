@@ -94,7 +94,7 @@ func (c *coder) savedMarks(s *paxos.SavedMarks) {
 	c.uvarint((*uint64)(&s.Cluster))
 	c.uvarint(&s.Writer.Incarnation)
 	c.uvarint(&s.Writer.Commits)
-	list(c, &s.Marks, leastMark, (*coder).mark)
+	list(c, &s.Marks, minMarkBytes, (*coder).mark)
 }
 
 func value(dst []byte, form func(*coder)) ([]byte, error) {

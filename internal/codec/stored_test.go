@@ -43,7 +43,7 @@ var storedForms = []storedForm{
 }
 
 // Values on disk are read back unchanged, and a value that is cut anywhere is refused.
-func TestStoredFormsComeBack(t *testing.T) {
+func TestStoredValuesRoundTrip(t *testing.T) {
 	r := rand.New(rand.NewSource(1))
 	for _, f := range storedForms {
 		for i, s := range append([]source{&distinct{}, highest{}, lowest{}}, manyRandom(r, 300)...) {

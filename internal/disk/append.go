@@ -5,14 +5,14 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // Append makes writes durable in the journal, with one sync. A batch that is too long for a journal, or cannot be
 // journaled, goes directly into the tree.
 func (s *disk) Append(ws []paxos.Write) error {
-	if err := s.usable(); err != nil {
+	if err := s.checkUsable(); err != nil {
 		return err
 	}
 	return s.fail(s.append(ws))
 }
 
 func (s *disk) append(ws []paxos.Write) error {
-	if err := s.folded(); err != nil {
+	if err := s.pollCheckpoint(); err != nil {
 		return err
 	}
 	cs, whole, err := changesOf(ws)
@@ -33,10 +33,10 @@ func (s *disk) append(ws []paxos.Write) error {
 			return err
 		}
 	}
-	s.number++
-	if err := s.journals[s.current].write(s.number, s.payload); err != nil {
+	s.lastCommit++
+	if err := s.journals[s.current].write(s.lastCommit, s.payload); err != nil {
 		return err
 	}
-	s.unfolded.add(cs)
+	s.pending.add(cs)
 	return nil
 }

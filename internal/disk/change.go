@@ -35,7 +35,7 @@ func appendChanges(cs []change, w *paxos.Write) ([]change, error) {
 	case paxos.WriteRecord:
 		return appendRecord(cs, &w.Record)
 	case paxos.WriteDrop:
-		return append(cs, removed(w.Record.Key, partHeld), removed(w.Record.Key, partAbove)), nil
+		return append(cs, removed(w.Record.Key, partHeld), removed(w.Record.Key, partPromise)), nil
 	case paxos.WriteSlot:
 		v, err := codec.AppendSlot(nil, w.Slot.Floor, w.Slot.Collected)
 		name := slotName(w.Slot.Slot)
@@ -50,7 +50,7 @@ func appendChanges(cs []change, w *paxos.Write) ([]change, error) {
 // appendPromise adds the change for a promise. It is stored separately from the accepted entry, so that a promise
 // does not rewrite a long value.
 func appendPromise(cs []change, k paxos.Key, b paxos.Ballot) ([]change, error) {
-	name, value := recordName(k, partAbove)
+	name, value := recordName(k, partPromise)
 	value, err := codec.AppendBallot(value, b)
 	return append(cs, change{name, seal(name, value)}), err
 }
@@ -58,7 +58,7 @@ func appendPromise(cs []change, k paxos.Key, b paxos.Ballot) ([]change, error) {
 // appendRecord adds the changes for a record. The promise is stored only if it is above the accepted ballot.
 func appendRecord(cs []change, r *paxos.KeyRecord) (_ []change, err error) {
 	if r.Held.Entry != nil && r.Promised == r.Held.Ballot {
-		cs = append(cs, removed(r.Key, partAbove))
+		cs = append(cs, removed(r.Key, partPromise))
 	} else if cs, err = appendPromise(cs, r.Key, r.Promised); err != nil {
 		return cs, err
 	}

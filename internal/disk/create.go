@@ -26,7 +26,7 @@ func create(dir, name string, draw uint64) error {
 	s := &disk{db: db}
 	err = s.update(0, func(t *transaction) error {
 		first := paxos.NodeID{Name: name, Incarnation: draw}
-		return errors.Join(t.putFormat(formatBare), t.putNode(first, draw-1)) // open then increments it to draw
+		return errors.Join(t.putFormat(formatNoJournals), t.putNode(first, draw-1)) // open then increments it to draw
 	})
 	if err := errors.Join(err, db.Close()); err != nil {
 		return err
@@ -53,7 +53,7 @@ func openDB(path string) (db *bbolt.DB, err error) {
 	err = recovering(func() error {
 		// Rebuild the freelist from the tree instead of storing it, so that a corrupt freelist cannot hand out a
 		// page that is in use.
-		db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockPatience, PageSize: pageSize, NoFreelistSync: true,
+		db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, PageSize: pageSize, NoFreelistSync: true,
 			FreelistType: bbolt.FreelistMapType, NoStatistics: true})
 		return err
 	})

@@ -77,7 +77,7 @@ func (p *patient) damage(tree []byte, what ...any) {
 }
 
 // What is cut off is missing, except at the end, which bbolt allocates in advance.
-func TestCutOffAnywhere(t *testing.T) {
+func TestTruncatedTreeIsDetected(t *testing.T) {
 	p := newPatient(t, drawTransactions(t, 6)[5])
 	for n := range len(p.files.tree) {
 		if n%sectorSize < 20 || n%101 == 0 {
@@ -87,7 +87,7 @@ func TestCutOffAnywhere(t *testing.T) {
 	require.Greater(t, p.refused, 1000)
 }
 
-func TestTurnedBits(t *testing.T) {
+func TestFlippedBitsAreDetected(t *testing.T) {
 	parts.Long(t)
 	p, chance := newPatient(t, drawTransactions(t, 6)[5]), rand.New(rand.NewPCG(1, 1))
 	for at := 0; at < len(p.files.tree); at += 1 + chance.IntN(9) {
@@ -99,7 +99,7 @@ func TestTurnedBits(t *testing.T) {
 }
 
 // Several pages of one earlier moment, and random bytes over whole stretches.
-func TestLargerDamage(t *testing.T) {
+func TestLargeCorruptionIsDetected(t *testing.T) {
 	parts.Long(t)
 	all, chance := drawTransactions(t, 40), rand.New(rand.NewPCG(2, 2))
 	p := newPatient(t, all[39])
@@ -115,7 +115,7 @@ func TestLargerDamage(t *testing.T) {
 			case 1:
 				clear(damaged[at:min(at+n, len(damaged))])
 			case 2:
-				at = max(2*4096, at&^4095) // not the meta pages: see TestEarlierPages
+				at = max(2*4096, at&^4095) // not the meta pages: see TestStalePagesAreDetected
 				if at < len(old) {
 					copy(damaged[at:min(at+n&^511, len(damaged))], old[at:])
 				}
@@ -128,7 +128,7 @@ func TestLargerDamage(t *testing.T) {
 
 // A page of an earlier transaction is noticed, if it is in use. The exception is the last meta page:
 // then nothing shows that there was a last transaction.
-func TestEarlierPages(t *testing.T) {
+func TestStalePagesAreDetected(t *testing.T) {
 	var members, twins [][]paxos.Write
 	for i := range uint64(6) {
 		members = append(members, []paxos.Write{{Kind: paxos.WriteMember,
@@ -156,7 +156,7 @@ func TestEarlierPages(t *testing.T) {
 
 // Meta pages of transactions that do not follow each other were not written by one
 // process. A single one of them is not trusted.
-func TestMetaPages(t *testing.T) {
+func TestCorruptMetaPagesAreDetected(t *testing.T) {
 	var batches [][]paxos.Write
 	for i := range uint64(5) {
 		batches = append(batches, []paxos.Write{record(fmt.Sprint(i), 1, 10)})

@@ -23,17 +23,17 @@ const (
 	newName  = "paxoskv.new"
 	// format is the format of the files written here.
 	format = 3
-	// formatWritten is the format without ballot reservations. Versions that write it would ignore a reservation, so
+	// formatNoReservations is the format without ballot reservations. Versions that write it would ignore a reservation, so
 	// they must not open a later format.
-	formatWritten = 2
-	// formatBare is the format without journals. A new tree also has it until its first start has created them.
-	formatBare = 1
+	formatNoReservations = 2
+	// formatNoJournals is the format without journals. A new tree also has it until its first start has created them.
+	formatNoJournals = 1
 	// journalSectors is the length of a new journal in sectors: 1 MiB.
 	journalSectors = 2048
 	// pageSize is the page size of a new tree in bytes, regardless of the system's page size.
 	pageSize = 4096
-	// lockPatience is how long to wait for an exiting process to release the lock.
-	lockPatience = time.Second
+	// lockTimeout is how long to wait for an exiting process to release the lock.
+	lockTimeout = time.Second
 )
 
 // JournalNames are the file names of the two alternating journals.
@@ -52,11 +52,11 @@ var (
 
 // disk is a Store in a data directory: a tree and two write-ahead journals.
 type disk struct {
-	path string
-	lock *os.File
-	db   *bbolt.DB
-	self paxos.NodeID
-	life uint64
+	path        string
+	lock        *os.File
+	db          *bbolt.DB
+	self        paxos.NodeID
+	incarnation uint64
 	// runs are the earlier incarnations.
 	runs  []paxos.Run
 	marks marksFile
@@ -70,13 +70,13 @@ type disk struct {
 	journals [2]journal
 	// current is the index of the journal being written.
 	current int
-	// number is the number of the last commit.
-	number uint64
-	// unfolded has the changes that are in the current journal and not yet in the tree.
-	unfolded changes
-	// folding receives the result of the running checkpoint; nil if there is none.
-	folding chan error
-	payload []byte
+	// lastCommit is the number of the last commit.
+	lastCommit uint64
+	// pending has the changes that are in the current journal and not yet in the tree.
+	pending changes
+	// checkpoint receives the result of the running checkpoint; nil if there is none.
+	checkpoint chan error
+	payload    []byte
 
 	// failed is the first error, after which nothing is written.
 	failed error
@@ -93,17 +93,17 @@ func openWith(dir, name string, draw uint64, sectors int) (Store, error) {
 	s := newDisk(dir)
 	if err := s.open(dir, name, draw, sectors); err != nil {
 		s.Close()
-		return nil, explain(s.path, err)
+		return nil, wrapError(s.path, err)
 	}
 	return s, nil
 }
 
 func newDisk(dir string) *disk {
-	return &disk{path: filepath.Join(dir, FileName), unfolded: make(changes), marks: marksFile{path: filepath.Join(dir, MarksName)}}
+	return &disk{path: filepath.Join(dir, FileName), pending: make(changes), marks: marksFile{path: filepath.Join(dir, MarksName)}}
 }
 
-// explain prefixes an error with the file name, and maps system errors to the sentinel errors.
-func explain(path string, err error) error {
+// wrapError prefixes an error with the file name, and maps system errors to the sentinel errors.
+func wrapError(path string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS), errors.Is(err, syscall.ENOTDIR):
 		err = fmt.Errorf("%w: %w", ErrNotWritable, err)
@@ -146,16 +146,16 @@ func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 			return err
 		}
 	}
-	s.life = max(draw, s.life+1)
+	s.incarnation = max(draw, s.incarnation+1)
 	return s.commit(func(t *transaction) error {
-		return errors.Join(t.putFormat(format), t.putNode(s.self, s.life), s.putStart(t))
+		return errors.Join(t.putFormat(format), t.putNode(s.self, s.incarnation), s.putStart(t))
 	})
 }
 
 // unused reports whether the node has never written any state, and so has never been a member, promised or voted.
 func (s *disk) unused() (unused bool, err error) {
 	err = s.view(func(tx *bbolt.Tx) error {
-		unused = len(s.unfolded) == 0 && s.keys == tally{} && tx.Bucket(aboutBucket).Get(memberName) == nil
+		unused = len(s.pending) == 0 && s.keys == tally{} && tx.Bucket(aboutBucket).Get(memberName) == nil
 		return nil
 	})
 	return unused, err
@@ -178,7 +178,7 @@ func (s *disk) read() (err error) {
 	if s.db, err = openDB(s.path); err != nil {
 		return err
 	}
-	if err := s.readAbout(); err != nil {
+	if err := s.readMetadata(); err != nil {
 		return err
 	}
 	return s.replay()
@@ -204,10 +204,10 @@ func (s *disk) view(f func(*bbolt.Tx) error) error {
 func (s *disk) Self() paxos.NodeID { return s.self }
 
 // Incarnation implements Store.
-func (s *disk) Incarnation() uint64 { return s.life }
+func (s *disk) Incarnation() uint64 { return s.incarnation }
 
-// usable returns an error if the store is closed or has failed.
-func (s *disk) usable() error {
+// checkUsable returns an error if the store is closed or has failed.
+func (s *disk) checkUsable() error {
 	switch {
 	case s.db == nil:
 		return ErrClosed
@@ -220,14 +220,14 @@ func (s *disk) usable() error {
 // fail records a non-nil err as the store's permanent failure, and returns that failure.
 func (s *disk) fail(err error) error {
 	if err != nil {
-		s.failed = explain(s.path, err)
+		s.failed = wrapError(s.path, err)
 	}
 	return s.failed
 }
 
 // Close closes the files and releases the lock. The next start replays the journals.
 func (s *disk) Close() error {
-	err := errors.Join(s.await(), s.marks.close())
+	err := errors.Join(s.awaitCheckpoint(), s.marks.close())
 	if s.db != nil {
 		err = errors.Join(err, recovering(s.db.Close))
 	}

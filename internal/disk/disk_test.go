@@ -19,7 +19,7 @@ import (
 )
 
 // A start has a higher incarnation than all before it, even if the clock went back.
-func TestLivesOnlyGrow(t *testing.T) {
+func TestIncarnationIncreasesWhenClockGoesBack(t *testing.T) {
 	dir := t.TempDir()
 	last := uint64(0)
 	for i, draw := range []uint64{500, 400, 501, 502, 1000} {
@@ -34,7 +34,7 @@ func TestLivesOnlyGrow(t *testing.T) {
 }
 
 // Whoever mistypes the name at the first start can correct it.
-func TestNameOfAnUnusedDirectory(t *testing.T) {
+func TestUnusedDirectoryAcceptsAnotherName(t *testing.T) {
 	dir := t.TempDir()
 	for incarnation, name := range []string{"mistyped@1", nodeA, nodeA} {
 		s, err := Open(dir, name, uint64(incarnation+1))
@@ -44,7 +44,7 @@ func TestNameOfAnUnusedDirectory(t *testing.T) {
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestOpenRejectsInvalidFiles(t *testing.T) {
 	write := func(b []byte) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, FileName), b, 0o600))
@@ -122,14 +122,14 @@ func TestRefused(t *testing.T) {
 }
 
 // An interrupted creation does not count as a start.
-func TestBrokenOffCreation(t *testing.T) {
+func TestOpenRecoversFromInterruptedCreation(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, newName), []byte("half"), 0o600))
 	require.EqualValues(t, 9, open(t, dir, 9).Incarnation())
 }
 
 // After a failed write nothing more is written, because nobody knows what the file holds.
-func TestFailedWrite(t *testing.T) {
+func TestFailedWriteStopsStore(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, 1)
 	s.(*disk).db.MaxSize = 1 // as a full disk

@@ -52,7 +52,7 @@ func (j *journal) write(number uint64, payload []byte) error {
 	}
 	b, rest := j.buf[:n*sectorSize], payload
 	for i := range n {
-		rest = place{j.id, j.used + i}.fill(b[i*sectorSize:][:sectorSize], number, len(payload), rest)
+		rest = sectorAddress{j.id, j.used + i}.fill(b[i*sectorSize:][:sectorSize], number, len(payload), rest)
 	}
 	if _, err := j.file.WriteAt(b, int64(j.used)*sectorSize); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (j *journal) read(sectors int, f func(number uint64, length int, payload []
 		sector := b[i*sectorSize:][:sectorSize]
 		switch {
 		case [sectorSize]byte(sector) == [sectorSize]byte{}:
-		case place{j.id, i}.intact(sector):
+		case sectorAddress{j.id, i}.intact(sector):
 			f(binary.BigEndian.Uint64(sector[8:]), int(binary.BigEndian.Uint32(sector[4:])), sector[sectorHeader:])
 		default:
 			return fmt.Errorf("%w: %s: checksum mismatch in sector %d", ErrDamaged, j.file.Name(), i)

@@ -16,7 +16,7 @@ import (
 
 // A node that is killed at any moment finds all that was written: in the tree, in the journal
 // in use, and in the one that was being folded.
-func TestKilledAtAnyMoment(t *testing.T) {
+func TestStateSurvivesKillAtAnyMoment(t *testing.T) {
 	turns, whole := 0, 0
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 5))
@@ -30,15 +30,15 @@ func TestKilledAtAnyMoment(t *testing.T) {
 		s := openSmall(t, dir, 1, 6+r.IntN(20))
 		for range 40 {
 			d := s.(*disk)
-			require.NoError(t, d.await())
+			require.NoError(t, d.awaitCheckpoint())
 			before, current := filesIn(t, dir), d.current
 			ws := drawWrites(r)
 			appendBoth(t, s, model, ws)
 			check(filesIn(t, dir), "at some moment of the folding")
-			require.NoError(t, d.await())
+			require.NoError(t, d.awaitCheckpoint())
 			after := filesIn(t, dir)
 			check(after, "after the folding")
-			if len(d.unfolded) > 0 {
+			if len(d.pending) > 0 {
 				check(files{before.tree, after.journals}, "before the folding")
 			} else if len(ws) > 0 {
 				whole++
@@ -65,7 +65,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 
 // While a journal is being folded, Append goes on in the other one. When that is full too, it
 // waits, because the tree does not have yet what it would write over.
-func TestAppendWaitsForTheFolding(t *testing.T) {
+func TestAppendWaitsForCheckpoint(t *testing.T) {
 	const sectors = 8
 	dir, other := memoryDir(t), memoryDir(t)
 	s := openSmall(t, dir, 1, sectors)
@@ -95,7 +95,7 @@ func TestAppendWaitsForTheFolding(t *testing.T) {
 // A power cut during a commit leaves any of its sectors on the disk. The commit is there if all
 // are, and otherwise it never was. The next one is written over what is left, and another
 // power cut may leave sectors of both.
-func TestPowerCutDuringACommit(t *testing.T) {
+func TestCommitIsAtomicOnPowerFailure(t *testing.T) {
 	const all = 1<<4 - 1 // four sectors
 	dir := memoryDir(t)
 	s := openSmall(t, dir, 1, 8)
@@ -152,7 +152,7 @@ func full(t *testing.T) (last files, all []files) {
 		require.NoError(t, s.Append([]paxos.Write{record("k", 1+i, 10)}))
 		switch {
 		case i == 2*fullSectors:
-			require.NoError(t, s.(*disk).await())
+			require.NoError(t, s.(*disk).awaitCheckpoint())
 			last = filesIn(t, dir)
 		case i > 2*fullSectors:
 			last.journals = filesIn(t, dir).journals
@@ -166,7 +166,7 @@ func full(t *testing.T) (last files, all []files) {
 }
 
 // Journals that do not hold what was written to them are refused.
-func TestDamagedJournals(t *testing.T) {
+func TestCorruptJournalsAreDetected(t *testing.T) {
 	last, all := full(t)
 	dir, r := memoryDir(t), rand.New(rand.NewPCG(3, 3))
 	want, err := last.content(t, dir)
@@ -206,7 +206,7 @@ func TestDamagedJournals(t *testing.T) {
 }
 
 // A tree of an earlier moment is refused if its journals were written again since.
-func TestTreeOfAnEarlierMoment(t *testing.T) {
+func TestStaleTreeIsDetected(t *testing.T) {
 	dir := memoryDir(t)
 	s := openSmall(t, dir, 1, 8)
 	old := filesIn(t, dir).tree
@@ -219,7 +219,7 @@ func TestTreeOfAnEarlierMoment(t *testing.T) {
 
 // Who deletes a damaged tree and leaves its journals gets an empty store, also if the node is
 // killed before it has written anything.
-func TestDeletedTree(t *testing.T) {
+func TestJournalsOfDeletedTreeAreIgnored(t *testing.T) {
 	last, _ := full(t)
 	last.tree = nil
 	dir := memoryDir(t)
@@ -237,7 +237,7 @@ func TestDeletedTree(t *testing.T) {
 }
 
 // If the folding fails, so does a later Append. What was written before is still there.
-func TestFailedFolding(t *testing.T) {
+func TestFailedCheckpointStopsStore(t *testing.T) {
 	dir, model := t.TempDir(), newModel()
 	s := openSmall(t, dir, 1, 8)
 	require.NoError(t, s.(*disk).db.Close())

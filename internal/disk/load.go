@@ -12,23 +12,23 @@ import (
 // Load calls f with the member state, and then with the records and slots. If it returns an error, the caller must
 // discard what it has received.
 func (s *disk) Load(f func(paxos.Write)) error {
-	if err := s.usable(); err != nil {
+	if err := s.checkUsable(); err != nil {
 		return err
 	}
 	return s.fail(s.load(f))
 }
 
 func (s *disk) load(f func(paxos.Write)) error {
-	if err := s.await(); err != nil {
+	if err := s.awaitCheckpoint(); err != nil {
 		return err
 	}
-	if len(s.unfolded) > 0 {
+	if len(s.pending) > 0 {
 		if err := s.commit(func(*transaction) error { return nil }); err != nil {
 			return err
 		}
 	}
 	return s.view(func(tx *bbolt.Tx) error {
-		if err := s.loadAbout(tx.Bucket(aboutBucket), f); err != nil {
+		if err := s.loadMetadata(tx.Bucket(aboutBucket), f); err != nil {
 			return err
 		}
 		var sum tally
@@ -45,7 +45,7 @@ func (s *disk) load(f func(paxos.Write)) error {
 	})
 }
 
-func (s *disk) loadAbout(b *bbolt.Bucket, f func(paxos.Write)) error {
+func (s *disk) loadMetadata(b *bbolt.Bucket, f func(paxos.Write)) error {
 	var sum tally
 	c := b.Cursor()
 	for name, sealed := c.First(); name != nil; name, sealed = c.Next() {
@@ -96,7 +96,7 @@ func readKey(name, sealed []byte) (w paxos.Write, err error) {
 		w.Kind = paxos.WriteRecord
 		w.Record.Held, err = codec.ReadHeld(rest)
 		w.Record.Promised = w.Record.Held.Ballot
-	case partAbove:
+	case partPromise:
 		w.Kind = paxos.WritePromise
 		w.Record.Promised, err = codec.ReadBallot(rest)
 	default:

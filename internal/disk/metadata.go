@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// readAbout reads the metadata of the tree: its format, journals, tallies and node.
-func (s *disk) readAbout() error {
+// readMetadata reads the metadata of the tree: its format, journals, tallies and node.
+func (s *disk) readMetadata() error {
 	return s.view(func(tx *bbolt.Tx) error {
 		about, keys := tx.Bucket(aboutBucket), tx.Bucket(keysBucket)
 		if about == nil && keys == nil {
@@ -40,17 +40,17 @@ func (s *disk) readLayout(about *bbolt.Bucket) error {
 	switch {
 	case !ok || n <= 0:
 		return fmt.Errorf("%w: the format number is unreadable", ErrDamaged)
-	case f == formatBare:
+	case f == formatNoJournals:
 		return nil
-	case f != formatWritten && f != format:
-		return fmt.Errorf("%w: %d; this version supports %d to %d, so run a later one", ErrFormat, f, formatBare, format)
+	case f != formatNoReservations && f != format:
+		return fmt.Errorf("%w: %d; this version supports %d to %d, so run a later one", ErrFormat, f, formatNoJournals, format)
 	}
 	if v, ok = unseal(journalsName, about.Get(journalsName)); !ok || len(v) != 3*8 {
 		return fmt.Errorf("%w: the journal metadata is unreadable", ErrDamaged)
 	}
 	s.journalID = binary.BigEndian.Uint64(v)
 	s.sectors = int(binary.BigEndian.Uint64(v[8:]))
-	s.number = binary.BigEndian.Uint64(v[16:])
+	s.lastCommit = binary.BigEndian.Uint64(v[16:])
 	return nil
 }
 
@@ -78,6 +78,6 @@ func (s *disk) readNode(v []byte) bool {
 	}
 	v = v[used:]
 	s.self = paxos.NodeID{Name: string(v[:n]), Incarnation: binary.BigEndian.Uint64(v[n:])}
-	s.life = binary.BigEndian.Uint64(v[n+8:])
+	s.incarnation = binary.BigEndian.Uint64(v[n+8:])
 	return true
 }

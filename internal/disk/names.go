@@ -108,8 +108,8 @@ func (n Names) cluster(id paxos.ClusterID) paxos.ClusterID {
 }
 
 // encode returns the stored form of o: the latest incarnation, the length-prefixed name, and the state.
-func (o owner) encode(life uint64) ([]byte, error) {
-	b := binary.BigEndian.AppendUint64(nil, life)
+func (o owner) encode(incarnation uint64) ([]byte, error) {
+	b := binary.BigEndian.AppendUint64(nil, incarnation)
 	b = append(binary.AppendUvarint(b, uint64(len(o.name))), o.name...)
 	if o.state == nil {
 		return b, nil
@@ -118,11 +118,11 @@ func (o owner) encode(life uint64) ([]byte, error) {
 }
 
 // decodeOwner is the reverse of encode.
-func decodeOwner(b []byte) (o owner, life uint64, err error) {
+func decodeOwner(b []byte) (o owner, incarnation uint64, err error) {
 	if len(b) < 8 {
 		return o, 0, fmt.Errorf("%w: the record of the previous names is truncated", ErrDamaged)
 	}
-	life, b = binary.BigEndian.Uint64(b), b[8:]
+	incarnation, b = binary.BigEndian.Uint64(b), b[8:]
 	n, used := binary.Uvarint(b)
 	if used <= 0 || n > uint64(len(b)-used) {
 		return o, 0, fmt.Errorf("%w: the record of the previous names is truncated", ErrDamaged)
@@ -133,5 +133,5 @@ func decodeOwner(b []byte) (o owner, life uint64, err error) {
 		s, err = codec.ReadMember(b)
 		o.state = &s
 	}
-	return o, life, err
+	return o, incarnation, err
 }

@@ -34,8 +34,8 @@ type metaPage struct {
 	transaction uint64
 }
 
-// pages is a traversal of a tree that visits each page at most once.
-type pages struct {
+// treeChecker is a traversal of a tree that visits each page at most once.
+type treeChecker struct {
 	file *os.File
 	metaPage
 	seen []bool
@@ -52,7 +52,7 @@ func checkFile(path string) error {
 	if err != nil {
 		return err
 	}
-	p := &pages{file: f}
+	p := &treeChecker{file: f}
 	if p.metaPage, err = lastMeta(f); err != nil {
 		return err
 	}
@@ -120,23 +120,23 @@ func (b bounds) order(last, key []byte) error {
 	return nil
 }
 
-// depthMost exceeds the depth of any tree whose branch pages have at least two elements.
-const depthMost = 64
+// maxTreeDepth exceeds the depth of any tree whose branch pages have at least two elements.
+const maxTreeDepth = 64
 
 // tree checks the page id and all pages below it.
-func (p *pages) tree(id uint64, in bounds, depth int) error {
+func (p *treeChecker) tree(id uint64, in bounds, depth int) error {
 	page, err := p.page(id)
 	if err != nil {
 		return err
 	}
-	if depth > depthMost {
+	if depth > maxTreeDepth {
 		return fmt.Errorf("%w: the tree is too deep", ErrDamaged)
 	}
 	return p.walk(id, page, in, depth)
 }
 
 // walk checks a page and its subtrees. The page may be an inline bucket, which is stored within a value.
-func (p *pages) walk(id uint64, page []byte, in bounds, depth int) error {
+func (p *treeChecker) walk(id uint64, page []byte, in bounds, depth int) error {
 	flags, count := native.Uint16(page[8:]), int(native.Uint16(page[10:]))
 	if pageHeader+count*pageElement > len(page) || flags != branchFlag && flags != leafFlag ||
 		count == 0 && (flags == branchFlag || in.first != nil) {
@@ -162,7 +162,7 @@ func (p *pages) walk(id uint64, page []byte, in bounds, depth int) error {
 
 // branch checks the subtree of element i of a branch page. The subtree must start with the element's key, which
 // bbolt relies on, and end before the next element's key.
-func (p *pages) branch(page []byte, i int, in bounds, depth int) (key []byte, err error) {
+func (p *treeChecker) branch(page []byte, i int, in bounds, depth int) (key []byte, err error) {
 	element := func(i int) (key []byte, id uint64, err error) {
 		at := pageHeader + i*pageElement
 		e := page[at:]
@@ -183,7 +183,7 @@ func (p *pages) branch(page []byte, i int, in bounds, depth int) (key []byte, er
 }
 
 // leaf checks an element of a leaf page and, if that is a bucket, its tree.
-func (p *pages) leaf(page []byte, i int, _ bounds, depth int) (key []byte, err error) {
+func (p *treeChecker) leaf(page []byte, i int, _ bounds, depth int) (key []byte, err error) {
 	at := pageHeader + i*pageElement
 	e := page[at:]
 	flags, pos, ksize, vsize := native.Uint32(e), native.Uint32(e[4:]), native.Uint32(e[8:]), native.Uint32(e[12:])
@@ -221,7 +221,7 @@ func part(page []byte, at int, pos uint32, sizes ...uint32) ([]byte, error) {
 }
 
 // page reads a page and its overflow pages.
-func (p *pages) page(id uint64) ([]byte, error) {
+func (p *treeChecker) page(id uint64) ([]byte, error) {
 	header := make([]byte, pageHeader)
 	if err := p.reach(id); err != nil {
 		return nil, err
@@ -243,7 +243,7 @@ func (p *pages) page(id uint64) ([]byte, error) {
 	return page, err
 }
 
-func (p *pages) reach(id uint64) error {
+func (p *treeChecker) reach(id uint64) error {
 	if id >= p.pages || p.seen[id] {
 		return fmt.Errorf("%w: page %d is missing or used twice", ErrDamaged, id)
 	}

@@ -10,14 +10,14 @@ type Prober interface {
 // Probe implements Prober. It rewrites the first sector of the current journal: a sync without a write may not reach
 // the device.
 func (s *disk) Probe() error {
-	if err := s.usable(); err != nil {
+	if err := s.checkUsable(); err != nil {
 		return err
 	}
 	return s.fail(s.probe())
 }
 
 func (s *disk) probe() error {
-	if err := s.await(); err != nil || s.sectors == 0 {
+	if err := s.awaitCheckpoint(); err != nil || s.sectors == 0 {
 		return err
 	}
 	file, sector := s.journals[s.current].file, make([]byte, sectorSize)

@@ -28,7 +28,7 @@ func TestProbeKeepsJournal(t *testing.T) {
 func TestProbeWaitsForCheckpoint(t *testing.T) {
 	s := open(t, t.TempDir(), 1).(*disk)
 	checkpoint, failure := make(chan error), errors.New("the checkpoint failed")
-	s.folding = checkpoint
+	s.checkpoint = checkpoint
 	go func() { checkpoint <- failure }()
 	require.ErrorIs(t, s.Probe(), failure)
 	require.ErrorIs(t, s.Append(nil), ErrFailed)

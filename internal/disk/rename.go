@@ -36,7 +36,7 @@ func Rename(dir string, n Names) (r Renamed, err error) {
 		r, err = s.rename(n)
 	}
 	if err = errors.Join(err, s.Close()); err != nil {
-		err = explain(s.path, err)
+		err = wrapError(s.path, err)
 	}
 	return r, err
 }
@@ -59,7 +59,7 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	if err != nil {
 		return r, err
 	}
-	before, err := old.encode(s.life)
+	before, err := old.encode(s.incarnation)
 	if err != nil {
 		return r, err
 	}
@@ -73,7 +73,7 @@ func (s *disk) rename(n Names) (r Renamed, err error) {
 	}
 	s.self.Name = now.name
 	return r, s.commit(func(t *transaction) error {
-		return errors.Join(t.putAbout(beforeName, before), t.putNode(s.self, s.life), t.write(state), t.change(ended...))
+		return errors.Join(t.putAbout(beforeName, before), t.putNode(s.self, s.incarnation), t.write(state), t.change(ended...))
 	})
 }
 
@@ -110,7 +110,7 @@ func (s *disk) owner(n Names) (o owner, ended []change, err error) {
 	if err != nil || before == nil {
 		return o, ended, err
 	}
-	if was, life, err := decodeOwner(before); err != nil || life == s.life {
+	if was, incarnation, err := decodeOwner(before); err != nil || incarnation == s.incarnation {
 		return was, ended, err
 	}
 	return o, ended, nil

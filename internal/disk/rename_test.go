@@ -75,7 +75,7 @@ func reopened(t *testing.T, dir, name string) (self paxos.NodeID, content []paxo
 
 // A renamed directory has all that it had: records, promises, floors. Its member is the same
 // one under another name, and so are all others that it knows.
-func TestRenamed(t *testing.T) {
+func TestRenameKeepsState(t *testing.T) {
 	for seed := range uint64(10) {
 		dir, want := holding(t, "a@1", rand.New(rand.NewPCG(seed, 8)), 30)
 		_, err := Open(dir, "z@2", 1)
@@ -108,7 +108,7 @@ func TestRenamed(t *testing.T) {
 
 // All directories with the same names are one cluster, whatever was tried before. With other
 // names, for another copy, or if the nodes ran in between, they are not.
-func TestClustersOfRenamed(t *testing.T) {
+func TestRenameDerivesClusterID(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 8))
 	id := func(dir string, n Names) paxos.ClusterID {
 		t.Helper()
@@ -141,7 +141,7 @@ func TestClustersOfRenamed(t *testing.T) {
 
 // Entries that are tied to the nodes, or to their processes, have ended with them. Others stay
 // as they are, and so do promises above them.
-func TestRenamedTies(t *testing.T) {
+func TestRenameExpiresNodeAndProcessTies(t *testing.T) {
 	dir := t.TempDir()
 	s, err := Open(dir, "a@1", 100)
 	require.NoError(t, err)
@@ -217,7 +217,7 @@ func TestRenameRefused(t *testing.T) {
 
 // A power cut leaves any of the pages that were written, and the last meta page only if it has
 // all others. So the directory has the old names or the new ones, and everything that it held.
-func TestPowerCutDuringARename(t *testing.T) {
+func TestRenameIsAtomicOnPowerFailure(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 8))
 	dir, want := holding(t, "a@1", r, 30)
 	reopened(t, dir, "a@1") // so that all is in the tree, and Rename is one transaction
@@ -278,9 +278,9 @@ func unpack(t *testing.T, format int) (dir string) {
 }
 
 // What earlier releases wrote opens whole, with the old names and with new ones.
-func TestFilesOfReleases(t *testing.T) {
+func TestFilesOfReleasedFormatsOpen(t *testing.T) {
 	names := Names{New: map[string]string{"node1@127.0.0.1": "a@1", "node2@127.0.0.1": "b@1", "node3@127.0.0.1": "node3@127.0.0.1"}}
-	for format := formatBare; format <= 3; format++ {
+	for format := formatNoJournals; format <= 3; format++ {
 		dir, clusters := unpack(t, format), map[paxos.ClusterID]bool{}
 		for old, name := range names.New {
 			was, before := reopened(t, filepath.Join(dir, old), old)

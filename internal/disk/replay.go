@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 )
 
-// found is a commit in a journal, which may lack sectors.
-type found struct {
+// journalCommit is a commit in a journal, which may lack sectors.
+type journalCommit struct {
 	length  int
 	payload []byte
 }
@@ -21,7 +21,7 @@ func (s *disk) replay() error {
 	if err != nil {
 		return err
 	}
-	for next, last := s.number+1, s.number+uint64(len(all)); next <= last; next++ {
+	for next, last := s.lastCommit+1, s.lastCommit+uint64(len(all)); next <= last; next++ {
 		c, ok := all[next]
 		complete := ok && len(c.payload) >= c.length
 		switch {
@@ -30,8 +30,8 @@ func (s *disk) replay() error {
 			if err != nil {
 				return err
 			}
-			s.unfolded.add(cs)
-			s.number = next
+			s.pending.add(cs)
+			s.lastCommit = next
 		case !ok || next < last:
 			return fmt.Errorf("%w: commit %d is missing from the journals, but a later one exists", ErrDamaged, next)
 		}
@@ -40,8 +40,8 @@ func (s *disk) replay() error {
 }
 
 // readJournals returns the commits after the last one of the tree, by their numbers.
-func (s *disk) readJournals() (map[uint64]*found, error) {
-	all := make(map[uint64]*found)
+func (s *disk) readJournals() (map[uint64]*journalCommit, error) {
+	all := make(map[uint64]*journalCommit)
 	if s.sectors == 0 {
 		return all, nil
 	}
@@ -51,11 +51,11 @@ func (s *disk) readJournals() (map[uint64]*found, error) {
 			return nil, err
 		}
 		err = s.journals[i].read(s.sectors, func(number uint64, length int, payload []byte) {
-			if number <= s.number {
+			if number <= s.lastCommit {
 				return
 			}
 			if all[number] == nil {
-				all[number] = &found{length: length}
+				all[number] = &journalCommit{length: length}
 			}
 			all[number].payload = append(all[number].payload, payload...)
 		})

@@ -24,13 +24,13 @@ const (
 // sectorsFor returns the number of sectors that a payload needs.
 func sectorsFor(length int) int { return (length + sectorRoom - 1) / sectorRoom }
 
-// place identifies a sector by journal ID and index.
-type place struct {
+// sectorAddress identifies a sector by journal ID and index.
+type sectorAddress struct {
 	journal uint64
 	at      int
 }
 
-func (p place) checksum(sector []byte) uint32 {
+func (p sectorAddress) checksum(sector []byte) uint32 {
 	var b [16]byte
 	binary.BigEndian.PutUint64(b[:], p.journal)
 	binary.BigEndian.PutUint64(b[8:], uint64(p.at))
@@ -38,7 +38,7 @@ func (p place) checksum(sector []byte) uint32 {
 }
 
 // fill writes a sector with the first bytes of rest, and returns the remaining bytes.
-func (p place) fill(sector []byte, number uint64, length int, rest []byte) []byte {
+func (p sectorAddress) fill(sector []byte, number uint64, length int, rest []byte) []byte {
 	binary.BigEndian.PutUint32(sector[4:], uint32(length))
 	binary.BigEndian.PutUint64(sector[8:], number)
 	n := copy(sector[sectorHeader:], rest)
@@ -48,6 +48,6 @@ func (p place) fill(sector []byte, number uint64, length int, rest []byte) []byt
 }
 
 // intact reports whether a sector is undamaged and was written at this position.
-func (p place) intact(sector []byte) bool {
+func (p sectorAddress) intact(sector []byte) bool {
 	return binary.BigEndian.Uint32(sector) == p.checksum(sector)
 }

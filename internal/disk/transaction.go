@@ -51,7 +51,7 @@ func (t *transaction) write(ws []paxos.Write) (err error) {
 	for i := range ws {
 		switch ws[i].Kind {
 		case paxos.WriteDisown:
-			err = t.disown()
+			err = t.demoteVotes()
 		case paxos.WriteWipe:
 			err = t.wipe()
 		case paxos.WriteSelf: // later incarnations have to be above the new ID
@@ -90,7 +90,7 @@ func (t *transaction) change(cs ...change) (err error) {
 
 // put stores a sealed value and updates the bucket's tally.
 func put(b *bbolt.Bucket, sum *tally, name, sealed []byte) error {
-	if err := forget(b, sum, name); err != nil {
+	if err := subtractValue(b, sum, name); err != nil {
 		return err
 	}
 	sum.add(sealed)
@@ -106,14 +106,14 @@ func (t *transaction) remove(name []byte) error {
 	if t.keys.Get(name) == nil {
 		return nil
 	}
-	if err := forget(t.keys, &t.sums.keys, name); err != nil {
+	if err := subtractValue(t.keys, &t.sums.keys, name); err != nil {
 		return err
 	}
 	return t.keys.Delete(name)
 }
 
-// forget subtracts the current value of a name from the tally. It returns ErrDamaged if that value is corrupt.
-func forget(b *bbolt.Bucket, sum *tally, name []byte) error {
+// subtractValue subtracts the current value of a name from the tally. It returns ErrDamaged if that value is corrupt.
+func subtractValue(b *bbolt.Bucket, sum *tally, name []byte) error {
 	old := b.Get(name)
 	if old == nil {
 		return nil
@@ -125,8 +125,8 @@ func forget(b *bbolt.Bucket, sum *tally, name []byte) error {
 	return nil
 }
 
-// disown turns all stored votes into copies.
-func (t *transaction) disown() error {
+// demoteVotes turns all stored votes into copies.
+func (t *transaction) demoteVotes() error {
 	var cs []change
 	c := t.keys.Cursor()
 	for name, sealed := c.First(); name != nil; name, sealed = c.Next() {
@@ -153,10 +153,10 @@ func (t *transaction) wipe() (err error) {
 	return err
 }
 
-func (t *transaction) putNode(self paxos.NodeID, life uint64) error {
+func (t *transaction) putNode(self paxos.NodeID, incarnation uint64) error {
 	v := append(binary.AppendUvarint(nil, uint64(len(self.Name))), self.Name...)
 	v = binary.BigEndian.AppendUint64(v, self.Incarnation)
-	return t.putAbout(nodeName, binary.BigEndian.AppendUint64(v, life))
+	return t.putAbout(nodeName, binary.BigEndian.AppendUint64(v, incarnation))
 }
 
 func (t *transaction) putFormat(f uint64) error {

@@ -10,9 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// keyMost is the maximum length of a key that is stored as a name, in bytes, so that a page fits several. Longer
+// maxInlineKeyBytes is the maximum length of a key that is stored as a name, in bytes, so that a page fits several. Longer
 // keys are hashed.
-const keyMost = 512
+const maxInlineKeyBytes = 512
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -38,17 +38,17 @@ type tally struct{ count, digest uint64 }
 
 func (t *tally) add(sealed []byte) {
 	t.count++
-	t.digest ^= weigh(sealed)
+	t.digest ^= digestOf(sealed)
 }
 
 func (t *tally) remove(sealed []byte) {
 	t.count--
-	t.digest ^= weigh(sealed)
+	t.digest ^= digestOf(sealed)
 }
 
-// weigh hashes the checksum and the length of a sealed value with the finalizer of SplitMix64. The result is part of
+// digestOf hashes the checksum and the length of a sealed value with the finalizer of SplitMix64. The result is part of
 // the disk format.
-func weigh(sealed []byte) uint64 {
+func digestOf(sealed []byte) uint64 {
 	x := uint64(binary.BigEndian.Uint32(sealed))<<32 | uint64(uint32(len(sealed)))
 	x ^= x >> 30
 	x *= 0xbf58476d1ce4e5b9
@@ -59,11 +59,11 @@ func weigh(sealed []byte) uint64 {
 
 // The first (kind) and last (part) bytes of the names in the keys bucket.
 const (
-	kindSlot  = 's'
-	kindKey   = 'k'
-	kindLong  = 'l'
-	partHeld  = 'h'
-	partAbove = 'p'
+	kindSlot    = 's'
+	kindKey     = 'k'
+	kindLong    = 'l'
+	partHeld    = 'h'
+	partPromise = 'p'
 )
 
 func slotName(slot int) []byte {
@@ -73,7 +73,7 @@ func slotName(slot int) []byte {
 // recordName returns the name under which a part of a key's record is stored. If the name contains only a hash of
 // the key, prefix is the encoded key, which must precede the value.
 func recordName(k paxos.Key, part byte) (name, prefix []byte) {
-	if len(k) <= keyMost {
+	if len(k) <= maxInlineKeyBytes {
 		name = make([]byte, 0, len(k)+2)
 		return append(append(append(name, kindKey), k...), part), nil
 	}

@@ -11,37 +11,37 @@ import (
 
 // Memory is an in-memory data directory. It outlives the stores that are opened on it, so a test can restart a node.
 type Memory struct {
-	mu     sync.Mutex
-	self   paxos.NodeID
-	life   uint64
-	writes []paxos.Write
-	runs   []paxos.Run
-	marks  paxos.SavedMarks
-	open   *memoryStore
+	mu          sync.Mutex
+	self        paxos.NodeID
+	incarnation uint64
+	writes      []paxos.Write
+	runs        []paxos.Run
+	marks       paxos.SavedMarks
+	open        *memoryStore
 }
 
 type memoryStore struct {
-	disk *Memory
-	self paxos.NodeID
-	life uint64
-	runs []paxos.Run
+	disk        *Memory
+	self        paxos.NodeID
+	incarnation uint64
+	runs        []paxos.Run
 }
 
 // Open starts a new incarnation, like disk.Open, and closes the previous store.
 func (m *Memory) Open(name string, draw uint64) disk.Store {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.life = max(draw, m.life+1)
+	m.incarnation = max(draw, m.incarnation+1)
 	if m.self.IsZero() {
-		m.self = paxos.NodeID{Name: name, Incarnation: m.life}
+		m.self = paxos.NodeID{Name: name, Incarnation: m.incarnation}
 	}
-	m.open = &memoryStore{m, m.self, m.life, slices.Clone(m.runs[max(len(m.runs)-paxos.MaxRuns, 0):])}
-	m.runs = append(m.runs, paxos.Run{Incarnation: m.life})
+	m.open = &memoryStore{m, m.self, m.incarnation, slices.Clone(m.runs[max(len(m.runs)-paxos.MaxRuns, 0):])}
+	m.runs = append(m.runs, paxos.Run{Incarnation: m.incarnation})
 	return m.open
 }
 
 func (s *memoryStore) Self() paxos.NodeID  { return s.self }
-func (s *memoryStore) Incarnation() uint64 { return s.life }
+func (s *memoryStore) Incarnation() uint64 { return s.incarnation }
 func (s *memoryStore) Runs() []paxos.Run   { return s.runs }
 
 func (s *memoryStore) Marks() paxos.SavedMarks {
@@ -78,7 +78,7 @@ func (s *memoryStore) Append(ws []paxos.Write) error {
 	}
 	for _, w := range ws {
 		if w.Kind == paxos.WriteSelf {
-			s.disk.self, s.disk.life = *w.Self, w.Self.Incarnation
+			s.disk.self, s.disk.incarnation = *w.Self, w.Self.Incarnation
 		} else {
 			s.disk.writes = append(s.disk.writes, w)
 		}

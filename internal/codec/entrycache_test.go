@@ -22,7 +22,7 @@ func answerOf(t testing.TB, d *codec.Decoder, e *paxos.Entry, first ...paxos.Env
 
 // An entry that is told again is in memory once. Whatever differs is another entry, and the one
 // before stays as it was.
-func TestEntryToldAgain(t *testing.T) {
+func TestRepeatedEntryIsDecodedOnce(t *testing.T) {
 	var d, other codec.Decoder
 	entry := func(change func(*paxos.Entry)) *paxos.Entry {
 		e := &paxos.Entry{Rev: paxos.Ballot{Counter: 7, Proposer: alice}, Prev: paxos.Ballot{Counter: 3, Proposer: bob}, Value: "value",
