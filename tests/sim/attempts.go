@@ -9,7 +9,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 const maxAttempts = 4
 
 // retries reports whether the clients of a schedule retry puts on other nodes.
-func (o Options) retries() bool { return o.Seed%4 == 3 && !o.Owners }
+func (o Options) retries() bool { return o.Seed%4 == 3 && !o.HasHolders }
 
 // attempt starts the next attempt of a put on c.on, in a window above those of the earlier
 // attempts. One request in three is delayed on its way to the node.
@@ -50,7 +50,7 @@ func (c *call) retry(sent bool) {
 	} else if sent {
 		c.earlier.To = c.window.To
 	}
-	l := w.hosts[w.cli.IntN(len(w.hosts))].life
+	l := w.hosts[w.cli.IntN(len(w.hosts))].running
 	switch {
 	case l != nil && !l.paused && c.attempts < maxAttempts:
 		w.stats.Retries++

@@ -32,7 +32,7 @@ type call struct {
 	key    paxos.Key
 	value  paxos.Value
 	ties   []paxos.Tie
-	on     *life
+	on     *incarnation
 	op     paxos.OpID
 	// attempts counts those of a put that its client retries on other nodes. window is that of
 	// the current attempt, and earlier covers those that were abandoned.
@@ -70,10 +70,10 @@ type client struct {
 	w    *world
 	key  paxos.Key
 	left int
-	// patience is the time after which it cancels a call; 0 means never.
-	patience int64
-	// holds is the rev of its last entry with ties.
-	holds paxos.Rev
+	// timeout is the time after which it cancels a call; 0 means never.
+	timeout int64
+	// heldRev is the rev of its last entry with ties.
+	heldRev paxos.Rev
 }
 
 func (w *world) startClients() {
@@ -81,17 +81,17 @@ func (w *world) startClients() {
 		for range w.opt.Clients {
 			c := &client{w: w, key: k, left: w.opt.Calls}
 			if w.cli.IntN(2) == 0 && w.opt.Profile != Churn {
-				c.patience = between(w.cli, 20, 300)
+				c.timeout = between(w.cli, 20, 300)
 			}
 			w.clients = append(w.clients, c)
 			w.pending++
-			c.rest()
+			c.scheduleNext()
 		}
 	}
 }
 
-// rest makes the client's next call after a pause.
-func (c *client) rest() {
+// scheduleNext makes the client's next call after a pause.
+func (c *client) scheduleNext() {
 	pause := max(2, c.w.opt.Duration/int64(c.w.opt.Calls))
 	c.w.after(between(c.w.cli, 1, pause), c.next)
 }
@@ -101,17 +101,17 @@ func (c *client) next() {
 		c.w.pending--
 		return
 	}
-	l := c.w.hosts[c.w.cli.IntN(len(c.w.hosts))].life
+	l := c.w.hosts[c.w.cli.IntN(len(c.w.hosts))].running
 	if l == nil || l.paused {
-		c.rest()
+		c.scheduleNext()
 		return
 	}
 	c.left--
-	if !c.holds.IsZero() && c.w.seq%4 == 0 { // no draw, so that schedules stay as they were until then
-		if r := l.release(c.key, c.holds); c.patience > 0 {
-			l.after(c.patience/8, r.cancel)
+	if !c.heldRev.IsZero() && c.w.seq%4 == 0 { // no draw, so that schedules stay as they were until then
+		if r := l.release(c.key, c.heldRev); c.timeout > 0 {
+			l.after(c.timeout/8, r.cancel)
 		}
-		c.holds = paxos.Rev{}
+		c.heldRev = paxos.Rev{}
 	}
 	put := c.w.cli.Float64() < c.w.opt.Puts
 	k := &call{w: c.w, client: c, put: put, key: c.key, on: l}
@@ -133,8 +133,8 @@ func (c *client) next() {
 		return
 	}
 	k.start()
-	if c.patience > 0 {
-		l.after(c.patience, k.cancel)
+	if c.timeout > 0 {
+		l.after(c.timeout, k.cancel)
 	}
 }
 
@@ -182,8 +182,8 @@ func (c *call) cancel() {
 	c.close(unknown)
 }
 
-// lose ends a call whose node or proposer has ended.
-func (c *call) lose() {
+// abort ends a call whose node or proposer has ended.
+func (c *call) abort() {
 	if c.attempts > 0 {
 		c.abandon() // its request may still be on its way
 	}
@@ -196,12 +196,12 @@ func (c *call) close(o outcome) {
 	c.end, c.endAt, c.outcome = w.seq, w.now, o
 	w.tracef("end  %s", c)
 	if c.client != nil {
-		c.client.rest()
+		c.client.scheduleNext()
 	}
 }
 
-// underWay lists the running calls on a life, in the order of their beginnings.
-func (w *world) underWay(l *life) []*call {
+// callsInFlight lists the running calls on a life, in the order of their beginnings.
+func (w *world) callsInFlight(l *incarnation) []*call {
 	var cs []*call
 	for _, c := range w.calls {
 		if c.on == l && c.outcome == open {
@@ -211,11 +211,11 @@ func (w *world) underWay(l *life) []*call {
 	return cs
 }
 
-// result takes the result of a client's call.
-func (l *life) result(r paxos.Result) {
+// onResult takes the result of a client's call.
+func (l *incarnation) onResult(r paxos.Result) {
 	if g, ok := l.reads[r.Op]; ok {
 		delete(l.reads, r.Op)
-		l.readEnded(g, r)
+		l.onReadResult(g, r)
 		return
 	}
 	if l.releases[r.Op] {
@@ -228,15 +228,15 @@ func (l *life) result(r paxos.Result) {
 		return
 	}
 	delete(l.ops, r.Op)
-	c.cluster = l.in
+	c.cluster = l.cluster
 	switch r.Kind {
 	case paxos.Found:
 		c.got, c.rev, c.mine = r.Entry.Value, r.Entry.Rev, r.Mine
 		if c.mine && c.client != nil && len(c.ties) > 0 {
-			c.client.holds = c.rev
+			c.client.heldRev = c.rev
 		}
 		if c.client != nil && len(c.ties) > 0 && (c.mine || slices.Equal(c.ties, r.Entry.Ties)) { // perhaps since an earlier put
-			l.own(c)
+			l.addHolder(c)
 		}
 		c.close(found)
 		l.w.witness.answered(c)

@@ -11,26 +11,26 @@ import (
 // durable. If a life ends during a batch of writes, the batch is durable either
 // completely or not at all, like a transaction.
 type disk struct {
-	who *identity
+	owner *identity
 	diskCopy
 	// copies are the contents before each batch of this identity.
 	copies []diskCopy
 	// rollback is nil unless the disk was rolled back. rejoining is the identity that replaces who once it is written.
 	rollback  *rollback
 	rejoining *identity
-	// flying is the batch that is being written, or nil.
-	flying []paxos.Write
+	// inFlight is the batch that is being written, or nil.
+	inFlight []paxos.Write
 }
 
-// land makes the current batch durable.
-func (d *disk) land() {
+// completeBatch makes the current batch durable.
+func (d *disk) completeBatch() {
 	d.countBatch()
-	d.writes = append(d.writes, d.flying...)
-	d.flying = nil
+	d.writes = append(d.writes, d.inFlight...)
+	d.inFlight = nil
 }
 
-// fresh says whether a node that starts from this disk would have no configuration.
-func (d *disk) fresh() bool {
+// uninitialized says whether a node that starts from this disk would have no configuration.
+func (d *disk) uninitialized() bool {
 	fresh := true
 	for _, w := range d.writes {
 		fresh = fresh && (w.Kind != paxos.WriteMember || w.Member.Config.Epoch == 0)
@@ -38,8 +38,8 @@ func (d *disk) fresh() bool {
 	return fresh
 }
 
-// keeps says whether the host's next life continues where the last one stopped.
-func (h *host) keeps() bool { return h.disk != nil && h.disk.who != nil }
+// hasState says whether the host's next life continues where the last one stopped.
+func (h *host) hasState() bool { return h.disk != nil && h.disk.owner != nil }
 
 // wipe makes the host start from nothing the next time.
 func (h *host) wipe() {
@@ -52,7 +52,7 @@ func (h *host) wipe() {
 const maxHang = 200
 
 // commit writes what has gathered, unless a batch is already being written.
-func (l *life) commit() {
+func (l *incarnation) commit() {
 	if l.disk == nil {
 		return
 	}
@@ -60,7 +60,7 @@ func (l *life) commit() {
 	if ws == nil {
 		return
 	}
-	l.disk.flying = ws
+	l.disk.inFlight = ws
 	longest := l.w.opt.Sync
 	if l.w.opt.Stall > 0 && !l.w.calm && l.w.dsk.IntN(100) == 0 {
 		longest = maxHang
@@ -69,25 +69,25 @@ func (l *life) commit() {
 		if l.dead {
 			return
 		}
-		l.disk.land()
+		l.disk.completeBatch()
 		l.run(func() { l.do(func(out *paxos.Output) { l.n.Written(l.clockNow(), out) }) })
 	})
 }
 
-// cutOff ends the current batch together with its life.
-func (d *disk) cutOff(chance *rand.Rand) {
-	if d.flying != nil && chance.IntN(2) == 0 {
-		d.land()
+// interruptBatch ends the current batch together with its life.
+func (d *disk) interruptBatch(chance *rand.Rand) {
+	if d.inFlight != nil && chance.IntN(2) == 0 {
+		d.completeBatch()
 	}
-	d.flying = nil
+	d.inFlight = nil
 }
 
 // load makes a life begin with the state on the disk. A first life has none, but counts its batches too.
-func (l *life) load(first bool) {
-	l.disk.runs = append(slices.Clip(l.disk.runs), paxos.Run{Incarnation: l.as.Incarnation})
+func (l *incarnation) load(first bool) {
+	l.disk.runs = append(slices.Clip(l.disk.runs), paxos.Run{Incarnation: l.proposerID.Incarnation})
 	if first {
 		if l.hasMarks() {
-			l.n.Member.Resume(l.as.Incarnation, nil, paxos.SavedMarks{}, nil)
+			l.n.Member.Resume(l.proposerID.Incarnation, nil, paxos.SavedMarks{}, nil)
 		}
 		return
 	}
@@ -96,16 +96,16 @@ func (l *life) load(first bool) {
 	}
 	l.writes = append(l.writes, l.disk.writes...)
 	for _, g := range l.n.Acceptor.Watched() {
-		l.watch(paxos.MonitorChange{Tie: g})
+		l.onMonitorChange(paxos.MonitorChange{Tie: g})
 	}
 	cfg := l.n.Member.Config()
-	l.w.witness.found(l, cfg)
-	l.in = cfg.Cluster
+	l.w.witness.loaded(l, cfg)
+	l.cluster = cfg.Cluster
 	l.do(func(out *paxos.Output) {
 		if l.hasMarks() {
-			l.n.Resume(l.clockNow(), l.as, l.disk.runs[:len(l.disk.runs)-1], l.disk.marks, out)
+			l.n.Resume(l.clockNow(), l.proposerID, l.disk.runs[:len(l.disk.runs)-1], l.disk.marks, out)
 		} else {
-			l.n.Continue(l.clockNow(), l.as, out)
+			l.n.Continue(l.clockNow(), l.proposerID, out)
 		}
 	})
 }

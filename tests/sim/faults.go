@@ -11,19 +11,19 @@ import (
 type fault uint8
 
 const (
-	faultCut      fault = iota // cuts a connection, one way or both
-	faultIsolate               // cuts a node off from all others
-	faultCrash                 // ends a node and its memory
-	faultPause                 // pauses a node
-	faultProposer              // ends the requests of a node
-	faultDeath                 // ends a process that keys are tied to
-	faultClock                 // makes a clock jump
-	faultJoin                  // starts a node with a new name
-	faultResize                // asks for another size
-	faultSlow                  // delays the messages of a connection, one way
-	faultPower                 // crashes every node with a disk
-	faultPart                  // cuts most connections, and leaves all nodes connected through others
-	faultRollback              // restarts a node from an earlier copy of its disk
+	faultCut         fault = iota // cuts a connection, one way or both
+	faultIsolate                  // cuts a node off from all others
+	faultCrash                    // ends a node and its memory
+	faultPause                    // pauses a node
+	faultProposer                 // ends the requests of a node
+	faultProcessExit              // ends a process that keys are tied to
+	faultClock                    // makes a clock jump
+	faultJoin                     // starts a node with a new name
+	faultResize                   // asks for another size
+	faultSlow                     // delays the messages of a connection, one way
+	faultPower                    // crashes every node with a disk
+	faultPartial                  // cuts most connections, and leaves all nodes connected through others
+	faultRollback                 // restarts a node from an earlier copy of its disk
 	faultKinds
 )
 
@@ -47,7 +47,7 @@ func (c faultCounts) String() (s string) {
 
 // scheduleFault plans the next fault after a pause, or soon if faults come in bursts.
 func (w *world) scheduleFault() {
-	pause := between(w.flt, 1, 2*w.opt.Every)
+	pause := between(w.flt, 1, 2*w.opt.FaultInterval)
 	if w.flt.Float64() < w.opt.Bursts {
 		pause = between(w.flt, 1, 40)
 	}
@@ -55,12 +55,12 @@ func (w *world) scheduleFault() {
 		if !w.faulty {
 			return
 		}
-		w.breakSomething()
+		w.injectRandomFault()
 		w.scheduleFault()
 	})
 }
 
-func (w *world) breakSomething() {
+func (w *world) injectRandomFault() {
 	total := 0
 	for _, n := range w.opt.Faults {
 		total += n
@@ -85,22 +85,22 @@ func (w *world) inject(kind fault) bool {
 		return w.cut(h)
 	case faultIsolate:
 		return w.isolate(h)
-	case faultDeath:
+	case faultProcessExit:
 		return w.killPID()
 	case faultSlow:
 		w.slow[h.index][w.flt.IntN(len(w.hosts))] = w.now + between(w.flt, 30, 400)
 		return true
 	case faultClock:
-		w.jump(h)
+		w.jumpClock(h)
 		return true
 	case faultJoin:
 		return w.join()
 	case faultPower:
 		return w.powerCut()
-	case faultPart:
-		return w.stretch(h)
+	case faultPartial:
+		return w.partitionPartially(h)
 	}
-	l := h.life
+	l := h.running
 	if l == nil {
 		return false
 	}
@@ -112,7 +112,7 @@ func (w *world) inject(kind fault) bool {
 	case faultPause:
 		return w.pause(l)
 	case faultProposer:
-		l.run(l.giveUp)
+		l.run(l.cancelAll)
 	case faultResize:
 		size := max(1, l.n.Member.Config().Size+w.flt.IntN(5)-2)
 		w.tracef("%s is asked for size %d", l.id, size)
@@ -128,18 +128,18 @@ func (w *world) cut(a *host) bool {
 		return false
 	}
 	both := w.flt.IntN(2) == 0
-	return w.part(10, 300, func(from, to *host) bool { return from == a && to == b || both && from == b && to == a })
+	return w.closeLinks(10, 300, func(from, to *host) bool { return from == a && to == b || both && from == b && to == a })
 }
 
 // isolate cuts a node from all others.
 func (w *world) isolate(a *host) bool {
-	return w.part(30, 400, func(from, to *host) bool { return from == a || to == a })
+	return w.closeLinks(30, 400, func(from, to *host) bool { return from == a || to == a })
 }
 
-// stretch leaves all nodes connected to one only or, in a third of the cases, each to those beside it.
-func (w *world) stretch(hub *host) bool {
+// partitionPartially leaves all nodes connected to one only or, in a third of the cases, each to those beside it.
+func (w *world) partitionPartially(hub *host) bool {
 	chain := w.flt.IntN(3) == 0
-	return w.part(30, 600, func(from, to *host) bool {
+	return w.closeLinks(30, 600, func(from, to *host) bool {
 		if chain {
 			return max(from.index-to.index, to.index-from.index) > 1
 		}
@@ -147,8 +147,8 @@ func (w *world) stretch(hub *host) bool {
 	})
 }
 
-// part closes some connections for a while. Then they are open in both directions, whatever else has closed them.
-func (w *world) part(least, most int64, closes func(from, to *host) bool) bool {
+// closeLinks closes some connections for a while. Then they are open in both directions, whatever else has closed them.
+func (w *world) closeLinks(minDuration, maxDuration int64, closes func(from, to *host) bool) bool {
 	set := func(open bool) {
 		for _, a := range w.hosts {
 			for _, b := range w.hosts {
@@ -159,7 +159,7 @@ func (w *world) part(least, most int64, closes func(from, to *host) bool) bool {
 		}
 	}
 	set(false)
-	w.after(between(w.flt, least, most+2*w.opt.Silence), func() { set(true) })
+	w.after(between(w.flt, minDuration, maxDuration+2*w.opt.Silence), func() { set(true) })
 	return true
 }
 
@@ -167,7 +167,7 @@ func (w *world) setLink(a, b *host, open bool) {
 	if w.open[a.index][b.index] != open {
 		w.open[a.index][b.index] = open
 		if !open {
-			w.shut[a.index][b.index] = w.now
+			w.closedAt[a.index][b.index] = w.now
 		}
 		w.tracef("link %s -> %s open=%t", a.name, b.name, open)
 	}
@@ -181,14 +181,14 @@ const maxMembers = 120
 
 // crash ends a node and its memory, and starts it again later. If it has a disk, it
 // usually starts with that, else as a new identity.
-func (w *world) crash(l *life) bool {
+func (w *world) crash(l *incarnation) bool {
 	if l.disk != nil && w.dsk.IntN(6) > 0 {
 		l.crash()
 		w.restart(l.host, between(w.dsk, 3, 150))
 		return true
 	}
-	bears := !w.opt.Bound || w.bears(l)
-	if w.witness.identities >= maxMembers || !bears {
+	tolerated := !w.opt.BoundedLoss || w.toleratesLoss(l)
+	if w.witness.identities >= maxMembers || !tolerated {
 		return false
 	}
 	l.crash()
@@ -202,8 +202,8 @@ func (w *world) crash(l *life) bool {
 func (w *world) powerCut() bool {
 	did := false
 	for _, h := range w.hosts {
-		if h.life != nil && h.disk != nil {
-			h.life.crash()
+		if h.running != nil && h.disk != nil {
+			h.running.crash()
 			w.restart(h, between(w.dsk, 3, 80))
 			did = true
 		}
@@ -215,8 +215,8 @@ func (w *world) powerCut() bool {
 func (w *world) restart(h *host, ms int64) {
 	w.after(ms, func() {
 		switch {
-		case h.life != nil:
-		case h.keeps() && !h.disk.fresh(), w.mayStart():
+		case h.running != nil:
+		case h.hasState() && !h.disk.uninitialized(), w.mayStart():
 			h.start(w.sizeHint())
 		default:
 			w.restart(h, 20)
@@ -227,7 +227,7 @@ func (w *world) restart(h *host, ms int64) {
 // join starts a node whose name is not running.
 func (w *world) join() bool {
 	for _, h := range w.hosts {
-		if h.lives == 0 && w.mayStart() && w.witness.identities < maxMembers {
+		if h.starts == 0 && w.mayStart() && w.witness.identities < maxMembers {
 			h.start(w.sizeHint())
 			return true
 		}
@@ -238,7 +238,7 @@ func (w *world) join() bool {
 // sizeHint is the size with which later nodes are started. In a cluster of one, nodes
 // that ask for size one would each found a cluster of their own.
 func (w *world) sizeHint() int {
-	if w.quiet() {
+	if w.noClusterRuns() {
 		return w.opt.Size
 	}
 	return max(3, w.opt.Size)
@@ -248,31 +248,31 @@ func (w *world) sizeHint() int {
 // off from the cluster, they found a cluster of their own. That is intended, but not what
 // these schedules test.
 func (w *world) mayStart() bool {
-	if !w.opt.Bound && w.quiet() {
+	if !w.opt.BoundedLoss && w.noClusterRuns() {
 		return true
 	}
 	fresh := 0
 	for _, h := range w.hosts {
-		if h.life != nil && h.life.n.Member.Config().Epoch == 0 {
+		if h.running != nil && h.running.n.Member.Config().Epoch == 0 {
 			fresh++
 		}
 	}
 	return fresh+1 < paxos.Quorum(w.sizeHint())
 }
 
-// quiet says that no node of any cluster runs.
-func (w *world) quiet() bool {
+// noClusterRuns says that no node of any cluster runs.
+func (w *world) noClusterRuns() bool {
 	return !slices.ContainsFunc(w.hosts, func(h *host) bool {
-		return h.life != nil && h.life.n.Member.Config().Epoch > 0
+		return h.running != nil && h.running.n.Member.Config().Epoch > 0
 	})
 }
 
-func (w *world) pause(l *life) bool {
+func (w *world) pause(l *incarnation) bool {
 	if l.paused {
 		return false
 	}
 	w.tracef("%s is paused", l.id)
-	l.paused, l.rested = true, l.rested-w.now
+	l.paused, l.pausedFor = true, l.pausedFor-w.now
 	w.after(between(w.flt, 10, 250), func() {
 		if l.paused && !l.dead {
 			l.resume()
@@ -281,30 +281,30 @@ func (w *world) pause(l *life) bool {
 	return true
 }
 
-// jump sets a clock forward or back, sometimes by an hour. A jump forward counts as time
+// jumpClock sets a clock forward or back, sometimes by an hour. A jump forward counts as time
 // that has passed.
-func (w *world) jump(h *host) {
+func (w *world) jumpClock(h *host) {
 	old := h.offset
 	h.offset = between(w.flt, -200, 200)
 	if h.offset%5 == 0 {
 		h.offset += hour * (h.offset / 5 % 2)
 	}
-	if h.life != nil {
-		h.life.jumped += max(h.offset-old, 0)
+	if h.running != nil {
+		h.running.jumped += max(h.offset-old, 0)
 	}
 	w.tracef("clock of %s is off by %d", h.name, h.offset)
-	w.clock = append(w.clock, jump{h, w.now, h.offset})
+	w.clockJumps = append(w.clockJumps, clockJump{h, w.now, h.offset})
 }
 
-// bears says whether the cluster tolerates that l loses its memory now: in the last
+// toleratesLoss says whether the cluster tolerates that l loses its memory now: in the last
 // configuration, and in each that may be chosen after it, a quorum of members must still
 // have the state for their seats.
-func (w *world) bears(l *life) bool {
-	for _, c := range w.witness.standing() {
+func (w *world) toleratesLoss(l *incarnation) bool {
+	for _, c := range w.witness.possibleConfigs() {
 		good, all := 0, true
 		for _, s := range c.Seats {
-			h := w.hostOf(s.Node.Name).life
-			if h != nil && h != l && h.id == s.Node && h.holds(c, s) {
+			h := w.hostOf(s.Node.Name).running
+			if h != nil && h != l && h.id == s.Node && h.hasStateFor(c, s) {
 				good++
 			}
 			all = all && h != nil && h.id == s.Node && h.n.Member.Config().Epoch == c.Epoch && h.n.Member.Voting()
@@ -320,10 +320,10 @@ func (w *world) bears(l *life) bool {
 	return true
 }
 
-// holds says whether a life has the state for its seat in c: it may vote, or it had the
+// hasStateFor says whether a life has the state for its seat in c: it may vote, or it had the
 // state before a change of size and only has to merge that of others.
-func (l *life) holds(c *paxos.Config, s paxos.Seat) bool {
-	if l.disk != nil && l.disk.rollback != nil && l.identity == l.disk.who && s.Since <= l.disk.rollback.epoch {
+func (l *incarnation) hasStateFor(c *paxos.Config, s paxos.Seat) bool {
+	if l.disk != nil && l.disk.rollback != nil && l.identity == l.disk.owner && s.Since <= l.disk.rollback.epoch {
 		return false
 	}
 	mine := l.n.Member.Config()

@@ -37,7 +37,7 @@ func (w *world) history(key paxos.Key) (acts []linear.Act, values []linear.Writt
 		case p.outcome == never:
 			w.fail("a put took effect that had sent nothing", "%s", p)
 		}
-		at := w.downSince(p.ties)
+		at := w.anyGoneSince(p.ties)
 		if t, ok := w.witness.erasable[keyBallot{key, rev}]; ok {
 			at = min(at, t)
 		}

@@ -19,27 +19,27 @@ func (o *Options) drawHolders(r *rand.Rand) {
 }
 
 // drawHolderNode returns the node of a holder that calls l: l itself, or with Probes any node.
-func (l *life) drawHolderNode() *life {
+func (l *incarnation) drawHolderNode() *incarnation {
 	if w := l.w; w.opt.Probes && w.cli.IntN(2) == 0 {
-		if other := w.hosts[w.cli.IntN(len(w.hosts))].life; other != nil {
+		if other := w.hosts[w.cli.IntN(len(w.hosts))].running; other != nil {
 			return other
 		}
 	}
 	return l
 }
 
-// isConfirmed makes the client rely on its entry. A remote holder must not be confirmed after the erasure.
-func (o *owner) isConfirmed() {
+// onConfirmed makes the client rely on its entry. A remote holder must not be confirmed after the erasure.
+func (o *holder) onConfirmed() {
 	w := o.on.w
 	w.tracef("%s: the holder of %s of %s on %s is confirmed", o.on.id, o.Rev, o.Key, o.Node)
-	if o.relies = true; o.Node != o.on.name && !o.over && w.witness.replacedSince(o.Key, o.Rev) <= w.now && o.protected() {
+	if o.relies = true; o.Node != o.on.name && !o.superseded && w.witness.replacedSince(o.Key, o.Rev) <= w.now && o.protected() {
 		w.fail("a holder confirmed after the erasure", "%s, of %s of %s on %s", o.on.id, o.Rev, o.Key, o.Node)
 	}
 }
 
 // notificationDelay is how long the client goes on after its notification was sent, in milliseconds. For a remote
 // holder the worst case is assumed: the notification is lost, and the Erlang client's last ping expires.
-func (o *owner) notificationDelay(erased bool) int64 {
+func (o *holder) notificationDelay(erased bool) int64 {
 	if o.Node == o.on.name || erased {
 		return 0
 	}
@@ -47,20 +47,22 @@ func (o *owner) notificationDelay(erased bool) int64 {
 }
 
 // probe sends a probe to a node, and reports the reply if the connection works in both directions.
-func (l *life) probe(node string) {
+func (l *incarnation) probe(node string) {
 	w, to := l.w, l.w.hostOf(node)
 	w.after(between(w.net, 1, w.opt.Delay), func() {
-		peer := to.life
-		if !w.joined(l, to) {
+		peer := to.running
+		if !w.delivers(l, to) {
 			return
 		}
 		l.after(between(w.net, 1, w.opt.Delay), func() {
-			if w.joined(peer, l.host) {
-				l.forWatches(func(out *paxos.Output) { l.watches.Heard(node, out) })
+			if w.delivers(peer, l.host) {
+				l.runObserver(func(out *paxos.Output) { l.watches.Heard(node, out) })
 			}
 		})
 	})
 }
 
 // mayHandOver reports whether l has had to merge, after which it withholds suspicions for a while.
-func (l *life) mayHandOver() bool { return l.w.opt.Probes && l.n.Member.Config().MergeEpoch(l.id) != 0 }
+func (l *incarnation) mayHandOver() bool {
+	return l.w.opt.Probes && l.n.Member.Config().MergeEpoch(l.id) != 0
+}

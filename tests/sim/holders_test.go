@@ -18,9 +18,9 @@ type holderScenario struct {
 
 func newHolderScenario(t *testing.T, seed uint64, size, spares int) *holderScenario {
 	o := Draw(Holders, seed)
-	o.Size, o.Spares, o.Replace, o.Double, o.Late, o.Faults = size, spares, o.Silence/4, 0, o.Delay, faultCounts{}
+	o.Size, o.Spares, o.Replace, o.Duplicate, o.Late, o.Faults = size, spares, o.Silence/4, 0, o.Delay, faultCounts{}
 	w := newWorld(o, nil)
-	require.True(t, w.foundCluster())
+	require.True(t, w.bootstrapCluster())
 	for _, h := range w.hosts[size:] {
 		h.start(size)
 	}
@@ -30,14 +30,14 @@ func newHolderScenario(t *testing.T, seed uint64, size, spares int) *holderScena
 
 // hold puts a key that is tied to the holder's node through a node, and relies on it.
 func (s *holderScenario) hold(through *host) {
-	s.putTied(through.life, "x", paxos.Tie{Kind: paxos.TieNode, Node: s.node.name, Creation: s.node.life.creation})
+	s.putTied(through.running, "x", paxos.Tie{Kind: paxos.TieNode, Node: s.node.name, Creation: s.node.running.creation})
 	s.runUntil(s.now + s.opt.Silence)
 	s.requireHeld()
 }
 
 func (s *holderScenario) requireHeld() {
-	require.Len(s.t, s.owners, 1)
-	require.True(s.t, s.owners[0].relies && !s.owners[0].told, "seed %d: the holder relies on its entry", s.opt.Seed)
+	require.Len(s.t, s.holders, 1)
+	require.True(s.t, s.holders[0].relies && !s.holders[0].notified, "seed %d: the holder relies on its entry", s.opt.Seed)
 }
 
 // partition blocks all messages between a host and some others.
@@ -52,7 +52,7 @@ func (s *holderScenario) partition(a *host, others ...*host) {
 
 // requireErasedAfterNotification waits for the erasure, at which the witness checks that the holder has stopped.
 func (s *holderScenario) requireErasedAfterNotification() {
-	erased := s.await(bound, func() bool { return s.witness.replacedSince("x", s.owners[0].Rev) <= s.now })
+	erased := s.await(progressTimeout, func() bool { return s.witness.replacedSince("x", s.holders[0].Rev) <= s.now })
 	require.Nil(s.t, s.violation, "seed %d", s.opt.Seed)
 	require.True(s.t, erased, "seed %d", s.opt.Seed)
 }
@@ -80,8 +80,8 @@ func (s *holderScenario) replaceConfirmer() *host {
 	s.runUntil(s.now + 2*s.opt.Silence)
 	s.requireHeld()
 	s.partition(others[0], others...)
-	member := last.life.n.Member
-	for epoch, end := member.Config().Epoch, s.now+bound; member.State().Next.Vote.Config == nil && member.Config().Epoch == epoch; {
+	member := last.running.n.Member
+	for epoch, end := member.Config().Epoch, s.now+progressTimeout; member.State().Next.Vote.Config == nil && member.Config().Epoch == epoch; {
 		require.Less(s.t, s.now, end, "seed %d: no replacement", s.opt.Seed)
 		s.runUntil(s.now + 1)
 	}
@@ -108,7 +108,7 @@ func TestHolderNotifiedWhenConfirmersMissNewEpoch(t *testing.T) {
 			s.setLink(h, last, h == last) // its vote still arrives
 		}
 		// The configuration is not chosen if the last member had proposed it, or if the round must be repeated.
-		if s.await(4*s.opt.Silence, s.hosts[4].life.n.Member.Voting) || s.violation != nil {
+		if s.await(4*s.opt.Silence, s.hosts[4].running.n.Member.Voting) || s.violation != nil {
 			reached++
 			s.requireErasedAfterNotification()
 		}

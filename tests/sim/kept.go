@@ -8,14 +8,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// checkKept requires that the writes of a life, loaded into a new replica, give the state
+// checkWritesReproduceState requires that the writes of a life, loaded into a new replica, give the state
 // of that life. So no change was made without its write.
-func (l *life) checkKept() {
+func (l *incarnation) checkWritesReproduceState() {
 	r := machine.NewReplica(l.id, l.creation, 1, 1, timing)
 	for _, w := range l.writes {
 		r.Load(w)
 	}
-	is, kept := content(l.n.Replica), content(r)
+	is, kept := durableState(l.n.Replica), durableState(r)
 	if !reflect.DeepEqual(is, kept) { // fast, because most of what is equal here is the same pointer
 		holds, _ := json.Marshal(is)
 		gives, _ := json.Marshal(kept)
@@ -23,9 +23,9 @@ func (l *life) checkKept() {
 	}
 }
 
-// content is what a replica must not forget. Promises below what is reserved are left out: they
+// durableState is what a replica must not forget. Promises below what is reserved are left out: they
 // take no write.
-func content(r *machine.Replica) []paxos.Write {
+func durableState(r *machine.Replica) []paxos.Write {
 	var ws []paxos.Write
 	reserved := uint64(0)
 	for w := range r.State {

@@ -14,10 +14,10 @@ type host struct {
 	w     *world
 	index int
 	name  string
-	// life is the current one, nil while the node is down.
-	life *life
-	// lives counts them; incarnations and creations are drawn from it.
-	lives uint64
+	// running is the current one, nil while the node is down.
+	running *incarnation
+	// starts counts them; incarnations and creations are drawn from it.
+	starts uint64
 	// offset is the difference between this host's clock and the world's.
 	offset int64
 	// disk is nil if the node keeps its records in memory.
@@ -33,39 +33,39 @@ type identity struct {
 	// For the witness: the number of this identity, its configuration, and the floors
 	// that it reported.
 	member int
-	seat   *paxos.Config
+	config *paxos.Config
 	floors map[floorOf]paxos.Ballot
 }
 
-// life is one start of a node of the core.
-type life struct {
+// incarnation is one start of a node of the core.
+type incarnation struct {
 	*host
 	*identity
-	// as is the identity that its proposers use.
-	as       paxos.NodeID
-	creation uint32
-	n        *machine.Node
-	// in is the life's cluster.
-	in paxos.ClusterID
-	// wakes is when the node has something to do next, or neverAt.
-	wakes int64
+	// proposerID is the identity that its proposers use.
+	proposerID paxos.NodeID
+	creation   uint32
+	n          *machine.Node
+	// cluster is the life's cluster.
+	cluster paxos.ClusterID
+	// wakeAt is when the node has something to do next, or neverAt.
+	wakeAt int64
 	// resizing is the last resize that was asked for; over says that nothing more comes of it.
-	resizing uint64
-	over     bool
-	ops      map[paxos.OpID]*call
-	nextOp   paxos.OpID
+	resizing      uint64
+	resizeStopped bool
+	ops           map[paxos.OpID]*call
+	nextOp        paxos.OpID
 	// linked[i] is the life of host i to which this one is connected; greeted[i] is the
 	// one whose creation it knows from that connection, by a Hello or from the handshake.
-	linked, greeted []*life
-	// read is how far the clocks of the others were off when this life read them last, by their names.
-	read map[string]int64
-	// met[i] says that a Hello of host i ever came. ticked is when this life first got
+	linked, identified []*incarnation
+	// clockOffsets is how far the clocks of the others were off when this life read them last, by their names.
+	clockOffsets map[string]int64
+	// everConnected[i] says that a Hello of host i ever came. ticked is when this life first got
 	// the time, or neverAt.
-	met    []bool
-	ticked int64
+	everConnected []bool
+	firstInputAt  int64
 	// jumped is how far its clock has jumped forward.
-	jumped  int64
-	watched []paxos.Tie
+	jumped    int64
+	monitored []paxos.Tie
 	// reads are the gets that watches need.
 	reads    map[paxos.OpID]paxos.Read
 	watches  *watch.Watches
@@ -73,12 +73,12 @@ type life struct {
 	// releases are the running ones.
 	releases map[paxos.OpID]bool
 	// writes are all writes of its replica.
-	writes []paxos.Write
-	dead   bool
-	paused bool
-	held   []func()
-	// rested is for how long it was paused in all, once it goes on.
-	rested int64
+	writes   []paxos.Write
+	dead     bool
+	paused   bool
+	deferred []func()
+	// pausedFor is for how long it was paused in all, once it goes on.
+	pausedFor int64
 
 	// For the witness: the number of this life, and when it began.
 	number    int
@@ -99,29 +99,29 @@ func (o Options) timing() paxos.Timing {
 		t.Replace = cmp.Or(o.Replace, hour)
 	}
 	again := 2*o.Delay + 8
-	t.Delays = cmp.Or(o.Pauses, paxos.Delays{RelayAfter: again, Resend: again, MaxResend: 300, Backoff: 5, MaxBackoff: 320, Turn: 150, Erase: 90,
+	t.Delays = cmp.Or(o.Delays, paxos.Delays{RelayAfter: again, Resend: again, MaxResend: 300, Backoff: 5, MaxBackoff: 320, Turn: 150, Erase: 90,
 		Collect: 25, CollectAgain: 75})
 	return t
 }
 
 // start begins a new life of a host.
-func (h *host) start(size int) *life {
+func (h *host) start(size int) *incarnation {
 	w := h.w
-	h.lives++
-	as := paxos.NodeID{Name: h.name, Incarnation: h.lives}
+	h.starts++
+	as := paxos.NodeID{Name: h.name, Incarnation: h.starts}
 	if w.opt.Backwards && h.disk == nil {
-		as.Incarnation = 1000 - h.lives
+		as.Incarnation = 1000 - h.starts
 	}
-	l := &life{host: h, identity: &identity{id: as}, as: as, creation: uint32(h.lives),
+	l := &incarnation{host: h, identity: &identity{id: as}, proposerID: as, creation: uint32(h.starts),
 		ops: make(map[paxos.OpID]*call), releases: make(map[paxos.OpID]bool),
 		reads:  make(map[paxos.OpID]paxos.Read),
-		linked: make([]*life, len(w.hosts)), greeted: make([]*life, len(w.hosts)), read: make(map[string]int64),
-		met: make([]bool, len(w.hosts)), ticked: neverAt, wakes: neverAt}
-	keeps := h.keeps()
+		linked: make([]*incarnation, len(w.hosts)), identified: make([]*incarnation, len(w.hosts)), clockOffsets: make(map[string]int64),
+		everConnected: make([]bool, len(w.hosts)), firstInputAt: neverAt, wakeAt: neverAt}
+	keeps := h.hasState()
 	if keeps {
-		l.identity = h.disk.who
+		l.identity = h.disk.owner
 	} else if h.disk != nil {
-		h.disk.who = l.identity
+		h.disk.owner = l.identity
 	}
 	l.n = machine.NewNode(l.id, l.creation, size, w.flt.Uint64(), w.opt.timing())
 	l.n.Trace = l.trace
@@ -133,8 +133,8 @@ func (h *host) start(size int) *life {
 	if h.disk != nil {
 		l.n.EnablePersistence()
 	}
-	h.life = l
-	w.tracef("%s starts as %s", l.as, l.id)
+	h.running = l
+	w.tracef("%s starts as %s", l.proposerID, l.id)
 	w.witness.started(l, !keeps)
 	if h.disk != nil {
 		l.load(!keeps)
@@ -145,31 +145,31 @@ func (h *host) start(size int) *life {
 }
 
 // crash ends a life and its memory.
-func (l *life) crash() {
+func (l *incarnation) crash() {
 	l.w.tracef("%s crashes", l.id)
-	l.checkKept()
+	l.checkWritesReproduceState()
 	if l.disk != nil {
-		l.disk.cutOff(l.w.dsk)
+		l.disk.interruptBatch(l.w.dsk)
 	}
 	l.dead = true
-	l.host.life = nil
+	l.host.running = nil
 	for _, p := range l.w.pids {
 		if p.on == l {
 			p.diedAt = min(p.diedAt, l.w.now)
 		}
 	}
-	for _, c := range l.w.underWay(l) {
-		c.lose()
+	for _, c := range l.w.callsInFlight(l) {
+		c.abort()
 	}
 }
 
-// giveUp ends the requests of a node, as the end of a bucket's proposer does.
-func (l *life) giveUp() {
+// cancelAll ends the requests of a node, as the end of a bucket's proposer does.
+func (l *incarnation) cancelAll() {
 	l.w.tracef("%s gives up its requests", l.id)
-	for _, c := range l.w.underWay(l) {
+	for _, c := range l.w.callsInFlight(l) {
 		l.do(func(out *paxos.Output) { l.n.Cancel(l.clockNow(), c.op, out) })
 		delete(l.ops, c.op)
-		c.lose()
+		c.abort()
 	}
 }
 
@@ -178,32 +178,32 @@ func (h *host) clockNow() int64 { return h.w.opt.Clock + h.w.now + h.offset }
 
 // after runs f on this life after ms, if it still exists then. A paused life runs it when
 // it continues.
-func (l *life) after(ms int64, f func()) {
+func (l *incarnation) after(ms int64, f func()) {
 	l.w.after(ms, func() { l.run(f) })
 }
 
-func (l *life) run(f func()) {
+func (l *incarnation) run(f func()) {
 	switch {
 	case l.dead:
 	case l.paused:
-		l.held = append(l.held, f)
+		l.deferred = append(l.deferred, f)
 	default:
 		f()
 	}
 }
 
-func (l *life) resume() {
+func (l *incarnation) resume() {
 	l.w.tracef("%s goes on", l.id)
-	l.paused, l.rested = false, l.rested+l.w.now
-	held := l.held
-	l.held = nil
+	l.paused, l.pausedFor = false, l.pausedFor+l.w.now
+	held := l.deferred
+	l.deferred = nil
 	for _, f := range held {
 		l.run(f)
 	}
 }
 
 // every runs f again and again.
-func (l *life) every(low, high int64, f func()) {
+func (l *incarnation) every(low, high int64, f func()) {
 	l.after(between(l.w.net, low, high), func() {
 		f()
 		l.every(low, high, f)
@@ -211,7 +211,7 @@ func (l *life) every(low, high int64, f func()) {
 }
 
 // do gives the node an input and carries out its output.
-func (l *life) do(step func(*paxos.Output)) {
+func (l *incarnation) do(step func(*paxos.Output)) {
 	w := l.w
 	var out *paxos.Output
 	if n := len(w.outs); n > 0 {
@@ -219,21 +219,21 @@ func (l *life) do(step func(*paxos.Output)) {
 	} else {
 		out = new(paxos.Output)
 	}
-	l.ticked = min(l.ticked, w.now)
+	l.firstInputAt = min(l.firstInputAt, w.now)
 	step(out)
 	l.checkStanding()
 	for _, x := range out.Watches {
-		l.watch(x)
+		l.onMonitorChange(x)
 	}
 	l.writes = append(l.writes, out.Writes...)
 	for _, e := range out.Messages {
 		w.send(l, e)
 	}
 	for _, r := range out.Results {
-		l.result(r)
+		l.onResult(r)
 	}
 	for _, r := range out.Resized {
-		l.resizeEnded(r)
+		l.onResized(r)
 	}
 	l.readWatched(out.Reads)
 	for _, x := range out.Losses {
@@ -241,7 +241,7 @@ func (l *life) do(step func(*paxos.Output)) {
 	}
 	out.Reset()
 	w.outs = append(w.outs, out)
-	if w.early != 0 && l.n.Erasing() > 0 && w.quorumClock(l.seat) < w.early { // seats may be taken meanwhile
+	if w.noErasureBefore != 0 && l.n.Erasing() > 0 && w.quorumClock(l.config) < w.noErasureBefore { // seats may be taken meanwhile
 		w.fail("an erasure before its time", "%s asks about a deadline", l.id)
 	}
 	if len(l.ops)+len(l.reads)+len(l.releases) == 0 && l.n.Active() != 0 {
@@ -249,19 +249,19 @@ func (l *life) do(step func(*paxos.Output)) {
 	}
 	l.commit()
 	l.wakeWatchers()
-	l.wake()
+	l.scheduleTick()
 }
 
-// wake makes the node check what is due when its time comes.
-func (l *life) wake() {
+// scheduleTick makes the node check what is due when its time comes.
+func (l *incarnation) scheduleTick() {
 	at := l.w.now + max(l.n.Next(), 1)
-	if at >= l.wakes {
+	if at >= l.wakeAt {
 		return
 	}
-	l.wakes = at
+	l.wakeAt = at
 	l.after(at-l.w.now, func() {
-		if l.wakes <= l.w.now {
-			l.wakes = neverAt
+		if l.wakeAt <= l.w.now {
+			l.wakeAt = neverAt
 			l.n.Clocks(l.clocks())
 			l.do(func(out *paxos.Output) { l.n.Tick(l.clockNow(), out) })
 		}
@@ -269,18 +269,18 @@ func (l *life) wake() {
 }
 
 // clocks is what this life knows about the clocks of the others. If its own jumps, it notices that.
-func (l *life) clocks() machine.Clocks {
-	of := make(machine.Clocks, len(l.read))
-	for name, offset := range l.read {
+func (l *incarnation) clocks() machine.Clocks {
+	of := make(machine.Clocks, len(l.clockOffsets))
+	for name, offset := range l.clockOffsets {
 		of[name] = machine.ClockView{Ahead: (offset - l.offset) * 1000, Doubt: 1000}
 	}
 	return of
 }
 
 // trace shows the witness the messages of the node's parts, also those between them.
-func (l *life) trace(out *paxos.Output) {
+func (l *incarnation) trace(out *paxos.Output) {
 	l.checkRolledBackVoter()
-	l.w.witness.decided(l, out.Messages)
+	l.w.witness.checkTieReports(l, out.Messages)
 	for _, e := range out.Messages {
 		if e.To.Name == l.name && l.w.trace != nil {
 			l.w.tracef("%s -> %s %s", e.From, l.id, showBody(l.w, e))
@@ -293,7 +293,7 @@ func (l *life) trace(out *paxos.Output) {
 	if cfg := out.Adopted; cfg != nil {
 		l.w.tracef("%s adopts %s", l.id, showConfig(cfg))
 		l.w.witness.adopted(l, cfg)
-		l.enter(cfg.Cluster)
+		l.joinCluster(cfg.Cluster)
 	}
 	for _, e := range out.Learned {
 		l.w.witness.learned(l, e)
@@ -302,16 +302,16 @@ func (l *life) trace(out *paxos.Output) {
 
 // poll is the periodic work of a node: it checks its connections and what it observes,
 // sweeps and collects.
-func (l *life) poll() {
+func (l *incarnation) poll() {
 	for i := range l.w.hosts {
-		l.look(i)
+		l.checkConnection(i)
 		l.learnCapabilities(l.w.hosts[i])
 	}
 	if l.disk != nil && l.hasMarks() {
 		l.disk.marks = l.n.Member.SavedMarks()
 	}
-	for _, g := range slices.Clone(l.watched) {
-		l.resolve(g)
+	for _, g := range slices.Clone(l.monitored) {
+		l.checkProcess(g)
 	}
 	if l.w.calm {
 		return

@@ -4,7 +4,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // send sends a message, perhaps to a relay. The connection must be open when it leaves and when it
 // arrives; otherwise the message is lost.
-func (w *world) send(from *life, e paxos.Envelope) {
+func (w *world) send(from *incarnation, e paxos.Envelope) {
 	to := w.hostOf(from.n.Member.Relays().Next(&e))
 	if to == nil {
 		return
@@ -13,9 +13,9 @@ func (w *world) send(from *life, e paxos.Envelope) {
 	w.observeMarks(to, e)
 	w.countFast(e.Body)
 	copies := 1
-	if w.faulty && w.net.Float64() < w.opt.Double {
+	if w.faulty && w.net.Float64() < w.opt.Duplicate {
 		copies = 2
-		w.stats.Doubled++
+		w.stats.Duplicated++
 	}
 	for range copies {
 		w.travel(from, to, e)
@@ -34,12 +34,12 @@ func (w *world) countFast(b paxos.Body) {
 	}
 }
 
-func (w *world) travel(from *life, to *host, e paxos.Envelope) {
-	if !w.joined(from, to) {
+func (w *world) travel(from *incarnation, to *host, e paxos.Envelope) {
+	if !w.delivers(from, to) {
 		w.stats.Lost++
 		return
 	}
-	if _, news := e.Body.(paxos.Chosen); news && w.deaf {
+	if _, news := e.Body.(paxos.Chosen); news && w.dropChosen {
 		return
 	}
 	ms := between(w.net, 1, w.opt.Delay)
@@ -54,14 +54,14 @@ func (w *world) travel(from *life, to *host, e paxos.Envelope) {
 		}
 	}
 	w.after(ms, func() {
-		if w.joined(from, to) {
+		if w.delivers(from, to) {
 			w.deliver(from, to, e)
 		}
 	})
 }
 
-func (w *world) deliver(from *life, to *host, e paxos.Envelope) {
-	l := to.life
+func (w *world) deliver(from *incarnation, to *host, e paxos.Envelope) {
+	l := to.running
 	if l == nil {
 		return
 	}
@@ -74,24 +74,24 @@ func (w *world) deliver(from *life, to *host, e paxos.Envelope) {
 			}
 			w.stats.Relayed++
 			w.travel(l, to, e)
-		case !l.stale(from, e):
+		case !l.isStaleHello(from, e):
 			l.receive(from, e)
 		}
 	})
 }
 
-// stale says whether a Hello came over a connection that has been replaced by a later one
+// isStaleHello says whether a Hello came over a connection that has been replaced by a later one
 // to the same host. A real transport drops such a message. Here it arrives once the later
 // life has sent a Hello too, where the node can tell them apart. For all other messages it
 // does not matter which connection they came over.
-func (l *life) stale(from *life, e paxos.Envelope) bool {
+func (l *incarnation) isStaleHello(from *incarnation, e paxos.Envelope) bool {
 	_, hello := e.Body.(paxos.Hello)
 	now := l.linked[from.index]
-	return hello && now != nil && now.number > from.number && (l.greeted[from.index] == nil || l.w.opt.Backwards || l.w.opt.Silence > 0)
+	return hello && now != nil && now.number > from.number && (l.identified[from.index] == nil || l.w.opt.Backwards || l.w.opt.Silence > 0)
 }
 
 // receive gives a message to the part of the node that it is for.
-func (l *life) receive(from *life, e paxos.Envelope) {
+func (l *incarnation) receive(from *incarnation, e paxos.Envelope) {
 	if l.w.trace != nil {
 		l.w.tracef("%s -> %s %s", e.From, l.id, showBody(l.w, e))
 	}
@@ -101,11 +101,11 @@ func (l *life) receive(from *life, e paxos.Envelope) {
 	} else if l.n.Member.Relays().Has(from.name) {
 		l.n.RecordRoute(from.name, "")
 	}
-	l.met[from.index] = l.met[from.index] || hello
+	l.everConnected[from.index] = l.everConnected[from.index] || hello
 	if hello && l.linked[from.index] == from {
-		l.greeted[from.index] = from
+		l.identified[from.index] = from
 	}
-	if !l.answersAtOnce(e) {
+	if !l.repliesWithoutLongPoll(e) {
 		l.do(func(out *paxos.Output) { l.n.Step(l.clockNow(), e, out) })
 	}
 }
@@ -117,30 +117,30 @@ func (w *world) hostOf(name string) *host {
 	return nil
 }
 
-// look shows a life whether the connection to a host has changed. Each side notices at
+// checkConnection shows a life whether the connection to a host has changed. Each side notices at
 // its own time.
-func (l *life) look(i int) {
+func (l *incarnation) checkConnection(i int) {
 	peer := l.w.hosts[i]
 	if peer == l.host {
 		return
 	}
-	now := peer.life
+	now := peer.running
 	if now != nil && (now.paused || !l.w.open[l.index][i] || !l.w.open[i][l.index]) {
 		now = nil
 	}
 	if l.linked[i] == now {
 		if now != nil {
-			l.read[peer.name] = peer.offset
+			l.clockOffsets[peer.name] = peer.offset
 		}
 		return
 	}
-	if l.linked[i] != nil && (l.w.blind || l.silent(i)) {
+	if l.linked[i] != nil && (l.w.hideDisconnects || l.awaitsTimeout(i)) {
 		return
 	}
 	if l.linked[i] != nil {
 		l.w.tracef("%s loses the connection to %s", l.id, l.linked[i].id)
-		l.linked[i], l.greeted[i] = nil, nil
-		l.disconnected(peer.name)
+		l.linked[i], l.identified[i] = nil, nil
+		l.onMemberDown(peer.name)
 		l.do(func(out *paxos.Output) { l.n.PeerDown(l.clockNow(), peer.name, out) })
 	}
 	if now != nil {
@@ -148,8 +148,8 @@ func (l *life) look(i int) {
 		l.linked[i] = now
 		creation := uint32(0)
 		if l.w.opt.Silence > 0 { // as in package dist, whose handshake gives both sides the connection, and the creation of the other
-			now.look(l.index)
-			creation, l.greeted[i], l.met[i] = now.creation, now, true
+			now.checkConnection(l.index)
+			creation, l.identified[i], l.everConnected[i] = now.creation, now, true
 		}
 		l.do(func(out *paxos.Output) { l.n.PeerUp(l.clockNow(), peer.name, creation, out) })
 	}

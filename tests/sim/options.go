@@ -52,8 +52,8 @@ const (
 	Mixed Profile = "mixed"
 )
 
-// brief says that keys are only tied to processes, the last of which end first.
-func (p Profile) brief() bool { return p == Churn || p == Fast }
+// onlyProcessTies says that keys are only tied to processes, the last of which end first.
+func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all of them.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Mixed}
@@ -73,16 +73,16 @@ type Options struct {
 	// Duration is how long faults happen, in simulated milliseconds.
 	Duration int64
 	// Loss and Double are probabilities for each message.
-	Loss, Double float64
+	Loss, Duplicate float64
 	// Delay is the longest ordinary delay of a message, in milliseconds. One message in
 	// twenty takes up to Late.
 	Delay, Late int64
-	// Pauses are those of requests; zero means some that suit Delay.
-	Pauses paxos.Delays
+	// Delays are those of requests; zero means some that suit Delay.
+	Delays paxos.Delays
 	// Watchers is how many clients begin to watch.
 	Watchers int
-	// Owners has clients rely on what they put.
-	Owners bool
+	// HasHolders has clients rely on what they put.
+	HasHolders bool
 	// Silence is after how many milliseconds at most a silent connection is given up. If it is 0, that is at once.
 	Silence int64
 	// Replace is after how many milliseconds a spare replaces a disconnected member if Silence is set; 0 means never.
@@ -92,14 +92,14 @@ type Options struct {
 	// Marks has members detect rolled-back disks. Released is the share of nodes that lack this capability.
 	Marks    bool
 	Released float64
-	// Earlier has members answer those who watch like members of earlier releases.
-	Earlier bool
+	// NoLongPolls has members answer those who watch like members of earlier releases.
+	NoLongPolls bool
 	// Puts is the share of puts among the calls, Tied the share of puts with ties.
 	Puts, Tied float64
 	// Faults holds the weight of each fault, and Every the mean pause between two
 	// faults in milliseconds.
-	Faults faultCounts
-	Every  int64
+	Faults        faultCounts
+	FaultInterval int64
 	// Bursts is the share of faults that come right after another one.
 	Bursts float64
 	// Disks is the share of nodes with a disk, Sync the longest time until a write is
@@ -114,8 +114,8 @@ type Options struct {
 	// Backwards makes clocks go back between the starts of a node, so that without a disk
 	// its later identities are lower.
 	Backwards bool
-	// Bound limits the seats that have lost their memory to N - Q at a time.
-	Bound bool
+	// BoundedLoss limits the seats that have lost their memory to N - Q at a time.
+	BoundedLoss bool
 }
 
 // Draw derives the options of a schedule from its seed.
@@ -136,24 +136,24 @@ func Draw(p Profile, seed uint64) Options {
 	case p == Fast && r.IntN(8) == 0:
 		p = Pairs
 	}
-	o := Options{Seed: seed, Profile: p, Bound: true,
+	o := Options{Seed: seed, Profile: p, BoundedLoss: true,
 		Size: 1 + r.IntN(5), Spares: r.IntN(3),
 		Keys: 1 + r.IntN(2)*r.IntN(3), Clients: 2 + r.IntN(4), Calls: 2 + r.IntN(4),
-		Duration: 400 + r.Int64N(900), Every: 10 + r.Int64N(60),
+		Duration: 400 + r.Int64N(900), FaultInterval: 10 + r.Int64N(60),
 		Delay: 2 + r.Int64N(15), Late: 50 + r.Int64N(200), Clock: 1_000_000,
 		Puts: 0.4, Tied: r.Float64(), Watchers: watchers, Marks: marks}
 	if r.IntN(3) > 0 {
 		o.Loss = 0.15 * r.Float64() * r.Float64()
 	}
 	if r.IntN(2) > 0 {
-		o.Double = 0.2 * r.Float64()
+		o.Duplicate = 0.2 * r.Float64()
 	}
 	o.drawFaults(r)
 	if o.Profile != Churn {
 		o.drawHosts()
 	}
 	if o.Profile != Churn && o.Profile != Fast && r.IntN(3) == 0 {
-		o.Faults[faultPart] = 1 + r.IntN(8)
+		o.Faults[faultPartial] = 1 + r.IntN(8)
 	}
 	if o.Profile == Pairs {
 		o.drawPair(r)
@@ -175,26 +175,26 @@ func Draw(p Profile, seed uint64) Options {
 
 // drawWatches adds clients that watch, and gives them something to see.
 func (o *Options) drawWatches(r *rand.Rand) {
-	o.Watchers, o.Earlier, o.Duration = 4+r.IntN(12), r.IntN(4) == 0, 1000+r.Int64N(2000)
+	o.Watchers, o.NoLongPolls, o.Duration = 4+r.IntN(12), r.IntN(4) == 0, 1000+r.Int64N(2000)
 	o.Keys, o.Clients, o.Calls = 1+r.IntN(maxKeys), 1+r.IntN(2), 6+r.IntN(6)
 	o.Puts, o.Tied = 0.9, 0.8+0.2*r.Float64()
-	o.Faults[faultDeath], o.Owners = 8, r.IntN(2) == 0
+	o.Faults[faultProcessExit], o.HasHolders = 8, r.IntN(2) == 0
 }
 
 // drawOwners has cuts that are longer than the silence, and nothing else that ends a connection.
 func (o *Options) drawOwners(r *rand.Rand) {
-	o.Owners, o.Silence = true, 300+r.Int64N(300)
+	o.HasHolders, o.Silence = true, 300+r.Int64N(300)
 	o.Size, o.Spares, o.Keys, o.Clients, o.Calls = 3+2*r.IntN(2), r.IntN(2), 1, 3, 16
-	o.Puts, o.Tied, o.Duration, o.Every = 0.9, 1, 4000, 50+r.Int64N(200)
+	o.Puts, o.Tied, o.Duration, o.FaultInterval = 0.9, 1, 4000, 50+r.Int64N(200)
 	o.Delay, o.Late, o.Loss, o.Disks, o.Backwards = 2+r.Int64N(6), 30, 0, 0, false
-	o.Faults = [faultKinds]int{faultCut: 4, faultIsolate: 4, faultPart: r.IntN(3), faultDeath: 1, faultProposer: r.IntN(2),
+	o.Faults = [faultKinds]int{faultCut: 4, faultIsolate: 4, faultPartial: r.IntN(3), faultProcessExit: 1, faultProposer: r.IntN(2),
 		faultClock: r.IntN(2), faultSlow: r.IntN(3), faultJoin: 1, faultResize: r.IntN(2)}
 }
 
 // drawPair draws two kinds of faults, and what they can do most harm to.
 func (o *Options) drawPair(r *rand.Rand) {
 	o.Size, o.Spares, o.Keys, o.Clients, o.Calls = 3, 0, 1, 2, 8
-	o.Delay, o.Duration, o.Every = 2+r.Int64N(6), 1000, 5+r.Int64N(30)
+	o.Delay, o.Duration, o.FaultInterval = 2+r.Int64N(6), 1000, 5+r.Int64N(30)
 	o.Disks, o.Faults = 0, [faultKinds]int{}
 	switch r.IntN(3) {
 	case 0: // late answers to a node that has restarted
@@ -204,8 +204,8 @@ func (o *Options) drawPair(r *rand.Rand) {
 		o.Puts, o.Tied = 0.8, 1
 		o.Faults[faultCut], o.Faults[faultSlow] = 1, 1
 	case 2: // a change of size whose members are lost before they have merged
-		o.Spares, o.Bound, o.Tied, o.Calls = r.IntN(2), false, 0, 12
-		o.Delay, o.Duration, o.Every, o.Bursts = 8+r.Int64N(9), 2000, 200, 0.8
+		o.Spares, o.BoundedLoss, o.Tied, o.Calls = r.IntN(2), false, 0, 12
+		o.Delay, o.Duration, o.FaultInterval, o.Bursts = 8+r.Int64N(9), 2000, 200, 0.8
 		o.Faults[faultCrash], o.Faults[faultResize] = 1, 1
 	}
 }
@@ -245,34 +245,34 @@ func (o *Options) drawFaults(r *rand.Rand) {
 		}
 	case Churn:
 		o.Size, o.Spares, o.Keys, o.Clients, o.Calls = 3, 2, 1, 2, 16
-		o.Puts, o.Tied, o.Faults = 0.9, 1, [faultKinds]int{faultDeath: 8, faultJoin: 1, faultSlow: 6}
+		o.Puts, o.Tied, o.Faults = 0.9, 1, [faultKinds]int{faultProcessExit: 8, faultJoin: 1, faultSlow: 6}
 		o.Delay = 2 + r.Int64N(4)
-		o.Duration, o.Every = 1000, 5
+		o.Duration, o.FaultInterval = 1000, 5
 	case Fast:
 		o.Size, o.Spares, o.Keys, o.Clients, o.Calls = 2+r.IntN(2), r.IntN(2), maxKeys, 1+min(r.IntN(3), 1), 3
 		o.Puts, o.Duration = 0.9, 1000
 		if r.IntN(4) == 0 { // every fault, also those that end the cluster
-			o.Bound = false
+			o.BoundedLoss = false
 			o.Faults[faultCrash] = 12
 			break
 		}
 		o.Tied = 1
-		o.Faults = [faultKinds]int{faultDeath: 8, faultJoin: 1, faultCrash: 1, faultCut: 1, faultPause: 1, faultProposer: 1, faultSlow: 1}
+		o.Faults = [faultKinds]int{faultProcessExit: 8, faultJoin: 1, faultCrash: 1, faultCut: 1, faultPause: 1, faultProposer: 1, faultSlow: 1}
 	case Seats, Merges:
 		o.Size, o.Spares, o.Keys = 2+r.IntN(3), 1+r.IntN(3), 1
 		if o.Profile == Merges {
 			o.Keys, o.Clients, o.Tied = 3+r.IntN(maxKeys-2), 1+r.IntN(2), 0.7
 		}
-		o.Every = 5 + r.Int64N(30)
+		o.FaultInterval = 5 + r.Int64N(30)
 		o.Faults[faultCrash], o.Faults[faultJoin] = 8, 8
 		o.Faults[faultResize], o.Faults[faultCut] = 8, 6
 		o.Calls += 3
 	case Disk:
-		o.Keys, o.Every = 1, 5+r.Int64N(40)
+		o.Keys, o.FaultInterval = 1, 5+r.Int64N(40)
 		o.Faults[faultCrash] = 12
 		o.Calls += 3
 	case Recovery:
-		o.Bound = false
+		o.BoundedLoss = false
 		o.Faults[faultCrash] = 12
 	}
 }

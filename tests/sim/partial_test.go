@@ -10,9 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// partial are ways in which five nodes can hang together although most of them are connected to too few
+// partialPartitions are ways in which five nodes can hang together although most of them are connected to too few
 // others. joined says whether two nodes are connected; cutOff is how many of the last ones are to nobody.
-var partial = map[string]struct {
+var partialPartitions = map[string]struct {
 	joined func(a, b int) bool
 	cutOff int
 }{
@@ -21,15 +21,15 @@ var partial = map[string]struct {
 	"chained":              {func(a, b int) bool { return a-b == 1 || b-a == 1 }, 0},
 }
 
-// five is a cluster of five nodes that runs for a while without faults. Its messages take up to delay, and its disks, if
+// fiveNodeCluster is a cluster of five nodes that runs for a while without faults. Its messages take up to delay, and its disks, if
 // there are any, sync.
-func five(t *testing.T, seed uint64, sync, delay int64) *world {
+func fiveNodeCluster(t *testing.T, seed uint64, sync, delay int64) *world {
 	o := Draw(Main, seed)
-	o.Size, o.Spares, o.Keys, o.Loss, o.Double, o.Faults = 5, 0, 1, 0, 0, [faultKinds]int{}
+	o.Size, o.Spares, o.Keys, o.Loss, o.Duplicate, o.Faults = 5, 0, 1, 0, 0, [faultKinds]int{}
 	o.Stall = 0
-	o.Disks, o.Sync, o.Delay, o.Late, o.Pauses = float64(min(sync, 1)), sync, 1, 1, paxos.DefaultTiming.Delays
+	o.Disks, o.Sync, o.Delay, o.Late, o.Delays = float64(min(sync, 1)), sync, 1, 1, paxos.DefaultTiming.Delays
 	w := newWorld(o, nil)
-	require.True(t, w.foundCluster())
+	require.True(t, w.bootstrapCluster())
 	w.runUntil(w.now + 2000)
 	w.opt.Delay, w.opt.Late = delay, delay // not before: what members tell of their connections keeps its order
 	return w
@@ -53,12 +53,12 @@ func TestPartialConnectivity(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			var worst, total, n int64
 			for seed := range uint64(30) {
-				w, p := five(t, seed, c.sync, c.delay), partial[c.how]
+				w, p := fiveNodeCluster(t, seed, c.sync, c.delay), partialPartitions[c.how]
 				putAll(w, -1, 5)
-				cutUnnoticed(w, p.joined)
+				partitionSilently(w, p.joined)
 				for round := range 13 {
 					if round == 10 {
-						w.blind = false
+						w.hideDisconnects = false
 						w.runUntil(w.now + 500)
 					}
 					took := putAll(w, round, 5-p.cutOff)
@@ -86,8 +86,8 @@ func TestNoRelaysWhileAllAreConnected(t *testing.T) {
 			for seed := range uint64(30) {
 				o := Draw(Main, seed)
 				o.Size, o.Spares, o.Keys, o.Clients, o.Calls, o.Tied = 5, 0, 6, 4, 20, 0
-				o.Loss, o.Double, o.Faults, o.Disks, o.Sync, o.Delay, o.Late = 0, 0, [faultKinds]int{}, 1, c.sync, c.delay, c.delay
-				o.Pauses, o.Stall = paxos.DefaultTiming.Delays, 0
+				o.Loss, o.Duplicate, o.Faults, o.Disks, o.Sync, o.Delay, o.Late = 0, 0, [faultKinds]int{}, 1, c.sync, c.delay, c.delay
+				o.Delays, o.Stall = paxos.DefaultTiming.Delays, 0
 				s, v := Run(o, nil)
 				require.Nil(t, v)
 				sum.Add(s)
@@ -101,16 +101,16 @@ func TestNoRelaysWhileAllAreConnected(t *testing.T) {
 // All nodes put again and again while most connections are cut, so some messages of a put have arrived, and others are
 // lost. No put takes much longer than it takes to see who is silent.
 func TestPutsAtTheMomentOfACut(t *testing.T) {
-	for name, p := range partial {
+	for name, p := range partialPartitions {
 		t.Run(name, func(t *testing.T) {
 			var worst int64
 			for seed := range uint64(40) {
-				w := five(t, seed, 0, 2)
+				w := fiveNodeCluster(t, seed, 0, 2)
 				for i := range 5 - p.cutOff {
 					keepPutting(w, 0, i, &worst)
 				}
 				w.runUntil(w.now + 300 + int64(seed))
-				cutUnnoticed(w, p.joined)
+				partitionSilently(w, p.joined)
 				w.runUntil(w.now + 300)
 				require.Nil(t, w.violation)
 			}
@@ -120,9 +120,9 @@ func TestPutsAtTheMomentOfACut(t *testing.T) {
 	}
 }
 
-// cutUnnoticed leaves only some connections, and nobody notices.
-func cutUnnoticed(w *world, joined func(a, b int) bool) {
-	w.blind = true
+// partitionSilently leaves only some connections, and nobody notices.
+func partitionSilently(w *world, joined func(a, b int) bool) {
+	w.hideDisconnects = true
 	for i := range w.hosts {
 		for j := range w.hosts {
 			w.open[i][j] = i == j || joined(i, j)
@@ -147,7 +147,7 @@ func keepPutting(w *world, round, i int, worst *int64) {
 
 // putOn begins to put a key of its own on a node.
 func putOn(w *world, round, i int) *call {
-	c := &call{w: w, put: true, key: paxos.Key(fmt.Sprint(round, i)), value: paxos.Value(fmt.Sprint("v", round, i)), on: w.hosts[i].life}
+	c := &call{w: w, put: true, key: paxos.Key(fmt.Sprint(round, i)), value: paxos.Value(fmt.Sprint("v", round, i)), on: w.hosts[i].running}
 	w.puts[c.value] = c
 	c.start()
 	return c

@@ -6,9 +6,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// bound is how long anything may take once all has healed, in simulated
+// progressTimeout is how long anything may take once all has healed, in simulated
 // milliseconds: some thousand message delays.
-const bound = 30_000
+const progressTimeout = 30_000
 
 // await lets time pass until ok returns true, for at most ms milliseconds.
 func (w *world) await(ms int64, ok func() bool) bool {
@@ -30,7 +30,7 @@ func (w *world) heal() {
 		for j := range w.hosts {
 			w.open[i][j] = true
 		}
-		switch l := h.life; {
+		switch l := h.running; {
 		case l == nil:
 			w.restart(h, 0)
 		case l.paused:
@@ -39,33 +39,33 @@ func (w *world) heal() {
 	}
 }
 
-// demandProgress waits for everything that has to happen now.
-func (w *world) demandProgress() {
+// requireProgress waits for everything that has to happen now.
+func (w *world) requireProgress() {
 	began := w.now
-	if !w.opt.Bound {
-		w.restartStrangers()
+	if !w.opt.BoundedLoss {
+		w.restartOtherClusters()
 	}
 	var undone reason
 	done := func() bool {
-		undone = w.undone()
+		undone = w.pendingWork()
 		return undone == nil
 	}
-	ok := w.await(bound, done)
-	if !ok && !w.opt.Bound && w.clusters() > 1 {
-		w.restartStrangers() // nodes of a second cluster, which say so in their log
-		ok = w.await(bound, done)
+	ok := w.await(progressTimeout, done)
+	if !ok && !w.opt.BoundedLoss && w.clusters() > 1 {
+		w.restartOtherClusters() // nodes of a second cluster, which say so in their log
+		ok = w.await(progressTimeout, done)
 	}
 	if !ok && w.violation == nil {
 		w.fail("no progress", "%d ms after all healed: %s", w.now-began, undone())
 	}
-	if !w.await(bound, func() bool { return w.uninformed() == nil }) && w.violation == nil {
-		w.fail("somebody is not told the last state", "%d ms after all healed: %s", w.now-began, w.uninformed()())
+	if !w.await(progressTimeout, func() bool { return w.staleClient() == nil }) && w.violation == nil {
+		w.fail("somebody is not told the last state", "%d ms after all healed: %s", w.now-began, w.staleClient()())
 	}
 	if w.violation != nil {
 		return
 	}
 	w.readEverywhere()
-	if !w.await(bound, done) && w.violation == nil {
+	if !w.await(progressTimeout, done) && w.violation == nil {
 		w.fail("no progress", "%d ms after all healed, reads: %s", w.now-began, undone())
 	}
 	w.stats.Healing = w.now - began
@@ -79,11 +79,11 @@ func because(format string, args ...any) reason {
 	return func() string { return fmt.Sprintf(format, args...) }
 }
 
-// undone is the first thing that has not happened yet, or nil.
-func (w *world) undone() reason {
-	first := w.hosts[0].life
+// pendingWork is the first thing that has not happened yet, or nil.
+func (w *world) pendingWork() reason {
+	first := w.hosts[0].running
 	for _, h := range w.hosts {
-		switch l := h.life; {
+		switch l := h.running; {
 		case l == nil:
 			return because("%s does not run", h.name)
 		case !l.n.Member.Quorum():
@@ -92,7 +92,7 @@ func (w *world) undone() reason {
 			}
 		case l.n.Member.Config().Has(l.id) && !l.n.Member.Voting():
 			return func() string { return fmt.Sprintf("%s has not merged in %s", l.id, showConfig(l.n.Member.Config())) }
-		case l.n.Member.Config() != l.seat || l.seat.Cluster != first.seat.Cluster || l.seat.Epoch != first.seat.Epoch:
+		case l.n.Member.Config() != l.config || l.config.Cluster != first.config.Cluster || l.config.Epoch != first.config.Epoch:
 			return func() string { return fmt.Sprintf("%s is in %s", l.id, showConfig(l.n.Member.Config())) }
 		}
 	}
@@ -105,30 +105,30 @@ func (w *world) undone() reason {
 		return because("clients have calls to make")
 	}
 	for _, k := range w.keys {
-		if r := w.undoneKey(k); r != nil {
+		if r := w.pendingForKey(k); r != nil {
 			return r
 		}
 	}
-	return w.undoneSettle()
+	return w.pendingSettle()
 }
 
-// undoneKey: an entry with a tie that is gone has to be erased, and the tombstones of
+// pendingForKey: an entry with a tie that is gone has to be erased, and the tombstones of
 // members have to be collected. An entry that no member holds any more, because an
 // unfinished put has replaced it everywhere, counts as erased: the next read finishes
 // that put.
-func (w *world) undoneKey(k paxos.Key) reason {
-	cluster := w.hosts[0].life.seat.Cluster
+func (w *world) pendingForKey(k paxos.Key) reason {
+	cluster := w.hosts[0].running.config.Cluster
 	last := w.witness.last(chainOf{cluster, k})
 	if last != nil && last.entry.Live() {
 		gs := last.entry.Ties
-		if (w.downSince(gs) <= w.now || w.overdue(gs, w.hosts[0].life.seat)) && w.isHeld(k, last.entry.Rev) && (w.clusters() == 1 || !tiedToKey(gs)) {
+		if (w.anyGoneSince(gs) <= w.now || w.overdue(gs, w.hosts[0].running.config)) && w.isStored(k, last.entry.Rev) && (w.clusters() == 1 || !tiedToKey(gs)) {
 			return func() string { return fmt.Sprintf("key %s still holds %s%s", k, last.entry, showTies(gs)) }
 		}
 		return nil // a minority may still hold a tombstone of before
 	}
 	for _, h := range w.hosts {
-		if e := h.life.accepted(k).Entry; h.life.seat.Has(h.life.id) && e != nil && e.Tombstone {
-			return because("%s still holds the tombstone of key %s", h.life.id, k)
+		if e := h.running.accepted(k).Entry; h.running.config.Has(h.running.id) && e != nil && e.Tombstone {
+			return because("%s still holds the tombstone of key %s", h.running.id, k)
 		}
 	}
 	return nil
@@ -139,28 +139,28 @@ func (w *world) readEverywhere() {
 	for _, k := range w.keys {
 		for _, h := range w.hosts {
 			w.pending++
-			c := &call{w: w, client: &client{w: w, key: k}, key: k, on: h.life}
+			c := &call{w: w, client: &client{w: w, key: k}, key: k, on: h.running}
 			c.start()
 		}
 	}
 }
 
-// restartStrangers does what the log tells an operator to do about two clusters: it
+// restartOtherClusters does what the log tells an operator to do about two clusters: it
 // restarts the nodes of the smaller one, so that they join the other.
-func (w *world) restartStrangers() {
+func (w *world) restartOtherClusters() {
 	w.after(2000, func() {
 		count, most := make(map[paxos.ClusterID]int), paxos.ClusterID(0)
 		for _, h := range w.hosts {
-			if h.life == nil {
+			if h.running == nil {
 				continue
 			}
-			id := h.life.n.Member.Config().Cluster
+			id := h.running.n.Member.Config().Cluster
 			if count[id]++; id != 0 && (most == 0 || count[id] > count[most] || count[id] == count[most] && id < most) {
 				most = id
 			}
 		}
 		for _, h := range w.hosts {
-			if l := h.life; l != nil && l.n.Member.Config().Cluster != most && l.n.Member.Config().Cluster != 0 {
+			if l := h.running; l != nil && l.n.Member.Config().Cluster != most && l.n.Member.Config().Cluster != 0 {
 				l.crash()
 				h.wipe()
 				w.restart(h, 10)
@@ -169,10 +169,10 @@ func (w *world) restartStrangers() {
 	})
 }
 
-// isHeld says whether a member holds the entry of a rev.
-func (w *world) isHeld(k paxos.Key, rev paxos.Rev) bool {
+// isStored says whether a member holds the entry of a rev.
+func (w *world) isStored(k paxos.Key, rev paxos.Rev) bool {
 	for _, h := range w.hosts {
-		if e := h.life.accepted(k).Entry; h.life.seat.Has(h.life.id) && e != nil && e.Rev == rev {
+		if e := h.running.accepted(k).Entry; h.running.config.Has(h.running.id) && e != nil && e.Rev == rev {
 			return true
 		}
 	}
@@ -180,7 +180,7 @@ func (w *world) isHeld(k paxos.Key, rev paxos.Rev) bool {
 }
 
 // accepted is what the acceptor of a life holds for a key.
-func (l *life) accepted(k paxos.Key) paxos.Held {
+func (l *incarnation) accepted(k paxos.Key) paxos.Held {
 	for _, r := range l.n.Acceptor.State(paxos.SlotOf(k)).Records {
 		if r.Key == k {
 			return r.Held

@@ -8,22 +8,22 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// strangers runs a schedule in which all nodes but one are restarted without their memory, one
+// runRefusalSchedule runs a schedule in which all nodes but one are restarted without their memory, one
 // after the other, and the rest refuses them. One of them was never told of the others. As
 // long as the last member runs, it must stay the only cluster; then all let each other in.
-func strangers(seed uint64) *Violation {
+func runRefusalSchedule(seed uint64) *Violation {
 	o := Draw(Main, seed)
-	o.Size, o.Spares, o.Disks, o.Bound, o.Backwards, o.Faults = 3+int(seed%3), 0, 0, false, false, [faultKinds]int{}
+	o.Size, o.Spares, o.Disks, o.BoundedLoss, o.Backwards, o.Faults = 3+int(seed%3), 0, 0, false, false, [faultKinds]int{}
 	o.Loss = 0.3 // so that what the others know comes late
 	w := newWorld(o, nil)
-	if !w.foundCluster() {
+	if !w.bootstrapCluster() {
 		return w.violation
 	}
 	w.startClients()
 	restarted := w.hosts[:0:0]
 	ignorant := w.hosts[w.flt.IntN(o.Size-1)]
 	for _, h := range w.hosts[:o.Size-1] {
-		h.life.crash()
+		h.running.crash()
 		w.runUntil(w.now + between(w.flt, 3, 150))
 		restarted = append(restarted, h)
 		for _, other := range w.hosts {
@@ -35,7 +35,7 @@ func strangers(seed uint64) *Violation {
 		look := func() {
 			var a membership.Unconnected
 			for _, other := range w.hosts {
-				if h != ignorant && other.life != nil && !w.open[h.index][other.index] {
+				if h != ignorant && other.running != nil && !w.open[h.index][other.index] {
 					a.Refused = append(a.Refused, other.name)
 				}
 			}
@@ -49,18 +49,18 @@ func strangers(seed uint64) *Violation {
 	}
 	w.runUntil(w.now + 2000)
 	if w.violation == nil && w.clusters() > 1 {
-		w.fail("a second cluster", "beside %s, which refuses its founders", w.hosts[o.Size-1].life.id)
+		w.fail("a second cluster", "beside %s, which refuses its founders", w.hosts[o.Size-1].running.id)
 	}
 	w.heal()
 	if w.violation == nil {
-		w.demandProgress()
+		w.requireProgress()
 	}
 	return w.violation
 }
 
 func TestRefusals(t *testing.T) {
 	for seed := range uint64(600) {
-		if v := strangers(seed); v != nil {
+		if v := runRefusalSchedule(seed); v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}

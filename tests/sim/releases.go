@@ -4,7 +4,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // release is a release operation of a client.
 type release struct {
-	on  *life
+	on  *incarnation
 	op  paxos.OpID
 	key paxos.Key
 	rev paxos.Rev
@@ -13,7 +13,7 @@ type release struct {
 }
 
 // release starts the release of an entry. Its client does not wait for the result.
-func (l *life) release(key paxos.Key, rev paxos.Rev) *release {
+func (l *incarnation) release(key paxos.Key, rev paxos.Rev) *release {
 	w := l.w
 	w.tracef("%s releases %s of %s", l.id, rev, key)
 	l.nextOp++
@@ -47,24 +47,24 @@ func (r *release) cancel() {
 
 // unsettled is a change that was sent at a ballot by an operation that ended as indeterminate.
 type unsettled struct {
-	on *life
+	on *incarnation
 	chainOf
 	ballot paxos.Ballot
 }
 
 // mustSettle records that l has to settle a key up to a ballot.
-func (l *life) mustSettle(key paxos.Key, b paxos.Ballot) {
+func (l *incarnation) mustSettle(key paxos.Key, b paxos.Ballot) {
 	if !b.IsZero() {
 		l.w.stats.Settled++
 		l.w.unsettled = append(l.w.unsettled, unsettled{l, chainOf{l.n.Member.Config().Cluster, key}, b})
 	}
 }
 
-// undoneSettle returns an indeterminate change that can still take effect although its node is
+// pendingSettle returns an indeterminate change that can still take effect although its node is
 // running and has a quorum: nothing was chosen at or above its ballot.
-func (w *world) undoneSettle() reason {
+func (w *world) pendingSettle() reason {
 	for _, u := range w.unsettled {
-		if u.on.dead || u.on.in != u.cluster {
+		if u.on.dead || u.on.cluster != u.cluster {
 			continue
 		}
 		if last := w.witness.last(u.chainOf); last == nil || last.ballot.Less(u.ballot) {

@@ -3,29 +3,29 @@ package sim
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // resize asks a node for a size, and gives that up after a while.
-func (l *life) resize(size int) {
-	l.over = false
+func (l *incarnation) resize(size int) {
+	l.resizeStopped = false
 	l.do(func(out *paxos.Output) { l.resizing = l.n.Resize(l.clockNow(), size, out) })
 	l.after(between(l.w.flt, 1, 400), func() {
-		l.over = l.n.Member.StopResize() == 0
+		l.resizeStopped = l.n.Member.StopResize() == 0
 	})
 }
 
-// resizeEnded hears the result of a resize. With a disk it may come when another one has begun.
-func (l *life) resizeEnded(r paxos.Resized) {
+// onResized hears the result of a resize. With a disk it may come when another one has begun.
+func (l *incarnation) onResized(r paxos.Resized) {
 	if r.Number == l.resizing {
-		l.over = r.May == 0
+		l.resizeStopped = r.May == 0
 	}
 }
 
-// resized: a node that said that nothing more comes of a resize does not put a size to the vote.
+// checkResize: a node that said that nothing more comes of a resize does not put a size to the vote.
 // It may only complete what somebody did before, in the same epoch.
-func (x *witness) resized(l *life, at epochOf, c *paxos.Config) {
+func (x *witness) checkResize(l *incarnation, at epochOf, c *paxos.Config) {
 	now := l.n.Member.Config()
 	if at != (epochOf{now.Cluster, now.Epoch}) || c.Size == now.Size {
 		return
 	}
-	if l.over && !x.sized[at] {
+	if l.resizeStopped && !x.sized[at] {
 		x.w.fail("a resize that had ended goes on", "%s asks for votes on size %d", l.id, c.Size)
 	}
 	x.sized[at] = true

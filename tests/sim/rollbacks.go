@@ -34,7 +34,7 @@ func (o *Options) drawRollbacks(r *rand.Rand) {
 	o.Size, o.Faults[faultPower] = max(o.Size, 3), r.IntN(3)
 	if r.IntN(3) > 0 {
 		o.Faults[faultRollback] = 12
-		o.Duration, o.Every, o.Calls = 2*o.Duration, 2*o.Every, o.Calls+3
+		o.Duration, o.FaultInterval, o.Calls = 2*o.Duration, 2*o.FaultInterval, o.Calls+3
 	}
 }
 
@@ -43,21 +43,21 @@ func (d *disk) countBatch() {
 	d.copies = append(d.copies, diskCopy{slices.Clip(d.writes), d.runs, d.marks})
 	d.runs = slices.Clone(d.runs)
 	d.runs[len(d.runs)-1].Commits++
-	if slices.ContainsFunc(d.flying, func(w paxos.Write) bool { return w.Kind == paxos.WriteSelf }) {
-		d.who, d.rollback, d.copies = d.rejoining, nil, nil
+	if slices.ContainsFunc(d.inFlight, func(w paxos.Write) bool { return w.Kind == paxos.WriteSelf }) {
+		d.owner, d.rollback, d.copies = d.rejoining, nil, nil
 	}
 }
 
 // lacks reports whether a mark proves that the disk was rolled back.
 func (d *disk) lacks(k paxos.Mark) bool {
-	return k.Member == d.who.id &&
+	return k.Member == d.owner.id &&
 		!slices.ContainsFunc(d.runs, func(r paxos.Run) bool { return r.Incarnation == k.Incarnation && r.Commits >= k.Commits })
 }
 
 // rollBack crashes a node and restarts it from an earlier copy of its disk, if the cluster tolerates the loss of that disk.
-func (w *world) rollBack(l *life) bool {
+func (w *world) rollBack(l *incarnation) bool {
 	d := l.disk
-	if d == nil || l.released || len(d.copies) == 0 || d.rollback != nil || !w.bears(l) || w.witness.identities >= maxMembers {
+	if d == nil || l.released || len(d.copies) == 0 || d.rollback != nil || !w.toleratesLoss(l) || w.witness.identities >= maxMembers {
 		return false
 	}
 	l.crash()
@@ -70,8 +70,8 @@ func (w *world) rollBack(l *life) bool {
 }
 
 // seatIsRolledBack reports whether a life has a seat of which its disk has lost writes.
-func (l *life) seatIsRolledBack() bool {
-	if l.disk == nil || l.disk.rollback == nil || l.identity != l.disk.who {
+func (l *incarnation) seatIsRolledBack() bool {
+	if l.disk == nil || l.disk.rollback == nil || l.identity != l.disk.owner {
 		return false
 	}
 	seat, ok := l.n.Member.Config().Seat(l.id)
@@ -89,7 +89,7 @@ func (w *world) observeMarks(to *host, e paxos.Envelope) {
 }
 
 // checkStanding runs after each input. It also follows a member that takes a new ID.
-func (l *life) checkStanding() {
+func (l *incarnation) checkStanding() {
 	w, m := l.w, l.n.Member
 	rejoined := m.Self() != l.id
 	if (rejoined || m.Standing() == paxos.RolledBack) && (l.disk == nil || l.disk.rollback == nil) {
@@ -98,8 +98,8 @@ func (l *life) checkStanding() {
 	}
 	if rejoined {
 		w.stats.Rejoins++
-		l.lives++ // the new ID uses up an incarnation
-		l.identity = &identity{id: m.Self(), member: w.witness.identities, seat: l.seat}
+		l.starts++ // the new ID uses up an incarnation
+		l.identity = &identity{id: m.Self(), member: w.witness.identities, config: l.config}
 		w.witness.identities++
 		l.disk.rejoining = l.identity
 	}
@@ -107,7 +107,7 @@ func (l *life) checkStanding() {
 }
 
 // checkRolledBackVoter ends the schedule if a rolled-back member may vote.
-func (l *life) checkRolledBackVoter() {
+func (l *incarnation) checkRolledBackVoter() {
 	switch w := l.w; {
 	case !w.opt.Marks || !l.seatIsRolledBack() || !l.n.Member.Voting():
 	case l.mayMissRollback():
@@ -118,11 +118,11 @@ func (l *life) checkRolledBackVoter() {
 }
 
 // mayMissRollback reports whether a member could pass its check with the help of a node that has no evidence.
-func (l *life) mayMissRollback() bool {
+func (l *incarnation) mayMissRollback() bool {
 	seats := l.n.Member.Config().Seats
 	return l.disk.rollback.uninformed || len(seats) == 1 || slices.ContainsFunc(seats, func(s paxos.Seat) bool {
 		h := l.w.hostOf(s.Node.Name)
-		lostState := h.life == nil && !h.keeps() || h.life != nil && h.life.id != s.Node || h.keeps() && h.disk.who.id != s.Node
+		lostState := h.running == nil && !h.hasState() || h.running != nil && h.running.id != s.Node || h.hasState() && h.disk.owner.id != s.Node
 		return h.released || lostState
 	})
 }

@@ -10,7 +10,7 @@ import (
 
 // Stats counts what happened.
 type Stats struct {
-	Schedules, Events, Messages, Lost, Doubled int
+	Schedules, Events, Messages, Lost, Duplicated int
 	// Relayed is how many messages went through a relay.
 	Relayed                         int
 	Calls, Cancelled, Indeterminate int
@@ -18,14 +18,14 @@ type Stats struct {
 	// and Settled the indeterminate changes that a node had to settle.
 	Retries, Expired, Settled int
 	// Fast is how many of the Puts sent their entry with the first message.
-	Puts, Fast                      int
-	Erasures, Releases, Collected   int
-	Epochs, Recoveries, Refoundings int
-	Faults                          faultCounts
+	Puts, Fast                       int
+	Erasures, Releases, Collected    int
+	Epochs, Recoveries, Rebootstraps int
+	Faults                           faultCounts
 	// Rejoins counts the rollbacks that members detected, and Undetectable those that ended a schedule.
 	Rejoins, Undetectable int
-	// Told is what those who watch were told.
-	Told [watch.Current + 1]int
+	// WatchEvents is what those who watch were told.
+	WatchEvents [watch.Current + 1]int
 	// Healing is the longest time, over all schedules, from the end of the faults until
 	// everything has happened that must, in simulated milliseconds.
 	Healing int64
@@ -69,7 +69,7 @@ func Run(o Options, trace io.Writer) (Stats, *Violation) {
 }
 
 func (w *world) run() {
-	if !w.foundCluster() {
+	if !w.bootstrapCluster() {
 		return
 	}
 	w.startClients()
@@ -80,43 +80,43 @@ func (w *world) run() {
 		w.heal()
 	}
 	if w.violation == nil {
-		w.demandProgress()
+		w.requireProgress()
 	}
 	if w.violation == nil && w.clusters() == 1 {
-		w.demandEnds()
+		w.requireErasures()
 	}
 	for _, h := range w.hosts {
-		if w.violation == nil && h.life != nil {
-			h.life.checkKept()
+		if w.violation == nil && h.running != nil {
+			h.running.checkWritesReproduceState()
 		}
 	}
 	if w.violation != nil {
 		return
 	}
-	if w.stats.Refoundings == 0 && w.clusters() == 1 {
+	if w.stats.Rebootstraps == 0 && w.clusters() == 1 {
 		w.checkHistories()
 	} else {
 		w.checkAgreement()
 	}
 }
 
-// foundCluster starts the first nodes, one after the other, and waits until all belong to
+// bootstrapCluster starts the first nodes, one after the other, and waits until all belong to
 // the cluster.
-func (w *world) foundCluster() bool {
+func (w *world) bootstrapCluster() bool {
 	for _, h := range w.hosts[:w.opt.Size] {
 		h.offset = between(w.flt, -100, 100)
 		w.after(between(w.flt, 0, 30), func() { h.start(w.opt.Size) })
 	}
-	ok := w.await(bound, func() bool {
+	ok := w.await(progressTimeout, func() bool {
 		for _, h := range w.hosts[:w.opt.Size] {
-			if h.life == nil || h.life.seat == nil { // adopted, and on disk
+			if h.running == nil || h.running.config == nil { // adopted, and on disk
 				return false
 			}
 		}
 		return true
 	})
 	if !ok {
-		w.fail("no progress", "the first nodes did not found a cluster in %d ms", int64(bound))
+		w.fail("no progress", "the first nodes did not found a cluster in %d ms", int64(progressTimeout))
 	}
 	return ok
 }

@@ -24,7 +24,7 @@ func Shrink(o Options) Options {
 	}
 	for again := true; again; {
 		again = false
-		for _, cut := range cuts(o) {
+		for _, cut := range reductions(o) {
 			if _, w := runSafely(cut); w != nil && w.Rule == v.Rule {
 				o, again = cut, true
 				break
@@ -34,8 +34,8 @@ func Shrink(o Options) Options {
 	return o
 }
 
-// cuts lists the options with one thing removed.
-func cuts(o Options) []Options {
+// reductions lists the options with one thing removed.
+func reductions(o Options) []Options {
 	var cs []Options
 	add := func(does bool, change func(*Options)) {
 		if does {
@@ -48,7 +48,7 @@ func cuts(o Options) []Options {
 		add(n > 0, func(c *Options) { c.Faults[k] = 0 })
 	}
 	add(o.Loss > 0, func(c *Options) { c.Loss = 0 })
-	add(o.Double > 0, func(c *Options) { c.Double = 0 })
+	add(o.Duplicate > 0, func(c *Options) { c.Duplicate = 0 })
 	add(o.Late > o.Delay, func(c *Options) { c.Late = c.Delay })
 	add(o.Keys > 1, func(c *Options) { c.Keys-- })
 	add(o.Clients > 1, func(c *Options) { c.Clients-- })

@@ -134,10 +134,10 @@ func TestProfilesReachWhatTheyAreFor(t *testing.T) {
 		require.Greater(t, stats.Epochs, stats.Schedules, p)
 		if p == Recovery {
 			require.Positive(t, stats.Recoveries)
-			require.Positive(t, stats.Refoundings)
+			require.Positive(t, stats.Rebootstraps)
 		}
 		for k := watch.Chosen; k <= watch.Current && p == Watches; k++ {
-			require.Positive(t, stats.Told[k], "%s was told", k)
+			require.Positive(t, stats.WatchEvents[k], "%s was told", k)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func TestProfilesReachWhatTheyAreFor(t *testing.T) {
 // A schedule that fails is cut down to one that fails by the same rule. Here that is too slow a network.
 func TestShrink(t *testing.T) {
 	o := Draw(Rounds, 1)
-	o.Delay, o.Late = 2*bound, 2*bound
+	o.Delay, o.Late = 2*progressTimeout, 2*progressTimeout
 	small := Shrink(o)
 	_, v := Run(small, io.Discard)
 	require.NotNil(t, v)

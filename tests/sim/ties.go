@@ -11,12 +11,12 @@ import (
 // pid is a process that keys are tied to.
 type pid struct {
 	subject string
-	on      *life
+	on      *incarnation
 	diedAt  int64 // math.MaxInt64 while it lives
 }
 
-// jump is a change of a clock.
-type jump struct {
+// clockJump is a change of a clock.
+type clockJump struct {
 	host   *host
 	at     int64
 	offset int64
@@ -26,8 +26,8 @@ const neverAt = math.MaxInt64
 
 // drawTies ties a put to one thing, sometimes to two.
 func (w *world) drawTies(key paxos.Key) []paxos.Tie {
-	if w.opt.Profile.brief() {
-		return []paxos.Tie{w.drawPID(w.anyHost().life)} // nothing that lasts
+	if w.opt.Profile.onlyProcessTies() {
+		return []paxos.Tie{w.drawPID(w.anyHost().running)} // nothing that lasts
 	}
 	var gs []paxos.Tie
 	for range 1 + w.cli.IntN(5)/4 {
@@ -40,28 +40,28 @@ func (w *world) drawTies(key paxos.Key) []paxos.Tie {
 
 func (w *world) drawTie(key paxos.Key) (paxos.Tie, bool) {
 	h := w.hosts[w.cli.IntN(len(w.hosts))]
-	if h.life == nil {
+	if h.running == nil {
 		h = w.anyHost()
 	}
 	switch w.cli.IntN(5) {
 	case 0:
-		return paxos.Tie{Kind: paxos.TieNode, Node: h.name, Creation: h.life.creation}, true
+		return paxos.Tie{Kind: paxos.TieNode, Node: h.name, Creation: h.running.creation}, true
 	case 1:
 		return paxos.Tie{Kind: paxos.TieTime, Deadline: h.clockNow() + between(w.cli, -10, 250)}, true
 	case 2:
 		return w.drawKeyTie(key)
 	}
-	return w.drawPID(h.life), true
+	return w.drawPID(h.running), true
 }
 
 // anyHost returns a host that is up. There is one, because the caller runs on it.
 func (w *world) anyHost() *host {
-	return w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.life != nil })]
+	return w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.running != nil })]
 }
 
 // drawPID returns a process of a node. Some are shared by several keys, and some have
 // already ended.
-func (w *world) drawPID(l *life) paxos.Tie {
+func (w *world) drawPID(l *incarnation) paxos.Tie {
 	var p *pid
 	if n := len(w.pids); n > 0 && w.cli.IntN(3) == 0 {
 		p = w.pids[w.cli.IntN(n)]
@@ -89,7 +89,7 @@ func (w *world) killPID() bool {
 		return false
 	}
 	p := w.pids[w.flt.IntN(len(w.pids))]
-	if w.opt.Profile.brief() {
+	if w.opt.Profile.onlyProcessTies() {
 		p = w.pids[len(w.pids)-1-w.flt.IntN(min(3, len(w.pids)))]
 	}
 	if p.diedAt != neverAt {
@@ -98,10 +98,10 @@ func (w *world) killPID() bool {
 	w.tracef("%s dies", p.subject)
 	p.diedAt = w.now
 	for _, h := range w.hosts {
-		if l := h.life; l != nil {
-			for _, g := range l.watched {
+		if l := h.running; l != nil {
+			for _, g := range l.monitored {
 				if g.Subject == p.subject {
-					l.after(between(w.net, 1, 30), func() { l.resolve(g) })
+					l.after(between(w.net, 1, 30), func() { l.checkProcess(g) })
 				}
 			}
 		}
@@ -118,29 +118,29 @@ func (w *world) pidOf(g paxos.Tie) *pid {
 	return nil
 }
 
-// watch starts or stops to observe a tie.
-func (l *life) watch(x paxos.MonitorChange) {
-	switch i := slices.Index(l.watched, x.Tie); {
+// onMonitorChange starts or stops to observe a tie.
+func (l *incarnation) onMonitorChange(x paxos.MonitorChange) {
+	switch i := slices.Index(l.monitored, x.Tie); {
 	case x.Off && i >= 0:
-		l.watched = slices.Delete(l.watched, i, i+1)
+		l.monitored = slices.Delete(l.monitored, i, i+1)
 	case x.Off, i >= 0:
 		l.w.fail("a watch out of order", "%s: %v off=%t", l.id, x.Tie, x.Off)
 	default:
-		l.watched = append(l.watched, x.Tie)
-		l.after(between(l.w.net, 1, 30), func() { l.resolve(x.Tie) })
+		l.monitored = append(l.monitored, x.Tie)
+		l.after(between(l.w.net, 1, 30), func() { l.checkProcess(x.Tie) })
 	}
 }
 
-// resolve finds out whether a process has ended, if this node is connected to its node.
-func (l *life) resolve(g paxos.Tie) {
+// checkProcess finds out whether a process has ended, if this node is connected to its node.
+func (l *incarnation) checkProcess(g paxos.Tie) {
 	p := l.w.pidOf(g)
-	if here := p.on == l || l.greeted[p.on.index] == p.on; here && p.diedAt != neverAt {
-		l.observe(g)
+	if here := p.on == l || l.identified[p.on.index] == p.on; here && p.diedAt != neverAt {
+		l.reportGone(g)
 	}
 }
 
-func (l *life) observe(g paxos.Tie) {
-	if slices.Contains(l.watched, g) {
+func (l *incarnation) reportGone(g paxos.Tie) {
+	if slices.Contains(l.monitored, g) {
 		l.w.tracef("%s sees that %s is gone", l.id, showTie(g))
 		l.do(func(out *paxos.Output) { l.n.Gone(l.clockNow(), []paxos.Tie{g}, out) })
 	}
@@ -152,19 +152,19 @@ func (w *world) goneSince(g paxos.Tie) int64 {
 	switch g.Kind {
 	case paxos.TiePID:
 		p := w.pidOf(g)
-		return min(p.diedAt, w.endOf(g))
+		return min(p.diedAt, w.nodeRestartedAt(g))
 	case paxos.TieNode:
-		return w.endOf(g)
+		return w.nodeRestartedAt(g)
 	case paxos.TieTime:
 		return neverAt
 	}
 	return w.witness.replacedSince(paxos.Key(g.Subject), g.Rev)
 }
 
-// endOf is when a later life of a tie's node began.
-func (w *world) endOf(g paxos.Tie) int64 {
+// nodeRestartedAt is when a later life of a tie's node began.
+func (w *world) nodeRestartedAt(g paxos.Tie) int64 {
 	at := int64(neverAt)
-	for _, l := range w.witness.lives {
+	for _, l := range w.witness.incarnations {
 		if l.name == g.Node && l.creation > g.Creation {
 			at = min(at, l.startedAt)
 		}
@@ -172,14 +172,14 @@ func (w *world) endOf(g paxos.Tie) int64 {
 	return at
 }
 
-// passed says whether the clock of a host has ever shown a deadline.
-func (w *world) passed(h *host, deadline int64) bool {
-	for i, j := range w.clock {
+// clockReached says whether the clock of a host has ever shown a deadline.
+func (w *world) clockReached(h *host, deadline int64) bool {
+	for i, j := range w.clockJumps {
 		if j.host != h {
 			continue
 		}
 		until := w.now
-		for _, k := range w.clock[i+1:] {
+		for _, k := range w.clockJumps[i+1:] {
 			if k.host == h {
 				until = k.at
 				break
@@ -192,9 +192,9 @@ func (w *world) passed(h *host, deadline int64) bool {
 	return false
 }
 
-// deadline is the first of several ties that is one, if there is any; only says that all
+// earliestDeadline is the first of several ties that is one, if there is any; only says that all
 // are.
-func deadline(gs []paxos.Tie) (at int64, any, only bool) {
+func earliestDeadline(gs []paxos.Tie) (at int64, any, only bool) {
 	at, only = neverAt, true
 	for _, g := range gs {
 		if g.Kind == paxos.TieTime {
@@ -208,7 +208,7 @@ func deadline(gs []paxos.Tie) (at int64, any, only bool) {
 
 // overdue says whether a quorum of members have clocks that show a deadline now.
 func (w *world) overdue(gs []paxos.Tie, c *paxos.Config) bool {
-	at, any, _ := deadline(gs)
+	at, any, _ := earliestDeadline(gs)
 	n := 0
 	for _, s := range c.Seats {
 		if h := w.hostOf(s.Node.Name); any && h.clockNow() >= at {
@@ -222,15 +222,15 @@ func (w *world) overdue(gs []paxos.Tie, c *paxos.Config) bool {
 // If a cluster was lost, entries that keys were tied to may be lost with it, so the truth
 // is not known.
 func (w *world) mayBeGone(gs []paxos.Tie) bool {
-	return w.downSince(gs) <= w.now || tiedToKey(gs) && w.clusters() > 1
+	return w.anyGoneSince(gs) <= w.now || tiedToKey(gs) && w.clusters() > 1
 }
 
 func tiedToKey(gs []paxos.Tie) bool {
 	return slices.ContainsFunc(gs, func(g paxos.Tie) bool { return g.Kind == paxos.TieKey })
 }
 
-// downSince is when one of several ties was first gone.
-func (w *world) downSince(gs []paxos.Tie) int64 {
+// anyGoneSince is when one of several ties was first gone.
+func (w *world) anyGoneSince(gs []paxos.Tie) int64 {
 	at := int64(neverAt)
 	for _, g := range gs {
 		at = min(at, w.goneSince(g))

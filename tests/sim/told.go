@@ -17,11 +17,11 @@ type view struct {
 	// rev and kind are of the last event.
 	rev  paxos.Rev
 	kind watch.Kind
-	// whole says that it was told everything after base.
-	whole bool
-	base  paxos.Rev
-	// owed describes what was left out, until it is told so.
-	owed string
+	// gapless says that it was told everything after base.
+	gapless bool
+	base    paxos.Rev
+	// unreportedGap describes what was left out, until it is told so.
+	unreportedGap string
 }
 
 func (c *watcher) view(key paxos.Key) *view {
@@ -32,41 +32,43 @@ func (c *watcher) view(key paxos.Key) *view {
 }
 
 // chain is what was chosen for a key in the cluster of the node.
-func (c *watcher) chain(key paxos.Key) *chain { return c.on.w.witness.chains[chainOf{c.on.in, key}] }
+func (c *watcher) chain(key paxos.Key) *chain {
+	return c.on.w.witness.chains[chainOf{c.on.cluster, key}]
+}
 
 func (c *watcher) check(e watch.Event) {
 	w := c.on.w
-	if c.moved && e.Kind != watch.Missed {
+	if c.clusterChanged && e.Kind != watch.Missed {
 		w.fail("another cluster without a sign", "%s told %s of %s", c.on.id, e.Kind, e.Key)
 	}
 	switch e.Kind {
 	case watch.Chosen:
-		at := chainOf{c.on.in, e.Key}
+		at := chainOf{c.on.cluster, e.Key}
 		if known := w.witness.entries[keyBallot{e.Key, e.Rev}]; !w.witness.revChosen(at, e.Rev) || !sameEntry(known, e.Entry) {
 			w.fail("told what was not chosen", "%s told %s of %s", c.on.id, e.Entry, e.Key)
 		}
-		c.follows(e)
+		c.checkOrder(e)
 		c.view(e.Key).entry = e.Entry
 	case watch.Erased:
 		last := c.chain(e.Key).before(neverAt)
 		if !e.Rev.IsZero() && (last == nil || last.Live() && !e.Rev.Less(last.Rev) || last.Rev.Less(e.Rev)) {
 			w.fail("told the end of what holds", "%s told that %s of %s is over, where %s holds", c.on.id, e.Rev, e.Key, last)
 		}
-		c.follows(e)
+		c.checkOrder(e)
 		c.view(e.Key).entry = nil
 	case watch.Missed:
-		c.missed(e.Key)
+		c.onMissed(e.Key)
 	case watch.Behind:
 		c.current = false
 	case watch.Current:
 		c.current = true
 		c.checkCurrent()
 	}
-	c.told = e.Kind != watch.Missed || e.Key != ""
+	c.hasEvents = e.Kind != watch.Missed || e.Key != ""
 }
 
-// missed forgets what was told of a key, or of all.
-func (c *watcher) missed(key paxos.Key) {
+// onMissed forgets what was told of a key, or of all.
+func (c *watcher) onMissed(key paxos.Key) {
 	if key != "" {
 		v := c.view(key)
 		*v = view{rev: v.rev, kind: v.kind}
@@ -75,33 +77,33 @@ func (c *watcher) missed(key paxos.Key) {
 	for _, v := range c.views {
 		*v = view{rev: v.rev, kind: v.kind}
 	}
-	if c.current = false; c.moved {
+	if c.current = false; c.clusterChanged {
 		clear(c.views)
-		c.moved = false
+		c.clusterChanged = false
 	}
 }
 
-// follows checks that the revs of a key only grow, and that none is left out without a sign.
-func (c *watcher) follows(e watch.Event) {
+// checkOrder checks that the revs of a key only grow, and that none is left out without a sign.
+func (c *watcher) checkOrder(e watch.Event) {
 	v, chosen := c.view(e.Key), c.chain(e.Key)
-	again := e.Rev == v.rev && (e.Rev.IsZero() || e.Kind == watch.Erased && v.kind == watch.Chosen || e.Kind == v.kind && !v.whole)
+	again := e.Rev == v.rev && (e.Rev.IsZero() || e.Kind == watch.Erased && v.kind == watch.Chosen || e.Kind == v.kind && !v.gapless)
 	if !v.rev.Less(e.Rev) && !again {
 		c.on.w.fail("told out of order", "%s told %s of %s of %s after %s", c.on.id, e.Kind, e.Rev, e.Key, v.rev)
 	}
-	if from := slices.MaxFunc([]paxos.Rev{v.rev, v.base}, paxos.Rev.Compare); v.whole && from.Less(e.Rev) {
+	if from := slices.MaxFunc([]paxos.Rev{v.rev, v.base}, paxos.Rev.Compare); v.gapless && from.Less(e.Rev) {
 		n := chosen.between(from, e.Rev)
 		if e.Kind == watch.Erased {
 			n++
 		}
 		if n > 0 {
-			v.owed = fmt.Sprintf("%s told %s of %s of %s after %s, and %d between were left out without a sign",
+			v.unreportedGap = fmt.Sprintf("%s told %s of %s of %s after %s, and %d between were left out without a sign",
 				c.on.id, e.Kind, e.Rev, e.Key, from, n)
 		}
 	}
-	if last := chosen.before(neverAt); !v.whole && last != nil {
+	if last := chosen.before(neverAt); !v.gapless && last != nil {
 		v.base = last.Rev // it was told that it missed what came and went before
 	}
-	v.rev, v.kind, v.whole = e.Rev, e.Kind, true
+	v.rev, v.kind, v.gapless = e.Rev, e.Kind, true
 }
 
 // checkCurrent checks that everything was told that was chosen before the watcher asked.
@@ -111,7 +113,7 @@ func (c *watcher) checkCurrent() {
 			continue
 		}
 		v, chosen := c.view(key), c.chain(key)
-		v.whole = true
+		v.gapless = true
 		now, then := chosen.before(neverAt), chosen.before(c.since)
 		if now != nil {
 			v.base = now.Rev // what came and went before does not concern it
@@ -123,31 +125,31 @@ func (c *watcher) checkCurrent() {
 	}
 }
 
-// uninformed is a watcher that does not know the last state of everything, or an owner that does not know its end.
-func (w *world) uninformed() reason {
+// staleClient is a watcher that does not know the last state of everything, or an owner that does not know its end.
+func (w *world) staleClient() reason {
 	for _, h := range w.hosts {
-		if h.life == nil {
+		if h.running == nil {
 			continue
 		}
-		for _, c := range h.life.watchers {
+		for _, c := range h.running.watchers {
 			if !c.current {
-				return because("who watches %q on %s is not current", c.key, h.life.id)
+				return because("who watches %q on %s is not current", c.key, h.running.id)
 			}
 			for _, key := range w.keys {
-				if r := c.believes(key); r != nil && (c.key == "" || c.key == key) {
+				if r := c.staleView(key); r != nil && (c.key == "" || c.key == key) {
 					return r
 				}
 			}
 		}
 	}
-	return w.untold()
+	return w.unnotifiedHolder()
 }
 
-func (c *watcher) believes(key paxos.Key) reason {
+func (c *watcher) staleView(key paxos.Key) reason {
 	v, last := c.view(key), c.chain(key).before(neverAt)
 	switch {
-	case v.owed != "":
-		return func() string { return v.owed }
+	case v.unreportedGap != "":
+		return func() string { return v.unreportedGap }
 	case last.Live() != (v.entry != nil), v.entry != nil && v.entry.Rev != last.Rev:
 		return because("who watches %q on %s believes in %s of %s, where %s holds", c.key, c.on.id, v.entry, key, last)
 	}

@@ -13,7 +13,7 @@ import (
 // watcher is a client that watches a key on one node, or all keys. It holds what it is told against what the
 // witness knows.
 type watcher struct {
-	on *life
+	on *incarnation
 	s  *watch.Subscriber
 	// key is empty for all keys.
 	key paxos.Key
@@ -24,22 +24,22 @@ type watcher struct {
 	// since is the moment as of which it is current once it is told so.
 	since   int64
 	current bool
-	// told says that it believes something; moved, that this was of another cluster.
-	told, moved bool
+	// hasEvents says that it believes something; moved, that this was of another cluster.
+	hasEvents, clusterChanged bool
 }
 
 // startWatchers has clients begin to watch at any time, on members and other nodes.
 func (w *world) startWatchers() {
 	for range w.opt.Watchers {
 		w.after(between(w.wch, 0, w.opt.Duration), func() {
-			if l := w.hosts[w.wch.IntN(len(w.hosts))].life; l != nil {
+			if l := w.hosts[w.wch.IntN(len(w.hosts))].running; l != nil {
 				l.run(l.startWatcher)
 			}
 		})
 	}
 }
 
-func (l *life) startWatcher() {
+func (l *incarnation) startWatcher() {
 	w := l.w
 	c := &watcher{on: l, since: w.now, views: make(map[paxos.Key]*view), taking: true, pace: [...]int64{5, 50, 500}[w.wch.IntN(3)]}
 	if w.wch.IntN(2) == 0 {
@@ -47,15 +47,15 @@ func (l *life) startWatcher() {
 	}
 	w.tracef("%s: somebody watches %q", l.id, c.key)
 	l.watchers = append(l.watchers, c)
-	l.forWatches(func(out *paxos.Output) { c.s = l.watches.Subscribe("x", c.key, 1+w.wch.IntN(12), out) })
-	c.rest()
+	l.runObserver(func(out *paxos.Output) { c.s = l.watches.Subscribe("x", c.key, 1+w.wch.IntN(12), out) })
+	c.scheduleTake()
 	if w.wch.IntN(4) == 0 {
 		l.after(between(w.wch, 0, w.opt.Duration), c.close)
 	}
 }
 
-// forWatches runs a step for those who watch.
-func (l *life) forWatches(f func(*paxos.Output)) {
+// runObserver runs a step for those who watch.
+func (l *incarnation) runObserver(f func(*paxos.Output)) {
 	l.do(func(out *paxos.Output) { l.n.Watch(l.clockNow(), out, f) })
 }
 
@@ -65,7 +65,7 @@ func (c *watcher) close() {
 }
 
 // readWatched carries out the gets that those who watch need, one in twenty in vain.
-func (l *life) readWatched(rs []paxos.Read) {
+func (l *incarnation) readWatched(rs []paxos.Read) {
 	slices.SortFunc(rs, func(a, b paxos.Read) int { return cmp.Compare(a.Key, b.Key) }) // they come in any order
 	for _, r := range rs {
 		l.after(between(l.w.wch, 0, 3), func() {
@@ -79,24 +79,24 @@ func (l *life) readWatched(rs []paxos.Read) {
 	}
 }
 
-func (l *life) readEnded(r paxos.Read, result paxos.Result) {
+func (l *incarnation) onReadResult(r paxos.Read, result paxos.Result) {
 	l.after(between(l.w.wch, 0, 3), func() {
-		l.forWatches(func(out *paxos.Output) { l.watches.Got(r, result, l.w.wch.IntN(20) > 0, out) })
+		l.runObserver(func(out *paxos.Output) { l.watches.Got(r, result, l.w.wch.IntN(20) > 0, out) })
 	})
 }
 
 // wakeWatchers has the watchers take events if there may be some.
-func (l *life) wakeWatchers() {
+func (l *incarnation) wakeWatchers() {
 	for _, c := range l.watchers {
 		if !c.taking && len(c.s.Wake) > 0 {
 			<-c.s.Wake
 			c.taking = true
-			c.rest()
+			c.scheduleTake()
 		}
 	}
 }
 
-func (c *watcher) rest() {
+func (c *watcher) scheduleTake() {
 	pace := c.pace
 	if !c.on.w.faulty {
 		pace = 5
@@ -111,11 +111,11 @@ func (c *watcher) take() {
 	events := c.on.watches.Take(c.s, 1+c.on.w.wch.IntN(5))
 	c.show(events)
 	for _, e := range events {
-		c.on.w.stats.Told[e.Kind]++
+		c.on.w.stats.WatchEvents[e.Kind]++
 		c.check(e)
 	}
 	if c.taking = len(events) > 0; c.taking {
-		c.rest()
+		c.scheduleTake()
 		return
 	}
 	c.on.wakeWatchers()
@@ -133,33 +133,33 @@ func (c *watcher) show(events []watch.Event) {
 	c.on.w.tracef("%s: who watches %q is told%s", c.on.id, c.key, s[1:])
 }
 
-// answersAtOnce says whether a member answers a question as those of earlier releases do: they keep none until
+// repliesWithoutLongPoll says whether a member answers a question as those of earlier releases do: they keep none until
 // there is news.
-func (l *life) answersAtOnce(e paxos.Envelope) bool {
+func (l *incarnation) repliesWithoutLongPoll(e paxos.Envelope) bool {
 	q, asks := e.Body.(paxos.InventoryRequest)
 	cfg := l.n.Member.Config()
-	if !asks || !l.w.opt.Earlier || e.Cluster != cfg.Cluster || e.Epoch != cfg.Epoch || !l.n.Member.Voting() {
+	if !asks || !l.w.opt.NoLongPolls || e.Cluster != cfg.Cluster || e.Epoch != cfg.Epoch || !l.n.Member.Voting() {
 		return false
 	}
 	l.w.send(l, paxos.Envelope{From: l.id, To: e.From, Cluster: e.Cluster, Epoch: e.Epoch, Body: l.n.Acceptor.Inventory(q)})
 	return true
 }
 
-// disconnected says that the watchers ask anew for all that was chosen by now, because a member is away.
-func (l *life) disconnected(name string) {
-	if l.seat != nil && slices.ContainsFunc(l.seat.Seats, func(s paxos.Seat) bool { return s.Node.Name == name }) {
+// onMemberDown says that the watchers ask anew for all that was chosen by now, because a member is away.
+func (l *incarnation) onMemberDown(name string) {
+	if l.config != nil && slices.ContainsFunc(l.config.Seats, func(s paxos.Seat) bool { return s.Node.Name == name }) {
 		for _, c := range l.watchers {
 			c.since = l.w.now
 		}
 	}
 }
 
-// enter says that the node belongs to a cluster. In another one revs begin again.
-func (l *life) enter(cluster paxos.ClusterID) {
-	if l.in != 0 && l.in != cluster {
+// joinCluster says that the node belongs to a cluster. In another one revs begin again.
+func (l *incarnation) joinCluster(cluster paxos.ClusterID) {
+	if l.cluster != 0 && l.cluster != cluster {
 		for _, c := range l.watchers {
-			c.since, c.moved = l.w.now, c.told
+			c.since, c.clusterChanged = l.w.now, c.hasEvents
 		}
 	}
-	l.in = cluster
+	l.cluster = cluster
 }

@@ -26,10 +26,10 @@ func TestWatchesWithoutASeat(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := Draw(Main, 1)
-			o.Size, o.Spares, o.Keys, o.Disks, o.Delay, o.Earlier = 3, 1, 1, 0, 1, c.earlier
+			o.Size, o.Spares, o.Keys, o.Disks, o.Delay, o.NoLongPolls = 3, 1, 1, 0, 1, c.earlier
 			w := newWorld(o, nil)
 			w.faulty = false
-			require.True(t, w.foundCluster())
+			require.True(t, w.bootstrapCluster())
 			l, questions := w.hosts[3].start(3), 0
 			w.runUntil(w.now + 1500)
 			l.n.Trace = func(out *paxos.Output) {
@@ -41,7 +41,7 @@ func TestWatchesWithoutASeat(t *testing.T) {
 				l.trace(out)
 			}
 			var s *watch.Subscriber
-			l.forWatches(func(out *paxos.Output) { s = l.watches.Subscribe("x", c.watched, 100, out) })
+			l.runObserver(func(out *paxos.Output) { s = l.watches.Subscribe("x", c.watched, 100, out) })
 			told := func(ms int64) (kinds []watch.Kind) {
 				w.runUntil(w.now + ms)
 				for _, e := range l.watches.Take(s, paxos.Slots) {
@@ -54,7 +54,7 @@ func TestWatchesWithoutASeat(t *testing.T) {
 			require.Empty(t, told(5000))
 			require.InDelta(t, 5*3*c.asked, questions, float64(3*c.asked))
 
-			member := w.hosts[0].life
+			member := w.hosts[0].running
 			for i := range 5 {
 				p := &call{w: w, put: true, key: "x", value: paxos.Value(rune('0' + i)), on: member,
 					ties: []paxos.Tie{{Kind: paxos.TieTime, Deadline: member.clockNow() + 500}}}

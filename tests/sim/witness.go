@@ -8,8 +8,8 @@ import (
 // how the core works. It counts votes itself, and compares what nodes say with what they
 // said before and with the truth about ties.
 type witness struct {
-	w     *world
-	lives []*life
+	w            *world
+	incarnations []*incarnation
 	// identities counts the identities of all lives.
 	identities int
 	// configs holds the configuration of each epoch; proposed holds the successors that
@@ -26,21 +26,21 @@ type witness struct {
 	// sized are the epochs in which another size was put to the vote.
 	sized map[epochOf]bool
 	// votes counts the Accepted of a ballot in an epoch.
-	votes map[voteOf]*members
+	votes map[voteOf]*memberSet
 	// chains lists what was chosen for a key in a cluster, by ballot.
 	chains map[chainOf]*chain
-	// seats is what each acceptor said about a key.
-	seats map[seatOf]*seatView
+	// acceptors is what each acceptor said about a key.
+	acceptors map[seatOf]*acceptorView
 	// rounds is the current round of each proposer on a key.
 	rounds map[seatOf]*roundView
-	// doubts are the entries that were sent to members that have to suspect what these replace.
-	doubts map[keyBallot]*doubt
+	// suspicions are the entries that were sent to members that have to suspect what these replace.
+	suspicions map[keyBallot]*suspectedErasure
 	// inspects finds the round that an Inspect belongs to.
 	inspects map[inspectOf]*roundView
-	// asked holds the ties that an Inspect asks about.
-	asked map[inspectOf][]paxos.Tie
+	// inspectedTies holds the ties that an Inspect asks about.
+	inspectedTies map[inspectOf][]paxos.Tie
 	// complete counts, for collect, the members that reported a tombstone at a ballot.
-	complete map[voteOf]*members
+	complete map[voteOf]*memberSet
 	// effects holds the rev under which the value of each put was chosen.
 	effects map[paxos.Value]paxos.Rev
 	// collected holds the tombstones that were collected.
@@ -65,7 +65,7 @@ type (
 		keyBallot
 	}
 	releaseBy struct {
-		life int
+		incarnation int
 		keyBallot
 	}
 	chainOf struct {
@@ -77,21 +77,21 @@ type (
 		key paxos.Key
 	}
 	inspectOf struct {
-		life  int
-		round uint64
+		incarnation int
+		round       uint64
 	}
 )
 
-// members is a set of identities.
-type members [2]uint64
+// memberSet is a set of identities.
+type memberSet [2]uint64
 
-func (m *members) add(i int)      { m[i>>6] |= 1 << (i & 63) }
-func (m *members) has(i int) bool { return m[i>>6]>>(i&63)&1 == 1 }
+func (m *memberSet) add(i int)      { m[i>>6] |= 1 << (i & 63) }
+func (m *memberSet) has(i int) bool { return m[i>>6]>>(i&63)&1 == 1 }
 
-// seatView is what an acceptor has said about a key in its current seat.
-type seatView struct {
-	// told is the ballot of the last entry that it reported in a promise.
-	told paxos.Ballot
+// acceptorView is what an acceptor has said about a key in its current seat.
+type acceptorView struct {
+	// reported is the ballot of the last entry that it reported in a promise.
+	reported paxos.Ballot
 	// promised is the highest ballot that it promised or accepted.
 	promised paxos.Ballot
 	// accepted is the last ballot that it voted for, and in which epoch.
@@ -102,36 +102,36 @@ type seatView struct {
 // roundView is a round of a proposer, with the acceptors that suspected each tie.
 type roundView struct {
 	ballot   paxos.Ballot
-	suspects map[paxos.Tie]*members
+	suspects map[paxos.Tie]*memberSet
 }
 
 func newWitness(w *world) *witness {
 	return &witness{w: w,
 		configs: make(map[epochOf]*paxos.Config), entries: make(map[keyBallot]*paxos.Entry),
 		opened: make(map[voteOf]int), sized: make(map[epochOf]bool),
-		votes: make(map[voteOf]*members), chains: make(map[chainOf]*chain),
-		seats: make(map[seatOf]*seatView), rounds: make(map[seatOf]*roundView),
-		inspects: make(map[inspectOf]*roundView), asked: make(map[inspectOf][]paxos.Tie), complete: make(map[voteOf]*members),
+		votes: make(map[voteOf]*memberSet), chains: make(map[chainOf]*chain),
+		acceptors: make(map[seatOf]*acceptorView), rounds: make(map[seatOf]*roundView),
+		inspects: make(map[inspectOf]*roundView), inspectedTies: make(map[inspectOf][]paxos.Tie), complete: make(map[voteOf]*memberSet),
 		collected: make(map[chainOf]map[paxos.Rev]bool), effects: make(map[paxos.Value]paxos.Rev), erasable: make(map[keyBallot]int64),
-		released: make(map[releaseBy]*release), doubts: make(map[keyBallot]*doubt)}
+		released: make(map[releaseBy]*release), suspicions: make(map[keyBallot]*suspectedErasure)}
 }
 
 // started records a life, and whether its identity is new.
-func (x *witness) started(l *life, member bool) {
-	l.number, l.startedAt = len(x.lives), x.w.now
+func (x *witness) started(l *incarnation, member bool) {
+	l.number, l.startedAt = len(x.incarnations), x.w.now
 	if member {
 		l.member = x.identities
 		x.identities++
 	}
-	x.lives = append(x.lives, l)
-	x.w.clock = append(x.w.clock, jump{l.host, x.w.now, l.offset})
+	x.incarnations = append(x.incarnations, l)
+	x.w.clockJumps = append(x.w.clockJumps, clockJump{l.host, x.w.now, l.offset})
 }
 
-// lifeOf is the life that proposes with the identity n.
-func (x *witness) lifeOf(n paxos.NodeID) *life {
-	for i := len(x.lives) - 1; i >= 0; i-- {
-		if x.lives[i].as == n {
-			return x.lives[i]
+// incarnationOf is the life that proposes with the identity n.
+func (x *witness) incarnationOf(n paxos.NodeID) *incarnation {
+	for i := len(x.incarnations) - 1; i >= 0; i-- {
+		if x.incarnations[i].proposerID == n {
+			return x.incarnations[i]
 		}
 	}
 	return nil
@@ -139,9 +139,9 @@ func (x *witness) lifeOf(n paxos.NodeID) *life {
 
 // memberOf is the identity n, or nil if no life had it.
 func (x *witness) memberOf(n paxos.NodeID) *identity {
-	for i := len(x.lives) - 1; i >= 0; i-- {
-		if x.lives[i].id == n {
-			return x.lives[i].identity
+	for i := len(x.incarnations) - 1; i >= 0; i-- {
+		if x.incarnations[i].id == n {
+			return x.incarnations[i].identity
 		}
 	}
 	return nil
@@ -149,38 +149,38 @@ func (x *witness) memberOf(n paxos.NodeID) *identity {
 
 // adopted records the configuration that a node adopted. A new seat begins with nothing,
 // so promises that the node made before do not count.
-func (x *witness) adopted(l *life, c *paxos.Config) {
-	x.meet(c)
+func (x *witness) adopted(l *incarnation, c *paxos.Config) {
+	x.checkConfig(c)
 	if x.latest == nil || c.Cluster == x.latest.Cluster && c.Epoch > x.latest.Epoch || c.Former == x.latest.Cluster {
 		x.latest = c
 	}
-	if l.seat != nil {
-		a, was := l.seat.Seat(l.id)
+	if l.config != nil {
+		a, was := l.config.Seat(l.id)
 		b, is := c.Seat(l.id)
-		if was && is && a.Since == b.Since && l.seat.Cluster == c.Cluster {
-			l.seat = c
+		if was && is && a.Since == b.Since && l.config.Cluster == c.Cluster {
+			l.config = c
 			return
 		}
 	}
-	l.seat = c
+	l.config = c
 	for _, k := range x.w.keys {
-		delete(x.seats, seatOf{l.member, k})
+		delete(x.acceptors, seatOf{l.member, k})
 	}
 }
 
-// meet compares a configuration with everything else that was said about its epoch.
-func (x *witness) meet(c *paxos.Config) {
+// checkConfig compares a configuration with everything else that was said about its epoch.
+func (x *witness) checkConfig(c *paxos.Config) {
 	if c.Epoch == 0 {
 		return
 	}
 	at := epochOf{c.Cluster, c.Epoch}
 	known := x.configs[at]
 	if known == nil {
-		x.seated(c)
+		x.checkSeats(c)
 		x.configs[at] = c
 		x.w.stats.Epochs++
 		if c.Former != 0 {
-			x.w.stats.Refoundings++
+			x.w.stats.Rebootstraps++
 		} else if c.Reset.Epoch == c.Epoch && c.Size == x.sizeBefore(c) {
 			x.w.stats.Recoveries++
 		}
@@ -191,9 +191,9 @@ func (x *witness) meet(c *paxos.Config) {
 	}
 }
 
-// seated: a node has one seat at most, whichever life holds it, and there are no more seats
+// checkSeats: a node has one seat at most, whichever life holds it, and there are no more seats
 // than the size says.
-func (x *witness) seated(c *paxos.Config) {
+func (x *witness) checkSeats(c *paxos.Config) {
 	for i, s := range c.Seats {
 		if i > 0 && s.Node.Name == c.Seats[i-1].Node.Name || i >= c.Size {
 			x.w.fail("a seat too many", "%s", showConfig(c))
@@ -220,9 +220,9 @@ func sameConfig(a, b *paxos.Config) bool {
 	return true
 }
 
-// standing lists the configuration that was adopted last, and proposed ones that may
+// possibleConfigs lists the configuration that was adopted last, and proposed ones that may
 // follow it.
-func (x *witness) standing() []*paxos.Config {
+func (x *witness) possibleConfigs() []*paxos.Config {
 	if x.latest == nil {
 		return nil
 	}
@@ -236,17 +236,17 @@ func (x *witness) standing() []*paxos.Config {
 }
 
 // sent reads a message.
-func (x *witness) sent(l *life, e paxos.Envelope) {
+func (x *witness) sent(l *incarnation, e paxos.Envelope) {
 	at := epochOf{e.Cluster, e.Epoch}
 	switch b := e.Body.(type) {
 	case paxos.Prepare:
-		x.open(l, voteOf{keyBallot: keyBallot{b.Key, b.Opens()}})
+		x.checkBallotUnique(l, voteOf{keyBallot: keyBallot{b.Key, b.Opens()}})
 		x.prepare(l, at, b)
 	case paxos.Promise:
 		x.promise(l, e, b)
 	case paxos.Inspect:
 		x.inspects[inspectOf{l.number, b.Round}] = x.round(l, b.Key)
-		x.asked[inspectOf{l.number, b.Round}] = b.Ties
+		x.inspectedTies[inspectOf{l.number, b.Round}] = b.Ties
 	case paxos.Inspected:
 		x.inspected(l, e, b)
 	case paxos.Accept:
@@ -262,13 +262,13 @@ func (x *witness) sent(l *life, e paxos.Envelope) {
 			x.w.fail("chosen without a quorum of votes", "%s says that %s was chosen for %s", l.id, b.Ballot, b.Key)
 		}
 	case paxos.Hello:
-		x.meet(&b.Config)
+		x.checkConfig(&b.Config)
 	case paxos.ConfigChosen:
-		x.meet(b.Config)
+		x.checkConfig(b.Config)
 	case paxos.ConfigPrepare:
-		x.open(l, voteOf{at, keyBallot{"", b.Ballot}})
+		x.checkBallotUnique(l, voteOf{at, keyBallot{"", b.Ballot}})
 	case paxos.ConfigAccept:
-		x.resized(l, at, b.Vote.Config)
+		x.checkResize(l, at, b.Vote.Config)
 		x.propose(b.Vote.Config)
 	}
 }
@@ -283,7 +283,7 @@ func (x *witness) propose(c *paxos.Config) {
 }
 
 // learned: what a node believes to be chosen was chosen.
-func (x *witness) learned(l *life, e paxos.Learned) {
+func (x *witness) learned(l *incarnation, e paxos.Learned) {
 	at := chainOf{e.Cluster, e.Key}
 	if !x.revChosen(at, e.Entry.Rev) {
 		x.w.fail("learned what was not chosen", "%s learned %s of %s", l.id, e.Entry, e.Key)

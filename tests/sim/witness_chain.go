@@ -41,30 +41,30 @@ func (x *witness) choose(k chainOf, b paxos.Ballot) {
 	c.links = slices.Insert(c.links, i, link{b, e, x.w.now})
 	if _, ok := c.revs[e.Rev]; !ok {
 		c.revs[e.Rev] = x.w.now
-		x.w.overtake(k.key, e)
+		x.w.checkHoldersNotified(k.key, e)
 		if e.Tombstone {
 			x.w.stats.Erasures++
 		} else {
-			x.effect(e)
+			x.checkEffect(e)
 		}
 	}
 	if i > 0 {
-		x.follows(k, c.links[i-1], c.links[i])
+		x.checkSuccessor(k, c.links[i-1], c.links[i])
 	}
 	if i+1 < len(c.links) {
-		x.follows(k, c.links[i], c.links[i+1])
+		x.checkSuccessor(k, c.links[i], c.links[i+1])
 	}
 }
 
-// effect: each put has a value of its own, and takes effect only once, whether anybody
+// checkEffect: each put has a value of its own, and takes effect only once, whether anybody
 // saw it or not. If more members lost their memory than the cluster tolerates, what was
 // chosen may be lost, and the put may then take effect again.
-func (x *witness) effect(e *paxos.Entry) {
-	if rev, known := x.effects[e.Value]; known && rev != e.Rev && x.w.opt.Bound {
+func (x *witness) checkEffect(e *paxos.Entry) {
+	if rev, known := x.effects[e.Value]; known && rev != e.Rev && x.w.opt.BoundedLoss {
 		x.w.fail("one put took effect twice", "%s was chosen as %s, and then as %s", e.Value, rev, e.Rev)
 	}
 	switch put := x.w.puts[e.Value]; {
-	case put == nil || !x.w.opt.Bound:
+	case put == nil || !x.w.opt.BoundedLoss:
 	case put.outcome == never:
 		x.w.fail("a put took effect that had sent nothing", "%s", put)
 	case put.outcome == found && put.got != put.value:
@@ -73,8 +73,8 @@ func (x *witness) effect(e *paxos.Entry) {
 	x.effects[e.Value] = e.Rev
 }
 
-func (x *witness) follows(k chainOf, a, b link) {
-	if a.entry.Rev == b.entry.Rev || x.reaches(k, b.entry, a.entry.Rev) {
+func (x *witness) checkSuccessor(k chainOf, a, b link) {
+	if a.entry.Rev == b.entry.Rev || x.descendsFrom(k, b.entry, a.entry.Rev) {
 		return
 	}
 	if a.entry.Tombstone && x.collected[k][a.entry.Rev] && a.entry.Rev.Less(b.entry.Rev) {
@@ -83,9 +83,9 @@ func (x *witness) follows(k chainOf, a, b link) {
 	x.w.fail("agreement", "%s was chosen for %s at %s, and then %s at %s", a.entry, k.key, a.ballot, b.entry, b.ballot)
 }
 
-// reaches says whether e replaced the entry of rev, directly or through entries in
+// descendsFrom says whether e replaced the entry of rev, directly or through entries in
 // between.
-func (x *witness) reaches(k chainOf, e *paxos.Entry, rev paxos.Rev) bool {
+func (x *witness) descendsFrom(k chainOf, e *paxos.Entry, rev paxos.Rev) bool {
 	for e != nil && rev.Less(e.Rev) {
 		if e.Prev == rev {
 			return true

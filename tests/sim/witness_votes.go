@@ -8,7 +8,7 @@ import (
 
 // This part of the witness follows rounds: promises, votes, and the ties in them.
 
-func (x *witness) round(l *life, key paxos.Key) *roundView {
+func (x *witness) round(l *incarnation, key paxos.Key) *roundView {
 	at := seatOf{l.number, key}
 	r := x.rounds[at]
 	if r == nil {
@@ -18,15 +18,15 @@ func (x *witness) round(l *life, key paxos.Key) *roundView {
 	return r
 }
 
-// open: no ballot is used twice, not even by two lives of a node.
-func (x *witness) open(l *life, b voteOf) {
+// checkBallotUnique: no ballot is used twice, not even by two lives of a node.
+func (x *witness) checkBallotUnique(l *incarnation, b voteOf) {
 	if by, known := x.opened[b]; known && by != l.number {
-		x.w.fail("a ballot used again", "%s opens %s", l.as, b.ballot)
+		x.w.fail("a ballot used again", "%s opens %s", l.proposerID, b.ballot)
 	}
 	x.opened[b] = l.number
 }
 
-func (x *witness) prepare(l *life, at epochOf, b paxos.Prepare) {
+func (x *witness) prepare(l *incarnation, at epochOf, b paxos.Prepare) {
 	opens := b.Opens()
 	if r := x.current(l, b.Key, opens); r.ballot != opens {
 		// This makes a new view, so that late answers to an earlier round do not count
@@ -35,89 +35,89 @@ func (x *witness) prepare(l *life, at epochOf, b paxos.Prepare) {
 	}
 	switch k := (keyBallot{b.Key, opens}); {
 	case b.Suspects() && x.entries[k] == nil:
-		x.entries[k], x.doubts[k] = b.Entry, &doubt{by: l, round: x.round(l, b.Key)}
+		x.entries[k], x.suspicions[k] = b.Entry, &suspectedErasure{by: l, round: x.round(l, b.Key)}
 	case b.Entry != nil:
 		x.accept(l, at, paxos.Accept{Key: b.Key, Ballot: opens, Entry: b.Entry})
 	}
 }
 
-// doubt belongs to an entry whose proposer only suspects that what it replaces is down.
-type doubt struct {
-	by    *life
+// suspectedErasure belongs to an entry whose proposer only suspects that what it replaces is down.
+type suspectedErasure struct {
+	by    *incarnation
 	round *roundView
 	// shared says that a second member has voted for it.
 	shared bool
 }
 
-// share: the first member that votes for such an entry suspects the same, and completes a quorum.
-func (x *witness) share(l *life, at epochOf, k keyBallot) {
-	d, e := x.doubts[k], x.entries[k]
+// confirmSuspicion: the first member that votes for such an entry suspects the same, and completes a quorum.
+func (x *witness) confirmSuspicion(l *incarnation, at epochOf, k keyBallot) {
+	d, e := x.suspicions[k], x.entries[k]
 	if d == nil || d.shared || l.name == d.by.name {
 		return
 	}
 	d.shared = true
 	old := x.entries[keyBallot{k.key, e.Prev}]
 	if !x.w.mayBeGone(old.Ties) {
-		x.ties(l, old.Ties, paxos.Suspect)
+		x.checkTieState(l, old.Ties, paxos.Suspect)
 	}
-	x.note(l, d.round, old.Ties, paxos.Suspect)
-	x.erasure(d.by, d.round, at, paxos.Accept{Key: k.key, Ballot: k.ballot, Entry: e}, old)
+	x.recordSuspicion(l, d.round, old.Ties, paxos.Suspect)
+	x.checkErasure(d.by, d.round, at, paxos.Accept{Key: k.key, Ballot: k.ballot, Entry: e}, old)
 }
 
 // current is the round of a proposer on a key. A later round ends the one before, because
 // only one operation of a node may run rounds on a key.
-func (x *witness) current(l *life, key paxos.Key, b paxos.Ballot) *roundView {
+func (x *witness) current(l *incarnation, key paxos.Key, b paxos.Ballot) *roundView {
 	r := x.round(l, key)
 	if b.Less(r.ballot) {
-		x.w.fail("two rounds of one node on a key", "%s goes on with %s for %s after it began %s", l.as, b, key, r.ballot)
+		x.w.fail("two rounds of one node on a key", "%s goes on with %s for %s after it began %s", l.proposerID, b, key, r.ballot)
 	}
 	return r
 }
 
 // promise: within a seat promises never fall, and they report the truth.
-func (x *witness) promise(l *life, e paxos.Envelope, b paxos.Promise) {
-	s := x.raise(l, b.Key, b.Ballot, "promises")
-	x.keeps(l, s, b.Key, b.Vote)
-	s.told = b.Vote.Ballot
-	x.vote(l, epochOf{e.Cluster, e.Epoch}, b.Key, b.Vote)
-	to := x.lifeOf(e.To)
+func (x *witness) promise(l *incarnation, e paxos.Envelope, b paxos.Promise) {
+	s := x.raisePromise(l, b.Key, b.Ballot, "promises")
+	x.checkPromiseKept(l, s, b.Key, b.Vote)
+	s.reported = b.Vote.Ballot
+	x.checkVote(l, epochOf{e.Cluster, e.Epoch}, b.Key, b.Vote)
+	to := x.incarnationOf(e.To)
 	if to == nil {
 		return
 	}
 	if r := x.rounds[seatOf{to.number, b.Key}]; r != nil && r.ballot == b.Ballot {
 		if b.Vote.Entry.Live() {
-			x.note(l, r, b.Vote.Entry.Ties, b.Vote.Tie)
+			x.recordSuspicion(l, r, b.Vote.Entry.Ties, b.Vote.Tie)
 		}
 	}
 }
 
-// keeps: a proposer relies on what a promise reported. So the entry must stay, even if it
+// checkPromiseKept: a proposer relies on what a promise reported. So the entry must stay, even if it
 // is a tombstone, until a later one is accepted.
-func (x *witness) keeps(l *life, s *seatView, key paxos.Key, v paxos.Vote) {
-	if v.Ballot.Less(s.told) && !s.told.Less(s.accepted) {
+func (x *witness) checkPromiseKept(l *incarnation, s *acceptorView, key paxos.Key, v paxos.Vote) {
+	if v.Ballot.Less(s.reported) && !s.reported.Less(s.accepted) {
 		x.w.fail("a promise that is not kept", "%s told that it holds something at %s for %s, and then %+v",
-			l.id, s.told, key, v)
+			l.id, s.reported, key, v)
 	}
 }
 
-// note counts who suspects a tie. Of several nobody says which one he means; those to keys are never suspected.
-func (x *witness) note(l *life, r *roundView, gs []paxos.Tie, s paxos.TieState) {
+// recordSuspicion counts who suspects a tie. Of several nobody says which one he means; those to keys are never suspected.
+func (x *witness) recordSuspicion(l *incarnation, r *roundView, gs []paxos.Tie, s paxos.TieState) {
 	gs = slices.DeleteFunc(slices.Clone(gs), func(g paxos.Tie) bool { return g.Kind == paxos.TieKey })
 	if s != paxos.Suspect || len(gs) != 1 {
 		return
 	}
 	if r.suspects == nil {
-		r.suspects = make(map[paxos.Tie]*members)
+		r.suspects = make(map[paxos.Tie]*memberSet)
 	}
 	if r.suspects[gs[0]] == nil {
-		r.suspects[gs[0]] = new(members)
+		r.suspects[gs[0]] = new(memberSet)
 	}
 	r.suspects[gs[0]].add(l.member)
 }
 
-// raise checks that what a node promises does not fall.
-func (x *witness) raise(l *life, key paxos.Key, b paxos.Ballot, what string) *seatView {
-	s := x.seat(l, key)
+// raisePromise checks that what a node promises does not fall.
+func (x *witness) raisePromise(l *incarnation, key paxos.Key, b paxos.Ballot, what string) *acceptorView {
+	s := x.acceptorView(l, key)
 	if b.Less(s.promised) {
 		x.w.fail("a promise fell", "%s %s %s for %s after %s", l.id, what, b, key, s.promised)
 	}
@@ -125,17 +125,17 @@ func (x *witness) raise(l *life, key paxos.Key, b paxos.Ballot, what string) *se
 	return s
 }
 
-// seat is what the witness knows about an acceptor and a key.
-func (x *witness) seat(l *life, key paxos.Key) *seatView {
+// acceptorView is what the witness knows about an acceptor and a key.
+func (x *witness) acceptorView(l *incarnation, key paxos.Key) *acceptorView {
 	at := seatOf{l.member, key}
-	if x.seats[at] == nil {
-		x.seats[at] = &seatView{}
+	if x.acceptors[at] == nil {
+		x.acceptors[at] = &acceptorView{}
 	}
-	return x.seats[at]
+	return x.acceptors[at]
 }
 
-// vote checks what a node says it holds.
-func (x *witness) vote(l *life, at epochOf, key paxos.Key, v paxos.Vote) {
+// checkVote checks what a node says it holds.
+func (x *witness) checkVote(l *incarnation, at epochOf, key paxos.Key, v paxos.Vote) {
 	if v.Entry == nil {
 		return
 	}
@@ -143,35 +143,35 @@ func (x *witness) vote(l *life, at epochOf, key paxos.Key, v paxos.Vote) {
 		x.w.fail("two entries at one ballot", "%s holds %s at %s for %s, proposed was %s", l.id, v.Entry, v.Ballot, key, known)
 	}
 	if v.Own {
-		x.own(l, at, key, v.Ballot)
+		x.checkOwnVote(l, at, key, v.Ballot)
 	}
 }
 
-// decided reads what a node is about to say about ties. With a disk the message leaves
+// checkTieReports reads what a node is about to say about ties. With a disk the message leaves
 // later, and by then more may be known.
-func (x *witness) decided(l *life, es []paxos.Envelope) {
+func (x *witness) checkTieReports(l *incarnation, es []paxos.Envelope) {
 	for _, e := range es {
 		var v paxos.Vote
 		switch b := e.Body.(type) {
 		case paxos.Promise:
 			v = b.Vote
 		case paxos.Answer:
-			v = x.whole(l, b)
+			v = x.fullVote(l, b)
 		case paxos.Inspected:
-			if to := x.lifeOf(e.To); to != nil {
-				x.ties(l, x.asked[inspectOf{to.number, b.Round}], b.Tie)
+			if to := x.incarnationOf(e.To); to != nil {
+				x.checkTieState(l, x.inspectedTies[inspectOf{to.number, b.Round}], b.Tie)
 			}
 		}
 		if v.Entry.Live() {
-			x.ties(l, v.Entry.Ties, v.Tie)
+			x.checkTieState(l, v.Entry.Ties, v.Tie)
 		}
 	}
 }
 
-// found records what a life found on its disk: the configuration that it had adopted, and
+// loaded records what a life found on its disk: the configuration that it had adopted, and
 // votes that it had given and written before it could tell anybody.
-func (x *witness) found(l *life, cfg *paxos.Config) {
-	if cfg != l.seat && cfg.Epoch > 0 {
+func (x *witness) loaded(l *incarnation, cfg *paxos.Config) {
+	if cfg != l.config && cfg.Epoch > 0 {
 		x.adopted(l, cfg)
 	}
 	if l.seatIsRolledBack() {
@@ -180,23 +180,23 @@ func (x *witness) found(l *life, cfg *paxos.Config) {
 	for w := range l.n.State {
 		if h := w.Record.Held; h.Own {
 			k := w.Record.Key
-			x.cast(l, x.seat(l, k), epochOf{cfg.Cluster, h.Epoch}, keyBallot{k, h.Ballot})
+			x.countVote(l, x.acceptorView(l, k), epochOf{cfg.Cluster, h.Epoch}, keyBallot{k, h.Ballot})
 		}
 	}
 }
 
-// own: a vote may only be reported for what the member accepted itself, since the last
+// checkOwnVote: a vote may only be reported for what the member accepted itself, since the last
 // change of size or recovery.
-func (x *witness) own(l *life, at epochOf, key paxos.Key, b paxos.Ballot) {
-	s := x.seats[seatOf{l.member, key}]
+func (x *witness) checkOwnVote(l *incarnation, at epochOf, key paxos.Key, b paxos.Ballot) {
+	s := x.acceptors[seatOf{l.member, key}]
 	c := x.configs[at]
 	if s == nil || s.accepted != b || s.in.cluster != at.cluster || c != nil && s.in.epoch < c.Reset.Epoch {
 		x.w.fail("a copy passed off as a vote", "%s says that it voted for %s of %s in epoch %d", l.id, b, key, at.epoch)
 	}
 }
 
-// ties: an acceptor reports only what it can know about ties.
-func (x *witness) ties(l *life, gs []paxos.Tie, s paxos.TieState) {
+// checkTieState: an acceptor reports only what it can know about ties.
+func (x *witness) checkTieState(l *incarnation, gs []paxos.Tie, s paxos.TieState) {
 	switch s {
 	case paxos.Gone:
 		if !x.w.mayBeGone(gs) {
@@ -210,51 +210,51 @@ func (x *witness) ties(l *life, gs []paxos.Tie, s paxos.TieState) {
 			if g.Kind == paxos.TieTime && l.clockNow() >= g.Deadline {
 				return
 			}
-			if g.Node != "" && !l.meets(g) && (l.suspects(g) || x.w.goneSince(g) <= x.w.now) {
+			if g.Node != "" && !l.inStartupGrace(g) && (l.lacksConnection(g) || x.w.goneSince(g) <= x.w.now) {
 				return // it may be connected to a later life of that node, which means the same
 			}
 		}
 		x.w.fail("suspected without cause", "%s suspects%s", l.id, showTies(gs))
 	case paxos.Holds:
 		for _, g := range gs {
-			if g.Node != "" && l.neverMet(g) && !l.mayHandOver() {
+			if g.Node != "" && l.graceExpiredUnconnected(g) && !l.mayHandOver() {
 				x.w.fail("a node that is never met is trusted", "%s holds on to%s", l.id, showTies(gs))
 			}
 		}
 	}
 }
 
-// suspects says whether a life has no connection to the start of a node that a tie names.
-func (l *life) suspects(g paxos.Tie) bool {
+// lacksConnection says whether a life has no connection to the start of a node that a tie names.
+func (l *incarnation) lacksConnection(g paxos.Tie) bool {
 	h := l.w.hostOf(g.Node)
-	return h != l.host && (l.greeted[h.index] == nil || l.greeted[h.index].creation != g.Creation)
+	return h != l.host && (l.identified[h.index] == nil || l.identified[h.index].creation != g.Creation)
 }
 
-// meets says whether a life has just begun and has not yet been connected to the node of
+// inStartupGrace says whether a life has just begun and has not yet been connected to the node of
 // a tie. Such a connection was not lost.
-func (l *life) meets(g paxos.Tie) bool {
-	return !l.met[l.w.hostOf(g.Node).index] && (l.ticked == neverAt || l.w.now+l.jumped < l.ticked+timing.StartupGrace)
+func (l *incarnation) inStartupGrace(g paxos.Tie) bool {
+	return !l.everConnected[l.w.hostOf(g.Node).index] && (l.firstInputAt == neverAt || l.w.now+l.jumped < l.firstInputAt+timing.StartupGrace)
 }
 
-// neverMet says whether a life has had more than enough time to meet the node of a tie, and
+// graceExpiredUnconnected says whether a life has had more than enough time to meet the node of a tie, and
 // has never been connected to it.
-func (l *life) neverMet(g paxos.Tie) bool {
+func (l *incarnation) graceExpiredUnconnected(g paxos.Tie) bool {
 	h := l.w.hostOf(g.Node)
-	return h != l.host && !l.met[h.index] && l.ticked != neverAt && l.w.now-l.rested > l.ticked+timing.StartupGrace+2*timing.HelloInterval
+	return h != l.host && !l.everConnected[h.index] && l.firstInputAt != neverAt && l.w.now-l.pausedFor > l.firstInputAt+timing.StartupGrace+2*timing.HelloInterval
 }
 
-func (x *witness) inspected(l *life, e paxos.Envelope, b paxos.Inspected) {
-	to := x.lifeOf(e.To)
+func (x *witness) inspected(l *incarnation, e paxos.Envelope, b paxos.Inspected) {
+	to := x.incarnationOf(e.To)
 	if to == nil {
 		return
 	}
 	if r := x.inspects[inspectOf{to.number, b.Round}]; r != nil {
-		x.note(l, r, x.asked[inspectOf{to.number, b.Round}], b.Tie)
+		x.recordSuspicion(l, r, x.inspectedTies[inspectOf{to.number, b.Round}], b.Tie)
 	}
 }
 
 // accept: each ballot has one entry, and an entry is only replaced for a reason.
-func (x *witness) accept(l *life, at epochOf, b paxos.Accept) {
+func (x *witness) accept(l *incarnation, at epochOf, b paxos.Accept) {
 	k := keyBallot{b.Key, b.Ballot}
 	// Who promised only, because he does not share a suspicion, is sent the entry when it is chosen. The next
 	// round may have begun in the same step, and what the own acceptor is told is seen before messages.
@@ -273,17 +273,17 @@ func (x *witness) accept(l *life, at epochOf, b paxos.Accept) {
 	}
 	old := x.entries[keyBallot{b.Key, b.Entry.Prev}]
 	if b.Entry.Rev == b.Ballot && old.Live() {
-		x.erasure(l, x.round(l, b.Key), at, b, old)
+		x.checkErasure(l, x.round(l, b.Key), at, b, old)
 	}
 }
 
-// erasure: an entry is erased or replaced only if one of its ties was gone, or if a
+// checkErasure: an entry is erased or replaced only if one of its ties was gone, or if a
 // quorum of acceptors suspected one and the same in one round. If it is tied to deadlines alone, the
 // clocks of a quorum must have shown one, whatever anybody said. Who put it may give it up.
-func (x *witness) erasure(l *life, r *roundView, at epochOf, b paxos.Accept, old *paxos.Entry) {
+func (x *witness) checkErasure(l *incarnation, r *roundView, at epochOf, b paxos.Accept, old *paxos.Entry) {
 	k := keyBallot{b.Key, old.Rev}
 	if released := x.released[releaseBy{l.number, k}]; !b.Entry.Tombstone || released == nil {
-		x.cause(l, r, at, b, old)
+		x.checkErasureCause(l, r, at, b, old)
 	} else if len(r.suspects) == 0 && !x.w.mayBeGone(old.Ties) { // no other operation would erase it
 		released.sent = b.Ballot
 	}
@@ -292,7 +292,7 @@ func (x *witness) erasure(l *life, r *roundView, at epochOf, b paxos.Accept, old
 	}
 }
 
-func (x *witness) cause(l *life, r *roundView, at epochOf, b paxos.Accept, old *paxos.Entry) {
+func (x *witness) checkErasureCause(l *incarnation, r *roundView, at epochOf, b paxos.Accept, old *paxos.Entry) {
 	c := x.configs[at]
 	lost := func(g paxos.Tie) bool {
 		m := r.suspects[g]
@@ -301,10 +301,10 @@ func (x *witness) cause(l *life, r *roundView, at epochOf, b paxos.Accept, old *
 	if !x.w.mayBeGone(old.Ties) && (c == nil || r.ballot != b.Ballot || !slices.ContainsFunc(old.Ties, lost)) {
 		x.w.fail("erased without cause", "%s proposes %s in place of %s%s", l.id, b.Entry, old, showTies(old.Ties))
 	}
-	if at, _, only := deadline(old.Ties); only && c != nil {
+	if at, _, only := earliestDeadline(old.Ties); only && c != nil {
 		n := 0
 		for _, s := range c.Seats {
-			if x.w.passed(x.w.hostOf(s.Node.Name), at) {
+			if x.w.clockReached(x.w.hostOf(s.Node.Name), at) {
 				n++
 			}
 		}
@@ -315,7 +315,7 @@ func (x *witness) cause(l *life, r *roundView, at epochOf, b paxos.Accept, old *
 }
 
 // among counts the members of c in the set.
-func (m *members) among(x *witness, c *paxos.Config) int {
+func (m *memberSet) among(x *witness, c *paxos.Config) int {
 	n := 0
 	for _, s := range c.Seats {
 		if i := x.memberOf(s.Node); i != nil && m.has(i.member) {
@@ -330,19 +330,19 @@ func sameEntry(a, b *paxos.Entry) bool {
 }
 
 // accepted counts a vote.
-func (x *witness) accepted(l *life, at epochOf, b paxos.Accepted) {
-	s := x.raise(l, b.Key, b.Ballot, "accepts")
-	x.cast(l, s, at, keyBallot{b.Key, b.Ballot})
+func (x *witness) accepted(l *incarnation, at epochOf, b paxos.Accepted) {
+	s := x.raisePromise(l, b.Key, b.Ballot, "accepts")
+	x.countVote(l, s, at, keyBallot{b.Key, b.Ballot})
 }
 
-// cast counts a vote. With a quorum in one epoch the ballot is chosen.
-func (x *witness) cast(l *life, s *seatView, at epochOf, b keyBallot) {
-	x.share(l, at, b)
+// countVote counts a vote. With a quorum in one epoch the ballot is chosen.
+func (x *witness) countVote(l *incarnation, s *acceptorView, at epochOf, b keyBallot) {
+	x.confirmSuspicion(l, at, b)
 	s.accepted, s.in = b.ballot, at
 	v := voteOf{at, b}
 	m := x.votes[v]
 	if m == nil {
-		m = new(members)
+		m = new(memberSet)
 		x.votes[v] = m
 	}
 	if m.has(l.member) {
@@ -359,8 +359,8 @@ func (x *witness) cast(l *life, s *seatView, at epochOf, b keyBallot) {
 	}
 }
 
-// whole is the vote of an answer, with the entry that it leaves out. Only who has asked for that can do without it.
-func (x *witness) whole(l *life, b paxos.Answer) paxos.Vote {
+// fullVote is the vote of an answer, with the entry that it leaves out. Only who has asked for that can do without it.
+func (x *witness) fullVote(l *incarnation, b paxos.Answer) paxos.Vote {
 	if b.Vote.LeftOut() {
 		if b.Vote.Entry = x.entries[keyBallot{b.Key, b.Vote.Ballot}]; !b.Vote.Entry.Live() || b.Round&paxos.BallotOnly == 0 {
 			x.w.fail("an entry that is left out", "%s does not tell %s of %s", l.id, b.Vote.Entry, b.Key)
@@ -370,10 +370,10 @@ func (x *witness) whole(l *life, b paxos.Answer) paxos.Vote {
 }
 
 // answer records who reports that it holds a tombstone, or has collected it.
-func (x *witness) answer(l *life, at epochOf, b paxos.Answer) {
-	b.Vote = x.whole(l, b)
-	x.vote(l, at, b.Key, b.Vote)
-	x.keeps(l, x.seat(l, b.Key), b.Key, b.Vote)
+func (x *witness) answer(l *incarnation, at epochOf, b paxos.Answer) {
+	b.Vote = x.fullVote(l, b)
+	x.checkVote(l, at, b.Key, b.Vote)
+	x.checkPromiseKept(l, x.acceptorView(l, b.Key), b.Key, b.Vote)
 	if !b.Record {
 		l.raiseFloor(floorOf{b.Key, at}, b.Floor)
 		return
@@ -384,7 +384,7 @@ func (x *witness) answer(l *life, at epochOf, b paxos.Answer) {
 	v := voteOf{at, keyBallot{b.Key, b.Vote.Ballot}}
 	m := x.complete[v]
 	if m == nil {
-		m = new(members)
+		m = new(memberSet)
 		x.complete[v] = m
 	}
 	m.add(l.member)
@@ -392,7 +392,7 @@ func (x *witness) answer(l *life, at epochOf, b paxos.Answer) {
 
 // collect: only a tombstone that every member holds at one ballot may be collected, and
 // all members must have said so in one epoch, by an answer or by their votes.
-func (x *witness) collect(l *life, at epochOf, b paxos.Collect) {
+func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 	v := voteOf{at, keyBallot{b.Key, b.Ballot}}
 	c, m, votes := x.configs[at], x.complete[v], x.votes[v]
 	if c == nil {

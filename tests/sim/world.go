@@ -24,10 +24,10 @@ type world struct {
 	hosts []*host
 	// open[a][b] says that messages pass from host a to host b.
 	open [][]bool
-	// shut[a][b] is when they last ceased to.
-	shut [][]int64
-	// blind says that nobody notices a lost connection.
-	blind bool
+	// closedAt[a][b] is when they last ceased to.
+	closedAt [][]int64
+	// hideDisconnects says that nobody notices a lost connection.
+	hideDisconnects bool
 	// slow[a][b] is until when messages from host a to host b are delayed.
 	slow [][]int64
 
@@ -38,10 +38,10 @@ type world struct {
 	// puts finds the call that put a value.
 	puts map[paxos.Value]*call
 	// unsettled are the changes of operations that ended as indeterminate.
-	unsettled []unsettled
-	pids      []*pid
-	owners    []*owner
-	clock     []jump
+	unsettled  []unsettled
+	pids       []*pid
+	holders    []*holder
+	clockJumps []clockJump
 
 	witness *witness
 	outs    []*paxos.Output
@@ -50,12 +50,12 @@ type world struct {
 	// calm says that no node sweeps, and until the clocks of a quorum show early none may erase anything: see demandEnds.
 	calm   bool
 	calmAt int64
-	// deaf says that nobody hears what was chosen.
-	deaf      bool
-	early     int64
-	violation *Violation
-	trace     io.Writer
-	stats     Stats
+	// dropChosen says that nobody hears what was chosen.
+	dropChosen      bool
+	noErasureBefore int64
+	violation       *Violation
+	trace           io.Writer
+	stats           Stats
 }
 
 func newWorld(o Options, trace io.Writer) *world {
@@ -67,7 +67,7 @@ func newWorld(o Options, trace io.Writer) *world {
 		wch:  rand.New(rand.NewPCG(o.Seed, 5)),
 		puts: make(map[paxos.Value]*call)}
 	w.witness = newWitness(w)
-	w.keys = slices.Clone(slotMates[:o.Keys])
+	w.keys = slices.Clone(sameSlotKeys[:o.Keys])
 	for i := 1; i < o.Keys && o.Watchers > 0; i += 2 {
 		w.keys[i] = paxos.Key(fmt.Sprint("x-", i)) // in another slot: watches go from one to the next
 	}
@@ -85,14 +85,14 @@ func newWorld(o Options, trace io.Writer) *world {
 		}
 		w.open = append(w.open, row)
 		w.slow = append(w.slow, make([]int64, n))
-		w.shut = append(w.shut, make([]int64, n))
+		w.closedAt = append(w.closedAt, make([]int64, n))
 	}
 	return w
 }
 
-// slotMates are keys of one slot: collecting one raises the floor of all, and a merge
+// sameSlotKeys are keys of one slot: collecting one raises the floor of all, and a merge
 // splits them.
-var slotMates = func() [maxKeys]paxos.Key {
+var sameSlotKeys = func() [maxKeys]paxos.Key {
 	mates := [maxKeys]paxos.Key{"x"}
 	for i, n := 1, 0; n < maxKeys-1; i++ {
 		if k := paxos.Key(fmt.Sprint("x", i)); paxos.SlotOf(k) == paxos.SlotOf("x") {
