@@ -137,7 +137,7 @@ var simulated = []fault{
 		own("TestRecoveryDuringResizeNeedsMergedSurvivor"), "Error Trace"},
 	{"a vote for a founding in spite of a refusal",
 		one("configvotes.go", "len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members())", "false"),
-		check{pkg: "sim", test: "^TestRefusals$"}, "a second cluster"},
+		check{pkg: "sim", test: "^TestRefusalsPreventSecondCluster$"}, "a second cluster"},
 }
 
 // both are faults that the search and the simulator find. The search tries every order

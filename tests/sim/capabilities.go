@@ -2,7 +2,7 @@ package sim
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// capabilities returns those that the node on a host has in this schedule.
+// capabilities returns the capabilities of the host's node in this schedule.
 func (h *host) capabilities() (names []paxos.Capability) {
 	if h.w.opt.Probes {
 		names = append(names, paxos.CapConfirm)

@@ -7,24 +7,24 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// outcome is what a client knows about a call.
+// outcome is the result of a call, as its client sees it.
 type outcome uint8
 
 const (
-	open    outcome = iota // no answer yet
+	open    outcome = iota // no result yet
 	found                  // a live entry
 	absent                 // not found
-	unknown                // cancelled, lost with its node, or indeterminate
-	never                  // cancelled before any accept: cannot take effect
+	unknown                // canceled, lost with its node, or indeterminate
+	never                  // canceled before any accept, so it cannot take effect
 )
 
-// String returns the outcome as a word.
+// String returns the name of the outcome.
 func (o outcome) String() string {
 	return [...]string{"open", "found", "absent", "unknown", "never"}[o]
 }
 
-// call is one put or get of a client, with its result. begin and end are positions in the
-// order of all beginnings and ends; beginAt and endAt are times.
+// call is one put or get of a client, with its result. begin and end are positions in the global order of
+// invocations and returns. beginAt and endAt are simulated times.
 type call struct {
 	w      *world
 	client *client
@@ -44,7 +44,7 @@ type call struct {
 	begin, end     uint64
 	beginAt, endAt int64
 	outcome        outcome
-	// fast says that its entry was sent with the first message.
+	// fast is set if its entry was sent with the Prepare.
 	fast    bool
 	got     paxos.Value
 	rev     paxos.Rev
@@ -52,7 +52,7 @@ type call struct {
 	cluster paxos.ClusterID
 }
 
-// String shows the call and its result.
+// String formats the call and its result.
 func (c *call) String() string {
 	name := "get"
 	if c.put {
@@ -65,14 +65,14 @@ func (c *call) String() string {
 	return s
 }
 
-// client makes one call after the other on one key.
+// client makes sequential calls on one key.
 type client struct {
 	w    *world
 	key  paxos.Key
 	left int
-	// timeout is the time after which it cancels a call; 0 means never.
+	// timeout is when it cancels a call, in milliseconds; 0 means never.
 	timeout int64
-	// heldRev is the rev of its last entry with ties.
+	// heldRev is the rev of its last tied entry.
 	heldRev paxos.Rev
 }
 
@@ -90,12 +90,13 @@ func (w *world) startClients() {
 	}
 }
 
-// scheduleNext makes the client's next call after a pause.
+// scheduleNext schedules the client's next call after a random delay.
 func (c *client) scheduleNext() {
 	pause := max(2, c.w.opt.Duration/int64(c.w.opt.Calls))
 	c.w.after(between(c.w.cli, 1, pause), c.next)
 }
 
+// next starts the client's next call on a random node. Sometimes it first releases its last tied entry.
 func (c *client) next() {
 	if c.left == 0 {
 		c.w.pending--
@@ -107,7 +108,7 @@ func (c *client) next() {
 		return
 	}
 	c.left--
-	if !c.heldRev.IsZero() && c.w.seq%4 == 0 { // no draw, so that schedules stay as they were until then
+	if !c.heldRev.IsZero() && c.w.seq%4 == 0 { // not random, so that the other random draws are unaffected
 		if r := l.release(c.key, c.heldRev); c.timeout > 0 {
 			l.after(c.timeout/8, r.cancel)
 		}
@@ -151,7 +152,7 @@ func (c *call) register() {
 	w.tracef("call %s", c)
 }
 
-// start begins the call at its node.
+// start registers the call and starts it on its node.
 func (c *call) start() {
 	c.register()
 	r := paxos.Request{Kind: paxos.Get, Key: c.key}
@@ -161,7 +162,7 @@ func (c *call) start() {
 	c.on.do(func(out *paxos.Output) { c.on.n.Start(c.on.clockNow(), c.op, r, out) })
 }
 
-// cancel ends a call when its client has waited long enough.
+// cancel cancels a call whose client has timed out.
 func (c *call) cancel() {
 	if c.outcome != open {
 		return
@@ -182,14 +183,15 @@ func (c *call) cancel() {
 	c.close(unknown)
 }
 
-// abort ends a call whose node or proposer has ended.
+// abort closes a call with an unknown outcome, because its node or proposer has stopped.
 func (c *call) abort() {
 	if c.attempts > 0 {
-		c.abandon() // its request may still be on its way
+		c.abandon() // its request may still be in flight
 	}
 	c.close(unknown)
 }
 
+// close records the outcome of a call, and schedules the client's next one.
 func (c *call) close(o outcome) {
 	w := c.w
 	w.seq++
@@ -200,7 +202,7 @@ func (c *call) close(o outcome) {
 	}
 }
 
-// callsInFlight lists the running calls on a life, in the order of their beginnings.
+// callsInFlight returns the open calls on an incarnation, oldest first.
 func (w *world) callsInFlight(l *incarnation) []*call {
 	var cs []*call
 	for _, c := range w.calls {
@@ -211,7 +213,7 @@ func (w *world) callsInFlight(l *incarnation) []*call {
 	return cs
 }
 
-// onResult takes the result of a client's call.
+// onResult checks and records the result of an operation.
 func (l *incarnation) onResult(r paxos.Result) {
 	if g, ok := l.reads[r.Op]; ok {
 		delete(l.reads, r.Op)
@@ -235,7 +237,7 @@ func (l *incarnation) onResult(r paxos.Result) {
 		if c.mine && c.client != nil && len(c.ties) > 0 {
 			c.client.heldRev = c.rev
 		}
-		if c.client != nil && len(c.ties) > 0 && (c.mine || slices.Equal(c.ties, r.Entry.Ties)) { // perhaps since an earlier put
+		if c.client != nil && len(c.ties) > 0 && (c.mine || slices.Equal(c.ties, r.Entry.Ties)) { // the entry may be from an earlier put
 			l.addHolder(c)
 		}
 		c.close(found)

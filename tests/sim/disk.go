@@ -7,15 +7,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// disk is what a host keeps across its starts: an identity, and the writes that were made
-// durable. If a life ends during a batch of writes, the batch is durable either
-// completely or not at all, like a transaction.
+// disk is the state that a host keeps across restarts: a member ID and the durable writes. A batch that is
+// interrupted by a crash is applied completely or not at all, like a transaction.
 type disk struct {
 	owner *identity
 	diskCopy
 	// copies are the contents before each batch of this identity.
 	copies []diskCopy
-	// rollback is nil unless the disk was rolled back. rejoining is the identity that replaces who once it is written.
+	// rollback is nil unless the disk was rolled back. rejoining is the identity that replaces owner once it is
+	// written.
 	rollback  *rollback
 	rejoining *identity
 	// inFlight is the batch that is being written, or nil.
@@ -29,7 +29,7 @@ func (d *disk) completeBatch() {
 	d.inFlight = nil
 }
 
-// uninitialized says whether a node that starts from this disk would have no configuration.
+// uninitialized reports whether a node that starts from this disk has no configuration.
 func (d *disk) uninitialized() bool {
 	fresh := true
 	for _, w := range d.writes {
@@ -38,10 +38,10 @@ func (d *disk) uninitialized() bool {
 	return fresh
 }
 
-// hasState says whether the host's next life continues where the last one stopped.
+// hasState reports whether the host's next incarnation continues as the same member.
 func (h *host) hasState() bool { return h.disk != nil && h.disk.owner != nil }
 
-// wipe makes the host start from nothing the next time.
+// wipe erases the host's disk, so that it restarts without its state.
 func (h *host) wipe() {
 	if h.disk != nil {
 		*h.disk = disk{}
@@ -51,7 +51,7 @@ func (h *host) wipe() {
 // maxHang is the longest time for which a write hangs, in milliseconds.
 const maxHang = 200
 
-// commit writes what has gathered, unless a batch is already being written.
+// commit starts to write the node's pending batch, unless one is in flight.
 func (l *incarnation) commit() {
 	if l.disk == nil {
 		return
@@ -74,7 +74,7 @@ func (l *incarnation) commit() {
 	})
 }
 
-// interruptBatch ends the current batch together with its life.
+// interruptBatch randomly completes or discards the batch in flight, at a crash.
 func (d *disk) interruptBatch(chance *rand.Rand) {
 	if d.inFlight != nil && chance.IntN(2) == 0 {
 		d.completeBatch()
@@ -82,7 +82,7 @@ func (d *disk) interruptBatch(chance *rand.Rand) {
 	d.inFlight = nil
 }
 
-// load makes a life begin with the state on the disk. A first life has none, but counts its batches too.
+// load restores an incarnation from its disk. The first one has no state to load, but counts its batches too.
 func (l *incarnation) load(first bool) {
 	l.disk.runs = append(slices.Clip(l.disk.runs), paxos.Run{Incarnation: l.proposerID.Incarnation})
 	if first {

@@ -1,31 +1,30 @@
-// Package sim runs clusters of the pure core of package paxos on a simulated network with
-// simulated clocks, causes every kind of fault, and checks the results. Everything depends on
-// one seed, so a failing seed can be repeated by its number.
+// Package sim is a deterministic simulator for the protocol core. It runs clusters of machine.Node on a simulated
+// network with simulated clocks and disks, injects faults, and checks safety and liveness. One seed determines the
+// whole schedule, so a failure can be reproduced from its seed.
 //
-// A schedule has three parts. First one to five nodes found a cluster. Then, for a second or
-// two of simulated time, clients put and get while faults happen: messages are lost,
-// duplicated, delayed and reordered; connections are cut one way or both; nodes crash and
-// come back as new identities, are paused, join, and are replaced; the size changes;
-// processes that keys are tied to end or are cut off; clocks jump. At last everything heals,
-// and the cluster must make progress.
+// A schedule has three phases:
 //
-// The parts of the package:
+//  1. One to five nodes bootstrap a cluster.
+//  2. For a few seconds of simulated time, clients put and get while faults are injected. Messages are lost,
+//     duplicated, delayed and reordered. Connections are blocked in one or both directions. Nodes crash, restart
+//     with or without their state, pause, join and are replaced. The cluster is resized, tied processes exit, and
+//     clocks jump.
+//  3. All faults heal, and the cluster must make progress.
 //
-//   - Options holds every rate and size of a schedule; Draw takes them from a
-//     seed and a Profile.
-//   - world, network, life: the environment of the core. A life is one start of a node: a
-//     paxos.Node, as package store runs it.
-//   - faults, clients, ties: what happens to the nodes. ties.go knows the truth about what
-//     keys are tied to, which no node knows.
-//   - watchers: clients that watch keys; told.go checks what they are told.
-//   - owners: clients that rely on what they put, and connections that fall silent.
-//   - witness: reads every message on the network, and finds out for itself what was chosen,
-//     by which members, and what justified an erasure.
-//   - history: the answers that clients got. Package linear checks in two ways, which share
-//     no code, whether they are linearizable.
-//   - progress: what must happen once all has healed.
+// The main files:
 //
-// The checks do not use the core's state, only answers, messages, and the truth about ties.
-// (There is one exception, which only steers the faults: replicas are asked whether they may
-// vote, so that no more memory is lost than the rules allow.)
+//   - options.go: Options has every rate and size of a schedule. Draw derives them from a seed and a Profile.
+//   - world.go, network.go, disk.go, incarnation.go: the environment of the core. An incarnation is one run of a node.
+//   - faults.go, clients.go: the faults and the workload.
+//   - ties.go: the ground truth about ties, which no node has.
+//   - watchers.go, events.go: clients that watch keys, and the checks of their events.
+//   - owners.go, holders.go: clients that rely on their entries, and connections that time out.
+//   - witness*.go: the safety checker. It sees every message, and determines independently which entries were chosen,
+//     by which members, and what justified each erasure.
+//   - history.go: the clients' results. Package linear checks their linearizability with two independent checkers.
+//   - progress.go, erasures.go: the liveness checks after the faults have healed.
+//
+// The checks of agreement and linearizability use only results, messages, loaded votes and the ground truth about ties.
+// The simulator reads the state of the nodes for the checks of liveness, durability and rollbacks, and to keep the
+// loss of state within the protocol's fault tolerance.
 package sim

@@ -7,22 +7,22 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// fault is a kind of fault, or of an operator's action.
+// fault is a kind of fault or operator action.
 type fault uint8
 
 const (
-	faultCut         fault = iota // cuts a connection, one way or both
-	faultIsolate                  // cuts a node off from all others
-	faultCrash                    // ends a node and its memory
+	faultCut         fault = iota // blocks a connection in one or both directions
+	faultIsolate                  // partitions a node from all others
+	faultCrash                    // crashes a node, with or without its disk
 	faultPause                    // pauses a node
-	faultProposer                 // ends the requests of a node
-	faultProcessExit              // ends a process that keys are tied to
+	faultProposer                 // cancels all requests of a node
+	faultProcessExit              // exits a process that keys are tied to
 	faultClock                    // makes a clock jump
 	faultJoin                     // starts a node with a new name
-	faultResize                   // asks for another size
-	faultSlow                     // delays the messages of a connection, one way
-	faultPower                    // crashes every node with a disk
-	faultPartial                  // cuts most connections, and leaves all nodes connected through others
+	faultResize                   // requests another cluster size
+	faultSlow                     // delays the messages of a connection in one direction
+	faultPower                    // crashes every persistent node
+	faultPartial                  // blocks most connections, but leaves a path between all nodes
 	faultRollback                 // restarts a node from an earlier copy of its disk
 	faultKinds
 )
@@ -32,10 +32,10 @@ func (f fault) String() string {
 	return [...]string{"cut", "isolate", "crash", "pause", "proposer", "death", "clock", "join", "resize", "slow", "power", "part", "rollback"}[f]
 }
 
-// faultCounts has a number for each kind of fault.
+// faultCounts has a count or weight for each kind of fault.
 type faultCounts [faultKinds]int
 
-// String lists those that are not 0.
+// String lists the nonzero counts.
 func (c faultCounts) String() (s string) {
 	for k, n := range c {
 		if n > 0 {
@@ -45,7 +45,7 @@ func (c faultCounts) String() (s string) {
 	return s
 }
 
-// scheduleFault plans the next fault after a pause, or soon if faults come in bursts.
+// scheduleFault schedules the next fault after a random delay, which is short within a burst.
 func (w *world) scheduleFault() {
 	pause := between(w.flt, 1, 2*w.opt.FaultInterval)
 	if w.flt.Float64() < w.opt.Bursts {
@@ -60,6 +60,7 @@ func (w *world) scheduleFault() {
 	})
 }
 
+// injectRandomFault draws a kind of fault by its weight, and injects it.
 func (w *world) injectRandomFault() {
 	total := 0
 	for _, n := range w.opt.Faults {
@@ -77,7 +78,7 @@ func (w *world) injectRandomFault() {
 	}
 }
 
-// inject causes a fault, and returns whether that was possible.
+// inject injects a fault, and reports whether that was possible.
 func (w *world) inject(kind fault) bool {
 	h := w.hosts[w.flt.IntN(len(w.hosts))]
 	switch kind {
@@ -121,7 +122,7 @@ func (w *world) inject(kind fault) bool {
 	return true
 }
 
-// cut closes a connection for a while, in one direction or in both.
+// cut temporarily blocks one connection of a host, in one or both directions.
 func (w *world) cut(a *host) bool {
 	b := w.hosts[w.flt.IntN(len(w.hosts))]
 	if a == b {
@@ -131,12 +132,12 @@ func (w *world) cut(a *host) bool {
 	return w.closeLinks(10, 300, func(from, to *host) bool { return from == a && to == b || both && from == b && to == a })
 }
 
-// isolate cuts a node from all others.
+// isolate temporarily partitions a node from all others.
 func (w *world) isolate(a *host) bool {
 	return w.closeLinks(30, 400, func(from, to *host) bool { return from == a || to == a })
 }
 
-// partitionPartially leaves all nodes connected to one only or, in a third of the cases, each to those beside it.
+// partitionPartially temporarily reduces the network to a star around hub or, in a third of the cases, to a chain.
 func (w *world) partitionPartially(hub *host) bool {
 	chain := w.flt.IntN(3) == 0
 	return w.closeLinks(30, 600, func(from, to *host) bool {
@@ -147,7 +148,8 @@ func (w *world) partitionPartially(hub *host) bool {
 	})
 }
 
-// closeLinks closes some connections for a while. Then they are open in both directions, whatever else has closed them.
+// closeLinks temporarily blocks the selected connections. Afterwards they are open in both directions, even if
+// another fault has blocked them too.
 func (w *world) closeLinks(minDuration, maxDuration int64, closes func(from, to *host) bool) bool {
 	set := func(open bool) {
 		for _, a := range w.hosts {
@@ -175,12 +177,11 @@ func (w *world) setLink(a, b *host, open bool) {
 
 const hour = 3600_000
 
-// maxMembers bounds the identities of one schedule, so that the witness can count members
-// in a set of fixed size.
+// maxMembers bounds the member IDs of one schedule, so that they fit into a memberSet.
 const maxMembers = 120
 
-// crash ends a node and its memory, and starts it again later. If it has a disk, it
-// usually starts with that, else as a new identity.
+// crash crashes a node and restarts it later. A persistent node usually keeps its disk. Otherwise it restarts
+// without its state, as a new member.
 func (w *world) crash(l *incarnation) bool {
 	if l.disk != nil && w.dsk.IntN(6) > 0 {
 		l.crash()
@@ -197,8 +198,7 @@ func (w *world) crash(l *incarnation) bool {
 	return true
 }
 
-// powerCut ends every node that has a disk, and starts each again after a pause of its
-// own.
+// powerCut crashes every persistent node, and restarts each after its own delay.
 func (w *world) powerCut() bool {
 	did := false
 	for _, h := range w.hosts {
@@ -211,7 +211,7 @@ func (w *world) powerCut() bool {
 	return did
 }
 
-// restart starts a host after a pause, as soon as it may start.
+// restart starts a host after ms milliseconds, or as soon afterwards as mayStart allows.
 func (w *world) restart(h *host, ms int64) {
 	w.after(ms, func() {
 		switch {
@@ -224,7 +224,7 @@ func (w *world) restart(h *host, ms int64) {
 	})
 }
 
-// join starts a node whose name is not running.
+// join starts a host that has never run.
 func (w *world) join() bool {
 	for _, h := range w.hosts {
 		if h.starts == 0 && w.mayStart() && w.witness.identities < maxMembers {
@@ -235,8 +235,8 @@ func (w *world) join() bool {
 	return false
 }
 
-// sizeHint is the size with which later nodes are started. In a cluster of one, nodes
-// that ask for size one would each found a cluster of their own.
+// sizeHint returns the size with which later nodes are started. It is at least 3 while a cluster runs, because a
+// node with size 1 would bootstrap its own cluster.
 func (w *world) sizeHint() int {
 	if w.noClusterRuns() {
 		return w.opt.Size
@@ -244,9 +244,8 @@ func (w *world) sizeHint() int {
 	return max(3, w.opt.Size)
 }
 
-// mayStart says whether one more fresh node may run. If a quorum of fresh nodes is cut
-// off from the cluster, they found a cluster of their own. That is intended, but not what
-// these schedules test.
+// mayStart reports whether one more uninitialized node may run. A partitioned quorum of them would bootstrap a
+// second cluster, which is intended behaviour but not the subject of these schedules.
 func (w *world) mayStart() bool {
 	if !w.opt.BoundedLoss && w.noClusterRuns() {
 		return true
@@ -260,7 +259,7 @@ func (w *world) mayStart() bool {
 	return fresh+1 < paxos.Quorum(w.sizeHint())
 }
 
-// noClusterRuns says that no node of any cluster runs.
+// noClusterRuns reports whether all running nodes are uninitialized.
 func (w *world) noClusterRuns() bool {
 	return !slices.ContainsFunc(w.hosts, func(h *host) bool {
 		return h.running != nil && h.running.n.Member.Config().Epoch > 0
@@ -281,8 +280,8 @@ func (w *world) pause(l *incarnation) bool {
 	return true
 }
 
-// jumpClock sets a clock forward or back, sometimes by an hour. A jump forward counts as time
-// that has passed.
+// jumpClock sets a host's clock forward or back, sometimes by an hour. For the node, a forward jump counts as
+// elapsed time.
 func (w *world) jumpClock(h *host) {
 	old := h.offset
 	h.offset = between(w.flt, -200, 200)
@@ -296,9 +295,8 @@ func (w *world) jumpClock(h *host) {
 	w.clockJumps = append(w.clockJumps, clockJump{h, w.now, h.offset})
 }
 
-// toleratesLoss says whether the cluster tolerates that l loses its memory now: in the last
-// configuration, and in each that may be chosen after it, a quorum of members must still
-// have the state for their seats.
+// toleratesLoss reports whether l may lose its state now: in the latest configuration, and in each successor that
+// may be chosen, a quorum of members must keep the state of their seats.
 func (w *world) toleratesLoss(l *incarnation) bool {
 	for _, c := range w.witness.possibleConfigs() {
 		good, all := 0, true
@@ -320,8 +318,8 @@ func (w *world) toleratesLoss(l *incarnation) bool {
 	return true
 }
 
-// hasStateFor says whether a life has the state for its seat in c: it may vote, or it had the
-// state before a change of size and only has to merge that of others.
+// hasStateFor reports whether an incarnation has the state of its seat in c: it may vote, or it has its state from
+// before a resize and only needs to merge.
 func (l *incarnation) hasStateFor(c *paxos.Config, s paxos.Seat) bool {
 	if l.disk != nil && l.disk.rollback != nil && l.identity == l.disk.owner && s.Since <= l.disk.rollback.epoch {
 		return false

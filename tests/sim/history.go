@@ -8,15 +8,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/linear"
 )
 
-// A history is what clients saw of one key. Erasures are not calls of clients. An entry
-// may be erased from the moment at which one of its ties began to be gone, or at which an
-// erasure that the witness found justified was proposed. A put with an unknown outcome
-// stays open for ever: it counts if somebody saw its value; otherwise it may be taken to
-// come after everything.
+// A history has the clients' operations on one key. Erasures are not client calls: an entry may be erased from the
+// moment at which one of its ties is gone, or at which an erasure was proposed that the witness found justified. A
+// put with an unknown outcome never returns. It counts if a client has seen its value, and can otherwise be ordered
+// last.
 
-// history collects the acts on a key, in the order of their beginnings, and the values in
-// the order of their revs. It also checks that each rev has one value and each value one
-// rev.
+// history returns the operations on a key in the order of their invocations, and the values in the order of their
+// revs. It also checks that revs and values correspond one to one.
 func (w *world) history(key paxos.Key) (acts []linear.Act, values []linear.Written) {
 	revs := make(map[paxos.Value]paxos.Rev)
 	for _, c := range w.calls {
@@ -59,7 +57,7 @@ func (w *world) history(key paxos.Key) (acts []linear.Act, values []linear.Writt
 	return acts, values
 }
 
-// act is the effect of a call, if it is known to have had one.
+// act returns the operation of a call for the history, if the call is known to have had an effect.
 func (c *call) act(seen map[paxos.Value]paxos.Rev) (linear.Act, bool) {
 	a := linear.Act{Call: c, Begin: c.begin, End: c.end, BeginAt: c.beginAt, EndAt: c.endAt}
 	switch c.outcome {
@@ -76,7 +74,7 @@ func (c *call) act(seen map[paxos.Value]paxos.Rev) (linear.Act, bool) {
 	return linear.Act{}, false
 }
 
-// checkHistories checks what clients saw, key by key.
+// checkHistories checks that the history of each key is linearizable.
 func (w *world) checkHistories() {
 	for _, k := range w.keys {
 		acts, values := w.history(k)
@@ -92,9 +90,8 @@ func (w *world) checkHistories() {
 	}
 }
 
-// checkAgreement is the weaker check for schedules in which a cluster was lost and
-// refounded. Within each cluster, a rev has one value, and no answer has a lower rev than
-// an earlier answer.
+// checkAgreement is the weaker check for schedules with more than one cluster, as after a re-bootstrap. Within each
+// cluster a rev has one value, and no result has a lower rev than an earlier result.
 func (w *world) checkAgreement() {
 	type revOf struct {
 		chainOf

@@ -37,8 +37,8 @@ func (o *holder) onConfirmed() {
 	}
 }
 
-// notificationDelay is how long the client goes on after its notification was sent, in milliseconds. For a remote
-// holder the worst case is assumed: the notification is lost, and the Erlang client's last ping expires.
+// notificationDelay returns how long the client continues after its notification was sent, in milliseconds. For a
+// remote holder the worst case is assumed: the notification is lost, and the Erlang client's last ping expires.
 func (o *holder) notificationDelay(erased bool) int64 {
 	if o.Node == o.on.name || erased {
 		return 0

@@ -2,8 +2,8 @@ package sim
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// send sends a message, perhaps to a relay. The connection must be open when it leaves and when it
-// arrives; otherwise the message is lost.
+// send sends a message to its next hop, and may duplicate it. The message is lost unless the connection is open
+// both when it is sent and when it arrives.
 func (w *world) send(from *incarnation, e paxos.Envelope) {
 	to := w.hostOf(from.n.Member.Relays().Next(&e))
 	if to == nil {
@@ -22,7 +22,7 @@ func (w *world) send(from *incarnation, e paxos.Envelope) {
 	}
 }
 
-// countFast counts a put whose entry travels with its prepare.
+// countFast counts a put whose entry is sent with its Prepare.
 func (w *world) countFast(b paxos.Body) {
 	m, ok := b.(paxos.Prepare)
 	if !ok || m.Entry == nil {
@@ -34,6 +34,7 @@ func (w *world) countFast(b paxos.Body) {
 	}
 }
 
+// travel carries a message over one hop, with a random delay and possible loss.
 func (w *world) travel(from *incarnation, to *host, e paxos.Envelope) {
 	if !w.delivers(from, to) {
 		w.stats.Lost++
@@ -60,6 +61,7 @@ func (w *world) travel(from *incarnation, to *host, e paxos.Envelope) {
 	})
 }
 
+// deliver passes a message to the node on a host, which receives or relays it.
 func (w *world) deliver(from *incarnation, to *host, e paxos.Envelope) {
 	l := to.running
 	if l == nil {
@@ -80,17 +82,16 @@ func (w *world) deliver(from *incarnation, to *host, e paxos.Envelope) {
 	})
 }
 
-// isStaleHello says whether a Hello came over a connection that has been replaced by a later one
-// to the same host. A real transport drops such a message. Here it arrives once the later
-// life has sent a Hello too, where the node can tell them apart. For all other messages it
-// does not matter which connection they came over.
+// isStaleHello reports whether a Hello has to be dropped because its connection was replaced by a later one to the
+// same host. A real transport always drops it. The simulator delivers it once the later incarnation has sent a
+// Hello too, because the node can then distinguish them. For other messages the connection does not matter.
 func (l *incarnation) isStaleHello(from *incarnation, e paxos.Envelope) bool {
 	_, hello := e.Body.(paxos.Hello)
 	now := l.linked[from.index]
 	return hello && now != nil && now.number > from.number && (l.identified[from.index] == nil || l.w.opt.Backwards || l.w.opt.Silence > 0)
 }
 
-// receive gives a message to the part of the node that it is for.
+// receive records the route of a message, and passes it to the node.
 func (l *incarnation) receive(from *incarnation, e paxos.Envelope) {
 	if l.w.trace != nil {
 		l.w.tracef("%s -> %s %s", e.From, l.id, showBody(l.w, e))
@@ -117,8 +118,7 @@ func (w *world) hostOf(name string) *host {
 	return nil
 }
 
-// checkConnection shows a life whether the connection to a host has changed. Each side notices at
-// its own time.
+// checkConnection reports a changed connection to host i to the node. Each side detects the change at its own time.
 func (l *incarnation) checkConnection(i int) {
 	peer := l.w.hosts[i]
 	if peer == l.host {
@@ -147,7 +147,7 @@ func (l *incarnation) checkConnection(i int) {
 		l.w.tracef("%s connects to %s", l.id, now.id)
 		l.linked[i] = now
 		creation := uint32(0)
-		if l.w.opt.Silence > 0 { // as in package dist, whose handshake gives both sides the connection, and the creation of the other
+		if l.w.opt.Silence > 0 { // as in package dist, the handshake connects both sides and exchanges their creations
 			now.checkConnection(l.index)
 			creation, l.identified[i], l.everConnected[i] = now.creation, now, true
 		}

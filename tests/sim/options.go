@@ -11,79 +11,72 @@ type Profile string
 
 // The profiles.
 const (
-	// Main has every fault, in clusters of one to five nodes, within what the protocol
-	// tolerates.
+	// Main has every fault, in clusters of one to five nodes, within the protocol's fault tolerance.
 	Main Profile = "main"
-	// Rounds contends for one key in a cluster of fixed membership.
+	// Rounds contends for one key in a cluster with fixed membership.
 	Rounds Profile = "rounds"
-	// Seats replaces members and changes the size without pause.
+	// Seats continuously replaces members and resizes the cluster.
 	Seats Profile = "seats"
-	// Merges is Seats with many keys in one slot, so that rounds, erasures and collects
-	// go on between the parts of every merge.
+	// Merges is Seats with many keys in one hash slot, so that rounds, erasures and collections run between the
+	// chunks of every merge.
 	Merges Profile = "merges"
-	// Churn puts, erases and collects one key without pause, with clients that do not
-	// give up, and connections that lose and delay many messages.
+	// Churn continuously puts, erases and collects one key, with clients that never time out and a network that
+	// loses and delays many messages.
 	Churn Profile = "churn"
-	// Fast puts keys that hold nothing, as most puts of users do, one or two clients at a
-	// time. One schedule in four has every fault, and may lose entries like Recovery. One
-	// in eight is one of Pairs.
+	// Fast puts absent keys, as most real puts do, with one or two clients at a time. One schedule in four has
+	// every fault and may lose entries, like Recovery. One in eight is a Pairs schedule.
 	Fast Profile = "fast"
-	// Disk crashes nodes with disks without pause, one by one and all at once, with few
-	// keys.
+	// Disk continuously crashes persistent nodes, singly and all at once, with few keys.
 	Disk Profile = "disk"
-	// Recovery makes more members lose their memory than the cluster tolerates. Then
-	// entries may be lost, so its histories are not checked for linearizability, but
-	// agreement within a cluster id, erased revs and progress are.
+	// Recovery restarts more members without their state than the cluster tolerates. Entries may then be lost, so
+	// after a re-bootstrap it checks only agreement within each cluster, the order of revs, and progress.
 	Recovery Profile = "recovery"
-	// Pairs has one key, and two kinds of faults without pause: for what takes an unlucky
-	// order of just these.
+	// Pairs has one key and two frequent kinds of faults, for bugs that need a rare interleaving of those two.
 	Pairs Profile = "pairs"
-	// Watches has clients that watch keys, and many of these that come and go.
+	// Watches has many short-lived and long-lived watchers.
 	Watches Profile = "watches"
-	// Owners has clients that rely on what they put, and connections that fall silent before they are lost. Members
-	// stay.
+	// Owners has holders, and connections that stop responding before they time out. No member is replaced.
 	Owners Profile = "owners"
 	// Holders is Owners with spares that replace disconnected members, and with holders that another node serves, as it
 	// does for an Erlang node.
 	Holders Profile = "holders"
 	// Rollbacks has members that exchange marks, and that restart from earlier copies of their disks.
 	Rollbacks Profile = "rollbacks"
-	// Mixed draws one of the others, Main most of the time. Somebody watches in one schedule of five.
+	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
 
-// onlyProcessTies says that keys are only tied to processes, the last of which end first.
+// onlyProcessTies reports whether keys are tied only to processes, of which the newest exit first.
 func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
-// Profiles lists all of them.
+// Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Mixed}
 
-// maxKeys is how many keys a schedule has at most.
+// maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
 
 // Options determine a schedule, together with the seed.
 type Options struct {
 	Seed    uint64
 	Profile Profile
-	// Size is the cluster size that the nodes are started with; Spares nodes join
-	// later.
+	// Size is the initial cluster size. Spares is the number of further nodes that may join later.
 	Size, Spares int
-	// Keys, clients for each key, and calls of each client.
+	// Keys is the number of keys, Clients is per key, and Calls is per client.
 	Keys, Clients, Calls int
-	// Duration is how long faults happen, in simulated milliseconds.
+	// Duration is how long faults are injected, in simulated milliseconds.
 	Duration int64
-	// Loss and Double are probabilities for each message.
+	// Loss and Duplicate are probabilities per message.
 	Loss, Duplicate float64
 	// Delay is the longest ordinary delay of a message, in milliseconds. One message in
 	// twenty takes up to Late.
 	Delay, Late int64
-	// Delays are those of requests; zero means some that suit Delay.
+	// Delays are the proposer's timeouts. Zero selects values that suit Delay.
 	Delays paxos.Delays
-	// Watchers is how many clients begin to watch.
+	// Watchers is the number of watching clients.
 	Watchers int
-	// HasHolders has clients rely on what they put.
+	// HasHolders makes clients rely on the tied entries that they put.
 	HasHolders bool
-	// Silence is after how many milliseconds at most a silent connection is given up. If it is 0, that is at once.
+	// Silence is the silence timeout in milliseconds. If it is 0, a blocked connection closes at once.
 	Silence int64
 	// Replace is after how many milliseconds a spare replaces a disconnected member if Silence is set; 0 means never.
 	Replace int64
@@ -92,29 +85,28 @@ type Options struct {
 	// Marks has members detect rolled-back disks. Released is the share of nodes that lack this capability.
 	Marks    bool
 	Released float64
-	// NoLongPolls has members answer those who watch like members of earlier releases.
+	// NoLongPolls makes members reply to inventory requests at once, like versions without long polls.
 	NoLongPolls bool
 	// Puts is the share of puts among the calls, Tied the share of puts with ties.
 	Puts, Tied float64
-	// Faults holds the weight of each fault, and Every the mean pause between two
-	// faults in milliseconds.
+	// Faults has the weight of each kind of fault. FaultInterval is the mean time between two faults, in
+	// milliseconds.
 	Faults        faultCounts
 	FaultInterval int64
-	// Bursts is the share of faults that come right after another one.
+	// Bursts is the share of faults that closely follow another one.
 	Bursts float64
-	// Disks is the share of nodes with a disk, Sync the longest time until a write is
-	// durable, in milliseconds.
+	// Disks is the share of persistent nodes. Sync is the longest time until a write is durable, in milliseconds.
 	Disks float64
 	Sync  int64
 	// Stall is Timing.Stall. If it is set, one write in a hundred also hangs for up to maxHang.
 	Stall int64
-	// Clock is what the clocks show at the start, in milliseconds since 1970. Before 1970,
-	// ballots and questions count from one, so that different lives use the same numbers.
+	// Clock is the initial wall clock, in milliseconds since 1970. Before 1970, ballots and request numbers count
+	// from one, so that different incarnations use the same numbers.
 	Clock int64
-	// Backwards makes clocks go back between the starts of a node, so that without a disk
-	// its later identities are lower.
+	// Backwards sets the clock back between the starts of an in-memory node, so that its later member IDs are
+	// lower.
 	Backwards bool
-	// BoundedLoss limits the seats that have lost their memory to N - Q at a time.
+	// BoundedLoss limits the members that have lost their state to N - Q at a time.
 	BoundedLoss bool
 }
 
@@ -124,7 +116,7 @@ func Draw(p Profile, seed uint64) Options {
 	watched, watchers := p == Watches, 0
 	rollbacks, marks := p == Rollbacks, p == Mixed && seed%4 != 0
 	if p == Mixed && seed%5 == 0 {
-		watchers = 1 + int(seed/5%8) // no draw, so that the rest stays as it is
+		watchers = 1 + int(seed/5%8) // not random, so that the other random draws are unaffected
 	}
 	switch {
 	case watched:
@@ -173,7 +165,7 @@ func Draw(p Profile, seed uint64) Options {
 	return o
 }
 
-// drawWatches adds clients that watch, and gives them something to see.
+// drawWatches adds watchers, and a workload with many changes.
 func (o *Options) drawWatches(r *rand.Rand) {
 	o.Watchers, o.NoLongPolls, o.Duration = 4+r.IntN(12), r.IntN(4) == 0, 1000+r.Int64N(2000)
 	o.Keys, o.Clients, o.Calls = 1+r.IntN(maxKeys), 1+r.IntN(2), 6+r.IntN(6)
@@ -181,7 +173,7 @@ func (o *Options) drawWatches(r *rand.Rand) {
 	o.Faults[faultProcessExit], o.HasHolders = 8, r.IntN(2) == 0
 }
 
-// drawOwners has cuts that are longer than the silence, and nothing else that ends a connection.
+// drawOwners adds holders and partitions that outlast the silence timeout. No other fault closes a connection.
 func (o *Options) drawOwners(r *rand.Rand) {
 	o.HasHolders, o.Silence = true, 300+r.Int64N(300)
 	o.Size, o.Spares, o.Keys, o.Clients, o.Calls = 3+2*r.IntN(2), r.IntN(2), 1, 3, 16
@@ -191,26 +183,26 @@ func (o *Options) drawOwners(r *rand.Rand) {
 		faultClock: r.IntN(2), faultSlow: r.IntN(3), faultJoin: 1, faultResize: r.IntN(2)}
 }
 
-// drawPair draws two kinds of faults, and what they can do most harm to.
+// drawPair draws two kinds of faults, and the workload that is most sensitive to them.
 func (o *Options) drawPair(r *rand.Rand) {
 	o.Size, o.Spares, o.Keys, o.Clients, o.Calls = 3, 0, 1, 2, 8
 	o.Delay, o.Duration, o.FaultInterval = 2+r.Int64N(6), 1000, 5+r.Int64N(30)
 	o.Disks, o.Faults = 0, [faultKinds]int{}
 	switch r.IntN(3) {
-	case 0: // late answers to a node that has restarted
+	case 0: // late replies to a node that has restarted
 		o.Puts, o.Tied, o.Disks, o.Clock = 0.5, 0, 1, -1_000_000
 		o.Faults[faultCrash], o.Faults[faultSlow] = 1, 1
-	case 1: // ties that are suspected, and then not
+	case 1: // transient suspicions
 		o.Puts, o.Tied = 0.8, 1
 		o.Faults[faultCut], o.Faults[faultSlow] = 1, 1
-	case 2: // a change of size whose members are lost before they have merged
+	case 2: // members are lost during a resize, before they have merged
 		o.Spares, o.BoundedLoss, o.Tied, o.Calls = r.IntN(2), false, 0, 12
 		o.Delay, o.Duration, o.FaultInterval, o.Bursts = 8+r.Int64N(9), 2000, 200, 0.8
 		o.Faults[faultCrash], o.Faults[faultResize] = 1, 1
 	}
 }
 
-// drawHosts gives disks to two schedules in five, and clocks before 1970 to half of all.
+// drawHosts gives disks to two schedules in five, and clocks before 1970 to half of all schedules.
 func (o *Options) drawHosts() {
 	r := rand.New(rand.NewPCG(o.Seed, 0x64736b)) // "dsk"
 	o.Sync = 1 + r.Int64N(20)
@@ -229,8 +221,8 @@ func (o *Options) drawHosts() {
 	}
 }
 
-// drawFaults draws the weights of the faults. Each fault is left out of some schedules,
-// to make room for the others.
+// drawFaults draws the weights of the faults. Each kind is omitted from some schedules, so that the others occur
+// more often.
 func (o *Options) drawFaults(r *rand.Rand) {
 	for k := range faultPower {
 		if r.IntN(4) > 0 {
@@ -251,7 +243,7 @@ func (o *Options) drawFaults(r *rand.Rand) {
 	case Fast:
 		o.Size, o.Spares, o.Keys, o.Clients, o.Calls = 2+r.IntN(2), r.IntN(2), maxKeys, 1+min(r.IntN(3), 1), 3
 		o.Puts, o.Duration = 0.9, 1000
-		if r.IntN(4) == 0 { // every fault, also those that end the cluster
+		if r.IntN(4) == 0 { // every fault, including the loss of the cluster
 			o.BoundedLoss = false
 			o.Faults[faultCrash] = 12
 			break

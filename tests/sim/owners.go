@@ -7,13 +7,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// holder is a client that relies on what it has put, until it is told that this may be over.
+// holder is a client that relies on the entry that it has put, until it receives a loss notice.
 type holder struct {
 	watch.Holder
 	on       *incarnation
 	ties     []paxos.Tie
 	notified bool
-	// superseded says that the entry was over before the put ended.
+	// superseded is set if the entry was erased or replaced before the put returned.
 	superseded bool
 	// relies reports whether the client has begun to rely on the entry. stops is when it stops, once it was notified.
 	relies bool
@@ -34,7 +34,7 @@ func (l *incarnation) addHolder(c *call) {
 	l.runObserver(func(out *paxos.Output) { l.watches.AddHolder(&o.Holder, out) })
 }
 
-// onLoss checks that an owner is told once, and only what is true.
+// onLoss checks that a holder is notified at most once, and only with cause.
 func (o *holder) onLoss(erased bool) {
 	w := o.on.w
 	w.tracef("%s: who owns %s of %s is told erased=%t", o.on.id, o.Rev, o.Key, erased)
@@ -43,14 +43,14 @@ func (o *holder) onLoss(erased bool) {
 		w.fail("an owner told twice", "%s, of %s of %s", o.on.id, o.Rev, o.Key)
 	case erased && w.clusters() == 1 && w.witness.replacedSince(o.Key, o.Rev) > w.now && !o.deadlinePassed():
 		w.fail("an owner told the end of what holds", "%s, of %s of %s", o.on.id, o.Rev, o.Key)
-	case !erased && w.calm && w.now > w.calmAt+w.opt.Silence: // until then it may be for a silence before
+	case !erased && w.calm && w.now > w.calmAt+w.opt.Silence: // until then the cause may be an earlier partition
 		w.fail("an owner told without cause", "%s, of %s of %s, while all are connected", o.on.id, o.Rev, o.Key)
 	}
 	o.notified, o.stops = true, w.now+o.notificationDelay(erased)
 }
 
-// deadlinePassed says whether the clocks of a quorum have passed the deadline of the entry, as far as its node can know: it
-// may have read a clock before that jumped, and takes its own for right where it has read none.
+// deadlinePassed reports whether the holder's node may conclude that the clocks of a quorum have passed the entry's
+// deadline. It may have measured a clock before a jump, and uses its own clock for those that it has not measured.
 func (o *holder) deadlinePassed() bool {
 	at, any, _ := earliestDeadline(o.ties)
 	w, late := o.on.w, 0
@@ -64,8 +64,8 @@ func (o *holder) deadlinePassed() bool {
 	return any && late >= o.on.n.Member.Config().Quorum()
 }
 
-// checkHoldersNotified checks that nobody takes a key from an owner that does not know it yet, if nothing but silence has ended
-// the entry.
+// checkHoldersNotified checks that no holder still relies on an entry that by supersedes, if only a silence timeout
+// can have made the entry erasable.
 func (w *world) checkHoldersNotified(key paxos.Key, by *paxos.Entry) {
 	for _, o := range w.holders {
 		if o.relies && o.stops > w.now && !o.superseded && o.Key == key && o.Rev.Less(by.Rev) && o.protected() {
@@ -74,14 +74,15 @@ func (w *world) checkHoldersNotified(key paxos.Key, by *paxos.Entry) {
 	}
 }
 
-// protected reports whether only silence can have erased the entry, so that the holder must be notified first.
+// protected reports whether only a silence timeout can have erased the entry, so that the holder must be notified
+// first.
 func (o *holder) protected() bool {
 	w, elsewhere := o.on.w, func(g paxos.Tie) bool { return g.Node != o.Node }
 	return w.opt.Silence > 0 && !o.on.dead && !slices.ContainsFunc(o.ties, elsewhere) && w.anyGoneSince(o.ties) > w.now &&
 		!w.witness.wasReleased(keyBallot{o.Key, o.Rev})
 }
 
-// wasReleased says whether anybody has released an entry.
+// wasReleased reports whether any client has released an entry.
 func (x *witness) wasReleased(entry keyBallot) bool {
 	for r := range x.released {
 		if r.keyBallot == entry {
@@ -91,7 +92,7 @@ func (x *witness) wasReleased(entry keyBallot) bool {
 	return false
 }
 
-// unnotifiedHolder is an owner that was not told that its entry is over, or nil.
+// unnotifiedHolder describes a holder that was not notified although its entry is superseded, or returns nil.
 func (w *world) unnotifiedHolder() reason {
 	for _, o := range w.holders {
 		last := w.witness.chains[chainOf{o.on.cluster, o.Key}].before(neverAt)
@@ -102,8 +103,8 @@ func (w *world) unnotifiedHolder() reason {
 	return nil
 }
 
-// awaitsTimeout says whether a life still counts on a connection that is cut. It gives it up after two thirds of the silence
-// at the earliest, or when the other side has.
+// awaitsTimeout reports whether an incarnation has not yet detected that its connection to host i is blocked. The
+// connection times out after at least two thirds of the silence timeout, or closes when the other side closes it.
 func (l *incarnation) awaitsTimeout(i int) bool {
 	w, peer := l.w, l.w.hosts[i].running
 	switch {
@@ -116,8 +117,8 @@ func (l *incarnation) awaitsTimeout(i int) bool {
 	return w.now < cut+w.opt.Silence*2/3+cut%(w.opt.Silence/3)
 }
 
-// delivers says whether messages from a life reach a host. If connections fall silent, they also need one that neither
-// side has given up.
+// delivers reports whether messages from an incarnation reach a host. With a silence timeout, both sides must also
+// still have the connection.
 func (w *world) delivers(l *incarnation, to *host) bool {
 	return w.open[l.index][to.index] &&
 		(w.opt.Silence == 0 || to.running != nil && l.linked[to.index] == to.running && to.running.linked[l.index] == l)

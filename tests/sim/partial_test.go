@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// partialPartitions are ways in which five nodes can hang together although most of them are connected to too few
-// others. joined says whether two nodes are connected; cutOff is how many of the last ones are to nobody.
+// partialPartitions are topologies of five nodes in which most nodes lack a direct quorum. joined reports whether
+// two nodes are connected. cutOff is the number of nodes, at the end, that are isolated.
 var partialPartitions = map[string]struct {
 	joined func(a, b int) bool
 	cutOff int
@@ -21,8 +21,8 @@ var partialPartitions = map[string]struct {
 	"chained":              {func(a, b int) bool { return a-b == 1 || b-a == 1 }, 0},
 }
 
-// fiveNodeCluster is a cluster of five nodes that runs for a while without faults. Its messages take up to delay, and its disks, if
-// there are any, sync.
+// fiveNodeCluster returns a cluster that has run for a while without faults. A message takes up to delay
+// milliseconds, and a write up to sync; with a sync of 0 the nodes are in-memory.
 func fiveNodeCluster(t *testing.T, seed uint64, sync, delay int64) *world {
 	o := Draw(Main, seed)
 	o.Size, o.Spares, o.Keys, o.Loss, o.Duplicate, o.Faults = 5, 0, 1, 0, 0, [faultKinds]int{}
@@ -31,13 +31,13 @@ func fiveNodeCluster(t *testing.T, seed uint64, sync, delay int64) *world {
 	w := newWorld(o, nil)
 	require.True(t, w.bootstrapCluster())
 	w.runUntil(w.now + 2000)
-	w.opt.Delay, w.opt.Late = delay, delay // not before: what members tell of their connections keeps its order
+	w.opt.Delay, w.opt.Late = delay, delay // only now, so that the members' lists of connections are not reordered
 	return w
 }
 
-// Each node that is connected to any other goes on, also where members are far away, or slow: while nobody notices the
-// cut, and again once the connections have been given up.
-func TestPartialConnectivity(t *testing.T) {
+// Every node that is not isolated makes progress, even with high latency or slow disks: before the partition is
+// detected, and after the connections have timed out.
+func TestPartialPartitionKeepsProgress(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		how         string
@@ -73,13 +73,12 @@ func TestPartialConnectivity(t *testing.T) {
 	}
 }
 
-// Nobody is cut off from anybody, and nothing is lost. So hardly anything goes through relays, though members with slow
-// disks are silent for long.
+// Without partitions or message loss, almost nothing is relayed, although members with slow disks reply late.
 func TestNoRelaysWhileAllAreConnected(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		sync, delay int64
-		most        int // in a hundred messages
+		most        int // percent of the messages
 	}{{"fast", 1, 2, 0}, {"disks of 20 ms", 20, 2, 0}, {"disks of 60 ms", 60, 2, 8}, {"links of 50 ms", 1, 50, 1}} {
 		t.Run(c.name, func(t *testing.T) {
 			var sum Stats
@@ -98,9 +97,9 @@ func TestNoRelaysWhileAllAreConnected(t *testing.T) {
 	}
 }
 
-// All nodes put again and again while most connections are cut, so some messages of a put have arrived, and others are
-// lost. No put takes much longer than it takes to see who is silent.
-func TestPutsAtTheMomentOfACut(t *testing.T) {
+// All nodes put continuously while a partial partition starts, so a put loses some of its messages. No put takes
+// much longer than the detection of an unresponsive connection.
+func TestPutsStayFastWhenPartialPartitionStarts(t *testing.T) {
 	for name, p := range partialPartitions {
 		t.Run(name, func(t *testing.T) {
 			var worst int64
@@ -120,7 +119,7 @@ func TestPutsAtTheMomentOfACut(t *testing.T) {
 	}
 }
 
-// partitionSilently leaves only some connections, and nobody notices.
+// partitionSilently blocks all connections except the joined ones, without the nodes detecting it.
 func partitionSilently(w *world, joined func(a, b int) bool) {
 	w.hideDisconnects = true
 	for i := range w.hosts {
@@ -145,7 +144,7 @@ func keepPutting(w *world, round, i int, worst *int64) {
 	look()
 }
 
-// putOn begins to put a key of its own on a node.
+// putOn starts a put of a new key on node i.
 func putOn(w *world, round, i int) *call {
 	c := &call{w: w, put: true, key: paxos.Key(fmt.Sprint(round, i)), value: paxos.Value(fmt.Sprint("v", round, i)), on: w.hosts[i].running}
 	w.puts[c.value] = c

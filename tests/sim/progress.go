@@ -6,11 +6,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// progressTimeout is how long anything may take once all has healed, in simulated
-// milliseconds: some thousand message delays.
+// progressTimeout bounds every wait after the faults have healed, in simulated milliseconds. It is a few thousand
+// message delays.
 const progressTimeout = 30_000
 
-// await lets time pass until ok returns true, for at most ms milliseconds.
+// await advances the time until ok returns true, for at most ms milliseconds, and reports whether it did.
 func (w *world) await(ms int64, ok func() bool) bool {
 	for end := w.now + ms; w.now < end && w.violation == nil; {
 		if ok() {
@@ -21,8 +21,8 @@ func (w *world) await(ms int64, ok func() bool) bool {
 	return false
 }
 
-// heal ends the faults: every connection is open, every node runs, and no more messages
-// are lost. Clocks stay as they are.
+// heal stops the faults: it opens every connection, runs every node and stops the loss of messages. Clocks keep
+// their offsets.
 func (w *world) heal() {
 	w.tracef("all heals")
 	w.faulty = false
@@ -39,7 +39,7 @@ func (w *world) heal() {
 	}
 }
 
-// requireProgress waits for everything that has to happen now.
+// requireProgress checks liveness after heal: it waits for all pending work, then reads every key on every node.
 func (w *world) requireProgress() {
 	began := w.now
 	if !w.opt.BoundedLoss {
@@ -52,7 +52,7 @@ func (w *world) requireProgress() {
 	}
 	ok := w.await(progressTimeout, done)
 	if !ok && !w.opt.BoundedLoss && w.clusters() > 1 {
-		w.restartOtherClusters() // nodes of a second cluster, which say so in their log
+		w.restartOtherClusters() // the nodes have logged that there is a second cluster
 		ok = w.await(progressTimeout, done)
 	}
 	if !ok && w.violation == nil {
@@ -71,15 +71,15 @@ func (w *world) requireProgress() {
 	w.stats.Healing = w.now - began
 }
 
-// reason returns what is still missing. It is a function because the text is rarely
-// needed, and making it would take longer than everything else.
+// reason describes unfinished work. It is a function because the text is rarely needed, and formatting it would
+// dominate the run time.
 type reason func() string
 
 func because(format string, args ...any) reason {
 	return func() string { return fmt.Sprintf(format, args...) }
 }
 
-// pendingWork is the first thing that has not happened yet, or nil.
+// pendingWork describes the first liveness condition that does not hold yet, or returns nil.
 func (w *world) pendingWork() reason {
 	first := w.hosts[0].running
 	for _, h := range w.hosts {
@@ -112,10 +112,9 @@ func (w *world) pendingWork() reason {
 	return w.pendingSettle()
 }
 
-// pendingForKey: an entry with a tie that is gone has to be erased, and the tombstones of
-// members have to be collected. An entry that no member holds any more, because an
-// unfinished put has replaced it everywhere, counts as erased: the next read finishes
-// that put.
+// pendingForKey requires that an entry with a gone tie or an expired deadline is erased, and that tombstones are
+// collected. An entry that an unfinished put has replaced on all members counts as erased, because the next read
+// completes that put.
 func (w *world) pendingForKey(k paxos.Key) reason {
 	cluster := w.hosts[0].running.config.Cluster
 	last := w.witness.last(chainOf{cluster, k})
@@ -124,7 +123,7 @@ func (w *world) pendingForKey(k paxos.Key) reason {
 		if (w.anyGoneSince(gs) <= w.now || w.overdue(gs, w.hosts[0].running.config)) && w.isStored(k, last.entry.Rev) && (w.clusters() == 1 || !tiedToKey(gs)) {
 			return func() string { return fmt.Sprintf("key %s still holds %s%s", k, last.entry, showTies(gs)) }
 		}
-		return nil // a minority may still hold a tombstone of before
+		return nil // a minority may still store an earlier tombstone
 	}
 	for _, h := range w.hosts {
 		if e := h.running.accepted(k).Entry; h.running.config.Has(h.running.id) && e != nil && e.Tombstone {
@@ -145,8 +144,8 @@ func (w *world) readEverywhere() {
 	}
 }
 
-// restartOtherClusters does what the log tells an operator to do about two clusters: it
-// restarts the nodes of the smaller one, so that they join the other.
+// restartOtherClusters follows the log's advice for two clusters: it restarts the nodes outside the largest cluster
+// without their state, so that they join it.
 func (w *world) restartOtherClusters() {
 	w.after(2000, func() {
 		count, most := make(map[paxos.ClusterID]int), paxos.ClusterID(0)
@@ -169,7 +168,7 @@ func (w *world) restartOtherClusters() {
 	})
 }
 
-// isStored says whether a member holds the entry of a rev.
+// isStored reports whether a member stores the entry with a rev.
 func (w *world) isStored(k paxos.Key, rev paxos.Rev) bool {
 	for _, h := range w.hosts {
 		if e := h.running.accepted(k).Entry; h.running.config.Has(h.running.id) && e != nil && e.Rev == rev {
@@ -179,7 +178,7 @@ func (w *world) isStored(k paxos.Key, rev paxos.Rev) bool {
 	return false
 }
 
-// accepted is what the acceptor of a life holds for a key.
+// accepted returns what the incarnation's acceptor has accepted for a key.
 func (l *incarnation) accepted(k paxos.Key) paxos.Held {
 	for _, r := range l.n.Acceptor.State(paxos.SlotOf(k)).Records {
 		if r.Key == k {

@@ -8,13 +8,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// runRefusalSchedule runs a schedule in which all nodes but one are restarted without their memory, one
-// after the other, and the rest refuses them. One of them was never told of the others. As
-// long as the last member runs, it must stay the only cluster; then all let each other in.
+// runRefusalSchedule restarts all nodes but one without their state, one after the other, and the remaining members
+// reject them. One of them has no configured peers. No second cluster may be bootstrapped while the last member
+// runs. Finally all nodes accept each other.
 func runRefusalSchedule(seed uint64) *Violation {
 	o := Draw(Main, seed)
 	o.Size, o.Spares, o.Disks, o.BoundedLoss, o.Backwards, o.Faults = 3+int(seed%3), 0, 0, false, false, [faultKinds]int{}
-	o.Loss = 0.3 // so that what the others know comes late
+	o.Loss = 0.3 // so that the refusals of the other nodes arrive late
 	w := newWorld(o, nil)
 	if !w.bootstrapCluster() {
 		return w.violation
@@ -58,7 +58,7 @@ func runRefusalSchedule(seed uint64) *Violation {
 	return w.violation
 }
 
-func TestRefusals(t *testing.T) {
+func TestRefusalsPreventSecondCluster(t *testing.T) {
 	for seed := range uint64(600) {
 		if v := runRefusalSchedule(seed); v != nil {
 			t.Errorf("seed %d: %v", seed, v)

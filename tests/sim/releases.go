@@ -27,8 +27,8 @@ func (l *incarnation) release(key paxos.Key, rev paxos.Rev) *release {
 	return r
 }
 
-// cancel ends a release whose client has timed out, and checks what its node reports: a release
-// that has sent its tombstone is indeterminate.
+// cancel cancels a release whose client has timed out, and checks what its node reports: a release that has sent
+// its tombstone is indeterminate.
 func (r *release) cancel() {
 	l, sent := r.on, false
 	if !l.releases[r.op] {
@@ -60,8 +60,8 @@ func (l *incarnation) mustSettle(key paxos.Key, b paxos.Ballot) {
 	}
 }
 
-// pendingSettle returns an indeterminate change that can still take effect although its node is
-// running and has a quorum: nothing was chosen at or above its ballot.
+// pendingSettle describes an indeterminate change that can still take effect although its node is running and has a
+// quorum, because nothing was chosen at or above its ballot. It returns nil if there is none.
 func (w *world) pendingSettle() reason {
 	for _, u := range w.unsettled {
 		if u.on.dead || u.on.cluster != u.cluster {

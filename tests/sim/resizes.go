@@ -2,7 +2,7 @@ package sim
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// resize asks a node for a size, and gives that up after a while.
+// resize requests a size on a node, and cancels the request after a random delay.
 func (l *incarnation) resize(size int) {
 	l.resizeStopped = false
 	l.do(func(out *paxos.Output) { l.resizing = l.n.Resize(l.clockNow(), size, out) })
@@ -11,15 +11,15 @@ func (l *incarnation) resize(size int) {
 	})
 }
 
-// onResized hears the result of a resize. With a disk it may come when another one has begun.
+// onResized records the result of a resize. On a persistent node it may arrive after the next resize has started.
 func (l *incarnation) onResized(r paxos.Resized) {
 	if r.Number == l.resizing {
 		l.resizeStopped = r.May == 0
 	}
 }
 
-// checkResize: a node that said that nothing more comes of a resize does not put a size to the vote.
-// It may only complete what somebody did before, in the same epoch.
+// checkResize checks that a node does not propose another size after it has reported that its resize has no further
+// effect. It may only complete an earlier proposal of the same epoch.
 func (x *witness) checkResize(l *incarnation, at epochOf, c *paxos.Config) {
 	now := l.n.Member.Config()
 	if at != (epochOf{now.Cluster, now.Epoch}) || c.Size == now.Size {

@@ -24,7 +24,7 @@ type rollback struct {
 	uninformed bool
 }
 
-// undetectable ends a schedule in which a rollback is beyond the documented limits. It is no violation.
+// undetectable stops a schedule in which a rollback is beyond the documented limits. It is not a violation.
 const undetectable = "an undetectable rollback"
 
 // drawRollbacks gives most nodes disks, and rolls them back in two schedules of three. The others only check that no
@@ -69,7 +69,7 @@ func (w *world) rollBack(l *incarnation) bool {
 	return true
 }
 
-// seatIsRolledBack reports whether a life has a seat of which its disk has lost writes.
+// seatIsRolledBack reports whether an incarnation has a seat for which its disk has lost writes.
 func (l *incarnation) seatIsRolledBack() bool {
 	if l.disk == nil || l.disk.rollback == nil || l.identity != l.disk.owner {
 		return false
@@ -106,7 +106,7 @@ func (l *incarnation) checkStanding() {
 	l.checkRolledBackVoter()
 }
 
-// checkRolledBackVoter ends the schedule if a rolled-back member may vote.
+// checkRolledBackVoter stops the schedule if a rolled-back member may vote.
 func (l *incarnation) checkRolledBackVoter() {
 	switch w := l.w; {
 	case !w.opt.Marks || !l.seatIsRolledBack() || !l.n.Member.Voting():

@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Stats counts what happened.
+// Stats counts the events of one or more schedules.
 type Stats struct {
 	Schedules, Events, Messages, Lost, Duplicated int
 	// Relayed is how many messages went through a relay.
@@ -17,21 +17,21 @@ type Stats struct {
 	// Retries counts the attempts of puts after their first, Expired those whose window had passed,
 	// and Settled the indeterminate changes that a node had to settle.
 	Retries, Expired, Settled int
-	// Fast is how many of the Puts sent their entry with the first message.
+	// Fast is the number of Puts that sent their entry with the Prepare.
 	Puts, Fast                       int
 	Erasures, Releases, Collected    int
 	Epochs, Recoveries, Rebootstraps int
 	Faults                           faultCounts
 	// Rejoins counts the rollbacks that members detected, and Undetectable those that ended a schedule.
 	Rejoins, Undetectable int
-	// WatchEvents is what those who watch were told.
+	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Current + 1]int
-	// Healing is the longest time, over all schedules, from the end of the faults until
-	// everything has happened that must, in simulated milliseconds.
+	// Healing is the longest time of any schedule from the end of the faults until all liveness conditions held, in
+	// simulated milliseconds.
 	Healing int64
 }
 
-// Add adds other counts.
+// Add adds the counts of o to s.
 func (s *Stats) Add(o Stats) {
 	longest := max(s.Healing, o.Healing)
 	sum(reflect.ValueOf(s).Elem(), reflect.ValueOf(o))
@@ -54,8 +54,7 @@ func sum(a, b reflect.Value) {
 	}
 }
 
-// Run runs a schedule, and returns the fault that a check found, or nil. trace, if not
-// nil, gets a line for everything that happens.
+// Run runs a schedule and returns its first violation, or nil. If trace is not nil, it receives one line per event.
 func Run(o Options, trace io.Writer) (Stats, *Violation) {
 	w := newWorld(o, trace)
 	w.tracef("%+v", o)
@@ -100,8 +99,7 @@ func (w *world) run() {
 	}
 }
 
-// bootstrapCluster starts the first nodes, one after the other, and waits until all belong to
-// the cluster.
+// bootstrapCluster starts the initial nodes at random times, and waits until all have a configuration.
 func (w *world) bootstrapCluster() bool {
 	for _, h := range w.hosts[:w.opt.Size] {
 		h.offset = between(w.flt, -100, 100)
@@ -109,7 +107,7 @@ func (w *world) bootstrapCluster() bool {
 	}
 	ok := w.await(progressTimeout, func() bool {
 		for _, h := range w.hosts[:w.opt.Size] {
-			if h.running == nil || h.running.config == nil { // adopted, and on disk
+			if h.running == nil || h.running.config == nil { // adopted and durable
 				return false
 			}
 		}
@@ -121,7 +119,7 @@ func (w *world) bootstrapCluster() bool {
 	return ok
 }
 
-// clusters counts the ids of all clusters that any node has belonged to.
+// clusters returns the number of clusters that have existed in the schedule.
 func (w *world) clusters() int {
 	ids := make(map[paxos.ClusterID]bool)
 	for at := range w.witness.configs {

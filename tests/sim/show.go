@@ -7,7 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// showBody shows a message on one line of a trace.
+// showBody formats a message for one line of a trace.
 func showBody(w *world, e paxos.Envelope) string {
 	if w.trace == nil {
 		return ""

@@ -15,8 +15,8 @@ func runSafely(o Options) (stats Stats, v *Violation) {
 	return Run(o, nil)
 }
 
-// Shrink looks for a smaller schedule that breaks the same rule: with fewer kinds of
-// faults, fewer calls and keys, and a good network.
+// Shrink returns a smaller schedule that violates the same rule, with fewer kinds of faults, fewer calls and keys,
+// and a more reliable network.
 func Shrink(o Options) Options {
 	_, v := runSafely(o)
 	if v == nil {
@@ -34,7 +34,7 @@ func Shrink(o Options) Options {
 	return o
 }
 
-// reductions lists the options with one thing removed.
+// reductions returns the variants of o in which one parameter is reduced.
 func reductions(o Options) []Options {
 	var cs []Options
 	add := func(does bool, change func(*Options)) {

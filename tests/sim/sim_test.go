@@ -27,11 +27,11 @@ var (
 	forFlag     = flag.Duration("sim.for", 0, "how long TestSeeds goes on with further seeds")
 )
 
-// A schedule leaves much garbage, and keeps little: this takes 40 % less time.
+// A schedule allocates much and retains little, so fewer collections save 40 % of the run time.
 func init() { debug.SetGCPercent(800) }
 
-// runSeeds runs the schedules of a range of seeds, several at a time, and of further ones until a certain time. It ends
-// with the first that fails.
+// runSeeds runs the schedules of a range of seeds in parallel, and continues with further seeds until the time
+// until. It stops at the first failure.
 func runSeeds(t *testing.T, p Profile, from, seeds uint64, until time.Time) (total Stats) {
 	var (
 		mu      sync.Mutex
@@ -64,7 +64,7 @@ func runSeeds(t *testing.T, p Profile, from, seeds uint64, until time.Time) (tot
 	return total
 }
 
-// failure says what broke in a schedule, and how to repeat it.
+// failure describes a violation and how to reproduce it.
 func failure(p Profile, o Options, v *Violation) string {
 	return fmt.Sprintf("seed %d: %v\n  replay: go test ./tests/sim -run 'TestSeed$' -sim.profile=%s -sim.seed=%d -sim.trace\n  %+v",
 		o.Seed, v, p, o.Seed, o)
@@ -75,8 +75,8 @@ func TestSeeds(t *testing.T) {
 	runSeeds(t, Profile(*profileFlag), *fromFlag, *seedsFlag, time.Now().Add(*forFlag))
 }
 
-// TestRange runs a fixed range of seeds for each profile. Planted faults have to be found
-// within it (package mutants), and the unchanged core has to pass.
+// TestRange runs a fixed range of seeds for each profile. The mutants of package mutants must fail within it, and
+// the unchanged core must pass.
 func TestRange(t *testing.T) {
 	parts.Long(t)
 	for p, seeds := range map[Profile]uint64{Main: 1000, Rounds: 6000, Churn: 1500, Fast: 3000, Seats: 2500, Merges: 4000,
@@ -102,8 +102,7 @@ func TestSeed(t *testing.T) {
 	}
 }
 
-// A seed makes the same schedule each time: every line of the trace is the same.
-func TestSeedDecidesEverything(t *testing.T) {
+func TestSameSeedProducesSameTrace(t *testing.T) {
 	parts.Long(t)
 	for _, p := range Profiles {
 		for seed := uint64(1); seed <= 20; seed++ {
@@ -115,13 +114,13 @@ func TestSeedDecidesEverything(t *testing.T) {
 	}
 }
 
-// Each profile does what it is for: faults of every kind come up, and so do
-// erasures, collecting, epochs and, in their profiles, recoveries and events of every kind.
-func TestProfilesReachWhatTheyAreFor(t *testing.T) {
+// Every kind of fault occurs, as do erasures, collections and new epochs. Recoveries and every kind of watch event
+// occur in their profiles.
+func TestProfilesCoverTheirFaultsAndEvents(t *testing.T) {
 	parts.Long(t)
 	for _, p := range []Profile{Main, Seats, Recovery, Watches, Fast} {
 		stats := runSeeds(t, p, 1, 100, time.Time{})
-		if p == Fast { // a third of its puts are, among faults and erasures
+		if p == Fast { // more than a third of its puts are fast, despite faults and erasures
 			require.Greater(t, 3*stats.Fast, stats.Puts)
 			continue
 		}
@@ -142,8 +141,8 @@ func TestProfilesReachWhatTheyAreFor(t *testing.T) {
 	}
 }
 
-// A schedule that fails is cut down to one that fails by the same rule. Here that is too slow a network.
-func TestShrink(t *testing.T) {
+// The violation here is a lack of progress on a network that is too slow.
+func TestShrinkKeepsViolatedRule(t *testing.T) {
 	o := Draw(Rounds, 1)
 	o.Delay, o.Late = 2*progressTimeout, 2*progressTimeout
 	small := Shrink(o)
@@ -154,9 +153,9 @@ func TestShrink(t *testing.T) {
 	require.Empty(t, small.Faults.String())
 }
 
-// A round on a configuration that takes too long gives the next one more time, so even a
-// network that is slower than Timing expects has a cluster in the end.
-func TestSlowNetwork(t *testing.T) {
+// A configuration round that times out gives the next one more time, so a network may be slower than Timing
+// expects.
+func TestClusterFormsOnSlowNetwork(t *testing.T) {
 	for seed := uint64(1); seed <= 20; seed++ {
 		o := Draw(Recovery, seed)
 		o.Delay, o.Late = timing.Round, 4*timing.Round

@@ -12,10 +12,10 @@ import (
 type pid struct {
 	subject string
 	on      *incarnation
-	diedAt  int64 // math.MaxInt64 while it lives
+	diedAt  int64 // neverAt while it runs
 }
 
-// clockJump is a change of a clock.
+// clockJump records that a host's clock has this offset from a time on.
 type clockJump struct {
 	host   *host
 	at     int64
@@ -24,10 +24,10 @@ type clockJump struct {
 
 const neverAt = math.MaxInt64
 
-// drawTies ties a put to one thing, sometimes to two.
+// drawTies draws one tie for a put, and sometimes two.
 func (w *world) drawTies(key paxos.Key) []paxos.Tie {
 	if w.opt.Profile.onlyProcessTies() {
-		return []paxos.Tie{w.drawPID(w.anyHost().running)} // nothing that lasts
+		return []paxos.Tie{w.drawPID(w.anyHost().running)} // no long-lived ties
 	}
 	var gs []paxos.Tie
 	for range 1 + w.cli.IntN(5)/4 {
@@ -59,8 +59,7 @@ func (w *world) anyHost() *host {
 	return w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.running != nil })]
 }
 
-// drawPID returns a process of a node. Some are shared by several keys, and some have
-// already ended.
+// drawPID returns a tie to a process. Some processes are shared by several keys, and some have already exited.
 func (w *world) drawPID(l *incarnation) paxos.Tie {
 	var p *pid
 	if n := len(w.pids); n > 0 && w.cli.IntN(3) == 0 {
@@ -82,8 +81,7 @@ func (w *world) drawKeyTie(key paxos.Key) (paxos.Tie, bool) {
 	return paxos.Tie{}, false
 }
 
-// killPID ends a process. The nodes that observe it and are connected to it notice that,
-// each at its own time.
+// killPID exits a process. Each connected node that monitors it detects that after its own delay.
 func (w *world) killPID() bool {
 	if len(w.pids) == 0 {
 		return false
@@ -118,7 +116,7 @@ func (w *world) pidOf(g paxos.Tie) *pid {
 	return nil
 }
 
-// onMonitorChange starts or stops to observe a tie.
+// onMonitorChange starts or stops a process monitor.
 func (l *incarnation) onMonitorChange(x paxos.MonitorChange) {
 	switch i := slices.Index(l.monitored, x.Tie); {
 	case x.Off && i >= 0:
@@ -131,7 +129,7 @@ func (l *incarnation) onMonitorChange(x paxos.MonitorChange) {
 	}
 }
 
-// checkProcess finds out whether a process has ended, if this node is connected to its node.
+// checkProcess reports the exit of a monitored process to the node, if it is connected to the node of the process.
 func (l *incarnation) checkProcess(g paxos.Tie) {
 	p := l.w.pidOf(g)
 	if here := p.on == l || l.identified[p.on.index] == p.on; here && p.diedAt != neverAt {
@@ -146,8 +144,8 @@ func (l *incarnation) reportGone(g paxos.Tie) {
 	}
 }
 
-// goneSince is the truth about a tie: when it was gone for good, in simulated
-// milliseconds, or neverAt. A deadline is never gone, whatever one clock shows.
+// goneSince returns the ground truth about a tie: the simulated time from which it is gone, or neverAt. A deadline
+// is only ever suspected, never gone.
 func (w *world) goneSince(g paxos.Tie) int64 {
 	switch g.Kind {
 	case paxos.TiePID:
@@ -161,7 +159,7 @@ func (w *world) goneSince(g paxos.Tie) int64 {
 	return w.witness.replacedSince(paxos.Key(g.Subject), g.Rev)
 }
 
-// nodeRestartedAt is when a later life of a tie's node began.
+// nodeRestartedAt returns when a later incarnation of a tie's node started, or neverAt.
 func (w *world) nodeRestartedAt(g paxos.Tie) int64 {
 	at := int64(neverAt)
 	for _, l := range w.witness.incarnations {
@@ -172,7 +170,7 @@ func (w *world) nodeRestartedAt(g paxos.Tie) int64 {
 	return at
 }
 
-// clockReached says whether the clock of a host has ever shown a deadline.
+// clockReached reports whether the clock of a host has ever reached a deadline.
 func (w *world) clockReached(h *host, deadline int64) bool {
 	for i, j := range w.clockJumps {
 		if j.host != h {
@@ -192,8 +190,8 @@ func (w *world) clockReached(h *host, deadline int64) bool {
 	return false
 }
 
-// earliestDeadline is the first of several ties that is one, if there is any; only says that all
-// are.
+// earliestDeadline returns the earliest deadline among ties. any reports whether there is one, and only whether all
+// ties are deadlines.
 func earliestDeadline(gs []paxos.Tie) (at int64, any, only bool) {
 	at, only = neverAt, true
 	for _, g := range gs {
@@ -206,7 +204,7 @@ func earliestDeadline(gs []paxos.Tie) (at int64, any, only bool) {
 	return at, any, only
 }
 
-// overdue says whether a quorum of members have clocks that show a deadline now.
+// overdue reports whether the clocks of a quorum have now reached a deadline among the ties.
 func (w *world) overdue(gs []paxos.Tie, c *paxos.Config) bool {
 	at, any, _ := earliestDeadline(gs)
 	n := 0
@@ -218,9 +216,8 @@ func (w *world) overdue(gs []paxos.Tie, c *paxos.Config) bool {
 	return n >= c.Quorum()
 }
 
-// mayBeGone says whether a node may truthfully report that one of several ties is gone.
-// If a cluster was lost, entries that keys were tied to may be lost with it, so the truth
-// is not known.
+// mayBeGone reports whether a node may truthfully report one of the ties as gone. After the loss of a cluster, the
+// entry of a key tie may have been lost with it, so such a report cannot be checked.
 func (w *world) mayBeGone(gs []paxos.Tie) bool {
 	return w.anyGoneSince(gs) <= w.now || tiedToKey(gs) && w.clusters() > 1
 }
@@ -229,7 +226,7 @@ func tiedToKey(gs []paxos.Tie) bool {
 	return slices.ContainsFunc(gs, func(g paxos.Tie) bool { return g.Kind == paxos.TieKey })
 }
 
-// anyGoneSince is when one of several ties was first gone.
+// anyGoneSince returns the earliest time from which one of the ties is gone, or neverAt.
 func (w *world) anyGoneSince(gs []paxos.Tie) int64 {
 	at := int64(neverAt)
 	for _, g := range gs {

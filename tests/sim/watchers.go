@@ -10,25 +10,25 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// watcher is a client that watches a key on one node, or all keys. It holds what it is told against what the
-// witness knows.
+// watcher is a client that watches one key or all keys on one node. events.go checks its events.
 type watcher struct {
 	on *incarnation
 	s  *watch.Subscriber
 	// key is empty for all keys.
 	key paxos.Key
-	// pace is the longest pause before it takes its next events. taking says that it will.
+	// pace is the longest delay before it takes its next events. taking is set while a take is scheduled.
 	pace   int64
 	taking bool
 	views  map[paxos.Key]*view
-	// since is the moment as of which it is current once it is told so.
+	// since is the time up to which Current must cover all chosen entries.
 	since   int64
 	current bool
-	// hasEvents says that it believes something; moved, that this was of another cluster.
+	// hasEvents is set if it has received events since the last Missed for all keys. clusterChanged is set if those
+	// came from another cluster.
 	hasEvents, clusterChanged bool
 }
 
-// startWatchers has clients begin to watch at any time, on members and other nodes.
+// startWatchers starts the watchers at random times, on members and spares.
 func (w *world) startWatchers() {
 	for range w.opt.Watchers {
 		w.after(between(w.wch, 0, w.opt.Duration), func() {
@@ -54,7 +54,7 @@ func (l *incarnation) startWatcher() {
 	}
 }
 
-// runObserver runs a step for those who watch.
+// runObserver runs a call of the node's watches as an input.
 func (l *incarnation) runObserver(f func(*paxos.Output)) {
 	l.do(func(out *paxos.Output) { l.n.Watch(l.clockNow(), out, f) })
 }
@@ -64,9 +64,9 @@ func (c *watcher) close() {
 	c.on.watches.Unsubscribe(c.s)
 }
 
-// readWatched carries out the gets that those who watch need, one in twenty in vain.
+// readWatched starts the gets that the watches request. onReadResult reports one in twenty as failed.
 func (l *incarnation) readWatched(rs []paxos.Read) {
-	slices.SortFunc(rs, func(a, b paxos.Read) int { return cmp.Compare(a.Key, b.Key) }) // they come in any order
+	slices.SortFunc(rs, func(a, b paxos.Read) int { return cmp.Compare(a.Key, b.Key) }) // their order is not deterministic
 	for _, r := range rs {
 		l.after(between(l.w.wch, 0, 3), func() {
 			l.nextOp++
@@ -85,7 +85,7 @@ func (l *incarnation) onReadResult(r paxos.Read, result paxos.Result) {
 	})
 }
 
-// wakeWatchers has the watchers take events if there may be some.
+// wakeWatchers schedules a take for each watcher that was signaled.
 func (l *incarnation) wakeWatchers() {
 	for _, c := range l.watchers {
 		if !c.taking && len(c.s.Wake) > 0 {
@@ -121,7 +121,7 @@ func (c *watcher) take() {
 	c.on.wakeWatchers()
 }
 
-// show traces events by key, because those of one slot come in any order.
+// show traces events sorted by key, because the order within a hash slot is not deterministic.
 func (c *watcher) show(events []watch.Event) {
 	if c.on.w.trace == nil || len(events) == 0 {
 		return
@@ -133,8 +133,8 @@ func (c *watcher) show(events []watch.Event) {
 	c.on.w.tracef("%s: who watches %q is told%s", c.on.id, c.key, s[1:])
 }
 
-// repliesWithoutLongPoll says whether a member answers a question as those of earlier releases do: they keep none until
-// there is news.
+// repliesWithoutLongPoll replies to an inventory request at once, like a version without long polls, if the
+// schedule has NoLongPolls. It reports whether it did.
 func (l *incarnation) repliesWithoutLongPoll(e paxos.Envelope) bool {
 	q, asks := e.Body.(paxos.InventoryRequest)
 	cfg := l.n.Member.Config()
@@ -145,7 +145,7 @@ func (l *incarnation) repliesWithoutLongPoll(e paxos.Envelope) bool {
 	return true
 }
 
-// onMemberDown says that the watchers ask anew for all that was chosen by now, because a member is away.
+// onMemberDown restarts the watchers' wait for Current if the disconnected node is a member.
 func (l *incarnation) onMemberDown(name string) {
 	if l.config != nil && slices.ContainsFunc(l.config.Seats, func(s paxos.Seat) bool { return s.Node.Name == name }) {
 		for _, c := range l.watchers {
@@ -154,7 +154,8 @@ func (l *incarnation) onMemberDown(name string) {
 	}
 }
 
-// joinCluster says that the node belongs to a cluster. In another one revs begin again.
+// joinCluster records the node's cluster. Revs of different clusters are not comparable, so the watchers must start
+// again.
 func (l *incarnation) joinCluster(cluster paxos.ClusterID) {
 	if l.cluster != 0 && l.cluster != cluster {
 		for _, c := range l.watchers {

@@ -9,9 +9,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// A node without a seat asks each member once a second while nothing changes, and hears of a change
-// within some milliseconds. Members of earlier releases keep no questions, and are asked more often.
-func TestWatchesWithoutASeat(t *testing.T) {
+// An idle spare sends each member one request per second, and learns of a change within milliseconds. It polls
+// members without long polls more often.
+func TestSpareWatchesWithLongPolls(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		watched paxos.Key

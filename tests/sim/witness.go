@@ -4,48 +4,46 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// witness reads every message when it is sent. It knows only what the messages mean, not
-// how the core works. It counts votes itself, and compares what nodes say with what they
-// said before and with the truth about ties.
+// witness is the safety checker. It sees every message when it is sent, and relies only on the meaning of the
+// messages, not on the core's implementation. It counts votes itself, and compares each report of a node with its
+// earlier reports and with the ground truth about ties.
 type witness struct {
 	w            *world
 	incarnations []*incarnation
-	// identities counts the identities of all lives.
+	// identities counts the member IDs so far.
 	identities int
-	// configs holds the configuration of each epoch; proposed holds the successors that
-	// were proposed, chosen or not.
+	// configs has the configuration of each epoch. proposed has all proposed successors, chosen or not.
 	configs  map[epochOf]*paxos.Config
 	proposed []*paxos.Config
 	latest   *paxos.Config
 
 	// entries is the one entry that each ballot proposed.
 	entries map[keyBallot]*paxos.Entry
-	// opened is the life that opened a ballot. Nobody else may ever use it. For
-	// configurations the key is empty.
+	// opened is the incarnation that used each ballot. The key is empty for ballots on configurations.
 	opened map[voteOf]int
-	// sized are the epochs in which another size was put to the vote.
+	// sized are the epochs in which another size was proposed.
 	sized map[epochOf]bool
-	// votes counts the Accepted of a ballot in an epoch.
+	// votes has the members that accepted a ballot in an epoch.
 	votes map[voteOf]*memberSet
 	// chains lists what was chosen for a key in a cluster, by ballot.
 	chains map[chainOf]*chain
-	// acceptors is what each acceptor said about a key.
+	// acceptors has what each acceptor has reported about a key.
 	acceptors map[seatOf]*acceptorView
 	// rounds is the current round of each proposer on a key.
 	rounds map[seatOf]*roundView
-	// suspicions are the entries that were sent to members that have to suspect what these replace.
+	// suspicions are the fast proposals that rest on a suspicion, which a voter has to share.
 	suspicions map[keyBallot]*suspectedErasure
 	// inspects finds the round that an Inspect belongs to.
 	inspects map[inspectOf]*roundView
-	// inspectedTies holds the ties that an Inspect asks about.
+	// inspectedTies has the ties of each Inspect.
 	inspectedTies map[inspectOf][]paxos.Tie
-	// complete counts, for collect, the members that reported a tombstone at a ballot.
+	// complete has the members that reported a tombstone at a ballot, for the check of Collect.
 	complete map[voteOf]*memberSet
 	// effects holds the rev under which the value of each put was chosen.
 	effects map[paxos.Value]paxos.Rev
 	// collected holds the tombstones that were collected.
 	collected map[chainOf]map[paxos.Rev]bool
-	// released are the entries that somebody gave up, with the life that was told so.
+	// released has the releases, by entry and by the incarnation that ran them.
 	released map[releaseBy]*release
 	// erasable is when the first justified erasure of an entry was proposed.
 	erasable map[keyBallot]int64
@@ -73,7 +71,7 @@ type (
 		key     paxos.Key
 	}
 	seatOf struct {
-		who int // a member, or the life of a proposer
+		who int // the index of a member ID, or of a proposer's incarnation
 		key paxos.Key
 	}
 	inspectOf struct {
@@ -82,13 +80,13 @@ type (
 	}
 )
 
-// memberSet is a set of identities.
+// memberSet is a bit set of the indexes of member IDs.
 type memberSet [2]uint64
 
 func (m *memberSet) add(i int)      { m[i>>6] |= 1 << (i & 63) }
 func (m *memberSet) has(i int) bool { return m[i>>6]>>(i&63)&1 == 1 }
 
-// acceptorView is what an acceptor has said about a key in its current seat.
+// acceptorView is what an acceptor has reported about a key since it took its seat.
 type acceptorView struct {
 	// reported is the ballot of the last entry that it reported in a promise.
 	reported paxos.Ballot
@@ -116,7 +114,7 @@ func newWitness(w *world) *witness {
 		released: make(map[releaseBy]*release), suspicions: make(map[keyBallot]*suspectedErasure)}
 }
 
-// started records a life, and whether its identity is new.
+// started records a new incarnation. member is set if its member ID is new too.
 func (x *witness) started(l *incarnation, member bool) {
 	l.number, l.startedAt = len(x.incarnations), x.w.now
 	if member {
@@ -127,7 +125,7 @@ func (x *witness) started(l *incarnation, member bool) {
 	x.w.clockJumps = append(x.w.clockJumps, clockJump{l.host, x.w.now, l.offset})
 }
 
-// incarnationOf is the life that proposes with the identity n.
+// incarnationOf returns the incarnation that proposes as n, or nil.
 func (x *witness) incarnationOf(n paxos.NodeID) *incarnation {
 	for i := len(x.incarnations) - 1; i >= 0; i-- {
 		if x.incarnations[i].proposerID == n {
@@ -137,7 +135,7 @@ func (x *witness) incarnationOf(n paxos.NodeID) *incarnation {
 	return nil
 }
 
-// memberOf is the identity n, or nil if no life had it.
+// memberOf returns the identity with the member ID n, or nil.
 func (x *witness) memberOf(n paxos.NodeID) *identity {
 	for i := len(x.incarnations) - 1; i >= 0; i-- {
 		if x.incarnations[i].id == n {
@@ -147,8 +145,8 @@ func (x *witness) memberOf(n paxos.NodeID) *identity {
 	return nil
 }
 
-// adopted records the configuration that a node adopted. A new seat begins with nothing,
-// so promises that the node made before do not count.
+// adopted records the configuration that a node adopted. A node starts a new seat without state, so its earlier
+// promises do not count.
 func (x *witness) adopted(l *incarnation, c *paxos.Config) {
 	x.checkConfig(c)
 	if x.latest == nil || c.Cluster == x.latest.Cluster && c.Epoch > x.latest.Epoch || c.Former == x.latest.Cluster {
@@ -168,7 +166,7 @@ func (x *witness) adopted(l *incarnation, c *paxos.Config) {
 	}
 }
 
-// checkConfig compares a configuration with everything else that was said about its epoch.
+// checkConfig checks that all reports of an epoch have the same configuration.
 func (x *witness) checkConfig(c *paxos.Config) {
 	if c.Epoch == 0 {
 		return
@@ -191,8 +189,7 @@ func (x *witness) checkConfig(c *paxos.Config) {
 	}
 }
 
-// checkSeats: a node has one seat at most, whichever life holds it, and there are no more seats
-// than the size says.
+// checkSeats checks that each node name has at most one seat, and that there are no more members than the size.
 func (x *witness) checkSeats(c *paxos.Config) {
 	for i, s := range c.Seats {
 		if i > 0 && s.Node.Name == c.Seats[i-1].Node.Name || i >= c.Size {
@@ -220,8 +217,7 @@ func sameConfig(a, b *paxos.Config) bool {
 	return true
 }
 
-// possibleConfigs lists the configuration that was adopted last, and proposed ones that may
-// follow it.
+// possibleConfigs returns the latest adopted configuration, and the proposed ones that may succeed it.
 func (x *witness) possibleConfigs() []*paxos.Config {
 	if x.latest == nil {
 		return nil
@@ -235,7 +231,7 @@ func (x *witness) possibleConfigs() []*paxos.Config {
 	return cs
 }
 
-// sent reads a message.
+// sent checks and records a message.
 func (x *witness) sent(l *incarnation, e paxos.Envelope) {
 	at := epochOf{e.Cluster, e.Epoch}
 	switch b := e.Body.(type) {
@@ -282,7 +278,7 @@ func (x *witness) propose(c *paxos.Config) {
 	x.proposed = append(x.proposed, c)
 }
 
-// learned: what a node believes to be chosen was chosen.
+// learned checks that an entry that a node has learned was chosen.
 func (x *witness) learned(l *incarnation, e paxos.Learned) {
 	at := chainOf{e.Cluster, e.Key}
 	if !x.revChosen(at, e.Entry.Rev) {
@@ -290,8 +286,8 @@ func (x *witness) learned(l *incarnation, e paxos.Learned) {
 	}
 }
 
-// answered: the value that a client got was chosen. A node may know a value of the next
-// cluster before its disk has that cluster.
+// answered checks that the value that a call returned was chosen. A node may learn a value of its next cluster
+// before that configuration is durable.
 func (x *witness) answered(c *call) {
 	if now := c.on.n.Member.Config().Cluster; x.revChosen(chainOf{now, c.key}, c.rev) {
 		c.cluster = now

@@ -6,7 +6,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// chain lists what was chosen for a key, by ballot.
+// chain has the chosen entries of a key, ordered by ballot.
 type chain struct {
 	links []link
 	// revs is when each rev was first chosen.
@@ -19,9 +19,8 @@ type link struct {
 	at     int64
 }
 
-// choose records a ballot that was chosen, and compares it with its neighbours. A later
-// ballot has the same entry, or one that replaced it through a chain of erasures. A rev
-// that was replaced does not come back.
+// choose records a chosen ballot and checks it against its neighbours in the chain. A later ballot must have the
+// same entry, or one that descends from it. A replaced rev must not return.
 func (x *witness) choose(k chainOf, b paxos.Ballot) {
 	e := x.entries[keyBallot{k.key, b}]
 	if e == nil {
@@ -35,7 +34,7 @@ func (x *witness) choose(k chainOf, b paxos.Ballot) {
 	}
 	i, ok := slices.BinarySearchFunc(c.links, b, func(l link, b paxos.Ballot) int { return l.ballot.Compare(b) })
 	if ok {
-		return // in two epochs; a ballot is used in one epoch only, so this was reported already
+		return // chosen in two epochs; a ballot belongs to one, so that was reported already
 	}
 	x.w.tracef("chosen for %s: %s at %s", k.key, e, b)
 	c.links = slices.Insert(c.links, i, link{b, e, x.w.now})
@@ -56,9 +55,9 @@ func (x *witness) choose(k chainOf, b paxos.Ballot) {
 	}
 }
 
-// checkEffect: each put has a value of its own, and takes effect only once, whether anybody
-// saw it or not. If more members lost their memory than the cluster tolerates, what was
-// chosen may be lost, and the put may then take effect again.
+// checkEffect checks that a put takes effect at most once, whether or not a client has seen it. Each put has a
+// unique value. After more members have lost their state than the cluster tolerates, a lost put may take effect
+// again.
 func (x *witness) checkEffect(e *paxos.Entry) {
 	if rev, known := x.effects[e.Value]; known && rev != e.Rev && x.w.opt.BoundedLoss {
 		x.w.fail("one put took effect twice", "%s was chosen as %s, and then as %s", e.Value, rev, e.Rev)
@@ -73,6 +72,7 @@ func (x *witness) checkEffect(e *paxos.Entry) {
 	x.effects[e.Value] = e.Rev
 }
 
+// checkSuccessor checks agreement between two consecutive links of a chain.
 func (x *witness) checkSuccessor(k chainOf, a, b link) {
 	if a.entry.Rev == b.entry.Rev || x.descendsFrom(k, b.entry, a.entry.Rev) {
 		return
@@ -83,8 +83,7 @@ func (x *witness) checkSuccessor(k chainOf, a, b link) {
 	x.w.fail("agreement", "%s was chosen for %s at %s, and then %s at %s", a.entry, k.key, a.ballot, b.entry, b.ballot)
 }
 
-// descendsFrom says whether e replaced the entry of rev, directly or through entries in
-// between.
+// descendsFrom reports whether e replaced the entry with a rev, directly or through other entries.
 func (x *witness) descendsFrom(k chainOf, e *paxos.Entry, rev paxos.Rev) bool {
 	for e != nil && rev.Less(e.Rev) {
 		if e.Prev == rev {
@@ -102,7 +101,7 @@ func (x *witness) descendsFrom(k chainOf, e *paxos.Entry, rev paxos.Rev) bool {
 	return false
 }
 
-// before is the last entry that was chosen before a time, or nil.
+// before returns the last entry that was chosen before a time, or nil.
 func (c *chain) before(at int64) (e *paxos.Entry) {
 	for i := 0; c != nil && i < len(c.links); i++ {
 		if c.links[i].at < at {
@@ -132,8 +131,7 @@ func (x *witness) isChosen(k chainOf, b paxos.Ballot) bool {
 	return ok
 }
 
-// revChosen says whether an entry was chosen. It also counts if a chosen entry says that
-// it replaced this one: then it was chosen, and cannot come back.
+// revChosen reports whether an entry was chosen. An entry that a chosen entry names as its predecessor also counts.
 func (x *witness) revChosen(k chainOf, rev paxos.Rev) bool {
 	c := x.chains[k]
 	if c == nil {
@@ -145,7 +143,7 @@ func (x *witness) revChosen(k chainOf, rev paxos.Rev) bool {
 	return slices.ContainsFunc(c.links, func(l link) bool { return l.entry.Prev == rev })
 }
 
-// last is the current entry of a key.
+// last returns the latest link of a key's chain, or nil.
 func (x *witness) last(k chainOf) *link {
 	if c := x.chains[k]; c != nil && len(c.links) > 0 {
 		return &c.links[len(c.links)-1]
@@ -153,7 +151,7 @@ func (x *witness) last(k chainOf) *link {
 	return nil
 }
 
-// replacedSince is when an entry later than rev was first chosen, in any cluster.
+// replacedSince returns when an entry later than rev was first chosen in any cluster, or neverAt.
 func (x *witness) replacedSince(key paxos.Key, rev paxos.Rev) int64 {
 	at := int64(neverAt)
 	for k, c := range x.chains {

@@ -6,7 +6,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// This part of the witness follows rounds: promises, votes, and the ties in them.
+// This file has the witness's checks of rounds: promises, votes and the tie states in them.
 
 func (x *witness) round(l *incarnation, key paxos.Key) *roundView {
 	at := seatOf{l.number, key}
@@ -18,7 +18,7 @@ func (x *witness) round(l *incarnation, key paxos.Key) *roundView {
 	return r
 }
 
-// checkBallotUnique: no ballot is used twice, not even by two lives of a node.
+// checkBallotUnique checks that no two incarnations use the same ballot.
 func (x *witness) checkBallotUnique(l *incarnation, b voteOf) {
 	if by, known := x.opened[b]; known && by != l.number {
 		x.w.fail("a ballot used again", "%s opens %s", l.proposerID, b.ballot)
@@ -29,8 +29,7 @@ func (x *witness) checkBallotUnique(l *incarnation, b voteOf) {
 func (x *witness) prepare(l *incarnation, at epochOf, b paxos.Prepare) {
 	opens := b.Opens()
 	if r := x.current(l, b.Key, opens); r.ballot != opens {
-		// This makes a new view, so that late answers to an earlier round do not count
-		// for this one.
+		// Use a new view, so that late replies to an earlier round do not count for this one.
 		x.rounds[seatOf{l.number, b.Key}] = &roundView{ballot: opens}
 	}
 	switch k := (keyBallot{b.Key, opens}); {
@@ -41,15 +40,16 @@ func (x *witness) prepare(l *incarnation, at epochOf, b paxos.Prepare) {
 	}
 }
 
-// suspectedErasure belongs to an entry whose proposer only suspects that what it replaces is down.
+// suspectedErasure is a fast proposal whose proposer only suspects a tie of the entry that it replaces.
 type suspectedErasure struct {
 	by    *incarnation
 	round *roundView
-	// shared says that a second member has voted for it.
+	// shared is set once a second member has voted for it.
 	shared bool
 }
 
-// confirmSuspicion: the first member that votes for such an entry suspects the same, and completes a quorum.
+// confirmSuspicion treats the first remote vote for a suspectedErasure as a suspicion, which completes the quorum,
+// and checks the erasure.
 func (x *witness) confirmSuspicion(l *incarnation, at epochOf, k keyBallot) {
 	d, e := x.suspicions[k], x.entries[k]
 	if d == nil || d.shared || l.name == d.by.name {
@@ -64,8 +64,8 @@ func (x *witness) confirmSuspicion(l *incarnation, at epochOf, k keyBallot) {
 	x.checkErasure(d.by, d.round, at, paxos.Accept{Key: k.key, Ballot: k.ballot, Entry: e}, old)
 }
 
-// current is the round of a proposer on a key. A later round ends the one before, because
-// only one operation of a node may run rounds on a key.
+// current returns the round of a proposer on a key, and checks that b is not from an earlier one: only one
+// operation per node may run rounds on a key.
 func (x *witness) current(l *incarnation, key paxos.Key, b paxos.Ballot) *roundView {
 	r := x.round(l, key)
 	if b.Less(r.ballot) {
@@ -74,7 +74,7 @@ func (x *witness) current(l *incarnation, key paxos.Key, b paxos.Ballot) *roundV
 	return r
 }
 
-// promise: within a seat promises never fall, and they report the truth.
+// promise checks that the promises of an acceptor never decrease, and that they report its true vote.
 func (x *witness) promise(l *incarnation, e paxos.Envelope, b paxos.Promise) {
 	s := x.raisePromise(l, b.Key, b.Ballot, "promises")
 	x.checkPromiseKept(l, s, b.Key, b.Vote)
@@ -91,8 +91,8 @@ func (x *witness) promise(l *incarnation, e paxos.Envelope, b paxos.Promise) {
 	}
 }
 
-// checkPromiseKept: a proposer relies on what a promise reported. So the entry must stay, even if it
-// is a tombstone, until a later one is accepted.
+// checkPromiseKept checks that an entry that a promise reported stays until a later one is accepted, even if it is
+// a tombstone, because a proposer relies on it.
 func (x *witness) checkPromiseKept(l *incarnation, s *acceptorView, key paxos.Key, v paxos.Vote) {
 	if v.Ballot.Less(s.reported) && !s.reported.Less(s.accepted) {
 		x.w.fail("a promise that is not kept", "%s told that it holds something at %s for %s, and then %+v",
@@ -100,7 +100,8 @@ func (x *witness) checkPromiseKept(l *incarnation, s *acceptorView, key paxos.Ke
 	}
 }
 
-// recordSuspicion counts who suspects a tie. Of several nobody says which one he means; those to keys are never suspected.
+// recordSuspicion records that a member suspects a tie in a round. A report about several suspectable ties does not
+// identify one, so it does not count. Ties to keys are never suspected.
 func (x *witness) recordSuspicion(l *incarnation, r *roundView, gs []paxos.Tie, s paxos.TieState) {
 	gs = slices.DeleteFunc(slices.Clone(gs), func(g paxos.Tie) bool { return g.Kind == paxos.TieKey })
 	if s != paxos.Suspect || len(gs) != 1 {
@@ -115,7 +116,7 @@ func (x *witness) recordSuspicion(l *incarnation, r *roundView, gs []paxos.Tie, 
 	r.suspects[gs[0]].add(l.member)
 }
 
-// raisePromise checks that what a node promises does not fall.
+// raisePromise records a promise and checks that it is not below an earlier one.
 func (x *witness) raisePromise(l *incarnation, key paxos.Key, b paxos.Ballot, what string) *acceptorView {
 	s := x.acceptorView(l, key)
 	if b.Less(s.promised) {
@@ -125,7 +126,7 @@ func (x *witness) raisePromise(l *incarnation, key paxos.Key, b paxos.Ballot, wh
 	return s
 }
 
-// acceptorView is what the witness knows about an acceptor and a key.
+// acceptorView returns the witness's view of an acceptor for a key, and creates it if necessary.
 func (x *witness) acceptorView(l *incarnation, key paxos.Key) *acceptorView {
 	at := seatOf{l.member, key}
 	if x.acceptors[at] == nil {
@@ -134,7 +135,7 @@ func (x *witness) acceptorView(l *incarnation, key paxos.Key) *acceptorView {
 	return x.acceptors[at]
 }
 
-// checkVote checks what a node says it holds.
+// checkVote checks that a reported vote has the entry that was proposed at its ballot.
 func (x *witness) checkVote(l *incarnation, at epochOf, key paxos.Key, v paxos.Vote) {
 	if v.Entry == nil {
 		return
@@ -147,8 +148,8 @@ func (x *witness) checkVote(l *incarnation, at epochOf, key paxos.Key, v paxos.V
 	}
 }
 
-// checkTieReports reads what a node is about to say about ties. With a disk the message leaves
-// later, and by then more may be known.
+// checkTieReports checks the tie states in a node's messages. On a persistent node they may have waited for a
+// write, so the node may know more by now.
 func (x *witness) checkTieReports(l *incarnation, es []paxos.Envelope) {
 	for _, e := range es {
 		var v paxos.Vote
@@ -168,8 +169,8 @@ func (x *witness) checkTieReports(l *incarnation, es []paxos.Envelope) {
 	}
 }
 
-// loaded records what a life found on its disk: the configuration that it had adopted, and
-// votes that it had given and written before it could tell anybody.
+// loaded records what an incarnation has loaded from its disk: its configuration, and votes that became durable but
+// were never sent.
 func (x *witness) loaded(l *incarnation, cfg *paxos.Config) {
 	if cfg != l.config && cfg.Epoch > 0 {
 		x.adopted(l, cfg)
@@ -185,8 +186,8 @@ func (x *witness) loaded(l *incarnation, cfg *paxos.Config) {
 	}
 }
 
-// checkOwnVote: a vote may only be reported for what the member accepted itself, since the last
-// change of size or recovery.
+// checkOwnVote checks that a member reports as its own vote only what it has accepted itself since the last resize
+// or recovery.
 func (x *witness) checkOwnVote(l *incarnation, at epochOf, key paxos.Key, b paxos.Ballot) {
 	s := x.acceptors[seatOf{l.member, key}]
 	c := x.configs[at]
@@ -195,7 +196,7 @@ func (x *witness) checkOwnVote(l *incarnation, at epochOf, key paxos.Key, b paxo
 	}
 }
 
-// checkTieState: an acceptor reports only what it can know about ties.
+// checkTieState checks that an acceptor has evidence for the tie state that it reports.
 func (x *witness) checkTieState(l *incarnation, gs []paxos.Tie, s paxos.TieState) {
 	switch s {
 	case paxos.Gone:
@@ -211,7 +212,7 @@ func (x *witness) checkTieState(l *incarnation, gs []paxos.Tie, s paxos.TieState
 				return
 			}
 			if g.Node != "" && !l.inStartupGrace(g) && (l.lacksConnection(g) || x.w.goneSince(g) <= x.w.now) {
-				return // it may be connected to a later life of that node, which means the same
+				return // a connection to a later incarnation of that node also counts as none
 			}
 		}
 		x.w.fail("suspected without cause", "%s suspects%s", l.id, showTies(gs))
@@ -224,20 +225,20 @@ func (x *witness) checkTieState(l *incarnation, gs []paxos.Tie, s paxos.TieState
 	}
 }
 
-// lacksConnection says whether a life has no connection to the start of a node that a tie names.
+// lacksConnection reports whether l is not connected to the incarnation that a tie names.
 func (l *incarnation) lacksConnection(g paxos.Tie) bool {
 	h := l.w.hostOf(g.Node)
 	return h != l.host && (l.identified[h.index] == nil || l.identified[h.index].creation != g.Creation)
 }
 
-// inStartupGrace says whether a life has just begun and has not yet been connected to the node of
-// a tie. Such a connection was not lost.
+// inStartupGrace reports whether l is within its startup grace period and has not yet been connected to the node of
+// a tie.
 func (l *incarnation) inStartupGrace(g paxos.Tie) bool {
 	return !l.everConnected[l.w.hostOf(g.Node).index] && (l.firstInputAt == neverAt || l.w.now+l.jumped < l.firstInputAt+timing.StartupGrace)
 }
 
-// graceExpiredUnconnected says whether a life has had more than enough time to meet the node of a tie, and
-// has never been connected to it.
+// graceExpiredUnconnected reports whether l's startup grace period has certainly expired without a connection to
+// the node of a tie.
 func (l *incarnation) graceExpiredUnconnected(g paxos.Tie) bool {
 	h := l.w.hostOf(g.Node)
 	return h != l.host && !l.everConnected[h.index] && l.firstInputAt != neverAt && l.w.now-l.pausedFor > l.firstInputAt+timing.StartupGrace+2*timing.HelloInterval
@@ -253,11 +254,12 @@ func (x *witness) inspected(l *incarnation, e paxos.Envelope, b paxos.Inspected)
 	}
 }
 
-// accept: each ballot has one entry, and an entry is only replaced for a reason.
+// accept checks that each ballot has one entry, and that a live entry is replaced only with cause.
 func (x *witness) accept(l *incarnation, at epochOf, b paxos.Accept) {
 	k := keyBallot{b.Key, b.Ballot}
-	// Who promised only, because he does not share a suspicion, is sent the entry when it is chosen. The next
-	// round may have begun in the same step, and what the own acceptor is told is seen before messages.
+	// A member that only promised, because it does not share the suspicion, is sent the entry once it is chosen.
+	// The next round may have started in the same step, and the witness sees calls of the local acceptor before
+	// messages.
 	if m, c := x.votes[voteOf{at, k}], x.configs[at]; b.Entry.Tombstone || m == nil || c == nil || m.among(x, c) < paxos.Quorum(c.Size) {
 		x.current(l, b.Key, b.Ballot)
 	}
@@ -277,9 +279,9 @@ func (x *witness) accept(l *incarnation, at epochOf, b paxos.Accept) {
 	}
 }
 
-// checkErasure: an entry is erased or replaced only if one of its ties was gone, or if a
-// quorum of acceptors suspected one and the same in one round. If it is tied to deadlines alone, the
-// clocks of a quorum must have shown one, whatever anybody said. Who put it may give it up.
+// checkErasure checks that an entry is erased or replaced only if it was released, if one of its ties is gone, or
+// if a quorum suspected the same tie in one round. If all its ties are deadlines, the clocks of a quorum must
+// really have reached one, whatever the members reported.
 func (x *witness) checkErasure(l *incarnation, r *roundView, at epochOf, b paxos.Accept, old *paxos.Entry) {
 	k := keyBallot{b.Key, old.Rev}
 	if released := x.released[releaseBy{l.number, k}]; !b.Entry.Tombstone || released == nil {
@@ -335,7 +337,7 @@ func (x *witness) accepted(l *incarnation, at epochOf, b paxos.Accepted) {
 	x.countVote(l, s, at, keyBallot{b.Key, b.Ballot})
 }
 
-// countVote counts a vote. With a quorum in one epoch the ballot is chosen.
+// countVote counts a vote. A ballot is chosen once a quorum of one epoch has voted for it.
 func (x *witness) countVote(l *incarnation, s *acceptorView, at epochOf, b keyBallot) {
 	x.confirmSuspicion(l, at, b)
 	s.accepted, s.in = b.ballot, at
@@ -359,7 +361,8 @@ func (x *witness) countVote(l *incarnation, s *acceptorView, at epochOf, b keyBa
 	}
 }
 
-// fullVote is the vote of an answer, with the entry that it leaves out. Only who has asked for that can do without it.
+// fullVote returns the vote of an Answer, with the entry restored if it was omitted. It checks that an entry is
+// omitted only if it is live and the query had BallotOnly.
 func (x *witness) fullVote(l *incarnation, b paxos.Answer) paxos.Vote {
 	if b.Vote.LeftOut() {
 		if b.Vote.Entry = x.entries[keyBallot{b.Key, b.Vote.Ballot}]; !b.Vote.Entry.Live() || b.Round&paxos.BallotOnly == 0 {
@@ -369,7 +372,7 @@ func (x *witness) fullVote(l *incarnation, b paxos.Answer) paxos.Vote {
 	return b.Vote
 }
 
-// answer records who reports that it holds a tombstone, or has collected it.
+// answer checks an Answer, and records whether its sender stores a tombstone or has collected it.
 func (x *witness) answer(l *incarnation, at epochOf, b paxos.Answer) {
 	b.Vote = x.fullVote(l, b)
 	x.checkVote(l, at, b.Key, b.Vote)
@@ -390,8 +393,8 @@ func (x *witness) answer(l *incarnation, at epochOf, b paxos.Answer) {
 	m.add(l.member)
 }
 
-// collect: only a tombstone that every member holds at one ballot may be collected, and
-// all members must have said so in one epoch, by an answer or by their votes.
+// collect checks that every member has reported in one epoch, by an Answer or a vote, that it stores the tombstone
+// at this ballot or has a floor at or above it.
 func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 	v := voteOf{at, keyBallot{b.Key, b.Ballot}}
 	c, m, votes := x.configs[at], x.complete[v], x.votes[v]
@@ -420,9 +423,8 @@ func (x *witness) collect(l *incarnation, at epochOf, b paxos.Collect) {
 	}
 }
 
-// floorOf identifies the floor that an acceptor reported for a key without a record, in
-// one epoch. An answer from an earlier epoch still counts for a proposer that asked in
-// that epoch.
+// floorOf identifies the floor that an acceptor reported in one epoch for a key without a record. A reply from an
+// earlier epoch still counts for a proposer that sent its request in that epoch.
 type floorOf struct {
 	key paxos.Key
 	at  epochOf

@@ -10,9 +10,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// world is a running schedule: simulated time, the planned events, and the hosts. The
-// network, the faults, the clients, the disks and those who watch have separate random sources, so that a schedule
-// changes little if one of them is reduced.
+// world is a running schedule: the simulated time, the event queue and the hosts. The network, faults, clients,
+// disks and watchers have separate random sources, so that reducing one of them changes the rest of the schedule
+// little.
 type world struct {
 	opt                     Options
 	net, flt, cli, dsk, wch *rand.Rand
@@ -22,11 +22,11 @@ type world struct {
 	queue containers.Heap[event, *event]
 
 	hosts []*host
-	// open[a][b] says that messages pass from host a to host b.
+	// open[a][b] reports whether messages pass from host a to host b.
 	open [][]bool
-	// closedAt[a][b] is when they last ceased to.
+	// closedAt[a][b] is when that direction was last blocked.
 	closedAt [][]int64
-	// hideDisconnects says that nobody notices a lost connection.
+	// hideDisconnects keeps the nodes from detecting lost connections.
 	hideDisconnects bool
 	// slow[a][b] is until when messages from host a to host b are delayed.
 	slow [][]int64
@@ -34,7 +34,7 @@ type world struct {
 	keys    []paxos.Key
 	calls   []*call
 	clients []*client
-	pending int // clients that have not ended their calls
+	pending int // clients that have calls left or in flight
 	// puts finds the call that put a value.
 	puts map[paxos.Value]*call
 	// unsettled are the changes of operations that ended as indeterminate.
@@ -47,11 +47,12 @@ type world struct {
 	outs    []*paxos.Output
 
 	faulty bool
-	// calm says that no node sweeps, and until the clocks of a quorum show early none may erase anything: see demandEnds.
+	// calm disables sweeps, from calmAt on: see requireErasures.
 	calm   bool
 	calmAt int64
-	// dropChosen says that nobody hears what was chosen.
-	dropChosen      bool
+	// dropChosen drops all Chosen messages.
+	dropChosen bool
+	// noErasureBefore, unless 0, is the time that the clocks of a quorum must reach before any erasure starts.
 	noErasureBefore int64
 	violation       *Violation
 	trace           io.Writer
@@ -69,7 +70,7 @@ func newWorld(o Options, trace io.Writer) *world {
 	w.witness = newWitness(w)
 	w.keys = slices.Clone(sameSlotKeys[:o.Keys])
 	for i := 1; i < o.Keys && o.Watchers > 0; i += 2 {
-		w.keys[i] = paxos.Key(fmt.Sprint("x-", i)) // in another slot: watches go from one to the next
+		w.keys[i] = paxos.Key(fmt.Sprint("x-", i)) // in another hash slot, so that snapshots span several
 	}
 	n := o.Size + o.Spares
 	for i := 0; i < n; i++ {
@@ -90,8 +91,8 @@ func newWorld(o Options, trace io.Writer) *world {
 	return w
 }
 
-// sameSlotKeys are keys of one slot: collecting one raises the floor of all, and a merge
-// splits them.
+// sameSlotKeys are keys of one hash slot: collecting one raises the floor of all, and a merge splits them into
+// chunks.
 var sameSlotKeys = func() [maxKeys]paxos.Key {
 	mates := [maxKeys]paxos.Key{"x"}
 	for i, n := 1, 0; n < maxKeys-1; i++ {
@@ -103,9 +104,9 @@ var sameSlotKeys = func() [maxKeys]paxos.Key {
 	return mates
 }()
 
-// Violation is what a check found.
+// Violation is a failed check.
 type Violation struct {
-	// Rule names the check, in words that are the same in each run.
+	// Rule names the check. Its text is the same in every run.
 	Rule string
 	// What describes the case.
 	What string
@@ -113,10 +114,10 @@ type Violation struct {
 	At int64
 }
 
-// Error makes a Violation an error.
+// Error formats the violation.
 func (v *Violation) Error() string { return fmt.Sprintf("%s: %s (at %d ms)", v.Rule, v.What, v.At) }
 
-// fail records the first violation; the schedule ends at the next event.
+// fail records the first violation. The schedule stops at the next event.
 func (w *world) fail(rule, format string, args ...any) {
 	if w.violation == nil {
 		w.violation = &Violation{Rule: rule, What: fmt.Sprintf(format, args...), At: w.now}
@@ -136,10 +137,10 @@ func (w *world) after(ms int64, f func()) {
 	w.queue.Push(event{at: w.now + ms, seq: w.seq, f: f})
 }
 
-// maxEvents is far more than any schedule needs. It ends schedules that never stop.
+// maxEvents stops a schedule that never terminates. It is far more than any other needs.
 const maxEvents = 500_000
 
-// runUntil lets time pass.
+// runUntil runs the events up to the time end.
 func (w *world) runUntil(end int64) {
 	for w.violation == nil && len(w.queue) > 0 && w.queue[0].at <= end {
 		e := w.queue.Pop()
@@ -152,15 +153,14 @@ func (w *world) runUntil(end int64) {
 	w.now = end
 }
 
-// event is a planned event.
+// event is a scheduled function call.
 type event struct {
 	at  int64
 	seq uint64
 	f   func()
 }
 
-// Before orders events by time, and those with the same time in the order in which they
-// were planned.
+// Before orders events by time, and then by the order in which they were scheduled.
 func (e *event) Before(o *event) bool { return e.at < o.at || e.at == o.at && e.seq < o.seq }
 
 func between(r *rand.Rand, low, high int64) int64 { return low + r.Int64N(high-low+1) }

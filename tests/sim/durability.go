@@ -8,23 +8,23 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// checkWritesReproduceState requires that the writes of a life, loaded into a new replica, give the state
-// of that life. So no change was made without its write.
+// checkWritesReproduceState loads the writes of an incarnation into a new replica and compares the two states. That
+// detects any change that was made without a write.
 func (l *incarnation) checkWritesReproduceState() {
 	r := machine.NewReplica(l.id, l.creation, 1, 1, timing)
 	for _, w := range l.writes {
 		r.Load(w)
 	}
 	is, kept := durableState(l.n.Replica), durableState(r)
-	if !reflect.DeepEqual(is, kept) { // fast, because most of what is equal here is the same pointer
+	if !reflect.DeepEqual(is, kept) { // fast, because equal entries are mostly the same pointer
 		holds, _ := json.Marshal(is)
 		gives, _ := json.Marshal(kept)
 		l.w.fail("a change without its write", "%s holds %s, its writes make %s", l.id, holds, gives)
 	}
 }
 
-// durableState is what a replica must not forget. Promises below what is reserved are left out: they
-// take no write.
+// durableState returns the state of a replica that must survive a restart. It omits promises below the reservation,
+// which need no write.
 func durableState(r *machine.Replica) []paxos.Write {
 	var ws []paxos.Write
 	reserved := uint64(0)

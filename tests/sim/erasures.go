@@ -7,10 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// requireErasures has keys end while there are no faults: one is given up, one ends at its deadline, and one is
-// tied to what the first has held. That has to work without sweeps, which only make good what was lost. And
-// until the deadline nobody may ask whether it has passed, however wrong its own clock is, because all
-// know the clocks of the others.
+// requireErasures checks three erasures in a cluster without faults: a release, an expired deadline, and a key that
+// is tied to the released entry. They must work without sweeps, which only repair lost messages. No node may start
+// an erasure before the deadline, however wrong its clock is, because each has measured the clocks of the others.
 func (w *world) requireErasures() {
 	w.calm, w.calmAt = true, w.now
 	w.runUntil(w.now + 500)
@@ -39,8 +38,8 @@ func (w *world) requireErasures() {
 	}
 }
 
-// requireSweepRepairs has a key end that another one is tied to, and nobody hears of that: the node that ends it
-// has no seat, and what it tells the members is lost. Then their sweeps have to find out.
+// requireSweepRepairs has a spare release a key that another key is tied to, while all Chosen messages are dropped.
+// The sweeps of the members must then erase the tied key.
 func (w *world) requireSweepRepairs(spare *incarnation) {
 	other := w.putTied(spare, "other", deadlineTie(w.quorumClock(spare.config)+hour))
 	if !w.awaitPuts(other) {
@@ -53,7 +52,7 @@ func (w *world) requireSweepRepairs(spare *incarnation) {
 	w.dropChosen = true
 	spare.release(other.key, other.rev)
 	w.awaitErasure(other)
-	w.putTied(spare, "other", deadlineTie(w.quorumClock(spare.config)+hour)) // its outcome may be unknown, since news are lost
+	w.putTied(spare, "other", deadlineTie(w.quorumClock(spare.config)+hour)) // its outcome may be unknown, because Chosen is dropped
 	w.await(progressTimeout, func() bool { return w.pending == 0 })
 	w.dropChosen = false
 	w.awaitErasure(tied)
@@ -61,12 +60,12 @@ func (w *world) requireSweepRepairs(spare *incarnation) {
 
 func deadlineTie(at int64) paxos.Tie { return paxos.Tie{Kind: paxos.TieTime, Deadline: at} }
 
-// tie is a tie to what a call has put.
+// tie returns a tie to the entry of a call.
 func (c *call) tie() paxos.Tie {
 	return paxos.Tie{Kind: paxos.TieKey, Subject: string(c.key), Rev: c.rev}
 }
 
-// awaitPuts waits for the ends of puts, which succeed, as there are no faults.
+// awaitPuts waits for puts and requires that they succeed, because there are no faults.
 func (w *world) awaitPuts(cs ...*call) bool {
 	ok := w.await(progressTimeout, func() bool { return w.pending == 0 })
 	for _, c := range cs {
@@ -77,8 +76,8 @@ func (w *world) awaitPuts(cs ...*call) bool {
 	return ok
 }
 
-// awaitErasure waits until what a call has put is erased. If it was tied to what had ended before, that can be so soon
-// that the call never learns what it has put.
+// awaitErasure waits until the entry of a call is erased. If its tie was already gone, that can happen before the
+// call learns its rev.
 func (w *world) awaitErasure(c *call) {
 	over := func() bool {
 		last := w.witness.last(chainOf{w.hosts[0].running.config.Cluster, c.key})
@@ -89,8 +88,8 @@ func (w *world) awaitErasure(c *call) {
 	}
 }
 
-// storesTiedEntry says whether any node still holds an entry with ties: one that was replaced may have been
-// missed, and nodes go on asking about it.
+// storesTiedEntry reports whether any node still stores a tied entry. A node that missed the replacement of one
+// keeps trying to erase it.
 func (w *world) storesTiedEntry() bool {
 	for _, h := range w.hosts {
 		for _, k := range w.keys {
@@ -102,7 +101,7 @@ func (w *world) storesTiedEntry() bool {
 	return false
 }
 
-// putTied puts a key that no client uses.
+// putTied starts a put of a tied key outside the clients' workload.
 func (w *world) putTied(on *incarnation, key paxos.Key, tie paxos.Tie) *call {
 	c := &call{w: w, client: &client{w: w, key: key}, put: true, key: key, ties: []paxos.Tie{tie}, on: on,
 		value: paxos.Value(fmt.Sprint(key, len(w.calls)))}
@@ -115,7 +114,7 @@ func (w *world) putTied(on *incarnation, key paxos.Key, tie paxos.Tie) *call {
 	return c
 }
 
-// quorumClock is the time that the clocks of a quorum show or have passed.
+// quorumClock returns the latest time that the clocks of a quorum have reached.
 func (w *world) quorumClock(cfg *paxos.Config) int64 {
 	var all []int64
 	for _, s := range cfg.Seats {

@@ -8,19 +8,19 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// This part holds what watchers are told against what the witness knows.
+// This file checks the watchers' events against the witness.
 
-// view is what a watcher knows of a key.
+// view is the state of a key according to a watcher's events.
 type view struct {
-	// entry is what it believes that the key holds.
+	// entry is the last reported live entry, or nil.
 	entry *paxos.Entry
-	// rev and kind are of the last event.
+	// rev and kind are those of the last event.
 	rev  paxos.Rev
 	kind watch.Kind
-	// gapless says that it was told everything after base.
+	// gapless is set if the watcher must receive every entry after base.
 	gapless bool
 	base    paxos.Rev
-	// unreportedGap describes what was left out, until it is told so.
+	// unreportedGap describes skipped entries, until the watcher receives Missed.
 	unreportedGap string
 }
 
@@ -31,11 +31,12 @@ func (c *watcher) view(key paxos.Key) *view {
 	return c.views[key]
 }
 
-// chain is what was chosen for a key in the cluster of the node.
+// chain returns the chosen entries of a key in the node's cluster.
 func (c *watcher) chain(key paxos.Key) *chain {
 	return c.on.w.witness.chains[chainOf{c.on.cluster, key}]
 }
 
+// check checks one event and applies it to the watcher's views.
 func (c *watcher) check(e watch.Event) {
 	w := c.on.w
 	if c.clusterChanged && e.Kind != watch.Missed {
@@ -67,7 +68,7 @@ func (c *watcher) check(e watch.Event) {
 	c.hasEvents = e.Kind != watch.Missed || e.Key != ""
 }
 
-// onMissed forgets what was told of a key, or of all.
+// onMissed resets the view of a key, or of all keys if key is empty.
 func (c *watcher) onMissed(key paxos.Key) {
 	if key != "" {
 		v := c.view(key)
@@ -83,7 +84,7 @@ func (c *watcher) onMissed(key paxos.Key) {
 	}
 }
 
-// checkOrder checks that the revs of a key only grow, and that none is left out without a sign.
+// checkOrder checks that the revs of a key only increase, and records entries that were skipped without Missed.
 func (c *watcher) checkOrder(e watch.Event) {
 	v, chosen := c.view(e.Key), c.chain(e.Key)
 	again := e.Rev == v.rev && (e.Rev.IsZero() || e.Kind == watch.Erased && v.kind == watch.Chosen || e.Kind == v.kind && !v.gapless)
@@ -101,12 +102,13 @@ func (c *watcher) checkOrder(e watch.Event) {
 		}
 	}
 	if last := chosen.before(neverAt); !v.gapless && last != nil {
-		v.base = last.Rev // it was told that it missed what came and went before
+		v.base = last.Rev // Missed covers the earlier entries
 	}
 	v.rev, v.kind, v.gapless = e.Rev, e.Kind, true
 }
 
-// checkCurrent checks that everything was told that was chosen before the watcher asked.
+// checkCurrent checks that the watcher has received everything that was chosen before it started to wait for
+// Current.
 func (c *watcher) checkCurrent() {
 	for _, key := range c.on.w.keys[:c.on.w.opt.Keys] {
 		if c.key != "" && c.key != key {
@@ -116,7 +118,7 @@ func (c *watcher) checkCurrent() {
 		v.gapless = true
 		now, then := chosen.before(neverAt), chosen.before(c.since)
 		if now != nil {
-			v.base = now.Rev // what came and went before does not concern it
+			v.base = now.Rev // earlier entries need not be reported
 		}
 		if then != nil && (v.entry != nil && v.entry.Rev.Less(then.Rev) || v.entry == nil && then.Live() && now.Rev == then.Rev) {
 			c.on.w.fail("current without what was chosen before", "%s told that all is current, with %s of %s, where %s was chosen before %d",
@@ -125,7 +127,8 @@ func (c *watcher) checkCurrent() {
 	}
 }
 
-// staleClient is a watcher that does not know the last state of everything, or an owner that does not know its end.
+// staleClient describes a watcher that lacks the latest state of a key, or a holder that lacks its loss notice. It
+// returns nil if there is none.
 func (w *world) staleClient() reason {
 	for _, h := range w.hosts {
 		if h.running == nil {
@@ -145,6 +148,7 @@ func (w *world) staleClient() reason {
 	return w.unnotifiedHolder()
 }
 
+// staleView describes how the watcher's view of a key differs from the chosen state, or returns nil.
 func (c *watcher) staleView(key paxos.Key) reason {
 	v, last := c.view(key), c.chain(key).before(neverAt)
 	switch {

@@ -9,88 +9,88 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// host is a name in the cluster, with all the lives (starts) of its node.
+// host is a node name, across all incarnations of its node.
 type host struct {
 	w     *world
 	index int
 	name  string
-	// running is the current one, nil while the node is down.
+	// running is the current incarnation, or nil while the node is down.
 	running *incarnation
-	// starts counts them; incarnations and creations are drawn from it.
+	// starts counts the incarnations. Incarnation numbers and creations are derived from it.
 	starts uint64
-	// offset is the difference between this host's clock and the world's.
+	// offset is how far this host's clock is ahead of the simulated time, in milliseconds.
 	offset int64
-	// disk is nil if the node keeps its records in memory.
+	// disk is nil for an in-memory node.
 	disk *disk
 	// released is set if the node runs a version without marks.
 	released bool
 }
 
-// identity is a member, over all lives that it has as that member: one in memory, several
-// with a disk.
+// identity is a member ID. It lasts for one incarnation of an in-memory node, and for several of a persistent one.
 type identity struct {
 	id paxos.NodeID
-	// For the witness: the number of this identity, its configuration, and the floors
-	// that it reported.
+	// For the witness: the index of this member ID, its adopted configuration, and the floors that it has reported.
 	member int
 	config *paxos.Config
 	floors map[floorOf]paxos.Ballot
 }
 
-// incarnation is one start of a node of the core.
+// incarnation is one run of a node: a machine.Node with its simulated driver.
 type incarnation struct {
 	*host
 	*identity
-	// proposerID is the identity that its proposers use.
+	// proposerID identifies this incarnation in ballots.
 	proposerID paxos.NodeID
 	creation   uint32
 	n          *machine.Node
-	// cluster is the life's cluster.
+	// cluster is the cluster that it belongs to.
 	cluster paxos.ClusterID
-	// wakeAt is when the node has something to do next, or neverAt.
+	// wakeAt is the time of the next scheduled Tick, or neverAt.
 	wakeAt int64
-	// resizing is the last resize that was asked for; over says that nothing more comes of it.
+	// resizing is the number of the last resize. resizeStopped is set once the node has reported that it can have
+	// no further effect.
 	resizing      uint64
 	resizeStopped bool
 	ops           map[paxos.OpID]*call
 	nextOp        paxos.OpID
-	// linked[i] is the life of host i to which this one is connected; greeted[i] is the
-	// one whose creation it knows from that connection, by a Hello or from the handshake.
+	// linked[i] is the incarnation of host i to which this one is connected. identified[i] is the same once its
+	// creation is known, from a Hello or the handshake.
 	linked, identified []*incarnation
-	// clockOffsets is how far the clocks of the others were off when this life read them last, by their names.
+	// clockOffsets are the last measured clock offsets of the other hosts, by name.
 	clockOffsets map[string]int64
-	// everConnected[i] says that a Hello of host i ever came. ticked is when this life first got
-	// the time, or neverAt.
+	// everConnected[i] is set once host i has sent a Hello or completed a handshake. firstInputAt is the time of
+	// the node's first input, or neverAt.
 	everConnected []bool
 	firstInputAt  int64
 	// jumped is how far its clock has jumped forward.
 	jumped    int64
 	monitored []paxos.Tie
-	// reads are the gets that watches need.
+	// reads are the running gets of its watches.
 	reads    map[paxos.OpID]paxos.Read
 	watches  *watch.Watches
 	watchers []*watcher
-	// releases are the running ones.
+	// releases are the running operations for whose results no client waits: releases and abandoned attempts.
 	releases map[paxos.OpID]bool
 	// writes are all writes of its replica.
-	writes   []paxos.Write
-	dead     bool
-	paused   bool
+	writes []paxos.Write
+	dead   bool
+	paused bool
+	// deferred are the events that arrived during a pause.
 	deferred []func()
-	// pausedFor is for how long it was paused in all, once it goes on.
+	// pausedFor is the total duration of its pauses. It is valid only while the node is not paused.
 	pausedFor int64
 
-	// For the witness: the number of this life, and when it began.
+	// For the witness: the index of this incarnation, and its start time.
 	number    int
 	startedAt int64
 }
 
-// timing is the timing of the members: some tens of message delays, so that steps of the
-// cluster and rounds on keys overlap in every way. In a merge each record travels alone.
+// timing has membership timeouts of a few tens of message delays, so that configuration changes and rounds on keys
+// overlap in every way. A merge sends each record in its own chunk.
 var timing = paxos.Timing{BootstrapDelay: 60, Settle: 20, Replace: 120, Recover: 60, Round: 40, HelloInterval: 100,
 	StartupGrace: 150, Reserve: 50, ChunkBytes: 1, Streams: 2}
 
-// timing adds the pauses of requests, which depend on the network.
+// timing adds the timeouts that depend on the schedule's network and disks.
 func (o Options) timing() paxos.Timing {
 	t := timing
 	t.Stall = o.Stall
@@ -104,7 +104,7 @@ func (o Options) timing() paxos.Timing {
 	return t
 }
 
-// start begins a new life of a host.
+// start starts a new incarnation of a host.
 func (h *host) start(size int) *incarnation {
 	w := h.w
 	h.starts++
@@ -144,7 +144,7 @@ func (h *host) start(size int) *incarnation {
 	return l
 }
 
-// crash ends a life and its memory.
+// crash stops an incarnation, with its processes and calls.
 func (l *incarnation) crash() {
 	l.w.tracef("%s crashes", l.id)
 	l.checkWritesReproduceState()
@@ -163,7 +163,7 @@ func (l *incarnation) crash() {
 	}
 }
 
-// cancelAll ends the requests of a node, as the end of a bucket's proposer does.
+// cancelAll cancels the calls on a node, as the exit of a bucket's proposer does.
 func (l *incarnation) cancelAll() {
 	l.w.tracef("%s gives up its requests", l.id)
 	for _, c := range l.w.callsInFlight(l) {
@@ -173,15 +173,15 @@ func (l *incarnation) cancelAll() {
 	}
 }
 
-// clockNow is the time that this host's clock shows.
+// clockNow returns the host's wall clock, in milliseconds.
 func (h *host) clockNow() int64 { return h.w.opt.Clock + h.w.now + h.offset }
 
-// after runs f on this life after ms, if it still exists then. A paused life runs it when
-// it continues.
+// after calls run with f after ms milliseconds.
 func (l *incarnation) after(ms int64, f func()) {
 	l.w.after(ms, func() { l.run(f) })
 }
 
+// run runs f on this incarnation, unless it has crashed. During a pause, f is deferred until it resumes.
 func (l *incarnation) run(f func()) {
 	switch {
 	case l.dead:
@@ -202,7 +202,7 @@ func (l *incarnation) resume() {
 	}
 }
 
-// every runs f again and again.
+// every runs f repeatedly, at random intervals from low to high milliseconds.
 func (l *incarnation) every(low, high int64, f func()) {
 	l.after(between(l.w.net, low, high), func() {
 		f()
@@ -210,7 +210,7 @@ func (l *incarnation) every(low, high int64, f func()) {
 	})
 }
 
-// do gives the node an input and carries out its output.
+// do passes an input to the node, carries out its output and runs the per-input checks.
 func (l *incarnation) do(step func(*paxos.Output)) {
 	w := l.w
 	var out *paxos.Output
@@ -241,7 +241,7 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 	}
 	out.Reset()
 	w.outs = append(w.outs, out)
-	if w.noErasureBefore != 0 && l.n.Erasing() > 0 && w.quorumClock(l.config) < w.noErasureBefore { // seats may be taken meanwhile
+	if w.noErasureBefore != 0 && l.n.Erasing() > 0 && w.quorumClock(l.config) < w.noErasureBefore { // the configuration may have changed meanwhile
 		w.fail("an erasure before its time", "%s asks about a deadline", l.id)
 	}
 	if len(l.ops)+len(l.reads)+len(l.releases) == 0 && l.n.Active() != 0 {
@@ -252,7 +252,7 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 	l.scheduleTick()
 }
 
-// scheduleTick makes the node check what is due when its time comes.
+// scheduleTick schedules the Tick that the node needs next, unless an earlier one is scheduled.
 func (l *incarnation) scheduleTick() {
 	at := l.w.now + max(l.n.Next(), 1)
 	if at >= l.wakeAt {
@@ -268,7 +268,8 @@ func (l *incarnation) scheduleTick() {
 	})
 }
 
-// clocks is what this life knows about the clocks of the others. If its own jumps, it notices that.
+// clocks returns the measured offsets of the other clocks, relative to the local one. They reflect a jump of the
+// local clock at once.
 func (l *incarnation) clocks() machine.Clocks {
 	of := make(machine.Clocks, len(l.clockOffsets))
 	for name, offset := range l.clockOffsets {
@@ -277,7 +278,7 @@ func (l *incarnation) clocks() machine.Clocks {
 	return of
 }
 
-// trace shows the witness the messages of the node's parts, also those between them.
+// trace passes the output of the node's components to the witness, including the messages between them.
 func (l *incarnation) trace(out *paxos.Output) {
 	l.checkRolledBackVoter()
 	l.w.witness.checkTieReports(l, out.Messages)
@@ -300,8 +301,7 @@ func (l *incarnation) trace(out *paxos.Output) {
 	}
 }
 
-// poll is the periodic work of a node: it checks its connections and what it observes,
-// sweeps and collects.
+// poll does a node's periodic work: it checks its connections and monitors, saves its marks, sweeps and collects.
 func (l *incarnation) poll() {
 	for i := range l.w.hosts {
 		l.checkConnection(i)
