@@ -30,7 +30,7 @@ type clusterBucket struct {
 func (a *remoteCommand) buckets(ctx context.Context) (map[string]clusterBucket, error) {
 	a.bucket = store.DefaultBucket
 	reply, err := a.request(ctx, store.Acceptor, etf.Tuple{etf.Atom("buckets")})
-	if isUnknownRequest(err) {
+	if errors.Is(err, errUnsupported) {
 		return a.reportedBuckets(ctx)
 	} else if err != nil {
 		return nil, err
@@ -115,20 +115,13 @@ func (a *remoteCommand) request(ctx context.Context, to store.Role, head etf.Tup
 	}))
 }
 
-// isUnknownRequest reports whether a node has rejected a request or an option that its version lacks.
-func isUnknownRequest(err error) bool {
-	var o outcome
-	return errors.As(err, &o) && o.reason == "bad_request" &&
-		(strings.HasPrefix(o.text, "unknown option") || strings.HasPrefix(o.text, "expected {put"))
-}
-
 // optionFallback remembers that a node rejected the request options that were added after c78995d.
 type optionFallback struct{ old atomic.Bool }
 
 // try calls send with extended set, and again without it if the node does not support the options.
 func (f *optionFallback) try(send func(extended bool) (etf.Tuple, error)) (etf.Tuple, error) {
 	if !f.old.Load() {
-		if reply, err := send(true); !isUnknownRequest(err) {
+		if reply, err := send(true); !errors.Is(err, errUnsupported) {
 			return reply, err
 		}
 		f.old.Store(true)

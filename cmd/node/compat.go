@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -12,10 +13,25 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-var errSnapshotComplete = errors.New("all keys are there")
+// This file has the fallbacks that only nodes of 9fe3901 need.
 
-// listByWatch tells the keys of nodes of earlier releases, which know no pages: all at once, when a
-// watch of all keys is complete. If nothing comes for as long as the timeout, there is no quorum.
+// errNoPaging is the cause of the error with which a node of 9fe3901 rejects a request for a page of keys.
+var errNoPaging = fmt.Errorf("%w: paging", errUnsupported)
+
+// errSnapshotComplete stops the watch of listByWatch.
+var errSnapshotComplete = errors.New("all keys were received")
+
+// listWithoutPaging continues listEntries when none of the remaining nodes supports paging. A watch cannot resume at
+// a cursor, so the listing fails if it has begun.
+func (a *remoteCommand) listWithoutPaging(ctx context.Context, begun bool, yield func([]entry) error) error {
+	if begun {
+		return errors.New("the list of keys is incomplete: the remaining nodes run 9fe3901, which cannot continue it; repeat the command")
+	}
+	return a.listByWatch(ctx, yield)
+}
+
+// listByWatch watches the whole bucket, and passes all keys to yield at once when the watch is current. It returns
+// no_quorum if no event arrives within the timeout.
 func (a *remoteCommand) listByWatch(ctx context.Context, yield func([]entry) error) error {
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
@@ -52,4 +68,15 @@ func (a *remoteCommand) listByWatch(ctx context.Context, yield func([]entry) err
 		return ctx.Err()
 	}
 	return outcomes["no_quorum"]
+}
+
+// resizeWithoutOptions resizes through a node of 9fe3901. Such a node accepts no timeout, and works on a resize for
+// only a few seconds, so the request is repeated until ctx expires.
+func (a *remoteCommand) resizeWithoutOptions(ctx context.Context, size int) error {
+	for {
+		err := a.sendResize(ctx, func(etf.List) etf.Term { return etf.Tuple{etf.Atom("resize_cluster"), size} })
+		if reasonOf(err) != "timeout" || ctx.Err() != nil {
+			return err
+		}
+	}
 }

@@ -44,8 +44,7 @@ func (a *remoteCommand) empty(ctx context.Context) error {
 	if err == nil && current[0] != etf.Atom("none") {
 		err = a.emptyGeneration(ctx, current[0])
 	}
-	var o outcome
-	if !errors.As(err, &o) || o.reason != "bad_request" {
+	if reasonOf(err) != "bad_request" {
 		return err
 	}
 	sent := false

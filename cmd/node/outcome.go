@@ -2,7 +2,9 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -26,9 +28,37 @@ type outcome struct {
 	reason etf.Atom // The error reason in replies; empty if there is none.
 	// detailed is set if a script receives {reason, text} instead of the reason alone.
 	detailed bool
+	// cause classifies the error for errors.Is. It may be nil.
+	cause error
 }
 
 func (o outcome) Error() string { return o.text }
+func (o outcome) Unwrap() error { return o.cause }
+
+// reasonOf returns the reason atom of the outcome in err, or "".
+func reasonOf(err error) etf.Atom {
+	var o outcome
+	errors.As(err, &o)
+	return o.reason
+}
+
+// errUnsupported is the cause of the error with which a node rejects a request or an option that its version lacks.
+var errUnsupported = errors.New("not supported by the node")
+
+// detailedOutcome converts the reply {error, {Reason, Detail}}. Nodes up to c78995d mark an unsupported request only
+// by the text of Detail, so this is the one place that inspects that text.
+func detailedOutcome(reason etf.Atom, detail string) outcome {
+	o := outcome{status: cmp.Or(outcomes[reason].status, statusFailed), text: status.OneLine(detail), reason: reason,
+		detailed: reason == "bad_request" || reason == "refused"}
+	switch {
+	case reason != "bad_request":
+	case strings.HasPrefix(detail, "unknown option {page,"):
+		o.cause = errNoPaging
+	case strings.HasPrefix(detail, "unknown option"), strings.HasPrefix(detail, "expected {put"):
+		o.cause = errUnsupported
+	}
+	return o
+}
 
 // exit returns an error that sets the exit status and prints no message.
 func exit(status int) error { return outcome{status: status} }
@@ -83,7 +113,7 @@ func parseReply(reply etf.Term, err error) (etf.Tuple, error) {
 		if why, _ := t[1].(etf.Tuple); len(why) == 2 {
 			if detail, ok := why[1].([]byte); ok {
 				reason, _ = why[0].(etf.Atom)
-				return nil, outcome{cmp.Or(outcomes[reason].status, statusFailed), status.OneLine(string(detail)), reason, reason == "bad_request" || reason == "refused"}
+				return nil, detailedOutcome(reason, string(detail))
 			}
 		}
 	}

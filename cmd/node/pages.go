@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -44,15 +43,13 @@ func (a *remoteCommand) listEntries(ctx context.Context, withValues bool, yield 
 		case errors.Is(err, errNoReply) && nodes.old.Load() && bound == nil && ctx.Err() == nil:
 			bound = etf.List{etf.Tuple{etf.Atom("limit"), maxLargeEntries}}
 			continue
-		case !lacksPaging(err):
+		case !errors.Is(err, errNoPaging):
 		case len(a.nodes) > 1:
 			a.nodes = a.nodes[1:] // during a rolling upgrade another node may support paging
 			continue
-		case !begun:
-			a.nodes = all
-			return a.listByWatch(ctx, yield)
 		default:
-			err = errors.New("the keys are not complete: the nodes that are left are of an earlier release; list them again")
+			a.nodes = all
+			return a.listWithoutPaging(ctx, begun, yield)
 		}
 		if err != nil {
 			return err
@@ -97,10 +94,4 @@ func (a *remoteCommand) fetchPage(ctx context.Context, after any, withValues boo
 		err = errors.New("the answer is no page of keys")
 	}
 	return reply, err
-}
-
-// lacksPaging says whether a node has refused a page because its release knows none.
-func lacksPaging(err error) bool {
-	var o outcome
-	return errors.As(err, &o) && strings.HasPrefix(o.text, "unknown option {page,")
 }

@@ -58,33 +58,29 @@ func (a *remoteCommand) resize(ctx context.Context, size int) error {
 // requestResize sends the resize request, and returns when the resize has finished or failed. The node works on it
 // until shortly before the deadline of ctx.
 func (a *remoteCommand) requestResize(ctx context.Context, size int) error {
-	for options, untried := true, len(a.nodes)-1; ; {
-		reply, err := a.sendOnce(ctx, store.ClusterName, func(opts etf.List) etf.Term {
-			request := etf.Tuple{etf.Atom("resize_cluster"), size}
-			if options {
-				request = append(request, etf.List{opts[0], etf.Tuple{etf.Atom("no_quorum"), etf.Atom("return")}, etf.Atom("why")})
-			}
-			return request
-		})
-		_, err = parseReply(reply, err)
-		var o outcome
-		errors.As(err, &o)
+	err := a.sendResize(ctx, func(opts etf.List) etf.Term {
+		return etf.Tuple{etf.Atom("resize_cluster"), size, etf.List{opts[0], returnOnNoQuorum, etf.Atom("why")}}
+	})
+	if reasonOf(err) == "bad_request" {
+		return a.resizeWithoutOptions(ctx, size)
+	}
+	return err
+}
+
+// sendResize sends a resize request, and moves on to the next node only if one replies that it has no quorum.
+func (a *remoteCommand) sendResize(ctx context.Context, request func(opts etf.List) etf.Term) error {
+	for untried := len(a.nodes) - 1; ; untried-- {
+		_, err := parseReply(a.sendOnce(ctx, store.ClusterName, request))
 		switch {
 		case errors.Is(err, errNoReply):
 			// Do not fail over: if this node resumes, it could undo a later resize.
 			return outcome{status: statusIndeterminate, reason: "indeterminate",
-				text: fmt.Sprintf("the size may have changed, or may still: %v; check it with \"./node status\"", err)}
-		case o.reason == "no_quorum" && untried > 0 && hasTime(ctx) && a.last.Load() != nil: // the node is partitioned, or its disk hangs
-			untried--
-			a.slow.Store(a.last.Load())
-			continue
-		case options && o.reason == "bad_request":
-			options = false // a node of an earlier release: it works on a resize for some seconds
-			continue
-		case !options && o.reason == "timeout" && ctx.Err() == nil:
-			continue
+				text: fmt.Sprintf("the size may have changed, or may still change: %v; check it with \"./node status\"", err)}
+		case reasonOf(err) == "no_quorum" && untried > 0 && hasTime(ctx) && a.last.Load() != nil:
+			a.slow.Store(a.last.Load()) // the node is partitioned, or its disk has stalled
+		default:
+			return err
 		}
-		return err
 	}
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -161,7 +162,7 @@ func (a *remoteCommand) raiseTokens(ctx context.Context, token uint64, node stat
 	}
 	_, err := a.request(ctx, store.Acceptor, etf.Tuple{etf.Atom("raise_tokens"), token})
 	switch {
-	case !isUnknownRequest(err) && err != outcomes["refused"]:
+	case !errors.Is(err, errUnsupported) && err != outcomes["refused"]:
 		return err
 	case int64(token) < node.Now-node.Now%1000:
 		return nil
