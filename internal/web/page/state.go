@@ -81,7 +81,12 @@ type findingDebouncer struct{ since map[string]time.Time }
 // debounceDelay is how long a finding must persist before it is shown.
 const debounceDelay = 1500 * time.Millisecond
 
-var digits = regexp.MustCompile(`[0-9]+`)
+// nameOrFigure matches a node name or an IPv4 address, which it captures, or else a number with its unit.
+var nameOrFigure = regexp.MustCompile(`(\S+@\S+|\b\d+(?:\.\d+){3}\b)|\b\d[\d.hmnsµ]*`)
+
+// findingKey identifies a finding across polls. It drops counts and durations, which change while the finding
+// persists, and keeps the names that distinguish one node from another.
+func findingKey(f doctor.Finding) string { return nameOrFigure.ReplaceAllString(f.Text, "$1") }
 
 // filter returns the findings that are critical or have persisted for debounceDelay. On the first call after an idle
 // period there is no history, so new findings are shown at once.
@@ -89,15 +94,15 @@ func (s *findingDebouncer) filter(found []doctor.Finding, now time.Time, first b
 	since := make(map[string]time.Time)
 	shown := []doctor.Finding{}
 	for _, f := range found {
-		text := digits.ReplaceAllString(f.Text, "") // numbers change while the finding stays the same
-		at, known := s.since[text]
+		key := findingKey(f)
+		at, known := s.since[key]
 		switch {
 		case !known && first:
 			at = now.Add(-debounceDelay)
 		case !known:
 			at = now
 		}
-		since[text] = at
+		since[key] = at
 		if now.Sub(at) >= debounceDelay || f.Level == doctor.Critical {
 			shown = append(shown, f)
 		}

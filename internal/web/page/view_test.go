@@ -52,3 +52,19 @@ func TestTransientFindingsAreDebounced(t *testing.T) {
 	require.Equal(t, []doctor.Finding{merging("9")}, s.filter([]doctor.Finding{merging("9")}, now.Add(3*time.Second), false))
 	require.Empty(t, s.filter(nil, now.Add(4*time.Second), false))
 }
+
+func TestFindingsAboutDifferentNodesHaveSeparateTimers(t *testing.T) {
+	stalled := func(node, duration string) doctor.Finding {
+		return doctor.Finding{Level: doctor.Warning, Text: "the disk of " + node + " has not responded for " + duration}
+	}
+	for first, second := range map[string]string{
+		"node1@h": "node2@h", "kv@10.0.0.1": "kv@10.0.0.2", "kv@pod-1.kv": "kv@pod-2.kv", "10.0.0.1": "10.0.0.2",
+	} {
+		var s findingDebouncer
+		now := time.Now()
+		require.Empty(t, s.filter([]doctor.Finding{stalled(first, "900ms")}, now, false))
+		both := []doctor.Finding{stalled(first, "2.4s"), stalled(second, "1s")}
+		require.Equal(t, both[:1], s.filter(both, now.Add(debounceDelay), false))
+		require.Equal(t, both, s.filter(both, now.Add(2*debounceDelay), false))
+	}
+}
