@@ -46,12 +46,12 @@ func TestRestoredBackupHasAllKeysExceptProcessAndNodeTies(t *testing.T) {
 	put(t, fresh[0], "key 7", "other")
 	_, said, status = onCluster(t, other, backup[:strings.LastIndex(strings.TrimSpace(backup), "\n")], "restore")
 	require.Equal(t, 1, status)
-	require.Contains(t, said, "cut off")
+	require.Contains(t, said, "truncated")
 	gone(t, fresh, "key 1")
 
 	out, said, status := onCluster(t, other, backup, "restore")
 	require.Equal(t, 6, status, said)
-	require.Contains(t, said, `"key 7" holds something else`)
+	require.Contains(t, said, `"key 7" already has a different value`)
 	require.Contains(t, out, "holding something else: 1, left out since what they were tied to is gone: 1")
 	for i := range many {
 		r, err := fresh[i%3].Get(fmt.Sprint("key ", i))

@@ -116,18 +116,18 @@ func adminCommands(s *session) []*cobra.Command {
 		return etf.Atom(name), err
 	}
 	return []*cobra.Command{
-		adminCommand(s, "spawn", "start an idle process on a node, to tie keys to", nil),
-		adminCommand(s, "kill PID", "end a process that spawn has started", parsePID),
-		adminCommand(s, "bucket NAME", "start a bucket on a node, which then answers for it", name),
-		adminCommand(s, "connect NODE", "connect a node to another", node),
-		adminCommand(s, "disconnect NODE", "cut the connection of a node to another; unless that does the same, it may connect again at once", node),
+		adminCommand(s, "spawn", "start an idle process that keys can be tied to", nil),
+		adminCommand(s, "kill PID", "kill a process that spawn started", parsePID),
+		adminCommand(s, "bucket NAME", "start a bucket on one node", name),
+		adminCommand(s, "connect NODE", "connect one node to another", node),
+		adminCommand(s, "disconnect NODE", "close the connection from one node to another", node),
 	}
 }
 
 // adminHelp has the long help text of each admin command.
 var adminHelp = map[string]string{
 	"spawn":   `Starts an idle process on a node, and prints its pid. Tie keys to it with "./node put --pid".`,
-	"kill":    `Stops a process that "./node spawn" started, which erases the keys tied to it. Name its node with --at.`,
+	"kill":    `Kills a process that "./node spawn" started, which erases the keys tied to it. Name its node with --at.`,
 	"bucket":  `Starts a bucket on one node, until that node stops. Name the node with --at.`,
 	"connect": `Connects the node named with --at to NODE, and keeps the connection up.`,
 	"disconnect": `Closes the connection from the node named with --at to NODE. NODE may reconnect at once, unless it is
@@ -141,7 +141,7 @@ func adminCommand(s *session, use, short string, parse func(string) (any, error)
 	c := clusterCommand(a, use, short, adminHelp[what], func(ctx context.Context, _ []string) error {
 		reply, err := a.sendOnce(ctx, adminServerName, func(etf.List) etf.Term { return message })
 		if errors.Is(err, errNoReply) {
-			return fmt.Errorf("%w; only nodes of this program can do it", err)
+			return fmt.Errorf("%w; this command works only on nodes that ./node started", err)
 		}
 		result, err := parseReply(reply, err)
 		if err != nil {

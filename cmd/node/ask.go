@@ -52,16 +52,16 @@ func (s *session) newRemoteCommand(form string, columns ...string) *remoteComman
 func (a *remoteCommand) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
-	f.Func("at", "`NODE,...` to ask: the first that answers does (those that EPMD has on HOST)",
+	f.Func("at", "send the request to the first of `NODE,...` that responds (default the numbered nodes in EPMD on HOST)",
 		func(s string) error { a.at = append(a.at, typed.List(s)...); return nil })
-	config.Duration(f, &a.timeout, "timeout", cmp.Or(a.timeout, 5*time.Second), "how long to wait for an answer, and for a quorum: a `TIME` such as 500ms")
+	config.Duration(f, &a.timeout, "timeout", cmp.Or(a.timeout, 5*time.Second), "wait up to `TIME` for a quorum and a reply, for example 500ms")
 	a.print.addFlags(c)
 }
 
 // addBucketFlag defines --bucket.
 func (a *remoteCommand) addBucketFlag(c *cobra.Command) {
 	a.bucket = store.DefaultBucket
-	c.Flags().Func("bucket", "the `BUCKET` that the keys are in ("+a.bucket+")", func(s string) error { a.bucket = typed.Value(s); return nil })
+	c.Flags().Func("bucket", "use the keys in `BUCKET` (default "+a.bucket+")", func(s string) error { a.bucket = typed.Value(s); return nil })
 }
 
 // run returns a cobra RunE function that calls do with a client, within --timeout.
@@ -118,7 +118,7 @@ func (a *remoteCommand) startClient(ctx context.Context) (err error) {
 }
 
 // errNoNode is returned if the user names no node and EPMD lists none.
-var errNoNode = errors.New("no node to ask")
+var errNoNode = errors.New("no node found")
 
 // registeredNodes returns the numbered nodes that are registered with EPMD on host. If there are none, it retries for
 // restartGrace. how explains, for the error message, how to specify a node.
@@ -148,12 +148,12 @@ func registeredNodes(ctx context.Context, host, how string) (nodes []string, err
 	case len(nodes) > 0:
 		return nodes, nil
 	case err != nil:
-		return nil, fmt.Errorf("%w: EPMD on %s does not answer. Either no node runs there, or its nodes do not use EPMD, or it hangs: start a node, or name one, %s (%w)",
-			errNoNode, host, how, err)
+		return nil, fmt.Errorf("%w: EPMD on %s does not respond (%w): no node is running there, the nodes do not use EPMD, or EPMD has stalled; start a node, or specify one %s",
+			errNoNode, host, err, how)
 	case len(others) > 0:
-		return nil, fmt.Errorf("%w: EPMD on %s knows only %s: name the node to ask, %s", errNoNode, host, strings.Join(others, ", "), how)
+		return nil, fmt.Errorf("%w: EPMD on %s lists only %s; specify a node %s", errNoNode, host, strings.Join(others, ", "), how)
 	}
-	return nil, fmt.Errorf("%w: EPMD on %s knows none: start one, or name one, %s", errNoNode, host, how)
+	return nil, fmt.Errorf("%w: EPMD on %s lists no nodes; start one, or specify one %s", errNoNode, host, how)
 }
 
 // retryDelay is the delay before a request is retried, for example while there is no quorum.
@@ -273,7 +273,7 @@ func (a *remoteCommand) tryNode(ctx context.Context, node, server string, failov
 		return nil, outcomes["too_large"]
 	case errors.Is(err, context.DeadlineExceeded):
 		a.slow.Store(node)
-		return nil, fmt.Errorf("%w from %s in time", errNoReply, node)
+		return nil, fmt.Errorf("%w from %s within the timeout", errNoReply, node)
 	case err != nil:
 		return nil, fmt.Errorf("%w from %s: %w", errNoReply, node, err)
 	case shared && isError(reply.Term, "timeout"):
@@ -307,7 +307,7 @@ func unreachableError(nodes []doctor.Node) error {
 			fmt.Fprintf(&lines, "\n  %s. %s.", f.Text, f.Advice)
 		}
 	}
-	return outcome{status: statusFailed, text: "no node answers:" + lines.String(), reason: "timeout"}
+	return outcome{status: statusFailed, text: "no node responds:" + lines.String(), reason: "timeout"}
 }
 
 func errorTerm(reason etf.Atom) etf.Term { return etf.Tuple{etf.Atom("error"), reason} }

@@ -96,8 +96,8 @@ func TestCommands(t *testing.T) {
 		{"resize 3", statusOK, "ok\n", ""},
 		{"resize 1", statusFailed, "", "cannot shrink to size 1"},
 		{"resize 100", statusFailed, "", "size 100 needs at least 51 connected nodes, but has only 3: start 48 more, then retry; the size is 3, and stays so"},
-		{"resize 0", statusUsage, "", "0 is no number of members from 1 to 1024"},
-		{"resize 1025", statusUsage, "", "1025 is no number of members from 1 to 1024"},
+		{"resize 0", statusUsage, "", "invalid size 0: expected a number from 1 to 1024"},
+		{"resize 1025", statusUsage, "", "invalid size 1025: expected a number from 1 to 1024"},
 
 		{"put own 1 --node 1 --key leader --until +1h", statusOK, "1\n", ""},
 		{"put own2 1 --key nothing", statusFailed, "", "cannot be tied"},
@@ -106,39 +106,39 @@ func TestCommands(t *testing.T) {
 		{"empty jobs", statusOK, "ok\n", ""},
 		{"get a --bucket jobs --at 2", statusNotFound, "", "node: not found"},
 		{"empty b", statusFailed, "", "no bucket of that name"},
-		{"empty PaxosKV", statusFailed, "", "the keys of this bucket stay"},
+		{"empty PaxosKV", statusFailed, "", "the bucket is not emptiable"},
 		{"get leader --at 9", statusFailed, "", "node9@127.0.0.1 is not running"},
 		{"get leader --at a@127.0.0.1:1", statusFailed, "", "connection refused at 127.0.0.1:1"},
 		{"get leader --cookie ANOTHER", statusFailed, "", "a different cookie"},
 
-		{"get \"leader\"", statusNotFound, "", `"leader" has no value, but leader has one: that is an atom`},
+		{"get \"leader\"", statusNotFound, "", `"leader" has no value, but leader (an atom) has one`},
 		{"get none --default 7", statusOK, "7\n", ""},
 		{"get own --text", statusOK, "1\n", ""},
 		{"node own", statusOK, "'node1@127.0.0.1'\n", ""},
-		{"delete leader", statusUsage, "", "a key never changes, and ends with what it is tied to"},
+		{"delete leader", statusUsage, "", "keys are write-once; to have a key erased, tie it"},
 		{"version", statusUsage, "", "did you mean --version?"},
-		{"keis", statusUsage, "", "there is no command \"keis\"; did you mean keys?"},
+		{"keis", statusUsage, "", "unknown command \"keis\"; did you mean keys?"},
 		{"spawn --at 2", statusOK, "#Pid<node2@127.0.0.1...", ""},
 		{"kill #Pid<node2@127.0.0.1.1.0.1> --at 2", statusFailed, "", "no such process"},
 
-		{"", statusUsage, "", "a node is missing: its number, _ or NAME@HOST; to try things, \"./node local\" starts three"},
-		{"1 2", statusUsage, "", "\"2\" is not expected here"},
-		{"get", statusUsage, "", "KEY is missing; expected: get KEY\n\"./node get --help\""},
-		{"put a", statusUsage, "", "VALUE is missing; expected: put KEY VALUE\n\"./node put --help\""},
-		{"watch a b", statusUsage, "", "\"b\" is not expected here; expected: watch [KEY]\n"},
+		{"", statusUsage, "", "the node name is missing: pass a number, _ or NAME@HOST, or run \"./node local\""},
+		{"1 2", statusUsage, "", "unexpected argument \"2\""},
+		{"get", statusUsage, "", "KEY is missing; expected: get KEY\nSee \"./node get --help\""},
+		{"put a", statusUsage, "", "VALUE is missing; expected: put KEY VALUE\nSee \"./node put --help\""},
+		{"watch a b", statusUsage, "", "unexpected argument \"b\"; expected: watch [KEY]\n"},
 		{"get {", statusUsage, "", "is not an Erlang term"},
-		{"put user:1 x", statusUsage, "", `user:1 is not an Erlang term: write '"user:1"' for the text`},
-		{`put a {"b":1}`, statusUsage, "", "with --text it may be any text"},
+		{"put user:1 x", statusUsage, "", `user:1 is not an Erlang term: for a string, write '"user:1"'`},
+		{`put a {"b":1}`, statusUsage, "", "pass --text to store it as text"},
 		{"backup keys.json", statusUsage, "", "a backup is written to standard output: ./node backup > keys.json"},
 		{"restore keys.json", statusUsage, "", "a backup is read from standard input: ./node restore < keys.json"},
-		{"put a b 1", statusUsage, "", "with quotes around a VALUE that has blanks or braces"},
-		{"get leader -o yaml", statusUsage, "", "flag: it is not one of term, json and table"},
+		{"put a b 1", statusUsage, "", "with quotes around a VALUE that contains spaces or braces"},
+		{"get leader -o yaml", statusUsage, "", "flag: expected term, json or table"},
 		{"put a b --until soon", statusUsage, "", "is neither a distance from now, such as +60s"},
 		{"put a b --until +soon", statusUsage, "", "is neither a distance from now, such as +60s"},
-		{"put a b --pid c", statusUsage, "", "c is not the pid of a process, such as #Pid<"},
-		{"connect 9", statusFailed, "", "no connection: "},
+		{"put a b --pid c", statusUsage, "", "c is not a pid such as #Pid<"},
+		{"connect 9", statusFailed, "", "cannot connect: "},
 		{"get leader --at a", statusUsage, "", `"a" is not a node`},
-		{"resize many", statusUsage, "", "many is no number"},
+		{"resize many", statusUsage, "", "invalid size many"},
 	} {
 		out, errs, status := r.run(t, step.line)
 		require.Equal(t, step.status, status, "%s: %s", step.line, errs)
@@ -223,7 +223,7 @@ func TestDoctorWaits(t *testing.T) {
 	cmd := r.command(t, "doctor 1 --wait")
 	said := lines(t, cmd, cmd.StderrPipe)
 	require.True(t, said.Scan(), "it has ended without waiting")
-	require.Contains(t, said.Text(), "waits: node3@127.0.0.1 is not running")
+	require.Contains(t, said.Text(), "waiting: node3@127.0.0.1 is not running")
 	cancelled := r.command(t, "doctor 1 --wait")
 	waits := lines(t, cancelled, cancelled.StderrPipe)
 	require.True(t, waits.Scan())

@@ -21,16 +21,16 @@ import (
 )
 
 const backupHelp = `
-Prints the keys of all buckets with their values, one line of JSON for each, and a last line with their number.
-The nodes keep running. The backup has every key that exists from its start to its end, and perhaps keys that
-are put or erased meanwhile. "./node restore" reads it:
+Writes the keys and values of all buckets to standard output, as one line of JSON per key and a last line with
+the count. The nodes keep running. The backup contains every key that exists throughout the backup, and may contain
+keys that are put or erased while it runs. Restore it with "./node restore":
 
   ./node backup > keys.json
   ./node restore < keys.json`
 
 func backupCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("json")
-	c := clusterCommand(a, "backup", "print all keys and values, for a later restore", backupHelp, nil)
+	c := clusterCommand(a, "backup", "write all keys and values to standard output", backupHelp, nil)
 	c.Args = rejectFileArg("a backup is written to standard output: ./node backup >")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		only := a.bucketFlag(c)
@@ -62,7 +62,7 @@ type backupWriter struct {
 func (a *remoteCommand) backup(ctx context.Context, only *string, to io.Writer) error {
 	all, err := a.buckets(ctx)
 	if err != nil {
-		return withPrefix("the backup is not complete", err)
+		return withPrefix("the backup is incomplete", err)
 	}
 	names := slices.Sorted(maps.Keys(all))
 	if only != nil {
@@ -84,11 +84,11 @@ func (a *remoteCommand) backup(ctx context.Context, only *string, to io.Writer) 
 			err = b.saveBucket(ctx, name, all[name])
 		}
 		if err != nil {
-			return withPrefix(fmt.Sprintf("the backup is not complete: bucket %q", name), err)
+			return withPrefix(fmt.Sprintf("the backup is incomplete: bucket %q", name), err)
 		}
 	}
 	if err := errors.Join(last.Write(b.out), b.out.Flush()); err != nil {
-		return withPrefix("the backup is not complete", err)
+		return withPrefix("the backup is incomplete", err)
 	}
 	return nil
 }

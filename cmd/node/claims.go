@@ -48,8 +48,8 @@ func nameTakenError(ctx context.Context, name string) error {
 		names = append(names, fmt.Sprintf("%s (port %d)", e.Name, e.Port))
 	}
 	slices.Sort(names)
-	return fmt.Errorf("%w: %s. On this machine run: %s. "+
-		"Use them (\"./node doctor\" checks them) or stop them first; or start more nodes beside them, "+
-		"with another port mapper: %s=%d ./node local",
+	return fmt.Errorf("%w: %s. Running on this machine: %s. "+
+		"Use those nodes (\"./node doctor\" checks them), stop them, or start a separate cluster "+
+		"with its own EPMD: %s=%d ./node local",
 		errNameTaken, name, strings.Join(names, ", "), epmd.PortEnv, epmdPort+1)
 }

@@ -51,7 +51,7 @@ func TestOneLauncherHasTheNames(t *testing.T) {
 		}
 		require.Error(t, wait(t, l.cmd))
 		require.Equal(t, statusFailed, l.cmd.ProcessState.ExitCode())
-		require.Regexp(t, `^node: a node of this name is running already: node1@127\.0\.0\.1\. On this machine run: .*`+
+		require.Regexp(t, `^node: a node with this name is already running: node1@127\.0\.0\.1\. Running on this machine: .*`+
 			`node1 \(port \d+\).*"./node doctor".* ERL_EPMD_PORT=\d+ ./node local\n$`, l.errs.String())
 	}
 	require.NotNil(t, winner)

@@ -31,17 +31,16 @@ const recheckDelay = 1500 * time.Millisecond
 // numberedNode matches the names that this program gives to numbered nodes.
 var numberedNode = regexp.MustCompile(`^node[0-9]+@`)
 
-const doctorHelp = `Says what is wrong with a cluster and what to do about it, without joining the cluster. It
-starts with the given nodes (NUMBER, NODE or NODE:PORT) or, without any, with the nodes
-called nodeNUMBER on HOST. From there it finds the others.
+const doctorHelp = `Diagnoses a cluster without joining it, and prints each problem with advice. It starts from the given nodes
+(NUMBER, NODE or NODE:PORT), or by default from the nodes named nodeNUMBER on HOST, and discovers the others from them.
 
-The exit status is 0 if all is well, 1 if there are findings, and 2 if it could not check. With --wait it
-is 0 also with findings that do not stand against restarting the next node, such as another release.`
+The exit status is 0 if there are no findings, 1 if there are findings, and 2 if the cluster could not be
+examined. With --wait it is also 0 if no finding blocks a rolling restart; differing versions, for example, do not.`
 
 func doctorCommand(s *session) *cobra.Command {
 	var d doctorOptions
 	c := &cobra.Command{
-		Use: "doctor [NODE...]", Short: "say what is wrong with a cluster, and what to do", Long: doctorHelp, GroupID: groupNodes,
+		Use: "doctor [NODE...]", Short: "diagnose a cluster and suggest remedies", Long: doctorHelp, GroupID: groupNodes,
 		RunE: func(c *cobra.Command, nodes []string) error {
 			names, err := parseNodes(s.cfg, nodes)
 			if err != nil {
@@ -53,9 +52,9 @@ func doctorCommand(s *session) *cobra.Command {
 			return d.run(c.Context(), *s.cfg, names)
 		},
 	}
-	c.Flags().BoolVar(&d.wait, "wait", false, "wait until the next node may be restarted: then the exit status is 0")
-	c.Flags().BoolVar(&d.json, "json", false, "print the findings, and the facts they rest on, as JSON")
-	config.Duration(c.Flags(), &d.stepTimeout, "patience", defaultStepTimeout, "how long each step with a node may take: a `TIME` such as 500ms")
+	c.Flags().BoolVar(&d.wait, "wait", false, "wait until it is safe to restart the next node, then exit with status 0")
+	c.Flags().BoolVar(&d.json, "json", false, "print the findings and the underlying facts as JSON")
+	config.Duration(c.Flags(), &d.stepTimeout, "patience", defaultStepTimeout, "wait up to `TIME` for each step of probing a node, for example 500ms")
 	return c
 }
 
@@ -90,7 +89,7 @@ func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []strin
 			break
 		}
 		if why != printed {
-			fmt.Fprintf(os.Stderr, "node: waits: %s\n", why)
+			fmt.Fprintf(os.Stderr, "node: waiting: %s\n", why)
 		}
 		printed, err = why, nil
 		select {
@@ -152,7 +151,7 @@ func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.As(err, &failed) && failed.ExitCode() != statusFindings:
-		return fmt.Errorf("the doctor: %w: %s", err, strings.TrimSpace(errs.String()))
+		return fmt.Errorf("the doctor failed: %w: %s", err, strings.TrimSpace(errs.String()))
 	case failed == nil && err != nil:
 		return err
 	case s.reply == nil || d.json:

@@ -12,7 +12,7 @@ import (
 
 // errNotEmptiable is returned for a bucket that was not declared emptiable.
 var errNotEmptiable = outcome{status: statusFailed, reason: "refused",
-	text: "the keys of this bucket stay: one that can be emptied is started with --emptiable-bucket before its first use"}
+	text: "the bucket is not emptiable: only a bucket that was started with --emptiable-bucket before its first use can be emptied"}
 
 // errEmptyIndeterminate is returned if it is unknown whether the bucket was emptied.
 var errEmptyIndeterminate = outcome{status: statusIndeterminate, reason: "indeterminate",
@@ -21,8 +21,8 @@ var errEmptyIndeterminate = outcome{status: statusIndeterminate, reason: "indete
 func emptyCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "answer")
 	c := clusterCommand(a, "empty BUCKET", "erase all keys of a bucket at once", `
-Erases all keys of a bucket that the nodes have started with --emptiable-bucket. When it returns, they are free on
-all nodes. What is put at the same time may go, too.`,
+Erases all keys of a bucket that the nodes started with --emptiable-bucket. When the command returns, the keys can be
+put again on any node. Keys that are put concurrently may also be erased.`,
 		func(ctx context.Context, args []string) error {
 			a.bucket = typed.Value(args[0])
 			err := a.empty(ctx)

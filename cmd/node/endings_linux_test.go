@@ -169,7 +169,7 @@ func startAtTerminal(t *testing.T, args ...string) (*ptytest.PTY, *exec.Cmd) {
 func TestLocalAtATerminal(t *testing.T) {
 	pty, cmd := startAtTerminal(t, "local")
 	prompt := "\r\nnode1@127.0.0.1> "
-	pty.Expect("node1@127.0.0.1 to node3@127.0.0.1 are up; help lists the commands\r\nsee the nodes in a browser at http://127.0.0.1:")
+	pty.Expect("node1@127.0.0.1 to node3@127.0.0.1 are up; help lists the commands\r\nstatus page: http://127.0.0.1:")
 	pty.Expect(prompt)
 	before := pty.Settings()
 	pty.Answers("at 2 pu\tlang ergo\r", "\r\nergo"+prompt)
@@ -177,8 +177,8 @@ func TestLocalAtATerminal(t *testing.T) {
 	pty.Answers("at 2 get lang\r", "at 2 get lang\r\n")
 	pty.Answers("\x03", "cancelled"+prompt)
 	pty.Type("res\tode 2")
-	pty.Answers("\x03"+"get \"lang\"\r", "\r\nnot found: the key \"lang\" has no value, but lang has one: that is an atom"+prompt)
-	pty.Answers("put list '[1]'\r", "\r\n'[1]'\r\nthat is an atom, since this shell needs no quotes around terms"+prompt)
+	pty.Answers("\x03"+"get \"lang\"\r", "\r\nnot found: the key \"lang\" has no value, but lang (an atom) has one"+prompt)
+	pty.Answers("put list '[1]'\r", "\r\n'[1]'\r\nnote: the quotes make that an atom; this shell needs no quotes around terms"+prompt)
 	pty.Answers("watch lang\r", "\r\n{chosen,lang,")
 	pty.Expect("\r\n{current,lang}\r\n")
 	pty.Answers("\x03", prompt)
@@ -192,7 +192,7 @@ func TestLocalAtATerminal(t *testing.T) {
 // Where nobody can type, a node runs until a signal comes. In the background of a terminal a read
 // would stop it, and /dev/null has no script.
 func TestNodesInTheBackground(t *testing.T) {
-	const said = "node: nobody can type here, so there is no shell; a signal ends it"
+	const said = "node: standard input is not interactive, so there is no shell; send SIGTERM to stop"
 	require.Equal(t, said, firstLineThenStop(t, program(t, "1")))
 
 	pty := ptytest.Open(t)
@@ -217,7 +217,7 @@ func TestLocalTellsOfItsPage(t *testing.T) {
 		cmd := program(t, strings.Fields("local --nodes 1 --log-level error --http "+site+" "+args)...)
 		_, err := cmd.StdinPipe() // its end would end the shell
 		require.NoError(t, err)
-		require.Equal(t, "see the nodes in a browser at http://"+site, firstLineThenStop(t, cmd))
+		require.Equal(t, "status page: http://"+site, firstLineThenStop(t, cmd))
 	}
 }
 

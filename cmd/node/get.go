@@ -24,7 +24,7 @@ func getCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "key", "value", "rev", "stale")
 	var stale, asText bool
 	options := etf.List{etf.Atom("rev")}
-	c := keyCommand(a, "get KEY", "print the value of a key", "Prints the value of KEY, an Erlang term.",
+	c := keyCommand(a, "get KEY", "print the value of a key", "Prints the value of KEY. Keys and values are Erlang terms.",
 		func(ctx context.Context, args []string) error {
 			key, err := s.parseTerms(args)
 			if err != nil {
@@ -56,9 +56,9 @@ func getCommand(s *session) *cobra.Command {
 			return a.print.printOne(result[0], termCell{key[0]}, termCell{result[0]}, rev, stale)
 		})
 	c.SuggestFor = []string{"read", "show", "cat"}
-	c.Flags().BoolVar(&stale, "stale", false, "read what the node learned last: that needs no quorum, and may be out of date")
-	c.Flags().BoolVar(&asText, "text", false, "print a text as it is, without quotes and without an end of line")
-	c.Flags().Func("default", "`VALUE` to print if the key has none", func(text string) error {
+	c.Flags().BoolVar(&stale, "stale", false, "read the node's cached value, which needs no quorum but may be out of date")
+	c.Flags().BoolVar(&asText, "text", false, "print an atom, string or binary as raw text, without quotes or a newline")
+	c.Flags().Func("default", "print `VALUE` if the key has no value", func(text string) error {
 		v, err := term.Parse(text)
 		options = append(options, etf.Tuple{etf.Atom("default"), v})
 		return err
@@ -92,12 +92,12 @@ func (a *remoteCommand) notFoundWithHint(ctx context.Context, key any) error {
 	for _, other := range []struct {
 		key  any
 		what string
-	}{{text, "a string, as Go writes it"}, {etf.Atom(text), "an atom"}, {[]byte(text), "a binary, as Elixir writes strings"}} {
+	}{{text, "a charlist, which is how Go strings are encoded"}, {etf.Atom(text), "an atom"}, {[]byte(text), "a binary, which is how Elixir strings are encoded"}} {
 		if sameTerm(key, other.key) {
 			continue
 		}
 		if _, err := a.queryLearner(ctx, "get", other.key); err == nil {
-			missing.text = fmt.Sprintf("not found: the key %s has no value, but %s has one: that is %s", term.Format(key), term.Format(other.key), other.what)
+			missing.text = fmt.Sprintf("not found: the key %s has no value, but %s (%s) has one", term.Format(key), term.Format(other.key), other.what)
 			break
 		}
 	}

@@ -39,7 +39,7 @@ func (s *session) parseTerms(args []string) (vs etf.List, err error) {
 	for _, arg := range args {
 		v, err := term.Parse(arg)
 		if err != nil && looksLikeText(arg) {
-			return nil, fmt.Errorf("%w: %s is not an Erlang term: write %s for the text", config.ErrUsage, shorten(arg), s.quoted(shorten(arg)))
+			return nil, fmt.Errorf("%w: %s is not an Erlang term: for a string, write %s", config.ErrUsage, shorten(arg), s.quoted(shorten(arg)))
 		} else if err != nil {
 			return nil, fmt.Errorf("%w: %s is not an Erlang term: %w", config.ErrUsage, quote(arg), err)
 		}
@@ -115,8 +115,8 @@ func list(v any) etf.List {
 }
 
 const keysHelp = `
-Lists the keys of a bucket that have a value, each as soon as it is found. Up to a thousand are in order; for the
-order of more, pipe them to sort. What is there from the beginning to the end is printed, once.`
+Lists the keys of a bucket that have a value. Up to 1000 keys are sorted. More keys are printed as they
+arrive; pipe them to sort if the order matters. Every key that exists throughout the listing is printed exactly once.`
 
 // maxSortedKeys is the largest number of keys that is buffered and printed in sorted order.
 const maxSortedKeys = 1000
@@ -175,14 +175,15 @@ func (a *remoteCommand) completeKey(c *cobra.Command, args []string, word string
 }
 
 const infoHelp = `
-Prints what each member holds for KEY, to find out what is wrong: a live entry, a tombstone (the key was
-erased), or nothing. For the ties of a live entry it prints whether they all hold (holds), whether the member
-has lost the connection to one (suspect), or whether one is gone (gone). For the value use "./node get".`
+Prints what each member stores for KEY, for troubleshooting: a live entry, a tombstone (the key was
+erased), or nothing. For a live entry it also prints the state of the ties on that member: holds (all are intact),
+suspect (the member has lost the connection to the node of a tie), or gone (a tie no longer exists). To read the
+value, use "./node get".`
 
 func infoCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "node", "holds", "rev", "ties", "state")
 	a.print.list = true
-	return keyCommand(a, "info KEY", "print what each member holds for a key", infoHelp,
+	return keyCommand(a, "info KEY", "print what each member stores for a key", infoHelp,
 		func(ctx context.Context, args []string) error {
 			key, err := s.parseTerms(args)
 			if err != nil {

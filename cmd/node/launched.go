@@ -55,7 +55,7 @@ func (l *localCluster) parseNumber(text string) (int, error) {
 			return n, nil
 		}
 	}
-	return 0, fmt.Errorf("%w: %s is not the number of a node, from 1 to %d", config.ErrUsage, quote(text), maxLocalNodes)
+	return 0, fmt.Errorf("%w: invalid node %s: expected a number from 1 to %d", config.ErrUsage, quote(text), maxLocalNodes)
 }
 
 // commands returns the shell commands that control the node processes.
@@ -78,13 +78,13 @@ func (l *localCluster) commands(s *session) []*cobra.Command {
 		}}
 	}
 	return []*cobra.Command{
-		{Use: "at N COMMAND", Short: "run a command on node N; without it, the first node that runs is asked", GroupID: groupNodes, Run: func(*cobra.Command, []string) {}},
-		command("kill-node N", "end node N as SIGKILL does", done((*local.Node).Kill)),
-		command("start-node N", "start node N, which may be a new one", func(ctx context.Context, n int) (any, error) {
+		{Use: "at N COMMAND", Short: "run COMMAND on node N instead of the first running node", GroupID: groupNodes, Run: func(*cobra.Command, []string) {}},
+		command("kill-node N", "kill node N with SIGKILL", done((*local.Node).Kill)),
+		command("start-node N", "restart node N, or add it as a new node", func(ctx context.Context, n int) (any, error) {
 			return etf.Atom(l.cfg.NameOf(n)), l.StartNode(ctx, n)
 		}),
-		command("pause-node N", "stop node N as SIGSTOP does", done((*local.Node).Pause)),
-		command("resume-node N", "let node N go on", done((*local.Node).Resume)),
+		command("pause-node N", "suspend node N with SIGSTOP", done((*local.Node).Pause)),
+		command("resume-node N", "resume node N with SIGCONT", done((*local.Node).Resume)),
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 // localCommand returns the command that starts a cluster on this machine.
 func localCommand(cfg *config.Config) *cobra.Command {
 	c := &cobra.Command{
-		Use: "local", Short: "start several nodes on this machine, and a shell over them",
+		Use: "local", Short: "start a cluster on this machine, with a shell",
 		GroupID: groupNodes, Args: checkArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("size") {
@@ -129,7 +129,7 @@ func statusPageNotice(cfg config.Config) string {
 	if host == "" {
 		site = "localhost" + site
 	}
-	return "see the nodes in a browser at " + scheme + "://" + site
+	return "status page: " + scheme + "://" + site
 }
 
 // webAddresses returns the HTTP address of each node: consecutive ports starting at first or, if first is empty, free
@@ -145,7 +145,7 @@ func webAddresses(first string) (addresses []string, err error) {
 		h, port, err := net.SplitHostPort(first)
 		number, portErr := strconv.Atoi(port)
 		if err != nil || portErr != nil || number == 0 {
-			return nil, fmt.Errorf("%w: --http %q: with local a port has to be given, as a number", config.ErrUsage, first)
+			return nil, fmt.Errorf("%w: --http %q: local requires a numeric port other than 0", config.ErrUsage, first)
 		}
 		host = h
 		for i := range ports {

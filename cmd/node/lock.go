@@ -18,11 +18,11 @@ import (
 )
 
 const lockHelp = `
-Waits until it holds KEY, runs COMMAND, and releases KEY when COMMAND and its whole process group have
+Acquires the lock KEY, runs COMMAND, and releases KEY when COMMAND and its whole process group have
 exited. Of all commands that lock the same key, on any machine, one runs at a time:
 
   ./node lock nightly -- ./job --verbose
-  ./node lock nightly --try -- ./job   # unless it is running already
+  ./node lock nightly --try -- ./job   # unless it is already running
 
 Signals are forwarded to the process group. COMMAND inherits the terminal, the open files and the environment,
 plus PAXOSKV_LOCK_TOKEN, a fencing token that is higher than those of all earlier holders. Pass it to the
@@ -44,7 +44,7 @@ type lockOptions struct {
 func lockCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
 	var o lockOptions
-	c := clusterCommand(a, "lock KEY COMMAND...", "run a command while this program alone holds a key", lockHelp, nil)
+	c := clusterCommand(a, "lock KEY COMMAND...", "run a command under a distributed lock", lockHelp, nil)
 	c.Flags().SetInterspersed(false) // flags after COMMAND belong to COMMAND
 	c.Args = func(c *cobra.Command, args []string) error {
 		if err := c.ParseFlags(args[min(len(args), 1):]); err != nil {

@@ -186,7 +186,7 @@ func (l *clusterLock) untilFree() func(event any) error {
 		switch {
 		case len(t) == 0:
 		case t[0] == etf.Atom("chosen") && len(list(t[4])) == 0:
-			return errors.New("the key is never free: what it holds is tied to nothing that ends")
+			return errors.New("cannot lock the key: it has a permanent value, so it is never free; use another key")
 		case t[0] == etf.Atom("chosen") && sameTerm(list(t[4])[0], l.tie()):
 			return errFree
 		case t[0] == etf.Atom("chosen"):

@@ -54,7 +54,7 @@ func reportError(err error, command string) int {
 		fmt.Fprintf(os.Stderr, "node: %s\n", text)
 	}
 	if status == statusUsage && errors.Is(err, config.ErrUsage) {
-		fmt.Fprintf(os.Stderr, "\"%s --help\" says more\n", command)
+		fmt.Fprintf(os.Stderr, "See \"%s --help\".\n", command)
 	}
 	return status
 }
@@ -143,11 +143,11 @@ func checkArgs(c *cobra.Command, args []string) error {
 	expected := c.Use
 	if len(args) > len(wanted) {
 		if strings.HasPrefix(args[len(wanted)], "--") {
-			return fmt.Errorf("%w: there is no option %s; \"help %s\" lists them", config.ErrUsage, quote(args[len(wanted)]), c.Name())
+			return fmt.Errorf("%w: unknown option %s; \"help %s\" lists the options", config.ErrUsage, quote(args[len(wanted)]), c.Name())
 		} else if name := c.Use[strings.LastIndex(c.Use, " ")+1:]; name == "KEY" || name == "VALUE" {
-			expected += ", with quotes around a " + name + " that has blanks or braces"
+			expected += ", with quotes around a " + name + " that contains spaces or braces"
 		}
-		return fmt.Errorf("%w: %q is not expected here; expected: %s", config.ErrUsage, args[len(wanted)], expected)
+		return fmt.Errorf("%w: unexpected argument %q; expected: %s", config.ErrUsage, args[len(wanted)], expected)
 	}
 	for _, name := range wanted[len(args):] {
 		if !strings.HasPrefix(name, "[") {

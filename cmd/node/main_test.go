@@ -171,7 +171,7 @@ func TestDoctorThatCannotLook(t *testing.T) {
 	}
 	out, errs, status := doctor()
 	require.Empty(t, out)
-	require.Contains(t, errs, "EPMD on 127.0.0.1 does not answer")
+	require.Contains(t, errs, "EPMD on 127.0.0.1 does not respond")
 	require.Equal(t, statusCannotCheck, status)
 	out, _, status = doctor("1", "--json")
 	require.Contains(t, out, `"no store node responds"`)
@@ -186,8 +186,8 @@ func TestNodesToName(t *testing.T) {
 		t.Log(said.Text())
 	}
 	for command, want := range map[string]string{
-		"doctor": `knows only db@127.0.0.1: name the node to ask, as in "./node doctor NODE"`,
-		"keys":   "knows only db@127.0.0.1: name the node to ask, with --at NODE or PAXOSKV_AT",
+		"doctor": `lists only db@127.0.0.1; specify a node as in "./node doctor NODE"`,
+		"keys":   "lists only db@127.0.0.1; specify a node with --at NODE or PAXOSKV_AT",
 	} {
 		asks := program(t, command)
 		asks.Env = cmd.Env

@@ -15,7 +15,7 @@ import (
 // clusterInfoCommand returns the command cluster, which scripts use to wait until all nodes are connected.
 func clusterInfoCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "size", "nodes", "quorum")
-	return clusterCommand(a, "cluster", "print the size, the nodes that are connected, and whether there is a quorum", `
+	return clusterCommand(a, "cluster", "print the size, connected nodes and quorum state", `
 Prints the cluster size, the connected nodes and whether there is a quorum, as the first node that replies sees
 them. Unlike "./node status" it succeeds without a quorum.`,
 		func(ctx context.Context, _ []string) error {
@@ -51,9 +51,9 @@ func (a *remoteCommand) report(ctx context.Context) (r status.Report, err error)
 func membersCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "node", "state")
 	a.print.list = true
-	return clusterCommand(a, "members", "list the members: the nodes that hold a seat", `
-Lists the members, and the state in which one node sees them: connected, away (not connected), or restarted
-(it does not have its seat back yet). "./node doctor" asks all of them.`,
+	return clusterCommand(a, "members", "list the voting members", `
+Lists the members and their states as one node sees them: connected, away (disconnected), or restarted
+(not yet readmitted as a member). "./node doctor" queries all nodes.`,
 		func(ctx context.Context, _ []string) error {
 			r, err := a.report(ctx)
 			if err != nil {
@@ -76,9 +76,9 @@ Lists the members, and the state in which one node sees them: connected, away (n
 
 func statusCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "node", "cluster", "epoch", "members", "size", "quorum")
-	return clusterCommand(a, "status", "say whether there is a quorum", `
-Prints the state of the cluster as the first node that answers sees it. Without a quorum the exit status
-is 4; "./node doctor" then says why.`,
+	return clusterCommand(a, "status", "report whether there is a quorum", `
+Prints the state of the cluster as the first node that replies sees it. Without a quorum the exit status
+is 4; run "./node doctor" to find the cause.`,
 		func(ctx context.Context, _ []string) error {
 			r, err := a.report(ctx)
 			if err != nil {

@@ -28,7 +28,7 @@ type node struct {
 }
 
 // errNameTaken is returned by startNode if another node has the name. "node _" then tries the next number.
-var errNameTaken = errors.New("a node of this name is running already")
+var errNameTaken = errors.New("a node with this name is already running")
 
 // startNode starts a node with its store and its adminServer, and returns when the node accepts requests. It is the
 // only place where the program starts a store.

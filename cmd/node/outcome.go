@@ -67,22 +67,22 @@ func exit(status int) error { return outcome{status: status} }
 var outcomes = withReasons(map[etf.Atom]outcome{
 	"not_found": {status: statusNotFound, text: "not found: the key has no value"},
 	"no_quorum": {status: statusNoQuorum, text: "no quorum, so nothing was changed: too few members are connected to each other; " +
-		"\"./node doctor\" says which are missing, and what to do"},
-	"indeterminate":  {status: statusIndeterminate, text: "the value may have been chosen, or not: read the key with \"./node get\", or repeat the same put"},
-	"invalid_value":  {status: statusFailed, text: "the key cannot be tied: the process, node or key does not exist any more, or the time has passed"},
-	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: check --bucket, or start it there: \"./node bucket\""},
-	"too_large":      {status: statusFailed, text: "too large: see docs/limits.md"},
-	"refused": {status: statusFailed, text: "the cluster refuses to go on: it must keep a quorum, and a seat is only removed after its node has stopped; " +
-		"\"./node members\" lists them"},
-	"busy":        {status: statusFailed, text: "the node is overloaded: try again later, or ask another one with --at"},
-	"closed":      {status: statusFailed, text: "the store on that node has stopped: see its log, and ask another node with --at"},
-	"timeout":     {status: statusFailed, text: "no answer in time: try again with a longer --timeout"},
-	"bad_request": {status: statusUsage, text: "the node does not know the request: use the version that it runs"},
+		"run \"./node doctor\" to find the missing ones"},
+	"indeterminate":  {status: statusIndeterminate, text: "the outcome is unknown: the value may have been chosen; read the key with \"./node get\", or repeat the same put"},
+	"invalid_value":  {status: statusFailed, text: "the key cannot be tied: the process, node or key no longer exists, or the deadline has passed"},
+	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: check --bucket, or start the bucket with \"./node bucket\""},
+	"too_large":      {status: statusFailed, text: "the request exceeds a size limit: see docs/limits.md"},
+	"refused": {status: statusFailed, text: "the cluster rejected the change: it must keep a quorum, and removes a member only after that node has stopped; " +
+		"\"./node members\" lists the members"},
+	"busy":        {status: statusFailed, text: "the node is overloaded: retry later, or select another node with --at"},
+	"closed":      {status: statusFailed, text: "the store on that node has stopped: check its log, and select another node with --at"},
+	"timeout":     {status: statusFailed, text: "the request timed out: retry with a longer --timeout"},
+	"bad_request": {status: statusUsage, text: "the node does not support the request: use the same version of this program as the node"},
 	// Reasons of the adminServer and of "node local".
-	"noproc":          {status: statusFailed, text: "spawn has started no such process on that node, or it has ended"},
-	"already_started": {status: statusFailed, text: "it runs already"},
-	"no_connection":   {status: statusFailed, text: "no connection: \"./node doctor\" says why"},
-	"node_down":       {status: statusFailed, text: "the node does not run: start-node starts it"},
+	"noproc":          {status: statusFailed, text: "no such process: spawn did not start it on that node, or it has exited"},
+	"already_started": {status: statusFailed, text: "already running"},
+	"no_connection":   {status: statusFailed, text: "cannot connect: run \"./node doctor\" to find the cause"},
+	"node_down":       {status: statusFailed, text: "the node is not running: start it with start-node"},
 })
 
 func withReasons(all map[etf.Atom]outcome) map[etf.Atom]outcome {
@@ -117,5 +117,5 @@ func parseReply(reply etf.Term, err error) (etf.Tuple, error) {
 			}
 		}
 	}
-	return nil, fmt.Errorf("the node answers %s, which this program does not know: use the version that the node runs", status.OneLine(term.Format(reply)))
+	return nil, fmt.Errorf("unexpected reply %s: use the same version of this program as the node", status.OneLine(term.Format(reply)))
 }

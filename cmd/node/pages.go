@@ -91,7 +91,7 @@ func (a *remoteCommand) fetchPage(ctx context.Context, after any, withValues boo
 		return etf.Tuple{etf.Atom("keys"), append(opts, more...)}
 	}))
 	if err == nil && len(reply) != 2 {
-		err = errors.New("the answer is no page of keys")
+		err = errors.New("unexpected reply: it is not a page of keys")
 	}
 	return reply, err
 }

@@ -34,7 +34,7 @@ var formats = []string{"term", "json", "table"}
 
 func (p *printer) addFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.VarP(p, "output", "o", "`FORM` of the answer: term, json (a line for each) or table, which cuts long values")
+	f.VarP(p, "output", "o", "output `FORMAT`: term, json (one object per line) or table (truncates long values)")
 	_ = c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -42,7 +42,7 @@ func (p *printer) addFlags(c *cobra.Command) {
 func (p *printer) Set(form string) error {
 	p.format, p.explicit = form, true
 	if !slices.Contains(formats, form) {
-		return errors.New("it is not one of term, json and table")
+		return errors.New("expected term, json or table")
 	}
 	return nil
 }
@@ -50,7 +50,7 @@ func (p *printer) Set(form string) error {
 func (p *printer) String() string { return p.format }
 
 // Type implements pflag.Value.
-func (p *printer) Type() string { return "FORM" }
+func (p *printer) Type() string { return "FORMAT" }
 
 // maxCellWidth is the number of characters after which a table cell is truncated, because the longest cell widens every
 // row.

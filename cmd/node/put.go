@@ -17,9 +17,9 @@ import (
 )
 
 const putHelp = `
-Puts VALUE under KEY unless KEY already has a value, and prints the value that KEY has then. Both are
-Erlang terms. The key is kept for ever, or until something that it is tied to is gone. With - as VALUE
-it is read from standard input; with --text it is no term, but any text or file.
+Stores VALUE under KEY unless KEY already has a value, and prints the value that KEY then has. Both are
+Erlang terms. The key is permanent unless it is tied to a process, a node, another key or a deadline. If VALUE
+is -, it is read from standard input. With --text, VALUE is arbitrary text or file content instead of a term.
 
   ./node put leader '{node,1}'
   ./node put config - --text < config.json
@@ -29,7 +29,7 @@ func putCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "key", "value", "rev")
 	var ties etf.List
 	var isNew, isText bool
-	c := keyCommand(a, "put KEY VALUE", "put a value under a key that has none", putHelp,
+	c := keyCommand(a, "put KEY VALUE", "store a value under a key, unless it has one", putHelp,
 		func(ctx context.Context, args []string) error {
 			kv, err := s.parseTerms(args[:1])
 			if err != nil {
@@ -38,7 +38,7 @@ func putCommand(s *session) *cobra.Command {
 			if isText {
 				kv = append(kv, []byte(args[1]))
 			} else if value, err := s.parseTerms(args[1:]); err != nil && !looksLikeText(args[1]) {
-				return fmt.Errorf("%w; with --text it may be any text", err)
+				return fmt.Errorf("%w; pass --text to store it as text", err)
 			} else if err != nil {
 				return err
 			} else {
@@ -56,7 +56,7 @@ func putCommand(s *session) *cobra.Command {
 			}
 			err = a.print.printOne(result[0], termCell{kv[0]}, termCell{result[0]}, revOf(result[1]))
 			if s.shell && s.reply == nil && slices.ContainsFunc(kv, isQuotedTerm) {
-				fmt.Fprintln(s.out, "that is an atom, since this shell needs no quotes around terms")
+				fmt.Fprintln(s.out, "note: the quotes make that an atom; this shell needs no quotes around terms")
 			}
 			switch {
 			case err != nil:
@@ -84,15 +84,15 @@ func putCommand(s *session) *cobra.Command {
 			return err
 		}
 	}
-	c.Flags().BoolVar(&isNew, "new", false, "succeed only if the key had no value: of several such puts at most one does")
-	c.Flags().BoolVar(&isText, "text", false, "VALUE is text and not a term: it is put as a binary")
-	c.Flags().Func("node", "tie the key to a node, `NAME@HOST`", tie("node", func(name string) (any, error) {
+	c.Flags().BoolVar(&isNew, "new", false, "succeed only if this put creates the entry; at most one of several concurrent puts does")
+	c.Flags().BoolVar(&isText, "text", false, "store VALUE as a binary instead of parsing it as a term")
+	c.Flags().Func("node", "tie the key to the node `NAME@HOST`", tie("node", func(name string) (any, error) {
 		name, err := s.cfg.Node(typed.Value(name))
 		return etf.Atom(name), err
 	}))
-	c.Flags().Func("key", "tie it to another `KEY`", tie("key", term.Parse))
-	c.Flags().Func("pid", "tie it to a process, `PID`, as the command spawn prints it", tie("pid", parsePID))
-	c.Flags().Func("until", "erase the key at a `TIME`: +60s, +1d, 2026-12-24T08:00Z, or milliseconds since 1970", tie("until", parseDeadline))
+	c.Flags().Func("key", "tie the key to another `KEY`", tie("key", term.Parse))
+	c.Flags().Func("pid", "tie the key to the process `PID`, as printed by spawn", tie("pid", parsePID))
+	c.Flags().Func("until", "erase the key at `TIME`: +60s, +1d, 2026-12-24T08:00Z, or milliseconds since 1970", tie("until", parseDeadline))
 	a.addNoQuorumFlag(c)
 	return c
 }
@@ -124,21 +124,21 @@ func stdin(ctx context.Context) io.Reader {
 // readValue reads the VALUE argument from standard input.
 func (s *session) readValue(ctx context.Context) (string, error) {
 	if s.shell {
-		return "", fmt.Errorf("%w: a shell reads its commands from there: write the value, or use the program: ./node put KEY -", config.ErrUsage)
+		return "", fmt.Errorf("%w: cannot read the value from standard input, which supplies the commands of this shell; type the value, or run ./node put KEY - outside the shell", config.ErrUsage)
 	}
 	text, err := io.ReadAll(io.LimitReader(stdin(ctx), maxInputBytes+1))
 	if err == nil && len(text) > maxInputBytes {
-		err = fmt.Errorf("standard input has more than %d bytes, which no value may have", maxInputBytes)
+		err = fmt.Errorf("the value is too large: standard input exceeds %d bytes", maxInputBytes)
 	}
 	return string(text), err
 }
 
 // addNoQuorumFlag defines --no-quorum.
 func (a *remoteCommand) addNoQuorumFlag(c *cobra.Command) {
-	c.Flags().Func("no-quorum", "`WHAT` to do if there is no quorum: retry until the timeout, or return (retry)", func(what string) error {
+	c.Flags().Func("no-quorum", "`ACTION` without a quorum: retry until the timeout, or return at once (default retry)", func(what string) error {
 		a.failFast = what == "return"
 		if what != "return" && what != "retry" {
-			return fmt.Errorf("it is neither retry nor return")
+			return fmt.Errorf("expected retry or return")
 		}
 		return nil
 	})
@@ -152,7 +152,7 @@ var returnOnNoQuorum = etf.Tuple{etf.Atom("no_quorum"), etf.Atom("return")}
 func parsePID(text string) (any, error) {
 	v, err := term.Parse(text)
 	if _, ok := v.(etf.Pid); !ok && err == nil {
-		err = fmt.Errorf("%s is not the pid of a process, such as #Pid<node1@127.0.0.1.1011.0.83169587>", shorten(text))
+		err = fmt.Errorf("%s is not a pid such as #Pid<node1@127.0.0.1.1011.0.83169587>", shorten(text))
 	}
 	return v, err
 }

@@ -11,23 +11,24 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk"
 )
 
-const renameHelp = `Gives the nodes of a cluster other names, in the data directory of one of them. Stop all nodes first,
-and do it for each directory, with the same names. OLD is the name that a node ran under. Name all
-members, those that keep their names as OLD alone:
+const renameHelp = `Renames the nodes of a cluster in the data directory of one node. Stop all nodes first, and then run the command
+on each directory with the same arguments. OLD is the name that a node last ran under. List every member, and give
+only OLD for a member that keeps its name:
 
   ./node rename --data-dir /data kv@old1=kv@new1 kv@old2=kv@new2 kv@stays
 
-Directories that got the same names are one cluster, and it prints the same id for each. Any others are
-strangers to them. If something was wrong, do it again before you start the nodes: the last names count.`
+Directories that were renamed with the same arguments form one cluster, and the command prints the same cluster ID
+for each. Any other directory belongs to a different cluster. To correct a mistake, repeat the command before you
+start the nodes; the last run takes effect.`
 
 func renameCommand() *cobra.Command {
 	var dir string
 	var names disk.Names
 	c := &cobra.Command{
-		Use: "rename OLD=NEW...", Short: "give stopped nodes with a disk other names", Long: renameHelp, GroupID: groupNodes,
+		Use: "rename OLD=NEW...", Short: "rename stopped nodes in a data directory", Long: renameHelp, GroupID: groupNodes,
 		RunE: func(_ *cobra.Command, args []string) (err error) {
 			if dir == "" {
-				return fmt.Errorf("%w: --data-dir is missing: the directory of a node", config.ErrUsage)
+				return fmt.Errorf("%w: --data-dir is missing; pass the data directory of a stopped node", config.ErrUsage)
 			}
 			if names.New, err = parseNames(args); err != nil {
 				return err
@@ -46,8 +47,8 @@ func renameCommand() *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&dir, "data-dir", "", "the `DIR` of the node")
-	c.Flags().StringVar(&names.Copy, "copy", "", "for a copy whose original may run again: a `WORD` that no other copy got, such as the date")
+	c.Flags().StringVar(&dir, "data-dir", "", "the node's data directory `DIR`")
+	c.Flags().StringVar(&names.Copy, "copy", "", "mark a copy whose original may run again with a unique `WORD`, such as the date")
 	return c
 }
 
@@ -63,17 +64,17 @@ func parseNames(args []string) (map[string]string, error) {
 			return nil, fmt.Errorf("%w: %q is not of the form OLD=NEW, such as kv@a.example=kv@b.example", config.ErrUsage, arg)
 		}
 		if names[old] != "" {
-			return nil, fmt.Errorf("%w: %s is there twice", config.ErrUsage, old)
+			return nil, fmt.Errorf("%w: %s is listed twice", config.ErrUsage, old)
 		}
 		for _, other := range names {
 			if other != name && strings.EqualFold(other, name) && other[:strings.Index(other, "@")] == name[:strings.Index(name, "@")] {
-				return nil, fmt.Errorf("%w: %s and %s would be at the same host: DNS does not tell upper case from lower", config.ErrUsage, other, name)
+				return nil, fmt.Errorf("%w: %s and %s would be on the same host, because DNS names are case-insensitive", config.ErrUsage, other, name)
 			}
 		}
 		names[old] = name
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%w: the names are missing: OLD=NEW for each member", config.ErrUsage)
+		return nil, fmt.Errorf("%w: the names are missing; pass OLD=NEW for each member", config.ErrUsage)
 	}
 	return names, nil
 }

@@ -20,13 +20,13 @@ func resizeCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "size")
 	a.timeout = time.Minute
 	return clusterCommand(a, "resize N", "change the number of members to N", `
-Changes how many nodes vote, in steps of one that the members decide. If the nodes that are there are not
-enough for all steps, it changes nothing, and says what to do. It returns when it is done, and says what it
-waits for. After an error the size stays what it is; only after status 5 it may still change.`,
+Changes the number of voting members, one member at a time. If too few nodes are connected for all steps, it
+changes nothing and reports what is missing. It prints its progress, and returns when the resize is complete. After an
+error the size does not change any further, except after exit status 5.`,
 		func(ctx context.Context, args []string) error {
 			size, err := strconv.Atoi(args[0])
 			if err != nil || size < 1 || size > 1<<10 {
-				return fmt.Errorf("%w: %s is no number of members from 1 to %d", config.ErrUsage, shorten(args[0]), 1<<10)
+				return fmt.Errorf("%w: invalid size %s: expected a number from 1 to %d", config.ErrUsage, shorten(args[0]), 1<<10)
 			}
 			if err = a.resize(ctx, size); err != nil {
 				return err
@@ -98,12 +98,12 @@ func (a *remoteCommand) resizeProgress(ctx context.Context) string {
 	}
 	for i, s := range r.Seats {
 		if a.connect(ctx, s.Node, len(r.Seats)-i) != nil {
-			progress += fmt.Sprintf("; %s does not answer", s.Node)
+			progress += fmt.Sprintf("; %s does not respond", s.Node)
 			continue
 		}
 		reply, err := a.Call(ctx, s.Node, store.ClusterName, etf.Atom("report"))
 		if member, parseErr := status.Parse(reply.Term); err == nil && parseErr == nil && !member.Voting {
-			progress += fmt.Sprintf("; %s has copied %d of %d parts of what the others hold", s.Node, member.Merged, member.ToMerge)
+			progress += fmt.Sprintf("; %s has merged %d of %d slots", s.Node, member.Merged, member.ToMerge)
 		}
 	}
 	return progress

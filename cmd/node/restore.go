@@ -20,16 +20,16 @@ import (
 )
 
 const restoreHelp = `
-Validates the output of "./node backup", and then puts each key into its bucket, in any cluster. A key that has a
-value keeps it; if that value differs, the key is printed and the exit status is 6. A key that was tied to a
-process, a node, or an entry that is not restored is left out. All later tokens are higher than those in the
-backup. The command can be repeated.
+Reads the output of "./node backup" from standard input, validates it, and puts each key into its bucket. The
+cluster need not be the original one. An existing key keeps its value; if that value differs, the key is printed and
+the exit status is 6. Keys that were tied to a process, a node, or an entry that is not restored are skipped. All
+later fencing tokens are higher than those in the backup. The command is safe to repeat.
 
-With --bucket, a backup of one bucket is put into BUCKET. Of a backup of several, only BUCKET is restored.`
+With --bucket, a backup of one bucket is restored into BUCKET. From a backup of several, only BUCKET is restored.`
 
 func restoreCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
-	c := clusterCommand(a, "restore", "put the keys of a backup", restoreHelp, nil)
+	c := clusterCommand(a, "restore", "restore the keys of a backup", restoreHelp, nil)
 	c.Args = rejectFileArg("a backup is read from standard input: ./node restore <")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		file, err := archive.Read(stdin(c.Context()))
@@ -43,7 +43,7 @@ func restoreCommand(s *session) *cobra.Command {
 		return a.withClient(c.Context(), func() error { return a.restore(c.Context(), file) })
 	}
 	a.addBucketFlag(c)
-	c.Flags().Lookup("bucket").Usage = "restore only this `BUCKET`, or into it (default the bucket of each key)"
+	c.Flags().Lookup("bucket").Usage = "restore only `BUCKET`, or restore into it (default the bucket of each key)"
 	c.Flags().Lookup("output").Hidden = true
 	return c
 }
@@ -80,7 +80,7 @@ func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]
 	slices.Sort(recorded)
 	if recorded = slices.Compact(recorded); len(recorded) > 1 {
 		if !slices.Contains(recorded, *chosen) {
-			return nil, fmt.Errorf("%w: the backup has the buckets %q, and not %q: name one of them, or omit --bucket", config.ErrUsage, recorded, *chosen)
+			return nil, fmt.Errorf("%w: the backup has the buckets %q, but not %q: name one of them, or omit --bucket", config.ErrUsage, recorded, *chosen)
 		}
 		fmt.Fprintf(notices, "node: the backup has the buckets %q; only %q is restored\n", recorded, *chosen)
 		parts = slices.DeleteFunc(parts, func(p *archive.Part) bool { return p.Bucket != "" && p.Bucket != *chosen })
@@ -167,6 +167,6 @@ func (a *remoteCommand) raiseTokens(ctx context.Context, token uint64, node stat
 	case int64(token) < node.Now-node.Now%1000:
 		return nil
 	}
-	return fmt.Errorf("the backup has the token %d, which is ahead of the clock of %s, and the version of the nodes cannot raise tokens: "+
+	return fmt.Errorf("the backup has the token %d, which is ahead of the clock of %s, and this version of the nodes cannot raise tokens: "+
 		"upgrade the nodes, or wait until %s", token, node.Node, time.UnixMicro(int64(token)).UTC().Add(time.Second).Format(time.RFC3339))
 }

@@ -138,11 +138,11 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 	conflict := ""
 	switch {
 	case result == nil:
-		conflict = "is left out, because its configuration was set in this cluster and keeps its value"
+		conflict = "was skipped: its configuration was set in this cluster, and keeps its value"
 	case !equal:
-		conflict = "holds something else, and keeps it"
+		conflict = "already has a different value, which is kept"
 	case !identical && record.Permanent():
-		conflict = "has the same value with ties, and keeps them"
+		conflict = "already has the same value with ties, which are kept"
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -34,17 +34,17 @@ var (
 	errStopTimeout = errors.New("the node did not stop in time")
 )
 
-const nodeHelp = `Starts a node of the store and opens a shell on it. In a terminal the shell edits lines; from a
-pipe it reads a script. The argument is the name of the node:
+const nodeHelp = `Starts a PaxosKV node and opens a shell on it. The shell is interactive at a terminal, and reads a script from a
+pipe. The argument names the node:
 
   NUMBER     nodeNUMBER@HOST; it connects to the NUMBER nodes before it and after it
-  _          the same, with the lowest free number from 1 on
+  _          the same, with the lowest free number, starting at 1
   NAME@HOST  this name; it connects to the nodes in --join
 
-The exit status is 0 after success, 1 if the node failed or could not start, 2 if the command
-line is wrong, and 3 if a command of a script failed and --stop-on-error is given.
+The exit status is 0 on success, 1 if the node failed or could not start, 2 for a usage error, and 3 if a command of
+a script failed and --stop-on-error is given.
 
-Each flag can also be set in the environment: --data-dir as PAXOSKV_DATA_DIR.`
+Each flag can also be set in the environment, for example --data-dir as PAXOSKV_DATA_DIR.`
 
 // nodeCommand returns the command that starts one node.
 func nodeCommand(cfg *config.Config) *cobra.Command {
@@ -52,12 +52,12 @@ func nodeCommand(cfg *config.Config) *cobra.Command {
 		Use: "node NUMBER | _ | NAME@HOST", Long: nodeHelp,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return fmt.Errorf("%w: a node is missing: its number, _ or NAME@HOST; to try things, \"./node local\" starts three", config.ErrUsage)
+				return fmt.Errorf("%w: the node name is missing: pass a number, _ or NAME@HOST, or run \"./node local\" for a trial cluster of three", config.ErrUsage)
 			}
 			if _, err := parseNodeArg(c, cfg, args[0]); err != nil || len(args) == 1 {
 				return err
 			}
-			return fmt.Errorf("%w: %s is not expected here", config.ErrUsage, quote(args[1]))
+			return fmt.Errorf("%w: unexpected argument %s", config.ErrUsage, quote(args[1]))
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			number, err := parseNodeArg(c, cfg, args[0])
@@ -157,7 +157,7 @@ func chooseShell(cfg *config.Config, log io.Writer) {
 	device := err != nil || in.Mode()&os.ModeCharDevice != 0 // a terminal, or /dev/null
 	if !cfg.NoShell && device && (!terminal || inBackground(os.Stdin)) {
 		cfg.NoShell = true
-		fmt.Fprintln(log, "node: nobody can type here, so there is no shell; a signal ends it")
+		fmt.Fprintln(log, "node: standard input is not interactive, so there is no shell; send SIGTERM to stop")
 	}
 	if cfg.NoShell && !terminal {
 		signal.Ignore(syscall.SIGHUP)

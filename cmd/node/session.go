@@ -44,8 +44,8 @@ func newRoot(c *cobra.Command) *cobra.Command {
 	c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: programName} // node may be Node.js
 	c.SetHelpFunc(printHelp)
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %w", config.ErrUsage, err) })
-	c.AddGroup(&cobra.Group{ID: groupStore, Title: "Use a cluster that runs, without joining it:"}, &cobra.Group{ID: groupNodes, Title: "Nodes:"},
-		&cobra.Group{ID: groupTry, Title: "Try things with nodes of this program:"}, &cobra.Group{ID: groupMore, Title: "More:"})
+	c.AddGroup(&cobra.Group{ID: groupStore, Title: "Use a running cluster, without joining it:"}, &cobra.Group{ID: groupNodes, Title: "Nodes:"},
+		&cobra.Group{ID: groupTry, Title: "Experiment with nodes that this program started:"}, &cobra.Group{ID: groupMore, Title: "More:"})
 	c.SetHelpCommandGroupID(groupMore)
 	return c
 }
@@ -53,11 +53,11 @@ func newRoot(c *cobra.Command) *cobra.Command {
 // shellCommands returns the command tree of a shell. It is rebuilt for each line, because commands retain their flag
 // values.
 func (s *session) shellCommands() *cobra.Command {
-	root := newRoot(&cobra.Command{Use: programName, Long: "Each line is a command of the program, for this cluster. " +
-		"Leave out the " + programName + ", and the quotes around terms."})
+	root := newRoot(&cobra.Command{Use: programName, Long: "Each line is a command for this cluster, as on the command line. " +
+		"Omit " + programName + " and the quotes around terms."})
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(s.commands()...)
-	root.AddCommand(&cobra.Command{Use: "exit", Short: "end the shell and its nodes", GroupID: groupMore, Args: checkArgs,
+	root.AddCommand(&cobra.Command{Use: "exit", Short: "exit the shell and stop its nodes", GroupID: groupMore, Args: checkArgs,
 		RunE: func(*cobra.Command, []string) error { return s.exit() }})
 	if s.local != nil {
 		root.AddCommand(s.local.commands(s)...)
@@ -94,7 +94,7 @@ func (s *session) run(ctx context.Context, line string, out io.Writer) error {
 func (s *session) runCommand(ctx context.Context, line string, help io.Writer) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("the command has failed: %v", p)
+			err = fmt.Errorf("the command panicked: %v", p)
 		}
 	}()
 	if len(line) > shell.MaxLine {

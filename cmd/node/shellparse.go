@@ -157,12 +157,12 @@ var unsupportedCommands = []string{"delete", "del", "remove", "rm", "erase", "up
 
 // unknownCommandText returns the message for an unknown command, with a suggestion if there is one.
 func unknownCommandText(root *cobra.Command, word string) string {
-	text := "there is no command " + quote(word)
+	text := "unknown command " + quote(word)
 	if slices.Contains(unsupportedCommands, strings.ToLower(word)) {
-		return text + ": a key never changes, and ends with what it is tied to: a process, a node, another key or a time; \"put --help\" says how"
+		return text + ": keys are write-once; to have a key erased, tie it to a process, a node, another key or a deadline; see \"put --help\""
 	}
 	if c, _, err := rootCommand().Find([]string{word}); err == nil && c.HasParent() { // such as lock
-		return text + " in this shell: give it in that of your system, as " + programName + " " + word
+		return text + " in this shell; run it from your system shell as " + programName + " " + word
 	}
 	if root.Flags().Lookup(word) != nil {
 		return text + "; did you mean --" + word + "?"
@@ -181,7 +181,7 @@ func unknownCommandText(root *cobra.Command, word string) string {
 	if len(near) > 0 {
 		return text + "; did you mean " + strings.Join(near, " or ") + "?"
 	}
-	return text + "; \"help\" lists them"
+	return text + "; \"help\" lists the commands"
 }
 
 // complete returns the completions of the last word of a line.

@@ -61,30 +61,30 @@ func TestLines(t *testing.T) {
 // Every wrong line gets one line that says why, and asks no node.
 func TestWrongLines(t *testing.T) {
 	for line, want := range map[string]string{
-		"ptu a b":                    `there is no command \"ptu\"; did you mean pid or put?`,
+		"ptu a b":                    `unknown command \"ptu\"; did you mean pid or put?`,
 		"set a b":                    "did you mean put?",
-		"delete a":                   "a key never changes, and ends with what it is tied to",
-		"xyzzy":                      `there is no command \"xyzzy\"; \"help\" lists them`,
+		"delete a":                   "keys are write-once; to have a key erased, tie it",
+		"xyzzy":                      `unknown command \"xyzzy\"; \"help\" lists the commands`,
 		"put":                        "KEY is missing; expected: put KEY VALUE",
 		"put a":                      "VALUE is missing; expected: put KEY VALUE",
-		"lock a -- ./job":            "give it in that of your system, as ./node lock",
-		"put a hello big world":      "with quotes around a VALUE that has blanks or braces",
-		"put a b --ttl 1h":           `there is no option \"--ttl\"; \"help put\" lists them`,
+		"lock a -- ./job":            "run it from your system shell as ./node lock",
+		"put a hello big world":      "with quotes around a VALUE that contains spaces or braces",
+		"put a b --ttl 1h":           `unknown option \"--ttl\"; \"help put\" lists the options`,
 		"put {a b":                   "is not an Erlang term: column 4",
 		"put a ]":                    "is not an Erlang term",
 		`put a "b`:                   `'\"b' is not an Erlang term`,
-		"put a b c":                  `\"c\" is not expected here`,
+		"put a b c":                  `unexpected argument \"c\"`,
 		"put a b pid":                "the value of pid is missing",
-		"put a b stale":              `\"stale\" is not expected here`,
+		"put a b stale":              `unexpected argument \"stale\"`,
 		"put a b until soon":         "neither a distance from now",
-		"put a b no_quorum panic":    "neither retry nor return",
+		"put a b no_quorum panic":    "expected retry or return",
 		"put a b node nobody":        "is not a node",
-		"put a -":                    "a shell reads its commands from there",
+		"put a -":                    "cannot read the value from standard input",
 		"resize":                     "N is missing",
-		"cluster now":                `\"now\" is not expected here`,
-		"exit now":                   `\"now\" is not expected here`,
+		"cluster now":                `unexpected argument \"now\"`,
+		"exit now":                   `unexpected argument \"now\"`,
 		"connect a":                  "is not a node",
-		"watch a":                    "watch has no end",
+		"watch a":                    "watch never returns",
 		"f\x1b[2Jo\x00o":             `f\\x{1B}[2Jo\\x{0}o`,
 		strings.Repeat("x", 5000):    strings.Repeat("x", 40) + "...",
 		strings.Repeat("x", 1<<20+1): "the line is longer than",
@@ -113,13 +113,13 @@ func TestTextsThatAreNoTerms(t *testing.T) {
 	s := newSession()
 	for _, text := range []string{"user:1", "Bob", "10.0.0.1:80", "/config/db", "my-key", "a@b.c"} {
 		_, err := s.parseTerms([]string{text})
-		require.EqualError(t, err, "usage: "+text+" is not an Erlang term: write \""+text+"\" for the text")
+		require.EqualError(t, err, "usage: "+text+" is not an Erlang term: for a string, write \""+text+"\"")
 	}
 	_, err := s.parseTerms([]string{"{a b}"})
 	require.ErrorContains(t, err, "column 4")
 	s.shell = false
 	_, err = s.parseTerms([]string{"user:1"})
-	require.ErrorContains(t, err, `write '"user:1"' for the text`)
+	require.ErrorContains(t, err, `for a string, write '"user:1"'`)
 }
 
 // People read the same as from the program.

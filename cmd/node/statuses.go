@@ -1,9 +1,9 @@
 package main
 
 // outcomesHelp lists the exit statuses that all remote commands share.
-const outcomesHelp = `The exit status is 0 after success, or
-  1  failed, for the reason that is printed
-  2  wrong command line`
+const outcomesHelp = `The exit status is 0 on success, or
+  1  failure; the cause is printed
+  2  usage error`
 
 const (
 	noQuorumHelp  = "\n  4  no quorum"
@@ -19,7 +19,7 @@ var statusesHelp = map[string]string{
 	"put": unchangedHelp + `
   5  indeterminate: the value may have been chosen, or may still be
   6  taken: the key has another value, which is printed
-  7  not new: with --new, the key had a value already, which is printed`,
+  7  not new: with --new, the key already had a value, which is printed`,
 	"empty":  unchangedHelp + "\n  5  indeterminate: the keys may have been erased, or may still be",
 	"resize": noQuorumHelp + "\n  5  indeterminate: the size may have changed, or may still change",
 	"keys":   noQuorumHelp,
@@ -28,7 +28,7 @@ var statusesHelp = map[string]string{
 	"status": noQuorumHelp,
 	"backup": noQuorumHelp + ": the backup is incomplete",
 	"restore": noQuorumHelp + `: repeat the restore
-  5  indeterminate: a key may have been put; repeat the restore
+  5  indeterminate: a key may have been restored; repeat the restore
   6  taken: some keys have other values or ties, and are printed`,
 	"lock": noQuorumHelp + `, with --try
   6  the key was not acquired with --try, or within --wait

@@ -18,8 +18,8 @@ import (
 )
 
 const watchHelp = `
-Prints the value of KEY, or of all keys of the bucket if KEY is left out, and then each change, until a
-signal comes:
+Prints the value of KEY, or of all keys of the bucket if KEY is omitted, and then each change until it is
+interrupted:
 
   {chosen,Key,Rev,Value,Ties}   Key has this value now
   {erased,Key,Rev}              Key has no value now
@@ -27,14 +27,14 @@ signal comes:
   {behind,Key}, behind          changes may be late or missing until the next current
   {current,Key}, current        everything chosen so far has been printed
 
-If the node goes down, another one is asked, and missed is printed.`
+If the node fails, the watch prints missed and continues on another node.`
 
 func watchCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "event", "key", "value", "rev", "ties")
-	c := keyCommand(a, "watch [KEY]", "print a key, or all keys, and each change", watchHelp, nil)
+	c := keyCommand(a, "watch [KEY]", "print the changes of one key or of all keys", watchHelp, nil)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if s.reply != nil {
-			return fmt.Errorf("%w: watch has no end, so a script uses the program: ./node watch", config.ErrUsage)
+			return fmt.Errorf("%w: watch never returns, so a shell script cannot use it; run ./node watch outside the shell", config.ErrUsage)
 		}
 		about, err := s.parseTerms(args)
 		if err != nil {

@@ -81,7 +81,7 @@ func (a *Archive) read(r io.Reader) error {
 		case errors.Is(err, io.EOF) && complete:
 			return nil
 		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-			return errors.New("the backup is cut off, so nothing was put: its last line is missing")
+			return errors.New("the backup is truncated, so nothing was put: its last line is missing")
 		case err != nil:
 		case l.Keys != nil && *l.Keys != keys:
 			err = fmt.Errorf("the count is %d, but %d keys precede it: if you have edited the file, set it to %[2]d", *l.Keys, keys)
@@ -101,7 +101,7 @@ func (a *Archive) read(r io.Reader) error {
 		}
 		complete = l.Keys != nil
 		if unfit := (*json.UnmarshalTypeError)(nil); errors.As(err, &unfit) {
-			err = fmt.Errorf("%s is not expected there: a line is {\"key\":TEXT,\"value\":TEXT,\"ties\":[TEXT]}, and the last one {\"keys\":NUMBER}", unfit.Value)
+			err = fmt.Errorf("unexpected %s: a line is {\"key\":TEXT,\"value\":TEXT,\"ties\":[TEXT]}, and the last one {\"keys\":NUMBER}", unfit.Value)
 		}
 		if err != nil {
 			return fmt.Errorf("cannot read the backup, so nothing was put: line %d: %w", number, err)

@@ -100,7 +100,7 @@ func (r *Record) Check(bucket string, limits store.Limits) error {
 // add validates a line with a key, and appends its record to p.
 func (a *Archive) add(p *Part, l *Line, number int) error {
 	if l.Key == nil || l.Value == nil {
-		return errors.New("it has no key and value")
+		return errors.New("the key or the value is missing")
 	}
 	r := &Record{Line: number}
 	if err := a.parse(r, l); err != nil {
