@@ -59,14 +59,13 @@ func (r *testCluster) command(t *testing.T, line string) *exec.Cmd {
 	return cmd
 }
 
-// run runs the program to its end. Its arguments must not have blanks.
+// run runs the program until it exits. line is split at spaces.
 func (r *testCluster) run(t *testing.T, line string) (out, errs string, status int) {
 	t.Helper()
-	return result(t, r.command(t, line), "")
+	return runProgram(t, r.command(t, line), "")
 }
 
-// Each command answers with the exit status of its outcome.
-func TestCommands(t *testing.T) {
+func TestCommandOutputsAndExitStatuses(t *testing.T) {
 	r := startCluster(t, "--emptiable-bucket", "jobs")
 	for _, step := range []struct {
 		line   string
@@ -165,8 +164,7 @@ func TestCommands(t *testing.T) {
 	require.Contains(t, errs, "node9@127.0.0.1")
 }
 
-// A command is quick: the whole program takes less than half a second, unless the machine
-// is busy.
+// Each command takes less than half a second in at least one run; the retries tolerate a busy machine.
 func TestCommandsAreQuick(t *testing.T) {
 	r := startCluster(t)
 	for _, line := range []string{"get ready", "put ready yes", "keys", "info ready", "members", "status"} {
@@ -178,10 +176,10 @@ func TestCommandsAreQuick(t *testing.T) {
 	}
 }
 
-// Without a quorum nothing is changed, or the command says that something may have been.
-func TestCommandsWithoutQuorum(t *testing.T) {
+// Without a quorum a command either changes nothing or reports an indeterminate outcome.
+func TestCommandsWithoutQuorumReportTheirEffect(t *testing.T) {
 	r := startCluster(t)
-	for try := 1; ; try++ { // on a slow machine the connections may be given up before the put
+	for try := 1; ; try++ { // on a slow machine the connections may time out before the put
 		r.shell(t, fmt.Sprintf("put before%d 1", try), "{ok,1}")
 		r.shell(t, "pause-node 2", "ok")
 		r.shell(t, "pause-node 3", "ok")
@@ -198,7 +196,7 @@ func TestCommandsWithoutQuorum(t *testing.T) {
 	require.Regexp(t, "the size is 3, and stays so|nothing was changed", errs)
 	r.shell(t, "kill-node 2", "ok")
 	r.shell(t, "kill-node 3", "ok")
-	require.Eventually(t, func() bool { // until then a put may be sent, and nobody can tell
+	require.Eventually(t, func() bool { // until then a put may be sent, with an indeterminate outcome
 		_, _, status := r.run(t, "status")
 		return status == statusNoQuorum
 	}, time.Minute, 10*time.Millisecond)
@@ -216,13 +214,12 @@ func TestCommandsWithoutQuorum(t *testing.T) {
 	require.Equal(t, statusOK, status)
 }
 
-// The doctor waits until the next node may be restarted, and says for what.
-func TestDoctorWaits(t *testing.T) {
+func TestDoctorWaitsUntilRestartIsSafe(t *testing.T) {
 	r := startCluster(t)
 	r.shell(t, "kill-node 3", "ok")
 	cmd := r.command(t, "doctor 1 --wait")
 	said := lines(t, cmd, cmd.StderrPipe)
-	require.True(t, said.Scan(), "it has ended without waiting")
+	require.True(t, said.Scan(), "it exited without waiting")
 	require.Contains(t, said.Text(), "waiting: node3@127.0.0.1 is not running")
 	cancelled := r.command(t, "doctor 1 --wait")
 	waits := lines(t, cancelled, cancelled.StderrPipe)
@@ -237,7 +234,7 @@ func TestDoctorWaits(t *testing.T) {
 	require.NoError(t, wait(t, cmd))
 }
 
-// withoutQuorum is how many requests node1 has counted that found no quorum.
+// withoutQuorum returns how many requests have failed on node1 for lack of a quorum.
 func (r *testCluster) withoutQuorum(t *testing.T) int64 {
 	t.Helper()
 	out, errs, _ := r.run(t, "doctor 1 --json")
@@ -247,8 +244,7 @@ func (r *testCluster) withoutQuorum(t *testing.T) int64 {
 	return facts.Node("node1@127.0.0.1").Report.Count("no quorum")
 }
 
-// A growth takes as long as the members need. One of them hangs for a while here.
-func TestResizeWaits(t *testing.T) {
+func TestResizeWaitsForPausedMember(t *testing.T) {
 	r := startCluster(t, "--nodes", "5", "--size", "3")
 	names, _, _ := r.run(t, "members -o term")
 	members := regexp.MustCompile(`\d+@`).FindAllString(names, -1)
@@ -258,7 +254,7 @@ func TestResizeWaits(t *testing.T) {
 		r.shell(t, "pause-node "+hanging, "ok")
 		cmd := r.command(t, "resize 5 --at "+at)
 		said := lines(t, cmd, cmd.StderrPipe)
-		require.True(t, said.Scan(), "it has ended without waiting")
+		require.True(t, said.Scan(), "it exited without waiting")
 		require.Regexp(t, "so far", said.Text())
 		r.shell(t, "resume-node "+hanging, "ok")
 		for said.Scan() {
@@ -274,8 +270,7 @@ func TestResizeWaits(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond)
 }
 
-// If the node of a watch ends, the watch continues at another node.
-func TestWatchCommand(t *testing.T) {
+func TestWatchFailsOverToAnotherNode(t *testing.T) {
 	r := startCluster(t)
 	cmd := r.command(t, "watch -o json --at 3,2")
 	events := lines(t, cmd, cmd.StdoutPipe)
@@ -300,9 +295,9 @@ func TestWatchCommand(t *testing.T) {
 		held[read().Key] = true
 	}
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
-	require.NoError(t, wait(t, cmd), "a signal is an orderly end")
+	require.NoError(t, wait(t, cmd), "a signal causes a clean exit")
 
-	// So is the end of its reader, such as grep -m1 or head, also while nothing changes.
+	// So does the exit of the reader, such as head, even while nothing changes.
 	cmd = r.command(t, "watch ready --at 1")
 	out, err := cmd.StdoutPipe()
 	require.NoError(t, err)
@@ -313,9 +308,8 @@ func TestWatchCommand(t *testing.T) {
 	require.NoError(t, wait(t, cmd))
 }
 
-// Clients on different machines cannot know each other's names. They do not take them from
-// each other all the same.
-func TestClientsOfOneName(t *testing.T) {
+// Clients on different machines can pick the same node name.
+func TestClientsWithSameNameDoNotDisplaceEachOther(t *testing.T) {
 	r := startCluster(t)
 	r.env = append(r.env, programEnv+"="+twoNames)
 	cmd := r.command(t, "watch --at 1")
@@ -331,10 +325,9 @@ func TestClientsOfOneName(t *testing.T) {
 	require.NoError(t, wait(t, cmd))
 }
 
-// Shells can complete the command line.
-func TestCompletion(t *testing.T) {
+func TestCompletionScriptsAreGenerated(t *testing.T) {
 	for _, shell := range []string{"bash", "zsh", "fish"} {
-		out, errs, status := result(t, program(t, "completion", shell), "")
+		out, errs, status := runProgram(t, program(t, "completion", shell), "")
 		require.Equal(t, statusOK, status, errs)
 		require.Contains(t, out, "__complete")
 	}

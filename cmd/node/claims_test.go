@@ -11,9 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Of several launchers that start at the same moment, one gets the names. The others list
-// the running nodes and end. When the first has ended, another can have the names.
-func TestOneLauncherHasTheNames(t *testing.T) {
+// The other launchers list the running nodes and exit. The names become available when the winner exits.
+func TestOnlyOneConcurrentLauncherGetsTheNames(t *testing.T) {
 	type launcher struct {
 		cmd    *exec.Cmd
 		in     io.WriteCloser
@@ -23,7 +22,7 @@ func TestOneLauncherHasTheNames(t *testing.T) {
 	env, answered := program(t).Env, make(chan *launcher)
 	start := func() {
 		l := &launcher{cmd: program(t, "local", "--nodes", "2")}
-		l.cmd.Env = append(l.cmd.Env, env[len(env)-1]) // One port mapper for all.
+		l.cmd.Env = append(l.cmd.Env, env[len(env)-1]) // All launchers share one EPMD.
 		l.cmd.Stderr = &l.errs
 		var err error
 		l.in, err = l.cmd.StdinPipe()

@@ -19,8 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
-// gone says whether a process has ended. A zombie has ended; it does not matter whether
-// anybody reaps it.
+// gone reports whether a process has exited. A zombie counts as exited.
 func gone(t *testing.T, pid int) bool {
 	t.Helper()
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
@@ -54,7 +53,7 @@ func children(t *testing.T, parent int) (pids []int) {
 	return pids
 }
 
-// requireGone waits until no node is left, and leaves none behind.
+// requireGone waits until all nodes have exited, and kills any that remain.
 func (r *testCluster) requireGone(t *testing.T) {
 	t.Helper()
 	for _, pid := range r.pids {
@@ -64,9 +63,9 @@ func (r *testCluster) requireGone(t *testing.T) {
 	}
 }
 
-// However the launcher ends, no node is left behind, not even a paused one.
-func TestEveryEndTakesTheNodesDown(t *testing.T) {
-	// Who runs the tests under nohup ignores SIGHUP, and the program would too.
+// No node is left behind, not even a paused one.
+func TestNodesStopHoweverLauncherExits(t *testing.T) {
+	// Under nohup the program would inherit an ignored SIGHUP.
 	hangups := make(chan os.Signal, 1)
 	ossignal.Notify(hangups, syscall.SIGHUP)
 	defer ossignal.Stop(hangups)
@@ -98,8 +97,7 @@ func TestEveryEndTakesTheNodesDown(t *testing.T) {
 	}
 }
 
-// If a launcher ends while it waits for a node, the node ends as well.
-func TestEndsWhileACommandRuns(t *testing.T) {
+func TestSignalDuringCommandStopsAllNodes(t *testing.T) {
 	r := startCluster(t)
 	r.shell(t, "pause-node 1", "ok")
 	_, err := io.WriteString(r.in, "at 1 get ready --timeout 1m\n")
@@ -109,8 +107,7 @@ func TestEndsWhileACommandRuns(t *testing.T) {
 	r.requireGone(t)
 }
 
-// A signal also ends a command that still reads its input.
-func TestEndsWhileItReads(t *testing.T) {
+func TestSignalCancelsReadOfStandardInput(t *testing.T) {
 	for _, args := range [][]string{{"put", "k", "-"}, {"restore"}} {
 		cmd := program(t, args...)
 		in, err := cmd.StdinPipe()
@@ -126,8 +123,8 @@ func TestEndsWhileItReads(t *testing.T) {
 	}
 }
 
-// The nodes get what they need, but the cookie is not on their command line.
-func TestLocalTellsItsNodes(t *testing.T) {
+// The cookie must not appear on the command line of a node.
+func TestLocalControlsNodesAndHidesCookie(t *testing.T) {
 	r := startCluster(t, "--nodes", "3", "--cookie", "SECRET")
 	for _, pid := range r.pids {
 		line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
@@ -166,7 +163,7 @@ func startAtTerminal(t *testing.T, args ...string) (*ptytest.PTY, *exec.Cmd) {
 	return pty, cmd
 }
 
-func TestLocalAtATerminal(t *testing.T) {
+func TestLocalShellEditsAndCancelsLines(t *testing.T) {
 	pty, cmd := startAtTerminal(t, "local")
 	prompt := "\r\nnode1@127.0.0.1> "
 	pty.Expect("node1@127.0.0.1 to node3@127.0.0.1 are up; help lists the commands\r\nstatus page: http://127.0.0.1:")
@@ -189,9 +186,8 @@ func TestLocalAtATerminal(t *testing.T) {
 	require.NotEqual(t, before, pty.Settings(), "the terminal was raw, and is not any more")
 }
 
-// Where nobody can type, a node runs until a signal comes. In the background of a terminal a read
-// would stop it, and /dev/null has no script.
-func TestNodesInTheBackground(t *testing.T) {
+// In the background of a terminal a read would suspend the node, and /dev/null supplies no script.
+func TestNodeWithoutInteractiveInputRunsUntilSignal(t *testing.T) {
 	const said = "node: standard input is not interactive, so there is no shell; send SIGTERM to stop"
 	require.Equal(t, said, firstLineThenStop(t, program(t, "1")))
 
@@ -209,20 +205,18 @@ func TestNodesInTheBackground(t *testing.T) {
 	require.NoError(t, wait(t, cmd))
 }
 
-// Without a greeting the address of the live page is an error output, so that scripts do not
-// take it for an answer.
-func TestLocalTellsOfItsPage(t *testing.T) {
+// Without a greeting the URL goes to standard error, so that scripts do not mistake it for a reply.
+func TestLocalPrintsStatusPageToStderr(t *testing.T) {
 	for _, args := range []string{"", "--no-shell"} {
 		site := fmt.Sprintf("localhost:%d", ports.One(t))
 		cmd := program(t, strings.Fields("local --nodes 1 --log-level error --http "+site+" "+args)...)
-		_, err := cmd.StdinPipe() // its end would end the shell
+		_, err := cmd.StdinPipe() // EOF would exit the shell
 		require.NoError(t, err)
 		require.Equal(t, "status page: http://"+site, firstLineThenStop(t, cmd))
 	}
 }
 
-// If the terminal is closed, the launcher and its nodes end.
-func TestLocalAtATerminalThatGoes(t *testing.T) {
+func TestTerminalHangupStopsAllNodes(t *testing.T) {
 	pty, cmd := startAtTerminal(t, "local")
 	pty.Expect("\r\nnode1@127.0.0.1> ")
 	r := &testCluster{pids: children(t, cmd.Process.Pid)}

@@ -27,7 +27,7 @@ func (r *testCluster) under(t *testing.T, key, grace, before, script string) (*e
 	return cmd, out
 }
 
-func TestLock(t *testing.T) {
+func TestLockExcludesOtherCommands(t *testing.T) {
 	r := startCluster(t)
 	first, out := r.under(t, "job", "1m", "trap 'echo stops; exit 7' TERM; sleep 60 &", "wait")
 	held, errs, _ := r.run(t, "get job --text")
@@ -62,7 +62,7 @@ func TestLock(t *testing.T) {
 	require.Equal(t, statusFailed, status)
 	require.Contains(t, errs, "never free")
 
-	// Who kills the program ends the command, too, and frees the key.
+	// Killing the program also stops the command, and frees the key.
 	killed, out := r.under(t, "job", "1m", "trap 'echo stops; exit' TERM; sleep 60 &", "wait")
 	require.NoError(t, killed.Process.Kill())
 	require.True(t, out.Scan())
@@ -71,8 +71,8 @@ func TestLock(t *testing.T) {
 	require.Equal(t, statusOK, status, errs)
 }
 
-// A command ends when its machine may be cut off from the cluster.
-func TestLockIsLost(t *testing.T) {
+// Pausing all members looks like a partition to the holder.
+func TestLostLockStopsJob(t *testing.T) {
 	r := startCluster(t)
 	cmd, _ := r.under(t, "job", "1ms", "trap '' TERM", "sleep 60")
 	for _, n := range []string{"1", "2", "3"} {
@@ -102,7 +102,7 @@ func (r *testCluster) script(t *testing.T, line string) (out, errs string, statu
 	t.Helper()
 	cmd := exec.Command("bash", "-c", line, program(t).Path)
 	cmd.Env = r.env
-	return result(t, cmd, "")
+	return runProgram(t, cmd, "")
 }
 
 // requireNextHolderIsAlone checks that a process has exited when the next holder of the key "job" starts.

@@ -29,8 +29,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// programEnv turns the test binary into the program. With losesStore its nodes lose their store.
-// With twoNames the clients have only that many. The nodes of a launcher inherit it.
+// programEnv makes the test binary run as the program, and is inherited by the nodes of a launcher. The value
+// losesStore makes the store of each node fail, and twoNames limits clients to two node names.
 const (
 	programEnv = "TEST_PROGRAM"
 	losesStore = "loses its store"
@@ -56,7 +56,7 @@ func TestMain(m *testing.M) {
 	main()
 }
 
-// startAndKillStore starts a real node whose cluster service ends for good.
+// startAndKillStore starts a real node and kills the supervisor of its cluster service.
 func startAndKillStore(ctx context.Context, cfg config.Config, log *slog.Logger) (*node, error) {
 	n, err := startNode(ctx, cfg, log)
 	if err == nil {
@@ -76,9 +76,8 @@ func program(t *testing.T, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// result runs the program to its end with the input, and returns its output,
-// its standard error and its exit status.
-func result(t *testing.T, cmd *exec.Cmd, in string) (out, errs string, status int) {
+// runProgram runs cmd with the given input, and returns its standard output, standard error and exit status.
+func runProgram(t *testing.T, cmd *exec.Cmd, in string) (out, errs string, status int) {
 	t.Helper()
 	cmd.Stdin = strings.NewReader(in)
 	out, errs, status, err := spawn.Main().Run(cmd)
@@ -86,7 +85,7 @@ func result(t *testing.T, cmd *exec.Cmd, in string) (out, errs string, status in
 	return out, errs, status
 }
 
-// wait is cmd.Wait for a program that should be about to end.
+// wait waits for cmd to exit, and kills it after a minute.
 func wait(t *testing.T, cmd *exec.Cmd) error {
 	t.Helper()
 	timer := time.AfterFunc(time.Minute, func() {
@@ -107,8 +106,8 @@ func lines(t *testing.T, cmd *exec.Cmd, output func() (io.ReadCloser, error)) *b
 	return bufio.NewScanner(out)
 }
 
-func TestUsage(t *testing.T) {
-	out, errs, status := result(t, program(t, "--help"), "")
+func TestHelpAndUsageErrors(t *testing.T) {
+	out, errs, status := runProgram(t, program(t, "--help"), "")
 	for _, what := range []string{"NAME@HOST", "--data-dir DIR", "local ", "doctor ", "exit status is"} {
 		require.Contains(t, out, what)
 	}
@@ -116,58 +115,55 @@ func TestUsage(t *testing.T) {
 	require.Equal(t, statusOK, status)
 	for _, args := range [][]string{{}, {"one"}, {"1", "--size", "0"}, {"local", "--nodes", "x"}, {"1", "2"}, {"1", "--nodes", "3"},
 		{"local", "--join", "a@h"}, {"local", "1"}, {"doctor", "--size", "3"}, {"doctor", "a"}, {"_", "--data-dir", "d"}} {
-		out, errs, status := result(t, program(t, args...), "")
+		out, errs, status := runProgram(t, program(t, args...), "")
 		require.Empty(t, out)
 		require.True(t, strings.HasPrefix(errs, "node: usage: "), errs)
 		require.Equal(t, statusUsage, status, args)
 	}
 }
 
-func TestVersion(t *testing.T) {
-	out, said, status := result(t, program(t, "--version"), "")
+func TestVersionNamesErgoAndGo(t *testing.T) {
+	out, said, status := runProgram(t, program(t, "--version"), "")
 	require.Zero(t, status, said)
 	require.Regexp(t, `^paxoskv .*, ergo v1\.999\.224, go1\.\S+\n$`, out)
 }
 
-func TestNodeByPipe(t *testing.T) {
+func TestNodeRunsPipedScript(t *testing.T) {
 	in := "put a b\nget a\n\n% comment\nwrong\ncluster\nspawn\n"
-	out, errs, status := result(t, program(t, "db@127.0.0.1", "--size", "1", "--log-level", "warn"), in)
+	out, errs, status := runProgram(t, program(t, "db@127.0.0.1", "--size", "1", "--log-level", "warn"), in)
 	require.Regexp(t, `^{ok,b}\n{ok,b}\n{error,{bad_command,.*\n`+regexp.QuoteMeta("{ok,[{size,1},{nodes,['db@127.0.0.1']},{quorum,true}]}")+
 		`\n{ok,#Pid<db@127\.0\.0\.1\..*>}\n$`, out)
 	require.Equal(t, "shell: line 5 is not a valid command and was skipped; see its output for the cause\n", errs)
 	require.Equal(t, statusOK, status)
 }
 
-// A node that has lost its store ends the program with a reason.
-func TestStatusWithoutAStore(t *testing.T) {
+func TestStoreFailureExitsWithCause(t *testing.T) {
 	cmd := program(t, "1", "--no-shell", "--routes", "node2@127.0.0.1:1")
 	cmd.Env = append(cmd.Env, programEnv+"="+losesStore)
-	_, errs, status := result(t, cmd, "")
+	_, errs, status := runProgram(t, cmd, "")
 	require.Equal(t, statusFailed, status)
 	require.Contains(t, errs, "level=ERROR msg=\"the store has ended, and this node ends with it\"")
 	require.Contains(t, errs, "\nnode: the node failed: closed: the supervisor of the cluster service exited")
 }
 
-// If others can read the cookie file, nothing starts.
-func TestBadCookieFile(t *testing.T) {
+func TestWorldReadableCookieFileIsRejected(t *testing.T) {
 	for command, want := range map[string]int{"1": statusFailed, "local": statusFailed, "doctor": statusCannotCheck} {
 		cmd := program(t, command)
 		home := t.TempDir()
 		cmd.Env = append(cmd.Env, "HOME="+home)
 		require.NoError(t, os.WriteFile(filepath.Join(home, ".erlang.cookie"), []byte("SECRET"), 0o600))
 		require.NoError(t, os.Chmod(filepath.Join(home, ".erlang.cookie"), 0o644))
-		_, errs, status := result(t, cmd, "get a\n")
+		_, errs, status := runProgram(t, cmd, "get a\n")
 		require.Contains(t, errs, "must be accessible by its owner only")
 		require.Equal(t, want, status)
 	}
 }
 
-// A doctor that finds no node says so, and not that all is well.
-func TestDoctorThatCannotLook(t *testing.T) {
+func TestDoctorFailsWithoutNodes(t *testing.T) {
 	doctor := func(args ...string) (out, errs string, status int) {
 		cmd := program(t, append([]string{"doctor"}, args...)...)
 		cmd.Env = append(cmd.Env, epmd.PortEnv+"=1")
-		return result(t, cmd, "")
+		return runProgram(t, cmd, "")
 	}
 	out, errs, status := doctor()
 	require.Empty(t, out)
@@ -178,8 +174,8 @@ func TestDoctorThatCannotLook(t *testing.T) {
 	require.Equal(t, statusFindings, status)
 }
 
-// Only nodes called nodeN are found by themselves. The names of others are told.
-func TestNodesToName(t *testing.T) {
+// Only nodes named nodeN are discovered automatically.
+func TestUnnumberedNodesAreListedInError(t *testing.T) {
 	cmd := program(t, "db@127.0.0.1", "--size", "1", "--no-shell")
 	said := lines(t, cmd, cmd.StderrPipe)
 	for said.Scan() && !strings.Contains(said.Text(), "[quorum:yes]") {
@@ -191,51 +187,49 @@ func TestNodesToName(t *testing.T) {
 	} {
 		asks := program(t, command)
 		asks.Env = cmd.Env
-		_, errs, _ := result(t, asks, "")
+		_, errs, _ := runProgram(t, asks, "")
 		require.Contains(t, errs, want)
 	}
 }
 
-// firstLineThenStop runs a program until it has written a line of error output, which it returns.
-// A signal is an orderly end.
+// firstLineThenStop returns the first line of standard error, and checks that SIGTERM then causes a clean exit.
 func firstLineThenStop(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
 	errs := lines(t, cmd, cmd.StderrPipe)
 	require.True(t, errs.Scan())
 	line := errs.Text()
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
-	require.NoError(t, wait(t, cmd), "a signal is an orderly end")
+	require.NoError(t, wait(t, cmd), "a signal causes a clean exit")
 	return line
 }
 
-// A script does the same however it was saved. What fails in it changes the exit status only if
-// that is asked for.
-func TestScripts(t *testing.T) {
+// A script behaves the same in any encoding. A failed line changes the exit status only with --stop-on-error.
+func TestScriptEncodingsAndStopOnError(t *testing.T) {
 	for _, script := range []string{"put a b\nget a\n", "\ufeffput a b\r\nget a\r\n", "put a b\rget a", "\xff\xfep\x00u\x00t\x00 \x00a\x00 \x00b\x00\n\x00g\x00e\x00t\x00 \x00a\x00"} {
-		out, errs, status := result(t, program(t, "1", "--size", "1", "--log-level", "error", "--stop-on-error"), script)
+		out, errs, status := runProgram(t, program(t, "1", "--size", "1", "--log-level", "error", "--stop-on-error"), script)
 		require.Equal(t, "{ok,b}\n{ok,b}\n", out, "%q", script)
 		require.Empty(t, errs)
 		require.Equal(t, statusOK, status)
 	}
 	const wrong = "put a b\n\nptu c d\nget none\nget a\n"
-	out, errs, status := result(t, program(t, "1", "--size", "1", "--log-level", "error"), wrong)
+	out, errs, status := runProgram(t, program(t, "1", "--size", "1", "--log-level", "error"), wrong)
 	require.Len(t, strings.Split(out, "\n"), 5)
 	require.Equal(t, "shell: line 3 is not a valid command and was skipped; see its output for the cause\n", errs)
 	require.Equal(t, statusOK, status)
-	out, errs, status = result(t, program(t, "1", "--size", "1", "--log-level", "error", "--stop-on-error"), wrong)
+	out, errs, status = runProgram(t, program(t, "1", "--size", "1", "--log-level", "error", "--stop-on-error"), wrong)
 	require.Len(t, strings.Split(out, "\n"), 3)
 	require.Contains(t, errs, "the remaining lines were skipped: line 3: {error,{bad_command,")
 	require.Equal(t, statusScript, status)
-	_, errs, status = result(t, program(t, "local", "--nodes", "1", "--stop-on-error"), "get none\nput a b\n")
+	_, errs, status = runProgram(t, program(t, "local", "--nodes", "1", "--stop-on-error"), "get none\nput a b\n")
 	require.Contains(t, errs, "the remaining lines were skipped: line 1: {error,not_found}\n")
 	require.Equal(t, statusScript, status)
 }
 
-// A variable that nothing reads is named once, and a cookie that others may not have.
-func TestDoubts(t *testing.T) {
+// The launcher warns about an unknown variable and a questionable cookie; its nodes do not repeat that.
+func TestEnvironmentWarningsArePrintedOnce(t *testing.T) {
 	cmd := program(t, "local", "--nodes", "2", "--log-level", "error", "--http", "127.0.0.1:"+strconv.Itoa(int(ports.One(t))))
 	cmd.Env = append(cmd.Env, "PAXOSKV_DATADIR=/data", "PAXOSKV_COOKIE=SECRET ", "PAXOSKV_TIMEOUT=5s")
-	out, errs, status := result(t, cmd, "put a b\n")
+	out, errs, status := runProgram(t, cmd, "put a b\n")
 	require.Zero(t, status, errs)
 	require.Equal(t, "{ok,b}\n", out)
 	require.Equal(t, 1, strings.Count(errs, `ignoring unknown variable "PAXOSKV_DATADIR"; the closest known one is PAXOSKV_DATA_DIR`), errs)
@@ -243,8 +237,8 @@ func TestDoubts(t *testing.T) {
 	require.Equal(t, 2, strings.Count(errs, "node: "), errs)
 }
 
-// Daemons are told by SIGHUP that their files have changed, so a service goes on.
-func TestServicesGoOnAfterAHangup(t *testing.T) {
+// Service managers send SIGHUP to request a reload.
+func TestServiceIgnoresSIGHUP(t *testing.T) {
 	cmd := program(t, "1", "--no-shell")
 	said := lines(t, cmd, cmd.StderrPipe)
 	require.True(t, said.Scan())

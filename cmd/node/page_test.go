@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 )
 
-func TestAddressOfThePage(t *testing.T) {
+func TestStatusPageURLFollowsTLS(t *testing.T) {
 	cfg := config.Config{Web: config.Web{Nodes: []string{":8080"}}}
 	require.Contains(t, statusPageNotice(cfg), " http://localhost:8080")
 	cfg.TLS = config.TLS{Cert: "node.pem", Key: "node.key", CA: "ca.pem"}

@@ -10,9 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An answer for each page: where a node goes or is of an earlier release, another one continues
-// from the same cursor.
-func TestPagesFromSeveralNodes(t *testing.T) {
+// If a node stops or lacks paging, the next one continues from the same cursor.
+func TestListingResumesOnAnotherNode(t *testing.T) {
 	old := etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("unknown option {page,<<>>}")}}
 	var mu sync.Mutex // each fake node answers on its own
 	var asked []etf.Term

@@ -11,9 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// JSON has a term twice: as Erlang's text, which can be given back to the program, and in
-// JSON's own types, which do not tell all terms apart.
-func TestTermsInJSON(t *testing.T) {
+// The text can be passed back to the program; the native JSON value is lossy.
+func TestJSONHasTermAsTextAndNativeValue(t *testing.T) {
 	p := printer{columns: []string{"key"}}
 	for text, plain := range map[string]string{
 		`k`:                        `"k"`,
@@ -44,7 +43,7 @@ func TestTermsInJSON(t *testing.T) {
 }
 
 // A table aligns its columns, so one long value would widen every row.
-func TestLongValuesInTables(t *testing.T) {
+func TestTableTruncatesLongValues(t *testing.T) {
 	var out strings.Builder
 	p := printer{session: &session{out: &out}, format: "table", columns: []string{"key", "value"}}
 	require.NoError(t, p.row(nil, termCell{"k"}, termCell{strings.Repeat("é", 1000)}))

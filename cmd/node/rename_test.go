@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 )
 
-func TestNewNames(t *testing.T) {
+func TestRenameRejectsHostsThatDifferOnlyInCase(t *testing.T) {
 	names, err := parseNames([]string{"kv@old=kv@NEW", "KV@new", "kv@OLD=kv@other"})
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"kv@old": "kv@NEW", "KV@new": "KV@new", "kv@OLD": "kv@other"}, names)

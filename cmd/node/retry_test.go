@@ -19,8 +19,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// fakeServer is a server of a fake node, with a reply or a function that returns one. Without a reply
-// its node ends when it is asked.
+// fakeServer is a gen_server of a fake node. reply is its reply, or a function that returns one. If it is nil, a
+// request stops the node.
 type fakeServer struct {
 	gen.Server
 	reply etf.Term
@@ -58,7 +58,7 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request 
 	return reply, gen.ServerStatusOK
 }
 
-// commandWithFakes is a command that asks nodes with these replies, in this order.
+// commandWithFakes returns a command that tries one fake node per reply, in order.
 func commandWithFakes(t *testing.T, replies ...etf.Term) *remoteCommand {
 	t.Helper()
 	a := &remoteCommand{bucket: store.DefaultBucket}
@@ -84,9 +84,9 @@ func commandWithFakes(t *testing.T, replies ...etf.Term) *remoteCommand {
 	return a
 }
 
-// Where the node that was asked ends without an answer, another one is asked, unless the put may
-// then be done twice, or the answer would hide that the first one may still take effect.
-func TestPutAfterTheEndOfANode(t *testing.T) {
+// If a node stops without replying, the put is retried on another node, unless it could then take effect twice, or the
+// result would hide that the first attempt may still take effect.
+func TestPutFailsOverOnlyWhenSafe(t *testing.T) {
 	rev := etf.Tuple{1, []byte("n"), 1}
 	ok := func(value string, created bool) etf.Term { return etf.Tuple{etf.Atom("ok"), value, rev, created} }
 	failed := func(reason string) etf.Term { return etf.Tuple{etf.Atom("error"), etf.Atom(reason)} }

@@ -16,14 +16,14 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
 )
 
-// newSession is a shell of a script, with no cluster behind it.
+// newSession returns the session of a shell script, without a cluster.
 func newSession() *session {
 	return &session{cfg: &config.Config{Host: "h"}, shell: true, reply: &scriptReply{}, errs: &bytes.Buffer{},
 		targets: func(context.Context) ([]string, error) { return nil, outcomes["node_down"] }}
 }
 
-// A line means the same as a command of the program. Earlier releases knew options without dashes.
-func TestLines(t *testing.T) {
+// A line means the same as the command line. Options without dashes are accepted for scripts written for 9fe3901.
+func TestShellLinesParseToArguments(t *testing.T) {
 	for line, want := range map[string]string{
 		"get lang":                            "get|--|lang",
 		"  get   lang\t":                      "get|--|lang",
@@ -58,8 +58,8 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// Every wrong line gets one line that says why, and asks no node.
-func TestWrongLines(t *testing.T) {
+// The reply states the cause, and no request is sent.
+func TestInvalidLineGetsOneErrorReply(t *testing.T) {
 	for line, want := range map[string]string{
 		"ptu a b":                    `unknown command \"ptu\"; did you mean pid or put?`,
 		"set a b":                    "did you mean put?",
@@ -108,8 +108,7 @@ func TestWrongLines(t *testing.T) {
 	require.Equal(t, "{error,node_down}\nok\n", out.String())
 }
 
-// What is meant as a text can be copied from the answer.
-func TestTextsThatAreNoTerms(t *testing.T) {
+func TestUnquotedTextErrorSuggestsQuoting(t *testing.T) {
 	s := newSession()
 	for _, text := range []string{"user:1", "Bob", "10.0.0.1:80", "/config/db", "my-key", "a@b.c"} {
 		_, err := s.parseTerms([]string{text})
@@ -122,8 +121,7 @@ func TestTextsThatAreNoTerms(t *testing.T) {
 	require.ErrorContains(t, err, `for a string, write '"user:1"'`)
 }
 
-// People read the same as from the program.
-func TestHelpInAShell(t *testing.T) {
+func TestShellHelpMatchesProgramHelp(t *testing.T) {
 	s := newSession()
 	s.reply = nil
 	var shown, program bytes.Buffer
@@ -137,8 +135,8 @@ func TestHelpInAShell(t *testing.T) {
 	require.Equal(t, strings.TrimSpace(same), strings.TrimSpace(shown.String()))
 }
 
-// Help fits a terminal of 80 columns. What people copy from it does not run Node.js.
-func TestHelp(t *testing.T) {
+// A command copied from the help must start with ./node, because node is usually Node.js.
+func TestHelpFits80ColumnsAndAvoidsBareNode(t *testing.T) {
 	program, shell := rootCommand(), newSession().shellCommands()
 	program.InitDefaultHelpCmd()
 	nodeJS := regexp.MustCompile(`(?m)("|^ +)node \w`)
@@ -156,7 +154,7 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-func TestComplete(t *testing.T) {
+func TestShellCompletesCommandsAndFlags(t *testing.T) {
 	s := newSession()
 	for line, want := range map[string][]string{
 		"pu": {"put"}, "x": nil, "x ": nil, "put a b --un": {"--until"}, "put a b --until +1s --un": nil, "get a --st": {"--stale"}, "help res": {"resize"}, "cluster ": nil,

@@ -18,8 +18,8 @@ const backupOfTwo = `{"key":"leader","value":"{node,1}","rev":null,"ties":[]}
 {"keys":2}
 `
 
-// A backup is the same however it was saved, and formatted or joined by other programs.
-func TestBackupSavedAgain(t *testing.T) {
+// Other programs may change the encoding of a backup, reformat it, or concatenate several.
+func TestReencodedBackupIsRead(t *testing.T) {
 	utf16 := "\xff\xfe"
 	for _, c := range strings.ReplaceAll(backupOfTwo, "\n", "\r\n") {
 		utf16 += string([]byte{byte(c), 0})
@@ -100,7 +100,7 @@ func TestLargeValuesLeaveMemory(t *testing.T) {
 	require.ErrorContains(t, a.Parts[0].Records[0].Check("b", store.Limits{Value: 1000}), "the limit is 1000")
 }
 
-func TestWrongBackups(t *testing.T) {
+func TestInvalidBackupsAreRejected(t *testing.T) {
 	lines := strings.SplitAfter(backupOfTwo, "\n")
 	for want, text := range map[string]string{
 		"its last line is missing": lines[0] + lines[1], "truncated": "", "so nothing was put: its last": backupOfTwo + lines[0],
@@ -118,7 +118,7 @@ func TestWrongBackups(t *testing.T) {
 	}
 }
 
-// Programs that take the encoding for another one change nothing in a backup.
+// A program that assumes another encoding cannot corrupt an ASCII backup.
 func TestBackupIsASCII(t *testing.T) {
 	var out bytes.Buffer
 	_, err := asciiWriter{&out}.Write([]byte("{\"caf\u00e9 \U0001F600\"}\n"))
