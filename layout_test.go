@@ -33,6 +33,7 @@ var layers = []string{
 	"internal/report",
 	"internal/bucket",
 	"internal/store",
+	"internal/peers",
 	"internal/disk", "internal/codec",
 	"internal/paxos/watch", "internal/paxos/machine", "internal/paxos/membership", "internal/paxos/proposer",
 	"internal/paxos/acceptor", "internal/paxos",

@@ -1,0 +1,117 @@
+package peers
+
+import (
+	"testing"
+
+	"github.com/ergo-services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/expect"
+)
+
+func TestFrameHoldsMessagesForOneIncarnation(t *testing.T) {
+	f := newFixture(t, withFrames)
+	stale := urgentMessage(2)
+	stale.To.Incarnation--
+	f.send(urgentMessage(0), urgentMessage(1), stale, urgentMessage(3))
+	require.Len(t, f.frames, 3)
+	require.Equal(t, []paxos.Envelope{urgentMessage(0), urgentMessage(1)}, <-f.frames)
+	require.Equal(t, []paxos.Envelope{stale}, <-f.frames)
+	require.Equal(t, []paxos.Envelope{urgentMessage(3)}, <-f.frames)
+	require.EqualValues(t, 3, f.stats.FramesOut.Load())
+	require.EqualValues(t, 4, f.stats.MessagesOut.Load())
+}
+
+func TestDelayedMessagesAreWrittenAtTheirDeadline(t *testing.T) {
+	for name, c := range map[string]struct {
+		body   paxos.Body
+		erased bool
+		delay  int64
+	}{
+		"chosen":              {paxos.Chosen{Key: "k"}, false, chosenDelay},
+		"chosen with erasure": {paxos.Chosen{Key: "k"}, true, 0},
+		"mark":                {paxos.Progress{}, false, markDelay},
+		"mark with erasure":   {paxos.Progress{}, true, markDelay},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const start = 1000
+			f := newFixture(t, withFrames)
+			f.set.SetCapabilities(remoteID.Name, paxos.Supported())
+			f.send(toRemote(c.body))
+			for now := int64(start); now < start+c.delay; now++ {
+				require.Equal(t, start+c.delay, f.set.PromoteDelayed(now, c.erased))
+				f.set.Flush()
+			}
+			require.Empty(t, f.frames)
+			require.EqualValues(t, Never, f.set.PromoteDelayed(start+c.delay, c.erased))
+			f.set.Flush()
+			require.Len(t, f.frames, 1)
+		})
+	}
+}
+
+func TestFullOutboxDropsUntilTransportCatchesUp(t *testing.T) {
+	f := newFixture(t, withFrames)
+	f.backlog.Store(maxTransportBacklog + 1)
+	large := toRemote(paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, testOutboxLimit/10))}})
+	require.False(t, f.set.Congested())
+	for range 12 {
+		f.send(large)
+	}
+	require.EqualValues(t, 3, f.stats.Dropped.Load(), "with their overhead, only nine fit")
+	require.Empty(t, f.frames)
+	require.True(t, f.set.Congested())
+
+	f.backlog.Store(0)
+	for range 9 {
+		expect.Receive(t, "a queued frame", f.frames)
+	}
+	f.send(large)
+	expect.Receive(t, "the next frame", f.frames)
+}
+
+func TestFlushReturnsWhileMessagesKeepArriving(t *testing.T) {
+	f := newFixture(t, withFrames)
+	const total = 2 * maxFlushBatches
+	written, returned, done := 0, make(chan struct{}), make(chan struct{})
+	f.onFrame = func([]paxos.Envelope) {
+		if written++; written < total {
+			f.set.Enqueue(remoteID.Name, urgentMessage(written))
+			return
+		}
+		<-returned
+		close(done)
+	}
+	go func() {
+		f.send(urgentMessage(0))
+		close(returned)
+	}()
+	expect.Receive(t, "the last frame", done)
+}
+
+func TestOutboxReleasesMemoryAfterBurst(t *testing.T) {
+	f := newFixture(t, withFrames)
+	for _, n := range []int{10 * containers.MaxRecycled, 10, 10} {
+		for i := range n {
+			f.set.Enqueue(remoteID.Name, urgentMessage(i))
+		}
+		f.set.Flush()
+	}
+	require.EqualValues(t, 10*containers.MaxRecycled+20, f.stats.MessagesOut.Load())
+	o := f.set.linkTo(remoteID.Name).outbox
+	require.Zero(t, o.queuedBytes())
+	require.LessOrEqual(t, cap(o.queue)+cap(o.spare), 2*containers.MaxRecycled)
+}
+
+func TestFramesGoToClusterServiceWithoutFrameSupport(t *testing.T) {
+	f := newFixture(t, Features{})
+	f.send(urgentMessage(1))
+	d := expect.Receive(t, "the frame", f.service.sent)
+	require.Equal(t, gen.ProcessID{Name: "cluster", Node: remoteID.Name}, d.to)
+	_, _, envs, err := new(codec.Decoder).Decode(d.term.([]byte))
+	require.NoError(t, err)
+	require.Equal(t, []paxos.Envelope{urgentMessage(1)}, envs)
+}

@@ -1,0 +1,131 @@
+package peers
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+const (
+	// maxTransportBacklog is the number of unwritten bytes in the transport above which the queues of a peer pause. With
+	// a far larger backlog, the transport would disconnect the peer.
+	maxTransportBacklog = 8 << 20
+	// backlogPollInterval is how often a paused queue checks that backlog.
+	backlogPollInterval = time.Millisecond
+)
+
+// link is one connected peer: its outbox for protocol messages, and its queue of terms for processes. Each link has a
+// goroutine that sends the terms, so a send that blocks delays only this peer.
+type link struct {
+	set    *Set
+	peer   string
+	outbox *outbox
+	// connection is protected by Set.mu.
+	connection   Connection
+	sentBadFrame atomic.Bool
+	wake         chan struct{}
+
+	mu    sync.Mutex
+	queue []delivery
+	// bytes is the approximate size of the queued terms and of those that are being sent.
+	bytes  int
+	closed bool
+}
+
+func newLink(s *Set, peer string) *link {
+	l := &link{set: s, peer: peer, outbox: &outbox{config: &s.config, peer: peer, deadline: Never}, wake: make(chan struct{}, 1)}
+	go l.run()
+	return l
+}
+
+// push queues a term of about that many bytes, and reports whether it fit. An empty queue accepts a term of any size.
+func (l *link) push(d delivery, bytes int) bool {
+	bytes += messageOverhead
+	l.mu.Lock()
+	fits := !l.closed && (l.bytes == 0 || l.bytes+bytes <= l.set.config.OutboxLimit())
+	if fits {
+		l.bytes += bytes
+		l.queue = append(l.queue, d)
+	}
+	l.mu.Unlock()
+	l.signal()
+	return fits
+}
+
+// signal wakes the link's goroutine.
+func (l *link) signal() {
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// close drops everything that is queued, and ends the link's goroutine.
+func (l *link) close() {
+	l.mu.Lock()
+	l.closed = true
+	dropped := l.queue
+	l.queue = nil
+	l.mu.Unlock()
+	failDeliveries(dropped)
+	l.signal()
+	l.outbox.close()
+}
+
+// run sends the queued terms in order, until the link is closed.
+func (l *link) run() {
+	var batch []delivery
+	for range l.wake {
+		l.mu.Lock()
+		batch, l.queue = l.queue, batch
+		batchBytes := l.bytes
+		l.mu.Unlock()
+		if l.isClosed() {
+			failDeliveries(batch)
+			return
+		}
+		service := l.set.config.Service()
+		for _, d := range batch {
+			l.awaitTransport()
+			err := service.Send(d.to, d.term)
+			if err != nil && d.result == nil {
+				l.set.config.Stats.Dropped.Add(1)
+			}
+			d.finish(err)
+		}
+		batch = containers.Recycle(batch)
+		l.mu.Lock()
+		l.bytes -= batchBytes
+		l.mu.Unlock()
+	}
+}
+
+// awaitTransport waits while the transport has a large backlog for the peer, so that terms wait in the bounded queue.
+func (l *link) awaitTransport() {
+	t := l.set.Transport()
+	for t.Queued(l.peer) > maxTransportBacklog && !l.isClosed() {
+		time.Sleep(backlogPollInterval)
+	}
+}
+
+func (l *link) isClosed() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.closed
+}
+
+func (l *link) queuedBytes() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.bytes
+}
+
+// failDeliveries reports status.ErrClosed for terms that will not be sent.
+func failDeliveries(dropped []delivery) {
+	for _, d := range dropped {
+		d.finish(status.ErrClosed)
+	}
+}
