@@ -18,7 +18,7 @@ import (
 // linked is a store with a distribution that reports creations, and a monitor.
 func linked(t *testing.T) (*storetest.Host, *faketest.Links, *faketest.Monitor) {
 	h, l, m := storetest.Alone(t, store.Options{}), &faketest.Links{}, &faketest.Monitor{}
-	h.SetLinks(l)
+	h.SetTransport(l)
 	h.SetMonitor(m)
 	return h, l, m
 }

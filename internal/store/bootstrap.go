@@ -36,8 +36,9 @@ func (s *Store) lookApart() (a membership.Unconnected) {
 	default:
 		a.Untried = s.opts.Told != nil
 	}
-	trouble := s.Trouble()
-	for name, how := range s.Contacts() {
+	transport := s.peers.Transport()
+	trouble := transport.Trouble()
+	for name, how := range transport.Contacts() {
 		var erlang interface{ Storeless() }
 		switch {
 		case how == status.Trying:
@@ -46,7 +47,7 @@ func (s *Store) lookApart() (a membership.Unconnected) {
 			a.Refused = append(a.Refused, name)
 		}
 	}
-	for name := range s.knocks() {
+	for name := range transport.Knocks() {
 		if !slices.Contains(a.Refused, name) {
 			a.Refused = append(a.Refused, name)
 		}
@@ -58,21 +59,14 @@ func (s *Store) lookApart() (a membership.Unconnected) {
 	return a
 }
 
-// knocks are the nodes that keep trying to connect to this one and are turned away.
-func (s *Store) knocks() map[string]error {
-	if d, ok := s.distribution().(interface{ Knocks() map[string]error }); ok {
-		return d.Knocks()
-	}
-	return nil
-}
-
 // withheld says why this node and others found no cluster, though they are enough; "" if
 // nothing keeps them from it. See status.Report.
 func (s *Store) withheld(m *membership.Member) string {
 	if !m.BootstrapBlocked() {
 		return ""
 	}
-	trouble, knocks, all, seen := s.Trouble(), s.knocks(), []string(nil), make(map[string]bool)
+	transport := s.peers.Transport()
+	trouble, knocks, all, seen := transport.Trouble(), transport.Knocks(), []string(nil), make(map[string]bool)
 	for _, r := range m.Refusals() { // this node's own come first
 		why := fmt.Sprintf("%s and it do not let each other in", r.By)
 		if err := cmp.Or(trouble[r.Node], knocks[r.Node]); err != nil && r.By == s.name {

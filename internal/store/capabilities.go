@@ -36,23 +36,19 @@ func (s *Store) Supports(node string, c paxos.Capability) (support paxos.Support
 // syncCapabilities copies the known capabilities of a peer to its outbox, and requests them if they are unknown. It is
 // called with mu held.
 func (s *Store) syncCapabilities(r *machine.Replica, peer string) {
-	box := s.boxes.Load().of[peer]
-	if box == nil {
+	if !s.peers.SetCapabilities(peer, r.Member.Capabilities(peer)) {
 		return
 	}
-	box.mu.Lock()
-	box.capabilities = r.Member.Capabilities(peer)
-	box.mu.Unlock()
 	incarnation, needs := r.Member.NeedsCapabilities(peer)
-	if !needs || box.probing == incarnation {
+	if !needs || s.capabilityRequests[peer] == incarnation {
 		return
 	}
-	box.probing = incarnation
+	s.capabilityRequests[peer] = incarnation
 	go func() {
 		names, err := s.requestCapabilities(peer)
 		s.step(func(n *machine.Node, out *paxos.Output) {
-			if box.probing == incarnation {
-				box.probing = 0
+			if s.capabilityRequests[peer] == incarnation {
+				delete(s.capabilityRequests, peer)
 			}
 			if err == nil {
 				n.SetCapabilities(now(), peer, incarnation, names, out)

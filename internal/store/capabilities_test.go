@@ -30,12 +30,11 @@ func TestMarkLeavesOnlyWithCapability(t *testing.T) {
 	mark := func(commits uint64) paxos.Envelope {
 		return paxos.Envelope{From: h.Self(), To: peer, Body: paxos.Progress{Mark: paxos.Mark{Member: h.Self(), Commits: commits}}}
 	}
-	box := h.boxes.Load().of[peer.Name]
-	require.False(t, box.add(mark(1)))
+	dropped := h.Stats.Dropped.Load()
+	h.post([]paxos.Envelope{mark(1)})
+	require.Equal(t, dropped+1, h.Stats.Dropped.Load())
 
-	box.mu.Lock()
-	box.capabilities = paxos.Supported()
-	box.mu.Unlock()
+	h.peers.SetCapabilities(peer.Name, paxos.Supported())
 	h.post([]paxos.Envelope{mark(2)})
 	_, envs := frame(t, receive(t, "the mark", p.Out))
 	require.Equal(t, []paxos.Envelope{mark(2)}, envs)

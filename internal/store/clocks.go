@@ -13,6 +13,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/peers"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -39,7 +40,7 @@ type clocks struct {
 // clock is that of a member. It goes on while the member is away.
 type clock struct {
 	// over is the connection over which it was read last, or is being read.
-	over   life
+	over   peers.Connection
 	next   time.Time // when to read it again
 	failed bool      // the last attempt to read it, as far as is known
 	// showed is what it showed at a time of this node, give or take doubt. The latter has a
@@ -66,19 +67,16 @@ func (s *Store) readClocks() {
 	if cfg == nil {
 		return
 	}
-	s.state.RLock()
-	links := make(map[string]life, len(cfg.Seats))
-	for _, seat := range cfg.Seats {
-		if l := s.links[seat.Node.Name]; l != nil {
-			links[seat.Node.Name] = l.life
-		}
+	hasSeat := func(name string) bool {
+		return slices.ContainsFunc(cfg.Seats, func(x paxos.Seat) bool { return x.Node.Name == name })
 	}
-	s.state.RUnlock()
+	links := s.peers.Connections()
+	maps.DeleteFunc(links, func(name string, _ peers.Connection) bool { return !hasSeat(name) })
 	cs, now := &s.clocks, time.Now()
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for name := range cs.of {
-		if !slices.ContainsFunc(cfg.Seats, func(x paxos.Seat) bool { return x.Node.Name == name }) {
+		if !hasSeat(name) {
 			delete(cs.of, name)
 		}
 	}

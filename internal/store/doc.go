@@ -1,5 +1,5 @@
 // Package store runs one node of the protocol (paxos.Node): it has the operations that are
-// running, what was learned, the disk, and the connections and outboxes to the other nodes.
+// running, what was learned, and the disk. Package peers has its connections to the other nodes.
 // The packages in actors have the rest of a request's life, such as its limits and ties.
 //
 // The state is here and not in the actors because

@@ -2,7 +2,6 @@ package store
 
 import (
 	"fmt"
-	"math"
 	"runtime"
 	"runtime/debug"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/peers"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -106,9 +106,7 @@ func (s *Store) drive() {
 		}
 		t.mail()
 		left := s.driver.rest()
-		for _, o := range s.boxes.Load().all {
-			o.write()
-		}
+		s.peers.Flush()
 		if left && (turn == turnsMost || t.calls()) {
 			go s.submit(input{}, false)
 			left = false
@@ -286,7 +284,7 @@ func (t *task) message(n *machine.Node, env *paxos.Envelope) {
 	case paxos.ConfigPromise:
 		// Without Links nobody knows through which relay a message came. Members find each other all the same, but
 		// no answer finds its way to a node without a seat. So that one must not count on relays.
-		if m.Ballot.IsZero() && !n.Member.Config().Has(s.Self()) && s.distribution() == nil {
+		if m.Ballot.IsZero() && !n.Member.Config().Has(s.Self()) && !s.peers.Transport().Features().Links {
 			return
 		}
 	case paxos.Nack:
@@ -310,7 +308,7 @@ func (t *task) message(n *machine.Node, env *paxos.Envelope) {
 }
 
 // never is a time that does not come.
-const never = math.MaxInt64 / 4
+const never = peers.Never
 
 // timetable is when the node of the protocol is ticked. Only whoever drives it uses this.
 type timetable struct {
@@ -345,3 +343,11 @@ func monotonic() int64 { return status.Monotonic().Milliseconds() }
 
 // up is for how many milliseconds the replica has run, whatever the time of day does.
 func (s *Store) up() int64 { return monotonic() - s.begun.Load() }
+
+// wakeUp signals a channel with a buffer of one, unless a signal is already pending.
+func wakeUp(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

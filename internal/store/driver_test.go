@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -198,12 +199,12 @@ func TestHowOftenOthersGoFirst(t *testing.T) {
 // A flood of inputs leaves no room behind that nothing needs.
 func TestQueueAfterAFlood(t *testing.T) {
 	h, _ := alone(t)
-	for _, n := range []int{10 * spareMost, 10, 10, 10} {
+	for _, n := range []int{10 * containers.MaxRecycled, 10, 10, 10} {
 		release := occupy(h)
 		h.driver.mu.Lock()
 		kept := cap(h.driver.queue)
 		h.driver.mu.Unlock()
-		require.LessOrEqual(t, kept, spareMost)
+		require.LessOrEqual(t, kept, containers.MaxRecycled)
 		for range n {
 			h.step(func(*machine.Node, *paxos.Output) {})
 		}

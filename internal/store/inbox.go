@@ -33,11 +33,11 @@ func (s *Store) receive(peer string, frame []byte, more bool) {
 		stats.BadFrames.Add(1)
 		s.unreadable(peer, err)
 	case to.Name != s.name: // this node is a relay
-		if s.boxes.Load().of[to.Name] == nil {
+		if !s.peers.Has(to.Name) {
 			s.step(func(n *machine.Node, out *paxos.Output) { n.OnRelayFailed(now(), from.Name, out) })
 		}
 		for _, env := range envs {
-			s.sendTo(to.Name, env)
+			s.peers.Enqueue(to.Name, env)
 		}
 	default:
 		s.came(from.Name, peer)
@@ -58,7 +58,7 @@ func (s *Store) receive(peer string, frame []byte, more bool) {
 func (s *Store) came(from, peer string) {
 	relay := ""
 	if peer == "" { // ergo's own distribution does not tell
-		if s.boxes.Load().of[from] == nil {
+		if !s.peers.Has(from) {
 			return
 		}
 		peer = from
@@ -78,14 +78,7 @@ func (s *Store) came(from, peer string) {
 // unreadable logs the first frame of a connection that cannot be read. A node of another release
 // goes on sending them.
 func (s *Store) unreadable(peer string, err error) {
-	s.state.Lock()
-	l := s.links[peer]
-	known := l != nil && l.unreadable
-	if l != nil {
-		l.unreadable = true
-	}
-	s.state.Unlock()
-	if known {
+	if !s.peers.RecordBadFrame(peer) {
 		return
 	}
 	what := "frame from a peer cannot be read"

@@ -133,8 +133,7 @@ func (s *Store) hasRoom(n *machine.Node) bool {
 	if active < atOnce {
 		return true
 	}
-	behind := func(o *outbox) bool { return o.waiting() > frameBytes }
-	return int64(active) < s.room.Load() && !slices.ContainsFunc(s.boxes.Load().all, behind)
+	return int64(active) < s.room.Load() && !s.peers.Congested()
 }
 
 // took notes how long a member took to show its clock. One answer may be late by chance, so it takes

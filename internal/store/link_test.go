@@ -6,11 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
@@ -64,23 +62,4 @@ func TestBadFramesAreLoggedOnce(t *testing.T) {
 	send()
 	requireErrors(2)
 	require.EqualValues(t, 10, s.Stats.BadFrames.Load())
-}
-
-// Nothing is sent to processes of a node that is ending, because core clears their
-// mailboxes without a lock.
-func TestANodeThatEndsTellsItsProcessesNothing(t *testing.T) {
-	n := &faketest.Node{Called: nodeName(t)}
-	p := &faketest.Process{On: n.Called, Out: make(chan faketest.Sent, 10)}
-	h := Of(n, p)
-	require.NoError(t, h.Attach(p, Options{Size: 1}, nil))
-	to := etf.Pid{Node: etf.Atom(n.Called), ID: 2000, Creation: 7}
-	h.Send(n.Called, to, "one")
-	require.NoError(t, <-h.Deliver(to, "two", 0))
-	require.Len(t, p.Out, 2)
-
-	n.Ended.Store(true)
-	h.Send(n.Called, to, "three")
-	require.ErrorIs(t, <-h.Deliver(to, "four", 0), status.ErrClosed)
-	require.Len(t, p.Out, 2)
-	require.EqualValues(t, 1, h.Stats.Dropped.Load())
 }

@@ -1,75 +1,44 @@
 package store
 
 import (
-	"context"
 	"time"
 
-	"github.com/ergo-services/ergo/gen"
-
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
-// Links is the interface of a distribution that knows the creations of its peers, as
-// package dist does. Without it (on ergo's own network code) the store knows only the
-// creations of nodes that run the store, from their Hellos. Keys cannot be tied to other
-// nodes then.
-type Links interface {
-	// Link returns the creation of a connected node and the serial of the connection;
-	// zeros if there is none. It must not wait.
-	Link(name string) (creation uint32, serial uint64)
-	// Dial makes one attempt to connect to a node, unless it is connected, and waits for
-	// the result.
-	Dial(ctx context.Context, name string) error
-}
-
-// LinksKey is where the processes of a node find its Links, in their environment.
-const LinksKey gen.EnvKey = "dist:Wire"
-
-// life is the current start of a connected node; zero if that is not known.
-type life struct {
-	creation uint32
-	serial   uint64
-}
-
-// SetLinks sets the distribution of the node.
-func (s *Store) SetLinks(l Links) {
-	s.state.Lock()
-	s.wire = l
-	s.state.Unlock()
-	if d, ok := l.(framer); ok {
-		d.HandleFrames(s.receive)
-	}
-}
-
-func (s *Store) distribution() Links {
-	s.state.RLock()
-	defer s.state.RUnlock()
-	return s.wire
-}
-
-// Silence is after how long a silent connection is closed; 0 if the distribution does not say.
-func (s *Store) Silence() time.Duration {
-	if d, ok := s.distribution().(interface{ Silence() time.Duration }); ok {
-		return d.Silence()
-	}
-	return 0
-}
-
-// TakesEncoded says whether terms that are already encoded, as term.Raw, may be sent to a
-// node. A distribution with Links accepts them, ergo's own does not.
-func (s *Store) TakesEncoded(node string) bool { return node != s.name && s.distribution() != nil }
-
-// ease tells the distribution, if it supports that, how important each connection is.
-// Members have to know who is connected, and every node has to know which members are. So
-// members probe the others, and two nodes without a seat need not notice soon if one of
-// them falls silent. Nodes that do not run the store may expect more probes.
-func (s *Store) ease() {
-	wire, ok := s.distribution().(interface {
-		Ease(how func(peer string) (follows, loose bool))
+// newPeers creates the set of the node's peers.
+func (s *Store) newPeers() *peers.Set {
+	return peers.NewSet(peers.Config{
+		Name: s.name, Node: s.node, Service: s.server, ServiceName: ClusterName, Stats: &s.Stats, Logger: s.Logger,
+		OutboxLimit: func() int { return s.limits.Load().Outbox },
 	})
-	if !ok {
-		return
-	}
+}
+
+// Peers returns the node's connections to other nodes.
+func (s *Store) Peers() *peers.Set { return s.peers }
+
+// SetTransport sets the network stack of the node, and subscribes to its frames.
+func (s *Store) SetTransport(t peers.Transport) {
+	s.peers.SetTransport(t)
+	t.HandleFrames(s.receive)
+}
+
+// Linked reports whether a node is connected, or is this node.
+func (s *Store) Linked(node string) bool { return node == s.name || s.peers.Has(node) }
+
+// Silence returns the silence timeout, or 0 if the transport does not report one.
+func (s *Store) Silence() time.Duration { return s.peers.Transport().Silence() }
+
+// TakesEncoded reports whether terms that are already encoded, as term.Raw, may be sent to a node.
+func (s *Store) TakesEncoded(node string) bool {
+	return node != s.name && s.peers.Transport().Features().RawTerms
+}
+
+// ease sets how closely the transport monitors each connection. Members must know which nodes are connected, and every
+// node must know which members are. So members probe the other nodes, and two spares need not detect each other's
+// failure quickly. Nodes that do not run the store may expect more probes.
+func (s *Store) ease() {
 	stores, members := map[string]bool{}, map[string]bool{}
 	s.read(func(r *machine.Replica) {
 		for _, n := range r.Member.Nodes() {
@@ -80,7 +49,7 @@ func (s *Store) ease() {
 		}
 	})
 	spare := len(members) > 0 && !members[s.name]
-	wire.Ease(func(peer string) (follows, loose bool) {
+	s.peers.Transport().Ease(func(peer string) (follows, loose bool) {
 		return spare && members[peer], spare && !members[peer] && stores[peer]
 	})
 }

@@ -30,7 +30,7 @@ func linkedHost(t *testing.T) (*Store, *faketest.Node, *faketest.Links, *faketes
 	}()
 	t.Cleanup(func() { close(done) })
 	l := &faketest.Links{}
-	h.SetLinks(l)
+	h.SetTransport(l)
 	w := &faketest.Monitor{}
 	h.SetMonitor(w)
 	return h, n, l, w
@@ -46,7 +46,6 @@ func TestLivesAreToldApart(t *testing.T) {
 	l.Set("e@host", 7, 1)
 	n.Connect(h, "e@host")
 	require.EqualValues(t, 7, h.Creation("e@host"), "from the handshake: it sends no Hello")
-	first := h.links["e@host"]
 	require.Equal(t, []string{"e@host"}, w.Ups())
 
 	n.Connect(h, "e@host")
@@ -55,18 +54,15 @@ func TestLivesAreToldApart(t *testing.T) {
 	l.Set("e@host", 7, 2)
 	n.Connect(h, "e@host")
 	require.Equal(t, []string{"e@host", "e@host"}, w.Ups(), "monitors went with the old link")
-	require.Same(t, first, h.links["e@host"])
 
 	l.Set("e@host", 8, 3)
 	n.Connect(h, "e@host")
 	require.EqualValues(t, 8, h.Creation("e@host"))
-	require.NotSame(t, first, h.links["e@host"])
-	require.True(t, first.closed)
 	require.Len(t, w.Ups(), 3)
 
 	n.Connect(h)
 	require.Zero(t, h.Creation("e@host"))
-	require.Empty(t, h.links)
+	require.Empty(t, h.peers.Connections())
 }
 
 // atLoss calls do when the node tells its watches that a connection is lost.
@@ -227,7 +223,7 @@ func (l *easyLinks) Ease(how func(peer string) (follows, loose bool)) { l.how = 
 func TestOnlyMembersLookAfterAll(t *testing.T) {
 	h, n, _ := fakeHost(t, 3)
 	l := &easyLinks{}
-	h.SetLinks(l)
+	h.SetTransport(l)
 	a, b, c := paxos.NodeID{Name: "a@host", Incarnation: 1}, paxos.NodeID{Name: "b@host", Incarnation: 1}, paxos.NodeID{Name: "c@host", Incarnation: 1}
 	l.Set(c.Name, 7, 1)
 	l.Set("erlang@host", 8, 2)
@@ -296,7 +292,7 @@ func (l *slowLinks) Ease(func(peer string) (follows, loose bool)) {
 func TestLatestNewsOfTheQuorum(t *testing.T) {
 	h, _ := alone(t)
 	l := &slowLinks{looked: make(chan struct{}), goOn: make(chan struct{})}
-	h.SetLinks(l)
+	h.SetTransport(l)
 	first, second := make(chan struct{}), make(chan struct{})
 	go func() {
 		h.refresh()

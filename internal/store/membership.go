@@ -19,7 +19,7 @@ func (b *Bucket) AskMembers(questions []paxos.Body) {
 	for _, q := range questions {
 		for _, n := range cfg.Members() {
 			if n != s.Self() {
-				s.sendTo(n.Name, paxos.Envelope{From: s.ProposerID(), To: n, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Body: q})
+				s.peers.Enqueue(n.Name, paxos.Envelope{From: s.ProposerID(), To: n, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Body: q})
 			}
 		}
 	}

@@ -2,11 +2,8 @@ package store
 
 import (
 	"fmt"
-	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
@@ -40,20 +37,6 @@ func TestMessagesTravelTogether(t *testing.T) {
 	require.NotZero(t, h.Stats.BytesOut.Load())
 }
 
-// A message for an earlier start of the peer does not share a frame with those for the
-// current one.
-func TestLivesDoNotShareFrames(t *testing.T) {
-	h, p, peer := newFakeLink(t)
-	earlier := peer
-	earlier.Incarnation--
-	h.post([]paxos.Envelope{query(0, h.Self(), peer), query(1, h.Self(), earlier), query(2, h.Self(), peer)})
-	for round := range 3 {
-		_, envs := frame(t, receive(t, "a frame", p.Out))
-		require.Len(t, envs, 1)
-		require.EqualValues(t, round, envs[0].Body.(paxos.Query).Round)
-	}
-}
-
 // The news of what was chosen waits for a frame that is sent anyway, but not for long.
 func TestWordOfTheChosenLeaves(t *testing.T) {
 	h, p, peer := newFakeLink(t)
@@ -78,63 +61,6 @@ func TestWordOfAnErasureLeavesAtOnce(t *testing.T) {
 		out.Learned = append(out.Learned, paxos.Learned{Key: "k", Entry: &paxos.Entry{Tombstone: true}})
 	})
 	receive(t, "the word", p.Out)
-}
-
-// If a peer does not read and its outbox is full, messages are dropped and counted. Once it reads,
-// the others leave.
-func TestFullOutboxDrops(t *testing.T) {
-	h, _, _ := fakeHost(t, 3)
-	var behind, frames atomic.Int64
-	behind.Store(writingMost + 1)
-	peer := paxos.NodeID{Name: "peer@host", Incarnation: 9}
-	o := &outbox{store: h, peer: peer.Name, by: never}
-	o.open(transport{write: func([]byte) error { frames.Add(1); return nil }, waiting: func() int { return int(behind.Load()) }})
-	h.boxes.Store(&boxes{of: map[string]*outbox{peer.Name: o}, all: []*outbox{o}})
-	long := query(0, h.Self(), peer)
-	long.Body = paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, DefaultLimits.Outbox/10))}}
-	for range 12 {
-		h.post([]paxos.Envelope{long})
-	}
-	require.EqualValues(t, 3, h.Stats.Dropped.Load(), "nine of a tenth and something each are all that fit")
-	require.Zero(t, frames.Load())
-	behind.Store(0)
-	require.Eventually(t, func() bool { return frames.Load() == 9 }, patience, time.Millisecond)
-	h.post([]paxos.Envelope{long})
-	require.EqualValues(t, 3, h.Stats.Dropped.Load(), "there is room again")
-}
-
-// Whoever writes what others add meanwhile has results for callers, so he does not do it for long.
-func TestNobodyWritesForEver(t *testing.T) {
-	h, _, _ := fakeHost(t, 3)
-	peer := paxos.NodeID{Name: "peer@host", Incarnation: 9}
-	o := &outbox{store: h, peer: peer.Name, by: never}
-	const many = 2 * turnsMost
-	frames, returned := 0, make(chan struct{})
-	all := make(chan struct{})
-	o.open(transport{write: func([]byte) error {
-		switch frames++; {
-		case frames < many:
-			o.add(query(frames, h.Self(), peer))
-		case frames == many:
-			<-returned
-			close(all)
-		}
-		return nil
-	}})
-	o.add(query(0, h.Self(), peer))
-	go func() {
-		o.write()
-		close(returned)
-	}()
-	receive(t, "the last frame", all)
-}
-
-// Messages for a peer that is not connected are dropped and counted.
-func TestNoLinkDrops(t *testing.T) {
-	h, _, _ := fakeHost(t, 3)
-	h.post([]paxos.Envelope{query(1, h.Self(), paxos.NodeID{Name: "nobody@host"})})
-	h.Send("nobody@host", etf.Pid{}, etf.Atom("x"))
-	require.EqualValues(t, 2, h.Stats.Dropped.Load())
 }
 
 // Ergo's own network may wait for a peer. The node does not.

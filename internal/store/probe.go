@@ -7,16 +7,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// prober is a distribution that can probe a node, as package dist does.
-type prober interface {
-	Probe(ctx context.Context, name string) bool
-}
-
 // newProbe returns the function for watch.Watches.Probe, or nil if the distribution cannot probe. The function dials a
 // node if necessary, probes it, and reports the reply to the watches. One probe for each node is in flight at a time.
 func (s *Store) newProbe() func(node string) {
-	wire, ok := s.distribution().(prober)
-	if !ok {
+	wire := s.peers.Transport()
+	if !wire.Features().Probes {
 		return nil
 	}
 	inFlight := make(map[string]bool) // used only in steps of the node

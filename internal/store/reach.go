@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
 // reachTimeout is how long to dial a node that is not connected.
@@ -39,8 +40,8 @@ type dials struct {
 // expects, or 0 for any.
 func (s *Store) Dial(name string, want uint32) <-chan struct{} {
 	known := s.Creation(name)
-	wire := s.distribution()
-	if wire == nil || known != 0 && (want == 0 || want == known) {
+	wire := s.peers.Transport()
+	if !wire.Features().Links || known != 0 && (want == 0 || want == known) {
 		return nil
 	}
 	if linked, _ := wire.Link(name); linked != 0 && linked == known {
@@ -61,7 +62,7 @@ func (s *Store) Dial(name string, want uint32) <-chan struct{} {
 
 // dial ends what Dial began, if the attempt fails or takes too long. After a success,
 // Network ends it sooner.
-func (s *Store) dial(wire Links, name string) {
+func (s *Store) dial(wire peers.Transport, name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), reachTimeout)
 	defer cancel()
 	if wire.Dial(ctx, name) == nil {

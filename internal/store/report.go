@@ -13,45 +13,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// describer is what a distribution may report in addition to Links.
-type describer interface {
-	// Port is where peers reach this node.
-	Port() uint16
-	// Mapper is the port of the port mapper that is used; 0 if there is none.
-	Mapper() uint16
-	// Address is where a node listens; "" if that is not known.
-	Address(name string) string
-	// Trouble is why the last attempts to connect failed, for each node that should be
-	// connected and is not.
-	Trouble() map[string]error
-	// Contacts is how this node stands with each node that should be connected:
-	// status.Linked, status.Trying or the kind of trouble, which is "" if it is not known.
-	Contacts() map[string]string
-	// Certificates are those that this node shows or trusts.
-	Certificates() []status.Certificate
-	// Twins are the names that two running nodes have, with the addresses of both.
-	Twins() map[string][]string
-}
-
-// Trouble is why the last attempts to connect failed, for each node that should be
-// connected and is not.
-func (s *Store) Trouble() map[string]error {
-	if d, ok := s.distribution().(describer); ok {
-		return d.Trouble()
-	}
-	return nil
-}
-
-// Contacts is how this node stands with each node that should be connected: status.Linked,
-// status.Trying or the kind of trouble, which is "" if it is not known. It is nil if the
-// distribution does not say.
-func (s *Store) Contacts() map[string]string {
-	if d, ok := s.distribution().(describer); ok {
-		return d.Contacts()
-	}
-	return nil
-}
-
 // Report is the status of the node; see package status.
 func (s *Store) Report() status.Report {
 	t := time.Now()
@@ -115,10 +76,7 @@ func (s *Store) reportMember(replica *machine.Replica, r *status.Report) {
 
 // reportWire adds what the distribution reports about the connections.
 func (s *Store) reportWire(r *status.Report) {
-	d, ok := s.distribution().(describer)
-	if !ok {
-		return
-	}
+	d := s.peers.Transport()
 	r.Port, r.Mapper, r.Certificates = int(d.Port()), int(d.Mapper()), d.Certificates()
 	for name, addresses := range d.Twins() {
 		r.Twins = append(r.Twins, status.Twin{Node: name, Addresses: addresses})
@@ -169,12 +127,7 @@ func (s *Store) reportFills(r *status.Report) {
 	}
 	limits := s.limits.Load()
 	add("requests under way", int(s.underWay.Load()), limits.UnderWay)
-	s.state.RLock()
-	defer s.state.RUnlock()
-	for name, l := range s.links {
-		l.mu.Lock()
-		waiting := l.bytes + l.box.waiting()
-		l.mu.Unlock()
+	for name, waiting := range s.peers.QueuedBytes() {
 		add("outbox to "+name, waiting, limits.Outbox)
 	}
 	slices.SortFunc(r.Fills, func(a, b status.Fill) int { return strings.Compare(a.Name, b.Name) })

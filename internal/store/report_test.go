@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"time"
@@ -11,26 +10,29 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // describing is a distribution that reports its connections.
-type describing struct{ trouble map[string]error }
+type describing struct {
+	faketest.Links
+	trouble map[string]error
+}
 
-func (d describing) Link(string) (uint32, uint64)       { return 5, 6 }
-func (d describing) Dial(context.Context, string) error { return errors.New("no") }
-func (d describing) Port() uint16                       { return 4000 }
-func (d describing) Mapper() uint16                     { return 4369 }
-func (d describing) Trouble() map[string]error          { return d.trouble }
-func (d describing) Contacts() map[string]string {
+func (d *describing) Link(string) (uint32, uint64) { return 5, 6 }
+func (d *describing) Port() uint16                 { return 4000 }
+func (d *describing) Mapper() uint16               { return 4369 }
+func (d *describing) Trouble() map[string]error    { return d.trouble }
+func (d *describing) Contacts() map[string]string {
 	return map[string]string{"b@h": status.Linked, "c@h": status.Refused}
 }
-func (d describing) Certificates() []status.Certificate {
+func (d *describing) Certificates() []status.Certificate {
 	return []status.Certificate{{Name: "h", Until: 7}}
 }
-func (d describing) Twins() map[string][]string {
+func (d *describing) Twins() map[string][]string {
 	return map[string][]string{"c@h": {"1.1.1.1:1", "2.2.2.2:2"}, "b@h": {"1.1.1.1:3", "2.2.2.2:4"}}
 }
-func (d describing) Address(name string) string { return "address of " + name }
+func (d *describing) Address(name string) string { return "address of " + name }
 
 func TestReport(t *testing.T) {
 	h, b := alone(t)
@@ -63,7 +65,7 @@ func TestReportOfConnections(t *testing.T) {
 		for range p.Out {
 		}
 	}()
-	h.SetLinks(describing{map[string]error{"c@h": errors.New("refused"), "b@h": errors.New("old news")}})
+	h.SetTransport(&describing{trouble: map[string]error{"c@h": errors.New("refused"), "b@h": errors.New("old news")}})
 	n.Connect(h, "b@h")
 	r := h.Report()
 	require.Equal(t, []int{4000, 4369}, []int{r.Port, r.Mapper})

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -8,6 +9,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/peers"
+	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // How many operations run at once follows the round trip to the members that decide.
@@ -61,8 +64,9 @@ func TestRoomDoesNotGrowByItsOwnLoad(t *testing.T) {
 func TestNoRoomBehindAFullConnection(t *testing.T) {
 	h, _ := clocked(t, 3, 0, 0)
 	h.room.Store(2 * atOnce)
-	o := &outbox{store: h, way: transport{write: func([]byte) error { return nil }}}
-	h.boxes.Store(&boxes{all: []*outbox{o}})
+	h.SetTransport(blockedTransport{})
+	t.Cleanup(h.Close)
+	h.node.(*faketest.Node).Connect(h, "slow@host")
 	b := openAll(h, "B")
 	running := func() (active int) {
 		h.await(func(n *machine.Node, _ *paxos.Output) { active = n.Active() })
@@ -71,11 +75,18 @@ func TestNoRoomBehindAFullConnection(t *testing.T) {
 	for i := range 3 * atOnce {
 		if i == atOnce+10 {
 			require.Equal(t, i, running())
-			o.mu.Lock()
-			o.bytes = 2 * frameBytes
-			o.mu.Unlock()
+			h.peers.Enqueue("slow@host", paxos.Envelope{Body: paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, 2<<20))}}})
 		}
 		putThen(b, t.Context(), Query{Key: i, Value: i}, func(Answer, error) {})
 	}
 	require.Equal(t, atOnce+10, running())
+}
+
+// blockedTransport has so large a backlog that no outbox writes to it.
+type blockedTransport struct{ peers.Ergo }
+
+func (blockedTransport) Features() peers.Features { return peers.Features{Frames: true} }
+func (blockedTransport) Queued(string) int        { return math.MaxInt }
+func (blockedTransport) FrameWriter(string) func([]byte) error {
+	return func([]byte) error { return nil }
 }

@@ -111,13 +111,7 @@ func (s *Store) closeWith(n Core) {
 
 // forget gives back what a store holds whose node has ended, since the program may start others.
 func (s *Store) forget() {
-	s.state.Lock()
-	for _, l := range s.links {
-		l.close()
-	}
-	clear(s.links)
-	s.boxes.Store(&boxes{})
-	s.state.Unlock()
+	s.peers.Close()
 	for _, b := range s.Buckets() {
 		b.learned.enter(0)
 	}

@@ -74,15 +74,14 @@ func TestStoreOfAnEndedNode(t *testing.T) {
 	}()
 	b := openAll(h, "B")
 	n.Connect(h, "other@host")
-	l := h.links["other@host"]
+	require.True(t, h.Linked("other@host"))
 	require.Eventually(t, func() bool { h.Tick(); return h.Quorum() }, patience, time.Millisecond)
 	b.learned.keep(paxos.Learned{Cluster: b.learned.cluster, Key: "k", Entry: &paxos.Entry{Value: "v"}})
 	require.NotEmpty(t, b.learned.entries)
 
 	h.Close()
 	h.forget()
-	require.True(t, l.isClosed(), "so that its goroutine ends")
-	require.Empty(t, h.links)
+	require.Empty(t, h.peers.Connections())
 	require.Empty(t, b.learned.entries)
 	require.Eventually(t, func() bool { return Any(h.Name()) == nil }, patience, time.Millisecond)
 }

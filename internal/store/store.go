@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/peers"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
@@ -50,17 +51,20 @@ type Store struct {
 	cuts    cuts
 	calls   calls
 	opts    Options
-	begun   atomic.Int64           // when the replica was made, by monotonic
-	disk    *committer             // nil if the node has no disk
-	told    map[string]life        // the connections that the replica knows about
-	apart   membership.Unconnected // what it knows about the nodes that are not connected
+	begun   atomic.Int64                // when the replica was made, by monotonic
+	disk    *committer                  // nil if the node has no disk
+	told    map[string]peers.Connection // the connections that the replica knows about
+	apart   membership.Unconnected      // what it knows about the nodes that are not connected
 	ended   atomic.Pointer[ended]
 	// over ends when the store has ended, with the reason as its cause; endOver ends it.
 	over    context.Context
 	endOver context.CancelCauseFunc
 	atEnd   []func() // see AtEnd
 
-	boxes atomic.Pointer[boxes]
+	// capabilityRequests holds the incarnation of each peer whose capabilities are being requested; mu protects it.
+	capabilityRequests map[string]uint64
+
+	peers *peers.Set
 	// relays are those of the node of the protocol, for senders.
 	relays atomic.Pointer[membership.Relays]
 	driver driver
@@ -71,8 +75,6 @@ type Store struct {
 	state   sync.RWMutex
 	buckets map[string]*Bucket
 	own     *Bucket // the keys of the store's own; it is always open, and in no list
-	links   map[string]*link
-	wire    Links // nil if the distribution does not report creations
 	monitor Monitor
 	resizes resizes
 	events  func()
@@ -162,7 +164,7 @@ func Of(n Core, p gen.Process) *Store {
 	}
 	s := &Store{
 		name: key.name, node: n, made: status.Monotonic(),
-		buckets: make(map[string]*Bucket), links: make(map[string]*link), told: make(map[string]life),
+		buckets: make(map[string]*Bucket), told: make(map[string]peers.Connection), capabilityRequests: make(map[string]uint64),
 		changed: make(chan struct{}),
 		clocks:  clocks{of: make(map[string]*clock), off: make(map[string]bool)},
 	}
@@ -172,7 +174,7 @@ func Of(n Core, p gen.Process) *Store {
 	life := paxos.NodeID{Name: key.name, Incarnation: drawIncarnation()}
 	s.id.Store(&identity{life, life})
 	s.log.Store(slog.New(slog.DiscardHandler))
-	s.boxes.Store(&boxes{})
+	s.peers = s.newPeers()
 	s.driver.room.L = &s.driver.mu
 	s.driver.clock = timetable{never, time.AfterFunc(math.MaxInt64, s.tick)}
 	s.driver.clock.timer.Stop() // until it is set; a timer that runs keeps the store in memory
@@ -328,9 +330,7 @@ func (b *Bucket) Store() *Store { return b.store }
 func (s *Store) Stop() {
 	s.Node().Stop()
 	s.Close()
-	if w, ok := s.distribution().(interface{ Stop() }); ok {
-		w.Stop()
-	}
+	s.peers.Transport().Stop()
 	logqueue.Flush(s.Logger())
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
@@ -45,7 +46,7 @@ func (t *task) finish() {
 	for _, end := range t.ends {
 		end()
 	}
-	*t = task{store: t.store, inputs: emptied(t.inputs), results: emptied(t.results), out: t.out}
+	*t = task{store: t.store, inputs: containers.Recycle(t.inputs), results: containers.Recycle(t.results), out: t.out}
 }
 
 // calls says that finish calls something that may take its time. To wake a caller takes none.

@@ -8,10 +8,12 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
 // Links is a distribution with creations that the test sets.
 type Links struct {
+	peers.Ergo
 	mu    sync.Mutex
 	lives map[string]life
 	dials []string
@@ -23,6 +25,9 @@ type life struct {
 	creation uint32
 	serial   uint64
 }
+
+// Features reports that Link and Dial work.
+func (l *Links) Features() peers.Features { return peers.Features{Links: true, RawTerms: true} }
 
 // Link is the creation of a node and the serial of the connection.
 func (l *Links) Link(name string) (creation uint32, serial uint64) {

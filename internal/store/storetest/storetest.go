@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/peers"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
@@ -58,13 +59,15 @@ type Net struct{ *faketest.Net[*store.Store] }
 
 // NewNet starts that many stores, of a cluster of the given size, with a distribution,
 // which may be nil.
-func NewNet(t testing.TB, size, hosts int, links store.Links) (Net, []*store.Bucket) {
+func NewNet(t testing.TB, size, hosts int, links peers.Transport) (Net, []*store.Bucket) {
 	n := Net{faketest.NewNet(t, func(s *store.Store) int { _, up, _ := s.Membership(); return len(up) })}
 	var bs []*store.Bucket
 	for range hosts {
 		n.Start(faketest.NodeName(t), func(p *faketest.Life[*store.Store]) *store.Store {
 			s := store.Of(&p.Node, p)
-			s.SetLinks(links)
+			if links != nil {
+				s.SetTransport(links)
+			}
 			require.NoError(t, s.Attach(p, store.Options{Size: size}, nil))
 			bs = append(bs, openAll(s))
 			return s

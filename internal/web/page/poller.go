@@ -178,7 +178,7 @@ var errLost = errors.New("the connection was lost")
 // facts returns the doctor's input. It omits a connected peer until it replies or times out, and a disconnected spare
 // after stoppedSpareRetention.
 func (l *poller) facts(self status.Report, now time.Time) (f doctor.Facts) {
-	connectErrs := l.store.Trouble()
+	connectErrs := l.store.Peers().Transport().Trouble()
 	f.Nodes = append(f.Nodes, doctor.Node{Name: self.Node, Asked: true, Reach: doctor.Answers, Report: &self})
 	l.mu.Lock()
 	defer l.mu.Unlock()
