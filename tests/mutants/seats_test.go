@@ -43,13 +43,13 @@ var epochs = []fault{
 		[]edit{
 			{"gate.go", "	case env.Epoch < m.cfg.Epoch:\n", "	case env.Epoch < m.cfg.Epoch && !merges(env.Body):\n"},
 			{"gate.go", "	case env.Epoch > m.cfg.Epoch:\n", "	case env.Epoch > m.cfg.Epoch && !merges(env.Body):\n"},
-			{"gate.go", "// Admits lets", `func merges(b paxos.Body) bool {
+			{"gate.go", "// Admits reports", `func merges(b paxos.Body) bool {
 	_, request := b.(paxos.MergeRequest)
 	_, state := b.(paxos.MergeState)
 	return request || state
 }
 
-// Admits lets`},
+// Admits reports`},
 		},
 		search("replace"), "VIOLATION: "},
 	{"a size changed without the merge",

@@ -130,7 +130,7 @@ var simulated = []fault{
 		one("packed.go", "flags&rowFinal != 0\n", "true\n"),
 		seeds("recovery"), "seed "},
 	{"a resize that goes on after it was given up",
-		one("resize.go", "		m.round = nil // or late promises would continue it\n", ""),
+		one("resize.go", "		m.round = nil // otherwise late promises would continue it\n", ""),
 		seeds("seats"), "a resize that had ended goes on"},
 	{"a recovery from members that have not merged",
 		one("recovery.go", " && (voters > 0 || sources >= m.cfg.Reset.Need)\n", " && voters+sources >= 0\n"),

@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// apart tells a node which others run and refuse it.
+// apart reports to a node which running peers reject it.
 func (l *lab) apart(name string, a membership.Unconnected) {
 	n := l.Nodes[name]
 	l.Input(n, func(out *paxos.Output) { n.SetUnconnected(l.Now, a, out) })

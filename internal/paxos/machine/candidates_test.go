@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// candidate is the observer of a node on which somebody wants to put the key "k" next, until he is told.
+// candidate is the observer of a node with a client that waits to put the key "k", until it is notified.
 type candidate struct {
 	heard
 	told func(bool)

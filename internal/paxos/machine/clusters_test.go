@@ -14,8 +14,8 @@ func TestMemberOfOtherClusterDoesNotCount(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	a := l.Nodes["a"]
 	x := a.r.Member.Config()
-	// c was named as a founder without being asked ("a seat for a node that does not
-	// answer") and went to another cluster instead.
+	// c got a seat in the bootstrap without having replied (see membership.initialMembers),
+	// and joined another cluster instead.
 	y := paxos.NewConfig(77, 3, []paxos.NodeID{{Name: "c", Incarnation: 1}, {Name: "d", Incarnation: 1}, {Name: "e", Incarnation: 1}})
 	l.Stop("b")
 	var out paxos.Output

@@ -37,7 +37,7 @@ func TestGetAndPutOfOneKeyBothComplete(t *testing.T) {
 	pass()
 	put(b, 502)
 	for i := range 400 {
-		cut = i < 20 // until the get gives up waiting for c
+		cut = i < 20 // until the get stops waiting for c
 		pass()
 	}
 	require.Equal(t, l.Results[500].Entry.Rev, l.Results[501].Entry.Rev)

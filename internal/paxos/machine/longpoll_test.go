@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
-// asker is a node without a seat that asks a member for changes.
+// asker is a spare that polls a member for changes.
 type asker struct {
 	*lab
 	cursor paxos.Cursor
@@ -27,7 +27,7 @@ func newAsker(t *testing.T) *asker {
 	return r
 }
 
-// read asks for a cursor without the wish to wait.
+// read requests a cursor without a long poll.
 func (r *asker) read(from paxos.Cursor) paxos.Cursor {
 	got := r.ask(paxos.InventoryRequest{From: from})
 	require.Len(r.t, got, 1)
@@ -41,13 +41,13 @@ func (r *asker) ask(q paxos.InventoryRequest) []paxos.Inventory {
 	return r.answers(r.Deliver)
 }
 
-// wait asks for changes of some keys, or of all, with the wish to wait.
+// wait starts a long poll for changes of some keys, or of all.
 func (r *asker) wait(only ...paxos.Key) []paxos.Inventory {
 	r.round++
 	return r.ask(paxos.InventoryRequest{Round: r.round | acceptor.MayWait, Prefix: "x/", Only: only, From: r.cursor})
 }
 
-// answers are those that the reader gets while all messages arrive. The cursor follows them.
+// answers delivers all messages, returns the replies to the reader, and advances its cursor.
 func (r *asker) answers(deliver func(paxos.Envelope)) (got []paxos.Inventory) {
 	for e := range r.Pending {
 		if inv, ok := e.Body.(paxos.Inventory); ok && e.To.Name == "d" {
@@ -73,7 +73,7 @@ func told(t *testing.T, key paxos.Key, got []paxos.Inventory) {
 // the entry with its next request.
 func TestLongPollWaitsUntilEntryIsChosen(t *testing.T) {
 	for name, only := range map[string][]paxos.Key{"a key": {"x/1"}, "all keys": nil} {
-		for _, first := range []bool{true, false} { // the question is there first
+		for _, first := range []bool{true, false} { // the request arrives first
 			t.Run(fmt.Sprint(name, first), func(t *testing.T) {
 				r := newAsker(t)
 				if first {

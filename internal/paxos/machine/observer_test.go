@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// heard is an observer that notes what it is told.
+// heard is an observer that counts its notifications.
 type heard struct{ learned, missed, lost, adopted int }
 
 func (h *heard) OnLearned(paxos.Learned, *paxos.Output)            { h.learned++ }

@@ -29,7 +29,7 @@ func (x *trio) read(key paxos.Key) {
 	x.DeliverAll()
 }
 
-// hold puts a key, and ends the process that it is tied to. Meanwhile the tombstones of earlier ones
+// hold puts a key, and exits the process that it is tied to. Meanwhile the tombstones of earlier ones
 // are collected.
 func (x *trio) hold(i int) {
 	x.gone(x.tiedPut(i))
@@ -39,7 +39,7 @@ func (x *trio) hold(i int) {
 	}
 }
 
-// BenchmarkRead measures a read that asks the members, because the key has a tie.
+// BenchmarkRead measures a read that queries the members, because the key has a tie.
 func BenchmarkRead(b *testing.B) {
 	x, keys := newTrio(), make([]paxos.Key, 64)
 	for i := range keys {

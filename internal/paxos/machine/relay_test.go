@@ -16,10 +16,10 @@ func hub(t *testing.T) *lab {
 	return l
 }
 
-// leaves says whether two nodes are not connected then.
+// leaves reports whether the partition separates two nodes.
 func leaves(a, b string) bool { return a != "a" && b != "a" && a != b }
 
-// part ends all connections but those of a.
+// part closes all connections except those of a.
 func (l *lab) part() {
 	for name, n := range l.Nodes {
 		for other := range l.Nodes {

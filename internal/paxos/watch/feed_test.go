@@ -32,7 +32,7 @@ func stone(n, of uint64) *paxos.Entry {
 	return &paxos.Entry{Rev: rev(n), Prev: rev(of), Tombstone: true}
 }
 
-// bench is a feed that a test controls; the test also answers for the one member.
+// bench is a feed that a test controls; the test also replies for the only member.
 type bench struct {
 	t   *testing.T
 	f   *Feed
@@ -76,7 +76,7 @@ func (b *bench) notFound(g paxos.Read, e *paxos.Entry, floor uint64) {
 	b.f.OnReadResult(g, paxos.Result{Kind: paxos.NotFound, Entry: e, Floor: rev(floor)}, true, &b.out)
 }
 
-// poll has the member answer every question with what it holds, and the last one also
+// poll has the member reply to every request with what it stores, and the last one also
 // with what is new.
 func (b *bench) poll(held ...paxos.HeldRev) {
 	b.now += 10_000
@@ -188,7 +188,7 @@ func TestHintRefreshesKey(t *testing.T) {
 	b.notFound(b.get("k"), nil, 9)
 	b.takes(s, "missed k0", "erased k6")
 
-	// A get that began before something was learned says nothing about it.
+	// The result of a get is ignored if a newer entry was learned after it started.
 	b.poll(paxos.HeldRev{Key: "k", Rev: rev(11)})
 	g = b.get("k")
 	b.learn("k", live(12, 0))

@@ -69,7 +69,7 @@ func newClusterWithTimeout(t *testing.T, silence int64, size int, names ...strin
 	return c
 }
 
-// seated are the members, and spare is the node without a seat.
+// seated are the members, and spare is the non-voting node.
 func (c *testCluster) seated() (members []*testNode, spare *testNode) {
 	for _, n := range c.All() {
 		if n.Member.Voting() {
@@ -143,7 +143,7 @@ func (n *testNode) put(key paxos.Key, ties ...paxos.Tie) paxos.Rev {
 	return n.c.Results[id].Entry.Rev
 }
 
-// told is what an owner was told, and when.
+// told is the loss notice of a holder, with its time.
 type told struct {
 	*Holder
 	n      *testNode
@@ -166,7 +166,7 @@ func (n *testNode) tie() paxos.Tie {
 	return paxos.Tie{Kind: paxos.TieNode, Node: n.name, Creation: n.Acceptor.Creation(n.name)}
 }
 
-// stays checks that nobody is told for a while.
+// stays checks that no holder is notified for a while.
 func (c *testCluster) stays(who ...*told) {
 	c.t.Helper()
 	c.pass(2 * ConfirmDefault)
@@ -175,7 +175,7 @@ func (c *testCluster) stays(who ...*told) {
 	}
 }
 
-// within checks that owners are told in some time.
+// within checks that holders are notified within a time limit.
 func (c *testCluster) within(ms int64, erased bool, who ...*told) {
 	c.t.Helper()
 	from := c.Now

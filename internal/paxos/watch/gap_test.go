@@ -41,7 +41,7 @@ func TestEntryAtFloorIsNotStale(t *testing.T) {
 	b.poll(paxos.HeldRev{Key: "k", Rev: rev(11)}, paxos.HeldRev{Key: "k"})
 	b.notFound(b.get("k"), nil, 14)
 	b.takes(s, "missed k0", "erased k10")
-	b.learn("k", live(15, 14)) // that at the floor was not told
+	b.learn("k", live(15, 14)) // the entry at the floor was not reported
 	b.takes(s, "missed k0", "chosen k15")
 }
 
@@ -82,10 +82,10 @@ func TestStaleEntryIsDroppedAfterTombstoneEviction(t *testing.T) {
 	b.notFound(b.get("k"), nil, 6)
 	b.takes(all)
 	b.learn("k", live(7, 6))
-	b.takes(all, "missed k0", "chosen k7") // nobody can tell any more what was at 6
+	b.takes(all, "missed k0", "chosen k7") // no member can report what was at 6 any more
 }
 
-// reborn has somebody watch a key that was erased, and then put again. Nobody can tell yet whether there was more in between.
+// reborn watches a key that was erased and put again. Whether entries were skipped in between is still undecided.
 func reborn(t *testing.T) (*bench, *Subscriber) {
 	b := newBench(t)
 	s := b.watch("k")

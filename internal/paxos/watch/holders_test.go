@@ -52,7 +52,7 @@ func TestHolderNotifiedAtOnceWhenConnectionsClose(t *testing.T) {
 func TestHolderNotifiedOfErasure(t *testing.T) {
 	c := newCluster(t)
 	members, spare := c.seated()
-	for _, late := range []int64{0, 10 * holderWatchDelay} { // he is told by news, or by a watch
+	for _, late := range []int64{0, 10 * holderWatchDelay} { // notified before and after its key is watched
 		rev := members[0].put(k, members[0].tie())
 		hears, asks := members[1].own(Holder{Key: k, Rev: rev}), spare.own(Holder{Key: k, Rev: rev})
 		c.pass(late)
@@ -88,7 +88,7 @@ func TestResizeNotifiesNoHolder(t *testing.T) {
 		c := newCluster(t)
 		members, spare := c.seated()
 		owners := append(slices.Clone(members), spare)
-		if sizes[0] == 5 { // there may be nobody yet for the new seats
+		if sizes[0] == 5 { // the new seats may still be vacant
 			for _, n := range members {
 				c.Partition(n, spare)
 			}
