@@ -23,7 +23,7 @@ func TestBadInputReturnsItsError(t *testing.T) {
 	n := apptest.Store(t)
 	ended := apptest.Spawn(t, n)
 	ended.Kill()
-	apptest.Ended(t, n, ended.Self())
+	apptest.WaitExit(t, n, ended.Self())
 	earlier := apptest.Spawn(t, n).Self()
 	earlier.Creation++
 	late, cancel := context.WithDeadline(context.Background(), time.Now())

@@ -70,7 +70,7 @@ func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 	expect.Eventually(t, "all are under way", func() bool { return stats.Puts.Load() == 2 && stats.Gets.Load() == 1 })
 	end := func(name string) {
 		_, _ = n.ProcessByName("PaxosKV.Sup").Children() // returns once the supervisor has finished the last restart
-		apptest.Restarts(t, n, name)
+		apptest.KillAndAwaitRestart(t, n, name)
 	}
 	end(toLearner)
 	require.Empty(t, replies[toLearner])
@@ -114,7 +114,7 @@ func TestSubscriberGetsStateUntilExit(t *testing.T) {
 
 	require.Equal(t, atom("ok"), a.Ask(t, store.ClusterName, tuple{atom("subscribe"), a.Self()}))
 	reached()
-	apptest.Restarts(t, n, store.ClusterName)
+	apptest.KillAndAwaitRestart(t, n, store.ClusterName)
 	expect.Eventually(t, "the service takes calls again", func() bool { return paxoskv.Default().Err() == nil })
 	require.Empty(t, service(), "a restart loses subscribers")
 	require.NoError(t, cast(n, "subscribe", a.Self()))

@@ -62,8 +62,8 @@ func TestWatcherGetsEventsUntilUnsubscribed(t *testing.T) {
 	expect.Eventually(t, "they are forgotten", func() bool { return len(service()) == 0 })
 	_, err = paxoskv.Put(ctx, atom("k"), atom("w"))
 	require.NoError(t, err)
-	a.Silent(t)
-	b.Silent(t)
+	a.RequireNoMessage(t)
+	b.RequireNoMessage(t)
 
 	require.Equal(t, failed(atom("invalid_value")),
 		a.Ask(t, toLearner, tuple{atom("watch"), etf.Pid{Node: "no@where", ID: 1, Creation: 1}}))
@@ -79,7 +79,7 @@ func TestWatchStopsWhenWatcherOrLearnerExits(t *testing.T) {
 	}
 	b.Kill()
 	expect.Eventually(t, "it is forgotten", func() bool { return len(n.ProcessByName(toLearner).Monitors()) == 1 })
-	apptest.Restarts(t, n, toLearner)
+	apptest.KillAndAwaitRestart(t, n, toLearner)
 	for {
 		m := expect.Receive(t, "a message", a.Messages)
 		if m.(tuple)[2] == atom("closed") {
@@ -182,5 +182,5 @@ func TestHolderNotifiedOnceOfLoss(t *testing.T) {
 	n.ProcessByName(toLearner).Kill()
 	require.Equal(t, told(tuple{atom("lost"), atom("three"), three, atom("closed")}),
 		expect.Receive(t, "the end of the learner", a.Messages))
-	a.Silent(t)
+	a.RequireNoMessage(t)
 }

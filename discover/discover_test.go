@@ -116,8 +116,8 @@ func TestFollowTracksDNSAddresses(t *testing.T) {
 	l.comes(t, map[string]string{"n@10.0.0.4": ""})
 
 	z.Set(t) // the name is not known now
-	before := z.Asked()
-	require.Eventually(t, func() bool { return z.Asked() > before+1 }, 30*time.Second, 5*time.Millisecond)
+	before := z.Queries()
+	require.Eventually(t, func() bool { return z.Queries() > before+1 }, 30*time.Second, 5*time.Millisecond)
 	l.comes(t, map[string]string{"n@10.0.0.4": ""})
 	z.Set(t, "kv.test. 0 A 10.0.0.5")
 	l.comes(t, map[string]string{"n@10.0.0.5": ""})

@@ -23,7 +23,7 @@ func eachOTP(t *testing.T, f func(t *testing.T, o beam.OTP)) {
 }
 
 // network configures Erlang nodes to use the EPMD at a port.
-func network(mapper uint16) beam.Network { return beam.Network{Cookie: "secret", Mapper: mapper} }
+func network(mapper uint16) beam.Network { return beam.Network{Cookie: "secret", EPMDPort: mapper} }
 
 // mapper starts an EPMD server for a test.
 func mapper(t testing.TB) uint16 {

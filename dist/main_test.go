@@ -53,7 +53,7 @@ func startChild(t testing.TB, config childConfig) *child {
 	t.Cleanup(func() {
 		p.Kill()
 		if fault := p.Logs.Fault(); fault != "" || t.Failed() {
-			t.Errorf("%s %s logged:\n%s", config.Name, fault, p.Logs.Show())
+			t.Errorf("%s %s logged:\n%s", config.Name, fault, p.Logs.Excerpt())
 		}
 	})
 	c := &child{Process: p, t: t, name: config.Name, calls: spawn.NewClient(p)}

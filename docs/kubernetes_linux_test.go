@@ -156,7 +156,7 @@ func (p *pods) succeeds(pod int, command ...string) {
 	p.t.Helper()
 	for patience := time.Now().Add(time.Minute); ; {
 		r := p.start(pod, command...)
-		<-r.Gone
+		<-r.Exited
 		if r.Cmd.ProcessState.Success() {
 			return
 		}

@@ -119,9 +119,9 @@ func TestFailedPauseStopsSupervisor(t *testing.T) {
 				require.Contains(t, log.String(), "level=ERROR")
 				require.Contains(t, log.String(), c.want[0].Error())
 
-				apptest.Ended(t, n, p.Self())
+				apptest.WaitExit(t, n, p.Self())
 				for _, name := range []string{"top", "before", "pause", "after", "second"} {
-					apptest.Free(t, n, name)
+					apptest.WaitNameFree(t, n, name)
 				}
 				expect.Eventually(t, "what ran was terminated", func() bool { return before.ends.Load() == 1 })
 				require.Empty(t, failed, "it is told once")
@@ -237,7 +237,7 @@ func TestRestartedPauseBlocksSupervisorAgain(t *testing.T) {
 			n.ProcessByName("pause").Kill()
 			expect.Receive(t, "the function is called again", asked)
 			answer <- errNotReady
-			apptest.Ended(t, n, p.Self())
+			apptest.WaitExit(t, n, p.Self())
 			expect.Eventually(t, "the children end", func() bool { return after.ends.Load() == 2 })
 		})
 	}
@@ -248,7 +248,7 @@ func TestSupervisorExitsIfOtherChildCannotStart(t *testing.T) {
 	spawn(t, n, "taken", newSibling())
 	p := spawn(t, n, "top", &exact{spec: spec(
 		gen.SupervisorChildSpec{Name: "taken", Child: newSibling()})})
-	apptest.Ended(t, n, p.Self())
+	apptest.WaitExit(t, n, p.Self())
 	require.NotNil(t, n.ProcessByName("taken"))
 }
 

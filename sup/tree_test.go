@@ -123,7 +123,7 @@ func TestSecondStartIsRejected(t *testing.T) {
 
 			second := spawn(t, n, "", &tree{strategy: permanent,
 				children: func() []gen.SupervisorChildSpec { return []gen.SupervisorChildSpec{{Child: again()}} }})
-			apptest.Ended(t, n, second.Self()) // by its intensity
+			apptest.WaitExit(t, n, second.Self()) // by its intensity
 			goesOn(t)
 		})
 	}
@@ -154,7 +154,7 @@ func TestActorRestartsAloneAndKeepsState(t *testing.T) {
 			owner := apptest.Spawn(t, n)
 			_, err := paxoskv.Put(apptest.Context(t), "tied before "+name, 1, paxoskv.TiedToPID(owner.Self()))
 			require.NoError(t, err)
-			apptest.Restarts(t, n, name)
+			apptest.KillAndAwaitRestart(t, n, name)
 			apptest.Ready(t)
 			for o, pid := range others {
 				if o != name {
@@ -315,7 +315,7 @@ func TestSupervisorRestartsWithItsState(t *testing.T) {
 			for i := range 8 {
 				_, err := top.Children() // returns once the parent has finished the last restart
 				require.NoError(t, err)
-				apptest.Restarts(t, n, name)
+				apptest.KillAndAwaitRestart(t, n, name)
 				require.NoError(t, in("B").WaitForBucket(apptest.Context(t)))
 				holds(t, in("B"), "kept", 7)
 				put(t, in("B"), i, i)
@@ -339,7 +339,7 @@ func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	}})
 	require.NoError(t, paxoskv.Default().WaitForQuorum(apptest.Context(t)))
 	put(t, in("jobs"), "k", 1)
-	apptest.Restarts(t, n, "my.jobs")
+	apptest.KillAndAwaitRestart(t, n, "my.jobs")
 	require.NoError(t, in("jobs").WaitForBucket(apptest.Context(t)))
 	holds(t, in("jobs"), "k", 1)
 	again := n.ProcessByName("my.jobs")

@@ -61,7 +61,7 @@ func TestKeysErasedWhenErlangNodeStops(t *testing.T) {
 			old := tied(t, e, nodes, life)
 			if end == "stop" {
 				e.Eval("init:stop()")
-				e.Ended()
+				e.WaitExit()
 			} else {
 				e.Kill()
 			}
@@ -90,7 +90,7 @@ func unmapped(t *testing.T, n beam.Network, name string) {
 	t.Helper()
 	alive, _, _ := strings.Cut(name, "@")
 	expect.Eventually(t, "the port mapper has dropped "+alive, func() (bool, any) {
-		_, err := epmd.Lookup(context.Background(), fmt.Sprintf("127.0.0.1:%d", n.Mapper), alive)
+		_, err := epmd.Lookup(context.Background(), fmt.Sprintf("127.0.0.1:%d", n.EPMDPort), alive)
 		return errors.Is(err, epmd.ErrUnknownNode), err
 	})
 }

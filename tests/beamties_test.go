@@ -119,9 +119,9 @@ func TestSuspendedErlangProcessKeepsItsKey(t *testing.T) {
 func swept(t *testing.T, nodes []*cluster.Node) {
 	t.Helper()
 	for _, n := range nodes {
-		before := n.Held()
+		before := n.Retained()
 		expect.Eventually(t, "two sweeps of "+n.Name, func() (bool, any) {
-			now := n.Held()
+			now := n.Retained()
 			return now.Sweeps >= before.Sweeps+2, now
 		})
 	}
@@ -154,8 +154,8 @@ func nothingLeft(t *testing.T, nodes []*cluster.Node) {
 	began := time.Now()
 	for _, n := range nodes {
 		expect.Eventually(t, n.Name+" holds on to nothing", func() (bool, any) {
-			held := n.Held()
-			return held.Ties == 0 && held.Watched == 0 && held.Monitors == 0 && held.Core == 0 && held.Stones == 0, held
+			held := n.Retained()
+			return held.Ties == 0 && held.Watched == 0 && held.Monitors == 0 && held.ErgoMonitors == 0 && held.Tombstones == 0, held
 		})
 	}
 	t.Logf("nothing is left after %v", time.Since(began).Round(time.Millisecond))

@@ -49,7 +49,7 @@ func ask(t *testing.T, c *cluster.Cluster, cookie string, nodes []int, args ...s
 // uses only the cluster's port mapper.
 func doctor(t *testing.T, on processes.Starter, c *cluster.Cluster, cookie string, args ...string) (findings []string, table string, status int) {
 	t.Helper()
-	out, errs, status := command{cookie: cookie, on: on, mapper: c.Mapper()}.run(t, append([]string{"doctor"}, args...)...)
+	out, errs, status := command{cookie: cookie, on: on, mapper: c.EPMDPort()}.run(t, append([]string{"doctor"}, args...)...)
 	require.Empty(t, processes.WithoutRacesOfErgo(errs))
 	said, table, _ := strings.Cut(out, "\n\n")
 	t.Log(out)

@@ -77,7 +77,7 @@ func TestHostnamesAreCaseInsensitive(t *testing.T) {
 	h.run(1, "kv@beta", "--size", "2", "--join", "kv@alpha", "--no-shell")
 	h.healthy(1, 2, "kv@alpha")
 	put := h.run(1, "put", "key", "value", "--at", "kv@alpha")
-	<-put.Gone
+	<-put.Exited
 	require.True(t, put.Cmd.ProcessState.Success(), put.Logs)
 	require.NotContains(t, a.Logs.String(), "level=WARN")
 }

@@ -93,7 +93,7 @@ func TestDoctorReportsCookieMismatch(t *testing.T) {
 func TestDoctorReportsEPMDRegistrations(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
-	c, nodes := cluster.Start(t, 3, cluster.Setup{Mapper: true})
+	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
 	said, _, status := doctor(t, nil, c, c.Cookie())
 	require.Zero(t, status)
 	require.Equal(t, []string{"all is well: 3 nodes, a quorum of 3 seats"}, said)

@@ -34,7 +34,7 @@ func TestElixirClientSuitePasses(t *testing.T) {
 func mix(t *testing.T, o beam.OTP, dir string, network beam.Network, env []string, args ...string) string {
 	t.Helper()
 	args = append([]string{"--chdir=" + dir + "/elixir", "mix"}, args...)
-	cmd := o.Command(dir, network.Mapper, "env", args...)
+	cmd := o.Command(dir, network.EPMDPort, "env", args...)
 	cmd.Env = append(cmd.Env, append(env, "MIX_ENV=test")...)
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "OTP %s: %v\n%s", o.Release, args, out)

@@ -21,8 +21,8 @@ const tasksPage = "../docs/tasks.md"
 func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{Mapper: true})
-	e := startElixirClient(t, beam.All()[0], "tasks@127.0.0.1", beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()}, nodes...)
+	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
+	e := startElixirClient(t, beam.All()[0], "tasks@127.0.0.1", beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, nodes...)
 	e.Eval(`defmodule MyApp.Leader do
 		use Agent
 		def start_link(_), do: Agent.start_link(fn -> 0 end)

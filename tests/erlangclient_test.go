@@ -198,7 +198,7 @@ func TestErlangClientReportsCookieMismatch(t *testing.T) {
 func TestErlangClientUnitTestsPass(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	mapper := cluster.New(t, cluster.Setup{Mapper: true}).Mapper()
+	mapper := cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort()
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
 		dir := buildErlangClient(t, o)

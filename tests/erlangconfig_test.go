@@ -28,8 +28,8 @@ func TestErlangConfigReturnsHighestVersionDespiteGaps(t *testing.T) {
 func TestErlangConfigFollowsReplacedCluster(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 1, cluster.Setup{Mapper: true, Size: 1})
-	e := startErlangClient(t, beam.All()[0], "across@127.0.0.1", beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()}, nodes[0])
+	c, nodes := cluster.Start(t, 1, cluster.Setup{EPMD: true, Size: 1})
+	e := startErlangClient(t, beam.All()[0], "across@127.0.0.1", beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, nodes[0])
 	evals(t, e, [][2]string{
 		{"[{ok, Setter}, {ok, Reader}] = [paxos_kv_config:start_link(limits) || _ <- [1, 2]], ok", "ok"},
 		{"[{ok, _} = paxos_kv_config:set(Setter, V) || V <- [monday, tuesday, wednesday]], ok", "ok"},

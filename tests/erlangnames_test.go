@@ -171,14 +171,14 @@ func TestErlangNameIsTiedToNodeIfStoreCannotRelease(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	program := releaseAt(t, firstRelease).program
-	c := cluster.New(t, cluster.Setup{Mapper: true, Size: 1})
+	c := cluster.New(t, cluster.Setup{EPMD: true, Size: 1})
 	s := c.StartProgram(program, 1)
 	s.Expect("cluster", clusterLine(1, 1))
 	name, address, _ := strings.Cut(c.At(1), ":")
-	listed, err := epmd.NewKeeper(name, "127.0.0.1:"+address, c.Mapper())
+	listed, err := epmd.NewKeeper(name, "127.0.0.1:"+address, c.EPMDPort())
 	require.NoError(t, err)
 	require.NoError(t, listed.Start(t.Context()))
-	network := beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()}
+	network := beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}
 	a, b := namingNodesOf(t, []*cluster.Node{{Name: name}}, network)
 	script(t, s, "put pid v pid "+valueOf(t, s, "spawn"), "{ok,v}")
 	for _, e := range []*beam.Node{a, b} {
@@ -239,8 +239,8 @@ func TestErlangNamesAreRegisteredAgainAfterReconnect(t *testing.T) {
 func TestErlangProcessExitsAfterLosingNameInPause(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{Mapper: true, Silence: time.Second})
-	a, b := namingNodesOf(t, nodes, beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()})
+	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: time.Second})
+	a, b := namingNodesOf(t, nodes, beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()})
 	for _, two := range [][]*beam.Node{{a, b}, {b, a}} {
 		first, second := two[0], two[1]
 		first.Eval("{ok, Single} = named:start(single), Ref = monitor(process, Single), ok")

@@ -20,7 +20,7 @@ func TestErlangFindsLocalNodes(t *testing.T) {
 	second := alone(t, mappers[1], "local")
 	script(t, second, "put who second", "{ok,second}")
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
-		e := beam.StartErlang(t, o, "e@127.0.0.1", beam.Network{Cookie: "numbers", Mapper: uint16(mappers[0])})
+		e := beam.StartErlang(t, o, "e@127.0.0.1", beam.Network{Cookie: "numbers", EPMDPort: uint16(mappers[0])})
 		for _, n := range []string{"node1@127.0.0.1", "node2@127.0.0.1", "node3@127.0.0.1"} {
 			require.Equal(t, "pong", e.Eval("net_adm:ping('%s')", n))
 			require.Equal(t, "{ok,first}", e.Eval("gen_server:call({'PaxosKV.Learner', '%s'}, {get, who, []})", n))

@@ -19,7 +19,7 @@ func TestPartitionedErlangHolderIsNotified(t *testing.T) {
 	t.Parallel()
 	n := startNetwork(t, 4, 2*time.Second)
 	m := n.Machine(3)
-	e := startTies(t, beam.All()[0], "owner@"+m.Addr.String(), n.nodes, beam.Network{Cookie: n.cluster.Cookie(), Mapper: n.cluster.Mapper(), On: m.In})
+	e := startTies(t, beam.All()[0], "owner@"+m.Addr.String(), n.nodes, beam.Network{Cookie: n.cluster.Cookie(), EPMDPort: n.cluster.EPMDPort(), On: m.In})
 	e.Eval("{ok, v, R} = gen_server:call({'PaxosKV.Proposer', '%s'}, {put, k, v, [rev, {pid, self()}]}), ok", n.nodes[0].Name)
 	require.Equal(t, "ok", e.Eval("gen_server:call({'PaxosKV.Learner', '%s'}, {lost, self(), k, R})", n.nodes[0].Name))
 	n.alone(3, true, 1)
@@ -39,7 +39,7 @@ func TestErlangHolderNotifiedBeforeMembersSuspect(t *testing.T) {
 	t.Parallel()
 	n := startNetwork(t, 4, 12*time.Second) // the notification is 4 s earlier than the first timeout
 	m := n.Machine(3)
-	e := startTies(t, beam.All()[0], "holder@"+m.Addr.String(), n.nodes, beam.Network{Cookie: n.cluster.Cookie(), Mapper: n.cluster.Mapper(), On: m.In})
+	e := startTies(t, beam.All()[0], "holder@"+m.Addr.String(), n.nodes, beam.Network{Cookie: n.cluster.Cookie(), EPMDPort: n.cluster.EPMDPort(), On: m.In})
 	lost := "gen_server:call({'PaxosKV.Learner', '" + n.nodes[0].Name + "'}, {lost, self(), k, R}, infinity)"
 	e.Eval("{ok, v, R} = gen_server:call({'PaxosKV.Proposer', '%s'}, {put, k, v, [rev, {pid, self()}]}), ok", n.nodes[0].Name)
 	require.Equal(t, "ok", e.Eval("%s", lost))

@@ -23,15 +23,15 @@ func TestMassExitOfErlangProcessesErasesAllKeys(t *testing.T) {
 		tag := "erlang" + o.Release
 		var before []uint64
 		for _, n := range nodes {
-			before = append(before, n.Held().Downs)
+			before = append(before, n.Retained().Downs)
 		}
 		e.Eval("Ps = ties:many(%d, %s, %s, 1), ok", count, servers(nodes), tag)
 		for i, n := range nodes {
 			expect.Eventually(t, n.Name+" holds all keys", func() (bool, any) {
-				held := n.Held()
+				held := n.Retained()
 				return held.Ties == count && held.Watched == uint64(count), held
 			})
-			require.Equal(t, before[i], n.Held().Downs, "nobody has ended")
+			require.Equal(t, before[i], n.Retained().Downs, "nobody has ended")
 		}
 		if o.Release == "25" {
 			e.Eval("ties:stop(Ps, {bye, [now]}), ok")
@@ -42,7 +42,7 @@ func TestMassExitOfErlangProcessesErasesAllKeys(t *testing.T) {
 		for i, n := range nodes {
 			// If others have already erased a key, its process is not monitored any more when
 			// it ends.
-			require.LessOrEqual(t, n.Held().Downs-before[i], uint64(count), "%s was told of none twice", n.Name)
+			require.LessOrEqual(t, n.Retained().Downs-before[i], uint64(count), "%s was told of none twice", n.Name)
 			for key := i + 1; key <= count; key += count / 50 {
 				_, err := n.Get(etf.Tuple{atom("%s", tag), key})
 				require.ErrorIs(t, err, paxoskv.ErrNotFound, "%d on %s", key, n.Name)

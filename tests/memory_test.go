@@ -46,7 +46,7 @@ func (s *stretch) work(t *testing.T) {
 	var all []func()
 	for _, n := range s.nodes {
 		all = append(all, func() {
-			w := agent.Work{Prefix: fmt.Sprint(s.number, "/", n.Number, "/"), Rounds: *memoryRounds, Lanes: lanes, Timeout: expect.Timeout}
+			w := agent.Work{Prefix: fmt.Sprint(s.number, "/", n.Number, "/"), Rounds: *memoryRounds, Workers: lanes, Timeout: expect.Timeout}
 			n.Work(w)
 		})
 	}
@@ -92,7 +92,7 @@ func (s *stretch) use(t *testing.T, n *cluster.Node) agent.Usage {
 		profile = filepath.Join(*memoryProfiles, fmt.Sprintf("%d-%d.pprof", n.Number, s.number))
 	}
 	u := n.Usage(profile)
-	held := n.Held()
+	held := n.Retained()
 	u.Heap -= held.Changes // whose number is bounded, but not reached here
 	t.Logf("after stretch %d, %s: %d KiB in %d objects, %d goroutines, %d promises",
 		s.number, n.Name, u.Heap>>10, u.Objects, u.Goroutines, held.Promises)

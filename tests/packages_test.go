@@ -51,7 +51,7 @@ func TestMixTaskRunsCluster(t *testing.T) {
 	t.Parallel()
 	o := beam.All()[0]
 	dir := o.Dir(t)
-	cmd := o.Command(dir, cluster.New(t, cluster.Setup{Mapper: true}).Mapper(), "mix", "paxos_kv.cluster", "--nodes", "2")
+	cmd := o.Command(dir, cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort(), "mix", "paxos_kv.cluster", "--nodes", "2")
 	cmd.Dir = "../clients/elixir"
 	cmd.Env = append(cmd.Env, "MIX_BUILD_PATH="+dir+"/_build")
 	for _, cache := range []string{"GOCACHE", "GOMODCACHE"} { // they are in another home

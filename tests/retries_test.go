@@ -13,13 +13,13 @@ import (
 // Erlang variable Asked has its name.
 func retryingClient(t *testing.T) (e *beam.Node, asked *cluster.Node) {
 	t.Helper()
-	c := cluster.New(t, cluster.Setup{Mapper: true})
+	c := cluster.New(t, cluster.Setup{EPMD: true})
 	var nodes []*cluster.Node
 	for number := 1; number <= 3; number++ {
 		nodes = append(nodes, c.StartNode(number, func(a *agent.Config) { a.Emptiable = []string{"jobs"} }))
 	}
 	c.WaitReady(nodes...)
-	e = startErlangClient(t, beam.All()[0], "retrying@127.0.0.1", beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()}, nodes...)
+	e = startErlangClient(t, beam.All()[0], "retrying@127.0.0.1", beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, nodes...)
 	evals(t, e, [][2]string{{"paxos_kv:put(first, 1, [{bucket, jobs}, {timeout, 60000}])", "{ok,1}"}})
 	awaitEval(t, e, "lists:sort(nodes(connected))", erlangList(nodes))
 	asked = used(t, e, nodes)

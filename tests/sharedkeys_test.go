@@ -52,8 +52,8 @@ func keysOn(t *testing.T, page string) (rows []map[string]string) {
 func TestKeysAreEqualAcrossLanguages(t *testing.T) {
 	beam.Need(t, beam.Erlang, beam.Elixir)
 	t.Parallel()
-	c := cluster.New(t, cluster.Setup{Mapper: true})
-	network := beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()}
+	c := cluster.New(t, cluster.Setup{EPMD: true})
+	network := beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}
 	rows := append(keysOn(t, "../docs/recipes.md"), keysOn(t, "../clients/elixir/README.md")...)
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		erl := beam.StartErlang(t, o, "erl"+o.Release+"@127.0.0.1", network)

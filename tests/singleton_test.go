@@ -79,8 +79,8 @@ func TestSingletonFailsOver(t *testing.T) {
 func TestSingletonStopsAfterTakeoverInPause(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{Mapper: true, Silence: time.Second})
-	all := supervised(t, nodes, beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()}, "one", "two")
+	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true, Silence: time.Second})
+	all := supervised(t, nodes, beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, "one", "two")
 	one, others := runs(t, all)
 	one.Pause()
 	second, _ := runs(t, others)

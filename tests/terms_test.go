@@ -22,8 +22,8 @@ var (
 // mapped is a cluster that Erlang and Elixir nodes can find.
 func mapped(t *testing.T) (*cluster.Cluster, []*cluster.Node, beam.Network) {
 	t.Helper()
-	c, nodes := cluster.Start(t, 3, cluster.Setup{Mapper: true})
-	return c, nodes, beam.Network{Cookie: c.Cookie(), Mapper: c.Mapper()}
+	c, nodes := cluster.Start(t, 3, cluster.Setup{EPMD: true})
+	return c, nodes, beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}
 }
 
 // link makes a node dial an Erlang node.

@@ -50,7 +50,7 @@ func (t turn) inCluster(ctx context.Context, some []scenario) (rest []scenario, 
 		}
 		r := row{Round: t.round, Store: t.store.name, Scenario: s.String(), Figures: f}
 		if err != nil {
-			log.Printf("%s, %v: %v\n%s", t.store.name, s, err, c.logs.Show())
+			log.Printf("%s, %v: %v\n%s", t.store.name, s, err, c.logs.Excerpt())
 			c.logs.Clear()
 			r.Failed, r.Figures = strings.SplitN(err.Error(), "\n", 2)[0], figures{}
 		}

@@ -49,7 +49,7 @@ func startAll(t *testing.T) (nodes []*spawn.Process, lines <-chan line) {
 		t.Cleanup(func() {
 			p.Kill()
 			if t.Failed() {
-				t.Logf("log of a node:\n%s", logs.Show())
+				t.Logf("log of a node:\n%s", logs.Excerpt())
 			}
 		})
 		nodes = append(nodes, p)

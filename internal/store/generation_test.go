@@ -104,9 +104,9 @@ func TestEmptyDecidesNothing(t *testing.T) {
 type acts struct {
 	order  atomic.Uint64
 	mu     sync.Mutex
-	of     map[int][]linear.Act
+	of     map[int][]linear.Op
 	revs   map[paxos.Value]paxos.Rev
-	empty  []linear.Act
+	empty  []linear.Op
 	failed error
 }
 
@@ -116,19 +116,19 @@ func (c call) String() string { return string(c) }
 
 func (a *acts) put(ctx context.Context, b *store.Bucket, key int) {
 	value := fmt.Sprint(a.order.Add(1))
-	x := linear.Act{Begin: a.order.Add(1)}
+	x := linear.Op{Begin: a.order.Add(1)}
 	r, err := storetest.Put(ctx, b, store.Query{Key: key, Value: value})
 	a.add(key, x, "put", paxos.Value(value), r, err)
 }
 
 func (a *acts) get(ctx context.Context, b *store.Bucket, key int) {
 	k, _ := b.Key(key)
-	x := linear.Act{Begin: a.order.Add(1)}
+	x := linear.Op{Begin: a.order.Add(1)}
 	r, err := store.Outcome(b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: k}, store.Retry))
 	a.add(key, x, "get", "", r, err)
 }
 
-func (a *acts) add(key int, x linear.Act, what string, own paxos.Value, r store.Answer, err error) {
+func (a *acts) add(key int, x linear.Op, what string, own paxos.Value, r store.Answer, err error) {
 	x.End = a.order.Add(1)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -175,11 +175,11 @@ func (a *acts) check(t *testing.T) {
 			values = append(values, w)
 		}
 		slices.SortFunc(values, func(x, y linear.Written) int { return x.Rev.Compare(y.Rev) })
-		acts = slices.DeleteFunc(acts, func(x linear.Act) bool { return x.Value != "" && a.revs[x.Value] == (paxos.Rev{}) })
-		slices.SortFunc(acts, func(x, y linear.Act) int { return cmp.Compare(x.Begin, y.Begin) })
+		acts = slices.DeleteFunc(acts, func(x linear.Op) bool { return x.Value != "" && a.revs[x.Value] == (paxos.Rev{}) })
+		slices.SortFunc(acts, func(x, y linear.Op) int { return cmp.Compare(x.Begin, y.Begin) })
 		require.Empty(t, linear.Check(acts, values))
 		for _, e := range a.empty {
-			before := make(map[paxos.Value]linear.Act)
+			before := make(map[paxos.Value]linear.Op)
 			for _, x := range acts {
 				if x.End < e.Begin && x.Value != "" {
 					before[x.Value] = x
@@ -200,7 +200,7 @@ func TestEmptyRaces(t *testing.T) {
 	n, others := storetest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
 	n.Loses.Store(true)
-	a := acts{of: make(map[int][]linear.Act), revs: make(map[paxos.Value]paxos.Rev)}
+	a := acts{of: make(map[int][]linear.Op), revs: make(map[paxos.Value]paxos.Rev)}
 	until, cancel := context.WithTimeout(t.Context(), faketest.Patience)
 	defer cancel()
 	var wait sync.WaitGroup
@@ -222,7 +222,7 @@ func TestEmptyRaces(t *testing.T) {
 		}
 		wait.Go(func() {
 			for until.Err() == nil {
-				x := linear.Act{Begin: a.order.Add(1)}
+				x := linear.Op{Begin: a.order.Add(1)}
 				err := b.Empty(t.Context())
 				x.End = a.order.Add(1)
 				a.mu.Lock()

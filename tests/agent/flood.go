@@ -21,8 +21,8 @@ type Flood struct {
 	Timeout time.Duration
 }
 
-// Flooded says how the puts ended.
-type Flooded struct {
+// FloodResult says how the puts ended.
+type FloodResult struct {
 	OK, Busy int
 	Others   map[string]int // errors, by text
 	Took     time.Duration
@@ -30,7 +30,7 @@ type Flooded struct {
 
 // Flood starts all the puts of f without waiting for any of them, and returns when all
 // have ended.
-func (n *Node) Flood(f Flood, done *Flooded) error {
+func (n *Node) Flood(f Flood, done *FloodResult) error {
 	h := store.Any("")
 	if h == nil {
 		return errors.New("the store does not run")

@@ -11,8 +11,8 @@ import (
 var locks sync.Map // those that are held, by token
 
 // Lock waits for the lock of a test for patience at most, and returns its token.
-func (n *Node) Lock(patience time.Duration, token *uint64) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func (n *Node) Lock(timeout time.Duration, token *uint64) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	l, err := paxoskv.Default().Lock(ctx, "lock")
 	if err == nil {

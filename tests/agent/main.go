@@ -68,7 +68,7 @@ func (n *Node) start() (err error) {
 		return err
 	}
 	if c.Disk != "" {
-		go endWithStore()
+		go exitWithStore()
 	}
 	for _, peer := range c.Connect {
 		if err := n.wire.Connect(peer); err != nil {
@@ -78,8 +78,8 @@ func (n *Node) start() (err error) {
 	return nil
 }
 
-// endWithStore ends the program when its store ends, as cmd/node does.
-func endWithStore() {
+// exitWithStore ends the program when its store ends, as cmd/node does.
+func exitWithStore() {
 	<-paxoskv.Default().Done()
 	log.Fatalf("the store has ended: %v", paxoskv.Default().Err())
 }

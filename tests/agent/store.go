@@ -13,13 +13,13 @@ import (
 // Put calls paxoskv.Put.
 func (n *Node) Put(r Request, reply *Reply) error {
 	return r.run(reply, func(ctx context.Context) (paxoskv.Entry, error) {
-		return r.store().Put(ctx, r.Key, r.Value, r.ofPut()...)
+		return r.store().Put(ctx, r.Key, r.Value, r.putOptions()...)
 	})
 }
 
 // Get calls paxoskv.Get.
 func (n *Node) Get(r Request, reply *Reply) error {
-	return r.run(reply, func(ctx context.Context) (paxoskv.Entry, error) { return r.store().Get(ctx, r.Key, r.ofGet()...) })
+	return r.run(reply, func(ctx context.Context) (paxoskv.Entry, error) { return r.store().Get(ctx, r.Key, r.getOptions()...) })
 }
 
 // Release releases the entry of the key, if that entry has the rev of the request.
@@ -54,7 +54,7 @@ func (r Request) run(reply *Reply, call func(context.Context) (paxoskv.Entry, er
 	return nil
 }
 
-func (o Options) ofPut() (opts []paxoskv.PutOption) {
+func (o Options) putOptions() (opts []paxoskv.PutOption) {
 	for _, p := range o.PIDs {
 		opts = append(opts, paxoskv.TiedToPID(p))
 	}
@@ -73,7 +73,7 @@ func (o Options) ofPut() (opts []paxoskv.PutOption) {
 	return opts
 }
 
-func (o Options) ofGet() (opts []paxoskv.GetOption) {
+func (o Options) getOptions() (opts []paxoskv.GetOption) {
 	if o.Stale {
 		opts = append(opts, paxoskv.Stale())
 	}

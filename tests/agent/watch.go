@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Sight is an event of a watch. Of its Entry only Raw has the value.
-type Sight struct {
+// WatchEvent is an event of a watch. Of its Entry only Raw has the value.
+type WatchEvent struct {
 	paxoskv.Event
 	At int64 // when it came, by Now
 }
@@ -19,7 +19,7 @@ type Sight struct {
 // watch is what the node has seen since a test began to watch.
 type watch struct {
 	mu   sync.Mutex
-	seen []Sight
+	seen []WatchEvent
 }
 
 // Watch starts to watch all keys, which are atoms, for as long as the node runs.
@@ -32,7 +32,7 @@ func (n *Node) Watch(_ struct{}, _ *struct{}) error {
 		for e := range events {
 			e.Value, e.Ties.Keys = nil, nil
 			n.watch.mu.Lock()
-			n.watch.seen = append(n.watch.seen, Sight{e, Now()})
+			n.watch.seen = append(n.watch.seen, WatchEvent{e, Now()})
 			n.watch.mu.Unlock()
 		}
 	}()
@@ -40,7 +40,7 @@ func (n *Node) Watch(_ struct{}, _ *struct{}) error {
 }
 
 // Watched returns all events so far.
-func (n *Node) Watched(_ struct{}, seen *[]Sight) error {
+func (n *Node) Watched(_ struct{}, seen *[]WatchEvent) error {
 	n.watch.mu.Lock()
 	defer n.watch.mu.Unlock()
 	*seen = slices.Clone(n.watch.seen)
@@ -54,19 +54,19 @@ type Loss struct {
 	Timeout time.Duration
 }
 
-// Told is what While reported, and when, in the time of Now.
-type Told struct {
+// LossResult is what While reported, and when, in the time of Now.
+type LossResult struct {
 	Err *Error
 	At  int64
 }
 
 // Lost calls While, and returns when its context ends.
-func (n *Node) Lost(l Loss, told *Told) error {
+func (n *Node) Lost(l Loss, result *LossResult) error {
 	ctx, cancel := context.WithTimeout(context.Background(), l.Timeout)
 	defer cancel()
 	holds, stop := paxoskv.Default().While(ctx, paxoskv.Entry{Key: l.Key, Rev: l.Rev})
 	defer stop()
 	<-holds.Done()
-	*told = Told{Err: toError(context.Cause(holds)), At: Now()}
+	*result = LossResult{Err: toError(context.Cause(holds)), At: Now()}
 	return nil
 }

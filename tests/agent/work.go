@@ -22,8 +22,8 @@ type Work struct {
 	// Prefix begins the names of the keys.
 	Prefix string
 	// Rounds are how many each of Lanes does, beside each other.
-	Rounds, Lanes int
-	Timeout       time.Duration
+	Rounds, Workers int
+	Timeout         time.Duration
 }
 
 // worker is one of those who work.
@@ -37,9 +37,9 @@ type worker struct {
 func (n *Node) Work(w Work, _ *struct{}) error {
 	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout)
 	defer cancel()
-	worker, errs := worker{n, ctx, paxoskv.Default()}, make([]error, w.Lanes)
+	worker, errs := worker{n, ctx, paxoskv.Default()}, make([]error, w.Workers)
 	var lanes sync.WaitGroup
-	for lane := range w.Lanes {
+	for lane := range w.Workers {
 		lanes.Go(func() {
 			for i := 0; i < w.Rounds && errs[lane] == nil; i++ {
 				errs[lane] = worker.round(fmt.Sprint(w.Prefix, lane, "/", i), i)
@@ -52,12 +52,12 @@ func (n *Node) Work(w Work, _ *struct{}) error {
 
 // round does the seldom things in some rounds only, because they take longer.
 func (w worker) round(key string, i int) error {
-	todo := []func(string) error{w.tied, w.timed}
+	todo := []func(string) error{w.tiedKey, w.expiringKey}
 	switch i % 8 {
 	case 0:
-		todo = append(todo, w.leads)
+		todo = append(todo, w.campaign)
 	case 4:
-		todo = append(todo, w.impatient)
+		todo = append(todo, w.canceledPuts)
 	}
 	for _, do := range todo {
 		if err := do(key); err != nil {
@@ -67,8 +67,8 @@ func (w worker) round(key string, i int) error {
 	return nil
 }
 
-// tied watches a key, puts it for a process, puts it again in vain, and ends the process.
-func (w worker) tied(key string) error {
+// tiedKey watches a key, puts it for a process, puts it again in vain, and ends the process.
+func (w worker) tiedKey(key string) error {
 	ctx, end := context.WithCancel(w.ctx)
 	defer end()
 	events, err := w.kv.Watch(ctx, key)
@@ -100,8 +100,8 @@ func (w worker) tied(key string) error {
 	return context.Cause(ctx)
 }
 
-// timed puts a key that soon ends, and another that ends with it.
-func (w worker) timed(key string) error {
+// expiringKey puts a key that soon ends, and another that ends with it.
+func (w worker) expiringKey(key string) error {
 	key += " for a moment"
 	_, err := w.kv.Put(w.ctx, key, key, paxoskv.Until(time.Now().Add(100*time.Millisecond)))
 	if err == nil {
@@ -113,16 +113,16 @@ func (w worker) timed(key string) error {
 	return err
 }
 
-// leads campaigns, which takes a session, a lock and an owner.
-func (w worker) leads(key string) error {
+// campaign campaigns, which takes a session, a lock and an owner.
+func (w worker) campaign(key string) error {
 	return w.kv.Campaign(w.ctx, key+" leader", func(context.Context, uint64) error { return nil })
 }
 
-// impatient gives up requests, and begins them again.
-func (w worker) impatient(key string) error {
+// canceledPuts gives up requests, and begins them again.
+func (w worker) canceledPuts(key string) error {
 	key += " in a hurry"
-	for patience := 50 * time.Microsecond; ; patience *= 2 {
-		ctx, cancel := context.WithTimeout(w.ctx, patience)
+	for timeout := 50 * time.Microsecond; ; timeout *= 2 {
+		ctx, cancel := context.WithTimeout(w.ctx, timeout)
 		_, err := w.kv.Put(ctx, key, 1, paxoskv.Until(time.Now().Add(time.Second)))
 		cancel()
 		if err == nil || w.ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, paxoskv.ErrIndeterminate) {

@@ -60,8 +60,8 @@ func (a *Actor) Ask(t testing.TB, name string, message etf.Term) etf.Term {
 	return a.Do(t, func(p *gen.ServerProcess) (etf.Term, error) { return p.Call(name, message) })
 }
 
-// Silent requires that the actor has no message that the test has not received.
-func (a *Actor) Silent(t testing.TB) {
+// RequireNoMessage requires that the actor has no message that the test has not received.
+func (a *Actor) RequireNoMessage(t testing.TB) {
 	t.Helper()
 	select {
 	case m := <-a.Messages:

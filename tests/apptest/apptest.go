@@ -96,14 +96,14 @@ func Context(t testing.TB) context.Context {
 	return ctx
 }
 
-// Ended waits until a process has ended.
-func Ended(t testing.TB, n node.Node, pid etf.Pid) {
+// WaitExit waits until a process has ended.
+func WaitExit(t testing.TB, n node.Node, pid etf.Pid) {
 	t.Helper()
 	expect.Eventually(t, "the process ends", func() bool { return n.ProcessByPid(pid) == nil })
 }
 
-// Restarts kills a process, and waits until its supervisor has started it again.
-func Restarts(t testing.TB, n node.Node, name string) {
+// KillAndAwaitRestart kills a process, and waits until its supervisor has started it again.
+func KillAndAwaitRestart(t testing.TB, n node.Node, name string) {
 	t.Helper()
 	old := n.ProcessByName(name)
 	old.Kill()
@@ -113,9 +113,9 @@ func Restarts(t testing.TB, n node.Node, name string) {
 	})
 }
 
-// Free waits until a name can be registered. Core forgets a process before its name, so
+// WaitNameFree waits until a name can be registered. Core forgets a process before its name, so
 // the only way to know is to try.
-func Free(t testing.TB, n node.Node, name string) {
+func WaitNameFree(t testing.TB, n node.Node, name string) {
 	t.Helper()
 	expect.Eventually(t, name+" is free", func() bool { return n.RegisterName(name, etf.Pid{}) == nil })
 	require.NoError(t, n.UnregisterName(name))

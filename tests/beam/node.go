@@ -24,18 +24,18 @@ import (
 var drivers embed.FS
 
 const (
-	// answerMark begins the lines of a driver that are answers.
-	answerMark = "github.com/paxoskv/paxoskv/ "
+	// replyPrefix begins the lines of a driver that are answers.
+	replyPrefix = "github.com/paxoskv/paxoskv/ "
 	// failed is the start of an answer that reports an error.
 	failed = "FAILED"
-	// patience is how long a node may take to answer.
-	patience = 60 * time.Second
+	// replyTimeout is how long a node may take to answer.
+	replyTimeout = 60 * time.Second
 )
 
 // Network is what a node needs to be linked with others.
 type Network struct {
-	Cookie string
-	Mapper uint16 // the port of the port mapper
+	Cookie   string
+	EPMDPort uint16 // the port of the port mapper
 	// Passive nodes dial nobody: they wait to be dialled.
 	Passive bool
 	// On starts the program; if it is nil, the caller's thread does.
@@ -75,11 +75,11 @@ type Node struct {
 func StartErlang(t testing.TB, o OTP, name string, n Network, flags ...string) *Node {
 	t.Helper()
 	dir := o.Dir(t)
-	driver := o.place(t, dir, "driver.erl")
+	driver := o.writeDriver(t, dir, "driver.erl")
 	args := append([]string{"+pc", "unicode", "-noshell", "-name", name, "-setcookie", n.Cookie}, n.flags()...)
 	args = append(args, flags...)
 	args = append(args, "-eval", load(driver)+", driver:start()")
-	e := start(t, o, dir, name, n, o.Command(dir, n.Mapper, "erl", args...))
+	e := start(t, o, dir, name, n, o.Command(dir, n.EPMDPort, "erl", args...))
 	require.Equal(t, fmt.Sprintf("%q", o.Release), e.Eval("erlang:system_info(otp_release)"))
 	return e
 }
@@ -94,15 +94,15 @@ func load(file string) string {
 func StartElixir(t testing.TB, o OTP, name string, n Network) *Node {
 	t.Helper()
 	dir := o.Dir(t)
-	driver := o.place(t, dir, "driver.exs")
-	e := start(t, o, dir, name, n, o.Command(dir, n.Mapper, "elixir", "--name", name, "--cookie", n.Cookie,
+	driver := o.writeDriver(t, dir, "driver.exs")
+	e := start(t, o, dir, name, n, o.Command(dir, n.EPMDPort, "elixir", "--name", name, "--cookie", n.Cookie,
 		"--erl", strings.Join(n.flags(), " "), driver))
 	require.Equal(t, fmt.Sprintf("%q", o.Release), e.Eval("System.otp_release()"))
 	return e
 }
 
-// place writes a driver into a folder of Dir.
-func (o OTP) place(t testing.TB, dir, name string) string {
+// writeDriver writes a driver into a folder of Dir.
+func (o OTP) writeDriver(t testing.TB, dir, name string) string {
 	t.Helper()
 	text, err := drivers.ReadFile(path.Join("drivers", name))
 	require.NoError(t, err)
@@ -121,7 +121,7 @@ func start(t testing.TB, o OTP, dir, name string, network Network, cmd *exec.Cmd
 	n := &Node{Name: name, Release: o.Release, t: t, o: o, dir: dir, cmd: cmd, in: in, lines: make(chan string, 100)}
 	go read(out, n.lines)
 	t.Cleanup(n.Kill)
-	require.Equal(t, "ready", n.answer())
+	require.Equal(t, "ready", n.nextReply())
 	return n
 }
 
@@ -130,7 +130,7 @@ func read(r io.Reader, lines chan<- string) {
 	defer close(lines)
 	for b := bufio.NewReader(r); ; {
 		line, err := b.ReadString('\n')
-		if text, found := strings.CutPrefix(line, answerMark); found {
+		if text, found := strings.CutPrefix(line, replyPrefix); found {
 			lines <- strings.TrimSpace(text)
 		} else {
 			fmt.Fprint(os.Stderr, line)
@@ -147,10 +147,10 @@ func (n *Node) Kill() {
 	_ = n.cmd.Wait()
 }
 
-// Ended waits until the node has ended by itself.
-func (n *Node) Ended() {
+// WaitExit waits until the node has ended by itself.
+func (n *Node) WaitExit() {
 	n.t.Helper()
-	timer := time.AfterFunc(patience, n.Kill)
+	timer := time.AfterFunc(replyTimeout, n.Kill)
 	_ = n.cmd.Wait()
 	require.True(n.t, timer.Stop(), "%s does not end", n.Name)
 }
@@ -159,17 +159,17 @@ func (n *Node) Ended() {
 func (n *Node) Pause()    { require.NoError(n.t, n.cmd.Process.Signal(syscall.SIGSTOP)) }
 func (n *Node) Continue() { require.NoError(n.t, n.cmd.Process.Signal(syscall.SIGCONT)) }
 
-// answer waits for the next one.
-func (n *Node) answer() string {
+// nextReply waits for the next one.
+func (n *Node) nextReply() string {
 	n.t.Helper()
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(replyTimeout)
 	defer timer.Stop()
 	select {
 	case line, ok := <-n.lines:
 		require.True(n.t, ok, "%s has ended", n.Name)
 		return line
 	case <-timer.C:
-		n.t.Fatalf("%s gives no answer for %v", n.Name, patience)
+		n.t.Fatalf("%s gives no answer for %v", n.Name, replyTimeout)
 		return ""
 	}
 }
@@ -181,7 +181,7 @@ func (n *Node) Eval(format string, args ...any) string {
 	text := fmt.Sprintf(format, args...)
 	_, err := fmt.Fprintln(n.in, base64.StdEncoding.EncodeToString([]byte(text)))
 	require.NoError(n.t, err, "%s has ended", n.Name)
-	value, err := base64.StdEncoding.DecodeString(n.answer())
+	value, err := base64.StdEncoding.DecodeString(n.nextReply())
 	require.NoError(n.t, err)
 	require.False(n.t, strings.HasPrefix(string(value), failed), "%s: %.300s: %s", n.Name, text, value)
 	return string(value)

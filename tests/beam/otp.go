@@ -18,8 +18,8 @@ const (
 	// trixieEnv names the folder with Debian 13; the default is paxoskv-trixie in the folder
 	// for temporary files.
 	trixieEnv = "PAXOSKV_TRIXIE"
-	// moreEnv adds folders with other releases: RELEASE=FOLDER, separated by commas.
-	moreEnv = "PAXOSKV_OTP"
+	// extraOTPEnv adds folders with other releases: RELEASE=FOLDER, separated by commas.
+	extraOTPEnv = "PAXOSKV_OTP"
 )
 
 // The parts that tests of Erlang and Elixir need.
@@ -49,7 +49,7 @@ func All() []OTP {
 		trixie = filepath.Join(os.TempDir(), "paxoskv-trixie")
 	}
 	all := []OTP{{Release: "25"}, {Release: "27", root: trixie}}
-	for part := range strings.SplitSeq(os.Getenv(moreEnv), ",") {
+	for part := range strings.SplitSeq(os.Getenv(extraOTPEnv), ",") {
 		if release, root, found := strings.Cut(part, "="); found {
 			all = append(all, OTP{release, root})
 		}
@@ -66,12 +66,12 @@ func Each(t *testing.T, f func(t *testing.T, o OTP)) {
 
 // Command is a command of the installation, with its home and its temporary files in dir,
 // a folder of Dir. It uses UTF-8, and finds nodes by the port mapper at a port.
-func (o OTP) Command(dir string, mapper uint16, name string, args ...string) *exec.Cmd {
+func (o OTP) Command(dir string, epmdPort uint16, name string, args ...string) *exec.Cmd {
 	if o.root != "" {
 		name, args = "chroot", append([]string{o.root, name}, args...)
 	}
 	cmd := exec.Command(name, args...)
-	cmd.Env = append(os.Environ(), fmt.Sprintf("ERL_EPMD_PORT=%d", mapper), "HOME="+dir, "TMPDIR="+dir, "LC_ALL=C.UTF-8", "ERL_CRASH_DUMP_SECONDS=0")
+	cmd.Env = append(os.Environ(), fmt.Sprintf("ERL_EPMD_PORT=%d", epmdPort), "HOME="+dir, "TMPDIR="+dir, "LC_ALL=C.UTF-8", "ERL_CRASH_DUMP_SECONDS=0")
 	return cmd
 }
 

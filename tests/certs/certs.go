@@ -18,15 +18,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Authority is a certificate authority made for one test.
-type Authority struct {
+// CA is a certificate authority made for one test.
+type CA struct {
 	t    testing.TB
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
 // New makes an authority.
-func New(t testing.TB) Authority {
+func New(t testing.TB) CA {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
@@ -43,18 +43,18 @@ func New(t testing.TB) Authority {
 	require.NoError(t, err)
 	cert, err := x509.ParseCertificate(der)
 	require.NoError(t, err)
-	return Authority{t, cert, key}
+	return CA{t, cert, key}
 }
 
 // Issue writes a certificate for 127.0.0.1 into a folder, as cert.pem and key.pem, and
 // the certificate of the authority to trust as ca.pem. It returns the folder.
-func (a Authority) Issue(dir string, trust Authority) string {
+func (a CA) Issue(dir string, trust CA) string {
 	a.t.Helper()
 	return a.IssueFor(dir, trust, "127.0.0.1", time.Now().Add(50*24*time.Hour))
 }
 
 // IssueFor is Issue for another host, with an end of validity.
-func (a Authority) IssueFor(dir string, trust Authority, host string, until time.Time) string {
+func (a CA) IssueFor(dir string, trust CA, host string, until time.Time) string {
 	a.t.Helper()
 	require.NoError(a.t, os.MkdirAll(dir, 0o755))
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

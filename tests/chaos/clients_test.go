@@ -31,7 +31,7 @@ import (
 func (w *world) load() {
 	var e *beam.Node
 	w.addRetryingClient(commandClient, w.newCommand())
-	if parts.Asked(parts.Erlang) {
+	if parts.Required(parts.Erlang) {
 		e = w.startErlang("client")
 		w.addRetryingClient(libraryClient, w.newLibrary())
 	}
@@ -66,7 +66,7 @@ func (w *world) load() {
 // startErlang starts an Erlang node on the clients' machine, with further flags of erl.
 func (w *world) startErlang(name string, flags ...string) *beam.Node {
 	m := w.Machine(w.nodes)
-	return beam.StartErlang(w.t, beam.All()[0], name+"@"+m.Addr.String(), beam.Network{Cookie: w.cluster.Cookie(), Mapper: w.cluster.Mapper(), On: m.In},
+	return beam.StartErlang(w.t, beam.All()[0], name+"@"+m.Addr.String(), beam.Network{Cookie: w.cluster.Cookie(), EPMDPort: w.cluster.EPMDPort(), On: m.In},
 		append(flags, "-kernel", "net_ticktime", "6", "net_setuptime", "3", "logger_level", "none")...)
 }
 

@@ -113,7 +113,7 @@ func (c command) do(r *rand.Rand, o *operation) answer {
 		args = append(args, "--at", w.cluster.Name(h.index+1))
 	}
 	cmd := exec.Command(c.program, append(args, "--timeout", o.timeout.String(), "--host", m.Addr.String())...)
-	cmd.Env = append(parts.Environ(), config.EnvOf("cookie")+"="+w.cluster.Cookie(), fmt.Sprint("ERL_EPMD_PORT=", w.cluster.Mapper()))
+	cmd.Env = append(parts.Environ(), config.EnvOf("cookie")+"="+w.cluster.Cookie(), fmt.Sprint("ERL_EPMD_PORT=", w.cluster.EPMDPort()))
 	out, errs, status, err := m.In.Run(cmd)
 	assert.NoError(w.t, err)
 	a := answer{end: now(), err: fmt.Errorf("exit status %d: %s", status, strings.Join(strings.Fields(errs), " "))}

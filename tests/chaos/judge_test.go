@@ -190,9 +190,9 @@ func (r *record) judge(allowance time.Duration) (findings []string, values, mort
 			}
 		}
 		slices.SortFunc(written, func(a, b linear.Written) int { return a.Rev.Compare(b.Rev) })
-		var acts []linear.Act
+		var acts []linear.Op
 		for _, c := range calls {
-			a := linear.Act{Call: c, Begin: uint64(c.begin), End: uint64(c.end), BeginAt: c.begin, EndAt: c.end}
+			a := linear.Op{Call: c, Begin: uint64(c.begin), End: uint64(c.end), BeginAt: c.begin, EndAt: c.end}
 			switch {
 			case c.outcome == found:
 				a.Value, a.Create = paxos.Value(c.got), c.put && c.got == c.value
@@ -204,7 +204,7 @@ func (r *record) judge(allowance time.Duration) (findings []string, values, mort
 			}
 			acts = append(acts, a)
 		}
-		slices.SortStableFunc(acts, func(a, b linear.Act) int { return cmp.Compare(a.Begin, b.Begin) })
+		slices.SortStableFunc(acts, func(a, b linear.Op) int { return cmp.Compare(a.Begin, b.Begin) })
 		if why := linear.Check(acts, written); why != "" {
 			find("not linearizable", "%s\n%s", why, r.excerpt(calls))
 		}

@@ -167,7 +167,7 @@ func (w *world) begin(f fault) (over func()) {
 		most := time.Duration(f.amount * f.amount * float64(400*time.Millisecond))
 		return w.disturbPaths(f.kind, of, lan.Path{Delay: most / 4, Jitter: most * 3 / 4})
 	case "lossy":
-		return w.disturbPaths(f.kind, between, lan.Path{Loss: 0.3 * f.amount, Double: 0.3 * f.amount})
+		return w.disturbPaths(f.kind, between, lan.Path{Loss: 0.3 * f.amount, Duplication: 0.3 * f.amount})
 	case "outage": // all machines lose power
 		return w.kill(f.kind, slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h.busy }))
 	}
@@ -226,7 +226,7 @@ func (w *world) setPaths() {
 			var p lan.Path
 			for _, f := range w.touches {
 				add := f(i, j)
-				p = lan.Path{Cut: p.Cut || add.Cut, Loss: max(p.Loss, add.Loss), Double: max(p.Double, add.Double),
+				p = lan.Path{Cut: p.Cut || add.Cut, Loss: max(p.Loss, add.Loss), Duplication: max(p.Duplication, add.Duplication),
 					Delay: max(p.Delay, add.Delay), Jitter: max(p.Jitter, add.Jitter)}
 			}
 			w.Set(i, j, p)
@@ -243,7 +243,7 @@ func (w *world) kill(kind string, hosts []*host) (over func()) {
 	var ends []func()
 	for _, h := range hosts {
 		ends = append(ends, w.disturb(h.index, all, kind))
-		require.True(w.t, h.node.Running(), "%s ended by itself: %s", h.node.Name, h.node.Logs.Show())
+		require.True(w.t, h.node.Running(), "%s ended by itself: %s", h.node.Name, h.node.Logs.Excerpt())
 		n := h.node
 		w.set(h, nil, true)
 		n.Kill()

@@ -28,27 +28,27 @@ import (
 
 const (
 	hostAddress = "127.0.0.1"
-	// most is how many nodes a cluster may have.
-	most = 6
+	// maxNodes is how many nodes a cluster may have.
+	maxNodes = 6
 )
 
-// quick is the Timing of the nodes with an agent. It is shorter than the default, so that
+// agentTiming is the Timing of the nodes with an agent. It is shorter than the default, so that
 // tests wait less. The nodes of the program have the default.
-var quick = paxos.Timing{BootstrapDelay: 1000, Replace: 3000, Recover: 500, Round: 500, HelloInterval: 300}
+var agentTiming = paxos.Timing{BootstrapDelay: 1000, Replace: 3000, Recover: 500, Round: 500, HelloInterval: 300}
 
 // Setup describes a cluster.
 type Setup struct {
 	// Size is the cluster size; 0 means 3.
 	Size int
-	// Mapper serves a port mapper for the test, with which the nodes of Node register, so
+	// EPMD serves a port mapper for the test, with which the nodes of Node register, so
 	// that Erlang nodes and they can find each other. See Cluster.Mapper.
-	Mapper bool
+	EPMD bool
 	// Machine says where a node runs: the address of its host, "" if there is none for
 	// it, and who starts its process. nil means loopback.
 	Machine func(number int) (host string, on spawn.Starter)
-	// MapperPort is the port of port mappers that the test itself serves, one on each
+	// EPMDPort is the port of port mappers that the test itself serves, one on each
 	// machine.
-	MapperPort uint16
+	EPMDPort uint16
 	// Disk is a folder with a folder for each node's data; empty means no disks. See
 	// Cluster.Disk.
 	Disk string
@@ -62,14 +62,14 @@ type Setup struct {
 
 // Cluster is the set of nodes of one test, numbered from 1.
 type Cluster struct {
-	t       testing.TB
-	setup   Setup
-	cookie  string
-	mapper  uint16
-	ports   []int
-	mu      sync.Mutex
-	running map[int]*spawn.Process
-	logs    map[int]*spawn.Logs
+	t        testing.TB
+	setup    Setup
+	cookie   string
+	epmdPort uint16
+	ports    []int
+	mu       sync.Mutex
+	running  map[int]*spawn.Process
+	logs     map[int]*spawn.Logs
 }
 
 // New prepares a cluster without nodes. Its nodes end with the test.
@@ -78,26 +78,26 @@ func New(t testing.TB, o Setup) *Cluster {
 	if o.Size == 0 {
 		o.Size = 3
 	}
-	free := ports.Free(t, most)
+	free := ports.Free(t, maxNodes)
 	c := &Cluster{t: t, setup: o, cookie: fmt.Sprintf("c%x", rand.Uint64()), ports: free,
 		running: make(map[int]*spawn.Process), logs: make(map[int]*spawn.Logs)}
-	t.Cleanup(c.end)
-	if o.Mapper {
+	t.Cleanup(c.cleanup)
+	if o.EPMD {
 		l, err := net.Listen("tcp", net.JoinHostPort(hostAddress, "0"))
 		require.NoError(t, err)
 		s := epmd.Serve(l)
 		t.Cleanup(s.Close)
-		o.MapperPort = uint16(l.Addr().(*net.TCPAddr).Port)
+		o.EPMDPort = uint16(l.Addr().(*net.TCPAddr).Port)
 	}
-	c.mapper = o.MapperPort
+	c.epmdPort = o.EPMDPort
 	return c
 }
 
 // Cookie is the secret of the nodes.
 func (c *Cluster) Cookie() string { return c.cookie }
 
-// Mapper is the port of the port mapper of Setup.Mapper.
-func (c *Cluster) Mapper() uint16 { return c.mapper }
+// EPMDPort is the port of the port mapper of Setup.Mapper.
+func (c *Cluster) EPMDPort() uint16 { return c.epmdPort }
 
 // Start is New, and starts nodes 1 to n and waits for a quorum on each.
 func Start(t testing.TB, n int, o Setup) (*Cluster, []*Node) {
@@ -138,9 +138,9 @@ func (c *Cluster) At(number int) string {
 	return fmt.Sprintf("%s:%d", c.Name(number), c.ports[number-1])
 }
 
-// end ends all processes, and shows their logs if the test failed or one of
+// cleanup ends all processes, and shows their logs if the test failed or one of
 // them broke.
-func (c *Cluster) end() {
+func (c *Cluster) cleanup() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.running {
@@ -154,9 +154,9 @@ func (c *Cluster) end() {
 	if !c.t.Failed() {
 		return
 	}
-	for number := 1; number <= most; number++ {
+	for number := 1; number <= maxNodes; number++ {
 		if l := c.logs[number]; l != nil {
-			c.t.Logf("log of %s:\n%s", Name(number), l.Show())
+			c.t.Logf("log of %s:\n%s", Name(number), l.Excerpt())
 		}
 	}
 }
@@ -166,8 +166,8 @@ func (c *Cluster) end() {
 func (c *Cluster) StartNode(number int, change ...func(*agent.Config)) *Node {
 	c.t.Helper()
 	a := agent.Config{Name: c.Name(number), Silence: c.setup.Silence, Cookie: c.cookie, Listen: c.address(number),
-		EPMD: c.mapper, Addresses: make(map[string]string), Size: c.setup.Size, Timing: quick}
-	for other := 1; other <= most; other++ {
+		EPMD: c.epmdPort, Addresses: make(map[string]string), Size: c.setup.Size, Timing: agentTiming}
+	for other := 1; other <= maxNodes; other++ {
 		if host, _ := c.machine(other); other != number && host != "" {
 			a.Addresses[c.Name(other)] = c.address(other)
 			a.Connect = append(a.Connect, c.Name(other))
@@ -207,7 +207,7 @@ func (c *Cluster) StartShell(number int, flags ...string) *Shell {
 func (c *Cluster) StartProgram(program string, number int, flags ...string) *Shell {
 	c.t.Helper()
 	var routes []string
-	for other := 1; other <= most; other++ {
+	for other := 1; other <= maxNodes; other++ {
 		routes = append(routes, fmt.Sprintf("%s:%d", Name(other), c.ports[other-1]))
 	}
 	args := []string{

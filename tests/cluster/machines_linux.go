@@ -20,9 +20,9 @@ func OnMachines(t testing.TB, machines, nodes int, o Setup) (*lan.LAN, Setup) {
 	l, err := lan.New(machines, 1)
 	require.NoError(t, err)
 	t.Cleanup(l.Close)
-	o.MapperPort = 4369
+	o.EPMDPort = 4369
 	for i := range machines {
-		listener, err := spawn.On(l.Machine(i).In, func() (net.Listener, error) { return net.Listen("tcp4", fmt.Sprintf("0.0.0.0:%d", o.MapperPort)) })
+		listener, err := spawn.On(l.Machine(i).In, func() (net.Listener, error) { return net.Listen("tcp4", fmt.Sprintf("0.0.0.0:%d", o.EPMDPort)) })
 		require.NoError(t, err)
 		t.Cleanup(epmd.Serve(listener).Close)
 	}

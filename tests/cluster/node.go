@@ -104,18 +104,18 @@ type Loss struct {
 func (n *Node) Lost(key any, rev paxoskv.Rev, timeout time.Duration) <-chan Loss {
 	lost, l := make(chan Loss, 1), agent.Loss{Key: n.encode(key), Rev: rev, Timeout: timeout}
 	go func() {
-		var told agent.Told
-		err := n.Agent.Call("Lost", l, &told, timeout+grace)
-		if err == nil && told.Err != nil {
-			err = told.Err
+		var result agent.LossResult
+		err := n.Agent.Call("Lost", l, &result, timeout+grace)
+		if err == nil && result.Err != nil {
+			err = result.Err
 		}
-		lost <- Loss{Err: err, At: told.At}
+		lost <- Loss{Err: err, At: result.At}
 	}()
 	return lost
 }
 
-// ask calls a method of the agent that fails only if the test is wrong, or the node hangs.
-func ask[R any](n *Node, method string, args any, timeout time.Duration) (reply R) {
+// mustCall calls a method of the agent that fails only if the test is wrong, or the node hangs.
+func mustCall[R any](n *Node, method string, args any, timeout time.Duration) (reply R) {
 	n.cluster.t.Helper()
 	require.NoError(n.cluster.t, n.Agent.Call(method, args, &reply, timeout+grace), "%s: %s", n.Name, method)
 	return reply
@@ -126,55 +126,57 @@ type none = struct{}
 
 // Cluster is what the node knows about its cluster.
 func (n *Node) Cluster() agent.Cluster {
-	return ask[agent.Cluster](n, "Cluster", none{}, DefaultTimeout)
+	return mustCall[agent.Cluster](n, "Cluster", none{}, DefaultTimeout)
 }
 
 // Peers lists the connected nodes.
-func (n *Node) Peers() []string { return ask[[]string](n, "Peers", none{}, DefaultTimeout) }
+func (n *Node) Peers() []string { return mustCall[[]string](n, "Peers", none{}, DefaultTimeout) }
 
 // Creation is the creation of another node, if this node's store knows that it is
 // connected; else 0.
 func (n *Node) Creation(name string) uint32 {
-	return ask[uint32](n, "Creation", name, DefaultTimeout)
+	return mustCall[uint32](n, "Creation", name, DefaultTimeout)
 }
 
 // Connect and Disconnect are the methods of dist.Wire.
-func (n *Node) Connect(name string)    { ask[none](n, "Connect", name, DefaultTimeout) }
-func (n *Node) Disconnect(name string) { ask[none](n, "Disconnect", name, DefaultTimeout) }
+func (n *Node) Connect(name string)    { mustCall[none](n, "Connect", name, DefaultTimeout) }
+func (n *Node) Disconnect(name string) { mustCall[none](n, "Disconnect", name, DefaultTimeout) }
 
 // Spawn starts a process that keys can be tied to.
-func (n *Node) Spawn() etf.Pid { return ask[etf.Pid](n, "Spawn", none{}, DefaultTimeout) }
+func (n *Node) Spawn() etf.Pid { return mustCall[etf.Pid](n, "Spawn", none{}, DefaultTimeout) }
 
 // Exit ends a process of the node in order, KillPID as an untrappable kill does.
 func (n *Node) Exit(pid etf.Pid, reason string) {
-	ask[none](n, "End", agent.End{PID: pid, Reason: reason}, DefaultTimeout)
+	mustCall[none](n, "End", agent.End{PID: pid, Reason: reason}, DefaultTimeout)
 }
 
 // KillPID: see Exit.
 func (n *Node) KillPID(pid etf.Pid) {
-	ask[none](n, "End", agent.End{PID: pid, Kill: true}, DefaultTimeout)
+	mustCall[none](n, "End", agent.End{PID: pid, Kill: true}, DefaultTimeout)
 }
 
-// Held is what the node still holds.
-func (n *Node) Held() agent.Held { return ask[agent.Held](n, "Held", none{}, DefaultTimeout) }
+// Retained is what the node still holds.
+func (n *Node) Retained() agent.Retained {
+	return mustCall[agent.Retained](n, "Retained", none{}, DefaultTimeout)
+}
 
 // Flood makes the node do many puts at once.
-func (n *Node) Flood(f agent.Flood) agent.Flooded {
-	return ask[agent.Flooded](n, "Flood", f, f.Timeout)
+func (n *Node) Flood(f agent.Flood) agent.FloodResult {
+	return mustCall[agent.FloodResult](n, "Flood", f, f.Timeout)
 }
 
 // Work makes the node do everything that a program does with a store, for that many rounds in
 // each lane.
-func (n *Node) Work(w agent.Work) { ask[none](n, "Work", w, w.Timeout) }
+func (n *Node) Work(w agent.Work) { mustCall[none](n, "Work", w, w.Timeout) }
 
 // Usage is what the node's program takes, without garbage. If a file is named, it gets a heap
 // profile.
 func (n *Node) Usage(profile string) agent.Usage {
-	return ask[agent.Usage](n, "Usage", profile, DefaultTimeout)
+	return mustCall[agent.Usage](n, "Usage", profile, DefaultTimeout)
 }
 
 // Watch makes the node watch all keys, which have to be atoms. Watched returns the events so far.
-func (n *Node) Watch() { ask[none](n, "Watch", none{}, DefaultTimeout) }
-func (n *Node) Watched() []agent.Sight {
-	return ask[[]agent.Sight](n, "Watched", none{}, DefaultTimeout)
+func (n *Node) Watch() { mustCall[none](n, "Watch", none{}, DefaultTimeout) }
+func (n *Node) Watched() []agent.WatchEvent {
+	return mustCall[[]agent.WatchEvent](n, "Watched", none{}, DefaultTimeout)
 }

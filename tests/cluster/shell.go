@@ -113,7 +113,7 @@ func (s *Shell) Exit() int {
 // Status waits for the end of the program and returns its exit status.
 func (s *Shell) Status() int {
 	select {
-	case <-s.Gone:
+	case <-s.Exited:
 	case <-time.After(expect.Timeout):
 		require.FailNow(s.cluster.t, s.Name+" does not end")
 	}

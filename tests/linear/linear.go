@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Act is a call on a key with a known effect: it read a value, put one, or found nothing.
-type Act struct {
+// Op is a call on a key with a known effect: it read a value, put one, or found nothing.
+type Op struct {
 	// Call is printed if the act is at fault.
 	Call fmt.Stringer
 	// Value is the value that was read or put, "" if nothing was found. No two puts of a
@@ -48,10 +48,10 @@ type Written struct {
 // leaves the most room for later acts. The history is linearizable exactly if, for each act,
 // no act with a higher place ended before it began, all values up to its place had begun to
 // be put before it ended, and all values below its place could be erased before it ended.
-func Check(acts []Act, values []Written) string {
-	place := make(map[string]int, len(values))
+func Check(ops []Op, values []Written) string {
+	position := make(map[string]int, len(values))
 	for i, v := range values {
-		place[string(v.Value)] = 2*i + 1
+		position[string(v.Value)] = 2*i + 1
 	}
 	// putAt[i] is when the puts of all values up to i had begun; goneAt[i] is the
 	// earliest time at which all values up to i may be erased.
@@ -63,30 +63,30 @@ func Check(acts []Act, values []Written) string {
 			goneAt[i] = max(goneAt[i], goneAt[i-1])
 		}
 	}
-	for _, a := range acts {
+	for _, a := range ops {
 		if a.Create {
-			putAt[place[string(a.Value)]/2] = a.Begin
+			putAt[position[string(a.Value)]/2] = a.Begin
 		}
 	}
 	for i := 1; i < len(putAt); i++ {
 		putAt[i] = max(putAt[i], putAt[i-1])
 	}
-	byEnd, taken := make([]int, len(acts)), make([]int, len(acts))
-	for i := range acts {
+	byEnd, taken := make([]int, len(ops)), make([]int, len(ops))
+	for i := range ops {
 		byEnd[i] = i
 	}
-	slices.SortFunc(byEnd, func(i, j int) int { return cmp.Compare(acts[i].End, acts[j].End) })
-	floor, floorBy, next := 0, Act{}, 0
-	for i, a := range acts {
-		for next < len(byEnd) && acts[byEnd[next]].End < a.Begin {
+	slices.SortFunc(byEnd, func(i, j int) int { return cmp.Compare(ops[i].End, ops[j].End) })
+	floor, floorBy, next := 0, Op{}, 0
+	for i, a := range ops {
+		for next < len(byEnd) && ops[byEnd[next]].End < a.Begin {
 			if ended := byEnd[next]; taken[ended] > floor {
-				floor, floorBy = taken[ended], acts[ended]
+				floor, floorBy = taken[ended], ops[ended]
 			}
 			next++
 		}
 		p := floor + floor%2
 		if a.Value != "" {
-			p = place[string(a.Value)]
+			p = position[string(a.Value)]
 		}
 		taken[i] = p
 		switch {

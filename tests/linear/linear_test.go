@@ -21,9 +21,9 @@ type step struct {
 
 // historyOf makes the arguments of the checks; value i (of a, b, c) may be erased from
 // erasable[i] on. Times and positions in the order are the same here.
-func historyOf(steps []step, erasable ...int64) (acts []Act, values []Written) {
+func historyOf(steps []step, erasable ...int64) (acts []Op, values []Written) {
 	for _, s := range steps {
-		acts = append(acts, Act{Call: s, Value: s.value, Create: s.create, Begin: s.begin, End: s.end,
+		acts = append(acts, Op{Call: s, Value: s.value, Create: s.create, Begin: s.begin, End: s.end,
 			BeginAt: int64(s.begin), EndAt: int64(min(s.end, Never))})
 	}
 	for i, at := range erasable {
@@ -36,7 +36,7 @@ func historyOf(steps []step, erasable ...int64) (acts []Act, values []Written) {
 func (s step) String() string { return fmt.Sprintf("%q [%d, %d]", s.value, s.begin, s.end) }
 
 // Both checks accept good histories and refuse bad ones.
-func TestChecksJudge(t *testing.T) {
+func TestCheckersDetectViolations(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		ok       bool
@@ -70,7 +70,7 @@ func TestChecksJudge(t *testing.T) {
 }
 
 // The linear check and porcupine agree on random histories, many of which are bad.
-func TestChecksAgree(t *testing.T) {
+func TestCheckersAgreeOnRandomHistories(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	good, bad := 0, 0
 	for range 20_000 {

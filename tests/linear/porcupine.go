@@ -27,7 +27,7 @@ const (
 // the value gone does the erasure, which is the latest possible moment, and it must not be
 // earlier than the value may be erased. The time of a step is between the beginning and the
 // end of its call.
-func Porcupine(acts []Act, values []Written, patience time.Duration) Verdict {
+func Porcupine(acts []Op, values []Written, timeout time.Duration) Verdict {
 	erasable := make(map[paxos.Value]int64, len(values))
 	for _, v := range values {
 		erasable[v.Value] = v.Erasable
@@ -40,7 +40,7 @@ func Porcupine(acts []Act, values []Written, patience time.Duration) Verdict {
 		}
 		ops = append(ops, porcupine.Operation{Input: a, Call: int64(a.Begin), Return: end})
 	}
-	return porcupine.CheckOperationsTimeout(register(erasable), ops, patience)
+	return porcupine.CheckOperationsTimeout(register(erasable), ops, timeout)
 }
 
 type registerState struct {
@@ -52,7 +52,7 @@ func register(erasable map[paxos.Value]int64) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return registerState{} },
 		Step: func(state, input, _ any) (bool, any) {
-			s, a := state.(registerState), input.(Act)
+			s, a := state.(registerState), input.(Op)
 			s.at = max(s.at, a.BeginAt)
 			if s.value != "" && (a.Value == "" || a.Create) {
 				s.at, s.value = max(s.at, erasable[s.value]), ""

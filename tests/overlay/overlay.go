@@ -20,14 +20,14 @@ const GoRoot = "GOROOT/"
 
 // Write edits files of a folder. It writes the copies into temp, and returns the list of them
 // for the compiler's flag -overlay.
-func Write(temp, folder string, edits []Edit) (list string, err error) {
-	folder, err = filepath.Abs(folder)
+func Write(temp, dir string, edits []Edit) (list string, err error) {
+	dir, err = filepath.Abs(dir)
 	if err != nil {
 		return "", err
 	}
 	replace := map[string]string{}
 	for i, e := range edits {
-		path := filepath.Join(folder, e.File)
+		path := filepath.Join(dir, e.File)
 		if file, ok := strings.CutPrefix(e.File, GoRoot); ok {
 			gos, err := exec.Command("go", "env", "GOROOT").Output()
 			if err != nil {
@@ -76,18 +76,18 @@ func Read(list string) (edited map[string]string, err error) {
 
 // Test runs go test in a folder with edits of files there, on one processor. It says whether
 // the tests pass, and returns what they print. If they cannot run, that is an error.
-func Test(temp, folder string, edits []Edit, args ...string) (passed bool, out string, err error) {
-	list, err := Write(temp, folder, edits)
+func Test(temp, dir string, edits []Edit, args ...string) (passed bool, out string, err error) {
+	list, err := Write(temp, dir, edits)
 	if err != nil {
 		return false, "", err
 	}
 	cmd := exec.Command("go", append([]string{"test", "-vet=off", "-ldflags=-w", "-count=1", "-overlay", list}, args...)...)
-	cmd.Dir = folder
+	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=800")
 	b, err := cmd.CombinedOutput()
 	out = string(b)
-	for _, trouble := range []string{"[build failed]", "[setup failed]", "no tests to run"} {
-		if strings.Contains(out, trouble) {
+	for _, marker := range []string{"[build failed]", "[setup failed]", "no tests to run"} {
+		if strings.Contains(out, marker) {
 			return false, out, fmt.Errorf("the tests did not run: %s", out)
 		}
 	}

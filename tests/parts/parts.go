@@ -39,8 +39,8 @@ var needs = map[Part]string{
 	Chromium: "Chromium",
 }
 
-// Asked says whether a part has to run.
-func Asked(p Part) bool {
+// Required says whether a part has to run.
+func Required(p Part) bool {
 	asked := strings.Split(os.Getenv(requireEnv), ",")
 	return slices.Contains(asked, string(p)) || slices.Contains(asked, "all")
 }
@@ -55,7 +55,7 @@ func Environ() []string {
 func Need(t testing.TB, all ...Part) {
 	t.Helper()
 	for _, p := range all {
-		if !Asked(p) {
+		if !Required(p) {
 			t.Skipf("left out: it needs %s; .ci/run runs it, and so does %s=%s", needs[p], requireEnv, p)
 		}
 	}

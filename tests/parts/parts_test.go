@@ -15,7 +15,7 @@ func runs(t *testing.T, leave func(testing.TB)) (ran bool) {
 	return ran
 }
 
-func TestNeed(t *testing.T) {
+func TestNeedSkipsUnlessRequired(t *testing.T) {
 	for asked, want := range map[string]bool{
 		"": false, "elixir": false, "erlang": false, "notelixir,erlang": false, "erlang,elixir": true, "netns,elixir,erlang": true,
 		"all": true, "netns,all": true,
@@ -25,7 +25,7 @@ func TestNeed(t *testing.T) {
 	}
 }
 
-func TestLong(t *testing.T) {
+func TestLongSkipsInQuickMode(t *testing.T) {
 	t.Setenv(quickEnv, "")
 	require.True(t, runs(t, Long))
 	t.Setenv(quickEnv, "1")

@@ -18,8 +18,8 @@ import (
 // hostAddress is the address of the ports.
 const hostAddress = "127.0.0.1"
 
-// Most is how many ports a test can have.
-const Most = groupPorts
+// Max is how many ports a test can have.
+const Max = groupPorts
 
 // Ports come in groups, one for each request. They are below the range that systems use
 // for outgoing connections: otherwise a node that dials a dead peer might get the peer's
@@ -50,8 +50,8 @@ func One(t testing.TB) uint16 {
 // which its user locks. The system unlocks it when the program ends.
 func Free(t testing.TB, count int) []int {
 	t.Helper()
-	require.LessOrEqual(t, count, Most)
-	free, file, err := take(count)
+	require.LessOrEqual(t, count, Max)
+	free, file, err := reserveGroup(count)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = file.Close() })
 	return free
@@ -59,15 +59,15 @@ func Free(t testing.TB, count int) []int {
 
 // Reserve is One for a TestMain. The port is reserved until release is called.
 func Reserve() (port uint16, release func() error, err error) {
-	free, file, err := take(1)
+	free, file, err := reserveGroup(1)
 	if err != nil {
 		return 0, nil, err
 	}
 	return uint16(free[0]), file.Close, nil
 }
 
-// take returns the ports of a free group, and the locked file that reserves them.
-func take(count int) ([]int, *os.File, error) {
+// reserveGroup returns the ports of a free group, and the locked file that reserves them.
+func reserveGroup(count int) ([]int, *os.File, error) {
 	nextGroup.Lock()
 	defer nextGroup.Unlock()
 	if nextGroup.number == 0 {

@@ -9,11 +9,11 @@ import (
 )
 
 // While one has its ports, nobody else is given them.
-func TestPortsAreGivenOnce(t *testing.T) {
+func TestReservationsAreExclusive(t *testing.T) {
 	given := map[int]bool{}
 	for range 20 {
-		ports := Free(t, Most)
-		require.Len(t, ports, Most)
+		ports := Free(t, Max)
+		require.Len(t, ports, Max)
 		for _, port := range ports {
 			require.False(t, given[port])
 			given[port] = true

@@ -15,7 +15,7 @@ import (
 
 // history returns the operations on a key in the order of their invocations, and the values in the order of their
 // revs. It also checks that revs and values correspond one to one.
-func (w *world) history(key paxos.Key) (acts []linear.Act, values []linear.Written) {
+func (w *world) history(key paxos.Key) (acts []linear.Op, values []linear.Written) {
 	revs := make(map[paxos.Value]paxos.Rev)
 	for _, c := range w.calls {
 		if c.key != key || c.outcome != found {
@@ -58,8 +58,8 @@ func (w *world) history(key paxos.Key) (acts []linear.Act, values []linear.Writt
 }
 
 // act returns the operation of a call for the history, if the call is known to have had an effect.
-func (c *call) act(seen map[paxos.Value]paxos.Rev) (linear.Act, bool) {
-	a := linear.Act{Call: c, Begin: c.begin, End: c.end, BeginAt: c.beginAt, EndAt: c.endAt}
+func (c *call) act(seen map[paxos.Value]paxos.Rev) (linear.Op, bool) {
+	a := linear.Op{Call: c, Begin: c.begin, End: c.end, BeginAt: c.beginAt, EndAt: c.endAt}
 	switch c.outcome {
 	case found:
 		a.Value, a.Create = c.got, c.put && c.got == c.value
@@ -71,7 +71,7 @@ func (c *call) act(seen map[paxos.Value]paxos.Rev) (linear.Act, bool) {
 		a.Value, a.Create, a.End, a.EndAt = c.value, true, linear.Open, linear.Never
 		return a, true
 	}
-	return linear.Act{}, false
+	return linear.Op{}, false
 }
 
 // checkHistories checks that the history of each key is linearizable.

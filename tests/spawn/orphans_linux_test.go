@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 }
 
 // If a program is killed, nothing that it has started is left behind, neither running nor paused.
-func TestNothingIsLeftBehind(t *testing.T) {
+func TestChildrenDieWithKilledParent(t *testing.T) {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), victimEnv+"=1")
 	out, err := cmd.StdoutPipe()

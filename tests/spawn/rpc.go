@@ -70,7 +70,7 @@ func (c Client) Call(method string, args, reply any, timeout time.Duration) erro
 	case <-call.Done:
 		var remote rpc.ServerError
 		if call.Error != nil && !errors.As(call.Error, &remote) {
-			<-c.p.Gone // the pipe is closed, so the process is exiting
+			<-c.p.Exited // the pipe is closed, so the process is exiting
 			return fmt.Errorf("%w: %w", ErrNoReply, call.Error)
 		}
 		return call.Error

@@ -24,8 +24,8 @@ type Process struct {
 	In   *os.File
 	Out  *os.File
 	Logs *Logs
-	// Gone is closed when it has ended.
-	Gone chan struct{}
+	// Exited is closed when it has ended.
+	Exited chan struct{}
 }
 
 // Starter runs functions on one OS thread that lives as long as the processes that it
@@ -94,11 +94,11 @@ func Start(on Starter, l *Logs, path string, args, env []string) (*Process, erro
 	if err != nil {
 		return nil, errors.Join(err, inWrite.Close(), outRead.Close())
 	}
-	p := &Process{Cmd: cmd, In: inWrite, Out: outRead, Logs: l, Gone: make(chan struct{})}
+	p := &Process{Cmd: cmd, In: inWrite, Out: outRead, Logs: l, Exited: make(chan struct{})}
 	go func() {
 		_ = cmd.Wait() // how it ended is in ProcessState
 		fmt.Fprintf(l, "--- process %d: %v\n", cmd.Process.Pid, cmd.ProcessState)
-		close(p.Gone)
+		close(p.Exited)
 	}()
 	return p, nil
 }
@@ -106,7 +106,7 @@ func Start(on Starter, l *Logs, path string, args, env []string) (*Process, erro
 // Kill ends the process with SIGKILL, and returns when it is gone.
 func (p *Process) Kill() {
 	_ = p.Cmd.Process.Kill()
-	<-p.Gone
+	<-p.Exited
 	_, _ = p.In.Close(), p.Out.Close()
 }
 
@@ -116,7 +116,7 @@ func (p *Process) Signal(s syscall.Signal) error { return p.Cmd.Process.Signal(s
 // Running says whether it is still running.
 func (p *Process) Running() bool {
 	select {
-	case <-p.Gone:
+	case <-p.Exited:
 		return false
 	default:
 		return true
@@ -155,14 +155,14 @@ func (l *Logs) Clear() {
 	l.buf.Reset()
 }
 
-// Show is a part of the log: its end, and the lines around the first fault.
-func (l *Logs) Show() string {
-	const most, around = 20000, 4000
+// Excerpt is a part of the log: its end, and the lines around the first fault.
+func (l *Logs) Excerpt() string {
+	const maxTail, around = 20000, 4000
 	s := l.String()
-	if len(s) <= most {
+	if len(s) <= maxTail {
 		return s
 	}
-	shown := "..." + s[len(s)-most:]
+	shown := "..." + s[len(s)-maxTail:]
 	if sign := l.Fault(); sign != "" {
 		at := strings.Index(s, sign)
 		shown = "..." + s[max(0, at-around):min(len(s), at+around)] + "\n...\n" + shown
@@ -178,8 +178,8 @@ func (l *Logs) Fault() string {
 			return sign
 		}
 	}
-	if strings.Contains(WithoutRacesOfErgo(s), RaceSign) {
-		return RaceSign
+	if strings.Contains(WithoutRacesOfErgo(s), RaceMarker) {
+		return RaceMarker
 	}
 	return ""
 }
@@ -189,10 +189,10 @@ func (l *Logs) Fault() string {
 func WithoutRacesOfErgo(s string) string {
 	parts := strings.Split(s, raceRule)
 	kept := slices.DeleteFunc(slices.Clone(parts), func(part string) bool {
-		return strings.Contains(part, RaceSign) && raceOfErgo(part)
+		return strings.Contains(part, RaceMarker) && raceOfErgo(part)
 	})
 	s = strings.Join(kept, "")
-	if len(kept) < len(parts) && !strings.Contains(s, RaceSign) {
+	if len(kept) < len(parts) && !strings.Contains(s, RaceMarker) {
 		s = racesFound.ReplaceAllString(s, "") // the count of them, at the end
 	}
 	return s
@@ -201,9 +201,9 @@ func WithoutRacesOfErgo(s string) string {
 var racesFound = regexp.MustCompile(`(?m)^Found \d+ data race\(s\)\n?`)
 
 const (
-	// RaceSign is in each report of the race detector.
-	RaceSign = "DATA RACE"
-	raceRule = "==================\n" // stands around each report of a race
+	// RaceMarker is in each report of the race detector.
+	RaceMarker = "DATA RACE"
+	raceRule   = "==================\n" // stands around each report of a race
 )
 
 // access is the first line of one of the two accesses in a report, with its function.

@@ -8,12 +8,12 @@ import (
 )
 
 // A broken program is noticed, even if the node went on.
-func TestFaultsAreSeenInTheLog(t *testing.T) {
+func TestFaultFindsPanicsAndRaces(t *testing.T) {
 	for line, want := range map[string]string{
 		`level=INFO msg="nodes connected: 3; size of the cluster: 3 [quorum:yes]"`:                                       "",
-		raceReport("main.f()", "main.g()"):                                                                               RaceSign,
-		raceReport("main.f()", "github.com/ergo-services/ergo/node.f()"):                                                 RaceSign,
-		raceReport("github.com/ergo-services/ergo/gen.f()", "main.f()"):                                                  RaceSign,
+		raceReport("main.f()", "main.g()"):                                                                               RaceMarker,
+		raceReport("main.f()", "github.com/ergo-services/ergo/node.f()"):                                                 RaceMarker,
+		raceReport("github.com/ergo-services/ergo/gen.f()", "main.f()"):                                                  RaceMarker,
 		raceReport("github.com/ergo-services/ergo/node.(*core).spawn.func2()", "github.com/ergo-services/ergo/node.f()"): "",
 		"panic: runtime error":                                         "panic:",
 		"fatal error: concurrent map writes":                           "fatal error:",
@@ -31,10 +31,10 @@ func raceReport(first, second string) string {
 		"\nPrevious read at 0x00c0 by goroutine 27:\n  " + second + "\n      /a/c.go:1 +0x1\n\nGoroutine 26 (running) created at:\n  main.main()\n" + raceRule
 }
 
-func TestWithoutRacesOfErgo(t *testing.T) {
+func TestOnlyErgoInternalRacesAreFiltered(t *testing.T) {
 	const ergo = "github.com/ergo-services/ergo/node.(*core).spawn()"
 	theirs, ours := raceReport(ergo, ergo), raceReport(ergo, "github.com/paxoskv/paxoskv/internal/store.f()")
 	require.Equal(t, "a\nb\n", WithoutRacesOfErgo("a\n"+theirs+"b\n"+theirs+"Found 2 data race(s)\n"))
 	require.Equal(t, "a\n", WithoutRacesOfErgo("a\n"))
-	require.Contains(t, WithoutRacesOfErgo(theirs+ours+"Found 2 data race(s)\n"), RaceSign)
+	require.Contains(t, WithoutRacesOfErgo(theirs+ours+"Found 2 data race(s)\n"), RaceMarker)
 }

@@ -17,7 +17,7 @@ type Zone struct {
 	Address string
 	mu      sync.Mutex
 	records []dns.RR
-	asked   int
+	queries int
 }
 
 // Start starts one at an address of the machine that on is of.
@@ -46,18 +46,18 @@ func (z *Zone) Set(t testing.TB, records ...string) {
 	}
 }
 
-// Asked is how many questions have come.
-func (z *Zone) Asked() int {
+// Queries is how many questions have come.
+func (z *Zone) Queries() int {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	return z.asked
+	return z.queries
 }
 
 // ServeDNS implements dns.Handler.
 func (z *Zone) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	z.asked++
+	z.queries++
 	m := new(dns.Msg).SetReply(q)
 	m.Rcode = dns.RcodeNameError
 	for _, r := range z.records {

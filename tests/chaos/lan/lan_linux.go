@@ -26,7 +26,7 @@ import (
 type Path struct {
 	Cut bool
 	// Loss and Double are probabilities.
-	Loss, Double float64
+	Loss, Duplication float64
 	// Delay is the minimum delay of a packet, and Jitter the random addition, by which
 	// packets can overtake each other.
 	Delay, Jitter time.Duration
@@ -37,14 +37,14 @@ type LAN struct {
 	machines []*Machine
 	// paths[from][to] are read for every packet.
 	paths [][]atomic.Pointer[Path]
-	// lines[from][to] have the packets that are on their way and take a fixed time.
-	lines [][]chan late
-	tap   atomic.Pointer[Tap]
+	// delayLines[from][to] have the packets that are on their way and take a fixed time.
+	delayLines [][]chan delayedPacket
+	tap        atomic.Pointer[Tap]
 
 	mu     sync.Mutex
-	chance *rand.Rand
+	random *rand.Rand
 	closed atomic.Bool
-	ended  chan struct{}
+	done   chan struct{}
 }
 
 // subnet has the addresses of the machines, inside their namespaces.
@@ -52,7 +52,7 @@ const subnet = "10.77.0.%d"
 
 // New makes machines, all connected. seed determines the random numbers.
 func New(machines int, seed uint64) (*LAN, error) {
-	l := &LAN{chance: rand.New(rand.NewPCG(seed, 0x6c616e)), ended: make(chan struct{})} // "lan"
+	l := &LAN{random: rand.New(rand.NewPCG(seed, 0x6c616e)), done: make(chan struct{})} // "lan"
 	for i := range machines {
 		m, err := newMachine(netip.MustParseAddr(fmt.Sprintf(subnet, i+1)))
 		if err != nil {
@@ -61,17 +61,17 @@ func New(machines int, seed uint64) (*LAN, error) {
 		}
 		l.machines = append(l.machines, m)
 		l.paths = append(l.paths, make([]atomic.Pointer[Path], machines))
-		l.lines = append(l.lines, make([]chan late, machines))
+		l.delayLines = append(l.delayLines, make([]chan delayedPacket, machines))
 	}
 	for i := range l.machines {
 		for j := range l.machines {
 			l.Set(i, j, Path{})
-			l.lines[i][j] = make(chan late, lateMost)
-			go l.line(i, j)
+			l.delayLines[i][j] = make(chan delayedPacket, maxDelayed)
+			go l.runDelayLine(i, j)
 		}
 	}
 	for i := range l.machines {
-		go l.carry(i)
+		go l.readLoop(i)
 	}
 	return l, nil
 }
@@ -100,11 +100,11 @@ func (l *LAN) Close() {
 	for _, m := range l.machines {
 		m.close()
 	}
-	close(l.ended)
+	close(l.done)
 }
 
-// carry delivers the packets of a machine.
-func (l *LAN) carry(from int) {
+// readLoop delivers the packets of a machine.
+func (l *LAN) readLoop(from int) {
 	packet := make([]byte, 1<<16)
 	for {
 		n, err := l.machines[from].tun.Read(packet)
@@ -114,15 +114,15 @@ func (l *LAN) carry(from int) {
 			}
 			return
 		}
-		if to, ok := l.receiver(packet[:n]); ok && to != from {
-			l.pass(from, to, packet[:n])
+		if to, ok := l.destination(packet[:n]); ok && to != from {
+			l.forward(from, to, packet[:n])
 		}
 	}
 }
 
-// receiver reads the receiver of an IPv4 packet. The only other packets are multicasts of
+// destination reads the receiver of an IPv4 packet. The only other packets are multicasts of
 // the kernel.
-func (l *LAN) receiver(packet []byte) (int, bool) {
+func (l *LAN) destination(packet []byte) (int, bool) {
 	if len(packet) < 20 || packet[0]>>4 != 4 {
 		return 0, false
 	}
@@ -130,7 +130,7 @@ func (l *LAN) receiver(packet []byte) (int, bool) {
 	return to, to >= 0 && to < len(l.machines)
 }
 
-func (l *LAN) pass(from, to int, packet []byte) {
+func (l *LAN) forward(from, to int, packet []byte) {
 	if tap := l.tap.Load(); tap != nil && *tap != nil {
 		(*tap)(from, to, packet)
 	}
@@ -138,7 +138,7 @@ func (l *LAN) pass(from, to int, packet []byte) {
 	if p.Cut {
 		return
 	}
-	times, delay := l.draw(p)
+	times, delay := l.drawFaults(p)
 	if delay == 0 {
 		for range times {
 			l.deliver(to, packet)
@@ -148,64 +148,64 @@ func (l *LAN) pass(from, to int, packet []byte) {
 	packet = append([]byte(nil), packet...)
 	for range times {
 		if p.Jitter > 0 {
-			time.AfterFunc(delay, func() { l.arrive(from, to, packet) })
+			time.AfterFunc(delay, func() { l.deliverUnlessCut(from, to, packet) })
 			continue
 		}
 		select {
-		case l.lines[from][to] <- late{time.Now().Add(delay), packet}:
+		case l.delayLines[from][to] <- delayedPacket{time.Now().Add(delay), packet}:
 		default: // lost
 		}
 	}
 }
 
-// late is a packet that arrives at a time.
-type late struct {
+// delayedPacket is a packet that arrives at a time.
+type delayedPacket struct {
 	at     time.Time
 	packet []byte
 }
 
-// lateMost is how many packets are on their way at most, in one direction between two machines.
-const lateMost = 1 << 14
+// maxDelayed is how many packets are on their way at most, in one direction between two machines.
+const maxDelayed = 1 << 14
 
-// line delivers packets that take a fixed time, in their order, as a cable does. Timers of their own
+// runDelayLine delivers packets that take a fixed time, in their order, as a cable does. Timers of their own
 // would let them overtake each other, and TCP takes that for a loss. A timer of Go is also up to a
 // millisecond late.
-func (l *LAN) line(from, to int) {
+func (l *LAN) runDelayLine(from, to int) {
 	for {
 		select {
-		case x := <-l.lines[from][to]:
+		case x := <-l.delayLines[from][to]:
 			for wait := time.Until(x.at); wait > 0; wait = time.Until(x.at) {
 				t := unix.NsecToTimespec(int64(wait))
 				_ = unix.Nanosleep(&t, nil) // a signal may end it early
 			}
-			l.arrive(from, to, x.packet)
-		case <-l.ended:
+			l.deliverUnlessCut(from, to, x.packet)
+		case <-l.done:
 			return
 		}
 	}
 }
 
-// arrive delivers a packet, unless the cable was cut meanwhile.
-func (l *LAN) arrive(from, to int, packet []byte) {
+// deliverUnlessCut delivers a packet, unless the cable was cut meanwhile.
+func (l *LAN) deliverUnlessCut(from, to int, packet []byte) {
 	if !l.paths[from][to].Load().Cut {
 		l.deliver(to, packet)
 	}
 }
 
-// draw decides at random how often a packet arrives, and when.
-func (l *LAN) draw(p *Path) (times int, delay time.Duration) {
+// drawFaults decides at random how often a packet arrives, and when.
+func (l *LAN) drawFaults(p *Path) (times int, delay time.Duration) {
 	if *p == (Path{}) {
 		return 1, 0
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	times = 1
-	if l.chance.Float64() < p.Loss {
+	if l.random.Float64() < p.Loss {
 		times = 0
-	} else if l.chance.Float64() < p.Double {
+	} else if l.random.Float64() < p.Duplication {
 		times = 2
 	}
-	return times, p.Delay + time.Duration(l.chance.Float64()*float64(p.Jitter))
+	return times, p.Delay + time.Duration(l.random.Float64()*float64(p.Jitter))
 }
 
 // deliver delivers a packet. If the queue is full, the packet is lost, as on a real

@@ -61,7 +61,7 @@ func send(t *testing.T, from *net.UDPConn, to *Machine, n int) {
 	}
 }
 
-func TestPathsAreWhatTheyAreSetTo(t *testing.T) {
+func TestPathsInjectConfiguredFaults(t *testing.T) {
 	l := newLAN(t, 3)
 	a, b, c := socket(t, l.Machine(0)), socket(t, l.Machine(1)), socket(t, l.Machine(2))
 	const quiet = 300 * time.Millisecond
@@ -85,7 +85,7 @@ func TestPathsAreWhatTheyAreSetTo(t *testing.T) {
 	arrived, _ = to(a, b, 1, 400)
 	require.InDelta(t, 200, arrived, 60, "loss")
 
-	l.Set(0, 1, Path{Double: 1})
+	l.Set(0, 1, Path{Duplication: 1})
 	arrived, _ = to(a, b, 1, 50)
 	require.Equal(t, 100, arrived, "double")
 

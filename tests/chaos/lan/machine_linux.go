@@ -24,16 +24,16 @@ type Machine struct {
 func newMachine(addr netip.Addr) (*Machine, error) {
 	m := &Machine{Addr: addr, In: make(spawn.Starter)}
 	made := make(chan error)
-	go m.live(made)
+	go m.run(made)
 	if err := <-made; err != nil {
 		return nil, err
 	}
 	return m, nil
 }
 
-// live is the thread. It is never unlocked, so it ends with the goroutine: no other
+// run is the thread. It is never unlocked, so it ends with the goroutine: no other
 // goroutine must run in this namespace.
-func (m *Machine) live(made chan<- error) {
+func (m *Machine) run(made chan<- error) {
 	runtime.LockOSThread()
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		made <- fmt.Errorf("a network namespace takes root (CAP_SYS_ADMIN): %w", err)
