@@ -1,8 +1,6 @@
-// Package agent is the program of a node under test: one ergo node with package dist and
-// the application of the store, which a test controls through the Go API of the
-// store. Requests come by net/rpc on standard input and output, many at a time. Terms are
-// sent in their encoding, and errors as the names of the sentinels that errors.Is finds in
-// them.
+// Package agent is the program of a node under test: an ergo node with package dist and the store application, which
+// a test controls through the store's Go API. Concurrent requests arrive by net/rpc on the standard streams. Terms
+// are sent encoded, and errors as the names of the sentinel errors that they wrap.
 //
-// The node ends when its standard input does, whatever it is doing then.
+// The process exits as soon as its standard input is closed.
 package agent

@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// sentinels are the errors that are known by name on both sides of the pipe.
+// sentinels are the errors that both sides of the pipe identify by name.
 var sentinels = map[string]error{
 	"ErrNoQuorum":       paxoskv.ErrNoQuorum,
 	"ErrNotFound":       paxoskv.ErrNotFound,
@@ -27,8 +27,7 @@ var sentinels = map[string]error{
 	"Canceled":          context.Canceled,
 }
 
-// Error is an error of a node in the form in which the test gets it. errors.Is finds the
-// same sentinels in it as in the original.
+// Error is a node's error in serializable form. errors.Is matches the same sentinels as for the original.
 type Error struct {
 	Text  string
 	Names []string
@@ -36,7 +35,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
-// Is says whether the original was target, if target is one of the known errors.
+// Is reports whether the original error wrapped target, which must be one of the sentinels.
 func (e *Error) Is(target error) bool {
 	for _, name := range e.Names {
 		if sentinels[name] == target {
@@ -46,7 +45,7 @@ func (e *Error) Is(target error) bool {
 	return false
 }
 
-// toError converts an error for the pipe; nil stays nil.
+// toError converts an error to its serializable form. It returns nil for nil.
 func toError(err error) *Error {
 	if err == nil {
 		return nil

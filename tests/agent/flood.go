@@ -12,7 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Flood is a request for many puts at once, of keys that begin with Prefix.
+// Flood is a request for many concurrent puts of keys that start with Prefix.
 type Flood struct {
 	Prefix   string
 	Requests int
@@ -21,15 +21,14 @@ type Flood struct {
 	Timeout time.Duration
 }
 
-// FloodResult says how the puts ended.
+// FloodResult counts the outcomes of the puts.
 type FloodResult struct {
 	OK, Busy int
 	Others   map[string]int // errors, by text
 	Took     time.Duration
 }
 
-// Flood starts all the puts of f without waiting for any of them, and returns when all
-// have ended.
+// Flood starts all puts concurrently and returns when the last one has returned.
 func (n *Node) Flood(f Flood, done *FloodResult) error {
 	h := store.Any("")
 	if h == nil {

@@ -8,9 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-var locks sync.Map // those that are held, by token
+var locks sync.Map // held locks, by fencing token
 
-// Lock waits for the lock of a test for patience at most, and returns its token.
+// Lock acquires the lock "lock" within the timeout and returns its fencing token.
 func (n *Node) Lock(timeout time.Duration, token *uint64) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -22,7 +22,7 @@ func (n *Node) Lock(timeout time.Duration, token *uint64) error {
 	return err
 }
 
-// Unlock releases the lock with a token.
+// Unlock releases the lock that has the given fencing token, if this node holds it.
 func (n *Node) Unlock(token uint64, _ *struct{}) error {
 	if l, held := locks.LoadAndDelete(token); held {
 		l.(*paxoskv.Lock).Unlock()

@@ -17,8 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// ConfigEnv holds the Config of the node, as JSON, in the environment of its
-// process.
+// ConfigEnv is the environment variable that passes the node's Config as JSON.
 const ConfigEnv = "PAXOSKV_TEST_NODE"
 
 // Main runs a node and never returns if ConfigEnv is set. Otherwise it does nothing.
@@ -32,8 +31,7 @@ func Main() {
 	}
 }
 
-// Node has everything that a test can do with a node. net/rpc calls its exported methods,
-// each in a goroutine of its own.
+// Node is the RPC service of a node under test. net/rpc calls each exported method in its own goroutine.
 type Node struct {
 	wire   *dist.Wire
 	node   ergo.Node
@@ -78,7 +76,7 @@ func (n *Node) start() (err error) {
 	return nil
 }
 
-// exitWithStore ends the program when its store ends, as cmd/node does.
+// exitWithStore exits the process when its store stops, as cmd/node does.
 func exitWithStore() {
 	<-paxoskv.Default().Done()
 	log.Fatalf("the store has ended: %v", paxoskv.Default().Err())

@@ -4,7 +4,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Connect makes the node dial another, and keep dialling.
+// Connect dials a node and redials it whenever the connection is lost.
 func (n *Node) Connect(name string, _ *struct{}) error { return n.wire.Connect(name) }
 
 // Disconnect closes the connection to a node and stops dialling it.
@@ -13,8 +13,8 @@ func (n *Node) Disconnect(name string, _ *struct{}) error {
 	return nil
 }
 
-// Creation is the creation of another node, if the store knows that it is connected; else
-// 0. The store hears of a connection, or of its end, later than package dist.
+// Creation returns the creation of a peer, or 0 unless the store considers it connected. The store learns of connects
+// and disconnects later than package dist.
 func (n *Node) Creation(name string, creation *uint32) error {
 	if h := store.Any(""); h != nil {
 		*creation = h.Creation(name)

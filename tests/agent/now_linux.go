@@ -2,8 +2,7 @@ package agent
 
 import "golang.org/x/sys/unix"
 
-// Now reads the machine's monotonic clock, in nanoseconds. It is the same for all
-// processes, so that their events can be put in order.
+// Now returns the host's monotonic time in nanoseconds. All processes share this clock, so it orders their events.
 func Now() int64 {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &t); err != nil {

@@ -11,7 +11,7 @@ import (
 // probe is a process that keys are tied to.
 type probe struct{ gen.Server }
 
-// quit ends a probe.
+// quit makes a probe exit with a reason.
 type quit struct{ reason string }
 
 func (*probe) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
@@ -34,7 +34,7 @@ func (n *Node) Spawn(_ struct{}, pid *etf.Pid) error {
 	return err
 }
 
-// End ends a probe, and returns when it is gone.
+// End terminates a probe and waits until it has exited.
 func (n *Node) End(e End, _ *struct{}) error {
 	p := n.node.ProcessByPid(e.PID)
 	if p == nil {
@@ -43,8 +43,8 @@ func (n *Node) End(e End, _ *struct{}) error {
 	if e.Kill {
 		p.Kill()
 	} else if err := p.Send(p.Self(), quit{e.Reason}); err != nil {
-		// It ends itself: Exit on a process that does not trap exits may find it
-		// already cleared, and then crashes the whole program.
+		// The probe exits by itself, because ergo's Exit can find a process that does not trap exits already cleared,
+		// and then crashes the program.
 		return err
 	}
 	return p.WaitWithTimeout(10 * time.Second)

@@ -6,21 +6,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Retained is what a node still holds: the remains of keys, and of what they were tied to.
+// Retained counts the state that a node keeps for keys and their ties. Tests use it to detect leaks.
 type Retained struct {
-	Records      int    // of its acceptor that have an entry
-	Promises     int    // those that have none
-	Changes      int    // bytes that it remembers of the last changes
-	Tombstones   int    // of them, those with a tombstone
-	Ties         int    // that its acceptor observes
-	Watched      uint64 // processes that its monitor observes
-	Monitors     uint64 // monitors that its monitor process has
-	ErgoMonitors uint64 // monitors by pid or by name that ergo knows of
-	Downs        uint64 // lost ties noticed since the start
-	Sweeps       uint64 // of its monitor since the start
+	Records      int    // acceptor records with an entry
+	Promises     int    // acceptor records without an entry
+	Changes      int    // bytes in the log of recent changes
+	Tombstones   int    // acceptor records with a tombstone
+	Ties         int    // ties that the acceptor tracks
+	Watched      uint64 // processes that the monitor actor tracks
+	Monitors     uint64 // ergo monitors that the monitor actor owns
+	ErgoMonitors uint64 // all monitors by pid or name in the ergo runtime
+	Downs        uint64 // lost ties detected since the node started
+	Sweeps       uint64 // sweeps since the node started
 }
 
-// Retained returns it.
+// Retained returns the node's current counts.
 func (n *Node) Retained(_ struct{}, held *Retained) error {
 	h := store.Any("")
 	if h == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// noRegistrar knows no node; ergo asks one even if all routes are given.
+// noRegistrar resolves no node. ergo requires a registrar even if all routes are static.
 type noRegistrar struct{ node.Registrar }
 
 func (noRegistrar) Register(context.Context, string, node.RegisterOptions) error { return nil }
@@ -21,8 +21,7 @@ func (noRegistrar) ResolveProxy(string) (node.ProxyRoute, error) {
 	return node.ProxyRoute{}, lib.ErrProxyNoRoute
 }
 
-// startStock starts the node with ergo's own network code. It keeps dialling the peers
-// that are not connected, which ergo itself does not do.
+// startStock starts the node with ergo's own network stack. It redials disconnected peers, which ergo does not do.
 func (n *Node) startStock(options node.Options) (err error) {
 	options.StaticRoutesOnly, options.Registrar = true, noRegistrar{}
 	port, err := portOf(n.config.Listen)
@@ -44,7 +43,7 @@ func (n *Node) startStock(options node.Options) (err error) {
 		go func() {
 			for n.node.IsAlive() {
 				if !slices.Contains(n.node.Nodes(), peer) {
-					_ = n.node.Connect(peer) // it may not run yet
+					_ = n.node.Connect(peer) // the peer may not have started yet
 				}
 				time.Sleep(100 * time.Millisecond)
 			}

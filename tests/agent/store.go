@@ -43,14 +43,14 @@ func (o Options) store() *paxoskv.Store {
 	return paxoskv.Default().Bucket(o.Bucket)
 }
 
-// run makes a call of the API.
+// run calls the API with the request's timeout, and records the result and the call's start and end times.
 func (r Request) run(reply *Reply, call func(context.Context) (paxoskv.Entry, error)) error {
 	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
 	defer cancel()
 	began := Now()
 	e, err := call(ctx)
 	*reply = Reply{Entry: e, Err: toError(err), Began: began, Ended: Now()}
-	reply.Key, reply.Value, reply.Ties.Keys = nil, nil, nil // the pipe does not know all their types
+	reply.Key, reply.Value, reply.Ties.Keys = nil, nil, nil // gob cannot encode arbitrary terms
 	return nil
 }
 
@@ -83,18 +83,17 @@ func (o Options) getOptions() (opts []paxoskv.GetOption) {
 	return opts
 }
 
-// Cluster is what a node knows of its cluster: what paxoskv.Cluster returns, and what only tests ask
-// for.
+// Cluster is a node's view of its cluster: the result of paxoskv.Cluster, plus internal state for tests.
 type Cluster struct {
 	paxoskv.ClusterInfo
 	ID                paxos.ClusterID
 	Epoch             paxos.Epoch
 	Voting            bool
 	Missing, Unmerged []string
-	Target            int // of a resize that the node works on; 0 if there is none
+	Target            int // target size of the running resize, or 0
 }
 
-// Cluster is that of the node; nothing if its store does not run.
+// Cluster returns the node's view of its cluster, or the zero value if its store is not running.
 func (n *Node) Cluster(_ struct{}, c *Cluster) error {
 	if h := store.Any(""); h != nil {
 		c.ClusterInfo, c.Target = paxoskv.Cluster(), h.Report().Target

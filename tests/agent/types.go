@@ -18,26 +18,24 @@ type Config struct {
 	// Listen is "host:port"; Addresses are those of all nodes of the test.
 	Listen    string
 	Addresses map[string]string
-	// EPMD is the port of the port mapper; 0 means none.
+	// EPMD is the port of EPMD; 0 disables it.
 	EPMD uint16
-	// Connect names the nodes that this one dials, and keeps dialling.
+	// Connect lists the nodes that this node dials and redials.
 	Connect []string
 	Size    int
 	Timing  paxos.Timing
 	Limits  store.Limits
-	// Silence is how long a peer may be silent before it is disconnected; 0 means the
-	// default of package dist.
+	// Silence is the silence timeout; 0 selects the default of package dist.
 	Silence time.Duration
-	// Disk is the folder for the data that the node keeps over restarts; empty means
-	// none.
+	// Disk is the data directory; empty selects an in-memory node.
 	Disk string
 	// Emptiable names the emptiable buckets that the node starts.
 	Emptiable []string
-	// Stock starts the node with ergo's own network code.
+	// Stock selects ergo's own network stack instead of package dist.
 	Stock bool
 }
 
-// Options are the options of a call of the API; the zero Options mean none.
+// Options are the options of an API call. The zero value selects none.
 type Options struct {
 	Bucket   string // empty means the default bucket
 	PIDs     []etf.Pid
@@ -56,21 +54,20 @@ type Request struct {
 	Options
 }
 
-// Reply is the result of a Request. Of its Entry only Raw has the value.
+// Reply is the result of a Request. The entry's value is only in Raw.
 type Reply struct {
 	paxoskv.Entry
 	Err *Error
-	// Began and Ended are when the call began and ended, in the time of Now.
+	// Began and Ended are the times at which the call started and returned, as reported by Now.
 	Began, Ended int64
 }
 
 func init() { gob.Register(etf.Atom("")) }
 
-// End says which process has to end, and how.
+// End is a request to terminate a process.
 type End struct {
 	PID etf.Pid
-	// Kill ends it as an untrappable kill does, without its Terminate; otherwise it exits
-	// with Reason.
+	// Kill selects an untrappable kill, which skips Terminate. Otherwise the process exits with Reason.
 	Kill   bool
 	Reason string
 }

@@ -10,19 +10,19 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// WatchEvent is an event of a watch. Of its Entry only Raw has the value.
+// WatchEvent is a watch event with its time of arrival. The entry's value is only in Raw.
 type WatchEvent struct {
 	paxoskv.Event
-	At int64 // when it came, by Now
+	At int64 // as reported by Now
 }
 
-// watch is what the node has seen since a test began to watch.
+// watch records the events since the call of Watch.
 type watch struct {
 	mu   sync.Mutex
 	seen []WatchEvent
 }
 
-// Watch starts to watch all keys, which are atoms, for as long as the node runs.
+// Watch records the events of all keys until the node stops. The keys must be atoms.
 func (n *Node) Watch(_ struct{}, _ *struct{}) error {
 	events, err := paxoskv.Default().WatchAll(context.Background())
 	if err != nil {
@@ -47,20 +47,20 @@ func (n *Node) Watched(_ struct{}, seen *[]WatchEvent) error {
 	return nil
 }
 
-// Loss is a call of paxoskv.While.
+// Loss is a request to call paxoskv.While.
 type Loss struct {
 	Key     term.Raw
 	Rev     paxoskv.Rev
 	Timeout time.Duration
 }
 
-// LossResult is what While reported, and when, in the time of Now.
+// LossResult is the cause with which the context of While was canceled, and the time as reported by Now.
 type LossResult struct {
 	Err *Error
 	At  int64
 }
 
-// Lost calls While, and returns when its context ends.
+// Lost calls While and returns when its context is canceled.
 func (n *Node) Lost(l Loss, result *LossResult) error {
 	ctx, cancel := context.WithTimeout(context.Background(), l.Timeout)
 	defer cancel()

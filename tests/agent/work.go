@@ -16,24 +16,23 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
-// Work is a request for everything that a program does with a store, again and again, and of
-// which nothing should remain: each round has keys of its own.
+// Work is a request for a mixed workload that must leave no state behind. Each round uses its own keys.
 type Work struct {
-	// Prefix begins the names of the keys.
+	// Prefix is the prefix of all keys.
 	Prefix string
-	// Rounds are how many each of Lanes does, beside each other.
+	// Each of Workers concurrent goroutines runs Rounds rounds.
 	Rounds, Workers int
 	Timeout         time.Duration
 }
 
-// worker is one of those who work.
+// worker runs the rounds of a workload.
 type worker struct {
 	node *Node
 	ctx  context.Context
 	kv   *paxoskv.Store
 }
 
-// Work returns when all is done.
+// Work runs the workload and returns when all rounds have finished.
 func (n *Node) Work(w Work, _ *struct{}) error {
 	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout)
 	defer cancel()
@@ -50,7 +49,7 @@ func (n *Node) Work(w Work, _ *struct{}) error {
 	return errors.Join(errs...)
 }
 
-// round does the seldom things in some rounds only, because they take longer.
+// round runs one round. The slower operations run only in every eighth round.
 func (w worker) round(key string, i int) error {
 	todo := []func(string) error{w.tiedKey, w.expiringKey}
 	switch i % 8 {
@@ -67,7 +66,8 @@ func (w worker) round(key string, i int) error {
 	return nil
 }
 
-// tiedKey watches a key, puts it for a process, puts it again in vain, and ends the process.
+// tiedKey watches a key, puts it tied to a process, repeats the put without effect, kills the process and waits for
+// the erasure.
 func (w worker) tiedKey(key string) error {
 	ctx, end := context.WithCancel(w.ctx)
 	defer end()
@@ -100,25 +100,25 @@ func (w worker) tiedKey(key string) error {
 	return context.Cause(ctx)
 }
 
-// expiringKey puts a key that soon ends, and another that ends with it.
+// expiringKey puts a key with a short deadline, and a second key that is tied to the first.
 func (w worker) expiringKey(key string) error {
 	key += " for a moment"
 	_, err := w.kv.Put(w.ctx, key, key, paxoskv.Until(time.Now().Add(100*time.Millisecond)))
 	if err == nil {
 		_, err = w.kv.Put(w.ctx, key+" with it", key, paxoskv.TiedToKey(key))
 	}
-	if errors.Is(err, paxoskv.ErrInvalidValue) { // the moment was over
+	if errors.Is(err, paxoskv.ErrInvalidValue) { // the deadline has already expired
 		return nil
 	}
 	return err
 }
 
-// campaign campaigns, which takes a session, a lock and an owner.
+// campaign wins an election, which uses a session, a lock and a holder.
 func (w worker) campaign(key string) error {
 	return w.kv.Campaign(w.ctx, key+" leader", func(context.Context, uint64) error { return nil })
 }
 
-// canceledPuts gives up requests, and begins them again.
+// canceledPuts retries a put with a doubling timeout, so that the first attempts are canceled in flight.
 func (w worker) canceledPuts(key string) error {
 	key += " in a hurry"
 	for timeout := 50 * time.Microsecond; ; timeout *= 2 {
@@ -131,18 +131,18 @@ func (w worker) canceledPuts(key string) error {
 	}
 }
 
-// Usage is what a program takes.
+// Usage is the resource usage of a process.
 type Usage struct {
 	Heap       int // bytes in use
-	Objects    int // that these are
+	Objects    int // heap objects in use
 	Goroutines int
 }
 
-// Usage collects the garbage, and returns what is left. If a file is named, it also writes a
-// heap profile there.
+// Usage runs the garbage collector and returns the remaining usage. It writes a heap profile to the file profile,
+// unless that is empty.
 func (n *Node) Usage(profile string, u *Usage) error {
 	runtime.GC()
-	runtime.GC() // for what a pool held
+	runtime.GC() // a sync.Pool releases its objects only in the second cycle
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	*u = Usage{int(m.HeapAlloc), int(m.HeapObjects), runtime.NumGoroutine()}

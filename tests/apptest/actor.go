@@ -12,10 +12,10 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// Actor is a process that does what a test says, and keeps its messages.
+// Actor is a process that runs functions for a test and collects the messages that it receives.
 type Actor struct {
 	gen.Process
-	// Messages are the plain messages that it got.
+	// Messages delivers the messages that are neither calls nor casts.
 	Messages chan etf.Term
 }
 
@@ -33,7 +33,7 @@ func Spawn(t testing.TB, n node.Node) *Actor {
 	return &Actor{Process: p, Messages: messages}
 }
 
-// Start starts any process. It fails the test if that does not return.
+// Start spawns a process with any behavior. It fails the test if Spawn hangs.
 func Start(t testing.TB, n node.Node, name string, b gen.ProcessBehavior) (p gen.Process, err error) {
 	t.Helper()
 	done := make(chan struct{})
@@ -53,24 +53,23 @@ func (a *Actor) Do(t testing.TB, f func(p *gen.ServerProcess) (etf.Term, error))
 	return v
 }
 
-// Ask makes a gen_server call of a local process by name, with the default
-// timeout of 5 s, and returns the reply.
+// Ask makes a gen_server call to a local registered process, with the default timeout of 5 s, and returns the reply.
 func (a *Actor) Ask(t testing.TB, name string, message etf.Term) etf.Term {
 	t.Helper()
 	return a.Do(t, func(p *gen.ServerProcess) (etf.Term, error) { return p.Call(name, message) })
 }
 
-// RequireNoMessage requires that the actor has no message that the test has not received.
+// RequireNoMessage fails the test if Messages has an unread message.
 func (a *Actor) RequireNoMessage(t testing.TB) {
 	t.Helper()
 	select {
 	case m := <-a.Messages:
-		require.Fail(t, "a message too many", "%v", m)
+		require.Fail(t, "unexpected message", "%v", m)
 	default:
 	}
 }
 
-// HandleDirect runs functions of the test.
+// HandleDirect runs a function passed to Do.
 func (*actor) HandleDirect(p *gen.ServerProcess, _ etf.Ref, message any) (any, gen.DirectStatus) {
 	if f, ok := message.(func(*gen.ServerProcess) (etf.Term, error)); ok {
 		return f(p)
@@ -78,7 +77,7 @@ func (*actor) HandleDirect(p *gen.ServerProcess, _ etf.Ref, message any) (any, g
 	return nil, errors.New("not a function of the test")
 }
 
-// HandleInfo keeps a message.
+// HandleInfo forwards a message to Messages.
 func (a *actor) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	a.messages <- message
 	return gen.ServerStatusOK

@@ -1,8 +1,8 @@
-// Package apptest starts ergo nodes for tests, alone and with the store, and actors on
-// them that make calls and collect messages.
+// Package apptest starts in-process ergo nodes for tests, with or without the store, and actors that make calls and
+// collect messages.
 //
-// A program can have only one node at a time. So a node is stopped at the end of the test
-// that started it, and tests with a node must not run in parallel.
+// An OS process can run only one node at a time. Each node therefore stops when its test finishes, and tests that
+// start a node must not run in parallel.
 package apptest
 
 import (
@@ -28,8 +28,8 @@ import (
 
 var serial atomic.Int64
 
-// Node starts a node on loopback with these applications, on a free port and without a
-// port mapper. It stops the node when the test ends.
+// Node starts a node with the given applications on a free loopback port, without EPMD. It stops the node when the
+// test finishes.
 func Node(t testing.TB, apps ...gen.ApplicationBehavior) node.Node {
 	t.Helper()
 	n, err := TryNode(t, apps...)
@@ -37,7 +37,7 @@ func Node(t testing.TB, apps ...gen.ApplicationBehavior) node.Node {
 	return n
 }
 
-// TryNode is Node for applications that may not start.
+// TryNode is like Node, but returns the error if an application fails to start.
 func TryNode(t testing.TB, apps ...gen.ApplicationBehavior) (node.Node, error) {
 	t.Helper()
 	wire, n, err := dist.Start(context.Background(), fmt.Sprintf("test%d@127.0.0.1", serial.Add(1)),
@@ -54,8 +54,7 @@ func TryNode(t testing.TB, apps ...gen.ApplicationBehavior) (node.Node, error) {
 	return n, nil
 }
 
-// Store starts a node with the application of the store, as a cluster of its own, and
-// waits for a quorum.
+// Store starts a single-node cluster and waits for a quorum.
 func Store(t testing.TB) node.Node {
 	t.Helper()
 	n := Node(t, app.New(app.Options{Size: 1}))
@@ -63,8 +62,7 @@ func Store(t testing.TB) node.Node {
 	return n
 }
 
-// Stores starts n nodes at the same time, which may wait for each other, and closes them when
-// the test ends.
+// Stores starts n stores concurrently, because each may wait for the others. It closes them when the test finishes.
 func Stores(t testing.TB, n int, start func(i int) (*paxoskv.Store, error)) []*paxoskv.Store {
 	t.Helper()
 	stores, errs := make([]*paxoskv.Store, n), make([]error, n)
@@ -89,20 +87,20 @@ func Ready(t testing.TB) {
 	require.NoError(t, paxoskv.Default().WaitForQuorum(ctx))
 }
 
-// Context is a context that ends with the patience of the test.
+// Context returns a context that is canceled after expect.Timeout or when the test finishes.
 func Context(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// WaitExit waits until a process has ended.
+// WaitExit waits until a process has exited.
 func WaitExit(t testing.TB, n node.Node, pid etf.Pid) {
 	t.Helper()
-	expect.Eventually(t, "the process ends", func() bool { return n.ProcessByPid(pid) == nil })
+	expect.Eventually(t, "the process exits", func() bool { return n.ProcessByPid(pid) == nil })
 }
 
-// KillAndAwaitRestart kills a process, and waits until its supervisor has started it again.
+// KillAndAwaitRestart kills a registered process and waits until its supervisor has restarted it.
 func KillAndAwaitRestart(t testing.TB, n node.Node, name string) {
 	t.Helper()
 	old := n.ProcessByName(name)
@@ -113,8 +111,8 @@ func KillAndAwaitRestart(t testing.TB, n node.Node, name string) {
 	})
 }
 
-// WaitNameFree waits until a name can be registered. Core forgets a process before its name, so
-// the only way to know is to try.
+// WaitNameFree waits until a name can be registered. ergo removes a process before it unregisters the name, so the
+// only check is to try.
 func WaitNameFree(t testing.TB, n node.Node, name string) {
 	t.Helper()
 	expect.Eventually(t, name+" is free", func() bool { return n.RegisterName(name, etf.Pid{}) == nil })

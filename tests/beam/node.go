@@ -24,25 +24,25 @@ import (
 var drivers embed.FS
 
 const (
-	// replyPrefix begins the lines of a driver that are answers.
+	// replyPrefix marks the output lines of a driver that are replies.
 	replyPrefix = "github.com/paxoskv/paxoskv/ "
-	// failed is the start of an answer that reports an error.
+	// failed is the prefix of a reply that reports an error.
 	failed = "FAILED"
-	// replyTimeout is how long a node may take to answer.
+	// replyTimeout is how long a node may take to reply or to exit.
 	replyTimeout = 60 * time.Second
 )
 
-// Network is what a node needs to be linked with others.
+// Network configures how a node connects to others.
 type Network struct {
 	Cookie   string
-	EPMDPort uint16 // the port of the port mapper
-	// Passive nodes dial nobody: they wait to be dialled.
+	EPMDPort uint16
+	// Passive nodes only accept connections.
 	Passive bool
-	// On starts the program; if it is nil, the caller's thread does.
+	// On starts the process; nil selects the caller's thread.
 	On spawn.Starter
 }
 
-// start starts a program.
+// start starts cmd on the network's machine.
 func (n Network) start(cmd *exec.Cmd) error {
 	if n.On == nil {
 		return cmd.Start()
@@ -58,7 +58,7 @@ func (n Network) flags() []string {
 	return flags
 }
 
-// Node is an Erlang or Elixir node, which ends with its test.
+// Node is an Erlang or Elixir node. It is killed when its test finishes.
 type Node struct {
 	Name    string
 	Release string
@@ -70,8 +70,7 @@ type Node struct {
 	lines   chan string // closed at the end of the output
 }
 
-// StartErlang starts a node that evaluates Erlang expressions. Further flags are
-// those of erl.
+// StartErlang starts a node that evaluates Erlang expressions. flags are passed to erl.
 func StartErlang(t testing.TB, o OTP, name string, n Network, flags ...string) *Node {
 	t.Helper()
 	dir := o.Dir(t)
@@ -84,13 +83,13 @@ func StartErlang(t testing.TB, o OTP, name string, n Network, flags ...string) *
 	return e
 }
 
-// load is an expression that compiles and loads an Erlang module.
+// load returns an expression that compiles and loads an Erlang module.
 func load(file string) string {
 	return fmt.Sprintf("(fun(File) -> {ok, Module, Binary} = compile:file(File, [binary, report]), "+
 		"{module, Module} = code:load_binary(Module, File, Binary) end)(%q)", file)
 }
 
-// StartElixir starts a node that evaluates Elixir expressions, with a script.
+// StartElixir starts a node that evaluates Elixir expressions.
 func StartElixir(t testing.TB, o OTP, name string, n Network) *Node {
 	t.Helper()
 	dir := o.Dir(t)
@@ -101,7 +100,7 @@ func StartElixir(t testing.TB, o OTP, name string, n Network) *Node {
 	return e
 }
 
-// writeDriver writes a driver into a folder of Dir.
+// writeDriver copies an embedded driver into a directory from Dir and returns its path.
 func (o OTP) writeDriver(t testing.TB, dir, name string) string {
 	t.Helper()
 	text, err := drivers.ReadFile(path.Join("drivers", name))
@@ -125,7 +124,7 @@ func start(t testing.TB, o OTP, dir, name string, network Network, cmd *exec.Cmd
 	return n
 }
 
-// read passes the answers on, and prints everything else.
+// read sends the replies to lines and copies all other output to standard error.
 func read(r io.Reader, lines chan<- string) {
 	defer close(lines)
 	for b := bufio.NewReader(r); ; {
@@ -141,35 +140,35 @@ func read(r io.Reader, lines chan<- string) {
 	}
 }
 
-// Kill ends the node with SIGKILL.
+// Kill kills the node with SIGKILL and waits for it.
 func (n *Node) Kill() {
 	_ = n.cmd.Process.Kill()
 	_ = n.cmd.Wait()
 }
 
-// WaitExit waits until the node has ended by itself.
+// WaitExit waits until the node exits by itself, and fails the test after replyTimeout.
 func (n *Node) WaitExit() {
 	n.t.Helper()
 	timer := time.AfterFunc(replyTimeout, n.Kill)
 	_ = n.cmd.Wait()
-	require.True(n.t, timer.Stop(), "%s does not end", n.Name)
+	require.True(n.t, timer.Stop(), "%s did not exit", n.Name)
 }
 
-// Pause stops the program with SIGSTOP, and Continue lets it go on.
+// Pause suspends the process with SIGSTOP, and Continue resumes it.
 func (n *Node) Pause()    { require.NoError(n.t, n.cmd.Process.Signal(syscall.SIGSTOP)) }
 func (n *Node) Continue() { require.NoError(n.t, n.cmd.Process.Signal(syscall.SIGCONT)) }
 
-// nextReply waits for the next one.
+// nextReply waits for the next reply of the driver.
 func (n *Node) nextReply() string {
 	n.t.Helper()
 	timer := time.NewTimer(replyTimeout)
 	defer timer.Stop()
 	select {
 	case line, ok := <-n.lines:
-		require.True(n.t, ok, "%s has ended", n.Name)
+		require.True(n.t, ok, "%s has exited", n.Name)
 		return line
 	case <-timer.C:
-		n.t.Fatalf("%s gives no answer for %v", n.Name, replyTimeout)
+		n.t.Fatalf("%s did not reply within %v", n.Name, replyTimeout)
 		return ""
 	}
 }
@@ -180,7 +179,7 @@ func (n *Node) Eval(format string, args ...any) string {
 	n.t.Helper()
 	text := fmt.Sprintf(format, args...)
 	_, err := fmt.Fprintln(n.in, base64.StdEncoding.EncodeToString([]byte(text)))
-	require.NoError(n.t, err, "%s has ended", n.Name)
+	require.NoError(n.t, err, "%s has exited", n.Name)
 	value, err := base64.StdEncoding.DecodeString(n.nextReply())
 	require.NoError(n.t, err)
 	require.False(n.t, strings.HasPrefix(string(value), failed), "%s: %.300s: %s", n.Name, text, value)

@@ -15,10 +15,9 @@ import (
 )
 
 const (
-	// trixieEnv names the folder with Debian 13; the default is paxoskv-trixie in the folder
-	// for temporary files.
+	// trixieEnv names the Debian 13 chroot. The default is paxoskv-trixie in the temporary directory.
 	trixieEnv = "PAXOSKV_TRIXIE"
-	// extraOTPEnv adds folders with other releases: RELEASE=FOLDER, separated by commas.
+	// extraOTPEnv adds chroots with other OTP releases, as comma-separated RELEASE=DIRECTORY pairs.
 	extraOTPEnv = "PAXOSKV_OTP"
 )
 
@@ -37,12 +36,11 @@ func Need(t testing.TB, all ...parts.Part) {
 // OTP is an installation of Erlang, with its Elixir.
 type OTP struct {
 	Release string
-	// root is the folder that its programs see as the root; empty if that is the real
-	// root.
+	// root is the chroot directory, or empty for the host's installation.
 	root string
 }
 
-// All are the installations that the tests run with.
+// All returns the installations that the tests run on.
 func All() []OTP {
 	trixie := os.Getenv(trixieEnv)
 	if trixie == "" {
@@ -64,8 +62,8 @@ func Each(t *testing.T, f func(t *testing.T, o OTP)) {
 	}
 }
 
-// Command is a command of the installation, with its home and its temporary files in dir,
-// a folder of Dir. It uses UTF-8, and finds nodes by the port mapper at a port.
+// Command returns a command of the installation. Its home and temporary directory is dir, which must come from Dir.
+// It uses UTF-8 and the EPMD on the given port.
 func (o OTP) Command(dir string, epmdPort uint16, name string, args ...string) *exec.Cmd {
 	if o.root != "" {
 		name, args = "chroot", append([]string{o.root, name}, args...)
@@ -75,9 +73,8 @@ func (o OTP) Command(dir string, epmdPort uint16, name string, args ...string) *
 	return cmd
 }
 
-// Dir makes a folder for a test, with copies of files and of whole folders, each under
-// the last part of its path. It returns the folder's path as the installation's programs
-// see it.
+// Dir creates a temporary directory and copies the given files and directories into it, each under its base name. It
+// returns the directory's path inside the chroot.
 func (o OTP) Dir(t testing.TB, paths ...string) string {
 	t.Helper()
 	temp := os.TempDir()
@@ -106,13 +103,13 @@ func (o OTP) BuildClient(t testing.TB, source string) string {
 	return dir
 }
 
-// Write writes a file, at a path in a folder of Dir.
+// Write writes a file. path is a path inside the chroot.
 func (o OTP) Write(t testing.TB, path, text string) {
 	t.Helper()
 	require.NoError(t, os.WriteFile(filepath.Join(o.root, path), []byte(text), 0o644))
 }
 
-// Read reads one.
+// Read reads a file. path is a path inside the chroot.
 func (o OTP) Read(t testing.TB, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(o.root, path))
@@ -120,8 +117,7 @@ func (o OTP) Read(t testing.TB, path string) string {
 	return string(text)
 }
 
-// copyAll copies a file or a folder, but not its build results, which may be from another
-// OTP.
+// copyAll copies a file or a directory tree. It omits build output, which may come from another OTP release.
 func copyAll(from, to string) error {
 	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -1,4 +1,4 @@
-// Package certs makes certificates for tests.
+// Package certs issues TLS certificates for tests.
 package certs
 
 import (
@@ -18,14 +18,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// CA is a certificate authority made for one test.
+// CA is a self-signed certificate authority for one test.
 type CA struct {
 	t    testing.TB
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-// New makes an authority.
+// New creates a CA.
 func New(t testing.TB) CA {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -34,7 +34,7 @@ func New(t testing.TB) CA {
 		SerialNumber:          big.NewInt(1),
 		Subject:               pkix.Name{CommonName: "test authority"},
 		NotBefore:             time.Now().Add(-time.Hour),
-		NotAfter:              time.Now().Add(100 * 24 * time.Hour), // nobody has to be warned
+		NotAfter:              time.Now().Add(100 * 24 * time.Hour), // late enough to cause no expiry warning
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
@@ -46,14 +46,14 @@ func New(t testing.TB) CA {
 	return CA{t, cert, key}
 }
 
-// Issue writes a certificate for 127.0.0.1 into a folder, as cert.pem and key.pem, and
-// the certificate of the authority to trust as ca.pem. It returns the folder.
+// Issue writes a certificate for 127.0.0.1 to dir as cert.pem and key.pem, and the certificate of the trusted CA as
+// ca.pem. It returns dir.
 func (a CA) Issue(dir string, trust CA) string {
 	a.t.Helper()
 	return a.IssueFor(dir, trust, "127.0.0.1", time.Now().Add(50*24*time.Hour))
 }
 
-// IssueFor is Issue for another host, with an end of validity.
+// IssueFor is Issue with a given host and expiry time.
 func (a CA) IssueFor(dir string, trust CA, host string, until time.Time) string {
 	a.t.Helper()
 	require.NoError(a.t, os.MkdirAll(dir, 0o755))

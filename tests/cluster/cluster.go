@@ -28,34 +28,32 @@ import (
 
 const (
 	hostAddress = "127.0.0.1"
-	// maxNodes is how many nodes a cluster may have.
+	// maxNodes is the maximum number of nodes in a cluster.
 	maxNodes = 6
 )
 
-// agentTiming is the Timing of the nodes with an agent. It is shorter than the default, so that
-// tests wait less. The nodes of the program have the default.
+// agentTiming is the Timing of agent nodes. It is shorter than the default, so that tests wait less. Nodes of
+// cmd/node use the default.
 var agentTiming = paxos.Timing{BootstrapDelay: 1000, Replace: 3000, Recover: 500, Round: 500, HelloInterval: 300}
 
 // Setup describes a cluster.
 type Setup struct {
 	// Size is the cluster size; 0 means 3.
 	Size int
-	// EPMD serves a port mapper for the test, with which the nodes of Node register, so
-	// that Erlang nodes and they can find each other. See Cluster.Mapper.
+	// EPMD starts an EPMD server for the test. Agent nodes register with it, so that they and Erlang nodes can find
+	// each other. See Cluster.EPMDPort.
 	EPMD bool
-	// Machine says where a node runs: the address of its host, "" if there is none for
-	// it, and who starts its process. nil means loopback.
+	// Machine returns the host address of a node ("" if the node has no machine) and the Starter for its process. nil
+	// places all nodes on loopback.
 	Machine func(number int) (host string, on spawn.Starter)
-	// EPMDPort is the port of port mappers that the test itself serves, one on each
-	// machine.
+	// EPMDPort returns the port of the cluster's EPMD, or 0 if it has none.
 	EPMDPort uint16
-	// Disk is a folder with a folder for each node's data; empty means no disks. See
-	// Cluster.Disk.
+	// Disk is the parent of the nodes' data directories; empty selects in-memory nodes. See Cluster.Disk.
 	Disk string
-	// Silence is how long the nodes of Node accept a peer's silence; 0 means the default.
+	// Silence is the silence timeout of agent nodes; 0 selects the default.
 	Silence time.Duration
-	// Program is the program of the nodes of Node; "" means that of the test. Env adds to the
-	// environment of each.
+	// Program is the executable of agent nodes; "" selects the test binary. Env returns additional environment
+	// variables for a node.
 	Program string
 	Env     func(number int) []string
 }
@@ -72,7 +70,7 @@ type Cluster struct {
 	logs     map[int]*spawn.Logs
 }
 
-// New prepares a cluster without nodes. Its nodes end with the test.
+// New returns a cluster without nodes. Its nodes are killed when the test finishes.
 func New(t testing.TB, o Setup) *Cluster {
 	t.Helper()
 	if o.Size == 0 {
@@ -93,13 +91,13 @@ func New(t testing.TB, o Setup) *Cluster {
 	return c
 }
 
-// Cookie is the secret of the nodes.
+// Cookie returns the cluster's cookie.
 func (c *Cluster) Cookie() string { return c.cookie }
 
 // EPMDPort is the port of the port mapper of Setup.Mapper.
 func (c *Cluster) EPMDPort() uint16 { return c.epmdPort }
 
-// Start is New, and starts nodes 1 to n and waits for a quorum on each.
+// Start creates a cluster, starts nodes 1 to n and waits until they are ready.
 func Start(t testing.TB, n int, o Setup) (*Cluster, []*Node) {
 	t.Helper()
 	c := New(t, o)
@@ -111,10 +109,10 @@ func Start(t testing.TB, n int, o Setup) (*Cluster, []*Node) {
 	return c, nodes
 }
 
-// Name is the name of a node.
+// Name returns the name of a node on loopback.
 func Name(number int) string { return config.Config{Host: hostAddress}.NameOf(number) }
 
-// machine is where a node runs.
+// machine returns the host address of a node and the Starter for its process.
 func (c *Cluster) machine(number int) (host string, on spawn.Starter) {
 	if c.setup.Machine != nil {
 		return c.setup.Machine(number)
@@ -122,7 +120,7 @@ func (c *Cluster) machine(number int) (host string, on spawn.Starter) {
 	return hostAddress, spawn.Main()
 }
 
-// Name is the name of one of the cluster's nodes.
+// Name returns the name of one of the cluster's nodes.
 func (c *Cluster) Name(number int) string {
 	host, _ := c.machine(number)
 	return config.Config{Host: host}.NameOf(number)
@@ -133,13 +131,13 @@ func (c *Cluster) address(number int) string {
 	return net.JoinHostPort(host, strconv.Itoa(c.ports[number-1]))
 }
 
-// At is a node with its port, in the form for "node doctor".
+// At returns a node as NAME:PORT, the form that "node doctor" takes.
 func (c *Cluster) At(number int) string {
 	return fmt.Sprintf("%s:%d", c.Name(number), c.ports[number-1])
 }
 
-// cleanup ends all processes, and shows their logs if the test failed or one of
-// them broke.
+// cleanup kills all processes. It fails the test if a log shows a panic or a data race, and prints the logs if the
+// test failed.
 func (c *Cluster) cleanup() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -148,7 +146,7 @@ func (c *Cluster) cleanup() {
 	}
 	for number, l := range c.logs {
 		if sign := l.Fault(); sign != "" {
-			c.t.Errorf("the log of %s says %q", Name(number), sign)
+			c.t.Errorf("the log of %s contains %q", Name(number), sign)
 		}
 	}
 	if !c.t.Failed() {
@@ -161,8 +159,7 @@ func (c *Cluster) cleanup() {
 	}
 }
 
-// StartNode starts a node with an agent, or restarts it. Each change may alter its
-// configuration.
+// StartNode starts or restarts an agent node. Each change function may modify its configuration.
 func (c *Cluster) StartNode(number int, change ...func(*agent.Config)) *Node {
 	c.t.Helper()
 	a := agent.Config{Name: c.Name(number), Silence: c.setup.Silence, Cookie: c.cookie, Listen: c.address(number),
@@ -193,11 +190,10 @@ func (c *Cluster) StartNode(number int, change ...func(*agent.Config)) *Node {
 	return n
 }
 
-// Disk is the folder of a node.
+// Disk returns the data directory of a node.
 func (c *Cluster) Disk(number int) string { return filepath.Join(c.setup.Disk, c.Name(number)) }
 
-// StartShell starts a node of the program cmd/node, or restarts it, and returns when the
-// shell answers. flags are added to its command line.
+// StartShell starts or restarts a node of cmd/node with additional flags, and waits until its shell replies.
 func (c *Cluster) StartShell(number int, flags ...string) *Shell {
 	c.t.Helper()
 	return c.StartProgram(Program(c.t), number, flags...)
@@ -224,7 +220,7 @@ func (c *Cluster) StartProgram(program string, number int, flags ...string) *She
 	return s
 }
 
-// Run starts the program with arguments and an environment of its own, such as "node local".
+// Run starts cmd/node with the given environment and arguments, such as "local".
 func (c *Cluster) Run(env []string, args ...string) *Shell {
 	c.t.Helper()
 	p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, Program(c.t), args, env)
@@ -238,7 +234,7 @@ func (c *Cluster) start(number int, program string, args, env []string) *spawn.P
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if old := c.running[number]; old != nil {
-		require.False(c.t, old.Running(), "%s runs already", Name(number))
+		require.False(c.t, old.Running(), "%s is already running", Name(number))
 	}
 	if c.logs[number] == nil {
 		c.logs[number] = &spawn.Logs{}
@@ -251,8 +247,8 @@ func (c *Cluster) start(number int, program string, args, env []string) *spawn.P
 	return p
 }
 
-// WaitReady waits until each of the nodes is connected to all the others, there is a
-// quorum, and all seats that these nodes can take are taken and vote.
+// WaitReady waits until the nodes are fully connected, have a quorum, and fill as many seats as they can with voting
+// members.
 func (c *Cluster) WaitReady(nodes ...*Node) {
 	c.t.Helper()
 	c.WaitSeatsOnAll(len(nodes), min(len(nodes), c.setup.Size), nodes...)
@@ -266,9 +262,8 @@ func (c *Cluster) WaitSeatsOnAll(connected, seats int, nodes ...*Node) {
 	}
 }
 
-// WaitSeats waits until the node is connected to that many nodes, that many of them have
-// seats, and there is a quorum. If the node has a seat itself, its vote must count, and
-// it must know that those of the others do.
+// WaitSeats waits until the node reports the given numbers of connected nodes and members, and a quorum. No member
+// may still be merging, including the node itself.
 func (n *Node) WaitSeats(nodes, seats int) {
 	t := n.cluster.t
 	t.Helper()

@@ -1,11 +1,9 @@
-// Package cluster starts nodes of the store as OS processes on loopback, with free ports
-// and without EPMD. A test controls them through the Go API, with package agent (Node), or
-// through the shell of the program cmd/node (Shell). Both kinds can be in one cluster. A
-// node can be killed, paused, continued, and restarted under its name.
+// Package cluster runs store nodes as OS processes on loopback, on free ports and by default without EPMD. A test
+// controls an agent node (Node) through the Go API, and a node of cmd/node (Shell) through its shell. One cluster can
+// have both kinds. A node can be killed, paused, resumed and restarted under the same name.
 //
-// If the test fails, the logs of the nodes are shown. No process outlives the test, however
-// it ends: on Linux the kernel kills them when the test binary is gone, and each ends when
-// its standard input does.
+// If the test fails, the nodes' logs are printed. No process outlives the test: each exits when its standard input is
+// closed, and on Linux the kernel kills it when the test binary exits.
 //
 // Tests wait with expect.Eventually, which has a deadline; no test relies on a sleep. TestMain
 // must call Main.

@@ -12,9 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// OnMachines makes machines with a cable between each two, and a port mapper on each. The nodes of a
-// cluster with the returned Setup run on the first of them. A cut cable loses all packets, and neither end
-// gets an error.
+// OnMachines creates a virtual network of machines with an EPMD server on each. The returned Setup places one node on
+// each of the first machines. A cut path drops all packets, and neither end gets an error.
 func OnMachines(t testing.TB, machines, nodes int, o Setup) (*lan.LAN, Setup) {
 	t.Helper()
 	l, err := lan.New(machines, 1)

@@ -15,8 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
-// Main is the TestMain for packages with such tests: the test binary is also the program
-// of the nodes.
+// Main implements TestMain for packages that start clusters. The test binary is also the executable of agent nodes.
 func Main(m *testing.M) {
 	agent.Main()
 	status := m.Run()
@@ -26,7 +25,7 @@ func Main(m *testing.M) {
 	os.Exit(status)
 }
 
-// built is the program cmd/node, built once for all tests.
+// built caches the build of cmd/node for all tests.
 var built struct {
 	once sync.Once
 	dir  string

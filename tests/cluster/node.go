@@ -15,20 +15,20 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// DefaultTimeout is for calls of the API without a timeout.
+// DefaultTimeout applies to API calls that specify no timeout.
 const DefaultTimeout = 30 * time.Second
 
 // grace is how much later than its timeout a call may return.
 const grace = 30 * time.Second
 
-// Node is a node that a test controls through the API. Its methods are safe for concurrent
-// use. Those that call the API return its errors, or spawn.ErrNoReply; the others fail the test.
+// Node is an agent node, which a test controls through the Go API. Its methods are safe for concurrent use. Methods
+// that call the API return its errors or spawn.ErrNoReply; all others fail the test on an error.
 type Node struct {
 	*spawn.Process
 	Name    string
 	Number  int
 	cluster *Cluster
-	// Agent takes requests to a node that may end meanwhile.
+	// Agent calls the node directly, for tests in which the node may exit during a call.
 	Agent spawn.Client
 }
 
@@ -36,27 +36,26 @@ func newNode(c *Cluster, number int, p *spawn.Process) *Node {
 	return &Node{Process: p, Name: c.Name(number), Number: number, cluster: c, Agent: spawn.NewClient(p)}
 }
 
-// Started waits until the node answers.
+// Started waits until the node replies to a request.
 func (n *Node) Started() error {
 	return n.Agent.Call("Peers", struct{}{}, &[]string{}, DefaultTimeout+grace)
 }
 
-// Pause stops the process with SIGSTOP, and Continue lets it go on.
+// Pause suspends the process with SIGSTOP, and Continue resumes it.
 func (n *Node) Pause()    { require.NoError(n.cluster.t, n.Signal(syscall.SIGSTOP)) }
 func (n *Node) Continue() { require.NoError(n.cluster.t, n.Signal(syscall.SIGCONT)) }
 
-// Restart starts the node again after Kill, as a new process with a new agent; n cannot
-// be used any more.
+// Restart starts a new process for the node after Kill and returns it. n is invalid afterwards.
 func (n *Node) Restart() *Node { return n.cluster.StartNode(n.Number) }
 
-// Result is the result of a call of the store's API. Its Ties lack Keys.
+// Result is the result of an API call. Ties.Keys is always nil.
 type Result struct {
 	paxoskv.Entry
 	// Took is how long the call took on the node.
 	Took time.Duration
 }
 
-// Options are those of a call. Without a Timeout it has DefaultTimeout.
+// Options are the options of an API call. A zero Timeout selects DefaultTimeout.
 type Options = agent.Options
 
 func (n *Node) call(method string, key, value any, opts []Options) (Result, error) {
@@ -89,18 +88,18 @@ func (n *Node) Put(key, value any, opts ...Options) (Result, error) {
 	return n.call("Put", key, value, opts)
 }
 
-// Get is paxoskv.Get.
+// Get calls paxoskv.Get on the node.
 func (n *Node) Get(key any, opts ...Options) (Result, error) {
 	return n.call("Get", key, nil, opts)
 }
 
-// Loss is what While reported, and when, in the time of agent.Now.
+// Loss is the cause with which the context of While was canceled, and the time as reported by agent.Now.
 type Loss struct {
 	Err error
 	At  int64
 }
 
-// Lost calls paxoskv.While on the node, and returns why its context ended.
+// Lost calls paxoskv.While on the node. The channel receives the result when that context is canceled.
 func (n *Node) Lost(key any, rev paxoskv.Rev, timeout time.Duration) <-chan Loss {
 	lost, l := make(chan Loss, 1), agent.Loss{Key: n.encode(key), Rev: rev, Timeout: timeout}
 	go func() {
@@ -114,17 +113,17 @@ func (n *Node) Lost(key any, rev paxoskv.Rev, timeout time.Duration) <-chan Loss
 	return lost
 }
 
-// mustCall calls a method of the agent that fails only if the test is wrong, or the node hangs.
+// mustCall calls an agent method and fails the test on an error.
 func mustCall[R any](n *Node, method string, args any, timeout time.Duration) (reply R) {
 	n.cluster.t.Helper()
 	require.NoError(n.cluster.t, n.Agent.Call(method, args, &reply, timeout+grace), "%s: %s", n.Name, method)
 	return reply
 }
 
-// none is for methods without arguments or without a result.
+// none is the argument or result of a method that has none.
 type none = struct{}
 
-// Cluster is what the node knows about its cluster.
+// Cluster returns the node's view of its cluster.
 func (n *Node) Cluster() agent.Cluster {
 	return mustCall[agent.Cluster](n, "Cluster", none{}, DefaultTimeout)
 }
@@ -132,50 +131,48 @@ func (n *Node) Cluster() agent.Cluster {
 // Peers lists the connected nodes.
 func (n *Node) Peers() []string { return mustCall[[]string](n, "Peers", none{}, DefaultTimeout) }
 
-// Creation is the creation of another node, if this node's store knows that it is
-// connected; else 0.
+// Creation returns the creation of a peer, or 0 unless this node's store considers it connected.
 func (n *Node) Creation(name string) uint32 {
 	return mustCall[uint32](n, "Creation", name, DefaultTimeout)
 }
 
-// Connect and Disconnect are the methods of dist.Wire.
+// Connect and Disconnect call the methods of the node's dist.Wire.
 func (n *Node) Connect(name string)    { mustCall[none](n, "Connect", name, DefaultTimeout) }
 func (n *Node) Disconnect(name string) { mustCall[none](n, "Disconnect", name, DefaultTimeout) }
 
 // Spawn starts a process that keys can be tied to.
 func (n *Node) Spawn() etf.Pid { return mustCall[etf.Pid](n, "Spawn", none{}, DefaultTimeout) }
 
-// Exit ends a process of the node in order, KillPID as an untrappable kill does.
+// Exit makes a process from Spawn exit with a reason.
 func (n *Node) Exit(pid etf.Pid, reason string) {
 	mustCall[none](n, "End", agent.End{PID: pid, Reason: reason}, DefaultTimeout)
 }
 
-// KillPID: see Exit.
+// KillPID terminates a process from Spawn with an untrappable kill.
 func (n *Node) KillPID(pid etf.Pid) {
 	mustCall[none](n, "End", agent.End{PID: pid, Kill: true}, DefaultTimeout)
 }
 
-// Retained is what the node still holds.
+// Retained counts the state that the node keeps for keys and their ties.
 func (n *Node) Retained() agent.Retained {
 	return mustCall[agent.Retained](n, "Retained", none{}, DefaultTimeout)
 }
 
-// Flood makes the node do many puts at once.
+// Flood runs many concurrent puts on the node.
 func (n *Node) Flood(f agent.Flood) agent.FloodResult {
 	return mustCall[agent.FloodResult](n, "Flood", f, f.Timeout)
 }
 
-// Work makes the node do everything that a program does with a store, for that many rounds in
-// each lane.
+// Work runs a mixed workload on the node.
 func (n *Node) Work(w agent.Work) { mustCall[none](n, "Work", w, w.Timeout) }
 
-// Usage is what the node's program takes, without garbage. If a file is named, it gets a heap
-// profile.
+// Usage returns the resource usage of the node's process after garbage collection. It writes a heap profile to the
+// file profile, unless that is empty.
 func (n *Node) Usage(profile string) agent.Usage {
 	return mustCall[agent.Usage](n, "Usage", profile, DefaultTimeout)
 }
 
-// Watch makes the node watch all keys, which have to be atoms. Watched returns the events so far.
+// Watch records the events of all keys, which must be atoms. Watched returns the events so far.
 func (n *Node) Watch() { mustCall[none](n, "Watch", none{}, DefaultTimeout) }
 func (n *Node) Watched() []agent.WatchEvent {
 	return mustCall[[]agent.WatchEvent](n, "Watched", none{}, DefaultTimeout)

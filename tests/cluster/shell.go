@@ -44,7 +44,7 @@ func newShell(c *Cluster, number int, p *spawn.Process) *Shell {
 	return s
 }
 
-// Do runs a command and returns its answer.
+// Do runs a command and returns its reply line.
 func (s *Shell) Do(command string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,20 +56,20 @@ func (s *Shell) Do(command string) (string, error) {
 	select {
 	case line, ok := <-s.lines:
 		if !ok {
-			return "", fmt.Errorf("%w: %s has ended", spawn.ErrNoReply, s.Name)
+			return "", fmt.Errorf("%w: %s has exited", spawn.ErrNoReply, s.Name)
 		}
 		return line, nil
 	case <-timer.C:
-		return "", fmt.Errorf("%w: %s: %s: nothing for %v", spawn.ErrNoReply, s.Name, command, expect.Timeout)
+		return "", fmt.Errorf("%w: %s: %s timed out after %v", spawn.ErrNoReply, s.Name, command, expect.Timeout)
 	}
 }
 
-// Put puts a key as Node.Put does, but for the options. The Result has only the value.
+// Put is like Node.Put, but ignores the options. The Result has only the value.
 func (s *Shell) Put(key, value any, _ ...Options) (Result, error) {
 	return s.valueOf("put " + term.Format(key) + " " + term.Format(value))
 }
 
-// Get is the same for Node.Get.
+// Get is like Node.Get, but ignores the options. The Result has only the value.
 func (s *Shell) Get(key any, _ ...Options) (Result, error) {
 	return s.valueOf("get " + term.Format(key))
 }
@@ -87,11 +87,11 @@ func (s *Shell) valueOf(command string) (r Result, err error) {
 	return r, errors.New(line)
 }
 
-// Expect repeats a command until its answer is the wanted one.
+// Expect repeats a command until its reply equals want.
 func (s *Shell) Expect(command, want string) {
 	t := s.cluster.t
 	t.Helper()
-	expect.Eventually(t, fmt.Sprintf("%s: %s answers %s", s.Name, command, want), func() (bool, any) {
+	expect.Eventually(t, fmt.Sprintf("%s: %s replies %s", s.Name, command, want), func() (bool, any) {
 		got, err := s.Do(command)
 		if err != nil {
 			t.Fatal(err)
@@ -103,19 +103,19 @@ func (s *Shell) Expect(command, want string) {
 // Restart starts the node again after Kill.
 func (s *Shell) Restart() *Shell { return s.cluster.StartShell(s.Number) }
 
-// Exit makes the program end in order and returns its exit status.
+// Exit shuts the node down gracefully and returns its exit status.
 func (s *Shell) Exit() int {
 	_, err := s.Do("exit")
 	require.NoError(s.cluster.t, err)
 	return s.Status()
 }
 
-// Status waits for the end of the program and returns its exit status.
+// Status waits until the process exits and returns its exit status.
 func (s *Shell) Status() int {
 	select {
 	case <-s.Exited:
 	case <-time.After(expect.Timeout):
-		require.FailNow(s.cluster.t, s.Name+" does not end")
+		require.FailNow(s.cluster.t, s.Name+" did not exit")
 	}
 	return s.Cmd.ProcessState.ExitCode()
 }

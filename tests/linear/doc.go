@@ -1,8 +1,7 @@
-// Package linear decides whether the history of a key, as clients saw it, is linearizable.
-// The key is a register that is empty or holds a value. Each value is put once, and may be
-// erased only from a certain time on. Erasures are not calls of clients; the caller, who
-// knows the faults, says when a value may be erased.
+// Package linear checks whether the client-observed history of a key is linearizable. The key is a register that is
+// empty or has a value. Each value is put once and may be erased only from a certain time on. Erasures are not client
+// calls: the caller, which knows the injected faults, supplies that time.
 //
-// There are two checks, which agree: Check takes about linear time and uses the order of
-// revs; Porcupine searches, and does not use revs.
+// The two checkers give the same verdict. Check uses the order of revs and takes about linear time; Porcupine
+// searches and ignores revs.
 package linear

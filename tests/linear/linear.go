@@ -11,26 +11,26 @@ import (
 
 // Op is a call on a key with a known effect: it read a value, put one, or found nothing.
 type Op struct {
-	// Call is printed if the act is at fault.
+	// Call describes the operation in the report of a violation.
 	Call fmt.Stringer
 	// Value is the value that was read or put, "" if nothing was found. No two puts of a
 	// key have the same value.
 	Value  paxos.Value
 	Create bool // this call put the value
-	// Begin and End are positions in the order of all beginnings and ends; End is Open if
-	// it is not known. BeginAt and EndAt are times.
+	// Begin and End are positions in the total order of all invocations and responses; End is Open if there was no
+	// response. BeginAt and EndAt are the corresponding times.
 	Begin, End     uint64
 	BeginAt, EndAt int64
 }
 
-// Open is the End of an act that may take effect at any time after its beginning. Never
-// is a time that never comes.
+// Open is the End of an operation that may take effect at any time after its invocation. Never is a time that is
+// never reached.
 const (
 	Open  = math.MaxUint64
 	Never = math.MaxInt64
 )
 
-// Written is a value that some client saw.
+// Written is a value that some client observed.
 type Written struct {
 	Value paxos.Value
 	Rev   paxos.Rev
@@ -38,16 +38,15 @@ type Written struct {
 	Erasable int64
 }
 
-// Check decides in about linear time whether a history is linearizable. It returns what is
-// wrong, or "". The acts are in the order of their beginnings, the values in that of their
-// revs.
+// Check checks in about linear time whether a history is linearizable. It returns a description of the first
+// violation, or "". ops must be sorted by Begin, and values by rev.
 //
-// The revs of a key only grow, so the order of the values is known: value i has place 2i+1,
-// and an act that found nothing has an even place, between two values. An act of a value has
-// that value's place. An act that found nothing gets the first place that is possible, which
-// leaves the most room for later acts. The history is linearizable exactly if, for each act,
-// no act with a higher place ended before it began, all values up to its place had begun to
-// be put before it ended, and all values below its place could be erased before it ended.
+// The revs of a key only grow, so the order of the values is known: value i has position 2i+1, and an operation that
+// found nothing has an even position, between two values. An operation that read or put a value has that value's
+// position. One that found nothing gets the lowest possible position, which constrains later operations least. The
+// history is linearizable if and only if, for each operation, no operation with a higher position returned before its
+// invocation, the puts of all values up to its position were invoked before it returned, and all values below its
+// position were erasable before it returned.
 func Check(ops []Op, values []Written) string {
 	position := make(map[string]int, len(values))
 	for i, v := range values {

@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Verdict is porcupine's result: Ok, Illegal, or Unknown if time ran out.
+// Verdict is porcupine's result: Ok, Illegal, or Unknown after a timeout.
 type Verdict = porcupine.CheckResult
 
 // The verdicts.
@@ -19,14 +19,12 @@ const (
 	Unknown = porcupine.Unknown
 )
 
-// Porcupine uses porcupine to decide whether a history is linearizable. It gives up after
-// patience; 0 means never.
+// Porcupine checks with porcupine whether a history is linearizable. A timeout of 0 means no limit.
 //
-// The model is a register that is empty or holds a value, together with the time of its last
-// step, because a value may be erased only from a certain time on. The first step that finds
-// the value gone does the erasure, which is the latest possible moment, and it must not be
-// earlier than the value may be erased. The time of a step is between the beginning and the
-// end of its call.
+// The model is a register that is empty or has a value, plus the time of its last step, because a value may be erased
+// only from a certain time on. The erasure is placed at the latest possible moment: the first step that finds the
+// value absent. That step must not precede the time at which the value becomes erasable. The time of each step lies
+// between the invocation and the response of its call.
 func Porcupine(acts []Op, values []Written, timeout time.Duration) Verdict {
 	erasable := make(map[paxos.Value]int64, len(values))
 	for _, v := range values {

@@ -1,5 +1,5 @@
-// Package overlay changes sources for one build: the compiler reads edited copies instead of
-// the real files (go build -overlay). So code needs no switches for faults that tests plant.
+// Package overlay applies source edits to a single build (go build -overlay), so that mutation tests need no switches
+// in production code.
 package overlay
 
 import (
@@ -15,11 +15,12 @@ import (
 // created.
 type Edit = struct{ File, Old, New string }
 
-// GoRoot begins the path of a file of Go itself. Others are in the folder that Write gets.
+// GoRoot is the path prefix for files of the Go distribution. Other paths are relative to the directory passed to
+// Write.
 const GoRoot = "GOROOT/"
 
-// Write edits files of a folder. It writes the copies into temp, and returns the list of them
-// for the compiler's flag -overlay.
+// Write applies edits to copies of files in dir. It stores the copies in temp and returns the file to pass to
+// -overlay.
 func Write(temp, dir string, edits []Edit) (list string, err error) {
 	dir, err = filepath.Abs(dir)
 	if err != nil {
@@ -46,7 +47,7 @@ func Write(temp, dir string, edits []Edit) (list string, err error) {
 				return "", err
 			}
 			if n := strings.Count(string(source), e.Old); n != 1 {
-				return "", fmt.Errorf("the text to edit is %d times in %s: %s", n, e.File, e.Old)
+				return "", fmt.Errorf("the text to replace occurs %d times in %s, want once: %s", n, e.File, e.Old)
 			}
 			text = strings.Replace(string(source), e.Old, e.New, 1)
 		}
@@ -63,7 +64,7 @@ func Write(temp, dir string, edits []Edit) (list string, err error) {
 	return list, os.WriteFile(list, b, 0o600)
 }
 
-// Read returns what Write replaces: the edited copy of each file.
+// Read parses a file from Write and returns the path of each edited copy, by original path.
 func Read(list string) (edited map[string]string, err error) {
 	b, err := os.ReadFile(list)
 	if err != nil {
@@ -74,8 +75,8 @@ func Read(list string) (edited map[string]string, err error) {
 	return o.Replace, err
 }
 
-// Test runs go test in a folder with edits of files there, on one processor. It says whether
-// the tests pass, and returns what they print. If they cannot run, that is an error.
+// Test runs go test in dir with the edits applied, on one CPU. It returns whether the tests passed, and their output.
+// It returns an error if they did not build or none ran.
 func Test(temp, dir string, edits []Edit, args ...string) (passed bool, out string, err error) {
 	list, err := Write(temp, dir, edits)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package parts skips tests and says so: those that need more than Go, unless they are
-// asked for, and in "make test" those that take long.
+// Package parts skips optional tests and logs the reason: tests that need more than Go unless PAXOSKV_REQUIRE selects
+// them, and slow tests in "make test".
 package parts
 
 import (
@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// requireEnv lists the parts that have to run. The test fails if something that they
-	// need is missing. The word "all" stands for every part.
+	// requireEnv lists the parts that must run; "all" selects every part. A selected test fails if a prerequisite is
+	// missing.
 	requireEnv = "PAXOSKV_REQUIRE"
 	// quickEnv is set by "make test". Without it, go test runs all tests of a package.
 	quickEnv = "PAXOSKV_QUICK"
 )
 
-// Part is a word of PAXOSKV_REQUIRE.
+// Part is a group of tests with a common prerequisite, named as in PAXOSKV_REQUIRE.
 type Part string
 
 // The parts.
@@ -39,24 +39,24 @@ var needs = map[Part]string{
 	Chromium: "Chromium",
 }
 
-// Required says whether a part has to run.
+// Required reports whether PAXOSKV_REQUIRE selects a part.
 func Required(p Part) bool {
 	asked := strings.Split(os.Getenv(requireEnv), ",")
 	return slices.Contains(asked, string(p)) || slices.Contains(asked, "all")
 }
 
-// Environ is the environment for the product: without the variables of the tests, which it would
-// name as mistakes.
+// Environ returns the environment without the PAXOSKV_ variables, because cmd/node would report those of the tests as
+// unknown.
 func Environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOSKV_") })
 }
 
-// Need skips the test unless all of the parts have to run.
+// Need skips the test unless all given parts are required.
 func Need(t testing.TB, all ...Part) {
 	t.Helper()
 	for _, p := range all {
 		if !Required(p) {
-			t.Skipf("left out: it needs %s; .ci/run runs it, and so does %s=%s", needs[p], requireEnv, p)
+			t.Skipf("skipped: needs %s; run it with .ci/run or %s=%s", needs[p], requireEnv, p)
 		}
 	}
 }
@@ -65,6 +65,6 @@ func Need(t testing.TB, all ...Part) {
 func Long(t testing.TB) {
 	t.Helper()
 	if os.Getenv(quickEnv) != "" {
-		t.Skip("left out: it takes long; make check runs it")
+		t.Skip("skipped: slow; run it with make check")
 	}
 }

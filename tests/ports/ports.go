@@ -1,4 +1,4 @@
-// Package ports gives tests ports that no other test uses while they run.
+// Package ports reserves loopback ports for tests, exclusively across all test processes.
 package ports
 
 import (
@@ -15,15 +15,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// hostAddress is the address of the ports.
+// hostAddress is the address on which ports are probed.
 const hostAddress = "127.0.0.1"
 
-// Max is how many ports a test can have.
+// Max is the maximum number of ports per reservation.
 const Max = groupPorts
 
-// Ports come in groups, one for each request. They are below the range that systems use
-// for outgoing connections: otherwise a node that dials a dead peer might get the peer's
-// port for its own end. They are above those of "node local".
+// Each reservation takes one group of ports. The groups lie above the ports of "node local" and below the ephemeral
+// range: otherwise a node that dials a dead peer could get that peer's port as its source port.
 const (
 	firstPort  = 30000
 	groupPorts = 8
@@ -32,22 +31,21 @@ const (
 
 var errNoPorts = errors.New("all groups of ports are in use")
 
-// nextGroup is where the next search begins, because a port that was just released may
-// still have connections that are ending.
+// nextGroup is where the next search starts. It rotates, because a recently released port may still have closing
+// connections.
 var nextGroup struct {
 	sync.Mutex
 	number int
 }
 
-// One is one port; see Free.
+// One reserves one port; see Free.
 func One(t testing.TB) uint16 {
 	t.Helper()
 	return uint16(Free(t, 1)[0])
 }
 
-// Free returns count ports, at most Most, on which nobody listens on loopback. No other
-// test gets them while this one runs, even in another program: each group has a file,
-// which its user locks. The system unlocks it when the program ends.
+// Free reserves count unused loopback ports, at most Max, until the test finishes. A lock file per group excludes
+// other processes, and the kernel releases the lock if this process dies.
 func Free(t testing.TB, count int) []int {
 	t.Helper()
 	require.LessOrEqual(t, count, Max)

@@ -1,5 +1,5 @@
-// Package spawn starts programs as processes that do not outlive the one that started
-// them, and keeps their logs.
+// Package spawn starts child processes that never outlive their parent, captures their logs, and controls them by
+// RPC.
 package spawn
 
 import (
@@ -24,13 +24,12 @@ type Process struct {
 	In   *os.File
 	Out  *os.File
 	Logs *Logs
-	// Exited is closed when it has ended.
+	// Exited is closed when the process has exited.
 	Exited chan struct{}
 }
 
-// Starter runs functions on one OS thread that lives as long as the processes that it
-// starts should. The kernel sends a child its parent-death signal when the thread that
-// started it ends, and Go may end a thread at any time.
+// Starter runs functions on one OS thread, which must live as long as the processes that it starts. The kernel sends
+// the parent-death signal when the starting thread exits, and Go may terminate an unlocked thread at any time.
 type Starter chan func()
 
 // Main is a Starter that lives as long as the program.
@@ -52,14 +51,13 @@ func (s Starter) Do(f func() error) error {
 	return <-done
 }
 
-// On is Do for a function that also returns something, such as a socket of a machine.
+// On is Do for a function with a result, such as a socket in the thread's network namespace.
 func On[T any](s Starter, f func() (T, error)) (v T, err error) {
 	err = s.Do(func() (err error) { v, err = f(); return err })
 	return v, err
 }
 
-// Run runs a command on the thread to its end, or for a minute. It returns what the command
-// prints, and its exit status.
+// Run runs a command on the thread and returns its output and exit status. It kills the command after one minute.
 func (s Starter) Run(cmd *exec.Cmd) (out, errs string, status int, err error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
@@ -68,7 +66,7 @@ func (s Starter) Run(cmd *exec.Cmd) (out, errs string, status int, err error) {
 	}
 	timer := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
 	defer timer.Stop()
-	_ = cmd.Wait() // how it ended is in ProcessState
+	_ = cmd.Wait() // ProcessState has the exit status
 	return stdout.String(), stderr.String(), cmd.ProcessState.ExitCode(), nil
 }
 
@@ -88,32 +86,31 @@ func Start(on Starter, l *Logs, path string, args, env []string) (*Process, erro
 	cmd.SysProcAttr = attributes()
 	cmd.WaitDelay = 5 * time.Second
 	err = on.Do(cmd.Start)
-	// The program has its own ends. If ours stayed open, neither side would ever see the
-	// end of the other.
+	// Close the child's ends of the pipes here. Otherwise neither side would ever read EOF.
 	_, _ = inRead.Close(), outWrite.Close()
 	if err != nil {
 		return nil, errors.Join(err, inWrite.Close(), outRead.Close())
 	}
 	p := &Process{Cmd: cmd, In: inWrite, Out: outRead, Logs: l, Exited: make(chan struct{})}
 	go func() {
-		_ = cmd.Wait() // how it ended is in ProcessState
+		_ = cmd.Wait() // ProcessState has the exit status
 		fmt.Fprintf(l, "--- process %d: %v\n", cmd.Process.Pid, cmd.ProcessState)
 		close(p.Exited)
 	}()
 	return p, nil
 }
 
-// Kill ends the process with SIGKILL, and returns when it is gone.
+// Kill kills the process with SIGKILL and waits for it.
 func (p *Process) Kill() {
 	_ = p.Cmd.Process.Kill()
 	<-p.Exited
 	_, _ = p.In.Close(), p.Out.Close()
 }
 
-// Signal sends it a signal.
+// Signal sends a signal to the process.
 func (p *Process) Signal(s syscall.Signal) error { return p.Cmd.Process.Signal(s) }
 
-// Running says whether it is still running.
+// Running reports whether the process is still running.
 func (p *Process) Running() bool {
 	select {
 	case <-p.Exited:
@@ -123,10 +120,10 @@ func (p *Process) Running() bool {
 	}
 }
 
-// Log is what it has logged, after what was in its Logs before.
+// Log returns the contents of the process's Logs, including output of earlier processes that shared them.
 func (p *Process) Log() string { return p.Logs.String() }
 
-// Logs keeps what is logged, by all starts of a node and all goroutines.
+// Logs is a log buffer that is safe for concurrent use. Successive processes of one node share it.
 type Logs struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -134,28 +131,28 @@ type Logs struct {
 
 var _ io.Writer = (*Logs)(nil)
 
-// Write adds to it.
+// Write appends to the log.
 func (l *Logs) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.buf.Write(b)
 }
 
-// String is all of it.
+// String returns the whole log.
 func (l *Logs) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.buf.String()
 }
 
-// Clear deletes them.
+// Clear empties the log.
 func (l *Logs) Clear() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.buf.Reset()
 }
 
-// Excerpt is a part of the log: its end, and the lines around the first fault.
+// Excerpt returns the end of the log, and the lines around the first fault.
 func (l *Logs) Excerpt() string {
 	const maxTail, around = 20000, 4000
 	s := l.String()
@@ -170,7 +167,7 @@ func (l *Logs) Excerpt() string {
 	return shown
 }
 
-// Fault is a line of the log which shows that the program itself is broken.
+// Fault returns the marker of a panic, fatal error or data race in the log, or "" if there is none.
 func (l *Logs) Fault() string {
 	s := l.String()
 	for _, sign := range []string{"panic:", "fatal error:", "Panic reason:"} {
@@ -184,8 +181,7 @@ func (l *Logs) Fault() string {
 	return ""
 }
 
-// WithoutRacesOfErgo is a program's log without the reports of races in which both
-// accesses are in ergo itself.
+// WithoutRacesOfErgo removes from a log the race reports in which both accesses are inside ergo.
 func WithoutRacesOfErgo(s string) string {
 	parts := strings.Split(s, raceRule)
 	kept := slices.DeleteFunc(slices.Clone(parts), func(part string) bool {
@@ -193,7 +189,7 @@ func WithoutRacesOfErgo(s string) string {
 	})
 	s = strings.Join(kept, "")
 	if len(kept) < len(parts) && !strings.Contains(s, RaceMarker) {
-		s = racesFound.ReplaceAllString(s, "") // the count of them, at the end
+		s = racesFound.ReplaceAllString(s, "") // the final count
 	}
 	return s
 }
@@ -201,16 +197,16 @@ func WithoutRacesOfErgo(s string) string {
 var racesFound = regexp.MustCompile(`(?m)^Found \d+ data race\(s\)\n?`)
 
 const (
-	// RaceMarker is in each report of the race detector.
+	// RaceMarker occurs in every report of the race detector.
 	RaceMarker = "DATA RACE"
-	raceRule   = "==================\n" // stands around each report of a race
+	raceRule   = "==================\n" // delimits each race report
 )
 
-// access is the first line of one of the two accesses in a report, with its function.
+// access matches the first line of an access in a race report, and captures its function.
 var access = regexp.MustCompile(`(?m)^\s*(?:Previous )?(?:[Aa]tomic )?(?:[Rr]ead|[Ww]rite) at .*\n\s*(\S+)`)
 
-// raceOfErgo says whether both accesses of a report are in ergo itself, which clears the
-// fields of an ending process while others use them.
+// raceOfErgo reports whether both accesses of a race are inside ergo, which clears the fields of an exiting process
+// while others read them.
 func raceOfErgo(report string) bool {
 	found := access.FindAllStringSubmatch(report, -1)
 	for _, f := range found {

@@ -20,7 +20,7 @@ type Zone struct {
 	queries int
 }
 
-// Start starts one at an address of the machine that on is of.
+// Start serves the records at a UDP address in the network namespace of on, until the test finishes.
 func Start(t testing.TB, on spawn.Starter, address string, records ...string) *Zone {
 	t.Helper()
 	socket, err := spawn.On(on, func() (net.PacketConn, error) { return net.ListenPacket("udp", address) })
@@ -33,7 +33,7 @@ func Start(t testing.TB, on spawn.Starter, address string, records ...string) *Z
 	return z
 }
 
-// Set replaces the records: "kv.test. 0 A 10.0.0.1".
+// Set replaces all records. Each is in zone file syntax, such as "kv.test. 0 A 10.0.0.1".
 func (z *Zone) Set(t testing.TB, records ...string) {
 	t.Helper()
 	z.mu.Lock()
@@ -46,7 +46,7 @@ func (z *Zone) Set(t testing.TB, records ...string) {
 	}
 }
 
-// Queries is how many questions have come.
+// Queries returns the number of queries received.
 func (z *Zone) Queries() int {
 	z.mu.Lock()
 	defer z.mu.Unlock()

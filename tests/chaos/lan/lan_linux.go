@@ -1,11 +1,9 @@
-// Package lan is a network of machines inside this one. Each machine is a network namespace
-// with one interface, and this program is the switch between them. So every packet can be
-// lost, delayed, duplicated or reordered, in each direction of each pair, whatever the
-// kernel was built with.
+// Package lan is a virtual network for fault injection. Each machine is a network namespace with one TUN interface,
+// and this process is the switch between them. It can therefore drop, delay, duplicate or reorder packets, per
+// direction and pair of machines, regardless of the kernel's configuration.
 //
-// It needs root and /dev/net/tun. The namespaces have no names. However the program ends,
-// they disappear with their interfaces and processes, and the host's own network is never
-// changed.
+// It needs root and /dev/net/tun. The namespaces are anonymous, so they disappear with their interfaces and processes
+// however this process exits. The host's network is never changed.
 package lan
 
 import (
@@ -21,14 +19,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Path is what happens to packets in one direction between two machines. The zero Path
-// delivers them at once.
+// Path describes the faults in one direction between two machines. The zero Path delivers every packet immediately.
 type Path struct {
 	Cut bool
-	// Loss and Double are probabilities.
+	// Loss and Duplication are probabilities per packet.
 	Loss, Duplication float64
-	// Delay is the minimum delay of a packet, and Jitter the random addition, by which
-	// packets can overtake each other.
+	// Delay is the minimum delay of a packet. Jitter is the maximum random addition, which reorders packets.
 	Delay, Jitter time.Duration
 }
 
@@ -37,7 +33,7 @@ type LAN struct {
 	machines []*Machine
 	// paths[from][to] are read for every packet.
 	paths [][]atomic.Pointer[Path]
-	// delayLines[from][to] have the packets that are on their way and take a fixed time.
+	// delayLines[from][to] queue the packets in flight that have a fixed delay.
 	delayLines [][]chan delayedPacket
 	tap        atomic.Pointer[Tap]
 
@@ -47,10 +43,10 @@ type LAN struct {
 	done   chan struct{}
 }
 
-// subnet has the addresses of the machines, inside their namespaces.
+// subnet is the format of the machines' addresses inside their namespaces.
 const subnet = "10.77.0.%d"
 
-// New makes machines, all connected. seed determines the random numbers.
+// New creates fully connected machines. seed seeds the random faults.
 func New(machines int, seed uint64) (*LAN, error) {
 	l := &LAN{random: rand.New(rand.NewPCG(seed, 0x6c616e)), done: make(chan struct{})} // "lan"
 	for i := range machines {
@@ -79,7 +75,7 @@ func New(machines int, seed uint64) (*LAN, error) {
 // Machine returns a machine by its number.
 func (l *LAN) Machine(i int) *Machine { return l.machines[i] }
 
-// Len is how many machines there are.
+// Len returns the number of machines.
 func (l *LAN) Len() int { return len(l.machines) }
 
 // Set changes the path from one machine to another.
@@ -92,7 +88,7 @@ type Tap func(from, to int, packet []byte)
 // SetTap installs a Tap for all packets; nil removes it.
 func (l *LAN) SetTap(tap Tap) { l.tap.Store(&tap) }
 
-// Close ends the machines, and the processes that run on them.
+// Close removes the machines and kills their processes.
 func (l *LAN) Close() {
 	if l.closed.Swap(true) {
 		return
@@ -103,14 +99,14 @@ func (l *LAN) Close() {
 	close(l.done)
 }
 
-// readLoop delivers the packets of a machine.
+// readLoop forwards the packets that a machine sends.
 func (l *LAN) readLoop(from int) {
 	packet := make([]byte, 1<<16)
 	for {
 		n, err := l.machines[from].tun.Read(packet)
 		if err != nil {
 			if !l.closed.Load() && !errors.Is(err, os.ErrClosed) {
-				fmt.Fprintf(os.Stderr, "lan: machine %d is cut off: %v\n", from, err)
+				fmt.Fprintf(os.Stderr, "lan: machine %d is disconnected: %v\n", from, err)
 			}
 			return
 		}
@@ -120,8 +116,8 @@ func (l *LAN) readLoop(from int) {
 	}
 }
 
-// destination reads the receiver of an IPv4 packet. The only other packets are multicasts of
-// the kernel.
+// destination returns the machine that an IPv4 packet is addressed to. The only other packets are multicasts of the
+// kernel.
 func (l *LAN) destination(packet []byte) (int, bool) {
 	if len(packet) < 20 || packet[0]>>4 != 4 {
 		return 0, false
@@ -158,25 +154,24 @@ func (l *LAN) forward(from, to int, packet []byte) {
 	}
 }
 
-// delayedPacket is a packet that arrives at a time.
+// delayedPacket is a packet with its time of arrival.
 type delayedPacket struct {
 	at     time.Time
 	packet []byte
 }
 
-// maxDelayed is how many packets are on their way at most, in one direction between two machines.
+// maxDelayed is the capacity of a delay line, in packets.
 const maxDelayed = 1 << 14
 
-// runDelayLine delivers packets that take a fixed time, in their order, as a cable does. Timers of their own
-// would let them overtake each other, and TCP takes that for a loss. A timer of Go is also up to a
-// millisecond late.
+// runDelayLine delivers packets with a fixed delay in FIFO order. A timer per packet would reorder them, which TCP
+// treats as loss, and Go timers fire up to a millisecond late.
 func (l *LAN) runDelayLine(from, to int) {
 	for {
 		select {
 		case x := <-l.delayLines[from][to]:
 			for wait := time.Until(x.at); wait > 0; wait = time.Until(x.at) {
 				t := unix.NsecToTimespec(int64(wait))
-				_ = unix.Nanosleep(&t, nil) // a signal may end it early
+				_ = unix.Nanosleep(&t, nil) // a signal may interrupt it
 			}
 			l.deliverUnlessCut(from, to, x.packet)
 		case <-l.done:
@@ -185,14 +180,14 @@ func (l *LAN) runDelayLine(from, to int) {
 	}
 }
 
-// deliverUnlessCut delivers a packet, unless the cable was cut meanwhile.
+// deliverUnlessCut delivers a delayed packet, unless its path was cut meanwhile.
 func (l *LAN) deliverUnlessCut(from, to int, packet []byte) {
 	if !l.paths[from][to].Load().Cut {
 		l.deliver(to, packet)
 	}
 }
 
-// drawFaults decides at random how often a packet arrives, and when.
+// drawFaults randomly chooses the number of copies of a packet, and their delay.
 func (l *LAN) drawFaults(p *Path) (times int, delay time.Duration) {
 	if *p == (Path{}) {
 		return 1, 0
@@ -208,8 +203,7 @@ func (l *LAN) drawFaults(p *Path) (times int, delay time.Duration) {
 	return times, p.Delay + time.Duration(l.random.Float64()*float64(p.Jitter))
 }
 
-// deliver delivers a packet. If the queue is full, the packet is lost, as on a real
-// network.
+// deliver writes a packet to a machine's interface. A full queue drops it, as on a real network.
 func (l *LAN) deliver(to int, packet []byte) {
 	_, _ = l.machines[to].tun.Write(packet)
 }
