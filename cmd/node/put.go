@@ -67,14 +67,14 @@ func putCommand(s *session) *cobra.Command {
 			}
 			return err
 		})
-	ask := c.RunE
+	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if args[1] == "-" { // read it before the timeout starts
 			if args[1], err = s.readValue(c.Context()); err != nil {
 				return err
 			}
 		}
-		return ask(c, args)
+		return run(c, args)
 	}
 	c.SuggestFor = []string{"set", "write", "insert", "create"}
 	tie := func(name string, read func(string) (any, error)) func(string) error {
@@ -124,7 +124,8 @@ func stdin(ctx context.Context) io.Reader {
 // readValue reads the VALUE argument from standard input.
 func (s *session) readValue(ctx context.Context) (string, error) {
 	if s.shell {
-		return "", fmt.Errorf("%w: cannot read the value from standard input, which supplies the commands of this shell; type the value, or run ./node put KEY - outside the shell", config.ErrUsage)
+		return "", fmt.Errorf("%w: cannot read the value from standard input, which supplies the commands of this shell; "+
+			"type the value, or run ./node put KEY - outside the shell", config.ErrUsage)
 	}
 	text, err := io.ReadAll(io.LimitReader(stdin(ctx), maxInputBytes+1))
 	if err == nil && len(text) > maxInputBytes {
