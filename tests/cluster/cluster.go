@@ -46,7 +46,7 @@ type Setup struct {
 	// Machine returns the host address of a node ("" if the node has no machine) and the Starter for its process. nil
 	// places all nodes on loopback.
 	Machine func(number int) (host string, on spawn.Starter)
-	// EPMDPort returns the port of the cluster's EPMD, or 0 if it has none.
+	// EPMDPort is the port of the EPMD servers that the test runs itself, one per machine.
 	EPMDPort uint16
 	// Disk is the parent of the nodes' data directories; empty selects in-memory nodes. See Cluster.Disk.
 	Disk string
@@ -94,7 +94,7 @@ func New(t testing.TB, o Setup) *Cluster {
 // Cookie returns the cluster's cookie.
 func (c *Cluster) Cookie() string { return c.cookie }
 
-// EPMDPort is the port of the port mapper of Setup.Mapper.
+// EPMDPort returns the port of the cluster's EPMD, or 0 if it has none.
 func (c *Cluster) EPMDPort() uint16 { return c.epmdPort }
 
 // Start creates a cluster, starts nodes 1 to n and waits until they are ready.

@@ -12,7 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// step is one act of a history in a table: when it happened, and what it did.
+// step is one operation of a history in a table: when it happened, and what it did.
 type step struct {
 	begin, end uint64
 	value      paxos.Value // "" for nothing found
@@ -21,15 +21,15 @@ type step struct {
 
 // historyOf makes the arguments of the checks; value i (of a, b, c) may be erased from
 // erasable[i] on. Times and positions in the order are the same here.
-func historyOf(steps []step, erasable ...int64) (acts []Op, values []Written) {
+func historyOf(steps []step, erasable ...int64) (ops []Op, values []Written) {
 	for _, s := range steps {
-		acts = append(acts, Op{Call: s, Value: s.value, Create: s.create, Begin: s.begin, End: s.end,
+		ops = append(ops, Op{Call: s, Value: s.value, Create: s.create, Begin: s.begin, End: s.end,
 			BeginAt: int64(s.begin), EndAt: int64(min(s.end, Never))})
 	}
 	for i, at := range erasable {
 		values = append(values, Written{paxos.Value(rune('a' + i)), paxos.Rev{Counter: uint64(i + 1)}, at})
 	}
-	return acts, values
+	return ops, values
 }
 
 // String shows the step if a check finds it at fault.
@@ -62,9 +62,9 @@ func TestCheckersDetectViolations(t *testing.T) {
 			[]step{{1, Open, "a", true}, {2, 3, "a", false}, {4, 5, "", false}}, []int64{Never}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			acts, values := historyOf(c.steps, c.erasable...)
-			require.Equal(t, c.ok, Check(acts, values) == "", Check(acts, values))
-			require.Equal(t, c.ok, Porcupine(acts, values, 0) == Ok)
+			ops, values := historyOf(c.steps, c.erasable...)
+			require.Equal(t, c.ok, Check(ops, values) == "", Check(ops, values))
+			require.Equal(t, c.ok, Porcupine(ops, values, 0) == Ok)
 		})
 	}
 }
@@ -75,9 +75,9 @@ func TestCheckersAgreeOnRandomHistories(t *testing.T) {
 	good, bad := 0, 0
 	for range 20_000 {
 		steps, erasable := randomHistory(r)
-		acts, values := historyOf(steps, erasable...)
-		why := Check(acts, values)
-		if porcupine := Porcupine(acts, values, 0) == Ok; porcupine != (why == "") {
+		ops, values := historyOf(steps, erasable...)
+		why := Check(ops, values)
+		if porcupine := Porcupine(ops, values, 0) == Ok; porcupine != (why == "") {
 			require.Fail(t, "the checks differ", "%s; porcupine %t; %v, erasable %v", why, porcupine, steps, erasable)
 		}
 		if why == "" {

@@ -25,20 +25,20 @@ const (
 // only from a certain time on. The erasure is placed at the latest possible moment: the first step that finds the
 // value absent. That step must not precede the time at which the value becomes erasable. The time of each step lies
 // between the invocation and the response of its call.
-func Porcupine(acts []Op, values []Written, timeout time.Duration) Verdict {
+func Porcupine(ops []Op, values []Written, timeout time.Duration) Verdict {
 	erasable := make(map[paxos.Value]int64, len(values))
 	for _, v := range values {
 		erasable[v.Value] = v.Erasable
 	}
-	ops := make([]porcupine.Operation, 0, len(acts))
-	for _, a := range acts {
+	history := make([]porcupine.Operation, 0, len(ops))
+	for _, a := range ops {
 		end := int64(math.MaxInt64)
 		if a.End != Open {
 			end = int64(a.End)
 		}
-		ops = append(ops, porcupine.Operation{Input: a, Call: int64(a.Begin), Return: end})
+		history = append(history, porcupine.Operation{Input: a, Call: int64(a.Begin), Return: end})
 	}
-	return porcupine.CheckOperationsTimeout(register(erasable), ops, timeout)
+	return porcupine.CheckOperationsTimeout(register(erasable), history, timeout)
 }
 
 type registerState struct {
