@@ -7,9 +7,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// heard is what a proposer may have received when it decides: for each node the
+// replies is what a proposer may have received when it decides: for each node the
 // number of its promise (0: none), and whether it refuses.
-type heard struct {
+type replies struct {
 	promise [maxNodes]uint16
 	ballot  uint8
 	// config is the number of the configuration of its epoch.
@@ -20,7 +20,7 @@ type heard struct {
 }
 
 // promisers has a bit for each node whose promise came.
-func (h *heard) promisers() (set int) {
+func (h *replies) promisers() (set int) {
 	for i, p := range h.promise {
 		if p != 0 {
 			set |= 1 << i
@@ -30,7 +30,7 @@ func (h *heard) promisers() (set int) {
 }
 
 // only is h with the promises of some nodes.
-func (h heard) only(set int) heard {
+func (h replies) only(set int) replies {
 	for i := range h.promise {
 		h.promise[i] *= uint16(set >> i & 1)
 	}
@@ -86,58 +86,58 @@ type class struct {
 	// over is the ballot over which a fast put is made.
 	over int
 	// suspects says that its proposer only suspects what the entry replaces; bad is a rule that it broke.
-	suspects bool
-	bad      string
-	talks    []talk
+	suspects  bool
+	bad       string
+	histories []history
 	// ends holds the proposer's answer for each set of voters and refusers.
 	ends [64]*ending
 }
 
-// talk is the list of messages that brought a proposer into its state. The same messages
+// history is the list of messages that brought a proposer into its state. The same messages
 // bring it there again.
-type talk struct {
-	cfg   *paxos.Config
-	kind  byte
-	b     int
-	fast  bool // the proposer is the first acceptor's node
-	req   paxos.Request
-	heard []word
+type history struct {
+	cfg    *paxos.Config
+	kind   byte
+	b      int
+	fast   bool // the proposer is the first acceptor's node
+	req    paxos.Request
+	inputs []input
 }
 
-type word struct {
+type input struct {
 	from int
 	body paxos.Body // nil: the timer
 }
 
-func (t talk) with(w ...word) talk {
-	t.heard = append(slices.Clone(t.heard), w...)
+func (t history) with(w ...input) history {
+	t.inputs = append(slices.Clone(t.inputs), w...)
 	return t
 }
 
 // play runs the real proposer through the talk. Every message comes twice, and between
 // messages that must not count.
-func (m *model) play(t talk) *driver {
+func (m *model) play(t history) *driver {
 	d := inRound(t)
-	d.disturb(t.b)
-	for _, w := range t.heard {
+	d.sendNoise(t.b)
+	for _, w := range t.inputs {
 		if w.body == nil {
 			d.expire()
 			continue
 		}
 		d.deliver(w.from, w.body)
 		d.deliver(w.from, w.body)
-		d.disturb(t.b)
+		d.sendNoise(t.b)
 	}
 	return d
 }
 
 // decide lists all ways to go on for the proposer of a ballot.
-func (m *model) decide(h heard) []outcome {
-	return once(m.decided, h, func() []outcome {
+func (m *model) decide(h replies) []outcome {
+	return memoized(m.decided, h, func() []outcome {
 		cfg := m.configs.at(int(h.config))
-		c := &gathering{m: m, classes: make(map[string]*outcome)}
-		for _, words := range m.orders(h) {
-			for _, w := range m.tieStates(words) {
+		c := &outcomeSet{m: m, classes: make(map[string]*outcome)}
+		for _, inputs := range m.orders(h) {
+			for _, w := range m.tieStates(inputs) {
 				for _, t := range m.requests(h, w) {
 					t.cfg = cfg.Config
 					if len(w) > cfg.quorum && !m.waits(t.with(w[:cfg.quorum]...)) {
@@ -152,7 +152,7 @@ func (m *model) decide(h heard) []outcome {
 }
 
 // waits says whether the proposer has not gone on after a talk.
-func (m *model) waits(t talk) bool {
+func (m *model) waits(t history) bool {
 	d := m.play(t)
 	_, _, sent := last[paxos.Accept](d)
 	_, ended := d.result()
@@ -162,52 +162,52 @@ func (m *model) waits(t talk) bool {
 
 // orders lists the sets of answers that may reach the proposer first: one promise, two, one
 // and refusals, or three. While seats change, there are just those that it is given.
-func (m *model) orders(h heard) (all [][]word) {
-	var came []word
+func (m *model) orders(h replies) (all [][]input) {
+	var came []input
 	for i, p := range h.promise {
 		if p != 0 {
 			came = append(came, m.promised(int(h.ballot), i, int(p)))
 		}
 	}
 	if m.run.Steps != nil {
-		return [][]word{came}
+		return [][]input{came}
 	}
 	for i, w := range came {
 		for j := i + 1; j < len(came); j++ {
-			all = append(all, []word{w, came[j]})
+			all = append(all, []input{w, came[j]})
 			if len(came) == 3 {
-				all = append(all, []word{w, came[j], came[3-i-j]})
+				all = append(all, []input{w, came[j], came[3-i-j]})
 			}
 		}
 		for j := range 3 {
 			if j != w.from && h.refuses>>j&1 == 1 {
 				no := refusal(int(h.ballot), j)
-				all = append(all, []word{w, no}, []word{no, w})
+				all = append(all, []input{w, no}, []input{no, w})
 			}
 		}
-		all = append(all, []word{w})
+		all = append(all, []input{w})
 	}
 	return all
 }
 
 // promised is the promise with that number, from acceptor i to ballot b.
-func (m *model) promised(b, i, id int) word {
+func (m *model) promised(b, i, id int) input {
 	p := m.promises.at(id)
 	p.Key, p.Ballot = key, ballot(b)
-	return word{i, p}
+	return input{i, p}
 }
 
 // tieStates adds every possible state of ties to the votes: each acceptor may find that
 // the ties hold, suspect one, or know that one is gone.
-func (m *model) tieStates(words []word) [][]word {
-	all := [][]word{nil}
-	for _, w := range words {
+func (m *model) tieStates(inputs []input) [][]input {
+	all := [][]input{nil}
+	for _, w := range inputs {
 		p, ok := w.body.(paxos.Promise)
 		states := []paxos.TieState{paxos.Holds}
 		if ok && p.Vote.Entry.Live() && len(p.Vote.Entry.Ties) > 0 {
 			states = append(states, paxos.Suspect, paxos.Gone)
 		}
-		var next [][]word
+		var next [][]input
 		for _, before := range all {
 			for _, s := range states {
 				if ok {
@@ -223,12 +223,12 @@ func (m *model) tieStates(words []word) [][]word {
 }
 
 // requests lists the operations that the ballot may belong to.
-func (m *model) requests(h heard, words []word) []talk {
-	var all []talk
+func (m *model) requests(h replies, inputs []input) []history {
+	var all []history
 	b := int(h.ballot)
 	add := func(kind byte, r paxos.Request) {
 		r.Key = key
-		all = append(all, talk{kind: kind, b: b, req: r})
+		all = append(all, history{kind: kind, b: b, req: r})
 	}
 	if first := m.run.RetryOf[b]; h.retry {
 		r := paxos.Request{Kind: paxos.Put, Value: value(first), Ties: []paxos.Tie{tie(first)}}
@@ -254,7 +254,7 @@ func (m *model) requests(h heard, words []word) []talk {
 			add(kind, paxos.Request{Kind: paxos.CollectTombstone})
 		case 'e':
 			rev := paxos.Rev{}
-			if cur := current(words).Entry; cur != nil {
+			if cur := current(inputs).Entry; cur != nil {
 				rev = cur.Rev
 			}
 			add('e', paxos.Request{Kind: paxos.Erase, Rev: rev})
@@ -265,9 +265,9 @@ func (m *model) requests(h heard, words []word) []talk {
 }
 
 // current is the vote of the highest ballot among promises.
-func current(words []word) paxos.Vote {
+func current(inputs []input) paxos.Vote {
 	var cur paxos.Vote
-	for _, w := range words {
+	for _, w := range inputs {
 		if p, ok := w.body.(paxos.Promise); ok && p.Vote.Entry != nil && cur.Ballot.Less(p.Vote.Ballot) {
 			cur = p.Vote
 		}

@@ -38,7 +38,7 @@ func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.R
 // with a query, it gets an answer that leads to a round: a live entry whose tie is gone
 // or, for a collect, a tombstone held at two ballots. The search of rounds covers all
 // rounds that may ever begin; that of reads covers queries.
-func inRound(t talk) *driver {
+func inRound(t history) *driver {
 	cfg, b, r := t.cfg, t.b, t.req
 	counter := ballot(b).Counter - 1
 	if !r.Changes() {
@@ -52,7 +52,7 @@ func inRound(t talk) *driver {
 			if r.Kind == paxos.CollectTombstone {
 				v = paxos.Vote{Ballot: ballot(1 + i), Own: true, Entry: &paxos.Entry{Rev: ballot(1), Tombstone: true}}
 			}
-			d.hear(from, paxos.Answer{Key: key, Round: q.Round, Vote: v, Record: true})
+			d.receive(from, paxos.Answer{Key: key, Round: q.Round, Vote: v, Record: true})
 		}
 	}
 	for _, e := range d.out.Messages {
@@ -66,20 +66,20 @@ func inRound(t talk) *driver {
 // deliver gives the proposer a message of an acceptor.
 func (d *driver) deliver(from int, m paxos.Body) {
 	if d.fast && from == 0 {
-		d.hear(d.self, m) // the home
+		d.receive(d.self, m) // the local
 		return
 	}
-	d.hear(nodeID(from), m)
+	d.receive(nodeID(from), m)
 }
 
-func (d *driver) hear(from paxos.NodeID, m paxos.Body) {
+func (d *driver) receive(from paxos.NodeID, m paxos.Body) {
 	d.p.Step(paxos.Envelope{From: from, To: d.self, Cluster: d.cfg.Cluster, Epoch: d.cfg.Epoch,
 		Body: m}, &d.out)
 }
 
-// disturb gives the proposer of ballot b messages that it must not count: answers of
+// sendNoise gives the proposer of ballot b messages that it must not count: answers of
 // other epochs and clusters, to other proposers, and of strangers.
-func (d *driver) disturb(b int) {
+func (d *driver) sendNoise(b int) {
 	// If it counted them, the result would show it: an entry that nobody put, a tie that
 	// is gone.
 	foreign := &paxos.Entry{Rev: ballot(maxBallots + 1)}
@@ -91,7 +91,7 @@ func (d *driver) disturb(b int) {
 	}
 	asked, _, _ := last[paxos.Inspect](d)
 	env := paxos.Envelope{To: d.self, Cluster: d.cfg.Cluster, Epoch: d.cfg.Epoch}
-	say := func(from paxos.NodeID, e paxos.Envelope, bodies []paxos.Body) {
+	send := func(from paxos.NodeID, e paxos.Envelope, bodies []paxos.Body) {
 		for _, m := range bodies {
 			e.From, e.Body = from, m
 			d.p.Step(e, &d.out)
@@ -103,13 +103,13 @@ func (d *driver) disturb(b int) {
 	later.Epoch++
 	elsewhere.Cluster++
 	for _, n := range d.cfg.Members() {
-		say(n, earlier, mine)
-		say(n, later, mine)
-		say(n, elsewhere, mine)
-		say(n, env, theirs)
-		life := n
-		life.Incarnation += 100
-		say(life, env, mine)
+		send(n, earlier, mine)
+		send(n, later, mine)
+		send(n, elsewhere, mine)
+		send(n, env, theirs)
+		otherIncarnation := n
+		otherIncarnation.Incarnation += 100
+		send(otherIncarnation, env, mine)
 	}
 }
 

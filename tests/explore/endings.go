@@ -10,13 +10,13 @@ import (
 // ending is how the proposers of a class react to a set of votes and refusals.
 type ending struct {
 	answers []answer
-	// told says that one of them tells the acceptors that its ballot was chosen.
-	told bool
+	// announced says that one of them tells the acceptors that its ballot was chosen.
+	announced bool
 }
 
-// endings gives the votes and refusals of ballot b to its proposer, and checks the
+// checkEndings gives the votes and refusals of ballot b to its proposer, and checks the
 // reaction: it must answer exactly if a quorum voted.
-func (m *model) endings(s *state, b int) string {
+func (m *model) checkEndings(s *state, b int) string {
 	e := m.entry(s, b)
 	if e == 0 || m.run.Steps != nil {
 		return ""
@@ -30,28 +30,28 @@ func (m *model) endings(s *state, b int) string {
 		}
 	}
 	chosen := bits.OnesCount(uint(votes)) >= quorum
-	if home, fast := s.fast(b); fast {
-		votes, refusals = homeFirst(votes, home), homeFirst(refusals, home)
+	if local, fast := s.fast(b); fast {
+		votes, refusals = localFirst(votes, local), localFirst(refusals, local)
 		if votes&^1 == 0 {
 			return ""
 		}
 	}
 	end := m.ending(m.classes.at(s.prop(b)-firstClass), votes, refusals)
-	if end.told && !chosen {
+	if end.announced && !chosen {
 		return fmt.Sprintf("chosen: P%d tells that its ballot is chosen, which no quorum voted for", b)
 	}
 	for _, a := range end.answers {
-		if bad := m.judgeEnd(s, b, chosen, a); bad != "" {
+		if bad := m.checkEnding(s, b, chosen, a); bad != "" {
 			return bad
 		}
 		if a.kind == 's' {
-			if bad := m.settled(s, b); bad != "" {
+			if bad := m.checkSettled(s, b); bad != "" {
 				return bad
 			}
 		}
 		if a.kind == 'r' && a.result.Kind == paxos.Found && !a.result.Mine {
 			s.deny(m.run.first())
-			if bad := m.chain(s); bad != "" {
+			if bad := m.checkChain(s); bad != "" {
 				return bad
 			}
 		}
@@ -59,14 +59,14 @@ func (m *model) endings(s *state, b int) string {
 	return ""
 }
 
-// judgeEnd checks the answer of a round that asked for votes: it must be the state of the
+// checkEnding checks the answer of a round that asked for votes: it must be the state of the
 // chain after its own votes.
-func (m *model) judgeEnd(s *state, b int, chosen bool, a answer) string {
+func (m *model) checkEnding(s *state, b int, chosen bool, a answer) string {
 	f := m.fact(m.entry(s, b))
 	wrong := !chosen
 	switch r := a.result; {
 	case r.Kind == paxos.Found && a.kind == 'r' && r.Mine:
-		wrong = wrong || !m.took(s, number(r.Entry.Rev))
+		wrong = wrong || !m.tookEffect(s, number(r.Entry.Rev))
 	case r.Kind == paxos.Found:
 		wrong = wrong || f.tomb || f.rev != number(r.Entry.Rev) || f.value != r.Entry.Value
 	case r.Kind == paxos.NotFound:
@@ -88,9 +88,9 @@ func (m *model) ending(c *class, votes, refusals int) *ending {
 		return *at
 	}
 	end := &ending{}
-	for _, t := range c.talks {
-		var yes, no []word
-		for i := 2; i >= 0; i-- { // the first may be the home of a fast put, which votes last
+	for _, t := range c.histories {
+		var yes, no []input
+		for i := 2; i >= 0; i-- { // the first may be the local of a fast put, which votes last
 			if votes>>i&1 == 1 {
 				yes = append(yes, vote(t.b, i))
 			}
@@ -103,7 +103,7 @@ func (m *model) ending(c *class, votes, refusals int) *ending {
 				end.answers = append(end.answers, answer{t.kind, r})
 			}
 			_, _, told := last[paxos.Chosen](d)
-			end.told = end.told || told
+			end.announced = end.announced || told
 		}
 	}
 	*at = end

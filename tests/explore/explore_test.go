@@ -11,8 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
-// quick is how many states a search may have in "make test".
-const quick = 30_000
+// maxQuickStates is how many states a search may have in "make test".
+const maxQuickStates = 30_000
 
 var ballots = flag.Int("explore.ballots", 4, "search runs of up to so many ballots to the end")
 
@@ -23,7 +23,7 @@ func TestSearch(t *testing.T) {
 			continue
 		}
 		t.Run(r.Name, func(t *testing.T) {
-			if r.Least > quick {
+			if r.MinStates > maxQuickStates {
 				parts.Long(t)
 			}
 			res := newModel(r).search()
@@ -32,7 +32,7 @@ func TestSearch(t *testing.T) {
 				t.Log(l)
 			}
 			require.Empty(t, res.Violation)
-			require.GreaterOrEqual(t, res.States, r.Least, "the search has lost a part of what may happen")
+			require.GreaterOrEqual(t, res.States, r.MinStates, "the search has lost a part of what may happen")
 		})
 	}
 }
@@ -74,7 +74,7 @@ func TestThirdAnswer(t *testing.T) {
 				continue
 			}
 			for z := 1; z < n; z++ {
-				r, ok := m.ask(founders(3), m.told(x, 0), m.told(y, 0), m.told(z, 0))
+				r, ok := m.runGet(initialConfig(3), m.answerWithTie(x, 0), m.answerWithTie(y, 0), m.answerWithTie(z, 0))
 				if !ok {
 					continue
 				}
@@ -99,7 +99,7 @@ func TestCollectorIsConjunctive(t *testing.T) {
 	require.Empty(t, m.search().Violation)
 	byAnswer := map[int]int{}
 	for id := 1; id < len(m.states.items); id++ {
-		byAnswer[m.answer(0, id, 1)] = m.suits(m.answer(0, id, 1))
+		byAnswer[m.answer(0, id, 1)] = m.collectableBallots(m.answer(0, id, 1))
 	}
 	collected := 0
 	for x, bx := range byAnswer {

@@ -11,20 +11,20 @@ import (
 // interchangeable, so in messages to the proposer the home is always the first.
 
 // fast says whether ballot b is a fast put, and which acceptor is its home.
-func (s *state) fast(b int) (home int, ok bool) {
+func (s *state) fast(b int) (local int, ok bool) {
 	for i := range s.cols {
-		if s.cols[i].home(b) {
+		if s.cols[i].isLocal(b) {
 			return i, true
 		}
 	}
 	return 0, false
 }
 
-// carried says whether an acceptor other than the home has voted for b. If so, the others
+// hasFastVote says whether an acceptor other than the home has voted for b. If so, the others
 // may be asked to accept it.
-func (s *state) carried(b, home int) bool {
+func (s *state) hasFastVote(b, local int) bool {
 	for i := range s.cols {
-		if i != home && s.cols[i].votedFor(b) == 1 {
+		if i != local && s.cols[i].votedFor(b) == 1 {
 			return true
 		}
 	}
@@ -32,11 +32,11 @@ func (s *state) carried(b, home int) bool {
 }
 
 // others are the acceptors other than the home.
-func others(home int) [2]int { return [2]int{(home + 1) % 3, (home + 2) % 3} }
+func others(local int) [2]int { return [2]int{(local + 1) % 3, (local + 2) % 3} }
 
-// open makes acceptor i promise b as the home of a fast put, and the proposer send the
+// startFast makes acceptor i promise b as the home of a fast put, and the proposer send the
 // entry that follows from the promise.
-func (m *model) open(s *state, b, i int, emit emitter) {
+func (m *model) startFast(s *state, b, i int, emit emitter) {
 	if m.run.Fast>>b&1 == 0 || m.run.RetryOf[b] != 0 || s.prop(b) != undecided ||
 		s.promised(b) {
 		return
@@ -45,32 +45,32 @@ func (m *model) open(s *state, b, i int, emit emitter) {
 	if st.answer == 0 {
 		return
 	}
-	for k, class := range m.casts(b, int(st.answer)) {
+	for k, class := range m.fastProposals(b, int(st.answer)) {
 		n := *s
-		n.cols[i].setHome(b)
+		n.cols[i].setLocal(b)
 		n.cols[i].setProm(b, int(st.answer))
-		n.setBegan(b, m.top(s))
+		n.setBegan(b, m.highestChosen(s))
 		n.setProp(b, class)
 		m.move(&n, i, int(st.to))
 		emit(&n, act(stOpen, i, b, k), m.classes.at(class-firstClass).bad)
 	}
 }
 
-// casts lists what the real proposer may send after a promise of its home, as classes:
+// fastProposals lists what the real proposer may send after a promise of its home, as classes:
 // the ties of the entry that the home holds may be in any state.
-func (m *model) casts(b, promise int) []int {
-	return once(m.cast, b<<16|promise, func() (classes []int) {
-		for _, words := range m.tieStates([]word{m.promised(b, 0, promise)}) {
-			t := talk{cfg: fastConfig(b), kind: 'f', b: b, fast: true,
-				req: paxos.Request{Kind: paxos.Put, Key: key, Value: value(b), Ties: []paxos.Tie{tie(b)}}, heard: words}
+func (m *model) fastProposals(b, promise int) []int {
+	return memoized(m.fastClasses, b<<16|promise, func() (classes []int) {
+		for _, inputs := range m.tieStates([]input{m.promised(b, 0, promise)}) {
+			t := history{cfg: fastConfig(b), kind: 'f', b: b, fast: true,
+				req: paxos.Request{Kind: paxos.Put, Key: key, Value: value(b), Ties: []paxos.Tie{tie(b)}}, inputs: inputs}
 			p, _, ok := last[paxos.Prepare](m.play(t))
 			if !ok || p.Entry == nil {
 				continue // an ordinary round follows
 			}
 			e := m.nodes.entry(p.Entry)
-			name := fmt.Sprintf("fast %d %d %v", b, e, words)
-			c := &class{entry: e, over: number(p.Over), suspects: p.Suspects(), talks: []talk{t}}
-			if cur := current(words); cur.Tie == paxos.Suspect && !c.suspects {
+			name := fmt.Sprintf("fast %d %d %v", b, e, inputs)
+			c := &class{entry: e, over: number(p.Over), suspects: p.Suspects(), histories: []history{t}}
+			if cur := current(inputs); cur.Tie == paxos.Suspect && !c.suspects {
 				c.bad = fmt.Sprintf("tie: P%d alone suspects %s, and asks for votes on %s", b, m.fact(m.nodes.entry(cur.Entry)).name, m.fact(e).name)
 			}
 			classes = append(classes, firstClass+m.classes.id(name, c))
@@ -81,25 +81,25 @@ func (m *model) casts(b, promise int) []int {
 
 // fastConfig is a configuration whose first member is the proposer of b itself.
 func fastConfig(b int) *paxos.Config {
-	c := founders(3)
+	c := initialConfig(3)
 	c.Seats[0].Node = proposerID(b)
 	return c
 }
 
-// vote: the prepare with the entry of b reaches an acceptor that is not its home. It may suspect what the entry
+// deliverFast: the prepare with the entry of b reaches an acceptor that is not its home. It may suspect what the entry
 // replaces, or not.
-func (m *model) vote(s *state, b, i int, emit emitter) {
+func (m *model) deliverFast(s *state, b, i int, emit emitter) {
 	c := m.classes.at(s.prop(b) - firstClass)
-	m.receive(s, b, i, c, false, emit)
+	m.deliverFastWith(s, b, i, c, false, emit)
 	if c.suspects {
-		m.receive(s, b, i, c, true, emit)
+		m.deliverFastWith(s, b, i, c, true, emit)
 	}
 }
 
-// receive is vote where it is known whether the acceptor suspects that.
-func (m *model) receive(s *state, b, i int, c *class, suspects bool, emit emitter) {
+// deliverFastWith is vote where it is known whether the acceptor suspects that.
+func (m *model) deliverFastWith(s *state, b, i int, c *class, suspects bool, emit emitter) {
 	at := s.cols[i].replica()
-	st := m.castTo(at, b, c, suspects)
+	st := m.fastPrepare(at, b, c, suspects)
 	n := *s
 	m.move(&n, i, int(st.to))
 	bad := ""
@@ -116,14 +116,14 @@ func (m *model) receive(s *state, b, i int, c *class, suspects bool, emit emitte
 	emit(&n, act(stVote, i, b, 0), bad)
 }
 
-// unvoted: the other two promised b and did not vote. The proposer answers with what they
+// finishUnvoted: the other two promised b and did not vote. The proposer answers with what they
 // report, or continues with another ballot as if it had just begun.
-func (m *model) unvoted(s *state, b, home int, emit emitter) {
-	x, y := s.cols[others(home)[0]].prom(b), s.cols[others(home)[1]].prom(b)
-	if x == 0 || y == 0 || s.carried(b, home) {
+func (m *model) finishUnvoted(s *state, b, local int, emit emitter) {
+	x, y := s.cols[others(local)[0]].prom(b), s.cols[others(local)[1]].prom(b)
+	if x == 0 || y == 0 || s.hasFastVote(b, local) {
 		return
 	}
-	for k, a := range m.unvotes(s.prop(b), x, y) {
+	for k, a := range m.unvotedResults(s.prop(b), x, y) {
 		n := *s
 		n.setProp(b, ended)
 		for i := range n.cols {
@@ -132,31 +132,31 @@ func (m *model) unvoted(s *state, b, home int, emit emitter) {
 		n.setBegan(b, 0)
 		bad := ""
 		if a.result.Kind != 0 {
-			bad = m.judge(s, fmt.Sprintf("P%d", b), s.began(b), a)
+			bad = m.checkResult(s, fmt.Sprintf("P%d", b), s.began(b), a)
 			n.deny(b)
 			if bad == "" {
-				bad = m.chain(&n)
+				bad = m.checkChain(&n)
 			}
 		}
 		emit(&n, act(stUnvoted, k, b, 0), bad)
 	}
 }
 
-// unvotes lists what the real proposer does after two promises without a vote. An answer
+// unvotedResults lists what the real proposer does after two promises without a vote. An answer
 // without a result means that it continues.
-func (m *model) unvotes(prop, x, y int) []answer {
-	return once(m.unvote, [3]int{prop, x, y}, func() (all []answer) {
-		t := m.classes.at(prop - firstClass).talks[0]
-		for _, words := range m.tieStates([]word{m.promised(t.b, 1, x), m.promised(t.b, 2, y)}) {
-			r, _ := m.play(t.with(words...)).result()
+func (m *model) unvotedResults(prop, x, y int) []answer {
+	return memoized(m.unvotedMemo, [3]int{prop, x, y}, func() (all []answer) {
+		t := m.classes.at(prop - firstClass).histories[0]
+		for _, inputs := range m.tieStates([]input{m.promised(t.b, 1, x), m.promised(t.b, 2, y)}) {
+			r, _ := m.play(t.with(inputs...)).result()
 			all = added(all, answer{'f', r})
 		}
 		return all
 	})
 }
 
-// homeFirst rotates bits for acceptors so that the home is the first.
-func homeFirst(bits, home int) int {
-	o := others(home)
-	return bits>>home&1 | bits>>o[0]&1<<1 | bits>>o[1]&1<<2
+// localFirst rotates bits for acceptors so that the home is the first.
+func localFirst(bits, local int) int {
+	o := others(local)
+	return bits>>local&1 | bits>>o[0]&1<<1 | bits>>o[1]&1<<2
 }

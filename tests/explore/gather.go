@@ -8,16 +8,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// gathering collects the ways to go on, and groups those with the same effect.
-type gathering struct {
-	m       *model
-	classes map[string]*outcome
-	talks   map[string]map[string]talk
-	order   []string
+// outcomeSet collects the ways to go on, and groups those with the same effect.
+type outcomeSet struct {
+	m         *model
+	classes   map[string]*outcome
+	histories map[string]map[string]history
+	order     []string
 }
 
 // run plays one talk and records what the proposer does.
-func (c *gathering) run(t talk) {
+func (c *outcomeSet) run(t history) {
 	d := c.m.play(t)
 	ask, asked, inspecting := last[paxos.Inspect](d)
 	_, _, sent := last[paxos.Accept](d)
@@ -25,38 +25,38 @@ func (c *gathering) run(t talk) {
 		c.inspect(t, ask, indexOf(asked))
 		return
 	}
-	c.note(t, d)
+	c.record(t, d)
 }
 
 // inspect continues after the question about ties.
-func (c *gathering) inspect(t talk, ask paxos.Inspect, asked int) {
+func (c *outcomeSet) inspect(t history, ask paxos.Inspect, asked int) {
 	for s := paxos.Holds; s <= paxos.Gone; s++ {
-		answered := t.with(word{asked, paxos.Inspected{Key: key, Round: ask.Round, Tie: s}})
-		c.note(answered, c.m.play(answered))
+		answered := t.with(input{asked, paxos.Inspected{Key: key, Round: ask.Round, Tie: s}})
+		c.record(answered, c.m.play(answered))
 	}
-	quiet := t.with(word{})
-	c.note(quiet, c.m.play(quiet))
+	quiet := t.with(input{})
+	c.record(quiet, c.m.play(quiet))
 }
 
-// note records the result of a talk.
-func (c *gathering) note(t talk, d *driver) {
+// record records the result of a talk.
+func (c *outcomeSet) record(t history, d *driver) {
 	if a, _, ok := last[paxos.Accept](d); ok {
 		entry := c.m.nodes.entry(a.Entry)
-		o := outcome{violation: c.m.lawful(t, a)}
+		o := outcome{violation: c.m.checkProposal(t, a)}
 		if o.violation == "" {
-			o.violation = c.m.erasure(t, a.Entry)
+			o.violation = c.m.checkErasure(t, a.Entry)
 		}
 		at := fmt.Sprintf("accept %d %s", entry, o.violation)
 		c.outcome(at, o)
-		kind := fmt.Sprintf("%c %s", t.kind, c.m.verdict(t))
-		if c.talks == nil {
-			c.talks = make(map[string]map[string]talk)
+		kind := fmt.Sprintf("%c %s", t.kind, c.m.resultAfterQuorum(t))
+		if c.histories == nil {
+			c.histories = make(map[string]map[string]history)
 		}
-		if c.talks[at] == nil {
-			c.talks[at] = make(map[string]talk)
+		if c.histories[at] == nil {
+			c.histories[at] = make(map[string]history)
 		}
-		if _, ok := c.talks[at][kind]; !ok {
-			c.talks[at][kind] = t
+		if _, ok := c.histories[at][kind]; !ok {
+			c.histories[at][kind] = t
 		}
 		return
 	}
@@ -67,7 +67,7 @@ func (c *gathering) note(t talk, d *driver) {
 	}
 }
 
-func (c *gathering) outcome(at string, o outcome) *outcome {
+func (c *outcomeSet) outcome(at string, o outcome) *outcome {
 	if have, ok := c.classes[at]; ok {
 		return have
 	}
@@ -77,12 +77,12 @@ func (c *gathering) outcome(at string, o outcome) *outcome {
 }
 
 // outcomes lists the results, with the classes numbered.
-func (c *gathering) outcomes() []outcome {
+func (c *outcomeSet) outcomes() []outcome {
 	var all []outcome
 	for _, at := range c.order {
 		o := c.classes[at]
-		if talks := c.talks[at]; talks != nil {
-			o.prop = c.m.class(talks)
+		if histories := c.histories[at]; histories != nil {
+			o.prop = c.m.class(histories)
 		}
 		all = append(all, *o)
 	}
@@ -90,26 +90,26 @@ func (c *gathering) outcomes() []outcome {
 }
 
 // class numbers the proposers that ask for the same votes and give the same answers.
-func (m *model) class(talks map[string]talk) int {
-	kinds := make([]string, 0, len(talks))
-	for k := range talks {
+func (m *model) class(histories map[string]history) int {
+	kinds := make([]string, 0, len(histories))
+	for k := range histories {
 		kinds = append(kinds, k)
 	}
 	slices.Sort(kinds)
 	cl := &class{}
 	for _, k := range kinds {
-		a, _, _ := last[paxos.Accept](m.play(talks[k]))
+		a, _, _ := last[paxos.Accept](m.play(histories[k]))
 		cl.entry = m.nodes.entry(a.Entry)
-		cl.talks = append(cl.talks, talks[k])
+		cl.histories = append(cl.histories, histories[k])
 	}
-	b, epoch := cl.talks[0].b, cl.talks[0].cfg.Epoch
+	b, epoch := cl.histories[0].b, cl.histories[0].cfg.Epoch
 	return firstClass + m.classes.id(fmt.Sprintf("%d %d %d %s", b, epoch, cl.entry, strings.Join(kinds, ",")), cl)
 }
 
-// verdict is the proposer's answer after the votes of a quorum. With fewer votes it must
+// resultAfterQuorum is the proposer's answer after the votes of a quorum. With fewer votes it must
 // not answer.
-func (m *model) verdict(t talk) string {
-	var votes []word
+func (m *model) resultAfterQuorum(t history) string {
+	var votes []input
 	for _, n := range t.cfg.Members() {
 		if len(votes) < t.cfg.Size/2+1 {
 			votes = append(votes, vote(t.b, indexOf(n)))
@@ -125,8 +125,8 @@ func (m *model) verdict(t talk) string {
 	return answer{t.kind, r}.String()
 }
 
-func vote(b, from int) word { return word{from, paxos.Accepted{Key: key, Ballot: ballot(b)}} }
+func vote(b, from int) input { return input{from, paxos.Accepted{Key: key, Ballot: ballot(b)}} }
 
-func refusal(b, from int) word {
-	return word{from, paxos.Nack{Key: key, Ballot: ballot(b), Promised: ballot(maxBallots)}}
+func refusal(b, from int) input {
+	return input{from, paxos.Nack{Key: key, Ballot: ballot(b), Promised: ballot(maxBallots)}}
 }

@@ -1,7 +1,7 @@
 package explore
 
-// once returns what f gives for a key, and runs it only the first time.
-func once[K comparable, V any](memo map[K]V, at K, f func() V) V {
+// memoized returns what f gives for a key, and runs it only the first time.
+func memoized[K comparable, V any](memo map[K]V, at K, f func() V) V {
 	v, ok := memo[at]
 	if !ok {
 		v = f()

@@ -10,36 +10,36 @@ import (
 // collector, and changes of seats.
 type model struct {
 	*nodes
-	classes *interned[*class]
-	decided map[heard][]outcome
-	reads   map[int][]answer
-	gets    map[heard][]answer
-	suited  map[int]int // by answer: the ballots at which it suits a collect
-	cast    map[int][]int
-	unvote  map[[3]int][]answer
-	facts   []fact
+	classes     *interned[*class]
+	decided     map[replies][]outcome
+	reads       map[int][]answer
+	gets        map[replies][]answer
+	collectable map[int]int // by answer: the ballots at which it suits a collect
+	fastClasses map[int][]int
+	unvotedMemo map[[3]int][]answer
+	facts       []fact
 }
 
 func newModel(r *Run) *model {
 	return &model{nodes: newNodes(r), classes: newInterned[*class](),
-		decided: make(map[heard][]outcome), reads: make(map[int][]answer), gets: make(map[heard][]answer),
-		suited: make(map[int]int), cast: make(map[int][]int), unvote: make(map[[3]int][]answer)}
+		decided: make(map[replies][]outcome), reads: make(map[int][]answer), gets: make(map[replies][]answer),
+		collectable: make(map[int]int), fastClasses: make(map[int][]int), unvotedMemo: make(map[[3]int][]answer)}
 }
 
 func (m *model) init() (s state) {
-	first := founders(3)
+	first := initialConfig(3)
 	s.choose(1, m.config(first))
 	for i := range m.real {
-		s.cols[i].setReplica(m.begin(i, first))
+		s.cols[i].setReplica(m.initial(i, first))
 	}
 	for b := 1; b <= m.run.Ballots && m.run.Steps == nil; b++ {
 		s.setEpoch(b, 1)
 	}
-	if m.run.Stone { // every node votes for a tombstone at ballot 1
-		stone := m.nodes.entry(&paxos.Entry{Rev: ballot(1), Tombstone: true})
-		s.setProp(1, firstClass+m.classes.id("stone", &class{entry: stone}))
+	if m.run.Tombstone { // every node votes for a tombstone at ballot 1
+		tombstone := m.nodes.entry(&paxos.Entry{Rev: ballot(1), Tombstone: true})
+		s.setProp(1, firstClass+m.classes.id("stone", &class{entry: tombstone}))
 		for i := range m.real {
-			m.move(&s, i, int(m.nodes.accept(i, s.cols[i].replica(), 1, 1, stone).to))
+			m.move(&s, i, int(m.nodes.accept(i, s.cols[i].replica(), 1, 1, tombstone).to))
 			s.cols[i].vote(1)
 		}
 	}
@@ -89,24 +89,24 @@ type emitter func(n *state, a action, violation string)
 // next emits every step from s. If a step breaks a property, violation names it.
 func (m *model) next(s *state, emit emitter) {
 	if m.run.Steps != nil {
-		emit = m.reseat(s, emit)
+		emit = m.reconfigure(s, emit)
 	}
 	for b := 1; b <= m.run.Ballots; b++ {
-		home, fast := s.fast(b)
+		local, fast := s.fast(b)
 		for i := range m.real {
 			switch {
 			case !fast:
-				m.open(s, b, i, emit)
+				m.startFast(s, b, i, emit)
 				m.promise(s, b, i, emit)
-			case i != home && s.prop(b) > firstClass:
-				m.vote(s, b, i, emit)
+			case i != local && s.prop(b) > firstClass:
+				m.deliverFast(s, b, i, emit)
 			}
-			if !fast || s.carried(b, home) {
+			if !fast || s.hasFastVote(b, local) {
 				m.accept(s, b, i, emit)
 			}
 		}
 		if fast && s.prop(b) > firstClass {
-			m.unvoted(s, b, home, emit)
+			m.finishUnvoted(s, b, local, emit)
 		}
 		if s.prop(b) == undecided {
 			m.decisions(s, b, emit)
@@ -125,7 +125,7 @@ func (m *model) move(s *state, i, to int) {
 	s.cols[i].setReplica(to)
 	if e := int(m.states.at(to).Config.Epoch); m.run.Collect && e > 0 {
 		if x := m.answer(i, to, e); x != 0 {
-			s.cols[i].allow(e, m.suits(x))
+			s.cols[i].allow(e, m.collectableBallots(x))
 		}
 	}
 }
@@ -159,22 +159,22 @@ func (m *model) promise(s *state, b, i int, emit emitter) {
 		if waits {
 			if !s.promised(b) {
 				n.setEpoch(b, e)
-				n.setBegan(b, m.top(s))
+				n.setBegan(b, m.highestChosen(s))
 			}
 			n.cols[i].setProm(b, int(st.answer))
 		}
 		m.move(&n, i, int(st.to))
 		bad := ""
 		for x := 1; x < b && bad == ""; x++ {
-			bad = m.endings(&n, x) // a refusal may end an earlier round
+			bad = m.checkEndings(&n, x) // a refusal may end an earlier round
 		}
 		emit(&n, act(stPromise, i, b, int(st.answer)), bad)
 	}
 }
 
-// heard collects the answers that may reach the proposer of b.
-func (m *model) heard(s *state, b int) heard {
-	h := heard{ballot: uint8(b), config: uint8(s.config(s.epoch(b))), retry: m.isRetry(s, b)}
+// pendingReplies collects the answers that may reach the proposer of b.
+func (m *model) pendingReplies(s *state, b int) replies {
+	h := replies{ballot: uint8(b), config: uint8(s.config(s.epoch(b))), retry: m.isRetry(s, b)}
 	for i := range m.real {
 		h.promise[i] = uint16(s.cols[i].prom(b))
 	}
@@ -192,7 +192,7 @@ func (m *model) decisions(s *state, b int, emit emitter) {
 	if !s.promised(b) {
 		return
 	}
-	h := m.heard(s, b)
+	h := m.pendingReplies(s, b)
 	if m.run.Steps == nil {
 		m.decision(s, b, h, emit)
 		return
@@ -202,23 +202,23 @@ func (m *model) decisions(s *state, b int, emit emitter) {
 	}
 }
 
-func (m *model) decision(s *state, b int, h heard, emit emitter) {
+func (m *model) decision(s *state, b int, h replies, emit emitter) {
 	for k, o := range m.decide(h) {
 		n := *s
 		bad := o.violation
 		for _, a := range o.answers {
 			if bad == "" {
-				bad = m.judge(s, fmt.Sprintf("P%d", b), s.began(b), a)
+				bad = m.checkResult(s, fmt.Sprintf("P%d", b), s.began(b), a)
 			}
 		}
 		if o.denies {
 			n.deny(m.run.first())
 			if bad == "" {
-				bad = m.chain(&n)
+				bad = m.checkChain(&n)
 			}
 		}
 		if o.settles && bad == "" {
-			bad = m.settled(&n, b)
+			bad = m.checkSettled(&n, b)
 		}
 		n.setProp(b, o.prop)
 		for i := range m.real {
@@ -226,7 +226,7 @@ func (m *model) decision(s *state, b int, h heard, emit emitter) {
 		}
 		n.setBegan(b, 0)
 		if bad == "" {
-			bad = m.endings(&n, b)
+			bad = m.checkEndings(&n, b)
 		}
 		emit(&n, act(stDecide, k, b, h.promisers()), bad)
 	}
@@ -258,15 +258,15 @@ func (m *model) voted(n *state, b, i int) string {
 	before := m.chosen(n)
 	n.cols[i].vote(b)
 	if m.chosen(n) != before {
-		if bad := m.chain(n); bad != "" {
+		if bad := m.checkChain(n); bad != "" {
 			return bad
 		}
 	}
-	return m.endings(n, b)
+	return m.checkEndings(n, b)
 }
 
-// turn emits a step that changes node i only, if it does.
-func (m *model) turn(s *state, i, to int, a action, emit emitter) {
+// emitNodeStep emits a step that changes node i only, if it does.
+func (m *model) emitNodeStep(s *state, i, to int, a action, emit emitter) {
 	if to != s.cols[i].replica() {
 		n := *s
 		m.move(&n, i, to)

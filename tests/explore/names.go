@@ -80,8 +80,8 @@ func origin(e *paxos.Entry) string {
 	return fmt.Sprintf("%s (of %d)", name(e), number(e.Prev))
 }
 
-// founders is the configuration of the first n nodes.
-func founders(n int) *paxos.Config {
+// initialConfig is the configuration of the first n nodes.
+func initialConfig(n int) *paxos.Config {
 	c := &paxos.Config{Cluster: 1, Epoch: 1, Size: n}
 	for i := range n {
 		c.Seats = append(c.Seats, paxos.Seat{Node: nodeID(i), Since: 1})

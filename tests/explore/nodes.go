@@ -56,14 +56,14 @@ func newNodes(r *Run) *nodes {
 	return a
 }
 
-// begin is the number of a node that holds nothing and is connected to the nodes of all ties.
-func (a *nodes) begin(i int, first *paxos.Config) int {
+// initial is the number of a node that holds nothing and is connected to the nodes of all ties.
+func (a *nodes) initial(i int, first *paxos.Config) int {
 	r := a.real[i]
 	for b := 1; b <= a.run.Ballots; b++ {
 		r.Acceptor.NodeUp(tieNode(b), 1)
 	}
 	if slices.Contains(first.Members(), nodeID(i)) {
-		a.tell(r, paxos.Envelope{To: nodeID(i), Cluster: 1, Epoch: 1, Body: paxos.ConfigChosen{Config: first}})
+		a.deliver(r, paxos.Envelope{To: nodeID(i), Cluster: 1, Epoch: 1, Body: paxos.ConfigChosen{Config: first}})
 	}
 	return a.intern(i, r)
 }
@@ -116,7 +116,7 @@ func (a *nodes) at(i, id int) *machine.Replica {
 	return a.real[i]
 }
 
-func (a *nodes) tell(r *machine.Replica, env paxos.Envelope) []paxos.Envelope {
+func (a *nodes) deliver(r *machine.Replica, env paxos.Envelope) []paxos.Envelope {
 	var out paxos.Output
 	r.Step(0, env, &out)
 	return out.Messages
@@ -126,13 +126,13 @@ func (a *nodes) tell(r *machine.Replica, env paxos.Envelope) []paxos.Envelope {
 // that epoch.
 func (a *nodes) step(i, id, epoch int, from paxos.NodeID, b paxos.Body) (int, paxos.Body) {
 	r := a.at(i, id)
-	reply := a.ask(r, i, epoch, from, b)
+	reply := a.request(r, i, epoch, from, b)
 	return a.intern(i, r), reply
 }
 
-// ask gives a replica a message, and returns its answer in that epoch.
-func (a *nodes) ask(r *machine.Replica, i, epoch int, from paxos.NodeID, b paxos.Body) (reply paxos.Body) {
-	for _, e := range a.tell(r, paxos.Envelope{From: from, To: nodeID(i), Cluster: 1, Epoch: paxos.Epoch(epoch), Body: b}) {
+// request gives a replica a message, and returns its answer in that epoch.
+func (a *nodes) request(r *machine.Replica, i, epoch int, from paxos.NodeID, b paxos.Body) (reply paxos.Body) {
+	for _, e := range a.deliver(r, paxos.Envelope{From: from, To: nodeID(i), Cluster: 1, Epoch: paxos.Epoch(epoch), Body: b}) {
 		if e.To == from && a.counts(epoch, int(e.Epoch)) {
 			reply = e.Body
 		}
@@ -142,9 +142,9 @@ func (a *nodes) ask(r *machine.Replica, i, epoch int, from paxos.NodeID, b paxos
 
 // counts: a proposer that asked in one epoch counts answers from the other.
 func (a *nodes) counts(asked, answered int) bool {
-	return asked == answered || once(a.counted, [2]int{asked, answered}, func() bool {
+	return asked == answered || memoized(a.counted, [2]int{asked, answered}, func() bool {
 		cfg := &paxos.Config{Cluster: 1, Epoch: paxos.Epoch(asked), Size: 1, Seats: []paxos.Seat{{Node: nodeID(0)}}}
-		d := inRound(talk{cfg: cfg, b: 1, req: paxos.Request{Kind: paxos.Put, Key: key}})
+		d := inRound(history{cfg: cfg, b: 1, req: paxos.Request{Kind: paxos.Put, Key: key}})
 		d.p.Step(paxos.Envelope{From: nodeID(0), To: d.self, Cluster: 1, Epoch: paxos.Epoch(answered),
 			Body: paxos.Promise{Key: key, Ballot: ballot(1)}}, &d.out)
 		_, _, yes := last[paxos.Accept](d)
@@ -152,12 +152,12 @@ func (a *nodes) counts(asked, answered int) bool {
 	})
 }
 
-// remember runs f once for each node, state and input. While the seats stay, all nodes are alike.
-func (a *nodes) remember(i, id, input int, f func() stepped) stepped {
+// memoize runs f once for each node, state and input. While the seats stay, all nodes are alike.
+func (a *nodes) memoize(i, id, input int, f func() stepped) stepped {
 	if a.run.Steps == nil {
 		i = 0
 	}
-	return once(a.memo, uint64(i)<<61|uint64(id)<<37|uint64(input), f)
+	return memoized(a.memo, uint64(i)<<61|uint64(id)<<37|uint64(input), f)
 }
 
 // The kinds of inputs.
@@ -167,13 +167,13 @@ const (
 	inCollect
 	inAnswer
 	inVote
-	inCast
+	inFastPrepare
 	inAdopt
 	inMerge
 )
 
 func (a *nodes) prepare(i, id, epoch, b int) stepped {
-	return a.remember(i, id, inPrepare|b<<4|epoch, func() stepped {
+	return a.memoize(i, id, inPrepare|b<<4|epoch, func() stepped {
 		to, reply := a.step(i, id, epoch, proposerID(b), paxos.Prepare{Key: key, Ballot: ballot(b)})
 		s := stepped{to: uint32(to)}
 		if p, ok := reply.(paxos.Promise); ok {
@@ -195,7 +195,7 @@ func (a *nodes) promise(p paxos.Promise) int {
 }
 
 func (a *nodes) accept(i, id, epoch, b, entry int) stepped {
-	return a.remember(i, id, inAccept|b<<20|epoch<<16|entry, func() stepped {
+	return a.memoize(i, id, inAccept|b<<20|epoch<<16|entry, func() stepped {
 		to, reply := a.step(i, id, epoch, proposerID(b), paxos.Accept{Key: key, Ballot: ballot(b), Entry: a.entries.at(entry)})
 		s := stepped{to: uint32(to)}
 		if _, ok := reply.(paxos.Accepted); ok {
@@ -208,17 +208,17 @@ func (a *nodes) accept(i, id, epoch, b, entry int) stepped {
 // voted is the number for a promise that came with a vote.
 const voted = 1<<16 - 1
 
-// castTo delivers a fast put to a node that is not its home. down says that the node is cut
+// fastPrepare delivers a fast put to a node that is not its home. down says that the node is cut
 // off meanwhile from the tie of what the entry replaces.
-func (a *nodes) castTo(id, b int, c *class, down bool) stepped {
-	input := inCast | b<<20 | c.over<<16 | c.entry
+func (a *nodes) fastPrepare(id, b int, c *class, down bool) stepped {
+	input := inFastPrepare | b<<20 | c.over<<16 | c.entry
 	if c.suspects {
 		input |= 1 << 23
 	}
 	if down {
 		input |= 1 << 24
 	}
-	return a.remember(0, id, input, func() stepped {
+	return a.memoize(0, id, input, func() stepped {
 		m := paxos.Prepare{Key: key, Ballot: ballot(b), Entry: a.entries.at(c.entry), Over: ballot(c.over)}
 		if c.suspects {
 			m.Ballot = paxos.Ballot{}
@@ -227,7 +227,7 @@ func (a *nodes) castTo(id, b int, c *class, down bool) stepped {
 		if down {
 			r.Acceptor.NodeDown(tied)
 		}
-		reply := a.ask(r, 0, 1, proposerID(b), m)
+		reply := a.request(r, 0, 1, proposerID(b), m)
 		r.Acceptor.NodeUp(tied, 1)
 		s := stepped{to: uint32(a.intern(0, r))}
 		switch p := reply.(type) {
@@ -241,7 +241,7 @@ func (a *nodes) castTo(id, b int, c *class, down bool) stepped {
 }
 
 func (a *nodes) collect(i, id, epoch, b int) int {
-	return int(a.remember(i, id, inCollect|b<<4|epoch, func() stepped {
+	return int(a.memoize(i, id, inCollect|b<<4|epoch, func() stepped {
 		to, _ := a.step(i, id, epoch, proposerID(b), paxos.Collect{Key: key, Ballot: ballot(b)})
 		return stepped{to: uint32(to)}
 	}).to)
@@ -250,7 +250,7 @@ func (a *nodes) collect(i, id, epoch, b int) int {
 // answer is the number of node i's answer to a query of an epoch; 0 if there is none, because
 // it may not vote there.
 func (a *nodes) answer(i, id, epoch int) int {
-	return int(a.remember(i, id, inAnswer|epoch, func() (s stepped) {
+	return int(a.memoize(i, id, inAnswer|epoch, func() (s stepped) {
 		_, reply := a.step(i, id, epoch, proposerID(0), paxos.Query{Key: key, Round: 1})
 		if m, ok := reply.(paxos.Answer); ok {
 			s.answer = uint16(a.answered(m))
@@ -262,7 +262,7 @@ func (a *nodes) answer(i, id, epoch int) int {
 // vote is the number of the node's answer to a reader, which uses only the vote
 // (TestReaderLooksAtVotes).
 func (a *nodes) vote(id int) int {
-	return int(a.remember(0, id, inVote, func() stepped {
+	return int(a.memoize(0, id, inVote, func() stepped {
 		m := paxos.Answer{Key: key, Vote: a.answers.at(a.answer(0, id, 1)).Vote, Record: true}
 		return stepped{answer: uint16(a.answered(m))}
 	}).answer)
@@ -275,7 +275,7 @@ func (a *nodes) answered(m paxos.Answer) int {
 
 // adopt tells node i a configuration that was chosen.
 func (a *nodes) adopt(i, id, cfg int) int {
-	return int(a.remember(i, id, inAdopt|cfg, func() stepped {
+	return int(a.memoize(i, id, inAdopt|cfg, func() stepped {
 		c := a.configs.at(cfg).Config
 		to, _ := a.step(i, id, int(c.Epoch), nodeID(i), paxos.ConfigChosen{Config: c})
 		return stepped{to: uint32(to)}
@@ -285,13 +285,13 @@ func (a *nodes) adopt(i, id, cfg int) int {
 // merge has node i ask node j for its state and merge it, in one step, because nobody
 // notices a merge before it is complete.
 func (a *nodes) merge(i, id, j, from int) int {
-	return int(a.remember(i, id, inMerge|j<<24|from, func() stepped {
+	return int(a.memoize(i, id, inMerge|j<<24|from, func() stepped {
 		ask := paxos.Envelope{From: nodeID(i), To: nodeID(j), Cluster: 1, Epoch: a.states.at(id).Config.Epoch,
 			Body: paxos.MergeRequest{Until: paxos.Slots}}
-		for _, e := range a.tell(a.at(j, from), ask) {
+		for _, e := range a.deliver(a.at(j, from), ask) {
 			if _, ok := e.Body.(paxos.MergeState); ok {
 				r := a.at(i, id)
-				a.tell(r, e)
+				a.deliver(r, e)
 				return stepped{to: uint32(a.intern(i, r))}
 			}
 		}

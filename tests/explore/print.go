@@ -22,7 +22,7 @@ func (m *model) describe(s, n *state, act action) string {
 		}
 		return fmt.Sprintf("%s promises %d: %s", a, b, voteName(m.promises.at(z).Vote))
 	case stDecide:
-		h := m.heard(s, b).only(z)
+		h := m.pendingReplies(s, b).only(z)
 		return m.describeDecision(h, m.decide(h)[x])
 	case stAccept:
 		return fmt.Sprintf("%s accepts %s@%d", a, m.fact(m.entry(s, b)).name, b)
@@ -50,13 +50,13 @@ func (m *model) describe(s, n *state, act action) string {
 	return fmt.Sprintf("%s merges the state of A%d", a, b+1)
 }
 
-func (m *model) describeDecision(h heard, o outcome) string {
+func (m *model) describeDecision(h replies, o outcome) string {
 	if o.prop == ended {
 		return fmt.Sprintf("P%d ends: %v", h.ballot, o.answers)
 	}
 	c := m.classes.at(o.prop - firstClass)
 	var kinds []string
-	for _, t := range c.talks {
+	for _, t := range c.histories {
 		kinds = append(kinds, string(t.kind))
 	}
 	return fmt.Sprintf("P%d asks to accept %s (%s)", h.ballot, origin(m.entries.at(c.entry)), strings.Join(kinds, " "))

@@ -20,19 +20,19 @@ func (m *model) read(s *state, emit emitter) {
 			continue
 		case -1:
 			n.cols[i].setRead(x)
-			n.setBegan(reader, m.top(s))
-			emit(&n, act(stRead, i, x, 0), m.judgeRead(&n, m.top(s), x, 0))
+			n.setBegan(reader, m.highestChosen(s))
+			emit(&n, act(stRead, i, x, 0), m.checkRead(&n, m.highestChosen(s), x, 0))
 		default:
 			n.cols[first].setRead(0)
 			n.setBegan(reader, 0)
-			emit(&n, act(stReadEnd, i, x, 0), m.judgeRead(&n, s.began(reader), s.cols[first].read(), x))
+			emit(&n, act(stReadEnd, i, x, 0), m.checkRead(&n, s.began(reader), s.cols[first].read(), x))
 		}
 	}
 }
 
-func (m *model) judgeRead(s *state, began, x, y int) string {
+func (m *model) checkRead(s *state, began, x, y int) string {
 	for _, a := range m.reading(x, y) {
-		if bad := m.judge(s, "query", began, a); bad != "" {
+		if bad := m.checkResult(s, "query", began, a); bad != "" {
 			return bad
 		}
 	}
@@ -42,10 +42,10 @@ func (m *model) judgeRead(s *state, began, x, y int) string {
 // reading is the answers of the real get to the answers x and y of two acceptors, for
 // every state of the ties. Without y it is for one acceptor.
 func (m *model) reading(x, y int) []answer {
-	return once(m.reads, x<<10|y, func() (all []answer) {
+	return memoized(m.reads, x<<10|y, func() (all []answer) {
 		for gx := paxos.Holds; gx <= paxos.Gone; gx++ {
 			for gy := paxos.Holds; gy <= paxos.Gone; gy++ {
-				if r, ok := m.ask(m.configs.at(1).Config, m.told(x, gx), m.told(y, gy)); ok {
+				if r, ok := m.runGet(m.configs.at(1).Config, m.answerWithTie(x, gx), m.answerWithTie(y, gy)); ok {
 					all = added(all, answer{'g', r})
 				}
 			}
@@ -54,8 +54,8 @@ func (m *model) reading(x, y int) []answer {
 	})
 }
 
-// told is the answer with that number, with the given state of its ties.
-func (m *model) told(id int, g paxos.TieState) *paxos.Answer {
+// answerWithTie is the answer with that number, with the given state of its ties.
+func (m *model) answerWithTie(id int, g paxos.TieState) *paxos.Answer {
 	if id == 0 {
 		return nil
 	}
@@ -66,8 +66,8 @@ func (m *model) told(id int, g paxos.TieState) *paxos.Answer {
 	return &x
 }
 
-// ask gives the answers of the acceptors to a get, each twice, until it ends.
-func (m *model) ask(cfg *paxos.Config, answers ...*paxos.Answer) (paxos.Result, bool) {
+// runGet gives the answers of the acceptors to a get, each twice, until it ends.
+func (m *model) runGet(cfg *paxos.Config, answers ...*paxos.Answer) (paxos.Result, bool) {
 	d := newDriver(cfg, paxos.Request{Kind: paxos.Get, Key: key})
 	q, _, _ := last[paxos.Query](d)
 	for i, a := range answers {
@@ -90,17 +90,17 @@ func (m *model) collect(s *state, b int, emit emitter) {
 		}
 		for i := range m.real {
 			if seats == 0 {
-				m.turn(s, i, m.nodes.collect(i, s.cols[i].replica(), e, b), act(stCollect, i, b, 0), emit)
+				m.emitNodeStep(s, i, m.nodes.collect(i, s.cols[i].replica(), e, b), act(stCollect, i, b, 0), emit)
 			}
 		}
 	}
 }
 
-// suits has a bit for each ballot at which an answer lets the real collector
+// collectableBallots has a bit for each ballot at which an answer lets the real collector
 // collect, if the other two hold the tombstone at that ballot. TestCollectorIsConjunctive
 // shows that a collector needs exactly three such answers.
-func (m *model) suits(answer int) int {
-	return once(m.suited, answer, func() (bits int) {
+func (m *model) collectableBallots(answer int) int {
+	return memoized(m.collectable, answer, func() (bits int) {
 		x := m.answers.at(answer)
 		for b := 1; b <= m.run.Ballots; b++ {
 			tomb := &paxos.Entry{Rev: ballot(1), Tombstone: true}
@@ -123,7 +123,7 @@ func (m *model) suits(answer int) int {
 
 // collects is the ballot at which the real collector collects after these answers.
 func (m *model) collects(answers ...paxos.Answer) (paxos.Ballot, bool) {
-	d := newDriver(founders(3), paxos.Request{Kind: paxos.CollectTombstone, Key: key})
+	d := newDriver(initialConfig(3), paxos.Request{Kind: paxos.CollectTombstone, Key: key})
 	q, _, _ := last[paxos.Query](d)
 	for i, a := range answers {
 		a.Key, a.Round = key, q.Round

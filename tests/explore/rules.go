@@ -13,9 +13,9 @@ import (
 // quorum of three acceptors.
 const quorum = 2
 
-// lawful returns what is wrong with the entry that a proposer wants accepted, or "".
-func (m *model) lawful(t talk, a paxos.Accept) string {
-	e, cur := a.Entry, current(t.heard).Entry
+// checkProposal returns what is wrong with the entry that a proposer wants accepted, or "".
+func (m *model) checkProposal(t history, a paxos.Accept) string {
+	e, cur := a.Entry, current(t.inputs).Entry
 	switch {
 	case a.Ballot != ballot(t.b):
 		return fmt.Sprintf("ballot: P%d asks for votes at another ballot, %v", t.b, a.Ballot)
@@ -27,15 +27,15 @@ func (m *model) lawful(t talk, a paxos.Accept) string {
 	return ""
 }
 
-// erasure checks point 3 of "What must hold" when an entry that was found is erased or
+// checkErasure checks point 3 of "What must hold" when an entry that was found is erased or
 // replaced: in the answers of this round its tie must be gone, or a quorum must suspect it.
-func (m *model) erasure(t talk, e *paxos.Entry) string {
-	cur := current(t.heard).Entry
+func (m *model) checkErasure(t history, e *paxos.Entry) string {
+	cur := current(t.inputs).Entry
 	if e.Rev != ballot(t.b) || !cur.Live() {
 		return ""
 	}
 	suspects := 0
-	for _, w := range t.heard {
+	for _, w := range t.inputs {
 		state := paxos.Holds
 		switch b := w.body.(type) {
 		case paxos.Promise:
@@ -105,8 +105,8 @@ func (m *model) chosen(s *state) (set int) {
 	return set
 }
 
-// top is the highest chosen ballot.
-func (m *model) top(s *state) int { return bits.Len(uint(m.chosen(s))) }
+// highestChosen is the highest chosen ballot.
+func (m *model) highestChosen(s *state) int { return bits.Len(uint(m.chosen(s))) }
 
 // follows: e came after the entry of rev, directly or not.
 func (m *model) follows(s *state, e, rev int) bool {
@@ -122,9 +122,9 @@ func (m *model) follows(s *state, e, rev int) bool {
 	return false
 }
 
-// chain checks that the chosen entries, in the order of their ballots, each follow the
+// checkChain checks that the chosen entries, in the order of their ballots, each follow the
 // one before.
-func (m *model) chain(s *state) string {
+func (m *model) checkChain(s *state) string {
 	chosen, last, revs := m.chosen(s), 0, 0
 	for b := 1; b <= m.run.Ballots; b++ {
 		if chosen>>(b-1)&1 == 0 {
@@ -156,20 +156,20 @@ func (m *model) chain(s *state) string {
 	return ""
 }
 
-// settled records that the settle of ballot b is done: an entry of a lower ballot that has not
+// checkSettled records that the settle of ballot b is done: an entry of a lower ballot that has not
 // taken effect by now never may.
-func (m *model) settled(s *state, b int) string {
+func (m *model) checkSettled(s *state, b int) string {
 	for rev := 1; rev < b; rev++ {
-		if !m.took(s, rev) {
+		if !m.tookEffect(s, rev) {
 			s.deny(rev)
 		}
 	}
-	return m.chain(s)
+	return m.checkChain(s)
 }
 
-// stood: the entry of rev was the state of the chain at some moment since ballot began
+// wasCurrent: the entry of rev was the state of the chain at some moment since ballot began
 // was the highest chosen one.
-func (m *model) stood(s *state, began int, e *paxos.Entry) bool {
+func (m *model) wasCurrent(s *state, began int, e *paxos.Entry) bool {
 	for b := max(began, 1); b <= m.run.Ballots; b++ {
 		if f := m.fact(m.entry(s, b)); m.chosen(s)>>(b-1)&1 == 1 && !f.tomb && f.rev == number(e.Rev) && f.value == e.Value {
 			return true
@@ -178,8 +178,8 @@ func (m *model) stood(s *state, began int, e *paxos.Entry) bool {
 	return false
 }
 
-// empty: there was nothing, or a tombstone, at some moment since then.
-func (m *model) empty(s *state, began int) bool {
+// wasEmpty: there was nothing, or a tombstone, at some moment since then.
+func (m *model) wasEmpty(s *state, began int) bool {
 	if began == 0 {
 		return true
 	}
@@ -191,8 +191,8 @@ func (m *model) empty(s *state, began int) bool {
 	return false
 }
 
-// took: the entry of rev is chosen, or one that follows it.
-func (m *model) took(s *state, rev int) bool {
+// tookEffect: the entry of rev is chosen, or one that follows it.
+func (m *model) tookEffect(s *state, rev int) bool {
 	for b := 1; b <= m.run.Ballots; b++ {
 		if e := m.entry(s, b); m.chosen(s)>>(b-1)&1 == 1 && (m.fact(e).rev == rev || m.follows(s, e, rev)) {
 			return true
@@ -211,23 +211,23 @@ func (m *model) replaced(s *state) bool {
 	return false
 }
 
-// judge checks an answer that an operation returns in state s. The operation began when
+// checkResult checks an answer that an operation returns in state s. The operation began when
 // ballot began was the highest chosen one.
-func (m *model) judge(s *state, who string, began int, a answer) string {
+func (m *model) checkResult(s *state, who string, began int, a answer) string {
 	wrong := false
 	switch r := a.result; r.Kind {
 	case paxos.Found:
 		rev := number(r.Entry.Rev)
 		if a.kind == 'r' && r.Mine {
-			wrong = !m.took(s, rev)
+			wrong = !m.tookEffect(s, rev)
 		} else {
-			wrong = !m.stood(s, began, r.Entry)
-			if a.kind == 'r' && m.took(s, m.run.first()) {
+			wrong = !m.wasCurrent(s, began, r.Entry)
+			if a.kind == 'r' && m.tookEffect(s, m.run.first()) {
 				return fmt.Sprintf("retry: %s: %v, but its own value took effect", who, a)
 			}
 		}
 	case paxos.NotFound:
-		wrong = !m.empty(s, began)
+		wrong = !m.wasEmpty(s, began)
 	case paxos.Indeterminate:
 		wrong = a.kind != 'r'
 		if !wrong && !m.replaced(s) && !m.run.Elsewhere { // there it is enough that the first entry is erasable

@@ -22,19 +22,19 @@ type Run struct {
 	Elsewhere bool
 	// Fast has a bit for each ballot that may be a fast put.
 	Fast int
-	// Stone begins with a tombstone at ballot 1 that every acceptor holds.
-	Stone bool
+	// Tombstone begins with a tombstone at ballot 1 that every acceptor holds.
+	Tombstone bool
 	// Read adds queries, Collect the collecting of tombstones.
 	Read, Collect bool
 	// Steps lists for each epoch the kinds of changes of seats that may follow it: r(eplace),
 	// a(dd), g(row), s(hrink). Such a run has up to three ballots, of puts and gets.
 	Steps []string
-	// Idle lets nodes without a seat learn of configurations, too.
-	Idle bool
+	// SparesAdopt lets nodes without a seat learn of configurations, too.
+	SparesAdopt bool
 	// CI and Long move a run into and out of the searches of every change; Least
 	// is a number of states that it has at least.
-	CI, Long bool
-	Least    int
+	CI, Long  bool
+	MinStates int
 }
 
 func (r *Run) ops(b int) string {
@@ -70,45 +70,45 @@ func (r *Run) first() int {
 func Runs() []*Run {
 	return []*Run{
 		{Name: "rounds-3", What: "three ballots of any operation, queries, collects",
-			Ballots: 3, Ops: "pngec", Read: true, Collect: true, Least: 241000},
+			Ballots: 3, Ops: "pngec", Read: true, Collect: true, MinStates: 241000},
 		{Name: "rounds-4", What: "four ballots of any operation, collects",
-			Ballots: 4, Ops: "pgec", Collect: true, Least: 582000},
+			Ballots: 4, Ops: "pgec", Collect: true, MinStates: 582000},
 		{Name: "query-4", What: "a put, then three gets; queries",
-			Ballots: 4, Ops: "g", OpsAt: map[int]string{1: "p"}, Read: true, Least: 755000},
+			Ballots: 4, Ops: "g", OpsAt: map[int]string{1: "p"}, Read: true, MinStates: 755000},
 		{Name: "collect-4", What: "four ballots: a put, an erasure, then two gets or collects",
-			Ballots: 4, Ops: "gc", OpsAt: map[int]string{1: "p", 2: "e"}, Collect: true, Least: 198000},
+			Ballots: 4, Ops: "gc", OpsAt: map[int]string{1: "p", 2: "e"}, Collect: true, MinStates: 198000},
 		{Name: "retry-3", What: "a put, an erasure, the put of ballot 1 again; queries, collects",
 			Ballots: 3, Ops: "p", OpsAt: map[int]string{2: "pe"}, Collect: true, Read: true,
 			RetryOf: [maxBallots + 1]int{3: 1}},
 		{Name: "retry-4", What: "any operation at ballots 2 and 4, the put of ballot 1 again at 3; collects",
-			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "p"}, Collect: true, Least: 200000,
+			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "p"}, Collect: true, MinStates: 200000,
 			RetryOf: [maxBallots + 1]int{3: 1}},
 		{Name: "retry-late", What: "over a tombstone that all hold: a put, an erasure, the put of ballot 2 again; collects",
-			Ballots: 4, Ops: "p", OpsAt: map[int]string{3: "e"}, Collect: true, Stone: true, Least: 38000,
+			Ballots: 4, Ops: "p", OpsAt: map[int]string{3: "e"}, Collect: true, Tombstone: true, MinStates: 38000,
 			RetryOf: [maxBallots + 1]int{4: 2}},
 		{Name: "retry-after", What: "a put, an erasure, another put, the put of ballot 1 again; collects",
-			Ballots: 4, Ops: "p", OpsAt: map[int]string{2: "e"}, Collect: true, Least: 74000,
+			Ballots: 4, Ops: "p", OpsAt: map[int]string{2: "e"}, Collect: true, MinStates: 74000,
 			RetryOf: [maxBallots + 1]int{4: 1}},
 		{Name: "attempts-4", What: "the put of ballot 1 again at 3 on another node, any operation at 2 and 4; collects",
-			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "p"}, Collect: true, Least: 100000,
+			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "p"}, Collect: true, MinStates: 100000,
 			RetryOf: [maxBallots + 1]int{3: 1}, Elsewhere: true},
 		{Name: "attempts-over", What: "a put, another put, that put again on another node, a get; collects",
-			Ballots: 4, Ops: "p", OpsAt: map[int]string{4: "g"}, Collect: true, Least: 100000,
+			Ballots: 4, Ops: "p", OpsAt: map[int]string{4: "g"}, Collect: true, MinStates: 100000,
 			RetryOf: [maxBallots + 1]int{3: 2}, Elsewhere: true},
 		{Name: "settle-4", What: "a put, any operation, a settle of both, a put or a get; collects",
-			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "s", 4: "pg"}, Collect: true, Least: 100000},
+			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "s", 4: "pg"}, Collect: true, MinStates: 100000},
 		{Name: "settle-retry", What: "a put, a settle, the put of ballot 1 again, a get; collects",
-			Ballots: 4, Ops: "p", OpsAt: map[int]string{2: "s", 4: "g"}, Collect: true, Least: 30000,
+			Ballots: 4, Ops: "p", OpsAt: map[int]string{2: "s", 4: "g"}, Collect: true, MinStates: 30000,
 			RetryOf: [maxBallots + 1]int{3: 1}},
 		{Name: "fast-3", What: "three ballots of any operation, puts fast or not; queries, collects",
-			Ballots: 3, Ops: "pge", Read: true, Collect: true, Fast: 0b1110, Least: 973000},
+			Ballots: 3, Ops: "pge", Read: true, Collect: true, Fast: 0b1110, MinStates: 973000},
 		{Name: "fast-retry-4", What: "a fast put, any operation, a fast put, the put of ballot 1 again; collects",
-			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "p"}, Collect: true, Fast: 0b1110, Least: 971000,
+			Ballots: 4, Ops: "pge", OpsAt: map[int]string{1: "p", 3: "p"}, Collect: true, Fast: 0b1110, MinStates: 971000,
 			RetryOf: [maxBallots + 1]int{4: 1}},
 		{Name: "rounds-5-pgggg", What: "a put, then four gets, erasures or collects", CI: true,
-			Ballots: 5, Ops: "ge", OpsAt: map[int]string{1: "p"}, Collect: true, Least: 4654000},
+			Ballots: 5, Ops: "ge", OpsAt: map[int]string{1: "p"}, Collect: true, MinStates: 4654000},
 		{Name: "reads-4", What: "four ballots of any operation, queries, collects", Long: true,
-			Ballots: 4, Ops: "pge", Read: true, Collect: true, Least: 13083000},
+			Ballots: 4, Ops: "pge", Read: true, Collect: true, MinStates: 13083000},
 		{Name: "rounds-5", What: "five ballots of any operation, collects",
 			Ballots: 5, Ops: "pgec", Collect: true},
 		{Name: "retry-5", What: "any operation at 2, 3 and 5, the put of ballot 1 again at 4; collects",
@@ -117,21 +117,21 @@ func Runs() []*Run {
 		{Name: "rounds-6-pggggg", What: "a put, then five gets or erasures",
 			Ballots: 6, Ops: "ge", OpsAt: map[int]string{1: "p"}, Collect: true},
 		{Name: "replace", What: "one replace; three ballots of puts",
-			Ballots: 3, Steps: []string{"r"}, Ops: "n", Least: 265000},
+			Ballots: 3, Steps: []string{"r"}, Ops: "n", MinStates: 265000},
 		{Name: "idle", What: "one replace by a restarted member that learns of the first configuration; two ballots of puts",
-			Ballots: 2, Steps: []string{"r"}, Ops: "n", Idle: true, Least: 26000},
+			Ballots: 2, Steps: []string{"r"}, Ops: "n", SparesAdopt: true, MinStates: 26000},
 		{Name: "erase-replace-2", What: "one replace; two ballots of puts, gets and erasures",
-			Ballots: 2, Steps: []string{"r"}, Ops: "pg", Least: 19000},
+			Ballots: 2, Steps: []string{"r"}, Ops: "pg", MinStates: 19000},
 		{Name: "replace-2", What: "two replaces; two ballots of puts",
-			Ballots: 2, Steps: []string{"r", "r"}, Ops: "n", Least: 255000},
+			Ballots: 2, Steps: []string{"r", "r"}, Ops: "n", MinStates: 255000},
 		{Name: "any-2", What: "two steps of any kind; two ballots of puts",
-			Ballots: 2, Steps: []string{"rgs", "rags"}, Ops: "n", Least: 745000},
+			Ballots: 2, Steps: []string{"rgs", "rags"}, Ops: "n", MinStates: 745000},
 		{Name: "shrink-grow-add", What: "shrink, grow, add; two ballots of puts",
-			Ballots: 2, Steps: []string{"s", "g", "a"}, Ops: "n", Least: 19000},
+			Ballots: 2, Steps: []string{"s", "g", "a"}, Ops: "n", MinStates: 19000},
 		{Name: "erase-replace", What: "one replace; three ballots of puts, gets and erasures, collects",
-			Ballots: 3, Steps: []string{"r"}, Ops: "pg", Collect: true, Least: 1136000},
+			Ballots: 3, Steps: []string{"r"}, Ops: "pg", Collect: true, MinStates: 1136000},
 		{Name: "grow-add-replace", What: "grow, add, replace; two ballots of puts", Long: true,
-			Ballots: 2, Steps: []string{"g", "a", "r"}, Ops: "n", Least: 2140000},
+			Ballots: 2, Steps: []string{"g", "a", "r"}, Ops: "n", MinStates: 2140000},
 		{Name: "any-3", What: "three steps of any kind; two ballots of puts", Long: true,
 			Ballots: 2, Steps: []string{"rgs", "rags", "rags"}, Ops: "n"},
 	}

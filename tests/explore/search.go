@@ -71,12 +71,12 @@ func (m *model) search() (r Result) {
 
 // replay follows the way to a state, and on to the last one, through states that are not in
 // canonical form, so that every node keeps its name through the whole trace.
-func (m *model) replay(way [][2]uint64, at [2]uint64, before map[[2]uint64][2]uint64) (lines []string) {
+func (m *model) replay(path [][2]uint64, at [2]uint64, before map[[2]uint64][2]uint64) (lines []string) {
 	for ; before[at] != [2]uint64{}; at = before[at] {
-		way = append(way, at)
+		path = append(path, at)
 	}
 	s := m.init()
-	for i := len(way) - 1; i >= 0; i-- {
+	for i := len(path) - 1; i >= 0; i-- {
 		found := false
 		var next state
 		m.next(&s, func(n *state, a action, violation string) {
@@ -84,9 +84,9 @@ func (m *model) replay(way [][2]uint64, at [2]uint64, before map[[2]uint64][2]ui
 				return
 			}
 			c := *n
-			if m.canon(&c); c.hash() == way[i] {
+			if m.canon(&c); c.hash() == path[i] {
 				found, next = true, *n
-				lines = append(lines, fmt.Sprintf("%2d. %s", len(way)-i, m.print(&s, n, a)))
+				lines = append(lines, fmt.Sprintf("%2d. %s", len(path)-i, m.print(&s, n, a)))
 			}
 		})
 		if !found {

@@ -6,41 +6,41 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// reseat emits the changes of seats. The instance that decides a configuration is abstract: the next
+// reconfigure emits the changes of seats. The instance that decides a configuration is abstract: the next
 // one is chosen once a quorum of members that may vote are in the current one, and each node
 // learns of it at its own time. A dead node is one that takes no more steps. Whatever step follows, a
 // get must be right then.
-func (m *model) reseat(s *state, emit emitter) emitter {
+func (m *model) reconfigure(s *state, emit emitter) emitter {
 	asked := func(n *state, a action, bad string) {
 		if bad == "" {
-			bad = m.queries(n)
+			bad = m.checkQueries(n)
 		}
 		emit(n, a, bad)
 	}
-	m.choices(s, asked)
+	m.chooseConfig(s, asked)
 	for i := range m.real {
 		at := s.cols[i].replica()
 		for e := int(m.states.at(at).Config.Epoch) + 1; e <= s.last(); e++ {
-			if cfg := s.config(e); m.run.Idle || m.configs.at(cfg).seats>>i&1 == 1 { // else it only stops
-				m.turn(s, i, m.adopt(i, at, cfg), act(stAdopt, i, e, 0), asked)
+			if cfg := s.config(e); m.run.SparesAdopt || m.configs.at(cfg).seats>>i&1 == 1 { // else it only stops
+				m.emitNodeStep(s, i, m.adopt(i, at, cfg), act(stAdopt, i, e, 0), asked)
 			}
 		}
 		for j := range m.real {
 			if i != j && m.states.at(at).Need > 0 {
-				m.turn(s, i, m.merge(i, at, j, s.cols[j].replica()), act(stMerge, i, j, 0), asked)
+				m.emitNodeStep(s, i, m.merge(i, at, j, s.cols[j].replica()), act(stMerge, i, j, 0), asked)
 			}
 		}
 	}
 	return asked
 }
 
-// choices: the next configuration is chosen.
-func (m *model) choices(s *state, emit emitter) {
+// chooseConfig: the next configuration is chosen.
+func (m *model) chooseConfig(s *state, emit emitter) {
 	e := s.last()
 	if e > len(m.run.Steps) {
 		return
 	}
-	cfg, votes, owes := m.configs.at(s.config(e)), 0, false
+	cfg, votes, merging := m.configs.at(s.config(e)), 0, false
 	for i := range m.real {
 		if cfg.seats>>i&1 == 0 {
 			continue
@@ -49,12 +49,12 @@ func (m *model) choices(s *state, emit emitter) {
 		if m.answer(i, at, e) != 0 {
 			votes++
 		}
-		owes = owes || cfg.MergeEpoch(nodeID(i)) > m.states.at(at).Done
+		merging = merging || cfg.MergeEpoch(nodeID(i)) > m.states.at(at).Done
 	}
 	if votes < cfg.quorum {
 		return
 	}
-	for _, next := range m.successors(s, cfg, owes) {
+	for _, next := range m.successors(s, cfg, merging) {
 		n := *s
 		n.choose(e+1, m.config(&next))
 		emit(&n, act(stChoose, e+1, 0, 0), "")
@@ -62,7 +62,7 @@ func (m *model) choices(s *state, emit emitter) {
 }
 
 // successors are the configurations that may follow cfg.
-func (m *model) successors(s *state, cfg config, owes bool) (all []paxos.Config) {
+func (m *model) successors(s *state, cfg config, merging bool) (all []paxos.Config) {
 	had := 0
 	for e := 1; e <= int(cfg.Epoch); e++ {
 		had |= m.configs.at(s.config(e)).seats
@@ -79,11 +79,11 @@ func (m *model) successors(s *state, cfg config, owes bool) (all []paxos.Config)
 			}
 		case kind == 'a' && free > 0:
 			all = append(all, cfg.Add(next))
-		case kind == 'g' && !owes && len(cfg.Seats) >= (cfg.Size+1)/2+1:
+		case kind == 'g' && !merging && len(cfg.Seats) >= (cfg.Size+1)/2+1:
 			all = append(all, cfg.Grow())
-		case kind == 's' && !owes && free > 0:
+		case kind == 's' && !merging && free > 0:
 			all = append(all, cfg.Shrink(paxos.NodeID{}))
-		case kind == 's' && !owes:
+		case kind == 's' && !merging:
 			for _, n := range members {
 				all = append(all, cfg.Shrink(n))
 			}
@@ -92,17 +92,17 @@ func (m *model) successors(s *state, cfg config, owes bool) (all []paxos.Config)
 	return all
 }
 
-// queries: a get that asks a quorum of an epoch now must return the current state of the
+// checkQueries: a get that asks a quorum of an epoch now must return the current state of the
 // chain.
-func (m *model) queries(s *state) string {
+func (m *model) checkQueries(s *state) string {
 	for e := 1; e <= s.last(); e++ {
-		h := heard{config: uint8(s.config(e))}
+		h := replies{config: uint8(s.config(e))}
 		for i := range m.real {
 			h.promise[i] = uint16(m.answer(i, s.cols[i].replica(), e))
 		}
 		for set := range subsets(h.promisers(), m.configs.at(int(h.config)).quorum) {
 			for _, a := range m.get(h.only(set)) {
-				if bad := m.judge(s, "query", m.top(s), a); bad != "" {
+				if bad := m.checkResult(s, "query", m.highestChosen(s), a); bad != "" {
 					return bad
 				}
 			}
@@ -112,13 +112,13 @@ func (m *model) queries(s *state) string {
 }
 
 // get is what the real get answers after these answers, instead of promises.
-func (m *model) get(h heard) []answer {
-	return once(m.gets, h, func() (all []answer) {
+func (m *model) get(h replies) []answer {
+	return memoized(m.gets, h, func() (all []answer) {
 		var heard []*paxos.Answer
 		for _, id := range h.promise {
-			heard = append(heard, m.told(int(id), paxos.Holds))
+			heard = append(heard, m.answerWithTie(int(id), paxos.Holds))
 		}
-		if r, ok := m.ask(m.configs.at(int(h.config)).Config, heard...); ok {
+		if r, ok := m.runGet(m.configs.at(int(h.config)).Config, heard...); ok {
 			all = append(all, answer{'g', r})
 		}
 		return all

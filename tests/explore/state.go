@@ -69,9 +69,9 @@ func (c *column) collectable(epoch int) int   { return bitsAt(c.rest, 27+3*epoch
 func (c *column) allow(epoch, ballots int)    { c.rest |= uint64(ballots) << (27 + 3*epoch) }
 func (c *column) disallow(epoch, ballots int) { c.rest &^= uint64(ballots) << (27 + 3*epoch) }
 
-// home says that the node is the home of a fast put at ballot b.
-func (c *column) home(b int) bool { return bitsAt(c.rest, 51+b, 1) == 1 }
-func (c *column) setHome(b int)   { c.rest |= 1 << (51 + b) }
+// isLocal says that the node is the home of a fast put at ballot b.
+func (c *column) isLocal(b int) bool { return bitsAt(c.rest, 51+b, 1) == 1 }
+func (c *column) setLocal(b int)     { c.rest |= 1 << (51 + b) }
 
 func (c *column) less(o *column) bool {
 	if c.rest != o.rest {

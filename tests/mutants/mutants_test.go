@@ -59,9 +59,9 @@ func located(edits []edit) ([]edit, error) {
 	return edits, nil
 }
 
-// TestPlantedFaults requires that every fault is found by its check, and that the
+// TestChecksDetectMutants requires that every fault is found by its check, and that the
 // unchanged core passes the same checks.
-func TestPlantedFaults(t *testing.T) {
+func TestChecksDetectMutants(t *testing.T) {
 	parts.Long(t)
 	all := faults()
 	checks := map[check]bool{}

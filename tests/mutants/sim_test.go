@@ -165,12 +165,12 @@ var both = map[string]struct{ profile, finds string }{
 // seeds is the simulator's fixed range of seeds for a profile.
 func seeds(profile string) check { return check{pkg: "sim", test: "^TestRange$/^" + profile + "$"} }
 
-var profileFlag = flag.String("profile", "", "have TestPlantedFaultsInTheSimulator look for every fault in this profile of "+
+var profileFlag = flag.String("profile", "", "have TestSimulatorDetectsMutants look for every mutant in this profile of "+
 	"the simulator, in up to 400,000 schedules each")
 
-// TestPlantedFaultsInTheSimulator requires that the simulator finds its faults. TestRange
+// TestSimulatorDetectsMutants requires that the simulator finds its faults. TestRange
 // of package sim checks that the unchanged core passes the same seeds.
-func TestPlantedFaultsInTheSimulator(t *testing.T) {
+func TestSimulatorDetectsMutants(t *testing.T) {
 	parts.Long(t)
 	planted := slices.Concat(simulated, abandoned, forgotten, restarted, met, rollbacks)
 	alone := len(planted)

@@ -19,9 +19,9 @@ var errUsage = errors.New("not a command of this form")
 var commands map[string]command
 
 type command struct {
-	least int
-	shows shown
-	run   func(l *interpreter, w []string) error
+	minArgs int
+	shows   shown
+	run     func(l *interpreter, w []string) error
 }
 
 // shown says what is shown of messages.
@@ -35,7 +35,7 @@ const (
 
 func init() {
 	commands = map[string]command{
-		"nodes":   {1, nothing, (*interpreter).found},
+		"nodes":   {1, nothing, (*interpreter).bootstrap},
 		"start":   {1, nothing, func(l *interpreter, w []string) error { l.start(w[0]); return nil }},
 		"stop":    {1, nothing, on(func(l *interpreter, n *node, _ []string) error { l.Stop(n.Name()); return nil })},
 		"restart": {1, nothing, on(func(l *interpreter, n *node, _ []string) error { l.start(n.id.Name); return nil })},
@@ -48,8 +48,8 @@ func init() {
 		"lose":    {1, nothing, func(l *interpreter, w []string) error { l.lost = append(l.lost, w); return nil }},
 		"heal":    {0, nothing, func(l *interpreter, _ []string) error { l.lost = nil; return nil }},
 		"settle":  {0, nothing, func(l *interpreter, _ []string) error { l.DeliverAll(); return nil }},
-		"run":     {1, nothing, (*interpreter).pass},
-		"follow":  {1, sending, (*interpreter).pass},
+		"run":     {1, nothing, (*interpreter).advance},
+		"follow":  {1, sending, (*interpreter).advance},
 		"clock":   {1, nothing, (*interpreter).clock},
 		"clocks":  {1, nothing, on((*interpreter).clocks)},
 		"cut":     {2, everything, on((*interpreter).cut)},
@@ -70,7 +70,7 @@ func init() {
 		"watches": {0, nothing, func(l *interpreter, _ []string) error { l.watches(); return nil }},
 		"pending": {0, nothing, func(l *interpreter, _ []string) error {
 			for _, e := range l.Queue {
-				l.say("%s", showMessage(e))
+				l.printf("%s", showMessage(e))
 			}
 			return nil
 		}},
@@ -92,15 +92,15 @@ func on(run func(l *interpreter, n *node, w []string) error) func(*interpreter, 
 func (l *interpreter) command(line string) error {
 	w := strings.Fields(line)
 	c, known := commands[w[0]]
-	if !known || len(w)-1 < c.least {
+	if !known || len(w)-1 < c.minArgs {
 		return errUsage
 	}
-	l.what, l.shows = w[0], c.shows
+	l.verb, l.shows = w[0], c.shows
 	return c.run(l, w[1:])
 }
 
-// found starts the first nodes of a new cluster and waits until they have founded it.
-func (l *interpreter) found(w []string) error {
+// bootstrap starts the first nodes of a new cluster and waits until they have founded it.
+func (l *interpreter) bootstrap(w []string) error {
 	size, err := strconv.Atoi(w[0])
 	l.reset()
 	l.size = size
@@ -111,7 +111,7 @@ func (l *interpreter) found(w []string) error {
 	return err
 }
 
-func (l *interpreter) pass(w []string) error {
+func (l *interpreter) advance(w []string) error {
 	ms, err := strconv.ParseInt(w[0], 10, 64)
 	l.kinds = w[1:]
 	l.run(ms)
@@ -146,13 +146,13 @@ func (l *interpreter) clocks(n *node, _ []string) error {
 }
 
 func (l *interpreter) begin(n *node, r paxos.Request) {
-	n.calls[l.LastOp+1] = call{l.what, r.Key} // before Begin, which may report the result
+	n.calls[l.LastOp+1] = call{l.verb, r.Key} // before Begin, which may report the result
 	l.Begin(n, r)
 }
 
 func (l *interpreter) request(n *node, w []string) error {
 	r := paxos.Request{Kind: paxos.Get, Key: paxos.Key(w[0])}
-	if l.what == "release" {
+	if l.verb == "release" {
 		r.Kind, r.Rev = paxos.Release, n.found[r.Key]
 	}
 	l.begin(n, r)
@@ -212,7 +212,7 @@ func (l *interpreter) gone(n *node, w []string) error {
 func (l *interpreter) resize(n *node, w []string) error {
 	if w[0] == "stop" {
 		if size := n.Member.StopResize(); size != 0 {
-			l.say("%s: size %d may still come", life(n.id), size)
+			l.printf("%s: size %d may still come", nodeName(n.id), size)
 		}
 		return nil
 	}
@@ -228,7 +228,7 @@ func (l *interpreter) cut(n *node, w []string) error {
 		if err != nil {
 			return err
 		}
-		if l.what == "cut" {
+		if l.verb == "cut" {
 			l.Partition(n, o)
 		} else {
 			l.Connect(n, o)
@@ -250,12 +250,12 @@ func (l *interpreter) handle(pattern []string) error {
 	if len(picked) == 0 {
 		return fmt.Errorf("nothing is under way like %v", pattern)
 	}
-	if l.what != "twice" {
+	if l.verb != "twice" {
 		l.Queue = rest
 	}
 	for _, e := range picked {
-		if l.what == "drop" {
-			l.say("%s is lost", showMessage(e))
+		if l.verb == "drop" {
+			l.printf("%s is lost", showMessage(e))
 			continue
 		}
 		l.Deliver(e)

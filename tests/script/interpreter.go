@@ -17,12 +17,12 @@ type interpreter struct {
 	incarnations map[string]uint64
 	// lost are the patterns of the messages that the network drops.
 	lost [][]string
-	// what is the command that runs, and shows what is shown of messages; said collects the outcome.
-	what  string
+	// verb is the command that runs, and shows what is shown of messages; said collects the outcome.
+	verb  string
 	shows shown
 	// kinds are those of the messages that are shown; all if there are none.
-	kinds []string
-	said  []string
+	kinds      []string
+	transcript []string
 }
 
 type node struct {
@@ -37,7 +37,7 @@ type node struct {
 func (n *node) Name() string { return n.id.Name }
 
 type call struct {
-	what string
+	verb string
 	key  paxos.Key
 }
 
@@ -47,14 +47,14 @@ func (l *interpreter) reset() {
 	l.OnOutput, l.Route = l.report, l.route
 }
 
-func (l *interpreter) say(format string, args ...any) {
-	l.said = append(l.said, fmt.Sprintf(format, args...))
+func (l *interpreter) printf(format string, args ...any) {
+	l.transcript = append(l.transcript, fmt.Sprintf(format, args...))
 }
 
 // message reports what happens to a single message.
 func (l *interpreter) message(e paxos.Envelope, what string) {
 	if l.shows == everything {
-		l.say("%s%s", showMessage(e), what)
+		l.printf("%s%s", showMessage(e), what)
 	}
 }
 
@@ -88,20 +88,20 @@ func (l *interpreter) report(n *node, out *paxos.Output) {
 		if r.Kind == paxos.Found {
 			n.found[c.key] = r.Entry.Rev
 		}
-		l.say("%s: %s %s -> %s", life(n.id), c.what, c.key, showResult(r))
+		l.printf("%s: %s %s -> %s", nodeName(n.id), c.verb, c.key, showResult(r))
 	}
 	for _, r := range out.Resized {
 		if r.Refused != "" {
-			l.say("%s: resize refused: %s", life(n.id), r.Refused)
+			l.printf("%s: resize refused: %s", nodeName(n.id), r.Refused)
 		}
 	}
 	for _, note := range out.Notes {
 		if note.Warn || n.logs { // as a rule the other notes only repeat what an adoption shows
-			l.say("%s notes: %s", life(n.id), note.Text)
+			l.printf("%s notes: %s", nodeName(n.id), note.Text)
 		}
 	}
 	if cfg := out.Adopted; cfg != nil {
-		l.say("%s adopts %s", life(n.id), showConfig(cfg))
+		l.printf("%s adopts %s", nodeName(n.id), showConfig(cfg))
 	}
 }
 

@@ -21,11 +21,11 @@ func Run(text string) (string, error) {
 		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		l.said = nil
+		l.transcript = nil
 		if err := l.command(line); err != nil {
 			return out.String(), fmt.Errorf("line %d, %q: %w", i+1, line, err)
 		}
-		for _, s := range l.said {
+		for _, s := range l.transcript {
 			fmt.Fprintln(&out, indent+s)
 		}
 	}

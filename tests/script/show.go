@@ -8,18 +8,18 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// life writes an identity, with one stroke for each earlier start.
-func life(n paxos.NodeID) string {
+// nodeName writes an identity, with one stroke for each earlier start.
+func nodeName(n paxos.NodeID) string {
 	if n.Incarnation == 0 {
 		return n.Name
 	}
 	return n.Name + strings.Repeat("'", int(n.Incarnation-1))
 }
 
-func lives(ns []paxos.NodeID) string {
+func nodeNames(ns []paxos.NodeID) string {
 	var s []string
 	for _, n := range ns {
-		s = append(s, life(n))
+		s = append(s, nodeName(n))
 	}
 	return strings.Join(s, " ")
 }
@@ -28,7 +28,7 @@ func ballot(b paxos.Ballot) string {
 	if b.IsZero() {
 		return "0"
 	}
-	return fmt.Sprintf("%d.%s", b.Counter, life(b.Proposer))
+	return fmt.Sprintf("%d.%s", b.Counter, nodeName(b.Proposer))
 }
 
 func entry(e *paxos.Entry) string {
@@ -100,7 +100,7 @@ func showBody(b paxos.Body) string {
 }
 
 func showMessage(e paxos.Envelope) string {
-	return fmt.Sprintf("%s -> %s %s", life(e.From), life(e.To), showBody(e.Body))
+	return fmt.Sprintf("%s -> %s %s", nodeName(e.From), nodeName(e.To), showBody(e.Body))
 }
 
 // sends reports outgoing messages; those with the same text share a line. What members tell of their connections
@@ -116,7 +116,7 @@ func (l *interpreter) sends(es []paxos.Envelope) {
 		for ; j < len(es) && showBody(es[j].Body) == text; j++ {
 			to = append(to, es[j].To)
 		}
-		l.say("%s sends %s to %s", life(es[i].From), text, lives(to))
+		l.printf("%s sends %s to %s", nodeName(es[i].From), text, nodeNames(to))
 		i = j
 	}
 }
@@ -125,7 +125,7 @@ func showConfig(c *paxos.Config) string {
 	if c.Epoch == 0 {
 		return "no configuration"
 	}
-	return fmt.Sprintf("epoch %d, size %d: %s", c.Epoch, c.Size, lives(c.Members()))
+	return fmt.Sprintf("epoch %d, size %d: %s", c.Epoch, c.Size, nodeNames(c.Members()))
 }
 
 func showResult(r paxos.Result) string {
@@ -159,7 +159,7 @@ func (l *interpreter) show(key paxos.Key) {
 			s = "promised " + ballot(r.Promised) + ", holds " +
 				vote(paxos.Vote{Entry: r.Held.Entry, Ballot: r.Held.Ballot, Own: r.Held.Own})
 		}
-		l.say("%s: %s", life(n.id), s)
+		l.printf("%s: %s", nodeName(n.id), s)
 	}
 }
 
@@ -167,7 +167,7 @@ func (l *interpreter) show(key paxos.Key) {
 func (l *interpreter) cluster() {
 	for _, n := range l.All() {
 		m := n.Member
-		s := fmt.Sprintf("%s: %s; votes %t, quorum %t", life(n.id), showConfig(m.Config()), m.Voting(), m.Quorum())
+		s := fmt.Sprintf("%s: %s; votes %t, quorum %t", nodeName(n.id), showConfig(m.Config()), m.Voting(), m.Quorum())
 		if m.Serves() && !m.Quorum() {
 			s += ", which it reaches through others"
 		}
@@ -177,7 +177,7 @@ func (l *interpreter) cluster() {
 		if loss := m.Config().DataLoss(); loss != "" {
 			s += "; " + loss
 		}
-		l.say("%s", s)
+		l.printf("%s", s)
 	}
 }
 
@@ -188,6 +188,6 @@ func (l *interpreter) watches() {
 		for _, g := range n.Acceptor.Watched() {
 			pids += " " + g.Subject
 		}
-		l.say("%s:%s", life(n.id), pids)
+		l.printf("%s:%s", nodeName(n.id), pids)
 	}
 }
