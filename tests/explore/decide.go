@@ -7,19 +7,19 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// replies is what a proposer may have received when it decides: for each node the
-// number of its promise (0: none), and whether it refuses.
+// replies is the set of phase 1 replies available to a proposer when it decides: for each node, the number of
+// its promise (0 for none) and whether it rejects the ballot.
 type replies struct {
 	promise [maxNodes]uint16
 	ballot  uint8
-	// config is the number of the configuration of its epoch.
+	// config is the number of the configuration of the ballot's epoch.
 	config  uint8
-	refuses uint8 // bits
-	// retry says that the put of an earlier ballot is retried.
+	refuses uint8 // one bit per node
+	// retry is set if the ballot retries the put of an earlier ballot.
 	retry bool
 }
 
-// promisers has a bit for each node whose promise came.
+// promisers returns one bit for each node whose promise is available.
 func (h *replies) promisers() (set int) {
 	for i, p := range h.promise {
 		if p != 0 {
@@ -29,7 +29,7 @@ func (h *replies) promisers() (set int) {
 	return set
 }
 
-// only is h with the promises of some nodes.
+// only returns h restricted to the promises of the nodes in set.
 func (h replies) only(set int) replies {
 	for i := range h.promise {
 		h.promise[i] *= uint16(set >> i & 1)
@@ -37,21 +37,21 @@ func (h replies) only(set int) replies {
 	return h
 }
 
-// outcome is one way to go on after these answers.
+// outcome is one possible reaction of a proposer to a set of replies.
 type outcome struct {
 	// prop is the next state of the proposer: ended, or a class.
 	prop int
-	// answers are the results that were returned at once.
+	// answers are the results returned without phase 2.
 	answers []answer
-	// denies says that a retried put returned another's value.
+	// denies is set if a retried put returned another put's value.
 	denies bool
-	// settles says that a settle is done.
+	// settles is set if a settle operation finished.
 	settles bool
-	// violation is a rule that the step itself broke.
+	// violation describes the invariant that the step violated, if any.
 	violation string
 }
 
-// answer is the result of an operation of a kind (the letters of Run.Ops).
+// answer is the result of an operation. kind is one of the letters of Run.Ops.
 type answer struct {
 	kind   byte
 	result paxos.Result
@@ -71,7 +71,7 @@ func (a answer) String() string {
 	return op + " ends"
 }
 
-// added is all with a, if that says something new.
+// added returns all with a appended, unless it has an equivalent result.
 func added(all []answer, a answer) []answer {
 	if slices.ContainsFunc(all, func(o answer) bool { return o.String() == a.String() }) {
 		return all
@@ -79,22 +79,23 @@ func added(all []answer, a answer) []answer {
 	return append(all, a)
 }
 
-// class is a proposer that waits for votes on an entry. It stands for the operations, of
-// different kinds, that would ask for the same votes here.
+// class is an equivalence class of proposers in phase 2. It represents all operations, of any kind, that
+// request the same votes.
 type class struct {
 	entry int
-	// over is the ballot over which a fast put is made.
+	// over is the ballot of the entry that a fast put replaces.
 	over int
-	// suspects says that its proposer only suspects what the entry replaces; bad is a rule that it broke.
+	// suspects is set if the proposer only suspects the entry being replaced. bad describes an invariant that
+	// the proposal violates.
 	suspects  bool
 	bad       string
 	histories []history
-	// ends holds the proposer's answer for each set of voters and refusers.
+	// ends caches the proposer's reaction to each combination of votes and rejections.
 	ends [64]*ending
 }
 
-// history is the list of messages that brought a proposer into its state. The same messages
-// bring it there again.
+// history is an operation with the inputs that brought its proposer into its state. Replaying the inputs
+// reproduces that state.
 type history struct {
 	cfg    *paxos.Config
 	kind   byte
@@ -104,6 +105,7 @@ type history struct {
 	inputs []input
 }
 
+// input is a message to a proposer, or the expiry of its timer.
 type input struct {
 	from int
 	body paxos.Body // nil: the timer
@@ -114,8 +116,8 @@ func (t history) with(w ...input) history {
 	return t
 }
 
-// play runs the real proposer through the talk. Every message comes twice, and between
-// messages that must not count.
+// play replays a history on a real proposer. It duplicates every message, and interleaves messages that the
+// proposer must ignore.
 func (m *model) play(t history) *driver {
 	d := inRound(t)
 	d.sendNoise(t.b)
@@ -131,7 +133,7 @@ func (m *model) play(t history) *driver {
 	return d
 }
 
-// decide lists all ways to go on for the proposer of a ballot.
+// decide returns all possible reactions of a ballot's proposer to the replies h.
 func (m *model) decide(h replies) []outcome {
 	return memoized(m.decided, h, func() []outcome {
 		cfg := m.configs.at(int(h.config))
@@ -141,7 +143,7 @@ func (m *model) decide(h replies) []outcome {
 				for _, t := range m.requests(h, w) {
 					t.cfg = cfg.Config
 					if len(w) > cfg.quorum && !m.waits(t.with(w[:cfg.quorum]...)) {
-						continue // it has gone on before the last promise came
+						continue // the proposer continues before the last promise arrives
 					}
 					c.run(t.with(w...))
 				}
@@ -151,7 +153,7 @@ func (m *model) decide(h replies) []outcome {
 	})
 }
 
-// waits says whether the proposer has not gone on after a talk.
+// waits reports whether the proposer still waits for promises after a history.
 func (m *model) waits(t history) bool {
 	d := m.play(t)
 	_, _, sent := last[paxos.Accept](d)
@@ -160,8 +162,8 @@ func (m *model) waits(t history) bool {
 	return !sent && !ended && !asks
 }
 
-// orders lists the sets of answers that may reach the proposer first: one promise, two, one
-// and refusals, or three. While seats change, there are just those that it is given.
+// orders lists the sequences of replies that may reach the proposer first: one, two or three promises, or one
+// promise and a rejection. In a run with configuration changes, the only sequence is h itself.
 func (m *model) orders(h replies) (all [][]input) {
 	var came []input
 	for i, p := range h.promise {
@@ -190,15 +192,15 @@ func (m *model) orders(h replies) (all [][]input) {
 	return all
 }
 
-// promised is the promise with that number, from acceptor i to ballot b.
+// promised returns the promise with number id, as sent by acceptor i for ballot b.
 func (m *model) promised(b, i, id int) input {
 	p := m.promises.at(id)
 	p.Key, p.Ballot = key, ballot(b)
 	return input{i, p}
 }
 
-// tieStates adds every possible state of ties to the votes: each acceptor may find that
-// the ties hold, suspect one, or know that one is gone.
+// tieStates expands the promises with every combination of tie states: each acceptor may report holds, suspect
+// or gone.
 func (m *model) tieStates(inputs []input) [][]input {
 	all := [][]input{nil}
 	for _, w := range inputs {
@@ -264,7 +266,7 @@ func (m *model) requests(h replies, inputs []input) []history {
 	return all
 }
 
-// current is the vote of the highest ballot among promises.
+// current returns the vote with the highest ballot among the promises.
 func current(inputs []input) paxos.Vote {
 	var cur paxos.Vote
 	for _, w := range inputs {

@@ -1,35 +1,35 @@
-// Package explore searches everything that the real core can do, within small bounds: three
-// acceptors and up to four ballots on every change, five and more on demand. A search goes
-// breadth first, and prints a shortest trace to a fault.
+// Package explore is an explicit-state model checker for the real protocol core. It explores every behaviour
+// within small bounds: three acceptors and up to four ballots on every change, and five or more on demand. The
+// search is breadth-first, so it prints a shortest trace to a violation.
 //
-// Why it is fast: the states of a node, and the answers that a proposer has received,
-// are interned, so each is a small number. The real core runs once for each pair of a number
-// and an input. A state of the whole system is a few words of such numbers and bits. While seats
-// stay, nodes are interchangeable, so mirror images count as one state.
+// For speed, node states and proposer inputs are interned as small numbers, and the real core runs only once
+// for each pair of a state and an input. A system state is a few machine words. Without configuration changes
+// the nodes are interchangeable, so symmetric states count as one.
 //
-// How it works:
+// The model:
 //
-//   - Messages are facts in the state and never go away. So loss, delay, duplication and
-//     reordering need no steps of their own.
-//   - Each ballot has a proposer of its own. Its operation is chosen when it decides,
-//     because phase 1 is the same for all. The answers of a phase reach it together:
-//     nobody else can notice anything before there are enough of them. They come twice,
-//     and between messages that must not count: of strangers, other epochs, other
-//     clusters and other ballots.
-//   - A get or an erasure begins its round whatever its query found. Queries belong to a
-//     separate reader. A collector has asked at the very beginning, and each acceptor
-//     answers it at its own time.
-//   - Every round may find every entry down or not, because each answer may say hold, suspect
-//     or gone. That covers all ties at once.
-//   - Some runs change seats (Steps). The instance that decides a configuration is abstract
-//     there: the next one is chosen once a quorum of members that may vote are in the last.
+//   - Messages are never removed from the state, so loss, delay, duplication and reordering need no steps of
+//     their own.
+//   - Each ballot has its own proposer. Its operation is selected when it decides, because phase 1 is the same
+//     for all operations. The replies of a phase reach it together, because nothing is observable until there
+//     are enough of them. Each is duplicated, and interleaved with messages that it must ignore: from
+//     non-members, and of other epochs, clusters and ballots.
+//   - A get or an erasure starts its round regardless of its query. Queries are modelled by a separate reader.
+//     A collector sends its query at the very start, and each acceptor replies at any time.
+//   - Each reply may report a tie as holds, suspect or gone, so any round may find any entry erasable. That
+//     covers all kinds of ties.
+//   - Some runs change the configuration (Run.Steps). Its Paxos instance is abstract: the next configuration is
+//     chosen once a quorum of voting members has adopted the current one.
 //
-// rules.go checks the following, and knows nothing of the core. The chosen entries, in the
-// order of their ballots, each follow the one before. An answer was the state of the chain at
-// some moment of its operation. A put takes effect only once. An entry is erased only if the
-// answers of one round say that its tie is gone, or if a quorum suspects it there. An erasure
-// does not affect other revs. Nobody reports something as chosen that is not.
+// The checks in rules.go are independent of the core. They test these invariants of docs/protocol.md:
 //
-// Left to the simulator are: what acceptors say of ties, rounds that fail and run again within one operation (except for
-// retried puts), turns, several keys, and the votes on configurations.
+//   - The chosen entries, in ballot order, form a chain.
+//   - A result was the state of that chain at some moment during its operation, and only chosen entries are
+//     announced as chosen.
+//   - A put takes effect at most once, and a settled change stays settled.
+//   - An entry is erased only if one round finds its tie gone, or suspected by a quorum. An erasure affects no
+//     other rev.
+//
+// The simulator covers the rest: how acceptors evaluate ties, repeated rounds within one operation (other than
+// retried puts), turns, multiple keys, and the votes on configurations.
 package explore

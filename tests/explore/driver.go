@@ -7,7 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/proposer"
 )
 
-// driver runs a real proposer with one operation, by hand.
+// driver runs one operation on a real proposer, input by input.
 type driver struct {
 	p    *proposer.Proposer
 	self paxos.NodeID
@@ -17,7 +17,7 @@ type driver struct {
 	out  paxos.Output
 }
 
-// newDriver starts an operation of a proposer without a ballot.
+// newDriver starts an operation on a proposer that belongs to no ballot of the run.
 func newDriver(cfg *paxos.Config, r paxos.Request) *driver {
 	return startDriver(cfg, proposerID(0), 0, r, false)
 }
@@ -34,10 +34,9 @@ func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.R
 	return d
 }
 
-// inRound starts an operation in the first round of ballot b. If the operation begins
-// with a query, it gets an answer that leads to a round: a live entry whose tie is gone
-// or, for a collect, a tombstone held at two ballots. The search of rounds covers all
-// rounds that may ever begin; that of reads covers queries.
+// inRound starts an operation and advances it to phase 1 of its ballot. If the operation starts with a query,
+// it gets replies that force a round: a live entry whose tie is gone or, for a collect, a tombstone at
+// different ballots. The search thus covers every round that could start; the reader covers queries.
 func inRound(t history) *driver {
 	cfg, b, r := t.cfg, t.b, t.req
 	counter := ballot(b).Counter - 1
@@ -63,10 +62,10 @@ func inRound(t history) *driver {
 	panic(fmt.Sprintf("the core did not open ballot %d of %v, so the search does not know how to drive it", b, r))
 }
 
-// deliver gives the proposer a message of an acceptor.
+// deliver passes a message from acceptor from to the proposer.
 func (d *driver) deliver(from int, m paxos.Body) {
 	if d.fast && from == 0 {
-		d.receive(d.self, m) // the local
+		d.receive(d.self, m) // the local acceptor
 		return
 	}
 	d.receive(nodeID(from), m)
@@ -77,11 +76,10 @@ func (d *driver) receive(from paxos.NodeID, m paxos.Body) {
 		Body: m}, &d.out)
 }
 
-// sendNoise gives the proposer of ballot b messages that it must not count: answers of
-// other epochs and clusters, to other proposers, and of strangers.
+// sendNoise sends the proposer of ballot b messages that it must ignore: replies of other epochs and clusters,
+// replies to other proposers, and replies from non-members.
 func (d *driver) sendNoise(b int) {
-	// If it counted them, the result would show it: an entry that nobody put, a tie that
-	// is gone.
+	// Counting one would show in the result, as an entry that no put created or a tie that is gone.
 	foreign := &paxos.Entry{Rev: ballot(maxBallots + 1)}
 	vote := paxos.Vote{Ballot: ballot(maxBallots + 1), Entry: foreign, Own: true, Tie: paxos.Gone}
 	answers := func(at paxos.Ballot, round uint64) []paxos.Body {
@@ -113,14 +111,14 @@ func (d *driver) sendNoise(b int) {
 	}
 }
 
-// expire fires the timer of the last question.
+// expire fires the most recent timer.
 func (d *driver) expire() {
 	if n := len(d.out.Timers); n > 0 {
 		d.p.Fire(d.out.Timers[n-1], &d.out)
 	}
 }
 
-// result is the result of the operation, if it has ended.
+// result returns the result of the operation, if it has finished.
 func (d *driver) result() (paxos.Result, bool) {
 	if len(d.out.Results) == 0 {
 		return paxos.Result{}, false
@@ -132,7 +130,7 @@ func (d *driver) result() (paxos.Result, bool) {
 	return r, true
 }
 
-// last is the last message of a type that was sent, and to whom.
+// last returns the last message of type M that the proposer sent, and its recipient.
 func last[M paxos.Body](d *driver) (m M, to paxos.NodeID, sent bool) {
 	for _, e := range d.out.Messages {
 		if x, ok := e.Body.(M); ok {

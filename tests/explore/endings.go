@@ -7,15 +7,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// ending is how the proposers of a class react to a set of votes and refusals.
+// ending is the reaction of a class of proposers to a set of votes and rejections.
 type ending struct {
 	answers []answer
-	// announced says that one of them tells the acceptors that its ballot was chosen.
+	// announced is set if any of them sends Chosen.
 	announced bool
 }
 
-// checkEndings gives the votes and refusals of ballot b to its proposer, and checks the
-// reaction: it must answer exactly if a quorum voted.
+// checkEndings passes the votes and rejections of ballot b to its proposer and checks the reaction: it may
+// return a result or send Chosen only if a quorum voted. It returns the violation, or "".
 func (m *model) checkEndings(s *state, b int) string {
 	e := m.entry(s, b)
 	if e == 0 || m.run.Steps != nil {
@@ -59,8 +59,8 @@ func (m *model) checkEndings(s *state, b int) string {
 	return ""
 }
 
-// checkEnding checks the answer of a round that asked for votes: it must be the state of the
-// chain after its own votes.
+// checkEnding checks the result of a round that ran phase 2: it must be the state of the chain after the
+// round's own entry was chosen.
 func (m *model) checkEnding(s *state, b int, chosen bool, a answer) string {
 	f := m.fact(m.entry(s, b))
 	wrong := !chosen
@@ -80,8 +80,8 @@ func (m *model) checkEnding(s *state, b int, chosen bool, a answer) string {
 	return ""
 }
 
-// ending plays the end of each talk of the class, with votes first and with refusals
-// first, and every message twice.
+// ending replays phase 2 for each history of the class, once with the votes first and once with the rejections
+// first.
 func (m *model) ending(c *class, votes, refusals int) *ending {
 	at := &c.ends[votes<<3|refusals]
 	if *at != nil {
@@ -90,7 +90,7 @@ func (m *model) ending(c *class, votes, refusals int) *ending {
 	end := &ending{}
 	for _, t := range c.histories {
 		var yes, no []input
-		for i := 2; i >= 0; i-- { // the first may be the local of a fast put, which votes last
+		for i := 2; i >= 0; i-- { // acceptor 0 may be the local acceptor of a fast put, which votes last
 			if votes>>i&1 == 1 {
 				yes = append(yes, vote(t.b, i))
 			}

@@ -6,11 +6,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// The home of a fast put is the acceptor of the node that puts. It promises first, and
-// what it holds decides which entry the prepare carries to the others. Acceptors are
-// interchangeable, so in messages to the proposer the home is always the first.
+// In a fast put, the proposer's local acceptor promises first, and its state determines the entry that the
+// Prepare carries to the others. Acceptors are interchangeable, so the proposer always sees the local acceptor
+// as acceptor 0.
 
-// fast says whether ballot b is a fast put, and which acceptor is its home.
+// fast reports whether ballot b is a fast put, and returns its local acceptor.
 func (s *state) fast(b int) (local int, ok bool) {
 	for i := range s.cols {
 		if s.cols[i].isLocal(b) {
@@ -20,8 +20,8 @@ func (s *state) fast(b int) (local int, ok bool) {
 	return 0, false
 }
 
-// hasFastVote says whether an acceptor other than the home has voted for b. If so, the others
-// may be asked to accept it.
+// hasFastVote reports whether an acceptor other than the local one has voted for b. From then on, any acceptor
+// may receive an Accept for b.
 func (s *state) hasFastVote(b, local int) bool {
 	for i := range s.cols {
 		if i != local && s.cols[i].votedFor(b) == 1 {
@@ -31,11 +31,11 @@ func (s *state) hasFastVote(b, local int) bool {
 	return false
 }
 
-// others are the acceptors other than the home.
+// others returns the two acceptors other than the local one.
 func others(local int) [2]int { return [2]int{(local + 1) % 3, (local + 2) % 3} }
 
-// startFast makes acceptor i promise b as the home of a fast put, and the proposer send the
-// entry that follows from the promise.
+// startFast emits the steps in which acceptor i promises b as the local acceptor of a fast put, and the
+// proposer sends the entry that follows from that promise.
 func (m *model) startFast(s *state, b, i int, emit emitter) {
 	if m.run.Fast>>b&1 == 0 || m.run.RetryOf[b] != 0 || s.prop(b) != undecided ||
 		s.promised(b) {
@@ -56,8 +56,8 @@ func (m *model) startFast(s *state, b, i int, emit emitter) {
 	}
 }
 
-// fastProposals lists what the real proposer may send after a promise of its home, as classes:
-// the ties of the entry that the home holds may be in any state.
+// fastProposals returns the classes of the proposals that the real proposer may send after the local promise,
+// for every state of the ties in that promise.
 func (m *model) fastProposals(b, promise int) []int {
 	return memoized(m.fastClasses, b<<16|promise, func() (classes []int) {
 		for _, inputs := range m.tieStates([]input{m.promised(b, 0, promise)}) {
@@ -86,8 +86,8 @@ func fastConfig(b int) *paxos.Config {
 	return c
 }
 
-// deliverFast: the prepare with the entry of b reaches an acceptor that is not its home. It may suspect what the entry
-// replaces, or not.
+// deliverFast emits the steps in which the fast Prepare of b reaches a remote acceptor, which may or may not
+// suspect the entry being replaced.
 func (m *model) deliverFast(s *state, b, i int, emit emitter) {
 	c := m.classes.at(s.prop(b) - firstClass)
 	m.deliverFastWith(s, b, i, c, false, emit)
@@ -96,7 +96,7 @@ func (m *model) deliverFast(s *state, b, i int, emit emitter) {
 	}
 }
 
-// deliverFastWith is vote where it is known whether the acceptor suspects that.
+// deliverFastWith is deliverFast for one value of the acceptor's suspicion.
 func (m *model) deliverFastWith(s *state, b, i int, c *class, suspects bool, emit emitter) {
 	at := s.cols[i].replica()
 	st := m.fastPrepare(at, b, c, suspects)
@@ -116,8 +116,8 @@ func (m *model) deliverFastWith(s *state, b, i int, c *class, suspects bool, emi
 	emit(&n, act(stVote, i, b, 0), bad)
 }
 
-// finishUnvoted: the other two promised b and did not vote. The proposer answers with what they
-// report, or continues with another ballot as if it had just begun.
+// finishUnvoted emits the steps that follow when both remote acceptors promised b without voting. The proposer
+// returns the entry that they report, or continues at another ballot like a new put.
 func (m *model) finishUnvoted(s *state, b, local int, emit emitter) {
 	x, y := s.cols[others(local)[0]].prom(b), s.cols[others(local)[1]].prom(b)
 	if x == 0 || y == 0 || s.hasFastVote(b, local) {
@@ -142,8 +142,8 @@ func (m *model) finishUnvoted(s *state, b, local int, emit emitter) {
 	}
 }
 
-// unvotedResults lists what the real proposer does after two promises without a vote. An answer
-// without a result means that it continues.
+// unvotedResults returns the real proposer's reactions to two promises without a vote. A zero result means that
+// it continues.
 func (m *model) unvotedResults(prop, x, y int) []answer {
 	return memoized(m.unvotedMemo, [3]int{prop, x, y}, func() (all []answer) {
 		t := m.classes.at(prop - firstClass).histories[0]
@@ -155,7 +155,7 @@ func (m *model) unvotedResults(prop, x, y int) []answer {
 	})
 }
 
-// localFirst rotates bits for acceptors so that the home is the first.
+// localFirst rotates a bit set of acceptors so that the local acceptor is bit 0.
 func localFirst(bits, local int) int {
 	o := others(local)
 	return bits>>local&1 | bits>>o[0]&1<<1 | bits>>o[1]&1<<2

@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// outcomeSet collects the ways to go on, and groups those with the same effect.
+// outcomeSet collects a proposer's possible reactions, and merges those with the same effect.
 type outcomeSet struct {
 	m         *model
 	classes   map[string]*outcome
@@ -16,7 +16,7 @@ type outcomeSet struct {
 	order     []string
 }
 
-// run plays one talk and records what the proposer does.
+// run replays one history and records the proposer's reaction.
 func (c *outcomeSet) run(t history) {
 	d := c.m.play(t)
 	ask, asked, inspecting := last[paxos.Inspect](d)
@@ -28,7 +28,7 @@ func (c *outcomeSet) run(t history) {
 	c.record(t, d)
 }
 
-// inspect continues after the question about ties.
+// inspect continues a history with each possible reply to an Inspect, and with a timeout.
 func (c *outcomeSet) inspect(t history, ask paxos.Inspect, asked int) {
 	for s := paxos.Holds; s <= paxos.Gone; s++ {
 		answered := t.with(input{asked, paxos.Inspected{Key: key, Round: ask.Round, Tie: s}})
@@ -38,7 +38,7 @@ func (c *outcomeSet) inspect(t history, ask paxos.Inspect, asked int) {
 	c.record(quiet, c.m.play(quiet))
 }
 
-// record records the result of a talk.
+// record checks and adds the reaction of the proposer d to a history.
 func (c *outcomeSet) record(t history, d *driver) {
 	if a, _, ok := last[paxos.Accept](d); ok {
 		entry := c.m.nodes.entry(a.Entry)
@@ -89,7 +89,7 @@ func (c *outcomeSet) outcomes() []outcome {
 	return all
 }
 
-// class numbers the proposers that ask for the same votes and give the same answers.
+// class returns the number of the class of proposers that request the same votes and return the same results.
 func (m *model) class(histories map[string]history) int {
 	kinds := make([]string, 0, len(histories))
 	for k := range histories {
@@ -106,8 +106,8 @@ func (m *model) class(histories map[string]history) int {
 	return firstClass + m.classes.id(fmt.Sprintf("%d %d %d %s", b, epoch, cl.entry, strings.Join(kinds, ",")), cl)
 }
 
-// resultAfterQuorum is the proposer's answer after the votes of a quorum. With fewer votes it must
-// not answer.
+// resultAfterQuorum describes the proposer's result after the votes of a quorum. With fewer votes it must
+// return none.
 func (m *model) resultAfterQuorum(t history) string {
 	var votes []input
 	for _, n := range t.cfg.Members() {

@@ -1,6 +1,6 @@
 package explore
 
-// memoized returns what f gives for a key, and runs it only the first time.
+// memoized returns the cached value for the key at, and calls f to compute it the first time.
 func memoized[K comparable, V any](memo map[K]V, at K, f func() V) V {
 	v, ok := memo[at]
 	if !ok {
@@ -10,7 +10,7 @@ func memoized[K comparable, V any](memo map[K]V, at K, f func() V) V {
 	return v
 }
 
-// interned gives equal things the same number, from 1; 0 means none.
+// interned numbers distinct values from 1. The number 0 means none.
 type interned[T any] struct {
 	ids   map[string]int
 	items []T
@@ -20,7 +20,7 @@ func newInterned[T any]() *interned[T] {
 	return &interned[T]{ids: make(map[string]int), items: make([]T, 1)}
 }
 
-// id is the number of the item with that encoding.
+// id returns the number of the item with the given encoding, and adds the item if it is new.
 func (n *interned[T]) id(encoding string, item T) int {
 	if id, ok := n.ids[encoding]; ok {
 		return id

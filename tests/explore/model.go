@@ -6,15 +6,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// model is the search of rounds on one key: nodes, a proposer for each ballot, a reader, a
-// collector, and changes of seats.
+// model is the transition system for one key: the nodes, one proposer per ballot, a reader, a collector, and
+// configuration changes.
 type model struct {
 	*nodes
 	classes     *interned[*class]
 	decided     map[replies][]outcome
 	reads       map[int][]answer
 	gets        map[replies][]answer
-	collectable map[int]int // by answer: the ballots at which it suits a collect
+	collectable map[int]int // cache of collectableBallots
 	fastClasses map[int][]int
 	unvotedMemo map[[3]int][]answer
 	facts       []fact
@@ -46,9 +46,8 @@ func (m *model) init() (s state) {
 	return s
 }
 
-// canon changes a state into the form that all its mirror images share. It forgets answers to
-// a collector that cannot matter any more: those for ballots at which there is no tombstone
-// and never will be.
+// canon reduces a state to the canonical form that all symmetric states share. It also drops the replies to the
+// collector that are irrelevant, because their ballot can never carry a tombstone.
 func (m *model) canon(s *state) {
 	if m.run.Collect {
 		over := 0
@@ -86,7 +85,7 @@ const (
 
 type emitter func(n *state, a action, violation string)
 
-// next emits every step from s. If a step breaks a property, violation names it.
+// next emits every step from s. If a step violates an invariant, violation describes it.
 func (m *model) next(s *state, emit emitter) {
 	if m.run.Steps != nil {
 		emit = m.reconfigure(s, emit)
@@ -120,7 +119,7 @@ func (m *model) next(s *state, emit emitter) {
 	}
 }
 
-// move changes the state of node i, and records what it would answer to a collector.
+// move sets the state of node i, and records the reply that it would now send to the collector.
 func (m *model) move(s *state, i, to int) {
 	s.cols[i].setReplica(to)
 	if e := int(m.states.at(to).Config.Epoch); m.run.Collect && e > 0 {
@@ -130,15 +129,15 @@ func (m *model) move(s *state, i, to int) {
 	}
 }
 
-// isRetry: ballot b retries the put of an earlier one.
+// isRetry reports whether ballot b retries the put of an earlier ballot.
 func (m *model) isRetry(s *state, b int) bool {
 	first := m.run.RetryOf[b]
 	f := m.fact(m.entry(s, first))
 	return first != 0 && (m.run.Elsewhere || f.rev == first && !f.tomb)
 }
 
-// promise: the prepare of b, in an epoch, reaches node i. While the seats stay, that may be long after
-// its proposer has decided.
+// promise emits the steps in which the Prepare of b reaches node i. Without configuration changes, that may
+// happen long after the proposer has decided.
 func (m *model) promise(s *state, b, i int, emit emitter) {
 	if first := m.run.RetryOf[b]; first != 0 && s.prop(first) == undecided && !m.run.Elsewhere ||
 		m.run.Steps != nil && s.prop(b) != undecided {
@@ -166,13 +165,13 @@ func (m *model) promise(s *state, b, i int, emit emitter) {
 		m.move(&n, i, int(st.to))
 		bad := ""
 		for x := 1; x < b && bad == ""; x++ {
-			bad = m.checkEndings(&n, x) // a refusal may end an earlier round
+			bad = m.checkEndings(&n, x) // a rejection may end an earlier round
 		}
 		emit(&n, act(stPromise, i, b, int(st.answer)), bad)
 	}
 }
 
-// pendingReplies collects the answers that may reach the proposer of b.
+// pendingReplies returns the replies that may reach the proposer of b.
 func (m *model) pendingReplies(s *state, b int) replies {
 	h := replies{ballot: uint8(b), config: uint8(s.config(s.epoch(b))), retry: m.isRetry(s, b)}
 	for i := range m.real {
@@ -186,8 +185,8 @@ func (m *model) pendingReplies(s *state, b int) replies {
 	return h
 }
 
-// decisions: answers reach the proposer of b until it continues. While seats change, these are just
-// the promises of a quorum.
+// decisions emits the steps in which the proposer of b receives enough replies to decide. In a run with
+// configuration changes, those are the promises of exactly one quorum.
 func (m *model) decisions(s *state, b int, emit emitter) {
 	if !s.promised(b) {
 		return
@@ -232,7 +231,7 @@ func (m *model) decision(s *state, b int, h replies, emit emitter) {
 	}
 }
 
-// accept: the accept of b reaches node i.
+// accept emits the step in which the Accept of b reaches node i.
 func (m *model) accept(s *state, b, i int, emit emitter) {
 	e := m.entry(s, b)
 	if e == 0 {
@@ -253,7 +252,7 @@ func (m *model) accept(s *state, b, i int, emit emitter) {
 	emit(&n, act(stAccept, i, b, 0), bad)
 }
 
-// voted records a vote, and checks what follows from it.
+// voted records a vote and checks the invariants that it may affect.
 func (m *model) voted(n *state, b, i int) string {
 	before := m.chosen(n)
 	n.cols[i].vote(b)
@@ -265,7 +264,7 @@ func (m *model) voted(n *state, b, i int) string {
 	return m.checkEndings(n, b)
 }
 
-// emitNodeStep emits a step that changes node i only, if it does.
+// emitNodeStep emits a step that changes only node i, unless its state stays the same.
 func (m *model) emitNodeStep(s *state, i, to int, a action, emit emitter) {
 	if to != s.cols[i].replica() {
 		n := *s

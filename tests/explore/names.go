@@ -7,15 +7,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// key is the register that is searched.
+// key is the only key of the model.
 const key paxos.Key = "k"
 
-// nodeID is the identity of node i, counted from 0. The first three are the acceptors
-// of the searches within an epoch. Node 3 is a later start of node 0 and has the same
-// name, to check that nodes are distinguished by identity and not by name.
+// nodeID returns the ID of node i, counted from 0. The first three are the members of epoch 1. Node 3 is a
+// later incarnation of node 0, to check that nodes are distinguished by ID and not by name.
 func nodeID(i int) paxos.NodeID { return nodeIDs[i] }
 
-// indexOf is the number i of an identity.
+// indexOf is the inverse of nodeID.
 func indexOf(n paxos.NodeID) int { return slices.Index(nodeIDs[:], n) }
 
 var nodeIDs, proposerIDs = theNodes(), identities("p", 0)
@@ -33,8 +32,8 @@ func identities(name string, first int) (ids [maxNodes + 2]paxos.NodeID) {
 	return ids
 }
 
-// ballot is the real ballot for the number b. Its counter is one higher, because a get
-// draws a round number for its query before its first ballot.
+// ballot returns the real ballot for the number b. Its counter is b+1, because a get draws a round number for
+// its query before its first ballot.
 func ballot(b int) paxos.Ballot {
 	if b == 0 {
 		return paxos.Ballot{}
@@ -44,7 +43,7 @@ func ballot(b int) paxos.Ballot {
 
 func proposerID(b int) paxos.NodeID { return proposerIDs[b] }
 
-// number is the number b of a ballot, or 0 for none.
+// number is the inverse of ballot.
 func number(b paxos.Ballot) int {
 	if b.IsZero() {
 		return 0
@@ -52,7 +51,7 @@ func number(b paxos.Ballot) int {
 	return int(b.Counter) - 1
 }
 
-// tie is what the put of ballot b is tied to.
+// tie returns the tie of the put of ballot b.
 func tie(b int) paxos.Tie {
 	return paxos.Tie{Kind: paxos.TiePID, Subject: fmt.Sprintf("pid%d", b), Node: tieNode(b), Creation: 1}
 }
@@ -61,7 +60,7 @@ func tieNode(b int) string { return fmt.Sprintf("g%d", b) }
 
 func value(b int) paxos.Value { return paxos.Value(fmt.Sprintf("v%d", b)) }
 
-// name prints an entry as L or T with the number of its rev.
+// name formats an entry as L (live) or T (tombstone), followed by the number of its rev.
 func name(e *paxos.Entry) string {
 	switch {
 	case e == nil:
@@ -72,7 +71,7 @@ func name(e *paxos.Entry) string {
 	return fmt.Sprintf("L%d", number(e.Rev))
 }
 
-// origin prints an entry with the rev that it replaced.
+// origin formats an entry with the rev that it replaced.
 func origin(e *paxos.Entry) string {
 	if e == nil || e.Prev.IsZero() {
 		return name(e)
@@ -80,7 +79,7 @@ func origin(e *paxos.Entry) string {
 	return fmt.Sprintf("%s (of %d)", name(e), number(e.Prev))
 }
 
-// initialConfig is the configuration of the first n nodes.
+// initialConfig returns the configuration of epoch 1 with the first n nodes.
 func initialConfig(n int) *paxos.Config {
 	c := &paxos.Config{Cluster: 1, Epoch: 1, Size: n}
 	for i := range n {

@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// nodes runs the real replica, with its acceptor, its gate and its merges: once for each pair
-// of a state and an input. States are interned snapshots.
+// nodes runs the real replica, including its acceptor, epoch check and merges, once for each pair of a state
+// and an input. States are interned snapshots.
 type nodes struct {
 	run  *Run
 	real []*machine.Replica // one for each node, whose state is restored for each step
@@ -26,14 +26,14 @@ type nodes struct {
 	counted map[[2]int]bool
 }
 
-// config is a configuration, with a bit for each node that has a seat.
+// config is a configuration with a bit set of its members and its quorum size.
 type config struct {
 	*paxos.Config
 	seats, quorum int
 }
 
-// stepped is the next state, and the answer: the number of a promise or of an answer, 1
-// for a vote, 0 for a refusal or for no answer.
+// stepped is the result of an input: the next state and the reply. The reply is the number of a Promise or an
+// Answer, 1 for a vote, and 0 for a rejection or no reply.
 type stepped struct {
 	to     uint32
 	answer uint16
@@ -50,13 +50,13 @@ func newNodes(r *Run) *nodes {
 		}
 	}
 	for i := range n {
-		// A merge takes one piece, because a single key cannot be split.
+		// A merge takes one chunk, because a single key cannot be split.
 		a.real = append(a.real, machine.NewReplica(nodeID(i), 1, 3, 1, paxos.Timing{Streams: 1}))
 	}
 	return a
 }
 
-// initial is the number of a node that holds nothing and is connected to the nodes of all ties.
+// initial returns the number of node i's initial state: empty, and connected to the nodes of all ties.
 func (a *nodes) initial(i int, first *paxos.Config) int {
 	r := a.real[i]
 	for b := 1; b <= a.run.Ballots; b++ {
@@ -70,14 +70,14 @@ func (a *nodes) initial(i int, first *paxos.Config) int {
 
 func (a *nodes) config(c *paxos.Config) int {
 	x := config{c, 0, c.Size/2 + 1}
-	for _, s := range c.Seats { // the search does not use the core for this
+	for _, s := range c.Seats { // computed here, to stay independent of the core
 		x.seats |= 1 << indexOf(s.Node)
 	}
 	return a.configs.id(fmt.Sprintf("%+v", *c), x)
 }
 
-// intern numbers the state of node i. Only while it merges, that is its own, because the
-// sources of a merge depend on it.
+// intern returns the number of node i's state. The state includes the node's index only while it merges,
+// because the sources of a merge depend on it.
 func (a *nodes) intern(i int, r *machine.Replica) int {
 	s := r.Snapshot(a.slot)
 	var w strings.Builder
@@ -93,7 +93,7 @@ func (a *nodes) intern(i int, r *machine.Replica) int {
 		fmt.Fprintf(&w, "%d %d %d %d %v ", i, cfg, s.Done, s.Need, s.Read)
 	}
 	if !a.run.retries() {
-		s.Keys.State.Collected = paxos.Ballot{} // only retried puts ask for it
+		s.Keys.State.Collected = paxos.Ballot{} // only retried puts use it
 	}
 	fmt.Fprintf(&w, "f%d c%d", number(s.Keys.State.Floor), number(s.Keys.State.Collected))
 	for _, r := range s.Keys.State.Records {
@@ -102,7 +102,7 @@ func (a *nodes) intern(i int, r *machine.Replica) int {
 	return a.states.id(w.String(), s)
 }
 
-// entry numbers entries by their whole content.
+// entry returns the number of an entry, interned by its content.
 func (a *nodes) entry(e *paxos.Entry) int {
 	if e == nil {
 		return 0
@@ -110,7 +110,7 @@ func (a *nodes) entry(e *paxos.Entry) int {
 	return a.entries.id(fmt.Sprintf("%v %s %d", e, e.Value, len(e.Ties)), e)
 }
 
-// at sets the state of node i's real replica.
+// at restores node i's real replica to the state id, and returns it.
 func (a *nodes) at(i, id int) *machine.Replica {
 	a.real[i].Restore(a.states.at(id))
 	return a.real[i]
@@ -122,15 +122,14 @@ func (a *nodes) deliver(r *machine.Replica, env paxos.Envelope) []paxos.Envelope
 	return out.Messages
 }
 
-// step gives node i a message of an epoch, and returns its new state and its answer in
-// that epoch.
+// step passes a message of an epoch to node i, and returns the new state and the reply.
 func (a *nodes) step(i, id, epoch int, from paxos.NodeID, b paxos.Body) (int, paxos.Body) {
 	r := a.at(i, id)
 	reply := a.request(r, i, epoch, from, b)
 	return a.intern(i, r), reply
 }
 
-// request gives a replica a message, and returns its answer in that epoch.
+// request passes a message to a replica, and returns the reply if a proposer in that epoch would count it.
 func (a *nodes) request(r *machine.Replica, i, epoch int, from paxos.NodeID, b paxos.Body) (reply paxos.Body) {
 	for _, e := range a.deliver(r, paxos.Envelope{From: from, To: nodeID(i), Cluster: 1, Epoch: paxos.Epoch(epoch), Body: b}) {
 		if e.To == from && a.counts(epoch, int(e.Epoch)) {
@@ -140,7 +139,7 @@ func (a *nodes) request(r *machine.Replica, i, epoch int, from paxos.NodeID, b p
 	return reply
 }
 
-// counts: a proposer that asked in one epoch counts answers from the other.
+// counts reports whether the real proposer in epoch asked counts a reply from epoch answered.
 func (a *nodes) counts(asked, answered int) bool {
 	return asked == answered || memoized(a.counted, [2]int{asked, answered}, func() bool {
 		cfg := &paxos.Config{Cluster: 1, Epoch: paxos.Epoch(asked), Size: 1, Seats: []paxos.Seat{{Node: nodeID(0)}}}
@@ -152,7 +151,8 @@ func (a *nodes) counts(asked, answered int) bool {
 	})
 }
 
-// memoize runs f once for each node, state and input. While the seats stay, all nodes are alike.
+// memoize runs f once for each node, state and input. Without configuration changes, all nodes share the
+// results.
 func (a *nodes) memoize(i, id, input int, f func() stepped) stepped {
 	if a.run.Steps == nil {
 		i = 0
@@ -183,8 +183,8 @@ func (a *nodes) prepare(i, id, epoch, b int) stepped {
 	})
 }
 
-// promise numbers the content of a promise. Its ballot is not included, because it is
-// known from where the number is stored.
+// promise returns the number of a promise's content. The ballot is left out, because the place where the number
+// is stored implies it.
 func (a *nodes) promise(p paxos.Promise) int {
 	p.Ballot = paxos.Ballot{}
 	if !a.run.retries() {
@@ -205,11 +205,11 @@ func (a *nodes) accept(i, id, epoch, b, entry int) stepped {
 	})
 }
 
-// voted is the number for a promise that came with a vote.
+// voted is the value of stepped.answer for a vote on a fast Prepare.
 const voted = 1<<16 - 1
 
-// fastPrepare delivers a fast put to a node that is not its home. down says that the node is cut
-// off meanwhile from the tie of what the entry replaces.
+// fastPrepare delivers a fast Prepare to a remote acceptor. If down is set, the acceptor is disconnected during
+// the step from the node to which the replaced entry is tied.
 func (a *nodes) fastPrepare(id, b int, c *class, down bool) stepped {
 	input := inFastPrepare | b<<20 | c.over<<16 | c.entry
 	if c.suspects {
@@ -247,8 +247,7 @@ func (a *nodes) collect(i, id, epoch, b int) int {
 	}).to)
 }
 
-// answer is the number of node i's answer to a query of an epoch; 0 if there is none, because
-// it may not vote there.
+// answer returns the number of node i's reply to a query of an epoch, or 0 if it may not vote in that epoch.
 func (a *nodes) answer(i, id, epoch int) int {
 	return int(a.memoize(i, id, inAnswer|epoch, func() (s stepped) {
 		_, reply := a.step(i, id, epoch, proposerID(0), paxos.Query{Key: key, Round: 1})
@@ -259,7 +258,7 @@ func (a *nodes) answer(i, id, epoch int) int {
 	}).answer)
 }
 
-// vote is the number of the node's answer to a reader, which uses only the vote
+// vote returns the number of a node's reply to the reader, reduced to the vote, which is all that a reader uses
 // (TestReaderLooksAtVotes).
 func (a *nodes) vote(id int) int {
 	return int(a.memoize(0, id, inVote, func() stepped {
@@ -273,7 +272,7 @@ func (a *nodes) answered(m paxos.Answer) int {
 		m.Vote.Tie, m.Record, m.Promised, m.Floor), m)
 }
 
-// adopt tells node i a configuration that was chosen.
+// adopt delivers a chosen configuration to node i.
 func (a *nodes) adopt(i, id, cfg int) int {
 	return int(a.memoize(i, id, inAdopt|cfg, func() stepped {
 		c := a.configs.at(cfg).Config
@@ -282,8 +281,8 @@ func (a *nodes) adopt(i, id, cfg int) int {
 	}).to)
 }
 
-// merge has node i ask node j for its state and merge it, in one step, because nobody
-// notices a merge before it is complete.
+// merge makes node i request and merge the state of node j. That is one step, because an incomplete merge is
+// not observable.
 func (a *nodes) merge(i, id, j, from int) int {
 	return int(a.memoize(i, id, inMerge|j<<24|from, func() stepped {
 		ask := paxos.Envelope{From: nodeID(i), To: nodeID(j), Cluster: 1, Epoch: a.states.at(id).Config.Epoch,

@@ -2,9 +2,8 @@ package explore
 
 import "github.com/paxoskv/paxoskv/internal/paxos"
 
-// read: a reader asks two acceptors, each at its own time. A third answer can only agree
-// with one of the two, and these two are then covered as another reader. TestThirdAnswer
-// checks that.
+// read emits the steps of a reader that queries two acceptors, each at any time. A third reply can only agree
+// with one of the two, and another reader covers that pair. TestThirdAnswer checks this reduction.
 func (m *model) read(s *state, emit emitter) {
 	first := -1
 	for i := range m.real {
@@ -39,8 +38,8 @@ func (m *model) checkRead(s *state, began, x, y int) string {
 	return ""
 }
 
-// reading is the answers of the real get to the answers x and y of two acceptors, for
-// every state of the ties. Without y it is for one acceptor.
+// reading returns the results of a real get for the replies x and y of two acceptors, in every state of the
+// ties. y is 0 if only one has replied.
 func (m *model) reading(x, y int) []answer {
 	return memoized(m.reads, x<<10|y, func() (all []answer) {
 		for gx := paxos.Holds; gx <= paxos.Gone; gx++ {
@@ -54,7 +53,7 @@ func (m *model) reading(x, y int) []answer {
 	})
 }
 
-// answerWithTie is the answer with that number, with the given state of its ties.
+// answerWithTie returns the query reply with number id, with its tie state set to g.
 func (m *model) answerWithTie(id int, g paxos.TieState) *paxos.Answer {
 	if id == 0 {
 		return nil
@@ -66,7 +65,7 @@ func (m *model) answerWithTie(id int, g paxos.TieState) *paxos.Answer {
 	return &x
 }
 
-// runGet gives the answers of the acceptors to a get, each twice, until it ends.
+// runGet passes the acceptors' replies to a real get, each twice, and returns its result, if any.
 func (m *model) runGet(cfg *paxos.Config, answers ...*paxos.Answer) (paxos.Result, bool) {
 	d := newDriver(cfg, paxos.Request{Kind: paxos.Get, Key: key})
 	q, _, _ := last[paxos.Query](d)
@@ -80,8 +79,8 @@ func (m *model) runGet(cfg *paxos.Config, answers ...*paxos.Answer) (paxos.Resul
 	return d.result()
 }
 
-// collect: a collector that asked long ago, in any epoch, has answers from all its members, each from its
-// own time, and its message reaches a node.
+// collect emits the steps in which a Collect for ballot b reaches a node. The collector may have queried in any
+// epoch, and needs a suitable reply from every member of that epoch, each from any time.
 func (m *model) collect(s *state, b int, emit emitter) {
 	for e := 1; e <= s.last(); e++ {
 		seats := m.configs.at(s.config(e)).seats
@@ -96,9 +95,9 @@ func (m *model) collect(s *state, b int, emit emitter) {
 	}
 }
 
-// collectableBallots has a bit for each ballot at which an answer lets the real collector
-// collect, if the other two hold the tombstone at that ballot. TestCollectorIsConjunctive
-// shows that a collector needs exactly three such answers.
+// collectableBallots returns the bit set of ballots at which a reply lets the real collector collect, if the
+// other two acceptors store the tombstone at that ballot. TestCollectorIsConjunctive shows that a collector
+// needs exactly three such replies.
 func (m *model) collectableBallots(answer int) int {
 	return memoized(m.collectable, answer, func() (bits int) {
 		x := m.answers.at(answer)
@@ -121,7 +120,7 @@ func (m *model) collectableBallots(answer int) int {
 	})
 }
 
-// collects is the ballot at which the real collector collects after these answers.
+// collects returns the ballot at which the real collector collects after these replies, if it does.
 func (m *model) collects(answers ...paxos.Answer) (paxos.Ballot, bool) {
 	d := newDriver(initialConfig(3), paxos.Request{Kind: paxos.CollectTombstone, Key: key})
 	q, _, _ := last[paxos.Query](d)

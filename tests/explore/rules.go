@@ -7,13 +7,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// These checks know the protocol and nothing of the core: they use what was sent, voted
-// for and answered.
+// These checks implement the invariants of docs/protocol.md independently of the core: they use only messages,
+// votes and results. Each check returns a description of the violation, or "".
 
 // quorum of three acceptors.
 const quorum = 2
 
-// checkProposal returns what is wrong with the entry that a proposer wants accepted, or "".
+// checkProposal checks an Accept: it has the round's ballot, its entry is new or the one found in phase 1, and
+// an erasure does not touch another rev.
 func (m *model) checkProposal(t history, a paxos.Accept) string {
 	e, cur := a.Entry, current(t.inputs).Entry
 	switch {
@@ -27,8 +28,8 @@ func (m *model) checkProposal(t history, a paxos.Accept) string {
 	return ""
 }
 
-// checkErasure checks point 3 of "What must hold" when an entry that was found is erased or
-// replaced: in the answers of this round its tie must be gone, or a quorum must suspect it.
+// checkErasure checks the invariant "No spurious erasure" for a proposal that replaces a live entry: in this
+// round, one reply must report its tie as gone, or a quorum must suspect it.
 func (m *model) checkErasure(t history, e *paxos.Entry) string {
 	cur := current(t.inputs).Entry
 	if e.Rev != ballot(t.b) || !cur.Live() {
@@ -57,7 +58,7 @@ func (m *model) checkErasure(t history, e *paxos.Entry) string {
 	return ""
 }
 
-// fact is what is known about an entry.
+// fact is the part of an entry that the checks use, with ballots as numbers.
 type fact struct {
 	rev, prev int
 	tomb      bool
@@ -77,7 +78,7 @@ func (m *model) fact(entry int) fact {
 	return m.facts[entry]
 }
 
-// entry is the entry that the proposer of b wants accepted, or 0.
+// entry returns the number of the entry proposed at ballot b, or 0.
 func (m *model) entry(s *state, b int) int {
 	if b == 0 || b > m.run.Ballots || s.prop(b) <= firstClass {
 		return 0
@@ -85,7 +86,7 @@ func (m *model) entry(s *state, b int) int {
 	return m.classes.at(s.prop(b) - firstClass).entry
 }
 
-// chosen has a bit for each ballot that a quorum voted for, in the epoch of its round.
+// chosen returns the bit set of ballots that a quorum of their round's epoch has voted for.
 func (m *model) chosen(s *state) (set int) {
 	if m.run.Steps == nil {
 		x, y, z := s.cols[0].voted(), s.cols[1].voted(), s.cols[2].voted()
@@ -105,10 +106,10 @@ func (m *model) chosen(s *state) (set int) {
 	return set
 }
 
-// highestChosen is the highest chosen ballot.
+// highestChosen returns the highest chosen ballot, or 0.
 func (m *model) highestChosen(s *state) int { return bits.Len(uint(m.chosen(s))) }
 
-// follows: e came after the entry of rev, directly or not.
+// follows reports whether entry e replaced rev, directly or through other entries.
 func (m *model) follows(s *state, e, rev int) bool {
 	for range 2 * maxBallots {
 		prev := m.fact(e).prev
@@ -122,8 +123,8 @@ func (m *model) follows(s *state, e, rev int) bool {
 	return false
 }
 
-// checkChain checks that the chosen entries, in the order of their ballots, each follow the
-// one before.
+// checkChain checks that each chosen entry, in ballot order, follows the previous one, and that no put takes
+// effect twice or after it was denied.
 func (m *model) checkChain(s *state) string {
 	chosen, last, revs := m.chosen(s), 0, 0
 	for b := 1; b <= m.run.Ballots; b++ {
@@ -156,8 +157,8 @@ func (m *model) checkChain(s *state) string {
 	return ""
 }
 
-// checkSettled records that the settle of ballot b is done: an entry of a lower ballot that has not
-// taken effect by now never may.
+// checkSettled records that the settle at ballot b has finished, and checks the chain. An entry of a lower
+// ballot that has not taken effect by now must never do so.
 func (m *model) checkSettled(s *state, b int) string {
 	for rev := 1; rev < b; rev++ {
 		if !m.tookEffect(s, rev) {
@@ -167,8 +168,7 @@ func (m *model) checkSettled(s *state, b int) string {
 	return m.checkChain(s)
 }
 
-// wasCurrent: the entry of rev was the state of the chain at some moment since ballot began
-// was the highest chosen one.
+// wasCurrent reports whether e was the key's entry at some moment since began was the highest chosen ballot.
 func (m *model) wasCurrent(s *state, began int, e *paxos.Entry) bool {
 	for b := max(began, 1); b <= m.run.Ballots; b++ {
 		if f := m.fact(m.entry(s, b)); m.chosen(s)>>(b-1)&1 == 1 && !f.tomb && f.rev == number(e.Rev) && f.value == e.Value {
@@ -178,7 +178,8 @@ func (m *model) wasCurrent(s *state, began int, e *paxos.Entry) bool {
 	return false
 }
 
-// wasEmpty: there was nothing, or a tombstone, at some moment since then.
+// wasEmpty reports whether the key had no entry, or a tombstone, at some moment since began was the highest
+// chosen ballot.
 func (m *model) wasEmpty(s *state, began int) bool {
 	if began == 0 {
 		return true
@@ -191,7 +192,7 @@ func (m *model) wasEmpty(s *state, began int) bool {
 	return false
 }
 
-// tookEffect: the entry of rev is chosen, or one that follows it.
+// tookEffect reports whether the entry of rev, or an entry that follows it, is chosen.
 func (m *model) tookEffect(s *state, rev int) bool {
 	for b := 1; b <= m.run.Ballots; b++ {
 		if e := m.entry(s, b); m.chosen(s)>>(b-1)&1 == 1 && (m.fact(e).rev == rev || m.follows(s, e, rev)) {
@@ -201,7 +202,7 @@ func (m *model) tookEffect(s *state, rev int) bool {
 	return false
 }
 
-// replaced: somebody proposed to erase or replace an entry.
+// replaced reports whether any ballot has proposed to erase or replace an entry.
 func (m *model) replaced(s *state) bool {
 	for b := 1; b <= m.run.Ballots; b++ {
 		if f := m.fact(m.entry(s, b)); f.tomb || f.prev != 0 {
@@ -211,8 +212,8 @@ func (m *model) replaced(s *state) bool {
 	return false
 }
 
-// checkResult checks an answer that an operation returns in state s. The operation began when
-// ballot began was the highest chosen one.
+// checkResult checks that a result returned in state s is linearizable. began was the highest chosen ballot
+// when the operation started.
 func (m *model) checkResult(s *state, who string, began int, a answer) string {
 	wrong := false
 	switch r := a.result; r.Kind {
@@ -230,7 +231,7 @@ func (m *model) checkResult(s *state, who string, began int, a answer) string {
 		wrong = !m.wasEmpty(s, began)
 	case paxos.Indeterminate:
 		wrong = a.kind != 'r'
-		if !wrong && !m.replaced(s) && !m.run.Elsewhere { // there it is enough that the first entry is erasable
+		if !wrong && !m.replaced(s) && !m.run.Elsewhere { // on another node, an erasable first entry is enough
 			return fmt.Sprintf("retry: %s: %v, though nothing was ever erased or replaced", who, a)
 		}
 	}

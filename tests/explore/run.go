@@ -2,8 +2,7 @@ package explore
 
 import "strings"
 
-// Run describes a search: how many ballots there are, what operations they may have, and
-// what else happens.
+// Run describes one search: the number of ballots, their possible operations, and the other events.
 type Run struct {
 	Name string
 	// What is the purpose of the run, in one line.
@@ -13,7 +12,7 @@ type Run struct {
 	// Ops are the kinds of operations that a round may belong to: p(ut), n (a put without
 	// ties), g(et), e(rase), c(ollect), s(ettle).
 	Ops string
-	// OpsAt replaces them for a ballot.
+	// OpsAt overrides Ops for individual ballots.
 	OpsAt map[int]string
 	// RetryOf[b] is the ballot whose put ballot b retries; 0 means none.
 	RetryOf [maxBallots + 1]int
@@ -22,17 +21,17 @@ type Run struct {
 	Elsewhere bool
 	// Fast has a bit for each ballot that may be a fast put.
 	Fast int
-	// Tombstone begins with a tombstone at ballot 1 that every acceptor holds.
+	// Tombstone starts the run with a tombstone at ballot 1 on every acceptor.
 	Tombstone bool
-	// Read adds queries, Collect the collecting of tombstones.
+	// Read adds queries, and Collect adds tombstone collection.
 	Read, Collect bool
-	// Steps lists for each epoch the kinds of changes of seats that may follow it: r(eplace),
-	// a(dd), g(row), s(hrink). Such a run has up to three ballots, of puts and gets.
+	// Steps lists, for each epoch, the configuration changes that may follow it: r(eplace), a(dd), g(row),
+	// s(hrink). Such a run has up to three ballots, of puts and gets.
 	Steps []string
-	// SparesAdopt lets nodes without a seat learn of configurations, too.
+	// SparesAdopt lets non-members adopt configurations, too.
 	SparesAdopt bool
-	// CI and Long move a run into and out of the searches of every change; Least
-	// is a number of states that it has at least.
+	// CI includes a run in the searches for every change, and Long excludes it. MinStates is a lower bound on
+	// its states, which detects a model that has lost behaviours.
 	CI, Long  bool
 	MinStates int
 }
@@ -56,7 +55,7 @@ func (r *Run) settles() bool {
 
 func (r *Run) retries() bool { return r.first() != 0 }
 
-// first is the put that is retried; 0 means none.
+// first returns the ballot of the put that is retried, or 0.
 func (r *Run) first() int {
 	for _, f := range r.RetryOf {
 		if f != 0 {
@@ -66,7 +65,8 @@ func (r *Run) first() int {
 	return 0
 }
 
-// Runs are the searches. Those with up to four ballots, and those marked CI, run on every change.
+// Runs returns all searches. Those with up to four ballots, unless marked Long, and those marked CI run on
+// every change.
 func Runs() []*Run {
 	return []*Run{
 		{Name: "rounds-3", What: "three ballots of any operation, queries, collects",

@@ -14,11 +14,10 @@ func (a action) parts() (kind, x, y, z int) {
 	return int(a & 0xff), int(a >> 8 & 0xffff), int(a >> 24 & 0xffff), int(a >> 40)
 }
 
-// Result is the result of a search of every state that can be reached, or up to the first
-// violation.
+// Result is the outcome of a search, which visits every reachable state or stops at the first violation.
 type Result struct {
 	States, Depth int
-	// Violation names the property that broke, and Trace is a shortest path to it.
+	// Violation describes the violated invariant, and Trace is a shortest path to the violation.
 	Violation string
 	Trace     []string
 	Elapsed   time.Duration
@@ -32,13 +31,12 @@ func (r Result) String() string {
 	return fmt.Sprintf("%s; %d states, depth %d, %.1fs", verdict, r.States, r.Depth, r.Elapsed.Seconds())
 }
 
-// search visits the states of m breadth first, so the first violation that it finds has a
-// shortest trace. States with equal hashes count as equal; with a hundred million states
-// that is wrong once in 10^22 searches.
+// search visits the states of m breadth-first, so the first violation has a shortest trace. States are compared
+// by their 128-bit hashes; with 10^8 states, about one search in 10^22 has a collision.
 func (m *model) search() (r Result) {
 	began := time.Now()
 	level := []state{m.init()}
-	before := map[[2]uint64][2]uint64{level[0].hash(): {}} // of each state that was seen, the one that it came from
+	before := map[[2]uint64][2]uint64{level[0].hash(): {}} // the predecessor of each visited state
 	defer func() { r.States, r.Elapsed = len(before), time.Since(began) }()
 	for {
 		next := make([]state, 0, len(level)*5/4)
@@ -69,8 +67,8 @@ func (m *model) search() (r Result) {
 	}
 }
 
-// replay follows the way to a state, and on to the last one, through states that are not in
-// canonical form, so that every node keeps its name through the whole trace.
+// replay reconstructs the trace from the initial state through at to the state in path. It replays the steps on
+// non-canonical states, so that each node keeps its name throughout the trace.
 func (m *model) replay(path [][2]uint64, at [2]uint64, before map[[2]uint64][2]uint64) (lines []string) {
 	for ; before[at] != [2]uint64{}; at = before[at] {
 		path = append(path, at)

@@ -6,10 +6,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// reconfigure emits the changes of seats. The instance that decides a configuration is abstract: the next
-// one is chosen once a quorum of members that may vote are in the current one, and each node
-// learns of it at its own time. A dead node is one that takes no more steps. Whatever step follows, a
-// get must be right then.
+// reconfigure emits the steps of configuration changes: choosing, adopting and merging. The Paxos instance for
+// a configuration is abstract: the next one is chosen once a quorum of voting members has adopted the current
+// one, and each node learns of it at any time. A crashed node is one that takes no more steps. The returned
+// emitter also checks, after any step, that a get would return the right result.
 func (m *model) reconfigure(s *state, emit emitter) emitter {
 	asked := func(n *state, a action, bad string) {
 		if bad == "" {
@@ -21,7 +21,7 @@ func (m *model) reconfigure(s *state, emit emitter) emitter {
 	for i := range m.real {
 		at := s.cols[i].replica()
 		for e := int(m.states.at(at).Config.Epoch) + 1; e <= s.last(); e++ {
-			if cfg := s.config(e); m.run.SparesAdopt || m.configs.at(cfg).seats>>i&1 == 1 { // else it only stops
+			if cfg := s.config(e); m.run.SparesAdopt || m.configs.at(cfg).seats>>i&1 == 1 { // otherwise adopting only stops it from voting
 				m.emitNodeStep(s, i, m.adopt(i, at, cfg), act(stAdopt, i, e, 0), asked)
 			}
 		}
@@ -34,7 +34,7 @@ func (m *model) reconfigure(s *state, emit emitter) emitter {
 	return asked
 }
 
-// chooseConfig: the next configuration is chosen.
+// chooseConfig emits the steps in which the next configuration is chosen.
 func (m *model) chooseConfig(s *state, emit emitter) {
 	e := s.last()
 	if e > len(m.run.Steps) {
@@ -61,15 +61,15 @@ func (m *model) chooseConfig(s *state, emit emitter) {
 	}
 }
 
-// successors are the configurations that may follow cfg.
+// successors returns the configurations that may follow cfg.
 func (m *model) successors(s *state, cfg config, merging bool) (all []paxos.Config) {
 	had := 0
 	for e := 1; e <= int(cfg.Epoch); e++ {
 		had |= m.configs.at(s.config(e)).seats
 	}
-	next, members := nodeID(bits.OnesCount(uint(had))), cfg.Members() // they get seats in their order
+	next, members := nodeID(bits.OnesCount(uint(had))), cfg.Members() // nodes become members in index order
 	if cfg.Epoch == 1 {
-		members = members[:1] // all members of the first configuration are alike
+		members = members[:1] // the members of the first configuration are symmetric
 	}
 	for _, kind := range m.run.Steps[cfg.Epoch-1] {
 		switch free := cfg.Size - len(cfg.Seats); {
@@ -92,8 +92,8 @@ func (m *model) successors(s *state, cfg config, merging bool) (all []paxos.Conf
 	return all
 }
 
-// checkQueries: a get that asks a quorum of an epoch now must return the current state of the
-// chain.
+// checkQueries checks that a get that queries any quorum of any epoch now returns the current state of the
+// chain, if it returns a result.
 func (m *model) checkQueries(s *state) string {
 	for e := 1; e <= s.last(); e++ {
 		h := replies{config: uint8(s.config(e))}
@@ -111,7 +111,7 @@ func (m *model) checkQueries(s *state) string {
 	return ""
 }
 
-// get is what the real get answers after these answers, instead of promises.
+// get returns the result of a real get, if any. Here h.promise has the numbers of query replies.
 func (m *model) get(h replies) []answer {
 	return memoized(m.gets, h, func() (all []answer) {
 		var heard []*paxos.Answer

@@ -13,10 +13,9 @@ const (
 	maxEpochs  = 4
 )
 
-// state is a packed state of the whole system: numbers of interned states, and bits for
-// the messages that exist. Messages never go away, so loss, delay, duplication and
-// reordering need no steps of their own: a lost message is one that is never delivered,
-// and a duplicate is one that is delivered again.
+// state is the packed state of the whole system: numbers of interned states, and bits for the messages that
+// exist. Messages are never removed: a lost message is one that is never delivered, and a duplicate is one that
+// is delivered again.
 type state struct {
 	cols [maxNodes]column
 	// props holds 10 bits for each ballot: the state of its proposer.
@@ -29,15 +28,15 @@ type state struct {
 	epochs uint64
 }
 
-// column is the state of one node. While the seats stay, nodes are interchangeable, so states
-// with the same columns in another order are mirror images.
+// column is the state of one node. Without configuration changes, states that differ only in the order of their
+// columns are symmetric.
 type column struct {
 	// proms holds 10 bits for each ballot: the promise that a proposer may still receive,
 	// because it has not decided, or 0.
 	proms uint64
-	// rest: the replica (24 bits), the ballots that it voted for (6), those at which its
-	// answer to a collector allows a collect (12, see collectable), its answer to the reader
-	// (10), and the ballots of whose fast puts it is the home (6).
+	// rest holds the replica (24 bits), the ballots that it voted for (6), those at which its reply to the
+	// collector allows a collect (12, see collectable), its reply to the reader (10), and the fast puts of
+	// which it is the local acceptor (6).
 	rest uint64
 }
 
@@ -63,13 +62,13 @@ func (c *column) vote(b int)         { c.rest |= 1 << (23 + b) }
 func (c *column) read() int          { return bitsAt(c.rest, 42, 10) }
 func (c *column) setRead(id int)     { setAt(&c.rest, 42, 10, id) }
 
-// collectable has a bit for each ballot at which the answer of an epoch allows a collect. A
-// search has more than three ballots, or several epochs.
+// collectable returns the bit set of ballots at which the node's reply in an epoch allows a collect. The bit
+// ranges of the epochs overlap, because a run never has both more than three ballots and several epochs.
 func (c *column) collectable(epoch int) int   { return bitsAt(c.rest, 27+3*epoch, 15-3*epoch) }
 func (c *column) allow(epoch, ballots int)    { c.rest |= uint64(ballots) << (27 + 3*epoch) }
 func (c *column) disallow(epoch, ballots int) { c.rest &^= uint64(ballots) << (27 + 3*epoch) }
 
-// isLocal says that the node is the home of a fast put at ballot b.
+// isLocal reports whether the node is the local acceptor of a fast put at ballot b.
 func (c *column) isLocal(b int) bool { return bitsAt(c.rest, 51+b, 1) == 1 }
 func (c *column) setLocal(b int)     { c.rest |= 1 << (51 + b) }
 
@@ -85,24 +84,26 @@ func (s *state) setProp(b, id int)  { setAt(&s.props, 10*(b-1), 10, id) }
 func (s *state) epoch(b int) int    { return bitsAt(s.epochs, 29+3*b, 3) }
 func (s *state) setEpoch(b, to int) { setAt(&s.epochs, 29+3*b, 3, to) }
 
-// config is the number of an epoch's configuration.
+// config returns the number of an epoch's configuration.
 func (s *state) config(epoch int) int { return bitsAt(s.epochs, 8*(epoch-1), 8) }
 func (s *state) choose(epoch, id int) { setAt(&s.epochs, 8*(epoch-1), 8, id) }
 
-// last is the epoch that was chosen last.
+// last returns the latest chosen epoch.
 func (s *state) last() int { return (bits.Len(uint(s.epochs&(1<<32-1))) + 7) / 8 }
 
-// began is the highest ballot that was chosen when the round of b began, or the query of the reader.
+// began returns the highest ballot that was chosen when the round of b, or the reader's query, started.
 func (s *state) began(b int) int     { return bitsAt(s.misc, 3*(b-1), 3) }
 func (s *state) setBegan(b, top int) { setAt(&s.misc, 3*(b-1), 3, top) }
 
+// reader is the pseudo-ballot under which began stores the start of the reader's query.
 const reader = maxBallots + 1
 
-// denied: the put of ballot b returned another's value after it had sent its own.
+// denied reports whether the entry of ballot b must never be chosen, because its put returned another value or
+// was settled.
 func (s *state) denied(b int) bool { return bitsAt(s.misc, 21+b, 1) == 1 }
 func (s *state) deny(b int)        { s.misc |= 1 << (21 + b) }
 
-// promised says whether anybody's promise may still reach the proposer of b.
+// promised reports whether any promise may still reach the proposer of b.
 func (s *state) promised(b int) bool {
 	all := uint64(0)
 	for i := range s.cols {
@@ -111,7 +112,7 @@ func (s *state) promised(b int) bool {
 	return bitsAt(all, 10*(b-1), 10) != 0
 }
 
-// sort brings three columns into order.
+// sort sorts the first three columns.
 func (s *state) sort() {
 	c := &s.cols
 	for _, i := range [...]int{0, 1, 0} {
@@ -123,12 +124,12 @@ func (s *state) sort() {
 
 var seeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
-// hash has 128 bits.
+// hash returns a 128-bit hash of the state.
 func (s *state) hash() [2]uint64 {
 	return [2]uint64{maphash.Comparable(seeds[0], *s), maphash.Comparable(seeds[1], *s)}
 }
 
-// subsets yields those parts of a set that have n elements.
+// subsets yields the subsets of the bit set of that have n elements.
 func subsets(of, n int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for set := of; set > 0; set = (set - 1) & of {

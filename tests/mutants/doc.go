@@ -1,7 +1,7 @@
-// Package mutants plants faults into the core and checks that the tests find them.
+// Package mutants runs mutation tests: it breaks rules of the core and checks that the tests detect it.
 //
-// A fault is an edit of the source. The compiler gets the edited file instead of the real
-// one (go test -overlay), so the core itself needs no switches. Each fault names the check
-// that has to find it. That check runs on the faulty core, and must fail with the name of the
-// broken property. A fault that is not found shows a hole in the checks.
+// A mutant is an edit of the source. The compiler gets the edited file instead of the real one
+// (go test -overlay), so the core needs no switches. Each mutant names the check that must detect it.
+// That check runs on the mutated core, and must fail with the name of the violated invariant. A mutant
+// that survives shows a gap in the checks.
 package mutants

@@ -59,7 +59,7 @@ func located(edits []edit) ([]edit, error) {
 	return edits, nil
 }
 
-// TestChecksDetectMutants requires that every fault is found by its check, and that the
+// TestChecksDetectMutants requires that every mutant is detected by its check, and that the
 // unchanged core passes the same checks.
 func TestChecksDetectMutants(t *testing.T) {
 	parts.Long(t)

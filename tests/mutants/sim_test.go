@@ -168,7 +168,7 @@ func seeds(profile string) check { return check{pkg: "sim", test: "^TestRange$/^
 var profileFlag = flag.String("profile", "", "have TestSimulatorDetectsMutants look for every mutant in this profile of "+
 	"the simulator, in up to 400,000 schedules each")
 
-// TestSimulatorDetectsMutants requires that the simulator finds its faults. TestRange
+// TestSimulatorDetectsMutants requires that the simulator detects its mutants. TestRange
 // of package sim checks that the unchanged core passes the same seeds.
 func TestSimulatorDetectsMutants(t *testing.T) {
 	parts.Long(t)

@@ -11,20 +11,20 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// errUsage refuses a command that does not have one of the forms in doc.go.
+// errUsage is the error for a command that has none of the forms in doc.go.
 var errUsage = errors.New("not a command of this form")
 
-// commands are those of doc.go: how many words each takes at least, what is shown, and what it
-// does.
+// commands has the commands of doc.go by name.
 var commands map[string]command
 
+// command defines a command: its minimum number of arguments, its verbosity, and its implementation.
 type command struct {
 	minArgs int
 	shows   shown
 	run     func(l *interpreter, w []string) error
 }
 
-// shown says what is shown of messages.
+// shown is how much of the message traffic a command adds to the transcript.
 type shown int
 
 const (
@@ -77,7 +77,7 @@ func init() {
 	}
 }
 
-// on makes a command of one that begins with the name of a node.
+// on adapts the implementation of a command whose first argument is a node name.
 func on(run func(l *interpreter, n *node, w []string) error) func(*interpreter, []string) error {
 	return func(l *interpreter, w []string) error {
 		n, err := l.node(w[0])
@@ -99,7 +99,7 @@ func (l *interpreter) command(line string) error {
 	return c.run(l, w[1:])
 }
 
-// bootstrap starts the first nodes of a new cluster and waits until they have founded it.
+// bootstrap starts the first nodes of a new cluster, and runs them until they have bootstrapped it.
 func (l *interpreter) bootstrap(w []string) error {
 	size, err := strconv.Atoi(w[0])
 	l.reset()
@@ -135,7 +135,7 @@ func (l *interpreter) clock(w []string) error {
 	return err
 }
 
-// clocks has a node read the clocks of the others.
+// clocks makes a node read the clocks of the others.
 func (l *interpreter) clocks(n *node, _ []string) error {
 	read := make(machine.Clocks)
 	for _, o := range l.All() {
@@ -175,7 +175,7 @@ func (l *interpreter) put(n *node, w []string) error {
 	return nil
 }
 
-// tie reads what a put of n is to be tied to.
+// tie parses a tie of a put on n.
 func (l *interpreter) tie(n *node, s string) (paxos.Tie, error) {
 	kind, subject, _ := strings.Cut(s, ":")
 	g := paxos.Tie{Kind: paxos.TieNode, Node: subject}
@@ -196,7 +196,7 @@ func (l *interpreter) tie(n *node, s string) (paxos.Tie, error) {
 	return g, err
 }
 
-// gone tells a node that a process ended, which some node watches.
+// gone notifies a node of the exit of a process that some node monitors.
 func (l *interpreter) gone(n *node, w []string) error {
 	for _, o := range l.All() {
 		for _, g := range o.Acceptor.Watched() {
@@ -221,7 +221,7 @@ func (l *interpreter) resize(n *node, w []string) error {
 	return err
 }
 
-// cut ends or restores the connections of a node to others.
+// cut partitions a node from others, or reconnects it for the command join.
 func (l *interpreter) cut(n *node, w []string) error {
 	for _, name := range w {
 		o, err := l.node(name)
@@ -237,7 +237,7 @@ func (l *interpreter) cut(n *node, w []string) error {
 	return nil
 }
 
-// handle does something to the pending messages that match a pattern.
+// handle delivers, duplicates or drops the pending messages that match a pattern.
 func (l *interpreter) handle(pattern []string) error {
 	var picked, rest []paxos.Envelope
 	for _, e := range l.Queue {

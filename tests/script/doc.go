@@ -1,39 +1,39 @@
-// Package script runs golden conversations: short texts that say what happens to a few
-// nodes of the real core, message by message, with the outcome of each step below it. They
-// are documentation as much as tests.
+// Package script runs golden scenarios: short scripts that drive a few nodes of the real core,
+// message by message, with the expected outcome below each command. They serve as both tests and
+// documentation.
 //
-// A text has one command on a line. Lines that begin with # are prose. Lines that begin with
+// A script has one command per line. Lines that begin with # are comments. Lines that begin with
 // four spaces are outcomes; go test ./tests/script -rewrite writes them. The
 // commands:
 //
-//	nodes SIZE NAME...          start the nodes of a new cluster, in place of all others
-//	start NAME, stop NAME       start one more, end one
-//	restart NAME                end a node and its memory, and start it again
+//	nodes SIZE NAME...          start the nodes of a new cluster, replacing all others
+//	start NAME, stop NAME       start or stop a node
+//	restart NAME                restart a node without its state
 //	put NODE KEY VALUE [on P]   begin a put; P is pid:NAME@NODE, node:NODE, key:KEY or time:MS
 //	get NODE KEY                begin a get
-//	release NODE KEY            give up the entry that the node has put or found last
+//	release NODE KEY            release the entry that the node last put or found
 //	deliver [FROM [TO [KIND]]]  deliver the pending messages that match; * matches any
 //	twice   [FROM [TO [KIND]]]  deliver them, and keep copies pending
-//	drop    [FROM [TO [KIND]]]  lose them
-//	lose     FROM [TO [KIND]]   lose them from now on
-//	heal                        lose nothing any more
+//	drop    [FROM [TO [KIND]]]  drop them
+//	lose     FROM [TO [KIND]]   drop them from now on
+//	heal                        stop dropping messages
 //	settle                      deliver until no message is pending
-//	cut A B..., join A B...     cut and restore connections; both nodes notice
-//	gone NODE PID               tell a node that a process ended
+//	cut A B..., join A B...     close or restore connections; both nodes notice
+//	gone NODE PID               notify a node that a process exited
 //	run MS                      let time pass: ticks, timers and all messages
 //	follow MS [KIND...]         the same, and show what is sent
 //	clock MS [NODE...]          set clocks forward or back: those of some nodes, or all
 //	clocks NODE                 have a node read the clocks of the others
-//	sweep NODE                  have a node look at all that its keys are tied to
-//	resize NODE SIZE            ask for a size; resize NODE stop gives that up
+//	sweep NODE                  have a node check all ties of its entries
+//	resize NODE SIZE            request a size; resize NODE stop cancels the request
 //	log NODE                    show all notes of a node from now on
-//	refuses NODE NAME...        tell a node which others run and refuse it
-//	show KEY                    what each node holds for a key
+//	refuses NODE NAME...        set the running peers that reject a node
+//	show KEY                    each node's record for a key
 //	cluster                     the members, as each node sees them
-//	watches                     the processes whose end each node would hear of
+//	watches                     the processes that each node monitors
 //	pending                     the pending messages
 //
-// The first start of a node is written as its name, each later one with one more stroke:
+// A node's first incarnation is written as its name, and each later one with one more prime:
 // c, c', c”. Messages of a node to itself are not shown. A ballot is COUNTER.NODE. L1.a is
 // the live entry that ballot 1.a made, T2.b a tombstone, and L1.a@3.b is that entry accepted
 // at ballot 3.b.

@@ -17,10 +17,10 @@ type interpreter struct {
 	incarnations map[string]uint64
 	// lost are the patterns of the messages that the network drops.
 	lost [][]string
-	// verb is the command that runs, and shows what is shown of messages; said collects the outcome.
+	// verb is the running command, and shows is its verbosity.
 	verb  string
 	shows shown
-	// kinds are those of the messages that are shown; all if there are none.
+	// kinds lists the message types to show; empty means all.
 	kinds      []string
 	transcript []string
 }
@@ -30,7 +30,7 @@ type node struct {
 	id    paxos.NodeID
 	calls map[paxos.OpID]call
 	logs  bool
-	// found has the last rev of each key that a call got.
+	// found has, for each key, the rev that a call on this node last returned.
 	found map[paxos.Key]paxos.Rev
 }
 
@@ -65,7 +65,8 @@ func (l *interpreter) node(name string) (*node, error) {
 	return nil, fmt.Errorf("no node %q", name)
 }
 
-// start starts a node, in place of its earlier life if that runs, and connects it to all others.
+// start starts a new incarnation of a node, stops the previous one if it runs, and connects the node to all
+// others.
 func (l *interpreter) start(name string) {
 	if l.Nodes[name] != nil {
 		l.Stop(name)
@@ -96,7 +97,7 @@ func (l *interpreter) report(n *node, out *paxos.Output) {
 		}
 	}
 	for _, note := range out.Notes {
-		if note.Warn || n.logs { // as a rule the other notes only repeat what an adoption shows
+		if note.Warn || n.logs { // the other notes usually repeat what an adoption shows
 			l.printf("%s notes: %s", nodeName(n.id), note.Text)
 		}
 	}
@@ -128,7 +129,7 @@ func (l *interpreter) route(e paxos.Envelope) bool {
 	return true
 }
 
-// fails says whether a message is lost on a connection.
+// fails reports whether a message is lost on the connection between two nodes.
 func (l *interpreter) fails(from, to string, e paxos.Envelope) bool {
 	return l.Partitioned(from, to) || slices.ContainsFunc(l.lost, func(pattern []string) bool { return matches(from, to, e, pattern) })
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// nodeName writes an identity, with one stroke for each earlier start.
+// nodeName formats a node ID as its name, with one prime for each earlier incarnation.
 func nodeName(n paxos.NodeID) string {
 	if n.Incarnation == 0 {
 		return n.Name
@@ -58,7 +58,7 @@ func vote(v paxos.Vote) string {
 	return s
 }
 
-// kind is the name of a message's type, in small letters.
+// kind returns the name of a message's type in lower case.
 func kind(b paxos.Body) string {
 	return strings.ToLower(strings.TrimPrefix(fmt.Sprintf("%T", b), "paxos."))
 }
@@ -103,8 +103,8 @@ func showMessage(e paxos.Envelope) string {
 	return fmt.Sprintf("%s -> %s %s", nodeName(e.From), nodeName(e.To), showBody(e.Body))
 }
 
-// sends reports outgoing messages; those with the same text share a line. What members tell of their connections
-// is left out.
+// sends adds outgoing messages to the transcript, one line for consecutive messages with the same text. It
+// omits the members' lists of their connections.
 func (l *interpreter) sends(es []paxos.Envelope) {
 	es = slices.DeleteFunc(slices.Clone(es), func(e paxos.Envelope) bool {
 		p, is := e.Body.(paxos.ConfigPromise)
@@ -144,7 +144,7 @@ func showResult(r paxos.Result) string {
 	return "done"
 }
 
-// show reports what each node holds for a key.
+// show reports each node's record for a key.
 func (l *interpreter) show(key paxos.Key) {
 	for _, n := range l.All() {
 		st := n.Acceptor.State(paxos.SlotOf(key))
@@ -163,7 +163,7 @@ func (l *interpreter) show(key paxos.Key) {
 	}
 }
 
-// cluster reports the members, as each node sees them.
+// cluster reports each node's view of the configuration.
 func (l *interpreter) cluster() {
 	for _, n := range l.All() {
 		m := n.Member
@@ -181,7 +181,7 @@ func (l *interpreter) cluster() {
 	}
 }
 
-// watches reports the processes that each node watches.
+// watches reports the processes that each node monitors.
 func (l *interpreter) watches() {
 	for _, n := range l.All() {
 		pids := ""
