@@ -8,7 +8,6 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -58,7 +57,7 @@ func (s *supervisor) refuse(p gen.Process, err error, reason string) (gen.Proces
 	if p.Parent() == nil {
 		return gen.ProcessState{}, err
 	}
-	if h, storeErr := server.StoreOf(p); storeErr == nil {
+	if h, storeErr := store.OfProcess(p); storeErr == nil {
 		h.Logger().Error(err.Error())
 	}
 	return gen.ProcessState{Process: p, State: failed{reason}}, nil
@@ -67,7 +66,7 @@ func (s *supervisor) refuse(p gen.Process, err error, reason string) (gen.Proces
 // notifyStart calls onStart, if set, and returns its exit hook.
 func (s *supervisor) notifyStart(p gen.Process) (onExit func(reason string) bool) {
 	if s.onStart != nil {
-		if h, err := server.StoreOf(p); err == nil {
+		if h, err := store.OfProcess(p); err == nil {
 			return s.onStart(h)
 		}
 	}
@@ -102,7 +101,7 @@ func supervised(p gen.Process) bool {
 
 // failStore stops the store after this supervisor has exited with no parent to restart it.
 func (s *supervisor) failStore(p gen.Process) {
-	if h, err := server.StoreOf(p); err == nil {
+	if h, err := store.OfProcess(p); err == nil {
 		h.Fail(fmt.Errorf("the supervisor of the %s exited: it was stopped, or its actors exited more than ten times in ten seconds", s.description))
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/paxoskv/paxoskv/actors/monitor"
 	"github.com/paxoskv/paxoskv/actors/proposer"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -28,6 +27,9 @@ var strategy = gen.SupervisorStrategy{
 	Restart:   gen.SupervisorStrategyRestartPermanent,
 }
 
+// bucketMailboxSize is the mailbox size of each actor of a bucket, in messages.
+const bucketMailboxSize = 8192
+
 // Bucket returns the supervisor of the named bucket's acceptor, learner and proposer.
 func Bucket(name string) gen.SupervisorBehavior { return BucketWith(name, BucketOptions{}) }
 
@@ -35,7 +37,7 @@ func Bucket(name string) gen.SupervisorBehavior { return BucketWith(name, Bucket
 func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 	child := func(r store.Role, b gen.ProcessBehavior) gen.SupervisorChildSpec {
 		return gen.SupervisorChildSpec{Name: store.ActorName(name, r), Child: b,
-			Options: gen.ProcessOptions{MailboxSize: server.MailboxSize}, Args: []etf.Term{name}}
+			Options: gen.ProcessOptions{MailboxSize: bucketMailboxSize}, Args: []etf.Term{name}}
 	}
 	s := &supervisor{description: fmt.Sprintf("bucket %q", name), spec: gen.SupervisorSpec{
 		Strategy: strategy,

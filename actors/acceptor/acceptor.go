@@ -1,12 +1,10 @@
-// Package acceptor shows the records of a bucket from outside: which keys have a value, and
-// what each member holds for a key. The records themselves, with their promises and votes,
-// are in internal/paxos/acceptor.
-//
-// The package also has the gen_server that does so, under the name BUCKET.Acceptor:
+// Package acceptor implements the gen_server BUCKET.Acceptor, the entry point for requests that list or inspect the keys
+// of a bucket. It is not the Paxos acceptor: that role is part of the node's state machine, because a promise must
+// outlive a crash of an actor, and a member also votes for buckets that it has not started.
 //
 //	{keys, Opts}        -> {ok, [Key]} | {error, Reason}             the keys with a value
 //	                       {ok, [Key], Cursor | done}                one page of them
-//	{info, Key}         -> {ok, [{Node, Held}]} | {error, Reason}    what each member holds for a key
+//	{info, Key}         -> {ok, [{Node, Held}]} | {error, Reason}    what each member stores for a key
 //	{info, Key, Opts}
 //
 // Backup and restore use these requests:
@@ -28,55 +26,115 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// New returns the behaviour of the actor, which is started with the bucket's name. A
-// restart loses nothing: promises and votes are in the store, which lasts as long as the
-// node.
-func New() gen.ServerBehavior {
-	return &server.Actor{Role: store.Acceptor, Look: look,
-		Names: []string{"keys", "info", "buckets", "declare_emptiable", "raise_tokens", "promise_tokens"}}
+const (
+	// maxConcurrent is the number of requests served at a time. It is low because a request may buffer all keys.
+	maxConcurrent = 16
+	// maxKeysBytes bounds the reply to a keys request without paging.
+	maxKeysBytes = 16 << 20
+)
+
+// server is the gen_server behaviour. Its only argument is the bucket's name.
+type server struct{ ergoext.Server }
+
+type state struct {
+	bucket *store.Bucket
+	// slots is a semaphore with one element for each request in flight.
+	slots chan struct{}
 }
 
-// keysMost bounds the reply to keys, in bytes. More keys come in pages.
-const keysMost = 16 << 20
+// New returns the behaviour of the actor, which is started with the bucket's name. A restart loses nothing: promises
+// and votes are in the store, which lives as long as the node.
+func New() gen.ServerBehavior { return &server{} }
 
-func look(ctx context.Context, b *store.Bucket, r request.Request) (etf.Term, int, error) {
-	switch s := b.Store(); r.Name {
-	case "info":
-		held, err := bucket.Inspect(ctx, b, r.Query.Key)
-		return request.Info(held), 0, err
-	case "buckets":
-		all, err := bucket.Kinds(ctx, s)
-		return request.OK(all), 0, err
-	case "declare_emptiable":
+// Init opens the bucket's acceptor role.
+func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
+	b, err := store.OpenRole(p, store.Acceptor, args)
+	if err != nil {
+		return err
+	}
+	p.State = &state{bucket: b, slots: make(chan struct{}, maxConcurrent)}
+	return nil
+}
+
+// Terminate closes the role.
+func (*server) Terminate(p *gen.ServerProcess, _ string) {
+	if st, ok := p.State.(*state); ok {
+		st.bucket.Close(store.Acceptor)
+	}
+}
+
+// HandleCall admits a request and serves it in a goroutine, which sends the reply.
+func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
+	st := p.State.(*state)
+	caller := request.NewCaller(st.bucket.Store(), p, from)
+	r, b, err := request.Accept[request.ToAcceptor](caller, st.bucket, message)
+	if err != nil {
+		return request.Error(err), gen.ServerStatusOK
+	}
+	slots := st.slots
+	select {
+	case slots <- struct{}{}:
+	default:
+		return request.Error(status.ErrBusy), gen.ServerStatusOK
+	}
+	ctx, cancel := r.Context(context.Background())
+	go func() {
+		defer cancel()
+		reply, size, err := serve(ctx, b, r)
+		if err != nil {
+			reply, size = request.Error(err), 0
+		}
+		<-slots
+		caller.Reply(reply, size)
+	}()
+	return nil, gen.ServerStatusIgnore
+}
+
+// serve runs a request, and returns the reply and its approximate size in bytes.
+func serve(ctx context.Context, b *store.Bucket, r request.ToAcceptor) (reply etf.Term, size int, err error) {
+	switch r := r.(type) {
+	case request.Keys:
+		return listKeys(ctx, b, r)
+	case request.Info:
+		members, err := bucket.Inspect(ctx, b, r.Key)
+		return r.Reply(members), 0, err
+	case request.Buckets:
+		kinds, err := bucket.Kinds(ctx, b.Store())
+		return request.OK(kinds), 0, err
+	case request.DeclareEmptiable:
 		emptiable, err := bucket.DeclareEmptiable(ctx, b)
 		return request.OK(emptiable), 0, err
-	case "raise_tokens":
-		return etf.Atom("ok"), 0, bucket.RaiseTokens(ctx, s, r.Token)
-	case "promise_tokens":
-		cfg, err := s.PromiseTokens(ctx, r.Token)
+	case request.RaiseTokens:
+		return etf.Atom("ok"), 0, bucket.RaiseTokens(ctx, b.Store(), r.Token)
+	case request.PromiseTokens:
+		cfg, err := b.Store().PromiseTokens(ctx, r.Token)
 		return request.OK(bucket.ConfigurationID(cfg)), 0, err
+	default:
+		return nil, 0, request.Unserved(r)
 	}
+}
+
+func listKeys(ctx context.Context, b *store.Bucket, r request.Keys) (reply etf.Term, size int, err error) {
 	if r.Paged {
-		entries, next, err := bucket.Page(ctx, b, r.Wanted, r.After, r.Limit)
+		entries, next, err := bucket.Page(ctx, b, r.Filter, r.After, r.Limit)
 		return r.Page(entries, next), r.Weight(entries), err
 	}
 	var entries []watch.Event
-	bytes := 0
-	for c, err := range bucket.Entries(ctx, b, r.Wanted) {
+	for e, err := range bucket.Entries(ctx, b, r.Filter) {
 		if err != nil {
 			return nil, 0, err
 		}
-		if bytes += r.Weight([]watch.Event{c}); bytes > keysMost {
-			return nil, 0, fmt.Errorf("%w: the reply would take more than %d bytes; ask for pages", status.ErrTooLarge, keysMost)
+		if size += r.Weight([]watch.Event{e}); size > maxKeysBytes {
+			return nil, 0, fmt.Errorf("%w: the reply would exceed %d bytes; use the option page", status.ErrTooLarge, maxKeysBytes)
 		}
-		entries = append(entries, c)
+		entries = append(entries, e)
 	}
-	return r.Keys(entries), bytes, nil
+	return r.Reply(entries), size, nil
 }

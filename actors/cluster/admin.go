@@ -9,101 +9,94 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// bucketsMost is how many buckets a node may have for requests to start more. Each takes a few
-// hundred kilobytes, and somebody may take buckets for keys.
-const bucketsMost = 100
+// maxBuckets is the number of buckets on a node at which start_bucket is rejected. A bucket takes a few hundred
+// kilobytes, and a client might use buckets as if they were keys.
+const maxBuckets = 100
 
-// startBucket starts a bucket on this node, unless it runs here.
-func (st *state) startBucket(p gen.Process, from gen.ServerFrom, name string) {
+// bucketStart is a pending start_bucket request.
+type bucketStart struct {
+	caller request.Caller
+	name   string
+}
+
+// startBucket queues a start_bucket request.
+func (st *state) startBucket(caller request.Caller, r request.StartBucket) {
+	if st.starts = append(st.starts, bucketStart{caller, r.Name}); len(st.starts) == 1 {
+		st.startNextBucket()
+	}
+}
+
+// startNextBucket serves the first pending start, if there is one, in a goroutine.
+func (st *state) startNextBucket() {
+	if len(st.starts) == 0 {
+		return
+	}
+	next, s, newBucket, inbox := st.starts[0], st.store, st.newBucket, st.inbox
 	go func() {
-		answer := etf.Term(etf.Atom("ok"))
-		if err := st.start(name); err != nil {
-			answer = request.Error(err)
-		}
-		server.Reply(st.store, p, from, answer, 0)
+		next.caller.Reply(request.Result(spawnBucket(s, next.name, newBucket)), 0)
+		inbox.Post(startFinished{})
 	}()
 }
 
-func (st *state) start(name string) error {
-	st.starting.Lock()
-	defer st.starting.Unlock()
-	if st.store.Bucket(name) != nil {
+// spawnBucket starts a bucket on this node unless it is running, and waits until it accepts requests.
+func spawnBucket(s *store.Store, name string, newBucket func(string) gen.SupervisorBehavior) error {
+	if s.Bucket(name) != nil {
 		return nil
 	}
-	if st.bucket == nil {
-		return fmt.Errorf("%w: the cluster service of this node starts no buckets", request.ErrBadRequest)
+	if newBucket == nil {
+		return fmt.Errorf("%w: the cluster service of this node cannot start buckets; start the bucket in the node's supervision tree", request.ErrBadRequest)
 	}
-	if n := len(st.store.Buckets()); n >= bucketsMost {
-		return fmt.Errorf("%w: this node has %d buckets, and for more it has to be told at its start", request.ErrBadRequest, n)
+	if n := len(s.Buckets()); n >= maxBuckets {
+		return fmt.Errorf("%w: this node has %d buckets, the limit for start_bucket; configure further buckets when the node starts", request.ErrBadRequest, n)
 	}
-	// Somebody else may be starting it.
-	if _, err := st.store.Node().Spawn("", gen.ProcessOptions{}, st.bucket(name)); err != nil && !errors.Is(err, status.ErrAlreadyStarted) {
+	// A supervisor may be starting the same bucket.
+	if _, err := s.Node().Spawn("", gen.ProcessOptions{}, newBucket(name)); err != nil && !errors.Is(err, status.ErrAlreadyStarted) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), request.DefaultTimeout)
 	defer cancel()
-	return store.Await(ctx, func() *store.Store { return st.store }, func(on *store.Store) bool { return on.Bucket(name) != nil })
+	return store.Await(ctx, func() *store.Store { return s }, func(on *store.Store) bool { return on.Bucket(name) != nil })
 }
 
-// connect connects this node to another, which may be one of the store or not.
-func (st *state) connect(p gen.Process, from gen.ServerFrom, name string) {
-	go func() {
-		answer := etf.Term(etf.Atom("ok"))
-		if st.store.Reach(context.Background(), name, 0) == 0 {
-			answer = etf.Tuple{etf.Atom("error"), etf.Atom("no_connection")}
-		}
-		server.Reply(st.store, p, from, answer, 0)
-	}()
-}
-
-var errCallerEnded = errors.New("the caller has ended")
-
-// resize works on a request until its time is over or its caller ends. Nobody would hear of
-// what it did after that.
-func (st *state) resize(p *gen.ServerProcess, from gen.ServerFrom, r request.Resize) {
-	if r.Policy != store.Retry && !st.store.Quorum() {
-		server.Reply(st.store, p, from, request.Error(status.ErrNoQuorum), 0)
+// connect makes one attempt to connect to a node, which need not run the store, and replies. It blocks.
+func connect(s *store.Store, caller request.Caller, r request.Connect) {
+	if s.Reach(context.Background(), r.Node, 0) == 0 {
+		caller.Reply(etf.Tuple{etf.Atom("error"), etf.Atom("no_connection")}, 0)
 		return
 	}
-	ctx, cancel := context.WithCancelCause(p.Context())
+	caller.Reply(etf.Atom("ok"), 0)
+}
+
+var errCallerExited = errors.New("the caller has exited")
+
+// resize starts a resize. It is canceled when its timeout expires or its caller exits, because no process would learn
+// of a later change.
+func (st *state) resize(caller request.Caller, r request.Resize) {
+	if r.Policy != store.Retry && !st.store.Quorum() {
+		caller.Reply(request.Error(status.ErrNoQuorum), 0)
+		return
+	}
+	ctx, cancel := context.WithCancelCause(st.process.Context())
 	timed, stop := context.WithTimeout(ctx, r.Timeout)
-	monitor := p.MonitorProcess(from.Pid)
-	st.mu.Lock()
+	monitor, inbox := st.process.MonitorProcess(caller.PID()), st.inbox
 	st.resizes[monitor] = cancel
-	st.mu.Unlock()
 	st.store.Resize(timed, r.Size, func(err error) {
 		stop()
-		cancel(nil)
-		if st.leave(monitor) {
-			p.DemonitorProcess(monitor)
-		}
-		server.Reply(st.store, p, from, resized(err, r.Why), 0)
+		inbox.Post(resizeFinished{monitor})
+		caller.Reply(r.Reply(err), 0)
 	})
 }
 
-// leave ends the resize whose caller has this monitor, if there is one.
-func (st *state) leave(monitor etf.Ref) bool {
-	st.mu.Lock()
+// cancelResize cancels the resize whose caller has this monitor, and reports whether there was one.
+func (st *state) cancelResize(monitor etf.Ref) bool {
 	cancel, known := st.resizes[monitor]
-	delete(st.resizes, monitor)
-	st.mu.Unlock()
 	if known {
-		cancel(errCallerEnded)
+		delete(st.resizes, monitor)
+		cancel(errCallerExited)
 	}
 	return known
-}
-
-func resized(err error, why bool) etf.Term {
-	switch {
-	case err == nil:
-		return etf.Atom("ok")
-	case why:
-		return request.Explained(err)
-	}
-	return request.Error(err)
 }

@@ -46,7 +46,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -66,9 +65,37 @@ type (
 	sweep struct{}
 )
 
-// Service is the behaviour of the cluster service. Its arguments are store.Options and, if
-// requests may start buckets, the function that makes the supervisor of one.
+// Messages that goroutines post to the inbox.
+type (
+	// quorumChanged reports a change of the network or the quorum. lost reports that there was no quorum afterwards.
+	quorumChanged struct{ lost bool }
+	// resizeFinished reports that the resize of the caller with this monitor has been answered.
+	resizeFinished struct{ monitor etf.Ref }
+	// startFinished reports that the first of the pending bucket starts has been answered.
+	startFinished struct{}
+)
+
+// Service is the gen_server behaviour. Its arguments are store.Options and, if requests may start buckets, the
+// constructor of a bucket's supervisor.
 type Service struct{ ergoext.Server }
+
+// state is the state of the actor. Only its callbacks access it.
+type state struct {
+	process *gen.ServerProcess
+	store   *store.Store
+	inbox   *ergoext.Inbox[any]
+	// ticks are paused while the node is idle.
+	ticks, sweeps *ergoext.Ticker
+	resting       bool
+
+	subscribers subscribers
+	// resizes cancels each running resize, by the monitor of its caller.
+	resizes map[etf.Ref]context.CancelCauseFunc
+	// newBucket returns the supervisor of a bucket; nil if requests may not start buckets.
+	newBucket func(name string) gen.SupervisorBehavior
+	// starts are the pending start_bucket requests. Only the first is running, so that no bucket is started twice.
+	starts []bucketStart
+}
 
 // New returns the behaviour of the actor. A restart loses only its subscribers: the node's
 // identity, seat and records are in the store.
@@ -89,14 +116,16 @@ func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	if !ok {
 		return fmt.Errorf("the cluster service takes store.Options, got %v", args)
 	}
-	h, err := server.StoreOf(p)
+	h, err := store.OfProcess(p)
 	if err != nil {
 		return err
 	}
-	st := &state{store: h, bucket: bucket, subscribers: make(map[etf.Pid]etf.Ref),
-		resizes: make(map[etf.Ref]context.CancelCauseFunc)}
+	inbox := ergoext.NewInbox[any](p)
+	st := &state{process: p, store: h, inbox: inbox, newBucket: bucket, resizes: make(map[etf.Ref]context.CancelCauseFunc),
+		subscribers: subscribers{store: h, monitors: make(map[etf.Pid]etf.Ref)}}
 	p.State = st
-	if err := h.Attach(p, o, st.event); err != nil {
+	if err := h.Attach(p, o, func() { inbox.Post(quorumChanged{lost: !h.Quorum()}) }); err != nil {
+		inbox.Close()
 		return fmt.Errorf("cluster service of node %s: %w", h.Name(), err)
 	}
 	if err := p.MonitorEvent(node.EventNetwork); err != nil {
@@ -106,13 +135,17 @@ func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	return nil
 }
 
-// Terminate stops the ticks.
+// Terminate stops the ticks and detaches the service from the store.
 func (s *Service) Terminate(p *gen.ServerProcess, reason string) {
 	st, ok := p.State.(*state)
 	if !ok {
 		return
 	}
+	st.inbox.Close()
 	st.store.Detach(p)
+	if len(st.subscribers.monitors) > 0 {
+		go st.subscribers.notifyAfterExit()
+	}
 	if st.ticks != nil { // Init did not fail before
 		st.ticks.Stop()
 		st.sweeps.Stop()
@@ -137,9 +170,45 @@ func (st *state) tick() {
 	st.rest(st.store.Idle())
 }
 
-// HandleInfo handles frames, events of the network, ticks and the ends of subscribers.
+// onNodeUp handles a new connection. Network events can be reordered and carry no creation, so the store compares all
+// connections instead of relying on the event. It then greets the node and monitors its processes again. Every tick
+// repeats the comparison, which repairs a lost event.
+func (st *state) onNodeUp() {
+	st.store.Network()
+	st.rest(false) // the node may be given a seat
+}
+
+// onNodeDown handles a closed connection. The store compares all connections, as in onNodeUp, and marks the ties to the
+// node and to its processes as suspect, which leads to the erasure of their keys.
+func (st *state) onNodeDown() {
+	st.store.Network()
+	st.rest(false) // the node may have to be replaced
+}
+
+// drainInbox handles the messages from goroutines. Every callback calls it, because a full mailbox drops the wakeup.
+func (st *state) drainInbox() {
+	for _, message := range st.inbox.Drain() {
+		switch m := message.(type) {
+		case quorumChanged:
+			if m.lost { // even if the quorum is back by now
+				st.subscribers.setQuorum(false)
+			}
+			st.subscribers.refresh()
+		case resizeFinished:
+			if st.cancelResize(m.monitor) {
+				st.process.DemonitorProcess(m.monitor)
+			}
+		case startFinished:
+			st.starts = st.starts[1:]
+			st.startNextBucket()
+		}
+	}
+}
+
+// HandleInfo handles frames, ticks, node-up and node-down events, and the exits of subscribers and of resize callers.
 func (s *Service) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	st := p.State.(*state)
+	st.drainInbox()
 	switch m := message.(type) {
 	case []byte:
 		st.store.Receive(m)
@@ -152,86 +221,89 @@ func (s *Service) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 			st.tick()
 		}
 	case node.MessageEventNetwork:
-		st.store.Network()
-		st.rest(false)
+		if m.Online {
+			st.onNodeUp()
+		} else {
+			st.onNodeDown()
+		}
 	case gen.MessageDown:
-		st.forget(m.Pid)
-		st.leave(m.Ref)
+		delete(st.subscribers.monitors, m.Pid)
+		st.cancelResize(m.Ref)
 	}
 	return gen.ServerStatusOK
 }
 
-// HandleCast handles {subscribe, Pid} and {unsubscribe, Pid}.
+// HandleCast handles {subscribe, Pid} and {unsubscribe, Pid}, and ignores other messages.
 func (s *Service) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
-	if name, arg, err := request.ParseCluster(message); err == nil {
-		s.subscription(p, name, arg)
+	st := p.State.(*state)
+	st.drainInbox()
+	switch r, _ := request.ParseCluster(message); r := r.(type) {
+	case request.Subscribe:
+		st.subscribe(r.PID)
+	case request.Unsubscribe:
+		st.subscribers.remove(p, r.PID)
 	}
 	return gen.ServerStatusOK
 }
 
-func (s *Service) subscription(p *gen.ServerProcess, name string, arg any) {
-	st := p.State.(*state)
-	switch name {
-	case "subscribe":
-		st.store.Heard(string(arg.(etf.Pid).Node))
-		st.subscribe(p, arg.(etf.Pid))
-	case "unsubscribe":
-		st.unsubscribe(p, arg.(etf.Pid))
-	}
+func (st *state) subscribe(pid etf.Pid) {
+	st.store.Heard(string(pid.Node))
+	st.drainInbox() // changes from before the subscription are not for this subscriber
+	st.subscribers.add(st.process, pid)
 }
 
-// HandleCall answers the requests above.
+// HandleCall serves the requests in the package documentation.
 func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
-	st.store.Heard(string(from.Pid.Node))
-	name, arg, err := request.ParseCluster(message)
-	if err != nil {
-		return request.Error(err), gen.ServerStatusOK
+	caller := request.NewCaller(st.store, p, from)
+	st.drainInbox()
+	r, err := request.ParseCluster(message)
+	var reply etf.Term = etf.Atom("ok")
+	switch r := r.(type) {
+	case request.ClusterSize:
+		reply = st.view(func(m *membership.Member) etf.Term { return m.Size() })
+	case request.Nodes:
+		reply = st.view(func(m *membership.Member) etf.Term { return nodes(m) })
+	case request.NodesAndClusterSize:
+		reply = st.view(func(m *membership.Member) etf.Term { return etf.Tuple{nodes(m), m.Size()} })
+	case request.Quorum:
+		reply = st.view(func(m *membership.Member) etf.Term { return m.Quorum() })
+	case request.Ping:
+		reply = etf.Atom("pong")
+	case request.Capabilities:
+		reply = request.OK(store.Capabilities())
+	case request.Report:
+		reply = st.store.Report()
+	case request.Clock:
+		reply = status.Report{Node: st.store.Name(), Now: time.Now().UnixMicro()}
+	case request.Changes:
+		reply = report.ChangesSince(st.store, r.After)
+	case request.Subscribe:
+		st.subscribe(r.PID)
+	case request.Unsubscribe:
+		st.subscribers.remove(p, r.PID)
+	case request.StartBucket:
+		st.startBucket(caller, r)
+		return nil, gen.ServerStatusIgnore
+	case request.Connect:
+		go connect(st.store, caller, r)
+		return nil, gen.ServerStatusIgnore
+	case request.Resize:
+		st.resize(caller, r)
+		return nil, gen.ServerStatusIgnore
+	default: // ParseCluster failed
+		reply = request.Error(err)
 	}
-	switch name {
-	case "cluster_size", "nodes", "nodes_and_cluster_size", "quorum":
-		return st.view(name), gen.ServerStatusOK
-	case "ping":
-		return etf.Atom("pong"), gen.ServerStatusOK
-	case "capabilities":
-		return etf.Tuple{etf.Atom("ok"), store.Capabilities()}, gen.ServerStatusOK
-	case "report":
-		return st.store.Report(), gen.ServerStatusOK
-	case "clock":
-		return status.Report{Node: st.store.Name(), Now: time.Now().UnixMicro()}, gen.ServerStatusOK
-	case "changes":
-		return report.ChangesSince(st.store, uint64(arg.(int))), gen.ServerStatusOK
-	case "subscribe", "unsubscribe":
-		s.subscription(p, name, arg)
-		return etf.Atom("ok"), gen.ServerStatusOK
-	case "start_bucket":
-		st.startBucket(p, from, arg.(string))
-	case "connect":
-		st.connect(p, from, arg.(string))
-	default:
-		st.resize(p, from, arg.(request.Resize))
-	}
-	return nil, gen.ServerStatusIgnore
+	return reply, gen.ServerStatusOK
 }
 
-// view is what this node knows about its cluster, for a request. No other request has the nodes
-// listed: each of them reads the clocks of the members, and there may be very many.
-func (st *state) view(request string) (answer etf.Term) {
-	st.store.View(func(m *membership.Member) {
-		switch request {
-		case "cluster_size":
-			answer = m.Size()
-		case "nodes":
-			answer = nodes(m)
-		case "quorum":
-			answer = m.Quorum()
-		default:
-			answer = etf.Tuple{nodes(m), m.Size()}
-		}
-	})
-	return answer
+// view returns the reply that read computes from this node's view of the cluster, or nil if the store has stopped.
+func (st *state) view(read func(m *membership.Member) etf.Term) (reply etf.Term) {
+	st.store.View(func(m *membership.Member) { reply = read(m) })
+	return reply
 }
 
+// nodes returns the sorted names of the connected nodes of the store, including this one.
 func nodes(m *membership.Member) etf.List {
 	all := etf.List{}
 	for _, name := range slices.Sorted(slices.Values(paxos.Names(m.Nodes()))) {

@@ -2,83 +2,63 @@ package cluster
 
 import (
 	"context"
-	"sync"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// state is the state of the service. Several goroutines notice changes of the quorum and
-// notify the subscribers; the lock keeps the order.
-type state struct {
+// subscribers are the processes that are notified when the quorum is reached or lost.
+type subscribers struct {
 	store *store.Store
-	// ticks are paused while the node has nothing to do.
-	ticks, sweeps *ergoext.Ticker
-	resting       bool
-	// bucket makes the supervisor of a bucket; nil if requests may start none. starting is held
-	// while one is started, so that none is started twice.
-	bucket   func(name string) gen.SupervisorBehavior
-	starting sync.Mutex
-
-	mu          sync.Mutex
-	quorum      bool
-	subscribers map[etf.Pid]etf.Ref                 // with the monitor
-	resizes     map[etf.Ref]context.CancelCauseFunc // by the monitor of the caller
+	// quorum is the state that was last sent to them.
+	quorum   bool
+	monitors map[etf.Pid]etf.Ref
 }
 
-// event notifies subscribers of a change of the quorum. It ignores its argument, which
-// may be out of date: events come from several goroutines.
-func (st *state) event() {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	st.news()
-}
+// refresh notifies all subscribers if the store's quorum differs from the state that they last received.
+func (s *subscribers) refresh() { s.setQuorum(s.store.Quorum()) }
 
-// news notifies all subscribers if the quorum has changed since they were last notified.
-func (st *state) news() {
-	q := st.store.Quorum()
-	if q == st.quorum {
+func (s *subscribers) setQuorum(quorum bool) {
+	if quorum == s.quorum {
 		return
 	}
-	st.quorum = q
-	for pid := range st.subscribers {
-		st.tell(pid)
+	s.quorum = quorum
+	for pid := range s.monitors {
+		s.notify(pid)
 	}
 }
 
-func (st *state) tell(pid etf.Pid) {
-	what := etf.Atom("quorum_lost")
-	if st.quorum {
-		what = "quorum_reached"
+func (s *subscribers) notify(pid etf.Pid) {
+	message := etf.Atom("quorum_lost")
+	if s.quorum {
+		message = "quorum_reached"
 	}
-	st.store.Send(string(pid.Node), pid, what)
+	s.store.Send(string(pid.Node), pid, message)
 }
 
-func (st *state) subscribe(p *gen.ServerProcess, pid etf.Pid) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	st.news()
-	if _, known := st.subscribers[pid]; !known {
-		st.subscribers[pid] = p.MonitorProcess(pid)
+// add subscribes pid, monitors it from p, and sends it the current state.
+func (s *subscribers) add(p gen.Process, pid etf.Pid) {
+	s.refresh()
+	if _, known := s.monitors[pid]; !known {
+		s.monitors[pid] = p.MonitorProcess(pid)
 	}
-	st.tell(pid)
+	s.notify(pid)
 }
 
-func (st *state) unsubscribe(p *gen.ServerProcess, pid etf.Pid) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if ref, known := st.subscribers[pid]; known {
-		p.DemonitorProcess(ref)
-		delete(st.subscribers, pid)
+// remove unsubscribes pid.
+func (s *subscribers) remove(p gen.Process, pid etf.Pid) {
+	if monitor, known := s.monitors[pid]; known {
+		p.DemonitorProcess(monitor)
+		delete(s.monitors, pid)
 	}
 }
 
-// forget removes a subscriber that has ended.
-func (st *state) forget(pid etf.Pid) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	delete(st.subscribers, pid)
+// notifyAfterExit takes over the subscribers of a service that has exited, and sends quorum_lost if the store stops
+// before another service attaches.
+func (s subscribers) notifyAfterExit() {
+	if store.Await(context.Background(), func() *store.Store { return s.store }, func(on *store.Store) bool { return on.Attached() }) != nil {
+		s.setQuorum(false)
+	}
 }

@@ -7,19 +7,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
-// The quorum changes, and somebody subscribes before the event arrives.
-func TestSubscribingSwallowsNoNews(t *testing.T) {
-	told := 0
-	st := &state{store: &store.Store{}, quorum: true, subscribers: map[etf.Pid]etf.Ref{{Node: "x", ID: 1}: {}}}
-	atStart := st.store.Stats.Dropped.Load()
-	// The quorum is false by now (the zero Store); event() has not been called yet.
-	pid := etf.Pid{Node: "x", ID: 2}
-	st.subscribers[pid] = etf.Ref{} // known already, so no monitor is needed
-	st.subscribe(nil, pid)
-	before := atStart + 1 // the answer to pid
-	st.event()
-	told = int(st.store.Stats.Dropped.Load() - before)
-	require.Positive(t, told, "subscriber 1 still believes in a quorum, and is never told")
+// The quorum is lost, and a process subscribes before the service has handled that event.
+func TestSubscribeDoesNotHideQuorumChangeFromOthers(t *testing.T) {
+	old, pid := etf.Pid{Node: "x", ID: 1}, etf.Pid{Node: "x", ID: 2}
+	// The store has no quorum, and drops every message to the unknown node x. pid needs no new monitor.
+	h := storetest.Start(t, store.Options{Size: 3})
+	s := subscribers{store: h.Store, quorum: true, monitors: map[etf.Pid]etf.Ref{old: {}, pid: {}}}
+	before := h.Stats.Dropped.Load()
+	s.add(nil, pid)
+	s.refresh()
+	require.EqualValues(t, 3, h.Stats.Dropped.Load()-before, "quorum_lost to both, and the current state to pid")
 }

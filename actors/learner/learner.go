@@ -1,19 +1,16 @@
-// Package learner has the reads of a bucket, its watches, and the notices of loss for the
-// owners of keys. Callers in Go and gen_server requests both arrive here.
-//
-// The package also has the gen_server for them, under the name BUCKET.Learner:
+// Package learner implements the gen_server BUCKET.Learner, the entry point for reads, watches and loss notifications. It
+// is not the Paxos learner: chosen entries are kept in the node's store, and a read from Go passes through no mailbox.
 //
 //	{get, Key, Opts}  -> {ok, Value} | {error, Reason}
 //	{pid, Key, Opts}  -> {ok, Pid} | {error, Reason}
 //	{node, Key, Opts} -> {ok, Node} | {error, Reason}
 //
-// It also sends processes messages about changes of keys (package request describes
-// them):
+// These requests subscribe a process to the messages that package request describes:
 //
 //	{watch, Pid, Key}     -> ok | {error, Reason}    the key's value, then each change
 //	{watch, Pid}          -> ok | {error, Reason}    the same for all keys of the bucket
-//	{lost, Pid, Key, Rev} -> ok | {error, Reason}    once, when ownership of Rev is uncertain
-//	{unwatch, Pid, Key}   -> ok                      ends both for a key
+//	{lost, Pid, Key, Rev} -> ok | {error, Reason}    once, when the holder cannot rely on Rev
+//	{unwatch, Pid, Key}   -> ok                      cancels both for a key
 //	{unwatch, Pid}        -> ok
 //
 // For a Pid on another node, the reply ok to lost is sent when the members have confirmed that
@@ -23,81 +20,109 @@
 package learner
 
 import (
-	"context"
-
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Learner is the behaviour of the actor.
-type Learner struct{ server.Actor }
+// WatchMost is the number of events that are queued for a watch before they are dropped.
+const WatchMost = bucket.MaxQueuedEvents
 
-// New returns the behaviour of the actor, which is started with the bucket's name. A
-// restart loses the watches, and the watching processes get a message about that. Nothing
-// else is lost: what was learned is in the store.
-func New() gen.ServerBehavior {
-	return &Learner{server.Actor{Role: store.Learner, Names: []string{"get", "pid", "node"}, Serve: serve}}
+// Learner is the gen_server behaviour. Its only argument is the bucket's name.
+type Learner struct{ ergoext.Server }
+
+// state is the state of the actor. Only its callbacks access it.
+type state struct {
+	process *gen.ServerProcess
+	bucket  *store.Bucket
+	// inbox receives a message from each subscription's goroutine when it returns.
+	inbox    *ergoext.Inbox[*subscription]
+	watchers map[etf.Pid]*watcher
 }
 
-// Init opens the role.
-func (l *Learner) Init(p *gen.ServerProcess, args ...etf.Term) error {
-	if err := l.Actor.Init(p, args...); err != nil {
+// New returns the behaviour of the actor, which is started with the bucket's name. A restart cancels the subscriptions,
+// and each subscriber is notified. Nothing else is lost: the cached entries are in the store.
+func New() gen.ServerBehavior { return &Learner{} }
+
+// Init opens the bucket's learner role.
+func (*Learner) Init(p *gen.ServerProcess, args ...etf.Term) error {
+	b, err := store.OpenRole(p, store.Learner, args)
+	if err != nil {
 		return err
 	}
-	s := p.State.(*server.State)
-	s.Own = newWatchers(p.Context(), s)
+	p.State = &state{process: p, bucket: b, inbox: ergoext.NewInbox[*subscription](p), watchers: make(map[etf.Pid]*watcher)}
 	return nil
 }
 
-// HandleCall handles the requests for watches, and the others as every Actor does.
-func (l *Learner) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
-	if opened, err := request.Opened(message); err == nil {
-		message = opened // if this failed, Actor.HandleCall returns the error
+// Terminate closes the role. The subscriptions stop with the context of the process.
+func (*Learner) Terminate(p *gen.ServerProcess, _ string) {
+	if st, ok := p.State.(*state); ok {
+		st.inbox.Close()
+		st.bucket.Close(store.Learner)
 	}
-	w, ours, err := request.ParseWatching(message)
-	switch {
-	case !ours:
-		return l.Actor.HandleCall(p, from, message)
-	case err != nil:
-		return request.Error(err), gen.ServerStatusOK
-	}
-	s := p.State.(*server.State)
-	s.Store.Heard(string(from.Pid.Node))
-	w.Encoded = s.Store.TakesEncoded(string(w.PID.Node))
-	// A client on another node relies on its entry from the reply on, so that waits for the members' confirmation.
-	deferred, confirmed := w.Name == "lost" && string(w.PID.Node) != s.Store.Name(), func() {}
-	if deferred {
-		confirmed = func() { server.Reply(s.Store, p, from, etf.Atom("ok"), 0) }
-	}
-	if err := s.Own.(*watchers).serve(p, w, confirmed); err != nil {
-		return request.Error(err), gen.ServerStatusOK
-	}
-	if deferred {
-		return nil, gen.ServerStatusIgnore
-	}
-	return etf.Atom("ok"), gen.ServerStatusOK
 }
 
-// HandleInfo handles the ends of watching processes.
-func (l *Learner) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
+// HandleCall serves reads and subscription requests.
+func (*Learner) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
+	st := p.State.(*state)
+	st.removeFinished()
+	caller := request.NewCaller(st.bucket.Store(), p, from)
+	if opened, err := request.Opened(message); err == nil {
+		message = opened // otherwise request.Accept returns the error
+	}
+	r, err := request.ParseSubscription(message)
+	var b *store.Bucket
+	if r == nil && err == nil {
+		r, b, err = request.Accept[request.Get](caller, st.bucket, message)
+	}
+	if err != nil {
+		return request.Error(err), gen.ServerStatusOK
+	}
+	switch r := r.(type) {
+	case request.Get:
+		get(caller, b, r)
+		return nil, gen.ServerStatusIgnore
+	case request.Watch:
+		err = st.watch(r)
+	case request.Unwatch:
+		err = st.unwatch(r)
+	case request.Lost:
+		if string(r.PID.Node) == st.bucket.Store().Name() {
+			err = st.notifyOfLoss(r, func() {})
+		} else if err = st.notifyOfLoss(r, func() { caller.Reply(etf.Atom("ok"), 0) }); err == nil {
+			// A remote holder relies on its entry from the reply on, so the reply waits for the members' confirmation.
+			return nil, gen.ServerStatusIgnore
+		}
+	}
+	return request.Result(err), gen.ServerStatusOK
+}
+
+// HandleInfo removes finished subscriptions, and those of a process that has exited.
+func (*Learner) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
+	st := p.State.(*state)
+	st.removeFinished()
 	if down, ok := message.(gen.MessageDown); ok {
-		p.State.(*server.State).Own.(*watchers).forget(down.Pid)
+		st.removeWatcher(down.Pid)
 	}
 	return gen.ServerStatusOK
 }
 
-func serve(ctx context.Context, b *store.Bucket, r request.Request, _ etf.Pid, end func(store.Answer, error)) {
-	if read := bucket.BeginRead(ctx, b, r.Query); read.Done() {
-		end(read.Wait(ctx))
+// get admits a read before it starts a goroutine, so that the limit on requests in flight also bounds the goroutines.
+func get(caller request.Caller, b *store.Bucket, r request.Get) {
+	ctx, cancel := r.Context(b.ProposerContext())
+	read := bucket.BeginRead(ctx, b, r.Query)
+	finish := func() {
+		a, err := read.Wait(ctx)
+		cancel()
+		caller.Reply(r.Reply(a, err), len(a.Value))
+	}
+	if read.Done() {
+		finish()
 	} else {
-		go func() { end(read.Wait(ctx)) }()
+		go finish()
 	}
 }
-
-// WatchMost is how many events are queued for a watch before they are dropped.
-const WatchMost = bucket.MaxQueuedEvents

@@ -19,11 +19,12 @@ import (
 type world struct {
 	faketest.Node
 	faketest.Links
-	t     *testing.T
-	s     *state
-	store *store.Store
-	alive map[etf.Pid]bool    // processes of this node
-	does  gen.ProcessBehavior // of these
+	t      *testing.T
+	s      *state
+	client client
+	store  *store.Store
+	alive  map[etf.Pid]bool    // processes of this node
+	does   gen.ProcessBehavior // of these
 
 	asked   []etf.Ref // existing monitors, as core sees it, the oldest first
 	pids    map[etf.Ref]etf.Pid
@@ -39,6 +40,7 @@ func newWorld(t *testing.T) *world {
 	require.NoError(t, w.store.Attach(p, store.Options{Size: 1}, nil))
 	w.store.SetLinks(w)
 	w.s = newState(w.store, &gen.ServerProcess{ProcessState: gen.ProcessState{Process: p}}, w)
+	w.client = client{w.s.inbox}
 	t.Cleanup(func() { w.link("", 0) })
 	return w
 }
@@ -96,9 +98,9 @@ func (w *world) down(ref etf.Ref, reason string) {
 func (w *world) watch(pid etf.Pid, off bool) {
 	subject, err := term.Key(pid)
 	require.NoError(w.t, err)
-	w.s.Watch([]paxos.MonitorChange{{Off: off, Tie: paxos.Tie{Kind: paxos.TiePID, Subject: string(subject),
+	w.client.Watch([]paxos.MonitorChange{{Off: off, Tie: paxos.Tie{Kind: paxos.TiePID, Subject: string(subject),
 		Node: string(pid.Node), Creation: pid.Creation}}})
-	w.s.empty()
+	w.s.drainInbox()
 }
 
 func (w *world) downs() int { return int(w.store.Stats.Downs.Load()) }

@@ -9,7 +9,6 @@ package monitor
 
 import (
 	"errors"
-	"sync"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -17,7 +16,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -38,11 +36,8 @@ type Watcher struct{ ergoext.Server }
 // new process all its ties again.
 func New() gen.ServerBehavior { return &Watcher{} }
 
-type (
-	// wake says that the inbox has something.
-	wake  struct{}
-	sweep struct{}
-)
+// sweep is the message of the sweep ticker.
+type sweep struct{}
 
 // state is the state of the actor.
 type state struct {
@@ -52,32 +47,22 @@ type state struct {
 	pids     map[etf.Pid]*watchedPID
 	// pidRound is what the sweeps still have to check.
 	pidRound []etf.Pid
-	inbox    inbox
-	asks     []ask
+	inbox    *ergoext.Inbox[storeRequest]
+	asks     []checkAlive
 	ended    []paxos.Tie // processes of which the store has not been told yet
 	polls    polls
 	pulse    *ergoext.Ticker // of the sweeps
 }
 
-// inbox holds the store's requests since the last wake. Unlike a mailbox it loses
-// nothing.
-type inbox struct {
-	mu    sync.Mutex
-	tasks []func()
-	// ended says that nothing may be sent to the actor any more: core clears a process that
-	// ends, which would race with that.
-	ended bool
-}
-
 func newState(h *store.Store, p *gen.ServerProcess, core core) *state {
-	return &state{store: h, p: p, pids: make(map[etf.Pid]*watchedPID),
+	return &state{store: h, p: p, inbox: ergoext.NewInbox[storeRequest](p), pids: make(map[etf.Pid]*watchedPID),
 		monitors: monitors{core: core, self: p.Self(), ends: make(map[etf.Ref]func(string))},
 		polls:    polls{open: make(map[uint64]question)}}
 }
 
 // Init takes over all ties of the node.
 func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
-	h, err := server.StoreOf(p)
+	h, err := store.OfProcess(p)
 	if err != nil {
 		return err
 	}
@@ -87,7 +72,7 @@ func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	}
 	s := newState(h, p, core)
 	p.State = s
-	h.SetMonitor(s)
+	h.SetMonitor(client{s.inbox})
 	s.pulse = ergoext.NewTicker(p, sweepEvery, sweep{})
 	return nil
 }
@@ -97,43 +82,18 @@ func (w *Watcher) Terminate(p *gen.ServerProcess, reason string) {
 	if s, ok := p.State.(*state); ok {
 		s.store.SetMonitor(nil)
 		s.pulse.Stop()
-		s.inbox.mu.Lock()
-		s.inbox.ended = true
-		s.inbox.mu.Unlock()
+		s.inbox.Close()
 	}
-}
-
-// later makes the actor call task, in the order of the calls.
-func (s *state) later(task func()) {
-	s.inbox.mu.Lock()
-	defer s.inbox.mu.Unlock()
-	s.inbox.tasks = append(s.inbox.tasks, task)
-	if len(s.inbox.tasks) == 1 && !s.inbox.ended {
-		_ = s.p.Send(s.p.Self(), wake{}) // if this is lost, the sweep empties the inbox
-	}
-}
-
-// empty carries out everything in the inbox.
-func (s *state) empty() {
-	s.inbox.mu.Lock()
-	tasks := s.inbox.tasks
-	s.inbox.tasks = nil
-	s.inbox.mu.Unlock()
-	for _, task := range tasks {
-		task()
-	}
-	s.tell()
-	s.askAll()
 }
 
 // HandleInfo handles wakes, sweeps, the ends of processes and messages of other monitors.
 func (w *Watcher) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	s := p.State.(*state)
 	switch m := message.(type) {
-	case wake:
-		s.empty()
+	case ergoext.Wake:
+		s.drainInbox()
 	case sweep:
-		s.empty()
+		s.drainInbox()
 		s.sweep()
 		s.store.Stats.Sweeps.Add(1)
 	case gen.MessageDown:

@@ -42,13 +42,13 @@ func TestNothingIsAskedWithoutALink(t *testing.T) {
 	w.s.sweep()
 	require.Empty(t, w.asked)
 	w.link("e@there", 8)
-	w.s.Up("e@there")
-	w.s.empty()
+	w.client.Up("e@there")
+	w.s.drainInbox()
 	w.s.sweep()
 	require.Empty(t, w.asked)
 	w.link("e@there", 7)
-	w.s.Up("e@there")
-	w.s.empty()
+	w.client.Up("e@there")
+	w.s.drainInbox()
 	require.Len(t, w.asked, 1)
 	require.Zero(t, w.downs())
 }
@@ -63,8 +63,8 @@ func TestNoWord(t *testing.T) {
 	for _, reason := range []string{"noconnection", "unsupported", "incarnation", "system_limit"} {
 		w.down(w.asked[0], reason)
 		require.Empty(t, w.asked)
-		w.s.Up("e@there")
-		w.s.empty()
+		w.client.Up("e@there")
+		w.s.drainInbox()
 		require.Len(t, w.asked, 1)
 		w.down(w.asked[0], reason)
 		w.s.sweep()
@@ -140,7 +140,7 @@ func TestMoreProcessesThanMonitors(t *testing.T) {
 
 	last := w.s.pidRound[0]
 	w.s.whenFree(last, func() {})
-	w.s.empty()
+	w.s.drainInbox()
 	require.Len(t, w.asked, roundMost+1)
 	require.Equal(t, last, w.pids[w.asked[roundMost]])
 	w.down(w.asked[roundMost], "noproc")
@@ -183,14 +183,14 @@ func TestProcessThatTells(t *testing.T) {
 	w.alive[here] = true
 	end := make(chan struct{})
 	session := &ergoext.Idle{End: end, Ended: func(etf.Pid) { w.store.ProcessEnded(here) }}
-	w.store.SetMonitor(w.s)
+	w.store.SetMonitor(w.client)
 	w.does = session
 	w.watch(here, false)
 	require.Empty(t, w.asked)
 
 	close(end)
 	session.ProcessLoop(gen.ProcessState{Process: &fakeProcess{w: w}}, make(chan bool, 1))
-	w.s.empty()
+	w.s.drainInbox()
 	require.Equal(t, 1, w.downs())
 	w.watch(here, true)
 	w.watch(here, false)
@@ -221,13 +221,13 @@ func TestReferences(t *testing.T) {
 func (w *world) asking(pids ...etf.Pid) map[etf.Pid]bool {
 	answers := make(map[etf.Pid]bool)
 	for _, p := range pids {
-		w.s.Alive(p, func(alive bool) {
+		w.client.Alive(p, func(alive bool) {
 			_, twice := answers[p]
 			require.False(w.t, twice)
 			answers[p] = alive
 		})
 	}
-	w.s.empty()
+	w.s.drainInbox()
 	return answers
 }
 
@@ -258,8 +258,8 @@ func TestAlive(t *testing.T) {
 func TestConnected(t *testing.T) {
 	w := newWorld(t)
 	var answers []bool
-	w.s.Connected([]string{"a@there", "b@there"}, "e@there", 7, func(yes bool) { answers = append(answers, yes) })
-	w.s.empty()
+	w.client.Connected([]string{"a@there", "b@there"}, "e@there", 7, func(yes bool) { answers = append(answers, yes) })
+	w.s.drainInbox()
 	require.Len(t, w.s.polls.open, 2)
 	w.s.peer(etf.Tuple{answerSeen, 1, true})
 	w.s.peer(etf.Tuple{answerSeen, 1, true})

@@ -22,32 +22,6 @@ type watchedPID struct {
 	free []func()
 }
 
-// Watch takes the processes to observe from the store; see store.Monitor.
-func (s *state) Watch(ws []paxos.MonitorChange) {
-	ws = append([]paxos.MonitorChange(nil), ws...)
-	s.later(func() {
-		for _, w := range ws {
-			if w.Off {
-				s.unwatch(w.Tie)
-			} else {
-				s.watch(w.Tie)
-			}
-		}
-	})
-}
-
-// Up: see store.Monitor. The monitors over an old connection ended with it; their DOWNs
-// are in the mailbox before this task runs.
-func (s *state) Up(name string) {
-	s.later(func() {
-		for pid, w := range s.pids {
-			if string(pid.Node) == name && !w.monitored {
-				s.monitor(pid, w)
-			}
-		}
-	})
-}
-
 func (s *state) watch(g paxos.Tie) {
 	if pid, ok := term.PID(g.Subject); ok && s.pids[pid] == nil {
 		s.pids[pid] = &watchedPID{tie: g}
@@ -93,15 +67,6 @@ func (s *state) monitor(pid etf.Pid, w *watchedPID) {
 	}
 }
 
-// Ended: see store.Monitor.
-func (s *state) Ended(pid etf.Pid) {
-	s.later(func() {
-		if w := s.pids[pid]; w != nil {
-			s.gone(w)
-		}
-	})
-}
-
 // tells says whether a process of this node will call Ended, as those of sessions do: many ends are told
 // at once then, and cost less than a monitor each. One that has called it needs a monitor, because at that time
 // perhaps no key was known to be tied to it.
@@ -138,49 +103,37 @@ func (s *state) runs(pid etf.Pid) bool {
 	return pid.Creation == s.p.Self().Creation && s.p.ProcessByPid(pid) != nil
 }
 
-// End: see store.Monitor. Core tells those who monitor a process in the order in which they
-// began, so when this monitor fires, all others have been sent word.
-func (s *state) End(pid etf.Pid, end, told func()) {
-	s.later(func() {
-		ref, asked := s.monitors.process(pid, func(string) { told() })
-		ran := s.runs(pid)
-		end()
-		if !asked || !ran { // it had ended before, so perhaps there is no word of it
-			s.monitors.drop(ref)
-			told()
-		}
-	})
+// endProcess stops a local process and calls r.notified when all its monitors have fired. The ergo runtime fires
+// monitors in the order of their creation, so the one created here is the last.
+func (s *state) endProcess(r endProcess) {
+	ref, monitored := s.monitors.process(r.pid, func(string) { r.notified() })
+	wasRunning := s.runs(r.pid)
+	r.stop()
+	if !monitored || !wasRunning { // it had already exited, so the monitor may never fire
+		s.monitors.drop(ref)
+		r.notified()
+	}
 }
 
-// Free: see store.Monitor.
-func (s *state) Free(nodes []string, pid etf.Pid, free func()) {
-	s.later(func() {
-		for _, n := range nodes {
-			if n == s.store.Name() {
-				s.whenFree(pid, free)
-			} else {
-				s.ask(n, func(bool) { free() }, askFree, pid)
-			}
-		}
-	})
-}
-
-// whenFree calls free when no key here is tied to a process. If there is one, the process may have
-// been left to another member so far. It is watched from now on.
+// whenFree calls free when no key in the local acceptor is tied to a process. If one is, monitoring the process may have
+// been left to another member, so the store is told to monitor it here too.
 func (s *state) whenFree(pid etf.Pid, free func()) {
-	g, err := store.TieToPID(pid)
+	tie, err := store.TieToPID(pid)
 	if err != nil {
 		return
 	}
-	s.store.Observe(g)
-	s.later(func() { // after what the store has asked for
-		if w := s.pids[pid]; w != nil {
-			w.free = append(w.free, free)
-			if w.refused {
-				s.monitor(pid, w) // it has ended by now, and its turn may be far
-			}
-			return
-		}
-		free()
-	})
+	s.store.Observe(tie)
+	s.inbox.Post(awaitUntied{pid, free}) // behind the changeWatches that Observe has caused
+}
+
+func (s *state) awaitUntied(r awaitUntied) {
+	w := s.pids[r.pid]
+	if w == nil {
+		r.free()
+		return
+	}
+	w.free = append(w.free, r.free)
+	if w.refused {
+		s.monitor(r.pid, w) // it has exited by now, and the sweep may not reach it soon
+	}
 }

@@ -39,15 +39,6 @@ type question struct {
 	answer func(yes bool)
 }
 
-// Connected asks other monitors; see store.Monitor.
-func (s *state) Connected(nodes []string, name string, creation uint32, answer func(bool)) {
-	s.later(func() {
-		for _, n := range nodes {
-			s.ask(n, answer, askConnected, etf.Atom(name), creation)
-		}
-	})
-}
-
 func (s *state) ask(node string, answer func(bool), what etf.Atom, about ...etf.Term) {
 	s.polls.serial++
 	s.polls.open[s.polls.serial] = question{time.Now(), answer}
@@ -99,19 +90,8 @@ func (p *polls) forget() {
 	}
 }
 
-// ask is a question about one process of another node.
-type ask struct {
-	pid    etf.Pid
-	answer func(alive bool)
-}
-
 // fenceName is never registered.
 const fenceName = "PaxosKV.Nobody"
-
-// Alive asks the node of a process about it; see store.Monitor.
-func (s *state) Alive(pid etf.Pid, answer func(bool)) {
-	s.later(func() { s.asks = append(s.asks, ask{pid, answer}) })
-}
 
 // askAll asks all questions that have gathered. A process is asked about by a monitor: if
 // it does not exist, the answer comes at once; if it runs, there is no answer. So the
@@ -124,7 +104,7 @@ func (s *state) askAll() {
 		answer := func(alive bool) {
 			if open {
 				open = false
-				a.answer(alive)
+				a.reply(alive)
 			}
 		}
 		ref, asked := etf.Ref{}, s.connected(a.pid)

@@ -1,9 +1,5 @@
-// Package proposer has the life of a put: its encoding, the limits, what its key is to be
-// tied to, and its outcome. Callers in Go and gen_server requests both arrive at put.go. The
-// rounds of the protocol are in package rounds, and internal/store runs them.
-//
-// The package also has the gen_server that takes the puts of a bucket, and empties it, under the name
-// BUCKET.Proposer:
+// Package proposer implements the gen_server BUCKET.Proposer, the entry point for requests that write to a bucket. It is
+// not the Paxos proposer: that role is part of the node's state machine, and a put from Go passes through no mailbox.
 //
 //	{put, Key, Value, Opts}   -> {ok, ChosenValue} | {error, Reason}
 //	{release, Key, Rev, Opts} -> ok | {error, Reason}
@@ -21,40 +17,91 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/server"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// New returns the behaviour of the actor, which is started with the bucket's name.
-//
-// A restart ends the running requests: the processes that sent them get closed, or indeterminate if a
-// value had been proposed. Callers in Go go on.
-func New() gen.ServerBehavior {
-	return &server.Actor{Role: store.Proposer, Names: []string{"put", "release", "empty", "generation", "ballot_clock"}, Serve: new(puts).serve}
+// server is the gen_server behaviour. Its only argument is the bucket's name.
+type server struct{ ergoext.Server }
+
+type state struct {
+	bucket *store.Bucket
+	order  bucket.PutOrder
 }
 
-type puts struct{ order bucket.PutOrder }
+// New returns the behaviour of the actor, which is started with the bucket's name.
+//
+// A restart cancels the puts and reads that processes have in flight. They fail with closed, or with indeterminate if a
+// value had been proposed. Calls of the Go API continue.
+func New() gen.ServerBehavior { return &server{} }
 
-func (p *puts) serve(ctx context.Context, b *store.Bucket, r request.Request, from etf.Pid, end func(store.Answer, error)) {
-	switch r.Name {
-	case "empty":
-		go func() { end(store.Answer{}, empty(ctx, b, r.Released)) }()
-	case "generation":
-		go func() {
-			rev, err := b.Generation(ctx)
-			end(store.Answer{Entry: paxos.Entry{Rev: rev}}, err)
-		}()
-	case "release":
-		go func() { end(store.Answer{}, bucket.Release(ctx, b, r.Query, r.Released)) }()
-	default:
-		if put := bucket.BeginPut(ctx, b, r.Query, bucket.Sender{Order: &p.order, PID: from}); put.Done() {
-			end(put.Wait(ctx))
-		} else {
-			go func() { end(put.Wait(ctx)) }()
-		}
+// Init opens the bucket's proposer role.
+func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
+	b, err := store.OpenRole(p, store.Proposer, args)
+	if err != nil {
+		return err
 	}
+	p.State = &state{bucket: b}
+	return nil
+}
+
+// Terminate closes the role, which cancels the bucket's ProposerContext.
+func (*server) Terminate(p *gen.ServerProcess, _ string) {
+	if st, ok := p.State.(*state); ok {
+		st.bucket.Close(store.Proposer)
+	}
+}
+
+// HandleCall starts a request. A request that blocks runs in a goroutine, which sends the reply.
+func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
+	st := p.State.(*state)
+	caller := request.NewCaller(st.bucket.Store(), p, from)
+	r, b, err := request.Accept[request.ToProposer](caller, st.bucket, message)
+	if err != nil {
+		return request.Error(err), gen.ServerStatusOK
+	}
+	switch r := r.(type) {
+	case request.Put:
+		st.put(caller, b, r)
+	case request.Release:
+		replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(bucket.Release(ctx, b, r.Query, r.Rev)) })
+	case request.Empty:
+		replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(empty(ctx, b, r.Generation)) })
+	case request.Generation:
+		replyLater(caller, r, func(ctx context.Context) etf.Term { return r.Reply(b.Generation(ctx)) })
+	case request.BallotClock:
+		return r.Reply(b.Store()), gen.ServerStatusOK
+	default:
+		return request.Error(request.Unserved(r)), gen.ServerStatusOK
+	}
+	return nil, gen.ServerStatusIgnore
+}
+
+// put admits a put before it starts a goroutine, so that the limit on requests in flight also bounds the goroutines.
+func (st *state) put(caller request.Caller, b *store.Bucket, r request.Put) {
+	ctx, cancel := r.Context(b.ProposerContext())
+	put := bucket.BeginPut(ctx, b, r.Query, bucket.Sender{Order: &st.order, PID: caller.PID()})
+	finish := func() {
+		a, err := put.Wait(ctx)
+		cancel()
+		caller.Reply(r.Reply(a, err), len(a.Value))
+	}
+	if put.Done() {
+		finish()
+	} else {
+		go finish()
+	}
+}
+
+// replyLater calls serve in a goroutine, with the request's timeout, and sends its result to the caller.
+func replyLater(caller request.Caller, r request.Request, serve func(context.Context) etf.Term) {
+	ctx, cancel := r.Context(context.Background())
+	go func() {
+		defer cancel()
+		caller.Reply(serve(ctx), 0)
+	}()
 }
 
 // empty erases one generation of a bucket, or the current one if generation is zero.

@@ -9,76 +9,130 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Resize is the argument of resize_cluster.
+// The requests to the cluster service that are plain atoms.
+type (
+	// ClusterSize is cluster_size.
+	ClusterSize struct{}
+	// Nodes is nodes.
+	Nodes struct{}
+	// NodesAndClusterSize is nodes_and_cluster_size.
+	NodesAndClusterSize struct{}
+	// Quorum is quorum.
+	Quorum struct{}
+	// Ping is ping.
+	Ping struct{}
+	// Capabilities is capabilities.
+	Capabilities struct{}
+	// Report is report.
+	Report struct{}
+	// Clock is clock.
+	Clock struct{}
+)
+
+var clusterAtoms = map[etf.Atom]any{
+	"cluster_size": ClusterSize{}, "nodes": Nodes{}, "nodes_and_cluster_size": NodesAndClusterSize{}, "quorum": Quorum{},
+	"ping": Ping{}, "capabilities": Capabilities{}, "report": Report{}, "clock": Clock{},
+}
+
+// The requests to the cluster service that have one argument.
+type (
+	// Changes is {changes, After}.
+	Changes struct{ After uint64 }
+	// StartBucket is {start_bucket, Name}. Name has no prefix "Elixir.".
+	StartBucket struct{ Name string }
+	// Connect is {connect, Node}.
+	Connect struct{ Node string }
+	// Subscribe is {subscribe, Pid}.
+	Subscribe struct{ PID etf.Pid }
+	// Unsubscribe is {unsubscribe, Pid}.
+	Unsubscribe struct{ PID etf.Pid }
+)
+
+// Resize is {resize_cluster, Size} or {resize_cluster, Size, Opts}.
 type Resize struct {
-	Size int
-	// Timeout is how long the node works on it, and Policy what it does without a quorum.
+	Size    int
 	Timeout time.Duration
-	Policy  store.WithoutQuorum
-	// Why says that an error is to be {Reason, Text}.
+	// Policy selects the behaviour without a quorum.
+	Policy store.WithoutQuorum
+	// Why requests errors as {Reason, Text}.
 	Why bool
 }
 
-// ParseCluster reads a request to the cluster service: its name, and its
-// argument, which is a Resize for resize_cluster, an etf.Pid for subscribe and
-// unsubscribe, an int of 0 or more for changes, and a name for start_bucket and connect.
-func ParseCluster(message any) (name string, arg any, err error) {
+// maxClusterSize is the largest size that resize_cluster accepts.
+const maxClusterSize = 1 << 10
+
+// Reply returns the reply to a resize with this result.
+func (r Resize) Reply(err error) etf.Term {
+	if err != nil && r.Why {
+		return Explained(err)
+	}
+	return Result(err)
+}
+
+// ParseCluster decodes a request to the cluster service as one of the types in this file.
+func ParseCluster(message any) (r any, err error) {
 	if message, err = Opened(message); err != nil {
-		return "", nil, bad("%v", err)
+		return nil, bad("%v", err)
 	}
 	switch m := message.(type) {
 	case etf.Atom:
-		switch m {
-		case "cluster_size", "nodes", "nodes_and_cluster_size", "quorum", "ping", "capabilities", "report", "clock":
-			return string(m), nil, nil
-		}
+		r = clusterAtoms[m]
 	case etf.Tuple:
 		if len(m) > 1 && m[0] == etf.Atom("resize_cluster") {
-			if r, ok, err := resize(m[1:]); ok {
-				return "resize_cluster", r, err
-			}
+			r, err = parseResize(m[1:])
 		} else if len(m) == 2 {
-			if name, ok := m[0].(etf.Atom); ok && clusterArg(name, &m[1]) {
-				return string(name), m[1], nil
-			}
+			name, _ := m[0].(etf.Atom)
+			r = parseWithArgument(name, m[1])
 		}
 	}
-	return "", nil, bad("expected cluster_size, nodes, nodes_and_cluster_size, quorum, ping, capabilities, report, clock, "+
+	if r != nil || err != nil {
+		return r, err
+	}
+	return nil, bad("expected cluster_size, nodes, nodes_and_cluster_size, quorum, ping, capabilities, report, clock, "+
 		"{resize_cluster, Size}, {resize_cluster, Size, Opts}, {changes, After}, {start_bucket, Name}, {connect, Node}, {subscribe, Pid} or {unsubscribe, Pid}, got %s", show(message))
 }
 
-// resize reads a size, and options if there are any. ok is false if it is neither.
-func resize(args etf.Tuple) (r Resize, ok bool, err error) {
+// parseResize decodes the arguments of resize_cluster. It returns nil and no error unless they are a valid size and at
+// most one more term.
+func parseResize(args etf.Tuple) (any, error) {
 	size, ok := Integer(args[0])
-	if !ok || size < 1 || size > 1<<10 || len(args) > 2 {
-		return r, false, nil
+	if !ok || size < 1 || size > maxClusterSize || len(args) > 2 {
+		return nil, nil
 	}
-	q := Request{Name: "resize_cluster", Timeout: DefaultTimeout}
+	var opts any = etf.List{}
 	if len(args) == 2 {
-		err = q.options(args[1])
+		opts = args[1]
 	}
-	return Resize{Size: int(size), Timeout: q.Timeout, Policy: q.Query.Policy, Why: q.Why}, true, err
+	o, err := parseOptions("resize_cluster", opts)
+	if err != nil {
+		return nil, err
+	}
+	return Resize{Size: int(size), Timeout: o.Timeout, Policy: o.Query.Policy, Why: o.Why}, nil
 }
 
-// clusterArg says whether an argument fits a request, and converts a number to an int, and a name
-// to a string.
-func clusterArg(name etf.Atom, arg *etf.Term) bool {
+// parseWithArgument decodes {name, arg}, or returns nil if that is not a valid request.
+func parseWithArgument(name etf.Atom, arg any) any {
 	switch name {
 	case "changes":
-		n, ok := Integer(*arg)
-		*arg = int(n)
-		return ok && n >= 0
-	case "start_bucket": // by the name that Go has for it, too
-		bucket, ok := bucketName(*arg)
-		*arg = strings.TrimPrefix(bucket, "Elixir.")
-		return ok && *arg != ""
+		if n, ok := Integer(arg); ok && n >= 0 {
+			return Changes{uint64(n)}
+		}
+	case "start_bucket":
+		if bucket, ok := bucketName(arg); ok && bucket != "Elixir." {
+			return StartBucket{strings.TrimPrefix(bucket, "Elixir.")}
+		}
 	case "connect":
-		node, ok := (*arg).(etf.Atom)
-		*arg = string(node)
-		return ok
-	case "subscribe", "unsubscribe":
-		_, ok := (*arg).(etf.Pid)
-		return ok
+		if node, ok := arg.(etf.Atom); ok {
+			return Connect{string(node)}
+		}
+	case "subscribe":
+		if pid, ok := arg.(etf.Pid); ok {
+			return Subscribe{pid}
+		}
+	case "unsubscribe":
+		if pid, ok := arg.(etf.Pid); ok {
+			return Unsubscribe{pid}
+		}
 	}
-	return false
+	return nil
 }

@@ -48,7 +48,7 @@ func TestLongRequestsTakeLittle(t *testing.T) {
 			raw := encoded(t, c.message)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			_, err := request.Parse(raw)
+			_, err := request.Parse(raw, false)
 			runtime.ReadMemStats(&after)
 			if c.fault == "" {
 				require.NoError(t, err)
@@ -64,9 +64,9 @@ func TestLongRequestsTakeLittle(t *testing.T) {
 // A long request means the same as a short one.
 func TestLongRequest(t *testing.T) {
 	value := strings.Repeat("long", 1000)
-	r, err := request.Parse(encoded(t, tuple{atom("put"), "k", value, list{tuple{atom("pid"), pid}, atom("rev")}}))
+	parsed, err := request.Parse(encoded(t, tuple{atom("put"), "k", value, list{tuple{atom("pid"), pid}, atom("rev")}}), false)
 	require.NoError(t, err)
-	require.Equal(t, "put", r.Name)
+	r := parsed.(request.Put)
 	require.Equal(t, "k", r.Query.Key)
 	require.Equal(t, encoded(t, value), r.Query.Value)
 	require.Equal(t, "n@host", r.Query.Ties[0].Node)

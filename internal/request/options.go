@@ -20,7 +20,7 @@ type option struct {
 	// takes describes the value, for errors.
 	takes string
 	// set stores the value, and returns whether it is valid.
-	set func(r *Request, v any) bool
+	set func(r *optionValues, v any) bool
 }
 
 // none is the value of an option without a value, such as stale.
@@ -29,24 +29,41 @@ type none struct{}
 // keyAndRev is the value of the option {key, Key, Rev}.
 type keyAndRev struct{ key, rev any }
 
-func (r *Request) options(opts any) error {
+// optionValues collects the options of one request. The request types document the fields.
+type optionValues struct {
+	request string
+	Target
+	Query                                    store.Query
+	Generation                               paxos.Rev
+	Rev, Marked, Created, Entries, Ties, Why bool
+	Default                                  any
+	HasDefault                               bool
+	Filter                                   func(key string) bool
+	Paged                                    bool
+	After                                    []byte
+	Limit                                    int
+}
+
+// parseOptions decodes the proplist opts of the named request.
+func parseOptions(request string, opts any) (*optionValues, error) {
 	opts, err := Opened(opts)
 	if err != nil {
-		return bad("%v", err)
+		return nil, bad("%v", err)
 	}
 	list, ok := opts.(etf.List)
 	if !ok {
-		return bad("expected a list of options, got %s", show(opts))
+		return nil, bad("expected a list of options, got %s", show(opts))
 	}
+	r := &optionValues{request: request, Target: Target{Timeout: DefaultTimeout}}
 	for _, o := range list {
 		if err := r.option(o); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return r, nil
 }
 
-func (r *Request) option(o any) error {
+func (r *optionValues) option(o any) error {
 	o, err := Opened(o)
 	if err != nil {
 		return bad("%v", err)
@@ -63,8 +80,8 @@ func (r *Request) option(o any) error {
 	switch {
 	case !known:
 		return bad("unknown option %s", show(o))
-	case opt.of != "" && !slices.Contains(strings.Fields(opt.of), r.Name):
-		return bad("%s has no option %s", r.Name, name)
+	case opt.of != "" && !slices.Contains(strings.Fields(opt.of), r.request):
+		return bad("%s has no option %s", r.request, name)
 	case !opt.set(r, value):
 		return bad("option %s takes %s, got %s", name, opt.takes, show(o))
 	}
@@ -72,8 +89,8 @@ func (r *Request) option(o any) error {
 }
 
 // flag is an option without a value, which sets a field.
-func flag(of string, field func(*Request) *bool) option {
-	return option{of, "no value", func(r *Request, v any) bool {
+func flag(of string, field func(*optionValues) *bool) option {
+	return option{of, "no value", func(r *optionValues, v any) bool {
 		*field(r) = true
 		return v == none{}
 	}}
@@ -81,7 +98,7 @@ func flag(of string, field func(*Request) *bool) option {
 
 // window is an option of put whose value is a range of ballot counters, which sets a field.
 func window(field func(*store.Query) *paxos.Window) option {
-	return option{"put", "{From, To}, two ballot counters with From < To", func(r *Request, v any) bool {
+	return option{"put", "{From, To}, two ballot counters with From < To", func(r *optionValues, v any) bool {
 		bounds, err := tuple(v)
 		if err != nil || len(bounds) != 2 {
 			return false
@@ -96,17 +113,17 @@ func window(field func(*store.Query) *paxos.Window) option {
 const reads = "get pid node"
 
 var options = map[etf.Atom]option{
-	"pid": {"put", "a pid", func(r *Request, v any) bool {
+	"pid": {"put", "a pid", func(r *optionValues, v any) bool {
 		p, ok := v.(etf.Pid)
 		r.Query.Tie(store.TieToPID(p))
 		return ok
 	}},
-	"node": {"put", "the name of a node, an atom", func(r *Request, v any) bool {
+	"node": {"put", "the name of a node, an atom", func(r *optionValues, v any) bool {
 		n, ok := v.(etf.Atom)
 		r.Query.Tie(paxos.Tie{Kind: paxos.TieNode, Node: string(n)}, nil)
 		return ok
 	}},
-	"key": {"put", "a key, and optionally a rev", func(r *Request, v any) bool {
+	"key": {"put", "a key, and optionally a rev", func(r *optionValues, v any) bool {
 		var rev paxos.Rev
 		if exact, ok := v.(keyAndRev); ok {
 			if v = exact.key; !parseRev(exact.rev, &rev) {
@@ -118,33 +135,33 @@ var options = map[etf.Atom]option{
 		r.Query.Tie(g, err)
 		return v != none{}
 	}},
-	"until": {"put", "a system time in milliseconds", func(r *Request, v any) bool {
+	"until": {"put", "a system time in milliseconds", func(r *optionValues, v any) bool {
 		ms, ok := Integer(v)
 		r.Query.Until(time.UnixMilli(ms))
 		return ok
 	}},
 	"window":  window(func(q *store.Query) *paxos.Window { return &q.Window }),
 	"earlier": window(func(q *store.Query) *paxos.Window { return &q.Earlier }),
-	"generation": {"empty", "a rev, as the request generation returns it", func(r *Request, v any) bool {
-		return parseRev(v, &r.Released) && !r.Released.IsZero()
+	"generation": {"empty", "a rev, as the request generation returns it", func(r *optionValues, v any) bool {
+		return parseRev(v, &r.Generation) && !r.Generation.IsZero()
 	}},
-	"default": {reads, "a term", func(r *Request, v any) bool {
+	"default": {reads, "a term", func(r *optionValues, v any) bool {
 		r.Default, r.HasDefault = v, true
 		return v != none{}
 	}},
-	"stale":     flag(reads, func(r *Request) *bool { return &r.Query.Stale }),
-	"marked":    flag(reads, func(r *Request) *bool { return &r.Marked }),
-	"rev":       flag("put "+reads, func(r *Request) *bool { return &r.Rev }),
-	"created":   flag("put", func(r *Request) *bool { return &r.Created }),
-	"entries":   flag("keys", func(r *Request) *bool { return &r.Entries }),
-	"ties":      flag("put keys", func(r *Request) *bool { return &r.Ties }),
-	"unstarted": flag("put keys "+reads, func(r *Request) *bool { return &r.Unstarted }),
-	"prefix": {"keys", "the beginning of keys: a text, or a tuple or list of the first elements", func(r *Request, v any) bool {
+	"stale":     flag(reads, func(r *optionValues) *bool { return &r.Query.Stale }),
+	"marked":    flag(reads, func(r *optionValues) *bool { return &r.Marked }),
+	"rev":       flag("put "+reads, func(r *optionValues) *bool { return &r.Rev }),
+	"created":   flag("put", func(r *optionValues) *bool { return &r.Created }),
+	"entries":   flag("keys", func(r *optionValues) *bool { return &r.Entries }),
+	"ties":      flag("put keys", func(r *optionValues) *bool { return &r.Ties }),
+	"unstarted": flag("put keys "+reads, func(r *optionValues) *bool { return &r.Unstarted }),
+	"prefix": {"keys", "the beginning of keys: a text, or a tuple or list of the first elements", func(r *optionValues, v any) bool {
 		begins, err := term.Prefix(v)
-		r.Wanted = begins
+		r.Filter = begins
 		return err == nil && v != none{}
 	}},
-	"page": {"keys", "a cursor: <<>>, or what the page before named", func(r *Request, v any) bool {
+	"page": {"keys", "a cursor: <<>>, or what the page before named", func(r *optionValues, v any) bool {
 		cursor, ok := v.([]byte)
 		if raw, long := v.(term.Raw); long {
 			cursor, ok = binaryOf(raw)
@@ -152,25 +169,25 @@ var options = map[etf.Atom]option{
 		r.Paged, r.After = true, cursor
 		return ok
 	}},
-	"limit": {"keys", "a number of keys, from 1 to 4000", func(r *Request, v any) bool {
+	"limit": {"keys", "a number of keys, from 1 to 4000", func(r *optionValues, v any) bool {
 		n, ok := Integer(v)
 		r.Limit = int(n)
 		return ok && n > 0 && n <= PageMost
 	}},
-	"bucket": {"", "the name of a bucket: an atom, a string or a binary", func(r *Request, v any) bool {
+	"bucket": {"", "the name of a bucket: an atom, a string or a binary", func(r *optionValues, v any) bool {
 		name, ok := bucketName(v)
 		r.Bucket = name
 		return ok
 	}},
-	"why": flag("resize_cluster", func(r *Request) *bool { return &r.Why }),
-	"no_quorum": {"put release resize_cluster " + reads, "retry, fail or return", func(r *Request, v any) bool {
+	"why": flag("resize_cluster", func(r *optionValues) *bool { return &r.Why }),
+	"no_quorum": {"put release resize_cluster " + reads, "retry, fail or return", func(r *optionValues, v any) bool {
 		a, _ := v.(etf.Atom)
 		p, ok := map[etf.Atom]store.WithoutQuorum{
 			"retry": store.Retry, "return": store.Return, "fail": store.Return}[a]
 		r.Query.Policy = p
 		return ok
 	}},
-	"timeout": {"", "milliseconds, from 1 to those of a day", func(r *Request, v any) bool {
+	"timeout": {"", "milliseconds, from 1 to those of a day", func(r *optionValues, v any) bool {
 		ms, ok := Integer(v)
 		r.Timeout = time.Duration(ms) * time.Millisecond
 		return ok && ms > 0 && ms <= int64(24*time.Hour/time.Millisecond)

@@ -70,84 +70,74 @@ const DefaultTimeout = 4500 * time.Millisecond
 // PageMost is the most keys on a page.
 const PageMost = 4000
 
-// Request is a parsed request.
-type Request struct {
-	// Name is the first element of the request, such as put.
-	Name  string
-	Query store.Query
-	// Released is the rev in a release request, or the generation that empty names.
-	Released paxos.Rev
-	// Bucket is empty if the request names none.
-	Bucket  string
-	Timeout time.Duration
-	// Rev says that the reply is to hold the rev.
-	Rev bool
-	// Marked says that the reply is to hold the rev, and whether the value may be out of date.
-	Marked bool
-	// Created says that the reply is to hold the rev, and whether this put created the
-	// entry.
-	Created bool
-	// Encoded says that the reply may hold encoded terms.
-	Encoded bool
-	// Default is the answer of a read instead of not_found, if HasDefault is set.
-	Default    any
-	HasDefault bool
-	// Entries says that the reply to keys also has the values.
-	Entries bool
-	// Ties says that the reply is to list ties, and the revs of the keys among them.
-	Ties bool
-	// Unstarted says that the bucket need not run on this node.
-	Unstarted bool
-	// Token is the argument of raise_tokens and promise_tokens.
-	Token uint64
-	// Wanted says which keys are to be listed, by their encoded terms; nil for all.
-	Wanted func(key string) bool
-	// Paged says that keys is to answer the page after the cursor After, of up to Limit keys.
-	Paged bool
-	After []byte
-	Limit int
-	// Why says that an error has the text, too.
-	Why bool
-}
-
-// Parse reads a request.
-func Parse(message any) (Request, error) {
-	r := Request{Timeout: DefaultTimeout}
+// Parse decodes a request to an actor of a bucket. rawReply reports whether the reply may contain encoded terms.
+func Parse(message any, rawReply bool) (Request, error) {
 	t, err := tuple(message)
 	if err != nil {
-		return r, err
+		return nil, err
 	}
-	name, ok := t[0].(etf.Atom)
-	r.Name = string(name)
-	var opts any
-	switch {
-	case ok && r.Name == "put" && len(t) == 4:
-		r.Query.Key, r.Query.Value, opts = t[1], t[2], t[3]
-	case ok && (r.Name == "get" || r.Name == "pid" || r.Name == "node") && len(t) == 3:
-		r.Query.Key, opts = t[1], t[2]
-	case ok && r.Name == "release" && len(t) == 4 && parseRev(t[2], &r.Released):
-		r.Query.Key, opts = t[1], t[3]
-	case ok && (r.Name == "keys" || r.Name == "empty") && len(t) == 2:
-		opts = t[1]
-	case ok && (r.Name == "buckets" || r.Name == "generation" || r.Name == "ballot_clock") && len(t) == 2:
-		opts = t[1]
-	case ok && r.Name == "declare_emptiable" && len(t) == 2:
-		r.Unstarted, opts = true, t[1]
-	case ok && (r.Name == "raise_tokens" || r.Name == "promise_tokens") && len(t) == 3:
-		token, isInteger := Integer(t[1])
-		if !isInteger || token < 0 || token > store.MaxTokenFloor {
-			return r, bad("%s takes a token from 0 to %d, got %s", name, int64(store.MaxTokenFloor), show(t[1]))
+	name, _ := t[0].(etf.Atom)
+	if name == "info" && len(t) == 2 {
+		t = etf.Tuple{name, t[1], etf.List{}}
+	}
+	var released paxos.Rev
+	if arities[name] != len(t) || name == "release" && !parseRev(t[2], &released) {
+		return nil, bad("expected {put, Key, Value, Opts}, {get | pid | node | info, Key, Opts}, {release, Key, Rev, Opts} or {keys | empty, Opts}, got %s", show(message))
+	}
+	var token int64
+	if name == "raise_tokens" || name == "promise_tokens" {
+		var isInteger bool
+		if token, isInteger = Integer(t[1]); !isInteger || token < 0 || token > store.MaxTokenFloor {
+			return nil, bad("%s takes a token from 0 to %d, got %s", name, int64(store.MaxTokenFloor), show(t[1]))
 		}
-		r.Token, opts = uint64(token), t[2]
-	case ok && r.Name == "info" && len(t) == 2:
-		r.Query.Key, opts = t[1], etf.List{}
-	case ok && r.Name == "info" && len(t) == 3:
-		r.Query.Key, opts = t[1], t[2]
-	default:
-		return r, bad("expected {put, Key, Value, Opts}, {get | pid | node | info, Key, Opts}, {release, Key, Rev, Opts} or {keys | empty, Opts}, got %s", show(message))
 	}
-	return r, r.options(opts)
+	o, err := parseOptions(string(name), t[len(t)-1])
+	if err != nil {
+		return nil, err
+	}
+	encoding := Encoding{Raw: rawReply}
+	switch name {
+	case "put":
+		o.Query.Key, o.Query.Value = t[1], t[2]
+		return Put{Target: o.Target, Query: o.Query, Rev: o.Rev, Created: o.Created, Ties: o.Ties, Encoding: encoding}, nil
+	case "get", "pid", "node":
+		o.Query.Key = t[1]
+		return Get{Target: o.Target, Query: o.Query, Field: fields[name], Rev: o.Rev, Marked: o.Marked,
+			Default: o.Default, HasDefault: o.HasDefault, Encoding: encoding}, nil
+	case "release":
+		o.Query.Key = t[1]
+		return Release{o.Target, o.Query, released}, nil
+	case "empty":
+		return Empty{o.Target, o.Generation}, nil
+	case "generation":
+		return Generation{o.Target}, nil
+	case "ballot_clock":
+		return BallotClock{o.Target}, nil
+	case "keys":
+		return Keys{Target: o.Target, Filter: o.Filter, Paged: o.Paged, After: o.After, Limit: o.Limit,
+			Entries: o.Entries, Ties: o.Ties, Encoding: encoding}, nil
+	case "info":
+		return Info{o.Target, t[1]}, nil
+	case "buckets":
+		return Buckets{o.Target}, nil
+	case "declare_emptiable":
+		o.Unstarted = true
+		return DeclareEmptiable{o.Target}, nil
+	case "raise_tokens":
+		return RaiseTokens{o.Target, uint64(token)}, nil
+	default:
+		return PromiseTokens{o.Target, uint64(token)}, nil
+	}
 }
+
+// arities are the tuple sizes of the requests. The last element is always Opts.
+var arities = map[etf.Atom]int{
+	"put": 4, "release": 4,
+	"get": 3, "pid": 3, "node": 3, "info": 3, "raise_tokens": 3, "promise_tokens": 3,
+	"keys": 2, "empty": 2, "buckets": 2, "generation": 2, "ballot_clock": 2, "declare_emptiable": 2,
+}
+
+var fields = map[etf.Atom]Field{"get": ValueField, "pid": PIDField, "node": NodeField}
 
 // tuple reads the outermost level of a message, which may still be encoded.
 func tuple(message any) (etf.Tuple, error) {

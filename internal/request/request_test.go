@@ -32,57 +32,55 @@ func TestParse(t *testing.T) {
 	require.NoError(t, err)
 	other, err := store.TieToKey("other")
 	require.NoError(t, err)
+	own, inB := request.Target{Timeout: request.DefaultTimeout}, request.Target{Bucket: "B", Timeout: request.DefaultTimeout}
 	for name, c := range map[string]struct {
 		message any
 		want    request.Request
 	}{
 		"put": {tuple{atom("put"), "k", 1, list{}},
-			request.Request{Name: "put", Query: store.Query{Key: "k", Value: 1}}},
+			request.Put{Target: own, Query: store.Query{Key: "k", Value: 1}}},
 		"get": {tuple{atom("get"), "k", list{}},
-			request.Request{Name: "get", Query: store.Query{Key: "k"}}},
-		"pid":  {tuple{atom("pid"), "k", list{}}, request.Request{Name: "pid", Query: store.Query{Key: "k"}}},
-		"node": {tuple{atom("node"), "k", list{}}, request.Request{Name: "node", Query: store.Query{Key: "k"}}},
+			request.Get{Target: own, Query: store.Query{Key: "k"}}},
+		"pid":  {tuple{atom("pid"), "k", list{}}, request.Get{Field: request.PIDField, Target: own, Query: store.Query{Key: "k"}}},
+		"node": {tuple{atom("node"), "k", list{}}, request.Get{Field: request.NodeField, Target: own, Query: store.Query{Key: "k"}}},
 		"all ties": {tuple{atom("put"), "k", 1, list{tuple{atom("pid"), pid}, tuple{atom("pid"), pid},
 			tuple{atom("node"), atom("n@host")}, tuple{atom("key"), "other"}, tuple{atom("until"), 1234}}},
-			request.Request{Name: "put", Query: store.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, process,
+			request.Put{Target: own, Query: store.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, process,
 				{Kind: paxos.TieNode, Node: "n@host"}, other, {Kind: paxos.TieTime, Deadline: 1234}}}}},
 		"the rest": {tuple{atom("get"), "k", list{atom("stale"), tuple{atom("bucket"), atom("B")},
 			tuple{atom("default"), atom("none")}, tuple{atom("no_quorum"), atom("return")}}},
-			request.Request{Name: "get", Bucket: "B", Default: atom("none"), HasDefault: true,
+			request.Get{Target: inB, Default: atom("none"), HasDefault: true,
 				Query: store.Query{Key: "k", Stale: true, Policy: store.Return}}},
-		"rev": {tuple{atom("get"), "k", list{atom("rev")}}, request.Request{Name: "get", Rev: true, Query: store.Query{Key: "k"}}},
+		"rev": {tuple{atom("get"), "k", list{atom("rev")}}, request.Get{Target: own, Rev: true, Query: store.Query{Key: "k"}}},
 		"keys": {tuple{atom("keys"), list{atom("entries"), tuple{atom("bucket"), atom("B")}}},
-			request.Request{Name: "keys", Bucket: "B", Entries: true}},
+			request.Keys{Target: inB, Entries: true}},
 		"a page of keys": {tuple{atom("keys"), list{tuple{atom("page"), []byte("c")}, tuple{atom("limit"), 7}}},
-			request.Request{Name: "keys", Paged: true, After: []byte("c"), Limit: 7}},
+			request.Keys{Target: own, Paged: true, After: []byte("c"), Limit: 7}},
 		"a retried put": {tuple{atom("put"), "k", 1, list{tuple{atom("window"), tuple{7, 9}}, tuple{atom("earlier"), tuple{0, 7}}}},
-			request.Request{Name: "put", Query: store.Query{Key: "k", Value: 1, Window: paxos.Window{From: 7, To: 9}, Earlier: paxos.Window{To: 7}}}},
+			request.Put{Target: own, Query: store.Query{Key: "k", Value: 1, Window: paxos.Window{From: 7, To: 9}, Earlier: paxos.Window{To: 7}}}},
 		"one generation": {tuple{atom("empty"), list{tuple{atom("generation"), tuple{7, []byte("n@host"), 9}}}},
-			request.Request{Name: "empty", Released: paxos.Rev{Counter: 7, Proposer: paxos.NodeID{Name: "n@host", Incarnation: 9}}}},
-		"info": {tuple{atom("info"), "k"}, request.Request{Name: "info", Query: store.Query{Key: "k"}}},
+			request.Empty{Target: own, Generation: paxos.Rev{Counter: 7, Proposer: paxos.NodeID{Name: "n@host", Incarnation: 9}}}},
+		"info": {tuple{atom("info"), "k"}, request.Info{Target: own, Key: "k"}},
 		"release": {tuple{atom("release"), "k", tuple{7, []byte("n@host"), 9}, list{tuple{atom("no_quorum"), atom("return")}}},
-			request.Request{Name: "release", Released: paxos.Rev{Counter: 7, Proposer: paxos.NodeID{Name: "n@host", Incarnation: 9}},
+			request.Release{Target: own, Rev: paxos.Rev{Counter: 7, Proposer: paxos.NodeID{Name: "n@host", Incarnation: 9}},
 				Query: store.Query{Key: "k", Policy: store.Return}}},
 		"info in a bucket": {tuple{atom("info"), "k", list{tuple{atom("bucket"), atom("B")}}},
-			request.Request{Name: "info", Bucket: "B", Query: store.Query{Key: "k"}}},
-		"fail":  {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("fail")}}}, request.Request{Name: "get", Query: store.Query{Key: "k", Policy: store.Return}}},
-		"retry": {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("retry")}}}, request.Request{Name: "get", Query: store.Query{Key: "k"}}},
+			request.Info{Target: inB, Key: "k"}},
+		"fail":  {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("fail")}}}, request.Get{Target: own, Query: store.Query{Key: "k", Policy: store.Return}}},
+		"retry": {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("retry")}}}, request.Get{Target: own, Query: store.Query{Key: "k"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c.want.Timeout = request.DefaultTimeout
-			r, err := request.Parse(c.message)
+			r, err := request.Parse(c.message, false)
 			require.NoError(t, err)
 			require.Equal(t, c.want, r)
-			r, err = request.Parse(encoded(t, c.message))
+			r, err = request.Parse(encoded(t, c.message), false)
 			require.NoError(t, err)
-			require.Equal(t, c.want.Name, r.Name)
-			require.Equal(t, c.want.Query.Ties, r.Query.Ties)
-			require.Equal(t, c.want.Bucket, r.Bucket)
+			require.Equal(t, c.want, r)
 		})
 	}
-	r, err := request.Parse(tuple{atom("get"), "k", list{tuple{atom("timeout"), 250}}})
+	r, err := request.Parse(tuple{atom("get"), "k", list{tuple{atom("timeout"), 250}}}, false)
 	require.NoError(t, err)
-	require.Equal(t, 250*time.Millisecond, r.Timeout)
+	require.Equal(t, 250*time.Millisecond, r.(request.Get).Timeout)
 	require.Less(t, request.DefaultTimeout, 5*time.Second, "an answer comes before gen_server:call gives up")
 }
 
@@ -108,15 +106,15 @@ func TestNamesOfBuckets(t *testing.T) {
 	} {
 		get, start := tuple{atom("get"), "k", list{tuple{atom("bucket"), c.form}}}, tuple{atom("start_bucket"), c.form}
 		for _, message := range [][2]any{{get, start}, {encoded(t, get), encoded(t, start)}} {
-			r, err := request.Parse(message[0])
-			_, name, err2 := request.ParseCluster(message[1])
+			r, err := request.Parse(message[0], false)
+			started, err2 := request.ParseCluster(message[1])
 			if c.want == "" {
 				require.ErrorIs(t, err, request.ErrBadRequest, "%q", c.form)
 				require.ErrorIs(t, err2, request.ErrBadRequest, "%q", c.form)
 				continue
 			}
 			require.NoError(t, errors.Join(err, err2), "%q", c.form)
-			require.Equal(t, []any{c.want, c.want}, []any{r.Bucket, name}, "%q", c.form)
+			require.Equal(t, []any{c.want, c.want}, []any{r.(request.Get).Bucket, started.(request.StartBucket).Name}, "%q", c.form)
 		}
 	}
 }
@@ -125,7 +123,7 @@ func TestNamesOfBuckets(t *testing.T) {
 func TestParseRefuses(t *testing.T) {
 	for name, message := range requesttest.Bucket() {
 		t.Run(name, func(t *testing.T) {
-			_, err := request.Parse(message)
+			_, err := request.Parse(message, false)
 			require.ErrorIs(t, err, request.ErrBadRequest)
 			require.Less(t, len(err.Error()), 1000)
 			reply := request.Error(err).(tuple)
@@ -161,52 +159,45 @@ func TestOptionErrors(t *testing.T) {
 		{tuple{atom("release"), "k", tuple{7, []byte("n@host"), 9}}, atom("rev"), "release has no option rev"},
 		{tuple{atom("info"), "k"}, atom("rev"), "info has no option rev"},
 	} {
-		_, err := request.Parse(append(c.request, list{c.option}))
+		_, err := request.Parse(append(c.request, list{c.option}), false)
 		require.EqualError(t, err, "bad request: "+c.want)
 	}
 }
 
-func TestParseCluster(t *testing.T) {
-	for _, a := range []atom{"cluster_size", "nodes", "nodes_and_cluster_size", "quorum", "ping", "report"} {
-		name, arg, err := request.ParseCluster(a)
-		require.NoError(t, err)
-		require.Equal(t, string(a), name)
-		require.Nil(t, arg)
-		name, _, err = request.ParseCluster(encoded(t, a))
-		require.NoError(t, err)
-		require.Equal(t, string(a), name)
-	}
-	for _, n := range []any{3, int64(3), uint64(3)} {
-		name, arg, err := request.ParseCluster(tuple{atom("resize_cluster"), n})
-		require.NoError(t, err)
-		require.Equal(t, "resize_cluster", name)
-		require.Equal(t, request.Resize{Size: 3, Timeout: request.DefaultTimeout}, arg)
-	}
-	_, long, err := request.ParseCluster(tuple{atom("resize_cluster"), 5, list{atom("why"),
-		tuple{atom("timeout"), 60000}, tuple{atom("no_quorum"), atom("return")}}})
-	require.NoError(t, err)
-	require.Equal(t, request.Resize{Size: 5, Timeout: time.Minute, Policy: store.Return, Why: true}, long)
-	name, arg, err := request.ParseCluster(tuple{atom("changes"), uint64(0)})
-	require.NoError(t, err)
-	require.Equal(t, []any{"changes", 0}, []any{name, arg})
-	name, arg, err = request.ParseCluster(tuple{atom("start_bucket"), atom("Elixir.Jobs")})
-	require.NoError(t, err)
-	require.Equal(t, []any{"start_bucket", "Jobs"}, []any{name, arg})
-	name, arg, err = request.ParseCluster(tuple{atom("connect"), atom("a@b")})
-	require.NoError(t, err)
-	require.Equal(t, []any{"connect", "a@b"}, []any{name, arg})
-	for _, what := range []atom{"subscribe", "unsubscribe"} {
-		name, arg, err := request.ParseCluster(tuple{what, pid})
-		require.NoError(t, err)
-		require.Equal(t, string(what), name)
-		require.Equal(t, pid, arg)
+func TestParseClusterReturnsTypedRequests(t *testing.T) {
+	resize := request.Resize{Size: 3, Timeout: request.DefaultTimeout}
+	for _, c := range []struct{ message, want any }{
+		{atom("cluster_size"), request.ClusterSize{}},
+		{atom("nodes"), request.Nodes{}},
+		{atom("nodes_and_cluster_size"), request.NodesAndClusterSize{}},
+		{atom("quorum"), request.Quorum{}},
+		{atom("ping"), request.Ping{}},
+		{atom("capabilities"), request.Capabilities{}},
+		{atom("report"), request.Report{}},
+		{atom("clock"), request.Clock{}},
+		{tuple{atom("resize_cluster"), 3}, resize},
+		{tuple{atom("resize_cluster"), int64(3)}, resize},
+		{tuple{atom("resize_cluster"), uint64(3)}, resize},
+		{tuple{atom("resize_cluster"), 5, list{atom("why"), tuple{atom("timeout"), 60000}, tuple{atom("no_quorum"), atom("return")}}},
+			request.Resize{Size: 5, Timeout: time.Minute, Policy: store.Return, Why: true}},
+		{tuple{atom("changes"), uint64(0)}, request.Changes{}},
+		{tuple{atom("start_bucket"), atom("Elixir.Jobs")}, request.StartBucket{Name: "Jobs"}},
+		{tuple{atom("connect"), atom("a@b")}, request.Connect{Node: "a@b"}},
+		{tuple{atom("subscribe"), pid}, request.Subscribe{PID: pid}},
+		{tuple{atom("unsubscribe"), pid}, request.Unsubscribe{PID: pid}},
+	} {
+		for _, message := range []any{c.message, encoded(t, c.message)} {
+			r, err := request.ParseCluster(message)
+			require.NoError(t, err)
+			require.Equal(t, c.want, r)
+		}
 	}
 }
 
 func TestParseClusterRefuses(t *testing.T) {
 	for name, message := range requesttest.Cluster() {
 		t.Run(name, func(t *testing.T) {
-			_, _, err := request.ParseCluster(message)
+			_, err := request.ParseCluster(message)
 			require.ErrorIs(t, err, request.ErrBadRequest)
 		})
 	}
@@ -221,31 +212,32 @@ func TestReply(t *testing.T) {
 	byBoth := append(byNode, process)
 	rev := tuple{uint64(7), []byte("n@host"), uint64(9)}
 	for name, c := range map[string]struct {
-		request request.Request
-		ties    []paxos.Tie
-		err     error
-		want    etf.Term
+		request interface {
+			Reply(store.Answer, error) etf.Term
+		}
+		ties []paxos.Tie
+		err  error
+		want etf.Term
 	}{
-		"put":                {request: request.Request{Name: "put"}, want: tuple{atom("ok"), atom("v")}},
-		"get":                {request: request.Request{Name: "get"}, want: tuple{atom("ok"), atom("v")}},
-		"pid":                {request: request.Request{Name: "pid"}, ties: byBoth, want: tuple{atom("ok"), pid}},
-		"pid, tied to none":  {request: request.Request{Name: "pid"}, ties: byNode, want: tuple{atom("error"), atom("not_found")}},
-		"node":               {request: request.Request{Name: "node"}, ties: byBoth, want: tuple{atom("ok"), atom("m@host")}},
-		"node of the pid":    {request: request.Request{Name: "node"}, ties: byPID, want: tuple{atom("ok"), atom("n@host")}},
-		"node, tied to none": {request: request.Request{Name: "node"}, want: tuple{atom("error"), atom("not_found")}},
-		"default": {request: request.Request{Name: "get", HasDefault: true, Default: 5}, err: status.ErrNotFound,
+		"put":                {request: request.Put{}, want: tuple{atom("ok"), atom("v")}},
+		"get":                {request: request.Get{}, want: tuple{atom("ok"), atom("v")}},
+		"pid":                {request: request.Get{Field: request.PIDField}, ties: byBoth, want: tuple{atom("ok"), pid}},
+		"pid, tied to none":  {request: request.Get{Field: request.PIDField}, ties: byNode, want: tuple{atom("error"), atom("not_found")}},
+		"node":               {request: request.Get{Field: request.NodeField}, ties: byBoth, want: tuple{atom("ok"), atom("m@host")}},
+		"node of the pid":    {request: request.Get{Field: request.NodeField}, ties: byPID, want: tuple{atom("ok"), atom("n@host")}},
+		"node, tied to none": {request: request.Get{Field: request.NodeField}, want: tuple{atom("error"), atom("not_found")}},
+		"default": {request: request.Get{HasDefault: true, Default: 5}, err: status.ErrNotFound,
 			want: tuple{atom("ok"), 5}},
-		"rev":     {request: request.Request{Name: "put", Rev: true}, want: tuple{atom("ok"), atom("v"), rev}},
-		"release": {request: request.Request{Name: "release"}, want: atom("ok")},
-		"created": {request: request.Request{Name: "put", Created: true}, want: tuple{atom("ok"), atom("v"), rev, true}},
-		"pid and rev": {request: request.Request{Name: "pid", Rev: true}, ties: byPID,
+		"rev":     {request: request.Put{Rev: true}, want: tuple{atom("ok"), atom("v"), rev}},
+		"created": {request: request.Put{Created: true}, want: tuple{atom("ok"), atom("v"), rev, true}},
+		"pid and rev": {request: request.Get{Field: request.PIDField, Rev: true}, ties: byPID,
 			want: tuple{atom("ok"), pid, rev}},
-		"default, which has no rev": {request: request.Request{Name: "get", Rev: true, HasDefault: true, Default: 5}, err: status.ErrNotFound,
+		"default, which has no rev": {request: request.Get{Rev: true, HasDefault: true, Default: 5}, err: status.ErrNotFound,
 			want: tuple{atom("ok"), 5}},
-		"error, which has no rev": {request: request.Request{Name: "get", Rev: true}, err: status.ErrNotFound,
+		"error, which has no rev": {request: request.Get{Rev: true}, err: status.ErrNotFound,
 			want: tuple{atom("error"), atom("not_found")}},
-		"default of a pid": {request: request.Request{Name: "pid", HasDefault: true, Default: 5}, want: tuple{atom("ok"), 5}},
-		"default, another error": {request: request.Request{Name: "get", HasDefault: true}, err: status.ErrClosed,
+		"default of a pid": {request: request.Get{Field: request.PIDField, HasDefault: true, Default: 5}, want: tuple{atom("ok"), 5}},
+		"default, another error": {request: request.Get{HasDefault: true}, err: status.ErrClosed,
 			want: tuple{atom("error"), atom("closed")}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -286,13 +278,13 @@ func TestRecords(t *testing.T) {
 	revTerm, ties := tuple{uint64(7), []byte("n@host"), uint64(9)}, list{tuple{atom("until"), int64(5)}}
 	entries := []watch.Event{{Key: "\x01B" + paxos.Key(encoded(t, "k")), Rev: live.Rev, Entry: live}}
 
-	r := request.Request{Name: "keys"}
-	require.Equal(t, tuple{atom("ok"), list{"k"}}, r.Keys(entries))
+	r := request.Keys{}
+	require.Equal(t, tuple{atom("ok"), list{"k"}}, r.Reply(entries))
 	without := r.Weight(entries)
 	r.Entries = true
-	require.Equal(t, tuple{atom("ok"), list{tuple{"k", atom("v"), revTerm, ties}}}, r.Keys(entries))
+	require.Equal(t, tuple{atom("ok"), list{tuple{"k", atom("v"), revTerm, ties}}}, r.Reply(entries))
 	require.Greater(t, r.Weight(entries), without)
-	require.Equal(t, tuple{atom("ok"), list{}}, r.Keys(nil))
+	require.Equal(t, tuple{atom("ok"), list{}}, r.Reply(nil))
 	require.Equal(t, tuple{atom("ok"), list{}, []byte("c")}, r.Page(nil, []byte("c")))
 	require.Equal(t, tuple{atom("ok"), list{}, atom("done")}, r.Page(nil, nil))
 
@@ -301,7 +293,7 @@ func TestRecords(t *testing.T) {
 		tuple{atom("b"), tuple{atom("erased"), revTerm}},
 		tuple{atom("c"), atom("nothing")},
 		tuple{atom("d"), atom("no_answer")},
-	}}, request.Info([]store.MemberVote{
+	}}, request.Info{}.Reply([]store.MemberVote{
 		{Node: "a", Answered: true, Vote: paxos.Vote{Entry: live, Tie: paxos.Suspect}},
 		{Node: "b", Answered: true, Vote: paxos.Vote{Entry: &paxos.Entry{Rev: live.Rev, Tombstone: true}}},
 		{Node: "c", Answered: true},

@@ -1,59 +1,59 @@
 package request
 
 import (
-	"slices"
-
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/term"
 )
 
-// Watching is a request about the messages that a process should get:
-//
-//	{watch, Pid, Key}   {watch, Pid}   {unwatch, Pid, Key}   {unwatch, Pid}   {lost, Pid, Key, Rev}
-type Watching struct {
-	// Name is watch, unwatch or lost.
-	Name string
-	PID  etf.Pid
-	// All says that the request is about all keys; Key is then empty.
+// Watch is {watch, Pid, Key}, or {watch, Pid} for all keys of the bucket.
+type Watch struct {
+	PID etf.Pid
+	// All reports that the request names no key.
 	All bool
 	Key any
-	// Rev is the rev in a lost request.
-	Rev paxos.Rev
-	// Encoded says that the messages may hold encoded terms.
-	Encoded bool
 }
 
-// ParseWatching reads an opened request; ours is false if it is of another kind.
-func ParseWatching(message any) (w Watching, ours bool, err error) {
-	t, ok := message.(etf.Tuple)
-	if !ok || len(t) == 0 {
-		return w, false, nil
+// Unwatch is {unwatch, Pid, Key} or {unwatch, Pid}. It cancels the Watch with the same fields, and every Lost for Key.
+type Unwatch Watch
+
+// Lost is {lost, Pid, Key, Rev}. It requests one notification when the holder can no longer rely on the entry.
+type Lost struct {
+	PID etf.Pid
+	Key any
+	Rev paxos.Rev
+}
+
+// ParseSubscription decodes a result of Opened as a Watch, Unwatch or Lost. It returns nil and no error if the message
+// is another kind of request.
+func ParseSubscription(message any) (any, error) {
+	t, _ := message.(etf.Tuple)
+	if len(t) == 0 {
+		return nil, nil
 	}
 	name, _ := t[0].(etf.Atom)
-	if w.Name = string(name); !slices.Contains([]string{"watch", "unwatch", "lost"}, w.Name) {
-		return w, false, nil
+	if name != "watch" && name != "unwatch" && name != "lost" {
+		return nil, nil
 	}
-	ok = false
+	w, hasPID := Watch{All: len(t) == 2}, false
 	if len(t) > 1 {
-		w.PID, ok = t[1].(etf.Pid)
+		w.PID, hasPID = t[1].(etf.Pid)
 	}
-	switch {
-	case ok && len(t) == 2 && w.Name != "lost":
-		w.All = true
-		return w, true, nil
-	case ok && len(t) == 3 && w.Name != "lost":
+	if len(t) > 2 {
 		w.Key = t[2]
-		return w, true, nil
-	case ok && len(t) == 4 && w.Name == "lost":
-		if w.Key = t[2]; parseRev(t[3], &w.Rev) {
-			return w, true, nil
-		}
 	}
-	return w, true, bad("expected {watch | unwatch, Pid}, {watch | unwatch, Pid, Key} or {lost, Pid, Key, Rev}, got %s",
+	var held paxos.Rev
+	switch {
+	case hasPID && name == "watch" && len(t) <= 3:
+		return w, nil
+	case hasPID && name == "unwatch" && len(t) <= 3:
+		return Unwatch(w), nil
+	case hasPID && name == "lost" && len(t) == 4 && parseRev(t[3], &held):
+		return Lost{w.PID, w.Key, held}, nil
+	}
+	return nil, bad("expected {watch | unwatch, Pid}, {watch | unwatch, Pid, Key} or {lost, Pid, Key, Rev}, got %s",
 		show(message))
 }
 
@@ -70,7 +70,7 @@ func parseRev(v any, r *paxos.Rev) bool {
 	return one && two && three && counter > 0 && incarnation >= 0
 }
 
-// Told is the message that a watching process gets for a change:
+// Message returns the message that a watcher receives for a change:
 //
 //	{paxos_kv, Bucket, {chosen, Key, Rev, Value, Ties}}
 //	{paxos_kv, Bucket, {erased, Key, Rev}}
@@ -80,11 +80,11 @@ func parseRev(v any, r *paxos.Rev) bool {
 // Ties are options as in a put: {pid, P}, {node, N}, {key, K}, {until, Ms}, and also
 // {prev, Rev} if the entry replaced one. Rev of erased is none if it is not known. A
 // process that watches one key gets {missed | behind | current, Key}.
-func Told(bucket string, w Watching, c watch.Event) etf.Term {
+func (w Watch) Message(bucket string, c watch.Event, enc Encoding) etf.Term {
 	var what etf.Term = etf.Atom(c.Kind.String())
-	switch key := w.term(store.TermOf(c.Key)); c.Kind {
+	switch key := enc.term(store.TermOf(c.Key)); c.Kind {
 	case watch.Chosen:
-		what = etf.Tuple{what, key, rev(c.Rev), w.term([]byte(c.Entry.Value)), ties(c.Entry)}
+		what = etf.Tuple{what, key, rev(c.Rev), enc.term([]byte(c.Entry.Value)), ties(c.Entry)}
 	case watch.Erased:
 		what = etf.Tuple{what, key, revOrNone(c.Rev)}
 	case watch.Missed:
@@ -99,32 +99,22 @@ func Told(bucket string, w Watching, c watch.Event) etf.Term {
 			what = etf.Tuple{what, w.Key}
 		}
 	}
-	return about(bucket, what)
+	return notification(bucket, what)
 }
 
-// term returns an encoded term in the form that the process gets.
-func (w Watching) term(b []byte) etf.Term {
-	if !w.Encoded {
-		if v, err := term.Decode(b); err == nil {
-			return v
-		}
-	}
-	return term.Raw(b)
-}
-
-// ToldLost is the message that the owner of an entry gets, once:
+// Message returns the message that the holder of an entry receives, once:
 //
 //	{paxos_kv, Bucket, {lost, Key, Rev, erased | no_quorum | closed}}
-func ToldLost(bucket string, w Watching, err error) etf.Term {
-	return about(bucket, etf.Tuple{etf.Atom("lost"), w.Key, rev(w.Rev), reasonOf(err)})
+func (l Lost) Message(bucket string, err error) etf.Term {
+	return notification(bucket, etf.Tuple{etf.Atom("lost"), l.Key, rev(l.Rev), reasonOf(err)})
 }
 
-// ToldClosed is the message to those who watched a bucket that stops on this node:
+// ClosedMessage returns the last message to the watchers of a bucket that stops on this node:
 //
 //	{paxos_kv, Bucket, closed}
-func ToldClosed(bucket string) etf.Term { return about(bucket, etf.Atom("closed")) }
+func ClosedMessage(bucket string) etf.Term { return notification(bucket, etf.Atom("closed")) }
 
-func about(bucket string, what etf.Term) etf.Term {
+func notification(bucket string, what etf.Term) etf.Term {
 	return etf.Tuple{etf.Atom("paxos_kv"), etf.Atom(bucket), what}
 }
 

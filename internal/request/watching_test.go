@@ -21,28 +21,26 @@ var (
 func TestParseWatching(t *testing.T) {
 	for name, c := range map[string]struct {
 		message any
-		want    request.Watching
+		want    any
 	}{
-		"watch":       {tuple{atom("watch"), pid, "k"}, request.Watching{Name: "watch", PID: pid, Key: "k"}},
-		"watch all":   {tuple{atom("watch"), pid}, request.Watching{Name: "watch", PID: pid, All: true}},
-		"unwatch":     {tuple{atom("unwatch"), pid, "k"}, request.Watching{Name: "unwatch", PID: pid, Key: "k"}},
-		"unwatch all": {tuple{atom("unwatch"), pid}, request.Watching{Name: "unwatch", PID: pid, All: true}},
-		"lost":        {tuple{atom("lost"), pid, "k", told}, request.Watching{Name: "lost", PID: pid, Key: "k", Rev: aRev}},
+		"watch":       {tuple{atom("watch"), pid, "k"}, request.Watch{PID: pid, Key: "k"}},
+		"watch all":   {tuple{atom("watch"), pid}, request.Watch{PID: pid, All: true}},
+		"unwatch":     {tuple{atom("unwatch"), pid, "k"}, request.Unwatch{PID: pid, Key: "k"}},
+		"unwatch all": {tuple{atom("unwatch"), pid}, request.Unwatch{PID: pid, All: true}},
+		"lost":        {tuple{atom("lost"), pid, "k", told}, request.Lost{PID: pid, Key: "k", Rev: aRev}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, ours, err := request.ParseWatching(c.message)
+			w, err := request.ParseSubscription(c.message)
 			require.NoError(t, err)
-			require.True(t, ours)
 			require.Equal(t, c.want, w)
-			again, _, err := request.ParseWatching(opened(t, encoded(t, c.message)))
+			again, err := request.ParseSubscription(opened(t, encoded(t, c.message)))
 			require.NoError(t, err)
-			again.Key = w.Key // a string comes back as a list or a binary
 			require.Equal(t, c.want, again)
 		})
 	}
 	for _, message := range []any{tuple{atom("get"), "k", list{}}, atom("watch"), 5, nil, tuple{}, tuple{"watch", pid}} {
-		_, ours, err := request.ParseWatching(opened(t, message))
-		require.False(t, ours, "%v", message)
+		r, err := request.ParseSubscription(opened(t, message))
+		require.Nil(t, r, "%v", message)
 		require.NoError(t, err)
 	}
 	for _, message := range []tuple{
@@ -52,13 +50,12 @@ func TestParseWatching(t *testing.T) {
 		{atom("lost"), pid, "k", tuple{-7, []byte("n"), 9}}, {atom("lost"), pid, "k", tuple{7, []byte("n")}},
 		{atom("lost"), pid, "k", told, 1},
 	} {
-		_, ours, err := request.ParseWatching(message)
-		require.True(t, ours)
+		_, err := request.ParseSubscription(message)
 		require.ErrorIs(t, err, request.ErrBadRequest, "%v", message)
 	}
 }
 
-// The messages have the shapes in the comment of Told.
+// The messages have the shapes in the comment of Watch.Message.
 func TestTold(t *testing.T) {
 	key := "\x01B" + paxos.Key(encoded(t, atom("k"))) // the bucket, and the key
 	subject, err := term.Key(pid)
@@ -67,9 +64,9 @@ func TestTold(t *testing.T) {
 	entry := &paxos.Entry{Rev: aRev, Prev: paxos.Rev{Counter: 3}, Value: paxos.Value(encoded(t, list{1, atom("v")})),
 		Ties: []paxos.Tie{{Kind: paxos.TieTime, Deadline: 1234}, {Kind: paxos.TieNode, Node: "m@host"},
 			{Kind: paxos.TiePID, Subject: string(subject)}, {Kind: paxos.TieKey, Subject: other}}}
-	one, all := request.Watching{Name: "watch", PID: pid, Key: atom("k")}, request.Watching{Name: "watch", PID: pid, All: true}
+	one, all := request.Watch{PID: pid, Key: atom("k")}, request.Watch{PID: pid, All: true}
 	for name, c := range map[string]struct {
-		w      request.Watching
+		w      request.Watch
 		change watch.Event
 		want   any
 	}{
@@ -89,13 +86,13 @@ func TestTold(t *testing.T) {
 		"current of one": {one, watch.Event{Kind: watch.Current}, tuple{atom("current"), atom("k")}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, tuple{atom("paxos_kv"), atom("B"), c.want}, request.Told("B", c.w, c.change))
+			require.Equal(t, tuple{atom("paxos_kv"), atom("B"), c.want}, c.w.Message("B", c.change, request.Encoding{}))
 		})
 	}
-	lost := request.Watching{Name: "lost", PID: pid, Key: atom("k"), Rev: aRev}
+	lost := request.Lost{PID: pid, Key: atom("k"), Rev: aRev}
 	for want, err := range map[atom]error{"erased": status.ErrErased, "no_quorum": status.ErrNoQuorum, "closed": status.ErrClosed} {
 		require.Equal(t, tuple{atom("paxos_kv"), atom("B"), tuple{atom("lost"), atom("k"), told, want}},
-			request.ToldLost("B", lost, err))
+			lost.Message("B", err))
 	}
-	require.Equal(t, tuple{atom("paxos_kv"), atom("B"), atom("closed")}, request.ToldClosed("B"))
+	require.Equal(t, tuple{atom("paxos_kv"), atom("B"), atom("closed")}, request.ClosedMessage("B"))
 }

@@ -1,0 +1,122 @@
+package learner
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// subscription is a watch or a loss notification of one process. Each has a goroutine that sends one message at a time,
+// so that a slow process does not delay others.
+type subscription struct {
+	bucket  *store.Bucket
+	pid     etf.Pid
+	subject subject
+	rev     paxos.Rev
+	// stop cancels the context of the goroutine.
+	stop context.CancelFunc
+	// unreachable reports that the process has exited or its node is disconnected. The goroutine sets it, and the actor
+	// reads it after the goroutine has returned.
+	unreachable bool
+
+	// mu orders sends against cancel, so that no message follows the reply to unwatch.
+	mu       sync.Mutex
+	canceled bool
+}
+
+// cancel stops the subscription. No message is sent after it has returned.
+func (s *subscription) cancel() {
+	s.mu.Lock()
+	s.canceled = true
+	s.mu.Unlock()
+	s.stop()
+}
+
+// unlessCanceled calls send, which must not block, unless the subscription is canceled. It reports whether it did.
+func (s *subscription) unlessCanceled(send func()) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.canceled {
+		send()
+	}
+	return !s.canceled
+}
+
+// forwardEvents sends events to the process until it unsubscribes or becomes unreachable. If the actor or the store stops
+// first, it sends closed.
+func (s *subscription) forwardEvents(ctx context.Context, events *bucket.Subscription, r request.Watch, encoding request.Encoding) {
+	defer events.Close()
+	for !s.unreachable {
+		e, err := events.Next(ctx)
+		if err != nil {
+			s.sendLast(request.ClosedMessage(s.bucket.Name()))
+			return
+		}
+		s.deliver(ctx, r.Message(s.bucket.Name(), e, encoding), len(e.Key)+e.Entry.Weight())
+	}
+}
+
+// awaitLoss sends one message when the entry is lost, unless the subscription is canceled first. If the actor exits, the
+// reason is closed, as when the store stops. It calls confirmed when the process may rely on the entry, or else after the
+// message.
+func (s *subscription) awaitLoss(ctx context.Context, r request.Lost, confirmed func()) {
+	reliable, lost := make(chan struct{}), make(chan error, 1)
+	holder := watch.Holder{Rev: r.Rev, Node: string(r.PID.Node), Confirmed: func() { close(reliable) }}
+	bucket.Rely(ctx, s.bucket, r.Key, holder, func(why error) { lost <- why })
+	var err error
+	select {
+	case <-reliable:
+		confirmed()
+		err = <-lost
+	case err = <-lost:
+		defer confirmed()
+	}
+	if ctx.Err() != nil { // the actor has exited, or else the subscription is canceled and nothing is sent
+		s.sendLast(r.Message(s.bucket.Name(), status.ErrClosed))
+		return
+	}
+	s.deliver(ctx, r.Message(s.bucket.Name(), err), 0)
+}
+
+// minBackoff and maxBackoff bound the delay before a send to a full mailbox is retried. Meanwhile up to WatchMost events
+// are queued.
+const minBackoff, maxBackoff = time.Millisecond, time.Second
+
+// deliver sends a message of about size bytes, and waits until the mailbox or the connection has accepted it.
+func (s *subscription) deliver(ctx context.Context, message etf.Term, size int) {
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
+		var sent <-chan error
+		if !s.unlessCanceled(func() { sent = s.bucket.Store().Deliver(s.pid, message, size) }) {
+			return
+		}
+		select {
+		case err := <-sent:
+			if !errors.Is(err, status.ErrBusy) {
+				s.unreachable = errors.Is(err, status.ErrClosed)
+				return
+			}
+		case <-ctx.Done():
+			return
+		}
+		select {
+		case <-time.After(backoff):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// sendLast sends the final message of a subscription, without retrying.
+func (s *subscription) sendLast(message etf.Term) {
+	s.unlessCanceled(func() { s.bucket.Store().Send(string(s.pid.Node), s.pid, message) })
+}

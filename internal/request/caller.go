@@ -1,0 +1,93 @@
+package request
+
+import (
+	"strings"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// Caller is the process that waits for the reply to a gen_server call.
+type Caller struct {
+	store  *store.Store
+	server gen.Process
+	from   gen.ServerFrom
+}
+
+// NewCaller returns the caller of a call that server has received. It notifies the store of the caller's node, because
+// the call may precede the node-up event, and a reply to an unknown node would be dropped.
+func NewCaller(s *store.Store, server gen.Process, from gen.ServerFrom) Caller {
+	s.Heard(string(from.Pid.Node))
+	return Caller{s, server, from}
+}
+
+// PID returns the caller's pid.
+func (c Caller) PID() etf.Pid { return c.from.Pid }
+
+// Reply sends the reply, which has about size bytes. It is safe in any goroutine and does not wait for the network: it
+// uses the store's outboxes, or the server's process if the cluster service is not running.
+func (c Caller) Reply(reply etf.Term, size int) {
+	to, message := any(c.from.Pid), etf.Tuple{c.from.Ref, reply}
+	if c.from.ReplyByAlias {
+		to, message[0] = etf.Alias(c.from.Ref), etf.ListImproper{etf.Atom("alias"), c.from.Ref}
+	}
+	if c.store.Attached() {
+		c.store.SendLong(string(c.from.Pid.Node), to, message, size)
+	} else if c.server.Send(to, message) != nil {
+		c.store.Stats.Dropped.Add(1)
+	}
+}
+
+// Accept decodes a call to an actor of the bucket own, and returns the request and the bucket that it addresses. R is
+// the set of requests that the actor serves.
+//
+// It returns ErrBusy if the actor's mailbox is three quarters full. Rejecting a request is much faster than serving
+// it, and messages for a full mailbox wait in the distribution, where they may be dropped without a reply.
+func Accept[R Request](c Caller, own *store.Bucket, message any) (r R, b *store.Bucket, err error) {
+	if mailbox := c.server.ProcessChannels().Mailbox; len(mailbox) > cap(mailbox)/4*3 {
+		return r, nil, c.store.Busy()
+	}
+	parsed, err := Parse(message, c.store.TakesEncoded(string(c.from.Pid.Node)))
+	if err != nil {
+		return r, nil, err
+	}
+	r, served := parsed.(R)
+	if !served {
+		return r, nil, Unserved(parsed)
+	}
+	if b = parsed.target().find(own); b == nil {
+		return r, nil, status.ErrUnknownBucket
+	}
+	return r, b, nil
+}
+
+// Unserved returns the error for a valid request that was sent to the wrong actor.
+func Unserved(r Request) error {
+	switch r.(type) {
+	case ToProposer:
+		return bad("this server does not serve the request; send it to the bucket's Proposer")
+	case Get:
+		return bad("this server does not serve the request; send it to the bucket's Learner")
+	}
+	return bad("this server does not serve the request; send it to the bucket's Acceptor")
+}
+
+// find returns the bucket that t addresses, or nil if it does not run on this node. A name that matches no bucket is
+// retried without the prefix "Elixir.", because the Elixir alias PaxosKV is the atom 'Elixir.PaxosKV'.
+func (t Target) find(own *store.Bucket) *store.Bucket {
+	if t.Bucket == "" {
+		return own
+	}
+	s := own.Store()
+	b := s.Bucket(t.Bucket)
+	if b == nil {
+		b = s.Bucket(strings.TrimPrefix(t.Bucket, "Elixir."))
+	}
+	if b == nil && t.Unstarted {
+		b = s.Unstarted(t.Bucket, store.Declaration{})
+	}
+	return b
+}

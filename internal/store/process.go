@@ -1,0 +1,39 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/node"
+)
+
+// OfProcess returns the store of the node on which p runs.
+func OfProcess(p gen.Process) (*Store, error) {
+	n, ok := p.Env(node.EnvKeyNode).(node.Node)
+	if !ok {
+		return nil, errors.New("the process has no node in its environment")
+	}
+	s := Of(n, p)
+	if l, ok := p.Env(LinksKey).(Links); ok {
+		s.SetLinks(l)
+	}
+	return s, nil
+}
+
+// OpenRole opens a role of a bucket for the actor p. args are the actor's start arguments: only the bucket's name.
+func OpenRole(p gen.Process, role Role, args []etf.Term) (*Bucket, error) {
+	var name string
+	if len(args) == 1 {
+		name, _ = args[0].(string)
+	}
+	if name == "" {
+		return nil, fmt.Errorf("a bucket's actor takes the bucket's name, got %v", args)
+	}
+	s, err := OfProcess(p)
+	if err != nil {
+		return nil, err
+	}
+	return s.Open(name, role), nil
+}
