@@ -38,7 +38,7 @@ func newWorld(t *testing.T) *world {
 	p := &fakeProcess{faketest.Process{On: w.Called}, w}
 	w.store = store.Of(w, p)
 	require.NoError(t, w.store.Attach(p, store.Options{Size: 1}, nil))
-	w.store.SetLinks(w)
+	w.store.SetTransport(w)
 	w.s = newState(w.store, &gen.ServerProcess{ProcessState: gen.ProcessState{Process: p}}, w)
 	w.client = client{w.s.inbox}
 	t.Cleanup(func() { w.link("", 0) })

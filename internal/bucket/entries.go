@@ -3,12 +3,12 @@ package bucket
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -55,11 +55,11 @@ const pageBytes = 1 << 20
 func Page(ctx context.Context, b *store.Bucket, wanted func(key string) bool, after []byte, most int) (entries []watch.Event, next []byte, err error) {
 	from, ok := b.Place(after)
 	if !ok {
-		return nil, nil, fmt.Errorf("%w: this cursor is of no page of keys", request.ErrBadRequest)
+		return nil, nil, fmt.Errorf("%w: this cursor is of no page of keys", ErrBadRequest)
 	}
 	l, bytes := List(b, from), 0
 	l.wanted, l.step = wanted, 1 // entries that are read and do not fit are read again for the next page
-	most = cmp.Or(most, request.PageMost)
+	most = cmp.Or(most, MaxPageSize)
 	for !l.Done() && len(entries) < most && bytes < pageBytes {
 		l.step = min(l.step, most-len(entries))
 		some, err := l.Next(ctx)
@@ -81,3 +81,9 @@ func Page(ctx context.Context, b *store.Bucket, wanted func(key string) bool, af
 	}
 	return entries, b.Cursor(l.At()), nil
 }
+
+// MaxPageSize is the maximum, and default, number of keys on a page.
+const MaxPageSize = 4000
+
+// ErrBadRequest is wrapped by every error about the form of a request.
+var ErrBadRequest = errors.New("bad request")

@@ -14,7 +14,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
@@ -201,7 +200,7 @@ func TestWrongCursor(t *testing.T) {
 	b := storetest.Alone(t, store.Options{}).Bucket
 	for _, cursor := range []string{"x", "\xff\xff", "\x04\x00", "\x00\x00no key of the slot"} {
 		_, _, err := Page(t.Context(), b, nil, []byte(cursor), 0)
-		require.ErrorIs(t, err, request.ErrBadRequest, "%q", cursor)
+		require.ErrorIs(t, err, ErrBadRequest, "%q", cursor)
 	}
 	p, ok := b.Place(b.Cursor(paxos.Place{Slot: 7}))
 	require.True(t, ok)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
@@ -172,7 +173,7 @@ var options = map[etf.Atom]option{
 	"limit": {"keys", "a number of keys, from 1 to 4000", func(r *optionValues, v any) bool {
 		n, ok := Integer(v)
 		r.Limit = int(n)
-		return ok && n > 0 && n <= PageMost
+		return ok && n > 0 && n <= bucket.MaxPageSize
 	}},
 	"bucket": {"", "the name of a bucket: an atom, a string or a binary", func(r *optionValues, v any) bool {
 		name, ok := bucketName(v)

@@ -50,6 +50,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -57,7 +58,7 @@ import (
 )
 
 // ErrBadRequest is wrapped by every error about the form of a request.
-var ErrBadRequest = errors.New("bad request")
+var ErrBadRequest = bucket.ErrBadRequest
 
 func bad(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrBadRequest, fmt.Sprintf(format, args...))
@@ -66,9 +67,6 @@ func bad(format string, args ...any) error {
 // DefaultTimeout is for requests without a timeout. It ends before the 5 s that
 // gen_server:call waits by default [OTP, gen_server:call/2].
 const DefaultTimeout = 4500 * time.Millisecond
-
-// PageMost is the most keys on a page.
-const PageMost = 4000
 
 // Parse decodes a request to an actor of a bucket. rawReply reports whether the reply may contain encoded terms.
 func Parse(message any, rawReply bool) (Request, error) {

@@ -7,6 +7,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
+
+	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
 // OfProcess returns the store of the node on which p runs.
@@ -16,9 +18,7 @@ func OfProcess(p gen.Process) (*Store, error) {
 		return nil, errors.New("the process has no node in its environment")
 	}
 	s := Of(n, p)
-	if l, ok := p.Env(LinksKey).(Links); ok {
-		s.SetLinks(l)
-	}
+	s.SetTransport(peers.TransportOf(p))
 	return s, nil
 }
 

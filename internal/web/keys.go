@@ -38,11 +38,11 @@ func serveKeys(s *store.Store) http.HandlerFunc {
 		if b == nil {
 			return
 		}
-		limit := request.PageMost
+		limit := bucket.MaxPageSize
 		if text := r.FormValue("limit"); text != "" {
 			var err error
-			if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > request.PageMost {
-				writeError(w, http.StatusBadRequest, fmt.Errorf("limit must be a number from 1 to %d", request.PageMost))
+			if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > bucket.MaxPageSize {
+				writeError(w, http.StatusBadRequest, fmt.Errorf("limit must be a number from 1 to %d", bucket.MaxPageSize))
 				return
 			}
 		}
