@@ -150,11 +150,12 @@ func TestEmptyIsRetriedOnlyForOneGeneration(t *testing.T) {
 	// node replies to an empty with done, and to any other request with generation.
 	node := func(generation, done etf.Term) etf.Term {
 		return func(request etf.Term) etf.Term {
-			r, err := requests.Parse(request)
+			r, err := requests.Parse(request, false)
+			empty, isEmpty := r.(requests.Empty)
 			switch {
-			case err != nil || r.Name != "empty":
+			case err != nil || !isEmpty:
 				return generation
-			case r.Released.IsZero() == (generation.(etf.Tuple)[0] == etf.Atom("ok")):
+			case empty.Generation.IsZero() == (generation.(etf.Tuple)[0] == etf.Atom("ok")):
 				t.Errorf("unexpected request %v", request)
 			}
 			return done
