@@ -82,6 +82,8 @@ type crowd struct {
 type crowdNode struct {
 	*machine.Node
 	name string
+	// wasVoting is the state before the current input, which decides whose traffic the output counts as.
+	wasVoting bool
 	// watches is nil unless the node watches keys.
 	watches *watch.Watches
 }
@@ -114,9 +116,10 @@ func (x *crowd) join(name string) {
 // onOutput counts the messages of a node, and completes the reads of its watches with NotFound.
 func (x *crowd) onOutput(n *crowdNode, out *paxos.Output) {
 	role := 1
-	if n.Member.Voting() {
+	if n.wasVoting {
 		role = 0
 	}
+	n.wasVoting = n.Member.Voting()
 	for _, e := range out.Messages {
 		frame, err := codec.AppendFrame(nil, e.From, e.To, []paxos.Envelope{e})
 		require.NoError(x.tb, err)
