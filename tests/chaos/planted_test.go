@@ -48,7 +48,7 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "actors/proposer/proposer.go", Old: "	if generation.IsZero() {\n", New: "	if true {\n"}},
 		[]string{"-faults=pause"}, lostEntry},
 	"a put that ignores its ballot window": {
-		[]overlay.Edit{{File: "actors/proposer/put.go", Old: ", Window: q.Window, Earlier: q.Earlier}", New: "}"}},
+		[]overlay.Edit{{File: "internal/bucket/put.go", Old: ", Window: q.Window, Earlier: q.Earlier}", New: "}"}},
 		[]string{"-faults=pause"}, lateAttempt},
 	"a lock that two hold": {
 		[]overlay.Edit{{File: "lock.go", Old: "case err != nil || e.HeldBy(session.PID()):", New: "case true:"}},
