@@ -1,8 +1,8 @@
 package paxoskv
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"reflect"
 	"slices"
 
@@ -126,31 +126,27 @@ func (s *Store) Info(ctx context.Context, key any) (KeyInfo, error) {
 	if err != nil {
 		return KeyInfo{}, err
 	}
-	held, err := bucket.Inspect(ctx, b, key)
-	if err != nil {
+	d, err := bucket.Describe(ctx, b, key)
+	if err = cmp.Or(err, d.Err()); err != nil {
 		return KeyInfo{}, err
 	}
 	info := KeyInfo{Entry: Entry{Key: key}}
-	a, _, err := bucket.Look(ctx, b, key)
-	if err == nil {
-		info.Entry, err = entryOf(key, a, nil)
+	if d.Found {
+		if info.Entry, err = entryOf(key, d.Answer, nil); err != nil {
+			return KeyInfo{}, err
+		}
 	}
-	if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrNoQuorum) {
-		return KeyInfo{}, err
-	}
-	for _, h := range held {
-		info.Members = append(info.Members, memberInfo(h))
+	for _, m := range d.Members {
+		info.Members = append(info.Members, memberInfo(m))
 	}
 	return info, nil
 }
 
-func memberInfo(h store.MemberVote) MemberInfo {
-	m := MemberInfo{Node: h.Node, Answered: h.Answered, Promised: revOf(h.Promised), Accepted: revOf(h.Vote.Ballot)}
-	if e := h.Vote.Entry; e != nil {
-		m.Rev, m.Erased = revOf(e.Rev), e.Tombstone
-		if e.Live() {
-			m.Ties = h.Vote.Tie.String()
-		}
+func memberInfo(m bucket.Member) MemberInfo {
+	info := MemberInfo{Node: m.Node, Answered: m.State != bucket.NoAnswer, Promised: revOf(m.Promised),
+		Accepted: revOf(m.Accepted), Erased: m.State == bucket.Erased, Ties: m.TieState}
+	if m.Entry != nil {
+		info.Rev = revOf(m.Entry.Rev)
 	}
-	return m
+	return info
 }

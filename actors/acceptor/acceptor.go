@@ -103,7 +103,7 @@ func serve(ctx context.Context, b *store.Bucket, r request.ToAcceptor) (reply et
 	case request.Keys:
 		return listKeys(ctx, b, r)
 	case request.Info:
-		members, err := bucket.Inspect(ctx, b, r.Key)
+		members, err := bucket.DescribeMembers(ctx, b, r.Key)
 		return r.Reply(members), 0, err
 	case request.Buckets:
 		kinds, err := bucket.Kinds(ctx, b.Store())

@@ -2,10 +2,8 @@ package bucket
 
 import (
 	"context"
-	"errors"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -55,16 +53,6 @@ func (r *PendingRead) Wait(ctx context.Context) (store.Answer, error) {
 	}
 	defer r.admission.End()
 	return store.Outcome(r.op.Wait(ctx))
-}
-
-// Look is Read that does not wait for a quorum. If there is none, it returns what this node
-// learned last, and unsure is true.
-func Look(ctx context.Context, b *store.Bucket, key any) (a store.Answer, unsure bool, err error) {
-	a, err = Read(ctx, b, store.Query{Key: key, Policy: store.Return})
-	if unsure = errors.Is(err, status.ErrNoQuorum); unsure {
-		a, err = Read(ctx, b, store.Query{Key: key, Policy: store.Return, Stale: true})
-	}
-	return a, unsure, err
 }
 
 // recall answers a read by what this node knows, if that is final or may be stale. Otherwise it

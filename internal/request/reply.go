@@ -5,6 +5,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -145,24 +146,22 @@ func (enc Encoding) exactTies(e *paxos.Entry) etf.List {
 //
 // The last element of live is what the member knows about the ties: all hold, it has lost
 // the connection to one, or one is gone.
-func (Info) Reply(held []store.MemberVote) etf.Term {
-	list := make(etf.List, len(held))
-	for i, h := range held {
-		list[i] = etf.Tuple{etf.Atom(h.Node), holds(h)}
+func (Info) Reply(members []bucket.Member) etf.Term {
+	list := make(etf.List, len(members))
+	for i, m := range members {
+		list[i] = etf.Tuple{etf.Atom(m.Node), record(m)}
 	}
 	return OK(list)
 }
 
-func holds(h store.MemberVote) etf.Term {
-	switch e := h.Vote.Entry; {
-	case !h.Answered:
-		return etf.Atom("no_answer")
-	case e == nil:
-		return etf.Atom("nothing")
-	case e.Tombstone:
-		return etf.Tuple{etf.Atom("erased"), rev(e.Rev)}
+func record(m bucket.Member) etf.Term {
+	switch state := etf.Atom(m.State); m.State {
+	case bucket.Erased:
+		return etf.Tuple{state, rev(m.Entry.Rev)}
+	case bucket.Live:
+		return etf.Tuple{state, rev(m.Entry.Rev), ties(m.Entry), etf.Atom(m.TieState)}
 	default:
-		return etf.Tuple{etf.Atom("live"), rev(e.Rev), ties(e), etf.Atom(h.Vote.Tie.String())}
+		return state
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
@@ -293,10 +294,10 @@ func TestRecords(t *testing.T) {
 		tuple{atom("b"), tuple{atom("erased"), revTerm}},
 		tuple{atom("c"), atom("nothing")},
 		tuple{atom("d"), atom("no_answer")},
-	}}, request.Info{}.Reply([]store.MemberVote{
-		{Node: "a", Answered: true, Vote: paxos.Vote{Entry: live, Tie: paxos.Suspect}},
-		{Node: "b", Answered: true, Vote: paxos.Vote{Entry: &paxos.Entry{Rev: live.Rev, Tombstone: true}}},
-		{Node: "c", Answered: true},
-		{Node: "d"},
+	}}, request.Info{}.Reply([]bucket.Member{
+		{Node: "a", State: bucket.Live, Entry: live, TieState: "suspect"},
+		{Node: "b", State: bucket.Erased, Entry: &paxos.Entry{Rev: live.Rev, Tombstone: true}},
+		{Node: "c", State: bucket.Nothing},
+		{Node: "d", State: bucket.NoAnswer},
 	}))
 }

@@ -1,8 +1,8 @@
 package web
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -11,7 +11,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -67,36 +66,21 @@ func serveKey(s *store.Store) http.HandlerFunc {
 // inspectKey returns the chosen value of a key and each member's vote.
 func inspectKey(ctx context.Context, b *store.Bucket, k any) (keyState, error) {
 	found := keyState{Key: term.Format(k)}
-	votes, err := bucket.Inspect(ctx, b, k)
-	if err != nil {
+	d, err := bucket.Describe(ctx, b, k)
+	if err = cmp.Or(err, d.Err()); err != nil {
 		return found, err
 	}
-	for _, v := range votes {
-		found.Members = append(found.Members, voteOf(v))
+	for _, m := range d.Members {
+		v := vote{Node: m.Node, State: string(m.State), Ties: m.TieState}
+		if m.Entry != nil {
+			v.Rev = m.Entry.Rev.String()
+		}
+		found.Members = append(found.Members, v)
 	}
-	a, unsure, err := bucket.Look(ctx, b, k)
-	found.Stale = unsure
-	switch {
-	case errors.Is(err, status.ErrNotFound), errors.Is(err, status.ErrNoQuorum):
-		return found, nil
-	case err != nil:
-		return found, err
+	if found.Found, found.Stale = d.Found, d.NoQuorum; d.Found {
+		found.Value, found.Rev, found.Ties = term.Format(term.Raw(d.Value)), d.Rev.String(), tiesOf(d.Ties)
 	}
-	found.Found, found.Value, found.Rev, found.Ties = true, term.Format(term.Raw(a.Value)), a.Rev.String(), tiesOf(a.Ties)
 	return found, nil
-}
-
-func voteOf(v store.MemberVote) vote {
-	switch e := v.Vote.Entry; {
-	case !v.Answered:
-		return vote{Node: v.Node, State: "no_answer"}
-	case e == nil:
-		return vote{Node: v.Node, State: "nothing"}
-	case e.Tombstone:
-		return vote{Node: v.Node, State: "erased", Rev: e.Rev.String()}
-	default:
-		return vote{Node: v.Node, State: "live", Rev: e.Rev.String(), Ties: v.Vote.Tie.String()}
-	}
 }
 
 // tiesOf returns a description of each tie.

@@ -2,7 +2,6 @@ package page
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/report"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -103,44 +101,38 @@ func (p *page) lookUp(ctx context.Context, text string) lookupResult {
 // lookUpInBucket returns the state of key in b, or nil if b has no record of it.
 func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult {
 	f := &bucketResult{Bucket: b.Name(), Ties: [][]report.Part{}, Members: []memberState{}}
-	votes, err := bucket.Inspect(ctx, b, key)
+	d, err := bucket.Describe(ctx, b, key)
 	if err != nil {
 		return nil
 	}
 	holds := false
-	for _, v := range votes {
+	for _, v := range d.Members {
 		f.Members = append(f.Members, memberOf(v))
-		holds = holds || v.Vote.Entry != nil
+		holds = holds || v.Entry != nil
 	}
-	a, unsure, err := bucket.Look(ctx, b, key)
-	if unsure {
+	if d.NoQuorum {
 		f.Unsure = "There is no quorum, so the value may be stale. It is the last one that this node learned."
 	}
 	switch {
-	case err == nil:
-		f.Value, _ = report.FormatTerm([]byte(a.Value))
-		f.Rev, f.Ties = ballotOf(a.Rev), report.TiesOf(a.Ties)
+	case d.Found:
+		f.Value, _ = report.FormatTerm([]byte(d.Value))
+		f.Rev, f.Ties = ballotOf(d.Rev), report.TiesOf(d.Ties)
 	case !holds:
 		return nil
-	case !errors.Is(err, status.ErrNotFound):
-		f.Unsure = "Cannot read the key: " + err.Error() + "."
+	case d.ReadErr != nil:
+		f.Unsure = "Cannot read the key: " + d.ReadErr.Error() + "."
 	}
 	return f
 }
 
-func memberOf(v store.MemberVote) memberState {
-	m := memberState{Node: v.Node, Answered: v.Answered}
-	if !v.Answered {
-		return m
-	}
-	m.Promised, m.Accepted, m.Holds = ballotOf(v.Promised), ballotOf(v.Vote.Ballot), "nothing"
-	if e := v.Vote.Entry; e.Live() {
-		m.Holds = "the value"
-		if len(e.Ties) > 0 {
-			m.Ties = v.Vote.Tie.String()
-		}
-	} else if e != nil {
-		m.Holds = "erased"
+// stateLabels are the texts of the column "holds".
+var stateLabels = map[bucket.RecordState]string{bucket.Nothing: "nothing", bucket.Erased: "erased", bucket.Live: "the value"}
+
+func memberOf(v bucket.Member) memberState {
+	m := memberState{Node: v.Node, Answered: v.State != bucket.NoAnswer, Promised: ballotOf(v.Promised),
+		Accepted: ballotOf(v.Accepted), Holds: stateLabels[v.State]}
+	if v.State == bucket.Live && len(v.Entry.Ties) > 0 {
+		m.Ties = v.TieState
 	}
 	return m
 }

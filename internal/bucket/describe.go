@@ -1,0 +1,90 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// Description is the state of a key, for diagnosis.
+type Description struct {
+	// Members are sorted by name.
+	Members []Member
+	// Answer is the key's entry if Found is set.
+	store.Answer
+	Found bool
+	// NoQuorum reports that there is no quorum. The entry is then the last one that this node learned.
+	NoQuorum bool
+	// ReadErr is why the entry could not be read; nil if it was read, or if the key has none.
+	ReadErr error
+}
+
+// Err returns ReadErr, unless the cause is only the lack of a quorum.
+func (d *Description) Err() error {
+	if errors.Is(d.ReadErr, status.ErrNoQuorum) {
+		return nil
+	}
+	return d.ReadErr
+}
+
+// Member is one member's acceptor state for a key.
+type Member struct {
+	Node               string
+	State              RecordState
+	Promised, Accepted paxos.Ballot
+	// Entry is the accepted entry if State is Live or Erased.
+	Entry *paxos.Entry
+	// TieState is holds, suspect or gone if State is Live, and otherwise empty.
+	TieState string
+}
+
+// RecordState classifies what a member stores for a key. Its values appear in info replies and in the HTTP API.
+type RecordState string
+
+// The states of a record.
+const (
+	NoAnswer RecordState = "no_answer"
+	Nothing  RecordState = "nothing"
+	Erased   RecordState = "erased"
+	Live     RecordState = "live"
+)
+
+// Describe returns a key's entry and every member's state for the key. It does not wait for a quorum, and fails only if
+// the key is invalid.
+func Describe(ctx context.Context, b *store.Bucket, key any) (d Description, err error) {
+	if d.Members, err = DescribeMembers(ctx, b, key); err != nil {
+		return d, err
+	}
+	d.Answer, err = Read(ctx, b, store.Query{Key: key, Policy: store.Return})
+	if d.NoQuorum = errors.Is(err, status.ErrNoQuorum); d.NoQuorum {
+		d.Answer, err = Read(ctx, b, store.Query{Key: key, Policy: store.Return, Stale: true})
+	}
+	if d.Found = err == nil; !errors.Is(err, status.ErrNotFound) {
+		d.ReadErr = err
+	}
+	return d, nil
+}
+
+// DescribeMembers is Describe without the read of the entry.
+func DescribeMembers(ctx context.Context, b *store.Bucket, key any) ([]Member, error) {
+	votes, err := Inspect(ctx, b, key)
+	members := make([]Member, len(votes))
+	for i, v := range votes {
+		m := Member{Node: v.Node, Promised: v.Promised, Accepted: v.Vote.Ballot, Entry: v.Vote.Entry}
+		switch {
+		case !v.Answered:
+			m.State = NoAnswer
+		case m.Entry == nil:
+			m.State = Nothing
+		case m.Entry.Tombstone:
+			m.State = Erased
+		default:
+			m.State, m.TieState = Live, v.Vote.Tie.String()
+		}
+		members[i] = m
+	}
+	return members, err
+}
