@@ -37,7 +37,7 @@ func (d *diary) Send(any, etf.Term) error {
 }
 
 // All periodic work of a program happens at the same moments, whenever it was started.
-func TestOneWakeForAll(t *testing.T) {
+func TestTickersFireTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var often, seldom diary
 		time.Sleep(123 * time.Millisecond)
@@ -63,7 +63,7 @@ func TestOneWakeForAll(t *testing.T) {
 }
 
 // If the clock jumps, a beat is neither very short nor very long.
-func TestNextBeat(t *testing.T) {
+func TestNextTickIsBoundedAfterClockJump(t *testing.T) {
 	const d = time.Second
 	for left, want := range map[time.Duration]time.Duration{
 		d: d, 700 * time.Millisecond: 700 * time.Millisecond, time.Millisecond: d + time.Millisecond,

@@ -91,7 +91,7 @@ func (w *world) down(ref etf.Ref, reason string) {
 		w.asked = slices.Delete(w.asked, i, i+1)
 	}
 	w.s.monitors.down(gen.MessageDown{Ref: ref, Pid: w.pids[ref], ProcessID: w.names[ref], Reason: reason})
-	w.s.tell()
+	w.s.reportExits()
 }
 
 // watch makes the monitor watch a process, or stops that.

@@ -79,8 +79,8 @@ func (s *state) drainInbox() {
 	for _, r := range s.inbox.Drain() {
 		s.serve(r)
 	}
-	s.tell()
-	s.askAll()
+	s.reportExits()
+	s.sendAliveChecks()
 }
 
 func (s *state) serve(r storeRequest) {
@@ -97,13 +97,13 @@ func (s *state) serve(r storeRequest) {
 		s.onNodeUp(r.name)
 	case processExited:
 		if w := s.pids[r.pid]; w != nil {
-			s.gone(w)
+			s.recordExit(w)
 		}
 	case checkAlive:
-		s.asks = append(s.asks, r)
+		s.aliveChecks = append(s.aliveChecks, r)
 	case checkConnected:
 		for _, node := range r.nodes {
-			s.ask(node, r.reply, askConnected, etf.Atom(r.name), r.creation)
+			s.queryPeer(node, r.reply, askConnected, etf.Atom(r.name), r.creation)
 		}
 	case endProcess:
 		s.endProcess(r)
@@ -112,7 +112,7 @@ func (s *state) serve(r storeRequest) {
 			if node == s.store.Name() {
 				s.whenFree(r.pid, r.free)
 			} else {
-				s.ask(node, func(bool) { r.free() }, askFree, r.pid)
+				s.queryPeer(node, func(bool) { r.free() }, askFree, r.pid)
 			}
 		}
 	case awaitUntied:

@@ -1,10 +1,10 @@
-// Package monitor is the process that observes the processes that keys are tied to. There is one on
-// each node, under the name PaxosKV.Monitor. It monitors each process once, however many
-// keys are tied to it, and reports to the store what is gone.
+// Package monitor implements the gen_server PaxosKV.Monitor, of which each node has one. It monitors the processes
+// that keys are tied to, once each, and reports their exits to the store. The process of a Session is not monitored:
+// it reports its own exit.
 //
-// A remote process may be on a node that does not run the store. So every question about
-// it is asked with a monitor, which is answered at once if the process does not exist.
-// Puts use that to check their ties, and the sweep uses it to find lost notices.
+// A remote process may be on a node that does not run the store, so its liveness is queried with a monitor, which
+// fires immediately if the process does not exist. Puts use that to check their ties, and the sweep to recover lost
+// DOWN messages.
 package monitor
 
 import (
@@ -20,14 +20,14 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// MailboxSize is the most that ergo allows. If the mailbox is full, a notice is lost
-// until the next sweep.
+// MailboxSize is the largest mailbox that ergo allows. A DOWN message that does not fit is recovered by a later
+// sweep.
 const MailboxSize = 65535
 
 const sweepEvery = 2 * ergoext.TickInterval
 
-// togetherMost is how many ends are told together at most.
-const togetherMost = 1000
+// maxExitBatch is the number of exits at which a batch is reported to the store.
+const maxExitBatch = 1000
 
 // Watcher is the behaviour of the actor. It is started without arguments.
 type Watcher struct{ ergoext.Server }
@@ -45,35 +45,35 @@ type state struct {
 	p        *gen.ServerProcess
 	monitors monitors
 	pids     map[etf.Pid]*watchedPID
-	// pidRound is what the sweeps still have to check.
-	pidRound []etf.Pid
-	inbox    *ergoext.Inbox[storeRequest]
-	asks     []checkAlive
-	ended    []paxos.Tie // processes of which the store has not been told yet
-	polls    polls
-	pulse    *ergoext.Ticker // of the sweeps
+	// pidRound is the remote processes that remain to be rechecked in this round of sweeps.
+	pidRound    []etf.Pid
+	inbox       *ergoext.Inbox[storeRequest]
+	aliveChecks []checkAlive
+	exits       []paxos.Tie // exits that have not been reported to the store yet
+	polls       polls
+	sweeps      *ergoext.Ticker // of the sweeps
 }
 
-func newState(h *store.Store, p *gen.ServerProcess, core core) *state {
+func newState(h *store.Store, p *gen.ServerProcess, core monitorRouter) *state {
 	return &state{store: h, p: p, inbox: ergoext.NewInbox[storeRequest](p), pids: make(map[etf.Pid]*watchedPID),
-		monitors: monitors{core: core, self: p.Self(), ends: make(map[etf.Ref]func(string))},
-		polls:    polls{open: make(map[uint64]question)}}
+		monitors: monitors{core: core, self: p.Self(), onDown: make(map[etf.Ref]func(string))},
+		polls:    polls{open: make(map[uint64]peerQuery)}}
 }
 
-// Init takes over all ties of the node.
+// Init registers the monitor with the store, which then sends it all ties of the node.
 func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	h, err := store.OfProcess(p)
 	if err != nil {
 		return err
 	}
-	core, ok := p.Process.(core)
+	core, ok := p.Process.(monitorRouter)
 	if !ok {
 		return errors.New("this release of ergo has no monitors with references of one's own")
 	}
 	s := newState(h, p, core)
 	p.State = s
 	h.SetMonitor(client{s.inbox})
-	s.pulse = ergoext.NewTicker(p, sweepEvery, sweep{})
+	s.sweeps = ergoext.NewTicker(p, sweepEvery, sweep{})
 	return nil
 }
 
@@ -81,12 +81,12 @@ func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
 func (w *Watcher) Terminate(p *gen.ServerProcess, reason string) {
 	if s, ok := p.State.(*state); ok {
 		s.store.SetMonitor(nil)
-		s.pulse.Stop()
+		s.sweeps.Stop()
 		s.inbox.Close()
 	}
 }
 
-// HandleInfo handles wakes, sweeps, the ends of processes and messages of other monitors.
+// HandleInfo handles inbox wakeups, sweeps, DOWN messages and messages from the monitors of other nodes.
 func (w *Watcher) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	s := p.State.(*state)
 	switch m := message.(type) {
@@ -97,27 +97,27 @@ func (w *Watcher) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 		s.sweep()
 		s.store.Stats.Sweeps.Add(1)
 	case gen.MessageDown:
-		if s.monitors.down(m); len(s.ended) >= togetherMost {
-			s.tell()
+		if s.monitors.down(m); len(s.exits) >= maxExitBatch {
+			s.reportExits()
 		}
 	case etf.Tuple:
-		s.peer(m)
+		s.onPeerMessage(m)
 	case term.Raw:
 		if v, err := request.Opened(m); err == nil {
 			if t, ok := v.(etf.Tuple); ok {
-				s.peer(t)
+				s.onPeerMessage(t)
 			}
 		}
 	}
 	s.store.Stats.Watched.Store(uint64(len(s.pids)))
-	s.store.Stats.Monitors.Store(uint64(len(s.monitors.ends)))
+	s.store.Stats.Monitors.Store(uint64(len(s.monitors.onDown)))
 	return gen.ServerStatusOK
 }
 
-// HandleIdle implements genserver.IdleHandler. It reports the batch of process exits to the store.
-func (w *Watcher) HandleIdle(p *gen.ServerProcess) { p.State.(*state).tell() }
+// HandleIdle implements ergoext.IdleHandler. It reports the batch of process exits to the store.
+func (w *Watcher) HandleIdle(p *gen.ServerProcess) { p.State.(*state).reportExits() }
 
-// HandleCall ignores the request.
+// HandleCall replies {error, bad_request}: the monitor serves no calls.
 func (w *Watcher) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf.Term, gen.ServerStatus) {
 	return etf.Tuple{etf.Atom("error"), etf.Atom("bad_request")}, gen.ServerStatusOK
 }

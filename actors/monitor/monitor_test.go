@@ -17,7 +17,7 @@ func pid(id uint64, creation uint32) etf.Pid {
 }
 
 // A process of a connected node is monitored once, and its end is reported once.
-func TestEndIsTold(t *testing.T) {
+func TestExitIsReportedOnce(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
 	w.watch(pid(1, 7), false)
@@ -31,11 +31,11 @@ func TestEndIsTold(t *testing.T) {
 	require.Empty(t, w.asked, "what is gone is asked about no more")
 	w.watch(pid(1, 7), true)
 	require.Empty(t, w.s.pids)
-	require.Empty(t, w.s.monitors.ends)
+	require.Empty(t, w.s.monitors.onDown)
 }
 
 // The monitor asks nothing of a node that is not connected, or that has restarted.
-func TestNothingIsAskedWithoutALink(t *testing.T) {
+func TestDisconnectedProcessIsNotMonitored(t *testing.T) {
 	w := newWorld(t)
 	w.watch(pid(1, 7), false)
 	require.Empty(t, w.asked)
@@ -56,7 +56,7 @@ func TestNothingIsAskedWithoutALink(t *testing.T) {
 // A reason that says nothing about the process is not its end. The process is monitored
 // again when its node reconnects, and by the sweep, because it may have ended with just
 // that reason.
-func TestNoWord(t *testing.T) {
+func TestInconclusiveDownIsNotAnExit(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
 	w.watch(pid(1, 7), false)
@@ -77,7 +77,7 @@ func TestNoWord(t *testing.T) {
 
 // The sweep finds a lost DOWN: it monitors the process again, and the new monitor is
 // answered. The old one is removed and reports nothing more.
-func TestSweepMakesGoodALostDown(t *testing.T) {
+func TestSweepRecoversLostDown(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
 	w.watch(pid(1, 7), false)
@@ -92,10 +92,10 @@ func TestSweepMakesGoodALostDown(t *testing.T) {
 }
 
 // A sweep checks a limited number of processes, and the next ones check the rest.
-func TestSweepsTakeTurns(t *testing.T) {
+func TestSweepsRecheckProcessesInRotation(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
-	const n = roundMost + roundMost/2
+	const n = maxRechecks + maxRechecks/2
 	for id := range uint64(n) {
 		w.watch(pid(id, 7), false)
 	}
@@ -103,7 +103,7 @@ func TestSweepsTakeTurns(t *testing.T) {
 	for _, ref := range w.asked {
 		first[ref] = true
 	}
-	for sweeps, left := range []int{n - roundMost, 0} {
+	for sweeps, left := range []int{n - maxRechecks, 0} {
 		w.s.sweep()
 		old := 0
 		for _, ref := range w.asked {
@@ -118,42 +118,42 @@ func TestSweepsTakeTurns(t *testing.T) {
 		w.watch(pid(id, 7), true)
 	}
 	require.Empty(t, w.asked)
-	require.Empty(t, w.s.monitors.ends)
+	require.Empty(t, w.s.monitors.onDown)
 	w.s.sweep()
 	require.Empty(t, w.s.pidRound)
 }
 
 // A node keeps a limited number of monitors. Processes beyond that have not ended. A sweep does not ask about all
 // of them, but who waits for the end of one need not wait for its turn.
-func TestMoreProcessesThanMonitors(t *testing.T) {
+func TestMonitorLimitIsNotAnExit(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
-	const n = 3 * roundMost
+	const n = 3 * maxRechecks
 	for id := range uint64(n) {
 		w.watch(pid(id, 7), false)
 		w.down(w.asked[0], "system_limit")
 	}
 	require.Zero(t, w.downs())
 	w.s.sweep()
-	require.Len(t, w.asked, roundMost)
+	require.Len(t, w.asked, maxRechecks)
 	require.Zero(t, w.downs())
 
 	last := w.s.pidRound[0]
 	w.s.whenFree(last, func() {})
 	w.s.drainInbox()
-	require.Len(t, w.asked, roundMost+1)
-	require.Equal(t, last, w.pids[w.asked[roundMost]])
-	w.down(w.asked[roundMost], "noproc")
+	require.Len(t, w.asked, maxRechecks+1)
+	require.Equal(t, last, w.pids[w.asked[maxRechecks]])
+	w.down(w.asked[maxRechecks], "noproc")
 	require.Equal(t, 1, w.downs())
 }
 
 // If a monitor cannot be made, it is made later.
-func TestMonitorThatFails(t *testing.T) {
+func TestFailedMonitorIsRetried(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
 	w.refuses = errors.New("no connection")
 	w.watch(pid(1, 7), false)
-	require.Empty(t, w.s.monitors.ends)
+	require.Empty(t, w.s.monitors.onDown)
 	w.refuses = nil
 	w.s.sweep()
 	require.Len(t, w.asked, 1)
@@ -161,7 +161,7 @@ func TestMonitorThatFails(t *testing.T) {
 
 // A process of this node is checked too, because it may end before core has entered the
 // monitor.
-func TestLocalProcesses(t *testing.T) {
+func TestLocalExitIsFoundWithoutDown(t *testing.T) {
 	w := newWorld(t)
 	here := etf.Pid{Node: etf.Atom(w.Name()), ID: 1, Creation: 7}
 	w.watch(here, false)
@@ -177,7 +177,7 @@ func TestLocalProcesses(t *testing.T) {
 }
 
 // A process that tells of its end itself is monitored only if it may have done so too early.
-func TestProcessThatTells(t *testing.T) {
+func TestSessionReportsOwnExit(t *testing.T) {
 	w := newWorld(t)
 	here := etf.Pid{Node: etf.Atom(w.Name()), ID: 1, Creation: 7}
 	w.alive[here] = true
@@ -203,7 +203,7 @@ func TestProcessThatTells(t *testing.T) {
 }
 
 // The references are the monitor's own, and each is used only once.
-func TestReferences(t *testing.T) {
+func TestMonitorReferencesAreUnique(t *testing.T) {
 	one, two := monitors{self: etf.Pid{Node: "n@h", ID: 1000, Creation: 5}}, monitors{self: etf.Pid{Node: "n@h", ID: 1001, Creation: 5}}
 	seen := make(map[[5]uint32]bool)
 	const more = 300_000 // ergo's repeat before that
@@ -233,7 +233,7 @@ func (w *world) asking(pids ...etf.Pid) map[etf.Pid]bool {
 
 // The last of many questions is about a name that nobody has. When that is answered, all
 // processes without an answer run.
-func TestAlive(t *testing.T) {
+func TestFenceCompletesLivenessChecks(t *testing.T) {
 	w := newWorld(t)
 	w.link("e@there", 7)
 	dead, runs, unknown, other := pid(1, 7), pid(2, 7), pid(3, 7), pid(4, 8)
@@ -248,31 +248,31 @@ func TestAlive(t *testing.T) {
 	w.down(fence, "noproc")
 	require.Equal(t, map[etf.Pid]bool{dead: false, runs: true, unknown: true, other: true}, answers)
 	require.Empty(t, w.asked)
-	require.Empty(t, w.s.monitors.ends)
+	require.Empty(t, w.s.monitors.onDown)
 
 	w.refuses = errors.New("no connection")
 	require.Equal(t, map[etf.Pid]bool{runs: true}, w.asking(runs))
 }
 
 // The monitor tells other nodes whether it is connected to a given start of a node.
-func TestConnected(t *testing.T) {
+func TestConnectionQueryIsAnsweredOnce(t *testing.T) {
 	w := newWorld(t)
 	var answers []bool
 	w.client.Connected([]string{"a@there", "b@there"}, "e@there", 7, func(yes bool) { answers = append(answers, yes) })
 	w.s.drainInbox()
 	require.Len(t, w.s.polls.open, 2)
-	w.s.peer(etf.Tuple{answerSeen, 1, true})
-	w.s.peer(etf.Tuple{answerSeen, 1, true})
-	w.s.peer(etf.Tuple{answerSeen, 99, true})
-	w.s.peer(etf.Tuple{askConnected, 1, 2, 3, 4})
-	w.s.peer(etf.Tuple{})
+	w.s.onPeerMessage(etf.Tuple{answerSeen, 1, true})
+	w.s.onPeerMessage(etf.Tuple{answerSeen, 1, true})
+	w.s.onPeerMessage(etf.Tuple{answerSeen, 99, true})
+	w.s.onPeerMessage(etf.Tuple{askConnected, 1, 2, 3, 4})
+	w.s.onPeerMessage(etf.Tuple{})
 	require.Equal(t, []bool{true}, answers)
-	w.s.peer(etf.Tuple{answerSeen, int64(2), false})
+	w.s.onPeerMessage(etf.Tuple{answerSeen, int64(2), false})
 	require.Equal(t, []bool{true, false}, answers)
 	require.Empty(t, w.s.polls.open)
 
-	w.s.polls.open[5] = question{asked: time.Now().Add(-2 * forgetAfter)}
-	w.s.polls.open[6] = question{asked: time.Now()}
+	w.s.polls.open[5] = peerQuery{asked: time.Now().Add(-2 * queryTimeout)}
+	w.s.polls.open[6] = peerQuery{asked: time.Now()}
 	w.s.sweep()
 	require.Len(t, w.s.polls.open, 1)
 }

@@ -5,10 +5,10 @@ import (
 	"github.com/ergo-services/ergo/gen"
 )
 
-// core makes monitors. Process.MonitorProcess would do the same with a reference of
-// ergo's, but those repeat after 262,144. If two monitors have the same reference, the
-// end of one process removes the monitor on the other.
-type core interface {
+// monitorRouter is the part of the ergo runtime that creates monitors with a given reference. The references of
+// Process.MonitorProcess repeat after 262,144, and if two monitors share one, the exit of one process removes the
+// monitor of the other.
+type monitorRouter interface {
 	RouteMonitor(by, process etf.Pid, ref etf.Ref) error
 	RouteMonitorReg(by etf.Pid, process gen.ProcessID, ref etf.Ref) error
 	RouteDemonitor(by etf.Pid, ref etf.Ref) error
@@ -17,10 +17,10 @@ type core interface {
 // monitors are the existing monitors, by reference, each with the function to call when
 // it fires.
 type monitors struct {
-	core core
-	self etf.Pid
-	last uint32
-	ends map[etf.Ref]func(reason string)
+	core   monitorRouter
+	self   etf.Pid
+	last   uint32
+	onDown map[etf.Ref]func(reason string)
 }
 
 // refMark distinguishes these references from ergo's.
@@ -33,9 +33,8 @@ func (m *monitors) ref() etf.Ref {
 	return etf.Ref{Node: m.self.Node, Creation: m.self.Creation, ID: [5]uint32{m.last, uint32(m.self.ID), refMark}}
 }
 
-// process monitors a process. end is called once, with the reason of its end or with one
-// that says nothing about it (see noWord). If the monitor cannot be made, process returns
-// false and end is not called.
+// process monitors a process. end is called once, with the exit reason or an inconclusive one. If the monitor cannot
+// be created, process returns false and end is not called.
 func (m *monitors) process(pid etf.Pid, end func(string)) (etf.Ref, bool) {
 	ref := m.ref()
 	return m.keep(ref, end, m.core.RouteMonitor(m.self, pid, ref))
@@ -47,39 +46,38 @@ func (m *monitors) name(to gen.ProcessID, end func(string)) (etf.Ref, bool) {
 	return m.keep(ref, end, m.core.RouteMonitorReg(m.self, to, ref))
 }
 
-// keep records a monitor. If its DOWN has already come, it is still in the mailbox.
+// keep records a monitor unless err is set. A DOWN message that has already arrived is still in the mailbox.
 func (m *monitors) keep(ref etf.Ref, end func(string), err error) (etf.Ref, bool) {
 	if err == nil {
-		m.ends[ref] = end
+		m.onDown[ref] = end
 	}
 	return ref, err == nil
 }
 
 // drop removes a monitor, unless it has fired.
 func (m *monitors) drop(ref etf.Ref) {
-	if _, stands := m.ends[ref]; stands {
-		delete(m.ends, ref)
+	if _, stands := m.onDown[ref]; stands {
+		delete(m.onDown, ref)
 		_ = m.core.RouteDemonitor(m.self, ref) // unknown: its DOWN is on its way
 	}
 }
 
 func (m *monitors) down(d gen.MessageDown) {
-	end := m.ends[d.Ref]
-	delete(m.ends, d.Ref)
+	end := m.onDown[d.Ref]
+	delete(m.onDown, d.Ref)
 	if end != nil {
 		end(d.Reason)
 	}
 }
 
-// noRoom is the reason of a node of package dist that keeps no further monitors for this one.
-const noRoom = "system_limit"
+// reasonMonitorLimit is the DOWN reason from a node of package dist that has reached its limit of monitors for this node.
+const reasonMonitorLimit = "system_limit"
 
-// noWord says whether a reason tells nothing about the process: the node is disconnected,
-// has restarted, or has no room. A process may also have ended with just such a reason; a new
-// monitor will tell.
-func noWord(reason string) bool {
+// inconclusive reports whether a DOWN reason leaves the state of the process unknown: its node is disconnected, has
+// restarted, or is at its monitor limit. The process may also have exited with that reason; a new monitor decides.
+func inconclusive(reason string) bool {
 	switch reason {
-	case "noconnection", "unsupported", "incarnation", noRoom:
+	case "noconnection", "unsupported", "incarnation", reasonMonitorLimit:
 		return true
 	}
 	return false

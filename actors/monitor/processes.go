@@ -15,7 +15,7 @@ type watchedPID struct {
 	tie       paxos.Tie
 	gone      bool
 	monitored bool
-	// refused says that its node had no room for the monitor. Then it is asked about in its turn.
+	// refused reports that the process's node is at its monitor limit. The sweeps then recheck it in rotation.
 	refused bool
 	ref     etf.Ref
 	// free are called when no key is tied to it any more.
@@ -40,9 +40,8 @@ func (s *state) unwatch(g paxos.Tie) {
 	}
 }
 
-// connected says whether the node of a process is connected, and has not restarted since
-// the process began. If not, nothing may be sent: ergo's own network code would dial in
-// this goroutine, which must not wait.
+// connected reports whether the node of a process is connected and has the pid's creation. Otherwise nothing may be
+// sent to it: ergo's own network stack would dial in this goroutine, which must not block.
 func (s *state) connected(pid etf.Pid) bool {
 	return s.store.Creation(string(pid.Node)) == pid.Creation
 }
@@ -50,27 +49,27 @@ func (s *state) connected(pid etf.Pid) bool {
 // monitor monitors a process, again if it is monitored already. The old monitor is
 // removed only after that, so that there is always one.
 func (s *state) monitor(pid etf.Pid, w *watchedPID) {
-	if w.gone || !s.connected(pid) || s.tells(pid) {
+	if w.gone || !s.connected(pid) || s.reportsOwnExit(pid) {
 		return
 	}
 	old := w.ref
 	w.refused = false
 	w.ref, w.monitored = s.monitors.process(pid, func(reason string) {
-		w.monitored, w.refused = false, reason == noRoom
-		if !noWord(reason) {
-			s.gone(w)
+		w.monitored, w.refused = false, reason == reasonMonitorLimit
+		if !inconclusive(reason) {
+			s.recordExit(w)
 		}
 	})
 	s.monitors.drop(old)
-	if string(pid.Node) == s.store.Name() && !s.runs(pid) {
-		s.gone(w) // perhaps before ergo entered the monitor
+	if string(pid.Node) == s.store.Name() && !s.isRunning(pid) {
+		s.recordExit(w) // it may have exited before ergo registered the monitor
 	}
 }
 
-// tells says whether a process of this node will call Ended, as those of sessions do: many ends are told
-// at once then, and cost less than a monitor each. One that has called it needs a monitor, because at that time
-// perhaps no key was known to be tied to it.
-func (s *state) tells(pid etf.Pid) bool {
+// reportsOwnExit reports whether a local process will call Ended, as that of a Session does. Such exits are batched, and cost
+// less than a monitor each. A process that has already called Ended needs a monitor, because no key may have been
+// tied to it then.
+func (s *state) reportsOwnExit(pid etf.Pid) bool {
 	if string(pid.Node) != s.store.Name() {
 		return false
 	}
@@ -82,24 +81,24 @@ func (s *state) tells(pid etf.Pid) bool {
 	return ok && idle.WillNotify()
 }
 
-// gone notes that a process has ended. Those that end together are told to the store together.
-func (s *state) gone(w *watchedPID) {
+// recordExit adds the exit of a process to the batch for the store, once.
+func (s *state) recordExit(w *watchedPID) {
 	if !w.gone {
 		w.gone = true
-		s.ended = append(s.ended, w.tie)
+		s.exits = append(s.exits, w.tie)
 	}
 }
 
-// tell tells the store which processes have ended.
-func (s *state) tell() {
-	if gs := s.ended; len(gs) > 0 {
-		s.ended = nil
+// reportExits reports the batch of exits to the store.
+func (s *state) reportExits() {
+	if gs := s.exits; len(gs) > 0 {
+		s.exits = nil
 		s.store.Gone(gs...)
 	}
 }
 
-// runs says whether a process of this node is running.
-func (s *state) runs(pid etf.Pid) bool {
+// isRunning reports whether a local process is running.
+func (s *state) isRunning(pid etf.Pid) bool {
 	return pid.Creation == s.p.Self().Creation && s.p.ProcessByPid(pid) != nil
 }
 
@@ -107,7 +106,7 @@ func (s *state) runs(pid etf.Pid) bool {
 // monitors in the order of their creation, so the one created here is the last.
 func (s *state) endProcess(r endProcess) {
 	ref, monitored := s.monitors.process(r.pid, func(string) { r.notified() })
-	wasRunning := s.runs(r.pid)
+	wasRunning := s.isRunning(r.pid)
 	r.stop()
 	if !monitored || !wasRunning { // it had already exited, so the monitor may never fire
 		s.monitors.drop(ref)
@@ -116,7 +115,7 @@ func (s *state) endProcess(r endProcess) {
 }
 
 // whenFree calls free when no key in the local acceptor is tied to a process. If one is, monitoring the process may have
-// been left to another member, so the store is told to monitor it here too.
+// been left to another member, so Observe starts it here too.
 func (s *state) whenFree(pid etf.Pid, free func()) {
 	tie, err := store.TieToPID(pid)
 	if err != nil {

@@ -10,44 +10,43 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// Monitors ask one another whether they are connected to a node, and to the start of it
-// that has this creation:
+// Monitors query each other whether they are connected to the incarnation of a node that has this creation:
 //
 //	{sees, Asker, Serial, Node, Creation} -> {seen, Serial, true | false}
 //
 // A monitor that is not connected dials the node before it answers.
 //
-// They also ask to be told when no entry that the other's acceptor holds is tied to a process:
+// They also request a reply once no entry in the peer's acceptor is tied to a process:
 //
 //	{frees, Asker, Serial, Pid} -> {seen, Serial, true}
 const (
 	askConnected = etf.Atom("sees")
 	askFree      = etf.Atom("frees")
 	answerSeen   = etf.Atom("seen")
-	// forgetAfter is how long to wait for an answer.
-	forgetAfter = 10 * time.Second
+	// queryTimeout is how long a query waits for its reply.
+	queryTimeout = 10 * time.Second
 )
 
-// polls are the open questions to other monitors.
+// polls are the unanswered queries to other monitors, by serial number.
 type polls struct {
 	serial uint64
-	open   map[uint64]question
+	open   map[uint64]peerQuery
 }
 
-type question struct {
+type peerQuery struct {
 	asked  time.Time
 	answer func(yes bool)
 }
 
-func (s *state) ask(node string, answer func(bool), what etf.Atom, about ...etf.Term) {
+func (s *state) queryPeer(node string, answer func(bool), what etf.Atom, about ...etf.Term) {
 	s.polls.serial++
-	s.polls.open[s.polls.serial] = question{time.Now(), answer}
+	s.polls.open[s.polls.serial] = peerQuery{time.Now(), answer}
 	s.store.Send(node, gen.ProcessID{Name: store.MonitorName, Node: node},
 		append(etf.Tuple{what, s.p.Self(), s.polls.serial}, about...))
 }
 
-// peer handles a message of another monitor.
-func (s *state) peer(m etf.Tuple) {
+// onPeerMessage handles a query or reply from the monitor of another node.
+func (s *state) onPeerMessage(m etf.Tuple) {
 	switch {
 	case len(m) == 5 && m[0] == askConnected:
 		asker, ok := m[1].(etf.Pid)
@@ -81,10 +80,10 @@ func (s *state) peer(m etf.Tuple) {
 	}
 }
 
-// forget drops the questions that got no answer in time.
-func (p *polls) forget() {
+// dropExpired drops the queries that have timed out.
+func (p *polls) dropExpired() {
 	for serial, q := range p.open {
-		if time.Since(q.asked) > forgetAfter {
+		if time.Since(q.asked) > queryTimeout {
 			delete(p.open, serial)
 		}
 	}
@@ -93,13 +92,12 @@ func (p *polls) forget() {
 // fenceName is never registered.
 const fenceName = "PaxosKV.Nobody"
 
-// askAll asks all questions that have gathered. A process is asked about by a monitor: if
-// it does not exist, the answer comes at once; if it runs, there is no answer. So the
-// last question to each node is about a name that nobody has. Messages arrive in order,
-// so when that one is answered, every process without an answer runs.
-func (s *state) askAll() {
+// sendAliveChecks sends the batched liveness checks. A monitor on a process that does not exist fires immediately, and one on
+// a running process does not. The batch for each node therefore ends with a fence: a monitor on an unregistered name.
+// Signals arrive in order, so when the fence fires, every process without a DOWN is running.
+func (s *state) sendAliveChecks() {
 	fences := make(map[etf.Atom][]func())
-	for _, a := range s.asks {
+	for _, a := range s.aliveChecks {
 		open := true
 		answer := func(alive bool) {
 			if open {
@@ -109,10 +107,10 @@ func (s *state) askAll() {
 		}
 		ref, asked := etf.Ref{}, s.connected(a.pid)
 		if asked {
-			ref, asked = s.monitors.process(a.pid, func(reason string) { answer(noWord(reason)) })
+			ref, asked = s.monitors.process(a.pid, func(reason string) { answer(inconclusive(reason)) })
 		}
 		if !asked {
-			answer(true) // no answer: it runs
+			answer(true) // unknown counts as running
 			continue
 		}
 		fences[a.pid.Node] = append(fences[a.pid.Node], func() {
@@ -120,7 +118,7 @@ func (s *state) askAll() {
 			answer(true)
 		})
 	}
-	s.asks = nil
+	s.aliveChecks = nil
 	for node, ends := range fences {
 		all := func(string) {
 			for _, end := range ends {

@@ -1,18 +1,18 @@
 package monitor
 
-// roundMost is how many remote processes a sweep checks. Sweeps only
-// repair what should never happen, so they may take their time.
-const roundMost = 1000
+// maxRechecks is the number of remote processes that one sweep rechecks. Sweeps only repair lost messages, so a full
+// round may be slow.
+const maxRechecks = 1000
 
-// sweep finds ends of processes that went unnoticed.
+// sweep finds process exits whose DOWN message was lost.
 func (s *state) sweep() {
 	away := make(map[string]bool) // the nodes of processes, and whether they are disconnected
 	for pid, w := range s.pids {
 		name := string(pid.Node)
 		switch {
 		case name == s.store.Name():
-			if !s.runs(pid) {
-				s.gone(w)
+			if !s.isRunning(pid) {
+				s.recordExit(w)
 			}
 			continue
 		case w.monitored || w.refused || w.gone:
@@ -25,14 +25,13 @@ func (s *state) sweep() {
 			s.monitor(pid, w)
 		}
 	}
-	s.lookAgain()
-	s.tell()
-	s.polls.forget()
+	s.recheckRemote()
+	s.reportExits()
+	s.polls.dropExpired()
 }
 
-// lookAgain asks again about some of the remote processes, so that in time each has its
-// turn.
-func (s *state) lookAgain() {
+// recheckRemote renews the monitors of the next remote processes, in rotation.
+func (s *state) recheckRemote() {
 	if len(s.pidRound) == 0 {
 		s.pidRound = nil
 		for pid := range s.pids {
@@ -41,7 +40,7 @@ func (s *state) lookAgain() {
 			}
 		}
 	}
-	n := min(roundMost, len(s.pidRound))
+	n := min(maxRechecks, len(s.pidRound))
 	for _, pid := range s.pidRound[:n] {
 		if w := s.pids[pid]; w != nil {
 			s.monitor(pid, w)

@@ -9,12 +9,11 @@ import (
 )
 
 const (
-	// wholeMost is how long a term may be, in bytes, to be decoded completely. The Go
-	// values of a term may take forty times as much memory, and the sender chooses the
-	// term.
-	wholeMost = 1 << 10
-	// elementsMost bounds the elements of a longer term.
-	elementsMost = 1000
+	// maxDecodedBytes is the size in bytes of the largest term that is decoded completely. The sender chooses the term, and its
+	// Go values may take forty times as much memory.
+	maxDecodedBytes = 1 << 10
+	// maxElements is the maximum number of elements of a larger tuple or list.
+	maxElements = 1000
 )
 
 // Opened decodes a message, or a part of one. In a long tuple or list only the short
@@ -25,10 +24,10 @@ func Opened(message any) (any, error) {
 	switch {
 	case !ok:
 		return message, nil
-	case len(raw) <= wholeMost:
+	case len(raw) <= maxDecodedBytes:
 		return term.Decode(raw)
 	}
-	opened, err := term.Open(raw, elementsMost)
+	opened, err := term.Open(raw, maxElements)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +44,7 @@ func Opened(message any) (any, error) {
 
 func openShort(elements []etf.Term) (err error) {
 	for i, e := range elements {
-		if raw := e.(term.Raw); len(raw) <= wholeMost {
+		if raw := e.(term.Raw); len(raw) <= maxDecodedBytes {
 			if elements[i], err = term.Decode(raw); err != nil {
 				return err
 			}
@@ -54,9 +53,9 @@ func openShort(elements []etf.Term) (err error) {
 	return nil
 }
 
-// show prints a term for an error, if it is short enough.
+// show formats a term for an error message: truncated, or only its size if it is large.
 func show(v any) string {
-	if b, err := term.Encode(v); err == nil && len(b) > wholeMost {
+	if b, err := term.Encode(v); err == nil && len(b) > maxDecodedBytes {
 		return fmt.Sprintf("a term of %d bytes", len(b))
 	}
 	s := term.Format(v)

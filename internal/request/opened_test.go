@@ -28,7 +28,7 @@ func empties(n int) term.Raw {
 }
 
 // A request takes only a few times as much memory as it has bytes, whatever it holds.
-func TestLongRequestsTakeLittle(t *testing.T) {
+func TestLargeRequestUsesBoundedMemory(t *testing.T) {
 	const size = 1 << 20
 	long := empties(size)
 	for name, c := range map[string]struct {
@@ -62,7 +62,7 @@ func TestLongRequestsTakeLittle(t *testing.T) {
 }
 
 // A long request means the same as a short one.
-func TestLongRequest(t *testing.T) {
+func TestLargeRequestParsesLikeSmallOne(t *testing.T) {
 	value := strings.Repeat("long", 1000)
 	parsed, err := request.Parse(encoded(t, tuple{atom("put"), "k", value, list{tuple{atom("pid"), pid}, atom("rev")}}), false)
 	require.NoError(t, err)

@@ -16,7 +16,7 @@ import (
 
 // option is one of the options of requests.
 type option struct {
-	// of are the requests that accept the option; empty means all.
+	// of is the space-separated list of the requests that accept the option; empty means all.
 	of string
 	// takes describes the value, for errors.
 	takes string
@@ -157,12 +157,12 @@ var options = map[etf.Atom]option{
 	"entries":   flag("keys", func(r *optionValues) *bool { return &r.Entries }),
 	"ties":      flag("put keys", func(r *optionValues) *bool { return &r.Ties }),
 	"unstarted": flag("put keys "+reads, func(r *optionValues) *bool { return &r.Unstarted }),
-	"prefix": {"keys", "the beginning of keys: a text, or a tuple or list of the first elements", func(r *optionValues, v any) bool {
+	"prefix": {"keys", "a key prefix: a string or binary, or a tuple or list of the first elements", func(r *optionValues, v any) bool {
 		begins, err := term.Prefix(v)
 		r.Filter = begins
 		return err == nil && v != none{}
 	}},
-	"page": {"keys", "a cursor: <<>>, or what the page before named", func(r *optionValues, v any) bool {
+	"page": {"keys", "a cursor: <<>>, or the one returned with the previous page", func(r *optionValues, v any) bool {
 		cursor, ok := v.([]byte)
 		if raw, long := v.(term.Raw); long {
 			cursor, ok = binaryOf(raw)
@@ -188,14 +188,14 @@ var options = map[etf.Atom]option{
 		r.Query.Policy = p
 		return ok
 	}},
-	"timeout": {"", "milliseconds, from 1 to those of a day", func(r *optionValues, v any) bool {
+	"timeout": {"", "milliseconds, from 1 to 86400000", func(r *optionValues, v any) bool {
 		ms, ok := Integer(v)
 		r.Timeout = time.Duration(ms) * time.Millisecond
 		return ok && ms > 0 && ms <= int64(24*time.Hour/time.Millisecond)
 	}},
 }
 
-// binaryOf reads a long binary, which is still encoded.
+// binaryOf decodes a large binary that Opened left encoded.
 func binaryOf(raw term.Raw) ([]byte, bool) {
 	v, err := term.Decode(raw)
 	b, ok := v.([]byte)
@@ -214,7 +214,7 @@ func bucketName(v any) (string, bool) {
 	return string(name), ok && store.CheckBucket(string(name)) == nil
 }
 
-// appendText appends what Erlang takes for text: a binary in UTF-8, or a list of characters and texts.
+// appendText appends Erlang chardata as UTF-8: a binary, or a list of characters and chardata.
 func appendText(b []byte, v any) (_ []byte, ok bool) {
 	switch t := v.(type) {
 	case []byte:
@@ -245,7 +245,7 @@ func appendText(b []byte, v any) (_ []byte, ok bool) {
 	return nil, false
 }
 
-// Integer reads a number, which may have several Go types.
+// Integer converts a decoded integer of any Go type to int64, and reports whether v is one that fits.
 func Integer(v any) (int64, bool) {
 	switch n := v.(type) {
 	case int:

@@ -75,7 +75,7 @@ func (BallotClock) Reply(s *store.Store) etf.Term {
 	return etf.Tuple{etf.Atom("ok"), counter, micros}
 }
 
-// rev is a rev as a term. The node is a binary, because Erlang orders atoms differently.
+// rev returns a rev as a term. The node is a binary, because Erlang orders atoms differently.
 func rev(v paxos.Rev) etf.Term {
 	return etf.Tuple{v.Counter, []byte(v.Proposer.Name), v.Proposer.Incarnation}
 }
@@ -139,13 +139,12 @@ func (enc Encoding) exactTies(e *paxos.Entry) etf.List {
 	return append(exact, ties(&others)...)
 }
 
-// Reply returns the reply to {info, Key}: what each member holds for the key,
+// Reply returns the reply to {info, Key}: each member's record for the key,
 //
 //	{ok, [{Node, {live, Rev, Ties, holds | suspect | gone}} | {Node, {erased, Rev}} |
 //	      {Node, nothing} | {Node, no_answer}]}
 //
-// The last element of live is what the member knows about the ties: all hold, it has lost
-// the connection to one, or one is gone.
+// The last element of live is the state of the entry's ties on that member.
 func (Info) Reply(members []bucket.Member) etf.Term {
 	list := make(etf.List, len(members))
 	for i, m := range members {
@@ -165,7 +164,7 @@ func record(m bucket.Member) etf.Term {
 	}
 }
 
-// Weight is about how many bytes the entries take, with or without their values.
+// Weight returns the approximate size in bytes of the entries in a reply.
 func (r Keys) Weight(entries []watch.Event) (bytes int) {
 	for _, c := range entries {
 		bytes += len(c.Key)

@@ -1,5 +1,4 @@
-// Package request reads the requests that the store accepts as gen_server calls,
-// and writes the replies: terms in, a store.Query or a reply term out.
+// Package request decodes the gen_server calls of the store into typed requests, and encodes and sends the replies.
 //
 //	{put, Key, Value, Opts}   {get, Key, Opts}   {pid, Key, Opts}   {node, Key, Opts}
 //	{keys, Opts}   {info, Key}   {info, Key, Opts}   {release, Key, Rev, Opts}   {empty, Opts}
@@ -9,7 +8,7 @@
 // stale, marked, rev and created; pid, node and key may be given more than once. The first four
 // and created are for puts only, default, stale and marked for reads only. keys, info and empty take
 // bucket and timeout, and keys also entries. empty erases all keys of a bucket that can be emptied, and
-// answers ok.
+// replies ok.
 //
 // A client that retries on another node uses two more requests, so that an abandoned attempt cannot
 // take effect later. {generation, Opts} returns {ok, Rev} or {ok, none}, and empty with the option
@@ -18,14 +17,14 @@
 // {earlier, {From, To}}: see paxos.Window. Such a put can also fail with expired (nothing changed;
 // retry with a later window) or undecidable (indeterminate, and no retry can decide it).
 //
-// release gives up the entry of a key that has this rev although what it is tied to goes on, and answers ok, also if
-// it has gone. It takes bucket, timeout and no_quorum.
+// release erases the entry that has this rev although its ties hold. It replies ok, also if the entry is already
+// erased, and takes bucket, timeout and no_quorum.
 //
-// With {prefix, P} keys answers only those that begin like P.
+// With {prefix, P}, keys returns only the keys that start with P.
 //
-// keys answers all keys, if they are not too many for one message. With {page, Cursor} it answers
-// a page of them, {ok, Keys, Next}. The first Cursor is <<>>, and Next is that of the next page, or
-// done. {limit, N} bounds the keys of a page. Any node can go on from a cursor.
+// keys returns all keys if they fit in one message. With {page, Cursor} it returns one page, {ok, Keys, Next}. The
+// first Cursor is <<>>, and Next is the cursor of the next page, or done. {limit, N} bounds the page size. A cursor
+// is valid on any node.
 //
 // Backup and restore use three more options. {key, K, Rev} ties a put to K only while K has that
 // rev. With ties, the entries of keys name their key ties in that form, and the reply to a put is
@@ -37,9 +36,9 @@
 // too_large or {bad_request, Why} with Why a binary. With the option rev the reply is
 // {ok, Value, Rev}, except for a default, which has no rev. Rev is {Counter, Node,
 // Incarnation} with Node a binary, so that Erlang orders these terms as the store
-// orders revs. With created the reply to a put is {ok, Value, Rev, true | false}, and says
-// whether this put created the entry. With marked the fourth element of the reply to a read says
-// whether the value may be out of date. reply.go has the replies to keys and info.
+// orders revs. With created the reply to a put is {ok, Value, Rev, true | false}, and reports
+// whether this put created the entry. With marked the fourth element of the reply to a read reports
+// whether the value may be stale. reply.go has the replies to keys and info.
 package request
 
 import (
@@ -64,8 +63,8 @@ func bad(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrBadRequest, fmt.Sprintf(format, args...))
 }
 
-// DefaultTimeout is for requests without a timeout. It ends before the 5 s that
-// gen_server:call waits by default [OTP, gen_server:call/2].
+// DefaultTimeout applies to requests without the option timeout. It expires before the default 5 s of
+// gen_server:call/2.
 const DefaultTimeout = 4500 * time.Millisecond
 
 // Parse decodes a request to an actor of a bucket. rawReply reports whether the reply may contain encoded terms.
@@ -137,7 +136,7 @@ var arities = map[etf.Atom]int{
 
 var fields = map[etf.Atom]Field{"get": ValueField, "pid": PIDField, "node": NodeField}
 
-// tuple reads the outermost level of a message, which may still be encoded.
+// tuple decodes the outermost level of a message, which must be a non-empty tuple.
 func tuple(message any) (etf.Tuple, error) {
 	message, err := Opened(message)
 	if err != nil {

@@ -28,7 +28,7 @@ type (
 
 var pid = etf.Pid{Node: "n@host", ID: 7, Creation: 3}
 
-func TestParse(t *testing.T) {
+func TestParseReturnsTypedRequests(t *testing.T) {
 	process, err := store.TieToPID(pid)
 	require.NoError(t, err)
 	other, err := store.TieToKey("other")
@@ -93,7 +93,7 @@ func encoded(t *testing.T, v any) term.Raw {
 }
 
 // A bucket may be named by any text of Erlang, Elixir and Go.
-func TestNamesOfBuckets(t *testing.T) {
+func TestBucketNameMayBeAnyText(t *testing.T) {
 	long := strings.Repeat("ж", 245)
 	for _, c := range []struct {
 		form any
@@ -121,7 +121,7 @@ func TestNamesOfBuckets(t *testing.T) {
 }
 
 // Every malformed request is refused with an error that says what is wrong.
-func TestParseRefuses(t *testing.T) {
+func TestParseRejectsMalformedRequests(t *testing.T) {
 	for name, message := range requesttest.Bucket() {
 		t.Run(name, func(t *testing.T) {
 			_, err := request.Parse(message, false)
@@ -137,7 +137,7 @@ func TestParseRefuses(t *testing.T) {
 }
 
 // An error about an option names the option and its value, and says what is wrong.
-func TestOptionErrors(t *testing.T) {
+func TestOptionErrorNamesOptionAndValue(t *testing.T) {
 	put, get := tuple{atom("put"), "k", 1}, tuple{atom("get"), "k"}
 	for _, c := range []struct {
 		request tuple
@@ -195,7 +195,7 @@ func TestParseClusterReturnsTypedRequests(t *testing.T) {
 	}
 }
 
-func TestParseClusterRefuses(t *testing.T) {
+func TestParseClusterRejectsMalformedRequests(t *testing.T) {
 	for name, message := range requesttest.Cluster() {
 		t.Run(name, func(t *testing.T) {
 			_, err := request.ParseCluster(message)
@@ -205,7 +205,7 @@ func TestParseClusterRefuses(t *testing.T) {
 }
 
 // Replies have the shapes that the package comment names.
-func TestReply(t *testing.T) {
+func TestRepliesHaveDocumentedShapes(t *testing.T) {
 	value := encoded(t, atom("v"))
 	process, err := store.TieToPID(pid)
 	require.NoError(t, err)
@@ -250,7 +250,7 @@ func TestReply(t *testing.T) {
 }
 
 // Each error of the store has its atom, even if it wraps others.
-func TestErrorAtoms(t *testing.T) {
+func TestEachErrorHasItsAtom(t *testing.T) {
 	for want, err := range map[atom]error{
 		"no_quorum":      status.ErrNoQuorum,
 		"not_found":      status.ErrNotFound,
@@ -272,7 +272,7 @@ func TestErrorAtoms(t *testing.T) {
 }
 
 // The replies to keys and info have the shapes that their comments name.
-func TestRecords(t *testing.T) {
+func TestKeysAndInfoRepliesHaveDocumentedShapes(t *testing.T) {
 	node := paxos.NodeID{Name: "n@host", Incarnation: 9}
 	live := &paxos.Entry{Rev: paxos.Rev{Counter: 7, Proposer: node}, Value: paxos.Value(encoded(t, atom("v"))),
 		Ties: []paxos.Tie{{Kind: paxos.TieTime, Deadline: 5}}}

@@ -18,7 +18,7 @@ var (
 	told = tuple{uint64(7), []byte("n@host"), uint64(9)}
 )
 
-func TestParseWatching(t *testing.T) {
+func TestParseSubscriptionReturnsTypedRequests(t *testing.T) {
 	for name, c := range map[string]struct {
 		message any
 		want    any
@@ -56,7 +56,7 @@ func TestParseWatching(t *testing.T) {
 }
 
 // The messages have the shapes in the comment of Watch.Message.
-func TestTold(t *testing.T) {
+func TestNotificationsHaveDocumentedShapes(t *testing.T) {
 	key := "\x01B" + paxos.Key(encoded(t, atom("k"))) // the bucket, and the key
 	subject, err := term.Key(pid)
 	require.NoError(t, err)
