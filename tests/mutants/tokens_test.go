@@ -12,3 +12,18 @@ var tokens = []fault{
 		one("tokens.go", "return !n.persistent || ", "return true || "),
 		own("TestRaisedTokensSurviveRestart"), "the write has not finished"},
 }
+
+const notRaised = "a token that was not raised"
+
+// raises are the faults in raising tokens that the simulator finds.
+var raises = []fault{
+	{"tokens that are raised only in the local counter",
+		one("tokens.go", "n.Acceptor.PromiseBelow(token + 1)", "n.counter.Observe(paxos.Ballot{Counter: token})"),
+		seeds("tokens"), notRaised},
+	{"raised tokens that a crash can undo",
+		one("tokens.go", "return !n.persistent || ", "return true || "),
+		seeds("tokens"), notRaised},
+	{"raised tokens that a merge does not transfer",
+		one("merge.go", "		a.PromiseBelow(st.Floor.Counter)\n", ""),
+		seeds("tokens"), "seed "},
+}

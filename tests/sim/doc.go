@@ -19,6 +19,7 @@
 //   - ties.go: the ground truth about ties, which no node has.
 //   - watchers.go, events.go: clients that watch keys, and the checks of their events.
 //   - owners.go, holders.go: clients that rely on their entries, and connections that time out.
+//   - tokens.go: the client that raises all fencing tokens, and the check of later entries.
 //   - witness*.go: the safety checker. It sees every message, and determines independently which entries were chosen,
 //     by which members, and what justified each erasure.
 //   - history.go: the clients' results. Package linear checks their linearizability with two independent checkers.

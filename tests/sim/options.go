@@ -42,6 +42,8 @@ const (
 	Holders Profile = "holders"
 	// Rollbacks has members that exchange marks, and that restart from earlier copies of their disks.
 	Rollbacks Profile = "rollbacks"
+	// Tokens has a client that raises all fencing tokens, as a restore does.
+	Tokens Profile = "tokens"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -50,7 +52,7 @@ const (
 func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
-var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Mixed}
+var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -85,6 +87,8 @@ type Options struct {
 	// Marks has members detect rolled-back disks. Released is the share of nodes that lack this capability.
 	Marks    bool
 	Released float64
+	// Raises is how often a client raises all fencing tokens.
+	Raises int
 	// NoLongPolls makes members reply to inventory requests at once, like versions without long polls.
 	NoLongPolls bool
 	// Puts is the share of puts among the calls, Tied the share of puts with ties.
@@ -113,7 +117,7 @@ type Options struct {
 // Draw derives the options of a schedule from its seed.
 func Draw(p Profile, seed uint64) Options {
 	r := rand.New(rand.NewPCG(seed, 0x6f7074)) // "opt"
-	watched, watchers := p == Watches, 0
+	watched, watchers, raises := p == Watches, 0, p == Tokens
 	rollbacks, marks := p == Rollbacks, p == Mixed && seed%4 != 0
 	if p == Mixed && seed%5 == 0 {
 		watchers = 1 + int(seed/5%8) // not random, so that the other random draws are unaffected
@@ -123,6 +127,8 @@ func Draw(p Profile, seed uint64) Options {
 		p = [...]Profile{Main, Main, Seats, Disk, Recovery}[r.IntN(5)]
 	case rollbacks:
 		p = [...]Profile{Main, Main, Seats, Disk}[r.IntN(4)]
+	case raises:
+		p = [...]Profile{Main, Seats, Merges, Disk, Disk}[r.IntN(5)]
 	case p == Mixed:
 		p = [...]Profile{Main, Main, Main, Rounds, Seats, Seats, Merges, Disk, Disk, Recovery}[r.IntN(10)]
 	case p == Fast && r.IntN(8) == 0:
@@ -155,6 +161,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if rollbacks {
 		o.drawRollbacks(r)
+	}
+	if raises {
+		o.drawTokens(r)
 	}
 	if o.Profile == Owners {
 		o.drawOwners(r)

@@ -24,6 +24,8 @@ type Stats struct {
 	Faults                           faultCounts
 	// Rejoins counts the rollbacks that members detected, and Undetectable those that ended a schedule.
 	Rejoins, Undetectable int
+	// Raises counts the successful raises of tokens, and RaisedEntries the checks of an entry against one.
+	Raises, RaisedEntries int
 	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Current + 1]int
 	// Healing is the longest time of any schedule from the end of the faults until all liveness conditions held, in
@@ -73,6 +75,7 @@ func (w *world) run() {
 	}
 	w.startClients()
 	w.startWatchers()
+	w.scheduleRaises()
 	w.scheduleFault()
 	w.runUntil(w.now + w.opt.Duration)
 	if w.violation == nil {

@@ -45,6 +45,7 @@ func (x *witness) choose(k chainOf, b paxos.Ballot) {
 			x.w.stats.Erasures++
 		} else {
 			x.checkEffect(e)
+			x.w.checkToken(e)
 		}
 	}
 	if i > 0 {

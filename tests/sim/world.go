@@ -11,11 +11,11 @@ import (
 )
 
 // world is a running schedule: the simulated time, the event queue and the hosts. The network, faults, clients,
-// disks and watchers have separate random sources, so that reducing one of them changes the rest of the schedule
+// disks, watchers and raises have separate random sources, so that reducing one of them changes the rest of the schedule
 // little.
 type world struct {
-	opt                     Options
-	net, flt, cli, dsk, wch *rand.Rand
+	opt                          Options
+	net, flt, cli, dsk, wch, tok *rand.Rand
 
 	now   int64
 	seq   uint64
@@ -41,6 +41,7 @@ type world struct {
 	unsettled  []unsettled
 	pids       []*pid
 	holders    []*holder
+	raises     []*raise
 	clockJumps []clockJump
 
 	witness *witness
@@ -66,6 +67,7 @@ func newWorld(o Options, trace io.Writer) *world {
 		cli:  rand.New(rand.NewPCG(o.Seed, 3)),
 		dsk:  rand.New(rand.NewPCG(o.Seed, 4)),
 		wch:  rand.New(rand.NewPCG(o.Seed, 5)),
+		tok:  rand.New(rand.NewPCG(o.Seed, 6)),
 		puts: make(map[paxos.Value]*call)}
 	w.witness = newWitness(w)
 	w.keys = slices.Clone(sameSlotKeys[:o.Keys])
