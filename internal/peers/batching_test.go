@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/ergo-services/ergo/gen"
@@ -114,4 +115,45 @@ func TestFramesGoToClusterServiceWithoutFrameSupport(t *testing.T) {
 	_, _, envs, err := new(codec.Decoder).Decode(d.term.([]byte))
 	require.NoError(t, err)
 	require.Equal(t, []paxos.Envelope{urgentMessage(1)}, envs)
+}
+
+func markMessage(commits uint64) paxos.Envelope {
+	return toRemote(paxos.Progress{Mark: paxos.Mark{Member: localID, Incarnation: 1, Commits: commits}})
+}
+
+func TestLaterMarkReplacesQueuedMark(t *testing.T) {
+	f := newFixture(t, withFrames)
+	f.set.SetCapabilities(remoteID.Name, paxos.Supported())
+	chosen := toRemote(paxos.Chosen{Key: "k"})
+	f.send(markMessage(1), chosen, markMessage(2), urgentMessage(1), markMessage(3))
+	require.Equal(t, []paxos.Envelope{markMessage(3), chosen, urgentMessage(1)}, <-f.frames)
+
+	f.send(urgentMessage(2), markMessage(4))
+	require.Equal(t, []paxos.Envelope{urgentMessage(2), markMessage(4)}, <-f.frames)
+}
+
+// After a restart, requests go from the incarnation to the member ID, and marks from the member ID to the incarnation.
+func TestMarkSharesFrameWithRequests(t *testing.T) {
+	f := newFixture(t, withFrames)
+	f.set.SetCapabilities(remoteID.Name, paxos.Supported())
+	restarted := markMessage(1)
+	restarted.From.Incarnation++
+	restarted.To.Incarnation++
+	for _, at := range []int{0, 1, 2} {
+		requests := []paxos.Envelope{urgentMessage(1), urgentMessage(2)}
+		f.send(slices.Insert(slices.Clone(requests), at, restarted)...)
+		require.Equal(t, slices.Insert(requests, at, markMessage(1)), <-f.frames)
+		require.Empty(t, f.frames)
+	}
+}
+
+func TestMarkDoesNotShareRelayedFrame(t *testing.T) {
+	f := newFixture(t, withFrames)
+	f.set.SetCapabilities(remoteID.Name, paxos.Supported())
+	through, forwarded := urgentMessage(1), urgentMessage(2)
+	through.To.Name, forwarded.From.Name = "third", "third"
+	f.send(through, markMessage(1), forwarded)
+	for _, env := range []paxos.Envelope{through, markMessage(1), forwarded} {
+		require.Equal(t, []paxos.Envelope{env}, <-f.frames)
+	}
 }

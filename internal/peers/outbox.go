@@ -55,7 +55,9 @@ type outbox struct {
 	capabilities []paxos.Capability
 	queue        []paxos.Envelope
 	bytes        int
-	closed       bool
+	// mark is the 1-based index of the last paxos.Progress in queue, or 0.
+	mark   int
+	closed bool
 	// writing reports that a goroutine is draining the queue. That goroutine owns spare and frame, two reused buffers.
 	writing bool
 	spare   []paxos.Envelope
@@ -147,8 +149,14 @@ func (o *outbox) add(env paxos.Envelope) bool {
 	if o.writer.write == nil { // an Erlang node, for example
 		return true
 	}
+	if priority == priorityMark && o.replaceMark(&env) {
+		return true
+	}
 	o.bytes += bytes
 	o.queue = append(o.queue, env)
+	if priority == priorityMark {
+		o.mark = len(o.queue)
+	}
 	if priority > o.priority.Load() {
 		o.priority.Store(priority)
 	}
@@ -183,7 +191,7 @@ func (o *outbox) drain() {
 			return
 		}
 		batch, write := o.queue, o.writer.write
-		o.queue, o.bytes = o.spare, 0
+		o.queue, o.bytes, o.mark = o.spare, 0, 0
 		o.priority.Store(priorityEmpty)
 		o.mu.Unlock()
 		o.writeBatch(batch, write)
@@ -204,7 +212,7 @@ func (o *outbox) open(w frameWriter) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.writer = w; w.write == nil { // the connection may have ended since Sync read it
-		o.queue, o.bytes = nil, 0
+		o.queue, o.bytes, o.mark = nil, 0, 0
 		o.priority.Store(priorityEmpty)
 	}
 }
@@ -225,6 +233,7 @@ func (o *outbox) queuedBytes() int {
 // writeBatch splits messages into frames and writes them. All messages of a frame have the same sender and the same
 // receiver, including their incarnations.
 func (o *outbox) writeBatch(batch []paxos.Envelope, write func([]byte) error) {
+	addressMarks(batch)
 	for len(batch) > 0 {
 		n, bytes := 1, paxos.Weight(batch[0].Body)
 		for ; n < len(batch) && batch[n].From == batch[0].From && batch[n].To == batch[0].To; n++ {
