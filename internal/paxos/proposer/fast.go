@@ -42,6 +42,7 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	// One suspicion erases nothing, so the other members vote only if they share it. That is not enough for an
 	// entry with several ties, of which they might suspect a different one.
 	suspects := v.suspects > 0 && !v.erasable && o.req.Kind != paxos.Release && len(suspectableTies(v.cur.Entry)) == 1
+	suspects = suspects && p.showsTime(o.ballot)
 	v.erasable = v.erasable || suspects
 	o.plan = decide(&o.req, o.ballot, v)
 	e := o.plan.propose
@@ -61,6 +62,13 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 		m.Ballot = paxos.Ballot{}
 	}
 	p.sendRequest(o, fastAccepting, o.ballot.Counter, p.others, m, out)
+}
+
+// showsTime reports whether the counter of a new ballot is close to the clocks of a quorum. A member derives the age of
+// a suspicion from its ballot, so a ballot that is ahead, as after a restart or a restore, would extend the suspicion
+// window by its lead.
+func (p *Proposer) showsTime(b paxos.Ballot) bool {
+	return int64(b.Counter/paxos.Micro)-max(p.now-p.ahead, 0) <= p.suspicion/6
 }
 
 // suspected falls back to an ordinary round when a member of 9fe3901 rejects a Prepare that carries a

@@ -116,3 +116,29 @@ func TestLateHolderNotifiedDespiteClockSkew(t *testing.T) {
 	c.pass(ConfirmDefault * 3 / 4)
 	c.within(ConfirmDefault/2, false, n.own(Holder{Key: k, Rev: rev}))
 }
+
+// The same holds while ballots are ahead of all clocks, so that a ballot does not show the age of a suspicion.
+func TestDelayedSuspicionErasesNothingAfterTokensAreRaised(t *testing.T) {
+	c := newCluster(t)
+	members, _ := c.seated()
+	for _, n := range members {
+		n.step(func(out *paxos.Output) { n.PromiseTokens(n.time(), 1<<55, out) })
+	}
+	a, b, m := members[0], members[1], members[2]
+	key := erasedBy(b, m)
+	rev := a.put(key, a.tie())
+	c.stalled = func(e paxos.Envelope) bool { return e.From.Name == b.name && e.To.Name == m.name }
+	c.Partition(a, b)
+	c.pass(5)
+	c.Connect(a, b)
+	c.pass(5)
+	x := a.own(Holder{Key: key, Rev: rev})
+	c.Mute(a, m)
+	c.pass(closes)
+	c.Partition(a, m)
+	c.stalled = nil
+	c.pass(3)
+	id := m.start(paxos.Request{Kind: paxos.Put, Key: key, Value: "next"})
+	c.pass(5)
+	require.False(t, c.Results[id].Mine && x.at == 0, "the key has a new holder, and the old one was not notified")
+}
