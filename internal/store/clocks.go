@@ -47,10 +47,6 @@ type clock struct {
 	// monotonic part, so the clock of this node may jump meanwhile.
 	showed, at time.Time
 	doubt      time.Duration
-	// trip is how long the member takes to answer, and late says that it took longer last time: see
-	// took.
-	trip time.Duration
-	late bool
 }
 
 // showsAt returns what the clock shows at a moment of this node; zero if it was never read.
@@ -113,9 +109,7 @@ func (s *Store) readClock(name string, c *clock) {
 			s.clocks.mu.Lock()
 			first := c.at.IsZero()
 			c.showed, c.at, c.doubt, c.failed = at.Add(ahead).Round(0), at, doubt, false
-			c.took(a.Received.Sub(a.Sent), s.crowded())
 			s.clocks.mu.Unlock()
-			s.measureRoom()
 			if first {
 				s.noteChange()
 			}

@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
@@ -133,37 +132,5 @@ func (s *Store) hasRoom(n *machine.Node) bool {
 	if active < atOnce {
 		return true
 	}
-	return int64(active) < s.room.Load() && !s.peers.Congested()
-}
-
-// took notes how long a member took to show its clock. One answer may be late by chance, so it takes
-// two to make room for more. While this node is at work, its own messages may be what holds them up, so
-// then only a shorter time counts, or each flood would make room for a larger one.
-func (c *clock) took(trip time.Duration, atWork bool) {
-	if c.trip == 0 || trip < c.trip || c.late && !atWork {
-		c.trip = trip
-	}
-	c.late = !atWork && trip > c.trip
-}
-
-// measureRoom sets how many operations run at once, by the members that answer first. This node is
-// the first of all, if it is one.
-func (s *Store) measureRoom() {
-	cfg, _, _ := s.Membership()
-	if cfg == nil {
-		return
-	}
-	var trips []time.Duration
-	s.clocks.mu.Lock()
-	for _, seat := range cfg.Seats {
-		if c := s.clocks.of[seat.Node.Name]; seat.Node.Name == s.name {
-			trips = append(trips, 0)
-		} else if c != nil && c.trip > 0 {
-			trips = append(trips, c.trip)
-		}
-	}
-	s.clocks.mu.Unlock()
-	if slices.Sort(trips); len(trips) >= cfg.Quorum() {
-		s.room.Store(roomFor(trips[cfg.Quorum()-1]))
-	}
+	return int64(active) < roomFor(microseconds(n.BaseRoundTrip())) && !s.peers.Congested()
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -10,76 +11,82 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/peers"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
-// How many operations run at once follows the round trip to the members that decide.
-func TestRoomFollowsTheRoundTrip(t *testing.T) {
-	const ms = time.Millisecond
-	for name, x := range map[string]struct {
-		size  int
-		trips []time.Duration
-		want  int
-	}{
-		"near":                          {3, []time.Duration{ms, ms}, atOnce},
-		"far":                           {3, []time.Duration{50 * ms, 50 * ms}, 2500},
-		"one is near":                   {3, []time.Duration{ms, 200 * ms}, atOnce},
-		"not measured yet":              {5, []time.Duration{50 * ms}, atOnce},
-		"five, the second one decides":  {5, []time.Duration{200 * ms, 10 * ms, 100 * ms, 20 * ms}, 1000},
-		"others are far, and one is up": {3, []time.Duration{200 * ms}, 10_000},
-	} {
-		t.Run(name, func(t *testing.T) {
-			h, _ := clocked(t, x.size, make([]time.Duration, len(x.trips))...)
-			for i, trip := range x.trips {
-				h.clocks.of["m"+string(rune('1'+i))].took(trip, false)
-			}
-			h.measureRoom()
-			b := openAll(h, "B")
-			for i := range x.want + 3 {
-				putThen(b, t.Context(), Query{Key: i, Value: i}, func(Answer, error) {})
-			}
-			h.await(func(*machine.Node, *paxos.Output) {}) // all have begun, whoever drove the node
-			h.mu.Lock()
-			defer h.mu.Unlock()
-			require.Equal(t, []int{x.want, 3}, []int{h.core.Active(), h.calls.queue.Len()})
-		})
+// distantNode returns a member of a cluster of three whose messages are lost, and which has measured the given
+// round-trip time to the others.
+func distantNode(t *testing.T, rtt time.Duration) *Store {
+	net, stores := newLossyNet(t, 3, 3)
+	s := stores[0]
+	for _, other := range stores[1:] {
+		net.SetMute(s, other, true)
 	}
+	stopClock(s)
+	measure(s, rtt, 0)
+	return s
 }
 
-// What a node has under way itself does not make room for more.
-func TestRoomDoesNotGrowByItsOwnLoad(t *testing.T) {
-	var c clock
-	for _, x := range []struct {
-		trip   int
-		atWork bool
-		want   int
-	}{{50, true, 50}, {90, true, 50}, {90, true, 50}, {40, true, 40},
-		{90, false, 40}, {41, false, 41}, {40, false, 40}, {90, false, 40}, {90, true, 40}, {90, false, 40}, {80, false, 80}} {
-		c.took(time.Duration(x.trip), x.atWork)
-		require.EqualValues(t, x.want, c.trip)
-	}
-}
-
-// Where a connection does not keep up, there is only room for the least.
-func TestNoRoomBehindAFullConnection(t *testing.T) {
-	h, _ := clocked(t, 3, 0, 0)
-	h.room.Store(2 * atOnce)
-	h.SetTransport(blockedTransport{})
-	t.Cleanup(h.Close)
-	h.node.(*faketest.Node).Connect(h, "slow@host")
-	b := openAll(h, "B")
-	running := func() (active int) {
-		h.await(func(n *machine.Node, _ *paxos.Output) { active = n.Active() })
-		return active
-	}
-	for i := range 3 * atOnce {
-		if i == atOnce+10 {
-			require.Equal(t, i, running())
-			h.peers.Enqueue("slow@host", paxos.Envelope{Body: paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, 2<<20))}}})
+// measure runs reads on the state machine, and passes it the replies of the other members after a simulated delay. load
+// is the number of further operations that run meanwhile.
+func measure(s *Store, rtt time.Duration, load int) {
+	s.await(func(n *machine.Node, _ *paxos.Output) {
+		const firstID = paxos.OpID(1) << 40 // above those of callers
+		at := now()
+		read := func(id paxos.OpID) (out paxos.Output) {
+			n.Start(at, id, paxos.Request{Kind: paxos.Get, Key: makeKey("B", fmt.Append(nil, id))}, &out)
+			return out
 		}
-		putThen(b, t.Context(), Query{Key: i, Value: i}, func(Answer, error) {})
+		for range 40 {
+			at++
+			queries := read(firstID).Messages
+			for i := range paxos.OpID(load) {
+				read(firstID + 1 + i)
+			}
+			at += rtt.Milliseconds()
+			for _, env := range queries {
+				if q, ok := env.Body.(paxos.Query); ok {
+					n.Step(at, paxos.Envelope{From: env.To, To: env.From, Cluster: env.Cluster, Epoch: env.Epoch,
+						Body: paxos.Answer{Key: q.Key, Round: q.Round}}, new(paxos.Output))
+				}
+			}
+			for i := range paxos.OpID(load + 1) {
+				n.Cancel(at, firstID+i, new(paxos.Output))
+			}
+		}
+	})
+}
+
+// startPuts starts puts of the keys from first up to limit, and returns the number of running and of queued operations.
+func startPuts(s *Store, first, limit int) (counts [2]int) {
+	for i := first; i < limit; i++ {
+		s.submit(input{call: &call{bucket: s.Bucket("B"), id: paxos.OpID(s.calls.last.Add(1)), end: func(paxos.Result, error) {},
+			request: paxos.Request{Kind: paxos.Put, Key: makeKey("B", fmt.Append(nil, i)), Value: "\x83a\x01"}}}, false)
 	}
-	require.Equal(t, atOnce+10, running())
+	s.await(func(n *machine.Node, _ *paxos.Output) { counts = [2]int{n.Active(), s.calls.queue.Len()} })
+	return counts
+}
+
+func TestConcurrencyLimitFollowsRoundTrip(t *testing.T) {
+	for rtt, want := range map[time.Duration]int{time.Millisecond: atOnce, 20 * time.Millisecond: 1000, 50 * time.Millisecond: 2500} {
+		require.Equal(t, [2]int{want, 3}, startPuts(distantNode(t, rtt), 0, want+3), rtt)
+	}
+}
+
+func TestOwnLoadDoesNotRaiseConcurrencyLimit(t *testing.T) {
+	s := distantNode(t, 10*time.Millisecond)
+	measure(s, 100*time.Millisecond, 10)
+	require.Equal(t, [2]int{500, 100}, startPuts(s, 0, 600))
+}
+
+func TestCongestedOutboxStopsFurtherOperations(t *testing.T) {
+	s := distantNode(t, 50*time.Millisecond)
+	require.Equal(t, [2]int{atOnce + 10, 0}, startPuts(s, 0, atOnce+10))
+	s.SetTransport(blockedTransport{})
+	s.Network()
+	for peer := range s.peers.Connections() {
+		s.peers.Enqueue(peer, paxos.Envelope{Body: paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, 2<<20))}}})
+	}
+	require.Equal(t, [2]int{atOnce + 10, 20}, startPuts(s, atOnce+10, atOnce+30))
 }
 
 // blockedTransport has so large a backlog that no outbox writes to it.
@@ -90,3 +97,6 @@ func (blockedTransport) Queued(string) int        { return math.MaxInt }
 func (blockedTransport) FrameWriter(string) func([]byte) error {
 	return func([]byte) error { return nil }
 }
+
+// Link reports a new connection, so that the outboxes switch to this transport.
+func (blockedTransport) Link(string) (creation uint32, serial uint64) { return 0, 1 }

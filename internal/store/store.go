@@ -39,8 +39,6 @@ type Store struct {
 	limits atomic.Pointer[Limits]
 	// underWay is the size of the running requests, in bytes.
 	underWay atomic.Int64
-	// room is how many operations may run at once, if that is more than atOnce.
-	room atomic.Int64
 
 	// mu protects the node of the protocol, which is nil before the cluster service first
 	// starts.

@@ -104,6 +104,10 @@ func (n *Node) ProposerID() paxos.NodeID { return n.proposer.ID() }
 // RoundTrip returns the estimated round-trip time to a member in microseconds, or 0 if it has not been measured.
 func (n *Node) RoundTrip(member string) int64 { return n.proposer.RoundTrip(member) }
 
+// BaseRoundTrip returns the round-trip time to the nearest quorum in microseconds, or 0 if it is unknown. Unlike
+// RoundTrip, it does not grow with this node's own load.
+func (n *Node) BaseRoundTrip() int64 { return n.proposer.BaseRoundTrip() }
+
 // Active returns the number of running client operations. Those queued behind another one on their key do not
 // count.
 func (n *Node) Active() int { return n.proposer.Active() }

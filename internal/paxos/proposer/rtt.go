@@ -47,6 +47,7 @@ type memberRTT struct {
 	measured  bool
 	mean      int64
 	deviation int64
+	base      baseRTT
 	// lastArrival is when a message last arrived over the direct connection.
 	lastArrival int64
 	// minTimeout is the lower bound for the next timeout, after a reply was late.
@@ -130,7 +131,7 @@ func (x *rttEstimator) onResend(now int64, round uint64) {
 
 // onArrival records a message from a node. If it is the reply to the sampled request, it updates the estimate
 // [RFC 6298, section 2].
-func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, round uint64, direct bool) {
+func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, round uint64, direct, loaded bool) {
 	for i := range x.members {
 		t := &x.members[i]
 		if t.id.Name != from.Name {
@@ -147,6 +148,7 @@ func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, round uint64, dir
 			return
 		}
 		took := (now - t.sentAt) * paxos.Micro
+		t.base.add(took, loaded)
 		if t.measured {
 			t.deviation += (max(took-t.mean, t.mean-took) - t.deviation) / 4
 			t.mean += (took - t.mean) / 8
