@@ -8,7 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -38,7 +38,7 @@ func (s *Store) Cluster() ClusterInfo {
 }
 
 func infoOf(on *store.Store) (i ClusterInfo) {
-	on.View(func(m *membership.Member) {
+	on.View(func(m machine.View) {
 		i = ClusterInfo{Size: m.Size(), Nodes: paxos.Names(m.Nodes()), Members: paxos.Names(m.Up()),
 			Seats: paxos.Names(m.Config().Members()), Quorum: m.Quorum()}
 	})

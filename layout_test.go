@@ -1,8 +1,12 @@
 package paxoskv_test
 
 import (
+	"errors"
+	"fmt"
+	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os/exec"
 	"path"
@@ -160,4 +164,142 @@ func TestNoInternalTypesInTheAPI(t *testing.T) {
 			require.NotRegexp(t, named, line)
 		}
 	}
+}
+
+// driver is the only production package that may change the state machine.
+const driver = "internal/store"
+
+// access is what a package outside the core may do with a type or function of the core.
+type access int
+
+const (
+	coreOnly access = iota
+	driverOnly
+	everywhere
+)
+
+// coreAPI lists the types, functions and members of the packages below internal/paxos that other production packages may
+// use. Everything else there is for the core and its tests, except constants. A member has the access of its type,
+// unless it is listed itself.
+var coreAPI = map[string]access{
+	"machine.Node": driverOnly, "machine.NewNode": driverOnly,
+	"machine.Node.SetObserver": coreOnly, "machine.Node.Watch": coreOnly, "machine.Node.Trace": coreOnly,
+	"watch.Inputs": driverOnly, "watch.Attach": driverOnly, "watch.Options": driverOnly,
+
+	"machine.View": everywhere, "machine.Clocks": everywhere, "machine.ClockView": everywhere,
+	"membership.PeerView": everywhere, "membership.Refusal": everywhere, "membership.Relays": everywhere,
+	"membership.Unconnected": everywhere,
+	"watch.Event":            everywhere, "watch.EventOf": everywhere, "watch.Kind": everywhere, "watch.Selection": everywhere,
+	"watch.Subscriber": everywhere,
+	"watch.Holder":     everywhere, "watch.Holder.Place": coreOnly,
+	// Ordered merges the replies of a listing; it is no part of a node.
+	"acceptor.Ordered": everywhere, "acceptor.NewOrdered": everywhere,
+}
+
+// Only the driver changes the state machine, and only through its inputs. No other package gets hold of a machine.Node,
+// and no package gets hold of one of its components.
+func TestOnlyDriverChangesStateMachine(t *testing.T) {
+	c := &checker{t: t, fset: token.NewFileSet(), files: map[string][]*ast.File{}, packages: map[string]*types.Package{}}
+	for _, file := range productionFiles(t) {
+		c.files[path.Dir(file)] = append(c.files[path.Dir(file)], c.parse(file, nil))
+	}
+	for dir := range c.files {
+		_, _ = c.Import(path.Join(module, dir))
+	}
+	require.Empty(t, c.violations)
+
+	for _, planted := range []struct{ dir, statement, want string }{
+		{"internal/bucket", "n.Tick(0, nil)", "machine.Node.Tick"},
+		{"internal/bucket", "watch.Inputs{}.Unsubscribe(0, nil, nil)", "watch.Inputs.Unsubscribe"},
+		{driver, "_ = n.Member", "membership.Member"},
+		{driver, "n.Acceptor.Step(0, nil, n.ProposerID(), nil, nil)", "acceptor.Acceptor.Step"},
+		{driver, "_ = n.State", "machine.Replica.State"}, // promoted from an embedded component
+		{driver, "watch.New(n, nil).Tick(nil)", "watch.Watches.Tick"},
+	} {
+		source := fmt.Sprintf("package p; import (%q; %q); func f(n *machine.Node) { %s }",
+			module+"/internal/paxos/machine", module+"/internal/paxos/watch", planted.statement)
+		c.violations = nil
+		c.check(planted.dir, []*ast.File{c.parse("planted.go", source)})
+		require.Contains(t, strings.Join(c.violations, "\n")+"\n", " uses "+planted.want+"\n", planted.statement)
+	}
+}
+
+// checker type-checks the production packages, and collects their violations of coreAPI. For speed it loads no package
+// of another module or of the standard library, and ignores the type errors that result.
+type checker struct {
+	t          *testing.T
+	fset       *token.FileSet
+	files      map[string][]*ast.File // by directory
+	packages   map[string]*types.Package
+	violations []string
+}
+
+func (c *checker) parse(name string, source any) *ast.File {
+	f, err := parser.ParseFile(c.fset, name, source, parser.SkipObjectResolution)
+	require.NoError(c.t, err)
+	return f
+}
+
+// Import implements types.Importer. It checks each package once.
+func (c *checker) Import(importPath string) (*types.Package, error) {
+	dir, ours := strings.CutPrefix(importPath+"/", module+"/")
+	if !ours {
+		return nil, errors.ErrUnsupported
+	}
+	if dir = path.Clean(dir); c.packages[dir] == nil {
+		c.packages[dir] = c.check(dir, c.files[dir])
+	}
+	return c.packages[dir], nil
+}
+
+func (c *checker) check(dir string, files []*ast.File) *types.Package {
+	info := &types.Info{Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}
+	inCore := strings.HasPrefix(dir, "internal/paxos")
+	config := types.Config{Importer: c, Error: func(error) {}, IgnoreFuncBodies: inCore}
+	pkg, _ := config.Check(path.Join(module, dir), c.fset, files, info)
+	if inCore {
+		return pkg
+	}
+	needed := everywhere
+	if dir == driver {
+		needed = driverOnly
+	}
+	use := func(at ast.Node, o types.Object, member string) {
+		if o == nil || o.Pkg() == nil || !strings.HasPrefix(o.Pkg().Path(), module+"/internal/paxos/") {
+			return
+		}
+		name := o.Pkg().Name() + "." + o.Name()
+		granted, listed := coreAPI[name+member]
+		if !listed {
+			granted = coreAPI[name]
+		}
+		if granted < needed {
+			c.violations = append(c.violations, fmt.Sprintf("%v uses %s", c.fset.Position(at.Pos()), name+member))
+		}
+	}
+	for id, o := range info.Uses {
+		if _, constant := o.(*types.Const); !constant && o.Pkg() != nil && o.Parent() == o.Pkg().Scope() {
+			use(id, o, "")
+		}
+		use(id, typeName(o.Type()), "")
+	}
+	for expr, selection := range info.Selections {
+		owner := selection.Recv()
+		if method, ok := selection.Obj().(*types.Func); ok && method.Signature().Recv() != nil {
+			owner = method.Signature().Recv().Type() // differs for a promoted method
+		}
+		use(expr, typeName(owner), "."+expr.Sel.Name)
+	}
+	return pkg
+}
+
+// typeName returns the declaration of a named type or of the named type behind a pointer, or nil.
+func typeName(t types.Type) types.Object {
+	switch t := types.Unalias(t).(type) {
+	case *types.Pointer:
+		return typeName(t.Elem())
+	case *types.Named:
+		return t.Obj()
+	}
+	return nil
 }

@@ -43,7 +43,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -261,13 +261,13 @@ func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 	var reply etf.Term = etf.Atom("ok")
 	switch r := r.(type) {
 	case request.ClusterSize:
-		reply = st.view(func(m *membership.Member) etf.Term { return m.Size() })
+		reply = st.view(func(m machine.View) etf.Term { return m.Size() })
 	case request.Nodes:
-		reply = st.view(func(m *membership.Member) etf.Term { return nodes(m) })
+		reply = st.view(func(m machine.View) etf.Term { return nodes(m) })
 	case request.NodesAndClusterSize:
-		reply = st.view(func(m *membership.Member) etf.Term { return etf.Tuple{nodes(m), m.Size()} })
+		reply = st.view(func(m machine.View) etf.Term { return etf.Tuple{nodes(m), m.Size()} })
 	case request.Quorum:
-		reply = st.view(func(m *membership.Member) etf.Term { return m.Quorum() })
+		reply = st.view(func(m machine.View) etf.Term { return m.Quorum() })
 	case request.Ping:
 		reply = etf.Atom("pong")
 	case request.Capabilities:
@@ -298,13 +298,13 @@ func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 }
 
 // view returns the reply that read computes from this node's view of the cluster, or nil if the store has stopped.
-func (st *state) view(read func(m *membership.Member) etf.Term) (reply etf.Term) {
-	st.store.View(func(m *membership.Member) { reply = read(m) })
+func (st *state) view(read func(m machine.View) etf.Term) (reply etf.Term) {
+	st.store.View(func(m machine.View) { reply = read(m) })
 	return reply
 }
 
 // nodes returns the sorted names of the connected nodes of the store, including this one.
-func nodes(m *membership.Member) etf.List {
+func nodes(m machine.View) etf.List {
 	all := etf.List{}
 	for _, name := range slices.Sorted(slices.Values(paxos.Names(m.Nodes()))) {
 		all = append(all, etf.Atom(name))

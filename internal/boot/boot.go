@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/web"
@@ -130,7 +130,7 @@ func (o *peerDiscoverer) Discover(ctx context.Context) (nodes []discover.Node, e
 		nodes = slices.Clone(nodes)
 	}
 	var members []string
-	o.store.View(func(m *membership.Member) { members = paxos.Names(m.Config().Members()) })
+	o.store.View(func(m machine.View) { members = paxos.Names(m.Config().Members()) })
 	for _, name := range slices.Concat(o.join, members) {
 		if !slices.ContainsFunc(nodes, func(n discover.Node) bool { return n.Name == name }) {
 			nodes = append(nodes, discover.Node{Name: name})

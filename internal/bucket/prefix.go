@@ -23,9 +23,7 @@ func SubscribePrefix(b *store.Bucket, prefix any) (*Subscription, error) {
 		Has:    func(k paxos.Key) bool { return begins(string(k[skip:])) },
 	}
 	s := &Subscription{on: b.Store()}
-	s.on.Watches(func(w *watch.Watches, out *paxos.Output) {
-		s.s = w.SubscribeSome(b.Prefix(), some, MaxQueuedEvents, out)
-	})
+	s.s = s.on.SubscribeSome(b.Prefix(), some, MaxQueuedEvents)
 	return s, nil
 }
 

@@ -35,14 +35,14 @@ func SubscribeAll(b *store.Bucket) *Subscription { return subscribe(b, "") }
 
 func subscribe(b *store.Bucket, key paxos.Key) *Subscription {
 	s := &Subscription{on: b.Store()}
-	s.on.Watches(func(w *watch.Watches, out *paxos.Output) { s.s = w.Subscribe(b.Prefix(), key, MaxQueuedEvents, out) })
+	s.s = s.on.Subscribe(b.Prefix(), key, MaxQueuedEvents)
 	return s
 }
 
 // Close ends the subscription.
 func (s *Subscription) Close() {
 	if s.s != nil {
-		s.on.Watches(func(w *watch.Watches, _ *paxos.Output) { w.Unsubscribe(s.s) })
+		s.on.Unsubscribe(s.s)
 	}
 }
 
@@ -53,7 +53,7 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 		if s.s == nil {
 			return watch.Event{}, status.ErrClosed
 		}
-		s.on.Watches(func(w *watch.Watches, _ *paxos.Output) { s.events = w.Take(s.s, 64) })
+		s.events = s.on.TakeEvents(s.s, 64)
 		if len(s.events) > 0 {
 			break
 		}

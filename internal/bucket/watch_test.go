@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -215,6 +215,6 @@ func TestWatchOfABucketThatIsNotWhole(t *testing.T) {
 
 // watches says whether anybody watches keys on a node.
 func watches(b *store.Bucket) (yes bool) {
-	b.Store().Watches(func(w *watch.Watches, _ *paxos.Output) { yes = w.Due() != math.MaxInt64 })
+	b.Store().View(func(v machine.View) { yes = !v.WatchesIdle() })
 	return yes
 }

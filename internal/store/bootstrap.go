@@ -17,7 +17,7 @@ import (
 // tellApart tells the replica which nodes run and refuse this one, or are refused by it.
 func (s *Store) tellApart(n *machine.Node, out *paxos.Output) {
 	a := membership.Unconnected{}
-	if !n.Member.Quorum() { // else nothing depends on it
+	if !n.View().Quorum() { // else nothing depends on it
 		a = s.lookApart()
 	}
 	if a.Untried != s.apart.Untried || !slices.Equal(a.Refused, s.apart.Refused) {
@@ -61,7 +61,7 @@ func (s *Store) lookApart() (a membership.Unconnected) {
 
 // withheld says why this node and others found no cluster, though they are enough; "" if
 // nothing keeps them from it. See status.Report.
-func (s *Store) withheld(m *membership.Member) string {
+func (s *Store) withheld(m machine.View) string {
 	if !m.BootstrapBlocked() {
 		return ""
 	}
@@ -84,11 +84,11 @@ func (s *Store) withheld(m *membership.Member) string {
 func (s *Store) tellWithheld() {
 	var of []string
 	why := ""
-	s.read(func(r *machine.Replica) {
-		if why = s.withheld(r.Member); why == "" {
+	s.View(func(v machine.View) {
+		if why = s.withheld(v); why == "" {
 			return
 		}
-		for _, x := range r.Member.Refusals() {
+		for _, x := range v.Refusals() {
 			of = append(of, x.Node)
 		}
 	})

@@ -12,7 +12,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -177,7 +176,7 @@ func (b *Bucket) Close(r Role) {
 	if r == Proposer {
 		b.proposer.Load().end()
 	}
-	b.store.Watches(func(w *watch.Watches, _ *paxos.Output) { w.Interrupted(b.Prefix()) })
+	b.store.interruptWatches(b.Prefix())
 	b.store.noteChange()
 }
 

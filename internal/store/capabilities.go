@@ -29,17 +29,17 @@ func Capabilities() (atoms etf.List) {
 
 // Supports reports whether a directly connected node of the store, or this node, has a capability.
 func (s *Store) Supports(node string, c paxos.Capability) (support paxos.Support) {
-	s.read(func(r *machine.Replica) { support = r.Member.Supports(node, c) })
+	s.View(func(v machine.View) { support = v.Supports(node, c) })
 	return support
 }
 
 // syncCapabilities copies the known capabilities of a peer to its outbox, and requests them if they are unknown. It is
 // called with mu held.
-func (s *Store) syncCapabilities(r *machine.Replica, peer string) {
-	if !s.peers.SetCapabilities(peer, r.Member.Capabilities(peer)) {
+func (s *Store) syncCapabilities(v machine.View, peer string) {
+	if !s.peers.SetCapabilities(peer, v.Capabilities(peer)) {
 		return
 	}
-	incarnation, needs := r.Member.NeedsCapabilities(peer)
+	incarnation, needs := v.NeedsCapabilities(peer)
 	if !needs || s.capabilityRequests[peer] == incarnation {
 		return
 	}
@@ -52,7 +52,7 @@ func (s *Store) syncCapabilities(r *machine.Replica, peer string) {
 			}
 			if err == nil {
 				n.SetCapabilities(now(), peer, incarnation, names, out)
-				s.syncCapabilities(n.Replica, peer)
+				s.syncCapabilities(n.View(), peer)
 			}
 		})
 	}()

@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -105,7 +106,7 @@ func (s *Store) build(o Options, creation uint32, out *paxos.Output) error {
 		return s.restore(o, creation, out)
 	}
 	s.core = machine.NewNode(s.Self(), creation, o.Size, rand.Uint64(), o.Timing)
-	s.watches = s.newWatches(s.core)
+	s.watches = watch.Attach(s.core, s.watchOptions())
 	s.tellApart(s.core, out)
 	return nil
 }
@@ -121,15 +122,15 @@ func (s *Store) restore(o Options, creation uint32, out *paxos.Output) error {
 	if err := o.Storage.Load(n.Load); err != nil {
 		return err
 	}
-	for g := range n.Acceptor.Ties() {
+	for g := range n.View().Ties() {
 		if g.Node == s.name && g.Creation == creation {
 			return fmt.Errorf("%w: %d", status.ErrSameCreation, creation)
 		}
 	}
 	life := paxos.NodeID{Name: s.name, Incarnation: o.Storage.Incarnation()}
 	s.id.Store(&identity{self, life})
-	s.core, s.watches = n, s.newWatches(n)
-	s.watch(watchesOf(n.Replica))
+	s.core, s.watches = n, watch.Attach(n, s.watchOptions())
+	s.watch(watchesOf(n.View()))
 	n.Resume(now(), life, o.Storage.Runs(), o.Storage.Marks(), out)
 	s.tellApart(n, out)
 	return nil

@@ -276,7 +276,9 @@ func TestWritesGoTogether(t *testing.T) {
 // Owners on a node with a disk are told by the same clock and as soon as on any other.
 func TestWatchesOfANodeWithADisk(t *testing.T) {
 	d := newDrive(t)
-	w := d.add(1).Store.watches
+	s := d.add(1).Store
+	require.NotZero(t, s.watches)
+	w := s.watchOptions()
 	require.NotNil(t, w.Clock)
 	require.NotNil(t, w.Lasting)
 }

@@ -258,7 +258,7 @@ func (t *task) settle(n *machine.Node) {
 	if len(t.out.Watches) > 0 {
 		s.watch(t.out.Watches)
 	}
-	if r := n.Member.Relays(); r != s.relays.Load() {
+	if r := n.View().Relays(); r != s.relays.Load() {
 		s.relays.Store(r)
 	}
 	if s.disk != nil {
@@ -278,13 +278,13 @@ func (t *task) message(n *machine.Node, env *paxos.Envelope) {
 	}
 	switch m := env.Body.(type) {
 	case paxos.Hello:
-		if !n.Member.Quorum() {
+		if !n.View().Quorum() {
 			t.ends = append(t.ends, s.refresh) // this may be what it lacks
 		}
 	case paxos.ConfigPromise:
 		// Without Links nobody knows through which relay a message came. Members find each other all the same, but
 		// no answer finds its way to a node without a seat. So that one must not count on relays.
-		if m.Ballot.IsZero() && !n.Member.Config().Has(s.Self()) && !s.peers.Transport().Features().Links {
+		if m.Ballot.IsZero() && !n.View().Config().Has(s.Self()) && !s.peers.Transport().Features().Links {
 			return
 		}
 	case paxos.Nack:
@@ -303,7 +303,7 @@ func (t *task) message(n *machine.Node, env *paxos.Envelope) {
 	}
 	n.Step(t.at, *env, &t.out)
 	if _, hello := env.Body.(paxos.Hello); hello {
-		s.syncCapabilities(n.Replica, env.From.Name)
+		s.syncCapabilities(n.View(), env.From.Name)
 	}
 }
 

@@ -39,15 +39,7 @@ func (b *Bucket) Inspect(key paxos.Key) (members []paxos.NodeID, answers <-chan 
 	round := s.inspections.begin(c)
 	q := paxos.Query{Key: key, Round: round}
 	b.AskMembers([]paxos.Body{q})
-	s.read(func(r *machine.Replica) { // this node's own member is asked directly
-		var out paxos.Output
-		if r.Member.Voting() {
-			r.Acceptor.Step(now(), r.Member.Config(), s.ProposerID(), q, &out)
-		}
-		for _, env := range out.Messages {
-			s.inspections.answered(&env) // with the node's lock held, nothing may wait for room
-		}
-	})
+	s.step(func(n *machine.Node, out *paxos.Output) { n.QueryLocal(now(), q, out) })
 	return members, c, func() { s.inspections.end(round) }
 }
 
@@ -117,9 +109,9 @@ func (i *Inventories) End() { i.bucket.store.inspections.end(i.round) }
 // others. It remembers nothing, so a long listing does not push out what is read often.
 func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 	held := make([]*paxos.Entry, len(keys))
-	b.store.read(func(r *machine.Replica) {
+	b.store.View(func(v machine.View) {
 		for i, key := range keys {
-			held[i] = r.Acceptor.Final(key)
+			held[i] = v.Final(key)
 		}
 	})
 	for i, key := range keys {

@@ -84,7 +84,7 @@ func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
 		return e, final
 	}
 	x := paxos.Learned{Key: key}
-	b.store.read(func(r *machine.Replica) { x.Entry, x.Cluster = r.Acceptor.Final(key), r.Member.Config().Cluster })
+	b.store.View(func(v machine.View) { x.Entry, x.Cluster = v.Final(key), v.Config().Cluster })
 	if x.Entry == nil {
 		return e, false
 	}

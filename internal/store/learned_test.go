@@ -74,7 +74,7 @@ func TestLearnedOfAnotherCluster(t *testing.T) {
 func TestNothingIsLearnedOfTheFormerCluster(t *testing.T) {
 	h, b := alone(t)
 	var cfg paxos.Config
-	h.read(func(r *machine.Replica) { cfg = r.Member.Config().Clone() })
+	h.View(func(v machine.View) { cfg = v.Config().Clone() })
 	key, err := b.Key("k")
 	require.NoError(t, err)
 	old := paxos.Learned{Key: key, Entry: &paxos.Entry{Rev: paxos.Ballot{Counter: 9, Proposer: h.Self()}, Value: "\x83a\x01"}}

@@ -40,11 +40,11 @@ func (s *Store) TakesEncoded(node string) bool {
 // failure quickly. Nodes that do not run the store may expect more probes.
 func (s *Store) ease() {
 	stores, members := map[string]bool{}, map[string]bool{}
-	s.read(func(r *machine.Replica) {
-		for _, n := range r.Member.Nodes() {
+	s.View(func(v machine.View) {
+		for _, n := range v.Nodes() {
 			stores[n.Name] = true
 		}
-		for _, n := range r.Member.Config().Members() {
+		for _, n := range v.Config().Members() {
 			members[n.Name] = true
 		}
 	})

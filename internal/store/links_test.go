@@ -82,7 +82,7 @@ func TestStateIsFreeWhenAConnectionIsLost(t *testing.T) {
 	h, n, l, _ := linkedHost(t)
 	losses, free := 0, false
 	h.await(func(n *machine.Node, _ *paxos.Output) {
-		n.SetObserver(atLoss{h.watches, func() {
+		n.SetObserver(atLoss{watch.New(n, nil), func() {
 			losses++
 			if free = h.state.TryLock(); free {
 				h.state.Unlock()

@@ -7,7 +7,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
 // saveMarksDelay is how long changed marks wait before they are saved, so that many commits share one write.
@@ -15,8 +14,8 @@ const saveMarksDelay = 20 * time.Millisecond
 
 // marksSaver saves the marks of the members beside the committer, so that no commit waits for them.
 type marksSaver struct {
-	// The store's mu protects these fields. member outlives the node, for the last save.
-	member    *membership.Member
+	// The store's mu protects these fields. view outlives the node, for the last save.
+	view      machine.View
 	version   uint64 // of the marks that were saved last
 	scheduled bool
 
@@ -28,11 +27,11 @@ type marksSaver struct {
 // followMember schedules a save if the marks have changed, and publishes the member ID if the node has rejoined. It is
 // called after each step, with mu held.
 func (d *committer) followMember(n *machine.Node) {
-	if id := d.store.id.Load(); id.self != n.Member.Self() {
-		d.store.id.Store(&identity{n.Member.Self(), id.life})
+	if id := d.store.id.Load(); id.self != n.View().Self() {
+		d.store.id.Store(&identity{n.View().Self(), id.life})
 	}
-	if m := &d.marks; !m.scheduled && m.version != n.Member.MarksVersion() {
-		m.member, m.scheduled = n.Member, true
+	if m := &d.marks; !m.scheduled && m.version != n.View().MarksVersion() {
+		m.view, m.scheduled = n.View(), true
 		time.AfterFunc(saveMarksDelay, d.saveMarks)
 	}
 }
@@ -48,8 +47,8 @@ func (d *committer) saveMarks() {
 		d.store.mu.Unlock()
 		return
 	}
-	saved := m.member.SavedMarks()
-	m.version = m.member.MarksVersion()
+	saved := m.view.SavedMarks()
+	m.version = m.view.MarksVersion()
 	d.store.mu.Unlock()
 
 	err := d.disk.SaveMarks(saved)
@@ -61,7 +60,7 @@ func (d *committer) saveMarks() {
 	// The next save is scheduled only now, so that a hung disk blocks one goroutine.
 	d.store.mu.Lock()
 	defer d.store.mu.Unlock()
-	if m.scheduled = m.version != m.member.MarksVersion(); m.scheduled {
+	if m.scheduled = m.version != m.view.MarksVersion(); m.scheduled {
 		time.AfterFunc(saveMarksDelay, d.saveMarks)
 	}
 }

@@ -29,7 +29,7 @@ func (b *Bucket) AskMembers(questions []paxos.Body) {
 // Reached returns the configuration of the cluster, nil before the first, and the members that this node
 // reaches with questions, if necessary through relays.
 func (s *Store) Reached() (cfg *paxos.Config, up []paxos.NodeID) {
-	s.read(func(r *machine.Replica) { cfg, up = r.Member.Config(), r.Member.Reached() })
+	s.View(func(v machine.View) { cfg, up = v.Config(), v.Reached() })
 	if cfg == nil || cfg.Epoch == 0 {
 		cfg = nil
 	}
@@ -39,7 +39,7 @@ func (s *Store) Reached() (cfg *paxos.Config, up []paxos.NodeID) {
 // Membership returns the configuration of the cluster, nil before the first; the members
 // that are connected; and whether this node's own votes count.
 func (s *Store) Membership() (cfg *paxos.Config, up []paxos.NodeID, voting bool) {
-	s.read(func(r *machine.Replica) { cfg, up, voting = r.Member.Config(), r.Member.Up(), r.Member.Voting() })
+	s.View(func(v machine.View) { cfg, up, voting = v.Config(), v.Up(), v.Voting() })
 	if cfg == nil || cfg.Epoch == 0 {
 		cfg = nil
 	}

@@ -63,12 +63,12 @@ func (s *Store) SetMonitor(w Monitor) {
 	if w == nil {
 		return
 	}
-	s.read(func(r *machine.Replica) { w.Watch(watchesOf(r)) })
+	s.View(func(v machine.View) { w.Watch(watchesOf(v)) })
 }
 
 // watchesOf returns all ties that a replica wants observed.
-func watchesOf(r *machine.Replica) (ws []paxos.MonitorChange) {
-	for _, g := range r.Acceptor.Watched() {
+func watchesOf(v machine.View) (ws []paxos.MonitorChange) {
+	for _, g := range v.Watched() {
 		ws = append(ws, paxos.MonitorChange{Tie: g})
 	}
 	return ws

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
 func (s *Store) started() bool {
@@ -21,8 +20,8 @@ func (s *Store) refresh() {
 	s.refreshing.Lock() // or the news of another might be replaced by older ones
 	var nodes, size int
 	var quorum, serves bool
-	s.read(func(r *machine.Replica) {
-		nodes, size, quorum, serves = len(r.Member.Nodes()), r.Member.Size(), r.Member.Quorum(), r.Member.Serves()
+	s.View(func(v machine.View) {
+		nodes, size, quorum, serves = len(v.Nodes()), v.Size(), v.Quorum(), v.Serves()
 	})
 	s.ease()
 	s.state.Lock()
@@ -60,7 +59,7 @@ func (s *Store) refresh() {
 // the others.
 func (s *Store) tellMissing() {
 	var missing []string
-	s.read(func(r *machine.Replica) { missing = r.Member.Missing() })
+	s.View(func(v machine.View) { missing = v.Missing() })
 	s.state.Lock()
 	steady := slices.Equal(missing, s.missing)
 	news := steady && !slices.Equal(missing, s.named)
@@ -89,10 +88,6 @@ func (s *Store) noteChange() {
 	s.state.Unlock()
 }
 
-// View calls f with what this node knows about its cluster, if it has begun. f must not keep that,
-// nor call the store.
-func (s *Store) View(f func(*membership.Member)) { s.read(func(r *machine.Replica) { f(r.Member) }) }
-
 // Quorum says whether enough members are connected to this node itself.
 func (s *Store) Quorum() bool { return s.serves(true) }
 
@@ -110,6 +105,6 @@ func (s *Store) serves(near bool) bool {
 // Creation is the Erlang creation of a connected node, or of this one; 0 if it is not
 // connected. Without Links it is known only for nodes of the store.
 func (s *Store) Creation(name string) (c uint32) {
-	s.read(func(r *machine.Replica) { c = r.Acceptor.Creation(name) })
+	s.View(func(v machine.View) { c = v.Creation(name) })
 	return c
 }

@@ -88,7 +88,7 @@ func (t *task) begin(c *call) {
 
 // settled says that a key has a value for ever, as far as the node knows, so that a put returns it.
 func (s *Store) settled(r *paxos.Request) bool {
-	return s.core != nil && r.Kind == paxos.Put && len(r.Ties) == 0 && s.core.Acceptor.Final(r.Key) != nil
+	return s.core != nil && r.Kind == paxos.Put && len(r.Ties) == 0 && s.core.View().Final(r.Key) != nil
 }
 
 // refuses returns an error if the store or the bucket has stopped.
@@ -119,7 +119,7 @@ func (t *task) startCall(n *machine.Node, c *call) {
 	n.Start(t.at, c.id, c.request, out)
 	if len(out.Results) > before && !out.Results[before].Mine {
 		if e := out.Results[before].Entry; e != nil && len(e.Ties) == 0 { // the next one need not ask the node
-			c.bucket.learned.keep(paxos.Learned{Cluster: n.Member.Config().Cluster, Key: key, Entry: e})
+			c.bucket.learned.keep(paxos.Learned{Cluster: n.View().Config().Cluster, Key: key, Entry: e})
 		}
 	}
 	c.request = paxos.Request{}

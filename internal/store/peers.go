@@ -24,7 +24,7 @@ func (s *Store) Network() {
 		lost = s.tellDowns(lives, n, out)
 		s.tellUps(lives, n, out)
 		for name := range lives {
-			s.syncCapabilities(n.Replica, name) // repeats a request that failed
+			s.syncCapabilities(n.View(), name) // repeats a request that failed
 		}
 	})
 	if lost {

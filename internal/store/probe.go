@@ -7,7 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// newProbe returns the function for watch.Watches.Probe, or nil if the distribution cannot probe. The function dials a
+// newProbe returns the function for watch.Options.Probe, or nil if the distribution cannot probe. The function dials a
 // node if necessary, probes it, and reports the reply to the watches. One probe for each node is in flight at a time.
 func (s *Store) newProbe() func(node string) {
 	wire := s.peers.Transport()
@@ -20,9 +20,9 @@ func (s *Store) newProbe() func(node string) {
 		ctx, cancel := context.WithTimeout(s.over, s.Silence())
 		defer cancel()
 		heard := wire.Probe(ctx, node)
-		s.step(func(n *machine.Node, out *paxos.Output) {
+		s.step(func(_ *machine.Node, out *paxos.Output) {
 			if delete(inFlight, node); heard {
-				n.Watch(now(), out, func(out *paxos.Output) { s.watches.Heard(node, out) })
+				s.watches.OnProbeReply(now(), node, out)
 			}
 		})
 	}

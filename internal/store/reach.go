@@ -95,7 +95,7 @@ const connectedTimeout = reachTimeout + 300*time.Millisecond
 func (s *Store) Unconnected(ctx context.Context, node string, creation uint32) (without, need, of int) {
 	var cfg *paxos.Config
 	var quorum bool
-	s.read(func(r *machine.Replica) { cfg, quorum = r.Member.Config(), r.Member.Quorum() })
+	s.View(func(v machine.View) { cfg, quorum = v.Config(), v.Quorum() })
 	w := s.currentMonitor()
 	if w == nil || !quorum {
 		return 0, 0, 0

@@ -21,7 +21,7 @@ func (s *Store) Report() status.Report {
 	if err := s.Err(); err != nil {
 		r.Failed = err.Error()
 	}
-	s.read(func(replica *machine.Replica) { s.reportMember(replica, &r) })
+	s.View(func(m machine.View) { s.reportMember(m, &r) })
 	s.reportWire(&r)
 	s.reportClocks(&r)
 	for _, b := range s.Buckets() {
@@ -38,15 +38,15 @@ func (s *Store) Report() status.Report {
 }
 
 // reportMember adds what the replica knows.
-func (s *Store) reportMember(replica *machine.Replica, r *status.Report) {
-	m, cfg := replica.Member, replica.Member.Config()
+func (s *Store) reportMember(m machine.View, r *status.Report) {
+	cfg := m.Config()
 	if cfg.Cluster != 0 {
 		r.Cluster = cfg.Cluster.String()
 	}
 	if cfg.Former != 0 {
 		r.Former = cfg.Former.String()
 	}
-	r.Creation, r.Epoch = replica.Acceptor.Creation(s.name), uint64(cfg.Epoch)
+	r.Creation, r.Epoch = m.Creation(s.name), uint64(cfg.Epoch)
 	r.Size, r.Wished, r.Target = m.Size(), s.opts.Size, m.Target()
 	for _, st := range cfg.Seats {
 		r.Seats = append(r.Seats, status.Seat{Node: st.Node.Name, Incarnation: st.Node.Incarnation})
@@ -59,12 +59,12 @@ func (s *Store) reportMember(replica *machine.Replica, r *status.Report) {
 	}
 	for _, p := range m.Peers() {
 		r.Peers = append(r.Peers, status.Peer{Node: p.Name, Connected: p.Connected, Store: !p.ID.IsZero(),
-			RoundTrip: s.core.RoundTrip(p.Name)})
+			RoundTrip: m.RoundTrip(p.Name)})
 	}
 	r.Disk, r.RolledBack = s.disk != nil, m.Standing() == paxos.RolledBack
 	if r.Disk {
 		s.disk.report(r)
-		r.Fills = append(r.Fills, status.Fill{Name: "queue to the disk", Used: int64(s.core.Backlog()), Most: machine.MaxBacklog})
+		r.Fills = append(r.Fills, status.Fill{Name: "queue to the disk", Used: int64(m.Backlog()), Most: machine.MaxBacklog})
 	}
 	t, l := s.opts.Timing, s.limits.Load()
 	r.Settings = numbers(map[string]int64{

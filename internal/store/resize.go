@@ -10,7 +10,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -99,8 +98,8 @@ func (s *Store) leaveResize(c *resizing, reason error) {
 		if gone, left = s.resizes.take(func(o *resizing) bool { return o == c }); left {
 			reason = &goesOn{reason, fmt.Sprintf("a resize to %d goes on, since somebody else asked for it too", c.size)}
 		} else if len(gone) > 0 {
-			reason = heldUp(n.Member, s.Unfinished(reason, true))
-			reason = sizeAfter(n.Member.Config(), reason, n.Member.StopResize())
+			reason = heldUp(n.View(), s.Unfinished(reason, true))
+			reason = sizeAfter(n.View().Config(), reason, n.StopResize())
 		}
 	})
 	endAll(gone, reason)
@@ -108,7 +107,7 @@ func (s *Store) leaveResize(c *resizing, reason error) {
 
 // heldUp adds to an error of a resize which members, connected or not, still have to merge, as far as this node
 // knows. The size cannot change while there is one.
-func heldUp(m *membership.Member, err error) error {
+func heldUp(m machine.View, err error) error {
 	if names := paxos.Names(m.Unmerged()); len(names) > 0 {
 		return fmt.Errorf("%w: the size changes only after every member has merged after the last change; "+
 			"still to merge, as far as this node knows: %s", err, strings.Join(names, ", "))
@@ -143,7 +142,7 @@ func (s *Store) resized(r paxos.Resized) {
 	var err error
 	if r.Refused != "" && len(done) > 0 {
 		err = fmt.Errorf("%w: %s", status.ErrRefused, r.Refused)
-		s.View(func(m *membership.Member) { err = sizeAfter(m.Config(), err, r.May) })
+		s.View(func(m machine.View) { err = sizeAfter(m.Config(), err, r.May) })
 	}
 	endAll(done, err)
 }
@@ -164,7 +163,7 @@ func (r *resizes) over(reason error) error {
 
 // lastOfResizes records, before the replica is removed, what the end of the store means for a
 // resize.
-func (s *Store) lastOfResizes(m *membership.Member, reason error) {
-	reason = sizeAfter(m.Config(), reason, m.StopResize())
+func (s *Store) lastOfResizes(n *machine.Node, reason error) {
+	reason = sizeAfter(n.View().Config(), reason, n.StopResize())
 	s.resizes.end.Store(&reason)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -20,7 +20,7 @@ func resize(s *Store, ctx context.Context, size int) error {
 }
 
 func unmerged(s *Store) (names []string) {
-	s.View(func(m *membership.Member) { names = paxos.Names(m.Unmerged()) })
+	s.View(func(m machine.View) { names = paxos.Names(m.Unmerged()) })
 	return names
 }
 

@@ -33,7 +33,7 @@ func (s *Store) LocalBuckets() []string {
 		}
 	}
 	for slot := range paxos.Slots { // the lock is released between slots
-		s.read(func(r *machine.Replica) { r.Acceptor.EachLive(slot, add) })
+		s.View(func(v machine.View) { v.EachLive(slot, add) })
 	}
 	return slices.Collect(maps.Keys(names))
 }
@@ -55,7 +55,7 @@ func (s *Store) PromiseTokens(ctx context.Context, token uint64) (cfg *paxos.Con
 	}
 	for {
 		durable := false
-		s.read(func(*machine.Replica) { durable = s.core.TokensDurable(token) })
+		s.View(func(v machine.View) { durable = v.TokensDurable(token) })
 		if durable {
 			return cfg, nil
 		}

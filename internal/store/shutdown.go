@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
@@ -65,7 +66,7 @@ func (s *Store) Detach(p gen.Process) {
 		return
 	}
 	replace := paxos.DefaultTiming.Replace
-	s.read(func(*machine.Replica) { replace = s.opts.Timing.Replace })
+	s.View(func(machine.View) { replace = s.opts.Timing.Replace })
 	time.AfterFunc(time.Duration(replace)*time.Millisecond, func() {
 		if s.server() == p {
 			s.Fail(errors.New("the cluster service has ended, and nobody has started it again"))
@@ -148,7 +149,7 @@ func (s *Store) retire(reason error) {
 	if n == nil {
 		return
 	}
-	s.core, s.watches = nil, nil // a program may keep a closed store; it must not keep the records
+	s.core, s.watches = nil, watch.Inputs{} // a program may keep a closed store; it must not keep the records
 	defer func() {
 		if recover() == nil {
 			return
@@ -162,5 +163,5 @@ func (s *Store) retire(reason error) {
 	for id, c := range s.calls.all.Items {
 		c.sent = c.sent || n.Sent(id)
 	}
-	s.lastOfResizes(n.Member, reason)
+	s.lastOfResizes(n, reason)
 }

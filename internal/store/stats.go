@@ -58,7 +58,7 @@ func (s *Store) takeCensus() {
 		}
 	}
 	for slot := range paxos.Slots { // slot by slot: there may be a million keys
-		s.read(func(r *machine.Replica) { r.Acceptor.EachLive(slot, count) })
+		s.View(func(v machine.View) { v.EachLive(slot, count) })
 	}
 	c := &s.census
 	c.mu.Lock()

@@ -44,8 +44,8 @@ type Store struct {
 	// starts.
 	mu   sync.Mutex
 	core *machine.Node
-	// watches are a part of it.
-	watches *watch.Watches
+	// watches are its inputs for watches and holders.
+	watches watch.Inputs
 	cuts    cuts
 	calls   calls
 	opts    Options
@@ -332,12 +332,13 @@ func (s *Store) Stop() {
 	logqueue.Flush(s.Logger())
 }
 
-// read calls f with the replica, under its lock.
-func (s *Store) read(f func(r *machine.Replica)) {
+// View calls f with read-only access to the state machine, unless the store has not started or has ended. f runs under
+// the lock of the state machine, so it must not block, keep v or call the store.
+func (s *Store) View(f func(v machine.View)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.core != nil {
-		f(s.core.Replica)
+		f(s.core.View())
 	}
 }
 
@@ -354,26 +355,26 @@ func (s *Store) Tick() {
 // Idle says that until a message comes or the network changes, Tick only has to repair
 // missed events.
 func (s *Store) Idle() (idle bool) {
-	s.read(func(r *machine.Replica) { idle = r.Member.Idle() })
+	s.View(func(v machine.View) { idle = v.Idle() })
 	return idle
 }
 
 // Held returns how many records the node's acceptor has, how many of them are tombstones,
 // and how many ties it watches.
 func (s *Store) Held() (records, tombstones, ties int) {
-	s.read(func(r *machine.Replica) { records, tombstones, ties = r.Acceptor.Held() })
+	s.View(func(v machine.View) { records, tombstones, ties = v.Held() })
 	return records, tombstones, ties
 }
 
 // Remains are what a member keeps besides entries: how many records are promises only, and how
 // many bytes it remembers of the last changes, for watches.
 func (s *Store) Remains() (promises, changes int) {
-	s.read(func(r *machine.Replica) { promises, changes = r.Acceptor.Overhead() })
+	s.View(func(v machine.View) { promises, changes = v.Overhead() })
 	return promises, changes
 }
 
 // Holds returns the entry with a rev if this node's acceptor holds it, or nil.
 func (s *Store) Holds(key paxos.Key, rev paxos.Rev) (e *paxos.Entry) {
-	s.read(func(r *machine.Replica) { e = r.Acceptor.Holds(key, rev) })
+	s.View(func(v machine.View) { e = v.Holds(key, rev) })
 	return e
 }

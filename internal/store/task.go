@@ -87,7 +87,7 @@ func (t *task) take() {
 // two tasks may overtake each other.
 func (s *Store) catchUp() {
 	var cfg *paxos.Config
-	s.read(func(r *machine.Replica) { cfg = r.Member.Config() })
+	s.View(func(v machine.View) { cfg = v.Config() })
 	if cfg == nil || cfg.Epoch == 0 {
 		return
 	}

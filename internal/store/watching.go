@@ -11,22 +11,41 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// newWatches gives the node of the protocol its watches.
-func (s *Store) newWatches(n *machine.Node) *watch.Watches {
-	w := watch.New(n, s.cachedFinal)
-	w.Clock, w.Lasting, w.Probe = monotonic, IsGeneration, s.newProbe()
-	if silence := s.Silence(); silence > 0 {
-		w.Confirm = silence.Milliseconds() / 2
-	}
-	return w
+// watchOptions returns the configuration of the node's watches.
+func (s *Store) watchOptions() watch.Options {
+	return watch.Options{CachedFinal: s.cachedFinal, Confirm: s.Silence().Milliseconds() / 2, Clock: monotonic,
+		Lasting: IsGeneration, Probe: s.newProbe()}
 }
 
-// Watches runs f with what is watched on this node, as a step of the node. It does nothing if the store has
-// not begun, or has ended.
-func (s *Store) Watches(f func(w *watch.Watches, out *paxos.Output)) {
-	s.await(func(n *machine.Node, out *paxos.Output) {
-		n.Watch(now(), out, func(out *paxos.Output) { f(s.watches, out) })
+// Subscribe watches one key of a bucket, or all its keys if key is empty. Up to limit events are queued. It returns
+// nil if the store is not running.
+func (s *Store) Subscribe(bucket, key paxos.Key, limit int) (sub *watch.Subscriber) {
+	s.await(func(_ *machine.Node, out *paxos.Output) { sub = s.watches.Subscribe(now(), bucket, key, limit, out) })
+	return sub
+}
+
+// SubscribeSome is Subscribe for the selected keys of a bucket.
+func (s *Store) SubscribeSome(bucket paxos.Key, some watch.Selection, limit int) (sub *watch.Subscriber) {
+	s.await(func(_ *machine.Node, out *paxos.Output) {
+		sub = s.watches.SubscribeSome(now(), bucket, some, limit, out)
 	})
+	return sub
+}
+
+// Unsubscribe ends a subscription.
+func (s *Store) Unsubscribe(sub *watch.Subscriber) {
+	s.await(func(_ *machine.Node, out *paxos.Output) { s.watches.Unsubscribe(now(), sub, out) })
+}
+
+// TakeEvents removes and returns up to about limit queued events of a subscription. It does not wait for events.
+func (s *Store) TakeEvents(sub *watch.Subscriber, limit int) (events []watch.Event) {
+	s.await(func(_ *machine.Node, out *paxos.Output) { events = s.watches.Take(now(), sub, limit, out) })
+	return events
+}
+
+// interruptWatches notifies the subscribers of a bucket that their events may be late.
+func (s *Store) interruptWatches(bucket paxos.Key) {
+	s.await(func(_ *machine.Node, out *paxos.Output) { s.watches.Interrupt(now(), bucket, out) })
 }
 
 // Rely has the node look after an owner, and calls told once: with ErrErased or ErrNoQuorum, with the error of the store
@@ -36,15 +55,15 @@ func (s *Store) Rely(ctx context.Context, o *watch.Holder, told func(why error))
 	r := &reliance{told: told}
 	o.Told = r.lost
 	s.submit(input{do: func(t *task) {
-		if n := s.core; n != nil {
-			n.Watch(now(), &t.out, func(out *paxos.Output) { s.watches.AddHolder(o, out) })
+		if s.core != nil {
+			s.watches.AddHolder(now(), o, &t.out)
 		} else {
 			t.ends = append(t.ends, func() { r.end(cmp.Or(s.Err(), status.ErrClosed)) })
 		}
 	}}, false)
 	r.store.hold(s.over, func() { r.end(s.Err()) })
 	r.caller.hold(ctx, func() {
-		s.step(func(*machine.Node, *paxos.Output) { s.watches.RemoveHolder(o) })
+		s.step(func(_ *machine.Node, out *paxos.Output) { s.watches.RemoveHolder(now(), o, out) })
 		r.end(context.Cause(ctx))
 	})
 }
@@ -93,7 +112,7 @@ func (s *Store) readWatched(rs []paxos.Read) {
 		op := b.Begin(context.Background(), paxos.Request{Kind: paxos.Get, Key: r.Key}, Retry)
 		go func() {
 			result, err := op.Wait(context.Background())
-			s.Watches(func(w *watch.Watches, out *paxos.Output) { w.Got(r, result, err == nil, out) })
+			s.await(func(_ *machine.Node, out *paxos.Output) { s.watches.OnReadResult(now(), r, result, err == nil, out) })
 		}()
 	}
 }

@@ -26,6 +26,6 @@ func TestOwnersGoByTheSilence(t *testing.T) {
 	h := Of(n, p)
 	h.SetTransport(silence{timeout: time.Second})
 	require.NoError(t, h.Attach(p, Options{Size: 1}, nil))
-	require.EqualValues(t, 500, h.watches.Confirm)
+	require.EqualValues(t, 500, h.watchOptions().Confirm)
 	require.Equal(t, paxos.SuspicionFor(1000), h.opts.Timing.Suspicion)
 }

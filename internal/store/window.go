@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -11,11 +12,7 @@ import (
 // highest ballot counter so far, and the time of day in microseconds. The next ballot is at or
 // above both.
 func (s *Store) BallotClock() (counter uint64, micros int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.core != nil {
-		counter = s.core.Counter()
-	}
+	s.View(func(v machine.View) { counter = v.Counter() })
 	return counter, time.UnixMilli(now()).UnixMicro()
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/membership"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -97,7 +97,7 @@ type Cluster struct {
 func (n *Node) Cluster(_ struct{}, c *Cluster) error {
 	if h := store.Any(""); h != nil {
 		c.ClusterInfo, c.Target = paxoskv.Cluster(), h.Report().Target
-		h.View(func(m *membership.Member) {
+		h.View(func(m machine.View) {
 			c.ID, c.Epoch, c.Voting = m.Config().Cluster, m.Config().Epoch, m.Voting()
 			c.Missing, c.Unmerged = m.Missing(), paxos.Names(m.Unmerged())
 		})
