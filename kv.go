@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -82,8 +83,8 @@ func (e *notFound) Unwrap() error { return ErrNotFound }
 // explain adds to an ErrNoQuorum which members are missing. It returns other errors unchanged.
 func explain(on *store.Store, err error) error {
 	if errors.Is(err, ErrNoQuorum) && !errors.Is(err, ErrIndeterminate) {
-		report := on.Report()
-		return fmt.Errorf("%w: %s", err, report.WithoutQuorum())
+		r := report.Of(on)
+		return fmt.Errorf("%w: %s", err, r.WithoutQuorum())
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/boot"
 	"github.com/paxoskv/paxoskv/internal/cookie"
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/web"
@@ -109,8 +110,8 @@ func (s *Store) waitReady(ctx context.Context, buckets []string) error {
 		if !errors.Is(err, ErrNoQuorum) {
 			return err
 		}
-		report := s.on.Report()
-		missing := report.WithoutQuorum()
+		r := report.Of(s.on)
+		missing := r.WithoutQuorum()
 		if ctx.Err() != nil {
 			return fmt.Errorf("%w: %s (%w)", ErrNoQuorum, missing, context.Cause(ctx))
 		}

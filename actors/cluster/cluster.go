@@ -273,7 +273,7 @@ func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 	case request.Capabilities:
 		reply = request.OK(store.Capabilities())
 	case request.Report:
-		reply = st.store.Report()
+		reply = report.Of(st.store)
 	case request.Clock:
 		reply = status.Report{Node: st.store.Name(), Now: time.Now().UnixMicro()}
 	case request.Changes:

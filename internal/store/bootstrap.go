@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
@@ -101,18 +100,4 @@ func (s *Store) tellWithheld() {
 	if news {
 		s.Logger().Error(why + ". " + status.Unite)
 	}
-}
-
-// lossMatters is for how long a loss is reported. It begins anew with the next one. A week
-// is long enough for those who look on working days only. Nothing that they do about it
-// shows in the cluster, and what is reported for ever hides the next one.
-const lossMatters = 7 * 24 * time.Hour
-
-// loss says what was lost, and when, while that matters.
-func loss(c *paxos.Config, now time.Time) string {
-	what, when := c.DataLoss(), time.Unix(c.Cluster.Founded(), 0)
-	if what == "" || now.Sub(when).Abs() > lossMatters { // ids of earlier releases begin with any time
-		return ""
-	}
-	return when.UTC().Format("2006-01-02 15:04 MST") + ": " + what
 }

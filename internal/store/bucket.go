@@ -54,7 +54,7 @@ func (s *Store) Bucket(name string) *Bucket {
 	s.state.RLock()
 	b := s.buckets[name]
 	s.state.RUnlock()
-	if b == nil || !b.ready() {
+	if b == nil || !b.Ready() {
 		return nil
 	}
 	return b
@@ -181,7 +181,7 @@ func (b *Bucket) Close(r Role) {
 }
 
 // Up says whether the bucket accepts requests.
-func (b *Bucket) Up() bool { return b.store.Attached() && b.ready() }
+func (b *Bucket) Up() bool { return b.store.Attached() && b.Ready() }
 
 // restartMost is how long callers in Go wait for an actor that has ended. As a rule its supervisor has started it
 // again within milliseconds.
@@ -194,7 +194,7 @@ func (b *Bucket) Returns(ctx context.Context) bool {
 	return Await(short, b.Store, func(*Store) bool { return b.Up() }) == nil
 }
 
-func (b *Bucket) ready() bool {
+func (b *Bucket) Ready() bool {
 	for r := range b.open {
 		if !b.open[r].Load() {
 			return false

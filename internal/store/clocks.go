@@ -178,16 +178,6 @@ func (s *Store) knowsClocks() bool {
 	return known >= cfg.Quorum()
 }
 
-// reportClocks adds the clocks of the connected members.
-func (s *Store) reportClocks(r *status.Report) {
-	of, _ := s.shown()
-	for i := range r.Peers {
-		if p := &r.Peers[i]; p.Connected {
-			p.Ahead, p.Doubt = of[p.Node].Ahead, of[p.Node].Doubt
-		}
-	}
-}
-
 // judgeClocks logs which clocks have become wrong, and which are right again. It holds no lock then, as a log may
 // block, and each tick of the node looks at the clocks.
 func (s *Store) judgeClocks() {

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // hasRead sets what this node knows of the clock of a member.
@@ -132,17 +131,6 @@ func TestWrongClocksAreLogged(t *testing.T) {
 	require.Contains(t, said[2], "the clock of m1 is right again")
 }
 
-// A report has the clocks of connected members, and a jump of this node's own clock does not
-// spoil what it knows.
-func TestReportOfClocks(t *testing.T) {
-	h, _ := clocked(t, 3, time.Minute)
-	r := status.Report{Peers: []status.Peer{{Node: "m1", Connected: true}, {Node: "m2", Connected: true}, {Node: "m1"}}}
-	h.reportClocks(&r)
-	require.InDelta(t, time.Minute.Microseconds(), r.Peers[0].Ahead, 50_000)
-	require.Equal(t, int64(1000), r.Peers[0].Doubt)
-	require.Zero(t, r.Peers[1].Ahead+r.Peers[1].Doubt+r.Peers[2].Ahead)
-}
-
 // blockedLog takes no line until it is free.
 type blockedLog struct{ line, free chan struct{} }
 
@@ -165,4 +153,12 @@ func TestClocksWithABlockedLog(t *testing.T) {
 	receive(t, "a tick", ticked)
 	_, err := put(b, Query{Key: 1, Value: 1})
 	require.NoError(t, err)
+}
+
+func TestDiagnosticsHaveOffsetsOfReadClocks(t *testing.T) {
+	h, _ := clocked(t, 3, time.Minute)
+	clocks := h.Diagnostics().Clocks
+	require.InDelta(t, time.Minute.Microseconds(), clocks["m1"].Ahead, 50_000)
+	require.Equal(t, int64(1000), clocks["m1"].Doubt)
+	require.NotContains(t, clocks, "m2")
 }

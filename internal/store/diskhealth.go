@@ -121,13 +121,15 @@ func probe(s disk.Store) error {
 	return nil
 }
 
-// report adds the state of the disk to a report, without waiting for it.
-func (d *committer) report(r *status.Report) {
+// condition reports whether the disk is stalled, and for how many milliseconds a pending operation or probe has run. It
+// does not wait for the disk.
+func (d *committer) condition() (stalled bool, waited int64) {
 	d.health.mu.Lock()
 	defer d.health.mu.Unlock()
-	if r.DiskStalled = d.health.stalled; d.check() != nil || r.DiskStalled {
-		r.DiskWait = max(d.health.inFlight().Milliseconds(), 1)
+	if stalled = d.health.stalled; d.check() != nil || stalled {
+		waited = max(d.health.inFlight().Milliseconds(), 1)
 	}
+	return stalled, waited
 }
 
 // awaitClose closes ended when the disk is closed, or when it hangs. A system call cannot be canceled, so the

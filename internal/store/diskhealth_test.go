@@ -51,7 +51,7 @@ func stalledStore(t *testing.T) (*Store, *hangingDisk, func()) {
 
 func TestIdleNodeReportsHungDiskAndRecovers(t *testing.T) {
 	s, _, repair := stalledStore(t)
-	r := s.Report()
+	r := s.Diagnostics()
 	require.True(t, r.DiskStalled)
 	require.GreaterOrEqual(t, r.DiskWait, int64(2000))
 	resized := make(chan error, 1)
@@ -61,7 +61,7 @@ func TestIdleNodeReportsHungDiskAndRecovers(t *testing.T) {
 	changed := s.Changed()
 	repair()
 	receive(t, "the notification", changed)
-	require.Eventually(t, func() bool { r := s.Report(); return !r.DiskStalled && r.DiskWait == 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { r := s.Diagnostics(); return !r.DiskStalled && r.DiskWait == 0 }, patience, time.Millisecond)
 }
 
 func TestCloseReturnsWhileDiskHangs(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -74,19 +73,4 @@ func TestEndedBy(t *testing.T) {
 		require.Equal(t, c.want, got, what)
 		require.Equal(t, c.lost, lost, what)
 	}
-}
-
-func TestCensus(t *testing.T) {
-	h, b := alone(t)
-	for key, ties := range map[string][]paxos.Tie{"a": nil, "b": {{Kind: paxos.TieNode, Node: h.Name()}}} {
-		_, err := put(b, Query{Key: key, Value: 1, Ties: ties})
-		require.NoError(t, err)
-	}
-	require.Eventually(t, func() bool { // a census may have run between the puts
-		keys := h.Report().Keys
-		return len(keys) > 0 && keys[0].Value >= 2
-	}, patience, time.Millisecond)
-	r := h.Report()
-	require.Equal(t, []status.Number{{Name: "B", Value: 2}}, r.Keys)
-	require.Equal(t, []status.Number{{Name: h.Name(), Value: 1}}, r.Tied)
 }

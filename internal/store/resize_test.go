@@ -99,7 +99,9 @@ func TestResizeInVainIsNotDoneLater(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.NotErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorContains(t, err, "the size is 3, and stays so")
-	require.Zero(t, ss[0].Report().Target)
+	target := -1
+	ss[0].View(func(v machine.View) { target = v.Target() })
+	require.Zero(t, target)
 	mute(false)
 
 	ctx, cancelAll := context.WithTimeout(context.Background(), patience)

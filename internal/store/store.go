@@ -87,7 +87,6 @@ type Store struct {
 
 	refreshing sync.Mutex // held while somebody looks at the network: see refresh
 
-	census  census
 	clocks  clocks
 	history history
 

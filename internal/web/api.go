@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -21,10 +22,10 @@ func serveAPI(m *http.ServeMux, s *store.Store) {
 		_, _ = w.Write(openapi) // the client may have disconnected
 	})
 	m.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, s.Report())
+		writeJSON(w, http.StatusOK, report.Of(s))
 	})
 	m.HandleFunc("GET /v1/cluster", func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, clusterOf(s.Report()))
+		writeJSON(w, http.StatusOK, clusterOf(report.Of(s)))
 	})
 	m.HandleFunc("GET /v1/key", serveKey(s))
 	m.HandleFunc("GET /v1/keys", serveKeys(s))

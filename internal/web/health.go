@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -105,7 +106,7 @@ func healthHandler(s *store.Store, checks func(status.Report) []check) http.Hand
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var details strings.Builder
 		var failed []string
-		for _, c := range checks(s.Report()) {
+		for _, c := range checks(report.Of(s)) {
 			if !c.ok {
 				failed = append(failed, c.name)
 			}

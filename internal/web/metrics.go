@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -47,7 +48,7 @@ func (*collector) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	o, s := output{metrics: ch}, c.store.Load()
-	r := s.Report()
+	r := report.Of(s)
 	o.report(&r)
 	o.stats(&s.Stats)
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -77,7 +78,7 @@ func (p *page) recordHistory() {
 	defer tick.Stop()
 	for {
 		changed := p.store.Changed()
-		p.poller.updateConnections(p.store.Report(), time.Now())
+		p.poller.updateConnections(report.Of(p.store), time.Now())
 		select {
 		case <-changed:
 		case <-tick.C:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/report"
 )
 
 // state caches the cluster state for all viewers. It is recomputed about once a second while the page is open.
@@ -28,7 +29,7 @@ func (p *page) currentState() map[string]json.RawMessage {
 		return s.fields
 	}
 	s.changed = p.store.Changed()
-	self := p.store.Report()
+	self := report.Of(p.store)
 	first := time.Since(s.at) > replyTimeout
 	p.poller.pollDue(self, time.Now())
 	p.stream.follow(changeSource(self))

@@ -1,0 +1,81 @@
+package report
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// censusMaxAge is the age at which the next report starts a new census.
+const censusMaxAge = 10 * time.Second
+
+// census counts the keys in a node's acceptor. That scans every key, so it runs in the background, and only while
+// reports are requested.
+type census struct {
+	mu         sync.Mutex
+	running    bool
+	finishedAt time.Time
+	result     censusResult
+	// syncs is the histogram of disk writes as of the last census that saw a write.
+	syncs status.HistogramCounts
+}
+
+type censusResult struct {
+	// keys is the number of live keys by bucket, and tied the number by the node whose failure would erase them.
+	keys, tied []status.Number
+	// syncTime is the median duration of the most recent disk writes.
+	syncTime time.Duration
+}
+
+// censuses maps each running *store.Store for which a report was requested to its *census.
+var censuses sync.Map
+
+// censusOf returns the census of a store.
+func censusOf(s *store.Store) *census {
+	c, existed := censuses.LoadOrStore(s, new(census))
+	if !existed {
+		s.AtEnd(func() { censuses.Delete(s) })
+	}
+	return c.(*census)
+}
+
+// latest returns the result of the last census, and starts a new one if that is too old.
+func (c *census) latest(s *store.Store) censusResult {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.running && time.Since(c.finishedAt) >= censusMaxAge {
+		c.running = true
+		go c.run(s)
+	}
+	return c.result
+}
+
+// run scans the keys, and stores the result.
+func (c *census) run(s *store.Store) {
+	keys, tied := make(map[string]int64), make(map[string]int64)
+	count := func(key paxos.Key, ties []paxos.Tie) {
+		keys[store.BucketNameOf(key)]++
+		for i, tie := range ties {
+			sameNode := func(other paxos.Tie) bool { return other.Node == tie.Node }
+			if tie.Node != "" && !slices.ContainsFunc(ties[:i], sameNode) {
+				tied[tie.Node]++
+			}
+		}
+	}
+	for slot := range paxos.Slots { // requests run between slots, because there may be a million keys
+		s.View(func(v machine.View) { v.EachLive(slot, count) })
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.running, c.finishedAt = false, time.Now()
+	c.result.keys, c.result.tied = sortedNumbers(keys), sortedNumbers(tied)
+	syncs := s.Stats.SyncTime.Read()
+	if recent := syncs.Since(c.syncs); recent.Total() > 0 {
+		c.syncs, c.result.syncTime = syncs, recent.Quantile(0.5)
+	}
+}

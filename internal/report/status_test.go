@@ -1,0 +1,124 @@
+package report
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/store/faketest"
+	"github.com/paxoskv/paxoskv/internal/store/storetest"
+)
+
+// diagnosticTransport is a transport with fixed diagnostics.
+type diagnosticTransport struct {
+	faketest.Links
+	trouble map[string]error
+}
+
+func (d *diagnosticTransport) Link(string) (uint32, uint64) { return 5, 6 }
+func (d *diagnosticTransport) Port() uint16                 { return 4000 }
+func (d *diagnosticTransport) Mapper() uint16               { return 4369 }
+func (d *diagnosticTransport) Trouble() map[string]error    { return d.trouble }
+func (d *diagnosticTransport) Contacts() map[string]string {
+	return map[string]string{"b@h": status.Linked, "c@h": status.Refused}
+}
+func (d *diagnosticTransport) Certificates() []status.Certificate {
+	return []status.Certificate{{Name: "h", Until: 7}}
+}
+func (d *diagnosticTransport) Twins() map[string][]string {
+	return map[string][]string{"c@h": {"1.1.1.1:1", "2.2.2.2:2"}, "b@h": {"1.1.1.1:3", "2.2.2.2:4"}}
+}
+func (d *diagnosticTransport) Address(name string) string { return "address of " + name }
+
+func TestReportDescribesSingleMemberCluster(t *testing.T) {
+	h := storetest.Alone(t, store.Options{})
+	r := Of(h.Store)
+	require.Equal(t, h.Name(), r.Node)
+	require.Equal(t, h.Self().Incarnation, r.Incarnation)
+	require.Equal(t, uint32(7), r.Creation)
+	require.True(t, r.Quorum)
+	require.True(t, r.Voting)
+	require.NotEmpty(t, r.Cluster)
+	require.Equal(t, []status.Seat{{Node: h.Name(), Incarnation: h.Self().Incarnation}}, r.Seats)
+	require.Equal(t, []int{1, 1, 0}, []int{r.Size, r.Wished, r.Target})
+	require.Equal(t, []string{"B"}, r.Buckets)
+	require.Empty(t, r.Peers)
+	require.Less(t, r.Up, int64(faketest.Patience/1e6))
+	v, found := r.Setting("limit ties")
+	require.True(t, found)
+	require.Equal(t, int64(store.DefaultLimits.Ties), v)
+	require.Contains(t, r.Fills, status.Fill{Name: "requests under way", Most: int64(store.DefaultLimits.UnderWay)})
+	require.Empty(t, r.Down)
+	h.Bucket.Close(store.Learner)
+	require.Equal(t, []string{"B"}, Of(h.Store).Down)
+}
+
+// A node that has disconnected without sending a Hello is not listed.
+func TestReportListsConnectedAndUnreachablePeers(t *testing.T) {
+	h := storetest.Start(t, store.Options{Size: 3})
+	h.SetTransport(&diagnosticTransport{trouble: map[string]error{"c@h": errors.New("refused"), "b@h": errors.New("old news")}})
+	h.Node.Connect(h, "b@h")
+	r := Of(h.Store)
+	require.Equal(t, []int{4000, 4369}, []int{r.Port, r.Mapper})
+	require.Equal(t, []status.Certificate{{Name: "h", Until: 7}}, r.Certificates)
+	require.Equal(t, []status.Peer{
+		{Node: "b@h", Connected: true, Address: "address of b@h"},
+		{Node: "c@h", Address: "address of c@h", Trouble: "refused", Cause: status.Refused},
+	}, r.Peers)
+	require.Equal(t, []status.Twin{{Node: "b@h", Addresses: []string{"1.1.1.1:3", "2.2.2.2:4"}},
+		{Node: "c@h", Addresses: []string{"1.1.1.1:1", "2.2.2.2:2"}}}, r.Twins)
+	require.Empty(t, r.Cluster)
+	require.False(t, r.Quorum)
+	require.Contains(t, r.Fills, status.Fill{Name: "outbox to b@h", Most: int64(store.DefaultLimits.Outbox),
+		Used: fill(&r, "outbox to b@h")})
+	h.Node.Connect(h)
+	r = Of(h.Store)
+	require.Equal(t, []status.Peer{{Node: "c@h", Address: "address of c@h", Trouble: "refused", Cause: status.Refused}}, r.Peers)
+}
+
+func fill(r *status.Report, name string) int64 {
+	for _, f := range r.Fills {
+		if f.Name == name {
+			return f.Used
+		}
+	}
+	return -1
+}
+
+// A loss is reported for a week, with the time at which the cluster began anew.
+func TestDataLossIsReportedForAWeek(t *testing.T) {
+	began := time.Date(2026, 12, 21, 20, 5, 0, 0, time.UTC)
+	c := &paxos.Config{Cluster: paxos.ClusterID(began.Unix())<<32 | 5, Epoch: 1}
+	require.Empty(t, recentDataLoss(c, began), "it is the first cluster")
+	c.Former = 7
+	require.Contains(t, recentDataLoss(c, began.Add(6*24*time.Hour)), "2026-12-21 20:05 UTC: every member lost its memory")
+	require.Empty(t, recentDataLoss(c, began.Add(8*24*time.Hour)))
+}
+
+func TestCensusCountsKeysByBucketAndTiedNode(t *testing.T) {
+	h := storetest.Alone(t, store.Options{})
+	for key, ties := range map[string][]paxos.Tie{"a": nil, "b": storetest.Nodes(h.Name())} {
+		_, err := storetest.Put(t.Context(), h.Bucket, store.Query{Key: key, Value: 1, Ties: ties})
+		require.NoError(t, err)
+	}
+	require.Eventually(t, func() bool { return len(Of(h.Store).Keys) > 0 }, faketest.Patience, time.Millisecond)
+	r := Of(h.Store)
+	require.Equal(t, []status.Number{{Name: "B", Value: 2}}, r.Keys)
+	require.Equal(t, []status.Number{{Name: h.Name(), Value: 1}}, r.Tied)
+
+	h.Close()
+	_, kept := censuses.Load(h.Store)
+	require.False(t, kept, "the census must not keep a closed store in memory")
+}
+
+func TestReportHasClockOffsetsOfConnectedMembersOnly(t *testing.T) {
+	r := status.Report{Peers: []status.Peer{{Node: "read", Connected: true}, {Node: "unread", Connected: true}, {Node: "down"}}}
+	addClocks(&r, machine.Clocks{"read": {Ahead: 5, Doubt: 1}, "down": {Ahead: 7, Doubt: 1}})
+	require.Equal(t, []status.Peer{{Node: "read", Connected: true, Ahead: 5, Doubt: 1}, {Node: "unread", Connected: true}, {Node: "down"}}, r.Peers)
+}

@@ -1,0 +1,69 @@
+package store
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+)
+
+// A node waits for the others to be tried for a while, also if its clock was far ahead when it
+// started.
+func TestWaitForTheOthersEndsWhateverTheClockDoes(t *testing.T) {
+	h, _, _ := fakeHost(t, 3)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.opts.Told = make(chan struct{})
+	life := paxos.NodeID{Name: h.name, Incarnation: uint64(time.Now().AddDate(1, 0, 0).UnixMilli()) << 16}
+	h.id.Store(&identity{life, life})
+	require.True(t, h.lookApart().Untried)
+	h.begun.Add(-paxos.DefaultTiming.StartupGrace)
+	require.False(t, h.lookApart().Untried)
+}
+
+// If a prepare arrives twice, the second is refused because of the promise to the first.
+// That is a slow answer, not a lost round.
+func TestNacksAreOfOtherBallots(t *testing.T) {
+	h, b := alone(t)
+	key, err := b.Key("k")
+	require.NoError(t, err)
+	nack := func(asked, promised uint64) {
+		ballot := func(n uint64) paxos.Ballot { return paxos.Ballot{Counter: n, Proposer: h.ProposerID()} }
+		h.post([]paxos.Envelope{{From: h.Self(), To: h.ProposerID(),
+			Body: paxos.Nack{Key: key, Ballot: ballot(asked), Promised: ballot(promised)}}})
+	}
+	nack(5, 5)
+	require.Zero(t, h.Stats.Nacks.Load())
+	nack(5, 6)
+	require.EqualValues(t, 1, h.Stats.Nacks.Load())
+}
+
+// The only member answers an inspection itself, and nothing of one is left behind.
+func TestInspect(t *testing.T) {
+	h, b := alone(t)
+	key, err := b.Key("k")
+	require.NoError(t, err)
+	members, answers, end := b.Inspect(key)
+	require.Equal(t, []paxos.NodeID{h.Self()}, members)
+	require.IsType(t, paxos.Answer{}, receive(t, "the answer", answers).Body)
+	require.Len(t, h.inspections.waiting, 1)
+	end()
+	require.Empty(t, h.inspections.waiting)
+}
+
+// A member that answers an inspection more often than expected holds up nobody.
+func TestInspectionAnsweredTwice(t *testing.T) {
+	h, b := alone(t)
+	stopClock(h)
+	gathered(h, func() { h.inspections.answered(&paxos.Envelope{Body: paxos.Answer{Round: machine.Listing | 1}}) })
+	done := make(chan struct{})
+	go func() {
+		_, _, end := b.Inspect("k")
+		end()
+		close(done)
+	}()
+	receive(t, "the end of the questions", done)
+}
