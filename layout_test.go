@@ -32,7 +32,6 @@ var layers = []string{
 	"internal/boot",
 	"internal/web", "internal/web/page",
 	"internal/doctor",
-	"internal/server",
 	"internal/request",
 	"internal/report",
 	"internal/bucket",

@@ -74,15 +74,15 @@ type Features struct {
 // TransportOf returns the transport of the node on which p runs.
 func TransportOf(p gen.Process) Transport {
 	if w, ok := p.Env(dist.EnvKey).(*dist.Wire); ok {
-		return Dist{w}
+		return distTransport{w}
 	}
 	return Ergo{}
 }
 
-// Dist is the Transport of a node that runs on package dist.
-type Dist struct{ *dist.Wire }
+// distTransport is the Transport of a node that runs on package dist.
+type distTransport struct{ *dist.Wire }
 
-func (Dist) Features() Features {
+func (distTransport) Features() Features {
 	return Features{Links: true, Frames: true, Probes: true, RawTerms: true}
 }
 
