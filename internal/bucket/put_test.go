@@ -156,3 +156,19 @@ func TestRelease(t *testing.T) {
 	require.ErrorIs(t, release("stays", stays.Rev), status.ErrRefused)
 	require.ErrorIs(t, release(func() {}, stays.Rev), term.ErrBadTerm)
 }
+
+// The first attempt's entry was chosen and erased, and the key now has a permanent value. The retry must not
+// report that its put had no effect.
+func TestRetryOfErasedPutIsIndeterminateAfterPermanentPut(t *testing.T) {
+	h := storetest.Alone(t, store.Options{})
+	tied := store.Query{Key: "k", Value: 1, Ties: storetest.Until(time.Now().Add(time.Hour))}
+	first, err := Propose(t.Context(), h.Bucket, tied)
+	require.NoError(t, err)
+	require.NoError(t, Release(t.Context(), h.Bucket, tied, first.Rev))
+	_, err = Propose(t.Context(), h.Bucket, store.Query{Key: "k", Value: 2})
+	require.NoError(t, err)
+
+	tied.Earlier = paxos.Window{From: first.Rev.Counter - 1, To: first.Rev.Counter}
+	_, err = Propose(t.Context(), h.Bucket, tied)
+	require.ErrorIs(t, err, status.ErrIndeterminate)
+}

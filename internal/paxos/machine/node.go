@@ -118,7 +118,10 @@ func (n *Node) Erasing() int { return n.proposer.Erasing() }
 // Start starts an operation. id must be below 1<<63 and not in use.
 func (n *Node) Start(now int64, id paxos.OpID, r paxos.Request, out *paxos.Output) {
 	n.begin(now, out)
-	if e := n.Acceptor.Final(r.Key); e != nil && len(r.Sent) == 0 && (r.Kind == paxos.Put || r.Kind == paxos.Get) {
+	// An earlier attempt of a tied put may have been chosen and erased before the permanent entry, so the
+	// decision table has to decide its retry.
+	retried := r.IsRetry() && len(r.Ties) > 0
+	if e := n.Acceptor.Final(r.Key); e != nil && !retried && (r.Kind == paxos.Put || r.Kind == paxos.Get) {
 		out.Results = append(out.Results, paxos.Result{Op: id, Kind: paxos.Found, Entry: e})
 		return
 	}
