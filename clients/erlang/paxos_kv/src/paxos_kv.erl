@@ -423,7 +423,8 @@ once(Key, Do) -> once(Key, Do, []).
 %%
 %% Do is not called once a result is stored. It can run more than once if a node stops or is
 %% partitioned before it stores the result, so it must be idempotent. It runs in a separate process,
-%% which is terminated as soon as another caller may start.
+%% which is terminated as soon as another caller may start. After the error indeterminate, the result
+%% of Do may have been stored, or may still be.
 -spec once(key(), fun(() -> Result), options()) -> {ok, Result} | {error, reason()}.
 once(Key, Do, Options) -> paxos_kv_once:once(Key, Do, Options).
 
@@ -432,7 +433,7 @@ once(Key, Do, Options) -> paxos_kv_once:once(Key, Do, Options).
 start_bucket(Bucket) -> start_bucket(Bucket, []).
 
 %% @doc Starts a bucket on every node of the store that does not run it yet. A node that starts later
-%% has the bucket only if it is started with `--bucket'.
+%% has the bucket only if it is started with `--bucket'. After an error, some nodes may run the bucket.
 -spec start_bucket(atom() | string() | binary(), options()) -> ok | {error, reason()}.
 start_bucket(Bucket, Options) ->
     case {paxos_kv_options:bucket(Bucket), nodes(Options)} of
@@ -479,9 +480,10 @@ end_generation(#{timeout := Timeout, wire := Wire} = Call) ->
     end.
 
 first_error(Results) ->
-    case [Error || {error, _} = Error <- Results] of
-        [] -> ok;
-        [Error | _] -> Error
+    case {lists:member({error, indeterminate}, Results), [Error || {error, _} = Error <- Results]} of
+        {true, _} -> {error, indeterminate};
+        {false, []} -> ok;
+        {false, [Error | _]} -> Error
     end.
 
 %% @equiv wait_for_bucket(Bucket, 5000)
@@ -510,11 +512,7 @@ connect(Node) -> connect(Node, []).
 connect(Node, Options) -> cluster_command({connect, Node}, Options).
 
 %% Sends the cluster service a request whose only successful reply is ok.
-cluster_command(Request, Options) ->
-    case cluster(Request, Options) of
-        {ok, ok} -> ok;
-        {error, _} = Error -> Error
-    end.
+cluster_command(Request, Options) -> request(command, 'PaxosKV.Cluster', Request, Options).
 
 with_node(Node, Options) when is_map(Options) -> Options#{at => Node};
 with_node(Node, Options) -> Options ++ [{at, Node}].

@@ -25,7 +25,7 @@
 %% The maximum number of missing versions that a search fills.
 -define(MAX_GAPS, 10000).
 
-%% The timeout of each request of a search that has no deadline, in milliseconds.
+%% The timeout of each request of a search after the start, in milliseconds.
 -define(REQUEST_TIMEOUT, 5000).
 
 %% One version of the value. The defaults mean that there is no version yet.
@@ -43,7 +43,7 @@
     %% have put versions beyond a gap, so an update searches first.
     contiguous = false :: boolean(),
     follower :: pid(),
-    subscribers = [] :: [{pid(), reference()}]
+    subscribers = #{} :: #{pid() => reference()}
 }).
 
 -type latest() :: {ok, paxos_kv:value()} | {error, not_found}.
@@ -53,7 +53,8 @@
 start_link(Key) -> start_link(Key, []).
 
 %% @doc Starts a process that caches the latest version, and returns once it has read that version.
-%% The options are bucket, at, and timeout, which limits the start.
+%% The options are bucket, at, and timeout. The start lists the keys of the bucket in pages, so the
+%% timeout limits each of its requests rather than their sum.
 -spec start_link(paxos_kv:key(), paxos_kv:options()) -> {ok, pid()} | {error, term()} | ignore.
 start_link(Key, Options) -> gen_server:start_link(?MODULE, {Key, Options}, []).
 
@@ -133,7 +134,7 @@ is_stored(#version{number = Number, rev = Rev}, Key, Location) ->
 %% Fills the gaps, and returns the version to continue from. It returns Known if that is still stored
 %% and there were no gaps, so that subscribers receive each later version.
 search(Config, Known, Key, Location) ->
-    case find(Key, Location, none) of
+    case find(Key, Location, ?REQUEST_TIMEOUT) of
         {ok, Highest, Gaps} ->
             case Gaps =:= 0 andalso is_stored(Known, Key, Location) of
                 true -> {ok, Known};
@@ -154,7 +155,7 @@ init({Key, Options}) ->
     case paxos_kv_options:read(watch, Options) of
         {ok, #{timeout := Timeout} = Call} ->
             Location = paxos_kv_options:location(Call),
-            case find(Key, Location, paxos_kv_retry:deadline(Timeout)) of
+            case find(Key, Location, Timeout) of
                 {ok, Highest, _} ->
                     Self = self(),
                     Follower = spawn_link(fun() ->
@@ -168,50 +169,47 @@ init({Key, Options}) ->
     end.
 
 %% Returns the highest version in the store and the number of versions that were missing below it.
-find(Key, Location, Deadline) ->
-    case list(Key, [{prefix, {config, Key}}], Location, Deadline) of
-        {ok, Numbers} -> highest(lists:reverse(lists:usort(Numbers)), Key, Location, Deadline);
+find(Key, Location, Timeout) ->
+    case list(Key, [{prefix, {config, Key}}], Location, Timeout) of
+        {ok, Numbers} -> highest(lists:reverse(lists:usort(Numbers)), Key, Location, Timeout);
         {error, _} = Error -> Error
     end.
 
-timeout(none) -> ?REQUEST_TIMEOUT;
-timeout(Deadline) -> paxos_kv_retry:left(Deadline).
-
-list(Key, Prefix, Location, Deadline) -> list(Key, Prefix, Location, Deadline, <<>>, []).
+list(Key, Prefix, Location, Timeout) -> list(Key, Prefix, Location, Timeout, <<>>, []).
 
 list(_, _, _, _, done, Numbers) -> {ok, Numbers};
-list(Key, Prefix, Location, Deadline, Cursor, Numbers) ->
-    case paxos_kv:keys_after(Cursor, [{timeout, timeout(Deadline)} | Prefix ++ Location]) of
+list(Key, Prefix, Location, Timeout, Cursor, Numbers) ->
+    case paxos_kv:keys_after(Cursor, [{timeout, Timeout} | Prefix ++ Location]) of
         {ok, Keys, Next} ->
-            list(Key, Prefix, Location, Deadline, Next, [N || {config, K, N} <- Keys, K =:= Key, is_integer(N), N > 0] ++ Numbers);
+            list(Key, Prefix, Location, Timeout, Next, [N || {config, K, N} <- Keys, K =:= Key, is_integer(N), N > 0] ++ Numbers);
         %% Nodes of 9fe3901 have no prefixes.
-        {error, {bad_request, _}} when Prefix =/= [] -> list(Key, [], Location, Deadline);
+        {error, {bad_request, _}} when Prefix =/= [] -> list(Key, [], Location, Timeout);
         {error, _} = Error -> Error
     end.
 
 highest([], _, _, _) -> {ok, #version{}, 0};
-highest([Number | Lower], Key, Location, Deadline) ->
-    case paxos_kv:get({config, Key, Number}, [rev | Location], timeout(Deadline)) of
+highest([Number | Lower], Key, Location, Timeout) ->
+    case paxos_kv:get({config, Key, Number}, [rev | Location], Timeout) of
         {ok, Value, Rev} ->
             Gaps = Number - 1 - length(Lower),
             Missing = case Gaps =< ?MAX_GAPS of
                 true -> lists:seq(Number - 1, 1, -1) -- Lower;
                 false -> []
             end,
-            case fill(Missing, Value, Key, Location, Deadline) of
+            case fill(Missing, Value, Key, Location, Timeout) of
                 ok -> {ok, #version{number = Number, rev = Rev, latest = {ok, Value}}, Gaps};
                 {error, _} = Error -> Error
             end;
-        {error, not_found} -> highest(Lower, Key, Location, Deadline);
+        {error, not_found} -> highest(Lower, Key, Location, Timeout);
         {error, _} = Error -> Error
     end.
 
 %% Fills the missing versions with the value of the highest one. Followers wait for the version after
 %% their own, so they would never pass a gap. Filling from the top lets them pass all gaps at once.
 fill([], _, _, _, _) -> ok;
-fill([Number | Lower], Value, Key, Location, Deadline) ->
-    case paxos_kv:put({config, Key, Number}, Value, Location, timeout(Deadline)) of
-        {ok, _} -> fill(Lower, Value, Key, Location, Deadline);
+fill([Number | Lower], Value, Key, Location, Timeout) ->
+    case paxos_kv:put({config, Key, Number}, Value, Location, Timeout) of
+        {ok, _} -> fill(Lower, Value, Key, Location, Timeout);
         %% A filler does not change the value, whether it was chosen or not.
         {error, indeterminate} -> {error, timeout};
         {error, _} = Error -> Error
@@ -293,15 +291,15 @@ handle_call({found, Known, Highest}, _, S) -> {reply, ok, replace(Known, Highest
 handle_call({added, Known, Next}, _, S) -> {reply, ok, replace(Known, Next, S#state{contiguous = true})};
 handle_call({subscribe, Pid}, _, #state{subscribers = Subscribers} = S) ->
     notify([Pid], (S#state.version)#version.latest, S),
-    case lists:keymember(Pid, 1, Subscribers) of
+    case is_map_key(Pid, Subscribers) of
         true -> {reply, ok, S};
-        false -> {reply, ok, S#state{subscribers = [{Pid, erlang:monitor(process, Pid)} | Subscribers]}}
+        false -> {reply, ok, S#state{subscribers = Subscribers#{Pid => erlang:monitor(process, Pid)}}}
     end;
 handle_call(_, _, S) -> {reply, {error, bad_request}, S}.
 
 %% Makes Next the latest version, unless another process has replaced Known already.
 replace(#version{number = Number, rev = Rev} = Known, Next, #state{version = #version{number = Number, rev = Rev}} = S) when Next =/= Known ->
-    notify([Pid || {Pid, _} <- S#state.subscribers], Next#version.latest, S),
+    notify(maps:keys(S#state.subscribers), Next#version.latest, S),
     S#state.follower ! changed,
     S#state{version = Next};
 replace(_, _, S) -> S.
@@ -313,6 +311,6 @@ notify(_, {error, not_found}, _) -> ok.
 handle_cast(_, S) -> {noreply, S}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
-handle_info({'DOWN', Ref, process, _, _}, S) ->
-    {noreply, S#state{subscribers = lists:keydelete(Ref, 2, S#state.subscribers)}};
+handle_info({'DOWN', _, process, Pid, _}, S) ->
+    {noreply, S#state{subscribers = maps:remove(Pid, S#state.subscribers)}};
 handle_info(_, S) -> {noreply, S}.

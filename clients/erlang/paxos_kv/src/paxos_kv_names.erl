@@ -46,7 +46,8 @@ key(Name) -> {?MODULE, Name}.
 register(Name, Pid) -> register(Name, Pid, ?TIMEOUT).
 
 %% @doc Registers Pid under Name, unless the name is taken. After an error the process does not have
-%% the name, and will not get it later.
+%% the name, and will not get it later. The exception is indeterminate for a process on another node:
+%% that node did not reply, and may still register the name.
 -spec register(term(), pid(), timeout()) -> ok | {error, {taken, pid()} | paxos_kv:reason()}.
 register(Name, Pid, Timeout) -> paxos_kv_registration:register(Name, Pid, Timeout).
 
@@ -62,7 +63,7 @@ register_name(Name, Pid) ->
     end.
 
 %% @doc Unregisters a name from any node, and returns when the name is free. The process keeps
-%% running.
+%% running. After an error, the name may be free already or become free later.
 -spec unregister_name(term()) -> ok | {error, paxos_kv:reason() | nodedown}.
 unregister_name(Name) ->
     Deadline = paxos_kv_retry:deadline(?TIMEOUT),

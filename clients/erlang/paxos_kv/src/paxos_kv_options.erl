@@ -24,6 +24,9 @@
 %% bucket's servers add up to ten.
 -define(MAX_BUCKET_LENGTH, 245).
 
+%% The maximum silence timeout, in milliseconds. Timers are derived from it, and their range is limited.
+-define(MAX_SILENCE, (1 bsl 40)).
+
 -define(DEFAULT, #{timeout => 5000, at => undefined, no_quorum => retry, wire => []}).
 
 %% @doc Parses the options of a call. If a single-valued option is repeated, the last one wins.
@@ -33,6 +36,8 @@ read(Kind, Options) -> read(Options, Kind, ?DEFAULT).
 
 read([], _, #{wire := Wire} = Call) -> {ok, Call#{wire := lists:reverse(Wire)}};
 read([Flag | More], Kind, Call) when ?IS_FLAG(Flag) -> read([{Flag, true} | More], Kind, Call);
+read([{silence, Ms} | _], _, _) when is_integer(Ms), Ms > ?MAX_SILENCE ->
+    bad_request("option silence takes at most ~b milliseconds", [?MAX_SILENCE]);
 read([{Name, Value} | More], Kind, Call) ->
     case option(Name) of
         {Kinds, Expected, IsValid} ->

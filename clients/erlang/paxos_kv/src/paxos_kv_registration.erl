@@ -34,6 +34,9 @@
 %% How long a process that traps exits has to terminate, in milliseconds.
 -define(SHUTDOWN_TIMEOUT, 5000).
 
+%% How long the reply of a registration on another node is awaited after its deadline, in milliseconds.
+-define(REPLY_MARGIN, 1000).
+
 %% A rev that no entry has. Releasing it probes whether the store supports release.
 -define(NO_REV, {1, <<>>, 1}).
 
@@ -57,12 +60,22 @@ start_supervisor() -> supervisor:start_link({local, paxos_kv_registrations}, pax
 register(Name, Pid, Timeout) when node(Pid) =:= node() -> register_locally(Name, Pid, Timeout);
 register(Name, Pid, Timeout) when is_pid(Pid) ->
     Deadline = paxos_kv_retry:deadline(Timeout),
-    try erpc:call(node(Pid), ?MODULE, register, [Name, Pid, Timeout]) of
-        {error, not_started} -> register_locally(Name, Pid, paxos_kv_retry:left(Deadline));
+    case paxos_kv_search:connect(node(Pid), connect_timeout(Deadline)) andalso register_remotely(Name, Pid, Deadline) of
+        Result when Result =:= false; Result =:= {error, not_started} -> register_locally(Name, Pid, paxos_kv_retry:left(Deadline));
         Result -> Result
+    end.
+
+%% Leaves half of the time for a local registration.
+connect_timeout(infinity) -> infinity;
+connect_timeout(Deadline) -> paxos_kv_retry:left(Deadline) div 2.
+
+register_remotely(Name, Pid, Deadline) ->
+    Wait = paxos_kv_retry:left(if Deadline =:= infinity -> infinity; true -> Deadline + ?REPLY_MARGIN end),
+    try erpc:call(node(Pid), ?MODULE, register, [Name, Pid, paxos_kv_retry:left(Deadline)], Wait)
     catch
-        %% The node of Pid lacks this application or is unreachable.
-        error:_ -> register_locally(Name, Pid, paxos_kv_retry:left(Deadline))
+        %% A paused node runs the request when it resumes.
+        error:{erpc, Reason} when Reason =:= timeout; Reason =:= noconnection -> {error, indeterminate};
+        error:_ -> {error, not_started} % the node of Pid lacks this application
     end.
 
 register_locally(Name, Pid, Timeout) ->

@@ -22,9 +22,10 @@
 
 -export_type([kind/0, deadline/0]).
 
-%% read changes nothing. write is a put; its key is permanent if nothing can erase it. release is
-%% safe to repeat. resize and unrepeatable must not be repeated after an attempt without a reply.
--type kind() :: read | {write, Value :: term(), permanent | erasable} | release | resize | unrepeatable.
+%% read changes nothing. write is a put; its key is permanent if nothing can erase it. release and
+%% command, a change through the cluster service, are safe to repeat. resize and unrepeatable must not
+%% be repeated after an attempt without a reply.
+-type kind() :: read | {write, Value :: term(), permanent | erasable} | release | command | resize | unrepeatable.
 -type deadline() :: integer() | infinity.
 
 -record(run, {

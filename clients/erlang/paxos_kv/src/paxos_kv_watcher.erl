@@ -236,6 +236,7 @@ on_started(S) ->
     S.
 
 refused({reply, {error, {bad_request, _} = Reason}}, _, #state{caller = {_, _, _}} = S) -> failed(Reason, S);
+refused({reply, {error, too_large}}, _, #state{caller = {_, _, _}} = S) -> failed(too_large, S);
 refused({reply, {error, Reason}}, _, S) -> retry(Reason, S);
 refused(unsent, Node, S) ->
     case lists:member(Node, [node() | nodes(connected)]) of

@@ -34,7 +34,7 @@ stop(Pid) ->
 asked(Pid) -> gen_server:call(Pid, '$asked').
 
 %% @doc Gives a server another script, or tells a cluster service of its quorum.
--spec play(pid() | {atom(), node()}, term()) -> ok.
+-spec play(gen_server:server_ref(), term()) -> term().
 play(Server, What) -> gen_server:call(Server, {'$play', What}).
 
 %% @doc Starts a store in memory.
@@ -110,7 +110,7 @@ handle_call({put, Key, Value, Options}, _, #store{keys = Keys} = S) ->
         #{} ->
             Refs = [erlang:monitor(process, Pid) || {pid, Pid} <- Options],
             Rev = rev(),
-            {reply, with_rev(Value, Rev, Options), S#store{keys = Keys#{Key => {Value, Refs, Rev}}}}
+            {reply, created(with_rev(Value, Rev, Options), Rev, Options), S#store{keys = Keys#{Key => {Value, Refs, Rev}}}}
     end;
 %% A key is erased though all that it is tied to lives, as after a lost connection, and
 %% may hold something else at once.
@@ -120,6 +120,7 @@ handle_call({'$play', {lose, Key, Values}}, _, #store{keys = Keys, watchers = Pi
     Now = [{Key, {Value, [], rev()}} || Value <- Values],
     {reply, ok, S#store{keys = maps:merge(maps:remove(Key, Keys), maps:from_list(Now))}};
 handle_call({'$play', {next, Replies}}, _, #store{} = S) -> {reply, ok, S#store{next = Replies}};
+handle_call({'$play', replies_left}, _, #store{next = Replies} = S) -> {reply, length(Replies), S};
 handle_call({get, Key, Options}, _, #store{keys = Keys} = S) ->
     case Keys of
         #{Key := {Value, _, Rev}} -> {reply, with_rev(Value, Rev, Options), S};
@@ -153,6 +154,12 @@ handle_call(ping, _, #cluster{} = S) -> {reply, pong, S}.
 ballot_clock() -> {ok, 0, os:system_time(microsecond)}.
 
 rev() -> {erlang:unique_integer([monotonic, positive]), <<"n">>, 1}.
+
+created(Reply, Rev, Options) ->
+    case lists:member(created, Options) of
+        true -> {ok, element(2, Reply), Rev, true};
+        false -> Reply
+    end.
 
 with_rev(Value, Rev, Options) ->
     case lists:member(rev, Options) of

@@ -467,6 +467,43 @@ t_calls_time_out_on_unresponsive_process(_) ->
         fun paxos_kv:subscribe/1, fun(Pid) -> paxos_kv_names:register_name(name, Pid) end]],
     ?assertEqual(ok, paxos_kv:subscribe()).
 
+%% Oversized input is refused at once, however long the caller would wait.
+t_oversized_watch_is_refused(_) ->
+    Huge = lists:duplicate(129, binary:copy(<<0>>, 1 bsl 20)),
+    ?assertEqual({error, too_large}, paxos_kv:watch(Huge, [{timeout, infinity}])),
+    ?assertEqual({error, too_large}, paxos_kv:lost(Huge, {1, <<"n">>, 1}, [{timeout, infinity}])),
+    ?assertMatch({error, {bad_request, _}}, paxos_kv:lock(k, [{silence, 1 bsl 60}])).
+
+t_once_error_after_unknown_put_is_indeterminate(_) ->
+    Do = fun() -> paxos_kv_fake:play(?MODULE, {next, [{error, undecidable}, {error, unknown_bucket}]}) end,
+    ?assertEqual({error, indeterminate}, paxos_kv:once(k, Do)).
+
+t_once_error_after_loss_during_put_is_indeterminate(_) ->
+    Self = self(),
+    Busy = lists:duplicate(1000, {error, busy}),
+    Do = fun() ->
+        ok = paxos_kv_fake:play(?MODULE, {next, Busy}),
+        Self ! computed
+    end,
+    spawn_link(fun() -> Self ! paxos_kv:once(k, Do, [{timeout, 2000}]) end),
+    computed = next(),
+    paxos_kv_fake:await(fun() -> paxos_kv_fake:play(?MODULE, replies_left) < length(Busy) end),
+    ok = paxos_kv_fake:play(?MODULE, {lose, {once, k}, []}),
+    ?assertEqual({error, indeterminate}, next()).
+
+%% The paused node of the process has the request, and runs it when it resumes.
+t_registration_on_paused_node_is_indeterminate([{_, Node} | _]) ->
+    Pid = erpc:call(Node, erlang, whereis, [init]),
+    OsPid = erpc:call(Node, os, getpid, []),
+    _ = os:cmd("kill -STOP " ++ OsPid),
+    try
+        Self = self(),
+        spawn(fun() -> Self ! paxos_kv_names:register(name, Pid, 100) end),
+        ?assertEqual({error, indeterminate}, next())
+    after
+        os:cmd("kill -CONT " ++ OsPid)
+    end.
+
 %% A receive takes no longer timeout than 32 bits have, and a call does.
 t_timeouts_above_32_bits_are_accepted(_) ->
     Long = 1 bsl 40,

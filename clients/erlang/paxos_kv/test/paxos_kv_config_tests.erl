@@ -1,0 +1,38 @@
+%% Tests of a configuration whose bucket is a scripted server without keys.
+-module(paxos_kv_config_tests).
+
+-include_lib("eunit/include/eunit.hrl").
+
+with_config(Pages, Options, Test) ->
+    Acceptor = paxos_kv_fake:start('PaxosKV.Acceptor', Pages ++ [{reply, {ok, [], done}}]),
+    try
+        {ok, Config} = paxos_kv_config:start_link(limits, [{at, node()} | Options]),
+        try Test(Config, Acceptor) after gen_server:stop(Config) end
+    after
+        paxos_kv_fake:stop(Acceptor)
+    end.
+
+%% Reductions count the work of the server independently of the load of the machine.
+subscribers_take_linear_work_test_() ->
+    {timeout, 60, fun() -> ?assert(subscriber_reductions(4000) < 20 * subscriber_reductions(400)) end}.
+
+subscriber_reductions(Count) ->
+    with_config([], [], fun(Config, _) ->
+        Subscribers = [spawn(fun() -> receive stop -> ok end end) || _ <- lists:seq(1, Count)],
+        [ok = gen_server:call(Config, {subscribe, Pid}) || Pid <- Subscribers],
+        lists:foreach(fun paxos_kv_fake:stop/1, Subscribers),
+        paxos_kv_fake:await(fun() -> process_info(Config, [monitors, message_queue_len]) =:= [{monitors, []}, {message_queue_len, 0}] end),
+        element(2, process_info(Config, reductions))
+    end).
+
+%% Listing a large bucket may take longer than the timeout. The retries after busy delay the first
+%% page by more than 1 s, and the node must still get nearly half of the timeout for the second.
+each_page_of_the_start_gets_the_timeout_test_() ->
+    Pages = lists:duplicate(6, {reply, {error, busy}}) ++ [{reply, {ok, [], <<"next">>}}],
+    {timeout, 60, fun() ->
+        with_config(Pages, [{timeout, 20000}], fun(_, Acceptor) ->
+            {keys, Options} = lists:last(paxos_kv_fake:asked(Acceptor)),
+            ?assertEqual(<<"next">>, proplists:get_value(page, Options)),
+            ?assert(proplists:get_value(timeout, Options) > 8500)
+        end)
+    end}.
