@@ -16,6 +16,11 @@ const (
 	CapConfirm Capability = "confirm"
 	// CapPromiseTokens is the gen_server request promise_tokens, with which a restore raises all fencing tokens.
 	CapPromiseTokens Capability = "promise_tokens"
+	// CapBallotClock is the fencing of retried puts: the gen_server request ballot_clock, and the put options window
+	// and earlier.
+	CapBallotClock Capability = "ballot_clock"
+	// CapGeneration is the gen_server request generation, and the option generation of the request empty.
+	CapGeneration Capability = "generation"
 )
 
 // supported lists the capabilities of this version.
@@ -24,6 +29,8 @@ var supported = []Capability{
 	CapMarks,
 	CapConfirm,
 	CapPromiseTokens,
+	CapBallotClock,
+	CapGeneration,
 }
 
 // Supported returns the capabilities of this version.
