@@ -134,16 +134,23 @@ var adminHelp = map[string]string{
 disconnected in the same way.`,
 }
 
+// sendAdmin sends a request to an adminServer. Without a reply the outcome is unknown, because a paused node executes
+// the request when it resumes.
+func (a *remoteCommand) sendAdmin(ctx context.Context, message etf.Term) (etf.Tuple, error) {
+	reply, err := a.sendOnce(ctx, adminServerName, func(etf.List) etf.Term { return message })
+	if errors.Is(err, errNoReply) {
+		return nil, outcome{status: statusIndeterminate, reason: "indeterminate",
+			text: fmt.Sprintf("the command may have taken effect, or may still: %v; it works only on nodes that ./node started", err)}
+	}
+	return parseReply(reply, err)
+}
+
 func adminCommand(s *session, use, short string, parse func(string) (any, error)) *cobra.Command {
 	a := s.newRemoteCommand("term", "answer")
 	what, _ := cutWord(use)
 	message := etf.Tuple{etf.Atom(what)}
 	c := clusterCommand(a, use, short, adminHelp[what], func(ctx context.Context, _ []string) error {
-		reply, err := a.sendOnce(ctx, adminServerName, func(etf.List) etf.Term { return message })
-		if errors.Is(err, errNoReply) {
-			return fmt.Errorf("%w; this command works only on nodes that ./node started", err)
-		}
-		result, err := parseReply(reply, err)
+		result, err := a.sendAdmin(ctx, message)
 		if err != nil {
 			return err
 		}

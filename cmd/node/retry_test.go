@@ -74,7 +74,7 @@ func commandWithFakes(t *testing.T, replies ...etf.Term) *remoteCommand {
 		t.Cleanup(n.Stop)
 		t.Cleanup(wire.Stop)
 		for _, server := range []string{proposerName, store.ActorName(store.DefaultBucket, store.Acceptor),
-			store.ActorName(store.DefaultBucket, store.Learner), store.ClusterName} {
+			store.ActorName(store.DefaultBucket, store.Learner), store.ClusterName, adminServerName} {
 			_, err = n.Spawn(server, gen.ProcessOptions{}, &fakeServer{reply: reply, end: wire.Stop})
 			require.NoError(t, err)
 		}
@@ -184,4 +184,13 @@ func TestResizeSkipsNodesWithoutQuorum(t *testing.T) {
 	defer cancel()
 	require.NoError(t, commandWithFakes(t, stalled, stalled, etf.Atom("ok")).requestResize(ctx, 5))
 	require.EqualError(t, commandWithFakes(t, stalled, stalled).requestResize(ctx, 5), "the disk does not respond")
+}
+
+func TestAdminCommandWithoutReplyIsIndeterminate(t *testing.T) {
+	a := commandWithFakes(t, nil)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := a.sendAdmin(ctx, etf.Tuple{etf.Atom("bucket"), etf.Atom("jobs")})
+	_, status := describeError(err)
+	require.Equal(t, statusIndeterminate, status, err)
 }

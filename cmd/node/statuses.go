@@ -8,6 +8,7 @@ const outcomesHelp = `The exit status is 0 on success, or
 const (
 	noQuorumHelp  = "\n  4  no quorum"
 	unchangedHelp = noQuorumHelp + ": nothing was changed"
+	noReplyHelp   = "\n  5  indeterminate: the node did not reply, and may still execute the command"
 	noTieHelp     = "\n  3  not found: the key has no value, or no such tie" + noQuorumHelp
 )
 
@@ -20,13 +21,18 @@ var statusesHelp = map[string]string{
   5  indeterminate: the value may have been chosen, or may still be
   6  taken: the key has another value, which is printed
   7  not new: with --new, the key already had a value, which is printed`,
-	"empty":  unchangedHelp + "\n  5  indeterminate: the keys may have been erased, or may still be",
-	"resize": noQuorumHelp + "\n  5  indeterminate: the size may have changed, or may still change",
-	"keys":   noQuorumHelp,
-	"info":   noQuorumHelp,
-	"watch":  noQuorumHelp,
-	"status": noQuorumHelp,
-	"backup": noQuorumHelp + ": the backup is incomplete",
+	"empty":      unchangedHelp + "\n  5  indeterminate: the keys may have been erased, or may still be",
+	"resize":     noQuorumHelp + "\n  5  indeterminate: the size may have changed, or may still change",
+	"spawn":      noReplyHelp,
+	"kill":       noReplyHelp,
+	"bucket":     noReplyHelp,
+	"connect":    noReplyHelp,
+	"disconnect": noReplyHelp,
+	"keys":       noQuorumHelp,
+	"info":       noQuorumHelp,
+	"watch":      noQuorumHelp,
+	"status":     noQuorumHelp,
+	"backup":     noQuorumHelp + ": the backup is incomplete",
 	"restore": noQuorumHelp + `: repeat the restore
   5  indeterminate: a key may have been restored; repeat the restore
   6  taken: some keys have other values or ties, and are printed`,
