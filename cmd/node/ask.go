@@ -41,6 +41,8 @@ type remoteCommand struct {
 	// slow is the name of the node that most recently failed to respond. It is tried last.
 	slow    atomic.Value
 	samples ballotSamples
+	// announced is set if EPMD has stalled, so that nodes are found by their announcements.
+	announced bool
 }
 
 // newRemoteCommand returns a command that prints rows with the given columns, by default in format.
@@ -100,6 +102,7 @@ func (a *remoteCommand) startClient(ctx context.Context) (err error) {
 		if err = loadCookie(a.session.cfg); err != nil {
 			return err
 		}
+		a.bypassStalledEPMD(ctx)
 	}
 	if len(a.nodes) == 0 {
 		if a.nodes, err = a.session.targets(ctx); err != nil {
@@ -296,6 +299,7 @@ func (a *remoteCommand) connect(ctx context.Context, node string, candidates int
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(candidates))
 	defer cancel()
+	a.useAnnouncedAddress(node)
 	return a.Connect(ctx, node)
 }
 

@@ -54,6 +54,9 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 		on.Stop()
 		return nil, err
 	}
+	if !cfg.NoEPMD && !cfg.Routed {
+		announce(on.Name(), wire.Port(), on.Ended())
+	}
 	return &node{on, wire}, nil
 }
 
