@@ -26,9 +26,9 @@ var compatCases = []struct {
 	name string
 	body paxos.Body
 }{
-	{"ballot-only-query", paxos.Query{Key: "k", Round: 9 | 1<<62}},
-	{"ballot-only-answer-with-entry", paxos.Answer{Key: "k", Round: 9 | 1<<62, Vote: paxos.Vote{Ballot: newer, Entry: liveEntry}}},
-	{"omitted-entry", paxos.Answer{Key: "k", Round: 9 | 1<<62, Vote: paxos.Vote{Ballot: newer, Own: true}}},
+	{"ballot-only-query", paxos.Query{Key: "k", Round: 9, BallotOnly: true}},
+	{"ballot-only-answer-with-entry", paxos.Answer{Key: "k", Round: 9, BallotOnly: true, Vote: paxos.Vote{Ballot: newer, Entry: liveEntry}}},
+	{"omitted-entry", paxos.Answer{Key: "k", Round: 9, BallotOnly: true, Vote: paxos.Vote{Ballot: newer, Own: true}}},
 	{"may-wait", paxos.InventoryRequest{Round: 9 | 1<<62, Prefix: "b/"}},
 	{"wait-declined", paxos.Inventory{Round: 9 | 1<<62, Prefix: "b/"}},
 	{"caller-query", paxos.Query{Key: "k", Round: 9 | 1<<63}},

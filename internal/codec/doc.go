@@ -16,6 +16,8 @@
 //   - Cluster and epoch are written only if they differ from those of the previous message (initially 0 and 0). The
 //     top bit of the tag marks their presence.
 //
+// A few fields and message types are encoded as special values of other fields: see compat.go.
+//
 // The decoder treats its input as untrusted. It checks each length and count against the rest of the frame before it
 // allocates. It rejects values that the core cannot handle, such as a slot out of range or an unknown kind of tie,
 // and one bad message invalidates the whole frame. Decoded values share no memory with the frame. An empty list

@@ -42,7 +42,9 @@ func fill(t testing.TB, s source, v reflect.Value, field string) {
 		for i := range v.NumField() {
 			f := v.Type().Field(i)
 			require.True(t, f.IsExported(), "%s.%s", v.Type(), f.Name)
-			fill(t, s, v.Field(i), v.Type().Name()+"."+f.Name)
+			if name := v.Type().Name() + "." + f.Name; !derived[name] {
+				fill(t, s, v.Field(i), name)
+			}
 		}
 	case reflect.Pointer:
 		if required[field] || !s.absent() {
@@ -94,8 +96,11 @@ func fillNumber(t testing.TB, s source, v reflect.Value, field string) {
 	}
 }
 
-// filled makes a body of the type of b.
-func filled(t testing.TB, s source, b paxos.Body) paxos.Body {
+// filled returns a valid message that has the tag of b.
+func filled(t testing.TB, s source, b paxos.Body) paxos.Body { return withDerived(filledRaw(t, s, b)) }
+
+// filledRaw returns a message of the type of b, without its derived fields.
+func filledRaw(t testing.TB, s source, b paxos.Body) paxos.Body {
 	v := reflect.New(reflect.TypeOf(b)).Elem()
 	fill(t, s, v, v.Type().Name())
 	return v.Interface().(paxos.Body)
@@ -178,7 +183,9 @@ func zeros(v reflect.Value, path string) []string {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			found = append(found, zeros(v.Field(i), path+"."+v.Type().Field(i).Name)...)
+			if name := v.Type().Field(i).Name; !derived[v.Type().Name()+"."+name] {
+				found = append(found, zeros(v.Field(i), path+"."+name)...)
+			}
 		}
 	case reflect.Pointer:
 		found = zeros(v.Elem(), path)
@@ -194,7 +201,7 @@ func zeros(v reflect.Value, path string) []string {
 // if fill sets every field.
 func TestFillLeavesNothingOut(t *testing.T) {
 	for _, b := range bodies {
-		v := reflect.ValueOf(filled(t, &distinct{}, b))
+		v := reflect.ValueOf(filledRaw(t, &distinct{}, b))
 		if v.NumField() > 0 {
 			require.Empty(t, zeros(v, v.Type().Name()))
 		}

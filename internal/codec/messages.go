@@ -51,7 +51,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 	case paxos.Query:
 		c.head(3)
 		c.transientKey(&m.Key)
-		c.uvarint(&m.Round)
+		c.round(&m.Round, &m.BallotOnly)
 		return result(c, &m)
 	case paxos.Inspect:
 		c.head(4)
@@ -90,7 +90,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 	case paxos.Answer:
 		c.head(19)
 		c.transientKey(&m.Key)
-		c.uvarint(&m.Round)
+		c.round(&m.Round, &m.BallotOnly)
 		c.vote(&m.Vote)
 		c.bool(&m.Record)
 		c.ballot(&m.Promised)

@@ -46,10 +46,13 @@ type (
 		Ballot Ballot
 		Entry  *Entry
 	}
-	// Query reads without a promise. Round matches answers to questions; see also Brief.
+	// Query reads the vote for a key without requesting a promise. Round matches replies to requests.
 	Query struct {
 		Key   Key
 		Round uint64
+		// BallotOnly allows the member to omit a live entry from its reply. The sender stores a live entry itself,
+		// and can recognize it by its ballot. Members of 9fe3901 send the entry anyway.
+		BallotOnly bool
 	}
 	// Inspect requests an acceptor's view of the ties of the entry that a round has found. Round matches replies to
 	// requests. It is a ballot counter that was drawn after the entry was found, so it is above the entry's rev.
@@ -108,12 +111,14 @@ type (
 	// accepted. Record is false only if the acceptor has no record of the key and cannot have lost one in a restart;
 	// the promise is then the floor of the slot.
 	Answer struct {
-		Key      Key
-		Round    uint64
-		Vote     Vote
-		Record   bool
-		Promised Ballot
-		Floor    Ballot
+		Key   Key
+		Round uint64
+		Vote  Vote
+		// BallotOnly repeats that of the Query.
+		BallotOnly bool
+		Record     bool
+		Promised   Ballot
+		Floor      Ballot
 	}
 	// Inspected is the reply to Inspect. Tie is the state of the worst tie.
 	Inspected struct {
@@ -294,10 +299,6 @@ func (MergeState) body()     {}
 
 func (InventoryRequest) body() {}
 func (Inventory) body()        {}
-
-// BallotOnly is a bit in the Round of a Query. It says that whoever asks holds a live entry itself, and needs to hear only the
-// ballot of one: a ballot carries one entry. Members of earlier releases tell the entry all the same.
-const BallotOnly = 1 << 62
 
 // LeftOut says that a vote is for a live entry that it does not tell: see Brief.
 func (v *Vote) LeftOut() bool { return v.Entry == nil && !v.Ballot.IsZero() }

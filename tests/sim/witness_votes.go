@@ -365,7 +365,7 @@ func (x *witness) countVote(l *incarnation, s *acceptorView, at epochOf, b keyBa
 // omitted only if it is live and the query had BallotOnly.
 func (x *witness) fullVote(l *incarnation, b paxos.Answer) paxos.Vote {
 	if b.Vote.LeftOut() {
-		if b.Vote.Entry = x.entries[keyBallot{b.Key, b.Vote.Ballot}]; !b.Vote.Entry.Live() || b.Round&paxos.BallotOnly == 0 {
+		if b.Vote.Entry = x.entries[keyBallot{b.Key, b.Vote.Ballot}]; !b.Vote.Entry.Live() || !b.BallotOnly {
 			x.w.fail("an entry that is left out", "%s does not tell %s of %s", l.id, b.Vote.Entry, b.Key)
 		}
 	}

@@ -192,10 +192,11 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 // Answer returns the reply to a query: the acceptor's vote for the key, without a new promise.
 func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
 	r := a.read(m.Key)
-	ans := paxos.Answer{Key: m.Key, Round: m.Round, Vote: a.report(now, cfg, r), Record: r != nil || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
+	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, Vote: a.report(now, cfg, r),
+		Record: r != nil || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
 	if ans.Vote.Entry == nil {
 		ans.Floor = ans.Promised
-	} else if m.Round&paxos.BallotOnly != 0 && ans.Vote.Entry.Live() {
+	} else if m.BallotOnly && ans.Vote.Entry.Live() {
 		ans.Vote.Entry = nil
 	}
 	return ans

@@ -13,7 +13,7 @@ func (p *Proposer) query(o *op, out *paxos.Output) {
 			o.answers.Yes(p.localMember, a)
 			to, few = p.others, a.Vote.Own
 			if few && o.req.Kind == paxos.Get && a.Vote.Entry.Live() && !o.differs {
-				q.Round |= paxos.BallotOnly
+				q.BallotOnly = true
 			}
 		}
 	}

@@ -1,0 +1,31 @@
+package codec
+
+// Some fields and message types predate the capability exchange, and have no bytes or tag of their own. They are
+// encoded as special values of other fields, which nodes of 9fe3901 ignore, echo or reject harmlessly. Nodes of c78995d
+// send and expect these encodings, so they cannot change within version 2. testdata/v2-compat.golden pins them.
+//
+// Do not add to this file: a new meaning needs a new message type and a capability.
+
+// Flags in the top bits of a Round. Every version echoes the whole number in its reply.
+const (
+	// optionBit is BallotOnly in a Query and an Answer.
+	optionBit  = 1 << 62
+	roundFlags = optionBit
+)
+
+// round codes a round number with its flags.
+func (c *coder) round(round *uint64, option *bool) {
+	if c.reading {
+		n := c.readUvarint()
+		*round, *option = n&^roundFlags, n&optionBit != 0
+		return
+	}
+	n := *round
+	if n&roundFlags != 0 {
+		c.fail(ErrMalformed, "round %d is too high", n)
+	}
+	if *option {
+		n |= optionBit
+	}
+	c.write(n)
+}

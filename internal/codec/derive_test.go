@@ -1,0 +1,26 @@
+package codec_test
+
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
+// derived lists the fields that have no bytes of their own. fill leaves them to withDerived.
+var derived = map[string]bool{
+	"Query.BallotOnly":  true,
+	"Answer.BallotOnly": true,
+} // derived
+
+// splitRound separates the flags from a round number as it is on the wire.
+func splitRound(n uint64) (round uint64, option bool) { return n &^ (1 << 62), n&(1<<62) != 0 }
+
+// withDerived returns the message that the wire values in the fields of b stand for. It restates the encodings of
+// compat.go, so that the round-trip tests check them with arbitrary values.
+func withDerived(b paxos.Body) paxos.Body {
+	switch m := b.(type) {
+	case paxos.Query:
+		m.Round, m.BallotOnly = splitRound(m.Round)
+		return m
+	case paxos.Answer:
+		m.Round, m.BallotOnly = splitRound(m.Round)
+		return m
+	}
+	return b
+}
