@@ -1,5 +1,7 @@
 package codec
 
+import "github.com/paxoskv/paxoskv/internal/paxos"
+
 // Some fields and message types predate the capability exchange, and have no bytes or tag of their own. They are
 // encoded as special values of other fields, which nodes of 9fe3901 ignore, echo or reject harmlessly. Nodes of c78995d
 // send and expect these encodings, so they cannot change within version 2. testdata/v2-compat.golden pins them.
@@ -28,4 +30,18 @@ func (c *coder) round(round *uint64, option *bool) {
 		n |= optionBit
 	}
 	c.write(n)
+}
+
+// implied codes a flag that takes no bytes, because other fields determine its value.
+func (c *coder) implied(flag *bool, value bool, name string) {
+	if c.reading {
+		*flag = value
+	} else if *flag != value {
+		c.fail(ErrMalformed, "%s contradicts the other fields", name)
+	}
+}
+
+// omitted codes Vote.Omitted as a ballot without an entry.
+func (c *coder) omitted(v *paxos.Vote) {
+	c.implied(&v.Omitted, v.Entry == nil && !v.Ballot.IsZero(), "Vote.Omitted")
 }

@@ -28,7 +28,7 @@ var compatCases = []struct {
 }{
 	{"ballot-only-query", paxos.Query{Key: "k", Round: 9, BallotOnly: true}},
 	{"ballot-only-answer-with-entry", paxos.Answer{Key: "k", Round: 9, BallotOnly: true, Vote: paxos.Vote{Ballot: newer, Entry: liveEntry}}},
-	{"omitted-entry", paxos.Answer{Key: "k", Round: 9, BallotOnly: true, Vote: paxos.Vote{Ballot: newer, Own: true}}},
+	{"omitted-entry", paxos.Answer{Key: "k", Round: 9, BallotOnly: true, Vote: paxos.Vote{Ballot: newer, Omitted: true, Own: true}}},
 	{"may-wait", paxos.InventoryRequest{Round: 9 | 1<<62, Prefix: "b/"}},
 	{"wait-declined", paxos.Inventory{Round: 9 | 1<<62, Prefix: "b/"}},
 	{"caller-query", paxos.Query{Key: "k", Round: 9 | 1<<63}},

@@ -6,6 +6,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 var derived = map[string]bool{
 	"Query.BallotOnly":  true,
 	"Answer.BallotOnly": true,
+	"Vote.Omitted":      true,
 } // derived
 
 // splitRound separates the flags from a round number as it is on the wire.
@@ -18,7 +19,11 @@ func withDerived(b paxos.Body) paxos.Body {
 	case paxos.Query:
 		m.Round, m.BallotOnly = splitRound(m.Round)
 		return m
+	case paxos.Promise:
+		m.Vote.Omitted = m.Vote.Entry == nil && !m.Vote.Ballot.IsZero()
+		return m
 	case paxos.Answer:
+		m.Vote.Omitted = m.Vote.Entry == nil && !m.Vote.Ballot.IsZero()
 		m.Round, m.BallotOnly = splitRound(m.Round)
 		return m
 	}

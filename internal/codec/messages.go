@@ -326,6 +326,7 @@ func (c *coder) vote(v *paxos.Vote) {
 	} else {
 		optional(c, &v.Entry, (*coder).entry)
 	}
+	c.omitted(v)
 	c.bool(&v.Own)
 	c.tieState(&v.Tie)
 }

@@ -175,6 +175,8 @@ func TestRefusedEnvelopes(t *testing.T) {
 		{"no configuration", with(paxos.ConfigChosen{}), codec.ErrMalformed},
 		{"no kind of tie", with(paxos.Inspect{Ties: []paxos.Tie{{}}}), codec.ErrMalformed},
 		{"state of ties 3", with(paxos.Inspected{Tie: 3}), codec.ErrMalformed},
+		{"round that overlaps its flags", with(paxos.Query{Round: 1 << 62}), codec.ErrMalformed},
+		{"omitted entry without a ballot", with(paxos.Answer{Vote: paxos.Vote{Omitted: true}}), codec.ErrMalformed},
 		{"size below 0", with(paxos.Hello{Size: -1}), codec.ErrMalformed},
 		{"slot below 0", with(paxos.MergeRequest{From: paxos.Place{Slot: -1}}), codec.ErrMalformed},
 		{"slot 1024", with(paxos.MergeState{States: []paxos.SlotState{{Slot: paxos.Slots}}}), codec.ErrMalformed},

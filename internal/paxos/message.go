@@ -19,6 +19,8 @@ type Body interface{ body() }
 type Vote struct {
 	Ballot Ballot
 	Entry  *Entry
+	// Omitted reports that Entry is nil although the acceptor stores a live entry at Ballot: see Query.BallotOnly.
+	Omitted bool
 	// Own reports that the acceptor cast this vote itself, since the last reset of the configuration. It is false
 	// for a copy from a merge.
 	Own bool
@@ -299,9 +301,6 @@ func (MergeState) body()     {}
 
 func (InventoryRequest) body() {}
 func (Inventory) body()        {}
-
-// LeftOut says that a vote is for a live entry that it does not tell: see Brief.
-func (v *Vote) LeftOut() bool { return v.Entry == nil && !v.Ballot.IsZero() }
 
 // KeyOf returns the key or key prefix of a message, and whether the message is about keys.
 func KeyOf(b Body) (Key, bool) {

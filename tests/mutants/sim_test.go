@@ -47,7 +47,7 @@ var simulated = []fault{
 		one("read.go", "		if own == nil || own.Vote.Ballot != m.Vote.Ballot {\n", "		if own == nil {\n"),
 		seeds("rounds"), "seed "},
 	{"an answer without its entry, taken for an empty one",
-		one("read.go", "	if m.Vote.LeftOut() {\n", "	if m.Vote.LeftOut() && o.differs {\n"),
+		one("read.go", "	if m.Vote.Omitted {\n", "	if m.Vote.Omitted && o.differs {\n"),
 		seeds("rounds"), "seed "},
 	{"a put that looks and forgets what it sent",
 		one("operation.go", "decide(&o.req, paxos.Ballot{}, view{", "decide(&paxos.Request{Kind: paxos.Put}, paxos.Ballot{}, view{"),

@@ -46,7 +46,7 @@ func vote(v paxos.Vote) string {
 	switch {
 	case v.Entry != nil:
 		s = entry(v.Entry) + s
-	case !v.LeftOut():
+	case !v.Omitted:
 		return "nothing"
 	}
 	if !v.Own {

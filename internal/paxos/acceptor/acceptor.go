@@ -197,7 +197,7 @@ func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Ans
 	if ans.Vote.Entry == nil {
 		ans.Floor = ans.Promised
 	} else if m.BallotOnly && ans.Vote.Entry.Live() {
-		ans.Vote.Entry = nil
+		ans.Vote.Entry, ans.Vote.Omitted = nil, true
 	}
 	return ans
 }

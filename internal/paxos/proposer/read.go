@@ -26,14 +26,14 @@ func (p *Proposer) query(o *op, out *paxos.Output) {
 // onAnswer counts a reply to a query. A reply that omits its entry refers to the local acceptor's entry if the
 // ballots match. Otherwise the query is repeated with all members, for their full entries.
 func (p *Proposer) onAnswer(o *op, from paxos.NodeID, m *paxos.Answer, out *paxos.Output) {
-	if m.Vote.LeftOut() {
+	if m.Vote.Omitted {
 		own := o.answers.Of(p.localMember)
 		if own == nil || own.Vote.Ballot != m.Vote.Ballot {
 			o.differs = true
 			p.query(o, out)
 			return
 		}
-		m.Vote.Entry = own.Vote.Entry
+		m.Vote.Entry, m.Vote.Omitted = own.Vote.Entry, false
 	}
 	o.answers.Yes(from, *m)
 	p.evaluateAnswers(o, out)
