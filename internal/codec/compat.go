@@ -10,7 +10,8 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // Flags in the top bits of a Round. Every version echoes the whole number in its reply.
 const (
-	// optionBit is BallotOnly in a Query and an Answer.
+	// optionBit is BallotOnly in a Query and an Answer, MayWait in an InventoryRequest, and WaitDeclined in
+	// an Inventory. So a node that only echoes it declines to wait.
 	optionBit  = 1 << 62
 	roundFlags = optionBit
 )

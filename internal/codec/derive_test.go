@@ -4,9 +4,11 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // derived lists the fields that have no bytes of their own. fill leaves them to withDerived.
 var derived = map[string]bool{
-	"Query.BallotOnly":  true,
-	"Answer.BallotOnly": true,
-	"Vote.Omitted":      true,
+	"Query.BallotOnly":         true,
+	"Answer.BallotOnly":        true,
+	"Vote.Omitted":             true,
+	"InventoryRequest.MayWait": true,
+	"Inventory.WaitDeclined":   true,
 } // derived
 
 // splitRound separates the flags from a round number as it is on the wire.
@@ -25,6 +27,12 @@ func withDerived(b paxos.Body) paxos.Body {
 	case paxos.Answer:
 		m.Vote.Omitted = m.Vote.Entry == nil && !m.Vote.Ballot.IsZero()
 		m.Round, m.BallotOnly = splitRound(m.Round)
+		return m
+	case paxos.InventoryRequest:
+		m.Round, m.MayWait = splitRound(m.Round)
+		return m
+	case paxos.Inventory:
+		m.Round, m.WaitDeclined = splitRound(m.Round)
 		return m
 	}
 	return b

@@ -182,14 +182,14 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		return result(c, &m)
 	case paxos.InventoryRequest:
 		c.head(72)
-		c.uvarint(&m.Round)
+		c.round(&m.Round, &m.MayWait)
 		c.key(&m.Prefix)
 		list(c, &m.Only, minKeyBytes, (*coder).key)
 		c.cursor(&m.From)
 		return result(c, &m)
 	case paxos.Inventory:
 		c.head(73)
-		c.uvarint(&m.Round)
+		c.round(&m.Round, &m.WaitDeclined)
 		c.key(&m.Prefix)
 		c.cursor(&m.From)
 		c.cursor(&m.Next)

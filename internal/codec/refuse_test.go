@@ -14,7 +14,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
 // The parts of a frame by hand, from a#1 to b#2.
@@ -91,7 +90,7 @@ func TestHandwrittenFramesDecode(t *testing.T) {
 		"\x01" + inspect + "\x01\x02\x00\x00\x00\x00\x00\x00", "\x01\x14\x01k\x00\x02",
 		"\x01\x31\x00\x00\x01\x00", "\x01" + merge + "\x01" + uvarint(paxos.Slots-1) + strings.Repeat("\x00", 7),
 		"\x01\x40" + uvarint(paxos.Slots) + "\x00" + uvarint(paxos.Slots),
-		"\x01\x48" + uvarint(acceptor.MayWait|1) + "\x00\x00\x05\x06" + uvarint(paxos.Slots) + "\x00",
+		"\x01\x48" + uvarint(1<<62|1) + "\x00\x00\x05\x06" + uvarint(paxos.Slots) + "\x00",
 	} {
 		gotFrom, gotTo, _, err := new(codec.Decoder).Decode([]byte(top + messages))
 		require.NoError(t, err, "%q", messages)

@@ -231,14 +231,15 @@ type Place struct {
 
 // Messages between a member and a node that watches or lists keys.
 type (
-	// InventoryRequest asks which entries a member holds for keys with the prefix Prefix,
-	// from a cursor on. If Only is not empty, it asks only for changes of these keys.
-	// Round matches answers to questions; see also MayWait.
+	// InventoryRequest requests the keys with Prefix that a member stores, starting at the cursor From. If Only is
+	// not empty, it requests only the changes of those keys. Round matches replies to requests.
 	InventoryRequest struct {
 		Round  uint64
 		Prefix Key
 		Only   []Key
 		From   Cursor
+		// MayWait allows the member to keep the request as a long poll, until there is a matching change.
+		MayWait bool
 	}
 	// Inventory is the reply to InventoryRequest. It covers the range from From up to Next. If Next belongs to
 	// another change log, the reader must start over.
@@ -253,6 +254,8 @@ type (
 		// erased.
 		Floor Ballot
 		Held  []HeldRev
+		// WaitDeclined reports that the request had MayWait, but the member cannot keep it. Members of 9fe3901 keep none.
+		WaitDeclined bool
 	}
 )
 

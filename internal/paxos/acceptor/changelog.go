@@ -158,11 +158,6 @@ func (a *Acceptor) InitChangeLog(seed uint64) { a.changes = &changeLog{log: paxo
 // know to be chosen, because the Chosen message may have been lost. Reporting them sooner would trigger reads
 // that disturb the put.
 
-// MayWait is set in the Round of an InventoryRequest that may be kept as a long poll. A member clears it in the
-// reply. A member that cannot keep the request replies immediately with the bit still set, as do versions
-// without long polls.
-const MayWait = 1 << 62
-
 // maxPollsPerNode is the maximum number of long polls kept for one node, which has one per bucket. maxPollBytes
 // is the maximum size of one.
 const maxPollsPerNode, maxPollBytes = 64, 4 << 10
@@ -276,9 +271,9 @@ func (a *Acceptor) Ask(cfg *paxos.Config, from paxos.NodeID, connected bool, ask
 	if again {
 		q.since = before.since
 	}
-	waits := ask.Round&MayWait != 0 && connected && paxos.Weight(ask) <= maxPollBytes && len(polls.of[from.Name]) < maxPollsPerNode
+	waits := ask.MayWait && connected && paxos.Weight(ask) <= maxPollBytes && len(polls.of[from.Name]) < maxPollsPerNode
 	if waits {
-		q.Round &^= MayWait
+		q.MayWait = false // so that the reply does not have WaitDeclined
 	}
 	ans := a.pollChanges(q)
 	if changed := ans.Next != ask.From && (again || len(ans.Held) > 0 && ask.From.Seq < a.changes.lastChosen); waits && ans.End && !changed {

@@ -198,7 +198,7 @@ func TestPollOfUnchangedKeySkipsOtherChanges(t *testing.T) {
 // wait asks with the wish to wait for changes, and returns what is answered at once.
 func (s *shelf) wait(q paxos.InventoryRequest) (got []paxos.Inventory) {
 	var out paxos.Output
-	q.Round |= MayWait
+	q.MayWait = true
 	s.a.Ask(shelfConfig, paxos.NodeID{Name: "d", Incarnation: 1}, true, q, &out)
 	for _, m := range out.Messages {
 		got = append(got, m.Body.(paxos.Inventory))
@@ -230,7 +230,7 @@ func TestEveryLongPollEnds(t *testing.T) {
 	atOnce := func(why string, got []paxos.Inventory) {
 		t.Helper()
 		require.Len(t, got, 1, why)
-		require.NotZero(t, got[0].Round&MayWait, why)
+		require.True(t, got[0].WaitDeclined, why)
 	}
 	atOnce("it is long", s.wait(paxos.InventoryRequest{Prefix: "x/", Only: []paxos.Key{paxos.Key(strings.Repeat("k", maxPollBytes))}, From: c}))
 	for i := range maxPollsPerNode {

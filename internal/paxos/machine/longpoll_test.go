@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
 // asker is a spare that polls a member for changes.
@@ -44,7 +43,7 @@ func (r *asker) ask(q paxos.InventoryRequest) []paxos.Inventory {
 // wait starts a long poll for changes of some keys, or of all.
 func (r *asker) wait(only ...paxos.Key) []paxos.Inventory {
 	r.round++
-	return r.ask(paxos.InventoryRequest{Round: r.round | acceptor.MayWait, Prefix: "x/", Only: only, From: r.cursor})
+	return r.ask(paxos.InventoryRequest{Round: r.round, MayWait: true, Prefix: "x/", Only: only, From: r.cursor})
 }
 
 // answers delivers all messages, returns the replies to the reader, and advances its cursor.
@@ -66,7 +65,7 @@ func told(t *testing.T, key paxos.Key, got []paxos.Inventory) {
 	require.Len(t, got[0].Held, 1)
 	require.Equal(t, key, got[0].Held[0].Key)
 	require.True(t, got[0].End)
-	require.Zero(t, got[0].Round&acceptor.MayWait)
+	require.False(t, got[0].WaitDeclined)
 }
 
 // Reading an entry before it is chosen would disturb its put. If the Chosen message is lost, the reader learns of

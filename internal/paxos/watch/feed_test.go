@@ -85,7 +85,7 @@ func (b *bench) poll(held ...paxos.HeldRev) {
 		m := b.out.Messages[0]
 		b.out.Messages = b.out.Messages[1:]
 		q := m.Body.(paxos.InventoryRequest)
-		inv := paxos.Inventory{Round: q.Round, Prefix: q.Prefix, From: q.From, Next: q.From}
+		inv := paxos.Inventory{Round: q.Round, Prefix: q.Prefix, From: q.From, Next: q.From, WaitDeclined: q.MayWait}
 		switch {
 		case q.From.Log == 0:
 			inv.Next = paxos.Cursor{Log: 1, Seq: b.seq}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )
 
 // Poll intervals and timeouts, in milliseconds.
@@ -38,8 +37,9 @@ type polling struct {
 // reader is the position of a feed in the inventory of one member.
 type reader struct {
 	cursor paxos.Cursor
-	// inFlight is the round of the unanswered request, or 0. It has acceptor.MayWait set for a long poll.
+	// inFlight is the round of the unanswered request, or 0. longPoll reports whether it has MayWait.
 	inFlight uint64
+	longPoll bool
 	sentAt   int64
 	// complete is the last round in which the inventory was read to its end.
 	complete uint64
@@ -70,7 +70,7 @@ func (f *Feed) Tick(now int64, up []paxos.NodeID, out *paxos.Output) {
 			r = &reader{}
 			f.readers[n] = r
 		}
-		idle := r.inFlight == 0 || r.inFlight&acceptor.MayWait != 0 && f.needsRound()
+		idle := r.inFlight == 0 || r.longPoll && f.needsRound()
 		if idle && r.complete < f.round || r.inFlight != 0 && now-r.sentAt >= pollTimeout {
 			f.requestInventory(now, n, r, out)
 		}
@@ -90,11 +90,9 @@ func (f *Feed) needsRound() bool { return len(f.awaiting.subscribers)+len(f.gaps
 // requestInventory requests the next page of a member's inventory. A spare that has caught up uses a long poll.
 func (f *Feed) requestInventory(now int64, n paxos.NodeID, r *reader, out *paxos.Output) {
 	r.inFlight, r.sentAt = f.round, now
-	if !f.isMember() && r.cursor.Slot == paxos.Slots && (r.complete == f.round || !f.needsRound()) {
-		r.inFlight |= acceptor.MayWait
-	}
+	r.longPoll = !f.isMember() && r.cursor.Slot == paxos.Slots && (r.complete == f.round || !f.needsRound())
 	out.Messages = append(out.Messages, paxos.Envelope{From: f.id, To: n, Cluster: f.cfg.Cluster, Epoch: f.cfg.Epoch,
-		Body: paxos.InventoryRequest{Round: r.inFlight, Prefix: f.prefix, Only: f.namedKeys(), From: r.cursor}})
+		Body: paxos.InventoryRequest{Round: r.inFlight, Prefix: f.prefix, Only: f.namedKeys(), From: r.cursor, MayWait: r.longPoll}})
 }
 
 // namedKeys returns the watched keys in order, or nil if the request has to cover the whole bucket.
@@ -115,13 +113,12 @@ func (f *Feed) OnInventory(now int64, env paxos.Envelope, out *paxos.Output) {
 	inv, ok := env.Body.(paxos.Inventory)
 	r := f.readers[env.From]
 	if !ok || r == nil || env.To != f.id || env.Cluster != f.cfg.Cluster || env.Epoch != f.cfg.Epoch ||
-		r.inFlight == 0 || inv.Round|acceptor.MayWait != r.inFlight|acceptor.MayWait || inv.From != r.cursor {
+		r.inFlight == 0 || inv.Round != r.inFlight || inv.From != r.cursor {
 		return
 	}
 	// A member that supports long polls gets the next request at once. A request for all keys might always find
 	// changes, so it waits for the next round.
-	next := !f.isMember() && inv.Round&acceptor.MayWait == 0 && (r.inFlight&acceptor.MayWait == 0 || len(f.namedKeys()) > 0)
-	inv.Round &^= acceptor.MayWait
+	next := !f.isMember() && !inv.WaitDeclined && (!r.longPoll || len(f.namedKeys()) > 0)
 	r.cursor, r.inFlight = inv.Next, 0
 	switch {
 	case inv.Next.Log != inv.From.Log || inv.Next.Slot < inv.From.Slot:
