@@ -12,15 +12,17 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 const (
 	// optionBit is BallotOnly in a Query and an Answer, MayWait in an InventoryRequest, and WaitDeclined in
 	// an Inventory. So a node that only echoes it declines to wait.
-	optionBit  = 1 << 62
-	roundFlags = optionBit
+	optionBit = 1 << 62
+	// forCallerBit is ForCaller in all four.
+	forCallerBit = 1 << 63
+	roundFlags   = optionBit | forCallerBit
 )
 
 // round codes a round number with its flags.
-func (c *coder) round(round *uint64, option *bool) {
+func (c *coder) round(round *uint64, option, forCaller *bool) {
 	if c.reading {
 		n := c.readUvarint()
-		*round, *option = n&^roundFlags, n&optionBit != 0
+		*round, *option, *forCaller = n&^roundFlags, n&optionBit != 0, n&forCallerBit != 0
 		return
 	}
 	n := *round
@@ -29,6 +31,9 @@ func (c *coder) round(round *uint64, option *bool) {
 	}
 	if *option {
 		n |= optionBit
+	}
+	if *forCaller {
+		n |= forCallerBit
 	}
 	c.write(n)
 }

@@ -4,35 +4,41 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 
 // derived lists the fields that have no bytes of their own. fill leaves them to withDerived.
 var derived = map[string]bool{
-	"Query.BallotOnly":         true,
-	"Answer.BallotOnly":        true,
-	"Vote.Omitted":             true,
-	"InventoryRequest.MayWait": true,
-	"Inventory.WaitDeclined":   true,
+	"Query.BallotOnly":           true,
+	"Answer.BallotOnly":          true,
+	"Vote.Omitted":               true,
+	"InventoryRequest.MayWait":   true,
+	"Inventory.WaitDeclined":     true,
+	"Query.ForCaller":            true,
+	"Answer.ForCaller":           true,
+	"InventoryRequest.ForCaller": true,
+	"Inventory.ForCaller":        true,
 } // derived
 
 // splitRound separates the flags from a round number as it is on the wire.
-func splitRound(n uint64) (round uint64, option bool) { return n &^ (1 << 62), n&(1<<62) != 0 }
+func splitRound(n uint64) (round uint64, option, forCaller bool) {
+	return n &^ (3 << 62), n&(1<<62) != 0, n&(1<<63) != 0
+}
 
 // withDerived returns the message that the wire values in the fields of b stand for. It restates the encodings of
 // compat.go, so that the round-trip tests check them with arbitrary values.
 func withDerived(b paxos.Body) paxos.Body {
 	switch m := b.(type) {
 	case paxos.Query:
-		m.Round, m.BallotOnly = splitRound(m.Round)
+		m.Round, m.BallotOnly, m.ForCaller = splitRound(m.Round)
 		return m
 	case paxos.Promise:
 		m.Vote.Omitted = m.Vote.Entry == nil && !m.Vote.Ballot.IsZero()
 		return m
 	case paxos.Answer:
 		m.Vote.Omitted = m.Vote.Entry == nil && !m.Vote.Ballot.IsZero()
-		m.Round, m.BallotOnly = splitRound(m.Round)
+		m.Round, m.BallotOnly, m.ForCaller = splitRound(m.Round)
 		return m
 	case paxos.InventoryRequest:
-		m.Round, m.MayWait = splitRound(m.Round)
+		m.Round, m.MayWait, m.ForCaller = splitRound(m.Round)
 		return m
 	case paxos.Inventory:
-		m.Round, m.WaitDeclined = splitRound(m.Round)
+		m.Round, m.WaitDeclined, m.ForCaller = splitRound(m.Round)
 		return m
 	}
 	return b

@@ -51,7 +51,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 	case paxos.Query:
 		c.head(3)
 		c.transientKey(&m.Key)
-		c.round(&m.Round, &m.BallotOnly)
+		c.round(&m.Round, &m.BallotOnly, &m.ForCaller)
 		return result(c, &m)
 	case paxos.Inspect:
 		c.head(4)
@@ -90,7 +90,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 	case paxos.Answer:
 		c.head(19)
 		c.transientKey(&m.Key)
-		c.round(&m.Round, &m.BallotOnly)
+		c.round(&m.Round, &m.BallotOnly, &m.ForCaller)
 		c.vote(&m.Vote)
 		c.bool(&m.Record)
 		c.ballot(&m.Promised)
@@ -182,14 +182,14 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		return result(c, &m)
 	case paxos.InventoryRequest:
 		c.head(72)
-		c.round(&m.Round, &m.MayWait)
+		c.round(&m.Round, &m.MayWait, &m.ForCaller)
 		c.key(&m.Prefix)
 		list(c, &m.Only, minKeyBytes, (*coder).key)
 		c.cursor(&m.From)
 		return result(c, &m)
 	case paxos.Inventory:
 		c.head(73)
-		c.round(&m.Round, &m.WaitDeclined)
+		c.round(&m.Round, &m.WaitDeclined, &m.ForCaller)
 		c.key(&m.Prefix)
 		c.cursor(&m.From)
 		c.cursor(&m.Next)

@@ -55,6 +55,9 @@ type (
 		// BallotOnly allows the member to omit a live entry from its reply. The sender stores a live entry itself,
 		// and can recognize it by its ballot. Members of 9fe3901 send the entry anyway.
 		BallotOnly bool
+		// ForCaller marks a request that the driver sends itself, for an inspection or a listing. Its Round is from a
+		// separate sequence, and the driver takes the reply.
+		ForCaller bool
 	}
 	// Inspect requests an acceptor's view of the ties of the entry that a round has found. Round matches replies to
 	// requests. It is a ballot counter that was drawn after the entry was found, so it is above the entry's rev.
@@ -116,11 +119,11 @@ type (
 		Key   Key
 		Round uint64
 		Vote  Vote
-		// BallotOnly repeats that of the Query.
-		BallotOnly bool
-		Record     bool
-		Promised   Ballot
-		Floor      Ballot
+		// BallotOnly and ForCaller repeat those of the Query.
+		BallotOnly, ForCaller bool
+		Record                bool
+		Promised              Ballot
+		Floor                 Ballot
 	}
 	// Inspected is the reply to Inspect. Tie is the state of the worst tie.
 	Inspected struct {
@@ -240,6 +243,8 @@ type (
 		From   Cursor
 		// MayWait allows the member to keep the request as a long poll, until there is a matching change.
 		MayWait bool
+		// ForCaller is as in Query.
+		ForCaller bool
 	}
 	// Inventory is the reply to InventoryRequest. It covers the range from From up to Next. If Next belongs to
 	// another change log, the reader must start over.
@@ -256,6 +261,8 @@ type (
 		Held  []HeldRev
 		// WaitDeclined reports that the request had MayWait, but the member cannot keep it. Members of 9fe3901 keep none.
 		WaitDeclined bool
+		// ForCaller repeats that of the request.
+		ForCaller bool
 	}
 )
 

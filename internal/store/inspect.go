@@ -37,7 +37,7 @@ func (b *Bucket) Inspect(key paxos.Key) (members []paxos.NodeID, answers <-chan 
 	members = cfg.Members()
 	c := make(chan paxos.Envelope, len(members))
 	round := s.inspections.begin(c)
-	q := paxos.Query{Key: key, Round: round}
+	q := paxos.Query{Key: key, Round: round, ForCaller: true}
 	b.AskMembers([]paxos.Body{q})
 	s.step(func(n *machine.Node, out *paxos.Output) { n.QueryLocal(now(), q, out) })
 	return members, c, func() { s.inspections.end(round) }
@@ -50,8 +50,8 @@ func (s *inspections) begin(answers chan<- paxos.Envelope) uint64 {
 		s.waiting = make(map[uint64]chan<- paxos.Envelope)
 	}
 	s.last++
-	s.waiting[machine.Listing|s.last] = answers
-	return machine.Listing | s.last
+	s.waiting[s.last] = answers
+	return s.last
 }
 
 func (s *inspections) end(round uint64) {
@@ -62,15 +62,15 @@ func (s *inspections) end(round uint64) {
 
 // answered takes the answer to an inspection or a listing, and returns whether it is one.
 func (s *inspections) answered(env *paxos.Envelope) bool {
+	if !machine.ForCaller(env.Body) {
+		return false
+	}
 	round := uint64(0)
 	switch m := env.Body.(type) {
 	case paxos.Inventory:
 		round = m.Round
 	case paxos.Answer:
 		round = m.Round
-	}
-	if round < machine.Listing {
-		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +99,7 @@ func (b *Bucket) Inventories(cfg *paxos.Config) *Inventories {
 // Ask asks a member for the keys of the bucket from a cursor on.
 func (i *Inventories) Ask(member paxos.NodeID, from paxos.Cursor) {
 	i.bucket.Post([]paxos.Envelope{{From: i.bucket.store.ProposerID(), To: member, Cluster: i.cfg.Cluster, Epoch: i.cfg.Epoch,
-		Body: paxos.InventoryRequest{Round: i.round, Prefix: i.bucket.Prefix(), From: from}}})
+		Body: paxos.InventoryRequest{Round: i.round, ForCaller: true, Prefix: i.bucket.Prefix(), From: from}}})
 }
 
 // End ends it.

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // A node waits for the others to be tried for a while, also if its clock was far ahead when it
@@ -58,7 +57,7 @@ func TestInspect(t *testing.T) {
 func TestInspectionAnsweredTwice(t *testing.T) {
 	h, b := alone(t)
 	stopClock(h)
-	gathered(h, func() { h.inspections.answered(&paxos.Envelope{Body: paxos.Answer{Round: machine.Listing | 1}}) })
+	gathered(h, func() { h.inspections.answered(&paxos.Envelope{Body: paxos.Answer{Round: 1, ForCaller: true}}) })
 	done := make(chan struct{})
 	go func() {
 		_, _, end := b.Inspect("k")

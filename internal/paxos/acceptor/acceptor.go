@@ -192,7 +192,7 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 // Answer returns the reply to a query: the acceptor's vote for the key, without a new promise.
 func (a *Acceptor) Answer(now int64, cfg *paxos.Config, m paxos.Query) paxos.Answer {
 	r := a.read(m.Key)
-	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, Vote: a.report(now, cfg, r),
+	ans := paxos.Answer{Key: m.Key, Round: m.Round, BallotOnly: m.BallotOnly, ForCaller: m.ForCaller, Vote: a.report(now, cfg, r),
 		Record: r != nil || a.hasUnrecordedPromises(), Promised: a.Promised(m.Key)}
 	if ans.Vote.Entry == nil {
 		ans.Floor = ans.Promised

@@ -24,7 +24,7 @@ func (a *Acceptor) Inventory(q paxos.InventoryRequest) paxos.Inventory {
 	}
 	r := a.changes
 	r.recordRead()
-	ans := paxos.Inventory{Round: q.Round, Prefix: q.Prefix, From: q.From, Next: q.From, WaitDeclined: q.MayWait}
+	ans := paxos.Inventory{Round: q.Round, Prefix: q.Prefix, From: q.From, Next: q.From, WaitDeclined: q.MayWait, ForCaller: q.ForCaller}
 	listing := q.From.Slot < paxos.Slots
 	switch {
 	case q.From.Slot < 0, q.From.Log != r.log, !listing && !r.reaches(q.From):

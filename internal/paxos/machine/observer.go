@@ -38,18 +38,14 @@ func (n *Node) Watch(now int64, out *paxos.Output, f func(*paxos.Output)) {
 // Monotonic returns the node's monotonic time in milliseconds. It advances only with inputs.
 func (n *Node) Monotonic() int64 { return n.clock.monotonic }
 
-// Listing is the lowest Round reserved for requests that the driver sends itself, such as those of key listings.
-// The driver takes their replies from the output messages: see ForCaller.
-const Listing = 1 << 63
-
-// ForCaller reports whether a message is a reply to a request of the driver, that is, whether its Round is at least
-// Listing.
+// ForCaller reports whether a message is the reply to a request that the driver sent itself. The driver takes such
+// replies from the output messages and from the network, and must not pass them to Step.
 func ForCaller(b paxos.Body) bool {
 	switch m := b.(type) {
 	case paxos.Inventory:
-		return m.Round >= Listing
+		return m.ForCaller
 	case paxos.Answer:
-		return m.Round >= Listing
+		return m.ForCaller
 	}
 	return false
 }
