@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,7 +14,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// bodies has one message of each type.
+// untagged has one message of each type that uses the tag of another type.
+var untagged = []paxos.Body{paxos.Heartbeat{}, paxos.HeartbeatReply{}}
+
+// bodies has one message for each tag.
 var bodies = []paxos.Body{
 	paxos.Prepare{}, paxos.Accept{}, paxos.Query{}, paxos.Inspect{}, paxos.Collect{}, paxos.Chosen{},
 	paxos.Promise{}, paxos.Accepted{}, paxos.Nack{}, paxos.Answer{}, paxos.Inspected{},
@@ -25,11 +29,11 @@ var bodies = []paxos.Body{
 	paxos.Confirm{}, paxos.Confirmed{},
 }
 
-// TestBodiesListsEveryMessageType compares the list above, which the other tests use, with the types
+// TestBodiesListsEveryMessageType compares the lists above, which the other tests use, with the types
 // that have a method body in the source of package paxos.
 func TestBodiesListsEveryMessageType(t *testing.T) {
 	var listed []string
-	for _, b := range bodies {
+	for _, b := range slices.Concat(bodies, untagged) {
 		listed = append(listed, reflect.TypeOf(b).Name())
 	}
 	require.ElementsMatch(t, bodiesInSource(t), listed)

@@ -51,3 +51,59 @@ func (c *coder) implied(flag *bool, value bool, name string) {
 func (c *coder) omitted(v *paxos.Vote) {
 	c.implied(&v.Omitted, v.Entry == nil && !v.Ballot.IsZero(), "Vote.Omitted")
 }
+
+// untagged encodes the types that use the tag of another type.
+func (c *coder) untagged(b paxos.Body) {
+	switch m := b.(type) {
+	case paxos.Heartbeat:
+		c.inspect(&paxos.Inspect{Round: c.packID(m.ID), Ties: m.Ties})
+	case paxos.HeartbeatReply:
+		c.inspected(&paxos.Inspected{Round: c.packID(m.ID), Tie: m.Tie})
+	default:
+		c.fail(ErrMalformed, "no encoding for %T", b)
+	}
+}
+
+// decodedAs returns the untagged message that a special value of another type stands for. When encoding, it rejects
+// that value, because the receiver would decode another message.
+func (c *coder) decodedAs(b paxos.Body) paxos.Body {
+	if !c.reading {
+		c.fail(ErrMalformed, "the message would be decoded as a %T", b)
+	}
+	return b
+}
+
+// asHeartbeat converts an Inspect without a key.
+func (c *coder) asHeartbeat(m *paxos.Inspect) paxos.Body {
+	return c.decodedAs(paxos.Heartbeat{ID: unpackID(m.Round), Ties: m.Ties})
+}
+
+// asHeartbeatReply converts an Inspected without a key.
+func (c *coder) asHeartbeatReply(m *paxos.Inspected) paxos.Body {
+	return c.decodedAs(paxos.HeartbeatReply{ID: unpackID(m.Round), Tie: m.Tie})
+}
+
+// A ConfirmID is one number: the group, followed by 40 bits of the time. Those last for 34 years of uptime.
+const (
+	sentBits = 40
+	sentMask = 1<<sentBits - 1
+)
+
+func (c *coder) packID(id paxos.ConfirmID) uint64 {
+	if id.Group >= 1<<(64-sentBits) {
+		c.fail(ErrMalformed, "group %d is too high", id.Group)
+	}
+	return id.Group<<sentBits | uint64(id.Sent)&sentMask
+}
+
+func unpackID(n uint64) paxos.ConfirmID {
+	return paxos.ConfirmID{Group: n >> sentBits, Sent: int64(n & sentMask)}
+}
+
+func (c *coder) confirmID(id *paxos.ConfirmID) {
+	if c.reading {
+		*id = unpackID(c.readUvarint())
+	} else {
+		c.write(c.packID(*id))
+	}
+}

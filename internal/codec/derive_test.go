@@ -13,6 +13,7 @@ var derived = map[string]bool{
 	"Answer.ForCaller":           true,
 	"InventoryRequest.ForCaller": true,
 	"Inventory.ForCaller":        true,
+	"ConfirmID.Group":            true,
 } // derived
 
 // splitRound separates the flags from a round number as it is on the wire.
@@ -40,6 +41,25 @@ func withDerived(b paxos.Body) paxos.Body {
 	case paxos.Inventory:
 		m.Round, m.WaitDeclined, m.ForCaller = splitRound(m.Round)
 		return m
+	case paxos.Inspect:
+		if m.Key == "" {
+			return paxos.Heartbeat{ID: splitID(m.Round), Ties: m.Ties}
+		}
+	case paxos.Inspected:
+		if m.Key == "" {
+			return paxos.HeartbeatReply{ID: splitID(m.Round), Tie: m.Tie}
+		}
+	case paxos.Confirm:
+		m.ID = splitID(uint64(m.ID.Sent))
+		return m
+	case paxos.Confirmed:
+		m.ID = splitID(uint64(m.ID.Sent))
+		return m
 	}
 	return b
+}
+
+// splitID converts a ConfirmID as it is on the wire.
+func splitID(n uint64) paxos.ConfirmID {
+	return paxos.ConfirmID{Group: n >> 40, Sent: int64(n % (1 << 40))}
 }

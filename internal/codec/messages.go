@@ -54,10 +54,9 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 		c.round(&m.Round, &m.BallotOnly, &m.ForCaller)
 		return result(c, &m)
 	case paxos.Inspect:
-		c.head(4)
-		c.key(&m.Key)
-		c.uvarint(&m.Round)
-		list(c, &m.Ties, minTieBytes, (*coder).tie)
+		if c.inspect(&m); m.Key == "" {
+			return c.asHeartbeat(&m)
+		}
 		return result(c, &m)
 	case paxos.Collect:
 		c.head(5)
@@ -97,10 +96,9 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 		c.ballot(&m.Floor)
 		return result(c, &m)
 	case paxos.Inspected:
-		c.head(20)
-		c.key(&m.Key)
-		c.uvarint(&m.Round)
-		c.tieState(&m.Tie)
+		if c.inspected(&m); m.Key == "" {
+			return c.asHeartbeatReply(&m)
+		}
 		return result(c, &m)
 	case paxos.TurnRequest:
 		c.head(32)
@@ -219,19 +217,33 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 		return result(c, &m)
 	case paxos.Confirm:
 		c.head(88)
-		c.uvarint(&m.Round)
+		c.confirmID(&m.ID)
 		c.tie(&m.Node)
 		return result(c, &m)
 	case paxos.Confirmed:
 		c.head(89)
-		c.uvarint(&m.Round)
+		c.confirmID(&m.ID)
 		c.bool(&m.Heard)
 		c.uvarint(&m.Suspected)
 		optional(c, &m.Next, (*coder).config)
 		return result(c, &m)
 	}
-	c.fail(ErrMalformed, "no encoding for %T", b)
+	c.untagged(b)
 	return nil
+}
+
+func (c *coder) inspect(m *paxos.Inspect) {
+	c.head(4)
+	c.key(&m.Key)
+	c.uvarint(&m.Round)
+	list(c, &m.Ties, minTieBytes, (*coder).tie)
+}
+
+func (c *coder) inspected(m *paxos.Inspected) {
+	c.head(20)
+	c.key(&m.Key)
+	c.uvarint(&m.Round)
+	c.tieState(&m.Tie)
 }
 
 // result returns the decoded message. When encoding it returns nil, which avoids an allocation.

@@ -172,10 +172,12 @@ func TestRefusedEnvelopes(t *testing.T) {
 		{"a pointer", with(&paxos.Query{}), codec.ErrMalformed},
 		{"nothing to accept", with(paxos.Accept{}), codec.ErrMalformed},
 		{"no configuration", with(paxos.ConfigChosen{}), codec.ErrMalformed},
-		{"no kind of tie", with(paxos.Inspect{Ties: []paxos.Tie{{}}}), codec.ErrMalformed},
-		{"state of ties 3", with(paxos.Inspected{Tie: 3}), codec.ErrMalformed},
+		{"no kind of tie", with(paxos.Inspect{Key: "k", Ties: []paxos.Tie{{}}}), codec.ErrMalformed},
+		{"state of ties 3", with(paxos.Inspected{Key: "k", Tie: 3}), codec.ErrMalformed},
 		{"round that overlaps its flags", with(paxos.Query{Round: 1 << 62}), codec.ErrMalformed},
 		{"omitted entry without a ballot", with(paxos.Answer{Vote: paxos.Vote{Omitted: true}}), codec.ErrMalformed},
+		{"Inspect without a key", with(paxos.Inspect{}), codec.ErrMalformed},
+		{"group too high", with(paxos.Heartbeat{ID: paxos.ConfirmID{Group: 1 << 24}}), codec.ErrMalformed},
 		{"size below 0", with(paxos.Hello{Size: -1}), codec.ErrMalformed},
 		{"slot below 0", with(paxos.MergeRequest{From: paxos.Place{Slot: -1}}), codec.ErrMalformed},
 		{"slot 1024", with(paxos.MergeState{States: []paxos.SlotState{{Slot: paxos.Slots}}}), codec.ErrMalformed},
@@ -203,7 +205,7 @@ func TestRefusedEnvelopes(t *testing.T) {
 func TestErrorsNameMessageAndOffset(t *testing.T) {
 	_, _, _, err := new(codec.Decoder).Decode([]byte(top + "\x02" + request + query))
 	require.EqualError(t, err, "message 1, tag 3: wire: truncated frame: incomplete varint at byte 14")
-	_, err = codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(paxos.Inspected{Tie: 9})})
+	_, err = codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(paxos.Inspected{Key: "k", Tie: 9})})
 	require.EqualError(t, err, "message 0, "+reflect.TypeOf(paxos.Inspected{}).String()+
 		": wire: malformed: invalid tie state 9")
 }

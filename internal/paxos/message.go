@@ -312,7 +312,7 @@ func (MergeState) body()     {}
 func (InventoryRequest) body() {}
 func (Inventory) body()        {}
 
-// KeyOf returns the key or key prefix of a message, and whether the message is about keys.
+// KeyOf reports whether a message is about keys or their ties, and returns its key or key prefix, if it has one.
 func KeyOf(b Body) (Key, bool) {
 	switch b := b.(type) {
 	case Prepare:
@@ -327,6 +327,8 @@ func KeyOf(b Body) (Key, bool) {
 		return b.Key, true
 	case Chosen:
 		return b.Key, true
+	case Heartbeat:
+		return "", true
 	case InventoryRequest:
 		return b.Prefix, true
 	case Inventory:
@@ -335,7 +337,7 @@ func KeyOf(b Body) (Key, bool) {
 	return ForProposer(b)
 }
 
-// ForProposer returns the key of a message that is addressed to a proposer, and whether it is one.
+// ForProposer reports whether a message is addressed to a proposer, and returns its key, if it has one.
 func ForProposer(b Body) (Key, bool) {
 	switch b := b.(type) {
 	case Promise:
@@ -348,6 +350,8 @@ func ForProposer(b Body) (Key, bool) {
 		return b.Key, true
 	case Inspected:
 		return b.Key, true
+	case HeartbeatReply:
+		return "", true
 	case TurnRequest:
 		return b.Key, true
 	case TurnGrant:
@@ -399,6 +403,8 @@ func Weight(b Body) int {
 	case Answer:
 		w += b.Vote.Entry.Weight()
 	case Inspect:
+		w += (&Entry{Ties: b.Ties}).Weight()
+	case Heartbeat:
 		w += (&Entry{Ties: b.Ties}).Weight()
 	case MergeState:
 		for i := range b.States {

@@ -24,7 +24,7 @@ func showBody(w *world, e paxos.Envelope) string {
 		return fmt.Sprintf("%s %s", s, showConfig(b.Config))
 	case paxos.Confirmed:
 		if b.Next != nil { // %+v would print its address, which differs between runs
-			return fmt.Sprintf("%s round=%d heard=%t suspected=%d next=%s", s, b.Round, b.Heard, b.Suspected, showConfig(b.Next))
+			return fmt.Sprintf("%s id=%v heard=%t suspected=%d next=%s", s, b.ID, b.Heard, b.Suspected, showConfig(b.Next))
 		}
 	case paxos.MergeState:
 		return fmt.Sprintf("%s %v to %v voting=%t parts=%d", s, b.From, b.Next, b.Voting, len(b.States))

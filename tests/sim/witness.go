@@ -37,6 +37,8 @@ type witness struct {
 	inspects map[inspectOf]*roundView
 	// inspectedTies has the ties of each Inspect.
 	inspectedTies map[inspectOf][]paxos.Tie
+	// heartbeatTies has the ties that each Heartbeat names.
+	heartbeatTies map[heartbeatOf][]paxos.Tie
 	// complete has the members that reported a tombstone at a ballot, for the check of Collect.
 	complete map[voteOf]*memberSet
 	// effects holds the rev under which the value of each put was chosen.
@@ -74,6 +76,10 @@ type (
 		who int // the index of a member ID, or of a proposer's incarnation
 		key paxos.Key
 	}
+	heartbeatOf struct {
+		incarnation int
+		id          paxos.ConfirmID
+	}
 	inspectOf struct {
 		incarnation int
 		round       uint64
@@ -110,7 +116,8 @@ func newWitness(w *world) *witness {
 		votes: make(map[voteOf]*memberSet), chains: make(map[chainOf]*chain),
 		acceptors: make(map[seatOf]*acceptorView), rounds: make(map[seatOf]*roundView),
 		inspects: make(map[inspectOf]*roundView), inspectedTies: make(map[inspectOf][]paxos.Tie), complete: make(map[voteOf]*memberSet),
-		collected: make(map[chainOf]map[paxos.Rev]bool), effects: make(map[paxos.Value]paxos.Rev), erasable: make(map[keyBallot]int64),
+		heartbeatTies: make(map[heartbeatOf][]paxos.Tie),
+		collected:     make(map[chainOf]map[paxos.Rev]bool), effects: make(map[paxos.Value]paxos.Rev), erasable: make(map[keyBallot]int64),
 		released: make(map[releaseBy]*release), suspicions: make(map[keyBallot]*suspectedErasure)}
 }
 
@@ -243,6 +250,8 @@ func (x *witness) sent(l *incarnation, e paxos.Envelope) {
 	case paxos.Inspect:
 		x.inspects[inspectOf{l.number, b.Round}] = x.round(l, b.Key)
 		x.inspectedTies[inspectOf{l.number, b.Round}] = b.Ties
+	case paxos.Heartbeat:
+		x.heartbeatTies[heartbeatOf{l.number, b.ID}] = b.Ties
 	case paxos.Inspected:
 		x.inspected(l, e, b)
 	case paxos.Accept:

@@ -158,6 +158,10 @@ func (x *witness) checkTieReports(l *incarnation, es []paxos.Envelope) {
 			v = b.Vote
 		case paxos.Answer:
 			v = x.fullVote(l, b)
+		case paxos.HeartbeatReply:
+			if to := x.incarnationOf(e.To); to != nil {
+				x.checkTieState(l, x.heartbeatTies[heartbeatOf{to.number, b.ID}], b.Tie)
+			}
 		case paxos.Inspected:
 			if to := x.incarnationOf(e.To); to != nil {
 				x.checkTieState(l, x.inspectedTies[inspectOf{to.number, b.Round}], b.Tie)

@@ -59,9 +59,9 @@ func (a *Acceptor) Step(now int64, cfg *paxos.Config, from paxos.NodeID, m paxos
 		reply = a.Answer(now, cfg, m)
 	case paxos.Inspect:
 		reply = paxos.Inspected{Key: m.Key, Round: m.Round, Tie: a.ties.worst(now, m.Ties)}
-		if m.Key != "" { // requests for holders have no key, and belong to no round
-			a.recordSuspicions(now, m.Ties, m.Round)
-		}
+		a.recordSuspicions(now, m.Ties, m.Round)
+	case paxos.Heartbeat:
+		reply = paxos.HeartbeatReply{ID: m.ID, Tie: a.ties.worst(now, m.Ties)}
 	case paxos.Collect:
 		a.collect(cfg, m, out)
 	case paxos.Chosen:

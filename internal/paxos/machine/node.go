@@ -410,7 +410,7 @@ func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
 		n.runReplicaForKey(key, out, step)
 		n.notifyCandidates(key, out)
 		return
-	case paxos.InventoryRequest: // many keys; the voters cannot change
+	case paxos.InventoryRequest, paxos.Heartbeat: // no single key; the voters cannot change
 		n.runReplica(out, step)
 		return
 	case paxos.Hello:

@@ -9,8 +9,7 @@ type Observer interface {
 	OnLearned(paxos.Learned, *paxos.Output)
 	// OnMissed reports that an entry was chosen that this node does not store.
 	OnMissed(paxos.Chosen, *paxos.Output)
-	// OnMessage receives the messages that belong to no operation: Inventory, Confirm, Confirmed, and Inspected
-	// without a key.
+	// OnMessage handles the messages that belong to no operation: Inventory, Confirm, Confirmed and HeartbeatReply.
 	OnMessage(*paxos.Envelope, *paxos.Output)
 	// OnAdopted reports that the node has adopted a new configuration.
 	OnAdopted(*paxos.Output)
@@ -54,14 +53,10 @@ func ForCaller(b paxos.Body) bool {
 // reply to an earlier incarnation.
 func (n *Node) routeToObserver(env *paxos.Envelope, out *paxos.Output) bool {
 	forMember := false
-	switch m := env.Body.(type) {
-	case paxos.Inventory, paxos.Confirmed:
+	switch env.Body.(type) {
+	case paxos.Inventory, paxos.Confirmed, paxos.HeartbeatReply:
 	case paxos.Confirm:
 		forMember = true
-	case paxos.Inspected:
-		if m.Key != "" { // the reply to an operation's request about the ties of an entry
-			return false
-		}
 	default:
 		return false
 	}

@@ -20,13 +20,6 @@ const ConfirmDefault = 2500
 // never is a time before all others, in milliseconds.
 const never = math.MinInt64 / 2
 
-// The Round of a request has the number of the group, and the time at which it was sent.
-const (
-	timeBits     = 40
-	timeMask     = 1<<timeBits - 1
-	groupNumbers = 1 << 23
-)
-
 // confirmation is what one member has replied about a group. Times are in milliseconds.
 type confirmation struct {
 	// until is when its confirmation of the node expires, and replied is when its last reply of any kind does.
@@ -81,49 +74,49 @@ func (w *Watches) beginGrace(g *group, now int64) {
 }
 
 // requestConfirmations sends the requests of a group. No request is relayed, because the member has to receive data
-// from this node directly. Members without paxos.CapConfirm get an Inspect without a key.
+// from this node directly. Members without paxos.CapConfirm get a Heartbeat.
 func (w *Watches) requestConfirmations(g *group, out *paxos.Output) {
 	if g.needs == (needs{}) {
 		return
 	}
-	cfg, me, round := w.node.Member.Config(), w.node.ProposerID(), g.number<<timeBits|uint64(g.lastRequest)&timeMask
+	cfg, me, id := w.node.Member.Config(), w.node.ProposerID(), paxos.ConfirmID{Group: g.number, Sent: g.lastRequest}
 	for _, m := range cfg.Members() {
 		var request paxos.Body
 		switch {
 		case m.Name == me.Name && !g.remote:
 			continue
 		case g.node.Node == "":
-			request = paxos.Inspect{Round: round}
+			request = paxos.Heartbeat{ID: id}
 		case w.node.Member.Supports(m.Name, paxos.CapConfirm) == paxos.IsSupported:
-			request = paxos.Confirm{Round: round, Node: g.node}
+			request = paxos.Confirm{ID: id, Node: g.node}
 		default:
-			request = paxos.Inspect{Round: round, Ties: []paxos.Tie{g.node}}
+			request = paxos.Heartbeat{ID: id, Ties: []paxos.Tie{g.node}}
 		}
 		out.Messages = append(out.Messages, paxos.Envelope{From: me, To: m, Cluster: cfg.Cluster, Epoch: cfg.Epoch, Direct: true, Body: request})
 	}
 }
 
-// onInspected handles the reply of a member that got an Inspect. It shows that the member has received data from
-// this node. For a remote node it shows only that the connection has not timed out yet, which is accepted only from
-// a member that cannot probe.
-func (w *Watches) onInspected(env *paxos.Envelope, m paxos.Inspected, out *paxos.Output) {
-	if g := w.groupOf(env, m.Round); g != nil {
+// onHeartbeatReply handles the reply to a Heartbeat. It shows that the member has received data from this node. For
+// a remote node it shows only that the connection has not timed out yet, which is accepted only from a member that
+// cannot probe.
+func (w *Watches) onHeartbeatReply(env *paxos.Envelope, m paxos.HeartbeatReply, out *paxos.Output) {
+	if g := w.groupOf(env, m.ID); g != nil {
 		counts := !g.remote || w.node.Member.Supports(env.From.Name, paxos.CapConfirm) == paxos.Unsupported
-		w.record(g, env.From, paxos.Confirmed{Round: m.Round, Heard: m.Tie == paxos.Holds && counts}, out)
+		w.record(g, env.From, paxos.Confirmed{ID: m.ID, Heard: m.Tie == paxos.Holds && counts}, out)
 	}
 }
 
 // onConfirmed handles the reply of a member that got a Confirm.
 func (w *Watches) onConfirmed(env *paxos.Envelope, m paxos.Confirmed, out *paxos.Output) {
-	if g := w.groupOf(env, m.Round); g != nil {
+	if g := w.groupOf(env, m.ID); g != nil {
 		w.record(g, env.From, m, out)
 	}
 }
 
 // groupOf returns the group that a reply is for; nil if there is none, or if the reply is from another epoch.
-func (w *Watches) groupOf(env *paxos.Envelope, round uint64) *group {
+func (w *Watches) groupOf(env *paxos.Envelope, id paxos.ConfirmID) *group {
 	cfg := w.node.Member.Config()
-	i := slices.IndexFunc(w.groups, func(g *group) bool { return g.number == round>>timeBits })
+	i := slices.IndexFunc(w.groups, func(g *group) bool { return g.number == id.Group })
 	if i < 0 || w.groups[i].members == nil || env.Cluster != cfg.Cluster || env.Epoch != cfg.Epoch {
 		return nil
 	}
@@ -132,7 +125,7 @@ func (w *Watches) groupOf(env *paxos.Envelope, round uint64) *group {
 
 // record stores the reply of a member.
 func (w *Watches) record(g *group, from paxos.NodeID, m paxos.Confirmed, out *paxos.Output) {
-	c, sent := g.member(from), int64(m.Round&timeMask)
+	c, sent := g.member(from), m.ID.Sent
 	c.replied = max(c.replied, sent+w.Confirm)
 	if !m.Heard {
 		c.until, w.nextCheck = 0, 0

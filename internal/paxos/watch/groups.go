@@ -113,7 +113,7 @@ func (w *Watches) join(o *Holder, n needs, until int64) {
 	}
 	i := slices.IndexFunc(w.groups, func(g *group) bool { return g.needs == n })
 	if i < 0 {
-		w.lastGroup = (w.lastGroup + 1) % groupNumbers
+		w.lastGroup = (w.lastGroup + 1) % paxos.MaxConfirmGroups
 		i = len(w.groups)
 		w.groups = append(w.groups, &group{needs: n, number: w.lastGroup, untimed: holderList{kind: 1}, oldest: math.MaxUint64, lastRequest: never})
 		w.nextCheck = 0

@@ -50,7 +50,7 @@ func (w *Watches) onConfirm(env *paxos.Envelope, m paxos.Confirm, out *paxos.Out
 	}
 	w.pruneProbing(r.received)
 	others := slices.DeleteFunc(w.probing[node], func(x probedRequest) bool {
-		return x.from.Name == r.from.Name && x.Round>>timeBits == r.Round>>timeBits
+		return x.from.Name == r.from.Name && x.ID.Group == r.ID.Group
 	})
 	w.probing[node] = append(others, r)
 	w.Probe(node)
@@ -87,7 +87,7 @@ func (w *Watches) Heard(node string, out *paxos.Output) {
 func (w *Watches) reply(r probedRequest, out *paxos.Output) {
 	cfg := w.node.Member.Config()
 	out.Messages = append(out.Messages, paxos.Envelope{From: r.to, To: r.from, Cluster: cfg.Cluster, Epoch: cfg.Epoch,
-		Body: paxos.Confirmed{Round: r.Round, Heard: w.node.Acceptor.Creation(r.Node.Node) == r.Node.Creation, Next: w.acceptedConfig(),
+		Body: paxos.Confirmed{ID: r.ID, Heard: w.node.Acceptor.Creation(r.Node.Node) == r.Node.Creation, Next: w.acceptedConfig(),
 			Suspected: w.node.Acceptor.Suspected(w.node.ClockOf(r.to.Name), r.Node.Node)}})
 }
 

@@ -139,8 +139,8 @@ func (w *Watches) OnMissed(m paxos.Chosen, out *paxos.Output) {
 // OnMessage handles the inventory of a member, and the messages that confirm holders.
 func (w *Watches) OnMessage(env *paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
-	case paxos.Inspected:
-		w.onInspected(env, m, out)
+	case paxos.HeartbeatReply:
+		w.onHeartbeatReply(env, m, out)
 	case paxos.Confirm:
 		w.onConfirm(env, m, out)
 	case paxos.Confirmed:
