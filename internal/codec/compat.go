@@ -107,3 +107,25 @@ func (c *coder) confirmID(id *paxos.ConfirmID) {
 		c.write(c.packID(*id))
 	}
 }
+
+// preparedEntry codes the ballot and the entry of a Prepare. Suspects is an entry with a zero ballot; the real ballot is
+// the entry's rev. A member of 9fe3901 rejects the zero ballot, so it never votes without sharing the suspicion.
+func (c *coder) preparedEntry(m *paxos.Prepare) {
+	b := m.Ballot
+	if m.Suspects {
+		if m.Entry == nil || m.Entry.Rev != b {
+			c.fail(ErrMalformed, "Prepare.Suspects needs an entry whose rev is the ballot")
+		}
+		b = paxos.Ballot{}
+	}
+	c.ballot(&b)
+	optional(c, &m.Entry, (*coder).entry)
+	c.implied(&m.Suspects, b.IsZero() && m.Entry != nil, "Prepare.Suspects")
+	switch {
+	case !c.reading:
+	case m.Suspects:
+		m.Ballot = m.Entry.Rev
+	default:
+		m.Ballot = b
+	}
+}

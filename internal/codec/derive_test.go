@@ -14,6 +14,7 @@ var derived = map[string]bool{
 	"InventoryRequest.ForCaller": true,
 	"Inventory.ForCaller":        true,
 	"ConfirmID.Group":            true,
+	"Prepare.Suspects":           true,
 } // derived
 
 // splitRound separates the flags from a round number as it is on the wire.
@@ -54,6 +55,11 @@ func withDerived(b paxos.Body) paxos.Body {
 		return m
 	case paxos.Confirmed:
 		m.ID = splitID(uint64(m.ID.Sent))
+		return m
+	case paxos.Prepare:
+		if m.Ballot.IsZero() && m.Entry != nil {
+			m.Ballot, m.Suspects = m.Entry.Rev, true
+		}
 		return m
 	}
 	return b

@@ -38,8 +38,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 	case paxos.Prepare:
 		c.head(1)
 		c.key(&m.Key)
-		c.ballot(&m.Ballot)
-		optional(c, &m.Entry, (*coder).entry)
+		c.preparedEntry(&m)
 		c.ballot(&m.Over)
 		return result(c, &m)
 	case paxos.Accept:

@@ -30,17 +30,16 @@ type Vote struct {
 
 // Messages from a proposer to an acceptor.
 type (
-	// Prepare opens a round: phase 1a. In a fast put it carries the put's Entry. Over is
-	// then the ballot at which the putting node holds what Entry replaces, or zero.
-	//
-	// With an Entry but no Ballot it opens that of the Entry, and the putting node only
-	// suspects that what Entry replaces is down: see Suspects. Members of earlier releases
-	// refuse that, because no ballot is lower.
+	// Prepare opens a round: phase 1a. On the fast path it also carries the Entry to vote for. Over is then the
+	// ballot at which the proposer's node stores the entry being replaced, or zero.
 	Prepare struct {
 		Key    Key
 		Ballot Ballot
 		Entry  *Entry
 		Over   Ballot
+		// Suspects reports that the proposer only suspects a tie of the entry being replaced. A member may then vote
+		// only if it shares the suspicion. It requires an Entry whose Rev is Ballot.
+		Suspects bool
 	}
 	// Accept requests a vote for Entry at Ballot: phase 2a.
 	Accept struct {
@@ -77,18 +76,6 @@ type (
 		Ballot Ballot
 	}
 )
-
-// Suspects says that a member may vote for the entry only if it suspects, too, that what the entry
-// replaces is down.
-func (m *Prepare) Suspects() bool { return m.Ballot.IsZero() && m.Entry != nil }
-
-// Opens is the ballot that the prepare opens.
-func (m *Prepare) Opens() Ballot {
-	if m.Suspects() {
-		return m.Entry.Rev
-	}
-	return m.Ballot
-}
 
 // Messages from an acceptor to a proposer.
 type (

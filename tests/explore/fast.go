@@ -69,7 +69,7 @@ func (m *model) fastProposals(b, promise int) []int {
 			}
 			e := m.nodes.entry(p.Entry)
 			name := fmt.Sprintf("fast %d %d %v", b, e, inputs)
-			c := &class{entry: e, over: number(p.Over), suspects: p.Suspects(), histories: []history{t}}
+			c := &class{entry: e, over: number(p.Over), suspects: p.Suspects, histories: []history{t}}
 			if cur := current(inputs); cur.Tie == paxos.Suspect && !c.suspects {
 				c.bad = fmt.Sprintf("tie: P%d alone suspects %s, and asks for votes on %s", b, m.fact(m.nodes.entry(cur.Entry)).name, m.fact(e).name)
 			}

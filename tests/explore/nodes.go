@@ -219,10 +219,7 @@ func (a *nodes) fastPrepare(id, b int, c *class, down bool) stepped {
 		input |= 1 << 24
 	}
 	return a.memoize(0, id, input, func() stepped {
-		m := paxos.Prepare{Key: key, Ballot: ballot(b), Entry: a.entries.at(c.entry), Over: ballot(c.over)}
-		if c.suspects {
-			m.Ballot = paxos.Ballot{}
-		}
+		m := paxos.Prepare{Key: key, Ballot: ballot(b), Entry: a.entries.at(c.entry), Over: ballot(c.over), Suspects: c.suspects}
 		r, tied := a.at(0, id), tieNode(number(m.Entry.Prev))
 		if down {
 			r.Acceptor.NodeDown(tied)

@@ -145,7 +145,7 @@ var rounds = []fault{
 	{"a member that votes for a fast put whatever it has collected",
 		one("acceptor.go", "	return !m.Entry.Prev.IsZero() || !m.Entry.After.Less(a.locate(m.Key).slot.collected)\n", "	return true\n"),
 		own("TestFastPutOfNewMemberGetsNoVoteAboveCollected"), "Error Trace"},
-	{"a fast put that replaces what only its own node suspects", one("fast.go", "	if suspects {\n		m.Ballot = paxos.Ballot{}\n	}\n", ""),
+	{"a fast put that replaces what only its own node suspects", one("fast.go", ", Suspects: suspects}", "}"),
 		search("fast-3"), "VIOLATION: tie"},
 	{"a member that votes for a fast put, though it does not suspect what that replaces",
 		one("acceptor.go", " && a.ties.worst(now, r.held.Entry.Ties) != paxos.Holds\n", "\n"),

@@ -67,11 +67,11 @@ func showBody(b paxos.Body) string {
 	s := kind(b)
 	switch b := b.(type) {
 	case paxos.Prepare:
-		s += " " + ballot(b.Opens())
+		s += " " + ballot(b.Ballot)
 		if b.Entry != nil {
 			s += " with " + entry(b.Entry)
 		}
-		if b.Suspects() {
+		if b.Suspects {
 			s += " if suspected"
 		}
 		return s

@@ -243,7 +243,7 @@ func (x *witness) sent(l *incarnation, e paxos.Envelope) {
 	at := epochOf{e.Cluster, e.Epoch}
 	switch b := e.Body.(type) {
 	case paxos.Prepare:
-		x.checkBallotUnique(l, voteOf{keyBallot: keyBallot{b.Key, b.Opens()}})
+		x.checkBallotUnique(l, voteOf{keyBallot: keyBallot{b.Key, b.Ballot}})
 		x.prepare(l, at, b)
 	case paxos.Promise:
 		x.promise(l, e, b)

@@ -27,13 +27,13 @@ func (x *witness) checkBallotUnique(l *incarnation, b voteOf) {
 }
 
 func (x *witness) prepare(l *incarnation, at epochOf, b paxos.Prepare) {
-	opens := b.Opens()
+	opens := b.Ballot
 	if r := x.current(l, b.Key, opens); r.ballot != opens {
 		// Use a new view, so that late replies to an earlier round do not count for this one.
 		x.rounds[seatOf{l.number, b.Key}] = &roundView{ballot: opens}
 	}
 	switch k := (keyBallot{b.Key, opens}); {
-	case b.Suspects() && x.entries[k] == nil:
+	case b.Suspects && x.entries[k] == nil:
 		x.entries[k], x.suspicions[k] = b.Entry, &suspectedErasure{by: l, round: x.round(l, b.Key)}
 	case b.Entry != nil:
 		x.accept(l, at, paxos.Accept{Key: b.Key, Ballot: opens, Entry: b.Entry})

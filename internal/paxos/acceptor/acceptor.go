@@ -79,7 +79,7 @@ func (a *Acceptor) send(cfg *paxos.Config, to paxos.NodeID, m paxos.Body, out *p
 // prepare is phase 1: promise to accept nothing below the ballot, and report what was
 // accepted so far [Paxos Made Simple, section 2.2, P1a].
 func (a *Acceptor) prepare(now int64, cfg *paxos.Config, m paxos.Prepare, out *paxos.Output) paxos.Body {
-	b := m.Opens()
+	b := m.Ballot
 	if p := a.Promised(m.Key); !p.Less(b) {
 		return paxos.Nack{Key: m.Key, Ballot: b, Promised: p}
 	}
@@ -131,9 +131,9 @@ func (a *Acceptor) canVoteFast(now int64, m paxos.Prepare) bool {
 	switch {
 	case r != nil && m.Over.Less(r.held.Ballot):
 		return false
-	case m.Suspects() && now-int64(m.Entry.Rev.Counter/paxos.Micro) > a.suspicion: // outside the suspicion window
+	case m.Suspects && now-int64(m.Entry.Rev.Counter/paxos.Micro) > a.suspicion: // outside the suspicion window
 		return false
-	case m.Suspects():
+	case m.Suspects:
 		if r != nil && r.held.Entry.Live() {
 			a.recordSuspicions(now, r.held.Entry.Ties, r.held.Entry.Rev.Counter)
 		}

@@ -32,14 +32,14 @@ func TestSuspectedEntryIsErasedInOneRoundTrip(t *testing.T) {
 		e.c.Acceptor.Vote(e.c.Member.Config(), "k", before.Rev, before, &paxos.Output{})
 		next := &paxos.Entry{Rev: paxos.Ballot{Counter: now.Ballot.Counter + 1, Proposer: e.b.id}, Prev: now.Entry.Rev}
 		var out paxos.Output
-		e.c.Acceptor.Step(e.Now, e.c.Member.Config(), e.b.id, paxos.Prepare{Key: "k", Entry: next, Over: now.Ballot}, &out)
+		e.c.Acceptor.Step(e.Now, e.c.Member.Config(), e.b.id, paxos.Prepare{Key: "k", Ballot: next.Rev, Entry: next, Over: now.Ballot, Suspects: true}, &out)
 		require.IsType(t, paxos.Promise{}, out.Messages[0].Body, "it knows only the ties of an earlier entry")
 	})
 	t.Run("a member of an earlier release", func(t *testing.T) {
 		e := lost(t)
 		e.Begin(e.b, put)
 		for m := range e.Pending {
-			if p, ok := m.Body.(paxos.Prepare); ok && p.Ballot.IsZero() { // it compares this ballot with its promise
+			if p, ok := m.Body.(paxos.Prepare); ok && p.Suspects {
 				m.From, m.To, m.Body = e.c.id, m.From, paxos.Nack{Key: "k", Promised: e.c.Acceptor.Promised("k")}
 			}
 			e.Deliver(m)

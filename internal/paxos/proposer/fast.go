@@ -57,10 +57,7 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	}
 	o.triedFast = true
 	o.noteSent()
-	m := paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, Entry: e, Over: v.cur.Ballot}
-	if suspects {
-		m.Ballot = paxos.Ballot{}
-	}
+	m := paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, Entry: e, Over: v.cur.Ballot, Suspects: suspects}
 	p.sendRequest(o, fastAccepting, o.ballot.Counter, p.others, m, out)
 }
 
@@ -78,7 +75,7 @@ func (p *Proposer) suspected(env *paxos.Envelope, key paxos.Key, out *paxos.Outp
 	if o == nil || o.phase != fastAccepting || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
 		return
 	}
-	if m, ok := o.message.(paxos.Prepare); ok && m.Suspects() {
+	if m, ok := o.message.(paxos.Prepare); ok && m.Suspects {
 		p.prepare(o, out)
 	}
 }
@@ -116,7 +113,7 @@ func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
 	m := paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}
 	// A member that does not share the suspicion only promises, so it needs an Accept. For tombstones,
 	// CollectDue sends one.
-	if q, ok := o.message.(paxos.Prepare); ok && q.Suspects() && !m.Entry.Tombstone {
+	if q, ok := o.message.(paxos.Prepare); ok && q.Suspects && !m.Entry.Tombstone {
 		p.send(m, out, o.promises.Unanswered()...)
 	}
 	if o.promises.Count() == 2 && p.local != nil && p.local.Vote(m, out) {
