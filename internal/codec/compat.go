@@ -129,3 +129,9 @@ func (c *coder) preparedEntry(m *paxos.Prepare) {
 		m.Ballot = b
 	}
 }
+
+// rejectedBallot codes the ballot of a Nack. Unsupported is the zero ballot of Prepare.Suspects, which 9fe3901 echoes.
+func (c *coder) rejectedBallot(m *paxos.Nack) {
+	c.ballot(&m.Ballot)
+	c.implied(&m.Unsupported, m.Ballot.IsZero(), "Nack.Unsupported")
+}

@@ -15,6 +15,7 @@ var derived = map[string]bool{
 	"Inventory.ForCaller":        true,
 	"ConfirmID.Group":            true,
 	"Prepare.Suspects":           true,
+	"Nack.Unsupported":           true,
 } // derived
 
 // splitRound separates the flags from a round number as it is on the wire.
@@ -60,6 +61,9 @@ func withDerived(b paxos.Body) paxos.Body {
 		if m.Ballot.IsZero() && m.Entry != nil {
 			m.Ballot, m.Suspects = m.Entry.Rev, true
 		}
+		return m
+	case paxos.Nack:
+		m.Unsupported = m.Ballot.IsZero()
 		return m
 	}
 	return b

@@ -82,7 +82,7 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 	case paxos.Nack:
 		c.head(18)
 		c.key(&m.Key)
-		c.ballot(&m.Ballot)
+		c.rejectedBallot(&m)
 		c.ballot(&m.Promised)
 		return result(c, &m)
 	case paxos.Answer:

@@ -98,6 +98,9 @@ type (
 		Key      Key
 		Ballot   Ballot
 		Promised Ballot
+		// Unsupported reports that the member runs 9fe3901, and has rejected a Prepare because of Suspects. Ballot is
+		// then unknown and zero.
+		Unsupported bool
 	}
 	// Answer is the reply to Query. Promised is the promise for the key, and Floor repeats it if nothing is
 	// accepted. Record is false only if the acceptor has no record of the key and cannot have lost one in a restart;

@@ -40,7 +40,7 @@ func TestSuspectedEntryIsErasedInOneRoundTrip(t *testing.T) {
 		e.Begin(e.b, put)
 		for m := range e.Pending {
 			if p, ok := m.Body.(paxos.Prepare); ok && p.Suspects {
-				m.From, m.To, m.Body = e.c.id, m.From, paxos.Nack{Key: "k", Promised: e.c.Acceptor.Promised("k")}
+				m.From, m.To, m.Body = e.c.id, m.From, paxos.Nack{Key: "k", Unsupported: true, Promised: e.c.Acceptor.Promised("k")}
 			}
 			e.Deliver(m)
 		}

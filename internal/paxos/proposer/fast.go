@@ -68,18 +68,6 @@ func (p *Proposer) showsTime(b paxos.Ballot) bool {
 	return int64(b.Counter/paxos.Micro)-max(p.now-p.ahead, 0) <= p.suspicion/6
 }
 
-// suspected falls back to an ordinary round when a member of 9fe3901 rejects a Prepare that carries a
-// suspicion, which that version does not support.
-func (p *Proposer) suspected(env *paxos.Envelope, key paxos.Key, out *paxos.Output) {
-	o := p.first(key)
-	if o == nil || o.phase != fastAccepting || env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {
-		return
-	}
-	if m, ok := o.message.(paxos.Prepare); ok && m.Suspects {
-		p.prepare(o, out)
-	}
-}
-
 // onFastNonVote handles a member's reply to a fast proposal that is not a vote.
 func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
 	switch {

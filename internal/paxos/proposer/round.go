@@ -270,8 +270,8 @@ func (p *Proposer) onAccepted(env *paxos.Envelope, m paxos.Accepted, out *paxos.
 // onNack counts a rejection. The round continues while a quorum is still possible.
 func (p *Proposer) onNack(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) {
 	p.counter.Observe(m.Promised)
-	if m.Ballot.IsZero() {
-		p.suspected(env, m.Key, out)
+	if m.Unsupported {
+		p.onSuspectsUnsupported(env, m.Key, out)
 		return
 	}
 	o := p.routeBallot(env, m.Ballot)
