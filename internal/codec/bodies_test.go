@@ -15,7 +15,7 @@ import (
 )
 
 // untagged has one message of each type that uses the tag of another type.
-var untagged = []paxos.Body{paxos.Heartbeat{}, paxos.HeartbeatReply{}}
+var untagged = []paxos.Body{paxos.Heartbeat{}, paxos.HeartbeatReply{}, paxos.Links{}}
 
 // bodies has one message for each tag.
 var bodies = []paxos.Body{

@@ -59,6 +59,8 @@ func (c *coder) untagged(b paxos.Body) {
 		c.inspect(&paxos.Inspect{Round: c.packID(m.ID), Ties: m.Ties})
 	case paxos.HeartbeatReply:
 		c.inspected(&paxos.Inspected{Round: c.packID(m.ID), Tie: m.Tie})
+	case paxos.Links:
+		c.configPromise(&paxos.ConfigPromise{Connected: m.Members})
 	default:
 		c.fail(ErrMalformed, "no encoding for %T", b)
 	}
@@ -81,6 +83,11 @@ func (c *coder) asHeartbeat(m *paxos.Inspect) paxos.Body {
 // asHeartbeatReply converts an Inspected without a key.
 func (c *coder) asHeartbeatReply(m *paxos.Inspected) paxos.Body {
 	return c.decodedAs(paxos.HeartbeatReply{ID: unpackID(m.Round), Tie: m.Tie})
+}
+
+// asLinks converts a ConfigPromise without a ballot. To a node of 9fe3901 that is a reply to no round.
+func (c *coder) asLinks(m *paxos.ConfigPromise) paxos.Body {
+	return c.decodedAs(paxos.Links{Members: m.Connected})
 }
 
 // A ConfirmID is one number: the group, followed by 40 bits of the time. Those last for 34 years of uptime.

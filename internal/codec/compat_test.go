@@ -41,7 +41,7 @@ var compatCases = []struct {
 	{"confirmed-id", paxos.Confirmed{ID: paxos.ConfirmID{Group: 3, Sent: 1234}, Heard: true}},
 	{"suspects", paxos.Prepare{Key: "k", Ballot: newer, Entry: liveEntry, Over: older, Suspects: true}},
 	{"suspects-unsupported", paxos.Nack{Key: "k", Promised: older, Unsupported: true}},
-	{"connections", paxos.ConfigPromise{Connected: []paxos.NodeID{alice, bob}}},
+	{"connections", paxos.Links{Members: []paxos.NodeID{alice, bob}}},
 	{"refused", paxos.Hello{Size: 3, Config: paxos.Config{Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "c@h"}}, {Node: paxos.NodeID{Name: "d@h"}}}}}},
 	{"ordered-request", paxos.InventoryRequest{Prefix: "b/", From: ordered}},
 	{"ordered-reply", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 7, Seq: 12, Slot: otherSlot, After: "b/z"}}},

@@ -65,6 +65,10 @@ func withDerived(b paxos.Body) paxos.Body {
 	case paxos.Nack:
 		m.Unsupported = m.Ballot.IsZero()
 		return m
+	case paxos.ConfigPromise:
+		if m.Ballot.IsZero() {
+			return paxos.Links{Members: m.Connected}
+		}
 	}
 	return b
 }

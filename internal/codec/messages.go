@@ -137,10 +137,9 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		c.uvarint((*uint64)(&m.Former))
 		return result(c, &m)
 	case paxos.ConfigPromise:
-		c.head(50)
-		c.ballot(&m.Ballot)
-		c.configVote(&m.Vote)
-		list(c, &m.Connected, minIDBytes, (*coder).id)
+		if c.configPromise(&m); m.Ballot.IsZero() {
+			return c.asLinks(&m)
+		}
 		return result(c, &m)
 	case paxos.ConfigNack:
 		c.head(51)
@@ -229,6 +228,13 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 	}
 	c.untagged(b)
 	return nil
+}
+
+func (c *coder) configPromise(m *paxos.ConfigPromise) {
+	c.head(50)
+	c.ballot(&m.Ballot)
+	c.configVote(&m.Vote)
+	list(c, &m.Connected, minIDBytes, (*coder).id)
 }
 
 func (c *coder) inspect(m *paxos.Inspect) {

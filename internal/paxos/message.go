@@ -162,6 +162,9 @@ type (
 		// Reply requests a Hello in return.
 		Reply bool
 	}
+	// Links lists the members to which the sender can relay messages, including itself. It belongs to no cluster and
+	// is never relayed. Nodes of 9fe3901 ignore it.
+	Links struct{ Members []NodeID }
 	// ConfigPrepare is phase 1a of a configuration round. Recovery marks a round that recovers from the loss of more
 	// members than the cluster tolerates. Former is the cluster whose survivors are bootstrapping a new one.
 	ConfigPrepare struct {
@@ -169,9 +172,8 @@ type (
 		Recovery bool
 		Former   ClusterID
 	}
-	// ConfigPromise answers it with the member's last vote and the identities of the
-	// nodes that it is connected to. Without a ballot it answers nothing, and says to which
-	// members its sender is a relay: see relay.go.
+	// ConfigPromise is the reply to ConfigPrepare: phase 1b. It has the member's last vote, and the IDs of the nodes
+	// to which the member is connected.
 	ConfigPromise struct {
 		Ballot    Ballot
 		Vote      ConfigVote
@@ -289,6 +291,7 @@ func (TurnRequest) body()    {}
 func (TurnGrant) body()      {}
 func (TurnDone) body()       {}
 func (Hello) body()          {}
+func (Links) body()          {}
 func (ConfigPrepare) body()  {}
 func (ConfigPromise) body()  {}
 func (ConfigNack) body()     {}

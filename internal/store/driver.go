@@ -281,10 +281,10 @@ func (t *task) message(n *machine.Node, env *paxos.Envelope) {
 		if !n.View().Quorum() {
 			t.ends = append(t.ends, s.refresh) // this may be what it lacks
 		}
-	case paxos.ConfigPromise:
+	case paxos.Links:
 		// Without Links nobody knows through which relay a message came. Members find each other all the same, but
 		// no answer finds its way to a node without a seat. So that one must not count on relays.
-		if m.Ballot.IsZero() && !n.View().Config().Has(s.Self()) && !s.peers.Transport().Features().Links {
+		if !n.View().Config().Has(s.Self()) && !s.peers.Transport().Features().Links {
 			return
 		}
 	case paxos.Nack:

@@ -12,7 +12,7 @@ var relays = []fault{
 		one("replica.go", "	r.Acceptor.PeerDown(now, name, out)\n", "	if !r.Member.Relays().Has(name) {\n		r.Acceptor.PeerDown(now, name, out)\n	}\n"),
 		own("TestSuspicionsFollowDirectConnections"), "Error Trace"},
 	{"a relay that counts on another one",
-		one("relay.go", "m.votes(s.Node) && m.peers[s.Node.Name].links != nil", "m.reaches(s.Node)"),
+		one("relay.go", "m.votes(s.Node) && m.supportsRelays(s.Node)", "m.reaches(s.Node)"),
 		own("TestConnectionDependentMessagesAreNotRelayed"), "Error Trace"},
 	{"answers counted for the relay that passed them on",
 		one("tests/sim/network.go", "			w.travel(l, to, e)\n", "			e.From = l.id\n			w.travel(l, to, e)\n"),

@@ -107,8 +107,8 @@ func showMessage(e paxos.Envelope) string {
 // omits the members' lists of their connections.
 func (l *interpreter) sends(es []paxos.Envelope) {
 	es = slices.DeleteFunc(slices.Clone(es), func(e paxos.Envelope) bool {
-		p, is := e.Body.(paxos.ConfigPromise)
-		return is && p.Ballot.IsZero() || len(l.kinds) > 0 && !slices.Contains(l.kinds, kind(e.Body))
+		_, is := e.Body.(paxos.Links)
+		return is || len(l.kinds) > 0 && !slices.Contains(l.kinds, kind(e.Body))
 	})
 	for i := 0; i < len(es); {
 		text, to := showBody(es[i].Body), []paxos.NodeID{es[i].To}

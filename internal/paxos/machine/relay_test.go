@@ -46,8 +46,8 @@ func TestConnectionDependentMessagesAreNotRelayed(t *testing.T) {
 	require.Equal(t, "c", b.Member.Relays().Next(&paxos.Envelope{To: paxos.NodeID{Name: "c", Incarnation: 1}, Body: paxos.Accept{}, Direct: true}))
 	var out paxos.Output
 	b.Member.SendLinks(paxos.NodeID{Name: "a", Incarnation: 1}, &out)
-	require.Equal(t, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}}, out.Messages[0].Body.(paxos.ConfigPromise).Connected, "it is no relay to what it reaches through one")
-	for _, m := range []paxos.Body{paxos.Hello{}, paxos.ConfigPrepare{}, paxos.ConfigPromise{}, paxos.ConfigAccepted{}, paxos.MergeRequest{}, paxos.MergeState{}} {
+	require.Equal(t, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}}, out.Messages[0].Body.(paxos.Links).Members, "it is no relay to what it reaches through one")
+	for _, m := range []paxos.Body{paxos.Hello{}, paxos.Links{}, paxos.ConfigPrepare{}, paxos.ConfigPromise{}, paxos.ConfigAccepted{}, paxos.MergeRequest{}, paxos.MergeState{}} {
 		require.Equal(t, "c", b.next(m), "%T", m)
 	}
 }
@@ -75,8 +75,8 @@ func TestMembersWithoutRelaySupportAreNotUsed(t *testing.T) {
 	for _, old := range []string{"a", "c"} {
 		l := newLab(t, 5, "a", "b", "c", "d", "e")
 		l.RunDropping(5000, func(e paxos.Envelope) bool {
-			m, ok := e.Body.(paxos.ConfigPromise)
-			return ok && m.Ballot.IsZero() && e.From.Name == old
+			_, ok := e.Body.(paxos.Links)
+			return ok && e.From.Name == old
 		})
 		b := l.Nodes["b"]
 		l.Input(b, func(out *paxos.Output) { b.PeerDown(l.Now, "c", out) })

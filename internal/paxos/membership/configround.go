@@ -144,10 +144,6 @@ func (m *Member) roundOf(env paxos.Envelope, b paxos.Ballot) *configRound {
 
 // onConfigPromise counts a promise, and starts phase 2 once enough acceptors have promised.
 func (m *Member) onConfigPromise(now int64, env paxos.Envelope, p paxos.ConfigPromise, out *paxos.Output) {
-	if p.Ballot.IsZero() {
-		m.onLinks(env.From, p.Connected, out)
-		return
-	}
 	r := m.roundOf(env, p.Ballot)
 	if r == nil || r.vote.Config != nil {
 		return

@@ -16,6 +16,8 @@ func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 		return
 	}
 	switch b := env.Body.(type) {
+	case paxos.Links:
+		m.onLinks(env.From, b.Members, out)
 	case paxos.ConfigPrepare:
 		m.onConfigPrepare(env, b, out)
 	case paxos.ConfigAccept:

@@ -62,7 +62,7 @@ func relayable(b paxos.Body) bool {
 	switch b.(type) {
 	case paxos.Hello, paxos.ConfigPrepare, paxos.ConfigPromise, paxos.ConfigNack, paxos.ConfigAccept, paxos.ConfigAccepted, paxos.MergeRequest, paxos.MergeState:
 		return false
-	case paxos.Progress, paxos.Marks:
+	case paxos.Links, paxos.Progress, paxos.Marks:
 		return false
 	}
 	return true
@@ -82,20 +82,19 @@ func (m *Member) broadcastLinks(out *paxos.Output) {
 	}
 }
 
-// SendLinks sends one node the list of members to which this one can relay. The message is a ConfigPromise without
-// a ballot or a cluster, which versions without relays ignore.
+// SendLinks sends one node the list of members to which this one can relay.
 func (m *Member) SendLinks(n paxos.NodeID, out *paxos.Output) {
-	out.Messages = append(out.Messages, paxos.Envelope{From: m.self, To: n, Body: paxos.ConfigPromise{Connected: m.sentLinks}})
+	out.Messages = append(out.Messages, paxos.Envelope{From: m.self, To: n, Body: paxos.Links{Members: m.sentLinks}})
 }
 
-// links returns the members to which this one can relay: the connected voters that have sent their own links, which
-// shows that their version supports relays. It includes this node, so that a member's list is never empty.
+// links returns the members to which this one can relay: the connected voters that support relays. It includes this
+// node, so that a member's list is never empty.
 func (m *Member) links() (ns []paxos.NodeID) {
 	if !m.cfg.Has(m.self) {
 		return nil
 	}
 	for _, s := range m.cfg.Seats {
-		if s.Node == m.self || m.votes(s.Node) && m.peers[s.Node.Name].links != nil {
+		if s.Node == m.self || m.votes(s.Node) && m.supportsRelays(s.Node) {
 			ns = append(ns, s.Node)
 		}
 	}
