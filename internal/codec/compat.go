@@ -142,3 +142,26 @@ func (c *coder) rejectedBallot(m *paxos.Nack) {
 	c.ballot(&m.Ballot)
 	c.implied(&m.Unsupported, m.Ballot.IsZero(), "Nack.Unsupported")
 }
+
+// helloConfig codes Config and Refused of a Hello. The refused names are the seats of a configuration with epoch 0,
+// which 9fe3901 ignores.
+func (c *coder) helloConfig(cfg *paxos.Config, refused *[]string) {
+	if c.reading {
+		if c.config(cfg); cfg.Epoch == 0 {
+			for _, s := range cfg.Seats {
+				*refused = append(*refused, s.Node.Name)
+			}
+			cfg.Seats = nil
+		}
+		return
+	}
+	if cfg.Epoch == 0 && len(cfg.Seats) > 0 || cfg.Epoch > 0 && len(*refused) > 0 {
+		c.fail(ErrMalformed, "a Hello of epoch %d with %d seats and %d refused nodes", cfg.Epoch, len(cfg.Seats), len(*refused))
+		return
+	}
+	encoded := *cfg
+	for _, name := range *refused {
+		encoded.Seats = append(encoded.Seats, paxos.Seat{Node: paxos.NodeID{Name: name}})
+	}
+	c.config(&encoded)
+}

@@ -42,7 +42,7 @@ var compatCases = []struct {
 	{"suspects", paxos.Prepare{Key: "k", Ballot: newer, Entry: liveEntry, Over: older, Suspects: true}},
 	{"suspects-unsupported", paxos.Nack{Key: "k", Promised: older, Unsupported: true}},
 	{"connections", paxos.Links{Members: []paxos.NodeID{alice, bob}}},
-	{"refused", paxos.Hello{Size: 3, Config: paxos.Config{Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "c@h"}}, {Node: paxos.NodeID{Name: "d@h"}}}}}},
+	{"refused", paxos.Hello{Size: 3, Refused: []string{"c@h", "d@h"}}},
 	{"ordered-request", paxos.InventoryRequest{Prefix: "b/", From: ordered}},
 	{"ordered-reply", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 7, Seq: 12, Slot: otherSlot, After: "b/z"}}},
 	{"ordered-reply-by-slot", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 7, Seq: 32 << 10, Slot: paxos.Slots}}},

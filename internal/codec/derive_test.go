@@ -16,6 +16,7 @@ var derived = map[string]bool{
 	"ConfirmID.Group":            true,
 	"Prepare.Suspects":           true,
 	"Nack.Unsupported":           true,
+	"Hello.Refused":              true,
 } // derived
 
 // splitRound separates the flags from a round number as it is on the wire.
@@ -69,6 +70,11 @@ func withDerived(b paxos.Body) paxos.Body {
 		if m.Ballot.IsZero() {
 			return paxos.Links{Members: m.Connected}
 		}
+	case paxos.Hello:
+		if m.Config.Epoch == 0 {
+			m.Refused, m.Config.Seats = paxos.Names(m.Config.Members()), nil
+		}
+		return m
 	}
 	return b
 }

@@ -126,7 +126,7 @@ func (c *coder) memberMessage(b paxos.Body) paxos.Body {
 		c.within(&m.Size, math.MaxInt)
 		c.uvarint(&m.Incarnation)
 		c.uint32(&m.Creation)
-		c.config(&m.Config)
+		c.helloConfig(&m.Config, &m.Refused)
 		c.uvarint((*uint64)(&m.Done))
 		c.bool(&m.Reply)
 		return result(c, &m)

@@ -154,9 +154,11 @@ type (
 		Incarnation uint64
 		// Creation is the node's Erlang creation.
 		Creation uint32
-		// Config is the configuration that the node has adopted. If it has none, Epoch is 0,
-		// and the Seats are nodes that may have one: those that refuse it (see Refusal).
+		// Config is the configuration that the node has adopted; zero if it is uninitialized.
 		Config Config
+		// Refused lists the running peers with which the handshake of an uninitialized node was rejected. They may
+		// have the data of a cluster, so they block a bootstrap.
+		Refused []string
 		// Done is the highest epoch for which the node has completed its merge.
 		Done Epoch
 		// Reply requests a Hello in return.

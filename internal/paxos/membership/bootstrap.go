@@ -50,8 +50,8 @@ func (m *Member) Refusals() (rs []Refusal) {
 		if !p.connected || p.hello.Config.Epoch > 0 {
 			continue
 		}
-		for _, s := range p.hello.Config.Seats {
-			add(s.Node.Name, by)
+		for _, name := range p.hello.Refused {
+			add(name, by)
 		}
 	}
 	return rs
@@ -72,15 +72,6 @@ func (m *Member) BootstrapBlocked() bool {
 // startsEmpty reports whether the step creates a cluster without any data.
 func (s *step) startsEmpty() bool {
 	return (s.kind == stepBootstrap || s.kind == stepRebootstrap) && len(s.kept) == 0
-}
-
-// refusalsAsConfig encodes the refused peers as the Seats of a configuration with epoch 0, for the Hello of an
-// uninitialized node. Every version can decode that, and those without the rule ignore it.
-func (m *Member) refusalsAsConfig() (c paxos.Config) {
-	for _, name := range m.unconnected.Refused {
-		c.Seats = append(c.Seats, paxos.Seat{Node: paxos.NodeID{Name: name}})
-	}
-	return c
 }
 
 // wantBootstrap returns the bootstrap step if a quorum of uninitialized nodes is connected. Its delay restarts

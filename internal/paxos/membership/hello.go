@@ -71,5 +71,5 @@ func (m *Member) awaitsHello(p *peer) bool {
 	c := &p.hello.Config
 	return p.id.IsZero() || c.Cluster != m.cfg.Cluster ||
 		c.Epoch != m.cfg.Epoch && (m.cfg.Has(m.self) || m.cfg.Has(p.id)) ||
-		m.cfg.Has(p.id) && !m.mayVote(p.id) || c.Epoch == 0 && len(c.Seats) > 0
+		m.cfg.Has(p.id) && !m.mayVote(p.id) || len(p.hello.Refused) > 0
 }

@@ -244,11 +244,11 @@ func (m *Member) PeerDown(name string, out *paxos.Output) {
 
 // hello returns this node's Hello. reply requests one in return.
 func (m *Member) hello(reply bool) paxos.Hello {
-	cfg := *m.cfg
-	if cfg.Epoch == 0 {
-		cfg = m.refusalsAsConfig()
+	h := paxos.Hello{Size: m.size, Incarnation: m.incarnation.Incarnation, Creation: m.creation, Config: *m.cfg, Done: m.done, Reply: reply}
+	if m.cfg.Epoch == 0 {
+		h.Refused = slices.Clone(m.unconnected.Refused)
 	}
-	return paxos.Hello{Size: m.size, Incarnation: m.incarnation.Incarnation, Creation: m.creation, Config: cfg, Done: m.done, Reply: reply}
+	return h
 }
 
 func (m *Member) send(to paxos.NodeID, b paxos.Body, out *paxos.Output) {
