@@ -71,7 +71,7 @@ func (q *quorum) try(ctx context.Context, cfg *paxos.Config, up []paxos.NodeID, 
 			inv := env.Body.(paxos.Inventory)
 			from.Log = q.logs[env.From]
 			switch {
-			case env.Epoch != cfg.Epoch || env.Cluster != cfg.Cluster || inv.From != from:
+			case env.Epoch != cfg.Epoch || env.Cluster != cfg.Cluster || inv.From.Log != from.Log: // the round identifies the rest of the cursor
 			case inv.Next.Log != inv.From.Log:
 				q.logs[env.From] = inv.Next.Log
 				ask(env.From)

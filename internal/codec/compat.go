@@ -165,3 +165,44 @@ func (c *coder) helloConfig(cfg *paxos.Config, refused *[]string) {
 	}
 	c.config(&encoded)
 }
+
+// requestCursor codes the cursor of an inventory request, also where a reply repeats it. Ordered is an After that
+// belongs to another slot than Slot, and Seq then carries Bytes.
+//
+// An ordered cursor whose After happens to be in Slot is therefore decoded as a plain one. The member then lists by
+// slot, as those of 9fe3901 always do.
+func (c *coder) requestCursor(r *paxos.Cursor) {
+	if !c.reading {
+		plain := plainCursor(*r)
+		c.cursor(&plain)
+		return
+	}
+	if c.cursor(r); r.Slot < paxos.Slots && r.After != "" && paxos.SlotOf(r.After) != r.Slot {
+		r.Ordered, r.Bytes, r.Seq = true, r.Seq, 0
+	}
+}
+
+// plainCursor returns r as it is on the wire.
+func plainCursor(r paxos.Cursor) paxos.Cursor {
+	if r.Ordered {
+		return paxos.Cursor{Log: r.Log, Seq: r.Bytes, Slot: r.Slot, After: r.After}
+	}
+	return r
+}
+
+// nextCursor codes Next, EndGroup and Until of an Inventory. An ordered reply has EndGroup in Seq and Until in After. A
+// reply by slot echoes Bytes in Seq instead, which is far above the number of slots.
+func (c *coder) nextCursor(m *paxos.Inventory) {
+	next := plainCursor(m.Next)
+	if m.EndGroup != 0 {
+		next.Seq, next.After = uint64(m.EndGroup), m.Until
+	}
+	c.cursor(&next)
+	switch {
+	case !c.reading:
+	case m.From.Ordered && next.Log == m.From.Log && next.Slot == m.From.Slot && next.Seq > 0 && next.Seq <= paxos.Slots:
+		m.Next, m.EndGroup, m.Until = m.From, int(next.Seq), next.After
+	default:
+		m.Next = next
+	}
+}

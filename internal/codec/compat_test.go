@@ -18,7 +18,7 @@ var (
 	nodeTie   = paxos.Tie{Kind: paxos.TieNode, Node: alice.Name, Creation: 3}
 	// otherSlot is a slot that does not contain the key "b/k".
 	otherSlot = (paxos.SlotOf("b/k") + 1) % paxos.Slots
-	ordered   = paxos.Cursor{Log: 7, Seq: 32 << 10, Slot: otherSlot, After: "b/k"}
+	ordered   = paxos.Cursor{Log: 7, Ordered: true, Bytes: 32 << 10, Slot: otherSlot, After: "b/k"}
 )
 
 // compatCases has a message for each meaning that version 2 encodes as a special value of another field.
@@ -44,7 +44,7 @@ var compatCases = []struct {
 	{"connections", paxos.Links{Members: []paxos.NodeID{alice, bob}}},
 	{"refused", paxos.Hello{Size: 3, Refused: []string{"c@h", "d@h"}}},
 	{"ordered-request", paxos.InventoryRequest{Prefix: "b/", From: ordered}},
-	{"ordered-reply", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 7, Seq: 12, Slot: otherSlot, After: "b/z"}}},
+	{"ordered-reply", paxos.Inventory{Prefix: "b/", From: ordered, Next: ordered, EndGroup: 12, Until: "b/z"}},
 	{"ordered-reply-by-slot", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 7, Seq: 32 << 10, Slot: paxos.Slots}}},
 	{"ordered-reply-with-new-log", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 8, Seq: 12}}},
 	{"reserved", paxos.MergeState{States: []paxos.SlotState{{Slot: 4, Floor: paxos.Ballot{Counter: 100}, Collected: older}}}},
@@ -60,4 +60,15 @@ func TestGoldenFramesOfCompatEncodings(t *testing.T) {
 		requireRoundTrip(t, new(codec.Decoder), envelope(c.body))
 	}
 	requireGolden(t, "v2-compat.golden", text.String())
+}
+
+// Version 2 cannot mark such a cursor as ordered. The position must survive, so that the member can list by slot.
+func TestOrderedCursorWithinItsSlotDecodesAsPlain(t *testing.T) {
+	sent := ordered
+	sent.Slot = paxos.SlotOf(sent.After)
+	frame, err := codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(paxos.InventoryRequest{From: sent})})
+	require.NoError(t, err)
+	_, _, got, err := new(codec.Decoder).Decode(frame)
+	require.NoError(t, err)
+	require.Equal(t, paxos.InventoryRequest{From: paxos.Cursor{Log: sent.Log, Seq: sent.Bytes, Slot: sent.Slot, After: sent.After}}, got[0].Body)
 }

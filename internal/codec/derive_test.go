@@ -17,6 +17,10 @@ var derived = map[string]bool{
 	"Prepare.Suspects":           true,
 	"Nack.Unsupported":           true,
 	"Hello.Refused":              true,
+	"Cursor.Ordered":             true,
+	"Cursor.Bytes":               true,
+	"Inventory.EndGroup":         true,
+	"Inventory.Until":            true,
 } // derived
 
 // splitRound separates the flags from a round number as it is on the wire.
@@ -39,9 +43,14 @@ func withDerived(b paxos.Body) paxos.Body {
 		m.Round, m.BallotOnly, m.ForCaller = splitRound(m.Round)
 		return m
 	case paxos.InventoryRequest:
+		m.From = withOrder(m.From)
 		m.Round, m.MayWait, m.ForCaller = splitRound(m.Round)
 		return m
 	case paxos.Inventory:
+		m.From = withOrder(m.From)
+		if n := m.Next; m.From.Ordered && n.Log == m.From.Log && n.Slot == m.From.Slot && n.Seq > 0 && n.Seq <= paxos.Slots {
+			m.Next, m.EndGroup, m.Until = m.From, int(n.Seq), n.After
+		}
 		m.Round, m.WaitDeclined, m.ForCaller = splitRound(m.Round)
 		return m
 	case paxos.Inspect:
@@ -82,4 +91,12 @@ func withDerived(b paxos.Body) paxos.Body {
 // splitID converts a ConfirmID as it is on the wire.
 func splitID(n uint64) paxos.ConfirmID {
 	return paxos.ConfirmID{Group: n >> 40, Sent: int64(n % (1 << 40))}
+}
+
+// withOrder converts the cursor of a request as it is on the wire.
+func withOrder(c paxos.Cursor) paxos.Cursor {
+	if c.Slot == paxos.Slots || c.After == "" || paxos.SlotOf(c.After) == c.Slot {
+		return c
+	}
+	return paxos.Cursor{Log: c.Log, Slot: c.Slot, After: c.After, Ordered: true, Bytes: c.Seq}
 }

@@ -253,6 +253,11 @@ type (
 		// erased.
 		Floor Ballot
 		Held  []HeldRev
+		// EndGroup is nonzero in an ordered reply. Held then has the smallest keys, without revs, of the slot groups from
+		// that of From.Slot up to, but excluding, EndGroup. If those groups have more keys, Until is the last one in
+		// Held. Next equals From.
+		EndGroup int
+		Until    Key
 		// WaitDeclined reports that the request had MayWait, but the member cannot keep it. Members of 9fe3901 keep none.
 		WaitDeclined bool
 		// ForCaller repeats that of the request.
@@ -364,11 +369,16 @@ func ForProposer(b Body) (Key, bool) {
 type Cursor struct {
 	// Log identifies a change log of the member, and Seq is the first change in it that the reader has not seen.
 	Log, Seq uint64
-	// Slot is the first slot that has not been listed completely, Slots if all have;
-	// After is the last key in it that was listed. A key of another slot asks for keys in order;
-	// see inventoryorder.go.
+	// Slot is the first slot that is not completely listed, or Slots if all are. After is the last key listed in it.
 	Slot  int
 	After Key
+	// Ordered requests the smallest keys above After, which may be in any slot, instead of a listing by slot. Bytes is
+	// the reader's budget for the keys of all slots together, and Seq is unused.
+	//
+	// Ordered is only a preference. A member may list by slot anyway, and its reply may repeat the cursor without
+	// Ordered and Bytes.
+	Ordered bool
+	Bytes   uint64
 }
 
 // HeldRev is the rev of the entry that a member stores for a key; zero if it stores none.

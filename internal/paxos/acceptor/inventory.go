@@ -29,7 +29,7 @@ func (a *Acceptor) Inventory(q paxos.InventoryRequest) paxos.Inventory {
 	switch {
 	case q.From.Slot < 0, q.From.Log != r.log, !listing && !r.reaches(q.From):
 		ans.Next = paxos.Cursor{Log: r.log, Seq: r.next}
-	case listing && ordered(q.From):
+	case listing && q.From.Ordered:
 		a.listOrdered(&ans)
 	case listing:
 		a.list(&ans)

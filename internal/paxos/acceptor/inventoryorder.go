@@ -6,14 +6,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Members index their keys by hash slot, but some readers need them sorted. Such a reader scans all slots for
-// the smallest keys, up to a byte budget, and then repeats the scan for the keys that follow. So no member
-// maintains an order, and memory stays bounded however long the keys are.
+// Members index their keys by hash slot, but some readers need them sorted. Such a reader scans all slots for the
+// smallest keys, up to a byte budget, and then repeats the scan for the keys that follow. So no member maintains an
+// order, and memory stays bounded however long the keys are.
 //
-// In the reader's cursor, After is the last key received, from any slot, and Seq is the byte budget for all
-// slots together. A member scans whole groups of slots, whose records are adjacent in memory, and returns the
-// next group in Seq. A member of 9fe3901 leaves Seq unchanged, and returns the rest of the cursor's slot and
-// all keys of some following slots. The reader accepts both forms.
+// A member scans whole groups of slots, whose records are adjacent in memory. The reader also accepts replies that
+// list by slot: see compat.go.
 
 const (
 	// orderedScan is the number of records after which a member scans no further group for a reply.
@@ -25,10 +23,10 @@ const (
 )
 
 // listOrdered adds the smallest keys after the cursor from some groups to ans, without their revs. If those
-// groups have more keys, the reply's cursor has the last key added.
+// groups have more keys, Until is the last key added.
 func (a *Acceptor) listOrdered(ans *paxos.Inventory) {
 	requests := uint64(min(a.Len()/orderedScan+1, groups)) // how many requests cover all groups
-	f, group := firstKeys{maxBytes: int(min(ans.From.Seq/requests, maxOrderedReplyBytes))}, ans.From.Slot%groups
+	f, group := firstKeys{maxBytes: int(min(ans.From.Bytes/requests, maxOrderedReplyBytes))}, ans.From.Slot%groups
 	for scanned := 0; group < groups && scanned < orderedScan; group++ {
 		if g := a.records[group]; g != nil {
 			g.first(&f, ans.Prefix, ans.From.After)
@@ -40,7 +38,7 @@ func (a *Acceptor) listOrdered(ans *paxos.Inventory) {
 	for i, key := range f.keys {
 		ans.Held[i].Key = key
 	}
-	ans.Next.Seq, ans.Next.After = uint64(group), f.until
+	ans.EndGroup, ans.Until = group, f.until
 }
 
 // first adds to f the keys that have the prefix, sort after after, and have an entry.
@@ -76,7 +74,7 @@ type Ordered struct {
 
 // NewOrdered returns an Ordered positioned before the first key with the prefix.
 func NewOrdered(prefix paxos.Key) *Ordered {
-	return &Ordered{From: paxos.Cursor{Seq: firstChunkBytes, After: prefix}, found: firstKeys{maxBytes: maxChunkBytes}}
+	return &Ordered{From: paxos.Cursor{Ordered: true, Bytes: firstChunkBytes, After: prefix}, found: firstKeys{maxBytes: maxChunkBytes}}
 }
 
 // Take adds the wanted keys from the replies of a quorum, and reports whether the current chunk is complete.
@@ -110,7 +108,8 @@ func (o *Ordered) Chunk() (keys []paxos.Key, last bool) {
 	o.found.trim()
 	keys, until := o.found.keys, o.found.until
 	maxBytes := o.found.maxBytes
-	*o = Ordered{From: paxos.Cursor{Seq: min(8*o.From.Seq, uint64(maxBytes)), After: until}, found: firstKeys{maxBytes: maxBytes}}
+	*o = Ordered{From: paxos.Cursor{Ordered: true, Bytes: min(8*o.From.Bytes, uint64(maxBytes)), After: until},
+		found: firstKeys{maxBytes: maxBytes}}
 	return keys, until == ""
 }
 
@@ -154,21 +153,17 @@ func sizeOf(key paxos.Key) int { return 32 + len(key) }
 
 // covers reports whether a reply to an ordered request includes the keys of a slot.
 func covers(inv *paxos.Inventory, slot int) bool {
-	from, next := &inv.From, &inv.Next
-	if next.Seq <= groups {
-		return slot%groups >= from.Slot%groups && slot%groups < int(next.Seq)
+	if inv.EndGroup == 0 {
+		return coversBySlot(inv, slot)
 	}
-	return slot == from.Slot || slot > from.Slot && slot < next.Slot
+	return slot%groups >= inv.From.Slot%groups && slot%groups < inv.EndGroup
 }
 
 // untilOf returns the key up to which a reply is complete for the slots that it covers, or "" if it has all
 // their keys.
 func untilOf(inv *paxos.Inventory) paxos.Key {
-	if inv.Next.Seq <= groups || inv.Next.Slot == inv.From.Slot {
-		return inv.Next.After
+	if inv.EndGroup == 0 {
+		return untilBySlot(inv)
 	}
-	return "" // a reply by slot does not cover its partial last slot, which is requested again
+	return inv.Until
 }
-
-// ordered reports whether a cursor requests keys in sorted order.
-func ordered(c paxos.Cursor) bool { return c.After != "" && paxos.SlotOf(c.After) != c.Slot }
