@@ -206,3 +206,22 @@ func (c *coder) nextCursor(m *paxos.Inventory) {
 		m.Next = next
 	}
 }
+
+// floor codes Floor and Reserved of a SlotState. Reserved is a floor without a proposer.
+//
+// A member of 9fe3901 stores that as an ordinary floor, so it may still be in the data directory after an upgrade. Such
+// a Floor is written as it is, and the receiver correctly decodes it as Reserved.
+func (c *coder) floor(s *paxos.SlotState) {
+	switch {
+	case c.reading:
+		if c.ballot(&s.Floor); s.Floor.Proposer.IsZero() {
+			s.Floor, s.Reserved = paxos.Ballot{}, s.Floor.Counter
+		}
+	case s.Reserved == 0:
+		c.ballot(&s.Floor)
+	case s.Floor.IsZero():
+		c.ballot(&paxos.Ballot{Counter: s.Reserved})
+	default:
+		c.fail(ErrMalformed, "slot %d has both a floor and a reservation", s.Slot)
+	}
+}

@@ -47,7 +47,7 @@ var compatCases = []struct {
 	{"ordered-reply", paxos.Inventory{Prefix: "b/", From: ordered, Next: ordered, EndGroup: 12, Until: "b/z"}},
 	{"ordered-reply-by-slot", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 7, Seq: 32 << 10, Slot: paxos.Slots}}},
 	{"ordered-reply-with-new-log", paxos.Inventory{Prefix: "b/", From: ordered, Next: paxos.Cursor{Log: 8, Seq: 12}}},
-	{"reserved", paxos.MergeState{States: []paxos.SlotState{{Slot: 4, Floor: paxos.Ballot{Counter: 100}, Collected: older}}}},
+	{"reserved", paxos.MergeState{States: []paxos.SlotState{{Slot: 4, Reserved: 100, Collected: older}}}},
 }
 
 // Released nodes send and expect exactly these frames.
@@ -71,4 +71,18 @@ func TestOrderedCursorWithinItsSlotDecodesAsPlain(t *testing.T) {
 	_, _, got, err := new(codec.Decoder).Decode(frame)
 	require.NoError(t, err)
 	require.Equal(t, paxos.InventoryRequest{From: paxos.Cursor{Log: sent.Log, Seq: sent.Bytes, Slot: sent.Slot, After: sent.After}}, got[0].Body)
+}
+
+// A member of 9fe3901 stores a merged reservation as a floor without a proposer, and passes it on after its upgrade.
+func TestStoredFloorWithoutProposerIsSentAsReservation(t *testing.T) {
+	stored, err := codec.AppendSlot(nil, paxos.Ballot{Counter: 100}, older)
+	require.NoError(t, err)
+	floor, _, err := codec.ReadSlot(stored)
+	require.NoError(t, err)
+	require.Equal(t, paxos.Ballot{Counter: 100}, floor)
+	frame, err := codec.AppendFrame(nil, alice, bob, []paxos.Envelope{envelope(paxos.MergeState{States: []paxos.SlotState{{Floor: floor}}})})
+	require.NoError(t, err)
+	_, _, got, err := new(codec.Decoder).Decode(frame)
+	require.NoError(t, err)
+	require.Equal(t, []paxos.SlotState{{Reserved: 100}}, got[0].Body.(paxos.MergeState).States)
 }

@@ -21,7 +21,8 @@ var derived = map[string]bool{
 	"Cursor.Bytes":               true,
 	"Inventory.EndGroup":         true,
 	"Inventory.Until":            true,
-} // derived
+	"SlotState.Reserved":         true,
+}
 
 // splitRound separates the flags from a round number as it is on the wire.
 func splitRound(n uint64) (round uint64, option, forCaller bool) {
@@ -84,6 +85,12 @@ func withDerived(b paxos.Body) paxos.Body {
 			m.Refused, m.Config.Seats = paxos.Names(m.Config.Members()), nil
 		}
 		return m
+	case paxos.MergeState:
+		for i := range m.States {
+			if s := &m.States[i]; s.Floor.Proposer.IsZero() {
+				s.Floor, s.Reserved = paxos.Ballot{}, s.Floor.Counter
+			}
+		}
 	}
 	return b
 }

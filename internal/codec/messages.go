@@ -381,7 +381,7 @@ func (c *coder) slotState(s *paxos.SlotState) {
 	c.within(&s.Slot, paxos.Slots-1)
 	c.key(&s.From)
 	c.key(&s.To)
-	c.ballot(&s.Floor)
+	c.floor(s)
 	c.ballot(&s.Collected)
 	list(c, &s.Records, minRecordBytes, (*coder).keyRecord)
 }

@@ -182,6 +182,7 @@ func TestRefusedEnvelopes(t *testing.T) {
 		{"entry without a ballot", with(paxos.Prepare{Entry: liveEntry}), codec.ErrMalformed},
 		{"ConfigPromise without a ballot", with(paxos.ConfigPromise{}), codec.ErrMalformed},
 		{"refusals with a configuration", with(paxos.Hello{Config: paxos.Config{Epoch: 1}, Refused: []string{"c@h"}}), codec.ErrMalformed},
+		{"floor and reservation", with(paxos.MergeState{States: []paxos.SlotState{{Floor: older, Reserved: 9}}}), codec.ErrMalformed},
 		{"size below 0", with(paxos.Hello{Size: -1}), codec.ErrMalformed},
 		{"slot below 0", with(paxos.MergeRequest{From: paxos.Place{Slot: -1}}), codec.ErrMalformed},
 		{"slot 1024", with(paxos.MergeState{States: []paxos.SlotState{{Slot: paxos.Slots}}}), codec.ErrMalformed},

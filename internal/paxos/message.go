@@ -268,9 +268,14 @@ type (
 // SlotState is an atomic snapshot of an acceptor's state in one slot, for the keys from From up to, but excluding,
 // To. An empty To means the end of the slot.
 type SlotState struct {
-	Slot      int
-	From, To  Key
-	Floor     Ballot
+	Slot     int
+	From, To Key
+	// Floor is the promise for the keys of the slot that have no record. It is zero if Reserved is set.
+	Floor Ballot
+	// Reserved is set if the source may have made promises that it did not record. The receiver must then promise, for
+	// every key, all ballots with a lower counter. It is above the counter of the source's floor.
+	Reserved uint64
+	// Collected is the highest ballot of a tombstone collected in the slot.
 	Collected Ballot
 	// Records are sorted by key.
 	Records []KeyRecord

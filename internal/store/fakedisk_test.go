@@ -107,7 +107,7 @@ func (p *fakeDisk) record(key paxos.Key) (held paxos.Held, promised paxos.Ballot
 	slot := p.holds.Acceptor.State(paxos.SlotOf(key))
 	i := slices.IndexFunc(slot.Records, func(r paxos.KeyRecord) bool { return r.Key == key })
 	if i < 0 {
-		return held, slot.Floor
+		return held, paxos.MaxBallot(slot.Floor, paxos.Ballot{Counter: slot.Reserved})
 	}
 	return slot.Records[i].Held, slot.Records[i].Promised
 }

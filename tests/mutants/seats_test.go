@@ -62,7 +62,7 @@ var epochs = []fault{
 		one("merge.go", "Promised: st.Floor}}, out)\n", "Promised: a.read(key).promised}}, out)\n"),
 		own("TestChunksReadAtDifferentTimesLoseNothing"), "a promise was lost"},
 	{"the floor with the first part of a slot only",
-		one("merge.go", "Floor: a.mergedFloor(s), Collected: s.collected}\n", "Collected: s.collected}\n	if from.Key == \"\" {\n		st.Floor = s.floor\n	}\n"),
+		one("merge.go", "Floor: s.floor, Collected: s.collected}\n", "Collected: s.collected}\n	if from.Key == \"\" {\n		st.Floor = s.floor\n	}\n"),
 		own("TestChunksReadAtDifferentTimesLoseNothing"), "a promise was lost"},
 	{"a floor that is not merged into records of the part",
 		one("merge.go", "; st.Covers(key) && ", "; st.To == \"\" && st.Covers(key) && "),

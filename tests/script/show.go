@@ -152,6 +152,9 @@ func (l *interpreter) show(key paxos.Key) {
 		if !st.Floor.IsZero() {
 			s += ", floor " + ballot(st.Floor)
 		}
+		if st.Reserved != 0 {
+			s += fmt.Sprint(", reserved ", st.Reserved)
+		}
 		for _, r := range st.Records {
 			if r.Key != key {
 				continue

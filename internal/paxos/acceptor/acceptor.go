@@ -375,15 +375,6 @@ func (a *Acceptor) PromiseBelow(reserved uint64) {
 // that. Otherwise a tombstone that was never chosen could be collected.
 func (a *Acceptor) hasUnrecordedPromises() bool { return !a.promisedBelow.IsZero() }
 
-// mergedFloor returns the floor of a slot as it is sent to a merging member. It has no proposer if that member
-// must take over the reservation.
-func (a *Acceptor) mergedFloor(s *slot) paxos.Ballot {
-	if !a.hasUnrecordedPromises() {
-		return s.floor
-	}
-	return paxos.Ballot{Counter: max(a.promisedBelow.Counter, s.floor.Counter+1)}
-}
-
 // SetReserved records that a reservation is durable: promising a ballot with a lower counter needs no write.
 func (a *Acceptor) SetReserved(counter uint64) { a.reserved = counter }
 

@@ -26,7 +26,7 @@ func (a *Acceptor) Chunk(from paxos.Place, until, room int) (states []paxos.Slot
 		if len(st.Records) > 0 || !a.slot(next.Slot).floor.IsZero() || !st.Collected.IsZero() {
 			states = append(states, st)
 			room -= st.Weight()
-		} else if !st.Floor.IsZero() { // only the reservation: not counted against room, as very many slots may be like this
+		} else if st.Reserved != 0 { // not counted against room, as very many slots may be like this
 			states = append(states, st)
 		}
 		if st.To != "" {
@@ -42,7 +42,10 @@ func (a *Acceptor) Chunk(from paxos.Place, until, room int) (states []paxos.Slot
 // see Merge.
 func (a *Acceptor) part(from paxos.Place, room int) paxos.SlotState {
 	s := a.slot(from.Slot)
-	st := paxos.SlotState{Slot: from.Slot, From: from.Key, Floor: a.mergedFloor(s), Collected: s.collected}
+	st := paxos.SlotState{Slot: from.Slot, From: from.Key, Floor: s.floor, Collected: s.collected}
+	if a.hasUnrecordedPromises() {
+		st.Floor, st.Reserved = paxos.Ballot{}, max(a.promisedBelow.Counter, s.floor.Counter+1)
+	}
 	g := a.records[from.Slot%groups]
 	first := g.smallest(from.Slot, from.Key, room/paxos.LeastWeight+2)
 	st.Records = make([]paxos.KeyRecord, 0, len(first))
@@ -102,10 +105,7 @@ func sortByKey(ks []keyed) {
 // promises of keys in other parts that have no record here, which is safe because a promise may always be
 // raised.
 func (a *Acceptor) Merge(epoch paxos.Epoch, st paxos.SlotState, out *paxos.Output) {
-	if st.Floor.Proposer.IsZero() { // see mergedFloor
-		a.PromiseBelow(st.Floor.Counter)
-		st.Floor = paxos.Ballot{}
-	}
+	a.PromiseBelow(st.Reserved)
 	for _, kr := range st.Records {
 		a.mergeRecord(epoch, kr, out)
 	}
@@ -186,6 +186,7 @@ func (a *Acceptor) Restore(s Snapshot) {
 	a.ties = newTies(a.self.Name)
 	maps.Copy(a.ties.nodes, s.Nodes)
 	a.slots[s.State.Slot] = &slot{floor: s.State.Floor, collected: s.State.Collected}
+	a.promisedBelow = paxos.Ballot{Counter: s.State.Reserved}
 	a.records, a.open = [groups]*records{}, openRecords{}
 	for _, kr := range s.State.Records {
 		a.apply(paxos.Write{Kind: paxos.WriteRecord, Record: kr}, &out)
