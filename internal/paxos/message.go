@@ -226,45 +226,6 @@ type Place struct {
 	Key  Key
 }
 
-// Messages between a member and a node that watches or lists keys.
-type (
-	// InventoryRequest requests the keys with Prefix that a member stores, starting at the cursor From. If Only is
-	// not empty, it requests only the changes of those keys. Round matches replies to requests.
-	InventoryRequest struct {
-		Round  uint64
-		Prefix Key
-		Only   []Key
-		From   Cursor
-		// MayWait allows the member to keep the request as a long poll, until there is a matching change.
-		MayWait bool
-		// ForCaller is as in Query.
-		ForCaller bool
-	}
-	// Inventory is the reply to InventoryRequest. It covers the range from From up to Next. If Next belongs to
-	// another change log, the reader must start over.
-	Inventory struct {
-		Round  uint64
-		Prefix Key
-		From   Cursor
-		Next   Cursor
-		// End reports that the reader has caught up with the change log.
-		End bool
-		// Floor is the highest ballot of a tombstone collected in the listed slots. An entry below it may have been
-		// erased.
-		Floor Ballot
-		Held  []HeldRev
-		// EndGroup is nonzero in an ordered reply. Held then has the smallest keys, without revs, of the slot groups from
-		// that of From.Slot up to, but excluding, EndGroup. If those groups have more keys, Until is the last one in
-		// Held. Next equals From.
-		EndGroup int
-		Until    Key
-		// WaitDeclined reports that the request had MayWait, but the member cannot keep it. Members of 9fe3901 keep none.
-		WaitDeclined bool
-		// ForCaller repeats that of the request.
-		ForCaller bool
-	}
-)
-
 // SlotState is an atomic snapshot of an acceptor's state in one slot, for the keys from From up to, but excluding,
 // To. An empty To means the end of the slot.
 type SlotState struct {
@@ -314,9 +275,6 @@ func (ConfigRequest) body()  {}
 func (MergeRequest) body()   {}
 func (MergeState) body()     {}
 
-func (InventoryRequest) body() {}
-func (Inventory) body()        {}
-
 // KeyOf reports whether a message is about keys or their ties, and returns its key or key prefix, if it has one.
 func KeyOf(b Body) (Key, bool) {
 	switch b := b.(type) {
@@ -365,103 +323,4 @@ func ForProposer(b Body) (Key, bool) {
 		return b.Key, true
 	}
 	return "", false
-}
-
-// An inventory lists the keys and revs that a member stores, without values: first all of them, slot by slot, and
-// then the changes. It is a hint, not a vote: a watch reports an entry only after reading it.
-
-// Cursor is a reader's position in the inventory of one member.
-type Cursor struct {
-	// Log identifies a change log of the member, and Seq is the first change in it that the reader has not seen.
-	Log, Seq uint64
-	// Slot is the first slot that is not completely listed, or Slots if all are. After is the last key listed in it.
-	Slot  int
-	After Key
-	// Ordered requests the smallest keys above After, which may be in any slot, instead of a listing by slot. Bytes is
-	// the reader's budget for the keys of all slots together, and Seq is unused.
-	//
-	// Ordered is only a preference. A member may list by slot anyway, and its reply may repeat the cursor without
-	// Ordered and Bytes.
-	Ordered bool
-	Bytes   uint64
-}
-
-// HeldRev is the rev of the entry that a member stores for a key; zero if it stores none.
-type HeldRev struct {
-	Key       Key
-	Rev       Rev
-	Tombstone bool
-}
-
-// A weight approximates a size in bytes on the wire and, within a factor of two or three, in memory.
-const (
-	LeastWeight = 64
-	tieWeight   = 48
-)
-
-// Weight returns the approximate size of a message in bytes. Queues are limited by it.
-func Weight(b Body) int {
-	key, _ := KeyOf(b)
-	w := LeastWeight + len(key)
-	switch b := b.(type) {
-	case Prepare:
-		w += b.Entry.Weight()
-	case Accept:
-		w += b.Entry.Weight()
-	case Promise:
-		w += b.Vote.Entry.Weight()
-	case Answer:
-		w += b.Vote.Entry.Weight()
-	case Inspect:
-		w += (&Entry{Ties: b.Ties}).Weight()
-	case Heartbeat:
-		w += (&Entry{Ties: b.Ties}).Weight()
-	case MergeState:
-		for i := range b.States {
-			w += b.States[i].Weight()
-		}
-	case InventoryRequest:
-		for _, key := range b.Only {
-			w += LeastWeight + len(key)
-		}
-	case Inventory:
-		for i := range b.Held {
-			w += LeastWeight + len(b.Held[i].Key)
-		}
-	}
-	return w
-}
-
-// Weight returns the approximate size of the entry in bytes; 0 for nil.
-func (e *Entry) Weight() int {
-	if e == nil {
-		return 0
-	}
-	w := LeastWeight + len(e.Value)
-	for i := range e.Ties {
-		w += tieWeight + len(e.Ties[i].Subject)
-	}
-	return w
-}
-
-// Weight returns the approximate size of the state in bytes.
-func (s *SlotState) Weight() int {
-	w := LeastWeight
-	for i := range s.Records {
-		w += s.Records[i].Weight()
-	}
-	return w
-}
-
-// Weight returns the approximate size of the record in bytes.
-func (r *KeyRecord) Weight() int { return LeastWeight + len(r.Key) + r.Held.Entry.Weight() }
-
-// Weight returns the approximate size of the output in bytes. It includes the writes, because only the output
-// references them.
-func (o *Output) Weight() int {
-	w := LeastWeight * 8
-	for i := range o.Writes {
-		w += LeastWeight*2 + o.Writes[i].Record.Weight()
-	}
-	return w
 }

@@ -1,0 +1,74 @@
+package paxos
+
+// A weight approximates a size in bytes on the wire and, within a factor of two or three, in memory.
+const (
+	LeastWeight = 64
+	tieWeight   = 48
+)
+
+// Weight returns the approximate size of a message in bytes. Queues are limited by it.
+func Weight(b Body) int {
+	key, _ := KeyOf(b)
+	w := LeastWeight + len(key)
+	switch b := b.(type) {
+	case Prepare:
+		w += b.Entry.Weight()
+	case Accept:
+		w += b.Entry.Weight()
+	case Promise:
+		w += b.Vote.Entry.Weight()
+	case Answer:
+		w += b.Vote.Entry.Weight()
+	case Inspect:
+		w += (&Entry{Ties: b.Ties}).Weight()
+	case Heartbeat:
+		w += (&Entry{Ties: b.Ties}).Weight()
+	case MergeState:
+		for i := range b.States {
+			w += b.States[i].Weight()
+		}
+	case InventoryRequest:
+		for _, key := range b.Only {
+			w += LeastWeight + len(key)
+		}
+	case Inventory:
+		for i := range b.Held {
+			w += LeastWeight + len(b.Held[i].Key)
+		}
+	}
+	return w
+}
+
+// Weight returns the approximate size of the entry in bytes; 0 for nil.
+func (e *Entry) Weight() int {
+	if e == nil {
+		return 0
+	}
+	w := LeastWeight + len(e.Value)
+	for i := range e.Ties {
+		w += tieWeight + len(e.Ties[i].Subject)
+	}
+	return w
+}
+
+// Weight returns the approximate size of the state in bytes.
+func (s *SlotState) Weight() int {
+	w := LeastWeight
+	for i := range s.Records {
+		w += s.Records[i].Weight()
+	}
+	return w
+}
+
+// Weight returns the approximate size of the record in bytes.
+func (r *KeyRecord) Weight() int { return LeastWeight + len(r.Key) + r.Held.Entry.Weight() }
+
+// Weight returns the approximate size of the output in bytes. It includes the writes, because only the output
+// references them.
+func (o *Output) Weight() int {
+	w := LeastWeight * 8
+	for i := range o.Writes {
+		w += LeastWeight*2 + o.Writes[i].Record.Weight()
+	}
+	return w
+}
