@@ -203,16 +203,16 @@ func (c *Config) unseat(n NodeID) {
 // DataLoss describes the data that was lost when survivors of another cluster bootstrapped this one; "" if they did
 // not. After a later reset the survivors are no longer known.
 func (c *Config) DataLoss() string {
-	const many = "more members lost their memory than the cluster tolerates: a new cluster "
+	const many = "more members lost their state than the cluster tolerates: a new cluster "
 	switch {
 	case c.Former == 0:
 		return ""
 	case c.Reset.Epoch > 1:
-		return many + "began, and entries that only they held are gone"
+		return many + "was bootstrapped, and entries that only they stored are lost"
 	case len(c.Reset.Sources) == 0:
-		return "every member lost its memory: a new cluster began, and all entries are gone"
+		return "every member lost its state: a new cluster was bootstrapped, and all entries are lost"
 	}
-	return many + fmt.Sprintf("goes on with what %s kept, and entries that only the others held are gone", strings.Join(Names(c.Reset.Sources), ", "))
+	return many + fmt.Sprintf("continues with the state of %s, and entries that only the others stored are lost", strings.Join(Names(c.Reset.Sources), ", "))
 }
 
 // ConfigAcceptor is the acceptor state of the Paxos instance that decides one configuration.
