@@ -71,7 +71,7 @@ func (c *coder) member(s *paxos.MemberState) {
 		required(c, &s.Config, (*coder).config)
 	}
 	c.uvarint((*uint64)(&s.Done))
-	for _, b := range []*paxos.ConfigAcceptor{&s.Next, &s.Founding} {
+	for _, b := range []*paxos.ConfigAcceptor{&s.Next, &s.Bootstrap} {
 		c.ballot(&b.Promised)
 		c.configVote(&b.Vote)
 	}

@@ -18,7 +18,7 @@ type change struct{ name, value []byte }
 func changesOf(ws []paxos.Write) (cs []change, whole bool, err error) {
 	cs = make([]change, 0, 2*len(ws))
 	for i := range ws {
-		if k := ws[i].Kind; k == paxos.WriteDisown || k == paxos.WriteWipe || k == paxos.WriteSelf {
+		if k := ws[i].Kind; k == paxos.WriteDemoteVotes || k == paxos.WriteWipe || k == paxos.WriteSelf {
 			return nil, true, nil
 		}
 		if cs, err = appendChanges(cs, &ws[i]); err != nil {

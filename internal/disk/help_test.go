@@ -39,7 +39,7 @@ func drawWrites(r *rand.Rand) []paxos.Write {
 	var ws []paxos.Write
 	for range r.IntN(8) {
 		w := paxos.Write{Kind: paxos.WriteKind(1 + r.IntN(7))}
-		if w.Kind >= paxos.WriteDisown && w.Kind <= paxos.WriteWipe && r.IntN(8) > 0 {
+		if w.Kind >= paxos.WriteDemoteVotes && w.Kind <= paxos.WriteWipe && r.IntN(8) > 0 {
 			w.Kind = paxos.WriteRecord
 		}
 		w.Record.Key = paxos.Key(strings.Repeat(fmt.Sprintf("key%d-", r.IntN(40)), 1+r.IntN(2)*200))

@@ -61,7 +61,7 @@ func (n Names) rename(o owner) (owner, error) {
 	r := owner{name: name(o.name)}
 	if o.state != nil {
 		s := *o.state
-		for _, c := range []**paxos.Config{&s.Config, &s.Next.Vote.Config, &s.Founding.Vote.Config} {
+		for _, c := range []**paxos.Config{&s.Config, &s.Next.Vote.Config, &s.Bootstrap.Vote.Config} {
 			if *c != nil {
 				*c = n.config(*c, name)
 			}

@@ -50,7 +50,7 @@ func (s *disk) update(last uint64, f func(*transaction) error) error {
 func (t *transaction) write(ws []paxos.Write) (err error) {
 	for i := range ws {
 		switch ws[i].Kind {
-		case paxos.WriteDisown:
+		case paxos.WriteDemoteVotes:
 			err = t.demoteVotes()
 		case paxos.WriteWipe:
 			err = t.wipe()

@@ -94,8 +94,8 @@ func (n NodeID) String() string {
 // bootstrapped, all of it is random.
 type ClusterID uint64
 
-// Founded returns the Unix time of the cluster's bootstrap, in seconds.
-func (c ClusterID) Founded() int64 { return int64(c >> 32) }
+// BootstrapTime returns the Unix time of the cluster's bootstrap, in seconds.
+func (c ClusterID) BootstrapTime() int64 { return int64(c >> 32) }
 
 // String returns the ID in base 36.
 func (c ClusterID) String() string { return strconv.FormatUint(uint64(c), 36) }

@@ -164,8 +164,8 @@ func (c *Config) Recover(kept, others []NodeID, need int) Config {
 	return d
 }
 
-// Refound bootstraps a new cluster from the state of the kept members.
-func (c *Config) Refound(id ClusterID, kept, others []NodeID) Config {
+// Rebootstrap bootstraps a new cluster from the state of the kept members.
+func (c *Config) Rebootstrap(id ClusterID, kept, others []NodeID) Config {
 	d := Config{Cluster: id, Epoch: 1, Size: c.Size, Former: c.Cluster, Seats: slices.Clone(c.Seats)}
 	d.Reset = Reset{Epoch: 1, Sources: slices.Clone(kept), Need: len(kept)}
 	d.reseat(kept, others)

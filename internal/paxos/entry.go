@@ -63,9 +63,9 @@ func (e *Entry) Live() bool { return e != nil && !e.Tombstone }
 // quorum holds no entry.
 func (e *Entry) IsVoid() bool { return e.Tombstone && e.Prev.IsZero() }
 
-// Rises reports whether the counter of a new entry is above those of all earlier entries of its key, which makes the
+// RaisesToken reports whether the counter of a new entry is above those of all earlier entries of its key, which makes the
 // counter a fencing token.
-func (e *Entry) Rises() bool {
+func (e *Entry) RaisesToken() bool {
 	return e.Tombstone || e.Rev.Counter > max(e.Prev.Counter, e.After.Counter)
 }
 
@@ -147,12 +147,12 @@ type Held struct {
 	Own bool
 }
 
-// PackMost is the limit on the combined length of key and value in a packed record. Longer records are rare.
-const PackMost = 1 << 10
+// MaxPackedBytes is the limit on the combined length of key and value in a packed record. Longer records are rare.
+const MaxPackedBytes = 1 << 10
 
 // Packs reports whether the record of an entry is worth packing: the entry is permanent and small.
 func Packs(key Key, e *Entry) bool {
-	return e.Live() && len(e.Ties) == 0 && len(key)+len(e.Value) <= PackMost
+	return e.Live() && len(e.Ties) == 0 && len(key)+len(e.Value) <= MaxPackedBytes
 }
 
 // Packs reports whether an acceptor that merges r packs it, and so keeps no reference to its strings.

@@ -7,10 +7,10 @@ type Output struct {
 	Writes []Write
 	// Messages are to be sent. They may be lost, duplicated and reordered.
 	Messages []Envelope
-	// Watches start and stop process monitors, in this order.
-	Watches []MonitorChange
-	// Away lists the disconnected nodes to which a sweep found entries tied.
-	Away []string
+	// Monitors starts and stops process monitors, in this order.
+	Monitors []MonitorChange
+	// Disconnected lists the disconnected nodes to which a sweep found entries tied.
+	Disconnected []string
 	// Losses are notifications for holders.
 	Losses []LossNotice
 	// Results are the results of completed operations.
@@ -33,15 +33,15 @@ type Output struct {
 
 // Reset empties o but keeps its memory.
 func (o *Output) Reset() {
-	*o = Output{Writes: o.Writes[:0], Messages: o.Messages[:0], Watches: o.Watches[:0], Away: o.Away[:0],
+	*o = Output{Writes: o.Writes[:0], Messages: o.Messages[:0], Monitors: o.Monitors[:0], Disconnected: o.Disconnected[:0],
 		Losses: o.Losses[:0], Results: o.Results[:0], Timers: o.Timers[:0], Learned: o.Learned[:0], Notes: o.Notes[:0], Missed: o.Missed[:0], Reads: o.Reads[:0]}
 }
 
 // Since returns the effects that were appended after the copy before was taken.
 func (o *Output) Since(before *Output) *Output {
 	return &Output{Writes: o.Writes[len(before.Writes):], Messages: o.Messages[len(before.Messages):],
-		Watches: o.Watches[len(before.Watches):],
-		Results: o.Results[len(before.Results):], Timers: o.Timers[len(before.Timers):],
+		Monitors: o.Monitors[len(before.Monitors):],
+		Results:  o.Results[len(before.Results):], Timers: o.Timers[len(before.Timers):],
 		Learned: o.Learned[len(before.Learned):], Notes: o.Notes[len(before.Notes):], Missed: o.Missed[len(before.Missed):], Reads: o.Reads[len(before.Reads):], Losses: o.Losses[len(before.Losses):],
 		Resized: o.Resized[len(before.Resized):], Adopted: o.Adopted}
 }
@@ -69,7 +69,7 @@ type Learned struct {
 
 // LossNotice notifies a holder, at most once, that this node can no longer confirm that its entry is live.
 type LossNotice struct {
-	Told func(erased bool)
+	Notify func(erased bool)
 	// Erased reports that the entry was erased, or that its deadline has passed on the clocks of a quorum. Otherwise
 	// too few members confirm its ties, and it may be erased at any time.
 	Erased bool
@@ -82,8 +82,8 @@ type Resized struct {
 	Size   int
 	// Refused is the reason why the resize stopped early; "" if it reached Size.
 	Refused string
-	// May is a size that was proposed and may still be chosen; 0 if there is none.
-	May int
+	// PossibleSize is a size that was proposed and may still be chosen; 0 if there is none.
+	PossibleSize int
 }
 
 // Note is a log message. Warn marks those that need an operator's attention.
@@ -119,14 +119,14 @@ type WriteKind uint8
 
 // The kinds of writes.
 const (
-	WritePromise WriteKind = iota + 1 // sets the promise of a key, and creates its record if necessary
-	WriteRecord                       // sets the record of a key
-	WriteDrop                         // deletes the record of a key
-	WriteSlot                         // sets the floor and the collected ballot of a slot
-	WriteDisown                       // turns all votes into copies
-	WriteWipe                         // deletes all records and slots
-	WriteMember                       // sets the MemberState
-	WriteSelf                         // sets a new member ID, after a rollback
+	WritePromise     WriteKind = iota + 1 // sets the promise of a key, and creates its record if necessary
+	WriteRecord                           // sets the record of a key
+	WriteDrop                             // deletes the record of a key
+	WriteSlot                             // sets the floor and the collected ballot of a slot
+	WriteDemoteVotes                      // turns all votes into copies
+	WriteWipe                             // deletes all records and slots
+	WriteMember                           // sets the MemberState
+	WriteSelf                             // sets a new member ID, after a rollback
 )
 
 // MemberState is the persistent state of a member, apart from its keys.
@@ -135,9 +135,9 @@ type MemberState struct {
 	Config *Config
 	// Done is the highest epoch in its cluster for which the merge was completed.
 	Done Epoch
-	// Next is the acceptor state of the instance that decides the successor of Config. Founding is that of the
+	// Next is the acceptor state of the instance that decides the successor of Config. Bootstrap is that of the
 	// instance that bootstraps a cluster.
-	Next, Founding ConfigAcceptor
+	Next, Bootstrap ConfigAcceptor
 	// Reserved is above the counters of all ballots that were promised without a write: see
 	// Acceptor.Reserves.
 	Reserved uint64

@@ -23,8 +23,8 @@ type Tally[T any] struct {
 
 // reply is the reply of one member.
 type reply[T any] struct {
-	said, yes bool
-	answer    T
+	replied, yes bool
+	answer       T
 }
 
 // Start resets the tally to wait for need of the members. It reuses the tally's memory.
@@ -40,7 +40,7 @@ func (t *Tally[T]) Yes(from NodeID, answer T) bool {
 	if v == nil {
 		return false
 	}
-	*v = reply[T]{said: true, yes: true, answer: answer}
+	*v = reply[T]{replied: true, yes: true, answer: answer}
 	t.yes++
 	return true
 }
@@ -48,7 +48,7 @@ func (t *Tally[T]) Yes(from NodeID, answer T) bool {
 // No records a rejection, and reports whether it counts.
 func (t *Tally[T]) No(from NodeID) bool {
 	if v := t.open(from); v != nil {
-		v.said = true
+		v.replied = true
 		t.no++
 		return true
 	}
@@ -58,7 +58,7 @@ func (t *Tally[T]) No(from NodeID) bool {
 // open returns the empty reply of a member that has not replied yet, or nil.
 func (t *Tally[T]) open(from NodeID) *reply[T] {
 	for i := range t.members {
-		if t.members[i] == from && !t.replies[i].said {
+		if t.members[i] == from && !t.replies[i].replied {
 			return &t.replies[i]
 		}
 	}
@@ -86,7 +86,7 @@ func (t *Tally[T]) Refused() bool { return t.no > 0 }
 func (t *Tally[T]) Unanswered() []NodeID {
 	var s []NodeID
 	for i, m := range t.members {
-		if !t.replies[i].said {
+		if !t.replies[i].replied {
 			s = append(s, m)
 		}
 	}

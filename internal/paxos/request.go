@@ -44,8 +44,8 @@ type Request struct {
 	Earlier Window
 }
 
-// Changes reports whether the request is expected to write, and therefore starts with a round instead of a query.
-func (r *Request) Changes() bool {
+// ExpectsWrite reports whether the request is expected to write, and therefore starts with a round instead of a query.
+func (r *Request) ExpectsWrite() bool {
 	return r.Kind == Put || r.Kind == Release || r.Kind == Settle || r.Lost
 }
 
@@ -71,9 +71,9 @@ type Result struct {
 	// Floor is set for NotFound without a tombstone. Every entry of the key that was chosen and erased has a lower
 	// rev.
 	Floor Ballot
-	// Mine reports that this put proposed Entry. Past reports that Entry has since been replaced; its predecessor is
+	// Mine reports that this put proposed Entry. Replaced reports that Entry has since been replaced; its predecessor is
 	// then unknown.
-	Mine, Past bool
+	Mine, Replaced bool
 	// Sent is set for Expired if the put has sent an entry, which may still take effect.
 	Sent bool
 }

@@ -2,14 +2,14 @@ package paxos
 
 // A weight approximates a size in bytes on the wire and, within a factor of two or three, in memory.
 const (
-	LeastWeight = 64
-	tieWeight   = 48
+	MinWeight = 64
+	tieWeight = 48
 )
 
 // Weight returns the approximate size of a message in bytes. Queues are limited by it.
 func Weight(b Body) int {
 	key, _ := KeyOf(b)
-	w := LeastWeight + len(key)
+	w := MinWeight + len(key)
 	switch b := b.(type) {
 	case Prepare:
 		w += b.Entry.Weight()
@@ -29,11 +29,11 @@ func Weight(b Body) int {
 		}
 	case InventoryRequest:
 		for _, key := range b.Only {
-			w += LeastWeight + len(key)
+			w += MinWeight + len(key)
 		}
 	case Inventory:
 		for i := range b.Held {
-			w += LeastWeight + len(b.Held[i].Key)
+			w += MinWeight + len(b.Held[i].Key)
 		}
 	}
 	return w
@@ -44,7 +44,7 @@ func (e *Entry) Weight() int {
 	if e == nil {
 		return 0
 	}
-	w := LeastWeight + len(e.Value)
+	w := MinWeight + len(e.Value)
 	for i := range e.Ties {
 		w += tieWeight + len(e.Ties[i].Subject)
 	}
@@ -53,7 +53,7 @@ func (e *Entry) Weight() int {
 
 // Weight returns the approximate size of the state in bytes.
 func (s *SlotState) Weight() int {
-	w := LeastWeight
+	w := MinWeight
 	for i := range s.Records {
 		w += s.Records[i].Weight()
 	}
@@ -61,14 +61,14 @@ func (s *SlotState) Weight() int {
 }
 
 // Weight returns the approximate size of the record in bytes.
-func (r *KeyRecord) Weight() int { return LeastWeight + len(r.Key) + r.Held.Entry.Weight() }
+func (r *KeyRecord) Weight() int { return MinWeight + len(r.Key) + r.Held.Entry.Weight() }
 
 // Weight returns the approximate size of the output in bytes. It includes the writes, because only the output
 // references them.
 func (o *Output) Weight() int {
-	w := LeastWeight * 8
+	w := MinWeight * 8
 	for i := range o.Writes {
-		w += LeastWeight*2 + o.Writes[i].Record.Weight()
+		w += MinWeight*2 + o.Writes[i].Record.Weight()
 	}
 	return w
 }

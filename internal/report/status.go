@@ -81,7 +81,7 @@ const dataLossReportPeriod = 7 * 24 * time.Hour
 
 // recentDataLoss describes when and how the cluster lost its data, or returns "" if it has not lost any recently.
 func recentDataLoss(c *paxos.Config, now time.Time) string {
-	what, when := c.DataLoss(), time.Unix(c.Cluster.Founded(), 0)
+	what, when := c.DataLoss(), time.Unix(c.Cluster.BootstrapTime(), 0)
 	if what == "" || now.Sub(when).Abs() > dataLossReportPeriod { // a cluster ID of 9fe3901 may decode to any time
 		return ""
 	}

@@ -255,8 +255,8 @@ func (t *task) settle(n *machine.Node) {
 	s := t.store
 	t.startQueued(n)
 	t.collect()
-	if len(t.out.Watches) > 0 {
-		s.watch(t.out.Watches)
+	if len(t.out.Monitors) > 0 {
+		s.watch(t.out.Monitors)
 	}
 	if r := n.View().Relays(); r != s.relays.Load() {
 		s.relays.Store(r)

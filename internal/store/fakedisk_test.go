@@ -259,7 +259,7 @@ func (p *fakeDisk) safe(env paxos.Envelope) bool {
 
 func box(env paxos.Envelope, m paxos.MemberState) paxos.ConfigAcceptor {
 	if env.Epoch == 0 {
-		return m.Founding
+		return m.Bootstrap
 	}
 	return m.Next
 }

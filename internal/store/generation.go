@@ -158,7 +158,7 @@ func (b *Bucket) insist(ctx context.Context, r paxos.Request, p WithoutQuorum) (
 	for {
 		found, err := b.run(ctx, r, p)
 		switch {
-		case err == nil && found.Kind == paxos.Found && !found.Past:
+		case err == nil && found.Kind == paxos.Found && !found.Replaced:
 			return found.Entry, nil
 		case err == nil:
 		case ctx.Err() != nil, errors.Is(err, status.ErrNoQuorum), !errors.Is(err, status.ErrIndeterminate), b.store.Err() != nil:

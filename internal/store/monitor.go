@@ -145,7 +145,7 @@ func (s *Store) sweep(pieces int) (away []string) {
 		more = false
 		s.await(func(n *machine.Node, out *paxos.Output) {
 			more = n.Sweep(now(), out)
-			away = append(away, out.Away...)
+			away = append(away, out.Disconnected...)
 		})
 	}
 	slices.Sort(away)

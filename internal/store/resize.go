@@ -142,7 +142,7 @@ func (s *Store) resized(r paxos.Resized) {
 	var err error
 	if r.Refused != "" && len(done) > 0 {
 		err = fmt.Errorf("%w: %s", status.ErrRefused, r.Refused)
-		s.View(func(m machine.View) { err = sizeAfter(m.Config(), err, r.May) })
+		s.View(func(m machine.View) { err = sizeAfter(m.Config(), err, r.PossibleSize) })
 	}
 	endAll(done, err)
 }

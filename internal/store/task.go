@@ -72,7 +72,7 @@ func (t *task) take() {
 		t.learn(l)
 	}
 	for _, l := range out.Losses {
-		l.Told(l.Erased)
+		l.Notify(l.Erased)
 	}
 	if len(out.Reads) > 0 {
 		go t.store.readWatched(slices.Clone(out.Reads))

@@ -40,7 +40,7 @@ func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.R
 func inRound(t history) *driver {
 	cfg, b, r := t.cfg, t.b, t.req
 	counter := ballot(b).Counter - 1
-	if !r.Changes() {
+	if !r.ExpectsWrite() {
 		counter--
 	}
 	d := startDriver(cfg, proposerID(b), counter, r, t.fast)

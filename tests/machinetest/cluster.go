@@ -113,7 +113,7 @@ func (c *Cluster[N]) Input(n N, f func(out *paxos.Output)) {
 		}
 	}
 	for _, l := range out.Losses {
-		l.Told(l.Erased)
+		l.Notify(l.Erased)
 	}
 	if c.OnOutput != nil {
 		c.OnOutput(n, out)

@@ -24,7 +24,7 @@ var forgotten = []fault{
 			"a.apply(paxos.Write{Kind: paxos.WritePromise, Record: paxos.KeyRecord{Key: key,"),
 		own("TestWritesMakeTheSameAcceptor"), "Error Trace"},
 	{"own marks taken off without a write",
-		one("merge.go", "a.change(paxos.Write{Kind: paxos.WriteDisown}, out)", "a.apply(paxos.Write{Kind: paxos.WriteDisown}, out)"),
+		one("merge.go", "a.change(paxos.Write{Kind: paxos.WriteDemoteVotes}, out)", "a.apply(paxos.Write{Kind: paxos.WriteDemoteVotes}, out)"),
 		seeds("recovery"), unwritten},
 	{"a wipe that is not written",
 		one("lookup.go", "{ a.change(paxos.Write{Kind: paxos.WriteWipe}, out) }", "{ a.apply(paxos.Write{Kind: paxos.WriteWipe}, out) }"),
@@ -43,7 +43,7 @@ var forgotten = []fault{
 // restarted are faults of nodes that keep what they hold on disk.
 var restarted = []fault{
 	{"an answer before the write behind it is durable",
-		one("commit.go", "	*out = paxos.Output{Watches: out.Watches}\n	return false\n", "	return true\n"),
+		one("commit.go", "	*out = paxos.Output{Monitors: out.Monitors}\n	return false\n", "	return true\n"),
 		seeds("disk"), "seed "},
 	{"an answer that overtakes a write that it speaks of",
 		one("commit.go", "	if len(out.Writes) == 0 && c.Durable(slot) {\n", "	if len(out.Writes) == 0 {\n"),

@@ -222,7 +222,7 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 	l.firstInputAt = min(l.firstInputAt, w.now)
 	step(out)
 	l.checkStanding()
-	for _, x := range out.Watches {
+	for _, x := range out.Monitors {
 		l.onMonitorChange(x)
 	}
 	l.writes = append(l.writes, out.Writes...)
@@ -237,7 +237,7 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 	}
 	l.readWatched(out.Reads)
 	for _, x := range out.Losses {
-		x.Told(x.Erased)
+		x.Notify(x.Erased)
 	}
 	out.Reset()
 	w.outs = append(w.outs, out)

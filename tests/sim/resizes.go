@@ -14,7 +14,7 @@ func (l *incarnation) resize(size int) {
 // onResized records the result of a resize. On a persistent node it may arrive after the next resize has started.
 func (l *incarnation) onResized(r paxos.Resized) {
 	if r.Number == l.resizing {
-		l.resizeStopped = r.May == 0
+		l.resizeStopped = r.PossibleSize == 0
 	}
 }
 

@@ -295,7 +295,7 @@ func (a *Acceptor) apply(w paxos.Write, out *paxos.Output) {
 		s := a.slot(w.Slot.Slot)
 		s.floor, s.collected = w.Slot.Floor, w.Slot.Collected
 		a.counter.Observe(w.Slot.Floor)
-	case paxos.WriteDisown:
+	case paxos.WriteDemoteVotes:
 		a.demoteVotes()
 	case paxos.WriteWipe:
 		a.wipe(out)

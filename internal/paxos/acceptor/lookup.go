@@ -177,7 +177,7 @@ func (a *Acceptor) Wipe(out *paxos.Output) { a.change(paxos.Write{Kind: paxos.Wr
 
 func (a *Acceptor) wipe(out *paxos.Output) {
 	for _, g := range a.Watched() {
-		out.Watches = append(out.Watches, paxos.MonitorChange{Tie: g, Off: true})
+		out.Monitors = append(out.Monitors, paxos.MonitorChange{Tie: g, Off: true})
 	}
 	next := NewAcceptor(a.self)
 	next.counter, next.suspicion, next.changes = a.counter, a.suspicion, a.changes.restarted()

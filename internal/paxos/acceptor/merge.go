@@ -47,7 +47,7 @@ func (a *Acceptor) part(from paxos.Place, room int) paxos.SlotState {
 		st.Floor, st.Reserved = paxos.Ballot{}, max(a.promisedBelow.Counter, s.floor.Counter+1)
 	}
 	g := a.records[from.Slot%groups]
-	first := g.smallest(from.Slot, from.Key, room/paxos.LeastWeight+2)
+	first := g.smallest(from.Slot, from.Key, room/paxos.MinWeight+2)
 	st.Records = make([]paxos.KeyRecord, 0, len(first))
 	var memory copies
 	for i, k := range first {
@@ -152,7 +152,7 @@ func (a *Acceptor) mergeRecord(epoch paxos.Epoch, kr paxos.KeyRecord, out *paxos
 
 // DemoteVotes turns all votes into copies, which do not prove that an entry was chosen: see paxos.Held.Own.
 func (a *Acceptor) DemoteVotes(out *paxos.Output) {
-	a.change(paxos.Write{Kind: paxos.WriteDisown}, out)
+	a.change(paxos.Write{Kind: paxos.WriteDemoteVotes}, out)
 }
 
 // Snapshot is an acceptor's state for one slot, with its tie states. Two acceptors with equal snapshots reply

@@ -84,7 +84,7 @@ func readAll(t *testing.T, a *writtenTo, m *Acceptor, room int, between func()) 
 			}
 			m.Merge(1, st, &out)
 		}
-		require.LessOrEqual(t, weight, room+longest+paxos.LeastWeight, "a piece is bounded")
+		require.LessOrEqual(t, weight, room+longest+paxos.MinWeight, "a piece is bounded")
 		from = next
 		between()
 	}

@@ -54,7 +54,7 @@ func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 	for _, d := range slices.SortedFunc(maps.Keys(delegated), paxos.Tie.Compare) {
 		delegated[d].startMonitor(d, out)
 	}
-	out.Away = append(out.Away, slices.Sorted(maps.Keys(disconnected))...)
+	out.Disconnected = append(out.Disconnected, slices.Sorted(maps.Keys(disconnected))...)
 	slices.SortFunc(keys, paxos.Tie.Compare)
 	for _, d := range keys {
 		g.keys.lookUp(d, g.watched.get(d))

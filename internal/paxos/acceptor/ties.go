@@ -135,7 +135,7 @@ func (g *ties) unwatch(key paxos.Key, old, next *paxos.Entry, out *paxos.Output)
 		if w.keys.empty() {
 			g.forget(d)
 			if w.monitored {
-				out.Watches = append(out.Watches, paxos.MonitorChange{Tie: d, Off: true})
+				out.Monitors = append(out.Monitors, paxos.MonitorChange{Tie: d, Off: true})
 			}
 		}
 	}

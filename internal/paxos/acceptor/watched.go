@@ -27,7 +27,7 @@ type watched struct {
 
 func (w *watched) startMonitor(d paxos.Tie, out *paxos.Output) {
 	w.monitored = true
-	out.Watches = append(out.Watches, paxos.MonitorChange{Tie: d})
+	out.Monitors = append(out.Monitors, paxos.MonitorChange{Tie: d})
 }
 
 // tieParts is the number of partitions of the watched ties. With a million ties, each has about 4,000.

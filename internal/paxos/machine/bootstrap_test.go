@@ -44,7 +44,7 @@ func TestEmptyRebootstrapIsAbandonedWhenSurvivorReturns(t *testing.T) {
 	l.start("c", 4, 3)
 	l.Run(100)
 	m := l.Nodes["b"].r.Member
-	empty := m.Config().Refound(7, nil, []paxos.NodeID{{Name: "a", Incarnation: 2}, {Name: "b", Incarnation: 3}, {Name: "c", Incarnation: 4}})
+	empty := m.Config().Rebootstrap(7, nil, []paxos.NodeID{{Name: "a", Incarnation: 2}, {Name: "b", Incarnation: 3}, {Name: "c", Incarnation: 4}})
 	b := paxos.Ballot{Counter: 1, Proposer: paxos.NodeID{Name: "a", Incarnation: 2}}
 	var out paxos.Output
 	l.Nodes["b"].Step(l.Now, paxos.Envelope{From: b.Proposer, To: l.Nodes["b"].id, Body: paxos.ConfigAccept{Vote: paxos.ConfigVote{Ballot: b, Config: &empty}}}, &out)

@@ -17,7 +17,7 @@ type candidate struct {
 func (c *candidate) HasCandidate(key paxos.Key) bool { return key == "k" && c.told != nil }
 
 func (c *candidate) OnErasureVote(_ paxos.Key, _ paxos.Rev, out *paxos.Output) {
-	out.Losses = append(out.Losses, paxos.LossNotice{Told: c.told})
+	out.Losses = append(out.Losses, paxos.LossNotice{Notify: c.told})
 	c.told = nil
 }
 

@@ -37,7 +37,7 @@ func TestSpareStaysInHealthyCluster(t *testing.T) {
 	require.NotNil(t, d)
 	x := d.r.Member.Config()
 	require.True(t, d.r.Member.Quorum())
-	y := x.Refound(77, []paxos.NodeID{{Name: "q", Incarnation: 1}}, []paxos.NodeID{{Name: "r", Incarnation: 1}, {Name: "s", Incarnation: 1}})
+	y := x.Rebootstrap(77, []paxos.NodeID{{Name: "q", Incarnation: 1}}, []paxos.NodeID{{Name: "r", Incarnation: 1}, {Name: "s", Incarnation: 1}})
 	var out paxos.Output
 	d.r.Step(l.Now, paxos.Envelope{From: paxos.NodeID{Name: "q", Incarnation: 1}, To: paxos.NodeID{Name: d.id.Name}, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: y}}, &out)
 	require.Equal(t, x.Cluster, d.r.Member.Config().Cluster, "it was connected to a quorum of its cluster")

@@ -37,7 +37,7 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 		return true
 	}
 	held := *out
-	held.Watches = nil
+	held.Monitors = nil
 	c.held = append(c.held, held)
 	if slot != paxos.Slots { // later replies for the slot must not overtake this one
 		c.lastWrite[slot] = c.released + uint64(len(c.held))
@@ -46,7 +46,7 @@ func (c *Commits) Add(slot int, out *paxos.Output) bool {
 		c.lastWrite[slotOfWrite(&held.Writes[i])] = c.released + uint64(len(c.held))
 	}
 	c.weight += held.Weight()
-	*out = paxos.Output{Watches: out.Watches}
+	*out = paxos.Output{Monitors: out.Monitors}
 	return false
 }
 

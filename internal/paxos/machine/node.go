@@ -286,8 +286,8 @@ func (n *Node) runReplicaForKey(key paxos.Key, out *paxos.Output, f func(*paxos.
 	if len(w.Writes) > 0 {
 		n.Member.Reserve(n.clock.now, n.counter.Highest(), w)
 	}
-	out.Watches = append(out.Watches, w.Watches...)
-	out.Away = append(out.Away, w.Away...)
+	out.Monitors = append(out.Monitors, w.Monitors...)
+	out.Disconnected = append(out.Disconnected, w.Disconnected...)
 	out.Writes = append(out.Writes, w.Writes...)
 	slot := paxos.Slots
 	if key != "" {

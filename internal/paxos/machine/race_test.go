@@ -85,7 +85,7 @@ func TestPutIsIndeterminateAfterClusterChange(t *testing.T) {
 		l.Queue = l.Queue[1:]
 		l.Deliver(e)
 	}
-	next := a.r.Member.Config().Refound(77, a.r.Member.Config().Members(), nil)
+	next := a.r.Member.Config().Rebootstrap(77, a.r.Member.Config().Members(), nil)
 	l.do(a, func(out *paxos.Output) { a.p.Adopt(&next, out) })
 	require.Equal(t, paxos.Indeterminate, l.Results[1].Kind)
 	require.Equal(t, 1, a.Active(), "the get goes on")

@@ -116,7 +116,7 @@ func TestSpareFollowsRebootstrapDespiteStaleLinks(t *testing.T) {
 	for _, name := range []string{"b", "c", "d", "e"} {
 		l.Input(l.Nodes["s"], func(out *paxos.Output) { l.Nodes["s"].PeerDown(l.Now, name, out) })
 	}
-	next := s.Config().Refound(77, []paxos.NodeID{{Name: "b", Incarnation: 1}}, nil)
+	next := s.Config().Rebootstrap(77, []paxos.NodeID{{Name: "b", Incarnation: 1}}, nil)
 	s.Step(l.Now, paxos.Envelope{From: paxos.NodeID{Name: "b", Incarnation: 1}, Body: paxos.ConfigChosen{Config: &next}}, &paxos.Output{})
 	require.Equal(t, paxos.ClusterID(77), s.Config().Cluster)
 }

@@ -204,7 +204,7 @@ func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *con
 		c.Former = last.Config.Former // none of its state is left
 		return &c
 	case s.kind == stepRebootstrap && (last.Config.Former != m.cfg.Cluster || r.dropsSurvivorState(last.Config)):
-		c := m.cfg.Refound(m.clusterID(now), s.kept, s.others)
+		c := m.cfg.Rebootstrap(m.clusterID(now), s.kept, s.others)
 		return &c
 	}
 	return last.Config
@@ -234,7 +234,7 @@ func (m *Member) configAfter(now int64, s step, r *configRound) paxos.Config {
 	case stepRecover:
 		return m.cfg.Recover(s.kept, s.others, m.recoverySources(s.kept))
 	case stepRebootstrap:
-		return m.cfg.Refound(m.clusterID(now), s.kept, s.others)
+		return m.cfg.Rebootstrap(m.clusterID(now), s.kept, s.others)
 	}
 	return m.cfg.Replace(s.old, s.new)
 }

@@ -84,7 +84,7 @@ func TestRecoveryBarIsResetInNewCluster(t *testing.T) {
 	cfg := paxos.NewConfig(7, 3, []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}})
 	m := memberOf(&cfg)
 	m.recoveryBarred = cfg.Epoch
-	y := cfg.Refound(77, []paxos.NodeID{m.self}, []paxos.NodeID{{Name: "b", Incarnation: 2}, {Name: "c", Incarnation: 2}})
+	y := cfg.Rebootstrap(77, []paxos.NodeID{m.self}, []paxos.NodeID{{Name: "b", Incarnation: 2}, {Name: "c", Incarnation: 2}})
 	m.bootstrap.Vote = paxos.ConfigVote{Config: &y}
 	m.adoptIfNewer(paxos.NodeID{Name: "b", Incarnation: 2}, &y, &paxos.Output{})
 	require.Equal(t, paxos.ClusterID(77), m.cfg.Cluster)

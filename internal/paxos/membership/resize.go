@@ -115,7 +115,7 @@ func (m *Member) checkResize(out *paxos.Output) {
 // endResize outputs the result of the resize and stops it. refused is empty on success.
 func (m *Member) endResize(refused string, out *paxos.Output) {
 	r := m.resize
-	out.Resized = append(out.Resized, paxos.Resized{Number: r.number, Size: r.target, Refused: refused, May: m.StopResize()})
+	out.Resized = append(out.Resized, paxos.Resized{Number: r.number, Size: r.target, Refused: refused, PossibleSize: m.StopResize()})
 }
 
 // resizeWouldIsolate reports whether a member that has promised is connected to fewer than a quorum. Merges are not

@@ -117,7 +117,7 @@ func TestQueuedPutStartsOnceInNextCluster(t *testing.T) {
 		p.Start(id, paxos.Request{Kind: paxos.Put, Key: "k"}, &out)
 	}
 	p.ops.Items[0].req.Sent = []paxos.Rev{{Counter: 1}}
-	next := cfg.Refound(2, ns, nil)
+	next := cfg.Rebootstrap(2, ns, nil)
 	out.Reset()
 	p.Adopt(&next, &out)
 	require.Equal(t, []paxos.Result{{Op: 0, Kind: paxos.Indeterminate}}, out.Results)

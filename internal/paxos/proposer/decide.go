@@ -165,7 +165,7 @@ func decideRetry(r *paxos.Request, v view) (decision, bool) {
 	case slices.Contains(r.Sent, cur.Prev):
 		// An entry that replaced ours proves that ours was chosen, once it is chosen
 		// itself.
-		took := paxos.Result{Kind: paxos.Found, Mine: true, Past: true,
+		took := paxos.Result{Kind: paxos.Found, Mine: true, Replaced: true,
 			Entry: &paxos.Entry{Rev: cur.Prev, Value: r.Value, Ties: r.Ties}}
 		return v.finish(cur, took), true
 	case v.erasable && r.Earlier.Contains(cur.Rev) && cur.Value == r.Value:

@@ -17,7 +17,7 @@ func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 	if o.req.Kind == paxos.Settle || o.req.Window.Expired(o.ballot) {
 		return false
 	}
-	if !o.req.Changes() || o.req.IsRetry() || o.triedFast || p.localMember.IsZero() || p.cfg.Quorum() != 2 || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
+	if !o.req.ExpectsWrite() || o.req.IsRetry() || o.triedFast || p.localMember.IsZero() || p.cfg.Quorum() != 2 || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
 		return false
 	}
 	if p.local != nil {
@@ -50,7 +50,7 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	case e == nil || e.Rev != o.ballot: // anything but a new entry needs the promises of a quorum
 		p.sendRequest(o, preparing, o.ballot.Counter, p.others, paxos.Prepare{Key: o.req.Key, Ballot: o.ballot}, out)
 		return
-	case !e.Rises():
+	case !e.RaisesToken():
 		p.counter.Observe(e.After)
 		p.prepare(o, out)
 		return

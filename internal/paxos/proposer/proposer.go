@@ -90,7 +90,7 @@ func (p *Proposer) begin(o *op, out *paxos.Output) {
 	switch {
 	case p.cfg.Epoch == 0:
 		o.phase = waiting
-	case o.req.Changes():
+	case o.req.ExpectsWrite():
 		p.enqueue(o, out)
 	default:
 		p.query(o, out)
@@ -216,7 +216,7 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	if r.Kind == paxos.Indeterminate || r.Sent {
 		defer p.settle(o.req.Key, o.unsettled(), out)
 	}
-	if r.Kind == paxos.Found && !r.Past && !o.voted {
+	if r.Kind == paxos.Found && !r.Replaced && !o.voted {
 		out.Learned = append(out.Learned, paxos.Learned{Cluster: p.cfg.Cluster, Key: o.req.Key, Entry: r.Entry, Found: !r.Mine})
 	}
 	p.end(o, out)

@@ -140,7 +140,7 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 	case e.Rev == o.ballot && o.req.Window.Expired(o.ballot):
 		p.finish(o, paxos.Result{Kind: paxos.Expired, Sent: o.sent()}, out)
 		return
-	case e.Rev == o.ballot && !e.Rises():
+	case e.Rev == o.ballot && !e.RaisesToken():
 		p.counter.Observe(e.After)
 		p.prepare(o, out)
 		return

@@ -172,7 +172,7 @@ func (w *Watches) RemoveHolder(o *Holder) {
 // notifyLoss removes a holder and outputs its LossNotice.
 func (w *Watches) notifyLoss(o *Holder, erased bool, out *paxos.Output) {
 	w.RemoveHolder(o)
-	out.Losses = append(out.Losses, paxos.LossNotice{Told: o.Told, Erased: erased})
+	out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.Told, Erased: erased})
 }
 
 // watchKey subscribes to a holder's key, and adds the holder to its group.
