@@ -24,6 +24,6 @@ var raises = []fault{
 		one("tokens.go", "return !n.persistent || ", "return true || "),
 		seeds("tokens"), notRaised},
 	{"raised tokens that a merge does not transfer",
-		one("merge.go", "		a.PromiseBelow(st.Floor.Counter)\n", ""),
+		one("merge.go", "	a.PromiseBelow(st.Reserved)\n", ""),
 		seeds("tokens"), "seed "},
 }

@@ -86,7 +86,7 @@ var watches = []fault{
 		own("TestDelayedSuspicionErasesNothingAfterTokensAreRaised"), "was not notified"},
 	{"an end that no owner is told",
 		one("holders.go", "	out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.Told, Erased: erased})\n",
-			"	if !erased {\n		out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.Notify, Erased: erased})\n	}\n"),
+			"	if !erased {\n		out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.Told, Erased: erased})\n	}\n"),
 		seeds("owners"), "is not told that"},
 }
 
