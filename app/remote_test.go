@@ -35,8 +35,8 @@ func TestRemoteCallWorksOutsideActors(t *testing.T) {
 	a, err := ergoext.Call(ctx, n, to, etf.Atom("ping"))
 	require.NoError(t, err)
 	require.Equal(t, etf.Atom("pong"), a.Term)
-	require.False(t, a.Received.Before(a.Sent))
-	ahead, doubt := a.ClockOffset(a.Sent.Add(time.Hour).UnixMicro())
+	require.False(t, a.Came.Before(a.Asked))
+	ahead, doubt := a.Ahead(a.Asked.Add(time.Hour).UnixMicro())
 	require.InDelta(t, time.Hour, ahead, float64(doubt+time.Microsecond), "a clock that is an hour ahead")
 
 	began := time.Now()

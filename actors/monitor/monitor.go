@@ -114,8 +114,8 @@ func (w *Watcher) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	return gen.ServerStatusOK
 }
 
-// HandleIdle implements ergoext.IdleHandler. It reports the batch of process exits to the store.
-func (w *Watcher) HandleIdle(p *gen.ServerProcess) { p.State.(*state).reportExits() }
+// Rest implements ergoext.IdleHandler. It reports the batch of process exits to the store.
+func (w *Watcher) Rest(p *gen.ServerProcess) { p.State.(*state).reportExits() }
 
 // HandleCall replies {error, bad_request}: the monitor serves no calls.
 func (w *Watcher) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf.Term, gen.ServerStatus) {

@@ -44,7 +44,7 @@ func (a *remoteCommand) window(ctx context.Context, node string, above uint64) (
 			return paxos.Window{}, err
 		}
 		values, err := parseReply(reply.Term, nil)
-		if s = (ballotSample{taken: reply.Received}); err == nil && len(values) == 2 {
+		if s = (ballotSample{taken: reply.Came}); err == nil && len(values) == 2 {
 			s.counter, s.supported = requests.Integer(values[0])
 			s.micros, _ = requests.Integer(values[1])
 		} else if isError(reply.Term, "busy") {

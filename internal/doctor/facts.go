@@ -83,7 +83,7 @@ func (n *Node) Take(a ergoext.Reply) {
 		return
 	}
 	n.Reach, n.OTP, n.Report = Answers, "", &r
-	n.Ahead, n.Doubt = a.ClockOffset(r.Now)
+	n.Ahead, n.Doubt = a.Ahead(r.Now)
 }
 
 // Sort sorts the nodes by name, as the Node method requires.

@@ -16,11 +16,11 @@ import (
 // ErrNoNode is returned if the caller's node cannot start a process.
 var ErrNoNode = errors.New("this node cannot call other nodes")
 
-// Reply is a decoded reply, with the local times at which the request was sent and the reply was
-// received.
+// Reply is a decoded reply. Package cmd/node/client returns it, so its exported names are public API.
 type Reply struct {
-	Sent, Received time.Time
-	Term           any
+	// Asked and Came are the local times at which the request was sent and the reply was received.
+	Asked, Came time.Time
+	Term        any
 }
 
 // Spawner is the part of a node that Call needs.
@@ -83,7 +83,7 @@ func (c *caller) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 func (c *caller) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == etf.Term(c.ref) {
 		select {
-		case c.replies <- Reply{Sent: c.sentAt, Received: time.Now(), Term: t[1]}:
+		case c.replies <- Reply{Asked: c.sentAt, Came: time.Now(), Term: t[1]}:
 		default:
 		}
 	}
@@ -95,9 +95,9 @@ func (*caller) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf.Ter
 	return etf.Tuple{etf.Atom("error"), etf.Atom("unsupported")}, gen.ServerStatusOK
 }
 
-// ClockOffset estimates how far the peer's clock is ahead of this node's. now is the peer's time in the
+// Ahead estimates how far the peer's clock is ahead of this node's. now is the peer's time in the
 // reply, in Unix microseconds. The uncertainty is half of the round-trip time.
-func (a Reply) ClockOffset(now int64) (offset, uncertainty time.Duration) {
-	uncertainty = a.Received.Sub(a.Sent) / 2
-	return time.UnixMicro(now).Sub(a.Sent.Add(uncertainty)), uncertainty
+func (a Reply) Ahead(now int64) (offset, uncertainty time.Duration) {
+	uncertainty = a.Came.Sub(a.Asked) / 2
+	return time.UnixMicro(now).Sub(a.Asked.Add(uncertainty)), uncertainty
 }

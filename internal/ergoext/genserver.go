@@ -28,9 +28,9 @@ func (*Server) HandleInfo(*gen.ServerProcess, etf.Term) gen.ServerStatus { retur
 // HandleCast ignores the message.
 func (*Server) HandleCast(*gen.ServerProcess, etf.Term) gen.ServerStatus { return gen.ServerStatusOK }
 
-// IdleHandler is implemented by actors that batch work across messages. The loop calls HandleIdle after
+// IdleHandler is implemented by actors that batch work across messages. The loop calls Rest after
 // a message that leaves the mailbox empty.
-type IdleHandler interface{ HandleIdle(*gen.ServerProcess) }
+type IdleHandler interface{ Rest(*gen.ServerProcess) }
 
 // loop runs one process.
 type loop struct {
@@ -59,7 +59,7 @@ func (l *loop) run(from gen.ProcessChannels) string {
 			reason = l.runCallback(func() string {
 				why := l.message(m.Message)
 				if handlesIdle && why == "" && len(from.Mailbox) == 0 {
-					idle.HandleIdle(l.p)
+					idle.Rest(l.p)
 				}
 				return why
 			})

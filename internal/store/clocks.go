@@ -104,8 +104,8 @@ func (s *Store) readClock(name string, c *clock) {
 			return // soon again
 		}
 		if r, err := status.Parse(a.Term); err == nil {
-			ahead, doubt := a.ClockOffset(r.Now)
-			at := a.Received.Add(-doubt)
+			ahead, doubt := a.Ahead(r.Now)
+			at := a.Came.Add(-doubt)
 			s.clocks.mu.Lock()
 			first := c.at.IsZero()
 			c.showed, c.at, c.doubt, c.failed = at.Add(ahead).Round(0), at, doubt, false

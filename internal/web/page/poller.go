@@ -144,7 +144,7 @@ func (l *poller) poll(name string, s *peerState) {
 	defer l.mu.Unlock()
 	s.inFlight = false
 	if err == nil {
-		s.repliedAt, s.reply = a.Received, n
+		s.repliedAt, s.reply = a.Came, n
 	}
 }
 
