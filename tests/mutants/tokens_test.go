@@ -11,6 +11,9 @@ var tokens = []fault{
 	{"raised tokens that are acknowledged before they are durable",
 		one("tokens.go", "return !n.persistent || ", "return true || "),
 		own("TestRaisedTokensSurviveRestart"), "the write has not finished"},
+	{"raised tokens that a merge does not transfer",
+		one("merge.go", "	a.PromiseBelow(st.Reserved)\n", ""),
+		own("TestRaisedTokensSurviveReplacement"), "is not greater than"},
 }
 
 const notRaised = "a token that was not raised"
@@ -23,7 +26,4 @@ var raises = []fault{
 	{"raised tokens that a crash can undo",
 		one("tokens.go", "return !n.persistent || ", "return true || "),
 		seeds("tokens"), notRaised},
-	{"raised tokens that a merge does not transfer",
-		one("merge.go", "	a.PromiseBelow(st.Reserved)\n", ""),
-		seeds("tokens"), "seed "},
 }
