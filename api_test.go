@@ -12,7 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
@@ -81,7 +81,7 @@ func TestBadInputReturnsItsError(t *testing.T) {
 	}
 	require.ErrorIs(t, get(ctx, "k")(), paxoskv.ErrNotFound, "nothing of it was put")
 	require.EqualError(t, get(ctx, etf.Tuple{"job", 7})(), `not found: the key {"job",7} has no value`)
-	store.Any(n.Name()).Bucket(store.DefaultBucket).Close(store.Learner) // as if it were about to start again
+	bucket.Any(n.Name()).Bucket(bucket.DefaultBucket).Close(bucket.Learner) // as if it were about to start again
 	require.ErrorIs(t, get(gone, "k")(), context.Canceled)
 }
 
@@ -200,7 +200,7 @@ func TestWaitsMayPrecedeStartInAnyOrder(t *testing.T) {
 		waits <- kv.WaitForQuorum(ctx)
 	}()
 	n := apptest.Node(t)
-	for _, b := range []gen.ProcessBehavior{sup.Bucket("B"), sup.Cluster(sup.Options{Size: 1}), sup.Bucket(store.DefaultBucket)} {
+	for _, b := range []gen.ProcessBehavior{sup.Bucket("B"), sup.Cluster(sup.Options{Size: 1}), sup.Bucket(bucket.DefaultBucket)} {
 		_, err := n.Spawn("", gen.ProcessOptions{}, b)
 		require.NoError(t, err)
 	}

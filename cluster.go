@@ -9,7 +9,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // ClusterInfo is this node's view of the cluster.
@@ -37,7 +36,7 @@ func (s *Store) Cluster() ClusterInfo {
 	return infoOf(on)
 }
 
-func infoOf(on *store.Store) (i ClusterInfo) {
+func infoOf(on *bucket.Store) (i ClusterInfo) {
 	on.View(func(m machine.View) {
 		i = ClusterInfo{Size: m.Size(), Nodes: paxos.Names(m.Nodes()), Members: paxos.Names(m.Up()),
 			Seats: paxos.Names(m.Config().Members()), Quorum: m.Quorum()}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/apptest"
@@ -20,14 +19,14 @@ import (
 )
 
 // startBucket starts a bucket on the node with a name.
-func startBucket(t *testing.T, node, bucket string, o sup.BucketOptions) (gen.Process, *paxoskv.Store) {
+func startBucket(t *testing.T, node, name string, o sup.BucketOptions) (gen.Process, *paxoskv.Store) {
 	t.Helper()
-	n := store.Any(node).Node()
-	p, err := n.Spawn("", gen.ProcessOptions{}, sup.BucketWith(bucket, o))
+	n := bucket.Any(node).Node()
+	p, err := n.Spawn("", gen.ProcessOptions{}, sup.BucketWith(name, o))
 	require.NoError(t, err)
 	kv, err := paxoskv.Of(n)
 	require.NoError(t, err)
-	kv = kv.Bucket(bucket)
+	kv = kv.Bucket(name)
 	require.NoError(t, kv.WaitForBucket(apptest.Context(t)))
 	return p, kv
 }
@@ -83,7 +82,7 @@ func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 		require.ErrorIs(t, kv.Empty(ctx), paxoskv.ErrRefused)
 	}
 	require.Len(t, listKeys(t, same), 1)
-	_, err = store.Any(nodes[0]).Node().Spawn("", gen.ProcessOptions{}, sup.BucketWith("PaxosKV", sup.BucketOptions{Emptiable: true}))
+	_, err = bucket.Any(nodes[0]).Node().Spawn("", gen.ProcessOptions{}, sup.BucketWith("PaxosKV", sup.BucketOptions{Emptiable: true}))
 	require.ErrorIs(t, err, paxoskv.ErrRefused)
 	over, cancel := context.WithCancel(ctx)
 	cancel()
@@ -114,7 +113,7 @@ func TestEmptySurvivesRestart(t *testing.T) {
 	require.Empty(t, listKeys(t, kv.Bucket("jobs")))
 	puts(t, kv.Bucket("jobs"), 1)
 	expect.Eventually(t, "the others are forgotten", func() bool {
-		records, _, _ := store.Any("d@127.0.0.1").Held()
+		records, _, _ := bucket.Any("d@127.0.0.1").Held()
 		return records < 10
 	})
 	require.Len(t, listKeys(t, kv.Bucket("jobs")), 1)
@@ -136,7 +135,7 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	left := func(nodes ...string) {
 		t.Helper()
 		expect.Eventually(t, fmt.Sprint("these are left: ", nodes), func() bool {
-			return slices.Equal(nodes, supervisorsIn(t, store.Any("a@127.0.0.1").Own()))
+			return slices.Equal(nodes, supervisorsIn(t, bucket.Any("a@127.0.0.1").Own()))
 		})
 	}
 	left(nodes...)
@@ -155,7 +154,7 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	require.NoError(t, last.Exit("shutdown"))
 	left()
 	expect.Eventually(t, "the bucket is empty", func() bool {
-		return !holdsAny(t, store.Any(nodes[0]).Own(), store.OwnKey("ending"))
+		return !holdsAny(t, bucket.Any(nodes[0]).Own(), bucket.OwnKey("ending"))
 	})
 	_, kv = startBucket(t, nodes[1], "jobs", sup.BucketOptions{EndsWithLast: true})
 	puts(t, kv, "k")
@@ -163,7 +162,7 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 }
 
 // holdsAny reports whether an internal bucket has keys with the given prefix.
-func holdsAny(t *testing.T, own *store.Bucket, begins any) bool {
+func holdsAny(t *testing.T, own *bucket.Bucket, begins any) bool {
 	t.Helper()
 	wanted, err := term.Prefix(begins)
 	require.NoError(t, err)
@@ -175,14 +174,14 @@ func holdsAny(t *testing.T, own *store.Bucket, begins any) bool {
 }
 
 // supervisorsIn returns the nodes on which a supervisor has started and has not shut down cleanly.
-func supervisorsIn(t *testing.T, own *store.Bucket) []string {
+func supervisorsIn(t *testing.T, own *bucket.Bucket) []string {
 	t.Helper()
-	begins, err := term.Prefix(store.OwnKey("supervisor", "jobs"))
+	begins, err := term.Prefix(bucket.OwnKey("supervisor", "jobs"))
 	require.NoError(t, err)
 	nodes := []string{}
 	for c, err := range bucket.Scan(apptest.Context(t), own, begins) {
 		require.NoError(t, err)
-		key, err := term.Decode(store.TermOf(c.Key))
+		key, err := term.Decode(bucket.TermOf(c.Key))
 		require.NoError(t, err)
 		nodes = append(nodes, string(key.(etf.Tuple)[2].([]byte)))
 	}

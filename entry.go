@@ -10,8 +10,8 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -116,9 +116,9 @@ func revOf(r paxos.Rev) Rev {
 // entryOf converts the store's result for key to an Entry. put is the value that the caller proposed,
 // or nil. If the chosen value is the same string, as it usually is, put is reused to save an
 // allocation.
-func entryOf(key any, a store.Answer, put any) (e Entry, err error) {
+func entryOf(key any, a bucket.Answer, put any) (e Entry, err error) {
 	e = Entry{Key: key, Value: put, Raw: term.Raw(a.Value), Rev: revOf(a.Rev), Created: a.Created, Stale: a.Stale}
-	e.Ties.PIDs, e.Ties.Nodes, e.Ties.Keys, e.Ties.Until = store.TiedTo(a.Ties)
+	e.Ties.PIDs, e.Ties.Nodes, e.Ties.Keys, e.Ties.Until = bucket.TiedTo(a.Ties)
 	if text := term.Text(string(a.Value)); text == "" {
 		if e.Value, err = term.Decode(e.Raw); err != nil {
 			err = fmt.Errorf("chosen value: %w", err)

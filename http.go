@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/web"
 )
 
@@ -39,7 +39,7 @@ func Traces(p trace.TracerProvider) StartOption {
 // under a prefix, use http.StripPrefix.
 func (s *Store) Handler() http.Handler {
 	var mu sync.Mutex
-	var last *store.Store
+	var last *bucket.Store
 	var handler http.Handler
 	find := func() http.Handler { // the Default store may start later, or restart
 		mu.Lock()

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/web/page"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
@@ -98,7 +98,7 @@ func next(t *testing.T, from *bufio.Scanner) (name string, data string) {
 // key.
 func TestStatusPageServesAssetsStateAndKeys(t *testing.T) {
 	n := apptest.Store(t)
-	site := httptest.NewServer(page.Handler(store.Any(n.Name())))
+	site := httptest.NewServer(page.Handler(bucket.Any(n.Name())))
 	defer site.Close()
 	for _, path := range []string{"/", "/page.css", "/main.js"} {
 		r, err := http.Get(site.URL + path)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -29,7 +28,7 @@ func (s *Store) Keys(ctx context.Context) iter.Seq2[Entry, error] {
 // whole scan.
 func (s *Store) Scan(ctx context.Context) iter.Seq2[Entry, error] { return s.list(ctx, bucket.Scan) }
 
-func (s *Store) list(ctx context.Context, list func(context.Context, *store.Bucket, func(string) bool) iter.Seq2[watch.Event, error]) iter.Seq2[Entry, error] {
+func (s *Store) list(ctx context.Context, list func(context.Context, *bucket.Bucket, func(string) bool) iter.Seq2[watch.Event, error]) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		wanted, err := s.keyFilter()
 		if err != nil {

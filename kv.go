@@ -17,7 +17,7 @@ import (
 // Errors: ErrBadTerm, ErrInvalidValue, ErrNoQuorum, ErrIndeterminate, ErrTooLarge, ErrUnknownBucket,
 // ErrClosed, ErrBusy, or the context's error.
 func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
-	q := store.Query{Key: key, Value: value}
+	q := bucket.Query{Key: key, Value: value}
 	if len(opts) > 0 {
 		q = withPut(q, opts)
 	}
@@ -37,7 +37,7 @@ func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Ent
 // Other errors: ErrBadTerm, ErrNoQuorum, ErrTooLarge, ErrUnknownBucket, ErrClosed, ErrBusy, or the
 // context's error.
 func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (Entry, error) {
-	q := store.Query{Key: key}
+	q := bucket.Query{Key: key}
 	if len(opts) > 0 {
 		q = withGet(q, opts)
 	}
@@ -81,7 +81,7 @@ func (e *notFound) Error() string {
 func (e *notFound) Unwrap() error { return ErrNotFound }
 
 // explain adds to an ErrNoQuorum which members are missing. It returns other errors unchanged.
-func explain(on *store.Store, err error) error {
+func explain(on *bucket.Store, err error) error {
 	if errors.Is(err, ErrNoQuorum) && !errors.Is(err, ErrIndeterminate) {
 		r := report.Of(on)
 		return fmt.Errorf("%w: %s", err, r.WithoutQuorum())

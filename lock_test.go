@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
@@ -29,7 +29,7 @@ func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, many int, got
 }
 
 // putsBegun returns the number of puts started on the first node of startThree.
-func putsBegun() uint64 { return store.Any("a@127.0.0.1").Stats.Puts.Load() }
+func putsBegun() uint64 { return bucket.Any("a@127.0.0.1").Stats.Puts.Load() }
 
 // useAndUnlock holds a lock until all waiters woken with it have found it held. It relies on a node
 // ordering its puts of one key.

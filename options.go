@@ -5,15 +5,16 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // PutOption is an option of Put.
-type PutOption interface{ put(*store.Query) }
+type PutOption interface{ put(*bucket.Query) }
 
 // GetOption is an option of Get.
-type GetOption interface{ get(*store.Query) }
+type GetOption interface{ get(*bucket.Query) }
 
 // CallOption is an option of both Put and Get.
 type CallOption interface {
@@ -22,15 +23,15 @@ type CallOption interface {
 }
 
 type (
-	putOption  func(*store.Query)
-	getOption  func(*store.Query)
-	callOption func(*store.Query)
+	putOption  func(*bucket.Query)
+	getOption  func(*bucket.Query)
+	callOption func(*bucket.Query)
 )
 
-func (f putOption) put(q *store.Query)  { f(q) }
-func (f getOption) get(q *store.Query)  { f(q) }
-func (f callOption) put(q *store.Query) { f(q) }
-func (f callOption) get(q *store.Query) { f(q) }
+func (f putOption) put(q *bucket.Query)  { f(q) }
+func (f getOption) get(q *bucket.Query)  { f(q) }
+func (f callOption) put(q *bucket.Query) { f(q) }
+func (f callOption) get(q *bucket.Query) { f(q) }
 
 // TiedToPID ties the key to a process on any Go or Erlang node: the key is erased when the process
 // exits. A quorum of members must be connected to the process's node, or be able to dial it; otherwise
@@ -39,44 +40,44 @@ func (f callOption) get(q *store.Query) { f(q) }
 // Ergo treats a process whose Init returned an error as alive until its node stops. An Init that has
 // put such a key must therefore call the process's Kill before it returns an error.
 func TiedToPID(p etf.Pid) PutOption {
-	return putOption(func(q *store.Query) { q.Tie(store.TieToPID(p)) })
+	return putOption(func(q *bucket.Query) { q.Tie(bucket.TieToPID(p)) })
 }
 
 // TiedToNode ties the key to the current incarnation of a Go or Erlang node: the key is erased when the
 // node stops or restarts. The node must be reachable as for TiedToPID.
 func TiedToNode(name string) PutOption {
-	return putOption(func(q *store.Query) { q.Tie(paxos.Tie{Kind: paxos.TieNode, Node: name}, nil) })
+	return putOption(func(q *bucket.Query) { q.Tie(paxos.Tie{Kind: paxos.TieNode, Node: name}, nil) })
 }
 
 // TiedToKey ties the key to the current entry of another key in the bucket: the key is erased when that
 // entry is.
 func TiedToKey(key any) PutOption {
-	return putOption(func(q *store.Query) { q.Tie(store.TieToKey(key)) })
+	return putOption(func(q *bucket.Query) { q.Tie(bucket.TieToKey(key)) })
 }
 
 // Until ties the key to a deadline: the key is erased at t, with millisecond precision.
-func Until(t time.Time) PutOption { return putOption(func(q *store.Query) { q.Until(t) }) }
+func Until(t time.Time) PutOption { return putOption(func(q *bucket.Query) { q.Until(t) }) }
 
 // Stale lets Get return the last entry that this node learned, marked Stale, without contacting other
 // members. If the node has learned none, Get queries the cluster. Permanent keys do not need this
 // option: once learned, they are read from memory.
-func Stale() GetOption { return getOption(func(q *store.Query) { q.Stale = true }) }
+func Stale() GetOption { return getOption(func(q *bucket.Query) { q.Stale = true }) }
 
 // FailFast makes a call return ErrNoQuorum as soon as there is no quorum, instead of waiting for one
 // until the context is canceled.
-func FailFast() CallOption { return callOption(func(q *store.Query) { q.Policy = store.Return }) }
+func FailFast() CallOption { return callOption(func(q *bucket.Query) { q.Policy = store.Return }) }
 
 // withPut applies opts to a copy of q. A query passed to an option escapes to the heap, so this is a
 // separate function: calls without options do not allocate one.
 
-func withPut(q store.Query, opts []PutOption) store.Query {
+func withPut(q bucket.Query, opts []PutOption) bucket.Query {
 	for _, o := range opts {
 		o.put(&q)
 	}
 	return q
 }
 
-func withGet(q store.Query, opts []GetOption) store.Query {
+func withGet(q bucket.Query, opts []GetOption) bucket.Query {
 	for _, o := range opts {
 		o.get(&q)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Session is a lightweight process on this node to which the program can tie keys.
@@ -23,7 +22,7 @@ import (
 // The keys are erased when the session is closed, when the program exits, or when a quorum of members
 // has lost the connection to its node. There is no TTL and no lease to renew.
 type Session struct {
-	on  *store.Store
+	on  *bucket.Store
 	pid etf.Pid
 	ctx context.Context
 	end context.CancelCauseFunc
@@ -32,7 +31,7 @@ type Session struct {
 // NewSession waits until this node is directly connected to a quorum, and starts a session. ctx bounds
 // only the wait; canceling it later does not close the session.
 func (s *Store) NewSession(ctx context.Context) (*Session, error) {
-	if err := s.waitForQuorum(ctx, (*store.Store).Quorum); err != nil {
+	if err := s.waitForQuorum(ctx, (*bucket.Store).Quorum); err != nil {
 		return nil, err
 	}
 	b, err := s.findBucket(ctx)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/spawn"
@@ -384,7 +384,7 @@ func TestConfigLosesNoUpdate(t *testing.T) {
 func TestConfigFindsLatestVersionWithFewReads(t *testing.T) {
 	n := apptest.Store(t)
 	ctx := apptest.Context(t)
-	reads := &store.Any(n.Name()).Stats.Gets
+	reads := &bucket.Any(n.Name()).Stats.Gets
 	for version := range 130 {
 		before := reads.Load()
 		c, err := paxoskv.Default().Config(ctx, "versions")

@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/boot"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/cookie"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
@@ -70,7 +71,7 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 	}
 	buckets := slices.Concat(o.buckets, o.emptiable)
 	for _, name := range buckets {
-		if err := store.CheckBucket(name); err != nil {
+		if err := bucket.CheckBucket(name); err != nil {
 			return nil, err
 		}
 	}
@@ -82,7 +83,7 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 	if o.registry != nil {
 		err = web.Register(o.registry, on)
 	}
-	s := &Store{on: on, bucket: store.DefaultBucket}
+	s := &Store{on: on, bucket: bucket.DefaultBucket}
 	if err == nil {
 		err = s.waitReady(ctx, buckets)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
@@ -87,8 +88,8 @@ func TestInvalidOptionsFailImmediately(t *testing.T) {
 		want   error
 	}{
 		"size": {paxoskv.Size(-1), app.New(app.Options{Size: -1}), paxoskv.ErrRefused},
-		"default bucket that can be emptied": {paxoskv.EmptiableBuckets(store.DefaultBucket),
-			app.NewWith(app.Options{}, map[string]sup.BucketOptions{store.DefaultBucket: {Emptiable: true}}), paxoskv.ErrRefused},
+		"default bucket that can be emptied": {paxoskv.EmptiableBuckets(bucket.DefaultBucket),
+			app.NewWith(app.Options{}, map[string]sup.BucketOptions{bucket.DefaultBucket: {Emptiable: true}}), paxoskv.ErrRefused},
 		"limits":                {paxoskv.Limits{Key: -1}, app.New(app.Options{Limits: paxoskv.Limits{Key: -1}}), store.ErrLimits},
 		"bucket without a name": {paxoskv.Buckets(""), app.NewWith(app.Options{}, map[string]sup.BucketOptions{"": {}}), nil},
 	} {

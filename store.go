@@ -9,7 +9,7 @@ import (
 
 	"github.com/ergo-services/ergo/node"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -17,14 +17,14 @@ import (
 // Its methods are safe for concurrent use.
 type Store struct {
 	// on is the node's store. It is nil for Default, which looks the store up on each call.
-	on     *store.Store
+	on     *bucket.Store
 	bucket string
 	view
 	// last caches the result of findBucket.
-	last atomic.Pointer[store.Bucket]
+	last atomic.Pointer[bucket.Bucket]
 }
 
-var defaultStore = &Store{bucket: store.DefaultBucket}
+var defaultStore = &Store{bucket: bucket.DefaultBucket}
 
 // Default returns a handle that looks up this program's running store on each call, so it can be used
 // to wait for a node that has not started yet. If several stores run, it uses the first. The
@@ -34,11 +34,11 @@ func Default() *Store { return defaultStore }
 // Of returns the store of an ergo node on which this program runs package app or sup. It returns
 // ErrClosed if the node has no store yet.
 func Of(n node.Node) (*Store, error) {
-	on := store.Any(n.Name())
+	on := bucket.Any(n.Name())
 	if on == nil {
 		return nil, fmt.Errorf("%w: no store runs on node %s; add app.New to its applications", ErrClosed, n.Name())
 	}
-	return &Store{on: on, bucket: store.DefaultBucket}, nil
+	return &Store{on: on, bucket: bucket.DefaultBucket}, nil
 }
 
 // Bucket returns a handle to another bucket of the same store. The bucket must be started on this node,
@@ -87,16 +87,16 @@ func (v view) keyFilter() (func(key string) bool, error) {
 // WaitForBucket waits until the bucket is running on this node. It returns ErrUnknownBucket if ctx is
 // canceled first, and ErrClosed if the store has stopped.
 func (s *Store) WaitForBucket(ctx context.Context) error {
-	return s.wait(ctx, s.errUnknownBucket(), func(on *store.Store) bool { return on.Bucket(s.bucket) != nil })
+	return s.wait(ctx, s.errUnknownBucket(), func(on *bucket.Store) bool { return on.Bucket(s.bucket) != nil })
 }
 
 // WaitForQuorum waits until a quorum is reachable, directly or through a relay. It returns ErrNoQuorum
 // if ctx is canceled first, and ErrClosed if the store has stopped.
 func (s *Store) WaitForQuorum(ctx context.Context) error {
-	return s.waitForQuorum(ctx, (*store.Store).Serves)
+	return s.waitForQuorum(ctx, (*bucket.Store).Serves)
 }
 
-func (s *Store) waitForQuorum(ctx context.Context, holds func(*store.Store) bool) error {
+func (s *Store) waitForQuorum(ctx context.Context, holds func(*bucket.Store) bool) error {
 	err := s.wait(ctx, ErrNoQuorum, holds)
 	if on := s.resolve(); on != nil {
 		err = explain(on, err)
@@ -104,8 +104,8 @@ func (s *Store) waitForQuorum(ctx context.Context, holds func(*store.Store) bool
 	return err
 }
 
-func (s *Store) wait(ctx context.Context, missing error, holds func(*store.Store) bool) error {
-	err := store.Await(ctx, s.resolve, holds)
+func (s *Store) wait(ctx context.Context, missing error, holds func(*bucket.Store) bool) error {
+	err := bucket.Await(ctx, s.resolve, holds)
 	if err == nil || ctx.Err() == nil {
 		return err
 	}
@@ -145,15 +145,15 @@ func (s *Store) Close() error {
 }
 
 // resolve returns the handle's store, running or not, or nil if there is none.
-func (s *Store) resolve() *store.Store {
+func (s *Store) resolve() *bucket.Store {
 	if s.on != nil {
 		return s.on
 	}
-	return store.Any("")
+	return bucket.Any("")
 }
 
 // running returns the store if it is running, and otherwise an ErrClosed with the cause.
-func (s *Store) running() (*store.Store, error) {
+func (s *Store) running() (*bucket.Store, error) {
 	on := s.resolve()
 	switch {
 	case on != nil && on.Running():
@@ -167,7 +167,7 @@ func (s *Store) running() (*store.Store, error) {
 // describeMissing returns the error text for a store that is not running, with the names of the stores
 // that are.
 func (s *Store) describeMissing() string {
-	names := store.Names()
+	names := bucket.Names()
 	if s.on == nil || len(names) == 0 {
 		return "no store runs in this program; call paxoskv.Start"
 	}
@@ -178,7 +178,7 @@ func (s *Store) errUnknownBucket() error { return fmt.Errorf("%w: %q", ErrUnknow
 
 // findBucket returns the handle's bucket. It waits briefly if an actor of the bucket or the store is
 // restarting.
-func (s *Store) findBucket(ctx context.Context) (*store.Bucket, error) {
+func (s *Store) findBucket(ctx context.Context) (*bucket.Bucket, error) {
 	if b := s.last.Load(); b != nil && b.Up() {
 		return b, nil
 	}

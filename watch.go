@@ -5,7 +5,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -52,14 +51,14 @@ type Event struct {
 //
 // Errors: ErrBadTerm, ErrUnknownBucket, ErrClosed.
 func (s *Store) Watch(ctx context.Context, key any) (<-chan Event, error) {
-	return s.follow(ctx, func(b *store.Bucket) (*bucket.Subscription, error) { return bucket.Subscribe(b, key) })
+	return s.follow(ctx, func(b *bucket.Bucket) (*bucket.Subscription, error) { return bucket.Subscribe(b, key) })
 }
 
 // WatchAll is like Watch for all keys of the bucket. It sends their current entries in any order, then
 // Current, then each change. On a spare, changes arrive up to 100 ms late. [Store.WithPrefix] restricts
 // the watch to a key prefix.
 func (s *Store) WatchAll(ctx context.Context) (<-chan Event, error) {
-	return s.follow(ctx, func(b *store.Bucket) (*bucket.Subscription, error) {
+	return s.follow(ctx, func(b *bucket.Bucket) (*bucket.Subscription, error) {
 		if s.prefix != nil {
 			return bucket.SubscribePrefix(b, *s.prefix)
 		}
@@ -67,7 +66,7 @@ func (s *Store) WatchAll(ctx context.Context) (<-chan Event, error) {
 	})
 }
 
-func (s *Store) follow(ctx context.Context, subscribe func(*store.Bucket) (*bucket.Subscription, error)) (<-chan Event, error) {
+func (s *Store) follow(ctx context.Context, subscribe func(*bucket.Bucket) (*bucket.Subscription, error)) (<-chan Event, error) {
 	b, err := s.findBucket(ctx)
 	if err != nil {
 		return nil, err
@@ -101,11 +100,11 @@ func (s *Store) follow(ctx context.Context, subscribe func(*store.Bucket) (*buck
 // nil, but Raw always has the value.
 func event(c watch.Event) (e Event) {
 	if c.Kind == watch.Chosen {
-		e.Entry, _ = entryOf(nil, store.Answer{Entry: *c.Entry}, nil)
+		e.Entry, _ = entryOf(nil, bucket.Answer{Entry: *c.Entry}, nil)
 		e.Prev = revOf(c.Entry.Prev)
 	}
 	if len(c.Key) > 0 {
-		e.Key, _ = term.Decode(store.TermOf(c.Key))
+		e.Key, _ = term.Decode(bucket.TermOf(c.Key))
 	}
 	e.Kind, e.Rev = EventKind(c.Kind), revOf(c.Rev)
 	return e

@@ -7,9 +7,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // supervisor is a gen.Supervisor that first checks that its children's names are free. If a name is taken, ergo's
@@ -22,7 +22,7 @@ type supervisor struct {
 	startErr error
 	// onStart, if set, is called before the children start. It returns a hook that is called with the supervisor's
 	// exit reason and reports whether the store may continue without the supervisor.
-	onStart func(*store.Store) (onExit func(reason string) bool)
+	onStart func(*bucket.Store) (onExit func(reason string) bool)
 }
 
 // Init returns the specification with a copy of the children. ergo stores their state in that slice, so a restarted
@@ -57,7 +57,7 @@ func (s *supervisor) refuse(p gen.Process, err error, reason string) (gen.Proces
 	if p.Parent() == nil {
 		return gen.ProcessState{}, err
 	}
-	if h, storeErr := store.OfProcess(p); storeErr == nil {
+	if h, storeErr := bucket.OfProcess(p); storeErr == nil {
 		h.Logger().Error(err.Error())
 	}
 	return gen.ProcessState{Process: p, State: failed{reason}}, nil
@@ -66,7 +66,7 @@ func (s *supervisor) refuse(p gen.Process, err error, reason string) (gen.Proces
 // notifyStart calls onStart, if set, and returns its exit hook.
 func (s *supervisor) notifyStart(p gen.Process) (onExit func(reason string) bool) {
 	if s.onStart != nil {
-		if h, err := store.OfProcess(p); err == nil {
+		if h, err := bucket.OfProcess(p); err == nil {
 			return s.onStart(h)
 		}
 	}
@@ -101,7 +101,7 @@ func supervised(p gen.Process) bool {
 
 // failStore stops the store after this supervisor has exited with no parent to restart it.
 func (s *supervisor) failStore(p gen.Process) {
-	if h, err := store.OfProcess(p); err == nil {
+	if h, err := bucket.OfProcess(p); err == nil {
 		h.Fail(fmt.Errorf("the supervisor of the %s exited: it was stopped, or its actors exited more than ten times in ten seconds", s.description))
 	}
 }

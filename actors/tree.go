@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/actors/monitor"
 	"github.com/paxoskv/paxoskv/actors/proposer"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -31,25 +32,25 @@ var strategy = gen.SupervisorStrategy{
 const bucketMailboxSize = 8192
 
 // Bucket returns the supervisor of the named bucket's acceptor, learner and proposer.
-func Bucket(name string) gen.SupervisorBehavior { return BucketWith(name, BucketOptions{}) }
+func Bucket(name string) gen.SupervisorBehavior { return BucketWith(name, bucket.Options{}) }
 
 // BucketWith is Bucket with options.
-func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
-	child := func(r store.Role, b gen.ProcessBehavior) gen.SupervisorChildSpec {
-		return gen.SupervisorChildSpec{Name: store.ActorName(name, r), Child: b,
+func BucketWith(name string, o bucket.Options) gen.SupervisorBehavior {
+	child := func(r bucket.Role, b gen.ProcessBehavior) gen.SupervisorChildSpec {
+		return gen.SupervisorChildSpec{Name: bucket.ActorName(name, r), Child: b,
 			Options: gen.ProcessOptions{MailboxSize: bucketMailboxSize}, Args: []etf.Term{name}}
 	}
 	s := &supervisor{description: fmt.Sprintf("bucket %q", name), spec: gen.SupervisorSpec{
 		Strategy: strategy,
 		Children: []gen.SupervisorChildSpec{
-			child(store.Acceptor, acceptor.New()),
-			child(store.Learner, learner.New()),
-			child(store.Proposer, proposer.New()),
+			child(bucket.Acceptor, acceptor.New()),
+			child(bucket.Learner, learner.New()),
+			child(bucket.Proposer, proposer.New()),
 		}}}
-	switch s.startErr = store.CheckBucket(name); {
-	case name != store.DefaultBucket:
-		s.onStart = func(h *store.Store) func(string) bool { return startBucket(h, name, o) }
-	case o != BucketOptions{}:
+	switch s.startErr = bucket.CheckBucket(name); {
+	case name != bucket.DefaultBucket:
+		s.onStart = func(h *bucket.Store) func(string) bool { return bucket.Supervise(h, name, o) }
+	case o != bucket.Options{}:
 		s.startErr = fmt.Errorf("%w: the default bucket cannot be emptied; use a named bucket instead", status.ErrRefused)
 	}
 	return s
@@ -73,30 +74,24 @@ const ApplicationName = "paxoskv"
 type application struct {
 	gen.Application
 	cluster gen.SupervisorBehavior
-	buckets []ExtraBucket
-}
-
-// ExtraBucket names a bucket to start in addition to the default one.
-type ExtraBucket struct {
-	Name string
-	BucketOptions
+	buckets []bucket.Spec
 }
 
 // Application returns an application that starts cluster (a result of Cluster), the default bucket and the extra
 // buckets.
-func Application(cluster gen.SupervisorBehavior, others ...ExtraBucket) gen.ApplicationBehavior {
+func Application(cluster gen.SupervisorBehavior, others ...bucket.Spec) gen.ApplicationBehavior {
 	return &application{cluster: cluster, buckets: others}
 }
 
 // Standalone returns the constructor of the application of a standalone node, which starts the named buckets in
 // addition to the default one.
 func Standalone(buckets, emptiable []string) func(store.Options) gen.ApplicationBehavior {
-	var extra []ExtraBucket
+	var extra []bucket.Spec
 	for _, name := range emptiable {
-		extra = append(extra, ExtraBucket{Name: name, BucketOptions: BucketOptions{Emptiable: true}})
+		extra = append(extra, bucket.Spec{Name: name, Options: bucket.Options{Emptiable: true}})
 	}
 	for _, name := range buckets {
-		extra = append(extra, ExtraBucket{Name: name})
+		extra = append(extra, bucket.Spec{Name: name})
 	}
 	return func(o store.Options) gen.ApplicationBehavior { return Application(Cluster(o), extra...) }
 }
@@ -105,11 +100,11 @@ func Standalone(buckets, emptiable []string) func(store.Options) gen.Application
 // that starts the node.
 func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 	children := []gen.ApplicationChildSpec{{Name: "PaxosKV.ClusterSup", Child: a.cluster},
-		{Name: store.DefaultBucket + ".Sup", Child: Bucket(store.DefaultBucket)}}
+		{Name: bucket.DefaultBucket + ".Sup", Child: Bucket(bucket.DefaultBucket)}}
 	for i, b := range a.buckets {
-		same := func(o ExtraBucket) bool { return o.Name == b.Name }
-		if !slices.ContainsFunc(a.buckets[:i], same) && b != (ExtraBucket{Name: store.DefaultBucket}) {
-			children = append(children, gen.ApplicationChildSpec{Name: b.Name + ".Sup", Child: BucketWith(b.Name, b.BucketOptions)})
+		same := func(o bucket.Spec) bool { return o.Name == b.Name }
+		if !slices.ContainsFunc(a.buckets[:i], same) && b != (bucket.Spec{Name: bucket.DefaultBucket}) {
+			children = append(children, gen.ApplicationChildSpec{Name: b.Name + ".Sup", Child: BucketWith(b.Name, b.Options)})
 		}
 	}
 	for _, c := range children {

@@ -22,6 +22,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/actors"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/sup"
 )
 
@@ -36,9 +37,9 @@ func New(o Options) gen.ApplicationBehavior { return NewWith(o, nil) }
 
 // NewWith is like New, but also starts the given buckets, keyed by name.
 func NewWith(o Options, buckets map[string]sup.BucketOptions) gen.ApplicationBehavior {
-	var further []actors.ExtraBucket
+	var further []bucket.Spec
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
-		further = append(further, actors.ExtraBucket{Name: name, BucketOptions: actors.BucketOptions(buckets[name])})
+		further = append(further, bucket.Spec{Name: name, Options: bucket.Options(buckets[name])})
 	}
 	return actors.Application(sup.Cluster(o), further...)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
@@ -39,8 +40,8 @@ func TestApplicationStartsServiceAndDefaultBucket(t *testing.T) {
 }
 
 func TestApplicationStartsEachExtraBucketOnce(t *testing.T) {
-	apptest.Node(t, actors.Application(actors.Cluster(store.Options{Size: 1}), actors.ExtraBucket{Name: "more"}, actors.ExtraBucket{Name: store.DefaultBucket},
-		actors.ExtraBucket{Name: "more"}))
+	apptest.Node(t, actors.Application(actors.Cluster(store.Options{Size: 1}), bucket.Spec{Name: "more"}, bucket.Spec{Name: bucket.DefaultBucket},
+		bucket.Spec{Name: "more"}))
 	apptest.Ready(t)
 	kv := paxoskv.Default().Bucket("more")
 	require.NoError(t, kv.WaitForBucket(apptest.Context(t)))
@@ -66,7 +67,7 @@ func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 	} {
 		go func() { replies[server] <- callers[server].Ask(t, server, message) }()
 	}
-	stats := &store.Any("").Stats
+	stats := &bucket.Any("").Stats
 	expect.Eventually(t, "all are under way", func() bool { return stats.Puts.Load() == 2 && stats.Gets.Load() == 1 })
 	end := func(name string) {
 		_, _ = n.ProcessByName("PaxosKV.Sup").Children() // returns once the supervisor has finished the last restart

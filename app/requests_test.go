@@ -13,6 +13,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/request/requesttest"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/sup"
@@ -170,7 +171,7 @@ func TestNoQuorumReplyPrecedesCallerTimeout(t *testing.T) {
 // A bucket replies even if the cluster service has not started, or has exited.
 func TestBucketRepliesWithoutClusterService(t *testing.T) {
 	n := apptest.Node(t)
-	_, err := n.Spawn("", gen.ProcessOptions{}, sup.Bucket(store.DefaultBucket))
+	_, err := n.Spawn("", gen.ProcessOptions{}, sup.Bucket(bucket.DefaultBucket))
 	require.NoError(t, err)
 	a := apptest.Spawn(t, n)
 	put := func(opts ...etf.Term) etf.Term { return a.Ask(t, toProposer, tuple{atom("put"), "k", 1, list(opts)}) }

@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/dist"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/pauseuntil"
 	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
@@ -56,7 +56,7 @@ func TestApplicationCanWaitForQuorumAtStart(t *testing.T) {
 		wait.Go(func() {
 			began, waited := time.Now(), make(chan error, 1)
 			first := func(ctx context.Context) error {
-				kv, err := paxoskv.Of(store.Any(name).Node()) // this program has three, so Default would be any of them
+				kv, err := paxoskv.Of(bucket.Any(name).Node()) // this program has three, so Default would be any of them
 				if err == nil {
 					err = kv.WaitForQuorum(ctx)
 				}

@@ -58,7 +58,7 @@ func BenchmarkIdle(b *testing.B) {
 				x.measure("")
 				x.putOn(x.members[0])
 				for _, name := range x.others {
-					_, err := bucket.Subscribe(store.Any(name).Bucket(store.DefaultBucket), "k")
+					_, err := bucket.Subscribe(bucket.Any(name).Bucket(bucket.DefaultBucket), "k")
 					require.NoError(b, err)
 				}
 				if len(x.others) > 0 {

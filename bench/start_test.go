@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
@@ -53,7 +54,7 @@ func fillDisk(b *testing.B, dir, name string, size int) {
 			require.NoError(b, err)
 			at := paxos.Ballot{Counter: uint64(n + 1), Proposer: s.Self()}
 			ws = append(ws, paxos.Write{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{
-				Key: paxos.Key("\x07" + store.DefaultBucket + string(k)), Promised: at,
+				Key: paxos.Key("\x07" + bucket.DefaultBucket + string(k)), Promised: at,
 				Held: paxos.Held{Ballot: at, Epoch: 1, Own: true, Entry: &paxos.Entry{Rev: at, Value: paxos.Value(value)}}}})
 		}
 		require.NoError(b, s.Append(ws))

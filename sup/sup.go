@@ -29,6 +29,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/actors"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -71,7 +72,7 @@ func Bucket(name string) gen.SupervisorBehavior { return actors.Bucket(name) }
 
 // BucketWith is like Bucket, with options.
 func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
-	return actors.BucketWith(name, actors.BucketOptions(o))
+	return actors.BucketWith(name, bucket.Options(o))
 }
 
 // Cluster returns a supervisor for the node's cluster service and monitor. It fails to start if the

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/pauseuntil"
@@ -99,7 +100,7 @@ func TestSupervisorsRunInUserTree(t *testing.T) {
 
 			_, err := paxoskv.Get(apptest.Context(t), "k")
 			require.ErrorIs(t, err, paxoskv.ErrUnknownBucket, "the default bucket was not started")
-			spawn(t, n, "", sup.Bucket(store.DefaultBucket))
+			spawn(t, n, "", sup.Bucket(bucket.DefaultBucket))
 			require.NoError(t, paxoskv.Default().WaitForBucket(apptest.Context(t)))
 			put(t, paxoskv.Default(), "k", 3)
 			require.Equal(t, 1, paxoskv.Cluster().Size)
@@ -139,12 +140,12 @@ func goesOn(t *testing.T) {
 func TestActorRestartsAloneAndKeepsState(t *testing.T) {
 	n := apptest.Store(t)
 	put(t, paxoskv.Default(), "kept", 7)
-	for _, name := range []string{store.ActorName(store.DefaultBucket, store.Acceptor),
-		store.ActorName(store.DefaultBucket, store.Learner), store.ActorName(store.DefaultBucket, store.Proposer),
+	for _, name := range []string{bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor),
+		bucket.ActorName(bucket.DefaultBucket, bucket.Learner), bucket.ActorName(bucket.DefaultBucket, bucket.Proposer),
 		store.ClusterName, store.MonitorName} {
 		t.Run(name, func(t *testing.T) {
 			others := make(map[string]etf.Pid)
-			for _, o := range []string{store.ActorName(store.DefaultBucket, store.Acceptor), store.ClusterName, store.MonitorName} {
+			for _, o := range []string{bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor), store.ClusterName, store.MonitorName} {
 				others[o] = n.ProcessByName(o).Self()
 			}
 			for _, s := range []string{"PaxosKV.Sup", "PaxosKV.ClusterSup"} {
@@ -219,8 +220,8 @@ func TestGoCallersSurviveActorRestarts(t *testing.T) {
 		return err
 	})
 	calls(func(int) error { return kv.Err() })
-	for _, name := range []string{store.ActorName(store.DefaultBucket, store.Learner),
-		store.ActorName(store.DefaultBucket, store.Proposer), store.ClusterName, store.MonitorName} {
+	for _, name := range []string{bucket.ActorName(bucket.DefaultBucket, bucket.Learner),
+		bucket.ActorName(bucket.DefaultBucket, bucket.Proposer), store.ClusterName, store.MonitorName} {
 		for range 3 {
 			for _, s := range []string{"PaxosKV.Sup", "PaxosKV.ClusterSup"} {
 				_, err := n.ProcessByName(s).Children() // returns once the supervisor has finished the last restart
@@ -257,7 +258,7 @@ func TestNodeStopsWithItsStore(t *testing.T) {
 			elevenEnds(t, n, "PaxosKV.ClusterSup", store.ClusterName)
 		}, "cluster service"},
 		"eleven ends of a learner": {func(t *testing.T, n node.Node) {
-			elevenEnds(t, n, "PaxosKV.Sup", store.ActorName(store.DefaultBucket, store.Learner))
+			elevenEnds(t, n, "PaxosKV.Sup", bucket.ActorName(bucket.DefaultBucket, bucket.Learner))
 		}, `bucket "PaxosKV"`},
 		"the supervisor of the cluster service": {kill("PaxosKV.ClusterSup"), "cluster service"},
 		"the supervisor of the bucket":          {kill("PaxosKV.Sup"), `bucket "PaxosKV"`},
@@ -348,7 +349,7 @@ func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	})
 	require.NoError(t, again.Exit("shutdown"))
 	expect.Eventually(t, "nothing is left but what the bucket is", func() bool {
-		records, _, _ := store.Any(n.Name()).Held()
+		records, _, _ := bucket.Any(n.Name()).Held()
 		return records == 1
 	})
 	require.NoError(t, paxoskv.Default().Err(), "the node goes on")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
@@ -15,8 +16,8 @@ import (
 
 // The servers of the default bucket.
 var (
-	proposer = store.ActorName(store.DefaultBucket, store.Proposer)
-	learner  = store.ActorName(store.DefaultBucket, store.Learner)
+	proposer = bucket.ActorName(bucket.DefaultBucket, bucket.Proposer)
+	learner  = bucket.ActorName(bucket.DefaultBucket, bucket.Learner)
 )
 
 // mapped is a cluster that Erlang and Elixir nodes can find.

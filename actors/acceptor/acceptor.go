@@ -30,7 +30,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 const (
@@ -44,7 +43,7 @@ const (
 type server struct{ ergoext.Server }
 
 type state struct {
-	bucket *store.Bucket
+	bucket *bucket.Bucket
 	// slots is a semaphore with one element for each request in flight.
 	slots chan struct{}
 }
@@ -55,7 +54,7 @@ func New() gen.ServerBehavior { return &server{} }
 
 // Init opens the bucket's acceptor role.
 func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
-	b, err := store.OpenRole(p, store.Acceptor, args)
+	b, err := bucket.OpenRole(p, bucket.Acceptor, args)
 	if err != nil {
 		return err
 	}
@@ -66,7 +65,7 @@ func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
 // Terminate closes the role.
 func (*server) Terminate(p *gen.ServerProcess, _ string) {
 	if st, ok := p.State.(*state); ok {
-		st.bucket.Close(store.Acceptor)
+		st.bucket.Close(bucket.Acceptor)
 	}
 }
 
@@ -98,7 +97,7 @@ func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf
 }
 
 // serve runs a request, and returns the reply and its approximate size in bytes.
-func serve(ctx context.Context, b *store.Bucket, r request.ToAcceptor) (reply etf.Term, size int, err error) {
+func serve(ctx context.Context, b *bucket.Bucket, r request.ToAcceptor) (reply etf.Term, size int, err error) {
 	switch r := r.(type) {
 	case request.Keys:
 		return listKeys(ctx, b, r)
@@ -121,7 +120,7 @@ func serve(ctx context.Context, b *store.Bucket, r request.ToAcceptor) (reply et
 	}
 }
 
-func listKeys(ctx context.Context, b *store.Bucket, r request.Keys) (reply etf.Term, size int, err error) {
+func listKeys(ctx context.Context, b *bucket.Bucket, r request.Keys) (reply etf.Term, size int, err error) {
 	if r.Paged {
 		entries, next, err := bucket.Page(ctx, b, r.Filter, r.After, r.Limit)
 		return r.Page(entries, next), r.Weight(entries), err

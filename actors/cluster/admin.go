@@ -8,6 +8,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -43,7 +44,7 @@ func (st *state) startNextBucket() {
 }
 
 // spawnBucket starts a bucket on this node unless it is running, and waits until it accepts requests.
-func spawnBucket(s *store.Store, name string, newBucket func(string) gen.SupervisorBehavior) error {
+func spawnBucket(s *bucket.Store, name string, newBucket func(string) gen.SupervisorBehavior) error {
 	if s.Bucket(name) != nil {
 		return nil
 	}
@@ -59,11 +60,11 @@ func spawnBucket(s *store.Store, name string, newBucket func(string) gen.Supervi
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), request.DefaultTimeout)
 	defer cancel()
-	return store.Await(ctx, func() *store.Store { return s }, func(on *store.Store) bool { return on.Bucket(name) != nil })
+	return bucket.Await(ctx, func() *bucket.Store { return s }, func(on *bucket.Store) bool { return on.Bucket(name) != nil })
 }
 
 // connect makes one attempt to connect to a node, which need not run the store, and replies. It blocks.
-func connect(s *store.Store, caller request.Caller, r request.Connect) {
+func connect(s *bucket.Store, caller request.Caller, r request.Connect) {
 	if s.Reach(context.Background(), r.Node, 0) == 0 {
 		caller.Reply(etf.Tuple{etf.Atom("error"), etf.Atom("no_connection")}, 0)
 		return

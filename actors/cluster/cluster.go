@@ -41,6 +41,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
@@ -82,7 +83,7 @@ type Service struct{ ergoext.Server }
 // state is the state of the actor. Only its callbacks access it.
 type state struct {
 	process *gen.ServerProcess
-	store   *store.Store
+	store   *bucket.Store
 	inbox   *ergoext.Inbox[any]
 	// ticks are paused while the node is idle.
 	ticks, sweeps *ergoext.Ticker
@@ -105,23 +106,23 @@ func New() gen.ServerBehavior { return &Service{} }
 // returns store.ErrAlreadyStarted.
 func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	var o store.Options
-	var bucket func(name string) gen.SupervisorBehavior
+	var newBucket func(name string) gen.SupervisorBehavior
 	ok := len(args) == 1 || len(args) == 2
 	if ok {
 		o, ok = args[0].(store.Options)
 	}
 	if ok && len(args) == 2 {
-		bucket, ok = args[1].(func(name string) gen.SupervisorBehavior)
+		newBucket, ok = args[1].(func(name string) gen.SupervisorBehavior)
 	}
 	if !ok {
 		return fmt.Errorf("the cluster service takes store.Options, got %v", args)
 	}
-	h, err := store.OfProcess(p)
+	h, err := bucket.OfProcess(p)
 	if err != nil {
 		return err
 	}
 	inbox := ergoext.NewInbox[any](p)
-	st := &state{process: p, store: h, inbox: inbox, newBucket: bucket, resizes: make(map[etf.Ref]context.CancelCauseFunc),
+	st := &state{process: p, store: h, inbox: inbox, newBucket: newBucket, resizes: make(map[etf.Ref]context.CancelCauseFunc),
 		subscribers: subscribers{store: h, monitors: make(map[etf.Pid]etf.Ref)}}
 	p.State = st
 	if err := h.Attach(p, o, func() { inbox.Post(quorumChanged{lost: !h.Quorum()}) }); err != nil {

@@ -58,23 +58,23 @@ func TestNodeDownErasesTiedKeyWithoutTicks(t *testing.T) {
 	service := &tickless{}
 	p, err := n.Spawn(store.ClusterName, gen.ProcessOptions{}, service, store.Options{Size: 1})
 	require.NoError(t, err)
-	_, err = n.Spawn("", gen.ProcessOptions{}, proposer.New(), store.DefaultBucket)
+	_, err = n.Spawn("", gen.ProcessOptions{}, proposer.New(), bucket.DefaultBucket)
 	require.NoError(t, err)
-	s, err := store.OfProcess(p)
+	s, err := bucket.OfProcess(p)
 	require.NoError(t, err)
 	require.Eventually(t, service.stopped.Load, timeout, time.Millisecond)
 
 	wire.SetAddress(peerName, fmt.Sprint("127.0.0.1:", peerWire.Port()))
 	require.NoError(t, wire.Connect(peerName))
 	require.Eventually(t, func() bool { return s.Creation(peerName) != 0 }, timeout, time.Millisecond, "node up")
-	b, q := s.Started(store.DefaultBucket), store.Query{Key: "k", Value: 1, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: peerName}}}
+	b, q := s.Started(bucket.DefaultBucket), bucket.Query{Key: "k", Value: 1, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: peerName}}}
 	_, err = bucket.Propose(t.Context(), b, q)
 	require.NoError(t, err)
 
 	peer.Stop()
 	peerWire.Stop()
 	require.Eventually(t, func() bool {
-		_, err := bucket.Read(t.Context(), b, store.Query{Key: "k"})
+		_, err := bucket.Read(t.Context(), b, bucket.Query{Key: "k"})
 		return errors.Is(err, status.ErrNotFound)
 	}, timeout, time.Millisecond, "node down")
 }

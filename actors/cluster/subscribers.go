@@ -6,12 +6,12 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 )
 
 // subscribers are the processes that are notified when the quorum is reached or lost.
 type subscribers struct {
-	store *store.Store
+	store *bucket.Store
 	// quorum is the state that was last sent to them.
 	quorum   bool
 	monitors map[etf.Pid]etf.Ref
@@ -58,7 +58,7 @@ func (s *subscribers) remove(p gen.Process, pid etf.Pid) {
 // notifyAfterExit takes over the subscribers of a service that has exited, and sends quorum_lost if the store stops
 // before another service attaches.
 func (s subscribers) notifyAfterExit() {
-	if store.Await(context.Background(), func() *store.Store { return s.store }, func(on *store.Store) bool { return on.Attached() }) != nil {
+	if bucket.Await(context.Background(), func() *bucket.Store { return s.store }, func(on *bucket.Store) bool { return on.Attached() }) != nil {
 		s.setQuorum(false)
 	}
 }

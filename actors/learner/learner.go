@@ -26,7 +26,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // WatchMost is the number of events that are queued for a watch before they are dropped.
@@ -38,7 +37,7 @@ type Learner struct{ ergoext.Server }
 // state is the state of the actor. Only its callbacks access it.
 type state struct {
 	process *gen.ServerProcess
-	bucket  *store.Bucket
+	bucket  *bucket.Bucket
 	// inbox receives a message from each subscription's goroutine when it returns.
 	inbox    *ergoext.Inbox[*subscription]
 	watchers map[etf.Pid]*watcher
@@ -50,7 +49,7 @@ func New() gen.ServerBehavior { return &Learner{} }
 
 // Init opens the bucket's learner role.
 func (*Learner) Init(p *gen.ServerProcess, args ...etf.Term) error {
-	b, err := store.OpenRole(p, store.Learner, args)
+	b, err := bucket.OpenRole(p, bucket.Learner, args)
 	if err != nil {
 		return err
 	}
@@ -62,7 +61,7 @@ func (*Learner) Init(p *gen.ServerProcess, args ...etf.Term) error {
 func (*Learner) Terminate(p *gen.ServerProcess, _ string) {
 	if st, ok := p.State.(*state); ok {
 		st.inbox.Close()
-		st.bucket.Close(store.Learner)
+		st.bucket.Close(bucket.Learner)
 	}
 }
 
@@ -75,7 +74,7 @@ func (*Learner) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 		message = opened // otherwise request.Accept returns the error
 	}
 	r, err := request.ParseSubscription(message)
-	var b *store.Bucket
+	var b *bucket.Bucket
 	if r == nil && err == nil {
 		r, b, err = request.Accept[request.Get](caller, st.bucket, message)
 	}
@@ -112,7 +111,7 @@ func (*Learner) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerSta
 }
 
 // get admits a read before it starts a goroutine, so that the limit on requests in flight also bounds the goroutines.
-func get(caller request.Caller, b *store.Bucket, r request.Get) {
+func get(caller request.Caller, b *bucket.Bucket, r request.Get) {
 	ctx, cancel := r.Context(b.ProposerContext())
 	read := bucket.BeginRead(ctx, b, r.Query)
 	finish := func() {

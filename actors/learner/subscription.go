@@ -13,13 +13,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // subscription is a watch or a loss notification of one process. Each has a goroutine that sends one message at a time,
 // so that a slow process does not delay others.
 type subscription struct {
-	bucket  *store.Bucket
+	bucket  *bucket.Bucket
 	pid     etf.Pid
 	subject subject
 	rev     paxos.Rev

@@ -9,6 +9,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
@@ -22,7 +23,7 @@ type world struct {
 	t      *testing.T
 	s      *state
 	client client
-	store  *store.Store
+	store  *bucket.Store
 	alive  map[etf.Pid]bool    // processes of this node
 	does   gen.ProcessBehavior // of these
 
@@ -36,7 +37,7 @@ func newWorld(t *testing.T) *world {
 	w := &world{t: t, alive: map[etf.Pid]bool{}, pids: map[etf.Ref]etf.Pid{}, names: map[etf.Ref]gen.ProcessID{}}
 	w.Called = faketest.NodeName(t)
 	p := &fakeProcess{faketest.Process{On: w.Called}, w}
-	w.store = store.Of(w, p)
+	w.store = bucket.Of(w, p)
 	require.NoError(t, w.store.Attach(p, store.Options{Size: 1}, nil))
 	w.store.SetTransport(w)
 	w.s = newState(w.store, &gen.ServerProcess{ProcessState: gen.ProcessState{Process: p}}, w)

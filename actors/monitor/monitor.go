@@ -13,10 +13,10 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -41,7 +41,7 @@ type sweep struct{}
 
 // state is the state of the actor.
 type state struct {
-	store    *store.Store
+	store    *bucket.Store
 	p        *gen.ServerProcess
 	monitors monitors
 	pids     map[etf.Pid]*watchedPID
@@ -54,7 +54,7 @@ type state struct {
 	sweeps      *ergoext.Ticker // of the sweeps
 }
 
-func newState(h *store.Store, p *gen.ServerProcess, core monitorRouter) *state {
+func newState(h *bucket.Store, p *gen.ServerProcess, core monitorRouter) *state {
 	return &state{store: h, p: p, inbox: ergoext.NewInbox[storeRequest](p), pids: make(map[etf.Pid]*watchedPID),
 		monitors: monitors{core: core, self: p.Self(), onDown: make(map[etf.Ref]func(string))},
 		polls:    polls{open: make(map[uint64]peerQuery)}}
@@ -62,7 +62,7 @@ func newState(h *store.Store, p *gen.ServerProcess, core monitorRouter) *state {
 
 // Init registers the monitor with the store, which then sends it all ties of the node.
 func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
-	h, err := store.OfProcess(p)
+	h, err := bucket.OfProcess(p)
 	if err != nil {
 		return err
 	}

@@ -3,9 +3,9 @@ package monitor
 import (
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -117,7 +117,7 @@ func (s *state) endProcess(r endProcess) {
 // whenFree calls free when no key in the local acceptor is tied to a process. If one is, monitoring the process may have
 // been left to another member, so Observe starts it here too.
 func (s *state) whenFree(pid etf.Pid, free func()) {
-	tie, err := store.TieToPID(pid)
+	tie, err := bucket.TieToPID(pid)
 	if err != nil {
 		return
 	}

@@ -20,14 +20,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // server is the gen_server behaviour. Its only argument is the bucket's name.
 type server struct{ ergoext.Server }
 
 type state struct {
-	bucket *store.Bucket
+	bucket *bucket.Bucket
 	order  bucket.PutOrder
 }
 
@@ -39,7 +38,7 @@ func New() gen.ServerBehavior { return &server{} }
 
 // Init opens the bucket's proposer role.
 func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
-	b, err := store.OpenRole(p, store.Proposer, args)
+	b, err := bucket.OpenRole(p, bucket.Proposer, args)
 	if err != nil {
 		return err
 	}
@@ -50,7 +49,7 @@ func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
 // Terminate closes the role, which cancels the bucket's ProposerContext.
 func (*server) Terminate(p *gen.ServerProcess, _ string) {
 	if st, ok := p.State.(*state); ok {
-		st.bucket.Close(store.Proposer)
+		st.bucket.Close(bucket.Proposer)
 	}
 }
 
@@ -80,7 +79,7 @@ func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf
 }
 
 // put admits a put before it starts a goroutine, so that the limit on requests in flight also bounds the goroutines.
-func (st *state) put(caller request.Caller, b *store.Bucket, r request.Put) {
+func (st *state) put(caller request.Caller, b *bucket.Bucket, r request.Put) {
 	ctx, cancel := r.Context(b.ProposerContext())
 	put := bucket.BeginPut(ctx, b, r.Query, bucket.Sender{Order: &st.order, PID: caller.PID()})
 	finish := func() {
@@ -105,7 +104,7 @@ func replyLater(caller request.Caller, r request.Request, serve func(context.Con
 }
 
 // empty erases one generation of a bucket, or the current one if generation is zero.
-func empty(ctx context.Context, b *store.Bucket, generation paxos.Rev) error {
+func empty(ctx context.Context, b *bucket.Bucket, generation paxos.Rev) error {
 	if generation.IsZero() {
 		return b.Empty(ctx)
 	}

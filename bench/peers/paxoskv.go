@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
@@ -78,7 +79,7 @@ func startOurs(ctx context.Context, s seat, options store.Options) (node, error)
 func full(ctx context.Context, size int) error {
 	for {
 		c := paxoskv.Cluster()
-		if _, _, voting := store.Any("").Membership(); c.Quorum && voting && len(c.Members) == size {
+		if _, _, voting := bucket.Any("").Membership(); c.Quorum && voting && len(c.Members) == size {
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -162,7 +163,7 @@ func (n *paxosNode) Crowd(ctx context.Context, keys int) error {
 }
 
 func (n *paxosNode) Crowded(context.Context) (bool, error) {
-	_, _, ties := store.Any("").Held()
+	_, _, ties := bucket.Any("").Held()
 	return ties > 10, nil // the store ties some keys of its own
 }
 

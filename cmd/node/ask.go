@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/probe"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/typed"
@@ -62,7 +63,7 @@ func (a *remoteCommand) addFlags(c *cobra.Command) {
 
 // addBucketFlag defines --bucket.
 func (a *remoteCommand) addBucketFlag(c *cobra.Command) {
-	a.bucket = store.DefaultBucket
+	a.bucket = bucket.DefaultBucket
 	c.Flags().Func("bucket", "use the keys in `BUCKET` (default "+a.bucket+")", func(s string) error { a.bucket = typed.Value(s); return nil })
 }
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -77,7 +77,7 @@ func (a *remoteCommand) backup(ctx context.Context, only *string, to io.Writer) 
 		var err error
 		if len(names) > 1 {
 			err = archive.Line{Bucket: name, Kind: all[name].kind}.Write(b.out)
-		} else if name != store.DefaultBucket {
+		} else if name != bucket.DefaultBucket {
 			last.Bucket, last.Kind = name, all[name].kind
 		}
 		if err == nil {
@@ -153,7 +153,7 @@ func (b *backupWriter) saveGaps(ctx context.Context, config term.Raw, saved []in
 	for _, above := range saved {
 		for number := below + 1; number < above; number++ {
 			key := archive.VersionKey(config, number)
-			result, err := b.request(ctx, store.Learner, etf.Tuple{etf.Atom("get"), key}, options...)
+			result, err := b.request(ctx, bucket.Learner, etf.Tuple{etf.Atom("get"), key}, options...)
 			if err == outcomes["not_found"] {
 				break
 			} else if err != nil {

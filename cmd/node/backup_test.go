@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
@@ -35,7 +35,7 @@ func TestBackupSavesVersionsThatListingMissed(t *testing.T) {
 	a := commandWithFakes(t, func(request etf.Term) etf.Term {
 		switch r := request.(etf.Tuple); {
 		case r[0] == etf.Atom("buckets"):
-			return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{[]byte(store.DefaultBucket), etf.Atom("permanent")}}}
+			return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{[]byte(bucket.DefaultBucket), etf.Atom("permanent")}}}
 		case r[0] == etf.Atom("keys"):
 			listed := etf.List{etf.Tuple{version(3), 3, anyRev, etf.List{}}, etf.Tuple{version(1), 1, anyRev, etf.List{}}}
 			return etf.Tuple{etf.Atom("ok"), listed, etf.Atom("done")}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/probe"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // clusterBucket describes a bucket of the cluster: its kind, and where to send its requests.
@@ -28,8 +28,8 @@ type clusterBucket struct {
 
 // buckets returns the buckets of the cluster by name.
 func (a *remoteCommand) buckets(ctx context.Context) (map[string]clusterBucket, error) {
-	a.bucket = store.DefaultBucket
-	reply, err := a.request(ctx, store.Acceptor, etf.Tuple{etf.Atom("buckets")})
+	a.bucket = bucket.DefaultBucket
+	reply, err := a.request(ctx, bucket.Acceptor, etf.Tuple{etf.Atom("buckets")})
 	if errors.Is(err, errUnsupported) {
 		return a.reportedBuckets(ctx)
 	} else if err != nil {
@@ -78,7 +78,7 @@ func (a *remoteCommand) reportedBuckets(ctx context.Context) (map[string]cluster
 			all[name] = clusterBucket{archive.Undecided, append(all[name].nodes, n.Name), true}
 		}
 	}
-	all[store.DefaultBucket] = clusterBucket{archive.Undecided, a.nodes, true}
+	all[bucket.DefaultBucket] = clusterBucket{archive.Undecided, a.nodes, true}
 	return all, nil
 }
 
@@ -107,10 +107,10 @@ func (a *remoteCommand) reportWithTimeout(ctx context.Context) (status.Report, e
 }
 
 // request sends an idempotent request within --timeout. The request is head with the list of options appended.
-func (a *remoteCommand) request(ctx context.Context, to store.Role, head etf.Tuple, options ...etf.Term) (etf.Tuple, error) {
+func (a *remoteCommand) request(ctx context.Context, to bucket.Role, head etf.Tuple, options ...etf.Term) (etf.Tuple, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	return parseReply(a.send(ctx, store.ActorName(store.DefaultBucket, to), func(opts etf.List) etf.Term {
+	return parseReply(a.send(ctx, bucket.ActorName(bucket.DefaultBucket, to), func(opts etf.List) etf.Term {
 		return append(slices.Clip(head), append(opts, options...))
 	}))
 }

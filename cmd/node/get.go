@@ -9,13 +9,13 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 // queryLearner sends the read request {what, key, Opts} to a learner, and returns the elements of the reply after ok.
 func (a *remoteCommand) queryLearner(ctx context.Context, what etf.Atom, key any, more ...etf.Term) (etf.Tuple, error) {
-	return parseReply(a.send(ctx, store.ActorName(store.DefaultBucket, store.Learner), func(opts etf.List) etf.Term {
+	return parseReply(a.send(ctx, bucket.ActorName(bucket.DefaultBucket, bucket.Learner), func(opts etf.List) etf.Term {
 		return etf.Tuple{what, key, append(append(opts, returnOnNoQuorum), more...)}
 	}))
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/cmd/node/config"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -189,7 +189,7 @@ func infoCommand(s *session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			result, err := parseReply(a.send(ctx, store.ActorName(store.DefaultBucket, store.Acceptor), func(opts etf.List) etf.Term {
+			result, err := parseReply(a.send(ctx, bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor), func(opts etf.List) etf.Term {
 				return etf.Tuple{etf.Atom("info"), key[0], opts}
 			}))
 			if err != nil {

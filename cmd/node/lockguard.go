@@ -11,6 +11,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -235,7 +236,7 @@ func (g *guard) awaitErasure(ctx context.Context, node string) {
 	var subscribed uint64 // the serial of the connection that carried the request
 	for {
 		if _, serial := l.Wire.Link(node); serial != 0 && serial != subscribed && g.isMember(node) &&
-			g.call(ctx, node, store.ActorName(l.bucket, store.Learner), etf.Tuple{etf.Atom("lost"), pid, l.key, l.rev}) == etf.Atom("ok") {
+			g.call(ctx, node, bucket.ActorName(l.bucket, bucket.Learner), etf.Tuple{etf.Atom("lost"), pid, l.key, l.rev}) == etf.Atom("ok") {
 			subscribed = serial
 		}
 		select {

@@ -17,13 +17,14 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/boot"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // node is a running node.
 type node struct {
-	*store.Store
+	*bucket.Store
 	wire *dist.Wire
 }
 

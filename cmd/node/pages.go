@@ -7,7 +7,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 )
 
 // entry is one key of a listing, with its value, rev and ties if they were requested.
@@ -84,7 +84,7 @@ func keyRevsOf(ties any) (revs []paxoskv.Rev) {
 func (a *remoteCommand) fetchPage(ctx context.Context, after any, withValues bool, more ...etf.Term) (etf.Tuple, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	reply, err := parseReply(a.send(ctx, store.ActorName(store.DefaultBucket, store.Acceptor), func(opts etf.List) etf.Term {
+	reply, err := parseReply(a.send(ctx, bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor), func(opts etf.List) etf.Term {
 		if opts = append(opts, etf.Tuple{etf.Atom("page"), after}); withValues {
 			opts = append(opts, etf.Atom("entries"))
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -63,11 +64,11 @@ func rejectFileArg(how string) cobra.PositionalArgs {
 func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]*archive.Part, error) {
 	if chosen == nil {
 		for _, p := range parts {
-			if name := os.Getenv(config.EnvOf("bucket")); p.Bucket == "" && name != "" && name != store.DefaultBucket {
+			if name := os.Getenv(config.EnvOf("bucket")); p.Bucket == "" && name != "" && name != bucket.DefaultBucket {
 				return nil, fmt.Errorf("%w: the backup does not record its bucket, and %s is ignored here: name the bucket with --bucket",
 					config.ErrUsage, config.EnvOf("bucket"))
 			}
-			p.Bucket = cmp.Or(p.Bucket, store.DefaultBucket)
+			p.Bucket = cmp.Or(p.Bucket, bucket.DefaultBucket)
 		}
 		return parts, nil
 	}
@@ -133,7 +134,7 @@ func (r *restorer) prepare(ctx context.Context) (map[string]clusterBucket, error
 	limits := store.Limits{Key: limit("key"), Value: limit("value"), Ties: limit("ties")}
 	// Every node admits one put of the maximum size, however low its limit under-way is.
 	r.maxBytes = min(cmp.Or(2*limits.Key+limits.Value, maxRestoreBytes), maxRestoreBytes)
-	old := buckets[store.DefaultBucket].reported
+	old := buckets[bucket.DefaultBucket].reported
 	for _, p := range r.file.Parts {
 		if p.Kind == "" {
 			p.Bucket = resolveBucket(p.Bucket, buckets)
@@ -160,7 +161,7 @@ func (a *remoteCommand) raiseTokens(ctx context.Context, token uint64, node stat
 	if token == 0 {
 		return nil
 	}
-	_, err := a.request(ctx, store.Acceptor, etf.Tuple{etf.Atom("raise_tokens"), token})
+	_, err := a.request(ctx, bucket.Acceptor, etf.Tuple{etf.Atom("raise_tokens"), token})
 	switch {
 	case !errors.Is(err, errUnsupported) && err != outcomes["refused"]:
 		return err

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -45,17 +45,17 @@ type restorer struct {
 	revs map[*archive.Record]any
 }
 
-func (r *restorer) restorePart(ctx context.Context, p *archive.Part, bucket clusterBucket) error {
+func (r *restorer) restorePart(ctx context.Context, p *archive.Part, target clusterBucket) error {
 	if len(p.Records) == 0 && p.Kind != archive.Emptiable {
 		return nil
 	}
-	if err := r.useBucket(p.Bucket, bucket); err != nil {
+	if err := r.useBucket(p.Bucket, target); err != nil {
 		return err
 	}
-	r.unstarted = !bucket.reported && (bucket.kind != archive.Undecided || p.Kind == archive.Emptiable || p.Kind == archive.Permanent)
+	r.unstarted = !target.reported && (target.kind != archive.Undecided || p.Kind == archive.Emptiable || p.Kind == archive.Permanent)
 	r.revs = make(map[*archive.Record]any)
-	if p.Kind == archive.Emptiable && !bucket.reported {
-		reply, err := r.request(ctx, store.Acceptor, etf.Tuple{etf.Atom("declare_emptiable")})
+	if p.Kind == archive.Emptiable && !target.reported {
+		reply, err := r.request(ctx, bucket.Acceptor, etf.Tuple{etf.Atom("declare_emptiable")})
 		if err != nil {
 			return err
 		} else if reply[0] != true {
@@ -149,7 +149,7 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 	if conflict != "" {
 		r.taken++
 		where := ""
-		if r.bucket != store.DefaultBucket {
+		if r.bucket != bucket.DefaultBucket {
 			where = fmt.Sprintf("bucket %q: ", r.bucket)
 		}
 		fmt.Fprintf(os.Stderr, "node: %s%s %s\n", where, cellText(termCell{key}), conflict)
@@ -208,7 +208,7 @@ func (r *restorer) get(ctx context.Context, key any) (etf.Tuple, error) {
 		if extended && r.unstarted {
 			options = append(options, etf.Atom("unstarted"))
 		}
-		return r.request(ctx, store.Learner, etf.Tuple{etf.Atom("get"), key}, options...)
+		return r.request(ctx, bucket.Learner, etf.Tuple{etf.Atom("get"), key}, options...)
 	})
 	if err == outcomes["not_found"] {
 		return nil, nil

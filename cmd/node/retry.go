@@ -8,9 +8,9 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // restartGrace is how long a node or EPMD may be unreachable before a command reports it. If the node that served EPMD
@@ -32,7 +32,7 @@ func hasTime(ctx context.Context) bool {
 }
 
 // proposerName is the registered name of the server that accepts puts for all buckets.
-var proposerName = store.ActorName(store.DefaultBucket, store.Proposer)
+var proposerName = bucket.ActorName(bucket.DefaultBucket, bucket.Proposer)
 
 // send sends an idempotent request. If a node does not reply, it fails over to the next one.
 func (a *remoteCommand) send(ctx context.Context, server string, request func(opts etf.List) etf.Term) (etf.Term, error) {
@@ -51,7 +51,7 @@ func (a *remoteCommand) send(ctx context.Context, server string, request func(op
 // only a reply with its own value is a definite result. once forbids such an unfenced retry: the put has ties, or the
 // caller needs to know whether it created the entry.
 func (a *remoteCommand) put(ctx context.Context, value any, once bool, request func(opts etf.List) etf.Term) (etf.Tuple, error) {
-	indeterminate, permanent := outcomes["indeterminate"], !once && a.bucket == store.DefaultBucket
+	indeterminate, permanent := outcomes["indeterminate"], !once && a.bucket == bucket.DefaultBucket
 	var window, earlier paxos.Window
 	uncertain, unfenced := false, false
 	attempt := func(ctx context.Context, node string, opts etf.List) (_ etf.Term, err error) {

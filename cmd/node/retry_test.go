@@ -15,6 +15,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/client"
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	requests "github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/store"
 )
@@ -61,7 +62,7 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, request 
 // commandWithFakes returns a command that tries one fake node per reply, in order.
 func commandWithFakes(t *testing.T, replies ...etf.Term) *remoteCommand {
 	t.Helper()
-	a := &remoteCommand{bucket: store.DefaultBucket}
+	a := &remoteCommand{bucket: bucket.DefaultBucket}
 	var err error
 	a.Client, err = client.Start(t.Context(), client.Options{Host: "127.0.0.1", Cookie: "c", Patience: time.Minute})
 	require.NoError(t, err)
@@ -73,8 +74,8 @@ func commandWithFakes(t *testing.T, replies ...etf.Term) *remoteCommand {
 		require.NoError(t, err)
 		t.Cleanup(n.Stop)
 		t.Cleanup(wire.Stop)
-		for _, server := range []string{proposerName, store.ActorName(store.DefaultBucket, store.Acceptor),
-			store.ActorName(store.DefaultBucket, store.Learner), store.ClusterName, adminServerName} {
+		for _, server := range []string{proposerName, bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor),
+			bucket.ActorName(bucket.DefaultBucket, bucket.Learner), store.ClusterName, adminServerName} {
 			_, err = n.Spawn(server, gen.ProcessOptions{}, &fakeServer{reply: reply, end: wire.Stop})
 			require.NoError(t, err)
 		}

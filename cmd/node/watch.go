@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -77,7 +77,7 @@ func (a *remoteCommand) watch(ctx context.Context, keys etf.List, handle func(ev
 	defer connections.Close()
 	requestCtx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	_, err = parseReply(a.send(requestCtx, store.ActorName(a.bucket, store.Learner), func(etf.List) etf.Term {
+	_, err = parseReply(a.send(requestCtx, bucket.ActorName(a.bucket, bucket.Learner), func(etf.List) etf.Term {
 		return append(etf.Tuple{etf.Atom("watch"), pid}, keys...)
 	}))
 	if err != nil {

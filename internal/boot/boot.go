@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -40,7 +41,7 @@ type Options struct {
 
 // Node starts a node. It does not wait for peers, but may wait until DNS resolves its own host name. ctx bounds only
 // the startup.
-func Node(ctx context.Context, name string, o Options) (*store.Store, *dist.Wire, error) {
+func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wire, error) {
 	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, TLS: o.Links.TLS})
 	if err != nil {
 		return nil, nil, err
@@ -65,7 +66,7 @@ func Node(ctx context.Context, name string, o Options) (*store.Store, *dist.Wire
 }
 
 // startNode starts the ergo node and its store, without connecting to peers.
-func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *dist.Wire, err error) {
+func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ *dist.Wire, err error) {
 	if o.DataDir != "" {
 		if o.Store.Storage, err = store.OpenStorage(o.DataDir, name); err != nil {
 			return nil, nil, err
@@ -77,7 +78,7 @@ func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *
 		Applications: []gen.ApplicationBehavior{o.Application(o.Store)},
 		System:       node.System{DisableAnonMetrics: true},
 	}, o.Links)
-	s := store.Any(name)
+	s := bucket.Any(name)
 	if err == nil && s == nil {
 		n.Stop()
 		wire.Stop()
@@ -92,7 +93,7 @@ func startNode(ctx context.Context, name string, o Options) (_ *store.Store, _ *
 // connect dials the nodes in join. While the store runs, it also dials every member and the nodes that d finds (d may
 // be nil). A node therefore needs only one seed, and does not lose its quorum when that seed fails. connect closes
 // peersKnown once the initial set of peers is known.
-func connect(s *store.Store, links discover.Links, join []string, d discover.Discoverer, peersKnown chan<- struct{}) error {
+func connect(s *bucket.Store, links discover.Links, join []string, d discover.Discoverer, peersKnown chan<- struct{}) error {
 	for _, name := range join {
 		if name == s.Name() {
 			continue
@@ -111,7 +112,7 @@ func connect(s *store.Store, links discover.Links, join []string, d discover.Dis
 
 // peerDiscoverer is a discover.Discoverer for all nodes that this node should be connected to.
 type peerDiscoverer struct {
-	store      *store.Store
+	store      *bucket.Store
 	join       []string
 	discoverer discover.Discoverer
 	// searched reports that Discover has run before. markPeersKnown ends the store's wait for the first result.

@@ -7,19 +7,20 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 // Kinds lists the buckets of the cluster as {Name, Kind}, sorted by name, whichever nodes run them.
 // The first put into a bucket records its kind in the cluster. A bucket without that record is
 // undecided: it has had no put, or only puts from nodes of 9fe3901.
-func Kinds(ctx context.Context, s *store.Store) (etf.List, error) {
+func Kinds(ctx context.Context, s *Store) (etf.List, error) {
 	kinds := make(map[string]etf.Atom)
 	for _, name := range s.LocalBuckets() {
 		kinds[name] = "undecided"
 	}
-	records, err := term.Prefix(store.OwnKey(store.Emptiable))
+	records, err := term.Prefix(OwnKey(Emptiable))
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +29,7 @@ func Kinds(ctx context.Context, s *store.Store) (etf.List, error) {
 			return nil, err
 		}
 		var key [2]string // {emptiable, Name}
-		if err := term.DecodeInto(store.TermOf(record.Key), &key); err != nil {
+		if err := term.DecodeInto(TermOf(record.Key), &key); err != nil {
 			return nil, err
 		}
 		kinds[key[1]] = "permanent"
@@ -45,9 +46,36 @@ func Kinds(ctx context.Context, s *store.Store) (etf.List, error) {
 
 // DeclareEmptiable makes a bucket emptiable unless the cluster has decided its kind, and reports
 // whether it is emptiable.
-func DeclareEmptiable(ctx context.Context, b *store.Bucket) (bool, error) {
-	if b.Name() == store.DefaultBucket {
+func DeclareEmptiable(ctx context.Context, b *Bucket) (bool, error) {
+	if b.Name() == DefaultBucket {
 		return false, nil
 	}
-	return b.Store().Unstarted(b.Name(), store.Declaration{Unused: Unused}).Decide(ctx)
+	return b.Store().Unstarted(b.Name(), Declaration{Unused: Unused}).Decide(ctx)
+}
+
+// Unstarted returns a bucket for one request, whether or not it runs on this node. The members
+// store the keys of all buckets, so only the actors and the read cache are missing.
+func (s *Store) Unstarted(name string, d Declaration) *Bucket {
+	b := s.newBucket(name)
+	b.open[Proposer].Store(true)
+	b.declaration.Store(&d)
+	b.kind.Store(undecided)
+	return b
+}
+
+// LocalBuckets returns the names of the buckets that run on this node or have keys in its acceptor.
+func (s *Store) LocalBuckets() []string {
+	names := make(map[string]bool)
+	for _, b := range s.Buckets() {
+		names[b.name] = true
+	}
+	add := func(key paxos.Key, _ []paxos.Tie) {
+		if name, _, _ := splitKey(key); name != "" {
+			names[name] = true
+		}
+	}
+	for slot := range paxos.Slots { // the lock is released between slots
+		s.View(func(v machine.View) { v.EachLive(slot, add) })
+	}
+	return slices.Collect(maps.Keys(names))
 }

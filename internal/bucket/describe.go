@@ -14,7 +14,7 @@ type Description struct {
 	// Members are sorted by name.
 	Members []Member
 	// Answer is the key's entry if Found is set.
-	store.Answer
+	Answer
 	Found bool
 	// NoQuorum reports that there is no quorum. The entry is then the last one that this node learned.
 	NoQuorum bool
@@ -54,13 +54,13 @@ const (
 
 // Describe returns a key's entry and every member's state for the key. It does not wait for a quorum, and fails only if
 // the key is invalid.
-func Describe(ctx context.Context, b *store.Bucket, key any) (d Description, err error) {
+func Describe(ctx context.Context, b *Bucket, key any) (d Description, err error) {
 	if d.Members, err = DescribeMembers(ctx, b, key); err != nil {
 		return d, err
 	}
-	d.Answer, err = Read(ctx, b, store.Query{Key: key, Policy: store.Return})
+	d.Answer, err = Read(ctx, b, Query{Key: key, Policy: store.Return})
 	if d.NoQuorum = errors.Is(err, status.ErrNoQuorum); d.NoQuorum {
-		d.Answer, err = Read(ctx, b, store.Query{Key: key, Policy: store.Return, Stale: true})
+		d.Answer, err = Read(ctx, b, Query{Key: key, Policy: store.Return, Stale: true})
 	}
 	if d.Found = err == nil; !errors.Is(err, status.ErrNotFound) {
 		d.ReadErr = err
@@ -69,7 +69,7 @@ func Describe(ctx context.Context, b *store.Bucket, key any) (d Description, err
 }
 
 // DescribeMembers is Describe without the read of the entry.
-func DescribeMembers(ctx context.Context, b *store.Bucket, key any) ([]Member, error) {
+func DescribeMembers(ctx context.Context, b *Bucket, key any) ([]Member, error) {
 	votes, err := Inspect(ctx, b, key)
 	members := make([]Member, len(votes))
 	for i, v := range votes {

@@ -1,33 +1,34 @@
-package bucket
+package bucket_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
 // A page exceeds its size by one entry at most, also where small values have let the steps grow.
 func TestPageOfLargeValuesIsBounded(t *testing.T) {
-	b := storetest.Alone(t, store.Options{}).Bucket
+	b := buckettest.Alone(t, store.Options{}).Bucket
 	const small, large = 300, 12
 	fill(t, b, 0, small)
 	for i := range large {
-		_, err := put(b, store.Query{Key: small + i, Value: make([]byte, pageBytes)})
+		_, err := put(b, bucket.Query{Key: small + i, Value: make([]byte, bucket.PageBytes)})
 		require.NoError(t, err)
 	}
 	keys := make(map[string]int)
 	for cursor := []byte{}; cursor != nil; {
-		entries, next, err := Page(t.Context(), b, nil, cursor, 0)
+		entries, next, err := bucket.Page(t.Context(), b, nil, cursor, 0)
 		require.NoError(t, err)
 		bytes := 0
 		for _, e := range entries {
 			keys[string(e.Key)]++
 			bytes += e.Entry.Weight()
 		}
-		require.Less(t, bytes, 2*pageBytes)
+		require.Less(t, bytes, 2*bucket.PageBytes)
 		cursor = next
 	}
 	require.Len(t, keys, small+large)

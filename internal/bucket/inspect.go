@@ -7,22 +7,34 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
+
+// MemberVote is what a member holds for a key. If Answered is false, it did not answer.
+type MemberVote struct {
+	Node     string
+	Answered bool
+	Vote     paxos.Vote
+	Promised paxos.Ballot
+}
 
 // inspectPatience is how long a member may take to answer an inspection.
 const inspectPatience = 500 * time.Millisecond
 
 // Inspect asks every member what it holds for a key, and sorts the answers by the members'
 // names. A missing answer is reported as such.
-func Inspect(ctx context.Context, b *store.Bucket, key any) ([]store.MemberVote, error) {
+func Inspect(ctx context.Context, b *Bucket, key any) ([]MemberVote, error) {
 	k, err := b.Key(key)
 	if err != nil {
 		return nil, err
 	}
-	members, answers, end := b.Inspect(k)
-	defer end()
-	votes := make([]store.MemberVote, len(members))
+	cfg, _, _ := b.store.Membership()
+	if cfg == nil {
+		return nil, nil // there are no members before the first configuration
+	}
+	members, query := cfg.Members(), b.store.QueryMembers(cfg)
+	defer query.Close()
+	query.Inspect(k)
+	votes := make([]MemberVote, len(members))
 	for i, n := range members {
 		votes[i].Node = n.Name
 	}
@@ -30,14 +42,14 @@ func Inspect(ctx context.Context, b *store.Bucket, key any) ([]store.MemberVote,
 	defer cancel()
 	for range members {
 		select {
-		case env := <-answers:
+		case env := <-query.Replies:
 			if i := slices.Index(members, env.From); i >= 0 {
 				a := env.Body.(paxos.Answer)
-				votes[i] = store.MemberVote{Node: env.From.Name, Answered: true, Vote: a.Vote, Promised: a.Promised}
+				votes[i] = MemberVote{Node: env.From.Name, Answered: true, Vote: a.Vote, Promised: a.Promised}
 			}
 		case <-ctx.Done():
 		}
 	}
-	slices.SortFunc(votes, func(x, y store.MemberVote) int { return strings.Compare(x.Node, y.Node) })
+	slices.SortFunc(votes, func(x, y MemberVote) int { return strings.Compare(x.Node, y.Node) })
 	return votes, nil
 }

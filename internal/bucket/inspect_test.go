@@ -1,4 +1,4 @@
-package bucket
+package bucket_test
 
 import (
 	"context"
@@ -7,21 +7,22 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
-func get(b *store.Bucket, key any) (store.Answer, error) {
-	return Read(context.Background(), b, store.Query{Key: key})
+func get(b *bucket.Bucket, key any) (bucket.Answer, error) {
+	return bucket.Read(context.Background(), b, bucket.Query{Key: key})
 }
 
 // infoOf returns the result of Inspect by the names of the members.
-func infoOf(t *testing.T, b *store.Bucket, key any) map[string]store.MemberVote {
+func infoOf(t *testing.T, b *bucket.Bucket, key any) map[string]bucket.MemberVote {
 	t.Helper()
-	held, err := Inspect(context.Background(), b, key)
+	held, err := bucket.Inspect(context.Background(), b, key)
 	require.NoError(t, err)
-	by := make(map[string]store.MemberVote)
+	by := make(map[string]bucket.MemberVote)
 	for _, h := range held {
 		by[h.Node] = h
 	}
@@ -31,8 +32,8 @@ func infoOf(t *testing.T, b *store.Bucket, key any) map[string]store.MemberVote 
 
 // A member, and a node without a seat, report what each member holds for a key.
 func TestInfo(t *testing.T) {
-	net, bs := storetest.NewNet(t, 3, 4, nil)
-	_, err := put(bs[0], store.Query{Key: "k", Value: "v"})
+	net, bs := buckettest.NewNet(t, 3, 4, nil)
+	_, err := put(bs[0], bucket.Query{Key: "k", Value: "v"})
 	require.NoError(t, err)
 	a, err := get(bs[0], "k")
 	require.NoError(t, err)
@@ -52,7 +53,7 @@ func TestInfo(t *testing.T) {
 			require.Nil(t, h.Vote.Entry)
 		}
 	}
-	var member, other *store.Bucket // another member
+	var member, other *bucket.Bucket // another member
 	for _, b := range bs {
 		for name := range infoOf(t, b, "k") {
 			if name == b.Store().Name() && member == nil {
@@ -77,10 +78,10 @@ func integer(v any) int {
 
 // Without a quorum there is no list, and the error says why.
 func TestEntriesWithoutQuorum(t *testing.T) {
-	b := storetest.Start(t, store.Options{Size: 3}).Bucket
+	b := buckettest.Start(t, store.Options{Size: 3}).Bucket
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
-	for _, err := range Entries(ctx, b, nil) {
+	for _, err := range bucket.Entries(ctx, b, nil) {
 		require.ErrorIs(t, err, status.ErrNoQuorum)
 		return
 	}

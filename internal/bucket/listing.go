@@ -8,7 +8,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Listing goes through the keys of a bucket, in the order of their places: by hash slot, and in a
@@ -37,7 +36,7 @@ var end = paxos.Place{Slot: paxos.Slots}
 const stepMost, stepBytes = 128, 1 << 20
 
 // List begins a listing behind a place.
-func List(b *store.Bucket, after paxos.Place) *Listing {
+func List(b *Bucket, after paxos.Place) *Listing {
 	l := &Listing{quorum: quorum{b, make(map[paxos.NodeID]uint64)}, at: after, until: after, step: 8}
 	l.find = l.findPlaces
 	return l
@@ -123,7 +122,7 @@ func (l *Listing) wants(key paxos.Key) bool {
 func placeOf(key paxos.Key) paxos.Place { return paxos.Place{Slot: paxos.SlotOf(key), Key: key} }
 
 // read returns the entries of those keys that hold something.
-func read(ctx context.Context, b *store.Bucket, keys []paxos.Key) ([]watch.Event, error) {
+func read(ctx context.Context, b *Bucket, keys []paxos.Key) ([]watch.Event, error) {
 	held := b.Finals(keys)
 	var gets errgroup.Group
 	for i, key := range keys {

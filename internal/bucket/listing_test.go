@@ -1,4 +1,4 @@
-package bucket
+package bucket_test
 
 import (
 	"context"
@@ -12,22 +12,23 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 	"github.com/paxoskv/paxoskv/term"
 )
 
-func fill(t *testing.T, b *store.Bucket, from, to int) {
+func fill(t *testing.T, b *bucket.Bucket, from, to int) {
 	t.Helper()
 	var wait sync.WaitGroup
 	for i := range 16 {
 		wait.Go(func() {
 			for n := from + i; n < to; n += 16 {
-				if _, err := put(b, store.Query{Key: n, Value: -n}); err != nil {
+				if _, err := put(b, bucket.Query{Key: n, Value: -n}); err != nil {
 					t.Error(err)
 				}
 			}
@@ -40,7 +41,7 @@ func fill(t *testing.T, b *store.Bucket, from, to int) {
 func tally(t *testing.T, counts map[any]int, entries []watch.Event) {
 	t.Helper()
 	for _, c := range entries {
-		key, err := term.Decode(store.TermOf(c.Key))
+		key, err := term.Decode(bucket.TermOf(c.Key))
 		require.NoError(t, err)
 		if _, text := key.(string); !text {
 			n := integer(key)
@@ -56,17 +57,17 @@ func tally(t *testing.T, counts map[any]int, entries []watch.Event) {
 // In pages from changing nodes, a member of which ends, each key that is there the whole time comes
 // once. What comes and goes meanwhile comes once at most.
 func TestPagesAcrossChanges(t *testing.T) {
-	net, bs := storetest.NewNet(t, 3, 4, nil)
+	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	const steady = 2000
 	fill(t, bs[0], 0, steady)
 	soon := time.Now().Add(200 * time.Millisecond)
 	for n := range 50 {
-		_, err := put(bs[1], store.Query{Key: fmt.Sprint("goes", n), Value: 1, Ties: storetest.Until(soon)})
+		_, err := put(bs[1], bucket.Query{Key: fmt.Sprint("goes", n), Value: 1, Ties: buckettest.Until(soon)})
 		require.NoError(t, err)
 	}
-	var member *store.Bucket // one that is not asked ends
+	var member *bucket.Bucket // one that is not asked ends
 	for _, b := range bs[1:] {
 		if _, _, voting := b.Store().Membership(); voting {
 			member = b
@@ -80,10 +81,10 @@ func TestPagesAcrossChanges(t *testing.T) {
 		}
 		var entries []watch.Event
 		var err error
-		entries, next, err = Page(ctx, b, nil, next, 1+rand.IntN(60))
+		entries, next, err = bucket.Page(ctx, b, nil, next, 1+rand.IntN(60))
 		require.NoError(t, err)
 		tally(t, counts, entries)
-		_, err = put(bs[0], store.Query{Key: fmt.Sprint("comes", pages), Value: 1})
+		_, err = put(bs[0], bucket.Query{Key: fmt.Sprint("comes", pages), Value: 1})
 		require.NoError(t, err)
 		if pages == 10 {
 			for _, b := range bs {
@@ -105,26 +106,26 @@ func TestPagesAcrossChanges(t *testing.T) {
 // Entries come in order on each node, however long their keys are. Each that is there the whole time
 // comes once. What comes and goes meanwhile comes once at most, and what was erased does not.
 func TestEntries(t *testing.T) {
-	_, bs := storetest.NewNet(t, 3, 4, nil)
-	_, err := put(bs[0], store.Query{Key: "gone", Value: 1, Ties: storetest.Until(time.Now().Add(50 * time.Millisecond))})
+	_, bs := buckettest.NewNet(t, 3, 4, nil)
+	_, err := put(bs[0], bucket.Query{Key: "gone", Value: 1, Ties: buckettest.Until(time.Now().Add(50 * time.Millisecond))})
 	require.NoError(t, err)
 	const steady, long = 1000, 50
 	fill(t, bs[0], 0, steady)
 	for n := range long {
-		_, err := put(bs[0], store.Query{Key: fmt.Sprint(n, strings.Repeat("x", 40<<10)), Value: 1})
+		_, err := put(bs[0], bucket.Query{Key: fmt.Sprint(n, strings.Repeat("x", 40<<10)), Value: 1})
 		require.NoError(t, err)
 	}
 	require.Eventually(t, func() bool { _, err := get(bs[1], "gone"); return err == status.ErrNotFound }, time.Minute, time.Millisecond)
 	for i, b := range bs {
 		var keys []string
 		counts := make(map[any]int)
-		for c, err := range Entries(t.Context(), b, nil) {
+		for c, err := range bucket.Entries(t.Context(), b, nil) {
 			require.NoError(t, err)
 			keys = append(keys, string(c.Key))
 			tally(t, counts, []watch.Event{c})
 			if len(keys)%50 == 0 {
-				soon := storetest.Until(time.Now().Add(time.Duration(len(keys)) * time.Millisecond / 10))
-				_, err := put(b, store.Query{Key: fmt.Sprint("comes", i, len(keys)), Value: 1, Ties: soon})
+				soon := buckettest.Until(time.Now().Add(time.Duration(len(keys)) * time.Millisecond / 10))
+				_, err := put(b, bucket.Query{Key: fmt.Sprint("comes", i, len(keys)), Value: 1, Ties: soon})
 				require.NoError(t, err)
 			}
 		}
@@ -135,7 +136,7 @@ func TestEntries(t *testing.T) {
 		}
 		require.NotContains(t, counts, "gone")
 		found := 0
-		for _, err := range Entries(t.Context(), b, func(key string) bool { return strings.Contains(key, "xxx") }) {
+		for _, err := range bucket.Entries(t.Context(), b, func(key string) bool { return strings.Contains(key, "xxx") }) {
 			require.NoError(t, err)
 			found++
 		}
@@ -145,17 +146,17 @@ func TestEntries(t *testing.T) {
 
 // Long values come few at a time.
 func TestPagesOfLongValues(t *testing.T) {
-	b := storetest.Alone(t, store.Options{}).Bucket
-	long := strings.Repeat("x", pageBytes/4)
+	b := buckettest.Alone(t, store.Options{}).Bucket
+	long := strings.Repeat("x", bucket.PageBytes/4)
 	for n := range 20 {
-		_, err := put(b, store.Query{Key: n, Value: long})
+		_, err := put(b, bucket.Query{Key: n, Value: long})
 		require.NoError(t, err)
 	}
 	all := 0
 	for next := []byte{}; next != nil; {
 		var entries []watch.Event
 		var err error
-		entries, next, err = Page(t.Context(), b, nil, next, 0)
+		entries, next, err = bucket.Page(t.Context(), b, nil, next, 0)
 		require.NoError(t, err)
 		require.LessOrEqual(t, len(entries), 12)
 		all += len(entries)
@@ -165,9 +166,9 @@ func TestPagesOfLongValues(t *testing.T) {
 
 // A listing remembers nothing on its node, and whoever stops it ends the work.
 func TestScanLeavesNothing(t *testing.T) {
-	_, bs := storetest.NewNet(t, 3, 4, nil)
+	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	for n := range 100 {
-		_, err := put(bs[0], store.Query{Key: n, Value: -n, Ties: storetest.Until(time.Now().Add(time.Hour))})
+		_, err := put(bs[0], bucket.Query{Key: n, Value: -n, Ties: buckettest.Until(time.Now().Add(time.Hour))})
 		require.NoError(t, err)
 	}
 	for _, b := range bs {
@@ -185,7 +186,7 @@ func TestScanLeavesNothing(t *testing.T) {
 			require.Eventually(t, func() bool { return known() == 100 }, faketest.Patience, time.Millisecond)
 		}
 		before, seen := known(), 0
-		for _, err := range Scan(t.Context(), b, nil) {
+		for _, err := range bucket.Scan(t.Context(), b, nil) {
 			require.NoError(t, err)
 			if seen++; seen == 50 {
 				break
@@ -197,10 +198,10 @@ func TestScanLeavesNothing(t *testing.T) {
 
 // A cursor that no page named is refused.
 func TestWrongCursor(t *testing.T) {
-	b := storetest.Alone(t, store.Options{}).Bucket
+	b := buckettest.Alone(t, store.Options{}).Bucket
 	for _, cursor := range []string{"x", "\xff\xff", "\x04\x00", "\x00\x00no key of the slot"} {
-		_, _, err := Page(t.Context(), b, nil, []byte(cursor), 0)
-		require.ErrorIs(t, err, ErrBadRequest, "%q", cursor)
+		_, _, err := bucket.Page(t.Context(), b, nil, []byte(cursor), 0)
+		require.ErrorIs(t, err, bucket.ErrBadRequest, "%q", cursor)
 	}
 	p, ok := b.Place(b.Cursor(paxos.Place{Slot: 7}))
 	require.True(t, ok)

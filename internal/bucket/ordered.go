@@ -7,16 +7,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Entries is Scan in the order of the encoded forms. Members find their keys by slot, so it has them
 // look through all for the first ones, and again for those that follow.
-func Entries(ctx context.Context, b *store.Bucket, wanted func(key string) bool) iter.Seq2[watch.Event, error] {
+func Entries(ctx context.Context, b *Bucket, wanted func(key string) bool) iter.Seq2[watch.Event, error] {
 	return iterate(ctx, wanted, func() *Listing { return inOrder(b) })
 }
 
-func inOrder(b *store.Bucket) *Listing {
+func inOrder(b *Bucket) *Listing {
 	l, order := List(b, paxos.Place{}), acceptor.NewOrdered(b.Prefix())
 	l.find = func(ctx context.Context) error {
 		l.keys = nil // or the last ones stay in memory

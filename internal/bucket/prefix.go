@@ -5,12 +5,11 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 // SubscribePrefix watches the keys of a bucket that begin with a term, as term.Prefix defines it.
-func SubscribePrefix(b *store.Bucket, prefix any) (*Subscription, error) {
+func SubscribePrefix(b *Bucket, prefix any) (*Subscription, error) {
 	begins, err := term.Prefix(prefix)
 	if err != nil {
 		return nil, fmt.Errorf("prefix: %w", err)

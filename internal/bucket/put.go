@@ -15,8 +15,8 @@ import (
 
 // Propose proposes q.Value for q.Key, and returns the chosen value, which may be another one. It blocks until then, or
 // until ctx is done.
-func Propose(ctx context.Context, b *store.Bucket, q store.Query) (a store.Answer, err error) {
-	span := b.Trace(ctx, q.Key)
+func Propose(ctx context.Context, b *Bucket, q Query) (a Answer, err error) {
+	span := b.startSpan(ctx, q.Key)
 	defer func() { span.End(a.Created, err) }()
 	var put PendingPut
 	put.begin(ctx, b, &q, Sender{})
@@ -25,7 +25,7 @@ func Propose(ctx context.Context, b *store.Bucket, q store.Query) (a store.Answe
 
 // PendingPut is a put between BeginPut and Wait.
 type PendingPut struct {
-	bucket  *store.Bucket
+	bucket  *Bucket
 	request paxos.Request
 	policy  store.WithoutQuorum
 	// known and err are the result of a put that was not admitted.
@@ -33,21 +33,21 @@ type PendingPut struct {
 	err   error
 
 	admission store.Admission
-	// op is nil while the put has to wait for the checks of its ties, or for its turn.
-	op        *store.Operation
+	// op has not begun while the put has to wait for the checks of its ties, or for its turn.
+	op        operation
 	checkTies bool
 	turn      *turn
 }
 
 // BeginPut is the first half of Propose, for an actor. It admits the put without blocking, so that a rejected put
 // costs no goroutine, and fixes its position among the sender's puts. The caller must call Wait once.
-func BeginPut(ctx context.Context, b *store.Bucket, q store.Query, from Sender) *PendingPut {
+func BeginPut(ctx context.Context, b *Bucket, q Query, from Sender) *PendingPut {
 	put := new(PendingPut)
 	put.begin(ctx, b, &q, from)
 	return put
 }
 
-func (p *PendingPut) begin(ctx context.Context, b *store.Bucket, q *store.Query, from Sender) {
+func (p *PendingPut) begin(ctx context.Context, b *Bucket, q *Query, from Sender) {
 	p.bucket, p.policy = b, q.Policy
 	if p.request, p.known, p.admission, p.err = admit(b, q); p.Done() {
 		return
@@ -56,7 +56,7 @@ func (p *PendingPut) begin(ctx context.Context, b *store.Bucket, q *store.Query,
 		p.request.Ties, p.checkTies = q.Ties, !onlyLocalProcess(b.Store(), q.Ties)
 	}
 	if p.turn = from.takeTurn(p.request.Key, p.checkTies); p.turn == nil && !p.checkTies {
-		p.op = b.Begin(ctx, p.request, p.policy)
+		p.op = b.begin(ctx, p.request, p.policy)
 	}
 }
 
@@ -64,18 +64,18 @@ func (p *PendingPut) begin(ctx context.Context, b *store.Bucket, q *store.Query,
 func (p *PendingPut) Done() bool { return p.err != nil || p.known != nil }
 
 // Wait returns the result of the put. ctx is the context that BeginPut was given.
-func (p *PendingPut) Wait(ctx context.Context) (store.Answer, error) {
+func (p *PendingPut) Wait(ctx context.Context) (Answer, error) {
 	if p.Done() {
-		return store.PutOutcome(&p.request, paxos.Result{Kind: paxos.Found, Entry: p.known}, p.err)
+		return PutOutcome(&p.request, paxos.Result{Kind: paxos.Found, Entry: p.known}, p.err)
 	}
 	defer p.admission.End()
-	if p.op == nil {
+	if !p.op.begun() {
 		if err := p.submit(ctx); err != nil {
-			return store.Answer{}, err
+			return Answer{}, err
 		}
 	}
-	result, err := p.op.Wait(ctx)
-	return store.PutOutcome(&p.request, result, err)
+	result, err := p.op.wait(ctx)
+	return PutOutcome(&p.request, result, err)
 }
 
 // submit checks the ties, waits for the put's turn, and begins its operation.
@@ -87,13 +87,13 @@ func (p *PendingPut) submit(ctx context.Context) (err error) {
 		}
 	}
 	p.turn.wait(ctx)
-	p.op = p.bucket.Begin(ctx, p.request, p.policy)
+	p.op = p.bucket.begin(ctx, p.request, p.policy)
 	return nil
 }
 
 // admit encodes a put, and checks it against the limits of this node. If the node remembers that the
 // key has a value for ever, or is busy and knows so, it returns that. Else the put finds out.
-func admit(b *store.Bucket, q *store.Query) (r paxos.Request, known *paxos.Entry, a store.Admission, err error) {
+func admit(b *Bucket, q *Query) (r paxos.Request, known *paxos.Entry, a store.Admission, err error) {
 	stats := &b.Store().Stats
 	stats.Puts.Add(1)
 	key, err := b.Key(q.Key)
@@ -143,7 +143,7 @@ const bufferMost = 64 << 10
 
 // fits returns how much a put takes besides its key, or store.ErrTooLarge if it exceeds the
 // limits.
-func fits(b *store.Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
+func fits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 	l := b.Store().Limits()
 	switch n := len(ties); {
 	case len(value) > l.Value:
@@ -168,14 +168,14 @@ func fits(b *store.Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 
 // Release gives up the entry of q.Key that has a rev although its ties hold. The rev does not tell
 // whether it has any, so the entry is read first: one without ties stays.
-func Release(ctx context.Context, b *store.Bucket, q store.Query, rev paxos.Rev) error {
+func Release(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) error {
 	a, err := Read(ctx, b, q)
 	switch {
 	case errors.Is(err, status.ErrNotFound) || err == nil && a.Rev != rev:
 		return nil // it has gone
 	case err != nil:
 		return err
-	case !slices.ContainsFunc(a.Ties, func(g paxos.Tie) bool { return !store.IsGeneration(g) }):
+	case !slices.ContainsFunc(a.Ties, func(g paxos.Tie) bool { return !IsGeneration(g) }):
 		return fmt.Errorf("%w: %s is tied to nothing, so it stays", status.ErrRefused, term.Format(q.Key))
 	}
 	return b.Release(ctx, q.Key, rev, q.Policy)

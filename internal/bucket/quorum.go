@@ -7,12 +7,11 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // quorum asks the members of a bucket what they hold.
 type quorum struct {
-	bucket *store.Bucket
+	bucket *Bucket
 	// logs are the sequences of changes to which the members' cursors belong.
 	logs map[paxos.NodeID]uint64
 }
@@ -52,12 +51,12 @@ func (q *quorum) try(ctx context.Context, cfg *paxos.Config, up []paxos.NodeID, 
 	if i := slices.Index(up, s.Self()); i > 0 {
 		up[0], up[i] = up[i], up[0]
 	}
-	questions := q.bucket.Inventories(cfg)
-	defer questions.End()
+	query := s.QueryMembers(cfg)
+	defer query.Close()
 	ask := func(members ...paxos.NodeID) {
 		for _, m := range members {
 			from.Log = q.logs[m]
-			questions.Ask(m, from)
+			query.RequestInventory(m, q.bucket.Prefix(), from)
 		}
 	}
 	need := cfg.Quorum()
@@ -67,7 +66,7 @@ func (q *quorum) try(ctx context.Context, cfg *paxos.Config, up []paxos.NodeID, 
 	answers := make(map[paxos.NodeID]paxos.Inventory)
 	for waits := 0; len(answers) < need; {
 		select {
-		case env := <-questions.Answers:
+		case env := <-query.Replies:
 			inv := env.Body.(paxos.Inventory)
 			from.Log = q.logs[env.From]
 			switch {

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/paxoskv/paxoskv/internal/clocks"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -21,7 +22,7 @@ func invalid(format string, args ...any) error {
 
 // onlyLocalProcess reports whether the only tie is a running process of this node. That is the common case, and needs
 // no further check.
-func onlyLocalProcess(s *store.Store, named []paxos.Tie) bool {
+func onlyLocalProcess(s *Store, named []paxos.Tie) bool {
 	if len(named) != 1 || named[0].Kind != paxos.TiePID || named[0].Node != s.Name() {
 		return false
 	}
@@ -31,7 +32,7 @@ func onlyLocalProcess(s *store.Store, named []paxos.Tie) bool {
 
 // resolveTies checks the ties of a put concurrently, and returns them with the creations of nodes and the revs of keys
 // filled in. It returns ErrInvalidValue if one of them is already gone.
-func resolveTies(ctx context.Context, b *store.Bucket, named []paxos.Tie, policy store.WithoutQuorum) (_ []paxos.Tie, err error) {
+func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy store.WithoutQuorum) (_ []paxos.Tie, err error) {
 	ties := slices.Clone(named)
 	if len(ties) == 1 {
 		err = resolveTie(ctx, b, &ties[0], policy)
@@ -48,10 +49,10 @@ func resolveTies(ctx context.Context, b *store.Bucket, named []paxos.Tie, policy
 	return ties, err
 }
 
-func resolveTie(ctx context.Context, b *store.Bucket, tie *paxos.Tie, policy store.WithoutQuorum) error {
+func resolveTie(ctx context.Context, b *Bucket, tie *paxos.Tie, policy store.WithoutQuorum) error {
 	switch s := b.Store(); tie.Kind {
 	case paxos.TieTime:
-		s.AwaitClocks(ctx)
+		awaitClocks(ctx, s)
 		return passed(s, time.UnixMilli(tie.Deadline))
 	case paxos.TieNode:
 		return resolveNode(ctx, s, tie)
@@ -62,21 +63,32 @@ func resolveTie(ctx context.Context, b *store.Bucket, tie *paxos.Tie, policy sto
 	}
 }
 
+// awaitClocks waits until the clocks of a quorum are known, for at most clocks.ReadTimeout, or until ctx is done.
+// Before that, this node would use its own clock, which may be wrong.
+func awaitClocks(ctx context.Context, s *Store) {
+	if s.Clocks.KnowsQuorum() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, clocks.ReadTimeout)
+	defer cancel()
+	_ = Await(ctx, func() *Store { return s }, func(*Store) bool { return s.Clocks.KnowsQuorum() })
+}
+
 // passed refuses a deadline that has passed by the clocks of a quorum. If this node's clock is
 // wrong, the caller may have gone by that, so the error says so.
-func passed(s *store.Store, until time.Time) error {
-	switch quorum, _ := s.Clock(); {
+func passed(s *Store, until time.Time) error {
+	switch quorum, _ := s.Clocks.QuorumTime(); {
 	case quorum.Before(until):
 		return nil
-	case s.ClockTrouble() != "":
-		return invalid("the time %s has passed: %s", until.Format(time.RFC3339Nano), s.ClockTrouble())
+	case s.Clocks.DescribeSkew() != "":
+		return invalid("the time %s has passed: %s", until.Format(time.RFC3339Nano), s.Clocks.DescribeSkew())
 	}
 	return invalid("the time %s has passed", until.Format(time.RFC3339Nano))
 }
 
 // resolveKey fills in the rev of a tie to another key. If the tie names a rev, the entry must have it.
-func resolveKey(ctx context.Context, b *store.Bucket, tie *paxos.Tie, policy store.WithoutQuorum) error {
-	q := store.Query{Key: term.Raw(tie.Subject), Policy: policy}
+func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy store.WithoutQuorum) error {
+	q := Query{Key: term.Raw(tie.Subject), Policy: policy}
 	key, err := b.Key(q.Key)
 	if err != nil {
 		return err
@@ -95,7 +107,7 @@ func resolveKey(ctx context.Context, b *store.Bucket, tie *paxos.Tie, policy sto
 }
 
 // resolveNode fills in the current creation of a tie to a node.
-func resolveNode(ctx context.Context, s *store.Store, tie *paxos.Tie) error {
+func resolveNode(ctx context.Context, s *Store, tie *paxos.Tie) error {
 	if tie.Creation = s.Reach(ctx, tie.Node, 0); tie.Creation == 0 {
 		return invalid("the node %s is not connected", tie.Node)
 	}
@@ -103,7 +115,7 @@ func resolveNode(ctx context.Context, s *store.Store, tie *paxos.Tie) error {
 }
 
 // checkProcess returns an error unless the process of a tie is running on a node that is connected to a quorum.
-func checkProcess(ctx context.Context, s *store.Store, tie paxos.Tie) error {
+func checkProcess(ctx context.Context, s *Store, tie paxos.Tie) error {
 	pid, _ := term.PID(tie.Subject)
 	switch creation := s.Reach(ctx, tie.Node, tie.Creation); {
 	case creation == 0:
@@ -124,7 +136,7 @@ func checkProcess(ctx context.Context, s *store.Store, tie paxos.Tie) error {
 
 // checkConnected returns an error if too few members are connected to the node of a tie. This node needs no check:
 // the members are connected to it, or it has no quorum.
-func checkConnected(ctx context.Context, s *store.Store, tie paxos.Tie) error {
+func checkConnected(ctx context.Context, s *Store, tie paxos.Tie) error {
 	if tie.Node == s.Name() {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package bucket
+package bucket_test
 
 import (
 	"context"
@@ -8,16 +8,17 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
 // linked is a store with a distribution that reports creations, and a monitor.
-func linked(t *testing.T) (*storetest.Host, *faketest.Links, *faketest.Monitor) {
-	h, l, m := storetest.Alone(t, store.Options{}), &faketest.Links{}, &faketest.Monitor{}
+func linked(t *testing.T) (*buckettest.Host, *faketest.Links, *faketest.Monitor) {
+	h, l, m := buckettest.Alone(t, store.Options{}), &faketest.Links{}, &faketest.Monitor{}
 	h.SetTransport(l)
 	h.SetMonitor(m)
 	return h, l, m
@@ -27,20 +28,20 @@ func linked(t *testing.T) (*storetest.Host, *faketest.Links, *faketest.Monitor) 
 // process that has ended, and one to another start of a node.
 func TestTiesThatAreRefused(t *testing.T) {
 	h, l, m := linked(t)
-	process, err := store.TieToPID(etf.Pid{Node: "e@host", ID: 5, Creation: 7})
+	process, err := bucket.TieToPID(etf.Pid{Node: "e@host", ID: 5, Creation: 7})
 	require.NoError(t, err)
-	another, err := store.TieToKey("another")
+	another, err := bucket.TieToKey("another")
 	require.NoError(t, err)
 	refused := func(ties []paxos.Tie, why string) {
 		t.Helper()
-		_, err := Propose(t.Context(), h.Bucket, store.Query{Key: "k", Value: 1, Ties: ties})
+		_, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1, Ties: ties})
 		require.ErrorIs(t, err, status.ErrInvalidValue)
 		require.ErrorContains(t, err, why)
 	}
-	refused(storetest.Nodes("e@host"), "not connected")
+	refused(buckettest.Nodes("e@host"), "not connected")
 	refused([]paxos.Tie{process}, "not connected")
 	refused([]paxos.Tie{another}, "holds nothing")
-	successor, err := Propose(t.Context(), h.Bucket, store.Query{Key: "another", Value: 1})
+	successor, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "another", Value: 1})
 	require.NoError(t, err)
 	another.Rev = successor.Rev
 	another.Rev.Counter--
@@ -53,14 +54,14 @@ func TestTiesThatAreRefused(t *testing.T) {
 	m.Dead = true
 	refused([]paxos.Tie{process}, "not alive")
 	m.Dead = false
-	node := paxos.Tie{Kind: paxos.TieNode, Node: "e@host"}
-	a, err := Propose(t.Context(), h.Bucket, store.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, node}})
+	toNode := paxos.Tie{Kind: paxos.TieNode, Node: "e@host"}
+	a, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, toNode}})
 	require.NoError(t, err)
-	node.Creation = 7
-	require.Equal(t, []paxos.Tie{process, node}, a.Ties)
+	toNode.Creation = 7
+	require.Equal(t, []paxos.Tie{process, toNode}, a.Ties)
 
 	// The only member is connected to another start of the node.
-	require.ErrorContains(t, checkConnected(t.Context(), h.Store, paxos.Tie{Kind: paxos.TieNode, Node: "e@host", Creation: 6}), "1 of 1 members")
+	require.ErrorContains(t, bucket.CheckConnected(t.Context(), h.Store, paxos.Tie{Kind: paxos.TieNode, Node: "e@host", Creation: 6}), "1 of 1 members")
 }
 
 // A put that waits for answers about its ties ends with its context.
@@ -71,7 +72,7 @@ func TestTiesEndWithTheContext(t *testing.T) {
 		return errors.New("over")
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
-	put := BeginPut(ctx, h.Bucket, store.Query{Key: "k", Value: 1, Ties: storetest.Nodes("e@host")}, Sender{})
+	put := bucket.BeginPut(ctx, h.Bucket, bucket.Query{Key: "k", Value: 1, Ties: buckettest.Nodes("e@host")}, bucket.Sender{})
 	cancel(errGone)
 	_, err := put.Wait(ctx)
 	require.ErrorIs(t, err, errGone)
@@ -79,25 +80,25 @@ func TestTiesEndWithTheContext(t *testing.T) {
 
 // Of one sender's pipelined puts to a key the first wins, even if its goroutine runs last and a put in between fails.
 func TestPipelinedPutsKeepTheirOrder(t *testing.T) {
-	h := storetest.Alone(t, store.Options{})
-	_, err := Propose(t.Context(), h.Bucket, store.Query{Key: "first use", Value: 0})
+	h := buckettest.Alone(t, store.Options{})
+	_, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "first use", Value: 0})
 	require.NoError(t, err)
-	from := Sender{Order: new(PutOrder), PID: etf.Pid{Node: "e@host", ID: 1}}
-	begin := func(key string, ties []paxos.Tie) *PendingPut {
-		return BeginPut(t.Context(), h.Bucket, store.Query{Key: key, Value: 1, Ties: ties}, from)
+	from := bucket.Sender{Order: new(bucket.PutOrder), PID: etf.Pid{Node: "e@host", ID: 1}}
+	begin := func(key string, ties []paxos.Tie) *bucket.PendingPut {
+		return bucket.BeginPut(t.Context(), h.Bucket, bucket.Query{Key: key, Value: 1, Ties: ties}, from)
 	}
-	created := func(put *PendingPut) bool {
+	created := func(put *bucket.PendingPut) bool {
 		a, err := put.Wait(t.Context())
 		return err == nil && a.Created
 	}
-	first, failing, last := begin("tied", storetest.Nodes(h.Name())), begin("tied", storetest.Nodes("no@host")), begin("tied", nil)
+	first, failing, last := begin("tied", buckettest.Nodes(h.Name())), begin("tied", buckettest.Nodes("no@host")), begin("tied", nil)
 	lastCreated := make(chan bool, 1)
 	go func() { lastCreated <- created(last) }()
 	require.False(t, created(failing))
 	require.True(t, created(begin("other key", nil)), "other keys do not wait")
 	require.True(t, created(first))
 	require.False(t, faketest.Receive(t, "the last put", lastCreated))
-	require.Empty(t, from.Order.last)
+	require.Zero(t, bucket.WaitingKeys(from.Order))
 
 	first, last = begin("permanent", nil), begin("permanent", nil)
 	require.False(t, created(last))

@@ -11,13 +11,12 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // RaiseTokens returns once a quorum of one configuration rejects every ballot whose counter is not
 // above token. Every later round needs one of these members, or a member that has merged the state
 // of one. So every later entry has a higher token, whichever node proposes it. ctx must have a deadline.
-func RaiseTokens(ctx context.Context, s *store.Store, token uint64) error {
+func RaiseTokens(ctx context.Context, s *Store, token uint64) error {
 	for {
 		if cfg, _, _ := s.Membership(); cfg != nil {
 			promised, unable := collectPromises(ctx, s, cfg, token)
@@ -42,7 +41,7 @@ const promiseTimeout = 2 * time.Second
 
 // collectPromises sends promise_tokens to the members that are known to support it, and waits for a
 // quorum or for all replies. unable are the members that are known not to.
-func collectPromises(ctx context.Context, s *store.Store, cfg *paxos.Config, token uint64) (promised int, unable []string) {
+func collectPromises(ctx context.Context, s *Store, cfg *paxos.Config, token uint64) (promised int, unable []string) {
 	var members []string
 	for _, member := range paxos.Names(cfg.Members()) {
 		switch s.Supports(member, paxos.CapPromiseTokens) {
@@ -58,7 +57,7 @@ func collectPromises(ctx context.Context, s *store.Store, cfg *paxos.Config, tok
 		go func() { // it outlasts the quorum, so that slower members promise too
 			ctx, cancel := context.WithTimeout(s.Context(), promiseTimeout)
 			defer cancel()
-			a, _ := s.Ask(ctx, member, store.ActorName(store.DefaultBucket, store.Acceptor), request) // a failure counts as no promise
+			a, _ := s.Ask(ctx, member, ActorName(DefaultBucket, Acceptor), request) // a failure counts as no promise
 			t, _ := a.Term.(etf.Tuple)
 			replies <- t
 		}()

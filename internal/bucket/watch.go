@@ -6,7 +6,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // MaxQueuedEvents is how many events wait for a watch before they are dropped.
@@ -15,14 +14,14 @@ const MaxQueuedEvents = 1024
 // Subscription is a watch of a key or of a bucket. Except for Close, its methods are not
 // safe for concurrent use.
 type Subscription struct {
-	on *store.Store
+	on *Store
 	// s is nil if the store has ended before.
 	s      *watch.Subscriber
 	events []watch.Event
 }
 
 // Subscribe watches a key. Close the subscription in the end.
-func Subscribe(b *store.Bucket, key any) (*Subscription, error) {
+func Subscribe(b *Bucket, key any) (*Subscription, error) {
 	k, err := b.Key(key)
 	if err != nil {
 		return nil, err
@@ -31,9 +30,9 @@ func Subscribe(b *store.Bucket, key any) (*Subscription, error) {
 }
 
 // SubscribeAll watches all keys of a bucket.
-func SubscribeAll(b *store.Bucket) *Subscription { return subscribe(b, "") }
+func SubscribeAll(b *Bucket) *Subscription { return subscribe(b, "") }
 
-func subscribe(b *store.Bucket, key paxos.Key) *Subscription {
+func subscribe(b *Bucket, key paxos.Key) *Subscription {
 	s := &Subscription{on: b.Store()}
 	s.s = s.on.Subscribe(b.Prefix(), key, MaxQueuedEvents)
 	return s

@@ -1,4 +1,4 @@
-package bucket
+package bucket_test
 
 import (
 	"context"
@@ -11,13 +11,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -31,7 +32,7 @@ type follower struct {
 	kinds   map[watch.Kind]int
 }
 
-func follow(ctx context.Context, s *Subscription, pause func()) *follower {
+func follow(ctx context.Context, s *bucket.Subscription, pause func()) *follower {
 	f := &follower{view: make(map[string]*paxos.Entry), told: make(map[string]paxos.Rev), kinds: make(map[watch.Kind]int)}
 	go func() {
 		defer s.Close()
@@ -51,7 +52,7 @@ func (f *follower) take(c watch.Event) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.kinds[c.Kind]++
-	key := string(store.TermOf(c.Key))
+	key := string(bucket.TermOf(c.Key))
 	f.current = c.Kind == watch.Current || f.current && c.Kind != watch.Behind && (c.Kind != watch.Missed || key != "")
 	switch c.Kind {
 	case watch.Chosen:
@@ -74,7 +75,7 @@ func (f *follower) take(c watch.Event) {
 }
 
 // agrees says whether the follower is current and knows the value of a key.
-func (f *follower) agrees(t *testing.T, key int, a store.Answer, err error) bool {
+func (f *follower) agrees(t *testing.T, key int, a bucket.Answer, err error) bool {
 	raw, encodeErr := term.Key(key)
 	require.NoError(t, encodeErr)
 	f.mu.Lock()
@@ -87,24 +88,24 @@ func (f *follower) agrees(t *testing.T, key int, a store.Answer, err error) bool
 	return f.current && e != nil && e.Rev == a.Rev && term.Raw(e.Value) != nil
 }
 
-func getNow(t *testing.T, b *store.Bucket, key any) (store.Answer, error) {
+func getNow(t *testing.T, b *bucket.Bucket, key any) (bucket.Answer, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), faketest.Patience)
 	defer cancel()
-	return Read(ctx, b, store.Query{Key: key})
+	return bucket.Read(ctx, b, bucket.Query{Key: key})
 }
 
-func put(b *store.Bucket, q store.Query) (store.Answer, error) {
+func put(b *bucket.Bucket, q bucket.Query) (bucket.Answer, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), faketest.Patience)
 	defer cancel()
-	return storetest.Put(ctx, b, q)
+	return buckettest.Put(ctx, b, q)
 }
 
 // Messages are lost, and connections are cut and healed, on members and on a node without
 // a seat. The watches get everything in order, and in the end the last state of each key.
 func TestWatchOverALossyNetwork(t *testing.T) {
 	const keys = 12
-	net, bs := storetest.NewNet(t, 3, 4, nil)
+	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var all, one []*follower // one has, for each bucket, the followers of each key in turn
@@ -114,9 +115,9 @@ func TestWatchOverALossyNetwork(t *testing.T) {
 				time.Sleep(time.Millisecond)
 			}
 		}
-		all = append(all, follow(ctx, SubscribeAll(b), slow))
+		all = append(all, follow(ctx, bucket.SubscribeAll(b), slow))
 		for key := range keys {
-			s, err := Subscribe(b, key)
+			s, err := bucket.Subscribe(b, key)
 			require.NoError(t, err)
 			one = append(one, follow(ctx, s, slow))
 		}
@@ -133,8 +134,8 @@ func TestWatchOverALossyNetwork(t *testing.T) {
 				default:
 				}
 				put, end := context.WithTimeout(ctx, time.Second)
-				_, _ = storetest.Put(put, bs[(w+n)%len(bs)], store.Query{Key: rand.IntN(keys), Value: n,
-					Ties: storetest.Until(time.Now().Add(time.Duration(5+rand.IntN(60)) * time.Millisecond))}) // it may fail
+				_, _ = buckettest.Put(put, bs[(w+n)%len(bs)], bucket.Query{Key: rand.IntN(keys), Value: n,
+					Ties: buckettest.Until(time.Now().Add(time.Duration(5+rand.IntN(60)) * time.Millisecond))}) // it may fail
 				end()
 			}
 		})
@@ -179,7 +180,7 @@ func TestWatchOverALossyNetwork(t *testing.T) {
 	}
 }
 
-func next(t *testing.T, s *Subscription) watch.Event {
+func next(t *testing.T, s *bucket.Subscription) watch.Event {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), faketest.Patience)
 	defer cancel()
@@ -191,10 +192,10 @@ func next(t *testing.T, s *Subscription) watch.Event {
 // A watch of a key and one of the bucket learn that a part of the bucket is down. The last of them to
 // end leaves nothing behind.
 func TestWatchOfABucketThatIsNotWhole(t *testing.T) {
-	b := storetest.Alone(t, store.Options{}).Bucket
-	one, err := Subscribe(b, "k")
+	b := buckettest.Alone(t, store.Options{}).Bucket
+	one, err := bucket.Subscribe(b, "k")
 	require.NoError(t, err)
-	both := []*Subscription{one, SubscribeAll(b)}
+	both := []*bucket.Subscription{one, bucket.SubscribeAll(b)}
 	told := func(kind watch.Kind) {
 		t.Helper()
 		for _, s := range both {
@@ -202,9 +203,9 @@ func TestWatchOfABucketThatIsNotWhole(t *testing.T) {
 		}
 	}
 	told(watch.Current)
-	b.Close(store.Learner)
+	b.Close(bucket.Learner)
 	told(watch.Behind)
-	b.Store().Open("B", store.Learner)
+	b.Store().Open("B", bucket.Learner)
 	told(watch.Current)
 	for _, s := range both {
 		s.Close()
@@ -214,7 +215,7 @@ func TestWatchOfABucketThatIsNotWhole(t *testing.T) {
 }
 
 // watches says whether anybody watches keys on a node.
-func watches(b *store.Bucket) (yes bool) {
+func watches(b *bucket.Bucket) (yes bool) {
 	b.Store().View(func(v machine.View) { yes = !v.WatchesIdle() })
 	return yes
 }

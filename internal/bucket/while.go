@@ -15,7 +15,7 @@ import (
 //   - ErrNoQuorum: too few members confirm its ties, so others may erase it from now on.
 //   - ErrClosed: the store has stopped on this node.
 //   - the cause of ctx, or the error for an invalid key.
-func Rely(ctx context.Context, b *store.Bucket, key any, o watch.Holder, told func(why error)) {
+func Rely(ctx context.Context, b *Bucket, key any, o watch.Holder, told func(why error)) {
 	var err error
 	if o.Key, err = b.Key(key); err != nil {
 		told(err)
@@ -27,4 +27,4 @@ func Rely(ctx context.Context, b *store.Bucket, key any, o watch.Holder, told fu
 
 // NextCut returns the next moment at which this node is no longer certain of what is tied to it or
 // to its processes. Call Leave in the end.
-func NextCut(b *store.Bucket) *store.Cut { return b.Store().NextCut() }
+func NextCut(b *Bucket) *store.Cut { return b.Store().NextCut() }

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // censusMaxAge is the age at which the next report starts a new census.
@@ -32,11 +32,11 @@ type censusResult struct {
 	syncTime time.Duration
 }
 
-// censuses maps each running *store.Store for which a report was requested to its *census.
+// censuses maps each running *bucket.Store for which a report was requested to its *census.
 var censuses sync.Map
 
 // censusOf returns the census of a store.
-func censusOf(s *store.Store) *census {
+func censusOf(s *bucket.Store) *census {
 	c, existed := censuses.LoadOrStore(s, new(census))
 	if !existed {
 		s.AtEnd(func() { censuses.Delete(s) })
@@ -45,7 +45,7 @@ func censusOf(s *store.Store) *census {
 }
 
 // latest returns the result of the last census, and starts a new one if that is too old.
-func (c *census) latest(s *store.Store) censusResult {
+func (c *census) latest(s *bucket.Store) censusResult {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.running && time.Since(c.finishedAt) >= censusMaxAge {
@@ -56,10 +56,10 @@ func (c *census) latest(s *store.Store) censusResult {
 }
 
 // run scans the keys, and stores the result.
-func (c *census) run(s *store.Store) {
+func (c *census) run(s *bucket.Store) {
 	keys, tied := make(map[string]int64), make(map[string]int64)
 	count := func(key paxos.Key, ties []paxos.Tie) {
-		keys[store.BucketNameOf(key)]++
+		keys[bucket.BucketNameOf(key)]++
 		for i, tie := range ties {
 			sameNode := func(other paxos.Tie) bool { return other.Node == tie.Node }
 			if tie.Node != "" && !slices.ContainsFunc(ties[:i], sameNode) {

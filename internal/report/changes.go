@@ -5,9 +5,9 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -34,7 +34,7 @@ type ChangeBatch struct {
 }
 
 // ChangesSince returns the retained changes that follow position after in the store's history.
-func ChangesSince(s *store.Store, after uint64) ChangeBatch {
+func ChangesSince(s *bucket.Store, after uint64) ChangeBatch {
 	past, total := s.History(after)
 	n := ChangeBatch{Total: total, Changes: make([]Change, len(past))}
 	for i := range past {
@@ -43,14 +43,14 @@ func ChangesSince(s *store.Store, after uint64) ChangeBatch {
 	return n
 }
 
-func changeOf(p store.Change) Change {
+func changeOf(p bucket.Change) Change {
 	c := Change{Kind: p.Kind.String(), At: p.At.UnixMilli(), Bucket: p.Bucket}
 	if p.Kind == watch.Missed {
 		c.Kind = "more"
 		return c
 	}
 	c.By, c.Rev = p.Rev.Proposer.Name, p.Rev.String()
-	c.Key, c.Whole = FormatTerm(store.TermOf(p.Key))
+	c.Key, c.Whole = FormatTerm(bucket.TermOf(p.Key))
 	if p.Kind == watch.Erased {
 		c.Why = describeErasure(p.Ended, p.Lost)
 		return c
@@ -109,7 +109,7 @@ func Truncate(text string) (short string, whole bool) {
 func TiesOf(entryTies []paxos.Tie) [][]Part {
 	ties := [][]Part{}
 	add := func(what string, which ...Part) { ties = append(ties, append([]Part{text(what)}, which...)) }
-	pids, nodes, keys, until := store.TiedTo(entryTies)
+	pids, nodes, keys, until := bucket.TiedTo(entryTies)
 	for _, p := range pids {
 		add("process ", Part{Term: fmt.Sprintf("<0.%d.%d>", uint32(p.ID), p.ID>>32)}, text(" on "), Part{Node: string(p.Node)})
 	}
@@ -162,7 +162,7 @@ func describeLifetime(entryTies []paxos.Tie, value []byte) (why []Part) {
 
 // describeErasure describes which tie caused an erasure, if that is known.
 func describeErasure(ended paxos.Tie, lost bool) []Part {
-	if store.IsGeneration(ended) {
+	if bucket.IsGeneration(ended) {
 		return []Part{text("its bucket was emptied")}
 	}
 	ties := TiesOf([]paxos.Tie{ended})

@@ -7,8 +7,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -25,9 +25,9 @@ func say(parts []Part) string {
 
 func TestTiesAndErasuresAreDescribed(t *testing.T) {
 	pid := etf.Pid{Node: "a@h", ID: 7, Creation: 3}
-	process, err := store.TieToPID(pid)
+	process, err := bucket.TieToPID(pid)
 	require.NoError(t, err)
-	key, err := store.TieToKey(etf.Tuple{etf.Atom("a"), 1})
+	key, err := bucket.TieToKey(etf.Tuple{etf.Atom("a"), 1})
 	require.NoError(t, err)
 	key.Subject = "\x01B" + key.Subject // the bucket, and the key
 	node, deadline := paxos.Tie{Kind: paxos.TieNode, Node: "a@h"}, paxos.Tie{Kind: paxos.TieTime, Deadline: 1}

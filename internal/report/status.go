@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -17,7 +18,7 @@ import (
 )
 
 // Of returns the current status of a node.
-func Of(s *store.Store) status.Report {
+func Of(s *bucket.Store) status.Report {
 	d := s.Diagnostics()
 	r := status.Report{Node: s.Name(), Incarnation: s.Self().Incarnation, Version: version(), Wire: codec.Version,
 		Now: time.Now().UnixMicro(), Up: d.Uptime, Wished: d.Size, Withheld: d.BootstrapBlocked,
@@ -150,11 +151,11 @@ func addFill(r *status.Report, name string, used, limit int) {
 }
 
 // addQueues adds the usage of the outboxes, and of the mailboxes of the node's services and of r.Buckets.
-func addQueues(r *status.Report, s *store.Store) {
+func addQueues(r *status.Report, s *bucket.Store) {
 	names := []string{store.ClusterName, store.MonitorName}
-	for _, bucket := range r.Buckets {
-		for _, role := range []store.Role{store.Proposer, store.Acceptor, store.Learner} {
-			names = append(names, store.ActorName(bucket, role))
+	for _, name := range r.Buckets {
+		for _, role := range []bucket.Role{bucket.Proposer, bucket.Acceptor, bucket.Learner} {
+			names = append(names, bucket.ActorName(name, role))
 		}
 	}
 	for _, name := range names {
@@ -171,7 +172,7 @@ func addQueues(r *status.Report, s *store.Store) {
 }
 
 // addCounters adds the size of the local acceptor and the request counters.
-func addCounters(r *status.Report, s *store.Store) {
+func addCounters(r *status.Report, s *bucket.Store) {
 	add := func(name string, v uint64) {
 		r.Counts = append(r.Counts, status.Number{Name: name, Value: int64(v)})
 	}

@@ -7,12 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
 // diagnosticTransport is a transport with fixed diagnostics.
@@ -37,7 +38,7 @@ func (d *diagnosticTransport) Twins() map[string][]string {
 func (d *diagnosticTransport) Address(name string) string { return "address of " + name }
 
 func TestReportDescribesSingleMemberCluster(t *testing.T) {
-	h := storetest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, store.Options{})
 	r := Of(h.Store)
 	require.Equal(t, h.Name(), r.Node)
 	require.Equal(t, h.Self().Incarnation, r.Incarnation)
@@ -55,13 +56,13 @@ func TestReportDescribesSingleMemberCluster(t *testing.T) {
 	require.Equal(t, int64(store.DefaultLimits.Ties), v)
 	require.Contains(t, r.Fills, status.Fill{Name: "requests under way", Most: int64(store.DefaultLimits.UnderWay)})
 	require.Empty(t, r.Down)
-	h.Bucket.Close(store.Learner)
+	h.Bucket.Close(bucket.Learner)
 	require.Equal(t, []string{"B"}, Of(h.Store).Down)
 }
 
 // A node that has disconnected without sending a Hello is not listed.
 func TestReportListsConnectedAndUnreachablePeers(t *testing.T) {
-	h := storetest.Start(t, store.Options{Size: 3})
+	h := buckettest.Start(t, store.Options{Size: 3})
 	h.SetTransport(&diagnosticTransport{trouble: map[string]error{"c@h": errors.New("refused"), "b@h": errors.New("old news")}})
 	h.Node.Connect(h, "b@h")
 	r := Of(h.Store)
@@ -102,9 +103,9 @@ func TestDataLossIsReportedForAWeek(t *testing.T) {
 }
 
 func TestCensusCountsKeysByBucketAndTiedNode(t *testing.T) {
-	h := storetest.Alone(t, store.Options{})
-	for key, ties := range map[string][]paxos.Tie{"a": nil, "b": storetest.Nodes(h.Name())} {
-		_, err := storetest.Put(t.Context(), h.Bucket, store.Query{Key: key, Value: 1, Ties: ties})
+	h := buckettest.Alone(t, store.Options{})
+	for key, ties := range map[string][]paxos.Tie{"a": nil, "b": buckettest.Nodes(h.Name())} {
+		_, err := buckettest.Put(t.Context(), h.Bucket, bucket.Query{Key: key, Value: 1, Ties: ties})
 		require.NoError(t, err)
 	}
 	require.Eventually(t, func() bool { return len(Of(h.Store).Keys) > 0 }, faketest.Patience, time.Millisecond)

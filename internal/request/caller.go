@@ -6,20 +6,20 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Caller is the process that waits for the reply to a gen_server call.
 type Caller struct {
-	store  *store.Store
+	store  *bucket.Store
 	server gen.Process
 	from   gen.ServerFrom
 }
 
 // NewCaller returns the caller of a call that server has received. It notifies the store of the caller's node, because
 // the call may precede the node-up event, and a reply to an unknown node would be dropped.
-func NewCaller(s *store.Store, server gen.Process, from gen.ServerFrom) Caller {
+func NewCaller(s *bucket.Store, server gen.Process, from gen.ServerFrom) Caller {
 	s.Heard(string(from.Pid.Node))
 	return Caller{s, server, from}
 }
@@ -46,7 +46,7 @@ func (c Caller) Reply(reply etf.Term, size int) {
 //
 // It returns ErrBusy if the actor's mailbox is three quarters full. Rejecting a request is much faster than serving
 // it, and messages for a full mailbox wait in the distribution, where they may be dropped without a reply.
-func Accept[R Request](c Caller, own *store.Bucket, message any) (r R, b *store.Bucket, err error) {
+func Accept[R Request](c Caller, own *bucket.Bucket, message any) (r R, b *bucket.Bucket, err error) {
 	if mailbox := c.server.ProcessChannels().Mailbox; len(mailbox) > cap(mailbox)/4*3 {
 		return r, nil, c.store.Busy()
 	}
@@ -77,7 +77,7 @@ func Unserved(r Request) error {
 
 // find returns the bucket that t addresses, or nil if it does not run on this node. A name that matches no bucket is
 // retried without the prefix "Elixir.", because the Elixir alias PaxosKV is the atom 'Elixir.PaxosKV'.
-func (t Target) find(own *store.Bucket) *store.Bucket {
+func (t Target) find(own *bucket.Bucket) *bucket.Bucket {
 	if t.Bucket == "" {
 		return own
 	}
@@ -87,7 +87,7 @@ func (t Target) find(own *store.Bucket) *store.Bucket {
 		b = s.Bucket(strings.TrimPrefix(t.Bucket, "Elixir."))
 	}
 	if b == nil && t.Unstarted {
-		b = s.Unstarted(t.Bucket, store.Declaration{})
+		b = s.Unstarted(t.Bucket, bucket.Declaration{})
 	}
 	return b
 }

@@ -34,7 +34,7 @@ type keyAndRev struct{ key, rev any }
 type optionValues struct {
 	request string
 	Target
-	Query                                    store.Query
+	Query                                    bucket.Query
 	Generation                               paxos.Rev
 	Rev, Marked, Created, Entries, Ties, Why bool
 	Default                                  any
@@ -98,7 +98,7 @@ func flag(of string, field func(*optionValues) *bool) option {
 }
 
 // window is an option of put whose value is a range of ballot counters, which sets a field.
-func window(field func(*store.Query) *paxos.Window) option {
+func window(field func(*bucket.Query) *paxos.Window) option {
 	return option{"put", "{From, To}, two ballot counters with From < To", func(r *optionValues, v any) bool {
 		bounds, err := tuple(v)
 		if err != nil || len(bounds) != 2 {
@@ -116,7 +116,7 @@ const reads = "get pid node"
 var options = map[etf.Atom]option{
 	"pid": {"put", "a pid", func(r *optionValues, v any) bool {
 		p, ok := v.(etf.Pid)
-		r.Query.Tie(store.TieToPID(p))
+		r.Query.Tie(bucket.TieToPID(p))
 		return ok
 	}},
 	"node": {"put", "the name of a node, an atom", func(r *optionValues, v any) bool {
@@ -131,7 +131,7 @@ var options = map[etf.Atom]option{
 				return false
 			}
 		}
-		g, err := store.TieToKey(v)
+		g, err := bucket.TieToKey(v)
 		g.Rev = rev
 		r.Query.Tie(g, err)
 		return v != none{}
@@ -141,8 +141,8 @@ var options = map[etf.Atom]option{
 		r.Query.Until(time.UnixMilli(ms))
 		return ok
 	}},
-	"window":  window(func(q *store.Query) *paxos.Window { return &q.Window }),
-	"earlier": window(func(q *store.Query) *paxos.Window { return &q.Earlier }),
+	"window":  window(func(q *bucket.Query) *paxos.Window { return &q.Window }),
+	"earlier": window(func(q *bucket.Query) *paxos.Window { return &q.Earlier }),
 	"generation": {"empty", "a rev, as the request generation returns it", func(r *optionValues, v any) bool {
 		return parseRev(v, &r.Generation) && !r.Generation.IsZero()
 	}},
@@ -211,7 +211,7 @@ func bucketName(v any) (string, bool) {
 		b, ok = appendText(nil, v)
 		name = etf.Atom(b)
 	}
-	return string(name), ok && store.CheckBucket(string(name)) == nil
+	return string(name), ok && bucket.CheckBucket(string(name)) == nil
 }
 
 // appendText appends Erlang chardata as UTF-8: a binary, or a list of characters and chardata.

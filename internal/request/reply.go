@@ -9,7 +9,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Result returns ok, or the error term for err.
@@ -21,7 +20,7 @@ func Result(err error) etf.Term {
 }
 
 // Reply returns the reply to a put with this result.
-func (r Put) Reply(a store.Answer, err error) etf.Term {
+func (r Put) Reply(a bucket.Answer, err error) etf.Term {
 	if r.Created && a.Ambiguous {
 		err = status.ErrUndecidable
 	}
@@ -43,7 +42,7 @@ func (r Put) Reply(a store.Answer, err error) etf.Term {
 }
 
 // Reply returns the reply to a read with this result.
-func (r Get) Reply(a store.Answer, err error) etf.Term {
+func (r Get) Reply(a bucket.Answer, err error) etf.Term {
 	var v any
 	if err == nil {
 		v, err = r.field(a)
@@ -70,7 +69,7 @@ func (Generation) Reply(current paxos.Rev, err error) etf.Term {
 }
 
 // Reply returns {ok, Counter, SystemTimeUs}.
-func (BallotClock) Reply(s *store.Store) etf.Term {
+func (BallotClock) Reply(s *bucket.Store) etf.Term {
 	counter, micros := s.BallotClock()
 	return etf.Tuple{etf.Atom("ok"), counter, micros}
 }
@@ -81,11 +80,11 @@ func rev(v paxos.Rev) etf.Term {
 }
 
 // field returns the requested field of an entry, or ErrNotFound if it has none.
-func (r Get) field(a store.Answer) (any, error) {
+func (r Get) field(a bucket.Answer) (any, error) {
 	if r.Field == ValueField {
 		return r.Encoding.decode([]byte(a.Value))
 	}
-	switch pids, nodes, _, _ := store.TiedTo(a.Ties); {
+	switch pids, nodes, _, _ := bucket.TiedTo(a.Ties); {
 	case r.Field == PIDField && len(pids) > 0:
 		return pids[0], nil
 	case r.Field == NodeField && len(nodes) > 0:
@@ -118,7 +117,7 @@ func (r Keys) list(entries []watch.Event) etf.List {
 		tiesOf = r.Encoding.exactTies
 	}
 	for i, c := range entries {
-		list[i] = r.Encoding.term(store.TermOf(c.Key))
+		list[i] = r.Encoding.term(bucket.TermOf(c.Key))
 		if r.Entries {
 			list[i] = etf.Tuple{list[i], r.Encoding.term([]byte(c.Entry.Value)), rev(c.Rev), tiesOf(c.Entry)}
 		}
@@ -130,8 +129,8 @@ func (r Keys) list(entries []watch.Event) etf.List {
 func (enc Encoding) exactTies(e *paxos.Entry) etf.List {
 	others, exact := paxos.Entry{Prev: e.Prev}, etf.List{}
 	for _, g := range e.Ties {
-		if g.Kind == paxos.TieKey && !store.IsGeneration(g) {
-			exact = append(exact, etf.Tuple{etf.Atom("key"), enc.term(store.TermOf(paxos.Key(g.Subject))), rev(g.Rev)})
+		if g.Kind == paxos.TieKey && !bucket.IsGeneration(g) {
+			exact = append(exact, etf.Tuple{etf.Atom("key"), enc.term(bucket.TermOf(paxos.Key(g.Subject))), rev(g.Rev)})
 		} else {
 			others.Ties = append(others.Ties, g)
 		}

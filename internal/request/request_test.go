@@ -29,9 +29,9 @@ type (
 var pid = etf.Pid{Node: "n@host", ID: 7, Creation: 3}
 
 func TestParseReturnsTypedRequests(t *testing.T) {
-	process, err := store.TieToPID(pid)
+	process, err := bucket.TieToPID(pid)
 	require.NoError(t, err)
-	other, err := store.TieToKey("other")
+	other, err := bucket.TieToKey("other")
 	require.NoError(t, err)
 	own, inB := request.Target{Timeout: request.DefaultTimeout}, request.Target{Bucket: "B", Timeout: request.DefaultTimeout}
 	for name, c := range map[string]struct {
@@ -39,36 +39,36 @@ func TestParseReturnsTypedRequests(t *testing.T) {
 		want    request.Request
 	}{
 		"put": {tuple{atom("put"), "k", 1, list{}},
-			request.Put{Target: own, Query: store.Query{Key: "k", Value: 1}}},
+			request.Put{Target: own, Query: bucket.Query{Key: "k", Value: 1}}},
 		"get": {tuple{atom("get"), "k", list{}},
-			request.Get{Target: own, Query: store.Query{Key: "k"}}},
-		"pid":  {tuple{atom("pid"), "k", list{}}, request.Get{Field: request.PIDField, Target: own, Query: store.Query{Key: "k"}}},
-		"node": {tuple{atom("node"), "k", list{}}, request.Get{Field: request.NodeField, Target: own, Query: store.Query{Key: "k"}}},
+			request.Get{Target: own, Query: bucket.Query{Key: "k"}}},
+		"pid":  {tuple{atom("pid"), "k", list{}}, request.Get{Field: request.PIDField, Target: own, Query: bucket.Query{Key: "k"}}},
+		"node": {tuple{atom("node"), "k", list{}}, request.Get{Field: request.NodeField, Target: own, Query: bucket.Query{Key: "k"}}},
 		"all ties": {tuple{atom("put"), "k", 1, list{tuple{atom("pid"), pid}, tuple{atom("pid"), pid},
 			tuple{atom("node"), atom("n@host")}, tuple{atom("key"), "other"}, tuple{atom("until"), 1234}}},
-			request.Put{Target: own, Query: store.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, process,
+			request.Put{Target: own, Query: bucket.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, process,
 				{Kind: paxos.TieNode, Node: "n@host"}, other, {Kind: paxos.TieTime, Deadline: 1234}}}}},
 		"the rest": {tuple{atom("get"), "k", list{atom("stale"), tuple{atom("bucket"), atom("B")},
 			tuple{atom("default"), atom("none")}, tuple{atom("no_quorum"), atom("return")}}},
 			request.Get{Target: inB, Default: atom("none"), HasDefault: true,
-				Query: store.Query{Key: "k", Stale: true, Policy: store.Return}}},
-		"rev": {tuple{atom("get"), "k", list{atom("rev")}}, request.Get{Target: own, Rev: true, Query: store.Query{Key: "k"}}},
+				Query: bucket.Query{Key: "k", Stale: true, Policy: store.Return}}},
+		"rev": {tuple{atom("get"), "k", list{atom("rev")}}, request.Get{Target: own, Rev: true, Query: bucket.Query{Key: "k"}}},
 		"keys": {tuple{atom("keys"), list{atom("entries"), tuple{atom("bucket"), atom("B")}}},
 			request.Keys{Target: inB, Entries: true}},
 		"a page of keys": {tuple{atom("keys"), list{tuple{atom("page"), []byte("c")}, tuple{atom("limit"), 7}}},
 			request.Keys{Target: own, Paged: true, After: []byte("c"), Limit: 7}},
 		"a retried put": {tuple{atom("put"), "k", 1, list{tuple{atom("window"), tuple{7, 9}}, tuple{atom("earlier"), tuple{0, 7}}}},
-			request.Put{Target: own, Query: store.Query{Key: "k", Value: 1, Window: paxos.Window{From: 7, To: 9}, Earlier: paxos.Window{To: 7}}}},
+			request.Put{Target: own, Query: bucket.Query{Key: "k", Value: 1, Window: paxos.Window{From: 7, To: 9}, Earlier: paxos.Window{To: 7}}}},
 		"one generation": {tuple{atom("empty"), list{tuple{atom("generation"), tuple{7, []byte("n@host"), 9}}}},
 			request.Empty{Target: own, Generation: paxos.Rev{Counter: 7, Proposer: paxos.NodeID{Name: "n@host", Incarnation: 9}}}},
 		"info": {tuple{atom("info"), "k"}, request.Info{Target: own, Key: "k"}},
 		"release": {tuple{atom("release"), "k", tuple{7, []byte("n@host"), 9}, list{tuple{atom("no_quorum"), atom("return")}}},
 			request.Release{Target: own, Rev: paxos.Rev{Counter: 7, Proposer: paxos.NodeID{Name: "n@host", Incarnation: 9}},
-				Query: store.Query{Key: "k", Policy: store.Return}}},
+				Query: bucket.Query{Key: "k", Policy: store.Return}}},
 		"info in a bucket": {tuple{atom("info"), "k", list{tuple{atom("bucket"), atom("B")}}},
 			request.Info{Target: inB, Key: "k"}},
-		"fail":  {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("fail")}}}, request.Get{Target: own, Query: store.Query{Key: "k", Policy: store.Return}}},
-		"retry": {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("retry")}}}, request.Get{Target: own, Query: store.Query{Key: "k"}}},
+		"fail":  {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("fail")}}}, request.Get{Target: own, Query: bucket.Query{Key: "k", Policy: store.Return}}},
+		"retry": {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("retry")}}}, request.Get{Target: own, Query: bucket.Query{Key: "k"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, err := request.Parse(c.message, false)
@@ -207,14 +207,14 @@ func TestParseClusterRejectsMalformedRequests(t *testing.T) {
 // Replies have the shapes that the package comment names.
 func TestRepliesHaveDocumentedShapes(t *testing.T) {
 	value := encoded(t, atom("v"))
-	process, err := store.TieToPID(pid)
+	process, err := bucket.TieToPID(pid)
 	require.NoError(t, err)
 	byPID, byNode := []paxos.Tie{process}, []paxos.Tie{{Kind: paxos.TieNode, Node: "m@host"}}
 	byBoth := append(byNode, process)
 	rev := tuple{uint64(7), []byte("n@host"), uint64(9)}
 	for name, c := range map[string]struct {
 		request interface {
-			Reply(store.Answer, error) etf.Term
+			Reply(bucket.Answer, error) etf.Term
 		}
 		ties []paxos.Tie
 		err  error
@@ -242,7 +242,7 @@ func TestRepliesHaveDocumentedShapes(t *testing.T) {
 			want: tuple{atom("error"), atom("closed")}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := store.Answer{Created: true, Entry: paxos.Entry{Value: paxos.Value(value), Ties: c.ties,
+			a := bucket.Answer{Created: true, Entry: paxos.Entry{Value: paxos.Value(value), Ties: c.ties,
 				Rev: paxos.Rev{Counter: 7, Proposer: paxos.NodeID{Name: "n@host", Incarnation: 9}}}}
 			require.Equal(t, c.want, c.request.Reply(a, c.err))
 		})

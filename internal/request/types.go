@@ -6,8 +6,8 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -49,7 +49,7 @@ func (t Target) target() Target { return t }
 // Put is {put, Key, Value, Opts}.
 type Put struct {
 	Target
-	Query store.Query
+	Query bucket.Query
 	// Rev, Created and Ties select the reply. Each adds an element to the reply of the one before: the rev, whether
 	// this put created the entry, and the entry's ties.
 	Rev, Created, Ties bool
@@ -59,7 +59,7 @@ type Put struct {
 // Get is {get | pid | node, Key, Opts}. A bucket's learner serves it.
 type Get struct {
 	Target
-	Query store.Query
+	Query bucket.Query
 	Field Field
 	// Rev adds the rev to the reply. Marked adds the rev and whether the value may be stale.
 	Rev, Marked bool
@@ -84,7 +84,7 @@ const (
 // Release is {release, Key, Rev, Opts}.
 type Release struct {
 	Target
-	Query store.Query
+	Query bucket.Query
 	Rev   paxos.Rev
 }
 

@@ -3,9 +3,9 @@ package request
 import (
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Watch is {watch, Pid, Key}, or {watch, Pid} for all keys of the bucket.
@@ -80,9 +80,9 @@ func parseRev(v any, r *paxos.Rev) bool {
 // Ties are options as in a put: {pid, P}, {node, N}, {key, K}, {until, Ms}, and also
 // {prev, Rev} if the entry replaced one. Rev of erased is none if it is not known. A
 // process that watches one key gets {missed | behind | current, Key}.
-func (w Watch) Message(bucket string, c watch.Event, enc Encoding) etf.Term {
+func (w Watch) Message(bucketName string, c watch.Event, enc Encoding) etf.Term {
 	var what etf.Term = etf.Atom(c.Kind.String())
-	switch key := enc.term(store.TermOf(c.Key)); c.Kind {
+	switch key := enc.term(bucket.TermOf(c.Key)); c.Kind {
 	case watch.Chosen:
 		what = etf.Tuple{what, key, rev(c.Rev), enc.term([]byte(c.Entry.Value)), ties(c.Entry)}
 	case watch.Erased:
@@ -99,7 +99,7 @@ func (w Watch) Message(bucket string, c watch.Event, enc Encoding) etf.Term {
 			what = etf.Tuple{what, w.Key}
 		}
 	}
-	return notification(bucket, what)
+	return notification(bucketName, what)
 }
 
 // Message returns the message that the holder of an entry receives, once:
@@ -129,7 +129,7 @@ func revOrNone(r paxos.Rev) etf.Term {
 func ties(e *paxos.Entry) etf.List {
 	l := etf.List{}
 	add := func(name etf.Atom, v etf.Term) { l = append(l, etf.Tuple{name, v}) }
-	pids, nodes, keys, until := store.TiedTo(e.Ties)
+	pids, nodes, keys, until := bucket.TiedTo(e.Ties)
 	for _, p := range pids {
 		add("pid", p)
 	}

@@ -27,12 +27,6 @@ func Capabilities() (atoms etf.List) {
 	return atoms
 }
 
-// Supports reports whether a directly connected node of the store, or this node, has a capability.
-func (s *Store) Supports(node string, c paxos.Capability) (support paxos.Support) {
-	s.View(func(v machine.View) { support = v.Supports(node, c) })
-	return support
-}
-
 // syncCapabilities copies the known capabilities of a peer to its outbox, and requests them if they are unknown. It is
 // called with mu held.
 func (s *Store) syncCapabilities(v machine.View, peer string) {

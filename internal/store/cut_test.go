@@ -19,7 +19,7 @@ func gathered(s *Store, f func()) {
 
 // Whoever drives the node calls the functions of others, which may do the same as he does.
 func TestCutsOfOthers(t *testing.T) {
-	h, _ := alone(t)
+	h := alone(t)
 	stopClock(h)
 	told := make(chan struct{})
 	go func() {
@@ -35,7 +35,7 @@ func TestCutsOfOthers(t *testing.T) {
 
 // The same holds for a resize.
 func TestResizesOfOthers(t *testing.T) {
-	h, _ := alone(t)
+	h := alone(t)
 	stopClock(h)
 	ends := make(chan error, 2)
 	end := func(err error) { ends <- err }

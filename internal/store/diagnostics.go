@@ -1,8 +1,6 @@
 package store
 
 import (
-	"github.com/ergo-services/ergo/gen"
-
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
@@ -32,7 +30,7 @@ type Diagnostics struct {
 // Diagnostics returns the current snapshot. It starts a probe of an idle disk, but does not wait for it.
 func (s *Store) Diagnostics() Diagnostics {
 	d := Diagnostics{Uptime: s.up(), UnderWay: s.underWay.Load()}
-	d.Clocks, _ = s.shown()
+	d.Clocks, _ = s.Clocks.Offsets()
 	s.View(func(v machine.View) {
 		d.Size, d.Timing, d.BootstrapBlocked = s.opts.Size, s.opts.Timing, s.withheld(v)
 		if d.Persistent = s.disk != nil; d.Persistent {
@@ -40,13 +38,4 @@ func (s *Store) Diagnostics() Diagnostics {
 		}
 	})
 	return d
-}
-
-// ProcessByName returns the process that is registered under a name on this node, or nil.
-func (s *Store) ProcessByName(name string) gen.Process { return s.node.ProcessByName(name) }
-
-// BucketNameOf returns the name of the bucket of a key; it is empty for the store's own keys.
-func BucketNameOf(k paxos.Key) string {
-	name, _, _ := splitKey(k)
-	return name
 }

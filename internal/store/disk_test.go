@@ -50,14 +50,14 @@ func (w *writing) loop() {
 			continue
 		}
 		n := w.count.Add(1)
-		q := Query{Key: n, Value: n}
+		q := proposal{Key: n, Value: n}
 		if w.tied {
-			q.Until(time.Now().Add(time.Duration(5+rand.IntN(40)) * time.Millisecond))
+			q.Ties = []paxos.Tie{{Kind: paxos.TieTime, Deadline: now() + 5 + rand.Int64N(40)}}
 			q.Key = fmt.Sprint(n % 40)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 		done := make(chan struct{})
-		putThen(inB(ps[rand.IntN(len(ps))]), ctx, q, func(a Answer, err error) {
+		putThen(ps[rand.IntN(len(ps))].Store, ctx, q, func(a *paxos.Entry, err error) {
 			if err == nil && !w.tied {
 				w.acked.Store(n, a)
 			}
@@ -84,9 +84,9 @@ func (w *writing) check(t *testing.T) (n int) {
 	t.Helper()
 	ps := w.d.All()
 	w.acked.Range(func(key, a any) bool {
-		got, err := get(inB(ps[n%len(ps)]), key)
+		got, err := get(ps[n%len(ps)].Store, key)
 		require.NoError(t, err, "key %v", key)
-		require.Equal(t, a.(Answer).Rev, got.Rev)
+		require.Equal(t, a.(*paxos.Entry).Rev, got.Rev)
 		n++
 		return true
 	})
@@ -157,7 +157,7 @@ func TestWitnessKnowsTheLife(t *testing.T) {
 		}
 	}
 	d.Settled(1)
-	_, err := put(inB(one), Query{Key: 1, Value: 1})
+	_, err := put(one.Store, proposal{Key: 1, Value: 1})
 	require.NoError(t, err)
 	d.add(1) // who is greeted
 	require.Eventually(t, func() bool { return frame.Load() != nil }, patience, time.Millisecond)
@@ -230,11 +230,10 @@ func TestWritesGoTogether(t *testing.T) {
 	gate.Store(&open)
 	p := &fakeDisk{name: nodeName(t), before: func() error { <-*gate.Load(); return nil }}
 	n := &faketest.Node{Called: p.name}
-	h := Of(n, &faketest.Process{On: p.name})
+	h := unattached(n)
 	require.NoError(t, h.Attach(&faketest.Process{On: p.name}, Options{Size: 1, Storage: p.open()}, nil))
 	t.Cleanup(h.Close)
-	b := openAll(h, "B")
-	require.Eventually(t, func() bool { h.Tick(); return h.Quorum() }, patience, time.Millisecond)
+	faketest.AwaitQuorum(t, h)
 
 	weight := func() (w int) {
 		h.mu.Lock()
@@ -253,7 +252,7 @@ func TestWritesGoTogether(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range many {
 		wg.Go(func() {
-			_, err := put(b, Query{Key: i, Value: i})
+			_, err := put(h, proposal{Key: i, Value: i})
 			ended.Add(1)
 			if err != nil {
 				t.Error(err)
@@ -295,7 +294,7 @@ func TestFailingDisk(t *testing.T) {
 	}
 	d.Settled(3)
 	bad := ps[0]
-	_, err := put(inB(bad), Query{Key: "before", Value: 1})
+	_, err := put(bad.Store, proposal{Key: "before", Value: 1})
 	require.NoError(t, err)
 	for _, p := range ps[1:] { // they would choose without its vote what it asks for before its disk fails
 		d.SetMute(bad.Store, p.Store, true)
@@ -304,7 +303,7 @@ func TestFailingDisk(t *testing.T) {
 	d.fakeDisks[bad.Node.Called].set(func() error { close(broken); return errDisk }, false)
 	ended := make(chan error, 1)
 	bad.Store.Resize(context.Background(), 4, func(err error) { ended <- err })
-	_, err = put(inB(bad), Query{Key: "k", Value: 1})
+	_, err = put(bad.Store, proposal{Key: "k", Value: 1})
 	require.ErrorIs(t, err, status.ErrClosed)
 	require.ErrorIs(t, err, errDisk)
 	for _, p := range ps[1:] {
@@ -317,14 +316,14 @@ func TestFailingDisk(t *testing.T) {
 	require.False(t, bad.Store.Running())
 	require.False(t, bad.Store.Quorum())
 	for range 3 {
-		_, err = put(inB(bad), Query{Key: "k", Value: 1})
+		_, err = put(bad.Store, proposal{Key: "k", Value: 1})
 		require.ErrorIs(t, err, errDisk)
-		_, err = get(inB(bad), "other")
+		_, err = get(bad.Store, "other")
 		require.ErrorIs(t, err, errDisk)
 	}
 	require.NoError(t, bad.Store.Attach(bad, Options{}, nil))
 	require.ErrorIs(t, bad.Store.Err(), errDisk)
-	_, err = put(inB(ps[1]), Query{Key: "after", Value: 1})
+	_, err = put(ps[1].Store, proposal{Key: "after", Value: 1})
 	require.NoError(t, err)
 
 	d.Kill(bad)
@@ -333,7 +332,7 @@ func TestFailingDisk(t *testing.T) {
 	require.Equal(t, bad.Store.Self(), back.Store.Self())
 	require.Eventually(t, func() bool { _, _, voting := back.Store.Membership(); return voting }, patience, time.Millisecond)
 	for _, key := range []string{"before", "after"} {
-		_, err = get(inB(back), key)
+		_, err = get(back.Store, key)
 		require.NoError(t, err)
 	}
 	require.Empty(t, d.verdict())
@@ -348,13 +347,13 @@ func (refusing) Load(func(paxos.Write)) error { return disk.ErrDamaged }
 func TestStorageRefused(t *testing.T) {
 	attach := func(s disk.Store, name string) error {
 		p := &faketest.Process{On: name}
-		h := Of(&faketest.Node{Called: name}, p)
+		h := unattached(&faketest.Node{Called: name})
 		require.NoError(t, h.Attach(p, Options{Size: 1, Storage: s}, nil))
 		receive(t, "the failure", h.Ended())
 		require.ErrorIs(t, h.Err(), status.ErrClosed)
 		h.Tick()
 		require.False(t, h.Quorum())
-		_, err := put(openAll(h, "B"), Query{Key: 1, Value: 1})
+		_, err := put(h, proposal{Key: 1, Value: 1})
 		require.Equal(t, h.Err(), err)
 		h.Close()
 		require.ErrorIs(t, s.Append(nil), disk.ErrClosed, "the file is let go")
@@ -381,18 +380,17 @@ func TestWhatIsUpBeforeTheStorage(t *testing.T) {
 	require.NoError(t, s.Append([]paxos.Write{{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: "k",
 		Held: paxos.Held{Entry: &paxos.Entry{Ties: []paxos.Tie{g}}}}}}))
 	proc := &faketest.Process{On: p.name}
-	h := Of(&faketest.Node{Called: p.name}, proc)
+	h := unattached(&faketest.Node{Called: p.name})
 	w := &listingWatcher{}
 	h.SetMonitor(w)
-	b := openAll(h, "B")
 	done := newEnding()
-	putThen(b, context.Background(), Query{Key: 1, Value: 2}, done.end)
+	putThen(h, context.Background(), proposal{Key: 1, Value: 2}, done.end)
 	require.NoError(t, h.Attach(proc, Options{Size: 1, Storage: s}, nil))
 	t.Cleanup(h.Close)
 	require.Equal(t, []paxos.MonitorChange{{Tie: g}}, w.watches)
-	require.Eventually(t, func() bool { h.Tick(); return h.Quorum() }, patience, time.Millisecond)
+	faketest.AwaitQuorum(t, h)
 	require.NoError(t, receive(t, "the end of the put", done.done))
-	a, err := get(b, 1)
+	a, err := get(h, 1)
 	require.NoError(t, err)
 	require.Equal(t, h.ProposerID(), a.Rev.Proposer)
 	require.Equal(t, s.Incarnation(), a.Rev.Proposer.Incarnation)
@@ -423,7 +421,7 @@ func (b brokenDisk) Close() error {
 func TestPanicAtTheStart(t *testing.T) {
 	n := &faketest.Node{Called: nodeName(t)}
 	p := &faketest.Process{On: n.Called}
-	h := Of(n, p)
+	h := unattached(n)
 	started, broken := make(chan error, 1), brokenDisk{(&fakeDisk{name: n.Called}).open(), make(chan struct{})}
 	go func() { started <- h.Attach(p, Options{Size: 1, Storage: broken}, nil) }()
 	require.NoError(t, receive(t, "the end of the start", started))

@@ -70,7 +70,7 @@ func (d *committer) timed(operation func() error) error {
 	h.decide()
 	h.mu.Unlock()
 	if recovered {
-		d.store.noteChange()
+		d.store.NotifyChange()
 	}
 	return err
 }
@@ -87,7 +87,7 @@ func (d *committer) onWatchdog() {
 	}
 	h.mu.Unlock()
 	if stalls {
-		d.store.noteChange()
+		d.store.NotifyChange()
 	}
 }
 

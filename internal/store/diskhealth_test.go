@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/disk/disktest"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -41,7 +42,7 @@ func stalledStore(t *testing.T) (*Store, *hangingDisk, func()) {
 	name := nodeName(t)
 	d := &hangingDisk{Store: new(disktest.Memory).Open(name, 1), resume: make(chan struct{}), closed: make(chan struct{})}
 	repair := sync.OnceFunc(func() { close(d.resume) })
-	s := emptyNet(t).start(name, Options{Size: 1, Storage: d, Timing: brisk}).Store
+	s := faketest.NewNet[*Store](t).Start(name, withOptions(t, Options{Size: 1, Storage: d, Timing: brisk})).Store
 	t.Cleanup(repair)
 	require.Eventually(t, s.Quorum, patience, time.Millisecond)
 	d.hangs.Store(true)

@@ -299,7 +299,7 @@ func (t *task) message(n *machine.Node, env *paxos.Envelope) {
 		return
 	}
 	if x := s.tracer.Load(); x != nil && env.From.Name != s.name {
-		x.received(env)
+		x.Received(env)
 	}
 	n.Step(t.at, *env, &t.out)
 	if _, hello := env.Body.(paxos.Hello); hello {
@@ -326,7 +326,7 @@ func (c *timetable) plan(now, at int64) {
 
 // tick gives the node the time.
 func (s *Store) tick() {
-	clocks, _ := s.shown()
+	clocks, _ := s.Clocks.Offsets()
 	s.submit(input{do: func(t *task) {
 		s.driver.clock.next = never
 		if n := s.core; n != nil {

@@ -35,10 +35,10 @@ func stopClock(s *Store) {
 
 // A result and the end of the caller's context may gather together. What was chosen is not given up.
 func TestResultAndCancellationTogether(t *testing.T) {
-	h, b := alone(t)
+	h := alone(t)
 	release := occupy(h)
 	e := newEnding()
-	putThen(b, t.Context(), Query{Key: "k", Value: 1}, e.end)
+	putThen(h, t.Context(), proposal{Key: "k", Value: 1}, e.end)
 	h.giveUp(paxos.OpID(h.calls.last.Load()), errGone)
 	release()
 	require.NoError(t, receive(t, "the end of the put", e.done))
@@ -46,12 +46,12 @@ func TestResultAndCancellationTogether(t *testing.T) {
 
 // A panic in a step ends the store, and leaves nobody waiting who gathered behind it.
 func TestRequestsBehindAPanic(t *testing.T) {
-	h, b := alone(t)
+	h := alone(t)
 	release := occupy(h)
 	before, after := newEnding(), newEnding()
-	putThen(b, t.Context(), Query{Key: "before", Value: 1}, before.end)
+	putThen(h, t.Context(), proposal{Key: "before", Value: 1}, before.end)
 	h.step(func(*machine.Node, *paxos.Output) { panic("planted") })
-	putThen(b, t.Context(), Query{Key: "after", Value: 1}, after.end)
+	putThen(h, t.Context(), proposal{Key: "after", Value: 1}, after.end)
 	release()
 	require.NoError(t, receive(t, "the end of the first", before.done))
 	require.ErrorIs(t, receive(t, "the end of the last", after.done), status.ErrClosed)
@@ -65,7 +65,7 @@ func TestPanicThatLeavesNothing(t *testing.T) {
 	h := hs[0]
 	release := occupy(h)
 	e, resized := newEnding(), make(chan error, 1)
-	putThen(h.BucketOf(makeKey("B", nil)), t.Context(), Query{Key: "k", Value: 1}, e.end)
+	putThen(h, t.Context(), proposal{Key: "k", Value: 1}, e.end)
 	h.step(func(n *machine.Node, _ *paxos.Output) {
 		h.resizes.add(&resizing{size: 5, end: func(err error) { resized <- err }})
 		*n = machine.Node{}
@@ -80,7 +80,7 @@ func TestPanicThatLeavesNothing(t *testing.T) {
 
 // A callback that blocks after a step does not delay later inputs.
 func TestCallbackThatWaits(t *testing.T) {
-	h, _ := alone(t)
+	h := alone(t)
 	stopClock(h)
 	release := occupy(h)
 	waits, others := make(chan struct{}), make(chan struct{})
@@ -144,7 +144,7 @@ func TestCallersGoFirst(t *testing.T) {
 // Many callers do not all leave together: once half of them have gathered, the last of these drives.
 func TestHalfOfTheCallersAreEnough(t *testing.T) {
 	const callers = 64
-	h, b := alone(t)
+	h := alone(t)
 	stopClock(h)
 	h.underWay.Add(callers * callBytes)
 	h.driver.mu.Lock()
@@ -153,7 +153,7 @@ func TestHalfOfTheCallersAreEnough(t *testing.T) {
 	ended := 0
 	for range callers / 2 {
 		require.Zero(t, ended)
-		b.start(context.Background(), &call{bucket: b, request: paxos.Request{Kind: paxos.Get, Key: b.Prefix()}, end: func(paxos.Result, error) { ended++ }})
+		h.start(context.Background(), &call{scope: openScope, request: paxos.Request{Kind: paxos.Get, Key: "k"}, end: func(paxos.Result, error) { ended++ }})
 	}
 	require.Equal(t, callers/2, ended)
 }
@@ -198,7 +198,7 @@ func TestHowOftenOthersGoFirst(t *testing.T) {
 
 // A flood of inputs leaves no room behind that nothing needs.
 func TestQueueAfterAFlood(t *testing.T) {
-	h, _ := alone(t)
+	h := alone(t)
 	for _, n := range []int{10 * containers.MaxRecycled, 10, 10, 10} {
 		release := occupy(h)
 		h.driver.mu.Lock()
@@ -215,7 +215,7 @@ func TestQueueAfterAFlood(t *testing.T) {
 
 // Whoever has a process observed then goes by what the monitor was asked for, also if somebody else drives.
 func TestObserveWaitsForTheMonitor(t *testing.T) {
-	h, _ := alone(t)
+	h := alone(t)
 	stopClock(h)
 	synctest.Test(t, func(t *testing.T) {
 		release := occupy(h)

@@ -2,17 +2,17 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
-	"github.com/paxoskv/paxoskv/term"
 )
 
 const patience = faketest.Patience
@@ -24,7 +24,22 @@ func receive[T any](t testing.TB, what string, c <-chan T) T {
 	return faketest.Receive(t, what, c)
 }
 
-// fakeHost is a store on a fake node.
+// noBuckets is the Listener of a node without buckets. It treats every tie to a key as a tie to a generation.
+type noBuckets struct{}
+
+func (noBuckets) Learned([]paxos.Learned)                     {}
+func (noBuckets) Adopted()                                    {}
+func (noBuckets) Recall(paxos.Key) *paxos.Entry               { return nil }
+func (noBuckets) Read(paxos.Key) func() (paxos.Result, error) { return nil }
+func (noBuckets) IsGeneration(tie paxos.Tie) bool             { return tie.Kind == paxos.TieKey }
+
+// openScope accepts every call.
+var openScope = &Scope{Check: func() error { return nil }, Cache: func(paxos.Learned) {}}
+
+// unattached returns the driver of a fake node, before Attach.
+func unattached(n *faketest.Node) *Store { return New(n, n.Called, noBuckets{}) }
+
+// fakeHost returns an attached driver without connections.
 func fakeHost(t testing.TB, size int) (*Store, *faketest.Node, *faketest.Process) {
 	t.Helper()
 	return fakeHostWith(t, Options{Size: size})
@@ -32,109 +47,90 @@ func fakeHost(t testing.TB, size int) (*Store, *faketest.Node, *faketest.Process
 
 func fakeHostWith(t testing.TB, o Options) (*Store, *faketest.Node, *faketest.Process) {
 	t.Helper()
-	n := &faketest.Node{Called: nodeName(t)}
-	p := &faketest.Process{On: n.Called, Out: make(chan faketest.Sent)}
-	h := Of(n, p)
+	n, p := faketest.NewNode(t)
+	h := unattached(n)
 	require.NoError(t, h.Attach(p, o, nil))
 	t.Cleanup(func() { n.Connect(h) })
 	return h, n, p
 }
 
-// alone is a store that is a cluster of its own, with a bucket.
-func alone(t *testing.T) (*Store, *Bucket) {
+// alone returns the driver of a single-node cluster that has a quorum.
+func alone(t *testing.T) *Store {
 	t.Helper()
 	h, _, _ := fakeHost(t, 1)
-	b := openAll(h, "B")
-	require.Eventually(t, func() bool { h.Tick(); return h.Quorum() }, patience, time.Millisecond)
-	return h, b
+	faketest.AwaitQuorum(t, h)
+	return h
 }
 
-func openAll(s *Store, name string) (b *Bucket) {
-	for r := range roles {
-		b = s.Open(name, r)
-	}
-	return b
-}
-
-// frame decodes what was sent as a frame.
+// frame decodes a message that was sent as a frame.
 func frame(t *testing.T, s faketest.Sent) (to string, envs []paxos.Envelope) {
 	t.Helper()
-	var d codec.Decoder
-	_, _, envs, err := d.Decode(s.Message.([]byte))
+	_, _, envs, err := new(codec.Decoder).Decode(s.Message.([]byte))
 	require.NoError(t, err)
 	return s.To.(gen.ProcessID).Name, envs
 }
 
-// lossyNet connects stores, each with the bucket "B".
-type lossyNet struct {
-	*faketest.Net[*Store]
-	t testing.TB
-}
-
 type lossyProcess = faketest.Life[*Store]
 
-func emptyNet(t testing.TB) *lossyNet {
-	return &lossyNet{faketest.NewNet(t, func(s *Store) int { _, up, _ := s.Membership(); return len(up) }), t}
-}
-
-// newLossyNet starts that many stores, of a cluster of the given size.
-func newLossyNet(t testing.TB, size, hosts int) (*lossyNet, []*Store) {
-	n := emptyNet(t)
-	var ss []*Store
-	for range hosts {
-		ss = append(ss, n.start(nodeName(t), Options{Size: size}).Store)
+// withOptions returns the function that creates the driver of a node in a fake network.
+func withOptions(t testing.TB, o Options) func(*lossyProcess) *Store {
+	return func(p *lossyProcess) *Store {
+		h := unattached(&p.Node)
+		require.NoError(t, h.Attach(p, o, nil))
+		return h
 	}
-	n.Settled(size)
-	return n, ss
 }
 
-func (n *lossyNet) start(name string, o Options) *lossyProcess {
-	return n.Start(name, func(p *lossyProcess) *Store {
-		s := Of(&p.Node, p)
-		require.NoError(n.t, s.Attach(p, o, nil))
-		openAll(s, "B")
-		return s
-	})
+// newLossyNet starts the given number of drivers as a cluster of size members.
+func newLossyNet(t testing.TB, size, nodes int) (*faketest.Net[*Store], []*Store) {
+	return faketest.NewCluster(t, size, nodes, withOptions(t, Options{Size: size}))
 }
 
-// inB is the bucket of a node.
-func inB(p *lossyProcess) *Bucket { return p.Store.BucketOf(makeKey("B", nil)) }
+// proposal is a put whose key and value are formatted as text.
+type proposal struct {
+	Key, Value any
+	Ties       []paxos.Tie
+	Policy     WithoutQuorum
+}
 
-// putThen puts without the checks and the look-ups of package proposer.
-func putThen(b *Bucket, ctx context.Context, q Query, end func(Answer, error)) {
-	key, err := b.Key(q.Key)
-	value, badValue := term.Encode(q.Value)
-	if err != nil || badValue != nil {
-		panic("a request of a test has no encoding")
+func keyOf(key any) paxos.Key { return paxos.Key(fmt.Sprintf("\x01B%#v", key)) }
+
+// beginPut submits a put. It ties the key to the current creation of each node that p names.
+func beginPut(h *Store, ctx context.Context, p proposal) *Operation {
+	ties := slices.Clone(p.Ties)
+	for i := range ties {
+		ties[i].Creation = h.Creation(ties[i].Node)
 	}
-	op := b.Begin(ctx, paxos.Request{Kind: paxos.Put, Key: key, Value: paxos.Value(value), Ties: tiesFor(b, q.Ties)}, q.Policy)
-	go func() { end(Outcome(op.Wait(ctx))) }()
+	r := paxos.Request{Kind: paxos.Put, Key: keyOf(p.Key), Value: paxos.Value(fmt.Sprint(p.Value)), Ties: ties}
+	return h.Begin(ctx, openScope, r, p.Policy)
 }
 
-func tiesFor(b *Bucket, named []paxos.Tie) []paxos.Tie { // none of them keys
-	gs := slices.Clone(named)
-	for i := range gs {
-		gs[i].Creation = b.store.Creation(gs[i].Node)
-	}
-	return gs
+// putThen submits a put, and passes its result to done in another goroutine.
+func putThen(h *Store, ctx context.Context, p proposal, done func(*paxos.Entry, error)) {
+	op := beginPut(h, ctx, p)
+	go func() { done(entryOf(op.Wait(ctx))) }()
 }
 
-// put puts, and waits for the result.
-func put(b *Bucket, q Query) (a Answer, err error) {
+func put(h *Store, p proposal) (*paxos.Entry, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	done := make(chan struct{})
-	putThen(b, ctx, q, func(got Answer, ended error) { a, err = got, ended; close(done) })
-	<-done
-	return a, err
+	return entryOf(beginPut(h, ctx, p).Wait(ctx))
 }
 
-func get(b *Bucket, key any) (Answer, error) {
+func get(h *Store, key any) (*paxos.Entry, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	k, err := b.Key(key)
-	if err != nil {
-		return Answer{}, err
+	return entryOf(h.Begin(ctx, openScope, paxos.Request{Kind: paxos.Get, Key: keyOf(key)}, Retry).Wait(ctx))
+}
+
+func entryOf(r paxos.Result, err error) (*paxos.Entry, error) {
+	switch {
+	case err != nil:
+		return nil, err
+	case r.Kind == paxos.Found:
+		return r.Entry, nil
+	case r.Kind == paxos.Indeterminate:
+		return nil, status.ErrIndeterminate
 	}
-	return Outcome(b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: k}, Retry))
+	return nil, status.ErrNotFound
 }

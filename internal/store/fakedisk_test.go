@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/disktest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // fakeDisk is a disk that knows what is safe on it, and that a test can break.
@@ -148,7 +149,8 @@ func (p *fakeDisk) reached(env paxos.Envelope, rest func(paxos.MemberState) bool
 
 // drive is a network of nodes with fakeDisks, and a witness that checks what leaves them.
 type drive struct {
-	*lossyNet
+	*faketest.Net[*Store]
+	t         testing.TB
 	fakeDisks map[string]*fakeDisk
 	made      []*fakeDisk // including those that are no longer in use
 	mu        sync.Mutex
@@ -157,7 +159,7 @@ type drive struct {
 }
 
 func newDrive(t *testing.T) *drive {
-	d := &drive{lossyNet: emptyNet(t), fakeDisks: make(map[string]*fakeDisk), kinds: make(map[string]int)}
+	d := &drive{Net: faketest.NewNet[*Store](t), t: t, fakeDisks: make(map[string]*fakeDisk), kinds: make(map[string]int)}
 	d.Leaves = d.witness
 	return d
 }
@@ -183,7 +185,7 @@ func (d *drive) renew(name string) {
 
 // again starts a node again.
 func (d *drive) again(name string, size int) *lossyProcess {
-	return d.start(name, Options{Size: size, Storage: d.fakeDisks[name].open(), Timing: brisk})
+	return d.Start(name, withOptions(d.t, Options{Size: size, Storage: d.fakeDisks[name].open(), Timing: brisk}))
 }
 
 // crash ends a node at any moment: a batch that is being written is written or not.

@@ -132,5 +132,5 @@ func (s *Store) hasRoom(n *machine.Node) bool {
 	if active < atOnce {
 		return true
 	}
-	return int64(active) < roomFor(microseconds(n.BaseRoundTrip())) && !s.peers.Congested()
+	return int64(active) < roomFor(time.Duration(n.BaseRoundTrip())*time.Microsecond) && !s.peers.Congested()
 }

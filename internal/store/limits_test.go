@@ -24,7 +24,7 @@ func TestBadLimits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := &faketest.Process{On: "bad@host"}
-			require.ErrorIs(t, Of(&faketest.Node{Called: p.On}, p).Attach(p, Options{Limits: l}, nil), ErrLimits)
+			require.ErrorIs(t, unattached(&faketest.Node{Called: p.On}).Attach(p, Options{Limits: l}, nil), ErrLimits)
 		})
 	}
 	l, err := Limits{Value: 8 << 20}.withDefaults()

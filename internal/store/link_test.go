@@ -28,7 +28,7 @@ func newFakeLink(t *testing.T) (*Store, *faketest.Process, paxos.NodeID) {
 
 // A frame that cannot be read is counted, and has no other effect.
 func TestBadFrames(t *testing.T) {
-	h, _ := alone(t)
+	h := alone(t)
 	for i, f := range [][]byte{{}, {0}, {255, 1, 2}, []byte("nonsense that is longer than a header")} {
 		h.Receive(f)
 		require.EqualValues(t, i+1, h.Stats.BadFrames.Load())

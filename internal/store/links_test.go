@@ -18,17 +18,7 @@ import (
 // linkedHost is a store with a distribution that reports creations.
 func linkedHost(t *testing.T) (*Store, *faketest.Node, *faketest.Links, *faketest.Monitor) {
 	h, n, p := fakeHost(t, 1)
-	done := make(chan struct{})
-	go func() {
-		for {
-			select {
-			case <-p.Out:
-			case <-done:
-				return
-			}
-		}
-	}()
-	t.Cleanup(func() { close(done) })
+	p.Discard(t)
 	l := &faketest.Links{}
 	h.SetTransport(l)
 	w := &faketest.Monitor{}
@@ -143,7 +133,7 @@ func TestReach(t *testing.T) {
 		began := time.Now()
 		c := reached(h, "e@host", creation)
 		n.Connect(h, "e@host")
-		late := time.Since(began) >= reachTimeout
+		late := time.Since(began) >= DialTimeout
 		known := receive(t, "the new life", c)
 		if late && known == creation-1 && time.Since(start) < patience {
 			continue
@@ -162,53 +152,6 @@ func TestReachWithoutLinks(t *testing.T) {
 	h, n, _ := fakeHost(t, 1)
 	n.Connect(h, "e@host")
 	require.Zero(t, receive(t, "the answer", reached(h, "e@host", 0)))
-}
-
-func TestPoll(t *testing.T) {
-	for _, test := range []struct {
-		name     string
-		need, of int
-		answers  []bool
-		ended    bool
-		no       int
-	}{
-		{"a quorum", 2, 3, []bool{true, false, true}, true, 1},
-		{"too many without", 2, 3, []bool{false, true, false}, true, 2},
-		{"open", 2, 3, []bool{true, false}, false, 1},
-		{"of five", 3, 5, []bool{false, true, false, false}, true, 3},
-		{"silence", 2, 3, nil, false, 0},
-	} {
-		votes, timeout, counted := make(chan bool), make(chan time.Time), make(chan int, 1)
-		go func() { counted <- countNoVotes(votes, test.need, test.of, timeout) }()
-		for _, yes := range test.answers {
-			votes <- yes
-		}
-		if !test.ended {
-			timeout <- time.Time{}
-		}
-		require.Equal(t, test.no, receive(t, "the count", counted), test.name)
-	}
-}
-
-// Those who ask the members the same question at the same time get one answer.
-func TestUnconnected(t *testing.T) {
-	h, _, _, _ := linkedHost(t)
-	require.Eventually(t, func() bool { h.Tick(); return h.Quorum() }, patience, time.Millisecond)
-	finish := make(chan struct{})
-	h.polls.DoChan("e@host/7", func() (any, error) { <-finish; return 42, nil })
-	without, need, of := h.Unconnected(&notifyingContext{t.Context(), finish}, "e@host", 7)
-	require.Equal(t, []int{42, 1, 1}, []int{without, need, of})
-}
-
-// notifyingContext closes waiting when a caller starts to wait for it.
-type notifyingContext struct {
-	context.Context
-	waiting chan struct{}
-}
-
-func (c *notifyingContext) Done() <-chan struct{} {
-	close(c.waiting)
-	return c.Context.Done()
 }
 
 // easyLinks records how the connections are eased.
@@ -260,13 +203,12 @@ func TestOnlyMembersLookAfterAll(t *testing.T) {
 // A sweep dials the nodes that keys are tied to, and that are not connected.
 func TestSweepDialsNodesOfTies(t *testing.T) {
 	h, n, l, _ := linkedHost(t)
-	b := openAll(h, "B")
 	l.Set("here@host", 7, 1)
 	n.Connect(h, "here@host")
-	require.Eventually(t, func() bool { h.Tick(); return h.Quorum() }, patience, time.Millisecond)
+	faketest.AwaitQuorum(t, h)
 	pid := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "gone@host", Creation: 7}
 	for key, g := range []paxos.Tie{pid, {Kind: paxos.TieNode, Node: "away@host", Creation: 7}, {Kind: paxos.TieNode, Node: "here@host", Creation: 7}} {
-		_, err := put(b, Query{Key: key, Value: 1, Ties: []paxos.Tie{g}})
+		_, err := put(h, proposal{Key: key, Value: 1, Ties: []paxos.Tie{g}})
 		require.NoError(t, err)
 	}
 	h.Sweep()
@@ -290,7 +232,7 @@ func (l *slowLinks) Ease(func(peer string) (follows, loose bool)) {
 
 // Of two goroutines that look whether there is a quorum, the later one has the last word.
 func TestLatestNewsOfTheQuorum(t *testing.T) {
-	h, _ := alone(t)
+	h := alone(t)
 	l := &slowLinks{looked: make(chan struct{}), goOn: make(chan struct{})}
 	h.SetTransport(l)
 	first, second := make(chan struct{}), make(chan struct{})

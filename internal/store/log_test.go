@@ -40,7 +40,7 @@ func TestFailureIsLoggedBeforeTheStoreEnds(t *testing.T) {
 	for delay, logged := range map[time.Duration]bool{500 * time.Millisecond: true, time.Hour: false} {
 		t.Run(delay.String(), func(t *testing.T) {
 			n := &faketest.Node{Called: nodeName(t)}
-			s := Of(n, &faketest.Process{On: n.Called})
+			s := unattached(n)
 			synctest.Test(t, func(t *testing.T) {
 				log := slowLog{delay, make(chan string, 1)}
 				s.log.Store(logqueue.Wrap(slog.New(slog.NewTextHandler(log, nil))))

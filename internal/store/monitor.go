@@ -1,9 +1,7 @@
 package store
 
 import (
-	"context"
 	"slices"
-	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -47,13 +45,6 @@ type Monitor interface {
 	Free(nodes []string, pid etf.Pid, free func())
 }
 
-// ProcessEnded is called by a process of this node that is about to end, so that nobody has to monitor it.
-func (s *Store) ProcessEnded(pid etf.Pid) {
-	if w := s.currentMonitor(); w != nil { // otherwise the next one will find that it does not run
-		w.Ended(pid)
-	}
-}
-
 // SetMonitor sets the monitor; nil means none. It gets all ties at once, because a
 // monitor that replaces another has none of them.
 func (s *Store) SetMonitor(w Monitor) {
@@ -75,12 +66,13 @@ func watchesOf(v machine.View) (ws []paxos.MonitorChange) {
 }
 
 func (s *Store) watch(ws []paxos.MonitorChange) {
-	if w := s.currentMonitor(); w != nil {
+	if w := s.Monitor(); w != nil {
 		w.Watch(ws)
 	}
 }
 
-func (s *Store) currentMonitor() Monitor {
+// Monitor returns the current monitor, or nil.
+func (s *Store) Monitor() Monitor {
 	s.state.RLock()
 	defer s.state.RUnlock()
 	return s.monitor
@@ -90,31 +82,6 @@ func (s *Store) currentMonitor() Monitor {
 func (s *Store) Runs(pid etf.Pid) bool {
 	p := s.server()
 	return string(pid.Node) == s.name && p != nil && p.Self().Creation == pid.Creation && s.node.ProcessByPid(pid) != nil
-}
-
-// aliveTimeout is how long a put waits for an answer about its process. Without one it
-// goes on: if the process has ended, the key is erased soon after.
-const aliveTimeout = time.Second
-
-// Alive reports whether a process is running. It assumes so if the process is on another node and no reply arrives
-// within aliveTimeout, or before ctx is done.
-func (s *Store) Alive(ctx context.Context, pid etf.Pid) bool {
-	if string(pid.Node) == s.name {
-		return s.node.ProcessByPid(pid) != nil
-	}
-	w := s.currentMonitor()
-	if w == nil {
-		return true
-	}
-	reply := make(chan bool, 1)
-	w.Alive(pid, func(alive bool) { reply <- alive })
-	select {
-	case alive := <-reply:
-		return alive
-	case <-time.After(aliveTimeout):
-	case <-ctx.Done():
-	}
-	return true
 }
 
 const (

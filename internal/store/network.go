@@ -81,7 +81,8 @@ func (s *Store) Changed() <-chan struct{} {
 	return s.changed
 }
 
-func (s *Store) noteChange() {
+// NotifyChange wakes the goroutines that wait on Changed.
+func (s *Store) NotifyChange() {
 	s.state.Lock()
 	close(s.changed)
 	s.changed = make(chan struct{})

@@ -29,7 +29,7 @@ const (
 
 // call is a running operation, and whoever waits for its result.
 type call struct {
-	bucket *Bucket
+	scope  *Scope
 	policy WithoutQuorum
 	// request is for an operation that has not begun; place is its position in the
 	// queue.
@@ -54,9 +54,8 @@ type calls struct {
 }
 
 // start begins the operation of a call, unless ctx has already ended.
-func (b *Bucket) start(ctx context.Context, c *call) {
-	s := b.store
-	c.request.Relayable = !slices.ContainsFunc(c.request.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime && !IsGeneration(g) })
+func (s *Store) start(ctx context.Context, c *call) {
+	c.request.Relayable = !slices.ContainsFunc(c.request.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime && !s.listener.IsGeneration(g) })
 	c.near, c.releases = c.request.NeedsDirectQuorum(), c.request.Kind == paxos.Release
 	if ctx.Err() != nil {
 		c.end(paxos.Result{}, s.account(c, context.Cause(ctx)))
@@ -70,7 +69,10 @@ func (b *Bucket) start(ctx context.Context, c *call) {
 // needs neither room nor a quorum.
 func (t *task) begin(c *call) {
 	s := t.store
-	err := c.bucket.refuses(c)
+	err := s.Err()
+	if err == nil {
+		err = c.scope.Check()
+	}
 	if c.policy != Retry && !s.serves(c.near) && !s.settled(&c.request) {
 		err = status.ErrNoQuorum
 	}
@@ -91,17 +93,6 @@ func (s *Store) settled(r *paxos.Request) bool {
 	return s.core != nil && r.Kind == paxos.Put && len(r.Ties) == 0 && s.core.View().Final(r.Key) != nil
 }
 
-// refuses returns an error if the store or the bucket has stopped.
-func (b *Bucket) refuses(c *call) error {
-	switch {
-	case b.store.Err() != nil:
-		return b.store.Err()
-	case b.gone():
-		return b.errGone()
-	}
-	return nil
-}
-
 // startQueued starts the operations of queued calls while there is room.
 func (t *task) startQueued(n *machine.Node) {
 	s := t.store
@@ -119,7 +110,7 @@ func (t *task) startCall(n *machine.Node, c *call) {
 	n.Start(t.at, c.id, c.request, out)
 	if len(out.Results) > before && !out.Results[before].Mine {
 		if e := out.Results[before].Entry; e != nil && len(e.Ties) == 0 { // the next one need not ask the node
-			c.bucket.learned.keep(paxos.Learned{Cluster: n.View().Config().Cluster, Key: key, Entry: e})
+			c.scope.Cache(paxos.Learned{Cluster: n.View().Config().Cluster, Key: key, Entry: e})
 		}
 	}
 	c.request = paxos.Request{}
@@ -186,19 +177,6 @@ func (s *Store) Unfinished(reason error, near bool) error {
 	return reason
 }
 
-// unchanged removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome
-// does not affect the key that the caller asked for.
-func (s *Store) unchanged(err error) error {
-	var e *status.IndeterminateError
-	switch {
-	case !errors.As(err, &e):
-		return err
-	case errors.Is(e.Reason, status.ErrNoQuorum):
-		return e.Reason
-	}
-	return s.Unfinished(e.Reason, false)
-}
-
 // endCalls gives up the calls for which which returns true.
 func (s *Store) endCalls(reason error, which func(*call) bool) {
 	s.submit(input{do: func(t *task) {
@@ -216,54 +194,27 @@ func (s *Store) quorumLost(near bool) {
 	s.endCalls(status.ErrNoQuorum, func(c *call) bool { return c.policy != Retry && (c.near || !near) })
 }
 
-// Run runs an operation on a key of the bucket, and waits for its result or for the end of
-// ctx.
-func (b *Bucket) Run(ctx context.Context, r paxos.Request, p WithoutQuorum) (paxos.Result, error) {
-	if b.kind.Load() != permanent {
-		switch r.Kind {
-		case paxos.Put:
-			return b.put(ctx, r, p)
-		case paxos.Get:
-			return b.get(ctx, r, p)
-		}
-	}
-	return b.run(ctx, r, p)
+// CancelCalls cancels all running calls of a scope.
+func (s *Store) CancelCalls(scope *Scope, reason error) {
+	s.endCalls(reason, func(c *call) bool { return c.scope == scope })
 }
 
-// run is Run for a bucket that cannot be emptied.
-func (b *Bucket) run(ctx context.Context, r paxos.Request, p WithoutQuorum) (paxos.Result, error) {
-	o := b.newOperation(r, p)
-	o.submit(ctx)
-	return o.Wait(ctx)
-}
-
-// Release gives up the entry of a key that has a rev, although its ties hold.
-func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p WithoutQuorum) error {
-	k, err := b.Key(key)
-	if err == nil {
-		_, err = b.run(ctx, paxos.Request{Kind: paxos.Release, Key: k, Rev: rev}, p)
-	}
-	return err
-}
-
-// Begin is the first half of Run: it does not block, and the caller must call Wait once. In a bucket that cannot be
-// emptied, operations reach the state machine in the order of the calls of Begin. In other buckets a request may take
-// several operations in sequence, so it runs entirely in Wait.
-func (b *Bucket) Begin(ctx context.Context, r paxos.Request, p WithoutQuorum) *Operation {
-	o := b.newOperation(r, p)
-	if b.kind.Load() == permanent {
-		o.submit(ctx)
-	}
+// Begin submits a request to the state machine, and does not wait for its result. The caller must call Wait once.
+// Operations reach the state machine in the order of the calls of Begin.
+func (s *Store) Begin(ctx context.Context, scope *Scope, r paxos.Request, p WithoutQuorum) *Operation {
+	o := operationPool.Get().(*Operation)
+	o.store, o.call = s, call{scope: scope, policy: p, request: r, end: o.wake}
+	s.start(ctx, &o.call)
 	return o
 }
 
 // Operation is a call whose result has not been collected yet. Operations are pooled.
 type Operation struct {
 	call
-	submitted bool
-	done      chan struct{}
-	result    paxos.Result
-	err       error
+	store  *Store
+	done   chan struct{}
+	result paxos.Result
+	err    error
 	// wake is the end function of every call that uses this Operation.
 	wake func(paxos.Result, error)
 }
@@ -277,35 +228,21 @@ var operationPool = sync.Pool{New: func() any {
 	return o
 }}
 
-func (b *Bucket) newOperation(r paxos.Request, p WithoutQuorum) *Operation {
-	o := operationPool.Get().(*Operation)
-	o.call = call{bucket: b, policy: p, request: r, end: o.wake}
-	return o
-}
-
-func (o *Operation) submit(ctx context.Context) {
-	o.submitted = true
-	o.bucket.start(ctx, &o.call)
-}
-
 // Wait returns the result of the operation. If ctx is done first, it cancels the operation. o must not be used
 // afterwards.
 func (o *Operation) Wait(ctx context.Context) (paxos.Result, error) {
-	switch canceled := ctx.Done(); {
-	case !o.submitted:
-		o.result, o.err = o.bucket.Run(ctx, o.request, o.policy)
-	case canceled == nil:
+	if canceled := ctx.Done(); canceled == nil {
 		<-o.done // a select costs more
-	default:
+	} else {
 		select {
 		case <-o.done:
 		case <-canceled:
-			o.bucket.store.giveUp(o.id, context.Cause(ctx))
+			o.store.giveUp(o.id, context.Cause(ctx))
 			<-o.done
 		}
 	}
 	result, err := o.result, o.err
-	o.call, o.submitted, o.result, o.err = call{}, false, paxos.Result{}, nil
+	o.call, o.store, o.result, o.err = call{}, nil, paxos.Result{}, nil
 	operationPool.Put(o)
 	return result, err
 }

@@ -27,7 +27,7 @@ type ending struct {
 
 func newEnding() *ending { return &ending{done: make(chan error, 2)} }
 
-func (e *ending) end(_ Answer, err error) {
+func (e *ending) end(_ *paxos.Entry, err error) {
 	e.n.Add(1)
 	e.done <- err
 }
@@ -35,7 +35,7 @@ func (e *ending) end(_ Answer, err error) {
 // A call whose context ends at any moment ends exactly once, and its result agrees with
 // the state afterwards.
 func TestCancelledAtAnyMoment(t *testing.T) {
-	h, b := alone(t)
+	h := alone(t)
 	const workers, each = 4, 300
 	var ends sync.Map
 	var wg sync.WaitGroup
@@ -52,13 +52,13 @@ func TestCancelledAtAnyMoment(t *testing.T) {
 					}
 					cancel(errGone)
 				}()
-				putThen(b, ctx, Query{Key: key, Value: i}, e.end)
+				putThen(h, ctx, proposal{Key: key, Value: i}, e.end)
 				err := <-e.done
 				if err != nil && !errors.Is(err, errGone) {
 					t.Errorf("key %s: %v", key, err)
 				}
 				if err == nil || !errors.Is(err, status.ErrIndeterminate) {
-					if _, got := get(b, key); errors.Is(got, status.ErrNotFound) != (err != nil) {
+					if _, got := get(h, key); errors.Is(got, status.ErrNotFound) != (err != nil) {
 						t.Errorf("key %s: put %v, get %v", key, err, got)
 					}
 				}
@@ -80,13 +80,12 @@ var errGone = errors.New("gone")
 // waiting.
 func TestQuorumLostEndsCalls(t *testing.T) {
 	h, _, _ := fakeHost(t, 3)
-	b := openAll(h, "B")
 	done := make(chan error, 2)
 	for _, policy := range []WithoutQuorum{Return, Retry} {
 		h.state.Lock()
 		h.quorum = true // as it was a moment ago
 		h.state.Unlock()
-		b.start(t.Context(), &call{bucket: b, policy: policy, request: paxos.Request{Kind: paxos.Put, Key: "k"},
+		h.start(t.Context(), &call{scope: openScope, policy: policy, request: paxos.Request{Kind: paxos.Put, Key: "k"},
 			end: func(_ paxos.Result, err error) { done <- err }})
 	}
 	h.quorumLost(false)
@@ -95,78 +94,31 @@ func TestQuorumLostEndsCalls(t *testing.T) {
 	require.Len(t, h.calls.all.Items, 1)
 }
 
-// No gen_server request begins on a bucket whose proposer has exited.
-func TestNothingBeginsWithoutAProposer(t *testing.T) {
-	_, b := alone(t)
-	b.Close(Proposer)
-	begin := func() error {
-		e := newEnding()
-		putThen(b, b.ProposerContext(), Query{Key: 1, Value: 1}, e.end)
-		return receive(t, "the end of the call", e.done)
-	}
-	require.ErrorIs(t, begin(), status.ErrClosed)
-	b.store.Open("B", Proposer)
-	require.NoError(t, begin())
-}
-
-// When a proposer restarts, at whatever moment, every call ends once.
-func TestProposerRestartsAtAnyMoment(t *testing.T) {
-	_, b := alone(t)
-	for i := range 1000 {
-		e := newEnding()
-		var wg sync.WaitGroup
-		wg.Go(func() { putThen(b, b.ProposerContext(), Query{Key: i, Value: i}, e.end) })
-		wg.Go(func() { b.store.Open("B", Proposer) })
-		wg.Wait()
-		if err := receive(t, "the end of the call", e.done); err != nil && !errors.Is(err, status.ErrIndeterminate) {
-			require.ErrorIs(t, err, status.ErrClosed)
-		}
-		require.EqualValues(t, 1, e.n.Load())
-	}
-}
-
-// A proposer that crashed has not called Close. Its successor cancels its requests, and the bucket stays available.
-func TestProposerRestartCancelsRequestsOfPredecessor(t *testing.T) {
-	h, b := alone(t)
-	b.closed.Store(-restartMost.Milliseconds()) // however young the program is
-	before := b.ProposerContext()
-	h.Open("B", Proposer)
-	require.Equal(t, status.ErrClosed, context.Cause(before))
-	require.NoError(t, b.ProposerContext().Err())
-	require.False(t, b.gone())
-}
-
 func TestErrorsOfCalls(t *testing.T) {
 	cancelled, cancel := context.WithCancelCause(context.Background())
 	cancel(errGone)
 	late, stop := context.WithDeadline(context.Background(), time.Now())
 	defer stop()
-	do := func(b *Bucket, ctx context.Context, q Query) error {
+	do := func(h *Store, ctx context.Context, q proposal) error {
 		e := newEnding()
-		putThen(b, ctx, q, e.end)
+		putThen(h, ctx, q, e.end)
 		return receive(t, "the end of the call", e.done)
 	}
 	t.Run("no quorum", func(t *testing.T) {
 		h, _, _ := fakeHost(t, 3)
-		b := openAll(h, "B")
-		require.ErrorIs(t, do(b, context.Background(), Query{Policy: Return}), status.ErrNoQuorum)
-		err := do(b, late, Query{})
+		require.ErrorIs(t, do(h, context.Background(), proposal{Policy: Return}), status.ErrNoQuorum)
+		err := do(h, late, proposal{})
 		require.ErrorIs(t, err, status.ErrNoQuorum, "a deadline says why")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Equal(t, errGone, do(b, cancelled, Query{}), "who cancels knows why")
+		require.Equal(t, errGone, do(h, cancelled, proposal{}), "who cancels knows why")
 		require.EqualValues(t, 2, h.Stats.NoQuorum.Load())
 	})
 	t.Run("quorum", func(t *testing.T) {
-		h, b := alone(t)
-		require.Equal(t, errGone, do(b, cancelled, Query{}))
-		require.ErrorIs(t, do(b, late, Query{}), context.DeadlineExceeded)
-		require.NotErrorIs(t, do(b, late, Query{}), status.ErrNoQuorum)
+		h := alone(t)
+		require.Equal(t, errGone, do(h, cancelled, proposal{}))
+		require.ErrorIs(t, do(h, late, proposal{}), context.DeadlineExceeded)
+		require.NotErrorIs(t, do(h, late, proposal{}), status.ErrNoQuorum)
 		require.EqualValues(t, 2, h.Stats.Timeout.Load())
-		b.Close(Proposer)
-		require.ErrorIs(t, do(b, b.ProposerContext(), Query{}), status.ErrClosed)
-		require.Nil(t, h.Bucket("B"), "a bucket that is not whole is not up")
-		h.Open("B", Proposer)
-		require.NoError(t, do(b, b.ProposerContext(), Query{}))
 	})
 	t.Run("busy", func(t *testing.T) {
 		h, _, _ := fakeHost(t, 3)
@@ -180,11 +132,11 @@ func TestErrorsOfCalls(t *testing.T) {
 	})
 	t.Run("no cluster service", func(t *testing.T) {
 		n := &faketest.Node{Called: nodeName(t)}
-		b := openAll(Of(n, &faketest.Process{On: n.Called}), "B")
-		require.ErrorIs(t, do(b, context.Background(), Query{Policy: Return}), status.ErrNoQuorum)
-		require.ErrorIs(t, do(b, late, Query{}), status.ErrNoQuorum)
-		b.store.Resize(context.Background(), 3, func(err error) { require.ErrorIs(t, err, status.ErrClosed) })
-		require.ErrorIs(t, b.store.Attach(&faketest.Process{On: n.Called}, Options{}, nil), nil)
+		h := unattached(n)
+		require.ErrorIs(t, do(h, context.Background(), proposal{Policy: Return}), status.ErrNoQuorum)
+		require.ErrorIs(t, do(h, late, proposal{}), status.ErrNoQuorum)
+		h.Resize(context.Background(), 3, func(err error) { require.ErrorIs(t, err, status.ErrClosed) })
+		require.ErrorIs(t, h.Attach(&faketest.Process{On: n.Called}, Options{}, nil), nil)
 	})
 }
 
@@ -226,17 +178,17 @@ func TestAttachTwice(t *testing.T) {
 // given up while it waits has proposed nothing, and leaves nothing behind.
 func TestCallsWaitForTheirTurn(t *testing.T) {
 	h, _, _ := fakeHost(t, 3)
-	b := openAll(h, "B")
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 3, Seats: []paxos.Seat{
 		{Node: paxos.NodeID{Name: "x@host", Incarnation: 1}}, {Node: paxos.NodeID{Name: "y@host", Incarnation: 1}}}}
 	h.post([]paxos.Envelope{{From: cfg.Seats[0].Node, To: h.Self(), Body: paxos.ConfigChosen{Config: cfg}}})
 	const more = 50
+	all, cancelAll := context.WithCancelCause(t.Context())
 	cancels := make([]context.CancelCauseFunc, atOnce+more)
 	ends := make([]*ending, atOnce+more)
 	for i := range ends {
-		ctx, cancel := context.WithCancelCause(b.ProposerContext())
+		ctx, cancel := context.WithCancelCause(all)
 		cancels[i], ends[i] = cancel, newEnding()
-		putThen(b, ctx, Query{Key: i, Value: i}, ends[i].end)
+		putThen(h, ctx, proposal{Key: i, Value: i}, ends[i].end)
 	}
 	running := func() (active, queued int) {
 		h.await(func(n *machine.Node, _ *paxos.Output) { active, queued = n.Active(), h.calls.queue.Len() })
@@ -256,7 +208,7 @@ func TestCallsWaitForTheirTurn(t *testing.T) {
 	requireRunning(atOnce, more-2)
 	require.Nil(t, h.calls.all.Items[paxos.OpID(atOnce+1)].place, "the first that waited goes first")
 	require.NotNil(t, h.calls.all.Items[paxos.OpID(atOnce+3)].place)
-	b.Close(Proposer)
+	cancelAll(status.ErrClosed)
 	for i, e := range ends {
 		if i != 0 && i != atOnce+1 {
 			require.Equal(t, status.ErrClosed, receive(t, "the end of the rest", e.done))

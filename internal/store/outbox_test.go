@@ -1,7 +1,6 @@
 package store
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,7 +11,7 @@ import (
 )
 
 func query(i int, from, to paxos.NodeID) paxos.Envelope {
-	return paxos.Envelope{From: from, To: to, Body: paxos.Query{Key: makeKey("B", fmt.Append(nil, i)), Round: uint64(i)}}
+	return paxos.Envelope{From: from, To: to, Body: paxos.Query{Key: keyOf(i), Round: uint64(i)}}
 }
 
 // What gathers while somebody drives the node leaves in one frame, in order.

@@ -30,7 +30,7 @@ func (s *Store) Network() {
 	if lost {
 		s.sweep(math.MaxInt) // the step above has checked only some ties
 	}
-	w := s.currentMonitor()
+	w := s.Monitor()
 	for _, n := range fresh {
 		s.reached(n)
 		if w != nil {
@@ -55,13 +55,13 @@ func (s *Store) Heard(node string) {
 // not, or that have restarted: these were down in between, whether or not anybody
 // noticed. It compares with the current connections while the replica's lock is held,
 // because two calls may overtake each other.
-func (s *Store) tellDowns(lives map[string]peers.Connection, node *machine.Node, out *paxos.Output) (lost bool) {
+func (s *Store) tellDowns(lives map[string]peers.Connection, core *machine.Node, out *paxos.Output) (lost bool) {
 	for _, n := range slices.Sorted(maps.Keys(s.told)) {
 		if l, connected := lives[n]; !connected || l.Creation != s.told[n].Creation {
 			delete(s.told, n)
 			delete(s.capabilityRequests, n)
 			lost = true
-			node.PeerDown(now(), n, out)
+			core.PeerDown(now(), n, out)
 		}
 	}
 	return lost
@@ -69,12 +69,12 @@ func (s *Store) tellDowns(lives map[string]peers.Connection, node *machine.Node,
 
 // tellUps tells it about nodes that it does not know, and about those that reconnected
 // without a restart, so that they are greeted.
-func (s *Store) tellUps(lives map[string]peers.Connection, node *machine.Node, out *paxos.Output) {
+func (s *Store) tellUps(lives map[string]peers.Connection, core *machine.Node, out *paxos.Output) {
 	for n, l := range lives {
 		if told, known := s.told[n]; known && told == l {
 			continue
 		}
 		s.told[n] = l
-		node.PeerUp(now(), n, l.Creation, out)
+		core.PeerUp(now(), n, l.Creation, out)
 	}
 }

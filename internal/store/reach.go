@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
@@ -10,13 +9,11 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
-// reachTimeout is how long to dial a node that is not connected.
-const reachTimeout = 700 * time.Millisecond
+// DialTimeout is how long to dial a node that is not connected.
+const DialTimeout = 700 * time.Millisecond
 
 // Reach returns the creation of another node, or 0 if it is not connected. It first waits for Dial, unless ctx is done.
 func (s *Store) Reach(ctx context.Context, name string, want uint32) uint32 {
@@ -63,7 +60,7 @@ func (s *Store) Dial(name string, want uint32) <-chan struct{} {
 // dial ends what Dial began, if the attempt fails or takes too long. After a success,
 // Network ends it sooner.
 func (s *Store) dial(wire peers.Transport, name string) {
-	ctx, cancel := context.WithTimeout(context.Background(), reachTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), DialTimeout)
 	defer cancel()
 	if wire.Dial(ctx, name) == nil {
 		if linked, _ := wire.Link(name); linked != s.Creation(name) {
@@ -82,65 +79,6 @@ func (s *Store) reached(name string) {
 		close(done)
 		delete(d.done, name)
 	}
-}
-
-// connectedTimeout is how long a put waits for the members' answers about the node that
-// its key should be tied to. They may take reachTimeout.
-const connectedTimeout = reachTimeout + 300*time.Millisecond
-
-// Unconnected returns the number of members that are not connected to this incarnation of a node, as soon as it is
-// known whether that is more than of - need. If it is, a key tied to the node would be erased immediately. A member
-// that does not reply is not counted. Without a quorum, or if ctx is done first, it returns zeros: the put itself
-// reports these conditions.
-func (s *Store) Unconnected(ctx context.Context, node string, creation uint32) (without, need, of int) {
-	var cfg *paxos.Config
-	var quorum bool
-	s.View(func(v machine.View) { cfg, quorum = v.Config(), v.Quorum() })
-	w := s.currentMonitor()
-	if w == nil || !quorum {
-		return 0, 0, 0
-	}
-	poll := func() (any, error) { return s.pollMembers(w, cfg, node, creation), nil }
-	select {
-	case r := <-s.polls.DoChan(fmt.Sprint(node, "/", creation), poll):
-		return r.Val.(int), cfg.Quorum(), len(cfg.Seats)
-	case <-ctx.Done():
-		return 0, 0, 0
-	}
-}
-
-// pollMembers queries the members of cfg, and returns how many are not connected to this incarnation of a node.
-func (s *Store) pollMembers(w Monitor, cfg *paxos.Config, node string, creation uint32) int {
-	votes := make(chan bool, len(cfg.Seats))
-	var others []string
-	for _, n := range cfg.Members() {
-		if n != s.Self() {
-			others = append(others, n.Name)
-		}
-	}
-	if len(others) < len(cfg.Seats) {
-		votes <- s.Creation(node) == creation
-	}
-	w.Connected(others, node, creation, func(connected bool) { votes <- connected })
-	return countNoVotes(votes, cfg.Quorum(), len(cfg.Seats), time.After(connectedTimeout))
-}
-
-// countNoVotes receives the votes of up to of members until need of them have voted yes, that has become impossible,
-// or the timeout fires. It returns the number that voted no.
-func countNoVotes(votes <-chan bool, need, of int, timeout <-chan time.Time) (no int) {
-	for yes := 0; yes < need && of-no >= need; {
-		select {
-		case vote := <-votes:
-			if vote {
-				yes++
-			} else {
-				no++
-			}
-		case <-timeout:
-			return no
-		}
-	}
-	return no
 }
 
 // Ask calls a gen_server of a node over the existing connections, and waits for its reply

@@ -11,13 +11,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
-
-// connected is how many members are connected to a node, with itself.
-func connected(s *Store) int {
-	_, up, _ := s.Membership()
-	return len(up)
-}
 
 // Five nodes of which only the first is connected to all. Each serves puts; but what is tied to one of the
 // others would be erased by a quorum that has no connection to it, so there is none for that.
@@ -33,18 +28,18 @@ func TestNodesThatAreConnectedToOneMember(t *testing.T) {
 	put := func(s *Store, key string, ties ...paxos.Tie) error {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
-		r := paxos.Request{Kind: paxos.Put, Key: makeKey("B", []byte(key)), Value: "\x83a\x01", Ties: ties}
-		_, err := s.BucketOf(r.Key).Run(ctx, r, Return)
+		r := paxos.Request{Kind: paxos.Put, Key: keyOf(key), Value: "\x83a\x01", Ties: ties}
+		_, err := s.Begin(ctx, openScope, r, Return).Wait(ctx)
 		return err
 	}
 	tied := func(s *Store) error {
 		return put(s, "tied", paxos.Tie{Kind: paxos.TieNode, Node: s.Name(), Creation: s.Creation(s.Name())})
 	}
 	until := paxos.Tie{Kind: paxos.TieTime, Deadline: time.Now().Add(time.Hour).UnixMilli()}
-	generation := paxos.Tie{Kind: paxos.TieKey, Subject: ownPrefix + "g", Rev: paxos.Rev{Counter: 1 << 60}}
+	generation := paxos.Tie{Kind: paxos.TieKey, Subject: "generation", Rev: paxos.Rev{Counter: 1 << 60}}
 	cut(true)
 	for i, s := range ss[1:] {
-		require.Eventually(t, func() bool { return connected(s) == 2 && s.Serves() }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return faketest.ConnectedMembers(s) == 2 && s.Serves() }, patience, time.Millisecond)
 		require.NoError(t, put(s, fmt.Sprint(i)))
 		require.NoError(t, put(s, fmt.Sprint("timed ", i), until, generation), "no connection ends it")
 		require.ErrorIs(t, tied(s), status.ErrNoQuorum)
@@ -77,11 +72,11 @@ func TestPutsTiedToNodesThatAQuorumHasLost(t *testing.T) {
 		}
 	}
 	b, c := ss[1], ss[2]
-	require.Eventually(t, func() bool { return connected(b) == 2 && b.Serves() }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return faketest.ConnectedMembers(b) == 2 && b.Serves() }, patience, time.Millisecond)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	r := paxos.Request{Kind: paxos.Put, Key: makeKey("B", []byte("k")), Value: "\x83a\x01",
+	r := paxos.Request{Kind: paxos.Put, Key: keyOf("k"), Value: "\x83a\x01",
 		Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: c.Name(), Creation: c.Creation(c.Name())}}}
-	_, err := b.BucketOf(r.Key).Run(ctx, r, Return)
+	_, err := b.Begin(ctx, openScope, r, Return).Wait(ctx)
 	require.ErrorIs(t, err, status.ErrNoQuorum)
 }

@@ -147,10 +147,10 @@ func (s *Store) resized(r paxos.Resized) {
 	endAll(done, err)
 }
 
-// endResizes ends all, because the store has ended.
-func (s *Store) endResizes(reason error) {
-	all, _ := s.resizes.take(func(*resizing) bool { return true })
-	endAll(all, s.resizes.over(reason))
+// failAll ends all, because the store has ended.
+func (r *resizes) failAll(reason error) {
+	all, _ := r.take(func(*resizing) bool { return true })
+	endAll(all, r.over(reason))
 }
 
 // over is the error of a resize if the store has ended for a reason.
@@ -161,9 +161,9 @@ func (r *resizes) over(reason error) error {
 	return reason
 }
 
-// lastOfResizes records, before the replica is removed, what the end of the store means for a
+// recordShutdown records, before the replica is removed, what the end of the store means for a
 // resize.
-func (s *Store) lastOfResizes(n *machine.Node, reason error) {
+func (r *resizes) recordShutdown(n *machine.Node, reason error) {
 	reason = sizeAfter(n.View().Config(), reason, n.StopResize())
-	s.resizes.end.Store(&reason)
+	r.end.Store(&reason)
 }

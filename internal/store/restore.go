@@ -2,41 +2,12 @@ package store
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
-
-// Unstarted returns a bucket for one request, whether or not it runs on this node. The members
-// store the keys of all buckets, so only the actors and the read cache are missing.
-func (s *Store) Unstarted(name string, d Declaration) *Bucket {
-	b := s.newBucket(name)
-	b.open[Proposer].Store(true)
-	b.declaration.Store(&d)
-	b.kind.Store(undecided)
-	return b
-}
-
-// LocalBuckets returns the names of the buckets that run on this node or have keys in its acceptor.
-func (s *Store) LocalBuckets() []string {
-	names := make(map[string]bool)
-	for _, b := range s.Buckets() {
-		names[b.name] = true
-	}
-	add := func(key paxos.Key, _ []paxos.Tie) {
-		if name, _, _ := splitKey(key); name != "" {
-			names[name] = true
-		}
-	}
-	for slot := range paxos.Slots { // the lock is released between slots
-		s.View(func(v machine.View) { v.EachLive(slot, add) })
-	}
-	return slices.Collect(maps.Keys(names))
-}
 
 // MaxTokenFloor is the highest token that PromiseTokens takes. It is the time of day in more than
 // 18,000 years, and leaves the counters room to grow: above paxos.MaxCounter, no put with a window is valid.

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -33,7 +32,7 @@ func measure(s *Store, rtt time.Duration, load int) {
 		const firstID = paxos.OpID(1) << 40 // above those of callers
 		at := now()
 		read := func(id paxos.OpID) (out paxos.Output) {
-			n.Start(at, id, paxos.Request{Kind: paxos.Get, Key: makeKey("B", fmt.Append(nil, id))}, &out)
+			n.Start(at, id, paxos.Request{Kind: paxos.Get, Key: keyOf(id)}, &out)
 			return out
 		}
 		for range 40 {
@@ -59,8 +58,8 @@ func measure(s *Store, rtt time.Duration, load int) {
 // startPuts starts puts of the keys from first up to limit, and returns the number of running and of queued operations.
 func startPuts(s *Store, first, limit int) (counts [2]int) {
 	for i := first; i < limit; i++ {
-		s.submit(input{call: &call{bucket: s.Bucket("B"), id: paxos.OpID(s.calls.last.Add(1)), end: func(paxos.Result, error) {},
-			request: paxos.Request{Kind: paxos.Put, Key: makeKey("B", fmt.Append(nil, i)), Value: "\x83a\x01"}}}, false)
+		s.submit(input{call: &call{scope: openScope, id: paxos.OpID(s.calls.last.Add(1)), end: func(paxos.Result, error) {},
+			request: paxos.Request{Kind: paxos.Put, Key: keyOf(i), Value: "\x83a\x01"}}}, false)
 	}
 	s.await(func(n *machine.Node, _ *paxos.Output) { counts = [2]int{n.Active(), s.calls.queue.Len()} })
 	return counts

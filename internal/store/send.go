@@ -41,7 +41,7 @@ func (t *task) mail() {
 // send adds a message to the outbox of its receiver, or of the relay to the receiver.
 func (s *Store) send(env paxos.Envelope) {
 	if x := s.tracer.Load(); x != nil {
-		x.sent(env)
+		x.Sent(env)
 	}
 	s.peers.Enqueue(s.relays.Load().Next(&env), env)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
@@ -101,26 +100,6 @@ func (s *Store) AtEnd(f func()) {
 	}
 }
 
-// closeWith closes the store when its node has ended.
-func (s *Store) closeWith(n Core) {
-	if n, ok := n.(interface{ Wait() }); ok {
-		n.Wait()
-		s.Close()
-		s.forget()
-	}
-}
-
-// forget gives back what a store holds whose node has ended, since the program may start others.
-func (s *Store) forget() {
-	s.peers.Close()
-	for _, b := range s.Buckets() {
-		b.learned.enter(0)
-	}
-	registry.Lock()
-	defer registry.Unlock()
-	maps.DeleteFunc(registry.stores, func(_ storeKey, o *Store) bool { return o == s })
-}
-
 // end removes the replica, and returns false if that had already happened.
 func (s *Store) end(reason error) bool {
 	s.mu.Lock()
@@ -134,7 +113,7 @@ func (s *Store) end(reason error) bool {
 		close(d.stop)
 	}
 	s.endCalls(reason, func(*call) bool { return true })
-	s.endResizes(reason)
+	s.resizes.failAll(reason)
 	s.refresh()
 	for _, f := range s.atEnd {
 		f()
@@ -163,5 +142,5 @@ func (s *Store) retire(reason error) {
 	for id, c := range s.calls.all.Items {
 		c.sent = c.sent || n.Sent(id)
 	}
-	s.lastOfResizes(n, reason)
+	s.resizes.recordShutdown(n, reason)
 }

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"math"
-	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -50,7 +49,7 @@ func TestEndOfTheStoreUnderAPut(t *testing.T) {
 		d.SetMute(ps[0].Store, p.Store, true)
 	}
 	e := newEnding()
-	putThen(inB(ps[0]), context.Background(), Query{Key: "k", Value: 1}, e.end)
+	putThen(ps[0].Store, context.Background(), proposal{Key: "k", Value: 1}, e.end)
 	require.Eventually(t, func() bool {
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -65,52 +64,10 @@ func TestEndOfTheStoreUnderAPut(t *testing.T) {
 	require.ErrorIs(t, err, errGone)
 }
 
-// A program that starts one node after the other keeps none of their stores.
-func TestStoreOfAnEndedNode(t *testing.T) {
-	h, n, p := fakeHost(t, 1)
-	go func() {
-		for range p.Out { // what is sent to the other node
-		}
-	}()
-	b := openAll(h, "B")
-	n.Connect(h, "other@host")
-	require.True(t, h.Linked("other@host"))
-	require.Eventually(t, func() bool { h.Tick(); return h.Quorum() }, patience, time.Millisecond)
-	b.learned.keep(paxos.Learned{Cluster: b.learned.cluster, Key: "k", Entry: &paxos.Entry{Value: "v"}})
-	require.NotEmpty(t, b.learned.entries)
-
-	h.Close()
-	h.forget()
-	require.Empty(t, h.peers.Connections())
-	require.Empty(t, b.learned.entries)
-	require.Eventually(t, func() bool { return Any(h.Name()) == nil }, patience, time.Millisecond)
-}
-
-// That also holds for one that never began: its clock does not keep it.
-func TestStoreThatNeverBegan(t *testing.T) {
-	forgotten := make(chan struct{})
-	func() {
-		p := &faketest.Process{On: nodeName(t)}
-		h := Of(&faketest.Node{Called: p.On}, p)
-		runtime.AddCleanup(h, func(c chan struct{}) { close(c) }, forgotten)
-		h.Close()
-		h.forget()
-	}()
-	require.Eventually(t, func() bool {
-		runtime.GC()
-		select {
-		case <-forgotten:
-			return true
-		default:
-			return false
-		}
-	}, patience, time.Millisecond)
-}
-
 // The disk of a store that ends before it begins is closed all the same, so that the next start can have it.
 func TestDiskOfAStoreThatNeverBegan(t *testing.T) {
 	p := &faketest.Process{On: nodeName(t), Out: make(chan faketest.Sent)}
-	h := Of(&faketest.Node{Called: p.On}, p)
+	h := unattached(&faketest.Node{Called: p.On})
 	h.Close()
 	closed := &closedDisk{Store: new(disktest.Memory).Open(p.On, 1)}
 	require.NoError(t, h.Attach(p, Options{Storage: closed}, nil))

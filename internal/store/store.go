@@ -4,18 +4,17 @@ import (
 	"context"
 	"log/slog"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
-	"github.com/ergo-services/ergo/node"
 	"go.opentelemetry.io/otel/trace"
-	"golang.org/x/sync/singleflight"
 
+	"github.com/paxoskv/paxoskv/internal/clocks"
 	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
@@ -23,14 +22,15 @@ import (
 	"github.com/paxoskv/paxoskv/internal/peers"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
+	"github.com/paxoskv/paxoskv/internal/tracing"
 )
 
 // Store is one node's store. It exists as long as the node, whatever happens to its
 // actors.
 type Store struct {
-	name string
-	node Core
-	made time.Duration // when, by latency.Now
+	name     string
+	node     Core
+	listener Listener
 	// id changes once, when the node has read its identity from the disk.
 	id    atomic.Pointer[identity]
 	Stats status.Stats
@@ -71,8 +71,6 @@ type Store struct {
 
 	// state protects the fields below.
 	state   sync.RWMutex
-	buckets map[string]*Bucket
-	own     *Bucket // the keys of the store's own; it is always open, and in no list
 	monitor Monitor
 	resizes resizes
 	events  func()
@@ -87,16 +85,14 @@ type Store struct {
 
 	refreshing sync.Mutex // held while somebody looks at the network: see refresh
 
-	clocks  clocks
-	history history
+	// Clocks estimates the offsets of the members' clocks.
+	Clocks *clocks.Estimator
 
 	dials dials
-	// polls deduplicates concurrent calls of Unconnected.
-	polls singleflight.Group
 
 	inspections inspections
 	// tracer is nil if nobody wants spans.
-	tracer atomic.Pointer[tracer]
+	tracer atomic.Pointer[tracing.Tracer]
 }
 
 // Core is what the store needs of an ergo node.
@@ -138,94 +134,43 @@ type Options struct {
 // DefaultSize is the size of the cluster if none is given.
 const DefaultSize = 3
 
-// registry holds the stores of the nodes in this program; usually there is one.
-var registry = struct {
-	sync.Mutex
-	stores map[storeKey]*Store
-	made   chan struct{} // closed and replaced when a store is made
-}{stores: make(map[storeKey]*Store), made: make(chan struct{})}
+// The registered names of a node's cluster service and monitor.
+const (
+	ClusterName = "PaxosKV.Cluster"
+	MonitorName = "PaxosKV.Monitor"
+)
 
-type storeKey struct {
-	name     string
-	creation uint32
-}
-
-// Of returns the store of p's node, and makes it if there is none yet. An actor that is still
-// running after the store of its stopped node was removed gets a new, closed store.
-func Of(n Core, p gen.Process) *Store {
-	key := storeKey{p.NodeName(), p.Self().Creation}
-	registry.Lock()
-	defer registry.Unlock()
-	if s := registry.stores[key]; s != nil {
-		return s
-	}
+// New returns the driver of the ergo node with the given name. It is inactive until Attach.
+func New(n Core, name string, l Listener) *Store {
 	s := &Store{
-		name: key.name, node: n, made: status.Monotonic(),
-		buckets: make(map[string]*Bucket), told: make(map[string]peers.Connection), capabilityRequests: make(map[string]uint64),
+		name: name, node: n, listener: l,
+		told: make(map[string]peers.Connection), capabilityRequests: make(map[string]uint64),
 		changed: make(chan struct{}),
-		clocks:  clocks{of: make(map[string]*clock), off: make(map[string]bool)},
 	}
 	s.over, s.endOver = context.WithCancelCause(context.Background())
-	s.own = s.newBucket("")
-	s.own.open[Proposer].Store(true)
-	life := paxos.NodeID{Name: key.name, Incarnation: drawIncarnation()}
+	life := paxos.NodeID{Name: name, Incarnation: drawIncarnation()}
 	s.id.Store(&identity{life, life})
 	s.log.Store(slog.New(slog.DiscardHandler))
 	s.peers = s.newPeers()
+	s.Clocks = s.newClocks()
 	s.driver.room.L = &s.driver.mu
 	s.driver.clock = timetable{never, time.AfterFunc(math.MaxInt64, s.tick)}
 	s.driver.clock.timer.Stop() // until it is set; a timer that runs keeps the store in memory
 	s.limits.Store(&DefaultLimits)
-	if !n.IsAlive() {
-		s.Close()
-		return s
-	}
-	registry.stores[key] = s
-	close(registry.made)
-	registry.made = make(chan struct{})
-	go s.closeWith(n)
 	return s
 }
 
-// Any returns the store of the node with a name, in this program; if name is empty, that of any node. Of
-// several it is the first that runs, if one does. If there is none, it returns nil.
-func Any(name string) (found *Store) {
-	registry.Lock()
-	defer registry.Unlock()
-	for _, s := range registry.stores {
-		if (name == "" || s.name == name) && s.node.IsAlive() && (found == nil || s.before(found)) {
-			found = s
-		}
-	}
-	return found
-}
-
-// before says which of two stores of this program is meant where one is: that which runs, or the older one.
-func (s *Store) before(o *Store) bool {
-	if runs := s.Running(); runs != o.Running() {
-		return runs
-	}
-	return s.made < o.made
-}
-
-// Names lists the nodes of this program whose store is running.
-func Names() (names []string) {
-	registry.Lock()
-	defer registry.Unlock()
-	for _, s := range registry.stores {
-		if s.Running() {
-			names = append(names, s.name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
-// Made is closed when the next store is made.
-func Made() <-chan struct{} {
-	registry.Lock()
-	defer registry.Unlock()
-	return registry.made
+func (s *Store) newClocks() *clocks.Estimator {
+	return clocks.New(clocks.Config{
+		Name: s.name, Connections: s.peers.Connections, OnFirstSample: s.NotifyChange, Logger: s.Logger,
+		Membership: func() *paxos.Config {
+			cfg, _, _ := s.Membership()
+			return cfg
+		},
+		Call: func(ctx context.Context, member string, request etf.Term) (ergoext.Reply, error) {
+			return s.Ask(ctx, member, ClusterName, request)
+		},
+	})
 }
 
 // Running says that the store has begun, and has not ended. Its cluster service may be starting again.
@@ -251,6 +196,9 @@ func (s *Store) Name() string { return s.name }
 
 // Logger is where the store logs to.
 func (s *Store) Logger() *slog.Logger { return s.log.Load() }
+
+// Tracer returns the tracer of puts, or nil if tracing is off.
+func (s *Store) Tracer() *tracing.Tracer { return s.tracer.Load() }
 
 // Attach makes p the cluster service of the node: the store becomes active. It returns
 // ErrAlreadyStarted if another process is the cluster service, and ErrLimits if the
@@ -281,54 +229,13 @@ func (s *Store) Attach(p gen.Process, o Options, events func()) error {
 		s.log.Store(logqueue.Wrap(o.Logger))
 	}
 	if o.Traces != nil {
-		s.tracer.Store(newTracer(o.Traces))
+		s.tracer.Store(tracing.New(o.Traces))
 	}
 	s.limits.Store(&limits)
 	s.begin(o, p.Self().Creation)
 	s.Network()
-	s.noteChange()
+	s.NotifyChange()
 	return nil
-}
-
-// Await waits until holds returns true for the store that find returns, which may be nil
-// at first. If that store ends, or ctx does, it returns the reason.
-func Await(ctx context.Context, find func() *Store, holds func(*Store) bool) error {
-	for {
-		changed := Made()
-		var ended <-chan struct{}
-		if s := find(); s != nil {
-			changed, ended = s.Changed(), s.Ended()
-			if err := s.Err(); err != nil {
-				return err
-			}
-			if holds(s) {
-				return nil
-			}
-		}
-		select {
-		case <-changed:
-		case <-ended:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// Node is the ergo node on which the store runs.
-func (s *Store) Node() node.Node {
-	n, _ := s.node.(node.Node)
-	return n
-}
-
-// Store is the store that the bucket belongs to.
-func (b *Bucket) Store() *Store { return b.store }
-
-// Stop ends the store's node, and returns when its disk is closed.
-func (s *Store) Stop() {
-	s.Node().Stop()
-	s.Close()
-	s.peers.Transport().Stop()
-	logqueue.Flush(s.Logger())
 }
 
 // View calls f with read-only access to the state machine, unless the store has not started or has ended. f runs under
@@ -344,11 +251,11 @@ func (s *Store) View(f func(v machine.View)) {
 // Tick repairs missed events of the network. It is called a few times a second.
 func (s *Store) Tick() {
 	s.Network()
-	s.catchUp()
+	s.listener.Adopted()
 	s.refresh()
 	s.tellMissing()
 	s.tellWithheld()
-	s.readClocks()
+	s.Clocks.Poll()
 }
 
 // Idle says that until a message comes or the network changes, Tick only has to repair
@@ -356,24 +263,4 @@ func (s *Store) Tick() {
 func (s *Store) Idle() (idle bool) {
 	s.View(func(v machine.View) { idle = v.Idle() })
 	return idle
-}
-
-// Held returns how many records the node's acceptor has, how many of them are tombstones,
-// and how many ties it watches.
-func (s *Store) Held() (records, tombstones, ties int) {
-	s.View(func(v machine.View) { records, tombstones, ties = v.Held() })
-	return records, tombstones, ties
-}
-
-// Remains are what a member keeps besides entries: how many records are promises only, and how
-// many bytes it remembers of the last changes, for watches.
-func (s *Store) Remains() (promises, changes int) {
-	s.View(func(v machine.View) { promises, changes = v.Overhead() })
-	return promises, changes
-}
-
-// Holds returns the entry with a rev if this node's acceptor holds it, or nil.
-func (s *Store) Holds(key paxos.Key, rev paxos.Rev) (e *paxos.Entry) {
-	s.View(func(v machine.View) { e = v.Holds(key, rev) })
-	return e
 }

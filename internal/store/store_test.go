@@ -26,13 +26,11 @@ func TestWaitForTheOthersEndsWhateverTheClockDoes(t *testing.T) {
 // If a prepare arrives twice, the second is refused because of the promise to the first.
 // That is a slow answer, not a lost round.
 func TestNacksAreOfOtherBallots(t *testing.T) {
-	h, b := alone(t)
-	key, err := b.Key("k")
-	require.NoError(t, err)
+	h := alone(t)
 	nack := func(asked, promised uint64) {
 		ballot := func(n uint64) paxos.Ballot { return paxos.Ballot{Counter: n, Proposer: h.ProposerID()} }
 		h.post([]paxos.Envelope{{From: h.Self(), To: h.ProposerID(),
-			Body: paxos.Nack{Key: key, Ballot: ballot(asked), Promised: ballot(promised)}}})
+			Body: paxos.Nack{Key: "k", Ballot: ballot(asked), Promised: ballot(promised)}}})
 	}
 	nack(5, 5)
 	require.Zero(t, h.Stats.Nacks.Load())
@@ -42,26 +40,31 @@ func TestNacksAreOfOtherBallots(t *testing.T) {
 
 // The only member answers an inspection itself, and nothing of one is left behind.
 func TestInspect(t *testing.T) {
-	h, b := alone(t)
-	key, err := b.Key("k")
-	require.NoError(t, err)
-	members, answers, end := b.Inspect(key)
-	require.Equal(t, []paxos.NodeID{h.Self()}, members)
-	require.IsType(t, paxos.Answer{}, receive(t, "the answer", answers).Body)
+	h := alone(t)
+	cfg, _, _ := h.Membership()
+	q := h.QueryMembers(cfg)
+	q.Inspect("k")
+	reply := receive(t, "the reply", q.Replies)
+	require.Equal(t, h.Self(), reply.From)
+	require.IsType(t, paxos.Answer{}, reply.Body)
 	require.Len(t, h.inspections.waiting, 1)
-	end()
+	q.Close()
 	require.Empty(t, h.inspections.waiting)
 }
 
 // A member that answers an inspection more often than expected holds up nobody.
 func TestInspectionAnsweredTwice(t *testing.T) {
-	h, b := alone(t)
+	h := alone(t)
 	stopClock(h)
-	gathered(h, func() { h.inspections.answered(&paxos.Envelope{Body: paxos.Answer{Round: 1, ForCaller: true}}) })
+	for range 3 { // more than the channel of replies buffers
+		gathered(h, func() { h.inspections.answered(&paxos.Envelope{Body: paxos.Answer{Round: 1, ForCaller: true}}) })
+	}
 	done := make(chan struct{})
 	go func() {
-		_, _, end := b.Inspect("k")
-		end()
+		cfg, _, _ := h.Membership()
+		q := h.QueryMembers(cfg)
+		q.Inspect("k")
+		q.Close()
 		close(done)
 	}()
 	receive(t, "the end of the questions", done)

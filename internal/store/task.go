@@ -2,12 +2,10 @@ package store
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // task is what somebody who drives the node of the protocol does: inputs, and everything that
@@ -21,8 +19,6 @@ type task struct {
 	// results are for callers, and ends are other functions to call, when no lock is held.
 	results []callEnd
 	ends    []func()
-	// bucket is that of the last key that was learned, and probably of the next.
-	bucket *Bucket
 }
 
 // callEnd is a result or, if there is a reason, why the call was given up.
@@ -65,11 +61,11 @@ func (t *task) take() {
 		}
 	}
 	if out.Adopted != nil {
-		s.catchUp()
-		t.ends = append(t.ends, s.refresh, s.noteChange) // who has a seat may be all that is new
+		s.listener.Adopted()
+		t.ends = append(t.ends, s.refresh, s.NotifyChange) // who has a seat may be all that is new
 	}
-	for _, l := range out.Learned {
-		t.learn(l)
+	if len(out.Learned) > 0 {
+		s.listener.Learned(out.Learned)
 	}
 	for _, l := range out.Losses {
 		l.Notify(l.Erased)
@@ -81,39 +77,4 @@ func (t *task) take() {
 		t.ends = append(t.ends, s.refresh, func() { s.resized(r) }) // whoever asked then sees the quorum
 	}
 	out.Reset()
-}
-
-// catchUp gives every bucket the current configuration. A tick calls it again, because
-// two tasks may overtake each other.
-func (s *Store) catchUp() {
-	var cfg *paxos.Config
-	s.View(func(v machine.View) { cfg = v.Config() })
-	if cfg == nil || cfg.Epoch == 0 {
-		return
-	}
-	s.own.learned.enter(cfg.Cluster)
-	for _, b := range s.Buckets() {
-		b.enter(cfg.Cluster)
-	}
-}
-
-// learn keeps an entry that is known to be chosen for reads from memory.
-func (t *task) learn(l paxos.Learned) {
-	b := t.bucket
-	if b == nil || !strings.HasPrefix(string(l.Key), b.prefix) {
-		if b = t.store.BucketOf(l.Key); b == nil {
-			return
-		}
-		t.bucket = b
-	}
-	if b != t.store.own {
-		t.store.remember(b, l)
-	}
-	if l.Final {
-		b.learned.drop(l)
-		return
-	}
-	if b.learned.keep(l) && l.Entry.Tombstone && !l.Entry.IsVoid() && !l.Collected {
-		t.store.Stats.Erased.Add(1)
-	}
 }

@@ -11,20 +11,23 @@ import (
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
+
+	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // A put has a span, and below it one for each question to a member.
 func TestTraces(t *testing.T) {
 	var spans spanRecorder
-	n := emptyNet(t)
-	b := inB(n.start(nodeName(t), Options{Traces: &spans}))
-	others := []string{n.start(nodeName(t), Options{}).Store.name, n.start(nodeName(t), Options{}).Store.name}
+	n := faketest.NewNet[*Store](t)
+	start := func(o Options) *Store { return n.Start(nodeName(t), withOptions(t, o)).Store }
+	h := start(Options{Traces: &spans})
+	others := []string{start(Options{}).name, start(Options{}).name}
 	n.Settled(3)
 
-	span := b.Trace(context.Background(), "secret")
-	a, err := put(b, Query{Key: "secret", Value: 1})
+	span := h.Tracer().StartPut(t.Context(), "B", keyOf("secret"))
+	_, err := put(h, proposal{Key: "secret", Value: 1})
 	require.NoError(t, err)
-	span.End(a.Created, nil)
+	span.End(true, nil)
 	put := spans.ended[len(spans.ended)-1]
 	require.Equal(t, "paxoskv.put", put.name)
 	require.Contains(t, put.attributes, attribute.Bool("paxoskv.created", true))
@@ -42,9 +45,8 @@ func TestTraces(t *testing.T) {
 		}
 	}
 	require.Positive(t, answered)
-	require.Empty(t, b.store.tracer.Load().puts)
 
-	b.Trace(context.Background(), func() {}).End(false, errGone)
+	h.Tracer().StartPut(t.Context(), "B", "").End(false, errGone)
 	require.Equal(t, codes.Error, spans.ended[len(spans.ended)-1].status)
 }
 

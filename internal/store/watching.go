@@ -13,8 +13,8 @@ import (
 
 // watchOptions returns the configuration of the node's watches.
 func (s *Store) watchOptions() watch.Options {
-	return watch.Options{CachedFinal: s.cachedFinal, Confirm: s.Silence().Milliseconds() / 2, Clock: monotonic,
-		Lasting: IsGeneration, Probe: s.newProbe()}
+	return watch.Options{CachedFinal: s.listener.Recall, Confirm: s.Silence().Milliseconds() / 2, Clock: monotonic,
+		Lasting: s.listener.IsGeneration, Probe: s.newProbe()}
 }
 
 // Subscribe watches one key of a bucket, or all its keys if key is empty. Up to limit events are queued. It returns
@@ -43,8 +43,8 @@ func (s *Store) TakeEvents(sub *watch.Subscriber, limit int) (events []watch.Eve
 	return events
 }
 
-// interruptWatches notifies the subscribers of a bucket that their events may be late.
-func (s *Store) interruptWatches(bucket paxos.Key) {
+// InterruptWatches notifies the subscribers of a bucket that their events may be late.
+func (s *Store) InterruptWatches(bucket paxos.Key) {
 	s.await(func(_ *machine.Node, out *paxos.Output) { s.watches.Interrupt(now(), bucket, out) })
 }
 
@@ -91,27 +91,16 @@ func (r *reliance) end(why error) {
 	}
 }
 
-// cachedFinal is the entry that a key holds for ever, if this node has read it.
-func (s *Store) cachedFinal(key paxos.Key) *paxos.Entry {
-	if b := s.BucketOf(key); b != nil {
-		if e, final := b.learned.get(key); final {
-			return e
-		}
-	}
-	return nil
-}
-
 // readWatched runs the gets that those who watch need. One that ends at once may ask for the next, so
 // they have a goroutine of their own.
 func (s *Store) readWatched(rs []paxos.Read) {
 	for _, r := range rs {
-		b := s.BucketOf(r.Key)
-		if b == nil {
+		wait := s.listener.Read(r.Key)
+		if wait == nil {
 			continue // nobody watches a bucket that is not here
 		}
-		op := b.Begin(context.Background(), paxos.Request{Kind: paxos.Get, Key: r.Key}, Retry)
 		go func() {
-			result, err := op.Wait(context.Background())
+			result, err := wait()
 			s.await(func(_ *machine.Node, out *paxos.Output) { s.watches.OnReadResult(now(), r, result, err == nil, out) })
 		}()
 	}

@@ -23,7 +23,7 @@ func (s silence) Silence() time.Duration { return s.timeout }
 func TestOwnersGoByTheSilence(t *testing.T) {
 	n := &faketest.Node{Called: nodeName(t)}
 	p := &faketest.Process{On: n.Called, Out: make(chan faketest.Sent)}
-	h := Of(n, p)
+	h := unattached(n)
 	h.SetTransport(silence{timeout: time.Second})
 	require.NoError(t, h.Attach(p, Options{Size: 1}, nil))
 	require.EqualValues(t, 500, h.watchOptions().Confirm)

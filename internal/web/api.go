@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"reflect"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // openapi is the OpenAPI description of the JSON API. A test validates real responses against it.
@@ -16,7 +16,7 @@ import (
 //go:embed openapi.json
 var openapi []byte
 
-func serveAPI(m *http.ServeMux, s *store.Store) {
+func serveAPI(m *http.ServeMux, s *bucket.Store) {
 	m.HandleFunc("GET /v1/openapi.json", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = w.Write(openapi) // the client may have disconnected

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 )
@@ -25,7 +25,7 @@ var metric = regexp.MustCompile(`paxoskv_[a-z_]+`)
 // The documentation names every metric. Neither it, the dashboard nor the alerts name an unknown one.
 func TestDocsMatchMetricNames(t *testing.T) {
 	descriptions := make(chan *prometheus.Desc, 1000)
-	web.Collector(store.Any(apptest.Store(t).Name())).Describe(descriptions)
+	web.Collector(bucket.Any(apptest.Store(t).Name())).Describe(descriptions)
 	close(descriptions)
 	real := make(map[string]bool)
 	for d := range descriptions {

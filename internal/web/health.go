@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // check is the result of one health check.
@@ -92,7 +92,7 @@ func checkMerged(r status.Report) check {
 }
 
 // readinessHandler serves /readyz. It first waits for the result of a disk probe, which liveness does not depend on.
-func readinessHandler(s *store.Store) http.Handler {
+func readinessHandler(s *bucket.Store) http.Handler {
 	h := healthHandler(s, readinessChecks)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.CheckDisk(r.Context())
@@ -102,7 +102,7 @@ func readinessHandler(s *store.Store) http.Handler {
 
 // healthHandler responds with 200 if all checks pass, and otherwise with 503 and the names of the failed checks. That
 // response needs no token, so the explanations appear only with ?verbose.
-func healthHandler(s *store.Store, checks func(status.Report) []check) http.Handler {
+func healthHandler(s *bucket.Store, checks func(status.Report) []check) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var details strings.Builder
 		var failed []string

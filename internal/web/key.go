@@ -11,7 +11,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -40,7 +39,7 @@ type vote struct {
 // lookupTimeout bounds a request for a key or a page of keys.
 const lookupTimeout = 5 * time.Second
 
-func serveKey(s *store.Store) http.HandlerFunc {
+func serveKey(s *bucket.Store) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		k, err := term.Parse(r.FormValue("key"))
 		if err != nil {
@@ -64,7 +63,7 @@ func serveKey(s *store.Store) http.HandlerFunc {
 }
 
 // inspectKey returns the chosen value of a key and each member's vote.
-func inspectKey(ctx context.Context, b *store.Bucket, k any) (keyState, error) {
+func inspectKey(ctx context.Context, b *bucket.Bucket, k any) (keyState, error) {
 	found := keyState{Key: term.Format(k)}
 	d, err := bucket.Describe(ctx, b, k)
 	if err = cmp.Or(err, d.Err()); err != nil {
@@ -85,7 +84,7 @@ func inspectKey(ctx context.Context, b *store.Bucket, k any) (keyState, error) {
 
 // tiesOf returns a description of each tie.
 func tiesOf(gs []paxos.Tie) (texts []string) {
-	pids, nodes, keys, until := store.TiedTo(gs)
+	pids, nodes, keys, until := bucket.TiedTo(gs)
 	for _, p := range pids {
 		texts = append(texts, "process "+term.Format(p)+" on "+string(p.Node))
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -32,7 +31,7 @@ type keyEntry struct {
 	Ties  []string `json:"ties"`
 }
 
-func serveKeys(s *store.Store) http.HandlerFunc {
+func serveKeys(s *bucket.Store) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		b := bucketOf(s, w, r)
 		if b == nil {
@@ -63,15 +62,15 @@ func serveKeys(s *store.Store) http.HandlerFunc {
 		}
 		page := keyPage{Bucket: b.Name(), Keys: make([]keyEntry, len(entries)), Next: base64.RawURLEncoding.EncodeToString(next)}
 		for i, c := range entries {
-			page.Keys[i] = keyEntry{Key: term.Format(store.TermOf(c.Key)), Value: term.Format(term.Raw(c.Entry.Value)), Rev: c.Rev.String(), Ties: tiesOf(c.Entry.Ties)}
+			page.Keys[i] = keyEntry{Key: term.Format(bucket.TermOf(c.Key)), Value: term.Format(term.Raw(c.Entry.Value)), Rev: c.Rev.String(), Ties: tiesOf(c.Entry.Ties)}
 		}
 		writeJSON(w, http.StatusOK, page)
 	}
 }
 
 // bucketOf returns the bucket that the request names. If there is none, it responds with 404 and returns nil.
-func bucketOf(s *store.Store, w http.ResponseWriter, r *http.Request) *store.Bucket {
-	name := cmp.Or(r.FormValue("bucket"), store.DefaultBucket)
+func bucketOf(s *bucket.Store, w http.ResponseWriter, r *http.Request) *bucket.Bucket {
+	name := cmp.Or(r.FormValue("bucket"), bucket.DefaultBucket)
 	b := s.Bucket(name)
 	if b == nil {
 		writeError(w, http.StatusNotFound, fmt.Errorf("%w: %q", status.ErrUnknownBucket, name))

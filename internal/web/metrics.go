@@ -8,15 +8,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Collector returns a Prometheus collector for a store. Members and files may be label values. Keys, processes and
 // other nodes may not, because their cardinality is unbounded.
-func Collector(s *store.Store) prometheus.Collector {
+func Collector(s *bucket.Store) prometheus.Collector {
 	c := &collector{}
 	c.store.Store(s)
 	return c
@@ -24,7 +24,7 @@ func Collector(s *store.Store) prometheus.Collector {
 
 // Register adds a store's metrics to a registry. They replace those of an earlier store with the same labels, because
 // a program may restart its node.
-func Register(r prometheus.Registerer, s *store.Store) error {
+func Register(r prometheus.Registerer, s *bucket.Store) error {
 	err := r.Register(Collector(s))
 	var already prometheus.AlreadyRegisteredError
 	if errors.As(err, &already) {
@@ -36,7 +36,7 @@ func Register(r prometheus.Registerer, s *store.Store) error {
 	return err
 }
 
-type collector struct{ store atomic.Pointer[store.Store] }
+type collector struct{ store atomic.Pointer[bucket.Store] }
 
 // Describe implements prometheus.Collector.
 func (*collector) Describe(ch chan<- *prometheus.Desc) {

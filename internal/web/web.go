@@ -10,13 +10,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/web/page"
 )
 
 // Handler returns the read-only HTTP handler of a store. If profiles is set, it also serves Go profiles at
 // /debug/pprof/. Profiling slows the node down and exposes its command line.
-func Handler(s *store.Store, profiles bool) http.Handler {
+func Handler(s *bucket.Store, profiles bool) http.Handler {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(Collector(s), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m := http.NewServeMux()

@@ -17,7 +17,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/apptest"
@@ -30,7 +30,7 @@ type site struct {
 }
 
 func serve(t testing.TB, n node.Node) site {
-	return site{t, web.Handler(store.Any(n.Name()), false)}
+	return site{t, web.Handler(bucket.Any(n.Name()), false)}
 }
 
 // get returns the status and the body of a response.
@@ -98,7 +98,7 @@ func TestEndpointsReportHealthyNode(t *testing.T) {
 func TestMetricsPassLintAndRegister(t *testing.T) {
 	n := apptest.Store(t)
 	r := prometheus.NewPedanticRegistry()
-	require.NoError(t, r.Register(web.Collector(store.Any(n.Name()))))
+	require.NoError(t, r.Register(web.Collector(bucket.Any(n.Name()))))
 	families, err := r.Gather()
 	require.NoError(t, err)
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()
@@ -110,7 +110,7 @@ func TestPprofIsOptIn(t *testing.T) {
 	n := apptest.Store(t)
 	code, _ := serve(t, n).get("/debug/pprof/cmdline")
 	require.Equal(t, http.StatusNotFound, code)
-	code, _ = site{t, web.Handler(store.Any(n.Name()), true)}.get("/debug/pprof/cmdline")
+	code, _ = site{t, web.Handler(bucket.Any(n.Name()), true)}.get("/debug/pprof/cmdline")
 	require.Equal(t, http.StatusOK, code)
 }
 

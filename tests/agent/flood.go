@@ -9,7 +9,6 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Flood is a request for many concurrent puts of keys that start with Prefix.
@@ -30,11 +29,11 @@ type FloodResult struct {
 
 // Flood starts all puts concurrently and returns when the last one has returned.
 func (n *Node) Flood(f Flood, done *FloodResult) error {
-	h := store.Any("")
+	h := bucket.Any("")
 	if h == nil {
 		return errors.New("the store does not run")
 	}
-	b := h.Bucket(store.DefaultBucket)
+	b := h.Bucket(bucket.DefaultBucket)
 	ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
 	defer cancel()
 	var mu sync.Mutex
@@ -44,7 +43,7 @@ func (n *Node) Flood(f Flood, done *FloodResult) error {
 	value := make([]byte, f.Value)
 	for i := range f.Requests {
 		ends.Add(1)
-		put := bucket.BeginPut(ctx, b, store.Query{Key: fmt.Sprint(f.Prefix, i), Value: value}, bucket.Sender{})
+		put := bucket.BeginPut(ctx, b, bucket.Query{Key: fmt.Sprint(f.Prefix, i), Value: value}, bucket.Sender{})
 		count := func() {
 			_, err := put.Wait(ctx)
 			mu.Lock()

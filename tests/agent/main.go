@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
@@ -48,9 +49,9 @@ func (n *Node) start() (err error) {
 			return err
 		}
 	}
-	var buckets []actors.ExtraBucket
+	var buckets []bucket.Spec
 	for _, name := range c.Emptiable {
-		buckets = append(buckets, actors.ExtraBucket{Name: name, BucketOptions: actors.BucketOptions{Emptiable: true}})
+		buckets = append(buckets, bucket.Spec{Name: name, Options: bucket.Options{Emptiable: true}})
 	}
 	options := ergo.Options{System: ergo.System{DisableAnonMetrics: true},
 		Applications: []gen.ApplicationBehavior{actors.Application(actors.Cluster(o), buckets...)}}

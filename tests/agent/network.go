@@ -1,8 +1,6 @@
 package agent
 
-import (
-	"github.com/paxoskv/paxoskv/internal/store"
-)
+import "github.com/paxoskv/paxoskv/internal/bucket"
 
 // Connect dials a node and redials it whenever the connection is lost.
 func (n *Node) Connect(name string, _ *struct{}) error { return n.wire.Connect(name) }
@@ -16,7 +14,7 @@ func (n *Node) Disconnect(name string, _ *struct{}) error {
 // Creation returns the creation of a peer, or 0 unless the store considers it connected. The store learns of connects
 // and disconnects later than package dist.
 func (n *Node) Creation(name string, creation *uint32) error {
-	if h := store.Any(""); h != nil {
+	if h := bucket.Any(""); h != nil {
 		*creation = h.Creation(name)
 	}
 	return nil

@@ -3,7 +3,7 @@ package agent
 import (
 	"errors"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 )
 
 // Retained counts the state that a node keeps for keys and their ties. Tests use it to detect leaks.
@@ -22,7 +22,7 @@ type Retained struct {
 
 // Retained returns the node's current counts.
 func (n *Node) Retained(_ struct{}, held *Retained) error {
-	h := store.Any("")
+	h := bucket.Any("")
 	if h == nil {
 		return errors.New("the store does not run")
 	}

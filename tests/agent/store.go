@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/report"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Put calls paxoskv.Put.
@@ -96,7 +96,7 @@ type Cluster struct {
 
 // Cluster returns the node's view of its cluster, or the zero value if its store is not running.
 func (n *Node) Cluster(_ struct{}, c *Cluster) error {
-	if h := store.Any(""); h != nil {
+	if h := bucket.Any(""); h != nil {
 		c.ClusterInfo, c.Target = paxoskv.Cluster(), report.Of(h).Target
 		h.View(func(m machine.View) {
 			c.ID, c.Epoch, c.Voting = m.Config().Cluster, m.Config().Epoch, m.Voting()

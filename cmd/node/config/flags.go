@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/paxoskv/paxoskv/discover"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -152,7 +152,7 @@ func bucketNames(buckets *[]string) func(string) error {
 	return func(s string) error {
 		more := typed.List(s)
 		for _, name := range more {
-			if err := store.CheckBucket(name); err != nil {
+			if err := bucket.CheckBucket(name); err != nil {
 				return err
 			}
 			if !slices.Contains(*buckets, name) {

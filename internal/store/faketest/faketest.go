@@ -14,6 +14,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // Patience is how long a test waits for something that must happen.
@@ -100,4 +102,31 @@ func (p *Process) Context() context.Context { return context.Background() }
 func (p *Process) Send(to any, message etf.Term) error {
 	p.Out <- Sent{to, message}
 	return nil
+}
+
+// Discard drops everything that p sends, until the end of the test.
+func (p *Process) Discard(t testing.TB) {
+	done := make(chan struct{})
+	t.Cleanup(func() { close(done) })
+	go func() {
+		for {
+			select {
+			case <-p.Out:
+			case <-done:
+				return
+			}
+		}
+	}()
+}
+
+// NewNode returns a node with a new name and no connections, and its cluster service.
+func NewNode(t testing.TB) (*Node, *Process) {
+	name := NodeName(t)
+	return &Node{Called: name}, &Process{On: name, Out: make(chan Sent)}
+}
+
+// AwaitQuorum ticks a driver until it has a quorum.
+func AwaitQuorum(t testing.TB, d Store) {
+	t.Helper()
+	expect.Eventually(t, "a quorum", func() bool { d.Tick(); return d.Quorum() })
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
 // Store is what a Net needs of a store.
@@ -21,14 +23,13 @@ type Store interface {
 	Sweep()
 	Receive(frame []byte)
 	Quorum() bool
+	Membership() (cfg *paxos.Config, up []paxos.NodeID, voting bool)
 }
 
 // Net connects stores by a network that can lose messages, cut connections, or let them
 // fall silent.
 type Net[S Store] struct {
 	t testing.TB
-	// Members is how many members a store is connected to.
-	Members func(S) int
 	// Loses says that a tenth of all messages are lost.
 	Loses atomic.Bool
 	// Leaves, if not nil, gets each frame that leaves a node. See SetLeaves.
@@ -96,8 +97,8 @@ func (p *Life[S]) Send(to any, message etf.Term) error {
 func pair(a, b string) [2]string { return [2]string{min(a, b), max(a, b)} }
 
 // NewNet returns a network without nodes. At the end of the test it kills all that are left.
-func NewNet[S Store](t testing.TB, members func(S) int) *Net[S] {
-	n := &Net[S]{t: t, Members: members, lives: make(map[string]*Life[S]), started: make(map[string]uint32),
+func NewNet[S Store](t testing.TB) *Net[S] {
+	n := &Net[S]{t: t, lives: make(map[string]*Life[S]), started: make(map[string]uint32),
 		cut: make(map[[2]string]bool), mute: make(map[[2]string]bool)}
 	t.Cleanup(func() {
 		for _, p := range n.All() {
@@ -107,6 +108,24 @@ func NewNet[S Store](t testing.TB, members func(S) int) *Net[S] {
 		}
 	})
 	return n
+}
+
+// NewCluster starts the given number of nodes, and waits until they have formed a cluster of size members. start
+// creates the driver of each node.
+func NewCluster[S Store](t testing.TB, size, nodes int, start func(*Life[S]) S) (*Net[S], []S) {
+	t.Helper()
+	n, all := NewNet[S](t), make([]S, nodes)
+	for i := range all {
+		all[i] = n.Start(NodeName(t), start).Store
+	}
+	n.Settled(size)
+	return n, all
+}
+
+// ConnectedMembers returns how many members are connected to a node, including the node itself.
+func ConnectedMembers(d Store) int {
+	_, up, _ := d.Membership()
+	return len(up)
 }
 
 // Start starts a node; start makes its store.
@@ -171,7 +190,7 @@ func (n *Net[S]) Life(name string) *Life[S] {
 func (n *Net[S]) Settled(members int) {
 	n.t.Helper()
 	for _, p := range n.All() {
-		require.Eventually(n.t, func() bool { return p.Store.Quorum() && n.Members(p.Store) == members },
+		require.Eventually(n.t, func() bool { return p.Store.Quorum() && ConnectedMembers(p.Store) == members },
 			Patience, time.Millisecond)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/report"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -99,7 +98,7 @@ func (p *page) lookUp(ctx context.Context, text string) lookupResult {
 }
 
 // lookUpInBucket returns the state of key in b, or nil if b has no record of it.
-func lookUpInBucket(ctx context.Context, b *store.Bucket, key any) *bucketResult {
+func lookUpInBucket(ctx context.Context, b *bucket.Bucket, key any) *bucketResult {
 	f := &bucketResult{Bucket: b.Name(), Ties: [][]report.Part{}, Members: []memberState{}}
 	d, err := bucket.Describe(ctx, b, key)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/report"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 //go:embed static
@@ -29,7 +29,7 @@ var pages sync.Map
 
 // Handler returns the handler for a store's status page. The page uses only relative URLs, so it can be mounted under
 // any path.
-func Handler(s *store.Store) http.Handler {
+func Handler(s *bucket.Store) http.Handler {
 	p, known := pages.LoadOrStore(s, newPage(s))
 	if !known {
 		go func() {
@@ -42,7 +42,7 @@ func Handler(s *store.Store) http.Handler {
 
 // page is the status page of one store.
 type page struct {
-	store  *store.Store
+	store  *bucket.Store
 	mux    *http.ServeMux
 	poller poller
 	load   load
@@ -50,7 +50,7 @@ type page struct {
 	state  state
 }
 
-func newPage(s *store.Store) *page {
+func newPage(s *bucket.Store) *page {
 	p := &page{store: s, mux: http.NewServeMux()}
 	p.poller = poller{store: s, peers: make(map[string]*peerState)}
 	p.load = *newLoad(&s.Stats)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -34,7 +35,7 @@ const (
 
 // poller polls the connected peers for their status reports and tracks their connection state.
 type poller struct {
-	store *store.Store
+	store *bucket.Store
 
 	mu    sync.Mutex
 	peers map[string]*peerState

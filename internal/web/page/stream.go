@@ -7,6 +7,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
@@ -44,7 +45,7 @@ func (s *stream) follow(source string) {
 
 // since returns the changes that follow position after in the source's history. When the source changes, some may be
 // returned twice.
-func (s *stream) since(after uint64, on *store.Store) report.ChangeBatch {
+func (s *stream) since(after uint64, on *bucket.Store) report.ChangeBatch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.source == on.Name() {
@@ -61,7 +62,7 @@ func (s *stream) since(after uint64, on *store.Store) report.ChangeBatch {
 	return n
 }
 
-func (s *stream) fetch(on *store.Store, source string) {
+func (s *stream) fetch(on *bucket.Store, source string) {
 	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
 	a, err := on.Ask(ctx, source, store.ClusterName, etf.Tuple{etf.Atom("changes"), 0})

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/transform"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -50,17 +50,17 @@ func (a *Archive) read(r io.Reader) error {
 	text := &lineCounter{Reader: transform.NewReader(typed.Reader(r), encoding.UTF8Validator)} // package json would replace invalid bytes
 	lines := json.NewDecoder(text)
 	parts, keys, complete := make(map[string]*Part), 0, false // of the current backup
-	part := func(bucket string) (*Part, error) {
-		if bucket != "" {
-			if err := store.CheckBucket(bucket); err != nil {
+	part := func(name string) (*Part, error) {
+		if name != "" {
+			if err := bucket.CheckBucket(name); err != nil {
 				return nil, err
 			}
 		}
-		if parts[bucket] == nil {
-			parts[bucket] = &Part{Bucket: bucket}
-			a.Parts = append(a.Parts, parts[bucket])
+		if parts[name] == nil {
+			parts[name] = &Part{Bucket: name}
+			a.Parts = append(a.Parts, parts[name])
 		}
-		return parts[bucket], nil
+		return parts[name], nil
 	}
 	declare := func(l *Line) error {
 		if l.Bucket == "" || !slices.Contains([]Kind{Emptiable, Permanent, Undecided}, l.Kind) {

@@ -1,4 +1,4 @@
-package store_test
+package bucket_test
 
 import (
 	"cmp"
@@ -14,44 +14,31 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/linear"
 )
 
 // unused is for buckets that begin in their test.
-func unused(context.Context, *store.Bucket) (bool, error) { return true, nil }
+func unused(context.Context, *bucket.Bucket) (bool, error) { return true, nil }
 
 // emptiable starts a further bucket on the nodes of others, as one that can be emptied.
-func emptiable(name string, others ...*store.Bucket) (bs []*store.Bucket) {
+func emptiable(name string, others ...*bucket.Bucket) (bs []*bucket.Bucket) {
 	for _, o := range others {
-		o.Store().Declare(name, store.Declaration{Unused: unused})
-		bs = append(bs, open(name, o))
+		o.Store().Declare(name, bucket.Declaration{Unused: unused})
+		bs = append(bs, buckettest.Open(o.Store(), name))
 	}
 	return bs
 }
 
-func open(name string, beside *store.Bucket) (b *store.Bucket) {
-	for _, r := range []store.Role{store.Acceptor, store.Learner, store.Proposer} {
-		b = beside.Store().Open(name, r)
-	}
-	return b
-}
-
-func get(t testing.TB, b *store.Bucket, key any) (store.Answer, error) {
+func mustPut(t testing.TB, b *bucket.Bucket, key, value any) bucket.Answer {
 	t.Helper()
-	k, err := b.Key(key)
-	require.NoError(t, err)
-	return store.Outcome(b.Run(t.Context(), paxos.Request{Kind: paxos.Get, Key: k}, store.Retry))
-}
-
-func put(t testing.TB, b *store.Bucket, key, value any) store.Answer {
-	t.Helper()
-	a, err := storetest.Put(t.Context(), b, store.Query{Key: key, Value: value})
+	a, err := buckettest.Put(t.Context(), b, bucket.Query{Key: key, Value: value})
 	require.NoError(t, err)
 	return a
 }
@@ -59,44 +46,44 @@ func put(t testing.TB, b *store.Bucket, key, value any) store.Answer {
 // Whoever empties a bucket, with a seat or without one, everybody finds its keys free at once, and
 // those of other buckets as they were.
 func TestEmpty(t *testing.T) {
-	_, others := storetest.NewNet(t, 3, 4, nil)
+	_, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
-	put(t, others[0], "k", "stays")
+	mustPut(t, others[0], "k", "stays")
 	require.NoError(t, bs[0].Empty(t.Context()), "it was never used")
-	last := store.Answer{}
+	last := bucket.Answer{}
 	for i, b := range bs {
 		for k := range 5 {
-			a := put(t, bs[(i+k)%4], k, i)
+			a := mustPut(t, bs[(i+k)%4], k, i)
 			require.True(t, a.Created)
-			_, _, keys, _ := store.TiedTo(a.Ties)
+			_, _, keys, _ := bucket.TiedTo(a.Ties)
 			require.Empty(t, keys, "what the bucket itself needs is not shown")
 			require.True(t, last.Rev.Less(a.Rev) || k > 0)
 			last = a
 		}
-		require.False(t, put(t, b, 3, "late").Created)
+		require.False(t, mustPut(t, b, 3, "late").Created)
 		require.NoError(t, b.Empty(t.Context()))
 		for _, o := range bs {
-			_, err := get(t, o, i)
+			_, err := get(o, i)
 			require.ErrorIs(t, err, status.ErrNotFound)
 		}
 		require.NoError(t, b.Empty(t.Context()), "it is empty")
 	}
-	_, err := get(t, others[3], "k")
+	_, err := get(others[3], "k")
 	require.NoError(t, err)
 	require.ErrorIs(t, others[0].Empty(t.Context()), status.ErrRefused, "nobody said that it can be emptied")
 }
 
 // To ask a bucket to be emptied decides nothing, where nobody has said what it is: the first use does.
 func TestEmptyDecidesNothing(t *testing.T) {
-	_, others := storetest.NewNet(t, 2, 2, nil)
-	others[0].Store().Declare("jobs", store.Declaration{})
-	plain := open("jobs", others[0])
+	_, others := buckettest.NewNet(t, 2, 2, nil)
+	others[0].Store().Declare("jobs", bucket.Declaration{})
+	plain := buckettest.Open(others[0].Store(), "jobs")
 	require.ErrorIs(t, plain.Empty(t.Context()), status.ErrRefused)
 	b := emptiable("jobs", others[1])[0]
-	put(t, b, "k", 1)
-	require.False(t, put(t, plain, "k", 2).Created)
+	mustPut(t, b, "k", 1)
+	require.False(t, mustPut(t, plain, "k", 2).Created)
 	require.NoError(t, plain.Empty(t.Context()))
-	_, err := get(t, b, "k")
+	_, err := get(b, "k")
 	require.ErrorIs(t, err, status.ErrNotFound)
 }
 
@@ -114,21 +101,21 @@ type call string
 
 func (c call) String() string { return string(c) }
 
-func (a *acts) put(ctx context.Context, b *store.Bucket, key int) {
+func (a *acts) put(ctx context.Context, b *bucket.Bucket, key int) {
 	value := fmt.Sprint(a.order.Add(1))
 	x := linear.Op{Begin: a.order.Add(1)}
-	r, err := storetest.Put(ctx, b, store.Query{Key: key, Value: value})
+	r, err := buckettest.Put(ctx, b, bucket.Query{Key: key, Value: value})
 	a.add(key, x, "put", paxos.Value(value), r, err)
 }
 
-func (a *acts) get(ctx context.Context, b *store.Bucket, key int) {
+func (a *acts) get(ctx context.Context, b *bucket.Bucket, key int) {
 	k, _ := b.Key(key)
 	x := linear.Op{Begin: a.order.Add(1)}
-	r, err := store.Outcome(b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: k}, store.Retry))
+	r, err := bucket.Outcome(b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: k}, store.Retry))
 	a.add(key, x, "get", "", r, err)
 }
 
-func (a *acts) add(key int, x linear.Op, what string, own paxos.Value, r store.Answer, err error) {
+func (a *acts) add(key int, x linear.Op, what string, own paxos.Value, r bucket.Answer, err error) {
 	x.End = a.order.Add(1)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -197,7 +184,7 @@ func (a *acts) check(t *testing.T) {
 // Several nodes empty a bucket at once while others put and get, and messages are lost. No put is
 // seen after an Empty that it came before, and none comes back.
 func TestEmptyRaces(t *testing.T) {
-	n, others := storetest.NewNet(t, 3, 4, nil)
+	n, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
 	n.Loses.Store(true)
 	a := acts{of: make(map[int][]linear.Op), revs: make(map[paxos.Value]paxos.Rev)}
@@ -244,28 +231,28 @@ func TestEmptyRaces(t *testing.T) {
 // A node that was cut off while its bucket was emptied finds nothing of it when it is back, and a put
 // that it began before then gets the new generation.
 func TestEmptyWithoutOne(t *testing.T) {
-	n, others := storetest.NewNet(t, 3, 3, nil)
+	n, others := buckettest.NewNet(t, 3, 3, nil)
 	bs := emptiable("jobs", others...)
-	put(t, bs[2], "k", 1)
-	put(t, bs[2], "other", 1)
+	mustPut(t, bs[2], "k", 1)
+	mustPut(t, bs[2], "other", 1)
 	for _, b := range bs[:2] {
 		n.Mute(b, bs[2], true)
 	}
-	late := make(chan store.Answer, 1)
+	late := make(chan bucket.Answer, 1)
 	go func() {
-		a, _ := storetest.Put(t.Context(), bs[2], store.Query{Key: "k", Value: 2})
+		a, _ := buckettest.Put(t.Context(), bs[2], bucket.Query{Key: "k", Value: 2})
 		late <- a
 	}()
 	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	require.Error(t, bs[2].Empty(short), "it cannot do so alone")
 	require.NoError(t, bs[0].Empty(t.Context()))
-	a := put(t, bs[1], "k", 3)
+	a := mustPut(t, bs[1], "k", 3)
 	require.True(t, a.Created)
 	for _, b := range bs[:2] {
 		n.Mute(b, bs[2], false)
 	}
 	require.Equal(t, a.Rev, faketest.Receive(t, "the end of the put", late).Rev)
-	_, err := get(t, bs[2], "other")
+	_, err := get(bs[2], "other")
 	require.ErrorIs(t, err, status.ErrNotFound)
 }

@@ -1,4 +1,4 @@
-package actors
+package bucket_test
 
 import (
 	"sync"
@@ -9,36 +9,31 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
 // inUse starts the bucket "jobs", which ends with its last supervisor, and puts a key.
-func inUse(t *testing.T, s *store.Store, key string) *bucketRun {
-	b := s.Declare("jobs", store.Declaration{Unused: bucket.Unused, Joins: register})
-	for _, r := range []store.Role{store.Acceptor, store.Learner, store.Proposer} {
-		s.Open("jobs", r)
-	}
-	_, err := bucket.Propose(t.Context(), b, store.Query{Key: key, Value: 1})
+func inUse(t *testing.T, s *bucket.Store, key string) (b *bucket.Bucket, leave func()) {
+	leave = bucket.DeclareEndsWithLast(s, "jobs")
+	b = buckettest.Open(s, "jobs")
+	_, err := bucket.Propose(t.Context(), b, bucket.Query{Key: key, Value: 1})
 	require.NoError(t, err)
-	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
-	close(r.decided)
-	return r
+	return b, leave
 }
 
 // The node of the last supervisor is partitioned just before it empties the bucket. The keys of a supervisor that
 // starts in the meantime must survive.
 func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
-	n, bs := storetest.NewNet(t, 3, 3, nil)
+	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	own := bs[0].Store().Own()
-	generation, err := own.Key(store.OwnKey(etf.Atom("generation"), "jobs"))
+	generation, err := own.Key(bucket.OwnKey(etf.Atom("generation"), "jobs"))
 	require.NoError(t, err)
-	mine, err := own.Key(store.OwnKey(supervisorKey, "jobs", bs[0].Store().Name()))
+	mine, err := own.Key(bucket.OwnKey(bucket.SupervisorKey, "jobs", bs[0].Store().Name()))
 	require.NoError(t, err)
-	last := inUse(t, bs[0].Store(), "old")
+	last, leave := inUse(t, bs[0].Store(), "old")
 
 	var released atomic.Bool
 	cut := make(chan struct{})
@@ -47,7 +42,7 @@ func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 		n.Cut(bs[0], bs[2], true)
 		close(cut)
 	})
-	n.SetLeaves(func(from *faketest.Life[*store.Store], frame []byte) {
+	n.SetLeaves(func(from *faketest.Life[*bucket.Store], frame []byte) {
 		var d codec.Decoder
 		_, _, envs, err := d.Decode(frame)
 		if err != nil || from.Node.Called != bs[0].Store().Name() {
@@ -66,17 +61,17 @@ func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 			}
 		}
 	})
-	last.bucket.Stopped()
+	last.Stopped()
 	left := make(chan struct{})
 	go func() {
 		defer close(left)
-		last.leave()
+		leave()
 	}()
 	faketest.Receive(t, "the cut", cut)
-	next := inUse(t, bs[1].Store(), "new")
+	next, _ := inUse(t, bs[1].Store(), "new")
 	n.Cut(bs[0], bs[1], false)
 	n.Cut(bs[0], bs[2], false)
 	faketest.Receive(t, "the end of the supervisor", left)
-	_, err = bucket.Read(t.Context(), next.bucket, store.Query{Key: "new"})
+	_, err = bucket.Read(t.Context(), next, bucket.Query{Key: "new"})
 	require.NoError(t, err)
 }

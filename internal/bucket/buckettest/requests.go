@@ -1,25 +1,25 @@
-package storetest
+package buckettest
 
 import (
 	"context"
 	"slices"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Put puts without the checks of package proposer, whose imports cannot use it in their
-// tests.
-func Put(ctx context.Context, b *store.Bucket, q store.Query) (store.Answer, error) {
+// Put is bucket.Propose without admission and without the checks of ties.
+func Put(ctx context.Context, b *bucket.Bucket, q bucket.Query) (bucket.Answer, error) {
 	key, err := b.Key(q.Key)
 	if err != nil {
-		return store.Answer{}, err
+		return bucket.Answer{}, err
 	}
 	value, err := term.Encode(q.Value)
 	if err != nil {
-		return store.Answer{}, err
+		return bucket.Answer{}, err
 	}
 	r := paxos.Request{Kind: paxos.Put, Key: key, Value: paxos.Value(value), Ties: slices.Clone(q.Ties)}
 	for i := range r.Ties {
@@ -29,16 +29,16 @@ func Put(ctx context.Context, b *store.Bucket, q store.Query) (store.Answer, err
 		case paxos.TieKey:
 			subject, err := b.Key(term.Raw(g.Subject))
 			if err != nil {
-				return store.Answer{}, err
+				return bucket.Answer{}, err
 			}
-			a, err := store.Outcome(b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: subject}, store.Retry))
+			a, err := bucket.Outcome(b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: subject}, store.Retry))
 			if err != nil {
-				return store.Answer{}, err
+				return bucket.Answer{}, err
 			}
 			g.Subject, g.Rev = string(subject), a.Rev
 		}
 	}
-	return store.Outcome(b.Run(ctx, r, q.Policy))
+	return bucket.Outcome(b.Run(ctx, r, q.Policy))
 }
 
 // Nodes are ties to nodes.

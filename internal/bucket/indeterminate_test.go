@@ -1,28 +1,30 @@
-package store_test
+package bucket_test
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
 // cancelOnceSent runs change on the node of bs[0], and cancels it when the first frame with a
 // new entry leaves that node. Only that frame arrives; the replies and all later frames are lost.
-func cancelOnceSent(t *testing.T, n storetest.Net, bs []*store.Bucket, change func(context.Context) error) error {
+func cancelOnceSent(t *testing.T, n buckettest.Net, bs []*bucket.Bucket, change func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var once sync.Once
-	n.SetLeaves(func(from *faketest.Life[*store.Store], frame []byte) {
+	n.SetLeaves(func(from *faketest.Life[*bucket.Store], frame []byte) {
 		_, _, envs, _ := new(codec.Decoder).Decode(frame)
 		for _, e := range envs {
 			p, fast := e.Body.(paxos.Prepare)
@@ -42,9 +44,9 @@ func cancelOnceSent(t *testing.T, n storetest.Net, bs []*store.Bucket, change fu
 // One peer has accepted the entry of a cancelled put. No client touches the key again, and yet
 // the outcome is decided: a quorum accepts an entry at one ballot.
 func TestCancelledPutIsSettled(t *testing.T) {
-	n, bs := storetest.NewNet(t, 3, 3, nil)
+	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	err := cancelOnceSent(t, n, bs, func(ctx context.Context) error {
-		_, err := storetest.Put(ctx, bs[0], store.Query{Key: "k", Value: 1})
+		_, err := buckettest.Put(ctx, bs[0], bucket.Query{Key: "k", Value: 1})
 		return err
 	})
 	require.ErrorIs(t, err, status.ErrIndeterminate)
@@ -54,28 +56,20 @@ func TestCancelledPutIsSettled(t *testing.T) {
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
 		_, chosen := bs[0].Known(key)
-		return chosen || voided(bs[0], key)
+		return chosen || voided(t, bs[0], "k")
 	}, time.Minute, time.Millisecond)
 }
 
 // voided reports whether a member stores a tombstone for key.
-func voided(b *store.Bucket, key paxos.Key) (yes bool) {
-	_, answers, end := b.Inspect(key)
-	defer end()
-	for range 3 {
-		select {
-		case env := <-answers:
-			e := env.Body.(paxos.Answer).Vote.Entry
-			yes = yes || e != nil && e.IsVoid()
-		case <-time.After(time.Second):
-		}
-	}
-	return yes
+func voided(t *testing.T, b *bucket.Bucket, key any) bool {
+	votes, err := bucket.Inspect(t.Context(), b, key)
+	require.NoError(t, err)
+	return slices.ContainsFunc(votes, func(v bucket.MemberVote) bool { return v.Vote.Entry != nil && v.Vote.Entry.IsVoid() })
 }
 
 func TestCancelledReleaseIsIndeterminate(t *testing.T) {
-	n, bs := storetest.NewNet(t, 3, 3, nil)
-	held, err := storetest.Put(t.Context(), bs[0], store.Query{Key: "k", Value: 1, Ties: storetest.Until(time.Now().Add(time.Hour))})
+	n, bs := buckettest.NewNet(t, 3, 3, nil)
+	held, err := buckettest.Put(t.Context(), bs[0], bucket.Query{Key: "k", Value: 1, Ties: buckettest.Until(time.Now().Add(time.Hour))})
 	require.NoError(t, err)
 	err = cancelOnceSent(t, n, bs, func(ctx context.Context) error { return bs[0].Release(ctx, "k", held.Rev, store.Retry) })
 	require.ErrorIs(t, err, status.ErrIndeterminate)
@@ -83,10 +77,10 @@ func TestCancelledReleaseIsIndeterminate(t *testing.T) {
 }
 
 func TestCancelledEmptyIsIndeterminate(t *testing.T) {
-	n, others := storetest.NewNet(t, 3, 3, nil)
+	n, others := buckettest.NewNet(t, 3, 3, nil)
 	bs := emptiable("jobs", others...)
-	put(t, bs[0], "k", 1)
-	_, err := get(t, bs[0], "k")
+	mustPut(t, bs[0], "k", 1)
+	_, err := get(bs[0], "k")
 	require.NoError(t, err)
 	current, err := bs[0].Generation(t.Context())
 	require.NoError(t, err)
@@ -95,16 +89,16 @@ func TestCancelledEmptyIsIndeterminate(t *testing.T) {
 }
 
 func TestRepeatedEndGenerationKeepsLaterKeys(t *testing.T) {
-	_, others := storetest.NewNet(t, 3, 3, nil)
+	_, others := buckettest.NewNet(t, 3, 3, nil)
 	bs := emptiable("jobs", others...)
-	put(t, bs[0], "old", 1)
+	mustPut(t, bs[0], "old", 1)
 	first, err := bs[0].Generation(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, bs[1].EndGeneration(t.Context(), first))
-	put(t, bs[1], "new", 2)
+	mustPut(t, bs[1], "new", 2)
 	require.NoError(t, bs[0].EndGeneration(t.Context(), first))
-	_, err = get(t, bs[2], "old")
+	_, err = get(bs[2], "old")
 	require.ErrorIs(t, err, status.ErrNotFound)
-	_, err = get(t, bs[2], "new")
+	_, err = get(bs[2], "new")
 	require.NoError(t, err)
 }

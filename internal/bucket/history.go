@@ -1,4 +1,4 @@
-package store
+package bucket
 
 import (
 	"slices"
@@ -75,7 +75,7 @@ func (s *Store) remember(b *Bucket, l paxos.Learned) {
 		e.Value = ""
 		p.Entry = &e
 	}
-	if old, _ := b.learned.get(l.Key); p.Kind == watch.Erased && old != nil {
+	if old, _ := b.learned.Get(l.Key); p.Kind == watch.Erased && old != nil {
 		p.Ended, p.Lost = s.endedBy(old.Ties)
 	}
 	h.add(p)
@@ -101,7 +101,7 @@ func (s *Store) endedBy(ties []paxos.Tie) (g paxos.Tie, lost bool) {
 	for _, g := range ties {
 		switch {
 		case g.Kind == paxos.TieTime:
-			if s.LatestClock().UnixMilli() >= g.Deadline {
+			if s.Clocks.LatestTime().UnixMilli() >= g.Deadline {
 				return g, false
 			}
 		case g.Node != "" && s.Creation(g.Node) != g.Creation:

@@ -1,4 +1,4 @@
-package store
+package bucket
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 // says why this is not known: ctx has ended, there is no quorum, or the store has ended.
 func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	defer end() // also if the monitor is starting again
-	var w Monitor
+	var w store.Monitor
 	var err error
 	exited := make(replies, 1)
 	for got := 0; got == 0; { // the monitor may exit before it replies
@@ -59,7 +60,7 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 			return err
 		}
 		know := make(replies, needs.blocking)
-		w.Connected(members, s.name, s.Creation(s.name), func(bool) { know.add() })
+		w.Connected(members, s.Name(), s.Creation(s.Name()), func(bool) { know.add() })
 		got, err := s.awaitReplies(ctx, know, hearAgain)
 		if err != nil {
 			return err
@@ -72,8 +73,8 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 }
 
 // runningMonitor is the monitor of this node, or why there is none now.
-func (s *Store) runningMonitor() (Monitor, error) {
-	w := s.currentMonitor()
+func (s *Store) runningMonitor() (store.Monitor, error) {
+	w := s.Monitor()
 	switch {
 	case s.Err() != nil:
 		return nil, s.Err()
@@ -122,4 +123,11 @@ func (s *Store) awaitReplies(ctx context.Context, r replies, timeout time.Durati
 		}
 	}
 	return got, nil
+}
+
+// ProcessEnded is called by a process of this node that is about to end, so that nobody has to monitor it.
+func (s *Store) ProcessEnded(pid etf.Pid) {
+	if w := s.Monitor(); w != nil { // otherwise the next one will find that it does not run
+		w.Ended(pid)
+	}
 }

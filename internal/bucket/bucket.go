@@ -1,4 +1,4 @@
-package store
+package bucket
 
 import (
 	"context"
@@ -12,7 +12,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/readcache"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -39,7 +41,9 @@ type Bucket struct {
 	// proposer is the lifetime of the latest proposer actor; nil if there has been none.
 	proposer atomic.Pointer[lifetime]
 
-	learned learned
+	// scope connects the driver's calls to this bucket.
+	scope   store.Scope
+	learned readcache.Cache
 }
 
 // Prefix begins every key of the bucket. It is not a key itself, because no term has an empty
@@ -51,9 +55,9 @@ func (b *Bucket) Name() string { return b.name }
 
 // Bucket returns the bucket with a name if it is up on this node, or nil.
 func (s *Store) Bucket(name string) *Bucket {
-	s.state.RLock()
+	s.mu.RLock()
 	b := s.buckets[name]
-	s.state.RUnlock()
+	s.mu.RUnlock()
 	if b == nil || !b.Ready() {
 		return nil
 	}
@@ -62,8 +66,8 @@ func (s *Store) Bucket(name string) *Bucket {
 
 // Started returns the bucket with a name if it was started on this node, and not stopped in order; or nil.
 func (s *Store) Started(name string) *Bucket {
-	s.state.RLock()
-	defer s.state.RUnlock()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
 	if b := s.buckets[name]; b != nil && !b.stopped.Load() {
 		return b
 	}
@@ -72,8 +76,8 @@ func (s *Store) Started(name string) *Bucket {
 
 // Buckets lists the buckets that were started on this node, and not stopped in order, by name.
 func (s *Store) Buckets() []*Bucket {
-	s.state.RLock()
-	defer s.state.RUnlock()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
 	bs := make([]*Bucket, 0, len(s.buckets))
 	for _, b := range s.buckets {
 		if !b.stopped.Load() {
@@ -90,8 +94,8 @@ func (s *Store) BucketOf(k paxos.Key) *Bucket {
 	if name == "" {
 		return s.own
 	}
-	s.state.RLock()
-	defer s.state.RUnlock()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
 	return s.buckets[name]
 }
 
@@ -100,21 +104,21 @@ func (s *Store) BucketOf(k paxos.Key) *Bucket {
 func (s *Store) Open(name string, r Role) *Bucket {
 	b := s.bucketNamed(name)
 	if r == Proposer {
-		b.closed.Store(monotonic()) // an actor that crashed did not call Close
+		b.closed.Store(status.Monotonic().Milliseconds()) // an actor that crashed did not call Close
 		next := new(lifetime)
 		next.ctx, next.cancel = context.WithCancelCause(context.Background())
 		b.proposer.Swap(next).end()
 	}
 	b.open[r].Store(true)
 	s.catchUp()
-	s.noteChange()
+	s.NotifyChange()
 	return b
 }
 
 // bucketNamed returns the bucket with a name, and makes it if there is none.
 func (s *Store) bucketNamed(name string) *Bucket {
-	s.state.Lock()
-	defer s.state.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	b := s.buckets[name]
 	if b == nil {
 		b = s.newBucket(name)
@@ -124,7 +128,10 @@ func (s *Store) bucketNamed(name string) *Bucket {
 }
 
 func (s *Store) newBucket(name string) *Bucket {
-	return &Bucket{store: s, name: name, prefix: string(makeKey(name, nil)), learned: learned{limits: &s.limits}}
+	b := &Bucket{store: s, name: name, prefix: string(makeKey(name, nil))}
+	b.scope = store.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.learned.Add(l) }}
+	b.learned.MaxBytes = func() int { return s.Limits().Learned }
+	return b
 }
 
 // lifetime is the context of one run of a proposer actor.
@@ -150,24 +157,28 @@ func (b *Bucket) ProposerContext() context.Context {
 
 // gone says that the bucket was stopped, or that nobody has started its proposer again.
 func (b *Bucket) gone() bool {
-	return b.stopped.Load() || !b.open[Proposer].Load() && monotonic()-b.closed.Load() >= restartMost.Milliseconds()
+	return b.stopped.Load() || !b.open[Proposer].Load() && status.Monotonic().Milliseconds()-b.closed.Load() >= restartMost.Milliseconds()
 }
 
 // leave gives up every call if the bucket is gone.
 func (b *Bucket) leave() {
-	if b.gone() {
-		b.store.endCalls(b.errGone(), func(c *call) bool { return c.bucket == b })
+	if err := b.errIfGone(); err != nil {
+		b.store.CancelCalls(&b.scope, err)
 	}
 }
 
-func (b *Bucket) errGone() error {
+// errIfGone returns ErrUnknownBucket if the bucket is gone.
+func (b *Bucket) errIfGone() error {
+	if !b.gone() {
+		return nil
+	}
 	return fmt.Errorf("%w: %q was stopped", status.ErrUnknownBucket, b.name)
 }
 
 // Close records that the actor of a role has ended.
 func (b *Bucket) Close(r Role) {
 	if r == Proposer {
-		b.closed.Store(monotonic())
+		b.closed.Store(status.Monotonic().Milliseconds())
 		if !b.store.Over() { // otherwise the calls end with the store, and the timer would keep it in memory
 			time.AfterFunc(restartMost, b.leave)
 		}
@@ -176,8 +187,8 @@ func (b *Bucket) Close(r Role) {
 	if r == Proposer {
 		b.proposer.Load().end()
 	}
-	b.store.interruptWatches(b.Prefix())
-	b.store.noteChange()
+	b.store.InterruptWatches(b.Prefix())
+	b.store.NotifyChange()
 }
 
 // Up says whether the bucket accepts requests.
@@ -203,14 +214,8 @@ func (b *Bucket) Ready() bool {
 	return true
 }
 
-// ClusterName is the registered name of a node's cluster service, and
-// MonitorName that of its monitor.
-const (
-	ClusterName = "PaxosKV.Cluster"
-	MonitorName = "PaxosKV.Monitor"
-	// DefaultBucket is the bucket that the application starts.
-	DefaultBucket = "PaxosKV"
-)
+// DefaultBucket is the bucket that the application starts.
+const DefaultBucket = "PaxosKV"
 
 // Role is the part of a bucket that an actor gives access to.
 type Role uint8
@@ -243,23 +248,23 @@ func ActorName(bucket string, r Role) string { return bucket + roleNames[r] }
 
 // Key is the key of the protocol for a term. It returns term.ErrBadTerm or ErrTooLarge.
 func (b *Bucket) Key(k any) (paxos.Key, error) {
-	buf := buffers.Get().(*[]byte)
-	defer buffers.Put(buf)
+	buf := keyBuffers.Get().(*[]byte)
+	defer keyBuffers.Put(buf)
 	err := b.writeKey(buf, k)
 	return paxos.Key(*buf), err
 }
 
-// buffers are for encoding keys.
-var buffers = sync.Pool{New: func() any { return new([]byte) }}
+// keyBuffers are for encoding keys.
+var keyBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // writeKey writes the key of a term into buf, which is empty after an error.
 func (b *Bucket) writeKey(buf *[]byte, k any) (err error) {
 	*buf, err = term.AppendKey(append((*buf)[:0], b.prefix...), k)
-	switch most := b.store.limits.Load().Key; {
+	switch most := b.store.Limits().Key; {
 	case err != nil:
 		err = fmt.Errorf("key: %w", err)
 	case len(*buf)-len(b.prefix) > most:
-		err = TooLarge("key", len(*buf)-len(b.prefix), most)
+		err = store.TooLarge("key", len(*buf)-len(b.prefix), most)
 	default:
 		return nil
 	}
@@ -287,4 +292,10 @@ func splitKey(k paxos.Key) (bucket, canonical string, ok bool) {
 		return "", "", false
 	}
 	return string(k[used : used+int(n)]), string(k[used+int(n):]), true
+}
+
+// BucketNameOf returns the name of the bucket of a key; it is empty for the store's own keys.
+func BucketNameOf(k paxos.Key) string {
+	name, _, _ := splitKey(k)
+	return name
 }

@@ -1,4 +1,4 @@
-package store_test
+package bucket_test
 
 import (
 	"context"
@@ -9,10 +9,10 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/store/faketest"
-	"github.com/paxoskv/paxoskv/internal/store/storetest"
 )
 
 // before is the monitor of an earlier release, which is not able to tell when keys are free.
@@ -23,7 +23,7 @@ func (before) Free([]string, etf.Pid, func()) {}
 // While members of an earlier release are left, the end of a process is known when enough members
 // have answered twice. Whoever waits in vain learns why.
 func TestEndOfAProcess(t *testing.T) {
-	h := storetest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, store.Options{})
 	ends := 0
 	end := func() { ends++ }
 	now := &faketest.Monitor{}
@@ -74,7 +74,7 @@ func (m ending) take() {
 
 // If the monitor is started again meanwhile, the next one goes on.
 func TestEndOfAProcessWithAnotherMonitor(t *testing.T) {
-	h := storetest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, store.Options{})
 	for _, told := range []bool{false, true} {
 		m, ended := ending{told: told, asked: make(chan struct{}, 1)}, make(chan error, 1)
 		h.SetMonitor(m)

@@ -1,4 +1,4 @@
-package store
+package readcache
 
 import (
 	"testing"
@@ -6,15 +6,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
+
+func newCache() *Cache { return &Cache{MaxBytes: func() int { return 1 << 20 }} }
 
 func rev(n uint64) paxos.Rev { return paxos.Rev{Counter: n} }
 
 var tie = []paxos.Tie{{Kind: paxos.TieTime, Deadline: 1}}
 
 // What a node remembers after it has learned some entries of one key, in this order.
-func TestLearned(t *testing.T) {
+func TestCacheKeepsNewestLiveEntry(t *testing.T) {
 	free := func(n uint64) *paxos.Entry { return &paxos.Entry{Rev: rev(n), Value: "v"} }
 	tied := func(n uint64) *paxos.Entry { return &paxos.Entry{Rev: rev(n), Value: "v", Ties: tie} }
 	stone := func(n uint64) *paxos.Entry { return &paxos.Entry{Rev: rev(n), Tombstone: true} }
@@ -36,51 +37,35 @@ func TestLearned(t *testing.T) {
 		"after a tombstone":      {[]*paxos.Entry{stone(2), free(3)}, []bool{true, true}, 3, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var l learned
+			l := newCache()
 			for i, e := range c.entries {
-				require.Equal(t, c.news[i], l.keep(paxos.Learned{Key: "k", Entry: e}))
+				require.Equal(t, c.news[i], l.Add(paxos.Learned{Key: "k", Entry: e}))
 			}
-			e, final := l.get("k")
+			e, final := l.Get("k")
 			require.Equal(t, c.final, final)
 			if c.rev == 0 {
 				require.Nil(t, e)
 			} else {
 				require.Equal(t, rev(c.rev), e.Rev)
 			}
-			_, final = l.get("other")
+			_, final = l.Get("other")
 			require.False(t, final)
 		})
 	}
 }
 
 // Entries of one cluster mean nothing in another.
-func TestLearnedOfAnotherCluster(t *testing.T) {
-	var l learned
-	l.enter(1)
-	l.keep(paxos.Learned{Cluster: 1, Key: "k", Entry: &paxos.Entry{Rev: rev(5)}})
-	l.enter(1)
-	_, final := l.get("k")
+func TestClusterChangeClearsCache(t *testing.T) {
+	l := newCache()
+	l.SetCluster(1)
+	l.Add(paxos.Learned{Cluster: 1, Key: "k", Entry: &paxos.Entry{Rev: rev(5)}})
+	l.SetCluster(1)
+	_, final := l.Get("k")
 	require.True(t, final, "a change of configuration loses nothing")
-	l.enter(2)
-	e, _ := l.get("k")
+	l.SetCluster(2)
+	e, _ := l.Get("k")
 	require.Nil(t, e)
 	late := paxos.Learned{Cluster: 1, Key: "k", Entry: &paxos.Entry{Rev: rev(9)}}
-	require.False(t, l.keep(late), "what the former cluster chose comes late")
-	require.True(t, l.keep(paxos.Learned{Cluster: 2, Key: "k", Entry: &paxos.Entry{Rev: rev(1)}}), "revs begin anew")
-}
-
-// A task learned something in the former cluster, and reports it after the cache has
-// entered the new one.
-func TestNothingIsLearnedOfTheFormerCluster(t *testing.T) {
-	h, b := alone(t)
-	var cfg paxos.Config
-	h.View(func(v machine.View) { cfg = v.Config().Clone() })
-	key, err := b.Key("k")
-	require.NoError(t, err)
-	old := paxos.Learned{Key: key, Entry: &paxos.Entry{Rev: paxos.Ballot{Counter: 9, Proposer: h.Self()}, Value: "\x83a\x01"}}
-	overtaken := task{store: h, out: paxos.Output{Learned: []paxos.Learned{old}}} // in cluster X
-	b.learned.enter(cfg.Cluster + 2)                                              // what another task's adoption of Y does meanwhile
-	overtaken.take()
-	_, final := b.learned.get(key)
-	require.False(t, final, "an entry of cluster X is served from memory in cluster Y, for good")
+	require.False(t, l.Add(late), "what the former cluster chose comes late")
+	require.True(t, l.Add(paxos.Learned{Cluster: 2, Key: "k", Entry: &paxos.Entry{Rev: rev(1)}}), "revs begin anew")
 }

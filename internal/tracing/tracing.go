@@ -1,4 +1,5 @@
-package store
+// Package tracing creates the OpenTelemetry spans of puts.
+package tracing
 
 import (
 	"container/list"
@@ -17,10 +18,10 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// tracer makes a span for each put, and below it one for each question to another member,
+// Tracer makes a span for each put, and below it one for each question to another member,
 // until its answer. While the store's lock is held it only records times. The spans are
 // made when the put has ended, because that calls code of the program.
-type tracer struct {
+type Tracer struct {
 	spans trace.Tracer
 
 	mu sync.Mutex
@@ -37,28 +38,24 @@ type trip struct {
 	sent, answered   time.Time
 }
 
-func newTracer(p trace.TracerProvider) *tracer {
-	return &tracer{spans: p.Tracer("github.com/paxoskv/paxoskv"), puts: make(map[paxos.Key]*list.List)}
+// New returns a Tracer whose spans come from p.
+func New(p trace.TracerProvider) *Tracer {
+	return &Tracer{spans: p.Tracer("github.com/paxoskv/paxoskv"), puts: make(map[paxos.Key]*list.List)}
 }
 
 // Span is the span of a running put; nil if nobody wants spans. It does not contain the key
 // or the value, which may be secret.
 type Span struct {
-	tracer *tracer
+	tracer *Tracer
 	ctx    context.Context
 	span   trace.Span
 	key    paxos.Key
 	put    *list.Element
 }
 
-// Trace begins the span of a put.
-func (b *Bucket) Trace(ctx context.Context, k any) *Span {
-	x := b.store.tracer.Load()
-	if x == nil {
-		return nil
-	}
-	ctx, span := x.spans.Start(ctx, "paxoskv.put", trace.WithAttributes(attribute.String("paxoskv.bucket", b.name)))
-	key, _ := b.Key(k) // if the key is wrong, the put returns the error
+// StartPut starts the span of a put.
+func (x *Tracer) StartPut(ctx context.Context, bucket string, key paxos.Key) *Span {
+	ctx, span := x.spans.Start(ctx, "paxoskv.put", trace.WithAttributes(attribute.String("paxoskv.bucket", bucket)))
 	x.mu.Lock()
 	if x.puts[key] == nil {
 		x.puts[key] = list.New()
@@ -105,7 +102,7 @@ func spanError(err error) string {
 }
 
 // end removes a put, and returns its trips.
-func (x *tracer) end(key paxos.Key, p *list.Element) []trip {
+func (x *Tracer) end(key paxos.Key, p *list.Element) []trip {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	put := x.puts[key].Remove(p).(*traced)
@@ -116,7 +113,7 @@ func (x *tracer) end(key paxos.Key, p *list.Element) []trip {
 }
 
 // first returns the oldest running put of a key, or nil. It is called with mu held.
-func (x *tracer) first(key paxos.Key) *traced {
+func (x *Tracer) first(key paxos.Key) *traced {
 	if puts := x.puts[key]; puts != nil {
 		return puts.Front().Value.(*traced)
 	}
@@ -125,7 +122,7 @@ func (x *tracer) first(key paxos.Key) *traced {
 
 // show makes the span of a trip. If there was no answer, the span ends with its put,
 // which did not need the answer.
-func (x *tracer) show(ctx context.Context, t trip) {
+func (x *Tracer) show(ctx context.Context, t trip) {
 	answered := !t.answered.IsZero()
 	if !answered {
 		t.answered = time.Now()
@@ -135,9 +132,9 @@ func (x *tracer) show(ctx context.Context, t trip) {
 	span.End(trace.WithTimestamp(t.answered))
 }
 
-// sent records a message to another node. If there are several puts of a key, the first
+// Sent records a message to another node. If there are several puts of a key, the first
 // is the one that asks.
-func (x *tracer) sent(env paxos.Envelope) {
+func (x *Tracer) Sent(env paxos.Envelope) {
 	var key paxos.Key
 	var question string
 	switch m := env.Body.(type) {
@@ -157,8 +154,8 @@ func (x *tracer) sent(env paxos.Envelope) {
 	}
 }
 
-// received records a message of another node: the answer to the last question.
-func (x *tracer) received(env *paxos.Envelope) {
+// Received records a message of another node: the answer to the last question.
+func (x *Tracer) Received(env *paxos.Envelope) {
 	key, answer := paxos.ForProposer(env.Body)
 	if !answer {
 		return

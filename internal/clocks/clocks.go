@@ -1,8 +1,11 @@
-package store
+// Package clocks estimates the offsets of the members' clocks. The estimates decide nothing: they only determine when a
+// node asks the members about a deadline, and when a holder must stop.
+package clocks
 
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -11,6 +14,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/peers"
@@ -21,20 +25,41 @@ const (
 	// readClocksEvery is how often the clock of each member is read. The first time is while
 	// much else begins, so a second one follows soon.
 	readClocksEvery = 30 * time.Second
-	clockPatience   = 3 * time.Second
+	// ReadTimeout is how long a member may take to report its clock.
+	ReadTimeout = 3 * time.Second
 	// clockOff is by how much a clock has to be wrong before the log says so.
 	clockOff = time.Second
 )
 
-// clocks are those of the members, as this node read them. Each node reads those of the
-// members alone, so the work does not grow with the square of the nodes. Nothing is decided
-// by them: they say when it is time to ask the members about a deadline, and when an owner
-// has to stop.
-type clocks struct {
+// Config is what an Estimator needs from its node.
+type Config struct {
+	// Name is the node's name.
+	Name string
+	// Membership returns the current configuration, or nil before the first.
+	Membership func() *paxos.Config
+	// Connections returns a new map of the node's connections, by peer name.
+	Connections func() map[string]peers.Connection
+	// Call sends a request to the cluster service of a member, and waits for the reply.
+	Call func(ctx context.Context, member string, request etf.Term) (ergoext.Reply, error)
+	// OnFirstSample is called when the clock of a member has been read for the first time.
+	OnFirstSample func()
+	Logger        func() *slog.Logger
+}
+
+// An Estimator samples the clocks of the members. It ignores those of spares, so that the total work does not grow
+// with the square of the number of nodes. It is safe for concurrent use.
+type Estimator struct {
+	config Config
+
 	mu sync.Mutex
 	of map[string]*clock
 	// off are the nodes whose clocks were wrong when the log last said so.
 	off map[string]bool
+}
+
+// New returns an Estimator without samples.
+func New(c Config) *Estimator {
+	return &Estimator{config: c, of: make(map[string]*clock), off: make(map[string]bool)}
 }
 
 // clock is that of a member. It goes on while the member is away.
@@ -57,75 +82,84 @@ func (c *clock) showsAt(now time.Time) time.Time {
 	return c.showed.Add(now.Sub(c.at))
 }
 
-// readClocks has those clocks read that are due. It is called with every tick.
-func (s *Store) readClocks() {
-	cfg, _, _ := s.Membership()
+// Poll has those clocks read that are due. It is called with every tick.
+func (e *Estimator) Poll() {
+	cfg := e.config.Membership()
 	if cfg == nil {
 		return
 	}
 	hasSeat := func(name string) bool {
 		return slices.ContainsFunc(cfg.Seats, func(x paxos.Seat) bool { return x.Node.Name == name })
 	}
-	links := s.peers.Connections()
+	links := e.config.Connections()
 	maps.DeleteFunc(links, func(name string, _ peers.Connection) bool { return !hasSeat(name) })
-	cs, now := &s.clocks, time.Now()
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	for name := range cs.of {
+	now := time.Now()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for name := range e.of {
 		if !hasSeat(name) {
-			delete(cs.of, name)
+			delete(e.of, name)
 		}
 	}
 	for name, over := range links {
-		c := cs.of[name]
-		if c == nil {
-			c = &clock{}
-			cs.of[name] = c
-		}
+		c := e.clockOf(name)
 		if c.over != over || !now.Before(c.next) {
 			c.next = now.Add(readClocksEvery*3/4 + rand.N(readClocksEvery/2))
 			if c.over != over || c.failed {
-				c.over, c.next = over, now.Add(clockPatience)
+				c.over, c.next = over, now.Add(ReadTimeout)
 			}
 			c.failed = true // until it is read
-			go s.readClock(name, c)
+			go e.readClock(name)
 		}
 	}
 }
 
 // readClock reads the clock of a member. One of an earlier release has it only in its
 // report.
-func (s *Store) readClock(name string, c *clock) {
-	ctx, cancel := context.WithTimeout(context.Background(), clockPatience)
+func (e *Estimator) readClock(name string) {
+	ctx, cancel := context.WithTimeout(context.Background(), ReadTimeout)
 	defer cancel()
 	for _, request := range []etf.Atom{"clock", "report"} {
-		a, err := s.Ask(ctx, name, ClusterName, request)
+		a, err := e.config.Call(ctx, name, request)
 		if err != nil {
 			return // soon again
 		}
 		if r, err := status.Parse(a.Term); err == nil {
 			ahead, doubt := a.Ahead(r.Now)
-			at := a.Came.Add(-doubt)
-			s.clocks.mu.Lock()
-			first := c.at.IsZero()
-			c.showed, c.at, c.doubt, c.failed = at.Add(ahead).Round(0), at, doubt, false
-			s.clocks.mu.Unlock()
-			if first {
-				s.noteChange()
-			}
-			s.judgeClocks()
+			e.Record(name, a.Came.Add(-doubt), ahead, doubt)
 			return
 		}
 	}
 }
 
-// shown is what this node knows about the clocks of the members now, and the time on its own.
-func (s *Store) shown() (of machine.Clocks, own time.Time) {
-	s.clocks.mu.Lock()
-	defer s.clocks.mu.Unlock()
+// Record stores a sample: at the local time at, the clock of a member was ahead by the given offset.
+func (e *Estimator) Record(name string, at time.Time, ahead, doubt time.Duration) {
+	e.mu.Lock()
+	c := e.clockOf(name)
+	first := c.at.IsZero()
+	c.showed, c.at, c.doubt, c.failed = at.Add(ahead).Round(0), at, doubt, false
+	e.mu.Unlock()
+	if first {
+		e.config.OnFirstSample()
+	}
+	e.judgeClocks()
+}
+
+// clockOf returns the clock of a member, and adds it if necessary. It is called with mu held.
+func (e *Estimator) clockOf(name string) *clock {
+	if e.of[name] == nil {
+		e.of[name] = &clock{}
+	}
+	return e.of[name]
+}
+
+// Offsets is what this node knows about the clocks of the members now, and the time on its own.
+func (e *Estimator) Offsets() (of machine.Clocks, own time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	now := time.Now() // read once, or a delay between two readings would count as clock offset
-	of, own = make(machine.Clocks, len(s.clocks.of)), now.Round(0)
-	for name, c := range s.clocks.of {
+	of, own = make(machine.Clocks, len(e.of)), now.Round(0)
+	for name, c := range e.of {
 		if at := c.showsAt(now); !at.IsZero() {
 			of[name] = machine.ClockView{Ahead: at.Sub(own).Microseconds(), Doubt: max(c.doubt.Microseconds(), 1)}
 		}
@@ -136,42 +170,32 @@ func (s *Store) shown() (of machine.Clocks, own time.Time) {
 // microseconds is a difference between clocks.
 func microseconds(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 
-// Clock is the time by which the cluster judges deadlines, as far as this node knows: what
+// QuorumTime is the time by which the cluster judges deadlines, as far as this node knows: what
 // the clocks of a quorum show or have passed. Where own differs, it is this node's clock that
 // is wrong.
-func (s *Store) Clock() (quorum, own time.Time) {
-	of, own := s.shown()
-	cfg, _, _ := s.Membership()
+func (e *Estimator) QuorumTime() (quorum, own time.Time) {
+	of, own := e.Offsets()
+	cfg := e.config.Membership()
 	return own.Add(microseconds(of.Quorum(cfg))), own
 }
 
-// LatestClock is the latest that Clock may be. Who must stop before a deadline uses it.
-func (s *Store) LatestClock() time.Time {
-	of, own := s.shown()
-	cfg, _, _ := s.Membership()
+// LatestTime is the latest that QuorumTime may be. Who must stop before a deadline uses it.
+func (e *Estimator) LatestTime() time.Time {
+	of, own := e.Offsets()
+	cfg := e.config.Membership()
 	return own.Add(microseconds(of.Latest(cfg)))
 }
 
-// AwaitClocks waits until the clocks of a quorum are known, for at most clockPatience, or until ctx is done. Before
-// that, this node would use its own clock, which may be wrong.
-func (s *Store) AwaitClocks(ctx context.Context) {
-	if s.knowsClocks() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, clockPatience)
-	defer cancel()
-	_ = Await(ctx, func() *Store { return s }, (*Store).knowsClocks)
-}
-
-func (s *Store) knowsClocks() bool {
-	cfg, _, _ := s.Membership()
+// KnowsQuorum reports whether the clocks of a quorum have been read. Until then this node relies on its own clock.
+func (e *Estimator) KnowsQuorum() bool {
+	cfg := e.config.Membership()
 	if cfg == nil {
 		return true // there is nobody to ask
 	}
-	of, _ := s.shown()
+	of, _ := e.Offsets()
 	known := 0
 	for _, seat := range cfg.Seats {
-		if _, read := of[seat.Node.Name]; read || seat.Node.Name == s.name {
+		if _, read := of[seat.Node.Name]; read || seat.Node.Name == e.config.Name {
 			known++
 		}
 	}
@@ -180,16 +204,16 @@ func (s *Store) knowsClocks() bool {
 
 // judgeClocks logs which clocks have become wrong, and which are right again. It holds no lock then, as a log may
 // block, and each tick of the node looks at the clocks.
-func (s *Store) judgeClocks() {
-	of, _ := s.shown()
-	of[s.name] = machine.ClockView{}
+func (e *Estimator) judgeClocks() {
+	of, _ := e.Offsets()
+	of[e.config.Name] = machine.ClockView{}
 	right, whose := reference(of), "this node's"
 	if right != 0 {
 		whose = "those of the other members"
 	}
 	var lines []func()
-	s.clocks.mu.Lock()
-	wrong := s.clocks.off
+	e.mu.Lock()
+	wrong := e.off
 	for _, name := range slices.Sorted(maps.Keys(of)) {
 		off := microseconds(of[name].Ahead - right)
 		switch is := off.Abs()-microseconds(of[name].Doubt) >= clockOff; {
@@ -197,15 +221,15 @@ func (s *Store) judgeClocks() {
 		case is:
 			wrong[name] = true
 			lines = append(lines, func() {
-				s.Logger().Warn(fmt.Sprintf("the clock of %s is %s %s; set it right: deadlines of keys rest on the clocks of a quorum",
+				e.config.Logger().Warn(fmt.Sprintf("the clock of %s is %s %s; set it right: deadlines of keys rest on the clocks of a quorum",
 					name, apart(off), whose))
 			})
 		default:
 			delete(wrong, name)
-			lines = append(lines, func() { s.Logger().Info(fmt.Sprintf("the clock of %s is right again", name)) })
+			lines = append(lines, func() { e.config.Logger().Info(fmt.Sprintf("the clock of %s is right again", name)) })
 		}
 	}
-	s.clocks.mu.Unlock()
+	e.mu.Unlock()
 	for _, line := range lines {
 		line()
 	}
@@ -238,12 +262,12 @@ func apart(d time.Duration) string {
 	return d.Abs().Round(100*time.Millisecond).String() + " " + word
 }
 
-// ClockTrouble says that this node's clock differs from those of a quorum, or "".
-func (s *Store) ClockTrouble() string {
-	quorum, own := s.Clock()
+// DescribeSkew says that this node's clock differs from those of a quorum, or "".
+func (e *Estimator) DescribeSkew() string {
+	quorum, own := e.QuorumTime()
 	off := own.Sub(quorum)
 	if off.Abs() < clockOff {
 		return ""
 	}
-	return fmt.Sprintf("the clock of %s is %s those of a quorum", s.name, apart(off))
+	return fmt.Sprintf("the clock of %s is %s those of a quorum", e.config.Name, apart(off))
 }

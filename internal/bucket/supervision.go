@@ -1,21 +1,24 @@
-package actors
+package bucket
 
 import (
 	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
-
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
-// BucketOptions configures a bucket. Package sup documents the fields.
-type BucketOptions struct{ Emptiable, EndsWithLast bool }
+// Options configures a bucket. Package sup documents the fields.
+type Options struct{ Emptiable, EndsWithLast bool }
+
+// Spec is the name and the options of a bucket to start.
+type Spec struct {
+	Name string
+	Options
+}
 
 // bucketRun is one run of a bucket's supervisor on this node.
 type bucketRun struct {
-	bucket *store.Bucket
+	bucket *Bucket
 	start  uint64
 	// decided is closed once the cluster has decided whether the bucket is emptiable and this supervisor is
 	// registered, or when decideEmptiable is abandoned.
@@ -24,16 +27,17 @@ type bucketRun struct {
 	stopped atomic.Bool
 }
 
-// startBucket declares a bucket before its actors start. It returns the exit hook described at supervisor.onStart.
-func startBucket(h *store.Store, name string, o BucketOptions) (onExit func(reason string) bool) {
-	var d store.Declaration
+// Supervise declares a bucket when its supervisor starts, before the actors do. The supervisor must call onExit with
+// its exit reason; the result reports whether the store may continue without the supervisor.
+func Supervise(s *Store, name string, o Options) (onExit func(reason string) bool) {
+	var d Declaration
 	if o.Emptiable || o.EndsWithLast {
-		d.Unused = bucket.Unused
+		d.Unused = Unused
 	}
 	if o.EndsWithLast {
 		d.Joins = register
 	}
-	b := h.Declare(name, d)
+	b := s.Declare(name, d)
 	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
 	if d.Unused != nil {
 		go r.decideEmptiable()
@@ -68,15 +72,15 @@ func (r *bucketRun) retryWhile(while func() bool, try func(context.Context) erro
 // decideEmptiable has the cluster decide whether the bucket is emptiable, without waiting for its first use.
 func (r *bucketRun) decideEmptiable() {
 	defer close(r.decided)
-	h := r.bucket.Store()
-	up := func(*store.Store) bool { return r.bucket.Up() || r.stopped.Load() || !r.isCurrent() }
-	if store.Await(context.Background(), func() *store.Store { return h }, up) != nil {
+	s := r.bucket.Store()
+	up := func(*Store) bool { return r.bucket.Up() || r.stopped.Load() || !r.isCurrent() }
+	if Await(context.Background(), func() *Store { return s }, up) != nil {
 		return
 	}
 	r.retryWhile(r.isCurrent, func(ctx context.Context) error {
 		yes, err := r.bucket.Decide(ctx)
 		if err == nil && !yes {
-			h.Logger().Error(fmt.Sprintf("the bucket %q cannot be emptied: it was first used on a node that "+
+			s.Logger().Error(fmt.Sprintf("the bucket %q cannot be emptied: it was first used on a node that "+
 				"started it without Emptiable; use a different bucket name", r.bucket.Name()))
 		}
 		return err

@@ -1,4 +1,4 @@
-package store
+package bucket
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -23,7 +24,7 @@ type Query struct {
 	// Stale allows the value that was learned last.
 	Stale bool
 	// Policy without a quorum.
-	Policy WithoutQuorum
+	Policy store.WithoutQuorum
 	// Window and Earlier are those of paxos.Request, for a put that a client may retry on another node.
 	Window, Earlier paxos.Window
 }
@@ -111,4 +112,14 @@ func TiedTo(gs []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until t
 		}
 	}
 	return pids, nodes, keys, until
+}
+
+// PutOutcome is Outcome for the put r, which may be a later attempt of a client.
+func PutOutcome(r *paxos.Request, result paxos.Result, err error) (Answer, error) {
+	if err == nil && result.Kind == paxos.Indeterminate && !r.Earlier.IsZero() {
+		return Answer{}, status.ErrUndecidable
+	}
+	a, err := Outcome(result, err)
+	a.Ambiguous = err == nil && !a.Created && r.Earlier.Contains(a.Rev) && a.Value == r.Value
+	return a, err
 }

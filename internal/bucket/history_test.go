@@ -1,4 +1,4 @@
-package store
+package bucket_test
 
 import (
 	"testing"
@@ -6,16 +6,21 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 func TestHistory(t *testing.T) {
-	h, b := alone(t)
-	long := make([]byte, historyValue)
+	h := buckettest.Alone(t, store.Options{})
+	b := h.Bucket
+	long := make([]byte, bucket.HistoryValue)
 	until := time.Now().Add(50 * time.Millisecond)
-	for _, q := range []Query{{Key: "a", Value: 1}, {Key: "a", Value: 2}, {Key: "b", Value: long, Ties: []paxos.Tie{{Kind: paxos.TieTime, Deadline: until.UnixMilli()}}}} {
+	for _, q := range []bucket.Query{{Key: "a", Value: 1}, {Key: "a", Value: 2}, {Key: "b", Value: long, Ties: []paxos.Tie{{Kind: paxos.TieTime, Deadline: until.UnixMilli()}}}} {
 		_, err := put(b, q)
 		require.NoError(t, err)
 	}
@@ -25,15 +30,15 @@ func TestHistory(t *testing.T) {
 	require.Eventually(t, func() bool {
 		past, _ := h.History(0)
 		return past[len(past)-1].Kind == watch.Erased
-	}, patience, 10*time.Millisecond)
+	}, faketest.Patience, 10*time.Millisecond)
 	past, total := h.History(0)
 	require.Len(t, past, 3, "neither a put nor a get that finds a value changes a key")
 	require.EqualValues(t, 3, total)
 	require.Equal(t, "B", past[0].Bucket)
-	key, err := term.Decode(TermOf(past[0].Key))
+	key, err := term.Decode(bucket.TermOf(past[0].Key))
 	require.NoError(t, err)
 	require.Equal(t, "a", key)
-	require.Greater(t, past[1].Size, historyValue)
+	require.Greater(t, past[1].Size, bucket.HistoryValue)
 	require.Empty(t, past[1].Entry.Value)
 
 	past, _ = h.History(2)
@@ -46,17 +51,18 @@ func TestHistory(t *testing.T) {
 
 // After a flood of changes, a few are recorded, with a note that there were more.
 func TestHistoryOfAFlood(t *testing.T) {
-	h, b := alone(t)
-	for i := range 3 * historyPace {
-		h.remember(b, paxos.Learned{Key: makeKey("B", []byte{131, 97, byte(i)}), Entry: &paxos.Entry{Rev: paxos.Rev{Counter: uint64(i + 1)}}})
+	h := buckettest.Alone(t, store.Options{})
+	b := h.Bucket
+	for i := range 3 * bucket.HistoryPace {
+		bucket.ListenerOf(h.Store).Learned([]paxos.Learned{{Key: b.Prefix() + paxos.Key([]byte{131, 97, byte(i)}), Entry: &paxos.Entry{Rev: paxos.Rev{Counter: uint64(i + 1)}}}})
 	}
 	past, _ := h.History(0)
-	require.Len(t, past, historyPace+1)
-	require.Equal(t, watch.Missed, past[historyPace].Kind)
+	require.Len(t, past, bucket.HistoryPace+1)
+	require.Equal(t, watch.Missed, past[bucket.HistoryPace].Kind)
 }
 
 func TestEndedBy(t *testing.T) {
-	h, _ := alone(t)
+	h := buckettest.Alone(t, store.Options{})
 	pid := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: h.Name(), Creation: h.Creation(h.Name())}
 	away := paxos.Tie{Kind: paxos.TieNode, Node: "away@h", Creation: 1}
 	late, over := paxos.Tie{Kind: paxos.TieTime, Deadline: 1 << 60}, paxos.Tie{Kind: paxos.TieTime, Deadline: 1}
@@ -69,7 +75,7 @@ func TestEndedBy(t *testing.T) {
 		"a deadline": {[]paxos.Tie{pid, over}, over, false}, "one of two": {[]paxos.Tie{pid, {Kind: paxos.TieKey}}, paxos.Tie{}, false},
 		"nothing known": {},
 	} {
-		got, lost := h.endedBy(c.ties)
+		got, lost := bucket.EndedBy(h.Store, c.ties)
 		require.Equal(t, c.want, got, what)
 		require.Equal(t, c.lost, lost, what)
 	}

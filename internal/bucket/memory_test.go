@@ -1,4 +1,4 @@
-package store
+package bucket_test
 
 import (
 	"fmt"
@@ -8,15 +8,18 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 // BenchmarkMemory measures what a key costs in memory, as B/key: a binary of 12 bytes as the
 // key and one of 16 as the value, not counting these 28 bytes.
 //
-//	go test ./internal/store -run '^$' -bench Memory -benchtime 200000x
+//	go test ./internal/bucket -run '^$' -bench Memory -benchtime 200000x
 func BenchmarkMemory(b *testing.B) {
 	pid := func(n int) paxos.Tie {
 		p := etf.Pid{Node: "b@host", ID: uint64(1000 + n), Creation: 1}
@@ -40,8 +43,8 @@ func BenchmarkMemory(b *testing.B) {
 // peerOfMember is a node that has entries chosen on the store's node, or reports them to
 // it.
 type peerOfMember struct {
-	store  *Store
-	bucket *Bucket
+	store  *bucket.Store
+	bucket *bucket.Bucket
 	self   paxos.NodeID
 	cfg    *paxos.Config
 	dec    codec.Decoder
@@ -49,13 +52,9 @@ type peerOfMember struct {
 }
 
 func memory(b *testing.B, ties func(int) []paxos.Tie, each func(*peerOfMember, testing.TB, []paxos.Envelope)) {
-	h, n, p := fakeHost(b, 3)
-	go func() {
-		for range p.Out { // what the store answers
-		}
-	}()
-	m := &peerOfMember{store: h, bucket: openAll(h, "B"), self: paxos.NodeID{Name: "b@host", Incarnation: 1}}
-	n.Connect(h, m.self.Name)
+	h := buckettest.Start(b, store.Options{Size: 3})
+	m := &peerOfMember{store: h.Store, bucket: h.Bucket, self: paxos.NodeID{Name: "b@host", Incarnation: 1}}
+	h.Node.Connect(h, m.self.Name)
 	m.cfg = &paxos.Config{Cluster: 1, Epoch: 1, Size: 3,
 		Seats: []paxos.Seat{{Node: h.Self(), Since: 1}, {Node: m.self, Since: 1}}}
 	m.send(b, paxos.Envelope{Body: paxos.ConfigChosen{Config: m.cfg}})
@@ -120,10 +119,10 @@ func (m *peerOfMember) tell(tb testing.TB, accepts []paxos.Envelope) {
 	require.NoError(tb, err)
 	_, _, envs, err := m.dec.Decode(frame)
 	require.NoError(tb, err)
-	told := task{store: m.store}
+	var learned []paxos.Learned
 	for _, e := range envs {
 		a := e.Body.(paxos.Accept)
-		told.out.Learned = append(told.out.Learned, paxos.Learned{Cluster: m.cfg.Cluster, Key: a.Key, Entry: a.Entry})
+		learned = append(learned, paxos.Learned{Cluster: m.cfg.Cluster, Key: a.Key, Entry: a.Entry})
 	}
-	told.take()
+	bucket.ListenerOf(m.store).Learned(learned)
 }

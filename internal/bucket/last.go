@@ -1,4 +1,4 @@
-package actors
+package bucket
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -33,15 +32,15 @@ const (
 const leaveDelay = time.Second
 
 // register records that this node has a supervisor of the bucket, and waits until no node holds the leave lock.
-func register(ctx context.Context, b *store.Bucket) error {
+func register(ctx context.Context, b *Bucket) error {
 	own := b.Store().Own()
-	me := store.Query{Key: store.OwnKey(supervisorKey, b.Name(), b.Store().Name()), Value: true}
-	me.Tie(store.TieToKey(store.OwnKey(store.Emptiable, b.Name()))) // a permanent key could not be released
+	me := Query{Key: OwnKey(supervisorKey, b.Name(), b.Store().Name()), Value: true}
+	me.Tie(TieToKey(OwnKey(Emptiable, b.Name()))) // a permanent key could not be released
 	for {
-		if _, err := bucket.Propose(ctx, own, me); err != nil {
+		if _, err := Propose(ctx, own, me); err != nil {
 			return err
 		}
-		_, err := bucket.Read(ctx, own, store.Query{Key: store.OwnKey(leaveLockKey, b.Name())})
+		_, err := Read(ctx, own, Query{Key: OwnKey(leaveLockKey, b.Name())})
 		if errors.Is(err, status.ErrNotFound) {
 			return nil
 		}
@@ -61,14 +60,14 @@ func (r *bucketRun) leave() {
 		return // the whole store was stopped
 	}
 	own, node := r.bucket.Store().Own(), r.bucket.Store().Name()
-	lock := store.Query{Key: store.OwnKey(leaveLockKey, r.bucket.Name()), Value: etf.Tuple{[]byte(node), r.start}}
+	lock := Query{Key: OwnKey(leaveLockKey, r.bucket.Name()), Value: etf.Tuple{[]byte(node), r.start}}
 	lock.Tie(paxos.Tie{Kind: paxos.TieNode, Node: node}, nil)
 	mine, err := term.Encode(lock.Value)
 	if err != nil {
 		return
 	}
 	r.retryWhile(r.isCurrent, func(ctx context.Context) error {
-		a, err := bucket.Propose(ctx, own, lock)
+		a, err := Propose(ctx, own, lock)
 		switch {
 		case err != nil:
 			return err
@@ -79,11 +78,11 @@ func (r *bucketRun) leave() {
 		}
 		locked, lost := context.WithCancelCause(ctx)
 		defer lost(nil)
-		bucket.Rely(locked, own, lock.Key, watch.Holder{Rev: a.Rev}, lost)
+		Rely(locked, own, lock.Key, watch.Holder{Rev: a.Rev}, lost)
 		return r.deregister(locked)
 	})
 	r.retryWhile(r.storeRunning, func(ctx context.Context) error {
-		a, err := bucket.Read(ctx, own, store.Query{Key: lock.Key})
+		a, err := Read(ctx, own, Query{Key: lock.Key})
 		switch {
 		case errors.Is(err, status.ErrNotFound) || err == nil && string(a.Value) != string(mine):
 			return nil // the lock was already lost
@@ -97,22 +96,22 @@ func (r *bucketRun) leave() {
 // deregister releases this node's registration, and empties the bucket if no other remains.
 func (r *bucketRun) deregister(ctx context.Context) error {
 	own, name := r.bucket.Store().Own(), r.bucket.Name()
-	if err := release(ctx, own, store.OwnKey(supervisorKey, name, r.bucket.Store().Name())); err != nil {
+	if err := release(ctx, own, OwnKey(supervisorKey, name, r.bucket.Store().Name())); err != nil {
 		return err
 	}
-	another, err := term.Prefix(store.OwnKey(supervisorKey, name))
+	another, err := term.Prefix(OwnKey(supervisorKey, name))
 	if err != nil {
 		return err
 	}
-	for _, err := range bucket.Scan(ctx, own, another) {
+	for _, err := range Scan(ctx, own, another) {
 		return err
 	}
 	return r.bucket.Empty(ctx)
 }
 
 // release erases an internal key if it exists.
-func release(ctx context.Context, own *store.Bucket, key any) error {
-	a, err := bucket.Read(ctx, own, store.Query{Key: key})
+func release(ctx context.Context, own *Bucket, key any) error {
+	a, err := Read(ctx, own, Query{Key: key})
 	if errors.Is(err, status.ErrNotFound) {
 		return nil
 	}

@@ -1,0 +1,45 @@
+package bucket
+
+import (
+	"golang.org/x/sync/singleflight"
+
+	"github.com/paxoskv/paxoskv/internal/readcache"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// Internals for the external tests. Package buckettest imports this package, so only external tests can use it.
+
+const (
+	PageBytes     = pageBytes
+	HistoryValue  = historyValue
+	HistoryPace   = historyPace
+	SupervisorKey = supervisorKey
+)
+
+var (
+	CheckConnected = checkConnected
+	CountNoVotes   = countNoVotes
+	EndedBy        = (*Store).endedBy
+	Forget         = (*Store).forget
+	Gone           = (*Bucket).gone
+)
+
+func ListenerOf(s *Store) store.Listener { return listener{s} }
+
+func CacheOf(b *Bucket) *readcache.Cache { return &b.learned }
+
+func PollsOf(s *Store) *singleflight.Group { return &s.polls }
+
+// WaitingKeys returns the number of senders and keys that have a put which is not submitted yet.
+func WaitingKeys(o *PutOrder) int { return len(o.last) }
+
+// BackdateProposerExit makes the last exit of the proposer older than the time allowed for a restart.
+func BackdateProposerExit(b *Bucket) { b.closed.Store(-restartMost.Milliseconds()) }
+
+// DeclareEndsWithLast declares a bucket with EndsWithLast. leave does what follows a clean stop of its supervisor.
+func DeclareEndsWithLast(s *Store, name string) (leave func()) {
+	b := s.Declare(name, Declaration{Unused: Unused, Joins: register})
+	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
+	close(r.decided)
+	return r.leave
+}

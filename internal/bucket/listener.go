@@ -1,0 +1,75 @@
+package bucket
+
+import (
+	"context"
+	"strings"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// listener implements the driver's Listener for the buckets of a store.
+type listener struct{ store *Store }
+
+// Learned adds chosen entries to the history and to the caches of their buckets.
+func (x listener) Learned(entries []paxos.Learned) {
+	var b *Bucket // that of the previous key, and probably of the next
+	for _, l := range entries {
+		if b == nil || !strings.HasPrefix(string(l.Key), b.prefix) {
+			b = x.store.BucketOf(l.Key)
+		}
+		if b != nil {
+			b.learn(l)
+		}
+	}
+}
+
+// learn records an entry that is known to be chosen.
+func (b *Bucket) learn(l paxos.Learned) {
+	if b != b.store.own {
+		b.store.remember(b, l)
+	}
+	if l.Final { // the local acceptor stores the entry, and the next read finds it there
+		b.learned.Invalidate(l)
+		return
+	}
+	if b.learned.Add(l) && l.Entry.Tombstone && !l.Entry.IsVoid() && !l.Collected {
+		b.store.Stats.Erased.Add(1)
+	}
+}
+
+func (x listener) Adopted() { x.store.catchUp() }
+
+// catchUp passes the ID of the current cluster to every bucket.
+func (s *Store) catchUp() {
+	var cfg *paxos.Config
+	s.View(func(v machine.View) { cfg = v.Config() })
+	if cfg == nil || cfg.Epoch == 0 {
+		return
+	}
+	s.own.learned.SetCluster(cfg.Cluster)
+	for _, b := range s.Buckets() {
+		b.enter(cfg.Cluster)
+	}
+}
+
+func (x listener) Recall(key paxos.Key) *paxos.Entry {
+	if b := x.store.BucketOf(key); b != nil {
+		if e, final := b.learned.Get(key); final {
+			return e
+		}
+	}
+	return nil
+}
+
+func (x listener) Read(key paxos.Key) (wait func() (paxos.Result, error)) {
+	b := x.store.BucketOf(key)
+	if b == nil {
+		return nil
+	}
+	op := b.begin(context.Background(), paxos.Request{Kind: paxos.Get, Key: key}, store.Retry)
+	return func() (paxos.Result, error) { return op.wait(context.Background()) }
+}
+
+func (listener) IsGeneration(tie paxos.Tie) bool { return IsGeneration(tie) }

@@ -1,0 +1,92 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/tracing"
+)
+
+// Run runs an operation on a key of the bucket, and waits for its result or for the end of
+// ctx.
+func (b *Bucket) Run(ctx context.Context, r paxos.Request, p store.WithoutQuorum) (paxos.Result, error) {
+	if b.kind.Load() != permanent {
+		switch r.Kind {
+		case paxos.Put:
+			return b.put(ctx, r, p)
+		case paxos.Get:
+			return b.get(ctx, r, p)
+		}
+	}
+	return b.run(ctx, r, p)
+}
+
+// run is Run for a bucket that cannot be emptied.
+func (b *Bucket) run(ctx context.Context, r paxos.Request, p store.WithoutQuorum) (paxos.Result, error) {
+	return b.store.Begin(ctx, &b.scope, r, p).Wait(ctx)
+}
+
+// Release gives up the entry of a key that has a rev, although its ties hold.
+func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p store.WithoutQuorum) error {
+	k, err := b.Key(key)
+	if err == nil {
+		_, err = b.run(ctx, paxos.Request{Kind: paxos.Release, Key: k, Rev: rev}, p)
+	}
+	return err
+}
+
+// operation is a request between begin and wait.
+type operation struct {
+	bucket *Bucket
+	// submitted is nil if the request runs entirely in wait. Only then are request and policy set.
+	submitted *store.Operation
+	request   paxos.Request
+	policy    store.WithoutQuorum
+}
+
+// begin is the first half of Run: it does not block, and the caller must call wait once. In a bucket that cannot be
+// emptied, operations reach the state machine in the order of the calls of begin. In other buckets a request may take
+// several operations in sequence, so it runs entirely in wait.
+func (b *Bucket) begin(ctx context.Context, r paxos.Request, p store.WithoutQuorum) operation {
+	if b.kind.Load() != permanent {
+		return operation{bucket: b, request: r, policy: p}
+	}
+	return operation{bucket: b, submitted: b.store.Begin(ctx, &b.scope, r, p)}
+}
+
+// begun reports whether o is a result of begin rather than the zero value.
+func (o *operation) begun() bool { return o.bucket != nil }
+
+// wait returns the result of the operation. If ctx is done first, it cancels the operation.
+func (o *operation) wait(ctx context.Context) (paxos.Result, error) {
+	if o.submitted == nil {
+		return o.bucket.Run(ctx, o.request, o.policy)
+	}
+	return o.submitted.Wait(ctx)
+}
+
+// unchanged removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome
+// does not affect the key that the caller asked for.
+func (s *Store) unchanged(err error) error {
+	var e *status.IndeterminateError
+	switch {
+	case !errors.As(err, &e):
+		return err
+	case errors.Is(e.Reason, status.ErrNoQuorum):
+		return e.Reason
+	}
+	return s.Unfinished(e.Reason, false)
+}
+
+// startSpan starts the span of a put. It returns nil if tracing is off.
+func (b *Bucket) startSpan(ctx context.Context, k any) *tracing.Span {
+	tracer := b.store.Tracer()
+	if tracer == nil {
+		return nil
+	}
+	key, _ := b.Key(k) // the put reports an invalid key
+	return tracer.StartPut(ctx, b.name, key)
+}

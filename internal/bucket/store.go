@@ -1,0 +1,176 @@
+package bucket
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/node"
+	"golang.org/x/sync/singleflight"
+
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/status/logqueue"
+	"github.com/paxoskv/paxoskv/internal/store"
+)
+
+// Store is one node's store: its driver and its buckets. It exists as long as the node, whatever happens to its actors.
+type Store struct {
+	*store.Store
+	node store.Core
+	// made is when the store was created, by status.Monotonic.
+	made time.Duration
+	// own is the bucket of the store's internal keys. It is always open, and is not in buckets.
+	own *Bucket
+
+	// mu protects buckets. The driver's Listener takes it during steps, so its holder must not call the driver.
+	mu      sync.RWMutex
+	buckets map[string]*Bucket
+
+	history history
+	// polls deduplicates concurrent calls of Unconnected.
+	polls singleflight.Group
+}
+
+// registry holds the stores of the nodes in this program; usually there is one.
+var registry = struct {
+	sync.Mutex
+	stores map[storeKey]*Store
+	made   chan struct{} // closed and replaced when a store is made
+}{stores: make(map[storeKey]*Store), made: make(chan struct{})}
+
+type storeKey struct {
+	name     string
+	creation uint32
+}
+
+// Of returns the store of p's node, and makes it if there is none yet. An actor that is still
+// running after the store of its stopped node was removed gets a new, closed store.
+func Of(n store.Core, p gen.Process) *Store {
+	key := storeKey{p.NodeName(), p.Self().Creation}
+	registry.Lock()
+	defer registry.Unlock()
+	if s := registry.stores[key]; s != nil {
+		return s
+	}
+	s := &Store{node: n, made: status.Monotonic(), buckets: make(map[string]*Bucket)}
+	s.Store = store.New(n, key.name, listener{s})
+	s.own = s.newBucket("")
+	s.own.open[Proposer].Store(true)
+	if !n.IsAlive() {
+		s.Close()
+		return s
+	}
+	registry.stores[key] = s
+	close(registry.made)
+	registry.made = make(chan struct{})
+	go s.closeWith(n)
+	return s
+}
+
+// Any returns the store of the node with a name, in this program; if name is empty, that of any node. Of
+// several it is the first that runs, if one does. If there is none, it returns nil.
+func Any(name string) (found *Store) {
+	registry.Lock()
+	defer registry.Unlock()
+	for _, s := range registry.stores {
+		if (name == "" || s.Name() == name) && s.node.IsAlive() && (found == nil || s.before(found)) {
+			found = s
+		}
+	}
+	return found
+}
+
+// before says which of two stores of this program is meant where one is: that which runs, or the older one.
+func (s *Store) before(o *Store) bool {
+	if runs := s.Running(); runs != o.Running() {
+		return runs
+	}
+	return s.made < o.made
+}
+
+// Names lists the nodes of this program whose store is running.
+func Names() (names []string) {
+	registry.Lock()
+	defer registry.Unlock()
+	for _, s := range registry.stores {
+		if s.Running() {
+			names = append(names, s.Name())
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Made is closed when the next store is made.
+func Made() <-chan struct{} {
+	registry.Lock()
+	defer registry.Unlock()
+	return registry.made
+}
+
+// Await waits until holds returns true for the store that find returns, which may be nil
+// at first. If that store ends, or ctx does, it returns the reason.
+func Await(ctx context.Context, find func() *Store, holds func(*Store) bool) error {
+	for {
+		changed := Made()
+		var ended <-chan struct{}
+		if s := find(); s != nil {
+			changed, ended = s.Changed(), s.Ended()
+			if err := s.Err(); err != nil {
+				return err
+			}
+			if holds(s) {
+				return nil
+			}
+		}
+		select {
+		case <-changed:
+		case <-ended:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// Node is the ergo node on which the store runs.
+func (s *Store) Node() node.Node {
+	n, _ := s.node.(node.Node)
+	return n
+}
+
+// Store is the store that the bucket belongs to.
+func (b *Bucket) Store() *Store { return b.store }
+
+// Stop ends the store's node, and returns when its disk is closed.
+func (s *Store) Stop() {
+	s.Node().Stop()
+	s.Close()
+	s.Peers().Transport().Stop()
+	logqueue.Flush(s.Logger())
+}
+
+// ProcessByName returns the process that is registered under a name on this node, or nil.
+func (s *Store) ProcessByName(name string) gen.Process { return s.node.ProcessByName(name) }
+
+// closeWith closes the store when its node has ended.
+func (s *Store) closeWith(n store.Core) {
+	if n, ok := n.(interface{ Wait() }); ok {
+		n.Wait()
+		s.Close()
+		s.forget()
+	}
+}
+
+// forget gives back what a store holds whose node has ended, since the program may start others.
+func (s *Store) forget() {
+	s.Peers().Close()
+	for _, b := range s.Buckets() {
+		b.learned.SetCluster(0)
+	}
+	registry.Lock()
+	defer registry.Unlock()
+	maps.DeleteFunc(registry.stores, func(_ storeKey, o *Store) bool { return o == s })
+}
