@@ -16,7 +16,7 @@ help: ## this list
 # most. Those that wait much come first, and eight run at a time: they wait while the others
 # use the processors. With GOGC and one thread the compiler takes a quarter less of them, and
 # up to half a gigabyte.
-QUICK = . ./internal/store ./internal/bucket ./internal/clocks ./internal/readcache ./dist ./tests ./internal/disk ./internal/paxos/machine ./internal/paxos/acceptor ./internal/paxos/proposer ./internal/paxos/membership ./tests/sim ./tests/explore
+QUICK = . ./internal/driver ./internal/bucket ./internal/clocks ./internal/readcache ./dist ./tests ./internal/disk ./internal/paxos/machine ./internal/paxos/acceptor ./internal/paxos/proposer ./internal/paxos/membership ./tests/sim ./tests/explore
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
 	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/testing.md.'
@@ -32,7 +32,7 @@ check-rest: ## check, without the packages that "make test" runs completely
 	$(MAKE) check EXCEPT="$$(for p in $(QUICK); do $(GO) list -test -deps $$p | grep -q '/tests/parts\b' || $(GO) list $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
-SHARING = ./tests ./dist ./cmd/node ./internal/store ./internal/bucket ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./pauseuntil ./actors/acceptor ./actors/cluster ./actors/learner ./actors/monitor ./actors/proposer ./dist/epmd ./discover \
+SHARING = ./tests ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./pauseuntil ./actors/acceptor ./actors/cluster ./actors/learner ./actors/monitor ./actors/proposer ./dist/epmd ./discover \
 	./cmd/node/... ./internal/disk ./internal/web/page ./internal/web
 race: ## the quick tests under the race detector
 	PAXOSKV_QUICK=1 $(GO) test -count=1 -race -vet=off -ldflags=-w -p 4 -timeout 20m $(SHARING)

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/report"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -67,7 +67,7 @@ func (s *Store) Release(ctx context.Context, e Entry) error {
 	if t := e.Ties; len(t.PIDs)+len(t.Nodes)+len(t.Keys) == 0 && t.Until.IsZero() {
 		return fmt.Errorf("%w: cannot release %s: the key is permanent; only tied keys can be released", ErrRefused, term.Format(e.Key))
 	}
-	return explain(b.Store(), b.Release(ctx, e.Key, e.Rev.internal(), store.Retry))
+	return explain(b.Store(), b.Release(ctx, e.Key, e.Rev.internal(), driver.Retry))
 }
 
 // notFound is ErrNotFound for a specific key. Most callers only test for it, so the message is

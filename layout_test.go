@@ -35,7 +35,7 @@ var layers = []string{
 	"internal/request",
 	"internal/report",
 	"internal/bucket", "internal/readcache",
-	"internal/store", "internal/clocks", "internal/tracing",
+	"internal/driver", "internal/clocks", "internal/tracing",
 	"internal/peers",
 	"internal/disk", "internal/codec",
 	"internal/paxos/watch", "internal/paxos/machine", "internal/paxos/membership", "internal/paxos/proposer",
@@ -165,8 +165,8 @@ func TestNoInternalTypesInTheAPI(t *testing.T) {
 	}
 }
 
-// driver is the only production package that may change the state machine.
-const driver = "internal/store"
+// driverDir is the only production package that may change the state machine.
+const driverDir = "internal/driver"
 
 // access is what a package outside the core may do with a type or function of the core.
 type access int
@@ -210,10 +210,10 @@ func TestOnlyDriverChangesStateMachine(t *testing.T) {
 	for _, planted := range []struct{ dir, statement, want string }{
 		{"internal/bucket", "n.Tick(0, nil)", "machine.Node.Tick"},
 		{"internal/bucket", "watch.Inputs{}.Unsubscribe(0, nil, nil)", "watch.Inputs.Unsubscribe"},
-		{driver, "_ = n.Member", "membership.Member"},
-		{driver, "n.Acceptor.Step(0, nil, n.ProposerID(), nil, nil)", "acceptor.Acceptor.Step"},
-		{driver, "_ = n.State", "machine.Replica.State"}, // promoted from an embedded component
-		{driver, "watch.New(n, nil).Tick(nil)", "watch.Watches.Tick"},
+		{driverDir, "_ = n.Member", "membership.Member"},
+		{driverDir, "n.Acceptor.Step(0, nil, n.ProposerID(), nil, nil)", "acceptor.Acceptor.Step"},
+		{driverDir, "_ = n.State", "machine.Replica.State"}, // promoted from an embedded component
+		{driverDir, "watch.New(n, nil).Tick(nil)", "watch.Watches.Tick"},
 	} {
 		source := fmt.Sprintf("package p; import (%q; %q); func f(n *machine.Node) { %s }",
 			module+"/internal/paxos/machine", module+"/internal/paxos/watch", planted.statement)
@@ -260,7 +260,7 @@ func (c *checker) check(dir string, files []*ast.File) *types.Package {
 		return pkg
 	}
 	needed := everywhere
-	if dir == driver {
+	if dir == driverDir {
 		needed = driverOnly
 	}
 	use := func(at ast.Node, o types.Object, member string) {

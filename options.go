@@ -6,8 +6,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // PutOption is an option of Put.
@@ -65,7 +65,7 @@ func Stale() GetOption { return getOption(func(q *bucket.Query) { q.Stale = true
 
 // FailFast makes a call return ErrNoQuorum as soon as there is no quorum, instead of waiting for one
 // until the context is canceled.
-func FailFast() CallOption { return callOption(func(q *bucket.Query) { q.Policy = store.Return }) }
+func FailFast() CallOption { return callOption(func(q *bucket.Query) { q.Policy = driver.Return }) }
 
 // withPut applies opts to a copy of q. A query passed to an option escapes to the heap, so this is a
 // separate function: calls without options do not allocate one.

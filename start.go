@@ -14,9 +14,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/boot"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/cookie"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/web"
 )
 
@@ -33,7 +33,7 @@ import (
 // A program should run only one node, because ergo has global state.
 func Start(ctx context.Context, name string, opts ...StartOption) (*Store, error) {
 	o := startOptions{node: boot.Options{
-		Store: store.Options{Logger: slog.Default()},
+		Store: driver.Options{Logger: slog.Default()},
 		Links: dist.Options{EPMD: dist.EPMD{Port: epmd.Port()}, Addresses: make(map[string]string)},
 	}}
 	for _, opt := range opts {

@@ -21,7 +21,7 @@ import (
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/certs"
@@ -90,7 +90,7 @@ func TestInvalidOptionsFailImmediately(t *testing.T) {
 		"size": {paxoskv.Size(-1), app.New(app.Options{Size: -1}), paxoskv.ErrRefused},
 		"default bucket that can be emptied": {paxoskv.EmptiableBuckets(bucket.DefaultBucket),
 			app.NewWith(app.Options{}, map[string]sup.BucketOptions{bucket.DefaultBucket: {Emptiable: true}}), paxoskv.ErrRefused},
-		"limits":                {paxoskv.Limits{Key: -1}, app.New(app.Options{Limits: paxoskv.Limits{Key: -1}}), store.ErrLimits},
+		"limits":                {paxoskv.Limits{Key: -1}, app.New(app.Options{Limits: paxoskv.Limits{Key: -1}}), driver.ErrLimits},
 		"bucket without a name": {paxoskv.Buckets(""), app.NewWith(app.Options{}, map[string]sup.BucketOptions{"": {}}), nil},
 	} {
 		t.Run(name, func(t *testing.T) {

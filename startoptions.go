@@ -9,7 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/internal/boot"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -156,7 +156,7 @@ type Limits struct {
 	Outbox int
 }
 
-func (l Limits) start(o *startOptions) { o.node.Store.Limits = store.Limits(l) }
+func (l Limits) start(o *startOptions) { o.node.Store.Limits = driver.Limits(l) }
 
 // FormerCookies lists secrets that the node accepts in addition to Cookie, and tries with peers that
 // reject Cookie. Use it to rotate the cookie of a running cluster; see docs/operations.md.

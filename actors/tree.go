@@ -15,9 +15,9 @@ import (
 	"github.com/paxoskv/paxoskv/actors/monitor"
 	"github.com/paxoskv/paxoskv/actors/proposer"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // strategy allows ten restarts in ten seconds: in ergo, an intensity of N allows N-1 restarts.
@@ -57,13 +57,13 @@ func BucketWith(name string, o bucket.Options) gen.SupervisorBehavior {
 }
 
 // Cluster returns the supervisor of a node's cluster service and monitor.
-func Cluster(o store.Options) gen.SupervisorBehavior {
+func Cluster(o driver.Options) gen.SupervisorBehavior {
 	return &supervisor{description: "cluster service", startErr: o.Check(), spec: gen.SupervisorSpec{
 		Strategy: strategy,
 		Children: []gen.SupervisorChildSpec{
-			{Name: store.MonitorName, Child: monitor.New(),
+			{Name: driver.MonitorName, Child: monitor.New(),
 				Options: gen.ProcessOptions{MailboxSize: monitor.MailboxSize}},
-			{Name: store.ClusterName, Child: cluster.New(), Args: []etf.Term{o, Bucket},
+			{Name: driver.ClusterName, Child: cluster.New(), Args: []etf.Term{o, Bucket},
 				Options: gen.ProcessOptions{MailboxSize: cluster.MailboxSize}},
 		}}}
 }
@@ -85,7 +85,7 @@ func Application(cluster gen.SupervisorBehavior, others ...bucket.Spec) gen.Appl
 
 // Standalone returns the constructor of the application of a standalone node, which starts the named buckets in
 // addition to the default one.
-func Standalone(buckets, emptiable []string) func(store.Options) gen.ApplicationBehavior {
+func Standalone(buckets, emptiable []string) func(driver.Options) gen.ApplicationBehavior {
 	var extra []bucket.Spec
 	for _, name := range emptiable {
 		extra = append(extra, bucket.Spec{Name: name, Options: bucket.Options{Emptiable: true}})
@@ -93,7 +93,7 @@ func Standalone(buckets, emptiable []string) func(store.Options) gen.Application
 	for _, name := range buckets {
 		extra = append(extra, bucket.Spec{Name: name})
 	}
-	return func(o store.Options) gen.ApplicationBehavior { return Application(Cluster(o), extra...) }
+	return func(o driver.Options) gen.ApplicationBehavior { return Application(Cluster(o), extra...) }
 }
 
 // Load returns the specification. It fails if a child would refuse to start, so that the error reaches the caller

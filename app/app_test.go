@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/spawn"
@@ -40,7 +40,7 @@ func TestApplicationStartsServiceAndDefaultBucket(t *testing.T) {
 }
 
 func TestApplicationStartsEachExtraBucketOnce(t *testing.T) {
-	apptest.Node(t, actors.Application(actors.Cluster(store.Options{Size: 1}), bucket.Spec{Name: "more"}, bucket.Spec{Name: bucket.DefaultBucket},
+	apptest.Node(t, actors.Application(actors.Cluster(driver.Options{Size: 1}), bucket.Spec{Name: "more"}, bucket.Spec{Name: bucket.DefaultBucket},
 		bucket.Spec{Name: "more"}))
 	apptest.Ready(t)
 	kv := paxoskv.Default().Bucket("more")
@@ -93,7 +93,7 @@ func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 
 // cast subscribes a process to the quorum, or unsubscribes it.
 func cast(n node.Node, request atom, pid etf.Pid) error {
-	return n.ProcessByPid(pid).Send(store.ClusterName, tuple{atom("$gen_cast"), tuple{request, pid}})
+	return n.ProcessByPid(pid).Send(driver.ClusterName, tuple{atom("$gen_cast"), tuple{request, pid}})
 }
 
 // A subscriber gets the current state. It is removed when it or the service exits.
@@ -108,14 +108,14 @@ func TestSubscriberGetsStateUntilExit(t *testing.T) {
 	reached()
 	require.NoError(t, cast(n, "subscribe", a.Self()))
 	reached()
-	service := func() []etf.Pid { return n.ProcessByName(store.ClusterName).Monitors() }
+	service := func() []etf.Pid { return n.ProcessByName(driver.ClusterName).Monitors() }
 	require.Equal(t, []etf.Pid{a.Self()}, service(), "it is monitored once")
 	require.NoError(t, cast(n, "unsubscribe", a.Self()))
 	expect.Eventually(t, "it is forgotten", func() bool { return len(service()) == 0 })
 
-	require.Equal(t, atom("ok"), a.Ask(t, store.ClusterName, tuple{atom("subscribe"), a.Self()}))
+	require.Equal(t, atom("ok"), a.Ask(t, driver.ClusterName, tuple{atom("subscribe"), a.Self()}))
 	reached()
-	apptest.KillAndAwaitRestart(t, n, store.ClusterName)
+	apptest.KillAndAwaitRestart(t, n, driver.ClusterName)
 	expect.Eventually(t, "the service takes calls again", func() bool { return paxoskv.Default().Err() == nil })
 	require.Empty(t, service(), "a restart loses subscribers")
 	require.NoError(t, cast(n, "subscribe", a.Self()))

@@ -14,8 +14,8 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/request/requesttest"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
@@ -61,7 +61,7 @@ func requireBadRequest(t *testing.T, reply etf.Term) {
 func TestMalformedCallsGetBadRequest(t *testing.T) {
 	a := apptest.Spawn(t, apptest.Store(t))
 	for server, requests := range map[string]map[string]any{
-		toProposer: requesttest.Bucket(), toLearner: requesttest.Bucket(), store.ClusterName: requesttest.Cluster(),
+		toProposer: requesttest.Bucket(), toLearner: requesttest.Bucket(), driver.ClusterName: requesttest.Cluster(),
 		toAcceptor: requesttest.Bucket(),
 	} {
 		for name, message := range requests {
@@ -117,15 +117,15 @@ func TestEachRequestGetsItsReply(t *testing.T) {
 			failed(atom("invalid_value"))},
 		{"unknown bucket", toProposer, tuple{atom("put"), "k", 1, list{tuple{atom("bucket"), atom("none")}}}, failed(atom("unknown_bucket"))},
 		{"unknown bucket, read", toLearner, tuple{atom("get"), "k", list{tuple{atom("bucket"), atom("none")}}}, failed(atom("unknown_bucket"))},
-		{"cluster_size", store.ClusterName, atom("cluster_size"), 1},
-		{"nodes", store.ClusterName, atom("nodes"), list{self}},
-		{"nodes_and_cluster_size", store.ClusterName, atom("nodes_and_cluster_size"), tuple{list{self}, 1}},
-		{"quorum", store.ClusterName, atom("quorum"), true},
-		{"ping", store.ClusterName, atom("ping"), atom("pong")},
-		{"capabilities", store.ClusterName, atom("capabilities"), ok(store.Capabilities())},
-		{"resize to what it is", store.ClusterName, tuple{atom("resize_cluster"), 1}, atom("ok")},
-		{"start a bucket that runs", store.ClusterName, tuple{atom("start_bucket"), atom("Elixir.PaxosKV")}, atom("ok")},
-		{"start a bucket", store.ClusterName, tuple{atom("start_bucket"), atom("more")}, atom("ok")},
+		{"cluster_size", driver.ClusterName, atom("cluster_size"), 1},
+		{"nodes", driver.ClusterName, atom("nodes"), list{self}},
+		{"nodes_and_cluster_size", driver.ClusterName, atom("nodes_and_cluster_size"), tuple{list{self}, 1}},
+		{"quorum", driver.ClusterName, atom("quorum"), true},
+		{"ping", driver.ClusterName, atom("ping"), atom("pong")},
+		{"capabilities", driver.ClusterName, atom("capabilities"), ok(driver.Capabilities())},
+		{"resize to what it is", driver.ClusterName, tuple{atom("resize_cluster"), 1}, atom("ok")},
+		{"start a bucket that runs", driver.ClusterName, tuple{atom("start_bucket"), atom("Elixir.PaxosKV")}, atom("ok")},
+		{"start a bucket", driver.ClusterName, tuple{atom("start_bucket"), atom("more")}, atom("ok")},
 		{"put into it", toProposer, tuple{atom("put"), "k", 1, list{tuple{atom("bucket"), atom("more")}}}, ok(1)},
 		{"tied to a key of another bucket", toProposer, tuple{atom("put"), "x", 1, list{tuple{atom("key"), "t"}, tuple{atom("bucket"), atom("more")}}},
 			failed(atom("invalid_value"))},
@@ -134,9 +134,9 @@ func TestEachRequestGetsItsReply(t *testing.T) {
 		{"empty that", toProposer, tuple{atom("empty"), list{tuple{atom("bucket"), atom("jobs")}, tuple{atom("timeout"), 4000}}}, atom("ok")},
 		{"read from it", toLearner, tuple{atom("get"), "k", list{tuple{atom("bucket"), atom("jobs")}}}, failed(atom("not_found"))},
 		{"empty a key", toProposer, tuple{atom("empty"), list{atom("stale")}}, failed(tuple{atom("bad_request"), []byte("empty has no option stale")})},
-		{"start it again", store.ClusterName, tuple{atom("start_bucket"), "more"}, atom("ok")},
-		{"connect to nobody", store.ClusterName, tuple{atom("connect"), atom("no@where")}, failed(atom("no_connection"))},
-		{"unsubscribe without", store.ClusterName, tuple{atom("unsubscribe"), a.Self()}, atom("ok")},
+		{"start it again", driver.ClusterName, tuple{atom("start_bucket"), "more"}, atom("ok")},
+		{"connect to nobody", driver.ClusterName, tuple{atom("connect"), atom("no@where")}, failed(atom("no_connection"))},
+		{"unsubscribe without", driver.ClusterName, tuple{atom("unsubscribe"), a.Self()}, atom("ok")},
 	} {
 		require.Equal(t, c.want, a.Ask(t, c.server, c.message), c.name)
 	}
@@ -154,8 +154,8 @@ func TestNoQuorumReplyPrecedesCallerTimeout(t *testing.T) {
 			require.Equal(t, failed(atom("no_quorum")), a.Ask(t, toLearner, tuple{read, "k", opts}), name)
 		}
 	}
-	require.Equal(t, false, a.Ask(t, store.ClusterName, atom("quorum")))
-	require.Equal(t, 3, a.Ask(t, store.ClusterName, atom("cluster_size")))
+	require.Equal(t, false, a.Ask(t, driver.ClusterName, atom("quorum")))
+	require.Equal(t, 3, a.Ask(t, driver.ClusterName, atom("cluster_size")))
 	// By default a request runs until just before the caller's 5 s timeout. On a slow machine the reply
 	// may then arrive too late.
 	ask := func(server string, message etf.Term) etf.Term {
@@ -164,7 +164,7 @@ func TestNoQuorumReplyPrecedesCallerTimeout(t *testing.T) {
 		})
 	}
 	require.Equal(t, failed(atom("no_quorum")), ask(toProposer, tuple{atom("put"), "k", 1, list{}}))
-	resized := ask(store.ClusterName, tuple{atom("resize_cluster"), 5})
+	resized := ask(driver.ClusterName, tuple{atom("resize_cluster"), 5})
 	require.Contains(t, []etf.Term{failed(atom("refused")), failed(atom("no_quorum"))}, resized)
 }
 

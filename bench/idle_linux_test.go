@@ -19,8 +19,8 @@ import (
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/cluster"
 )
@@ -87,7 +87,7 @@ func (x *rest) join(name string, all bool) {
 	o := dist.Options{Cookie: x.cluster.Cookie(), EPMD: dist.EPMD{Off: true}, Listen: "127.0.0.1:0",
 		Addresses: maps.Clone(x.addresses), Connect: slices.Collect(maps.Keys(x.addresses)), Log: slog.New(slog.DiscardHandler)}
 	wire, n, err := dist.Start(context.Background(), name, node.Options{
-		Applications: []gen.ApplicationBehavior{actors.Application(actors.Cluster(store.Options{Size: len(x.members)}))}}, o)
+		Applications: []gen.ApplicationBehavior{actors.Application(actors.Cluster(driver.Options{Size: len(x.members)}))}}, o)
 	require.NoError(x.b, err)
 	x.b.Cleanup(func() { n.Stop(); wire.Stop() })
 	x.others = append(x.others, name)

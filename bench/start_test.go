@@ -12,9 +12,9 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -42,7 +42,7 @@ const million = 1_000_000
 
 // fillDisk writes the file of a node.
 func fillDisk(b *testing.B, dir, name string, size int) {
-	s, err := store.OpenStorage(dir, name)
+	s, err := driver.OpenStorage(dir, name)
 	require.NoError(b, err)
 	value, err := term.Encode(make([]byte, size))
 	require.NoError(b, err)
@@ -65,7 +65,7 @@ func fillDisk(b *testing.B, dir, name string, size int) {
 // load opens it and reads it into a replica.
 func load(b *testing.B, dir, name string) {
 	began, used := time.Now(), processor(b)
-	s, err := store.OpenStorage(dir, name)
+	s, err := driver.OpenStorage(dir, name)
 	require.NoError(b, err)
 	b.ReportMetric(time.Since(began).Seconds(), "open-s")
 	b.ReportMetric((processor(b) - used).Seconds(), "open-cpu-s")

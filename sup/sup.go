@@ -30,7 +30,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 // Options configures a node's store. The zero value describes an in-memory node of a three-member
@@ -78,6 +78,6 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 // Cluster returns a supervisor for the node's cluster service and monitor. It fails to start if the
 // node already runs them.
 func Cluster(o Options) gen.SupervisorBehavior {
-	return actors.Cluster(store.Options{Size: o.Size, DataDir: o.DataDir, IgnoreRefusals: o.IgnoreRefusals,
-		Limits: store.Limits(o.Limits), Logger: o.Logger})
+	return actors.Cluster(driver.Options{Size: o.Size, DataDir: o.DataDir, IgnoreRefusals: o.IgnoreRefusals,
+		Limits: driver.Limits(o.Limits), Logger: o.Logger})
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/pauseuntil"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
@@ -142,10 +142,10 @@ func TestActorRestartsAloneAndKeepsState(t *testing.T) {
 	put(t, paxoskv.Default(), "kept", 7)
 	for _, name := range []string{bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor),
 		bucket.ActorName(bucket.DefaultBucket, bucket.Learner), bucket.ActorName(bucket.DefaultBucket, bucket.Proposer),
-		store.ClusterName, store.MonitorName} {
+		driver.ClusterName, driver.MonitorName} {
 		t.Run(name, func(t *testing.T) {
 			others := make(map[string]etf.Pid)
-			for _, o := range []string{bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor), store.ClusterName, store.MonitorName} {
+			for _, o := range []string{bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor), driver.ClusterName, driver.MonitorName} {
 				others[o] = n.ProcessByName(o).Self()
 			}
 			for _, s := range []string{"PaxosKV.Sup", "PaxosKV.ClusterSup"} {
@@ -221,7 +221,7 @@ func TestGoCallersSurviveActorRestarts(t *testing.T) {
 	})
 	calls(func(int) error { return kv.Err() })
 	for _, name := range []string{bucket.ActorName(bucket.DefaultBucket, bucket.Learner),
-		bucket.ActorName(bucket.DefaultBucket, bucket.Proposer), store.ClusterName, store.MonitorName} {
+		bucket.ActorName(bucket.DefaultBucket, bucket.Proposer), driver.ClusterName, driver.MonitorName} {
 		for range 3 {
 			for _, s := range []string{"PaxosKV.Sup", "PaxosKV.ClusterSup"} {
 				_, err := n.ProcessByName(s).Children() // returns once the supervisor has finished the last restart
@@ -255,7 +255,7 @@ func TestNodeStopsWithItsStore(t *testing.T) {
 		what string
 	}{
 		"eleven ends of the cluster service": {func(t *testing.T, n node.Node) {
-			elevenEnds(t, n, "PaxosKV.ClusterSup", store.ClusterName)
+			elevenEnds(t, n, "PaxosKV.ClusterSup", driver.ClusterName)
 		}, "cluster service"},
 		"eleven ends of a learner": {func(t *testing.T, n node.Node) {
 			elevenEnds(t, n, "PaxosKV.Sup", bucket.ActorName(bucket.DefaultBucket, bucket.Learner))

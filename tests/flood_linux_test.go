@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
@@ -20,7 +20,7 @@ import (
 
 // floodMost is the memory that a node may use in a flood: the running requests, by the
 // limits; what waits for two peers; as much garbage; and what the node needs anyway.
-func floodMost(l store.Limits) uint64 { return uint64(2*(l.UnderWay+2*l.Outbox) + 256<<20) }
+func floodMost(l driver.Limits) uint64 { return uint64(2*(l.UnderWay+2*l.Outbox) + 256<<20) }
 
 // peak is the most memory that a node's program ever had.
 func peak(t *testing.T, n *cluster.Node) uint64 {
@@ -52,11 +52,11 @@ func TestFloodIsShedWithBoundedMemory(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
-		limits store.Limits
+		limits driver.Limits
 		flood  agent.Flood
 	}{
-		"short": {store.DefaultLimits, agent.Flood{Requests: 200_000, Value: 10}},
-		"long":  {store.Limits{UnderWay: 32 << 20, Outbox: 8 << 20}, agent.Flood{Requests: 200, Value: 1<<20 - 100}},
+		"short": {driver.DefaultLimits, agent.Flood{Requests: 200_000, Value: 10}},
+		"long":  {driver.Limits{UnderWay: 32 << 20, Outbox: 8 << 20}, agent.Flood{Requests: 200, Value: 1<<20 - 100}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cl := cluster.New(t, cluster.Setup{})
@@ -101,6 +101,6 @@ func TestFloodOfErlangCallsGetsAllReplies(t *testing.T) {
 		}
 	}
 	require.Equal(t, calls, ended, answer)
-	require.Less(t, peak(t, nodes[0]), floodMost(store.DefaultLimits))
+	require.Less(t, peak(t, nodes[0]), floodMost(driver.DefaultLimits))
 	serves(t, nodes, "erlang")
 }

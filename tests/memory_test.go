@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/cluster"
 	"github.com/paxoskv/paxoskv/tests/expect"
@@ -80,7 +80,7 @@ func visit(ctx context.Context, c *cluster.Cluster, n *cluster.Node, name string
 	if err := errors.Join(wire.Dial(ctx, n.Name), wire.Wait(ctx, n.Name)); err != nil {
 		return nil, err
 	}
-	a, err := ergoext.Call(ctx, visitor, gen.ProcessID{Name: store.ClusterName, Node: n.Name}, request)
+	a, err := ergoext.Call(ctx, visitor, gen.ProcessID{Name: driver.ClusterName, Node: n.Name}, request)
 	return a.Term, err
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
 	"github.com/paxoskv/paxoskv/tests/expect"
@@ -60,7 +60,7 @@ func TestTermsRoundTripAcrossNodesAndOTPVersions(t *testing.T) {
 		p := startTerms(t, o, "terms"+o.Release+"@127.0.0.1", network)
 		peers = append(peers, p)
 		for _, n := range nodes {
-			p.Eval("ok = gen_server:call({'%s', '%s'}, {start_bucket, '%s'})", store.ClusterName, n.Name, p.Name)
+			p.Eval("ok = gen_server:call({'%s', '%s'}, {start_bucket, '%s'})", driver.ClusterName, n.Name, p.Name)
 		}
 		p.Eval("{ok, Own} = gen_server:call({'%s', '%s'}, {put, '%s', Own, []})", proposer, nodes[i%3].Name, p.Name)
 	}
@@ -103,7 +103,7 @@ func TestFirstCallOnNewConnectionGetsReply(t *testing.T) {
 	p := beam.StartErlang(t, beam.All()[0], "often@127.0.0.1", network)
 	p.Eval("Call = fun(Server, Request) -> true = erlang:disconnect_node('%[1]s'), gen_server:call({Server, '%[1]s'}, Request) end, "+
 		"net_adm:ping('%[1]s')", nodes[0].Name)
-	for server, request := range map[string]string{learner: "{get, k, [{default, v}]}", store.ClusterName: "quorum", proposer: "{put, p, v, []}"} {
+	for server, request := range map[string]string{learner: "{get, k, [{default, v}]}", driver.ClusterName: "quorum", proposer: "{put, p, v, []}"} {
 		answer := p.Eval("gen_server:call({'%s', '%s'}, %s)", server, nodes[0].Name, request)
 		require.Equal(t, "["+answer+"]", p.Eval("lists:usort([Call('%s', %s) || _ <- lists:seq(1, 100)])", server, request))
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // maxBuckets is the number of buckets on a node at which start_bucket is rejected. A bucket takes a few hundred
@@ -77,7 +77,7 @@ var errCallerExited = errors.New("the caller has exited")
 // resize starts a resize. It is canceled when its timeout expires or its caller exits, because no process would learn
 // of a later change.
 func (st *state) resize(caller request.Caller, r request.Resize) {
-	if r.Policy != store.Retry && !st.store.Quorum() {
+	if r.Policy != driver.Retry && !st.store.Quorum() {
 		caller.Reply(request.Error(status.ErrNoQuorum), 0)
 		return
 	}

@@ -42,13 +42,13 @@ import (
 	"github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 const (
@@ -76,7 +76,7 @@ type (
 	startFinished struct{}
 )
 
-// Service is the gen_server behaviour. Its arguments are store.Options and, if requests may start buckets, the
+// Service is the gen_server behaviour. Its arguments are driver.Options and, if requests may start buckets, the
 // constructor of a bucket's supervisor.
 type Service struct{ ergoext.Server }
 
@@ -105,17 +105,17 @@ func New() gen.ServerBehavior { return &Service{} }
 // Init attaches the service to its node's store. If the node has a service already, it
 // returns store.ErrAlreadyStarted.
 func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
-	var o store.Options
+	var o driver.Options
 	var newBucket func(name string) gen.SupervisorBehavior
 	ok := len(args) == 1 || len(args) == 2
 	if ok {
-		o, ok = args[0].(store.Options)
+		o, ok = args[0].(driver.Options)
 	}
 	if ok && len(args) == 2 {
 		newBucket, ok = args[1].(func(name string) gen.SupervisorBehavior)
 	}
 	if !ok {
-		return fmt.Errorf("the cluster service takes store.Options, got %v", args)
+		return fmt.Errorf("the cluster service takes driver.Options, got %v", args)
 	}
 	h, err := bucket.OfProcess(p)
 	if err != nil {
@@ -272,7 +272,7 @@ func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 	case request.Ping:
 		reply = etf.Atom("pong")
 	case request.Capabilities:
-		reply = request.OK(store.Capabilities())
+		reply = request.OK(driver.Capabilities())
 	case request.Report:
 		reply = report.Of(st.store)
 	case request.Clock:

@@ -17,9 +17,9 @@ import (
 	"github.com/paxoskv/paxoskv/actors/proposer"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // tickless is a Service that drops its ticks and sweeps once the node has a quorum.
@@ -56,7 +56,7 @@ func TestNodeDownErasesTiedKeyWithoutTicks(t *testing.T) {
 	peerWire, peer := startNode(t, peerName)
 	wire, n := startNode(t, "tickless@127.0.0.1") // in ergo, only the node that started last emits network events
 	service := &tickless{}
-	p, err := n.Spawn(store.ClusterName, gen.ProcessOptions{}, service, store.Options{Size: 1})
+	p, err := n.Spawn(driver.ClusterName, gen.ProcessOptions{}, service, driver.Options{Size: 1})
 	require.NoError(t, err)
 	_, err = n.Spawn("", gen.ProcessOptions{}, proposer.New(), bucket.DefaultBucket)
 	require.NoError(t, err)

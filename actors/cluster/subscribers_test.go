@@ -7,14 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 // The quorum is lost, and a process subscribes before the service has handled that event.
 func TestSubscribeDoesNotHideQuorumChangeFromOthers(t *testing.T) {
 	old, pid := etf.Pid{Node: "x", ID: 1}, etf.Pid{Node: "x", ID: 2}
 	// The store has no quorum, and drops every message to the unknown node x. pid needs no new monitor.
-	h := buckettest.Start(t, store.Options{Size: 3})
+	h := buckettest.Start(t, driver.Options{Size: 3})
 	s := subscribers{store: h.Store, quorum: true, monitors: map[etf.Pid]etf.Ref{old: {}, pid: {}}}
 	before := h.Stats.Dropped.Load()
 	s.add(nil, pid)

@@ -10,16 +10,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 // world is a monitor on a node whose core, connections and processes the test controls.
 type world struct {
-	faketest.Node
-	faketest.Links
+	drivertest.Node
+	drivertest.Links
 	t      *testing.T
 	s      *state
 	client client
@@ -35,10 +35,10 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	w := &world{t: t, alive: map[etf.Pid]bool{}, pids: map[etf.Ref]etf.Pid{}, names: map[etf.Ref]gen.ProcessID{}}
-	w.Called = faketest.NodeName(t)
-	p := &fakeProcess{faketest.Process{On: w.Called}, w}
+	w.Called = drivertest.NodeName(t)
+	p := &fakeProcess{drivertest.Process{On: w.Called}, w}
 	w.store = bucket.Of(w, p)
-	require.NoError(t, w.store.Attach(p, store.Options{Size: 1}, nil))
+	require.NoError(t, w.store.Attach(p, driver.Options{Size: 1}, nil))
 	w.store.SetTransport(w)
 	w.s = newState(w.store, &gen.ServerProcess{ProcessState: gen.ProcessState{Process: p}}, w)
 	w.client = client{w.s.inbox}
@@ -108,7 +108,7 @@ func (w *world) downs() int { return int(w.store.Stats.Downs.Load()) }
 
 // fakeProcess is the cluster service and the watcher.
 type fakeProcess struct {
-	faketest.Process
+	drivertest.Process
 	w *world
 }
 

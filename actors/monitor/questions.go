@@ -6,8 +6,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Monitors query each other whether they are connected to the incarnation of a node that has this creation:
@@ -41,7 +41,7 @@ type peerQuery struct {
 func (s *state) queryPeer(node string, answer func(bool), what etf.Atom, about ...etf.Term) {
 	s.polls.serial++
 	s.polls.open[s.polls.serial] = peerQuery{time.Now(), answer}
-	s.store.Send(node, gen.ProcessID{Name: store.MonitorName, Node: node},
+	s.store.Send(node, gen.ProcessID{Name: driver.MonitorName, Node: node},
 		append(etf.Tuple{what, s.p.Self(), s.polls.serial}, about...))
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 // A paxosNode is a PaxosKV node. Each erasable key is tied to its own process: Erase stops the process, and waits
@@ -35,15 +35,15 @@ type holding struct {
 }
 
 func startPaxosKV(ctx context.Context, s seat) (node, error) {
-	return startOurs(ctx, s, store.Options{})
+	return startOurs(ctx, s, driver.Options{})
 }
 
 func startPaxosKVOnDisk(ctx context.Context, s seat) (node, error) {
-	storage, err := store.OpenStorage(s.Dir, nodeName(s, s.Number))
+	storage, err := driver.OpenStorage(s.Dir, nodeName(s, s.Number))
 	if err != nil {
 		return nil, err
 	}
-	return startOurs(ctx, s, store.Options{Storage: storage})
+	return startOurs(ctx, s, driver.Options{Storage: storage})
 }
 
 // cookie is the distribution cookie of the nodes.
@@ -51,7 +51,7 @@ const cookie = "peers"
 
 func nodeName(s seat, i int) string { return fmt.Sprintf("node%d@%s", i, s.Hosts[i]) }
 
-func startOurs(ctx context.Context, s seat, options store.Options) (node, error) {
+func startOurs(ctx context.Context, s seat, options driver.Options) (node, error) {
 	options.Size = len(s.Hosts)
 	o := dist.Options{Cookie: cookie, EPMD: dist.EPMD{Off: true}, Addresses: make(map[string]string),
 		Listen: s.Hosts[s.Number] + peerPort, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}

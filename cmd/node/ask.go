@@ -22,7 +22,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -290,7 +290,7 @@ func (a *remoteCommand) tryNode(ctx context.Context, node, server string, failov
 
 // hasQuorum reports whether node replies that it has a quorum.
 func (a *remoteCommand) hasQuorum(ctx context.Context, node string) bool {
-	reply, err := a.Call(ctx, node, store.ClusterName, etf.Atom("quorum"))
+	reply, err := a.Call(ctx, node, driver.ClusterName, etf.Atom("quorum"))
 	return err == nil && reply.Term == true
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 const (
@@ -204,14 +204,14 @@ func (g *guard) probe(ctx context.Context, node string) {
 			continue
 		}
 		p := pong{node: node, pinged: time.Now()}
-		if g.call(ctx, node, store.ClusterName, etf.Atom("quorum")) != true {
+		if g.call(ctx, node, driver.ClusterName, etf.Atom("quorum")) != true {
 			continue
 		}
 		// A report makes the node count its keys, so request one only when the membership may have changed.
 		if g.isMember(node) {
-			nodes := g.call(ctx, node, store.ClusterName, etf.Atom("nodes_and_cluster_size"))
+			nodes := g.call(ctx, node, driver.ClusterName, etf.Atom("nodes_and_cluster_size"))
 			if !sameTerm(nodes, known) || g.degraded.Load() && time.Since(reported) > sparePingInterval {
-				r, err := status.Parse(g.call(ctx, node, store.ClusterName, etf.Atom("report")))
+				r, err := status.Parse(g.call(ctx, node, driver.ClusterName, etf.Atom("report")))
 				if err != nil {
 					continue
 				}

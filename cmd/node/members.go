@@ -8,8 +8,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // clusterInfoCommand returns the command cluster, which scripts use to wait until all nodes are connected.
@@ -41,7 +41,7 @@ them. Unlike "./node status" it succeeds without a quorum.`,
 
 // report returns the status report of the first node that replies.
 func (a *remoteCommand) report(ctx context.Context) (r status.Report, err error) {
-	reply, err := a.send(ctx, store.ClusterName, func(etf.List) etf.Term { return etf.Atom("report") })
+	reply, err := a.send(ctx, driver.ClusterName, func(etf.List) etf.Term { return etf.Atom("report") })
 	if err != nil {
 		return r, err
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/boot"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 // node is a running node.
@@ -40,7 +40,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 	}
 	on, wire, err := boot.Node(ctx, cfg.Name, boot.Options{DataDir: cfg.DataDir, Links: links, Join: cfg.Join, Discover: cfg.Discover,
 		Application: actors.Standalone(cfg.Buckets, cfg.Emptiable),
-		Store:       store.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals},
+		Store:       driver.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals},
 		HTTP:        cfg.Web.Addr, Token: cfg.Web.Token, Pprof: cfg.Web.Pprof})
 	if errors.Is(err, dist.ErrNameTaken) {
 		return nil, fmt.Errorf("%w: %s", errNameTaken, cfg.Name)

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 func resizeCommand(s *session) *cobra.Command {
@@ -70,7 +70,7 @@ func (a *remoteCommand) requestResize(ctx context.Context, size int) error {
 // sendResize sends a resize request, and moves on to the next node only if one replies that it has no quorum.
 func (a *remoteCommand) sendResize(ctx context.Context, request func(opts etf.List) etf.Term) error {
 	for untried := len(a.nodes) - 1; ; untried-- {
-		_, err := parseReply(a.sendOnce(ctx, store.ClusterName, request))
+		_, err := parseReply(a.sendOnce(ctx, driver.ClusterName, request))
 		switch {
 		case errors.Is(err, errNoReply):
 			// Do not fail over: if this node resumes, it could undo a later resize.
@@ -101,7 +101,7 @@ func (a *remoteCommand) resizeProgress(ctx context.Context) string {
 			progress += fmt.Sprintf("; %s does not respond", s.Node)
 			continue
 		}
-		reply, err := a.Call(ctx, s.Node, store.ClusterName, etf.Atom("report"))
+		reply, err := a.Call(ctx, s.Node, driver.ClusterName, etf.Atom("report"))
 		if member, parseErr := status.Parse(reply.Term); err == nil && parseErr == nil && !member.Voting {
 			progress += fmt.Sprintf("; %s has merged %d of %d slots", s.Node, member.Merged, member.ToMerge)
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 const restoreHelp = `
@@ -131,7 +131,7 @@ func (r *restorer) prepare(ctx context.Context) (map[string]clusterBucket, error
 		n, _ := report.Setting("limit " + name) // 0 if the node does not report it
 		return int(n)
 	}
-	limits := store.Limits{Key: limit("key"), Value: limit("value"), Ties: limit("ties")}
+	limits := driver.Limits{Key: limit("key"), Value: limit("value"), Ties: limit("ties")}
 	// Every node admits one put of the maximum size, however low its limit under-way is.
 	r.maxBytes = min(cmp.Or(2*limits.Key+limits.Value, maxRestoreBytes), maxRestoreBytes)
 	old := buckets[bucket.DefaultBucket].reported

@@ -16,8 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/client"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	requests "github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // fakeServer is a gen_server of a fake node. reply is its reply, or a function that returns one. If it is nil, a
@@ -75,7 +75,7 @@ func commandWithFakes(t *testing.T, replies ...etf.Term) *remoteCommand {
 		t.Cleanup(n.Stop)
 		t.Cleanup(wire.Stop)
 		for _, server := range []string{proposerName, bucket.ActorName(bucket.DefaultBucket, bucket.Acceptor),
-			bucket.ActorName(bucket.DefaultBucket, bucket.Learner), store.ClusterName, adminServerName} {
+			bucket.ActorName(bucket.DefaultBucket, bucket.Learner), driver.ClusterName, adminServerName} {
 			_, err = n.Spawn(server, gen.ProcessOptions{}, &fakeServer{reply: reply, end: wire.Stop})
 			require.NoError(t, err)
 		}

@@ -15,10 +15,10 @@ import (
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/web"
 )
 
@@ -26,9 +26,9 @@ import (
 type Options struct {
 	// DataDir is the data directory; empty for an in-memory node.
 	DataDir string
-	Store   store.Options
+	Store   driver.Options
 	// Application returns the ergo application for the options of the store, once its storage is open.
-	Application func(store.Options) gen.ApplicationBehavior
+	Application func(driver.Options) gen.ApplicationBehavior
 	Links       dist.Options
 	// Join lists nodes to connect to. Discover, if set, finds more.
 	Join     []string
@@ -68,7 +68,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 // startNode starts the ergo node and its store, without connecting to peers.
 func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ *dist.Wire, err error) {
 	if o.DataDir != "" {
-		if o.Store.Storage, err = store.OpenStorage(o.DataDir, name); err != nil {
+		if o.Store.Storage, err = driver.OpenStorage(o.DataDir, name); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -11,10 +11,10 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/readcache"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -42,7 +42,7 @@ type Bucket struct {
 	proposer atomic.Pointer[lifetime]
 
 	// scope connects the driver's calls to this bucket.
-	scope   store.Scope
+	scope   driver.Scope
 	learned readcache.Cache
 }
 
@@ -129,7 +129,7 @@ func (s *Store) bucketNamed(name string) *Bucket {
 
 func (s *Store) newBucket(name string) *Bucket {
 	b := &Bucket{store: s, name: name, prefix: string(makeKey(name, nil))}
-	b.scope = store.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.learned.Add(l) }}
+	b.scope = driver.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.learned.Add(l) }}
 	b.learned.MaxBytes = func() int { return s.Limits().Learned }
 	return b
 }
@@ -264,7 +264,7 @@ func (b *Bucket) writeKey(buf *[]byte, k any) (err error) {
 	case err != nil:
 		err = fmt.Errorf("key: %w", err)
 	case len(*buf)-len(b.prefix) > most:
-		err = store.TooLarge("key", len(*buf)-len(b.prefix), most)
+		err = driver.TooLarge("key", len(*buf)-len(b.prefix), most)
 	default:
 		return nil
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Description is the state of a key, for diagnosis.
@@ -58,9 +58,9 @@ func Describe(ctx context.Context, b *Bucket, key any) (d Description, err error
 	if d.Members, err = DescribeMembers(ctx, b, key); err != nil {
 		return d, err
 	}
-	d.Answer, err = Read(ctx, b, Query{Key: key, Policy: store.Return})
+	d.Answer, err = Read(ctx, b, Query{Key: key, Policy: driver.Return})
 	if d.NoQuorum = errors.Is(err, status.ErrNoQuorum); d.NoQuorum {
-		d.Answer, err = Read(ctx, b, Query{Key: key, Policy: store.Return, Stale: true})
+		d.Answer, err = Read(ctx, b, Query{Key: key, Policy: driver.Return, Stale: true})
 	}
 	if d.Found = err == nil; !errors.Is(err, status.ErrNotFound) {
 		d.ReadErr = err

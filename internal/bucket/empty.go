@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Empty erases all keys of the bucket. When it returns nil, every later get or put on any node
@@ -22,13 +22,13 @@ func (b *Bucket) Empty(ctx context.Context) error {
 // Generation returns the rev of the bucket's current generation; zero if nothing was put since
 // the bucket was last emptied.
 func (b *Bucket) Generation(ctx context.Context) (paxos.Rev, error) {
-	switch ends, err := b.decide(ctx, store.Retry, false); {
+	switch ends, err := b.decide(ctx, driver.Retry, false); {
 	case err != nil:
 		return paxos.Rev{}, err
 	case !ends:
 		return paxos.Rev{}, fmt.Errorf("%w: the bucket %q is not emptiable; a bucket must be started as emptiable before its first use", status.ErrRefused, b.name)
 	}
-	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: b.ownKey(generation)}, store.Retry)
+	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: b.ownKey(generation)}, driver.Retry)
 	if err != nil || found.Kind != paxos.Found {
 		return paxos.Rev{}, err
 	}
@@ -38,6 +38,6 @@ func (b *Bucket) Generation(ctx context.Context) (paxos.Rev, error) {
 // EndGeneration erases the keys of one generation. It is safe to repeat: it never affects a
 // later generation.
 func (b *Bucket) EndGeneration(ctx context.Context, rev paxos.Rev) error {
-	_, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Release, Key: b.ownKey(generation), Rev: rev}, store.Retry)
+	_, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Release, Key: b.ownKey(generation), Rev: rev}, driver.Retry)
 	return err
 }

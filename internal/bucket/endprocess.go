@@ -7,9 +7,9 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 // says why this is not known: ctx has ended, there is no quorum, or the store has ended.
 func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	defer end() // also if the monitor is starting again
-	var w store.Monitor
+	var w driver.Monitor
 	var err error
 	exited := make(replies, 1)
 	for got := 0; got == 0; { // the monitor may exit before it replies
@@ -73,7 +73,7 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 }
 
 // runningMonitor is the monitor of this node, or why there is none now.
-func (s *Store) runningMonitor() (store.Monitor, error) {
+func (s *Store) runningMonitor() (driver.Monitor, error) {
 	w := s.Monitor()
 	switch {
 	case s.Err() != nil:

@@ -10,34 +10,34 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // before is the monitor of an earlier release, which is not able to tell when keys are free.
-type before struct{ *faketest.Monitor }
+type before struct{ *drivertest.Monitor }
 
 func (before) Free([]string, etf.Pid, func()) {}
 
 // While members of an earlier release are left, the end of a process is known when enough members
 // have answered twice. Whoever waits in vain learns why.
 func TestEndOfAProcess(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	ends := 0
 	end := func() { ends++ }
-	now := &faketest.Monitor{}
+	now := &drivertest.Monitor{}
 	h.SetMonitor(now)
 	require.NoError(t, h.EndProcess(t.Context(), etf.Pid{}, end))
 	require.Empty(t, now.Asked)
 	require.Positive(t, ends)
 
-	old := before{&faketest.Monitor{Votes: []bool{true}}}
+	old := before{&drivertest.Monitor{Votes: []bool{true}}}
 	h.SetMonitor(old)
 	require.NoError(t, h.EndProcess(t.Context(), etf.Pid{}, end))
 	require.Equal(t, [][]string{{h.Name()}, {h.Name()}}, old.Asked)
 
-	silent := before{&faketest.Monitor{}}
+	silent := before{&drivertest.Monitor{}}
 	h.SetMonitor(silent)
 	short, cancel := context.WithTimeoutCause(t.Context(), 100*time.Millisecond, errors.New("too late"))
 	defer cancel()
@@ -74,13 +74,13 @@ func (m ending) take() {
 
 // If the monitor is started again meanwhile, the next one goes on.
 func TestEndOfAProcessWithAnotherMonitor(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	for _, told := range []bool{false, true} {
 		m, ended := ending{told: told, asked: make(chan struct{}, 1)}, make(chan error, 1)
 		h.SetMonitor(m)
 		go func() { ended <- h.EndProcess(t.Context(), etf.Pid{}, func() {}) }()
-		faketest.Receive(t, "the question", m.asked)
-		h.SetMonitor(&faketest.Monitor{Votes: []bool{true}})
-		require.NoError(t, faketest.Receive(t, "the end", ended))
+		drivertest.Receive(t, "the question", m.asked)
+		h.SetMonitor(&drivertest.Monitor{Votes: []bool{true}})
+		require.NoError(t, drivertest.Receive(t, "the end", ended))
 	}
 }

@@ -7,12 +7,12 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 // A page exceeds its size by one entry at most, also where small values have let the steps grow.
 func TestPageOfLargeValuesIsBounded(t *testing.T) {
-	b := buckettest.Alone(t, store.Options{}).Bucket
+	b := buckettest.Alone(t, driver.Options{}).Bucket
 	const small, large = 300, 12
 	fill(t, b, 0, small)
 	for i := range large {

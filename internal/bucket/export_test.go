@@ -3,8 +3,8 @@ package bucket
 import (
 	"golang.org/x/sync/singleflight"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/readcache"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Internals for the external tests. Package buckettest imports this package, so only external tests can use it.
@@ -24,7 +24,7 @@ var (
 	Gone           = (*Bucket).gone
 )
 
-func ListenerOf(s *Store) store.Listener { return listener{s} }
+func ListenerOf(s *Store) driver.Listener { return listener{s} }
 
 func CacheOf(b *Bucket) *readcache.Cache { return &b.learned }
 

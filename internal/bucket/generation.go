@@ -7,9 +7,9 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -91,15 +91,15 @@ func (b *Bucket) Stopped() {
 func (s *Store) Own() *Bucket { return s.own }
 
 // Decide has the cluster decide whether the bucket can be emptied, unless it has, and returns that.
-func (b *Bucket) Decide(ctx context.Context) (bool, error) { return b.decide(ctx, store.Retry, true) }
+func (b *Bucket) Decide(ctx context.Context) (bool, error) { return b.decide(ctx, driver.Retry, true) }
 
 // decide is Decide, except that a node which does not use the bucket, and said nothing of it, leaves that
 // to others.
-func (b *Bucket) decide(ctx context.Context, p store.WithoutQuorum, uses bool) (bool, error) {
+func (b *Bucket) decide(ctx context.Context, p driver.WithoutQuorum, uses bool) (bool, error) {
 	if k := b.kind.Load(); k != undecided {
 		return k == emptiable, nil
 	}
-	if p != store.Retry && !b.store.Serves() {
+	if p != driver.Retry && !b.store.Serves() {
 		return false, status.ErrNoQuorum
 	}
 	d, cluster := b.declaration.Load(), b.store.clusterID()
@@ -155,7 +155,7 @@ func (s *Store) clusterID() paxos.ClusterID {
 
 // insist puts a key of the store's own, and returns its entry. If it cannot, the key that it is for
 // was not touched, so the outcome is never indeterminate.
-func (b *Bucket) insist(ctx context.Context, r paxos.Request, p store.WithoutQuorum) (*paxos.Entry, error) {
+func (b *Bucket) insist(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (*paxos.Entry, error) {
 	for {
 		found, err := b.run(ctx, r, p)
 		switch {
@@ -169,7 +169,7 @@ func (b *Bucket) insist(ctx context.Context, r paxos.Request, p store.WithoutQuo
 }
 
 // generation is the tie to the current generation, which begins with the first put after an end.
-func (b *Bucket) generation(ctx context.Context, p store.WithoutQuorum) (g paxos.Tie, err error) {
+func (b *Bucket) generation(ctx context.Context, p driver.WithoutQuorum) (g paxos.Tie, err error) {
 	g = paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(generation))}
 	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(g.Subject)}, p)
 	switch {
@@ -208,7 +208,7 @@ func IsGeneration(g paxos.Tie) bool {
 // put puts into a bucket that can be emptied, or may be. The generation is read after the caller
 // began, so an Empty that ended before is not forgotten. One that ends later may take the new entry,
 // too.
-func (b *Bucket) put(ctx context.Context, r paxos.Request, p store.WithoutQuorum) (paxos.Result, error) {
+func (b *Bucket) put(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	if e, final := b.Known(r.Key); final && len(r.Ties) == 0 {
 		return paxos.Result{Kind: paxos.Found, Entry: e}, nil // even without a quorum
 	}
@@ -235,7 +235,7 @@ func (b *Bucket) put(ctx context.Context, r paxos.Request, p store.WithoutQuorum
 }
 
 // get reads a key of such a bucket.
-func (b *Bucket) get(ctx context.Context, r paxos.Request, p store.WithoutQuorum) (paxos.Result, error) {
+func (b *Bucket) get(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	for {
 		found, err := b.run(ctx, r, p)
 		if err != nil {
@@ -248,7 +248,7 @@ func (b *Bucket) get(ctx context.Context, r paxos.Request, p store.WithoutQuorum
 }
 
 // over says whether the generation of an entry has ended, and then erases the entry.
-func (b *Bucket) over(ctx context.Context, key paxos.Key, e *paxos.Entry, p store.WithoutQuorum) (bool, error) {
+func (b *Bucket) over(ctx context.Context, key paxos.Key, e *paxos.Entry, p driver.WithoutQuorum) (bool, error) {
 	g, tied := generationOf(e)
 	if !tied {
 		return false, nil

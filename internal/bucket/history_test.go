@@ -8,15 +8,15 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 func TestHistory(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	b := h.Bucket
 	long := make([]byte, bucket.HistoryValue)
 	until := time.Now().Add(50 * time.Millisecond)
@@ -30,7 +30,7 @@ func TestHistory(t *testing.T) {
 	require.Eventually(t, func() bool {
 		past, _ := h.History(0)
 		return past[len(past)-1].Kind == watch.Erased
-	}, faketest.Patience, 10*time.Millisecond)
+	}, drivertest.Patience, 10*time.Millisecond)
 	past, total := h.History(0)
 	require.Len(t, past, 3, "neither a put nor a get that finds a value changes a key")
 	require.EqualValues(t, 3, total)
@@ -51,7 +51,7 @@ func TestHistory(t *testing.T) {
 
 // After a flood of changes, a few are recorded, with a note that there were more.
 func TestHistoryOfAFlood(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	b := h.Bucket
 	for i := range 3 * bucket.HistoryPace {
 		bucket.ListenerOf(h.Store).Learned([]paxos.Learned{{Key: b.Prefix() + paxos.Key([]byte{131, 97, byte(i)}), Entry: &paxos.Entry{Rev: paxos.Rev{Counter: uint64(i + 1)}}}})
@@ -62,7 +62,7 @@ func TestHistoryOfAFlood(t *testing.T) {
 }
 
 func TestEndedBy(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	pid := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: h.Name(), Creation: h.Creation(h.Name())}
 	away := paxos.Tie{Kind: paxos.TieNode, Node: "away@h", Creation: 1}
 	late, over := paxos.Tie{Kind: paxos.TieTime, Deadline: 1 << 60}, paxos.Tie{Kind: paxos.TieTime, Deadline: 1}

@@ -12,10 +12,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // cancelOnceSent runs change on the node of bs[0], and cancels it when the first frame with a
@@ -24,7 +24,7 @@ func cancelOnceSent(t *testing.T, n buckettest.Net, bs []*bucket.Bucket, change 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var once sync.Once
-	n.SetLeaves(func(from *faketest.Life[*bucket.Store], frame []byte) {
+	n.SetLeaves(func(from *drivertest.Life[*bucket.Store], frame []byte) {
 		_, _, envs, _ := new(codec.Decoder).Decode(frame)
 		for _, e := range envs {
 			p, fast := e.Body.(paxos.Prepare)
@@ -71,7 +71,7 @@ func TestCancelledReleaseIsIndeterminate(t *testing.T) {
 	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	held, err := buckettest.Put(t.Context(), bs[0], bucket.Query{Key: "k", Value: 1, Ties: buckettest.Until(time.Now().Add(time.Hour))})
 	require.NoError(t, err)
-	err = cancelOnceSent(t, n, bs, func(ctx context.Context) error { return bs[0].Release(ctx, "k", held.Rev, store.Retry) })
+	err = cancelOnceSent(t, n, bs, func(ctx context.Context) error { return bs[0].Release(ctx, "k", held.Rev, driver.Retry) })
 	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, context.Canceled)
 }

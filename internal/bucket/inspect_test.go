@@ -9,8 +9,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 func get(b *bucket.Bucket, key any) (bucket.Answer, error) {
@@ -78,7 +78,7 @@ func integer(v any) int {
 
 // Without a quorum there is no list, and the error says why.
 func TestEntriesWithoutQuorum(t *testing.T) {
-	b := buckettest.Start(t, store.Options{Size: 3}).Bucket
+	b := buckettest.Start(t, driver.Options{Size: 3}).Bucket
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
 	for _, err := range bucket.Entries(ctx, b, nil) {

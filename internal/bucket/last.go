@@ -7,10 +7,10 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -89,7 +89,7 @@ func (r *bucketRun) leave() {
 		case err != nil:
 			return err
 		}
-		return own.Release(ctx, lock.Key, a.Rev, store.Retry)
+		return own.Release(ctx, lock.Key, a.Rev, driver.Retry)
 	})
 }
 
@@ -118,5 +118,5 @@ func release(ctx context.Context, own *Bucket, key any) error {
 	if err != nil {
 		return err
 	}
-	return own.Release(ctx, key, a.Rev, store.Retry)
+	return own.Release(ctx, key, a.Rev, driver.Retry)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // inUse starts the bucket "jobs", which ends with its last supervisor, and puts a key.
@@ -42,7 +42,7 @@ func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 		n.Cut(bs[0], bs[2], true)
 		close(cut)
 	})
-	n.SetLeaves(func(from *faketest.Life[*bucket.Store], frame []byte) {
+	n.SetLeaves(func(from *drivertest.Life[*bucket.Store], frame []byte) {
 		var d codec.Decoder
 		_, _, envs, err := d.Decode(frame)
 		if err != nil || from.Node.Called != bs[0].Store().Name() {
@@ -67,11 +67,11 @@ func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 		defer close(left)
 		leave()
 	}()
-	faketest.Receive(t, "the cut", cut)
+	drivertest.Receive(t, "the cut", cut)
 	next, _ := inUse(t, bs[1].Store(), "new")
 	n.Cut(bs[0], bs[1], false)
 	n.Cut(bs[0], bs[2], false)
-	faketest.Receive(t, "the end of the supervisor", left)
+	drivertest.Receive(t, "the end of the supervisor", left)
 	_, err = bucket.Read(t.Context(), next, bucket.Query{Key: "new"})
 	require.NoError(t, err)
 }

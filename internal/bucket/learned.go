@@ -3,9 +3,9 @@ package bucket
 import (
 	"context"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Recall is the entry of a key, if it was read before on this node. If it is not final, the
@@ -77,7 +77,7 @@ func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 // GetUncached reads the entry of a key and leaves it out of the cache, unless the key was cached before.
 func (b *Bucket) GetUncached(ctx context.Context, key paxos.Key) (paxos.Result, error) {
 	before, _ := b.learned.Get(key)
-	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, store.Retry)
+	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
 	if before == nil {
 		b.learned.Evict(key, r.Entry)
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"strings"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // listener implements the driver's Listener for the buckets of a store.
@@ -68,7 +68,7 @@ func (x listener) Read(key paxos.Key) (wait func() (paxos.Result, error)) {
 	if b == nil {
 		return nil
 	}
-	op := b.begin(context.Background(), paxos.Request{Kind: paxos.Get, Key: key}, store.Retry)
+	op := b.begin(context.Background(), paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
 	return func() (paxos.Result, error) { return op.wait(context.Background()) }
 }
 

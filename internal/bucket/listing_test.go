@@ -14,11 +14,11 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -146,7 +146,7 @@ func TestEntries(t *testing.T) {
 
 // Long values come few at a time.
 func TestPagesOfLongValues(t *testing.T) {
-	b := buckettest.Alone(t, store.Options{}).Bucket
+	b := buckettest.Alone(t, driver.Options{}).Bucket
 	long := strings.Repeat("x", bucket.PageBytes/4)
 	for n := range 20 {
 		_, err := put(b, bucket.Query{Key: n, Value: long})
@@ -183,7 +183,7 @@ func TestScanLeavesNothing(t *testing.T) {
 			return n
 		}
 		if _, _, voting := b.Store().Membership(); voting { // its news of the last puts may be on the way
-			require.Eventually(t, func() bool { return known() == 100 }, faketest.Patience, time.Millisecond)
+			require.Eventually(t, func() bool { return known() == 100 }, drivertest.Patience, time.Millisecond)
 		}
 		before, seen := known(), 0
 		for _, err := range bucket.Scan(t.Context(), b, nil) {
@@ -198,7 +198,7 @@ func TestScanLeavesNothing(t *testing.T) {
 
 // A cursor that no page named is refused.
 func TestWrongCursor(t *testing.T) {
-	b := buckettest.Alone(t, store.Options{}).Bucket
+	b := buckettest.Alone(t, driver.Options{}).Bucket
 	for _, cursor := range []string{"x", "\xff\xff", "\x04\x00", "\x00\x00no key of the slot"} {
 		_, _, err := bucket.Page(t.Context(), b, nil, []byte(cursor), 0)
 		require.ErrorIs(t, err, bucket.ErrBadRequest, "%q", cursor)

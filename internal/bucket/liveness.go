@@ -7,14 +7,14 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // connectedTimeout is how long a put waits for the members' answers about the node that
-// its key should be tied to. They may take store.DialTimeout.
-const connectedTimeout = store.DialTimeout + 300*time.Millisecond
+// its key should be tied to. They may take driver.DialTimeout.
+const connectedTimeout = driver.DialTimeout + 300*time.Millisecond
 
 // Unconnected returns the number of members that are not connected to this incarnation of a node, as soon as it is
 // known whether that is more than of - need. If it is, a key tied to the node would be erased immediately. A member
@@ -38,7 +38,7 @@ func (s *Store) Unconnected(ctx context.Context, node string, creation uint32) (
 }
 
 // pollMembers queries the members of cfg, and returns how many are not connected to this incarnation of a node.
-func (s *Store) pollMembers(w store.Monitor, cfg *paxos.Config, node string, creation uint32) int {
+func (s *Store) pollMembers(w driver.Monitor, cfg *paxos.Config, node string, creation uint32) int {
 	votes := make(chan bool, len(cfg.Seats))
 	var others []string
 	for _, n := range cfg.Members() {

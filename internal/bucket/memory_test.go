@@ -11,8 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -52,7 +52,7 @@ type peerOfMember struct {
 }
 
 func memory(b *testing.B, ties func(int) []paxos.Tie, each func(*peerOfMember, testing.TB, []paxos.Envelope)) {
-	h := buckettest.Start(b, store.Options{Size: 3})
+	h := buckettest.Start(b, driver.Options{Size: 3})
 	m := &peerOfMember{store: h.Store, bucket: h.Bucket, self: paxos.NodeID{Name: "b@host", Incarnation: 1}}
 	h.Node.Connect(h, m.self.Name)
 	m.cfg = &paxos.Config{Cluster: 1, Epoch: 1, Size: 3,

@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/internal/tracing"
 )
 
 // Run runs an operation on a key of the bucket, and waits for its result or for the end of
 // ctx.
-func (b *Bucket) Run(ctx context.Context, r paxos.Request, p store.WithoutQuorum) (paxos.Result, error) {
+func (b *Bucket) Run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	if b.kind.Load() != permanent {
 		switch r.Kind {
 		case paxos.Put:
@@ -25,12 +25,12 @@ func (b *Bucket) Run(ctx context.Context, r paxos.Request, p store.WithoutQuorum
 }
 
 // run is Run for a bucket that cannot be emptied.
-func (b *Bucket) run(ctx context.Context, r paxos.Request, p store.WithoutQuorum) (paxos.Result, error) {
+func (b *Bucket) run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	return b.store.Begin(ctx, &b.scope, r, p).Wait(ctx)
 }
 
 // Release gives up the entry of a key that has a rev, although its ties hold.
-func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p store.WithoutQuorum) error {
+func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p driver.WithoutQuorum) error {
 	k, err := b.Key(key)
 	if err == nil {
 		_, err = b.run(ctx, paxos.Request{Kind: paxos.Release, Key: k, Rev: rev}, p)
@@ -42,15 +42,15 @@ func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p store.Wi
 type operation struct {
 	bucket *Bucket
 	// submitted is nil if the request runs entirely in wait. Only then are request and policy set.
-	submitted *store.Operation
+	submitted *driver.Operation
 	request   paxos.Request
-	policy    store.WithoutQuorum
+	policy    driver.WithoutQuorum
 }
 
 // begin is the first half of Run: it does not block, and the caller must call wait once. In a bucket that cannot be
 // emptied, operations reach the state machine in the order of the calls of begin. In other buckets a request may take
 // several operations in sequence, so it runs entirely in wait.
-func (b *Bucket) begin(ctx context.Context, r paxos.Request, p store.WithoutQuorum) operation {
+func (b *Bucket) begin(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) operation {
 	if b.kind.Load() != permanent {
 		return operation{bucket: b, request: r, policy: p}
 	}

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -27,12 +27,12 @@ func Propose(ctx context.Context, b *Bucket, q Query) (a Answer, err error) {
 type PendingPut struct {
 	bucket  *Bucket
 	request paxos.Request
-	policy  store.WithoutQuorum
+	policy  driver.WithoutQuorum
 	// known and err are the result of a put that was not admitted.
 	known *paxos.Entry
 	err   error
 
-	admission store.Admission
+	admission driver.Admission
 	// op has not begun while the put has to wait for the checks of its ties, or for its turn.
 	op        operation
 	checkTies bool
@@ -93,7 +93,7 @@ func (p *PendingPut) submit(ctx context.Context) (err error) {
 
 // admit encodes a put, and checks it against the limits of this node. If the node remembers that the
 // key has a value for ever, or is busy and knows so, it returns that. Else the put finds out.
-func admit(b *Bucket, q *Query) (r paxos.Request, known *paxos.Entry, a store.Admission, err error) {
+func admit(b *Bucket, q *Query) (r paxos.Request, known *paxos.Entry, a driver.Admission, err error) {
 	stats := &b.Store().Stats
 	stats.Puts.Add(1)
 	key, err := b.Key(q.Key)
@@ -147,7 +147,7 @@ func fits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 	l := b.Store().Limits()
 	switch n := len(ties); {
 	case len(value) > l.Value:
-		return 0, store.TooLarge("value", len(value), l.Value)
+		return 0, driver.TooLarge("value", len(value), l.Value)
 	case n > l.Ties:
 		return 0, fmt.Errorf("%w: tied to %d things, and at most %d are allowed", status.ErrTooLarge, n, l.Ties)
 	}
@@ -157,13 +157,13 @@ func fits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 			continue
 		}
 		if n := len(g.Subject); n > l.Key {
-			return 0, store.TooLarge("key", n, l.Key)
+			return 0, driver.TooLarge("key", n, l.Key)
 		}
 		if keys += len(b.Prefix()) + len(g.Subject); keys > l.Key {
 			return 0, fmt.Errorf("%w: tied to keys of more than the %d bytes that are allowed together", status.ErrTooLarge, l.Key)
 		}
 	}
-	return len(value) + keys + len(ties)*store.TieBytes, nil
+	return len(value) + keys + len(ties)*driver.TieBytes, nil
 }
 
 // Release gives up the entry of q.Key that has a rev although its ties hold. The rev does not tell

@@ -10,9 +10,9 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -20,7 +20,7 @@ var errGone = errors.New("gone")
 
 // The first put of a key gets its value chosen; later ones get that value.
 func TestPut(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	first, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1})
 	require.NoError(t, err)
 	require.True(t, first.Created)
@@ -36,7 +36,7 @@ func TestPut(t *testing.T) {
 
 // Requests that ask the members are timed; those answered from memory are not.
 func TestTimes(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	for _, request := range []struct {
 		do         func(context.Context, *bucket.Bucket, bucket.Query) (bucket.Answer, error)
 		key        string
@@ -51,8 +51,8 @@ func TestTimes(t *testing.T) {
 
 // Requests are refused while too many are running.
 func TestBusy(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
-	all, err := h.Admit(&h.Stats.PutTime, store.DefaultLimits.UnderWay-4<<10)
+	h := buckettest.Alone(t, driver.Options{})
+	all, err := h.Admit(&h.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err)
 	_, err = bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1})
 	require.ErrorIs(t, err, status.ErrBusy)
@@ -62,7 +62,7 @@ func TestBusy(t *testing.T) {
 	all.End()
 	_, err = bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1})
 	require.NoError(t, err)
-	again, err := h.Admit(&h.Stats.PutTime, store.DefaultLimits.UnderWay-4<<10)
+	again, err := h.Admit(&h.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err, "every request has ended")
 	again.End()
 }
@@ -98,7 +98,7 @@ const (
 // A key, a value or ties at a limit are accepted. Anything beyond it is refused by a put
 // and, for the key, by a get.
 func TestTooLarge(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{Limits: store.Limits{Key: 1000, Value: 2000, Ties: 3}})
+	h := buckettest.Alone(t, driver.Options{Limits: driver.Limits{Key: 1000, Value: 2000, Ties: 3}})
 	key, value := make([]byte, 1000-keyHead), make([]byte, 2000-valueHead)
 	later := time.Now().Add(time.Hour)
 	toKeys := func(keys ...any) bucket.Query {
@@ -135,7 +135,7 @@ func TestTooLarge(t *testing.T) {
 
 // An entry with ties is given up by its rev. One that came later stays, and so does one without ties.
 func TestRelease(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	release := func(key any, rev paxos.Rev) error {
 		return bucket.Release(t.Context(), h.Bucket, bucket.Query{Key: key}, rev)
 	}
@@ -163,7 +163,7 @@ func TestRelease(t *testing.T) {
 // The first attempt's entry was chosen and erased, and the key now has a permanent value. The retry must not
 // report that its put had no effect.
 func TestRetryOfErasedPutIsIndeterminateAfterPermanentPut(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	tied := bucket.Query{Key: "k", Value: 1, Ties: buckettest.Until(time.Now().Add(time.Hour))}
 	first, err := bucket.Propose(t.Context(), h.Bucket, tied)
 	require.NoError(t, err)

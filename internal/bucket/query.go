@@ -7,9 +7,9 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -24,7 +24,7 @@ type Query struct {
 	// Stale allows the value that was learned last.
 	Stale bool
 	// Policy without a quorum.
-	Policy store.WithoutQuorum
+	Policy driver.WithoutQuorum
 	// Window and Earlier are those of paxos.Request, for a put that a client may retry on another node.
 	Window, Earlier paxos.Window
 }

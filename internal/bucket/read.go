@@ -3,8 +3,8 @@ package bucket
 import (
 	"context"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Read returns the chosen value of q.Key, or ErrNotFound. It blocks until then, or until ctx is done.
@@ -20,7 +20,7 @@ type PendingRead struct {
 	answer Answer
 	err    error
 
-	admission store.Admission
+	admission driver.Admission
 	op        operation
 }
 

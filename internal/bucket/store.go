@@ -11,15 +11,15 @@ import (
 	"github.com/ergo-services/ergo/node"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Store is one node's store: its driver and its buckets. It exists as long as the node, whatever happens to its actors.
 type Store struct {
-	*store.Store
-	node store.Core
+	*driver.Driver
+	node driver.Core
 	// made is when the store was created, by status.Monotonic.
 	made time.Duration
 	// own is the bucket of the store's internal keys. It is always open, and is not in buckets.
@@ -48,7 +48,7 @@ type storeKey struct {
 
 // Of returns the store of p's node, and makes it if there is none yet. An actor that is still
 // running after the store of its stopped node was removed gets a new, closed store.
-func Of(n store.Core, p gen.Process) *Store {
+func Of(n driver.Core, p gen.Process) *Store {
 	key := storeKey{p.NodeName(), p.Self().Creation}
 	registry.Lock()
 	defer registry.Unlock()
@@ -56,7 +56,7 @@ func Of(n store.Core, p gen.Process) *Store {
 		return s
 	}
 	s := &Store{node: n, made: status.Monotonic(), buckets: make(map[string]*Bucket)}
-	s.Store = store.New(n, key.name, listener{s})
+	s.Driver = driver.New(n, key.name, listener{s})
 	s.own = s.newBucket("")
 	s.own.open[Proposer].Store(true)
 	if !n.IsAlive() {
@@ -156,7 +156,7 @@ func (s *Store) Stop() {
 func (s *Store) ProcessByName(name string) gen.Process { return s.node.ProcessByName(name) }
 
 // closeWith closes the store when its node has ended.
-func (s *Store) closeWith(n store.Core) {
+func (s *Store) closeWith(n driver.Core) {
 	if n, ok := n.(interface{ Wait() }); ok {
 		n.Wait()
 		s.Close()

@@ -11,15 +11,15 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // A program that starts one node after another keeps none of their stores.
 func TestStoreOfStoppedNodeIsReleased(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	h.Node.Connect(h, "other@host")
 	require.True(t, h.Linked("other@host"))
 	cfg, _, _ := h.Membership()
@@ -37,8 +37,8 @@ func TestStoreOfStoppedNodeIsReleased(t *testing.T) {
 func TestStoreThatNeverBegan(t *testing.T) {
 	forgotten := make(chan struct{})
 	func() {
-		p := &faketest.Process{On: faketest.NodeName(t)}
-		h := bucket.Of(&faketest.Node{Called: p.On}, p)
+		p := &drivertest.Process{On: drivertest.NodeName(t)}
+		h := bucket.Of(&drivertest.Node{Called: p.On}, p)
 		runtime.AddCleanup(h, func(c chan struct{}) { close(c) }, forgotten)
 		h.Close()
 		bucket.Forget(h)
@@ -51,12 +51,12 @@ func TestStoreThatNeverBegan(t *testing.T) {
 		default:
 			return false
 		}
-	}, faketest.Patience, time.Millisecond)
+	}, drivertest.Patience, time.Millisecond)
 }
 
 // A batch reports an entry of the former cluster after another batch has switched the cache to the new one.
 func TestEntryOfFormerClusterIsNotCached(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	cfg, _, _ := h.Membership()
 	key, err := h.Bucket.Key("k")
 	require.NoError(t, err)
@@ -74,7 +74,7 @@ func actorPut(b *bucket.Bucket, key any) error {
 }
 
 func TestActorPutFailsWithoutProposer(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	h.Bucket.Close(bucket.Proposer)
 	require.ErrorIs(t, actorPut(h.Bucket, 1), status.ErrClosed)
 	require.Nil(t, h.Store.Bucket("B"), "a bucket that lacks an actor is not up")
@@ -83,12 +83,12 @@ func TestActorPutFailsWithoutProposer(t *testing.T) {
 }
 
 func TestActorPutReturnsWheneverProposerRestarts(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	for i := range 1000 {
 		done := make(chan error, 1)
 		go func() { done <- actorPut(h.Bucket, i) }()
 		h.Open("B", bucket.Proposer)
-		if err := faketest.Receive(t, "the result of the put", done); err != nil && !errors.Is(err, status.ErrIndeterminate) {
+		if err := drivertest.Receive(t, "the result of the put", done); err != nil && !errors.Is(err, status.ErrIndeterminate) {
 			require.ErrorIs(t, err, status.ErrClosed)
 		}
 	}
@@ -96,7 +96,7 @@ func TestActorPutReturnsWheneverProposerRestarts(t *testing.T) {
 
 // A proposer that crashed has not called Close. Its successor cancels its requests, and the bucket stays available.
 func TestProposerRestartCancelsRequestsOfPredecessor(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	bucket.BackdateProposerExit(h.Bucket)
 	before := h.Bucket.ProposerContext()
 	h.Open("B", bucket.Proposer)
@@ -106,7 +106,7 @@ func TestProposerRestartCancelsRequestsOfPredecessor(t *testing.T) {
 }
 
 func TestStoppedBucketCancelsOnlyItsOwnCalls(t *testing.T) {
-	h := buckettest.Start(t, store.Options{Size: 3}) // without a quorum, calls stay pending
+	h := buckettest.Start(t, driver.Options{Size: 3}) // without a quorum, calls stay pending
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
 	stopped := bucket.BeginRead(ctx, h.Bucket, bucket.Query{Key: 1})

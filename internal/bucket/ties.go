@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/paxoskv/paxoskv/internal/clocks"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -32,7 +32,7 @@ func onlyLocalProcess(s *Store, named []paxos.Tie) bool {
 
 // resolveTies checks the ties of a put concurrently, and returns them with the creations of nodes and the revs of keys
 // filled in. It returns ErrInvalidValue if one of them is already gone.
-func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy store.WithoutQuorum) (_ []paxos.Tie, err error) {
+func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy driver.WithoutQuorum) (_ []paxos.Tie, err error) {
 	ties := slices.Clone(named)
 	if len(ties) == 1 {
 		err = resolveTie(ctx, b, &ties[0], policy)
@@ -49,7 +49,7 @@ func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy store
 	return ties, err
 }
 
-func resolveTie(ctx context.Context, b *Bucket, tie *paxos.Tie, policy store.WithoutQuorum) error {
+func resolveTie(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.WithoutQuorum) error {
 	switch s := b.Store(); tie.Kind {
 	case paxos.TieTime:
 		awaitClocks(ctx, s)
@@ -87,7 +87,7 @@ func passed(s *Store, until time.Time) error {
 }
 
 // resolveKey fills in the rev of a tie to another key. If the tie names a rev, the entry must have it.
-func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy store.WithoutQuorum) error {
+func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.WithoutQuorum) error {
 	q := Query{Key: term.Raw(tie.Subject), Policy: policy}
 	key, err := b.Key(q.Key)
 	if err != nil {

@@ -10,15 +10,15 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // linked is a store with a distribution that reports creations, and a monitor.
-func linked(t *testing.T) (*buckettest.Host, *faketest.Links, *faketest.Monitor) {
-	h, l, m := buckettest.Alone(t, store.Options{}), &faketest.Links{}, &faketest.Monitor{}
+func linked(t *testing.T) (*buckettest.Host, *drivertest.Links, *drivertest.Monitor) {
+	h, l, m := buckettest.Alone(t, driver.Options{}), &drivertest.Links{}, &drivertest.Monitor{}
 	h.SetTransport(l)
 	h.SetMonitor(m)
 	return h, l, m
@@ -80,7 +80,7 @@ func TestTiesEndWithTheContext(t *testing.T) {
 
 // Of one sender's pipelined puts to a key the first wins, even if its goroutine runs last and a put in between fails.
 func TestPipelinedPutsKeepTheirOrder(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	_, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "first use", Value: 0})
 	require.NoError(t, err)
 	from := bucket.Sender{Order: new(bucket.PutOrder), PID: etf.Pid{Node: "e@host", ID: 1}}
@@ -97,7 +97,7 @@ func TestPipelinedPutsKeepTheirOrder(t *testing.T) {
 	require.False(t, created(failing))
 	require.True(t, created(begin("other key", nil)), "other keys do not wait")
 	require.True(t, created(first))
-	require.False(t, faketest.Receive(t, "the last put", lastCreated))
+	require.False(t, drivertest.Receive(t, "the last put", lastCreated))
 	require.Zero(t, bucket.WaitingKeys(from.Order))
 
 	first, last = begin("permanent", nil), begin("permanent", nil)

@@ -3,8 +3,8 @@ package bucket
 import (
 	"context"
 
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Rely calls told once, when the holder can no longer rely on its entry, and uses no goroutine meanwhile. told may be
@@ -27,4 +27,4 @@ func Rely(ctx context.Context, b *Bucket, key any, o watch.Holder, told func(why
 
 // NextCut returns the next moment at which this node is no longer certain of what is tied to it or
 // to its processes. Call Leave in the end.
-func NextCut(b *Bucket) *store.Cut { return b.Store().NextCut() }
+func NextCut(b *Bucket) *driver.Cut { return b.Store().NextCut() }

@@ -9,12 +9,12 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/peers"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // Of returns the current status of a node.
@@ -90,7 +90,7 @@ func recentDataLoss(c *paxos.Config, now time.Time) string {
 }
 
 // settings returns the settings that should be equal on all nodes.
-func settings(t paxos.Timing, l *store.Limits) []status.Number {
+func settings(t paxos.Timing, l *driver.Limits) []status.Number {
 	return sortedNumbers(map[string]int64{
 		"timing found": t.BootstrapDelay, "timing settle": t.Settle, "timing replace": t.Replace, "timing recover": t.Recover,
 		"timing round": t.Round, "timing greet": t.HelloInterval, "limit key": int64(l.Key), "limit value": int64(l.Value),
@@ -152,7 +152,7 @@ func addFill(r *status.Report, name string, used, limit int) {
 
 // addQueues adds the usage of the outboxes, and of the mailboxes of the node's services and of r.Buckets.
 func addQueues(r *status.Report, s *bucket.Store) {
-	names := []string{store.ClusterName, store.MonitorName}
+	names := []string{driver.ClusterName, driver.MonitorName}
 	for _, name := range r.Buckets {
 		for _, role := range []bucket.Role{bucket.Proposer, bucket.Acceptor, bucket.Learner} {
 			names = append(names, bucket.ActorName(name, role))

@@ -9,16 +9,16 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // diagnosticTransport is a transport with fixed diagnostics.
 type diagnosticTransport struct {
-	faketest.Links
+	drivertest.Links
 	trouble map[string]error
 }
 
@@ -38,7 +38,7 @@ func (d *diagnosticTransport) Twins() map[string][]string {
 func (d *diagnosticTransport) Address(name string) string { return "address of " + name }
 
 func TestReportDescribesSingleMemberCluster(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	r := Of(h.Store)
 	require.Equal(t, h.Name(), r.Node)
 	require.Equal(t, h.Self().Incarnation, r.Incarnation)
@@ -50,11 +50,11 @@ func TestReportDescribesSingleMemberCluster(t *testing.T) {
 	require.Equal(t, []int{1, 1, 0}, []int{r.Size, r.Wished, r.Target})
 	require.Equal(t, []string{"B"}, r.Buckets)
 	require.Empty(t, r.Peers)
-	require.Less(t, r.Up, int64(faketest.Patience/1e6))
+	require.Less(t, r.Up, int64(drivertest.Patience/1e6))
 	v, found := r.Setting("limit ties")
 	require.True(t, found)
-	require.Equal(t, int64(store.DefaultLimits.Ties), v)
-	require.Contains(t, r.Fills, status.Fill{Name: "requests under way", Most: int64(store.DefaultLimits.UnderWay)})
+	require.Equal(t, int64(driver.DefaultLimits.Ties), v)
+	require.Contains(t, r.Fills, status.Fill{Name: "requests under way", Most: int64(driver.DefaultLimits.UnderWay)})
 	require.Empty(t, r.Down)
 	h.Bucket.Close(bucket.Learner)
 	require.Equal(t, []string{"B"}, Of(h.Store).Down)
@@ -62,7 +62,7 @@ func TestReportDescribesSingleMemberCluster(t *testing.T) {
 
 // A node that has disconnected without sending a Hello is not listed.
 func TestReportListsConnectedAndUnreachablePeers(t *testing.T) {
-	h := buckettest.Start(t, store.Options{Size: 3})
+	h := buckettest.Start(t, driver.Options{Size: 3})
 	h.SetTransport(&diagnosticTransport{trouble: map[string]error{"c@h": errors.New("refused"), "b@h": errors.New("old news")}})
 	h.Node.Connect(h, "b@h")
 	r := Of(h.Store)
@@ -76,7 +76,7 @@ func TestReportListsConnectedAndUnreachablePeers(t *testing.T) {
 		{Node: "c@h", Addresses: []string{"1.1.1.1:1", "2.2.2.2:2"}}}, r.Twins)
 	require.Empty(t, r.Cluster)
 	require.False(t, r.Quorum)
-	require.Contains(t, r.Fills, status.Fill{Name: "outbox to b@h", Most: int64(store.DefaultLimits.Outbox),
+	require.Contains(t, r.Fills, status.Fill{Name: "outbox to b@h", Most: int64(driver.DefaultLimits.Outbox),
 		Used: fill(&r, "outbox to b@h")})
 	h.Node.Connect(h)
 	r = Of(h.Store)
@@ -103,12 +103,12 @@ func TestDataLossIsReportedForAWeek(t *testing.T) {
 }
 
 func TestCensusCountsKeysByBucketAndTiedNode(t *testing.T) {
-	h := buckettest.Alone(t, store.Options{})
+	h := buckettest.Alone(t, driver.Options{})
 	for key, ties := range map[string][]paxos.Tie{"a": nil, "b": buckettest.Nodes(h.Name())} {
 		_, err := buckettest.Put(t.Context(), h.Bucket, bucket.Query{Key: key, Value: 1, Ties: ties})
 		require.NoError(t, err)
 	}
-	require.Eventually(t, func() bool { return len(Of(h.Store).Keys) > 0 }, faketest.Patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(Of(h.Store).Keys) > 0 }, drivertest.Patience, time.Millisecond)
 	r := Of(h.Store)
 	require.Equal(t, []status.Number{{Name: "B", Value: 2}}, r.Keys)
 	require.Equal(t, []status.Number{{Name: h.Name(), Value: 1}}, r.Tied)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 // The requests to the cluster service that are plain atoms.
@@ -53,7 +53,7 @@ type Resize struct {
 	Size    int
 	Timeout time.Duration
 	// Policy selects the behaviour without a quorum.
-	Policy store.WithoutQuorum
+	Policy driver.WithoutQuorum
 	// Why requests errors as {Reason, Text}.
 	Why bool
 }

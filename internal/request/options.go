@@ -9,8 +9,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -183,8 +183,8 @@ var options = map[etf.Atom]option{
 	"why": flag("resize_cluster", func(r *optionValues) *bool { return &r.Why }),
 	"no_quorum": {"put release resize_cluster " + reads, "retry, fail or return", func(r *optionValues, v any) bool {
 		a, _ := v.(etf.Atom)
-		p, ok := map[etf.Atom]store.WithoutQuorum{
-			"retry": store.Retry, "return": store.Return, "fail": store.Return}[a]
+		p, ok := map[etf.Atom]driver.WithoutQuorum{
+			"retry": driver.Retry, "return": driver.Return, "fail": driver.Return}[a]
 		r.Query.Policy = p
 		return ok
 	}},

@@ -50,9 +50,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -84,8 +84,8 @@ func Parse(message any, rawReply bool) (Request, error) {
 	var token int64
 	if name == "raise_tokens" || name == "promise_tokens" {
 		var isInteger bool
-		if token, isInteger = Integer(t[1]); !isInteger || token < 0 || token > store.MaxTokenFloor {
-			return nil, bad("%s takes a token from 0 to %d, got %s", name, int64(store.MaxTokenFloor), show(t[1]))
+		if token, isInteger = Integer(t[1]); !isInteger || token < 0 || token > driver.MaxTokenFloor {
+			return nil, bad("%s takes a token from 0 to %d, got %s", name, int64(driver.MaxTokenFloor), show(t[1]))
 		}
 	}
 	o, err := parseOptions(string(name), t[len(t)-1])

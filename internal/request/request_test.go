@@ -11,12 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/request/requesttest"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -51,7 +51,7 @@ func TestParseReturnsTypedRequests(t *testing.T) {
 		"the rest": {tuple{atom("get"), "k", list{atom("stale"), tuple{atom("bucket"), atom("B")},
 			tuple{atom("default"), atom("none")}, tuple{atom("no_quorum"), atom("return")}}},
 			request.Get{Target: inB, Default: atom("none"), HasDefault: true,
-				Query: bucket.Query{Key: "k", Stale: true, Policy: store.Return}}},
+				Query: bucket.Query{Key: "k", Stale: true, Policy: driver.Return}}},
 		"rev": {tuple{atom("get"), "k", list{atom("rev")}}, request.Get{Target: own, Rev: true, Query: bucket.Query{Key: "k"}}},
 		"keys": {tuple{atom("keys"), list{atom("entries"), tuple{atom("bucket"), atom("B")}}},
 			request.Keys{Target: inB, Entries: true}},
@@ -64,10 +64,10 @@ func TestParseReturnsTypedRequests(t *testing.T) {
 		"info": {tuple{atom("info"), "k"}, request.Info{Target: own, Key: "k"}},
 		"release": {tuple{atom("release"), "k", tuple{7, []byte("n@host"), 9}, list{tuple{atom("no_quorum"), atom("return")}}},
 			request.Release{Target: own, Rev: paxos.Rev{Counter: 7, Proposer: paxos.NodeID{Name: "n@host", Incarnation: 9}},
-				Query: bucket.Query{Key: "k", Policy: store.Return}}},
+				Query: bucket.Query{Key: "k", Policy: driver.Return}}},
 		"info in a bucket": {tuple{atom("info"), "k", list{tuple{atom("bucket"), atom("B")}}},
 			request.Info{Target: inB, Key: "k"}},
-		"fail":  {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("fail")}}}, request.Get{Target: own, Query: bucket.Query{Key: "k", Policy: store.Return}}},
+		"fail":  {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("fail")}}}, request.Get{Target: own, Query: bucket.Query{Key: "k", Policy: driver.Return}}},
 		"retry": {tuple{atom("get"), "k", list{tuple{atom("no_quorum"), atom("retry")}}}, request.Get{Target: own, Query: bucket.Query{Key: "k"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -180,7 +180,7 @@ func TestParseClusterReturnsTypedRequests(t *testing.T) {
 		{tuple{atom("resize_cluster"), int64(3)}, resize},
 		{tuple{atom("resize_cluster"), uint64(3)}, resize},
 		{tuple{atom("resize_cluster"), 5, list{atom("why"), tuple{atom("timeout"), 60000}, tuple{atom("no_quorum"), atom("return")}}},
-			request.Resize{Size: 5, Timeout: time.Minute, Policy: store.Return, Why: true}},
+			request.Resize{Size: 5, Timeout: time.Minute, Policy: driver.Return, Why: true}},
 		{tuple{atom("changes"), uint64(0)}, request.Changes{}},
 		{tuple{atom("start_bucket"), atom("Elixir.Jobs")}, request.StartBucket{Name: "Jobs"}},
 		{tuple{atom("connect"), atom("a@b")}, request.Connect{Node: "a@b"}},

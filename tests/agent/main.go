@@ -14,7 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
@@ -43,9 +43,9 @@ type Node struct {
 
 func (n *Node) start() (err error) {
 	c := n.config
-	o := store.Options{Size: c.Size, Timing: c.Timing, Limits: c.Limits, Logger: n.log}
+	o := driver.Options{Size: c.Size, Timing: c.Timing, Limits: c.Limits, Logger: n.log}
 	if c.Disk != "" {
-		if o.Storage, err = store.OpenStorage(c.Disk, c.Name); err != nil {
+		if o.Storage, err = driver.OpenStorage(c.Disk, c.Name); err != nil {
 			return err
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -24,7 +24,7 @@ type Config struct {
 	Connect []string
 	Size    int
 	Timing  paxos.Timing
-	Limits  store.Limits
+	Limits  driver.Limits
 	// Silence is the silence timeout; 0 selects the default of package dist.
 	Silence time.Duration
 	// Disk is the data directory; empty selects an in-memory node.

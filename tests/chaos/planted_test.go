@@ -27,7 +27,7 @@ var planted = map[string]struct {
 	finds string
 }{
 	"an acceptor that forgets at restart": {
-		[]overlay.Edit{{File: "internal/store/disk.go", Old: "uint64(time.Now().UnixMilli())<<16 | uint64(rand.Uint32N(1<<16))", New: "1 | uint64(time.Now().UnixMilli()*0)"}},
+		[]overlay.Edit{{File: "internal/driver/disk.go", Old: "uint64(time.Now().UnixMilli())<<16 | uint64(rand.Uint32N(1<<16))", New: "1 | uint64(time.Now().UnixMilli()*0)"}},
 		[]string{"-faults=kill kill kill oneway slow"}, "not linearizable|one put took effect twice"},
 	"the end of a process that nobody notices": {
 		[]overlay.Edit{{File: "actors/monitor/processes.go", Old: "		s.store.Gone(gs...)\n"}},

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"github.com/paxoskv/paxoskv/discover"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 // ErrUsage is wrapped by errors that report an invalid command line.
@@ -37,8 +37,8 @@ type Config struct {
 	Buckets  []string            // Buckets to start in addition to the default one.
 	// Emptiable lists additional buckets that can be emptied.
 	Emptiable []string
-	Limits    store.Limits // Limits that were not given are 0.
-	DataDir   string       // Empty for an in-memory node.
+	Limits    driver.Limits // Limits that were not given are 0.
+	DataDir   string        // Empty for an in-memory node.
 	LogLevel  slog.Level
 	NoShell   bool
 	// StopOnError stops a script at the first command that fails.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 func flags(c *config.Config) *pflag.FlagSet {
@@ -55,10 +55,10 @@ func TestFlagsSetConfigFields(t *testing.T) {
 		"--data-dir /data/1":                func(c *config.Config) { c.DataDir = "/data/1" },
 		"--log-level debug":                 func(c *config.Config) { c.LogLevel = slog.LevelDebug },
 		"--limits key=4096,value=64K,learned=1G": func(c *config.Config) {
-			c.Limits = store.Limits{Key: 4096, Value: 64 << 10, Learned: 1 << 30}
+			c.Limits = driver.Limits{Key: 4096, Value: 64 << 10, Learned: 1 << 30}
 		},
 		"--limits ties=7,under-way=32M,outbox=9M": func(c *config.Config) {
-			c.Limits = store.Limits{Ties: 7, UnderWay: 32 << 20, Outbox: 9 << 20}
+			c.Limits = driver.Limits{Ties: 7, UnderWay: 32 << 20, Outbox: 9 << 20}
 		},
 		"--join a@h,b@h --connect c@h":        func(c *config.Config) { c.Join = []string{"a@h", "b@h", "c@h"} },
 		"--join a@h:7":                        func(c *config.Config) { c.Join, c.Ports = []string{"a@h"}, map[string]int{"a@h": 7} },

@@ -6,12 +6,12 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
 // limitOf returns the field of l with the given command-line name, or nil.
-func limitOf(l *store.Limits, name string) *int {
+func limitOf(l *driver.Limits, name string) *int {
 	return map[string]*int{"key": &l.Key, "value": &l.Value, "ties": &l.Ties, "under-way": &l.UnderWay,
 		"learned": &l.Learned, "outbox": &l.Outbox}[name]
 }

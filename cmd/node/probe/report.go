@@ -7,9 +7,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 // storeGrace is how long to wait for the store's reply after the RPC server has replied. After that, the node is
@@ -39,7 +39,7 @@ func (p *prober) fetchReport(ctx context.Context, n *doctor.Node) {
 func (p *prober) fetchReportOnce(ctx context.Context, n *doctor.Node) {
 	ctx, cancel := context.WithTimeout(ctx, p.o.Patience)
 	defer cancel()
-	store := p.call(ctx, n.Name, store.ClusterName, etf.Atom("report"))
+	store := p.call(ctx, n.Name, driver.ClusterName, etf.Atom("report"))
 	release := p.call(ctx, n.Name, "rex", etf.Tuple{etf.Atom("call"), etf.Atom("erlang"), etf.Atom("system_info"),
 		etf.List{etf.Atom("otp_release")}, etf.Atom("user")})
 	n.Reach = doctor.Mute

@@ -7,23 +7,23 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/peers"
-	"github.com/paxoskv/paxoskv/internal/store"
-	"github.com/paxoskv/paxoskv/internal/store/faketest"
 )
 
 // Host is a store on a fake node.
 type Host struct {
 	*bucket.Store
-	Node *faketest.Node
+	Node *drivertest.Node
 	// Bucket is the bucket "B".
 	Bucket *bucket.Bucket
 }
 
 // Start starts a store that has no connections.
-func Start(t testing.TB, o store.Options) *Host {
+func Start(t testing.TB, o driver.Options) *Host {
 	t.Helper()
-	n, p := faketest.NewNode(t)
+	n, p := drivertest.NewNode(t)
 	s := bucket.Of(n, p)
 	require.NoError(t, s.Attach(p, o, nil))
 	p.Discard(t)
@@ -35,27 +35,27 @@ func Start(t testing.TB, o store.Options) *Host {
 }
 
 // Alone starts a store that is a cluster of its own, and waits for its quorum.
-func Alone(t testing.TB, o store.Options) *Host {
+func Alone(t testing.TB, o driver.Options) *Host {
 	t.Helper()
 	o.Size = 1
 	h := Start(t, o)
-	faketest.AwaitQuorum(t, h)
+	drivertest.AwaitQuorum(t, h)
 	return h
 }
 
 // Net is a network of stores, each with the bucket "B".
-type Net struct{ *faketest.Net[*bucket.Store] }
+type Net struct{ *drivertest.Net[*bucket.Store] }
 
 // NewNet starts the given number of stores as a cluster of size members. transport may be nil.
 func NewNet(t testing.TB, size, nodes int, transport peers.Transport) (Net, []*bucket.Bucket) {
 	t.Helper()
 	var buckets []*bucket.Bucket
-	n, _ := faketest.NewCluster(t, size, nodes, func(p *faketest.Life[*bucket.Store]) *bucket.Store {
+	n, _ := drivertest.NewCluster(t, size, nodes, func(p *drivertest.Life[*bucket.Store]) *bucket.Store {
 		s := bucket.Of(&p.Node, p)
 		if transport != nil {
 			s.SetTransport(transport)
 		}
-		require.NoError(t, s.Attach(p, store.Options{Size: size}, nil))
+		require.NoError(t, s.Attach(p, driver.Options{Size: size}, nil))
 		buckets = append(buckets, Open(s, "B"))
 		return s
 	})

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -31,7 +31,7 @@ func Put(ctx context.Context, b *bucket.Bucket, q bucket.Query) (bucket.Answer, 
 			if err != nil {
 				return bucket.Answer{}, err
 			}
-			a, err := bucket.Outcome(b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: subject}, store.Retry))
+			a, err := bucket.Outcome(b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: subject}, driver.Retry))
 			if err != nil {
 				return bucket.Answer{}, err
 			}

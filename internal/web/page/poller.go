@@ -13,8 +13,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 const (
@@ -137,7 +137,7 @@ func (l *poller) poll(name string, s *peerState) {
 	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
 	n := doctor.Node{Name: name}
-	a, err := l.store.Ask(ctx, name, store.ClusterName, etf.Atom("report"))
+	a, err := l.store.Ask(ctx, name, driver.ClusterName, etf.Atom("report"))
 	if err == nil {
 		n.Take(a)
 	}

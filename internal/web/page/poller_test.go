@@ -8,14 +8,14 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/doctor"
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 // The timeout runs from the request, however long ago the peer connected or the page was last open.
 func TestPeerIsMuteOnlyAfterReplyTimeout(t *testing.T) {
 	now := time.Now()
 	s := &peerState{connected: true, since: now.Add(-time.Hour)}
-	l := poller{store: buckettest.Start(t, store.Options{}).Store, peers: map[string]*peerState{"b@h": s}}
+	l := poller{store: buckettest.Start(t, driver.Options{}).Store, peers: map[string]*peerState{"b@h": s}}
 	known := func() map[string]doctor.Reach {
 		all := map[string]doctor.Reach{}
 		for _, n := range l.facts(*reportOf("a@h", "b@h"), now).Nodes {
@@ -48,7 +48,7 @@ func TestPeerIsMuteOnlyAfterReplyTimeout(t *testing.T) {
 // A stopped spare is not a fault. A member stays on the page, as does a spare that another node is connected to.
 func TestStoppedSpareLeavesThePage(t *testing.T) {
 	now := time.Now()
-	l := poller{store: buckettest.Start(t, store.Options{}).Store, peers: make(map[string]*peerState)}
+	l := poller{store: buckettest.Start(t, driver.Options{}).Store, peers: make(map[string]*peerState)}
 	l.updateConnections(*reportOf("a@h", "b@h", "c@h", "d@h", "e@h"), now)
 	self := *reportOf("a@h", "b@h")
 	l.updateConnections(self, now)

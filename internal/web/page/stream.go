@@ -8,9 +8,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -65,7 +65,7 @@ func (s *stream) since(after uint64, on *bucket.Store) report.ChangeBatch {
 func (s *stream) fetch(on *bucket.Store, source string) {
 	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
-	a, err := on.Ask(ctx, source, store.ClusterName, etf.Tuple{etf.Atom("changes"), 0})
+	a, err := on.Ask(ctx, source, driver.ClusterName, etf.Tuple{etf.Atom("changes"), 0})
 	var batch report.ChangeBatch
 	if err == nil {
 		var raw []byte

@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 )
 
 func TestChangeSourceIsVotingMember(t *testing.T) {
@@ -21,7 +21,7 @@ func TestChangeSourceIsVotingMember(t *testing.T) {
 
 // This also holds after a switch to a source with a lower change count.
 func TestStreamReturnsEachChangeOnce(t *testing.T) {
-	h := buckettest.Start(t, store.Options{})
+	h := buckettest.Start(t, driver.Options{})
 	s := stream{source: "a@h", inFlight: true, fetched: report.ChangeBatch{Total: 9, Changes: []report.Change{{Rev: "8"}, {Rev: "9"}}}}
 	for after, want := range map[uint64][]report.Change{0: s.fetched.Changes, 7: s.fetched.Changes, 8: {{Rev: "9"}}, 9: {}, 20: {}} {
 		batch := s.since(after, h.Store)

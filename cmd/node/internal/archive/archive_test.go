@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/store"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
@@ -97,7 +97,7 @@ func TestLargeValuesLeaveMemory(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	require.ErrorContains(t, a.Parts[0].Records[0].Check("b", store.Limits{Value: 1000}), "the limit is 1000")
+	require.ErrorContains(t, a.Parts[0].Records[0].Check("b", driver.Limits{Value: 1000}), "the limit is 1000")
 }
 
 func TestInvalidBackupsAreRejected(t *testing.T) {

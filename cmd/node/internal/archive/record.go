@@ -9,8 +9,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/store"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -73,7 +73,7 @@ func abbreviate(text string) string {
 }
 
 // Check returns an error if a put of the record into bucket would exceed the limits of a node.
-func (r *Record) Check(bucket string, limits store.Limits) error {
+func (r *Record) Check(bucket string, limits driver.Limits) error {
 	ties, tiedBytes := len(r.Targets), 0
 	if r.Until != 0 {
 		ties++
@@ -138,8 +138,8 @@ func (a *Archive) parse(r *Record, l *Line) error {
 	for i, rev := range l.KeyRevs {
 		r.ties[i].rev, a.MaxToken = rev, max(a.MaxToken, rev.Token)
 	}
-	if a.MaxToken > store.MaxTokenFloor {
-		return fmt.Errorf("its token is %d, and the limit is %d", a.MaxToken, int64(store.MaxTokenFloor))
+	if a.MaxToken > driver.MaxTokenFloor {
+		return fmt.Errorf("its token is %d, and the limit is %d", a.MaxToken, int64(driver.MaxTokenFloor))
 	}
 	if name, number := Version(key); number > 0 && r.Permanent() {
 		config, _ := term.Key(name) // it is part of a valid key

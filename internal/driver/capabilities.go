@@ -1,0 +1,85 @@
+package driver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+)
+
+// A node learns the capabilities of a peer as a client does: it calls the peer's cluster service. A version without
+// capabilities replies bad_request and logs nothing, so every version gives a definite reply.
+
+// capabilitiesTimeout is how long a node waits for the capabilities of a peer before it asks again.
+const capabilitiesTimeout = 3 * time.Second
+
+// Capabilities returns the capabilities of this version as a list of atoms.
+func Capabilities() (atoms etf.List) {
+	for _, c := range paxos.Supported() {
+		atoms = append(atoms, etf.Atom(c))
+	}
+	return atoms
+}
+
+// syncCapabilities copies the known capabilities of a peer to its outbox, and requests them if they are unknown. It is
+// called with mu held.
+func (s *Driver) syncCapabilities(v machine.View, peer string) {
+	if !s.peers.SetCapabilities(peer, v.Capabilities(peer)) {
+		return
+	}
+	incarnation, needs := v.NeedsCapabilities(peer)
+	if !needs || s.capabilityRequests[peer] == incarnation {
+		return
+	}
+	s.capabilityRequests[peer] = incarnation
+	go func() {
+		names, err := s.requestCapabilities(peer)
+		s.step(func(n *machine.Node, out *paxos.Output) {
+			if s.capabilityRequests[peer] == incarnation {
+				delete(s.capabilityRequests, peer)
+			}
+			if err == nil {
+				n.SetCapabilities(now(), peer, incarnation, names, out)
+				s.syncCapabilities(n.View(), peer)
+			}
+		})
+	}()
+}
+
+// requestCapabilities calls the cluster service of a peer.
+func (s *Driver) requestCapabilities(peer string) ([]paxos.Capability, error) {
+	ctx, cancel := context.WithTimeout(s.over, capabilitiesTimeout)
+	defer cancel()
+	a, err := s.Ask(ctx, peer, ClusterName, etf.Atom("capabilities"))
+	switch {
+	case errors.Is(err, ergoext.ErrNoNode):
+		return nil, nil // a node that cannot make calls uses no extensions
+	case err != nil:
+		return nil, err
+	}
+	return parseCapabilities(a.Term)
+}
+
+// parseCapabilities parses {ok, [Atom]}, or the {error, {bad_request, Text}} of a version that has none.
+func parseCapabilities(reply any) (names []paxos.Capability, err error) {
+	if t, _ := reply.(etf.Tuple); len(t) == 2 {
+		if list, ok := t[1].(etf.List); ok && t[0] == etf.Atom("ok") {
+			for _, item := range list {
+				if name, ok := item.(etf.Atom); ok {
+					names = append(names, paxos.Capability(name))
+				}
+			}
+			return names, nil
+		}
+		if reason, _ := t[1].(etf.Tuple); t[0] == etf.Atom("error") && len(reason) == 2 && reason[0] == etf.Atom("bad_request") {
+			return nil, nil
+		}
+	}
+	return nil, fmt.Errorf("unexpected reply to the call capabilities: %v", reply)
+}

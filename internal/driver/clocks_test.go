@@ -1,0 +1,42 @@
+package driver
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// blockedLog takes no line until it is free.
+type blockedLog struct{ line, free chan struct{} }
+
+func (l blockedLog) Write(b []byte) (int, error) {
+	l.line <- struct{}{}
+	<-l.free
+	return len(b), nil
+}
+
+// The node goes on while the log does not take the line about a clock.
+func TestClocksWithABlockedLog(t *testing.T) {
+	h := alone(t)
+	log := blockedLog{make(chan struct{}), make(chan struct{})}
+	h.log.Store(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelInfo})))
+	go h.Clocks.Record("m1", time.Now(), time.Hour, 0)
+	receive(t, "the line", log.line)
+	defer close(log.free)
+	ticked := make(chan struct{})
+	go func() { h.tick(); close(ticked) }()
+	receive(t, "a tick", ticked)
+	_, err := put(h, proposal{Key: 1, Value: 1})
+	require.NoError(t, err)
+}
+
+func TestDiagnosticsHaveOffsetsOfReadClocks(t *testing.T) {
+	h := alone(t)
+	h.Clocks.Record("m1", time.Now(), time.Minute, time.Millisecond)
+	offsets := h.Diagnostics().Clocks
+	require.InDelta(t, time.Minute.Microseconds(), offsets["m1"].Ahead, 50_000)
+	require.Equal(t, int64(1000), offsets["m1"].Doubt)
+	require.NotContains(t, offsets, "m2")
+}

@@ -1,0 +1,41 @@
+package driver
+
+import (
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+)
+
+// Diagnostics is a snapshot of the store's state outside the state machine.
+type Diagnostics struct {
+	// Uptime is in milliseconds.
+	Uptime int64
+	// UnderWay is the size of the admitted requests, in bytes.
+	UnderWay int64
+	// Clocks are the clock offsets of the other members.
+	Clocks machine.Clocks
+
+	// The remaining fields are zero unless the store is running. Size and Timing are those of its Options.
+	Size   int
+	Timing paxos.Timing
+	// BootstrapBlocked explains why the nodes do not bootstrap a cluster although there are enough; it is usually empty.
+	BootstrapBlocked string
+	// Persistent reports whether the node has a data directory.
+	Persistent bool
+	// DiskStalled reports whether the disk has stopped responding. DiskWait is for how many milliseconds the pending
+	// operation has run, or 0 if the disk is known to work.
+	DiskStalled bool
+	DiskWait    int64
+}
+
+// Diagnostics returns the current snapshot. It starts a probe of an idle disk, but does not wait for it.
+func (s *Driver) Diagnostics() Diagnostics {
+	d := Diagnostics{Uptime: s.up(), UnderWay: s.underWay.Load()}
+	d.Clocks, _ = s.Clocks.Offsets()
+	s.View(func(v machine.View) {
+		d.Size, d.Timing, d.BootstrapBlocked = s.opts.Size, s.opts.Timing, s.withheld(v)
+		if d.Persistent = s.disk != nil; d.Persistent {
+			d.DiskStalled, d.DiskWait = s.disk.condition()
+		}
+	})
+	return d
+}

@@ -1,0 +1,136 @@
+package driver
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/ergo-services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+const patience = drivertest.Patience
+
+func nodeName(t testing.TB) string { return drivertest.NodeName(t) }
+
+func receive[T any](t testing.TB, what string, c <-chan T) T {
+	t.Helper()
+	return drivertest.Receive(t, what, c)
+}
+
+// noBuckets is the Listener of a node without buckets. It treats every tie to a key as a tie to a generation.
+type noBuckets struct{}
+
+func (noBuckets) Learned([]paxos.Learned)                     {}
+func (noBuckets) Adopted()                                    {}
+func (noBuckets) Recall(paxos.Key) *paxos.Entry               { return nil }
+func (noBuckets) Read(paxos.Key) func() (paxos.Result, error) { return nil }
+func (noBuckets) IsGeneration(tie paxos.Tie) bool             { return tie.Kind == paxos.TieKey }
+
+// openScope accepts every call.
+var openScope = &Scope{Check: func() error { return nil }, Cache: func(paxos.Learned) {}}
+
+// unattached returns the driver of a fake node, before Attach.
+func unattached(n *drivertest.Node) *Driver { return New(n, n.Called, noBuckets{}) }
+
+// fakeHost returns an attached driver without connections.
+func fakeHost(t testing.TB, size int) (*Driver, *drivertest.Node, *drivertest.Process) {
+	t.Helper()
+	return fakeHostWith(t, Options{Size: size})
+}
+
+func fakeHostWith(t testing.TB, o Options) (*Driver, *drivertest.Node, *drivertest.Process) {
+	t.Helper()
+	n, p := drivertest.NewNode(t)
+	h := unattached(n)
+	require.NoError(t, h.Attach(p, o, nil))
+	t.Cleanup(func() { n.Connect(h) })
+	return h, n, p
+}
+
+// alone returns the driver of a single-node cluster that has a quorum.
+func alone(t *testing.T) *Driver {
+	t.Helper()
+	h, _, _ := fakeHost(t, 1)
+	drivertest.AwaitQuorum(t, h)
+	return h
+}
+
+// frame decodes a message that was sent as a frame.
+func frame(t *testing.T, s drivertest.Sent) (to string, envs []paxos.Envelope) {
+	t.Helper()
+	_, _, envs, err := new(codec.Decoder).Decode(s.Message.([]byte))
+	require.NoError(t, err)
+	return s.To.(gen.ProcessID).Name, envs
+}
+
+type lossyProcess = drivertest.Life[*Driver]
+
+// withOptions returns the function that creates the driver of a node in a fake network.
+func withOptions(t testing.TB, o Options) func(*lossyProcess) *Driver {
+	return func(p *lossyProcess) *Driver {
+		h := unattached(&p.Node)
+		require.NoError(t, h.Attach(p, o, nil))
+		return h
+	}
+}
+
+// newLossyNet starts the given number of drivers as a cluster of size members.
+func newLossyNet(t testing.TB, size, nodes int) (*drivertest.Net[*Driver], []*Driver) {
+	return drivertest.NewCluster(t, size, nodes, withOptions(t, Options{Size: size}))
+}
+
+// proposal is a put whose key and value are formatted as text.
+type proposal struct {
+	Key, Value any
+	Ties       []paxos.Tie
+	Policy     WithoutQuorum
+}
+
+func keyOf(key any) paxos.Key { return paxos.Key(fmt.Sprintf("\x01B%#v", key)) }
+
+// beginPut submits a put. It ties the key to the current creation of each node that p names.
+func beginPut(h *Driver, ctx context.Context, p proposal) *Operation {
+	ties := slices.Clone(p.Ties)
+	for i := range ties {
+		ties[i].Creation = h.Creation(ties[i].Node)
+	}
+	r := paxos.Request{Kind: paxos.Put, Key: keyOf(p.Key), Value: paxos.Value(fmt.Sprint(p.Value)), Ties: ties}
+	return h.Begin(ctx, openScope, r, p.Policy)
+}
+
+// putThen submits a put, and passes its result to done in another goroutine.
+func putThen(h *Driver, ctx context.Context, p proposal, done func(*paxos.Entry, error)) {
+	op := beginPut(h, ctx, p)
+	go func() { done(entryOf(op.Wait(ctx))) }()
+}
+
+func put(h *Driver, p proposal) (*paxos.Entry, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	return entryOf(beginPut(h, ctx, p).Wait(ctx))
+}
+
+func get(h *Driver, key any) (*paxos.Entry, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	return entryOf(h.Begin(ctx, openScope, paxos.Request{Kind: paxos.Get, Key: keyOf(key)}, Retry).Wait(ctx))
+}
+
+func entryOf(r paxos.Result, err error) (*paxos.Entry, error) {
+	switch {
+	case err != nil:
+		return nil, err
+	case r.Kind == paxos.Found:
+		return r.Entry, nil
+	case r.Kind == paxos.Indeterminate:
+		return nil, status.ErrIndeterminate
+	}
+	return nil, status.ErrNotFound
+}

@@ -1,0 +1,286 @@
+package driver
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/disktest"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+)
+
+// fakeDisk is a disk that knows what is safe on it, and that a test can break.
+type fakeDisk struct {
+	name   string
+	memory disktest.Memory
+
+	mu sync.Mutex
+	// before, if not nil, is called before a batch is written, and can make it fail.
+	before func() error
+	// lies says that it reports a batch as safe before it is.
+	lies  bool
+	holds *machine.Replica // what is safe
+	has   paxos.MemberState
+	ever  map[paxos.Key]paxos.Ballot // the highest that was ever safe
+}
+
+// fakeDiskStore is the fakeDisk in the hands of one start of the node.
+type fakeDiskStore struct {
+	disk.Store
+	p *fakeDisk
+}
+
+var lives uint64 = 1 << 20
+
+// open begins a start of the node.
+func (p *fakeDisk) open() disk.Store {
+	lives++
+	s := p.memory.Open(p.name, lives)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.holds == nil {
+		p.holds, p.ever = machine.NewReplica(s.Self(), 1, 1, 1, paxos.DefaultTiming), make(map[paxos.Key]paxos.Ballot)
+	}
+	return &fakeDiskStore{s, p}
+}
+
+func (s *fakeDiskStore) Append(ws []paxos.Write) error {
+	s.p.mu.Lock()
+	lies := s.p.lies
+	s.p.mu.Unlock()
+	if lies {
+		time.AfterFunc(5*time.Millisecond, func() { _ = s.append(ws) })
+		return nil
+	}
+	return s.append(ws)
+}
+
+func (s *fakeDiskStore) append(ws []paxos.Write) error {
+	s.p.mu.Lock()
+	before := s.p.before
+	s.p.mu.Unlock()
+	if before != nil {
+		if err := before(); err != nil {
+			return err
+		}
+	}
+	s.p.mu.Lock()
+	defer s.p.mu.Unlock()
+	if err := s.Store.Append(ws); err != nil {
+		return err
+	}
+	for _, w := range ws {
+		s.p.holds.Load(w)
+		switch k := w.Record.Key; {
+		case w.Kind == paxos.WriteMember:
+			s.p.has = *w.Member
+		case w.Kind == paxos.WriteRecord && w.Record.Held.Own && s.p.ever[k].Less(w.Record.Held.Ballot):
+			s.p.ever[k] = w.Record.Held.Ballot
+		}
+	}
+	return nil
+}
+
+// set changes how the fakeDisk behaves.
+func (p *fakeDisk) set(before func() error, lies bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.before, p.lies = before, lies
+}
+
+// sleepy takes some time, as a disk does.
+func sleepy() error {
+	time.Sleep(time.Duration(rand.IntN(3000)) * time.Microsecond)
+	return nil
+}
+
+// record is what is safe for a key: what was accepted, and what was promised.
+func (p *fakeDisk) record(key paxos.Key) (held paxos.Held, promised paxos.Ballot) {
+	slot := p.holds.Acceptor.State(paxos.SlotOf(key))
+	i := slices.IndexFunc(slot.Records, func(r paxos.KeyRecord) bool { return r.Key == key })
+	if i < 0 {
+		return held, paxos.MaxBallot(slot.Floor, paxos.Ballot{Counter: slot.Reserved})
+	}
+	return slot.Records[i].Held, slot.Records[i].Promised
+}
+
+// accepted says whether it is safe that a ballot was accepted for a key. A later ballot,
+// or a collect, is as good.
+func (p *fakeDisk) accepted(key paxos.Key, b paxos.Ballot) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	held, promised := p.record(key)
+	if held.Entry == nil {
+		return !promised.Less(b)
+	}
+	return !held.Ballot.Less(b)
+}
+
+func (p *fakeDisk) promised(key paxos.Key, b paxos.Ballot) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, promised := p.record(key)
+	return !promised.Less(b) || !(paxos.Ballot{Counter: p.has.Reserved}).Less(b)
+}
+
+// reached says whether it is safe that the node has adopted an epoch and, if it has not
+// adopted a later one, whether rest holds too.
+func (p *fakeDisk) reached(env paxos.Envelope, rest func(paxos.MemberState) bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	cfg := p.holds.Member.Config()
+	switch {
+	case cfg.Cluster != env.Cluster:
+		return cfg.Cluster != 0 && env.Cluster == 0 || env.Epoch == 0 && rest(p.has) // an instance that is over, or the founding
+	case cfg.Epoch != env.Epoch:
+		return cfg.Epoch > env.Epoch
+	}
+	return rest(p.has)
+}
+
+// drive is a network of nodes with fakeDisks, and a witness that checks what leaves them.
+type drive struct {
+	*drivertest.Net[*Driver]
+	t         testing.TB
+	fakeDisks map[string]*fakeDisk
+	made      []*fakeDisk // including those that are no longer in use
+	mu        sync.Mutex
+	kinds     map[string]int
+	unsafe    []string
+}
+
+func newDrive(t *testing.T) *drive {
+	d := &drive{Net: drivertest.NewNet[*Driver](t), t: t, fakeDisks: make(map[string]*fakeDisk), kinds: make(map[string]int)}
+	d.Leaves = d.witness
+	return d
+}
+
+// brisk is a timing for the choice of members that loses little time if messages are
+// lost.
+var brisk = paxos.Timing{BootstrapDelay: 200, Settle: 50, Replace: 10000, Recover: 2000, Round: 200, HelloInterval: 100}
+
+// add starts a new node with a fakeDisk of its own.
+func (d *drive) add(size int) *lossyProcess {
+	name := nodeName(d.t)
+	d.renew(name)
+	return d.again(name, size)
+}
+
+// renew gives a node another fakeDisk.
+func (d *drive) renew(name string) {
+	p := &fakeDisk{name: name, before: sleepy}
+	d.mu.Lock()
+	d.fakeDisks[name], d.made = p, append(d.made, p)
+	d.mu.Unlock()
+}
+
+// again starts a node again.
+func (d *drive) again(name string, size int) *lossyProcess {
+	return d.Start(name, withOptions(d.t, Options{Size: size, Storage: d.fakeDisks[name].open(), Timing: brisk}))
+}
+
+// crash ends a node at any moment: a batch that is being written is written or not.
+func (d *drive) crash(l *lossyProcess) {
+	require.NoError(d.t, l.Store.disk.disk.Close())
+	d.Kill(l)
+	l.Store.Close()
+}
+
+// fakeDisk is the disk of this start; a later start of the node may have another.
+func fakeDiskOf(p *lossyProcess) *fakeDisk {
+	p.Store.mu.Lock()
+	defer p.Store.mu.Unlock()
+	return p.Store.disk.disk.(*fakeDiskStore).p
+}
+
+// witness checks that no message leaves a node that depends on something unsafe.
+func (d *drive) witness(from *lossyProcess, frame []byte) {
+	var dec codec.Decoder
+	sender, _, envs, err := dec.Decode(frame)
+	require.NoError(d.t, err)
+	if sender.Name != from.Node.Called {
+		return // from is only the relay
+	}
+	p := fakeDiskOf(from)
+	d.mu.Lock()
+	made := slices.Clone(d.made)
+	d.mu.Unlock()
+	for _, env := range envs {
+		safe := p.safe(env)
+		if b, ok := env.Body.(paxos.Chosen); ok {
+			safe = chosen(made, b.Key, b.Ballot) >= 2
+		}
+		kind := fmt.Sprintf("%T", env.Body)
+		d.mu.Lock()
+		d.kinds[kind]++
+		if !safe {
+			d.unsafe = append(d.unsafe, fmt.Sprintf("%s: %s %+v", p.name, kind, env))
+		}
+		d.mu.Unlock()
+	}
+}
+
+func (p *fakeDisk) safe(env paxos.Envelope) bool {
+	switch b := env.Body.(type) {
+	case paxos.Promise:
+		return p.promised(b.Key, b.Ballot) && p.accepted(b.Key, b.Vote.Ballot)
+	case paxos.Nack:
+		return p.promised(b.Key, b.Promised)
+	case paxos.Accepted:
+		return p.accepted(b.Key, b.Ballot)
+	case paxos.Answer:
+		return p.accepted(b.Key, b.Vote.Ballot) && p.promised(b.Key, b.Floor)
+	case paxos.MergeState:
+		for _, s := range b.States {
+			for _, r := range s.Records {
+				if !p.promised(r.Key, r.Promised) || !p.accepted(r.Key, r.Held.Ballot) {
+					return false
+				}
+			}
+		}
+		return p.reached(env, func(paxos.MemberState) bool { return true })
+	case paxos.Hello:
+		env.Cluster, env.Epoch = b.Config.Cluster, b.Config.Epoch
+		return p.reached(env, func(m paxos.MemberState) bool { return b.Done <= m.Done })
+	case paxos.ConfigPromise:
+		return p.reached(env, func(m paxos.MemberState) bool { return !box(env, m).Promised.Less(b.Ballot) })
+	case paxos.ConfigAccepted:
+		return p.reached(env, func(m paxos.MemberState) bool { return !box(env, m).Vote.Ballot.Less(b.Ballot) })
+	}
+	return true
+}
+
+func box(env paxos.Envelope, m paxos.MemberState) paxos.ConfigAcceptor {
+	if env.Epoch == 0 {
+		return m.Bootstrap
+	}
+	return m.Next
+}
+
+// chosen is the number of fakeDisks on which it was safe that a ballot, or a later one,
+// was accepted.
+func chosen(made []*fakeDisk, key paxos.Key, b paxos.Ballot) (n int) {
+	for _, p := range made {
+		p.mu.Lock()
+		if !p.ever[key].Less(b) {
+			n++
+		}
+		p.mu.Unlock()
+	}
+	return n
+}
+
+func (d *drive) verdict() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.unsafe)
+}

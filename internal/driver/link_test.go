@@ -1,0 +1,65 @@
+package driver
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/spawn"
+)
+
+// newFakeLink is a store with a link to one peer. The first frame, the greeting, has been
+// received.
+func newFakeLink(t *testing.T) (*Driver, *drivertest.Process, paxos.NodeID) {
+	t.Helper()
+	h, n, p := fakeHost(t, 3)
+	peer := paxos.NodeID{Name: "peer@host", Incarnation: 9}
+	n.Connect(h, peer.Name)
+	to, envs := frame(t, receive(t, "a greeting", p.Out))
+	require.Equal(t, ClusterName, to)
+	require.IsType(t, paxos.Hello{}, envs[0].Body)
+	return h, p, peer
+}
+
+// A frame that cannot be read is counted, and has no other effect.
+func TestBadFrames(t *testing.T) {
+	h := alone(t)
+	for i, f := range [][]byte{{}, {0}, {255, 1, 2}, []byte("nonsense that is longer than a header")} {
+		h.Receive(f)
+		require.EqualValues(t, i+1, h.Stats.BadFrames.Load())
+	}
+	require.EqualValues(t, 4, h.Stats.FramesIn.Load())
+}
+
+// A peer of another release goes on sending frames that cannot be read. The log tells it once for
+// each connection, and who it is.
+func TestBadFramesAreLoggedOnce(t *testing.T) {
+	s, n, _ := fakeHost(t, 3)
+	var log spawn.Logs
+	s.log.Store(slog.New(slog.NewTextHandler(&log, nil)))
+	const peer = "peer@host"
+	send := func() {
+		n.Connect(s, peer)
+		for range 5 {
+			s.receive(peer, []byte{1, 0, 0}, false)
+		}
+		n.Connect(s)
+	}
+	requireErrors := func(want int) {
+		t.Helper()
+		logged := func() int { return strings.Count(log.String(), "level=ERROR") }
+		require.Eventually(t, func() bool { return logged() >= want }, patience, time.Millisecond)
+		require.Equal(t, want, logged(), log.String())
+	}
+	send()
+	requireErrors(1)
+	require.Contains(t, log.String(), "peer="+peer)
+	send()
+	requireErrors(2)
+	require.EqualValues(t, 10, s.Stats.BadFrames.Load())
+}

@@ -1,0 +1,256 @@
+package driver
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// linkedHost is a store with a distribution that reports creations.
+func linkedHost(t *testing.T) (*Driver, *drivertest.Node, *drivertest.Links, *drivertest.Monitor) {
+	h, n, p := fakeHost(t, 1)
+	p.Discard(t)
+	l := &drivertest.Links{}
+	h.SetTransport(l)
+	w := &drivertest.Monitor{}
+	h.SetMonitor(w)
+	return h, n, l, w
+}
+
+// The store notices that a connection ended and came back between two checks, although
+// the names are the same: the node has restarted, or it is the same start with a new
+// connection.
+func TestLivesAreToldApart(t *testing.T) {
+	h, n, l, w := linkedHost(t)
+	n.Connect(h, "e@host")
+	require.Zero(t, h.Creation("e@host"), "its link is just going")
+	l.Set("e@host", 7, 1)
+	n.Connect(h, "e@host")
+	require.EqualValues(t, 7, h.Creation("e@host"), "from the handshake: it sends no Hello")
+	require.Equal(t, []string{"e@host"}, w.Ups())
+
+	n.Connect(h, "e@host")
+	require.Equal(t, []string{"e@host"}, w.Ups(), "nothing is new")
+
+	l.Set("e@host", 7, 2)
+	n.Connect(h, "e@host")
+	require.Equal(t, []string{"e@host", "e@host"}, w.Ups(), "monitors went with the old link")
+
+	l.Set("e@host", 8, 3)
+	n.Connect(h, "e@host")
+	require.EqualValues(t, 8, h.Creation("e@host"))
+	require.Len(t, w.Ups(), 3)
+
+	n.Connect(h)
+	require.Zero(t, h.Creation("e@host"))
+	require.Empty(t, h.peers.Connections())
+}
+
+// atLoss calls do when the node tells its watches that a connection is lost.
+type atLoss struct {
+	*watch.Watches
+	do func()
+}
+
+func (a atLoss) OnPeerDown(name string, out *paxos.Output) {
+	a.do()
+	a.Watches.OnPeerDown(name, out)
+}
+
+// Those who watch look up buckets when a connection is lost. If state were held, and somebody else waited
+// for it, the store would stand still.
+func TestStateIsFreeWhenAConnectionIsLost(t *testing.T) {
+	h, n, l, _ := linkedHost(t)
+	losses, free := 0, false
+	h.await(func(n *machine.Node, _ *paxos.Output) {
+		n.SetObserver(atLoss{watch.New(n, nil), func() {
+			losses++
+			if free = h.state.TryLock(); free {
+				h.state.Unlock()
+			}
+		}})
+	})
+	l.Set("e@host", 7, 1)
+	n.Connect(h, "e@host")
+	n.Connect(h)
+	require.Equal(t, 1, losses)
+	require.True(t, free)
+}
+
+// reached starts a dial immediately, and delivers the node's creation when the dial is over.
+func reached(s *Driver, name string, want uint32) <-chan uint32 {
+	c, done := make(chan uint32, 1), s.Dial(name, want)
+	go func() {
+		if done != nil {
+			<-done
+		}
+		c <- s.Creation(name)
+	}()
+	return c
+}
+
+func TestReach(t *testing.T) {
+	h, n, l, _ := linkedHost(t)
+	require.Zero(t, receive(t, "a dial that fails", reached(h, "e@host", 0)))
+	require.Equal(t, []string{"e@host"}, l.Dials())
+
+	// Many who want the same node dial it once, and get the result from the network.
+	dialled := make(chan struct{})
+	l.OnDial = func(context.Context, string) error {
+		l.Set("e@host", 7, 1)
+		close(dialled)
+		<-t.Context().Done() // it is not the end of the dial that tells
+		return nil
+	}
+	var waiting []<-chan uint32
+	for range 10 {
+		waiting = append(waiting, reached(h, "e@host", 0))
+	}
+	receive(t, "the dial", dialled)
+	n.Connect(h, "e@host")
+	for _, c := range waiting {
+		require.EqualValues(t, 7, receive(t, "the link", c))
+	}
+	require.Len(t, l.Dials(), 2)
+
+	require.EqualValues(t, 7, receive(t, "what is known", reached(h, "e@host", 7)))
+	require.EqualValues(t, 7, receive(t, "no other life is linked", reached(h, "e@host", 6)))
+
+	// package dist is ahead: the restarted node is connected, and the store has not
+	// noticed. If the time to wait for that is over first, the question fails.
+	l.OnDial = func(context.Context, string) error { return nil }
+	for creation, start := uint32(8), time.Now(); ; creation++ {
+		l.Set("e@host", creation, uint64(creation))
+		began := time.Now()
+		c := reached(h, "e@host", creation)
+		n.Connect(h, "e@host")
+		late := time.Since(began) >= DialTimeout
+		known := receive(t, "the new life", c)
+		if late && known == creation-1 && time.Since(start) < patience {
+			continue
+		}
+		require.Equal(t, creation, known)
+		break
+	}
+
+	// If the store never notices a connection, the wait ends all the same.
+	l.Set("gone@host", 9, 3)
+	require.Zero(t, receive(t, "the end of its time", reached(h, "gone@host", 9)))
+}
+
+// With a distribution that reports no creations, nobody is dialled.
+func TestReachWithoutLinks(t *testing.T) {
+	h, n, _ := fakeHost(t, 1)
+	n.Connect(h, "e@host")
+	require.Zero(t, receive(t, "the answer", reached(h, "e@host", 0)))
+}
+
+// easyLinks records how the connections are eased.
+type easyLinks struct {
+	drivertest.Links
+	how func(peer string) (follows, loose bool)
+}
+
+func (l *easyLinks) Ease(how func(peer string) (follows, loose bool)) { l.how = how }
+
+// Only members have to notice soon when a node falls silent. The others follow them.
+func TestOnlyMembersLookAfterAll(t *testing.T) {
+	h, n, _ := fakeHost(t, 3)
+	l := &easyLinks{}
+	h.SetTransport(l)
+	a, b, c := paxos.NodeID{Name: "a@host", Incarnation: 1}, paxos.NodeID{Name: "b@host", Incarnation: 1}, paxos.NodeID{Name: "c@host", Incarnation: 1}
+	l.Set(c.Name, 7, 1)
+	l.Set("erlang@host", 8, 2)
+	n.Connect(h, c.Name, "erlang@host")
+	hear := func(from paxos.NodeID, body paxos.Body) {
+		h.post([]paxos.Envelope{{From: from, To: h.Self(), Body: body}})
+	}
+	hear(c, paxos.Hello{Size: 3, Creation: 7})
+	expect := func(peer string, follows, loose bool) {
+		t.Helper()
+		f, s := l.how(peer)
+		require.Equal(t, [2]bool{follows, loose}, [2]bool{f, s}, peer)
+	}
+	adopt := func(epoch paxos.Epoch, members ...paxos.NodeID) {
+		cfg := paxos.Config{Cluster: 1, Epoch: epoch, Size: 3}
+		for _, m := range members {
+			cfg.Seats = append(cfg.Seats, paxos.Seat{Node: m, Since: epoch})
+		}
+		hear(a, paxos.ConfigChosen{Config: &cfg})
+	}
+	h.Tick()
+	expect(a.Name, false, false)
+
+	adopt(1, a, b)
+	expect(a.Name, true, false)
+	expect(c.Name, false, true)
+	expect("erlang@host", false, false)
+
+	adopt(2, a, b, h.Self())
+	expect(a.Name, false, false)
+	expect(c.Name, false, false)
+}
+
+// A sweep dials the nodes that keys are tied to, and that are not connected.
+func TestSweepDialsNodesOfTies(t *testing.T) {
+	h, n, l, _ := linkedHost(t)
+	l.Set("here@host", 7, 1)
+	n.Connect(h, "here@host")
+	drivertest.AwaitQuorum(t, h)
+	pid := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "gone@host", Creation: 7}
+	for key, g := range []paxos.Tie{pid, {Kind: paxos.TieNode, Node: "away@host", Creation: 7}, {Kind: paxos.TieNode, Node: "here@host", Creation: 7}} {
+		_, err := put(h, proposal{Key: key, Value: 1, Ties: []paxos.Tie{g}})
+		require.NoError(t, err)
+	}
+	h.Sweep()
+	require.Eventually(t, func() bool { return len(l.Dials()) >= 2 }, patience, time.Millisecond)
+	require.ElementsMatch(t, []string{"gone@host", "away@host"}, l.Dials())
+}
+
+// slowLinks hold up the first who looks at the members.
+type slowLinks struct {
+	drivertest.Links
+	looks        atomic.Int32
+	looked, goOn chan struct{}
+}
+
+func (l *slowLinks) Ease(func(peer string) (follows, loose bool)) {
+	if l.looks.Add(1) == 1 {
+		close(l.looked)
+		<-l.goOn
+	}
+}
+
+// Of two goroutines that look whether there is a quorum, the later one has the last word.
+func TestLatestNewsOfTheQuorum(t *testing.T) {
+	h := alone(t)
+	l := &slowLinks{looked: make(chan struct{}), goOn: make(chan struct{})}
+	h.SetTransport(l)
+	first, second := make(chan struct{}), make(chan struct{})
+	go func() {
+		h.refresh()
+		close(first)
+	}()
+	receive(t, "that the first one has looked", l.looked)
+	go func() {
+		h.end(status.ErrClosed)
+		close(second)
+	}()
+	select {
+	case <-second:
+	case <-time.After(10 * time.Millisecond): // it waits for the first one
+	}
+	close(l.goOn)
+	receive(t, "the end of the first", first)
+	receive(t, "the end of the second", second)
+	require.False(t, h.Quorum())
+}

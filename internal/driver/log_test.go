@@ -1,0 +1,61 @@
+package driver
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/status/logqueue"
+)
+
+// slowLog takes a fixed time for each line.
+type slowLog struct {
+	delay time.Duration
+	lines chan string
+}
+
+func (l slowLog) Write(p []byte) (int, error) {
+	time.Sleep(l.delay)
+	l.lines <- string(p)
+	return len(p), nil
+}
+
+// written returns the lines that are complete.
+func (l slowLog) written() string {
+	var all strings.Builder
+	for len(l.lines) > 0 {
+		all.WriteString(<-l.lines)
+	}
+	return all.String()
+}
+
+// The program may exit as soon as the store has ended, so the reason must be in the log by then. A blocked log delays
+// the end by a bounded time.
+func TestFailureIsLoggedBeforeTheStoreEnds(t *testing.T) {
+	for delay, logged := range map[time.Duration]bool{500 * time.Millisecond: true, time.Hour: false} {
+		t.Run(delay.String(), func(t *testing.T) {
+			n := &drivertest.Node{Called: nodeName(t)}
+			s := unattached(n)
+			synctest.Test(t, func(t *testing.T) {
+				log := slowLog{delay, make(chan string, 1)}
+				s.log.Store(logqueue.Wrap(slog.New(slog.NewTextHandler(log, nil))))
+				began := time.Now()
+				s.Fail(errGone)
+				require.Error(t, s.Context().Err())
+				require.Less(t, time.Since(began), 2*time.Second)
+				require.Equal(t, logged, strings.Contains(log.written(), errGone.Error()))
+				time.Sleep(delay) // in fake time, until the queue's goroutine exits
+			})
+		})
+	}
+}
+
+func TestAttachQueuesLogLines(t *testing.T) {
+	s, _, _ := fakeHostWith(t, Options{Size: 1, Logger: slog.New(slog.DiscardHandler)})
+	require.Same(t, s.Logger(), logqueue.Wrap(s.Logger()), "Wrap returns a logger that already has a queue")
+}

@@ -1,0 +1,66 @@
+package driver
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+)
+
+// saveMarksDelay is how long changed marks wait before they are saved, so that many commits share one write.
+const saveMarksDelay = 20 * time.Millisecond
+
+// marksSaver saves the marks of the members beside the committer, so that no commit waits for them.
+type marksSaver struct {
+	// The store's mu protects these fields. view outlives the node, for the last save.
+	view      machine.View
+	version   uint64 // of the marks that were saved last
+	scheduled bool
+
+	// saving orders the saves, and protects failing.
+	saving  sync.Mutex
+	failing bool
+}
+
+// followMember schedules a save if the marks have changed, and publishes the member ID if the node has rejoined. It is
+// called after each step, with mu held.
+func (d *committer) followMember(n *machine.Node) {
+	if id := d.store.id.Load(); id.self != n.View().Self() {
+		d.store.id.Store(&identity{n.View().Self(), id.life})
+	}
+	if m := &d.marks; !m.scheduled && m.version != n.View().MarksVersion() {
+		m.view, m.scheduled = n.View(), true
+		time.AfterFunc(saveMarksDelay, d.saveMarks)
+	}
+}
+
+// saveMarks saves the marks if a save is scheduled. A failure only weakens the detection of rollbacks, so the node
+// continues.
+func (d *committer) saveMarks() {
+	m := &d.marks
+	m.saving.Lock()
+	defer m.saving.Unlock()
+	d.store.mu.Lock()
+	if !m.scheduled {
+		d.store.mu.Unlock()
+		return
+	}
+	saved := m.view.SavedMarks()
+	m.version = m.view.MarksVersion()
+	d.store.mu.Unlock()
+
+	err := d.disk.SaveMarks(saved)
+	if err != nil && !m.failing && !errors.Is(err, disk.ErrClosed) {
+		d.store.Logger().Warn("cannot save the marks of the members; after a restart this node may miss a rollback of another member", "err", err)
+	}
+	m.failing = err != nil
+
+	// The next save is scheduled only now, so that a hung disk blocks one goroutine.
+	d.store.mu.Lock()
+	defer d.store.mu.Unlock()
+	if m.scheduled = m.version != m.view.MarksVersion(); m.scheduled {
+		time.AfterFunc(saveMarksDelay, d.saveMarks)
+	}
+}

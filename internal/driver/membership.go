@@ -1,0 +1,16 @@
+package driver
+
+import (
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+)
+
+// Membership returns the configuration of the cluster, nil before the first; the members
+// that are connected; and whether this node's own votes count.
+func (s *Driver) Membership() (cfg *paxos.Config, up []paxos.NodeID, voting bool) {
+	s.View(func(v machine.View) { cfg, up, voting = v.Config(), v.Up(), v.Voting() })
+	if cfg == nil || cfg.Epoch == 0 {
+		cfg = nil
+	}
+	return cfg, up, voting
+}

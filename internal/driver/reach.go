@@ -1,0 +1,92 @@
+package driver
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+
+	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/peers"
+)
+
+// DialTimeout is how long to dial a node that is not connected.
+const DialTimeout = 700 * time.Millisecond
+
+// Reach returns the creation of another node, or 0 if it is not connected. It first waits for Dial, unless ctx is done.
+func (s *Driver) Reach(ctx context.Context, name string, want uint32) uint32 {
+	if done := s.Dial(name, want); done != nil {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+	return s.Creation(name)
+}
+
+// dials are the connection attempts in progress, by node name.
+type dials struct {
+	mu   sync.Mutex
+	done map[string]chan struct{}
+}
+
+// Dial starts a connection attempt to a node, or joins the one in progress, and returns a channel that is closed when
+// the attempt is over. It returns nil if no attempt is needed or possible. want is the creation that the caller
+// expects, or 0 for any.
+func (s *Driver) Dial(name string, want uint32) <-chan struct{} {
+	known := s.Creation(name)
+	wire := s.peers.Transport()
+	if !wire.Features().Links || known != 0 && (want == 0 || want == known) {
+		return nil
+	}
+	if linked, _ := wire.Link(name); linked != 0 && linked == known {
+		return nil
+	}
+	d := &s.dials
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.done[name] == nil {
+		if d.done == nil {
+			d.done = make(map[string]chan struct{})
+		}
+		d.done[name] = make(chan struct{})
+		go s.dial(wire, name)
+	}
+	return d.done[name]
+}
+
+// dial ends what Dial began, if the attempt fails or takes too long. After a success,
+// Network ends it sooner.
+func (s *Driver) dial(wire peers.Transport, name string) {
+	ctx, cancel := context.WithTimeout(context.Background(), DialTimeout)
+	defer cancel()
+	if wire.Dial(ctx, name) == nil {
+		if linked, _ := wire.Link(name); linked != s.Creation(name) {
+			<-ctx.Done()
+		}
+	}
+	s.reached(name)
+}
+
+// reached wakes the callers that wait for a connection attempt to a node, if there are any.
+func (s *Driver) reached(name string) {
+	d := &s.dials
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if done := d.done[name]; done != nil {
+		close(done)
+		delete(d.done, name)
+	}
+}
+
+// Ask calls a gen_server of a node over the existing connections, and waits for its reply
+// until ctx ends. ctx must have a deadline.
+func (s *Driver) Ask(ctx context.Context, node, server string, request etf.Term) (ergoext.Reply, error) {
+	from, ok := s.node.(ergoext.Spawner)
+	if !ok {
+		return ergoext.Reply{}, ergoext.ErrNoNode
+	}
+	return ergoext.Call(ctx, from, gen.ProcessID{Name: server, Node: node}, request)
+}

@@ -1,0 +1,154 @@
+package driver
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+func resize(s *Driver, ctx context.Context, size int) error {
+	ended := make(chan error, 1)
+	s.Resize(ctx, size, func(err error) { ended <- err })
+	return <-ended
+}
+
+func unmerged(s *Driver) (names []string) {
+	s.View(func(m machine.View) { names = paxos.Names(m.Unmerged()) })
+	return names
+}
+
+// A resize ends even if the node ends in the moment in which it begins.
+func TestResizeEndsWithTheNode(t *testing.T) {
+	for range 200 {
+		h, _, _ := fakeHost(t, 3)
+		ended := make(chan error, 1)
+		go h.Resize(context.Background(), 4, func(err error) { ended <- err })
+		go h.Close()
+		err := receive(t, "the end of the resize", ended) // this one is in no cluster
+		require.True(t, errors.Is(err, status.ErrClosed) || errors.Is(err, status.ErrRefused), err)
+	}
+}
+
+// A resize ends when the members vote again after they have merged.
+func TestResizeEndsWithAQuorum(t *testing.T) {
+	_, ss := newLossyNet(t, 3, 5)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	for _, size := range []int{4, 5} {
+		require.NoError(t, resize(ss[0], ctx, size))
+		require.True(t, ss[0].Quorum(), size)
+	}
+}
+
+// A member that has not merged after a change of size holds up the next one. While it is
+// connected the resize waits for it. If it is not, the resize is refused. Both errors name it.
+func TestResizeHeldUp(t *testing.T) {
+	net, ss := newLossyNet(t, 4, 4)
+	silent := ss[3]
+	for _, s := range ss[:3] {
+		net.SetMute(s, silent, true)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	require.NoError(t, resize(ss[0], ctx, 5))
+	require.Eventually(t, ss[0].Quorum, patience, time.Millisecond)
+	require.Equal(t, []string{silent.name}, unmerged(ss[0]))
+	short, cancelShort := context.WithTimeout(context.Background(), 50*time.Millisecond)
+	defer cancelShort()
+	err := resize(ss[0], short, 4)
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.NotErrorIs(t, err, status.ErrIndeterminate)
+	require.ErrorContains(t, err, silent.name)
+	for _, s := range ss[:3] {
+		net.SetCut(s, silent, true)
+	}
+	err = resize(ss[0], ctx, 4)
+	require.ErrorIs(t, err, status.ErrRefused)
+	require.ErrorContains(t, err, silent.name)
+	require.ErrorContains(t, err, "the size is 5, and stays so")
+
+	for _, s := range ss[:3] {
+		net.SetMute(s, silent, false)
+		net.SetCut(s, silent, false)
+	}
+	merged := func() bool { return len(unmerged(ss[0])) == 0 }
+	require.Eventually(t, merged, patience, time.Millisecond)
+	require.NoError(t, resize(ss[0], ctx, 4))
+	require.Eventually(t, merged, patience, time.Millisecond)
+}
+
+// Members that hang do not answer, and nobody notices that for a while. When the time of a
+// resize is over, nothing of it happens later: not even when the members go on.
+func TestResizeInVainIsNotDoneLater(t *testing.T) {
+	net, ss := newLossyNet(t, 3, 3)
+	mute := func(yes bool) {
+		net.SetMute(ss[0], ss[1], yes)
+		net.SetMute(ss[0], ss[2], yes)
+	}
+	mute(true)
+	short, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+	defer cancel()
+	err := resize(ss[0], short, 4)
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.NotErrorIs(t, err, status.ErrIndeterminate)
+	require.ErrorContains(t, err, "the size is 3, and stays so")
+	target := -1
+	ss[0].View(func(v machine.View) { target = v.Target() })
+	require.Zero(t, target)
+	mute(false)
+
+	ctx, cancelAll := context.WithTimeout(context.Background(), patience)
+	defer cancelAll()
+	before, _, _ := ss[0].Membership()
+	require.NoError(t, resize(ss[0], ctx, 3), "the size that it has")
+	after, _, _ := ss[0].Membership()
+	require.Equal(t, before.Epoch, after.Epoch)
+}
+
+// Two callers who want the same size wait for the same resize. One who gives up does not end it
+// for the other, and is told that it goes on.
+func TestResizeForTwo(t *testing.T) {
+	net, ss := newLossyNet(t, 3, 3)
+	net.SetMute(ss[0], ss[1], true)
+	net.SetMute(ss[0], ss[2], true)
+	ctx, cancel := context.WithCancel(context.Background())
+	first, second := make(chan error, 1), make(chan error, 1)
+	ss[0].Resize(ctx, 4, func(err error) { first <- err })
+	ss[0].Resize(context.Background(), 4, func(err error) { second <- err })
+	cancel()
+	err := receive(t, "the end of the first", first)
+	require.ErrorIs(t, err, status.ErrIndeterminate)
+	require.ErrorIs(t, err, context.Canceled)
+	require.ErrorContains(t, err, "goes on")
+	net.SetMute(ss[0], ss[1], false)
+	net.SetMute(ss[0], ss[2], false)
+	require.NoError(t, receive(t, "the end of the second", second))
+
+	ss[0].Resize(context.Background(), 5, func(err error) { first <- err })
+	require.NoError(t, receive(t, "a later resize", first))
+}
+
+// A resize takes the place of an earlier one of the same node to another size.
+func TestResizeTakesThePlaceOfAnother(t *testing.T) {
+	net, ss := newLossyNet(t, 3, 3)
+	mute := func(yes bool) {
+		net.SetMute(ss[0], ss[1], yes)
+		net.SetMute(ss[0], ss[2], yes)
+	}
+	mute(true)
+	first, second := make(chan error, 1), make(chan error, 1)
+	ss[0].Resize(context.Background(), 4, func(err error) { first <- err })
+	ss[0].Resize(context.Background(), 5, func(err error) { second <- err })
+	err := receive(t, "the end of the first", first)
+	require.ErrorIs(t, err, status.ErrRefused)
+	require.ErrorContains(t, err, "another resize")
+	mute(false)
+	require.NoError(t, receive(t, "the end of the second", second))
+}

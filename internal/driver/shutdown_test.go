@@ -1,0 +1,99 @@
+package driver
+
+import (
+	"context"
+	"math"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/disk/disktest"
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// A node goes on if its cluster service is restarted. If not, the store ends after the
+// time after which members replace a disconnected one.
+func TestNodeWithoutAClusterService(t *testing.T) {
+	timing := paxos.DefaultTiming
+	timing.Replace = 50
+	h, _, first := fakeHostWith(t, Options{Size: 1, Timing: timing})
+	h.Detach(first)
+	second := &drivertest.Process{On: first.On, Out: make(chan drivertest.Sent)}
+	require.NoError(t, h.Attach(second, Options{Size: 1}, nil))
+	over := make(chan struct{})
+	time.AfterFunc(2*time.Duration(timing.Replace)*time.Millisecond, func() { close(over) })
+	receive(t, "the end of the time of the first", over)
+	require.NoError(t, h.Err())
+
+	h.Detach(second)
+	receive(t, "the end of the store", h.Ended())
+	require.ErrorIs(t, h.Err(), status.ErrClosed)
+	require.ErrorContains(t, h.Err(), "nobody has started it again")
+}
+
+// A put whose entry was sent before the store ended may have been chosen.
+func TestEndOfTheStoreUnderAPut(t *testing.T) {
+	d := newDrive(t)
+	var ps []*lossyProcess
+	for range 3 {
+		ps = append(ps, d.add(3))
+	}
+	d.Settled(3)
+	h := ps[0].Store
+	for _, p := range ps[1:] {
+		d.SetMute(ps[0].Store, p.Store, true)
+	}
+	e := newEnding()
+	putThen(ps[0].Store, context.Background(), proposal{Key: "k", Value: 1}, e.end)
+	require.Eventually(t, func() bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		for id := range h.calls.all.Items {
+			return h.core.Sent(id)
+		}
+		return false
+	}, patience, time.Millisecond)
+	h.Fail(errGone)
+	err := receive(t, "the end of the put", e.done)
+	require.ErrorIs(t, err, status.ErrIndeterminate)
+	require.ErrorIs(t, err, errGone)
+}
+
+// The disk of a store that ends before it begins is closed all the same, so that the next start can have it.
+func TestDiskOfAStoreThatNeverBegan(t *testing.T) {
+	p := &drivertest.Process{On: nodeName(t), Out: make(chan drivertest.Sent)}
+	h := unattached(&drivertest.Node{Called: p.On})
+	h.Close()
+	closed := &closedDisk{Store: new(disktest.Memory).Open(p.On, 1)}
+	require.NoError(t, h.Attach(p, Options{Storage: closed}, nil))
+	require.EqualValues(t, 1, closed.times.Load())
+}
+
+// closedDisk counts how often it was closed.
+type closedDisk struct {
+	disk.Store
+	times atomic.Int32
+}
+
+func (d *closedDisk) Close() error {
+	d.times.Add(1)
+	return d.Store.Close()
+}
+
+// A node that ends during a sweep, because connections went down at the same time, does
+// not sweep for ever.
+func TestSweepEndsWithTheNode(t *testing.T) {
+	h, _, _ := fakeHost(t, 3)
+	h.Close()
+	swept := make(chan struct{})
+	go func() {
+		defer close(swept)
+		h.sweep(math.MaxInt) // as Network does
+	}()
+	receive(t, "the end of the sweep", swept)
+}

@@ -1,0 +1,31 @@
+package driver
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/peers"
+)
+
+// silence is a distribution that gives up connections after that long.
+type silence struct {
+	peers.Ergo
+	timeout time.Duration
+}
+
+func (s silence) Silence() time.Duration { return s.timeout }
+
+// What owners rely on follows the silence of the distribution.
+func TestOwnersGoByTheSilence(t *testing.T) {
+	n := &drivertest.Node{Called: nodeName(t)}
+	p := &drivertest.Process{On: n.Called, Out: make(chan drivertest.Sent)}
+	h := unattached(n)
+	h.SetTransport(silence{timeout: time.Second})
+	require.NoError(t, h.Attach(p, Options{Size: 1}, nil))
+	require.EqualValues(t, 500, h.watchOptions().Confirm)
+	require.Equal(t, paxos.SuspicionFor(1000), h.opts.Timing.Suspicion)
+}
