@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // before is the monitor of an earlier release, which is not able to tell when keys are free.
@@ -79,8 +80,8 @@ func TestEndOfAProcessWithAnotherMonitor(t *testing.T) {
 		m, ended := ending{told: told, asked: make(chan struct{}, 1)}, make(chan error, 1)
 		h.SetMonitor(m)
 		go func() { ended <- h.EndProcess(t.Context(), etf.Pid{}, func() {}) }()
-		drivertest.Receive(t, "the question", m.asked)
+		expect.Receive(t, "the question", m.asked)
 		h.SetMonitor(&drivertest.Monitor{Votes: []bool{true}})
-		require.NoError(t, drivertest.Receive(t, "the end", ended))
+		require.NoError(t, expect.Receive(t, "the end", ended))
 	}
 }

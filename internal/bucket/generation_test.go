@@ -17,10 +17,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/linear"
 )
 
@@ -188,7 +188,7 @@ func TestEmptyRaces(t *testing.T) {
 	bs := emptiable("jobs", others...)
 	n.Loses.Store(true)
 	a := acts{of: make(map[int][]linear.Op), revs: make(map[paxos.Value]paxos.Rev)}
-	until, cancel := context.WithTimeout(t.Context(), drivertest.Patience)
+	until, cancel := context.WithTimeout(t.Context(), expect.Timeout)
 	defer cancel()
 	var wait sync.WaitGroup
 	began := time.Now()
@@ -252,7 +252,7 @@ func TestEmptyWithoutOne(t *testing.T) {
 	for _, b := range bs[:2] {
 		n.Mute(b, bs[2], false)
 	}
-	require.Equal(t, a.Rev, drivertest.Receive(t, "the end of the put", late).Rev)
+	require.Equal(t, a.Rev, expect.Receive(t, "the end of the put", late).Rev)
 	_, err := get(bs[2], "other")
 	require.ErrorIs(t, err, status.ErrNotFound)
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func TestHistory(t *testing.T) {
@@ -30,7 +30,7 @@ func TestHistory(t *testing.T) {
 	require.Eventually(t, func() bool {
 		past, _ := h.History(0)
 		return past[len(past)-1].Kind == watch.Erased
-	}, drivertest.Patience, 10*time.Millisecond)
+	}, expect.Timeout, 10*time.Millisecond)
 	past, total := h.History(0)
 	require.Len(t, past, 3, "neither a put nor a get that finds a value changes a key")
 	require.EqualValues(t, 3, total)

@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // inUse starts the bucket "jobs", which ends with its last supervisor, and puts a key.
@@ -67,11 +68,11 @@ func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 		defer close(left)
 		leave()
 	}()
-	drivertest.Receive(t, "the cut", cut)
+	expect.Receive(t, "the cut", cut)
 	next, _ := inUse(t, bs[1].Store(), "new")
 	n.Cut(bs[0], bs[1], false)
 	n.Cut(bs[0], bs[2], false)
-	drivertest.Receive(t, "the end of the supervisor", left)
+	expect.Receive(t, "the end of the supervisor", left)
 	_, err = bucket.Read(t.Context(), next, bucket.Query{Key: "new"})
 	require.NoError(t, err)
 }

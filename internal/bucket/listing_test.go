@@ -15,11 +15,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func fill(t *testing.T, b *bucket.Bucket, from, to int) {
@@ -183,7 +183,7 @@ func TestScanLeavesNothing(t *testing.T) {
 			return n
 		}
 		if _, _, voting := b.Store().Membership(); voting { // its news of the last puts may be on the way
-			require.Eventually(t, func() bool { return known() == 100 }, drivertest.Patience, time.Millisecond)
+			require.Eventually(t, func() bool { return known() == 100 }, expect.Timeout, time.Millisecond)
 		}
 		before, seen := known(), 0
 		for _, err := range bucket.Scan(t.Context(), b, nil) {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func TestPoll(t *testing.T) {
@@ -33,7 +33,7 @@ func TestPoll(t *testing.T) {
 		if !test.ended {
 			timeout <- time.Time{}
 		}
-		require.Equal(t, test.no, drivertest.Receive(t, "the count", counted), test.name)
+		require.Equal(t, test.no, expect.Receive(t, "the count", counted), test.name)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // A program that starts one node after another keeps none of their stores.
@@ -51,7 +52,7 @@ func TestStoreThatNeverBegan(t *testing.T) {
 		default:
 			return false
 		}
-	}, drivertest.Patience, time.Millisecond)
+	}, expect.Timeout, time.Millisecond)
 }
 
 // A batch reports an entry of the former cluster after another batch has switched the cache to the new one.
@@ -88,7 +89,7 @@ func TestActorPutReturnsWheneverProposerRestarts(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- actorPut(h.Bucket, i) }()
 		h.Open("B", bucket.Proposer)
-		if err := drivertest.Receive(t, "the result of the put", done); err != nil && !errors.Is(err, status.ErrIndeterminate) {
+		if err := expect.Receive(t, "the result of the put", done); err != nil && !errors.Is(err, status.ErrIndeterminate) {
 			require.ErrorIs(t, err, status.ErrClosed)
 		}
 	}

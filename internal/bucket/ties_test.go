@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // linked is a store with a distribution that reports creations, and a monitor.
@@ -97,7 +98,7 @@ func TestPipelinedPutsKeepTheirOrder(t *testing.T) {
 	require.False(t, created(failing))
 	require.True(t, created(begin("other key", nil)), "other keys do not wait")
 	require.True(t, created(first))
-	require.False(t, drivertest.Receive(t, "the last put", lastCreated))
+	require.False(t, expect.Receive(t, "the last put", lastCreated))
 	require.Zero(t, bucket.WaitingKeys(from.Order))
 
 	first, last = begin("permanent", nil), begin("permanent", nil)

@@ -14,12 +14,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // follower takes the events of a subscription, and checks their order.
@@ -90,13 +90,13 @@ func (f *follower) agrees(t *testing.T, key int, a bucket.Answer, err error) boo
 
 func getNow(t *testing.T, b *bucket.Bucket, key any) (bucket.Answer, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), drivertest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
 	return bucket.Read(ctx, b, bucket.Query{Key: key})
 }
 
 func put(b *bucket.Bucket, q bucket.Query) (bucket.Answer, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), drivertest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
 	return buckettest.Put(ctx, b, q)
 }
@@ -159,7 +159,7 @@ func TestWatchOverALossyNetwork(t *testing.T) {
 				ok = ok && all[i].agrees(t, key, a, err) && one[i*keys+key].agrees(t, key, a, err)
 			}
 			return ok
-		}, drivertest.Patience, 5*time.Millisecond, "key %d", key)
+		}, expect.Timeout, 5*time.Millisecond, "key %d", key)
 	}
 	kinds := make(map[watch.Kind]int)
 	for _, f := range append(all, one...) {
@@ -176,13 +176,13 @@ func TestWatchOverALossyNetwork(t *testing.T) {
 	}
 	cancel()
 	for _, b := range bs {
-		require.Eventually(t, func() bool { return !watches(b) }, drivertest.Patience, time.Millisecond, "the last one who watched is gone")
+		require.Eventually(t, func() bool { return !watches(b) }, expect.Timeout, time.Millisecond, "the last one who watched is gone")
 	}
 }
 
 func next(t *testing.T, s *bucket.Subscription) watch.Event {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), drivertest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
 	c, err := s.Next(ctx)
 	require.NoError(t, err)

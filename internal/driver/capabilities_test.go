@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func TestParseCapabilities(t *testing.T) {
@@ -36,6 +37,6 @@ func TestMarkLeavesOnlyWithCapability(t *testing.T) {
 
 	h.peers.SetCapabilities(peer.Name, paxos.Supported())
 	h.post([]paxos.Envelope{mark(2)})
-	_, envs := frame(t, receive(t, "the mark", p.Out))
+	_, envs := frame(t, expect.Receive(t, "the mark", p.Out))
 	require.Equal(t, []paxos.Envelope{mark(2)}, envs)
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // blockedLog takes no line until it is free.
@@ -23,11 +25,11 @@ func TestClocksWithABlockedLog(t *testing.T) {
 	log := blockedLog{make(chan struct{}), make(chan struct{})}
 	h.log.Store(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelInfo})))
 	go h.Clocks.Record("m1", time.Now(), time.Hour, 0)
-	receive(t, "the line", log.line)
+	expect.Receive(t, "the line", log.line)
 	defer close(log.free)
 	ticked := make(chan struct{})
 	go func() { h.tick(); close(ticked) }()
-	receive(t, "a tick", ticked)
+	expect.Receive(t, "a tick", ticked)
 	_, err := put(h, proposal{Key: 1, Value: 1})
 	require.NoError(t, err)
 }

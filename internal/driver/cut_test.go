@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // gathered has f called by whoever drives the node next.
@@ -29,7 +30,7 @@ func TestCutsOfOthers(t *testing.T) {
 		c.Leave()
 		close(told)
 	}()
-	receive(t, "the end", told)
+	expect.Receive(t, "the end", told)
 	require.ErrorIs(t, h.cuts.cut.Err(), context.Canceled)
 }
 
@@ -42,7 +43,7 @@ func TestResizesOfOthers(t *testing.T) {
 	gathered(h, func() { h.Resize(context.Background(), 1, end) })
 	go h.Resize(context.Background(), 1, end)
 	for range cap(ends) {
-		require.NoError(t, receive(t, "the end of a resize", ends))
+		require.NoError(t, expect.Receive(t, "the end of a resize", ends))
 	}
 }
 
@@ -56,13 +57,13 @@ func TestCutsThatBeginTogether(t *testing.T) {
 	for range cap(cuts) {
 		go func() { cuts <- h.NextCut() }()
 	}
-	one, other := receive(t, "a cut", cuts), receive(t, "a cut", cuts)
+	one, other := expect.Receive(t, "a cut", cuts), expect.Receive(t, "a cut", cuts)
 	for _, peer := range hs[1:] {
 		h.step(func(n *machine.Node, out *paxos.Output) { n.PeerDown(now(), peer.name, out) })
 	}
 	release()
 	for _, c := range []*Cut{one, other} {
-		receive(t, "the cut", c.Over())
+		expect.Receive(t, "the cut", c.Over())
 		require.ErrorIs(t, c.Err(), status.ErrNoQuorum)
 		c.Leave()
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // writing puts keys through the buckets of the running nodes until it is stopped, and
@@ -123,7 +124,7 @@ func TestNothingLeavesBeforeItIsSafe(t *testing.T) {
 		}
 		return kinds
 	}
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(expect.Timeout)
 	for i := 0; i < 12 || len(missing()) > 0 && time.Now().Before(deadline); i++ {
 		time.Sleep(50 * time.Millisecond) // a life lasts a while; nothing is expected by its end
 		name := names[i%len(names)]
@@ -133,9 +134,9 @@ func TestNothingLeavesBeforeItIsSafe(t *testing.T) {
 		}
 		d.again(name, 3)
 		d.Settled(3)
-		require.Eventually(t, func() bool { return d.voters() == 3 }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return d.voters() == 3 }, expect.Timeout, time.Millisecond)
 	}
-	require.Eventually(t, func() bool { return ws[0].over(100) }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return ws[0].over(100) }, expect.Timeout, time.Millisecond)
 	for _, w := range ws {
 		w.end()
 	}
@@ -160,7 +161,7 @@ func TestWitnessKnowsTheLife(t *testing.T) {
 	_, err := put(one.Store, proposal{Key: 1, Value: 1})
 	require.NoError(t, err)
 	d.add(1) // who is greeted
-	require.Eventually(t, func() bool { return frame.Load() != nil }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return frame.Load() != nil }, expect.Timeout, time.Millisecond)
 	d.crash(one)
 	d.renew(one.Node.Called)
 	d.witness(one, *frame.Load())
@@ -180,7 +181,7 @@ func TestWitnessFindsAnFsyncLeftOut(t *testing.T) {
 		break
 	}
 	w := d.write(false)
-	require.Eventually(t, func() bool { return len(d.verdict()) > 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(d.verdict()) > 0 }, expect.Timeout, time.Millisecond)
 	w.end()
 }
 
@@ -199,7 +200,7 @@ func TestRestartsLoseNothing(t *testing.T) {
 			w := d.write(false)
 			for i := range 8 {
 				time.Sleep(30 * time.Millisecond) // lives last a while, and until enough is written
-				require.Eventually(t, func() bool { return w.over(7 * (i + 1)) }, patience, time.Millisecond)
+				require.Eventually(t, func() bool { return w.over(7 * (i + 1)) }, expect.Timeout, time.Millisecond)
 				rand.Shuffle(3, func(i, j int) { names[i], names[j] = names[j], names[i] })
 				ids := map[string]paxos.NodeID{}
 				for _, name := range names[:n] {
@@ -228,7 +229,7 @@ func TestWritesGoTogether(t *testing.T) {
 	close(open)
 	gate := atomic.Pointer[chan struct{}]{}
 	gate.Store(&open)
-	p := &fakeDisk{name: nodeName(t), before: func() error { <-*gate.Load(); return nil }}
+	p := &fakeDisk{name: drivertest.NodeName(t), before: func() error { <-*gate.Load(); return nil }}
 	n := &drivertest.Node{Called: p.name}
 	h := unattached(n)
 	require.NoError(t, h.Attach(&drivertest.Process{On: p.name}, Options{Size: 1, Storage: p.open()}, nil))
@@ -241,7 +242,7 @@ func TestWritesGoTogether(t *testing.T) {
 		return h.core.Backlog()
 	}
 	idle := func() bool { return weight() == 0 }
-	require.Eventually(t, idle, patience, time.Millisecond, "nothing is under way")
+	require.Eventually(t, idle, expect.Timeout, time.Millisecond, "nothing is under way")
 	shut := make(chan struct{})
 	release := sync.OnceFunc(func() { gate.Store(&open); close(shut) })
 	t.Cleanup(release) // before the store waits for its disk
@@ -259,14 +260,14 @@ func TestWritesGoTogether(t *testing.T) {
 			}
 		})
 	}
-	require.Eventually(t, func() bool { return weight() > many*512 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return weight() > many*512 }, expect.Timeout, time.Millisecond)
 	require.Zero(t, ended.Load())
 	require.Equal(t, commits, h.Stats.Commits.Load())
 	release()
 	wg.Wait()
 	require.GreaterOrEqual(t, h.Stats.Writes.Load()-writes, uint64(many))
 	require.Less(t, h.Stats.Commits.Load()-commits, uint64(many/2))
-	require.Eventually(t, idle, patience, time.Millisecond)
+	require.Eventually(t, idle, expect.Timeout, time.Millisecond)
 	syncs := h.Stats.SyncTime.Read()
 	require.Equal(t, h.Stats.Commits.Load(), syncs.Total(), "the time of each")
 	require.Positive(t, syncs.Sum)
@@ -309,9 +310,9 @@ func TestFailingDisk(t *testing.T) {
 	for _, p := range ps[1:] {
 		d.SetMute(bad.Store, p.Store, false)
 	}
-	receive(t, "the failure", broken)
-	receive(t, "the word of it", bad.Store.Ended())
-	require.ErrorIs(t, receive(t, "the end of the resize", ended), status.ErrClosed)
+	expect.Receive(t, "the failure", broken)
+	expect.Receive(t, "the word of it", bad.Store.Ended())
+	require.ErrorIs(t, expect.Receive(t, "the end of the resize", ended), status.ErrClosed)
 	require.ErrorIs(t, bad.Store.Err(), errDisk)
 	require.False(t, bad.Store.Running())
 	require.False(t, bad.Store.Quorum())
@@ -330,7 +331,7 @@ func TestFailingDisk(t *testing.T) {
 	d.fakeDisks[bad.Node.Called].set(sleepy, false)
 	back := d.again(bad.Node.Called, 3)
 	require.Equal(t, bad.Store.Self(), back.Store.Self())
-	require.Eventually(t, func() bool { _, _, voting := back.Store.Membership(); return voting }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { _, _, voting := back.Store.Membership(); return voting }, expect.Timeout, time.Millisecond)
 	for _, key := range []string{"before", "after"} {
 		_, err = get(back.Store, key)
 		require.NoError(t, err)
@@ -349,7 +350,7 @@ func TestStorageRefused(t *testing.T) {
 		p := &drivertest.Process{On: name}
 		h := unattached(&drivertest.Node{Called: name})
 		require.NoError(t, h.Attach(p, Options{Size: 1, Storage: s}, nil))
-		receive(t, "the failure", h.Ended())
+		expect.Receive(t, "the failure", h.Ended())
 		require.ErrorIs(t, h.Err(), status.ErrClosed)
 		h.Tick()
 		require.False(t, h.Quorum())
@@ -359,12 +360,12 @@ func TestStorageRefused(t *testing.T) {
 		require.ErrorIs(t, s.Append(nil), disk.ErrClosed, "the file is let go")
 		return h.Err()
 	}
-	other := &fakeDisk{name: nodeName(t)}
-	require.ErrorIs(t, attach(other.open(), nodeName(t)), disk.ErrOtherNode)
-	mine := &fakeDisk{name: nodeName(t)}
+	other := &fakeDisk{name: drivertest.NodeName(t)}
+	require.ErrorIs(t, attach(other.open(), drivertest.NodeName(t)), disk.ErrOtherNode)
+	mine := &fakeDisk{name: drivertest.NodeName(t)}
 	require.ErrorIs(t, attach(refusing{mine.open()}, mine.name), disk.ErrDamaged)
 
-	name := nodeName(t)
+	name := drivertest.NodeName(t)
 	s := (&fakeDisk{name: name}).open()
 	require.NoError(t, s.Append([]paxos.Write{{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: "k",
 		Held: paxos.Held{Entry: &paxos.Entry{Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: name, Creation: 7}}}}}}}))
@@ -374,7 +375,7 @@ func TestStorageRefused(t *testing.T) {
 // A bucket that starts before its node has read its disk works like one that starts
 // later, and a monitor that started before gets all ties.
 func TestWhatIsUpBeforeTheStorage(t *testing.T) {
-	p := &fakeDisk{name: nodeName(t)}
+	p := &fakeDisk{name: drivertest.NodeName(t)}
 	s := p.open()
 	g := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "b@h", Creation: 1}
 	require.NoError(t, s.Append([]paxos.Write{{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: "k",
@@ -389,7 +390,7 @@ func TestWhatIsUpBeforeTheStorage(t *testing.T) {
 	t.Cleanup(h.Close)
 	require.Equal(t, []paxos.MonitorChange{{Tie: g}}, w.watches)
 	drivertest.AwaitQuorum(t, h)
-	require.NoError(t, receive(t, "the end of the put", done.done))
+	require.NoError(t, expect.Receive(t, "the end of the put", done.done))
 	a, err := get(h, 1)
 	require.NoError(t, err)
 	require.Equal(t, h.ProposerID(), a.Rev.Proposer)
@@ -419,13 +420,13 @@ func (b brokenDisk) Close() error {
 
 // A panic while the node is made ends the store, and whoever starts it does not wait for ever.
 func TestPanicAtTheStart(t *testing.T) {
-	n := &drivertest.Node{Called: nodeName(t)}
+	n := &drivertest.Node{Called: drivertest.NodeName(t)}
 	p := &drivertest.Process{On: n.Called}
 	h := unattached(n)
 	started, broken := make(chan error, 1), brokenDisk{(&fakeDisk{name: n.Called}).open(), make(chan struct{})}
 	go func() { started <- h.Attach(p, Options{Size: 1, Storage: broken}, nil) }()
-	require.NoError(t, receive(t, "the end of the start", started))
-	receive(t, "the end of the store", h.Ended())
+	require.NoError(t, expect.Receive(t, "the end of the start", started))
+	expect.Receive(t, "the end of the store", h.Ended())
 	require.ErrorContains(t, h.Err(), "planted")
-	receive(t, "the end of the disk", broken.closed)
+	expect.Receive(t, "the end of the disk", broken.closed)
 }

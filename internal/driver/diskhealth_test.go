@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/disktest"
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -39,14 +40,14 @@ func (d *hangingDisk) Close() error {
 func stalledStore(t *testing.T) (*Driver, *hangingDisk, func()) {
 	parts.Long(t)
 	t.Parallel()
-	name := nodeName(t)
+	name := drivertest.NodeName(t)
 	d := &hangingDisk{Store: new(disktest.Memory).Open(name, 1), resume: make(chan struct{}), closed: make(chan struct{})}
 	repair := sync.OnceFunc(func() { close(d.resume) })
 	s := drivertest.NewNet[*Driver](t).Start(name, withOptions(t, Options{Size: 1, Storage: d, Timing: brisk})).Store
 	t.Cleanup(repair)
-	require.Eventually(t, s.Quorum, patience, time.Millisecond)
+	require.Eventually(t, s.Quorum, expect.Timeout, time.Millisecond)
 	d.hangs.Store(true)
-	require.Eventually(t, func() bool { s.CheckDisk(t.Context()); return s.DiskStalled() }, patience, 10*time.Millisecond)
+	require.Eventually(t, func() bool { s.CheckDisk(t.Context()); return s.DiskStalled() }, expect.Timeout, 10*time.Millisecond)
 	return s, d, repair
 }
 
@@ -57,19 +58,19 @@ func TestIdleNodeReportsHungDiskAndRecovers(t *testing.T) {
 	require.GreaterOrEqual(t, r.DiskWait, int64(2000))
 	resized := make(chan error, 1)
 	s.Resize(context.Background(), 2, func(err error) { resized <- err })
-	require.ErrorIs(t, receive(t, "the result of the resize", resized), status.ErrNoQuorum)
+	require.ErrorIs(t, expect.Receive(t, "the result of the resize", resized), status.ErrNoQuorum)
 
 	changed := s.Changed()
 	repair()
-	receive(t, "the notification", changed)
-	require.Eventually(t, func() bool { r := s.Diagnostics(); return !r.DiskStalled && r.DiskWait == 0 }, patience, time.Millisecond)
+	expect.Receive(t, "the notification", changed)
+	require.Eventually(t, func() bool { r := s.Diagnostics(); return !r.DiskStalled && r.DiskWait == 0 }, expect.Timeout, time.Millisecond)
 }
 
 func TestCloseReturnsWhileDiskHangs(t *testing.T) {
 	s, d, repair := stalledStore(t)
 	returned := make(chan struct{})
 	go func() { s.Close(); close(returned) }()
-	receive(t, "the return of Close", returned)
+	expect.Receive(t, "the return of Close", returned)
 	repair()
-	receive(t, "the late close of the disk", d.closed)
+	expect.Receive(t, "the late close of the disk", d.closed)
 }

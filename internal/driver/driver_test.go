@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // occupy has somebody drive the node until release is called. What comes meanwhile gathers.
@@ -41,7 +42,7 @@ func TestResultAndCancellationTogether(t *testing.T) {
 	putThen(h, t.Context(), proposal{Key: "k", Value: 1}, e.end)
 	h.giveUp(paxos.OpID(h.calls.last.Load()), errGone)
 	release()
-	require.NoError(t, receive(t, "the end of the put", e.done))
+	require.NoError(t, expect.Receive(t, "the end of the put", e.done))
 }
 
 // A panic in a step ends the store, and leaves nobody waiting who gathered behind it.
@@ -53,9 +54,9 @@ func TestRequestsBehindAPanic(t *testing.T) {
 	h.step(func(*machine.Node, *paxos.Output) { panic("planted") })
 	putThen(h, t.Context(), proposal{Key: "after", Value: 1}, after.end)
 	release()
-	require.NoError(t, receive(t, "the end of the first", before.done))
-	require.ErrorIs(t, receive(t, "the end of the last", after.done), status.ErrClosed)
-	receive(t, "the end of the store", h.Ended())
+	require.NoError(t, expect.Receive(t, "the end of the first", before.done))
+	require.ErrorIs(t, expect.Receive(t, "the end of the last", after.done), status.ErrClosed)
+	expect.Receive(t, "the end of the store", h.Ended())
 	require.ErrorContains(t, h.Err(), "planted")
 }
 
@@ -72,9 +73,9 @@ func TestPanicThatLeavesNothing(t *testing.T) {
 		panic("planted")
 	})
 	release()
-	require.ErrorIs(t, receive(t, "the end of the put", e.done), status.ErrIndeterminate)
-	require.ErrorIs(t, receive(t, "the end of the resize", resized), status.ErrIndeterminate)
-	receive(t, "the end of the store", h.Ended())
+	require.ErrorIs(t, expect.Receive(t, "the end of the put", e.done), status.ErrIndeterminate)
+	require.ErrorIs(t, expect.Receive(t, "the end of the resize", resized), status.ErrIndeterminate)
+	expect.Receive(t, "the end of the store", h.Ended())
 	require.ErrorContains(t, h.Err(), "planted")
 }
 
@@ -89,7 +90,7 @@ func TestCallbackThatWaits(t *testing.T) {
 		h.step(func(*machine.Node, *paxos.Output) { close(others) })
 	})
 	release()
-	receive(t, "the next input", others)
+	expect.Receive(t, "the next input", others)
 	close(waits)
 }
 

@@ -170,7 +170,7 @@ var brisk = paxos.Timing{BootstrapDelay: 200, Settle: 50, Replace: 10000, Recove
 
 // add starts a new node with a fakeDisk of its own.
 func (d *drive) add(size int) *lossyProcess {
-	name := nodeName(d.t)
+	name := drivertest.NodeName(d.t)
 	d.renew(name)
 	return d.again(name, size)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
@@ -20,7 +21,7 @@ func newFakeLink(t *testing.T) (*Driver, *drivertest.Process, paxos.NodeID) {
 	h, n, p := fakeHost(t, 3)
 	peer := paxos.NodeID{Name: "peer@host", Incarnation: 9}
 	n.Connect(h, peer.Name)
-	to, envs := frame(t, receive(t, "a greeting", p.Out))
+	to, envs := frame(t, expect.Receive(t, "a greeting", p.Out))
 	require.Equal(t, ClusterName, to)
 	require.IsType(t, paxos.Hello{}, envs[0].Body)
 	return h, p, peer
@@ -53,7 +54,7 @@ func TestBadFramesAreLoggedOnce(t *testing.T) {
 	requireErrors := func(want int) {
 		t.Helper()
 		logged := func() int { return strings.Count(log.String(), "level=ERROR") }
-		require.Eventually(t, func() bool { return logged() >= want }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return logged() >= want }, expect.Timeout, time.Millisecond)
 		require.Equal(t, want, logged(), log.String())
 	}
 	send()

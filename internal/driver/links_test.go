@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // linkedHost is a store with a distribution that reports creations.
@@ -100,7 +101,7 @@ func reached(s *Driver, name string, want uint32) <-chan uint32 {
 
 func TestReach(t *testing.T) {
 	h, n, l, _ := linkedHost(t)
-	require.Zero(t, receive(t, "a dial that fails", reached(h, "e@host", 0)))
+	require.Zero(t, expect.Receive(t, "a dial that fails", reached(h, "e@host", 0)))
 	require.Equal(t, []string{"e@host"}, l.Dials())
 
 	// Many who want the same node dial it once, and get the result from the network.
@@ -115,15 +116,15 @@ func TestReach(t *testing.T) {
 	for range 10 {
 		waiting = append(waiting, reached(h, "e@host", 0))
 	}
-	receive(t, "the dial", dialled)
+	expect.Receive(t, "the dial", dialled)
 	n.Connect(h, "e@host")
 	for _, c := range waiting {
-		require.EqualValues(t, 7, receive(t, "the link", c))
+		require.EqualValues(t, 7, expect.Receive(t, "the link", c))
 	}
 	require.Len(t, l.Dials(), 2)
 
-	require.EqualValues(t, 7, receive(t, "what is known", reached(h, "e@host", 7)))
-	require.EqualValues(t, 7, receive(t, "no other life is linked", reached(h, "e@host", 6)))
+	require.EqualValues(t, 7, expect.Receive(t, "what is known", reached(h, "e@host", 7)))
+	require.EqualValues(t, 7, expect.Receive(t, "no other life is linked", reached(h, "e@host", 6)))
 
 	// package dist is ahead: the restarted node is connected, and the store has not
 	// noticed. If the time to wait for that is over first, the question fails.
@@ -134,8 +135,8 @@ func TestReach(t *testing.T) {
 		c := reached(h, "e@host", creation)
 		n.Connect(h, "e@host")
 		late := time.Since(began) >= DialTimeout
-		known := receive(t, "the new life", c)
-		if late && known == creation-1 && time.Since(start) < patience {
+		known := expect.Receive(t, "the new life", c)
+		if late && known == creation-1 && time.Since(start) < expect.Timeout {
 			continue
 		}
 		require.Equal(t, creation, known)
@@ -144,14 +145,14 @@ func TestReach(t *testing.T) {
 
 	// If the store never notices a connection, the wait ends all the same.
 	l.Set("gone@host", 9, 3)
-	require.Zero(t, receive(t, "the end of its time", reached(h, "gone@host", 9)))
+	require.Zero(t, expect.Receive(t, "the end of its time", reached(h, "gone@host", 9)))
 }
 
 // With a distribution that reports no creations, nobody is dialled.
 func TestReachWithoutLinks(t *testing.T) {
 	h, n, _ := fakeHost(t, 1)
 	n.Connect(h, "e@host")
-	require.Zero(t, receive(t, "the answer", reached(h, "e@host", 0)))
+	require.Zero(t, expect.Receive(t, "the answer", reached(h, "e@host", 0)))
 }
 
 // easyLinks records how the connections are eased.
@@ -212,7 +213,7 @@ func TestSweepDialsNodesOfTies(t *testing.T) {
 		require.NoError(t, err)
 	}
 	h.Sweep()
-	require.Eventually(t, func() bool { return len(l.Dials()) >= 2 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(l.Dials()) >= 2 }, expect.Timeout, time.Millisecond)
 	require.ElementsMatch(t, []string{"gone@host", "away@host"}, l.Dials())
 }
 
@@ -240,7 +241,7 @@ func TestLatestNewsOfTheQuorum(t *testing.T) {
 		h.refresh()
 		close(first)
 	}()
-	receive(t, "that the first one has looked", l.looked)
+	expect.Receive(t, "that the first one has looked", l.looked)
 	go func() {
 		h.end(status.ErrClosed)
 		close(second)
@@ -250,7 +251,7 @@ func TestLatestNewsOfTheQuorum(t *testing.T) {
 	case <-time.After(10 * time.Millisecond): // it waits for the first one
 	}
 	close(l.goOn)
-	receive(t, "the end of the first", first)
-	receive(t, "the end of the second", second)
+	expect.Receive(t, "the end of the first", first)
+	expect.Receive(t, "the end of the second", second)
 	require.False(t, h.Quorum())
 }

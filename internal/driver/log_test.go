@@ -39,7 +39,7 @@ func (l slowLog) written() string {
 func TestFailureIsLoggedBeforeTheStoreEnds(t *testing.T) {
 	for delay, logged := range map[time.Duration]bool{500 * time.Millisecond: true, time.Hour: false} {
 		t.Run(delay.String(), func(t *testing.T) {
-			n := &drivertest.Node{Called: nodeName(t)}
+			n := &drivertest.Node{Called: drivertest.NodeName(t)}
 			s := unattached(n)
 			synctest.Test(t, func(t *testing.T) {
 				log := slowLog{delay, make(chan string, 1)}

@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // ending counts the ends of one call.
@@ -102,7 +103,7 @@ func TestErrorsOfCalls(t *testing.T) {
 	do := func(h *Driver, ctx context.Context, q proposal) error {
 		e := newEnding()
 		putThen(h, ctx, q, e.end)
-		return receive(t, "the end of the call", e.done)
+		return expect.Receive(t, "the end of the call", e.done)
 	}
 	t.Run("no quorum", func(t *testing.T) {
 		h, _, _ := fakeHost(t, 3)
@@ -131,7 +132,7 @@ func TestErrorsOfCalls(t *testing.T) {
 		require.Zero(t, h.underWay.Load())
 	})
 	t.Run("no cluster service", func(t *testing.T) {
-		n := &drivertest.Node{Called: nodeName(t)}
+		n := &drivertest.Node{Called: drivertest.NodeName(t)}
 		h := unattached(n)
 		require.ErrorIs(t, do(h, context.Background(), proposal{Policy: Return}), status.ErrNoQuorum)
 		require.ErrorIs(t, do(h, late, proposal{}), status.ErrNoQuorum)
@@ -201,17 +202,17 @@ func TestCallsWaitForTheirTurn(t *testing.T) {
 	}
 	requireRunning(atOnce, more)
 	cancels[atOnce+1](errGone)
-	require.Equal(t, errGone, receive(t, "the end of one that waits", ends[atOnce+1].done))
+	require.Equal(t, errGone, expect.Receive(t, "the end of one that waits", ends[atOnce+1].done))
 	requireRunning(atOnce, more-1)
 	cancels[0](errGone)
-	require.Equal(t, errGone, receive(t, "the end of one that runs", ends[0].done))
+	require.Equal(t, errGone, expect.Receive(t, "the end of one that runs", ends[0].done))
 	requireRunning(atOnce, more-2)
 	require.Nil(t, h.calls.all.Items[paxos.OpID(atOnce+1)].place, "the first that waited goes first")
 	require.NotNil(t, h.calls.all.Items[paxos.OpID(atOnce+3)].place)
 	cancelAll(status.ErrClosed)
 	for i, e := range ends {
 		if i != 0 && i != atOnce+1 {
-			require.Equal(t, status.ErrClosed, receive(t, "the end of the rest", e.done))
+			require.Equal(t, status.ErrClosed, expect.Receive(t, "the end of the rest", e.done))
 		}
 	}
 	requireRunning(0, 0)

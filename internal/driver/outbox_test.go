@@ -8,6 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func query(i int, from, to paxos.NodeID) paxos.Envelope {
@@ -24,7 +25,7 @@ func TestMessagesTravelTogether(t *testing.T) {
 		h.post([]paxos.Envelope{query(i, h.Self(), peer)})
 	}
 	release()
-	to, envs := frame(t, receive(t, "the frame", p.Out))
+	to, envs := frame(t, expect.Receive(t, "the frame", p.Out))
 	require.Equal(t, ClusterName, to)
 	require.Len(t, envs, many)
 	for i, env := range envs {
@@ -32,7 +33,7 @@ func TestMessagesTravelTogether(t *testing.T) {
 	}
 	require.Eventually(t, func() bool {
 		return h.Stats.FramesOut.Load()-framesOut == 1 && h.Stats.MessagesOut.Load()-messagesOut == many
-	}, patience, 1)
+	}, expect.Timeout, 1)
 	require.NotZero(t, h.Stats.BytesOut.Load())
 }
 
@@ -41,13 +42,13 @@ func TestWordOfTheChosenLeaves(t *testing.T) {
 	h, p, peer := newFakeLink(t)
 	word := []paxos.Envelope{{From: h.Self(), To: peer, Body: paxos.Chosen{Key: "k"}}}
 	h.post(word)
-	_, envs := frame(t, receive(t, "the word", p.Out))
+	_, envs := frame(t, expect.Receive(t, "the word", p.Out))
 	require.Len(t, envs, 1)
 
 	stopClock(h) // so it would wait for ever
 	h.post(word)
 	h.post([]paxos.Envelope{query(1, h.Self(), peer)})
-	_, envs = frame(t, receive(t, "both", p.Out))
+	_, envs = frame(t, expect.Receive(t, "both", p.Out))
 	require.Len(t, envs, 2)
 }
 
@@ -59,7 +60,7 @@ func TestWordOfAnErasureLeavesAtOnce(t *testing.T) {
 		out.Messages = append(out.Messages, paxos.Envelope{From: h.Self(), To: peer, Body: paxos.Chosen{Key: "k"}})
 		out.Learned = append(out.Learned, paxos.Learned{Key: "k", Entry: &paxos.Entry{Tombstone: true}})
 	})
-	receive(t, "the word", p.Out)
+	expect.Receive(t, "the word", p.Out)
 }
 
 // Ergo's own network may wait for a peer. The node does not.
@@ -70,7 +71,7 @@ func TestPeerThatDoesNotRead(t *testing.T) {
 		h.await(func(*machine.Node, *paxos.Output) {}) // returns, though nobody has read anything
 	}
 	for range 3 {
-		receive(t, "a frame", p.Out)
+		expect.Receive(t, "a frame", p.Out)
 	}
 }
 
@@ -81,6 +82,6 @@ func TestRelayedFrame(t *testing.T) {
 	bytes, err := codec.AppendFrame(nil, from, peer, []paxos.Envelope{query(1, from, peer)})
 	require.NoError(t, err)
 	h.receive("other@host", bytes, false)
-	_, envs := frame(t, receive(t, "the frame", p.Out))
+	_, envs := frame(t, expect.Receive(t, "the frame", p.Out))
 	require.Equal(t, []paxos.Envelope{query(1, from, peer)}, envs)
 }

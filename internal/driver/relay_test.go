@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // Five nodes of which only the first is connected to all. Each serves puts; but what is tied to one of the
@@ -26,7 +27,7 @@ func TestNodesThatAreConnectedToOneMember(t *testing.T) {
 		}
 	}
 	put := func(s *Driver, key string, ties ...paxos.Tie) error {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
 		defer cancel()
 		r := paxos.Request{Kind: paxos.Put, Key: keyOf(key), Value: "\x83a\x01", Ties: ties}
 		_, err := s.Begin(ctx, openScope, r, Return).Wait(ctx)
@@ -39,7 +40,7 @@ func TestNodesThatAreConnectedToOneMember(t *testing.T) {
 	generation := paxos.Tie{Kind: paxos.TieKey, Subject: "generation", Rev: paxos.Rev{Counter: 1 << 60}}
 	cut(true)
 	for i, s := range ss[1:] {
-		require.Eventually(t, func() bool { return drivertest.ConnectedMembers(s) == 2 && s.Serves() }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return drivertest.ConnectedMembers(s) == 2 && s.Serves() }, expect.Timeout, time.Millisecond)
 		require.NoError(t, put(s, fmt.Sprint(i)))
 		require.NoError(t, put(s, fmt.Sprint("timed ", i), until, generation), "no connection ends it")
 		require.ErrorIs(t, tied(s), status.ErrNoQuorum)
@@ -47,7 +48,7 @@ func TestNodesThatAreConnectedToOneMember(t *testing.T) {
 		require.NotErrorIs(t, s.Unfinished(context.DeadlineExceeded, false), status.ErrNoQuorum, "it was only slow")
 	}
 	cut(false)
-	require.Eventually(t, func() bool { return tied(ss[1]) == nil }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return tied(ss[1]) == nil }, expect.Timeout, time.Millisecond)
 }
 
 // On ergo's own distribution nobody knows through whom a message came, so there is no way back to a node without a
@@ -59,7 +60,7 @@ func TestNodeWithoutASeatHasNoRelays(t *testing.T) {
 	for _, s := range others[1:] {
 		net.SetCut(spare, s, true)
 	}
-	require.Eventually(t, func() bool { return !spare.Serves() }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return !spare.Serves() }, expect.Timeout, time.Millisecond)
 	require.Never(t, spare.Serves, 50*time.Millisecond, time.Millisecond)
 }
 
@@ -72,8 +73,8 @@ func TestPutsTiedToNodesThatAQuorumHasLost(t *testing.T) {
 		}
 	}
 	b, c := ss[1], ss[2]
-	require.Eventually(t, func() bool { return drivertest.ConnectedMembers(b) == 2 && b.Serves() }, patience, time.Millisecond)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	require.Eventually(t, func() bool { return drivertest.ConnectedMembers(b) == 2 && b.Serves() }, expect.Timeout, time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
 	defer cancel()
 	r := paxos.Request{Kind: paxos.Put, Key: keyOf("k"), Value: "\x83a\x01",
 		Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: c.Name(), Creation: c.Creation(c.Name())}}}

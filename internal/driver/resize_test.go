@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func resize(s *Driver, ctx context.Context, size int) error {
@@ -31,7 +32,7 @@ func TestResizeEndsWithTheNode(t *testing.T) {
 		ended := make(chan error, 1)
 		go h.Resize(context.Background(), 4, func(err error) { ended <- err })
 		go h.Close()
-		err := receive(t, "the end of the resize", ended) // this one is in no cluster
+		err := expect.Receive(t, "the end of the resize", ended) // this one is in no cluster
 		require.True(t, errors.Is(err, status.ErrClosed) || errors.Is(err, status.ErrRefused), err)
 	}
 }
@@ -39,7 +40,7 @@ func TestResizeEndsWithTheNode(t *testing.T) {
 // A resize ends when the members vote again after they have merged.
 func TestResizeEndsWithAQuorum(t *testing.T) {
 	_, ss := newLossyNet(t, 3, 5)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
 	for _, size := range []int{4, 5} {
 		require.NoError(t, resize(ss[0], ctx, size))
@@ -55,10 +56,10 @@ func TestResizeHeldUp(t *testing.T) {
 	for _, s := range ss[:3] {
 		net.SetMute(s, silent, true)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
 	require.NoError(t, resize(ss[0], ctx, 5))
-	require.Eventually(t, ss[0].Quorum, patience, time.Millisecond)
+	require.Eventually(t, ss[0].Quorum, expect.Timeout, time.Millisecond)
 	require.Equal(t, []string{silent.name}, unmerged(ss[0]))
 	short, cancelShort := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancelShort()
@@ -79,9 +80,9 @@ func TestResizeHeldUp(t *testing.T) {
 		net.SetCut(s, silent, false)
 	}
 	merged := func() bool { return len(unmerged(ss[0])) == 0 }
-	require.Eventually(t, merged, patience, time.Millisecond)
+	require.Eventually(t, merged, expect.Timeout, time.Millisecond)
 	require.NoError(t, resize(ss[0], ctx, 4))
-	require.Eventually(t, merged, patience, time.Millisecond)
+	require.Eventually(t, merged, expect.Timeout, time.Millisecond)
 }
 
 // Members that hang do not answer, and nobody notices that for a while. When the time of a
@@ -104,7 +105,7 @@ func TestResizeInVainIsNotDoneLater(t *testing.T) {
 	require.Zero(t, target)
 	mute(false)
 
-	ctx, cancelAll := context.WithTimeout(context.Background(), patience)
+	ctx, cancelAll := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancelAll()
 	before, _, _ := ss[0].Membership()
 	require.NoError(t, resize(ss[0], ctx, 3), "the size that it has")
@@ -123,16 +124,16 @@ func TestResizeForTwo(t *testing.T) {
 	ss[0].Resize(ctx, 4, func(err error) { first <- err })
 	ss[0].Resize(context.Background(), 4, func(err error) { second <- err })
 	cancel()
-	err := receive(t, "the end of the first", first)
+	err := expect.Receive(t, "the end of the first", first)
 	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, context.Canceled)
 	require.ErrorContains(t, err, "goes on")
 	net.SetMute(ss[0], ss[1], false)
 	net.SetMute(ss[0], ss[2], false)
-	require.NoError(t, receive(t, "the end of the second", second))
+	require.NoError(t, expect.Receive(t, "the end of the second", second))
 
 	ss[0].Resize(context.Background(), 5, func(err error) { first <- err })
-	require.NoError(t, receive(t, "a later resize", first))
+	require.NoError(t, expect.Receive(t, "a later resize", first))
 }
 
 // A resize takes the place of an earlier one of the same node to another size.
@@ -146,9 +147,9 @@ func TestResizeTakesThePlaceOfAnother(t *testing.T) {
 	first, second := make(chan error, 1), make(chan error, 1)
 	ss[0].Resize(context.Background(), 4, func(err error) { first <- err })
 	ss[0].Resize(context.Background(), 5, func(err error) { second <- err })
-	err := receive(t, "the end of the first", first)
+	err := expect.Receive(t, "the end of the first", first)
 	require.ErrorIs(t, err, status.ErrRefused)
 	require.ErrorContains(t, err, "another resize")
 	mute(false)
-	require.NoError(t, receive(t, "the end of the second", second))
+	require.NoError(t, expect.Receive(t, "the end of the second", second))
 }

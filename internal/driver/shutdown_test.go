@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // A node goes on if its cluster service is restarted. If not, the store ends after the
@@ -27,11 +28,11 @@ func TestNodeWithoutAClusterService(t *testing.T) {
 	require.NoError(t, h.Attach(second, Options{Size: 1}, nil))
 	over := make(chan struct{})
 	time.AfterFunc(2*time.Duration(timing.Replace)*time.Millisecond, func() { close(over) })
-	receive(t, "the end of the time of the first", over)
+	expect.Receive(t, "the end of the time of the first", over)
 	require.NoError(t, h.Err())
 
 	h.Detach(second)
-	receive(t, "the end of the store", h.Ended())
+	expect.Receive(t, "the end of the store", h.Ended())
 	require.ErrorIs(t, h.Err(), status.ErrClosed)
 	require.ErrorContains(t, h.Err(), "nobody has started it again")
 }
@@ -57,16 +58,16 @@ func TestEndOfTheStoreUnderAPut(t *testing.T) {
 			return h.core.Sent(id)
 		}
 		return false
-	}, patience, time.Millisecond)
+	}, expect.Timeout, time.Millisecond)
 	h.Fail(errGone)
-	err := receive(t, "the end of the put", e.done)
+	err := expect.Receive(t, "the end of the put", e.done)
 	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, errGone)
 }
 
 // The disk of a store that ends before it begins is closed all the same, so that the next start can have it.
 func TestDiskOfAStoreThatNeverBegan(t *testing.T) {
-	p := &drivertest.Process{On: nodeName(t), Out: make(chan drivertest.Sent)}
+	p := &drivertest.Process{On: drivertest.NodeName(t), Out: make(chan drivertest.Sent)}
 	h := unattached(&drivertest.Node{Called: p.On})
 	h.Close()
 	closed := &closedDisk{Store: new(disktest.Memory).Open(p.On, 1)}
@@ -95,5 +96,5 @@ func TestSweepEndsWithTheNode(t *testing.T) {
 		defer close(swept)
 		h.sweep(math.MaxInt) // as Network does
 	}()
-	receive(t, "the end of the sweep", swept)
+	expect.Receive(t, "the end of the sweep", swept)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // A node waits for the others to be tried for a while, also if its clock was far ahead when it
@@ -44,7 +45,7 @@ func TestInspect(t *testing.T) {
 	cfg, _, _ := h.Membership()
 	q := h.QueryMembers(cfg)
 	q.Inspect("k")
-	reply := receive(t, "the reply", q.Replies)
+	reply := expect.Receive(t, "the reply", q.Replies)
 	require.Equal(t, h.Self(), reply.From)
 	require.IsType(t, paxos.Answer{}, reply.Body)
 	require.Len(t, h.inspections.waiting, 1)
@@ -67,5 +68,5 @@ func TestInspectionAnsweredTwice(t *testing.T) {
 		q.Close()
 		close(done)
 	}()
-	receive(t, "the end of the questions", done)
+	expect.Receive(t, "the end of the questions", done)
 }

@@ -19,7 +19,7 @@ import (
 func TestTraces(t *testing.T) {
 	var spans spanRecorder
 	n := drivertest.NewNet[*Driver](t)
-	start := func(o Options) *Driver { return n.Start(nodeName(t), withOptions(t, o)).Store }
+	start := func(o Options) *Driver { return n.Start(drivertest.NodeName(t), withOptions(t, o)).Store }
 	h := start(Options{Traces: &spans})
 	others := []string{start(Options{}).name, start(Options{}).name}
 	n.Settled(3)

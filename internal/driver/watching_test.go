@@ -21,7 +21,7 @@ func (s silence) Silence() time.Duration { return s.timeout }
 
 // What owners rely on follows the silence of the distribution.
 func TestOwnersGoByTheSilence(t *testing.T) {
-	n := &drivertest.Node{Called: nodeName(t)}
+	n := &drivertest.Node{Called: drivertest.NodeName(t)}
 	p := &drivertest.Process{On: n.Called, Out: make(chan drivertest.Sent)}
 	h := unattached(n)
 	h.SetTransport(silence{timeout: time.Second})

@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // diagnosticTransport is a transport with fixed diagnostics.
@@ -50,7 +51,7 @@ func TestReportDescribesSingleMemberCluster(t *testing.T) {
 	require.Equal(t, []int{1, 1, 0}, []int{r.Size, r.Wished, r.Target})
 	require.Equal(t, []string{"B"}, r.Buckets)
 	require.Empty(t, r.Peers)
-	require.Less(t, r.Up, int64(drivertest.Patience/1e6))
+	require.Less(t, r.Up, int64(expect.Timeout/1e6))
 	v, found := r.Setting("limit ties")
 	require.True(t, found)
 	require.Equal(t, int64(driver.DefaultLimits.Ties), v)
@@ -108,7 +109,7 @@ func TestCensusCountsKeysByBucketAndTiedNode(t *testing.T) {
 		_, err := buckettest.Put(t.Context(), h.Bucket, bucket.Query{Key: key, Value: 1, Ties: ties})
 		require.NoError(t, err)
 	}
-	require.Eventually(t, func() bool { return len(Of(h.Store).Keys) > 0 }, drivertest.Patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(Of(h.Store).Keys) > 0 }, expect.Timeout, time.Millisecond)
 	r := Of(h.Store)
 	require.Equal(t, []status.Number{{Name: "B", Value: 2}}, r.Keys)
 	require.Equal(t, []status.Number{{Name: h.Name(), Value: 1}}, r.Tied)

@@ -9,29 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
-	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
-
-// Patience is how long a test waits for something that must happen.
-const Patience = time.Minute
-
-// Receive waits for a value.
-func Receive[T any](t testing.TB, what string, c <-chan T) T {
-	t.Helper()
-	select {
-	case x := <-c:
-		return x
-	case <-time.After(Patience):
-		require.FailNow(t, "nothing came", what)
-		panic("unreachable")
-	}
-}
 
 var nodes atomic.Int64
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
-	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 // Store is what a Net needs of a store.
@@ -190,8 +190,9 @@ func (n *Net[S]) Life(name string) *Life[S] {
 func (n *Net[S]) Settled(members int) {
 	n.t.Helper()
 	for _, p := range n.All() {
-		require.Eventually(n.t, func() bool { return p.Store.Quorum() && ConnectedMembers(p.Store) == members },
-			Patience, time.Millisecond)
+		expect.Eventually(n.t, "all members to connect to "+p.Node.Called, func() bool {
+			return p.Store.Quorum() && ConnectedMembers(p.Store) == members
+		})
 	}
 }
 

@@ -13,16 +13,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
-
-const patience = drivertest.Patience
-
-func nodeName(t testing.TB) string { return drivertest.NodeName(t) }
-
-func receive[T any](t testing.TB, what string, c <-chan T) T {
-	t.Helper()
-	return drivertest.Receive(t, what, c)
-}
 
 // noBuckets is the Listener of a node without buckets. It treats every tie to a key as a tie to a generation.
 type noBuckets struct{}
@@ -112,13 +104,13 @@ func putThen(h *Driver, ctx context.Context, p proposal, done func(*paxos.Entry,
 }
 
 func put(h *Driver, p proposal) (*paxos.Entry, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
 	return entryOf(beginPut(h, ctx, p).Wait(ctx))
 }
 
 func get(h *Driver, key any) (*paxos.Entry, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
 	return entryOf(h.Begin(ctx, openScope, paxos.Request{Kind: paxos.Get, Key: keyOf(key)}, Retry).Wait(ctx))
 }
