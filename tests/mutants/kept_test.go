@@ -91,7 +91,7 @@ var met = []fault{
 		seeds("seats"), "suspected without cause"},
 	{"nodes not met counted as down too soon",
 		one("configround.go", "		m.graceEnd = now + m.timing.StartupGrace\n", "		m.graceEnd = now + m.timing.StartupGrace/4\n"),
-		seeds("seats"), "suspected without cause"},
+		own("TestStartupGraceDelaysSuspicion"), "Error Trace"},
 	{"a life that was wiped meets nobody anew",
 		one("lookup.go", "= a.ties.nodes, a.ties.everConnected, ", "= a.ties.nodes, nil, "),
 		seeds("seats"), "suspected without cause"},

@@ -104,7 +104,7 @@ var simulated = []fault{
 		seeds("merges"), "two rounds of one node on a key"},
 	{"a process that is left to another member for ever",
 		one("sweep.go", "	for _, d := range slices.SortedFunc(maps.Keys(delegated), paxos.Tie.Compare) {\n		delegated[d].startMonitor(d, out)\n	}\n", ""),
-		seeds("rounds"), "no progress"},
+		own("TestSweepsMonitorDelegatedProcess"), "b monitors a process"},
 	{"erasures that are left to another node for ever",
 		one("eraser.go", "	n.recheckErasures()\n", ""),
 		seeds("fast"), "no progress"},

@@ -34,3 +34,23 @@ func TestDelegatedErasuresAreRecheckedInBoundedSteps(t *testing.T) {
 		inSteps(func(out *paxos.Output) { e.b.Tick(e.Now, out) })
 	}
 }
+
+// The member on which a process runs may have missed its own entry, so the others must not leave the monitor to it
+// permanently.
+func TestSweepsMonitorDelegatedProcess(t *testing.T) {
+	e := newEnding(t)
+	monitors := 0
+	e.OnOutput = func(n *labNode, out *paxos.Output) {
+		if n == e.b {
+			monitors += len(out.Monitors)
+		}
+	}
+	e.put(e.a, "k", process(1))
+	e.settle()
+	require.Zero(t, monitors, "b delegates the monitor to a")
+	for range 3 {
+		e.Input(e.b, func(out *paxos.Output) { e.b.Sweep(e.Now, out) })
+		e.Run(100)
+	}
+	require.Equal(t, 1, monitors, "b monitors a process whose entry has lasted")
+}
