@@ -35,7 +35,7 @@ func TestLoopbackHostnameIsLogged(t *testing.T) {
 	h.healthy(0, 1, "kv@alpha")
 	local := h.run(1, "kv@localhost", "--size", "1", "--no-shell")
 	h.healthy(1, 1, "kv@localhost")
-	require.NotContains(t, local.Logs.String(), "only this machine")
+	require.NotContains(t, local.Logs.String(), "listening on loopback only")
 }
 
 // The name of a node reaches DNS after the node has started, at first with an old address.
@@ -44,7 +44,7 @@ func TestNodeConnectsAfterLateDNSUpdate(t *testing.T) {
 	t.Parallel()
 	h := newHosts(t, 2)
 	a := h.run(0, "kv@alpha", "--size", "1", "--no-shell", "--no-epmd", "--port", "9100")
-	says(t, a, "trying again")
+	says(t, a, "cannot listen on this node's host yet")
 	h.know(0, "192.0.2.7 alpha")
 	says(t, a, "192.0.2.7")
 	h.know(0, "[0] alpha")

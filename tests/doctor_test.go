@@ -145,7 +145,7 @@ func TestDoctorReportsPartition(t *testing.T) {
 	storesSee(t, n.nodes[:2], 1)
 	said, _, _ = doctor(t, on, n.cluster, n.cluster.Cookie(), n.nodes[0].Name)
 	require.Contains(t, said[0], "has no quorum")
-	require.Contains(t, strings.Join(said, "\n"), n.nodes[2].Name+" cannot be")
+	require.Contains(t, strings.Join(said, "\n"), n.nodes[2].Name+" is unreachable")
 
 	// Whoever looks from the side that is cut off must not start the others again: they run.
 	storesSee(t, n.nodes[2:], 1)
