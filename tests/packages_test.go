@@ -54,17 +54,19 @@ func TestMixTaskRunsCluster(t *testing.T) {
 	cmd := o.Command(dir, cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort(), "mix", "paxos_kv.cluster", "--nodes", "2")
 	cmd.Dir = "../clients/elixir"
 	cmd.Env = append(cmd.Env, "MIX_BUILD_PATH="+dir+"/_build")
-	for _, cache := range []string{"GOCACHE", "GOMODCACHE"} { // they are in another home
-		path, err := exec.Command("go", "env", cache).Output()
+	// The task has its own home directory. It needs this user's Go caches, and the Go settings too, because build
+	// flags are part of the cache key.
+	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOENV"} {
+		path, err := exec.Command("go", "env", name).Output()
 		require.NoError(t, err)
-		cmd.Env = append(cmd.Env, cache+"="+strings.TrimSpace(string(path)))
+		cmd.Env = append(cmd.Env, name+"="+strings.TrimSpace(string(path)))
 	}
 	build := exec.Command("go", "build", "-o", dir, "./cmd/node") // the task's own build is quick then, however busy the machine is
 	build.Dir = ".."
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	c := open(t, cmd)
-	c.reads("in a browser at http://")
+	c.reads("status page: http://")
 	c.reads("{quorum,true}")
 	c.enter("put a 1\nexit")
 	c.reads("{ok,1}")
