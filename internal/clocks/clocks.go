@@ -22,13 +22,13 @@ import (
 )
 
 const (
-	// readClocksEvery is how often the clock of each member is read. The first time is while
+	// pollInterval is how often the clock of each member is read. The first time is while
 	// much else begins, so a second one follows soon.
-	readClocksEvery = 30 * time.Second
+	pollInterval = 30 * time.Second
 	// ReadTimeout is how long a member may take to report its clock.
 	ReadTimeout = 3 * time.Second
-	// clockOff is by how much a clock has to be wrong before the log says so.
-	clockOff = time.Second
+	// maxQuietOffset is by how much a clock has to be wrong before the log says so.
+	maxQuietOffset = time.Second
 )
 
 // Config is what an Estimator needs from its node.
@@ -51,35 +51,35 @@ type Config struct {
 type Estimator struct {
 	config Config
 
-	mu sync.Mutex
-	of map[string]*clock
-	// off are the nodes whose clocks were wrong when the log last said so.
-	off map[string]bool
+	mu      sync.Mutex
+	members map[string]*clock
+	// skewed are the nodes whose clocks were wrong when the log last said so.
+	skewed map[string]bool
 }
 
 // New returns an Estimator without samples.
 func New(c Config) *Estimator {
-	return &Estimator{config: c, of: make(map[string]*clock), off: make(map[string]bool)}
+	return &Estimator{config: c, members: make(map[string]*clock), skewed: make(map[string]bool)}
 }
 
 // clock is that of a member. It goes on while the member is away.
 type clock struct {
-	// over is the connection over which it was read last, or is being read.
-	over   peers.Connection
+	// conn is the connection over which it was read last, or is being read.
+	conn   peers.Connection
 	next   time.Time // when to read it again
 	failed bool      // the last attempt to read it, as far as is known
-	// showed is what it showed at a time of this node, give or take doubt. The latter has a
+	// reading is what it showed at a time of this node, give or take doubt. The latter has a
 	// monotonic part, so the clock of this node may jump meanwhile.
-	showed, at time.Time
-	doubt      time.Duration
+	reading, at time.Time
+	uncertainty time.Duration
 }
 
-// showsAt returns what the clock shows at a moment of this node; zero if it was never read.
-func (c *clock) showsAt(now time.Time) time.Time {
+// estimate returns what the clock shows at a moment of this node; zero if it was never read.
+func (c *clock) estimate(now time.Time) time.Time {
 	if c == nil || c.at.IsZero() {
 		return time.Time{}
 	}
-	return c.showed.Add(now.Sub(c.at))
+	return c.reading.Add(now.Sub(c.at))
 }
 
 // Poll has those clocks read that are due. It is called with every tick.
@@ -91,22 +91,22 @@ func (e *Estimator) Poll() {
 	hasSeat := func(name string) bool {
 		return slices.ContainsFunc(cfg.Seats, func(x paxos.Seat) bool { return x.Node.Name == name })
 	}
-	links := e.config.Connections()
-	maps.DeleteFunc(links, func(name string, _ peers.Connection) bool { return !hasSeat(name) })
+	conns := e.config.Connections()
+	maps.DeleteFunc(conns, func(name string, _ peers.Connection) bool { return !hasSeat(name) })
 	now := time.Now()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for name := range e.of {
+	for name := range e.members {
 		if !hasSeat(name) {
-			delete(e.of, name)
+			delete(e.members, name)
 		}
 	}
-	for name, over := range links {
+	for name, conn := range conns {
 		c := e.clockOf(name)
-		if c.over != over || !now.Before(c.next) {
-			c.next = now.Add(readClocksEvery*3/4 + rand.N(readClocksEvery/2))
-			if c.over != over || c.failed {
-				c.over, c.next = over, now.Add(ReadTimeout)
+		if c.conn != conn || !now.Before(c.next) {
+			c.next = now.Add(pollInterval*3/4 + rand.N(pollInterval/2))
+			if c.conn != conn || c.failed {
+				c.conn, c.next = conn, now.Add(ReadTimeout)
 			}
 			c.failed = true // until it is read
 			go e.readClock(name)
@@ -125,46 +125,46 @@ func (e *Estimator) readClock(name string) {
 			return // soon again
 		}
 		if r, err := status.Parse(a.Term); err == nil {
-			ahead, doubt := a.Ahead(r.Now)
-			e.Record(name, a.Came.Add(-doubt), ahead, doubt)
+			ahead, uncertainty := a.Ahead(r.Now)
+			e.Record(name, a.Came.Add(-uncertainty), ahead, uncertainty)
 			return
 		}
 	}
 }
 
 // Record stores a sample: at the local time at, the clock of a member was ahead by the given offset.
-func (e *Estimator) Record(name string, at time.Time, ahead, doubt time.Duration) {
+func (e *Estimator) Record(name string, at time.Time, ahead, uncertainty time.Duration) {
 	e.mu.Lock()
 	c := e.clockOf(name)
 	first := c.at.IsZero()
-	c.showed, c.at, c.doubt, c.failed = at.Add(ahead).Round(0), at, doubt, false
+	c.reading, c.at, c.uncertainty, c.failed = at.Add(ahead).Round(0), at, uncertainty, false
 	e.mu.Unlock()
 	if first {
 		e.config.OnFirstSample()
 	}
-	e.judgeClocks()
+	e.logSkew()
 }
 
 // clockOf returns the clock of a member, and adds it if necessary. It is called with mu held.
 func (e *Estimator) clockOf(name string) *clock {
-	if e.of[name] == nil {
-		e.of[name] = &clock{}
+	if e.members[name] == nil {
+		e.members[name] = &clock{}
 	}
-	return e.of[name]
+	return e.members[name]
 }
 
 // Offsets is what this node knows about the clocks of the members now, and the time on its own.
-func (e *Estimator) Offsets() (of machine.Clocks, own time.Time) {
+func (e *Estimator) Offsets() (offsets machine.Clocks, own time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := time.Now() // read once, or a delay between two readings would count as clock offset
-	of, own = make(machine.Clocks, len(e.of)), now.Round(0)
-	for name, c := range e.of {
-		if at := c.showsAt(now); !at.IsZero() {
-			of[name] = machine.ClockView{Ahead: at.Sub(own).Microseconds(), Doubt: max(c.doubt.Microseconds(), 1)}
+	offsets, own = make(machine.Clocks, len(e.members)), now.Round(0)
+	for name, c := range e.members {
+		if at := c.estimate(now); !at.IsZero() {
+			offsets[name] = machine.ClockView{Ahead: at.Sub(own).Microseconds(), Doubt: max(c.uncertainty.Microseconds(), 1)}
 		}
 	}
-	return of, own
+	return offsets, own
 }
 
 // microseconds is a difference between clocks.
@@ -174,16 +174,16 @@ func microseconds(n int64) time.Duration { return time.Duration(n) * time.Micros
 // the clocks of a quorum show or have passed. Where own differs, it is this node's clock that
 // is wrong.
 func (e *Estimator) QuorumTime() (quorum, own time.Time) {
-	of, own := e.Offsets()
+	offsets, own := e.Offsets()
 	cfg := e.config.Membership()
-	return own.Add(microseconds(of.Quorum(cfg))), own
+	return own.Add(microseconds(offsets.Quorum(cfg))), own
 }
 
 // LatestTime is the latest that QuorumTime may be. Who must stop before a deadline uses it.
 func (e *Estimator) LatestTime() time.Time {
-	of, own := e.Offsets()
+	offsets, own := e.Offsets()
 	cfg := e.config.Membership()
-	return own.Add(microseconds(of.Latest(cfg)))
+	return own.Add(microseconds(offsets.Latest(cfg)))
 }
 
 // KnowsQuorum reports whether the clocks of a quorum have been read. Until then this node relies on its own clock.
@@ -192,40 +192,40 @@ func (e *Estimator) KnowsQuorum() bool {
 	if cfg == nil {
 		return true // there is nobody to ask
 	}
-	of, _ := e.Offsets()
+	offsets, _ := e.Offsets()
 	known := 0
 	for _, seat := range cfg.Seats {
-		if _, read := of[seat.Node.Name]; read || seat.Node.Name == e.config.Name {
+		if _, read := offsets[seat.Node.Name]; read || seat.Node.Name == e.config.Name {
 			known++
 		}
 	}
 	return known >= cfg.Quorum()
 }
 
-// judgeClocks logs which clocks have become wrong, and which are right again. It holds no lock then, as a log may
+// logSkew logs which clocks have become wrong, and which are right again. It holds no lock then, as a log may
 // block, and each tick of the node looks at the clocks.
-func (e *Estimator) judgeClocks() {
-	of, _ := e.Offsets()
-	of[e.config.Name] = machine.ClockView{}
-	right, whose := reference(of), "this node's"
-	if right != 0 {
+func (e *Estimator) logSkew() {
+	offsets, _ := e.Offsets()
+	offsets[e.config.Name] = machine.ClockView{}
+	reference, whose := referenceOffset(offsets), "this node's"
+	if reference != 0 {
 		whose = "those of the other members"
 	}
 	var lines []func()
 	e.mu.Lock()
-	wrong := e.off
-	for _, name := range slices.Sorted(maps.Keys(of)) {
-		off := microseconds(of[name].Ahead - right)
-		switch is := off.Abs()-microseconds(of[name].Doubt) >= clockOff; {
-		case is == wrong[name]:
+	skewed := e.skewed
+	for _, name := range slices.Sorted(maps.Keys(offsets)) {
+		off := microseconds(offsets[name].Ahead - reference)
+		switch is := off.Abs()-microseconds(offsets[name].Doubt) >= maxQuietOffset; {
+		case is == skewed[name]:
 		case is:
-			wrong[name] = true
+			skewed[name] = true
 			lines = append(lines, func() {
 				e.config.Logger().Warn(fmt.Sprintf("the clock of %s is %s %s; set it right: deadlines of keys rest on the clocks of a quorum",
-					name, apart(off), whose))
+					name, formatOffset(off), whose))
 			})
 		default:
-			delete(wrong, name)
+			delete(skewed, name)
 			lines = append(lines, func() { e.config.Logger().Info(fmt.Sprintf("the clock of %s is right again", name)) })
 		}
 	}
@@ -235,14 +235,14 @@ func (e *Estimator) judgeClocks() {
 	}
 }
 
-// reference is how far the right time is ahead of this node's clock: not at all, if at
+// referenceOffset is how far the right time is ahead of this node's clock: not at all, if at
 // least half of the clocks agree with it.
-func reference(of machine.Clocks) int64 {
+func referenceOffset(offsets machine.Clocks) int64 {
 	var all []int64
 	agree := 0
-	for _, c := range of {
+	for _, c := range offsets {
 		all = append(all, c.Ahead)
-		if microseconds(c.Ahead).Abs()-microseconds(c.Doubt) < clockOff {
+		if microseconds(c.Ahead).Abs()-microseconds(c.Doubt) < maxQuietOffset {
 			agree++
 		}
 	}
@@ -253,8 +253,8 @@ func reference(of machine.Clocks) int64 {
 	return all[len(all)/2]
 }
 
-// apart says how far a clock is off.
-func apart(d time.Duration) string {
+// formatOffset says how far a clock is off.
+func formatOffset(d time.Duration) string {
 	word := "ahead of"
 	if d < 0 {
 		word = "behind"
@@ -266,8 +266,8 @@ func apart(d time.Duration) string {
 func (e *Estimator) DescribeSkew() string {
 	quorum, own := e.QuorumTime()
 	off := own.Sub(quorum)
-	if off.Abs() < clockOff {
+	if off.Abs() < maxQuietOffset {
 		return ""
 	}
-	return fmt.Sprintf("the clock of %s is %s those of a quorum", e.config.Name, apart(off))
+	return fmt.Sprintf("the clock of %s is %s those of a quorum", e.config.Name, formatOffset(off))
 }

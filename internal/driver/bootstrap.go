@@ -13,29 +13,29 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// tellApart tells the replica which nodes run and refuse this one, or are refused by it.
-func (s *Driver) tellApart(n *machine.Node, out *paxos.Output) {
+// syncUnconnected tells the replica which nodes run and refuse this one, or are refused by it.
+func (d *Driver) syncUnconnected(n *machine.Node, out *paxos.Output) {
 	a := membership.Unconnected{}
 	if !n.View().Quorum() { // else nothing depends on it
-		a = s.lookApart()
+		a = d.findUnconnected()
 	}
-	if a.Untried != s.apart.Untried || !slices.Equal(a.Refused, s.apart.Refused) {
+	if a.Untried != d.unconnected.Untried || !slices.Equal(a.Refused, d.unconnected.Refused) {
 		n.SetUnconnected(now(), a, out)
-		s.apart = a
+		d.unconnected = a
 	}
 }
 
-// lookApart asks the distribution. It is called with mu held.
-func (s *Driver) lookApart() (a membership.Unconnected) {
-	if s.opts.IgnoreRefusals {
+// findUnconnected asks the distribution. It is called with mu held.
+func (d *Driver) findUnconnected() (a membership.Unconnected) {
+	if d.opts.IgnoreRefusals {
 		return a
 	}
 	select {
-	case <-s.opts.Told:
+	case <-d.opts.Told:
 	default:
-		a.Untried = s.opts.Told != nil
+		a.Untried = d.opts.Told != nil
 	}
-	transport := s.peers.Transport()
+	transport := d.peers.Transport()
 	trouble := transport.Trouble()
 	for name, how := range transport.Contacts() {
 		var erlang interface{ Storeless() }
@@ -53,22 +53,22 @@ func (s *Driver) lookApart() (a membership.Unconnected) {
 	}
 	slices.Sort(a.Refused)
 	// Every attempt ends, and so does a search. But if one should not, this node starts.
-	meet := cmp.Or(s.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
-	a.Untried = a.Untried && s.up() < meet
+	grace := cmp.Or(d.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
+	a.Untried = a.Untried && d.uptime() < grace
 	return a
 }
 
-// withheld says why this node and others found no cluster, though they are enough; "" if
+// explainBlockedBootstrap says why this node and others found no cluster, though they are enough; "" if
 // nothing keeps them from it. See status.Report.
-func (s *Driver) withheld(m machine.View) string {
+func (d *Driver) explainBlockedBootstrap(m machine.View) string {
 	if !m.BootstrapBlocked() {
 		return ""
 	}
-	transport := s.peers.Transport()
+	transport := d.peers.Transport()
 	trouble, knocks, all, seen := transport.Trouble(), transport.Knocks(), []string(nil), make(map[string]bool)
 	for _, r := range m.Refusals() { // this node's own come first
 		why := fmt.Sprintf("%s and it do not let each other in", r.By)
-		if err := cmp.Or(trouble[r.Node], knocks[r.Node]); err != nil && r.By == s.name {
+		if err := cmp.Or(trouble[r.Node], knocks[r.Node]); err != nil && r.By == d.name {
 			why = err.Error()
 		}
 		if !seen[r.Node] {
@@ -79,25 +79,25 @@ func (s *Driver) withheld(m machine.View) string {
 	return "no new, empty cluster begins beside running nodes that may hold the keys: " + strings.Join(all, "; ")
 }
 
-// tellWithheld logs that, once for each node that is the reason.
-func (s *Driver) tellWithheld() {
+// logBlockedBootstrap logs that, once for each node that is the reason.
+func (d *Driver) logBlockedBootstrap() {
 	var of []string
 	why := ""
-	s.View(func(v machine.View) {
-		if why = s.withheld(v); why == "" {
+	d.View(func(v machine.View) {
+		if why = d.explainBlockedBootstrap(v); why == "" {
 			return
 		}
 		for _, x := range v.Refusals() {
 			of = append(of, x.Node)
 		}
 	})
-	s.state.Lock()
-	news := slices.ContainsFunc(of, func(node string) bool { return !slices.Contains(s.withheldFor, node) })
+	d.state.Lock()
+	news := slices.ContainsFunc(of, func(node string) bool { return !slices.Contains(d.loggedBlockers, node) })
 	if news || of == nil {
-		s.withheldFor = of
+		d.loggedBlockers = of
 	}
-	s.state.Unlock()
+	d.state.Unlock()
 	if news {
-		s.Logger().Error(why + ". " + status.Unite)
+		d.Logger().Error(why + ". " + status.Unite)
 	}
 }

@@ -29,34 +29,34 @@ func Capabilities() (atoms etf.List) {
 
 // syncCapabilities copies the known capabilities of a peer to its outbox, and requests them if they are unknown. It is
 // called with mu held.
-func (s *Driver) syncCapabilities(v machine.View, peer string) {
-	if !s.peers.SetCapabilities(peer, v.Capabilities(peer)) {
+func (d *Driver) syncCapabilities(v machine.View, peer string) {
+	if !d.peers.SetCapabilities(peer, v.Capabilities(peer)) {
 		return
 	}
 	incarnation, needs := v.NeedsCapabilities(peer)
-	if !needs || s.capabilityRequests[peer] == incarnation {
+	if !needs || d.capabilityRequests[peer] == incarnation {
 		return
 	}
-	s.capabilityRequests[peer] = incarnation
+	d.capabilityRequests[peer] = incarnation
 	go func() {
-		names, err := s.requestCapabilities(peer)
-		s.step(func(n *machine.Node, out *paxos.Output) {
-			if s.capabilityRequests[peer] == incarnation {
-				delete(s.capabilityRequests, peer)
+		names, err := d.requestCapabilities(peer)
+		d.step(func(n *machine.Node, out *paxos.Output) {
+			if d.capabilityRequests[peer] == incarnation {
+				delete(d.capabilityRequests, peer)
 			}
 			if err == nil {
 				n.SetCapabilities(now(), peer, incarnation, names, out)
-				s.syncCapabilities(n.View(), peer)
+				d.syncCapabilities(n.View(), peer)
 			}
 		})
 	}()
 }
 
 // requestCapabilities calls the cluster service of a peer.
-func (s *Driver) requestCapabilities(peer string) ([]paxos.Capability, error) {
-	ctx, cancel := context.WithTimeout(s.over, capabilitiesTimeout)
+func (d *Driver) requestCapabilities(peer string) ([]paxos.Capability, error) {
+	ctx, cancel := context.WithTimeout(d.ctx, capabilitiesTimeout)
 	defer cancel()
-	a, err := s.Ask(ctx, peer, ClusterName, etf.Atom("capabilities"))
+	a, err := d.Ask(ctx, peer, ClusterName, etf.Atom("capabilities"))
 	switch {
 	case errors.Is(err, ergoext.ErrNoNode):
 		return nil, nil // a node that cannot make calls uses no extensions

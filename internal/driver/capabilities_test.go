@@ -27,16 +27,16 @@ func TestParseCapabilities(t *testing.T) {
 
 // A mark is dropped for a peer that cannot decode it. Otherwise it leaves even if no other message does.
 func TestMarkLeavesOnlyWithCapability(t *testing.T) {
-	h, p, peer := newFakeLink(t)
+	d, p, peer := driverWithPeer(t)
 	mark := func(commits uint64) paxos.Envelope {
-		return paxos.Envelope{From: h.Self(), To: peer, Body: paxos.Progress{Mark: paxos.Mark{Member: h.Self(), Commits: commits}}}
+		return paxos.Envelope{From: d.Self(), To: peer, Body: paxos.Progress{Mark: paxos.Mark{Member: d.Self(), Commits: commits}}}
 	}
-	dropped := h.Stats.Dropped.Load()
-	h.post([]paxos.Envelope{mark(1)})
-	require.Equal(t, dropped+1, h.Stats.Dropped.Load())
+	dropped := d.Stats.Dropped.Load()
+	d.post([]paxos.Envelope{mark(1)})
+	require.Equal(t, dropped+1, d.Stats.Dropped.Load())
 
-	h.peers.SetCapabilities(peer.Name, paxos.Supported())
-	h.post([]paxos.Envelope{mark(2)})
+	d.peers.SetCapabilities(peer.Name, paxos.Supported())
+	d.post([]paxos.Envelope{mark(2)})
 	_, envs := frame(t, expect.Receive(t, "the mark", p.Out))
 	require.Equal(t, []paxos.Envelope{mark(2)}, envs)
 }

@@ -21,23 +21,23 @@ func (l blockedLog) Write(b []byte) (int, error) {
 
 // The node goes on while the log does not take the line about a clock.
 func TestClocksWithABlockedLog(t *testing.T) {
-	h := alone(t)
+	d := singleNode(t)
 	log := blockedLog{make(chan struct{}), make(chan struct{})}
-	h.log.Store(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelInfo})))
-	go h.Clocks.Record("m1", time.Now(), time.Hour, 0)
+	d.log.Store(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelInfo})))
+	go d.Clocks.Record("m1", time.Now(), time.Hour, 0)
 	expect.Receive(t, "the line", log.line)
 	defer close(log.free)
 	ticked := make(chan struct{})
-	go func() { h.tick(); close(ticked) }()
+	go func() { d.tick(); close(ticked) }()
 	expect.Receive(t, "a tick", ticked)
-	_, err := put(h, proposal{Key: 1, Value: 1})
+	_, err := put(d, proposal{Key: 1, Value: 1})
 	require.NoError(t, err)
 }
 
 func TestDiagnosticsHaveOffsetsOfReadClocks(t *testing.T) {
-	h := alone(t)
-	h.Clocks.Record("m1", time.Now(), time.Minute, time.Millisecond)
-	offsets := h.Diagnostics().Clocks
+	d := singleNode(t)
+	d.Clocks.Record("m1", time.Now(), time.Minute, time.Millisecond)
+	offsets := d.Diagnostics().Clocks
 	require.InDelta(t, time.Minute.Microseconds(), offsets["m1"].Ahead, 50_000)
 	require.Equal(t, int64(1000), offsets["m1"].Doubt)
 	require.NotContains(t, offsets, "m2")

@@ -10,54 +10,54 @@ import (
 // Cut is the next moment at which this node is no longer certain of what is tied to it or to
 // its processes. All who wait for that share it, because a program may have very many sessions.
 type Cut struct {
-	cuts  *cuts
-	ctx   context.Context // which ends then
-	end   context.CancelCauseFunc
-	users int // protected by cuts
+	shared *sharedCut
+	ctx    context.Context // which ends then
+	cancel context.CancelCauseFunc
+	users  int // protected by cuts
 }
 
-// cuts has the latest.
-type cuts struct {
+// sharedCut has the latest.
+type sharedCut struct {
 	sync.Mutex
-	cut *Cut
+	current *Cut
 }
 
 // NextCut returns the next Cut. Call Leave in the end.
-func (s *Driver) NextCut() *Cut {
-	if c := s.cuts.join(); c != nil {
+func (d *Driver) NextCut() *Cut {
+	if c := d.cut.join(); c != nil {
 		return c
 	}
-	c := &Cut{cuts: &s.cuts, users: 1}
-	c.ctx, c.end = context.WithCancelCause(s.over)
-	s.Rely(c.ctx, &watch.Holder{}, c.end)
-	s.cuts.share(c)
+	c := &Cut{shared: &d.cut, users: 1}
+	c.ctx, c.cancel = context.WithCancelCause(d.ctx)
+	d.Rely(c.ctx, &watch.Holder{}, c.cancel)
+	d.cut.share(c)
 	return c
 }
 
 // join returns the latest, or nil if that is over.
-func (x *cuts) join() *Cut {
+func (x *sharedCut) join() *Cut {
 	x.Lock()
 	defer x.Unlock()
-	if x.cut == nil || x.cut.Err() != nil {
+	if x.current == nil || x.current.Err() != nil {
 		return nil
 	}
-	x.cut.users++
-	return x.cut
+	x.current.users++
+	return x.current
 }
 
 // share lets others join a Cut. The node hears of it before any later cut: one before that would have gone unnoticed.
-func (x *cuts) share(c *Cut) {
+func (x *sharedCut) share(c *Cut) {
 	x.Lock()
 	defer x.Unlock()
-	x.cut = c
+	x.current = c
 }
 
 // Leave says that a caller of NextCut does not wait any more.
 func (c *Cut) Leave() {
-	c.cuts.Lock()
-	defer c.cuts.Unlock()
+	c.shared.Lock()
+	defer c.shared.Unlock()
 	if c.users--; c.users == 0 {
-		c.end(nil) // so nobody joins it
+		c.cancel(nil) // so nobody joins it
 	}
 }
 

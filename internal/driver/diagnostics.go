@@ -28,14 +28,14 @@ type Diagnostics struct {
 }
 
 // Diagnostics returns the current snapshot. It starts a probe of an idle disk, but does not wait for it.
-func (s *Driver) Diagnostics() Diagnostics {
-	d := Diagnostics{Uptime: s.up(), UnderWay: s.underWay.Load()}
-	d.Clocks, _ = s.Clocks.Offsets()
-	s.View(func(v machine.View) {
-		d.Size, d.Timing, d.BootstrapBlocked = s.opts.Size, s.opts.Timing, s.withheld(v)
-		if d.Persistent = s.disk != nil; d.Persistent {
-			d.DiskStalled, d.DiskWait = s.disk.condition()
+func (d *Driver) Diagnostics() Diagnostics {
+	diag := Diagnostics{Uptime: d.uptime(), UnderWay: d.inFlightBytes.Load()}
+	diag.Clocks, _ = d.Clocks.Offsets()
+	d.View(func(v machine.View) {
+		diag.Size, diag.Timing, diag.BootstrapBlocked = d.opts.Size, d.opts.Timing, d.explainBlockedBootstrap(v)
+		if diag.Persistent = d.disk != nil; diag.Persistent {
+			diag.DiskStalled, diag.DiskWait = d.disk.condition()
 		}
 	})
-	return d
+	return diag
 }

@@ -19,33 +19,33 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// writing puts keys through the buckets of the running nodes until it is stopped, and
+// workload puts keys through the buckets of the running nodes until it is stopped, and
 // keeps what was acknowledged.
-type writing struct {
-	d     *drive
-	tied  bool
-	stop  chan struct{}
-	wg    sync.WaitGroup
-	count atomic.Int64
-	acked sync.Map // key -> Answer
+type workload struct {
+	cluster *diskCluster
+	tied    bool
+	stop    chan struct{}
+	wg      sync.WaitGroup
+	count   atomic.Int64
+	acked   sync.Map // key -> Answer
 }
 
-func (d *drive) write(tied bool) *writing {
-	w := &writing{d: d, tied: tied, stop: make(chan struct{})}
+func (c *diskCluster) write(tied bool) *workload {
+	w := &workload{cluster: c, tied: tied, stop: make(chan struct{})}
 	for range 8 {
 		w.wg.Go(w.loop)
 	}
 	return w
 }
 
-func (w *writing) loop() {
+func (w *workload) loop() {
 	for {
 		select {
 		case <-w.stop:
 			return
 		default:
 		}
-		ps := w.d.All()
+		ps := w.cluster.All()
 		if len(ps) == 0 {
 			time.Sleep(time.Millisecond)
 			continue
@@ -69,21 +69,21 @@ func (w *writing) loop() {
 	}
 }
 
-// over says whether more than n were acknowledged.
-func (w *writing) over(n int) bool {
+// ackedMoreThan says whether more than n were acknowledged.
+func (w *workload) ackedMoreThan(n int) bool {
 	w.acked.Range(func(any, any) bool { n--; return n >= 0 })
 	return n < 0
 }
 
-func (w *writing) end() {
+func (w *workload) finish() {
 	close(w.stop)
 	w.wg.Wait()
 }
 
 // check requires that every acknowledged value can be read through each node.
-func (w *writing) check(t *testing.T) (n int) {
+func (w *workload) check(t *testing.T) (n int) {
 	t.Helper()
-	ps := w.d.All()
+	ps := w.cluster.All()
 	w.acked.Range(func(key, a any) bool {
 		got, err := get(ps[n%len(ps)].Store, key)
 		require.NoError(t, err, "key %v", key)
@@ -94,8 +94,8 @@ func (w *writing) check(t *testing.T) (n int) {
 	return n
 }
 
-func (d *drive) voters() (n int) {
-	for _, p := range d.All() {
+func (c *diskCluster) voters() (n int) {
+	for _, p := range c.All() {
 		if _, _, voting := p.Store.Membership(); voting {
 			n++
 		}
@@ -106,19 +106,19 @@ func (d *drive) voters() (n int) {
 // No message leaves a node that depends on something that is not on its disk yet:
 // promises, votes, answers, what was learned, state for a merge, votes on configurations.
 func TestNothingLeavesBeforeItIsSafe(t *testing.T) {
-	d := newDrive(t)
+	c := newDiskCluster(t)
 	var names []string
 	for range 4 {
-		names = append(names, d.add(3).Node.Called)
+		names = append(names, c.add(3).Node.Called)
 	}
-	d.Settled(3)
-	d.Loses.Store(true)
-	ws := []*writing{d.write(false), d.write(true)}
+	c.Settled(3)
+	c.Loses.Store(true)
+	ws := []*workload{c.write(false), c.write(true)}
 	missing := func() (kinds []string) {
-		d.mu.Lock()
-		defer d.mu.Unlock()
+		c.mu.Lock()
+		defer c.mu.Unlock()
 		for _, k := range []string{"Promise", "Nack", "Accepted", "Answer", "Chosen", "MergeState", "Hello", "ConfigPromise", "ConfigAccepted"} {
-			if d.kinds["paxos."+k] == 0 {
+			if c.kinds["paxos."+k] == 0 {
 				kinds = append(kinds, k)
 			}
 		}
@@ -128,61 +128,61 @@ func TestNothingLeavesBeforeItIsSafe(t *testing.T) {
 	for i := 0; i < 12 || len(missing()) > 0 && time.Now().Before(deadline); i++ {
 		time.Sleep(50 * time.Millisecond) // a life lasts a while; nothing is expected by its end
 		name := names[i%len(names)]
-		d.crash(d.Life(name))
+		c.crash(c.Life(name))
 		if i%3 == 2 {
-			d.renew(name)
+			c.replaceDisk(name)
 		}
-		d.again(name, 3)
-		d.Settled(3)
-		require.Eventually(t, func() bool { return d.voters() == 3 }, expect.Timeout, time.Millisecond)
+		c.restart(name, 3)
+		c.Settled(3)
+		require.Eventually(t, func() bool { return c.voters() == 3 }, expect.Timeout, time.Millisecond)
 	}
-	require.Eventually(t, func() bool { return ws[0].over(100) }, expect.Timeout, time.Millisecond)
+	require.Eventually(t, func() bool { return ws[0].ackedMoreThan(100) }, expect.Timeout, time.Millisecond)
 	for _, w := range ws {
-		w.end()
+		w.finish()
 	}
 	require.Empty(t, missing())
-	require.Empty(t, d.verdict())
-	d.Loses.Store(false)
+	require.Empty(t, c.violations())
+	c.Loses.Store(false)
 	require.Greater(t, ws[0].check(t), 100)
 }
 
 // The witness compares the messages of a start with the disk of that start, not with the
 // empty disk that the node has got since.
 func TestWitnessKnowsTheLife(t *testing.T) {
-	d := newDrive(t)
-	one := d.add(1)
+	c := newDiskCluster(t)
+	one := c.add(1)
 	var frame atomic.Pointer[[]byte]
-	d.Leaves = func(from *lossyProcess, f []byte) {
+	c.Leaves = func(from *netNode, f []byte) {
 		if from == one {
 			frame.Store(&f)
 		}
 	}
-	d.Settled(1)
+	c.Settled(1)
 	_, err := put(one.Store, proposal{Key: 1, Value: 1})
 	require.NoError(t, err)
-	d.add(1) // who is greeted
+	c.add(1) // who is greeted
 	require.Eventually(t, func() bool { return frame.Load() != nil }, expect.Timeout, time.Millisecond)
-	d.crash(one)
-	d.renew(one.Node.Called)
-	d.witness(one, *frame.Load())
-	require.Empty(t, d.verdict())
+	c.crash(one)
+	c.replaceDisk(one.Node.Called)
+	c.checkFrame(one, *frame.Load())
+	require.Empty(t, c.violations())
 }
 
 // The witness finds a disk that reports too early that data is safe.
 func TestWitnessFindsAnFsyncLeftOut(t *testing.T) {
-	d := newDrive(t)
+	c := newDiskCluster(t)
 	for range 3 {
-		d.add(3)
+		c.add(3)
 	}
-	d.Settled(3)
-	require.Empty(t, d.verdict())
-	for _, p := range d.fakeDisks {
-		p.set(sleepy, true)
+	c.Settled(3)
+	require.Empty(t, c.violations())
+	for _, p := range c.fakeDisks {
+		p.set(diskLatency, true)
 		break
 	}
-	w := d.write(false)
-	require.Eventually(t, func() bool { return len(d.verdict()) > 0 }, expect.Timeout, time.Millisecond)
-	w.end()
+	w := c.write(false)
+	require.Eventually(t, func() bool { return len(c.violations()) > 0 }, expect.Timeout, time.Millisecond)
+	w.finish()
 }
 
 // One, several or all nodes restart at any moment. They are the same members as before,
@@ -190,34 +190,34 @@ func TestWitnessFindsAnFsyncLeftOut(t *testing.T) {
 func TestRestartsLoseNothing(t *testing.T) {
 	for _, n := range []int{1, 2, 3} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			d := newDrive(t)
+			c := newDiskCluster(t)
 			var names []string
 			for range 3 {
-				names = append(names, d.add(3).Node.Called)
+				names = append(names, c.add(3).Node.Called)
 			}
-			d.Settled(3)
-			before, _, _ := d.Life(names[0]).Store.Membership()
-			w := d.write(false)
+			c.Settled(3)
+			before, _, _ := c.Life(names[0]).Store.Membership()
+			w := c.write(false)
 			for i := range 8 {
 				time.Sleep(30 * time.Millisecond) // lives last a while, and until enough is written
-				require.Eventually(t, func() bool { return w.over(7 * (i + 1)) }, expect.Timeout, time.Millisecond)
+				require.Eventually(t, func() bool { return w.ackedMoreThan(7 * (i + 1)) }, expect.Timeout, time.Millisecond)
 				rand.Shuffle(3, func(i, j int) { names[i], names[j] = names[j], names[i] })
 				ids := map[string]paxos.NodeID{}
 				for _, name := range names[:n] {
-					ids[name] = d.Life(name).Store.Self()
-					d.crash(d.Life(name))
+					ids[name] = c.Life(name).Store.Self()
+					c.crash(c.Life(name))
 				}
 				for _, name := range names[:n] {
-					require.Equal(t, ids[name], d.again(name, 3).Store.Self())
+					require.Equal(t, ids[name], c.restart(name, 3).Store.Self())
 				}
-				d.Settled(3)
+				c.Settled(3)
 			}
-			w.end()
-			after, _, _ := d.Life(names[0]).Store.Membership()
+			w.finish()
+			after, _, _ := c.Life(names[0]).Store.Membership()
 			require.Equal(t, before.Cluster, after.Cluster)
 			require.Equal(t, before.Epoch, after.Epoch)
 			require.Greater(t, w.check(t), 50)
-			require.Empty(t, d.verdict())
+			require.Empty(t, c.violations())
 		})
 	}
 }
@@ -231,15 +231,15 @@ func TestWritesGoTogether(t *testing.T) {
 	gate.Store(&open)
 	p := &fakeDisk{name: drivertest.NodeName(t), before: func() error { <-*gate.Load(); return nil }}
 	n := &drivertest.Node{Called: p.name}
-	h := unattached(n)
-	require.NoError(t, h.Attach(&drivertest.Process{On: p.name}, Options{Size: 1, Storage: p.open()}, nil))
-	t.Cleanup(h.Close)
-	drivertest.AwaitQuorum(t, h)
+	d := unattached(n)
+	require.NoError(t, d.Attach(&drivertest.Process{On: p.name}, Options{Size: 1, Storage: p.open()}, nil))
+	t.Cleanup(d.Close)
+	drivertest.AwaitQuorum(t, d)
 
 	weight := func() (w int) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		return h.core.Backlog()
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return d.core.Backlog()
 	}
 	idle := func() bool { return weight() == 0 }
 	require.Eventually(t, idle, expect.Timeout, time.Millisecond, "nothing is under way")
@@ -247,13 +247,13 @@ func TestWritesGoTogether(t *testing.T) {
 	release := sync.OnceFunc(func() { gate.Store(&open); close(shut) })
 	t.Cleanup(release) // before the store waits for its disk
 	gate.Store(&shut)
-	commits, writes := h.Stats.Commits.Load(), h.Stats.Writes.Load()
+	commits, writes := d.Stats.Commits.Load(), d.Stats.Writes.Load()
 	const many = 200
 	var ended atomic.Int64
 	var wg sync.WaitGroup
 	for i := range many {
 		wg.Go(func() {
-			_, err := put(h, proposal{Key: i, Value: i})
+			_, err := put(d, proposal{Key: i, Value: i})
 			ended.Add(1)
 			if err != nil {
 				t.Error(err)
@@ -262,23 +262,23 @@ func TestWritesGoTogether(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return weight() > many*512 }, expect.Timeout, time.Millisecond)
 	require.Zero(t, ended.Load())
-	require.Equal(t, commits, h.Stats.Commits.Load())
+	require.Equal(t, commits, d.Stats.Commits.Load())
 	release()
 	wg.Wait()
-	require.GreaterOrEqual(t, h.Stats.Writes.Load()-writes, uint64(many))
-	require.Less(t, h.Stats.Commits.Load()-commits, uint64(many/2))
+	require.GreaterOrEqual(t, d.Stats.Writes.Load()-writes, uint64(many))
+	require.Less(t, d.Stats.Commits.Load()-commits, uint64(many/2))
 	require.Eventually(t, idle, expect.Timeout, time.Millisecond)
-	syncs := h.Stats.SyncTime.Read()
-	require.Equal(t, h.Stats.Commits.Load(), syncs.Total(), "the time of each")
+	syncs := d.Stats.SyncTime.Read()
+	require.Equal(t, d.Stats.Commits.Load(), syncs.Total(), "the time of each")
 	require.Positive(t, syncs.Sum)
 }
 
 // Owners on a node with a disk are told by the same clock and as soon as on any other.
 func TestWatchesOfANodeWithADisk(t *testing.T) {
-	d := newDrive(t)
-	s := d.add(1).Store
-	require.NotZero(t, s.watches)
-	w := s.watchOptions()
+	c := newDiskCluster(t)
+	d := c.add(1).Store
+	require.NotZero(t, d.watches)
+	w := d.watchOptions()
 	require.NotNil(t, w.Clock)
 	require.NotNil(t, w.Lasting)
 }
@@ -288,27 +288,27 @@ var errDisk = errors.New("input/output error")
 // If a disk fails, the store ends on its node, and its callers get an error. The others
 // go on, and the node is back when the disk works again.
 func TestFailingDisk(t *testing.T) {
-	d := newDrive(t)
-	var ps []*lossyProcess
+	c := newDiskCluster(t)
+	var ps []*netNode
 	for range 3 {
-		ps = append(ps, d.add(3))
+		ps = append(ps, c.add(3))
 	}
-	d.Settled(3)
+	c.Settled(3)
 	bad := ps[0]
 	_, err := put(bad.Store, proposal{Key: "before", Value: 1})
 	require.NoError(t, err)
 	for _, p := range ps[1:] { // they would choose without its vote what it asks for before its disk fails
-		d.SetMute(bad.Store, p.Store, true)
+		c.SetMute(bad.Store, p.Store, true)
 	}
 	broken := make(chan struct{})
-	d.fakeDisks[bad.Node.Called].set(func() error { close(broken); return errDisk }, false)
+	c.fakeDisks[bad.Node.Called].set(func() error { close(broken); return errDisk }, false)
 	ended := make(chan error, 1)
 	bad.Store.Resize(context.Background(), 4, func(err error) { ended <- err })
 	_, err = put(bad.Store, proposal{Key: "k", Value: 1})
 	require.ErrorIs(t, err, status.ErrClosed)
 	require.ErrorIs(t, err, errDisk)
 	for _, p := range ps[1:] {
-		d.SetMute(bad.Store, p.Store, false)
+		c.SetMute(bad.Store, p.Store, false)
 	}
 	expect.Receive(t, "the failure", broken)
 	expect.Receive(t, "the word of it", bad.Store.Ended())
@@ -327,43 +327,43 @@ func TestFailingDisk(t *testing.T) {
 	_, err = put(ps[1].Store, proposal{Key: "after", Value: 1})
 	require.NoError(t, err)
 
-	d.Kill(bad)
-	d.fakeDisks[bad.Node.Called].set(sleepy, false)
-	back := d.again(bad.Node.Called, 3)
+	c.Kill(bad)
+	c.fakeDisks[bad.Node.Called].set(diskLatency, false)
+	back := c.restart(bad.Node.Called, 3)
 	require.Equal(t, bad.Store.Self(), back.Store.Self())
 	require.Eventually(t, func() bool { _, _, voting := back.Store.Membership(); return voting }, expect.Timeout, time.Millisecond)
 	for _, key := range []string{"before", "after"} {
 		_, err = get(back.Store, key)
 		require.NoError(t, err)
 	}
-	require.Empty(t, d.verdict())
+	require.Empty(t, c.violations())
 }
 
-// refusing cannot be read.
-type refusing struct{ disk.Store }
+// unreadableDisk cannot be read.
+type unreadableDisk struct{ disk.Store }
 
-func (refusing) Load(func(paxos.Write)) error { return disk.ErrDamaged }
+func (unreadableDisk) Load(func(paxos.Write)) error { return disk.ErrDamaged }
 
 // Data that belongs to another node is refused at the start.
 func TestStorageRefused(t *testing.T) {
 	attach := func(s disk.Store, name string) error {
 		p := &drivertest.Process{On: name}
-		h := unattached(&drivertest.Node{Called: name})
-		require.NoError(t, h.Attach(p, Options{Size: 1, Storage: s}, nil))
-		expect.Receive(t, "the failure", h.Ended())
-		require.ErrorIs(t, h.Err(), status.ErrClosed)
-		h.Tick()
-		require.False(t, h.Quorum())
-		_, err := put(h, proposal{Key: 1, Value: 1})
-		require.Equal(t, h.Err(), err)
-		h.Close()
+		d := unattached(&drivertest.Node{Called: name})
+		require.NoError(t, d.Attach(p, Options{Size: 1, Storage: s}, nil))
+		expect.Receive(t, "the failure", d.Ended())
+		require.ErrorIs(t, d.Err(), status.ErrClosed)
+		d.Tick()
+		require.False(t, d.Quorum())
+		_, err := put(d, proposal{Key: 1, Value: 1})
+		require.Equal(t, d.Err(), err)
+		d.Close()
 		require.ErrorIs(t, s.Append(nil), disk.ErrClosed, "the file is let go")
-		return h.Err()
+		return d.Err()
 	}
 	other := &fakeDisk{name: drivertest.NodeName(t)}
 	require.ErrorIs(t, attach(other.open(), drivertest.NodeName(t)), disk.ErrOtherNode)
 	mine := &fakeDisk{name: drivertest.NodeName(t)}
-	require.ErrorIs(t, attach(refusing{mine.open()}, mine.name), disk.ErrDamaged)
+	require.ErrorIs(t, attach(unreadableDisk{mine.open()}, mine.name), disk.ErrDamaged)
 
 	name := drivertest.NodeName(t)
 	s := (&fakeDisk{name: name}).open()
@@ -377,33 +377,33 @@ func TestStorageRefused(t *testing.T) {
 func TestWhatIsUpBeforeTheStorage(t *testing.T) {
 	p := &fakeDisk{name: drivertest.NodeName(t)}
 	s := p.open()
-	g := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "b@h", Creation: 1}
+	tie := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "b@h", Creation: 1}
 	require.NoError(t, s.Append([]paxos.Write{{Kind: paxos.WriteRecord, Record: paxos.KeyRecord{Key: "k",
-		Held: paxos.Held{Entry: &paxos.Entry{Ties: []paxos.Tie{g}}}}}}))
+		Held: paxos.Held{Entry: &paxos.Entry{Ties: []paxos.Tie{tie}}}}}}))
 	proc := &drivertest.Process{On: p.name}
-	h := unattached(&drivertest.Node{Called: p.name})
-	w := &listingWatcher{}
-	h.SetMonitor(w)
-	done := newEnding()
-	putThen(h, context.Background(), proposal{Key: 1, Value: 2}, done.end)
-	require.NoError(t, h.Attach(proc, Options{Size: 1, Storage: s}, nil))
-	t.Cleanup(h.Close)
-	require.Equal(t, []paxos.MonitorChange{{Tie: g}}, w.watches)
-	drivertest.AwaitQuorum(t, h)
+	d := unattached(&drivertest.Node{Called: p.name})
+	w := &recordingMonitor{}
+	d.SetMonitor(w)
+	done := newCallResult()
+	putThen(d, context.Background(), proposal{Key: 1, Value: 2}, done.record)
+	require.NoError(t, d.Attach(proc, Options{Size: 1, Storage: s}, nil))
+	t.Cleanup(d.Close)
+	require.Equal(t, []paxos.MonitorChange{{Tie: tie}}, w.watches)
+	drivertest.AwaitQuorum(t, d)
 	require.NoError(t, expect.Receive(t, "the end of the put", done.done))
-	a, err := get(h, 1)
+	a, err := get(d, 1)
 	require.NoError(t, err)
-	require.Equal(t, h.ProposerID(), a.Rev.Proposer)
+	require.Equal(t, d.ProposerID(), a.Rev.Proposer)
 	require.Equal(t, s.Incarnation(), a.Rev.Proposer.Incarnation)
 }
 
-// listingWatcher records the ties that it should watch.
-type listingWatcher struct {
+// recordingMonitor records the ties that it should watch.
+type recordingMonitor struct {
 	drivertest.Monitor
 	watches []paxos.MonitorChange
 }
 
-func (w *listingWatcher) Watch(ws []paxos.MonitorChange) { w.watches = append(w.watches, ws...) }
+func (w *recordingMonitor) Watch(ws []paxos.MonitorChange) { w.watches = append(w.watches, ws...) }
 
 // brokenDisk panics when it is read.
 type brokenDisk struct {
@@ -422,11 +422,11 @@ func (b brokenDisk) Close() error {
 func TestPanicAtTheStart(t *testing.T) {
 	n := &drivertest.Node{Called: drivertest.NodeName(t)}
 	p := &drivertest.Process{On: n.Called}
-	h := unattached(n)
+	d := unattached(n)
 	started, broken := make(chan error, 1), brokenDisk{(&fakeDisk{name: n.Called}).open(), make(chan struct{})}
-	go func() { started <- h.Attach(p, Options{Size: 1, Storage: broken}, nil) }()
+	go func() { started <- d.Attach(p, Options{Size: 1, Storage: broken}, nil) }()
 	require.NoError(t, expect.Receive(t, "the end of the start", started))
-	expect.Receive(t, "the end of the store", h.Ended())
-	require.ErrorContains(t, h.Err(), "planted")
+	expect.Receive(t, "the end of the store", d.Ended())
+	require.ErrorContains(t, d.Err(), "planted")
 	expect.Receive(t, "the end of the disk", broken.closed)
 }

@@ -26,15 +26,15 @@ type diskHealth struct {
 	busy, stalled    bool
 	// watchdog fires when the operation has taken status.DiskStallTimeout.
 	watchdog *time.Timer
-	// verdict is closed when the next operation returns or stalls; nil if no caller waits for that.
-	verdict chan struct{}
+	// known is closed when the next operation returns or stalls; nil if no caller waits for that.
+	known chan struct{}
 }
 
-// decide wakes the callers that wait for a verdict. It is called with mu held.
-func (h *diskHealth) decide() {
-	if h.verdict != nil {
-		close(h.verdict)
-		h.verdict = nil
+// notifyWaiters wakes the callers that wait for a verdict. It is called with mu held.
+func (h *diskHealth) notifyWaiters() {
+	if h.known != nil {
+		close(h.known)
+		h.known = nil
 	}
 }
 
@@ -47,12 +47,12 @@ func (h *diskHealth) inFlight() time.Duration {
 }
 
 // timed runs an operation on the disk under the watchdog.
-func (d *committer) timed(operation func() error) error {
-	h := &d.health
+func (c *committer) timed(operation func() error) error {
+	h := &c.health
 	h.mu.Lock()
 	h.busy, h.began = true, status.Monotonic()
 	if h.watchdog == nil {
-		h.watchdog = time.AfterFunc(status.DiskStallTimeout, d.onWatchdog)
+		h.watchdog = time.AfterFunc(status.DiskStallTimeout, c.onWatchdog)
 	} else {
 		h.watchdog.Reset(status.DiskStallTimeout)
 	}
@@ -64,53 +64,53 @@ func (d *committer) timed(operation func() error) error {
 	h.watchdog.Stop()
 	recovered := h.stalled
 	if recovered && err == nil {
-		d.store.Logger().Info("the disk responds again", "after", h.inFlight().Round(time.Millisecond))
+		c.driver.Logger().Info("the disk responds again", "after", h.inFlight().Round(time.Millisecond))
 	}
 	h.busy, h.stalled, h.completed = false, false, status.Monotonic()
-	h.decide()
+	h.notifyWaiters()
 	h.mu.Unlock()
 	if recovered {
-		d.store.NotifyChange()
+		c.driver.NotifyChange()
 	}
 	return err
 }
 
-func (d *committer) onWatchdog() {
-	h := &d.health
+func (c *committer) onWatchdog() {
+	h := &c.health
 	h.mu.Lock()
 	stalls := !h.stalled && h.inFlight() >= status.DiskStallTimeout // the timer may be that of an earlier operation
 	if stalls {
 		h.stalled = true
-		d.store.Logger().Error("the disk does not respond, so this node cannot vote; check the device, and restart no other member",
+		c.driver.Logger().Error("the disk does not respond, so this node cannot vote; check the device, and restart no other member",
 			"waited", status.DiskStallTimeout)
-		h.decide()
+		h.notifyWaiters()
 	}
 	h.mu.Unlock()
 	if stalls {
-		d.store.NotifyChange()
+		c.driver.NotifyChange()
 	}
 }
 
 // check returns nil if the state of the disk is known. Otherwise it requests a probe, and returns a channel that is
 // closed when the state is known. It is called with the health's mu held.
-func (d *committer) check() <-chan struct{} {
-	h := &d.health
+func (c *committer) check() <-chan struct{} {
+	h := &c.health
 	if h.stalled || h.completed != 0 && status.Monotonic()-h.completed < diskProofAge {
 		return nil
 	}
-	if h.verdict == nil {
-		h.verdict = make(chan struct{})
+	if h.known == nil {
+		h.known = make(chan struct{})
 		if !h.busy {
-			wakeUp(d.probes)
+			wakeUp(c.probes)
 		}
 	}
-	return h.verdict
+	return h.known
 }
 
 // probe tests the disk. A failure stops the store, like that of any write.
-func (d *committer) probe() {
-	if err := d.timed(func() error { return probe(d.disk) }); err != nil {
-		d.store.Fail(fmt.Errorf("writing to the disk has failed: %w", err))
+func (c *committer) probe() {
+	if err := c.timed(func() error { return probe(c.disk) }); err != nil {
+		c.driver.Fail(fmt.Errorf("writing to the disk has failed: %w", err))
 	}
 }
 
@@ -123,30 +123,30 @@ func probe(s disk.Store) error {
 
 // condition reports whether the disk is stalled, and for how many milliseconds a pending operation or probe has run. It
 // does not wait for the disk.
-func (d *committer) condition() (stalled bool, waited int64) {
-	d.health.mu.Lock()
-	defer d.health.mu.Unlock()
-	if stalled = d.health.stalled; d.check() != nil || stalled {
-		waited = max(d.health.inFlight().Milliseconds(), 1)
+func (c *committer) condition() (stalled bool, waited int64) {
+	c.health.mu.Lock()
+	defer c.health.mu.Unlock()
+	if stalled = c.health.stalled; c.check() != nil || stalled {
+		waited = max(c.health.inFlight().Milliseconds(), 1)
 	}
 	return stalled, waited
 }
 
 // awaitClose closes ended when the disk is closed, or when it hangs. A system call cannot be canceled, so the
 // committer then stays behind, and closes the disk if the call returns.
-func (d *committer) awaitClose() {
-	defer close(d.ended)
+func (c *committer) awaitClose() {
+	defer close(c.done)
 	for {
-		d.health.mu.Lock()
-		waited := d.health.inFlight()
-		d.health.mu.Unlock()
+		c.health.mu.Lock()
+		waited := c.health.inFlight()
+		c.health.mu.Unlock()
 		if waited >= diskCloseTimeout {
-			d.store.Logger().Error("the node stops without closing its disk, which does not respond; "+
+			c.driver.Logger().Error("the node stops without closing its disk, which does not respond; "+
 				"the data directory stays locked until it does, or until this process exits", "waited", waited.Round(time.Second))
 			return
 		}
 		select {
-		case <-d.closed:
+		case <-c.closed:
 			return
 		case <-time.After(diskCloseTimeout - waited):
 		}
@@ -154,37 +154,37 @@ func (d *committer) awaitClose() {
 }
 
 // committer returns that of the node; nil if it has no data directory.
-func (s *Driver) committer() *committer {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.disk
+func (d *Driver) committer() *committer {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.disk
 }
 
 // DiskStalled reports whether an operation on the disk has been in flight for status.DiskStallTimeout.
-func (s *Driver) DiskStalled() bool {
-	d := s.committer()
-	if d == nil {
+func (d *Driver) DiskStalled() bool {
+	c := d.committer()
+	if c == nil {
 		return false
 	}
-	d.health.mu.Lock()
-	defer d.health.mu.Unlock()
-	return d.health.stalled
+	c.health.mu.Lock()
+	defer c.health.mu.Unlock()
+	return c.health.stalled
 }
 
 // CheckDisk waits until the disk is known to work or to be stalled, at most about status.DiskStallTimeout. It probes
 // an idle disk.
-func (s *Driver) CheckDisk(ctx context.Context) {
-	d := s.committer()
-	if d == nil {
+func (d *Driver) CheckDisk(ctx context.Context) {
+	c := d.committer()
+	if c == nil {
 		return
 	}
-	d.health.mu.Lock()
-	verdict := d.check()
-	d.health.mu.Unlock()
-	if verdict != nil {
+	c.health.mu.Lock()
+	known := c.check()
+	c.health.mu.Unlock()
+	if known != nil {
 		select {
-		case <-verdict:
-		case <-s.Ended():
+		case <-known:
+		case <-d.Ended():
 		case <-ctx.Done():
 		}
 	}

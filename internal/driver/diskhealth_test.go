@@ -41,36 +41,36 @@ func stalledStore(t *testing.T) (*Driver, *hangingDisk, func()) {
 	parts.Long(t)
 	t.Parallel()
 	name := drivertest.NodeName(t)
-	d := &hangingDisk{Store: new(disktest.Memory).Open(name, 1), resume: make(chan struct{}), closed: make(chan struct{})}
-	repair := sync.OnceFunc(func() { close(d.resume) })
-	s := drivertest.NewNet[*Driver](t).Start(name, withOptions(t, Options{Size: 1, Storage: d, Timing: brisk})).Store
+	hung := &hangingDisk{Store: new(disktest.Memory).Open(name, 1), resume: make(chan struct{}), closed: make(chan struct{})}
+	repair := sync.OnceFunc(func() { close(hung.resume) })
+	d := drivertest.NewNet[*Driver](t).Start(name, withOptions(t, Options{Size: 1, Storage: hung, Timing: fastTiming})).Store
 	t.Cleanup(repair)
-	require.Eventually(t, s.Quorum, expect.Timeout, time.Millisecond)
-	d.hangs.Store(true)
-	require.Eventually(t, func() bool { s.CheckDisk(t.Context()); return s.DiskStalled() }, expect.Timeout, 10*time.Millisecond)
-	return s, d, repair
+	require.Eventually(t, d.Quorum, expect.Timeout, time.Millisecond)
+	hung.hangs.Store(true)
+	require.Eventually(t, func() bool { d.CheckDisk(t.Context()); return d.DiskStalled() }, expect.Timeout, 10*time.Millisecond)
+	return d, hung, repair
 }
 
 func TestIdleNodeReportsHungDiskAndRecovers(t *testing.T) {
-	s, _, repair := stalledStore(t)
-	r := s.Diagnostics()
+	d, _, repair := stalledStore(t)
+	r := d.Diagnostics()
 	require.True(t, r.DiskStalled)
 	require.GreaterOrEqual(t, r.DiskWait, int64(2000))
 	resized := make(chan error, 1)
-	s.Resize(context.Background(), 2, func(err error) { resized <- err })
+	d.Resize(context.Background(), 2, func(err error) { resized <- err })
 	require.ErrorIs(t, expect.Receive(t, "the result of the resize", resized), status.ErrNoQuorum)
 
-	changed := s.Changed()
+	changed := d.Changed()
 	repair()
 	expect.Receive(t, "the notification", changed)
-	require.Eventually(t, func() bool { r := s.Diagnostics(); return !r.DiskStalled && r.DiskWait == 0 }, expect.Timeout, time.Millisecond)
+	require.Eventually(t, func() bool { r := d.Diagnostics(); return !r.DiskStalled && r.DiskWait == 0 }, expect.Timeout, time.Millisecond)
 }
 
 func TestCloseReturnsWhileDiskHangs(t *testing.T) {
-	s, d, repair := stalledStore(t)
+	d, hung, repair := stalledStore(t)
 	returned := make(chan struct{})
-	go func() { s.Close(); close(returned) }()
+	go func() { d.Close(); close(returned) }()
 	expect.Receive(t, "the return of Close", returned)
 	repair()
-	expect.Receive(t, "the late close of the disk", d.closed)
+	expect.Receive(t, "the late close of the disk", hung.closed)
 }

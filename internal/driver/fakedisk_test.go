@@ -26,11 +26,11 @@ type fakeDisk struct {
 	mu sync.Mutex
 	// before, if not nil, is called before a batch is written, and can make it fail.
 	before func() error
-	// lies says that it reports a batch as safe before it is.
-	lies  bool
-	holds *machine.Replica // what is safe
-	has   paxos.MemberState
-	ever  map[paxos.Key]paxos.Ballot // the highest that was ever safe
+	// skipsSync says that it reports a batch as safe before it is.
+	skipsSync bool
+	durable   *machine.Replica // what is safe
+	member    paxos.MemberState
+	highest   map[paxos.Key]paxos.Ballot // the highest that was ever safe
 }
 
 // fakeDiskStore is the fakeDisk in the hands of one start of the node.
@@ -39,23 +39,23 @@ type fakeDiskStore struct {
 	p *fakeDisk
 }
 
-var lives uint64 = 1 << 20
+var incarnations uint64 = 1 << 20
 
 // open begins a start of the node.
 func (p *fakeDisk) open() disk.Store {
-	lives++
-	s := p.memory.Open(p.name, lives)
+	incarnations++
+	s := p.memory.Open(p.name, incarnations)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.holds == nil {
-		p.holds, p.ever = machine.NewReplica(s.Self(), 1, 1, 1, paxos.DefaultTiming), make(map[paxos.Key]paxos.Ballot)
+	if p.durable == nil {
+		p.durable, p.highest = machine.NewReplica(s.Self(), 1, 1, 1, paxos.DefaultTiming), make(map[paxos.Key]paxos.Ballot)
 	}
 	return &fakeDiskStore{s, p}
 }
 
 func (s *fakeDiskStore) Append(ws []paxos.Write) error {
 	s.p.mu.Lock()
-	lies := s.p.lies
+	lies := s.p.skipsSync
 	s.p.mu.Unlock()
 	if lies {
 		time.AfterFunc(5*time.Millisecond, func() { _ = s.append(ws) })
@@ -79,12 +79,12 @@ func (s *fakeDiskStore) append(ws []paxos.Write) error {
 		return err
 	}
 	for _, w := range ws {
-		s.p.holds.Load(w)
+		s.p.durable.Load(w)
 		switch k := w.Record.Key; {
 		case w.Kind == paxos.WriteMember:
-			s.p.has = *w.Member
-		case w.Kind == paxos.WriteRecord && w.Record.Held.Own && s.p.ever[k].Less(w.Record.Held.Ballot):
-			s.p.ever[k] = w.Record.Held.Ballot
+			s.p.member = *w.Member
+		case w.Kind == paxos.WriteRecord && w.Record.Held.Own && s.p.highest[k].Less(w.Record.Held.Ballot):
+			s.p.highest[k] = w.Record.Held.Ballot
 		}
 	}
 	return nil
@@ -94,18 +94,18 @@ func (s *fakeDiskStore) append(ws []paxos.Write) error {
 func (p *fakeDisk) set(before func() error, lies bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.before, p.lies = before, lies
+	p.before, p.skipsSync = before, lies
 }
 
-// sleepy takes some time, as a disk does.
-func sleepy() error {
+// diskLatency takes some time, as a disk does.
+func diskLatency() error {
 	time.Sleep(time.Duration(rand.IntN(3000)) * time.Microsecond)
 	return nil
 }
 
 // record is what is safe for a key: what was accepted, and what was promised.
 func (p *fakeDisk) record(key paxos.Key) (held paxos.Held, promised paxos.Ballot) {
-	slot := p.holds.Acceptor.State(paxos.SlotOf(key))
+	slot := p.durable.Acceptor.State(paxos.SlotOf(key))
 	i := slices.IndexFunc(slot.Records, func(r paxos.KeyRecord) bool { return r.Key == key })
 	if i < 0 {
 		return held, paxos.MaxBallot(slot.Floor, paxos.Ballot{Counter: slot.Reserved})
@@ -129,7 +129,7 @@ func (p *fakeDisk) promised(key paxos.Key, b paxos.Ballot) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_, promised := p.record(key)
-	return !promised.Less(b) || !(paxos.Ballot{Counter: p.has.Reserved}).Less(b)
+	return !promised.Less(b) || !(paxos.Ballot{Counter: p.member.Reserved}).Less(b)
 }
 
 // reached says whether it is safe that the node has adopted an epoch and, if it has not
@@ -137,18 +137,18 @@ func (p *fakeDisk) promised(key paxos.Key, b paxos.Ballot) bool {
 func (p *fakeDisk) reached(env paxos.Envelope, rest func(paxos.MemberState) bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	cfg := p.holds.Member.Config()
+	cfg := p.durable.Member.Config()
 	switch {
 	case cfg.Cluster != env.Cluster:
-		return cfg.Cluster != 0 && env.Cluster == 0 || env.Epoch == 0 && rest(p.has) // an instance that is over, or the founding
+		return cfg.Cluster != 0 && env.Cluster == 0 || env.Epoch == 0 && rest(p.member) // an instance that is over, or the founding
 	case cfg.Epoch != env.Epoch:
 		return cfg.Epoch > env.Epoch
 	}
-	return rest(p.has)
+	return rest(p.member)
 }
 
-// drive is a network of nodes with fakeDisks, and a witness that checks what leaves them.
-type drive struct {
+// diskCluster is a network of nodes with fakeDisks, and a witness that checks what leaves them.
+type diskCluster struct {
 	*drivertest.Net[*Driver]
 	t         testing.TB
 	fakeDisks map[string]*fakeDisk
@@ -158,74 +158,74 @@ type drive struct {
 	unsafe    []string
 }
 
-func newDrive(t *testing.T) *drive {
-	d := &drive{Net: drivertest.NewNet[*Driver](t), t: t, fakeDisks: make(map[string]*fakeDisk), kinds: make(map[string]int)}
-	d.Leaves = d.witness
-	return d
+func newDiskCluster(t *testing.T) *diskCluster {
+	c := &diskCluster{Net: drivertest.NewNet[*Driver](t), t: t, fakeDisks: make(map[string]*fakeDisk), kinds: make(map[string]int)}
+	c.Leaves = c.checkFrame
+	return c
 }
 
-// brisk is a timing for the choice of members that loses little time if messages are
+// fastTiming is a timing for the choice of members that loses little time if messages are
 // lost.
-var brisk = paxos.Timing{BootstrapDelay: 200, Settle: 50, Replace: 10000, Recover: 2000, Round: 200, HelloInterval: 100}
+var fastTiming = paxos.Timing{BootstrapDelay: 200, Settle: 50, Replace: 10000, Recover: 2000, Round: 200, HelloInterval: 100}
 
 // add starts a new node with a fakeDisk of its own.
-func (d *drive) add(size int) *lossyProcess {
-	name := drivertest.NodeName(d.t)
-	d.renew(name)
-	return d.again(name, size)
+func (c *diskCluster) add(size int) *netNode {
+	name := drivertest.NodeName(c.t)
+	c.replaceDisk(name)
+	return c.restart(name, size)
 }
 
-// renew gives a node another fakeDisk.
-func (d *drive) renew(name string) {
-	p := &fakeDisk{name: name, before: sleepy}
-	d.mu.Lock()
-	d.fakeDisks[name], d.made = p, append(d.made, p)
-	d.mu.Unlock()
+// replaceDisk gives a node another fakeDisk.
+func (c *diskCluster) replaceDisk(name string) {
+	p := &fakeDisk{name: name, before: diskLatency}
+	c.mu.Lock()
+	c.fakeDisks[name], c.made = p, append(c.made, p)
+	c.mu.Unlock()
 }
 
-// again starts a node again.
-func (d *drive) again(name string, size int) *lossyProcess {
-	return d.Start(name, withOptions(d.t, Options{Size: size, Storage: d.fakeDisks[name].open(), Timing: brisk}))
+// restart starts a node again.
+func (c *diskCluster) restart(name string, size int) *netNode {
+	return c.Start(name, withOptions(c.t, Options{Size: size, Storage: c.fakeDisks[name].open(), Timing: fastTiming}))
 }
 
 // crash ends a node at any moment: a batch that is being written is written or not.
-func (d *drive) crash(l *lossyProcess) {
-	require.NoError(d.t, l.Store.disk.disk.Close())
-	d.Kill(l)
+func (c *diskCluster) crash(l *netNode) {
+	require.NoError(c.t, l.Store.disk.disk.Close())
+	c.Kill(l)
 	l.Store.Close()
 }
 
 // fakeDisk is the disk of this start; a later start of the node may have another.
-func fakeDiskOf(p *lossyProcess) *fakeDisk {
+func fakeDiskOf(p *netNode) *fakeDisk {
 	p.Store.mu.Lock()
 	defer p.Store.mu.Unlock()
 	return p.Store.disk.disk.(*fakeDiskStore).p
 }
 
-// witness checks that no message leaves a node that depends on something unsafe.
-func (d *drive) witness(from *lossyProcess, frame []byte) {
+// checkFrame checks that no message leaves a node that depends on something unsafe.
+func (c *diskCluster) checkFrame(from *netNode, frame []byte) {
 	var dec codec.Decoder
 	sender, _, envs, err := dec.Decode(frame)
-	require.NoError(d.t, err)
+	require.NoError(c.t, err)
 	if sender.Name != from.Node.Called {
 		return // from is only the relay
 	}
 	p := fakeDiskOf(from)
-	d.mu.Lock()
-	made := slices.Clone(d.made)
-	d.mu.Unlock()
+	c.mu.Lock()
+	made := slices.Clone(c.made)
+	c.mu.Unlock()
 	for _, env := range envs {
 		safe := p.safe(env)
 		if b, ok := env.Body.(paxos.Chosen); ok {
 			safe = chosen(made, b.Key, b.Ballot) >= 2
 		}
 		kind := fmt.Sprintf("%T", env.Body)
-		d.mu.Lock()
-		d.kinds[kind]++
+		c.mu.Lock()
+		c.kinds[kind]++
 		if !safe {
-			d.unsafe = append(d.unsafe, fmt.Sprintf("%s: %s %+v", p.name, kind, env))
+			c.unsafe = append(c.unsafe, fmt.Sprintf("%s: %s %+v", p.name, kind, env))
 		}
-		d.mu.Unlock()
+		c.mu.Unlock()
 	}
 }
 
@@ -271,7 +271,7 @@ func box(env paxos.Envelope, m paxos.MemberState) paxos.ConfigAcceptor {
 func chosen(made []*fakeDisk, key paxos.Key, b paxos.Ballot) (n int) {
 	for _, p := range made {
 		p.mu.Lock()
-		if !p.ever[key].Less(b) {
+		if !p.highest[key].Less(b) {
 			n++
 		}
 		p.mu.Unlock()
@@ -279,8 +279,8 @@ func chosen(made []*fakeDisk, key paxos.Key, b paxos.Ballot) (n int) {
 	return n
 }
 
-func (d *drive) verdict() []string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Clone(d.unsafe)
+func (c *diskCluster) violations() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.unsafe)
 }

@@ -31,27 +31,27 @@ var openScope = &Scope{Check: func() error { return nil }, Cache: func(paxos.Lea
 // unattached returns the driver of a fake node, before Attach.
 func unattached(n *drivertest.Node) *Driver { return New(n, n.Called, noBuckets{}) }
 
-// fakeHost returns an attached driver without connections.
-func fakeHost(t testing.TB, size int) (*Driver, *drivertest.Node, *drivertest.Process) {
+// newDriver returns an attached driver without connections.
+func newDriver(t testing.TB, size int) (*Driver, *drivertest.Node, *drivertest.Process) {
 	t.Helper()
-	return fakeHostWith(t, Options{Size: size})
+	return newDriverWith(t, Options{Size: size})
 }
 
-func fakeHostWith(t testing.TB, o Options) (*Driver, *drivertest.Node, *drivertest.Process) {
+func newDriverWith(t testing.TB, o Options) (*Driver, *drivertest.Node, *drivertest.Process) {
 	t.Helper()
 	n, p := drivertest.NewNode(t)
-	h := unattached(n)
-	require.NoError(t, h.Attach(p, o, nil))
-	t.Cleanup(func() { n.Connect(h) })
-	return h, n, p
+	d := unattached(n)
+	require.NoError(t, d.Attach(p, o, nil))
+	t.Cleanup(func() { n.Connect(d) })
+	return d, n, p
 }
 
-// alone returns the driver of a single-node cluster that has a quorum.
-func alone(t *testing.T) *Driver {
+// singleNode returns the driver of a single-node cluster that has a quorum.
+func singleNode(t *testing.T) *Driver {
 	t.Helper()
-	h, _, _ := fakeHost(t, 1)
-	drivertest.AwaitQuorum(t, h)
-	return h
+	d, _, _ := newDriver(t, 1)
+	drivertest.AwaitQuorum(t, d)
+	return d
 }
 
 // frame decodes a message that was sent as a frame.
@@ -62,19 +62,19 @@ func frame(t *testing.T, s drivertest.Sent) (to string, envs []paxos.Envelope) {
 	return s.To.(gen.ProcessID).Name, envs
 }
 
-type lossyProcess = drivertest.Life[*Driver]
+type netNode = drivertest.Life[*Driver]
 
 // withOptions returns the function that creates the driver of a node in a fake network.
-func withOptions(t testing.TB, o Options) func(*lossyProcess) *Driver {
-	return func(p *lossyProcess) *Driver {
-		h := unattached(&p.Node)
-		require.NoError(t, h.Attach(p, o, nil))
-		return h
+func withOptions(t testing.TB, o Options) func(*netNode) *Driver {
+	return func(p *netNode) *Driver {
+		d := unattached(&p.Node)
+		require.NoError(t, d.Attach(p, o, nil))
+		return d
 	}
 }
 
-// newLossyNet starts the given number of drivers as a cluster of size members.
-func newLossyNet(t testing.TB, size, nodes int) (*drivertest.Net[*Driver], []*Driver) {
+// newCluster starts the given number of drivers as a cluster of size members.
+func newCluster(t testing.TB, size, nodes int) (*drivertest.Net[*Driver], []*Driver) {
 	return drivertest.NewCluster(t, size, nodes, withOptions(t, Options{Size: size}))
 }
 
@@ -88,31 +88,31 @@ type proposal struct {
 func keyOf(key any) paxos.Key { return paxos.Key(fmt.Sprintf("\x01B%#v", key)) }
 
 // beginPut submits a put. It ties the key to the current creation of each node that p names.
-func beginPut(h *Driver, ctx context.Context, p proposal) *Operation {
+func beginPut(d *Driver, ctx context.Context, p proposal) *Operation {
 	ties := slices.Clone(p.Ties)
 	for i := range ties {
-		ties[i].Creation = h.Creation(ties[i].Node)
+		ties[i].Creation = d.Creation(ties[i].Node)
 	}
 	r := paxos.Request{Kind: paxos.Put, Key: keyOf(p.Key), Value: paxos.Value(fmt.Sprint(p.Value)), Ties: ties}
-	return h.Begin(ctx, openScope, r, p.Policy)
+	return d.Begin(ctx, openScope, r, p.Policy)
 }
 
 // putThen submits a put, and passes its result to done in another goroutine.
-func putThen(h *Driver, ctx context.Context, p proposal, done func(*paxos.Entry, error)) {
-	op := beginPut(h, ctx, p)
+func putThen(d *Driver, ctx context.Context, p proposal, done func(*paxos.Entry, error)) {
+	op := beginPut(d, ctx, p)
 	go func() { done(entryOf(op.Wait(ctx))) }()
 }
 
-func put(h *Driver, p proposal) (*paxos.Entry, error) {
+func put(d *Driver, p proposal) (*paxos.Entry, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
-	return entryOf(beginPut(h, ctx, p).Wait(ctx))
+	return entryOf(beginPut(d, ctx, p).Wait(ctx))
 }
 
-func get(h *Driver, key any) (*paxos.Entry, error) {
+func get(d *Driver, key any) (*paxos.Entry, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
-	return entryOf(h.Begin(ctx, openScope, paxos.Request{Kind: paxos.Get, Key: keyOf(key)}, Retry).Wait(ctx))
+	return entryOf(d.Begin(ctx, openScope, paxos.Request{Kind: paxos.Get, Key: keyOf(key)}, Retry).Wait(ctx))
 }
 
 func entryOf(r paxos.Result, err error) (*paxos.Entry, error) {

@@ -51,28 +51,28 @@ func (l Limits) withDefaults() (Limits, error) {
 	if longest := max(l.Key, l.Value, l.Ties); longest > codec.MaxFrame { // so that the sums below have a value
 		return l, fmt.Errorf("%w: %d, and at most %d go into a message", ErrLimits, longest, codec.MaxFrame)
 	}
-	if l.UnderWay < l.record()+callBytes {
+	if l.UnderWay < l.maxRecordBytes()+callBytes {
 		return l, fmt.Errorf("%w: %d bytes under way are less than one put may take", ErrLimits, l.UnderWay)
 	}
-	if most := l.record(); most > codec.MaxFrame/2 {
+	if limit := l.maxRecordBytes(); limit > codec.MaxFrame/2 {
 		return l, fmt.Errorf("%w: a key with its value and ties may take %d bytes, and %d go into a message",
-			ErrLimits, most, codec.MaxFrame/2)
+			ErrLimits, limit, codec.MaxFrame/2)
 	}
 	return l, nil
 }
 
-// record is the most that a key takes with its value and its ties.
-func (l Limits) record() int { return 2*l.Key + l.Value + l.Ties*TieBytes }
+// maxRecordBytes is the most that a key takes with its value and its ties.
+func (l Limits) maxRecordBytes() int { return 2*l.Key + l.Value + l.Ties*TieBytes }
 
 // TieBytes is what a tie counts for, in addition to its key if it has one.
 const TieBytes = 256
 
 // Limits are those of this node.
-func (s *Driver) Limits() *Limits { return s.limits.Load() }
+func (d *Driver) Limits() *Limits { return d.limits.Load() }
 
 // TooLarge is the error for a part of a request that exceeds its limit.
-func TooLarge(what string, is, most int) error {
-	return fmt.Errorf("%w: a %s of %d bytes, and at most %d are allowed", status.ErrTooLarge, what, is, most)
+func TooLarge(what string, is, limit int) error {
+	return fmt.Errorf("%w: a %s of %d bytes, and at most %d are allowed", status.ErrTooLarge, what, is, limit)
 }
 
 // callBytes is what a running request counts for in addition to its content: about the
@@ -81,33 +81,33 @@ const callBytes = 4 << 10
 
 // Admission is a request that counts as under way until its End.
 type Admission struct {
-	store *Driver
-	bytes int64
-	took  *status.Histogram
-	began time.Duration
+	driver  *Driver
+	bytes   int64
+	latency *status.Histogram
+	began   time.Duration
 }
 
 // Admit admits a request of that many bytes, or returns ErrBusy. took gets the time until
 // its end.
-func (s *Driver) Admit(took *status.Histogram, bytes int) (Admission, error) {
+func (d *Driver) Admit(latency *status.Histogram, bytes int) (Admission, error) {
 	n := int64(bytes + callBytes)
-	if s.underWay.Add(n) > int64(s.limits.Load().UnderWay) {
-		s.underWay.Add(-n)
-		return Admission{}, s.Busy()
+	if d.inFlightBytes.Add(n) > int64(d.limits.Load().UnderWay) {
+		d.inFlightBytes.Add(-n)
+		return Admission{}, d.Busy()
 	}
-	return Admission{s, n, took, status.Monotonic()}, nil
+	return Admission{d, n, latency, status.Monotonic()}, nil
 }
 
 // End ends the request. It is called once.
 func (a Admission) End() {
-	a.took.Since(a.began)
-	a.store.underWay.Add(-a.bytes)
+	a.latency.Since(a.began)
+	a.driver.inFlightBytes.Add(-a.bytes)
 }
 
 // Busy counts a request that is refused because too many are running, and returns its
 // error.
-func (s *Driver) Busy() error {
-	s.Stats.Busy.Add(1)
+func (d *Driver) Busy() error {
+	d.Stats.Busy.Add(1)
 	return status.ErrBusy
 }
 
@@ -115,22 +115,24 @@ func (s *Driver) Busy() error {
 // trip would not finish sooner: their messages would wait behind each other until they are sent again,
 // which would make a flood worse. The others wait in the queue of calls.
 const (
-	// atOnce is how many operations run at once at least.
-	atOnce = 256
-	// perSecond is about how many a node can decide in a second.
-	perSecond = 50_000
+	// minConcurrency is how many operations run at once at least.
+	minConcurrency = 256
+	// opsPerSecond is about how many a node can decide in a second.
+	opsPerSecond = 50_000
 )
 
-// roomFor is how many operations run at once if the members that decide with this node answer after
+// concurrencyLimit is how many operations run at once if the members that decide with this node answer after
 // trip.
-func roomFor(trip time.Duration) int64 { return max(atOnce, int64(trip*perSecond/time.Second)) }
+func concurrencyLimit(rtt time.Duration) int64 {
+	return max(minConcurrency, int64(rtt*opsPerSecond/time.Second))
+}
 
-// hasRoom says whether another operation may begin. Those that wait for another one on their key do
+// canStart says whether another operation may begin. Those that wait for another one on their key do
 // not count. Where a connection does not keep up, as values are long, no more than atOnce run.
-func (s *Driver) hasRoom(n *machine.Node) bool {
+func (d *Driver) canStart(n *machine.Node) bool {
 	active := n.Active()
-	if active < atOnce {
+	if active < minConcurrency {
 		return true
 	}
-	return int64(active) < roomFor(time.Duration(n.BaseRoundTrip())*time.Microsecond) && !s.peers.Congested()
+	return int64(active) < concurrencyLimit(time.Duration(n.BaseRoundTrip())*time.Microsecond) && !d.peers.Congested()
 }

@@ -16,53 +16,53 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// linkedHost is a store with a distribution that reports creations.
-func linkedHost(t *testing.T) (*Driver, *drivertest.Node, *drivertest.Links, *drivertest.Monitor) {
-	h, n, p := fakeHost(t, 1)
+// driverWithLinks is a store with a distribution that reports creations.
+func driverWithLinks(t *testing.T) (*Driver, *drivertest.Node, *drivertest.Links, *drivertest.Monitor) {
+	d, n, p := newDriver(t, 1)
 	p.Discard(t)
 	l := &drivertest.Links{}
-	h.SetTransport(l)
+	d.SetTransport(l)
 	w := &drivertest.Monitor{}
-	h.SetMonitor(w)
-	return h, n, l, w
+	d.SetMonitor(w)
+	return d, n, l, w
 }
 
 // The store notices that a connection ended and came back between two checks, although
 // the names are the same: the node has restarted, or it is the same start with a new
 // connection.
 func TestLivesAreToldApart(t *testing.T) {
-	h, n, l, w := linkedHost(t)
-	n.Connect(h, "e@host")
-	require.Zero(t, h.Creation("e@host"), "its link is just going")
+	d, n, l, w := driverWithLinks(t)
+	n.Connect(d, "e@host")
+	require.Zero(t, d.Creation("e@host"), "its link is just going")
 	l.Set("e@host", 7, 1)
-	n.Connect(h, "e@host")
-	require.EqualValues(t, 7, h.Creation("e@host"), "from the handshake: it sends no Hello")
+	n.Connect(d, "e@host")
+	require.EqualValues(t, 7, d.Creation("e@host"), "from the handshake: it sends no Hello")
 	require.Equal(t, []string{"e@host"}, w.Ups())
 
-	n.Connect(h, "e@host")
+	n.Connect(d, "e@host")
 	require.Equal(t, []string{"e@host"}, w.Ups(), "nothing is new")
 
 	l.Set("e@host", 7, 2)
-	n.Connect(h, "e@host")
+	n.Connect(d, "e@host")
 	require.Equal(t, []string{"e@host", "e@host"}, w.Ups(), "monitors went with the old link")
 
 	l.Set("e@host", 8, 3)
-	n.Connect(h, "e@host")
-	require.EqualValues(t, 8, h.Creation("e@host"))
+	n.Connect(d, "e@host")
+	require.EqualValues(t, 8, d.Creation("e@host"))
 	require.Len(t, w.Ups(), 3)
 
-	n.Connect(h)
-	require.Zero(t, h.Creation("e@host"))
-	require.Empty(t, h.peers.Connections())
+	n.Connect(d)
+	require.Zero(t, d.Creation("e@host"))
+	require.Empty(t, d.peers.Connections())
 }
 
-// atLoss calls do when the node tells its watches that a connection is lost.
-type atLoss struct {
+// peerDownHook calls do when the node tells its watches that a connection is lost.
+type peerDownHook struct {
 	*watch.Watches
 	do func()
 }
 
-func (a atLoss) OnPeerDown(name string, out *paxos.Output) {
+func (a peerDownHook) OnPeerDown(name string, out *paxos.Output) {
 	a.do()
 	a.Watches.OnPeerDown(name, out)
 }
@@ -70,38 +70,38 @@ func (a atLoss) OnPeerDown(name string, out *paxos.Output) {
 // Those who watch look up buckets when a connection is lost. If state were held, and somebody else waited
 // for it, the store would stand still.
 func TestStateIsFreeWhenAConnectionIsLost(t *testing.T) {
-	h, n, l, _ := linkedHost(t)
+	d, n, l, _ := driverWithLinks(t)
 	losses, free := 0, false
-	h.await(func(n *machine.Node, _ *paxos.Output) {
-		n.SetObserver(atLoss{watch.New(n, nil), func() {
+	d.stepAndWait(func(n *machine.Node, _ *paxos.Output) {
+		n.SetObserver(peerDownHook{watch.New(n, nil), func() {
 			losses++
-			if free = h.state.TryLock(); free {
-				h.state.Unlock()
+			if free = d.state.TryLock(); free {
+				d.state.Unlock()
 			}
 		}})
 	})
 	l.Set("e@host", 7, 1)
-	n.Connect(h, "e@host")
-	n.Connect(h)
+	n.Connect(d, "e@host")
+	n.Connect(d)
 	require.Equal(t, 1, losses)
 	require.True(t, free)
 }
 
-// reached starts a dial immediately, and delivers the node's creation when the dial is over.
-func reached(s *Driver, name string, want uint32) <-chan uint32 {
-	c, done := make(chan uint32, 1), s.Dial(name, want)
+// startDial starts a dial immediately, and delivers the node's creation when the dial is over.
+func startDial(d *Driver, name string, want uint32) <-chan uint32 {
+	c, done := make(chan uint32, 1), d.Dial(name, want)
 	go func() {
 		if done != nil {
 			<-done
 		}
-		c <- s.Creation(name)
+		c <- d.Creation(name)
 	}()
 	return c
 }
 
 func TestReach(t *testing.T) {
-	h, n, l, _ := linkedHost(t)
-	require.Zero(t, expect.Receive(t, "a dial that fails", reached(h, "e@host", 0)))
+	d, n, l, _ := driverWithLinks(t)
+	require.Zero(t, expect.Receive(t, "a dial that fails", startDial(d, "e@host", 0)))
 	require.Equal(t, []string{"e@host"}, l.Dials())
 
 	// Many who want the same node dial it once, and get the result from the network.
@@ -114,17 +114,17 @@ func TestReach(t *testing.T) {
 	}
 	var waiting []<-chan uint32
 	for range 10 {
-		waiting = append(waiting, reached(h, "e@host", 0))
+		waiting = append(waiting, startDial(d, "e@host", 0))
 	}
 	expect.Receive(t, "the dial", dialled)
-	n.Connect(h, "e@host")
+	n.Connect(d, "e@host")
 	for _, c := range waiting {
 		require.EqualValues(t, 7, expect.Receive(t, "the link", c))
 	}
 	require.Len(t, l.Dials(), 2)
 
-	require.EqualValues(t, 7, expect.Receive(t, "what is known", reached(h, "e@host", 7)))
-	require.EqualValues(t, 7, expect.Receive(t, "no other life is linked", reached(h, "e@host", 6)))
+	require.EqualValues(t, 7, expect.Receive(t, "what is known", startDial(d, "e@host", 7)))
+	require.EqualValues(t, 7, expect.Receive(t, "no other life is linked", startDial(d, "e@host", 6)))
 
 	// package dist is ahead: the restarted node is connected, and the store has not
 	// noticed. If the time to wait for that is over first, the question fails.
@@ -132,8 +132,8 @@ func TestReach(t *testing.T) {
 	for creation, start := uint32(8), time.Now(); ; creation++ {
 		l.Set("e@host", creation, uint64(creation))
 		began := time.Now()
-		c := reached(h, "e@host", creation)
-		n.Connect(h, "e@host")
+		c := startDial(d, "e@host", creation)
+		n.Connect(d, "e@host")
 		late := time.Since(began) >= DialTimeout
 		known := expect.Receive(t, "the new life", c)
 		if late && known == creation-1 && time.Since(start) < expect.Timeout {
@@ -145,35 +145,35 @@ func TestReach(t *testing.T) {
 
 	// If the store never notices a connection, the wait ends all the same.
 	l.Set("gone@host", 9, 3)
-	require.Zero(t, expect.Receive(t, "the end of its time", reached(h, "gone@host", 9)))
+	require.Zero(t, expect.Receive(t, "the end of its time", startDial(d, "gone@host", 9)))
 }
 
 // With a distribution that reports no creations, nobody is dialled.
 func TestReachWithoutLinks(t *testing.T) {
-	h, n, _ := fakeHost(t, 1)
-	n.Connect(h, "e@host")
-	require.Zero(t, expect.Receive(t, "the answer", reached(h, "e@host", 0)))
+	d, n, _ := newDriver(t, 1)
+	n.Connect(d, "e@host")
+	require.Zero(t, expect.Receive(t, "the answer", startDial(d, "e@host", 0)))
 }
 
-// easyLinks records how the connections are eased.
-type easyLinks struct {
+// probeRecorder records how the connections are eased.
+type probeRecorder struct {
 	drivertest.Links
 	how func(peer string) (follows, loose bool)
 }
 
-func (l *easyLinks) Ease(how func(peer string) (follows, loose bool)) { l.how = how }
+func (l *probeRecorder) Ease(how func(peer string) (follows, loose bool)) { l.how = how }
 
 // Only members have to notice soon when a node falls silent. The others follow them.
 func TestOnlyMembersLookAfterAll(t *testing.T) {
-	h, n, _ := fakeHost(t, 3)
-	l := &easyLinks{}
-	h.SetTransport(l)
+	d, n, _ := newDriver(t, 3)
+	l := &probeRecorder{}
+	d.SetTransport(l)
 	a, b, c := paxos.NodeID{Name: "a@host", Incarnation: 1}, paxos.NodeID{Name: "b@host", Incarnation: 1}, paxos.NodeID{Name: "c@host", Incarnation: 1}
 	l.Set(c.Name, 7, 1)
 	l.Set("erlang@host", 8, 2)
-	n.Connect(h, c.Name, "erlang@host")
+	n.Connect(d, c.Name, "erlang@host")
 	hear := func(from paxos.NodeID, body paxos.Body) {
-		h.post([]paxos.Envelope{{From: from, To: h.Self(), Body: body}})
+		d.post([]paxos.Envelope{{From: from, To: d.Self(), Body: body}})
 	}
 	hear(c, paxos.Hello{Size: 3, Creation: 7})
 	expect := func(peer string, follows, loose bool) {
@@ -188,7 +188,7 @@ func TestOnlyMembersLookAfterAll(t *testing.T) {
 		}
 		hear(a, paxos.ConfigChosen{Config: &cfg})
 	}
-	h.Tick()
+	d.Tick()
 	expect(a.Name, false, false)
 
 	adopt(1, a, b)
@@ -196,23 +196,23 @@ func TestOnlyMembersLookAfterAll(t *testing.T) {
 	expect(c.Name, false, true)
 	expect("erlang@host", false, false)
 
-	adopt(2, a, b, h.Self())
+	adopt(2, a, b, d.Self())
 	expect(a.Name, false, false)
 	expect(c.Name, false, false)
 }
 
 // A sweep dials the nodes that keys are tied to, and that are not connected.
 func TestSweepDialsNodesOfTies(t *testing.T) {
-	h, n, l, _ := linkedHost(t)
+	d, n, l, _ := driverWithLinks(t)
 	l.Set("here@host", 7, 1)
-	n.Connect(h, "here@host")
-	drivertest.AwaitQuorum(t, h)
+	n.Connect(d, "here@host")
+	drivertest.AwaitQuorum(t, d)
 	pid := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "gone@host", Creation: 7}
-	for key, g := range []paxos.Tie{pid, {Kind: paxos.TieNode, Node: "away@host", Creation: 7}, {Kind: paxos.TieNode, Node: "here@host", Creation: 7}} {
-		_, err := put(h, proposal{Key: key, Value: 1, Ties: []paxos.Tie{g}})
+	for key, tie := range []paxos.Tie{pid, {Kind: paxos.TieNode, Node: "away@host", Creation: 7}, {Kind: paxos.TieNode, Node: "here@host", Creation: 7}} {
+		_, err := put(d, proposal{Key: key, Value: 1, Ties: []paxos.Tie{tie}})
 		require.NoError(t, err)
 	}
-	h.Sweep()
+	d.Sweep()
 	require.Eventually(t, func() bool { return len(l.Dials()) >= 2 }, expect.Timeout, time.Millisecond)
 	require.ElementsMatch(t, []string{"gone@host", "away@host"}, l.Dials())
 }
@@ -233,17 +233,17 @@ func (l *slowLinks) Ease(func(peer string) (follows, loose bool)) {
 
 // Of two goroutines that look whether there is a quorum, the later one has the last word.
 func TestLatestNewsOfTheQuorum(t *testing.T) {
-	h := alone(t)
+	d := singleNode(t)
 	l := &slowLinks{looked: make(chan struct{}), goOn: make(chan struct{})}
-	h.SetTransport(l)
+	d.SetTransport(l)
 	first, second := make(chan struct{}), make(chan struct{})
 	go func() {
-		h.refresh()
+		d.refresh()
 		close(first)
 	}()
 	expect.Receive(t, "that the first one has looked", l.looked)
 	go func() {
-		h.end(status.ErrClosed)
+		d.shutdown(status.ErrClosed)
 		close(second)
 	}()
 	select {
@@ -253,5 +253,5 @@ func TestLatestNewsOfTheQuorum(t *testing.T) {
 	close(l.goOn)
 	expect.Receive(t, "the end of the first", first)
 	expect.Receive(t, "the end of the second", second)
-	require.False(t, h.Quorum())
+	require.False(t, d.Quorum())
 }

@@ -40,13 +40,13 @@ func TestFailureIsLoggedBeforeTheStoreEnds(t *testing.T) {
 	for delay, logged := range map[time.Duration]bool{500 * time.Millisecond: true, time.Hour: false} {
 		t.Run(delay.String(), func(t *testing.T) {
 			n := &drivertest.Node{Called: drivertest.NodeName(t)}
-			s := unattached(n)
+			d := unattached(n)
 			synctest.Test(t, func(t *testing.T) {
 				log := slowLog{delay, make(chan string, 1)}
-				s.log.Store(logqueue.Wrap(slog.New(slog.NewTextHandler(log, nil))))
+				d.log.Store(logqueue.Wrap(slog.New(slog.NewTextHandler(log, nil))))
 				began := time.Now()
-				s.Fail(errGone)
-				require.Error(t, s.Context().Err())
+				d.Fail(errGone)
+				require.Error(t, d.Context().Err())
 				require.Less(t, time.Since(began), 2*time.Second)
 				require.Equal(t, logged, strings.Contains(log.written(), errGone.Error()))
 				time.Sleep(delay) // in fake time, until the queue's goroutine exits
@@ -56,6 +56,6 @@ func TestFailureIsLoggedBeforeTheStoreEnds(t *testing.T) {
 }
 
 func TestAttachQueuesLogLines(t *testing.T) {
-	s, _, _ := fakeHostWith(t, Options{Size: 1, Logger: slog.New(slog.DiscardHandler)})
-	require.Same(t, s.Logger(), logqueue.Wrap(s.Logger()), "Wrap returns a logger that already has a queue")
+	d, _, _ := newDriverWith(t, Options{Size: 1, Logger: slog.New(slog.DiscardHandler)})
+	require.Same(t, d.Logger(), logqueue.Wrap(d.Logger()), "Wrap returns a logger that already has a queue")
 }

@@ -26,41 +26,41 @@ type marksSaver struct {
 
 // followMember schedules a save if the marks have changed, and publishes the member ID if the node has rejoined. It is
 // called after each step, with mu held.
-func (d *committer) followMember(n *machine.Node) {
-	if id := d.store.id.Load(); id.self != n.View().Self() {
-		d.store.id.Store(&identity{n.View().Self(), id.life})
+func (c *committer) followMember(n *machine.Node) {
+	if id := c.driver.id.Load(); id.member != n.View().Self() {
+		c.driver.id.Store(&identity{n.View().Self(), id.proposer})
 	}
-	if m := &d.marks; !m.scheduled && m.version != n.View().MarksVersion() {
+	if m := &c.marks; !m.scheduled && m.version != n.View().MarksVersion() {
 		m.view, m.scheduled = n.View(), true
-		time.AfterFunc(saveMarksDelay, d.saveMarks)
+		time.AfterFunc(saveMarksDelay, c.saveMarks)
 	}
 }
 
 // saveMarks saves the marks if a save is scheduled. A failure only weakens the detection of rollbacks, so the node
 // continues.
-func (d *committer) saveMarks() {
-	m := &d.marks
+func (c *committer) saveMarks() {
+	m := &c.marks
 	m.saving.Lock()
 	defer m.saving.Unlock()
-	d.store.mu.Lock()
+	c.driver.mu.Lock()
 	if !m.scheduled {
-		d.store.mu.Unlock()
+		c.driver.mu.Unlock()
 		return
 	}
 	saved := m.view.SavedMarks()
 	m.version = m.view.MarksVersion()
-	d.store.mu.Unlock()
+	c.driver.mu.Unlock()
 
-	err := d.disk.SaveMarks(saved)
+	err := c.disk.SaveMarks(saved)
 	if err != nil && !m.failing && !errors.Is(err, disk.ErrClosed) {
-		d.store.Logger().Warn("cannot save the marks of the members; after a restart this node may miss a rollback of another member", "err", err)
+		c.driver.Logger().Warn("cannot save the marks of the members; after a restart this node may miss a rollback of another member", "err", err)
 	}
 	m.failing = err != nil
 
 	// The next save is scheduled only now, so that a hung disk blocks one goroutine.
-	d.store.mu.Lock()
-	defer d.store.mu.Unlock()
+	c.driver.mu.Lock()
+	defer c.driver.mu.Unlock()
 	if m.scheduled = m.version != m.view.MarksVersion(); m.scheduled {
-		time.AfterFunc(saveMarksDelay, d.saveMarks)
+		time.AfterFunc(saveMarksDelay, c.saveMarks)
 	}
 }

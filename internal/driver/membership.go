@@ -7,8 +7,8 @@ import (
 
 // Membership returns the configuration of the cluster, nil before the first; the members
 // that are connected; and whether this node's own votes count.
-func (s *Driver) Membership() (cfg *paxos.Config, up []paxos.NodeID, voting bool) {
-	s.View(func(v machine.View) { cfg, up, voting = v.Config(), v.Up(), v.Voting() })
+func (d *Driver) Membership() (cfg *paxos.Config, up []paxos.NodeID, voting bool) {
+	d.View(func(v machine.View) { cfg, up, voting = v.Config(), v.Up(), v.Voting() })
 	if cfg == nil || cfg.Epoch == 0 {
 		cfg = nil
 	}

@@ -10,15 +10,15 @@ import (
 )
 
 // Gone records that ties ended for good.
-func (s *Driver) Gone(gs ...paxos.Tie) {
-	s.Stats.Downs.Add(uint64(len(gs)))
-	s.step(func(n *machine.Node, out *paxos.Output) { n.Gone(now(), gs, out) })
+func (d *Driver) Gone(ties ...paxos.Tie) {
+	d.Stats.Downs.Add(uint64(len(ties)))
+	d.step(func(n *machine.Node, out *paxos.Output) { n.Gone(now(), ties, out) })
 }
 
 // Observe has the monitor watch a process now, if a key here is tied to it: it may have been left to
 // another member. When it returns, the monitor has been asked.
-func (s *Driver) Observe(g paxos.Tie) {
-	s.await(func(n *machine.Node, out *paxos.Output) { n.Observe(now(), g, out) })
+func (d *Driver) Observe(tie paxos.Tie) {
+	d.stepAndWait(func(n *machine.Node, out *paxos.Output) { n.Observe(now(), tie, out) })
 }
 
 // Monitor observes processes for the store, and calls Gone.
@@ -30,13 +30,13 @@ type Monitor interface {
 	Up(name string)
 	// Alive asks the node of a pid whether the process is running. It must not block. It
 	// may never call answer.
-	Alive(pid etf.Pid, answer func(bool))
+	Alive(pid etf.Pid, reply func(bool))
 	// Connected asks the monitors of some nodes whether these are connected to this start
 	// of a node. It must not block. It calls answer at most once for each of them.
-	Connected(nodes []string, name string, creation uint32, answer func(bool))
+	Connected(nodes []string, name string, creation uint32, reply func(bool))
 	// End ends a process of this node by end, and calls told when the process has ended and
 	// all who monitored it have been sent word. It must not block.
-	End(pid etf.Pid, end, told func())
+	End(pid etf.Pid, end, reported func())
 	// Ended says that a process of this node is about to end that tells so itself. It must not block.
 	Ended(pid etf.Pid)
 	// Free asks the monitors of some nodes, of which this one may be one, to call free when no
@@ -47,74 +47,74 @@ type Monitor interface {
 
 // SetMonitor sets the monitor; nil means none. It gets all ties at once, because a
 // monitor that replaces another has none of them.
-func (s *Driver) SetMonitor(w Monitor) {
-	s.state.Lock()
-	s.monitor = w
-	s.state.Unlock()
-	if w == nil {
+func (d *Driver) SetMonitor(m Monitor) {
+	d.state.Lock()
+	d.monitor = m
+	d.state.Unlock()
+	if m == nil {
 		return
 	}
-	s.View(func(v machine.View) { w.Watch(watchesOf(v)) })
+	d.View(func(v machine.View) { m.Watch(monitoredTies(v)) })
 }
 
-// watchesOf returns all ties that a replica wants observed.
-func watchesOf(v machine.View) (ws []paxos.MonitorChange) {
-	for _, g := range v.Watched() {
-		ws = append(ws, paxos.MonitorChange{Tie: g})
+// monitoredTies returns all ties that a replica wants observed.
+func monitoredTies(v machine.View) (ws []paxos.MonitorChange) {
+	for _, tie := range v.Watched() {
+		ws = append(ws, paxos.MonitorChange{Tie: tie})
 	}
 	return ws
 }
 
-func (s *Driver) watch(ws []paxos.MonitorChange) {
-	if w := s.Monitor(); w != nil {
-		w.Watch(ws)
+func (d *Driver) updateMonitor(ws []paxos.MonitorChange) {
+	if m := d.Monitor(); m != nil {
+		m.Watch(ws)
 	}
 }
 
 // Monitor returns the current monitor, or nil.
-func (s *Driver) Monitor() Monitor {
-	s.state.RLock()
-	defer s.state.RUnlock()
-	return s.monitor
+func (d *Driver) Monitor() Monitor {
+	d.state.RLock()
+	defer d.state.RUnlock()
+	return d.monitor
 }
 
 // Runs says whether a process of this node is running.
-func (s *Driver) Runs(pid etf.Pid) bool {
-	p := s.server()
-	return string(pid.Node) == s.name && p != nil && p.Self().Creation == pid.Creation && s.node.ProcessByPid(pid) != nil
+func (d *Driver) Runs(pid etf.Pid) bool {
+	p := d.clusterService()
+	return string(pid.Node) == d.name && p != nil && p.Self().Creation == pid.Creation && d.node.ProcessByPid(pid) != nil
 }
 
 const (
-	// sweepPieces is how many steps a Sweep takes, with a few thousand ties each. That
+	// maxSweepSteps is how many steps a Sweep takes, with a few thousand ties each. That
 	// covers all ties of most nodes; with a million ties, it keeps the processor time
 	// low.
-	sweepPieces = 16
-	// sweepStones is how many tombstones are collected at a time. After a long absence of a
+	maxSweepSteps = 16
+	// maxSweepTombstones is how many tombstones are collected at a time. After a long absence of a
 	// member there are very many.
-	sweepStones = 8_000
+	maxSweepTombstones = 8_000
 )
 
 // Sweep erases entries that are down as far as this node knows, and collects tombstones. It dials
 // the nodes that entries are tied to and that are not connected. If there are many, it continues the
 // next time.
-func (s *Driver) Sweep() {
-	for _, name := range s.sweep(sweepPieces) {
-		s.Dial(name, 0)
+func (d *Driver) Sweep() {
+	for _, name := range d.sweep(maxSweepSteps) {
+		d.Dial(name, 0)
 	}
-	s.step(func(n *machine.Node, out *paxos.Output) { n.CollectHeld(now(), sweepStones, out) })
+	d.step(func(n *machine.Node, out *paxos.Output) { n.CollectHeld(now(), maxSweepTombstones, out) })
 }
 
 // sweep checks ties in up to pieces steps, and lets other requests in between. If the
 // node has ended meanwhile, there is no replica to say that nothing is left. It returns the nodes
 // that entries are tied to and that are not connected.
-func (s *Driver) sweep(pieces int) (away []string) {
-	for more := true; more && pieces > 0; pieces-- {
+func (d *Driver) sweep(steps int) (disconnected []string) {
+	for more := true; more && steps > 0; steps-- {
 		more = false
-		s.await(func(n *machine.Node, out *paxos.Output) {
+		d.stepAndWait(func(n *machine.Node, out *paxos.Output) {
 			more = n.Sweep(now(), out)
-			away = append(away, out.Disconnected...)
+			disconnected = append(disconnected, out.Disconnected...)
 		})
 	}
-	slices.Sort(away)
-	return slices.Compact(away)
+	slices.Sort(disconnected)
+	return slices.Compact(disconnected)
 }

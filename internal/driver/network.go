@@ -8,104 +8,104 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-func (s *Driver) started() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.core != nil
+func (d *Driver) started() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.core != nil
 }
 
 // refresh checks whether nodes or the quorum have changed, and notifies those who wait
 // for that.
-func (s *Driver) refresh() {
-	s.refreshing.Lock() // or the news of another might be replaced by older ones
+func (d *Driver) refresh() {
+	d.refreshing.Lock() // or the news of another might be replaced by older ones
 	var nodes, size int
 	var quorum, serves bool
-	s.View(func(v machine.View) {
+	d.View(func(v machine.View) {
 		nodes, size, quorum, serves = len(v.Nodes()), v.Size(), v.Quorum(), v.Serves()
 	})
-	s.ease()
-	s.state.Lock()
-	lost, ends := s.quorum && !quorum, s.serving && !serves
-	news := quorum != s.quorum || serves != s.serving || nodes != s.nodes
-	s.quorum, s.serving, s.nodes = quorum, serves, nodes
-	if news {
-		close(s.changed)
-		s.changed = make(chan struct{})
+	d.tuneProbes()
+	d.state.Lock()
+	lostDirect, lostAny := d.quorum && !quorum, d.serving && !serves
+	changed := quorum != d.quorum || serves != d.serving || nodes != d.nodes
+	d.quorum, d.serving, d.nodes = quorum, serves, nodes
+	if changed {
+		close(d.changed)
+		d.changed = make(chan struct{})
 	}
-	events := s.events
-	s.state.Unlock()
-	s.refreshing.Unlock()
-	if lost || ends {
-		s.quorumLost(!ends)
+	onChange := d.onChange
+	d.state.Unlock()
+	d.refreshing.Unlock()
+	if lostDirect || lostAny {
+		d.onQuorumLost(!lostAny)
 	}
-	if !news {
+	if !changed {
 		return
 	}
 	yes := "no"
 	if quorum {
 		yes = "yes"
 	}
-	if s.Err() == nil {
-		s.Logger().Info(fmt.Sprintf("nodes connected: %d; size of the cluster: %d [quorum:%s]", nodes, size, yes))
+	if d.Err() == nil {
+		d.Logger().Info(fmt.Sprintf("nodes connected: %d; size of the cluster: %d [quorum:%s]", nodes, size, yes))
 	}
-	if events != nil {
-		events()
+	if onChange != nil {
+		onChange()
 	}
 }
 
-// tellMissing logs, whenever it changes, which members a cluster without a quorum waits
+// logMissingMembers logs, whenever it changes, which members a cluster without a quorum waits
 // for. A name must be missing in two ticks in a row: a node that joins learns of the
 // seats from the first member that it is connected to, a moment before it is connected to
 // the others.
-func (s *Driver) tellMissing() {
+func (d *Driver) logMissingMembers() {
 	var missing []string
-	s.View(func(v machine.View) { missing = v.Missing() })
-	s.state.Lock()
-	steady := slices.Equal(missing, s.missing)
-	news := steady && !slices.Equal(missing, s.named)
-	s.missing = missing
+	d.View(func(v machine.View) { missing = v.Missing() })
+	d.state.Lock()
+	steady := slices.Equal(missing, d.missing)
+	changed := steady && !slices.Equal(missing, d.loggedMissing)
+	d.missing = missing
 	if steady {
-		s.named = missing
+		d.loggedMissing = missing
 	}
-	s.state.Unlock()
-	if news && len(missing) > 0 {
-		s.Logger().Warn("no quorum; missing members: " + strings.Join(missing, ", "))
+	d.state.Unlock()
+	if changed && len(missing) > 0 {
+		d.Logger().Warn("no quorum; missing members: " + strings.Join(missing, ", "))
 	}
 }
 
 // Changed is closed at the next change of the network, the quorum or the
 // buckets.
-func (s *Driver) Changed() <-chan struct{} {
-	s.state.RLock()
-	defer s.state.RUnlock()
-	return s.changed
+func (d *Driver) Changed() <-chan struct{} {
+	d.state.RLock()
+	defer d.state.RUnlock()
+	return d.changed
 }
 
 // NotifyChange wakes the goroutines that wait on Changed.
-func (s *Driver) NotifyChange() {
-	s.state.Lock()
-	close(s.changed)
-	s.changed = make(chan struct{})
-	s.state.Unlock()
+func (d *Driver) NotifyChange() {
+	d.state.Lock()
+	close(d.changed)
+	d.changed = make(chan struct{})
+	d.state.Unlock()
 }
 
 // Quorum says whether enough members are connected to this node itself.
-func (s *Driver) Quorum() bool { return s.serves(true) }
+func (d *Driver) Quorum() bool { return d.serves(true) }
 
 // Serves says whether this node reaches enough members for requests that rest on no connection.
-func (s *Driver) Serves() bool { return s.serves(false) }
+func (d *Driver) Serves() bool { return d.serves(false) }
 
 // serves says whether there is a quorum for requests; near says that its members have to be connected to this
 // node itself.
-func (s *Driver) serves(near bool) bool {
-	s.state.RLock()
-	defer s.state.RUnlock()
-	return s.quorum || s.serving && !near
+func (d *Driver) serves(direct bool) bool {
+	d.state.RLock()
+	defer d.state.RUnlock()
+	return d.quorum || d.serving && !direct
 }
 
 // Creation is the Erlang creation of a connected node, or of this one; 0 if it is not
 // connected. Without Links it is known only for nodes of the store.
-func (s *Driver) Creation(name string) (c uint32) {
-	s.View(func(v machine.View) { c = v.Creation(name) })
+func (d *Driver) Creation(name string) (c uint32) {
+	d.View(func(v machine.View) { c = v.Creation(name) })
 	return c
 }

@@ -20,15 +20,15 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// ending counts the ends of one call.
-type ending struct {
+// callResult counts the ends of one call.
+type callResult struct {
 	n    atomic.Int32
 	done chan error
 }
 
-func newEnding() *ending { return &ending{done: make(chan error, 2)} }
+func newCallResult() *callResult { return &callResult{done: make(chan error, 2)} }
 
-func (e *ending) end(_ *paxos.Entry, err error) {
+func (e *callResult) record(_ *paxos.Entry, err error) {
 	e.n.Add(1)
 	e.done <- err
 }
@@ -36,7 +36,7 @@ func (e *ending) end(_ *paxos.Entry, err error) {
 // A call whose context ends at any moment ends exactly once, and its result agrees with
 // the state afterwards.
 func TestCancelledAtAnyMoment(t *testing.T) {
-	h := alone(t)
+	d := singleNode(t)
 	const workers, each = 4, 300
 	var ends sync.Map
 	var wg sync.WaitGroup
@@ -44,7 +44,7 @@ func TestCancelledAtAnyMoment(t *testing.T) {
 		wg.Go(func() {
 			for i := range each {
 				ctx, cancel := context.WithCancelCause(context.Background())
-				e := newEnding()
+				e := newCallResult()
 				key := fmt.Sprint(w, "/", i)
 				ends.Store(key, e)
 				go func() {
@@ -53,13 +53,13 @@ func TestCancelledAtAnyMoment(t *testing.T) {
 					}
 					cancel(errGone)
 				}()
-				putThen(h, ctx, proposal{Key: key, Value: i}, e.end)
+				putThen(d, ctx, proposal{Key: key, Value: i}, e.record)
 				err := <-e.done
 				if err != nil && !errors.Is(err, errGone) {
 					t.Errorf("key %s: %v", key, err)
 				}
 				if err == nil || !errors.Is(err, status.ErrIndeterminate) {
-					if _, got := get(h, key); errors.Is(got, status.ErrNotFound) != (err != nil) {
+					if _, got := get(d, key); errors.Is(got, status.ErrNotFound) != (err != nil) {
 						t.Errorf("key %s: put %v, get %v", key, err, got)
 					}
 				}
@@ -68,11 +68,11 @@ func TestCancelledAtAnyMoment(t *testing.T) {
 	}
 	wg.Wait()
 	ends.Range(func(key, e any) bool {
-		require.EqualValues(t, 1, e.(*ending).n.Load(), key)
+		require.EqualValues(t, 1, e.(*callResult).n.Load(), key)
 		return true
 	})
-	require.Empty(t, h.calls.all.Items)
-	require.True(t, h.Quorum())
+	require.Empty(t, d.calls.all.Items)
+	require.True(t, d.Quorum())
 }
 
 var errGone = errors.New("gone")
@@ -80,19 +80,19 @@ var errGone = errors.New("gone")
 // A call that does not wait for a quorum ends when the quorum is lost; others go on
 // waiting.
 func TestQuorumLostEndsCalls(t *testing.T) {
-	h, _, _ := fakeHost(t, 3)
+	d, _, _ := newDriver(t, 3)
 	done := make(chan error, 2)
 	for _, policy := range []WithoutQuorum{Return, Retry} {
-		h.state.Lock()
-		h.quorum = true // as it was a moment ago
-		h.state.Unlock()
-		h.start(t.Context(), &call{scope: openScope, policy: policy, request: paxos.Request{Kind: paxos.Put, Key: "k"},
-			end: func(_ paxos.Result, err error) { done <- err }})
+		d.state.Lock()
+		d.quorum = true // as it was a moment ago
+		d.state.Unlock()
+		d.start(t.Context(), &call{scope: openScope, policy: policy, request: paxos.Request{Kind: paxos.Put, Key: "k"},
+			complete: func(_ paxos.Result, err error) { done <- err }})
 	}
-	h.quorumLost(false)
+	d.onQuorumLost(false)
 	require.Equal(t, status.ErrNoQuorum, <-done, "nothing was proposed")
 	require.Empty(t, done)
-	require.Len(t, h.calls.all.Items, 1)
+	require.Len(t, d.calls.all.Items, 1)
 }
 
 func TestErrorsOfCalls(t *testing.T) {
@@ -100,99 +100,99 @@ func TestErrorsOfCalls(t *testing.T) {
 	cancel(errGone)
 	late, stop := context.WithDeadline(context.Background(), time.Now())
 	defer stop()
-	do := func(h *Driver, ctx context.Context, q proposal) error {
-		e := newEnding()
-		putThen(h, ctx, q, e.end)
+	do := func(d *Driver, ctx context.Context, q proposal) error {
+		e := newCallResult()
+		putThen(d, ctx, q, e.record)
 		return expect.Receive(t, "the end of the call", e.done)
 	}
 	t.Run("no quorum", func(t *testing.T) {
-		h, _, _ := fakeHost(t, 3)
-		require.ErrorIs(t, do(h, context.Background(), proposal{Policy: Return}), status.ErrNoQuorum)
-		err := do(h, late, proposal{})
+		d, _, _ := newDriver(t, 3)
+		require.ErrorIs(t, do(d, context.Background(), proposal{Policy: Return}), status.ErrNoQuorum)
+		err := do(d, late, proposal{})
 		require.ErrorIs(t, err, status.ErrNoQuorum, "a deadline says why")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Equal(t, errGone, do(h, cancelled, proposal{}), "who cancels knows why")
-		require.EqualValues(t, 2, h.Stats.NoQuorum.Load())
+		require.Equal(t, errGone, do(d, cancelled, proposal{}), "who cancels knows why")
+		require.EqualValues(t, 2, d.Stats.NoQuorum.Load())
 	})
 	t.Run("quorum", func(t *testing.T) {
-		h := alone(t)
-		require.Equal(t, errGone, do(h, cancelled, proposal{}))
-		require.ErrorIs(t, do(h, late, proposal{}), context.DeadlineExceeded)
-		require.NotErrorIs(t, do(h, late, proposal{}), status.ErrNoQuorum)
-		require.EqualValues(t, 2, h.Stats.Timeout.Load())
+		d := singleNode(t)
+		require.Equal(t, errGone, do(d, cancelled, proposal{}))
+		require.ErrorIs(t, do(d, late, proposal{}), context.DeadlineExceeded)
+		require.NotErrorIs(t, do(d, late, proposal{}), status.ErrNoQuorum)
+		require.EqualValues(t, 2, d.Stats.Timeout.Load())
 	})
 	t.Run("busy", func(t *testing.T) {
-		h, _, _ := fakeHost(t, 3)
-		all, err := h.Admit(&h.Stats.PutTime, DefaultLimits.UnderWay-callBytes)
+		d, _, _ := newDriver(t, 3)
+		all, err := d.Admit(&d.Stats.PutTime, DefaultLimits.UnderWay-callBytes)
 		require.NoError(t, err)
-		_, err = h.Admit(&h.Stats.PutTime, 0)
+		_, err = d.Admit(&d.Stats.PutTime, 0)
 		require.ErrorIs(t, err, status.ErrBusy)
-		require.EqualValues(t, 1, h.Stats.Busy.Load())
+		require.EqualValues(t, 1, d.Stats.Busy.Load())
 		all.End()
-		require.Zero(t, h.underWay.Load())
+		require.Zero(t, d.inFlightBytes.Load())
 	})
 	t.Run("no cluster service", func(t *testing.T) {
 		n := &drivertest.Node{Called: drivertest.NodeName(t)}
-		h := unattached(n)
-		require.ErrorIs(t, do(h, context.Background(), proposal{Policy: Return}), status.ErrNoQuorum)
-		require.ErrorIs(t, do(h, late, proposal{}), status.ErrNoQuorum)
-		h.Resize(context.Background(), 3, func(err error) { require.ErrorIs(t, err, status.ErrClosed) })
-		require.ErrorIs(t, h.Attach(&drivertest.Process{On: n.Called}, Options{}, nil), nil)
+		d := unattached(n)
+		require.ErrorIs(t, do(d, context.Background(), proposal{Policy: Return}), status.ErrNoQuorum)
+		require.ErrorIs(t, do(d, late, proposal{}), status.ErrNoQuorum)
+		d.Resize(context.Background(), 3, func(err error) { require.ErrorIs(t, err, status.ErrClosed) })
+		require.ErrorIs(t, d.Attach(&drivertest.Process{On: n.Called}, Options{}, nil), nil)
 	})
 }
 
 // A waiter releases its context whether the end or the call of hold comes first.
 func TestWaiter(t *testing.T) {
 	for range 2000 {
-		var w waiter
+		var w contextHook
 		ctx, cancel := context.WithCancel(context.Background())
-		tied := &tiedContext{Context: ctx}
+		tied := &countingContext{Context: ctx}
 		var wg sync.WaitGroup
 		wg.Go(w.release)
-		wg.Go(func() { w.hold(tied, func() {}) })
+		wg.Go(func() { w.register(tied, func() {}) })
 		wg.Wait()
 		cancel()
-		require.Zero(t, tied.ties.Load())
+		require.Zero(t, tied.hooks.Load())
 	}
 }
 
-// tiedContext counts what waits for it.
-type tiedContext struct {
+// countingContext counts what waits for it.
+type countingContext struct {
 	context.Context
-	ties atomic.Int32
+	hooks atomic.Int32
 }
 
-func (c *tiedContext) AfterFunc(f func()) func() bool {
-	c.ties.Add(1)
+func (c *countingContext) AfterFunc(f func()) func() bool {
+	c.hooks.Add(1)
 	stop := context.AfterFunc(c.Context, f)
-	return func() bool { c.ties.Add(-1); return stop() }
+	return func() bool { c.hooks.Add(-1); return stop() }
 }
 
 // A node has one cluster service.
 func TestAttachTwice(t *testing.T) {
-	h, _, p := fakeHost(t, 1)
-	require.NoError(t, h.Attach(p, Options{}, nil), "the same again")
-	require.ErrorIs(t, h.Attach(&drivertest.Process{On: p.On, ID: 1}, Options{}, nil), status.ErrAlreadyStarted)
+	d, _, p := newDriver(t, 1)
+	require.NoError(t, d.Attach(p, Options{}, nil), "the same again")
+	require.ErrorIs(t, d.Attach(&drivertest.Process{On: p.On, ID: 1}, Options{}, nil), status.ErrAlreadyStarted)
 }
 
 // If there are more calls than may run at once, the others wait in order. A call that is
 // given up while it waits has proposed nothing, and leaves nothing behind.
 func TestCallsWaitForTheirTurn(t *testing.T) {
-	h, _, _ := fakeHost(t, 3)
+	d, _, _ := newDriver(t, 3)
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 3, Seats: []paxos.Seat{
 		{Node: paxos.NodeID{Name: "x@host", Incarnation: 1}}, {Node: paxos.NodeID{Name: "y@host", Incarnation: 1}}}}
-	h.post([]paxos.Envelope{{From: cfg.Seats[0].Node, To: h.Self(), Body: paxos.ConfigChosen{Config: cfg}}})
+	d.post([]paxos.Envelope{{From: cfg.Seats[0].Node, To: d.Self(), Body: paxos.ConfigChosen{Config: cfg}}})
 	const more = 50
 	all, cancelAll := context.WithCancelCause(t.Context())
-	cancels := make([]context.CancelCauseFunc, atOnce+more)
-	ends := make([]*ending, atOnce+more)
+	cancels := make([]context.CancelCauseFunc, minConcurrency+more)
+	ends := make([]*callResult, minConcurrency+more)
 	for i := range ends {
 		ctx, cancel := context.WithCancelCause(all)
-		cancels[i], ends[i] = cancel, newEnding()
-		putThen(h, ctx, proposal{Key: i, Value: i}, ends[i].end)
+		cancels[i], ends[i] = cancel, newCallResult()
+		putThen(d, ctx, proposal{Key: i, Value: i}, ends[i].record)
 	}
 	running := func() (active, queued int) {
-		h.await(func(n *machine.Node, _ *paxos.Output) { active, queued = n.Active(), h.calls.queue.Len() })
+		d.stepAndWait(func(n *machine.Node, _ *paxos.Output) { active, queued = n.Active(), d.calls.queue.Len() })
 		return active, queued
 	}
 	requireRunning := func(active, queued int) {
@@ -200,21 +200,21 @@ func TestCallsWaitForTheirTurn(t *testing.T) {
 		a, q := running()
 		require.Equal(t, []int{active, queued}, []int{a, q})
 	}
-	requireRunning(atOnce, more)
-	cancels[atOnce+1](errGone)
-	require.Equal(t, errGone, expect.Receive(t, "the end of one that waits", ends[atOnce+1].done))
-	requireRunning(atOnce, more-1)
+	requireRunning(minConcurrency, more)
+	cancels[minConcurrency+1](errGone)
+	require.Equal(t, errGone, expect.Receive(t, "the end of one that waits", ends[minConcurrency+1].done))
+	requireRunning(minConcurrency, more-1)
 	cancels[0](errGone)
 	require.Equal(t, errGone, expect.Receive(t, "the end of one that runs", ends[0].done))
-	requireRunning(atOnce, more-2)
-	require.Nil(t, h.calls.all.Items[paxos.OpID(atOnce+1)].place, "the first that waited goes first")
-	require.NotNil(t, h.calls.all.Items[paxos.OpID(atOnce+3)].place)
+	requireRunning(minConcurrency, more-2)
+	require.Nil(t, d.calls.all.Items[paxos.OpID(minConcurrency+1)].queued, "the first that waited goes first")
+	require.NotNil(t, d.calls.all.Items[paxos.OpID(minConcurrency+3)].queued)
 	cancelAll(status.ErrClosed)
 	for i, e := range ends {
-		if i != 0 && i != atOnce+1 {
+		if i != 0 && i != minConcurrency+1 {
 			require.Equal(t, status.ErrClosed, expect.Receive(t, "the end of the rest", e.done))
 		}
 	}
 	requireRunning(0, 0)
-	require.Empty(t, h.calls.all.Items)
+	require.Empty(t, d.calls.all.Items)
 }

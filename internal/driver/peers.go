@@ -12,54 +12,54 @@ import (
 
 // Network compares the connections of the node with what the store knows about them. It
 // is called on every event of the network, and on every tick, because events may be lost.
-func (s *Driver) Network() {
-	if !s.started() {
+func (d *Driver) Network() {
+	if !d.started() {
 		return
 	}
-	fresh, changed := s.peers.Sync()
+	fresh, changed := d.peers.Sync()
 	lost := false
-	s.await(func(n *machine.Node, out *paxos.Output) {
-		s.tellApart(n, out)
-		lives := s.peers.Connections()
-		lost = s.tellDowns(lives, n, out)
-		s.tellUps(lives, n, out)
-		for name := range lives {
-			s.syncCapabilities(n.View(), name) // repeats a request that failed
+	d.stepAndWait(func(n *machine.Node, out *paxos.Output) {
+		d.syncUnconnected(n, out)
+		conns := d.peers.Connections()
+		lost = d.reportPeersDown(conns, n, out)
+		d.reportPeersUp(conns, n, out)
+		for name := range conns {
+			d.syncCapabilities(n.View(), name) // repeats a request that failed
 		}
 	})
 	if lost {
-		s.sweep(math.MaxInt) // the step above has checked only some ties
+		d.sweep(math.MaxInt) // the step above has checked only some ties
 	}
-	w := s.Monitor()
+	m := d.Monitor()
 	for _, n := range fresh {
-		s.reached(n)
-		if w != nil {
-			w.Up(n)
+		d.finishDial(n)
+		if m != nil {
+			m.Up(n)
 		}
 	}
 	if changed {
-		s.refresh()
+		d.refresh()
 	}
 }
 
 // Heard records that something has come from a node. A connection carries requests before
 // the store gets its event, and answers to a node that the store does not know would be
 // dropped. No lock that an Event needs may be held.
-func (s *Driver) Heard(node string) {
-	if !s.Linked(node) {
-		s.Network()
+func (d *Driver) Heard(node string) {
+	if !d.Linked(node) {
+		d.Network()
 	}
 }
 
-// tellDowns tells the replica about nodes that it believes to be connected and that are
+// reportPeersDown tells the replica about nodes that it believes to be connected and that are
 // not, or that have restarted: these were down in between, whether or not anybody
 // noticed. It compares with the current connections while the replica's lock is held,
 // because two calls may overtake each other.
-func (s *Driver) tellDowns(lives map[string]peers.Connection, core *machine.Node, out *paxos.Output) (lost bool) {
-	for _, n := range slices.Sorted(maps.Keys(s.told)) {
-		if l, connected := lives[n]; !connected || l.Creation != s.told[n].Creation {
-			delete(s.told, n)
-			delete(s.capabilityRequests, n)
+func (d *Driver) reportPeersDown(conns map[string]peers.Connection, core *machine.Node, out *paxos.Output) (lost bool) {
+	for _, n := range slices.Sorted(maps.Keys(d.knownPeers)) {
+		if l, connected := conns[n]; !connected || l.Creation != d.knownPeers[n].Creation {
+			delete(d.knownPeers, n)
+			delete(d.capabilityRequests, n)
 			lost = true
 			core.PeerDown(now(), n, out)
 		}
@@ -67,14 +67,14 @@ func (s *Driver) tellDowns(lives map[string]peers.Connection, core *machine.Node
 	return lost
 }
 
-// tellUps tells it about nodes that it does not know, and about those that reconnected
+// reportPeersUp tells it about nodes that it does not know, and about those that reconnected
 // without a restart, so that they are greeted.
-func (s *Driver) tellUps(lives map[string]peers.Connection, core *machine.Node, out *paxos.Output) {
-	for n, l := range lives {
-		if told, known := s.told[n]; known && told == l {
+func (d *Driver) reportPeersUp(conns map[string]peers.Connection, core *machine.Node, out *paxos.Output) {
+	for n, l := range conns {
+		if reported, known := d.knownPeers[n]; known && reported == l {
 			continue
 		}
-		s.told[n] = l
+		d.knownPeers[n] = l
 		core.PeerUp(now(), n, l.Creation, out)
 	}
 }

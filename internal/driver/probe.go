@@ -9,20 +9,20 @@ import (
 
 // newProbe returns the function for watch.Options.Probe, or nil if the distribution cannot probe. The function dials a
 // node if necessary, probes it, and reports the reply to the watches. One probe for each node is in flight at a time.
-func (s *Driver) newProbe() func(node string) {
-	wire := s.peers.Transport()
-	if !wire.Features().Probes {
+func (d *Driver) newProbe() func(node string) {
+	transport := d.peers.Transport()
+	if !transport.Features().Probes {
 		return nil
 	}
 	inFlight := make(map[string]bool) // used only in steps of the node
 	probe := func(node string) {
-		s.Reach(s.over, node, 0)
-		ctx, cancel := context.WithTimeout(s.over, s.Silence())
+		d.Reach(d.ctx, node, 0)
+		ctx, cancel := context.WithTimeout(d.ctx, d.Silence())
 		defer cancel()
-		heard := wire.Probe(ctx, node)
-		s.step(func(_ *machine.Node, out *paxos.Output) {
-			if delete(inFlight, node); heard {
-				s.watches.OnProbeReply(now(), node, out)
+		replied := transport.Probe(ctx, node)
+		d.step(func(_ *machine.Node, out *paxos.Output) {
+			if delete(inFlight, node); replied {
+				d.watches.OnProbeReply(now(), node, out)
 			}
 		})
 	}

@@ -17,20 +17,20 @@ import (
 // the node, one after the other.
 type resizes struct {
 	mu      sync.Mutex
-	waiting []*resizing
-	// end is their error when the store has ended.
-	end atomic.Pointer[error]
+	waiting []*resizeCall
+	// stopErr is their error when the store has ended.
+	stopErr atomic.Pointer[error]
 }
 
-type resizing struct {
-	waiter
-	size int
-	end  func(error)
+type resizeCall struct {
+	contextHook
+	size     int
+	complete func(error)
 	// number is that of the resize.
 	number uint64
 }
 
-func (r *resizes) add(c *resizing) {
+func (r *resizes) add(c *resizeCall) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.waiting = append(r.waiting, c)
@@ -38,11 +38,11 @@ func (r *resizes) add(c *resizing) {
 
 // take removes and returns the callers for which which returns true. left says whether others
 // still wait.
-func (r *resizes) take(which func(*resizing) bool) (taken []*resizing, left bool) {
+func (r *resizes) take(match func(*resizeCall) bool) (taken []*resizeCall, left bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.waiting = slices.DeleteFunc(r.waiting, func(c *resizing) bool {
-		yes := which(c)
+	r.waiting = slices.DeleteFunc(r.waiting, func(c *resizeCall) bool {
+		yes := match(c)
 		if yes {
 			taken = append(taken, c)
 		}
@@ -51,63 +51,63 @@ func (r *resizes) take(which func(*resizing) bool) (taken []*resizing, left bool
 	return taken, len(r.waiting) > 0
 }
 
-func endAll(cs []*resizing, err error) {
+func completeAll(cs []*resizeCall, err error) {
 	for _, c := range cs {
 		c.release()
-		c.end(err)
+		c.complete(err)
 	}
 }
 
 // Resize changes the size in steps of one, until ctx ends. end gets nil when the size is
 // reached, and ErrRefused with the reason if that is impossible, or if another resize replaces
 // this one. After an error the size changes no more, unless it is ErrIndeterminate too.
-func (s *Driver) Resize(ctx context.Context, size int, end func(error)) {
-	if !s.started() {
+func (d *Driver) Resize(ctx context.Context, size int, end func(error)) {
+	if !d.started() {
 		end(status.ErrClosed)
 		return
 	}
 	if err := ctx.Err(); err != nil {
-		end(s.Unfinished(context.Cause(ctx), true))
+		end(d.Unfinished(context.Cause(ctx), true))
 		return
 	}
-	if s.DiskStalled() { // the messages of a resize wait for the disk
-		end(fmt.Errorf("%w: the disk of %s does not respond; send the request to another node", status.ErrNoQuorum, s.name))
+	if d.DiskStalled() { // the messages of a resize wait for the disk
+		end(fmt.Errorf("%w: the disk of %s does not respond; send the request to another node", status.ErrNoQuorum, d.name))
 		return
 	}
-	r, c := &s.resizes, &resizing{size: size, end: end}
-	var others []*resizing
-	s.await(func(n *machine.Node, out *paxos.Output) {
-		others, _ = r.take(func(o *resizing) bool { return o.size != size })
+	r, c := &d.resizes, &resizeCall{size: size, complete: end}
+	var others []*resizeCall
+	d.stepAndWait(func(n *machine.Node, out *paxos.Output) {
+		others, _ = r.take(func(o *resizeCall) bool { return o.size != size })
 		c.number = n.Resize(now(), size, out)
 		r.add(c)
 	})
-	endAll(others, fmt.Errorf("%w: another resize was asked for, to %d", status.ErrRefused, size))
+	completeAll(others, fmt.Errorf("%w: another resize was asked for, to %d", status.ErrRefused, size))
 	if c.number == 0 {
-		end(r.over(status.ErrClosed))
+		end(r.errAfterStop(status.ErrClosed))
 		return
 	}
-	s.Tick() // an idle node has ticked seldom until now
-	c.hold(ctx, func() { s.leaveResize(c, context.Cause(ctx)) })
+	d.Tick() // an idle node has ticked seldom until now
+	c.register(ctx, func() { d.leaveResize(c, context.Cause(ctx)) })
 }
 
 // leaveResize ends the wait of a caller, and the resize if nobody else waits for it.
-func (s *Driver) leaveResize(c *resizing, reason error) {
-	var gone []*resizing
-	s.await(func(n *machine.Node, _ *paxos.Output) {
+func (d *Driver) leaveResize(c *resizeCall, reason error) {
+	var gone []*resizeCall
+	d.stepAndWait(func(n *machine.Node, _ *paxos.Output) {
 		var left bool
-		if gone, left = s.resizes.take(func(o *resizing) bool { return o == c }); left {
-			reason = &goesOn{reason, fmt.Sprintf("a resize to %d goes on, since somebody else asked for it too", c.size)}
+		if gone, left = d.resizes.take(func(o *resizeCall) bool { return o == c }); left {
+			reason = &indeterminateResize{reason, fmt.Sprintf("a resize to %d goes on, since somebody else asked for it too", c.size)}
 		} else if len(gone) > 0 {
-			reason = heldUp(n.View(), s.Unfinished(reason, true))
-			reason = sizeAfter(n.View().Config(), reason, n.StopResize())
+			reason = withUnmerged(n.View(), d.Unfinished(reason, true))
+			reason = withSize(n.View().Config(), reason, n.StopResize())
 		}
 	})
-	endAll(gone, reason)
+	completeAll(gone, reason)
 }
 
-// heldUp adds to an error of a resize which members, connected or not, still have to merge, as far as this node
+// withUnmerged adds to an error of a resize which members, connected or not, still have to merge, as far as this node
 // knows. The size cannot change while there is one.
-func heldUp(m machine.View, err error) error {
+func withUnmerged(m machine.View, err error) error {
 	if names := paxos.Names(m.Unmerged()); len(names) > 0 {
 		return fmt.Errorf("%w: the size changes only after every member has merged after the last change; "+
 			"still to merge, as far as this node knows: %s", err, strings.Join(names, ", "))
@@ -115,47 +115,49 @@ func heldUp(m machine.View, err error) error {
 	return err
 }
 
-// sizeAfter adds to the error of a resize which size the cluster has, and which it may get.
-func sizeAfter(c *paxos.Config, reason error, may int) error {
+// withSize adds to the error of a resize which size the cluster has, and which it may get.
+func withSize(c *paxos.Config, reason error, may int) error {
 	switch {
 	case c.Epoch == 0:
 		return reason
 	case may == 0 || may == c.Size:
 		return fmt.Errorf("%w; the size is %d, and stays so", reason, c.Size)
 	}
-	return &goesOn{reason, fmt.Sprintf("the size is %d, and may still become %d, since members may have voted for that already",
+	return &indeterminateResize{reason, fmt.Sprintf("the size is %d, and may still become %d, since members may have voted for that already",
 		c.Size, may)}
 }
 
-// goesOn is an ErrIndeterminate of a resize: the size may still change.
-type goesOn struct {
+// indeterminateResize is an ErrIndeterminate of a resize: the size may still change.
+type indeterminateResize struct {
 	reason error
 	what   string
 }
 
-func (g *goesOn) Error() string   { return fmt.Sprintf("indeterminate: %s (%v)", g.what, g.reason) }
-func (g *goesOn) Unwrap() []error { return []error{status.ErrIndeterminate, g.reason} }
+func (e *indeterminateResize) Error() string {
+	return fmt.Sprintf("indeterminate: %s (%v)", e.what, e.reason)
+}
+func (e *indeterminateResize) Unwrap() []error { return []error{status.ErrIndeterminate, e.reason} }
 
-// resized ends the callers who wait for a resize.
-func (s *Driver) resized(r paxos.Resized) {
-	done, _ := s.resizes.take(func(c *resizing) bool { return c.number == r.Number })
+// onResized ends the callers who wait for a resize.
+func (d *Driver) onResized(r paxos.Resized) {
+	done, _ := d.resizes.take(func(c *resizeCall) bool { return c.number == r.Number })
 	var err error
 	if r.Refused != "" && len(done) > 0 {
 		err = fmt.Errorf("%w: %s", status.ErrRefused, r.Refused)
-		s.View(func(m machine.View) { err = sizeAfter(m.Config(), err, r.PossibleSize) })
+		d.View(func(m machine.View) { err = withSize(m.Config(), err, r.PossibleSize) })
 	}
-	endAll(done, err)
+	completeAll(done, err)
 }
 
 // failAll ends all, because the store has ended.
 func (r *resizes) failAll(reason error) {
-	all, _ := r.take(func(*resizing) bool { return true })
-	endAll(all, r.over(reason))
+	all, _ := r.take(func(*resizeCall) bool { return true })
+	completeAll(all, r.errAfterStop(reason))
 }
 
-// over is the error of a resize if the store has ended for a reason.
-func (r *resizes) over(reason error) error {
-	if e := r.end.Load(); e != nil {
+// errAfterStop is the error of a resize if the store has ended for a reason.
+func (r *resizes) errAfterStop(reason error) error {
+	if e := r.stopErr.Load(); e != nil {
 		return *e
 	}
 	return reason
@@ -164,6 +166,6 @@ func (r *resizes) over(reason error) error {
 // recordShutdown records, before the replica is removed, what the end of the store means for a
 // resize.
 func (r *resizes) recordShutdown(n *machine.Node, reason error) {
-	reason = sizeAfter(n.View().Config(), reason, n.StopResize())
-	r.end.Store(&reason)
+	reason = withSize(n.View().Config(), reason, n.StopResize())
+	r.stopErr.Store(&reason)
 }

@@ -14,24 +14,24 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-func resize(s *Driver, ctx context.Context, size int) error {
+func resize(d *Driver, ctx context.Context, size int) error {
 	ended := make(chan error, 1)
-	s.Resize(ctx, size, func(err error) { ended <- err })
+	d.Resize(ctx, size, func(err error) { ended <- err })
 	return <-ended
 }
 
-func unmerged(s *Driver) (names []string) {
-	s.View(func(m machine.View) { names = paxos.Names(m.Unmerged()) })
+func unmerged(d *Driver) (names []string) {
+	d.View(func(m machine.View) { names = paxos.Names(m.Unmerged()) })
 	return names
 }
 
 // A resize ends even if the node ends in the moment in which it begins.
 func TestResizeEndsWithTheNode(t *testing.T) {
 	for range 200 {
-		h, _, _ := fakeHost(t, 3)
+		d, _, _ := newDriver(t, 3)
 		ended := make(chan error, 1)
-		go h.Resize(context.Background(), 4, func(err error) { ended <- err })
-		go h.Close()
+		go d.Resize(context.Background(), 4, func(err error) { ended <- err })
+		go d.Close()
 		err := expect.Receive(t, "the end of the resize", ended) // this one is in no cluster
 		require.True(t, errors.Is(err, status.ErrClosed) || errors.Is(err, status.ErrRefused), err)
 	}
@@ -39,114 +39,114 @@ func TestResizeEndsWithTheNode(t *testing.T) {
 
 // A resize ends when the members vote again after they have merged.
 func TestResizeEndsWithAQuorum(t *testing.T) {
-	_, ss := newLossyNet(t, 3, 5)
+	_, nodes := newCluster(t, 3, 5)
 	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
 	for _, size := range []int{4, 5} {
-		require.NoError(t, resize(ss[0], ctx, size))
-		require.True(t, ss[0].Quorum(), size)
+		require.NoError(t, resize(nodes[0], ctx, size))
+		require.True(t, nodes[0].Quorum(), size)
 	}
 }
 
 // A member that has not merged after a change of size holds up the next one. While it is
 // connected the resize waits for it. If it is not, the resize is refused. Both errors name it.
 func TestResizeHeldUp(t *testing.T) {
-	net, ss := newLossyNet(t, 4, 4)
-	silent := ss[3]
-	for _, s := range ss[:3] {
-		net.SetMute(s, silent, true)
+	net, nodes := newCluster(t, 4, 4)
+	silent := nodes[3]
+	for _, d := range nodes[:3] {
+		net.SetMute(d, silent, true)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
-	require.NoError(t, resize(ss[0], ctx, 5))
-	require.Eventually(t, ss[0].Quorum, expect.Timeout, time.Millisecond)
-	require.Equal(t, []string{silent.name}, unmerged(ss[0]))
+	require.NoError(t, resize(nodes[0], ctx, 5))
+	require.Eventually(t, nodes[0].Quorum, expect.Timeout, time.Millisecond)
+	require.Equal(t, []string{silent.name}, unmerged(nodes[0]))
 	short, cancelShort := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancelShort()
-	err := resize(ss[0], short, 4)
+	err := resize(nodes[0], short, 4)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.NotErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorContains(t, err, silent.name)
-	for _, s := range ss[:3] {
-		net.SetCut(s, silent, true)
+	for _, d := range nodes[:3] {
+		net.SetCut(d, silent, true)
 	}
-	err = resize(ss[0], ctx, 4)
+	err = resize(nodes[0], ctx, 4)
 	require.ErrorIs(t, err, status.ErrRefused)
 	require.ErrorContains(t, err, silent.name)
 	require.ErrorContains(t, err, "the size is 5, and stays so")
 
-	for _, s := range ss[:3] {
-		net.SetMute(s, silent, false)
-		net.SetCut(s, silent, false)
+	for _, d := range nodes[:3] {
+		net.SetMute(d, silent, false)
+		net.SetCut(d, silent, false)
 	}
-	merged := func() bool { return len(unmerged(ss[0])) == 0 }
+	merged := func() bool { return len(unmerged(nodes[0])) == 0 }
 	require.Eventually(t, merged, expect.Timeout, time.Millisecond)
-	require.NoError(t, resize(ss[0], ctx, 4))
+	require.NoError(t, resize(nodes[0], ctx, 4))
 	require.Eventually(t, merged, expect.Timeout, time.Millisecond)
 }
 
 // Members that hang do not answer, and nobody notices that for a while. When the time of a
 // resize is over, nothing of it happens later: not even when the members go on.
 func TestResizeInVainIsNotDoneLater(t *testing.T) {
-	net, ss := newLossyNet(t, 3, 3)
+	net, nodes := newCluster(t, 3, 3)
 	mute := func(yes bool) {
-		net.SetMute(ss[0], ss[1], yes)
-		net.SetMute(ss[0], ss[2], yes)
+		net.SetMute(nodes[0], nodes[1], yes)
+		net.SetMute(nodes[0], nodes[2], yes)
 	}
 	mute(true)
 	short, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
-	err := resize(ss[0], short, 4)
+	err := resize(nodes[0], short, 4)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.NotErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorContains(t, err, "the size is 3, and stays so")
 	target := -1
-	ss[0].View(func(v machine.View) { target = v.Target() })
+	nodes[0].View(func(v machine.View) { target = v.Target() })
 	require.Zero(t, target)
 	mute(false)
 
 	ctx, cancelAll := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancelAll()
-	before, _, _ := ss[0].Membership()
-	require.NoError(t, resize(ss[0], ctx, 3), "the size that it has")
-	after, _, _ := ss[0].Membership()
+	before, _, _ := nodes[0].Membership()
+	require.NoError(t, resize(nodes[0], ctx, 3), "the size that it has")
+	after, _, _ := nodes[0].Membership()
 	require.Equal(t, before.Epoch, after.Epoch)
 }
 
 // Two callers who want the same size wait for the same resize. One who gives up does not end it
 // for the other, and is told that it goes on.
 func TestResizeForTwo(t *testing.T) {
-	net, ss := newLossyNet(t, 3, 3)
-	net.SetMute(ss[0], ss[1], true)
-	net.SetMute(ss[0], ss[2], true)
+	net, nodes := newCluster(t, 3, 3)
+	net.SetMute(nodes[0], nodes[1], true)
+	net.SetMute(nodes[0], nodes[2], true)
 	ctx, cancel := context.WithCancel(context.Background())
 	first, second := make(chan error, 1), make(chan error, 1)
-	ss[0].Resize(ctx, 4, func(err error) { first <- err })
-	ss[0].Resize(context.Background(), 4, func(err error) { second <- err })
+	nodes[0].Resize(ctx, 4, func(err error) { first <- err })
+	nodes[0].Resize(context.Background(), 4, func(err error) { second <- err })
 	cancel()
 	err := expect.Receive(t, "the end of the first", first)
 	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, context.Canceled)
 	require.ErrorContains(t, err, "goes on")
-	net.SetMute(ss[0], ss[1], false)
-	net.SetMute(ss[0], ss[2], false)
+	net.SetMute(nodes[0], nodes[1], false)
+	net.SetMute(nodes[0], nodes[2], false)
 	require.NoError(t, expect.Receive(t, "the end of the second", second))
 
-	ss[0].Resize(context.Background(), 5, func(err error) { first <- err })
+	nodes[0].Resize(context.Background(), 5, func(err error) { first <- err })
 	require.NoError(t, expect.Receive(t, "a later resize", first))
 }
 
 // A resize takes the place of an earlier one of the same node to another size.
 func TestResizeTakesThePlaceOfAnother(t *testing.T) {
-	net, ss := newLossyNet(t, 3, 3)
+	net, nodes := newCluster(t, 3, 3)
 	mute := func(yes bool) {
-		net.SetMute(ss[0], ss[1], yes)
-		net.SetMute(ss[0], ss[2], yes)
+		net.SetMute(nodes[0], nodes[1], yes)
+		net.SetMute(nodes[0], nodes[2], yes)
 	}
 	mute(true)
 	first, second := make(chan error, 1), make(chan error, 1)
-	ss[0].Resize(context.Background(), 4, func(err error) { first <- err })
-	ss[0].Resize(context.Background(), 5, func(err error) { second <- err })
+	nodes[0].Resize(context.Background(), 4, func(err error) { first <- err })
+	nodes[0].Resize(context.Background(), 5, func(err error) { second <- err })
 	err := expect.Receive(t, "the end of the first", first)
 	require.ErrorIs(t, err, status.ErrRefused)
 	require.ErrorContains(t, err, "another resize")

@@ -22,44 +22,44 @@ import (
 func TestNodeWithoutAClusterService(t *testing.T) {
 	timing := paxos.DefaultTiming
 	timing.Replace = 50
-	h, _, first := fakeHostWith(t, Options{Size: 1, Timing: timing})
-	h.Detach(first)
+	d, _, first := newDriverWith(t, Options{Size: 1, Timing: timing})
+	d.Detach(first)
 	second := &drivertest.Process{On: first.On, Out: make(chan drivertest.Sent)}
-	require.NoError(t, h.Attach(second, Options{Size: 1}, nil))
+	require.NoError(t, d.Attach(second, Options{Size: 1}, nil))
 	over := make(chan struct{})
 	time.AfterFunc(2*time.Duration(timing.Replace)*time.Millisecond, func() { close(over) })
 	expect.Receive(t, "the end of the time of the first", over)
-	require.NoError(t, h.Err())
+	require.NoError(t, d.Err())
 
-	h.Detach(second)
-	expect.Receive(t, "the end of the store", h.Ended())
-	require.ErrorIs(t, h.Err(), status.ErrClosed)
-	require.ErrorContains(t, h.Err(), "nobody has started it again")
+	d.Detach(second)
+	expect.Receive(t, "the end of the store", d.Ended())
+	require.ErrorIs(t, d.Err(), status.ErrClosed)
+	require.ErrorContains(t, d.Err(), "nobody has started it again")
 }
 
 // A put whose entry was sent before the store ended may have been chosen.
 func TestEndOfTheStoreUnderAPut(t *testing.T) {
-	d := newDrive(t)
-	var ps []*lossyProcess
+	c := newDiskCluster(t)
+	var ps []*netNode
 	for range 3 {
-		ps = append(ps, d.add(3))
+		ps = append(ps, c.add(3))
 	}
-	d.Settled(3)
-	h := ps[0].Store
+	c.Settled(3)
+	d := ps[0].Store
 	for _, p := range ps[1:] {
-		d.SetMute(ps[0].Store, p.Store, true)
+		c.SetMute(ps[0].Store, p.Store, true)
 	}
-	e := newEnding()
-	putThen(ps[0].Store, context.Background(), proposal{Key: "k", Value: 1}, e.end)
+	e := newCallResult()
+	putThen(ps[0].Store, context.Background(), proposal{Key: "k", Value: 1}, e.record)
 	require.Eventually(t, func() bool {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		for id := range h.calls.all.Items {
-			return h.core.Sent(id)
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		for id := range d.calls.all.Items {
+			return d.core.Sent(id)
 		}
 		return false
 	}, expect.Timeout, time.Millisecond)
-	h.Fail(errGone)
+	d.Fail(errGone)
 	err := expect.Receive(t, "the end of the put", e.done)
 	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, errGone)
@@ -68,10 +68,10 @@ func TestEndOfTheStoreUnderAPut(t *testing.T) {
 // The disk of a store that ends before it begins is closed all the same, so that the next start can have it.
 func TestDiskOfAStoreThatNeverBegan(t *testing.T) {
 	p := &drivertest.Process{On: drivertest.NodeName(t), Out: make(chan drivertest.Sent)}
-	h := unattached(&drivertest.Node{Called: p.On})
-	h.Close()
+	d := unattached(&drivertest.Node{Called: p.On})
+	d.Close()
 	closed := &closedDisk{Store: new(disktest.Memory).Open(p.On, 1)}
-	require.NoError(t, h.Attach(p, Options{Storage: closed}, nil))
+	require.NoError(t, d.Attach(p, Options{Storage: closed}, nil))
 	require.EqualValues(t, 1, closed.times.Load())
 }
 
@@ -89,12 +89,12 @@ func (d *closedDisk) Close() error {
 // A node that ends during a sweep, because connections went down at the same time, does
 // not sweep for ever.
 func TestSweepEndsWithTheNode(t *testing.T) {
-	h, _, _ := fakeHost(t, 3)
-	h.Close()
+	d, _, _ := newDriver(t, 3)
+	d.Close()
 	swept := make(chan struct{})
 	go func() {
 		defer close(swept)
-		h.sweep(math.MaxInt) // as Network does
+		d.sweep(math.MaxInt) // as Network does
 	}()
 	expect.Receive(t, "the end of the sweep", swept)
 }

@@ -20,12 +20,12 @@ func TestTraces(t *testing.T) {
 	var spans spanRecorder
 	n := drivertest.NewNet[*Driver](t)
 	start := func(o Options) *Driver { return n.Start(drivertest.NodeName(t), withOptions(t, o)).Store }
-	h := start(Options{Traces: &spans})
+	d := start(Options{Traces: &spans})
 	others := []string{start(Options{}).name, start(Options{}).name}
 	n.Settled(3)
 
-	span := h.Tracer().StartPut(t.Context(), "B", keyOf("secret"))
-	_, err := put(h, proposal{Key: "secret", Value: 1})
+	span := d.Tracer().StartPut(t.Context(), "B", keyOf("secret"))
+	_, err := put(d, proposal{Key: "secret", Value: 1})
 	require.NoError(t, err)
 	span.End(true, nil)
 	put := spans.ended[len(spans.ended)-1]
@@ -46,7 +46,7 @@ func TestTraces(t *testing.T) {
 	}
 	require.Positive(t, answered)
 
-	h.Tracer().StartPut(t.Context(), "B", "").End(false, errGone)
+	d.Tracer().StartPut(t.Context(), "B", "").End(false, errGone)
 	require.Equal(t, codes.Error, spans.ended[len(spans.ended)-1].status)
 }
 

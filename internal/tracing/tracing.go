@@ -29,13 +29,13 @@ type Tracer struct {
 	puts map[paxos.Key]*list.List
 }
 
-// traced is a running put.
-type traced struct{ trips []trip }
+// tracedPut is a running put.
+type tracedPut struct{ trips []roundTrip }
 
-// trip is a question to a member; answered is zero until there is an answer.
-type trip struct {
-	member, question string
-	sent, answered   time.Time
+// roundTrip is a question to a member; answered is zero until there is an answer.
+type roundTrip struct {
+	member, request string
+	sent, replied   time.Time
 }
 
 // New returns a Tracer whose spans come from p.
@@ -60,7 +60,7 @@ func (x *Tracer) StartPut(ctx context.Context, bucket string, key paxos.Key) *Sp
 	if x.puts[key] == nil {
 		x.puts[key] = list.New()
 	}
-	p := x.puts[key].PushBack(&traced{})
+	p := x.puts[key].PushBack(&tracedPut{})
 	x.mu.Unlock()
 	return &Span{x, ctx, span, key, p}
 }
@@ -70,8 +70,8 @@ func (s *Span) End(created bool, err error) {
 	if s == nil {
 		return
 	}
-	for _, t := range s.tracer.end(s.key, s.put) {
-		s.tracer.show(s.ctx, t)
+	for _, t := range s.tracer.removePut(s.key, s.put) {
+		s.tracer.exportRoundTrip(s.ctx, t)
 	}
 	if err != nil {
 		s.span.SetStatus(codes.Error, spanError(err))
@@ -101,75 +101,75 @@ func spanError(err error) string {
 	return strings.Join(kinds, "; ")
 }
 
-// end removes a put, and returns its trips.
-func (x *Tracer) end(key paxos.Key, p *list.Element) []trip {
+// removePut removes a put, and returns its trips.
+func (x *Tracer) removePut(key paxos.Key, p *list.Element) []roundTrip {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	put := x.puts[key].Remove(p).(*traced)
+	put := x.puts[key].Remove(p).(*tracedPut)
 	if x.puts[key].Len() == 0 {
 		delete(x.puts, key)
 	}
 	return put.trips
 }
 
-// first returns the oldest running put of a key, or nil. It is called with mu held.
-func (x *Tracer) first(key paxos.Key) *traced {
+// oldestPut returns the oldest running put of a key, or nil. It is called with mu held.
+func (x *Tracer) oldestPut(key paxos.Key) *tracedPut {
 	if puts := x.puts[key]; puts != nil {
-		return puts.Front().Value.(*traced)
+		return puts.Front().Value.(*tracedPut)
 	}
 	return nil
 }
 
-// show makes the span of a trip. If there was no answer, the span ends with its put,
+// exportRoundTrip makes the span of a trip. If there was no answer, the span ends with its put,
 // which did not need the answer.
-func (x *Tracer) show(ctx context.Context, t trip) {
-	answered := !t.answered.IsZero()
-	if !answered {
-		t.answered = time.Now()
+func (x *Tracer) exportRoundTrip(ctx context.Context, t roundTrip) {
+	replied := !t.replied.IsZero()
+	if !replied {
+		t.replied = time.Now()
 	}
-	_, span := x.spans.Start(ctx, "paxoskv."+t.question, trace.WithTimestamp(t.sent), trace.WithSpanKind(trace.SpanKindClient),
-		trace.WithAttributes(attribute.String("paxoskv.member", t.member), attribute.Bool("paxoskv.answered", answered)))
-	span.End(trace.WithTimestamp(t.answered))
+	_, span := x.spans.Start(ctx, "paxoskv."+t.request, trace.WithTimestamp(t.sent), trace.WithSpanKind(trace.SpanKindClient),
+		trace.WithAttributes(attribute.String("paxoskv.member", t.member), attribute.Bool("paxoskv.answered", replied)))
+	span.End(trace.WithTimestamp(t.replied))
 }
 
 // Sent records a message to another node. If there are several puts of a key, the first
 // is the one that asks.
 func (x *Tracer) Sent(env paxos.Envelope) {
 	var key paxos.Key
-	var question string
+	var request string
 	switch m := env.Body.(type) {
 	case paxos.Prepare:
-		key, question = m.Key, "prepare"
+		key, request = m.Key, "prepare"
 	case paxos.Accept:
-		key, question = m.Key, "accept"
+		key, request = m.Key, "accept"
 	case paxos.Inspect:
-		key, question = m.Key, "inspect"
+		key, request = m.Key, "inspect"
 	default:
 		return
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if put := x.first(key); put != nil {
-		put.trips = append(put.trips, trip{member: env.To.Name, question: question, sent: time.Now()})
+	if put := x.oldestPut(key); put != nil {
+		put.trips = append(put.trips, roundTrip{member: env.To.Name, request: request, sent: time.Now()})
 	}
 }
 
 // Received records a message of another node: the answer to the last question.
 func (x *Tracer) Received(env *paxos.Envelope) {
-	key, answer := paxos.ForProposer(env.Body)
-	if !answer {
+	key, isReply := paxos.ForProposer(env.Body)
+	if !isReply {
 		return
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	put := x.first(key)
+	put := x.oldestPut(key)
 	if put == nil {
 		return
 	}
 	for i := len(put.trips) - 1; i >= 0; i-- {
 		if t := &put.trips[i]; t.member == env.From.Name {
-			if t.answered.IsZero() {
-				t.answered = time.Now()
+			if t.replied.IsZero() {
+				t.replied = time.Now()
 			}
 			return
 		}

@@ -16,14 +16,14 @@ import (
 const DialTimeout = 700 * time.Millisecond
 
 // Reach returns the creation of another node, or 0 if it is not connected. It first waits for Dial, unless ctx is done.
-func (s *Driver) Reach(ctx context.Context, name string, want uint32) uint32 {
-	if done := s.Dial(name, want); done != nil {
+func (d *Driver) Reach(ctx context.Context, name string, want uint32) uint32 {
+	if done := d.Dial(name, want); done != nil {
 		select {
 		case <-done:
 		case <-ctx.Done():
 		}
 	}
-	return s.Creation(name)
+	return d.Creation(name)
 }
 
 // dials are the connection attempts in progress, by node name.
@@ -35,56 +35,56 @@ type dials struct {
 // Dial starts a connection attempt to a node, or joins the one in progress, and returns a channel that is closed when
 // the attempt is over. It returns nil if no attempt is needed or possible. want is the creation that the caller
 // expects, or 0 for any.
-func (s *Driver) Dial(name string, want uint32) <-chan struct{} {
-	known := s.Creation(name)
-	wire := s.peers.Transport()
-	if !wire.Features().Links || known != 0 && (want == 0 || want == known) {
+func (d *Driver) Dial(name string, want uint32) <-chan struct{} {
+	known := d.Creation(name)
+	transport := d.peers.Transport()
+	if !transport.Features().Links || known != 0 && (want == 0 || want == known) {
 		return nil
 	}
-	if linked, _ := wire.Link(name); linked != 0 && linked == known {
+	if linked, _ := transport.Link(name); linked != 0 && linked == known {
 		return nil
 	}
-	d := &s.dials
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.done[name] == nil {
-		if d.done == nil {
-			d.done = make(map[string]chan struct{})
+	pending := &d.dials
+	pending.mu.Lock()
+	defer pending.mu.Unlock()
+	if pending.done[name] == nil {
+		if pending.done == nil {
+			pending.done = make(map[string]chan struct{})
 		}
-		d.done[name] = make(chan struct{})
-		go s.dial(wire, name)
+		pending.done[name] = make(chan struct{})
+		go d.dial(transport, name)
 	}
-	return d.done[name]
+	return pending.done[name]
 }
 
 // dial ends what Dial began, if the attempt fails or takes too long. After a success,
 // Network ends it sooner.
-func (s *Driver) dial(wire peers.Transport, name string) {
+func (d *Driver) dial(transport peers.Transport, name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), DialTimeout)
 	defer cancel()
-	if wire.Dial(ctx, name) == nil {
-		if linked, _ := wire.Link(name); linked != s.Creation(name) {
+	if transport.Dial(ctx, name) == nil {
+		if linked, _ := transport.Link(name); linked != d.Creation(name) {
 			<-ctx.Done()
 		}
 	}
-	s.reached(name)
+	d.finishDial(name)
 }
 
-// reached wakes the callers that wait for a connection attempt to a node, if there are any.
-func (s *Driver) reached(name string) {
-	d := &s.dials
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if done := d.done[name]; done != nil {
+// finishDial wakes the callers that wait for a connection attempt to a node, if there are any.
+func (d *Driver) finishDial(name string) {
+	pending := &d.dials
+	pending.mu.Lock()
+	defer pending.mu.Unlock()
+	if done := pending.done[name]; done != nil {
 		close(done)
-		delete(d.done, name)
+		delete(pending.done, name)
 	}
 }
 
 // Ask calls a gen_server of a node over the existing connections, and waits for its reply
 // until ctx ends. ctx must have a deadline.
-func (s *Driver) Ask(ctx context.Context, node, server string, request etf.Term) (ergoext.Reply, error) {
-	from, ok := s.node.(ergoext.Spawner)
+func (d *Driver) Ask(ctx context.Context, node, server string, request etf.Term) (ergoext.Reply, error) {
+	from, ok := d.node.(ergoext.Spawner)
 	if !ok {
 		return ergoext.Reply{}, ergoext.ErrNoNode
 	}

@@ -23,9 +23,9 @@ func (s silence) Silence() time.Duration { return s.timeout }
 func TestOwnersGoByTheSilence(t *testing.T) {
 	n := &drivertest.Node{Called: drivertest.NodeName(t)}
 	p := &drivertest.Process{On: n.Called, Out: make(chan drivertest.Sent)}
-	h := unattached(n)
-	h.SetTransport(silence{timeout: time.Second})
-	require.NoError(t, h.Attach(p, Options{Size: 1}, nil))
-	require.EqualValues(t, 500, h.watchOptions().Confirm)
-	require.Equal(t, paxos.SuspicionFor(1000), h.opts.Timing.Suspicion)
+	d := unattached(n)
+	d.SetTransport(silence{timeout: time.Second})
+	require.NoError(t, d.Attach(p, Options{Size: 1}, nil))
+	require.EqualValues(t, 500, d.watchOptions().Confirm)
+	require.Equal(t, paxos.SuspicionFor(1000), d.opts.Timing.Suspicion)
 }

@@ -15,20 +15,20 @@ import (
 // distantNode returns a member of a cluster of three whose messages are lost, and which has measured the given
 // round-trip time to the others.
 func distantNode(t *testing.T, rtt time.Duration) *Driver {
-	net, stores := newLossyNet(t, 3, 3)
-	s := stores[0]
+	net, stores := newCluster(t, 3, 3)
+	d := stores[0]
 	for _, other := range stores[1:] {
-		net.SetMute(s, other, true)
+		net.SetMute(d, other, true)
 	}
-	stopClock(s)
-	measure(s, rtt, 0)
-	return s
+	stopTicks(d)
+	measure(d, rtt, 0)
+	return d
 }
 
 // measure runs reads on the state machine, and passes it the replies of the other members after a simulated delay. load
 // is the number of further operations that run meanwhile.
-func measure(s *Driver, rtt time.Duration, load int) {
-	s.await(func(n *machine.Node, _ *paxos.Output) {
+func measure(d *Driver, rtt time.Duration, load int) {
+	d.stepAndWait(func(n *machine.Node, _ *paxos.Output) {
 		const firstID = paxos.OpID(1) << 40 // above those of callers
 		at := now()
 		read := func(id paxos.OpID) (out paxos.Output) {
@@ -56,36 +56,36 @@ func measure(s *Driver, rtt time.Duration, load int) {
 }
 
 // startPuts starts puts of the keys from first up to limit, and returns the number of running and of queued operations.
-func startPuts(s *Driver, first, limit int) (counts [2]int) {
+func startPuts(d *Driver, first, limit int) (counts [2]int) {
 	for i := first; i < limit; i++ {
-		s.submit(input{call: &call{scope: openScope, id: paxos.OpID(s.calls.last.Add(1)), end: func(paxos.Result, error) {},
+		d.submit(input{call: &call{scope: openScope, id: paxos.OpID(d.calls.last.Add(1)), complete: func(paxos.Result, error) {},
 			request: paxos.Request{Kind: paxos.Put, Key: keyOf(i), Value: "\x83a\x01"}}}, false)
 	}
-	s.await(func(n *machine.Node, _ *paxos.Output) { counts = [2]int{n.Active(), s.calls.queue.Len()} })
+	d.stepAndWait(func(n *machine.Node, _ *paxos.Output) { counts = [2]int{n.Active(), d.calls.queue.Len()} })
 	return counts
 }
 
 func TestConcurrencyLimitFollowsRoundTrip(t *testing.T) {
-	for rtt, want := range map[time.Duration]int{time.Millisecond: atOnce, 20 * time.Millisecond: 1000, 50 * time.Millisecond: 2500} {
+	for rtt, want := range map[time.Duration]int{time.Millisecond: minConcurrency, 20 * time.Millisecond: 1000, 50 * time.Millisecond: 2500} {
 		require.Equal(t, [2]int{want, 3}, startPuts(distantNode(t, rtt), 0, want+3), rtt)
 	}
 }
 
 func TestOwnLoadDoesNotRaiseConcurrencyLimit(t *testing.T) {
-	s := distantNode(t, 10*time.Millisecond)
-	measure(s, 100*time.Millisecond, 10)
-	require.Equal(t, [2]int{500, 100}, startPuts(s, 0, 600))
+	d := distantNode(t, 10*time.Millisecond)
+	measure(d, 100*time.Millisecond, 10)
+	require.Equal(t, [2]int{500, 100}, startPuts(d, 0, 600))
 }
 
 func TestCongestedOutboxStopsFurtherOperations(t *testing.T) {
-	s := distantNode(t, 50*time.Millisecond)
-	require.Equal(t, [2]int{atOnce + 10, 0}, startPuts(s, 0, atOnce+10))
-	s.SetTransport(blockedTransport{})
-	s.Network()
-	for peer := range s.peers.Connections() {
-		s.peers.Enqueue(peer, paxos.Envelope{Body: paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, 2<<20))}}})
+	d := distantNode(t, 50*time.Millisecond)
+	require.Equal(t, [2]int{minConcurrency + 10, 0}, startPuts(d, 0, minConcurrency+10))
+	d.SetTransport(blockedTransport{})
+	d.Network()
+	for peer := range d.peers.Connections() {
+		d.peers.Enqueue(peer, paxos.Envelope{Body: paxos.Accept{Entry: &paxos.Entry{Value: paxos.Value(make([]byte, 2<<20))}}})
 	}
-	require.Equal(t, [2]int{atOnce + 10, 20}, startPuts(s, atOnce+10, atOnce+30))
+	require.Equal(t, [2]int{minConcurrency + 10, 20}, startPuts(d, minConcurrency+10, minConcurrency+30))
 }
 
 // blockedTransport has so large a backlog that no outbox writes to it.

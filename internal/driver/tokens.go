@@ -19,14 +19,14 @@ const durablePoll = 2 * time.Millisecond
 // PromiseTokens makes this member reject, for every key, the ballots with a counter up to token. It
 // returns the configuration of the promise once that is durable, or ErrNoQuorum if the node does
 // not vote.
-func (s *Driver) PromiseTokens(ctx context.Context, token uint64) (cfg *paxos.Config, err error) {
-	s.await(func(n *machine.Node, out *paxos.Output) { cfg = n.PromiseTokens(now(), token, out) })
+func (d *Driver) PromiseTokens(ctx context.Context, token uint64) (cfg *paxos.Config, err error) {
+	d.stepAndWait(func(n *machine.Node, out *paxos.Output) { cfg = n.PromiseTokens(now(), token, out) })
 	if cfg == nil {
 		return nil, status.ErrNoQuorum
 	}
 	for {
 		durable := false
-		s.View(func(v machine.View) { durable = v.TokensDurable(token) })
+		d.View(func(v machine.View) { durable = v.TokensDurable(token) })
 		if durable {
 			return cfg, nil
 		}

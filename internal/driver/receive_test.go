@@ -14,42 +14,42 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// newFakeLink is a store with a link to one peer. The first frame, the greeting, has been
+// driverWithPeer is a store with a link to one peer. The first frame, the greeting, has been
 // received.
-func newFakeLink(t *testing.T) (*Driver, *drivertest.Process, paxos.NodeID) {
+func driverWithPeer(t *testing.T) (*Driver, *drivertest.Process, paxos.NodeID) {
 	t.Helper()
-	h, n, p := fakeHost(t, 3)
+	d, n, p := newDriver(t, 3)
 	peer := paxos.NodeID{Name: "peer@host", Incarnation: 9}
-	n.Connect(h, peer.Name)
+	n.Connect(d, peer.Name)
 	to, envs := frame(t, expect.Receive(t, "a greeting", p.Out))
 	require.Equal(t, ClusterName, to)
 	require.IsType(t, paxos.Hello{}, envs[0].Body)
-	return h, p, peer
+	return d, p, peer
 }
 
 // A frame that cannot be read is counted, and has no other effect.
 func TestBadFrames(t *testing.T) {
-	h := alone(t)
+	d := singleNode(t)
 	for i, f := range [][]byte{{}, {0}, {255, 1, 2}, []byte("nonsense that is longer than a header")} {
-		h.Receive(f)
-		require.EqualValues(t, i+1, h.Stats.BadFrames.Load())
+		d.Receive(f)
+		require.EqualValues(t, i+1, d.Stats.BadFrames.Load())
 	}
-	require.EqualValues(t, 4, h.Stats.FramesIn.Load())
+	require.EqualValues(t, 4, d.Stats.FramesIn.Load())
 }
 
 // A peer of another release goes on sending frames that cannot be read. The log tells it once for
 // each connection, and who it is.
 func TestBadFramesAreLoggedOnce(t *testing.T) {
-	s, n, _ := fakeHost(t, 3)
+	d, n, _ := newDriver(t, 3)
 	var log spawn.Logs
-	s.log.Store(slog.New(slog.NewTextHandler(&log, nil)))
+	d.log.Store(slog.New(slog.NewTextHandler(&log, nil)))
 	const peer = "peer@host"
 	send := func() {
-		n.Connect(s, peer)
+		n.Connect(d, peer)
 		for range 5 {
-			s.receive(peer, []byte{1, 0, 0}, false)
+			d.receive(peer, []byte{1, 0, 0}, false)
 		}
-		n.Connect(s)
+		n.Connect(d)
 	}
 	requireErrors := func(want int) {
 		t.Helper()
@@ -62,5 +62,5 @@ func TestBadFramesAreLoggedOnce(t *testing.T) {
 	require.Contains(t, log.String(), "peer="+peer)
 	send()
 	requireErrors(2)
-	require.EqualValues(t, 10, s.Stats.BadFrames.Load())
+	require.EqualValues(t, 10, d.Stats.BadFrames.Load())
 }

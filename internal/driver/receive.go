@@ -1,0 +1,89 @@
+package driver
+
+import (
+	"errors"
+	"sync"
+
+	"github.com/paxoskv/paxoskv/internal/codec"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+)
+
+var decoders = sync.Pool{New: func() any { return new(codec.Decoder) }}
+
+// Receive takes a frame that came as a message.
+func (d *Driver) Receive(frame []byte) { d.receive("", frame, false) }
+
+// receive takes frames from the reader of a connection, and gives their messages to the node, in pieces. more says
+// that another one follows at once. Without a frame it only has the node driven. One that cannot be read is
+// counted and dropped.
+func (d *Driver) receive(peer string, frame []byte, more bool) {
+	if frame == nil {
+		d.submit(input{}, false)
+		return
+	}
+	dec := decoders.Get().(*codec.Decoder)
+	stats := &d.Stats
+	stats.FramesIn.Add(1)
+	stats.BytesIn.Add(uint64(len(frame)))
+	from, to, envs, err := dec.Decode(frame)
+	stats.MessagesIn.Add(uint64(len(envs)))
+	switch {
+	case err != nil:
+		stats.BadFrames.Add(1)
+		d.logBadFrame(peer, err)
+	case to.Name != d.name: // this node is a relay
+		if !d.peers.Has(to.Name) {
+			d.step(func(n *machine.Node, out *paxos.Output) { n.OnRelayFailed(now(), from.Name, out) })
+		}
+		for _, env := range envs {
+			d.peers.Enqueue(to.Name, env)
+		}
+	default:
+		d.recordRoute(from.Name, peer)
+		for len(envs) > maxInputMessages {
+			d.submit(input{envs: envs[:maxInputMessages]}, true)
+			envs = envs[maxInputMessages:]
+		}
+		if len(envs) > 0 {
+			d.submit(input{envs: envs, decoder: dec}, more)
+			return
+		}
+	}
+	decoders.Put(dec)
+	d.submit(input{}, more)
+}
+
+// recordRoute records through which relay the messages of a node come. peer is the other side of the connection.
+func (d *Driver) recordRoute(from, peer string) {
+	relay := ""
+	if peer == "" { // ergo's own distribution does not tell
+		if !d.peers.Has(from) {
+			return
+		}
+		peer = from
+	}
+	if from != peer {
+		relay = peer
+	} else if !d.relays.Load().Has(from) {
+		return // as usual
+	}
+	d.submit(input{run: func(*batch) {
+		if n := d.core; n != nil {
+			n.RecordRoute(from, relay)
+		}
+	}}, true)
+}
+
+// logBadFrame logs the first frame of a connection that cannot be read. A node of another release
+// goes on sending them.
+func (d *Driver) logBadFrame(peer string, err error) {
+	if !d.peers.RecordBadFrame(peer) {
+		return
+	}
+	what := "frame from a peer cannot be read"
+	if errors.Is(err, codec.ErrVersion) {
+		what = "frame from a peer has a version that this node does not know: run the same release everywhere"
+	}
+	d.Logger().Error(what, "peer", peer, "err", err)
+}
