@@ -22,12 +22,12 @@ import (
 )
 
 const (
-	// pollInterval is how often the clock of each member is read. The first time is while
-	// much else begins, so a second one follows soon.
+	// pollInterval is the mean time between two samples of a member's clock. The first sample on a connection is taken
+	// under startup load, so the second follows after ReadTimeout.
 	pollInterval = 30 * time.Second
 	// ReadTimeout is how long a member may take to report its clock.
 	ReadTimeout = 3 * time.Second
-	// maxQuietOffset is by how much a clock has to be wrong before the log says so.
+	// maxQuietOffset is the offset from which a clock is logged as skewed.
 	maxQuietOffset = time.Second
 )
 
@@ -53,7 +53,7 @@ type Estimator struct {
 
 	mu      sync.Mutex
 	members map[string]*clock
-	// skewed are the nodes whose clocks were wrong when the log last said so.
+	// skewed are the nodes whose clocks were last logged as skewed.
 	skewed map[string]bool
 }
 
@@ -62,19 +62,19 @@ func New(c Config) *Estimator {
 	return &Estimator{config: c, members: make(map[string]*clock), skewed: make(map[string]bool)}
 }
 
-// clock is that of a member. It goes on while the member is away.
+// clock is the latest sample of a member's clock. It is extrapolated even while the member is disconnected.
 type clock struct {
-	// conn is the connection over which it was read last, or is being read.
+	// conn is the connection of the latest request.
 	conn   peers.Connection
 	next   time.Time // when to read it again
-	failed bool      // the last attempt to read it, as far as is known
-	// reading is what it showed at a time of this node, give or take doubt. The latter has a
-	// monotonic part, so the clock of this node may jump meanwhile.
+	failed bool      // the latest request has had no reply
+	// reading is the member's time at the local time at, within uncertainty. at has a monotonic reading, so a step of
+	// the local clock does not affect the estimate.
 	reading, at time.Time
 	uncertainty time.Duration
 }
 
-// estimate returns what the clock shows at a moment of this node; zero if it was never read.
+// estimate returns the member's time at the local time now, or zero if there is no sample.
 func (c *clock) estimate(now time.Time) time.Time {
 	if c == nil || c.at.IsZero() {
 		return time.Time{}
@@ -82,7 +82,7 @@ func (c *clock) estimate(now time.Time) time.Time {
 	return c.reading.Add(now.Sub(c.at))
 }
 
-// Poll has those clocks read that are due. It is called with every tick.
+// Poll requests the samples that are due, without waiting for them. The driver calls it on every Tick.
 func (e *Estimator) Poll() {
 	cfg := e.config.Membership()
 	if cfg == nil {
@@ -114,7 +114,7 @@ func (e *Estimator) Poll() {
 	}
 }
 
-// readClock reads the clock of a member. One of an earlier release has it only in its
+// readClock samples the clock of a member. A node of 9fe3901 has no clock request, and sends its time only in its
 // report.
 func (e *Estimator) readClock(name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), ReadTimeout)
@@ -122,7 +122,7 @@ func (e *Estimator) readClock(name string) {
 	for _, request := range []etf.Atom{"clock", "report"} {
 		a, err := e.config.Call(ctx, name, request)
 		if err != nil {
-			return // soon again
+			return // Poll retries
 		}
 		if r, err := status.Parse(a.Term); err == nil {
 			ahead, uncertainty := a.Ahead(r.Now)
@@ -153,7 +153,7 @@ func (e *Estimator) clockOf(name string) *clock {
 	return e.members[name]
 }
 
-// Offsets is what this node knows about the clocks of the members now, and the time on its own.
+// Offsets returns the current offsets of the sampled clocks, and the local time to which they refer.
 func (e *Estimator) Offsets() (offsets machine.Clocks, own time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -167,19 +167,19 @@ func (e *Estimator) Offsets() (offsets machine.Clocks, own time.Time) {
 	return offsets, own
 }
 
-// microseconds is a difference between clocks.
+// microseconds converts a clock offset to a Duration.
 func microseconds(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 
-// QuorumTime is the time by which the cluster judges deadlines, as far as this node knows: what
-// the clocks of a quorum show or have passed. Where own differs, it is this node's clock that
-// is wrong.
+// QuorumTime returns the estimated time that the clocks of a quorum have reached, and the local time. The cluster
+// evaluates deadlines by the former, so a difference means that the local clock is wrong.
 func (e *Estimator) QuorumTime() (quorum, own time.Time) {
 	offsets, own := e.Offsets()
 	cfg := e.config.Membership()
 	return own.Add(microseconds(offsets.Quorum(cfg))), own
 }
 
-// LatestTime is the latest that QuorumTime may be. Who must stop before a deadline uses it.
+// LatestTime returns the upper bound of QuorumTime, given the uncertainty. A holder that must stop before a deadline
+// uses it.
 func (e *Estimator) LatestTime() time.Time {
 	offsets, own := e.Offsets()
 	cfg := e.config.Membership()
@@ -190,7 +190,7 @@ func (e *Estimator) LatestTime() time.Time {
 func (e *Estimator) KnowsQuorum() bool {
 	cfg := e.config.Membership()
 	if cfg == nil {
-		return true // there is nobody to ask
+		return true // there are no members yet
 	}
 	offsets, _ := e.Offsets()
 	known := 0
@@ -202,8 +202,8 @@ func (e *Estimator) KnowsQuorum() bool {
 	return known >= cfg.Quorum()
 }
 
-// logSkew logs which clocks have become wrong, and which are right again. It holds no lock then, as a log may
-// block, and each tick of the node looks at the clocks.
+// logSkew logs the clocks that have become skewed or have recovered. It logs without holding mu, because a log may
+// block and every tick of the state machine reads the offsets.
 func (e *Estimator) logSkew() {
 	offsets, _ := e.Offsets()
 	offsets[e.config.Name] = machine.ClockView{}
@@ -235,8 +235,8 @@ func (e *Estimator) logSkew() {
 	}
 }
 
-// referenceOffset is how far the right time is ahead of this node's clock: not at all, if at
-// least half of the clocks agree with it.
+// referenceOffset returns the offset of the presumably correct time, in microseconds: 0 if at least half of the clocks
+// agree with the local one, and otherwise the median.
 func referenceOffset(offsets machine.Clocks) int64 {
 	var all []int64
 	agree := 0
@@ -253,7 +253,7 @@ func referenceOffset(offsets machine.Clocks) int64 {
 	return all[len(all)/2]
 }
 
-// formatOffset says how far a clock is off.
+// formatOffset returns a phrase such as "1.5s ahead of".
 func formatOffset(d time.Duration) string {
 	word := "ahead of"
 	if d < 0 {
@@ -262,7 +262,7 @@ func formatOffset(d time.Duration) string {
 	return d.Abs().Round(100*time.Millisecond).String() + " " + word
 }
 
-// DescribeSkew says that this node's clock differs from those of a quorum, or "".
+// DescribeSkew describes how the local clock differs from those of a quorum, or returns "" if it agrees with them.
 func (e *Estimator) DescribeSkew() string {
 	quorum, own := e.QuorumTime()
 	off := own.Sub(quorum)

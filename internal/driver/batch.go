@@ -8,20 +8,19 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// batch is what somebody who drives the node of the protocol does: inputs, and everything that
-// follows from them on this node.
+// A batch is one turn of the combiner: the inputs that it took from the queue, and their effects on this node.
 type batch struct {
 	driver *Driver
 	inputs []input
 	out    paxos.Output
-	// at is the time of the step, and next in how many milliseconds the node needs it again.
+	// at is the time of the current step. next is the delay until the state machine needs a tick, in milliseconds.
 	at, next int64
-	// completions are for callers, and ends are other functions to call, when no lock is held.
+	// completions and callbacks are deferred until no lock is held.
 	completions []completion
 	callbacks   []func()
 }
 
-// completion is a result or, if there is a reason, why the call was given up.
+// A completion is the result of a call or, if reason is set, why the call was rejected or canceled.
 type completion struct {
 	call   *call
 	result paxos.Result
@@ -30,7 +29,7 @@ type completion struct {
 
 var batchPool = sync.Pool{New: func() any { return new(batch) }}
 
-// finish tells this node what has happened, and gives callers their results.
+// finish dispatches the outputs, completes the calls, runs the callbacks and resets the batch.
 func (b *batch) finish() {
 	b.dispatch()
 	for _, e := range b.completions {
@@ -45,12 +44,12 @@ func (b *batch) finish() {
 	*b = batch{driver: b.driver, inputs: containers.Recycle(b.inputs), completions: containers.Recycle(b.completions), out: b.out}
 }
 
-// hasCallbacks says that finish calls something that may take its time. To wake a caller takes none.
+// hasCallbacks reports whether finish calls something that may block. Waking a caller does not.
 func (b *batch) hasCallbacks() bool {
 	return len(b.callbacks)+len(b.out.Notes)+len(b.out.Losses)+len(b.out.Resized) > 0 || b.out.Adopted != nil
 }
 
-// dispatch passes the output of a step to the rest of the store.
+// dispatch passes the state machine's outputs to the log, the listener, holders and the callers of Resize.
 func (b *batch) dispatch() {
 	d, out := b.driver, &b.out
 	for _, n := range out.Notes {
@@ -62,7 +61,7 @@ func (b *batch) dispatch() {
 	}
 	if out.Adopted != nil {
 		d.listener.Adopted()
-		b.callbacks = append(b.callbacks, d.refresh, d.NotifyChange) // who has a seat may be all that is new
+		b.callbacks = append(b.callbacks, d.refresh, d.NotifyChange) // refresh does not notify if only the members changed
 	}
 	if len(out.Learned) > 0 {
 		d.listener.Learned(out.Learned)
@@ -74,7 +73,7 @@ func (b *batch) dispatch() {
 		go b.driver.startWatchReads(slices.Clone(out.Reads))
 	}
 	for _, r := range out.Resized {
-		b.callbacks = append(b.callbacks, d.refresh, func() { d.onResized(r) }) // whoever asked then sees the quorum
+		b.callbacks = append(b.callbacks, d.refresh, func() { d.onResized(r) }) // refresh first, so that the caller sees the new quorum
 	}
 	out.Reset()
 }

@@ -13,10 +13,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// syncUnconnected tells the replica which nodes run and refuse this one, or are refused by it.
+// syncUnconnected reports to the state machine which peers are untried or rejected, if that has changed. Both block
+// bootstrap.
 func (d *Driver) syncUnconnected(n *machine.Node, out *paxos.Output) {
 	a := membership.Unconnected{}
-	if !n.View().Quorum() { // else nothing depends on it
+	if !n.View().Quorum() { // otherwise bootstrap is over
 		a = d.findUnconnected()
 	}
 	if a.Untried != d.unconnected.Untried || !slices.Equal(a.Refused, d.unconnected.Refused) {
@@ -25,7 +26,7 @@ func (d *Driver) syncUnconnected(n *machine.Node, out *paxos.Output) {
 	}
 }
 
-// findUnconnected asks the distribution. It is called with mu held.
+// findUnconnected returns the untried and rejected peers according to the transport. It is called with mu held.
 func (d *Driver) findUnconnected() (a membership.Unconnected) {
 	if d.opts.IgnoreRefusals {
 		return a
@@ -52,14 +53,15 @@ func (d *Driver) findUnconnected() (a membership.Unconnected) {
 		}
 	}
 	slices.Sort(a.Refused)
-	// Every attempt ends, and so does a search. But if one should not, this node starts.
+	// Connection attempts and discovery have their own timeouts. Should one hang, the node still bootstraps after the
+	// startup grace period.
 	grace := cmp.Or(d.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
 	a.Untried = a.Untried && d.uptime() < grace
 	return a
 }
 
-// explainBlockedBootstrap says why this node and others found no cluster, though they are enough; "" if
-// nothing keeps them from it. See status.Report.
+// explainBlockedBootstrap returns why the nodes do not bootstrap a cluster although there are enough of them, or "" if
+// bootstrap is not blocked. See status.Report.Withheld.
 func (d *Driver) explainBlockedBootstrap(m machine.View) string {
 	if !m.BootstrapBlocked() {
 		return ""
@@ -79,7 +81,7 @@ func (d *Driver) explainBlockedBootstrap(m machine.View) string {
 	return "no new, empty cluster begins beside running nodes that may hold the keys: " + strings.Join(all, "; ")
 }
 
-// logBlockedBootstrap logs that, once for each node that is the reason.
+// logBlockedBootstrap logs each peer that blocks bootstrap, once.
 func (d *Driver) logBlockedBootstrap() {
 	var of []string
 	why := ""

@@ -14,57 +14,57 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// combiner has what the node of the protocol is to be told next. Whoever adds an input while nobody
-// drives the node does so, with all that has gathered: a caller, or the reader of a connection.
-// What comes meanwhile is for the next one.
+// combiner serializes inputs to the state machine by flat combining. A goroutine (an API caller or a connection reader)
+// enqueues its input and, if no other goroutine is combining, runs the whole queue as one batch. Inputs that arrive
+// during a batch go into the next one. Having no dedicated goroutine saves a scheduler handoff on every request.
 type combiner struct {
 	mu     sync.Mutex
 	queue  []input
 	active bool
-	// messages is how many are in the queue. While there are many, readers wait for room.
+	// messages is the number of queued messages. While it exceeds maxQueuedMessages, readers wait on notFull.
 	messages int
 	notFull  sync.Cond
-	// calls is how many requests are in the queue. yields is whoever drives, while it lets callers go first. Once there
-	// are enough requests, the caller who added the last one takes over.
+	// calls is the number of queued requests. yielder is the batch of the combining goroutine while that yields to
+	// other callers. When calls reaches wantCalls, the caller that added the last request takes over.
 	calls, wantCalls int
 	yielder          *batch
-	// noYieldUntil is until when nobody is let go first, by latency.Now, and times is how much longer that is than they took.
-	// Only whoever drives uses these.
+	// noYieldUntil is when yielding resumes, by status.Monotonic. backoff is the length of that pause as a multiple of
+	// the slow yield that caused it. Only the combining goroutine uses these fields and ticks.
 	noYieldUntil, backoff time.Duration
 	ticks                 tickSchedule
 }
 
-// input is one of three: a request that begins, messages, or a function that is called with the
-// store's mu held.
+// An input is a new call, a slice of received messages, or a function that runs with Driver.mu held. The zero input
+// only triggers a batch.
 type input struct {
 	call    *call
 	envs    []paxos.Envelope
-	decoder *codec.Decoder // to be used again when these envs have been handled; nil if others follow
+	decoder *codec.Decoder // returned to its pool after envs are handled; nil if more of its messages follow
 	run     func(t *batch)
 }
 
 const (
-	// maxInputMessages is how many messages an input has at most, and gatherMost how many may gather: no
-	// request waits for more of them.
-	maxInputMessages  = 64
+	// maxInputMessages is the most messages in one input. Larger frames are split.
+	maxInputMessages = 64
+	// maxQueuedMessages is the queue length, in messages, above which readers wait. It bounds the delay of a request.
 	maxQueuedMessages = 256
-	// maxCombinerTurns is how often somebody drives who has other things to do.
+	// maxCombinerTurns is how many batches one goroutine runs before it returns to its own work.
 	maxCombinerTurns = 8
-	// yieldThreshold is how many running requests are many, and shareLeast how many of them are worth a frame of their own.
+	// yieldThreshold is the number of requests in flight above which the combining goroutine yields to callers.
 	yieldThreshold = 4
-	minBatchCalls  = 16
-	// maxYieldTime is how long callers take at most who go first. If it was longer, the system may have run another
-	// program meanwhile, and nobody goes first for as long again. If that happens often, this program computes
-	// something else: nobody goes first for up to aloneMost times as long, which costs a hundredth of the time.
-	maxYieldTime    = time.Millisecond
+	// minBatchCalls is the smallest number of requests that justifies a frame of its own under load.
+	minBatchCalls = 16
+	// maxYieldTime is the longest yield that does not count as slow.
+	maxYieldTime = time.Millisecond
+	// maxYieldBackoff bounds combiner.backoff, so that persistently slow yields cost about 1% of the time.
 	maxYieldBackoff = 100
 )
 
-// underLoad says whether many requests are running.
+// underLoad reports whether enough requests are in flight for yielding to pay off.
 func (d *Driver) underLoad() bool { return d.inFlightBytes.Load() > yieldThreshold*callBytes }
 
-// batchTarget is how many requests are to gather for a frame: none if few are running, otherwise half of them. If all left
-// together, this node and its peers would take turns, and each would be idle while the other works.
+// batchTarget returns how many requests to batch into one frame: none under low load, otherwise half of those in
+// flight. If all were sent together, this node and its peers would alternate, each idle while the other works.
 func (d *Driver) batchTarget() int {
 	if !d.underLoad() {
 		return 0
@@ -72,7 +72,8 @@ func (d *Driver) batchTarget() int {
 	return max(int(d.inFlightBytes.Load()/callBytes/2), minBatchCalls)
 }
 
-// submit gives the node an input. more says that another one follows at once.
+// submit enqueues an input, and runs the queue unless another goroutine does. more announces that another input follows
+// immediately, so the queue need not run yet.
 func (d *Driver) submit(in input, more bool) {
 	c := &d.combiner
 	c.mu.Lock()
@@ -94,9 +95,9 @@ func (d *Driver) submit(in input, more bool) {
 	}
 }
 
-// combine gives the node what has gathered. Then others may drive, while this one writes a frame for each
-// peer and tells callers. It goes on until nothing is left, unless it has done so for long, or is about
-// to call something that may take its time: then another goroutine goes on.
+// combine runs the queued inputs as a batch. It then releases the combiner, so that the next batch can start while it
+// writes one frame per peer and wakes the callers. It repeats until the queue is empty. It hands the queue to a new
+// goroutine after maxCombinerTurns batches, and before a callback that may block.
 func (d *Driver) combine() {
 	b := batchPool.Get().(*batch)
 	b.driver = d
@@ -119,8 +120,8 @@ func (d *Driver) combine() {
 	batchPool.Put(b)
 }
 
-// takeBatch gives a task what has gathered. Callers who are ready to run add their requests first, until there are enough,
-// so that they share frames. It returns false if one of them drives now.
+// takeBatch moves the queued inputs into b. It first yields to runnable callers until wantCalls requests are queued, so
+// that they share frames. It returns false if one of those callers has taken over.
 func (c *combiner) takeBatch(b *batch, wantCalls int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -148,7 +149,8 @@ func (c *combiner) takeBatch(b *batch, wantCalls int) bool {
 	return true
 }
 
-// recordYield decides until when nobody goes first, after others did.
+// recordYield suspends yielding after a slow yield, with exponential backoff. One slow yield may mean that the OS ran
+// another process. Frequent ones mean that this program has other CPU-bound goroutines.
 func (c *combiner) recordYield(began, ended time.Duration) {
 	if took := ended - began; took > maxYieldTime {
 		c.backoff = min(2*c.backoff+1, maxYieldBackoff)
@@ -158,7 +160,7 @@ func (c *combiner) recordYield(began, ended time.Duration) {
 	}
 }
 
-// release lets others drive, and returns whether something has gathered.
+// release lets another goroutine combine, and reports whether inputs are queued.
 func (c *combiner) release() (left bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -166,7 +168,7 @@ func (c *combiner) release() (left bool) {
 	return len(c.queue) > 0
 }
 
-// tryAcquire lets the caller drive if something has gathered, and nobody else does.
+// tryAcquire makes the caller the combining goroutine if inputs are queued and no other goroutine is combining.
 func (c *combiner) tryAcquire() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -175,7 +177,7 @@ func (c *combiner) tryAcquire() bool {
 	return begins
 }
 
-// step gives the node an input, if there is one yet.
+// step submits f as an input, and may return before f has run. f is skipped if there is no state machine.
 func (d *Driver) step(f func(n *machine.Node, out *paxos.Output)) {
 	d.submit(input{run: func(b *batch) {
 		if n := d.core; n != nil {
@@ -184,7 +186,8 @@ func (d *Driver) step(f func(n *machine.Node, out *paxos.Output)) {
 	}}, false)
 }
 
-// stepAndWait is step for callers who need what f finds out. They must not hold a lock that a step needs.
+// stepAndWait is step, but returns only after f has run or been skipped. The caller must not hold a lock that a step
+// needs.
 func (d *Driver) stepAndWait(f func(n *machine.Node, out *paxos.Output)) {
 	done := make(chan struct{})
 	d.submit(input{run: func(b *batch) {
@@ -196,8 +199,8 @@ func (d *Driver) stepAndWait(f func(n *machine.Node, out *paxos.Output)) {
 	<-done
 }
 
-// step gives the node the inputs from one on, and returns where to go on. If the node panics, it is not used
-// any more, and the store ends.
+// step passes the inputs from index first to the state machine, and returns the index of the next input. If the state
+// machine panics, it is dropped and the driver stops; the remaining inputs still run, so that their callers return.
 func (b *batch) step(first int) (next int) {
 	d := b.driver
 	d.mu.Lock()
@@ -232,7 +235,7 @@ func (b *batch) step(first int) (next int) {
 		if in.decoder != nil {
 			decoders.Put(in.decoder)
 		}
-		b.collectResults() // a later input may give up a request that has its result
+		b.collectResults() // a later input might otherwise cancel a call that has its result
 	}
 	if n := d.core; n != nil {
 		b.afterSteps(n)
@@ -240,7 +243,7 @@ func (b *batch) step(first int) (next int) {
 	return next
 }
 
-// collectResults takes the requests that have their results.
+// collectResults moves the calls that have a result from the pending calls to the batch.
 func (b *batch) collectResults() {
 	for _, r := range b.out.Results {
 		if c := b.driver.removeCall(r.Op); c != nil {
@@ -250,7 +253,7 @@ func (b *batch) collectResults() {
 	b.out.Results = b.out.Results[:0]
 }
 
-// afterSteps does what has to be in the order of the steps.
+// afterSteps handles the outputs that must stay in step order, and so under Driver.mu.
 func (b *batch) afterSteps(n *machine.Node) {
 	d := b.driver
 	b.startQueued(n)
@@ -270,7 +273,8 @@ func (b *batch) afterSteps(n *machine.Node) {
 	b.next = n.Next()
 }
 
-// onMessage gives a message to the protocol, which ignores answers to questions that it did not ask.
+// onMessage passes a received message to the state machine, or to the MemberQuery that it answers. The state machine
+// ignores replies to requests that it did not send.
 func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 	d := b.driver
 	if d.replies.route(env) {
@@ -279,17 +283,16 @@ func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 	switch m := env.Body.(type) {
 	case paxos.Hello:
 		if !n.View().Quorum() {
-			b.callbacks = append(b.callbacks, d.refresh) // this may be what it lacks
+			b.callbacks = append(b.callbacks, d.refresh) // this peer may complete the quorum
 		}
 	case paxos.Links:
-		// Without Links nobody knows through which relay a message came. Members find each other all the same, but
-		// no answer finds its way to a node without a seat. So that one must not count on relays.
+		// A transport without Features.Links does not report the relay that a message came through. Members still find
+		// each other, but a reply cannot be routed back to a spare, so a spare must not use relays.
 		if !n.View().Config().Has(d.Self()) && !d.peers.Transport().Features().Links {
 			return
 		}
 	case paxos.Nack:
-		// If the refusal names the put's own ballot, its prepare arrived twice because
-		// the first answer was slow. There is no competing put.
+		// If the nack names the put's own ballot, its prepare was resent after a slow reply. That is not contention.
 		if m.Promised != m.Ballot {
 			d.Stats.Nacks.Add(1)
 		}
@@ -307,16 +310,16 @@ func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 	}
 }
 
-// never is a time that does not come.
+// never is a time that is never reached.
 const never = peers.Never
 
-// tickSchedule is when the node of the protocol is ticked. Only whoever drives it uses this.
+// tickSchedule is the timer of the state machine's next tick. Only the combining goroutine uses it.
 type tickSchedule struct {
 	next  int64 // by monotonic
 	timer *time.Timer
 }
 
-// schedule has the node ticked at a time, or before.
+// schedule requests a tick no later than at.
 func (c *tickSchedule) schedule(now, at int64) {
 	if at < c.next {
 		c.next = at
@@ -324,7 +327,7 @@ func (c *tickSchedule) schedule(now, at int64) {
 	}
 }
 
-// tick gives the node the time.
+// tick passes the current time and the members' clock offsets to the state machine.
 func (d *Driver) tick() {
 	clocks, _ := d.Clocks.Offsets()
 	d.submit(input{run: func(b *batch) {
@@ -336,12 +339,13 @@ func (d *Driver) tick() {
 	}}, false)
 }
 
+// now returns the time of day in Unix milliseconds.
 func now() int64 { return time.Now().UnixMilli() }
 
-// monotonic is a clock in milliseconds that only goes forward.
+// monotonic returns the monotonic time in milliseconds.
 func monotonic() int64 { return status.Monotonic().Milliseconds() }
 
-// uptime is for how many milliseconds the replica has run, whatever the time of day does.
+// uptime returns how long the state machine has run, in milliseconds of monotonic time.
 func (d *Driver) uptime() int64 { return monotonic() - d.startedAt.Load() }
 
 // wakeUp signals a channel with a buffer of one, unless a signal is already pending.

@@ -7,22 +7,23 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Cut is the next moment at which this node is no longer certain of what is tied to it or to
-// its processes. All who wait for that share it, because a program may have very many sessions.
+// A Cut is the next moment at which this node can no longer confirm the entries that are tied to it or to its
+// processes, typically because of a partition. All waiters share one Cut, because a program may have very many
+// sessions.
 type Cut struct {
 	shared *sharedCut
-	ctx    context.Context // which ends then
+	ctx    context.Context // canceled at that moment
 	cancel context.CancelCauseFunc
-	users  int // protected by cuts
+	users  int // protected by shared
 }
 
-// sharedCut has the latest.
+// sharedCut has the Cut that new waiters join.
 type sharedCut struct {
 	sync.Mutex
 	current *Cut
 }
 
-// NextCut returns the next Cut. Call Leave in the end.
+// NextCut returns the next Cut. The caller must call Leave.
 func (d *Driver) NextCut() *Cut {
 	if c := d.cut.join(); c != nil {
 		return c
@@ -34,7 +35,7 @@ func (d *Driver) NextCut() *Cut {
 	return c
 }
 
-// join returns the latest, or nil if that is over.
+// join adds a user to the current Cut and returns it. It returns nil if there is none, or if it is over.
 func (x *sharedCut) join() *Cut {
 	x.Lock()
 	defer x.Unlock()
@@ -45,25 +46,25 @@ func (x *sharedCut) join() *Cut {
 	return x.current
 }
 
-// share lets others join a Cut. The node hears of it before any later cut: one before that would have gone unnoticed.
+// share makes c the current Cut. The holder of c must already be submitted, so that it reaches the state machine before
+// any partition that a joining waiter could miss.
 func (x *sharedCut) share(c *Cut) {
 	x.Lock()
 	defer x.Unlock()
 	x.current = c
 }
 
-// Leave says that a caller of NextCut does not wait any more.
+// Leave ends the wait of one caller of NextCut.
 func (c *Cut) Leave() {
 	c.shared.Lock()
 	defer c.shared.Unlock()
 	if c.users--; c.users == 0 {
-		c.cancel(nil) // so nobody joins it
+		c.cancel(nil) // removes the holder, and prevents further joins
 	}
 }
 
-// Over is closed at that moment; Err then says why: ErrNoQuorum, or ErrClosed if the store has
-// ended.
+// Over returns a channel that is closed when the Cut occurs.
 func (c *Cut) Over() <-chan struct{} { return c.ctx.Done() }
 
-// Err is nil before that.
+// Err returns nil before the Cut, and then ErrNoQuorum, or ErrClosed if the driver has stopped.
 func (c *Cut) Err() error { return context.Cause(c.ctx) }

@@ -5,7 +5,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// Diagnostics is a snapshot of the store's state outside the state machine.
+// Diagnostics is a snapshot of the driver's state outside the state machine.
 type Diagnostics struct {
 	// Uptime is in milliseconds.
 	Uptime int64
@@ -14,7 +14,7 @@ type Diagnostics struct {
 	// Clocks are the clock offsets of the other members.
 	Clocks machine.Clocks
 
-	// The remaining fields are zero unless the store is running. Size and Timing are those of its Options.
+	// The remaining fields are zero unless the driver is running. Size and Timing are those of its Options.
 	Size   int
 	Timing paxos.Timing
 	// BootstrapBlocked explains why the nodes do not bootstrap a cluster although there are enough; it is usually empty.

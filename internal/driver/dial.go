@@ -12,7 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
-// DialTimeout is how long to dial a node that is not connected.
+// DialTimeout limits one connection attempt of Dial.
 const DialTimeout = 700 * time.Millisecond
 
 // Reach returns the creation of another node, or 0 if it is not connected. It first waits for Dial, unless ctx is done.
@@ -57,8 +57,8 @@ func (d *Driver) Dial(name string, want uint32) <-chan struct{} {
 	return pending.done[name]
 }
 
-// dial ends what Dial began, if the attempt fails or takes too long. After a success,
-// Network ends it sooner.
+// dial makes the connection attempt of Dial, and wakes its waiters on failure or timeout. On success, Network wakes
+// them as soon as the state machine knows of the connection.
 func (d *Driver) dial(transport peers.Transport, name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), DialTimeout)
 	defer cancel()
@@ -81,8 +81,8 @@ func (d *Driver) finishDial(name string) {
 	}
 }
 
-// Ask calls a gen_server of a node over the existing connections, and waits for its reply
-// until ctx ends. ctx must have a deadline.
+// Ask calls a gen_server on a node over the existing connections, and waits for the reply until ctx is done. ctx must
+// have a deadline.
 func (d *Driver) Ask(ctx context.Context, node, server string, request etf.Term) (ergoext.Reply, error) {
 	from, ok := d.node.(ergoext.Spawner)
 	if !ok {

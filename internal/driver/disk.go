@@ -14,23 +14,23 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// identity is who the node is: as a member, which stays the same over restarts if it has
-// a disk, and as this start of it, which its proposer uses.
+// identity is the node's member ID, which survives restarts with a data directory, and its proposer ID, which is new
+// for each incarnation.
 type identity struct{ member, proposer paxos.NodeID }
 
-// Self is the node's identity as a member.
+// Self returns the node's member ID.
 func (d *Driver) Self() paxos.NodeID { return d.id.Load().member }
 
-// ProposerID is its identity as a proposer, which is new for each start.
+// ProposerID returns the node's proposer ID, which is new for each incarnation.
 func (d *Driver) ProposerID() paxos.NodeID { return d.id.Load().proposer }
 
-// drawIncarnation draws the incarnation of a start; later starts get higher ones.
+// drawIncarnation returns a new incarnation number: the time of day followed by 16 random bits, so that later starts
+// get higher numbers.
 func drawIncarnation() uint64 {
 	return uint64(time.Now().UnixMilli())<<16 | uint64(rand.Uint32N(1<<16))
 }
 
-// OpenStorage opens the data of a node in a directory, for Options.Storage, and creates
-// it if it is missing. It returns the errors of package disk.
+// OpenStorage opens or creates a node's data directory, for Options.Storage. It returns the errors of package disk.
 func OpenStorage(dir, node string) (disk.Store, error) {
 	d, err := disk.Open(dir, node, drawIncarnation())
 	if err != nil {
@@ -39,7 +39,8 @@ func OpenStorage(dir, node string) (disk.Store, error) {
 	return &storage{d, sync.OnceValue(d.Close)}, nil
 }
 
-// storage can be closed by the store and, since that may never begin, by whoever opened it.
+// storage makes Close idempotent. Both the driver and the caller of OpenStorage close it, since the driver may never
+// start.
 type storage struct {
 	disk.Store
 	close func() error
@@ -49,38 +50,37 @@ func (s *storage) Close() error { return s.close() }
 
 func (s *storage) Probe() error { return probe(s.Store) }
 
-// committer writes to the disk. Outputs of the replica are carried out only after the
-// writes that they depend on are durable. Writes that gather during another write are
-// written together, for all keys.
+// committer writes the state machine's changes to the disk by group commit: the writes of all keys that accumulate
+// during one commit go into the next. The state machine holds back each output until the writes that it depends on are
+// durable.
 type committer struct {
 	driver *Driver
 	disk   disk.Store
-	// wake says that there is something to write. stop is closed when the node has ended.
+	// wake signals pending writes. stop is closed when the driver stops.
 	wake, stop chan struct{}
 	// probes requests a test of the disk.
 	probes chan struct{}
-	// closed is closed when the disk is. ended is closed then too, or when the disk hangs after the node has stopped.
+	// closed is closed when the disk is. done is closed then too, or when the disk hangs after the driver has stopped.
 	closed, done chan struct{}
 	health       diskHealth
 	marks        marksSaver
 }
 
-// startMachine makes the replica of a node, from the disk if there is one. If the disk cannot be
-// read, the store ends, but begin returns no error: ergo would wait for ever for an
-// application that does not start.
+// startMachine creates the state machine unless it exists. If the disk is unreadable, it stops the driver instead of
+// returning an error, because ergo waits forever for an application that fails to start.
 func (d *Driver) startMachine(o Options, creation uint32) {
 	var err error
-	unused := false // the storage
+	unused := false // whether o.Storage is left unused
 	made := make(chan struct{})
 	d.submit(input{run: func(b *batch) {
-		defer close(made) // even if build panics
+		defer close(made) // even if createMachine panics
 		if d.Err() == nil && d.core == nil {
 			err = d.createMachine(o, creation, &b.out)
 		}
 		unused = d.disk == nil && o.Storage != nil
 	}}, false)
 	<-made
-	if unused { // the store has ended before
+	if unused { // the driver had already stopped
 		d.closeDisk(o.Storage)
 	}
 	if err != nil {
@@ -88,7 +88,7 @@ func (d *Driver) startMachine(o Options, creation uint32) {
 	}
 }
 
-// createMachine makes the node, from the disk if there is one. It is called with mu held.
+// createMachine creates the state machine, from the disk if there is one. It is called with mu held.
 func (d *Driver) createMachine(o Options, creation uint32, out *paxos.Output) error {
 	if o.DataDir != "" {
 		var err error
@@ -102,7 +102,7 @@ func (d *Driver) createMachine(o Options, creation uint32, out *paxos.Output) er
 		d.disk = &committer{driver: d, disk: o.Storage, wake: make(chan struct{}, 1), stop: make(chan struct{}),
 			probes: make(chan struct{}, 1), closed: make(chan struct{}), done: make(chan struct{})}
 		context.AfterFunc(d.ctx, d.disk.awaitClose)
-		go d.disk.run() // it closes the disk at the end, whatever becomes of the node
+		go d.disk.run() // it closes the disk at shutdown, even if loading fails
 		return d.loadMachine(o, creation, out)
 	}
 	d.core = machine.NewNode(d.Self(), creation, o.Size, rand.Uint64(), o.Timing)
@@ -111,7 +111,7 @@ func (d *Driver) createMachine(o Options, creation uint32, out *paxos.Output) er
 	return nil
 }
 
-// loadMachine makes the node from the disk.
+// loadMachine restores the state machine from the disk.
 func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) error {
 	self := o.Storage.Self()
 	if self.Name != d.name {
@@ -136,7 +136,7 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	return nil
 }
 
-// run writes what has gathered, until the node ends or a write fails.
+// run commits pending writes and probes the disk on request. When the driver stops, it closes the disk and returns.
 func (c *committer) run() {
 	defer close(c.closed)
 	for {
@@ -159,7 +159,8 @@ func (d *Driver) closeDisk(storage disk.Store) {
 	}
 }
 
-// commit writes a batch, and carries out what waited for it.
+// commit makes the pending writes durable, and releases the outputs that waited for them. It returns false if there
+// were none or the write failed.
 func (c *committer) commit() bool {
 	var ws []paxos.Write
 	c.driver.mu.Lock()

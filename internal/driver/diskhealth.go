@@ -21,7 +21,7 @@ const (
 // diskHealth tracks the operation that the committer has in flight.
 type diskHealth struct {
 	mu sync.Mutex
-	// began is when that operation began, and completed when the last one returned, by latency.Now.
+	// began is when that operation began, and completed when the last one returned, by status.Monotonic.
 	began, completed time.Duration
 	busy, stalled    bool
 	// watchdog fires when the operation has taken status.DiskStallTimeout.
@@ -30,7 +30,7 @@ type diskHealth struct {
 	known chan struct{}
 }
 
-// notifyWaiters wakes the callers that wait for a verdict. It is called with mu held.
+// notifyWaiters wakes the callers that wait for the state of the disk. It is called with mu held.
 func (h *diskHealth) notifyWaiters() {
 	if h.known != nil {
 		close(h.known)
@@ -107,7 +107,7 @@ func (c *committer) check() <-chan struct{} {
 	return h.known
 }
 
-// probe tests the disk. A failure stops the store, like that of any write.
+// probe tests the disk. A failure stops the driver, like that of any write.
 func (c *committer) probe() {
 	if err := c.timed(func() error { return probe(c.disk) }); err != nil {
 		c.driver.Fail(fmt.Errorf("writing to the disk has failed: %w", err))
@@ -132,8 +132,8 @@ func (c *committer) condition() (stalled bool, waited int64) {
 	return stalled, waited
 }
 
-// awaitClose closes ended when the disk is closed, or when it hangs. A system call cannot be canceled, so the
-// committer then stays behind, and closes the disk if the call returns.
+// awaitClose closes done when the disk is closed, or when it hangs. A system call cannot be canceled, so the committer
+// then stays behind, and closes the disk if the call returns.
 func (c *committer) awaitClose() {
 	defer close(c.done)
 	for {
@@ -153,7 +153,7 @@ func (c *committer) awaitClose() {
 	}
 }
 
-// committer returns that of the node; nil if it has no data directory.
+// committer returns the node's committer, or nil on an in-memory node.
 func (d *Driver) committer() *committer {
 	d.mu.Lock()
 	defer d.mu.Unlock()

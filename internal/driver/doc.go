@@ -1,18 +1,16 @@
-// Package driver runs one node of the protocol (paxos.Node): it has the operations that are
-// running, what was learned, and the disk. Package peers has its connections to the other nodes.
-// The packages in actors have the rest of a request's life, such as its limits and ties.
+// Package driver runs the state machine of one node (machine.Node). It serializes inputs, tracks pending calls, commits
+// writes to the disk and passes outgoing messages to package peers. Package bucket defines what requests mean, and
+// receives the results of the protocol through a Listener.
 //
-// The state is here and not in the actors because
+// The state is here rather than in the actors, because:
 //
-//   - an acceptor that crashes must not forget its promises while its node runs, but an ergo
-//     supervisor restarts a child with nothing but its behaviour;
-//   - a mailbox drops what does not fit, and costs more than a step of the protocol: Go
-//     callers, timers and this node's own votes need no mailbox;
-//   - an actor must never wait for the network: messages that are ready together wait in the
-//     outbox of a peer, and are sent in one frame.
+//   - an acceptor must keep its promises while its node runs, but an ergo supervisor restarts a child without its state;
+//   - a mailbox drops messages when it is full and costs more than a step of the protocol, and Go callers, timers and
+//     local votes do not need one;
+//   - an actor must never wait for the network, so messages are batched in an outbox per peer and sent as one frame.
 //
-// Locks: Driver.mu protects the node of the protocol and its callers, Bucket.mu the roles of a
-// bucket, Driver.state the rest. The other locks may be taken while Driver.mu is held, those of
-// the outboxes last. Nothing is written or called back while Driver.mu is held (except
-// Monitor.Watch): whoever drives the node (see driver.go) does so afterwards.
+// Driver.mu protects the state machine and the pending calls, and Driver.state the cached view of the network. Other
+// locks may be taken while Driver.mu is held, those of the outboxes last. Frames are written and callers are notified
+// after it is released (see combiner.go). The exceptions are Monitor.Watch, the functions of a Scope, and
+// Listener.Recall and Listener.IsGeneration.
 package driver

@@ -25,36 +25,35 @@ import (
 	"github.com/paxoskv/paxoskv/internal/tracing"
 )
 
-// Driver is one node's store. It exists as long as the node, whatever happens to its
-// actors.
+// A Driver runs the state machine of one node. It exists as long as the node, whatever happens to the node's actors.
 type Driver struct {
 	name     string
 	node     Core
 	listener Listener
-	// id changes once, when the node has read its identity from the disk.
+	// id changes when the node reads its identity from the disk, and when it rejoins after a rollback.
 	id    atomic.Pointer[identity]
 	Stats status.Stats
 	log   atomic.Pointer[slog.Logger]
-	// limits are those of the options; before these are known, the defaults.
+	// limits are those of the options, or the defaults before Attach.
 	limits atomic.Pointer[Limits]
-	// inFlightBytes is the size of the running requests, in bytes.
+	// inFlightBytes is the total size of the admitted requests.
 	inFlightBytes atomic.Int64
 
-	// mu protects the node of the protocol, which is nil before the cluster service first
-	// starts.
+	// mu protects core, watches, calls, opts, disk, knownPeers, unconnected and onStop. core is the state machine; it
+	// is nil before the first Attach and after shutdown.
 	mu   sync.Mutex
 	core *machine.Node
-	// watches are its inputs for watches and holders.
+	// watches are the state machine's inputs for watches and holders.
 	watches     watch.Inputs
 	cut         sharedCut
 	calls       calls
 	opts        Options
-	startedAt   atomic.Int64                // when the replica was made, by monotonic
-	disk        *committer                  // nil if the node has no disk
-	knownPeers  map[string]peers.Connection // the connections that the replica knows about
-	unconnected membership.Unconnected      // what it knows about the nodes that are not connected
+	startedAt   atomic.Int64                // when the state machine was created, by monotonic
+	disk        *committer                  // nil on an in-memory node
+	knownPeers  map[string]peers.Connection // the connections last reported to the state machine
+	unconnected membership.Unconnected      // the unconnected peers last reported to it
 	stopped     atomic.Pointer[stopReason]
-	// ctx ends when the store has ended, with the reason as its cause; endOver ends it.
+	// ctx is canceled when the driver has stopped, with the reason as its cause.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	onStop []func() // see AtEnd
@@ -63,10 +62,10 @@ type Driver struct {
 	capabilityRequests map[string]uint64
 
 	peers *peers.Set
-	// relays are those of the node of the protocol, for senders.
+	// relays is the state machine's relay table, for senders that do not hold mu.
 	relays   atomic.Pointer[membership.Relays]
 	combiner combiner
-	// service is the latest cluster service, if there is one: see server.
+	// service is the latest cluster service; see clusterService.
 	service atomic.Pointer[gen.Process]
 
 	// state protects the fields below.
@@ -76,14 +75,14 @@ type Driver struct {
 	onChange      func()
 	changed       chan struct{} // closed and replaced on every change
 	quorum        bool
-	serving       bool // there is one, if necessary through relays
+	serving       bool // a quorum is reachable, directly or through relays
 	nodes         int
-	missing       []string // at the last tick
-	loggedMissing []string // the missing members that were logged last
-	// loggedBlockers are the nodes beside which no cluster was founded, as it was logged last.
+	missing       []string // the missing members at the last Tick
+	loggedMissing []string // the missing members that were last logged
+	// loggedBlockers are the peers that were last logged as blocking bootstrap.
 	loggedBlockers []string
 
-	refreshing sync.Mutex // held while somebody looks at the network: see refresh
+	refreshing sync.Mutex // serializes refresh
 
 	// Clocks estimates the offsets of the members' clocks.
 	Clocks *clocks.Estimator
@@ -91,11 +90,11 @@ type Driver struct {
 	dials dials
 
 	replies replyRouter
-	// tracer is nil if nobody wants spans.
+	// tracer is nil if tracing is off.
 	tracer atomic.Pointer[tracing.Tracer]
 }
 
-// Core is what the store needs of an ergo node.
+// Core is the part of an ergo node that the driver uses.
 type Core interface {
 	Name() string
 	IsAlive() bool
@@ -104,34 +103,32 @@ type Core interface {
 	ProcessByName(string) gen.Process
 }
 
-// Options of a node's store.
+// Options configures a node's driver.
 type Options struct {
-	// Size is how many members the cluster should have; 0 means 3.
+	// Size is the requested number of members; 0 means DefaultSize.
 	Size int
-	// Timing is for the choice of members; zero means the default.
+	// Timing has the delays of the membership protocol; zero means paxos.DefaultTiming.
 	Timing paxos.Timing
-	// Limits of keys and values, and of the work of one node.
+	// Limits bounds the size of entries and the memory of the node.
 	Limits Limits
-	// Storage keeps on disk what the node must not forget: see OpenStorage. It is closed
-	// when the node ends. If it is nil, the node keeps everything in memory, and after a
-	// restart gets it from the others.
+	// Storage persists the node's state; see OpenStorage. The driver closes it when the node stops. If it is nil, the
+	// node is in-memory, and merges its state from the other members after a restart.
 	Storage disk.Store
-	// DataDir is an alternative to Storage: the directory in which to open one when the
-	// store starts.
+	// DataDir is an alternative to Storage: a directory that the driver opens when it starts.
 	DataDir string
-	// IgnoreRefusals lets this node found a new, empty cluster with others while a node that
-	// it was told of runs, and one of them refuses the other.
+	// IgnoreRefusals allows the bootstrap of an empty cluster although the handshake with a running, configured peer is
+	// rejected.
 	IgnoreRefusals bool
-	// Told is closed when the node has been told of the others; nil if it has been already.
-	// It founds no cluster before it has tried to reach them.
+	// Told is closed once the node's configured peers are known; nil means that they already are. The node does not
+	// bootstrap a cluster before it has tried to connect to them.
 	Told <-chan struct{}
-	// Logger is for log lines; nil means none.
+	// Logger receives the log; nil discards it.
 	Logger *slog.Logger
-	// Traces gets spans of puts; nil means none.
+	// Traces receives the spans of puts; nil turns tracing off.
 	Traces trace.TracerProvider
 }
 
-// DefaultSize is the size of the cluster if none is given.
+// DefaultSize is the default number of members.
 const DefaultSize = 3
 
 // The registered names of a node's cluster service and monitor.
@@ -155,7 +152,7 @@ func New(n Core, name string, l Listener) *Driver {
 	d.Clocks = d.newClocks()
 	d.combiner.notFull.L = &d.combiner.mu
 	d.combiner.ticks = tickSchedule{never, time.AfterFunc(math.MaxInt64, d.tick)}
-	d.combiner.ticks.timer.Stop() // until it is set; a timer that runs keeps the store in memory
+	d.combiner.ticks.timer.Stop() // a running timer would keep an unused driver in memory
 	d.limits.Store(&DefaultLimits)
 	return d
 }
@@ -173,17 +170,16 @@ func (d *Driver) newClocks() *clocks.Estimator {
 	})
 }
 
-// Running says that the store has begun, and has not ended. Its cluster service may be starting again.
+// Running reports whether the driver has started and not stopped. Its cluster service may be restarting.
 func (d *Driver) Running() bool { return d.clusterService() != nil && !d.Over() }
 
-// Attached says whether the cluster service is running.
+// Attached reports whether the driver and its cluster service are running.
 func (d *Driver) Attached() bool {
 	p := d.clusterService()
 	return d.Err() == nil && p != nil && p.IsAlive()
 }
 
-// clusterService is the latest cluster service, through which messages leave; nil if there was
-// none.
+// clusterService returns the latest cluster service, through which messages are sent, or nil before the first Attach.
 func (d *Driver) clusterService() gen.Process {
 	if p := d.service.Load(); p != nil {
 		return *p
@@ -191,20 +187,20 @@ func (d *Driver) clusterService() gen.Process {
 	return nil
 }
 
-// Name is the node's name.
+// Name returns the node's name.
 func (d *Driver) Name() string { return d.name }
 
-// Logger is where the store logs to.
+// Logger returns the node's logger, which is never nil.
 func (d *Driver) Logger() *slog.Logger { return d.log.Load() }
 
 // Tracer returns the tracer of puts, or nil if tracing is off.
 func (d *Driver) Tracer() *tracing.Tracer { return d.tracer.Load() }
 
-// Attach makes p the cluster service of the node: the store becomes active. It returns
-// ErrAlreadyStarted if another process is the cluster service, and ErrLimits if the
-// limits cannot work. The first service makes the replica, and later ones use the same.
-// If the disk cannot be read, or belongs to another node, the store has ended on this
-// node: see Err. events is called when the network or the quorum has changed.
+// Attach makes p the node's cluster service. The first call creates the state machine, and later calls reuse it.
+// onChange is called when the number of connected nodes or the quorum has changed.
+//
+// Attach returns ErrAlreadyStarted if another process is the cluster service, and ErrLimits if the limits are invalid.
+// If the disk is unreadable or belongs to another node, it returns nil and the driver stops: see Err.
 func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 	limits, err := o.Limits.withDefaults()
 	if err != nil {
@@ -238,8 +234,8 @@ func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 	return nil
 }
 
-// View calls f with read-only access to the state machine, unless the store has not started or has ended. f runs under
-// the lock of the state machine, so it must not block, keep v or call the store.
+// View calls f with read-only access to the state machine, unless the driver has not started or has stopped. f runs
+// under the lock of the state machine, so it must not block, keep v or call the driver.
 func (d *Driver) View(f func(v machine.View)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -248,7 +244,8 @@ func (d *Driver) View(f func(v machine.View)) {
 	}
 }
 
-// Tick repairs missed events of the network. It is called a few times a second.
+// Tick repairs missed network events, logs why there is no quorum, and polls the members' clocks. The cluster service
+// calls it a few times a second.
 func (d *Driver) Tick() {
 	d.Network()
 	d.listener.Adopted()
@@ -258,8 +255,7 @@ func (d *Driver) Tick() {
 	d.Clocks.Poll()
 }
 
-// Idle says that until a message comes or the network changes, Tick only has to repair
-// missed events.
+// Idle reports whether Tick only has to repair missed events until a message arrives or the network changes.
 func (d *Driver) Idle() (idle bool) {
 	d.View(func(v machine.View) { idle = v.Idle() })
 	return idle

@@ -10,24 +10,24 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Limits bound what one key may hold and how much a node keeps for others. Package paxoskv
-// says what each of them is. A field that is 0 has the default.
+// Limits bounds the size of an entry and the memory that a node uses for requests, caches and outboxes. Package paxoskv
+// documents the fields. Zero means the default.
 type Limits struct{ Key, Value, Ties, UnderWay, Learned, Outbox int }
 
-// DefaultLimits are used by a node without limits of its own.
+// DefaultLimits has the default of each limit.
 var DefaultLimits = Limits{Key: 2 << 20, Value: 16 << 20, Ties: 64,
 	UnderWay: 256 << 20, Learned: 512 << 20, Outbox: 64 << 20}
 
-// ErrLimits: a node cannot work with these limits; the text says why.
+// ErrLimits is wrapped by every error about invalid limits.
 var ErrLimits = errors.New("bad limits")
 
-// Check returns ErrLimits if a node could not work with these limits.
+// Check returns ErrLimits if the limits are invalid.
 func (l Limits) Check() error {
 	_, err := l.withDefaults()
 	return err
 }
 
-// Check returns ErrLimits or ErrRefused if a node could not work with these options.
+// Check returns ErrLimits or ErrRefused if the options are invalid.
 func (o *Options) Check() error {
 	if o.Size < 0 {
 		return fmt.Errorf("%w: a cluster has 1 member or more, not %d", status.ErrRefused, o.Size)
@@ -35,8 +35,8 @@ func (o *Options) Check() error {
 	return o.Limits.Check()
 }
 
-// withDefaults fills in defaults and refuses limits that cannot work: the record of a key
-// has to fit into a frame, with room for others, or no member could be replaced.
+// withDefaults fills in the defaults and validates the limits. The largest record must fit into half a frame; otherwise
+// it could not be merged, and no member could be replaced.
 func (l Limits) withDefaults() (Limits, error) {
 	d := DefaultLimits
 	for _, f := range []struct{ v, d *int }{{&l.Key, &d.Key}, {&l.Value, &d.Value}, {&l.Ties, &d.Ties},
@@ -48,7 +48,7 @@ func (l Limits) withDefaults() (Limits, error) {
 			*f.v = *f.d
 		}
 	}
-	if longest := max(l.Key, l.Value, l.Ties); longest > codec.MaxFrame { // so that the sums below have a value
+	if longest := max(l.Key, l.Value, l.Ties); longest > codec.MaxFrame { // prevents overflow in the sums below
 		return l, fmt.Errorf("%w: %d, and at most %d go into a message", ErrLimits, longest, codec.MaxFrame)
 	}
 	if l.UnderWay < l.maxRecordBytes()+callBytes {
@@ -61,25 +61,25 @@ func (l Limits) withDefaults() (Limits, error) {
 	return l, nil
 }
 
-// maxRecordBytes is the most that a key takes with its value and its ties.
+// maxRecordBytes returns the maximum size of a key with its value and its ties.
 func (l Limits) maxRecordBytes() int { return 2*l.Key + l.Value + l.Ties*TieBytes }
 
-// TieBytes is what a tie counts for, in addition to its key if it has one.
+// TieBytes is the size that is charged for each tie, in addition to the key that it names, if any.
 const TieBytes = 256
 
-// Limits are those of this node.
+// Limits returns the node's limits, with defaults filled in.
 func (d *Driver) Limits() *Limits { return d.limits.Load() }
 
-// TooLarge is the error for a part of a request that exceeds its limit.
+// TooLarge returns the ErrTooLarge for a key or value that exceeds its limit.
 func TooLarge(what string, is, limit int) error {
 	return fmt.Errorf("%w: a %s of %d bytes, and at most %d are allowed", status.ErrTooLarge, what, is, limit)
 }
 
-// callBytes is what a running request counts for in addition to its content: about the
-// memory of its operation, its timers and its messages.
+// callBytes is the size that is charged for each request in flight, in addition to its content. It approximates the
+// memory of its operation, timers and messages.
 const callBytes = 4 << 10
 
-// Admission is a request that counts as under way until its End.
+// An Admission counts a request as in flight until End is called.
 type Admission struct {
 	driver  *Driver
 	bytes   int64
@@ -87,8 +87,8 @@ type Admission struct {
 	began   time.Duration
 }
 
-// Admit admits a request of that many bytes, or returns ErrBusy. took gets the time until
-// its end.
+// Admit reserves memory for a request of the given size, or returns ErrBusy if that would exceed Limits.UnderWay. End
+// adds the request's duration to latency.
 func (d *Driver) Admit(latency *status.Histogram, bytes int) (Admission, error) {
 	n := int64(bytes + callBytes)
 	if d.inFlightBytes.Add(n) > int64(d.limits.Load().UnderWay) {
@@ -98,37 +98,35 @@ func (d *Driver) Admit(latency *status.Histogram, bytes int) (Admission, error) 
 	return Admission{d, n, latency, status.Monotonic()}, nil
 }
 
-// End ends the request. It is called once.
+// End releases the reservation and records the latency. It must be called exactly once.
 func (a Admission) End() {
 	a.latency.Since(a.began)
 	a.driver.inFlightBytes.Add(-a.bytes)
 }
 
-// Busy counts a request that is refused because too many are running, and returns its
-// error.
+// Busy counts a request that is rejected because of overload, and returns ErrBusy.
 func (d *Driver) Busy() error {
 	d.Stats.Busy.Add(1)
 	return status.ErrBusy
 }
 
-// Operations that run at once share their frames. But more than the members can decide in one round
-// trip would not finish sooner: their messages would wait behind each other until they are sent again,
-// which would make a flood worse. The others wait in the queue of calls.
+// Concurrent operations share frames, but only as many help as the members can decide in one round trip. The messages
+// of further ones would queue until they are retransmitted, which worsens an overload. So calls beyond the
+// bandwidth-delay product wait in calls.queue.
 const (
-	// minConcurrency is how many operations run at once at least.
+	// minConcurrency is the lower bound of the concurrency limit.
 	minConcurrency = 256
-	// opsPerSecond is about how many a node can decide in a second.
+	// opsPerSecond approximates the throughput of a node.
 	opsPerSecond = 50_000
 )
 
-// concurrencyLimit is how many operations run at once if the members that decide with this node answer after
-// trip.
+// concurrencyLimit returns how many operations may run at once, given the round-trip time to a quorum.
 func concurrencyLimit(rtt time.Duration) int64 {
 	return max(minConcurrency, int64(rtt*opsPerSecond/time.Second))
 }
 
-// canStart says whether another operation may begin. Those that wait for another one on their key do
-// not count. Where a connection does not keep up, as values are long, no more than atOnce run.
+// canStart reports whether another operation may start. Operations that wait for another one on the same key do not
+// count. While an outbox is congested, as with large values, the limit is minConcurrency.
 func (d *Driver) canStart(n *machine.Node) bool {
 	active := n.Active()
 	if active < minConcurrency {

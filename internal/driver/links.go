@@ -35,8 +35,8 @@ func (d *Driver) TakesEncoded(node string) bool {
 	return node != d.name && d.peers.Transport().Features().RawTerms
 }
 
-// tuneProbes sets how closely the transport monitors each connection. Members must know which nodes are connected, and every
-// node must know which members are. So members probe the other nodes, and two spares need not detect each other's
+// tuneProbes sets how closely the transport monitors each connection. Members must know which nodes are connected, and
+// every node must know which members are. So members probe the other nodes, and two spares need not detect each other's
 // failure quickly. Nodes that do not run the store may expect more probes.
 func (d *Driver) tuneProbes() {
 	stores, members := map[string]bool{}, map[string]bool{}

@@ -14,7 +14,7 @@ const saveMarksDelay = 20 * time.Millisecond
 
 // marksSaver saves the marks of the members beside the committer, so that no commit waits for them.
 type marksSaver struct {
-	// The store's mu protects these fields. view outlives the node, for the last save.
+	// Driver.mu protects these fields. view outlives the state machine, for the last save.
 	view      machine.View
 	version   uint64 // of the marks that were saved last
 	scheduled bool

@@ -48,7 +48,7 @@ func (q *MemberQuery) envelope(to paxos.NodeID, body paxos.Body) paxos.Envelope 
 	return paxos.Envelope{From: q.driver.ProposerID(), To: to, Cluster: q.cfg.Cluster, Epoch: q.cfg.Epoch, Body: body}
 }
 
-// replyRouter are the questions to members that are not answered yet.
+// replyRouter delivers replies to the open MemberQuery that has their round.
 type replyRouter struct {
 	mu      sync.Mutex
 	last    uint64
@@ -72,7 +72,7 @@ func (r *replyRouter) unregister(round uint64) {
 	delete(r.waiting, round)
 }
 
-// route takes the answer to an inspection or a listing, and returns whether it is one.
+// route reports whether env is a reply to a MemberQuery, and if so delivers it without blocking.
 func (r *replyRouter) route(env *paxos.Envelope) bool {
 	if !machine.ForCaller(env.Body) {
 		return false
@@ -88,7 +88,7 @@ func (r *replyRouter) route(env *paxos.Envelope) bool {
 	defer r.mu.Unlock()
 	select {
 	case r.waiting[round] <- *env:
-	default: // nobody waits any more, or the member answers twice
+	default: // the query is closed, or its buffer is full
 	}
 	return true
 }

@@ -9,44 +9,41 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// Gone records that ties ended for good.
+// Gone reports to the state machine that ties are permanently gone.
 func (d *Driver) Gone(ties ...paxos.Tie) {
 	d.Stats.Downs.Add(uint64(len(ties)))
 	d.step(func(n *machine.Node, out *paxos.Output) { n.Gone(now(), ties, out) })
 }
 
-// Observe has the monitor watch a process now, if a key here is tied to it: it may have been left to
-// another member. When it returns, the monitor has been asked.
+// Observe starts monitoring the process of a tie now, if a local record has that tie; monitoring may have been
+// delegated to another member. It returns after the request has been passed to the Monitor.
 func (d *Driver) Observe(tie paxos.Tie) {
 	d.stepAndWait(func(n *machine.Node, out *paxos.Output) { n.Observe(now(), tie, out) })
 }
 
-// Monitor observes processes for the store, and calls Gone.
+// A Monitor observes tied processes for the driver, and calls Gone when they exit. None of its methods may block.
 type Monitor interface {
-	// Watch starts and stops to observe processes, in order. It is called with a lock held, so
-	// it must not block or call the store.
+	// Watch starts and stops monitoring processes, in order. It is called with Driver.mu held, so it must not call the
+	// driver.
 	Watch([]paxos.MonitorChange)
-	// Up says that a node is connected, perhaps again. It must not block.
+	// Up reports that a node has connected or reconnected.
 	Up(name string)
-	// Alive asks the node of a pid whether the process is running. It must not block. It
-	// may never call answer.
+	// Alive asks the node of a pid whether the process is running. It may never call reply.
 	Alive(pid etf.Pid, reply func(bool))
-	// Connected asks the monitors of some nodes whether these are connected to this start
-	// of a node. It must not block. It calls answer at most once for each of them.
+	// Connected asks the monitors of nodes whether they are connected to this incarnation of the named node. It calls
+	// reply at most once for each of them.
 	Connected(nodes []string, name string, creation uint32, reply func(bool))
-	// End ends a process of this node by end, and calls told when the process has ended and
-	// all who monitored it have been sent word. It must not block.
+	// End stops a local process by calling end. It calls notified once the process has exited and all its monitors have
+	// been sent a notification.
 	End(pid etf.Pid, end, reported func())
-	// Ended says that a process of this node is about to end that tells so itself. It must not block.
+	// Ended reports that a local process, which announces its own exit, is about to exit.
 	Ended(pid etf.Pid)
-	// Free asks the monitors of some nodes, of which this one may be one, to call free when no
-	// entry that their acceptor holds is tied to a process. It must not block. Monitors of
-	// earlier releases do not answer.
+	// Free asks the monitors of nodes, possibly including this one, to reply once their acceptor stores no entry that
+	// is tied to a process. It calls free for each reply. Versions without this request do not reply.
 	Free(nodes []string, pid etf.Pid, free func())
 }
 
-// SetMonitor sets the monitor; nil means none. It gets all ties at once, because a
-// monitor that replaces another has none of them.
+// SetMonitor sets the monitor; nil means none. A new monitor has no state, so it is passed all monitored ties.
 func (d *Driver) SetMonitor(m Monitor) {
 	d.state.Lock()
 	d.monitor = m
@@ -57,7 +54,7 @@ func (d *Driver) SetMonitor(m Monitor) {
 	d.View(func(v machine.View) { m.Watch(monitoredTies(v)) })
 }
 
-// monitoredTies returns all ties that a replica wants observed.
+// monitoredTies returns a start request for every tie that the state machine monitors.
 func monitoredTies(v machine.View) (ws []paxos.MonitorChange) {
 	for _, tie := range v.Watched() {
 		ws = append(ws, paxos.MonitorChange{Tie: tie})
@@ -78,25 +75,23 @@ func (d *Driver) Monitor() Monitor {
 	return d.monitor
 }
 
-// Runs says whether a process of this node is running.
+// Runs reports whether pid is a running process of this incarnation of the node.
 func (d *Driver) Runs(pid etf.Pid) bool {
 	p := d.clusterService()
 	return string(pid.Node) == d.name && p != nil && p.Self().Creation == pid.Creation && d.node.ProcessByPid(pid) != nil
 }
 
 const (
-	// maxSweepSteps is how many steps a Sweep takes, with a few thousand ties each. That
-	// covers all ties of most nodes; with a million ties, it keeps the processor time
-	// low.
+	// maxSweepSteps is the number of steps in one Sweep, each over a few thousand ties. That covers all ties of most
+	// nodes, and bounds the CPU time on a node with millions.
 	maxSweepSteps = 16
-	// maxSweepTombstones is how many tombstones are collected at a time. After a long absence of a
-	// member there are very many.
+	// maxSweepTombstones is how many tombstones one Sweep collects. Very many accumulate while a member is
+	// disconnected.
 	maxSweepTombstones = 8_000
 )
 
-// Sweep erases entries that are down as far as this node knows, and collects tombstones. It dials
-// the nodes that entries are tied to and that are not connected. If there are many, it continues the
-// next time.
+// Sweep is the periodic repair scan. It erases erasable entries, collects tombstones, and dials the disconnected nodes
+// that entries are tied to. The work of one call is bounded, and the next call continues it.
 func (d *Driver) Sweep() {
 	for _, name := range d.sweep(maxSweepSteps) {
 		d.Dial(name, 0)
@@ -104,9 +99,8 @@ func (d *Driver) Sweep() {
 	d.step(func(n *machine.Node, out *paxos.Output) { n.CollectHeld(now(), maxSweepTombstones, out) })
 }
 
-// sweep checks ties in up to pieces steps, and lets other requests in between. If the
-// node has ended meanwhile, there is no replica to say that nothing is left. It returns the nodes
-// that entries are tied to and that are not connected.
+// sweep checks ties in at most the given number of steps, between which other inputs run. It stops early if the driver
+// has stopped. It returns the disconnected nodes that entries are tied to.
 func (d *Driver) sweep(steps int) (disconnected []string) {
 	for more := true; more && steps > 0; steps-- {
 		more = false

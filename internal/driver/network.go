@@ -8,16 +8,17 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
+// started reports whether the state machine exists.
 func (d *Driver) started() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.core != nil
 }
 
-// refresh checks whether nodes or the quorum have changed, and notifies those who wait
-// for that.
+// refresh updates the cached quorum state and node count. If they have changed, it logs them, notifies the waiters, and
+// cancels the calls that do not wait for a lost quorum.
 func (d *Driver) refresh() {
-	d.refreshing.Lock() // or the news of another might be replaced by older ones
+	d.refreshing.Lock() // otherwise an older state could overwrite a newer one
 	var nodes, size int
 	var quorum, serves bool
 	d.View(func(v machine.View) {
@@ -53,10 +54,9 @@ func (d *Driver) refresh() {
 	}
 }
 
-// logMissingMembers logs, whenever it changes, which members a cluster without a quorum waits
-// for. A name must be missing in two ticks in a row: a node that joins learns of the
-// seats from the first member that it is connected to, a moment before it is connected to
-// the others.
+// logMissingMembers logs the members that a cluster without a quorum lacks, whenever they change. The list must be the
+// same in two consecutive ticks, because a joining node learns the configuration from its first peer just before it
+// connects to the others.
 func (d *Driver) logMissingMembers() {
 	var missing []string
 	d.View(func(v machine.View) { missing = v.Missing() })
@@ -73,8 +73,8 @@ func (d *Driver) logMissingMembers() {
 	}
 }
 
-// Changed is closed at the next change of the network, the quorum or the
-// buckets.
+// Changed returns a channel that is closed at the next change of the network, the quorum, the buckets or the health of
+// the disk.
 func (d *Driver) Changed() <-chan struct{} {
 	d.state.RLock()
 	defer d.state.RUnlock()
@@ -89,22 +89,22 @@ func (d *Driver) NotifyChange() {
 	d.state.Unlock()
 }
 
-// Quorum says whether enough members are connected to this node itself.
+// Quorum reports whether a quorum of members is directly connected.
 func (d *Driver) Quorum() bool { return d.serves(true) }
 
-// Serves says whether this node reaches enough members for requests that rest on no connection.
+// Serves reports whether a quorum is reachable, directly or through relays. That suffices for requests without ties to
+// processes, nodes or keys.
 func (d *Driver) Serves() bool { return d.serves(false) }
 
-// serves says whether there is a quorum for requests; near says that its members have to be connected to this
-// node itself.
+// serves is Quorum if direct is set, and otherwise Serves.
 func (d *Driver) serves(direct bool) bool {
 	d.state.RLock()
 	defer d.state.RUnlock()
 	return d.quorum || d.serving && !direct
 }
 
-// Creation is the Erlang creation of a connected node, or of this one; 0 if it is not
-// connected. Without Links it is known only for nodes of the store.
+// Creation returns the Erlang creation of this node or of a connected one, and otherwise 0. On a transport without
+// Features.Links it is known only for nodes that run the store.
 func (d *Driver) Creation(name string) (c uint32) {
 	d.View(func(v machine.View) { c = v.Creation(name) })
 	return c

@@ -16,10 +16,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// WithoutQuorum says what happens to a request while there is no quorum.
+// WithoutQuorum is the policy of a request while there is no quorum.
 type WithoutQuorum uint8
 
-// The choices.
+// The policies.
 const (
 	// Retry waits for a quorum until the request's timeout.
 	Retry WithoutQuorum = iota
@@ -27,33 +27,32 @@ const (
 	Return
 )
 
-// call is a running operation, and whoever waits for its result.
+// A call is a pending operation and the means to wake its caller.
 type call struct {
 	scope  *Scope
 	policy WithoutQuorum
-	// request is for an operation that has not begun; place is its position in the
-	// queue.
+	// request is kept until the operation starts. Meanwhile queued is its position in calls.queue.
 	request paxos.Request
 	queued  *list.Element
 	id      paxos.OpID
-	// sent says that the call may take effect even if its node is gone.
+	// sent records that a change was sent, so it may take effect even if this node stops.
 	sent bool
-	// direct says that it takes a quorum that is connected to this node itself.
+	// direct records that the request needs a direct quorum.
 	direct bool
-	// releases says that the operation is a release.
+	// releases records that the request is a release.
 	releases bool
 	// complete wakes the caller. It is called once, without locks held, and must not block.
 	complete func(paxos.Result, error)
 }
 
-// calls are the running calls of a node, protected by its mu, except for last.
+// calls are the pending calls of a node. Driver.mu protects all fields but last.
 type calls struct {
 	all   containers.Map[paxos.OpID, *call]
-	queue list.List // calls whose operations have not begun
+	queue list.List // IDs of the calls whose operations have not started
 	last  atomic.Uint64
 }
 
-// start begins the operation of a call, unless ctx has already ended.
+// start submits a call, or completes it with an error if ctx is already done.
 func (d *Driver) start(ctx context.Context, c *call) {
 	c.request.Relayable = !slices.ContainsFunc(c.request.Ties, func(tie paxos.Tie) bool { return tie.Kind != paxos.TieTime && !d.listener.IsGeneration(tie) })
 	c.direct, c.releases = c.request.NeedsDirectQuorum(), c.request.Kind == paxos.Release
@@ -65,8 +64,8 @@ func (d *Driver) start(ctx context.Context, c *call) {
 	d.submit(input{call: c}, false)
 }
 
-// addCall adds a call, and starts its operation if there is room. A put whose answer the node has itself
-// needs neither room nor a quorum.
+// addCall registers a call, and starts its operation or queues it behind the concurrency limit. A put of a key whose
+// permanent value this node stores bypasses the limit and needs no quorum.
 func (b *batch) addCall(c *call) {
 	d := b.driver
 	err := d.Err()
@@ -88,12 +87,12 @@ func (b *batch) addCall(c *call) {
 	}
 }
 
-// hasPermanentValue says that a key has a value for ever, as far as the node knows, so that a put returns it.
+// hasPermanentValue reports whether r is a put without ties of a key whose permanent value this node stores.
 func (d *Driver) hasPermanentValue(r *paxos.Request) bool {
 	return d.core != nil && r.Kind == paxos.Put && len(r.Ties) == 0 && d.core.View().Final(r.Key) != nil
 }
 
-// startQueued starts the operations of queued calls while there is room.
+// startQueued starts queued calls up to the concurrency limit.
 func (b *batch) startQueued(n *machine.Node) {
 	d := b.driver
 	for d.calls.queue.Len() > 0 && d.canStart(n) {
@@ -109,14 +108,14 @@ func (b *batch) startCall(n *machine.Node, c *call) {
 	before, key := len(out.Results), c.request.Key
 	n.Start(b.at, c.id, c.request, out)
 	if len(out.Results) > before && !out.Results[before].Mine {
-		if e := out.Results[before].Entry; e != nil && len(e.Ties) == 0 { // the next one need not ask the node
+		if e := out.Results[before].Entry; e != nil && len(e.Ties) == 0 { // later requests can then skip the state machine
 			c.scope.Cache(paxos.Learned{Cluster: n.View().Config().Cluster, Key: key, Entry: e})
 		}
 	}
 	c.request = paxos.Request{}
 }
 
-// removeCall removes a call and returns it.
+// removeCall removes and returns a pending call, or returns nil if it has already completed.
 func (d *Driver) removeCall(id paxos.OpID) *call {
 	c := d.calls.all.Items[id]
 	if c == nil {
@@ -129,7 +128,7 @@ func (d *Driver) removeCall(id paxos.OpID) *call {
 	return c
 }
 
-// cancelCall ends a call. If it has sent a change, the outcome is unknown.
+// cancelCall cancels a pending call. If the call has sent a change, its outcome is indeterminate.
 func (d *Driver) cancelCall(id paxos.OpID, reason error) {
 	d.submit(input{run: func(b *batch) { b.cancelCall(id, reason) }}, false)
 }
@@ -146,11 +145,10 @@ func (b *batch) cancelCall(id paxos.OpID, reason error) {
 	b.completions = append(b.completions, completion{call: c, reason: reason})
 }
 
-// GivenUp returns the error for a put that is tied to something and was given up for a reason before
-// anything was proposed, and counts it.
+// GivenUp returns the error of a tied put that was canceled before anything was proposed, and counts it in Stats.
 func (d *Driver) GivenUp(reason error) error { return d.callError(&call{direct: true}, reason) }
 
-// callError returns the error for a request that was given up, and counts it.
+// callError returns the error of a rejected or canceled call, and counts it in Stats.
 func (d *Driver) callError(c *call, reason error) error {
 	err := d.Unfinished(reason, c.direct)
 	switch {
@@ -168,8 +166,8 @@ func (d *Driver) callError(c *call, reason error) error {
 	return err
 }
 
-// Unfinished returns the error for what was given up for a reason: the time may have been
-// too short because there is no quorum for it. near says that it takes one that is connected to this node itself.
+// Unfinished returns the error of a request that was canceled for a reason. It adds ErrNoQuorum to a timeout if there
+// is no quorum. direct means that the request needs a direct quorum.
 func (d *Driver) Unfinished(reason error, direct bool) error {
 	if errors.Is(reason, context.DeadlineExceeded) && !d.serves(direct) {
 		return fmt.Errorf("%w (%w)", status.ErrNoQuorum, reason)
@@ -177,7 +175,7 @@ func (d *Driver) Unfinished(reason error, direct bool) error {
 	return reason
 }
 
-// cancelMatching gives up the calls for which which returns true.
+// cancelMatching cancels the pending calls for which match returns true.
 func (d *Driver) cancelMatching(reason error, match func(*call) bool) {
 	d.submit(input{run: func(b *batch) {
 		for id, c := range maps.Clone(d.calls.all.Items) {
@@ -188,8 +186,8 @@ func (d *Driver) cancelMatching(reason error, match func(*call) bool) {
 	}}, false)
 }
 
-// onQuorumLost ends the calls that do not wait for a new quorum, or, if near is set, those of them that take one
-// that is connected to this node itself.
+// onQuorumLost cancels the calls that do not wait for a quorum. direct means that only the direct quorum was lost, so
+// calls that can use relays continue.
 func (d *Driver) onQuorumLost(direct bool) {
 	d.cancelMatching(status.ErrNoQuorum, func(c *call) bool { return c.policy != Retry && (c.direct || !direct) })
 }
@@ -215,7 +213,7 @@ type Operation struct {
 	done   chan struct{}
 	result paxos.Result
 	err    error
-	// wake is the end function of every call that uses this Operation.
+	// wake is the complete function of every call that uses this Operation.
 	wake func(paxos.Result, error)
 }
 
@@ -247,15 +245,14 @@ func (o *Operation) Wait(ctx context.Context) (paxos.Result, error) {
 	return result, err
 }
 
-// contextHook waits for the end of a context, until it is released, which may happen before it
-// begins to wait.
+// contextHook is a context.AfterFunc that may be released before it is registered.
 type contextHook struct {
 	mu   sync.Mutex
 	done bool
 	stop func() bool
 }
 
-// register calls over when ctx ends, unless release comes first.
+// register arranges for f to be called when ctx is done, unless release is called first.
 func (w *contextHook) register(ctx context.Context, over func()) {
 	if ctx.Done() == nil {
 		return

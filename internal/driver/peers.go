@@ -10,8 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
-// Network compares the connections of the node with what the store knows about them. It
-// is called on every event of the network, and on every tick, because events may be lost.
+// Network reconciles the state machine with the node's current connections. It is called on every network event, and on
+// every Tick because events may be lost.
 func (d *Driver) Network() {
 	if !d.started() {
 		return
@@ -42,19 +42,18 @@ func (d *Driver) Network() {
 	}
 }
 
-// Heard records that something has come from a node. A connection carries requests before
-// the store gets its event, and answers to a node that the store does not know would be
-// dropped. No lock that an Event needs may be held.
+// Heard records that a message has arrived from a node. A connection carries requests before its node-up event is
+// handled, and replies to an unknown node would be dropped. It may call Network, so the caller must not hold a lock
+// that a step needs.
 func (d *Driver) Heard(node string) {
 	if !d.Linked(node) {
 		d.Network()
 	}
 }
 
-// reportPeersDown tells the replica about nodes that it believes to be connected and that are
-// not, or that have restarted: these were down in between, whether or not anybody
-// noticed. It compares with the current connections while the replica's lock is held,
-// because two calls may overtake each other.
+// reportPeersDown reports to the state machine the known peers that have disconnected or restarted; a new creation
+// implies a disconnection, even if no event showed it. conns must be read while mu is held, because concurrent calls of
+// Network may be reordered.
 func (d *Driver) reportPeersDown(conns map[string]peers.Connection, core *machine.Node, out *paxos.Output) (lost bool) {
 	for _, n := range slices.Sorted(maps.Keys(d.knownPeers)) {
 		if l, connected := conns[n]; !connected || l.Creation != d.knownPeers[n].Creation {
@@ -67,8 +66,8 @@ func (d *Driver) reportPeersDown(conns map[string]peers.Connection, core *machin
 	return lost
 }
 
-// reportPeersUp tells it about nodes that it does not know, and about those that reconnected
-// without a restart, so that they are greeted.
+// reportPeersUp reports new peers to the state machine, and peers that reconnected without a restart, so that it sends
+// them a Hello.
 func (d *Driver) reportPeersUp(conns map[string]peers.Connection, core *machine.Node, out *paxos.Output) {
 	for n, l := range conns {
 		if reported, known := d.knownPeers[n]; known && reported == l {

@@ -14,7 +14,7 @@ func (d *Driver) newProbe() func(node string) {
 	if !transport.Features().Probes {
 		return nil
 	}
-	inFlight := make(map[string]bool) // used only in steps of the node
+	inFlight := make(map[string]bool) // used only during steps of the state machine
 	probe := func(node string) {
 		d.Reach(d.ctx, node, 0)
 		ctx, cancel := context.WithTimeout(d.ctx, d.Silence())

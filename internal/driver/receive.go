@@ -11,11 +11,11 @@ import (
 
 var decoders = sync.Pool{New: func() any { return new(codec.Decoder) }}
 
-// Receive takes a frame that came as a message.
+// Receive handles a frame that arrived as a message to the cluster service.
 func (d *Driver) Receive(frame []byte) { d.receive("", frame, false) }
 
-// receive takes frames from the reader of a connection, and gives their messages to the node, in pieces. more says
-// that another one follows at once. Without a frame it only has the node driven. One that cannot be read is
+// receive decodes a frame from a connection and submits its messages in chunks, or forwards them if this node is their
+// relay. more announces that another frame follows immediately. A nil frame only runs the queue. A malformed frame is
 // counted and dropped.
 func (d *Driver) receive(peer string, frame []byte, more bool) {
 	if frame == nil {
@@ -54,10 +54,11 @@ func (d *Driver) receive(peer string, frame []byte, more bool) {
 	d.submit(input{}, more)
 }
 
-// recordRoute records through which relay the messages of a node come. peer is the other side of the connection.
+// recordRoute records the relay, if any, through which the messages of a node arrive. peer is the other end of the
+// connection.
 func (d *Driver) recordRoute(from, peer string) {
 	relay := ""
-	if peer == "" { // ergo's own distribution does not tell
+	if peer == "" { // ergo's own network stack does not report the connection
 		if !d.peers.Has(from) {
 			return
 		}
@@ -66,7 +67,7 @@ func (d *Driver) recordRoute(from, peer string) {
 	if from != peer {
 		relay = peer
 	} else if !d.relays.Load().Has(from) {
-		return // as usual
+		return // the common case: a direct route, as before
 	}
 	d.submit(input{run: func(*batch) {
 		if n := d.core; n != nil {
@@ -75,8 +76,7 @@ func (d *Driver) recordRoute(from, peer string) {
 	}}, true)
 }
 
-// logBadFrame logs the first frame of a connection that cannot be read. A node of another release
-// goes on sending them.
+// logBadFrame logs the first malformed frame of a connection. A peer with an incompatible version keeps sending them.
 func (d *Driver) logBadFrame(peer string, err error) {
 	if !d.peers.RecordBadFrame(peer) {
 		return

@@ -13,20 +13,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// resizes are the callers that wait for a size. All of them wait for the same one. They begin and leave in steps of
-// the node, one after the other.
+// resizes are the pending calls of Resize, which all request the same size. Calls are added and canceled during steps
+// of the state machine, which serializes them.
 type resizes struct {
 	mu      sync.Mutex
 	waiting []*resizeCall
-	// stopErr is their error when the store has ended.
+	// stopErr is their error once the driver has stopped.
 	stopErr atomic.Pointer[error]
 }
 
+// A resizeCall is a pending call of Resize.
 type resizeCall struct {
 	contextHook
 	size     int
 	complete func(error)
-	// number is that of the resize.
+	// number identifies the resize in the state machine.
 	number uint64
 }
 
@@ -36,8 +37,7 @@ func (r *resizes) add(c *resizeCall) {
 	r.waiting = append(r.waiting, c)
 }
 
-// take removes and returns the callers for which which returns true. left says whether others
-// still wait.
+// take removes and returns the calls for which match returns true, and reports whether any remain.
 func (r *resizes) take(match func(*resizeCall) bool) (taken []*resizeCall, left bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -58,9 +58,9 @@ func completeAll(cs []*resizeCall, err error) {
 	}
 }
 
-// Resize changes the size in steps of one, until ctx ends. end gets nil when the size is
-// reached, and ErrRefused with the reason if that is impossible, or if another resize replaces
-// this one. After an error the size changes no more, unless it is ErrIndeterminate too.
+// Resize changes the number of members, one at a time, until it equals size or ctx is done. It calls complete once:
+// with nil when the size is reached, or with ErrRefused if that is impossible or another resize supersedes this one.
+// After an error the size does not change further, unless the error is also ErrIndeterminate.
 func (d *Driver) Resize(ctx context.Context, size int, end func(error)) {
 	if !d.started() {
 		end(status.ErrClosed)
@@ -86,11 +86,11 @@ func (d *Driver) Resize(ctx context.Context, size int, end func(error)) {
 		end(r.errAfterStop(status.ErrClosed))
 		return
 	}
-	d.Tick() // an idle node has ticked seldom until now
+	d.Tick() // an idle node ticks rarely
 	c.register(ctx, func() { d.leaveResize(c, context.Cause(ctx)) })
 }
 
-// leaveResize ends the wait of a caller, and the resize if nobody else waits for it.
+// leaveResize cancels a call, and stops the resize if no other call waits for it.
 func (d *Driver) leaveResize(c *resizeCall, reason error) {
 	var gone []*resizeCall
 	d.stepAndWait(func(n *machine.Node, _ *paxos.Output) {
@@ -105,8 +105,8 @@ func (d *Driver) leaveResize(c *resizeCall, reason error) {
 	completeAll(gone, reason)
 }
 
-// withUnmerged adds to an error of a resize which members, connected or not, still have to merge, as far as this node
-// knows. The size cannot change while there is one.
+// withUnmerged adds to the error of a resize the members, connected or not, that this node has not seen finish their
+// merge. Any such member blocks a change of size.
 func withUnmerged(m machine.View, err error) error {
 	if names := paxos.Names(m.Unmerged()); len(names) > 0 {
 		return fmt.Errorf("%w: the size changes only after every member has merged after the last change; "+
@@ -115,7 +115,8 @@ func withUnmerged(m machine.View, err error) error {
 	return err
 }
 
-// withSize adds to the error of a resize which size the cluster has, and which it may get.
+// withSize adds the current size to the error of a resize. If the size may still become possible, the error is an
+// ErrIndeterminate.
 func withSize(c *paxos.Config, reason error, may int) error {
 	switch {
 	case c.Epoch == 0:
@@ -127,7 +128,7 @@ func withSize(c *paxos.Config, reason error, may int) error {
 		c.Size, may)}
 }
 
-// indeterminateResize is an ErrIndeterminate of a resize: the size may still change.
+// indeterminateResize is the ErrIndeterminate of a resize: the size may still change.
 type indeterminateResize struct {
 	reason error
 	what   string
@@ -138,7 +139,7 @@ func (e *indeterminateResize) Error() string {
 }
 func (e *indeterminateResize) Unwrap() []error { return []error{status.ErrIndeterminate, e.reason} }
 
-// onResized ends the callers who wait for a resize.
+// onResized completes the calls that wait for a finished resize.
 func (d *Driver) onResized(r paxos.Resized) {
 	done, _ := d.resizes.take(func(c *resizeCall) bool { return c.number == r.Number })
 	var err error
@@ -149,13 +150,13 @@ func (d *Driver) onResized(r paxos.Resized) {
 	completeAll(done, err)
 }
 
-// failAll ends all, because the store has ended.
+// failAll completes all calls after the driver has stopped.
 func (r *resizes) failAll(reason error) {
 	all, _ := r.take(func(*resizeCall) bool { return true })
 	completeAll(all, r.errAfterStop(reason))
 }
 
-// errAfterStop is the error of a resize if the store has ended for a reason.
+// errAfterStop returns the error of a resize after the driver has stopped for a reason.
 func (r *resizes) errAfterStop(reason error) error {
 	if e := r.stopErr.Load(); e != nil {
 		return *e
@@ -163,8 +164,7 @@ func (r *resizes) errAfterStop(reason error) error {
 	return reason
 }
 
-// recordShutdown records, before the replica is removed, what the end of the store means for a
-// resize.
+// recordShutdown stops the current resize and records its outcome, before the state machine is dropped.
 func (r *resizes) recordShutdown(n *machine.Node, reason error) {
 	reason = withSize(n.View().Config(), reason, n.StopResize())
 	r.stopErr.Store(&reason)

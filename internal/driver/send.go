@@ -49,7 +49,7 @@ func (d *Driver) send(env paxos.Envelope) {
 // Send sends a small term to a process on any node. It does not block.
 func (d *Driver) Send(node string, to any, term etf.Term) { d.peers.Send(node, to, term, 0) }
 
-// SendLong is Send for a term of about that many bytes.
+// SendLong is Send for a large term. bytes is its approximate size.
 func (d *Driver) SendLong(node string, to any, term etf.Term, bytes int) {
 	d.peers.Send(node, to, term, bytes)
 }

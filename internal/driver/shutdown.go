@@ -15,14 +15,13 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
-// The store ends with its node, and the node with its store. If a node went on without
-// its store, it would keep its seat, because the others are connected to it, and the keys
-// that are tied to its processes. Nobody could tell their owners about a loss.
+// The driver stops with its node, and the node with its driver. A node that outlived its driver would stay connected,
+// so it would keep its seat and the keys tied to its processes, and their holders could not be notified of a loss.
 
-// stopReason is why a store has ended.
+// stopReason is why the driver has stopped.
 type stopReason struct{ reason error }
 
-// Err is why the store has ended on this node; nil if it has not.
+// Err returns why the driver has stopped, or nil if it has not.
 func (d *Driver) Err() error {
 	if e := d.stopped.Load(); e != nil {
 		return e.reason
@@ -30,38 +29,36 @@ func (d *Driver) Err() error {
 	return nil
 }
 
-// Over says that the store has ended, or that its node has.
+// Over reports whether the driver or its node has stopped.
 func (d *Driver) Over() bool { return !d.node.IsAlive() || d.Err() != nil }
 
-// Ended is closed when the store has ended on this node; Err says why.
+// Ended returns a channel that is closed when the driver has stopped; Err returns the reason.
 func (d *Driver) Ended() <-chan struct{} { return d.ctx.Done() }
 
-// Context ends then, and has that error as its cause.
+// Context returns a context that is canceled when the driver has stopped, with Err as its cause.
 func (d *Driver) Context() context.Context { return d.ctx }
 
-// nodeStopDelay is how long a node outlives its store. The node may still be starting, and
-// whoever starts it should get the node, with the reason in Err.
+// nodeStopDelay is how long a node outlives its failed driver. The node may still be starting, and its starter should
+// get the node, with the reason in Err.
 const nodeStopDelay = time.Second
 
-// Fail ends the store on this node for a reason, and then the node. If the node is
-// already ending, that is the reason instead.
+// Fail stops the driver for a reason, and then the node. It does nothing if either has already stopped.
 func (d *Driver) Fail(reason error) {
 	if !d.node.IsAlive() || !d.shutdown(fmt.Errorf("%w: %w", status.ErrClosed, reason)) {
 		return
 	}
 	d.Logger().Error("the store has ended, and this node ends with it", "err", reason)
 	logqueue.Flush(d.Logger())
-	d.cancel(d.Err()) // and the program may end
+	d.cancel(d.Err()) // only now, because the program may exit in response
 	if n, ok := d.node.(interface{ Stop() }); ok {
 		time.AfterFunc(nodeStopDelay, n.Stop)
 	}
 }
 
-// Detach records that the cluster service p has ended. Without one the node cannot send
-// anything. If no other has started within the time after which members replace a
-// disconnected one, the store ends.
+// Detach records that the cluster service p has exited. The node cannot send without one, so the driver fails unless
+// another attaches within Timing.Replace, after which the members would replace a disconnected node.
 func (d *Driver) Detach(p gen.Process) {
-	if d.Over() { // the timer would keep the store in memory
+	if d.Over() { // the timer would keep the driver in memory
 		return
 	}
 	replace := paxos.DefaultTiming.Replace
@@ -73,7 +70,7 @@ func (d *Driver) Detach(p gen.Process) {
 	})
 }
 
-// Close ends the store of a node that has ended, and closes its disk.
+// Close stops the driver of a stopped node, and waits until its disk is closed or hangs.
 func (d *Driver) Close() {
 	if d.shutdown(fmt.Errorf("%w: the node has ended", status.ErrClosed)) {
 		d.cancel(d.Err())
@@ -87,7 +84,8 @@ func (d *Driver) Close() {
 	}
 }
 
-// AtEnd calls f when the store ends, before Ended is closed; at once if it has ended.
+// AtEnd calls f when the driver stops, before the channel of Ended is closed. If the driver has already stopped, it
+// calls f immediately.
 func (d *Driver) AtEnd(f func()) {
 	d.mu.Lock()
 	runs := d.Err() == nil
@@ -100,7 +98,7 @@ func (d *Driver) AtEnd(f func()) {
 	}
 }
 
-// shutdown removes the replica, and returns false if that had already happened.
+// shutdown drops the state machine and fails all pending calls. It returns false if the driver had already stopped.
 func (d *Driver) shutdown(reason error) bool {
 	d.mu.Lock()
 	c, first := d.disk, d.stopped.CompareAndSwap(nil, &stopReason{reason})
@@ -121,14 +119,14 @@ func (d *Driver) shutdown(reason error) bool {
 	return true
 }
 
-// dropMachine removes the node of the protocol, if there is one. It is called with mu held. After a panic the node
-// may be unable to say what it has sent; then all that it has begun may take effect.
+// dropMachine drops the state machine, if there is one, and records which calls have sent a change. After a panic the
+// state machine may be unable to report that, and every started call is then indeterminate. It is called with mu held.
 func (d *Driver) dropMachine(reason error) {
 	n := d.core
 	if n == nil {
 		return
 	}
-	d.core, d.watches = nil, watch.Inputs{} // a program may keep a closed store; it must not keep the records
+	d.core, d.watches = nil, watch.Inputs{} // a program may keep a stopped driver, which must not retain the records
 	defer func() {
 		if recover() == nil {
 			return

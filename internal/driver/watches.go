@@ -17,8 +17,8 @@ func (d *Driver) watchOptions() watch.Options {
 		Lasting: d.listener.IsGeneration, Probe: d.newProbe()}
 }
 
-// Subscribe watches one key of a bucket, or all its keys if key is empty. Up to limit events are queued. It returns
-// nil if the store is not running.
+// Subscribe watches one key of a bucket, or all its keys if key is empty. Up to limit events are queued. It returns nil
+// if the driver is not running.
 func (d *Driver) Subscribe(bucket, key paxos.Key, limit int) (sub *watch.Subscriber) {
 	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) { sub = d.watches.Subscribe(now(), bucket, key, limit, out) })
 	return sub
@@ -48,9 +48,9 @@ func (d *Driver) InterruptWatches(bucket paxos.Key) {
 	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) { d.watches.Interrupt(now(), bucket, out) })
 }
 
-// Rely has the node look after an owner, and calls told once: with ErrErased or ErrNoQuorum, with the error of the store
-// if that ends first, or with the cause of ctx. It does not wait, and told must not block. An owner takes no goroutine,
-// because a program may have very many.
+// Rely registers a holder with the state machine, and calls notify once: with ErrErased or ErrNoQuorum, with Err if the
+// driver stops first, or with the cause of ctx. Rely does not wait, and notify must not block. A holder uses no
+// goroutine, because a program may have very many.
 func (d *Driver) Rely(ctx context.Context, o *watch.Holder, notify func(why error)) {
 	r := &holderWatch{notify: notify}
 	o.Told = r.onLoss
@@ -68,7 +68,7 @@ func (d *Driver) Rely(ctx context.Context, o *watch.Holder, notify func(why erro
 	})
 }
 
-// holderWatch is an owner that has not been told yet, and waits for the ends of its caller's context and of the store.
+// holderWatch notifies a holder exactly once: of a loss, or when the context of its caller or of the driver is done.
 type holderWatch struct {
 	notify         func(why error)
 	notified       atomic.Bool
@@ -91,13 +91,13 @@ func (r *holderWatch) finish(why error) {
 	}
 }
 
-// startWatchReads runs the gets that those who watch need. One that ends at once may ask for the next, so
-// they have a goroutine of their own.
+// startWatchReads starts the gets that the watches requested. It runs in its own goroutine, because a get that
+// completes immediately may request the next.
 func (d *Driver) startWatchReads(rs []paxos.Read) {
 	for _, r := range rs {
 		wait := d.listener.Read(r.Key)
 		if wait == nil {
-			continue // nobody watches a bucket that is not here
+			continue // a bucket that was never started has no watchers
 		}
 		go func() {
 			result, err := wait()

@@ -18,21 +18,21 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Tracer makes a span for each put, and below it one for each question to another member,
-// until its answer. While the store's lock is held it only records times. The spans are
-// made when the put has ended, because that calls code of the program.
+// A Tracer creates a span for each put, and a child span for each request to another member, which lasts until the
+// reply. Sent and Received only record times, because they may run under the driver's lock. The child spans are created
+// when the put returns, because that calls the program's exporter.
 type Tracer struct {
 	spans trace.Tracer
 
 	mu sync.Mutex
-	// puts are the running puts (*traced), by key, in the order of their start.
+	// puts are the puts in flight (*tracedPut), by key, oldest first.
 	puts map[paxos.Key]*list.List
 }
 
-// tracedPut is a running put.
+// tracedPut is a put in flight.
 type tracedPut struct{ trips []roundTrip }
 
-// roundTrip is a question to a member; answered is zero until there is an answer.
+// roundTrip is a request to a member. replied is zero until the reply arrives.
 type roundTrip struct {
 	member, request string
 	sent, replied   time.Time
@@ -43,8 +43,8 @@ func New(p trace.TracerProvider) *Tracer {
 	return &Tracer{spans: p.Tracer("github.com/paxoskv/paxoskv"), puts: make(map[paxos.Key]*list.List)}
 }
 
-// Span is the span of a running put; nil if nobody wants spans. It does not contain the key
-// or the value, which may be secret.
+// Span is the span of a put in flight; a nil Span does nothing. It exports neither the key nor the value, which may be
+// secret.
 type Span struct {
 	tracer *Tracer
 	ctx    context.Context
@@ -101,7 +101,7 @@ func spanError(err error) string {
 	return strings.Join(kinds, "; ")
 }
 
-// removePut removes a put, and returns its trips.
+// removePut removes a put, and returns its round trips.
 func (x *Tracer) removePut(key paxos.Key, p *list.Element) []roundTrip {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -112,7 +112,7 @@ func (x *Tracer) removePut(key paxos.Key, p *list.Element) []roundTrip {
 	return put.trips
 }
 
-// oldestPut returns the oldest running put of a key, or nil. It is called with mu held.
+// oldestPut returns the oldest put in flight of a key, or nil. It is called with mu held.
 func (x *Tracer) oldestPut(key paxos.Key) *tracedPut {
 	if puts := x.puts[key]; puts != nil {
 		return puts.Front().Value.(*tracedPut)
@@ -120,8 +120,8 @@ func (x *Tracer) oldestPut(key paxos.Key) *tracedPut {
 	return nil
 }
 
-// exportRoundTrip makes the span of a trip. If there was no answer, the span ends with its put,
-// which did not need the answer.
+// exportRoundTrip creates the span of a round trip. Without a reply the span ends with its put, which did not need that
+// reply.
 func (x *Tracer) exportRoundTrip(ctx context.Context, t roundTrip) {
 	replied := !t.replied.IsZero()
 	if !replied {
@@ -132,8 +132,8 @@ func (x *Tracer) exportRoundTrip(ctx context.Context, t roundTrip) {
 	span.End(trace.WithTimestamp(t.replied))
 }
 
-// Sent records a message to another node. If there are several puts of a key, the first
-// is the one that asks.
+// Sent records a request to another node. It is attributed to the oldest put of its key, because the others wait for
+// that one.
 func (x *Tracer) Sent(env paxos.Envelope) {
 	var key paxos.Key
 	var request string
@@ -154,7 +154,7 @@ func (x *Tracer) Sent(env paxos.Envelope) {
 	}
 }
 
-// Received records a message of another node: the answer to the last question.
+// Received records a message from another node as the reply to the last request to that node for the same key.
 func (x *Tracer) Received(env *paxos.Envelope) {
 	key, isReply := paxos.ForProposer(env.Body)
 	if !isReply {

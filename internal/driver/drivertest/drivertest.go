@@ -1,6 +1,6 @@
-// Package drivertest has what a store runs on, controlled by a test: a node with its
-// connections, a cluster service, a distribution and a monitor. It does not import the
-// store, so that the tests of the store itself can use it; package storetest is for others.
+// Package drivertest has fakes of what a driver runs on: an ergo node, its cluster service, a transport, a monitor and
+// a network of nodes. It does not import package driver, so the driver's internal tests can use it. Package buckettest
+// adds stores with buckets.
 package drivertest
 
 import (
@@ -18,22 +18,22 @@ import (
 
 var nodes atomic.Int64
 
-// NodeName returns a new name, because a store outlives its test.
+// NodeName returns a unique node name, because a store outlives its test.
 func NodeName(t testing.TB) string { return fmt.Sprintf("%s-%d@host", t.Name(), nodes.Add(1)) }
 
 // Node is a node whose connections the test controls.
 type Node struct {
 	Called string
-	// Ended says that it is not alive.
+	// Ended makes IsAlive return false.
 	Ended atomic.Bool
 	mu    sync.Mutex
 	up    []string
 }
 
-// Name is the node's name.
+// Name returns the node's name.
 func (n *Node) Name() string { return n.Called }
 
-// IsAlive says whether the node has not ended.
+// IsAlive reports whether the node is running.
 func (n *Node) IsAlive() bool { return !n.Ended.Load() }
 
 // ProcessByPid finds nothing.
@@ -42,10 +42,10 @@ func (n *Node) ProcessByPid(etf.Pid) gen.Process { return nil }
 // ProcessByName finds nothing.
 func (n *Node) ProcessByName(string) gen.Process { return nil }
 
-// Nodes are those to which the node is connected.
+// Nodes returns the names of the connected nodes.
 func (n *Node) Nodes() []string { n.mu.Lock(); defer n.mu.Unlock(); return n.up }
 
-// Connect sets the connections of the node, and tells its store.
+// Connect sets the node's connections, and notifies its driver.
 func (n *Node) Connect(s interface{ Network() }, names ...string) {
 	n.mu.Lock()
 	n.up = names
@@ -53,7 +53,7 @@ func (n *Node) Connect(s interface{ Network() }, names ...string) {
 	s.Network()
 }
 
-// Sent is something that left through a Process.
+// Sent is a message that a Process has sent.
 type Sent struct {
 	To      any
 	Message etf.Term
@@ -64,7 +64,7 @@ type Sent struct {
 type Process struct {
 	gen.Process
 	On string
-	// ID is for a second process of the node.
+	// ID distinguishes several processes of one node.
 	ID  uint64
 	Out chan Sent
 }
@@ -78,7 +78,7 @@ func (p *Process) NodeName() string { return p.On }
 // IsAlive is true.
 func (p *Process) IsAlive() bool { return true }
 
-// Context never ends.
+// Context returns a context that is never canceled.
 func (p *Process) Context() context.Context { return context.Background() }
 
 // Send waits until the test receives the message.

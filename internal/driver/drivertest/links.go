@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
-// Links is a distribution with creations that the test sets.
+// Links is a transport whose connections the test sets.
 type Links struct {
 	peers.Ergo
 	mu    sync.Mutex
@@ -71,7 +71,7 @@ type Monitor struct {
 	// Asked are the nodes of each call of Connected, and Votes what they answer, in order.
 	Asked [][]string
 	Votes []bool
-	// Dead says that the processes of other nodes do not run.
+	// Dead makes Alive report that remote processes have exited.
 	Dead bool
 }
 
@@ -103,7 +103,7 @@ func (m *Monitor) Connected(nodes []string, _ string, _ uint32, answer func(bool
 	}
 }
 
-// End ends the process at once.
+// End stops the process and reports its exit immediately.
 func (m *Monitor) End(_ etf.Pid, end, told func()) {
 	end()
 	told()

@@ -15,7 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// Store is what a Net needs of a store.
+// Store is what a Net needs of a driver, or of a store that embeds one.
 type Store interface {
 	Name() string
 	Network()
@@ -26,11 +26,10 @@ type Store interface {
 	Membership() (cfg *paxos.Config, up []paxos.NodeID, voting bool)
 }
 
-// Net connects stores by a network that can lose messages, cut connections, or let them
-// fall silent.
+// Net is an in-memory network that can lose messages, close connections, or drop all traffic on an open connection.
 type Net[S Store] struct {
 	t testing.TB
-	// Loses says that a tenth of all messages are lost.
+	// Loses makes the network lose a tenth of all frames.
 	Loses atomic.Bool
 	// Leaves, if not nil, gets each frame that leaves a node. See SetLeaves.
 	Leaves func(from *Life[S], frame []byte)
@@ -43,8 +42,7 @@ type Net[S Store] struct {
 	mute    map[[2]string]bool
 }
 
-// Life is one start of a node, and its cluster service. It sends through the network,
-// without waiting.
+// Life is one incarnation of a node, and acts as its cluster service. Its Send does not block.
 type Life[S Store] struct {
 	gen.Process
 	Node     Node
@@ -66,10 +64,10 @@ func (p *Life[S]) NodeName() string { return p.Node.Called }
 // IsAlive is true.
 func (p *Life[S]) IsAlive() bool { return true }
 
-// Context never ends.
+// Context returns a context that is never canceled.
 func (p *Life[S]) Context() context.Context { return context.Background() }
 
-// Send gives a frame to the store that it is for, unless the network loses it.
+// Send delivers a frame to its destination, unless the network loses it.
 func (p *Life[S]) Send(to any, message etf.Term) error {
 	id, ok := to.(gen.ProcessID)
 	frame, isFrame := message.([]byte)
@@ -128,7 +126,7 @@ func ConnectedMembers(d Store) int {
 	return len(up)
 }
 
-// Start starts a node; start makes its store.
+// Start starts a node; start creates its driver.
 func (n *Net[S]) Start(name string, start func(*Life[S]) S) *Life[S] {
 	n.mu.Lock()
 	p := &Life[S]{net: n, creation: 7 + n.started[name], stop: make(chan struct{})}
@@ -160,7 +158,7 @@ func (p *Life[S]) tick() {
 	}
 }
 
-// Kill ends a node: it sends and receives nothing more.
+// Kill crashes a node: it neither sends nor receives afterwards.
 func (n *Net[S]) Kill(p *Life[S]) {
 	n.mu.Lock()
 	delete(n.lives, p.Node.Called)
@@ -169,7 +167,7 @@ func (n *Net[S]) Kill(p *Life[S]) {
 	p.ticking.Wait()
 }
 
-// All are the nodes that run.
+// All returns the running nodes.
 func (n *Net[S]) All() (ps []*Life[S]) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -179,14 +177,14 @@ func (n *Net[S]) All() (ps []*Life[S]) {
 	return ps
 }
 
-// Life is the current start of a node.
+// Life returns the current incarnation of a node.
 func (n *Net[S]) Life(name string) *Life[S] {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.lives[name]
 }
 
-// Settled waits until every node is connected to that many members.
+// Settled waits until every node has a quorum and is connected to the given number of members.
 func (n *Net[S]) Settled(members int) {
 	n.t.Helper()
 	for _, p := range n.All() {
@@ -196,7 +194,7 @@ func (n *Net[S]) Settled(members int) {
 	}
 }
 
-// connect tells a node its current connections.
+// connect reports a node's current connections to its driver.
 func (n *Net[S]) connect(p *Life[S]) {
 	n.mu.Lock()
 	var up []string
@@ -216,14 +214,14 @@ func (n *Net[S]) SetLeaves(leaves func(from *Life[S], frame []byte)) {
 	n.mu.Unlock()
 }
 
-// SetCut ends the connection between two nodes, or allows it again.
+// SetCut closes or restores the connection between two nodes.
 func (n *Net[S]) SetCut(a, b S, cut bool) {
 	n.mu.Lock()
 	n.cut[pair(a.Name(), b.Name())] = cut
 	n.mu.Unlock()
 }
 
-// SetMute loses everything between two nodes, and neither of them notices.
+// SetMute drops all frames between two nodes, while both consider themselves connected.
 func (n *Net[S]) SetMute(a, b S, mute bool) {
 	n.mu.Lock()
 	n.mute[pair(a.Name(), b.Name())] = mute
