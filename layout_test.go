@@ -181,7 +181,7 @@ const (
 // use. Everything else there is for the core and its tests, except constants. A member has the access of its type,
 // unless it is listed itself.
 var coreAPI = map[string]access{
-	"machine.Node": driverOnly, "machine.NewNode": driverOnly,
+	"machine.Node": driverOnly, "machine.NewNode": driverOnly, "machine.ForCaller": driverOnly,
 	"machine.Node.SetObserver": coreOnly, "machine.Node.Watch": coreOnly, "machine.Node.Trace": coreOnly,
 	"watch.Inputs": driverOnly, "watch.Attach": driverOnly, "watch.Options": driverOnly,
 

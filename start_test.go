@@ -207,10 +207,10 @@ func TestRejectedHandshakeBlocksBootstrap(t *testing.T) {
 	require.NoError(t, start(apptest.Context(t), "holds@127.0.0.1", "secret"))
 	join := paxoskv.Join("holds@127.0.0.1")
 	ctx, cancel := context.WithCancel(apptest.Context(t))
-	log := slog.New(slog.NewTextHandler(until{"may hold the keys: holds@127.0.0.1", cancel}, nil))
+	log := slog.New(slog.NewTextHandler(until{"the cluster's data\" peer=holds@127.0.0.1", cancel}, nil))
 	err := start(ctx, "fresh@127.0.0.1", "another", join, paxoskv.Logger(log))
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
-	require.ErrorContains(t, err, "may hold the keys: holds@127.0.0.1 (dist: wrong cookie")
+	require.ErrorContains(t, err, "may have the cluster's data: holds@127.0.0.1 (dist: wrong cookie")
 	require.ErrorContains(t, err, "paxoskv.IgnoreRefusals")
 	require.NoError(t, start(apptest.Context(t), "willing@127.0.0.1", "another", join, paxoskv.IgnoreRefusals()))
 }

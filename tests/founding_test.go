@@ -31,9 +31,9 @@ func TestCookieMismatchBlocksBootstrap(t *testing.T) {
 	for _, n := range s[:2] {
 		said, status := ask(t, c, "another", []int{n.Number}, "status")
 		require.Equal(t, 4, status)
-		says(t, n, "may hold the keys: "+s[2].Name+" (")
+		says(t, n, `may have the cluster's data" peer=`+s[2].Name)
+		require.Contains(t, said, "may have the cluster's data: "+s[2].Name+" (")
 		for _, what := range []string{said, n.Log()} {
-			require.Contains(t, what, "may hold the keys: "+s[2].Name+" (")
 			require.Contains(t, what, "wrong cookie")
 			require.Contains(t, what, "match the nodes' cookies")
 			require.Contains(t, what, "--ignore-refusals")

@@ -94,7 +94,7 @@ func TestCommandOutputsAndExitStatuses(t *testing.T) {
 		{"status -o term", statusOK, "{quorum,true}\n", ""},
 		{"resize 3", statusOK, "ok\n", ""},
 		{"resize 1", statusFailed, "", "cannot shrink to size 1"},
-		{"resize 100", statusFailed, "", "size 100 needs at least 51 connected nodes, but has only 3: start 48 more, then retry; the size is 3, and stays so"},
+		{"resize 100", statusFailed, "", "size 100 needs at least 51 connected nodes, but has only 3: start 48 more, then retry; the size remains 3"},
 		{"resize 0", statusUsage, "", "invalid size 0: expected a number from 1 to 1024"},
 		{"resize 1025", statusUsage, "", "invalid size 1025: expected a number from 1 to 1024"},
 
@@ -193,7 +193,7 @@ func TestCommandsWithoutQuorumReportTheirEffect(t *testing.T) {
 	}
 	_, errs, status := r.run(t, "resize 5 --at 1 --timeout 2s") // others may have noticed by now that they hang
 	require.Contains(t, []int{statusFailed, statusNoQuorum}, status, errs)
-	require.Regexp(t, "the size is 3, and stays so|nothing was changed", errs)
+	require.Regexp(t, "the size remains 3|nothing was changed", errs)
 	r.shell(t, "kill-node 2", "ok")
 	r.shell(t, "kill-node 3", "ok")
 	require.Eventually(t, func() bool { // until then a put may be sent, with an indeterminate outcome

@@ -142,7 +142,7 @@ func TestStoreFailureExitsWithCause(t *testing.T) {
 	cmd.Env = append(cmd.Env, programEnv+"="+losesStore)
 	_, errs, status := runProgram(t, cmd, "")
 	require.Equal(t, statusFailed, status)
-	require.Contains(t, errs, "level=ERROR msg=\"the store has ended, and this node ends with it\"")
+	require.Contains(t, errs, "level=ERROR msg=\"the store failed, so the node is stopping\"")
 	require.Contains(t, errs, "\nnode: the node failed: closed: the supervisor of the cluster service exited")
 }
 

@@ -207,9 +207,9 @@ func (e *Estimator) KnowsQuorum() bool {
 func (e *Estimator) logSkew() {
 	offsets, _ := e.Offsets()
 	offsets[e.config.Name] = machine.ClockView{}
-	reference, whose := referenceOffset(offsets), "this node's"
+	reference, whose := referenceOffset(offsets), "this node"
 	if reference != 0 {
-		whose = "those of the other members"
+		whose = "the other members"
 	}
 	var lines []func()
 	e.mu.Lock()
@@ -221,12 +221,12 @@ func (e *Estimator) logSkew() {
 		case is:
 			skewed[name] = true
 			lines = append(lines, func() {
-				e.config.Logger().Warn(fmt.Sprintf("the clock of %s is %s %s; set it right: deadlines of keys rest on the clocks of a quorum",
-					name, formatOffset(off), whose))
+				e.config.Logger().Warn("clock is skewed; synchronize it, because deadlines depend on the clocks of a quorum",
+					"node", name, "offset", formatOffset(off)+" "+whose)
 			})
 		default:
 			delete(skewed, name)
-			lines = append(lines, func() { e.config.Logger().Info(fmt.Sprintf("the clock of %s is right again", name)) })
+			lines = append(lines, func() { e.config.Logger().Info("clock is synchronized again", "node", name) })
 		}
 	}
 	e.mu.Unlock()

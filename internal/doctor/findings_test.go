@@ -151,8 +151,8 @@ var cases = map[string]struct {
 		fresh(node(f, 1).Report)
 		fresh(node(f, 2).Report)
 		gone(f, 3, doctor.Cookie)
-		node(f, 1).Report.Withheld, node(f, 2).Report.Withheld = "no new, empty cluster begins beside running nodes", "no new, empty cluster begins beside running nodes"
-	}, []string{"critical: node1@h and node2@h are waiting: no new, empty cluster begins | Do not restart a node that may have the keys",
+		node(f, 1).Report.Withheld, node(f, 2).Report.Withheld = "bootstrap blocked", "bootstrap blocked"
+	}, []string{"critical: node1@h and node2@h are waiting: bootstrap blocked | Do not restart a node that may have the keys",
 		"warning: node3@h has a different cookie"}},
 	"a loss": {3, 3, func(f *doctor.Facts) {
 		for i := 1; i <= 3; i++ {

@@ -60,46 +60,59 @@ func (d *Driver) findUnconnected() (a membership.Unconnected) {
 	return a
 }
 
-// explainBlockedBootstrap returns why the nodes do not bootstrap a cluster although there are enough of them, or "" if
-// bootstrap is not blocked. See status.Report.Withheld.
-func (d *Driver) explainBlockedBootstrap(m machine.View) string {
-	if !m.BootstrapBlocked() {
-		return ""
+// bootstrapBlocked starts the log line and the report about a blocked bootstrap.
+const bootstrapBlocked = "bootstrap blocked: a running peer may have the cluster's data"
+
+// A blocker is a peer that blocks bootstrap because a handshake with it is rejected.
+type blocker struct{ peer, cause string }
+
+// blockers returns the peers because of which the nodes do not bootstrap a cluster although there are enough of them.
+func (d *Driver) blockers(v machine.View) (all []blocker) {
+	if !v.BootstrapBlocked() {
+		return nil
 	}
 	transport := d.peers.Transport()
-	trouble, knocks, all, seen := transport.Trouble(), transport.Knocks(), []string(nil), make(map[string]bool)
-	for _, r := range m.Refusals() { // this node's own come first
-		why := fmt.Sprintf("%s and it do not let each other in", r.By)
-		if err := cmp.Or(trouble[r.Node], knocks[r.Node]); err != nil && r.By == d.name {
-			why = err.Error()
+	outgoing, incoming := transport.Trouble(), transport.Knocks()
+	for _, r := range v.Refusals() { // this node's own come first
+		if slices.ContainsFunc(all, func(b blocker) bool { return b.peer == r.Node }) {
+			continue
 		}
-		if !seen[r.Node] {
-			all = append(all, fmt.Sprintf("%s (%s)", r.Node, why))
+		cause := fmt.Sprintf("handshake with %s rejected", r.By)
+		if err := cmp.Or(outgoing[r.Node], incoming[r.Node]); err != nil && r.By == d.name {
+			cause = err.Error()
 		}
-		seen[r.Node] = true
+		all = append(all, blocker{r.Node, cause})
 	}
-	return "no new, empty cluster begins beside running nodes that may hold the keys: " + strings.Join(all, "; ")
+	return all
 }
 
-// logBlockedBootstrap logs each peer that blocks bootstrap, once.
+// explainBlockers returns the text of status.Report.Withheld, which is empty if there are no blockers.
+func explainBlockers(blockers []blocker) string {
+	if len(blockers) == 0 {
+		return ""
+	}
+	causes := make([]string, len(blockers))
+	for i, b := range blockers {
+		causes[i] = fmt.Sprintf("%s (%s)", b.peer, b.cause)
+	}
+	return bootstrapBlocked + ": " + strings.Join(causes, "; ")
+}
+
+// logBlockedBootstrap logs each peer that blocks bootstrap, once for as long as bootstrap stays blocked.
 func (d *Driver) logBlockedBootstrap() {
-	var of []string
-	why := ""
-	d.View(func(v machine.View) {
-		if why = d.explainBlockedBootstrap(v); why == "" {
-			return
-		}
-		for _, x := range v.Refusals() {
-			of = append(of, x.Node)
-		}
-	})
+	var blockers, unlogged []blocker
+	d.View(func(v machine.View) { blockers = d.blockers(v) })
 	d.state.Lock()
-	news := slices.ContainsFunc(of, func(node string) bool { return !slices.Contains(d.loggedBlockers, node) })
-	if news || of == nil {
-		d.loggedBlockers = of
+	if len(blockers) == 0 {
+		d.loggedBlockers = nil
+	}
+	for _, b := range blockers {
+		if !slices.Contains(d.loggedBlockers, b.peer) {
+			d.loggedBlockers, unlogged = append(d.loggedBlockers, b.peer), append(unlogged, b)
+		}
 	}
 	d.state.Unlock()
-	if news {
-		d.Logger().Error(why + ". " + status.Unite)
+	for _, b := range unlogged {
+		d.Logger().Error(bootstrapBlocked, "peer", b.peer, "cause", b.cause, "hint", status.Unite)
 	}
 }

@@ -207,12 +207,12 @@ func (b *batch) step(first int) (next int) {
 	defer d.mu.Unlock()
 	defer func() {
 		if r := recover(); r != nil {
-			reason := fmt.Errorf("a panic in a step of the protocol: %v", r)
+			reason := fmt.Errorf("panic in the protocol state machine: %v", r)
 			d.dropMachine(reason)
 			b.out = paxos.Output{}
 			stack := string(debug.Stack())
 			b.callbacks = append(b.callbacks, func() {
-				d.Logger().Error(reason.Error(), "stack", stack)
+				d.Logger().Error("panic in the protocol state machine", "panic", fmt.Sprint(r), "stack", stack)
 				d.Fail(reason)
 			})
 		}

@@ -32,7 +32,7 @@ func (d *Driver) Diagnostics() Diagnostics {
 	diag := Diagnostics{Uptime: d.uptime(), UnderWay: d.inFlightBytes.Load()}
 	diag.Clocks, _ = d.Clocks.Offsets()
 	d.View(func(v machine.View) {
-		diag.Size, diag.Timing, diag.BootstrapBlocked = d.opts.Size, d.opts.Timing, d.explainBlockedBootstrap(v)
+		diag.Size, diag.Timing, diag.BootstrapBlocked = d.opts.Size, d.opts.Timing, explainBlockers(d.blockers(v))
 		if diag.Persistent = d.disk != nil; diag.Persistent {
 			diag.DiskStalled, diag.DiskWait = d.disk.condition()
 		}

@@ -84,7 +84,7 @@ func (d *Driver) startMachine(o Options, creation uint32) {
 		d.closeDisk(o.Storage)
 	}
 	if err != nil {
-		d.Fail(fmt.Errorf("the data directory cannot be used: %w", err))
+		d.Fail(fmt.Errorf("cannot use the data directory: %w", err))
 	}
 }
 
@@ -155,7 +155,7 @@ func (c *committer) run() {
 
 func (d *Driver) closeDisk(storage disk.Store) {
 	if err := storage.Close(); err != nil {
-		d.Logger().Error("the storage does not close", "err", err)
+		d.Logger().Error("cannot close the data directory", "err", err)
 	}
 }
 
@@ -173,7 +173,7 @@ func (c *committer) commit() bool {
 	}
 	began := status.Monotonic()
 	if err := c.timed(func() error { return c.disk.Append(ws) }); err != nil {
-		c.driver.Fail(fmt.Errorf("writing to the disk has failed: %w", err))
+		c.driver.Fail(fmt.Errorf("cannot write to the disk: %w", err))
 		return false
 	}
 	c.driver.Stats.SyncTime.Since(began)

@@ -110,7 +110,7 @@ func (c *committer) check() <-chan struct{} {
 // probe tests the disk. A failure stops the driver, like that of any write.
 func (c *committer) probe() {
 	if err := c.timed(func() error { return probe(c.disk) }); err != nil {
-		c.driver.Fail(fmt.Errorf("writing to the disk has failed: %w", err))
+		c.driver.Fail(fmt.Errorf("cannot write to the disk: %w", err))
 	}
 }
 

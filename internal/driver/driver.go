@@ -79,7 +79,7 @@ type Driver struct {
 	nodes         int
 	missing       []string // the missing members at the last Tick
 	loggedMissing []string // the missing members that were last logged
-	// loggedBlockers are the peers that were last logged as blocking bootstrap.
+	// loggedBlockers are the peers that have been logged as blocking bootstrap.
 	loggedBlockers []string
 
 	refreshing sync.Mutex // serializes refresh

@@ -30,7 +30,7 @@ func (l Limits) Check() error {
 // Check returns ErrLimits or ErrRefused if the options are invalid.
 func (o *Options) Check() error {
 	if o.Size < 0 {
-		return fmt.Errorf("%w: a cluster has 1 member or more, not %d", status.ErrRefused, o.Size)
+		return fmt.Errorf("%w: the cluster size must be at least 1, not %d", status.ErrRefused, o.Size)
 	}
 	return o.Limits.Check()
 }
@@ -42,21 +42,22 @@ func (l Limits) withDefaults() (Limits, error) {
 	for _, f := range []struct{ v, d *int }{{&l.Key, &d.Key}, {&l.Value, &d.Value}, {&l.Ties, &d.Ties},
 		{&l.UnderWay, &d.UnderWay}, {&l.Learned, &d.Learned}, {&l.Outbox, &d.Outbox}} {
 		if *f.v < 0 {
-			return l, fmt.Errorf("%w: %d is below 0", ErrLimits, *f.v)
+			return l, fmt.Errorf("%w: %d is negative", ErrLimits, *f.v)
 		}
 		if *f.v == 0 {
 			*f.v = *f.d
 		}
 	}
 	if longest := max(l.Key, l.Value, l.Ties); longest > codec.MaxFrame { // prevents overflow in the sums below
-		return l, fmt.Errorf("%w: %d, and at most %d go into a message", ErrLimits, longest, codec.MaxFrame)
+		return l, fmt.Errorf("%w: %d exceeds the maximum message size of %d bytes", ErrLimits, longest, codec.MaxFrame)
 	}
 	if l.UnderWay < l.maxRecordBytes()+callBytes {
-		return l, fmt.Errorf("%w: %d bytes under way are less than one put may take", ErrLimits, l.UnderWay)
+		return l, fmt.Errorf("%w: the limit for requests in flight is %d bytes, but one put may need %d; raise it, or lower the key and value limits",
+			ErrLimits, l.UnderWay, l.maxRecordBytes()+callBytes)
 	}
-	if limit := l.maxRecordBytes(); limit > codec.MaxFrame/2 {
-		return l, fmt.Errorf("%w: a key with its value and ties may take %d bytes, and %d go into a message",
-			ErrLimits, limit, codec.MaxFrame/2)
+	if size := l.maxRecordBytes(); size > codec.MaxFrame/2 {
+		return l, fmt.Errorf("%w: a key with its value and ties may need %d bytes, but only %d fit into a message; lower the key, value or ties limit",
+			ErrLimits, size, codec.MaxFrame/2)
 	}
 	return l, nil
 }

@@ -253,14 +253,14 @@ type contextHook struct {
 }
 
 // register arranges for f to be called when ctx is done, unless release is called first.
-func (w *contextHook) register(ctx context.Context, over func()) {
+func (w *contextHook) register(ctx context.Context, f func()) {
 	if ctx.Done() == nil {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.done {
-		w.stop = context.AfterFunc(ctx, over)
+		w.stop = context.AfterFunc(ctx, f)
 	}
 }
 

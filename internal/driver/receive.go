@@ -81,9 +81,9 @@ func (d *Driver) logBadFrame(peer string, err error) {
 	if !d.peers.RecordBadFrame(peer) {
 		return
 	}
-	what := "frame from a peer cannot be read"
+	what := "cannot decode a frame from a peer"
 	if errors.Is(err, codec.ErrVersion) {
-		what = "frame from a peer has a version that this node does not know: run the same release everywhere"
+		what = "frame from a peer has an unknown protocol version; run the same version on all nodes"
 	}
 	d.Logger().Error(what, "peer", peer, "err", err)
 }

@@ -61,29 +61,29 @@ func completeAll(cs []*resizeCall, err error) {
 // Resize changes the number of members, one at a time, until it equals size or ctx is done. It calls complete once:
 // with nil when the size is reached, or with ErrRefused if that is impossible or another resize supersedes this one.
 // After an error the size does not change further, unless the error is also ErrIndeterminate.
-func (d *Driver) Resize(ctx context.Context, size int, end func(error)) {
+func (d *Driver) Resize(ctx context.Context, size int, complete func(error)) {
 	if !d.started() {
-		end(status.ErrClosed)
+		complete(status.ErrClosed)
 		return
 	}
 	if err := ctx.Err(); err != nil {
-		end(d.Unfinished(context.Cause(ctx), true))
+		complete(d.Unfinished(context.Cause(ctx), true))
 		return
 	}
 	if d.DiskStalled() { // the messages of a resize wait for the disk
-		end(fmt.Errorf("%w: the disk of %s does not respond; send the request to another node", status.ErrNoQuorum, d.name))
+		complete(fmt.Errorf("%w: the disk of %s does not respond; send the request to another node", status.ErrNoQuorum, d.name))
 		return
 	}
-	r, c := &d.resizes, &resizeCall{size: size, complete: end}
+	r, c := &d.resizes, &resizeCall{size: size, complete: complete}
 	var others []*resizeCall
 	d.stepAndWait(func(n *machine.Node, out *paxos.Output) {
 		others, _ = r.take(func(o *resizeCall) bool { return o.size != size })
 		c.number = n.Resize(now(), size, out)
 		r.add(c)
 	})
-	completeAll(others, fmt.Errorf("%w: another resize was asked for, to %d", status.ErrRefused, size))
+	completeAll(others, fmt.Errorf("%w: superseded by another resize, to %d", status.ErrRefused, size))
 	if c.number == 0 {
-		end(r.errAfterStop(status.ErrClosed))
+		complete(r.errAfterStop(status.ErrClosed))
 		return
 	}
 	d.Tick() // an idle node ticks rarely
@@ -96,7 +96,7 @@ func (d *Driver) leaveResize(c *resizeCall, reason error) {
 	d.stepAndWait(func(n *machine.Node, _ *paxos.Output) {
 		var left bool
 		if gone, left = d.resizes.take(func(o *resizeCall) bool { return o == c }); left {
-			reason = &indeterminateResize{reason, fmt.Sprintf("a resize to %d goes on, since somebody else asked for it too", c.size)}
+			reason = &indeterminateResize{reason, fmt.Sprintf("the resize to %d continues, because another caller also requested it", c.size)}
 		} else if len(gone) > 0 {
 			reason = withUnmerged(n.View(), d.Unfinished(reason, true))
 			reason = withSize(n.View().Config(), reason, n.StopResize())
@@ -109,23 +109,23 @@ func (d *Driver) leaveResize(c *resizeCall, reason error) {
 // merge. Any such member blocks a change of size.
 func withUnmerged(m machine.View, err error) error {
 	if names := paxos.Names(m.Unmerged()); len(names) > 0 {
-		return fmt.Errorf("%w: the size changes only after every member has merged after the last change; "+
-			"still to merge, as far as this node knows: %s", err, strings.Join(names, ", "))
+		return fmt.Errorf("%w: every member must merge state after the last change of size; "+
+			"this node has not seen these finish: %s", err, strings.Join(names, ", "))
 	}
 	return err
 }
 
-// withSize adds the current size to the error of a resize. If the size may still become possible, the error is an
-// ErrIndeterminate.
-func withSize(c *paxos.Config, reason error, may int) error {
+// withSize adds the current size to the error of a resize. If members may have voted for a different size,
+// possibleSize, the error is an ErrIndeterminate.
+func withSize(c *paxos.Config, reason error, possibleSize int) error {
 	switch {
 	case c.Epoch == 0:
 		return reason
-	case may == 0 || may == c.Size:
-		return fmt.Errorf("%w; the size is %d, and stays so", reason, c.Size)
+	case possibleSize == 0 || possibleSize == c.Size:
+		return fmt.Errorf("%w; the size remains %d", reason, c.Size)
 	}
-	return &indeterminateResize{reason, fmt.Sprintf("the size is %d, and may still become %d, since members may have voted for that already",
-		c.Size, may)}
+	return &indeterminateResize{reason, fmt.Sprintf("the size is %d, but may still become %d, because members may already have voted for it",
+		c.Size, possibleSize)}
 }
 
 // indeterminateResize is the ErrIndeterminate of a resize: the size may still change.

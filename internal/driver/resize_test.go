@@ -73,7 +73,7 @@ func TestResizeHeldUp(t *testing.T) {
 	err = resize(nodes[0], ctx, 4)
 	require.ErrorIs(t, err, status.ErrRefused)
 	require.ErrorContains(t, err, silent.name)
-	require.ErrorContains(t, err, "the size is 5, and stays so")
+	require.ErrorContains(t, err, "the size remains 5")
 
 	for _, d := range nodes[:3] {
 		net.SetMute(d, silent, false)
@@ -99,7 +99,7 @@ func TestResizeInVainIsNotDoneLater(t *testing.T) {
 	err := resize(nodes[0], short, 4)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.NotErrorIs(t, err, status.ErrIndeterminate)
-	require.ErrorContains(t, err, "the size is 3, and stays so")
+	require.ErrorContains(t, err, "the size remains 3")
 	target := -1
 	nodes[0].View(func(v machine.View) { target = v.Target() })
 	require.Zero(t, target)
@@ -127,7 +127,7 @@ func TestResizeForTwo(t *testing.T) {
 	err := expect.Receive(t, "the end of the first", first)
 	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, context.Canceled)
-	require.ErrorContains(t, err, "goes on")
+	require.ErrorContains(t, err, "continues")
 	net.SetMute(nodes[0], nodes[1], false)
 	net.SetMute(nodes[0], nodes[2], false)
 	require.NoError(t, expect.Receive(t, "the end of the second", second))

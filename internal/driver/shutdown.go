@@ -47,7 +47,7 @@ func (d *Driver) Fail(reason error) {
 	if !d.node.IsAlive() || !d.shutdown(fmt.Errorf("%w: %w", status.ErrClosed, reason)) {
 		return
 	}
-	d.Logger().Error("the store has ended, and this node ends with it", "err", reason)
+	d.Logger().Error("the store failed, so the node is stopping", "err", reason)
 	logqueue.Flush(d.Logger())
 	d.cancel(d.Err()) // only now, because the program may exit in response
 	if n, ok := d.node.(interface{ Stop() }); ok {
@@ -65,14 +65,14 @@ func (d *Driver) Detach(p gen.Process) {
 	d.View(func(machine.View) { replace = d.opts.Timing.Replace })
 	time.AfterFunc(time.Duration(replace)*time.Millisecond, func() {
 		if d.clusterService() == p {
-			d.Fail(errors.New("the cluster service has ended, and nobody has started it again"))
+			d.Fail(errors.New("the cluster service exited and was not restarted"))
 		}
 	})
 }
 
 // Close stops the driver of a stopped node, and waits until its disk is closed or hangs.
 func (d *Driver) Close() {
-	if d.shutdown(fmt.Errorf("%w: the node has ended", status.ErrClosed)) {
+	if d.shutdown(fmt.Errorf("%w: the node has stopped", status.ErrClosed)) {
 		d.cancel(d.Err())
 	}
 	<-d.Ended() // another goroutine may have been the first
@@ -134,7 +134,7 @@ func (d *Driver) dropMachine(reason error) {
 		for _, c := range d.calls.all.Items {
 			c.sent = c.sent || c.queued == nil
 		}
-		end := error(&indeterminateResize{reason, "a resize may still be made"})
+		end := error(&indeterminateResize{reason, "a pending resize may still take effect"})
 		d.resizes.stopErr.Store(&end)
 	}()
 	for id, c := range d.calls.all.Items {

@@ -34,7 +34,7 @@ func TestNodeWithoutAClusterService(t *testing.T) {
 	d.Detach(second)
 	expect.Receive(t, "the end of the store", d.Ended())
 	require.ErrorIs(t, d.Err(), status.ErrClosed)
-	require.ErrorContains(t, d.Err(), "nobody has started it again")
+	require.ErrorContains(t, d.Err(), "was not restarted")
 }
 
 // A put whose entry was sent before the store ended may have been chosen.

@@ -174,8 +174,8 @@ func TestInvalidFlagsAreRejected(t *testing.T) {
 		"--limits key=K":                       `"K" is not a size`,
 		"--limits key=1T":                      `"1T" is not a size`,
 		"--limits key=2000G":                   `"2000G" is not a size`,
-		"--limits value=1G,under-way=2G":       "go into a message",
-		"--limits under-way=1":                 "1 bytes under way are less than one put may take",
+		"--limits value=1G,under-way=2G":       "exceeds the maximum message size",
+		"--limits under-way=1":                 "requests in flight is 1 bytes, but one put may need",
 		"--routes a@h:0":                       `"a@h:0" has an invalid port: expected 1 to 65535`,
 		"--routes a:1":                         `"a:1" is not a node`,
 	} {
