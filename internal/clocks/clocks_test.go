@@ -59,8 +59,7 @@ func newEstimator(size int, ahead ...time.Duration) (*Estimator, *clockLog) {
 	return e, &log
 }
 
-// The time by which deadlines are judged is that which a quorum of clocks has reached.
-func TestQuorumClock(t *testing.T) {
+func TestQuorumTimeIsReachedByQuorumOfClocks(t *testing.T) {
 	const hour = time.Hour
 	for name, x := range map[string]struct {
 		size  int
@@ -87,8 +86,7 @@ func TestQuorumClock(t *testing.T) {
 	}
 }
 
-// The log says once that a clock is wrong, and whose, and once that it is right again.
-func TestWrongClocksAreLogged(t *testing.T) {
+func TestSkewAndRecoveryAreLoggedOnce(t *testing.T) {
 	lines := (*clockLog).take
 	e, log := newEstimator(3, 0, 0)
 	require.Empty(t, lines(log))
@@ -100,7 +98,7 @@ func TestWrongClocksAreLogged(t *testing.T) {
 	require.Contains(t, got[0], "level=WARN")
 	require.Contains(t, got[0], `node=m1 offset="1h0m0s ahead of this node"`)
 	e.recordNow("m2", 3*time.Second, 5*time.Second)
-	require.Empty(t, lines(log), "within doubt")
+	require.Empty(t, lines(log), "within the uncertainty")
 	e.recordNow("m1", 0, time.Millisecond)
 	got = lines(log)
 	require.Len(t, got, 1)

@@ -19,8 +19,7 @@ func (l blockedLog) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// The node goes on while the log does not take the line about a clock.
-func TestClocksWithABlockedLog(t *testing.T) {
+func TestBlockedClockWarningDoesNotStallNode(t *testing.T) {
 	d := singleNode(t)
 	log := blockedLog{make(chan struct{}), make(chan struct{})}
 	d.log.Store(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelInfo})))

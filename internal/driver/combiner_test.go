@@ -18,7 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// holdCombiner has somebody drive the node until release is called. What comes meanwhile gathers.
+// holdCombiner occupies the combiner until release is called, so that inputs accumulate.
 func holdCombiner(d *Driver) (release func()) {
 	drives, free := make(chan struct{}), make(chan struct{})
 	go d.submit(input{run: func(*batch) { close(drives); <-free }}, false)
@@ -26,7 +26,7 @@ func holdCombiner(d *Driver) (release func()) {
 	return func() { close(free) }
 }
 
-// stopTicks ends the ticks of the node: nobody drives it but the test.
+// stopTicks stops the tick timer, so that only the test submits inputs.
 func stopTicks(d *Driver) {
 	d.stepAndWait(func(*machine.Node, *paxos.Output) {
 		d.combiner.ticks.timer.Stop()
@@ -34,19 +34,17 @@ func stopTicks(d *Driver) {
 	})
 }
 
-// A result and the end of the caller's context may gather together. What was chosen is not given up.
-func TestResultAndCancellationTogether(t *testing.T) {
+func TestResultWinsOverCancellationInSameBatch(t *testing.T) {
 	d := singleNode(t)
 	release := holdCombiner(d)
 	e := newCallResult()
 	putThen(d, t.Context(), proposal{Key: "k", Value: 1}, e.record)
 	d.cancelCall(paxos.OpID(d.calls.last.Load()), errGone)
 	release()
-	require.NoError(t, expect.Receive(t, "the end of the put", e.done))
+	require.NoError(t, expect.Receive(t, "the result of the put", e.done))
 }
 
-// A panic in a step ends the store, and leaves nobody waiting who gathered behind it.
-func TestRequestsBehindAPanic(t *testing.T) {
+func TestPanicFailsCallsQueuedBehindIt(t *testing.T) {
 	d := singleNode(t)
 	release := holdCombiner(d)
 	before, after := newCallResult(), newCallResult()
@@ -56,12 +54,11 @@ func TestRequestsBehindAPanic(t *testing.T) {
 	release()
 	require.NoError(t, expect.Receive(t, "the end of the first", before.done))
 	require.ErrorIs(t, expect.Receive(t, "the end of the last", after.done), status.ErrClosed)
-	expect.Receive(t, "the end of the store", d.Ended())
+	expect.Receive(t, "the driver to stop", d.Ended())
 	require.ErrorContains(t, d.Err(), "planted")
 }
 
-// After a panic the node may be in any state. The store ends all the same, and says what may yet come.
-func TestPanicThatLeavesNothing(t *testing.T) {
+func TestPanicWithCorruptStateMakesCallsIndeterminate(t *testing.T) {
 	_, nodes := newCluster(t, 3, 3)
 	d := nodes[0]
 	release := holdCombiner(d)
@@ -73,14 +70,13 @@ func TestPanicThatLeavesNothing(t *testing.T) {
 		panic("planted")
 	})
 	release()
-	require.ErrorIs(t, expect.Receive(t, "the end of the put", e.done), status.ErrIndeterminate)
-	require.ErrorIs(t, expect.Receive(t, "the end of the resize", resized), status.ErrIndeterminate)
-	expect.Receive(t, "the end of the store", d.Ended())
+	require.ErrorIs(t, expect.Receive(t, "the result of the put", e.done), status.ErrIndeterminate)
+	require.ErrorIs(t, expect.Receive(t, "the result of the resize", resized), status.ErrIndeterminate)
+	expect.Receive(t, "the driver to stop", d.Ended())
 	require.ErrorContains(t, d.Err(), "planted")
 }
 
-// A callback that blocks after a step does not delay later inputs.
-func TestCallbackThatWaits(t *testing.T) {
+func TestBlockedCallbackDoesNotDelayInputs(t *testing.T) {
 	d := singleNode(t)
 	stopTicks(d)
 	release := holdCombiner(d)
@@ -94,8 +90,7 @@ func TestCallbackThatWaits(t *testing.T) {
 	close(waits)
 }
 
-// While much has gathered, the readers of connections wait.
-func TestReadersWaitForRoom(t *testing.T) {
+func TestReadersWaitWhileQueueIsFull(t *testing.T) {
 	d, _, _ := newDriver(t, 3)
 	stopTicks(d)
 	from := paxos.NodeID{Name: "peer@host", Incarnation: 9}
@@ -122,8 +117,7 @@ func TestReadersWaitForRoom(t *testing.T) {
 	require.Zero(t, d.combiner.messages)
 }
 
-// While there are many callers, those who are ready to run add their inputs first.
-func TestCallersGoFirst(t *testing.T) {
+func TestCombinerYieldsToRunnableCallers(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	gathered := func(enough int) (all int) {
 		for range 100 {
@@ -142,8 +136,7 @@ func TestCallersGoFirst(t *testing.T) {
 	require.Less(t, gathered(0), 100)
 }
 
-// Many callers do not all leave together: once half of them have gathered, the last of these drives.
-func TestHalfOfTheCallersAreEnough(t *testing.T) {
+func TestCallerTakesOverAtHalfOfRequestsInFlight(t *testing.T) {
 	const callers = 64
 	d := singleNode(t)
 	stopTicks(d)
@@ -159,8 +152,7 @@ func TestHalfOfTheCallersAreEnough(t *testing.T) {
 	require.Equal(t, callers/2, ended)
 }
 
-// A program that computes something else does not hold up the node each time.
-func TestBusyProgramDoesNotGoFirst(t *testing.T) {
+func TestCombinerRarelyYieldsToCPUBoundGoroutine(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	var turns atomic.Int64
 	var over atomic.Bool
@@ -179,8 +171,8 @@ func TestBusyProgramDoesNotGoFirst(t *testing.T) {
 	require.Less(t, turns.Load(), int64(50))
 }
 
-// Where the system ran another program once, callers go first again soon. A program that computes all the time costs little.
-func TestHowOftenOthersGoFirst(t *testing.T) {
+// Yielding resumes soon after a single slow yield, and persistently slow yields cost little time.
+func TestSlowYieldsBackOffExponentially(t *testing.T) {
 	const long = 5 * maxYieldTime
 	var c combiner
 	c.recordYield(0, long)
@@ -197,8 +189,7 @@ func TestHowOftenOthersGoFirst(t *testing.T) {
 	require.Less(t, cost, 20*long)
 }
 
-// A flood of inputs leaves no room behind that nothing needs.
-func TestQueueAfterAFlood(t *testing.T) {
+func TestQueueShrinksAfterFlood(t *testing.T) {
 	d := singleNode(t)
 	for _, n := range []int{10 * containers.MaxRecycled, 10, 10, 10} {
 		release := holdCombiner(d)
@@ -214,8 +205,8 @@ func TestQueueAfterAFlood(t *testing.T) {
 	}
 }
 
-// Whoever has a process observed then goes by what the monitor was asked for, also if somebody else drives.
-func TestObserveWaitsForTheMonitor(t *testing.T) {
+// The caller relies on the monitor having the request, even if another goroutine runs the step.
+func TestObserveReturnsAfterItsStep(t *testing.T) {
 	d := singleNode(t)
 	stopTicks(d)
 	synctest.Test(t, func(t *testing.T) {

@@ -13,13 +13,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// afterNextBatch has f called by whoever drives the node next.
+// afterNextBatch makes f a callback of the next batch.
 func afterNextBatch(d *Driver, f func()) {
 	d.submit(input{run: func(b *batch) { b.callbacks = append(b.callbacks, f) }}, true)
 }
 
-// Whoever drives the node calls the functions of others, which may do the same as he does.
-func TestCutsOfOthers(t *testing.T) {
+// The combining goroutine runs the callbacks of other goroutines, which may call the function that it is in.
+func TestNextCutIsReentrantFromCallback(t *testing.T) {
 	d := singleNode(t)
 	stopTicks(d)
 	told := make(chan struct{})
@@ -34,8 +34,7 @@ func TestCutsOfOthers(t *testing.T) {
 	require.ErrorIs(t, d.cut.current.Err(), context.Canceled)
 }
 
-// The same holds for a resize.
-func TestResizesOfOthers(t *testing.T) {
+func TestResizeIsReentrantFromCallback(t *testing.T) {
 	d := singleNode(t)
 	stopTicks(d)
 	ends := make(chan error, 2)
@@ -47,8 +46,8 @@ func TestResizesOfOthers(t *testing.T) {
 	}
 }
 
-// The node looks after a Cut before whatever it is told later, or the next one might go unnoticed.
-func TestCutsThatBeginTogether(t *testing.T) {
+// A Cut must reach the state machine before any later input, or it could miss a partition.
+func TestConcurrentCutsBothSeePartition(t *testing.T) {
 	_, nodes := newCluster(t, 3, 3)
 	d := nodes[0]
 	release := sync.OnceFunc(holdCombiner(d))

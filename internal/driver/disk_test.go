@@ -19,8 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// workload puts keys through the buckets of the running nodes until it is stopped, and
-// keeps what was acknowledged.
+// workload puts keys through the running nodes until it is stopped, and records the acknowledged puts.
 type workload struct {
 	cluster *diskCluster
 	tied    bool
@@ -69,7 +68,7 @@ func (w *workload) loop() {
 	}
 }
 
-// ackedMoreThan says whether more than n were acknowledged.
+// ackedMoreThan reports whether more than n puts were acknowledged.
 func (w *workload) ackedMoreThan(n int) bool {
 	w.acked.Range(func(any, any) bool { n--; return n >= 0 })
 	return n < 0
@@ -103,9 +102,8 @@ func (c *diskCluster) voters() (n int) {
 	return n
 }
 
-// No message leaves a node that depends on something that is not on its disk yet:
-// promises, votes, answers, what was learned, state for a merge, votes on configurations.
-func TestNothingLeavesBeforeItIsSafe(t *testing.T) {
+// This covers promises, votes, replies, chosen entries, merged state and votes on configurations.
+func TestNoMessageIsSentBeforeItsWritesAreDurable(t *testing.T) {
 	c := newDiskCluster(t)
 	var names []string
 	for range 4 {
@@ -126,7 +124,7 @@ func TestNothingLeavesBeforeItIsSafe(t *testing.T) {
 	}
 	deadline := time.Now().Add(expect.Timeout)
 	for i := 0; i < 12 || len(missing()) > 0 && time.Now().Before(deadline); i++ {
-		time.Sleep(50 * time.Millisecond) // a life lasts a while; nothing is expected by its end
+		time.Sleep(50 * time.Millisecond) // lets the incarnation run; nothing is expected by then
 		name := names[i%len(names)]
 		c.crash(c.Life(name))
 		if i%3 == 2 {
@@ -134,9 +132,9 @@ func TestNothingLeavesBeforeItIsSafe(t *testing.T) {
 		}
 		c.restart(name, 3)
 		c.Settled(3)
-		require.Eventually(t, func() bool { return c.voters() == 3 }, expect.Timeout, time.Millisecond)
+		expect.Eventually(t, "three voting members", func() bool { return c.voters() == 3 })
 	}
-	require.Eventually(t, func() bool { return ws[0].ackedMoreThan(100) }, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "acknowledged puts", func() bool { return ws[0].ackedMoreThan(100) })
 	for _, w := range ws {
 		w.finish()
 	}
@@ -146,9 +144,8 @@ func TestNothingLeavesBeforeItIsSafe(t *testing.T) {
 	require.Greater(t, ws[0].check(t), 100)
 }
 
-// The witness compares the messages of a start with the disk of that start, not with the
-// empty disk that the node has got since.
-func TestWitnessKnowsTheLife(t *testing.T) {
+// The node has since been given an empty disk, which the check must not use.
+func TestFrameCheckUsesDiskOfSendingIncarnation(t *testing.T) {
 	c := newDiskCluster(t)
 	one := c.add(1)
 	var frame atomic.Pointer[[]byte]
@@ -160,16 +157,15 @@ func TestWitnessKnowsTheLife(t *testing.T) {
 	c.Settled(1)
 	_, err := put(one.Store, proposal{Key: 1, Value: 1})
 	require.NoError(t, err)
-	c.add(1) // who is greeted
-	require.Eventually(t, func() bool { return frame.Load() != nil }, expect.Timeout, time.Millisecond)
+	c.add(1) // a peer to send a Hello to
+	expect.Eventually(t, "a frame", func() bool { return frame.Load() != nil })
 	c.crash(one)
 	c.replaceDisk(one.Node.Called)
 	c.checkFrame(one, *frame.Load())
 	require.Empty(t, c.violations())
 }
 
-// The witness finds a disk that reports too early that data is safe.
-func TestWitnessFindsAnFsyncLeftOut(t *testing.T) {
+func TestFrameCheckDetectsSkippedSync(t *testing.T) {
 	c := newDiskCluster(t)
 	for range 3 {
 		c.add(3)
@@ -181,13 +177,12 @@ func TestWitnessFindsAnFsyncLeftOut(t *testing.T) {
 		break
 	}
 	w := c.write(false)
-	require.Eventually(t, func() bool { return len(c.violations()) > 0 }, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "a violation", func() bool { return len(c.violations()) > 0 })
 	w.finish()
 }
 
-// One, several or all nodes restart at any moment. They are the same members as before,
-// nobody is replaced, and everything acknowledged is there.
-func TestRestartsLoseNothing(t *testing.T) {
+// One, two or all nodes restart at arbitrary moments.
+func TestRestartsKeepMembersAndAcknowledgedPuts(t *testing.T) {
 	for _, n := range []int{1, 2, 3} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			c := newDiskCluster(t)
@@ -199,8 +194,8 @@ func TestRestartsLoseNothing(t *testing.T) {
 			before, _, _ := c.Life(names[0]).Store.Membership()
 			w := c.write(false)
 			for i := range 8 {
-				time.Sleep(30 * time.Millisecond) // lives last a while, and until enough is written
-				require.Eventually(t, func() bool { return w.ackedMoreThan(7 * (i + 1)) }, expect.Timeout, time.Millisecond)
+				time.Sleep(30 * time.Millisecond) // lets the incarnations run
+				expect.Eventually(t, "acknowledged puts", func() bool { return w.ackedMoreThan(7 * (i + 1)) })
 				rand.Shuffle(3, func(i, j int) { names[i], names[j] = names[j], names[i] })
 				ids := map[string]paxos.NodeID{}
 				for _, name := range names[:n] {
@@ -222,9 +217,7 @@ func TestRestartsLoseNothing(t *testing.T) {
 	}
 }
 
-// Writes that gather during another write are written together, for all keys, and nobody
-// gets an answer before that.
-func TestWritesGoTogether(t *testing.T) {
+func TestGroupCommitBatchesWritesAndDelaysResults(t *testing.T) {
 	open := make(chan struct{})
 	close(open)
 	gate := atomic.Pointer[chan struct{}]{}
@@ -242,7 +235,7 @@ func TestWritesGoTogether(t *testing.T) {
 		return d.core.Backlog()
 	}
 	idle := func() bool { return weight() == 0 }
-	require.Eventually(t, idle, expect.Timeout, time.Millisecond, "nothing is under way")
+	expect.Eventually(t, "an empty backlog", idle)
 	shut := make(chan struct{})
 	release := sync.OnceFunc(func() { gate.Store(&open); close(shut) })
 	t.Cleanup(release) // before the store waits for its disk
@@ -260,21 +253,20 @@ func TestWritesGoTogether(t *testing.T) {
 			}
 		})
 	}
-	require.Eventually(t, func() bool { return weight() > many*512 }, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "a backlog of all puts", func() bool { return weight() > many*512 })
 	require.Zero(t, ended.Load())
 	require.Equal(t, commits, d.Stats.Commits.Load())
 	release()
 	wg.Wait()
 	require.GreaterOrEqual(t, d.Stats.Writes.Load()-writes, uint64(many))
 	require.Less(t, d.Stats.Commits.Load()-commits, uint64(many/2))
-	require.Eventually(t, idle, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "an empty backlog", idle)
 	syncs := d.Stats.SyncTime.Read()
 	require.Equal(t, d.Stats.Commits.Load(), syncs.Total(), "the time of each")
 	require.Positive(t, syncs.Sum)
 }
 
-// Owners on a node with a disk are told by the same clock and as soon as on any other.
-func TestWatchesOfANodeWithADisk(t *testing.T) {
+func TestPersistentNodeConfiguresWatches(t *testing.T) {
 	c := newDiskCluster(t)
 	d := c.add(1).Store
 	require.NotZero(t, d.watches)
@@ -285,9 +277,8 @@ func TestWatchesOfANodeWithADisk(t *testing.T) {
 
 var errDisk = errors.New("input/output error")
 
-// If a disk fails, the store ends on its node, and its callers get an error. The others
-// go on, and the node is back when the disk works again.
-func TestFailingDisk(t *testing.T) {
+// The node's callers get the error, the other nodes continue, and the node rejoins once its disk works.
+func TestDiskFailureStopsOnlyItsNode(t *testing.T) {
 	c := newDiskCluster(t)
 	var ps []*netNode
 	for range 3 {
@@ -311,8 +302,8 @@ func TestFailingDisk(t *testing.T) {
 		c.SetMute(bad.Store, p.Store, false)
 	}
 	expect.Receive(t, "the failure", broken)
-	expect.Receive(t, "the word of it", bad.Store.Ended())
-	require.ErrorIs(t, expect.Receive(t, "the end of the resize", ended), status.ErrClosed)
+	expect.Receive(t, "the driver to stop", bad.Store.Ended())
+	require.ErrorIs(t, expect.Receive(t, "the result of the resize", ended), status.ErrClosed)
 	require.ErrorIs(t, bad.Store.Err(), errDisk)
 	require.False(t, bad.Store.Running())
 	require.False(t, bad.Store.Quorum())
@@ -331,7 +322,7 @@ func TestFailingDisk(t *testing.T) {
 	c.fakeDisks[bad.Node.Called].set(diskLatency, false)
 	back := c.restart(bad.Node.Called, 3)
 	require.Equal(t, bad.Store.Self(), back.Store.Self())
-	require.Eventually(t, func() bool { _, _, voting := back.Store.Membership(); return voting }, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "the node to vote", func() bool { _, _, voting := back.Store.Membership(); return voting })
 	for _, key := range []string{"before", "after"} {
 		_, err = get(back.Store, key)
 		require.NoError(t, err)
@@ -344,8 +335,7 @@ type unreadableDisk struct{ disk.Store }
 
 func (unreadableDisk) Load(func(paxos.Write)) error { return disk.ErrDamaged }
 
-// Data that belongs to another node is refused at the start.
-func TestStorageRefused(t *testing.T) {
+func TestUnusableStorageStopsDriver(t *testing.T) {
 	attach := func(s disk.Store, name string) error {
 		p := &drivertest.Process{On: name}
 		d := unattached(&drivertest.Node{Called: name})
@@ -357,7 +347,7 @@ func TestStorageRefused(t *testing.T) {
 		_, err := put(d, proposal{Key: 1, Value: 1})
 		require.Equal(t, d.Err(), err)
 		d.Close()
-		require.ErrorIs(t, s.Append(nil), disk.ErrClosed, "the file is let go")
+		require.ErrorIs(t, s.Append(nil), disk.ErrClosed, "the storage is closed")
 		return d.Err()
 	}
 	other := &fakeDisk{name: drivertest.NodeName(t)}
@@ -372,9 +362,8 @@ func TestStorageRefused(t *testing.T) {
 	require.ErrorIs(t, attach(s, name), status.ErrSameCreation)
 }
 
-// A bucket that starts before its node has read its disk works like one that starts
-// later, and a monitor that started before gets all ties.
-func TestWhatIsUpBeforeTheStorage(t *testing.T) {
+// A put that was submitted before the disk was read completes, and a monitor that was set before gets the stored ties.
+func TestCallsAndMonitorMayPrecedeAttach(t *testing.T) {
 	p := &fakeDisk{name: drivertest.NodeName(t)}
 	s := p.open()
 	tie := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "b@h", Creation: 1}
@@ -390,7 +379,7 @@ func TestWhatIsUpBeforeTheStorage(t *testing.T) {
 	t.Cleanup(d.Close)
 	require.Equal(t, []paxos.MonitorChange{{Tie: tie}}, w.watches)
 	drivertest.AwaitQuorum(t, d)
-	require.NoError(t, expect.Receive(t, "the end of the put", done.done))
+	require.NoError(t, expect.Receive(t, "the result of the put", done.done))
 	a, err := get(d, 1)
 	require.NoError(t, err)
 	require.Equal(t, d.ProposerID(), a.Rev.Proposer)
@@ -418,15 +407,15 @@ func (b brokenDisk) Close() error {
 	return b.Store.Close()
 }
 
-// A panic while the node is made ends the store, and whoever starts it does not wait for ever.
-func TestPanicAtTheStart(t *testing.T) {
+// Attach must return, and the disk must be closed.
+func TestPanicWhileLoadingStopsDriver(t *testing.T) {
 	n := &drivertest.Node{Called: drivertest.NodeName(t)}
 	p := &drivertest.Process{On: n.Called}
 	d := unattached(n)
 	started, broken := make(chan error, 1), brokenDisk{(&fakeDisk{name: n.Called}).open(), make(chan struct{})}
 	go func() { started <- d.Attach(p, Options{Size: 1, Storage: broken}, nil) }()
 	require.NoError(t, expect.Receive(t, "the end of the start", started))
-	expect.Receive(t, "the end of the store", d.Ended())
+	expect.Receive(t, "the driver to stop", d.Ended())
 	require.ErrorContains(t, d.Err(), "planted")
 	expect.Receive(t, "the end of the disk", broken.closed)
 }

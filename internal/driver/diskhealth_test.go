@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -45,9 +44,9 @@ func stalledStore(t *testing.T) (*Driver, *hangingDisk, func()) {
 	repair := sync.OnceFunc(func() { close(hung.resume) })
 	d := drivertest.NewNet[*Driver](t).Start(name, withOptions(t, Options{Size: 1, Storage: hung, Timing: fastTiming})).Store
 	t.Cleanup(repair)
-	require.Eventually(t, d.Quorum, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "a quorum", d.Quorum)
 	hung.hangs.Store(true)
-	require.Eventually(t, func() bool { d.CheckDisk(t.Context()); return d.DiskStalled() }, expect.Timeout, 10*time.Millisecond)
+	expect.Eventually(t, "a stalled disk", func() bool { d.CheckDisk(t.Context()); return d.DiskStalled() })
 	return d, hung, repair
 }
 
@@ -63,7 +62,7 @@ func TestIdleNodeReportsHungDiskAndRecovers(t *testing.T) {
 	changed := d.Changed()
 	repair()
 	expect.Receive(t, "the notification", changed)
-	require.Eventually(t, func() bool { r := d.Diagnostics(); return !r.DiskStalled && r.DiskWait == 0 }, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "the disk to recover", func() bool { r := d.Diagnostics(); return !r.DiskStalled && r.DiskWait == 0 })
 }
 
 func TestCloseReturnsWhileDiskHangs(t *testing.T) {

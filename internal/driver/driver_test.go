@@ -10,9 +10,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// A node waits for the others to be tried for a while, also if its clock was far ahead when it
-// started.
-func TestWaitForTheOthersEndsWhateverTheClockDoes(t *testing.T) {
+// The node's clock was far ahead when it started.
+func TestWaitForUntriedPeersUsesMonotonicTime(t *testing.T) {
 	d, _, _ := newDriver(t, 3)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -24,9 +23,8 @@ func TestWaitForTheOthersEndsWhateverTheClockDoes(t *testing.T) {
 	require.False(t, d.findUnconnected().Untried)
 }
 
-// If a prepare arrives twice, the second is refused because of the promise to the first.
-// That is a slow answer, not a lost round.
-func TestNacksAreOfOtherBallots(t *testing.T) {
+// A resent prepare is rejected because of the promise to the first one. That is a slow reply, not a lost round.
+func TestNackOfOwnBallotIsNotCounted(t *testing.T) {
 	d := singleNode(t)
 	nack := func(asked, promised uint64) {
 		ballot := func(n uint64) paxos.Ballot { return paxos.Ballot{Counter: n, Proposer: d.ProposerID()} }
@@ -39,8 +37,7 @@ func TestNacksAreOfOtherBallots(t *testing.T) {
 	require.EqualValues(t, 1, d.Stats.Nacks.Load())
 }
 
-// The only member answers an inspection itself, and nothing of one is left behind.
-func TestInspect(t *testing.T) {
+func TestMemberQueryGetsLocalReplyAndUnregisters(t *testing.T) {
 	d := singleNode(t)
 	cfg, _, _ := d.Membership()
 	q := d.QueryMembers(cfg)
@@ -53,8 +50,7 @@ func TestInspect(t *testing.T) {
 	require.Empty(t, d.replies.waiting)
 }
 
-// A member that answers an inspection more often than expected holds up nobody.
-func TestInspectionAnsweredTwice(t *testing.T) {
+func TestDuplicateRepliesDoNotBlockMemberQuery(t *testing.T) {
 	d := singleNode(t)
 	stopTicks(d)
 	for range 3 { // more than the channel of replies buffers

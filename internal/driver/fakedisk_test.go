@@ -18,7 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// fakeDisk is a disk that knows what is safe on it, and that a test can break.
+// fakeDisk tracks what is durable on it, and can be made to fail.
 type fakeDisk struct {
 	name   string
 	memory disktest.Memory
@@ -26,14 +26,14 @@ type fakeDisk struct {
 	mu sync.Mutex
 	// before, if not nil, is called before a batch is written, and can make it fail.
 	before func() error
-	// skipsSync says that it reports a batch as safe before it is.
+	// skipsSync makes Append return before the batch is durable.
 	skipsSync bool
 	durable   *machine.Replica // what is safe
 	member    paxos.MemberState
 	highest   map[paxos.Key]paxos.Ballot // the highest that was ever safe
 }
 
-// fakeDiskStore is the fakeDisk in the hands of one start of the node.
+// fakeDiskStore is a fakeDisk as opened by one incarnation.
 type fakeDiskStore struct {
 	disk.Store
 	p *fakeDisk
@@ -41,7 +41,7 @@ type fakeDiskStore struct {
 
 var incarnations uint64 = 1 << 20
 
-// open begins a start of the node.
+// open opens the disk for a new incarnation.
 func (p *fakeDisk) open() disk.Store {
 	incarnations++
 	s := p.memory.Open(p.name, incarnations)
@@ -97,7 +97,7 @@ func (p *fakeDisk) set(before func() error, lies bool) {
 	p.before, p.skipsSync = before, lies
 }
 
-// diskLatency takes some time, as a disk does.
+// diskLatency sleeps for up to 3 ms.
 func diskLatency() error {
 	time.Sleep(time.Duration(rand.IntN(3000)) * time.Microsecond)
 	return nil
@@ -147,7 +147,7 @@ func (p *fakeDisk) reached(env paxos.Envelope, rest func(paxos.MemberState) bool
 	return rest(p.member)
 }
 
-// diskCluster is a network of nodes with fakeDisks, and a witness that checks what leaves them.
+// diskCluster is a network of nodes with fakeDisks. It checks every frame that they send.
 type diskCluster struct {
 	*drivertest.Net[*Driver]
 	t         testing.TB
@@ -164,8 +164,7 @@ func newDiskCluster(t *testing.T) *diskCluster {
 	return c
 }
 
-// fastTiming is a timing for the choice of members that loses little time if messages are
-// lost.
+// fastTiming makes the membership protocol recover quickly from lost messages.
 var fastTiming = paxos.Timing{BootstrapDelay: 200, Settle: 50, Replace: 10000, Recover: 2000, Round: 200, HelloInterval: 100}
 
 // add starts a new node with a fakeDisk of its own.
@@ -183,7 +182,7 @@ func (c *diskCluster) replaceDisk(name string) {
 	c.mu.Unlock()
 }
 
-// restart starts a node again.
+// restart starts a node on its current disk.
 func (c *diskCluster) restart(name string, size int) *netNode {
 	return c.Start(name, withOptions(c.t, Options{Size: size, Storage: c.fakeDisks[name].open(), Timing: fastTiming}))
 }
@@ -195,14 +194,14 @@ func (c *diskCluster) crash(l *netNode) {
 	l.Store.Close()
 }
 
-// fakeDisk is the disk of this start; a later start of the node may have another.
+// fakeDiskOf returns the disk of this incarnation; a later one may have another.
 func fakeDiskOf(p *netNode) *fakeDisk {
 	p.Store.mu.Lock()
 	defer p.Store.mu.Unlock()
 	return p.Store.disk.disk.(*fakeDiskStore).p
 }
 
-// checkFrame checks that no message leaves a node that depends on something unsafe.
+// checkFrame records each message that depends on a write that is not durable.
 func (c *diskCluster) checkFrame(from *netNode, frame []byte) {
 	var dec codec.Decoder
 	sender, _, envs, err := dec.Decode(frame)

@@ -13,8 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Limits are refused if they would allow something that no message could carry.
-func TestBadLimits(t *testing.T) {
+func TestAttachRejectsInvalidLimits(t *testing.T) {
 	for name, l := range map[string]Limits{
 		"value of a frame": {Value: codec.MaxFrame},
 		"ties":             {Ties: 1 << 20},
@@ -33,9 +32,8 @@ func TestBadLimits(t *testing.T) {
 	require.Equal(t, 8<<20, l.Value)
 }
 
-// The largest record with the default limits fits into a message, and so does the largest
-// with any valid limits.
-func TestLargestRecordFitsAMessage(t *testing.T) {
+// This holds for the default limits, and for the largest valid ones.
+func TestLargestRecordFitsIntoFrame(t *testing.T) {
 	for _, l := range []Limits{{}, {Key: 2 << 20, Value: 27 << 20, Ties: 64}} {
 		l, err := l.withDefaults()
 		require.NoError(t, err)

@@ -27,10 +27,8 @@ func driverWithLinks(t *testing.T) (*Driver, *drivertest.Node, *drivertest.Links
 	return d, n, l, w
 }
 
-// The store notices that a connection ended and came back between two checks, although
-// the names are the same: the node has restarted, or it is the same start with a new
-// connection.
-func TestLivesAreToldApart(t *testing.T) {
+// The list of connected names is unchanged, but the peer has a new connection or a new creation.
+func TestReconnectAndRestartAreDetectedBetweenChecks(t *testing.T) {
 	d, n, l, w := driverWithLinks(t)
 	n.Connect(d, "e@host")
 	require.Zero(t, d.Creation("e@host"), "its link is just going")
@@ -56,7 +54,7 @@ func TestLivesAreToldApart(t *testing.T) {
 	require.Empty(t, d.peers.Connections())
 }
 
-// peerDownHook calls do when the node tells its watches that a connection is lost.
+// peerDownHook calls do when the state machine reports a lost connection to its watches.
 type peerDownHook struct {
 	*watch.Watches
 	do func()
@@ -67,9 +65,8 @@ func (a peerDownHook) OnPeerDown(name string, out *paxos.Output) {
 	a.Watches.OnPeerDown(name, out)
 }
 
-// Those who watch look up buckets when a connection is lost. If state were held, and somebody else waited
-// for it, the store would stand still.
-func TestStateIsFreeWhenAConnectionIsLost(t *testing.T) {
+// The watches call the listener when a connection is lost. Holding state at that point risks a deadlock.
+func TestStateLockIsFreeDuringPeerDown(t *testing.T) {
 	d, n, l, _ := driverWithLinks(t)
 	losses, free := 0, false
 	d.stepAndWait(func(n *machine.Node, _ *paxos.Output) {
@@ -99,7 +96,7 @@ func startDial(d *Driver, name string, want uint32) <-chan uint32 {
 	return c
 }
 
-func TestReach(t *testing.T) {
+func TestDialIsSharedAndEndsWithConnectionOrTimeout(t *testing.T) {
 	d, n, l, _ := driverWithLinks(t)
 	require.Zero(t, expect.Receive(t, "a dial that fails", startDial(d, "e@host", 0)))
 	require.Equal(t, []string{"e@host"}, l.Dials())
@@ -148,14 +145,13 @@ func TestReach(t *testing.T) {
 	require.Zero(t, expect.Receive(t, "the end of its time", startDial(d, "gone@host", 9)))
 }
 
-// With a distribution that reports no creations, nobody is dialled.
-func TestReachWithoutLinks(t *testing.T) {
+func TestDialDoesNothingWithoutLinksFeature(t *testing.T) {
 	d, n, _ := newDriver(t, 1)
 	n.Connect(d, "e@host")
 	require.Zero(t, expect.Receive(t, "the answer", startDial(d, "e@host", 0)))
 }
 
-// probeRecorder records how the connections are eased.
+// probeRecorder records the argument of Ease.
 type probeRecorder struct {
 	drivertest.Links
 	how func(peer string) (follows, loose bool)
@@ -163,8 +159,8 @@ type probeRecorder struct {
 
 func (l *probeRecorder) Ease(how func(peer string) (follows, loose bool)) { l.how = how }
 
-// Only members have to notice soon when a node falls silent. The others follow them.
-func TestOnlyMembersLookAfterAll(t *testing.T) {
+// Only members must detect quickly that a node has stopped responding.
+func TestSpareProbesOnlyMembersClosely(t *testing.T) {
 	d, n, _ := newDriver(t, 3)
 	l := &probeRecorder{}
 	d.SetTransport(l)
@@ -201,8 +197,7 @@ func TestOnlyMembersLookAfterAll(t *testing.T) {
 	expect(c.Name, false, false)
 }
 
-// A sweep dials the nodes that keys are tied to, and that are not connected.
-func TestSweepDialsNodesOfTies(t *testing.T) {
+func TestSweepDialsDisconnectedNodesOfTies(t *testing.T) {
 	d, n, l, _ := driverWithLinks(t)
 	l.Set("here@host", 7, 1)
 	n.Connect(d, "here@host")
@@ -213,11 +208,11 @@ func TestSweepDialsNodesOfTies(t *testing.T) {
 		require.NoError(t, err)
 	}
 	d.Sweep()
-	require.Eventually(t, func() bool { return len(l.Dials()) >= 2 }, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "both dials", func() bool { return len(l.Dials()) >= 2 })
 	require.ElementsMatch(t, []string{"gone@host", "away@host"}, l.Dials())
 }
 
-// slowLinks hold up the first who looks at the members.
+// slowLinks blocks the first refresh.
 type slowLinks struct {
 	drivertest.Links
 	looks        atomic.Int32
@@ -231,8 +226,7 @@ func (l *slowLinks) Ease(func(peer string) (follows, loose bool)) {
 	}
 }
 
-// Of two goroutines that look whether there is a quorum, the later one has the last word.
-func TestLatestNewsOfTheQuorum(t *testing.T) {
+func TestConcurrentRefreshesKeepLatestQuorumState(t *testing.T) {
 	d := singleNode(t)
 	l := &slowLinks{looked: make(chan struct{}), goOn: make(chan struct{})}
 	d.SetTransport(l)

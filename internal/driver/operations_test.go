@@ -20,7 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// callResult counts the ends of one call.
+// callResult records the completions of one call.
 type callResult struct {
 	n    atomic.Int32
 	done chan error
@@ -33,9 +33,7 @@ func (e *callResult) record(_ *paxos.Entry, err error) {
 	e.done <- err
 }
 
-// A call whose context ends at any moment ends exactly once, and its result agrees with
-// the state afterwards.
-func TestCancelledAtAnyMoment(t *testing.T) {
+func TestCanceledCallCompletesOnceWithConsistentResult(t *testing.T) {
 	d := singleNode(t)
 	const workers, each = 4, 300
 	var ends sync.Map
@@ -77,9 +75,7 @@ func TestCancelledAtAnyMoment(t *testing.T) {
 
 var errGone = errors.New("gone")
 
-// A call that does not wait for a quorum ends when the quorum is lost; others go on
-// waiting.
-func TestQuorumLostEndsCalls(t *testing.T) {
+func TestQuorumLossCancelsOnlyCallsThatDoNotRetry(t *testing.T) {
 	d, _, _ := newDriver(t, 3)
 	done := make(chan error, 2)
 	for _, policy := range []WithoutQuorum{Return, Retry} {
@@ -95,7 +91,7 @@ func TestQuorumLostEndsCalls(t *testing.T) {
 	require.Len(t, d.calls.all.Items, 1)
 }
 
-func TestErrorsOfCalls(t *testing.T) {
+func TestCallErrorsNameTheirCause(t *testing.T) {
 	cancelled, cancel := context.WithCancelCause(context.Background())
 	cancel(errGone)
 	late, stop := context.WithDeadline(context.Background(), time.Now())
@@ -103,7 +99,7 @@ func TestErrorsOfCalls(t *testing.T) {
 	do := func(d *Driver, ctx context.Context, q proposal) error {
 		e := newCallResult()
 		putThen(d, ctx, q, e.record)
-		return expect.Receive(t, "the end of the call", e.done)
+		return expect.Receive(t, "the result of the call", e.done)
 	}
 	t.Run("no quorum", func(t *testing.T) {
 		d, _, _ := newDriver(t, 3)
@@ -111,7 +107,7 @@ func TestErrorsOfCalls(t *testing.T) {
 		err := do(d, late, proposal{})
 		require.ErrorIs(t, err, status.ErrNoQuorum, "a deadline says why")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Equal(t, errGone, do(d, cancelled, proposal{}), "who cancels knows why")
+		require.Equal(t, errGone, do(d, cancelled, proposal{}), "a cancellation keeps its cause")
 		require.EqualValues(t, 2, d.Stats.NoQuorum.Load())
 	})
 	t.Run("quorum", func(t *testing.T) {
@@ -141,8 +137,7 @@ func TestErrorsOfCalls(t *testing.T) {
 	})
 }
 
-// A waiter releases its context whether the end or the call of hold comes first.
-func TestWaiter(t *testing.T) {
+func TestContextHookIsReleasedInEitherOrder(t *testing.T) {
 	for range 2000 {
 		var w contextHook
 		ctx, cancel := context.WithCancel(context.Background())
@@ -156,7 +151,7 @@ func TestWaiter(t *testing.T) {
 	}
 }
 
-// countingContext counts what waits for it.
+// countingContext counts its registered AfterFunc hooks.
 type countingContext struct {
 	context.Context
 	hooks atomic.Int32
@@ -168,16 +163,14 @@ func (c *countingContext) AfterFunc(f func()) func() bool {
 	return func() bool { c.hooks.Add(-1); return stop() }
 }
 
-// A node has one cluster service.
-func TestAttachTwice(t *testing.T) {
+func TestSecondClusterServiceIsRejected(t *testing.T) {
 	d, _, p := newDriver(t, 1)
 	require.NoError(t, d.Attach(p, Options{}, nil), "the same again")
 	require.ErrorIs(t, d.Attach(&drivertest.Process{On: p.On, ID: 1}, Options{}, nil), status.ErrAlreadyStarted)
 }
 
-// If there are more calls than may run at once, the others wait in order. A call that is
-// given up while it waits has proposed nothing, and leaves nothing behind.
-func TestCallsWaitForTheirTurn(t *testing.T) {
+// A call that is canceled in the queue has proposed nothing, and leaves nothing behind.
+func TestCallsBeyondConcurrencyLimitQueueInOrder(t *testing.T) {
 	d, _, _ := newDriver(t, 3)
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 3, Seats: []paxos.Seat{
 		{Node: paxos.NodeID{Name: "x@host", Incarnation: 1}}, {Node: paxos.NodeID{Name: "y@host", Incarnation: 1}}}}

@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -21,14 +20,13 @@ func driverWithPeer(t *testing.T) (*Driver, *drivertest.Process, paxos.NodeID) {
 	d, n, p := newDriver(t, 3)
 	peer := paxos.NodeID{Name: "peer@host", Incarnation: 9}
 	n.Connect(d, peer.Name)
-	to, envs := frame(t, expect.Receive(t, "a greeting", p.Out))
+	to, envs := frame(t, expect.Receive(t, "a Hello", p.Out))
 	require.Equal(t, ClusterName, to)
 	require.IsType(t, paxos.Hello{}, envs[0].Body)
 	return d, p, peer
 }
 
-// A frame that cannot be read is counted, and has no other effect.
-func TestBadFrames(t *testing.T) {
+func TestMalformedFramesAreCounted(t *testing.T) {
 	d := singleNode(t)
 	for i, f := range [][]byte{{}, {0}, {255, 1, 2}, []byte("nonsense that is longer than a header")} {
 		d.Receive(f)
@@ -37,9 +35,7 @@ func TestBadFrames(t *testing.T) {
 	require.EqualValues(t, 4, d.Stats.FramesIn.Load())
 }
 
-// A peer of another release goes on sending frames that cannot be read. The log tells it once for
-// each connection, and who it is.
-func TestBadFramesAreLoggedOnce(t *testing.T) {
+func TestMalformedFramesAreLoggedOncePerConnection(t *testing.T) {
 	d, n, _ := newDriver(t, 3)
 	var log spawn.Logs
 	d.log.Store(slog.New(slog.NewTextHandler(&log, nil)))
@@ -54,7 +50,7 @@ func TestBadFramesAreLoggedOnce(t *testing.T) {
 	requireErrors := func(want int) {
 		t.Helper()
 		logged := func() int { return strings.Count(log.String(), "level=ERROR") }
-		require.Eventually(t, func() bool { return logged() >= want }, expect.Timeout, time.Millisecond)
+		expect.Eventually(t, "the log line", func() bool { return logged() >= want })
 		require.Equal(t, want, logged(), log.String())
 	}
 	send()

@@ -15,9 +15,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// Five nodes of which only the first is connected to all. Each serves puts; but what is tied to one of the
-// others would be erased by a quorum that has no connection to it, so there is none for that.
-func TestNodesThatAreConnectedToOneMember(t *testing.T) {
+// Only the first of five nodes is connected to all. An entry tied to another one would be erased by a quorum that is
+// not connected to it, so such a put has no quorum.
+func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
 	net, nodes := newCluster(t, 5, 5)
 	cut := func(yes bool) {
 		for i, a := range nodes[1:] {
@@ -40,7 +40,7 @@ func TestNodesThatAreConnectedToOneMember(t *testing.T) {
 	generation := paxos.Tie{Kind: paxos.TieKey, Subject: "generation", Rev: paxos.Rev{Counter: 1 << 60}}
 	cut(true)
 	for i, d := range nodes[1:] {
-		require.Eventually(t, func() bool { return drivertest.ConnectedMembers(d) == 2 && d.Serves() }, expect.Timeout, time.Millisecond)
+		expect.Eventually(t, "a quorum through the relay", func() bool { return drivertest.ConnectedMembers(d) == 2 && d.Serves() })
 		require.NoError(t, put(d, fmt.Sprint(i)))
 		require.NoError(t, put(d, fmt.Sprint("timed ", i), until, generation), "no connection ends it")
 		require.ErrorIs(t, tied(d), status.ErrNoQuorum)
@@ -48,24 +48,23 @@ func TestNodesThatAreConnectedToOneMember(t *testing.T) {
 		require.NotErrorIs(t, d.Unfinished(context.DeadlineExceeded, false), status.ErrNoQuorum, "it was only slow")
 	}
 	cut(false)
-	require.Eventually(t, func() bool { return tied(nodes[1]) == nil }, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "a tied put to succeed", func() bool { return tied(nodes[1]) == nil })
 }
 
-// On ergo's own distribution nobody knows through whom a message came, so there is no way back to a node without a
-// seat. It must not count on relays.
-func TestNodeWithoutASeatHasNoRelays(t *testing.T) {
+// On ergo's own network stack the relay of a message is unknown, so replies cannot be routed back to a spare.
+func TestSpareUsesNoRelaysWithoutLinksFeature(t *testing.T) {
 	net, nodes := newCluster(t, 5, 6)
 	i := slices.IndexFunc(nodes, func(d *Driver) bool { _, _, voting := d.Membership(); return !voting })
 	spare, others := nodes[i], slices.Delete(slices.Clone(nodes), i, i+1)
 	for _, d := range others[1:] {
 		net.SetCut(spare, d, true)
 	}
-	require.Eventually(t, func() bool { return !spare.Serves() }, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "the spare to lose its quorum", func() bool { return !spare.Serves() })
 	require.Never(t, spare.Serves, 50*time.Millisecond, time.Millisecond)
 }
 
-// What is tied to another node that a quorum has lost must not be told to be put: it is erased at once.
-func TestPutsTiedToNodesThatAQuorumHasLost(t *testing.T) {
+// The entry would be erased immediately, so the put must not succeed.
+func TestPutTiedToNodeWithoutDirectQuorumFails(t *testing.T) {
 	net, nodes := newCluster(t, 5, 5)
 	for i, a := range nodes[1:] {
 		for _, b := range nodes[1:][:i] {
@@ -73,7 +72,7 @@ func TestPutsTiedToNodesThatAQuorumHasLost(t *testing.T) {
 		}
 	}
 	b, c := nodes[1], nodes[2]
-	require.Eventually(t, func() bool { return drivertest.ConnectedMembers(b) == 2 && b.Serves() }, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "a quorum through the relay", func() bool { return drivertest.ConnectedMembers(b) == 2 && b.Serves() })
 	ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
 	defer cancel()
 	r := paxos.Request{Kind: paxos.Put, Key: keyOf("k"), Value: "\x83a\x01",

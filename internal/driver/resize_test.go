@@ -25,20 +25,19 @@ func unmerged(d *Driver) (names []string) {
 	return names
 }
 
-// A resize ends even if the node ends in the moment in which it begins.
-func TestResizeEndsWithTheNode(t *testing.T) {
+func TestResizeReturnsIfNodeStopsConcurrently(t *testing.T) {
 	for range 200 {
 		d, _, _ := newDriver(t, 3)
 		ended := make(chan error, 1)
 		go d.Resize(context.Background(), 4, func(err error) { ended <- err })
 		go d.Close()
-		err := expect.Receive(t, "the end of the resize", ended) // this one is in no cluster
+		err := expect.Receive(t, "the result of the resize", ended) // this one is in no cluster
 		require.True(t, errors.Is(err, status.ErrClosed) || errors.Is(err, status.ErrRefused), err)
 	}
 }
 
-// A resize ends when the members vote again after they have merged.
-func TestResizeEndsWithAQuorum(t *testing.T) {
+// The members vote again only after they have merged.
+func TestResizeReturnsWithQuorumRestored(t *testing.T) {
 	_, nodes := newCluster(t, 3, 5)
 	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
@@ -48,9 +47,8 @@ func TestResizeEndsWithAQuorum(t *testing.T) {
 	}
 }
 
-// A member that has not merged after a change of size holds up the next one. While it is
-// connected the resize waits for it. If it is not, the resize is refused. Both errors name it.
-func TestResizeHeldUp(t *testing.T) {
+// The resize waits while that member is connected, and is refused otherwise. Both errors name the member.
+func TestUnmergedMemberBlocksResize(t *testing.T) {
 	net, nodes := newCluster(t, 4, 4)
 	silent := nodes[3]
 	for _, d := range nodes[:3] {
@@ -59,7 +57,7 @@ func TestResizeHeldUp(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
 	require.NoError(t, resize(nodes[0], ctx, 5))
-	require.Eventually(t, nodes[0].Quorum, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "a quorum", nodes[0].Quorum)
 	require.Equal(t, []string{silent.name}, unmerged(nodes[0]))
 	short, cancelShort := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancelShort()
@@ -80,14 +78,13 @@ func TestResizeHeldUp(t *testing.T) {
 		net.SetCut(d, silent, false)
 	}
 	merged := func() bool { return len(unmerged(nodes[0])) == 0 }
-	require.Eventually(t, merged, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "all members to merge", merged)
 	require.NoError(t, resize(nodes[0], ctx, 4))
-	require.Eventually(t, merged, expect.Timeout, time.Millisecond)
+	expect.Eventually(t, "all members to merge", merged)
 }
 
-// Members that hang do not answer, and nobody notices that for a while. When the time of a
-// resize is over, nothing of it happens later: not even when the members go on.
-func TestResizeInVainIsNotDoneLater(t *testing.T) {
+// The members stop responding without disconnecting, and resume after the timeout.
+func TestTimedOutResizeHasNoLaterEffect(t *testing.T) {
 	net, nodes := newCluster(t, 3, 3)
 	mute := func(yes bool) {
 		net.SetMute(nodes[0], nodes[1], yes)
@@ -113,9 +110,8 @@ func TestResizeInVainIsNotDoneLater(t *testing.T) {
 	require.Equal(t, before.Epoch, after.Epoch)
 }
 
-// Two callers who want the same size wait for the same resize. One who gives up does not end it
-// for the other, and is told that it goes on.
-func TestResizeForTwo(t *testing.T) {
+// The caller that cancels gets ErrIndeterminate, because the resize continues.
+func TestSharedResizeSurvivesOneCancellation(t *testing.T) {
 	net, nodes := newCluster(t, 3, 3)
 	net.SetMute(nodes[0], nodes[1], true)
 	net.SetMute(nodes[0], nodes[2], true)
@@ -136,8 +132,7 @@ func TestResizeForTwo(t *testing.T) {
 	require.NoError(t, expect.Receive(t, "a later resize", first))
 }
 
-// A resize takes the place of an earlier one of the same node to another size.
-func TestResizeTakesThePlaceOfAnother(t *testing.T) {
+func TestResizeSupersedesPendingResize(t *testing.T) {
 	net, nodes := newCluster(t, 3, 3)
 	mute := func(yes bool) {
 		net.SetMute(nodes[0], nodes[1], yes)

@@ -15,8 +15,7 @@ func query(i int, from, to paxos.NodeID) paxos.Envelope {
 	return paxos.Envelope{From: from, To: to, Body: paxos.Query{Key: keyOf(i), Round: uint64(i)}}
 }
 
-// What gathers while somebody drives the node leaves in one frame, in order.
-func TestMessagesTravelTogether(t *testing.T) {
+func TestBatchedMessagesShareFrameInOrder(t *testing.T) {
 	d, p, peer := driverWithPeer(t)
 	framesOut, messagesOut := d.Stats.FramesOut.Load(), d.Stats.MessagesOut.Load()
 	release := holdCombiner(d)
@@ -31,18 +30,17 @@ func TestMessagesTravelTogether(t *testing.T) {
 	for i, env := range envs {
 		require.EqualValues(t, i, env.Body.(paxos.Query).Round)
 	}
-	require.Eventually(t, func() bool {
+	expect.Eventually(t, "the counters", func() bool {
 		return d.Stats.FramesOut.Load()-framesOut == 1 && d.Stats.MessagesOut.Load()-messagesOut == many
-	}, expect.Timeout, 1)
+	})
 	require.NotZero(t, d.Stats.BytesOut.Load())
 }
 
-// The news of what was chosen waits for a frame that is sent anyway, but not for long.
-func TestWordOfTheChosenLeaves(t *testing.T) {
+func TestChosenIsPiggybackedOrSentAfterDelay(t *testing.T) {
 	d, p, peer := driverWithPeer(t)
 	word := []paxos.Envelope{{From: d.Self(), To: peer, Body: paxos.Chosen{Key: "k"}}}
 	d.post(word)
-	_, envs := frame(t, expect.Receive(t, "the word", p.Out))
+	_, envs := frame(t, expect.Receive(t, "the Chosen message", p.Out))
 	require.Len(t, envs, 1)
 
 	stopTicks(d) // so it would wait for ever
@@ -52,19 +50,19 @@ func TestWordOfTheChosenLeaves(t *testing.T) {
 	require.Len(t, envs, 2)
 }
 
-// The news of an erasure leaves at once, because somebody may wait for the key.
-func TestWordOfAnErasureLeavesAtOnce(t *testing.T) {
+// A client may be waiting for the key.
+func TestChosenErasureIsSentImmediately(t *testing.T) {
 	d, p, peer := driverWithPeer(t)
 	stopTicks(d) // so other news would wait for ever
 	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) {
 		out.Messages = append(out.Messages, paxos.Envelope{From: d.Self(), To: peer, Body: paxos.Chosen{Key: "k"}})
 		out.Learned = append(out.Learned, paxos.Learned{Key: "k", Entry: &paxos.Entry{Tombstone: true}})
 	})
-	expect.Receive(t, "the word", p.Out)
+	expect.Receive(t, "the Chosen message", p.Out)
 }
 
-// Ergo's own network may wait for a peer. The node does not.
-func TestPeerThatDoesNotRead(t *testing.T) {
+// A send on ergo's own network stack may block.
+func TestBlockedPeerDoesNotBlockNode(t *testing.T) {
 	d, p, peer := driverWithPeer(t)
 	for i := range 3 {
 		d.post([]paxos.Envelope{query(i, d.Self(), peer)})
@@ -75,8 +73,7 @@ func TestPeerThatDoesNotRead(t *testing.T) {
 	}
 }
 
-// A frame for another node passes on as it is.
-func TestRelayedFrame(t *testing.T) {
+func TestFrameForAnotherNodeIsRelayed(t *testing.T) {
 	d, p, peer := driverWithPeer(t)
 	from := paxos.NodeID{Name: "far@host", Incarnation: 3}
 	bytes, err := codec.AppendFrame(nil, from, peer, []paxos.Envelope{query(1, from, peer)})

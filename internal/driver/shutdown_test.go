@@ -17,9 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// A node goes on if its cluster service is restarted. If not, the store ends after the
-// time after which members replace a disconnected one.
-func TestNodeWithoutAClusterService(t *testing.T) {
+func TestDriverFailsUnlessClusterServiceRestarts(t *testing.T) {
 	timing := paxos.DefaultTiming
 	timing.Replace = 50
 	d, _, first := newDriverWith(t, Options{Size: 1, Timing: timing})
@@ -32,13 +30,12 @@ func TestNodeWithoutAClusterService(t *testing.T) {
 	require.NoError(t, d.Err())
 
 	d.Detach(second)
-	expect.Receive(t, "the end of the store", d.Ended())
+	expect.Receive(t, "the driver to stop", d.Ended())
 	require.ErrorIs(t, d.Err(), status.ErrClosed)
 	require.ErrorContains(t, d.Err(), "was not restarted")
 }
 
-// A put whose entry was sent before the store ended may have been chosen.
-func TestEndOfTheStoreUnderAPut(t *testing.T) {
+func TestSentPutIsIndeterminateWhenDriverFails(t *testing.T) {
 	c := newDiskCluster(t)
 	var ps []*netNode
 	for range 3 {
@@ -51,22 +48,22 @@ func TestEndOfTheStoreUnderAPut(t *testing.T) {
 	}
 	e := newCallResult()
 	putThen(ps[0].Store, context.Background(), proposal{Key: "k", Value: 1}, e.record)
-	require.Eventually(t, func() bool {
+	expect.Eventually(t, "the put to be sent", func() bool {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		for id := range d.calls.all.Items {
 			return d.core.Sent(id)
 		}
 		return false
-	}, expect.Timeout, time.Millisecond)
+	})
 	d.Fail(errGone)
-	err := expect.Receive(t, "the end of the put", e.done)
+	err := expect.Receive(t, "the result of the put", e.done)
 	require.ErrorIs(t, err, status.ErrIndeterminate)
 	require.ErrorIs(t, err, errGone)
 }
 
-// The disk of a store that ends before it begins is closed all the same, so that the next start can have it.
-func TestDiskOfAStoreThatNeverBegan(t *testing.T) {
+// Otherwise the next start could not open the data directory.
+func TestAttachAfterCloseClosesStorage(t *testing.T) {
 	p := &drivertest.Process{On: drivertest.NodeName(t), Out: make(chan drivertest.Sent)}
 	d := unattached(&drivertest.Node{Called: p.On})
 	d.Close()
@@ -86,9 +83,8 @@ func (d *closedDisk) Close() error {
 	return d.Store.Close()
 }
 
-// A node that ends during a sweep, because connections went down at the same time, does
-// not sweep for ever.
-func TestSweepEndsWithTheNode(t *testing.T) {
+// A node loses its connections while it stops, which starts an unbounded sweep.
+func TestSweepReturnsAfterDriverStops(t *testing.T) {
 	d, _, _ := newDriver(t, 3)
 	d.Close()
 	swept := make(chan struct{})

@@ -15,8 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
 )
 
-// A put has a span, and below it one for each question to a member.
-func TestTraces(t *testing.T) {
+func TestPutSpanHasChildForEachRequest(t *testing.T) {
 	var spans spanRecorder
 	n := drivertest.NewNet[*Driver](t)
 	start := func(o Options) *Driver { return n.Start(drivertest.NodeName(t), withOptions(t, o)).Store }

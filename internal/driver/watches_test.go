@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
-// silence is a distribution that gives up connections after that long.
+// silence is a transport with the given silence timeout.
 type silence struct {
 	peers.Ergo
 	timeout time.Duration
@@ -19,8 +19,7 @@ type silence struct {
 
 func (s silence) Silence() time.Duration { return s.timeout }
 
-// What owners rely on follows the silence of the distribution.
-func TestOwnersGoByTheSilence(t *testing.T) {
+func TestHolderTimingFollowsSilenceTimeout(t *testing.T) {
 	n := &drivertest.Node{Called: drivertest.NodeName(t)}
 	p := &drivertest.Process{On: n.Called, Out: make(chan drivertest.Sent)}
 	d := unattached(n)
