@@ -60,7 +60,7 @@ func (s *Session) exitCause(cut error) error {
 	switch {
 	case cut != nil:
 		return cut
-	case s.on.Over():
+	case s.on.IsStopped():
 		return ErrClosed
 	}
 	return fmt.Errorf("%w: the session process has exited", ErrErased)

@@ -248,7 +248,7 @@ func (s *Service) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerS
 }
 
 func (st *state) subscribe(pid etf.Pid) {
-	st.store.Heard(string(pid.Node))
+	st.store.OnPeerMessage(string(pid.Node))
 	st.drainInbox() // changes from before the subscription are not for this subscriber
 	st.subscribers.add(st.process, pid)
 }

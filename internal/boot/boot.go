@@ -53,7 +53,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 		httpServer.Close()
 		return nil, nil, err
 	}
-	s.AtEnd(httpServer.Close)
+	s.OnStop(httpServer.Close)
 	httpServer.Serve(web.Handler(s, o.Pprof))
 	if httpServer != nil {
 		s.Logger().Info("see this node at " + httpServer.URL())

@@ -179,7 +179,7 @@ func (b *Bucket) errIfGone() error {
 func (b *Bucket) Close(r Role) {
 	if r == Proposer {
 		b.closed.Store(status.Monotonic().Milliseconds())
-		if !b.store.Over() { // otherwise the calls end with the store, and the timer would keep it in memory
+		if !b.store.IsStopped() { // otherwise the calls end with the store, and the timer would keep it in memory
 			time.AfterFunc(restartMost, b.leave)
 		}
 	}

@@ -117,7 +117,7 @@ func (s *Store) awaitReplies(ctx context.Context, r replies, timeout time.Durati
 		case <-timer.C:
 			return min(got+len(r), cap(r)), nil
 		case <-ctx.Done():
-			return got, s.Unfinished(context.Cause(ctx), true)
+			return got, s.CancellationError(context.Cause(ctx), true)
 		case <-s.Ended():
 			return got, s.Err()
 		}

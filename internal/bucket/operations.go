@@ -78,7 +78,7 @@ func (s *Store) unchanged(err error) error {
 	case errors.Is(e.Reason, status.ErrNoQuorum):
 		return e.Reason
 	}
-	return s.Unfinished(e.Reason, false)
+	return s.CancellationError(e.Reason, false)
 }
 
 // startSpan starts the span of a put. It returns nil if tracing is off.

@@ -38,7 +38,7 @@ func (q *quorum) ask(ctx context.Context, from paxos.Cursor) ([]paxos.Inventory,
 		}
 		select {
 		case <-ctx.Done():
-			return nil, q.bucket.Store().Unfinished(context.Cause(ctx), false)
+			return nil, q.bucket.Store().CancellationError(context.Cause(ctx), false)
 		case <-time.After(pause):
 		}
 	}

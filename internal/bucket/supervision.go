@@ -54,7 +54,7 @@ func Supervise(s *Store, name string, o Options) (onExit func(reason string) boo
 }
 
 // storeRunning reports whether the store has not stopped. Its cluster service may still be starting or restarting.
-func (r *bucketRun) storeRunning() bool { return !r.bucket.Store().Over() }
+func (r *bucketRun) storeRunning() bool { return !r.bucket.Store().IsStopped() }
 
 // isCurrent reports whether the store is running and this is the bucket's latest run on this node.
 func (r *bucketRun) isCurrent() bool { return r.storeRunning() && r.bucket.Starts() == r.start }

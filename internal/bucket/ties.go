@@ -27,7 +27,7 @@ func onlyLocalProcess(s *Store, named []paxos.Tie) bool {
 		return false
 	}
 	p, ok := term.PID(named[0].Subject)
-	return ok && s.Runs(p)
+	return ok && s.IsLocalProcessAlive(p)
 }
 
 // resolveTies checks the ties of a put concurrently, and returns them with the creations of nodes and the revs of keys
@@ -44,7 +44,7 @@ func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy drive
 		err = checks.Wait()
 	}
 	if ctx.Err() != nil { // the checks were cut short
-		return nil, b.Store().GivenUp(context.Cause(ctx))
+		return nil, b.Store().CanceledPutError(context.Cause(ctx))
 	}
 	return ties, err
 }

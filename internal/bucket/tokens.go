@@ -30,7 +30,7 @@ func RaiseTokens(ctx context.Context, s *Store, token uint64) error {
 		}
 		select {
 		case <-ctx.Done():
-			return s.Unfinished(context.Cause(ctx), true)
+			return s.CancellationError(context.Cause(ctx), true)
 		case <-time.After(pause):
 		}
 	}

@@ -171,7 +171,7 @@ func (d *Driver) newClocks() *clocks.Estimator {
 }
 
 // Running reports whether the driver has started and not stopped. Its cluster service may be restarting.
-func (d *Driver) Running() bool { return d.clusterService() != nil && !d.Over() }
+func (d *Driver) Running() bool { return d.clusterService() != nil && !d.IsStopped() }
 
 // Attached reports whether the driver and its cluster service are running.
 func (d *Driver) Attached() bool {

@@ -75,8 +75,8 @@ func (d *Driver) Monitor() Monitor {
 	return d.monitor
 }
 
-// Runs reports whether pid is a running process of this incarnation of the node.
-func (d *Driver) Runs(pid etf.Pid) bool {
+// IsLocalProcessAlive reports whether pid is a running process of this incarnation of the node.
+func (d *Driver) IsLocalProcessAlive(pid etf.Pid) bool {
 	p := d.clusterService()
 	return string(pid.Node) == d.name && p != nil && p.Self().Creation == pid.Creation && d.node.ProcessByPid(pid) != nil
 }

@@ -145,12 +145,14 @@ func (b *batch) cancelCall(id paxos.OpID, reason error) {
 	b.completions = append(b.completions, completion{call: c, reason: reason})
 }
 
-// GivenUp returns the error of a tied put that was canceled before anything was proposed, and counts it in Stats.
-func (d *Driver) GivenUp(reason error) error { return d.callError(&call{direct: true}, reason) }
+// CanceledPutError returns the error of a tied put that was canceled before anything was proposed, and counts it in Stats.
+func (d *Driver) CanceledPutError(reason error) error {
+	return d.callError(&call{direct: true}, reason)
+}
 
 // callError returns the error of a rejected or canceled call, and counts it in Stats.
 func (d *Driver) callError(c *call, reason error) error {
-	err := d.Unfinished(reason, c.direct)
+	err := d.CancellationError(reason, c.direct)
 	switch {
 	case c.sent:
 		d.Stats.Indeterminate.Add(1)
@@ -166,9 +168,9 @@ func (d *Driver) callError(c *call, reason error) error {
 	return err
 }
 
-// Unfinished returns the error of a request that was canceled for a reason. It adds ErrNoQuorum to a timeout if there
+// CancellationError returns the error of a request that was canceled for a reason. It adds ErrNoQuorum to a timeout if there
 // is no quorum. direct means that the request needs a direct quorum.
-func (d *Driver) Unfinished(reason error, direct bool) error {
+func (d *Driver) CancellationError(reason error, direct bool) error {
 	if errors.Is(reason, context.DeadlineExceeded) && !d.serves(direct) {
 		return fmt.Errorf("%w (%w)", status.ErrNoQuorum, reason)
 	}

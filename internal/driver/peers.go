@@ -42,10 +42,10 @@ func (d *Driver) Network() {
 	}
 }
 
-// Heard records that a message has arrived from a node. A connection carries requests before its node-up event is
+// OnPeerMessage records that a message has arrived from a node. A connection carries requests before its node-up event is
 // handled, and replies to an unknown node would be dropped. It may call Network, so the caller must not hold a lock
 // that a step needs.
-func (d *Driver) Heard(node string) {
+func (d *Driver) OnPeerMessage(node string) {
 	if !d.Linked(node) {
 		d.Network()
 	}

@@ -44,8 +44,8 @@ func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
 		require.NoError(t, put(d, fmt.Sprint(i)))
 		require.NoError(t, put(d, fmt.Sprint("timed ", i), until, generation), "no connection ends it")
 		require.ErrorIs(t, tied(d), status.ErrNoQuorum)
-		require.ErrorIs(t, d.Unfinished(context.DeadlineExceeded, true), status.ErrNoQuorum)
-		require.NotErrorIs(t, d.Unfinished(context.DeadlineExceeded, false), status.ErrNoQuorum, "it was only slow")
+		require.ErrorIs(t, d.CancellationError(context.DeadlineExceeded, true), status.ErrNoQuorum)
+		require.NotErrorIs(t, d.CancellationError(context.DeadlineExceeded, false), status.ErrNoQuorum, "it was only slow")
 	}
 	cut(false)
 	expect.Eventually(t, "a tied put to succeed", func() bool { return tied(nodes[1]) == nil })

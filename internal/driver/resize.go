@@ -67,7 +67,7 @@ func (d *Driver) Resize(ctx context.Context, size int, complete func(error)) {
 		return
 	}
 	if err := ctx.Err(); err != nil {
-		complete(d.Unfinished(context.Cause(ctx), true))
+		complete(d.CancellationError(context.Cause(ctx), true))
 		return
 	}
 	if d.DiskStalled() { // the messages of a resize wait for the disk
@@ -98,7 +98,7 @@ func (d *Driver) leaveResize(c *resizeCall, reason error) {
 		if gone, left = d.resizes.take(func(o *resizeCall) bool { return o == c }); left {
 			reason = &indeterminateResize{reason, fmt.Sprintf("the resize to %d continues, because another caller also requested it", c.size)}
 		} else if len(gone) > 0 {
-			reason = withUnmerged(n.View(), d.Unfinished(reason, true))
+			reason = withUnmerged(n.View(), d.CancellationError(reason, true))
 			reason = withSize(n.View().Config(), reason, n.StopResize())
 		}
 	})

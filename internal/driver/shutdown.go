@@ -29,8 +29,8 @@ func (d *Driver) Err() error {
 	return nil
 }
 
-// Over reports whether the driver or its node has stopped.
-func (d *Driver) Over() bool { return !d.node.IsAlive() || d.Err() != nil }
+// IsStopped reports whether the driver or its node has stopped.
+func (d *Driver) IsStopped() bool { return !d.node.IsAlive() || d.Err() != nil }
 
 // Ended returns a channel that is closed when the driver has stopped; Err returns the reason.
 func (d *Driver) Ended() <-chan struct{} { return d.ctx.Done() }
@@ -58,7 +58,7 @@ func (d *Driver) Fail(reason error) {
 // Detach records that the cluster service p has exited. The node cannot send without one, so the driver fails unless
 // another attaches within Timing.Replace, after which the members would replace a disconnected node.
 func (d *Driver) Detach(p gen.Process) {
-	if d.Over() { // the timer would keep the driver in memory
+	if d.IsStopped() { // the timer would keep the driver in memory
 		return
 	}
 	replace := paxos.DefaultTiming.Replace
@@ -84,9 +84,9 @@ func (d *Driver) Close() {
 	}
 }
 
-// AtEnd calls f when the driver stops, before the channel of Ended is closed. If the driver has already stopped, it
+// OnStop calls f when the driver stops, before the channel of Ended is closed. If the driver has already stopped, it
 // calls f immediately.
-func (d *Driver) AtEnd(f func()) {
+func (d *Driver) OnStop(f func()) {
 	d.mu.Lock()
 	runs := d.Err() == nil
 	if runs {

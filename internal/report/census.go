@@ -39,7 +39,7 @@ var censuses sync.Map
 func censusOf(s *bucket.Store) *census {
 	c, existed := censuses.LoadOrStore(s, new(census))
 	if !existed {
-		s.AtEnd(func() { censuses.Delete(s) })
+		s.OnStop(func() { censuses.Delete(s) })
 	}
 	return c.(*census)
 }

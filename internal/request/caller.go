@@ -20,7 +20,7 @@ type Caller struct {
 // NewCaller returns the caller of a call that server has received. It notifies the store of the caller's node, because
 // the call may precede the node-up event, and a reply to an unknown node would be dropped.
 func NewCaller(s *bucket.Store, server gen.Process, from gen.ServerFrom) Caller {
-	s.Heard(string(from.Pid.Node))
+	s.OnPeerMessage(string(from.Pid.Node))
 	return Caller{s, server, from}
 }
 
