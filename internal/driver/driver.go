@@ -56,7 +56,7 @@ type Driver struct {
 	// ctx is canceled when the driver has stopped, with the reason as its cause.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	onStop []func() // see AtEnd
+	onStop []func() // see OnStop
 
 	// capabilityRequests holds the incarnation of each peer whose capabilities are being requested; mu protects it.
 	capabilityRequests map[string]uint64
