@@ -50,7 +50,7 @@ func (s textSpan) RecordError(err error, _ ...trace.EventOption) { s.AddEvent(er
 func (s textSpan) AddEvent(name string, _ ...trace.EventOption)  { fmt.Fprintln(s.text, name) }
 func (s textSpan) SetAttributes(all ...attribute.KeyValue) {
 	for _, a := range all {
-		s.AddEvent(a.Value.Emit())
+		s.AddEvent(a.Value.String())
 	}
 }
 

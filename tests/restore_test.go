@@ -46,7 +46,7 @@ func TestRestoreRaisesTokens(t *testing.T) {
 	require.Greater(t, kept.Rev.Token, ahead)
 	for i, key := range []string{"lock", "after a restart"} {
 		spare := c.StartNode(4 + i)
-		e, err := spare.Put(atom(key), 2)
+		e, err := spare.Put(atom("%s", key), 2)
 		require.NoError(t, err)
 		require.Greater(t, e.Rev.Token, ahead, key)
 		spare.Kill()
