@@ -183,7 +183,7 @@ func (s *Store) findBucket(ctx context.Context) (*bucket.Bucket, error) {
 		return b, nil
 	}
 	if on := s.resolve(); on != nil {
-		if b := on.Started(s.bucket); b != nil && (b.Up() || b.Returns(ctx)) {
+		if b := on.Started(s.bucket); b != nil && (b.Up() || b.AwaitUp(ctx)) {
 			s.last.Store(b)
 			return b, nil
 		}

@@ -34,16 +34,16 @@ type Bucket struct {
 	kind        atomic.Int32
 	starts      atomic.Uint64
 	declaration atomic.Pointer[Declaration]
-	declared    atomic.Pointer[paxos.Tie]
+	kindTie     atomic.Pointer[paxos.Tie]
 	stopped     atomic.Bool
-	// closed is when the proposer has ended last, by monotonic.
-	closed atomic.Int64
+	// proposerExited is when the proposer has ended last, by monotonic.
+	proposerExited atomic.Int64
 	// proposer is the lifetime of the latest proposer actor; nil if there has been none.
 	proposer atomic.Pointer[lifetime]
 
 	// scope connects the driver's calls to this bucket.
-	scope   driver.Scope
-	learned readcache.Cache
+	scope driver.Scope
+	cache readcache.Cache
 }
 
 // Prefix begins every key of the bucket. It is not a key itself, because no term has an empty
@@ -104,13 +104,13 @@ func (s *Store) BucketOf(k paxos.Key) *Bucket {
 func (s *Store) Open(name string, r Role) *Bucket {
 	b := s.bucketNamed(name)
 	if r == Proposer {
-		b.closed.Store(status.Monotonic().Milliseconds()) // an actor that crashed did not call Close
+		b.proposerExited.Store(status.Monotonic().Milliseconds()) // an actor that crashed did not call Close
 		next := new(lifetime)
 		next.ctx, next.cancel = context.WithCancelCause(context.Background())
 		b.proposer.Swap(next).end()
 	}
 	b.open[r].Store(true)
-	s.catchUp()
+	s.propagateCluster()
 	s.NotifyChange()
 	return b
 }
@@ -129,8 +129,8 @@ func (s *Store) bucketNamed(name string) *Bucket {
 
 func (s *Store) newBucket(name string) *Bucket {
 	b := &Bucket{store: s, name: name, prefix: string(makeKey(name, nil))}
-	b.scope = driver.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.learned.Add(l) }}
-	b.learned.MaxBytes = func() int { return s.Limits().Learned }
+	b.scope = driver.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.cache.Add(l) }}
+	b.cache.MaxBytes = func() int { return s.Limits().Learned }
 	return b
 }
 
@@ -155,13 +155,13 @@ func (b *Bucket) ProposerContext() context.Context {
 	return context.Background()
 }
 
-// gone says that the bucket was stopped, or that nobody has started its proposer again.
-func (b *Bucket) gone() bool {
-	return b.stopped.Load() || !b.open[Proposer].Load() && status.Monotonic().Milliseconds()-b.closed.Load() >= restartMost.Milliseconds()
+// isGone says that the bucket was stopped, or that nobody has started its proposer again.
+func (b *Bucket) isGone() bool {
+	return b.stopped.Load() || !b.open[Proposer].Load() && status.Monotonic().Milliseconds()-b.proposerExited.Load() >= maxRestartWait.Milliseconds()
 }
 
-// leave gives up every call if the bucket is gone.
-func (b *Bucket) leave() {
+// cancelCallsIfGone gives up every call if the bucket is gone.
+func (b *Bucket) cancelCallsIfGone() {
 	if err := b.errIfGone(); err != nil {
 		b.store.CancelCalls(&b.scope, err)
 	}
@@ -169,7 +169,7 @@ func (b *Bucket) leave() {
 
 // errIfGone returns ErrUnknownBucket if the bucket is gone.
 func (b *Bucket) errIfGone() error {
-	if !b.gone() {
+	if !b.isGone() {
 		return nil
 	}
 	return fmt.Errorf("%w: %q was stopped", status.ErrUnknownBucket, b.name)
@@ -178,9 +178,9 @@ func (b *Bucket) errIfGone() error {
 // Close records that the actor of a role has ended.
 func (b *Bucket) Close(r Role) {
 	if r == Proposer {
-		b.closed.Store(status.Monotonic().Milliseconds())
+		b.proposerExited.Store(status.Monotonic().Milliseconds())
 		if !b.store.IsStopped() { // otherwise the calls end with the store, and the timer would keep it in memory
-			time.AfterFunc(restartMost, b.leave)
+			time.AfterFunc(maxRestartWait, b.cancelCallsIfGone)
 		}
 	}
 	b.open[r].Store(false)
@@ -194,13 +194,13 @@ func (b *Bucket) Close(r Role) {
 // Up says whether the bucket accepts requests.
 func (b *Bucket) Up() bool { return b.store.Attached() && b.Ready() }
 
-// restartMost is how long callers in Go wait for an actor that has ended. As a rule its supervisor has started it
+// maxRestartWait is how long callers in Go wait for an actor that has ended. As a rule its supervisor has started it
 // again within milliseconds.
-const restartMost = time.Second
+const maxRestartWait = time.Second
 
-// Returns waits for a moment until the bucket accepts requests, and returns whether it does.
-func (b *Bucket) Returns(ctx context.Context) bool {
-	short, cancel := context.WithTimeout(ctx, restartMost)
+// AwaitUp waits for a moment until the bucket accepts requests, and returns whether it does.
+func (b *Bucket) AwaitUp(ctx context.Context) bool {
+	short, cancel := context.WithTimeout(ctx, maxRestartWait)
 	defer cancel()
 	return Await(short, b.Store, func(*Store) bool { return b.Up() }) == nil
 }
@@ -230,14 +230,14 @@ const (
 
 var roleNames = [...]string{".Proposer", ".Acceptor", ".Learner"}
 
-// bucketMost is how long the name of a bucket may be, in characters: the names of its actors have
+// maxNameLength is how long the name of a bucket may be, in characters: the names of its actors have
 // to be atoms, which have 255 at most.
-const bucketMost = 245
+const maxNameLength = 245
 
 // CheckBucket says what is wrong with the name of a bucket.
 func CheckBucket(name string) error {
-	if n := utf8.RuneCountInString(name); n < 1 || n > bucketMost || !utf8.ValidString(name) {
-		return fmt.Errorf("the name of a bucket has 1 to %d characters, not %d", bucketMost, n)
+	if n := utf8.RuneCountInString(name); n < 1 || n > maxNameLength || !utf8.ValidString(name) {
+		return fmt.Errorf("the name of a bucket has 1 to %d characters, not %d", maxNameLength, n)
 	}
 	return nil
 }
@@ -260,11 +260,11 @@ var keyBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // writeKey writes the key of a term into buf, which is empty after an error.
 func (b *Bucket) writeKey(buf *[]byte, k any) (err error) {
 	*buf, err = term.AppendKey(append((*buf)[:0], b.prefix...), k)
-	switch most := b.store.Limits().Key; {
+	switch limit := b.store.Limits().Key; {
 	case err != nil:
 		err = fmt.Errorf("key: %w", err)
-	case len(*buf)-len(b.prefix) > most:
-		err = driver.TooLarge("key", len(*buf)-len(b.prefix), most)
+	case len(*buf)-len(b.prefix) > limit:
+		err = driver.TooLarge("key", len(*buf)-len(b.prefix), limit)
 	default:
 		return nil
 	}

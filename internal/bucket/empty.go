@@ -22,10 +22,10 @@ func (b *Bucket) Empty(ctx context.Context) error {
 // Generation returns the rev of the bucket's current generation; zero if nothing was put since
 // the bucket was last emptied.
 func (b *Bucket) Generation(ctx context.Context) (paxos.Rev, error) {
-	switch ends, err := b.decide(ctx, driver.Retry, false); {
+	switch canEmpty, err := b.decide(ctx, driver.Retry, false); {
 	case err != nil:
 		return paxos.Rev{}, err
-	case !ends:
+	case !canEmpty:
 		return paxos.Rev{}, fmt.Errorf("%w: the bucket %q is not emptiable; a bucket must be started as emptiable before its first use", status.ErrRefused, b.name)
 	}
 	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: b.ownKey(generation)}, driver.Retry)

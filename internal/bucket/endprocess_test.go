@@ -23,29 +23,29 @@ func (before) Free([]string, etf.Pid, func()) {}
 
 // While members of an earlier release are left, the end of a process is known when enough members
 // have answered twice. Whoever waits in vain learns why.
-func TestEndOfAProcess(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
+func TestEndProcessWithMembersThatDoNotReportFreeKeys(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{})
 	ends := 0
 	end := func() { ends++ }
 	now := &drivertest.Monitor{}
-	h.SetMonitor(now)
-	require.NoError(t, h.EndProcess(t.Context(), etf.Pid{}, end))
+	host.SetMonitor(now)
+	require.NoError(t, host.EndProcess(t.Context(), etf.Pid{}, end))
 	require.Empty(t, now.Asked)
 	require.Positive(t, ends)
 
 	old := before{&drivertest.Monitor{Votes: []bool{true}}}
-	h.SetMonitor(old)
-	require.NoError(t, h.EndProcess(t.Context(), etf.Pid{}, end))
-	require.Equal(t, [][]string{{h.Name()}, {h.Name()}}, old.Asked)
+	host.SetMonitor(old)
+	require.NoError(t, host.EndProcess(t.Context(), etf.Pid{}, end))
+	require.Equal(t, [][]string{{host.Name()}, {host.Name()}}, old.Asked)
 
 	silent := before{&drivertest.Monitor{}}
-	h.SetMonitor(silent)
+	host.SetMonitor(silent)
 	short, cancel := context.WithTimeoutCause(t.Context(), 100*time.Millisecond, errors.New("too late"))
 	defer cancel()
-	require.ErrorContains(t, h.EndProcess(short, etf.Pid{}, end), "too late")
-	h.SetMonitor(nil)
+	require.ErrorContains(t, host.EndProcess(short, etf.Pid{}, end), "too late")
+	host.SetMonitor(nil)
 	ends = 0
-	require.ErrorIs(t, h.EndProcess(t.Context(), etf.Pid{}, end), status.ErrBusy)
+	require.ErrorIs(t, host.EndProcess(t.Context(), etf.Pid{}, end), status.ErrBusy)
 	require.Equal(t, 1, ends, "it has ended all the same")
 }
 
@@ -74,14 +74,14 @@ func (m ending) take() {
 }
 
 // If the monitor is started again meanwhile, the next one goes on.
-func TestEndOfAProcessWithAnotherMonitor(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
+func TestEndProcessSurvivesMonitorRestart(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{})
 	for _, told := range []bool{false, true} {
 		m, ended := ending{told: told, asked: make(chan struct{}, 1)}, make(chan error, 1)
-		h.SetMonitor(m)
-		go func() { ended <- h.EndProcess(t.Context(), etf.Pid{}, func() {}) }()
+		host.SetMonitor(m)
+		go func() { ended <- host.EndProcess(t.Context(), etf.Pid{}, func() {}) }()
 		expect.Receive(t, "the question", m.asked)
-		h.SetMonitor(&drivertest.Monitor{Votes: []bool{true}})
+		host.SetMonitor(&drivertest.Monitor{Votes: []bool{true}})
 		require.NoError(t, expect.Receive(t, "the end", ended))
 	}
 }

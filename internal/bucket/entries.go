@@ -53,16 +53,16 @@ const pageBytes = 1 << 20
 // next page: nil after the last. An empty cursor is the beginning. A page may be short, or empty,
 // and others follow: it ends with ctx if that lets it come further than its beginning. wanted is that
 // of Scan.
-func Page(ctx context.Context, b *Bucket, wanted func(key string) bool, after []byte, most int) (entries []watch.Event, next []byte, err error) {
+func Page(ctx context.Context, b *Bucket, wanted func(key string) bool, after []byte, limit int) (entries []watch.Event, next []byte, err error) {
 	from, ok := b.Place(after)
 	if !ok {
 		return nil, nil, fmt.Errorf("%w: this cursor is of no page of keys", ErrBadRequest)
 	}
 	l, bytes := List(b, from), 0
 	l.wanted, l.step = wanted, 1 // entries that are read and do not fit are read again for the next page
-	most = cmp.Or(most, MaxPageSize)
-	for !l.Done() && len(entries) < most && bytes < pageBytes {
-		l.step = min(l.step, most-len(entries))
+	limit = cmp.Or(limit, MaxPageSize)
+	for !l.Done() && len(entries) < limit && bytes < pageBytes {
+		l.step = min(l.step, limit-len(entries))
 		some, err := l.Next(ctx)
 		if err != nil && l.At() == from {
 			return nil, nil, err

@@ -10,23 +10,23 @@ import (
 // Internals for the external tests. Package buckettest imports this package, so only external tests can use it.
 
 const (
-	PageBytes     = pageBytes
-	HistoryValue  = historyValue
-	HistoryPace   = historyPace
-	SupervisorKey = supervisorKey
+	PageBytes            = pageBytes
+	MaxHistoryValueBytes = maxHistoryValueBytes
+	MaxHistoryPerSecond  = maxHistoryPerSecond
+	SupervisorKey        = supervisorKey
 )
 
 var (
 	CheckConnected = checkConnected
 	CountNoVotes   = countNoVotes
-	EndedBy        = (*Store).endedBy
-	Forget         = (*Store).forget
-	Gone           = (*Bucket).gone
+	ErasureCause   = (*Store).erasureCause
+	Deregister     = (*Store).deregister
+	Gone           = (*Bucket).isGone
 )
 
 func ListenerOf(s *Store) driver.Listener { return listener{s} }
 
-func CacheOf(b *Bucket) *readcache.Cache { return &b.learned }
+func CacheOf(b *Bucket) *readcache.Cache { return &b.cache }
 
 func PollsOf(s *Store) *singleflight.Group { return &s.polls }
 
@@ -34,11 +34,11 @@ func PollsOf(s *Store) *singleflight.Group { return &s.polls }
 func WaitingKeys(o *PutOrder) int { return len(o.last) }
 
 // BackdateProposerExit makes the last exit of the proposer older than the time allowed for a restart.
-func BackdateProposerExit(b *Bucket) { b.closed.Store(-restartMost.Milliseconds()) }
+func BackdateProposerExit(b *Bucket) { b.proposerExited.Store(-maxRestartWait.Milliseconds()) }
 
 // DeclareEndsWithLast declares a bucket with EndsWithLast. leave does what follows a clean stop of its supervisor.
 func DeclareEndsWithLast(s *Store, name string) (leave func()) {
-	b := s.Declare(name, Declaration{Unused: Unused, Joins: register})
+	b := s.Declare(name, Declaration{Unused: Unused, Join: register})
 	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
 	close(r.decided)
 	return r.leave

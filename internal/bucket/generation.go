@@ -61,9 +61,9 @@ type Declaration struct {
 	// Unused is set if the bucket should be one that can be emptied. It says whether nothing was put
 	// into it so far: what is tied to nothing stays.
 	Unused func(context.Context, *Bucket) (bool, error)
-	// Joins is called before the first put on this node into a bucket that can be emptied; it may be
+	// Join is called before the first put on this node into a bucket that can be emptied; it may be
 	// nil.
-	Joins func(context.Context, *Bucket) error
+	Join func(context.Context, *Bucket) error
 }
 
 // Declare lets the cluster decide whether a bucket can be emptied. The first put decides it for ever.
@@ -79,11 +79,11 @@ func (s *Store) Declare(name string, d Declaration) *Bucket {
 // Starts is how often the bucket was declared on this node.
 func (b *Bucket) Starts() uint64 { return b.starts.Load() }
 
-// Stopped records that the bucket was stopped in order: it does not count as one of this node any more.
-func (b *Bucket) Stopped() {
+// MarkStopped records that the bucket was stopped in order: it does not count as one of this node any more.
+func (b *Bucket) MarkStopped() {
 	b.stopped.Store(true)
-	b.learned.SetCluster(0)
-	b.leave()
+	b.cache.SetCluster(0)
+	b.cancelCallsIfGone()
 	b.store.NotifyChange()
 }
 
@@ -103,8 +103,8 @@ func (b *Bucket) decide(ctx context.Context, p driver.WithoutQuorum, uses bool) 
 		return false, status.ErrNoQuorum
 	}
 	d, cluster := b.declaration.Load(), b.store.clusterID()
-	g := paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(Emptiable))}
-	known, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(g.Subject)}, p)
+	tie := paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(Emptiable))}
+	known, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(tie.Subject)}, p)
 	if err != nil {
 		return false, err
 	}
@@ -119,17 +119,17 @@ func (b *Bucket) decide(ctx context.Context, p driver.WithoutQuorum, uses bool) 
 				return false, err
 			}
 		}
-		if e, err = b.store.own.insist(ctx, paxos.Request{Kind: paxos.Put, Key: paxos.Key(g.Subject), Value: truth(yes)}, p); err != nil {
+		if e, err = b.store.own.putInternal(ctx, paxos.Request{Kind: paxos.Put, Key: paxos.Key(tie.Subject), Value: encodeBool(yes)}, p); err != nil {
 			return false, err
 		}
 	}
-	g.Rev = e.Rev
-	b.declared.Store(&g)
+	tie.Rev = e.Rev
+	b.kindTie.Store(&tie)
 	k := permanent
-	if e.Value == truth(true) {
+	if e.Value == encodeBool(true) {
 		k = emptiable
-		if d.Joins != nil {
-			if err := d.Joins(ctx, b); err != nil {
+		if d.Join != nil {
+			if err := d.Join(ctx, b); err != nil {
 				return false, err
 			}
 		}
@@ -140,8 +140,8 @@ func (b *Bucket) decide(ctx context.Context, p driver.WithoutQuorum, uses bool) 
 	return k == emptiable, nil
 }
 
-// truth is false or true, encoded.
-func truth(yes bool) paxos.Value {
+// encodeBool is false or true, encoded.
+func encodeBool(yes bool) paxos.Value {
 	b, _ := term.Encode(yes) // both have a form
 	return paxos.Value(b)
 }
@@ -153,9 +153,9 @@ func (s *Store) clusterID() paxos.ClusterID {
 	return 0
 }
 
-// insist puts a key of the store's own, and returns its entry. If it cannot, the key that it is for
+// putInternal puts a key of the store's own, and returns its entry. If it cannot, the key that it is for
 // was not touched, so the outcome is never indeterminate.
-func (b *Bucket) insist(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (*paxos.Entry, error) {
+func (b *Bucket) putInternal(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (*paxos.Entry, error) {
 	for {
 		found, err := b.run(ctx, r, p)
 		switch {
@@ -163,37 +163,37 @@ func (b *Bucket) insist(ctx context.Context, r paxos.Request, p driver.WithoutQu
 			return found.Entry, nil
 		case err == nil:
 		case ctx.Err() != nil, errors.Is(err, status.ErrNoQuorum), !errors.Is(err, status.ErrIndeterminate), b.store.Err() != nil:
-			return nil, b.store.unchanged(err)
+			return nil, b.store.withoutIndeterminate(err)
 		}
 	}
 }
 
-// generation is the tie to the current generation, which begins with the first put after an end.
-func (b *Bucket) generation(ctx context.Context, p driver.WithoutQuorum) (g paxos.Tie, err error) {
-	g = paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(generation))}
-	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(g.Subject)}, p)
+// generationTie is the tie to the current generation, which begins with the first put after an end.
+func (b *Bucket) generationTie(ctx context.Context, p driver.WithoutQuorum) (tie paxos.Tie, err error) {
+	tie = paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(generation))}
+	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(tie.Subject)}, p)
 	switch {
 	case err != nil:
-		return g, err
+		return tie, err
 	case found.Kind == paxos.Found:
-		g.Rev = found.Entry.Rev
-		return g, nil
+		tie.Rev = found.Entry.Rev
+		return tie, nil
 	}
 	// Only what is tied to something can be given up.
-	e, err := b.store.own.insist(ctx, paxos.Request{Kind: paxos.Put, Key: paxos.Key(g.Subject), Value: truth(true),
-		Ties: []paxos.Tie{*b.declared.Load()}}, p)
+	e, err := b.store.own.putInternal(ctx, paxos.Request{Kind: paxos.Put, Key: paxos.Key(tie.Subject), Value: encodeBool(true),
+		Ties: []paxos.Tie{*b.kindTie.Load()}}, p)
 	if err == nil {
-		g.Rev = e.Rev
+		tie.Rev = e.Rev
 	}
-	return g, err
+	return tie, err
 }
 
 // generationOf is the tie of an entry to its generation, if it has one.
 func generationOf(e *paxos.Entry) (paxos.Tie, bool) {
 	if e.Live() {
-		for _, g := range e.Ties {
-			if IsGeneration(g) {
-				return g, true
+		for _, tie := range e.Ties {
+			if IsGeneration(tie) {
+				return tie, true
 			}
 		}
 	}
@@ -201,62 +201,62 @@ func generationOf(e *paxos.Entry) (paxos.Tie, bool) {
 }
 
 // IsGeneration says whether a tie is that of an entry to the generation of its bucket.
-func IsGeneration(g paxos.Tie) bool {
-	return g.Kind == paxos.TieKey && strings.HasPrefix(g.Subject, ownPrefix)
+func IsGeneration(tie paxos.Tie) bool {
+	return tie.Kind == paxos.TieKey && strings.HasPrefix(tie.Subject, ownPrefix)
 }
 
-// put puts into a bucket that can be emptied, or may be. The generation is read after the caller
+// putEmptiable puts into a bucket that can be emptied, or may be. The generation is read after the caller
 // began, so an Empty that ended before is not forgotten. One that ends later may take the new entry,
 // too.
-func (b *Bucket) put(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
+func (b *Bucket) putEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	if e, final := b.Known(r.Key); final && len(r.Ties) == 0 {
 		return paxos.Result{Kind: paxos.Found, Entry: e}, nil // even without a quorum
 	}
-	if ends, err := b.decide(ctx, p, true); err != nil {
+	if canEmpty, err := b.decide(ctx, p, true); err != nil {
 		return paxos.Result{}, err
-	} else if !ends {
+	} else if !canEmpty {
 		return b.run(ctx, r, p)
 	}
 	ties := r.Ties
 	for {
-		g, err := b.generation(ctx, p)
+		tie, err := b.generationTie(ctx, p)
 		if err != nil {
 			return paxos.Result{}, err
 		}
-		r.Ties = append(ties[:len(ties):len(ties)], g)
+		r.Ties = append(ties[:len(ties):len(ties)], tie)
 		found, err := b.run(ctx, r, p)
 		if err != nil || found.Mine || found.Kind != paxos.Found {
 			return found, err
 		}
-		if over, err := b.over(ctx, r.Key, found.Entry, p); err != nil || !over {
+		if erased, err := b.eraseIfEmptied(ctx, r.Key, found.Entry, p); err != nil || !erased {
 			return found, err
 		}
 	}
 }
 
-// get reads a key of such a bucket.
-func (b *Bucket) get(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
+// getEmptiable reads a key of such a bucket.
+func (b *Bucket) getEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	for {
 		found, err := b.run(ctx, r, p)
 		if err != nil {
 			return found, err
 		}
-		if over, err := b.over(ctx, r.Key, found.Entry, p); err != nil || !over {
+		if erased, err := b.eraseIfEmptied(ctx, r.Key, found.Entry, p); err != nil || !erased {
 			return found, err
 		}
 	}
 }
 
-// over says whether the generation of an entry has ended, and then erases the entry.
-func (b *Bucket) over(ctx context.Context, key paxos.Key, e *paxos.Entry, p driver.WithoutQuorum) (bool, error) {
-	g, tied := generationOf(e)
+// eraseIfEmptied says whether the generation of an entry has ended, and then erases the entry.
+func (b *Bucket) eraseIfEmptied(ctx context.Context, key paxos.Key, e *paxos.Entry, p driver.WithoutQuorum) (bool, error) {
+	tie, tied := generationOf(e)
 	if !tied {
 		return false, nil
 	}
-	now, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(g.Subject)}, p)
-	if err != nil || now.Kind == paxos.Found && now.Entry.Rev == g.Rev {
+	now, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(tie.Subject)}, p)
+	if err != nil || now.Kind == paxos.Found && now.Entry.Rev == tie.Rev {
 		return false, err
 	}
 	_, err = b.run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: e.Rev}, p)
-	return true, b.store.unchanged(err) // the entry was already over for every caller
+	return true, b.store.withoutIndeterminate(err) // the entry was already over for every caller
 }

@@ -45,7 +45,7 @@ func mustPut(t testing.TB, b *bucket.Bucket, key, value any) bucket.Answer {
 
 // Whoever empties a bucket, with a seat or without one, everybody finds its keys free at once, and
 // those of other buckets as they were.
-func TestEmpty(t *testing.T) {
+func TestEmptyErasesOnlyItsBucketOnAllNodes(t *testing.T) {
 	_, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
 	mustPut(t, others[0], "k", "stays")
@@ -74,7 +74,7 @@ func TestEmpty(t *testing.T) {
 }
 
 // To ask a bucket to be emptied decides nothing, where nobody has said what it is: the first use does.
-func TestEmptyDecidesNothing(t *testing.T) {
+func TestEmptyLeavesUndeclaredBucketUndecided(t *testing.T) {
 	_, others := buckettest.NewNet(t, 2, 2, nil)
 	others[0].Store().Declare("jobs", bucket.Declaration{})
 	plain := buckettest.Open(others[0].Store(), "jobs")
@@ -183,7 +183,7 @@ func (a *acts) check(t *testing.T) {
 
 // Several nodes empty a bucket at once while others put and get, and messages are lost. No put is
 // seen after an Empty that it came before, and none comes back.
-func TestEmptyRaces(t *testing.T) {
+func TestConcurrentEmptyIsLinearizable(t *testing.T) {
 	n, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
 	n.Loses.Store(true)
@@ -230,7 +230,7 @@ func TestEmptyRaces(t *testing.T) {
 
 // A node that was cut off while its bucket was emptied finds nothing of it when it is back, and a put
 // that it began before then gets the new generation.
-func TestEmptyWithoutOne(t *testing.T) {
+func TestPartitionedNodeSeesBucketEmptied(t *testing.T) {
 	n, others := buckettest.NewNet(t, 3, 3, nil)
 	bs := emptiable("jobs", others...)
 	mustPut(t, bs[2], "k", 1)

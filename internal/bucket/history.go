@@ -11,23 +11,23 @@ import (
 )
 
 const (
-	// historyMost is how many changes of keys a node remembers for people to see;
+	// maxHistory is how many changes of keys a node remembers for people to see;
 	// historyPace is how many it records in a second. Further changes only increase a
 	// counter.
-	historyMost = 128
-	historyPace = 50
-	// historyValue is the length of the longest value that is recorded, in bytes.
-	historyValue = 4 << 10
+	maxHistory          = 128
+	maxHistoryPerSecond = 50
+	// maxHistoryValueBytes is the length of the longest value that is recorded, in bytes.
+	maxHistoryValueBytes = 4 << 10
 )
 
 // history is the latest changes of keys that this node learned.
 type history struct {
-	// taken counts the changes of this second, up to one more than are recorded.
-	taken atomic.Int32
+	// thisSecond counts the changes of this second, up to one more than are recorded.
+	thisSecond atomic.Int32
 
-	mu    sync.Mutex
-	past  []Change
-	total uint64
+	mu      sync.Mutex
+	changes []Change
+	total   uint64
 }
 
 // Change is an event: Chosen, Erased, or Missed if more keys changed in that second than are recorded.
@@ -46,37 +46,37 @@ type Change struct {
 // History returns the recorded changes of keys after the first after ones, and the total
 // number of changes. A member learns of every key, a node without a seat only of its own
 // puts.
-func (s *Store) History(after uint64) (past []Change, total uint64) {
+func (s *Store) History(after uint64) (changes []Change, total uint64) {
 	h := &s.history
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	n := min(h.total-min(after, h.total), uint64(len(h.past)))
-	return slices.Clone(h.past[len(h.past)-int(n):]), h.total
+	n := min(h.total-min(after, h.total), uint64(len(h.changes)))
+	return slices.Clone(h.changes[len(h.changes)-int(n):]), h.total
 }
 
-// remember records a change of a key, before the bucket learns of it.
-func (s *Store) remember(b *Bucket, l paxos.Learned) {
+// recordChange records a change of a key, before the bucket learns of it.
+func (s *Store) recordChange(b *Bucket, l paxos.Learned) {
 	h := &s.history
-	if l.Found || l.Collected || l.Entry.IsVoid() || h.taken.Load() > historyPace {
+	if l.Found || l.Collected || l.Entry.IsVoid() || h.thisSecond.Load() > maxHistoryPerSecond {
 		return
 	}
 	p := Change{Event: watch.EventOf(l.Key, l.Entry), At: time.Now(), Bucket: b.name, Size: len(l.Entry.Value)}
-	switch n := h.taken.Add(1); {
+	switch n := h.thisSecond.Add(1); {
 	case n == 1:
-		time.AfterFunc(time.Second, func() { h.taken.Store(0) })
-	case n == historyPace+1:
+		time.AfterFunc(time.Second, func() { h.thisSecond.Store(0) })
+	case n == maxHistoryPerSecond+1:
 		h.add(Change{Event: watch.Event{Kind: watch.Missed}, At: p.At})
 		return
-	case n > historyPace:
+	case n > maxHistoryPerSecond:
 		return
 	}
-	if p.Size > historyValue {
+	if p.Size > maxHistoryValueBytes {
 		e := *l.Entry
 		e.Value = ""
 		p.Entry = &e
 	}
-	if old, _ := b.learned.Get(l.Key); p.Kind == watch.Erased && old != nil {
-		p.Ended, p.Lost = s.endedBy(old.Ties)
+	if old, _ := b.cache.Get(l.Key); p.Kind == watch.Erased && old != nil {
+		p.Ended, p.Lost = s.erasureCause(old.Ties)
 	}
 	h.add(p)
 }
@@ -85,29 +85,29 @@ func (s *Store) remember(b *Bucket, l paxos.Learned) {
 func (h *history) add(p Change) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if p.Key != "" && slices.ContainsFunc(h.past, func(o Change) bool { return o.Kind == p.Kind && o.Rev == p.Rev && o.Key == p.Key }) {
+	if p.Key != "" && slices.ContainsFunc(h.changes, func(o Change) bool { return o.Kind == p.Kind && o.Rev == p.Rev && o.Key == p.Key }) {
 		return
 	}
 	h.total++
-	if len(h.past) == historyMost {
-		h.past = slices.Delete(h.past, 0, 1)
+	if len(h.changes) == maxHistory {
+		h.changes = slices.Delete(h.changes, 0, 1)
 	}
-	h.past = append(h.past, p)
+	h.changes = append(h.changes, p)
 }
 
-// endedBy finds the tie that ended an entry; zero if several are possible.
-func (s *Store) endedBy(ties []paxos.Tie) (g paxos.Tie, lost bool) {
+// erasureCause finds the tie that ended an entry; zero if several are possible.
+func (s *Store) erasureCause(ties []paxos.Tie) (tie paxos.Tie, lost bool) {
 	var rest []paxos.Tie
-	for _, g := range ties {
+	for _, tie := range ties {
 		switch {
-		case g.Kind == paxos.TieTime:
-			if s.Clocks.LatestTime().UnixMilli() >= g.Deadline {
-				return g, false
+		case tie.Kind == paxos.TieTime:
+			if s.Clocks.LatestTime().UnixMilli() >= tie.Deadline {
+				return tie, false
 			}
-		case g.Node != "" && s.Creation(g.Node) != g.Creation:
-			return g, true
+		case tie.Node != "" && s.Creation(tie.Node) != tie.Creation:
+			return tie, true
 		default:
-			rest = append(rest, g)
+			rest = append(rest, tie)
 		}
 	}
 	if len(rest) == 1 {

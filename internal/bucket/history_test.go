@@ -15,10 +15,10 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-func TestHistory(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	b := h.Bucket
-	long := make([]byte, bucket.HistoryValue)
+func TestHistoryRecordsChanges(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{})
+	b := host.Bucket
+	long := make([]byte, bucket.MaxHistoryValueBytes)
 	until := time.Now().Add(50 * time.Millisecond)
 	for _, q := range []bucket.Query{{Key: "a", Value: 1}, {Key: "a", Value: 2}, {Key: "b", Value: long, Ties: []paxos.Tie{{Kind: paxos.TieTime, Deadline: until.UnixMilli()}}}} {
 		_, err := put(b, q)
@@ -28,42 +28,42 @@ func TestHistory(t *testing.T) {
 	require.NoError(t, err)
 
 	require.Eventually(t, func() bool {
-		past, _ := h.History(0)
+		past, _ := host.History(0)
 		return past[len(past)-1].Kind == watch.Erased
 	}, expect.Timeout, 10*time.Millisecond)
-	past, total := h.History(0)
+	past, total := host.History(0)
 	require.Len(t, past, 3, "neither a put nor a get that finds a value changes a key")
 	require.EqualValues(t, 3, total)
 	require.Equal(t, "B", past[0].Bucket)
 	key, err := term.Decode(bucket.TermOf(past[0].Key))
 	require.NoError(t, err)
 	require.Equal(t, "a", key)
-	require.Greater(t, past[1].Size, bucket.HistoryValue)
+	require.Greater(t, past[1].Size, bucket.MaxHistoryValueBytes)
 	require.Empty(t, past[1].Entry.Value)
 
-	past, _ = h.History(2)
+	past, _ = host.History(2)
 	require.Len(t, past, 1)
 	require.Equal(t, watch.Erased, past[0].Kind)
 	require.Equal(t, paxos.TieTime, past[0].Ended.Kind)
-	past, _ = h.History(3)
+	past, _ = host.History(3)
 	require.Empty(t, past)
 }
 
 // After a flood of changes, a few are recorded, with a note that there were more.
-func TestHistoryOfAFlood(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	b := h.Bucket
-	for i := range 3 * bucket.HistoryPace {
-		bucket.ListenerOf(h.Store).Learned([]paxos.Learned{{Key: b.Prefix() + paxos.Key([]byte{131, 97, byte(i)}), Entry: &paxos.Entry{Rev: paxos.Rev{Counter: uint64(i + 1)}}}})
+func TestHistoryIsRateLimited(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{})
+	b := host.Bucket
+	for i := range 3 * bucket.MaxHistoryPerSecond {
+		bucket.ListenerOf(host.Store).Learned([]paxos.Learned{{Key: b.Prefix() + paxos.Key([]byte{131, 97, byte(i)}), Entry: &paxos.Entry{Rev: paxos.Rev{Counter: uint64(i + 1)}}}})
 	}
-	past, _ := h.History(0)
-	require.Len(t, past, bucket.HistoryPace+1)
-	require.Equal(t, watch.Missed, past[bucket.HistoryPace].Kind)
+	past, _ := host.History(0)
+	require.Len(t, past, bucket.MaxHistoryPerSecond+1)
+	require.Equal(t, watch.Missed, past[bucket.MaxHistoryPerSecond].Kind)
 }
 
-func TestEndedBy(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	pid := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: h.Name(), Creation: h.Creation(h.Name())}
+func TestErasureCauseIsInferredFromTies(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{})
+	pid := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: host.Name(), Creation: host.Creation(host.Name())}
 	away := paxos.Tie{Kind: paxos.TieNode, Node: "away@h", Creation: 1}
 	late, over := paxos.Tie{Kind: paxos.TieTime, Deadline: 1 << 60}, paxos.Tie{Kind: paxos.TieTime, Deadline: 1}
 	for what, c := range map[string]struct {
@@ -75,7 +75,7 @@ func TestEndedBy(t *testing.T) {
 		"a deadline": {[]paxos.Tie{pid, over}, over, false}, "one of two": {[]paxos.Tie{pid, {Kind: paxos.TieKey}}, paxos.Tie{}, false},
 		"nothing known": {},
 	} {
-		got, lost := bucket.EndedBy(h.Store, c.ties)
+		got, lost := bucket.ErasureCause(host.Store, c.ties)
 		require.Equal(t, c.want, got, what)
 		require.Equal(t, c.lost, lost, what)
 	}

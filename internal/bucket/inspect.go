@@ -17,8 +17,8 @@ type MemberVote struct {
 	Promised paxos.Ballot
 }
 
-// inspectPatience is how long a member may take to answer an inspection.
-const inspectPatience = 500 * time.Millisecond
+// inspectTimeout is how long a member may take to answer an inspection.
+const inspectTimeout = 500 * time.Millisecond
 
 // Inspect asks every member what it holds for a key, and sorts the answers by the members'
 // names. A missing answer is reported as such.
@@ -38,7 +38,7 @@ func Inspect(ctx context.Context, b *Bucket, key any) ([]MemberVote, error) {
 	for i, n := range members {
 		votes[i].Node = n.Name
 	}
-	ctx, cancel := context.WithTimeout(ctx, inspectPatience)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	for range members {
 		select {

@@ -23,15 +23,15 @@ func infoOf(t *testing.T, b *bucket.Bucket, key any) map[string]bucket.MemberVot
 	held, err := bucket.Inspect(context.Background(), b, key)
 	require.NoError(t, err)
 	by := make(map[string]bucket.MemberVote)
-	for _, h := range held {
-		by[h.Node] = h
+	for _, host := range held {
+		by[host.Node] = host
 	}
 	require.Len(t, by, 3)
 	return by
 }
 
 // A member, and a node without a seat, report what each member holds for a key.
-func TestInfo(t *testing.T) {
+func TestInspectReportsEveryMember(t *testing.T) {
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	_, err := put(bs[0], bucket.Query{Key: "k", Value: "v"})
 	require.NoError(t, err)
@@ -39,18 +39,18 @@ func TestInfo(t *testing.T) {
 	require.NoError(t, err)
 	for _, b := range bs {
 		holders := 0
-		for _, h := range infoOf(t, b, "k") {
-			require.True(t, h.Answered)
-			if e := h.Vote.Entry; e != nil {
+		for _, host := range infoOf(t, b, "k") {
+			require.True(t, host.Answered)
+			if e := host.Vote.Entry; e != nil {
 				require.Equal(t, a.Rev, e.Rev)
-				require.Equal(t, h.Vote.Ballot, h.Promised)
+				require.Equal(t, host.Vote.Ballot, host.Promised)
 				holders++
 			}
 		}
 		require.GreaterOrEqual(t, holders, 2)
-		for _, h := range infoOf(t, b, "another") {
-			require.True(t, h.Answered)
-			require.Nil(t, h.Vote.Entry)
+		for _, host := range infoOf(t, b, "another") {
+			require.True(t, host.Answered)
+			require.Nil(t, host.Vote.Entry)
 		}
 	}
 	var member, other *bucket.Bucket // another member
@@ -77,7 +77,7 @@ func integer(v any) int {
 }
 
 // Without a quorum there is no list, and the error says why.
-func TestEntriesWithoutQuorum(t *testing.T) {
+func TestEntriesFailsWithoutQuorum(t *testing.T) {
 	b := buckettest.Start(t, driver.Options{Size: 3}).Bucket
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 )
 
 // A key can be split into its parts, so two buckets never share one.
-func TestKeysSplitIntoWhatTheyWereMadeOf(t *testing.T) {
+func TestSplitKeyInvertsMakeKey(t *testing.T) {
 	require.NoError(t, quick.Check(func(bucket string, canonical []byte) bool {
 		b, c, ok := splitKey(makeKey(bucket, canonical))
 		return ok && b == bucket && c == string(canonical)
@@ -28,7 +28,7 @@ func TestKeysSplitIntoWhatTheyWereMadeOf(t *testing.T) {
 }
 
 // A peer may send any bytes as a key.
-func TestKeysThatNobodyMade(t *testing.T) {
+func TestSplitKeyRejectsMalformedKeys(t *testing.T) {
 	for name, k := range map[string]paxos.Key{
 		"empty":              "",
 		"name cut off":       "\x05abc",

@@ -28,35 +28,35 @@ func (x listener) Learned(entries []paxos.Learned) {
 // learn records an entry that is known to be chosen.
 func (b *Bucket) learn(l paxos.Learned) {
 	if b != b.store.own {
-		b.store.remember(b, l)
+		b.store.recordChange(b, l)
 	}
 	if l.Final { // the local acceptor stores the entry, and the next read finds it there
-		b.learned.Invalidate(l)
+		b.cache.Invalidate(l)
 		return
 	}
-	if b.learned.Add(l) && l.Entry.Tombstone && !l.Entry.IsVoid() && !l.Collected {
+	if b.cache.Add(l) && l.Entry.Tombstone && !l.Entry.IsVoid() && !l.Collected {
 		b.store.Stats.Erased.Add(1)
 	}
 }
 
-func (x listener) Adopted() { x.store.catchUp() }
+func (x listener) Adopted() { x.store.propagateCluster() }
 
-// catchUp passes the ID of the current cluster to every bucket.
-func (s *Store) catchUp() {
+// propagateCluster passes the ID of the current cluster to every bucket.
+func (s *Store) propagateCluster() {
 	var cfg *paxos.Config
 	s.View(func(v machine.View) { cfg = v.Config() })
 	if cfg == nil || cfg.Epoch == 0 {
 		return
 	}
-	s.own.learned.SetCluster(cfg.Cluster)
+	s.own.cache.SetCluster(cfg.Cluster)
 	for _, b := range s.Buckets() {
-		b.enter(cfg.Cluster)
+		b.setCluster(cfg.Cluster)
 	}
 }
 
 func (x listener) Recall(key paxos.Key) *paxos.Entry {
 	if b := x.store.BucketOf(key); b != nil {
-		if e, final := b.learned.Get(key); final {
+		if e, final := b.cache.Get(key); final {
 			return e
 		}
 	}

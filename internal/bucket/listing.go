@@ -17,7 +17,7 @@ import (
 // A quorum tells which keys it holds something for. What was chosen before is among that. The
 // entry of each key is then read, from memory if it stays for ever.
 type Listing struct {
-	quorum
+	inventoryReader
 	// wanted says which keys are to be read, by their encoded terms; nil for all.
 	wanted func(key string) bool
 	// find finds the next keys, and the place up to which it has all.
@@ -29,15 +29,15 @@ type Listing struct {
 	step int
 }
 
-// end is the place after all keys.
-var end = paxos.Place{Slot: paxos.Slots}
+// endOfListing is the place after all keys.
+var endOfListing = paxos.Place{Slot: paxos.Slots}
 
-// stepMost bounds step, and stepBytes is how much a step may find before the next one is shorter.
-const stepMost, stepBytes = 128, 1 << 20
+// maxStep bounds step, and stepBytes is how much a step may find before the next one is shorter.
+const maxStep, maxStepBytes = 128, 1 << 20
 
 // List begins a listing behind a place.
 func List(b *Bucket, after paxos.Place) *Listing {
-	l := &Listing{quorum: quorum{b, make(map[paxos.NodeID]uint64)}, at: after, until: after, step: 8}
+	l := &Listing{inventoryReader: inventoryReader{b, make(map[paxos.NodeID]uint64)}, at: after, until: after, step: 8}
 	l.find = l.findPlaces
 	return l
 }
@@ -46,7 +46,7 @@ func List(b *Bucket, after paxos.Place) *Listing {
 func (l *Listing) At() paxos.Place { return l.at }
 
 // Done says whether all keys were listed.
-func (l *Listing) Done() bool { return l.at == end }
+func (l *Listing) Done() bool { return l.at == endOfListing }
 
 // Next returns the next entries: few, and none where keys were erased meanwhile. It waits for a
 // quorum until ctx ends. After an error it can be called again.
@@ -57,7 +57,7 @@ func (l *Listing) Next(ctx context.Context) ([]watch.Event, error) {
 		}
 	}
 	some := l.keys[:min(l.step, len(l.keys))]
-	entries, err := read(ctx, l.bucket, some)
+	entries, err := readEntries(ctx, l.bucket, some)
 	if err != nil {
 		return nil, err
 	}
@@ -75,19 +75,19 @@ func nextStep(step int, found []watch.Event) int {
 	for _, c := range found {
 		bytes += len(c.Key) + c.Entry.Weight()
 	}
-	if bytes > stepBytes {
+	if bytes > maxStepBytes {
 		return max(step/4, 1)
 	}
-	return min(2*step, stepMost)
+	return min(2*step, maxStep)
 }
 
 // findPlaces finds the next keys by their places, up to the first at which an answer ends.
 func (l *Listing) findPlaces(ctx context.Context) error {
-	answers, err := l.ask(ctx, paxos.Cursor{Slot: l.at.Slot, After: l.at.Key})
+	answers, err := l.readQuorum(ctx, paxos.Cursor{Slot: l.at.Slot, After: l.at.Key})
 	if err != nil {
 		return err
 	}
-	l.until = end
+	l.until = endOfListing
 	for _, inv := range answers {
 		if next := (paxos.Place{Slot: inv.Next.Slot, Key: inv.Next.After}); next.Compare(l.until) < 0 {
 			l.until = next
@@ -121,18 +121,18 @@ func (l *Listing) wants(key paxos.Key) bool {
 
 func placeOf(key paxos.Key) paxos.Place { return paxos.Place{Slot: paxos.SlotOf(key), Key: key} }
 
-// read returns the entries of those keys that hold something.
-func read(ctx context.Context, b *Bucket, keys []paxos.Key) ([]watch.Event, error) {
-	held := b.Finals(keys)
+// readEntries returns the entries of those keys that hold something.
+func readEntries(ctx context.Context, b *Bucket, keys []paxos.Key) ([]watch.Event, error) {
+	chosen := b.Finals(keys)
 	var gets errgroup.Group
 	for i, key := range keys {
-		if held[i] != nil {
+		if chosen[i] != nil {
 			continue
 		}
 		gets.Go(func() error {
 			r, err := b.GetUncached(ctx, key)
 			if err == nil && r.Kind == paxos.Found {
-				held[i] = r.Entry
+				chosen[i] = r.Entry
 			}
 			return err
 		})
@@ -141,7 +141,7 @@ func read(ctx context.Context, b *Bucket, keys []paxos.Key) ([]watch.Event, erro
 		return nil, err
 	}
 	entries := make([]watch.Event, 0, len(keys))
-	for i, e := range held {
+	for i, e := range chosen {
 		if e != nil {
 			entries = append(entries, watch.EventOf(keys[i], e))
 		}

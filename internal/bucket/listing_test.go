@@ -56,7 +56,7 @@ func tally(t *testing.T, counts map[any]int, entries []watch.Event) {
 
 // In pages from changing nodes, a member of which ends, each key that is there the whole time comes
 // once. What comes and goes meanwhile comes once at most.
-func TestPagesAcrossChanges(t *testing.T) {
+func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -105,7 +105,7 @@ func TestPagesAcrossChanges(t *testing.T) {
 
 // Entries come in order on each node, however long their keys are. Each that is there the whole time
 // comes once. What comes and goes meanwhile comes once at most, and what was erased does not.
-func TestEntries(t *testing.T) {
+func TestEntriesAreSortedAndListedOnce(t *testing.T) {
 	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	_, err := put(bs[0], bucket.Query{Key: "gone", Value: 1, Ties: buckettest.Until(time.Now().Add(50 * time.Millisecond))})
 	require.NoError(t, err)
@@ -145,7 +145,7 @@ func TestEntries(t *testing.T) {
 }
 
 // Long values come few at a time.
-func TestPagesOfLongValues(t *testing.T) {
+func TestPagesOfLargeValuesAreShort(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	long := strings.Repeat("x", bucket.PageBytes/4)
 	for n := range 20 {
@@ -165,7 +165,7 @@ func TestPagesOfLongValues(t *testing.T) {
 }
 
 // A listing remembers nothing on its node, and whoever stops it ends the work.
-func TestScanLeavesNothing(t *testing.T) {
+func TestScanDoesNotFillCache(t *testing.T) {
 	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	for n := range 100 {
 		_, err := put(bs[0], bucket.Query{Key: n, Value: -n, Ties: buckettest.Until(time.Now().Add(time.Hour))})
@@ -197,7 +197,7 @@ func TestScanLeavesNothing(t *testing.T) {
 }
 
 // A cursor that no page named is refused.
-func TestWrongCursor(t *testing.T) {
+func TestInvalidCursorIsRejected(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	for _, cursor := range []string{"x", "\xff\xff", "\x04\x00", "\x00\x00no key of the slot"} {
 		_, _, err := bucket.Page(t.Context(), b, nil, []byte(cursor), 0)

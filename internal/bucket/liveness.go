@@ -24,11 +24,11 @@ func (s *Store) Unconnected(ctx context.Context, node string, creation uint32) (
 	var cfg *paxos.Config
 	var quorum bool
 	s.View(func(v machine.View) { cfg, quorum = v.Config(), v.Quorum() })
-	w := s.Monitor()
-	if w == nil || !quorum {
+	monitor := s.Monitor()
+	if monitor == nil || !quorum {
 		return 0, 0, 0
 	}
-	poll := func() (any, error) { return s.pollMembers(w, cfg, node, creation), nil }
+	poll := func() (any, error) { return s.pollMembers(monitor, cfg, node, creation), nil }
 	select {
 	case r := <-s.polls.DoChan(fmt.Sprint(node, "/", creation), poll):
 		return r.Val.(int), cfg.Quorum(), len(cfg.Seats)
@@ -38,7 +38,7 @@ func (s *Store) Unconnected(ctx context.Context, node string, creation uint32) (
 }
 
 // pollMembers queries the members of cfg, and returns how many are not connected to this incarnation of a node.
-func (s *Store) pollMembers(w driver.Monitor, cfg *paxos.Config, node string, creation uint32) int {
+func (s *Store) pollMembers(monitor driver.Monitor, cfg *paxos.Config, node string, creation uint32) int {
 	votes := make(chan bool, len(cfg.Seats))
 	var others []string
 	for _, n := range cfg.Members() {
@@ -49,7 +49,7 @@ func (s *Store) pollMembers(w driver.Monitor, cfg *paxos.Config, node string, cr
 	if len(others) < len(cfg.Seats) {
 		votes <- s.Creation(node) == creation
 	}
-	w.Connected(others, node, creation, func(connected bool) { votes <- connected })
+	monitor.Connected(others, node, creation, func(connected bool) { votes <- connected })
 	return countNoVotes(votes, cfg.Quorum(), len(cfg.Seats), time.After(connectedTimeout))
 }
 
@@ -81,12 +81,12 @@ func (s *Store) Alive(ctx context.Context, pid etf.Pid) bool {
 	if string(pid.Node) == s.Name() {
 		return s.node.ProcessByPid(pid) != nil
 	}
-	w := s.Monitor()
-	if w == nil {
+	monitor := s.Monitor()
+	if monitor == nil {
 		return true
 	}
 	reply := make(chan bool, 1)
-	w.Alive(pid, func(alive bool) { reply <- alive })
+	monitor.Alive(pid, func(alive bool) { reply <- alive })
 	select {
 	case alive := <-reply:
 		return alive

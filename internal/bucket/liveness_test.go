@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-func TestPoll(t *testing.T) {
+func TestCountNoVotesStopsOnceDecided(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		need, of int
@@ -38,11 +38,11 @@ func TestPoll(t *testing.T) {
 }
 
 // Those who ask the members the same question at the same time get one answer.
-func TestUnconnected(t *testing.T) {
-	h, _, _ := linked(t)
+func TestConcurrentUnconnectedCallsShareOnePoll(t *testing.T) {
+	host, _, _ := linked(t)
 	finish := make(chan struct{})
-	bucket.PollsOf(h.Store).DoChan("e@host/7", func() (any, error) { <-finish; return 42, nil })
-	without, need, of := h.Unconnected(&notifyingContext{t.Context(), finish}, "e@host", 7)
+	bucket.PollsOf(host.Store).DoChan("e@host/7", func() (any, error) { <-finish; return 42, nil })
+	without, need, of := host.Unconnected(&notifyingContext{t.Context(), finish}, "e@host", 7)
 	require.Equal(t, []int{42, 1, 1}, []int{without, need, of})
 }
 

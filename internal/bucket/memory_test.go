@@ -52,11 +52,11 @@ type peerOfMember struct {
 }
 
 func memory(b *testing.B, ties func(int) []paxos.Tie, each func(*peerOfMember, testing.TB, []paxos.Envelope)) {
-	h := buckettest.Start(b, driver.Options{Size: 3})
-	m := &peerOfMember{store: h.Store, bucket: h.Bucket, self: paxos.NodeID{Name: "b@host", Incarnation: 1}}
-	h.Node.Connect(h, m.self.Name)
+	host := buckettest.Start(b, driver.Options{Size: 3})
+	m := &peerOfMember{store: host.Store, bucket: host.Bucket, self: paxos.NodeID{Name: "b@host", Incarnation: 1}}
+	host.Node.Connect(host, m.self.Name)
 	m.cfg = &paxos.Config{Cluster: 1, Epoch: 1, Size: 3,
-		Seats: []paxos.Seat{{Node: h.Self(), Since: 1}, {Node: m.self, Since: 1}}}
+		Seats: []paxos.Seat{{Node: host.Self(), Since: 1}, {Node: m.self, Since: 1}}}
 	m.send(b, paxos.Envelope{Body: paxos.ConfigChosen{Config: m.cfg}})
 	const batch = 64
 	before := heap()

@@ -16,9 +16,9 @@ func (b *Bucket) Run(ctx context.Context, r paxos.Request, p driver.WithoutQuoru
 	if b.kind.Load() != permanent {
 		switch r.Kind {
 		case paxos.Put:
-			return b.put(ctx, r, p)
+			return b.putEmptiable(ctx, r, p)
 		case paxos.Get:
-			return b.get(ctx, r, p)
+			return b.getEmptiable(ctx, r, p)
 		}
 	}
 	return b.run(ctx, r, p)
@@ -68,9 +68,9 @@ func (o *operation) wait(ctx context.Context) (paxos.Result, error) {
 	return o.submitted.Wait(ctx)
 }
 
-// unchanged removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome
+// withoutIndeterminate removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome
 // does not affect the key that the caller asked for.
-func (s *Store) unchanged(err error) error {
+func (s *Store) withoutIndeterminate(err error) error {
 	var e *status.IndeterminateError
 	switch {
 	case !errors.As(err, &e):

@@ -20,7 +20,7 @@ func inOrder(b *Bucket) *Listing {
 	l.find = func(ctx context.Context) error {
 		l.keys = nil // or the last ones stay in memory
 		for complete := false; !complete; {
-			answers, err := l.ask(ctx, order.From)
+			answers, err := l.readQuorum(ctx, order.From)
 			if err != nil {
 				return err
 			}
@@ -28,7 +28,7 @@ func inOrder(b *Bucket) *Listing {
 		}
 		last := false
 		if l.keys, last = order.Chunk(); last {
-			l.until = end
+			l.until = endOfListing
 		}
 		return nil
 	}

@@ -21,8 +21,8 @@ func SubscribePrefix(b *Bucket, prefix any) (*Subscription, error) {
 		Path:   pathOf(string(canonical)),
 		Has:    func(k paxos.Key) bool { return begins(string(k[skip:])) },
 	}
-	s := &Subscription{on: b.Store()}
-	s.s = s.on.SubscribeSome(b.Prefix(), some, MaxQueuedEvents)
+	s := &Subscription{store: b.Store()}
+	s.subscriber = s.store.SubscribeSome(b.Prefix(), some, MaxQueuedEvents)
 	return s, nil
 }
 

@@ -107,12 +107,12 @@ func admit(b *Bucket, q *Query) (r paxos.Request, known *paxos.Entry, a driver.A
 	if q.Err != nil {
 		return r, nil, a, fmt.Errorf("what the key is to be tied to: %w", q.Err)
 	}
-	size, err := fits(b, value, q.Ties)
+	size, err := checkLimits(b, value, q.Ties)
 	if err != nil {
 		return r, nil, a, err
 	}
 	r = paxos.Request{Kind: paxos.Put, Key: key, Value: value, Window: q.Window, Earlier: q.Earlier}
-	e, final := b.Remembered(key)
+	e, final := b.Cached(key)
 	if !final || len(q.Ties) > 0 {
 		if a, err = b.Store().Admit(&stats.PutTime, len(key)+size); err == nil || len(q.Ties) > 0 {
 			return r, nil, a, err
@@ -129,7 +129,7 @@ func encode(v any) (paxos.Value, error) {
 	buf := buffers.Get().(*[]byte)
 	defer buffers.Put(buf)
 	value, err := term.Append((*buf)[:0], v)
-	if cap(value) <= bufferMost {
+	if cap(value) <= maxPooledBytes {
 		*buf = value
 	}
 	return paxos.Value(value), err
@@ -138,12 +138,12 @@ func encode(v any) (paxos.Value, error) {
 // buffers are for encoding values.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// bufferMost is the length of the longest buffer that a value leaves behind.
-const bufferMost = 64 << 10
+// maxPooledBytes is the length of the longest buffer that a value leaves behind.
+const maxPooledBytes = 64 << 10
 
-// fits returns how much a put takes besides its key, or store.ErrTooLarge if it exceeds the
+// checkLimits returns how much a put takes besides its key, or store.ErrTooLarge if it exceeds the
 // limits.
-func fits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
+func checkLimits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 	l := b.Store().Limits()
 	switch n := len(ties); {
 	case len(value) > l.Value:
@@ -152,14 +152,14 @@ func fits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 		return 0, fmt.Errorf("%w: tied to %d things, and at most %d are allowed", status.ErrTooLarge, n, l.Ties)
 	}
 	keys := 0
-	for _, g := range ties {
-		if g.Kind != paxos.TieKey {
+	for _, tie := range ties {
+		if tie.Kind != paxos.TieKey {
 			continue
 		}
-		if n := len(g.Subject); n > l.Key {
+		if n := len(tie.Subject); n > l.Key {
 			return 0, driver.TooLarge("key", n, l.Key)
 		}
-		if keys += len(b.Prefix()) + len(g.Subject); keys > l.Key {
+		if keys += len(b.Prefix()) + len(tie.Subject); keys > l.Key {
 			return 0, fmt.Errorf("%w: tied to keys of more than the %d bytes that are allowed together", status.ErrTooLarge, l.Key)
 		}
 	}
@@ -175,7 +175,7 @@ func Release(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) error {
 		return nil // it has gone
 	case err != nil:
 		return err
-	case !slices.ContainsFunc(a.Ties, func(g paxos.Tie) bool { return !IsGeneration(g) }):
+	case !slices.ContainsFunc(a.Ties, func(tie paxos.Tie) bool { return !IsGeneration(tie) }):
 		return fmt.Errorf("%w: %s is tied to nothing, so it stays", status.ErrRefused, term.Format(q.Key))
 	}
 	return b.Release(ctx, q.Key, rev, q.Policy)

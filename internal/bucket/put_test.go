@@ -19,57 +19,57 @@ import (
 var errGone = errors.New("gone")
 
 // The first put of a key gets its value chosen; later ones get that value.
-func TestPut(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	first, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1})
+func TestFirstPutWins(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{})
+	first, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "k", Value: 1})
 	require.NoError(t, err)
 	require.True(t, first.Created)
-	again, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 2})
+	again, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "k", Value: 2})
 	require.NoError(t, err)
 	require.False(t, again.Created)
 	require.Equal(t, first.Value, again.Value)
 	for _, bad := range []bucket.Query{{Key: func() {}}, {Key: 1, Value: func() {}}} {
-		_, err = bucket.Propose(t.Context(), h.Bucket, bad)
+		_, err = bucket.Propose(t.Context(), host.Bucket, bad)
 		require.ErrorIs(t, err, term.ErrBadTerm)
 	}
 }
 
 // Requests that ask the members are timed; those answered from memory are not.
-func TestTimes(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
+func TestOnlyUncachedRequestsAreTimed(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{})
 	for _, request := range []struct {
 		do         func(context.Context, *bucket.Bucket, bucket.Query) (bucket.Answer, error)
 		key        string
 		puts, gets uint64
 	}{{bucket.Propose, "k", 1, 0}, {bucket.Read, "k", 1, 0}, {bucket.Propose, "k", 1, 0}, {bucket.Read, "other", 1, 1}} {
-		_, err := request.do(context.Background(), h.Bucket, bucket.Query{Key: request.key, Value: 1})
+		_, err := request.do(context.Background(), host.Bucket, bucket.Query{Key: request.key, Value: 1})
 		require.True(t, err == nil || errors.Is(err, status.ErrNotFound))
-		require.Equal(t, request.puts, h.Stats.PutTime.Read().Total())
-		require.Equal(t, request.gets, h.Stats.GetTime.Read().Total())
+		require.Equal(t, request.puts, host.Stats.PutTime.Read().Total())
+		require.Equal(t, request.gets, host.Stats.GetTime.Read().Total())
 	}
 }
 
 // Requests are refused while too many are running.
-func TestBusy(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	all, err := h.Admit(&h.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
+func TestRequestsOverLimitGetErrBusy(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{})
+	all, err := host.Admit(&host.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err)
-	_, err = bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1})
+	_, err = bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "k", Value: 1})
 	require.ErrorIs(t, err, status.ErrBusy)
-	_, err = bucket.Read(t.Context(), h.Bucket, bucket.Query{Key: "k"})
+	_, err = bucket.Read(t.Context(), host.Bucket, bucket.Query{Key: "k"})
 	require.ErrorIs(t, err, status.ErrBusy)
-	require.EqualValues(t, 2, h.Stats.Busy.Load())
+	require.EqualValues(t, 2, host.Stats.Busy.Load())
 	all.End()
-	_, err = bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1})
+	_, err = bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "k", Value: 1})
 	require.NoError(t, err)
-	again, err := h.Admit(&h.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
+	again, err := host.Admit(&host.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
 	require.NoError(t, err, "every request has ended")
 	again.End()
 }
 
 // A put of a key that its node holds for ever is answered at once, even if hundreds of
 // other puts wait there because nothing can be decided.
-func TestPutOfAKnownKeyNeedsNobody(t *testing.T) {
+func TestPutOfPermanentKeyNeedsNoQuorum(t *testing.T) {
 	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	first, err := bucket.Propose(context.Background(), bs[0], bucket.Query{Key: "known", Value: 1})
 	require.NoError(t, err)
@@ -97,8 +97,8 @@ const (
 
 // A key, a value or ties at a limit are accepted. Anything beyond it is refused by a put
 // and, for the key, by a get.
-func TestTooLarge(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{Limits: driver.Limits{Key: 1000, Value: 2000, Ties: 3}})
+func TestSizeLimitsAreEnforced(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{Limits: driver.Limits{Key: 1000, Value: 2000, Ties: 3}})
 	key, value := make([]byte, 1000-keyHead), make([]byte, 2000-valueHead)
 	later := time.Now().Add(time.Hour)
 	toKeys := func(keys ...any) bucket.Query {
@@ -119,42 +119,42 @@ func TestTooLarge(t *testing.T) {
 		"keys of ties": {toKeys(make([]byte, 600), make([]byte, 600)), "together"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := bucket.Propose(t.Context(), h.Bucket, c.q)
+			_, err := bucket.Propose(t.Context(), host.Bucket, c.q)
 			require.ErrorIs(t, err, status.ErrTooLarge)
 			require.ErrorContains(t, err, c.want)
 		})
 	}
-	_, err := bucket.Read(t.Context(), h.Bucket, bucket.Query{Key: make([]byte, 2000)})
+	_, err := bucket.Read(t.Context(), host.Bucket, bucket.Query{Key: make([]byte, 2000)})
 	require.ErrorIs(t, err, status.ErrTooLarge)
-	a, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: key, Value: value, Ties: append(buckettest.Nodes(h.Name(), h.Name()), buckettest.Until(later)...)})
+	a, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: key, Value: value, Ties: append(buckettest.Nodes(host.Name(), host.Name()), buckettest.Until(later)...)})
 	require.NoError(t, err)
 	require.True(t, a.Created)
-	_, err = bucket.Read(t.Context(), h.Bucket, bucket.Query{Key: 1})
+	_, err = bucket.Read(t.Context(), host.Bucket, bucket.Query{Key: 1})
 	require.ErrorIs(t, err, status.ErrNotFound, "nothing of what was refused was put")
 }
 
 // An entry with ties is given up by its rev. One that came later stays, and so does one without ties.
-func TestRelease(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
+func TestReleaseErasesOnlyTiedEntryWithRev(t *testing.T) {
+	host := buckettest.Alone(t, driver.Options{})
 	release := func(key any, rev paxos.Rev) error {
-		return bucket.Release(t.Context(), h.Bucket, bucket.Query{Key: key}, rev)
+		return bucket.Release(t.Context(), host.Bucket, bucket.Query{Key: key}, rev)
 	}
 	tied := bucket.Query{Key: "k", Value: 1, Ties: buckettest.Until(time.Now().Add(time.Hour))}
-	first, err := bucket.Propose(t.Context(), h.Bucket, tied)
+	first, err := bucket.Propose(t.Context(), host.Bucket, tied)
 	require.NoError(t, err)
 	require.NoError(t, release("k", first.Rev))
-	_, err = bucket.Read(t.Context(), h.Bucket, bucket.Query{Key: "k"})
+	_, err = bucket.Read(t.Context(), host.Bucket, bucket.Query{Key: "k"})
 	require.ErrorIs(t, err, status.ErrNotFound)
 	require.NoError(t, release("k", first.Rev), "once more")
 
-	later, err := bucket.Propose(t.Context(), h.Bucket, tied)
+	later, err := bucket.Propose(t.Context(), host.Bucket, tied)
 	require.NoError(t, err)
 	require.NoError(t, release("k", first.Rev))
-	still, err := bucket.Read(t.Context(), h.Bucket, bucket.Query{Key: "k"})
+	still, err := bucket.Read(t.Context(), host.Bucket, bucket.Query{Key: "k"})
 	require.NoError(t, err)
 	require.Equal(t, later.Rev, still.Rev)
 
-	stays, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "stays", Value: 1})
+	stays, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "stays", Value: 1})
 	require.NoError(t, err)
 	require.ErrorIs(t, release("stays", stays.Rev), status.ErrRefused)
 	require.ErrorIs(t, release(func() {}, stays.Rev), term.ErrBadTerm)
@@ -163,15 +163,15 @@ func TestRelease(t *testing.T) {
 // The first attempt's entry was chosen and erased, and the key now has a permanent value. The retry must not
 // report that its put had no effect.
 func TestRetryOfErasedPutIsIndeterminateAfterPermanentPut(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
+	host := buckettest.Alone(t, driver.Options{})
 	tied := bucket.Query{Key: "k", Value: 1, Ties: buckettest.Until(time.Now().Add(time.Hour))}
-	first, err := bucket.Propose(t.Context(), h.Bucket, tied)
+	first, err := bucket.Propose(t.Context(), host.Bucket, tied)
 	require.NoError(t, err)
-	require.NoError(t, bucket.Release(t.Context(), h.Bucket, tied, first.Rev))
-	_, err = bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 2})
+	require.NoError(t, bucket.Release(t.Context(), host.Bucket, tied, first.Rev))
+	_, err = bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "k", Value: 2})
 	require.NoError(t, err)
 
 	tied.Earlier = paxos.Window{From: first.Rev.Counter - 1, To: first.Rev.Counter}
-	_, err = bucket.Propose(t.Context(), h.Bucket, tied)
+	_, err = bucket.Propose(t.Context(), host.Bucket, tied)
 	require.ErrorIs(t, err, status.ErrIndeterminate)
 }

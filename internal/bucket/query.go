@@ -59,8 +59,8 @@ func Outcome(r paxos.Result, err error) (Answer, error) {
 
 // Tie ties a put to a node, or to what a function below returns. Package proposer looks up the rest:
 // which start of the node, and which entry of a key.
-func (q *Query) Tie(g paxos.Tie, err error) {
-	q.Ties, q.Err = append(q.Ties, g), errors.Join(q.Err, err)
+func (q *Query) Tie(tie paxos.Tie, err error) {
+	q.Ties, q.Err = append(q.Ties, tie), errors.Join(q.Err, err)
 }
 
 // TieToPID is the tie to a process.
@@ -77,7 +77,7 @@ func TieToKey(k any) (paxos.Tie, error) {
 
 // Until ties a put to a time in place of an earlier one; to none if t is zero.
 func (q *Query) Until(t time.Time) {
-	q.Ties = slices.DeleteFunc(q.Ties, func(g paxos.Tie) bool { return g.Kind == paxos.TieTime })
+	q.Ties = slices.DeleteFunc(q.Ties, func(tie paxos.Tie) bool { return tie.Kind == paxos.TieTime })
 	if !t.IsZero() {
 		q.Ties = append(q.Ties, paxos.Tie{Kind: paxos.TieTime, Deadline: milliseconds(t)})
 	}
@@ -85,30 +85,30 @@ func (q *Query) Until(t time.Time) {
 
 // milliseconds is t since 1970. A time that is more than a hundred million years away may be any such time.
 func milliseconds(t time.Time) int64 {
-	const most = 1 << 62 / 1000
-	return min(max(t.Unix(), -most), most)*1000 + int64(t.Nanosecond()/1e6)
+	const limit = 1 << 62 / 1000
+	return min(max(t.Unix(), -limit), limit)*1000 + int64(t.Nanosecond()/1e6)
 }
 
 // TiedTo is what an entry is tied to, as users know it. They know nothing of the generation of its
 // bucket.
-func TiedTo(gs []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until time.Time) {
-	for _, g := range gs {
-		switch g.Kind {
+func TiedTo(ties []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until time.Time) {
+	for _, tie := range ties {
+		switch tie.Kind {
 		case paxos.TiePID:
-			if p, ok := term.PID(g.Subject); ok {
+			if p, ok := term.PID(tie.Subject); ok {
 				pids = append(pids, p)
 			}
 		case paxos.TieNode:
-			nodes = append(nodes, g.Node)
+			nodes = append(nodes, tie.Node)
 		case paxos.TieKey:
-			if IsGeneration(g) {
+			if IsGeneration(tie) {
 				continue
 			}
-			if k, err := term.Decode(TermOf(paxos.Key(g.Subject))); err == nil {
+			if k, err := term.Decode(TermOf(paxos.Key(tie.Subject))); err == nil {
 				keys = append(keys, k)
 			}
 		case paxos.TieTime:
-			until = time.UnixMilli(g.Deadline)
+			until = time.UnixMilli(tie.Deadline)
 		}
 	}
 	return pids, nodes, keys, until

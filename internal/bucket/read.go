@@ -35,7 +35,7 @@ func BeginRead(ctx context.Context, b *Bucket, q Query) *PendingRead {
 func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 	var key paxos.Key
 	var bytes int
-	if r.answer, key, bytes, r.err = recall(b, q); r.err != nil || key == "" {
+	if r.answer, key, bytes, r.err = readFromMemory(b, q); r.err != nil || key == "" {
 		return
 	}
 	if r.admission, r.err = b.Store().Admit(&b.Store().Stats.GetTime, bytes); r.err == nil {
@@ -55,12 +55,12 @@ func (r *PendingRead) Wait(ctx context.Context) (Answer, error) {
 	return Outcome(r.op.wait(ctx))
 }
 
-// recall answers a read by what this node knows, if that is final or may be stale. Otherwise it
+// readFromMemory answers a read by what this node knows, if that is final or may be stale. Otherwise it
 // returns the encoded key, and about how long the result will be: as long as what is known.
-func recall(b *Bucket, q *Query) (a Answer, key paxos.Key, bytes int, err error) {
+func readFromMemory(b *Bucket, q *Query) (a Answer, key paxos.Key, bytes int, err error) {
 	stats := &b.Store().Stats
 	stats.Gets.Add(1)
-	e, final, key, err := b.Recall(q.Key)
+	e, final, key, err := b.CachedTerm(q.Key)
 	if err == nil && !final && (e == nil || q.Stale) { // who knows an entry that may go asks the members anyway
 		e, final = b.Known(key)
 	}

@@ -20,8 +20,8 @@ import (
 type Store struct {
 	*driver.Driver
 	node driver.Core
-	// made is when the store was created, by status.Monotonic.
-	made time.Duration
+	// created is when the store was created, by status.Monotonic.
+	created time.Duration
 	// own is the bucket of the store's internal keys. It is always open, and is not in buckets.
 	own *Bucket
 
@@ -55,7 +55,7 @@ func Of(n driver.Core, p gen.Process) *Store {
 	if s := registry.stores[key]; s != nil {
 		return s
 	}
-	s := &Store{node: n, made: status.Monotonic(), buckets: make(map[string]*Bucket)}
+	s := &Store{node: n, created: status.Monotonic(), buckets: make(map[string]*Bucket)}
 	s.Driver = driver.New(n, key.name, listener{s})
 	s.own = s.newBucket("")
 	s.own.open[Proposer].Store(true)
@@ -76,19 +76,19 @@ func Any(name string) (found *Store) {
 	registry.Lock()
 	defer registry.Unlock()
 	for _, s := range registry.stores {
-		if (name == "" || s.Name() == name) && s.node.IsAlive() && (found == nil || s.before(found)) {
+		if (name == "" || s.Name() == name) && s.node.IsAlive() && (found == nil || s.preferredTo(found)) {
 			found = s
 		}
 	}
 	return found
 }
 
-// before says which of two stores of this program is meant where one is: that which runs, or the older one.
-func (s *Store) before(o *Store) bool {
+// preferredTo says which of two stores of this program is meant where one is: that which runs, or the older one.
+func (s *Store) preferredTo(o *Store) bool {
 	if runs := s.Running(); runs != o.Running() {
 		return runs
 	}
-	return s.made < o.made
+	return s.created < o.created
 }
 
 // Names lists the nodes of this program whose store is running.
@@ -113,7 +113,7 @@ func Made() <-chan struct{} {
 
 // Await waits until holds returns true for the store that find returns, which may be nil
 // at first. If that store ends, or ctx does, it returns the reason.
-func Await(ctx context.Context, find func() *Store, holds func(*Store) bool) error {
+func Await(ctx context.Context, find func() *Store, condition func(*Store) bool) error {
 	for {
 		changed := Made()
 		var ended <-chan struct{}
@@ -122,7 +122,7 @@ func Await(ctx context.Context, find func() *Store, holds func(*Store) bool) err
 			if err := s.Err(); err != nil {
 				return err
 			}
-			if holds(s) {
+			if condition(s) {
 				return nil
 			}
 		}
@@ -160,15 +160,15 @@ func (s *Store) closeWith(n driver.Core) {
 	if n, ok := n.(interface{ Wait() }); ok {
 		n.Wait()
 		s.Close()
-		s.forget()
+		s.deregister()
 	}
 }
 
-// forget gives back what a store holds whose node has ended, since the program may start others.
-func (s *Store) forget() {
+// deregister gives back what a store holds whose node has ended, since the program may start others.
+func (s *Store) deregister() {
 	s.Peers().Close()
 	for _, b := range s.Buckets() {
-		b.learned.SetCluster(0)
+		b.cache.SetCluster(0)
 	}
 	registry.Lock()
 	defer registry.Unlock()

@@ -20,29 +20,29 @@ import (
 
 // A program that starts one node after another keeps none of their stores.
 func TestStoreOfStoppedNodeIsReleased(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	h.Node.Connect(h, "other@host")
-	require.True(t, h.Linked("other@host"))
-	cfg, _, _ := h.Membership()
-	require.True(t, bucket.CacheOf(h.Bucket).Add(paxos.Learned{Cluster: cfg.Cluster, Key: "k", Entry: &paxos.Entry{Value: "v"}}))
+	host := buckettest.Alone(t, driver.Options{})
+	host.Node.Connect(host, "other@host")
+	require.True(t, host.Linked("other@host"))
+	cfg, _, _ := host.Membership()
+	require.True(t, bucket.CacheOf(host.Bucket).Add(paxos.Learned{Cluster: cfg.Cluster, Key: "k", Entry: &paxos.Entry{Value: "v"}}))
 
-	h.Close()
-	bucket.Forget(h.Store)
-	require.Empty(t, h.Peers().Connections())
-	cached, _ := bucket.CacheOf(h.Bucket).Get("k")
+	host.Close()
+	bucket.Deregister(host.Store)
+	require.Empty(t, host.Peers().Connections())
+	cached, _ := bucket.CacheOf(host.Bucket).Get("k")
 	require.Nil(t, cached)
-	require.Nil(t, bucket.Any(h.Name()))
+	require.Nil(t, bucket.Any(host.Name()))
 }
 
 // That also holds for one that never began: its clock does not keep it.
-func TestStoreThatNeverBegan(t *testing.T) {
+func TestUnattachedStoreIsReleased(t *testing.T) {
 	forgotten := make(chan struct{})
 	func() {
 		p := &drivertest.Process{On: drivertest.NodeName(t)}
-		h := bucket.Of(&drivertest.Node{Called: p.On}, p)
-		runtime.AddCleanup(h, func(c chan struct{}) { close(c) }, forgotten)
-		h.Close()
-		bucket.Forget(h)
+		host := bucket.Of(&drivertest.Node{Called: p.On}, p)
+		runtime.AddCleanup(host, func(c chan struct{}) { close(c) }, forgotten)
+		host.Close()
+		bucket.Deregister(host)
 	}()
 	require.Eventually(t, func() bool {
 		runtime.GC()
@@ -57,14 +57,14 @@ func TestStoreThatNeverBegan(t *testing.T) {
 
 // A batch reports an entry of the former cluster after another batch has switched the cache to the new one.
 func TestEntryOfFormerClusterIsNotCached(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	cfg, _, _ := h.Membership()
-	key, err := h.Bucket.Key("k")
+	host := buckettest.Alone(t, driver.Options{})
+	cfg, _, _ := host.Membership()
+	key, err := host.Bucket.Key("k")
 	require.NoError(t, err)
-	bucket.CacheOf(h.Bucket).SetCluster(cfg.Cluster + 2)
-	entry := &paxos.Entry{Rev: paxos.Ballot{Counter: 9, Proposer: h.Self()}, Value: "\x83a\x01"}
-	bucket.ListenerOf(h.Store).Learned([]paxos.Learned{{Cluster: cfg.Cluster, Key: key, Entry: entry}})
-	_, final := h.Bucket.Remembered(key)
+	bucket.CacheOf(host.Bucket).SetCluster(cfg.Cluster + 2)
+	entry := &paxos.Entry{Rev: paxos.Ballot{Counter: 9, Proposer: host.Self()}, Value: "\x83a\x01"}
+	bucket.ListenerOf(host.Store).Learned([]paxos.Learned{{Cluster: cfg.Cluster, Key: key, Entry: entry}})
+	_, final := host.Bucket.Cached(key)
 	require.False(t, final)
 }
 
@@ -75,20 +75,20 @@ func actorPut(b *bucket.Bucket, key any) error {
 }
 
 func TestActorPutFailsWithoutProposer(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	h.Bucket.Close(bucket.Proposer)
-	require.ErrorIs(t, actorPut(h.Bucket, 1), status.ErrClosed)
-	require.Nil(t, h.Store.Bucket("B"), "a bucket that lacks an actor is not up")
-	h.Open("B", bucket.Proposer)
-	require.NoError(t, actorPut(h.Bucket, 1))
+	host := buckettest.Alone(t, driver.Options{})
+	host.Bucket.Close(bucket.Proposer)
+	require.ErrorIs(t, actorPut(host.Bucket, 1), status.ErrClosed)
+	require.Nil(t, host.Store.Bucket("B"), "a bucket that lacks an actor is not up")
+	host.Open("B", bucket.Proposer)
+	require.NoError(t, actorPut(host.Bucket, 1))
 }
 
 func TestActorPutReturnsWheneverProposerRestarts(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
+	host := buckettest.Alone(t, driver.Options{})
 	for i := range 1000 {
 		done := make(chan error, 1)
-		go func() { done <- actorPut(h.Bucket, i) }()
-		h.Open("B", bucket.Proposer)
+		go func() { done <- actorPut(host.Bucket, i) }()
+		host.Open("B", bucket.Proposer)
 		if err := expect.Receive(t, "the result of the put", done); err != nil && !errors.Is(err, status.ErrIndeterminate) {
 			require.ErrorIs(t, err, status.ErrClosed)
 		}
@@ -97,25 +97,25 @@ func TestActorPutReturnsWheneverProposerRestarts(t *testing.T) {
 
 // A proposer that crashed has not called Close. Its successor cancels its requests, and the bucket stays available.
 func TestProposerRestartCancelsRequestsOfPredecessor(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	bucket.BackdateProposerExit(h.Bucket)
-	before := h.Bucket.ProposerContext()
-	h.Open("B", bucket.Proposer)
+	host := buckettest.Alone(t, driver.Options{})
+	bucket.BackdateProposerExit(host.Bucket)
+	before := host.Bucket.ProposerContext()
+	host.Open("B", bucket.Proposer)
 	require.Equal(t, status.ErrClosed, context.Cause(before))
-	require.NoError(t, h.Bucket.ProposerContext().Err())
-	require.False(t, bucket.Gone(h.Bucket))
+	require.NoError(t, host.Bucket.ProposerContext().Err())
+	require.False(t, bucket.Gone(host.Bucket))
 }
 
 func TestStoppedBucketCancelsOnlyItsOwnCalls(t *testing.T) {
-	h := buckettest.Start(t, driver.Options{Size: 3}) // without a quorum, calls stay pending
+	host := buckettest.Start(t, driver.Options{Size: 3}) // without a quorum, calls stay pending
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
-	stopped := bucket.BeginRead(ctx, h.Bucket, bucket.Query{Key: 1})
-	other := bucket.BeginRead(ctx, buckettest.Open(h.Store, "C"), bucket.Query{Key: 1})
-	h.Bucket.Stopped()
+	stopped := bucket.BeginRead(ctx, host.Bucket, bucket.Query{Key: 1})
+	other := bucket.BeginRead(ctx, buckettest.Open(host.Store, "C"), bucket.Query{Key: 1})
+	host.Bucket.MarkStopped()
 	_, err := stopped.Wait(ctx)
 	require.ErrorIs(t, err, status.ErrUnknownBucket)
-	_, err = bucket.Read(ctx, h.Bucket, bucket.Query{Key: 2})
+	_, err = bucket.Read(ctx, host.Bucket, bucket.Query{Key: 2})
 	require.ErrorIs(t, err, status.ErrUnknownBucket)
 	cancel(errGone)
 	_, err = other.Wait(ctx)

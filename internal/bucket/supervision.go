@@ -35,7 +35,7 @@ func Supervise(s *Store, name string, o Options) (onExit func(reason string) boo
 		d.Unused = Unused
 	}
 	if o.EndsWithLast {
-		d.Joins = register
+		d.Join = register
 	}
 	b := s.Declare(name, d)
 	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
@@ -46,7 +46,7 @@ func Supervise(s *Store, name string, o Options) (onExit func(reason string) boo
 		clean := o.EndsWithLast && (reason == "normal" || reason == "shutdown")
 		if clean {
 			r.stopped.Store(true)
-			b.Stopped() // before the bucket can be restarted
+			b.MarkStopped() // before the bucket can be restarted
 			go r.leave()
 		}
 		return clean

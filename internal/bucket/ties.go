@@ -53,7 +53,7 @@ func resolveTie(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.Wi
 	switch s := b.Store(); tie.Kind {
 	case paxos.TieTime:
 		awaitClocks(ctx, s)
-		return passed(s, time.UnixMilli(tie.Deadline))
+		return checkDeadline(s, time.UnixMilli(tie.Deadline))
 	case paxos.TieNode:
 		return resolveNode(ctx, s, tie)
 	case paxos.TiePID:
@@ -74,9 +74,9 @@ func awaitClocks(ctx context.Context, s *Store) {
 	_ = Await(ctx, func() *Store { return s }, func(*Store) bool { return s.Clocks.KnowsQuorum() })
 }
 
-// passed refuses a deadline that has passed by the clocks of a quorum. If this node's clock is
+// checkDeadline refuses a deadline that has passed by the clocks of a quorum. If this node's clock is
 // wrong, the caller may have gone by that, so the error says so.
-func passed(s *Store, until time.Time) error {
+func checkDeadline(s *Store, until time.Time) error {
 	switch quorum, _ := s.Clocks.QuorumTime(); {
 	case quorum.Before(until):
 		return nil

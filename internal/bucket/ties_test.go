@@ -19,61 +19,61 @@ import (
 
 // linked is a store with a distribution that reports creations, and a monitor.
 func linked(t *testing.T) (*buckettest.Host, *drivertest.Links, *drivertest.Monitor) {
-	h, l, m := buckettest.Alone(t, driver.Options{}), &drivertest.Links{}, &drivertest.Monitor{}
-	h.SetTransport(l)
-	h.SetMonitor(m)
-	return h, l, m
+	host, l, m := buckettest.Alone(t, driver.Options{}), &drivertest.Links{}, &drivertest.Monitor{}
+	host.SetTransport(l)
+	host.SetMonitor(m)
+	return host, l, m
 }
 
 // A tie to a node that the members are not connected to is refused. So is one to a
 // process that has ended, and one to another start of a node.
-func TestTiesThatAreRefused(t *testing.T) {
-	h, l, m := linked(t)
+func TestInvalidTiesAreRejected(t *testing.T) {
+	host, l, m := linked(t)
 	process, err := bucket.TieToPID(etf.Pid{Node: "e@host", ID: 5, Creation: 7})
 	require.NoError(t, err)
 	another, err := bucket.TieToKey("another")
 	require.NoError(t, err)
 	refused := func(ties []paxos.Tie, why string) {
 		t.Helper()
-		_, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1, Ties: ties})
+		_, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "k", Value: 1, Ties: ties})
 		require.ErrorIs(t, err, status.ErrInvalidValue)
 		require.ErrorContains(t, err, why)
 	}
 	refused(buckettest.Nodes("e@host"), "not connected")
 	refused([]paxos.Tie{process}, "not connected")
 	refused([]paxos.Tie{another}, "holds nothing")
-	successor, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "another", Value: 1})
+	successor, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "another", Value: 1})
 	require.NoError(t, err)
 	another.Rev = successor.Rev
 	another.Rev.Counter--
 	refused([]paxos.Tie{another}, "has the rev")
 	l.Set("e@host", 8, 1)
-	h.Node.Connect(h, "e@host")
+	host.Node.Connect(host, "e@host")
 	refused([]paxos.Tie{process}, "another life")
 	l.Set("e@host", 7, 2)
-	h.Node.Connect(h, "e@host")
+	host.Node.Connect(host, "e@host")
 	m.Dead = true
 	refused([]paxos.Tie{process}, "not alive")
 	m.Dead = false
 	toNode := paxos.Tie{Kind: paxos.TieNode, Node: "e@host"}
-	a, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, toNode}})
+	a, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "k", Value: 1, Ties: []paxos.Tie{process, toNode}})
 	require.NoError(t, err)
 	toNode.Creation = 7
 	require.Equal(t, []paxos.Tie{process, toNode}, a.Ties)
 
 	// The only member is connected to another start of the node.
-	require.ErrorContains(t, bucket.CheckConnected(t.Context(), h.Store, paxos.Tie{Kind: paxos.TieNode, Node: "e@host", Creation: 6}), "1 of 1 members")
+	require.ErrorContains(t, bucket.CheckConnected(t.Context(), host.Store, paxos.Tie{Kind: paxos.TieNode, Node: "e@host", Creation: 6}), "1 of 1 members")
 }
 
 // A put that waits for answers about its ties ends with its context.
-func TestTiesEndWithTheContext(t *testing.T) {
-	h, l, _ := linked(t)
+func TestTieChecksAreCanceledWithContext(t *testing.T) {
+	host, l, _ := linked(t)
 	l.OnDial = func(context.Context, string) error {
 		<-t.Context().Done() // only the context of the put ends it
 		return errors.New("over")
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
-	put := bucket.BeginPut(ctx, h.Bucket, bucket.Query{Key: "k", Value: 1, Ties: buckettest.Nodes("e@host")}, bucket.Sender{})
+	put := bucket.BeginPut(ctx, host.Bucket, bucket.Query{Key: "k", Value: 1, Ties: buckettest.Nodes("e@host")}, bucket.Sender{})
 	cancel(errGone)
 	_, err := put.Wait(ctx)
 	require.ErrorIs(t, err, errGone)
@@ -81,18 +81,18 @@ func TestTiesEndWithTheContext(t *testing.T) {
 
 // Of one sender's pipelined puts to a key the first wins, even if its goroutine runs last and a put in between fails.
 func TestPipelinedPutsKeepTheirOrder(t *testing.T) {
-	h := buckettest.Alone(t, driver.Options{})
-	_, err := bucket.Propose(t.Context(), h.Bucket, bucket.Query{Key: "first use", Value: 0})
+	host := buckettest.Alone(t, driver.Options{})
+	_, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "first use", Value: 0})
 	require.NoError(t, err)
 	from := bucket.Sender{Order: new(bucket.PutOrder), PID: etf.Pid{Node: "e@host", ID: 1}}
 	begin := func(key string, ties []paxos.Tie) *bucket.PendingPut {
-		return bucket.BeginPut(t.Context(), h.Bucket, bucket.Query{Key: key, Value: 1, Ties: ties}, from)
+		return bucket.BeginPut(t.Context(), host.Bucket, bucket.Query{Key: key, Value: 1, Ties: ties}, from)
 	}
 	created := func(put *bucket.PendingPut) bool {
 		a, err := put.Wait(t.Context())
 		return err == nil && a.Created
 	}
-	first, failing, last := begin("tied", buckettest.Nodes(h.Name())), begin("tied", buckettest.Nodes("no@host")), begin("tied", nil)
+	first, failing, last := begin("tied", buckettest.Nodes(host.Name())), begin("tied", buckettest.Nodes("no@host")), begin("tied", nil)
 	lastCreated := make(chan bool, 1)
 	go func() { lastCreated <- created(last) }()
 	require.False(t, created(failing))

@@ -31,7 +31,7 @@ func RaiseTokens(ctx context.Context, s *Store, token uint64) error {
 		select {
 		case <-ctx.Done():
 			return s.CancellationError(context.Cause(ctx), true)
-		case <-time.After(pause):
+		case <-time.After(quorumRetryDelay):
 		}
 	}
 }

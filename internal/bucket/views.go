@@ -14,9 +14,9 @@ func (s *Store) Held() (records, tombstones, ties int) {
 	return records, tombstones, ties
 }
 
-// Remains are what a member keeps besides entries: how many records are promises only, and how
+// Overhead are what a member keeps besides entries: how many records are promises only, and how
 // many bytes it remembers of the last changes, for watches.
-func (s *Store) Remains() (promises, changes int) {
+func (s *Store) Overhead() (promises, changes int) {
 	s.View(func(v machine.View) { promises, changes = v.Overhead() })
 	return promises, changes
 }

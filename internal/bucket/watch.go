@@ -14,10 +14,10 @@ const MaxQueuedEvents = 1024
 // Subscription is a watch of a key or of a bucket. Except for Close, its methods are not
 // safe for concurrent use.
 type Subscription struct {
-	on *Store
-	// s is nil if the store has ended before.
-	s      *watch.Subscriber
-	events []watch.Event
+	store *Store
+	// subscriber is nil if the store has ended before.
+	subscriber *watch.Subscriber
+	events     []watch.Event
 }
 
 // Subscribe watches a key. Close the subscription in the end.
@@ -33,15 +33,15 @@ func Subscribe(b *Bucket, key any) (*Subscription, error) {
 func SubscribeAll(b *Bucket) *Subscription { return subscribe(b, "") }
 
 func subscribe(b *Bucket, key paxos.Key) *Subscription {
-	s := &Subscription{on: b.Store()}
-	s.s = s.on.Subscribe(b.Prefix(), key, MaxQueuedEvents)
+	s := &Subscription{store: b.Store()}
+	s.subscriber = s.store.Subscribe(b.Prefix(), key, MaxQueuedEvents)
 	return s
 }
 
 // Close ends the subscription.
 func (s *Subscription) Close() {
-	if s.s != nil {
-		s.on.Unsubscribe(s.s)
+	if s.subscriber != nil {
+		s.store.Unsubscribe(s.subscriber)
 	}
 }
 
@@ -49,18 +49,18 @@ func (s *Subscription) Close() {
 // store stops on this node.
 func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 	for len(s.events) == 0 {
-		if s.s == nil {
+		if s.subscriber == nil {
 			return watch.Event{}, status.ErrClosed
 		}
-		s.events = s.on.TakeEvents(s.s, 64)
+		s.events = s.store.TakeEvents(s.subscriber, 64)
 		if len(s.events) > 0 {
 			break
 		}
 		select {
-		case <-s.s.Wake:
+		case <-s.subscriber.Wake:
 		case <-ctx.Done():
 			return watch.Event{}, context.Cause(ctx)
-		case <-s.on.Ended():
+		case <-s.store.Ended():
 			return watch.Event{}, status.ErrClosed
 		}
 	}

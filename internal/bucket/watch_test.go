@@ -103,7 +103,7 @@ func put(b *bucket.Bucket, q bucket.Query) (bucket.Answer, error) {
 
 // Messages are lost, and connections are cut and healed, on members and on a node without
 // a seat. The watches get everything in order, and in the end the last state of each key.
-func TestWatchOverALossyNetwork(t *testing.T) {
+func TestWatchConvergesOnLossyNetwork(t *testing.T) {
 	const keys = 12
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -191,7 +191,7 @@ func next(t *testing.T, s *bucket.Subscription) watch.Event {
 
 // A watch of a key and one of the bucket learn that a part of the bucket is down. The last of them to
 // end leaves nothing behind.
-func TestWatchOfABucketThatIsNotWhole(t *testing.T) {
+func TestWatchIsInterruptedWhenActorExits(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	one, err := bucket.Subscribe(b, "k")
 	require.NoError(t, err)

@@ -30,6 +30,6 @@ func (n *Node) Retained(_ struct{}, held *Retained) error {
 	*held = Retained{Watched: h.Stats.Watched.Load(), Monitors: h.Stats.Monitors.Load(),
 		ErgoMonitors: s.MonitorsByPid + s.MonitorsByName, Downs: h.Stats.Downs.Load(), Sweeps: h.Stats.Sweeps.Load()}
 	held.Records, held.Tombstones, held.Ties = h.Held()
-	held.Promises, held.Changes = h.Remains()
+	held.Promises, held.Changes = h.Overhead()
 	return nil
 }

@@ -38,9 +38,9 @@ func Start(t testing.TB, o driver.Options) *Host {
 func Alone(t testing.TB, o driver.Options) *Host {
 	t.Helper()
 	o.Size = 1
-	h := Start(t, o)
-	drivertest.AwaitQuorum(t, h)
-	return h
+	host := Start(t, o)
+	drivertest.AwaitQuorum(t, host)
+	return host
 }
 
 // Net is a network of stores, each with the bucket "B".

@@ -23,11 +23,11 @@ func Put(ctx context.Context, b *bucket.Bucket, q bucket.Query) (bucket.Answer, 
 	}
 	r := paxos.Request{Kind: paxos.Put, Key: key, Value: paxos.Value(value), Ties: slices.Clone(q.Ties)}
 	for i := range r.Ties {
-		switch g := &r.Ties[i]; g.Kind {
+		switch tie := &r.Ties[i]; tie.Kind {
 		case paxos.TieNode:
-			g.Creation = b.Store().Creation(g.Node)
+			tie.Creation = b.Store().Creation(tie.Node)
 		case paxos.TieKey:
-			subject, err := b.Key(term.Raw(g.Subject))
+			subject, err := b.Key(term.Raw(tie.Subject))
 			if err != nil {
 				return bucket.Answer{}, err
 			}
@@ -35,18 +35,18 @@ func Put(ctx context.Context, b *bucket.Bucket, q bucket.Query) (bucket.Answer, 
 			if err != nil {
 				return bucket.Answer{}, err
 			}
-			g.Subject, g.Rev = string(subject), a.Rev
+			tie.Subject, tie.Rev = string(subject), a.Rev
 		}
 	}
 	return bucket.Outcome(b.Run(ctx, r, q.Policy))
 }
 
 // Nodes are ties to nodes.
-func Nodes(names ...string) (gs []paxos.Tie) {
+func Nodes(names ...string) (ties []paxos.Tie) {
 	for _, n := range names {
-		gs = append(gs, paxos.Tie{Kind: paxos.TieNode, Node: n})
+		ties = append(ties, paxos.Tie{Kind: paxos.TieNode, Node: n})
 	}
-	return gs
+	return ties
 }
 
 // Until is a deadline.

@@ -8,10 +8,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// Recall is the entry of a key, if it was read before on this node. If it is not final, the
+// CachedTerm is the entry of a key, if it was read before on this node. If it is not final, the
 // encoded key is returned, too. A store that has ended remembers nothing, so that its callers
 // learn of its end.
-func (b *Bucket) Recall(k any) (e *paxos.Entry, final bool, key paxos.Key, err error) {
+func (b *Bucket) CachedTerm(k any) (e *paxos.Entry, final bool, key paxos.Key, err error) {
 	if err := b.store.Err(); err != nil {
 		return nil, false, "", err
 	}
@@ -20,23 +20,23 @@ func (b *Bucket) Recall(k any) (e *paxos.Entry, final bool, key paxos.Key, err e
 	if err := b.writeKey(buf, k); err != nil {
 		return nil, false, "", err
 	}
-	if e, final = b.learned.GetBytes(*buf); !final {
+	if e, final = b.cache.GetBytes(*buf); !final {
 		key = paxos.Key(*buf)
 	}
 	return e, final, key, nil
 }
 
-// Remembered is the newest live entry that this node remembers for a key, and whether it is final.
-func (b *Bucket) Remembered(key paxos.Key) (e *paxos.Entry, final bool) {
+// Cached is the newest live entry that this node remembers for a key, and whether it is final.
+func (b *Bucket) Cached(key paxos.Key) (e *paxos.Entry, final bool) {
 	if b.store.Err() != nil {
 		return nil, false
 	}
-	return b.learned.Get(key)
+	return b.cache.Get(key)
 }
 
 // Known is the same for all that the node knows.
 func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
-	if e, final = b.Remembered(key); final || b.store.Err() != nil {
+	if e, final = b.Cached(key); final || b.store.Err() != nil {
 		return e, final
 	}
 	x := paxos.Learned{Key: key}
@@ -44,13 +44,13 @@ func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
 	if x.Entry == nil {
 		return e, false
 	}
-	b.learned.Add(x) // so that the next read does not need the node's lock
+	b.cache.Add(x) // so that the next read does not need the node's lock
 	return x.Entry, true
 }
 
-// enter is the same for all that a bucket knows.
-func (b *Bucket) enter(c paxos.ClusterID) {
-	if b.learned.SetCluster(c) && b.declaration.Load() != nil {
+// setCluster is the same for all that a bucket knows.
+func (b *Bucket) setCluster(c paxos.ClusterID) {
+	if b.cache.SetCluster(c) && b.declaration.Load() != nil {
 		b.kind.Store(undecided)
 	}
 }
@@ -58,28 +58,28 @@ func (b *Bucket) enter(c paxos.ClusterID) {
 // Finals returns the entries that keys hold for ever, as far as this node knows, and nil for the
 // others. It remembers nothing, so a long listing does not push out what is read often.
 func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
-	held := make([]*paxos.Entry, len(keys))
+	entries := make([]*paxos.Entry, len(keys))
 	b.store.View(func(v machine.View) {
 		for i, key := range keys {
-			held[i] = v.Final(key)
+			entries[i] = v.Final(key)
 		}
 	})
 	for i, key := range keys {
-		if held[i] == nil {
-			if e, final := b.learned.Get(key); final {
-				held[i] = e
+		if entries[i] == nil {
+			if e, final := b.cache.Get(key); final {
+				entries[i] = e
 			}
 		}
 	}
-	return held
+	return entries
 }
 
 // GetUncached reads the entry of a key and leaves it out of the cache, unless the key was cached before.
 func (b *Bucket) GetUncached(ctx context.Context, key paxos.Key) (paxos.Result, error) {
-	before, _ := b.learned.Get(key)
+	before, _ := b.cache.Get(key)
 	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
 	if before == nil {
-		b.learned.Evict(key, r.Entry)
+		b.cache.Evict(key, r.Entry)
 	}
 	return r, err
 }

@@ -15,14 +15,14 @@ import (
 //   - ErrNoQuorum: too few members confirm its ties, so others may erase it from now on.
 //   - ErrClosed: the store has stopped on this node.
 //   - the cause of ctx, or the error for an invalid key.
-func Rely(ctx context.Context, b *Bucket, key any, o watch.Holder, told func(why error)) {
+func Rely(ctx context.Context, b *Bucket, key any, holder watch.Holder, onLoss func(why error)) {
 	var err error
-	if o.Key, err = b.Key(key); err != nil {
-		told(err)
+	if holder.Key, err = b.Key(key); err != nil {
+		onLoss(err)
 		return
 	}
-	o.Prefix = b.Prefix()
-	b.Store().Rely(ctx, &o, told)
+	holder.Prefix = b.Prefix()
+	b.Store().Rely(ctx, &holder, onLoss)
 }
 
 // NextCut returns the next moment at which this node is no longer certain of what is tied to it or

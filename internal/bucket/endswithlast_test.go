@@ -62,7 +62,7 @@ func TestPartitionedLastSupervisorKeepsNewKeys(t *testing.T) {
 			}
 		}
 	})
-	last.Stopped()
+	last.MarkStopped()
 	left := make(chan struct{})
 	go func() {
 		defer close(left)
