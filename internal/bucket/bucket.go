@@ -18,25 +18,25 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Bucket is a bucket on this node: a set of keys with actors of its own. The node of the
-// protocol has the records and the requests of all buckets together.
+// Bucket is one key namespace on this node, with its own actors and read cache. The state machine is shared: it has the
+// records and operations of all buckets.
 type Bucket struct {
 	store *Store
 	name  string
-	// prefix is that of its keys.
+	// prefix begins every key of the bucket.
 	prefix string
 
-	// open says of each role whether its actor is up.
+	// open reports, for each role, whether its actor is running.
 	open [roles]atomic.Bool
 
-	// kind says whether it can be emptied. Without a declaration it cannot; else the cluster decides,
-	// and declared is the tie to the key that says what.
+	// kind is permanent unless the bucket was declared; the cluster then decides it. kindTie is the tie to the internal
+	// key that records the decision.
 	kind        atomic.Int32
 	starts      atomic.Uint64
 	declaration atomic.Pointer[Declaration]
 	kindTie     atomic.Pointer[paxos.Tie]
 	stopped     atomic.Bool
-	// proposerExited is when the proposer has ended last, by monotonic.
+	// proposerExited is when the proposer actor last exited, in milliseconds of status.Monotonic.
 	proposerExited atomic.Int64
 	// proposer is the lifetime of the latest proposer actor; nil if there has been none.
 	proposer atomic.Pointer[lifetime]
@@ -46,14 +46,13 @@ type Bucket struct {
 	cache readcache.Cache
 }
 
-// Prefix begins every key of the bucket. It is not a key itself, because no term has an empty
-// form.
+// Prefix returns the prefix of all keys of the bucket. It is not a key itself, because no term has an empty encoding.
 func (b *Bucket) Prefix() paxos.Key { return paxos.Key(b.prefix) }
 
-// Name is the bucket's.
+// Name returns the bucket's name.
 func (b *Bucket) Name() string { return b.name }
 
-// Bucket returns the bucket with a name if it is up on this node, or nil.
+// Bucket returns the named bucket if all its actors are running on this node, or nil.
 func (s *Store) Bucket(name string) *Bucket {
 	s.mu.RLock()
 	b := s.buckets[name]
@@ -64,7 +63,7 @@ func (s *Store) Bucket(name string) *Bucket {
 	return b
 }
 
-// Started returns the bucket with a name if it was started on this node, and not stopped in order; or nil.
+// Started returns the named bucket if it was started on this node and not stopped cleanly, or nil.
 func (s *Store) Started(name string) *Bucket {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -74,7 +73,7 @@ func (s *Store) Started(name string) *Bucket {
 	return nil
 }
 
-// Buckets lists the buckets that were started on this node, and not stopped in order, by name.
+// Buckets returns the buckets that were started on this node and not stopped cleanly, sorted by name.
 func (s *Store) Buckets() []*Bucket {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -99,8 +98,8 @@ func (s *Store) BucketOf(k paxos.Key) *Bucket {
 	return s.buckets[name]
 }
 
-// Open records that the actor of a role is up. When a proposer restarts, the callers of
-// the last one get an error. Callers in Go have called no actor, and go on.
+// Open records that the actor of a role is running. A new proposer cancels the gen_server requests of its predecessor.
+// Requests of Go callers do not go through an actor, and continue.
 func (s *Store) Open(name string, r Role) *Bucket {
 	b := s.bucketNamed(name)
 	if r == Proposer {
@@ -115,7 +114,7 @@ func (s *Store) Open(name string, r Role) *Bucket {
 	return b
 }
 
-// bucketNamed returns the bucket with a name, and makes it if there is none.
+// bucketNamed returns the named bucket, and creates it if necessary.
 func (s *Store) bucketNamed(name string) *Bucket {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,12 +154,12 @@ func (b *Bucket) ProposerContext() context.Context {
 	return context.Background()
 }
 
-// isGone says that the bucket was stopped, or that nobody has started its proposer again.
+// isGone reports whether the bucket was stopped, or its proposer was not restarted within maxRestartWait.
 func (b *Bucket) isGone() bool {
 	return b.stopped.Load() || !b.open[Proposer].Load() && status.Monotonic().Milliseconds()-b.proposerExited.Load() >= maxRestartWait.Milliseconds()
 }
 
-// cancelCallsIfGone gives up every call if the bucket is gone.
+// cancelCallsIfGone cancels all calls in flight if the bucket is gone.
 func (b *Bucket) cancelCallsIfGone() {
 	if err := b.errIfGone(); err != nil {
 		b.store.CancelCalls(&b.scope, err)
@@ -175,11 +174,11 @@ func (b *Bucket) errIfGone() error {
 	return fmt.Errorf("%w: %q was stopped", status.ErrUnknownBucket, b.name)
 }
 
-// Close records that the actor of a role has ended.
+// Close records that the actor of a role has exited.
 func (b *Bucket) Close(r Role) {
 	if r == Proposer {
 		b.proposerExited.Store(status.Monotonic().Milliseconds())
-		if !b.store.IsStopped() { // otherwise the calls end with the store, and the timer would keep it in memory
+		if !b.store.IsStopped() { // otherwise the store cancels the calls, and the timer would keep it in memory
 			time.AfterFunc(maxRestartWait, b.cancelCallsIfGone)
 		}
 	}
@@ -191,20 +190,21 @@ func (b *Bucket) Close(r Role) {
 	b.store.NotifyChange()
 }
 
-// Up says whether the bucket accepts requests.
+// Up reports whether the bucket accepts requests.
 func (b *Bucket) Up() bool { return b.store.Attached() && b.Ready() }
 
-// maxRestartWait is how long callers in Go wait for an actor that has ended. As a rule its supervisor has started it
-// again within milliseconds.
+// maxRestartWait is how long Go callers wait for an actor that has exited. Its supervisor usually restarts it within
+// milliseconds.
 const maxRestartWait = time.Second
 
-// AwaitUp waits for a moment until the bucket accepts requests, and returns whether it does.
+// AwaitUp waits up to maxRestartWait for the bucket to accept requests, and reports whether it does.
 func (b *Bucket) AwaitUp(ctx context.Context) bool {
 	short, cancel := context.WithTimeout(ctx, maxRestartWait)
 	defer cancel()
 	return Await(short, b.Store, func(*Store) bool { return b.Up() }) == nil
 }
 
+// Ready reports whether the actors of all roles are running.
 func (b *Bucket) Ready() bool {
 	for r := range b.open {
 		if !b.open[r].Load() {
@@ -217,7 +217,7 @@ func (b *Bucket) Ready() bool {
 // DefaultBucket is the bucket that the application starts.
 const DefaultBucket = "PaxosKV"
 
-// Role is the part of a bucket that an actor gives access to.
+// Role identifies one of a bucket's actors.
 type Role uint8
 
 // The roles.
@@ -230,11 +230,11 @@ const (
 
 var roleNames = [...]string{".Proposer", ".Acceptor", ".Learner"}
 
-// maxNameLength is how long the name of a bucket may be, in characters: the names of its actors have
-// to be atoms, which have 255 at most.
+// maxNameLength is the maximum length of a bucket name, in characters. The names of its actors are atoms, which are
+// limited to 255.
 const maxNameLength = 245
 
-// CheckBucket says what is wrong with the name of a bucket.
+// CheckBucket returns an error if name is not a valid bucket name.
 func CheckBucket(name string) error {
 	if n := utf8.RuneCountInString(name); n < 1 || n > maxNameLength || !utf8.ValidString(name) {
 		return fmt.Errorf("the name of a bucket has 1 to %d characters, not %d", maxNameLength, n)
@@ -242,11 +242,10 @@ func CheckBucket(name string) error {
 	return nil
 }
 
-// ActorName is the registered name of the actor of a role, such as
-// PaxosKV.Proposer.
+// ActorName returns the registered name of the actor of a role, such as PaxosKV.Proposer.
 func ActorName(bucket string, r Role) string { return bucket + roleNames[r] }
 
-// Key is the key of the protocol for a term. It returns term.ErrBadTerm or ErrTooLarge.
+// Key encodes a term as a key of this bucket. Its error wraps term.ErrBadTerm or ErrTooLarge.
 func (b *Bucket) Key(k any) (paxos.Key, error) {
 	buf := keyBuffers.Get().(*[]byte)
 	defer keyBuffers.Put(buf)
@@ -272,20 +271,20 @@ func (b *Bucket) writeKey(buf *[]byte, k any) (err error) {
 	return err
 }
 
-// TermOf is the term of a key, without the bucket.
+// TermOf returns the encoded term of a key, without the bucket prefix.
 func TermOf(k paxos.Key) term.Raw {
 	_, canonical, _ := splitKey(k)
 	return term.Raw(canonical)
 }
 
-// makeKey joins a bucket and the canonical form of a term to a key of the protocol. Two
-// buckets never share a key.
+// makeKey joins a bucket name and the canonical encoding of a term. The name is length-prefixed, so two buckets never
+// share a key.
 func makeKey(bucket string, canonical []byte) paxos.Key {
 	key := append(binary.AppendUvarint(nil, uint64(len(bucket))), bucket...)
 	return paxos.Key(append(key, canonical...))
 }
 
-// splitKey is the reverse of makeKey.
+// splitKey is the inverse of makeKey.
 func splitKey(k paxos.Key) (bucket, canonical string, ok bool) {
 	n, used := binary.Uvarint([]byte(k[:min(len(k), binary.MaxVarintLen64)]))
 	if used <= 0 || n > uint64(len(k)-used) {
@@ -294,7 +293,7 @@ func splitKey(k paxos.Key) (bucket, canonical string, ok bool) {
 	return string(k[used : used+int(n)]), string(k[used+int(n):]), true
 }
 
-// BucketNameOf returns the name of the bucket of a key; it is empty for the store's own keys.
+// BucketNameOf returns the name of the bucket of a key; it is empty for internal keys.
 func BucketNameOf(k paxos.Key) string {
 	name, _, _ := splitKey(k)
 	return name

@@ -8,9 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// CachedTerm is the entry of a key, if it was read before on this node. If it is not final, the
-// encoded key is returned, too. A store that has ended remembers nothing, so that its callers
-// learn of its end.
+// CachedTerm is Cached for a key that is not encoded yet. It also returns the encoded key unless the entry is final, so
+// that a cache hit allocates no key. Once the store has stopped it returns the store's error.
 func (b *Bucket) CachedTerm(k any) (e *paxos.Entry, final bool, key paxos.Key, err error) {
 	if err := b.store.Err(); err != nil {
 		return nil, false, "", err
@@ -26,7 +25,8 @@ func (b *Bucket) CachedTerm(k any) (e *paxos.Entry, final bool, key paxos.Key, e
 	return e, final, key, nil
 }
 
-// Cached is the newest live entry that this node remembers for a key, and whether it is final.
+// Cached returns the newest live entry of a key in the read cache, and whether it is final (can never change). It
+// returns nil once the store has stopped.
 func (b *Bucket) Cached(key paxos.Key) (e *paxos.Entry, final bool) {
 	if b.store.Err() != nil {
 		return nil, false
@@ -34,7 +34,7 @@ func (b *Bucket) Cached(key paxos.Key) (e *paxos.Entry, final bool) {
 	return b.cache.Get(key)
 }
 
-// Known is the same for all that the node knows.
+// Known is like Cached, but also finds a final entry in the local acceptor.
 func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
 	if e, final = b.Cached(key); final || b.store.Err() != nil {
 		return e, final
@@ -48,15 +48,15 @@ func (b *Bucket) Known(key paxos.Key) (e *paxos.Entry, final bool) {
 	return x.Entry, true
 }
 
-// setCluster is the same for all that a bucket knows.
+// setCluster clears the cache and forgets the bucket's kind if the cluster ID has changed.
 func (b *Bucket) setCluster(c paxos.ClusterID) {
 	if b.cache.SetCluster(c) && b.declaration.Load() != nil {
 		b.kind.Store(undecided)
 	}
 }
 
-// Finals returns the entries that keys hold for ever, as far as this node knows, and nil for the
-// others. It remembers nothing, so a long listing does not push out what is read often.
+// Finals returns the final entry of each key, or nil where this node knows none. It does not add to the cache, so that
+// a long listing does not evict frequently read keys.
 func (b *Bucket) Finals(keys []paxos.Key) []*paxos.Entry {
 	entries := make([]*paxos.Entry, len(keys))
 	b.store.View(func(v machine.View) {

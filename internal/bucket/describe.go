@@ -18,7 +18,7 @@ type Description struct {
 	Found bool
 	// NoQuorum reports that there is no quorum. The entry is then the last one that this node learned.
 	NoQuorum bool
-	// ReadErr is why the entry could not be read; nil if it was read, or if the key has none.
+	// ReadErr is the error of reading the entry; nil if it was read, or if the key has none.
 	ReadErr error
 }
 

@@ -9,8 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Empty erases all keys of the bucket. When it returns nil, every later get or put on any node
-// finds them free.
+// Empty erases all keys of the bucket. Once it has returned nil, no get or put on any node finds an earlier entry.
 func (b *Bucket) Empty(ctx context.Context) error {
 	current, err := b.Generation(ctx)
 	if err != nil || current.IsZero() {

@@ -13,18 +13,18 @@ import (
 )
 
 const (
-	// freeTimeout is how long the erasure of what was tied to a process may take before the node
-	// asks differently, because members of an earlier release do not tell.
+	// freeTimeout is how long EndProcess waits for the members to report that the keys are erased. Members of 9fe3901
+	// never report that.
 	freeTimeout = 50 * time.Millisecond
-	// replyTimeout is how long to wait for the members' answers before asking again.
+	// replyTimeout is how long EndProcess waits for replies before it repeats a request.
 	replyTimeout = time.Second
 )
 
-// EndProcess ends a process of this node by end, which may be called twice. It returns when
-// the keys that were tied to the process are free: whoever puts one next finds it so. The error
-// says why this is not known: ctx has ended, there is no quorum, or the store has ended.
+// EndProcess terminates a local process by calling end, possibly more than once. It returns nil once no later put can
+// find a key that was tied to the process. It returns an error if ctx is done, there is no quorum, or the store stops;
+// the process is terminated anyway.
 func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
-	defer end() // also if the monitor is starting again
+	defer end() // even if the monitor is restarting
 	var monitor driver.Monitor
 	var err error
 	exited := make(replies, 1)
@@ -37,8 +37,8 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 			return err
 		}
 	}
-	// Free as soon as the erasures are accepted: by all, if that does not take long, because
-	// the members may still tidy up after an erasure that one of them has missed.
+	// The keys are free once a quorum has accepted the erasures. Wait briefly for all members anyway, because they may
+	// still have to repair an erasure that one of them missed.
 	members, sizes, err := s.connectedMembers()
 	if err != nil {
 		return err
@@ -48,15 +48,15 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	if got, err := s.awaitReplies(ctx, free, freeTimeout); err != nil || got >= min(len(members), sizes.quorum) {
 		return err
 	}
-	// Else it is enough that each quorum has a member that knows of the end: that one does not
-	// let a put find the key held. Messages between two nodes keep their order, so who answers
-	// knows what it was told before. If a member began to monitor the process too late, its
-	// first answer follows its question about the process, and the second what it got for that.
+	// Otherwise it is enough that every quorum includes a member that knows of the exit, because that member keeps a
+	// put from returning the entry. Messages between two nodes are ordered, so a reply proves that the member has
+	// processed the earlier notification. Two rounds are needed if a member started to monitor the process late: its
+	// first reply follows its query about the process, and its second follows the result of that query.
 	for rounds := 0; rounds < 2; {
 		if members, sizes, err = s.connectedMembers(); err != nil {
 			return err
 		}
-		if monitor, err = s.runningMonitor(); err != nil { // it may have ended since, with what it was asked
+		if monitor, err = s.runningMonitor(); err != nil { // it may have restarted and lost the request
 			return err
 		}
 		replied := make(replies, sizes.blocking)
@@ -72,7 +72,7 @@ func (s *Store) EndProcess(ctx context.Context, pid etf.Pid, end func()) error {
 	return nil
 }
 
-// runningMonitor is the monitor of this node, or why there is none now.
+// runningMonitor returns this node's monitor, or an error if it is restarting or the store has stopped.
 func (s *Store) runningMonitor() (driver.Monitor, error) {
 	monitor := s.Monitor()
 	switch {
@@ -84,7 +84,7 @@ func (s *Store) runningMonitor() (driver.Monitor, error) {
 	return monitor, nil
 }
 
-// quorumSizes are how many members make a quorum, and how many no quorum can do without.
+// quorumSizes has the size of a quorum, and of the smallest set of members that intersects every quorum.
 type quorumSizes struct{ quorum, blocking int }
 
 func (s *Store) connectedMembers() (names []string, n quorumSizes, err error) {
@@ -125,9 +125,9 @@ func (s *Store) awaitReplies(ctx context.Context, r replies, timeout time.Durati
 	return got, nil
 }
 
-// ProcessEnded is called by a process of this node that is about to end, so that nobody has to monitor it.
+// ProcessEnded is called by a local process that is about to exit, so that it needs no monitor on this node.
 func (s *Store) ProcessEnded(pid etf.Pid) {
-	if monitor := s.Monitor(); monitor != nil { // otherwise the next one will find that it does not run
+	if monitor := s.Monitor(); monitor != nil { // otherwise the next monitor detects the exit
 		monitor.Ended(pid)
 	}
 }

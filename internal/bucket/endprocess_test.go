@@ -16,13 +16,12 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// before is the monitor of an earlier release, which is not able to tell when keys are free.
-type before struct{ *drivertest.Monitor }
+// oldMonitor simulates members of 9fe3901, which do not report when keys are free.
+type oldMonitor struct{ *drivertest.Monitor }
 
-func (before) Free([]string, etf.Pid, func()) {}
+func (oldMonitor) Free([]string, etf.Pid, func()) {}
 
-// While members of an earlier release are left, the end of a process is known when enough members
-// have answered twice. Whoever waits in vain learns why.
+// With members of 9fe3901, EndProcess returns after enough members have replied twice. Otherwise it returns the cause.
 func TestEndProcessWithMembersThatDoNotReportFreeKeys(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	ends := 0
@@ -33,12 +32,12 @@ func TestEndProcessWithMembersThatDoNotReportFreeKeys(t *testing.T) {
 	require.Empty(t, now.Asked)
 	require.Positive(t, ends)
 
-	old := before{&drivertest.Monitor{Votes: []bool{true}}}
+	old := oldMonitor{&drivertest.Monitor{Votes: []bool{true}}}
 	host.SetMonitor(old)
 	require.NoError(t, host.EndProcess(t.Context(), etf.Pid{}, end))
 	require.Equal(t, [][]string{{host.Name()}, {host.Name()}}, old.Asked)
 
-	silent := before{&drivertest.Monitor{}}
+	silent := oldMonitor{&drivertest.Monitor{}}
 	host.SetMonitor(silent)
 	short, cancel := context.WithTimeoutCause(t.Context(), 100*time.Millisecond, errors.New("too late"))
 	defer cancel()
@@ -46,38 +45,37 @@ func TestEndProcessWithMembersThatDoNotReportFreeKeys(t *testing.T) {
 	host.SetMonitor(nil)
 	ends = 0
 	require.ErrorIs(t, host.EndProcess(t.Context(), etf.Pid{}, end), status.ErrBusy)
-	require.Equal(t, 1, ends, "it has ended all the same")
+	require.Equal(t, 1, ends, "the process is terminated anyway")
 }
 
-// ending is a monitor that ends with what it was asked: to end the process or, if told is set, what others know of it.
-type ending struct {
-	before
-	told  bool
-	asked chan struct{}
+// exitingMonitor exits without replying: to End or, if confirmsEnd is set, to Connected.
+type exitingMonitor struct {
+	oldMonitor
+	confirmsEnd bool
+	asked       chan struct{}
 }
 
-func (m ending) End(_ etf.Pid, _, told func()) {
-	if m.told {
-		told()
+func (m exitingMonitor) End(_ etf.Pid, _, done func()) {
+	if m.confirmsEnd {
+		done()
 	} else {
 		m.take()
 	}
 }
 
-func (m ending) Connected([]string, string, uint32, func(bool)) { m.take() }
+func (m exitingMonitor) Connected([]string, string, uint32, func(bool)) { m.take() }
 
-func (m ending) take() {
+func (m exitingMonitor) take() {
 	select {
 	case m.asked <- struct{}{}:
-	default: // it has ended
+	default: // it has exited
 	}
 }
 
-// If the monitor is started again meanwhile, the next one goes on.
 func TestEndProcessSurvivesMonitorRestart(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
-	for _, told := range []bool{false, true} {
-		m, ended := ending{told: told, asked: make(chan struct{}, 1)}, make(chan error, 1)
+	for _, done := range []bool{false, true} {
+		m, ended := exitingMonitor{confirmsEnd: done, asked: make(chan struct{}, 1)}, make(chan error, 1)
 		host.SetMonitor(m)
 		go func() { ended <- host.EndProcess(t.Context(), etf.Pid{}, func() {}) }()
 		expect.Receive(t, "the question", m.asked)

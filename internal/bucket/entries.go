@@ -13,9 +13,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Scan yields the keys of a bucket with their values, in the order of their places. Every entry
-// that is there the whole time comes once; one that comes or goes meanwhile may come, once. An
-// error comes last. wanted says which keys to read, by their encoded terms; nil for all.
+// Scan yields the entries of a bucket in the order of a Listing. An entry that exists throughout the scan is yielded
+// exactly once; one that is created or erased meanwhile, at most once. An error ends the sequence. wanted selects keys
+// by their encoded terms; nil selects all.
 func Scan(ctx context.Context, b *Bucket, wanted func(key string) bool) iter.Seq2[watch.Event, error] {
 	return iterate(ctx, wanted, func() *Listing { return List(b, paxos.Place{}) })
 }
@@ -38,7 +38,7 @@ func iterate(ctx context.Context, wanted func(key string) bool, list func() *Lis
 	}
 }
 
-// Unused says whether a bucket has no keys.
+// Unused reports whether a bucket has no keys.
 func Unused(ctx context.Context, b *Bucket) (bool, error) {
 	for _, err := range Scan(ctx, b, nil) {
 		return false, err
@@ -49,10 +49,9 @@ func Unused(ctx context.Context, b *Bucket) (bool, error) {
 // pageBytes is the size at which a page ends. Its last entry may exceed it.
 const pageBytes = 1 << 20
 
-// Page returns up to most entries behind a cursor, in the order of a Scan, and the cursor of the
-// next page: nil after the last. An empty cursor is the beginning. A page may be short, or empty,
-// and others follow: it ends with ctx if that lets it come further than its beginning. wanted is that
-// of Scan.
+// Page returns up to limit entries after a cursor, in the order of Scan, and the cursor of the next page, which is nil
+// after the last page. An empty cursor is the beginning. A short or empty page need not be the last: if ctx is done
+// after some progress, Page returns what it has instead of an error. wanted is as for Scan.
 func Page(ctx context.Context, b *Bucket, wanted func(key string) bool, after []byte, limit int) (entries []watch.Event, next []byte, err error) {
 	from, ok := b.Place(after)
 	if !ok {
@@ -89,15 +88,12 @@ const MaxPageSize = 4000
 // ErrBadRequest is wrapped by every error about the form of a request.
 var ErrBadRequest = errors.New("bad request")
 
-// A place in a listing of a bucket goes to callers as bytes: the slot, and the canonical form of
-// the key. Nothing is the beginning.
-
-// Cursor is a place as bytes.
+// Cursor encodes a position in a listing for callers: the slot, followed by the canonical encoding of the key.
 func (b *Bucket) Cursor(p paxos.Place) []byte {
 	return append(binary.BigEndian.AppendUint16(nil, uint16(p.Slot)), strings.TrimPrefix(string(p.Key), b.prefix)...)
 }
 
-// Place is the reverse of Cursor. ok is false if no listing gave these bytes.
+// Place is the inverse of Cursor. An empty cursor is the beginning. ok is false if the cursor is malformed.
 func (b *Bucket) Place(cursor []byte) (p paxos.Place, ok bool) {
 	if len(cursor) == 0 {
 		return p, true

@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
-// A page exceeds its size by one entry at most, also where small values have let the steps grow.
+// A page exceeds its size by at most one entry, even after small values have increased the step.
 func TestPageOfLargeValuesIsBounded(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	const small, large = 300, 12

@@ -13,27 +13,26 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A bucket can be emptied if everything in it is tied to one entry, its generation, which is a key
-// of the store's own. Empty ends that entry, and the members erase what was tied to it, as with any
-// other tie. With many keys that takes a while. So whoever finds an entry looks whether its
-// generation goes on, and if not, erases the entry and looks again. Hence nobody finds anything of a
-// generation after its end, whatever the members know of that.
+// Every entry of an emptiable bucket is tied to one internal entry, the bucket's generation. Empty releases that entry,
+// and the members erase its dependents as for any other tie. With many keys that takes time, so every put or get that
+// finds an entry also checks that its generation is current. If it is not, the request erases the entry and retries. No
+// request therefore returns an entry of an ended generation, however far the members have got.
 
-// kind says whether a bucket can be emptied.
+// kind records whether a bucket is emptiable.
 type kind = int32
 
 const (
 	// permanent: an entry without ties never changes.
 	permanent kind = iota
-	// undecided: it is up to the cluster, which decides it once.
+	// undecided: this node does not know the cluster's decision yet.
 	undecided
 	emptiable
 )
 
-// ownPrefix begins the keys of the store's own bucket. Its name is empty, so nobody can start it.
+// ownPrefix begins every internal key. The internal bucket has the empty name, so users cannot start it.
 const ownPrefix = "\x00"
 
-// OwnKey is a key of the store's own: what it is, of which bucket and, if there are several, which one.
+// OwnKey returns an internal key: a tuple of its type, the bucket name and any further names.
 func OwnKey(what etf.Atom, names ...string) etf.Term {
 	key := etf.Tuple{what}
 	for _, n := range names {
@@ -42,7 +41,7 @@ func OwnKey(what etf.Atom, names ...string) etf.Term {
 	return key
 }
 
-// The keys of a bucket that can be emptied: the first says that it is one.
+// The types of the internal keys that record a bucket's kind and its current generation.
 const (
 	Emptiable  = etf.Atom("emptiable")
 	generation = etf.Atom("generation")
@@ -51,22 +50,21 @@ const (
 func (b *Bucket) ownKey(what etf.Atom) paxos.Key {
 	canonical, err := term.Key(OwnKey(what, b.name))
 	if err != nil {
-		panic(err) // there are only names in it
+		panic(err) // an atom and a binary always encode
 	}
 	return makeKey("", canonical)
 }
 
-// Declaration is what a node says about a bucket, before the bucket opens.
+// Declaration is how this node wants a bucket to behave. It is set before the bucket opens.
 type Declaration struct {
-	// Unused is set if the bucket should be one that can be emptied. It says whether nothing was put
-	// into it so far: what is tied to nothing stays.
+	// Unused is set if the bucket should be emptiable. It reports whether the bucket has no keys; only then can it
+	// become emptiable, because permanent keys are never erased.
 	Unused func(context.Context, *Bucket) (bool, error)
-	// Join is called before the first put on this node into a bucket that can be emptied; it may be
-	// nil.
+	// Join, if set, is called before this node's first put into an emptiable bucket.
 	Join func(context.Context, *Bucket) error
 }
 
-// Declare lets the cluster decide whether a bucket can be emptied. The first put decides it for ever.
+// Declare makes the kind of a bucket subject to the cluster's decision. The first put decides it permanently.
 func (s *Store) Declare(name string, d Declaration) *Bucket {
 	b := s.bucketNamed(name)
 	b.declaration.Store(&d)
@@ -76,10 +74,10 @@ func (s *Store) Declare(name string, d Declaration) *Bucket {
 	return b
 }
 
-// Starts is how often the bucket was declared on this node.
+// Starts returns how many times the bucket was declared on this node.
 func (b *Bucket) Starts() uint64 { return b.starts.Load() }
 
-// MarkStopped records that the bucket was stopped in order: it does not count as one of this node any more.
+// MarkStopped records that the bucket was stopped cleanly. It clears the cache and cancels the calls in flight.
 func (b *Bucket) MarkStopped() {
 	b.stopped.Store(true)
 	b.cache.SetCluster(0)
@@ -87,14 +85,14 @@ func (b *Bucket) MarkStopped() {
 	b.store.NotifyChange()
 }
 
-// Own is the bucket of the store's own keys. It has no name, and no actors.
+// Own returns the bucket of the internal keys. It has no name and no actors.
 func (s *Store) Own() *Bucket { return s.own }
 
-// Decide has the cluster decide whether the bucket can be emptied, unless it has, and returns that.
+// Decide reports whether the bucket is emptiable. If the cluster has not decided that yet, Decide proposes the kind
+// that was declared.
 func (b *Bucket) Decide(ctx context.Context) (bool, error) { return b.decide(ctx, driver.Retry, true) }
 
-// decide is Decide, except that a node which does not use the bucket, and said nothing of it, leaves that
-// to others.
+// decide implements Decide. If uses is false and this node did not declare the bucket emptiable, it proposes nothing.
 func (b *Bucket) decide(ctx context.Context, p driver.WithoutQuorum, uses bool) (bool, error) {
 	if k := b.kind.Load(); k != undecided {
 		return k == emptiable, nil
@@ -134,13 +132,12 @@ func (b *Bucket) decide(ctx context.Context, p driver.WithoutQuorum, uses bool) 
 			}
 		}
 	}
-	if b.declaration.Load() == d && b.store.clusterID() == cluster { // another cluster may know nothing of it
+	if b.declaration.Load() == d && b.store.clusterID() == cluster { // the decision is valid only in the cluster that made it
 		b.kind.Store(k)
 	}
 	return k == emptiable, nil
 }
 
-// encodeBool is false or true, encoded.
 func encodeBool(yes bool) paxos.Value {
 	b, _ := term.Encode(yes) // both have a form
 	return paxos.Value(b)
@@ -153,8 +150,8 @@ func (s *Store) clusterID() paxos.ClusterID {
 	return 0
 }
 
-// putInternal puts a key of the store's own, and returns its entry. If it cannot, the key that it is for
-// was not touched, so the outcome is never indeterminate.
+// putInternal puts an internal key and returns its entry, retrying after an indeterminate outcome. Its error is never
+// ErrIndeterminate, because the caller's own key has not been touched yet.
 func (b *Bucket) putInternal(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (*paxos.Entry, error) {
 	for {
 		found, err := b.run(ctx, r, p)
@@ -168,7 +165,7 @@ func (b *Bucket) putInternal(ctx context.Context, r paxos.Request, p driver.With
 	}
 }
 
-// generationTie is the tie to the current generation, which begins with the first put after an end.
+// generationTie returns the tie to the current generation, and starts a generation if there is none.
 func (b *Bucket) generationTie(ctx context.Context, p driver.WithoutQuorum) (tie paxos.Tie, err error) {
 	tie = paxos.Tie{Kind: paxos.TieKey, Subject: string(b.ownKey(generation))}
 	found, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(tie.Subject)}, p)
@@ -179,7 +176,7 @@ func (b *Bucket) generationTie(ctx context.Context, p driver.WithoutQuorum) (tie
 		tie.Rev = found.Entry.Rev
 		return tie, nil
 	}
-	// Only what is tied to something can be given up.
+	// The generation needs a tie of its own, because a permanent entry cannot be released.
 	e, err := b.store.own.putInternal(ctx, paxos.Request{Kind: paxos.Put, Key: paxos.Key(tie.Subject), Value: encodeBool(true),
 		Ties: []paxos.Tie{*b.kindTie.Load()}}, p)
 	if err == nil {
@@ -188,7 +185,7 @@ func (b *Bucket) generationTie(ctx context.Context, p driver.WithoutQuorum) (tie
 	return tie, err
 }
 
-// generationOf is the tie of an entry to its generation, if it has one.
+// generationOf returns the tie of an entry to its generation, if it has one.
 func generationOf(e *paxos.Entry) (paxos.Tie, bool) {
 	if e.Live() {
 		for _, tie := range e.Ties {
@@ -200,14 +197,13 @@ func generationOf(e *paxos.Entry) (paxos.Tie, bool) {
 	return paxos.Tie{}, false
 }
 
-// IsGeneration says whether a tie is that of an entry to the generation of its bucket.
+// IsGeneration reports whether a tie binds an entry to the generation of its bucket.
 func IsGeneration(tie paxos.Tie) bool {
 	return tie.Kind == paxos.TieKey && strings.HasPrefix(tie.Subject, ownPrefix)
 }
 
-// putEmptiable puts into a bucket that can be emptied, or may be. The generation is read after the caller
-// began, so an Empty that ended before is not forgotten. One that ends later may take the new entry,
-// too.
+// putEmptiable runs a put in a bucket that is or may be emptiable. It reads the generation after the call began, so it
+// observes every Empty that completed earlier. A concurrent Empty may erase the new entry too.
 func (b *Bucket) putEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	if e, final := b.Known(r.Key); final && len(r.Ties) == 0 {
 		return paxos.Result{Kind: paxos.Found, Entry: e}, nil // even without a quorum
@@ -234,7 +230,7 @@ func (b *Bucket) putEmptiable(ctx context.Context, r paxos.Request, p driver.Wit
 	}
 }
 
-// getEmptiable reads a key of such a bucket.
+// getEmptiable runs a get in a bucket that is or may be emptiable.
 func (b *Bucket) getEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	for {
 		found, err := b.run(ctx, r, p)
@@ -247,7 +243,7 @@ func (b *Bucket) getEmptiable(ctx context.Context, r paxos.Request, p driver.Wit
 	}
 }
 
-// eraseIfEmptied says whether the generation of an entry has ended, and then erases the entry.
+// eraseIfEmptied erases an entry if its generation has ended, and reports whether it has.
 func (b *Bucket) eraseIfEmptied(ctx context.Context, key paxos.Key, e *paxos.Entry, p driver.WithoutQuorum) (bool, error) {
 	tie, tied := generationOf(e)
 	if !tied {
@@ -258,5 +254,5 @@ func (b *Bucket) eraseIfEmptied(ctx context.Context, key paxos.Key, e *paxos.Ent
 		return false, err
 	}
 	_, err = b.run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: e.Rev}, p)
-	return true, b.store.withoutIndeterminate(err) // the entry was already over for every caller
+	return true, b.store.withoutIndeterminate(err) // no caller could see the entry any more
 }

@@ -24,10 +24,10 @@ import (
 	"github.com/paxoskv/paxoskv/tests/linear"
 )
 
-// unused is for buckets that begin in their test.
+// unused is Declaration.Unused for a bucket that its test creates.
 func unused(context.Context, *bucket.Bucket) (bool, error) { return true, nil }
 
-// emptiable starts a further bucket on the nodes of others, as one that can be emptied.
+// emptiable starts another, emptiable bucket on the nodes of others.
 func emptiable(name string, others ...*bucket.Bucket) (bs []*bucket.Bucket) {
 	for _, o := range others {
 		o.Store().Declare(name, bucket.Declaration{Unused: unused})
@@ -43,8 +43,7 @@ func mustPut(t testing.TB, b *bucket.Bucket, key, value any) bucket.Answer {
 	return a
 }
 
-// Whoever empties a bucket, with a seat or without one, everybody finds its keys free at once, and
-// those of other buckets as they were.
+// After a member or a spare empties a bucket, its keys are absent on every node at once. Other buckets are unchanged.
 func TestEmptyErasesOnlyItsBucketOnAllNodes(t *testing.T) {
 	_, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
@@ -73,7 +72,7 @@ func TestEmptyErasesOnlyItsBucketOnAllNodes(t *testing.T) {
 	require.ErrorIs(t, others[0].Empty(t.Context()), status.ErrRefused, "nobody said that it can be emptied")
 }
 
-// To ask a bucket to be emptied decides nothing, where nobody has said what it is: the first use does.
+// Only the first use decides the kind of a bucket that no node has declared emptiable.
 func TestEmptyLeavesUndeclaredBucketUndecided(t *testing.T) {
 	_, others := buckettest.NewNet(t, 2, 2, nil)
 	others[0].Store().Declare("jobs", bucket.Declaration{})
@@ -87,7 +86,7 @@ func TestEmptyLeavesUndeclaredBucketUndecided(t *testing.T) {
 	require.ErrorIs(t, err, status.ErrNotFound)
 }
 
-// acts are what clients did with the keys of a bucket, in the order of their beginnings and ends.
+// acts is the history of the clients' operations on a bucket, with their start and end times.
 type acts struct {
 	order  atomic.Uint64
 	mu     sync.Mutex
@@ -136,8 +135,8 @@ func (a *acts) add(key int, x linear.Op, what string, own paxos.Value, r bucket.
 	a.of[key] = append(a.of[key], x)
 }
 
-// check says what is wrong. Each value may be erased from the beginning of an Empty on that ends after
-// its put began. What was seen before the beginning of an Empty is not seen after its end.
+// check verifies the history. A value may be erased from the start of any Empty that returns after its put began. A
+// value seen before an Empty starts must not be seen after it returns.
 func (a *acts) check(t *testing.T) {
 	t.Helper()
 	require.NoError(t, a.failed)
@@ -151,7 +150,7 @@ func (a *acts) check(t *testing.T) {
 		var values []linear.Written
 		for v, begin := range seen {
 			if a.revs[v] == (paxos.Rev{}) {
-				continue // of an unknown end, and nobody has seen it
+				continue // its outcome is unknown, and no client saw the value
 			}
 			w := linear.Written{Value: v, Rev: a.revs[v], Erasable: linear.Never}
 			for _, e := range a.empty {
@@ -181,8 +180,8 @@ func (a *acts) check(t *testing.T) {
 	}
 }
 
-// Several nodes empty a bucket at once while others put and get, and messages are lost. No put is
-// seen after an Empty that it came before, and none comes back.
+// Several nodes empty a bucket concurrently with puts and gets, while messages are lost. No value survives a later
+// Empty, and none reappears.
 func TestConcurrentEmptyIsLinearizable(t *testing.T) {
 	n, others := buckettest.NewNet(t, 3, 4, nil)
 	bs := emptiable("jobs", others...)
@@ -228,8 +227,8 @@ func TestConcurrentEmptyIsLinearizable(t *testing.T) {
 	require.ErrorIs(t, until.Err(), context.Canceled, "%d times emptied, %d values seen", len(a.empty), len(a.revs))
 }
 
-// A node that was cut off while its bucket was emptied finds nothing of it when it is back, and a put
-// that it began before then gets the new generation.
+// A node that was partitioned while its bucket was emptied finds no old key afterwards, and a put that it began during
+// the partition gets the new generation.
 func TestPartitionedNodeSeesBucketEmptied(t *testing.T) {
 	n, others := buckettest.NewNet(t, 3, 3, nil)
 	bs := emptiable("jobs", others...)

@@ -11,18 +11,17 @@ import (
 )
 
 const (
-	// maxHistory is how many changes of keys a node remembers for people to see;
-	// historyPace is how many it records in a second. Further changes only increase a
-	// counter.
-	maxHistory          = 128
+	// maxHistory is the number of changes that a node keeps for display.
+	maxHistory = 128
+	// maxHistoryPerSecond is the number of changes recorded per second. One Missed event stands for the rest.
 	maxHistoryPerSecond = 50
-	// maxHistoryValueBytes is the length of the longest value that is recorded, in bytes.
+	// maxHistoryValueBytes is the size of the largest value that is recorded.
 	maxHistoryValueBytes = 4 << 10
 )
 
-// history is the latest changes of keys that this node learned.
+// history has the latest changes of keys that this node learned.
 type history struct {
-	// thisSecond counts the changes of this second, up to one more than are recorded.
+	// thisSecond counts the changes in the current second, and stops just above maxHistoryPerSecond.
 	thisSecond atomic.Int32
 
 	mu      sync.Mutex
@@ -30,22 +29,21 @@ type history struct {
 	total   uint64
 }
 
-// Change is an event: Chosen, Erased, or Missed if more keys changed in that second than are recorded.
+// Change is one item of the history: Chosen, Erased, or Missed if the rate limit was exceeded.
 type Change struct {
 	watch.Event
 	At     time.Time
 	Bucket string
-	// Size is the length of the value, which is left out of Entry if it is long.
+	// Size is the length of the value in bytes. Entry omits a value above maxHistoryValueBytes.
 	Size int
-	// Ended is the tie that ended an erased key, as far as this node can tell, or zero.
-	// Lost says that the connection to the tie's node was lost.
+	// Ended is the tie that probably caused an erasure, or zero if that is unknown. Lost reports that the connection to
+	// the tie's node was lost.
 	Ended paxos.Tie
 	Lost  bool
 }
 
-// History returns the recorded changes of keys after the first after ones, and the total
-// number of changes. A member learns of every key, a node without a seat only of its own
-// puts.
+// History returns the retained changes that follow the first after changes, and the total number so far. A member
+// learns of every key; a spare only of its own puts.
 func (s *Store) History(after uint64) (changes []Change, total uint64) {
 	h := &s.history
 	h.mu.Lock()
@@ -54,7 +52,8 @@ func (s *Store) History(after uint64) (changes []Change, total uint64) {
 	return slices.Clone(h.changes[len(h.changes)-int(n):]), h.total
 }
 
-// recordChange records a change of a key, before the bucket learns of it.
+// recordChange adds a change to the history. It must run before the cache is updated, because it takes the ties of an
+// erased entry from there.
 func (s *Store) recordChange(b *Bucket, l paxos.Learned) {
 	h := &s.history
 	if l.Found || l.Collected || l.Entry.IsVoid() || h.thisSecond.Load() > maxHistoryPerSecond {
@@ -81,7 +80,7 @@ func (s *Store) recordChange(b *Bucket, l paxos.Learned) {
 	h.add(p)
 }
 
-// add adds a change, unless it is known already: a node may learn of it in several ways.
+// add appends a change unless it is a duplicate: a node may learn of one change in several ways.
 func (h *history) add(p Change) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -95,7 +94,7 @@ func (h *history) add(p Change) {
 	h.changes = append(h.changes, p)
 }
 
-// erasureCause finds the tie that ended an entry; zero if several are possible.
+// erasureCause infers which tie caused an erasure. It returns the zero tie if several are possible.
 func (s *Store) erasureCause(ties []paxos.Tie) (tie paxos.Tie, lost bool) {
 	var rest []paxos.Tie
 	for _, tie := range ties {

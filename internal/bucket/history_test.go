@@ -49,7 +49,7 @@ func TestHistoryRecordsChanges(t *testing.T) {
 	require.Empty(t, past)
 }
 
-// After a flood of changes, a few are recorded, with a note that there were more.
+// A flood of changes is recorded as a few changes and one Missed event.
 func TestHistoryIsRateLimited(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	b := host.Bucket

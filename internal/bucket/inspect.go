@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// MemberVote is what a member holds for a key. If Answered is false, it did not answer.
+// MemberVote is a member's acceptor state for a key. Answered is false if the member did not reply.
 type MemberVote struct {
 	Node     string
 	Answered bool
@@ -17,11 +17,10 @@ type MemberVote struct {
 	Promised paxos.Ballot
 }
 
-// inspectTimeout is how long a member may take to answer an inspection.
+// inspectTimeout is how long Inspect waits for replies.
 const inspectTimeout = 500 * time.Millisecond
 
-// Inspect asks every member what it holds for a key, and sorts the answers by the members'
-// names. A missing answer is reported as such.
+// Inspect returns every member's acceptor state for a key, sorted by member name.
 func Inspect(ctx context.Context, b *Bucket, key any) ([]MemberVote, error) {
 	k, err := b.Key(key)
 	if err != nil {

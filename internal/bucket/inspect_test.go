@@ -30,7 +30,7 @@ func infoOf(t *testing.T, b *bucket.Bucket, key any) map[string]bucket.MemberVot
 	return by
 }
 
-// A member, and a node without a seat, report what each member holds for a key.
+// Both a member and a spare report each member's state for a key.
 func TestInspectReportsEveryMember(t *testing.T) {
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	_, err := put(bs[0], bucket.Query{Key: "k", Value: "v"})
@@ -63,7 +63,7 @@ func TestInspectReportsEveryMember(t *testing.T) {
 			}
 		}
 	}
-	net.Mute(member, other, true) // no answer in time, though it counts as connected
+	net.Mute(member, other, true) // connected, but does not reply in time
 	held := infoOf(t, member, "k")
 	require.False(t, held[other.Store().Name()].Answered)
 	require.True(t, held[member.Store().Name()].Answered)
@@ -76,7 +76,6 @@ func integer(v any) int {
 	return v.(int)
 }
 
-// Without a quorum there is no list, and the error says why.
 func TestEntriesFailsWithoutQuorum(t *testing.T) {
 	b := buckettest.Start(t, driver.Options{Size: 3}).Bucket
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)

@@ -9,22 +9,22 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// inventoryReader asks the members of a bucket what they hold.
+// inventoryReader reads the members' inventories of a bucket.
 type inventoryReader struct {
 	bucket *Bucket
-	// logs are the sequences of changes to which the members' cursors belong.
+	// logs has the ID of each member's change log, which a cursor for that member must carry.
 	logs map[paxos.NodeID]uint64
 }
 
 const (
-	// hedgeDelay is how long a member may take before all others are asked as well; after that
-	// many times as long everything is asked again.
+	// hedgeDelay is how long the first quorum may take before the request goes to all reachable members. After maxWaits
+	// such delays the attempt fails.
 	hedgeDelay, maxWaits = 100 * time.Millisecond, 20
-	// quorumRetryDelay is the pause before the next attempt while there is no quorum.
+	// quorumRetryDelay is the delay between attempts to get replies from a quorum.
 	quorumRetryDelay = 20 * time.Millisecond
 )
 
-// readQuorum returns what a quorum holds from a cursor on. It waits for one until ctx ends.
+// readQuorum returns the inventories of a quorum, starting at a cursor. It retries until ctx is done.
 func (q *inventoryReader) readQuorum(ctx context.Context, from paxos.Cursor) ([]paxos.Inventory, error) {
 	for {
 		if err := q.bucket.Store().Err(); err != nil {
@@ -44,8 +44,8 @@ func (q *inventoryReader) readQuorum(ctx context.Context, from paxos.Cursor) ([]
 	}
 }
 
-// tryQuorum asks members of a configuration, and returns nil if no quorum answers. It begins with as few
-// as can be, and this node is the quickest.
+// tryQuorum makes one attempt in one configuration, and returns nil if no quorum replies. It starts with a minimal
+// quorum, which includes this node if it is a member.
 func (q *inventoryReader) tryQuorum(ctx context.Context, cfg *paxos.Config, up []paxos.NodeID, from paxos.Cursor) []paxos.Inventory {
 	s := q.bucket.Store()
 	if i := slices.Index(up, s.Self()); i > 0 {

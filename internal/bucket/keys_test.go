@@ -17,7 +17,7 @@ func TestSplitKeyInvertsMakeKey(t *testing.T) {
 		b, c, ok := splitKey(makeKey(bucket, canonical))
 		return ok && b == bucket && c == string(canonical)
 	}, nil))
-	// Names and terms that give the same text together still give different keys.
+	// Names and terms with the same concatenation still give different keys.
 	require.NotEqual(t, makeKey("ab", []byte("c")), makeKey("a", []byte("bc")))
 	require.NotEqual(t, makeKey("", []byte("\x01a")), makeKey("\x01a", nil))
 	long := string(bytes.Repeat([]byte("x"), 300))

@@ -14,7 +14,7 @@ type listener struct{ store *Store }
 
 // Learned adds chosen entries to the history and to the caches of their buckets.
 func (x listener) Learned(entries []paxos.Learned) {
-	var b *Bucket // that of the previous key, and probably of the next
+	var b *Bucket // the bucket of the previous key, and probably of the next
 	for _, l := range entries {
 		if b == nil || !strings.HasPrefix(string(l.Key), b.prefix) {
 			b = x.store.BucketOf(l.Key)

@@ -10,46 +10,45 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Listing goes through the keys of a bucket, in the order of their places: by hash slot, and in a
-// slot by key. All that it has to know to go on is the place that it has reached. So it can be
-// continued later, by another node, and after changes of the members.
+// Listing iterates over the keys of a bucket, ordered by position (paxos.Place): by hash slot, then by key. The
+// position is its only essential state, so a listing can be resumed later, on another node, or after a reconfiguration.
 //
-// A quorum tells which keys it holds something for. What was chosen before is among that. The
-// entry of each key is then read, from memory if it stays for ever.
+// It takes the union of the inventories of a quorum, which includes every key chosen earlier, and then reads the entry
+// of each key. Final entries are read locally.
 type Listing struct {
 	inventoryReader
-	// wanted says which keys are to be read, by their encoded terms; nil for all.
+	// wanted selects keys by their encoded terms; nil selects all.
 	wanted func(key string) bool
-	// find finds the next keys, and the place up to which it has all.
+	// find sets keys to the next keys, and until to the position up to which they are complete.
 	find func(context.Context) error
-	// at is the place of the last key that was read. keys follow, up to until.
+	// at is the position of the last key that was read. keys are the unread keys between at and until.
 	at, until paxos.Place
 	keys      []paxos.Key
 	// step is how many keys are read at a time.
 	step int
 }
 
-// endOfListing is the place after all keys.
+// endOfListing is the position after all keys.
 var endOfListing = paxos.Place{Slot: paxos.Slots}
 
-// maxStep bounds step, and stepBytes is how much a step may find before the next one is shorter.
+// maxStep is the maximum number of keys per step. A step that returns more than maxStepBytes shortens the next one.
 const maxStep, maxStepBytes = 128, 1 << 20
 
-// List begins a listing behind a place.
+// List starts a listing after the given position.
 func List(b *Bucket, after paxos.Place) *Listing {
 	l := &Listing{inventoryReader: inventoryReader{b, make(map[paxos.NodeID]uint64)}, at: after, until: after, step: 8}
 	l.find = l.findPlaces
 	return l
 }
 
-// At is the place that the listing has reached.
+// At returns the position that the listing has reached.
 func (l *Listing) At() paxos.Place { return l.at }
 
-// Done says whether all keys were listed.
+// Done reports whether all keys were listed.
 func (l *Listing) Done() bool { return l.at == endOfListing }
 
-// Next returns the next entries: few, and none where keys were erased meanwhile. It waits for a
-// quorum until ctx ends. After an error it can be called again.
+// Next returns the next batch of entries, which may be empty before the listing is done. It waits for a quorum until
+// ctx is done. It can be called again after an error.
 func (l *Listing) Next(ctx context.Context) ([]watch.Event, error) {
 	if len(l.keys) == 0 && !l.Done() {
 		if err := l.find(ctx); err != nil {
@@ -69,7 +68,7 @@ func (l *Listing) Next(ctx context.Context) ([]watch.Event, error) {
 	return entries, nil
 }
 
-// nextStep is how many keys to read after a step with these entries: values may be long.
+// nextStep adapts the number of keys per step to the size of the entries that the last step found.
 func nextStep(step int, found []watch.Event) int {
 	bytes := 0
 	for _, c := range found {
@@ -81,7 +80,7 @@ func nextStep(step int, found []watch.Event) int {
 	return min(2*step, maxStep)
 }
 
-// findPlaces finds the next keys by their places, up to the first at which an answer ends.
+// findPlaces merges the next inventories of a quorum, up to the position at which the shortest one ends.
 func (l *Listing) findPlaces(ctx context.Context) error {
 	answers, err := l.readQuorum(ctx, paxos.Cursor{Slot: l.at.Slot, After: l.at.Key})
 	if err != nil {
@@ -95,7 +94,7 @@ func (l *Listing) findPlaces(ctx context.Context) error {
 	}
 	var found []paxos.Place
 	for _, inv := range answers {
-		before := found // as a rule the first answer has all keys, and each is in order
+		before := found // inventories are sorted, and the first usually has all keys
 		for _, h := range inv.Held {
 			if p := placeOf(h.Key); !h.Rev.IsZero() && p.Compare(l.until) <= 0 && l.wants(h.Key) {
 				for len(before) > 0 && before[0].Compare(p) < 0 {
@@ -121,7 +120,7 @@ func (l *Listing) wants(key paxos.Key) bool {
 
 func placeOf(key paxos.Key) paxos.Place { return paxos.Place{Slot: paxos.SlotOf(key), Key: key} }
 
-// readEntries returns the entries of those keys that hold something.
+// readEntries reads keys concurrently, and returns the live entries.
 func readEntries(ctx context.Context, b *Bucket, keys []paxos.Key) ([]watch.Event, error) {
 	chosen := b.Finals(keys)
 	var gets errgroup.Group

@@ -37,7 +37,7 @@ func fill(t *testing.T, b *bucket.Bucket, from, to int) {
 	wait.Wait()
 }
 
-// tally counts how often each key came. Its values have to be right.
+// tally counts how often each key was listed, and checks its value.
 func tally(t *testing.T, counts map[any]int, entries []watch.Event) {
 	t.Helper()
 	for _, c := range entries {
@@ -54,8 +54,8 @@ func tally(t *testing.T, counts map[any]int, entries []watch.Event) {
 	}
 }
 
-// In pages from changing nodes, a member of which ends, each key that is there the whole time comes
-// once. What comes and goes meanwhile comes once at most.
+// Pages are read from different nodes while a member stops. A key that exists throughout is listed exactly once, and
+// one that is created or erased meanwhile at most once.
 func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -67,7 +67,7 @@ func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 		_, err := put(bs[1], bucket.Query{Key: fmt.Sprint("goes", n), Value: 1, Ties: buckettest.Until(soon)})
 		require.NoError(t, err)
 	}
-	var member *bucket.Bucket // one that is not asked ends
+	var member *bucket.Bucket // a member that serves no page, to be stopped
 	for _, b := range bs[1:] {
 		if _, _, voting := b.Store().Membership(); voting {
 			member = b
@@ -103,8 +103,8 @@ func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 	}
 }
 
-// Entries come in order on each node, however long their keys are. Each that is there the whole time
-// comes once. What comes and goes meanwhile comes once at most, and what was erased does not.
+// Entries are sorted on every node, whatever the length of their keys. A key that exists throughout is listed exactly
+// once, one that changes meanwhile at most once, and an erased key never.
 func TestEntriesAreSortedAndListedOnce(t *testing.T) {
 	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	_, err := put(bs[0], bucket.Query{Key: "gone", Value: 1, Ties: buckettest.Until(time.Now().Add(50 * time.Millisecond))})
@@ -144,7 +144,6 @@ func TestEntriesAreSortedAndListedOnce(t *testing.T) {
 	}
 }
 
-// Long values come few at a time.
 func TestPagesOfLargeValuesAreShort(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	long := strings.Repeat("x", bucket.PageBytes/4)
@@ -164,7 +163,7 @@ func TestPagesOfLargeValuesAreShort(t *testing.T) {
 	require.Equal(t, 20, all)
 }
 
-// A listing remembers nothing on its node, and whoever stops it ends the work.
+// A listing adds nothing to the cache, and its work stops when the caller stops iterating.
 func TestScanDoesNotFillCache(t *testing.T) {
 	_, bs := buckettest.NewNet(t, 3, 4, nil)
 	for n := range 100 {
@@ -182,7 +181,7 @@ func TestScanDoesNotFillCache(t *testing.T) {
 			}
 			return n
 		}
-		if _, _, voting := b.Store().Membership(); voting { // its news of the last puts may be on the way
+		if _, _, voting := b.Store().Membership(); voting { // the notifications of the last puts may be in flight
 			require.Eventually(t, func() bool { return known() == 100 }, expect.Timeout, time.Millisecond)
 		}
 		before, seen := known(), 0
@@ -196,7 +195,6 @@ func TestScanDoesNotFillCache(t *testing.T) {
 	}
 }
 
-// A cursor that no page named is refused.
 func TestInvalidCursorIsRejected(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	for _, cursor := range []string{"x", "\xff\xff", "\x04\x00", "\x00\x00no key of the slot"} {

@@ -12,8 +12,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// connectedTimeout is how long a put waits for the members' answers about the node that
-// its key should be tied to. They may take driver.DialTimeout.
+// connectedTimeout is how long a put waits for the members to report whether they are connected to the node of a tie. A
+// member may have to dial that node first.
 const connectedTimeout = driver.DialTimeout + 300*time.Millisecond
 
 // Unconnected returns the number of members that are not connected to this incarnation of a node, as soon as it is
@@ -71,8 +71,8 @@ func countNoVotes(votes <-chan bool, need, of int, timeout <-chan time.Time) (no
 	return no
 }
 
-// aliveTimeout is how long a put waits for an answer about its process. Without one it
-// goes on: if the process has ended, the key is erased soon after.
+// aliveTimeout is how long a put waits to learn whether the process of a tie is running. After that it proceeds: if the
+// process has exited, the key is erased soon afterwards.
 const aliveTimeout = time.Second
 
 // Alive reports whether a process is running. It assumes so if the process is on another node and no reply arrives

@@ -37,7 +37,6 @@ func TestCountNoVotesStopsOnceDecided(t *testing.T) {
 	}
 }
 
-// Those who ask the members the same question at the same time get one answer.
 func TestConcurrentUnconnectedCallsShareOnePoll(t *testing.T) {
 	host, _, _ := linked(t)
 	finish := make(chan struct{})

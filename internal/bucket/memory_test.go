@@ -36,7 +36,7 @@ func BenchmarkMemory(b *testing.B) {
 		{"tied-each-to-a-pid", func(i int) []paxos.Tie { return []paxos.Tie{pid(i)} }},
 	} {
 		b.Run("member/"+c.name, func(b *testing.B) { memory(b, c.ties, (*peerOfMember).put) })
-		b.Run("no-seat/"+c.name, func(b *testing.B) { memory(b, c.ties, (*peerOfMember).tell) })
+		b.Run("no-seat/"+c.name, func(b *testing.B) { memory(b, c.ties, (*peerOfMember).learn) })
 	}
 }
 
@@ -113,8 +113,8 @@ func (m *peerOfMember) put(tb testing.TB, accepts []paxos.Envelope) {
 	m.send(tb, chosen...)
 }
 
-// tell makes the store's node learn entries as from the answers to its reads.
-func (m *peerOfMember) tell(tb testing.TB, accepts []paxos.Envelope) {
+// learn makes the store's node learn entries as if it had read them.
+func (m *peerOfMember) learn(tb testing.TB, accepts []paxos.Envelope) {
 	frame, err := codec.AppendFrame(nil, m.self, m.store.Self(), accepts)
 	require.NoError(tb, err)
 	_, _, envs, err := m.dec.Decode(frame)

@@ -10,8 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/tracing"
 )
 
-// Run runs an operation on a key of the bucket, and waits for its result or for the end of
-// ctx.
+// Run runs an operation on a key of the bucket, and waits for its result or until ctx is done.
 func (b *Bucket) Run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	if b.kind.Load() != permanent {
 		switch r.Kind {
@@ -24,12 +23,12 @@ func (b *Bucket) Run(ctx context.Context, r paxos.Request, p driver.WithoutQuoru
 	return b.run(ctx, r, p)
 }
 
-// run is Run for a bucket that cannot be emptied.
+// run is Run without the handling of generations.
 func (b *Bucket) run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	return b.store.Begin(ctx, &b.scope, r, p).Wait(ctx)
 }
 
-// Release gives up the entry of a key that has a rev, although its ties hold.
+// Release erases the entry of a key if it has the given rev, even though its ties hold.
 func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p driver.WithoutQuorum) error {
 	k, err := b.Key(key)
 	if err == nil {
@@ -68,8 +67,8 @@ func (o *operation) wait(ctx context.Context) (paxos.Result, error) {
 	return o.submitted.Wait(ctx)
 }
 
-// withoutIndeterminate removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome
-// does not affect the key that the caller asked for.
+// withoutIndeterminate removes ErrIndeterminate from the error of an auxiliary operation, one whose outcome does not
+// affect the caller's key.
 func (s *Store) withoutIndeterminate(err error) error {
 	var e *status.IndeterminateError
 	switch {

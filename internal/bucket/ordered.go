@@ -9,8 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Entries is Scan in the order of the encoded forms. Members find their keys by slot, so it has them
-// look through all for the first ones, and again for those that follow.
+// Entries is like Scan, but sorted by encoded key. Members index keys by slot, so each chunk of the result costs a pass
+// over all keys.
 func Entries(ctx context.Context, b *Bucket, wanted func(key string) bool) iter.Seq2[watch.Event, error] {
 	return iterate(ctx, wanted, func() *Listing { return inOrder(b) })
 }
@@ -18,7 +18,7 @@ func Entries(ctx context.Context, b *Bucket, wanted func(key string) bool) iter.
 func inOrder(b *Bucket) *Listing {
 	l, order := List(b, paxos.Place{}), acceptor.NewOrdered(b.Prefix())
 	l.find = func(ctx context.Context) error {
-		l.keys = nil // or the last ones stay in memory
+		l.keys = nil // free the previous chunk
 		for complete := false; !complete; {
 			answers, err := l.readQuorum(ctx, order.From)
 			if err != nil {

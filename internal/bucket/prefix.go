@@ -26,8 +26,8 @@ func SubscribePrefix(b *Bucket, prefix any) (*Subscription, error) {
 	return s, nil
 }
 
-// pathOf returns the kind of a canonical term followed by its elements, without their number.
-// If one term begins with another, so does its path.
+// pathOf returns the type of a canonical term followed by its elements, without their count. If one term is a prefix of
+// another, its path is a prefix of the other's path.
 func pathOf(canonical string) string {
 	const smallInt, smallTuple, largeTuple, empty, text, list, binary = 97, 104, 105, 106, 107, 108, 109 // external tags
 	switch canonical[1] {

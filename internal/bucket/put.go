@@ -91,8 +91,9 @@ func (p *PendingPut) submit(ctx context.Context) (err error) {
 	return nil
 }
 
-// admit encodes a put, and checks it against the limits of this node. If the node remembers that the
-// key has a value for ever, or is busy and knows so, it returns that. Else the put finds out.
+// admit encodes a put, checks it against the limits, and applies admission control. If the put has no ties and the key
+// has a final entry in the cache, admit returns that entry as known. An overloaded node also checks its acceptor for
+// one before it rejects the put.
 func admit(b *Bucket, q *Query) (r paxos.Request, known *paxos.Entry, a driver.Admission, err error) {
 	stats := &b.Store().Stats
 	stats.Puts.Add(1)
@@ -138,11 +139,10 @@ func encode(v any) (paxos.Value, error) {
 // buffers are for encoding values.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// maxPooledBytes is the length of the longest buffer that a value leaves behind.
+// maxPooledBytes is the capacity of the largest buffer that is returned to buffers.
 const maxPooledBytes = 64 << 10
 
-// checkLimits returns how much a put takes besides its key, or store.ErrTooLarge if it exceeds the
-// limits.
+// checkLimits returns the size of a put in bytes, without its key, or ErrTooLarge if it exceeds a limit.
 func checkLimits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 	l := b.Store().Limits()
 	switch n := len(ties); {
@@ -166,13 +166,13 @@ func checkLimits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 	return len(value) + keys + len(ties)*driver.TieBytes, nil
 }
 
-// Release gives up the entry of q.Key that has a rev although its ties hold. The rev does not tell
-// whether it has any, so the entry is read first: one without ties stays.
+// Release erases the entry of q.Key if it has the given rev. It reads the entry first, and returns ErrRefused if the
+// entry is permanent.
 func Release(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) error {
 	a, err := Read(ctx, b, q)
 	switch {
 	case errors.Is(err, status.ErrNotFound) || err == nil && a.Rev != rev:
-		return nil // it has gone
+		return nil // already erased
 	case err != nil:
 		return err
 	case !slices.ContainsFunc(a.Ties, func(tie paxos.Tie) bool { return !IsGeneration(tie) }):

@@ -34,7 +34,7 @@ func TestFirstPutWins(t *testing.T) {
 	}
 }
 
-// Requests that ask the members are timed; those answered from memory are not.
+// Requests that query the members are timed; those served from memory are not.
 func TestOnlyUncachedRequestsAreTimed(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	for _, request := range []struct {
@@ -49,7 +49,6 @@ func TestOnlyUncachedRequestsAreTimed(t *testing.T) {
 	}
 }
 
-// Requests are refused while too many are running.
 func TestRequestsOverLimitGetErrBusy(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	all, err := host.Admit(&host.Stats.PutTime, driver.DefaultLimits.UnderWay-4<<10)
@@ -67,8 +66,7 @@ func TestRequestsOverLimitGetErrBusy(t *testing.T) {
 	again.End()
 }
 
-// A put of a key that its node holds for ever is answered at once, even if hundreds of
-// other puts wait there because nothing can be decided.
+// A put of a key with a final entry returns immediately, even while hundreds of other puts wait for a quorum.
 func TestPutOfPermanentKeyNeedsNoQuorum(t *testing.T) {
 	n, bs := buckettest.NewNet(t, 3, 3, nil)
 	first, err := bucket.Propose(context.Background(), bs[0], bucket.Query{Key: "known", Value: 1})
@@ -133,7 +131,7 @@ func TestSizeLimitsAreEnforced(t *testing.T) {
 	require.ErrorIs(t, err, status.ErrNotFound, "nothing of what was refused was put")
 }
 
-// An entry with ties is given up by its rev. One that came later stays, and so does one without ties.
+// Release erases a tied entry by its rev. It affects neither a later entry nor a permanent one.
 func TestReleaseErasesOnlyTiedEntryWithRev(t *testing.T) {
 	host := buckettest.Alone(t, driver.Options{})
 	release := func(key any, rev paxos.Rev) error {

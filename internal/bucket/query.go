@@ -18,29 +18,29 @@ type Query struct {
 	Key any // any term
 	// Value of a put.
 	Value any
-	// Ties of a put, as Tie and Until add them. Err is why one of them has no Erlang form.
+	// Ties of a put, added by Tie and Until. Err is the error from encoding any of them.
 	Ties []paxos.Tie
 	Err  error
-	// Stale allows the value that was learned last.
+	// Stale allows a get to return the entry that this node learned last.
 	Stale bool
-	// Policy without a quorum.
+	// Policy selects what the request does while there is no quorum.
 	Policy driver.WithoutQuorum
-	// Window and Earlier are those of paxos.Request, for a put that a client may retry on another node.
+	// Window and Earlier are as in paxos.Request, for a put that a client may retry on another node.
 	Window, Earlier paxos.Window
 }
 
-// Answer is a live entry that is known to be chosen or, for a stale read, that was.
+// Answer is the result of a put or get: a chosen, live entry. After a stale read it may have been erased since.
 type Answer struct {
 	paxos.Entry
-	// Created says that this put created the entry.
+	// Created reports that this put created the entry.
 	Created bool
-	// Ambiguous says that an earlier attempt of this put may have created the entry.
+	// Ambiguous reports that an earlier attempt of this put may have created the entry.
 	Ambiguous bool
-	// Stale says that the entry is what this node learned last, and may be out of date.
+	// Stale reports that the entry is the one that this node learned last, and may be out of date.
 	Stale bool
 }
 
-// Outcome turns the result of an operation into an answer or an error.
+// Outcome converts the result of an operation to an Answer or an error.
 func Outcome(r paxos.Result, err error) (Answer, error) {
 	switch {
 	case err != nil:
@@ -57,25 +57,25 @@ func Outcome(r paxos.Result, err error) (Answer, error) {
 	return Answer{}, status.ErrNotFound
 }
 
-// Tie ties a put to a node, or to what a function below returns. Package proposer looks up the rest:
-// which start of the node, and which entry of a key.
+// Tie adds a tie to a put. It accepts the results of TieToPID and TieToKey directly. The put fills in the creation of a
+// node and the rev of a key (resolveTies).
 func (q *Query) Tie(tie paxos.Tie, err error) {
 	q.Ties, q.Err = append(q.Ties, tie), errors.Join(q.Err, err)
 }
 
-// TieToPID is the tie to a process.
+// TieToPID returns a tie to a process.
 func TieToPID(p etf.Pid) (paxos.Tie, error) {
 	subject, err := term.Key(p)
 	return paxos.Tie{Kind: paxos.TiePID, Subject: string(subject), Node: string(p.Node), Creation: p.Creation}, err
 }
 
-// TieToKey is a tie to another key of the bucket.
+// TieToKey returns a tie to another key of the bucket.
 func TieToKey(k any) (paxos.Tie, error) {
 	subject, err := term.Key(k)
 	return paxos.Tie{Kind: paxos.TieKey, Subject: string(subject)}, err
 }
 
-// Until ties a put to a time in place of an earlier one; to none if t is zero.
+// Until replaces the deadline of a put. A zero t removes it.
 func (q *Query) Until(t time.Time) {
 	q.Ties = slices.DeleteFunc(q.Ties, func(tie paxos.Tie) bool { return tie.Kind == paxos.TieTime })
 	if !t.IsZero() {
@@ -83,14 +83,13 @@ func (q *Query) Until(t time.Time) {
 	}
 }
 
-// milliseconds is t since 1970. A time that is more than a hundred million years away may be any such time.
+// milliseconds returns t as Unix time in milliseconds, clamped to about 146 million years to avoid overflow.
 func milliseconds(t time.Time) int64 {
 	const limit = 1 << 62 / 1000
 	return min(max(t.Unix(), -limit), limit)*1000 + int64(t.Nanosecond()/1e6)
 }
 
-// TiedTo is what an entry is tied to, as users know it. They know nothing of the generation of its
-// bucket.
+// TiedTo decodes the ties of an entry for users. It omits the tie to the bucket's generation, which is internal.
 func TiedTo(ties []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until time.Time) {
 	for _, tie := range ties {
 		switch tie.Kind {

@@ -55,13 +55,13 @@ func (r *PendingRead) Wait(ctx context.Context) (Answer, error) {
 	return Outcome(r.op.wait(ctx))
 }
 
-// readFromMemory answers a read by what this node knows, if that is final or may be stale. Otherwise it
-// returns the encoded key, and about how long the result will be: as long as what is known.
+// readFromMemory serves a read locally if this node knows a final entry, or any entry for a stale read. Otherwise it
+// returns the encoded key and an estimate of the result's size in bytes, based on the cached entry.
 func readFromMemory(b *Bucket, q *Query) (a Answer, key paxos.Key, bytes int, err error) {
 	stats := &b.Store().Stats
 	stats.Gets.Add(1)
 	e, final, key, err := b.CachedTerm(q.Key)
-	if err == nil && !final && (e == nil || q.Stale) { // who knows an entry that may go asks the members anyway
+	if err == nil && !final && (e == nil || q.Stale) { // a cached tied entry needs a quorum read anyway
 		e, final = b.Known(key)
 	}
 	if err != nil || !final && (e == nil || !q.Stale) {

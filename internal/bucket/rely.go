@@ -7,11 +7,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// Rely calls told once, when the holder can no longer rely on its entry, and uses no goroutine meanwhile. told may be
-// called from any goroutine, and must not block. Its argument is one of:
+// Rely calls onLoss once, when the holder can no longer rely on its entry, and uses no goroutine meanwhile. onLoss may
+// be called from any goroutine, and must not block. Its argument is one of:
 //
-//   - ErrErased: the entry is erased, or its deadline has passed on the clocks of a quorum. If o.Next is set, also when
-//     this member votes to erase the entry, although the entry may survive.
+//   - ErrErased: the entry is erased, or its deadline has passed on the clocks of a quorum. If holder.Next is set, also
+//     when this member votes to erase the entry, although the entry may survive.
 //   - ErrNoQuorum: too few members confirm its ties, so others may erase it from now on.
 //   - ErrClosed: the store has stopped on this node.
 //   - the cause of ctx, or the error for an invalid key.
@@ -25,6 +25,6 @@ func Rely(ctx context.Context, b *Bucket, key any, holder watch.Holder, onLoss f
 	b.Store().Rely(ctx, &holder, onLoss)
 }
 
-// NextCut returns the next moment at which this node is no longer certain of what is tied to it or
-// to its processes. Call Leave in the end.
+// NextCut returns the next moment at which this node can no longer confirm the entries tied to it or to its processes.
+// The caller must call Leave on the result.
 func NextCut(b *Bucket) *driver.Cut { return b.Store().NextCut() }

@@ -38,7 +38,7 @@ type Store struct {
 var registry = struct {
 	sync.Mutex
 	stores map[storeKey]*Store
-	made   chan struct{} // closed and replaced when a store is made
+	made   chan struct{} // closed and replaced when a store is created
 }{stores: make(map[storeKey]*Store), made: make(chan struct{})}
 
 type storeKey struct {
@@ -46,8 +46,8 @@ type storeKey struct {
 	creation uint32
 }
 
-// Of returns the store of p's node, and makes it if there is none yet. An actor that is still
-// running after the store of its stopped node was removed gets a new, closed store.
+// Of returns the store of p's node, and creates it if necessary. An actor that is still running after the store of its
+// stopped node was removed gets a new, closed store.
 func Of(n driver.Core, p gen.Process) *Store {
 	key := storeKey{p.NodeName(), p.Self().Creation}
 	registry.Lock()
@@ -70,8 +70,8 @@ func Of(n driver.Core, p gen.Process) *Store {
 	return s
 }
 
-// Any returns the store of the node with a name, in this program; if name is empty, that of any node. Of
-// several it is the first that runs, if one does. If there is none, it returns nil.
+// Any returns the store of the named node in this program, or of any node if name is empty. Among several it prefers a
+// running store, then the oldest. It returns nil if there is none.
 func Any(name string) (found *Store) {
 	registry.Lock()
 	defer registry.Unlock()
@@ -83,7 +83,7 @@ func Any(name string) (found *Store) {
 	return found
 }
 
-// preferredTo says which of two stores of this program is meant where one is: that which runs, or the older one.
+// preferredTo reports whether Any prefers s to o.
 func (s *Store) preferredTo(o *Store) bool {
 	if runs := s.Running(); runs != o.Running() {
 		return runs
@@ -104,15 +104,15 @@ func Names() (names []string) {
 	return names
 }
 
-// Made is closed when the next store is made.
+// Made returns a channel that is closed when the next store is created.
 func Made() <-chan struct{} {
 	registry.Lock()
 	defer registry.Unlock()
 	return registry.made
 }
 
-// Await waits until holds returns true for the store that find returns, which may be nil
-// at first. If that store ends, or ctx does, it returns the reason.
+// Await waits until condition is true for the store that find returns, which may be nil at first. It returns the cause
+// if that store stops or ctx is done.
 func Await(ctx context.Context, find func() *Store, condition func(*Store) bool) error {
 	for {
 		changed := Made()
@@ -135,16 +135,16 @@ func Await(ctx context.Context, find func() *Store, condition func(*Store) bool)
 	}
 }
 
-// Node is the ergo node on which the store runs.
+// Node returns the ergo node on which the store runs.
 func (s *Store) Node() node.Node {
 	n, _ := s.node.(node.Node)
 	return n
 }
 
-// Store is the store that the bucket belongs to.
+// Store returns the store that the bucket belongs to.
 func (b *Bucket) Store() *Store { return b.store }
 
-// Stop ends the store's node, and returns when its disk is closed.
+// Stop stops the store's node, and returns when its data directory is closed.
 func (s *Store) Stop() {
 	s.Node().Stop()
 	s.Close()
@@ -155,7 +155,7 @@ func (s *Store) Stop() {
 // ProcessByName returns the process that is registered under a name on this node, or nil.
 func (s *Store) ProcessByName(name string) gen.Process { return s.node.ProcessByName(name) }
 
-// closeWith closes the store when its node has ended.
+// closeWith waits for the node to stop, and then closes the store.
 func (s *Store) closeWith(n driver.Core) {
 	if n, ok := n.(interface{ Wait() }); ok {
 		n.Wait()
@@ -164,7 +164,8 @@ func (s *Store) closeWith(n driver.Core) {
 	}
 }
 
-// deregister gives back what a store holds whose node has ended, since the program may start others.
+// deregister frees the resources of a stopped store and removes it from the registry, because the program may go on to
+// start other nodes.
 func (s *Store) deregister() {
 	s.Peers().Close()
 	for _, b := range s.Buckets() {

@@ -34,7 +34,7 @@ func TestStoreOfStoppedNodeIsReleased(t *testing.T) {
 	require.Nil(t, bucket.Any(host.Name()))
 }
 
-// That also holds for one that never began: its clock does not keep it.
+// The ticker of a store that was never attached does not keep it in memory.
 func TestUnattachedStoreIsReleased(t *testing.T) {
 	forgotten := make(chan struct{})
 	func() {

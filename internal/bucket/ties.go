@@ -43,7 +43,7 @@ func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy drive
 		}
 		err = checks.Wait()
 	}
-	if ctx.Err() != nil { // the checks were cut short
+	if ctx.Err() != nil { // the checks were canceled
 		return nil, b.Store().CanceledPutError(context.Cause(ctx))
 	}
 	return ties, err
@@ -74,8 +74,8 @@ func awaitClocks(ctx context.Context, s *Store) {
 	_ = Await(ctx, func() *Store { return s }, func(*Store) bool { return s.Clocks.KnowsQuorum() })
 }
 
-// checkDeadline refuses a deadline that has passed by the clocks of a quorum. If this node's clock is
-// wrong, the caller may have gone by that, so the error says so.
+// checkDeadline rejects a deadline that has passed on the clocks of a quorum. The error mentions a skew of the local
+// clock, from which the caller may have computed the deadline.
 func checkDeadline(s *Store, until time.Time) error {
 	switch quorum, _ := s.Clocks.QuorumTime(); {
 	case quorum.Before(until):

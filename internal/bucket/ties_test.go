@@ -25,8 +25,7 @@ func linked(t *testing.T) (*buckettest.Host, *drivertest.Links, *drivertest.Moni
 	return host, l, m
 }
 
-// A tie to a node that the members are not connected to is refused. So is one to a
-// process that has ended, and one to another start of a node.
+// A put is rejected if it is tied to an unconnected node, an exited process, or another incarnation of a node.
 func TestInvalidTiesAreRejected(t *testing.T) {
 	host, l, m := linked(t)
 	process, err := bucket.TieToPID(etf.Pid{Node: "e@host", ID: 5, Creation: 7})
@@ -61,15 +60,14 @@ func TestInvalidTiesAreRejected(t *testing.T) {
 	toNode.Creation = 7
 	require.Equal(t, []paxos.Tie{process, toNode}, a.Ties)
 
-	// The only member is connected to another start of the node.
+	// The only member is connected to another incarnation of the node.
 	require.ErrorContains(t, bucket.CheckConnected(t.Context(), host.Store, paxos.Tie{Kind: paxos.TieNode, Node: "e@host", Creation: 6}), "1 of 1 members")
 }
 
-// A put that waits for answers about its ties ends with its context.
 func TestTieChecksAreCanceledWithContext(t *testing.T) {
 	host, l, _ := linked(t)
 	l.OnDial = func(context.Context, string) error {
-		<-t.Context().Done() // only the context of the put ends it
+		<-t.Context().Done() // only the context of the put can cancel it
 		return errors.New("over")
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())

@@ -39,8 +39,8 @@ func RaiseTokens(ctx context.Context, s *Store, token uint64) error {
 // promiseTimeout bounds the wait for the promise of one member before the request is repeated.
 const promiseTimeout = 2 * time.Second
 
-// collectPromises sends promise_tokens to the members that are known to support it, and waits for a
-// quorum or for all replies. unable are the members that are known not to.
+// collectPromises sends promise_tokens to the members that are known to support it, and waits for a quorum or for all
+// replies. unable are the members that are known not to support it.
 func collectPromises(ctx context.Context, s *Store, cfg *paxos.Config, token uint64) (promised int, unable []string) {
 	var members []string
 	for _, member := range paxos.Names(cfg.Members()) {

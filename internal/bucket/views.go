@@ -7,21 +7,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// Held returns how many records the node's acceptor has, how many of them are tombstones,
-// and how many ties it watches.
+// Held returns the number of records in the local acceptor, how many of them are tombstones, and the number of ties
+// that it tracks.
 func (s *Store) Held() (records, tombstones, ties int) {
 	s.View(func(v machine.View) { records, tombstones, ties = v.Held() })
 	return records, tombstones, ties
 }
 
-// Overhead are what a member keeps besides entries: how many records are promises only, and how
-// many bytes it remembers of the last changes, for watches.
+// Overhead returns what the local acceptor stores besides entries: the number of records with only a promise, and the
+// size of the change log in bytes.
 func (s *Store) Overhead() (promises, changes int) {
 	s.View(func(v machine.View) { promises, changes = v.Overhead() })
 	return promises, changes
 }
 
-// Holds returns the entry with a rev if this node's acceptor holds it, or nil.
+// Holds returns the entry with the given rev if the local acceptor stores it, or nil.
 func (s *Store) Holds(key paxos.Key, rev paxos.Rev) (e *paxos.Entry) {
 	s.View(func(v machine.View) { e = v.Holds(key, rev) })
 	return e
@@ -33,8 +33,8 @@ func (s *Store) Supports(node string, c paxos.Capability) (support paxos.Support
 	return support
 }
 
-// Reached returns the configuration of the cluster, nil before the first, and the members that this node
-// reaches with questions, if necessary through relays.
+// Reached returns the current configuration, which is nil before bootstrap, and the members that this node can reach
+// directly or through a relay.
 func (s *Store) Reached() (cfg *paxos.Config, up []paxos.NodeID) {
 	s.View(func(v machine.View) { cfg, up = v.Config(), v.Reached() })
 	if cfg == nil || cfg.Epoch == 0 {

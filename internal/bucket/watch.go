@@ -8,19 +8,19 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// MaxQueuedEvents is how many events wait for a watch before they are dropped.
+// MaxQueuedEvents is the number of events that a subscription buffers before it drops them.
 const MaxQueuedEvents = 1024
 
 // Subscription is a watch of a key or of a bucket. Except for Close, its methods are not
 // safe for concurrent use.
 type Subscription struct {
 	store *Store
-	// subscriber is nil if the store has ended before.
+	// subscriber is nil if the store had already stopped.
 	subscriber *watch.Subscriber
 	events     []watch.Event
 }
 
-// Subscribe watches a key. Close the subscription in the end.
+// Subscribe watches a key. The caller must close the subscription.
 func Subscribe(b *Bucket, key any) (*Subscription, error) {
 	k, err := b.Key(key)
 	if err != nil {
@@ -38,15 +38,14 @@ func subscribe(b *Bucket, key paxos.Key) *Subscription {
 	return s
 }
 
-// Close ends the subscription.
+// Close cancels the subscription.
 func (s *Subscription) Close() {
 	if s.subscriber != nil {
 		s.store.Unsubscribe(s.subscriber)
 	}
 }
 
-// Next waits for the next event. It returns an error when ctx ends, or ErrClosed when the
-// store stops on this node.
+// Next waits for the next event. It returns the cause of ctx when ctx is done, or ErrClosed when the store stops.
 func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 	for len(s.events) == 0 {
 		if s.subscriber == nil {

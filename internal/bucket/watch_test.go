@@ -74,7 +74,7 @@ func (f *follower) take(c watch.Event) {
 	}
 }
 
-// agrees says whether the follower is current and knows the value of a key.
+// agrees reports whether the follower is current and has the value of a key.
 func (f *follower) agrees(t *testing.T, key int, a bucket.Answer, err error) bool {
 	raw, encodeErr := term.Key(key)
 	require.NoError(t, encodeErr)
@@ -101,8 +101,8 @@ func put(b *bucket.Bucket, q bucket.Query) (bucket.Answer, error) {
 	return buckettest.Put(ctx, b, q)
 }
 
-// Messages are lost, and connections are cut and healed, on members and on a node without
-// a seat. The watches get everything in order, and in the end the last state of each key.
+// Members and a spare lose messages and are partitioned repeatedly. The watches deliver events in order, and eventually
+// the last state of each key.
 func TestWatchConvergesOnLossyNetwork(t *testing.T) {
 	const keys = 12
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
@@ -189,8 +189,8 @@ func next(t *testing.T, s *bucket.Subscription) watch.Event {
 	return c
 }
 
-// A watch of a key and one of the bucket learn that a part of the bucket is down. The last of them to
-// end leaves nothing behind.
+// Watches of a key and of the bucket are notified when one of the bucket's actors exits. Closing the last one frees the
+// feed.
 func TestWatchIsInterruptedWhenActorExits(t *testing.T) {
 	b := buckettest.Alone(t, driver.Options{}).Bucket
 	one, err := bucket.Subscribe(b, "k")
@@ -214,7 +214,7 @@ func TestWatchIsInterruptedWhenActorExits(t *testing.T) {
 	require.False(t, watches(b))
 }
 
-// watches says whether anybody watches keys on a node.
+// watches reports whether a node has any watch.
 func watches(b *bucket.Bucket) (yes bool) {
 	b.Store().View(func(v machine.View) { yes = !v.WatchesIdle() })
 	return yes

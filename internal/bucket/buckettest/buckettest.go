@@ -62,10 +62,10 @@ func NewNet(t testing.TB, size, nodes int, transport peers.Transport) (Net, []*b
 	return Net{n}, buckets
 }
 
-// Cut ends the connection between the nodes of two buckets, or allows it again.
+// Cut partitions the nodes of two buckets, or heals the partition.
 func (n Net) Cut(a, b *bucket.Bucket, cut bool) { n.SetCut(a.Store(), b.Store(), cut) }
 
-// Mute loses everything between the nodes of two buckets, and neither of them notices.
+// Mute silently drops all messages between the nodes of two buckets.
 func (n Net) Mute(a, b *bucket.Bucket, mute bool) { n.SetMute(a.Store(), b.Store(), mute) }
 
 // Open opens all roles of a bucket.
