@@ -195,10 +195,10 @@ func TestTiedPutNeedsQuorumConnectedToItsNode(t *testing.T) {
 		}
 		_, err := nodes[0].Put(k, 1, cluster.Options{Nodes: []string{e.Name}})
 		require.ErrorIs(t, err, paxoskv.ErrInvalidValue)
-		require.ErrorContains(t, err, e.Name+" is not connected to 2 of 3 members")
+		require.ErrorContains(t, err, e.Name+": it is not connected to 2 of 3 members")
 		_, err = nodes[1].Put(k, 1, cluster.Options{Nodes: []string{e.Name}})
 		require.ErrorIs(t, err, paxoskv.ErrInvalidValue)
-		require.ErrorContains(t, err, e.Name+" is not connected")
+		require.ErrorContains(t, err, e.Name+": the node is not connected")
 		gone(t, nodes, k)
 
 		tell(t, nodes[1], e)

@@ -237,7 +237,7 @@ const maxNameLength = 245
 // CheckBucket returns an error if name is not a valid bucket name.
 func CheckBucket(name string) error {
 	if n := utf8.RuneCountInString(name); n < 1 || n > maxNameLength || !utf8.ValidString(name) {
-		return fmt.Errorf("the name of a bucket has 1 to %d characters, not %d", maxNameLength, n)
+		return fmt.Errorf("a bucket name must be 1 to %d characters of valid UTF-8, got %d", maxNameLength, n)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ const pageBytes = 1 << 20
 func Page(ctx context.Context, b *Bucket, wanted func(key string) bool, after []byte, limit int) (entries []watch.Event, next []byte, err error) {
 	from, ok := b.Place(after)
 	if !ok {
-		return nil, nil, fmt.Errorf("%w: this cursor is of no page of keys", ErrBadRequest)
+		return nil, nil, fmt.Errorf("%w: invalid cursor; pass the cursor that the previous page returned", ErrBadRequest)
 	}
 	l, bytes := List(b, from), 0
 	l.wanted, l.step = wanted, 1 // entries that are read and do not fit are read again for the next page

@@ -106,7 +106,7 @@ func admit(b *Bucket, q *Query) (r paxos.Request, known *paxos.Entry, a driver.A
 		return r, nil, a, fmt.Errorf("value: %w", err)
 	}
 	if q.Err != nil {
-		return r, nil, a, fmt.Errorf("what the key is to be tied to: %w", q.Err)
+		return r, nil, a, fmt.Errorf("tie: %w", q.Err)
 	}
 	size, err := checkLimits(b, value, q.Ties)
 	if err != nil {
@@ -149,7 +149,7 @@ func checkLimits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 	case len(value) > l.Value:
 		return 0, driver.TooLarge("value", len(value), l.Value)
 	case n > l.Ties:
-		return 0, fmt.Errorf("%w: tied to %d things, and at most %d are allowed", status.ErrTooLarge, n, l.Ties)
+		return 0, fmt.Errorf("%w: the put has %d ties, and at most %d are allowed", status.ErrTooLarge, n, l.Ties)
 	}
 	keys := 0
 	for _, tie := range ties {
@@ -160,7 +160,7 @@ func checkLimits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 			return 0, driver.TooLarge("key", n, l.Key)
 		}
 		if keys += len(b.Prefix()) + len(tie.Subject); keys > l.Key {
-			return 0, fmt.Errorf("%w: tied to keys of more than the %d bytes that are allowed together", status.ErrTooLarge, l.Key)
+			return 0, fmt.Errorf("%w: the keys in the ties exceed %d bytes in total", status.ErrTooLarge, l.Key)
 		}
 	}
 	return len(value) + keys + len(ties)*driver.TieBytes, nil
@@ -176,7 +176,7 @@ func Release(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) error {
 	case err != nil:
 		return err
 	case !slices.ContainsFunc(a.Ties, func(tie paxos.Tie) bool { return !IsGeneration(tie) }):
-		return fmt.Errorf("%w: %s is tied to nothing, so it stays", status.ErrRefused, term.Format(q.Key))
+		return fmt.Errorf("%w: cannot release %s: the key is permanent", status.ErrRefused, term.Format(q.Key))
 	}
 	return b.Release(ctx, q.Key, rev, q.Policy)
 }

@@ -112,9 +112,9 @@ func TestSizeLimitsAreEnforced(t *testing.T) {
 	}{
 		"key":          {bucket.Query{Key: make([]byte, len(key)+1), Value: 1}, "a key of 1001 bytes, and at most 1000"},
 		"value":        {bucket.Query{Key: 1, Value: make([]byte, len(value)+1)}, "a value of 2001 bytes, and at most 2000"},
-		"ties":         {bucket.Query{Key: 1, Value: 1, Ties: make([]paxos.Tie, 4)}, "tied to 4 things, and at most 3"},
+		"ties":         {bucket.Query{Key: 1, Value: 1, Ties: make([]paxos.Tie, 4)}, "4 ties, and at most 3"},
 		"key of a tie": {toKeys(make([]byte, 2000)), "a key of"},
-		"keys of ties": {toKeys(make([]byte, 600), make([]byte, 600)), "together"},
+		"keys of ties": {toKeys(make([]byte, 600), make([]byte, 600)), "in total"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := bucket.Propose(t.Context(), host.Bucket, c.q)

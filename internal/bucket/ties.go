@@ -81,9 +81,9 @@ func checkDeadline(s *Store, until time.Time) error {
 	case quorum.Before(until):
 		return nil
 	case s.Clocks.DescribeSkew() != "":
-		return invalid("the time %s has passed: %s", until.Format(time.RFC3339Nano), s.Clocks.DescribeSkew())
+		return invalid("the deadline %s has passed: %s", until.Format(time.RFC3339Nano), s.Clocks.DescribeSkew())
 	}
-	return invalid("the time %s has passed", until.Format(time.RFC3339Nano))
+	return invalid("the deadline %s has passed", until.Format(time.RFC3339Nano))
 }
 
 // resolveKey fills in the rev of a tie to another key. If the tie names a rev, the entry must have it.
@@ -95,11 +95,11 @@ func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.Wi
 	}
 	switch a, err := Read(ctx, b, q); {
 	case errors.Is(err, status.ErrNotFound):
-		return invalid("the key %s holds nothing", term.Format(q.Key))
+		return invalid("cannot tie the key to the key %s: it does not exist", term.Format(q.Key))
 	case err != nil:
 		return err
 	case !tie.Rev.IsZero() && tie.Rev != a.Rev:
-		return invalid("the key %s has the rev %s, not %s", term.Format(q.Key), a.Rev, tie.Rev)
+		return invalid("cannot tie the key to the key %s: its rev is %s, not %s", term.Format(q.Key), a.Rev, tie.Rev)
 	default:
 		tie.Subject, tie.Rev = string(key), a.Rev
 		return nil
@@ -109,7 +109,7 @@ func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.Wi
 // resolveNode fills in the current creation of a tie to a node.
 func resolveNode(ctx context.Context, s *Store, tie *paxos.Tie) error {
 	if tie.Creation = s.Reach(ctx, tie.Node, 0); tie.Creation == 0 {
-		return invalid("the node %s is not connected", tie.Node)
+		return invalid("cannot tie the key to %s: the node is not connected", tie.Node)
 	}
 	return checkConnected(ctx, s, *tie)
 }
@@ -119,14 +119,14 @@ func checkProcess(ctx context.Context, s *Store, tie paxos.Tie) error {
 	pid, _ := term.PID(tie.Subject)
 	switch creation := s.Reach(ctx, tie.Node, tie.Creation); {
 	case creation == 0:
-		return invalid("the node of %s is not connected", term.Format(pid))
+		return invalid("cannot tie the key to %s: its node is not connected", term.Format(pid))
 	case creation != tie.Creation:
-		return invalid("%s is of another life of its node", term.Format(pid))
+		return invalid("cannot tie the key to %s: it belongs to another incarnation of its node", term.Format(pid))
 	}
 	checks, ctx := errgroup.WithContext(ctx)
 	checks.Go(func() error {
 		if !s.Alive(ctx, pid) {
-			return invalid("%s is not alive", term.Format(pid))
+			return invalid("cannot tie the key to %s: the process is not alive", term.Format(pid))
 		}
 		return nil
 	})
@@ -141,7 +141,8 @@ func checkConnected(ctx context.Context, s *Store, tie paxos.Tie) error {
 		return nil
 	}
 	if without, need, of := s.Unconnected(ctx, tie.Node, tie.Creation); of-without < need {
-		return invalid("the node %s is not connected to %d of %d members, and has to be to %d", tie.Node, without, of, need)
+		return invalid("cannot tie the key to %s: it is not connected to %d of %d members and needs connections to %d; "+
+			"check that the members can reach it", tie.Node, without, of, need)
 	}
 	return nil
 }

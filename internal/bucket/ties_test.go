@@ -40,15 +40,15 @@ func TestInvalidTiesAreRejected(t *testing.T) {
 	}
 	refused(buckettest.Nodes("e@host"), "not connected")
 	refused([]paxos.Tie{process}, "not connected")
-	refused([]paxos.Tie{another}, "holds nothing")
+	refused([]paxos.Tie{another}, "does not exist")
 	successor, err := bucket.Propose(t.Context(), host.Bucket, bucket.Query{Key: "another", Value: 1})
 	require.NoError(t, err)
 	another.Rev = successor.Rev
 	another.Rev.Counter--
-	refused([]paxos.Tie{another}, "has the rev")
+	refused([]paxos.Tie{another}, "its rev is")
 	l.Set("e@host", 8, 1)
 	host.Node.Connect(host, "e@host")
-	refused([]paxos.Tie{process}, "another life")
+	refused([]paxos.Tie{process}, "another incarnation")
 	l.Set("e@host", 7, 2)
 	host.Node.Connect(host, "e@host")
 	m.Dead = true

@@ -160,7 +160,7 @@ func TestInvalidFlagsAreRejected(t *testing.T) {
 		"--tls-cert c --tls-key k":             "--tls-cert, --tls-key and --tls-ca must be used together",
 		"--data-dir=":                          "it is empty",
 		"--bucket=":                            "it is empty",
-		"--bucket " + strings.Repeat("b", 246): "the name of a bucket has 1 to 245 characters",
+		"--bucket " + strings.Repeat("b", 246): "a bucket name must be 1 to 245 characters",
 		"--log-level loud":                     "not one of debug, info, warn and error",
 		"--log-level=":                         "not one of",
 		"--log-level info+1":                   "not one of",
