@@ -206,7 +206,7 @@ func (h handshake) exchangeNames(peer string) (them shake.Challenge, err error) 
 	return them, h.wire.checkPeer(them.Name)
 }
 
-// handleStatus acts on the peer's status. On "alive" (the peer has a connection for this name), it tells
+// handleStatus acts on the peer's status. On "alive" (the peer has a connection for this name), it requests
 // the peer to continue: this node would not dial if its end were open. It backs off instead with
 // Options.GiveWay, or if this node is a known duplicate and the peer does not probe the existing connection
 // itself.

@@ -113,7 +113,7 @@ func (w *Wire) Contacts() map[string]string {
 	return contacts
 }
 
-// connectionErrors returns the last connection error of each node that Connect was called for; nil for a
+// errs returns the last connection error of each node that Connect was called for; nil for a
 // connected node.
 func (w *Wire) errs() map[string]error {
 	rejected, errs := w.recentRejections(), make(map[string]error)

@@ -42,7 +42,7 @@ func (e *encoder) tuple(t etf.Tuple, depth int) error {
 	return e.elements(t, depth)
 }
 
-// list appends a proper list, as a STRING_EXT if it has at most maxStringLen elements and all are
+// list appends a proper list, as a STRING_EXT if it has at most 65,535 elements and all are
 // bytes.
 func (e *encoder) list(l etf.List, depth int) error {
 	if len(l) == 0 {

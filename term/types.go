@@ -6,7 +6,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// Raw is one complete encoded term, including the version byte 131. Encode accepts it in place of any
+// Raw is one complete encoded term, including the version byte 131. Encode accepts it instead of any
 // value and writes it unchanged, so that a value can pass through without being decoded. Decode never
 // returns it.
 type Raw []byte

@@ -49,7 +49,7 @@ type state struct {
 }
 
 // New returns the behaviour of the actor, which is started with the bucket's name. A restart loses nothing: promises
-// and votes are in the store, which lives as long as the node.
+// and votes are in the store, which exists as long as the node.
 func New() gen.ServerBehavior { return &server{} }
 
 // Init opens the bucket's acceptor role.

@@ -25,8 +25,8 @@ const (
 	// cutBefore is how much earlier the first of five positions is disconnected from the last, so that it misses the
 	// latest puts.
 	cutBefore = 300 * time.Millisecond
-	// cutMost is the threshold at which an outage counts as lasting for the whole partition.
-	cutMost = 6 * time.Second
+	// maxOutage is the threshold at which an outage counts as lasting for the whole partition.
+	maxOutage = 6 * time.Second
 )
 
 var three, five = network{members: nodes}, network{members: 5}

@@ -52,20 +52,20 @@ func (c *cluster) registerNames(count int, most time.Duration) (f figures, err e
 	ctx, cancel := context.WithTimeout(c.ctx, most+patience)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = p.Cmd.Process.Kill() })()
-	var said struct {
+	var result struct {
 		Took   int
 		Failed int
 		Waits  []int
 	}
-	if err := json.NewDecoder(p.Out).Decode(&said); err != nil {
-		return f, fmt.Errorf("the Erlang node says nothing: %w", err)
+	if err := json.NewDecoder(p.Out).Decode(&result); err != nil {
+		return f, fmt.Errorf("cannot read the result of the Erlang node: %w", err)
 	}
 	times := make(histogram)
-	for _, us := range said.Waits {
+	for _, us := range result.Waits {
 		times.add(time.Duration(us)*time.Microsecond, 1)
 	}
 	f = newFigures(measured{Times: times})
-	f[seconds], f[failed] = float64(said.Took)/1e6, float64(said.Failed)
+	f[seconds], f[failed] = float64(result.Took)/1e6, float64(result.Failed)
 	return f, nil
 }
 

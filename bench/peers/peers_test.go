@@ -60,7 +60,7 @@ func madeUp(t *testing.T) *results {
 					is.Figures[metric] = float64(10 + round)
 				}
 				if s == cuts[0] && c.name != ours {
-					is.Figures[byPlace+2] = ms(cutMost) + 100
+					is.Figures[byPlace+2] = ms(maxOutage) + 100
 				}
 				if s == farPuts && c.name == "hashicorp/raft" {
 					is.Figures, is.Failed = figures{}, "node 1 does not answer: EOF"

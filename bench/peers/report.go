@@ -186,8 +186,8 @@ func (s summary) cutRow(b *strings.Builder, of scenario, c contender) {
 		switch {
 		case place >= of.clients:
 			fmt.Fprintf(b, " %s |", lost)
-		case none >= ms(cutMost):
-			fmt.Fprintf(b, " over %.0f |", ms(cutMost))
+		case none >= ms(maxOutage):
+			fmt.Fprintf(b, " over %.0f |", ms(maxOutage))
 		default:
 			fmt.Fprintf(b, " %s |", short(none))
 		}

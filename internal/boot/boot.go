@@ -47,7 +47,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 		return nil, nil, err
 	}
 	peersKnown := make(chan struct{})
-	o.Store.Told = peersKnown
+	o.Store.PeersKnown = peersKnown
 	s, wire, err := startNode(ctx, name, o)
 	if err != nil {
 		httpServer.Close()

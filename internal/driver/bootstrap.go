@@ -32,9 +32,9 @@ func (d *Driver) findUnconnected() (a membership.Unconnected) {
 		return a
 	}
 	select {
-	case <-d.opts.Told:
+	case <-d.opts.PeersKnown:
 	default:
-		a.Untried = d.opts.Told != nil
+		a.Untried = d.opts.PeersKnown != nil
 	}
 	transport := d.peers.Transport()
 	trouble := transport.Trouble()

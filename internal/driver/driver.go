@@ -119,9 +119,9 @@ type Options struct {
 	// IgnoreRefusals allows the bootstrap of an empty cluster although the handshake with a running, configured peer is
 	// rejected.
 	IgnoreRefusals bool
-	// Told is closed once the node's configured peers are known; nil means that they already are. The node does not
+	// PeersKnown is closed once the node's configured peers are known; nil means that they already are. The node does not
 	// bootstrap a cluster before it has tried to connect to them.
-	Told <-chan struct{}
+	PeersKnown <-chan struct{}
 	// Logger receives the log; nil discards it.
 	Logger *slog.Logger
 	// Traces receives the spans of puts; nil turns tracing off.

@@ -15,7 +15,7 @@ func TestWaitForUntriedPeersUsesMonotonicTime(t *testing.T) {
 	d, _, _ := newDriver(t, 3)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.opts.Told = make(chan struct{})
+	d.opts.PeersKnown = make(chan struct{})
 	life := paxos.NodeID{Name: d.name, Incarnation: uint64(time.Now().AddDate(1, 0, 0).UnixMilli()) << 16}
 	d.id.Store(&identity{life, life})
 	require.True(t, d.findUnconnected().Untried)

@@ -53,7 +53,7 @@ func (d *Driver) InterruptWatches(bucket paxos.Key) {
 // goroutine, because a program may have very many.
 func (d *Driver) Rely(ctx context.Context, o *watch.Holder, notify func(why error)) {
 	r := &holderWatch{notify: notify}
-	o.Told = r.onLoss
+	o.OnLoss = r.onLoss
 	d.submit(input{run: func(b *batch) {
 		if d.core != nil {
 			d.watches.AddHolder(now(), o, &b.out)

@@ -40,7 +40,7 @@ type Transport interface {
 
 	// Port returns the port on which this node listens.
 	Port() uint16
-	// Mapper returns the port of the port mapper in use, or 0.
+	// Mapper returns the EPMD port in use, or 0.
 	Mapper() uint16
 	// Address returns the address on which a node listens, or "" if it is unknown.
 	Address(name string) string

@@ -49,7 +49,7 @@ var (
 	// ErrSameCreation: the node has the same Erlang creation as an earlier start, so
 	// their processes could not be distinguished. Start it again, or with package dist,
 	// which draws random creations; ergo alone uses the time in seconds.
-	ErrSameCreation = errors.New("the node has the creation of an earlier life")
+	ErrSameCreation = errors.New("the node has the creation of an earlier incarnation")
 	// ErrAlreadyStarted: the node already has a cluster service, or a bucket of that
 	// name.
 	ErrAlreadyStarted = errors.New("already started")

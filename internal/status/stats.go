@@ -3,7 +3,7 @@ package status
 import "sync/atomic"
 
 // Stats counts what happens on a node. All counts are totals since the node's start,
-// unless their comment says otherwise.
+// unless documented otherwise.
 type Stats struct {
 	Puts, Gets                       atomic.Uint64 // requests
 	PutsKnown, GetsKnown             atomic.Uint64 // those answered from memory, without a message

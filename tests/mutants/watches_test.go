@@ -85,8 +85,8 @@ var watches = []fault{
 		one("fast.go", "	suspects = suspects && p.showsTime(o.ballot)\n", ""),
 		own("TestDelayedSuspicionErasesNothingAfterTokensAreRaised"), "was not notified"},
 	{"an end that no owner is told",
-		one("holders.go", "	out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.Told, Erased: erased})\n",
-			"	if !erased {\n		out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.Told, Erased: erased})\n	}\n"),
+		one("holders.go", "	out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.OnLoss, Erased: erased})\n",
+			"	if !erased {\n		out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.OnLoss, Erased: erased})\n	}\n"),
 		seeds("owners"), "is not told that"},
 }
 

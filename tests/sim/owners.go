@@ -26,7 +26,7 @@ func (l *incarnation) addHolder(c *call) {
 		return
 	}
 	o := &holder{on: l, ties: c.ties, superseded: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, Holder: watch.Holder{Prefix: "x", Key: c.key, Rev: c.rev}}
-	o.Told, o.Confirmed, o.Node, o.stops = o.onLoss, o.onConfirmed, l.name, neverAt
+	o.OnLoss, o.Confirmed, o.Node, o.stops = o.onLoss, o.onConfirmed, l.name, neverAt
 	if l.w.opt.Probes && c.ties[0].Kind == paxos.TieNode {
 		o.Node = c.ties[0].Node
 	}

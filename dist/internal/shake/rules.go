@@ -78,7 +78,7 @@ type Situation struct {
 // the node with the greater name.
 //
 // An existing connection to A may be left over from a partition or from an earlier incarnation, or may
-// belong to another running node with the same name. AliveAsked tells A that B probes the existing
+// belong to another running node with the same name. AliveAsked notifies A that B probes the existing
 // connection before replacing it.
 func (s Situation) Answer() Status {
 	switch {

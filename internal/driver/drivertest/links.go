@@ -104,9 +104,9 @@ func (m *Monitor) Connected(nodes []string, _ string, _ uint32, answer func(bool
 }
 
 // End stops the process and reports its exit immediately.
-func (m *Monitor) End(_ etf.Pid, end, told func()) {
+func (m *Monitor) End(_ etf.Pid, end, done func()) {
 	end()
-	told()
+	done()
 }
 
 // Ended does nothing.

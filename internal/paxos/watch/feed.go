@@ -134,7 +134,7 @@ func (f *Feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 // predecessor of e counts: it may have been erased before the watch started, but it may also have been put since.
 //
 // If e names no predecessor, other entries may have been put and erased, unless no tombstone of its slot was
-// collected since the key was last seen empty. A feed that lacks history cannot tell when that was.
+// collected since the key was last seen empty. A feed that lacks history cannot determine when that was.
 func (f *Feed) hasGap(key paxos.Key, k keyState, e *paxos.Entry) bool {
 	switch {
 	case e.Prev.IsZero() && !k.live() && (!k.rev().IsZero() || k.floor().Less(e.After) || f.lacksHistoryOf(key) && !e.After.IsZero()):

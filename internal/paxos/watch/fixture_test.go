@@ -154,7 +154,7 @@ type told struct {
 func (n *testNode) own(o Holder) *told {
 	x := &told{Holder: &o, n: n}
 	o.Prefix = prefix
-	x.Told = func(erased bool) {
+	x.OnLoss = func(erased bool) {
 		require.Zero(n.c.t, x.at, "once")
 		x.at, x.erased = n.c.Now, erased
 	}

@@ -22,8 +22,8 @@ type Holder struct {
 	// Next marks a candidate, which wants to put the key next. It is notified as soon as an erasure starts,
 	// although the entry may then survive.
 	Next bool
-	// Told is the callback that the driver calls to deliver the LossNotice.
-	Told func(erased bool)
+	// OnLoss is the callback that the driver calls to deliver the LossNotice.
+	OnLoss func(erased bool)
 	// Node is the node on which the holder runs; empty means this one.
 	Node string
 	// Confirmed, if set, is called once when the holder may start to rely on the entry, unless it is notified of the
@@ -172,7 +172,7 @@ func (w *Watches) RemoveHolder(o *Holder) {
 // notifyLoss removes a holder and outputs its LossNotice.
 func (w *Watches) notifyLoss(o *Holder, erased bool, out *paxos.Output) {
 	w.RemoveHolder(o)
-	out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.Told, Erased: erased})
+	out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.OnLoss, Erased: erased})
 }
 
 // watchKey subscribes to a holder's key, and adds the holder to its group.
@@ -205,10 +205,10 @@ func (w *Watches) watchDueKeys(until int64, out *paxos.Output) {
 func (w *Watches) checkHolders(out *paxos.Output) {
 	for i := len(w.feeds) - 1; i >= 0; i-- { // backwards, because a notification may close the feed
 		f := w.feeds[i]
-		news := f.holdersToCheck
+		holders := f.holdersToCheck
 		f.holdersToCheck = nil
-		slices.SortFunc(news, func(a, b *Holder) int { return cmp.Compare(a.serial, b.serial) })
-		for _, o := range news {
+		slices.SortFunc(holders, func(a, b *Holder) int { return cmp.Compare(a.serial, b.serial) })
+		for _, o := range holders {
 			if o.removed || o.watch == nil || o.watch.slot == waiting {
 				continue
 			}

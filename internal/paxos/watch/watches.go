@@ -30,7 +30,7 @@ type Watches struct {
 	// Lasting reports whether a tie is to an internal key that is erased only on request, such as the generation of
 	// a bucket. It may be nil.
 	Lasting func(paxos.Tie) bool
-	// Probe requests a sign of life from a node, and must not block. The caller reports the reply with Heard. It is
+	// Probe requests a reply from a node, and must not block. The caller reports the reply with Heard. It is
 	// nil if the distribution cannot probe; a member then confirms each connected node, and has no handover.
 	Probe func(node string)
 }

@@ -35,10 +35,10 @@ function drawTimes(marks) {
   put('marks');
   let left = Infinity;
   for (const mark of marks.toReversed()) {
-    const said = label(since(mark.at), sentence(mark.text).slice(0, -1));
-    $('marks').append(said);
-    const box = said.getBoundingClientRect();
-    if (box.right + 8 > left) said.remove();
+    const caption = label(since(mark.at), sentence(mark.text).slice(0, -1));
+    $('marks').append(caption);
+    const box = caption.getBoundingClientRect();
+    if (box.right + 8 > left) caption.remove();
     else left = box.left;
   }
 }

@@ -8,7 +8,7 @@ import {drawBuckets, take, flow} from './stream.js';
 import {look, again, lookAtAddress} from './lookup.js';
 
 let now = null; // the cluster state, accumulated from events
-let heard = 0; // when the last state event arrived, by the browser's clock
+let lastStateAt = 0; // when the last state event arrived, by the browser's clock
 
 // The favicon's color and shape for each severity.
 const icons = {
@@ -60,7 +60,7 @@ function finding(f, i) {
 
 function draw() {
   if (!now) return;
-  const silent = Date.now() - heard > 3e3;
+  const silent = Date.now() - lastStateAt > 3e3;
   const voting = now.nodes.filter(n => n.seat && n.state === 'votes').length;
   const level = levelOf(now, silent);
   document.body.dataset.level = level;
@@ -81,9 +81,9 @@ function draw() {
   if (changed('states', now.nodes.map(n => [n.name, n.state]))) again();
 }
 
-function hear(event) {
+function onState(event) {
   const first = !now;
-  heard = Date.now();
+  lastStateAt = Date.now();
   now = {...now, ...JSON.parse(event.data)};
   setClock(now.now);
   setNames(now.names);
@@ -98,7 +98,7 @@ function connect() {
   let fresh = true;
   source = new EventSource('live');
   source.addEventListener('open', () => { fresh = true });
-  source.addEventListener('state', hear);
+  source.addEventListener('state', onState);
   source.addEventListener('keys', event => {
     take(JSON.parse(event.data), fresh);
     fresh = false;

@@ -7,7 +7,7 @@ import {share, shown, suggest, again} from './lookup.js';
 
 const most = 80; // lines
 const waiting = [];
-let heard = {chosen: 0, erased: 0};
+let unannounced = {chosen: 0, erased: 0};
 let only = ''; // the bucket that is shown, '' for all
 
 // take queues key changes. If fresh is set, they replace the list.
@@ -49,7 +49,7 @@ function add(change) {
   $('events').prepend(change.kind === 'more' ? moreLine(change) : line(change, recent));
   while ($('events').children.length > most) $('events').lastChild.remove();
   if (change.kind === 'more') return;
-  heard[change.kind]++;
+  unannounced[change.kind]++;
   if (change.key === shown()) again();
   if (change.kind === 'chosen' && recent) pulse(change.by);
   if (change.kind === 'chosen' && change.whole) suggest(change.key);
@@ -103,6 +103,6 @@ $('events').onclick = event => { if (event.target.matches('button')) share(event
 
 // Screen readers get a periodic summary instead of every line.
 setInterval(() => {
-  if (heard.chosen + heard.erased && !document.hidden) text('said', `${heard.chosen} chosen, ${heard.erased} erased`);
-  heard = {chosen: 0, erased: 0};
+  if (unannounced.chosen + unannounced.erased && !document.hidden) text('said', `${unannounced.chosen} chosen, ${unannounced.erased} erased`);
+  unannounced = {chosen: 0, erased: 0};
 }, 2e4);
