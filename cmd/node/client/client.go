@@ -141,17 +141,12 @@ func (c *Client) Listen(ctx context.Context) (etf.Pid, <-chan etf.Term, error) {
 	return p.Self(), messages, nil
 }
 
-// listener is a process that forwards its messages to a channel.
+// listener is a process that forwards its messages to a channel. It does not use ergo's own loop, which can
+// deadlock when several callbacks in a row return a stop status.
 type listener struct {
-	gen.Server
+	ergoext.Server
 	ctx      context.Context
 	messages chan<- etf.Term
-}
-
-// ProcessLoop runs the server, and makes it safe to send an exit signal to the process while it terminates.
-func (l *listener) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
-	defer ergoext.Ending(p)
-	return l.Server.ProcessLoop(p, started)
 }
 
 // HandleInfo forwards a message to the channel.
