@@ -68,7 +68,7 @@ func (x listener) Read(key paxos.Key) (wait func() (paxos.Result, error)) {
 	if b == nil {
 		return nil
 	}
-	op := b.begin(context.Background(), paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
+	op := b.begin(context.Background(), &paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
 	return func() (paxos.Result, error) { return op.wait(context.Background()) }
 }
 

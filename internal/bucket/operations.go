@@ -25,7 +25,7 @@ func (b *Bucket) Run(ctx context.Context, r paxos.Request, p driver.WithoutQuoru
 
 // run is Run without the handling of generations.
 func (b *Bucket) run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
-	return b.store.Begin(ctx, &b.scope, r, p).Wait(ctx)
+	return b.store.Begin(ctx, &b.scope, &r, p).Wait(ctx)
 }
 
 // Release erases the entry of a key if it has the given rev, even though its ties hold.
@@ -37,32 +37,31 @@ func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p driver.W
 	return err
 }
 
-// operation is a request between begin and wait.
+// operation is a request between begin and wait. One of its fields is set. It does not contain the request, because
+// copies of that slow down every put and get.
 type operation struct {
-	bucket *Bucket
-	// submitted is nil if the request runs entirely in wait. Only then are request and policy set.
 	submitted *driver.Operation
-	request   paxos.Request
-	policy    driver.WithoutQuorum
+	deferred  func(context.Context) (paxos.Result, error)
 }
 
 // begin is the first half of Run: it does not block, and the caller must call wait once. In a bucket that cannot be
 // emptied, operations reach the state machine in the order of the calls of begin. In other buckets a request may take
 // several operations in sequence, so it runs entirely in wait.
-func (b *Bucket) begin(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) operation {
+func (b *Bucket) begin(ctx context.Context, r *paxos.Request, p driver.WithoutQuorum) operation {
 	if b.kind.Load() != permanent {
-		return operation{bucket: b, request: r, policy: p}
+		request := *r
+		return operation{deferred: func(ctx context.Context) (paxos.Result, error) { return b.Run(ctx, request, p) }}
 	}
-	return operation{bucket: b, submitted: b.store.Begin(ctx, &b.scope, r, p)}
+	return operation{submitted: b.store.Begin(ctx, &b.scope, r, p)}
 }
 
 // begun reports whether o is a result of begin rather than the zero value.
-func (o *operation) begun() bool { return o.bucket != nil }
+func (o operation) begun() bool { return o.submitted != nil || o.deferred != nil }
 
 // wait returns the result of the operation. If ctx is done first, it cancels the operation.
-func (o *operation) wait(ctx context.Context) (paxos.Result, error) {
-	if o.submitted == nil {
-		return o.bucket.Run(ctx, o.request, o.policy)
+func (o operation) wait(ctx context.Context) (paxos.Result, error) {
+	if o.deferred != nil {
+		return o.deferred(ctx)
 	}
 	return o.submitted.Wait(ctx)
 }

@@ -56,7 +56,7 @@ func (p *PendingPut) begin(ctx context.Context, b *Bucket, q *Query, from Sender
 		p.request.Ties, p.checkTies = q.Ties, !onlyLocalProcess(b.Store(), q.Ties)
 	}
 	if p.turn = from.takeTurn(p.request.Key, p.checkTies); p.turn == nil && !p.checkTies {
-		p.op = b.begin(ctx, p.request, p.policy)
+		p.op = b.begin(ctx, &p.request, p.policy)
 	}
 }
 
@@ -87,7 +87,7 @@ func (p *PendingPut) submit(ctx context.Context) (err error) {
 		}
 	}
 	p.turn.wait(ctx)
-	p.op = p.bucket.begin(ctx, p.request, p.policy)
+	p.op = p.bucket.begin(ctx, &p.request, p.policy)
 	return nil
 }
 

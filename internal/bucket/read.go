@@ -9,8 +9,12 @@ import (
 
 // Read returns the chosen value of q.Key, or ErrNotFound. It blocks until then, or until ctx is done.
 func Read(ctx context.Context, b *Bucket, q Query) (Answer, error) {
+	a, key, bytes, err := readFromMemory(b, &q)
+	if err != nil || key == "" {
+		return a, err
+	}
 	var read PendingRead
-	read.begin(ctx, b, &q)
+	read.submit(ctx, b, key, bytes, q.Policy)
 	return read.Wait(ctx)
 }
 
@@ -27,19 +31,18 @@ type PendingRead struct {
 // BeginRead is the first half of Read, for an actor. It admits the read without blocking, so that a rejected or cached
 // read costs no goroutine. The caller must call Wait once.
 func BeginRead(ctx context.Context, b *Bucket, q Query) *PendingRead {
-	read := new(PendingRead)
-	read.begin(ctx, b, &q)
+	a, key, bytes, err := readFromMemory(b, &q)
+	read := &PendingRead{answer: a, err: err}
+	if err == nil && key != "" {
+		read.submit(ctx, b, key, bytes, q.Policy)
+	}
 	return read
 }
 
-func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
-	var key paxos.Key
-	var bytes int
-	if r.answer, key, bytes, r.err = readFromMemory(b, q); r.err != nil || key == "" {
-		return
-	}
+// submit admits a read that needs a quorum, and begins its operation.
+func (r *PendingRead) submit(ctx context.Context, b *Bucket, key paxos.Key, bytes int, p driver.WithoutQuorum) {
 	if r.admission, r.err = b.Store().Admit(&b.Store().Stats.GetTime, bytes); r.err == nil {
-		r.op = b.begin(ctx, paxos.Request{Kind: paxos.Get, Key: key}, q.Policy)
+		r.op = b.begin(ctx, &paxos.Request{Kind: paxos.Get, Key: key}, p)
 	}
 }
 

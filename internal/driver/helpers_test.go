@@ -94,7 +94,7 @@ func beginPut(d *Driver, ctx context.Context, p proposal) *Operation {
 		ties[i].Creation = d.Creation(ties[i].Node)
 	}
 	r := paxos.Request{Kind: paxos.Put, Key: keyOf(p.Key), Value: paxos.Value(fmt.Sprint(p.Value)), Ties: ties}
-	return d.Begin(ctx, openScope, r, p.Policy)
+	return d.Begin(ctx, openScope, &r, p.Policy)
 }
 
 // putThen submits a put, and passes its result to done in another goroutine.
@@ -112,7 +112,7 @@ func put(d *Driver, p proposal) (*paxos.Entry, error) {
 func get(d *Driver, key any) (*paxos.Entry, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 	defer cancel()
-	return entryOf(d.Begin(ctx, openScope, paxos.Request{Kind: paxos.Get, Key: keyOf(key)}, Retry).Wait(ctx))
+	return entryOf(d.Begin(ctx, openScope, &paxos.Request{Kind: paxos.Get, Key: keyOf(key)}, Retry).Wait(ctx))
 }
 
 func entryOf(r paxos.Result, err error) (*paxos.Entry, error) {

@@ -201,9 +201,9 @@ func (d *Driver) CancelCalls(scope *Scope, reason error) {
 
 // Begin submits a request to the state machine, and does not wait for its result. The caller must call Wait once.
 // Operations reach the state machine in the order of the calls of Begin.
-func (d *Driver) Begin(ctx context.Context, scope *Scope, r paxos.Request, p WithoutQuorum) *Operation {
+func (d *Driver) Begin(ctx context.Context, scope *Scope, r *paxos.Request, p WithoutQuorum) *Operation {
 	o := operationPool.Get().(*Operation)
-	o.driver, o.call = d, call{scope: scope, policy: p, request: r, complete: o.wake}
+	o.driver, o.scope, o.policy, o.request, o.complete = d, scope, p, *r, o.wake // Wait has cleared the rest
 	d.start(ctx, &o.call)
 	return o
 }

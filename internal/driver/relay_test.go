@@ -30,7 +30,7 @@ func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
 		defer cancel()
 		r := paxos.Request{Kind: paxos.Put, Key: keyOf(key), Value: "\x83a\x01", Ties: ties}
-		_, err := d.Begin(ctx, openScope, r, Return).Wait(ctx)
+		_, err := d.Begin(ctx, openScope, &r, Return).Wait(ctx)
 		return err
 	}
 	tied := func(d *Driver) error {
@@ -77,6 +77,6 @@ func TestPutTiedToNodeWithoutDirectQuorumFails(t *testing.T) {
 	defer cancel()
 	r := paxos.Request{Kind: paxos.Put, Key: keyOf("k"), Value: "\x83a\x01",
 		Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: c.Name(), Creation: c.Creation(c.Name())}}}
-	_, err := b.Begin(ctx, openScope, r, Return).Wait(ctx)
+	_, err := b.Begin(ctx, openScope, &r, Return).Wait(ctx)
 	require.ErrorIs(t, err, status.ErrNoQuorum)
 }
