@@ -18,9 +18,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
-// floodMost is the memory that a node may use in a flood: the running requests, by the
+// maxFloodBytes is the memory that a node may use in a flood: the running requests, by the
 // limits; what waits for two peers; as much garbage; and what the node needs anyway.
-func floodMost(l driver.Limits) uint64 { return uint64(2*(l.UnderWay+2*l.Outbox) + 256<<20) }
+func maxFloodBytes(l driver.Limits) uint64 { return uint64(2*(l.UnderWay+2*l.Outbox) + 256<<20) }
 
 // peak is the most memory that a node's program ever had.
 func peak(t *testing.T, n *cluster.Node) uint64 {
@@ -71,7 +71,7 @@ func TestFloodIsShedWithBoundedMemory(t *testing.T) {
 			require.Empty(t, done.Others)
 			require.Equal(t, c.flood.Requests, done.OK+done.Busy)
 			require.GreaterOrEqual(t, done.OK, c.limits.UnderWay/(c.flood.Value+8<<10), "those that were let in")
-			require.Less(t, peak(t, nodes[0]), floodMost(c.limits)+uint64(done.OK*(c.flood.Value+1<<10)))
+			require.Less(t, peak(t, nodes[0]), maxFloodBytes(c.limits)+uint64(done.OK*(c.flood.Value+1<<10)))
 			serves(t, nodes, name)
 		})
 	}
@@ -101,6 +101,6 @@ func TestFloodOfErlangCallsGetsAllReplies(t *testing.T) {
 		}
 	}
 	require.Equal(t, calls, ended, answer)
-	require.Less(t, peak(t, nodes[0]), floodMost(driver.DefaultLimits))
+	require.Less(t, peak(t, nodes[0]), maxFloodBytes(driver.DefaultLimits))
 	serves(t, nodes, "erlang")
 }
