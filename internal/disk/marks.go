@@ -54,7 +54,7 @@ func (s *disk) SaveMarks(saved paxos.SavedMarks) error {
 		return ErrClosed
 	}
 	if f.file == nil {
-		if f.file, err = os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600); err != nil {
+		if f.file, err = os.OpenFile(f.path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 			return err
 		}
 	}
