@@ -39,6 +39,12 @@ const (
 
 func TestMain(m *testing.M) {
 	if os.Getenv(programEnv) == "" {
+		// Under nohup or in the background, these signals are ignored, and children would inherit that.
+		for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} {
+			if signal.Ignored(s) {
+				signal.Notify(make(chan os.Signal, 1), s)
+			}
+		}
 		os.Exit(m.Run())
 	}
 	switch os.Getenv(programEnv) {
