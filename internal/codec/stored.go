@@ -92,6 +92,7 @@ func ReadMarks(b []byte) (s paxos.SavedMarks, err error) {
 
 func (c *coder) savedMarks(s *paxos.SavedMarks) {
 	c.uvarint((*uint64)(&s.Cluster))
+	c.uvarint((*uint64)(&s.Epoch))
 	c.uvarint(&s.Writer.Incarnation)
 	c.uvarint(&s.Writer.Commits)
 	list(c, &s.Marks, minMarkBytes, (*coder).mark)

@@ -50,7 +50,7 @@ func TestDamagedMarksAreIgnored(t *testing.T) {
 	s := open(t, dir, 5)
 	require.Zero(t, s.Marks())
 	mark := paxos.Mark{Member: s.Self(), Incarnation: 5, Commits: 7}
-	saved := paxos.SavedMarks{Cluster: 3, Writer: paxos.Run{Incarnation: 5, Commits: 9}, Marks: []paxos.Mark{mark, mark}}
+	saved := paxos.SavedMarks{Cluster: 3, Epoch: 2, Writer: paxos.Run{Incarnation: 5, Commits: 9}, Marks: []paxos.Mark{mark, mark}}
 	require.NoError(t, s.SaveMarks(saved))
 	path := filepath.Join(dir, MarksName)
 	intact, err := os.ReadFile(path)

@@ -18,7 +18,9 @@ const MaxRuns = 64
 // SavedMarks are the marks that a node keeps across restarts. Losing them can hide a rollback, but never fakes one,
 // so they need no sync.
 type SavedMarks struct {
+	// Cluster and Epoch identify the configuration in which the marks were saved.
 	Cluster ClusterID
+	Epoch   Epoch
 	// Writer is the progress of the node when it saved the marks.
 	Writer Run
 	Marks  []Mark

@@ -81,10 +81,11 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	}
 	cfg := c.Clone()
 	m.noteConfigChange(m.cfg, &cfg, out)
+	previous := m.cfg.Epoch
 	m.cfg = &cfg
 	m.next, m.merge, m.round, m.resize.proposed = paxos.ConfigAcceptor{}, nil, nil, 0
 	m.failedRounds, m.preempted, m.backoffUntil = 0, false, 0
-	m.adoptMarks(newCluster)
+	m.adoptMarks(newCluster, previous)
 	m.persist(out)
 	m.reroute()
 	m.startMerge(out)

@@ -73,7 +73,7 @@ func (p *progress) record(mark paxos.Mark) {
 
 // SavedMarks returns a copy of the marks, for Resume after a restart.
 func (m *Member) SavedMarks() paxos.SavedMarks {
-	return paxos.SavedMarks{Cluster: m.cfg.Cluster, Writer: m.progress.run, Marks: slices.Clone(m.progress.marks)}
+	return paxos.SavedMarks{Cluster: m.cfg.Cluster, Epoch: m.cfg.Epoch, Writer: m.progress.run, Marks: slices.Clone(m.progress.marks)}
 }
 
 // MarksVersion changes whenever the marks do.
@@ -171,10 +171,18 @@ func (m *Member) OnMarks(env *paxos.Envelope, b paxos.Marks, out *paxos.Output) 
 	}
 }
 
+// sameSeat reports whether the subject of a mark from an epoch still has the seat that it had then. A later seat
+// starts without state, so a write that the member lost before it is no evidence against it.
+func (m *Member) sameSeat(mark paxos.Mark, epoch paxos.Epoch) bool {
+	seat, ok := m.cfg.Seat(mark.Member)
+	return ok && seat.Since <= epoch
+}
+
 // adoptMarks drops the marks that do not belong to the configuration that was just adopted, and restarts the exchange.
-func (m *Member) adoptMarks(newCluster bool) {
+// previous is the epoch before the adoption.
+func (m *Member) adoptMarks(newCluster bool, previous paxos.Epoch) {
 	dropAll := newCluster || !m.cfg.Has(m.self)
-	m.progress.marks = slices.DeleteFunc(m.progress.marks, func(k paxos.Mark) bool { return dropAll || !m.cfg.Has(k.Member) })
+	m.progress.marks = slices.DeleteFunc(m.progress.marks, func(k paxos.Mark) bool { return dropAll || !m.sameSeat(k, previous) })
 	m.progress.version++
 	for _, p := range m.peers {
 		p.exchange = exchange{}

@@ -32,7 +32,9 @@ func (m *Member) Resume(incarnation uint64, earlier []paxos.Run, saved paxos.Sav
 		saved.Marks = nil
 	}
 	for _, mark := range saved.Marks {
-		m.recordMark(mark)
+		if m.sameSeat(mark, saved.Epoch) {
+			m.recordMark(mark)
+		}
 	}
 	if i := slices.IndexFunc(m.progress.marks, m.lacks); i >= 0 {
 		m.detectRollback(m.progress.marks[i], "this node", out)
@@ -151,7 +153,7 @@ func (m *Member) rejoin(out *paxos.Output) {
 	m.check.standing = paxos.Current
 	m.acceptor.Rejoin(self, out)
 	m.persist(out)
-	m.adoptMarks(false)
+	m.adoptMarks(false, m.cfg.Epoch)
 	out.Notes = append(out.Notes, paxos.Note{Text: fmt.Sprintf(
 		"discarded the rolled-back state; rejoining as %s, which merges the state of the other members before it votes", self)})
 	m.sendHello(m.names, out)
