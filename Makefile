@@ -32,7 +32,7 @@ check-rest: ## check, without the packages that "make test" runs completely
 	$(MAKE) check EXCEPT="$$(for p in $(QUICK); do $(GO) list -test -deps $$p | grep -q '/tests/parts\b' || $(GO) list $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
-SHARING = ./tests ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./pauseuntil ./actors/acceptor ./actors/cluster ./actors/learner ./actors/monitor ./actors/proposer ./dist/epmd ./discover \
+SHARING = ./paxoskvtest ./tests ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./pauseuntil ./actors/acceptor ./actors/cluster ./actors/learner ./actors/monitor ./actors/proposer ./dist/epmd ./discover \
 	./cmd/node/... ./internal/disk ./internal/web/page ./internal/web
 race: ## the quick tests under the race detector
 	PAXOSKV_QUICK=1 $(GO) test -count=1 -race -vet=off -ldflags=-w -p 4 -timeout 20m $(SHARING)

@@ -50,7 +50,7 @@ func infoOf(on *bucket.Store) (i ClusterInfo) {
 // of a quorum. A slow receiver gets only the latest view. The channel is closed when ctx is canceled or
 // the store stops on this node.
 func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
-	on, err := s.running()
+	on, err := s.scoped(ctx).running()
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func (s *Store) WatchCluster(ctx context.Context) (<-chan ClusterInfo, error) {
 // next step, which may still take effect. If another call requests a different size from this node
 // meanwhile, the earlier call returns ErrRefused.
 func (s *Store) Resize(ctx context.Context, size int) error {
-	on, err := s.running()
+	on, err := s.scoped(ctx).running()
 	if err != nil {
 		return err
 	}

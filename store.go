@@ -17,7 +17,9 @@ import (
 // Its methods are safe for concurrent use.
 type Store struct {
 	// on is the node's store. It is nil for Default, which looks the store up on each call.
-	on     *bucket.Store
+	on *bucket.Store
+	// node, if set, is the node whose store a handle without on looks up; see scoped.
+	node   node.Node
 	bucket string
 	view
 	// last caches the result of findBucket.
@@ -27,14 +29,15 @@ type Store struct {
 var defaultStore = &Store{bucket: bucket.DefaultBucket}
 
 // Default returns a handle that looks up this program's running store on each call, so it can be used
-// to wait for a node that has not started yet. If several stores run, it uses the first. The
-// package-level functions, such as Put and Get, use this handle.
+// to wait for a node that has not started yet. If several stores run, it uses the first;
+// package paxoskvtest describes an exception for its nodes. The package-level functions, such as Put and
+// Get, use this handle.
 func Default() *Store { return defaultStore }
 
 // Of returns the store of an ergo node on which this program runs package app or sup. It returns
 // ErrClosed if the node has no store yet.
 func Of(n node.Node) (*Store, error) {
-	on := bucket.Any(n.Name())
+	on := bucket.OfNode(n)
 	if on == nil {
 		return nil, fmt.Errorf("%w: no store runs on node %s; add app.New to its applications", ErrClosed, n.Name())
 	}
@@ -98,13 +101,14 @@ func (s *Store) WaitForQuorum(ctx context.Context) error {
 
 func (s *Store) waitForQuorum(ctx context.Context, holds func(*bucket.Store) bool) error {
 	err := s.wait(ctx, ErrNoQuorum, holds)
-	if on := s.resolve(); on != nil {
+	if on := s.scoped(ctx).resolve(); on != nil {
 		err = explain(on, err)
 	}
 	return err
 }
 
 func (s *Store) wait(ctx context.Context, missing error, holds func(*bucket.Store) bool) error {
+	s = s.scoped(ctx)
 	err := bucket.Await(ctx, s.resolve, holds)
 	if err == nil || ctx.Err() == nil {
 		return err
@@ -146,10 +150,24 @@ func (s *Store) Close() error {
 
 // resolve returns the handle's store, running or not, or nil if there is none.
 func (s *Store) resolve() *bucket.Store {
-	if s.on != nil {
+	switch {
+	case s.on != nil:
 		return s.on
+	case s.node != nil:
+		return bucket.OfNode(s.node)
 	}
 	return bucket.Any("")
+}
+
+// scoped returns the handle for a call with ctx. That is s, unless s is derived from Default and ctx from
+// a process of a test cluster: the call then goes to the store of that process's node.
+func (s *Store) scoped(ctx context.Context) *Store {
+	if s.on == nil {
+		if n := bucket.NodeOf(ctx); n != nil {
+			return &Store{node: n, bucket: s.bucket, view: s.view}
+		}
+	}
+	return s
 }
 
 // running returns the store if it is running, and otherwise an ErrClosed with the cause.
@@ -179,6 +197,7 @@ func (s *Store) errUnknownBucket() error { return fmt.Errorf("%w: %q", ErrUnknow
 // findBucket returns the handle's bucket. It waits briefly if an actor of the bucket or the store is
 // restarting.
 func (s *Store) findBucket(ctx context.Context) (*bucket.Bucket, error) {
+	s = s.scoped(ctx)
 	if b := s.last.Load(); b != nil && b.Up() {
 		return b, nil
 	}

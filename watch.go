@@ -135,7 +135,7 @@ func (s *Store) While(ctx context.Context, e Entry) (context.Context, context.Ca
 func (s *Store) while(ctx context.Context, e Entry, next bool) (context.Context, context.CancelFunc) {
 	holds, end := context.WithCancelCause(ctx)
 	key, o := e.Key, watch.Holder{Rev: e.Rev.internal(), Next: next}
-	if b := s.last.Load(); b != nil && b.Up() {
+	if b := s.scoped(ctx).last.Load(); b != nil && b.Up() {
 		bucket.Rely(holds, b, key, o, end)
 	} else {
 		go func() { // the bucket may be restarting

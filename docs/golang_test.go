@@ -29,13 +29,17 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/discover"
+	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
 )
 
@@ -58,7 +62,7 @@ var declares = regexp.MustCompile(`(?m)^(func|type) `)
 
 // The Go on the pages compiles.
 func TestGoExamplesCompile(t *testing.T) {
-	imports := exports(t, ".", "./app", "./discover", "./dist", "./sup")
+	imports := exports(t, ".", "./app", "./discover", "./dist", "./paxoskvtest", "./sup")
 	all := blocks(t, "go")
 	for _, task := range tasks(t) {
 		all = append(all, block{"docs/tasks.md", strings.Join(task["Go"], "\n")})

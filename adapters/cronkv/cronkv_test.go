@@ -3,7 +3,6 @@ package cronkv_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -18,22 +17,15 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/adapters/cronkv"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
-	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
 // stores starts three nodes of a cluster.
 func stores(t *testing.T) []*paxoskv.Store {
-	free := ports.Free(t, 3)
-	var names []string
-	for i, port := range free {
-		names = append(names, fmt.Sprintf("cron%d@127.0.0.1:%d", i, port))
-	}
-	return apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
-		return paxoskv.Start(apptest.Context(t), fmt.Sprintf("cron%d@127.0.0.1", i), paxoskv.Join(names...), paxoskv.NoEPMD(),
-			paxoskv.Listen(fmt.Sprintf("127.0.0.1:%d", free[i])), paxoskv.Cookie("cron"), paxoskv.Logger(slog.New(slog.DiscardHandler)))
-	})
+	c := paxoskvtest.Start(t, 3)
+	return []*paxoskv.Store{c.Store(0), c.Store(1), c.Store(2)}
 }
 
 // schedule starts a scheduler with a job, which tells its number, and returns the errors of its locker.
@@ -68,7 +60,7 @@ func TestLockerRunsJobOnOneScheduler(t *testing.T) {
 	ctx, brief := apptest.Context(t), time.Second
 	expect.Eventually(t, "the refusal says why", func() bool {
 		_, err := cronkv.Locker(kvs[1], time.Minute).Lock(ctx, "job")
-		return err.Error() == "run job: locked by another holder: cron0@127.0.0.1 has just run it"
+		return err.Error() == "run job: locked by another holder: node0@127.0.0.1 has just run it"
 	})
 
 	// The next run begins when its time has come, but not while this one goes on.

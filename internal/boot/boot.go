@@ -78,11 +78,13 @@ func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ 
 		Applications: []gen.ApplicationBehavior{o.Application(o.Store)},
 		System:       node.System{DisableAnonMetrics: true},
 	}, o.Links)
-	s := bucket.Any(name)
-	if err == nil && s == nil {
-		n.Stop()
-		wire.Stop()
-		err = fmt.Errorf("%w: the node stopped during startup; check its log for the cause", status.ErrClosed)
+	var s *bucket.Store
+	if err == nil {
+		if s = bucket.OfNode(n); s == nil {
+			n.Stop()
+			wire.Stop()
+			err = fmt.Errorf("%w: the node stopped during startup; check its log for the cause", status.ErrClosed)
+		}
 	}
 	if err != nil && o.Store.Storage != nil {
 		err = errors.Join(err, o.Store.Storage.Close())

@@ -2,7 +2,6 @@ package bucket
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -34,40 +33,62 @@ type Store struct {
 	polls singleflight.Group
 }
 
-// registry holds the stores of the nodes in this program; usually there is one.
+// registry holds the stores of the nodes in this program; usually there is one. Its key is the node itself, because
+// the nodes of parallel tests may have equal names and creations.
 var registry = struct {
 	sync.Mutex
-	stores map[storeKey]*Store
+	stores map[driver.Core]*Store
 	made   chan struct{} // closed and replaced when a store is created
-}{stores: make(map[storeKey]*Store), made: make(chan struct{})}
-
-type storeKey struct {
-	name     string
-	creation uint32
-}
+}{stores: make(map[driver.Core]*Store), made: make(chan struct{})}
 
 // Of returns the store of p's node, and creates it if necessary. An actor that is still running after the store of its
 // stopped node was removed gets a new, closed store.
 func Of(n driver.Core, p gen.Process) *Store {
-	key := storeKey{p.NodeName(), p.Self().Creation}
 	registry.Lock()
 	defer registry.Unlock()
-	if s := registry.stores[key]; s != nil {
+	if s := registry.stores[n]; s != nil {
 		return s
 	}
 	s := &Store{node: n, created: status.Monotonic(), buckets: make(map[string]*Bucket)}
-	s.Driver = driver.New(n, key.name, listener{s})
+	s.Driver = driver.New(n, p.NodeName(), listener{s})
 	s.own = s.newBucket("")
 	s.own.open[Proposer].Store(true)
 	if !n.IsAlive() {
 		s.Close()
 		return s
 	}
-	registry.stores[key] = s
+	registry.stores[n] = s
 	close(registry.made)
 	registry.made = make(chan struct{})
 	go s.closeWith(n)
 	return s
+}
+
+// OfNode returns the store of a running node, or nil if it has none.
+func OfNode(n node.Node) *Store {
+	own, ok := n.Env(node.EnvKeyNode).(node.Node) // n may be a wrapper
+	if !ok || !own.IsAlive() {
+		return nil
+	}
+	registry.Lock()
+	defer registry.Unlock()
+	return registry.stores[own]
+}
+
+type nodeKey struct{}
+
+// WithNode returns a context with which to start a node. The contexts of the node's processes are derived from it, so
+// NodeOf finds the node from any of them. get returns the started node.
+func WithNode(ctx context.Context, get func() node.Node) context.Context {
+	return context.WithValue(ctx, nodeKey{}, get)
+}
+
+// NodeOf returns the node that WithNode has recorded in ctx, or nil.
+func NodeOf(ctx context.Context) node.Node {
+	if get, ok := ctx.Value(nodeKey{}).(func() node.Node); ok {
+		return get()
+	}
+	return nil
 }
 
 // Any returns the store of the named node in this program, or of any node if name is empty. Among several it prefers a
@@ -173,5 +194,5 @@ func (s *Store) deregister() {
 	}
 	registry.Lock()
 	defer registry.Unlock()
-	maps.DeleteFunc(registry.stores, func(_ storeKey, o *Store) bool { return o == s })
+	delete(registry.stores, s.node)
 }

@@ -1,8 +1,8 @@
 // Package apptest starts in-process ergo nodes for tests, with or without the store, and actors that make calls and
 // collect messages.
 //
-// An OS process can run only one node at a time. Each node therefore stops when its test finishes, and tests that
-// start a node must not run in parallel.
+// Each node stops when its test finishes. Store and Ready rely on paxoskv.Default, so their tests must not run in
+// parallel. Package paxoskvtest starts clusters, also in parallel tests.
 package apptest
 
 import (
