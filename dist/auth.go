@@ -3,7 +3,6 @@ package dist
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,9 +10,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 )
-
-// errErgo qualifies ErrMissingFlags for a peer that uses ergo's own network stack.
-var errErgo = errors.New("was started by ergo.StartNode; start it with dist.Start")
 
 // checkPeer validates a peer's claimed name and flags, and applies the allow list.
 func (w *Wire) checkPeer(them shake.Name) error {
@@ -23,10 +19,7 @@ func (w *Wire) checkPeer(them shake.Name) error {
 	if !w.allows(them.Name) {
 		return fmt.Errorf("%w: %s", ErrNotAllowed, them.Name)
 	}
-	if missing := shake.Missing(them.Flags); missing != 0 {
-		if them.Flags&shake.Ergo != 0 {
-			return fmt.Errorf("%w: %s %w", ErrMissingFlags, them.Name, errErgo)
-		}
+	if missing := shake.Missing(them.Flags); missing != 0 && !them.IsErgo() {
 		return fmt.Errorf("%w: %s lacks %#x", ErrMissingFlags, them.Name, missing)
 	}
 	return nil
@@ -43,12 +36,16 @@ func (w *Wire) allows(name string) bool {
 }
 
 // challengePeer sends a challenge, verifies the response, and returns this node's own proof. Until it
-// succeeds, the peer is unauthenticated and nothing that it sent may take effect.
-func (h handshake) challengePeer(them shake.Name) (ack shake.Digest, err error) {
+// succeeds, the peer is unauthenticated and nothing that it sent may take effect. It completes an
+// identity of version 5.
+func (h handshake) challengePeer(them *shake.Name) (ack shake.Digest, err error) {
 	number, forget := h.wire.challenges.issue()
 	defer forget()
 	ours := shake.Challenge{Name: h.own, Challenge: number}
 	if err := h.send(shake.AppendChallenge(nil, ours)); err != nil {
+		return ack, err
+	}
+	if err := h.receiveComplement(them); err != nil {
 		return ack, err
 	}
 	reply, err := receiveParsed(h, shake.ParseReply)
@@ -56,7 +53,7 @@ func (h handshake) challengePeer(them shake.Name) (ack shake.Digest, err error) 
 		return ack, err
 	}
 	proofs, known := h.wire.matchCookie(them.Name, reply.Digest, func(cookie string) shake.Proofs {
-		return shake.Prove(cookie, them, ours, reply.Challenge)
+		return shake.Prove(cookie, *them, ours, reply.Challenge)
 	})
 	if !known {
 		return ack, fmt.Errorf("%w: %s", ErrCookie, them.Name)

@@ -34,6 +34,8 @@ type connection struct {
 	identity shake.Name      // the peer's handshake identity
 	isGoPeer bool            // the peer runs this package, not Erlang
 
+	isErgoPeer bool // the peer runs ergo's own network stack; see stock.go
+
 	bytesIn, bytesOut, messagesIn, messagesOut atomic.Uint64
 
 	liveness       liveness    // owned by the heartbeat
@@ -93,7 +95,8 @@ func newConnection(w *Wire, conn net.Conn, them shake.Name, dialed bool) *connec
 	_, beats := beatSchedule(w.opts.Silence)
 	c.liveness = newLiveness(beats, c.isGoPeer)
 	c.queue.try = tryWriter(conn, &c.bytesOut)
-	c.queue.canFragment = c.has(shake.Fragments)
+	c.isErgoPeer = them.IsErgo()
+	c.queue.canFragment = c.has(shake.Fragments) || c.isErgoPeer
 	return c
 }
 

@@ -115,14 +115,17 @@ func (w *Wire) acceptHandshake(ctx context.Context, conn net.Conn, claimed *shak
 	if err := h.sendStatus(answer, them.Name); err != nil {
 		return nil, err
 	}
-	ack, err := h.challengePeer(them)
+	ack, err := h.challengePeer(&them)
 	if err != nil {
 		return nil, err
 	}
 	c := newConnection(w, h.conn, them, false)
 	if err := w.table.install(ctx, w.name, c, answer); err != nil {
 		var rival duplicateNameError
-		if errors.As(err, &rival) {
+		switch {
+		case errors.Is(err, errRedundant): // the peer's sender then continues on the existing connection
+			h.send(shake.AppendAck(nil, shake.Ack{Digest: ack}))
+		case errors.As(err, &rival) && !c.isErgoPeer: // ergo would read the address as a frame
 			h.send(shake.AppendAck(nil, shake.Ack{Digest: ack, Rival: rival.address}))
 		}
 		return nil, err

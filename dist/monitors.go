@@ -23,18 +23,22 @@ const (
 // wireMark is the third word of every reference that this package creates.
 const wireMark = 0x64697374
 
-// wireRef returns the reference that identifies monitor number n to peers.
+// refWordBits is the number of significant bits in the first word of a reference.
+const refWordBits = 18
+
+// wireRef returns the reference that identifies monitor number n to peers. Its first word has only
+// refWordBits, because ergo's own network stack clears the other bits.
 func (w *Wire) wireRef(n uint64) etf.Ref {
 	return etf.Ref{
 		Node:     etf.Atom(w.name),
 		Creation: w.opts.Creation,
-		ID:       [5]uint32{uint32(n), uint32(n >> 32), wireMark},
+		ID:       [5]uint32{uint32(n % (1 << refWordBits)), uint32(n >> refWordBits), wireMark},
 	}
 }
 
 // monitorNumber is the inverse of wireRef.
 func (w *Wire) monitorNumber(ref etf.Ref) (uint64, bool) {
-	n := uint64(ref.ID[1])<<32 | uint64(ref.ID[0])
+	n := uint64(ref.ID[1])<<refWordBits | uint64(ref.ID[0])
 	return n, ref == w.wireRef(n)
 }
 

@@ -34,8 +34,13 @@ func (c *connection) Link(local, remote etf.Pid) error {
 func (c *connection) Unlink(local, remote etf.Pid) error {
 	c.sig.mu.Lock()
 	defer c.sig.mu.Unlock()
-	if id, send := c.sig.links.Unlink(linkset.Pair{Local: local, Remote: remote}); send {
-		c.signal(control.Message{Op: control.UnlinkID, ID: id, From: control.Who{Pid: local}, To: control.Who{Pid: remote}})
+	pair, from, to := linkset.Pair{Local: local, Remote: remote}, control.Who{Pid: local}, control.Who{Pid: remote}
+	if c.isErgoPeer {
+		if c.sig.links.End(pair) {
+			c.signal(control.Message{Op: control.Unlink, From: from, To: to})
+		}
+	} else if id, send := c.sig.links.Unlink(pair); send {
+		c.signal(control.Message{Op: control.UnlinkID, ID: id, From: from, To: to})
 	}
 	return nil
 }
@@ -75,12 +80,14 @@ func (c *connection) onLink(pair linkset.Pair) {
 	}
 }
 
-// onUnlink handles the peer's UNLINK_ID. The lock ensures that the acknowledgement precedes any later
-// signal between the two processes.
+// onUnlink handles the peer's UNLINK_ID, or the UNLINK of an ergo peer. The lock ensures that the
+// acknowledgement precedes any later signal between the two processes.
 func (c *connection) onUnlink(pair linkset.Pair, id uint64) {
 	c.sig.mu.Lock()
 	existed := c.sig.links.End(pair)
-	c.signal(control.Message{Op: control.UnlinkIDAck, ID: id, From: control.Who{Pid: pair.Local}, To: control.Who{Pid: pair.Remote}})
+	if !c.isErgoPeer {
+		c.signal(control.Message{Op: control.UnlinkIDAck, ID: id, From: control.Who{Pid: pair.Local}, To: control.Who{Pid: pair.Remote}})
+	}
 	c.sig.mu.Unlock()
 	if existed {
 		// ergo removes both of its entries. It calls Unlink in turn, which finds no link and sends nothing.

@@ -31,7 +31,7 @@ const (
 	ReachTaken        Reach = "taken"        // The peer is connected to another node with this node's name.
 	ReachBarred       Reach = "barred"       // One side's allow list rejects the other.
 	ReachOld          Reach = "old"          // The peer's OTP version is too old.
-	ReachErgo         Reach = "ergo"         // The peer was started by ergo.StartNode.
+	ReachErgo         Reach = "ergo"         // Never returned: nodes started by ergo.StartNode connect.
 	ReachOdd          Reach = "odd"          // Any other failure.
 )
 
@@ -48,8 +48,6 @@ func ReachOf(err error) Reach {
 		return ReachTaken
 	case errors.Is(err, ErrNotAllowed):
 		return ReachBarred
-	case errors.Is(err, errErgo):
-		return ReachErgo
 	case errors.Is(err, ErrMissingFlags), errors.Is(err, shake.ErrOldVersion):
 		return ReachOld
 	case errors.Is(err, epmd.ErrUnknownNode):
@@ -168,8 +166,9 @@ func (e erlangPeerError) Unwrap() error { return e.error }
 func (erlangPeerError) Storeless() {}
 
 // markIfErlang wraps err in erlangPeerError if the peer sent a name without a nonce, as Erlang nodes do.
+// An ergo peer has no nonce either, but may run the store.
 func markIfErlang(them shake.Name, err error) error {
-	if them.Name != "" && them.Nonce == (shake.Nonce{}) {
+	if them.Name != "" && them.Nonce == (shake.Nonce{}) && !them.IsErgo() {
 		return erlangPeerError{err}
 	}
 	return err

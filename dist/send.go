@@ -108,7 +108,10 @@ func (c *connection) encode(dst []byte, m *control.Message, message etf.Term) ([
 	switch {
 	case err != nil:
 	case m.IsMessage():
-		b, err = appendTerm(append(b, lead...), message, 0)
+		start := len(b) + len(lead)
+		if b, err = appendTerm(append(b, lead...), message, 0); err == nil {
+			err = c.checkDecodable(b[start:])
+		}
 	case m.Payload:
 		b = ext.AppendReason(append(b, lead...), m.Reason)
 	}
@@ -141,8 +144,8 @@ func (w *Wire) HandleFrames(handle func(peer string, frame []byte, more bool)) {
 }
 
 // FrameWriter returns a function that sends application frames to a node, or nil if the node is
-// disconnected or is an Erlang node. The function overwrites the first FrameHead bytes of frame. It does
-// not block and does not retain frame.
+// disconnected or does not run this package. The function overwrites the first FrameHead bytes of frame. It
+// does not block and does not retain frame.
 func (w *Wire) FrameWriter(name string) func(frame []byte) error {
 	if c := w.table.connection(name); c != nil && c.isGoPeer {
 		return c.writeFrame

@@ -139,7 +139,7 @@ func (c *connection) dispatch(m control.Message, p payload) {
 	switch m.Op {
 	case control.Link:
 		c.onLink(pair)
-	case control.UnlinkID:
+	case control.UnlinkID, control.Unlink:
 		c.onUnlink(pair, m.ID)
 	case control.UnlinkIDAck:
 		c.sig.mu.Lock()
@@ -162,8 +162,10 @@ func (c *connection) dispatch(m control.Message, p payload) {
 // behalf of processes on other nodes.
 func (c *connection) fromPeer(m control.Message) bool {
 	switch m.Op {
-	case control.SpawnReply, control.GroupLeader, control.NodeLink, control.Unlink:
+	case control.SpawnReply, control.GroupLeader, control.NodeLink:
 		return false
+	case control.Unlink:
+		return c.isErgoPeer && string(m.From.Pid.Node) == c.peer.Name
 	case control.MonitorExit:
 		return m.From.Name != "" || string(m.From.Pid.Node) == c.peer.Name
 	}

@@ -85,7 +85,7 @@ func (t *peerTable) beginInbound(own string, peer shake.Name) (status shake.Stat
 	t.change(peer.Name, func(s *peerState) {
 		s.inbound++
 		status = shake.Situation{Own: own, Peer: peer.Name, Up: s.connection != nil, Dialing: s.dialing != nil,
-			Starts: peer.Start != shake.Start{}}.Answer()
+			Starts: peer.Start != shake.Start{}, Ergo: peer.IsErgo()}.Answer()
 	})
 	return status
 }
@@ -125,15 +125,22 @@ func (t *peerTable) endOutbound(peer string) {
 func (t *peerTable) install(ctx context.Context, own string, c *connection, answer shake.Status) error {
 	situation := shake.Situation{Own: own, Peer: c.peer.Name}
 	for {
+		if err := t.wait(ctx, c.peer.Name, func(s *peerState) bool { return !c.followsOutbound(s) }); err != nil {
+			return err
+		}
 		var old *connection
+		early := false
 		t.change(c.peer.Name, func(s *peerState) {
-			if old = s.connection; old == nil {
+			if old, early = s.connection, c.followsOutbound(s); old == nil && !early {
 				s.connection, s.failed, s.alias = c, nil, ""
 				if s.dialing != nil && !c.peer.Dialed {
 					s.dialing(ErrCrossed)
 				}
 			}
 		})
+		if early {
+			continue
+		}
 		if old == nil {
 			return nil
 		}
@@ -141,6 +148,10 @@ func (t *peerTable) install(ctx context.Context, own string, c *connection, answ
 		case old.isClosed():
 		case old.peer.Creation != c.peer.Creation:
 			if err := c.resolveNameConflict(ctx, old); err != nil {
+				return err
+			}
+		case c.isErgoPeer:
+			if err := c.resolveRedial(ctx, old); err != nil {
 				return err
 			}
 		case !situation.Yields(answer, c.peer.Dialed, old.peer.Dialed):

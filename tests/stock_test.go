@@ -48,5 +48,4 @@ func TestStoreRunsOnErgoNetworkStack(t *testing.T) {
 	nodes[2] = start(3)
 	c.WaitReady(nodes...)
 	again(t, nodes, atom("node"), tied)
-	finds(t, c, at(c, 1), "critical: no store node responds", "warning: node1@127.0.0.1 was started by ergo.StartNode | dist.Start")
 }

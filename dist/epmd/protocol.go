@@ -47,6 +47,10 @@ var (
 	ErrProtocol = errors.New("epmd: not the protocol of a port mapper")
 )
 
+// ergoExtra starts the Extra field of a node that runs ergo's own network stack. Other such nodes read there whether
+// it uses TLS, so a lookup returns the field.
+const ergoExtra = "\x11\x3b"
+
 // Entry is one registered node.
 type Entry struct {
 	Name   string // the part before the @

@@ -76,6 +76,9 @@ func (s *Server) Close() {
 		l.Close()
 	}
 	for _, conn := range s.pending {
+		if tcp, ok := conn.(*net.TCPConn); ok {
+			tcp.SetLinger(0) // a reset: ergo's own client panics on an empty reply
+		}
 		conn.Close()
 	}
 	for _, r := range s.nodes {
@@ -190,7 +193,9 @@ func (s *Server) onLookup(conn net.Conn, name string) {
 		return
 	}
 	e := r.entry
-	e.externalHosts = ""
+	if !strings.HasPrefix(e.externalHosts, ergoExtra) {
+		e.externalHosts = ""
+	}
 	conn.Write(appendEntry([]byte{portAnswer, 0}, e))
 }
 

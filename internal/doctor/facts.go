@@ -71,7 +71,6 @@ const (
 	Taken        = Reach(dist.ReachTaken)
 	Barred       = Reach(dist.ReachBarred)
 	Old          = Reach(dist.ReachOld)
-	Ergo         = Reach(dist.ReachErgo)
 	Odd          = Reach(dist.ReachOdd) // Any other error; see Node.Why.
 )
 

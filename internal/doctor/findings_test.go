@@ -59,8 +59,6 @@ var cases = map[string]struct {
 	"misnamed": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Misnamed) }, []string{"warning: node2@h is registered at h:4000, but a different node listens there | registers again"}},
 	"barred":   {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Barred) }, []string{"warning: node2@h rejected this command"}},
 	"old":      {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Old) }, []string{"warning: node2@h runs an unsupported Erlang/OTP version | OTP 25"}},
-	"ergo's own network code": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Ergo) },
-		[]string{"warning: node2@h was started by ergo.StartNode | dist.Start | !Erlang"}},
 	"its name taken": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.NoStore); node(f, 2).OTP = "26" },
 		[]string{"warning: node2@h is running but has no store (Erlang/OTP 26) | has taken its name"}},
 	"reached by the others only": {3, 3, func(f *doctor.Facts) {

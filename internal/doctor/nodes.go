@@ -16,7 +16,7 @@ func (r Reach) summary() string {
 		Unmapped: "cannot be found", Refused: "is not running", Unreachable: "is unreachable",
 		Silent: "hangs", HungUp: "closes the connection", Cookie: "has a different cookie", Misnamed: "has a stale EPMD entry",
 		Unplaced: "cannot be found", Taken: "rejects a duplicate name",
-		Barred: "rejects this command", Old: "runs an old OTP", Ergo: "uses ergo's network", Odd: "does not respond",
+		Barred: "rejects this command", Old: "runs an old OTP", Odd: "does not respond",
 	}[r]
 }
 
@@ -69,9 +69,6 @@ func (d *diagnosis) explain(n *Node) (text, advice string) {
 			"Add client*@HOST to the nodes' --allow at their next start, where HOST is this command's host; with TLS it must match the command's certificate"
 	case Old:
 		return fmt.Sprintf("%s runs an unsupported Erlang/OTP version (%s)", n.Name, n.Why), "Upgrade it to OTP 25 or later"
-	case Ergo:
-		return n.Name + " was started by ergo.StartNode, and can connect only to nodes started the same way",
-			"Replace ergo.StartNode with dist.Start in its program, and in every other program of the cluster"
 	}
 	return fmt.Sprintf("%s does not respond: %s", n.Name, n.Why), "Check its log"
 }

@@ -21,7 +21,7 @@ const (
 	Link         Op = 1
 	Send         Op = 2 // also 12, 22, 23
 	Exit         Op = 3 // also 13, 24, 25
-	Unlink       Op = 4 // used before OTP 23; never sent
+	Unlink       Op = 4 // used before OTP 23, and by ergo's own network stack
 	NodeLink     Op = 5
 	RegSend      Op = 6 // also 16
 	GroupLeader  Op = 7

@@ -11,6 +11,12 @@
 //	A: 'r' challenge/4 digest/16
 //	B: 'a' digest/16
 //
+// ergo's own network stack opens with the message of version 5 by default, and sends the rest after B's
+// challenge:
+//
+//	A: 'n' version/2 flags/4 name
+//	A: 'c' high flags/4 creation/4
+//
 // Go nodes (those that run package dist) append a nonce (see Prove) and a Start to the name. If B is
 // connected to another running node with A's name, B can reject A by appending that node's address to its
 // digest.

@@ -15,7 +15,7 @@ const MaxMessage = 2048
 var (
 	// ErrMalformed reports a handshake message that cannot be parsed.
 	ErrMalformed = errors.New("shake: malformed message")
-	// ErrOldVersion reports that the peer uses version 5 of the handshake.
+	// ErrOldVersion reports that the peer uses version 5 of the handshake and is not an ergo node.
 	ErrOldVersion = errors.New("shake: version 5 of the handshake is not supported")
 )
 
@@ -41,6 +41,9 @@ type Name struct {
 	Name     string
 	Nonce    Nonce
 	Start
+	// Incomplete reports an opening message of version 5, which lacks the creation and the upper half of the
+	// flags; see Complete.
+	Incomplete bool
 }
 
 // Challenge is B's identity and challenge, sent after it accepts A's name.
@@ -116,12 +119,35 @@ func AppendAck(dst []byte, a Ack) []byte {
 // ParseName reads A's opening message.
 func ParseName(b []byte) (Name, error) {
 	if len(b) > 0 && b[0] == 'n' {
-		return Name{}, ErrOldVersion
+		return parseOldName(b)
 	}
 	if len(b) < 15 || b[0] != 'N' {
 		return Name{}, fmt.Errorf("%w: name", ErrMalformed)
 	}
 	return parseTail(Name{Flags: binary.BigEndian.Uint64(b[1:])}, b[9:])
+}
+
+// parseOldName reads an opening message of version 5. It accepts only that of an ergo node, which continues
+// with version 6.
+func parseOldName(b []byte) (Name, error) {
+	if len(b) < 7 {
+		return Name{}, ErrOldVersion
+	}
+	n := Name{Flags: uint64(binary.BigEndian.Uint32(b[3:])), Name: string(b[7:]), Incomplete: true}
+	if !n.IsErgo() {
+		return Name{}, ErrOldVersion
+	}
+	return n, nil
+}
+
+// Complete returns n with the contents of A's complement message.
+func (n Name) Complete(b []byte) (Name, error) {
+	if len(b) != 9 || b[0] != 'c' {
+		return Name{}, fmt.Errorf("%w: complement", ErrMalformed)
+	}
+	n.Flags |= uint64(binary.BigEndian.Uint32(b[1:])) << 32
+	n.Creation, n.Incomplete = binary.BigEndian.Uint32(b[5:]), false
+	return n, nil
 }
 
 // ParseChallenge reads B's challenge.

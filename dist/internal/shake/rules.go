@@ -7,10 +7,12 @@ import (
 
 // Distribution flags, named as in OTP's dist.hrl.
 const (
+	AtomCache          uint64 = 1 << 1
 	ExtendedReferences uint64 = 1 << 2
 	DistMonitor        uint64 = 1 << 3
 	FunTags            uint64 = 1 << 4
 	DistMonitorName    uint64 = 1 << 5
+	HiddenAtomCache    uint64 = 1 << 6
 	NewFunTags         uint64 = 1 << 7
 	ExtendedPidsPorts  uint64 = 1 << 8
 	ExportPtrTag       uint64 = 1 << 9
@@ -47,8 +49,13 @@ const Mandatory = mandatory25 | V4NC | UnlinkID
 const Announced = Mandatory | Mandatory25Digest | DistMonitor | DistMonitorName | Alias |
 	SendSender | ExitPayload | SmallAtomTags | BigSeqtraceLabels | UnicodeIO | AltactSig | Fragments
 
-// Ergo is the set of flags that only ergo's own network stack announces: compression and proxying.
-const Ergo uint64 = 1<<62 | 1<<63
+// Ergo is a set of flags that ergo's own network stack announces whatever its options. It includes two
+// obsolete flags that no supported OTP version announces.
+const Ergo = mandatory25&^BigCreation | AtomCache | HiddenAtomCache | DistMonitor | DistMonitorName
+
+// IsErgo reports whether the node runs ergo's own network stack. Such a node decodes all terms of the
+// mandatory flags, even those that it does not announce, and lacks only UnlinkID.
+func (n Name) IsErgo() bool { return n.Flags&(Ergo|UnlinkID) == Ergo && n.Nonce == Nonce{} }
 
 // Missing returns the mandatory flags that a peer did not announce. Mandatory25Digest implies all of
 // mandatory25.
@@ -72,6 +79,7 @@ type Situation struct {
 	Up        bool // the peer is connected
 	Dialing   bool // this node is also dialing the peer, and has sent its name
 	Starts    bool // the peer sent a Start
+	Ergo      bool // the peer runs ergo's own network stack, which aborts the handshake on any status but OK
 }
 
 // Answer returns the status that B sends to A. In a simultaneous connect, both sides keep the attempt of
@@ -82,6 +90,8 @@ type Situation struct {
 // connection before replacing it.
 func (s Situation) Answer() Status {
 	switch {
+	case s.Ergo:
+		return OK
 	case s.Up && s.Starts:
 		return AliveAsked
 	case s.Up:
