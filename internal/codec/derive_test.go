@@ -22,6 +22,7 @@ var derived = map[string]bool{
 	"Inventory.EndGroup":         true,
 	"Inventory.Until":            true,
 	"SlotState.Reserved":         true,
+	"Entry.Lineage":              true, // it needs a capability: see lineage_test.go
 }
 
 // splitRound separates the flags from a round number as it is on the wire.

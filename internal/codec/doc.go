@@ -24,5 +24,5 @@
 // decodes as nil.
 //
 // Any change of the format needs a new Version; the files in testdata pin it. A new message type needs a capability
-// instead (paxos.Requires).
+// instead (paxos.Requires), and so does an optional part behind a new flag, such as the lineage of an entry.
 package codec

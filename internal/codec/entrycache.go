@@ -28,7 +28,7 @@ func (c *coder) cachedEntry(b *paxos.Ballot) *paxos.Entry {
 	// Decode over a copy of the cached entry: text does not allocate a string that is unchanged.
 	e, ties := &c.draft, append(c.ties[:0], last.Ties...)
 	*e = *last
-	e.Ties, e.After = ties, paxos.Ballot{}
+	e.Ties, e.After, e.Lineage = ties, paxos.Ballot{}, nil
 	if c.entry(e); !equalEntries(e, last) {
 		last = new(paxos.Entry)
 		*last = *e
@@ -46,5 +46,5 @@ func (c *coder) cachedEntry(b *paxos.Ballot) *paxos.Entry {
 
 func equalEntries(a, b *paxos.Entry) bool {
 	return a.Rev == b.Rev && a.Prev == b.Prev && a.After == b.After && a.Tombstone == b.Tombstone &&
-		a.Value == b.Value && slices.Equal(a.Ties, b.Ties)
+		a.Value == b.Value && slices.Equal(a.Ties, b.Ties) && a.Lineage.Equal(b.Lineage)
 }

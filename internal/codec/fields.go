@@ -29,6 +29,7 @@ func (c *coder) ballot(b *paxos.Ballot) {
 const (
 	isTombstone = 1 << iota
 	hasAfter    // After follows the entry, even if it is zero
+	hasLineage  // the lineage follows; needs paxos.CapSwap on the wire, and format 4 on disk
 )
 
 func (c *coder) entry(n *paxos.Entry) {
@@ -41,7 +42,10 @@ func (c *coder) entry(n *paxos.Entry) {
 	if !n.Tombstone && n.Prev.IsZero() || n.After != (paxos.Ballot{}) {
 		is |= hasAfter
 	}
-	if c.byte(&is); is > isTombstone|hasAfter {
+	if n.Lineage != nil {
+		is |= hasLineage
+	}
+	if c.byte(&is); is > isTombstone|hasAfter|hasLineage {
 		c.fail(ErrMalformed, "invalid entry flags %d", is)
 	}
 	if c.reading {
@@ -55,6 +59,15 @@ func (c *coder) entry(n *paxos.Entry) {
 	case !n.Tombstone && n.Prev.IsZero():
 		n.After = paxos.Unknown // a stored entry that predates After
 	}
+	if is&hasLineage != 0 {
+		required(c, &n.Lineage, (*coder).lineage)
+	}
+}
+
+func (c *coder) lineage(l *paxos.Lineage) {
+	c.ballot(&l.Since)
+	list(c, &l.Ancestors, minBallotBytes, (*coder).ballot)
+	c.ballot(&l.Horizon)
 }
 
 // tie codes a tie. Its node name is coded as an ID without an incarnation, so that it is written once per frame and

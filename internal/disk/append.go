@@ -1,6 +1,11 @@
 package disk
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"errors"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // Append makes writes durable in the journal, with one sync. A batch that is too long for a journal, or cannot be
 // journaled, goes directly into the tree.
@@ -19,6 +24,9 @@ func (s *disk) append(ws []paxos.Write) error {
 	switch {
 	case err != nil || len(ws) == 0:
 		return err
+	case s.format < formatLineages && slices.ContainsFunc(ws, func(w paxos.Write) bool { return w.Record.HasLineage() }):
+		s.format = formatLineages
+		return s.commit(func(t *transaction) error { return errors.Join(t.putFormat(s.format), t.write(ws)) })
 	case whole:
 		return s.commit(func(t *transaction) error { return t.write(ws) })
 	}

@@ -21,7 +21,9 @@ const (
 	FileName = "paxoskv.db"
 	lockName = "lock"
 	newName  = "paxoskv.new"
-	// format is the format of the files written here.
+	// formatLineages is the format from the first entry with a lineage on. Earlier versions cannot decode such an entry.
+	formatLineages = 4
+	// format is the format of the files until then, so that a node can be downgraded.
 	format = 3
 	// formatNoReservations is the format without ballot reservations. Versions that write it would ignore a reservation, so
 	// they must not open a later format.
@@ -57,6 +59,8 @@ type disk struct {
 	db          *bbolt.DB
 	self        paxos.NodeID
 	incarnation uint64
+	// format is the format of the tree.
+	format uint64
 	// runs are the earlier incarnations.
 	runs  []paxos.Run
 	marks marksFile
@@ -146,9 +150,9 @@ func (s *disk) open(dir, name string, draw uint64, sectors int) (err error) {
 			return err
 		}
 	}
-	s.incarnation = max(draw, s.incarnation+1)
+	s.incarnation, s.format = max(draw, s.incarnation+1), max(s.format, format)
 	return s.commit(func(t *transaction) error {
-		return errors.Join(t.putFormat(format), t.putNode(s.self, s.incarnation), s.putStart(t))
+		return errors.Join(t.putFormat(s.format), t.putNode(s.self, s.incarnation), s.putStart(t))
 	})
 }
 

@@ -37,13 +37,13 @@ func (s *disk) readMetadata() error {
 func (s *disk) readLayout(about *bbolt.Bucket) error {
 	v, ok := unseal(formatName, about.Get(formatName))
 	f, n := binary.Uvarint(v)
-	switch {
+	switch s.format = f; {
 	case !ok || n <= 0:
 		return fmt.Errorf("%w: the format number is unreadable", ErrDamaged)
 	case f == formatNoJournals:
 		return nil
-	case f != formatNoReservations && f != format:
-		return fmt.Errorf("%w: %d; this version supports %d to %d, so run a later one", ErrFormat, f, formatNoJournals, format)
+	case f < formatNoReservations || f > formatLineages:
+		return fmt.Errorf("%w: %d; this version supports %d to %d, so run a later one", ErrFormat, f, formatNoJournals, formatLineages)
 	}
 	if v, ok = unseal(journalsName, about.Get(journalsName)); !ok || len(v) != 3*8 {
 		return fmt.Errorf("%w: the journal metadata is unreadable", ErrDamaged)

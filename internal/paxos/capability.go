@@ -21,6 +21,8 @@ const (
 	CapBallotClock Capability = "ballot_clock"
 	// CapGeneration is the gen_server request generation, and the option generation of the request empty.
 	CapGeneration Capability = "generation"
+	// CapSwap is entries with a Lineage in any message, and the gen_server requests swap, delete and renew.
+	CapSwap Capability = "swap"
 )
 
 // supported lists the capabilities of this version.
@@ -31,6 +33,7 @@ var supported = []Capability{
 	CapPromiseTokens,
 	CapBallotClock,
 	CapGeneration,
+	CapSwap,
 }
 
 // Supported returns the capabilities of this version.
@@ -45,6 +48,9 @@ func Requires(b Body) Capability {
 		return CapMarks
 	case Confirm, Confirmed:
 		return CapConfirm
+	}
+	if hasLineage(b) {
+		return CapSwap
 	}
 	return ""
 }

@@ -54,6 +54,8 @@ type Entry struct {
 	// Ties bound the lifetime of a live entry: it is erased when any one of them ends. An entry without ties is
 	// permanent.
 	Ties []Tie
+	// Lineage is nil unless a Swap or a Delete created the entry.
+	Lineage *Lineage
 }
 
 // Live reports whether e is neither nil nor a tombstone.
@@ -92,7 +94,7 @@ type TieKind uint8
 const (
 	TiePID  TieKind = iota + 1 // a process: gone when it exits
 	TieNode                    // an incarnation of a node: gone when it stops
-	TieKey                     // another key's rev: gone when it is erased or replaced
+	TieKey                     // another key's tenure: gone when that ends
 	TieTime                    // a deadline: suspected once it has passed
 )
 
@@ -104,7 +106,7 @@ type Tie struct {
 	// Node and Creation identify the node's incarnation, for TiePID and TieNode.
 	Node     string
 	Creation uint32
-	// Rev is the entry of the other key, for TieKey.
+	// Rev is the first rev of the other key's tenure, for TieKey.
 	Rev Rev
 	// Deadline is a Unix time in milliseconds, for TieTime.
 	Deadline int64

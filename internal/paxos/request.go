@@ -11,45 +11,61 @@ const (
 	Put Kind = iota + 1
 	// Get returns the chosen value.
 	Get
-	// Erase erases the entry with a given rev if it is erasable.
+	// Erase erases the entry that covers a given rev if it is erasable.
 	Erase
 	// CollectTombstone deletes a chosen tombstone once every member stores it.
 	CollectTombstone
-	// Release erases the entry with a given rev on request, although its ties hold. It never erases a permanent
-	// entry.
+	// Release erases an entry on request, although its ties hold. It names the first or the last rev of the tenure, and
+	// never erases a permanent entry.
 	Release
 	// Settle decides the outcome of the changes that were sent at ballots up to Rev: once it is
 	// done, each of them has either taken effect or never will.
 	Settle
+	// Swap replaces the entry with a given rev, and Delete erases it, if it has ties and is not erasable. Otherwise both
+	// are a Get. Result.Mine reports that they took effect.
+	Swap
+	Delete
+	// TakeTurn waits for a turn on the key, or until the coordinator seems not to reply. The node then keeps the turn for
+	// its following operations, until EndTurn.
+	TakeTurn
+	EndTurn
 )
 
 // Request is an operation to run.
 type Request struct {
 	Kind Kind
 	Key  Key
-	// Value and Ties are what a Put proposes.
+	// Value and Ties are what a Put or a Swap proposes. A Swap without ties keeps those of the entry, and one with only
+	// a deadline keeps the others.
 	Value Value
 	Ties  []Tie
 	// Relayable reports that no lost connection can end any of the ties, not even through a tied key.
 	Relayable bool
-	// Rev is the entry that an Erase or a Release targets. Lost reports that this node knows one of its ties to be
-	// gone or suspects it, so the erasure starts with a round instead of a query.
+	// Rev is the entry that an Erase, Release, Swap or Delete targets. Lost reports that this node knows one of its ties to
+	// be gone or suspects it, so the erasure starts with a round instead of a query.
 	Rev  Rev
 	Lost bool
-	// Sent lists the ballots at which this put has sent an entry of its own.
-	Sent []Rev
-	// Window limits the ballots at which a Put may create its entry; zero means no limit.
+	// Sent lists the ballots at which this write has sent an entry of its own, and Proposed is the last such entry.
+	Sent     []Rev
+	Proposed *Entry
+	// Window limits the ballots at which a write may create its entry; zero means no limit.
 	Window Window
-	// Earlier covers the windows of earlier attempts of this Put whose outcome is unknown.
+	// Earlier covers the windows of earlier attempts of this write whose outcome is unknown.
 	Earlier Window
 }
 
+// Swaps reports whether the request is a Swap or a Delete.
+func (r *Request) Swaps() bool { return r.Kind == Swap || r.Kind == Delete }
+
+// Writes reports whether the request is a write: it creates an entry of its own, and reports whether that took effect.
+func (r *Request) Writes() bool { return r.Kind == Put || r.Swaps() }
+
 // ExpectsWrite reports whether the request is expected to write, and therefore starts with a round instead of a query.
 func (r *Request) ExpectsWrite() bool {
-	return r.Kind == Put || r.Kind == Release || r.Kind == Settle || r.Lost
+	return r.Writes() || r.Kind == Release || r.Kind == Settle || r.Lost
 }
 
-// IsRetry reports whether an entry of this Put may exist already, sent by this node or by an
+// IsRetry reports whether an entry of this write may exist already, sent by this node or by an
 // earlier attempt on another one.
 func (r *Request) IsRetry() bool { return len(r.Sent) > 0 || !r.Earlier.IsZero() }
 
@@ -66,13 +82,14 @@ type OpID uint64
 type Result struct {
 	Op   OpID
 	Kind ResultKind
-	// Entry is the live entry for Found. For NotFound it is the tombstone, unless that was collected.
+	// Entry is the live entry for Found. For NotFound it is the tombstone, unless that was collected. For a Release
+	// it is the entry that stays because the request named a rev in the middle of its tenure, or nil.
 	Entry *Entry
 	// Floor is set for NotFound without a tombstone. Every entry of the key that was chosen and erased has a lower
 	// rev.
 	Floor Ballot
-	// Mine reports that this put proposed Entry. Replaced reports that Entry has since been replaced; its predecessor is
-	// then unknown.
+	// Mine reports that this write took effect. Replaced reports that its Entry has since been replaced; the predecessor
+	// is then unknown.
 	Mine, Replaced bool
 	// Sent is set for Expired if the put has sent an entry, which may still take effect.
 	Sent bool
@@ -87,11 +104,11 @@ const (
 	Found ResultKind = iota + 1
 	// NotFound means that the key has no entry, or a tombstone that is known to be chosen.
 	NotFound
-	// Indeterminate means that the put may or may not have taken effect.
+	// Indeterminate means that the write may or may not have taken effect.
 	Indeterminate
-	// Done is the result of an Erase, a CollectTombstone, a Release and a Settle.
+	// Done is the result of every operation other than a write and a Get.
 	Done
-	// Expired means that the put would have to create its entry at a ballot above its Window.
+	// Expired means that the write would have to create its entry at a ballot above its Window.
 	Expired
 )
 

@@ -4,6 +4,7 @@ package paxos
 const (
 	MinWeight = 64
 	tieWeight = 48
+	revWeight = 32
 )
 
 // Weight returns the approximate size of a message in bytes. Queues are limited by it.
@@ -47,6 +48,9 @@ func (e *Entry) Weight() int {
 	w := MinWeight + len(e.Value)
 	for i := range e.Ties {
 		w += tieWeight + len(e.Ties[i].Subject)
+	}
+	if e.Lineage != nil {
+		w += MinWeight + revWeight*len(e.Lineage.Ancestors)
 	}
 	return w
 }

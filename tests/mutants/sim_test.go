@@ -57,8 +57,8 @@ var simulated = []fault{
 		own("TestRetriedPutReacceptsOlderEntryBeforeReturningIt"), "Error Trace"},
 	{"a release of whatever the key holds",
 		[]edit{
-			{"decide.go", "	case r.Kind == paxos.Release && cur.Rev != r.Rev:\n", "	case r.Kind == paxos.Release && cur.Rev.IsZero():\n"},
-			{"decide.go", "		if cur.Rev == r.Rev {\n", "		if cur.Rev == r.Rev || r.Kind == paxos.Release {\n"},
+			{"decide.go", "	case r.Kind == paxos.Release && cur.Rev != r.Rev && cur.Since() != r.Rev:\n", "	case r.Kind == paxos.Release && cur.Rev.IsZero():\n"},
+			{"decide.go", "		if cur.Covers(r.Rev) {\n", "		if cur.Covers(r.Rev) || r.Kind == paxos.Release {\n"},
 		},
 		seeds("churn"), "erased without cause"},
 	{"the home of a fast put votes at once",

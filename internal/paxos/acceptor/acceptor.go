@@ -126,10 +126,15 @@ func (a *Acceptor) Vote(cfg *paxos.Config, key paxos.Key, b paxos.Ballot, e *pax
 //
 // If the proposer's node only suspects the entry being replaced, this acceptor must store the same entry and
 // suspect it too. The two suspicions are then a quorum.
+//
+// A swap or delete gets no vote from an acceptor that knows a tie of its own entry to be gone: an ordinary round would
+// find that entry erasable.
 func (a *Acceptor) canVoteFast(now int64, m paxos.Prepare) bool {
 	r := a.read(m.Key)
 	switch {
 	case r != nil && m.Over.Less(r.held.Ballot):
+		return false
+	case m.Entry.Lineage != nil && r != nil && r.held.Entry.Live() && a.ties.worst(now, r.held.Entry.Ties) == paxos.Gone:
 		return false
 	case m.Suspects && now-int64(m.Entry.Rev.Counter/paxos.Micro) > a.suspicion: // outside the suspicion window
 		return false

@@ -42,7 +42,7 @@ func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 			case d.Kind == paxos.TieTime: // a clock jump may have removed it from the heap too early
 				g.watched.deadlines.Add(w)
 			case d.Kind == paxos.TieKey:
-				if w.round != g.keys.round && a.Holds(paxos.Key(d.Subject), d.Rev) == nil {
+				if w.round != g.keys.round && !a.Entry(paxos.Key(d.Subject)).Covers(d.Rev) {
 					keys = append(keys, d)
 				}
 			case d.Kind == paxos.TiePID && !w.monitored && w.swept && len(delegated) < maxMonitorsPerSweep:

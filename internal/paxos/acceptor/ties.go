@@ -109,6 +109,9 @@ func (g *ties) delegatesMonitor(e *paxos.Entry, d paxos.Tie) bool {
 // watch starts watching the ties of an entry of key.
 func (g *ties) watch(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	for _, d := range e.Ties {
+		if d == paxos.Mutable {
+			continue // it never ends
+		}
 		w := g.watched.get(d)
 		if w == nil {
 			w = g.watched.add(d)
@@ -166,11 +169,11 @@ func (a *Acceptor) Lost(now int64, ds []paxos.Tie) bool {
 // SetAhead sets the estimated lead of this node's clock over the clocks of a quorum, in milliseconds.
 func (a *Acceptor) SetAhead(ms int64) { a.ties.ahead = ms }
 
-// Learn records that e was chosen for key. That erases or replaces all earlier revs of key, so ties to them are
+// Learn records that e was chosen for key. That ends all earlier tenures of key, so ties to them are
 // marked as gone. An entry that is only accepted must not be passed.
 func (a *Acceptor) Learn(key paxos.Key, e *paxos.Entry) {
 	for _, g := range slices.Clone(a.ties.byKey.Items[key]) {
-		if g.Rev.Less(e.Rev) {
+		if e.Supersedes(g.Rev) {
 			a.MarkGone(g)
 		}
 	}

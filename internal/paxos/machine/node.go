@@ -94,7 +94,7 @@ func (n *Node) startProposer(id paxos.NodeID) {
 		if n.stall.active { // a fast put waits for the local acceptor
 			return false
 		}
-		return n.hasQuorum && (!n.Acceptor.HasLiveEntry(n.clock.now, r.Key) || r.Kind == paxos.Release && n.Acceptor.Holds(r.Key, r.Rev) != nil)
+		return n.hasQuorum && (!n.Acceptor.HasLiveEntry(n.clock.now, r.Key) || (r.Kind == paxos.Release || r.Swaps()) && n.Acceptor.Entry(r.Key).Covers(r.Rev))
 	})
 }
 

@@ -80,6 +80,12 @@ func (v View) Supports(node string, c paxos.Capability) paxos.Support {
 	return v.node.Member.Supports(node, c)
 }
 
+// Lacking returns a node that is known to lack a capability, and reports whether a reply is awaited: see
+// membership.Member.Lacking.
+func (v View) Lacking(c paxos.Capability) (name string, awaited bool) {
+	return v.node.Member.Lacking(c)
+}
+
 // Capabilities returns the known capabilities of a peer.
 func (v View) Capabilities(peer string) []paxos.Capability { return v.node.Member.Capabilities(peer) }
 

@@ -25,6 +25,22 @@ func (m *Member) Supports(name string, c paxos.Capability) paxos.Support {
 	return paxos.Unsupported
 }
 
+// Lacking returns the name of a connected node that lacks a capability, or of a disconnected member that lacked it when it
+// was last connected; "" if there is none. awaited reports that a connected node has yet to reply with its capabilities.
+func (m *Member) Lacking(c paxos.Capability) (name string, awaited bool) {
+	for _, n := range m.names {
+		p := m.peers[n]
+		awaited = awaited || p.connected && !p.id.IsZero() && !p.capabilities.known
+		if !p.lastCapabilities.known || slices.Contains(p.lastCapabilities.names, c) {
+			continue
+		}
+		if p.capabilities.known || slices.ContainsFunc(m.cfg.Seats, func(s paxos.Seat) bool { return s.Node.Name == n }) {
+			name = n
+		}
+	}
+	return name, awaited
+}
+
 // Capabilities returns the capabilities of a peer, or nil while they are unknown. The caller must not modify them.
 func (m *Member) Capabilities(name string) []paxos.Capability {
 	if p := m.peers[name]; p != nil {
@@ -51,6 +67,7 @@ func (m *Member) SetCapabilities(name string, incarnation uint64, names []paxos.
 	}
 	p := m.peers[name]
 	p.capabilities = capabilities{known: true, names: names}
+	p.lastCapabilities = p.capabilities
 	m.sendMarks(p, !p.exchange.received, out)
 	m.decideStanding(out)
 }

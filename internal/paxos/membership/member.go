@@ -91,7 +91,9 @@ type peer struct {
 	rerouted int64
 
 	capabilities capabilities
-	exchange     exchange
+	// lastCapabilities are those that it reported last, on any connection.
+	lastCapabilities capabilities
+	exchange         exchange
 }
 
 // NewMember returns an uninitialized member. seed must be random, because it determines the IDs of the clusters

@@ -35,7 +35,7 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 	if r.Kind == paxos.Settle {
 		return decideSettle(r, b, v)
 	}
-	if r.Kind == paxos.Put && r.IsRetry() {
+	if r.Writes() && r.IsRetry() {
 		if d, settled := decideRetry(r, v); settled {
 			return d
 		}
@@ -46,10 +46,12 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 		return decideEmpty(r, b, &paxos.Entry{Rev: b, After: v.collected})
 	case cur.Tombstone:
 		return decideTombstone(r, b, v)
-	case r.Kind == paxos.Release && cur.Rev != r.Rev:
-		return v.finish(cur, paxos.Result{Kind: paxos.Done}) // the rev has been replaced once cur is known to be chosen
+	case r.Kind == paxos.Release && cur.Rev != r.Rev && cur.Since() != r.Rev:
+		return v.finish(cur, unreleased(r, cur))
 	case v.erasable, r.Kind == paxos.Release && len(cur.Ties) > 0:
 		return decideErasable(r, b, cur)
+	case r.Swaps() && cur.Rev == r.Rev && len(cur.Ties) > 0:
+		return decideSwap(r, b, cur)
 	default:
 		return v.finish(cur, liveResult(r, cur))
 	}
@@ -82,7 +84,7 @@ func decideEmpty(r *paxos.Request, b paxos.Ballot, e *paxos.Entry) decision {
 	case paxos.Put:
 		e.Value, e.Ties = r.Value, r.Ties
 		return decision{propose: e, result: paxos.Result{Kind: paxos.Found, Entry: e, Mine: true}}
-	case paxos.Get:
+	case paxos.Get, paxos.Swap, paxos.Delete:
 		return decision{result: paxos.Result{Kind: paxos.NotFound, Floor: b}}
 	}
 	return decision{result: paxos.Result{Kind: paxos.Done}}
@@ -96,7 +98,7 @@ func decideTombstone(r *paxos.Request, b paxos.Ballot, v view) decision {
 		// Accepting a new entry over an unchosen tombstone is safe: it finishes
 		// the erasure and the put in one step.
 		return decideEmpty(r, b, &paxos.Entry{Rev: b, Prev: cur.Rev})
-	case paxos.Get:
+	case paxos.Get, paxos.Swap, paxos.Delete:
 		return v.finish(cur, paxos.Result{Kind: paxos.NotFound, Entry: cur})
 	case paxos.CollectTombstone:
 		// Collection needs all members to store it at one ballot, so known chosen is not enough.
@@ -106,16 +108,16 @@ func decideTombstone(r *paxos.Request, b paxos.Ballot, v view) decision {
 }
 
 // decideErasable decides for an erasable entry: a put replaces it with a new entry, and a get with a tombstone.
-// An erasure or release replaces it with a tombstone only if it has the requested rev.
+// An erasure or release replaces it with a tombstone only if it covers the requested rev.
 func decideErasable(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
 	tombstone := &paxos.Entry{Rev: b, Prev: cur.Rev, Tombstone: true}
 	switch r.Kind {
 	case paxos.Put:
 		return decideEmpty(r, b, &paxos.Entry{Rev: b, Prev: cur.Rev})
-	case paxos.Get:
+	case paxos.Get, paxos.Swap, paxos.Delete:
 		return decision{propose: tombstone, result: paxos.Result{Kind: paxos.NotFound, Entry: tombstone}}
 	case paxos.Erase, paxos.Release:
-		if cur.Rev == r.Rev {
+		if cur.Covers(r.Rev) {
 			return decision{propose: tombstone, result: paxos.Result{Kind: paxos.Done}}
 		}
 	}
@@ -124,8 +126,17 @@ func decideErasable(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision
 
 // liveResult returns the result of r for a live entry that stays in place.
 func liveResult(r *paxos.Request, cur *paxos.Entry) paxos.Result {
-	if r.Kind == paxos.Put || r.Kind == paxos.Get {
+	if r.Writes() || r.Kind == paxos.Get {
 		return paxos.Result{Kind: paxos.Found, Entry: cur, Mine: slices.Contains(r.Sent, cur.Rev)}
+	}
+	return paxos.Result{Kind: paxos.Done}
+}
+
+// unreleased returns the result of a release that names neither the first nor the last rev of the tenure of cur. A rev
+// between those two does not match, because it may be that of an entry in a lost cluster.
+func unreleased(r *paxos.Request, cur *paxos.Entry) paxos.Result {
+	if cur.Covers(r.Rev) {
+		return paxos.Result{Kind: paxos.Done, Entry: cur}
 	}
 	return paxos.Result{Kind: paxos.Done}
 }
@@ -136,50 +147,4 @@ func liveResult(r *paxos.Request, cur *paxos.Entry) paxos.Result {
 // included that member would erase the entry immediately.
 func isHolderPut(r *paxos.Request, cur *paxos.Entry) bool {
 	return cur.Live() && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Node != "" && slices.Contains(cur.Ties, g) })
-}
-
-// sentAtHigherBallot reports whether this put, or an earlier attempt of it, may have sent an entry at a ballot
-// above that of cur. cur must then be re-accepted before the put returns it, even if it is known to be chosen.
-// Otherwise a member outside this quorum might store the put's entry, and a later round could choose that entry
-// after the put had returned another value.
-func sentAtHigherBallot(r *paxos.Request, v view) bool {
-	return v.cur.Ballot.Counter <= r.Earlier.To ||
-		slices.ContainsFunc(r.Sent, func(s paxos.Ballot) bool { return v.cur.Ballot.Less(s) })
-}
-
-// decideRetry decides a put that has already sent entries of its own: see "Retried puts" in docs/protocol.md.
-// If it returns false, none of those entries was chosen, and the put continues like a new one.
-func decideRetry(r *paxos.Request, v view) (decision, bool) {
-	earliest := paxos.Ballot{Counter: r.Earlier.From + 1} // below every ballot with that counter
-	if r.Earlier.IsZero() {
-		earliest = slices.MinFunc(r.Sent, paxos.Ballot.Compare)
-	}
-	indeterminate := decision{result: paxos.Result{Kind: paxos.Indeterminate}}
-	cur := v.cur.Entry
-	switch {
-	case cur == nil:
-		// Ours may have been chosen, erased and collected since.
-		return indeterminate, earliest.Less(v.collected)
-	case slices.Contains(r.Sent, cur.Rev):
-		return v.finish(cur, paxos.Result{Kind: paxos.Found, Entry: cur, Mine: true}), true
-	case slices.Contains(r.Sent, cur.Prev):
-		// An entry that replaced ours proves that ours was chosen, once it is chosen
-		// itself.
-		took := paxos.Result{Kind: paxos.Found, Mine: true, Replaced: true,
-			Entry: &paxos.Entry{Rev: cur.Prev, Value: r.Value, Ties: r.Ties}}
-		return v.finish(cur, took), true
-	case v.erasable && r.Earlier.Contains(cur.Rev) && cur.Value == r.Value:
-		// cur may be the entry of an earlier attempt. Replacing it would apply the put twice.
-		return indeterminate, true
-	}
-	return indeterminate, earliest.Less(cur.Rev) && !precludes(cur, earliest)
-}
-
-// precludes reports whether the later entry e proves that no rev from s on was chosen before it. Otherwise e
-// would have replaced that rev, or followed its tombstone.
-func precludes(e *paxos.Entry, s paxos.Rev) bool {
-	if e.Prev.IsZero() {
-		return !s.Less(e.After)
-	}
-	return e.Prev.Less(s)
 }

@@ -43,7 +43,7 @@ func (p *Proposer) onEntryStillLive(o *op, e *paxos.Entry, out *paxos.Output) {
 	})
 	late, just := justPassed(p.now-p.ahead, e)
 	switch {
-	case e.Rev != o.req.Rev:
+	case !e.Covers(o.req.Rev):
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 		return
 	case p.awaitsMoreSuspicions(o, suspects+without):

@@ -61,6 +61,9 @@ type op struct {
 	// erased is the last ballot at which a release sent the tombstone of its entry.
 	erased paxos.Ballot
 
+	// queuedAt is the highest ballot counter when the operation joined its key's queue.
+	queuedAt uint64
+
 	ballot paxos.Ballot
 	// opened and openedAt are the start of the round at ballot, in monotonic and wall-clock time. The wall
 	// clock keeps running while the process is suspended.
@@ -174,7 +177,7 @@ func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 	if l == nil {
 		l = o.queueBuf[:0]
 	}
-	l = append(l, o)
+	l, o.queuedAt = append(l, o), p.counter.Highest()
 	p.queues.Set(o.req.Key, l)
 	if len(l) == 1 {
 		o.ownsKey = true
@@ -266,7 +269,7 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	o.phase = waiting
 	o.lost++
-	if o.lost >= 3 && !o.turn {
+	if o.lost >= 3 && !o.turn && !p.keepsTurn(o.req.Key) {
 		p.requestTurn(o, out)
 		return
 	}
@@ -281,7 +284,7 @@ func (p *Proposer) backOff(o *op, attempt int, out *paxos.Output) {
 }
 
 // Learn handles a notification that an entry was chosen, so that the operations on its key stop competing. A
-// permanent entry is their result. Any other entry may already have been erased, so a put that has lost its
+// permanent entry is their result. Any other entry may already have been erased, so a write that has lost its
 // round, or will lose it, queries the members.
 func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 	o := p.first(x.Key)
@@ -294,13 +297,13 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 		return
 	}
 	beaten := o.phase == waiting || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
-		o.phase == fastAccepting && o.plan.propose.Prev.Less(x.Entry.Rev) // x is not the entry that the put replaces
-	if o.ownsKey && o.req.Kind == paxos.Put && beaten {
+		o.phase == fastAccepting && o.plan.propose.Prev.Less(x.Entry.Rev) // x is not the entry that the write replaces
+	if o.ownsKey && o.req.Writes() && beaten {
 		p.query(o, out)
 	}
 }
 
-// onRetryQuery handles the query result of a put that lost a round. The put returns the entry that the quorum
+// onRetryQuery handles the query result of a write that lost a round. The write returns the entry that the quorum
 // stores if the decision table allows it, and starts another round otherwise.
 func (p *Proposer) onRetryQuery(o *op, r reading, v paxos.Vote, out *paxos.Output) {
 	if r == readEntry {

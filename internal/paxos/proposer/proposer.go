@@ -51,7 +51,9 @@ type Proposer struct {
 	background  backgroundOps
 	collects    collectQueue
 	settlements settlements
-	delays      paxos.Delays
+	// keptTurns has, for each key on which this node keeps a turn, the operation that requested it.
+	keptTurns containers.Map[paxos.Key, paxos.OpID]
+	delays    paxos.Delays
 	// suspicion is the suspicion window in milliseconds: see paxos.Timing.Suspicion.
 	suspicion  int64
 	mayPutFast func(*paxos.Request) bool
@@ -88,8 +90,13 @@ func (p *Proposer) Start(id paxos.OpID, r paxos.Request, out *paxos.Output) {
 // begin sends an operation's first request: a Prepare if it changes the key, and a Query otherwise.
 func (p *Proposer) begin(o *op, out *paxos.Output) {
 	switch {
+	case o.req.Kind == paxos.EndTurn:
+		p.endKeptTurn(o.req.Key, out)
+		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 	case p.cfg.Epoch == 0:
 		o.phase = waiting
+	case o.req.Kind == paxos.TakeTurn:
+		p.takeTurn(o, out)
 	case o.req.ExpectsWrite():
 		p.enqueue(o, out)
 	default:
@@ -119,7 +126,7 @@ func (p *Proposer) Cancel(id paxos.OpID, out *paxos.Output) (sent bool) {
 	return sent
 }
 
-// Sent reports whether an operation has sent a change: the entry of a put, or the tombstone of a
+// Sent reports whether an operation has sent a change: the entry of a write, or the tombstone of a
 // release.
 func (p *Proposer) Sent(id paxos.OpID) bool {
 	o := p.ops.Items[id]
@@ -225,6 +232,8 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	}
 	if r.Kind == paxos.Found && len(r.Entry.Ties) == 0 {
 		p.serve(o.req.Key, r.Entry, out) // before startFirst, because these need no round
+	} else if r.Kind == paxos.Found && !r.Replaced && o.req.Swaps() {
+		p.failOutdated(o, r.Entry, out)
 	}
 	p.startFirst(o.req.Key, out)
 }

@@ -52,7 +52,7 @@ func (p *Proposer) evaluateAnswers(o *op, out *paxos.Output) {
 		if o.answers.Outcome() == paxos.Reached {
 			p.queryRest(o, out)
 		}
-	case o.req.Kind == paxos.Put:
+	case o.req.Writes():
 		p.onRetryQuery(o, r, v, out)
 	case r == readEntry && o.req.Kind == paxos.Erase:
 		p.onEntryStillLive(o, v.Entry, out)

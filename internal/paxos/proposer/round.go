@@ -325,6 +325,8 @@ func (p *Proposer) Fire(t paxos.Timer, out *paxos.Output) {
 func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 	switch {
 	case t.Kind == paxos.TimerBackoff && o.phase == accepting: // a fast put has received its vote in the meantime
+	case t.Kind == paxos.TimerBackoff && o.req.Kind == paxos.TakeTurn:
+		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // the caller continues without a turn
 	case t.Kind == paxos.TimerBackoff && o.req.Kind == paxos.Erase && !o.ownsKey:
 		p.query(o, out) // see onEntryStillLive
 	case t.Kind == paxos.TimerBackoff && !o.ownsKey:

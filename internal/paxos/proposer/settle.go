@@ -35,9 +35,9 @@ func (o *op) sent() bool { return len(o.req.Sent) > 0 || !o.erased.IsZero() }
 // noteSent records that o is about to send the entry of its plan.
 func (o *op) noteSent() {
 	switch e := o.plan.propose; {
-	case o.req.Kind == paxos.Put && e.Rev == o.ballot:
-		o.req.Sent = append(o.req.Sent, o.ballot)
-	case o.req.Kind == paxos.Release && e.Tombstone && e.Prev == o.req.Rev:
+	case o.plan.result.Mine && e.Rev == o.ballot:
+		o.req.Sent, o.req.Proposed = append(o.req.Sent, o.ballot), e
+	case o.req.Kind == paxos.Release && e.Tombstone && (e.Rev == o.ballot || e.Prev == o.req.Rev):
 		o.erased = o.ballot
 	}
 }

@@ -82,12 +82,17 @@ func (p *Proposer) giveTurn(key paxos.Key, ts *turns, out *paxos.Output) {
 
 // onTurnGrant starts the round that waited for the turn, or returns a turn that is not needed.
 func (p *Proposer) onTurnGrant(from paxos.NodeID, m paxos.TurnGrant, out *paxos.Output) {
+	if id, keeps := p.keptTurns.Items[m.Key]; keeps && id == paxos.OpID(m.Op) {
+		return // a duplicate
+	}
 	o := p.ops.Items[paxos.OpID(m.Op)]
 	if o == nil || !o.turn || o.req.Key != m.Key {
 		p.send(paxos.TurnDone(m), out, from)
 		return
 	}
-	if o.phase == waiting && o.ownsKey && !o.granted {
+	if o.req.Kind == paxos.TakeTurn {
+		p.keepTurn(o, out)
+	} else if o.phase == waiting && o.ownsKey && !o.granted {
 		o.granted = true
 		p.cancelRequest(o)
 		p.prepare(o, out)
@@ -96,10 +101,14 @@ func (p *Proposer) onTurnGrant(from paxos.NodeID, m paxos.TurnGrant, out *paxos.
 
 // releaseTurn returns an operation's turn to the coordinator, or withdraws its request.
 func (p *Proposer) releaseTurn(o *op, out *paxos.Output) {
-	if coordinator := paxos.Coordinator(o.req.Key, p.reached); !coordinator.IsZero() {
-		p.send(paxos.TurnDone{Key: o.req.Key, Op: uint64(o.id)}, out, coordinator)
-	}
+	p.sendTurnDone(o.req.Key, o.id, out)
 	o.turn, o.granted = false, false
+}
+
+func (p *Proposer) sendTurnDone(key paxos.Key, id paxos.OpID, out *paxos.Output) {
+	if coordinator := paxos.Coordinator(key, p.reached); !coordinator.IsZero() {
+		p.send(paxos.TurnDone{Key: key, Op: uint64(id)}, out, coordinator)
+	}
 }
 
 // onTurnDone removes a turn request from any position in the queue.

@@ -65,10 +65,8 @@ func (w *Watches) localTies() []paxos.Tie {
 
 // earliestDeadline returns the earliest deadline among ties, or 0 if there is none.
 func earliestDeadline(ties []paxos.Tie) (until int64) {
-	for _, g := range ties {
-		if g.Kind == paxos.TieTime && (until == 0 || g.Deadline < until) {
-			until = g.Deadline
-		}
+	if until = paxos.Deadline(ties); until == paxos.Forever {
+		return 0
 	}
 	return until
 }
@@ -142,6 +140,21 @@ func (w *Watches) joinUnknown(o *Holder) {
 		w.join(o, needs{elsewhere: true}, 0)
 	} else {
 		w.join(o, w.needsOf(o, w.localTies()), 0)
+	}
+}
+
+// renew moves the deadline of a holder to that of a chosen entry of its tenure, if that is later. The holder stays in its
+// group, which has the confirmations so far and awaits those in flight.
+func (w *Watches) renew(o *Holder, e *paxos.Entry) {
+	g := o.group
+	if g == nil || o.deadline == 0 || paxos.Deadline(e.Ties) <= o.deadline {
+		return
+	}
+	g.timed.Remove(o)
+	if o.deadline = earliestDeadline(e.Ties); o.deadline == 0 {
+		g.untimed.add(o)
+	} else {
+		g.timed.Add(o)
 	}
 }
 

@@ -18,7 +18,8 @@ import (
 type Holder struct {
 	// Prefix is the key prefix of the bucket. Key is empty for a holder of every entry tied to this node.
 	Prefix, Key paxos.Key
-	Rev         paxos.Rev
+	// Rev is any chosen rev of the tenure that the holder relies on.
+	Rev paxos.Rev
 	// Next marks a candidate, which wants to put the key next. It is notified as soon as an erasure starts,
 	// although the entry may then survive.
 	Next bool
@@ -112,7 +113,7 @@ func (w *Watches) AddHolder(o *Holder, out *paxos.Output) {
 	l.add(o)
 	if o.Next {
 		w.candidates++
-		if w.node.PendingErasure(o.Key) == o.Rev {
+		if !w.node.PendingErasure(o.Key).Less(o.Rev) {
 			w.notifyLoss(o, true, out)
 			return
 		}
@@ -200,8 +201,8 @@ func (w *Watches) watchDueKeys(until int64, out *paxos.Output) {
 	}
 }
 
-// checkHolders checks the holders whose keys have had an event. It notifies those whose entries were erased or
-// replaced, and regroups those whose ties are now known.
+// checkHolders checks the holders whose keys have had an event. It notifies those whose tenures have ended,
+// regroups those whose ties are now known, and follows renewals.
 func (w *Watches) checkHolders(out *paxos.Output) {
 	for i := len(w.feeds) - 1; i >= 0; i-- { // backwards, because a notification may close the feed
 		f := w.feeds[i]
@@ -213,23 +214,27 @@ func (w *Watches) checkHolders(out *paxos.Output) {
 				continue
 			}
 			switch k, _ := f.lookup(o.Key); {
-			case !k.live() || k.rev() != o.Rev:
+			case !k.entry.Covers(o.Rev):
 				w.notifyLoss(o, true, out)
 			case !o.tiesKnown:
 				w.regroup(o, k.entry.Ties)
+			default:
+				w.renew(o, k.entry)
 			}
 		}
 	}
 }
 
-// notifySuperseded notifies the holders of a key whose revs are older than a chosen entry.
+// notifySuperseded notifies the holders of a key whose tenures a chosen entry ends, and follows a renewal.
 func (w *Watches) notifySuperseded(l paxos.Learned, out *paxos.Output) {
 	if l.Cluster != w.node.Member.Config().Cluster {
 		return
 	}
 	w.byKey.Items[l.Key].each(func(o *Holder) {
-		if o.Rev.Less(l.Entry.Rev) {
+		if l.Entry.Supersedes(o.Rev) {
 			w.notifyLoss(o, true, out)
+		} else if l.Entry.Covers(o.Rev) {
+			w.renew(o, l.Entry)
 		}
 	})
 }
@@ -239,7 +244,7 @@ func (w *Watches) onHolderRead(r paxos.Read, result paxos.Result, ok bool, out *
 	w.byKey.Items[r.Key].each(func(o *Holder) {
 		switch {
 		case holderReadFlag|o.serial != r.Serial:
-		case ok && (result.Kind == paxos.NotFound || result.Entry != nil && o.Rev.Less(result.Entry.Rev)):
+		case ok && (result.Kind == paxos.NotFound || result.Entry != nil && result.Entry.Supersedes(o.Rev)):
 			w.notifyLoss(o, true, out)
 		default:
 			w.watchKey(o, out)
@@ -258,7 +263,7 @@ func (w *Watches) HasCandidate(key paxos.Key) (wanted bool) {
 // OnErasureVote notifies the candidates for an entry that its erasure has started.
 func (w *Watches) OnErasureVote(key paxos.Key, rev paxos.Rev, out *paxos.Output) {
 	w.byKey.Items[key].each(func(o *Holder) {
-		if o.Next && o.Rev == rev {
+		if o.Next && !rev.Less(o.Rev) {
 			w.notifyLoss(o, true, out)
 		}
 	})
