@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"context"
 	"reflect"
-	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // ClusterInfo is this node's view of the cluster.
@@ -36,15 +33,7 @@ func (s *Store) Cluster() ClusterInfo {
 	return infoOf(on)
 }
 
-func infoOf(on *bucket.Store) (i ClusterInfo) {
-	on.View(func(m machine.View) {
-		i = ClusterInfo{Size: m.Size(), Nodes: paxos.Names(m.Nodes()), Members: paxos.Names(m.Up()),
-			Seats: paxos.Names(m.Config().Members()), Quorum: m.Quorum()}
-	})
-	slices.Sort(i.Nodes)
-	i.DiskStalled = on.DiskStalled()
-	return i
-}
+func infoOf(on *bucket.Store) ClusterInfo { return ClusterInfo(on.ClusterInfo()) }
 
 // WatchCluster sends this node's view of the cluster and then each change, such as the loss or return
 // of a quorum. A slow receiver gets only the latest view. The channel is closed when ctx is canceled or

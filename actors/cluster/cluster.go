@@ -4,6 +4,7 @@
 //	cluster_size              -> Size
 //	nodes                     -> [Node]
 //	nodes_and_cluster_size    -> {[Node], Size}
+//	cluster_info              -> {ok, Map}, with the keys size, nodes, members, seats, quorum and disk_stalled
 //	quorum                    -> true | false
 //	ping                      -> pong
 //	capabilities              -> {ok, [Atom]}
@@ -256,7 +257,10 @@ func (st *state) subscribe(pid etf.Pid) {
 // HandleCall serves the requests in the package documentation.
 func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
-	caller := request.NewCaller(st.store, p, from)
+	return request.Serve(st.store, p, from, message, st.serve)
+}
+
+func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st.drainInbox()
 	r, err := request.ParseCluster(message)
 	var reply etf.Term = etf.Atom("ok")
@@ -267,6 +271,8 @@ func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 		reply = st.view(func(m machine.View) etf.Term { return nodes(m) })
 	case request.NodesAndClusterSize:
 		reply = st.view(func(m machine.View) etf.Term { return etf.Tuple{nodes(m), m.Size()} })
+	case request.ClusterInfo:
+		reply = request.OK(st.store.ClusterInfo())
 	case request.Quorum:
 		reply = st.view(func(m machine.View) etf.Term { return m.Quorum() })
 	case request.Ping:
@@ -282,7 +288,7 @@ func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message 
 	case request.Subscribe:
 		st.subscribe(r.PID)
 	case request.Unsubscribe:
-		st.subscribers.remove(p, r.PID)
+		st.subscribers.remove(st.process, r.PID)
 	case request.StartBucket:
 		st.startBucket(caller, r)
 		return nil, gen.ServerStatusIgnore

@@ -13,6 +13,8 @@
 //	{unwatch, Pid, Key}   -> ok                      cancels both for a key
 //	{unwatch, Pid}        -> ok
 //
+// They may also be cast, as an ergo actor must do in Init.
+//
 // For a Pid on another node, the reply ok to lost is sent when the members have confirmed that
 // node, or else after the message that reports the loss.
 //
@@ -68,8 +70,37 @@ func (*Learner) Terminate(p *gen.ServerProcess, _ string) {
 // HandleCall serves reads and subscription requests.
 func (*Learner) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
+	return request.Serve(st.bucket.Store(), p, from, message, st.serve)
+}
+
+// HandleCast serves subscription requests, for a process that cannot wait for a reply. It ignores other messages.
+func (*Learner) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
+	st := p.State.(*state)
 	st.removeFinished()
-	caller := request.NewCaller(st.bucket.Store(), p, from)
+	message, _ = request.Opened(message)
+	var err error
+	switch r, _ := request.ParseSubscription(message); r := r.(type) {
+	case request.Watch:
+		err = st.watch(r, st.plainEncoding(r.PID))
+	case request.Unwatch:
+		err = st.unwatch(r)
+	case request.Lost:
+		err = st.notifyOfLoss(r, st.plainEncoding(r.PID), func() {})
+	}
+	if err != nil {
+		st.bucket.Store().Logger().Warn("cannot serve a cast to a learner", "bucket", st.bucket.Name(), "err", err)
+	}
+	return gen.ServerStatusOK
+}
+
+// plainEncoding returns the encoding for a process that is subscribed by a cast. The cast may precede the node-up event.
+func (st *state) plainEncoding(pid etf.Pid) request.Encoding {
+	st.bucket.Store().OnPeerMessage(string(pid.Node))
+	return request.Encoding{Raw: st.bucket.Store().TakesEncoded(string(pid.Node))}
+}
+
+func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.ServerStatus) {
+	st.removeFinished()
 	if opened, err := request.Opened(message); err == nil {
 		message = opened // otherwise request.Accept returns the error
 	}
@@ -86,13 +117,13 @@ func (*Learner) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message et
 		get(caller, b, r)
 		return nil, gen.ServerStatusIgnore
 	case request.Watch:
-		err = st.watch(r)
+		err = st.watch(r, caller.EncodingFor(r.PID))
 	case request.Unwatch:
 		err = st.unwatch(r)
 	case request.Lost:
-		if string(r.PID.Node) == st.bucket.Store().Name() {
-			err = st.notifyOfLoss(r, func() {})
-		} else if err = st.notifyOfLoss(r, func() { caller.Reply(etf.Atom("ok"), 0) }); err == nil {
+		if encoding := caller.EncodingFor(r.PID); string(r.PID.Node) == st.bucket.Store().Name() {
+			err = st.notifyOfLoss(r, encoding, func() {})
+		} else if err = st.notifyOfLoss(r, encoding, func() { caller.Reply(etf.Atom("ok"), 0) }); err == nil {
 			// A remote holder relies on its entry from the reply on, so the reply waits for the members' confirmation.
 			return nil, gen.ServerStatusIgnore
 		}

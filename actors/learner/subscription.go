@@ -9,6 +9,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/request"
@@ -18,10 +19,11 @@ import (
 // subscription is a watch or a loss notification of one process. Each has a goroutine that sends one message at a time,
 // so that a slow process does not delay others.
 type subscription struct {
-	bucket  *bucket.Bucket
-	pid     etf.Pid
-	subject subject
-	rev     paxos.Rev
+	bucket   *bucket.Bucket
+	pid      etf.Pid
+	encoding request.Encoding
+	subject  subject
+	rev      paxos.Rev
 	// stop cancels the context of the goroutine.
 	stop context.CancelFunc
 	// unreachable reports that the process has exited or its node is disconnected. The goroutine sets it, and the actor
@@ -53,15 +55,14 @@ func (s *subscription) unlessCanceled(send func()) bool {
 
 // forwardEvents sends events to the process until it unsubscribes or becomes unreachable. If the actor or the store stops
 // first, it sends closed.
-func (s *subscription) forwardEvents(ctx context.Context, events *bucket.Subscription, r request.Watch, encoding request.Encoding) {
+func (s *subscription) forwardEvents(ctx context.Context, events *bucket.Subscription, r request.Watch) {
 	defer events.Close()
 	for !s.unreachable {
 		e, err := events.Next(ctx)
-		if err != nil {
+		if err != nil || !s.deliver(ctx, r.Message(s.bucket.Name(), e, s.encoding), len(e.Key)+e.Entry.Weight()) {
 			s.sendLast(request.ClosedMessage(s.bucket.Name()))
 			return
 		}
-		s.deliver(ctx, r.Message(s.bucket.Name(), e, encoding), len(e.Key)+e.Entry.Weight())
 	}
 }
 
@@ -81,41 +82,37 @@ func (s *subscription) awaitLoss(ctx context.Context, r request.Lost, confirmed 
 		defer confirmed()
 	}
 	if ctx.Err() != nil { // the actor has exited, or else the subscription is canceled and nothing is sent
-		s.sendLast(r.Message(s.bucket.Name(), status.ErrClosed))
-		return
+		err = status.ErrClosed
 	}
-	s.deliver(ctx, r.Message(s.bucket.Name(), err), 0)
+	s.sendLast(r.Message(s.bucket.Name(), err))
 }
 
-// minBackoff and maxBackoff bound the delay before a send to a full mailbox is retried. Meanwhile up to WatchMost events
-// are queued.
-const minBackoff, maxBackoff = time.Millisecond, time.Second
-
-// deliver sends a message of about size bytes, and waits until the mailbox or the connection has accepted it.
-func (s *subscription) deliver(ctx context.Context, message etf.Term, size int) {
-	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
+// deliver sends a message of about size bytes, and waits until the mailbox or the connection has accepted it. Meanwhile
+// up to WatchMost events are queued. It returns false if ctx is done or the subscription is canceled first.
+func (s *subscription) deliver(ctx context.Context, message etf.Term, size int) bool {
+	message = s.encoding.Seal(message)
+	for backoff := ergoext.MinBackoff; ; backoff = min(2*backoff, ergoext.MaxBackoff) {
 		var sent <-chan error
 		if !s.unlessCanceled(func() { sent = s.bucket.Store().Deliver(s.pid, message, size) }) {
-			return
+			return false
 		}
 		select {
 		case err := <-sent:
 			if !errors.Is(err, status.ErrBusy) {
 				s.unreachable = errors.Is(err, status.ErrClosed)
-				return
+				return true
 			}
 		case <-ctx.Done():
-			return
+			return false
 		}
 		select {
 		case <-time.After(backoff):
 		case <-ctx.Done():
-			return
+			return false
 		}
 	}
 }
 
-// sendLast sends the final message of a subscription, without retrying.
-func (s *subscription) sendLast(message etf.Term) {
-	s.unlessCanceled(func() { s.bucket.Store().Send(string(s.pid.Node), s.pid, message) })
-}
+// sendLast delivers the final message of a subscription, even after the actor has exited. It returns at the latest when
+// the process exits or a node stops.
+func (s *subscription) sendLast(message etf.Term) { s.deliver(context.Background(), message, 0) }

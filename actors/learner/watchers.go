@@ -65,8 +65,8 @@ func (w *watcher) cancel(about subject) {
 }
 
 // watch starts a watch. An existing watch of the same subject restarts from the current value.
-func (st *state) watch(r request.Watch) error {
-	s, err := st.newSubscription(r.PID, r.Key, r.All)
+func (st *state) watch(r request.Watch, encoding request.Encoding) error {
+	s, err := st.newSubscription(r.PID, encoding, r.Key, r.All)
 	if err != nil {
 		return err
 	}
@@ -76,14 +76,13 @@ func (st *state) watch(r request.Watch) error {
 	} else if events, err = bucket.Subscribe(st.bucket, r.Key); err != nil {
 		return err
 	}
-	encoding := request.Encoding{Raw: st.bucket.Store().TakesEncoded(string(r.PID.Node))}
-	st.start(s, func(ctx context.Context) { s.forwardEvents(ctx, events, r, encoding) })
+	st.start(s, func(ctx context.Context) { s.forwardEvents(ctx, events, r) })
 	return nil
 }
 
 // notifyOfLoss starts a loss notification. Unless it returns an error, confirmed is called once; see awaitLoss.
-func (st *state) notifyOfLoss(r request.Lost, confirmed func()) error {
-	s, err := st.newSubscription(r.PID, r.Key, false)
+func (st *state) notifyOfLoss(r request.Lost, encoding request.Encoding, confirmed func()) error {
+	s, err := st.newSubscription(r.PID, encoding, r.Key, false)
 	if err != nil {
 		return err
 	}
@@ -92,7 +91,7 @@ func (st *state) notifyOfLoss(r request.Lost, confirmed func()) error {
 	return nil
 }
 
-func (st *state) newSubscription(pid etf.Pid, key any, all bool) (*subscription, error) {
+func (st *state) newSubscription(pid etf.Pid, encoding request.Encoding, key any, all bool) (*subscription, error) {
 	about, err := subjectOf(key, all)
 	if err != nil {
 		return nil, err
@@ -100,7 +99,7 @@ func (st *state) newSubscription(pid etf.Pid, key any, all bool) (*subscription,
 	if !st.bucket.Store().Linked(string(pid.Node)) {
 		return nil, fmt.Errorf("%w: the node of %s is not connected", status.ErrInvalidValue, term.Format(pid))
 	}
-	return &subscription{bucket: st.bucket, pid: pid, subject: about}, nil
+	return &subscription{bucket: st.bucket, pid: pid, encoding: encoding, subject: about}, nil
 }
 
 // start records a subscription, monitors its process, and calls run in a goroutine.

@@ -56,7 +56,10 @@ func (*server) Terminate(p *gen.ServerProcess, _ string) {
 // HandleCall starts a request. A request that blocks runs in a goroutine, which sends the reply.
 func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
-	caller := request.NewCaller(st.bucket.Store(), p, from)
+	return request.Serve(st.bucket.Store(), p, from, message, st.serve)
+}
+
+func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.ServerStatus) {
 	r, b, err := request.Accept[request.ToProposer](caller, st.bucket, message)
 	if err != nil {
 		return request.Error(err), gen.ServerStatusOK

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -35,4 +36,38 @@ func DecodeReply(raw term.Raw) (any, error) {
 		}
 	}
 	return v, nil
+}
+
+// EncodeMessage is the inverse of DecodeReply.
+func EncodeMessage(message any) (term.Raw, error) {
+	return appendMessage(term.Raw{termfmt.TagVersion}, message, 0)
+}
+
+// maxMessageDepth is how many levels of tuples and lists a message may add around a key or value.
+const maxMessageDepth = 6
+
+func appendMessage(dst term.Raw, v any, depth int) (term.Raw, error) {
+	encoded, err := term.Encode(v)
+	if err == nil {
+		return append(dst, encoded[1:]...), nil
+	}
+	if !errors.Is(err, term.ErrTooDeep) || depth == maxMessageDepth {
+		return nil, err
+	}
+	var elements []etf.Term
+	var tail []byte
+	switch container := v.(type) {
+	case etf.Tuple:
+		dst, elements = termfmt.AppendTupleHeader(dst, len(container)), container
+	case etf.List:
+		dst, elements, tail = termfmt.AppendListHeader(dst, len(container)), container, []byte{termfmt.TagNil}
+	default:
+		return nil, err
+	}
+	for _, e := range elements {
+		if dst, err = appendMessage(dst, e, depth+1); err != nil {
+			return nil, err
+		}
+	}
+	return append(dst, tail...), nil
 }

@@ -15,13 +15,30 @@ type Caller struct {
 	store  *bucket.Store
 	server gen.Process
 	from   gen.ServerFrom
+	// sealed reports that the request came in an envelope.
+	sealed bool
 }
 
-// NewCaller returns the caller of a call that server has received. It notifies the store of the caller's node, because
-// the call may precede the node-up event, and a reply to an unknown node would be dropped.
-func NewCaller(s *bucket.Store, server gen.Process, from gen.ServerFrom) Caller {
+// Serve implements HandleCall for a server of the store. It opens the request's envelope, if it has one, and calls
+// serve, which returns as HandleCall does. It first notifies the store of the caller's node, because the call may precede
+// the node-up event, and a reply to an unknown node would be dropped.
+func Serve(s *bucket.Store, server gen.Process, from gen.ServerFrom, message etf.Term,
+	serve func(Caller, etf.Term) (etf.Term, gen.ServerStatus)) (etf.Term, gen.ServerStatus) {
 	s.OnPeerMessage(string(from.Pid.Node))
-	return Caller{s, server, from}
+	content, sealed := Unseal(message)
+	if sealed {
+		message = content
+	}
+	reply, outcome := serve(Caller{s, server, from, sealed}, message)
+	if outcome == gen.ServerStatusOK {
+		reply = Encoding{Sealed: sealed}.Seal(reply)
+	}
+	return reply, outcome
+}
+
+// EncodingFor returns the form of the messages that the request causes to be sent to a process.
+func (c Caller) EncodingFor(pid etf.Pid) Encoding {
+	return Encoding{Raw: c.sealed || c.store.TakesEncoded(string(pid.Node)), Sealed: c.sealed}
 }
 
 // PID returns the caller's pid.
@@ -30,7 +47,7 @@ func (c Caller) PID() etf.Pid { return c.from.Pid }
 // Reply sends the reply, which has about size bytes. It is safe in any goroutine and does not wait for the network: it
 // uses the store's outboxes, or the server's process if the cluster service is not running.
 func (c Caller) Reply(reply etf.Term, size int) {
-	to, message := any(c.from.Pid), etf.Tuple{c.from.Ref, reply}
+	to, message := any(c.from.Pid), etf.Tuple{c.from.Ref, Encoding{Sealed: c.sealed}.Seal(reply)}
 	if c.from.ReplyByAlias {
 		to, message[0] = etf.Alias(c.from.Ref), etf.ListImproper{etf.Atom("alias"), c.from.Ref}
 	}
@@ -50,7 +67,7 @@ func Accept[R Request](c Caller, own *bucket.Bucket, message any) (r R, b *bucke
 	if mailbox := c.server.ProcessChannels().Mailbox; len(mailbox) > cap(mailbox)/4*3 {
 		return r, nil, c.store.Busy()
 	}
-	parsed, err := Parse(message, c.store.TakesEncoded(string(c.from.Pid.Node)))
+	parsed, err := Parse(message, c.EncodingFor(c.from.Pid).Raw)
 	if err != nil {
 		return r, nil, err
 	}

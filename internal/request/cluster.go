@@ -17,6 +17,8 @@ type (
 	Nodes struct{}
 	// NodesAndClusterSize is nodes_and_cluster_size.
 	NodesAndClusterSize struct{}
+	// ClusterInfo is cluster_info.
+	ClusterInfo struct{}
 	// Quorum is quorum.
 	Quorum struct{}
 	// Ping is ping.
@@ -31,7 +33,7 @@ type (
 
 var clusterAtoms = map[etf.Atom]any{
 	"cluster_size": ClusterSize{}, "nodes": Nodes{}, "nodes_and_cluster_size": NodesAndClusterSize{}, "quorum": Quorum{},
-	"ping": Ping{}, "capabilities": Capabilities{}, "report": Report{}, "clock": Clock{},
+	"ping": Ping{}, "capabilities": Capabilities{}, "report": Report{}, "clock": Clock{}, "cluster_info": ClusterInfo{},
 }
 
 // The requests to the cluster service that have one argument.
@@ -88,7 +90,7 @@ func ParseCluster(message any) (r any, err error) {
 	if r != nil || err != nil {
 		return r, err
 	}
-	return nil, bad("expected cluster_size, nodes, nodes_and_cluster_size, quorum, ping, capabilities, report, clock, "+
+	return nil, bad("expected cluster_size, nodes, nodes_and_cluster_size, cluster_info, quorum, ping, capabilities, report, clock, "+
 		"{resize_cluster, Size}, {resize_cluster, Size, Opts}, {changes, After}, {start_bucket, Name}, {connect, Node}, {subscribe, Pid} or {unsubscribe, Pid}, got %s", show(message))
 }
 

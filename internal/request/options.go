@@ -155,7 +155,7 @@ var options = map[etf.Atom]option{
 	"rev":       flag("put "+reads, func(r *optionValues) *bool { return &r.Rev }),
 	"created":   flag("put", func(r *optionValues) *bool { return &r.Created }),
 	"entries":   flag("keys", func(r *optionValues) *bool { return &r.Entries }),
-	"ties":      flag("put keys", func(r *optionValues) *bool { return &r.Ties }),
+	"ties":      flag("put keys "+reads, func(r *optionValues) *bool { return &r.Ties }),
 	"unstarted": flag("put keys "+reads, func(r *optionValues) *bool { return &r.Unstarted }),
 	"prefix": {"keys", "a key prefix: a string or binary, or a tuple or list of the first elements", func(r *optionValues, v any) bool {
 		begins, err := term.Prefix(v)

@@ -52,6 +52,8 @@ func (r Get) Reply(a bucket.Answer, err error) etf.Term {
 		return OK(r.Default)
 	case err != nil:
 		return Error(err)
+	case r.Ties:
+		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Stale, r.Encoding.exactTies(&a.Entry)}
 	case r.Marked:
 		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Stale}
 	case r.Rev:

@@ -38,7 +38,8 @@
 // Incarnation} with Node a binary, so that Erlang orders these terms as the store
 // orders revs. With created the reply to a put is {ok, Value, Rev, true | false}, and reports
 // whether this put created the entry. With marked the fourth element of the reply to a read reports
-// whether the value may be stale. reply.go has the replies to keys and info.
+// whether the value may be stale, and ties adds the ties as a fifth. reply.go has the replies to keys and info, and
+// envelope.go the envelope in which any request may be sent.
 package request
 
 import (
@@ -99,7 +100,7 @@ func Parse(message any, rawReply bool) (Request, error) {
 		return Put{Target: o.Target, Query: o.Query, Rev: o.Rev, Created: o.Created, Ties: o.Ties, Encoding: encoding}, nil
 	case "get", "pid", "node":
 		o.Query.Key = t[1]
-		return Get{Target: o.Target, Query: o.Query, Field: fields[name], Rev: o.Rev, Marked: o.Marked,
+		return Get{Target: o.Target, Query: o.Query, Field: fields[name], Rev: o.Rev, Marked: o.Marked, Ties: o.Ties,
 			Default: o.Default, HasDefault: o.HasDefault, Encoding: encoding}, nil
 	case "release":
 		o.Query.Key = t[1]

@@ -61,8 +61,8 @@ type Get struct {
 	Target
 	Query bucket.Query
 	Field Field
-	// Rev adds the rev to the reply. Marked adds the rev and whether the value may be stale.
-	Rev, Marked bool
+	// Rev adds the rev to the reply. Marked adds the rev and whether the value may be stale, and Ties also the ties.
+	Rev, Marked, Ties bool
 	// Default replaces the error not_found, if HasDefault is set.
 	Default    any
 	HasDefault bool
@@ -156,6 +156,8 @@ func (PromiseTokens) toAcceptor()    {}
 type Encoding struct {
 	// Raw reports that the transport to the process accepts encoded terms, which saves decoding them.
 	Raw bool
+	// Sealed reports that messages are sent in an envelope.
+	Sealed bool
 }
 
 // decode returns an encoded term in the form to send.

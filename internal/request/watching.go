@@ -115,7 +115,7 @@ func (l Lost) Message(bucket string, err error) etf.Term {
 func ClosedMessage(bucket string) etf.Term { return notification(bucket, etf.Atom("closed")) }
 
 func notification(bucket string, what etf.Term) etf.Term {
-	return etf.Tuple{etf.Atom("paxos_kv"), etf.Atom(bucket), what}
+	return etf.Tuple{Tag, etf.Atom(bucket), what}
 }
 
 func revOrNone(r paxos.Rev) etf.Term {

@@ -1,0 +1,268 @@
+package app_test
+
+import (
+	"context"
+	"errors"
+	"math/big"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/sup"
+	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
+	"github.com/paxoskv/paxoskv/tests/parts"
+)
+
+// client is an actor, the servers that it uses, and their node and store.
+type client struct {
+	*apptest.Actor
+	paxoskv.Servers
+	server host
+	kv     *paxoskv.Store
+}
+
+// onEveryRoute runs a subtest with an actor on the store's node, and one with an actor on a node without a store, for
+// every kind of node.
+func onEveryRoute(t *testing.T, test func(*testing.T, client)) {
+	start := func(t *testing.T, k kind) client {
+		h := k.host(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
+		return client{Servers: paxoskv.Servers{Timeout: expect.Timeout}, server: h, kv: h.store(t)}
+	}
+	onEveryKind(t, func(t *testing.T, k kind) {
+		t.Run("local", func(t *testing.T) {
+			c := start(t, k)
+			c.Actor = apptest.Spawn(t, c.server)
+			test(t, c)
+		})
+		t.Run("remote", func(t *testing.T) {
+			c, caller := start(t, k), k.host(t)
+			caller.connect(t, c.server)
+			c.Actor, c.Node = apptest.Spawn(t, caller), c.server.Name()
+			test(t, c)
+		})
+	})
+}
+
+// result calls a request, which must succeed.
+func result[T any](t *testing.T, c client, r paxoskv.Request[T]) T {
+	t.Helper()
+	v, err := r.Call(c.Process)
+	require.NoError(t, err)
+	return v
+}
+
+func failure[T any](c client, r paxoskv.Request[T]) error {
+	_, err := r.Call(c.Process)
+	return err
+}
+
+// next returns the actor's next message, decoded.
+func (c client) next(t *testing.T) etf.Term {
+	t.Helper()
+	return paxoskv.DecodeMessage(expect.Receive(t, "a message", c.Messages))
+}
+
+// awkward returns terms that ergo's codec alters, drops or closes the connection for.
+func awkward() []any {
+	var deep any = 1
+	for range term.MaxDepth - 1 {
+		deep = tuple{deep}
+	}
+	return []any{
+		term.Map{{Key: []byte("k"), Value: 1}}, etf.ListImproper{atom("a"), atom("b")}, term.Bitstring{Bytes: []byte{0x80}, Bits: 3},
+		new(big.Int).Sub(big.NewInt(-1<<63), big.NewInt(1)), term.Export{Module: "m", Function: "f", Arity: 1}, list{},
+		strings.Repeat("x", 65535), atom("\u03bb"), deep,
+	}
+}
+
+func TestRequestsAndEventsKeepKeysAndValues(t *testing.T) {
+	onEveryRoute(t, func(t *testing.T, c client) {
+		result(t, c, c.WatchAll())
+		require.Equal(t, paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Current}}, c.next(t))
+		for _, value := range awkward() {
+			key := value
+			if _, long := value.(string); long {
+				key = "long"
+			}
+			put := result(t, c, c.Put(key, value))
+			want, err := c.kv.Get(apptest.Context(t), key)
+			require.NoError(t, err)
+			require.Equal(t, value, want.Value)
+			require.Equal(t, want, result(t, c, c.Get(key)))
+			require.Equal(t, paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Chosen, Entry: want}}, c.next(t))
+			want.Created = true
+			require.Equal(t, want, put)
+		}
+		var all []paxoskv.Entry
+		for e, err := range c.kv.Keys(apptest.Context(t)) {
+			require.NoError(t, err)
+			all = append(all, e)
+		}
+		page := result(t, c, c.Keys(nil, nil))
+		require.ElementsMatch(t, all, page.Entries)
+		require.Nil(t, page.Next)
+		require.Len(t, result(t, c, c.Keys("lo", nil)).Entries, 1)
+		result(t, c, c.UnwatchAll())
+	})
+}
+
+func TestRequestsTieWatchAndRelease(t *testing.T) {
+	onEveryRoute(t, func(t *testing.T, c client) {
+		owner, until := apptest.Spawn(t, c.server), time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
+		result(t, c, c.Put("anchor", 1, paxoskv.TiedToPID(owner.Self())))
+		e := result(t, c, c.Put("k", "v", paxoskv.TiedToPID(owner.Self()), paxoskv.TiedToNode(c.server.Name()),
+			paxoskv.TiedToKey("anchor"), paxoskv.Until(until), paxoskv.FailFast()))
+		require.Equal(t, paxoskv.Ties{PIDs: []etf.Pid{owner.Self()}, Nodes: []string{c.server.Name()}, Keys: []any{"anchor"}, Until: until}, e.Ties)
+		require.False(t, result(t, c, c.Put("k", "w")).Created)
+		require.Equal(t, e.Ties, result(t, c, c.Get("k", paxoskv.Stale())).Ties)
+		require.Equal(t, []paxoskv.MemberInfo{{Node: c.server.Name(), Answered: true, Rev: e.Rev, Ties: "holds"}}, result(t, c, c.Info("k")))
+
+		result(t, c, c.Watch("k"))
+		e.Created = false
+		require.ElementsMatch(t, []any{ // ergo's network may reorder them
+			paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Chosen, Entry: e}},
+			paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Current, Entry: paxoskv.Entry{Key: "k"}}},
+		}, []any{c.next(t), c.next(t)})
+		result(t, c, c.WatchLoss(e))
+		result(t, c, c.Release(e))
+		require.ElementsMatch(t, []any{
+			paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Erased, Entry: paxoskv.Entry{Key: "k", Rev: e.Rev}}},
+			paxoskv.MessageLost{Bucket: "PaxosKV", Key: "k", Rev: e.Rev, Err: paxoskv.ErrErased},
+		}, []any{c.next(t), c.next(t)})
+		result(t, c, c.Unwatch("k"))
+
+		c.Get("k").Send(c.Process, "tag")
+		require.Equal(t, paxoskv.MessageReply[paxoskv.Entry]{Tag: "tag", Err: paxoskv.ErrNotFound}, c.next(t))
+	})
+}
+
+func TestRequestsOfClusterAndBuckets(t *testing.T) {
+	onEveryRoute(t, func(t *testing.T, c client) {
+		require.Equal(t, c.kv.Cluster(), result(t, c, c.Cluster()))
+		result(t, c, c.Resize(1))
+		require.ErrorIs(t, failure(c, c.Resize(3)), paxoskv.ErrRefused)
+		require.ErrorContains(t, failure(c, c.Resize(0)), "bad request")
+		require.ErrorContains(t, failure(c, c.Connect("no name")), "no_connection")
+		result(t, c, c.Subscribe())
+		require.Equal(t, paxoskv.MessageQuorum{Reached: true}, c.next(t))
+		result(t, c, c.Unsubscribe())
+
+		require.ErrorIs(t, failure(c, c.Empty()), paxoskv.ErrRefused)
+		require.ErrorIs(t, failure(c, c.Put("k", make(chan int))), paxoskv.ErrBadTerm)
+		require.ErrorIs(t, failure(c, c.Put("k", 1, paxoskv.TiedToKey("none"))), paxoskv.ErrInvalidValue)
+		c.Bucket = "jobs"
+		result(t, c, c.Put("k", 1))
+		result(t, c, c.Empty())
+		require.ErrorIs(t, failure(c, c.Get("k")), paxoskv.ErrNotFound)
+
+		c.Bucket = "later"
+		if c.Node == "" { // on ergo's network the DOWN message of a missing remote server can be lost
+			require.ErrorIs(t, failure(c, c.Get("k")), paxoskv.ErrUnknownBucket)
+		}
+		result(t, c, c.StartBucket())
+		result(t, c, c.Put("k", 1))
+	})
+}
+
+// scripted is a server whose HandleCall returns fixed results.
+type scripted struct {
+	gen.Server
+	reply  etf.Term
+	status gen.ServerStatus
+}
+
+func (s *scripted) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf.Term, gen.ServerStatus) {
+	return s.reply, s.status
+}
+
+func TestRequestWithoutProperReplyFails(t *testing.T) {
+	parts.Long(t)
+	h := rawKind.host(t)
+	c := client{Actor: apptest.Spawn(t, h)}
+	put := func(bucket string, timeout time.Duration, s *scripted) error {
+		_, err := h.Spawn(bucket+".Proposer", gen.ProcessOptions{}, s)
+		require.NoError(t, err)
+		return failure(c, paxoskv.Servers{Bucket: bucket, Timeout: timeout}.Put("k", 1))
+	}
+	require.ErrorIs(t, put("old", 0, &scripted{reply: failed(tuple{atom("bad_request"), []byte("?")})}), errors.ErrUnsupported)
+	err := put("silent", time.Millisecond, &scripted{status: gen.ServerStatusIgnore})
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.ErrorIs(t, err, paxoskv.ErrIndeterminate)
+	require.ErrorIs(t, put("exiting", 0, &scripted{status: gen.ServerStatusStop}), paxoskv.ErrIndeterminate)
+
+	err = failure(c, paxoskv.Servers{Node: "nobody@127.0.0.1"}.Put("k", 1))
+	require.ErrorIs(t, err, paxoskv.ErrClosed)
+	require.NotErrorIs(t, err, paxoskv.ErrIndeterminate)
+	require.Error(t, failure(c, paxoskv.Request[int]{}))
+}
+
+// initializer runs a function in Init, and collects its messages.
+type initializer struct {
+	gen.Server
+	init     func(*gen.ServerProcess) error
+	messages chan etf.Term
+}
+
+func (i *initializer) Init(p *gen.ServerProcess, _ ...etf.Term) error { return i.init(p) }
+
+func (i *initializer) HandleInfo(_ *gen.ServerProcess, message etf.Term) gen.ServerStatus {
+	i.messages <- message
+	return gen.ServerStatusOK
+}
+
+func TestSubscribingWorksInInit(t *testing.T) {
+	onEveryRoute(t, func(t *testing.T, c client) {
+		for _, subscribe := range []func(*gen.ServerProcess) error{
+			func(p *gen.ServerProcess) error {
+				_, watchErr := c.Watch(atom("k")).Call(p)
+				_, err := c.Subscribe().Call(p)
+				return errors.Join(watchErr, err)
+			},
+			func(p *gen.ServerProcess) error {
+				return errors.Join(
+					p.Cast(gen.ProcessID{Name: toLearner, Node: c.server.Name()}, tuple{atom("watch"), p.Self(), atom("k")}),
+					p.Cast(gen.ProcessID{Name: "PaxosKV.Cluster", Node: c.server.Name()}, tuple{atom("subscribe"), p.Self()}))
+			},
+		} {
+			started := client{Actor: &apptest.Actor{Messages: make(chan etf.Term, 10)}}
+			_, err := c.Spawn("", gen.ProcessOptions{}, &initializer{init: subscribe, messages: started.Messages})
+			require.NoError(t, err)
+			require.ElementsMatch(t, []any{
+				paxoskv.MessageEvent{Bucket: "PaxosKV", Event: paxoskv.Event{Kind: paxoskv.Current, Entry: paxoskv.Entry{Key: atom("k")}}},
+				paxoskv.MessageQuorum{Reached: true},
+			}, []any{started.next(t), started.next(t)})
+		}
+	})
+}
+
+func TestRemoteSubscriberLearnsOfDisconnection(t *testing.T) {
+	onEveryKind(t, func(t *testing.T, k kind) {
+		server, caller := k.host(t, app.New(app.Options{Size: 1})), k.host(t)
+		server.store(t)
+		caller.connect(t, server)
+		c := client{Actor: apptest.Spawn(t, caller), Servers: paxoskv.Servers{Node: server.Name()}}
+		for range 2 {
+			result(t, c, c.Subscribe())
+			require.Equal(t, paxoskv.MessageQuorum{Reached: true}, c.next(t))
+		}
+		require.NoError(t, server.Disconnect(caller.Name()))
+		require.Equal(t, paxoskv.MessageDisconnected{Node: server.Name()}, c.next(t))
+	})
+}
+
+func TestDecodeMessageLeavesOtherMessages(t *testing.T) {
+	raw, err := term.Encode(tuple{atom("paxos_kv"), 1})
+	require.NoError(t, err)
+	for _, m := range []any{nil, 1, atom("quorum"), tuple{}, tuple{list{}, 1}, tuple{atom("paxos_kv"), []byte("x")}, term.Raw(raw), term.Raw{},
+		told(atom("unknown")), told(tuple{atom("chosen"), 1}), gen.MessageDown{}} {
+		require.Equal(t, m, paxoskv.DecodeMessage(m))
+	}
+}

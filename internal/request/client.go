@@ -1,0 +1,64 @@
+package request
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// This file has the inverses of the package's conversions, for Go programs that send requests.
+
+// Options returns the options of a request that has the ties and the policies of q.
+func Options(q bucket.Query) (opts etf.List) {
+	add := func(name etf.Atom, v etf.Term) { opts = append(opts, etf.Tuple{name, v}) }
+	for _, tie := range q.Ties {
+		switch tie.Kind {
+		case paxos.TiePID:
+			add("pid", term.Raw(tie.Subject))
+		case paxos.TieNode:
+			add("node", etf.Atom(tie.Node))
+		case paxos.TieKey:
+			add("key", term.Raw(tie.Subject))
+		case paxos.TieTime:
+			add("until", tie.Deadline)
+		}
+	}
+	if q.Policy == driver.Return {
+		add("no_quorum", etf.Atom("return"))
+	}
+	if q.Stale {
+		opts = append(opts, etf.Atom("stale"))
+	}
+	return opts
+}
+
+// RevTerm returns a rev as a term.
+func RevTerm(r paxos.Rev) etf.Term { return rev(r) }
+
+// ErrorOf returns the error for the Reason of {error, Reason}, which is an atom or {Atom, Text}.
+func ErrorOf(reason any) error {
+	if t, _ := reason.(etf.Tuple); len(t) == 2 {
+		if text, ok := t[1].([]byte); ok {
+			return fmt.Errorf("%w: %s", ErrorOf(t[0]), text)
+		}
+	}
+	switch name, _ := reason.(etf.Atom); name {
+	case "timeout":
+		return context.DeadlineExceeded
+	case "bad_request":
+		return ErrBadRequest
+	default:
+		for _, r := range reasons {
+			if r.atom == name {
+				return r.err
+			}
+		}
+	}
+	return fmt.Errorf("the server replied %s", show(reason))
+}

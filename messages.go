@@ -1,0 +1,116 @@
+package paxoskv
+
+import (
+	"bytes"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// MessageReply is the result of [Request.Send].
+type MessageReply[T any] struct {
+	// Tag is the argument of Send.
+	Tag   any
+	Value T
+	Err   error
+}
+
+// MessageEvent is an event of [Servers.Watch] or [Servers.WatchAll]. For a watch of one key, Key is always set.
+type MessageEvent struct {
+	Bucket string
+	Event
+}
+
+// MessageLost reports that the holder can no longer rely on an entry; see [Servers.WatchLoss].
+type MessageLost struct {
+	Bucket string
+	Key    any
+	Rev    Rev
+	// Err is ErrErased, ErrNoQuorum or ErrClosed, as for [Store.While]. It is ErrClosed also if the bucket's learner has
+	// exited.
+	Err error
+}
+
+// MessageClosed is the last message of each watch when the bucket's learner exits or the store stops. Watch again when
+// the bucket is running.
+type MessageClosed struct{ Bucket string }
+
+// MessageQuorum reports whether a quorum of members is connected; see [Servers.Subscribe].
+type MessageQuorum struct{ Reached bool }
+
+// MessageDisconnected reports that the connection has closed to a node at which the actor has subscribed with
+// [Servers]. All its watches and subscriptions there have ended, and it cannot rely on the entries of its WatchLoss
+// requests. Subscribe again, at that node or another.
+type MessageDisconnected struct{ Node string }
+
+// DecodeMessage converts a message from one of the store's servers, local or remote, to a [MessageEvent], [MessageLost],
+// [MessageClosed] or [MessageQuorum]. It returns every other message unchanged, so an actor's HandleInfo can switch on
+// the type of the result.
+func DecodeMessage(message etf.Term) etf.Term {
+	raw, ok := request.Unseal(message)
+	if !ok {
+		raw = plainMessage(message)
+	}
+	if raw == nil {
+		return message
+	}
+	var r reader
+	var decoded etf.Term
+	switch name, rest := r.tagged(raw); {
+	case name == "quorum_reached" && rest == nil, name == "quorum_lost" && rest == nil:
+		decoded = MessageQuorum{Reached: name == "quorum_reached"}
+	case name == request.Tag && len(rest) == 2:
+		decoded = r.notification(rest[0], rest[1])
+	}
+	if decoded == nil || r.err != nil {
+		return message
+	}
+	return decoded
+}
+
+// plainMessage returns the encoding of a message that may be a notification without an envelope, or else nil.
+func plainMessage(message etf.Term) (raw term.Raw) {
+	switch m := message.(type) {
+	case term.Raw:
+		const headBytes = 20 // enough for an atom at the start, however it is encoded
+		if head := m[:min(len(m), headBytes)]; bytes.Contains(head, []byte(request.Tag)) || bytes.Contains(head, []byte("quorum_")) {
+			raw = m
+		}
+	case etf.Atom:
+		raw, _ = term.Encode(m)
+	case etf.Tuple:
+		if len(m) == 3 && m[0] == etf.Term(request.Tag) {
+			raw, _ = ergoext.EncodeMessage(m)
+		}
+	}
+	return raw
+}
+
+// notification decodes {paxos_kv, Bucket, What}, or returns nil if What is unknown.
+func (r *reader) notification(bucketName, what term.Raw) etf.Term {
+	var m MessageEvent
+	r.into(bucketName, &m.Bucket)
+	name, f := r.tagged(what)
+	if len(f) > 0 {
+		m.Key = r.any(f[0])
+	}
+	switch name {
+	case "closed":
+		return MessageClosed{m.Bucket}
+	case "lost": // Key, Rev, Reason
+		return MessageLost{Bucket: m.Bucket, Key: m.Key, Rev: r.rev(at(f, 1)), Err: request.ErrorOf(r.any(at(f, 2)))}
+	case "chosen": // Key, Rev, Value, Ties
+		m.Event = r.entry(m.Key, at(f, 2), at(f, 1), at(f, 3))
+	case "erased": // Key, Rev
+		m.Rev = r.rev(at(f, 1))
+	}
+	for _, m.Kind = range []EventKind{Chosen, Erased, Missed, Behind, Current} {
+		if m.Kind.String() == string(name) {
+			return m
+		}
+	}
+	return nil
+}

@@ -1,0 +1,177 @@
+package paxoskv
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/lib"
+	"github.com/ergo-services/ergo/node"
+
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// Request is a gen_server request whose result has type T. The methods of [Servers] build one, and it can be sent any
+// number of times, by any actor.
+//
+// The server is monitored during a request. If it is not running the error is ErrUnknownBucket, or ErrClosed for the
+// cluster service. If it exits or its node is disconnected, the error is ErrClosed, and after the timeout it is
+// context.DeadlineExceeded. If the server may have received a change by then, the error is also ErrIndeterminate.
+type Request[T any] struct {
+	call
+	// read returns the result, given the elements of a successful reply after its ok.
+	read func(r *reader, reply []term.Raw) T
+}
+
+// Call sends the request for the actor p, and waits for the result. p handles no messages meanwhile. Unlike ergo's Call
+// it also works in Init.
+func (r Request[T]) Call(p gen.Process) (T, error) { return r.result(r.begin(p)()) }
+
+// Send sends the request for the actor p, and waits only if its node has to connect first. Unless p exits, its
+// HandleInfo later receives exactly one [MessageReply] of type T with the given tag, which may be any value. Requests that
+// are in flight at the same time may take effect in any order.
+func (r Request[T]) Send(p gen.Process, tag any) {
+	wait := r.begin(p)
+	go func() {
+		value, err := r.result(wait())
+		ergoext.Deliver(p, MessageReply[T]{Tag: tag, Value: value, Err: err})
+	}()
+}
+
+// result decodes a reply.
+func (r Request[T]) result(reply etf.Term, err error) (none T, _ error) {
+	if err != nil {
+		return none, err
+	}
+	content, sealed := request.Unseal(reply)
+	if !sealed {
+		return none, fmt.Errorf("%w: %s on %s runs a version without typed requests; upgrade that node", errors.ErrUnsupported, r.server, r.to.Node)
+	}
+	var in reader
+	var value T
+	switch outcome, rest := in.tagged(content); outcome {
+	case "ok":
+		value = r.read(&in, rest)
+	case "error":
+		return none, request.ErrorOf(in.any(at(rest, 0)))
+	default:
+		in.err = term.ErrMisfit
+	}
+	if in.err != nil {
+		return none, fmt.Errorf("unexpected reply from %s: %w", r.server, in.err)
+	}
+	return value, nil
+}
+
+// call is the part of a Request that does not depend on the type of its result.
+type call struct {
+	to Servers
+	// server is the registered name of the server.
+	server string
+	// build returns the request of an actor.
+	build func(actor etf.Pid) etf.Term
+	// changes reports that the request changes the store, and subscribes that it starts a subscription.
+	changes, subscribes bool
+	// err is why the request cannot be sent.
+	err error
+}
+
+// replyAllowance is how much longer than the server's timeout a caller waits, so that it gets the server's more precise
+// error.
+const replyAllowance = 500 * time.Millisecond
+
+// begin sends the request, and returns the function that waits for the reply.
+func (c call) begin(p gen.Process) (wait func() (etf.Term, error)) {
+	server := gen.ProcessID{Name: c.server, Node: cmp.Or(c.to.Node, p.NodeName())}
+	pending, err := c.send(p, server)
+	return func() (etf.Term, error) {
+		if err != nil {
+			return nil, err
+		}
+		ctx, cancel := context.WithTimeout(p.Context(), c.to.timeout()+replyAllowance)
+		defer cancel()
+		reply, err := pending.Wait(ctx)
+		if err != nil {
+			if err = unanswered(server, err); c.changes {
+				err = status.Indeterminate(err)
+			}
+		}
+		return reply, err
+	}
+}
+
+func (c call) send(p gen.Process, server gen.ProcessID) (*ergoext.Monitored, error) {
+	if c.err != nil {
+		return nil, c.err
+	}
+	if c.build == nil {
+		return nil, errors.New("the request is empty; build it with a method of Servers")
+	}
+	envelope, err := request.Seal(c.build(p.Self()))
+	if err != nil {
+		return nil, err
+	}
+	if n, ok := p.Env(node.EnvKeyNode).(node.Node); ok && server.Node != p.NodeName() {
+		if err := n.Connect(server.Node); err != nil {
+			return nil, fmt.Errorf("%w: cannot connect to %s: %w", ErrClosed, server.Node, err)
+		}
+	}
+	pending, err := ergoext.Monitor(p, server, envelope)
+	if err != nil {
+		return nil, unanswered(server, err)
+	}
+	if c.subscribes && server.Node != p.NodeName() {
+		reportDisconnection(p, server.Node)
+	}
+	return pending, nil
+}
+
+// unanswered converts the reason why a server sent no reply to an error of the store.
+func unanswered(server gen.ProcessID, reason error) error {
+	kind := ErrClosed
+	switch missing := errors.Is(reason, lib.ErrProcessUnknown) || reason == error(ergoext.Down{Reason: "noproc"}); {
+	case errors.Is(reason, context.DeadlineExceeded):
+		return fmt.Errorf("no reply from %s on %s: %w", server.Name, server.Node, reason)
+	case missing && server.Name != driver.ClusterName:
+		kind = ErrUnknownBucket
+	case errors.Is(reason, lib.ErrProcessMailboxFull):
+		kind = ErrBusy
+	}
+	return fmt.Errorf("%w: no reply from %s on %s: %w", kind, server.Name, server.Node, reason)
+}
+
+// subscribedNodes has a subscribedNode for each call of reportDisconnection that is in effect.
+var subscribedNodes sync.Map
+
+// subscribedNode is a remote node at which an actor has subscribed. The actor is identified by its context.
+type subscribedNode struct {
+	actor context.Context
+	node  string
+}
+
+// reportDisconnection sends p one MessageDisconnected when the connection to a node closes, because the servers there
+// then drop p's subscriptions and cannot notify it. It monitors net_kernel, which every node has: ergo's MonitorNode
+// can crash the program.
+func reportDisconnection(p gen.Process, name string) {
+	key := subscribedNode{p.Context(), name}
+	if _, known := subscribedNodes.LoadOrStore(key, nil); known {
+		return
+	}
+	kernel, err := ergoext.Monitor(p, gen.ProcessID{Name: "net_kernel", Node: name}, nil)
+	go func() {
+		if err == nil {
+			_, _ = kernel.Wait(p.Context()) // without a request it returns only an error
+		}
+		subscribedNodes.Delete(key)
+		ergoext.Deliver(p, MessageDisconnected{Node: name})
+	}()
+}
