@@ -28,7 +28,7 @@ const (
 	redialInterval = 20 * time.Millisecond
 	// exitTimeout is how long a stop waits for the node's processes. ergo never removes a process whose
 	// Init has failed.
-	exitTimeout = 2 * time.Second
+	exitTimeout = time.Second
 )
 
 func nodeName(i int) string { return fmt.Sprintf("node%d@127.0.0.1", i) }

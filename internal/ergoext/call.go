@@ -61,7 +61,7 @@ func Call(ctx context.Context, from Spawner, to gen.ProcessID, request etf.Term)
 // not use ergo's Call: if a process is killed during that, the callback's goroutine never exits.
 type caller struct {
 	Server
-	to      gen.ProcessID
+	to      any // a gen.ProcessID or a pid
 	request etf.Term
 	replies chan Reply
 

@@ -27,7 +27,7 @@ type Monitored struct {
 
 // Monitor starts to monitor a server, and sends it request as a call unless that is nil. After an error nothing was
 // sent; otherwise the caller must call Wait.
-func Monitor(actor gen.Process, server gen.ProcessID, request etf.Term) (_ *Monitored, err error) {
+func Monitor[S gen.ProcessID | etf.Pid](actor Spawner, server S, request etf.Term) (_ *Monitored, err error) {
 	m := &Monitored{caller: caller{to: server, request: request, replies: make(chan Reply, 1)}, down: make(chan Down, 1)}
 	if m.process, err = actor.Spawn("", gen.ProcessOptions{MailboxSize: 4, DirectboxSize: 1}, m); err != nil {
 		return nil, err

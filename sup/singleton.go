@@ -1,0 +1,29 @@
+package sup
+
+import (
+	"github.com/ergo-services/ergo/gen"
+)
+
+// Singleton returns a supervisor child that runs one instance of a process in the cluster. Add the same
+// child to a supervisor on every node. One node starts the instance, and the others stand by until it exits
+// or its node fails. The start of the supervisor does not wait for that, nor for a quorum.
+//
+// name may be any term. paxoskv.Store.WhereisSingleton finds the instance, and so does
+// {via, paxos_kv_singleton, Name} in Erlang. Go and Erlang nodes may compete for the same name. The node
+// must run the default bucket.
+//
+// instance is called for each start. Its fencing token is higher than that of every earlier instance.
+// If the instance exits or fails to start, the child exits with the same reason. The supervisor's strategy
+// then decides whether this node stands by again, and any node that does may start the next instance.
+//
+// A node that is partitioned from the cluster stops its instance before another node may start one, and
+// stands by again. The instance gets an exit signal with the reason "shutdown"; if it traps exits, it is
+// killed after 500 ms. The same happens when the supervisor stops. No instance runs without a quorum.
+//
+// Two instances can still overlap briefly, as two holders of a lock can (see paxoskv.Store.Lock), and
+// ergo cannot interrupt a running callback. Pass the token to each resource, which must reject any token
+// lower than the highest it has seen.
+func Singleton(name any, instance func(token uint64) gen.SupervisorChildSpec) gen.SupervisorChildSpec {
+	return gen.SupervisorChildSpec{Child: &keeper{name: name, instance: instance},
+		Options: gen.ProcessOptions{MailboxSize: keeperMailboxSize}}
+}
