@@ -31,6 +31,7 @@ import (
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
 // Options configures a node's store. The zero value describes an in-memory node of a three-member
@@ -41,6 +42,10 @@ type Options struct {
 	// DataDir is the directory in which the node persists its records (see paxoskv.DataDir); "" keeps
 	// them in memory.
 	DataDir string
+	// Join names nodes to stay connected to, separated by commas. One node of the cluster is enough,
+	// because the store finds and redials the members by itself. It may be empty if the program connects
+	// to such a node.
+	Join string
 	// IgnoreRefusals permits a bootstrap although a peer's handshake is rejected (see
 	// paxoskv.IgnoreRefusals).
 	IgnoreRefusals bool
@@ -79,5 +84,5 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 // node already runs them.
 func Cluster(o Options) gen.SupervisorBehavior {
 	return actors.Cluster(driver.Options{Size: o.Size, DataDir: o.DataDir, IgnoreRefusals: o.IgnoreRefusals,
-		Limits: driver.Limits(o.Limits), Logger: o.Logger})
+		Join: typed.List(o.Join), Limits: driver.Limits(o.Limits), Logger: o.Logger})
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// The store also runs with ergo's own network code. There, keys can be tied to processes
-// and nodes that run the store, but not to other nodes.
+// The store also runs with ergo's own network code. Package tests/stock has more cases.
 func TestStoreRunsOnErgoNetworkStack(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Setup{})
@@ -48,4 +48,8 @@ func TestStoreRunsOnErgoNetworkStack(t *testing.T) {
 	nodes[2] = start(3)
 	c.WaitReady(nodes...)
 	again(t, nodes, atom("node"), tied)
+	expect.Eventually(t, "the doctor to find all nodes healthy", func() (bool, any) {
+		found, _, status := doctor(t, nil, c, c.Cookie(), at(c, 1, 2, 3)...)
+		return status == 0, found
+	})
 }

@@ -71,6 +71,9 @@ func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
 		return errors.New("this release of ergo has no monitors with references of one's own")
 	}
 	s := newState(h, p, core)
+	if h.Peers().Transport().Features().Blocks {
+		s.monitors.queueRequests(p, h.Peers())
+	}
 	p.State = s
 	h.SetMonitor(client{s.inbox})
 	s.sweeps = ergoext.NewTicker(p, sweepEvery, sweep{})

@@ -276,3 +276,24 @@ func TestConnectionQueryIsAnsweredOnce(t *testing.T) {
 	w.s.sweep()
 	require.Len(t, w.s.polls.open, 1)
 }
+
+// ergo's own network stack returns only 18 bits of a reference's first word, so a DOWN would not match its monitor.
+func TestReferencesSurviveErgosDecoder(t *testing.T) {
+	m, seen := monitors{last: 1<<18 - 2}, make(map[etf.Ref]bool)
+	for range 4 {
+		ref := m.ref()
+		require.Less(t, ref.ID[0], uint32(1<<18))
+		seen[ref] = true
+	}
+	m.last = 0
+	require.NotContains(t, seen, m.ref())
+}
+
+// Through a proxy of ergo, the reason of a lost connection is noproxy. The process may still be running.
+func TestLostProxyIsNotAnExit(t *testing.T) {
+	w := newWorld(t)
+	w.link("far@host", 7)
+	w.watch(etf.Pid{Node: "far@host", ID: 2000, Creation: 7}, false)
+	w.down(w.asked[0], "noproxy")
+	require.Zero(t, w.downs())
+}

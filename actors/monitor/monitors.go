@@ -3,6 +3,9 @@ package monitor
 import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
+
+	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
 // monitorRouter is the part of the ergo runtime that creates monitors with a given reference. The references of
@@ -19,52 +22,84 @@ type monitorRouter interface {
 type monitors struct {
 	core   monitorRouter
 	self   etf.Pid
-	last   uint32
+	last   uint64
 	onDown map[etf.Ref]func(reason string)
+	// queue is set if requests to other nodes may block. It queues the request for a monitor; see peers.Set.Run.
+	queue func(node string, ref etf.Ref, request func()) bool
+	// queued has the node of each monitor that was created through queue.
+	queued map[etf.Ref]string
 }
 
-// refMark distinguishes these references from ergo's.
-const refMark = 0x77617463
+const (
+	// refMark, in the third word, distinguishes these references from those of ergo and of package dist.
+	refMark = 1 << 31
+	// refWordBits is the number of bits of a reference's first word that ergo's own network stack preserves.
+	refWordBits = 18
+)
 
 // ref makes a reference. It differs from those of an earlier monitor process of this
 // node.
 func (m *monitors) ref() etf.Ref {
 	m.last++
-	return etf.Ref{Node: m.self.Node, Creation: m.self.Creation, ID: [5]uint32{m.last, uint32(m.self.ID), refMark}}
+	return etf.Ref{Node: m.self.Node, Creation: m.self.Creation,
+		ID: [5]uint32{uint32(m.last % (1 << refWordBits)), uint32(m.last >> refWordBits), uint32(m.self.ID) | refMark}}
 }
 
 // process monitors a process. end is called once, with the exit reason or an inconclusive one. If the monitor cannot
 // be created, process returns false and end is not called.
 func (m *monitors) process(pid etf.Pid, end func(string)) (etf.Ref, bool) {
-	ref := m.ref()
-	return m.keep(ref, end, m.core.RouteMonitor(m.self, pid, ref))
+	return m.create(string(pid.Node), end, func(ref etf.Ref) error { return m.core.RouteMonitor(m.self, pid, ref) })
 }
 
 // name does the same for a registered name.
 func (m *monitors) name(to gen.ProcessID, end func(string)) (etf.Ref, bool) {
-	ref := m.ref()
-	return m.keep(ref, end, m.core.RouteMonitorReg(m.self, to, ref))
+	return m.create(to.Node, end, func(ref etf.Ref) error { return m.core.RouteMonitorReg(m.self, to, ref) })
 }
 
-// keep records a monitor unless err is set. A DOWN message that has already arrived is still in the mailbox.
-func (m *monitors) keep(ref etf.Ref, end func(string), err error) (etf.Ref, bool) {
-	if err == nil {
+// create requests a monitor on a node, and records it unless the request fails. A DOWN message that has already
+// arrived is still in the mailbox.
+func (m *monitors) create(node string, end func(string), request func(etf.Ref) error) (etf.Ref, bool) {
+	ref, created := m.ref(), false
+	if m.queue == nil || node == string(m.self.Node) {
+		created = request(ref) == nil
+	} else if created = m.queue(node, ref, func() { _ = request(ref) }); created { // after an error, ergo sends a DOWN
+		m.queued[ref] = node
+	}
+	if created {
 		m.onDown[ref] = end
 	}
-	return ref, err == nil
+	return ref, created
+}
+
+// queueRequests makes the goroutines of the peers send the requests to other nodes, so that a partition cannot block
+// the actor p. A request that is dropped results in a DOWN with the reason noconnection.
+func (m *monitors) queueRequests(p gen.Process, all *peers.Set) {
+	m.queued = make(map[etf.Ref]string)
+	m.queue = func(node string, ref etf.Ref, request func()) bool {
+		return all.Run(node, request, func() {
+			ergoext.While(p, func() { _ = p.Send(p.Self(), gen.MessageDown{Ref: ref, Reason: "noconnection"}) })
+		})
+	}
 }
 
 // drop removes a monitor, unless it has fired.
 func (m *monitors) drop(ref etf.Ref) {
-	if _, stands := m.onDown[ref]; stands {
-		delete(m.onDown, ref)
-		_ = m.core.RouteDemonitor(m.self, ref) // unknown: its DOWN is on its way
+	if _, stands := m.onDown[ref]; !stands {
+		return
 	}
+	delete(m.onDown, ref)
+	if node, queued := m.queued[ref]; queued {
+		delete(m.queued, ref)
+		m.queue(node, ref, func() { _ = m.core.RouteDemonitor(m.self, ref) })
+		return
+	}
+	_ = m.core.RouteDemonitor(m.self, ref) // unknown: its DOWN is on its way
 }
 
 func (m *monitors) down(d gen.MessageDown) {
 	end := m.onDown[d.Ref]
 	delete(m.onDown, d.Ref)
+	delete(m.queued, d.Ref)
 	if end != nil {
 		end(d.Reason)
 	}
@@ -77,7 +112,7 @@ const reasonMonitorLimit = "system_limit"
 // restarted, or is at its monitor limit. The process may also have exited with that reason; a new monitor decides.
 func inconclusive(reason string) bool {
 	switch reason {
-	case "noconnection", "unsupported", "incarnation", reasonMonitorLimit:
+	case "noconnection", "noproxy", "unsupported", "incarnation", reasonMonitorLimit:
 		return true
 	}
 	return false

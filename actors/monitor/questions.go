@@ -120,13 +120,22 @@ func (s *state) sendAliveChecks() {
 	}
 	s.aliveChecks = nil
 	for node, ends := range fences {
-		all := func(string) {
+		all := func() {
 			for _, end := range ends {
 				end()
 			}
 		}
-		if _, asked := s.monitors.name(gen.ProcessID{Name: fenceName, Node: string(node)}, all); !asked {
-			all("")
+		if s.store.Peers().KeepsOrder(string(node)) {
+			s.fence(node, all)
+		} else { // a second round trip leaves time for a DOWN that the first fence has overtaken
+			s.fence(node, func() { s.fence(node, all) })
 		}
+	}
+}
+
+// fence calls passed after a round trip to a node, or if there can be none.
+func (s *state) fence(node etf.Atom, passed func()) {
+	if _, asked := s.monitors.name(gen.ProcessID{Name: fenceName, Node: string(node)}, func(string) { passed() }); !asked {
+		passed()
 	}
 }

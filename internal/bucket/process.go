@@ -7,8 +7,6 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
-
-	"github.com/paxoskv/paxoskv/internal/peers"
 )
 
 // OfProcess returns the store of the node on which p runs.
@@ -18,7 +16,7 @@ func OfProcess(p gen.Process) (*Store, error) {
 		return nil, errors.New("the process has no node in its environment")
 	}
 	s := Of(n, p)
-	s.SetTransport(peers.TransportOf(p))
+	s.UseTransportOf(p)
 	return s, nil
 }
 

@@ -23,7 +23,7 @@ func invalid(format string, args ...any) error {
 // onlyLocalProcess reports whether the only tie is a running process of this node. That is the common case, and needs
 // no further check.
 func onlyLocalProcess(s *Store, named []paxos.Tie) bool {
-	if len(named) != 1 || named[0].Kind != paxos.TiePID || named[0].Node != s.Name() {
+	if len(named) != 1 || named[0].Kind != paxos.TiePID || named[0].Node != s.Name() || mayRecur(named[0].Creation) {
 		return false
 	}
 	p, ok := term.PID(named[0].Subject)
@@ -111,12 +111,28 @@ func resolveNode(ctx context.Context, s *Store, tie *paxos.Tie) error {
 	if tie.Creation = s.Reach(ctx, tie.Node, 0); tie.Creation == 0 {
 		return invalid("cannot tie the key to %s: the node is not connected", tie.Node)
 	}
+	awaitUnique(ctx, tie.Creation)
 	return checkConnected(ctx, s, *tie)
+}
+
+// mayRecur reports whether a node with this creation could restart with the same one, and so inherit a tie. By default,
+// a node on ergo's own network stack uses the Unix second of its start.
+func mayRecur(creation uint32) bool { return creation == uint32(time.Now().Unix()) }
+
+// awaitUnique waits until a creation cannot recur, which takes less than a second, or until ctx is done.
+func awaitUnique(ctx context.Context, creation uint32) {
+	for mayRecur(creation) && ctx.Err() == nil {
+		select {
+		case <-time.After(time.Second - time.Duration(time.Now().Nanosecond())):
+		case <-ctx.Done():
+		}
+	}
 }
 
 // checkProcess returns an error unless the process of a tie is running on a node that is connected to a quorum.
 func checkProcess(ctx context.Context, s *Store, tie paxos.Tie) error {
 	pid, _ := term.PID(tie.Subject)
+	awaitUnique(ctx, tie.Creation)
 	switch creation := s.Reach(ctx, tie.Node, tie.Creation); {
 	case creation == 0:
 		return invalid("cannot tie the key to %s: its node is not connected", term.Format(pid))

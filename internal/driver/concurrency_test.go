@@ -89,7 +89,7 @@ func TestCongestedOutboxStopsFurtherOperations(t *testing.T) {
 }
 
 // blockedTransport has so large a backlog that no outbox writes to it.
-type blockedTransport struct{ peers.Ergo }
+type blockedTransport struct{ peers.Bare }
 
 func (blockedTransport) Features() peers.Features { return peers.Features{Frames: true} }
 func (blockedTransport) Queued(string) int        { return math.MaxInt }

@@ -63,6 +63,9 @@ func (d *Driver) dial(transport peers.Transport, name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), DialTimeout)
 	defer cancel()
 	if transport.Dial(ctx, name) == nil {
+		if transport.Features().Blocks {
+			d.Network()
+		}
 		if linked, _ := transport.Link(name); linked != d.Creation(name) {
 			<-ctx.Done()
 		}

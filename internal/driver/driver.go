@@ -87,7 +87,8 @@ type Driver struct {
 	// Clocks estimates the offsets of the members' clocks.
 	Clocks *clocks.Estimator
 
-	dials dials
+	dials   dials
+	redials redials
 
 	replies replyRouter
 	// tracer is nil if tracing is off.
@@ -119,6 +120,8 @@ type Options struct {
 	// IgnoreRefusals allows the bootstrap of an empty cluster although the handshake with a running, configured peer is
 	// rejected.
 	IgnoreRefusals bool
+	// Join lists nodes to which the driver stays connected, in addition to the members.
+	Join []string
 	// PeersKnown is closed once the node's configured peers are known; nil means that they already are. The node does not
 	// bootstrap a cluster before it has tried to connect to them.
 	PeersKnown <-chan struct{}
@@ -244,10 +247,11 @@ func (d *Driver) View(f func(v machine.View)) {
 	}
 }
 
-// Tick repairs missed network events, logs why there is no quorum, and polls the members' clocks. The cluster service
-// calls it a few times a second.
+// Tick repairs missed network events, dials disconnected members, logs why there is no quorum, and polls the members'
+// clocks. The cluster service calls it a few times a second.
 func (d *Driver) Tick() {
 	d.Network()
+	d.redial()
 	d.listener.Adopted()
 	d.refresh()
 	d.logMissingMembers()

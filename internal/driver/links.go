@@ -3,6 +3,8 @@ package driver
 import (
 	"time"
 
+	"github.com/ergo-services/ergo/gen"
+
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/peers"
 )
@@ -22,6 +24,13 @@ func (d *Driver) Peers() *peers.Set { return d.peers }
 func (d *Driver) SetTransport(t peers.Transport) {
 	d.peers.SetTransport(t)
 	t.HandleFrames(d.receive)
+}
+
+// UseTransportOf sets the transport to that of the node on which p runs, unless the driver has one.
+func (d *Driver) UseTransportOf(p gen.Process) {
+	if _, unset := d.peers.Transport().(peers.Bare); unset {
+		d.SetTransport(peers.TransportOf(p))
+	}
 }
 
 // Linked reports whether a node is connected, or is this node.

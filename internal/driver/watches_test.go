@@ -13,7 +13,7 @@ import (
 
 // silence is a transport with the given silence timeout.
 type silence struct {
-	peers.Ergo
+	peers.Bare
 	timeout time.Duration
 }
 

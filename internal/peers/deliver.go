@@ -16,10 +16,18 @@ type delivery struct {
 	term etf.Term
 	// result receives the outcome of the send. It is nil if the sender does not wait for it.
 	result chan<- error
+	// call, if set, is made instead of a send.
+	call *call
 }
+
+// call holds the arguments of Run.
+type call struct{ run, dropped func() }
 
 // finish reports the outcome of the send, if the sender waits for it.
 func (d delivery) finish(err error) {
+	if d.call != nil && err != nil {
+		d.call.dropped()
+	}
 	if d.result != nil {
 		d.result <- deliveryError(err)
 	}
@@ -51,10 +59,18 @@ func (s *Set) Deliver(to etf.Pid, term etf.Term, bytes int) <-chan error {
 		result <- deliveryError(s.sendLocal(service, to, term))
 	case l == nil:
 		result <- status.ErrClosed
-	case !l.push(delivery{to, term, result}, bytes):
+	case !l.push(delivery{to: to, term: term, result: result}, bytes):
 		result <- status.ErrBusy
 	}
 	return result
+}
+
+// Run queues a function that sends a signal to a peer, for a transport with Features.Blocks. It does not block, and
+// returns false if the peer is disconnected or its queue is full. Otherwise run is called in order with the peer's
+// terms, or dropped is called if the peer disconnects first. dropped must not block or call the Set.
+func (s *Set) Run(node string, run, dropped func()) bool {
+	l := s.linkTo(node)
+	return l != nil && l.push(delivery{call: &call{run, dropped}}, 0)
 }
 
 // sendLocal sends a term to a process on this node. It sends nothing while the node is stopping: ergo then clears the

@@ -25,7 +25,7 @@ var (
 
 // fixture is a Set with at most one peer, remoteID. It also acts as the Set's node and transport.
 type fixture struct {
-	Ergo
+	Bare
 	set        *Set
 	stats      status.Stats
 	features   Features

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ergo-services/ergo/gen"
+
 	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
@@ -23,6 +25,7 @@ type link struct {
 	set    *Set
 	peer   string
 	outbox *outbox
+	isErgo bool // see Transport.IsErgo
 	// connection is protected by Set.mu.
 	connection   Connection
 	sentBadFrame atomic.Bool
@@ -35,8 +38,9 @@ type link struct {
 	closed bool
 }
 
-func newLink(s *Set, peer string) *link {
-	l := &link{set: s, peer: peer, outbox: &outbox{config: &s.config, peer: peer, deadline: Never}, wake: make(chan struct{}, 1)}
+func newLink(s *Set, peer string, isErgo bool) *link {
+	l := &link{set: s, peer: peer, isErgo: isErgo, outbox: &outbox{config: &s.config, peer: peer, deadline: Never},
+		wake: make(chan struct{}, 1)}
 	go l.run()
 	return l
 }
@@ -89,8 +93,7 @@ func (l *link) run() {
 		}
 		service := l.set.config.Service()
 		for _, d := range batch {
-			l.awaitTransport()
-			err := service.Send(d.to, d.term)
+			err := l.send(service, d)
 			if err != nil && d.result == nil {
 				l.set.config.Stats.Dropped.Add(1)
 			}
@@ -103,9 +106,27 @@ func (l *link) run() {
 	}
 }
 
-// awaitTransport waits while the transport has a large backlog for the peer, so that terms wait in the bounded queue.
-func (l *link) awaitTransport() {
+// send passes one delivery to the transport.
+func (l *link) send(service gen.Process, d delivery) error {
 	t := l.set.Transport()
+	l.awaitTransport(t)
+	if t.Features().Blocks { // ergo would dial
+		if _, serial := t.Link(l.peer); serial == 0 || l.isClosed() {
+			return status.ErrClosed
+		}
+	}
+	switch {
+	case d.call != nil:
+		d.call.run()
+		return nil
+	case l.isErgo:
+		return service.Send(d.to, forErgo(d.term))
+	}
+	return service.Send(d.to, d.term)
+}
+
+// awaitTransport waits while the transport has a large backlog for the peer, so that terms wait in the bounded queue.
+func (l *link) awaitTransport(t Transport) {
 	for t.Queued(l.peer) > maxTransportBacklog && !l.isClosed() {
 		time.Sleep(backlogPollInterval)
 	}

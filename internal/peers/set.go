@@ -59,9 +59,9 @@ type outboxIndex struct {
 	all    []*outbox
 }
 
-// NewSet returns an empty Set with the transport Ergo.
+// NewSet returns an empty Set with the transport Bare.
 func NewSet(c Config) *Set {
-	s := &Set{config: c, links: make(map[string]*link), transport: Ergo{}}
+	s := &Set{config: c, links: make(map[string]*link), transport: Bare{}}
 	s.publishOutboxes()
 	return s
 }
@@ -81,13 +81,15 @@ func (s *Set) Transport() Transport {
 }
 
 // Sync updates the set from the node's current connections. A peer keeps its queues if it reconnects, and gets empty
-// ones if it restarts. Sync returns the peers with a new connection, and whether the set has changed.
+// ones if it restarts, or if a send on its previous connection may still block. Sync returns the peers with a new
+// connection, and whether the set has changed.
 func (s *Set) Sync() (connected []string, changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	current := s.readConnections() // under the lock, so that of two calls the later one applies the later state
+	blocks := s.transport.Features().Blocks
 	for name, l := range s.links {
-		if c, ok := current[name]; !ok || c.Creation != l.connection.Creation {
+		if c, ok := current[name]; !ok || c.Creation != l.connection.Creation || blocks && c != l.connection {
 			l.close()
 			delete(s.links, name)
 			changed = true
@@ -96,7 +98,7 @@ func (s *Set) Sync() (connected []string, changed bool) {
 	for name, c := range current {
 		l := s.links[name]
 		if l == nil {
-			l = newLink(s, name)
+			l = newLink(s, name, s.transport.IsErgo(name))
 			s.links[name] = l
 		} else if l.connection == c {
 			continue
@@ -127,7 +129,7 @@ func (s *Set) readConnections() map[string]Connection {
 
 // writerFor returns the frame writer for the current connection of a link. It is called with mu held.
 func (s *Set) writerFor(l *link) frameWriter {
-	if t := s.transport; t.Features().Frames {
+	if t := s.transport; t.Features().Frames && !l.isErgo {
 		return frameWriter{write: t.FrameWriter(l.peer), queued: func() int { return t.Queued(l.peer) }}
 	}
 	return frameWriter{write: func(frame []byte) error {
@@ -161,6 +163,12 @@ func (s *Set) Close() {
 
 // Has reports whether a peer was connected at the last Sync. It takes no lock.
 func (s *Set) Has(peer string) bool { return s.outboxes.Load().byPeer[peer] != nil }
+
+// KeepsOrder reports whether signals to a peer arrive in the order in which they were sent.
+func (s *Set) KeepsOrder(peer string) bool {
+	l := s.linkTo(peer)
+	return l == nil || !l.isErgo
+}
 
 // Connections returns a copy of the connections as of the last Sync, by peer.
 func (s *Set) Connections() map[string]Connection {

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Transport is the network stack of a node: package dist, or [Ergo]. The methods of dist.Wire document the details.
+// Transport is the network stack of a node: package dist, or ergo's own. The methods of dist.Wire document the details.
 type Transport interface {
 	// Features reports which optional methods work.
 	Features() Features
@@ -19,6 +21,9 @@ type Transport interface {
 	// Link returns the creation of a connected node and the serial number of the connection, or zeros if the node is
 	// disconnected. It does not block.
 	Link(name string) (creation uint32, serial uint64)
+	// IsErgo reports whether either end of the connection to a node is ergo's own network stack. Such a connection
+	// reorders messages, carries no frames, and has ergo's codec.
+	IsErgo(name string) bool
 	// Dial makes one attempt to connect to a node, unless it is connected, and waits for the result.
 	Dial(ctx context.Context, name string) error
 	// Probe reports whether a connected node replies before ctx ends.
@@ -69,6 +74,9 @@ type Features struct {
 	Probes bool
 	// RawTerms reports that a message may contain terms that are already encoded, as term.Raw.
 	RawTerms bool
+	// Blocks reports that a send or a monitor request dials a disconnected node in the caller's goroutine, and never
+	// returns if the connection closes under it. Such calls belong in Set.Run. Network events may be missing too.
+	Blocks bool
 }
 
 // TransportOf returns the transport of the node on which p runs.
@@ -76,7 +84,12 @@ func TransportOf(p gen.Process) Transport {
 	if w, ok := p.Env(dist.EnvKey).(*dist.Wire); ok {
 		return distTransport{w}
 	}
-	return Ergo{}
+	if n, ok := p.Env(node.EnvKeyNode).(node.Node); ok {
+		if connections, ok := ergoext.ConnectionsOf(n); ok {
+			return &ergoTransport{node: n, connections: connections, attempts: make(map[string][]*attempt)}
+		}
+	}
+	return Bare{}
 }
 
 // distTransport is the Transport of a node that runs on package dist.
@@ -86,25 +99,25 @@ func (distTransport) Features() Features {
 	return Features{Links: true, Frames: true, Probes: true, RawTerms: true}
 }
 
-// Ergo is the Transport of a node that runs on ergo's own network stack. That stack only delivers messages to
-// processes, so Ergo has no optional features and no diagnostics.
-type Ergo struct{}
+// Bare is a Transport that only delivers messages to processes. It has no optional features and no diagnostics.
+type Bare struct{}
 
-func (Ergo) Features() Features                      { return Features{} }
-func (Ergo) Link(string) (uint32, uint64)            { return 0, 0 }
-func (Ergo) Dial(context.Context, string) error      { return errors.ErrUnsupported }
-func (Ergo) Probe(context.Context, string) bool      { return false }
-func (Ergo) Silence() time.Duration                  { return 0 }
-func (Ergo) Ease(func(string) (bool, bool))          {}
-func (Ergo) Stop()                                   {}
-func (Ergo) HandleFrames(func(string, []byte, bool)) {}
-func (Ergo) FrameWriter(string) func([]byte) error   { return nil }
-func (Ergo) Queued(string) int                       { return 0 }
-func (Ergo) Port() uint16                            { return 0 }
-func (Ergo) Mapper() uint16                          { return 0 }
-func (Ergo) Address(string) string                   { return "" }
-func (Ergo) Trouble() map[string]error               { return nil }
-func (Ergo) Contacts() map[string]string             { return nil }
-func (Ergo) Knocks() map[string]error                { return nil }
-func (Ergo) Twins() map[string][]string              { return nil }
-func (Ergo) Certificates() []status.Certificate      { return nil }
+func (Bare) Features() Features                      { return Features{} }
+func (Bare) Link(string) (uint32, uint64)            { return 0, 0 }
+func (Bare) IsErgo(string) bool                      { return false }
+func (Bare) Dial(context.Context, string) error      { return errors.ErrUnsupported }
+func (Bare) Probe(context.Context, string) bool      { return false }
+func (Bare) Silence() time.Duration                  { return 0 }
+func (Bare) Ease(func(string) (bool, bool))          {}
+func (Bare) Stop()                                   {}
+func (Bare) HandleFrames(func(string, []byte, bool)) {}
+func (Bare) FrameWriter(string) func([]byte) error   { return nil }
+func (Bare) Queued(string) int                       { return 0 }
+func (Bare) Port() uint16                            { return 0 }
+func (Bare) Mapper() uint16                          { return 0 }
+func (Bare) Address(string) string                   { return "" }
+func (Bare) Trouble() map[string]error               { return nil }
+func (Bare) Contacts() map[string]string             { return nil }
+func (Bare) Knocks() map[string]error                { return nil }
+func (Bare) Twins() map[string][]string              { return nil }
+func (Bare) Certificates() []status.Certificate      { return nil }

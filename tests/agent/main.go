@@ -49,6 +49,9 @@ func (n *Node) start() (err error) {
 			return err
 		}
 	}
+	if c.Stock {
+		o.Join = c.Connect
+	}
 	var buckets []bucket.Spec
 	for _, name := range c.Emptiable {
 		buckets = append(buckets, bucket.Spec{Name: name, Options: bucket.Options{Emptiable: true}})

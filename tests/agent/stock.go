@@ -3,9 +3,7 @@ package agent
 import (
 	"context"
 	"net"
-	"slices"
 	"strconv"
-	"time"
 
 	"github.com/ergo-services/ergo"
 	"github.com/ergo-services/ergo/lib"
@@ -21,7 +19,7 @@ func (noRegistrar) ResolveProxy(string) (node.ProxyRoute, error) {
 	return node.ProxyRoute{}, lib.ErrProxyNoRoute
 }
 
-// startStock starts the node with ergo's own network stack. It redials disconnected peers, which ergo does not do.
+// startStock starts the node with ergo's own network stack.
 func (n *Node) startStock(options node.Options) (err error) {
 	options.StaticRoutesOnly, options.Registrar = true, noRegistrar{}
 	port, err := portOf(n.config.Listen)
@@ -40,14 +38,6 @@ func (n *Node) startStock(options node.Options) (err error) {
 		if err := n.node.AddStaticRoutePort(peer, port, node.RouteOptions{}); err != nil {
 			return err
 		}
-		go func() {
-			for n.node.IsAlive() {
-				if !slices.Contains(n.node.Nodes(), peer) {
-					_ = n.node.Connect(peer) // the peer may not have started yet
-				}
-				time.Sleep(100 * time.Millisecond)
-			}
-		}()
 	}
 	return nil
 }

@@ -46,6 +46,13 @@ func New(t testing.TB) CA {
 	return CA{t, cert, key}
 }
 
+// Pool returns a pool with the CA's certificate.
+func (a CA) Pool() *x509.CertPool {
+	pool := x509.NewCertPool()
+	pool.AddCert(a.cert)
+	return pool
+}
+
 // Issue writes a certificate for 127.0.0.1 to dir as cert.pem and key.pem, and the certificate of the trusted CA as
 // ca.pem. It returns dir.
 func (a CA) Issue(dir string, trust CA) string {

@@ -13,7 +13,7 @@ import (
 
 // Links is a transport whose connections the test sets.
 type Links struct {
-	peers.Ergo
+	peers.Bare
 	mu    sync.Mutex
 	lives map[string]life
 	dials []string
