@@ -23,14 +23,19 @@ import (
 const (
 	// span is the length of one span of raw calls, equal to the runtime's preemption interval.
 	span = 10 * time.Millisecond
-	// A call that transfers at least minBusyBytes starts a span. A call for more than maxRawBytes may be
-	// slow, so it is always an ordinary call, which frees its CPU for other goroutines.
-	minBusyBytes, maxRawBytes = 512, 64 << 10
+	// A span starts once ordinary calls have transferred minBusyBytes, with each call counting as callBytes
+	// more. So a single client with small frames benefits too, and an idle node seldom arms the timer.
+	minBusyBytes, callBytes = 1 << 10, 32
+	// A call for more than maxRawBytes may be slow, so it is always an ordinary call, which frees its CPU for
+	// other goroutines.
+	maxRawBytes = 64 << 10
 )
 
 var (
-	inSpan  atomic.Bool
-	spanEnd = time.AfterFunc(math.MaxInt64, func() { inSpan.Store(false) })
+	inSpan atomic.Bool
+	// sinceSpan is the count that minBusyBytes limits.
+	sinceSpan atomic.Int64
+	spanEnd   = time.AfterFunc(math.MaxInt64, func() { inSpan.Store(false) })
 )
 
 func readSocket(fd int, b []byte) (int, error) {
@@ -46,7 +51,8 @@ func writeSocket(fd int, b []byte) (int, error) {
 func socketIO(call uintptr, ordinary func(int, []byte) (int, error), fd int, b []byte) (int, error) {
 	if !inSpan.Load() || len(b) > maxRawBytes {
 		n, err := ordinary(fd, b)
-		if n >= minBusyBytes && !inSpan.Swap(true) {
+		if sinceSpan.Add(int64(n+callBytes)) >= minBusyBytes && !inSpan.Swap(true) {
+			sinceSpan.Store(0)
 			spanEnd.Reset(span)
 		}
 		return n, err

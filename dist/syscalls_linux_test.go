@@ -50,6 +50,17 @@ func TestRawAndOrdinarySocketCallsAgree(t *testing.T) {
 	}
 }
 
+func TestSmallFramesStartSpan(t *testing.T) {
+	near, _ := tcpPair(t)
+	write := tryWriter(near, new(atomic.Uint64))
+	require.Eventually(t, func() bool {
+		for range minBusyBytes / callBytes {
+			write([]byte{1})
+		}
+		return inSpan.Load()
+	}, time.Minute, time.Millisecond)
+}
+
 // The span's timer is what lets the runtime preempt goroutines again. During a span, a full socket accepts
 // nothing.
 func TestRawCallSpanExpires(t *testing.T) {
