@@ -29,9 +29,10 @@ type combiner struct {
 	calls, wantCalls int
 	yielder          *batch
 	// noYieldUntil is when yielding resumes, by status.Monotonic. backoff is the length of that pause as a multiple of
-	// the slow yield that caused it. Only the combining goroutine uses these fields and ticks.
+	// the slow yield that caused it. Only the combining goroutine uses these fields and the following ones.
 	noYieldUntil, backoff time.Duration
 	ticks                 tickSchedule
+	pacing                pacing
 }
 
 // An input is a new call, a slice of received messages, or a function that runs with Driver.mu held. The zero input
@@ -286,9 +287,9 @@ func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 			b.callbacks = append(b.callbacks, d.refresh) // this peer may complete the quorum
 		}
 	case paxos.Links:
-		// A transport without Features.Links does not report the relay that a message came through. Members still find
+		// A transport without Features.Frames does not report the relay that a message came through. Members still find
 		// each other, but a reply cannot be routed back to a spare, so a spare must not use relays.
-		if !n.View().Config().Has(d.Self()) && !d.peers.Transport().Features().Links {
+		if !n.View().Config().Has(d.Self()) && !d.peers.Transport().Features().Frames {
 			return
 		}
 	case paxos.Nack:
@@ -304,7 +305,11 @@ func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 	if x := d.tracer.Load(); x != nil && env.From.Name != d.name {
 		x.Received(env)
 	}
+	results := len(b.out.Results)
 	n.Step(b.at, *env, &b.out)
+	if _, vote := env.Body.(paxos.Accepted); vote && len(b.out.Results) > results && d.disk == nil {
+		d.combiner.pacing.fastest = env.From.Name
+	}
 	if _, hello := env.Body.(paxos.Hello); hello {
 		d.syncCapabilities(n.View(), env.From.Name)
 	}

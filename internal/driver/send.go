@@ -18,7 +18,7 @@ func (d *Driver) post(messages []paxos.Envelope) {
 		if env.To.Name == d.name {
 			own = append(own, env)
 		} else {
-			d.send(env)
+			d.peers.Enqueue(d.nextHop(&env), env)
 		}
 	}
 	d.submit(input{envs: own}, false)
@@ -26,24 +26,31 @@ func (d *Driver) post(messages []paxos.Envelope) {
 
 // enqueueMessages moves the state machine's outgoing messages to the outboxes, and schedules the next tick.
 func (b *batch) enqueueMessages() {
-	for _, env := range b.out.Messages {
-		if env.To.Name != b.driver.name {
-			b.driver.send(env)
-		} else {
-			b.driver.replies.route(&env)
+	d, at := b.driver, monotonic()
+	pacing, loaded := &d.combiner.pacing, d.underLoad()
+	for i := range b.out.Messages {
+		env := &b.out.Messages[i]
+		pacing.observe(at, env.Body)
+		switch {
+		case env.To.Name == d.name:
+			d.replies.route(env)
+		case loaded && pacing.isBackup(env):
+			d.peers.EnqueueDelayed(d.nextHop(env), *env)
+		default:
+			d.peers.Enqueue(d.nextHop(env), *env)
 		}
 	}
-	erased := slices.ContainsFunc(b.out.Learned, func(l paxos.Learned) bool { return l.Entry.Tombstone && !l.Collected })
-	at := monotonic()
-	b.driver.combiner.ticks.schedule(at, min(at+b.next, b.driver.peers.PromoteDelayed(at, erased)))
+	awaited := at < pacing.contendedUntil ||
+		slices.ContainsFunc(b.out.Learned, func(l paxos.Learned) bool { return l.Entry.Tombstone && !l.Collected })
+	d.combiner.ticks.schedule(at, min(at+b.next, d.peers.PromoteDelayed(at, awaited)))
 }
 
-// send adds a message to the outbox of its receiver, or of the relay to the receiver.
-func (d *Driver) send(env paxos.Envelope) {
+// nextHop returns the peer to send a message to: its receiver, or the relay to the receiver. It also traces the message.
+func (d *Driver) nextHop(env *paxos.Envelope) string {
 	if x := d.tracer.Load(); x != nil {
-		x.Sent(env)
+		x.Sent(*env)
 	}
-	d.peers.Enqueue(d.relays.Load().Next(&env), env)
+	return d.relays.Load().Next(env)
 }
 
 // Send sends a small term to a process on any node. It does not block.

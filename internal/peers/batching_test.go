@@ -32,7 +32,7 @@ func TestDelayedMessagesAreWrittenAtTheirDeadline(t *testing.T) {
 		erased bool
 		delay  int64
 	}{
-		"chosen":              {paxos.Chosen{Key: "k"}, false, chosenDelay},
+		"chosen":              {paxos.Chosen{Key: "k"}, false, maxDelay},
 		"chosen with erasure": {paxos.Chosen{Key: "k"}, true, 0},
 		"mark":                {paxos.Progress{}, false, markDelay},
 		"mark with erasure":   {paxos.Progress{}, true, markDelay},
@@ -51,6 +51,16 @@ func TestDelayedMessagesAreWrittenAtTheirDeadline(t *testing.T) {
 			f.set.Flush()
 			require.Len(t, f.frames, 1)
 		})
+	}
+}
+
+func TestDelayedMessagesAreWrittenOnceTheyAreLarge(t *testing.T) {
+	f := newFixture(t, withFrames)
+	half := toRemote(paxos.Prepare{Ballot: paxos.Ballot{Counter: 1}, Entry: &paxos.Entry{Value: paxos.Value(make([]byte, maxDelayedBytes/2))}})
+	for _, frames := range []int{0, 1} {
+		f.set.EnqueueDelayed(remoteID.Name, half)
+		f.set.Flush()
+		require.Len(t, f.frames, frames)
 	}
 }
 

@@ -21,8 +21,10 @@ const (
 	maxFrameBytes = 1 << 20
 	// maxFlushBatches is the number of batches that a caller of Flush writes before another goroutine takes over.
 	maxFlushBatches = 8
-	// chosenDelay is how many milliseconds a paxos.Chosen may wait to share a frame with other messages.
-	chosenDelay = 2
+	// maxDelayedBytes is the size at which an outbox is written although its messages could wait.
+	maxDelayedBytes = 256 << 10
+	// maxDelay is how many milliseconds a delayed message may wait to share a frame with other messages.
+	maxDelay = 2
 	// markDelay is the same for a paxos.Progress. Members that only vote exchange no other messages, so without the delay
 	// every commit would cost them a frame.
 	markDelay = 20
@@ -33,10 +35,10 @@ const Never = math.MaxInt64 / 4
 
 // The priorities of an outbox, in ascending order. An outbox has that of its most urgent message.
 const (
-	priorityEmpty  = iota
-	priorityMark   // paxos.Progress, which waits up to markDelay
-	priorityChosen // paxos.Chosen, which waits up to chosenDelay
-	priorityUrgent // all other messages, which the next Flush writes
+	priorityEmpty   = iota
+	priorityMark    // paxos.Progress, which waits up to markDelay
+	priorityDelayed // paxos.Chosen and the messages of EnqueueDelayed, which wait up to maxDelay
+	priorityUrgent  // all other messages, which the next Flush writes
 )
 
 // outbox queues the protocol messages for one peer. It has no goroutine: the caller of Flush writes the messages, unless
@@ -75,7 +77,21 @@ type frameWriter struct {
 // Enqueue adds a protocol message to the outbox of a peer, for a later Flush. It drops and counts the message if the
 // peer is disconnected, the outbox is full, or the peer lacks the capability to decode it.
 func (s *Set) Enqueue(peer string, env paxos.Envelope) {
-	if o := s.outboxes.Load().byPeer[peer]; o == nil || !o.add(env) {
+	switch env.Body.(type) {
+	case paxos.Progress:
+		s.enqueue(peer, &env, priorityMark)
+	case paxos.Chosen:
+		s.enqueue(peer, &env, priorityDelayed)
+	default:
+		s.enqueue(peer, &env, priorityUrgent)
+	}
+}
+
+// EnqueueDelayed is Enqueue for a message that may wait for a later frame, as a paxos.Chosen does.
+func (s *Set) EnqueueDelayed(peer string, env paxos.Envelope) { s.enqueue(peer, &env, priorityDelayed) }
+
+func (s *Set) enqueue(peer string, env *paxos.Envelope, priority int32) {
+	if o := s.outboxes.Load().byPeer[peer]; o == nil || !o.add(env, priority) {
 		s.config.Stats.Dropped.Add(1)
 	}
 }
@@ -88,22 +104,22 @@ func (s *Set) Flush() {
 }
 
 // PromoteDelayed makes delayed messages urgent once their delay has expired, and returns the time at which to call it
-// again, or Never. Times are monotonic milliseconds. If erased is true, a paxos.Chosen becomes urgent at once, because
-// a client may be waiting for the erased key. Calls must not overlap.
-func (s *Set) PromoteDelayed(now int64, erased bool) (next int64) {
+// again, or Never. Times are monotonic milliseconds. If awaited is true, a client may be waiting for them, so all except
+// marks become urgent at once. Calls must not overlap.
+func (s *Set) PromoteDelayed(now int64, awaited bool) (next int64) {
 	next = Never
 	for _, o := range s.outboxes.Load().all {
 		switch priority := o.priority.Load(); {
-		case priority != priorityChosen && priority != priorityMark:
+		case priority != priorityDelayed && priority != priorityMark:
 			o.deadline = Never
-		case erased && priority == priorityChosen || now >= o.deadline:
+		case awaited && priority == priorityDelayed || now >= o.deadline:
 			if o.priority.CompareAndSwap(priority, priorityUrgent) {
 				o.deadline = Never
 			}
 		case priority == priorityMark:
 			o.deadline = min(o.deadline, now+markDelay)
 		default:
-			o.deadline = min(o.deadline, now+chosenDelay)
+			o.deadline = min(o.deadline, now+maxDelay)
 		}
 		next = min(next, o.deadline)
 	}
@@ -128,15 +144,8 @@ func (s *Set) SetCapabilities(peer string, capabilities []paxos.Capability) (con
 }
 
 // add queues a message, and returns false if it counts as dropped. An empty outbox accepts a message of any size.
-func (o *outbox) add(env paxos.Envelope) bool {
+func (o *outbox) add(env *paxos.Envelope, priority int32) bool {
 	bytes := messageOverhead + paxos.Weight(env.Body)
-	priority := int32(priorityUrgent)
-	switch env.Body.(type) {
-	case paxos.Progress:
-		priority = priorityMark
-	case paxos.Chosen:
-		priority = priorityChosen
-	}
 	required := paxos.Requires(env.Body)
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -149,13 +158,16 @@ func (o *outbox) add(env paxos.Envelope) bool {
 	if o.writer.write == nil { // an Erlang node, for example
 		return true
 	}
-	if priority == priorityMark && o.replaceMark(&env) {
+	if priority == priorityMark && o.replaceMark(env) {
 		return true
 	}
 	o.bytes += bytes
-	o.queue = append(o.queue, env)
+	o.queue = append(o.queue, *env)
 	if priority == priorityMark {
 		o.mark = len(o.queue)
+	}
+	if o.bytes > maxDelayedBytes {
+		priority = priorityUrgent
 	}
 	if priority > o.priority.Load() {
 		o.priority.Store(priority)
