@@ -250,6 +250,19 @@ func (r *record) apart(a, b int, from, to int64) int64 {
 	return at
 }
 
+// mayLoseLock reports whether the faults between from and to allow a holder on a machine to lose its lock: the
+// machine itself had a fault, or a quorum of other nodes had one each. Those need not overlap, because the holder
+// cannot distinguish a member that restarted from one that suspected it (docs/erasure.md).
+func (r *record) mayLoseLock(at int, from, to int64) bool {
+	failed := 0
+	for m := range r.nodes {
+		if m != at && r.apart(m, at, from, to) != never {
+			failed++
+		}
+	}
+	return r.apart(at, all, from, to) != never || failed >= paxos.Quorum(r.size)
+}
+
 // undisturbed says whether the nodes that nothing parted from each other, with the one of the call, were a
 // quorum whoever had the seats. Calls of others are left out: their own connection may be disturbed.
 func (r *record) undisturbed(c *call) bool {

@@ -101,3 +101,25 @@ func TestCheckerDetectsBadRecords(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckerAllowsLockLossOnlyAfterEnoughFaults(t *testing.T) {
+	const spare = 3
+	restart := func(machine int, at int64) *disturbance {
+		return &disturbance{a: machine, b: all, from: at * s, to: at*s + s/10}
+	}
+	for name, c := range map[string]struct {
+		disturbances []*disturbance
+		allowed      bool
+	}{
+		"no fault":                       {nil, false},
+		"its own node restarts":          {[]*disturbance{restart(spare, 21)}, true},
+		"one member restarts twice":      {[]*disturbance{restart(1, 20), restart(1, 21)}, false},
+		"two members restart in turn":    {[]*disturbance{restart(1, 20), restart(2, 21)}, true},
+		"two members restart far apart":  {[]*disturbance{restart(1, 2), restart(2, 21)}, false},
+		"two members are partitioned":    {[]*disturbance{{a: 2, b: 1, from: 20 * s, to: 21 * s}}, false},
+		"the second restart comes later": {[]*disturbance{restart(1, 21), restart(2, 23)}, false},
+	} {
+		r := record{disturbances: c.disturbances, nodes: 4, size: 3}
+		require.Equal(t, c.allowed, r.mayLoseLock(spare, 20*s, 22*s), name)
+	}
+}

@@ -37,7 +37,7 @@ func (w *world) takeTurns() {
 		w.t.Logf("%d turns with the lock, %d late uses refused", n.value, len(n.refused))
 		require.Positive(w.t, n.value)
 		for _, r := range n.refused {
-			require.NotEqual(w.t, int64(never), w.apart(r.at, all, r.from, r.to), "a lock was lost though nothing was wrong: %+v", r)
+			require.True(w.t, w.mayLoseLock(r.at, r.from, r.to), "a lock was lost though nothing was wrong: %+v", r)
 		}
 	})
 }
