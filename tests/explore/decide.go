@@ -15,7 +15,7 @@ type replies struct {
 	// config is the number of the configuration of the ballot's epoch.
 	config  uint8
 	refuses uint8 // one bit per node
-	// retry is set if the ballot retries the put of an earlier ballot.
+	// retry is set if the ballot retries the write of an earlier ballot.
 	retry bool
 }
 
@@ -43,7 +43,7 @@ type outcome struct {
 	prop int
 	// answers are the results returned without phase 2.
 	answers []answer
-	// denies is set if a retried put returned another put's value.
+	// denies is set if a retried write reported that it did not take effect.
 	denies bool
 	// settles is set if a settle operation finished.
 	settles bool
@@ -58,12 +58,16 @@ type answer struct {
 }
 
 func (a answer) String() string {
-	op := map[byte]string{'p': "put", 'n': "put without ties", 'r': "retried put", 'g': "get", 'e': "erase",
-		'x': "erase of another rev", 'c': "collect", 's': "settle"}[a.kind]
+	op := map[byte]string{'p': "put", 'n': "put without ties", 'r': "retried write", 'g': "get", 'e': "erase",
+		'x': "erase of another rev", 'c': "collect", 's': "settle", 'f': "fast write",
+		'w': "swap", 'd': "delete", 'W': "swap of rev 1", 'D': "delete of rev 1"}[a.kind]
 	switch a.result.Kind {
 	case paxos.Found:
 		return fmt.Sprintf("%s answers %s", op, name(a.result.Entry))
 	case paxos.NotFound:
+		if a.result.Mine {
+			return op + " answers deleted"
+		}
 		return op + " answers not found"
 	case paxos.Indeterminate:
 		return op + " answers indeterminate"
@@ -233,7 +237,7 @@ func (m *model) requests(h replies, inputs []input) []history {
 		all = append(all, history{kind: kind, b: b, req: r})
 	}
 	if first := m.run.RetryOf[b]; h.retry {
-		r := paxos.Request{Kind: paxos.Put, Value: value(first), Ties: []paxos.Tie{tie(first)}}
+		r := m.run.firstRequest(first)
 		if m.run.Elsewhere {
 			r.Earlier = paxos.Window{From: ballot(first).Counter - 1, To: ballot(b).Counter - 1}
 		} else {
@@ -248,6 +252,8 @@ func (m *model) requests(h replies, inputs []input) []history {
 			add(kind, paxos.Request{Kind: paxos.Put, Value: value(b), Ties: []paxos.Tie{tie(b)}})
 		case 'n':
 			add(kind, paxos.Request{Kind: paxos.Put, Value: value(b)})
+		case 'w', 'd', 'W', 'D':
+			add(kind, swapRequest(kind, b, inputs))
 		case 'g':
 			add(kind, paxos.Request{Kind: paxos.Get})
 		case 's':

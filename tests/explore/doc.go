@@ -26,10 +26,11 @@
 //   - The chosen entries, in ballot order, form a chain.
 //   - A result was the state of that chain at some moment during its operation, and only chosen entries are
 //     announced as chosen.
-//   - A put takes effect at most once, and a settled change stays settled.
+//   - A write takes effect at most once, and a settled change stays settled.
+//   - A swap or a delete replaces only the rev that it expects, and is that entry's only successor.
 //   - An entry is erased only if one round finds its tie gone, or suspected by a quorum. An erasure affects no
 //     other rev.
 //
 // The simulator covers the rest: how acceptors evaluate ties, repeated rounds within one operation (other than
-// retried puts), turns, multiple keys, and the votes on configurations.
+// retried writes), turns, multiple keys, and the votes on configurations.
 package explore

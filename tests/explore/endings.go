@@ -49,7 +49,7 @@ func (m *model) checkEndings(s *state, b int) string {
 				return bad
 			}
 		}
-		if a.kind == 'r' && a.result.Kind == paxos.Found && !a.result.Mine {
+		if a.denies() {
 			s.deny(m.run.first())
 			if bad := m.checkChain(s); bad != "" {
 				return bad
@@ -69,6 +69,8 @@ func (m *model) checkEnding(s *state, b int, chosen bool, a answer) string {
 		wrong = wrong || !m.tookEffect(s, number(r.Entry.Rev))
 	case r.Kind == paxos.Found:
 		wrong = wrong || f.tomb || f.rev != number(r.Entry.Rev) || f.value != r.Entry.Value
+	case r.Kind == paxos.NotFound && r.Mine:
+		wrong = wrong || !m.applied(s, b) && !(a.kind == 'r' && m.applied(s, m.run.first()))
 	case r.Kind == paxos.NotFound:
 		wrong = wrong || !f.tomb
 	case r.Kind == paxos.Indeterminate:

@@ -61,22 +61,41 @@ func (m *model) startFast(s *state, b, i int, emit emitter) {
 func (m *model) fastProposals(b, promise int) []int {
 	return memoized(m.fastClasses, b<<16|promise, func() (classes []int) {
 		for _, inputs := range m.tieStates([]input{m.promised(b, 0, promise)}) {
-			t := history{cfg: fastConfig(b), kind: 'f', b: b, fast: true,
-				req: paxos.Request{Kind: paxos.Put, Key: key, Value: value(b), Ties: []paxos.Tie{tie(b)}}, inputs: inputs}
-			p, _, ok := last[paxos.Prepare](m.play(t))
-			if !ok || p.Entry == nil {
-				continue // an ordinary round follows
+			for _, r := range m.fastRequests(b, inputs) {
+				if c := m.fastProposal(history{cfg: fastConfig(b), kind: 'f', b: b, fast: true, req: r, inputs: inputs}); c != 0 {
+					classes = append(classes, c)
+				}
 			}
-			e := m.nodes.entry(p.Entry)
-			name := fmt.Sprintf("fast %d %d %v", b, e, inputs)
-			c := &class{entry: e, over: number(p.Over), suspects: p.Suspects, histories: []history{t}}
-			if cur := current(inputs); cur.Tie == paxos.Suspect && !c.suspects {
-				c.bad = fmt.Sprintf("tie: P%d alone suspects %s, and asks for votes on %s", b, m.fact(m.nodes.entry(cur.Entry)).name, m.fact(e).name)
-			}
-			classes = append(classes, firstClass+m.classes.id(name, c))
 		}
 		return classes
 	})
+}
+
+// fastRequests lists the writes that may be fast at ballot b: its swaps and deletes, or else a put.
+func (m *model) fastRequests(b int, inputs []input) (all []paxos.Request) {
+	for _, t := range m.requests(replies{ballot: uint8(b)}, inputs) {
+		if t.req.Swaps() {
+			all = append(all, t.req)
+		}
+	}
+	if all == nil {
+		all = append(all, paxos.Request{Kind: paxos.Put, Key: key, Value: value(b), Ties: []paxos.Tie{tie(b)}})
+	}
+	return all
+}
+
+// fastProposal returns the class of the proposal that follows the local promise, or 0 if an ordinary round follows.
+func (m *model) fastProposal(t history) int {
+	p, _, ok := last[paxos.Prepare](m.play(t))
+	if !ok || p.Entry == nil {
+		return 0
+	}
+	e := m.nodes.entry(p.Entry)
+	c := &class{entry: e, over: number(p.Over), suspects: p.Suspects, bad: checkSwap(t, p.Entry), histories: []history{t}}
+	if cur := current(t.inputs); cur.Tie == paxos.Suspect && !c.suspects && p.Entry.Lineage == nil {
+		c.bad = fmt.Sprintf("tie: P%d alone suspects %s, and asks for votes on %s", t.b, m.fact(m.nodes.entry(cur.Entry)).name, m.fact(e).name)
+	}
+	return firstClass + m.classes.id(fmt.Sprintf("fast %d %d %v %d %v", t.b, e, t.inputs, t.req.Kind, t.req.Rev), c)
 }
 
 // fastConfig is a configuration whose first member is the proposer of b itself.

@@ -61,7 +61,7 @@ func (c *outcomeSet) record(t history, d *driver) {
 		return
 	}
 	if r, ok := d.result(); ok {
-		denies := t.kind == 'r' && r.Kind == paxos.Found && !r.Mine
+		denies := answer{t.kind, r}.denies()
 		o := c.outcome(fmt.Sprintf("end %v", denies), outcome{prop: ended, denies: denies, settles: t.kind == 's'})
 		o.answers = added(o.answers, answer{t.kind, r})
 	}

@@ -35,15 +35,24 @@ func (m *model) init() (s state) {
 	for b := 1; b <= m.run.Ballots && m.run.Steps == nil; b++ {
 		s.setEpoch(b, 1)
 	}
-	if m.run.Tombstone { // every node votes for a tombstone at ballot 1
-		tombstone := m.nodes.entry(&paxos.Entry{Rev: ballot(1), Tombstone: true})
-		s.setProp(1, firstClass+m.classes.id("stone", &class{entry: tombstone}))
-		for i := range m.real {
-			m.move(&s, i, int(m.nodes.accept(i, s.cols[i].replica(), 1, 1, tombstone).to))
-			s.cols[i].vote(1)
-		}
+	switch {
+	case m.run.Tombstone:
+		m.startWith(&s, &paxos.Entry{Rev: ballot(1), Tombstone: true})
+	case m.run.Live:
+		m.startWith(&s, &paxos.Entry{Rev: ballot(1), Value: value(1), Ties: []paxos.Tie{tie(1)}})
 	}
 	return s
+}
+
+// startWith makes every member of epoch 1 vote for e at ballot 1.
+func (m *model) startWith(s *state, e *paxos.Entry) {
+	entry := m.nodes.entry(e)
+	s.setProp(1, firstClass+m.classes.id("initial", &class{entry: entry}))
+	s.setEpoch(1, 1)
+	for i := range 3 {
+		m.move(s, i, int(m.nodes.accept(i, s.cols[i].replica(), 1, 1, entry).to))
+		s.cols[i].vote(1)
+	}
 }
 
 // canon reduces a state to the canonical form that all symmetric states share. It also drops the replies to the
@@ -129,11 +138,10 @@ func (m *model) move(s *state, i, to int) {
 	}
 }
 
-// isRetry reports whether ballot b retries the put of an earlier ballot.
+// isRetry reports whether ballot b retries the write of an earlier ballot.
 func (m *model) isRetry(s *state, b int) bool {
 	first := m.run.RetryOf[b]
-	f := m.fact(m.entry(s, first))
-	return first != 0 && (m.run.Elsewhere || f.rev == first && !f.tomb)
+	return first != 0 && (m.run.Elsewhere || m.wrote(s, first))
 }
 
 // promise emits the steps in which the Prepare of b reaches node i. Without configuration changes, that may

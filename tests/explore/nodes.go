@@ -107,7 +107,7 @@ func (a *nodes) entry(e *paxos.Entry) int {
 	if e == nil {
 		return 0
 	}
-	return a.entries.id(fmt.Sprintf("%v %s %d", e, e.Value, len(e.Ties)), e)
+	return a.entries.id(fmt.Sprintf("%v %s %d %v", e, e.Value, len(e.Ties), e.Lineage), e)
 }
 
 // at restores node i's real replica to the state id, and returns it.
@@ -221,6 +221,9 @@ func (a *nodes) fastPrepare(id, b int, c *class, down bool) stepped {
 	return a.memoize(0, id, input, func() stepped {
 		m := paxos.Prepare{Key: key, Ballot: ballot(b), Entry: a.entries.at(c.entry), Over: ballot(c.over), Suspects: c.suspects}
 		r, tied := a.at(0, id), tieNode(number(m.Entry.Prev))
+		if held := r.Acceptor.Holds(key, m.Entry.Prev); held.Live() && held.Lineage != nil {
+			tied = held.Ties[0].Node // a swap keeps the ties
+		}
 		if down {
 			r.Acceptor.NodeDown(tied)
 		}

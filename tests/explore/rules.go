@@ -25,14 +25,14 @@ func (m *model) checkProposal(t history, a paxos.Accept) string {
 	case e.Rev == a.Ballot && t.kind == 'x' && e.Tombstone:
 		return fmt.Sprintf("erase: an erasure of another rev puts %s on %s", name(e), name(cur))
 	}
-	return ""
+	return checkSwap(t, e)
 }
 
 // checkErasure checks the invariant "No spurious erasure" for a proposal that replaces a live entry: in this
 // round, one reply must report its tie as gone, or a quorum must suspect it.
 func (m *model) checkErasure(t history, e *paxos.Entry) string {
 	cur := current(t.inputs).Entry
-	if e.Rev != ballot(t.b) || !cur.Live() {
+	if e.Rev != ballot(t.b) || !cur.Live() || t.req.Swaps() && t.req.Rev == cur.Rev {
 		return ""
 	}
 	suspects := 0
@@ -62,6 +62,7 @@ func (m *model) checkErasure(t history, e *paxos.Entry) string {
 type fact struct {
 	rev, prev int
 	tomb      bool
+	swapped   bool // a swap or a delete created it
 	value     paxos.Value
 	name      string
 }
@@ -71,7 +72,7 @@ func (m *model) fact(entry int) fact {
 		e := m.entries.items[len(m.facts)]
 		f := fact{name: name(e)}
 		if e != nil {
-			f = fact{number(e.Rev), number(e.Prev), e.Tombstone, e.Value, name(e)}
+			f = fact{number(e.Rev), number(e.Prev), e.Tombstone, e.Lineage != nil, e.Value, name(e)}
 		}
 		m.facts = append(m.facts, f)
 	}
@@ -154,6 +155,9 @@ func (m *model) checkChain(s *state) string {
 			return fmt.Sprintf("retry: L%d is chosen, though its put was answered with another's value", b)
 		}
 	}
+	if m.run.Live {
+		return m.checkSwaps(s)
+	}
 	return ""
 }
 
@@ -202,10 +206,11 @@ func (m *model) tookEffect(s *state, rev int) bool {
 	return false
 }
 
-// replaced reports whether any ballot has proposed to erase or replace an entry.
+// replaced reports whether any ballot has proposed to erase or replace an entry in a way that leaves no trace of it. A
+// swap leaves one.
 func (m *model) replaced(s *state) bool {
 	for b := 1; b <= m.run.Ballots; b++ {
-		if f := m.fact(m.entry(s, b)); f.tomb || f.prev != 0 {
+		if f := m.fact(m.entry(s, b)); f.tomb || f.prev != 0 && !f.swapped {
 			return true
 		}
 	}
@@ -215,6 +220,9 @@ func (m *model) replaced(s *state) bool {
 // checkResult checks that a result returned in state s is linearizable. began was the highest chosen ballot
 // when the operation started.
 func (m *model) checkResult(s *state, who string, began int, a answer) string {
+	if a.denies() && m.applied(s, m.run.first()) {
+		return fmt.Sprintf("retry: %s: %v, but its own write took effect", who, a)
+	}
 	wrong := false
 	switch r := a.result; r.Kind {
 	case paxos.Found:
@@ -223,12 +231,9 @@ func (m *model) checkResult(s *state, who string, began int, a answer) string {
 			wrong = !m.tookEffect(s, rev)
 		} else {
 			wrong = !m.wasCurrent(s, began, r.Entry)
-			if a.kind == 'r' && m.tookEffect(s, m.run.first()) {
-				return fmt.Sprintf("retry: %s: %v, but its own value took effect", who, a)
-			}
 		}
 	case paxos.NotFound:
-		wrong = !m.wasEmpty(s, began)
+		wrong = r.Mine && !m.applied(s, m.run.first()) || !r.Mine && !m.wasEmpty(s, began)
 	case paxos.Indeterminate:
 		wrong = a.kind != 'r'
 		if !wrong && !m.replaced(s) && !m.run.Elsewhere { // on another node, an erasable first entry is enough

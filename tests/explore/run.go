@@ -10,19 +10,19 @@ type Run struct {
 	// Ballots is the number of rounds, each with a proposer of its own.
 	Ballots int
 	// Ops are the kinds of operations that a round may belong to: p(ut), n (a put without
-	// ties), g(et), e(rase), c(ollect), s(ettle).
+	// ties), g(et), e(rase), c(ollect), s(ettle), and the swaps and deletes of swapRequest.
 	Ops string
 	// OpsAt overrides Ops for individual ballots.
 	OpsAt map[int]string
-	// RetryOf[b] is the ballot whose put ballot b retries; 0 means none.
+	// RetryOf[b] is the ballot whose write ballot b retries; 0 means none.
 	RetryOf [maxBallots + 1]int
 	// Elsewhere makes the retry an attempt on another node: it knows only a window that covers the
 	// ballot of the first attempt, and that attempt may still be running.
 	Elsewhere bool
 	// Fast has a bit for each ballot that may be a fast put.
 	Fast int
-	// Tombstone starts the run with a tombstone at ballot 1 on every acceptor.
-	Tombstone bool
+	// Tombstone starts the run with a tombstone at ballot 1 on every acceptor, and Live with an entry that has a tie.
+	Tombstone, Live bool
 	// Read adds queries, and Collect adds tombstone collection.
 	Read, Collect bool
 	// Steps lists, for each epoch, the configuration changes that may follow it: r(eplace), a(dd), g(row),
@@ -55,7 +55,7 @@ func (r *Run) settles() bool {
 
 func (r *Run) retries() bool { return r.first() != 0 }
 
-// first returns the ballot of the put that is retried, or 0.
+// first returns the ballot of the write that is retried, or 0.
 func (r *Run) first() int {
 	for _, f := range r.RetryOf {
 		if f != 0 {
@@ -68,7 +68,7 @@ func (r *Run) first() int {
 // Runs returns all searches. Those with up to four ballots, unless marked Long, and those marked CI run on
 // every change.
 func Runs() []*Run {
-	return []*Run{
+	return append([]*Run{
 		{Name: "rounds-3", What: "three ballots of any operation, queries, collects",
 			Ballots: 3, Ops: "pngec", Read: true, Collect: true, MinStates: 241000},
 		{Name: "rounds-4", What: "four ballots of any operation, collects",
@@ -134,5 +134,5 @@ func Runs() []*Run {
 			Ballots: 2, Steps: []string{"g", "a", "r"}, Ops: "n", MinStates: 2140000},
 		{Name: "any-3", What: "three steps of any kind; two ballots of puts", Long: true,
 			Ballots: 2, Steps: []string{"rgs", "rags", "rags"}, Ops: "n"},
-	}
+	}, swapRuns()...)
 }

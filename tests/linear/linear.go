@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// Op is a call on a key with a known effect: it read a value, put one, or found nothing.
+// Op is a call on a key with a known effect: it read a value, put one, swapped or deleted one, or found nothing.
 type Op struct {
 	// Call describes the operation in the report of a violation.
 	Call fmt.Stringer
@@ -17,6 +17,8 @@ type Op struct {
 	// key have the same value.
 	Value  paxos.Value
 	Create bool // this call put the value
+	// Over is the value that a successful swap (with Create) or delete (without a Value) replaced.
+	Over paxos.Value
 	// Begin and End are positions in the total order of all invocations and responses; End is Open if there was no
 	// response. BeginAt and EndAt are the corresponding times.
 	Begin, End     uint64
@@ -46,7 +48,8 @@ type Written struct {
 // position. One that found nothing gets the lowest possible position, which constrains later operations least. The
 // history is linearizable if and only if, for each operation, no operation with a higher position returned before its
 // invocation, the puts of all values up to its position were invoked before it returned, and all values below its
-// position were erasable before it returned.
+// position were erasable before it returned. A swap or a delete must directly follow the value that it replaced; only
+// Porcupine detects two deletes of one value.
 func Check(ops []Op, values []Written) string {
 	position := make(map[string]int, len(values))
 	for i, v := range values {
@@ -58,17 +61,17 @@ func Check(ops []Op, values []Written) string {
 	for i := range values {
 		putAt[i] = Open
 		goneAt[i] = values[i].Erasable
-		if i > 0 {
-			goneAt[i] = max(goneAt[i], goneAt[i-1])
-		}
 	}
 	for _, a := range ops {
 		if a.Create {
 			putAt[position[string(a.Value)]/2] = a.Begin
 		}
+		if i := position[string(a.Over)] / 2; a.Over != "" {
+			goneAt[i] = min(goneAt[i], a.BeginAt)
+		}
 	}
 	for i := 1; i < len(putAt); i++ {
-		putAt[i] = max(putAt[i], putAt[i-1])
+		putAt[i], goneAt[i] = max(putAt[i], putAt[i-1]), max(goneAt[i], goneAt[i-1])
 	}
 	byEnd, taken := make([]int, len(ops)), make([]int, len(ops))
 	for i := range ops {
@@ -86,9 +89,13 @@ func Check(ops []Op, values []Written) string {
 		p := floor + floor%2
 		if a.Value != "" {
 			p = position[string(a.Value)]
+		} else if a.Over != "" {
+			p = position[string(a.Over)] + 1
 		}
 		taken[i] = p
 		switch {
+		case a.Over != "" && (position[string(a.Over)] < floor || a.Create && p != position[string(a.Over)]+2):
+			return fmt.Sprintf("%s, when %s was not the value", a.Call, a.Over)
 		case p < floor:
 			return fmt.Sprintf("%s, after %s", a.Call, floorBy.Call)
 		case p > 0 && a.End < putAt[(p-1)/2]:

@@ -139,3 +139,27 @@ func sortedByBegin(steps []step) []step {
 	slices.SortFunc(steps, func(a, b step) int { return cmp.Compare(a.begin, b.begin) })
 	return steps
 }
+
+func TestCheckersDetectViolationsOfSwaps(t *testing.T) {
+	put := step{1, 2, "a", true}
+	for _, c := range []struct {
+		name  string
+		ok    bool
+		steps []step
+		over  []paxos.Value // of the steps after the first
+	}{
+		{"two swaps in a row", true, []step{put, {3, 4, "b", true}, {5, 6, "c", true}}, []paxos.Value{"a", "b"}},
+		{"two swaps of one value", false, []step{put, {3, 6, "b", true}, {4, 5, "c", true}}, []paxos.Value{"a", "a"}},
+		{"the old value after a swap", false, []step{put, {3, 4, "b", true}, {5, 6, "a", false}}, []paxos.Value{"a", ""}},
+		{"a put after a delete", true, []step{put, {3, 4, "", false}, {5, 6, "b", true}}, []paxos.Value{"a", ""}},
+		{"a swap after a delete", false, []step{put, {3, 4, "", false}, {5, 6, "b", true}}, []paxos.Value{"a", "a"}},
+		{"a delete of a swapped value", false, []step{put, {3, 4, "b", true}, {5, 6, "", false}}, []paxos.Value{"a", "a"}},
+	} {
+		ops, values := historyOf(c.steps, Never, Never, Never)
+		for i, over := range c.over {
+			ops[i+1].Over = over
+		}
+		require.Equal(t, c.ok, Check(ops, values) == "", c.name)
+		require.Equal(t, c.ok, Porcupine(ops, values, 0) == Ok, c.name)
+	}
+}

@@ -21,7 +21,7 @@ const (
 
 // Porcupine checks with porcupine whether a history is linearizable. A timeout of 0 means no limit.
 //
-// The model is a register that is empty or has a value, plus the time of its last step, because a value may be erased
+// The model is a compare-and-swap register that is empty or has a value, plus the time of its last step, because a value may be erased
 // only from a certain time on. The erasure is placed at the latest possible moment: the first step that finds the
 // value absent. That step must not precede the time at which the value becomes erasable. The time of each step lies
 // between the invocation and the response of its call.
@@ -52,6 +52,9 @@ func register(erasable map[paxos.Value]int64) porcupine.Model {
 		Step: func(state, input, _ any) (bool, any) {
 			s, a := state.(registerState), input.(Op)
 			s.at = max(s.at, a.BeginAt)
+			if a.Over != "" {
+				return s.at <= a.EndAt && s.value == a.Over, registerState{a.Value, s.at}
+			}
 			if s.value != "" && (a.Value == "" || a.Create) {
 				s.at, s.value = max(s.at, erasable[s.value]), ""
 			}

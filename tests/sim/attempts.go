@@ -18,7 +18,7 @@ func (c *call) attempt() {
 	c.attempts++
 	from := max(l.n.Counter(), uint64(max(l.clockNow(), 0))*1000, c.earlier.To)
 	c.window = paxos.Window{From: from, To: from + [...]uint64{3, 30_000, 1_000_000}[w.cli.IntN(3)]}
-	r := paxos.Request{Kind: paxos.Put, Key: c.key, Value: c.value, Ties: c.ties, Window: c.window, Earlier: c.earlier}
+	r := c.request()
 	op, delayed := c.op, w.cli.IntN(3) == 0
 	w.tracef("attempt %d of %s: %v, earlier %v", c.attempts, c, r.Window, r.Earlier)
 	start := func() { l.do(func(out *paxos.Output) { l.n.Start(l.clockNow(), op, r, out) }) }

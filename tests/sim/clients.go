@@ -23,7 +23,7 @@ func (o outcome) String() string {
 	return [...]string{"open", "found", "absent", "unknown", "never"}[o]
 }
 
-// call is one put or get of a client, with its result. begin and end are positions in the global order of
+// call is one put, get, swap or delete of a client, with its result. begin and end are positions in the global order of
 // invocations and returns. beginAt and endAt are simulated times.
 type call struct {
 	w      *world
@@ -34,6 +34,8 @@ type call struct {
 	ties   []paxos.Tie
 	on     *incarnation
 	op     paxos.OpID
+	// over is the call that found the entry that a swap or a delete expects. A swap also has put set.
+	over *call
 	// attempts counts those of a put that its client retries on other nodes. window is that of
 	// the current attempt, and earlier covers those that were abandoned.
 	attempts        int
@@ -57,6 +59,11 @@ func (c *call) String() string {
 	name := "get"
 	if c.put {
 		name = fmt.Sprintf("put %s%s", c.value, showTies(c.ties))
+	}
+	if c.over != nil && c.put {
+		name = fmt.Sprintf("swap %s for %s%s", c.over.got, c.value, showTies(c.ties))
+	} else if c.over != nil {
+		name = fmt.Sprintf("delete %s (done: %t)", c.over.got, c.mine)
 	}
 	s := fmt.Sprintf("%s %s on %s [%d, %d]: %s", name, c.key, c.on.id, c.beginAt, c.endAt, c.outcome)
 	if c.outcome == found {
@@ -114,6 +121,23 @@ func (c *client) next() {
 		}
 		c.heldRev = paxos.Rev{}
 	}
+	k := c.drawSwap(l)
+	if k == nil {
+		k = c.drawCall(l)
+	}
+	if k.writes() && c.w.opt.retries() {
+		k.register()
+		k.attempt()
+		return
+	}
+	k.start()
+	if c.timeout > 0 {
+		l.after(c.timeout, k.cancel)
+	}
+}
+
+// drawCall returns a put or a get.
+func (c *client) drawCall(l *incarnation) *call {
 	put := c.w.cli.Float64() < c.w.opt.Puts
 	k := &call{w: c.w, client: c, put: put, key: c.key, on: l}
 	if put {
@@ -126,17 +150,12 @@ func (c *client) next() {
 			at := l.drawHolderNode()
 			k.ties = []paxos.Tie{{Kind: paxos.TieNode, Node: at.name, Creation: at.creation}}
 		}
+		if c.w.opt.Swaps > 0 {
+			k.ties = c.w.drawSwapTies(l, k.ties)
+		}
 		c.w.puts[k.value] = k
 	}
-	if put && c.w.opt.retries() {
-		k.register()
-		k.attempt()
-		return
-	}
-	k.start()
-	if c.timeout > 0 {
-		l.after(c.timeout, k.cancel)
-	}
+	return k
 }
 
 // register adds the call to the history and to the operations of its node.
@@ -155,11 +174,7 @@ func (c *call) register() {
 // start registers the call and starts it on its node.
 func (c *call) start() {
 	c.register()
-	r := paxos.Request{Kind: paxos.Get, Key: c.key}
-	if c.put {
-		r = paxos.Request{Kind: paxos.Put, Key: c.key, Value: c.value, Ties: c.ties}
-	}
-	c.on.do(func(out *paxos.Output) { c.on.n.Start(c.on.clockNow(), c.op, r, out) })
+	c.on.do(func(out *paxos.Output) { c.on.n.Start(c.on.clockNow(), c.op, c.request(), out) })
 }
 
 // cancel cancels a call whose client has timed out.
@@ -172,11 +187,11 @@ func (c *call) cancel() {
 	delete(c.on.ops, c.op)
 	c.w.stats.Cancelled++
 	switch {
-	case sent && !c.put:
+	case sent && !c.writes():
 		c.w.fail("a get reported a change", "%s", c)
 	case sent:
 		c.on.mustSettle(c.key, c.sent)
-	case c.put:
+	case c.writes():
 		c.close(never)
 		return
 	}
@@ -234,23 +249,27 @@ func (l *incarnation) onResult(r paxos.Result) {
 	switch r.Kind {
 	case paxos.Found:
 		c.got, c.rev, c.mine = r.Entry.Value, r.Entry.Rev, r.Mine
-		if c.mine && c.client != nil && len(c.ties) > 0 {
+		tied := c.client != nil && len(r.Entry.Ties) > 0
+		if tied && c.mine {
 			c.client.heldRev = c.rev
 		}
-		if c.client != nil && len(c.ties) > 0 && (c.mine || slices.Equal(c.ties, r.Entry.Ties)) { // the entry may be from an earlier put
-			l.addHolder(c)
+		if c.over != nil {
+			c.onSwapped(r.Entry)
+		}
+		if tied && (c.mine || c.over == nil && slices.Equal(c.ties, r.Entry.Ties)) { // the entry may be from an earlier put
+			l.addHolder(c, r.Entry.Ties)
 		}
 		c.close(found)
 		l.w.witness.answered(c)
 		return
 	case paxos.NotFound:
-		if c.put {
+		if c.mine = r.Mine; c.put && c.over == nil {
 			l.w.fail("a put answered not found", "%s", c)
 		}
 		c.close(absent)
 	case paxos.Indeterminate:
 		l.w.stats.Indeterminate++
-		if !c.put {
+		if !c.writes() {
 			l.w.fail("a get answered indeterminate", "%s", c)
 		}
 		c.close(unknown)

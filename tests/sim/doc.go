@@ -5,7 +5,7 @@
 // A schedule has three phases:
 //
 //  1. One to five nodes bootstrap a cluster.
-//  2. For a few seconds of simulated time, clients put and get while faults are injected. Messages are lost,
+//  2. For a few seconds of simulated time, clients read and write while faults are injected. Messages are lost,
 //     duplicated, delayed and reordered. Connections are blocked in one or both directions. Nodes crash, restart
 //     with or without their state, pause, join and are replaced. The cluster is resized, tied processes exit, and
 //     clocks jump.
@@ -19,6 +19,7 @@
 //   - ties.go: the ground truth about ties, which no node has.
 //   - watchers.go, events.go: clients that watch keys, and the checks of their events.
 //   - owners.go, holders.go: clients that rely on their entries, and connections that time out.
+//   - swaps.go: clients that swap and delete, and the witness's own account of tenures.
 //   - tokens.go: the client that raises all fencing tokens, and the check of later entries.
 //   - witness*.go: the safety checker. It sees every message, and determines independently which entries were chosen,
 //     by which members, and what justified each erasure.

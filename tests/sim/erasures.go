@@ -102,8 +102,8 @@ func (w *world) storesTiedEntry() bool {
 }
 
 // putTied starts a put of a tied key outside the clients' workload.
-func (w *world) putTied(on *incarnation, key paxos.Key, tie paxos.Tie) *call {
-	c := &call{w: w, client: &client{w: w, key: key}, put: true, key: key, ties: []paxos.Tie{tie}, on: on,
+func (w *world) putTied(on *incarnation, key paxos.Key, ties ...paxos.Tie) *call {
+	c := &call{w: w, client: &client{w: w, key: key}, put: true, key: key, ties: ties, on: on,
 		value: paxos.Value(fmt.Sprint(key, len(w.calls)))}
 	if !slices.Contains(w.keys, key) {
 		w.keys = append(slices.Clone(w.keys), key)

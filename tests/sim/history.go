@@ -35,10 +35,7 @@ func (w *world) history(key paxos.Key) (acts []linear.Op, values []linear.Writte
 		case p.outcome == never:
 			w.fail("a put took effect that had sent nothing", "%s", p)
 		}
-		at := w.anyGoneSince(p.ties)
-		if t, ok := w.witness.erasable[keyBallot{key, rev}]; ok {
-			at = min(at, t)
-		}
+		at := w.witness.erasableAt(keyBallot{key, rev}, revs)
 		values = append(values, linear.Written{Value: v, Rev: rev, Erasable: at})
 	}
 	slices.SortFunc(values, func(a, b linear.Written) int {
@@ -60,6 +57,9 @@ func (w *world) history(key paxos.Key) (acts []linear.Op, values []linear.Writte
 // act returns the operation of a call for the history, if the call is known to have had an effect.
 func (c *call) act(seen map[paxos.Value]paxos.Rev) (linear.Op, bool) {
 	a := linear.Op{Call: c, Begin: c.begin, End: c.end, BeginAt: c.beginAt, EndAt: c.endAt}
+	if _, created := seen[c.value]; c.over != nil && (c.mine || created) {
+		a.Over = c.over.got
+	}
 	switch c.outcome {
 	case found:
 		a.Value, a.Create = c.got, c.put && c.got == c.value

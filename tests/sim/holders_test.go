@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -114,4 +115,31 @@ func TestHolderNotifiedWhenConfirmersMissNewEpoch(t *testing.T) {
 		}
 	}
 	require.GreaterOrEqual(t, reached, 5)
+}
+
+// A holder outlasts its first deadline after a renewal. In a partition it can renew no further, and is notified before
+// the others erase its entry.
+func TestRenewedHolderNotifiedInPartition(t *testing.T) {
+	for seed := range uint64(10) {
+		s := newHolderScenario(t, seed, 3, 1)
+		l := s.node.running
+		renew := func(over *call, ms int64) *call {
+			c := &call{w: s.world, put: true, key: "x", on: l, over: over, value: paxos.Value(fmt.Sprint("renewed", ms)),
+				ties: []paxos.Tie{deadlineTie(l.clockNow() + ms)}}
+			s.puts[c.value] = c
+			c.start()
+			return c
+		}
+		first := s.putTied(l, "x", paxos.Tie{Kind: paxos.TieNode, Node: l.name, Creation: l.creation}, deadlineTie(l.clockNow()+1000))
+		s.runUntil(s.now + 500)
+		second := renew(first, 20_000)
+		s.runUntil(s.now + 2000)
+		require.True(t, second.mine, "seed %d", seed)
+		s.requireHeld()
+
+		s.partition(s.node, s.hosts...)
+		third := renew(second, 40_000)
+		s.requireErasedAfterNotification()
+		require.False(t, third.mine, "seed %d", seed)
+	}
 }

@@ -58,6 +58,8 @@ type incarnation struct {
 	linked, identified []*incarnation
 	// clockOffsets are the last measured clock offsets of the other hosts, by name.
 	clockOffsets map[string]int64
+	// tickOffset is the host's own offset at the last tick, when the node was given those of the others.
+	tickOffset int64
 	// everConnected[i] is set once host i has sent a Hello or completed a handshake. firstInputAt is the time of
 	// the node's first input, or neverAt.
 	everConnected []bool
@@ -262,6 +264,7 @@ func (l *incarnation) scheduleTick() {
 	l.after(at-l.w.now, func() {
 		if l.wakeAt <= l.w.now {
 			l.wakeAt = neverAt
+			l.tickOffset = l.offset
 			l.n.Clocks(l.clocks())
 			l.do(func(out *paxos.Output) { l.n.Tick(l.clockNow(), out) })
 		}

@@ -44,6 +44,10 @@ const (
 	Rollbacks Profile = "rollbacks"
 	// Tokens has a client that raises all fencing tokens, as a restore does.
 	Tokens Profile = "tokens"
+	// Swaps has clients that swap and delete entries, under the faults of one of the first profiles.
+	Swaps Profile = "swaps"
+	// Renewals is Holders with swaps, most of which move a holder's deadline.
+	Renewals Profile = "renewals"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -52,7 +56,8 @@ const (
 func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
-var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens, Mixed}
+var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
+	Swaps, Renewals, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -93,6 +98,8 @@ type Options struct {
 	NoLongPolls bool
 	// Puts is the share of puts among the calls, Tied the share of puts with ties.
 	Puts, Tied float64
+	// Swaps is the share of swaps and deletes among the calls; Puts then applies to the rest.
+	Swaps float64
 	// Faults has the weight of each kind of fault. FaultInterval is the mean time between two faults, in
 	// milliseconds.
 	Faults        faultCounts
@@ -119,6 +126,7 @@ func Draw(p Profile, seed uint64) Options {
 	r := rand.New(rand.NewPCG(seed, 0x6f7074)) // "opt"
 	watched, watchers, raises := p == Watches, 0, p == Tokens
 	rollbacks, marks := p == Rollbacks, p == Mixed && seed%4 != 0
+	swaps, renewals := p == Swaps, p == Renewals
 	if p == Mixed && seed%5 == 0 {
 		watchers = 1 + int(seed/5%8) // not random, so that the other random draws are unaffected
 	}
@@ -129,6 +137,10 @@ func Draw(p Profile, seed uint64) Options {
 		p = [...]Profile{Main, Main, Seats, Disk}[r.IntN(4)]
 	case raises:
 		p = [...]Profile{Main, Seats, Merges, Disk, Disk}[r.IntN(5)]
+	case swaps:
+		p = [...]Profile{Main, Main, Rounds, Churn, Seats, Seats, Merges, Disk}[r.IntN(8)]
+	case renewals:
+		p = Holders
 	case p == Mixed:
 		p = [...]Profile{Main, Main, Main, Rounds, Seats, Seats, Merges, Disk, Disk, Recovery}[r.IntN(10)]
 	case p == Fast && r.IntN(8) == 0:
@@ -170,6 +182,12 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if o.Profile == Holders {
 		o.drawHolders(r)
+	}
+	if swaps {
+		o.drawSwaps(r)
+	}
+	if renewals {
+		o.Swaps = 0.6
 	}
 	return o
 }

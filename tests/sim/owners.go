@@ -20,15 +20,15 @@ type holder struct {
 	stops  int64
 }
 
-// addHolder makes a client rely on its entry, right after the put.
-func (l *incarnation) addHolder(c *call) {
+// addHolder makes a client rely on its entry, right after the put or swap.
+func (l *incarnation) addHolder(c *call, ties []paxos.Tie) {
 	if !l.w.opt.HasHolders {
 		return
 	}
-	o := &holder{on: l, ties: c.ties, superseded: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, Holder: watch.Holder{Prefix: "x", Key: c.key, Rev: c.rev}}
+	o := &holder{on: l, ties: ties, superseded: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, Holder: watch.Holder{Prefix: "x", Key: c.key, Rev: c.rev}}
 	o.OnLoss, o.Confirmed, o.Node, o.stops = o.onLoss, o.onConfirmed, l.name, neverAt
-	if l.w.opt.Probes && c.ties[0].Kind == paxos.TieNode {
-		o.Node = c.ties[0].Node
+	if l.w.opt.Probes && ties[0].Kind == paxos.TieNode {
+		o.Node = ties[0].Node
 	}
 	l.w.holders = append(l.w.holders, o)
 	l.runObserver(func(out *paxos.Output) { l.watches.AddHolder(&o.Holder, out) })
@@ -57,6 +57,7 @@ func (o *holder) deadlinePassed() bool {
 	for _, s := range o.on.n.Member.Config().Seats {
 		h := w.hostOf(s.Node.Name)
 		offset, read := o.on.clockOffsets[h.name]
+		offset += max(o.on.offset-o.on.tickOffset, 0) // until the next tick, a jump of its own clock moves all estimates
 		if w.clockReached(h, at-2) || read && w.opt.Clock+w.now+offset >= at-2 || !read && w.clockReached(o.on.host, at-2) {
 			late++
 		}
@@ -68,7 +69,7 @@ func (o *holder) deadlinePassed() bool {
 // can have made the entry erasable.
 func (w *world) checkHoldersNotified(key paxos.Key, by *paxos.Entry) {
 	for _, o := range w.holders {
-		if o.relies && o.stops > w.now && !o.superseded && o.Key == key && o.Rev.Less(by.Rev) && o.protected() {
+		if o.relies && o.stops > w.now && !o.superseded && o.Key == key && w.witness.supersedes(key, by.Rev, o.Rev) && o.protected() {
 			w.fail("an owner who was not told in time", "%s relies on %s of %s, and %s is chosen", o.on.id, o.Rev, key, by)
 		}
 	}
@@ -77,26 +78,32 @@ func (w *world) checkHoldersNotified(key paxos.Key, by *paxos.Entry) {
 // protected reports whether only a silence timeout can have erased the entry, so that the holder must be notified
 // first.
 func (o *holder) protected() bool {
-	w, elsewhere := o.on.w, func(g paxos.Tie) bool { return g.Node != o.Node }
+	w := o.on.w
+	elsewhere := func(g paxos.Tie) bool {
+		if isDeadline(g) {
+			return slices.ContainsFunc(w.hosts, func(h *host) bool { return w.clockReached(h, g.Deadline) })
+		}
+		return g.Node != o.Node
+	}
 	return w.opt.Silence > 0 && !o.on.dead && !slices.ContainsFunc(o.ties, elsewhere) && w.anyGoneSince(o.ties) > w.now &&
-		!w.witness.wasReleased(keyBallot{o.Key, o.Rev})
+		!w.witness.wasReleased(keyBallot{o.Key, w.witness.since(o.Key, o.Rev)})
 }
 
-// wasReleased reports whether any client has released an entry.
-func (x *witness) wasReleased(entry keyBallot) bool {
+// wasReleased reports whether any client has released a tenure, or ended it with a swap or a delete.
+func (x *witness) wasReleased(tenure keyBallot) bool {
 	for r := range x.released {
-		if r.keyBallot == entry {
+		if (keyBallot{r.key, x.since(r.key, r.ballot)}) == tenure {
 			return true
 		}
 	}
-	return false
+	return x.revoked[tenure]
 }
 
 // unnotifiedHolder describes a holder that was not notified although its entry is superseded, or returns nil.
 func (w *world) unnotifiedHolder() reason {
 	for _, o := range w.holders {
 		last := w.witness.chains[chainOf{o.on.cluster, o.Key}].before(neverAt)
-		if !o.notified && !o.on.dead && last != nil && o.Rev.Less(last.Rev) {
+		if !o.notified && !o.on.dead && last != nil && w.witness.supersedes(o.Key, last.Rev, o.Rev) {
 			return because("who owns %s of %s on %s is not told that %s was chosen", o.Rev, o.Key, o.on.id, last)
 		}
 	}

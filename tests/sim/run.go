@@ -22,6 +22,8 @@ type Stats struct {
 	Erasures, Releases, Collected    int
 	Epochs, Recoveries, Rebootstraps int
 	Faults                           faultCounts
+	// Swaps counts the swaps that reported success, and Renewals the later deadlines that they gave to holders.
+	Swaps, Renewals int
 	// Rejoins counts the rollbacks that members detected, and Undetectable those that ended a schedule.
 	Rejoins, Undetectable int
 	// Raises counts the successful raises of tokens, and RaisedEntries the checks of an entry against one.

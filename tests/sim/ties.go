@@ -75,7 +75,7 @@ func (w *world) drawPID(l *incarnation) paxos.Tie {
 func (w *world) drawKeyTie(key paxos.Key) (paxos.Tie, bool) {
 	for i := len(w.calls) - 1; i >= 0; i-- {
 		if c := w.calls[i]; c.outcome == found && c.key != key {
-			return paxos.Tie{Kind: paxos.TieKey, Subject: string(c.key), Rev: c.rev}, true
+			return paxos.Tie{Kind: paxos.TieKey, Subject: string(c.key), Rev: c.since()}, true
 		}
 	}
 	return paxos.Tie{}, false

@@ -49,6 +49,11 @@ type witness struct {
 	released map[releaseBy]*release
 	// erasable is when the first justified erasure of an entry was proposed.
 	erasable map[keyBallot]int64
+	// swaps are the entries that swaps proposed. tenures has the first rev of the tenure of those that continue one, and
+	// revoked the tenures whose end a swap or a delete has proposed.
+	swaps   []keyBallot
+	tenures map[keyBallot]paxos.Rev
+	revoked map[keyBallot]bool
 }
 
 type (
@@ -118,6 +123,7 @@ func newWitness(w *world) *witness {
 		inspects: make(map[inspectOf]*roundView), inspectedTies: make(map[inspectOf][]paxos.Tie), complete: make(map[voteOf]*memberSet),
 		heartbeatTies: make(map[heartbeatOf][]paxos.Tie),
 		collected:     make(map[chainOf]map[paxos.Rev]bool), effects: make(map[paxos.Value]paxos.Rev), erasable: make(map[keyBallot]int64),
+		tenures: make(map[keyBallot]paxos.Rev), revoked: make(map[keyBallot]bool),
 		released: make(map[releaseBy]*release), suspicions: make(map[keyBallot]*suspectedErasure)}
 }
 

@@ -67,7 +67,7 @@ func (x *witness) checkEffect(e *paxos.Entry) {
 	case put == nil || !x.w.opt.BoundedLoss:
 	case put.outcome == never:
 		x.w.fail("a put took effect that had sent nothing", "%s", put)
-	case put.outcome == found && put.got != put.value:
+	case put.outcome == found && put.got != put.value, put.outcome == absent:
 		x.w.fail("a put took effect after it returned another value", "%s was chosen as %s", put, e.Rev)
 	}
 	x.effects[e.Value] = e.Rev
@@ -152,7 +152,7 @@ func (x *witness) last(k chainOf) *link {
 	return nil
 }
 
-// replacedSince returns when an entry later than rev was first chosen in any cluster, or neverAt.
+// replacedSince returns when an entry that ends the tenure of rev was first chosen in any cluster, or neverAt.
 func (x *witness) replacedSince(key paxos.Key, rev paxos.Rev) int64 {
 	at := int64(neverAt)
 	for k, c := range x.chains {
@@ -160,7 +160,7 @@ func (x *witness) replacedSince(key paxos.Key, rev paxos.Rev) int64 {
 			continue
 		}
 		for r, t := range c.revs {
-			if rev.Less(r) {
+			if x.supersedes(key, r, rev) {
 				at = min(at, t)
 			}
 		}

@@ -278,7 +278,9 @@ func (x *witness) accept(l *incarnation, at epochOf, b paxos.Accept) {
 		put.sent = b.Ballot
 	}
 	old := x.entries[keyBallot{b.Key, b.Entry.Prev}]
-	if b.Entry.Rev == b.Ballot && old.Live() {
+	if b.Entry.Rev == b.Ballot && b.Entry.Lineage != nil {
+		x.checkSwap(b.Key, b.Entry, old)
+	} else if b.Entry.Rev == b.Ballot && old.Live() {
 		x.checkErasure(l, x.round(l, b.Key), at, b, old)
 	}
 }
@@ -288,14 +290,12 @@ func (x *witness) accept(l *incarnation, at epochOf, b paxos.Accept) {
 // really have reached one, whatever the members reported.
 func (x *witness) checkErasure(l *incarnation, r *roundView, at epochOf, b paxos.Accept, old *paxos.Entry) {
 	k := keyBallot{b.Key, old.Rev}
-	if released := x.released[releaseBy{l.number, k}]; !b.Entry.Tombstone || released == nil {
+	if released := x.releasesOf(l, k); !b.Entry.Tombstone || released == nil {
 		x.checkErasureCause(l, r, at, b, old)
-	} else if len(r.suspects) == 0 && !x.w.mayBeGone(old.Ties) { // no other operation would erase it
-		released.sent = b.Ballot
+	} else if len(released) == 1 && len(r.suspects) == 0 && !x.w.mayBeGone(old.Ties) { // no other operation would erase it
+		released[0].sent = b.Ballot
 	}
-	if _, ok := x.erasable[k]; !ok {
-		x.erasable[k] = x.w.now
-	}
+	x.markErasable(k)
 }
 
 func (x *witness) checkErasureCause(l *incarnation, r *roundView, at epochOf, b paxos.Accept, old *paxos.Entry) {
@@ -332,7 +332,8 @@ func (m *memberSet) among(x *witness, c *paxos.Config) int {
 }
 
 func sameEntry(a, b *paxos.Entry) bool {
-	return a == b || a != nil && b != nil && a.Rev == b.Rev && a.Prev == b.Prev && a.After == b.After && a.Tombstone == b.Tombstone && a.Value == b.Value
+	return a == b || a != nil && b != nil && a.Rev == b.Rev && a.Prev == b.Prev && a.After == b.After && a.Tombstone == b.Tombstone && a.Value == b.Value &&
+		a.Lineage.Equal(b.Lineage)
 }
 
 // accepted counts a vote.
