@@ -79,6 +79,9 @@ func (t *Tally[T]) Outcome() Outcome {
 // Answered reports whether every member has replied.
 func (t *Tally[T]) Answered() bool { return t.yes+t.no == len(t.members) }
 
+// Replied reports whether the member n has replied.
+func (t *Tally[T]) Replied(n NodeID) bool { return t.open(n) == nil }
+
 // Refused reports whether any member has rejected the request.
 func (t *Tally[T]) Refused() bool { return t.no > 0 }
 

@@ -375,6 +375,7 @@ func (n *Node) drain(out *paxos.Output) {
 		case n.missed < len(out.Missed):
 			m := out.Missed[n.missed]
 			n.missed++
+			n.runVolatile(out, func(w *paxos.Output) { n.proposer.Missed(m, w) })
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnMissed(m, w) }, out)
 		default:
 			if !n.readNext(out) && !n.eraseNext(out) {

@@ -87,16 +87,13 @@ func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
 		p.finish(o, o.plan.result, out)
 		return
 	}
-	// A ballot never carries a second entry.
-	if v.cur.Entry.Live() && !v.erasable {
-		p.lose(o, out) // that entry is about to be chosen
-	} else {
-		p.prepare(o, out)
-	}
+	// A ballot never carries a second entry. Backing off would not help: every member has promised this ballot, so no
+	// earlier round can get another vote.
+	p.prepare(o, out)
 }
 
 // onFirstFastVote handles the first vote for a fast proposal. Phase 1 is now complete, so the local acceptor
-// votes too, and members that only promised are sent an Accept.
+// votes too, and members that replied without a vote are sent an Accept.
 func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
 	m := paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}
 	// A member that does not share the suspicion only promises, so it needs an Accept. For tombstones,
@@ -112,9 +109,9 @@ func (p *Proposer) onFirstFastVote(o *op, by paxos.NodeID, out *paxos.Output) {
 	o.accepts.Start(p.members, p.cfg.Quorum())
 	o.accepts.Yes(by, struct{}{})
 	p.sendRequest(o, accepting, o.ballot.Counter, nil, m, out)
-	o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) {
-		if n != by {
+	for _, n := range p.members {
+		if n != by && o.promises.Replied(n) { // even after a Nack, or phase 2 would wait for that member until its timeout
 			p.sendMessage(o, out, n)
 		}
-	})
+	}
 }

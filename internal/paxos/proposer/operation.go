@@ -47,6 +47,8 @@ type op struct {
 	direct, parked bool
 	// lost counts the rounds lost to higher ballots.
 	lost int
+	// missed is set if an entry that the local acceptor lacks was chosen below the current ballot: see Missed.
+	missed bool
 	// ownsKey is set for the one operation of this node that may run rounds on the key. turn is set while it
 	// has requested a turn from the key's coordinator, and granted once it has received it.
 	ownsKey, turn bool
@@ -264,13 +266,18 @@ func (p *Proposer) sorted() []*op {
 }
 
 // lose abandons a round that lost to a higher ballot. The operation retries after a backoff, and requests a
-// turn from the key's coordinator after three losses. Learn may cut the backoff short.
+// turn from the key's coordinator after three losses. Learn and Missed may cut the backoff short.
 func (p *Proposer) lose(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	o.phase = waiting
 	o.lost++
 	if o.lost >= 3 && !o.turn && !p.keepsTurn(o.req.Key) {
 		p.requestTurn(o, out)
+		return
+	}
+	if o.missed {
+		o.missed = false
+		p.query(o, out)
 		return
 	}
 	p.backOff(o, o.lost, out)
@@ -299,6 +306,18 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 	beaten := o.phase == waiting || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
 		o.phase == fastAccepting && o.plan.propose.Prev.Less(x.Entry.Rev) // x is not the entry that the write replaces
 	if o.ownsKey && o.req.Writes() && beaten {
+		p.query(o, out)
+	}
+}
+
+// Missed is Learn for an entry that the local acceptor does not store, usually because it had promised the ballot of
+// this node's own write. That write queries the members instead of backing off: now, or when it loses its round.
+func (p *Proposer) Missed(m paxos.Chosen, out *paxos.Output) {
+	o := p.first(m.Key)
+	if o == nil || !o.ownsKey || !o.req.Writes() || o.phase == querying {
+		return
+	}
+	if o.missed = o.phase != waiting && m.Ballot.Less(o.ballot); !o.missed {
 		p.query(o, out)
 	}
 }
