@@ -1,8 +1,6 @@
 package paxoskv
 
 import (
-	"errors"
-
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -33,9 +31,9 @@ var (
 	ErrErased = status.ErrErased
 	// ErrNeverFree: waiting for the lock would block forever, because its key is permanent or the
 	// caller already holds the lock.
-	ErrNeverFree = errors.New("the lock will never be free")
+	ErrNeverFree = status.ErrNeverFree
 	// ErrLocked: TryLock found that the lock has another holder.
-	ErrLocked = errors.New("locked by another holder")
+	ErrLocked = status.ErrLocked
 	// ErrUnknownBucket: no bucket of that name runs on this node. If it is starting, use
 	// WaitForBucket.
 	ErrUnknownBucket = status.ErrUnknownBucket

@@ -135,9 +135,9 @@ func TestExamplesImportNothingInternal(t *testing.T) {
 	require.Positive(t, seen)
 }
 
-// Elections, locks and the like only use what any program can use.
-func TestLocksAreBuiltOnTheAPI(t *testing.T) {
-	for _, file := range []string{"lock.go", "waitqueue.go", "campaign.go", "once.go", "config.go"} {
+// Elections and the like only use what any program can use.
+func TestElectionsAreBuiltOnTheAPI(t *testing.T) {
+	for _, file := range []string{"campaign.go", "once.go", "config.go"} {
 		for _, i := range importsOf(t, file) {
 			require.NotContains(t, i, "/internal/", file)
 		}
@@ -189,8 +189,8 @@ var coreAPI = map[string]access{
 	"membership.PeerView": everywhere, "membership.Refusal": everywhere, "membership.Relays": everywhere,
 	"membership.Unconnected": everywhere,
 	"watch.Event":            everywhere, "watch.EventOf": everywhere, "watch.Kind": everywhere, "watch.Selection": everywhere,
-	"watch.Subscriber": everywhere,
-	"watch.Holder":     everywhere, "watch.Holder.Place": coreOnly,
+	"watch.Subscriber": everywhere, "watch.Waiter": everywhere,
+	"watch.Holder": everywhere, "watch.Holder.Place": coreOnly,
 	// Ordered merges the replies of a listing; it is no part of a node.
 	"acceptor.Ordered": everywhere, "acceptor.NewOrdered": everywhere,
 }

@@ -1,16 +1,16 @@
 package paxoskv
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
 )
 
 // Lock is a distributed lock that this program holds.
@@ -18,13 +18,17 @@ type Lock struct {
 	// Token is the fencing token, higher than that of every earlier holder. Pass it to each resource
 	// that the lock protects, which must reject any token lower than the highest it has seen.
 	Token   uint64
+	store   *Store
+	key     any
+	rev     Rev
 	session *Session
-	holds   context.Context
+	hold    *bucket.Hold
 }
 
 // Lock blocks until this program holds the lock named key, or ctx is canceled. The value of the key is
-// the name of this node, or the value given to [Store.WithValue]. The lock is not fair: any waiter may
-// acquire it next. Concurrent calls within one program also exclude each other.
+// the name of this node, or the value given to [Store.WithValue]. Waiters acquire the lock
+// approximately in order of arrival, on whichever nodes they run. Concurrent calls within one program
+// also exclude each other.
 //
 // Lock returns ErrNeverFree immediately if the key cannot become free while the caller waits: the key
 // is permanent, or is tied only to this node and to locks that the caller holds. Lock detects those
@@ -36,7 +40,8 @@ type Lock struct {
 // that they hold it. The lock's Context is canceled as soon as the program can detect the loss.
 func (s *Store) Lock(ctx context.Context, key any) (*Lock, error) { return s.lock(ctx, key, true) }
 
-// TryLock is like Lock, but returns ErrLocked instead of waiting for another holder.
+// TryLock is like Lock, but returns ErrLocked instead of waiting for another holder. It does not
+// queue, so it may acquire the lock between two waiters.
 func (s *Store) TryLock(ctx context.Context, key any) (*Lock, error) { return s.lock(ctx, key, false) }
 
 func (s *Store) lock(ctx context.Context, key any, wait bool) (*Lock, error) {
@@ -54,14 +59,27 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool) (*Lock, error) 
 	if err != nil {
 		return nil, err
 	}
-	e, err := s.acquire(ctx, session, key, wait)
-	if err != nil {
-		session.end(nil) // if the put took effect anyway, this erases the key
-		return nil, err
+	b, err := s.findBucket(ctx)
+	var hold *bucket.Hold
+	if err == nil {
+		hold, err = bucket.Lock(ctx, b, s.claim(ctx, session, key, wait))
 	}
-	mine := context.WithValue(session.ctx, holder{}, &holder{session, holderIn(ctx)})
-	holds, _ := s.While(mine, e) // canceled with the session
-	return &Lock{Token: e.Rev.Token, session: session, holds: holds}, nil
+	if err = cmp.Or(err, context.Cause(session.ctx)); err != nil {
+		session.end(nil) // if the put took effect anyway, this erases the key
+		return nil, explain(session.on, err)
+	}
+	return &Lock{Token: hold.Rev.Counter, store: s, key: key, rev: revOf(hold.Rev), session: session, hold: hold}, nil
+}
+
+// claim returns the request for a lock that is tied to session.
+func (s *Store) claim(ctx context.Context, session *Session, key any, wait bool) bucket.Claim {
+	before := holderIn(ctx)
+	c := bucket.Claim{Key: key, Value: session.pid.Node, Holder: session.pid, Wait: wait, Held: before.has,
+		Lifetime: context.WithValue(session.ctx, holder{}, &holder{session, before})}
+	if s.lockValue != nil {
+		c.Value = *s.lockValue
+	}
+	return c
 }
 
 // holder is the value in a lock's Context that identifies the lock's session. It links to the locks
@@ -81,80 +99,40 @@ func (h *holder) has(p etf.Pid) bool {
 	return h != nil && (h.session.pid == p && h.session.ctx.Err() == nil || h.before.has(p))
 }
 
-// acquire repeats the put until the session holds the key. It fails if the session may have been lost,
-// or if the key cannot become free.
-func (s *Store) acquire(ctx context.Context, session *Session, key any, wait bool) (Entry, error) {
-	var value any = session.PID().Node
-	if s.lockValue != nil {
-		value = *s.lockValue
-	}
-	var reported Rev // the last entry that was reported as erased
-	first := false
-	for {
-		e, err := s.Put(ctx, key, value, TiedToPID(session.PID()))
-		switch {
-		case err != nil || e.HeldBy(session.PID()):
-			return e, err
-		case s.outlastsWait(ctx, session, e):
-			return e, fmt.Errorf("%w: key %s has the value %s, and is permanent or tied only to this node or to locks that the caller holds",
-				ErrNeverFree, term.Format(key), term.Format(e.Value))
-		case !wait:
-			return e, fmt.Errorf("%w: key %s has the value %s", ErrLocked, term.Format(key), term.Format(e.Value))
-		}
-		if !first { // queue only now, so that no call queues for a key that is never free
-			leave, waited, err := s.enqueueWaiter(ctx, session, key)
-			if err != nil {
-				return e, err
-			}
-			defer leave()
-			if first = true; waited {
-				continue // the holder may have changed meanwhile
-			}
-		}
-		held, stop := s.while(ctx, e, e.Rev != reported) // if that entry survived, wait for a confirmed erasure
-		reported = e.Rev
-		select {
-		case <-held.Done():
-		case <-session.Done():
-		}
-		stop()
-		if err := context.Cause(held); !errors.Is(err, ErrErased) {
-			return e, err
-		}
-	}
-}
-
-// outlastsWait reports whether e cannot be erased while the caller waits: it has no deadline, and each
-// of its ties leads to this node or to a lock that the caller holds.
-func (s *Store) outlastsWait(ctx context.Context, mine *Session, e Entry) bool {
-	t, before := e.Ties, holderIn(ctx)
-	ends := func(p etf.Pid) bool { return !before.has(p) }
-	// A tie to this node's name refers to this incarnation only if this incarnation put the entry.
-	other := func(node string) bool { return node != string(mine.PID().Node) || !mine.sameIncarnation(e.Rev) }
-	if !t.Until.IsZero() || slices.ContainsFunc(t.PIDs, ends) || slices.ContainsFunc(t.Nodes, other) {
-		return false
-	}
-	return !slices.ContainsFunc(t.Keys, func(key any) bool {
-		e, err := s.Get(ctx, key)
-		return err != nil || !s.outlastsWait(ctx, mine, e)
-	})
-}
-
 // Context returns a context that is canceled when the lock is released, or as soon as another holder
 // may have acquired it (see [Store.While]). Use it for all work that requires the lock.
-func (l *Lock) Context() context.Context { return l.holds }
+func (l *Lock) Context() context.Context { return l.hold.Context() }
 
 // Unlock releases the lock and waits until it is free, as [Session.Close] does. The next waiter
 // acquires it immediately.
-func (l *Lock) Unlock() { l.session.Close() }
+func (l *Lock) Unlock() {
+	ctx, cancel := context.WithTimeout(context.Background(), maxCloseWait)
+	defer cancel()
+	if !l.release(ctx) {
+		_ = l.session.close(ctx)
+	}
+}
 
 // UnlockContext is like Unlock, but waits until the lock is free or ctx is canceled, as
 // [Session.CloseContext] does.
-func (l *Lock) UnlockContext(ctx context.Context) error { return l.session.CloseContext(ctx) }
+func (l *Lock) UnlockContext(ctx context.Context) error {
+	if l.release(ctx) {
+		return nil
+	}
+	return l.session.CloseContext(ctx)
+}
+
+// release cancels the lock's Context, erases its key in one round, and reports whether that has
+// succeeded. It closes the session in either case, so that the members erase the key if it has not.
+func (l *Lock) release(ctx context.Context) bool {
+	defer l.session.end(nil)
+	l.hold.Forget(nil)
+	return l.hold.Release(ctx, driver.Return) == nil
+}
 
 // within returns a child of the lock's Context that is also canceled with ctx.
 func (l *Lock) within(ctx context.Context) (context.Context, context.CancelFunc) {
-	both, end := context.WithCancelCause(l.holds)
+	both, end := context.WithCancelCause(l.Context())
 	stop := context.AfterFunc(ctx, func() { end(context.Cause(ctx)) })
 	return both, func() {
 		stop()

@@ -16,23 +16,25 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// waiters starts many Lock calls, and returns when each has found the lock held. got is called with
-// each result.
+// waiters starts many Lock calls on the first node of startThree, and returns when all are queued. got is
+// called with each result.
 func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, many int, got func(*paxoskv.Lock, error)) *sync.WaitGroup {
 	t.Helper()
-	before, all := putsBegun(), new(sync.WaitGroup)
+	before, all := queued("a@127.0.0.1"), new(sync.WaitGroup)
 	for range many {
 		all.Go(func() { got(kv.Lock(ctx, "lock")) })
 	}
-	expect.Eventually(t, "all have asked", func() bool { return putsBegun() >= before+uint64(many) })
+	expect.Eventually(t, "all are queued", func() bool { return queued("a@127.0.0.1") >= before+many })
 	return all
 }
+
+// queued returns the number of waiters on a node.
+func queued(node string) int { return bucket.Any(node).Waiters() }
 
 // putsBegun returns the number of puts started on the first node of startThree.
 func putsBegun() uint64 { return bucket.Any("a@127.0.0.1").Stats.Puts.Load() }
 
-// useAndUnlock holds a lock until all waiters woken with it have found it held. It relies on a node
-// ordering its puts of one key.
+// useAndUnlock checks that a lock is held, and unlocks it.
 func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {
 	return func(l *paxoskv.Lock, err error) {
 		if assert.NoError(t, err) {
@@ -43,7 +45,7 @@ func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {
 	}
 }
 
-func TestUnlockWakesOneWaiterPerNode(t *testing.T) {
+func TestUnlockWakesOneWaiter(t *testing.T) {
 	const many = 100
 	ctx, kv := apptest.Context(t), startThree(t)[0]
 	first, err := kv.Lock(ctx, "lock")
@@ -52,7 +54,7 @@ func TestUnlockWakesOneWaiterPerNode(t *testing.T) {
 	before := putsBegun()
 	first.Unlock()
 	all.Wait()
-	require.Less(t, putsBegun()-before, uint64(6*many))
+	require.Less(t, putsBegun()-before, uint64(3*many))
 }
 
 // A canceled waiter blocks no other, whether or not it is at the head of the queue. A long queue does

@@ -69,9 +69,6 @@ func (s *Session) exitCause(cut error) error {
 // PID returns the session's process, for TiedToPID and HeldBy.
 func (s *Session) PID() etf.Pid { return s.pid }
 
-// sameIncarnation reports whether r was proposed by this incarnation of the session's node.
-func (s *Session) sameIncarnation(r Rev) bool { return r.internal().Proposer == s.on.ProposerID() }
-
 // Done returns a channel that is closed when the session is closed, its process exits, the store stops,
 // or too few members are connected to confirm that the session's keys are live. [Store.While] does the
 // same for a single entry, with the same guarantees.

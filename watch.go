@@ -127,14 +127,8 @@ func event(c watch.Event) (e Event) {
 //
 // Other callers can use While to wait until the key may be free.
 func (s *Store) While(ctx context.Context, e Entry) (context.Context, context.CancelFunc) {
-	return s.while(ctx, e, false)
-}
-
-// while implements While. next marks the caller as a candidate to put the key next, which is notified
-// as soon as an erasure is pending, although the entry may still survive.
-func (s *Store) while(ctx context.Context, e Entry, next bool) (context.Context, context.CancelFunc) {
 	holds, end := context.WithCancelCause(ctx)
-	key, o := e.Key, watch.Holder{Rev: e.Rev.internal(), Next: next}
+	key, o := e.Key, watch.Holder{Rev: e.Rev.internal()}
 	if b := s.scoped(ctx).last.Load(); b != nil && b.Up() {
 		bucket.Rely(holds, b, key, o, end)
 	} else {

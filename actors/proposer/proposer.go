@@ -7,6 +7,13 @@
 //	{generation, Opts}        -> {ok, Rev | none} | {error, Reason}
 //	{ballot_clock, Opts}      -> {ok, Counter, SystemTimeUs}
 //
+// These requests hold a key for a process, which is then notified of its loss:
+//
+//	{lock | try_lock, Key, Opts}   -> {ok, Rev} | {error, Reason}
+//	{unlock, Key, Rev | any, Opts} -> ok | {error, Reason}
+//	{register, Name, Pid, Opts}    -> {ok, Rev} | {error, Reason}
+//	{unregister, Name, Opts}       -> ok | {error, Reason}
+//
 // See package request for Opts and Reason.
 package proposer
 
@@ -28,12 +35,13 @@ type server struct{ ergoext.Server }
 type state struct {
 	bucket *bucket.Bucket
 	order  bucket.PutOrder
+	claims claims
 }
 
 // New returns the behaviour of the actor, which is started with the bucket's name.
 //
 // A restart cancels the puts and reads that processes have in flight. They fail with closed, or with indeterminate if a
-// value had been proposed. Calls of the Go API continue.
+// value had been proposed. Holders are notified with closed, and keep their keys. Calls of the Go API continue.
 func New() gen.ServerBehavior { return &server{} }
 
 // Init opens the bucket's proposer role.
@@ -42,15 +50,26 @@ func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	if err != nil {
 		return err
 	}
-	p.State = &state{bucket: b}
+	p.State = &state{bucket: b, claims: claims{inbox: ergoext.NewInbox[*pendingClaim](p), monitored: make(map[etf.Ref]*pendingClaim)}}
 	return nil
 }
 
 // Terminate closes the role, which cancels the bucket's ProposerContext.
 func (*server) Terminate(p *gen.ServerProcess, _ string) {
 	if st, ok := p.State.(*state); ok {
+		st.claims.inbox.Close()
 		st.bucket.Close(bucket.Proposer)
 	}
+}
+
+// HandleInfo monitors the processes that wait for locks.
+func (*server) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
+	st := p.State.(*state)
+	st.claims.updateMonitors(p)
+	if down, ok := message.(gen.MessageDown); ok {
+		st.claims.onDown(down.Ref)
+	}
+	return gen.ServerStatusOK
 }
 
 // HandleCall starts a request. A request that blocks runs in a goroutine, which sends the reply.
@@ -75,8 +94,19 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 		replyLater(caller, r, func(ctx context.Context) etf.Term { return r.Reply(b.Generation(ctx)) })
 	case request.BallotClock:
 		return r.Reply(b.Store()), gen.ServerStatusOK
+	case request.Lock:
+		err = st.lock(caller, b, r)
+	case request.Unlock:
+		err = st.unlock(caller, b, r)
+	case request.Register:
+		err = st.register(caller, b, r)
+	case request.Unregister:
+		replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(unregister(ctx, b, r)) })
 	default:
-		return request.Error(request.Unserved(r)), gen.ServerStatusOK
+		err = request.Unserved(r)
+	}
+	if err != nil {
+		return request.Error(err), gen.ServerStatusOK
 	}
 	return nil, gen.ServerStatusIgnore
 }

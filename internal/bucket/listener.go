@@ -65,8 +65,8 @@ func (x listener) Recall(key paxos.Key) *paxos.Entry {
 
 func (x listener) Read(key paxos.Key) (wait func() (paxos.Result, error)) {
 	b := x.store.BucketOf(key)
-	if b == nil {
-		return nil
+	if b == nil || b.isGone() { // a coordinator watches the keys of its lock queues, whichever buckets it runs
+		b = x.store.own
 	}
 	op := b.begin(context.Background(), &paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
 	return func() (paxos.Result, error) { return op.wait(context.Background()) }

@@ -53,7 +53,7 @@ func (p *PendingPut) begin(ctx context.Context, b *Bucket, q *Query, from Sender
 		return
 	}
 	if len(q.Ties) > 0 {
-		p.request.Ties, p.checkTies = q.Ties, !onlyLocalProcess(b.Store(), q.Ties)
+		p.request.Ties, p.checkTies = q.Ties, !q.TiesChecked && !onlyLocalProcess(b.Store(), q.Ties)
 	}
 	if p.turn = from.takeTurn(p.request.Key, p.checkTies); p.turn == nil && !p.checkTies {
 		p.op = b.begin(ctx, &p.request, p.policy)

@@ -21,6 +21,8 @@ type Query struct {
 	// Ties of a put, added by Tie and Until. Err is the error from encoding any of them.
 	Ties []paxos.Tie
 	Err  error
+	// TiesChecked omits the checks of ties to processes: see responsive.
+	TiesChecked bool
 	// Stale allows a get to return the entry that this node learned last.
 	Stale bool
 	// Policy selects what the request does while there is no quorum.

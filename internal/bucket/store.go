@@ -30,7 +30,8 @@ type Store struct {
 
 	history history
 	// polls deduplicates concurrent calls of Unconnected.
-	polls singleflight.Group
+	polls      singleflight.Group
+	responsive responsive
 }
 
 // registry holds the stores of the nodes in this program; usually there is one. Its key is the node itself, because

@@ -27,6 +27,7 @@ var bodies = []paxos.Body{
 	paxos.MergeRequest{}, paxos.MergeState{}, paxos.InventoryRequest{}, paxos.Inventory{},
 	paxos.Progress{}, paxos.Marks{},
 	paxos.Confirm{}, paxos.Confirmed{},
+	paxos.Waiting{}, paxos.Proceed{}, paxos.Contended{},
 }
 
 // TestBodiesListsEveryMessageType compares the lists above, which the other tests use, with the types

@@ -27,6 +27,7 @@ var types = [withContext]paxos.Body{
 	// Extensions: see paxos.Requires.
 	80: paxos.Progress{}, paxos.Marks{},
 	88: paxos.Confirm{}, paxos.Confirmed{},
+	104: paxos.Waiting{}, paxos.Proceed{}, paxos.Contended{},
 }
 
 // message encodes b, or decodes and returns a message with the tag of b. It handles the frequent messages about keys
@@ -222,6 +223,28 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 		c.bool(&m.Heard)
 		c.uvarint(&m.Suspected)
 		optional(c, &m.Next, (*coder).config)
+		return result(c, &m)
+	case paxos.Waiting:
+		c.head(104)
+		c.key(&m.Prefix)
+		c.key(&m.Key)
+		c.uvarint(&m.Serial)
+		c.uvarint(&m.Ticket)
+		c.uvarint(&m.Used)
+		c.ballot(&m.Seen)
+		c.bool(&m.Putting)
+		c.bool(&m.Repeated)
+		return result(c, &m)
+	case paxos.Proceed:
+		c.head(105)
+		c.key(&m.Key)
+		c.uvarint(&m.Ticket)
+		c.uvarint(&m.Number)
+		c.bool(&m.Contended)
+		return result(c, &m)
+	case paxos.Contended:
+		c.head(106)
+		c.key(&m.Key)
 		return result(c, &m)
 	}
 	c.untagged(b)

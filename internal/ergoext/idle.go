@@ -11,8 +11,10 @@ import (
 // Idle is a process that does nothing but exist, so that keys can be tied to it. A program may have
 // very many, so it is not a gen.Server, and its mailboxes hold only one message.
 type Idle struct {
-	// The process exits when End or Cut is closed. Either may be nil.
+	// The process exits when End or, unless it is Terminable, Cut is closed. Either may be nil.
 	End, Cut <-chan struct{}
+	// Terminable makes the process exit on the message of OTP's sys:terminate.
+	Terminable bool
 	// Ended is called just before the process exits, for any reason, to notify the store. If it is nil,
 	// the store must monitor the process.
 	Ended   func(etf.Pid)
@@ -36,6 +38,9 @@ func (*Idle) ProcessInit(p gen.Process, _ ...etf.Term) (gen.ProcessState, error)
 func (i *Idle) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
 	from, killed := p.ProcessChannels(), p.Context().Done()
 	started <- true
+	if i.Terminable {
+		return i.awaitTermination(p)
+	}
 	for {
 		select {
 		case <-from.Mailbox:
@@ -49,6 +54,36 @@ func (i *Idle) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
 			return i.exit(p.Self(), "kill", from.GracefulExit)
 		}
 	}
+}
+
+// awaitTermination is the loop of a Terminable process.
+//
+//go:noinline
+func (i *Idle) awaitTermination(p gen.ProcessState) string {
+	for from := p.ProcessChannels(); ; {
+		select {
+		case m := <-from.Mailbox:
+			if isTerminate(m.Message) {
+				return i.exit(p.Self(), "shutdown", nil)
+			}
+		case d := <-from.Direct:
+			refuse(p.Process, &d)
+		case <-i.End:
+			return i.exit(p.Self(), "normal", nil)
+		case <-p.Context().Done():
+			return i.exit(p.Self(), "kill", from.GracefulExit)
+		}
+	}
+}
+
+// isTerminate reports whether a message is {system, From, {terminate, Reason}}.
+func isTerminate(message etf.Term) bool {
+	t, _ := message.(etf.Tuple)
+	if len(t) != 3 || t[0] != etf.Term(etf.Atom("system")) {
+		return false
+	}
+	request, _ := t[2].(etf.Tuple)
+	return len(request) == 2 && request[0] == etf.Term(etf.Atom("terminate"))
 }
 
 //go:noinline

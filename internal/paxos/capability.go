@@ -23,6 +23,9 @@ const (
 	CapGeneration Capability = "generation"
 	// CapSwap is entries with a Lineage in any message, and the gen_server requests swap, delete and renew.
 	CapSwap Capability = "swap"
+	// CapLocks is the lock queue: the messages Waiting, Proceed and Contended, and the gen_server requests lock,
+	// try_lock, unlock, register and unregister.
+	CapLocks Capability = "locks"
 )
 
 // supported lists the capabilities of this version.
@@ -34,6 +37,7 @@ var supported = []Capability{
 	CapBallotClock,
 	CapGeneration,
 	CapSwap,
+	CapLocks,
 }
 
 // Supported returns the capabilities of this version.
@@ -48,6 +52,8 @@ func Requires(b Body) Capability {
 		return CapMarks
 	case Confirm, Confirmed:
 		return CapConfirm
+	case Waiting, Proceed, Contended:
+		return CapLocks
 	}
 	if hasLineage(b) {
 		return CapSwap

@@ -24,6 +24,12 @@ func Weight(b Body) int {
 		w += (&Entry{Ties: b.Ties}).Weight()
 	case Heartbeat:
 		w += (&Entry{Ties: b.Ties}).Weight()
+	case Waiting:
+		w += len(b.Prefix) + len(b.Key)
+	case Proceed:
+		w += len(b.Key)
+	case Contended:
+		w += len(b.Key)
 	case MergeState:
 		for i := range b.States {
 			w += b.States[i].Weight()

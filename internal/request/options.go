@@ -43,6 +43,7 @@ type optionValues struct {
 	Paged                                    bool
 	After                                    []byte
 	Limit                                    int
+	claim                                    claimOptions
 }
 
 // parseOptions decodes the proplist opts of the named request.
@@ -77,7 +78,7 @@ func (r *optionValues) option(o any) error {
 	} else if ok && len(t) == 3 && t[0] == etf.Atom("key") {
 		name, value = "key", keyAndRev{t[1], t[2]}
 	}
-	opt, known := options[name]
+	opt, known := r.lookupOption(name)
 	switch {
 	case !known:
 		return bad("unknown option %s", show(o))

@@ -20,6 +20,8 @@
 // release erases the entry that has this rev although its ties hold. It replies ok, also if the entry is already
 // erased, and takes bucket, timeout and no_quorum.
 //
+// locks.go has the requests of locks and names.
+//
 // With {prefix, P}, keys returns only the keys that start with P.
 //
 // keys returns all keys if they fit in one message. With {page, Cursor} it returns one page, {ok, Keys, Next}. The
@@ -75,6 +77,9 @@ func Parse(message any, rawReply bool) (Request, error) {
 		return nil, err
 	}
 	name, _ := t[0].(etf.Atom)
+	if claimArities[name] != 0 {
+		return parseClaim(name, t, Encoding{Raw: rawReply})
+	}
 	if name == "info" && len(t) == 2 {
 		t = etf.Tuple{name, t[1], etf.List{}}
 	}
@@ -171,6 +176,10 @@ var reasons = []struct {
 	{status.ErrBusy, "busy"},
 	{status.ErrRefused, "refused"},
 	{status.ErrTooLarge, "too_large"},
+	{status.ErrNeverFree, "never_free"},
+	{status.ErrCanceled, "canceled"},
+	{status.ErrUnregistered, "unregistered"},
+	{status.ErrNodeDown, "nodedown"},
 }
 
 // Error is {error, Reason} for an error of the store.

@@ -19,6 +19,20 @@ var (
 	ErrRefused       = errors.New("refused")
 )
 
+// The errors of locks and names.
+var (
+	ErrNeverFree = errors.New("the lock will never be free")
+	ErrLocked    = errors.New("locked by another holder")
+	// ErrCanceled: the holder has withdrawn or replaced its request, or has exited.
+	ErrCanceled = errors.New("the request was canceled")
+	// ErrTaken: another process has the name.
+	ErrTaken = errors.New("the name is taken")
+	// ErrUnregistered: the name was unregistered while its registration could not be reached.
+	ErrUnregistered = errors.New("the name was unregistered")
+	// ErrNodeDown: the node that maintains a name is not connected.
+	ErrNodeDown = errors.New("node down")
+)
+
 // The errors of a put that names a paxos.Window.
 var (
 	// ErrExpired: the ballots of the node are above the window. The client can retry with a later one.

@@ -154,7 +154,7 @@ var rounds = []fault{
 		one("acceptor.go", " && r.held.Entry.Rev == m.Entry.Prev", ""),
 		own("TestSuspectedEntryIsErasedInOneRoundTrip"), "an earlier entry"},
 	{"an entry left to a candidate for ever",
-		one("eraser.go", "n.hasCandidate(key):\n			l.delegated++\n", "n.hasCandidate(key):\n"),
+		one("eraser.go", "n.hasLocalCandidate(key):\n			l.delegated++\n", "n.hasLocalCandidate(key):\n"),
 		own("TestEntryErasedAfterCandidateLeaves"), "Error Trace"},
 	{"a retried put that looks at nothing",
 		one("decide.go", "	if r.Writes() && r.IsRetry() {\n", "	if r.Writes() && len(r.Sent) > 99 {\n"),

@@ -16,6 +16,8 @@ type candidate struct {
 
 func (c *candidate) HasCandidate(key paxos.Key) bool { return key == "k" && c.told != nil }
 
+func (c *candidate) HasLocalCandidate(key paxos.Key) bool { return c.HasCandidate(key) }
+
 func (c *candidate) OnErasureVote(_ paxos.Key, _ paxos.Rev, out *paxos.Output) {
 	out.Losses = append(out.Losses, paxos.LossNotice{Notify: c.told})
 	c.told = nil

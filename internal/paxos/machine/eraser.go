@@ -92,7 +92,7 @@ func (n *Node) eraseNext(out *paxos.Output) bool {
 		switch {
 		case !e.Live() || !slices.Contains(e.Ties, l.Tie): // already erased or replaced
 		case l.Tie.Kind != paxos.TieTime && n.Acceptor.TieState(n.clock.now, l.Tie) == paxos.Holds: // the suspicion has ended
-		case !l.recheck && l.Tie.Kind != paxos.TieTime && n.hasCandidate(key):
+		case !l.recheck && l.Tie.Kind != paxos.TieTime && n.hasLocalCandidate(key):
 			l.delegated++
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnErasureVote(key, e.Rev, w) }, out)
 		default:

@@ -9,14 +9,16 @@ type Observer interface {
 	OnLearned(paxos.Learned, *paxos.Output)
 	// OnMissed reports that an entry was chosen that this node does not store.
 	OnMissed(paxos.Chosen, *paxos.Output)
-	// OnMessage handles the messages that belong to no operation: Inventory, Confirm, Confirmed and HeartbeatReply.
+	// OnMessage handles the messages that belong to no operation: inventories, confirmations and the lock queue.
 	OnMessage(*paxos.Envelope, *paxos.Output)
 	// OnAdopted reports that the node has adopted a new configuration.
 	OnAdopted(*paxos.Output)
 	// OnPeerDown reports that the connection to a node is lost.
 	OnPeerDown(name string, out *paxos.Output)
-	// HasCandidate reports whether a local client waits to put a key as soon as its entry is erased.
+	// HasCandidate reports whether a client waits to put a key as soon as its entry is erased. HasLocalCandidate reports
+	// whether that put will start on this node.
 	HasCandidate(paxos.Key) bool
+	HasLocalCandidate(paxos.Key) bool
 	// OnErasureVote notifies the candidates for a key that the erasure of the entry with this rev has started, or
 	// that they should replace it.
 	OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output)
@@ -37,6 +39,9 @@ func (n *Node) Watch(now int64, out *paxos.Output, f func(*paxos.Output)) {
 // Monotonic returns the node's monotonic time in milliseconds. It advances only with inputs.
 func (n *Node) Monotonic() int64 { return n.clock.monotonic }
 
+// Now returns the wall-clock time of the last input, in milliseconds since 1970 UTC.
+func (n *Node) Now() int64 { return n.clock.now }
+
 // ForCaller reports whether a message is the reply to a request that the driver sent itself. The driver takes such
 // replies from the output messages and from the network, and must not pass them to Step.
 func ForCaller(b paxos.Body) bool {
@@ -54,8 +59,8 @@ func ForCaller(b paxos.Body) bool {
 func (n *Node) routeToObserver(env *paxos.Envelope, out *paxos.Output) bool {
 	forMember := false
 	switch env.Body.(type) {
-	case paxos.Inventory, paxos.Confirmed, paxos.HeartbeatReply:
-	case paxos.Confirm:
+	case paxos.Inventory, paxos.Confirmed, paxos.HeartbeatReply, paxos.Proceed, paxos.Contended:
+	case paxos.Confirm, paxos.Waiting:
 		forMember = true
 	default:
 		return false
@@ -74,19 +79,19 @@ func (n *Node) notifyObserver(f func(Observer, *paxos.Output), out *paxos.Output
 	}
 }
 
-// A candidate is a local client that waits to put a key as soon as its entry is erased. It does not wait until the
-// tombstone is chosen: it is notified when this member accepts the tombstone, so its put follows directly. Where
-// this node would start the erasure, the candidate's put replaces the entry instead. The entry may survive if no
-// proposer completes the round.
+// A candidate is the next waiter in a lock queue that this node coordinates. It does not wait until the tombstone is
+// chosen: it is notified when this member accepts the tombstone, so its put follows directly. Where this node would
+// start the erasure, the put of a local candidate replaces the entry instead. The entry may survive if no proposer
+// completes the round.
 
-// hasCandidate reports whether a key has a local candidate.
-func (n *Node) hasCandidate(key paxos.Key) bool {
-	return n.observer != nil && n.observer.HasCandidate(key)
+// hasLocalCandidate reports whether a key has a candidate on this node.
+func (n *Node) hasLocalCandidate(key paxos.Key) bool {
+	return n.observer != nil && n.observer.HasLocalCandidate(key)
 }
 
 // notifyCandidates notifies the candidates for a key if this member has accepted a tombstone for it.
 func (n *Node) notifyCandidates(key paxos.Key, out *paxos.Output) {
-	if !n.hasCandidate(key) {
+	if n.observer == nil || !n.observer.HasCandidate(key) {
 		return
 	}
 	if rev := n.PendingErasure(key); !rev.IsZero() {

@@ -44,7 +44,9 @@ func (w *Watches) validity(g *group) int64 {
 func (w *Watches) pollGroups(out *paxos.Output) {
 	w.nextCheck = math.MaxInt64
 	for _, g := range slices.Clone(w.groups) {
-		w.poll(g, out)
+		if !w.dropIfUnused(g) {
+			w.poll(g, out)
+		}
 	}
 }
 
@@ -191,6 +193,8 @@ func (w *Watches) notifyGroupLoss(g *group, out *paxos.Output) {
 	for g.timed.Len() > 0 {
 		w.notifyLoss(g.timed.First(), false, out)
 	}
+	g.keepUntil = 0
+	w.dropIfUnused(g)
 }
 
 // minConfirmers returns N-Q+1, the number of members that prevent an erasure if they suspect nothing.

@@ -50,6 +50,8 @@ type group struct {
 	// graceEnd is when the time for the first replies is over, in milliseconds. For a remote node it is set to 0 once
 	// enough members have confirmed it.
 	graceEnd int64
+	// keepUntil is until when the group is polled although it has no holders, in milliseconds.
+	keepUntil int64
 }
 
 // Before orders holders by their deadlines.
@@ -170,9 +172,22 @@ func (w *Watches) leave(o *Holder) {
 	} else {
 		g.timed.Remove(o)
 	}
-	if len(g.untimed.items)+g.timed.Len() == 0 {
-		w.groups = slices.DeleteFunc(w.groups, func(x *group) bool { return x == g })
+	if g.remote && o.Ties != nil {
+		g.keepUntil = w.time() + w.Confirm
 	}
+	w.dropIfUnused(g)
+}
+
+// dropIfUnused deletes a group without holders, unless it is kept for later ones, and reports whether it has.
+func (w *Watches) dropIfUnused(g *group) bool {
+	if len(g.untimed.items)+g.timed.Len() > 0 {
+		return false
+	}
+	if g.waiting, g.oldest = nil, math.MaxUint64; g.keepUntil != 0 && w.time() < g.keepUntil {
+		return false
+	}
+	w.groups = slices.DeleteFunc(w.groups, func(x *group) bool { return x == g })
+	return true
 }
 
 // regroup moves a holder to the group for the ties of its entry. A new group takes over the replies of the old one,

@@ -30,8 +30,15 @@ type Holder struct {
 	// Confirmed, if set, is called once when the holder may start to rely on the entry, unless it is notified of the
 	// loss first. For a holder on another node that is when enough members have confirmed its node. It must not block.
 	Confirmed func()
+	// Ties is set by a holder whose put has just returned the entry. A remote one is then confirmed without a read, and
+	// the confirmations of its node continue for a while after it, so that the next one needs no round trip.
+	Ties []paxos.Tie
 
-	serial uint64
+	// queue is set if the holder is the blocker of a lock queue, which receives its loss.
+	queue *queue
+	// contended marks a holder whose key has waiters.
+	contended bool
+	serial    uint64
 	// positions are the holder's indexes in the list of its key, the list of its group, and the deadline heap.
 	positions [3]int
 	removed   bool
@@ -62,6 +69,9 @@ type holderState struct {
 	unwatched []*Holder
 	confirming
 	responder
+	waiterState
+	// queues are the lock queues that this node coordinates.
+	queues map[paxos.Key]*queue
 }
 
 // holderList is an unordered list with constant-time removal, because very many holders may rely on one key or
@@ -118,22 +128,30 @@ func (w *Watches) AddHolder(o *Holder, out *paxos.Output) {
 			return
 		}
 	}
+	if o.contended = o.queue == nil && w.isMarked(o.Key); o.Ties != nil && w.isRemote(o) {
+		w.joinRemote(o, o.Ties, out)
+	}
 	held := w.node.Acceptor.Holds(o.Key, o.Rev)
 	// In these cases the node would learn of the loss too late, or never, without a watch.
 	if !w.node.Member.Voting() || held != nil && earliestDeadline(held.Ties) != 0 || held == nil && w.isRemote(o) {
 		w.watchKey(o, out)
 		return
 	}
-	if w.isRemote(o) { // a remote holder is blocked until it is confirmed, so poll at once
-		if w.joinKnown(o, held.Ties); o.group != nil {
-			w.poll(o.group, out)
-		}
+	if w.isRemote(o) && !o.tiesKnown {
+		w.joinRemote(o, held.Ties, out)
 	}
 	if held == nil && w.node.Member.Serves() { // the entry may be erased already
 		out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: holderReadFlag | o.serial})
 	}
 	o.watchAt = w.time() + holderWatchDelay
 	w.unwatched = append(w.unwatched, o)
+}
+
+// joinRemote adds a remote holder to its group. It is blocked until it is confirmed, so the group is polled at once.
+func (w *Watches) joinRemote(o *Holder, ties []paxos.Tie, out *paxos.Output) {
+	if w.joinKnown(o, ties); o.group != nil {
+		w.poll(o.group, out)
+	}
 }
 
 // confirm calls Confirmed, at most once.
@@ -165,6 +183,9 @@ func (w *Watches) RemoveHolder(o *Holder) {
 	if o.Next {
 		w.candidates--
 	}
+	if o.contended {
+		w.mark(o.Key)
+	}
 	for len(w.unwatched) > 0 && w.unwatched[0].removed {
 		w.unwatched = w.unwatched[1:]
 	}
@@ -172,7 +193,10 @@ func (w *Watches) RemoveHolder(o *Holder) {
 
 // notifyLoss removes a holder and outputs its LossNotice.
 func (w *Watches) notifyLoss(o *Holder, erased bool, out *paxos.Output) {
-	w.RemoveHolder(o)
+	if w.RemoveHolder(o); o.queue != nil {
+		w.onBlockerLost(o.queue, erased, out)
+		return
+	}
 	out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.OnLoss, Erased: erased})
 }
 

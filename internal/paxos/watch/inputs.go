@@ -79,3 +79,24 @@ func (in Inputs) OnReadResult(now int64, r paxos.Read, result paxos.Result, ok b
 func (in Inputs) OnProbeReply(now int64, node string, out *paxos.Output) {
 	in.run(now, out, func(out *paxos.Output) { in.watches.Heard(node, out) })
 }
+
+// IsContended reports whether a key is known to have waiters. It is no input, because it changes nothing.
+func (in Inputs) IsContended(key paxos.Key) bool { return in.watches.IsContended(key) }
+
+// AddWaiter appends a waiter to the queue of its key.
+func (in Inputs) AddWaiter(now int64, x *Waiter, seen paxos.Rev, out *paxos.Output) {
+	in.run(now, out, func(out *paxos.Output) { in.watches.AddWaiter(x, seen, out) })
+}
+
+// Requeue ends the turn of a waiter whose put has found another entry.
+func (in Inputs) Requeue(now int64, x *Waiter, seen paxos.Rev, out *paxos.Output) {
+	in.run(now, out, func(out *paxos.Output) { in.watches.Requeue(x, seen, out) })
+}
+
+// RemoveWaiter removes a waiter that has acquired its key or gives up.
+func (in Inputs) RemoveWaiter(now int64, x *Waiter, acquired paxos.Rev, out *paxos.Output) {
+	in.run(now, out, func(out *paxos.Output) { in.watches.RemoveWaiter(x, acquired, out) })
+}
+
+// Waiters returns the number of this node's waiters. It is no input either.
+func (in Inputs) Waiters() int { return in.watches.queued }

@@ -112,9 +112,10 @@ func (w *Watches) Interrupted(prefix paxos.Key) {
 
 // OnLearned passes a chosen entry to the subscribers and holders of its key.
 func (w *Watches) OnLearned(l paxos.Learned, out *paxos.Output) {
-	if len(w.feeds)+len(w.byKey.Items) == 0 {
+	if len(w.feeds)+len(w.byKey.Items)+len(w.queues) == 0 {
 		return
 	}
+	w.onQueuedKeyLearned(l, out)
 	w.notifySuperseded(l, out)
 	if f := w.feedOf(l.Key); f != nil {
 		f.Learn(l, out)
@@ -136,7 +137,7 @@ func (w *Watches) OnMissed(m paxos.Chosen, out *paxos.Output) {
 	w.checkHolders(out)
 }
 
-// OnMessage handles the inventory of a member, and the messages that confirm holders.
+// OnMessage handles the inventory of a member, the messages that confirm holders, and those of the lock queue.
 func (w *Watches) OnMessage(env *paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
 	case paxos.HeartbeatReply:
@@ -145,6 +146,12 @@ func (w *Watches) OnMessage(env *paxos.Envelope, out *paxos.Output) {
 		w.onConfirm(env, m, out)
 	case paxos.Confirmed:
 		w.onConfirmed(env, m, out)
+	case paxos.Waiting:
+		w.onWaiting(env.From, m, out)
+	case paxos.Proceed:
+		w.onProceed(env.From, m, out)
+	case paxos.Contended:
+		w.onContended(env.From, m.Key)
 	case paxos.Inventory:
 		if f := w.feedOf(m.Prefix); f != nil && f.prefix == m.Prefix {
 			f.OnInventory(w.time(), *env, out)
@@ -153,22 +160,26 @@ func (w *Watches) OnMessage(env *paxos.Envelope, out *paxos.Output) {
 	}
 }
 
-// OnAdopted switches the feeds and the confirmations to the members of a new configuration.
-func (w *Watches) OnAdopted(*paxos.Output) {
+// OnAdopted switches the feeds, the confirmations and the waiters to the members of a new configuration.
+func (w *Watches) OnAdopted(out *paxos.Output) {
 	for _, f := range w.feeds {
 		f.Adopt(w.node.Member.Config())
 	}
 	w.resetGroupsForEpoch()
 	w.beginHandover()
+	w.followCoordinators(out)
 }
 
 // OnPeerDown sends Behind to all subscribers if the peer is a member. It also watches the keys of all holders and
-// checks their groups at once, because a closed connection can make an entry erasable without a timeout.
+// checks their groups at once, because a closed connection can make an entry erasable without a timeout. The
+// lock queues continue without the peer.
 func (w *Watches) OnPeerDown(name string, out *paxos.Output) {
 	for _, f := range w.feeds {
 		f.OnPeerDown(name)
 	}
 	w.watchDueKeys(math.MaxInt64, out)
+	w.dropFromQueues(name, out)
+	w.followCoordinators(out)
 	w.nextCheck = 0
 }
 
@@ -185,9 +196,9 @@ func (w *Watches) time() int64 {
 
 // Due returns when Tick next has work, in the node's monotonic time, or math.MaxInt64.
 func (w *Watches) Due() int64 {
-	at := int64(math.MaxInt64)
+	at := w.queueDue()
 	if len(w.feeds) > 0 {
-		at = w.lastTick + feedTickInterval
+		at = min(at, w.lastTick+feedTickInterval)
 	}
 	if len(w.unwatched) > 0 {
 		at = min(at, w.unwatched[0].watchAt)
@@ -204,10 +215,11 @@ func (w *Watches) Due() int64 {
 	return at - w.time() + w.node.Monotonic()
 }
 
-// Tick runs the polls, confirmations and handover checks that are due.
+// Tick runs the polls, confirmations, handover checks and queue timeouts that are due.
 func (w *Watches) Tick(out *paxos.Output) {
 	now := w.time()
 	w.advanceHandover(now)
+	w.tickQueues(now, out)
 	w.watchDueKeys(now, out)
 	if w.nextCheck <= now {
 		w.pollGroups(out)

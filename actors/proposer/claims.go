@@ -1,0 +1,193 @@
+package proposer
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// claims has the locks and names that processes have requested from this actor. A request has a goroutine until it is
+// answered; a holder has none.
+type claims struct {
+	// inbox receives each request that has waited for long, and again when it ends. monitored has those requests by the
+	// references of their monitors. Only the actor accesses it.
+	inbox     *ergoext.Inbox[*pendingClaim]
+	monitored map[etf.Ref]*pendingClaim
+
+	mu sync.Mutex
+	// pending has the latest request of each process for each key.
+	pending containers.Map[claimID, *pendingClaim]
+	// holds has the subscriptions of the holders.
+	holds containers.Map[holdID, *subscription]
+	// bytes is the approximate size of all requests that have not ended.
+	bytes int
+}
+
+type claimID struct {
+	key    paxos.Key
+	holder etf.Pid
+}
+
+type holdID struct {
+	key paxos.Key
+	rev paxos.Rev
+}
+
+// pendingClaim is a request that has not ended.
+type pendingClaim struct {
+	claimID
+	bytes  int
+	cancel context.CancelCauseFunc
+	// done is closed when the request has ended, and can no longer acquire or release the key.
+	done chan struct{}
+	// waitedLong is set by the request's goroutine before it first posts to the inbox. monitor is set by the actor.
+	waitedLong bool
+	monitor    etf.Ref
+}
+
+// subscription is the loss notification of a holder.
+type subscription struct {
+	hold *bucket.Hold
+	// stop prevents the notification.
+	stop func() bool
+}
+
+// claimBytes is the size that is charged for each request, in addition to its key and value. It approximates the memory
+// of its goroutine.
+const claimBytes = 4 << 10
+
+// begin records a request, and cancels the one that it replaces. Waiting requests are limited separately from puts, so
+// that they cannot block the operations that they wait for.
+func (cs *claims) begin(b *bucket.Bucket, c *pendingClaim) (replaced *pendingClaim, err error) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if cs.bytes+c.bytes > b.Store().Limits().UnderWay {
+		return nil, b.Store().Busy()
+	}
+	cs.bytes += c.bytes
+	if replaced = cs.pending.Items[c.claimID]; replaced != nil {
+		replaced.cancel(status.ErrCanceled)
+	}
+	cs.pending.Set(c.claimID, c)
+	return replaced, nil
+}
+
+// end removes a request that can no longer change its key.
+func (cs *claims) end(c *pendingClaim) {
+	cs.mu.Lock()
+	if cs.bytes -= c.bytes; cs.pending.Items[c.claimID] == c {
+		cs.pending.Delete(c.claimID)
+	}
+	cs.mu.Unlock()
+	c.cancel(nil)
+	if close(c.done); c.waitedLong {
+		cs.inbox.Post(c)
+	}
+}
+
+// cancel cancels the request of a process for a key, and returns it, or nil if there is none.
+func (cs *claims) cancel(id claimID) *pendingClaim {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	c := cs.pending.Items[id]
+	if c != nil {
+		c.cancel(status.ErrCanceled)
+	}
+	return c
+}
+
+// await waits until a request has ended, or returns the cause of ctx. c may be nil.
+func (c *pendingClaim) await(ctx context.Context) error {
+	if c == nil {
+		return nil
+	}
+	select {
+	case <-c.done:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// updateMonitors monitors the holders of the requests that have waited for long, so that one that exits leaves the queue.
+// Any other waiter that has exited costs one turn, which is cheaper than a monitor for each.
+func (cs *claims) updateMonitors(p gen.Process) {
+	for _, c := range cs.inbox.Drain() {
+		select {
+		case <-c.done:
+			if cs.monitored[c.monitor] == c {
+				delete(cs.monitored, c.monitor)
+				p.DemonitorProcess(c.monitor)
+			}
+		default:
+			c.monitor = p.MonitorProcess(c.holder)
+			cs.monitored[c.monitor] = c
+		}
+	}
+}
+
+// onDown cancels the request of a holder that has exited, or whose node has disconnected.
+func (cs *claims) onDown(monitor etf.Ref) {
+	if c := cs.monitored[monitor]; c != nil {
+		delete(cs.monitored, monitor)
+		c.cancel(status.ErrCanceled)
+	}
+}
+
+// subscribe calls reply, and then notify once the hold is lost. It replaces an earlier subscription to the same entry.
+// An unlock that the reply causes finds the subscription.
+func (cs *claims) subscribe(key paxos.Key, h *bucket.Hold, reply func(), notify func(why error)) {
+	id, s, replied := holdID{key, h.Rev}, &subscription{hold: h}, new(sync.WaitGroup)
+	replied.Add(1)
+	defer replied.Done()
+	cs.mu.Lock()
+	replaced := cs.holds.Items[id]
+	cs.holds.Set(id, s)
+	s.stop = context.AfterFunc(h.Context(), func() {
+		replied.Wait()
+		cs.mu.Lock()
+		if cs.holds.Items[id] == s {
+			cs.holds.Delete(id)
+		}
+		cs.mu.Unlock()
+		notify(context.Cause(h.Context()))
+	})
+	cs.mu.Unlock()
+	if replaced != nil {
+		replaced.stop()
+		replaced.hold.Forget(nil)
+	}
+	reply()
+}
+
+// unsubscribe ends the subscription to an entry without a notification, and returns its hold, or nil.
+func (cs *claims) unsubscribe(id holdID) *bucket.Hold {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	s := cs.holds.Items[id]
+	if s == nil {
+		return nil
+	}
+	cs.holds.Delete(id)
+	s.stop()
+	return s.hold
+}
+
+// deliver sends a notification to a process, and retries while its mailbox or its connection is full.
+func deliver(s *bucket.Store, to etf.Pid, enc request.Encoding, message etf.Term) {
+	message = enc.Seal(message)
+	for backoff := ergoext.MinBackoff; errors.Is(<-s.Deliver(to, message, 0), status.ErrBusy); backoff = min(2*backoff, ergoext.MaxBackoff) {
+		time.Sleep(backoff)
+	}
+}

@@ -1,0 +1,247 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// Locks and names are claims: a put of a key that is tied to its holder, repeated in the order of the key's queue until
+// it succeeds, followed by a subscription to the loss of the entry. A claim of a free key costs one put.
+
+// A Claim is a request to hold a key.
+type Claim struct {
+	Key, Value any
+	// Holder is the process that relies on the entry. A lock is tied to it.
+	Holder etf.Pid
+	// Caller is the node of the client. Its processes are assumed to run while it responds: see responsive.
+	Caller string
+	// Wait makes a lock wait for another holder.
+	Wait bool
+	// Resume accepts an entry that an earlier request has tied to Holder.
+	Resume bool
+	// Held reports whether a process cannot exit while the claim waits. It may be nil.
+	Held func(etf.Pid) bool
+	// Policy, Window and Earlier are as in Query.
+	Policy          driver.WithoutQuorum
+	Window, Earlier paxos.Window
+	// Lifetime is the parent of the Hold's context.
+	Lifetime context.Context
+	// OnLongWait, if set, is called once when the claim has been queued for longWait.
+	OnLongWait func()
+}
+
+// A Hold is a claim that has succeeded.
+type Hold struct {
+	// Rev is the first rev of the tenure. Its counter is the fencing token.
+	Rev    paxos.Rev
+	bucket *Bucket
+	key    paxos.Key
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+}
+
+// Context returns a context that is canceled when the holder can no longer rely on the entry, with a cause as for Rely.
+func (h *Hold) Context() context.Context { return h.ctx }
+
+// Forget cancels the context with a cause, and leaves the entry in place.
+func (h *Hold) Forget(cause error) { h.cancel(cause) }
+
+// Release erases the entry, in one round. The holder must have stopped relying on it.
+func (h *Hold) Release(ctx context.Context, p driver.WithoutQuorum) error {
+	defer h.cancel(nil)
+	return h.bucket.releaseKey(ctx, h.key, h.Rev, p)
+}
+
+func (b *Bucket) releaseKey(ctx context.Context, key paxos.Key, rev paxos.Rev, p driver.WithoutQuorum) error {
+	_, err := b.run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: rev}, p)
+	return err
+}
+
+// claimKind has the rules in which locks and names differ.
+type claimKind interface {
+	// isOwn reports whether an entry belongs to the claim's holder.
+	isOwn(c *claim, e *paxos.Entry) bool
+	// refusal returns why the claim cannot wait for the entry of another holder, or nil if it can.
+	refusal(ctx context.Context, c *claim, e *paxos.Entry) error
+}
+
+// claim is a running Claim.
+type claim struct {
+	Claim
+	kind   claimKind
+	bucket *Bucket
+	key    paxos.Key
+	ties   []paxos.Tie
+	// confirmed makes the claim wait until the members have confirmed a holder on another node.
+	confirmed bool
+	// uncertain is set while an entry of this claim may exist that it does not know of.
+	uncertain bool
+
+	// waiter is nil until the claim has joined the queue. turns signals its turns.
+	waiter *watch.Waiter
+	turns  chan struct{}
+	// checkAt fires once the claim has waited for longWait.
+	checkAt *time.Timer
+}
+
+const (
+	// longWait is how long a claim is queued before it reads the entry that it waits for.
+	longWait = 250 * time.Millisecond
+	// unconfirmedDelay is the delay before a claim that the members have not confirmed is repeated.
+	unconfirmedDelay = 100 * time.Millisecond
+)
+
+// run repeats the claim until the holder may rely on the key. Its error is ErrIndeterminate if the holder may have an
+// entry nevertheless.
+func (c *claim) run(ctx context.Context) (h *Hold, err error) {
+	if c.key, err = c.bucket.Key(c.Key); err != nil {
+		return nil, err
+	}
+	for h == nil && err == nil {
+		var e *paxos.Entry
+		if e, err = c.acquire(ctx); err == nil {
+			h, err = c.hold(ctx, e)
+		}
+	}
+	if err != nil && c.uncertain {
+		return nil, status.Indeterminate(err)
+	}
+	return h, err
+}
+
+// acquire puts the key until the entry is the holder's. After the first put, or at once if others are waiting, it puts
+// only in its turn.
+func (c *claim) acquire(ctx context.Context) (*paxos.Entry, error) {
+	var acquired paxos.Rev
+	defer func() { c.leaveQueue(acquired) }()
+	if c.Wait && c.bucket.store.IsContended(c.key) {
+		err := c.checkBeforeQueue(ctx)
+		if err == nil {
+			err = c.awaitTurn(ctx, paxos.Rev{})
+		}
+		if err != nil && !errors.Is(err, errPutNow) {
+			return nil, err
+		}
+	}
+	for {
+		e, own, err := c.put(ctx)
+		if err != nil {
+			return nil, err
+		} else if own {
+			acquired = e.Since()
+			return e, nil
+		}
+		if err := c.kind.refusal(ctx, c, e); err != nil {
+			return nil, err
+		}
+		if err := c.awaitTurn(ctx, e.Since()); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// put puts the key, and returns the chosen entry and whether it is the holder's. It settles a put with an unknown
+// outcome, and repeats it.
+func (c *claim) put(ctx context.Context) (e *paxos.Entry, own bool, err error) {
+	s := c.bucket.store
+	for {
+		q := Query{Key: c.Key, Value: c.Value, Ties: c.ties, Policy: c.Policy, Window: c.Window, Earlier: c.Earlier}
+		began, vouched := status.Monotonic(), c.isOnCallersNode()
+		q.TiesChecked = vouched && s.responsive.has(s, c.ties[0], began)
+		a, err := Propose(ctx, c.bucket, q)
+		if err == nil {
+			if vouched && !q.TiesChecked {
+				s.responsive.add(c.ties[0], began)
+			}
+			own = a.Created || (c.Resume || c.uncertain) && c.kind.isOwn(c, &a.Entry)
+			c.uncertain = false
+			return &a.Entry, own, nil
+		}
+		if !errors.Is(err, status.ErrIndeterminate) {
+			return nil, false, err
+		}
+		if c.uncertain = true; !c.Window.IsZero() || c.bucket.settle(ctx, c.key, c.Policy) != nil {
+			return nil, false, err
+		}
+	}
+}
+
+// isOnCallersNode reports whether all ties are to processes on the caller's node, and that node is not this one.
+func (c *claim) isOnCallersNode() bool {
+	return c.Caller != c.bucket.store.Name() && !slices.ContainsFunc(c.ties, func(g paxos.Tie) bool {
+		return g.Kind != paxos.TiePID || g.Node != c.Caller || g.Creation != c.ties[0].Creation
+	})
+}
+
+// settle decides the outcome of every change that this node has sent for a key.
+func (b *Bucket) settle(ctx context.Context, key paxos.Key, p driver.WithoutQuorum) error {
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	_, err := b.run(ctx, paxos.Request{Kind: paxos.Settle, Key: key, Rev: paxos.Rev{Counter: b.store.Counter()}}, p)
+	return err
+}
+
+// settleTimeout bounds a settle operation, which gets no result if the node leaves its cluster.
+const settleTimeout = 10 * time.Second
+
+// Counter returns the highest ballot counter that this node has drawn or observed. Later puts have higher revs.
+func (s *Store) Counter() (counter uint64) {
+	s.View(func(v machine.View) { counter = v.Counter() })
+	return counter
+}
+
+// hold subscribes the holder to the loss of its entry. If the members do not confirm the holder, it releases the entry
+// and returns no Hold; without an error, the claim is then repeated.
+func (c *claim) hold(ctx context.Context, e *paxos.Entry) (*Hold, error) {
+	s := c.bucket.store
+	h := &Hold{Rev: e.Since(), bucket: c.bucket, key: c.key}
+	h.ctx, h.cancel = context.WithCancelCause(c.Lifetime)
+	o := &watch.Holder{Prefix: c.bucket.Prefix(), Key: c.key, Rev: h.Rev, Node: string(c.Holder.Node), Ties: e.Ties}
+	if !c.confirmed || o.Node == s.Name() {
+		s.Rely(h.ctx, o, h.cancel)
+		return h, nil
+	}
+	confirmed := make(chan struct{})
+	o.Confirmed = func() { close(confirmed) }
+	s.Rely(h.ctx, o, h.cancel)
+	select {
+	case <-confirmed:
+		return h, nil
+	case <-h.ctx.Done():
+	case <-ctx.Done():
+	}
+	why := context.Cause(h.ctx)
+	if err := h.Release(ctx, c.Policy); err != nil {
+		c.uncertain = true
+		return nil, err
+	}
+	s.responsive.remove(o.Node)
+	switch {
+	case errors.Is(why, status.ErrErased):
+		return nil, nil
+	case !errors.Is(why, status.ErrNoQuorum) || c.Policy != driver.Retry || !sleep(ctx, unconfirmedDelay):
+		return nil, why
+	}
+	return nil, nil
+}
+
+// sleep waits for d, and reports whether ctx is still live.
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

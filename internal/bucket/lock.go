@@ -1,0 +1,116 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// Lock puts a key that is tied to c.Holder, and returns once the holder may rely on it. If another holder has the key, it
+// returns a *LockedError, or with c.Wait waits in the key's queue until ctx is done. It returns ErrNeverFree instead if
+// the entry cannot be erased meanwhile.
+//
+// After ErrIndeterminate the holder may have the key: it must exit, or the caller must call Abandon.
+func Lock(ctx context.Context, b *Bucket, c Claim) (*Hold, error) {
+	tie, err := TieToPID(c.Holder)
+	if err != nil {
+		return nil, err
+	}
+	return (&claim{Claim: c, kind: lockKind{}, bucket: b, ties: []paxos.Tie{tie}, confirmed: true}).run(ctx)
+}
+
+// LockedError is ErrLocked with the value of the lock's holder.
+type LockedError struct {
+	Key   any
+	Value paxos.Value
+}
+
+func (e *LockedError) Error() string {
+	return fmt.Sprintf("%v: %s", status.ErrLocked, describeValue(e.Key, e.Value))
+}
+
+func (e *LockedError) Unwrap() error { return status.ErrLocked }
+
+func describeValue(key any, value paxos.Value) string {
+	v, err := term.Decode([]byte(value))
+	if err != nil {
+		v = term.Raw(value)
+	}
+	return fmt.Sprintf("key %s has the value %s", term.Format(key), term.Format(v))
+}
+
+type lockKind struct{}
+
+func (lockKind) isOwn(c *claim, e *paxos.Entry) bool { return slices.Contains(e.Ties, c.ties[0]) }
+
+func (lockKind) refusal(ctx context.Context, c *claim, e *paxos.Entry) error {
+	switch {
+	case c.outlastsWait(ctx, e):
+		return fmt.Errorf("%w: %s, and is permanent or tied only to this node or to locks that the caller holds",
+			status.ErrNeverFree, describeValue(c.Key, e.Value))
+	case !c.Wait:
+		return &LockedError{c.Key, e.Value}
+	}
+	return nil
+}
+
+// canEnd reports whether an entry has a deadline, or a tie to a process or node that can end while the claim waits.
+func (c *claim) canEnd(e *paxos.Entry) bool {
+	pids, _, _, until := TiedTo(e.Ties)
+	canExit := func(p etf.Pid) bool { return p != c.Holder && (c.Held == nil || !c.Held(p)) }
+	canStop := func(g paxos.Tie) bool {
+		return g.Kind == paxos.TieNode && (g.Node != string(c.Holder.Node) || g.Creation != c.Holder.Creation)
+	}
+	return !until.IsZero() || slices.ContainsFunc(pids, canExit) || slices.ContainsFunc(e.Ties, canStop)
+}
+
+// outlastsWait reports whether no tie of an entry can end while the claim waits, not even through other keys.
+func (c *claim) outlastsWait(ctx context.Context, e *paxos.Entry) bool {
+	return !c.canEnd(e) && !slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool {
+		if g.Kind != paxos.TieKey || IsGeneration(g) {
+			return false
+		}
+		r, err := c.bucket.Run(ctx, paxos.Request{Kind: paxos.Get, Key: paxos.Key(g.Subject)}, c.Policy)
+		return err != nil || r.Kind != paxos.Found || !r.Entry.Covers(g.Rev) || !c.outlastsWait(ctx, r.Entry)
+	})
+}
+
+// HeldBy returns the first rev of a key's tenure if the key is tied to a process, and otherwise zero.
+func HeldBy(ctx context.Context, b *Bucket, key paxos.Key, holder etf.Pid, p driver.WithoutQuorum) (paxos.Rev, error) {
+	tie, err := TieToPID(holder)
+	if err != nil {
+		return paxos.Rev{}, err
+	}
+	r, err := b.run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, p)
+	if err != nil || r.Kind != paxos.Found || !slices.Contains(r.Entry.Ties, tie) {
+		return paxos.Rev{}, err
+	}
+	return r.Entry.Since(), nil
+}
+
+// Abandon releases the entry that an indeterminate Lock may have tied to a process, and retries until the outcome is
+// certain or the bucket stops. since is the store's Counter before that Lock: an older entry, or one that another node
+// has put, belongs to another request.
+func Abandon(b *Bucket, key paxos.Key, holder etf.Pid, since uint64) {
+	for ctx := b.store.Context(); ; {
+		var rev paxos.Rev
+		err := b.settle(ctx, key, driver.Retry)
+		if err == nil {
+			rev, err = HeldBy(ctx, b, key, holder, driver.Retry)
+		}
+		if rev.Counter > since && rev.Proposer == b.store.ProposerID() {
+			err = b.releaseKey(ctx, key, rev, driver.Retry)
+		}
+		if err == nil || errors.Is(err, status.ErrUnknownBucket) || !sleep(ctx, retryDelay) {
+			return
+		}
+	}
+}

@@ -1,0 +1,226 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// A name is the key {paxos_kv_names, Name} with the value {Pid, Registration}. The registration is a second process,
+// which claims the name again after a loss, and exits when the name is unregistered. The key is tied to Pid, and:
+//
+//   - to the registration, if both run on one node;
+//   - otherwise to the registration's anchor, a key that is tied to Pid, so that the name does not depend on a second
+//     node. A registration that cannot be stopped finds a marker key when it claims the name again.
+//
+// The Erlang client of c78995d writes and reads the same keys.
+
+// NameKey returns the key of a name.
+func NameKey(name any) etf.Term { return etf.Tuple{etf.Atom("paxos_kv_names"), name} }
+
+func anchorKey(registration etf.Pid) etf.Tuple {
+	return etf.Tuple{etf.Atom("paxos_kv_registration"), registration}
+}
+
+func markerKey(registration etf.Pid) etf.Term {
+	return append(anchorKey(registration), etf.Atom("given_up"))
+}
+
+// maxNameValueBytes is far above the size of two pids. It keeps ParseName from decoding a large value.
+const maxNameValueBytes = 4 << 10
+
+// ParseName decodes the value of a name's key.
+func ParseName(value paxos.Value) (pid, registration etf.Pid, ok bool) {
+	if len(value) > maxNameValueBytes {
+		return pid, registration, false
+	}
+	v, _ := term.Decode([]byte(value))
+	if t, _ := v.(etf.Tuple); len(t) == 2 {
+		pid, first := t[0].(etf.Pid)
+		registration, second := t[1].(etf.Pid)
+		return pid, registration, first && second
+	}
+	return pid, registration, false
+}
+
+// TakenError is ErrTaken with the process that has the name.
+type TakenError struct {
+	Name any
+	Pid  etf.Pid
+}
+
+func (e *TakenError) Error() string {
+	return fmt.Sprintf("%v: %s is registered for %s", status.ErrTaken, term.Format(e.Name), term.Format(e.Pid))
+}
+
+func (e *TakenError) Unwrap() error { return status.ErrTaken }
+
+// ClaimName registers a name for pid, with c.Holder as its registration. It can be repeated with the same processes. If
+// a running process has the name, it returns a *TakenError. It sets the key and the value of c, and never waits for
+// confirmations.
+func ClaimName(ctx context.Context, b *Bucket, name any, pid etf.Pid, c Claim) (*Hold, error) {
+	registration, anchored := c.Holder, c.Holder.Node != pid.Node
+	c.Key, c.Value, c.Wait, c.Resume = NameKey(name), etf.Tuple{pid, registration}, false, true
+	var q Query
+	if anchored {
+		q.Tie(TieToKey(anchorKey(registration)))
+	} else {
+		q.Tie(TieToPID(registration))
+	}
+	q.Tie(TieToPID(pid))
+	var h *Hold
+	err := q.Err
+	if err == nil && anchored {
+		err = putAnchor(ctx, b, pid, registration, c.Policy)
+	}
+	if err == nil {
+		h, err = (&claim{Claim: c, kind: nameKind{name, pid}, bucket: b, ties: q.Ties}).run(ctx)
+	}
+	if anchored && (errors.Is(err, status.ErrTaken) || errors.Is(err, status.ErrUnregistered)) {
+		_ = releaseAnchor(ctx, b, registration, c.Policy) // otherwise it is erased when pid exits
+	}
+	return h, err
+}
+
+// putAnchor puts the anchor of a registration, and returns ErrUnregistered if its name was unregistered.
+func putAnchor(ctx context.Context, b *Bucket, pid, registration etf.Pid, p driver.WithoutQuorum) error {
+	if !b.store.Alive(ctx, registration) {
+		return status.ErrUnregistered
+	}
+	q := Query{Key: anchorKey(registration), Value: pid, Policy: p}
+	q.Tie(TieToPID(pid))
+	if _, err := Propose(ctx, b, q); err != nil {
+		return b.store.withoutIndeterminate(err)
+	}
+	switch _, err := Read(ctx, b, Query{Key: markerKey(registration), Policy: p}); {
+	case err == nil:
+		return status.ErrUnregistered
+	case !errors.Is(err, status.ErrNotFound):
+		return err
+	}
+	return nil
+}
+
+func releaseAnchor(ctx context.Context, b *Bucket, registration etf.Pid, p driver.WithoutQuorum) error {
+	q := Query{Key: anchorKey(registration), Policy: p}
+	a, err := Read(ctx, b, q)
+	if errors.Is(err, status.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return b.Release(ctx, q.Key, a.Since(), p)
+}
+
+type nameKind struct {
+	name any
+	pid  etf.Pid
+}
+
+func (k nameKind) isOwn(c *claim, e *paxos.Entry) bool {
+	pid, registration, ok := ParseName(e.Value)
+	return ok && pid == k.pid && registration == c.Holder
+}
+
+// refusal waits only for an entry whose process has exited: a supervisor restarts a process before its name is erased.
+func (k nameKind) refusal(ctx context.Context, c *claim, e *paxos.Entry) error {
+	pid, _, ok := ParseName(e.Value)
+	tied, _, _, _ := TiedTo(e.Ties)
+	switch {
+	case !ok:
+		return invalid("cannot register the name: %s, which is not a registration", describeValue(c.Key, e.Value))
+	case slices.ContainsFunc(tied, func(p etf.Pid) bool { return !c.bucket.store.Alive(ctx, p) }):
+		return nil
+	}
+	return &TakenError{k.name, pid}
+}
+
+// Unregister frees a name, whichever node or client has registered it. The named process keeps running. After an error
+// the name may still become free.
+func Unregister(ctx context.Context, b *Bucket, name any, p driver.WithoutQuorum) error {
+	q := Query{Key: NameKey(name), Policy: p}
+	a, err := Read(ctx, b, q)
+	if errors.Is(err, status.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	pid, registration, ok := ParseName(a.Value)
+	if !ok || pid == registration {
+		return Release(ctx, b, q, a.Since())
+	}
+	if pid.Node == registration.Node {
+		err = b.store.stopRegistration(ctx, registration)
+	} else {
+		err = stopAnchored(ctx, b, pid, registration, p)
+	}
+	if err == nil {
+		err = b.Release(ctx, q.Key, a.Since(), p)
+	}
+	if errors.Is(err, status.ErrNodeDown) {
+		return err
+	}
+	return status.Indeterminate(err)
+}
+
+// DropRegistration frees a name if it belongs to a registration that has stopped claiming it, and releases the anchor.
+func DropRegistration(ctx context.Context, b *Bucket, name any, registration etf.Pid, p driver.WithoutQuorum) error {
+	if err := releaseAnchor(ctx, b, registration, p); err != nil {
+		return err
+	}
+	a, err := Read(ctx, b, Query{Key: NameKey(name), Policy: p})
+	if errors.Is(err, status.ErrNotFound) {
+		return nil
+	} else if _, holder, _ := ParseName(a.Value); err != nil || holder != registration {
+		return err
+	}
+	return b.Release(ctx, NameKey(name), a.Since(), p)
+}
+
+// anchoredStopTimeout is how long Unregister waits for the exit of a registration before it puts the marker instead.
+const anchoredStopTimeout = time.Second
+
+// stopAnchored keeps a registration with an anchor from claiming its name again, and releases the anchor.
+func stopAnchored(ctx context.Context, b *Bucket, pid, registration etf.Pid, p driver.WithoutQuorum) error {
+	short, cancel := context.WithTimeout(ctx, anchoredStopTimeout)
+	defer cancel()
+	if b.store.stopRegistration(short, registration) != nil {
+		q := Query{Key: markerKey(registration), Value: true, Policy: p}
+		q.Tie(TieToPID(pid))
+		if _, err := Propose(ctx, b, q); err != nil && !errors.Is(err, status.ErrInvalidValue) { // pid may have exited
+			return err
+		}
+	}
+	return releaseAnchor(ctx, b, registration, p)
+}
+
+// stopRegistration stops a registration on any node, and waits until it has exited. ergo cannot send an exit signal to
+// an unlinked remote process, so it sends the message of OTP's sys:terminate.
+func (s *Store) stopRegistration(ctx context.Context, registration etf.Pid) error {
+	node := string(registration.Node)
+	terminate := etf.Tuple{etf.Atom("system"), etf.Tuple{registration, etf.Atom("paxos_kv")}, etf.Tuple{etf.Atom("terminate"), etf.Atom("shutdown")}}
+	for delay := 100 * time.Microsecond; ; delay = min(2*delay, retryDelay) {
+		switch s.Reach(ctx, node, registration.Creation) {
+		case 0:
+			return fmt.Errorf("%w: cannot stop the registration of the name, because %s is not connected", status.ErrNodeDown, node)
+		case registration.Creation:
+		default:
+			return nil // its node has restarted
+		}
+		if s.Send(node, registration, terminate); !s.Alive(ctx, registration) {
+			return nil
+		}
+		if !sleep(ctx, delay) {
+			return context.Cause(ctx)
+		}
+	}
+}

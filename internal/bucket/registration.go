@@ -1,0 +1,125 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// A Registration keeps a name registered for a process. The members erase the names of a node that they have lost,
+// although its processes keep running, so the registration claims its name again after each loss.
+type Registration struct {
+	// Rev is the entry of the first claim.
+	Rev        paxos.Rev
+	bucket     *Bucket
+	name       any
+	pid        etf.Pid
+	onConflict func(other etf.Pid)
+	// self is the registration's process. ctx is canceled when it exits, and stop makes it exit.
+	self etf.Pid
+	ctx  context.Context
+	stop context.CancelFunc
+}
+
+const (
+	// reclaimInterval is the shortest time between two claims of a name.
+	reclaimInterval = 500 * time.Millisecond
+	// maxUnreachable is how long a registration waits for the node of its process to reconnect.
+	maxUnreachable = 10 * time.Minute
+)
+
+// Register registers a name for a process on any node, as ClaimName does, and keeps it registered until the process
+// exits or the name is unregistered. ctx bounds only the first claim. If another process has taken the name after a
+// loss, the registration calls onConflict and stops.
+func Register(ctx context.Context, b *Bucket, name any, pid etf.Pid, onConflict func(other etf.Pid)) (*Registration, error) {
+	return RegisterWith(ctx, b, name, pid, driver.Retry, onConflict)
+}
+
+// RegisterWith is Register with a policy for the first claim.
+func RegisterWith(ctx context.Context, b *Bucket, name any, pid etf.Pid, p driver.WithoutQuorum, onConflict func(other etf.Pid)) (*Registration, error) {
+	s := b.store
+	r := &Registration{bucket: b, name: name, pid: pid, onConflict: onConflict}
+	r.ctx, r.stop = context.WithCancel(s.Context())
+	process, err := s.Node().Spawn("", ergoext.IdleOptions, &ergoext.Idle{End: r.ctx.Done(), Terminable: true, Ended: func(self etf.Pid) {
+		r.stop()
+		s.ProcessEnded(self)
+	}})
+	if err != nil {
+		r.stop()
+		return nil, fmt.Errorf("%w: cannot spawn the registration process: %w", status.ErrClosed, err)
+	}
+	r.self = process.Self()
+	h, err := r.claim(ctx, p)
+	if err != nil {
+		go r.abandon()
+		return nil, err
+	}
+	r.Rev = h.Rev
+	r.keep(h)
+	return r, nil
+}
+
+// Done returns a channel that is closed when the registration has stopped.
+func (r *Registration) Done() <-chan struct{} { return r.ctx.Done() }
+
+func (r *Registration) claim(ctx context.Context, p driver.WithoutQuorum) (*Hold, error) {
+	return ClaimName(ctx, r.bucket, r.name, r.pid, Claim{Holder: r.self, Policy: p, Lifetime: r.ctx})
+}
+
+// keep claims the name again when it is lost. It uses no goroutine until then.
+func (r *Registration) keep(h *Hold) {
+	claimed := time.Now()
+	context.AfterFunc(h.Context(), func() {
+		if !r.hasExited() {
+			sleep(r.ctx, time.Until(claimed.Add(reclaimInterval)))
+		}
+		r.reclaim()
+	})
+}
+
+// reclaim repeats the claim until it succeeds or the registration has to stop.
+func (r *Registration) reclaim() {
+	reached := time.Now()
+	for r.ctx.Err() == nil && !r.hasExited() && time.Since(reached) < maxUnreachable {
+		h, err := r.claim(r.ctx, driver.Retry)
+		var taken *TakenError
+		switch {
+		case err == nil:
+			r.keep(h)
+			return
+		case errors.As(err, &taken):
+			if taken.Pid != r.pid { // otherwise another registration has the name for the process
+				r.onConflict(taken.Pid)
+			}
+			r.stop()
+		case errors.Is(err, status.ErrUnregistered), errors.Is(err, status.ErrUnknownBucket):
+			r.stop()
+		case r.bucket.store.Creation(string(r.pid.Node)) != 0:
+			reached = time.Now()
+		}
+		sleep(r.ctx, reclaimInterval)
+	}
+	r.abandon()
+}
+
+// hasExited reports whether the named process is known to have exited.
+func (r *Registration) hasExited() bool {
+	s := r.bucket.store
+	creation := s.Creation(string(r.pid.Node))
+	return creation != 0 && (creation != r.pid.Creation || !s.Alive(r.ctx, r.pid))
+}
+
+// abandon stops the registration, and frees what is not tied to its process.
+func (r *Registration) abandon() {
+	if r.stop(); r.self.Node != r.pid.Node {
+		_ = DropRegistration(r.bucket.store.Context(), r.bucket, r.name, r.self, driver.Retry) // it fails only if the bucket has stopped
+	}
+}

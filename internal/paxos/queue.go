@@ -1,0 +1,38 @@
+package paxos
+
+// Messages of the lock queue, between a node with waiters for a key and the key's coordinator. They require CapLocks,
+// are never relayed, and affect only the order in which the waiters put. See "The lock queue" in docs/protocol.md.
+type (
+	// Waiting reports the sender's oldest waiter for a key. It replaces the sender's earlier reports.
+	Waiting struct {
+		// Prefix is the key prefix of the bucket.
+		Prefix, Key Key
+		// Serial orders the reports of one incarnation.
+		Serial uint64
+		// Ticket is the arrival time of the waiter, on a hybrid logical clock; 0 if no waiter is left.
+		Ticket uint64
+		// Used is the number of the last Proceed that the sender has used or declined.
+		Used uint64
+		// Seen is the entry that the last put has found or created; zero if the report does not follow a put.
+		Seen Rev
+		// Putting reports that the waiter's put is running.
+		Putting bool
+		// Repeated marks a periodic repetition, to which the coordinator replies with Contended.
+		Repeated bool
+	}
+	// Proceed gives the waiter with a ticket its turn to put the key.
+	Proceed struct {
+		Key    Key
+		Ticket uint64
+		// Number identifies the turn. It is above all tickets that the coordinator has received.
+		Number uint64
+		// Contended reports that the waiter had to wait, or that others are waiting.
+		Contended bool
+	}
+	// Contended reports that a key has waiters, so that new clients of the receiver queue behind them.
+	Contended struct{ Key Key }
+)
+
+func (Waiting) body()   {}
+func (Proceed) body()   {}
+func (Contended) body() {}

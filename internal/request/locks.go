@@ -1,0 +1,206 @@
+package request
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// Lock is {lock | try_lock, Key, Opts}. The reply is {ok, Rev}, and the holder later receives the message of Lost at most
+// once. Besides bucket, timeout and no_quorum, the options are:
+//
+//	{pid, P}        the holder, to which the key is tied; by default the caller
+//	{value, V}      the value of the key; by default the name of the holder's node
+//	{held, [Pid]}   processes that cannot exit while the request waits
+//	resume          accept an entry that is already tied to the holder
+//
+// The timeout of lock may be infinity. try_lock also takes window and earlier, which imply resume. The further errors
+// are never_free, canceled and, for try_lock, {locked, Value}.
+type Lock struct {
+	Target
+	// Claim has no Holder unless the request names one.
+	Claim bucket.Claim
+	// HasValue reports that the request has set Claim.Value.
+	HasValue bool
+	Encoding Encoding
+}
+
+// Unlock is {unlock, Key, Rev | any, Opts}. With any it cancels the request of the process {pid, P}, by default the caller,
+// and releases the key if it is tied to that process.
+type Unlock struct {
+	Target
+	Query bucket.Query
+	// Rev is zero for any.
+	Rev    paxos.Rev
+	Holder etf.Pid
+}
+
+// Register is {register, Name, Pid, Opts}. The reply is {ok, Rev} or, among the errors, {taken, Other}. With the option
+// {registration, R}, R maintains the name: it receives the message of Lost, and repeats the request. The error is then
+// unregistered if the name has been unregistered meanwhile. Without the option the node maintains the name, and Pid
+// receives the result of Conflict if it loses the name to another process.
+type Register struct {
+	Target
+	Name any
+	PID  etf.Pid
+	// Claim.Holder is the registration, or zero.
+	Claim    bucket.Claim
+	Encoding Encoding
+}
+
+// Unregister is {unregister, Name, Opts}. With the option {registration, R} it frees only a name that R has registered,
+// and does not stop R. A further error is nodedown.
+type Unregister struct {
+	Target
+	Query        bucket.Query
+	Registration etf.Pid
+}
+
+func (Lock) toProposer()       {}
+func (Unlock) toProposer()     {}
+func (Register) toProposer()   {}
+func (Unregister) toProposer() {}
+
+// noTimeout is the Timeout of a request with {timeout, infinity}.
+const noTimeout = -1
+
+// Context implements Request.
+func (r Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
+	if r.Timeout == noTimeout {
+		return context.WithCancel(parent)
+	}
+	return r.Target.Context(parent)
+}
+
+// claimOptions are the values of the options of locks and names.
+type claimOptions struct {
+	holder           etf.Pid
+	value            any
+	hasValue, resume bool
+	held             []etf.Pid
+}
+
+// claimArities are the tuple sizes of the requests in this file.
+var claimArities = map[etf.Atom]int{"lock": 3, "try_lock": 3, "unlock": 4, "register": 4, "unregister": 3}
+
+// parseClaim decodes one of the requests in this file.
+func parseClaim(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, error) {
+	var rev paxos.Rev
+	var pid etf.Pid
+	valid := claimArities[name] == len(t)
+	if valid && name == "unlock" {
+		valid = parseRev(t[2], &rev) || isAtom(t[2], "any")
+	} else if valid && name == "register" {
+		pid, valid = t[2].(etf.Pid)
+	}
+	if !valid {
+		return nil, bad("expected {lock | try_lock, Key, Opts}, {unlock, Key, Rev | any, Opts}, {register, Name, Pid, Opts} or {unregister, Name, Opts}, got %s", show(t))
+	}
+	o, err := parseOptions(string(name), t[len(t)-1])
+	if err != nil {
+		return nil, err
+	}
+	o.Query.Key = t[1]
+	fenced := !o.Query.Window.IsZero() || !o.Query.Earlier.IsZero()
+	c := bucket.Claim{Key: t[1], Value: o.claim.value, Holder: o.claim.holder, Wait: name == "lock", Resume: o.claim.resume || fenced,
+		Policy: o.Query.Policy, Window: o.Query.Window, Earlier: o.Query.Earlier}
+	if held := o.claim.held; len(held) > 0 {
+		c.Held = func(p etf.Pid) bool { return slices.Contains(held, p) }
+	}
+	switch {
+	case name == "unlock":
+		return Unlock{o.Target, o.Query, rev, c.Holder}, nil
+	case name == "unregister":
+		return Unregister{o.Target, o.Query, c.Holder}, nil
+	case name != "register":
+		return Lock{o.Target, c, o.claim.hasValue, encoding}, nil
+	case c.Holder == pid:
+		return nil, bad("the registration must be another process than the named one, because unregister stops it")
+	case fenced && c.Holder == (etf.Pid{}):
+		return nil, bad("the options window and earlier of register need the option registration")
+	}
+	return Register{o.Target, t[1], pid, c, encoding}, nil
+}
+
+func isAtom(v any, name etf.Atom) bool {
+	a, ok := v.(etf.Atom)
+	return ok && a == name
+}
+
+// claimOptionTable has the options that only locks and names have, or that differ from those of a put.
+var claimOptionTable = map[etf.Atom]option{
+	"pid":          {"lock try_lock unlock", "a pid", setHolder},
+	"registration": {"register unregister", "a pid", setHolder},
+	"value": {"lock try_lock", "a term", func(r *optionValues, v any) bool {
+		r.claim.value, r.claim.hasValue = v, true
+		_, missing := v.(none)
+		return !missing
+	}},
+	"resume": flag("lock try_lock", func(r *optionValues) *bool { return &r.claim.resume }),
+	"held": {"lock try_lock", "a list of up to 1000 pids", func(r *optionValues, v any) bool {
+		v, err := Opened(v)
+		list, ok := v.(etf.List)
+		for _, p := range list {
+			pid, isPID := p.(etf.Pid)
+			r.claim.held, ok = append(r.claim.held, pid), ok && isPID
+		}
+		return ok && err == nil && len(r.claim.held) <= maxElements
+	}},
+	"timeout": {"", "milliseconds, from 1 to 86400000, or for lock also infinity", func(r *optionValues, v any) bool {
+		if r.request == "lock" && isAtom(v, "infinity") {
+			r.Timeout = noTimeout
+			return true
+		}
+		return options["timeout"].set(r, v)
+	}},
+	"no_quorum": borrowed("no_quorum", ""),
+	"window":    borrowed("window", "try_lock register"),
+	"earlier":   borrowed("earlier", "try_lock register"),
+}
+
+// borrowed returns an option of put for other requests.
+func borrowed(name etf.Atom, of string) option {
+	return option{of, options[name].takes, options[name].set}
+}
+
+func setHolder(r *optionValues, v any) (ok bool) {
+	r.claim.holder, ok = v.(etf.Pid)
+	return ok
+}
+
+// lookupOption returns the option with a name, as the request understands it.
+func (r *optionValues) lookupOption(name etf.Atom) (option, bool) {
+	if opt, known := claimOptionTable[name]; known && claimArities[etf.Atom(r.request)] != 0 {
+		return opt, true
+	}
+	opt, known := options[name]
+	return opt, known
+}
+
+// Claimed returns the reply to a lock or a registration with this result.
+func Claimed(r paxos.Rev, err error, enc Encoding) etf.Term {
+	if err == nil {
+		return OK(rev(r))
+	}
+	var locked *bucket.LockedError
+	var taken *bucket.TakenError
+	switch {
+	case errors.As(err, &locked):
+		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("locked"), enc.term([]byte(locked.Value))}}
+	case errors.As(err, &taken):
+		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("taken"), taken.Pid}}
+	}
+	return Error(err)
+}
+
+// Conflict returns the message for a process whose name was erased and has been registered by another:
+//
+//	{paxos_kv, Bucket, {name_conflict, Name, Other}}
+func (r Register) Conflict(bucketName string, other etf.Pid) etf.Term {
+	return notification(bucketName, etf.Tuple{etf.Atom("name_conflict"), r.Name, other})
+}

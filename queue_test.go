@@ -1,0 +1,139 @@
+package paxoskv_test
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
+	"github.com/paxoskv/paxoskv/tests/parts"
+)
+
+// withSpare starts three members and a spare.
+func withSpare(t *testing.T) *paxoskvtest.Cluster {
+	parts.Long(t)
+	return paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
+}
+
+// waitersOn returns the number of clients that are queued on the given nodes.
+func waitersOn(c *paxoskvtest.Cluster, nodes ...int) (n int) {
+	for _, i := range nodes {
+		n += bucket.OfNode(c.Node(i)).Waiters()
+	}
+	return n
+}
+
+// Every client locks again as soon as it has unlocked, which is when it could overtake the others. A holder keeps the
+// lock until all others are queued, so that the counts do not depend on the scheduler.
+func TestLockIsFairAcrossNodes(t *testing.T) {
+	c := withSpare(t)
+	for _, perNode := range [][]int{{1, 1, 1, 1}, {4, 1, 1, 1}, {1, 0, 0, 3}} {
+		const rounds = 40
+		key, clients := fmt.Sprint(perNode), perNode[0]+perNode[1]+perNode[2]+perNode[3]
+		ctx, cancel := context.WithCancel(apptest.Context(t))
+		var mu sync.Mutex // only for the race detector: the lock already excludes the clients
+		var all sync.WaitGroup
+		total, longest, shares := 0, 0, make([]int, len(perNode))
+		client := func(node int) {
+			for last := 0; ; {
+				l, err := c.Store(node).Lock(ctx, key)
+				if err != nil {
+					return
+				}
+				mu.Lock()
+				total++
+				shares[node]++
+				if longest, last = max(longest, total-last), total; total == rounds*clients {
+					cancel()
+				}
+				mu.Unlock()
+				for ctx.Err() == nil && waitersOn(c, 0, 1, 2, 3) < clients-1 {
+					runtime.Gosched()
+				}
+				l.Unlock()
+			}
+		}
+		for node, n := range perNode {
+			for range n {
+				all.Go(func() { client(node) })
+			}
+		}
+		all.Wait()
+		cancel()
+		require.GreaterOrEqual(t, total, rounds*clients)
+		require.LessOrEqual(t, longest, 3*clients, "the most acquisitions during one wait, with %v clients", perNode)
+		for node, n := range perNode {
+			require.GreaterOrEqual(t, shares[node], n*rounds/2, "node %d; the shares of %v clients are %v", node, perNode, shares)
+		}
+	}
+}
+
+// Some of the keys have the stopped node as their coordinator, and each has a waiter on it.
+func TestQueueContinuesWhenNodeStops(t *testing.T) {
+	c, ctx := withSpare(t), apptest.Context(t)
+	stopped := 0
+	for !slices.Contains(c.Store(0).Cluster().Seats, c.Node(stopped).Name()) {
+		stopped++
+	}
+	others := []int{(stopped + 1) % 4, (stopped + 2) % 4, (stopped + 3) % 4}
+	var held []*paxoskv.Lock
+	var all sync.WaitGroup
+	for key := range 12 {
+		l, err := c.Store(others[0]).Lock(ctx, key)
+		require.NoError(t, err)
+		held = append(held, l)
+		for _, node := range append([]int{stopped}, others...) {
+			kv := c.Store(node)
+			all.Go(func() {
+				if l, err := kv.Lock(ctx, key); node != stopped && assert.NoError(t, err) {
+					l.Unlock()
+				}
+			})
+		}
+	}
+	expect.Eventually(t, "all are queued", func() bool { return waitersOn(c, 0, 1, 2, 3) == 4*len(held) })
+	c.Stop(stopped)
+	for _, l := range held {
+		l.Unlock()
+	}
+	all.Wait()
+}
+
+// A waiter that has never put, because it found a queue, still detects a key that has become permanent.
+func TestWaitersDetectPermanentKey(t *testing.T) {
+	c, ctx := withSpare(t), apptest.Context(t)
+	first, err := c.Store(0).Lock(ctx, "lock")
+	require.NoError(t, err)
+	results := make(chan error, 8)
+	for i := range cap(results) {
+		go func() {
+			l, err := c.Store(i%4).Lock(ctx, "lock")
+			if err == nil {
+				l.Unlock()
+			}
+			results <- err
+		}()
+	}
+	expect.Eventually(t, "all are queued", func() bool { return waitersOn(c, 0, 1, 2, 3) == cap(results) })
+	go first.Unlock()
+	expect.Eventually(t, "the key is permanent", func() bool {
+		e, err := c.Store(1).Put(ctx, "lock", "for ever")
+		return err == nil && e.Created
+	})
+	for range cap(results) {
+		if err := expect.Receive(t, "the result of a waiter", results); err != nil {
+			require.ErrorIs(t, err, paxoskv.ErrNeverFree)
+		}
+	}
+}
