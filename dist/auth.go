@@ -1,6 +1,7 @@
 package dist
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"fmt"
@@ -52,7 +53,7 @@ func (h handshake) challengePeer(them *shake.Name) (ack shake.Digest, err error)
 	if err != nil {
 		return ack, err
 	}
-	proofs, known := h.wire.matchCookie(them.Name, reply.Digest, func(cookie string) shake.Proofs {
+	proofs, known := h.matchCookie(them.Name, reply.Digest, func(cookie string) shake.Proofs {
 		return shake.Prove(cookie, *them, ours, reply.Challenge)
 	})
 	if !known {
@@ -71,7 +72,7 @@ func (h handshake) answerChallenge(them shake.Challenge) error {
 	}
 	number, forget := h.wire.challenges.issue()
 	defer forget()
-	proofs := shake.Prove(h.wire.cookieFor(them.Name.Name), h.own, them, number)
+	proofs := shake.Prove(cmp.Or(h.policy.cookie, h.wire.cookieFor(them.Name.Name)), h.own, them, number)
 	if err := h.send(shake.AppendReply(nil, shake.Reply{Challenge: number, Digest: proofs.Dialer})); err != nil {
 		return err
 	}
@@ -134,8 +135,13 @@ func (w *Wire) tryNextCookie(peer string) {
 }
 
 // matchCookie finds the cookie that produced a peer's digest and returns its proofs. That cookie is then
-// also used to dial the peer.
-func (w *Wire) matchCookie(peer string, shown shake.Digest, prove func(cookie string) shake.Proofs) (proofs shake.Proofs, known bool) {
+// also used to dial the peer. A listener with its own cookie accepts no other.
+func (h handshake) matchCookie(peer string, shown shake.Digest, prove func(cookie string) shake.Proofs) (proofs shake.Proofs, known bool) {
+	w := h.wire
+	if h.policy.cookie != "" {
+		proofs = prove(h.policy.cookie)
+		return proofs, shown.Equal(proofs.Dialer)
+	}
 	for i, cookie := range w.cookies {
 		if proofs = prove(cookie); shown.Equal(proofs.Dialer) {
 			w.table.change(peer, func(s *peerState) { s.cookie = i })

@@ -36,6 +36,10 @@ type connection struct {
 
 	isErgoPeer bool // the peer runs ergo's own network stack; see stock.go
 
+	policy policy
+	pacing sync.Mutex // held by a sender that waits for room in the queue; see pace
+	spawns sync.Map   // the peer's spawn requests in progress, from etf.Ref to *control.Spawn
+
 	bytesIn, bytesOut, messagesIn, messagesOut atomic.Uint64
 
 	liveness       liveness    // owned by the heartbeat
@@ -58,10 +62,10 @@ type signals struct {
 	mu        sync.Mutex
 	closed    bool
 	links     linkset.Set
-	in        map[etf.Ref]*peerMonitor // the peer's monitors on local processes
-	monitored map[etf.Pid]*monitored   // the local processes that the peer monitors
-	out       map[uint64]monitor       // monitors set by local processes, by wireRef number
-	number    map[monitor]uint64       // the inverse of out
+	in        map[etf.Ref]*peerMonitor    // the peer's monitors on local processes
+	monitored map[monitoredKey]*monitored // ergo's monitors on behalf of the peer
+	out       map[etf.Ref]monitor         // monitors set by local processes, by the reference that the peer has
+	sentAs    map[monitor]etf.Ref         // the inverse of out
 
 	probes map[uint64]chan struct{} // liveness probes that await a reply, by wireRef number
 }
@@ -73,7 +77,6 @@ func newConnection(w *Wire, conn net.Conn, them shake.Name, dialed bool) *connec
 		peer: Peer{
 			Name:     them.Name,
 			Creation: them.Creation,
-			Flags:    them.Flags & shake.Announced,
 			Address:  conn.RemoteAddr().String(),
 			Dialed:   dialed,
 			Since:    time.Now(),
@@ -85,9 +88,9 @@ func newConnection(w *Wire, conn net.Conn, them shake.Name, dialed bool) *connec
 		gone:     make(chan struct{}),
 		sig: signals{
 			in:        make(map[etf.Ref]*peerMonitor),
-			monitored: make(map[etf.Pid]*monitored),
-			out:       make(map[uint64]monitor),
-			number:    make(map[monitor]uint64),
+			monitored: make(map[monitoredKey]*monitored),
+			out:       make(map[etf.Ref]monitor),
+			sentAs:    make(map[monitor]etf.Ref),
 			probes:    make(map[uint64]chan struct{}),
 		},
 	}
@@ -96,9 +99,21 @@ func newConnection(w *Wire, conn net.Conn, them shake.Name, dialed bool) *connec
 	c.liveness = newLiveness(beats, c.isGoPeer)
 	c.queue.try = tryWriter(conn, &c.bytesOut)
 	c.isErgoPeer = them.IsErgo()
+	return c.apply(w.outbound)
+}
+
+// apply sets the policy under which the handshake ran, and returns c. It must precede any other use of c.
+func (c *connection) apply(p policy) *connection {
+	c.policy, c.peer.Flags = p, c.identity.Flags&p.flags
 	c.queue.canFragment = c.has(shake.Fragments) || c.isErgoPeer
 	return c
 }
+
+func (c *connection) isErlangPeer() bool { return !c.isGoPeer && !c.isErgoPeer }
+
+// offers reports whether the peer announced a flag. For some flags that suffices: they state only what a
+// node accepts.
+func (c *connection) offers(flag uint64) bool { return c.identity.Flags&flag != 0 }
 
 // has reports whether both sides announced a distribution flag.
 func (c *connection) has(flag uint64) bool { return c.peer.Flags&flag != 0 }
@@ -177,10 +192,10 @@ func (c *connection) tearDown() {
 	c.sig.closed = true
 	links := c.sig.links.Drain()
 	monitored, out := c.sig.monitored, c.sig.out
-	c.sig.in, c.sig.monitored, c.sig.out, c.sig.number = nil, nil, nil, nil
+	c.sig.in, c.sig.monitored, c.sig.out, c.sig.sentAs = nil, nil, nil, nil
 	c.sig.mu.Unlock()
 	for _, on := range monitored {
-		c.router.RouteDemonitor(c.proxyPid(), on.ref)
+		c.router.RouteDemonitor(on.owner, on.ref)
 	}
 	for _, pair := range links {
 		c.router.RouteUnlink(pair.Local, pair.Remote)

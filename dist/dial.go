@@ -149,6 +149,39 @@ func (w *Wire) dialOnDemand(name string) {
 	}
 }
 
+// connectNow connects to a node for a process that needs it, and returns when ergo has the connection or
+// the attempt has failed. Unlike Dial, it ignores the backoff of a dialer.
+func (w *Wire) connectNow(name string) {
+	ctx, cancel := context.WithTimeoutCause(w.ctx, w.opts.HandshakeTimeout, errHandshakeTimeout)
+	defer cancel()
+	err := w.table.wait(ctx, name, func(s *peerState) bool { return s.connection == nil || s.isUp() })
+	if s := w.table.get(name); err != nil || s.dialBlocked {
+		return
+	}
+	c, err := w.attempt(ctx, name)
+	crossed := errors.Is(err, ErrCrossed) && !errors.Is(err, errSelf)
+	switch {
+	case err != nil && !crossed:
+		w.recordDialFailure(name, err, "")
+	case c != nil && w.table.get(name).dialBlocked: // Disconnect was called meanwhile
+		c.close(ErrDisconnected)
+	default:
+		w.table.wait(ctx, name, func(s *peerState) bool { return s.isUp() || !crossed && s.connection == nil && s.inbound == 0 })
+	}
+}
+
+// attempt makes one attempt to connect to a node, or joins the one in progress. Two concurrent handshakes
+// would replace each other's connection.
+func (w *Wire) attempt(ctx context.Context, name string) (*connection, error) {
+	c, err, _ := w.attempts.Do(name, func() (any, error) {
+		if c := w.table.connection(name); c != nil {
+			return c, nil
+		}
+		return w.connectOnce(ctx, name)
+	})
+	return c.(*connection), err
+}
+
 // startDialer starts the peer's dialer goroutine unless it is running. The table's mutex must be held.
 func (w *Wire) startDialer(name string, s *peerState) {
 	if s.dialer != nil || w.ctx.Err() != nil {
@@ -183,7 +216,7 @@ func (w *Wire) keepConnected(ctx context.Context, name string) {
 	for ctx.Err() == nil {
 		c, err := w.table.connection(name), error(nil)
 		if c == nil {
-			c, err = w.connectOnce(ctx, name)
+			c, err = w.attempt(ctx, name)
 		}
 		delay.min, delay.max = 20*time.Millisecond, w.opts.RedialMax
 		if errors.Is(err, ErrNameTaken) {
@@ -259,9 +292,9 @@ const maxStolenChallenges = 3
 
 // connectAt makes one attempt to connect to a node at an address. It redials to try each cookie, and after
 // a challenge that looks relayed.
-func (w *Wire) connectAt(ctx context.Context, name, address string) (c *connection, err error) {
+func (w *Wire) connectAt(ctx context.Context, name string, to target) (c *connection, err error) {
 	for stolen, refused := 0, 0; ; {
-		c, err = w.dial(ctx, name, address)
+		c, err = w.dial(ctx, name, to)
 		switch {
 		case errors.Is(err, ErrStolen):
 			stolen++
@@ -278,16 +311,16 @@ func (w *Wire) connectAt(ctx context.Context, name, address string) (c *connecti
 }
 
 // dial opens one TCP connection, runs the handshake, and hands the result over to ergo.
-func (w *Wire) dial(ctx context.Context, name, address string) (*connection, error) {
+func (w *Wire) dial(ctx context.Context, name string, to target) (*connection, error) {
 	d := net.Dialer{Timeout: min(dialTimeout, w.opts.HandshakeTimeout)}
-	conn, err := d.DialContext(ctx, "tcp", address)
+	conn, err := d.DialContext(ctx, "tcp", to.address)
 	if err != nil {
 		return nil, err
 	}
 	defer w.dials.begin(conn)()
 	var c *connection
 	if err = w.checkNotConnectedAt(conn.RemoteAddr(), name); err == nil {
-		c, err = w.initiateHandshake(ctx, conn, name)
+		c, err = w.initiateHandshake(ctx, conn, to.policy, name)
 	}
 	if w.dials.reachedSelf(conn) {
 		err = errSelf

@@ -4,19 +4,24 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ergo-services/ergo/etf"
-	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/lib"
 	"github.com/ergo-services/ergo/node"
 )
 
 // handoffHost is the address of ergo's internal listener.
 const handoffHost = "127.0.0.1"
+
+// handoffListener returns ergo's internal listener. ergo cannot pick an ephemeral port, and its default
+// range has the ports that the node's own listeners are likely to use.
+func handoffListener() node.Listener {
+	return node.Listener{Hostname: handoffHost, ListenBegin: 61000 + rand.N[uint16](3000), ListenEnd: 65534}
+}
 
 // handoffTimeout bounds each step of a handoff, all of which are local.
 const handoffTimeout = 2 * time.Second
@@ -115,9 +120,10 @@ var errNotOurs = errors.New("dist: connection was not established by this Wire")
 // handshaker implements node.HandshakeInterface by claiming connections from the handoff.
 type handshaker struct{ w *Wire }
 
+// Init implements node.HandshakeInterface. An error aborts the startup.
 func (h handshaker) Init(name string, _ uint32, _ node.Flags) error {
 	h.w.name = name
-	return nil
+	return h.w.optionsErr
 }
 
 func (h handshaker) Version() node.HandshakeVersion { return 6 }
@@ -192,55 +198,12 @@ func (e *setupLock) end() {
 	}
 }
 
-// registrar implements node.Registrar, which ergo uses to resolve node names.
-//
-// ergo dials in the sender's goroutine, sometimes while it holds its global monitor mutex. The registrar
-// therefore never returns an address: it fails immediately with "no route", and the Wire's own goroutines
-// dial instead (dial.go).
-type registrar struct{ w *Wire }
+// The embedded node.Connection rejects the remaining methods of node.ConnectionInterface, which serve proxy
+// connections.
 
-// Register implements node.Registrar. ergo calls it during startup, after opening its listener and before
-// accepting. An error aborts the startup.
-func (r registrar) Register(ctx context.Context, name string, o node.RegisterOptions) error {
-	if r.w.holdsErgoMu { // registration can be slow, and must not block other nodes in this process
-		ergoMu.Unlock()
-		defer ergoMu.Lock()
-	}
-	r.w.registerErr = r.w.register(ctx, name, o.Port)
-	return r.w.registerErr
-}
-
-// Resolve implements node.Registrar. It fails immediately, and triggers a dial if Allow was called for the
-// node.
-func (r registrar) Resolve(name string) (node.Route, error) {
-	r.w.dialOnDemand(name)
-	return node.Route{}, lib.ErrNoRoute
-}
-
-func (registrar) ResolveProxy(string) (node.ProxyRoute, error) {
-	return node.ProxyRoute{}, lib.ErrProxyNoRoute
-}
-
-func (registrar) RegisterProxy(string, int, node.ProxyFlags) error { return lib.ErrUnsupported }
-func (registrar) UnregisterProxy(string) error                     { return lib.ErrUnsupported }
-
-func (registrar) Config() (node.RegistrarConfig, error) {
-	return node.RegistrarConfig{}, lib.ErrUnsupported
-}
-
-func (registrar) ConfigItem(string) (etf.Term, error) { return nil, lib.ErrUnsupported }
-
-func (registrar) SetConfigUpdateCallback(func(string, etf.Term) error) error {
-	return lib.ErrUnsupported
-}
-
-// The embedded node.Connection rejects the remaining methods of node.ConnectionInterface. Remote spawn is
-// unsupported because it would let any node with the cookie start behaviors here. Proxies are specific to
-// ergo, and no other node supports them.
-
-func (c *connection) SpawnRequest(string, string, gen.RemoteSpawnRequest, ...etf.Term) error {
-	return lib.ErrPeerUnsupported
-}
+// ProxyConnectRequest implements node.ConnectionInterface. ergo calls it if this connection came up while
+// it was looking for one. With this error, it then uses the connection directly.
+func (c *connection) ProxyConnectRequest(node.ProxyConnectRequest) error { return lib.ErrProxyNoRoute }
 
 func (c *connection) ProxyConnectCancel(node.ProxyConnectCancel) error { return lib.ErrUnsupported }
 func (c *connection) Creation() uint32                                 { return c.peer.Creation }

@@ -36,9 +36,9 @@ func FuzzHandshake(f *testing.F) {
 		var l *connection
 		var err error
 		if inbound {
-			l, err = w.acceptHandshake(ctx, conn, new(shake.Name))
+			l, err = w.acceptHandshake(ctx, conn, w.outbound, new(shake.Name))
 		} else {
-			l, err = w.initiateHandshake(ctx, conn, "p@h")
+			l, err = w.initiateHandshake(ctx, conn, w.outbound, "p@h")
 		}
 		require.Error(t, err)
 		require.Nil(t, l)

@@ -21,6 +21,7 @@ type handshake struct {
 	conn    net.Conn
 	lenSize int
 	own     shake.Name // the identity that this node sends
+	policy  policy
 }
 
 // runHandshake calls run, closing conn and returning the context's cause if ctx is done first. The context
@@ -83,8 +84,8 @@ func receiveParsed[T any](h handshake, parse func([]byte) (T, error)) (T, error)
 }
 
 // newIdentity returns this node's identity for one handshake, with a fresh nonce.
-func (w *Wire) newIdentity() shake.Name {
-	own := shake.Name{Flags: shake.Announced, Creation: w.opts.Creation, Name: w.name,
+func (w *Wire) newIdentity(flags uint64) shake.Name {
+	own := shake.Name{Flags: flags, Creation: w.opts.Creation, Name: w.name,
 		Start: shake.Start{Time: uint64(w.started.UnixMicro()), Port: w.port}}
 	rand.Read(own.Nonce[:])
 	return own
@@ -92,8 +93,8 @@ func (w *Wire) newIdentity() shake.Name {
 
 // acceptHandshake runs the handshake as the accepting side (B). It stores the peer's claimed identity in
 // claimed, even if the handshake then fails.
-func (w *Wire) acceptHandshake(ctx context.Context, conn net.Conn, claimed *shake.Name) (*connection, error) {
-	h, err := w.newHandshake(ctx, conn, w.serverTLS)
+func (w *Wire) acceptHandshake(ctx context.Context, conn net.Conn, p policy, claimed *shake.Name) (*connection, error) {
+	h, err := w.newHandshake(ctx, w.serverTLS(conn, p), p)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +120,7 @@ func (w *Wire) acceptHandshake(ctx context.Context, conn net.Conn, claimed *shak
 	if err != nil {
 		return nil, err
 	}
-	c := newConnection(w, h.conn, them, false)
+	c := newConnection(w, h.conn, them, false).apply(p)
 	if err := w.table.install(ctx, w.name, c, answer); err != nil {
 		var rival duplicateNameError
 		switch {
@@ -161,11 +162,11 @@ func (h handshake) sendStatus(status shake.Status, peer string) error {
 
 // initiateHandshake runs the handshake as the initiating side (A). It returns ErrCrossed if an inbound
 // handshake from the peer completes first.
-func (w *Wire) initiateHandshake(ctx context.Context, conn net.Conn, peer string) (*connection, error) {
+func (w *Wire) initiateHandshake(ctx context.Context, conn net.Conn, p policy, peer string) (*connection, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	return runHandshake(ctx, conn, func() (*connection, error) {
-		h, err := w.newHandshake(ctx, conn, w.clientTLS(peer))
+		h, err := w.newHandshake(ctx, w.clientTLS(conn, p, peer), p)
 		if err != nil {
 			return nil, err
 		}
@@ -180,7 +181,7 @@ func (w *Wire) initiateHandshake(ctx context.Context, conn net.Conn, peer string
 		if err != nil {
 			return nil, markIfErlang(them.Name, err)
 		}
-		c := newConnection(w, h.conn, them.Name, true)
+		c := newConnection(w, h.conn, them.Name, true).apply(p)
 		if err := w.table.install(ctx, w.name, c, ""); err != nil {
 			return nil, err
 		}

@@ -84,12 +84,12 @@ const looseBeats = 12
 //
 // If loose is true, the silence timeout is multiplied by twelve, but not beyond the greater of one minute
 // and Options.Silence. The extension is suspended while a local process has a monitor or link across the
-// connection.
+// connection. A DropIn node never extends it, because ergo does not report calls of MonitorNode.
 func (w *Wire) Ease(how func(peer string) (follows, loose bool)) {
 	for _, c := range w.table.connections() {
 		follows, loose := how(c.peer.Name)
 		c.follows.Store(follows)
-		c.loose.Store(loose)
+		c.loose.Store(loose && !w.opts.DropIn)
 	}
 }
 

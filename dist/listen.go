@@ -18,35 +18,61 @@ import (
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
+
+	"github.com/ergo-services/ergo/node"
 )
 
-// register opens the peer listener, registers the name with EPMD, and starts the accept and heartbeat
-// goroutines. ergoPort is the port of ergo's internal listener.
-func (w *Wire) register(ctx context.Context, name string, ergoPort uint16) error {
+// endpoint is one port on which the node accepts peers.
+type endpoint struct {
+	address  string // as in Options.Listen
+	lastPort int    // if set, the ports up to this one are tried in turn
+	policy   policy
+	sockets  multiListener
+}
+
+// register opens the endpoints, registers the name, and starts the accept and heartbeat goroutines. o
+// describes ergo's internal listener.
+func (w *Wire) register(ctx context.Context, name string, o node.RegisterOptions) error {
 	if err := w.checkOwnName(name); err != nil {
 		return err
 	}
 	w.name = name
-	w.handoff.address = net.JoinHostPort(handoffHost, strconv.Itoa(int(ergoPort)))
-	if err := w.listen(ctx); err != nil {
-		return err
+	w.handoff.address = addressOf(handoffHost, o.Port)
+	for _, e := range w.endpoints {
+		if err := w.listen(ctx, e); err != nil {
+			w.closeAll()
+			return err
+		}
 	}
+	w.listener = w.endpoints[0].sockets
+	w.port = uint16(w.listener.Addr().(*net.TCPAddr).Port)
+	w.warnIfLoopbackOnly()
 	context.AfterFunc(ctx, w.stop) // set first, so that cancellation also interrupts the registration
-	if err := w.registerName(); err != nil {
-		w.listener.Close()
+	if err := w.registerName(o); err != nil {
+		w.closeAll()
 		return err
 	}
 	context.AfterFunc(w.ctx, w.closeAll)
-	w.work.Add(1 + len(w.listener))
-	for _, l := range w.listener {
-		go w.accept(l)
+	w.work.Add(1)
+	for _, e := range w.endpoints {
+		for _, l := range e.sockets {
+			w.work.Add(1)
+			go w.accept(l, e.policy)
+		}
 	}
 	go w.heartbeat()
 	return nil
 }
 
-// registerName registers the node with the local EPMD and keeps it registered.
-func (w *Wire) registerName() error {
+// registerName registers the first endpoint with node.Options.Registrar, or else with the local EPMD.
+func (w *Wire) registerName(o node.RegisterOptions) error {
+	o.Port, o.EnableTLS, o.EnableProxy = w.port, w.endpoints[0].policy.tls != nil, false
+	if w.given.Registrar != nil && !w.opts.EPMD.Unlisted {
+		o.EnableTLS = o.EnableTLS || w.opts.TLS != nil
+		if err := w.given.Registrar.Register(w.ctx, w.name, o); err != nil {
+			return fmt.Errorf("dist: register %s: %w", w.name, err)
+		}
+	}
 	if w.opts.EPMD.Off || w.opts.EPMD.Unlisted {
 		return nil
 	}
@@ -55,6 +81,10 @@ func (w *Wire) registerName() error {
 		return err
 	}
 	keeper.Log = w.log
+	// ergo dials an entry with these marks without a client certificate, which Options.TLS requires.
+	if w.opts.TLS == nil && (w.opts.DropIn || o.EnableTLS) {
+		keeper.Entry.Ergo, keeper.Entry.TLS = true, o.EnableTLS
+	}
 	if w.opts.EPMD.NoServe {
 		keeper.ServeAddrs = nil
 	}
@@ -73,34 +103,35 @@ func (w *Wire) registerName() error {
 	return nil
 }
 
-// closeAll closes the listener and every connection when the Wire or the node stops.
+// closeAll closes the listeners and every connection when the Wire or the node stops.
 func (w *Wire) closeAll() {
-	w.listener.Close()
+	for _, e := range w.endpoints {
+		e.sockets.Close()
+	}
 	for _, c := range w.table.connections() {
 		c.close(ErrStopped)
 	}
 }
 
-// listen opens the peer listener on the host in Options.Listen, or else on every local address of the host
-// in the node name. It retries while a host name is unknown or has no local address, because DNS may be
-// updated only after the node starts.
-func (w *Wire) listen(ctx context.Context) error {
-	host, port, err := net.SplitHostPort(cmp.Or(w.opts.Listen, ":0"))
+// listen opens an endpoint on its host, or else on every local address of the host in the node name. It
+// retries while a host name is unknown or has no local address, because DNS may be updated only after the
+// node starts. A DropIn node fails at once, as ergo does.
+func (w *Wire) listen(ctx context.Context, e *endpoint) error {
+	host, service, err := net.SplitHostPort(cmp.Or(e.address, ":0"))
+	port := 0
 	if err == nil {
-		_, err = net.DefaultResolver.LookupPort(ctx, "tcp", port)
+		port, err = net.DefaultResolver.LookupPort(ctx, "tcp", service)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: Listen: %v", ErrOptions, err)
 	}
-	explicit := host != ""
-	if !explicit {
-		host = hostOf(w.name)
-	}
+	exact := host != "" || w.opts.DropIn
+	host = cmp.Or(host, hostOf(w.name))
 	delay, logged := backoff{min: 100 * time.Millisecond, max: w.opts.RedialMax}, ""
 	for {
-		err := w.listenAt(ctx, host, port, explicit)
+		err := w.listenAt(ctx, e, host, port, exact)
 		var unknown *net.DNSError
-		if transient := isAddrUnavailable(err) || errors.As(err, &unknown); !transient || isAddress(host) || ctx.Err() != nil {
+		if transient := isAddrUnavailable(err) || errors.As(err, &unknown); !transient || isAddress(host) || w.opts.DropIn || ctx.Err() != nil {
 			return err
 		}
 		if key := errorKey(err); key != logged {
@@ -113,37 +144,43 @@ func (w *Wire) listen(ctx context.Context) error {
 	}
 }
 
-// listenAt makes one attempt to listen on host. explicit reports whether host comes from Options.Listen.
-func (w *Wire) listenAt(ctx context.Context, host, port string, explicit bool) error {
+// listenAt makes one attempt to open an endpoint on host. Unless exact is set, host may stand for all
+// interfaces.
+func (w *Wire) listenAt(ctx context.Context, e *endpoint, host string, port int, exact bool) error {
 	ips, err := lookupIPs(ctx, host)
 	if err != nil {
 		return fmt.Errorf("dist: listen: %w", err)
 	}
 	var l multiListener
-	if !explicit && standsForMachine(host, ips) {
-		if l, err = listenAll([]string{""}, port); err == nil {
+	if !exact && standsForMachine(host, ips) {
+		if l, err = listenInRange([]string{""}, port, e.lastPort); err == nil {
 			w.log.Info("listening on all interfaces: the host name resolves only to loopback",
 				"host", host, "resolved", ips[0], "hint", "restrict it with Options.Listen (--listen)")
 		}
 	}
 	if l == nil {
-		l, err = listenAll(ips, port)
+		l, err = listenInRange(ips, port, e.lastPort)
 	}
 	switch {
+	case errors.Is(err, syscall.EADDRINUSE) && e.lastPort > port:
+		return fmt.Errorf("%w: %s and all ports up to %d", ErrPortTaken, addressOf(host, uint16(port)), e.lastPort)
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%w: %s", ErrPortTaken, net.JoinHostPort(host, port))
+		return fmt.Errorf("%w: %s", ErrPortTaken, addressOf(host, uint16(port)))
 	case isAddrUnavailable(err):
 		return fmt.Errorf("dist: listen: %w; the address is not local: if peers reach this node through NAT, "+
 			"set a local address with Options.Listen (--listen)", err)
 	case err != nil:
 		return fmt.Errorf("dist: listen: %w", err)
 	}
-	w.listener, w.port = l, uint16(l.Addr().(*net.TCPAddr).Port)
+	e.sockets = l
+	return nil
+}
+
+func (w *Wire) warnIfLoopbackOnly() {
 	if own := hostOf(w.name); !w.opts.EPMD.Unlisted && !isLoopbackHost(own) && !slices.ContainsFunc(w.listenIPs(), isExternal) {
-		w.log.Warn("listening on loopback only: other machines cannot connect", "host", own, "address", l.Addr().String(),
+		w.log.Warn("listening on loopback only: other machines cannot connect", "host", own, "address", w.listener.Addr().String(),
 			"hint", "correct the host's address in /etc/hosts or DNS, or set Options.Listen (--listen)")
 	}
-	return nil
 }
 
 // listenIPs returns the IP addresses on which this node listens.
@@ -192,6 +229,16 @@ func standsForMachine(host string, ips []string) bool {
 // isAddrUnavailable reports whether a listen failed because this machine lacks the address or its family.
 func isAddrUnavailable(err error) bool {
 	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT)
+}
+
+// listenInRange calls listenAll with the first port from first to last that can be used.
+func listenInRange(ips []string, first, last int) (multiListener, error) {
+	for port := first; ; port++ {
+		l, err := listenAll(ips, strconv.Itoa(port))
+		if err == nil || port >= last || isAddrUnavailable(err) {
+			return l, err
+		}
+	}
 }
 
 // listenAll listens on one port at each of the addresses that this machine has.
@@ -266,7 +313,7 @@ func (i *inboundHandshakes) remove(e *list.Element) {
 }
 
 // accept accepts peer connections and starts a handshake goroutine for each.
-func (w *Wire) accept(l net.Listener) {
+func (w *Wire) accept(l net.Listener, p policy) {
 	defer w.work.Done()
 	select {
 	case <-w.attached:
@@ -290,12 +337,12 @@ func (w *Wire) accept(l net.Listener) {
 		}
 		delay = time.Millisecond
 		w.work.Add(1)
-		go w.serveInbound(conn)
+		go w.serveInbound(conn, p)
 	}
 }
 
 // serveInbound runs one inbound handshake and hands the connection over to ergo.
-func (w *Wire) serveInbound(conn net.Conn) {
+func (w *Wire) serveInbound(conn net.Conn, p policy) {
 	defer w.work.Done()
 	ctx, cancel := context.WithTimeoutCause(w.ctx, w.opts.HandshakeTimeout, errHandshakeTimeout)
 	defer cancel()
@@ -304,7 +351,7 @@ func (w *Wire) serveInbound(conn net.Conn) {
 	handshake := w.inbound.add(evict)
 	defer w.inbound.remove(handshake)
 	var them shake.Name
-	c, err := runHandshake(ctx, conn, func() (*connection, error) { return w.acceptHandshake(ctx, conn, &them) })
+	c, err := runHandshake(ctx, conn, func() (*connection, error) { return w.acceptHandshake(ctx, conn, p, &them) })
 	if err != nil {
 		w.recordRejection(them, conn.RemoteAddr(), err) // before the peer sees the close
 		closeNow(conn)

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/paxoskv/paxoskv/dist/internal/control"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 
 	"github.com/ergo-services/ergo/etf"
@@ -78,6 +79,17 @@ func (w *Wire) processByName(name string) gen.Process {
 	return p
 }
 
+// receiver returns the process to which a message is addressed, or nil.
+func (w *Wire) receiver(m *control.Message) gen.Process {
+	switch m.Op {
+	case control.Send:
+		return w.process(m.To.Pid)
+	case control.AliasSend:
+		return w.node.ProcessByAlias(etf.Alias(m.Ref))
+	}
+	return w.processByName(string(m.To.Name))
+}
+
 // mailboxRoom returns the free capacity of a process's mailbox. It returns MaxInt for a process that has
 // exited, so that the send is attempted and fails.
 func (w *Wire) mailboxRoom(pid etf.Pid) int {
@@ -123,9 +135,16 @@ const signalSize = 0
 
 func (o *overflow) busy() bool { return o.waiting.Load() > 0 }
 
+// holds reports whether messages are parked for a process.
+func (o *overflow) holds(to etf.Pid) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.queues[to]) > 0
+}
+
 // send delivers a message, or parks it if the mailbox is full.
 func (o *overflow) send(router node.CoreRouter, from, to etf.Pid, message etf.Term, size int) error {
-	if !o.busy() {
+	if !o.busy() || !o.holds(to) { // ergo passes the message to the process's fallback, if it has one
 		if err := o.route(router, from, to, message); err != lib.ErrProcessMailboxFull {
 			return err
 		}

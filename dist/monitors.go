@@ -1,6 +1,7 @@
 package dist
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/internal/control"
@@ -74,19 +75,24 @@ func (c *connection) MonitorReg(local etf.Pid, remote gen.ProcessID, ref etf.Ref
 }
 
 // monitor sends a monitor request under a new wireRef. ergo's references repeat after 262,144, and two
-// monitors with the same reference would lose a DOWN.
+// monitors with the same reference would lose a DOWN. A process that uses ergo's codec keeps its reference
+// unless that is taken, because the monitored node shows it in Process.IsMonitor.
 func (c *connection) monitor(m monitor) error {
+	keepsRef := c.wire.opts.DropIn && c.wire.usesErgoCodec(c.wire.process(m.by))
 	c.sig.mu.Lock()
 	defer c.sig.mu.Unlock()
 	if c.sig.closed {
 		return lib.ErrNoRoute
 	}
-	n := c.wire.monitors.Add(1)
-	if err := c.signal(m.message(control.Monitor, c.wire.wireRef(n))); err != nil {
+	ref := m.ref
+	if _, taken := c.sig.out[ref]; taken || !keepsRef {
+		ref = c.wire.wireRef(c.wire.monitors.Add(1))
+	}
+	if err := c.signal(m.message(control.Monitor, ref)); err != nil {
 		return err
 	}
-	c.sig.out[n] = m
-	c.sig.number[m] = n
+	c.sig.out[ref] = m
+	c.sig.sentAs[m] = ref
 	return nil
 }
 
@@ -101,26 +107,26 @@ func (c *connection) DemonitorReg(local etf.Pid, remote gen.ProcessID, ref etf.R
 func (c *connection) demonitor(m monitor) error {
 	c.sig.mu.Lock()
 	defer c.sig.mu.Unlock()
-	n, found := c.sig.number[m]
+	ref, found := c.sig.sentAs[m]
 	if !found {
 		return nil
 	}
-	delete(c.sig.number, m)
-	delete(c.sig.out, n)
-	return c.signal(m.message(control.Demonitor, c.wire.wireRef(n)))
+	delete(c.sig.sentAs, m)
+	delete(c.sig.out, ref)
+	return c.signal(m.message(control.Demonitor, ref))
 }
 
 // onDown handles a DOWN from the peer, for a local process's monitor or for a probe.
 func (c *connection) onDown(ref etf.Ref, reason string) {
 	n, ours := c.wire.monitorNumber(ref)
-	if !ours || n == 0 { // 0 is the reply to a heartbeat probe, which needs no handling
+	if ours && n == 0 { // 0 is the reply to a heartbeat probe, which needs no handling
 		return
 	}
 	c.sig.mu.Lock()
-	m, found := c.sig.out[n]
-	delete(c.sig.out, n)
-	delete(c.sig.number, m)
-	if answer, alive := c.sig.probes[n]; alive {
+	m, found := c.sig.out[ref]
+	delete(c.sig.out, ref)
+	delete(c.sig.sentAs, m)
+	if answer, alive := c.sig.probes[n]; alive && ours {
 		delete(c.sig.probes, n)
 		close(answer)
 	}
@@ -136,23 +142,30 @@ func (c *connection) deliverDown(m monitor, reason string) {
 	router, forgotten := c.router, func() bool {
 		return c.router.RouteDemonitor(m.by, m.ref) != lib.ErrMonitorUnknown
 	}
-	if !forgotten() {
-		retryAfter(func() bool { return c.wire.hasMonitor(m) || forgotten() }, settleDelays)
-	}
 	message := gen.MessageDown{Ref: m.ref, Reason: reason}
 	if m.target.Name != "" {
 		message.ProcessID = gen.ProcessID{Name: string(m.target.Name), Node: c.peer.Name}
 	} else {
 		message.Pid = m.target.Pid
 	}
-	c.wire.overflow.sendSignal(router, m.by, m.by, message)
+	deliver := func() { c.wire.overflow.sendSignal(router, m.by, m.by, message) }
+	settled := func() bool { return c.wire.hasMonitor(m) || forgotten() }
+	switch {
+	case forgotten():
+		deliver()
+	case reason == "noproc" && c.wire.usesErgoCodec(c.wire.process(m.by)):
+		whenSettled(settled, deliver)
+	default:
+		retryAfter(settled, settleDelays)
+		deliver()
+	}
 }
 
 // hasMonitor reports whether m is active on any connection.
 func (w *Wire) hasMonitor(m monitor) bool {
 	for _, c := range w.table.connections() {
 		c.sig.mu.Lock()
-		_, found := c.sig.number[m]
+		_, found := c.sig.sentAs[m]
 		c.sig.mu.Unlock()
 		if found {
 			return true
@@ -183,6 +196,21 @@ func retryAfter(try func() (done bool), delays []time.Duration) {
 	})
 }
 
+// whenSettled calls deliver in the background once try returns true, or after the last of settleDelays. It
+// holds back the reply "noproc" that has overtaken its request, so that the process does not find the
+// monitor or link in ergo's lists afterwards. No other signal of the sender can follow that reply.
+func whenSettled(try func() (done bool), deliver func()) {
+	left := len(settleDelays)
+	retryAfter(func() bool {
+		left--
+		done := try()
+		if done || left == 0 {
+			deliver()
+		}
+		return done
+	}, settleDelays)
+}
+
 // afterExitSettles runs f once an exiting process has had time to notify ergo, unless the connection closes
 // first.
 func (c *connection) afterExitSettles(f func()) {
@@ -193,12 +221,19 @@ func (c *connection) afterExitSettles(f func()) {
 	})
 }
 
-// monitored is a local process that the peer's processes monitor. They share a single ergo monitor, because
-// each ergo monitor adds to the cost of a process exit.
+// monitored is an ergo monitor on a local process. The peer's monitors on that process share it, because
+// each ergo monitor adds to the cost of a process exit. If the process uses ergo's codec, each has its own,
+// so that Process.MonitoredBy lists them.
 type monitored struct {
-	pid etf.Pid
-	ref etf.Ref // of the shared ergo monitor
-	by  map[*peerMonitor]bool
+	monitoredKey
+	owner etf.Pid
+	ref   etf.Ref
+	by    map[*peerMonitor]bool
+}
+
+type monitoredKey struct {
+	pid      etf.Pid
+	unshared etf.Ref // the reference of the peer's monitor; zero if the ergo monitor is shared
 }
 
 // peerMonitor is a monitor that a process of the peer has on a local process. name is set if the target was
@@ -218,9 +253,13 @@ func (c *connection) onMonitor(m control.Message) {
 	}
 	pid, found := c.resolveTarget(m.To)
 	x := &peerMonitor{by: m.From.Pid, name: m.To.Name, ref: m.Ref}
+	key := monitoredKey{pid: pid}
+	if c.wire.opts.DropIn && string(m.Ref.Node) == c.peer.Name && c.wire.usesErgoCodec(c.wire.process(pid)) {
+		key.unshared = m.Ref
+	}
 	c.sig.mu.Lock()
 	_, repeated := c.sig.in[m.Ref]
-	on, known := c.sig.monitored[pid]
+	on, known := c.sig.monitored[key]
 	switch {
 	case repeated || c.sig.closed:
 		found = false
@@ -231,8 +270,11 @@ func (c *connection) onMonitor(m control.Message) {
 		found = false
 	default:
 		if !known {
-			on = &monitored{pid: pid, ref: c.wire.wireRef(c.wire.monitors.Add(1)), by: make(map[*peerMonitor]bool)}
-			c.sig.monitored[pid] = on
+			on = &monitored{monitoredKey: key, owner: x.by, ref: key.unshared, by: make(map[*peerMonitor]bool)}
+			if key.unshared == (etf.Ref{}) {
+				on.owner, on.ref = c.proxyPid(), c.wire.wireRef(c.wire.monitors.Add(1))
+			}
+			c.sig.monitored[key] = on
 		}
 		x.on, on.by[x] = on, true
 		c.sig.in[m.Ref] = x
@@ -241,7 +283,7 @@ func (c *connection) onMonitor(m control.Message) {
 	if !found || known {
 		return
 	}
-	c.router.RouteMonitor(c.proxyPid(), pid, on.ref)
+	c.router.RouteMonitor(on.owner, pid, on.ref)
 	if c.wire.process(pid) == nil {
 		c.afterExitSettles(func() { c.onMonitoredDead(on) })
 	}
@@ -273,12 +315,12 @@ func (c *connection) removePeerMonitor(ref etf.Ref) *peerMonitor {
 		delete(c.sig.in, ref)
 		delete(x.on.by, x)
 		if last = len(x.on.by) == 0; last {
-			delete(c.sig.monitored, x.on.pid)
+			delete(c.sig.monitored, x.on.monitoredKey)
 		}
 	}
 	c.sig.mu.Unlock()
 	if last {
-		c.router.RouteDemonitor(c.proxyPid(), x.on.ref)
+		c.router.RouteDemonitor(x.on.owner, x.on.ref)
 	}
 	return x
 }
@@ -296,11 +338,11 @@ func (c *connection) failCall(monitor etf.Ref, why error) {
 func (c *connection) MonitorExit(_, terminated etf.Pid, reason string, ref etf.Ref) error {
 	c.sig.mu.Lock()
 	defer c.sig.mu.Unlock()
-	on := c.sig.monitored[terminated]
+	on := cmp.Or(c.sig.monitored[monitoredKey{terminated, ref}], c.sig.monitored[monitoredKey{pid: terminated}])
 	if on == nil || on.ref != ref {
 		return nil
 	}
-	delete(c.sig.monitored, terminated)
+	delete(c.sig.monitored, on.monitoredKey)
 	reason = c.wire.exitReasons.reason(terminated, reason)
 	var err error
 	for x := range on.by {
@@ -319,8 +361,8 @@ func (c *connection) MonitorExitReg(etf.Pid, gen.ProcessID, string, etf.Ref) err
 // onMonitoredDead sends noproc for the monitors on a process that exited before ergo recorded the shared
 // monitor. It sends nothing if ergo has reported the exit.
 func (c *connection) onMonitoredDead(on *monitored) {
-	c.MonitorExit(c.proxyPid(), on.pid, "noproc", on.ref)
-	c.router.RouteDemonitor(c.proxyPid(), on.ref)
+	c.MonitorExit(on.owner, on.pid, "noproc", on.ref)
+	c.router.RouteDemonitor(on.owner, on.ref)
 }
 
 func (c *connection) postDown(x *peerMonitor, pid etf.Pid, reason string) error {

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
 )
 
@@ -85,32 +84,6 @@ func (w *Wire) SetAddress(name, address string) {
 	w.table.change(name, func(s *peerState) { s.address = address })
 }
 
-// resolve returns a node's listen address. If the lookup fails, it falls back to the address at which the
-// node was found under an alias.
-func (w *Wire) resolve(ctx context.Context, name string) (string, error) {
-	s := w.table.get(name)
-	found := s.aliasAddress
-	alive, host, _ := strings.Cut(name, "@")
-	switch {
-	case s.address != "":
-		return s.address, nil
-	case w.opts.EPMD.Off && found != "":
-		return found, nil
-	case w.opts.EPMD.Fixed && host != hostOf(w.name): // on this host, the fixed port is this node's own
-		return net.JoinHostPort(host, strconv.Itoa(int(w.port))), nil
-	case w.opts.EPMD.Off:
-		return "", fmt.Errorf("%w: %s", ErrNoAddress, name)
-	}
-	port, err := epmd.Lookup(ctx, net.JoinHostPort(host, strconv.Itoa(int(w.opts.EPMD.Port))), alive)
-	if err != nil && found != "" {
-		return found, nil
-	}
-	if errors.Is(err, epmd.ErrUnknownNode) {
-		err = fmt.Errorf("%w: %w", ErrNoAddress, err)
-	}
-	return net.JoinHostPort(host, strconv.Itoa(int(port))), err
-}
-
 // A host can have several names: ALPHA and alpha, the short alpha and alpha.example, and its IP addresses.
 // To Erlang and to the store, each spelling gives a different node name. A node that is requested by such
 // an alias is therefore connected under its real name.
@@ -176,18 +149,18 @@ func (d *selfDialDetector) reachedSelf(conn net.Conn) bool {
 func (w *Wire) connectOnce(ctx context.Context, name string) (*connection, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, w.opts.HandshakeTimeout, errHandshakeTimeout)
 	defer cancel()
-	address, err := w.resolve(ctx, name)
+	to, err := w.resolve(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	c, err := w.connectAt(ctx, name, address)
+	c, err := w.connectAt(ctx, name, to)
 	var other misnamedError
 	switch {
 	case errors.Is(err, errSelf):
 		w.recordAlias(name, w.name)
 	case errors.As(err, &other) && other.isAlias():
 		w.recordAlias(name, other.real)
-		c, err = w.connectRealName(ctx, name, other.real, address)
+		c, err = w.connectRealName(ctx, name, other.real, to.address)
 	}
 	return c, err
 }

@@ -27,7 +27,8 @@ type Options struct {
 	// Listen is the "host:port" on which the node accepts peers. An empty host means every local address
 	// that the host in the node name resolves to. If that host is the machine's own name and resolves only
 	// to loopback, as in Debian's /etc/hosts, an empty host means all interfaces. Port 0, or an empty
-	// Listen, picks a free port.
+	// Listen, picks a free port. The node also listens as node.Options.Listeners specify; if there are any,
+	// an empty Listen adds no listener.
 	Listen string
 	// Addresses maps node names to "host:port" and takes precedence over EPMD. SetAddress updates the
 	// mapping at run time.
@@ -68,8 +69,16 @@ type Options struct {
 	// the process receives. By default a binary becomes []byte and any other term stays Raw. If Plain
 	// returns an error, the message is dropped.
 	Plain func(Raw) (any, error)
+	// DropIn makes the node behave as on ergo's own network stack, as StartNode does. Processes send and
+	// receive the Go values of package etf, including registered types, instead of Raw. The first send, link
+	// or monitor dials a node and waits for the result, and a sender waits while a peer has a backlog. Exit
+	// signals and reasons follow ergo's rules. The store's processes are not affected. DropIn cannot be
+	// combined with Plain.
+	DropIn bool
 	// Log is the logger of this package; default slog.Default(). If it blocks, lines are dropped.
 	Log *slog.Logger
+
+	allowEmptyCookie bool // set by StartNode, because ergo accepts an empty cookie
 }
 
 // EPMD configures the use of EPMD, the Erlang port mapper.
@@ -100,8 +109,11 @@ const (
 
 // withDefaults fills in defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
-	if o.Cookie == "" || slices.Contains(o.FormerCookies, "") {
+	if o.Cookie == "" && !o.allowEmptyCookie || slices.Contains(o.FormerCookies, "") {
 		return o, fmt.Errorf("%w: no cookie: Cookie and each of FormerCookies must be non-empty", ErrOptions)
+	}
+	if o.DropIn && o.Plain != nil {
+		return o, fmt.Errorf("%w: Plain has no effect with DropIn, which decodes every message; set only one of them", ErrOptions)
 	}
 	o.Silence = cmp.Or(o.Silence, defaultSilence)
 	o.HandshakeTimeout = cmp.Or(o.HandshakeTimeout, defaultHandshake)

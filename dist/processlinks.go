@@ -18,6 +18,9 @@ import (
 // under one lock, so that the peer receives changes in the order in which they were made.
 
 func (c *connection) Link(local, remote etf.Pid) error {
+	if c.wire.opts.DropIn && c.isStale(remote.Creation) {
+		return lib.ErrProcessIncarnation
+	}
 	c.sig.mu.Lock()
 	defer c.sig.mu.Unlock()
 	if c.sig.closed {
@@ -102,8 +105,16 @@ func (c *connection) onExit(pair linkset.Pair, reason string) {
 	if !existed {
 		return
 	}
-	c.unlinkInErgo(pair)
-	c.wire.signalExit(c.router, pair.Local, pair.Remote, reason, false)
+	deliver := func() {
+		c.unlinkInErgo(pair)
+		c.wire.signalExit(c.router, pair.Local, pair.Remote, reason, false)
+	}
+	recorded := func() bool { return len(c.wire.node.Links(pair.Remote)) > 0 || c.isClosed() }
+	if reason == "noproc" && c.wire.usesErgoCodec(c.wire.process(pair.Local)) && !recorded() {
+		whenSettled(recorded, deliver)
+	} else {
+		deliver()
+	}
 }
 
 // onLinkedDead sends noproc for a link to a process that exited before ergo recorded the link.
@@ -136,7 +147,8 @@ func (c *connection) unlinkInErgo(pair linkset.Pair) {
 }
 
 // signalExit delivers an exit signal to a local process. explicit is set if the signal comes from exit/2
-// rather than a link; only then is "kill" untrappable.
+// rather than a link; only then is "kill" untrappable. A process that uses ergo's codec gets ergo's rule that
+// a linked process's normal exit ends it too.
 func (w *Wire) signalExit(router node.CoreRouter, to, from etf.Pid, reason string, explicit bool) {
 	p := w.process(to)
 	if p == nil {
@@ -145,18 +157,26 @@ func (w *Wire) signalExit(router node.CoreRouter, to, from etf.Pid, reason strin
 	// ergo clears an exiting process's function fields without a lock. A call at that moment panics, which
 	// only means that the process is already exiting.
 	defer func() { _ = recover() }()
+	asErgo := w.usesErgoCodec(p)
 	switch {
 	case explicit && reason == "kill":
 		p.Kill()
+	case p.TrapExit() && asErgo && !isServer(p): // such as a supervisor, which ignores its mailbox
+		p.Exit(reason)
 	case p.TrapExit():
 		w.overflow.sendSignal(router, from, to, gen.MessageExit{Pid: from, Reason: reason})
-	case reason == "normal":
+	case reason == "normal" && (explicit || !asErgo):
 	default:
 		w.exitReasons.record(to, reason)
 		if p.Exit(reason) == lib.ErrProcessBusy {
 			p.Kill()
 		}
 	}
+}
+
+func isServer(p gen.Process) bool {
+	_, ok := p.Behavior().(gen.ServerBehavior)
+	return ok
 }
 
 // exitReasons records the reasons of exit signals sent to local processes. ergo terminates such a process

@@ -1,6 +1,7 @@
 package dist
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"sync"
@@ -126,6 +127,7 @@ func (q *queue) reserve(b []byte) error {
 func (q *queue) addFragmented(to int, b, message []byte) {
 	q.number++
 	parts := frame.Split(message, q.number, chunkSize)
+	parts.Compressed = bytes.HasPrefix(b[4:], frame.CompressedHeader)
 	q.bytes += parts.Bytes() - len(b)
 	q.add(to, item{parts: parts})
 }

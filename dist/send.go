@@ -3,11 +3,13 @@ package dist
 import (
 	"encoding/binary"
 	"sync"
+	"time"
 
 	"github.com/paxoskv/paxoskv/dist/internal/control"
 	"github.com/paxoskv/paxoskv/dist/internal/ext"
 	"github.com/paxoskv/paxoskv/dist/internal/frame"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -22,29 +24,43 @@ func (c *connection) Send(from gen.Process, to etf.Pid, message etf.Term) error 
 	if c.has(shake.SendSender) {
 		m.From.Pid = from.Self()
 	}
-	return c.postMessage(m, message)
+	return c.postMessage(from, m, message)
 }
 
 func (c *connection) SendReg(from gen.Process, to gen.ProcessID, message etf.Term) error {
-	return c.postMessage(control.Message{Op: control.RegSend, From: control.Who{Pid: from.Self()},
+	return c.postMessage(from, control.Message{Op: control.RegSend, From: control.Who{Pid: from.Self()},
 		To: control.Who{Name: etf.Atom(to.Name)}}, message)
 }
 
 func (c *connection) SendAlias(from gen.Process, to etf.Alias, message etf.Term) error {
 	m := control.Message{Op: control.AliasSend, From: control.Who{Pid: from.Self()}, Ref: etf.Ref(to)}
-	if !c.has(shake.Alias) {
-		if !c.has(shake.AltactSig) {
+	if !c.offers(shake.Alias) {
+		if !c.offers(shake.AltactSig) {
 			return lib.ErrPeerUnsupported
 		}
 		m.Op = control.AltactAlias
 	}
-	return c.postMessage(m, message)
+	return c.postMessage(from, m, message)
 }
 
 // postMessage enqueues a process message. If a gen_server reply cannot be encoded, the caller receives a
 // DOWN instead.
-func (c *connection) postMessage(m control.Message, message etf.Term) error {
-	err := c.post(m, message, true)
+func (c *connection) postMessage(from gen.Process, m control.Message, message etf.Term) (err error) {
+	switch {
+	case !c.wire.opts.DropIn && !c.offers(shake.ExactSend) && !from.Compression():
+		err = c.post(m, message, true)
+	case ergoext.IsOwn(from.Behavior()):
+		m.Exact = c.offers(shake.ExactSend)
+		err = c.post(m, message, true)
+	case !c.wire.opts.DropIn:
+		err = c.postFrom(from, m, message, true)
+	case c.isStale(m.To.Pid.Creation), c.isStale(m.Ref.Creation):
+		return lib.ErrProcessIncarnation
+	case message == nil && (c.isErgoPeer || c.offers(shake.ExactSend)):
+		err = c.postFrom(from, m, noPayload{}, true)
+	default:
+		err = c.postFrom(from, m, ergoTerm{message}, true)
+	}
 	if err != nil && err != lib.ErrNoRoute {
 		if monitor, _ := replyTo(message); monitor != (etf.Ref{}) {
 			c.failCall(monitor, err)
@@ -52,6 +68,14 @@ func (c *connection) postMessage(m control.Message, message etf.Term) error {
 	}
 	return err
 }
+
+// isStale reports whether the creation of a pid or alias is that of another incarnation of the peer.
+func (c *connection) isStale(creation uint32) bool {
+	return creation != 0 && c.peer.Creation != 0 && creation != c.peer.Creation
+}
+
+// noPayload omits the payload of a frame, which is how ergo sends nil.
+type noPayload struct{}
 
 // signal enqueues a control message. It never writes inline, so the caller may hold locks.
 func (c *connection) signal(m control.Message) error { return c.post(m, nil, false) }
@@ -65,12 +89,28 @@ var frames = sync.Pool{New: func() any { return new(make([]byte, 0, 1024)) }}
 // post encodes and enqueues a control message and its payload. An encoding error loses only this message; a
 // full queue disconnects the peer. eager allows an inline write, and requires that the caller hold no lock.
 func (c *connection) post(m control.Message, message etf.Term, eager bool) error {
+	return c.postFrom(nil, m, message, eager)
+}
+
+// postFrom is post for a message of one of the application's processes, if from is set. It applies the
+// process's compression, and on a DropIn node waits for room in the queue.
+func (c *connection) postFrom(from gen.Process, m control.Message, message etf.Term, eager bool) error {
 	buffer := frames.Get().(*[]byte)
 	b, err := c.encode((*buffer)[:0], &m, message)
 	taken := false
 	if err != nil {
 		c.wire.stats.encodeErrors.Add(1)
+		if from != nil && c.wire.opts.DropIn { // as in ergo, whose programs rarely check the result of a send
+			c.wire.limited.Warn("message not sent", "peer", c.peer.Name, "error", err)
+		}
 	} else {
+		if from != nil && from.Compression() && len(b) > from.CompressionThreshold() && c.queue.canFragment && c.offers(shake.Compression) {
+			b = frame.Compress(b, from.CompressionLevel())
+		}
+		if from != nil && c.wire.opts.DropIn {
+			c.pace()
+			defer c.pacing.Unlock()
+		}
 		taken, err = c.queue.push(b, eager)
 		err = c.onEnqueue(err)
 	}
@@ -79,6 +119,19 @@ func (c *connection) post(m control.Message, message etf.Term, eager bool) error
 		frames.Put(buffer)
 	}
 	return err
+}
+
+// maxBacklog is the number of queued bytes above which the application's processes on a DropIn node wait.
+// It is below the backlog at which the store's messages pause.
+const maxBacklog = 4 << 20
+
+// pace waits until the queue has room or the connection is closed, and returns with c.pacing held. The
+// heartbeat closes a connection whose peer stops reading.
+func (c *connection) pace() {
+	c.pacing.Lock()
+	for c.queue.waiting() > min(maxBacklog, c.wire.opts.QueueBytes/4) && !c.isClosed() {
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // onEnqueue handles the result of an enqueue: it counts the frame on success, and disconnects the peer if
@@ -104,16 +157,21 @@ func (c *connection) encode(dst []byte, m *control.Message, message etf.Term) ([
 	if c.queue.canFragment {
 		head, lead = frame.Header, nil
 	}
+	m.AtomReason = c.isErgoPeer || c.wire.opts.DropIn
+	if m.AtomReason && m.Reason == "kill" && c.isErlangPeer() {
+		m.Reason = "killed"
+	}
+	_, omitted := message.(noPayload)
 	b, err := m.Append(append(append(dst, 0, 0, 0, 0), head...))
 	switch {
-	case err != nil:
-	case m.IsMessage():
+	case err != nil, omitted:
+	case m.IsMessage(), m.Op == control.SpawnRequest:
 		start := len(b) + len(lead)
-		if b, err = appendTerm(append(b, lead...), message, 0); err == nil {
+		if b, err = c.appendMessage(append(b, lead...), message); err == nil {
 			err = c.checkDecodable(b[start:])
 		}
 	case m.Payload:
-		b = ext.AppendReason(append(b, lead...), m.Reason)
+		b = m.AppendReason(append(b, lead...))
 	}
 	size := len(b) - 4
 	if err == nil && size > c.wire.opts.MaxFrame {

@@ -11,6 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/ext"
 	"github.com/paxoskv/paxoskv/dist/internal/frame"
 	"github.com/paxoskv/paxoskv/dist/internal/linkset"
+	"github.com/paxoskv/paxoskv/dist/internal/shake"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/lib"
@@ -61,7 +63,7 @@ func (c *connection) next(scanner *frame.Scanner, joiner *frame.Joiner) (b []byt
 		return b, owned, err
 	}
 	b, err = joiner.Join(b)
-	if head := len(frame.Header); len(b) > 0 && b[head] == appFrameTag {
+	if head := len(frame.Header); bytes.HasPrefix(b, frame.Header) && b[head] == appFrameTag {
 		b = b[head:]
 	}
 	return b, true, err
@@ -83,6 +85,13 @@ func (m countingReader) Read(b []byte) (int, error) {
 // handle parses and dispatches one frame. It returns an error only if the connection must be closed; lesser
 // faults drop the message.
 func (c *connection) handle(b []byte, owned bool) error {
+	if c.policy.flags&shake.Compression != 0 && c.queue.canFragment && bytes.HasPrefix(b, frame.CompressedHeader) {
+		whole, err := frame.Decompress(b, c.wire.opts.MaxFrame)
+		if err != nil {
+			return err
+		}
+		b, owned = whole, true
+	}
 	headed := c.queue.canFragment && bytes.HasPrefix(b, frame.Header)
 	if !headed && (len(b) < 2 || b[0] != passThrough || b[1] != ext.Version) {
 		return fmt.Errorf("frame starts with % x", b[:min(len(b), 4)])
@@ -108,7 +117,7 @@ func (c *connection) handle(b []byte, owned bool) error {
 		rest[0] = ext.Version
 	}
 	p := payload{b: rest, owned: owned}
-	if m.Payload && !m.IsMessage() {
+	if m.Payload && !m.IsMessage() && m.Op != control.SpawnRequest {
 		if err := checkIncoming(rest); err != nil {
 			c.dropPayload(err)
 			return nil
@@ -155,6 +164,10 @@ func (c *connection) dispatch(m control.Message, p payload) {
 		c.removePeerMonitor(m.Ref)
 	case control.MonitorExit:
 		c.onDown(m.Ref, m.Reason)
+	case control.SpawnRequest:
+		c.onSpawnRequest(m, p)
+	case control.SpawnReply:
+		c.onSpawnReply(m)
 	}
 }
 
@@ -162,8 +175,10 @@ func (c *connection) dispatch(m control.Message, p payload) {
 // behalf of processes on other nodes.
 func (c *connection) fromPeer(m control.Message) bool {
 	switch m.Op {
-	case control.SpawnReply, control.GroupLeader, control.NodeLink:
+	case control.GroupLeader, control.NodeLink:
 		return false
+	case control.SpawnReply:
+		return m.Spawn.Result.Pid.Node == "" || string(m.Spawn.Result.Pid.Node) == c.peer.Name
 	case control.Unlink:
 		return c.isErgoPeer && string(m.From.Pid.Node) == c.peer.Name
 	case control.MonitorExit:
@@ -174,12 +189,34 @@ func (c *connection) fromPeer(m control.Message) bool {
 
 // onMessage decodes a message and delivers it to a local pid, alias or registered name.
 func (c *connection) onMessage(m control.Message, content payload) {
-	message, err := c.decode(content)
+	w, from, size := c.wire, m.From.Pid, len(content.b)
+	asErgo := false
+	if tooLarge := c.policy.maxMessage > 0 && size > c.policy.maxMessage; w.opts.DropIn || tooLarge {
+		p := w.receiver(&m)
+		switch {
+		case p == nil:
+			w.stats.undelivered.Add(1)
+			return
+		case ergoext.IsOwn(p.Behavior()):
+		case tooLarge:
+			c.dropPayload(fmt.Errorf("%w: %d bytes exceed ProtoOptions.MaxMessageSize", ErrTooLarge, size))
+			return
+		default:
+			asErgo = true
+		}
+		m.Op, m.To.Pid = control.Send, p.Self() // the name may pass to another kind of process
+	}
+	var message etf.Term
+	var err error
+	if asErgo {
+		message, err = c.decodeForErgo(&m, content)
+	} else {
+		message, err = c.decode(content)
+	}
 	if err != nil {
 		c.dropPayload(err)
 		return
 	}
-	w, from, size := c.wire, m.From.Pid, len(content.b)
 	switch {
 	case m.Op == control.Send:
 		err = c.sendPid(from, m.To.Pid, message, size)

@@ -1,6 +1,7 @@
 package dist
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -74,7 +75,8 @@ func (c *connection) checkDecodable(message []byte) (err error) {
 			err = fmt.Errorf("%w: %v", errUndecodable, r)
 		}
 	}()
-	if _, rest, err := etf.Decode(message, nil, etf.DecodeOptions{FlagBigPidRef: true}); err != nil || len(rest) > 0 {
+	// etf.Decode reverses the digits of large integers in place.
+	if _, rest, err := etf.Decode(bytes.Clone(message), nil, etf.DecodeOptions{FlagBigPidRef: true}); err != nil || len(rest) > 0 {
 		return errors.Join(errUndecodable, err)
 	}
 	return nil

@@ -2,6 +2,7 @@ package dist
 
 import (
 	"github.com/paxoskv/paxoskv/dist/internal/ext"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -9,12 +10,16 @@ import (
 )
 
 // spawnSystem starts the processes that Erlang expects on every node: net_kernel, which replies to
-// net_adm:ping, and rex, which rejects remote procedure calls.
+// net_adm:ping, and rex, which rejects remote procedure calls. On a DropIn node the name rex is left to the
+// application, as in ergo.
 func (w *Wire) spawnSystem(n node.Node) error {
-	for name, refusal := range map[string]etf.Tuple{
-		"net_kernel": {etf.Atom("error"), etf.Atom("unsupported")},
-		"rex":        {etf.Atom("badrpc"), etf.Atom("notsup")},
-	} {
+	refusals := map[string]etf.Tuple{"net_kernel": {etf.Atom("error"), etf.Atom("unsupported")}}
+	if !w.opts.DropIn {
+		refusals["rex"] = etf.Tuple{etf.Atom("badrpc"), etf.Atom("notsup")}
+	} else if err := startApplications(n, standIns()); err != nil {
+		return err
+	}
+	for name, refusal := range refusals {
 		if _, err := n.Spawn(name, gen.ProcessOptions{}, &systemServer{node: w.name, refusal: refusal}); err != nil {
 			return err
 		}
@@ -25,7 +30,7 @@ func (w *Wire) spawnSystem(n node.Node) error {
 // systemServer is the gen_server behind net_kernel and rex. It replies to the is_auth call and to OTP's
 // features_request, and rejects every other call.
 type systemServer struct {
-	gen.Server
+	ergoext.Server
 	node    string
 	refusal etf.Tuple
 }
@@ -38,10 +43,6 @@ func (x *systemServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, messag
 		}
 	}
 	return x.refusal, gen.ServerStatusOK
-}
-
-func (*systemServer) HandleCast(*gen.ServerProcess, etf.Term) gen.ServerStatus {
-	return gen.ServerStatusOK
 }
 
 func (x *systemServer) HandleInfo(process *gen.ServerProcess, message etf.Term) gen.ServerStatus {

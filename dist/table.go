@@ -44,6 +44,18 @@ func (s *peerState) empty() bool {
 		s.address == ""
 }
 
+// isUp reports whether ergo has registered the connection, and it is open.
+func (s *peerState) isUp() bool {
+	return s.connection != nil && s.connection.up && !s.connection.isClosed()
+}
+
+func (t *peerTable) isUp(name string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s := t.entries[name]
+	return s != nil && s.isUp()
+}
+
 // change applies f to a name's entry under the mutex and wakes all waiters. It creates the entry if
 // necessary, and deletes it if f leaves it empty.
 func (t *peerTable) change(name string, f func(*peerState)) {

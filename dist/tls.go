@@ -49,11 +49,11 @@ func (w *Wire) certificateName(peer string) string {
 	return hostOf(peer)
 }
 
-// verifyClientHost checks that an inbound peer's certificate is valid for the host in its node name. For
-// outbound connections, crypto/tls does this.
+// verifyClientHost checks that an inbound peer's certificate is valid for the host in its node name, as
+// Options.TLS requires. For outbound connections, crypto/tls does this.
 func (h handshake) verifyClientHost(peer string) error {
 	conn, encrypted := h.conn.(*tls.Conn)
-	if !encrypted {
+	if !encrypted || h.wire.opts.TLS == nil {
 		return nil
 	}
 	state := conn.ConnectionState()
@@ -66,32 +66,44 @@ func (h handshake) verifyClientHost(peer string) error {
 	return nil
 }
 
-// newHandshake prepares conn for the distribution handshake, running the TLS handshake first if TLS is
-// enabled. Handshake messages have a 4-byte length prefix over TLS, and a 2-byte one otherwise.
-func (w *Wire) newHandshake(ctx context.Context, conn net.Conn, wrap func(net.Conn, *tls.Config) *tls.Conn) (handshake, error) {
-	if tcp, ok := conn.(*net.TCPConn); ok {
+// newHandshake prepares conn for the distribution handshake, running the TLS handshake first if conn uses
+// TLS. Handshake messages have a 4-byte length prefix over TLS, and a 2-byte one otherwise.
+func (w *Wire) newHandshake(ctx context.Context, conn net.Conn, p policy) (handshake, error) {
+	if tcp, ok := underlying(conn).(*net.TCPConn); ok {
 		tcp.SetNoDelay(true)
 	}
-	if w.opts.TLS == nil {
-		return handshake{w, conn, 2, w.newIdentity()}, nil
+	h := handshake{wire: w, conn: conn, lenSize: 2, own: w.newIdentity(p.flags), policy: p}
+	if encrypted, ok := conn.(*tls.Conn); ok {
+		if err := encrypted.HandshakeContext(ctx); err != nil {
+			return handshake{}, handshakeError(err)
+		}
+		h.lenSize = 4
 	}
-	encrypted := wrap(conn, w.opts.TLS)
-	if err := encrypted.HandshakeContext(ctx); err != nil {
-		return handshake{}, handshakeError(err)
-	}
-	return handshake{w, encrypted, 4, w.newIdentity()}, nil
+	return h, nil
 }
 
-// serverTLS wraps an inbound connection in TLS and requires a verified client certificate.
-func (w *Wire) serverTLS(conn net.Conn, config *tls.Config) *tls.Conn {
-	return tls.Server(conn, mtls.Server(config, minTLSVersion, tls.RequireAndVerifyClientCert))
+// serverTLS wraps an inbound connection in TLS, if enabled. Options.TLS requires a verified client
+// certificate.
+func (w *Wire) serverTLS(conn net.Conn, p policy) net.Conn {
+	switch {
+	case w.opts.TLS != nil:
+		return tls.Server(conn, mtls.Server(w.opts.TLS, minTLSVersion, tls.RequireAndVerifyClientCert))
+	case p.tls != nil:
+		return tls.Server(conn, p.tls)
+	}
+	return conn
 }
 
-// clientTLS returns a TLS wrapper that verifies the peer's certificate against the host in its node name.
-func (w *Wire) clientTLS(peer string) func(net.Conn, *tls.Config) *tls.Conn {
-	return func(conn net.Conn, config *tls.Config) *tls.Conn {
-		return tls.Client(conn, mtls.Client(config, minTLSVersion, w.certificateName(peer), w.certificateName(w.name)))
+// clientTLS wraps an outbound connection in TLS, if enabled. Options.TLS verifies the peer's certificate
+// against the host in its node name.
+func (w *Wire) clientTLS(conn net.Conn, p policy, peer string) net.Conn {
+	switch {
+	case w.opts.TLS != nil:
+		return tls.Client(conn, mtls.Client(w.opts.TLS, minTLSVersion, w.certificateName(peer), w.certificateName(w.name)))
+	case p.tls != nil:
+		return tls.Client(conn, p.tls)
 	}
+	return conn
 }
 
 const (

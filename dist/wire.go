@@ -1,7 +1,9 @@
 package dist
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -11,8 +13,10 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/status"
 
+	"github.com/ergo-services/ergo"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
+	"golang.org/x/sync/singleflight"
 )
 
 // Wire is the distribution layer of one node. Create it with New, install it in the node's options with
@@ -28,9 +32,16 @@ type Wire struct {
 	attached chan struct{} // closed once node is set
 	ctx      context.Context
 	stop     context.CancelFunc
-	listener multiListener
+	listener multiListener // of the first endpoint
 	port     uint16
 	work     sync.WaitGroup
+
+	given          node.Options // as passed to Plug
+	givenTLS       *tls.Config  // Options.TLS, before it was cloned
+	randomCreation bool         // Options.Creation was not set
+	optionsErr     error        // why given was rejected
+	endpoints      []*endpoint
+	outbound       policy // for dialing, unless a route has settings
 
 	registerErr error // preserved because ergo keeps only the text
 	holdsErgoMu bool  // set if Start is starting ergo, with ergoMu held
@@ -45,6 +56,7 @@ type Wire struct {
 	exitReasons  exitReasons
 	challenges   challenges
 	dials        selfDialDetector
+	attempts     singleflight.Group                   // the outbound attempt for each node name
 	cookies      []string                             // Cookie, then FormerCookies
 	certificates atomic.Pointer[[]status.Certificate] // nil until first inspected
 	frameHandler atomic.Pointer[func(peer string, frame []byte, more bool)]
@@ -59,6 +71,7 @@ type Wire struct {
 
 // New returns a Wire. It opens no socket until the node starts.
 func New(o Options) (*Wire, error) {
+	givenTLS, randomCreation := o.TLS, o.Creation == 0
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
@@ -70,7 +83,12 @@ func New(o Options) (*Wire, error) {
 		started:  time.Now(),
 		attached: make(chan struct{}),
 
+		givenTLS: givenTLS, randomCreation: randomCreation,
 		maxMonitors: maxMonitors, maxLinks: maxLinks,
+	}
+	w.outbound.flags = w.announced(node.Flags{})
+	if o.Cookie == "" {
+		w.log.Warn("the cookie is empty; any node that reaches this one can connect", "hint", "set a long random cookie")
 	}
 	w.ctx, w.stop = context.WithCancel(context.Background())
 	w.overflow.limit, w.overflow.stats, w.overflow.room, w.overflow.process = o.ParkBytes, &w.stats, w.mailboxRoom, w.process
@@ -82,18 +100,25 @@ func New(o Options) (*Wire, error) {
 	return w, nil
 }
 
-// Plug installs the Wire in options, which the caller then passes to node.StartWithContext. It sets
-// Handshake, Proto, Registrar, Creation and Listeners, clears TLS, and adds the Wire to Env. The listener
-// is internal: ergo receives established connections through it, and peers never use it. Plug also disables
-// ergo's anonymous metrics, which ergo would send to its authors' server.
+// Plug installs the Wire in options, which the caller then passes to node.StartWithContext. The Wire
+// takes over the network settings in options; if it cannot apply one, the start fails with ErrOptions. Plug
+// then replaces Handshake, Proto, Registrar, Creation, Listeners and TLS, and adds the Wire to Env. The new
+// listener is internal: ergo receives established connections through it, and peers never use it. Plug also
+// disables ergo's anonymous metrics, which ergo would send to its authors' server.
 //
 // Do not use ergo.StartNode: its system processes reply incorrectly to Erlang's net_kernel.
 func (w *Wire) Plug(options *node.Options) {
+	if earlier, ok := options.Handshake.(handshaker); ok { // options that are reused for a restart
+		g := earlier.w.given
+		options.Handshake, options.Proto, options.Registrar = g.Handshake, g.Proto, g.Registrar
+		options.Creation, options.Listeners, options.TLS = g.Creation, g.Listeners, cmp.Or(options.TLS, g.TLS)
+	}
+	w.optionsErr = w.adopt(*options)
 	options.Handshake = handshaker{w}
 	options.Proto = protocol{w}
 	options.Registrar = registrar{w}
 	options.Creation = w.opts.Creation
-	options.Listeners = []node.Listener{{Hostname: handoffHost}}
+	options.Listeners = []node.Listener{handoffListener()}
 	options.TLS = nil
 	options.System.DisableAnonMetrics = true
 	w.setEnv(options)
@@ -148,6 +173,8 @@ func (w *Wire) running() error {
 // The applications in options start in order once the node is reachable, and Start returns after they have
 // started. An application may therefore wait for other nodes, for example for a quorum of the store.
 // Options.Connect lists the nodes to connect to.
+//
+// Processes receive terms from other nodes as Raw, unless Options.DropIn is set.
 func Start(ctx context.Context, name string, options node.Options, o Options) (*Wire, node.Node, error) {
 	w, err := New(o)
 	if err == nil {
@@ -158,7 +185,9 @@ func Start(ctx context.Context, name string, options node.Options, o Options) (*
 	}
 	applications := options.Applications
 	options.Applications = nil
-	w.Plug(&options)
+	if w.Plug(&options); w.optionsErr != nil {
+		return nil, nil, w.optionsErr
+	}
 	ctx, release := context.WithCancel(ctx) // ergo derives a context from ctx and never cancels it
 	n, err := w.startErgo(ctx, name, options)
 	if err != nil {
@@ -181,7 +210,7 @@ func Start(ctx context.Context, name string, options node.Options, o Options) (*
 		w.Stop()
 		return nil, nil, err
 	}
-	return w, n, nil
+	return w, &startedNode{n, n.(node.CoreRouter), w}, nil
 }
 
 // startAll connects to Options.Connect and starts the applications. Left to ergo, they would start before
@@ -195,6 +224,10 @@ func (w *Wire) startAll(n node.Node, applications []gen.ApplicationBehavior) err
 			return err
 		}
 	}
+	return startApplications(n, applications)
+}
+
+func startApplications(n node.Node, applications []gen.ApplicationBehavior) error {
 	for _, a := range applications {
 		name, err := n.ApplicationLoad(a)
 		if err != nil {
@@ -221,6 +254,9 @@ func (w *Wire) setEnv(options *node.Options) {
 		options.Env = make(map[gen.EnvKey]any)
 	}
 	options.Env[EnvKey] = w
+	if w.opts.DropIn {
+		options.Env[node.EnvKeyVersion] = node.Version{Release: ergo.Version, Prefix: ergo.VersionPrefix, OTP: ergo.VersionOTP}
+	}
 }
 
 // Port returns the port on which this node accepts peers.

@@ -33,14 +33,20 @@ func dial(ctx context.Context, addr string) (net.Conn, error) {
 // Lookup returns the port of a node from the EPMD at addr ("host:4369"). It returns ErrUnknownNode if the
 // name is not registered; any other error means that the query failed.
 func Lookup(ctx context.Context, addr, name string) (port uint16, err error) {
+	e, err := LookupEntry(ctx, addr, name)
+	return e.Port, err
+}
+
+// LookupEntry is like Lookup, but returns the node's whole entry.
+func LookupEntry(ctx context.Context, addr, name string) (e Entry, err error) {
 	err = query(ctx, addr, append([]byte{portRequest}, name...), maxRequestBytes, func(answer []byte) (err error) {
-		port, err = parsePortAnswer(answer, name)
+		e, err = parsePortAnswer(answer, name)
 		return err
 	})
 	if err != nil && !errors.Is(err, ErrUnknownNode) && !errors.Is(err, ErrProtocol) {
 		err = requestError{"look up " + name, err}
 	}
-	return port, err
+	return e, err
 }
 
 // Names returns all nodes registered with the EPMD at addr.
@@ -75,15 +81,15 @@ func parseNames(answer []byte) (entries []Entry, err error) {
 	return nil, err
 }
 
-func parsePortAnswer(answer []byte, name string) (uint16, error) {
+func parsePortAnswer(answer []byte, name string) (Entry, error) {
 	if len(answer) < 2 || answer[0] != portAnswer {
-		return 0, fmt.Errorf("%w: look up %s", ErrProtocol, name)
+		return Entry{}, fmt.Errorf("%w: look up %s", ErrProtocol, name)
 	}
 	if answer[1] != 0 {
-		return 0, fmt.Errorf("%w: %s", ErrUnknownNode, name)
+		return Entry{}, fmt.Errorf("%w: %s", ErrUnknownNode, name)
 	}
 	e, _, err := parseEntry(answer[2:])
-	return e.Port, err
+	return e, err
 }
 
 // Register registers a node with the EPMD at addr. The registration lasts until either side closes the

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"time"
 )
 
@@ -47,15 +48,17 @@ var (
 	ErrProtocol = errors.New("epmd: not the protocol of a port mapper")
 )
 
-// ergoExtra starts the Extra field of a node that runs ergo's own network stack. Other such nodes read there whether
-// it uses TLS, so a lookup returns the field.
-const ergoExtra = "\x11\x3b"
+// ergoExtra starts the Extra field of an ergo node: a magic number and a version. The next byte is 1 if the node
+// uses TLS.
+const ergoExtra = "\x11\x3b\x01"
 
 // Entry is one registered node.
 type Entry struct {
 	Name   string // the part before the @
 	Port   uint16
 	Hidden bool
+	// Ergo marks an ergo node, and TLS one that accepts only TLS. ergo's own network stack dials accordingly.
+	Ergo, TLS bool
 
 	externalHosts string // the node's external addresses, comma-separated, sent in the Extra field; see Server.listenAlso
 }
@@ -92,8 +95,14 @@ func appendEntry(dst []byte, e Entry) []byte {
 	dst = append(dst, kind, 0, 0, highestVersion, 0, highestVersion)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(e.Name)))
 	dst = append(dst, e.Name...)
-	dst = binary.BigEndian.AppendUint16(dst, uint16(len(e.externalHosts)))
-	return append(dst, e.externalHosts...)
+	extra := e.externalHosts
+	switch {
+	case e.Ergo && e.TLS:
+		extra = ergoExtra + "\x01" + extra
+	case e.Ergo:
+		extra = ergoExtra + "\x00" + extra
+	}
+	return append(binary.BigEndian.AppendUint16(dst, uint16(len(extra))), extra...)
 }
 
 // parseEntry is the inverse of appendEntry. It also returns the node's highest protocol version.
@@ -108,6 +117,9 @@ func parseEntry(b []byte) (e Entry, high uint16, err error) {
 	e = Entry{Name: string(b[10 : 10+n]), Port: binary.BigEndian.Uint16(b), Hidden: b[2] == hiddenNode}
 	if extra := b[10+n:]; len(extra) > 2 {
 		e.externalHosts = string(extra[2:min(len(extra), 2+int(binary.BigEndian.Uint16(extra)))])
+	}
+	if rest, ok := strings.CutPrefix(e.externalHosts, ergoExtra); ok && rest != "" {
+		e.Ergo, e.TLS, e.externalHosts = true, rest[0] == 1, rest[1:]
 	}
 	return e, binary.BigEndian.Uint16(b[4:]), nil
 }

@@ -193,9 +193,7 @@ func (s *Server) onLookup(conn net.Conn, name string) {
 		return
 	}
 	e := r.entry
-	if !strings.HasPrefix(e.externalHosts, ergoExtra) {
-		e.externalHosts = ""
-	}
+	e.externalHosts = ""
 	conn.Write(appendEntry([]byte{portAnswer, 0}, e))
 }
 

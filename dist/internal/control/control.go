@@ -4,6 +4,7 @@
 package control
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -57,6 +58,9 @@ const (
 	payloadMonitorExit = 28
 )
 
+// exactSend is the number of a Send with Exact. Only package dist uses it; see shake.ExactSend.
+const exactSend = 122
+
 var (
 	// ErrMalformed reports a control tuple that cannot be parsed. The connection must be closed.
 	ErrMalformed = errors.New("control: malformed message")
@@ -78,7 +82,11 @@ type Message struct {
 	Ref      etf.Ref // of a monitor, or the alias of AliasSend
 	ID       uint64  // of UnlinkID and UnlinkIDAck
 	Reason   string  // of an exit, as text, if it is inside the tuple
-	Payload  bool    // a payload follows: the message, or the reason
+	Payload  bool    // a payload follows: the message, the reason, or the arguments of a SpawnRequest
+
+	Exact      bool   // of a Send: the payload must not pass through ergo's codec
+	AtomReason bool   // for encoding: any reason that fits in an atom is sent as one, as ergo does
+	Spawn      *Spawn // of SpawnRequest and SpawnReply
 }
 
 // form is the layout of one operation variant, with one letter per tuple element; see forms.
@@ -89,7 +97,8 @@ type form struct {
 }
 
 // forms is indexed by the number on the wire. Letters: f from, t to, r reference,
-// i unlink id, a the flags of AltactAlias, s reason, x anything (tokens, unused elements).
+// i unlink id, a the flags of AltactAlias, s reason, x anything (tokens, unused elements). Of a spawn: g group
+// leader, m {Module, Function, Arity}, o options, l the flags of the reply, v result.
 var forms = [...]form{
 	1:  {Link, "ft", false},
 	2:  {Send, "xt", true},
@@ -113,16 +122,17 @@ var forms = [...]form{
 	26: {Exit2, "ft", true},
 	27: {Exit2, "ftx", true},
 	28: {MonitorExit, "ftr", true},
-	29: {SpawnRequest, "rfxxx", true},
-	30: {SpawnRequest, "rfxxxx", true},
-	31: {SpawnReply, "rtxx", false},
-	32: {SpawnReply, "rtxxx", false},
+	29: {SpawnRequest, "rfgmo", true},
+	30: {SpawnRequest, "rfgmox", true},
+	31: {SpawnReply, "rtlv", false},
+	32: {SpawnReply, "rtlvx", false},
 	33: {AliasSend, "fr", true},
 	34: {AliasSend, "frx", true},
 	35: {UnlinkID, "ift", false},
 	36: {UnlinkIDAck, "ift", false},
 
 	altactSend: {AltactAlias, "afr", true}, // for encoding only; altactForm decodes it
+	exactSend:  {Send, "ft", true},
 }
 
 // Parse parses one control tuple without a version byte, and returns the bytes after it, which alias b.
@@ -146,7 +156,7 @@ func Parse(b []byte, intern *ext.Intern) (m Message, rest []byte, err error) {
 	if arity != len(f.layout)+1 {
 		return m, nil, fmt.Errorf("%w: operation %d with %d elements", ErrMalformed, number, arity)
 	}
-	m.Op, m.Payload = f.op, f.payload
+	m.Op, m.Payload, m.Exact = f.op, f.payload, number == exactSend
 	for _, letter := range f.layout {
 		m.element(&r, letter)
 	}
@@ -190,6 +200,11 @@ func (m *Message) element(r *ext.Reader, letter rune) {
 		m.ID = r.Uint()
 	case 's':
 		m.Reason = ext.Reason(r.Last())
+	case 'm', 'o', 'l', 'v':
+		if m.Spawn == nil {
+			m.Spawn = new(Spawn)
+		}
+		m.Spawn.parse(r.Skip(), letter)
 	default:
 		r.Skip()
 	}
@@ -216,7 +231,7 @@ func (m *Message) Append(dst []byte) ([]byte, error) {
 	for _, letter := range layout {
 		var err error
 		switch letter {
-		case 'f':
+		case 'f', 'g':
 			dst, err = m.From.append(dst)
 		case 't':
 			dst, err = m.To.append(dst)
@@ -227,7 +242,9 @@ func (m *Message) Append(dst []byte) ([]byte, error) {
 		case 'a':
 			dst = termfmt.AppendUint(dst, altactAlias)
 		case 's':
-			dst = ext.AppendReason(dst, m.Reason)
+			dst = m.AppendReason(dst)
+		case 'm', 'o', 'l', 'v':
+			dst, err = cmp.Or(m.Spawn, new(Spawn)).append(dst, letter)
 		default: // the cookie, which is always empty
 			dst, err = ext.AppendAtom(dst, "")
 		}
@@ -238,9 +255,21 @@ func (m *Message) Append(dst []byte) ([]byte, error) {
 	return dst, nil
 }
 
+// AppendReason appends the exit reason, without a version byte.
+func (m *Message) AppendReason(dst []byte) []byte {
+	if m.AtomReason {
+		if b, err := ext.AppendAtom(dst, etf.Atom(m.Reason)); err == nil {
+			return b
+		}
+	}
+	return ext.AppendReason(dst, m.Reason)
+}
+
 // number returns the wire number of the variant that encodes m.
 func (m *Message) number() byte {
 	switch {
+	case m.Op == Send && m.From.Pid.ID != 0 && m.Exact:
+		return exactSend
 	case m.Op == Send && m.From.Pid.ID != 0:
 		return sendSender
 	case m.Op == Exit && m.Payload:

@@ -78,6 +78,19 @@ func (r *Reader) Tuple() int {
 	return 0
 }
 
+// List reads a list header and returns the number of elements. A tail follows them, unless the list is
+// empty.
+func (r *Reader) List() int {
+	switch r.number(1) {
+	case termfmt.TagNil:
+		return 0
+	case termfmt.TagList:
+		return r.number(4)
+	}
+	r.fail()
+	return 0
+}
+
 // IsTuple reports whether the next term is a tuple.
 func (r *Reader) IsTuple() bool {
 	tag := r.Peek()

@@ -23,6 +23,9 @@ var ErrFragments = errors.New("frame: malformed or out-of-sequence fragment")
 
 // Fragments iterates over the fragments of one outgoing message.
 type Fragments struct {
+	// Compressed reports that the message had CompressedHeader.
+	Compressed bool
+
 	rest         []byte
 	number, left uint64
 	size         int
@@ -54,6 +57,9 @@ func (f *Fragments) Next(dst []byte) (frame []byte, more bool) {
 	if !f.begun {
 		f.begun, tag, refs = true, tagFirst, []byte{0}
 	}
+	if f.Compressed {
+		tag += compressedOffset
+	}
 	dst = binary.BigEndian.AppendUint32(dst, uint32(fragmentBytes-4+len(refs)+len(part)))
 	dst = append(dst, version, tag)
 	dst = binary.BigEndian.AppendUint64(dst, f.number)
@@ -78,22 +84,24 @@ func NewJoiner(max int) *Joiner { return &Joiner{max: max, partial: make(map[uin
 
 // IsFragment reports whether a frame is a fragment.
 func IsFragment(b []byte) bool {
-	return len(b) > 1 && b[0] == version && (b[1] == tagFirst || b[1] == tagNext)
+	return len(b) > 1 && b[0] == version && (isFirst(b[1]) || b[1] == tagNext || b[1] == tagNext+compressedOffset)
 }
 
-// Join adds a fragment. After the last one it returns the whole message, prefixed with Header; before that
-// it returns nil.
+func isFirst(tag byte) bool { return tag == tagFirst || tag == tagFirst+compressedOffset }
+
+// Join adds a fragment. After the last one it returns the whole message, prefixed with Header or
+// CompressedHeader; before that it returns nil.
 func (j *Joiner) Join(b []byte) ([]byte, error) {
 	if len(b) < fragmentBytes-4 {
 		return nil, ErrFragments
 	}
 	number, left, rest := binary.BigEndian.Uint64(b[2:]), binary.BigEndian.Uint64(b[10:]), b[18:]
 	p := j.partial[number]
-	if b[1] == tagFirst {
+	if isFirst(b[1]) {
 		if p != nil || left == 0 || len(rest) == 0 || rest[0] != 0 {
 			return nil, ErrFragments
 		}
-		p, rest = &partial{b: append([]byte(nil), Header...), left: left}, rest[1:]
+		p, rest = &partial{b: []byte{version, b[1] - tagFirst + tagHeader, 0}, left: left}, rest[1:]
 		j.partial[number] = p
 	}
 	if p == nil || p.left != left {

@@ -30,9 +30,18 @@ const (
 	Handshake23        uint64 = 1 << 24
 	UnlinkID           uint64 = 1 << 25
 	Mandatory25Digest  uint64 = 1 << 26
+	Spawn              uint64 = 1 << 32
 	V4NC               uint64 = 1 << 34
 	Alias              uint64 = 1 << 35
 	AltactSig          uint64 = 1 << 37
+)
+
+// Flags that OTP does not define. Erlang nodes ignore them.
+const (
+	// ExactSend announces that the node accepts control.Message.Exact, and messages without a payload.
+	ExactSend uint64 = 1 << 61
+	// Compression is ergo's flag for a node that accepts frames compressed with gzip.
+	Compression uint64 = 1 << 63
 )
 
 // mandatory25 is the set of flags that OTP 25 made mandatory.
@@ -43,9 +52,9 @@ const mandatory25 = ExtendedReferences | FunTags | NewFunTags | ExtendedPidsPort
 // too.
 const Mandatory = mandatory25 | V4NC | UnlinkID
 
-// Announced is the set of flags that this node announces. It omits PUBLISHED (the node is hidden, so global
-// and rpc ignore it), DIST_HDR_ATOM_CACHE (which saves bytes but needs state) and SPAWN (peers cannot start
-// processes here). With FRAGMENTS, every frame has a distribution header.
+// Announced is the base of the flags that this node announces; its options add Spawn, Compression and
+// ExactSend. It omits PUBLISHED (the node is hidden, so global and rpc ignore it) and DIST_HDR_ATOM_CACHE
+// (which saves bytes but needs state). With FRAGMENTS, every frame has a distribution header.
 const Announced = Mandatory | Mandatory25Digest | DistMonitor | DistMonitorName | Alias |
 	SendSender | ExitPayload | SmallAtomTags | BigSeqtraceLabels | UnicodeIO | AltactSig | Fragments
 
