@@ -38,6 +38,10 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		o.Write(t, dir+"/tick/lib/tick/clock.ex", g.take("defmodule Tick.Clock"))
 		g.take("mix paxos_kv.cluster") // TestMixTaskRunsCluster runs it; here the nodes are those of the test
 
+		for _, example := range []string{"PaxosKV.Client.Store,\n", "join:", "paxos_kv.build"} {
+			g.take(example) // the tests of elixirstore_test.go run these
+		}
+
 		all := make(map[string]*terminal)
 		iex := func(folder, line string) *terminal {
 			return run(folder, "exec "+strings.Replace(strings.TrimSpace(line), "iex", "iex --cookie "+network.Cookie, 1))

@@ -2,8 +2,6 @@ package tests
 
 import (
 	"os"
-	"os/exec"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -54,17 +52,7 @@ func TestMixTaskRunsCluster(t *testing.T) {
 	cmd := o.Command(dir, cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort(), "mix", "paxos_kv.cluster", "--nodes", "2")
 	cmd.Dir = "../clients/elixir"
 	cmd.Env = append(cmd.Env, "MIX_BUILD_PATH="+dir+"/_build")
-	// The task has its own home directory. It needs this user's Go caches, and the Go settings too, because build
-	// flags are part of the cache key.
-	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOENV"} {
-		path, err := exec.Command("go", "env", name).Output()
-		require.NoError(t, err)
-		cmd.Env = append(cmd.Env, name+"="+strings.TrimSpace(string(path)))
-	}
-	build := exec.Command("go", "build", "-o", dir, "./cmd/node") // the task's own build is quick then, however busy the machine is
-	build.Dir = ".."
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	cmd.Env = append(cmd.Env, "PAXOSKV_BINARY="+cluster.Program(t))
 	c := open(t, cmd)
 	c.reads("status page: http://")
 	c.reads("{quorum,true}")

@@ -1,5 +1,5 @@
 defmodule PaxosKV.Client.AloneTest do
-  use ExUnit.Case, async: true
+  use ExUnit.Case, async: false
 
   alias PaxosKV.Client
   alias PaxosKV.Client.Error

@@ -1,12 +1,19 @@
-# The tests with a cluster run if PAXOSKV_NODES names some of its nodes:
+# The tests with a cluster use a private store if its executable can be found or built, or the
+# nodes in PAXOSKV_NODES:
 #
 #     PAXOSKV_NODES=node1@127.0.0.1,node2@127.0.0.1 mix test
 #
 # PAXOSKV_COOKIE is the cluster's cookie, where it is not that of this user.
 case System.get_env("PAXOSKV_NODES", "") do
   "" ->
-    IO.puts("left out: all tests with a cluster; set PAXOSKV_NODES to names of its nodes")
-    ExUnit.start(exclude: [:cluster])
+    try do
+      {:ok, _} = PaxosKV.Client.Store.start_link()
+      ExUnit.start()
+    rescue
+      error in RuntimeError ->
+        IO.puts("left out: all tests with a cluster: " <> error.message)
+        ExUnit.start(exclude: [:cluster])
+    end
 
   names ->
     name = "mix#{System.pid()}@127.0.0.1"

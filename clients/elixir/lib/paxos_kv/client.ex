@@ -30,6 +30,8 @@ defmodule PaxosKV.Client do
 
       config :paxos_kv, nodes: [:"node1@127.0.0.1", :"node2@127.0.0.1"]
 
+  To run the store from your own supervision tree instead, see `PaxosKV.Client.Store`.
+
   ## Results
 
   Functions return `{:ok, value}` or `{:error, reason}` within their `:timeout`. The `!` variants
@@ -352,6 +354,16 @@ defmodule PaxosKV.Client do
   """
   @spec quorum(options) :: {:ok, boolean} | {:error, reason}
   def quorum(options \\ []), do: :paxos_kv.quorum(options)
+
+  @doc """
+  Returns whether the store is reachable and has a quorum. Unlike `quorum/1`, it returns `false`
+  instead of an error, and does not wait for a node.
+
+      iex> PaxosKV.Client.quorum?()
+      true
+  """
+  @spec quorum?() :: boolean
+  def quorum?, do: :paxos_kv.has_quorum()
 
   @doc """
   Returns `:pong` if a node of the store replies, and `:pang` otherwise.

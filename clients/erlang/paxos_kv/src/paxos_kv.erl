@@ -14,7 +14,7 @@
 -export([put/2, put/3, put/4, get/1, get/2, get/3, pid/1, pid/2, pid/3, node/1, node/2, node/3]).
 -export([keys/0, keys/1, fold_keys/2, fold_keys/3, keys_after/1, keys_after/2, info/1, info/2]).
 -export([cluster_size/0, cluster_size/1, nodes/0, nodes/1, nodes_and_cluster_size/0,
-         nodes_and_cluster_size/1, quorum/0, quorum/1, ping/0, ping/1,
+         nodes_and_cluster_size/1, quorum/0, quorum/1, has_quorum/0, ping/0, ping/1,
          resize_cluster/1, resize_cluster/2]).
 -export([subscribe/0, subscribe/1, unsubscribe/0, unsubscribe/1]).
 -export([watch/1, watch/2, watch_all/0, watch_all/1, unwatch/1, lost/2, lost/3]).
@@ -250,6 +250,10 @@ quorum() -> quorum([]).
 %% @doc Returns whether a majority of the members is connected, which puts require.
 -spec quorum(options()) -> {ok, boolean()} | {error, reason()}.
 quorum(Options) -> cluster(quorum, Options).
+
+%% @doc Returns whether the store is reachable and has a quorum. It does not wait for a node.
+-spec has_quorum() -> boolean().
+has_quorum() -> quorum([{no_quorum, return}]) =:= {ok, true}.
 
 %% @equiv ping([])
 -spec ping() -> pong | pang.

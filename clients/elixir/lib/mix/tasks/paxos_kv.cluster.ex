@@ -2,7 +2,8 @@ defmodule Mix.Tasks.PaxosKv.Cluster do
   @shortdoc "Starts a local PaxosKV cluster for development"
 
   @moduledoc """
-  Starts a local PaxosKV cluster for development. It requires Go.
+  Starts a local PaxosKV cluster for development. It finds or builds the executable as
+  `PaxosKV.Client.Store` does.
 
       mix paxos_kv.cluster
       mix paxos_kv.cluster --nodes 5
@@ -15,24 +16,16 @@ defmodule Mix.Tasks.PaxosKv.Cluster do
 
   use Mix.Task
 
-  # In a clone of the repository, the command is built from source next to the client.
-  @repository Path.expand("../../../../..", __DIR__)
+  alias PaxosKV.Client.Store.Binary
 
   @impl true
   def run(arguments) do
-    go =
-      System.find_executable("go") ||
-        Mix.raise("Cannot start a cluster: go is not in PATH. See https://go.dev/doc/install")
-
-    {directory, program} = program()
-    Mix.shell().info("Starting a cluster. The first build takes a minute or two.")
-
     cluster =
-      Port.open({:spawn_executable, go}, [
+      Port.open({:spawn_executable, Binary.find(nil) || Binary.build!()}, [
         :binary,
         :exit_status,
-        cd: directory,
-        args: ["run", program, "local" | arguments]
+        args: ["local" | arguments],
+        env: [{~c"PAXOSKV_BINARY", false}]
       ])
 
     # The shell replies to this command as soon as the nodes are up.
@@ -40,12 +33,6 @@ defmodule Mix.Tasks.PaxosKv.Cluster do
     me = self()
     spawn_link(fn -> for line <- IO.stream(), do: send(me, {:typed, line}) end)
     relay(cluster)
-  end
-
-  defp program do
-    if File.exists?(Path.join(@repository, "cmd/node/main.go")),
-      do: {@repository, "./cmd/node"},
-      else: {File.cwd!(), "github.com/paxoskv/paxoskv/cmd/node@latest"}
   end
 
   defp relay(cluster) do

@@ -1,0 +1,287 @@
+defmodule PaxosKV.Client.Store do
+  @moduledoc """
+  Runs a node of the store as a port of this VM, and connects the client to it.
+
+  ## Development and tests
+
+  Without the option `:name`, the node is a private, empty, in-memory store. Add it to your
+  supervision tree before the children that use the store, or to `test/test_helper.exs`:
+
+      children = [PaxosKV.Client.Store, MyApp.Worker]
+
+      {:ok, _} = PaxosKV.Client.Store.start_link()
+
+  Plain `mix test` and `iex -S mix` then work: distribution is started if necessary, and the node
+  serves EPMD if none is running. Each start gets a new store with a unique name, so concurrent
+  runs share nothing. `start_supervised!(PaxosKV.Client.Store)` gives one synchronous test a store
+  of its own.
+
+  A private store coordinates only the processes of this VM. It replaces the configured `:nodes`
+  while it runs.
+
+  ## Releases
+
+  With `:name`, the node joins a cluster. Run one beside each of three or five instances:
+
+      {PaxosKV.Client.Store,
+       name: "store", join: [:"store@10.0.0.1", :"store@10.0.0.2", :"store@10.0.0.3"], data_dir: "/var/lib/kv"}
+
+  The node has the host and the cookie of this VM, which finds it through EPMD. It also reads the
+  `PAXOSKV_*` environment variables, which a private store ignores.
+
+  ## The executable
+
+  The executable is the first of:
+
+    1. the option `:binary`;
+    2. the environment variable `PAXOSKV_BINARY`;
+    3. the one that `mix paxos_kv.build` has put into this application, and so into a release.
+
+  Under Mix, a missing executable is built on first use if the client is a Git or path dependency
+  and Go is installed.
+
+  The node's log goes to `Logger`. The node stops with this process, and with the VM, even if that
+  is killed. If the node fails, this process exits.
+  """
+
+  use GenServer, shutdown: 10_000
+
+  require Logger
+
+  alias PaxosKV.Client.Store.Binary
+
+  @typedoc "An option of `start_link/1`."
+  @type option ::
+          {:name, atom | String.t()}
+          | {:join, [node]}
+          | {:size, pos_integer}
+          | {:data_dir, Path.t()}
+          | {:buckets, [atom | String.t()]}
+          | {:args, [String.t()]}
+          | {:binary, Path.t()}
+          | {:wait, timeout}
+
+  # How long the node may take to start, and to stop, in milliseconds.
+  @start_timeout 60_000
+  @stop_timeout 6_000
+
+  @levels %{"DEBUG" => :debug, "INFO" => :info, "WARN" => :warning, "ERROR" => :error}
+
+  @doc """
+  Starts the node, and returns when it serves requests. Options:
+
+    * `:name` - the node's name, as `NAME` or `NAME@HOST` (default: a private store)
+    * `:join` - the nodes of the cluster, which may include this one; requires `:name`
+    * `:size` - the number of voting members (default 3); requires `:name`
+    * `:data_dir` - the directory for the node's data (default: in memory); requires `:name`
+    * `:buckets` - buckets to start in addition to the default one
+    * `:args` - further command-line arguments, such as `["--http", "localhost:8080"]`
+    * `:binary` - the path of the executable
+    * `:wait` - how long to wait for a quorum, in milliseconds or `:infinity` (default: 0 with
+      `:name`, because the other nodes may start later, and otherwise 60 seconds)
+
+  The start fails with an exception that has the cause, for example if there is no executable.
+  """
+  @spec start_link([option]) :: GenServer.on_start()
+  def start_link(options \\ []) do
+    options =
+      Keyword.validate!(options, [:name, :join, :size, :data_dir, :buckets, :args, :binary, :wait])
+
+    for option <- [:join, :size, :data_dir], options[option] && !options[:name] do
+      raise ArgumentError, "the option #{inspect(option)} requires the option :name"
+    end
+
+    binary = Binary.find!(options[:binary])
+    GenServer.start_link(__MODULE__, {binary, options}, name: __MODULE__)
+  end
+
+  @impl true
+  def init({binary, options}) do
+    Process.flag(:trap_exit, true)
+    {:ok, _} = Application.ensure_all_started(:paxos_kv)
+    private? = !options[:name]
+    configured = List.wrap(Application.get_env(:paxos_kv, :nodes))
+    # Once distribution is started, the client would connect to the configured nodes.
+    if private?, do: Application.put_env(:paxos_kv, :nodes, [])
+
+    try do
+      unless Node.alive?(), do: start_distribution(private?)
+      node = with_host(options[:name] || unique_name("paxoskv"))
+      port = open(binary, node, options)
+      command(port, "cluster\n")
+      await_start(port, [])
+      others = if private?, do: [], else: configured ++ List.wrap(options[:join])
+      Application.put_env(:paxos_kv, :nodes, Enum.uniq([node | others]))
+      await_quorum(node, Keyword.get(options, :wait, if(private?, do: @start_timeout, else: 0)))
+      if private?, do: check_private(node)
+      {:ok, %{port: port, node: node, configured: configured}}
+    rescue
+      error ->
+        Application.put_env(:paxos_kv, :nodes, configured)
+        reraise error, __STACKTRACE__
+    end
+  end
+
+  defp start_distribution(false = _private?) do
+    raise "cannot start a named store node: the VM is not distributed; start it with " <>
+            "--name or --sname, or omit the option :name for a private store"
+  end
+
+  # A VM that does not listen needs no EPMD, and cannot collide with another VM.
+  defp start_distribution(true = _private?) do
+    name = :"#{unique_name("client")}@127.0.0.1"
+
+    case :net_kernel.start(name, %{name_domain: :longnames, dist_listen: false}) do
+      {:ok, _} -> :ok
+      {:error, why} -> raise "cannot start distribution: #{inspect(why)}; start the VM with --name"
+    end
+  end
+
+  defp unique_name(prefix), do: "#{prefix}-#{System.pid()}-#{:erlang.phash2(make_ref())}"
+
+  defp with_host(name) do
+    [_, host] = String.split(Atom.to_string(node()), "@")
+    if "#{name}" =~ "@", do: :"#{name}", else: :"#{name}@#{host}"
+  end
+
+  # The node's shell reads the port. It exits at the end of its input, which the operating system
+  # signals however the VM exits.
+  defp open(binary, node, options) do
+    flags = [
+      size: if(options[:name], do: options[:size], else: 1),
+      "log-level": if(!options[:name], do: :warn),
+      "data-dir": options[:data_dir],
+      join: List.wrap(options[:join]) -- [node],
+      bucket: options[:buckets]
+    ]
+
+    args = for {flag, values} <- flags, value <- List.wrap(values), do: "--#{flag}=#{text(value)}"
+
+    Port.open({:spawn_executable, binary}, [
+      :binary,
+      :exit_status,
+      :stderr_to_stdout,
+      line: 65_536,
+      args: ["#{node}", "--no-shell=false"] ++ args ++ Keyword.get(options, :args, []),
+      env: environment(options)
+    ])
+  end
+
+  # The store drops the prefix of an Elixir alias from the bucket of a request.
+  defp text(value), do: String.replace_prefix("#{value}", "Elixir.", "")
+
+  # The cookie is in the environment, because other users can read a command line.
+  defp environment(options) do
+    unset =
+      for {"PAXOSKV_" <> rest = name, _} <- System.get_env(),
+          rest != "COOKIE" and (rest == "BINARY" or !options[:name]),
+          do: {to_charlist(name), false}
+
+    [{~c"PAXOSKV_COOKIE", Atom.to_charlist(Node.get_cookie())} | unset]
+  end
+
+  # The shell replies to its first command when the node is up.
+  defp await_start(port, output) do
+    receive do
+      {^port, {:data, {_, line}}} ->
+        if line =~ "{quorum,",
+          do: output |> Enum.reverse() |> Enum.each(&log/1),
+          else: await_start(port, [line | output])
+
+      {^port, {:exit_status, status}} ->
+        fail("it exited with status #{status}", output)
+
+      {:EXIT, ^port, reason} ->
+        fail("its port closed with #{inspect(reason)}", output)
+    after
+      @start_timeout -> fail("it did not reply within #{@start_timeout} ms", output)
+    end
+  end
+
+  @spec fail(String.t(), [String.t()]) :: no_return
+  defp fail(cause, output),
+    do: raise("cannot start the store node: #{Enum.join([cause | Enum.reverse(output)], "\n")}")
+
+  # Unlike Port.command/2, a message to a closed port does not raise.
+  defp command(port, line), do: send(port, {self(), {:command, line}})
+
+  defp await_quorum(_node, 0), do: :ok
+
+  defp await_quorum(node, timeout) do
+    with {:error, reason} <- :paxos_kv.wait_for_quorum(timeout) do
+      raise "the store node #{node} has no quorum after #{timeout} ms: #{inspect(reason)}; " <>
+              "check that the nodes in :join are running"
+    end
+  end
+
+  # The client uses any store that the VM is connected to, so it must not have a choice.
+  defp check_private(node) do
+    case Enum.filter(Node.list(:hidden) -- [node], &store?/1) do
+      [] ->
+        :ok = :net_kernel.monitor_nodes(true)
+        Enum.each(Enum.take(Node.list(), 1), &send(self(), {:nodeup, &1}))
+
+      [other | _] ->
+        raise "cannot use a private store: this VM is connected to the store node #{other}; " <>
+                "remove #{inspect(__MODULE__)}, or pass :name and :join"
+    end
+  end
+
+  defp store?(node), do: :paxos_kv.ping(at: node, no_quorum: :return, timeout: 200) == :pong
+
+  @impl true
+  def handle_info({port, {:data, {_, line}}}, %{port: port} = state) do
+    log(line)
+    {:noreply, state}
+  end
+
+  def handle_info({port, {:exit_status, status}}, %{port: port} = state),
+    do: {:stop, {:store_exited, status}, %{state | port: nil}}
+
+  def handle_info({:EXIT, port, reason}, %{port: port} = state),
+    do: {:stop, {:store_exited, reason}, %{state | port: nil}}
+
+  def handle_info({:nodeup, other}, state) do
+    Logger.warning(
+      "paxos_kv: #{other} has connected, but does not share the locks and names of this VM's " <>
+        "private store; pass :name and :join to #{inspect(__MODULE__)} to form a cluster"
+    )
+
+    :ok = :net_kernel.monitor_nodes(false)
+    {:noreply, state}
+  end
+
+  def handle_info(_, state), do: {:noreply, state}
+
+  defp log(line) do
+    case Regex.run(~r/^time=\S+ level=(\w+) (.*)/, line) do
+      [_, level, text] -> Logger.log(Map.get(@levels, level, :info), "paxos_kv: store: " <> text)
+      nil -> Logger.warning("paxos_kv: store: " <> line)
+    end
+  end
+
+  # Waits for the exit, so that a restart finds the name and the data directory free.
+  @impl true
+  def terminate(_, %{port: port} = state) do
+    restore_nodes(state.configured)
+
+    if port do
+      command(port, "exit\n")
+
+      receive do
+        {^port, {:exit_status, _}} -> :ok
+      after
+        @stop_timeout -> :ok
+      end
+    end
+
+    Node.disconnect(state.node)
+  end
+
+  # The application controller may be waiting for this process to stop. It then serves the call later.
+  defp restore_nodes(nodes) do
+    Application.put_env(:paxos_kv, :nodes, nodes, timeout: 100)
+  catch
+    :exit, _ -> :ok
+  end
+end
