@@ -134,6 +134,15 @@ func (c *coder) readUvarint() uint64 {
 		c.pos++
 		return uint64(c.buf[c.pos-1])
 	}
+	// A ballot counter is a time in microseconds, which takes eight bytes. Join their groups of seven bits without a loop.
+	if c.left() >= 8 {
+		if x := binary.LittleEndian.Uint64(c.buf[c.pos:]); x&0x8080808080808080 == 0x0080808080808080 {
+			c.pos += 8
+			x = x&0x007f007f007f007f | x&0x7f007f007f007f00>>1
+			x = x&0x00003fff00003fff | x&0x3fff00003fff0000>>2
+			return x&0x000000000fffffff | x&0x0fffffff00000000>>4
+		}
+	}
 	v, n := binary.Uvarint(c.buf[c.pos:])
 	c.skip(n)
 	return v

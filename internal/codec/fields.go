@@ -21,8 +21,16 @@ const (
 )
 
 func (c *coder) ballot(b *paxos.Ballot) {
-	c.uvarint(&b.Counter)
-	c.id(&b.Proposer)
+	switch {
+	case c.reading:
+		b.Counter = c.readUvarint()
+		c.readID(&b.Proposer)
+	case *b == paxos.Ballot{}: // most messages have several
+		c.buf = append(c.buf, 0, 0)
+	default:
+		c.write(b.Counter)
+		c.id(&b.Proposer)
+	}
 }
 
 // Flags of an entry.
