@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // Ballot numbers a Paxos round. Ballots are totally ordered and unique: a proposer never repeats a counter within an
@@ -29,7 +30,9 @@ func (b Ballot) Compare(o Ballot) int {
 }
 
 // Less reports whether b is lower than o.
-func (b Ballot) Less(o Ballot) bool { return b.Compare(o) < 0 }
+func (b Ballot) Less(o Ballot) bool {
+	return b.Counter < o.Counter || b.Counter == o.Counter && b.Proposer.Compare(o.Proposer) < 0
+}
 
 // String returns COUNTER.PROPOSER, or "-" for the zero ballot.
 func (b Ballot) String() string {
@@ -67,7 +70,7 @@ func (n NodeID) IsZero() bool { return n == NodeID{} }
 
 // Compare orders IDs by name, then by incarnation.
 func (n NodeID) Compare(o NodeID) int {
-	if c := cmp.Compare(n.Name, o.Name); c != 0 {
+	if c := strings.Compare(n.Name, o.Name); c != 0 {
 		return c
 	}
 	return cmp.Compare(n.Incarnation, o.Incarnation)

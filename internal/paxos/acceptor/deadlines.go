@@ -1,13 +1,11 @@
 package acceptor
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
-
 // maxDeadlinesPerStep is the maximum number of deadlines that one call of Expire handles. A million may pass at
 // once.
 const maxDeadlinesPerStep = 1000
 
 // Before orders ties by their deadlines.
-func (w *watched) Before(o *watched) bool { return w.deadline < o.deadline }
+func (w *watched) Before(o *watched) bool { return w.tie.Deadline < o.tie.Deadline }
 
 // Place returns where the tie's index in the deadline heap is stored: see containers.IndexedHeap.
 func (w *watched) Place() *int { return &w.place }
@@ -19,7 +17,7 @@ func (a *Acceptor) UntilDeadline(now int64) (left int64, any bool) {
 	if d.Len() == 0 {
 		return 0, false
 	}
-	return max(d.First().deadline-now+a.ties.ahead, 0), true
+	return max(d.First().tie.Deadline-now+a.ties.ahead, 0), true
 }
 
 // Expire requests the erasure of entries whose deadline has passed: see TakeErasures. A quorum decides whether
@@ -31,6 +29,6 @@ func (a *Acceptor) Expire(now int64) {
 		}
 		w := a.ties.watched.deadlines.First()
 		a.ties.watched.deadlines.Remove(w)
-		a.requestErasure(paxos.Tie{Kind: paxos.TieTime, Deadline: w.deadline}, w)
+		a.requestErasure(w.tie, w)
 	}
 }

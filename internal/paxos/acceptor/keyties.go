@@ -48,6 +48,9 @@ func (x *keyTies) endSweep() {
 	x.overflowed = false
 }
 
+// HasTiesToRead reports whether ties to keys are queued for NextTieToRead.
+func (a *Acceptor) HasTiesToRead() bool { return !a.ties.keys.unread.Empty() }
+
 // NextTieToRead returns the next queued tie to a key whose target entry this acceptor does not store, or false
 // if there is none.
 func (a *Acceptor) NextTieToRead() (paxos.Tie, bool) {

@@ -36,11 +36,12 @@ const (
 
 // write appends the row of a record and returns its position, or false if no page can be added.
 func (s *rows) write(r *record) (place uint32, ok bool) {
-	b := s.page(maxRowOverhead + len(r.key) + len(r.held.Entry.Value) + maxPromiseOverhead + len(r.promised.Proposer.Name))
-	if b == nil {
+	page := s.page(maxRowOverhead + len(r.key) + len(r.held.Entry.Value) + maxPromiseOverhead + len(r.promised.Proposer.Name))
+	if page == nil {
 		return 0, false
 	}
-	place = uint32(len(s.pages)-1)<<pageBits | uint32(len(*b))
+	b := *page
+	place = uint32(len(s.pages)-1)<<pageBits | uint32(len(b))
 	e, flags := r.held.Entry, byte(0)
 	if r.held.Own {
 		flags |= rowOwn
@@ -56,17 +57,18 @@ func (s *rows) write(r *record) (place uint32, ok bool) {
 	if r.promised != r.held.Ballot {
 		flags |= rowPromise
 	}
-	*b = append(appendText(*b, string(r.key)), flags)
+	b = append(appendText(b, string(r.key)), flags)
 	for _, x := range with {
-		*b = binary.AppendUvarint(*b, x.Counter)
-		*b = binary.AppendUvarint(*b, s.proposers.number(x.Proposer))
+		b = binary.AppendUvarint(b, x.Counter)
+		b = binary.AppendUvarint(b, s.proposers.number(x.Proposer))
 	}
-	*b = appendText(binary.AppendUvarint(*b, uint64(r.held.Epoch)), string(e.Value))
+	b = appendText(binary.AppendUvarint(b, uint64(r.held.Epoch)), string(e.Value))
 	if flags&rowPromise != 0 {
-		*b = binary.AppendUvarint(*b, r.promised.Counter)
-		*b = appendText(*b, r.promised.Proposer.Name)
-		*b = binary.AppendUvarint(*b, r.promised.Proposer.Incarnation)
+		b = binary.AppendUvarint(b, r.promised.Counter)
+		b = appendText(b, r.promised.Proposer.Name)
+		b = binary.AppendUvarint(b, r.promised.Proposer.Incarnation)
 	}
+	*page = b
 	s.written++
 	return place, true
 }

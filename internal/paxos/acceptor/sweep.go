@@ -29,9 +29,8 @@ func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 	var keys []paxos.Tie
 	disconnected := make(map[string]struct{})
 	for checked := 0; g.swept < tieParts && checked < maxTiesPerSweep; g.swept++ {
-		part := g.watched.parts[g.swept].Items
-		checked += len(part)
-		for d, w := range part {
+		for d, w := range g.watched.in(g.swept, g.swept+1) {
+			checked++
 			if _, up := g.nodes[d.Node]; d.Node != "" && !up && !w.gone && (w.monitored || d.Kind == paxos.TieNode) {
 				disconnected[d.Node] = struct{}{}
 			}

@@ -70,7 +70,9 @@ func TestTiesSpreadEvenlyOverParts(t *testing.T) {
 	} {
 		var parts [tieParts]int
 		for i := range n {
-			parts[tiePart(tie(i))]++
+			g := tie(i)
+			part, _ := hashTie(&g)
+			parts[part]++
 		}
 		for _, in := range parts {
 			require.InDelta(t, 100, in, 60, name)

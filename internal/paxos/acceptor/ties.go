@@ -92,8 +92,8 @@ func (g *ties) inStartupGrace(name string) bool {
 // worst returns the worst state among ds: gone, then suspect, then holds.
 func (g *ties) worst(now int64, ds []paxos.Tie) paxos.TieState {
 	s := paxos.Holds
-	for _, d := range ds {
-		s = max(s, g.state(now, d))
+	for i := range ds {
+		s = max(s, g.state(now, ds[i]))
 	}
 	return s
 }
@@ -136,7 +136,7 @@ func (g *ties) unwatch(key paxos.Key, old, next *paxos.Entry, out *paxos.Output)
 		}
 		w.keys.remove(key)
 		if w.keys.empty() {
-			g.forget(d)
+			g.forget(w)
 			if w.monitored {
 				out.Monitors = append(out.Monitors, paxos.MonitorChange{Tie: d, Off: true})
 			}
@@ -144,13 +144,14 @@ func (g *ties) unwatch(key paxos.Key, old, next *paxos.Entry, out *paxos.Output)
 	}
 }
 
-func (g *ties) forget(d paxos.Tie) {
-	g.watched.remove(d)
+func (g *ties) forget(w *watched) {
+	g.watched.remove(w)
+	d := &w.tie
 	if d.Kind != paxos.TieKey {
 		return
 	}
 	key := paxos.Key(d.Subject)
-	if rest := slices.DeleteFunc(g.byKey.Items[key], func(x paxos.Tie) bool { return x == d }); len(rest) > 0 {
+	if rest := slices.DeleteFunc(g.byKey.Items[key], func(x paxos.Tie) bool { return x == *d }); len(rest) > 0 {
 		g.byKey.Set(key, rest)
 	} else {
 		g.byKey.Delete(key)

@@ -1,6 +1,7 @@
 package acceptor
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/containers"
@@ -9,6 +10,9 @@ import (
 
 // watched is the local state of one tie, shared by all entries that have it.
 type watched struct {
+	tie paxos.Tie
+	// next is another tie with the same hash, or nil.
+	next *watched
 	gone bool
 	// monitored is set once a monitor was requested for the process. swept is set once a sweep has seen the
 	// tie; the next sweep then ends a delegation.
@@ -20,9 +24,8 @@ type watched struct {
 	// round is the pass in which a tie to a key was last queued: see keyTies.
 	round bool
 	keys  keySet
-	// deadline is the deadline of a TieTime, and place its index in the deadline heap.
-	deadline int64
-	place    int
+	// place is the index of a TieTime in the deadline heap.
+	place int
 }
 
 func (w *watched) startMonitor(d paxos.Tie, out *paxos.Output) {
@@ -36,26 +39,43 @@ const tieParts = 256
 // watchedTies is the set of watched ties. It is partitioned by hash, so that a sweep of a million ties can be
 // spread over several steps.
 type watchedTies struct {
-	parts [tieParts]containers.Map[paxos.Tie, *watched]
+	parts [tieParts]containers.Map[uint64, *watched]
 	n     int
+	// last is the result of the latest lookup, because a step looks up its tie several times.
+	last *watched
 	// gone counts the ties marked as gone. It is usually 0, which saves a lookup in ties.state.
 	gone int
 	// deadlines is a min-heap of the deadlines that this node has not seen pass.
 	deadlines containers.IndexedHeap[*watched]
 }
 
-// tiePart returns the partition of a tie.
-func tiePart(g paxos.Tie) int {
-	return int(paxos.Mix(uint64(g.Deadline)+paxos.Hash(paxos.Key(g.Subject))) % tieParts)
+// hashTie returns the partition of a tie, and its key there. The map's own hash of a whole tie would take several times
+// as long.
+func hashTie(g *paxos.Tie) (part int, hash uint64) {
+	h := paxos.Mix(uint64(g.Deadline) + paxos.Hash(paxos.Key(g.Subject)))
+	return int(h % tieParts), h + g.Rev.Counter + uint64(g.Creation)
 }
 
 // get returns nil if a tie is not watched.
-func (s *watchedTies) get(g paxos.Tie) *watched { return s.parts[tiePart(g)].Items[g] }
+func (s *watchedTies) get(g paxos.Tie) *watched {
+	if s.last != nil && s.last.tie == g {
+		return s.last
+	}
+	part, hash := hashTie(&g)
+	for w := s.parts[part].Items[hash]; w != nil; w = w.next {
+		if w.tie == g {
+			s.last = w
+			return w
+		}
+	}
+	return nil
+}
 
 // add adds a tie that is not watched yet.
 func (s *watchedTies) add(g paxos.Tie) *watched {
-	w := &watched{deadline: g.Deadline}
-	s.parts[tiePart(g)].Set(g, w)
+	part, hash := hashTie(&g)
+	w := &watched{tie: g, next: s.parts[part].Items[hash]}
+	s.parts[part].Set(hash, w)
 	if g.Kind == paxos.TieTime {
 		s.deadlines.Add(w)
 	}
@@ -72,35 +92,51 @@ func (s *watchedTies) markGone(w *watched) {
 }
 
 // remove removes a watched tie.
-func (s *watchedTies) remove(g paxos.Tie) {
-	part := &s.parts[tiePart(g)]
-	w := part.Items[g]
+func (s *watchedTies) remove(w *watched) {
 	if w.gone {
 		s.gone--
 	}
 	s.deadlines.Remove(w)
-	part.Delete(g)
-	s.n--
+	s.n, s.last = s.n-1, nil
+	part, hash := hashTie(&w.tie)
+	switch before := s.parts[part].Items[hash]; {
+	case before != w:
+		for before.next != w {
+			before = before.next
+		}
+		before.next = w.next
+	case w.next != nil:
+		s.parts[part].Set(hash, w.next)
+	default:
+		s.parts[part].Delete(hash)
+	}
 }
 
-// all returns all ties, in any order.
-func (s *watchedTies) all() func(yield func(paxos.Tie, *watched) bool) {
+// in yields the ties of the partitions from first up to end, in any order.
+func (s *watchedTies) in(first, end int) iter.Seq2[paxos.Tie, *watched] {
 	return func(yield func(paxos.Tie, *watched) bool) {
-		for i := range s.parts {
-			for g, w := range s.parts[i].Items {
-				if !yield(g, w) {
-					return
+		for i := first; i < end; i++ {
+			for _, w := range s.parts[i].Items {
+				for ; w != nil; w = w.next {
+					if !yield(w.tie, w) {
+						return
+					}
 				}
 			}
 		}
 	}
 }
 
+// all yields all ties, in any order.
+func (s *watchedTies) all() iter.Seq2[paxos.Tie, *watched] { return s.in(0, tieParts) }
+
 // keySet is a set of keys. Most sets have one key, of a process that registers a name.
 // Small sets are kept in a slice, which takes a tenth of the memory of a map.
 type keySet struct {
-	few  []paxos.Key
-	many containers.Map[paxos.Key, struct{}]
+	few []paxos.Key
+	// first backs few until it has a second key, so a keySet must not be copied.
+	first [1]paxos.Key
+	many  containers.Map[paxos.Key, struct{}]
 }
 
 // fewKeys is the maximum number of keys that a keySet keeps in a slice.
@@ -110,9 +146,13 @@ func (s *keySet) add(key paxos.Key) {
 	switch {
 	case s.many.Items != nil:
 		s.many.Set(key, struct{}{})
+	case s.few == nil:
+		s.few = append(s.first[:0], key)
 	case slices.Contains(s.few, key):
 	case len(s.few) < fewKeys:
-		s.few = append(s.few, key)
+		if s.few = append(s.few, key); len(s.few) > 1 {
+			s.first[0] = "" // few has moved
+		}
 	default:
 		for _, k := range append(s.few, key) {
 			s.many.Set(k, struct{}{})

@@ -378,7 +378,7 @@ func (n *Node) drain(out *paxos.Output) {
 			n.runVolatile(out, func(w *paxos.Output) { n.proposer.Missed(m, w) })
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnMissed(m, w) }, out)
 		default:
-			if !n.readNext(out) && !n.eraseNext(out) {
+			if !(n.Acceptor.HasTiesToRead() && n.readNext(out)) && !n.eraseNext(out) {
 				return
 			}
 		}

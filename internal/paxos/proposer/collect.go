@@ -37,11 +37,14 @@ func (p *Proposer) scheduleCollect(o *op) {
 		return
 	}
 	b := &pendingCollect{key: o.req.Key, ballot: o.ballot, entry: o.plan.propose, due: p.monotonic}
-	b.missing = slices.Clone(p.members)
-	if o.voted { // a fast round: both promisers have voted
-		o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) { b.vote(n) })
-	} else {
-		o.accepts.Each(func(n paxos.NodeID, _ *struct{}) { b.vote(n) })
+	for _, n := range p.members {
+		voted := o.accepts.Of(n) != nil
+		if o.voted { // a fast round: both promisers have voted
+			voted = o.promises.Of(n) != nil
+		}
+		if !voted {
+			b.missing = append(b.missing, n)
+		}
 	}
 	if len(b.missing) > 0 {
 		p.collects.open.Set(b.ballot.Counter, b)
