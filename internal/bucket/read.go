@@ -9,20 +9,17 @@ import (
 
 // Read returns the chosen value of q.Key, or ErrNotFound. It blocks until then, or until ctx is done.
 func Read(ctx context.Context, b *Bucket, q Query) (Answer, error) {
-	a, key, bytes, err := readFromMemory(b, &q)
-	if err != nil || key == "" {
-		return a, err
-	}
 	var read PendingRead
-	read.submit(ctx, b, key, bytes, q.Policy)
+	read.begin(ctx, b, &q)
 	return read.Wait(ctx)
 }
 
 // PendingRead is a read between BeginRead and Wait.
 type PendingRead struct {
-	// answer and err are the result if op has not begun.
-	answer Answer
-	err    error
+	// known and err are the result if op has not begun. final reports that known cannot be out of date.
+	known *paxos.Entry
+	final bool
+	err   error
 
 	admission driver.Admission
 	op        operation
@@ -31,18 +28,29 @@ type PendingRead struct {
 // BeginRead is the first half of Read, for an actor. It admits the read without blocking, so that a rejected or cached
 // read costs no goroutine. The caller must call Wait once.
 func BeginRead(ctx context.Context, b *Bucket, q Query) *PendingRead {
-	a, key, bytes, err := readFromMemory(b, &q)
-	read := &PendingRead{answer: a, err: err}
-	if err == nil && key != "" {
-		read.submit(ctx, b, key, bytes, q.Policy)
-	}
+	read := new(PendingRead)
+	read.begin(ctx, b, &q)
 	return read
 }
 
-// submit admits a read that needs a quorum, and begins its operation.
-func (r *PendingRead) submit(ctx context.Context, b *Bucket, key paxos.Key, bytes int, p driver.WithoutQuorum) {
-	if r.admission, r.err = b.Store().Admit(&b.Store().Stats.GetTime, bytes); r.err == nil {
-		r.op = b.begin(ctx, &paxos.Request{Kind: paxos.Get, Key: key}, p)
+// begin serves a read locally if this node knows a final entry, or any entry for a stale read. Otherwise it admits the
+// read, with the size of the cached entry as an estimate of the result, and begins its operation.
+func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
+	stats := &b.Store().Stats
+	stats.Gets.Add(1)
+	var key paxos.Key
+	if r.known, r.final, key, r.err = b.CachedTerm(q.Key); r.err != nil {
+		return
+	}
+	if !r.final && (r.known == nil || q.Stale) { // a cached tied entry needs a quorum read anyway
+		r.known, r.final = b.Known(key)
+	}
+	if r.final || r.known != nil && q.Stale {
+		stats.GetsKnown.Add(1)
+		return
+	}
+	if r.admission, r.err = b.Store().Admit(&stats.GetTime, len(key)+r.known.Weight()); r.err == nil {
+		r.op = b.begin(ctx, &paxos.Request{Kind: paxos.Get, Key: key}, q.Policy)
 	}
 }
 
@@ -50,26 +58,14 @@ func (r *PendingRead) submit(ctx context.Context, b *Bucket, key paxos.Key, byte
 func (r *PendingRead) Done() bool { return !r.op.begun() }
 
 // Wait returns the result of the read. ctx is the context that BeginRead was given.
-func (r *PendingRead) Wait(ctx context.Context) (Answer, error) {
-	if r.Done() {
-		return r.answer, r.err
+func (r *PendingRead) Wait(ctx context.Context) (a Answer, err error) {
+	switch {
+	case r.err != nil:
+		return a, r.err
+	case r.Done():
+		a.Entry, a.Stale = *r.known, !r.final
+		return a, nil
 	}
 	defer r.admission.End()
 	return Outcome(r.op.wait(ctx))
-}
-
-// readFromMemory serves a read locally if this node knows a final entry, or any entry for a stale read. Otherwise it
-// returns the encoded key and an estimate of the result's size in bytes, based on the cached entry.
-func readFromMemory(b *Bucket, q *Query) (a Answer, key paxos.Key, bytes int, err error) {
-	stats := &b.Store().Stats
-	stats.Gets.Add(1)
-	e, final, key, err := b.CachedTerm(q.Key)
-	if err == nil && !final && (e == nil || q.Stale) { // a cached tied entry needs a quorum read anyway
-		e, final = b.Known(key)
-	}
-	if err != nil || !final && (e == nil || !q.Stale) {
-		return a, key, len(key) + e.Weight(), err
-	}
-	stats.GetsKnown.Add(1)
-	return Answer{Entry: *e, Stale: !final}, "", 0, nil
 }

@@ -298,9 +298,11 @@ func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 			d.Stats.Nacks.Add(1)
 		}
 	}
-	if _, isReply := paxos.ForProposer(env.Body); !isReply && n.Backlog() >= machine.MaxBacklog && !n.Stalled() { // a stalled node selects what it drops
-		d.Stats.Dropped.Add(1)
-		return
+	if n.Backlog() >= machine.MaxBacklog && !n.Stalled() { // a stalled node selects what it drops
+		if _, isReply := paxos.ForProposer(env.Body); !isReply {
+			d.Stats.Dropped.Add(1)
+			return
+		}
 	}
 	if x := d.tracer.Load(); x != nil && env.From.Name != d.name {
 		x.Received(env)

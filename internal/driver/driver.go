@@ -31,13 +31,10 @@ type Driver struct {
 	node     Core
 	listener Listener
 	// id changes when the node reads its identity from the disk, and when it rejoins after a rollback.
-	id    atomic.Pointer[identity]
-	Stats status.Stats
-	log   atomic.Pointer[slog.Logger]
+	id  atomic.Pointer[identity]
+	log atomic.Pointer[slog.Logger]
 	// limits are those of the options, or the defaults before Attach.
 	limits atomic.Pointer[Limits]
-	// inFlightBytes is the total size of the admitted requests.
-	inFlightBytes atomic.Int64
 
 	// mu protects core, watches, calls, opts, disk, knownPeers, unconnected and onStop. core is the state machine; it
 	// is nil before the first Attach and after shutdown.
@@ -63,8 +60,7 @@ type Driver struct {
 
 	peers *peers.Set
 	// relays is the state machine's relay table, for senders that do not hold mu.
-	relays   atomic.Pointer[membership.Relays]
-	combiner combiner
+	relays atomic.Pointer[membership.Relays]
 	// service is the latest cluster service; see clusterService.
 	service atomic.Pointer[gen.Process]
 
@@ -93,6 +89,13 @@ type Driver struct {
 	replies replyRouter
 	// tracer is nil if tracing is off.
 	tracer atomic.Pointer[tracing.Tracer]
+
+	// Every request writes to the following fields, so they share no cache line with those that it only reads.
+	_        [64]byte
+	combiner combiner
+	// inFlightBytes is the total size of the admitted requests.
+	inFlightBytes atomic.Int64
+	Stats         status.Stats
 }
 
 // Core is the part of an ergo node that the driver uses.
@@ -179,7 +182,7 @@ func (d *Driver) Running() bool { return d.clusterService() != nil && !d.IsStopp
 // Attached reports whether the driver and its cluster service are running.
 func (d *Driver) Attached() bool {
 	p := d.clusterService()
-	return d.Err() == nil && p != nil && p.IsAlive()
+	return d.Err() == nil && p != nil && p.Context().Err() == nil // unlike IsAlive, this takes no lock
 }
 
 // clusterService returns the latest cluster service, through which messages are sent, or nil before the first Attach.

@@ -22,8 +22,8 @@ type Cache struct {
 
 // Add records a chosen entry, and reports whether it is newer than the cached one.
 func (c *Cache) Add(x paxos.Learned) bool {
-	if old, _ := c.Get(x.Key); old != nil && old.Rev == x.Entry.Rev {
-		return false // the common case for a read, which thus takes no write lock
+	if old, _ := c.Get(x.Key); old != nil && old.Rev == x.Entry.Rev || old == nil && x.Collected {
+		return false // the common cases for a read and a collection, which thus take no write lock
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
