@@ -67,8 +67,13 @@ func (h handshake) challengePeer(them *shake.Name) (ack shake.Digest, err error)
 
 // answerChallenge proves that this node knows the cookie, and verifies the peer's proof.
 func (h handshake) answerChallenge(them shake.Challenge) error {
-	if them.Stolen() || h.wire.challenges.has(them.Challenge) {
+	if h.wire.challenges.has(them.Challenge) || them.Stolen() && !them.IsErgo() {
 		return fmt.Errorf("%w: %s", ErrStolen, them.Name.Name)
+	}
+	if them.Stolen() {
+		if err := h.wire.admitMarked(them); err != nil {
+			return err
+		}
 	}
 	number, forget := h.wire.challenges.issue()
 	defer forget()
@@ -86,6 +91,7 @@ func (h handshake) answerChallenge(them shake.Challenge) error {
 	if !ack.Equal(proofs.Listener) {
 		return fmt.Errorf("%w: %s", ErrCookie, them.Name.Name)
 	}
+	h.wire.marked.onAuthenticated(them.Name.Name)
 	return h.checkAck(ack)
 }
 

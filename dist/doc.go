@@ -22,6 +22,9 @@
 // from its previous incarnation. Nodes are hidden: Erlang lists them in nodes(hidden), and global ignores
 // them.
 //
+// Nodes that ergo.StartNode has started connect in both directions, so a cluster can migrate one node at a
+// time; see Wire.IsErgo.
+//
 // Each connection has one reader and one writer, so messages between two processes arrive in order. Large
 // messages are fragmented, and application frames (HandleFrames) are interleaved with the fragments. A peer
 // that does not read is disconnected once Options.QueueBytes are queued for it. A peer that sends nothing

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -16,6 +18,7 @@ import (
 // differs from an Erlang node in these ways:
 //
 //   - It opens with version 5 of the handshake by default, and understands only the status "ok".
+//   - It uses one challenge for all its handshakes.
 //   - It dials from every goroutine that finds no connection, accepts every handshake, keeps the connection that it
 //     registered first, and closes the others.
 //   - Whatever its own flags, it reads and writes only frames with a distribution header, and reassembles fragments.
@@ -28,6 +31,60 @@ import (
 func (w *Wire) IsErgo(name string) bool {
 	c := w.table.connection(name)
 	return c != nil && c.isErgoPeer
+}
+
+// admitMarked returns nil if the marked challenge of an ergo peer may be answered. One in 256 such peers has one by
+// chance, and redialing yields the same. A node with Options.DropIn must reach every ergo node, so it answers once a
+// relayed challenge would have expired at the node that issued it.
+func (w *Wire) admitMarked(them shake.Challenge) error {
+	if w.opts.DropIn && w.marked.admit(them, time.Now(), 2*w.opts.HandshakeTimeout) {
+		return nil
+	}
+	return fmt.Errorf("%w: %s; if ergo.StartNode started that node, its challenge only looks relayed: restart it, or connect from it",
+		ErrStolen, them.Name.Name)
+}
+
+// markedChallenges holds the marked challenge that each dialed ergo peer has presented last.
+type markedChallenges struct {
+	mu     sync.Mutex
+	byName map[string]markedChallenge
+}
+
+type markedChallenge struct {
+	number   uint32
+	since    time.Time // when it was first presented
+	unproven bool      // it was answered, and the peer has not authenticated since
+}
+
+// admit reports whether a challenge was first presented longer than expiry ago. A peer that does not authenticate gets
+// only one challenge answered, so that an attacker cannot collect digests for future challenges.
+func (m *markedChallenges) admit(them shake.Challenge, now time.Time, expiry time.Duration) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	last, known := m.byName[them.Name.Name]
+	if !known || last.number != them.Challenge {
+		if last.unproven {
+			return false
+		}
+		last = markedChallenge{number: them.Challenge, since: now}
+	}
+	expired := now.Sub(last.since) > expiry
+	last.unproven = last.unproven || expired
+	if m.byName == nil {
+		m.byName = make(map[string]markedChallenge)
+	}
+	m.byName[them.Name.Name] = last
+	return expired
+}
+
+// onAuthenticated records that a dialed peer has proven that it knows the cookie.
+func (m *markedChallenges) onAuthenticated(name string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if last, known := m.byName[name]; known {
+		last.unproven = false
+		m.byName[name] = last
+	}
 }
 
 // errRedundant reports an authenticated inbound connection from an ergo peer that already has a working one.

@@ -55,6 +55,7 @@ type Wire struct {
 	duplicates   duplicates
 	exitReasons  exitReasons
 	challenges   challenges
+	marked       markedChallenges
 	dials        selfDialDetector
 	attempts     singleflight.Group                   // the outbound attempt for each node name
 	cookies      []string                             // Cookie, then FormerCookies
