@@ -63,14 +63,23 @@ func (d *Driver) dial(transport peers.Transport, name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), DialTimeout)
 	defer cancel()
 	if transport.Dial(ctx, name) == nil {
-		if transport.Features().Blocks {
-			d.Network()
-		}
-		if linked, _ := transport.Link(name); linked != d.Creation(name) {
-			<-ctx.Done()
-		}
+		d.awaitConnection(ctx, transport, name)
 	}
 	d.finishDial(name)
+}
+
+// connectionPoll is how often a dial checks whether the ergo runtime has registered its connection.
+const connectionPoll = 10 * time.Millisecond
+
+// awaitConnection waits until the state machine knows of the connection to a node, or ctx is done. It does not rely on
+// the network event: of several nodes in one program, ergo sends events only on the one that started last.
+func (d *Driver) awaitConnection(ctx context.Context, transport peers.Transport, name string) {
+	for ; ctx.Err() == nil; time.Sleep(connectionPoll) {
+		d.Network()
+		if linked, _ := transport.Link(name); linked == d.Creation(name) {
+			return
+		}
+	}
 }
 
 // finishDial wakes the callers that wait for a connection attempt to a node, if there are any.

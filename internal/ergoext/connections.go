@@ -38,6 +38,9 @@ func (c Connections) Identify(name string) (creation uint32, serial uint64) {
 	serial, peer := uint64(connection.UnsafeAddr()), field(connection, "creation")
 	if session := field(entry, "proxySessionID"); session.Kind() == reflect.String && session.Len() > 0 {
 		serial, peer = maphash.String(sessionSeed, session.String())|1, proxiedCreation(connection, name)
+		if !peer.IsValid() { // ergo lists the node before it can route to it
+			return 0, 0
+		}
 	}
 	if peer.CanUint() {
 		creation = uint32(peer.Uint())

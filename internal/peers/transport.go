@@ -75,7 +75,7 @@ type Features struct {
 	// RawTerms reports that a message may contain terms that are already encoded, as term.Raw.
 	RawTerms bool
 	// Blocks reports that a send or a monitor request dials a disconnected node in the caller's goroutine, and never
-	// returns if the connection closes under it. Such calls belong in Set.Run. Network events may be missing too.
+	// returns if the connection closes under it. Such calls belong in Set.Run.
 	Blocks bool
 }
 
