@@ -7,12 +7,14 @@
 //	...
 //	kv, err := paxoskv.Of(n)
 //
-// If another application on the node waits for a quorum while it starts, list the peers in
-// dist.Options.Connect.
+// The store dials the members of its cluster once it is connected to one of its nodes. If another
+// application on the node waits for a quorum while it starts, name such a node in Options.Join.
 //
-// Package dist explains why the example does not use ergo.StartNode. If the application exits, or one
-// of its supervisors exits permanently, the node stops too. The program can detect this with the Done
-// channel of paxoskv.Store.
+// The application also runs on a node that ergo.StartNode has started, without OTP 26 and later and
+// without fast failure detection; see docs/ergo.md.
+//
+// If the application exits, or one of its supervisors exits permanently, the node stops too. The program
+// can detect this with the Done channel of paxoskv.Store.
 package app
 
 import (
