@@ -6,6 +6,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/lib"
+
+	"github.com/paxoskv/paxoskv/term"
 )
 
 // Idle is a process that does nothing but exist, so that keys can be tied to it. A program may have
@@ -78,6 +80,9 @@ func (i *Idle) awaitTermination(p gen.ProcessState) string {
 
 // isTerminate reports whether a message is {system, From, {terminate, Reason}}.
 func isTerminate(message etf.Term) bool {
+	if raw, remote := message.(term.Raw); remote {
+		message, _ = term.Decode(raw)
+	}
 	t, _ := message.(etf.Tuple)
 	if len(t) != 3 || t[0] != etf.Term(etf.Atom("system")) {
 		return false
