@@ -165,7 +165,7 @@ func (c *connection) encode(dst []byte, m *control.Message, message etf.Term) ([
 	b, err := m.Append(append(append(dst, 0, 0, 0, 0), head...))
 	switch {
 	case err != nil, omitted:
-	case m.IsMessage(), m.Op == control.SpawnRequest:
+	case m.IsMessage(), m.Op == control.SpawnRequest, m.Payload && message != nil:
 		start := len(b) + len(lead)
 		if b, err = c.appendMessage(append(b, lead...), message); err == nil {
 			err = c.checkDecodable(b[start:])

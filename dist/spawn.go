@@ -43,6 +43,9 @@ func (c *connection) SpawnRequest(_ string, behavior string, request gen.RemoteS
 
 // onSpawnRequest starts a process for the peer.
 func (c *connection) onSpawnRequest(m control.Message, p payload) {
+	if c.serveRPC(m, p) {
+		return
+	}
 	args, err := c.decodeArguments(p)
 	switch {
 	case c.policy.flags&shake.Spawn == 0:

@@ -1,0 +1,124 @@
+package tests
+
+import (
+	"testing"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/node"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/sup"
+	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/beam"
+	"github.com/paxoskv/paxoskv/tests/expect"
+)
+
+// ergoServer is the Go counterpart of the servers in testdata/named.erl and testdata/single.erl.
+type ergoServer struct{ gen.Server }
+
+func (*ergoServer) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf.Term, gen.ServerStatus) {
+	return etf.Atom("go"), gen.ServerStatusOK
+}
+
+func TestGoAndErlangShareNamesAndSingletons(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	beam.Each(t, func(t *testing.T, o beam.OTP) { shareWithErlang(t, o, erlangClient) })
+}
+
+func TestGoAndReleasedErlangClientShareNamesAndSingletons(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	source := lastRelease(t).source + "/clients/erlang/paxos_kv"
+	beam.Each(t, func(t *testing.T, o beam.OTP) { shareWithErlang(t, o, source) })
+}
+
+// shareWithErlang runs the client in source beside a cluster of ergo nodes.
+func shareWithErlang(t *testing.T, o beam.OTP, source string) {
+	c := paxoskvtest.Start(t, 3)
+	e := beam.StartBeside(t, o, "client@127.0.0.1", c.Cookie(), []node.Node{c.Node(0), c.Node(1), c.Node(2)},
+		"-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", "['node0@127.0.0.1']", "-kernel", "logger_level", "none")
+	require.Equal(t, "{ok,[paxos_kv]}", e.Eval("application:ensure_all_started(paxos_kv)"))
+	e.LoadErlang("testdata/named.erl")
+	e.LoadErlang("testdata/single.erl")
+	caller := apptest.Spawn(t, c.Node(2))
+	call := func(pid etf.Pid, request etf.Atom) etf.Term {
+		return caller.Do(t, func(p *gen.ServerProcess) (etf.Term, error) { return p.Call(pid, request) })
+	}
+	shareNames(t, c, e, call)
+	shareSingleton(t, c, e, call)
+}
+
+func shareNames(t *testing.T, c *paxoskvtest.Cluster, e *beam.Node, call func(etf.Pid, etf.Atom) etf.Term) {
+	ctx, name := apptest.Context(t), etf.Atom("cache")
+	actor, err := c.Node(1).Spawn("", gen.ProcessOptions{}, &ergoServer{})
+	require.NoError(t, err)
+	require.NoError(t, c.Store(1).Register(ctx, name, actor.Self()))
+	evals(t, e, [][2]string{
+		{"gen_server:call({via, paxos_kv_names, cache}, who)", "go"},
+		{"{error, {already_started, Actor}} = named:start(cache), node(Actor)", "'node1@127.0.0.1'"},
+		{"paxos_kv_names:unregister_name(cache)", "ok"},
+		{"paxos_kv_names:whereis_name(cache)", "undefined"},
+		{"gen_server:call(Actor, who)", "go"},
+		{"{ok, Server} = named:start(cache), ok", "ok"},
+	})
+
+	server, err := c.Store(2).Whereis(ctx, name)
+	require.NoError(t, err)
+	require.Equal(t, etf.Tuple{name, server}, call(server, "who"))
+	require.ErrorIs(t, c.Store(1).Register(ctx, name, actor.Self()), paxoskv.ErrNameTaken)
+	require.NoError(t, c.Store(2).Unregister(ctx, name))
+	evals(t, e, [][2]string{
+		{"paxos_kv_names:whereis_name(cache)", "undefined"},
+		{"is_process_alive(Server)", "true"},
+		{"paxos_kv_names:register(cache, Actor)", "ok"}, // Erlang names a Go process
+	})
+
+	found, err := c.Store(0).Whereis(ctx, name)
+	require.NoError(t, err)
+	require.Equal(t, actor.Self(), found)
+	require.NoError(t, c.Store(0).Unregister(ctx, name))
+	require.NoError(t, c.Store(1).Register(ctx, name, actor.Self()))
+	actor.Kill()
+	awaitEval(t, e, "paxos_kv_names:whereis_name(cache)", "undefined")
+}
+
+func shareSingleton(t *testing.T, c *paxoskvtest.Cluster, e *beam.Node, call func(etf.Pid, etf.Atom) etf.Term) {
+	const ask = "catch gen_server:call({via, paxos_kv_singleton, single}, rev)"
+	name := etf.Atom("single")
+	standBy := func() gen.Process {
+		child := sup.Singleton(name, func(uint64) gen.SupervisorChildSpec { return gen.SupervisorChildSpec{Child: &ergoServer{}} })
+		keeper, err := c.Node(1).Spawn("", child.Options, child.Child)
+		require.NoError(t, err)
+		return keeper
+	}
+	keeper := standBy()
+	awaitEval(t, e, ask, "go")
+	require.Equal(t, "ok", e.Eval("single:supervise()"))
+	evals(t, e, [][2]string{
+		{ask, "go"},
+		{"single:here()", "none"},
+		{"rpc:call('node1@127.0.0.1', erlang, node, [])", "{badrpc,notsup}"},
+	})
+
+	require.NoError(t, keeper.Exit("shutdown"))
+	var instance etf.Pid
+	expect.Eventually(t, "Erlang takes over", func() (bool, any) {
+		var err error
+		instance, err = c.Store(2).WhereisSingleton(apptest.Context(t), name)
+		return string(instance.Node) == e.Name, err
+	})
+	require.Len(t, call(instance, "rev"), 3)
+
+	standBy()
+	e.Kill()
+	expect.Eventually(t, "Go takes over", func() (bool, any) {
+		var err error
+		instance, err = c.Store(2).WhereisSingleton(apptest.Context(t), name)
+		return string(instance.Node) == c.Node(1).Name(), err
+	})
+	require.Equal(t, etf.Atom("go"), call(instance, "rev"))
+}
