@@ -201,6 +201,11 @@ func TestApplicationsStartWithEachIncarnation(t *testing.T) {
 	c.Restart(2)
 	require.EqualValues(t, 4, starts.Load())
 	requireValue(t, c.Store(0).Bucket("B"), 4, etf.Tuple{2, etf.Atom(c.Node(2).Name())})
+
+	reply := apptest.Spawn(t, c.Node(2)).Do(t, func(p *gen.ServerProcess) (etf.Term, error) {
+		return p.Call(gen.ProcessID{Name: "echo", Node: c.Node(0).Name()}, etf.Map{etf.Atom("k"): 1})
+	})
+	require.Equal(t, etf.Tuple{"etf.Map", etf.Map{etf.Atom("k"): 1}}, reply, "messages arrive as on ergo's own network")
 }
 
 func TestClusterLeavesNothingBehind(t *testing.T) {
