@@ -120,8 +120,9 @@ func (s *Store) wait(ctx context.Context, missing error, holds func(*bucket.Stor
 }
 
 // Done returns a channel that is closed when the store has stopped on this node; Err returns the cause.
-// A store that stops by itself, for example after a disk failure, also stops its node, so that a spare
-// can replace it. A program that depends on the store should then exit and be restarted.
+// A store that fails, for example because of its disk, also stops its node if Start created that node. A
+// program that depends on the store should then exit and be restarted. Any other node keeps running; see
+// package sup.
 func (s *Store) Done() <-chan struct{} {
 	if on := s.resolve(); on != nil {
 		return on.Ended()

@@ -1,107 +1,318 @@
 package actors
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/lib"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// supervisor is a gen.Supervisor that first checks that its children's names are free. If a name is taken, ergo's
-// supervisor panics in a goroutine and its caller blocks forever.
+// strategy allows ten restarts in ten seconds: in ergo, an intensity of N allows N-1 restarts.
+var strategy = gen.SupervisorStrategy{
+	Type:      gen.SupervisorStrategyOneForOne,
+	Intensity: 11,
+	Period:    10,
+	Restart:   gen.SupervisorStrategyRestartPermanent,
+}
+
+// supervisor is a one-for-one supervisor with its own process loop. ergo's loop discards the requests of Erlang nodes,
+// does not wait for its children to exit, and hangs its spawner if the name of a child is taken.
 type supervisor struct {
 	gen.Supervisor
+	// plan returns what to supervise, given the arguments of the start.
+	plan func(args ...etf.Term) plan
+	// refusedAt is when a dynamic start was last refused, in Unix nanoseconds.
+	refusedAt atomic.Int64
+}
+
+// plan describes one start of a supervisor.
+type plan struct {
 	description string
-	spec        gen.SupervisorSpec
-	// startErr, if set, is why the supervisor must not start.
-	startErr error
-	// onStart, if set, is called before the children start. It returns a hook that is called with the supervisor's
-	// exit reason and reports whether the store may continue without the supervisor.
-	onStart func(*bucket.Store) (onExit func(reason string) bool)
+	children    []gen.SupervisorChildSpec
+	// err, if set, is why the supervisor must not start.
+	err error
+	// dynamic reports that the plan comes from the arguments of the start.
+	dynamic bool
+	// name is a name under which the supervisor registers, or "". If it is taken, the start fails only if needsName is set.
+	name      string
+	needsName bool
+	// runsStore reports that the store cannot run without the children.
+	runsStore bool
+	// onStart, if set, is called before the children start. Its result is called after they have exited.
+	onStart func(*bucket.Store) (onExit func(orderly bool))
 }
 
-// Init returns the specification with a copy of the children. ergo stores their state in that slice, so a restarted
-// supervisor would otherwise treat them as running and start none.
-func (s *supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
-	spec := s.spec
-	spec.Children = slices.Clone(spec.Children)
-	return spec, nil
+// Init returns the specification.
+func (s *supervisor) Init(args ...etf.Term) (gen.SupervisorSpec, error) {
+	return gen.SupervisorSpec{Strategy: strategy, Children: s.plan(args...).children}, nil
 }
 
-// failed is the state of a supervisor that must not start.
-type failed struct{ reason string }
+// refusal is the state of a supervisor that must not start.
+type refusal struct {
+	reason string
+	delay  time.Duration
+}
+
+// refusalInterval is the least time between the exits of refused dynamic starts. ergo's simple_one_for_one supervisor
+// ignores its restart intensity, and would restart such a child in a busy loop.
+const refusalInterval = time.Second
 
 // ProcessInit rejects invalid options and children that are already running. Without a parent it returns the error. A
 // parent supervisor would hang on an error, so under a parent it logs the error and exits in ProcessLoop.
 func (s *supervisor) ProcessInit(p gen.Process, args ...etf.Term) (gen.ProcessState, error) {
-	if s.startErr != nil {
-		return s.refuse(p, s.startErr, s.startErr.Error())
+	p.SetTrapExit(true)
+	r := &run{plan: s.plan(args...), p: p, supervised: ergoext.IsSupervisor(p.Parent())}
+	reason, err := r.prepare()
+	if err == nil {
+		return gen.ProcessState{Process: p, State: r}, nil
 	}
-	for _, c := range s.spec.Children {
-		// The previous supervisor's children may not have released their names yet.
-		old := ergoext.AwaitName(p, c.Name)
-		if old == nil {
-			continue
-		}
-		return s.refuse(p, fmt.Errorf("%s on node %s: %w as %s", s.description, p.NodeName(), status.ErrAlreadyStarted, old.Self()), "already_started")
-	}
-	return s.Supervisor.ProcessInit(p, args...)
-}
-
-func (s *supervisor) refuse(p gen.Process, err error, reason string) (gen.ProcessState, error) {
 	if p.Parent() == nil {
 		return gen.ProcessState{}, err
 	}
-	if h, storeErr := bucket.OfProcess(p); storeErr == nil {
-		h.Logger().Error(err.Error())
+	if r.store != nil {
+		r.store.Logger().Error(err.Error())
 	}
-	return gen.ProcessState{Process: p, State: failed{reason}}, nil
+	refused := refusal{reason: reason}
+	if now := time.Now().UnixNano(); r.dynamic && now-s.refusedAt.Swap(now) < int64(2*refusalInterval) {
+		refused.delay = refusalInterval
+	}
+	return gen.ProcessState{Process: p, State: refused}, nil
 }
 
-// notifyStart calls onStart, if set, and returns its exit hook.
-func (s *supervisor) notifyStart(p gen.Process) (onExit func(reason string) bool) {
-	if s.onStart != nil {
-		if h, err := bucket.OfProcess(p); err == nil {
-			return s.onStart(h)
-		}
-	}
-	return func(string) bool { return false }
-}
-
-// ProcessLoop runs the supervisor, or exits at once if ProcessInit rejected the start.
+// ProcessLoop runs the supervisor, or exits if ProcessInit rejected the start.
 func (s *supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reason string) {
-	if f, ok := ps.State.(failed); ok {
-		ergoext.LinkAbove(ps)
-		started <- true
-		return f.reason
-	}
-	unsupervised, onExit := !supervised(ps), s.notifyStart(ps)
-	defer func() {
-		if !onExit(reason) && unsupervised {
-			s.failStore(ps)
-		}
-	}()
 	defer ergoext.Ending(ps)
-	return s.Supervisor.ProcessLoop(ps, started)
-}
-
-// supervised reports whether p's parent is a supervisor, which would restart it. An application would not.
-func supervised(p gen.Process) bool {
-	if p.Parent() == nil {
-		return false
+	ergoext.LinkAbove(ps)
+	if refused, ok := ps.State.(refusal); ok {
+		started <- true
+		select {
+		case <-time.After(refused.delay):
+		case <-ps.Context().Done():
+		}
+		return refused.reason
 	}
-	_, yes := p.Parent().Behavior().(gen.SupervisorBehavior)
-	return yes
+	r := ps.State.(*run)
+	reason = r.startChildren()
+	started <- true
+	for reason == "" {
+		reason = r.handleNext()
+	}
+	r.terminate(reason)
+	return reason
 }
 
-// failStore stops the store after this supervisor has exited with no parent to restart it.
-func (s *supervisor) failStore(p gen.Process) {
-	if h, err := bucket.OfProcess(p); err == nil {
-		h.Fail(fmt.Errorf("the supervisor of the %s exited: it was stopped, or its actors exited more than ten times in ten seconds", s.description))
+// run is the state of a running supervisor.
+type run struct {
+	plan
+	p gen.Process
+	// supervised reports that the parent is a supervisor, which may restart this one. An application does not.
+	supervised bool
+
+	store *bucket.Store
+	// storeMade is closed when a store is created, which may replace store.
+	storeMade <-chan struct{}
+	// onExit is the result of onStart.
+	onExit func(orderly bool)
+	// running are the latest processes of the children. exited is signaled when one of them exits.
+	running  []gen.Process
+	exited   chan struct{}
+	restarts []time.Time
+}
+
+// prepare finds the store and takes the supervisor's name. After an error it also returns the exit reason.
+func (r *run) prepare() (reason string, err error) {
+	r.storeMade, r.exited = bucket.Made(), make(chan struct{}, 1)
+	if r.store, err = bucket.OfProcess(r.p); err == nil {
+		err = r.err
+	}
+	if err != nil {
+		return err.Error(), err
+	}
+	for _, c := range r.children {
+		// The previous supervisor's children may not have released their names yet.
+		if old := ergoext.AwaitName(r.p, c.Name); old != nil {
+			return "already_started", fmt.Errorf("%s on node %s: %w as %s", r.description, r.p.NodeName(), status.ErrAlreadyStarted, old.Self())
+		}
+	}
+	switch {
+	case r.name == "" || r.name == r.p.Name():
+		r.name = ""
+	case ergoext.Register(r.p, r.name) == nil:
+	case r.needsName:
+		return "already_started", fmt.Errorf("cannot register the supervisor of the %s as %q: %w; choose another SupervisorName", r.description, r.name, lib.ErrTaken)
+	default:
+		r.store.Logger().Warn("the supervisor of a bucket is not registered under the bucket's name, which another process has; "+
+			"set SupervisorName or Unregistered in the bucket's options", "bucket", r.name)
+		r.name = ""
+	}
+	if r.runsStore {
+		r.store, _ = bucket.Renew(r.p) // it fails only if OfProcess does
+	}
+	return "", nil
+}
+
+// handleNext waits for one event and handles it. Like the other methods of run that return a reason, it returns the
+// supervisor's exit reason, or "" to continue.
+func (r *run) handleNext() (reason string) {
+	from := r.p.ProcessChannels()
+	var storeEnded <-chan struct{}
+	if r.runsStore && !r.store.OwnsNode() { // a node that stops anyway reports the cause until then
+		storeEnded = r.store.Ended()
+	}
+	select {
+	case x := <-from.GracefulExit:
+		if x.From == r.p.Self() { // as in ergo, the exits of linked processes are ignored
+			return x.Reason
+		}
+	case <-r.p.Context().Done():
+		return r.killReason()
+	case <-r.exited:
+		return r.restartChildren()
+	case <-storeEnded:
+		return "store_stopped"
+	case <-r.storeMade:
+		return r.followStore()
+	case d := <-from.Direct:
+		r.serveDirect(d)
+	case m := <-from.Mailbox:
+		return ergoext.ServeSupervisor(r.p, strategy, func() []gen.Process { return r.running }, m.Message)
+	}
+	return ""
+}
+
+// killReason returns the exit reason after the supervisor's context was canceled. A parent that shuts down sends an exit
+// signal and cancels the context right after it.
+func (r *run) killReason() string {
+	for signals := r.p.ProcessChannels().GracefulExit; len(signals) > 0; {
+		if x := <-signals; x.From == r.p.Self() {
+			return x.Reason
+		}
+	}
+	return "kill"
+}
+
+func (r *run) serveDirect(d gen.ProcessDirectMessage) {
+	var pids []etf.Pid
+	err := lib.ErrUnsupportedRequest
+	if _, ok := d.Message.(gen.MessageDirectChildren); ok {
+		for _, child := range r.running {
+			pids = append(pids, child.Self())
+		}
+		err = nil
+	}
+	_ = r.p.PutSyncReply(d.Ref, pids, err) // fails if the caller has stopped waiting
+}
+
+func (r *run) startChildren() (reason string) {
+	if r.onStart != nil {
+		r.onExit = r.onStart(r.store)
+	}
+	for _, c := range r.children {
+		child, err := r.spawn(c)
+		if err != nil {
+			return err.Error()
+		}
+		r.running = append(r.running, child)
+	}
+	return ""
+}
+
+// spawn starts a child that exits with the supervisor. It watches the child's context, because ergo loses the exit of a
+// process that is just being linked.
+func (r *run) spawn(c gen.SupervisorChildSpec) (gen.Process, error) {
+	c.Options.Context, c.Options.GroupLeader = r.p.Context(), r.p
+	if leader := r.p.GroupLeader(); leader != nil {
+		c.Options.GroupLeader = leader
+	}
+	child, err := r.p.Spawn(c.Name, c.Options, c.Child, c.Args...)
+	if err != nil {
+		return nil, fmt.Errorf("cannot start %s: %w", c.Name, err)
+	}
+	context.AfterFunc(child.Context(), func() {
+		select {
+		case r.exited <- struct{}{}:
+		default:
+		}
+	})
+	return child, nil
+}
+
+// restartChildren restarts the children that have exited.
+func (r *run) restartChildren() (reason string) {
+	for i, old := range r.running {
+		if old.IsAlive() {
+			continue
+		}
+		if ergoext.AwaitExit(old); r.p.Context().Err() != nil {
+			return r.killReason()
+		}
+		expired := func(t time.Time) bool { return time.Since(t) > time.Duration(strategy.Period)*time.Second }
+		if r.restarts = append(slices.DeleteFunc(r.restarts, expired), time.Now()); len(r.restarts) >= int(strategy.Intensity) {
+			return "reached_max_restart_intensity"
+		}
+		child, err := r.spawn(r.children[i])
+		if err != nil {
+			return err.Error()
+		}
+		r.running[i] = child
+	}
+	return ""
+}
+
+// followStore restarts the children if the node has a new store, which it has after the cluster service was stopped and
+// started again.
+func (r *run) followStore() (reason string) {
+	r.storeMade = bucket.Made()
+	current, err := bucket.OfProcess(r.p)
+	if err != nil || current == r.store || current.IsStopped() {
+		return ""
+	}
+	r.stopChildren("shutdown", false)
+	r.store = current
+	return r.startChildren()
+}
+
+// stopChildren stops the children, the last one first, and waits for each.
+func (r *run) stopChildren(reason string, orderly bool) {
+	for _, child := range slices.Backward(r.running) {
+		ergoext.While(child, func() {
+			if child.Exit(reason) != nil {
+				child.Kill()
+			}
+		})
+		ergoext.AwaitExit(child)
+	}
+	r.running = nil
+	if r.onExit != nil {
+		r.onExit(orderly)
+	}
+}
+
+// terminate stops the children, and the store if it cannot continue without them.
+func (r *run) terminate(reason string) {
+	orderly := reason == "normal" || reason == "shutdown"
+	r.stopChildren(reason, orderly)
+	cause := fmt.Errorf("the supervisor of the %s exited with the reason %s", r.description, reason)
+	switch {
+	case r.supervised || r.store.IsStopped():
+	case orderly && r.runsStore:
+		r.store.Shutdown(cause)
+	case orderly:
+	case r.runsStore || r.store.OwnsNode():
+		r.store.Fail(cause)
+	default:
+		r.store.Logger().Error("a bucket has stopped; start it again, or run it under a supervisor", "err", cause)
+	}
+	if r.name != "" {
+		ergoext.Unregister(r.p, r.name, reason)
 	}
 }

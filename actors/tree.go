@@ -4,6 +4,8 @@ package actors
 
 import (
 	"fmt"
+	"reflect"
+	"regexp"
 	"slices"
 
 	"github.com/ergo-services/ergo/etf"
@@ -20,52 +22,87 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// strategy allows ten restarts in ten seconds: in ergo, an intensity of N allows N-1 restarts.
-var strategy = gen.SupervisorStrategy{
-	Type:      gen.SupervisorStrategyOneForOne,
-	Intensity: 11,
-	Period:    10,
-	Restart:   gen.SupervisorStrategyRestartPermanent,
-}
-
 // bucketMailboxSize is the mailbox size of each actor of a bucket, in messages.
 const bucketMailboxSize = 8192
 
 // Bucket returns the supervisor of the named bucket's acceptor, learner and proposer.
 func Bucket(name string) gen.SupervisorBehavior { return BucketWith(name, bucket.Options{}) }
 
-// BucketWith is Bucket with options.
+// BucketWith is Bucket with options. The arguments of a start may replace the name, and then the options.
 func BucketWith(name string, o bucket.Options) gen.SupervisorBehavior {
-	child := func(r bucket.Role, b gen.ProcessBehavior) gen.SupervisorChildSpec {
-		return gen.SupervisorChildSpec{Name: bucket.ActorName(name, r), Child: b,
-			Options: gen.ProcessOptions{MailboxSize: bucketMailboxSize}, Args: []etf.Term{name}}
+	return &supervisor{plan: func(args ...etf.Term) plan {
+		b, dynamic := specOf(bucket.Spec{Name: name, Options: o}, args)
+		p := bucketPlan(b)
+		p.dynamic = dynamic
+		return p
+	}}
+}
+
+// specOf applies the arguments of a start to a specification, and reports whether they name a bucket.
+func specOf(b bucket.Spec, args []etf.Term) (_ bucket.Spec, named bool) {
+	if len(args) == 0 {
+		return b, false
 	}
-	s := &supervisor{description: fmt.Sprintf("bucket %q", name), spec: gen.SupervisorSpec{
-		Strategy: strategy,
-		Children: []gen.SupervisorChildSpec{
+	switch name := args[0].(type) {
+	case string:
+		b.Name = name
+	case etf.Atom:
+		b.Name = string(name)
+	case []byte:
+		b.Name = string(name)
+	default:
+		return b, false
+	}
+	if len(args) > 1 {
+		// The options are a sup.BucketOptions, which this package cannot import.
+		if o, options := reflect.ValueOf(args[1]), reflect.TypeOf(b.Options); o.IsValid() && o.CanConvert(options) {
+			b.Options = o.Convert(options).Interface().(bucket.Options)
+		}
+	}
+	return b, true
+}
+
+func bucketPlan(b bucket.Spec) plan {
+	child := func(r bucket.Role, behavior gen.ProcessBehavior) gen.SupervisorChildSpec {
+		return gen.SupervisorChildSpec{Name: bucket.ActorName(b.Name, r), Child: behavior,
+			Options: gen.ProcessOptions{MailboxSize: bucketMailboxSize}, Args: []etf.Term{b.Name}}
+	}
+	p := plan{
+		description: fmt.Sprintf("bucket %q", b.Name),
+		children: []gen.SupervisorChildSpec{
 			child(bucket.Acceptor, acceptor.New()),
 			child(bucket.Learner, learner.New()),
 			child(bucket.Proposer, proposer.New()),
-		}}}
-	switch s.startErr = bucket.CheckBucket(name); {
-	case name != bucket.DefaultBucket:
-		s.onStart = func(h *bucket.Store) func(string) bool { return bucket.Supervise(h, name, o) }
-	case o != bucket.Options{}:
-		s.startErr = fmt.Errorf("%w: the default bucket cannot be emptied; use a named bucket instead", status.ErrRefused)
+		},
+		err:     bucket.CheckBucket(b.Name),
+		onStart: func(s *bucket.Store) func(bool) { return bucket.Supervise(s, b.Name, b.Options) },
 	}
-	return s
+	switch {
+	case b.Name == bucket.DefaultBucket && (b.Emptiable || b.EndsWithLast):
+		p.err = fmt.Errorf("%w: the default bucket cannot be emptied; use a named bucket instead", status.ErrRefused)
+	case b.SupervisorName != "" && b.Unregistered:
+		p.err = fmt.Errorf("%w: the %s has both SupervisorName and Unregistered; set only one", status.ErrRefused, p.description)
+	case b.SupervisorName != "":
+		p.name, p.needsName = b.SupervisorName, true
+	case !b.Unregistered && !reservedName.MatchString(b.Name):
+		p.name = b.Name
+	}
+	return p
 }
+
+// reservedName matches the names that processes of the store or of the node may need later.
+var reservedName = regexp.MustCompile(`^PaxosKV\.|\.(Proposer|Acceptor|Learner|Sup)$|^(net_kernel|rex|global_name_server|erlang)$`)
 
 // Cluster returns the supervisor of a node's cluster service and monitor.
 func Cluster(o driver.Options) gen.SupervisorBehavior {
-	return &supervisor{description: "cluster service", startErr: o.Check(), spec: gen.SupervisorSpec{
-		Strategy: strategy,
-		Children: []gen.SupervisorChildSpec{
+	return &supervisor{plan: func(...etf.Term) plan {
+		return plan{description: "cluster service", err: o.Check(), runsStore: true, children: []gen.SupervisorChildSpec{
 			{Name: driver.MonitorName, Child: monitor.New(),
 				Options: gen.ProcessOptions{MailboxSize: monitor.MailboxSize}},
 			{Name: driver.ClusterName, Child: cluster.New(), Args: []etf.Term{o, Bucket},
 				Options: gen.ProcessOptions{MailboxSize: cluster.MailboxSize}},
-		}}}
+		}}
+	}}
 }
 
 // ApplicationName is the name of the application.
@@ -103,13 +140,19 @@ func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 		{Name: bucket.DefaultBucket + ".Sup", Child: Bucket(bucket.DefaultBucket)}}
 	for i, b := range a.buckets {
 		same := func(o bucket.Spec) bool { return o.Name == b.Name }
-		if !slices.ContainsFunc(a.buckets[:i], same) && b != (bucket.Spec{Name: bucket.DefaultBucket}) {
+		switch {
+		case slices.ContainsFunc(a.buckets[:i], same):
+		case b.Name == bucket.DefaultBucket:
+			children[1].Child = BucketWith(b.Name, b.Options)
+		default:
 			children = append(children, gen.ApplicationChildSpec{Name: b.Name + ".Sup", Child: BucketWith(b.Name, b.Options)})
 		}
 	}
 	for _, c := range children {
-		if s, ok := c.Child.(*supervisor); ok && s.startErr != nil {
-			return gen.ApplicationSpec{}, s.startErr
+		if s, ok := c.Child.(*supervisor); ok {
+			if err := s.plan().err; err != nil {
+				return gen.ApplicationSpec{}, err
+			}
 		}
 	}
 	return gen.ApplicationSpec{

@@ -96,7 +96,7 @@ func cast(n node.Node, request atom, pid etf.Pid) error {
 	return n.ProcessByPid(pid).Send(driver.ClusterName, tuple{atom("$gen_cast"), tuple{request, pid}})
 }
 
-// A subscriber gets the current state. It is removed when it or the service exits.
+// A subscriber gets the current state. It is removed when it exits, and not when the service does.
 func TestSubscriberGetsStateUntilExit(t *testing.T) {
 	n := apptest.Store(t)
 	a := apptest.Spawn(t, n)
@@ -117,9 +117,8 @@ func TestSubscriberGetsStateUntilExit(t *testing.T) {
 	reached()
 	apptest.KillAndAwaitRestart(t, n, driver.ClusterName)
 	expect.Eventually(t, "the service takes calls again", func() bool { return paxoskv.Default().Err() == nil })
-	require.Empty(t, service(), "a restart loses subscribers")
-	require.NoError(t, cast(n, "subscribe", a.Self()))
-	reached()
+	require.Equal(t, atom("pong"), a.Ask(t, driver.ClusterName, atom("ping")))
+	require.Equal(t, []etf.Pid{a.Self()}, service(), "the new service monitors it")
 
 	b := apptest.Spawn(t, n)
 	require.NoError(t, cast(n, "subscribe", b.Self()))

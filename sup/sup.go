@@ -7,19 +7,28 @@
 //	                                     └── NAME.Proposer
 //
 // Both use the one-for-one strategy, because no actor has state that another needs. Promises, votes,
-// membership, ballots and learned entries live in the node's store, which outlives the actors and their
-// supervisors. A bucket or cluster service that is started again after its supervisor exited therefore
-// resumes with the same state.
-//
-// For Go callers, an actor restart is only a delay of a few milliseconds. Processes that use the actors
-// directly lose their requests in flight at a proposer, their subscriptions at the cluster service, and
-// their watches at a learner. Callers and watching processes are notified by a message.
+// membership, ballots, learned entries and quorum subscribers live in the node's store, which outlives
+// the actors. For Go callers, an actor restart is only a delay of a few milliseconds. Processes that use
+// the actors directly lose their requests in flight at a proposer and their watches at a learner, and
+// are notified by a message.
 //
 // A supervisor exits after more than ten restarts within ten seconds [OTP, Supervisor Behaviour,
-// "Maximum Restart Intensity"]. If it has no parent supervisor, as in package app, it is not restarted.
-// The store then stops, and stops its node, so that a spare can replace it. The same happens if no
-// cluster service runs in a tree for ten seconds. The program can detect this with the Done channel of
-// paxoskv.Store.
+// "Maximum Restart Intensity"].
+//
+// # Stopping
+//
+// The store never stops a node that your program has started.
+//
+// When a bucket's supervisor exits, only that bucket stops, on this node. Its calls in flight fail, its
+// watches are closed, and the holders of its entries are notified with ErrClosed. The node keeps the
+// bucket's keys and votes on them, so a bucket that is started again has all of them.
+//
+// When the Cluster supervisor exits, the store stops: at once if that supervisor has no parent
+// supervisor, as in package app, and otherwise unless it is restarted within ten seconds. Conversely,
+// the supervisor exits when the store fails, for example because of its disk. The Done channel of
+// paxoskv.Store is closed, and the other members treat the node as one without a store, so a spare can
+// replace it. The next start of a Cluster supervisor creates a new store, as a restart of the node would;
+// get it with paxoskv.Of. Buckets that are still running continue with the new store.
 package sup
 
 import (
@@ -69,10 +78,32 @@ type BucketOptions struct {
 	// intensity. Those are expected to return, without a time limit: every node that has started the
 	// bucket must shut it down cleanly.
 	EndsWithLast bool
+	// SupervisorName is the name under which the bucket's supervisor is registered, instead of the
+	// bucket's name. The bucket fails to start if that name is taken. It may differ between nodes.
+	SupervisorName string
+	// Unregistered registers the supervisor under neither name.
+	Unregistered bool
 }
 
 // Bucket returns a supervisor for the actors of the named bucket. It fails to start if the node already
 // runs that bucket.
+//
+// The supervisor is registered under the bucket's name, in addition to any name in its child
+// specification. It is not if another process has that name, or if the name could be one of the store's
+// own, such as "x.Proposer". If your program registers that name later, set BucketOptions.SupervisorName
+// or Unregistered.
+//
+// The arguments of a start, a name and optionally BucketOptions, replace those of this function. A
+// simple_one_for_one supervisor with the child specification
+//
+//	gen.SupervisorChildSpec{Name: "bucket", Child: sup.Bucket("")}
+//
+// therefore starts any number of buckets:
+//
+//	p, err := s.StartChild(supervisor, "bucket", "jobs", sup.BucketOptions{Emptiable: true})
+//
+// Ergo cannot return a child's error from StartChild. If the bucket is already running or its options
+// are invalid, the error is logged and p exits.
 func Bucket(name string) gen.SupervisorBehavior { return actors.Bucket(name) }
 
 // BucketWith is like Bucket, with options.

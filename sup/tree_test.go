@@ -244,9 +244,8 @@ func TestGoCallersSurviveActorRestarts(t *testing.T) {
 	}
 }
 
-// If a part of the store exits permanently, the store stops and reports the cause. Then the node stops,
-// so that a spare can replace it.
-func TestNodeStopsWithItsStore(t *testing.T) {
+// If the cluster service exits permanently, the store stops and reports the cause.
+func TestStoreStopsWithItsClusterService(t *testing.T) {
 	kill := func(name string) func(*testing.T, node.Node) {
 		return func(_ *testing.T, n node.Node) { n.ProcessByName(name).Kill() }
 	}
@@ -257,14 +256,7 @@ func TestNodeStopsWithItsStore(t *testing.T) {
 		"eleven ends of the cluster service": {func(t *testing.T, n node.Node) {
 			elevenEnds(t, n, "PaxosKV.ClusterSup", driver.ClusterName)
 		}, "cluster service"},
-		"eleven ends of a learner": {func(t *testing.T, n node.Node) {
-			elevenEnds(t, n, "PaxosKV.Sup", bucket.ActorName(bucket.DefaultBucket, bucket.Learner))
-		}, `bucket "PaxosKV"`},
 		"the supervisor of the cluster service": {kill("PaxosKV.ClusterSup"), "cluster service"},
-		"the supervisor of the bucket":          {kill("PaxosKV.Sup"), `bucket "PaxosKV"`},
-		"a bucket under no supervisor": {func(t *testing.T, n node.Node) {
-			spawn(t, n, "", sup.Bucket("later")).Kill()
-		}, `bucket "later"`},
 		"the application, as ApplicationStop does": {func(t *testing.T, n node.Node) {
 			require.NoError(t, n.ProcessByPid(n.WhichApplications()[0].PID).Exit("normal"))
 		}, ""},
@@ -279,9 +271,16 @@ func TestNodeStopsWithItsStore(t *testing.T) {
 			why := kv.Err()
 			require.ErrorIs(t, why, paxoskv.ErrClosed)
 			require.ErrorContains(t, why, "the supervisor of the "+c.what)
-			require.NoError(t, n.WaitWithTimeout(expect.Timeout), "the node ends too")
 		})
 	}
+}
+
+func TestBucketStopsAloneAfterTooManyRestarts(t *testing.T) {
+	n := apptest.Store(t)
+	elevenEnds(t, n, "PaxosKV.Sup", bucket.ActorName(bucket.DefaultBucket, bucket.Learner))
+	_, err := paxoskv.Get(apptest.Context(t), "k")
+	require.ErrorIs(t, err, paxoskv.ErrUnknownBucket)
+	require.NoError(t, paxoskv.Default().Err())
 }
 
 // elevenEnds kills an actor until its supervisor exceeds the restart intensity.
@@ -290,8 +289,6 @@ func elevenEnds(t *testing.T, n node.Node, supervisor, name string) {
 	s := n.ProcessByName(supervisor)
 	kills, last := 0, etf.Pid{}
 	expect.Eventually(t, "the supervisor gives up", func() bool {
-		// A child that the supervisor knows is linked with it. If a child ends before
-		// that, its name stays taken for a moment longer than ergo's supervisor expects.
 		children, _ := s.Children()
 		if p := n.ProcessByName(name); p != nil && p.Self() != last && slices.Contains(children, p.Self()) {
 			last = p.Self()

@@ -69,6 +69,11 @@ func (*server) Terminate(p *gen.ServerProcess, _ string) {
 	}
 }
 
+// SystemState implements ergoext.Inspectable.
+func (st *state) SystemState() etf.Map {
+	return etf.Map{etf.Atom("bucket"): etf.Atom(st.bucket.Name()), etf.Atom("requests"): len(st.slots)}
+}
+
 // HandleCall admits a request and serves it in a goroutine, which sends the reply.
 func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)

@@ -17,6 +17,7 @@
 //	{connect, Node}           -> ok | {error, no_connection}
 //	{subscribe, Pid}          -> ok
 //	{unsubscribe, Pid}        -> ok
+//	store_stopped             -> ok, from a node whose store has stopped while the node keeps running
 //
 // Opts are {timeout, Ms}, {no_quorum, return} to get {error, no_quorum} at once, and why to get
 // {error, {Reason, Text}}. A resize ends with its caller. After an error the size stays, unless
@@ -29,7 +30,8 @@
 // attempt to connect to another.
 //
 // A subscriber gets the atoms quorum_reached and quorum_lost as plain messages, and
-// the current one at once. It is monitored, and removed when it ends.
+// the current one at once. It stays subscribed until it exits or its node is disconnected, also when
+// this server restarts. subscribe and unsubscribe may also be cast.
 package cluster
 
 import (
@@ -69,8 +71,6 @@ type (
 
 // Messages that goroutines post to the inbox.
 type (
-	// quorumChanged reports a change of the network or the quorum. lost reports that there was no quorum afterwards.
-	quorumChanged struct{ lost bool }
 	// resizeFinished reports that the resize of the caller with this monitor has been answered.
 	resizeFinished struct{ monitor etf.Ref }
 	// startFinished reports that the first of the pending bucket starts has been answered.
@@ -90,7 +90,8 @@ type state struct {
 	ticks, sweeps *ergoext.Ticker
 	resting       bool
 
-	subscribers subscribers
+	subscribers        *bucket.QuorumSubscribers
+	subscriberMonitors map[etf.Pid]etf.Ref
 	// resizes cancels each running resize, by the monitor of its caller.
 	resizes map[etf.Ref]context.CancelCauseFunc
 	// newBucket returns the supervisor of a bucket; nil if requests may not start buckets.
@@ -99,8 +100,8 @@ type state struct {
 	starts []bucketStart
 }
 
-// New returns the behaviour of the actor. A restart loses only its subscribers: the node's
-// identity, seat and records are in the store.
+// New returns the behaviour of the actor. A restart loses nothing: the node's
+// identity, seat, records and subscribers are in the store.
 func New() gen.ServerBehavior { return &Service{} }
 
 // Init attaches the service to its node's store. If the node has a service already, it
@@ -124,12 +125,13 @@ func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	}
 	inbox := ergoext.NewInbox[any](p)
 	st := &state{process: p, store: h, inbox: inbox, newBucket: newBucket, resizes: make(map[etf.Ref]context.CancelCauseFunc),
-		subscribers: subscribers{store: h, monitors: make(map[etf.Pid]etf.Ref)}}
+		subscribers: h.QuorumSubscribers(), subscriberMonitors: make(map[etf.Pid]etf.Ref)}
 	p.State = st
-	if err := h.Attach(p, o, func() { inbox.Post(quorumChanged{lost: !h.Quorum()}) }); err != nil {
+	if err := h.Attach(p, o, st.subscribers.Refresh); err != nil {
 		inbox.Close()
 		return fmt.Errorf("cluster service of node %s: %w", h.Name(), err)
 	}
+	st.adoptSubscribers()
 	if err := p.MonitorEvent(node.EventNetwork); err != nil {
 		return err
 	}
@@ -145,9 +147,6 @@ func (s *Service) Terminate(p *gen.ServerProcess, reason string) {
 	}
 	st.inbox.Close()
 	st.store.Detach(p)
-	if len(st.subscribers.monitors) > 0 {
-		go st.subscribers.notifyAfterExit()
-	}
 	if st.ticks != nil { // Init did not fail before
 		st.ticks.Stop()
 		st.sweeps.Stop()
@@ -191,11 +190,6 @@ func (st *state) onNodeDown() {
 func (st *state) drainInbox() {
 	for _, message := range st.inbox.Drain() {
 		switch m := message.(type) {
-		case quorumChanged:
-			if m.lost { // even if the quorum is back by now
-				st.subscribers.setQuorum(false)
-			}
-			st.subscribers.refresh()
 		case resizeFinished:
 			if st.cancelResize(m.monitor) {
 				st.process.DemonitorProcess(m.monitor)
@@ -229,7 +223,7 @@ func (s *Service) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 			st.onNodeDown()
 		}
 	case gen.MessageDown:
-		delete(st.subscribers.monitors, m.Pid)
+		st.onSubscriberDown(m.Pid, m.Ref)
 		st.cancelResize(m.Ref)
 	}
 	return gen.ServerStatusOK
@@ -243,15 +237,9 @@ func (s *Service) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	case request.Subscribe:
 		st.subscribe(r.PID)
 	case request.Unsubscribe:
-		st.subscribers.remove(p, r.PID)
+		st.unsubscribe(r.PID)
 	}
 	return gen.ServerStatusOK
-}
-
-func (st *state) subscribe(pid etf.Pid) {
-	st.store.OnPeerMessage(string(pid.Node))
-	st.drainInbox() // changes from before the subscription are not for this subscriber
-	st.subscribers.add(st.process, pid)
 }
 
 // HandleCall serves the requests in the package documentation.
@@ -275,6 +263,9 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 		reply = request.OK(st.store.ClusterInfo())
 	case request.Quorum:
 		reply = st.view(func(m machine.View) etf.Term { return m.Quorum() })
+	case request.StoreStopped:
+		st.store.OnStoreStopped(string(caller.PID().Node))
+		st.rest(false) // the node may have to be replaced
 	case request.Ping:
 		reply = etf.Atom("pong")
 	case request.Capabilities:
@@ -288,7 +279,7 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	case request.Subscribe:
 		st.subscribe(r.PID)
 	case request.Unsubscribe:
-		st.subscribers.remove(st.process, r.PID)
+		st.unsubscribe(r.PID)
 	case request.StartBucket:
 		st.startBucket(caller, r)
 		return nil, gen.ServerStatusIgnore
@@ -304,6 +295,13 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	return reply, gen.ServerStatusOK
 }
 
+// SystemState implements ergoext.Inspectable.
+func (st *state) SystemState() etf.Map {
+	info := st.store.ClusterInfo()
+	return etf.Map{etf.Atom("size"): info.Size, etf.Atom("quorum"): info.Quorum, etf.Atom("nodes"): atoms(info.Nodes),
+		etf.Atom("members"): atoms(info.Members), etf.Atom("subscribers"): len(st.subscriberMonitors)}
+}
+
 // view returns the reply that read computes from this node's view of the cluster, or nil if the store has stopped.
 func (st *state) view(read func(m machine.View) etf.Term) (reply etf.Term) {
 	st.store.View(func(m machine.View) { reply = read(m) })
@@ -312,8 +310,12 @@ func (st *state) view(read func(m machine.View) etf.Term) (reply etf.Term) {
 
 // nodes returns the sorted names of the connected nodes of the store, including this one.
 func nodes(m machine.View) etf.List {
+	return atoms(slices.Sorted(slices.Values(paxos.Names(m.Nodes()))))
+}
+
+func atoms(names []string) etf.List {
 	all := etf.List{}
-	for _, name := range slices.Sorted(slices.Values(paxos.Names(m.Nodes()))) {
+	for _, name := range names {
 		all = append(all, etf.Atom(name))
 	}
 	return all

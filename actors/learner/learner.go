@@ -67,6 +67,11 @@ func (*Learner) Terminate(p *gen.ServerProcess, _ string) {
 	}
 }
 
+// SystemState implements ergoext.Inspectable.
+func (st *state) SystemState() etf.Map {
+	return etf.Map{etf.Atom("bucket"): etf.Atom(st.bucket.Name()), etf.Atom("watchers"): len(st.watchers)}
+}
+
 // HandleCall serves reads and subscription requests.
 func (*Learner) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)

@@ -113,6 +113,13 @@ func (s *subscription) deliver(ctx context.Context, message etf.Term, size int) 
 	}
 }
 
-// sendLast delivers the final message of a subscription, even after the actor has exited. It returns at the latest when
-// the process exits or a node stops.
-func (s *subscription) sendLast(message etf.Term) { s.deliver(context.Background(), message, 0) }
+// sendLast delivers the final message of a subscription, even after the actor has exited. It retries until the process
+// exits or its node is disconnected, or else for lastMessageTimeout.
+func (s *subscription) sendLast(message etf.Term) {
+	ctx, cancel := context.WithTimeout(context.Background(), lastMessageTimeout)
+	defer cancel()
+	s.deliver(ctx, message, 0)
+}
+
+// lastMessageTimeout bounds the retries of a store that has stopped, and so does not notice a disconnection.
+const lastMessageTimeout = time.Hour

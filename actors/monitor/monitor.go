@@ -117,6 +117,9 @@ func (w *Watcher) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	return gen.ServerStatusOK
 }
 
+// SystemState implements ergoext.Inspectable.
+func (s *state) SystemState() etf.Map { return etf.Map{etf.Atom("processes"): len(s.pids)} }
+
 // Rest implements ergoext.IdleHandler. It reports the batch of process exits to the store.
 func (w *Watcher) Rest(p *gen.ServerProcess) { p.State.(*state).reportExits() }
 

@@ -76,6 +76,7 @@ func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ 
 	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
 	wire, n, err := dist.Start(nodeCtx, name, node.Options{
 		Applications: []gen.ApplicationBehavior{o.Application(o.Store)},
+		Env:          map[gen.EnvKey]any{driver.OwnedKey: true},
 		System:       node.System{DisableAnonMetrics: true},
 	}, o.Links)
 	var s *bucket.Store

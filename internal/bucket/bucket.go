@@ -41,6 +41,13 @@ type Bucket struct {
 	// proposer is the lifetime of the latest proposer actor; nil if there has been none.
 	proposer atomic.Pointer[lifetime]
 
+	// starting orders a start of the bucket against the stop of the previous run.
+	starting sync.Mutex
+	// presence lasts until the bucket is gone or the store stops; nil before the first proposer. presenceMu orders its
+	// end against the start of a proposer.
+	presence   atomic.Pointer[lifetime]
+	presenceMu sync.Mutex
+
 	// scope connects the driver's calls to this bucket.
 	scope driver.Scope
 	cache readcache.Cache
@@ -104,11 +111,14 @@ func (s *Store) Open(name string, r Role) *Bucket {
 	b := s.bucketNamed(name)
 	if r == Proposer {
 		b.proposerExited.Store(status.Monotonic().Milliseconds()) // an actor that crashed did not call Close
-		next := new(lifetime)
-		next.ctx, next.cancel = context.WithCancelCause(context.Background())
-		b.proposer.Swap(next).end()
+		b.proposer.Swap(newLifetime(context.Background())).end()
+	}
+	b.presenceMu.Lock()
+	if l := b.presence.Load(); r == Proposer && (l == nil || l.ctx.Err() != nil) {
+		b.presence.Store(newLifetime(s.Context()))
 	}
 	b.open[r].Store(true)
+	b.presenceMu.Unlock()
 	s.propagateCluster()
 	s.NotifyChange()
 	return b
@@ -133,10 +143,16 @@ func (s *Store) newBucket(name string) *Bucket {
 	return b
 }
 
-// lifetime is the context of one run of a proposer actor.
+// lifetime is a context with its cancel function.
 type lifetime struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
+}
+
+func newLifetime(parent context.Context) *lifetime {
+	l := new(lifetime)
+	l.ctx, l.cancel = context.WithCancelCause(parent)
+	return l
 }
 
 func (l *lifetime) end() {
@@ -159,9 +175,24 @@ func (b *Bucket) isGone() bool {
 	return b.stopped.Load() || !b.open[Proposer].Load() && status.Monotonic().Milliseconds()-b.proposerExited.Load() >= maxRestartWait.Milliseconds()
 }
 
-// cancelCallsIfGone cancels all calls in flight if the bucket is gone.
+// Context returns a context that is canceled with ErrClosed when the bucket is stopped or not restarted, or the store
+// stops. Watches and holders end with it, because they could no longer read their keys.
+func (b *Bucket) Context() context.Context {
+	if l := b.presence.Load(); l != nil {
+		return l.ctx
+	}
+	return b.store.Context()
+}
+
+// cancelCallsIfGone cancels the bucket's Context and all calls in flight if the bucket is gone.
 func (b *Bucket) cancelCallsIfGone() {
-	if err := b.errIfGone(); err != nil {
+	b.presenceMu.Lock()
+	err := b.errIfGone()
+	if l := b.presence.Load(); err != nil && l != nil {
+		l.cancel(fmt.Errorf("%w: %w", status.ErrClosed, err))
+	}
+	b.presenceMu.Unlock()
+	if err != nil {
 		b.store.CancelCalls(&b.scope, err)
 	}
 }
@@ -201,7 +232,7 @@ const maxRestartWait = time.Second
 func (b *Bucket) AwaitUp(ctx context.Context) bool {
 	short, cancel := context.WithTimeout(ctx, maxRestartWait)
 	defer cancel()
-	return Await(short, b.Store, func(*Store) bool { return b.Up() }) == nil
+	return Await(short, b.Store, func(*Store) bool { return b.Up() || b.stopped.Load() }) == nil && !b.stopped.Load()
 }
 
 // Ready reports whether the actors of all roles are running.

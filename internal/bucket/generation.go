@@ -64,20 +64,26 @@ type Declaration struct {
 	Join func(context.Context, *Bucket) error
 }
 
-// Declare makes the kind of a bucket subject to the cluster's decision. The first put decides it permanently.
+// Declare records a start of a bucket, and makes its kind subject to the cluster's decision. The first put decides it
+// permanently. The default bucket is always permanent.
 func (s *Store) Declare(name string, d Declaration) *Bucket {
 	b := s.bucketNamed(name)
-	b.declaration.Store(&d)
+	b.starting.Lock()
+	defer b.starting.Unlock()
 	b.starts.Add(1)
 	b.stopped.Store(false)
-	b.kind.Store(undecided)
+	if name != DefaultBucket {
+		b.declaration.Store(&d)
+		b.kind.Store(undecided)
+	}
 	return b
 }
 
 // Starts returns how many times the bucket was declared on this node.
 func (b *Bucket) Starts() uint64 { return b.starts.Load() }
 
-// MarkStopped records that the bucket was stopped cleanly. It clears the cache and cancels the calls in flight.
+// MarkStopped records that the bucket was stopped cleanly. It clears the cache, and cancels the calls in flight, the
+// watches and the holders.
 func (b *Bucket) MarkStopped() {
 	b.stopped.Store(true)
 	b.cache.SetCluster(0)

@@ -21,7 +21,7 @@ func SubscribePrefix(b *Bucket, prefix any) (*Subscription, error) {
 		Path:   pathOf(string(canonical)),
 		Has:    func(k paxos.Key) bool { return begins(string(k[skip:])) },
 	}
-	s := &Subscription{store: b.Store()}
+	s := &Subscription{store: b.Store(), bucket: b.Context()}
 	s.subscriber = s.store.SubscribeSome(b.Prefix(), some, MaxQueuedEvents)
 	return s, nil
 }

@@ -13,7 +13,7 @@ import (
 //   - ErrErased: the entry is erased, or its deadline has passed on the clocks of a quorum. If holder.Next is set, also
 //     when this member votes to erase the entry, although the entry may survive.
 //   - ErrNoQuorum: too few members confirm its ties, so others may erase it from now on.
-//   - ErrClosed: the store has stopped on this node.
+//   - ErrClosed: the bucket or the store has stopped on this node.
 //   - the cause of ctx, or the error for an invalid key.
 func Rely(ctx context.Context, b *Bucket, key any, holder watch.Holder, onLoss func(why error)) {
 	var err error
@@ -22,7 +22,7 @@ func Rely(ctx context.Context, b *Bucket, key any, holder watch.Holder, onLoss f
 		return
 	}
 	holder.Prefix = b.Prefix()
-	b.Store().Rely(ctx, &holder, onLoss)
+	b.Store().RelyDuring(b.Context(), ctx, &holder, onLoss)
 }
 
 // NextCut returns the next moment at which this node can no longer confirm the entries tied to it or to its processes.

@@ -8,7 +8,11 @@ import (
 )
 
 // Options configures a bucket. Package sup documents the fields.
-type Options struct{ Emptiable, EndsWithLast bool }
+type Options struct {
+	Emptiable, EndsWithLast bool
+	SupervisorName          string
+	Unregistered            bool
+}
 
 // Spec is the name and the options of a bucket to start.
 type Spec struct {
@@ -27,9 +31,9 @@ type bucketRun struct {
 	stopped atomic.Bool
 }
 
-// Supervise declares a bucket when its supervisor starts, before the actors do. The supervisor must call onExit with
-// its exit reason; the result reports whether the store may continue without the supervisor.
-func Supervise(s *Store, name string, o Options) (onExit func(reason string) bool) {
+// Supervise declares a bucket when its supervisor starts, before the actors do. The supervisor must call onExit
+// after they have exited.
+func Supervise(s *Store, name string, o Options) (onExit func(orderly bool)) {
 	var d Declaration
 	if o.Emptiable || o.EndsWithLast {
 		d.Unused = Unused
@@ -42,15 +46,24 @@ func Supervise(s *Store, name string, o Options) (onExit func(reason string) boo
 	if d.Unused != nil {
 		go r.decideEmptiable()
 	}
-	return func(reason string) bool {
-		clean := o.EndsWithLast && (reason == "normal" || reason == "shutdown")
-		if clean {
+	return func(orderly bool) {
+		if orderly && b.stopRun(r.start) && o.EndsWithLast {
 			r.stopped.Store(true)
-			b.MarkStopped() // before the bucket can be restarted
 			go r.leave()
 		}
-		return clean
 	}
+}
+
+// stopRun marks the bucket as stopped and reports true, unless it has been started again since that start. A supervisor
+// may be restarted before its predecessor has exited.
+func (b *Bucket) stopRun(start uint64) bool {
+	b.starting.Lock()
+	defer b.starting.Unlock()
+	if b.Starts() != start {
+		return false
+	}
+	b.MarkStopped()
+	return true
 }
 
 // storeRunning reports whether the store has not stopped. Its cluster service may still be starting or restarting.

@@ -15,6 +15,8 @@ const MaxQueuedEvents = 1024
 // safe for concurrent use.
 type Subscription struct {
 	store *Store
+	// bucket is the Context of the bucket.
+	bucket context.Context
 	// subscriber is nil if the store had already stopped.
 	subscriber *watch.Subscriber
 	events     []watch.Event
@@ -33,7 +35,7 @@ func Subscribe(b *Bucket, key any) (*Subscription, error) {
 func SubscribeAll(b *Bucket) *Subscription { return subscribe(b, "") }
 
 func subscribe(b *Bucket, key paxos.Key) *Subscription {
-	s := &Subscription{store: b.Store()}
+	s := &Subscription{store: b.Store(), bucket: b.Context()}
 	s.subscriber = s.store.Subscribe(b.Prefix(), key, MaxQueuedEvents)
 	return s
 }
@@ -45,7 +47,8 @@ func (s *Subscription) Close() {
 	}
 }
 
-// Next waits for the next event. It returns the cause of ctx when ctx is done, or ErrClosed when the store stops.
+// Next waits for the next event. It returns the cause of ctx when ctx is done, or ErrClosed when the bucket or the
+// store stops.
 func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 	for len(s.events) == 0 {
 		if s.subscriber == nil {
@@ -59,7 +62,7 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 		case <-s.subscriber.Wake:
 		case <-ctx.Done():
 			return watch.Event{}, context.Cause(ctx)
-		case <-s.store.Ended():
+		case <-s.bucket.Done():
 			return watch.Event{}, status.ErrClosed
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ergo-services/ergo/gen"
+
 	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
@@ -122,10 +124,8 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	if err := o.Storage.Load(n.Load); err != nil {
 		return err
 	}
-	for tie := range n.View().Ties() {
-		if tie.Node == d.name && tie.Creation == creation {
-			return fmt.Errorf("%w: %d", status.ErrSameCreation, creation)
-		}
+	if err := d.checkCreation(n.View(), self, creation); err != nil {
+		return err
 	}
 	proposerID := paxos.NodeID{Name: d.name, Incarnation: o.Storage.Incarnation()}
 	d.id.Store(&identity{self, proposerID})
@@ -133,6 +133,25 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	d.updateMonitor(monitoredTies(n.View()))
 	n.Resume(now(), proposerID, o.Storage.Runs(), o.Storage.Marks(), out)
 	d.syncUnconnected(n, out)
+	return nil
+}
+
+// checkCreation returns ErrSameCreation if the loaded records are tied to an earlier run of the node that had the same
+// creation. It checks a member once per run: a store that is started again on a running node finds ties to this run.
+func (d *Driver) checkCreation(v machine.View, member paxos.NodeID, creation uint32) error {
+	checked := gen.EnvKey(fmt.Sprint("paxoskv:checked:", member.Incarnation))
+	env, hasEnv := d.node.(environment)
+	if hasEnv && env.Env(checked) != nil {
+		return nil
+	}
+	for tie := range v.Ties() {
+		if tie.Node == d.name && tie.Creation == creation {
+			return fmt.Errorf("%w: %d", status.ErrSameCreation, creation)
+		}
+	}
+	if hasEnv {
+		env.SetEnv(checked, true)
+	}
 	return nil
 }
 

@@ -12,9 +12,21 @@ import (
 // newPeers creates the set of the node's peers.
 func (d *Driver) newPeers() *peers.Set {
 	return peers.NewSet(peers.Config{
-		Name: d.name, Node: d.node, Service: d.clusterService, ServiceName: ClusterName, Stats: &d.Stats, Logger: d.Logger,
+		Name: d.name, Node: d.node, Service: d.sender, ServiceName: ClusterName, Stats: &d.Stats, Logger: d.Logger,
 		OutboxLimit: func() int { return d.limits.Load().Outbox },
 	})
+}
+
+// sender returns the process that sends this node's terms, or nil before the first Attach. ergo sends only for a running
+// process, so net_kernel, which every node has, stands in for a cluster service that has exited.
+func (d *Driver) sender() gen.Process {
+	service := d.clusterService()
+	if service != nil && !service.IsAlive() {
+		if kernel := d.node.ProcessByName("net_kernel"); kernel != nil {
+			return kernel
+		}
+	}
+	return service
 }
 
 // Peers returns the node's connections to other nodes.

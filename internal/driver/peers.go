@@ -51,6 +51,23 @@ func (d *Driver) OnPeerMessage(node string) {
 	}
 }
 
+// OnStoreStopped records that the store of a connected node has stopped. The state machine sees a reconnection after
+// which the node sends no Hello: it can lose its seat, and keys can still be tied to it.
+func (d *Driver) OnStoreStopped(node string) {
+	d.stepAndWait(func(n *machine.Node, out *paxos.Output) {
+		conns := d.peers.Connections()
+		others := maps.Clone(conns)
+		delete(others, node)
+		d.reportPeersDown(others, n, out)
+		d.reportPeersUp(conns, n, out)
+	})
+	d.sweep(math.MaxInt)
+	if m := d.Monitor(); m != nil {
+		m.Up(node)
+	}
+	d.refresh()
+}
+
 // reportPeersDown reports to the state machine the known peers that have disconnected or restarted; a new creation
 // implies a disconnection, even if no event showed it. conns must be read while mu is held, because concurrent calls of
 // Network may be reordered.

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"time"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -15,8 +18,24 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
 )
 
-// The driver stops with its node, and the node with its driver. A node that outlived its driver would stay connected,
-// so it would keep its seat and the keys tied to its processes, and their holders could not be notified of a loss.
+// The driver stops with its node. A node that was started for the store also stops with its driver. Any other node
+// belongs to the program and keeps running, so the driver notifies its peers: the node stays connected, and would
+// otherwise keep its seat.
+
+// environment is the part of an ergo node that keeps values for as long as the node runs, beyond any one driver.
+type environment interface {
+	Env(gen.EnvKey) any
+	SetEnv(gen.EnvKey, any)
+}
+
+// OwnedKey is set in the environment of a node that was started for the store.
+const OwnedKey gen.EnvKey = "paxoskv:owned"
+
+// OwnsNode reports whether the node stops when the driver does.
+func (d *Driver) OwnsNode() bool {
+	n, ok := d.node.(environment)
+	return ok && n.Env(OwnedKey) != nil
+}
 
 // stopReason is why the driver has stopped.
 type stopReason struct{ reason error }
@@ -42,20 +61,62 @@ func (d *Driver) Context() context.Context { return d.ctx }
 // get the node, with the reason in Err.
 const nodeStopDelay = time.Second
 
-// Fail stops the driver for a reason, and then the node. It does nothing if either has already stopped.
+// Fail stops the driver after a failure. It does nothing if the driver or the node has already stopped.
 func (d *Driver) Fail(reason error) {
-	if !d.node.IsAlive() || !d.shutdown(fmt.Errorf("%w: %w", status.ErrClosed, reason)) {
-		return
-	}
-	d.Logger().Error("the store failed, so the node is stopping", "err", reason)
-	logqueue.Flush(d.Logger())
-	d.cancel(d.Err()) // only now, because the program may exit in response
-	if n, ok := d.node.(interface{ Stop() }); ok {
-		time.AfterFunc(nodeStopDelay, n.Stop)
+	if d.OwnsNode() {
+		d.stop(reason, slog.LevelError, "the store failed, so the node is stopping")
+	} else {
+		d.stop(reason, slog.LevelError, "the store failed; the node keeps running without it until the store is started again")
 	}
 }
 
-// Detach records that the cluster service p has exited. The node cannot send without one, so the driver fails unless
+// Shutdown is Fail for an orderly stop. It also waits until the disk is closed or hangs.
+func (d *Driver) Shutdown(reason error) {
+	d.stop(reason, slog.LevelInfo, "the store has stopped")
+	d.Close()
+}
+
+func (d *Driver) stop(reason error, level slog.Level, message string) {
+	if !d.node.IsAlive() || !d.shutdown(fmt.Errorf("%w: %w", status.ErrClosed, reason)) {
+		return
+	}
+	d.Logger().Log(context.Background(), level, message, "err", reason)
+	logqueue.Flush(d.Logger())
+	d.cancel(d.Err()) // only now, because the program may exit in response
+	if n, ok := d.node.(interface{ Stop() }); ok && d.OwnsNode() {
+		time.AfterFunc(nodeStopDelay, n.Stop)
+		return
+	}
+	for _, peer := range d.node.Nodes() {
+		go d.announceStop(peer)
+	}
+}
+
+// maxStopAttempts is how often a peer is notified of a stop unless it replies. Its cluster service may be restarting,
+// or it may run no store.
+const maxStopAttempts = 5
+
+// announceStop notifies a peer that this node's store has stopped. A peer that lacks paxos.CapStoreStopped rejects
+// the request, and is disconnected instead.
+func (d *Driver) announceStop(peer string) {
+	for range maxStopAttempts {
+		if !d.node.IsAlive() || !slices.Contains(d.node.Nodes(), peer) {
+			return
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), capabilitiesTimeout)
+		reply, err := d.Ask(ctx, peer, ClusterName, etf.Atom("store_stopped"))
+		cancel()
+		if err != nil {
+			continue
+		}
+		if n, ok := d.node.(interface{ Disconnect(string) error }); ok && reply.Term != etf.Atom("ok") {
+			_ = n.Disconnect(peer) // fails if it is already disconnected
+		}
+		return
+	}
+}
+
+// Detach records that the cluster service p has exited. The node cannot work without one, so the driver fails unless
 // another attaches within Timing.Replace, after which the members would replace a disconnected node.
 func (d *Driver) Detach(p gen.Process) {
 	if d.IsStopped() { // the timer would keep the driver in memory

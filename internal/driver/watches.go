@@ -52,6 +52,11 @@ func (d *Driver) InterruptWatches(bucket paxos.Key) {
 // driver stops first, or with the cause of ctx. Rely does not wait, and notify must not block. A holder uses no
 // goroutine, because a program may have very many.
 func (d *Driver) Rely(ctx context.Context, o *watch.Holder, notify func(why error)) {
+	d.RelyDuring(d.ctx, ctx, o, notify)
+}
+
+// RelyDuring is Rely, except that the holder is also notified with the cause of scope, which is derived from Context.
+func (d *Driver) RelyDuring(scope, ctx context.Context, o *watch.Holder, notify func(why error)) {
 	r := &holderWatch{notify: notify}
 	o.OnLoss = r.onLoss
 	d.submit(input{run: func(b *batch) {
@@ -61,11 +66,13 @@ func (d *Driver) Rely(ctx context.Context, o *watch.Holder, notify func(why erro
 			b.callbacks = append(b.callbacks, func() { r.finish(cmp.Or(d.Err(), status.ErrClosed)) })
 		}
 	}}, false)
-	r.driver.register(d.ctx, func() { r.finish(d.Err()) })
-	r.caller.register(ctx, func() {
-		d.step(func(_ *machine.Node, out *paxos.Output) { d.watches.RemoveHolder(now(), o, out) })
-		r.finish(context.Cause(ctx))
-	})
+	r.driver.register(scope, func() { d.removeHolder(o, r, context.Cause(scope)) })
+	r.caller.register(ctx, func() { d.removeHolder(o, r, context.Cause(ctx)) })
+}
+
+func (d *Driver) removeHolder(o *watch.Holder, r *holderWatch, why error) {
+	d.step(func(_ *machine.Node, out *paxos.Output) { d.watches.RemoveHolder(now(), o, out) })
+	r.finish(why)
 }
 
 // holderWatch notifies a holder exactly once: of a loss, or when the context of its caller or of the driver is done.

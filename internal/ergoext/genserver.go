@@ -10,7 +10,7 @@ import (
 )
 
 // Server is the base type that an actor embeds instead of gen.Server. Its loop runs the callbacks
-// inline, and it ignores messages for which the actor has no callback.
+// inline, it answers the requests of OTP's module sys, and it ignores messages for which the actor has no callback.
 //
 // gen.Server starts a goroutine for each message and waits for it, so that a callback can use Call
 // while the loop receives the reply. This project's actors never block: if a reply is not ready,
@@ -133,6 +133,9 @@ func parseFrom(term etf.Term) (from gen.ServerFrom, ok bool) {
 		return from, false
 	}
 	tag := t[1]
+	if improper, isImproper := tag.(etf.ListImproper); isImproper { // ergo and dist deliver it as a proper list
+		tag = etf.List(improper)
+	}
 	if l, isList := tag.(etf.List); isList && len(l) == 2 && l[0] == etf.Term(etf.Atom("alias")) {
 		tag, from.ReplyByAlias = l[1], true
 	}
@@ -150,7 +153,17 @@ func (l *loop) call(from gen.ServerFrom, message etf.Term) string {
 	return reasonOf(status)
 }
 
-func (l *loop) info(message any) string { return reasonOf(l.b.HandleInfo(l.p, message)) }
+func (l *loop) info(message any) string {
+	m, ok := parseSystem(message)
+	if !ok {
+		return reasonOf(l.b.HandleInfo(l.p, message))
+	}
+	state := etf.Map{}
+	if s, ok := l.p.State.(Inspectable); ok {
+		state = s.SystemState()
+	}
+	return m.serve(l.p, state)
+}
 
 func (l *loop) direct(d gen.ProcessDirectMessage) string {
 	reply, status := l.b.HandleDirect(l.p, d.Ref, d.Message)

@@ -21,6 +21,8 @@ type (
 	ClusterInfo struct{}
 	// Quorum is quorum.
 	Quorum struct{}
+	// StoreStopped is store_stopped.
+	StoreStopped struct{}
 	// Ping is ping.
 	Ping struct{}
 	// Capabilities is capabilities.
@@ -34,6 +36,7 @@ type (
 var clusterAtoms = map[etf.Atom]any{
 	"cluster_size": ClusterSize{}, "nodes": Nodes{}, "nodes_and_cluster_size": NodesAndClusterSize{}, "quorum": Quorum{},
 	"ping": Ping{}, "capabilities": Capabilities{}, "report": Report{}, "clock": Clock{}, "cluster_info": ClusterInfo{},
+	"store_stopped": StoreStopped{},
 }
 
 // The requests to the cluster service that have one argument.

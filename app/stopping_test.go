@@ -1,0 +1,271 @@
+package app_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/sup"
+	"github.com/paxoskv/paxoskv/tests/apptest"
+	"github.com/paxoskv/paxoskv/tests/expect"
+	"github.com/paxoskv/paxoskv/tests/parts"
+	"github.com/paxoskv/paxoskv/tests/ports"
+)
+
+// userTree is a user's supervisor with transient children.
+type userTree struct {
+	gen.Supervisor
+	strategy gen.SupervisorStrategyType
+	children []gen.SupervisorChildSpec
+}
+
+func (u *userTree) Init(...etf.Term) (gen.SupervisorSpec, error) {
+	return gen.SupervisorSpec{Children: slices.Clone(u.children), Strategy: gen.SupervisorStrategy{
+		Type: u.strategy, Restart: gen.SupervisorStrategyRestartTransient, Intensity: 10, Period: 10}}, nil
+}
+
+func treeOf(child gen.ProcessBehavior) *userTree {
+	return &userTree{strategy: gen.SupervisorStrategyOneForOne, children: []gen.SupervisorChildSpec{{Child: child}}}
+}
+
+// userApp is a user's application with one child.
+type userApp struct {
+	gen.Application
+	child gen.ProcessBehavior
+}
+
+func (u *userApp) Load(...etf.Term) (gen.ApplicationSpec, error) {
+	return gen.ApplicationSpec{Name: "user", Children: []gen.ApplicationChildSpec{{Child: u.child}}}, nil
+}
+
+func (*userApp) Start(gen.Process, ...etf.Term) {}
+
+func (h host) spawn(t *testing.T, name string, b gen.ProcessBehavior) gen.Process {
+	t.Helper()
+	p, err := apptest.Start(t, h, name, b)
+	require.NoError(t, err)
+	return p
+}
+
+// stopApp stops an application as ApplicationStop does, which races with the application's exit inside ergo.
+func stopApp(t *testing.T, p gen.Process) {
+	t.Helper()
+	require.NoError(t, p.Exit("normal"))
+	expect.Eventually(t, "the application has stopped", func() bool { return p.Behavior() == nil })
+}
+
+func (h host) startApp(t *testing.T, name string) gen.Process {
+	t.Helper()
+	p, err := h.ApplicationStart(name)
+	require.NoError(t, err)
+	return p
+}
+
+func (h host) loadAndStart(t *testing.T, a gen.ApplicationBehavior) gen.Process {
+	t.Helper()
+	name, err := h.ApplicationLoad(a)
+	require.NoError(t, err)
+	return h.startApp(t, name)
+}
+
+// awaitClosed reads events until the channel is closed.
+func awaitClosed(t *testing.T, events <-chan paxoskv.Event) {
+	t.Helper()
+	for expect.Receive(t, "the end of the watch", events).Kind != 0 {
+	}
+}
+
+// await returns the actor's next message of type M, and discards the messages before it.
+func await[M any](t *testing.T, c client) M {
+	t.Helper()
+	for {
+		if m, ok := c.next(t).(M); ok {
+			return m
+		}
+	}
+}
+
+func TestStoppingBucketStopsOnlyThatBucket(t *testing.T) {
+	exit := func(p gen.Process, reason string) func() { return func() { _ = p.Exit(reason) } }
+	inApp := func(t *testing.T, h host, child gen.ProcessBehavior) func() {
+		p := h.loadAndStart(t, &userApp{child: child})
+		return func() {
+			stopApp(t, p)
+			require.NoError(t, h.ApplicationUnload("user"))
+		}
+	}
+	onEveryKind(t, func(t *testing.T, k kind) {
+		h := k.host(t, app.New(app.Options{Size: 1}))
+		kv := h.store(t)
+		for name, start := range map[string]func(b gen.ProcessBehavior) (stop func()){
+			"shutdown":            func(b gen.ProcessBehavior) func() { return exit(h.spawn(t, "", b), "shutdown") },
+			"normal":              func(b gen.ProcessBehavior) func() { return exit(h.spawn(t, "", b), "normal") },
+			"kill":                func(b gen.ProcessBehavior) func() { return h.spawn(t, "", b).Kill },
+			"parent":              func(b gen.ProcessBehavior) func() { return exit(h.spawn(t, "", treeOf(b)), "shutdown") },
+			"application":         func(b gen.ProcessBehavior) func() { return inApp(t, h, b) },
+			"application's child": func(b gen.ProcessBehavior) func() { return inApp(t, h, treeOf(b)) },
+		} {
+			t.Log(name)
+			ctx, stop, b := apptest.Context(t), start(sup.Bucket(name)), kv.Bucket(name)
+			c := client{Actor: apptest.Spawn(t, h), Servers: paxoskv.Servers{Bucket: name}}
+			e := result(t, c, c.Put("k", 1, paxoskv.TiedToPID(c.Self())))
+			result(t, c, c.Watch("k"))
+			holder := client{Actor: apptest.Spawn(t, h)}
+			result(t, holder, c.WatchLoss(e))
+			events, err := b.Watch(context.Background(), "k")
+			require.NoError(t, err)
+			held, cancel := b.While(ctx, e)
+
+			stop()
+			require.Equal(t, paxoskv.MessageClosed{Bucket: name}, await[paxoskv.MessageClosed](t, c))
+			require.ErrorIs(t, await[paxoskv.MessageLost](t, holder).Err, paxoskv.ErrClosed)
+			awaitClosed(t, events)
+			<-held.Done()
+			require.ErrorIs(t, context.Cause(held), paxoskv.ErrClosed)
+			cancel()
+			_, err = b.Get(ctx, "k")
+			require.ErrorIs(t, err, paxoskv.ErrUnknownBucket)
+			_, err = kv.Put(ctx, name, 1)
+			require.NoError(t, err, "the other buckets continue")
+
+			h.spawn(t, "", sup.Bucket(name))
+			again, err := b.Get(ctx, "k")
+			require.NoError(t, err)
+			require.Equal(t, e.Rev, again.Rev, "a restarted bucket has its keys")
+			events, err = b.Watch(ctx, "k")
+			require.NoError(t, err)
+			require.Equal(t, paxoskv.Chosen, expect.Receive(t, "the entry", events).Kind)
+		}
+		require.NoError(t, kv.Err())
+		require.True(t, h.IsAlive())
+	})
+}
+
+func TestStoppingDefaultBucketFailsCallsInFlight(t *testing.T) {
+	n := withoutQuorum(t)
+	c, ended := client{Actor: apptest.Spawn(t, n), Servers: paxoskv.Servers{Timeout: expect.Timeout}}, make(chan error, 1)
+	c.Put("k", 1).Send(c.Process, nil)
+	go func() {
+		_, err := paxoskv.Put(context.Background(), "k", 1)
+		ended <- err
+	}()
+	expect.Eventually(t, "both are in flight", func() bool { return bucket.OfNode(n).Stats.Puts.Load() == 2 })
+	require.NoError(t, n.ProcessByName("PaxosKV").Exit("shutdown"))
+	require.ErrorIs(t, expect.Receive(t, "the Go caller", ended), paxoskv.ErrUnknownBucket)
+	require.Error(t, await[paxoskv.MessageReply[paxoskv.Entry]](t, c).Err)
+	require.NoError(t, paxoskv.Default().Err())
+}
+
+func TestApplicationStopsAndStartsOnRunningNode(t *testing.T) {
+	onEveryKind(t, func(t *testing.T, k kind) {
+		h, ctx := k.host(t), apptest.Context(t)
+		running := h.loadAndStart(t, app.New(app.Options{Size: 1, DataDir: t.TempDir()}))
+		h.spawn(t, "", treeOf(sup.Bucket("mine")))
+		kv, c := h.store(t), client{Actor: apptest.Spawn(t, h), Servers: paxoskv.Servers{Bucket: "mine", Timeout: expect.Timeout}}
+		e := result(t, c, c.Put("k", 1, paxoskv.TiedToPID(c.Self())))
+		lock, err := kv.Lock(ctx, "lock")
+		require.NoError(t, err)
+		result(t, c, c.Subscribe())
+		require.True(t, await[paxoskv.MessageQuorum](t, c).Reached)
+		watcher := client{Actor: apptest.Spawn(t, h)}
+		result(t, watcher, watcher.WatchAll())
+
+		stopApp(t, running)
+		expect.Receive(t, "the stop of the store", kv.Done())
+		expect.Receive(t, "the loss of the lock", lock.Context().Done())
+		await[paxoskv.MessageClosed](t, watcher)
+		require.False(t, await[paxoskv.MessageQuorum](t, c).Reached)
+		require.ErrorIs(t, failure(c, c.Put("other", 1)), paxoskv.ErrClosed)
+
+		running = h.startApp(t, app.Name)
+		require.True(t, await[paxoskv.MessageQuorum](t, c).Reached, "the subscription continues")
+		kv = h.store(t)
+		require.NoError(t, kv.Bucket("mine").WaitForBucket(ctx))
+		require.Equal(t, e.Rev, result(t, c, c.Get("k")).Rev)
+		_, err = kv.Lock(ctx, "lock")
+		require.NoError(t, err, "the lock of the stopped store is free")
+		stopApp(t, running) // it closes the data directory
+	})
+}
+
+func TestMembersContinueWithoutStoppedStore(t *testing.T) {
+	onEveryKind(t, func(t *testing.T, k kind) {
+		ctx, last := apptest.Context(t), k.host(t)
+		running := last.loadAndStart(t, app.New(app.Options{}))
+		a, b := k.host(t, app.New(app.Options{})), k.host(t, app.New(app.Options{}))
+		a.connect(t, b)
+		a.connect(t, last)
+		b.connect(t, last)
+		kv := a.store(t)
+		members := func(n int) {
+			t.Helper()
+			expect.Eventually(t, "the number of members", func() (bool, any) {
+				return len(kv.Cluster().Members) == n && len(b.store(t).Cluster().Members) == n, kv.Cluster()
+			})
+		}
+		members(3)
+		owner := apptest.Spawn(t, last)
+		_, err := last.store(t).Put(ctx, "tied", 1, paxoskv.TiedToPID(owner.Self()))
+		require.NoError(t, err)
+
+		stopApp(t, running)
+		members(2)
+		require.Contains(t, a.Nodes(), last.Name(), "the nodes stay connected")
+		c := client{Actor: owner, Servers: paxoskv.Servers{Node: a.Name(), Timeout: expect.Timeout}}
+		result(t, c, c.Put("meanwhile", 2))
+		owner.Kill()
+		expect.Eventually(t, "the key of the process is erased", func() bool {
+			_, err := kv.Get(ctx, "tied")
+			return errors.Is(err, paxoskv.ErrNotFound)
+		})
+
+		last.startApp(t, app.Name)
+		members(3)
+		got, err := paxoskv.As[int](last.store(t).Get(ctx, "meanwhile"))
+		require.NoError(t, err)
+		require.Equal(t, 2, got)
+	})
+}
+
+// As in OTP, only a permanent application takes its node with it.
+func TestStoreFailureStopsNodeOnlyIfPermanent(t *testing.T) {
+	parts.Long(t)
+	file := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+	temporary, permanent := rawKind.host(t, app.New(app.Options{DataDir: file})), rawKind.host(t)
+	kv, err := paxoskv.Of(temporary)
+	require.NoError(t, err)
+	require.ErrorContains(t, kv.Err(), "cannot use the data directory")
+
+	_, err = permanent.ApplicationLoad(app.New(app.Options{DataDir: file}))
+	require.NoError(t, err)
+	_, err = permanent.ApplicationStartPermanent(app.Name)
+	require.NoError(t, err)
+	require.NoError(t, permanent.WaitWithTimeout(expect.Timeout))
+	require.Error(t, temporary.WaitWithTimeout(2*time.Second), "an owned node stops after one second")
+}
+
+func TestOwnedNodeStopsWithItsStore(t *testing.T) {
+	parts.Long(t)
+	t.Setenv(epmd.PortEnv, fmt.Sprint(ports.One(t)))
+	kv, err := paxoskv.Start(apptest.Context(t), "owned@127.0.0.1", paxoskv.Cookie("a cookie of this test only"), paxoskv.Size(1))
+	require.NoError(t, err)
+	defer kv.Close()
+	n := bucket.Any("owned@127.0.0.1").Node()
+	n.ProcessByName("PaxosKV").Kill()
+	require.NoError(t, n.WaitWithTimeout(expect.Timeout))
+	require.ErrorContains(t, kv.Err(), `the supervisor of the bucket "PaxosKV"`)
+}
