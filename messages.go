@@ -24,13 +24,12 @@ type MessageEvent struct {
 	Event
 }
 
-// MessageLost reports that the holder can no longer rely on an entry; see [Servers.WatchLoss].
+// MessageLost reports that the holder can no longer rely on an entry; see [Servers.WatchLoss] and [Servers.Lock].
 type MessageLost struct {
 	Bucket string
 	Key    any
 	Rev    Rev
-	// Err is ErrErased, ErrNoQuorum or ErrClosed, as for [Store.While]. It is ErrClosed also if the bucket's learner has
-	// exited.
+	// Err is ErrErased, ErrNoQuorum or ErrClosed, as for [Store.While]. It is ErrClosed also if the server has exited.
 	Err error
 }
 
@@ -38,17 +37,24 @@ type MessageLost struct {
 // the bucket is running.
 type MessageClosed struct{ Bucket string }
 
+// MessageNameConflict reports that the receiver has lost a name of [Servers.Register] to another process.
+type MessageNameConflict struct {
+	Bucket string
+	Name   any
+	Other  etf.Pid
+}
+
 // MessageQuorum reports whether a quorum of members is connected; see [Servers.Subscribe].
 type MessageQuorum struct{ Reached bool }
 
 // MessageDisconnected reports that the connection has closed to a node at which the actor has subscribed with
 // [Servers]. All its watches and subscriptions there have ended, and it cannot rely on the entries of its WatchLoss
-// requests. Subscribe again, at that node or another.
+// and Lock requests. Subscribe again, at that node or another.
 type MessageDisconnected struct{ Node string }
 
 // DecodeMessage converts a message from one of the store's servers, local or remote, to a [MessageEvent], [MessageLost],
-// [MessageClosed] or [MessageQuorum]. It returns every other message unchanged, so an actor's HandleInfo can switch on
-// the type of the result.
+// [MessageClosed], [MessageNameConflict] or [MessageQuorum]. It returns every other message unchanged, so an actor's
+// HandleInfo can switch on the type of the result.
 func DecodeMessage(message etf.Term) etf.Term {
 	raw, ok := request.Unseal(message)
 	if !ok {
@@ -102,6 +108,10 @@ func (r *reader) notification(bucketName, what term.Raw) etf.Term {
 		return MessageClosed{m.Bucket}
 	case "lost": // Key, Rev, Reason
 		return MessageLost{Bucket: m.Bucket, Key: m.Key, Rev: r.rev(at(f, 1)), Err: request.ErrorOf(r.any(at(f, 2)))}
+	case "name_conflict": // Name, Other
+		conflict := MessageNameConflict{Bucket: m.Bucket, Name: m.Key}
+		r.into(at(f, 1), &conflict.Other)
+		return conflict
 	case "chosen": // Key, Rev, Value, Ties
 		m.Event = r.entry(m.Key, at(f, 2), at(f, 1), at(f, 3))
 	case "erased": // Key, Rev

@@ -34,16 +34,29 @@ type Request[T any] struct {
 
 // Call sends the request for the actor p, and waits for the result. p handles no messages meanwhile. Unlike ergo's Call
 // it also works in Init.
-func (r Request[T]) Call(p gen.Process) (T, error) { return r.result(r.begin(p)()) }
+func (r Request[T]) Call(p gen.Process) (none T, _ error) {
+	pending, err := r.send(p)
+	if err != nil {
+		return none, err
+	}
+	return r.result(r.await(p, pending.Wait))
+}
 
 // Send sends the request for the actor p, and waits only if its node has to connect first. Unless p exits, its
 // HandleInfo later receives exactly one [MessageReply] of type T with the given tag, which may be any value. Requests that
 // are in flight at the same time may take effect in any order.
 func (r Request[T]) Send(p gen.Process, tag any) {
-	wait := r.begin(p)
+	pending, err := r.send(p)
+	if err != nil {
+		go ergoext.Deliver(p, MessageReply[T]{Tag: tag, Err: err})
+		return
+	}
 	go func() {
-		value, err := r.result(wait())
+		value, err := r.result(r.await(p, pending.Await))
 		ergoext.Deliver(p, MessageReply[T]{Tag: tag, Value: value, Err: err})
+		for _, loss := range pending.Finish() { // the server's own notice may have overtaken the reply
+			ergoext.Deliver(p, loss)
+		}
 	}()
 }
 
@@ -81,6 +94,8 @@ type call struct {
 	build func(actor etf.Pid) etf.Term
 	// changes reports that the request changes the store, and subscribes that it starts a subscription.
 	changes, subscribes bool
+	// unlimited reports that the request has no timeout.
+	unlimited bool
 	// err is why the request cannot be sent.
 	err error
 }
@@ -89,27 +104,30 @@ type call struct {
 // error.
 const replyAllowance = 500 * time.Millisecond
 
-// begin sends the request, and returns the function that waits for the reply.
-func (c call) begin(p gen.Process) (wait func() (etf.Term, error)) {
-	server := gen.ProcessID{Name: c.server, Node: cmp.Or(c.to.Node, p.NodeName())}
-	pending, err := c.send(p, server)
-	return func() (etf.Term, error) {
-		if err != nil {
-			return nil, err
-		}
-		ctx, cancel := context.WithTimeout(p.Context(), c.to.timeout()+replyAllowance)
-		defer cancel()
-		reply, err := pending.Wait(ctx)
-		if err != nil {
-			if err = unanswered(server, err); c.changes {
-				err = status.Indeterminate(err)
-			}
-		}
-		return reply, err
-	}
+// address returns the server of an actor's request.
+func (c call) address(p gen.Process) gen.ProcessID {
+	return gen.ProcessID{Name: c.server, Node: cmp.Or(c.to.Node, p.NodeName())}
 }
 
-func (c call) send(p gen.Process, server gen.ProcessID) (*ergoext.Monitored, error) {
+// await waits for the reply to a request that has been sent.
+func (c call) await(p gen.Process, wait func(context.Context) (etf.Term, error)) (etf.Term, error) {
+	ctx := p.Context()
+	if !c.unlimited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.to.timeout()+replyAllowance)
+		defer cancel()
+	}
+	reply, err := wait(ctx)
+	if err != nil {
+		if err = unanswered(c.address(p), err); c.changes {
+			err = status.Indeterminate(err)
+		}
+	}
+	return reply, err
+}
+
+func (c call) send(p gen.Process) (*ergoext.Monitored, error) {
+	server := c.address(p)
 	if c.err != nil {
 		return nil, c.err
 	}

@@ -28,7 +28,7 @@ type Servers struct {
 	Node string
 	// Bucket is the name of the bucket; "" means the default bucket.
 	Bucket string
-	// Timeout is how long the server works on a request, from 1 ms to 24 h; 0 means 4.5 s.
+	// Timeout is how long the server works on a request, from 1 ms to 24 h; 0 means 4.5 s, and no limit for Lock.
 	Timeout time.Duration
 }
 

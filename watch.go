@@ -43,8 +43,8 @@ type Event struct {
 }
 
 // Watch sends the current entry of a key and then each change. The channel is closed when ctx is
-// canceled or the store stops on this node. A slow receiver does not block the store: it gets a Missed
-// event instead.
+// canceled, or the bucket or the store stops on this node. A slow receiver does not block the store: it
+// gets a Missed event instead.
 //
 // The first event arrives after a quorum of members has replied. On a member, later events arrive as
 // soon as the node learns of a change; on a spare, one or two round trips later.
@@ -117,7 +117,7 @@ func event(c watch.Event) (e Event) {
 //     quorum.
 //   - ErrNoQuorum: too few members are connected to the node of a tie, so the entry may be erased at
 //     any time. It may still be live; repeat the Put to find out.
-//   - ErrClosed: the store has stopped on this node.
+//   - ErrClosed: the bucket or the store has stopped on this node.
 //
 // The holder of a key should call While right after Put, on the node that the key is tied to. If the
 // network then stops delivering packets, the context is canceled before another holder can acquire the

@@ -45,7 +45,10 @@ var (
 			Listen: fmt.Sprint("127.0.0.1:", port), Log: slog.New(slog.DiscardHandler)})
 		return n, err
 	}}
-	kinds = []kind{stockKind, rawKind}
+	dropInKind = kind{"dist.StartNode", func(name string, port uint16, o node.Options) (node.Node, error) {
+		return dist.StartNode(name, cookie, listening(o, port))
+	}}
+	kinds = []kind{stockKind, rawKind, dropInKind}
 )
 
 func listening(o node.Options, port uint16) node.Options {

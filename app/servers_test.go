@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/apptest"
@@ -48,6 +49,12 @@ func onEveryRoute(t *testing.T, test func(*testing.T, client)) {
 			c.Actor, c.Node = apptest.Spawn(t, caller), c.server.Name()
 			test(t, c)
 		})
+	})
+	t.Run("ergo.StartNode to dist.StartNode", func(t *testing.T) {
+		c, caller := start(t, dropInKind), stockKind.host(t)
+		caller.connect(t, c.server)
+		c.Actor, c.Node = apptest.Spawn(t, caller), c.server.Name()
+		test(t, c)
 	})
 }
 
@@ -170,6 +177,57 @@ func TestRequestsOfClusterAndBuckets(t *testing.T) {
 		result(t, c, c.StartBucket())
 		result(t, c, c.Put("k", 1))
 	})
+}
+
+func TestRequestsLockAndRegister(t *testing.T) {
+	onEveryRoute(t, func(t *testing.T, c client) {
+		first := result(t, c, c.Lock("lock", "mine"))
+		require.Equal(t, "mine", result(t, c, c.Get("lock")).Value)
+		next := client{Actor: apptest.Spawn(t, c.server)}
+		require.ErrorIs(t, failure(next, next.TryLock("lock", nil)), paxoskv.ErrLocked)
+		next.Lock("lock", nil).Send(next.Process, nil)
+		result(t, c, c.Unlock("lock", first))
+		granted := next.next(t).(paxoskv.MessageReply[paxoskv.Rev])
+		require.NoError(t, granted.Err)
+		require.Greater(t, granted.Value.Token, first.Token)
+		result(t, next, next.Unlock("lock", paxoskv.Rev{}))
+
+		held := result(t, c, c.TryLock("lock", nil))
+		result(t, next, next.Release(paxoskv.Entry{Key: "lock", Rev: held}))
+		require.Equal(t, paxoskv.MessageLost{Bucket: "PaxosKV", Key: "lock", Rev: held, Err: paxoskv.ErrErased}, c.next(t))
+
+		result(t, c, c.Register("name", c.Self()))
+		require.Equal(t, c.Self(), result(t, c, c.Whereis("name")))
+		require.ErrorIs(t, failure(c, c.Register("name", next.Self())), status.ErrTaken)
+		result(t, c, c.Unregister("name"))
+		require.ErrorIs(t, failure(c, c.Whereis("name")), paxoskv.ErrNotFound)
+		require.Equal(t, paxoskv.MessageNameConflict{Bucket: "PaxosKV", Name: "name", Other: c.Self()},
+			paxoskv.DecodeMessage(told(tuple{atom("name_conflict"), "name", c.Self()})))
+	})
+}
+
+// A holder whose mailbox is full when its lock is granted gets the loss after the reply, whichever is accepted first.
+func TestLossFollowsReplyToLock(t *testing.T) {
+	parts.Long(t)
+	n := apptest.Store(t)
+	s := &sleeper{wake: make(chan struct{}), got: make(chan etf.Term, 100)}
+	p, err := n.Spawn("", gen.ProcessOptions{MailboxSize: 1}, s)
+	require.NoError(t, err)
+	c := client{Actor: &apptest.Actor{Process: p, Messages: s.got}}
+	require.NoError(t, p.Send(p.Self(), "blocks the actor"))
+	c.next(t)
+	require.NoError(t, p.Send(p.Self(), "fills the mailbox"))
+	c.Lock("lock", nil).Send(p, nil)
+	var e paxoskv.Entry
+	expect.Eventually(t, "the lock is granted", func() bool {
+		e, err = paxoskv.Get(apptest.Context(t), "lock")
+		return err == nil
+	})
+	time.Sleep(300 * time.Millisecond) // by its backoff, the reply is now retried less often than the notice will be
+	require.NoError(t, paxoskv.Default().Release(apptest.Context(t), e))
+	close(s.wake)
+	require.NoError(t, await[paxoskv.MessageReply[paxoskv.Rev]](t, c).Err)
+	require.Equal(t, e.Rev, await[paxoskv.MessageLost](t, c).Rev)
 }
 
 // scripted is a server whose HandleCall returns fixed results.

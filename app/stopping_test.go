@@ -128,6 +128,13 @@ func TestStoppingBucketStopsOnlyThatBucket(t *testing.T) {
 			events, err := b.Watch(context.Background(), "k")
 			require.NoError(t, err)
 			held, cancel := b.While(ctx, e)
+			lock, err := b.Lock(ctx, "lock")
+			require.NoError(t, err)
+			waited := make(chan error, 1)
+			go func() {
+				_, err := b.Lock(context.Background(), "lock")
+				waited <- err
+			}()
 
 			stop()
 			require.Equal(t, paxoskv.MessageClosed{Bucket: name}, await[paxoskv.MessageClosed](t, c))
@@ -136,6 +143,9 @@ func TestStoppingBucketStopsOnlyThatBucket(t *testing.T) {
 			<-held.Done()
 			require.ErrorIs(t, context.Cause(held), paxoskv.ErrClosed)
 			cancel()
+			expect.Receive(t, "the loss of the lock", lock.Context().Done())
+			require.ErrorIs(t, expect.Receive(t, "the end of the wait", waited), paxoskv.ErrUnknownBucket)
+			lock.Unlock()
 			_, err = b.Get(ctx, "k")
 			require.ErrorIs(t, err, paxoskv.ErrUnknownBucket)
 			_, err = kv.Put(ctx, name, 1)

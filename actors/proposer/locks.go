@@ -100,7 +100,12 @@ func (st *state) runClaim(ctx context.Context, caller request.Caller, b *bucket.
 	}
 	lost := request.Lost{PID: c.Holder, Key: c.Key, Rev: h.Rev}
 	st.claims.subscribe(key, h, func() { caller.Reply(request.OK(request.RevTerm(h.Rev)), 0) }, func(why error) {
-		deliver(b.Store(), lost.PID, caller.EncodingFor(lost.PID), lost.Message(b.Name(), why))
+		enc, message := caller.EncodingFor(lost.PID), lost.Message(b.Name(), why)
+		if enc.Sealed && caller.PID() != lost.PID {
+			// The caller passes the reply on to the holder. If the notice overtakes that, the caller repeats it.
+			b.Store().Deliver(caller.PID(), enc.Seal(message), 0)
+		}
+		deliver(b.Store(), lost.PID, enc, message)
 	})
 }
 

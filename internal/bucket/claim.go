@@ -208,12 +208,12 @@ func (c *claim) hold(ctx context.Context, e *paxos.Entry) (*Hold, error) {
 	h.ctx, h.cancel = context.WithCancelCause(c.Lifetime)
 	o := &watch.Holder{Prefix: c.bucket.Prefix(), Key: c.key, Rev: h.Rev, Node: string(c.Holder.Node), Ties: e.Ties}
 	if !c.confirmed || o.Node == s.Name() {
-		s.Rely(h.ctx, o, h.cancel)
+		s.RelyDuring(c.bucket.Context(), h.ctx, o, h.cancel)
 		return h, nil
 	}
 	confirmed := make(chan struct{})
 	o.Confirmed = func() { close(confirmed) }
-	s.Rely(h.ctx, o, h.cancel)
+	s.RelyDuring(c.bucket.Context(), h.ctx, o, h.cancel)
 	select {
 	case <-confirmed:
 		return h, nil

@@ -16,7 +16,7 @@ var errPutNow = errors.New("the claim needs no turn")
 
 // awaitTurn queues the claim, or requeues it, and waits for its turn. seen is the entry that its put has found, or zero.
 func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
-	s := c.bucket.store
+	s, running := c.bucket.store, c.bucket.Context()
 	if c.waiter != nil {
 		s.Requeue(c.waiter, seen)
 	} else {
@@ -36,8 +36,8 @@ func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
 			return nil
 		case <-ctx.Done():
 			return s.CancellationError(context.Cause(ctx), true)
-		case <-s.Ended():
-			return s.Err()
+		case <-running.Done():
+			return context.Cause(running)
 		case <-c.checkAt.C:
 			if c.OnLongWait != nil {
 				c.OnLongWait()

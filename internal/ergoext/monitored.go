@@ -23,6 +23,8 @@ type Monitored struct {
 	process gen.Process
 	monitor etf.Ref
 	down    chan Down
+	// others are the other messages that the process has received. Only its callbacks access them.
+	others []etf.Term
 }
 
 // Monitor starts to monitor a server, and sends it request as a call unless that is nil. After an error nothing was
@@ -50,13 +52,28 @@ func (m *Monitored) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 	return nil
 }
 
-// HandleInfo delivers the reply or the DOWN message to Wait.
+// flush requests the other messages.
+type flush chan []etf.Term
+
+// HandleInfo delivers the reply or the DOWN message to Wait, and keeps other messages for Finish.
 func (m *Monitored) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
-	if down, ok := message.(gen.MessageDown); ok && down.Ref == m.monitor {
-		m.monitor = etf.Ref{}
-		m.down <- Down{down.Reason}
+	switch x := message.(type) {
+	case gen.MessageDown:
+		if x.Ref == m.monitor {
+			m.monitor = etf.Ref{}
+			m.down <- Down{x.Reason}
+		}
+	case flush:
+		x <- m.others
+	default:
+		if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == etf.Term(m.ref) {
+			return m.caller.HandleInfo(p, message)
+		}
+		if len(m.others) < maxOthers {
+			m.others = append(m.others, message)
+		}
 	}
-	return m.caller.HandleInfo(p, message)
+	return gen.ServerStatusOK
 }
 
 // Terminate removes the monitor, which ergo would keep until the server exits.
@@ -69,6 +86,27 @@ func (m *Monitored) Terminate(p *gen.ServerProcess, _ string) {
 // Wait returns the reply, a Down, or the cause of ctx, and stops the process.
 func (m *Monitored) Wait(ctx context.Context) (etf.Term, error) {
 	defer Kill(m.process)
+	return m.Await(ctx)
+}
+
+// maxOthers is how many messages other than the reply a Monitored keeps.
+const maxOthers = 2
+
+// Finish stops the process, and returns the first messages other than the reply that it has received by now.
+func (m *Monitored) Finish() []etf.Term {
+	defer Kill(m.process)
+	others := make(flush, 1)
+	Deliver(m.process, others)
+	select {
+	case all := <-others:
+		return all
+	case <-m.process.Context().Done():
+		return nil
+	}
+}
+
+// Await is Wait without stopping the process. The caller must call Finish.
+func (m *Monitored) Await(ctx context.Context) (etf.Term, error) {
 	var err error
 	select {
 	case r := <-m.replies:

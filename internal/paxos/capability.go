@@ -21,6 +21,11 @@ const (
 	CapBallotClock Capability = "ballot_clock"
 	// CapGeneration is the gen_server request generation, and the option generation of the request empty.
 	CapGeneration Capability = "generation"
+	// CapEnvelope is the envelope {paxos_kv, Binary} of gen_server requests, the request cluster_info, and the option ties
+	// of reads.
+	CapEnvelope Capability = "envelope"
+	// CapStoreStopped is the gen_server request store_stopped.
+	CapStoreStopped Capability = "store_stopped"
 	// CapSwap is entries with a Lineage in any message, and the gen_server requests swap, delete and renew.
 	CapSwap Capability = "swap"
 	// CapLocks is the lock queue: the messages Waiting, Proceed and Contended, and the gen_server requests lock,
@@ -36,6 +41,8 @@ var supported = []Capability{
 	CapPromiseTokens,
 	CapBallotClock,
 	CapGeneration,
+	CapEnvelope,
+	CapStoreStopped,
 	CapSwap,
 	CapLocks,
 }

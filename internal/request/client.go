@@ -9,6 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -41,9 +42,15 @@ func Options(q bucket.Query) (opts etf.List) {
 // RevTerm returns a rev as a term.
 func RevTerm(r paxos.Rev) etf.Term { return rev(r) }
 
-// ErrorOf returns the error for the Reason of {error, Reason}, which is an atom or {Atom, Text}.
+// ErrorOf returns the error for the Reason of {error, Reason}, which is an atom or a pair with the details.
 func ErrorOf(reason any) error {
 	if t, _ := reason.(etf.Tuple); len(t) == 2 {
+		switch name, _ := t[0].(etf.Atom); name {
+		case "locked":
+			return fmt.Errorf("%w: the key has the value %s", status.ErrLocked, show(t[1]))
+		case "taken":
+			return fmt.Errorf("%w: it is registered for %s", status.ErrTaken, show(t[1]))
+		}
 		if text, ok := t[1].([]byte); ok {
 			return fmt.Errorf("%w: %s", ErrorOf(t[0]), text)
 		}
