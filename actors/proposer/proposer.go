@@ -73,7 +73,9 @@ func (*server) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStat
 }
 
 // SystemState implements ergoext.Inspectable.
-func (st *state) SystemState() etf.Map { return etf.Map{etf.Atom("bucket"): etf.Atom(st.bucket.Name())} }
+func (st *state) SystemState() etf.Map {
+	return etf.Map{etf.Atom("bucket"): etf.Atom(st.bucket.Name())}
+}
 
 // HandleCall starts a request. A request that blocks runs in a goroutine, which sends the reply.
 func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
