@@ -155,12 +155,13 @@ func TestSteadyAllocations(t *testing.T) {
 	require.LessOrEqual(t, testing.AllocsPerRun(100, func() { _, _, _, _ = d.Decode(frame) }), 128.0)
 }
 
-// TestVotesShareMemory checks that the keys of votes take no memory of their own, and stay
-// right while later frames are read.
+// TestVotesShareMemory checks that the keys of votes and notifications take no memory of their own, and
+// stay right while later frames are read.
 func TestVotesShareMemory(t *testing.T) {
 	var bodies []paxos.Body
 	for i := range 64 {
-		bodies = append(bodies, paxos.Accepted{Key: paxos.Key(fmt.Sprint("key ", i)), Ballot: paxos.Ballot{Counter: 1, Proposer: ann}})
+		vote := paxos.Accepted{Key: paxos.Key(fmt.Sprint("key ", i)), Ballot: paxos.Ballot{Counter: 1, Proposer: ann}}
+		bodies = append(bodies, []paxos.Body{vote, paxos.Chosen(vote), paxos.Collect(vote)}[i%3])
 	}
 	frame := frameOf(t, bodies...)
 	var d Decoder

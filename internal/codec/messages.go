@@ -58,12 +58,12 @@ func (c *coder) message(b paxos.Body) paxos.Body {
 		return result(c, &m)
 	case paxos.Collect:
 		c.head(5)
-		c.key(&m.Key)
+		c.transientKey(&m.Key)
 		c.ballot(&m.Ballot)
 		return result(c, &m)
 	case paxos.Chosen:
 		c.head(6)
-		c.key(&m.Key)
+		c.transientKey(&m.Key)
 		c.ballot(&m.Ballot)
 		return result(c, &m)
 	case paxos.Promise:

@@ -1,6 +1,8 @@
 package acceptor
 
 import (
+	"strings"
+
 	"github.com/paxoskv/paxoskv/internal/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -217,7 +219,7 @@ func (a *Acceptor) collect(cfg *paxos.Config, m paxos.Collect, out *paxos.Output
 	}
 	a.changeSlot(paxos.SlotOf(m.Key), m.Ballot, m.Ballot, out)
 	// Every member stored the tombstone, so it was chosen, even if the Chosen message was lost.
-	out.Learned = append(out.Learned, paxos.Learned{Cluster: cfg.Cluster, Key: m.Key, Entry: r.held.Entry, Collected: true})
+	out.Learned = append(out.Learned, paxos.Learned{Cluster: cfg.Cluster, Key: r.key, Entry: r.held.Entry, Collected: true})
 	a.change(paxos.Write{Kind: paxos.WriteDrop, Record: paxos.KeyRecord{Key: m.Key}}, out)
 }
 
@@ -226,6 +228,7 @@ func (a *Acceptor) collect(cfg *paxos.Config, m paxos.Collect, out *paxos.Output
 func (a *Acceptor) chosen(cfg *paxos.Config, m paxos.Chosen, out *paxos.Output) {
 	r := a.read(m.Key)
 	if r == nil || r.held.Ballot.Less(m.Ballot) {
+		m.Key = paxos.Key(strings.Clone(string(m.Key))) // the decoder's copy shares its memory with other keys
 		a.locate(m.Key).slot.early = m
 		out.Missed = append(out.Missed, m)
 		return

@@ -75,8 +75,8 @@ func TestAllocationsStayWithinBudget(t *testing.T) {
 		run  func()
 	}{
 		"read": {2, func() { x.read(key) }},
-		"put":  {8, next(func(i int) { x.put(i); x.DeliverAll() })},
-		"hold": {36, next(x.hold)},
+		"put":  {7, next(func(i int) { x.put(i); x.DeliverAll() })},
+		"hold": {26, next(x.hold)},
 	} {
 		require.LessOrEqual(t, testing.AllocsPerRun(10_000, c.run), c.most, name)
 	}

@@ -1,0 +1,22 @@
+package bucket_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+)
+
+// An allocation costs about a tenth of such a read.
+func TestReadOfPermanentKeyDoesNotAllocate(t *testing.T) {
+	_, bs := buckettest.NewNet(t, 1, 1, nil)
+	q := bucket.Query{Key: 1, Value: "v"}
+	created, err := put(bs[0], q)
+	require.NoError(t, err)
+	var read bucket.Answer
+	require.Zero(t, testing.AllocsPerRun(10_000, func() { read, err = bucket.Read(t.Context(), bs[0], q) }))
+	require.NoError(t, err)
+	require.Equal(t, bucket.Answer{Entry: created.Entry}, read)
+}
