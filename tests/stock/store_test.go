@@ -20,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/beam"
@@ -193,7 +194,7 @@ func TestStockClientReceivesEveryValue(t *testing.T) {
 	})
 }
 
-// The partition lasts until ergo's send queues would be full, which blocks a sender permanently.
+// During the partition the store sends more than ergo's send queues hold. A full queue would block a sender permanently.
 func TestMembersReconnectAfterPartition(t *testing.T) {
 	forEachCluster(t, func(t *testing.T, n *network, all []member) {
 		majority, isolated := all[:2], all[2]
@@ -209,9 +210,19 @@ func TestMembersReconnectAfterPartition(t *testing.T) {
 			_, err := all[0].kv.Lock(apptest.Context(t), "lock")
 			erased <- errors.Join(err, expectDone(lock.Context()))
 		}()
-		for i := range 400 {
-			put(t, all[0], i, make([]byte, 32<<10))
+		store, large := bucket.OfNode(all[0].Node), make([]byte, 1<<20)
+		for range 32 { // fills the socket
+			store.Send(c, process.Self(), large)
 		}
+		for i := range 20_000 {
+			store.Send(c, process.Self(), i)
+		}
+		put(t, all[0], "during", 1)
+		sweeps := store.Stats.Sweeps.Load() // each renews the monitor on the isolated process
+		expect.Eventually(t, "a sweep of the monitor", func() bool { return store.Stats.Sweeps.Load() > sweeps })
+		sender, sent := apptest.Spawn(t, all[0]), make(chan error)
+		go func() { sent <- sender.Send(process.Self(), "hello") }()
+		expect.Receive(t, "the send of an actor to return", sent)
 		expect.Receive(t, "the loss of the lock", lock.Context().Done())
 		for _, m := range majority { // as ergo does after a minute of silence
 			if m.wire == nil {
