@@ -32,11 +32,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ergo-services/ergo"
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/discover"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
