@@ -128,15 +128,15 @@ func event(c watch.Event) (e Event) {
 // Other callers can use While to wait until the key may be free.
 func (s *Store) While(ctx context.Context, e Entry) (context.Context, context.CancelFunc) {
 	holds, end := context.WithCancelCause(ctx)
-	key, o := e.Key, watch.Holder{Rev: e.Rev.internal()}
+	key, rev := e.Key, e.Rev.internal()
 	if b := s.scoped(ctx).last.Load(); b != nil && b.Up() {
-		bucket.Rely(holds, b, key, o, end)
+		bucket.Rely(holds, b, key, watch.Holder{Rev: rev}, end)
 	} else {
 		go func() { // the bucket may be restarting
 			if b, err := s.findBucket(holds); err != nil {
 				end(err)
 			} else {
-				bucket.Rely(holds, b, key, o, end)
+				bucket.Rely(holds, b, key, watch.Holder{Rev: rev}, end)
 			}
 		}()
 	}
