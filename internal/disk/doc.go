@@ -16,7 +16,7 @@
 // The tree is a file of go.etcd.io/bbolt. It is copy-on-write, so an interrupted transaction has no effect. It has
 // two buckets:
 //
-//	about   format   -> the format of the files
+//	about   format   -> the format of the files: 3, or 4 from the first entry with a lineage on
 //	        journals -> the ID and length of the tree's journals, and the last
 //	                    commit in the tree
 //	        node     -> the member ID and the latest incarnation

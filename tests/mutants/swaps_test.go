@@ -21,13 +21,13 @@ var swaps = []fault{
 	{"a later attempt of a swap that takes the ancestors for those of others",
 		one("retry.go", ", !r.Earlier.IsZero():", ":"),
 		search("swap-attempts"), "VIOLATION: retry"},
-}
-
-// tenures are mutants of the rules for queued swaps and for tenures, which the simulator finds.
-var tenures = []fault{
 	{"a queued swap that is failed by a round that began before it",
 		one("swap.go", "x.queuedAt >= o.ballot.Counter || ", ""),
-		seeds("swaps"), "not linearizable"},
+		own("TestSwapIsNotFailedByEarlierRound"), "Should be true"},
+}
+
+// tenures are mutants of the rules for tenures, which the simulator finds.
+var tenures = []fault{
 	{"an earlier deadline that continues the tenure",
 		one("swap.go", " && paxos.Deadline(next) >= paxos.Deadline(old)", ""),
 		seeds("renewals"), "seed "},
@@ -38,6 +38,6 @@ var tenures = []fault{
 		one("holders.go", "l.Entry.Supersedes(o.Rev)", "o.Rev.Less(l.Entry.Rev)"),
 		seeds("renewals"), "an owner told the end of what holds"},
 	{"a holder that keeps its old deadline",
-		one("groups.go", "if g == nil || o.deadline == 0 ||", "if g == nil || o.deadline != 0 ||"),
+		one("groups.go", "if g == nil || o.deadline == 0 ||", "if g == nil || o.deadline == 0 || e != nil ||"),
 		seeds("renewals"), "an owner told the end of what holds"},
 }
