@@ -8,18 +8,19 @@
 //		return work(ctx, token) // ctx is canceled as soon as leadership is uncertain
 //	})
 //
-// Keys are write-once: the first value wins, and [Store.Put] returns that value on every node. A key is
+// The first value of a key wins, and [Store.Put] returns that value on every node. A key is
 // permanent unless it is tied to a session, a process, a node, another key or a deadline. A tied key is
 // erased when its process exits, its node stops, the other key is erased or the deadline passes, and
-// can then be put again. Keys and values are arbitrary Erlang terms; package
+// can then be put again. A key that is tied or [Mutable] can also be changed, by [Store.Swap], [Store.Update],
+// [Store.Renew] and [Store.Delete]. Keys and values are arbitrary Erlang terms; package
 // [github.com/paxoskv/paxoskv/term] describes their Go forms.
 //
 // # Guarantees
 //
-//   - The history of puts, gets and erasures of a key is linearizable. The only exception is a read
+//   - The history of puts, gets, swaps and erasures of a key is linearizable. The only exception is a read
 //     with [Stale], whose result is marked.
 //   - A permanent entry is erased only when its bucket is emptied. A tied entry is also erased by
-//     [Store.Release], when one of its ties is gone, or when a quorum of members has lost the
+//     [Store.Release] and [Store.Delete], when one of its ties is gone, or when a quorum of members has lost the
 //     connection to the node of a tie.
 //   - The [Rev] of a key only increases, and so does its fencing token.
 //   - Every call returns when its context is canceled. Without a quorum, Put waits until then.

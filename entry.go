@@ -1,6 +1,7 @@
 package paxoskv
 
 import (
+	"cmp"
 	"encoding"
 	"fmt"
 	"slices"
@@ -24,12 +25,14 @@ type Entry struct {
 	Value any
 	// Raw is the encoded value, byte for byte as it was put.
 	Raw term.Raw
-	// Rev identifies the entry. Pass its fencing token to the resource that the key protects, which
-	// must reject lower tokens.
+	// Rev identifies the entry.
 	Rev Rev
+	// Since is the first rev of the entry's tenure. It equals Rev until the entry is swapped or renewed; see
+	// [Store.Swap]. A holder passes its fencing token to the resource that the key protects, which must reject lower tokens.
+	Since Rev
 	// Ties lists what the key is tied to.
 	Ties Ties
-	// Created reports that this Put created the entry. It is false if the key already had a value, even
+	// Created reports that this call created the entry. It is false if the key already had a value, even
 	// one that the caller put earlier; use HeldBy to identify the holder.
 	Created bool
 	// Stale reports that this is the last entry that the node learned, and may be out of date.
@@ -51,6 +54,9 @@ func As[T any](e Entry, err error) (T, error) {
 	return v, err
 }
 
+// tenure returns the rev that identifies the tenure of e. Since is zero in an Entry that a program has built itself.
+func (e Entry) tenure() paxos.Rev { return cmp.Or(e.Since, e.Rev).internal() }
+
 // HeldBy reports whether the entry is tied to process p, regardless of which Put created it.
 func (e Entry) HeldBy(p etf.Pid) bool { return slices.Contains(e.Ties.PIDs, p) }
 
@@ -63,6 +69,8 @@ type Ties struct {
 	Keys []any
 	// Until is a deadline; zero for none.
 	Until time.Time
+	// Mutable reports that the key has the option [Mutable] instead of a deadline.
+	Mutable bool
 }
 
 // Rev is the revision of an entry: the Paxos ballot that created it. Each entry chosen for a key has a
@@ -118,7 +126,10 @@ func revOf(r paxos.Rev) Rev {
 // allocation.
 func entryOf(key any, a bucket.Answer, put any) (e Entry, err error) {
 	e = Entry{Key: key, Value: put, Raw: term.Raw(a.Value), Rev: revOf(a.Rev), Created: a.Created, Stale: a.Stale}
-	e.Ties.PIDs, e.Ties.Nodes, e.Ties.Keys, e.Ties.Until = bucket.TiedTo(a.Ties)
+	if e.Since = e.Rev; len(a.Ties) > 0 {
+		e.Ties.PIDs, e.Ties.Nodes, e.Ties.Keys, e.Ties.Until = bucket.TiedTo(a.Ties)
+		e.Since, e.Ties.Mutable = revOf(a.Since()), bucket.IsMutable(a.Ties)
+	}
 	if text := term.Text(string(a.Value)); text == "" {
 		if e.Value, err = term.Decode(e.Raw); err != nil {
 			err = fmt.Errorf("chosen value: %w", err)

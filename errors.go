@@ -27,6 +27,8 @@ var (
 	ErrTooLarge = status.ErrTooLarge
 	// ErrBusy: this node has too many requests in flight. Nothing was proposed. Retry later.
 	ErrBusy = status.ErrBusy
+	// ErrChanged: Swap or Delete found that the key has another entry than the expected one. Nothing was changed.
+	ErrChanged = status.ErrChanged
 	// ErrErased: the entry was erased or replaced.
 	ErrErased = status.ErrErased
 	// ErrNeverFree: waiting for the lock would block forever, because its key is permanent or the
@@ -37,8 +39,8 @@ var (
 	// ErrUnknownBucket: no bucket of that name runs on this node. If it is starting, use
 	// WaitForBucket.
 	ErrUnknownBucket = status.ErrUnknownBucket
-	// ErrRefused: the cluster cannot be resized to that size now, the bucket is not emptiable, or
-	// Release was called for a permanent key.
+	// ErrRefused: the cluster cannot be resized to that size now, the bucket is not emptiable, the key to
+	// release or change is permanent, or a node of the cluster is too old to store changed values.
 	ErrRefused = status.ErrRefused
 	// ErrClosed: the store is not running on this node.
 	ErrClosed = status.ErrClosed

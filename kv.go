@@ -56,18 +56,20 @@ func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (Entry, err
 }
 
 // Release erases a tied entry while its ties still hold, for example one of several keys of a session.
-// The holder calls it with the entry that Put returned. When Release returns nil, the key is free on
-// all nodes or has a newer entry. A permanent entry cannot be released: the error is ErrRefused. Other
+// The holder calls it with the entry that Put returned, or any later one of its tenure. When Release returns nil,
+// the key is free on all nodes or has another holder.
+//
+// A permanent entry cannot be released: the error is ErrRefused. Other
 // errors are those of Put.
 func (s *Store) Release(ctx context.Context, e Entry) error {
 	b, err := s.findBucket(ctx)
 	if err != nil {
 		return err
 	}
-	if t := e.Ties; len(t.PIDs)+len(t.Nodes)+len(t.Keys) == 0 && t.Until.IsZero() {
+	if t := e.Ties; len(t.PIDs)+len(t.Nodes)+len(t.Keys) == 0 && t.Until.IsZero() && !t.Mutable {
 		return fmt.Errorf("%w: cannot release %s: the key is permanent; only tied keys can be released", ErrRefused, term.Format(e.Key))
 	}
-	return explain(b.Store(), b.Release(ctx, e.Key, e.Rev.internal(), driver.Retry))
+	return explain(b.Store(), b.Release(ctx, e.Key, e.tenure(), driver.Retry))
 }
 
 // notFound is ErrNotFound for a specific key. Most callers only test for it, so the message is

@@ -103,6 +103,17 @@ func (h *holder) has(p etf.Pid) bool {
 // may have acquired it (see [Store.While]). Use it for all work that requires the lock.
 func (l *Lock) Context() context.Context { return l.hold.Context() }
 
+// Set replaces the value of the lock's key, for example with a new address of the holder. The lock, its Token and the keys
+// that are tied to it stay. Set returns ErrErased if the lock was released or lost. Other errors are those of [Store.Update].
+func (l *Lock) Set(ctx context.Context, value any) error {
+	b, err := (&Store{on: l.session.on, bucket: l.store.bucket}).findBucket(ctx) // l.store may resolve to another node
+	if err != nil {
+		return err
+	}
+	_, err = bucket.SetValue(ctx, b, bucket.Query{Key: l.key, Value: value}, l.rev.internal())
+	return explain(b.Store(), err)
+}
+
 // Unlock releases the lock and waits until it is free, as [Session.Close] does. The next waiter
 // acquires it immediately.
 func (l *Lock) Unlock() {

@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// PutOption is an option of Put.
+// PutOption is an option of Put and Swap.
 type PutOption interface{ put(*bucket.Query) }
 
 // GetOption is an option of Get.
@@ -49,8 +49,8 @@ func TiedToNode(name string) PutOption {
 	return putOption(func(q *bucket.Query) { q.Tie(paxos.Tie{Kind: paxos.TieNode, Node: name}, nil) })
 }
 
-// TiedToKey ties the key to the current entry of another key in the bucket: the key is erased when that
-// entry is.
+// TiedToKey ties the key to the current entry of another key in the bucket: the key is erased when the
+// tenure of that entry ends.
 func TiedToKey(key any) PutOption {
 	return putOption(func(q *bucket.Query) { q.Tie(bucket.TieToKey(key)) })
 }

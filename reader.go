@@ -70,6 +70,7 @@ func (r *reader) rev(raw term.Raw) (rev Rev) {
 // entry decodes an entry, and the rev that it replaced.
 func (r *reader) entry(key any, value, rev, ties term.Raw) Event {
 	e := Event{Entry: Entry{Key: key, Value: r.any(value), Raw: value, Rev: r.rev(rev)}}
+	e.Since = e.Rev
 	for _, tie := range elements(ties) {
 		switch kind, f := r.tagged(tie); kind {
 		case "pid":
@@ -84,6 +85,10 @@ func (r *reader) entry(key any, value, rev, ties term.Raw) Event {
 			var ms int64
 			r.into(at(f, 0), &ms)
 			e.Ties.Until = time.UnixMilli(ms)
+		case "mutable":
+			e.Ties.Mutable = true
+		case "since":
+			e.Since = r.rev(at(f, 0))
 		case "prev":
 			e.Prev = r.rev(at(f, 0))
 		}

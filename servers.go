@@ -79,7 +79,7 @@ func (s Servers) Get(key any, opts ...GetOption) Request[Entry] {
 func (s Servers) Release(e Entry) Request[struct{}] {
 	k, err := encodePart("key", e.Key)
 	return acknowledged(call{to: s, server: s.server(bucket.Proposer), changes: true, err: err,
-		build: fixed(etf.Tuple{etf.Atom("release"), k, request.RevTerm(e.Rev.internal()), s.options()})})
+		build: fixed(etf.Tuple{etf.Atom("release"), k, request.RevTerm(e.tenure()), s.options()})})
 }
 
 // Empty returns the request for [Store.Empty].
@@ -98,7 +98,7 @@ type Page struct {
 // Keys returns the request for one page of the entries whose keys start with prefix, as in [Store.WithPrefix]. A nil
 // prefix selects all keys. after is nil for the first page, and otherwise the Next of the previous one.
 func (s Servers) Keys(prefix any, after []byte) Request[Page] {
-	options := s.options(etf.Atom("entries"), etf.Tuple{etf.Atom("page"), after})
+	options := s.options(etf.Atom("entries"), etf.Atom("since"), etf.Tuple{etf.Atom("page"), after})
 	if prefix != nil {
 		options = append(options, etf.Tuple{etf.Atom("prefix"), prefix})
 	}

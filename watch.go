@@ -113,8 +113,8 @@ func event(c watch.Event) (e Event) {
 // While returns a context that is canceled as soon as this node cannot confirm that e is live.
 // context.Cause returns the reason:
 //
-//   - ErrErased: the entry was erased or replaced, or its deadline has passed on the clocks of a
-//     quorum.
+//   - ErrErased: the entry was erased, or its deadline has passed on the clocks of a quorum. A swap or
+//     renewal that continues the tenure does not count.
 //   - ErrNoQuorum: too few members are connected to the node of a tie, so the entry may be erased at
 //     any time. It may still be live; repeat the Put to find out.
 //   - ErrClosed: the bucket or the store has stopped on this node.
@@ -122,7 +122,7 @@ func event(c watch.Event) (e Event) {
 // The holder of a key should call While right after Put, on the node that the key is tied to. If the
 // network then stops delivering packets, the context is canceled before another holder can acquire the
 // key. This is not guaranteed if connections are reset, the node is paused, or members restart at the
-// same time. Therefore pass the fencing token, e.Rev.Token, to the protected resource, which must
+// same time. Therefore pass the fencing token, e.Since.Token, to the protected resource, which must
 // reject lower tokens. docs/erasure.md gives the time bounds.
 //
 // Other callers can use While to wait until the key may be free.

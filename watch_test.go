@@ -38,7 +38,7 @@ func TestWatchReportsEntriesWithTheirTies(t *testing.T) {
 	first, err := paxoskv.Put(ctx, key, etf.Map{"a": 1}, paxoskv.TiedToPID(owner.Self()), paxoskv.TiedToNode(n.Name()),
 		paxoskv.TiedToKey("other"), paxoskv.Until(until))
 	require.NoError(t, err)
-	require.Equal(t, paxoskv.Event{Kind: paxoskv.Chosen, Entry: paxoskv.Entry{Key: key, Rev: first.Rev, Value: first.Value, Raw: first.Raw,
+	require.Equal(t, paxoskv.Event{Kind: paxoskv.Chosen, Entry: paxoskv.Entry{Key: key, Rev: first.Rev, Since: first.Rev, Value: first.Value, Raw: first.Raw,
 		Ties: paxoskv.Ties{PIDs: []etf.Pid{owner.Self()}, Nodes: []string{n.Name()}, Keys: []any{"other"}, Until: until}}},
 		both("it is chosen"))
 

@@ -14,7 +14,7 @@
 //	{register, Name, Pid, Opts}    -> {ok, Rev} | {error, Reason}
 //	{unregister, Name, Opts}       -> ok | {error, Reason}
 //
-// See package request for Opts and Reason.
+// It also serves swap, delete and renew. See package request for those, and for Opts and Reason.
 package proposer
 
 import (
@@ -91,6 +91,12 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	switch r := r.(type) {
 	case request.Put:
 		st.put(caller, b, r)
+	case request.Swap:
+		swap(caller, b, r.Change, bucket.BeginSwap(b, r.Query, r.Rev))
+	case request.Delete:
+		swap(caller, b, r.Change, bucket.BeginDelete(b, r.Query, r.Rev))
+	case request.Renew:
+		renew(caller, b, r)
 	case request.Release:
 		replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(bucket.Release(ctx, b, r.Query, r.Rev)) })
 	case request.Empty:

@@ -14,6 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -166,7 +167,10 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 func sameTies(has, wanted etf.List) bool {
 	canonical := func(ties etf.List) (all []string) {
 		for _, tie := range ties {
-			if t, _ := tie.(etf.Tuple); len(t) > 0 && t[0] != etf.Atom("prev") {
+			if t, _ := tie.(etf.Tuple); len(t) > 0 && t[0] != etf.Atom("prev") && t[0] != etf.Atom("since") {
+				if t[0] == etf.Atom("mutable") { // a restore sends the deadline, which nodes of every version accept
+					t = etf.Tuple{etf.Atom("until"), paxos.Forever}
+				}
 				var b []byte
 				for _, element := range t { // separately, because a key may have the maximum depth
 					b, _ = term.AppendKey(b, element)

@@ -51,6 +51,8 @@ type Bucket struct {
 	// scope connects the driver's calls to this bucket.
 	scope driver.Scope
 	cache readcache.Cache
+
+	updates updateQueues
 }
 
 // Prefix returns the prefix of all keys of the bucket. It is not a key itself, because no term has an empty encoding.

@@ -259,6 +259,6 @@ func (b *Bucket) eraseIfEmptied(ctx context.Context, key paxos.Key, e *paxos.Ent
 	if err != nil || now.Kind == paxos.Found && now.Entry.Rev == tie.Rev {
 		return false, err
 	}
-	_, err = b.run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: e.Rev}, p)
+	_, err = b.run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: e.Since()}, p)
 	return true, b.store.withoutIndeterminate(err) // no caller could see the entry any more
 }

@@ -74,7 +74,7 @@ func (s *Store) recordChange(b *Bucket, l paxos.Learned) {
 		e.Value = ""
 		p.Entry = &e
 	}
-	if old, _ := b.cache.Get(l.Key); p.Kind == watch.Erased && old != nil {
+	if old, _ := b.cache.Get(l.Key); p.Kind == watch.Erased && old != nil && l.Entry.Lineage == nil { // not a delete
 		p.Ended, p.Lost = s.erasureCause(old.Ties)
 	}
 	h.add(p)
@@ -99,6 +99,7 @@ func (s *Store) erasureCause(ties []paxos.Tie) (tie paxos.Tie, lost bool) {
 	var rest []paxos.Tie
 	for _, tie := range ties {
 		switch {
+		case tie == paxos.Mutable:
 		case tie.Kind == paxos.TieTime:
 			if s.Clocks.LatestTime().UnixMilli() >= tie.Deadline {
 				return tie, false

@@ -28,11 +28,16 @@ func (b *Bucket) run(ctx context.Context, r paxos.Request, p driver.WithoutQuoru
 	return b.store.Begin(ctx, &b.scope, &r, p).Wait(ctx)
 }
 
-// Release erases the entry of a key if it has the given rev, even though its ties hold.
+// Release erases the entry of a key, even though its ties hold, if rev is the first or the current rev of its tenure. It
+// returns ErrChanged for a rev between those.
 func (b *Bucket) Release(ctx context.Context, key any, rev paxos.Rev, p driver.WithoutQuorum) error {
 	k, err := b.Key(key)
-	if err == nil {
-		_, err = b.run(ctx, paxos.Request{Kind: paxos.Release, Key: k, Rev: rev}, p)
+	if err != nil {
+		return err
+	}
+	kept, err := b.run(ctx, paxos.Request{Kind: paxos.Release, Key: k, Rev: rev}, p)
+	if err == nil && kept.Entry != nil {
+		return status.ErrChanged
 	}
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/paxoskv/paxoskv/internal/driver"
@@ -166,17 +165,19 @@ func checkLimits(b *Bucket, value paxos.Value, ties []paxos.Tie) (int, error) {
 	return len(value) + keys + len(ties)*driver.TieBytes, nil
 }
 
-// Release erases the entry of q.Key if it has the given rev. It reads the entry first, and returns ErrRefused if the
+// Release erases the entry of q.Key as Bucket.Release does. It reads the entry first, and returns ErrRefused if the
 // entry is permanent.
 func Release(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) error {
 	a, err := Read(ctx, b, q)
 	switch {
-	case errors.Is(err, status.ErrNotFound) || err == nil && a.Rev != rev:
+	case errors.Is(err, status.ErrNotFound) || err == nil && !a.Covers(rev):
 		return nil // already erased
 	case err != nil:
 		return err
-	case !slices.ContainsFunc(a.Ties, func(tie paxos.Tie) bool { return !IsGeneration(tie) }):
+	case isPermanent(&a.Entry):
 		return fmt.Errorf("%w: cannot release %s: the key is permanent", status.ErrRefused, term.Format(q.Key))
+	case a.Rev == rev:
+		rev = a.Since() // a renewal may intervene
 	}
 	return b.Release(ctx, q.Key, rev, q.Policy)
 }

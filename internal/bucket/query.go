@@ -62,7 +62,17 @@ func Outcome(r paxos.Result, err error) (Answer, error) {
 // Tie adds a tie to a put. It accepts the results of TieToPID and TieToKey directly. The put fills in the creation of a
 // node and the rev of a key (resolveTies).
 func (q *Query) Tie(tie paxos.Tie, err error) {
+	if len(q.Ties) == 1 && q.Ties[0] == paxos.Mutable {
+		q.Ties = nil
+	}
 	q.Ties, q.Err = append(q.Ties, tie), errors.Join(q.Err, err)
+}
+
+// Mutable gives a write the tie paxos.Mutable, unless it has or gets another tie.
+func (q *Query) Mutable() {
+	if len(q.Ties) == 0 {
+		q.Ties = []paxos.Tie{paxos.Mutable}
+	}
 }
 
 // TieToPID returns a tie to a process.
@@ -79,7 +89,7 @@ func TieToKey(k any) (paxos.Tie, error) {
 
 // Until replaces the deadline of a put. A zero t removes it.
 func (q *Query) Until(t time.Time) {
-	q.Ties = slices.DeleteFunc(q.Ties, func(tie paxos.Tie) bool { return tie.Kind == paxos.TieTime })
+	q.Ties = slices.DeleteFunc(q.Ties, func(tie paxos.Tie) bool { return tie.Kind == paxos.TieTime && (tie != paxos.Mutable || !t.IsZero()) })
 	if !t.IsZero() {
 		q.Ties = append(q.Ties, paxos.Tie{Kind: paxos.TieTime, Deadline: milliseconds(t)})
 	}
@@ -91,7 +101,8 @@ func milliseconds(t time.Time) int64 {
 	return min(max(t.Unix(), -limit), limit)*1000 + int64(t.Nanosecond()/1e6)
 }
 
-// TiedTo decodes the ties of an entry for users. It omits the tie to the bucket's generation, which is internal.
+// TiedTo decodes the ties of an entry for users. It omits the tie to the bucket's generation, which is internal, and
+// paxos.Mutable: see IsMutable.
 func TiedTo(ties []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until time.Time) {
 	for _, tie := range ties {
 		switch tie.Kind {
@@ -109,7 +120,9 @@ func TiedTo(ties []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until
 				keys = append(keys, k)
 			}
 		case paxos.TieTime:
-			until = time.UnixMilli(tie.Deadline)
+			if tie != paxos.Mutable {
+				until = time.UnixMilli(tie.Deadline)
+			}
 		}
 	}
 	return pids, nodes, keys, until

@@ -52,6 +52,9 @@ func resolveTies(ctx context.Context, b *Bucket, named []paxos.Tie, policy drive
 func resolveTie(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.WithoutQuorum) error {
 	switch s := b.Store(); tie.Kind {
 	case paxos.TieTime:
+		if *tie == paxos.Mutable {
+			return nil
+		}
 		awaitClocks(ctx, s)
 		return checkDeadline(s, time.UnixMilli(tie.Deadline))
 	case paxos.TieNode:
@@ -86,7 +89,7 @@ func checkDeadline(s *Store, until time.Time) error {
 	return invalid("the deadline %s has passed", until.Format(time.RFC3339Nano))
 }
 
-// resolveKey fills in the rev of a tie to another key. If the tie names a rev, the entry must have it.
+// resolveKey fills in the rev of a tie to another key. If the tie names a rev, the entry must be in its tenure.
 func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.WithoutQuorum) error {
 	q := Query{Key: term.Raw(tie.Subject), Policy: policy}
 	key, err := b.Key(q.Key)
@@ -98,10 +101,10 @@ func resolveKey(ctx context.Context, b *Bucket, tie *paxos.Tie, policy driver.Wi
 		return invalid("cannot tie the key to the key %s: it does not exist", term.Format(q.Key))
 	case err != nil:
 		return err
-	case !tie.Rev.IsZero() && tie.Rev != a.Rev:
+	case !tie.Rev.IsZero() && !a.Covers(tie.Rev):
 		return invalid("cannot tie the key to the key %s: its rev is %s, not %s", term.Format(q.Key), a.Rev, tie.Rev)
 	default:
-		tie.Subject, tie.Rev = string(key), a.Rev
+		tie.Subject, tie.Rev = string(key), a.Since()
 		return nil
 	}
 }

@@ -120,6 +120,9 @@ func TiesOf(entryTies []paxos.Tie) [][]Part {
 		short, _ := Truncate(term.Format(k))
 		add("key ", Part{Term: short})
 	}
+	if bucket.IsMutable(entryTies) {
+		add("mutable")
+	}
 	if !until.IsZero() {
 		add("deadline ", Part{Time: until.UnixMilli()})
 	}
@@ -147,6 +150,8 @@ func describeLifetime(entryTies []paxos.Tie, value []byte) (why []Part) {
 			why = append(why, join("while ", tie[1:], " runs")...)
 		case "key ":
 			why = append(why, join("while the ", tie, " exists")...)
+		case "mutable":
+			why = append(why, text("mutable"))
 		default:
 			why = append(why, text("until "), tie[1])
 		}

@@ -37,6 +37,7 @@ type optionValues struct {
 	Query                                    bucket.Query
 	Generation                               paxos.Rev
 	Rev, Marked, Created, Entries, Ties, Why bool
+	Since                                    bool
 	Default                                  any
 	HasDefault                               bool
 	Filter                                   func(key string) bool
@@ -100,7 +101,7 @@ func flag(of string, field func(*optionValues) *bool) option {
 
 // window is an option of put whose value is a range of ballot counters, which sets a field.
 func window(field func(*bucket.Query) *paxos.Window) option {
-	return option{"put", "{From, To}, two ballot counters with From < To", func(r *optionValues, v any) bool {
+	return option{"put swap delete", "{From, To}, two ballot counters with From < To", func(r *optionValues, v any) bool {
 		bounds, err := tuple(v)
 		if err != nil || len(bounds) != 2 {
 			return false
@@ -115,17 +116,17 @@ func window(field func(*bucket.Query) *paxos.Window) option {
 const reads = "get pid node"
 
 var options = map[etf.Atom]option{
-	"pid": {"put", "a pid", func(r *optionValues, v any) bool {
+	"pid": {"put swap", "a pid", func(r *optionValues, v any) bool {
 		p, ok := v.(etf.Pid)
 		r.Query.Tie(bucket.TieToPID(p))
 		return ok
 	}},
-	"node": {"put", "the name of a node, an atom", func(r *optionValues, v any) bool {
+	"node": {"put swap", "the name of a node, an atom", func(r *optionValues, v any) bool {
 		n, ok := v.(etf.Atom)
 		r.Query.Tie(paxos.Tie{Kind: paxos.TieNode, Node: string(n)}, nil)
 		return ok
 	}},
-	"key": {"put", "a key, and optionally a rev", func(r *optionValues, v any) bool {
+	"key": {"put swap", "a key, and optionally a rev", func(r *optionValues, v any) bool {
 		var rev paxos.Rev
 		if exact, ok := v.(keyAndRev); ok {
 			if v = exact.key; !parseRev(exact.rev, &rev) {
@@ -137,10 +138,14 @@ var options = map[etf.Atom]option{
 		r.Query.Tie(g, err)
 		return v != none{}
 	}},
-	"until": {"put", "a system time in milliseconds", func(r *optionValues, v any) bool {
+	"until": {"put swap", "a system time in milliseconds", func(r *optionValues, v any) bool {
 		ms, ok := Integer(v)
 		r.Query.Until(time.UnixMilli(ms))
 		return ok
+	}},
+	"mutable": {"put swap", "no value, or true", func(r *optionValues, v any) bool {
+		r.Query.Mutable()
+		return v == none{} || v == true || v == etf.Atom("true")
 	}},
 	"window":  window(func(q *bucket.Query) *paxos.Window { return &q.Window }),
 	"earlier": window(func(q *bucket.Query) *paxos.Window { return &q.Earlier }),
@@ -154,9 +159,10 @@ var options = map[etf.Atom]option{
 	"stale":     flag(reads, func(r *optionValues) *bool { return &r.Query.Stale }),
 	"marked":    flag(reads, func(r *optionValues) *bool { return &r.Marked }),
 	"rev":       flag("put "+reads, func(r *optionValues) *bool { return &r.Rev }),
+	"since":     flag("put swap delete renew keys "+reads, func(r *optionValues) *bool { return &r.Since }),
 	"created":   flag("put", func(r *optionValues) *bool { return &r.Created }),
 	"entries":   flag("keys", func(r *optionValues) *bool { return &r.Entries }),
-	"ties":      flag("put keys "+reads, func(r *optionValues) *bool { return &r.Ties }),
+	"ties":      flag("put swap renew keys "+reads, func(r *optionValues) *bool { return &r.Ties }),
 	"unstarted": flag("put keys "+reads, func(r *optionValues) *bool { return &r.Unstarted }),
 	"prefix": {"keys", "a key prefix: a string or binary, or a tuple or list of the first elements", func(r *optionValues, v any) bool {
 		begins, err := term.Prefix(v)
@@ -181,8 +187,8 @@ var options = map[etf.Atom]option{
 		r.Bucket = name
 		return ok
 	}},
-	"why": flag("resize_cluster", func(r *optionValues) *bool { return &r.Why }),
-	"no_quorum": {"put release resize_cluster " + reads, "retry, fail or return", func(r *optionValues, v any) bool {
+	"why": flag("swap delete renew resize_cluster", func(r *optionValues) *bool { return &r.Why }),
+	"no_quorum": {"put swap delete renew release resize_cluster " + reads, "retry, fail or return", func(r *optionValues, v any) bool {
 		a, _ := v.(etf.Atom)
 		p, ok := map[etf.Atom]driver.WithoutQuorum{
 			"retry": driver.Retry, "return": driver.Return, "fail": driver.Return}[a]

@@ -32,11 +32,11 @@ func (r Put) Reply(a bucket.Answer, err error) etf.Term {
 	case err != nil:
 		return Error(err)
 	case r.Ties:
-		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Created, r.Encoding.exactTies(&a.Entry)}
+		return withSince(etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Created, r.Encoding.exactTies(&a.Entry)}, r.Since, &a.Entry)
 	case r.Created:
-		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Created}
-	case r.Rev:
-		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev)}
+		return withSince(etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Created}, r.Since, &a.Entry)
+	case r.Rev, r.Since:
+		return withSince(etf.Tuple{etf.Atom("ok"), v, rev(a.Rev)}, r.Since, &a.Entry)
 	}
 	return OK(v)
 }
@@ -53,11 +53,11 @@ func (r Get) Reply(a bucket.Answer, err error) etf.Term {
 	case err != nil:
 		return Error(err)
 	case r.Ties:
-		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Stale, r.Encoding.exactTies(&a.Entry)}
+		return withSince(etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Stale, r.Encoding.exactTies(&a.Entry)}, r.Since, &a.Entry)
 	case r.Marked:
-		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Stale}
-	case r.Rev:
-		return etf.Tuple{etf.Atom("ok"), v, rev(a.Rev)}
+		return withSince(etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Stale}, r.Since, &a.Entry)
+	case r.Rev, r.Since:
+		return withSince(etf.Tuple{etf.Atom("ok"), v, rev(a.Rev)}, r.Since, &a.Entry)
 	}
 	return OK(v)
 }
@@ -117,6 +117,8 @@ func (r Keys) list(entries []watch.Event) etf.List {
 	list, tiesOf := make(etf.List, len(entries)), ties
 	if r.Ties {
 		tiesOf = r.Encoding.exactTies
+	} else if r.Since { // only on request: a restore of c78995d would pass it to a put
+		tiesOf = tenureTies
 	}
 	for i, c := range entries {
 		list[i] = r.Encoding.term(bucket.TermOf(c.Key))
@@ -127,9 +129,9 @@ func (r Keys) list(entries []watch.Event) etf.List {
 	return list
 }
 
-// exactTies is ties with each tie to a key as {key, Key, Rev}.
+// exactTies is tenureTies with each tie to a key as {key, Key, Rev}.
 func (enc Encoding) exactTies(e *paxos.Entry) etf.List {
-	others, exact := paxos.Entry{Prev: e.Prev}, etf.List{}
+	others, exact := paxos.Entry{Rev: e.Rev, Prev: e.Prev, Lineage: e.Lineage}, etf.List{}
 	for _, g := range e.Ties {
 		if g.Kind == paxos.TieKey && !bucket.IsGeneration(g) {
 			exact = append(exact, etf.Tuple{etf.Atom("key"), enc.term(bucket.TermOf(paxos.Key(g.Subject))), rev(g.Rev)})
@@ -137,7 +139,7 @@ func (enc Encoding) exactTies(e *paxos.Entry) etf.List {
 			others.Ties = append(others.Ties, g)
 		}
 	}
-	return append(exact, ties(&others)...)
+	return append(exact, tenureTies(&others)...)
 }
 
 // Reply returns the reply to {info, Key}: each member's record for the key,

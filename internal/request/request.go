@@ -18,7 +18,11 @@
 // retry with a later window) or undecidable (indeterminate, and no retry can decide it).
 //
 // release erases the entry that has this rev although its ties hold. It replies ok, also if the entry is already
-// erased, and takes bucket, timeout and no_quorum.
+// erased, and takes bucket, timeout and no_quorum. For a swapped entry the rev is the first or the current one of its
+// tenure; a rev between those fails with changed.
+//
+// [Change] describes swap, delete and renew. With mutable, a put without other ties creates an entry that they can change.
+// With since, the reply to a put or read has a rev, and ends with the first rev of the tenure.
 //
 // locks.go has the requests of locks and names.
 //
@@ -80,6 +84,9 @@ func Parse(message any, rawReply bool) (Request, error) {
 	if claimArities[name] != 0 {
 		return parseClaim(name, t, Encoding{Raw: rawReply})
 	}
+	if changeArities[name] != 0 {
+		return parseChange(name, t, Encoding{Raw: rawReply})
+	}
 	if name == "info" && len(t) == 2 {
 		t = etf.Tuple{name, t[1], etf.List{}}
 	}
@@ -102,11 +109,11 @@ func Parse(message any, rawReply bool) (Request, error) {
 	switch name {
 	case "put":
 		o.Query.Key, o.Query.Value = t[1], t[2]
-		return Put{Target: o.Target, Query: o.Query, Rev: o.Rev, Created: o.Created, Ties: o.Ties, Encoding: encoding}, nil
+		return Put{Target: o.Target, Query: o.Query, Rev: o.Rev, Created: o.Created, Ties: o.Ties, Since: o.Since, Encoding: encoding}, nil
 	case "get", "pid", "node":
 		o.Query.Key = t[1]
 		return Get{Target: o.Target, Query: o.Query, Field: fields[name], Rev: o.Rev, Marked: o.Marked, Ties: o.Ties,
-			Default: o.Default, HasDefault: o.HasDefault, Encoding: encoding}, nil
+			Since: o.Since, Default: o.Default, HasDefault: o.HasDefault, Encoding: encoding}, nil
 	case "release":
 		o.Query.Key = t[1]
 		return Release{o.Target, o.Query, released}, nil
@@ -118,7 +125,7 @@ func Parse(message any, rawReply bool) (Request, error) {
 		return BallotClock{o.Target}, nil
 	case "keys":
 		return Keys{Target: o.Target, Filter: o.Filter, Paged: o.Paged, After: o.After, Limit: o.Limit,
-			Entries: o.Entries, Ties: o.Ties, Encoding: encoding}, nil
+			Entries: o.Entries, Ties: o.Ties, Since: o.Since, Encoding: encoding}, nil
 	case "info":
 		return Info{o.Target, t[1]}, nil
 	case "buckets":
@@ -172,6 +179,7 @@ var reasons = []struct {
 	{status.ErrInvalidValue, "invalid_value"},
 	{status.ErrUnknownBucket, "unknown_bucket"},
 	{status.ErrErased, "erased"},
+	{status.ErrChanged, "changed"},
 	{status.ErrClosed, "closed"},
 	{status.ErrBusy, "busy"},
 	{status.ErrRefused, "refused"},
@@ -184,11 +192,15 @@ var reasons = []struct {
 
 // Error is {error, Reason} for an error of the store.
 func Error(err error) etf.Term {
-	if errors.Is(err, ErrBadRequest) || errors.Is(err, term.ErrBadTerm) {
+	if isBadRequest(err) {
 		why := strings.TrimPrefix(err.Error(), ErrBadRequest.Error()+": ")
 		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte(why)}}
 	}
 	return etf.Tuple{etf.Atom("error"), reasonOf(err)}
+}
+
+func isBadRequest(err error) bool {
+	return errors.Is(err, ErrBadRequest) || errors.Is(err, term.ErrBadTerm)
 }
 
 // Explained is {error, {Reason, Text}}.

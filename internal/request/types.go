@@ -53,7 +53,9 @@ type Put struct {
 	// Rev, Created and Ties select the reply. Each adds an element to the reply of the one before: the rev, whether
 	// this put created the entry, and the entry's ties.
 	Rev, Created, Ties bool
-	Encoding           Encoding
+	// Since appends the first rev of the tenure, and implies Rev.
+	Since    bool
+	Encoding Encoding
 }
 
 // Get is {get | pid | node, Key, Opts}. A bucket's learner serves it.
@@ -63,6 +65,8 @@ type Get struct {
 	Field Field
 	// Rev adds the rev to the reply. Marked adds the rev and whether the value may be stale, and Ties also the ties.
 	Rev, Marked, Ties bool
+	// Since is as for a Put.
+	Since bool
 	// Default replaces the error not_found, if HasDefault is set.
 	Default    any
 	HasDefault bool
@@ -110,9 +114,10 @@ type Keys struct {
 	Paged bool
 	After []byte
 	Limit int
-	// Entries adds each key's value, rev and ties to the reply. Ties adds the revs to ties to keys.
-	Entries, Ties bool
-	Encoding      Encoding
+	// Entries adds each key's value, rev and ties to the reply. Ties adds the revs to ties to keys. Ties and
+	// Since add {since, Rev} to the ties of an entry that continues a tenure.
+	Entries, Ties, Since bool
+	Encoding             Encoding
 }
 
 // Info is {info, Key} or {info, Key, Opts}.

@@ -77,14 +77,15 @@ func parseRev(v any, r *paxos.Rev) bool {
 //	{paxos_kv, Bucket, {missed, Key}}
 //	{paxos_kv, Bucket, missed | behind | current}
 //
-// Ties are options as in a put: {pid, P}, {node, N}, {key, K}, {until, Ms}, and also
-// {prev, Rev} if the entry replaced one. Rev of erased is none if it is not known. A
+// Ties are options as in a put: {pid, P}, {node, N}, {key, K}, {until, Ms}, {mutable, true}, and also
+// {prev, Rev} if the entry replaced one, and {since, Rev} if it continues a tenure.
+// Rev of erased is none if it is not known. A
 // process that watches one key gets {missed | behind | current, Key}.
 func (w Watch) Message(bucketName string, c watch.Event, enc Encoding) etf.Term {
 	var what etf.Term = etf.Atom(c.Kind.String())
 	switch key := enc.term(bucket.TermOf(c.Key)); c.Kind {
 	case watch.Chosen:
-		what = etf.Tuple{what, key, rev(c.Rev), enc.term([]byte(c.Entry.Value)), ties(c.Entry)}
+		what = etf.Tuple{what, key, rev(c.Rev), enc.term([]byte(c.Entry.Value)), tenureTies(c.Entry)}
 	case watch.Erased:
 		what = etf.Tuple{what, key, revOrNone(c.Rev)}
 	case watch.Missed:
@@ -141,6 +142,9 @@ func ties(e *paxos.Entry) etf.List {
 	}
 	if !until.IsZero() {
 		add("until", until.UnixMilli())
+	}
+	if bucket.IsMutable(e.Ties) {
+		add("mutable", true)
 	}
 	if !e.Prev.IsZero() {
 		add("prev", rev(e.Prev))

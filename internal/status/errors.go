@@ -17,6 +17,7 @@ var (
 	ErrBusy          = errors.New("busy")
 	ErrTooLarge      = errors.New("too large")
 	ErrRefused       = errors.New("refused")
+	ErrChanged       = errors.New("changed: the key has another entry")
 )
 
 // The errors of locks and names.

@@ -94,6 +94,9 @@ func tiesOf(gs []paxos.Tie) (texts []string) {
 	for _, k := range keys {
 		texts = append(texts, "key "+term.Format(k))
 	}
+	if bucket.IsMutable(gs) {
+		texts = append(texts, "mutable")
+	}
 	if !until.IsZero() {
 		texts = append(texts, "until "+until.UTC().Format(time.RFC3339Nano))
 	}

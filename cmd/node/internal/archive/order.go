@@ -43,7 +43,7 @@ func (p *Part) link() {
 func (r *Record) refersTo(tie keyTie, target *Record) bool {
 	switch {
 	case tie.rev.Token != 0:
-		return tie.rev == target.rev
+		return tie.rev == cmp.Or(target.since, target.rev)
 	case r.rev.Token == 0:
 		return true
 	case r.rev.Node == target.rev.Node && r.rev.Incarnation == target.rev.Incarnation:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -17,7 +18,7 @@ import (
 // Record describes one key of a backup. The Archive stores its encoded key and value.
 type Record struct {
 	Line int
-	// Until is the deadline in milliseconds since 1970, or 0.
+	// Until is the deadline in milliseconds since 1970, paxos.Forever for a mutable key, or 0.
 	Until int64
 	// Targets are the records that the key is tied to.
 	Targets []*Record
@@ -29,9 +30,9 @@ type Record struct {
 	Previous *Record
 
 	key, value span
-	id, config digest // of the key, and of the name of the Config
-	rev        paxoskv.Rev
-	prevToken  uint64 // of the entry or tombstone that this entry replaced
+	id, config digest      // of the key, and of the name of the Config
+	rev, since paxoskv.Rev // since is zero unless the entry continues a tenure
+	prevToken  uint64      // of the entry or tombstone that this entry replaced
 	ties       []keyTie
 }
 
@@ -159,7 +160,7 @@ func parseKey(text string) (key any, canonical []byte, err error) {
 	return key, canonical, err
 }
 
-var errTie = errors.New("expected {key,Key}, {pid,Pid}, {node,Atom}, {prev,Rev} or one {until,Milliseconds}")
+var errTie = errors.New("expected {key,Key}, {pid,Pid}, {node,Atom}, {prev,Rev}, {since,Rev}, or one {until,Milliseconds} or {mutable,true}")
 
 func (r *Record) parseTie(text string) error {
 	v, err := term.Parse(text)
@@ -190,6 +191,15 @@ func (r *Record) parseTie(text string) error {
 	case "until":
 		ms, _ := integer(tie[1])
 		valid, r.Until = ms > 0 && r.Until == 0, ms
+	case "mutable":
+		valid, r.Until = tie[1] == true && r.Until == 0, paxos.Forever
+	case "since":
+		if rev, _ := tie[1].(etf.Tuple); len(rev) == 3 {
+			token, ok := integer(rev[0])
+			node, _ := rev[1].([]byte)
+			incarnation, _ := integer(rev[2])
+			valid, r.since = ok && token > 0, paxoskv.Rev{Token: uint64(token), Node: string(node), Incarnation: uint64(incarnation)}
+		}
 	case "prev":
 		if rev, _ := tie[1].(etf.Tuple); len(rev) == 3 {
 			token, ok := integer(rev[0])

@@ -1,0 +1,31 @@
+package proposer
+
+import (
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/request"
+)
+
+// swap replies to a swap or a delete. It starts a goroutine only for one that was admitted.
+func swap(caller request.Caller, b *bucket.Bucket, r request.Change, pending *bucket.PendingSwap) {
+	ctx, cancel := r.Context(b.ProposerContext())
+	finish := func() {
+		a, err := pending.Wait(ctx)
+		cancel()
+		caller.Reply(r.Reply(a, err), len(a.Value))
+	}
+	if pending.Done() {
+		finish()
+	} else {
+		go finish()
+	}
+}
+
+// renew replies to a renewal from a goroutine.
+func renew(caller request.Caller, b *bucket.Bucket, r request.Renew) {
+	ctx, cancel := r.Context(b.ProposerContext())
+	go func() {
+		a, err := bucket.RenewEntry(ctx, b, r.Query, r.Rev, r.Until)
+		cancel()
+		caller.Reply(r.Reply(a, err), len(a.Value))
+	}()
+}

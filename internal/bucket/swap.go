@@ -1,0 +1,191 @@
+package bucket
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// Swap replaces the entry of q.Key with q.Value if it has the given rev, and returns the new entry. q.Ties are as in
+// paxos.Request. With ErrChanged it returns the current entry. It returns ErrNotFound if the key has none, and ErrRefused
+// if the entry is permanent or a node of the cluster does not support swaps.
+func Swap(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (Answer, error) {
+	var swap PendingSwap
+	swap.begin(b, &q, paxos.Swap, rev)
+	return swap.Wait(ctx)
+}
+
+// Delete erases the entry of q.Key if it has the given rev. Its errors are those of Swap.
+func Delete(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (Answer, error) {
+	return BeginDelete(b, q, rev).Wait(ctx)
+}
+
+// PendingSwap is a swap or a delete between its admission and Wait.
+type PendingSwap struct {
+	bucket  *Bucket
+	request paxos.Request
+	policy  driver.WithoutQuorum
+	// err is why it was not admitted.
+	err       error
+	admission driver.Admission
+}
+
+// BeginSwap is the first half of Swap, for an actor. It admits the swap without blocking, so that a rejected one costs no
+// goroutine. The caller must call Wait once.
+func BeginSwap(b *Bucket, q Query, rev paxos.Rev) *PendingSwap {
+	swap := new(PendingSwap)
+	swap.begin(b, &q, paxos.Swap, rev)
+	return swap
+}
+
+// BeginDelete is the first half of Delete, like BeginSwap.
+func BeginDelete(b *Bucket, q Query, rev paxos.Rev) *PendingSwap {
+	swap := new(PendingSwap)
+	swap.begin(b, &q, paxos.Delete, rev)
+	return swap
+}
+
+func (p *PendingSwap) begin(b *Bucket, q *Query, kind paxos.Kind, rev paxos.Rev) {
+	p.bucket, p.policy = b, q.Policy
+	p.request = paxos.Request{Kind: kind, Rev: rev, Ties: q.Ties, Window: q.Window, Earlier: q.Earlier}
+	p.err = p.admit(q)
+}
+
+// admit encodes the key and the value, checks them against the limits, and applies admission control.
+func (p *PendingSwap) admit(q *Query) (err error) {
+	b, r := p.bucket, &p.request
+	b.store.Stats.Puts.Add(1)
+	if r.Key, err = b.Key(q.Key); err != nil {
+		return err
+	}
+	if r.Kind == paxos.Swap {
+		if r.Value, err = encode(q.Value); err != nil {
+			return fmt.Errorf("value: %w", err)
+		}
+	}
+	if q.Err != nil {
+		return fmt.Errorf("tie: %w", q.Err)
+	}
+	size, err := checkLimits(b, r.Value, r.Ties)
+	if err == nil {
+		p.admission, err = b.store.Admit(&b.store.Stats.PutTime, len(r.Key)+size)
+	}
+	return err
+}
+
+// Done reports whether the swap was rejected, so that Wait does not block.
+func (p *PendingSwap) Done() bool { return p.err != nil }
+
+// Wait runs the swap and returns its result.
+func (p *PendingSwap) Wait(ctx context.Context) (_ Answer, err error) {
+	if p.Done() {
+		return Answer{}, p.err
+	}
+	defer p.admission.End()
+	b, r := p.bucket, &p.request
+	if err := b.store.checkSwapsSupported(ctx); err != nil {
+		return Answer{}, err
+	}
+	if len(r.Ties) > 0 {
+		if r.Ties, err = resolveSwapTies(ctx, b, r, p.policy); err != nil {
+			return Answer{}, err
+		}
+	}
+	run := b.run
+	if b.kind.Load() != permanent {
+		run = b.swapEmptiable
+	}
+	result, err := run(ctx, *r, p.policy)
+	return swapOutcome(r, result, err)
+}
+
+// resolveSwapTies is resolveTies for a swap. It also rejects a tie to the key itself, which the swap would end.
+func resolveSwapTies(ctx context.Context, b *Bucket, r *paxos.Request, p driver.WithoutQuorum) ([]paxos.Tie, error) {
+	ties, err := resolveTies(ctx, b, r.Ties, p)
+	if err == nil && slices.ContainsFunc(ties, func(tie paxos.Tie) bool { return tie.Kind == paxos.TieKey && tie.Subject == string(r.Key) }) {
+		return nil, invalid("cannot tie the key %s to itself", term.Format(TermOf(r.Key)))
+	}
+	return ties, err
+}
+
+// swapOutcome converts the result of the swap or delete r to an Answer or an error.
+func swapOutcome(r *paxos.Request, result paxos.Result, err error) (Answer, error) {
+	if err == nil && result.Mine && r.Kind == paxos.Delete {
+		return Answer{}, nil
+	}
+	a, err := PutOutcome(r, result, err)
+	switch {
+	case err != nil || a.Created:
+		return a, err
+	case a.Rev == r.Rev:
+		return Answer{}, errPermanent(r.Key)
+	}
+	return Answer{Entry: a.Entry}, status.ErrChanged
+}
+
+func errPermanent(key paxos.Key) error {
+	return fmt.Errorf("%w: cannot change %s: the key is permanent; only a key that was put as mutable or with ties can change",
+		status.ErrRefused, term.Format(TermOf(key)))
+}
+
+// isPermanent reports whether a live entry has no ties, apart from that to its generation.
+func isPermanent(e *paxos.Entry) bool {
+	return !slices.ContainsFunc(e.Ties, func(tie paxos.Tie) bool { return !IsGeneration(tie) })
+}
+
+// IsMutable reports whether an entry has the tie paxos.Mutable.
+func IsMutable(ties []paxos.Tie) bool { return slices.Contains(ties, paxos.Mutable) }
+
+// swapEmptiable runs a swap or a delete in a bucket that is or may be emptiable. It reads the entry first: its generation
+// must be current, that tie alone does not allow a change, and new ties must include it.
+func (b *Bucket) swapEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
+	if canEmpty, err := b.decide(ctx, p, false); err != nil {
+		return paxos.Result{}, err
+	} else if !canEmpty {
+		return b.run(ctx, r, p)
+	}
+	found, err := b.getEmptiable(ctx, paxos.Request{Kind: paxos.Get, Key: r.Key}, p)
+	expected := found.Kind == paxos.Found && found.Entry.Rev == r.Rev
+	if err != nil || expected && isPermanent(found.Entry) || !expected && r.Earlier.IsZero() {
+		return found, err // but only the decision table can deny that an earlier attempt took effect
+	}
+	if tie, tied := generationOf(found.Entry); tied && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Kind != paxos.TieTime }) {
+		r.Ties = append(slices.Clip(r.Ties), tie)
+	}
+	if found, err = b.run(ctx, r, p); err != nil || found.Mine || found.Kind != paxos.Found {
+		return found, err
+	}
+	erased, err := b.eraseIfEmptied(ctx, r.Key, found.Entry, p)
+	if erased {
+		found = paxos.Result{Kind: paxos.NotFound}
+	}
+	return found, err
+}
+
+// capabilitiesTimeout is how long a swap waits for the capabilities of a node that has just connected, and
+// capabilitiesPoll is how often it checks for them.
+const capabilitiesTimeout, capabilitiesPoll = 250 * time.Millisecond, 2 * time.Millisecond
+
+// checkSwapsSupported returns ErrRefused while a node of the cluster is known to lack paxos.CapSwap, because such a node
+// could not read a swapped key. Safety does not depend on this check: the node would lose the messages about that key.
+func (s *Store) checkSwapsSupported(ctx context.Context) error {
+	for waited := time.Duration(0); ; waited += capabilitiesPoll {
+		var node string
+		var awaited bool
+		s.View(func(v machine.View) { node, awaited = v.Lacking(paxos.CapSwap) })
+		switch {
+		case node != "":
+			return fmt.Errorf("%w: the version of %s cannot store changed values; upgrade or remove that node", status.ErrRefused, node)
+		case !awaited || waited >= capabilitiesTimeout || ctx.Err() != nil:
+			return nil
+		}
+		time.Sleep(capabilitiesPoll)
+	}
+}

@@ -1,0 +1,154 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// Update replaces the value of q.Key with the result of change, and returns the new entry. If the key has no entry, change
+// gets nil and the key is created as mutable. change is called again whenever another write intervenes, and its first
+// argument may be outdated; its error is returned only if it was given the current state.
+func Update(ctx context.Context, b *Bucket, q Query, change func(cur *Answer) (value any, err error)) (Answer, error) {
+	return b.modify(ctx, q, func(key paxos.Key, cur *paxos.Entry, next *Query) (err error) {
+		switch {
+		case cur == nil:
+			next.Value, err = change(nil)
+		case isPermanent(cur):
+			err = errPermanent(key)
+		default:
+			next.Value, err = change(&Answer{Entry: *cur})
+		}
+		return err
+	})
+}
+
+// SetValue replaces the value of q.Key with q.Value as long as the tenure of rev lasts, and otherwise returns ErrErased.
+func SetValue(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (Answer, error) {
+	return b.modify(ctx, q, func(key paxos.Key, cur *paxos.Entry, _ *Query) error { return checkTenure(key, cur, rev) })
+}
+
+// RenewEntry moves the deadline of q.Key to until as long as the tenure of rev lasts, and otherwise returns ErrErased. It
+// changes nothing if the entry would last that long anyway, so it is safe to repeat.
+func RenewEntry(ctx context.Context, b *Bucket, q Query, rev paxos.Rev, until time.Time) (Answer, error) {
+	deadline := paxos.Tie{Kind: paxos.TieTime, Deadline: min(milliseconds(until), paxos.Forever)}
+	extend := func(key paxos.Key, cur *paxos.Entry, next *Query) error {
+		if err := checkTenure(key, cur, rev); err != nil {
+			return err
+		}
+		if deadline.Deadline <= paxos.Deadline(cur.Ties) {
+			return errUnchanged
+		}
+		next.Value, next.Ties = term.Raw(cur.Value), []paxos.Tie{deadline}
+		return nil
+	}
+	a, err := b.modify(ctx, q, extend)
+	for err == status.ErrIndeterminate { // overtaken, and not canceled
+		if a, err = b.modify(ctx, q, extend); !errors.Is(err, status.ErrErased) && err != status.ErrIndeterminate {
+			return a, status.Indeterminate(err)
+		}
+	}
+	return a, err
+}
+
+// checkTenure returns an error unless cur, which may be nil, belongs to the tenure of rev and can be swapped.
+func checkTenure(key paxos.Key, cur *paxos.Entry, rev paxos.Rev) error {
+	switch {
+	case !cur.Covers(rev):
+		return fmt.Errorf("%w: the entry of %s was erased or has another holder", status.ErrErased, term.Format(TermOf(key)))
+	case isPermanent(cur):
+		return errPermanent(key)
+	}
+	return nil
+}
+
+// A modification sets the value and ties of next, the write that replaces cur. cur is nil if the key has no entry.
+type modification func(key paxos.Key, cur *paxos.Entry, next *Query) error
+
+// errUnchanged is the result of a modification that leaves a live entry as it is.
+var errUnchanged = errors.New("unchanged")
+
+// modify runs a read-modify-write loop, after the earlier ones of this node on the key. It starts from the last entry that
+// the node has learned, so an uncontended one takes a single swap.
+func (b *Bucket) modify(ctx context.Context, q Query, change modification) (Answer, error) {
+	key, err := b.Key(q.Key)
+	if err != nil {
+		return Answer{}, err
+	}
+	queue, err := b.enqueueUpdate(ctx, key)
+	if err != nil {
+		return Answer{}, err
+	}
+	defer queue.leave()
+	if err := queue.awaitTurn(ctx, q.Policy); err != nil {
+		return Answer{}, err
+	}
+	// current reports that cur was the state of the key at some moment of this call.
+	cur, current := queue.lastEntry(), false
+	for conflicts := 0; ; {
+		if cur == nil && !current {
+			if cur, err = entryOrNil(Read(ctx, b, q)); err != nil {
+				return Answer{}, err
+			}
+			current = true
+		}
+		next := q
+		switch err := change(key, cur, &next); {
+		case err != nil && !current:
+			cur = nil
+			continue
+		case err == errUnchanged:
+			return Answer{Entry: *cur}, nil
+		case err != nil:
+			return Answer{}, err
+		}
+		a, err := b.replace(ctx, cur, next)
+		if err == nil {
+			queue.last = &a.Entry
+			return a, nil
+		}
+		if cur, err = entryOrNil(a, err); err != nil {
+			return Answer{}, err
+		}
+		current = true
+		queue.markContended()
+		if conflicts++; conflicts > 1 && !queue.hasTurn {
+			if err := queue.awaitTurn(ctx, q.Policy); err != nil {
+				return Answer{}, err
+			}
+			cur, current = queue.lastEntry(), false
+		}
+	}
+}
+
+// replace swaps cur, or creates a mutable entry if cur is nil. Its errors are those of Swap.
+func (b *Bucket) replace(ctx context.Context, cur *paxos.Entry, next Query) (Answer, error) {
+	if cur != nil {
+		return Swap(ctx, b, next, cur.Rev)
+	}
+	if err := b.store.checkSwapsSupported(ctx); err != nil { // the key could not be updated again
+		return Answer{}, err
+	}
+	next.Ties = []paxos.Tie{paxos.Mutable}
+	a, err := Propose(ctx, b, next)
+	if err == nil && !a.Created {
+		err = status.ErrChanged
+	}
+	return a, err
+}
+
+// entryOrNil returns the entry that a read or a failed swap has found, or nil if the key has none.
+func entryOrNil(a Answer, err error) (*paxos.Entry, error) {
+	switch {
+	case err == nil, errors.Is(err, status.ErrChanged):
+		return &a.Entry, nil
+	case errors.Is(err, status.ErrNotFound):
+		return nil, nil
+	}
+	return nil, err
+}

@@ -1,0 +1,144 @@
+package bucket
+
+import (
+	"container/list"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// The updates of one key on one node run one at a time, in order of arrival, so they never conflict with each other. While
+// they conflict with those of other nodes, the node takes the key's turn from the coordinator, and keeps it for the updates
+// that are waiting at that moment. Otherwise the node that wrote last would win every race, because only it knows the rev.
+
+const (
+	// maxUpdatesPerTurn and maxTurnTime limit how long the other nodes wait.
+	maxUpdatesPerTurn, maxTurnTime = 64, 200 * time.Millisecond
+	// contentionTime is how long a node takes turns on a key after it has last noticed another node's writes.
+	contentionTime = 300 * time.Millisecond
+)
+
+// updateQueues has the running updates of a bucket. The zero value is ready for use.
+type updateQueues struct {
+	mu    sync.Mutex
+	byKey map[paxos.Key]*updateQueue
+	// contendedUntil has times of status.Monotonic. Keys share them, so that nothing remains of an idle key.
+	contendedUntil [64]atomic.Int64
+}
+
+// updateQueue exists while an update of its key runs. updateQueues.mu protects waiting; only the running update uses the
+// fields below it.
+type updateQueue struct {
+	bucket *Bucket
+	key    paxos.Key
+	// waiting has a channel for each waiting update, which is closed when it may run.
+	waiting list.List
+
+	// last is the entry that the previous update created, or nil.
+	last *paxos.Entry
+	// hasTurn reports that the node keeps the key's turn: for turnUpdates more updates, and at most until turnEnd.
+	hasTurn     bool
+	turnUpdates int
+	turnEnd     time.Duration
+}
+
+// enqueueUpdate waits until the earlier updates of a key have ended. Unless it fails, the caller must call leave.
+func (b *Bucket) enqueueUpdate(ctx context.Context, key paxos.Key) (*updateQueue, error) {
+	all := &b.updates
+	all.mu.Lock()
+	q := all.byKey[key]
+	if q == nil {
+		if all.byKey == nil {
+			all.byKey = make(map[paxos.Key]*updateQueue)
+		}
+		q = &updateQueue{bucket: b, key: key}
+		all.byKey[key] = q
+		all.mu.Unlock()
+		return q, nil
+	}
+	ready := make(chan struct{})
+	place := q.waiting.PushBack(ready)
+	all.mu.Unlock()
+	select {
+	case <-ready:
+		return q, nil
+	case <-ctx.Done():
+	}
+	all.mu.Lock()
+	q.waiting.Remove(place)
+	all.mu.Unlock()
+	select {
+	case <-ready: // at the last moment
+		q.leave()
+	default:
+	}
+	return nil, b.store.CancellationError(context.Cause(ctx), false)
+}
+
+// leave ends the running update, and starts the next one.
+func (q *updateQueue) leave() {
+	all := &q.bucket.updates
+	all.mu.Lock()
+	q.turnUpdates--
+	if q.hasTurn && (q.waiting.Len() == 0 || q.turnUpdates <= 0 || status.Monotonic() > q.turnEnd) {
+		all.mu.Unlock()
+		q.endTurn()
+		all.mu.Lock()
+	}
+	if first := q.waiting.Front(); first != nil {
+		close(q.waiting.Remove(first).(chan struct{}))
+	} else {
+		delete(all.byKey, q.key)
+	}
+	all.mu.Unlock()
+}
+
+// lastEntry returns the newest live entry of the key that this node has learned, or nil.
+func (q *updateQueue) lastEntry() *paxos.Entry {
+	if e, _ := q.bucket.Cached(q.key); e != nil && (q.last == nil || q.last.Rev.Less(e.Rev)) {
+		return e
+	}
+	return q.last
+}
+
+func (q *updateQueue) contendedUntil() *atomic.Int64 {
+	times := &q.bucket.updates.contendedUntil
+	return &times[paxos.SlotOf(q.key)%len(times)]
+}
+
+// markContended records that another write has intervened.
+func (q *updateQueue) markContended() {
+	q.contendedUntil().Store(int64(status.Monotonic() + contentionTime))
+}
+
+// awaitTurn takes the key's turn if the key is contended, unless the node has it already.
+func (q *updateQueue) awaitTurn(ctx context.Context, p driver.WithoutQuorum) error {
+	if q.hasTurn || int64(status.Monotonic()) > q.contendedUntil().Load() {
+		return nil
+	}
+	b := q.bucket
+	before := q.lastEntry()
+	if _, err := b.run(ctx, paxos.Request{Kind: paxos.TakeTurn, Key: q.key}, p); err != nil {
+		return err
+	}
+	if e := q.lastEntry(); e != nil && (e != before || e.Rev.Proposer.Name != b.store.Name()) {
+		q.markContended()
+	}
+	b.updates.mu.Lock()
+	defer b.updates.mu.Unlock()
+	q.hasTurn, q.turnUpdates, q.turnEnd = true, min(1+q.waiting.Len(), maxUpdatesPerTurn), status.Monotonic()+maxTurnTime
+	return nil
+}
+
+// endTurn returns the turn. It uses the store's own bucket, which runs even after the key's bucket has stopped.
+func (q *updateQueue) endTurn() {
+	s := q.bucket.store
+	q.hasTurn = false
+	op := s.Begin(context.Background(), &s.own.scope, &paxos.Request{Kind: paxos.EndTurn, Key: q.key}, driver.Retry)
+	go op.Wait(context.Background()) // it may be queued behind calls that wait for a quorum
+}

@@ -1,0 +1,109 @@
+package request
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// Change is what the requests that change an entry have in common. A bucket's proposer serves them:
+//
+//	{swap, Key, Rev, Value, Opts}     -> {ok, Value, NewRev}
+//	{delete, Key, Rev, Opts}          -> ok
+//	{renew, Key, Rev, UntilMs, Opts}  -> {ok, Value, NewRev}
+//
+// swap and delete fail with {error, {changed, Value, Rev}} if the key has another entry, and renew with erased if the
+// tenure of Rev is over. swap takes the ties of a put, and both take its options window and earlier.
+//
+// The option since appends the first rev of the tenure to a reply with a rev, and ties appends the entry's ties to a
+// successful one. With why, the other errors are {error, {Reason, Text}}.
+type Change struct {
+	Target
+	Query bucket.Query
+	Rev   paxos.Rev
+	// Since, Ties and Why are the options that select the reply.
+	Since, Ties, Why bool
+	Encoding         Encoding
+}
+
+// The requests that change an entry.
+type (
+	// Swap is {swap, Key, Rev, Value, Opts}.
+	Swap struct{ Change }
+	// Delete is {delete, Key, Rev, Opts}.
+	Delete struct{ Change }
+	// Renew is {renew, Key, Rev, UntilMs, Opts}.
+	Renew struct {
+		Change
+		Until time.Time
+	}
+)
+
+func (Change) toProposer() {}
+
+// changeArities are the tuple sizes of the requests that change an entry.
+var changeArities = map[etf.Atom]int{"swap": 5, "delete": 4, "renew": 5}
+
+// parseChange decodes a request whose name is in changeArities.
+func parseChange(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, error) {
+	var expected paxos.Rev
+	if len(t) != changeArities[name] || !parseRev(t[2], &expected) {
+		return nil, bad("expected {swap, Key, Rev, Value, Opts}, {delete, Key, Rev, Opts} or {renew, Key, Rev, UntilMs, Opts}, got %s", show(t))
+	}
+	o, err := parseOptions(string(name), t[len(t)-1])
+	if err != nil {
+		return nil, err
+	}
+	c := Change{Target: o.Target, Query: o.Query, Rev: expected, Since: o.Since, Ties: o.Ties, Why: o.Why, Encoding: encoding}
+	switch c.Query.Key = t[1]; name {
+	case "swap":
+		c.Query.Value = t[3]
+		return Swap{c}, nil
+	case "delete":
+		return Delete{c}, nil
+	}
+	ms, ok := Integer(t[3])
+	if !ok {
+		return nil, bad("renew takes a system time in milliseconds, got %s", show(t[3]))
+	}
+	return Renew{c, time.UnixMilli(ms)}, nil
+}
+
+// Reply returns the reply to a change with this result.
+func (r Change) Reply(a bucket.Answer, err error) etf.Term {
+	entry := func(tag etf.Atom) etf.Tuple {
+		return withSince(etf.Tuple{tag, r.Encoding.term([]byte(a.Value)), rev(a.Rev)}, r.Since, &a.Entry)
+	}
+	switch {
+	case errors.Is(err, status.ErrChanged):
+		return etf.Tuple{etf.Atom("error"), entry("changed")}
+	case err != nil && r.Why && !isBadRequest(err):
+		return Explained(err)
+	case err != nil || a.Rev.IsZero(): // a delete leaves no entry
+		return Result(err)
+	case r.Ties:
+		return append(entry("ok"), r.Encoding.exactTies(&a.Entry))
+	}
+	return entry("ok")
+}
+
+// withSince appends the first rev of the tenure of e to a reply, if that was requested.
+func withSince(reply etf.Tuple, requested bool, e *paxos.Entry) etf.Tuple {
+	if requested {
+		return append(reply, rev(e.Since()))
+	}
+	return reply
+}
+
+// tenureTies is ties with {since, Rev} if the entry continues a tenure.
+func tenureTies(e *paxos.Entry) etf.List {
+	if e.Since() == e.Rev {
+		return ties(e)
+	}
+	return append(ties(e), etf.Tuple{etf.Atom("since"), rev(e.Since())})
+}
