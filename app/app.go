@@ -13,8 +13,9 @@
 // The application also runs on a node that ergo.StartNode has started, without OTP 26 and later and
 // without fast failure detection; see docs/ergo.md.
 //
-// If the application exits, or one of its supervisors exits permanently, the node stops too. The program
-// can detect this with the Done channel of paxoskv.Store.
+// ApplicationStop stops the store and leaves the node running, and ApplicationStart starts a new one. A
+// failure of the store does not stop the node either, unless the application was started as permanent.
+// The program can detect both with the Done channel of paxoskv.Store. Package sup has the details.
 package app
 
 import (

@@ -15,9 +15,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
@@ -278,4 +281,44 @@ func TestOwnedNodeStopsWithItsStore(t *testing.T) {
 	n.ProcessByName("PaxosKV").Kill()
 	require.NoError(t, n.WaitWithTimeout(expect.Timeout))
 	require.ErrorContains(t, kv.Err(), `the supervisor of the bucket "PaxosKV"`)
+}
+
+func TestSpareReplacesStoppedStore(t *testing.T) {
+	parts.Long(t)
+	timing := paxos.DefaultTiming
+	timing.Replace = 200
+	store := func() gen.ApplicationBehavior {
+		return actors.Application(actors.Cluster(driver.Options{Timing: timing}))
+	}
+	a, b, last := dropInKind.host(t, store()), dropInKind.host(t, store()), dropInKind.host(t)
+	running := last.loadAndStart(t, store())
+	b.connect(t, a)
+	last.connect(t, a)
+	kv := a.store(t)
+	seated := func(h host) {
+		t.Helper()
+		expect.Eventually(t, "the node has a seat", func() (bool, any) { return slices.Contains(kv.Cluster().Seats, h.Name()), kv.Cluster() })
+	}
+	seated(b)
+	seated(last)
+	spare := dropInKind.host(t, store())
+	spare.connect(t, a)
+	spare.store(t)
+
+	stopApp(t, running)
+	seated(spare)
+	require.NotContains(t, kv.Cluster().Seats, last.Name())
+	require.Contains(t, a.Nodes(), last.Name())
+}
+
+// A member of a released version learns of the stop only from a closed connection.
+func TestStoppedStoreDisconnectsOldMember(t *testing.T) {
+	h, old := rawKind.host(t), rawKind.host(t)
+	running := h.loadAndStart(t, app.New(app.Options{}))
+	old.spawn(t, driver.ClusterName, &scripted{reply: failed(tuple{atom("bad_request"), []byte("?")})})
+	old.connect(t, h)
+	a := apptest.Spawn(t, old)
+	a.MonitorProcess(gen.ProcessID{Name: "net_kernel", Node: h.Name()})
+	stopApp(t, running)
+	require.Equal(t, "noconnection", expect.Receive(t, "the DOWN message", a.Messages).(gen.MessageDown).Reason)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
+	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
 func TestBucketSupervisorIsRegistered(t *testing.T) {
@@ -107,6 +108,7 @@ func TestQuorumSubscribersSurviveRestartOfService(t *testing.T) {
 
 // A process that is busy when the quorum changes or its watch closes still receives the message.
 func TestLastMessagesWaitForFullMailbox(t *testing.T) {
+	parts.Long(t)
 	n := apptest.Store(t)
 	s := &sleeper{wake: make(chan struct{}), got: make(chan etf.Term, 100)}
 	p, err := n.Spawn("", gen.ProcessOptions{MailboxSize: 1}, s)

@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/expect"
+	"github.com/paxoskv/paxoskv/tests/parts"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
@@ -75,6 +76,7 @@ func inspect(e *beam.Node) {
 }
 
 func TestSystemMessageStopsServer(t *testing.T) {
+	parts.Long(t)
 	n := apptest.Store(t)
 	a, server := apptest.Spawn(t, n), n.ProcessByName(toProposer)
 	ref := a.MakeRef()

@@ -17,7 +17,7 @@
 //
 // # Stopping
 //
-// The store never stops a node that your program has started.
+// The store never stops a node that your program has started, unless you call paxoskv.Store.Close.
 //
 // When a bucket's supervisor exits, only that bucket stops, on this node. Its calls in flight fail, its
 // watches are closed, and the holders of its entries are notified with ErrClosed. The node keeps the

@@ -29,7 +29,7 @@ func (c check) String() string {
 // livenessChecks returns the checks for /livez. They cover only failures that a restart of the node would fix.
 func livenessChecks(r status.Report) []check {
 	if r.Failed != "" {
-		return []check{{"store", false, "failed, so the node is stopping: " + r.Failed}}
+		return []check{{"store", false, "stopped: " + r.Failed}}
 	}
 	return []check{{"store", true, "running"}}
 }
