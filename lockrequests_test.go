@@ -163,6 +163,18 @@ func TestRemoteLockHolders(t *testing.T) {
 	}
 }
 
+func TestWaiterFailsWhenItsNodeLosesTheQuorum(t *testing.T) {
+	c := withSpare(t)
+	_, err := c.Store(0).Lock(apptest.Context(t), "k")
+	require.NoError(t, err)
+	client := newLockClient(t, c.Node(1), c.Node(1))
+	waits := client.send("lock", "k", client.as(forever, option("no_quorum", etf.Atom("return"))))
+	client.awaitWaiters(1)
+	c.Partition(1)
+	require.Equal(t, "{error,no_quorum}", term.Format(expect.Receive(t, "the reply", waits)))
+	client.awaitWaiters(0)
+}
+
 // A process that keeps running is not left with a lock that its request has acquired without its knowledge.
 func TestIndeterminateLockIsReleased(t *testing.T) {
 	parts.Long(t)

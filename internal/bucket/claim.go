@@ -90,7 +90,7 @@ type claim struct {
 	// waiter is nil until the claim has joined the queue. turns signals its turns.
 	waiter *watch.Waiter
 	turns  chan struct{}
-	// checkAt fires once the claim has waited for longWait.
+	// checkAt fires once the claim has waited for longWait. It is nil until the claim has to wait.
 	checkAt *time.Timer
 }
 
@@ -119,17 +119,13 @@ func (c *claim) run(ctx context.Context) (h *Hold, err error) {
 	return h, err
 }
 
-// acquire puts the key until the entry is the holder's. After the first put, or at once if others are waiting, it puts
-// only in its turn.
+// acquire puts the key until the entry is the holder's. A claim that waits puts only in its turn, which it gets at
+// once if the key is not contended. Any other claim joins the queue only if it has to repeat its put.
 func (c *claim) acquire(ctx context.Context) (*paxos.Entry, error) {
 	var acquired paxos.Rev
 	defer func() { c.leaveQueue(acquired) }()
-	if c.Wait && c.bucket.store.IsContended(c.key) {
-		err := c.checkBeforeQueue(ctx)
-		if err == nil {
-			err = c.awaitTurn(ctx, paxos.Rev{})
-		}
-		if err != nil && !errors.Is(err, errPutNow) {
+	if c.Wait {
+		if err := c.awaitTurn(ctx, paxos.Rev{}); err != nil && !errors.Is(err, errPutNow) {
 			return nil, err
 		}
 	}

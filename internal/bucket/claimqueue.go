@@ -16,24 +16,31 @@ var errPutNow = errors.New("the claim needs no turn")
 
 // awaitTurn queues the claim, or requeues it, and waits for its turn. seen is the entry that its put has found, or zero.
 func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
-	s, running := c.bucket.store, c.bucket.Context()
-	if c.waiter != nil {
-		s.Requeue(c.waiter, seen)
-	} else {
-		turns := make(chan struct{}, 1)
-		c.waiter = &watch.Waiter{Prefix: c.bucket.Prefix(), Key: c.key, OnTurn: func() {
-			select {
-			case turns <- struct{}{}:
-			default:
-			}
-		}}
-		c.turns, c.checkAt = turns, time.NewTimer(longWait)
-		s.AddWaiter(c.waiter, seen)
+	c.enqueue(seen)
+	select {
+	case <-c.turns:
+		return nil
+	default:
 	}
-	for {
+	if seen.IsZero() {
+		if err := c.checkCached(ctx); err != nil {
+			return err
+		}
+	}
+	if c.checkAt == nil {
+		c.checkAt = time.NewTimer(longWait)
+	}
+	for s, running := c.bucket.store, c.bucket.Context(); ; {
+		var changed <-chan struct{}
+		if c.Policy != driver.Retry { // the coordinator may still have a quorum, and give no turn
+			if changed = s.Changed(); !s.Quorum() {
+				return status.ErrNoQuorum
+			}
+		}
 		select {
 		case <-c.turns:
 			return nil
+		case <-changed:
 		case <-ctx.Done():
 			return s.CancellationError(context.Cause(ctx), true)
 		case <-running.Done():
@@ -51,24 +58,39 @@ func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
 	}
 }
 
-// leaveQueue removes the claim from the queue, if it has joined it. acquired is the entry that it holds, or zero.
-func (c *claim) leaveQueue(acquired paxos.Rev) {
+// enqueue adds the claim to the queue of its key, or ends its turn.
+func (c *claim) enqueue(seen paxos.Rev) {
 	if c.waiter != nil {
-		c.checkAt.Stop()
-		c.bucket.store.RemoveWaiter(c.waiter, acquired)
-		c.waiter = nil
+		c.bucket.store.Requeue(c.waiter, seen)
+		return
 	}
+	turns := make(chan struct{}, 1)
+	c.turns, c.waiter = turns, &watch.Waiter{Prefix: c.bucket.Prefix(), Key: c.key, OnTurn: func() {
+		select {
+		case turns <- struct{}{}:
+		default:
+		}
+	}}
+	c.bucket.store.AddWaiter(c.waiter, seen)
 }
 
-// checkBeforeQueue rejects a claim that would otherwise fail only in its turn, or never get one. It reads the key only
-// if the entry that this node has learned last suggests that.
-func (c *claim) checkBeforeQueue(ctx context.Context) error {
+// leaveQueue removes the claim from the queue, if it has joined it. acquired is the entry that it holds, or zero.
+func (c *claim) leaveQueue(acquired paxos.Rev) {
+	if c.checkAt != nil {
+		c.checkAt.Stop()
+	}
+	if c.waiter != nil {
+		c.bucket.store.RemoveWaiter(c.waiter, acquired)
+	}
+	c.waiter, c.checkAt = nil, nil
+}
+
+// checkCached rejects a claim that would otherwise fail only in its turn, or never get one. It reads the key only if the
+// entry that this node has learned last suggests that.
+func (c *claim) checkCached(ctx context.Context) error {
 	b := c.bucket
 	if value, err := encode(c.Value); err != nil || len(value) > b.store.Limits().Value {
 		return errPutNow // the put reports the error
-	}
-	if c.Policy != driver.Retry && !b.store.Quorum() {
-		return status.ErrNoQuorum
 	}
 	if e, _ := b.Cached(c.key); e.Live() && !c.canEnd(e) {
 		return c.check(ctx)

@@ -6,20 +6,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
-// IsContended reports whether a key is known to have waiters, on this node or on another.
-func (d *Driver) IsContended(key paxos.Key) (contended bool) {
-	d.View(func(machine.View) { contended = d.watches.IsContended(key) })
-	return contended
-}
-
 // Waiters returns the number of clients that are queued on this node.
 func (d *Driver) Waiters() (n int) {
 	d.View(func(machine.View) { n = d.watches.Waiters() })
 	return n
 }
 
-// AddWaiter appends a waiter to the queue of its key. seen is the entry that its put has found, or zero. The caller must
-// call RemoveWaiter.
+// AddWaiter appends a waiter to the queue of its key. seen is the entry that its put has found, or zero if it has not
+// put yet. The caller must call RemoveWaiter.
 func (d *Driver) AddWaiter(w *watch.Waiter, seen paxos.Rev) {
 	d.step(func(_ *machine.Node, out *paxos.Output) { d.watches.AddWaiter(now(), w, seen, out) })
 }

@@ -10,6 +10,7 @@ type Observer interface {
 	// OnMissed reports that an entry was chosen that this node does not store.
 	OnMissed(paxos.Chosen, *paxos.Output)
 	// OnMessage handles the messages that belong to no operation: inventories, confirmations and the lock queue.
+	// It also receives each Nack.
 	OnMessage(*paxos.Envelope, *paxos.Output)
 	// OnAdopted reports that the node has adopted a new configuration.
 	OnAdopted(*paxos.Output)
@@ -54,14 +55,16 @@ func ForCaller(b paxos.Body) bool {
 	return false
 }
 
-// routeToObserver reports whether a message is of a type that the observer handles, and passes it on unless it is a
-// reply to an earlier incarnation.
+// routeToObserver passes a message of one of its types to the observer, unless it is a reply to an earlier incarnation.
+// It reports whether the message is for the observer alone.
 func (n *Node) routeToObserver(env *paxos.Envelope, out *paxos.Output) bool {
-	forMember := false
+	forMember, consumed := false, true
 	switch env.Body.(type) {
 	case paxos.Inventory, paxos.Confirmed, paxos.HeartbeatReply, paxos.Proceed, paxos.Contended:
 	case paxos.Confirm, paxos.Waiting:
 		forMember = true
+	case paxos.Nack:
+		consumed = false
 	default:
 		return false
 	}
@@ -69,7 +72,7 @@ func (n *Node) routeToObserver(env *paxos.Envelope, out *paxos.Output) bool {
 		e := *env // a copy, so that env does not escape to the heap for every message
 		n.runVolatile(out, func(w *paxos.Output) { n.observer.OnMessage(&e, w) })
 	}
-	return true
+	return consumed
 }
 
 // notifyObserver calls f with the observer, if there is one.

@@ -80,9 +80,6 @@ func (in Inputs) OnProbeReply(now int64, node string, out *paxos.Output) {
 	in.run(now, out, func(out *paxos.Output) { in.watches.Heard(node, out) })
 }
 
-// IsContended reports whether a key is known to have waiters. It is no input, because it changes nothing.
-func (in Inputs) IsContended(key paxos.Key) bool { return in.watches.IsContended(key) }
-
 // AddWaiter appends a waiter to the queue of its key.
 func (in Inputs) AddWaiter(now int64, x *Waiter, seen paxos.Rev, out *paxos.Output) {
 	in.run(now, out, func(out *paxos.Output) { in.watches.AddWaiter(x, seen, out) })
@@ -98,5 +95,5 @@ func (in Inputs) RemoveWaiter(now int64, x *Waiter, acquired paxos.Rev, out *pax
 	in.run(now, out, func(out *paxos.Output) { in.watches.RemoveWaiter(x, acquired, out) })
 }
 
-// Waiters returns the number of this node's waiters. It is no input either.
+// Waiters returns the number of this node's waiters. It is no input, because it changes nothing.
 func (in Inputs) Waiters() int { return in.watches.queued }

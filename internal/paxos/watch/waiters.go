@@ -13,6 +13,9 @@ import (
 // A node keeps its waiters for a key in order of arrival, and reports only the oldest to the key's coordinator. The
 // coordinator decides which node puts next. A waiter holds the key only if its put succeeds, so a lost message or a
 // second coordinator can change the order, but not who holds the key.
+//
+// The first waiter for a key that is not known to be contended puts directly, so a free key costs no further message.
+// It is reported only if its put finds an entry, is rejected by a member, or is slow.
 
 // A Waiter is a local client in the queue of a key.
 type Waiter struct {
@@ -31,8 +34,10 @@ type Waiter struct {
 type waiterList struct {
 	prefix, key paxos.Key
 	first, last *Waiter
-	// coordinator is the node that has received the last report.
+	// coordinator is the node that has received the last report; zero before the first.
 	coordinator paxos.NodeID
+	// direct is set while the first waiter is putting without a turn.
+	direct bool
 	// turn is the number of the turn in which the first waiter is putting, or 0. used is that of the last turn that
 	// has ended.
 	turn, used uint64
@@ -70,13 +75,14 @@ func (w *Watches) drawTicket() uint64 {
 	return w.lastTicket
 }
 
-// IsContended reports whether a key is known to have waiters. A new client then joins the queue without a put, which
-// could succeed between two holders and overtake the waiters.
+// IsContended reports whether a key is known to have waiters. A new waiter then does not put directly, because it could
+// succeed between two holders and overtake the others.
 func (w *Watches) IsContended(key paxos.Key) bool {
 	return w.waiters[key] != nil || w.queues[key] != nil || w.isMarked(key)
 }
 
-// AddWaiter appends a waiter to the queue of its key. seen is the entry that its put has found, or zero.
+// AddWaiter appends a waiter to the queue of its key. seen is the entry that its put has found, or zero if it has not put
+// yet.
 func (w *Watches) AddWaiter(x *Waiter, seen paxos.Rev, out *paxos.Output) {
 	x.ticket = w.drawTicket()
 	w.queued++
@@ -87,9 +93,21 @@ func (w *Watches) AddWaiter(x *Waiter, seen paxos.Rev, out *paxos.Output) {
 	if w.waiters == nil {
 		w.waiters = make(map[paxos.Key]*waiterList)
 	}
-	l := &waiterList{prefix: x.Prefix, key: x.Key, first: x, last: x}
-	w.waiters[x.Key] = l
-	w.report(l, seen, out)
+	l := &waiterList{prefix: x.Prefix, key: x.Key, first: x, last: x, direct: seen.IsZero() && !w.IsContended(x.Key)}
+	if w.waiters[x.Key] = l; !l.direct {
+		w.report(l, seen, out)
+		return
+	}
+	w.scheduleRepetition(l)
+	x.OnTurn()
+}
+
+// onNack reports a waiter whose direct put has been rejected. A client on a member can lock and unlock so quickly that
+// the put would keep losing its rounds.
+func (w *Watches) onNack(key paxos.Key, out *paxos.Output) {
+	if l := w.waiters[key]; l != nil && l.coordinator.IsZero() {
+		w.report(l, paxos.Rev{}, out)
+	}
 }
 
 // Requeue ends the turn of a waiter whose put has found the entry seen. The waiter keeps its position.
@@ -113,7 +131,7 @@ func (w *Watches) RemoveWaiter(x *Waiter, acquired paxos.Rev, out *paxos.Output)
 	if l.first == nil {
 		delete(w.waiters, x.Key)
 	}
-	if wasFirst {
+	if wasFirst && (l.first != nil || !l.coordinator.IsZero()) {
 		l.endTurn()
 		w.report(l, acquired, out)
 	}
@@ -134,7 +152,7 @@ func (l *waiterList) remove(x *Waiter) {
 }
 
 func (l *waiterList) endTurn() {
-	if l.turn != 0 {
+	if l.direct = false; l.turn != 0 {
 		l.used, l.turn = l.turn, 0
 	}
 }
@@ -155,6 +173,10 @@ func (w *Watches) coordinatorOf(key paxos.Key) paxos.NodeID {
 // report sends the state of a list that has changed.
 func (w *Watches) report(l *waiterList, seen paxos.Rev, out *paxos.Output) {
 	w.sendReport(l, paxos.Waiting{Seen: seen}, out)
+	w.scheduleRepetition(l)
+}
+
+func (w *Watches) scheduleRepetition(l *waiterList) {
 	l.interval, l.unanswered = w.turnTimeout(), false
 	l.due = w.time() + l.interval
 }
@@ -199,7 +221,7 @@ func (w *Watches) onProceed(from paxos.NodeID, m paxos.Proceed, out *paxos.Outpu
 		return
 	case m.Number == l.used: // a duplicate
 		return
-	case l.turn != 0:
+	case l.turn != 0, l.direct:
 		l.turn = m.Number
 	case m.Ticket != l.first.ticket:
 		l.used = m.Number

@@ -146,6 +146,8 @@ func (w *Watches) OnMessage(env *paxos.Envelope, out *paxos.Output) {
 		w.onConfirm(env, m, out)
 	case paxos.Confirmed:
 		w.onConfirmed(env, m, out)
+	case paxos.Nack:
+		w.onNack(m.Key, out)
 	case paxos.Waiting:
 		w.onWaiting(env.From, m, out)
 	case paxos.Proceed:
