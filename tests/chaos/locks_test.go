@@ -75,3 +75,24 @@ func (w *world) countUp(r *rand.Rand, n *number) {
 		n.mu.Unlock()
 	}
 }
+
+// requireWaitersServed has several clients on every node wait for the lock at once, after all faults have healed. The
+// faults and the canceled waits must have left nothing behind that blocks one of them.
+func (w *world) requireWaitersServed() {
+	const clients, turns, timeout = 2, 10, 20 * time.Second
+	var all sync.WaitGroup
+	for _, h := range w.hosts {
+		for range clients {
+			all.Go(func() {
+				for range turns {
+					var token uint64
+					if !assert.NoError(w.t, h.node.Agent.Call("Lock", timeout, &token, 2*timeout), "a waiter is not served on machine %d", h.index) {
+						return
+					}
+					assert.NoError(w.t, h.node.Agent.Call("Unlock", token, &struct{}{}, timeout))
+				}
+			})
+		}
+	}
+	all.Wait()
+}

@@ -111,6 +111,7 @@ func run(t *testing.T, o options) {
 	time.Sleep(time.Duration(w.healed + int64(eraseBound+w.allowance()) - now())) // by then keys must be gone
 	w.readAll()
 	w.unload()
+	w.requireWaitersServed()
 	found, values, erasable := w.judge(w.allowance())
 	for _, c := range w.retrying {
 		found = append(found, c.finish()...)

@@ -51,11 +51,14 @@ var planted = map[string]struct {
 		[]overlay.Edit{{File: "internal/bucket/put.go", Old: ", Window: q.Window, Earlier: q.Earlier}", New: "}"}},
 		[]string{"-faults=pause"}, lateAttempt},
 	"a lock that two hold": {
-		[]overlay.Edit{{File: "lock.go", Old: "case err != nil || e.HeldBy(session.PID()):", New: "case true:"}},
+		[]overlay.Edit{{File: "internal/bucket/claim.go", Old: "own = a.Created || ", New: "own = true || "}},
 		[]string{"-faults=slow"}, "two held a lock at once|no higher token"},
 	"a lock that ends too soon": {
-		[]overlay.Edit{{File: "lock.go", Old: "value, TiedToPID(session.PID()))", New: "value, TiedToPID(session.PID()), Until(time.Now().Add(10*time.Millisecond)))"}},
+		[]overlay.Edit{{File: "internal/bucket/claim.go", Old: "		a, err := Propose(", New: "		q.Ties = slices.Clone(q.Ties)\n		q.Until(time.Now().Add(10 * time.Millisecond))\n		a, err := Propose("}},
 		[]string{"-faults=clock"}, "a lock was lost though nothing was wrong"},
+	"a queue that skips some waiters": {
+		[]overlay.Edit{{File: "internal/paxos/watch/queue.go", Old: "!n.late && (", New: "!n.late && n.ticket%2 == 0 && ("}},
+		[]string{"-faults=slow"}, "a waiter is not served"},
 }
 
 var powerCuts = []string{"-disk", "-faults=crash crash crash outage oneway"}

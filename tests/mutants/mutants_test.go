@@ -112,7 +112,7 @@ func (c check) run(t *testing.T, edits []edit) (passed bool, out string) {
 func TestEditsFitTheSource(t *testing.T) {
 	files := token.NewFileSet()
 	others := &remembered{importer.ForCompiler(files, "source", nil), map[string]*types.Package{}}
-	for _, f := range slices.Concat(faults(), simulated, abandoned, forgotten, restarted, met, rollbacks, raises, tenures, watches) {
+	for _, f := range slices.Concat(faults(), simulated, abandoned, forgotten, restarted, met, rollbacks, raises, tenures, queues, watches) {
 		t.Run(f.name, func(t *testing.T) {
 			edits, err := located(f.edits)
 			require.NoError(t, err)

@@ -10,6 +10,9 @@ func (h *host) capabilities() (names []paxos.Capability) {
 	if h.hasMarks() {
 		names = append(names, paxos.CapMarks)
 	}
+	if h.w.opt.Lockers > 0 && !h.released {
+		names = append(names, paxos.CapLocks)
+	}
 	return names
 }
 

@@ -36,6 +36,8 @@ type call struct {
 	op     paxos.OpID
 	// over is the call that found the entry that a swap or a delete expects. A swap also has put set.
 	over *call
+	// lock is the request that a put belongs to, or nil.
+	lock *lockRequest
 	// attempts counts those of a put that its client retries on other nodes. window is that of
 	// the current attempt, and earlier covers those that were abandoned.
 	attempts        int
@@ -214,6 +216,9 @@ func (c *call) close(o outcome) {
 	w.tracef("end  %s", c)
 	if c.client != nil {
 		c.client.scheduleNext()
+	}
+	if c.lock != nil {
+		c.lock.onPutEnded(c)
 	}
 }
 

@@ -20,6 +20,7 @@
 //   - watchers.go, events.go: clients that watch keys, and the checks of their events.
 //   - owners.go, holders.go: clients that rely on their entries, and connections that time out.
 //   - swaps.go: clients that swap and delete, and the witness's own account of tenures.
+//   - locks.go: clients that take turns with a lock, and the checks of its queue.
 //   - tokens.go: the client that raises all fencing tokens, and the check of later entries.
 //   - witness*.go: the safety checker. It sees every message, and determines independently which entries were chosen,
 //     by which members, and what justified each erasure.

@@ -48,6 +48,8 @@ const (
 	Swaps Profile = "swaps"
 	// Renewals is Holders with swaps, most of which move a holder's deadline.
 	Renewals Profile = "renewals"
+	// Locks has clients that take turns with a lock, under the faults of another profile or without faults.
+	Locks Profile = "locks"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -57,7 +59,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
-	Swaps, Renewals, Mixed}
+	Swaps, Renewals, Locks, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -89,11 +91,16 @@ type Options struct {
 	Replace int64
 	// Probes lets members probe nodes, and has clients rely on entries that are tied to other nodes than the one they call.
 	Probes bool
-	// Marks has members detect rolled-back disks. Released is the share of nodes that lack this capability.
+	// Marks has members detect rolled-back disks. Released is the share of nodes that lack this capability, and
+	// the lock queue.
 	Marks    bool
 	Released float64
 	// Raises is how often a client raises all fencing tokens.
 	Raises int
+	// Lockers is the number of clients that acquire a lock, Calls times each. Fair marks a schedule without faults, in
+	// which they must be served in order.
+	Lockers int
+	Fair    bool
 	// NoLongPolls makes members reply to inventory requests at once, like versions without long polls.
 	NoLongPolls bool
 	// Puts is the share of puts among the calls, Tied the share of puts with ties.
@@ -126,7 +133,7 @@ func Draw(p Profile, seed uint64) Options {
 	r := rand.New(rand.NewPCG(seed, 0x6f7074)) // "opt"
 	watched, watchers, raises := p == Watches, 0, p == Tokens
 	rollbacks, marks := p == Rollbacks, p == Mixed && seed%4 != 0
-	swaps, renewals := p == Swaps, p == Renewals
+	swaps, renewals, locks := p == Swaps, p == Renewals, p == Locks
 	if p == Mixed && seed%5 == 0 {
 		watchers = 1 + int(seed/5%8) // not random, so that the other random draws are unaffected
 	}
@@ -139,6 +146,8 @@ func Draw(p Profile, seed uint64) Options {
 		p = [...]Profile{Main, Seats, Merges, Disk, Disk}[r.IntN(5)]
 	case swaps:
 		p = [...]Profile{Main, Main, Rounds, Churn, Seats, Seats, Merges, Disk}[r.IntN(8)]
+	case locks:
+		p = [...]Profile{Main, Main, Rounds, Seats, Disk, Holders}[r.IntN(6)]
 	case renewals:
 		p = Holders
 	case p == Mixed:
@@ -185,6 +194,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if swaps {
 		o.drawSwaps(r)
+	}
+	if locks {
+		o.drawLocks(r)
 	}
 	if renewals {
 		o.Swaps = 0.6

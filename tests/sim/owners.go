@@ -25,13 +25,19 @@ func (l *incarnation) addHolder(c *call, ties []paxos.Tie) {
 	if !l.w.opt.HasHolders {
 		return
 	}
+	o := l.newHolder(c, ties)
+	l.runObserver(func(out *paxos.Output) { l.watches.AddHolder(&o.Holder, out) })
+}
+
+// newHolder records the holder of the entry that a call has returned.
+func (l *incarnation) newHolder(c *call, ties []paxos.Tie) *holder {
 	o := &holder{on: l, ties: ties, superseded: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, Holder: watch.Holder{Prefix: "x", Key: c.key, Rev: c.rev}}
 	o.OnLoss, o.Confirmed, o.Node, o.stops = o.onLoss, o.onConfirmed, l.name, neverAt
 	if l.w.opt.Probes && ties[0].Kind == paxos.TieNode {
 		o.Node = ties[0].Node
 	}
 	l.w.holders = append(l.w.holders, o)
-	l.runObserver(func(out *paxos.Output) { l.watches.AddHolder(&o.Holder, out) })
+	return o
 }
 
 // onLoss checks that a holder is notified at most once, and only with cause.

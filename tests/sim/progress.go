@@ -109,6 +109,9 @@ func (w *world) pendingWork() reason {
 			return r
 		}
 	}
+	if r := w.pendingLock(); r != nil {
+		return r
+	}
 	if r := w.pendingRaise(); r != nil {
 		return r
 	}

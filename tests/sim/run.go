@@ -28,6 +28,8 @@ type Stats struct {
 	Rejoins, Undetectable int
 	// Raises counts the successful raises of tokens, and RaisedEntries the checks of an entry against one.
 	Raises, RaisedEntries int
+	// Locks counts the acquisitions of the lock, and Waits those that followed a wait for another.
+	Locks, Waits int
 	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Current + 1]int
 	// Healing is the longest time of any schedule from the end of the faults until all liveness conditions held, in
@@ -76,6 +78,7 @@ func (w *world) run() {
 		return
 	}
 	w.startClients()
+	w.startLockers()
 	w.startWatchers()
 	w.scheduleRaises()
 	w.scheduleFault()

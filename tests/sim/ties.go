@@ -81,7 +81,7 @@ func (w *world) drawKeyTie(key paxos.Key) (paxos.Tie, bool) {
 	return paxos.Tie{}, false
 }
 
-// killPID exits a process. Each connected node that monitors it detects that after its own delay.
+// killPID exits a random process.
 func (w *world) killPID() bool {
 	if len(w.pids) == 0 {
 		return false
@@ -90,6 +90,12 @@ func (w *world) killPID() bool {
 	if w.opt.Profile.onlyProcessTies() {
 		p = w.pids[len(w.pids)-1-w.flt.IntN(min(3, len(w.pids)))]
 	}
+	return w.exit(p)
+}
+
+// exit exits a process, and reports whether it was running. Each connected node that monitors it detects that after its
+// own delay.
+func (w *world) exit(p *pid) bool {
 	if p.diedAt != neverAt {
 		return false
 	}

@@ -38,10 +38,13 @@ type world struct {
 	// puts finds the call that put a value.
 	puts map[paxos.Value]*call
 	// unsettled are the changes of operations that ended as indeterminate.
-	unsettled  []unsettled
-	pids       []*pid
-	holders    []*holder
-	raises     []*raise
+	unsettled []unsettled
+	pids      []*pid
+	holders   []*holder
+	raises    []*raise
+	lockers   []*locker
+	// lockedAt is when the lock was last acquired.
+	lockedAt   int64
 	clockJumps []clockJump
 
 	witness *witness
