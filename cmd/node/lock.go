@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -19,7 +20,7 @@ import (
 
 const lockHelp = `
 Acquires the lock KEY, runs COMMAND, and releases KEY when COMMAND and its whole process group have
-exited. Of all commands that lock the same key, on any machine, one runs at a time:
+exited. Of all commands that lock the same key, on any machine, one runs at a time, in order of arrival:
 
   ./node lock nightly -- ./job --verbose
   ./node lock nightly --try -- ./job   # unless it is already running
@@ -97,11 +98,8 @@ func (o *lockOptions) setWait(text string) (err error) {
 // run acquires the lock, runs the command, and releases the lock. ctx is canceled by a signal before the command starts.
 func (l *clusterLock) run(ctx context.Context, keeper *job.Keeper, command []string, o lockOptions) (err error) {
 	l.dialer = dialer{client: l.Client, timeout: l.timeout, ports: maps.Clone(l.session.cfg.Ports)}
-	holding, release := context.WithCancel(context.WithoutCancel(ctx))
-	defer release()
-	if l.pid, _, err = l.Listen(holding); err != nil {
-		return err
-	}
+	l.pid, l.exit = etf.Pid{}, func() {}
+	defer func() { l.exit() }()
 	waiting, stop := context.WithCancel(ctx)
 	defer stop()
 	if o.wait > 0 {
@@ -126,9 +124,8 @@ func (l *clusterLock) run(ctx context.Context, keeper *job.Keeper, command []str
 	if result.Stopped {
 		return fmt.Errorf("the lock was lost: %w", g.loss)
 	}
-	release()
 	l.prefer(func(node string) bool { return g.lease.responds(l.Wire.Called(node), time.Now()) })
-	l.awaitRelease()
+	l.unlock()
 	if err != nil {
 		return outcome{status: result.Status, text: err.Error()}
 	}

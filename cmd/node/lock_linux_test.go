@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
@@ -215,6 +217,40 @@ func TestSignalCancelsTheWaitForALock(t *testing.T) {
 		require.Error(t, wait(t, waiter))
 		require.Equal(t, status, waiter.ProcessState.ExitCode())
 	}
+}
+
+// waiters returns the number of clients that wait for a lock on a node.
+func (r *testCluster) waiters(t *testing.T, node int) int64 {
+	t.Helper()
+	out, errs, _ := r.run(t, "doctor 1 --json")
+	var facts doctor.Facts
+	require.NoError(t, json.Unmarshal([]byte(out), &facts), errs)
+	facts.Sort()
+	return facts.Node(fmt.Sprintf("node%d@127.0.0.1", node)).Report.Count("waiters")
+}
+
+// The commands wait on different nodes.
+func TestWaitingCommandsRunInOrderOfArrival(t *testing.T) {
+	parts.Long(t)
+	r := startCluster(t)
+	holder, _ := r.under(t, "job", "1ms", "", "sleep 60")
+	order := filepath.Join(t.TempDir(), "order")
+	var waiters []*exec.Cmd
+	for i, node := range []int{3, 1, 2, 3, 1} {
+		before := r.waiters(t, node)
+		cmd := program(t, "lock", "job", "--at", strconv.Itoa(node), "--", "bash", "-c", fmt.Sprint("echo -n ", i, " >>", order))
+		cmd.Env = r.env
+		lines(t, cmd, cmd.StdoutPipe)
+		require.Eventually(t, func() bool { return r.waiters(t, node) > before }, 20*time.Second, time.Millisecond)
+		waiters = append(waiters, cmd)
+	}
+	require.NoError(t, holder.Process.Signal(syscall.SIGTERM))
+	for _, cmd := range waiters {
+		require.NoError(t, wait(t, cmd))
+	}
+	ran, err := os.ReadFile(order)
+	require.NoError(t, err)
+	require.Equal(t, "01234", string(ran))
 }
 
 func TestLockSurvivesOneUnresponsiveMember(t *testing.T) {

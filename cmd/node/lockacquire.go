@@ -6,12 +6,14 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/cmd/node/client"
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -26,32 +28,27 @@ type clusterLock struct {
 	value []byte
 	pid   etf.Pid
 	rev   any
+	// exit stops that process.
+	exit context.CancelFunc
 }
 
-var (
-	errFree   = errors.New("the key is free")
-	errLocked = outcome{status: statusTaken, text: "the key is locked, so the command did not run"}
-)
+var errLocked = outcome{status: statusTaken, text: "the key is locked, so the command did not run"}
 
-// acquire puts the key each time it becomes free, until the members confirm that this process holds it. With
-// once it returns errLocked instead of waiting for another holder.
+// acquire repeats its attempts until the members confirm that this process holds the key. With once it returns errLocked
+// instead of waiting for another holder. The caller must call l.exit.
 func (l *clusterLock) acquire(ctx context.Context, once bool) (*guard, error) {
 	for began := time.Now(); ; {
-		g, err := l.attempt(ctx)
-		switch {
-		case err == nil:
-			return g, nil
-		case errors.Is(err, errLocked) && !once:
-			if err = l.watch(ctx, etf.List{l.key}, l.untilFree()); errors.Is(err, errFree) {
-				continue
-			}
-		}
+		g, err := l.attempt(ctx, once)
 		transient := errors.Is(err, outcomes["indeterminate"]) || errors.Is(err, outcomes["no_quorum"]) ||
 			errors.Is(err, outcomes["busy"]) || errors.Is(err, errNoReply)
 		switch {
+		case err == nil:
+			return g, nil
 		case ctx.Err() != nil:
 			return nil, outcome{status: statusTaken, text: "the key is locked, or there is no quorum, so the command did not run"}
-		case err != nil && !transient:
+		case errors.Is(err, errFree):
+			continue
+		case !transient:
 			return nil, err
 		case once && time.Since(began) > l.timeout/2: // another attempt would exceed the timeout by far
 			return nil, outcome{status: statusNoQuorum, text: "no quorum confirmed the lock in time, so the command did not run; \"./node doctor\" reports why"}
@@ -60,42 +57,103 @@ func (l *clusterLock) acquire(ctx context.Context, once bool) (*guard, error) {
 	}
 }
 
-// attempt makes one attempt to acquire the lock, and starts its guard. It returns errLocked if another process holds
-// it.
-func (l *clusterLock) attempt(ctx context.Context) (*guard, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.timeout)
+// renewProcess replaces the process that the key is tied to. The exit of the old one cancels its request, and erases what
+// that request has acquired or still will.
+func (l *clusterLock) renewProcess() (err error) {
+	l.exit()
+	var running context.Context
+	running, l.exit = context.WithCancel(context.Background())
+	l.pid, _, err = l.Listen(running)
+	return err
+}
+
+// attempt makes one attempt to acquire the lock, and starts its guard.
+func (l *clusterLock) attempt(ctx context.Context, once bool) (*guard, error) {
+	short, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
-	r, err := l.report(ctx)
+	r, err := l.report(short)
+	if err == nil {
+		err = l.connectMembers(short, r)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if err := l.connectMembers(ctx, r); err != nil {
-		return nil, err
-	}
 	l.prefer(l.Reaches)
-	if l.rev, err = l.putKey(ctx); err != nil {
-		return nil, err
+	if l.pid == (etf.Pid{}) || !once { // a repeated try_lock resumes the earlier one
+		if err := l.renewProcess(); err != nil {
+			return nil, err
+		}
 	}
-	if tied, err := l.queryLearner(ctx, "pid", l.key); errors.Is(err, outcomes["not_found"]) || err == nil && tied[0] != etf.Term(l.pid) {
-		return nil, errLocked // held by an earlier process with the same host name and process ID
-	} else if err != nil {
+	if once {
+		l.rev, err = l.tryLock(short)
+	} else {
+		l.rev, err = l.waitInQueue(ctx, r)
+	}
+	if errors.Is(err, errUnsupported) {
+		l.rev, err = l.putLock(ctx, once)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return l.startGuard(ctx, r)
 }
 
-// putKey puts the key and returns its rev, or errLocked if it has another value. The put is fenced, so an attempt on a
-// paused member cannot take effect after either result.
-func (l *clusterLock) putKey(ctx context.Context) (rev any, err error) {
-	reply, err := l.put(ctx, l.value, true, func(opts etf.List) etf.Term {
-		return etf.Tuple{etf.Atom("put"), l.key, l.value, append(opts, returnOnNoQuorum, etf.Atom("rev"), l.tie())}
-	})
+// lockRequest returns the request lock or try_lock.
+func (l *clusterLock) lockRequest(name etf.Atom, opts etf.List) etf.Term {
+	return etf.Tuple{name, l.key, append(opts, returnOnNoQuorum, l.tie(), etf.Tuple{etf.Atom("value"), l.value}, etf.Atom("resume"))}
+}
+
+// tryLock returns the rev of the lock, or errLocked. The request is fenced like a put, so an attempt on a paused member
+// cannot take effect after either result.
+func (l *clusterLock) tryLock(ctx context.Context) (rev any, err error) {
+	reply, err := l.put(ctx, l.value, true, func(opts etf.List) etf.Term { return l.lockRequest("try_lock", opts) })
+	if errors.Is(err, outcomes["never_free"]) {
+		err = errLocked
+	}
 	if err != nil {
 		return nil, err
-	} else if !sameTerm(reply[0], l.value) {
-		return nil, errLocked
 	}
-	return reply[1], nil
+	return reply[0], nil
+}
+
+// waitInQueue waits for the lock on the node that has sent the report r, and returns its rev. It returns errNoReply as
+// soon as that node stops responding.
+func (l *clusterLock) waitInQueue(ctx context.Context, r status.Report) (rev any, err error) {
+	node, began := l.last.Load().(string), time.Now()
+	waiting, stop := context.WithCancel(ctx)
+	var pings sync.WaitGroup
+	defer pings.Wait()
+	defer stop()
+	pings.Go(func() {
+		defer stop()
+		for sleep(waiting, sparePingInterval) && l.responds(waiting, node) {
+			_ = l.connectMembers(waiting, r) // a member cannot connect to a client
+		}
+	})
+	reply, err := l.Call(waiting, node, proposerName, l.lockRequest("lock", etf.List{
+		etf.Tuple{etf.Atom("timeout"), etf.Atom("infinity")}, etf.Tuple{etf.Atom("bucket"), l.bucket}}))
+	changed := isError(reply.Term, "invalid_value") && time.Since(began) > sparePingInterval // new members are not connected
+	switch {
+	case errors.Is(err, dist.ErrTooLarge):
+		return nil, outcomes["too_large"]
+	case err != nil, changed, isError(reply.Term, "closed"), isError(reply.Term, "canceled"):
+		l.slow.Store(node)
+		return nil, errNoReply
+	case isError(reply.Term, "no_quorum"):
+		l.slow.Store(node)
+	}
+	result, err := parseReply(reply.Term, nil)
+	if err != nil {
+		return nil, err
+	}
+	return result[0], nil
+}
+
+// responds reports whether a node replies within half of --timeout that it has a quorum.
+func (l *clusterLock) responds(ctx context.Context, node string) bool {
+	ctx, cancel := context.WithTimeout(ctx, l.timeout/2)
+	defer cancel()
+	return l.hasQuorum(ctx, node)
 }
 
 // tie returns the tie of the lock, as it appears in requests and events.
@@ -177,37 +235,10 @@ func (l *clusterLock) prefer(responds func(node string) bool) {
 	l.nodes = slices.Concat(first, last)
 }
 
-// untilFree returns a watch handler that returns errFree when the key has no value. It also does so when an
-// indeterminate put of this process has acquired the key, because the process would otherwise wait for itself.
-func (l *clusterLock) untilFree() func(event any) error {
-	taken := false
-	return func(event any) error {
-		t, _ := event.(etf.Tuple)
-		switch {
-		case len(t) == 0:
-		case t[0] == etf.Atom("chosen") && len(list(t[4])) == 0:
-			return errors.New("cannot lock the key: it has a permanent value, so it is never free; use another key")
-		case t[0] == etf.Atom("chosen") && sameTerm(list(t[4])[0], l.tie()):
-			return errFree
-		case t[0] == etf.Atom("chosen"):
-			taken = true
-		case t[0] == etf.Atom("missed"):
-			taken = false
-		case t[0] == etf.Atom("erased"), t[0] == etf.Atom("current") && !taken:
-			return errFree
-		}
-		return nil
-	}
-}
-
-// awaitRelease waits until the key is no longer tied to this process, so that the next command acquires it at once.
-func (l *clusterLock) awaitRelease() {
-	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
-	defer cancel()
-	for ctx.Err() == nil {
-		if tied, err := l.queryLearner(ctx, "pid", l.key); err != nil || tied[0] != etf.Term(l.pid) {
-			return
-		}
-		time.Sleep(time.Millisecond)
+// unlock releases the key and stops its process, and returns when the next command can acquire it.
+func (l *clusterLock) unlock() {
+	_, err := l.request(context.Background(), bucket.Proposer, etf.Tuple{etf.Atom("unlock"), l.key, l.rev}, returnOnNoQuorum)
+	if l.exit(); errors.Is(err, errUnsupported) {
+		l.awaitRelease()
 	}
 }

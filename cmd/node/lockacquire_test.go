@@ -16,7 +16,7 @@ func TestLockFencesAnAbandonedAttempt(t *testing.T) {
 	requests := make(chan etf.Term, 1)
 	locked := func(request etf.Term) etf.Term {
 		requests <- request
-		return etf.Tuple{etf.Atom("ok"), []byte("other"), etf.Tuple{1, []byte("n"), 1}}
+		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("locked"), etf.Atom("other")}}
 	}
 	l := &clusterLock{remoteCommand: commandWithFakes(t, windowed{nil}, windowed{locked}), key: "k", value: []byte("mine")}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -24,7 +24,7 @@ func TestLockFencesAnAbandonedAttempt(t *testing.T) {
 	var err error
 	l.pid, _, err = l.Listen(ctx)
 	require.NoError(t, err)
-	_, err = l.putKey(ctx)
+	_, err = l.tryLock(ctx)
 	require.Equal(t, errLocked, err)
 	require.Contains(t, term.Format(<-requests), "{earlier,")
 }

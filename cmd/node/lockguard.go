@@ -103,7 +103,7 @@ type pong struct {
 }
 
 // startGuard starts a guard for a key that was just put, and returns when the members have confirmed the lock. ctx
-// limits only that wait.
+// limits only that wait, which is at most leaseTime.
 func (l *clusterLock) startGuard(ctx context.Context, r status.Report) (*guard, error) {
 	guarding, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	g := &guard{lock: l, cancel: cancel, pongs: make(chan pong), erased: make(chan struct{}, 1), confirmed: make(chan struct{}),

@@ -71,6 +71,7 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	"indeterminate":  {status: statusIndeterminate, text: "the outcome is unknown: the value may have been chosen; read the key with \"./node get\", or repeat the same put"},
 	"invalid_value":  {status: statusFailed, text: "the key cannot be tied: the process, node or key no longer exists, or the deadline has passed"},
 	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: check --bucket, or start the bucket with \"./node bucket\""},
+	"never_free":     {status: statusFailed, text: "cannot lock the key: it has a permanent value, so it is never free; use another key"},
 	"too_large":      {status: statusFailed, text: "the request exceeds a size limit: see docs/limits.md"},
 	"refused": {status: statusFailed, text: "the cluster rejected the change: it must keep a quorum, and removes a member only after that node has stopped; " +
 		"\"./node members\" lists the members"},
@@ -110,7 +111,9 @@ func parseReply(reply etf.Term, err error) (etf.Tuple, error) {
 		if o, known := outcomes[reason]; known {
 			return nil, o
 		}
-		if why, _ := t[1].(etf.Tuple); len(why) == 2 {
+		if why, _ := t[1].(etf.Tuple); len(why) == 2 && why[0] == etf.Atom("locked") {
+			return nil, errLocked
+		} else if len(why) == 2 {
 			if detail, ok := why[1].([]byte); ok {
 				reason, _ = why[0].(etf.Atom)
 				return nil, detailedOutcome(reason, string(detail))

@@ -91,7 +91,7 @@ func (a *remoteCommand) put(ctx context.Context, value any, once bool, request f
 			continue
 		}
 		result, err := parseReply(reply, err)
-		if uncertain && (err != nil || unfenced && !sameTerm(result[0], value)) {
+		if uncertain && (err != nil && (unfenced || !errors.Is(err, errLocked)) || unfenced && !sameTerm(result[0], value)) {
 			return nil, indeterminate // an earlier attempt may still take effect
 		}
 		return result, err

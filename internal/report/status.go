@@ -180,6 +180,7 @@ func addCounters(r *status.Report, s *bucket.Store) {
 	add("records", uint64(records))
 	add("tombstones", uint64(tombstones))
 	add("ties", uint64(ties))
+	add("waiters", uint64(s.Waiters()))
 	stats := &s.Stats
 	add("puts", stats.Puts.Load())
 	add("gets", stats.Gets.Load())

@@ -134,6 +134,7 @@ func (o output) report(r *status.Report) {
 	o.gauge("buckets_down", "Buckets that were started on this node and are not running.", float64(len(r.Down)))
 	o.gauge("disk_stalled", "Whether the disk of this node has not responded for 2 s: 1 or 0. The node cannot vote until it does.", boolValue(r.DiskStalled))
 	o.gauge("keys", "Live keys that this node stores as a member.", float64(r.Count("records")-r.Count("tombstones")))
+	o.gauge("lock_waiters", "Clients that wait for a lock on this node.", float64(r.Count("waiters")))
 	o.gauge("tombstones", "Tombstones that this node stores as a member.", float64(r.Count("tombstones")))
 	o.gauge("ties", "Processes, nodes, keys and deadlines that keys on this node are tied to.", float64(r.Count("ties")))
 	o.gauges("usage_ratio", "Usage of a limit, from 0 to 1: the fullest mailbox, the fullest outbox, in-flight requests or the disk queue.", "limit", maxUsage(r.Fills))
