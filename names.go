@@ -44,7 +44,9 @@ func (s *Store) Register(ctx context.Context, name any, pid etf.Pid) error {
 	if p == nil || p.Self() != pid { // ergo compares only the ID
 		return fmt.Errorf("%w: cannot register %s: it is not a running process of %s", ErrInvalidValue, term.Format(pid), on.Name())
 	}
-	_, err = bucket.Register(ctx, b, name, pid, func(etf.Pid) {
+	_, err = bucket.Register(ctx, b, name, pid, func(other etf.Pid) {
+		on.Logger().Warn("terminating a process, because its name was lost in a partition and another process has registered it",
+			"name", term.Format(name), "pid", term.Format(pid), "other", term.Format(other))
 		go ergoext.Shutdown(p, "name_conflict", conflictShutdownTimeout)
 	})
 	return explain(on, err)

@@ -6,6 +6,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
@@ -80,4 +81,24 @@ func TestNameIsRegisteredAgainAfterPartition(t *testing.T) {
 	require.Equal(t, "name_conflict", expect.Receive(t, "the exit signal", loser.Messages).(gen.MessageExit).Reason)
 	require.Equal(t, "kill", expect.Receive(t, "the loser is killed", kept.Messages).(gen.MessageDown).Reason)
 	awaitName(t, c.Store(0), "contested", winner.Self())
+}
+
+func TestManyNamesReturnAfterPartition(t *testing.T) {
+	parts.Long(t)
+	const names, callers = 2000, 50
+	c, ctx := paxoskvtest.Start(t, 3), apptest.Context(t)
+	pid := apptest.Spawn(t, c.Node(0)).Self()
+	var all errgroup.Group
+	all.SetLimit(callers)
+	for name := range names {
+		all.Go(func() error { return c.Store(0).Register(ctx, name, pid) })
+	}
+	require.NoError(t, all.Wait())
+
+	c.Partition(0)
+	awaitName(t, c.Store(1), names-1, etf.Pid{})
+	c.Heal()
+	for name := range names {
+		awaitName(t, c.Store(1), name, pid)
+	}
 }

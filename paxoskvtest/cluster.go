@@ -249,12 +249,16 @@ func (c *Cluster) awaitStore(i int) {
 	c.t.Helper()
 	c.await(func() error {
 		n, complete := c.nodes[i], true
-		if !n.running() {
+		if !n.running() || n.handle.Err() != nil {
 			return nil
 		}
 		seen := n.handle.Cluster().Nodes
 		for j := range c.nodes {
 			want := c.reachable(c.nodes, i, j)
+			if want && c.nodes[j].handle.Err() != nil { // the test has stopped the store, but not its node
+				complete = false
+				continue
+			}
 			if slices.Contains(seen, nodeName(j)) != want {
 				return fmt.Errorf("the store of %s is connected to %v", nodeName(i), seen)
 			}

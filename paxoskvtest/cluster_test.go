@@ -261,3 +261,16 @@ func TestMistakesFailTheTestImmediately(t *testing.T) {
 		})
 	}
 }
+
+func TestClusterContinuesAfterStoreIsStoppedFromWithin(t *testing.T) {
+	t.Parallel()
+	c := paxoskvtest.Start(t, 3)
+	put(t, c.Store(0), "k", 7)
+	for i, stop := range []func() error{c.Store(0).Close, func() error { return c.Node(1).ApplicationStop(app.Name) }} {
+		require.NoError(t, stop())
+		c.Partition(2)
+		c.Heal()
+		c.Restart(i)
+		requireValue(t, c.Store(i), "k", 7)
+	}
+}

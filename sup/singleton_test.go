@@ -218,3 +218,27 @@ func TestForeignValueIsNoSingleton(t *testing.T) {
 		require.ErrorIs(t, err, paxoskv.ErrNotFound)
 	}
 }
+
+// troupe is a supervisor that runs as a singleton.
+type troupe struct{ stage }
+
+func (s *troupe) Init(args ...etf.Term) (gen.SupervisorSpec, error) {
+	spec, err := s.stage.Init()
+	spec.Children = []gen.SupervisorChildSpec{{Child: &soloist{events: s.events}, Args: args}}
+	return spec, err
+}
+
+func TestSingletonSupervisorStopsItsChildren(t *testing.T) {
+	t.Parallel()
+	c, s := paxoskvtest.Start(t, 3), newStage(nil)
+	child := sup.Singleton("solo", func(token uint64) gen.SupervisorChildSpec {
+		return gen.SupervisorChildSpec{Child: &troupe{*s}, Args: []etf.Term{token}}
+	})
+	for i := range 3 {
+		_, err := c.Node(i).Spawn("", child.Options, child.Child)
+		require.NoError(t, err)
+	}
+	first := s.awaitStart(t)
+	c.Partition(first.node())
+	s.awaitSuccessor(t, first)
+}
