@@ -75,14 +75,18 @@ func (r Request[T]) result(reply etf.Term, err error) (none T, _ error) {
 	case "ok":
 		value = r.read(&in, rest)
 	case "error":
-		return none, request.ErrorOf(in.any(at(rest, 0)))
+		reason, details := in.tagged(at(rest, 0))
+		if reason != "changed" || len(details) < 2 {
+			return none, request.ErrorOf(in.any(at(rest, 0)))
+		}
+		value, err = r.read(&in, details), ErrChanged // the details are the current entry
 	default:
 		in.err = term.ErrMisfit
 	}
 	if in.err != nil {
 		return none, fmt.Errorf("unexpected reply from %s: %w", r.server, in.err)
 	}
-	return value, nil
+	return value, err
 }
 
 // call is the part of a Request that does not depend on the type of its result.

@@ -75,6 +75,39 @@ func (s Servers) Get(key any, opts ...GetOption) Request[Entry] {
 	}
 }
 
+// Swap returns the request for [Store.Swap]. With ErrChanged the result is the current entry, so an update is a loop
+// around Swap.
+func (s Servers) Swap(old Entry, value any, opts ...PutOption) Request[Entry] {
+	q := withPut(bucket.Query{}, opts)
+	v, err := encodePart("value", value)
+	return s.change("swap", old, v, request.Options(q), errors.Join(err, q.Err))
+}
+
+// Renew returns the request for [Store.Renew].
+func (s Servers) Renew(e Entry, until time.Time) Request[Entry] {
+	return s.change("renew", e, until.UnixMilli(), nil, nil)
+}
+
+// change returns the request {name, Key, Rev, argument, Opts}. err is the error of encoding the argument or options.
+func (s Servers) change(name etf.Atom, old Entry, argument etf.Term, options etf.List, err error) Request[Entry] {
+	k, keyErr := encodePart("key", old.Key)
+	options = s.options(append(options, etf.Atom("ties"), etf.Atom("why"))...)
+	return Request[Entry]{
+		call: call{to: s, server: s.server(bucket.Proposer), changes: true, err: errors.Join(keyErr, err),
+			build: fixed(etf.Tuple{name, k, request.RevTerm(old.Rev.internal()), argument, options})},
+		read: func(r *reader, reply []term.Raw) Entry { // Value, Rev, Ties
+			return r.entry(old.Key, at(reply, 0), at(reply, 1), at(reply, 2)).Entry
+		},
+	}
+}
+
+// Delete returns the request for [Store.Delete].
+func (s Servers) Delete(old Entry) Request[struct{}] {
+	k, err := encodePart("key", old.Key)
+	return acknowledged(call{to: s, server: s.server(bucket.Proposer), changes: true, err: err,
+		build: fixed(etf.Tuple{etf.Atom("delete"), k, request.RevTerm(old.Rev.internal()), s.options(etf.Atom("why"))})})
+}
+
 // Release returns the request for [Store.Release].
 func (s Servers) Release(e Entry) Request[struct{}] {
 	k, err := encodePart("key", e.Key)

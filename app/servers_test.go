@@ -118,7 +118,35 @@ func TestRequestsAndEventsKeepKeysAndValues(t *testing.T) {
 		require.Nil(t, page.Next)
 		require.Len(t, result(t, c, c.Keys("lo", nil)).Entries, 1)
 		result(t, c, c.UnwatchAll())
+		swapsAndDeletes(t, c)
 	})
+}
+
+func swapsAndDeletes(t *testing.T, c client) {
+	stored := func(key any) paxoskv.Entry {
+		e, err := c.kv.Get(apptest.Context(t), key)
+		require.NoError(t, err)
+		return e
+	}
+	old := result(t, c, c.Put("mutable", 1, paxoskv.Mutable()))
+	require.Equal(t, paxoskv.Ties{Mutable: true}, old.Ties)
+	swapped := result(t, c, c.Swap(old, awkward()[0]))
+	require.Equal(t, awkward()[0], swapped.Value)
+	require.Equal(t, stored("mutable"), swapped)
+	current, err := c.Swap(old, 3).Call(c.Process)
+	require.ErrorIs(t, err, paxoskv.ErrChanged)
+	require.Equal(t, swapped, current)
+	require.ErrorIs(t, failure(c, c.Delete(old)), paxoskv.ErrChanged)
+	result(t, c, c.Delete(swapped))
+	require.ErrorIs(t, failure(c, c.Swap(swapped, 4)), paxoskv.ErrNotFound)
+	require.ErrorIs(t, failure(c, c.Swap(stored("long"), 4)), paxoskv.ErrRefused)
+
+	until := time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
+	lease := result(t, c, c.Put("lease", 1, paxoskv.Until(until)))
+	renewed := result(t, c, c.Renew(lease, until.Add(time.Hour)))
+	require.Equal(t, until.Add(time.Hour), renewed.Ties.Until)
+	require.Equal(t, lease.Rev, renewed.Since)
+	require.Equal(t, stored("lease"), renewed)
 }
 
 func TestRequestsTieWatchAndRelease(t *testing.T) {

@@ -3,6 +3,7 @@ package request
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -27,7 +28,11 @@ func Options(q bucket.Query) (opts etf.List) {
 		case paxos.TieKey:
 			add("key", term.Raw(tie.Subject))
 		case paxos.TieTime:
-			add("until", tie.Deadline)
+			if tie == paxos.Mutable {
+				opts = append(opts, etf.Atom("mutable"))
+			} else {
+				add("until", tie.Deadline)
+			}
 		}
 	}
 	if q.Policy == driver.Return {
@@ -52,7 +57,8 @@ func ErrorOf(reason any) error {
 			return fmt.Errorf("%w: it is registered for %s", status.ErrTaken, show(t[1]))
 		}
 		if text, ok := t[1].([]byte); ok {
-			return fmt.Errorf("%w: %s", ErrorOf(t[0]), text)
+			kind := ErrorOf(t[0])
+			return fmt.Errorf("%w: %s", kind, strings.TrimPrefix(string(text), kind.Error()+": "))
 		}
 	}
 	switch name, _ := reason.(etf.Atom); name {

@@ -20,8 +20,8 @@ import (
 // swap and delete fail with {error, {changed, Value, Rev}} if the key has another entry, and renew with erased if the
 // tenure of Rev is over. swap takes the ties of a put, and both take its options window and earlier.
 //
-// The option since appends the first rev of the tenure to a reply with a rev, and ties appends the entry's ties to a
-// successful one. With why, the other errors are {error, {Reason, Text}}.
+// The option since appends the first rev of the tenure to a reply with a rev, and ties then appends the entry's
+// ties. With why, the other errors are {error, {Reason, Text}}.
 type Change struct {
 	Target
 	Query bucket.Query
@@ -77,7 +77,11 @@ func parseChange(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, error)
 // Reply returns the reply to a change with this result.
 func (r Change) Reply(a bucket.Answer, err error) etf.Term {
 	entry := func(tag etf.Atom) etf.Tuple {
-		return withSince(etf.Tuple{tag, r.Encoding.term([]byte(a.Value)), rev(a.Rev)}, r.Since, &a.Entry)
+		t := withSince(etf.Tuple{tag, r.Encoding.term([]byte(a.Value)), rev(a.Rev)}, r.Since, &a.Entry)
+		if r.Ties {
+			t = append(t, r.Encoding.exactTies(&a.Entry))
+		}
+		return t
 	}
 	switch {
 	case errors.Is(err, status.ErrChanged):
@@ -86,8 +90,6 @@ func (r Change) Reply(a bucket.Answer, err error) etf.Term {
 		return Explained(err)
 	case err != nil || a.Rev.IsZero(): // a delete leaves no entry
 		return Result(err)
-	case r.Ties:
-		return append(entry("ok"), r.Encoding.exactTies(&a.Entry))
 	}
 	return entry("ok")
 }
