@@ -12,6 +12,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/lib"
 	"github.com/ergo-services/ergo/node"
+	ergodist "github.com/ergo-services/ergo/proto/dist"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
@@ -38,6 +39,7 @@ type kind struct {
 
 var (
 	stockKind = kind{"ergo.StartNode", func(name string, port uint16, o node.Options) (node.Node, error) {
+		o.Handshake = apptest.ErgoHandshake(ergodist.DefaultHandshakeVersion, false)
 		return ergo.StartNode(name, cookie, listening(o, port))
 	}}
 	rawKind = kind{"dist.Start", func(name string, port uint16, o node.Options) (node.Node, error) {

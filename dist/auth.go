@@ -71,9 +71,7 @@ func (h handshake) answerChallenge(them shake.Challenge) error {
 		return fmt.Errorf("%w: %s", ErrStolen, them.Name.Name)
 	}
 	if them.Stolen() {
-		if err := h.wire.admitMarked(them); err != nil {
-			return err
-		}
+		return markedChallengeError(them.Name.Name)
 	}
 	number, forget := h.wire.challenges.issue()
 	defer forget()
@@ -91,7 +89,6 @@ func (h handshake) answerChallenge(them shake.Challenge) error {
 	if !ack.Equal(proofs.Listener) {
 		return fmt.Errorf("%w: %s", ErrCookie, them.Name.Name)
 	}
-	h.wire.marked.onAuthenticated(them.Name.Name)
 	return h.checkAck(ack)
 }
 

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -33,58 +31,11 @@ func (w *Wire) IsErgo(name string) bool {
 	return c != nil && c.isErgoPeer
 }
 
-// admitMarked returns nil if the marked challenge of an ergo peer may be answered. One in 256 such peers has one by
-// chance, and redialing yields the same. A node with Options.DropIn must reach every ergo node, so it answers once a
-// relayed challenge would have expired at the node that issued it.
-func (w *Wire) admitMarked(them shake.Challenge) error {
-	if w.opts.DropIn && w.marked.admit(them, time.Now(), 2*w.opts.HandshakeTimeout) {
-		return nil
-	}
+// markedChallengeError explains why the marked challenge of an ergo peer is not answered. One in 256 such peers has one
+// by chance, and redialing yields the same. The response would let an impostor authenticate to a Go node.
+func markedChallengeError(name string) error {
 	return fmt.Errorf("%w: %s; if ergo.StartNode started that node, its challenge only looks relayed: restart it, or connect from it",
-		ErrStolen, them.Name.Name)
-}
-
-// markedChallenges holds the marked challenge that each dialed ergo peer has presented last.
-type markedChallenges struct {
-	mu     sync.Mutex
-	byName map[string]markedChallenge
-}
-
-type markedChallenge struct {
-	number   uint32
-	since    time.Time // when it was first presented
-	unproven bool      // it was answered, and the peer has not authenticated since
-}
-
-// admit reports whether a challenge was first presented longer than expiry ago. A peer that does not authenticate gets
-// only one challenge answered, so that an attacker cannot collect digests for future challenges.
-func (m *markedChallenges) admit(them shake.Challenge, now time.Time, expiry time.Duration) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	last, known := m.byName[them.Name.Name]
-	if !known || last.number != them.Challenge {
-		if last.unproven {
-			return false
-		}
-		last = markedChallenge{number: them.Challenge, since: now}
-	}
-	expired := now.Sub(last.since) > expiry
-	last.unproven = last.unproven || expired
-	if m.byName == nil {
-		m.byName = make(map[string]markedChallenge)
-	}
-	m.byName[them.Name.Name] = last
-	return expired
-}
-
-// onAuthenticated records that a dialed peer has proven that it knows the cookie.
-func (m *markedChallenges) onAuthenticated(name string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if last, known := m.byName[name]; known {
-		last.unproven = false
-		m.byName[name] = last
-	}
+		ErrStolen, name)
 }
 
 // errRedundant reports an authenticated inbound connection from an ergo peer that already has a working one.

@@ -55,7 +55,6 @@ type Wire struct {
 	duplicates   duplicates
 	exitReasons  exitReasons
 	challenges   challenges
-	marked       markedChallenges
 	dials        selfDialDetector
 	attempts     singleflight.Group                   // the outbound attempt for each node name
 	cookies      []string                             // Cookie, then FormerCookies

@@ -23,6 +23,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 	"github.com/paxoskv/paxoskv/tests/ports"
@@ -69,7 +70,7 @@ func startProgram(config programConfig) (_ any, err error) {
 		p.node, err = dist.StartNode(config.Name, cookie, o)
 	} else {
 		o.Registrar = ergodist.CreateRegistrarWithLocalEPMD(loopback, epmd.Port())
-		o.Handshake = handshake(ergodist.DefaultHandshakeVersion, false)
+		o.Handshake = apptest.ErgoHandshake(ergodist.DefaultHandshakeVersion, false)
 		p.node, err = ergo.StartNode(config.Name, cookie, o)
 	}
 	if err != nil {

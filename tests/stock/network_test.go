@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
-	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 	"github.com/paxoskv/paxoskv/tests/ports"
@@ -88,7 +88,7 @@ func (h host) stop() {
 func (n *network) stock(name string, change ...func(*node.Options)) host {
 	n.t.Helper()
 	o := node.Options{Registrar: directory{network: n, from: name}, Listeners: []node.Listener{{Listen: n.ports[name]}},
-		Handshake: handshake(ergodist.DefaultHandshakeVersion, false), Creation: 1 + rand.Uint32N(1<<30),
+		Handshake: apptest.ErgoHandshake(ergodist.DefaultHandshakeVersion, false), Creation: 1 + rand.Uint32N(1<<30),
 		System: node.System{DisableAnonMetrics: true}}
 	for _, f := range change {
 		f(&o)
@@ -123,18 +123,6 @@ func connect(t *testing.T, from, to host) {
 	t.Helper()
 	require.NoError(t, from.Connect(to.Name()))
 	expect.Eventually(t, "the connection", func() bool { return from.isConnectedTo(to.Name()) && to.isConnectedTo(from.Name()) })
-}
-
-// handshake returns a handshake of ergo. It draws its one challenge at random, and one in 256 has the mark of package
-// dist; marked selects such a one.
-func handshake(version node.HandshakeVersion, marked bool) node.HandshakeInterface {
-	for {
-		h := ergodist.CreateHandshake(ergodist.HandshakeOptions{Version: version})
-		n := reflect.ValueOf(h).Elem().FieldByName("challenge").Uint()
-		if (byte(n^n>>8^n>>16^n>>24) == 'G') == marked {
-			return h
-		}
-	}
 }
 
 // directory is a registrar that resolves every node to its relay.

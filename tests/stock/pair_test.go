@@ -61,7 +61,7 @@ func inBothDirections(t *testing.T, start func(*network, node.HandshakeInterface
 	for _, version := range []node.HandshakeVersion{5, 6} {
 		for _, dialer := range []string{"stock", "dist"} {
 			t.Run(fmt.Sprintf("version %d, %s dials", version, dialer), func(t *testing.T) {
-				from, to := start(newNetwork(t), handshake(version, false))
+				from, to := start(newNetwork(t), apptest.ErgoHandshake(version, false))
 				if dialer == "dist" {
 					from, to = to, from
 				}
@@ -230,15 +230,12 @@ func TestStockNodeConnectsWithAllowListAndFormerCookie(t *testing.T) {
 // ergo never draws another challenge, so redialing cannot get past one that looks relayed.
 func TestStockNodeWhoseChallengeLooksRelayed(t *testing.T) {
 	n := newNetwork(t)
-	stock := n.stock(a, func(o *node.Options) { o.Handshake = handshake(ergodist.DefaultHandshakeVersion, true) })
-	strict := n.dist(b, func(_ *node.Options, o *dist.Options) { o.DropIn = false })
-	dropIn := n.dist(c, func(_ *node.Options, o *dist.Options) { o.HandshakeTimeout = time.Second })
-	start := time.Now()
-	require.ErrorIs(t, strict.wire.Dial(apptest.Context(t), a), dist.ErrStolen)
-	expect.Eventually(t, "the challenge to be answered", func() bool { return dropIn.Connect(a) == nil })
-	require.Greater(t, time.Since(start), 2*time.Second, "a relayed challenge must have expired")
-	require.ErrorContains(t, strict.wire.Dial(apptest.Context(t), a), "restart it")
-	connect(t, stock, strict)
+	stock := n.stock(a, func(o *node.Options) { o.Handshake = apptest.ErgoHandshake(ergodist.DefaultHandshakeVersion, true) })
+	migrated := n.dist(b)
+	err := migrated.wire.Dial(apptest.Context(t), a)
+	require.ErrorIs(t, err, dist.ErrStolen)
+	require.ErrorContains(t, err, "restart it, or connect from it")
+	connect(t, stock, migrated)
 }
 
 // ergo dials from each goroutine that finds no connection, and keeps the first connection that it registers.
