@@ -31,7 +31,7 @@ var (
 	ErrChanged = status.ErrChanged
 	// ErrErased: the entry was erased or replaced.
 	ErrErased = status.ErrErased
-	// ErrNeverFree: waiting for the lock would block forever, because its key is permanent or the
+	// ErrNeverFree: waiting for the lock would block forever, because its key is permanent or mutable, or the
 	// caller already holds the lock.
 	ErrNeverFree = status.ErrNeverFree
 	// ErrLocked: TryLock found that the lock has another holder.

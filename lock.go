@@ -31,7 +31,7 @@ type Lock struct {
 // also exclude each other.
 //
 // Lock returns ErrNeverFree immediately if the key cannot become free while the caller waits: the key
-// is permanent, or is tied only to this node and to locks that the caller holds. Lock detects those
+// is permanent or mutable, or is tied only to this node and to locks that the caller holds. Lock detects those
 // locks if ctx is derived from their [Lock.Context].
 //
 // A later holder always has a higher Token, so a resource that checks tokens accepts no write from an

@@ -95,7 +95,7 @@ func (e *elector) follow(ctx context.Context, lastToken uint64) error {
 	}
 	follows, stop := e.kv.While(ctx, leader)
 	defer stop()
-	if leader.Rev.Token != lastToken {
+	if leader.Since.Token != lastToken {
 		e.publish(follows, paxoskv.ErrLocked)
 	}
 	<-follows.Done()
