@@ -45,6 +45,9 @@ func (c *connection) SendAlias(from gen.Process, to etf.Alias, message etf.Term)
 
 // postMessage enqueues a process message. If a gen_server reply cannot be encoded, the caller receives a
 // DOWN instead.
+//
+// The application's processes on a DropIn node never write inline. ergo's Send returns before the message
+// leaves, and programs such as gen.Raft record a request only after they have sent it.
 func (c *connection) postMessage(from gen.Process, m control.Message, message etf.Term) (err error) {
 	switch {
 	case !c.wire.opts.DropIn && !c.offers(shake.ExactSend) && !from.Compression():
@@ -57,9 +60,9 @@ func (c *connection) postMessage(from gen.Process, m control.Message, message et
 	case c.isStale(m.To.Pid.Creation), c.isStale(m.Ref.Creation):
 		return lib.ErrProcessIncarnation
 	case message == nil && (c.isErgoPeer || c.offers(shake.ExactSend)):
-		err = c.postFrom(from, m, noPayload{}, true)
+		err = c.postFrom(from, m, noPayload{}, false)
 	default:
-		err = c.postFrom(from, m, ergoTerm{message}, true)
+		err = c.postFrom(from, m, ergoTerm{message}, false)
 	}
 	if err != nil && err != lib.ErrNoRoute {
 		if monitor, _ := replyTo(message); monitor != (etf.Ref{}) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/ergo-services/ergo"
 	"github.com/ergo-services/ergo/node"
@@ -31,6 +32,17 @@ func StartNode(name, cookie string, options node.Options) (node.Node, error) {
 // StartNodeWithContext has the signature of ergo.StartNodeWithContext.
 func StartNodeWithContext(ctx context.Context, name, cookie string, options node.Options) (node.Node, error) {
 	options.System.DisableAnonMetrics = true
+	n, err := start(ctx, name, cookie, options)
+	// ergo's EPMD server acknowledges a registration before it records the name.
+	for deadline := time.Now().Add(5 * time.Second); err == nil && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		if _, unknown := n.Resolve(name); unknown == nil {
+			break
+		}
+	}
+	return n, err
+}
+
+func start(ctx context.Context, name, cookie string, options node.Options) (node.Node, error) {
 	switch function := os.Getenv(Env); function {
 	case Ergo:
 		return ergo.StartNodeWithContext(ctx, name, cookie, options)
