@@ -1,9 +1,14 @@
 // Package dist implements the Erlang distribution protocol for ergo v2 (v1.999.224) nodes. It replaces
-// ergo's network stack through node.Options. Go nodes and nodes of OTP 25 and later form one cluster, every
-// Erlang term passes through unchanged, and no peer or network fault blocks an actor. The tests run against
-// OTP 25 and 27; they were run once against OTP 29.
+// ergo's network stack through node.Options. Go nodes and nodes of OTP 25 and later form one cluster. The
+// tests run against OTP 25 and 27; they were run once against OTP 28 and 29.
 //
 // # Usage
+//
+// An existing ergo program replaces ergo.StartNode, and keeps its actors and options:
+//
+//	n, err := dist.StartNode("a@127.0.0.1", "secret", node.Options{})
+//
+// With Start, every Erlang term passes through unchanged, and no peer or network fault blocks an actor:
 //
 //	wire, n, err := dist.Start(ctx, "a@127.0.0.1", node.Options{}, dist.Options{Cookie: "secret"})
 //	...
@@ -11,14 +16,44 @@
 //	events := wire.Subscribe()   // connection up and down events, in order
 //
 // Start combines New, Plug, node.StartWithContext and Attach. An application that starts its own node calls
-// them individually. Processes find their node's Wire in their environment, under EnvKey. Do not use
-// ergo.StartNode: its system processes reply incorrectly to Erlang nodes.
+// them individually. Processes find their node's Wire in their environment, under EnvKey. Do not pass
+// plugged options to ergo.StartNode: its system processes reply incorrectly to Erlang nodes.
+//
+// # StartNode
+//
+// StartNode is Start with Options.DropIn. The other sections describe Start; on a DropIn node, the
+// application's processes follow ergo's rules instead:
+//
+//   - Messages pass through package etf, so registered types, gen.Stage, gen.Saga and gen.Raft work. A term
+//     that etf cannot handle, or would silently alter, costs one message and a log line. Raw and the other
+//     types of package term are sent exactly, also inside the tuples, lists and maps of package etf.
+//   - A send, link, monitor or remote spawn dials a disconnected node, and waits for at most
+//     Options.HandshakeTimeout. A sender also waits while the peer has a backlog.
+//   - A linked process's normal exit ends a process that does not trap exits. Exit reasons are sent as atoms.
+//
+// The store's processes keep the rules of Start. What they send to the application's processes is decoded
+// by package term, like a local reply.
+//
+// Some differences from ergo's own network stack remain. Erlang lists the node in nodes(hidden). A message is
+// limited to Options.MaxFrame. Process.NodeUptime is meaningless, because ergo derives it from the creation,
+// which is random here; use Node.Uptime. The applications system_app and erlang have no processes.
+//
+// # Settings in node.Options
+//
+// Every start function applies Listeners, TLS, Flags, Compression, Creation, Registrar and StaticRoutesOnly,
+// and the node's static routes and remote spawn work. Of ergo's own Handshake and Proto it applies Timeout
+// and MaxMessageSize; it accepts both handshake versions, and dials with version 6. Settings that only tune
+// ergo's stack, such as its queue lengths, are logged as having no effect. Proxies, Ergo Cloud, and other
+// implementations of Handshake and Proto return ErrOptions. ergo's anonymous metrics are always disabled.
+//
+// node.Options.TLS is used as given, so it requires a client certificate only if its ClientAuth does.
+// Options.TLS is stricter; see docs/security.md.
 //
 // # Connections
 //
 // A connection exists only because one of the two nodes requested it: Connect maintains one, Allow opens
-// one on demand when a process sends, and Dial makes a single attempt. The ergo runtime never dials: its
-// own Connect fails immediately, as does a send to a disconnected node. Link distinguishes a restarted peer
+// one on demand when a process sends, and Dial and Node.Connect make a single attempt. A send to a
+// disconnected node fails immediately. Link distinguishes a restarted peer
 // from its previous incarnation. Nodes are hidden: Erlang lists them in nodes(hidden), and global ignores
 // them.
 //
@@ -66,7 +101,7 @@
 //
 // # Addresses
 //
-// Options.Addresses and SetAddress configure static addresses. Other nodes are looked up in EPMD (the
+// Options.Addresses and SetAddress configure static addresses, as do ergo's static routes. Other nodes are looked up in EPMD (the
 // Erlang port mapper) on their host, unless EPMD is disabled. On a host without EPMD, the first node runs
 // an embedded one, and another node takes over when that node stops; see package epmd.
 //
@@ -79,7 +114,5 @@
 //   - monitors and links that outlive their connection;
 //   - monitors on a name registered with RegisterName;
 //   - repeating references;
-//   - concurrent node-down events.
-//
-// There is no workaround for Process.MonitorNode, which can crash the program. Use Wire.Subscribe instead.
+//   - concurrent node-down events, also those that Process.MonitorNode causes.
 package dist

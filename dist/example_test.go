@@ -53,3 +53,17 @@ func Example() {
 	fmt.Println(n.Name(), len(wire.Peers()))
 	// Output: a@127.0.0.1 0
 }
+
+// This example starts a node as ergo.StartNode would. The peer has a static route, so EPMD is not needed.
+func ExampleStartNode() {
+	n, err := dist.StartNode("c@127.0.0.1", "secret", node.Options{StaticRoutesOnly: true})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer n.Stop()
+	// The first message to a process on that node connects to it.
+	err = n.AddStaticRoutePort("d@127.0.0.1", 9102, node.RouteOptions{})
+	fmt.Println(n.Name(), err)
+	// Output: c@127.0.0.1 <nil>
+}

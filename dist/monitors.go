@@ -329,7 +329,9 @@ func (c *connection) removePeerMonitor(ref etf.Ref) *peerMonitor {
 // caller would wait until its timeout.
 func (c *connection) failCall(monitor etf.Ref, why error) {
 	if x := c.removePeerMonitor(monitor); x != nil {
-		c.postDown(x, x.on.pid, why.Error())
+		down := c.downOf(x, x.on.pid, why.Error())
+		down.AtomReason = c.isErgoPeer // the text varies, and Erlang never frees an atom
+		c.signal(down)
 	}
 }
 
@@ -371,5 +373,5 @@ func (c *connection) postDown(x *peerMonitor, pid etf.Pid, reason string) error 
 
 func (c *connection) downOf(x *peerMonitor, pid etf.Pid, reason string) control.Message {
 	return control.Message{Op: control.MonitorExit, From: control.Who{Pid: pid, Name: x.name}, To: control.Who{Pid: x.by},
-		Ref: x.ref, Reason: reason, Payload: c.has(shake.ExitPayload)}
+		Ref: x.ref, Reason: reason, Payload: c.has(shake.ExitPayload), AtomReason: c.reasonsAreAtoms()}
 }

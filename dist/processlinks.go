@@ -3,10 +3,12 @@ package dist
 import (
 	"sync"
 	"time"
+	"unsafe"
 
 	"github.com/paxoskv/paxoskv/dist/internal/control"
 	"github.com/paxoskv/paxoskv/dist/internal/linkset"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
+	"github.com/paxoskv/paxoskv/internal/ergoext"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -57,8 +59,11 @@ func (c *connection) LinkExit(to, terminated etf.Pid, reason string) error {
 		return nil
 	}
 	return c.signal(control.Message{Op: control.Exit, From: control.Who{Pid: terminated}, To: control.Who{Pid: to},
-		Reason: c.wire.exitReasons.reason(terminated, reason), Payload: c.has(shake.ExitPayload)})
+		Reason: c.wire.exitReasons.reason(terminated, reason), Payload: c.has(shake.ExitPayload), AtomReason: c.reasonsAreAtoms()})
 }
+
+// reasonsAreAtoms reports whether exit reasons are sent as ergo sends them.
+func (c *connection) reasonsAreAtoms() bool { return c.isErgoPeer || c.wire.opts.DropIn }
 
 func (c *connection) onLink(pair linkset.Pair) {
 	c.sig.mu.Lock()
@@ -161,8 +166,7 @@ func (w *Wire) signalExit(router node.CoreRouter, to, from etf.Pid, reason strin
 	switch {
 	case explicit && reason == "kill":
 		p.Kill()
-	case p.TrapExit() && asErgo && !isServer(p): // such as a supervisor, which ignores its mailbox
-		p.Exit(reason)
+	case p.TrapExit() && asErgo && sendExitRequest(p, from, reason):
 	case p.TrapExit():
 		w.overflow.sendSignal(router, from, to, gen.MessageExit{Pid: from, Reason: reason})
 	case reason == "normal" && (explicit || !asErgo):
@@ -174,9 +178,22 @@ func (w *Wire) signalExit(router node.CoreRouter, to, from etf.Pid, reason strin
 	}
 }
 
-func isServer(p gen.Process) bool {
-	_, ok := p.Behavior().(gen.ServerBehavior)
-	return ok
+// sendExitRequest delivers a trapped exit signal as ergo does, on the process's GracefulExit channel, and
+// reports whether it did. It skips a gen.Server, which would move the signal to its mailbox, or drop it if
+// that is full. Process.Exit cannot be used, because it names the process itself as the sender.
+func sendExitRequest(p gen.Process, from etf.Pid, reason string) (sent bool) {
+	if _, isServer := p.Behavior().(gen.ServerBehavior); isServer {
+		return false
+	}
+	ergoext.While(p, func() {
+		requests := p.ProcessChannels().GracefulExit // ergo exposes only the receiving direction
+		select {
+		case *(*chan gen.ProcessGracefulExitRequest)(unsafe.Pointer(&requests)) <- gen.ProcessGracefulExitRequest{From: from, Reason: reason}:
+			sent = true
+		default:
+		}
+	})
+	return sent
 }
 
 // exitReasons records the reasons of exit signals sent to local processes. ergo terminates such a process

@@ -160,7 +160,6 @@ func (c *connection) encode(dst []byte, m *control.Message, message etf.Term) ([
 	if c.queue.canFragment {
 		head, lead = frame.Header, nil
 	}
-	m.AtomReason = c.isErgoPeer || c.wire.opts.DropIn
 	if m.AtomReason && m.Reason == "kill" && c.isErlangPeer() {
 		m.Reason = "killed"
 	}

@@ -219,22 +219,34 @@ func TestExitsAndMonitorsFollowErgo(t *testing.T) {
 	})
 }
 
-type plainSupervisor struct{ gen.Supervisor }
+// trapper is a behavior other than gen.Server that traps exits, as supervisors do.
+type trapper chan gen.ProcessGracefulExitRequest
 
-func (*plainSupervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
-	return gen.SupervisorSpec{Children: []gen.SupervisorChildSpec{{Child: &actorBehavior{}}},
-		Strategy: gen.SupervisorStrategy{Type: gen.SupervisorStrategyOneForOne, Intensity: 5, Period: 5}}, nil
+func (trapper) ProcessInit(p gen.Process, _ ...etf.Term) (gen.ProcessState, error) {
+	p.SetTrapExit(true)
+	return gen.ProcessState{Process: p}, nil
 }
 
-func TestSupervisorExitsWithLinkedRemoteProcess(t *testing.T) {
+func (signals trapper) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
+	started <- true
+	select {
+	case signal := <-p.ProcessChannels().GracefulExit:
+		signals <- signal
+	case <-p.Context().Done():
+	}
+	return "normal"
+}
+
+func TestOtherBehaviorsTrapRemoteExitsAsOnErgo(t *testing.T) {
 	eachPair(t, func(t *testing.T, startA, startB startFunc) {
 		a, b := actors(t, startA, startB)
-		supervisor, err := a.node.Spawn("", gen.ProcessOptions{}, &plainSupervisor{})
+		signals := make(trapper, 1)
+		p, err := a.node.Spawn("", gen.ProcessOptions{}, signals)
 		require.NoError(t, err)
-		require.NoError(t, supervisor.Link(b.Self()))
+		require.NoError(t, p.Link(b.Self()))
 		expect.Eventually(t, "the link", func() bool { return len(b.Links()) == 1 })
 		b.Kill()
-		expect.Receive(t, "the supervisor exits", supervisor.Context().Done())
+		require.Equal(t, gen.ProcessGracefulExitRequest{From: b.Self(), Reason: "kill"}, expect.Receive(t, "the signal", signals))
 	})
 }
 

@@ -30,7 +30,7 @@ const multiNodeCount = 35
 var racy = map[string]string{
 	"TestRaftAppend":       "gen.Raft records a request only after sending it",
 	"TestRaftGet":          "gen.Raft records a request only after sending it",
-	"TestRaftLeader":       "gen.Raft ignores early votes, and its election timer never fires",
+	"TestRaftLeader":       "gen.Raft's election can stall, or exclude the highest serial",
 	"TestStageDistributed": `a busy gen.Server may exit with "kill" instead of the given reason`,
 }
 
