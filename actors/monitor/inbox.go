@@ -42,6 +42,8 @@ type (
 		pid   etf.Pid
 		free  func()
 	}
+	// deferredDue ends a period of the deferred monitors.
+	deferredDue struct{}
 	// awaitUntied is the second step of whenFree.
 	awaitUntied struct {
 		pid  etf.Pid
@@ -115,6 +117,8 @@ func (s *state) serve(r storeRequest) {
 				s.queryPeer(node, func(bool) { r.free() }, askFree, r.pid)
 			}
 		}
+	case deferredDue:
+		s.monitorDeferred()
 	case awaitUntied:
 		s.awaitUntied(r)
 	}

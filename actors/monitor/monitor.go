@@ -51,12 +51,14 @@ type state struct {
 	aliveChecks []checkAlive
 	exits       []paxos.Tie // exits that have not been reported to the store yet
 	polls       polls
+	bursts      bursts
 	sweeps      *ergoext.Ticker // of the sweeps
 }
 
 func newState(h *bucket.Store, p *gen.ServerProcess, core monitorRouter) *state {
 	return &state{store: h, p: p, inbox: ergoext.NewInbox[storeRequest](p), pids: make(map[etf.Pid]*watchedPID),
 		monitors: monitors{core: core, self: p.Self(), onDown: make(map[etf.Ref]func(string))},
+		bursts:   bursts{lengths: make(map[etf.Atom]int)},
 		polls:    polls{open: make(map[uint64]peerQuery)}}
 }
 

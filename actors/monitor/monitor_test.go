@@ -9,7 +9,10 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func pid(id uint64, creation uint32) etf.Pid {
@@ -91,6 +94,37 @@ func TestSweepRecoversLostDown(t *testing.T) {
 	require.Equal(t, 1, w.downs())
 }
 
+// During a burst, a process whose key is released soon is never monitored, and the others are monitored a little later.
+func TestBurstDefersMonitors(t *testing.T) {
+	w := newWorld(t)
+	w.link("e@there", 7)
+	for id := range uint64(burstLength) {
+		w.watch(pid(id, 7), false)
+	}
+	require.Len(t, w.asked, burstLength)
+	tie := func(id uint64) paxos.Tie {
+		g, err := bucket.TieToPID(pid(id, 7))
+		require.NoError(t, err)
+		return g
+	}
+	w.client.Watch([]paxos.MonitorChange{{Tie: tie(100)}, {Tie: tie(101)}, {Tie: tie(102)}, {Tie: tie(101), Off: true}})
+	w.awaitMonitors(burstLength + 2)
+	require.Len(t, w.pids, burstLength+2, "monitors that were ever requested")
+
+	w.down(w.asked[0], "normal")
+	w.watch(pid(103, 7), false)
+	require.Len(t, w.asked, burstLength+2, "an exit ends the burst")
+}
+
+// awaitMonitors serves the inbox until n monitors exist.
+func (w *world) awaitMonitors(n int) {
+	w.t.Helper()
+	expect.Eventually(w.t, "the deferred monitors are created", func() (bool, any) {
+		w.s.drainInbox()
+		return len(w.asked) == n, len(w.asked)
+	})
+}
+
 // A sweep checks a limited number of processes, and the next ones check the rest.
 func TestSweepsRecheckProcessesInRotation(t *testing.T) {
 	w := newWorld(t)
@@ -99,6 +133,7 @@ func TestSweepsRecheckProcessesInRotation(t *testing.T) {
 	for id := range uint64(n) {
 		w.watch(pid(id, 7), false)
 	}
+	w.awaitMonitors(n)
 	first := make(map[etf.Ref]bool)
 	for _, ref := range w.asked {
 		first[ref] = true
@@ -131,6 +166,8 @@ func TestMonitorLimitIsNotAnExit(t *testing.T) {
 	const n = 3 * maxRechecks
 	for id := range uint64(n) {
 		w.watch(pid(id, 7), false)
+	}
+	for w.awaitMonitors(n); len(w.asked) > 0; {
 		w.down(w.asked[0], "system_limit")
 	}
 	require.Zero(t, w.downs())

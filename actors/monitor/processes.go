@@ -17,7 +17,9 @@ type watchedPID struct {
 	monitored bool
 	// refused reports that the process's node is at its monitor limit. The sweeps then recheck it in rotation.
 	refused bool
-	ref     etf.Ref
+	// deferred reports that its monitor waits for the end of a period: see bursts.
+	deferred bool
+	ref      etf.Ref
 	// free are called when no key is tied to it any more.
 	free []func()
 }
@@ -25,7 +27,7 @@ type watchedPID struct {
 func (s *state) watch(g paxos.Tie) {
 	if pid, ok := term.PID(g.Subject); ok && s.pids[pid] == nil {
 		s.pids[pid] = &watchedPID{tie: g}
-		s.monitor(pid, s.pids[pid])
+		s.monitorSoon(pid, s.pids[pid])
 	}
 }
 
@@ -49,7 +51,7 @@ func (s *state) connected(pid etf.Pid) bool {
 // monitor monitors a process, again if it is monitored already. The old monitor is
 // removed only after that, so that there is always one.
 func (s *state) monitor(pid etf.Pid, w *watchedPID) {
-	if w.gone || !s.connected(pid) || s.reportsOwnExit(pid) {
+	if w.deferred = false; w.gone || !s.connected(pid) || s.reportsOwnExit(pid) {
 		return
 	}
 	old := w.ref
@@ -85,6 +87,7 @@ func (s *state) reportsOwnExit(pid etf.Pid) bool {
 func (s *state) recordExit(w *watchedPID) {
 	if !w.gone {
 		w.gone = true
+		delete(s.bursts.lengths, etf.Atom(w.tie.Node))
 		s.exits = append(s.exits, w.tie)
 	}
 }
@@ -132,7 +135,7 @@ func (s *state) awaitUntied(r awaitUntied) {
 		return
 	}
 	w.free = append(w.free, r.free)
-	if w.refused {
+	if w.refused || w.deferred {
 		s.monitor(r.pid, w) // it has exited by now, and the sweep may not reach it soon
 	}
 }

@@ -25,6 +25,7 @@ func (s *state) sweep() {
 			s.monitor(pid, w)
 		}
 	}
+	clear(s.bursts.lengths)
 	s.recheckRemote()
 	s.reportExits()
 	s.polls.dropExpired()

@@ -71,6 +71,7 @@ func (st *state) claim(caller request.Caller, b *bucket.Bucket, r request.Reques
 	}
 	go func() {
 		defer st.claims.end(p)
+		growStack(0)
 		ctx, cancel := r.Context(ctx)
 		defer cancel()
 		if err := replaced.await(ctx); err != nil {

@@ -143,8 +143,18 @@ func replyLater(caller request.Caller, r request.Request, serve func(context.Con
 	ctx, cancel := r.Context(context.Background())
 	go func() {
 		defer cancel()
+		growStack(0)
 		caller.Reply(serve(ctx), 0)
 	}()
+}
+
+// growStack grows the stack of a new goroutine to 8 KiB at once. A request would otherwise outgrow it twice, and each
+// copy costs time for every frame.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [5 << 10]byte
+	return frame[i]
 }
 
 // empty erases one generation of a bucket, or the current one if generation is zero.
