@@ -32,6 +32,8 @@ func TestErlangLockHasOneHolder(t *testing.T) {
 		{"{ok, Lock, Rev} = paxos_kv:lock(l, [rev]), paxos_kv:get(l, [rev]) =:= {ok, node(), Rev}", "true"},
 		{"paxos_kv:lock(l)", "{error,never_free}"},
 		{"{ok, 1} = paxos_kv:put(on_it, 1, [{key, l}]), paxos_kv:lock(on_it)", "{error,never_free}"},
+		{"Many = [element(2, paxos_kv:lock({many, N})) || N <- lists:seq(1, 250)], paxos_kv:lock({many, 1})", "{error,never_free}"},
+		{"lists:usort([paxos_kv:unlock(L) || L <- Many])", "[ok]"},
 	})
 	evals(t, b, [][2]string{
 		{"[paxos_kv:try_lock(l), paxos_kv:try_lock(l, [{timeout, 1 bsl 40}])]", "[{error,locked},{error,locked}]"},
@@ -44,8 +46,8 @@ func TestErlangLockHasOneHolder(t *testing.T) {
 			"Has = fun(Value) -> receive {has, Value, R} -> R after 30000 -> nothing end end, First = Next(l, first), ok", "ok"},
 	})
 	// Code that is loaded twice ends all who still run the first one.
-	require.Equal(t, "true", a.Eval("_ = [{module, M} = begin code:purge(M), code:load_file(M) end || _ <- [1, 2], M <- [paxos_kv_lock, paxos_kv_watcher]], "+
-		"[code:purge(M) || M <- [paxos_kv_lock, paxos_kv_watcher]], is_process_alive(Lock)"))
+	require.Equal(t, "true", a.Eval("_ = [{module, M} = begin code:purge(M), code:load_file(M) end || _ <- [1, 2], M <- [paxos_kv_lock, paxos_kv_lease]], "+
+		"[code:purge(M) || M <- [paxos_kv_lock, paxos_kv_lease]], is_process_alive(Lock)"))
 	// A suspended lock is unlocked when it goes on.
 	evals(t, a, [][2]string{
 		{"{ok, Asleep} = paxos_kv:lock(asleep), erlang:suspend_process(Asleep), paxos_kv:unlock(Asleep, 100)", "{error,timeout}"},

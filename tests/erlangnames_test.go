@@ -2,13 +2,11 @@ package tests
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
 	"github.com/paxoskv/paxoskv/tests/expect"
@@ -170,16 +168,8 @@ func TestErlangNameIsTiedToGoProcess(t *testing.T) {
 func TestErlangNameIsTiedToNodeIfStoreCannotRelease(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	program := releaseAt(t, firstRelease).program
-	c := cluster.New(t, cluster.Setup{EPMD: true, Size: 1})
-	s := c.StartProgram(program, 1)
-	s.Expect("cluster", clusterLine(1, 1))
-	name, address, _ := strings.Cut(c.At(1), ":")
-	listed, err := epmd.NewKeeper(name, "127.0.0.1:"+address, c.EPMDPort())
-	require.NoError(t, err)
-	require.NoError(t, listed.Start(t.Context()))
-	network := beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}
-	a, b := namingNodesOf(t, []*cluster.Node{{Name: name}}, network)
+	nodes, network, s := startReleasedNode(t, releaseAt(t, firstRelease))
+	a, b := namingNodesOf(t, nodes, network)
 	script(t, s, "put pid v pid "+valueOf(t, s, "spawn"), "{ok,v}")
 	for _, e := range []*beam.Node{a, b} {
 		e.Eval("{ok, Far} = paxos_kv:pid(pid), ok")

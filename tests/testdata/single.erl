@@ -1,7 +1,7 @@
 %% A process that runs once in the cluster, under the supervisors of all nodes.
 -module(single).
 -behaviour(gen_server).
--export([supervise/0, here/0, start_link/1, init/1, handle_call/3, handle_cast/2]).
+-export([supervise/0, stop/0, here/0, start_link/1, init/1, handle_call/3, handle_cast/2]).
 
 %% Starts the supervisor of this node.
 supervise() ->
@@ -9,10 +9,12 @@ supervise() ->
     Self = self(),
     spawn(fun() ->
         process_flag(trap_exit, true),
-        Self ! {started, supervisor:start_link(?MODULE, [paxos_kv_singleton:child_spec(single, Child)])},
+        Self ! {started, supervisor:start_link({local, single_sup}, ?MODULE, [paxos_kv_singleton:child_spec(single, Child)])},
         receive after infinity -> ok end
     end),
     receive {started, {ok, _}} -> ok end.
+
+stop() -> gen_server:stop(single_sup).
 
 %% The rev of the process, if it runs on this node.
 here() ->

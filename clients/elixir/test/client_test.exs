@@ -2,11 +2,12 @@ defmodule PaxosKV.ClientTest do
   use ExUnit.Case, async: true
 
   alias PaxosKV.Client
-  alias PaxosKV.Client.{Config, Error, Names, Singleton}
+  alias PaxosKV.Client.{Cached, Config, Error, Names, Singleton}
 
   @moduletag :cluster
   @moduletag :capture_log
   doctest Client
+  doctest Cached
   doctest Config
   doctest Names
 
@@ -202,6 +203,7 @@ defmodule PaxosKV.ClientTest do
     via = {:via, Singleton, name}
     assert eventually(fn -> GenServer.whereis(via) != nil end)
     assert Agent.get(via, & &1) == :state
+    assert Agent.get({:via, Cached, {Singleton, name}}, & &1) == :state
     assert Singleton.send(name, :hello) == GenServer.whereis(via)
     assert catch_exit(Singleton.send(other, 1)) == {:badarg, {other, 1}}
 

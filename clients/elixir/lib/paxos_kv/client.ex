@@ -492,9 +492,9 @@ defmodule PaxosKV.Client do
   @doc """
   Blocks until the calling process has acquired the lock on `key`.
 
-  Waiters are not served in order. The error is `:timeout` if another holder keeps the lock for
-  too long. It is `:never_free`, immediately, if waiting cannot succeed: the key is permanent, or
-  the caller already holds it.
+  Waiters on all nodes are served approximately in order of arrival. The error is `:timeout` if
+  another holder keeps the lock for too long. It is `:never_free` if waiting cannot succeed: the key
+  is permanent, or the caller already holds it.
 
   The lock is a process. It exits abnormally as soon as another holder may acquire the key, and
   when the calling process exits. Call `Process.link(lock)` to exit with it, or monitor it to be

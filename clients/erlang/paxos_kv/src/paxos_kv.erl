@@ -377,9 +377,9 @@ poll(Try, Deadline, Before) ->
 -spec lock(key()) -> {ok, lock()} | {error, reason()}.
 lock(Key) -> lock(Key, []).
 
-%% @doc Blocks until the calling process has acquired the lock on Key. Waiters are not served in
-%% order. The error is timeout if another holder keeps the lock for too long. It is never_free,
-%% immediately, if waiting cannot succeed: the key is permanent, or the caller already holds it.
+%% @doc Blocks until the calling process has acquired the lock on Key. Waiters on all nodes are
+%% served approximately in order of arrival. The error is timeout if another holder keeps the lock for
+%% too long. It is never_free if waiting cannot succeed: the key is permanent, or the caller holds it.
 %%
 %% The lock is a process. It exits abnormally as soon as another holder may acquire the key, and when
 %% the calling process exits. Call `link(Lock)' to exit with it, or monitor it to be notified.
@@ -396,7 +396,7 @@ lock(Key) -> lock(Key, []).
 %% The key's value is the name of this node, unless the option value is given. The other options are
 %% bucket, at, timeout, and silence as for lost/3.
 -spec lock(key(), options()) -> {ok, lock()} | {ok, lock(), rev()} | {error, reason()}.
-lock(Key, Options) -> paxos_kv_lock:lock(Key, wait, Options).
+lock(Key, Options) -> paxos_kv_lock:lock(Key, lock, Options).
 
 %% @equiv try_lock(Key, [])
 -spec try_lock(key()) -> {ok, lock()} | {error, reason()}.
@@ -404,7 +404,7 @@ try_lock(Key) -> try_lock(Key, []).
 
 %% @doc Like lock/2, but returns the error locked instead of waiting for another holder.
 -spec try_lock(key(), options()) -> {ok, lock()} | {ok, lock(), rev()} | {error, reason()}.
-try_lock(Key, Options) -> paxos_kv_lock:lock(Key, try_once, Options).
+try_lock(Key, Options) -> paxos_kv_lock:lock(Key, try_lock, Options).
 
 %% @equiv unlock(Lock, 5000)
 -spec unlock(lock()) -> ok | {error, reason()}.

@@ -6,7 +6,7 @@
 %% creating or removing a monitor on that node blocks until the connection closes.
 -module(paxos_kv_call).
 
--export([request/3]).
+-export([request/3, send/3]).
 
 -export_type([outcome/0]).
 
@@ -18,17 +18,11 @@
 -define(MAX_REQUEST, 64 * 1024 * 1024).
 
 -spec request({atom(), node()}, term(), timeout()) -> outcome().
-request(To, Request, Timeout) ->
-    case erlang:external_size(Request) > ?MAX_REQUEST of
-        true -> {reply, {error, too_large}};
-        false -> call(To, Request, Timeout)
-    end.
-
-call({_, Node} = To, Request, Timeout) ->
+request({_, Node} = To, Request, Timeout) ->
     %% Only an existing connection is used: a failure to connect would look like a lost connection.
     case Node =:= node() orelse lists:member(Node, nodes(connected)) of
         true ->
-            {Pid, Ref} = spawn_monitor(fun() -> exit({?MODULE, send(To, Request)}) end),
+            {Pid, Ref} = spawn_monitor(fun() -> exit({?MODULE, call(To, Request)}) end),
             receive
                 {'DOWN', Ref, process, Pid, {?MODULE, Outcome}} -> Outcome;
                 {'DOWN', Ref, process, Pid, _} -> unknown
@@ -40,15 +34,25 @@ call({_, Node} = To, Request, Timeout) ->
         false -> unsent
     end.
 
-send(To, Request) ->
+call(To, Request) ->
     Ref = erlang:monitor(process, To),
-    %% noconnect: send on the connection that has the monitor, or not at all.
-    case erlang:send(To, {'$gen_call', {self(), Ref}, Request}, [noconnect, nosuspend]) of
-        ok ->
+    case send(To, Ref, Request) of
+        sent ->
             receive
                 {Ref, Reply} -> {reply, Reply};
                 {'DOWN', Ref, process, _, noproc} -> unsent;
                 {'DOWN', Ref, process, _, _} -> unknown
             end;
+        Outcome -> Outcome
+    end.
+
+%% @doc Sends a request without blocking, on the existing connection or not at all. The reply is
+%% {Tag, Reply}.
+-spec send({atom(), node()}, reference(), term()) -> sent | outcome().
+send(To, Tag, Request) ->
+    Call = {'$gen_call', {self(), Tag}, Request},
+    case erlang:external_size(Request) =< ?MAX_REQUEST andalso erlang:send(To, Call, [noconnect, nosuspend]) of
+        ok -> sent;
+        false -> {reply, {error, too_large}};
         _ -> unsent
     end.

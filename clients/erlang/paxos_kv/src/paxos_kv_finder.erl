@@ -13,7 +13,7 @@
 
 -include_lib("kernel/include/logger.hrl").
 
--export([start_link/0, find/3, subscribe/1, unsubscribe/1]).
+-export([start_link/0, find/2, find/3, subscribe/1, unsubscribe/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -define(NODE, {?MODULE, node}).
@@ -41,6 +41,16 @@
 -spec start_link() -> {ok, pid()} | {error, term()} | ignore.
 start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
+%% @doc Returns the node for an attempt of a call.
+-spec find(paxos_kv_options:call(), timeout()) -> {ok, node()} | {error, no_node | not_started}.
+find(#{at := undefined, no_quorum := Policy} = Call, Timeout) ->
+    find(maps:get(lost, Call, undefined), if Policy =:= retry -> retry; true -> once end, Timeout);
+find(#{at := Node}, Timeout) ->
+    case paxos_kv_search:connect(Node, Timeout) of
+        true -> {ok, Node};
+        false -> {error, no_node}
+    end.
+
 %% @doc Returns a node for requests, and returns Lost only if no other node replies. If no node is
 %% available, once waits for one search, and retry waits until Timeout.
 -spec find(node() | undefined, once | retry, timeout()) -> {ok, node()} | {error, no_node | not_started}.
@@ -67,7 +77,6 @@ call(Request, Timeout, TimeoutReason) ->
                 _ -> {error, TimeoutReason} % the supervisor is about to restart it
             end
     end.
-
 
 -spec init([]) -> {ok, #state{}}.
 init([]) ->

@@ -14,12 +14,8 @@
 %% milliseconds.
 -define(MAX_CONCURRENT, 200).
 
--record(state, {
-    free = ?MAX_CONCURRENT :: non_neg_integer(),
-    %% The waiting and admitted callers, with their monitors.
-    callers = #{} :: #{pid() => {reference(), gen_server:from() | passed}},
-    waiting = queue:new() :: queue:queue(pid())
-}).
+%% The monitors of the admitted callers, and the waiting callers with their deadlines.
+-type state() :: {#{pid() => reference()}, queue:queue({gen_server:from(), paxos_kv_retry:deadline()})}.
 
 -spec start_link() -> {ok, pid()} | {error, term()} | ignore.
 start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
@@ -27,7 +23,7 @@ start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 %% @doc Calls Fun once the caller is admitted, or returns late if the deadline passes first.
 -spec pass(fun(() -> Result), paxos_kv_retry:deadline()) -> Result | late.
 pass(Fun, Deadline) ->
-    try gen_server:call(?MODULE, pass, paxos_kv_retry:left(Deadline)) of
+    try gen_server:call(?MODULE, {pass, Deadline}, paxos_kv_retry:left(Deadline)) of
         ok -> Fun()
     catch
         exit:{timeout, _} -> late
@@ -35,39 +31,28 @@ pass(Fun, Deadline) ->
         gen_server:cast(?MODULE, {done, self()})
     end.
 
--spec init([]) -> {ok, #state{}}.
-init([]) -> {ok, #state{}}.
+-spec init([]) -> {ok, state()}.
+init([]) -> {ok, {#{}, queue:new()}}.
 
--spec handle_call(pass, gen_server:from(), #state{}) -> {noreply, #state{}}.
-handle_call(pass, {Pid, _} = From, #state{callers = Callers, waiting = Waiting} = S) ->
-    Ref = erlang:monitor(process, Pid),
-    {noreply, admit_waiters(S#state{callers = Callers#{Pid => {Ref, From}}, waiting = queue:in(Pid, Waiting)})}.
+-spec handle_call({pass, paxos_kv_retry:deadline()}, gen_server:from(), state()) -> {noreply, state()}.
+handle_call({pass, Deadline}, From, {Passed, Waiting}) -> admit(Passed, queue:in({From, Deadline}, Waiting)).
 
--spec handle_cast({done, pid()}, #state{}) -> {noreply, #state{}}.
-handle_cast({done, Pid}, S) -> {noreply, remove_caller(Pid, S)}.
+-spec handle_cast({done, pid()}, state()) -> {noreply, state()}.
+handle_cast({done, Pid}, {Passed, Waiting}) ->
+    _ = is_map_key(Pid, Passed) andalso erlang:demonitor(map_get(Pid, Passed)),
+    admit(maps:remove(Pid, Passed), Waiting).
 
--spec handle_info(term(), #state{}) -> {noreply, #state{}}.
-handle_info({'DOWN', _, process, Pid, _}, S) -> {noreply, remove_caller(Pid, S)};
+-spec handle_info(term(), state()) -> {noreply, state()}.
+handle_info({'DOWN', _, process, Pid, _}, S) -> handle_cast({done, Pid}, S);
 handle_info(_, S) -> {noreply, S}.
 
-remove_caller(Pid, #state{callers = Callers, free = Free} = S) ->
-    case maps:take(Pid, Callers) of
-        {{Ref, Passed}, Rest} ->
-            true = erlang:demonitor(Ref, [flush]),
-            admit_waiters(S#state{callers = Rest, free = if Passed =:= passed -> Free + 1; true -> Free end});
-        error -> S
-    end.
-
-%% Admits queued callers while there is capacity, and skips those that have timed out or exited.
-admit_waiters(#state{free = 0} = S) -> S;
-admit_waiters(#state{free = Free, callers = Callers, waiting = Waiting} = S) ->
-    case queue:out(Waiting) of
-        {{value, Pid}, Rest} ->
-            case Callers of
-                #{Pid := {Ref, From}} when From =/= passed ->
-                    gen_server:reply(From, ok),
-                    admit_waiters(S#state{free = Free - 1, callers = Callers#{Pid := {Ref, passed}}, waiting = Rest});
-                #{} -> admit_waiters(S#state{waiting = Rest})
-            end;
-        {empty, _} -> S
+%% Admits waiting callers while there is capacity, and skips those that have timed out.
+admit(Passed, Waiting) ->
+    Now = paxos_kv_retry:deadline(0),
+    case map_size(Passed) < ?MAX_CONCURRENT andalso queue:out(Waiting) of
+        {{value, {_, Deadline}}, Rest} when Deadline =< Now -> admit(Passed, Rest);
+        {{value, {{Pid, _} = From, _}}, Rest} ->
+            gen_server:reply(From, ok),
+            admit(Passed#{Pid => erlang:monitor(process, Pid)}, Rest);
+        _ -> {noreply, {Passed, Waiting}}
     end.

@@ -14,10 +14,10 @@
 start(Node) ->
     Finder = self(),
     spawn_monitor(fun() ->
-        Monitors = [erlang:monitor(process, Finder), erlang:monitor(process, {?SERVICE, Node})],
+        _ = [erlang:monitor(process, Process) || Process <- [Finder, {?SERVICE, Node}]],
         _ = erlang:send({?SERVICE, Node}, {'$gen_cast', {subscribe, self()}}, [noconnect, nosuspend]),
         _ = erlang:send_after(?CONNECT_INTERVAL, self(), look),
-        listen(Node, Finder, Monitors)
+        listen(Node, Finder)
     end).
 
 %% @doc Stops a listener. The store node monitors it and removes the subscription.
@@ -27,24 +27,14 @@ stop(Listener, Ref) ->
     true = exit(Listener, kill),
     ok.
 
-listen(Node, Finder, Monitors) ->
-    receive
-        quorum_reached ->
-            Finder ! {quorum, self(), true},
-            listen(Node, Finder, Monitors);
-        quorum_lost ->
-            Finder ! {quorum, self(), false},
-            listen(Node, Finder, Monitors);
+listen(Node, Finder) ->
+    _ = receive
+        State when State =:= quorum_reached; State =:= quorum_lost -> Finder ! {quorum, self(), State =:= quorum_reached};
         look ->
             %% A separate process connects, so that quorum notifications are not delayed.
             _ = spawn(fun() -> paxos_kv_search:connect_to_peers(Node) end),
-            _ = erlang:send_after(?CONNECT_INTERVAL, self(), look),
-            listen(Node, Finder, Monitors);
-        {'DOWN', Ref, process, _, Reason} ->
-            case lists:member(Ref, Monitors) of
-                true -> exit(Reason);
-                false -> listen(Node, Finder, Monitors)
-            end;
-        _ ->
-            listen(Node, Finder, Monitors)
-    end.
+            erlang:send_after(?CONNECT_INTERVAL, self(), look);
+        {'DOWN', _, process, _, Reason} -> exit(Reason);
+        _ -> ok
+    end,
+    listen(Node, Finder).

@@ -3,7 +3,7 @@
 %%
 %% A name is freed when its process exits, or when the process's node or the paxos_kv application on
 %% that node stops. It does not matter which node registered the process. Registration and lookup need
-%% a quorum.
+%% a quorum. paxos_kv_cached looks the same names up in a local cache.
 %%
 %% == Name conflicts ==
 %%
@@ -27,15 +27,13 @@
 
 -export([register_name/2, unregister_name/1, whereis_name/1, send/2]).
 -export([register/2, register/3]).
--export([key/1]).
+-export([key/1, lookup/1, deliver/3]).
 
 %% The timeout of registering or unregistering a name, in milliseconds.
 -define(TIMEOUT, 5000).
 %% The timeout of a lookup, in milliseconds. The timeout of the call that needs the lookup is not
 %% known here.
 -define(LOOKUP_TIMEOUT, 2000).
-%% The interval between checks that an unregistered name has been erased, in milliseconds.
--define(POLL_INTERVAL, 10).
 
 %% @private Returns the key of a name.
 -spec key(term()) -> paxos_kv:key().
@@ -67,22 +65,12 @@ register_name(Name, Pid) ->
 -spec unregister_name(term()) -> ok | {error, paxos_kv:reason() | nodedown}.
 unregister_name(Name) ->
     Deadline = paxos_kv_retry:deadline(?TIMEOUT),
-    case paxos_kv:get(key(Name), [], ?TIMEOUT) of
-        {ok, {Pid, Registration} = Holder} when is_pid(Pid), is_pid(Registration) ->
-            case paxos_kv_registration:unregister(Holder, Deadline) of
-                ok -> await_change(Name, Holder, Deadline);
-                {error, _} = Error -> Error
-            end;
-        {ok, _} -> {error, invalid_value};
-        {error, not_found} -> ok;
-        {error, _} = Error -> Error
-    end.
-
-await_change(Name, Holder, Deadline) ->
-    case paxos_kv:get(key(Name), [], paxos_kv_retry:left(Deadline)) of
-        {ok, Holder} ->
-            receive after ?POLL_INTERVAL -> await_change(Name, Holder, Deadline) end;
-        {ok, _} -> ok;
+    case paxos_kv:get(key(Name), [rev], ?TIMEOUT) of
+        %% A Go program has put the key itself. There is no registration to stop.
+        {ok, {Pid, Pid}, Rev} when is_pid(Pid) -> paxos_kv:release(key(Name), Rev, [{timeout, paxos_kv_retry:left(Deadline)}]);
+        {ok, {Pid, Registration}, _} when is_pid(Pid), is_pid(Registration) ->
+            paxos_kv_registration:unregister(Name, Registration, Deadline);
+        {ok, _, _} -> {error, invalid_value};
         {error, not_found} -> ok;
         {error, _} = Error -> Error
     end.
@@ -90,20 +78,20 @@ await_change(Name, Holder, Deadline) ->
 %% @doc Returns the process registered under Name, or `undefined'. If the request fails, it exits with
 %% `{paxos_kv, Reason}', and so does a call through the name.
 -spec whereis_name(term()) -> pid() | undefined.
-whereis_name(Name) ->
+whereis_name(Name) -> element(1, lookup(Name)).
+
+%% @private Like whereis_name/1, and also returns the rev of the name.
+-spec lookup(term()) -> {pid(), paxos_kv:rev()} | {undefined, none}.
+lookup(Name) ->
     Starting = is_starting(),
-    Options = [{no_quorum, return} || Starting],
-    case paxos_kv:get(key(Name), Options, ?LOOKUP_TIMEOUT) of
-        {ok, {Pid, _}} when is_pid(Pid), node(Pid) =/= node() -> Pid;
-        {ok, {Pid, _}} when is_pid(Pid) ->
-            case is_process_alive(Pid) of
-                true -> Pid;
-                false -> undefined
+    case paxos_kv:get(key(Name), [rev | [{no_quorum, return} || Starting]], ?LOOKUP_TIMEOUT) of
+        {ok, {Pid, _}, Rev} when is_pid(Pid) ->
+            case node(Pid) =/= node() orelse is_process_alive(Pid) of
+                true -> {Pid, Rev};
+                false -> {undefined, none}
             end;
-        {ok, _} -> undefined;
-        {error, not_found} -> undefined;
-        {error, _} when Starting -> undefined;
-        {error, Reason} -> exit({paxos_kv, Reason})
+        {error, Reason} when Reason =/= not_found, not Starting -> exit({paxos_kv, Reason});
+        _ -> {undefined, none}
     end.
 
 %% Returns true if the caller is starting a process. gen:start/6 looks the name up and then registers
@@ -115,10 +103,11 @@ is_starting() ->
 %% @doc Sends a message to the process registered under Name, and returns its pid. It exits with
 %% `{badarg, {Name, Message}}' if the name is not registered.
 -spec send(term(), term()) -> pid().
-send(Name, Message) ->
-    case whereis_name(Name) of
-        undefined -> exit({badarg, {Name, Message}});
-        Pid ->
-            Pid ! Message,
-            Pid
-    end.
+send(Name, Message) -> deliver(whereis_name(Name), Name, Message).
+
+%% @private Implements send/2 for the result of a lookup.
+-spec deliver(pid() | undefined, term(), term()) -> pid().
+deliver(undefined, Name, Message) -> exit({badarg, {Name, Message}});
+deliver(Pid, _, Message) ->
+    Pid ! Message,
+    Pid.

@@ -48,9 +48,9 @@ await_lock_or_result(Key, Options, Location, Timeout) ->
 %% is lost. Fun does not run in the caller, which may trap exits. Fun calls its argument before it
 %% puts the result.
 run_under_lock(Lock, Fun) ->
-    {Self, Caller} = {self(), paxos_kv_lock:caller()},
+    {Self, Context} = {self(), paxos_kv_lock:context()},
     {Pid, Ref} = spawn_monitor(fun() ->
-        ok = paxos_kv_lock:act_for(Caller),
+        _ = paxos_kv_lock:act_for(Context),
         _ = is_process_alive(Lock) andalso link(Lock) orelse exit(lost),
         Result = try {returned, Fun(fun() -> Self ! {?MODULE, self(), putting} end)}
         catch Class:Reason:Stack -> {raised, Class, Reason, Stack}

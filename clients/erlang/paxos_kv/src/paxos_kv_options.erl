@@ -2,7 +2,7 @@
 %% it sends to the store.
 -module(paxos_kv_options).
 
--export([read/2, location/1, bucket/1]).
+-export([default/1, read/2, location/1, bucket/1]).
 
 -export_type([call/0, kind/0]).
 
@@ -14,8 +14,11 @@
     timeout := timeout(),
     at := node() | undefined,
     no_quorum := retry | return | fail,
+    silence := pos_integer(),
     %% All other options, which are sent with the request.
-    wire := [term()]
+    wire := [term()],
+    %% Not options: a node to avoid, the sender of an attempt, and the monitor of a holder's owner.
+    lost => node() | undefined, send => fun(), owner => reference()
 }.
 
 -define(IS_FLAG(Name), Name =:= stale; Name =:= rev; Name =:= created; Name =:= entries; Name =:= why).
@@ -27,12 +30,14 @@
 %% The maximum silence timeout, in milliseconds. Timers are derived from it, and their range is limited.
 -define(MAX_SILENCE, (1 bsl 40)).
 
--define(DEFAULT, #{timeout => 5000, at => undefined, no_quorum => retry, wire => []}).
+%% @doc Returns a call with the default options, and these for the store.
+-spec default([term()]) -> call().
+default(Wire) -> #{timeout => 5000, at => undefined, no_quorum => retry, silence => 5000, wire => Wire}.
 
 %% @doc Parses the options of a call. If a single-valued option is repeated, the last one wins.
 -spec read(kind(), term()) -> {ok, call()} | {error, {bad_request, binary()}}.
 read(Kind, Options) when is_map(Options) -> read(Kind, maps:to_list(Options));
-read(Kind, Options) -> read(Options, Kind, ?DEFAULT).
+read(Kind, Options) -> read(Options, Kind, default([])).
 
 read([], _, #{wire := Wire} = Call) -> {ok, Call#{wire := lists:reverse(Wire)}};
 read([Flag | More], Kind, Call) when ?IS_FLAG(Flag) -> read([{Flag, true} | More], Kind, Call);

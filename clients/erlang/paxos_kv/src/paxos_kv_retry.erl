@@ -8,7 +8,7 @@
 %% one only if that attempt is harmless:
 %%
 %% <ul>
-%% <li>A read changes nothing.</li>
+%% <li>A read changes nothing. An attempt to register a name is void once its registration exits.</li>
 %% <li>A release names its rev, and an empty its generation, so neither affects later entries.</li>
 %% <li>Each attempt of a put has a ballot window, and the next attempt fences the earlier windows:
 %% see paxos_kv_window. Nodes of c78995d and 9fe3901 have no windows. There, only a put of a
@@ -23,17 +23,17 @@
 -export_type([kind/0, deadline/0]).
 
 %% read changes nothing. write is a put; its key is permanent if nothing can erase it. release and
-%% command, a change through the cluster service, are safe to repeat. resize and unrepeatable must not
-%% be repeated after an attempt without a reply.
--type kind() :: read | {write, Value :: term(), permanent | erasable} | release | command | resize | unrepeatable.
+%% command, a change through the cluster service, are safe to repeat. resize, unrepeatable and lock must
+%% not be repeated after an attempt without a reply: a lock would queue behind its own entry.
+-type kind() :: read | lock | {write, Value :: term(), permanent | erasable} | release | command | resize | unrepeatable.
 -type deadline() :: integer() | infinity.
 
 -record(run, {
     kind :: kind(),
     server :: atom(),
-    request :: fun((pos_integer()) -> term()),
+    request :: fun((timeout()) -> term()),
     policy :: retry | return | fail,
-    at :: node() | undefined,
+    call :: paxos_kv_options:call(),
     deadline :: deadline(),
     %% Whether an attempt may have taken effect.
     unknown = false :: boolean(),
@@ -54,6 +54,8 @@
 -define(MIN_ATTEMPT_TIMEOUT, 500).
 %% The maximum timeout of an attempt, in milliseconds.
 -define(MAX_ATTEMPT_TIMEOUT, 10000).
+%% The maximum finite timeout that the store accepts, in milliseconds.
+-define(MAX_LOCK_TIMEOUT, 86400000).
 %% The minimum margin by which the node times out before the client, in milliseconds. Short attempts
 %% use half of their time instead.
 -define(REPLY_MARGIN, 100).
@@ -77,26 +79,16 @@ left(Deadline) -> min(?MAX_RECEIVE_TIMEOUT, max(0, Deadline - erlang:monotonic_t
 
 %% @doc Runs a call to completion. Request builds the request for an attempt with the given timeout in
 %% milliseconds.
--spec run(kind(), {atom(), fun((pos_integer()) -> term())}, paxos_kv_options:call()) -> term().
-run(Kind, {Server, Request}, #{timeout := Timeout, at := At, no_quorum := Policy}) ->
-    attempt(#run{kind = Kind, server = Server, request = Request, policy = Policy, at = At,
-                 deadline = deadline(Timeout)}).
+-spec run(kind(), {atom(), fun((timeout()) -> term())}, paxos_kv_options:call()) -> term().
+run(Kind, {Server, Request}, #{timeout := Timeout, no_quorum := Policy} = Call) ->
+    attempt(#run{kind = Kind, server = Server, request = Request, policy = Policy, call = Call,
+                 lost = maps:get(lost, Call, undefined), deadline = deadline(Timeout)}).
 
 attempt(#run{deadline = Deadline} = R) ->
-    case node_for(R) of
+    case paxos_kv_finder:find((R#run.call)#{lost => R#run.lost}, left(Deadline)) of
         {ok, Node} -> attempt(R, Node, left(Deadline));
         {error, no_node} when R#run.policy =:= retry -> retry(R#run{reason = no_node});
         {error, Reason} -> failed(R#run{reason = Reason})
-    end.
-
-node_for(#run{at = undefined, lost = Lost, policy = retry, deadline = Deadline}) ->
-    paxos_kv_finder:find(Lost, retry, left(Deadline));
-node_for(#run{at = undefined, lost = Lost, deadline = Deadline}) ->
-    paxos_kv_finder:find(Lost, once, left(Deadline));
-node_for(#run{at = Node, deadline = Deadline}) ->
-    case paxos_kv_search:connect(Node, left(Deadline)) of
-        true -> {ok, Node};
-        false -> {error, no_node}
     end.
 
 %% At least one attempt is made.
@@ -114,10 +106,13 @@ attempt(R, Node, _) -> send(R, Node, []).
 
 send(#run{kind = Kind, server = Server, request = Request, deadline = Deadline} = R, Node, Options) ->
     Timeout = attempt_timeout(Kind, left(Deadline)),
-    case paxos_kv_call:request({Server, Node}, with_options(Request(server_timeout(Timeout)), Options), Timeout) of
+    Send = maps:get(send, R#run.call, fun paxos_kv_call:request/3),
+    case Send({Server, Node}, with_options(Request(server_timeout(Kind, Timeout)), Options), Timeout) of
         {reply, Reply} -> on_reply(Reply, Node, R);
         unsent -> retry(R#run{lost = Node, reason = no_node});
-        unknown when Kind =:= resize; Kind =:= unrepeatable -> {error, indeterminate};
+        unknown when Kind =:= resize; Kind =:= unrepeatable; Kind =:= lock ->
+            _ = paxos_kv_finder:find(Node, once, 0), % the next call avoids the node
+            {error, indeterminate};
         unknown -> on_unknown_outcome(R#run{lost = Node})
     end.
 
@@ -138,6 +133,9 @@ on_unknown_outcome(R) -> retry(record_timeout(R#run{unknown = true})).
 unfenced(#run{kind = {write, _, permanent}} = R, Continue) -> Continue(R#run{window = none, earlier = unfenced});
 unfenced(_, _) -> {error, indeterminate}.
 
+%% A retry would lose the place in the queue. The lease detects a node that does not reply.
+attempt_timeout(lock, Left) when Left > ?MAX_LOCK_TIMEOUT -> if Left =:= infinity -> infinity; true -> ?MAX_LOCK_TIMEOUT end;
+attempt_timeout(lock, Left) -> max(1, Left) + ?REPLY_MARGIN;
 attempt_timeout(_, 0) -> 1;
 attempt_timeout(Kind, Left) when Kind =:= resize; Kind =:= unrepeatable ->
     min(Left, ?MAX_ATTEMPT_TIMEOUT); % no other node can take over
@@ -147,7 +145,8 @@ attempt_timeout(_, Left) -> min(Left div 2, ?MAX_ATTEMPT_TIMEOUT).
 
 %% Returns the timeout to send to the node. It is shorter than the client's, so that the reply arrives
 %% in time.
-server_timeout(Timeout) -> max(1, Timeout - max(Timeout div 10, min(?REPLY_MARGIN, Timeout div 2))).
+server_timeout(lock, Timeout) -> if Timeout =:= infinity -> infinity; true -> Timeout - ?REPLY_MARGIN end;
+server_timeout(_, Timeout) -> max(1, Timeout - max(Timeout div 10, min(?REPLY_MARGIN, Timeout div 2))).
 
 %% Handles a reply. The explanation of a resize error does not affect retries.
 on_reply({error, {Reason, Text}}, Node, #run{kind = resize} = R) when Reason =/= bad_request ->
@@ -161,6 +160,7 @@ on_reply({error, Reason}, Node, #run{kind = unrepeatable, unknown = false} = R) 
 on_reply({error, expired}, Node, R) -> resample(Node, R);
 on_reply({error, {bad_request, <<"unknown option {window,", _/binary>>}}, Node, R) -> resample(Node, R);
 on_reply({error, undecidable}, _, _) -> {error, indeterminate};
+on_reply({error, indeterminate} = Error, _, #run{kind = lock}) -> Error;
 on_reply({error, no_quorum}, _, #run{policy = retry} = R) -> retry(R#run{reason = no_quorum});
 on_reply({error, no_quorum}, _, R) -> failed(R#run{reason = no_quorum});
 on_reply({error, indeterminate}, _, R) -> on_unknown_outcome(R);

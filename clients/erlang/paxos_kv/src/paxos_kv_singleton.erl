@@ -26,12 +26,12 @@
 
 -behaviour(gen_server).
 
--dialyzer({no_return, campaign/1}). % its process is killed
+-dialyzer({no_return, [campaign/1, campaign/2]}). % its process is killed
 
 -include_lib("kernel/include/logger.hrl").
 
 -export([child_spec/2, start_link/2, whereis_name/1, send/2]).
--export([child/1]).
+-export([lookup/1, child/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -export_type([child/0]).
@@ -51,7 +51,7 @@
 -record(state, {
     name :: term(),
     child :: child(),
-    %% The process that puts the key and waits for its loss. The key is tied to it.
+    %% The process that acquires the key and waits for its loss. The key is tied to it.
     campaign = undefined :: pid() | undefined,
     %% The child's supervisor, while this node runs the child.
     supervisor = undefined :: pid() | undefined,
@@ -72,36 +72,39 @@ start_link(Name, Child) -> gen_server:start_link(?MODULE, {Name, Child}, []).
 %% if the request to the store fails, if the singleton's node does not reply, or if the singleton is
 %% slow to start.
 -spec whereis_name(term()) -> pid() | undefined.
-whereis_name(Name) ->
-    case paxos_kv:get(key(Name), [], ?LOOKUP_TIMEOUT) of
-        {ok, {Keeper, _}} ->
-            try erpc:call(node(Keeper), ?MODULE, child, [Keeper], ?LOOKUP_TIMEOUT)
-            catch
-                error:{erpc, timeout} -> exit({paxos_kv, timeout});
-                _:_ -> undefined
-            end;
-        {error, not_found} -> undefined;
-        {error, Reason} -> exit({paxos_kv, Reason})
+whereis_name(Name) -> element(1, lookup(Name)).
+
+%% @private Like whereis_name/1, and also returns the rev. A Go program may hold the key with any value.
+-spec lookup(term()) -> {pid() | undefined, paxos_kv:rev() | none}.
+lookup(Name) ->
+    case paxos_kv:get(key(Name), [rev], ?LOOKUP_TIMEOUT) of
+        {ok, {Keeper, _}, Rev} when is_pid(Keeper) -> {child(Keeper), Rev};
+        {ok, Pid, Rev} when is_pid(Pid) -> {Pid, Rev};
+        {error, Reason} when Reason =/= not_found -> exit({paxos_kv, Reason});
+        _ -> {undefined, none}
     end.
 
 %% @doc Sends a message to the singleton, and returns its pid. It exits with
 %% `{badarg, {Name, Message}}' if the singleton is not running.
 -spec send(term(), term()) -> pid().
-send(Name, Message) ->
-    case whereis_name(Name) of
-        undefined -> exit({badarg, {Name, Message}});
-        Pid ->
-            Pid ! Message,
-            Pid
-    end.
+send(Name, Message) -> paxos_kv_names:deliver(whereis_name(Name), Name, Message).
 
-%% @private Returns the child of a local process that start_link/2 started.
+%% @private Returns the child of a keeper, the process that start_link/2 or a Go supervisor started.
+%% Clients of c78995d and 9fe3901 call it through erpc, and their keepers lack the call child.
 -spec child(pid()) -> pid() | undefined.
 child(Keeper) ->
-    case [Pid || Supervisor <- gen_server:call(Keeper, supervisor), {_, Pid, _, _} <- supervisor:which_children(Supervisor)] of
-        [Pid] when is_pid(Pid) -> Pid;
-        _ -> undefined
+    try
+        case gen_server:call(Keeper, child, ?LOOKUP_TIMEOUT) of
+            {error, bad_request} -> child_of(gen_server:call(Keeper, supervisor, ?LOOKUP_TIMEOUT), ?LOOKUP_TIMEOUT);
+            Pid when is_pid(Pid) -> Pid
+        end
+    catch
+        exit:{timeout, _} -> exit({paxos_kv, timeout});
+        _:_ -> undefined
     end.
+
+child_of(Supervisors, Timeout) ->
+    hd([Pid || S <- Supervisors, {_, Pid, _, _} <- gen_server:call(S, which_children, Timeout), is_pid(Pid)] ++ [undefined]).
 
 key(Name) -> {?MODULE, Name}.
 
@@ -111,7 +114,11 @@ init({Name, Child}) ->
     {ok, campaign(#state{name = Name, child = Child})}.
 
 %% Release upgrades and observer treat this process as a supervisor, and send it supervisor calls.
--spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
+-spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}} | {noreply, #state{}}.
+handle_call(child, From, S) ->
+    Supervisors = supervisors(S), % a supervisor does not reply while the child starts
+    _ = spawn(fun() -> gen_server:reply(From, catch child_of(Supervisors, 2 * ?LOOKUP_TIMEOUT)) end),
+    {noreply, S};
 handle_call(supervisor, _, S) -> {reply, supervisors(S), S};
 handle_call(which_children, _, S) -> {reply, [{child, Pid, supervisor, [paxos_kv_sup]} || Pid <- supervisors(S)], S};
 handle_call(count_children, _, S) ->
@@ -125,11 +132,10 @@ supervisors(#state{supervisor = Supervisor}) -> [Supervisor || is_pid(Supervisor
 handle_cast(_, S) -> {noreply, S}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, term(), #state{}}.
-handle_info({holds, Campaign, Mine, Rev}, #state{campaign = Campaign} = S) ->
-    Known = S#state{logged = none},
-    {noreply, if Mine -> run(Rev, Known); true -> Known end};
+handle_info({elected, Campaign, Rev}, #state{campaign = Campaign} = S) -> {noreply, run(Rev, S#state{logged = none})};
+handle_info({standby, Campaign}, #state{campaign = Campaign} = S) -> {noreply, S#state{logged = none}};
 handle_info({lost, Campaign, Reason}, #state{campaign = Campaign} = S) ->
-    _ = erlang:send_after(if Reason =:= erased -> 0; true -> ?RETRY_DELAY end, self(), campaign),
+    _ = erlang:send_after(if Reason =:= erased; Reason =:= indeterminate -> 10; true -> ?RETRY_DELAY end, self(), campaign),
     {noreply, stop_campaign(step_down(Reason, S))};
 handle_info(campaign, S) -> {noreply, campaign(S)};
 handle_info({'EXIT', Supervisor, Reason}, #state{supervisor = Supervisor} = S) ->
@@ -149,25 +155,19 @@ campaign(#state{name = Name} = S) ->
 
 -spec campaign(pid(), paxos_kv:key()) -> no_return().
 campaign(Keeper, Key) ->
-    Mine = {Keeper, self()},
-    Reason = case paxos_kv:put(Key, Mine, [rev, {pid, self()}]) of
-        {ok, Holder, Rev} -> await_loss(Key, Rev, fun() -> Keeper ! {holds, self(), Holder =:= Mine, Rev} end);
-        {error, Error} -> Error
+    Call = paxos_kv_options:default([resume, {value, {Keeper, self()}}]),
+    Result = case paxos_kv_holder:request(lock, {try_lock, Key}, Call) of
+        {error, {locked, _}} ->
+            Keeper ! {standby, self()},
+            paxos_kv_holder:request(lock, {lock, Key}, Call#{timeout := infinity, no_quorum := return});
+        First -> First
     end,
-    Keeper ! {lost, self(), Reason},
+    _ = [Keeper ! {elected, self(), Rev} || {ok, #{rev := Rev}} <- [Result]],
+    Keeper ! {lost, self(), await_loss(Result)},
     receive after infinity -> ok end.
 
-await_loss(Key, Rev, OnWatching) ->
-    case paxos_kv:lost(Key, Rev) of
-        {ok, Watch} ->
-            %% The child does not start if the key is lost already.
-            receive {paxos_kv, Watch, {lost, Key, Rev, Early}} -> Early
-            after 0 ->
-                _ = OnWatching(),
-                receive {paxos_kv, Watch, {lost, Key, Rev, Reason}} -> Reason end
-            end;
-        {error, Reason} -> Reason
-    end.
+await_loss({ok, Hold}) -> receive Message -> await_loss(paxos_kv_holder:handle(Message, Hold)) end;
+await_loss({_, Reason}) -> Reason.
 
 %% Stops the campaign process, which erases the key. The child must have exited first.
 stop_campaign(#state{campaign = undefined} = S) -> S;
@@ -196,7 +196,8 @@ start(Supervisor, Child, Rev) ->
 
 %% Stops the child, if it runs here, after the key may be lost. Repeats of the same reason are logged
 %% once.
-step_down(Reason, #state{supervisor = undefined, name = Name, logged = Logged} = S) when Reason =/= erased, Reason =/= Logged ->
+step_down(Reason, #state{supervisor = undefined, name = Name, logged = Logged} = S)
+        when Reason =/= erased, Reason =/= indeterminate, Reason =/= Logged ->
     ?LOG_WARNING("paxos_kv: cannot determine which node runs singleton ~0tp: ~0tp; retrying", [Name, Reason]),
     S#state{logged = Reason};
 step_down(_, #state{supervisor = undefined} = S) -> S;

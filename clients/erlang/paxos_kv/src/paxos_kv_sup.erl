@@ -3,28 +3,31 @@
 
 -behaviour(supervisor).
 
--export([start_link/0, init/1]).
+-export([start_link/0, ensure_child/2, init/1]).
 
 -spec start_link() -> {ok, pid()} | {error, term()}.
 start_link() -> supervisor:start_link({local, ?MODULE}, ?MODULE, top).
 
--spec init(top | registrations | watchers | singleton) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
+%% @doc Returns the temporary child with this id, and starts it with Module:start_link(Id) if necessary.
+-spec ensure_child(term(), module()) -> pid().
+ensure_child(Id, Module) ->
+    case supervisor:start_child(?MODULE, #{id => Id, start => {Module, start_link, [Id]}, restart => temporary}) of
+        {ok, Pid} -> Pid;
+        {error, {already_started, Pid}} -> Pid
+    end.
+
+-spec init(top | registrations | singleton) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
 init(top) ->
-    ok = paxos_kv_ping:new(),
-    ok = paxos_kv_window:new(),
+    {module, _} = code:ensure_loaded(paxos_kv_watcher), % a failover has no time to load it
+    _ = [ets:new(Name, [named_table, public, {read_concurrency, true}]) || Name <- [paxos_kv_lease, paxos_kv_window]],
     {ok, {#{strategy => one_for_one, intensity => 5, period => 10}, [
         #{id => finder, start => {paxos_kv_finder, start_link, []}},
         #{id => gate, start => {paxos_kv_gate, start_link, []}},
-        #{id => watchers, start => {paxos_kv_watcher, start_supervisor, []}, type => supervisor},
-        #{id => registrations, start => {paxos_kv_registration, start_supervisor, []}, type => supervisor}
+        #{id => registrations, type => supervisor, modules => [?MODULE],
+          start => {supervisor, start_link, [{local, paxos_kv_registrations}, ?MODULE, registrations]}}
     ]}};
-init(watchers) -> temporary_children(paxos_kv_watcher);
-init(registrations) -> temporary_children(paxos_kv_registration);
+init(registrations) ->
+    Child = #{id => name, start => {paxos_kv_registration, start_link, []}, restart => temporary},
+    {ok, {#{strategy => simple_one_for_one}, [Child]}};
 %% paxos_kv_singleton adds the child later.
 init(singleton) -> {ok, {#{}, []}}.
-
-%% Children are temporary: when one exits, its client has been notified or has exited.
-temporary_children(Module) ->
-    {ok, {#{strategy => simple_one_for_one}, [
-        #{id => Module, start => {Module, start_link, []}, restart => temporary}
-    ]}}.

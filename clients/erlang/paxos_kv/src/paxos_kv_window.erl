@@ -6,7 +6,7 @@
 %% extrapolates from the sample with monotonic time. A wrong estimate costs a round trip, never safety.
 -module(paxos_kv_window).
 
--export([new/0, next/3, forget/1]).
+-export([next/3, forget/1]).
 
 -export_type([window/0]).
 
@@ -17,12 +17,6 @@
 -define(MAX_AGE, 30000000).
 %% The smallest window, in counters. It applies while the counter is ahead of the clock.
 -define(MIN_WIDTH, 1000000).
-
-%% @doc Creates the table of samples, which is owned by the calling process.
--spec new() -> ok.
-new() ->
-    ?MODULE = ets:new(?MODULE, [named_table, public, {read_concurrency, true}]),
-    ok.
 
 %% @doc Returns a window above the counter Above for an attempt of Ms milliseconds on Node.
 %% unsupported: the node runs c78995d or 9fe3901. An error is that of the request for a sample.

@@ -141,8 +141,22 @@ handle_call({lost, Pid, Key, Rev}, _, #store{keys = Keys, watchers = Pids} = S) 
 handle_call({'$play', {tell, Event}}, _, #store{watchers = Pids} = S) ->
     _ = [Pid ! {paxos_kv, 'PaxosKV', Event} || Pid <- Pids],
     {reply, length(Pids), S};
-handle_call(Request, _, {relay, Store} = S) ->
-    {reply, gen_server:call(Store, Request), S};
+handle_call({from, Holder, {register, Name, Pid, _}}, From, #store{} = S) ->
+    case claim(paxos_kv_names:key(Name), {Pid, Holder}, [Holder, Pid], From, S) of
+        {reply, {error, {locked, {Other, _}}}, Next} -> {reply, {error, {taken, Other}}, Next};
+        {reply, {error, {locked, _}}, Next} -> {reply, {error, invalid_value}, Next};
+        Result -> Result
+    end;
+handle_call({from, Holder, {Lock, Key, Options}}, From, #store{} = S) when Lock =:= lock; Lock =:= try_lock ->
+    case claim(Key, proplists:get_value(value, Options, Holder), [Holder], From, S) of
+        {reply, {error, {locked, _}}, Next} when Lock =:= lock -> {reply, {error, timeout}, Next};
+        Result -> Result
+    end;
+handle_call({from, _, Request}, From, #store{} = S) -> handle_call(Request, From, S);
+handle_call({unlock, Key, _, _}, _, #store{keys = Keys} = S) -> {reply, ok, S#store{keys = maps:remove(Key, Keys)}};
+handle_call({unregister, Name, _}, From, #store{} = S) -> handle_call({unlock, paxos_kv_names:key(Name), any, []}, From, S);
+handle_call(Request, {Caller, _}, {relay, Store} = S) ->
+    {reply, gen_server:call(Store, {from, Caller, Request}), S};
 handle_call({'$play', {quorum, Quorum}}, _, #cluster{subscribers = Pids} = S) ->
     tell(Pids, Quorum),
     {reply, ok, S#cluster{quorum = Quorum}};
@@ -150,6 +164,19 @@ handle_call({'$play', {nodes, Nodes}}, _, #cluster{} = S) -> {reply, ok, S#clust
 handle_call(quorum, _, #cluster{quorum = Quorum} = S) -> {reply, Quorum, S};
 handle_call(nodes, _, #cluster{nodes = Nodes} = S) -> {reply, Nodes, S};
 handle_call(ping, _, #cluster{} = S) -> {reply, pong, S}.
+
+%% Puts a key that is tied to processes, and subscribes the first one to its loss. An entry whose process
+%% has exited is erased first, because its DOWN may still be in the mailbox.
+claim(Key, Value, [Holder | _] = Pids, From, #store{keys = Keys, watchers = Watchers} = S) ->
+    Live = case Keys of
+        #{Key := {{Pid, _}, _, _}} when node(Pid) =:= node() -> maps:without([Key || not is_process_alive(Pid)], Keys);
+        #{} -> Keys
+    end,
+    case handle_call({put, Key, Value, [rev | [{pid, P} || P <- Pids]]}, From, S#store{keys = Live}) of
+        {reply, {ok, Value, Rev}, Next} -> {reply, {ok, Rev}, Next#store{watchers = [Holder | Watchers]}};
+        {reply, {ok, Other, _}, Next} -> {reply, {error, {locked, Other}}, Next};
+        Error -> Error
+    end.
 
 ballot_clock() -> {ok, 0, os:system_time(microsecond)}.
 

@@ -3,7 +3,7 @@
 -include_lib("eunit/include/eunit.hrl").
 
 valid_options_are_parsed_test_() ->
-    Default = #{timeout => 5000, at => undefined, no_quorum => retry, wire => []},
+    Default = #{timeout => 5000, at => undefined, no_quorum => retry, silence => 5000, wire => []},
     [?_assertEqual({ok, maps:merge(Default, Want)}, paxos_kv_options:read(Kind, Options)) || {Kind, Options, Want} <- [
         {read, [], #{}},
         {read, #{}, #{}},
@@ -26,8 +26,8 @@ valid_options_are_parsed_test_() ->
         {records, [{prefix, {worker}}, entries], #{wire => [{prefix, {worker}}, entries]}},
         {put, [created], #{wire => [created]}},
         {lock, [{value, v}, rev], #{wire => [{value, v}, rev]}},
-        {once, [{bucket, b}, {silence, 10}], #{wire => [{bucket, b}, {silence, 10}]}},
-        {lost, [{silence, 10}], #{wire => [{silence, 10}]}}
+        {once, [{bucket, b}, {silence, 10}], #{silence => 10, wire => [{bucket, b}]}},
+        {lost, [{silence, 10}], #{silence => 10}}
     ]].
 
 %% An error names the option and the value, and says what is wrong.

@@ -52,7 +52,8 @@ t_calls_find_a_node(_) ->
     ?assertEqual({ok, v}, paxos_kv:put(k, w, #{})),
     ?assertEqual({ok, v}, paxos_kv:get(k)),
     ?assertEqual({error, not_found}, paxos_kv:get(none, [], infinity)),
-    ?assertEqual(pong, paxos_kv:ping()).
+    ?assertEqual(pong, paxos_kv:ping()),
+    ?assert(paxos_kv:has_quorum()).
 
 %% A node that starts registers many names at once. The store is asked for some at a time, so that
 %% each answer comes soon.
@@ -105,6 +106,7 @@ t_node_without_quorum_is_last_resort(Peers) ->
     [paxos_kv_fake:play({'PaxosKV.Cluster', Node}, {quorum, false}) || {_, Node} <- Peers],
     paxos_kv_fake:await(fun() -> paxos_kv:quorum() =:= {ok, false} end),
     ?assertEqual({error, no_quorum}, paxos_kv:wait_for_quorum(200)),
+    ?assertNot(paxos_kv:has_quorum()),
     [paxos_kv_fake:play({'PaxosKV.Cluster', Node}, {quorum, true}) || {_, Node} <- Peers],
     ?assertEqual(ok, paxos_kv:wait_for_quorum()).
 
@@ -120,6 +122,7 @@ t_calls_fail_in_time_without_nodes(Peers) ->
     ?assertEqual({error, no_node}, paxos_kv:get(k, [{no_quorum, fail}], infinity)),
     ?assertEqual(pang, paxos_kv:ping([{no_quorum, return}])),
     ?assertEqual({error, no_node}, paxos_kv:wait_for_quorum(100)),
+    ?assertNot(paxos_kv:has_quorum()),
     ?assertEqual({error, no_node}, paxos_kv_names:register(name, self(), 100)),
     ?assertExit({paxos_kv, no_node}, paxos_kv_names:send(name, hello)).
 
@@ -419,6 +422,27 @@ t_watch_stops_when_its_process_exits(_) ->
     receive {'DOWN', Ref, process, Other, Why} -> ?assertEqual(normal, Why) end,
     ?assertNot(is_process_alive(Mine)).
 
+%% The store monitors the relay, so a relay that outlives its watch would keep the subscription.
+t_unwatch_stops_the_relay(_) ->
+    {ok, Watch} = paxos_kv:watch(k),
+    {links, Links} = process_info(Watch, links),
+    ?assertMatch([_ | _], Links),
+    ok = paxos_kv:unwatch(Watch),
+    paxos_kv_fake:await(fun() -> not lists:any(fun is_process_alive/1, Links) end).
+
+t_lock_is_lost_when_the_application_stops(_) ->
+    {ok, Lock, Rev} = paxos_kv:lock(k, [rev]),
+    Ref = monitor(process, Lock),
+    ok = application:stop(paxos_kv),
+    ?assertEqual({'DOWN', Ref, process, Lock, {lost, k, Rev, closed}}, next()),
+    ?assertEqual({error, not_started}, paxos_kv:lock(k)),
+    {ok, _} = application:ensure_all_started(paxos_kv).
+
+%% A process remembers its locks to detect deadlocks, and forgets those that have exited.
+t_unlocked_locks_are_forgotten(_) ->
+    [ok = paxos_kv:unlock(element(2, paxos_kv:lock(Key))) || Key <- lists:seq(1, 50)],
+    ?assert(map_size(element(2, paxos_kv_lock:context())) =< 8).
+
 %% An owner is told what the store says, once; and of silence, in time.
 t_holder_is_notified_of_loss_once(Peers) ->
     {ok, v, Rev} = paxos_kv:put(k, v, [rev]),
@@ -426,6 +450,7 @@ t_holder_is_notified_of_loss_once(Peers) ->
     kill(element(1, used(Peers)), 'PaxosKV.Learner'), % another node vouches from now on
     paxos_kv_fake:await(fun() -> paxos_kv_fake:play(whereis(?MODULE), {tell, {missed, k}}) =:= 2 end),
     paxos_kv_fake:play(whereis(?MODULE), {tell, {lost, k, Rev, closed}}),
+    paxos_kv_fake:await(fun() -> paxos_kv_fake:play(whereis(?MODULE), {tell, {missed, k}}) >= 3 end),
     paxos_kv_fake:play(whereis(?MODULE), {tell, {lost, k, Rev, erased}}),
     ?assertEqual({missed, k}, told(One)),
     ?assertEqual({lost, k, Rev, erased}, lost(One)),
@@ -517,6 +542,8 @@ t_hung_nodes_cause_timeouts_and_loss_notice(Peers) ->
     ?assertEqual(ok, paxos_kv:wait_for_quorum()),
     {ok, v, Rev} = paxos_kv:put(k, v, [rev, {pid, self()}]),
     {ok, Watch} = paxos_kv:lost(k, Rev, [{silence, 2000}]),
+    {ok, Lock} = paxos_kv:lock(l, [{silence, 2000}]),
+    Ref = monitor(process, Lock),
     Signal = fun(Name) -> [os:cmd("kill -" ++ Name ++ " " ++ Pid) || Pid <- get(os)] end,
     put(os, [erpc:call(Node, os, getpid, []) || {_, Node} <- Peers]),
     _ = Signal("STOP"),
@@ -526,7 +553,8 @@ t_hung_nodes_cause_timeouts_and_loss_notice(Peers) ->
         Puts = [spawn(fun() -> Self ! {self(), paxos_kv:put(I, Big, [{at, Node}], 300)} end) || I <- lists:seq(1, 5), {_, Node} <- Peers],
         [?assertMatch({Put, {error, _}}, receive {Put, _} = Answer -> Answer after 10000 -> {Put, hangs} end) || Put <- Puts],
         ?assertMatch({error, _}, paxos_kv:get(k, [], 300)),
-        ?assertMatch({lost, k, Rev, no_node}, receive {paxos_kv, Watch, Lost} -> Lost after 10000 -> hangs end)
+        ?assertMatch({lost, k, Rev, no_node}, receive {paxos_kv, Watch, Lost} -> Lost after 10000 -> hangs end),
+        ?assertMatch({lost, l, _, no_node}, receive {'DOWN', Ref, _, _, Reason} -> Reason after 10000 -> hangs end)
     after
         Signal("CONT")
     end.

@@ -13,7 +13,8 @@ defmodule PaxosKV.Client.Names do
 
   A name is freed when its process exits or its node stops. Registration and lookup need a quorum.
   Without one, starting a process fails after 5 seconds with `{:paxos_kv, :no_quorum}`, and a call
-  through a name exits with the same reason after 2 seconds.
+  through a name exits with the same reason after 2 seconds. `PaxosKV.Client.Cached` looks the same
+  names up in a local cache.
 
   ## Name conflicts
 

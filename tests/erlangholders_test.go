@@ -1,0 +1,153 @@
+package tests
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/tests/beam"
+	"github.com/paxoskv/paxoskv/tests/cluster"
+)
+
+// waiterEval defines Wait(Key, Tag), which starts a process that waits for a lock, reports it, and unlocks it, and Got(),
+// which returns the next such tag.
+const waiterEval = `Me = self(),
+Wait = fun(Key, Tag) -> spawn(fun() -> {ok, L} = paxos_kv:lock(Key, [{timeout, infinity}]), Me ! {got, Tag}, paxos_kv:unlock(L) end) end,
+Got = fun() -> receive {got, Tag} -> Tag after 30000 -> nothing end end, ok`
+
+// A lock, a name and a singleton keep their entries when the node that serves them fails, and a waiter still gets its turn.
+func TestErlangHoldersSurviveFailover(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	for i, strike := range []string{"kill", "pause"} {
+		t.Run(strike, func(t *testing.T) {
+			t.Parallel()
+			_, nodes, network := mapped(t)
+			e := startErlangClient(t, beam.All()[i], "holds@127.0.0.1", network, nodes[0])
+			e.LoadErlang("testdata/single.erl")
+			awaitEval(t, e, "length(nodes(connected))", "3")
+			e.Eval("%s", waiterEval)
+			e.Eval("ok = single:supervise(), ok = paxos_kv_names:register(name, self()), " +
+				"{ok, Lock} = paxos_kv:lock(l), {ok, Released, Rev} = paxos_kv:lock(r, [rev]), Ref = monitor(process, Released), Wait(l, waiter), ok")
+			runs(t, []*beam.Node{e})
+			const entries = "{whereis(single), [paxos_kv:get(K, [rev]) || K <- [l, {paxos_kv_names, name}, {paxos_kv_singleton, single}]]}"
+			before := e.Eval(entries)
+
+			undo := struck(t, nodes, used(t, e, nodes), strike)
+			// Each holder has subscribed on another node when it monitors a watcher.
+			awaitEval(t, e, "[length([P || {process, P} <- element(2, process_info(L, monitors)), is_pid(P), "+
+				"proc_lib:translate_initial_call(P) =:= {paxos_kv_watcher, init, 1}]) || L <- [Lock, Released]]", "[1,1]")
+			undo()
+			require.Equal(t, before, e.Eval(entries))
+			require.Equal(t, "{lost,erased}", e.Eval("ok = paxos_kv:release(r, Rev), "+
+				"receive {'DOWN', Ref, process, _, {What, r, Rev, Why}} -> {What, Why} after 30000 -> nothing end"))
+			require.Equal(t, "{true,ok,waiter}", e.Eval("{is_process_alive(Lock), paxos_kv:unlock(Lock), Got()}"))
+			e.Eval("{ok, _, Name} = paxos_kv:get({paxos_kv_names, name}, [rev]), ok = paxos_kv:release({paxos_kv_names, name}, Name)")
+			awaitEval(t, e, "paxos_kv_names:whereis_name(name) =:= self()", "true")
+		})
+	}
+}
+
+// Waiters get a lock in their order of arrival, before a later request of its holder.
+func TestErlangLockIsFair(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	_, nodes, network := mapped(t)
+	e := startErlangClient(t, beam.All()[0], "fair@127.0.0.1", network, nodes[0])
+	e.Eval("%s", waiterEval)
+	e.Eval("{ok, Lock} = paxos_kv:lock(l), ok")
+	for tag := range 5 {
+		e.Eval("put(waiter, Wait(l, %d))", tag)
+		// The store monitors the process of a request that has waited for a while.
+		awaitEval(t, e, "[by_store || {_, Ms} <- [process_info(get(waiter), monitors)], {process, L} <- Ms, "+
+			"P <- element(2, process_info(L, monitored_by)), node(P) =/= node()]", "[by_store]")
+	}
+	require.Equal(t, "[0,1,2,3,4,again]", e.Eval("ok = paxos_kv:unlock(Lock), Wait(l, again), [Got() || _ <- lists:seq(1, 6)]"))
+}
+
+// sharesLocksAndNames checks that two clients exclude each other, and find each other's names and singletons.
+func sharesLocksAndNames(t *testing.T, a, b *beam.Node) {
+	t.Helper()
+	for _, e := range []*beam.Node{a, b} {
+		e.LoadErlang("testdata/named.erl")
+		e.LoadErlang("testdata/single.erl")
+		e.Eval("%s", waiterEval)
+	}
+	for i, two := range [][2]*beam.Node{{a, b}, {b, a}} {
+		holder, other := two[0], two[1]
+		holder.Eval("{ok, Lock} = paxos_kv:lock(%d), {ok, _} = named:start(%[1]d), ok", i)
+		require.Equal(t, "{error,never_free}", holder.Eval("paxos_kv:lock(%d)", i))
+		require.Equal(t, "{error,locked}", other.Eval("Wait(%d, other), paxos_kv:try_lock(%[1]d)", i))
+		require.Equal(t, "ok", holder.Eval("paxos_kv:unlock(Lock)"))
+		require.Equal(t, "other", other.Eval("Got()"))
+
+		require.Equal(t, "'"+holder.Name+"'", other.Eval("named:who(%d)", i))
+		require.Equal(t, "already_started", other.Eval("element(1, element(2, named:start(%d)))", i))
+		require.Equal(t, "{ok,ok}", other.Eval("{paxos_kv_names:unregister_name(%d), element(1, named:start(%[1]d))}", i))
+		require.Equal(t, "'"+other.Name+"'", holder.Eval("named:who(%d)", i))
+
+		if i == 0 {
+			holder.Eval("ok = single:supervise()")
+		}
+		awaitEval(t, holder, "single:here() =/= none", "true")
+		require.Equal(t, holder.Eval("single:here()"), other.Eval("gen_server:call({via, paxos_kv_singleton, single}, rev)"))
+		other.Eval("ok = single:supervise()")
+		holder.Eval("single:stop()")
+	}
+}
+
+// The client of the last release works beside the current one.
+func TestReleasedErlangClientSharesLocksAndNames(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	source, o := lastRelease(t).source+"/clients/erlang/paxos_kv", beam.All()[0]
+	_, nodes, network := mapped(t)
+	old := beam.StartErlang(t, o, "old@127.0.0.1", network, "-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", erlangList(nodes[1:2]))
+	old.Eval("{ok, _} = application:ensure_all_started(paxos_kv), ok")
+	sharesLocksAndNames(t, old, startErlangClient(t, o, "new@127.0.0.1", network, nodes[0]))
+}
+
+// The current client works with a node of the last release, so clients may be upgraded first.
+func TestErlangClientUsesReleasedNode(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	nodes, network, _ := startReleasedNode(t, lastRelease(t))
+	a, b := namingNodesOf(t, nodes, network)
+	sharesLocksAndNames(t, a, b)
+	awaitEval(t, a, "is_pid(paxos_kv_cached:whereis_name(0))", "true")
+}
+
+// startReleasedNode starts a store of one node of a release, and registers it with EPMD.
+func startReleasedNode(t *testing.T, r released) ([]*cluster.Node, beam.Network, *cluster.Shell) {
+	t.Helper()
+	c := cluster.New(t, cluster.Setup{EPMD: true, Size: 1})
+	s := c.StartProgram(r.program, 1)
+	s.Expect("cluster", clusterLine(1, 1))
+	name, port, _ := strings.Cut(c.At(1), ":")
+	listed, err := epmd.NewKeeper(name, "127.0.0.1:"+port, c.EPMDPort())
+	require.NoError(t, err)
+	require.NoError(t, listed.Start(t.Context()))
+	return []*cluster.Node{{Name: name}}, beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}, s
+}
+
+// A Go program may put the key of a singleton or a name itself, with a value of its own.
+func TestErlangClientAcceptsKeysPutByGo(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	_, nodes, network := mapped(t)
+	e := startErlangClient(t, beam.All()[0], "mixed@127.0.0.1", network, nodes[0])
+	actor := nodes[1].Spawn()
+	for i, value := range []any{atom(nodes[1].Name), etf.Tuple{1, 2}, actor} {
+		put(t, nodes[1], etf.Tuple{atom("paxos_kv_singleton"), i}, value, cluster.Options{PIDs: pids(actor)})
+	}
+	put(t, nodes[1], etf.Tuple{atom("paxos_kv_names"), atom("go")}, etf.Tuple{actor, actor}, cluster.Options{PIDs: pids(actor)})
+	evals(t, e, [][2]string{
+		{"[paxos_kv_singleton:whereis_name(Name) || Name <- [0, 1]]", "[undefined,undefined]"},
+		{"Actor = paxos_kv_names:whereis_name(go), gen_server:call({via, paxos_kv_singleton, 2}, hello)", "probe"},
+		{"{paxos_kv_names:unregister_name(go), paxos_kv_names:whereis_name(go)}", "{ok,undefined}"},
+		{"gen_server:call(Actor, hello)", "probe"},
+	})
+}
