@@ -7,7 +7,7 @@ CHAOSFLAGS ?=
 FUZZTIME ?= 60s
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
-.PHONY: help test check check-rest race lint dialyzer nested api released vuln sim chaos chaosfaults chaosstarts explore fuzz bench bench-quick bench-parts million idle memory ci
+.PHONY: help test check check-rest race lint dialyzer nested api released vuln sim chaos chaosfaults chaosstarts explore fuzz bench bench-quick bench-erlang bench-parts million idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 14
@@ -79,6 +79,9 @@ bench: ## the store beside hashicorp/raft and etcd: writes docs/performance.md; 
 
 bench-quick: ## most of it in 3 minutes, printed only
 	cd bench/peers && $(GO) run . -rounds 1 -each 600ms -most 3s -only '^[a-z ]+, |^.0000 '
+
+bench-erlang: ## the calls of an Erlang node beside global, in 30 seconds, printed only
+	cd bench/peers && $(GO) run . -rounds 1 -stores PaxosKV -only '^Erlang'
 
 bench-parts: ## how long erasures take
 	$(GO) test -run '^$$' -bench . -benchtime 5x ./bench/erasure

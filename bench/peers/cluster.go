@@ -25,6 +25,7 @@ type cluster struct {
 	hosts     []string
 	processes []*spawn.Process // nil after kill
 	answers   []*json.Decoder
+	erlang    []*spawn.Process // the Erlang nodes beside the store, if any
 	logs      spawn.Logs
 	dir       string
 	loads     int // the number of loads so far; each uses distinct keys
@@ -107,6 +108,9 @@ func host(i int) string {
 }
 
 func (c *cluster) close() {
+	for _, p := range c.erlang {
+		p.Kill()
+	}
 	for i := range c.processes {
 		c.kill(i)
 	}

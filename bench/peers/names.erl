@@ -1,7 +1,7 @@
 %% Many processes of one Erlang node ask for a name each, all at once, as when it boots with
 %% many servers. Meanwhile others register names one after the other.
 -module(names).
--export([at_once/4, beside/2]).
+-export([at_once/4, beside/2, connect/1]).
 
 %% By is paxos_kv_names or global. Prints how long it took, Most at the most, and how long the
 %% others waited, in microseconds, and how many processes got no name.

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"context"
-	_ "embed"
-	"encoding/json"
+	"embed"
 	"fmt"
 	"log"
 	"os"
@@ -15,50 +13,58 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-//go:embed names.erl
-var namesModule string
+//go:embed *.erl
+var erlangModules embed.FS
 
-// registerNames starts three Erlang nodes next to the store, and measures one of them registering many names
-// concurrently.
-func (c *cluster) registerNames(count int, most time.Duration) (f figures, err error) {
+// startErlang starts three Erlang nodes next to the store, or none if Erlang is not installed. The first one evaluates the
+// expression that eval returns for the list of the others.
+func (c *cluster) startErlang(eval func(others string) string) error {
 	if _, err := exec.LookPath("erlc"); err != nil {
-		log.Print("the names are left out: ", err)
-		return f, nil
+		log.Print("the Erlang rows are left out: ", err)
+		return nil
 	}
 	code, err := c.compile()
 	if err != nil {
-		return f, err
+		return err
 	}
 	stores, erlangs := make([]string, nodes), make([]string, nodes)
 	for i := range nodes {
 		stores[i], erlangs[i] = "'"+nodeName(seat{Hosts: hosts(nodes)}, i)+"'", fmt.Sprintf("'names@%s'", host(11+i))
 	}
 	list := func(of []string) string { return "[" + strings.Join(of, ",") + "]" }
-	var p *spawn.Process
-	for i := nodes - 1; i >= 0; i-- {
+	for i := range nodes {
 		args := []string{"-noshell", "-name", strings.Trim(erlangs[i], "'"), "-setcookie", cookie, "-pa", code,
 			"-start_epmd", "false", "-erl_epmd_port", strings.TrimPrefix(peerPort, ":"),
 			"-kernel", "inet_dist_use_interface", "{" + strings.ReplaceAll(host(11+i), ".", ",") + "}",
 			"logger", "[{handler,default,logger_std_h,#{config=>#{type=>standard_error}}}]",
 			"-paxos_kv", "nodes", list(stores)}
 		if i == 0 {
-			args = append(args, "-eval", fmt.Sprintf("names:at_once(%s, %d, %d, %s)", c.store.names, count, most.Microseconds(), list(erlangs[1:])))
+			args = append(args, "-eval", eval(list(erlangs[1:])))
 		}
-		if p, err = spawn.Start(spawn.Main(), &c.logs, "erl", args, nil); err != nil {
-			return f, err
+		p, err := spawn.Start(spawn.Main(), &c.logs, "erl", args, nil)
+		if err != nil {
+			return err
 		}
-		defer p.Kill()
+		c.erlang = append(c.erlang, p)
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, most+patience)
-	defer cancel()
-	defer context.AfterFunc(ctx, func() { _ = p.Cmd.Process.Kill() })()
+	return nil
+}
+
+// registerNames measures an Erlang node that registers many names concurrently.
+func (c *cluster) registerNames(count int, most time.Duration) (f figures, err error) {
+	err = c.startErlang(func(others string) string {
+		return fmt.Sprintf("names:at_once(%s, %d, %d, %s)", c.store.names, count, most.Microseconds(), others)
+	})
+	if err != nil || c.erlang == nil {
+		return f, err
+	}
 	var result struct {
 		Took   int
 		Failed int
 		Waits  []int
 	}
-	if err := json.NewDecoder(p.Out).Decode(&result); err != nil {
-		return f, fmt.Errorf("cannot read the result of the Erlang node: %w", err)
+	if err := c.readErlang(c.erlang[0], most, &result); err != nil {
+		return f, err
 	}
 	times := make(histogram)
 	for _, us := range result.Waits {
@@ -76,11 +82,11 @@ func (c *cluster) compile() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	module := filepath.Join(c.dir, "names.erl")
-	if err := os.WriteFile(module, []byte(namesModule), 0o600); err != nil {
+	if err := os.CopyFS(c.dir, erlangModules); err != nil {
 		return "", err
 	}
-	text, err := exec.Command("erlc", append([]string{"-o", c.dir, module}, files...)...).CombinedOutput()
+	files = append(files, filepath.Join(c.dir, "names.erl"), filepath.Join(c.dir, "calls.erl"))
+	text, err := exec.Command("erlc", append([]string{"-o", c.dir}, files...)...).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("erlc: %w\n%s", err, text)
 	}

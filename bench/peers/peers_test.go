@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -46,6 +48,24 @@ func TestSmallestRound(t *testing.T) {
 	require.NotContains(t, string(page), "of an earlier run")
 	require.True(t, strings.HasSuffix(string(page), byHand+"kept\n"))
 	require.FileExists(t, filepath.Join(docs, "performance.svg"))
+}
+
+// Each call of an Erlang node works, and each ratio is reported.
+func TestErlangCalls(t *testing.T) {
+	if _, err := exec.LookPath("erlc"); err != nil {
+		t.Skip("skipped: needs Erlang")
+	}
+	o := options{rounds: 1, each: 20 * time.Millisecond, memory: t.TempDir(), stores: ours, docs: t.TempDir(), only: "^Erlang",
+		results: filepath.Join(t.TempDir(), "results")}
+	require.NoError(t, o.run(t.Context()))
+	page, err := os.ReadFile(filepath.Join(o.docs, "performance.md"))
+	require.NoError(t, err)
+	for _, s := range erlangCalls() {
+		require.Contains(t, string(page), fmt.Sprintf("\n| %s | %d | ", s.operation, s.clients))
+	}
+	for _, r := range erlangRatios {
+		require.Contains(t, string(page), "\n| "+r.name+" | ")
+	}
 }
 
 // madeUp has a figure for each row of each round, but for one that failed.

@@ -39,6 +39,8 @@ func (s scenario) String() string {
 		return fmt.Sprintf("%d %s, of five members", s.clients, s.operation)
 	case s.at == atOnce:
 		return fmt.Sprintf("%d %s", s.clients, s.operation)
+	case s.at == fromErlang:
+		return "Erlang: " + s.what()
 	case s.at == inPart:
 		return "cut: " + s.operation
 	case s.over != here:
@@ -60,7 +62,7 @@ func (s scenario) what() string {
 
 // clusters returns all scenarios, grouped by the cluster that they share.
 func clusters() [][]scenario {
-	all := append([][]scenario{scenarios(), {firstPut, aMillion}}, distant...)
+	all := append([][]scenario{scenarios(), erlangCalls(), {firstPut, aMillion}}, distant...)
 	for _, s := range slices.Concat(crowds, cuts, losses) {
 		if s != firstPut && s != aMillion {
 			all = append(all, []scenario{s})
@@ -108,6 +110,8 @@ func (s scenario) clientsOf(node, leader int) int {
 // measure runs a scenario, and profiles it if a profile directory is set.
 func (c *cluster) measure(s scenario, o options) (figures, error) {
 	switch {
+	case s.at == fromErlang:
+		return c.callFromErlang(s, o.each)
 	case s.operation == names:
 		return c.registerNames(s.clients, o.most)
 	case s.operation == filled:

@@ -75,6 +75,8 @@ type contender struct {
 // does reports whether the store supports a scenario.
 func (c contender) does(s scenario) bool {
 	switch {
+	case s.at == fromErlang:
+		return c.name == ours
 	case s.operation == names:
 		return c.names != ""
 	case s.operation == filled, s.operation == copied, s.over != here && s.at != inPart && s != farPut && s != farPuts:
