@@ -14,7 +14,7 @@ call(Request, Call) ->
 name(Request) when is_tuple(Request) -> element(1, Request);
 name(Request) -> Request.
 
-result({error, {bad_request, _}}) -> bad_request;
+result({error, {Reason, _}}) -> Reason;
 result({error, Reason}) -> Reason;
 result(_) -> ok.
 
