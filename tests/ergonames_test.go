@@ -26,24 +26,50 @@ func (*ergoServer) HandleCall(*gen.ServerProcess, gen.ServerFrom, etf.Term) (etf
 func TestGoAndErlangShareNamesAndSingletons(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
-	beam.Each(t, func(t *testing.T, o beam.OTP) { shareWithErlang(t, o, erlangClient) })
+	beam.Each(t, func(t *testing.T, o beam.OTP) {
+		c, e := startBesideErgo(t, o, erlangClient)
+		useHandWrittenKeys(t, c, e)
+		share(t, c, e)
+	})
+}
+
+// useHandWrittenKeys checks the client with keys that a Go program has written without Register or Singleton.
+func useHandWrittenKeys(t *testing.T, c *paxoskvtest.Cluster, e *beam.Node) {
+	ctx, actor := apptest.Context(t), apptest.Spawn(t, c.Node(1))
+	_, err := c.Store(1).Lock(ctx, etf.Tuple{etf.Atom("paxos_kv_singleton"), 1})
+	require.NoError(t, err)
+	_, err = c.Store(1).Put(ctx, etf.Tuple{etf.Atom("paxos_kv_names"), 1}, etf.Tuple{actor.Self(), actor.Self()}, paxoskv.TiedToPID(actor.Self()))
+	require.NoError(t, err)
+	evals(t, e, [][2]string{
+		{"paxos_kv_singleton:whereis_name(1)", "undefined"},
+		{"paxos_kv_names:unregister_name(1)", "ok"},
+		{"paxos_kv_names:whereis_name(1)", "undefined"},
+	})
+	require.True(t, actor.IsAlive())
 }
 
 func TestGoAndReleasedErlangClientShareNamesAndSingletons(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	source := lastRelease(t).source + "/clients/erlang/paxos_kv"
-	beam.Each(t, func(t *testing.T, o beam.OTP) { shareWithErlang(t, o, source) })
+	beam.Each(t, func(t *testing.T, o beam.OTP) {
+		c, e := startBesideErgo(t, o, source)
+		share(t, c, e)
+	})
 }
 
-// shareWithErlang runs the client in source beside a cluster of ergo nodes.
-func shareWithErlang(t *testing.T, o beam.OTP, source string) {
+// startBesideErgo runs the client in source beside a cluster of ergo nodes.
+func startBesideErgo(t *testing.T, o beam.OTP, source string) (*paxoskvtest.Cluster, *beam.Node) {
 	c := paxoskvtest.Start(t, 3)
 	e := beam.StartBeside(t, o, "client@127.0.0.1", c.Cookie(), []node.Node{c.Node(0), c.Node(1), c.Node(2)},
 		"-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", "['node0@127.0.0.1']", "-kernel", "logger_level", "none")
 	require.Equal(t, "{ok,[paxos_kv]}", e.Eval("application:ensure_all_started(paxos_kv)"))
 	e.LoadErlang("testdata/named.erl")
 	e.LoadErlang("testdata/single.erl")
+	return c, e
+}
+
+func share(t *testing.T, c *paxoskvtest.Cluster, e *beam.Node) {
 	caller := apptest.Spawn(t, c.Node(2))
 	call := func(pid etf.Pid, request etf.Atom) etf.Term {
 		return caller.Do(t, func(p *gen.ServerProcess) (etf.Term, error) { return p.Call(pid, request) })
