@@ -20,6 +20,8 @@ import (
 // claims has the locks and names that processes have requested from this actor. A request has a goroutine until it is
 // answered; a holder has none.
 type claims struct {
+	actor gen.Process
+	store *bucket.Store
 	// inbox receives each request that has waited for long, and again when it ends. monitored has those requests by the
 	// references of their monitors. Only the actor accesses it.
 	inbox     *ergoext.Inbox[*pendingClaim]
@@ -69,11 +71,11 @@ const claimBytes = 4 << 10
 
 // begin records a request, and cancels the one that it replaces. Waiting requests are limited separately from puts, so
 // that they cannot block the operations that they wait for.
-func (cs *claims) begin(b *bucket.Bucket, c *pendingClaim) (replaced *pendingClaim, err error) {
+func (cs *claims) begin(c *pendingClaim) (replaced *pendingClaim, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if cs.bytes+c.bytes > b.Store().Limits().UnderWay {
-		return nil, b.Store().Busy()
+	if cs.bytes+c.bytes > cs.store.Limits().UnderWay {
+		return nil, cs.store.Busy()
 	}
 	cs.bytes += c.bytes
 	if replaced = cs.pending.Items[c.claimID]; replaced != nil {
@@ -122,16 +124,20 @@ func (c *pendingClaim) await(ctx context.Context) error {
 
 // updateMonitors monitors the holders of the requests that have waited for long, so that one that exits leaves the queue.
 // Any other waiter that has exited costs one turn, which is cheaper than a monitor for each.
-func (cs *claims) updateMonitors(p gen.Process) {
+func (cs *claims) updateMonitors() {
 	for _, c := range cs.inbox.Drain() {
 		select {
 		case <-c.done:
 			if cs.monitored[c.monitor] == c {
 				delete(cs.monitored, c.monitor)
-				p.DemonitorProcess(c.monitor)
+				cs.actor.DemonitorProcess(c.monitor)
 			}
 		default:
-			c.monitor = p.MonitorProcess(c.holder)
+			if !cs.store.Linked(string(c.holder.Node)) { // a monitor would dial that node, and block the actor
+				c.cancel(status.ErrCanceled)
+				continue
+			}
+			c.monitor = cs.actor.MonitorProcess(c.holder)
 			cs.monitored[c.monitor] = c
 		}
 	}

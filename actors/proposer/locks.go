@@ -50,6 +50,7 @@ func (st *state) register(caller request.Caller, b *bucket.Bucket, r request.Reg
 
 // claim admits a request, and runs it in a goroutine that replies and subscribes the holder to the loss of its entry.
 func (st *state) claim(caller request.Caller, b *bucket.Bucket, r request.Request, c bucket.Claim, run claimFunc) error {
+	st.claims.updateMonitors() // in case a full mailbox has dropped the wakeup
 	key, err := b.Key(c.Key)
 	if err != nil {
 		return err
@@ -58,7 +59,7 @@ func (st *state) claim(caller request.Caller, b *bucket.Bucket, r request.Reques
 	c.Caller, c.Lifetime = string(caller.PID().Node), st.bucket.ProposerContext()
 	ctx, cancel := context.WithCancelCause(c.Lifetime)
 	p := &pendingClaim{claimID: claimID{key, c.Holder}, bytes: claimBytes + len(key) + len(value), cancel: cancel, done: make(chan struct{})}
-	replaced, err := st.claims.begin(b, p)
+	replaced, err := st.claims.begin(p)
 	if err != nil {
 		cancel(nil)
 		return err

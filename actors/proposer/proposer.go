@@ -50,7 +50,7 @@ func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	if err != nil {
 		return err
 	}
-	p.State = &state{bucket: b, claims: claims{inbox: ergoext.NewInbox[*pendingClaim](p), monitored: make(map[etf.Ref]*pendingClaim)}}
+	p.State = &state{bucket: b, claims: claims{actor: p, store: b.Store(), inbox: ergoext.NewInbox[*pendingClaim](p), monitored: make(map[etf.Ref]*pendingClaim)}}
 	return nil
 }
 
@@ -65,7 +65,7 @@ func (*server) Terminate(p *gen.ServerProcess, _ string) {
 // HandleInfo monitors the processes that wait for locks.
 func (*server) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	st := p.State.(*state)
-	st.claims.updateMonitors(p)
+	st.claims.updateMonitors()
 	if down, ok := message.(gen.MessageDown); ok {
 		st.claims.onDown(down.Ref)
 	}
