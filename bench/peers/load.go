@@ -198,6 +198,8 @@ func (l load) client(ctx context.Context, n node, number, c int) (step, error) {
 			}
 			return timed(times, began, 1, err)
 		}, nil
+	case freeLock, sharedLock:
+		return l.lockStep(ctx, n, key)
 	case orphans, copied: // concurrent puts on the other nodes
 		return func(i int, times histogram) error {
 			time.Sleep(time.Millisecond)

@@ -36,7 +36,7 @@ func TestSmallestRound(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(docs, "performance.md"))
 	require.NoError(t, err)
 	for _, c := range allContenders {
-		want := slices.DeleteFunc(append(scenarios(), crowds...), func(s scenario) bool { return !c.does(s) || !only.MatchString(s.String()) })
+		want := slices.DeleteFunc(slices.Concat(scenarios(), lockScenarios, crowds), func(s scenario) bool { return !c.does(s) || !only.MatchString(s.String()) })
 		rows := regexp.MustCompile(` \| ` + regexp.QuoteMeta(c.name) + ` \| (over )?\d`)
 		require.Len(t, rows.FindAllString(string(page), -1), len(want), c.name)
 		require.Equal(t, c.name != floorName && c.start != nil, strings.Contains(string(page), "\n| "+c.name+" | "), c.name)

@@ -138,6 +138,7 @@ func (s summary) Tables() string {
 		table(operation, "| clients | store | p50, us | p99, us | per second | CPU, us | allocations | ahead of PaxosKV in |",
 			slices.DeleteFunc(scenarios(), others), s.row)
 	}
+	table("locks", lockColumns, lockScenarios, s.lockRow)
 	table("calls of an Erlang node", "| | clients | p50, us | p99, us | per second |", erlangCalls(), s.erlangRow)
 	b.WriteString(s.erlangTargets())
 	table("many at once", "| | store | seconds | in an error | others meanwhile: p50, us | p99, us | longest, ms |", crowds, s.crowdRow)

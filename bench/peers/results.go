@@ -24,7 +24,7 @@ const (
 	failed             // the number of failed calls in a bulk operation
 	p50ms              // p50 in milliseconds, for slow scenarios
 	longest            // in milliseconds; in a fault scenario, the longest interval without a put
-	byPlace            // the same interval per position, starting with the first of five
+	byPlace            // the same interval per position, starting with the first of five; for locks, each node's share
 	metrics     = byPlace + 5
 )
 

@@ -62,7 +62,7 @@ func (s scenario) what() string {
 
 // clusters returns all scenarios, grouped by the cluster that they share.
 func clusters() [][]scenario {
-	all := append([][]scenario{scenarios(), erlangCalls(), {firstPut, aMillion}}, distant...)
+	all := append([][]scenario{scenarios(), lockScenarios, erlangCalls(), {firstPut, aMillion}}, distant...)
 	for _, s := range slices.Concat(crowds, cuts, losses) {
 		if s != firstPut && s != aMillion {
 			all = append(all, []scenario{s})
@@ -140,6 +140,9 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 	}
 	all, err := c.order(orders, s.long(o.each)+patience)
 	f := newFigures(add(all))
+	if s.locks() {
+		recordShares(&f, all)
+	}
 	if s.operation == contended {
 		f[rate] = 0 // the rate is fixed by the clock
 	}

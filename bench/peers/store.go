@@ -83,7 +83,7 @@ func (c contender) does(s scenario) bool {
 		return c.name == ours
 	case s.over != here:
 		return c.start != nil && !c.disk && (s.at != inPart || c.name != floorName)
-	case s.operation == tied, s.operation == sharing, s.operation == orphans:
+	case s.operation == tied, s.operation == sharing, s.operation == orphans, s.locks():
 		return c.start != nil && c.untied == ""
 	}
 	return c.start != nil
