@@ -149,9 +149,14 @@ func (p *Proposer) view(o *op) view {
 	return v
 }
 
-// suspectableTies returns the ties of e that a member can suspect: all except ties to keys.
+// suspectableTies returns the ties of e that a member can suspect: all except ties to keys. The caller must not
+// modify the result.
 func suspectableTies(e *paxos.Entry) []paxos.Tie {
-	return slices.DeleteFunc(slices.Clone(e.Ties), func(g paxos.Tie) bool { return g.Kind == paxos.TieKey })
+	toKey := func(g paxos.Tie) bool { return g.Kind == paxos.TieKey }
+	if !slices.ContainsFunc(e.Ties, toKey) {
+		return e.Ties
+	}
+	return slices.DeleteFunc(slices.Clone(e.Ties), toKey)
 }
 
 // holdsEntry reports whether v is a vote for the live entry e, so that its tie state refers to e. A rev
