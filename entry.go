@@ -125,8 +125,16 @@ func revOf(r paxos.Rev) Rev {
 // or nil. If the chosen value is the same string, as it usually is, put is reused to save an
 // allocation.
 func entryOf(key any, a bucket.Answer, put any) (e Entry, err error) {
-	e = Entry{Key: key, Value: put, Raw: term.Raw(a.Value), Rev: revOf(a.Rev), Created: a.Created, Stale: a.Stale}
-	if e.Since = e.Rev; len(a.Ties) > 0 {
+	err = e.fill(key, &a, put)
+	return e, err
+}
+
+// fill is entryOf for a zero e. Copying an Entry and an Answer is a noticeable part of a read from memory.
+func (e *Entry) fill(key any, a *bucket.Answer, put any) (err error) {
+	e.Key, e.Value, e.Created, e.Stale = key, put, a.Created, a.Stale
+	e.Raw = term.Raw(a.Value)
+	e.Rev = revOf(a.Rev)
+	if e.Since = revOf(a.Rev); len(a.Ties) > 0 {
 		e.Ties.PIDs, e.Ties.Nodes, e.Ties.Keys, e.Ties.Until = bucket.TiedTo(a.Ties)
 		e.Since, e.Ties.Mutable = revOf(a.Since()), bucket.IsMutable(a.Ties)
 	}
@@ -137,5 +145,5 @@ func entryOf(key any, a bucket.Answer, put any) (e Entry, err error) {
 	} else if put != text {
 		e.Value = text
 	}
-	return e, err
+	return err
 }

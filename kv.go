@@ -36,7 +36,7 @@ func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Ent
 //
 // Other errors: ErrBadTerm, ErrNoQuorum, ErrTooLarge, ErrUnknownBucket, ErrClosed, ErrBusy, or the
 // context's error.
-func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (Entry, error) {
+func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (e Entry, err error) {
 	q := bucket.Query{Key: key}
 	if len(opts) > 0 {
 		q = withGet(q, opts)
@@ -46,13 +46,15 @@ func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (Entry, err
 		return Entry{}, err
 	}
 	a, err := bucket.Read(ctx, b, q)
-	if errors.Is(err, ErrNotFound) {
-		return Entry{}, &notFound{key}
+	switch {
+	case err == nil:
+		err = e.fill(key, &a, nil)
+	case errors.Is(err, ErrNotFound):
+		err = &notFound{key}
+	default:
+		err = explain(b.Store(), err)
 	}
-	if err != nil {
-		return Entry{}, explain(b.Store(), err)
-	}
-	return entryOf(key, a, nil)
+	return e, err
 }
 
 // Release erases a tied entry while its ties still hold, for example one of several keys of a session.

@@ -8,9 +8,12 @@ import (
 )
 
 // Read returns the chosen value of q.Key, or ErrNotFound. It blocks until then, or until ctx is done.
-func Read(ctx context.Context, b *Bucket, q Query) (Answer, error) {
+func Read(ctx context.Context, b *Bucket, q Query) (a Answer, err error) {
 	var read PendingRead
-	read.begin(ctx, b, &q)
+	if read.begin(ctx, b, &q); read.final { // Wait would copy the entry twice
+		a.Entry = *read.known
+		return a, nil
+	}
 	return read.Wait(ctx)
 }
 
