@@ -6,7 +6,7 @@
 %% creating or removing a monitor on that node blocks until the connection closes.
 -module(paxos_kv_call).
 
--export([request/3, send/3]).
+-export([request/3, call/4, send/3]).
 
 -export_type([outcome/0]).
 
@@ -22,7 +22,9 @@ request({_, Node} = To, Request, Timeout) ->
     %% Only an existing connection is used: a failure to connect would look like a lost connection.
     case Node =:= node() orelse lists:member(Node, nodes(connected)) of
         true ->
-            {Pid, Ref} = spawn_monitor(fun() -> exit({?MODULE, call(To, Request)}) end),
+            {Pid, Ref} = spawn_monitor(fun() ->
+                exit({?MODULE, call(To, Request, {erlang:monitor(process, To), none}, infinity)})
+            end),
             receive
                 {'DOWN', Ref, process, Pid, {?MODULE, Outcome}} -> Outcome;
                 {'DOWN', Ref, process, Pid, _} -> unknown
@@ -34,14 +36,18 @@ request({_, Node} = To, Request, Timeout) ->
         false -> unsent
     end.
 
-call(To, Request) ->
-    Ref = erlang:monitor(process, To),
+%% @doc Sends a request from the calling process, and waits for its reply or for the monitor Ref. The
+%% process exits when the monitor Owner fires.
+-spec call({atom(), node()}, term(), {Ref :: reference(), Owner :: reference() | none}, timeout()) -> outcome().
+call(To, Request, {Ref, Owner}, Timeout) ->
     case send(To, Ref, Request) of
         sent ->
             receive
                 {Ref, Reply} -> {reply, Reply};
-                {'DOWN', Ref, process, _, noproc} -> unsent;
-                {'DOWN', Ref, process, _, _} -> unknown
+                {'DOWN', Ref, process, _, Why} when Why =:= noproc; Why =:= {shutdown, noproc} -> unsent;
+                {'DOWN', Ref, process, _, _} -> unknown;
+                {'DOWN', Owner, process, _, _} -> exit(normal)
+            after Timeout -> unknown
             end;
         Outcome -> Outcome
     end.

@@ -23,7 +23,7 @@ request(Kind, Request, #{wire := Wire} = Call) ->
 send({_, Node} = To, Request, Timeout, Call) ->
     case paxos_kv_lease:join(To, max(1, paxos_kv_lease:duration(Call) div 2), Timeout) of
         {ok, {Ref, _} = Lease} ->
-            case await(paxos_kv_call:send(To, Ref, Request), Ref, Timeout, Call, {Node, Request}) of
+            case outcome(paxos_kv_call:call(To, Request, {Ref, maps:get(owner, Call, none)}, Timeout), Node, Request) of
                 {reply, {ok, Rev}} ->
                     {reply, {ok, #{key => element(2, Request), rev => Rev, call => Call, source => {Node, Lease}}}};
                 Outcome ->
@@ -34,16 +34,10 @@ send({_, Node} = To, Request, Timeout, Call) ->
         Error -> {reply, Error}
     end.
 
-await(sent, Ref, Timeout, Call, {Node, Request}) ->
-    Owner = maps:get(owner, Call, none),
-    receive
-        {Ref, {error, {bad_request, <<"expected {put, ", _/binary>>}}} -> {reply, paxos_kv_compat:serve(Node, Request)};
-        {Ref, Reply} -> {reply, Reply};
-        {'DOWN', Ref, process, _, _} -> unknown;
-        {'DOWN', Owner, process, _, _} -> exit(normal)
-    after Timeout -> unknown
-    end;
-await(Outcome, _, _, _, _) -> Outcome.
+outcome({reply, {error, {bad_request, <<"expected {put, ", _/binary>>}}}, Node, Request) ->
+    {reply, paxos_kv_compat:serve(Node, Request)};
+outcome(unsent, _, _) -> unknown; % noproc may be about the process of the lease, not the server
+outcome(Outcome, _, _) -> Outcome.
 
 %% @doc Handles any message of the holder, and returns lost when another holder may acquire the key.
 -spec handle(term(), hold()) -> {ok, hold()} | {lost, erased | no_quorum | no_node | closed}.

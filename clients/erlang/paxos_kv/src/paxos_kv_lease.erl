@@ -57,7 +57,7 @@ start_link({Server, _} = Id) ->
         loop(Id, Clock, 0)
     end)}.
 
--spec loop(id(), atomics:atomics_ref(), non_neg_integer()) -> true.
+-spec loop(id(), atomics:atomics_ref(), non_neg_integer()) -> no_return().
 loop({{_, Node}, FailoverTimeout} = Id, Clock, Idle) ->
     Expiry = atomics:get(Clock, 1) + FailoverTimeout,
     receive
@@ -65,7 +65,9 @@ loop({{_, Node}, FailoverTimeout} = Id, Clock, Idle) ->
         %% The outcome queues behind a DOWN that arrived first, so it cannot renew the lease on a dead server.
         {SentAt, {reply, pong}} when Idle < ?MAX_IDLE_PINGS -> atomics:put(Clock, 1, SentAt), ?MODULE:loop(Id, Clock, Idle);
         {SentAt, unsent} when SentAt < Expiry, Idle < ?MAX_IDLE_PINGS -> ?MODULE:loop(Id, Clock, Idle);
-        _ -> ets:delete(?MODULE, Id)
+        Last ->
+            true = ets:delete(?MODULE, Id),
+            exit(case Last of {'DOWN', _, _, _, noproc} -> {shutdown, noproc}; _ -> normal end)
     after min(FailoverTimeout div 3, paxos_kv_retry:left(Expiry)) ->
         SentAt = paxos_kv_retry:deadline(0),
         self() ! {SentAt, paxos_kv_call:request({'PaxosKV.Cluster', Node}, ping, paxos_kv_retry:left(Expiry))},

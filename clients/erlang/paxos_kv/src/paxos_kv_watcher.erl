@@ -134,10 +134,10 @@ subscribe({_, Node} = Server, #state{what = What, call = Call} = S) ->
     %% A loss watch fails over after half of its lease, which leaves time to reach another node.
     FailoverTimeout = max(1, paxos_kv_lease:duration(Call) div case What of {lost, _, _} -> 2; _ -> 1 end),
     case paxos_kv_lease:join(Server, FailoverTimeout, timeout(S)) of
-        {ok, Lease} ->
+        {ok, {Ref, _} = Lease} ->
             Self = self(),
             Relay = spawn_link(fun() -> relay(Self) end),
-            case reason(paxos_kv_call:request(Server, request(What, Relay), timeout(S)), Node, Relay, S) of
+            case reason(paxos_kv_call:call(Server, request(What, Relay), {Ref, none}, timeout(S)), Node, Relay, S) of
                 ok -> {ok, S#state{source = {Relay, Lease}}};
                 Reason ->
                     _ = unsubscribe({Relay, Lease}),
@@ -163,7 +163,8 @@ reason({reply, ok}, _, Relay, #state{what = {lost, _, _}} = S) ->
     end;
 reason({reply, ok}, _, _, _) -> ok;
 reason({reply, {error, Reason}}, _, _, _) -> Reason;
-reason(unsent, Node, _, _) -> case lists:member(Node, [node() | nodes(connected)]) of true -> unknown_bucket; false -> no_node end;
+reason(unsent, Node, _, _) ->
+    case lists:member(Node, [node() | nodes(connected)]) of true -> unknown_bucket; false -> no_node end;
 reason(_, _, _, _) -> timeout.
 
 relay(To) -> receive Message -> To ! {self(), Message}, relay(To) end.
