@@ -20,6 +20,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/paxoskv/paxoskv/tests/ergosuite/starter"
 )
 
@@ -37,8 +39,11 @@ var racy = map[string]string{
 // A racy test runs racyRuns times, on one CPU, and passes if racyPasses of the runs do.
 const racyRuns, racyPasses = 7, 2
 
-// maxBusy limits the concurrent runs of the tests that use much CPU time, so that their timeouts of 2 s hold.
+// maxBusy limits the concurrent runs, so that the tests' timeouts of 2 s hold.
 const maxBusy = 4
+
+// heavy lists the tests that must do much work within such a timeout. Each runs alone.
+var heavy = []string{"TestNodeFragmentation", "TestSagaDist"}
 
 var (
 	only   = flag.String("run", "", "run only the tests that match this regular expression")
@@ -93,33 +98,37 @@ func run() error {
 	return report(runAll(binary, strings.Split(*starts, ","), tests))
 }
 
-// runAll runs the tests with each start function. Runs that mostly wait, for a timer or for their timeout, do not
-// count towards maxBusy.
+// runAll runs the tests with each start function.
 func runAll(binary string, starts []string, tests []test) (results []*result) {
 	var all sync.WaitGroup
-	busy := make(chan struct{}, maxBusy)
+	busy := semaphore.NewWeighted(maxBusy)
+	// launch starts a run once it has the slots. It frees them when the run ends, or after hold: a run that takes
+	// longer only waits for its timeout.
+	launch := func(slots int64, hold time.Duration, run func()) {
+		_ = busy.Acquire(context.Background(), slots) // fails only if the context ends
+		release := sync.OnceFunc(func() { busy.Release(slots) })
+		time.AfterFunc(hold, release)
+		all.Go(func() {
+			defer release()
+			run()
+		})
+	}
 	for _, start := range starts {
 		for _, t := range tests {
 			r := &result{test: t, start: start, runs: 1}
 			results = append(results, r)
 			switch {
 			case start == starter.Raw:
-				busy <- struct{}{} // staggers the starts
-				time.AfterFunc(100*time.Millisecond, func() { <-busy })
-				all.Go(func() { r.run(binary, 10*time.Second) })
+				launch(1, 100*time.Millisecond, func() { r.run(binary, 10*time.Second) })
 			case racy[t.name] != "":
 				r.runs = racyRuns
 				for range r.runs {
-					busy <- struct{}{}
-					time.AfterFunc(500*time.Millisecond, func() { <-busy })
-					all.Go(func() { r.run(binary, 25*time.Second, "GOMAXPROCS=1") })
+					launch(1, 500*time.Millisecond, func() { r.run(binary, 20*time.Second, "GOMAXPROCS=1") })
 				}
+			case slices.Contains(heavy, t.name):
+				launch(maxBusy, time.Minute, func() { r.run(binary, time.Minute) })
 			default:
-				busy <- struct{}{}
-				all.Go(func() {
-					r.run(binary, 2*time.Minute)
-					<-busy
-				})
+				launch(1, 3*time.Second, func() { r.run(binary, time.Minute) })
 			}
 		}
 	}
