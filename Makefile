@@ -5,12 +5,14 @@ SEEDS ?= 20000
 CHAOSTIME ?= 3m
 CHAOSFLAGS ?=
 FUZZTIME ?= 60s
+VERSION ?= $(shell git describe --tags --match "v*" --always --dirty)
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
-.PHONY: help test check check-rest race lint dialyzer nested api released vuln sim chaos chaosfaults chaosstarts explore fuzz bench bench-quick bench-erlang bench-parts million idle memory ci
+.PHONY: help test check check-rest race lint dialyzer nested adapters adapters-update release api released vuln sim chaos chaosfaults chaosstarts explore fuzz bench bench-quick bench-erlang bench-parts million idle memory ci
 
 help: ## this list
-	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 14
+	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
 
 # Most of the time goes into compiling and linking. So these are the packages whose tests say
 # most. Those that wait much come first, and eight run at a time: they wait while the others
@@ -46,6 +48,15 @@ dialyzer: ## dialyzer on the Erlang and Elixir clients; installs what is missing
 
 nested: ## the tests of the adapters and of bench/peers, which are modules of their own
 	set -e; for module in */*/go.mod; do (cd $${module%/go.mod}; $(GO) test -count=1 ./...); done
+
+adapters: ## whether the adapters build with the version of the store that "go get" fetches
+	./.ci/adapters check
+
+adapters-update: ## makes the adapters require COMMIT (default main)
+	./.ci/adapters update $(COMMIT)
+
+release: ## archives for PLATFORMS, with checksums, in bin/release
+	./.ci/release '$(VERSION)' $(PLATFORMS)
 
 released: api ## whether all that used a release works with this tree; needs the history of the repository, and Elixir
 	PAXOSKV_REQUIRE=history,erlang,elixir $(GO) test -count=1 -timeout 20m ./tests -run 'Release|Upgrade'

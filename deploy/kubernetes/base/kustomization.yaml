@@ -1,0 +1,8 @@
+# Three persistent members. docs/kubernetes.md has the procedures.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources: [service.yaml, statefulset.yaml, disruptionbudget.yaml]
+images:
+  - name: paxoskv
+    newName: registry.example/paxoskv   # your build of deploy/Dockerfile
+    newTag: v1

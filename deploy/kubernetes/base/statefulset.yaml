@@ -1,0 +1,65 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: kv, labels: {app: kv}}
+spec:
+  serviceName: kv
+  replicas: 3                     # see Scaling in docs/kubernetes.md before you change it
+  podManagementPolicy: Parallel   # no node is ready before a second one runs
+  selector: {matchLabels: {app: kv}}
+  template:
+    metadata: {labels: {app: kv}}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: kv}}}
+      containers:
+        - name: node
+          image: paxoskv
+          args:
+            - node1@$(PAXOSKV_HOST)
+            - --port=9100
+            - --discover=dns://node1@_kv._tcp.kv.$(NAMESPACE).svc.cluster.local
+            - --data-dir=/data
+            - --http=:8080
+            - --no-shell
+          env:   # "kubectl exec kv-0 -- /node COMMAND" uses these too
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: PAXOSKV_HOST, value: $(POD).kv.$(NAMESPACE).svc.cluster.local}
+            - {name: PAXOSKV_COOKIE, valueFrom: {secretKeyRef: {name: kv, key: cookie}}}
+            - {name: PAXOSKV_FORMER_COOKIE, valueFrom: {secretKeyRef: {name: kv, key: former, optional: true}}}
+            - {name: PAXOSKV_HTTP_TOKEN, valueFrom: {secretKeyRef: {name: kv, key: token}}}
+            - {name: GOMEMLIMIT, value: 900MiB}   # below the memory limit
+          ports:
+            - {name: kv, containerPort: 9100}
+            - {name: epmd, containerPort: 4369}
+            - {name: http, containerPort: 8080}
+          # All keys are in memory: see docs/limits.md for sizing. There is no CPU limit, because throttling delays votes.
+          resources:
+            requests: {cpu: 250m, memory: 1Gi}
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          # A node may take an hour to load its data, and be unresponsive for a minute. Restarting busy nodes
+          # could cost the quorum.
+          startupProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 2, failureThreshold: 1800}
+          livenessProbe: {httpGet: {path: /livez, port: http}, timeoutSeconds: 10, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: http}, timeoutSeconds: 5, periodSeconds: 5}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}
