@@ -266,8 +266,14 @@ func TestClusterContinuesAfterStoreIsStoppedFromWithin(t *testing.T) {
 	t.Parallel()
 	c := paxoskvtest.Start(t, 3)
 	put(t, c.Store(0), "k", 7)
-	for i, stop := range []func() error{c.Store(0).Close, func() error { return c.Node(1).ApplicationStop(app.Name) }} {
+	stopApplication := func() error { // ergo's ApplicationStop has a data race
+		info, err := c.Node(1).ApplicationInfo(app.Name)
+		require.NoError(t, err)
+		return c.Node(1).ProcessByPid(info.PID).Exit("normal")
+	}
+	for i, stop := range []func() error{c.Store(0).Close, stopApplication} {
 		require.NoError(t, stop())
+		expect.Receive(t, "the store stops", c.Store(i).Done())
 		c.Partition(2)
 		c.Heal()
 		c.Restart(i)

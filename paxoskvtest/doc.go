@@ -23,9 +23,9 @@
 // from the Context of one of the node's processes, as that of a pauseuntil.Child is. With any other
 // context they use the program's oldest running store, which may belong to another test.
 //
-// ergo has two limits in a program with several nodes. It sends node.EventNetwork only on the node that
-// started last. And the race detector may report a race within ergo if a message or exit signal reaches
-// one of the application's processes while that process exits.
+// ergo has two limits here. It sends node.EventNetwork only on the program's newest node.
+// And the race detector may report a race within ergo if a message or exit signal reaches
+// one of the application's processes while that process exits, or if the test calls ApplicationStop.
 //
 // # Erlang nodes
 //
