@@ -334,3 +334,12 @@ func TestLostProxyIsNotAnExit(t *testing.T) {
 	w.down(w.asked[0], "noproxy")
 	require.Zero(t, w.downs())
 }
+
+// The references of an earlier monitor process have the same numbers.
+func TestForeignReferenceMatchesNoMonitor(t *testing.T) {
+	m, earlier := monitors{self: etf.Pid{ID: 1001}, last: 1 << refWordBits}, monitors{self: etf.Pid{ID: 1000}, last: 1 << refWordBits}
+	own := m.ref()
+	require.Equal(t, m.last, m.numberOf(own))
+	require.Zero(t, m.numberOf(earlier.ref()))
+	require.Zero(t, m.numberOf(etf.Ref{}))
+}

@@ -23,7 +23,7 @@ type monitors struct {
 	core   monitorRouter
 	self   etf.Pid
 	last   uint64
-	onDown map[etf.Ref]func(reason string)
+	onDown map[uint64]func(reason string) // by the number of the reference
 	// queue is set if requests to other nodes may block. It queues the request for a monitor; see peers.Set.Run.
 	queue func(node string, ref etf.Ref, request func()) bool
 	// queued has the node of each monitor that was created through queue.
@@ -41,8 +41,21 @@ const (
 // node.
 func (m *monitors) ref() etf.Ref {
 	m.last++
+	return m.refOf(m.last)
+}
+
+// numberOf is the inverse of refOf. It returns 0, which no monitor has, for any other reference.
+func (m *monitors) numberOf(ref etf.Ref) uint64 {
+	if n := uint64(ref.ID[1])<<refWordBits | uint64(ref.ID[0]); ref == m.refOf(n) {
+		return n
+	}
+	return 0
+}
+
+// refOf returns the reference with the number n.
+func (m *monitors) refOf(n uint64) etf.Ref {
 	return etf.Ref{Node: m.self.Node, Creation: m.self.Creation,
-		ID: [5]uint32{uint32(m.last % (1 << refWordBits)), uint32(m.last >> refWordBits), uint32(m.self.ID) | refMark}}
+		ID: [5]uint32{uint32(n % (1 << refWordBits)), uint32(n >> refWordBits), uint32(m.self.ID) | refMark}}
 }
 
 // process monitors a process. end is called once, with the exit reason or an inconclusive one. If the monitor cannot
@@ -66,7 +79,7 @@ func (m *monitors) create(node string, end func(string), request func(etf.Ref) e
 		m.queued[ref] = node
 	}
 	if created {
-		m.onDown[ref] = end
+		m.onDown[m.numberOf(ref)] = end
 	}
 	return ref, created
 }
@@ -84,10 +97,10 @@ func (m *monitors) queueRequests(p gen.Process, all *peers.Set) {
 
 // drop removes a monitor, unless it has fired.
 func (m *monitors) drop(ref etf.Ref) {
-	if _, stands := m.onDown[ref]; !stands {
+	if _, stands := m.onDown[m.numberOf(ref)]; !stands {
 		return
 	}
-	delete(m.onDown, ref)
+	delete(m.onDown, m.numberOf(ref))
 	if node, queued := m.queued[ref]; queued {
 		delete(m.queued, ref)
 		m.queue(node, ref, func() { _ = m.core.RouteDemonitor(m.self, ref) })
@@ -97,8 +110,8 @@ func (m *monitors) drop(ref etf.Ref) {
 }
 
 func (m *monitors) down(d gen.MessageDown) {
-	end := m.onDown[d.Ref]
-	delete(m.onDown, d.Ref)
+	end := m.onDown[m.numberOf(d.Ref)]
+	delete(m.onDown, m.numberOf(d.Ref))
 	delete(m.queued, d.Ref)
 	if end != nil {
 		end(d.Reason)
