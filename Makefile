@@ -9,7 +9,7 @@ VERSION ?= $(shell git describe --tags --match "v*" --always --dirty)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
-.PHONY: help test check check-rest race lint dialyzer nested adapters adapters-update release api released vuln sim chaos chaosfaults chaosstarts explore fuzz bench bench-quick bench-erlang bench-parts million idle memory ci
+.PHONY: help test check check-rest race lint dialyzer nested ergosuite adapters adapters-update release api released vuln sim chaos chaosfaults chaosstarts explore fuzz bench bench-quick bench-erlang bench-parts million idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -57,6 +57,9 @@ adapters-update: ## makes the adapters require COMMIT (default main)
 
 release: ## archives for PLATFORMS, with checksums, in bin/release
 	./.ci/release '$(VERSION)' $(PLATFORMS)
+
+ergosuite: ## ergo's own multi-node tests with each start function; needs network namespaces
+	$(GO) run -ldflags=-w ./tests/ergosuite
 
 released: api ## whether all that used a release works with this tree; needs the history of the repository, and Elixir
 	PAXOSKV_REQUIRE=history,erlang,elixir $(GO) test -count=1 -timeout 20m ./tests -run 'Release|Upgrade'

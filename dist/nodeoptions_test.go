@@ -389,9 +389,11 @@ func TestNetworkMethodsWorkOrAreRefused(t *testing.T) {
 			require.NoError(t, n.Connect(name))
 			require.Equal(t, []string{name}, n.Nodes())
 			require.Empty(t, n.NodesIndirect())
+			require.NoError(t, wireOf(peer).Wait(t.Context(), n.Name()))
 			require.NoError(t, n.Disconnect(name))
 			require.Empty(t, n.Nodes())
 			require.True(t, n.RemoveStaticRoute(name))
+			expect.Eventually(t, "the peer to notice", func() bool { return len(peer.Nodes()) == 0 })
 		}
 
 		require.NoError(t, peer.Connect(n.Name()))

@@ -181,7 +181,7 @@ func TestMonitorNodeConnectsAndReportsDown(t *testing.T) {
 	})
 }
 
-// On ergo's own network stack this ends with "concurrent map writes".
+// On ergo's own network stack this can end with "concurrent map writes".
 func TestConcurrentMonitorsOnUnreachableNodes(t *testing.T) {
 	parts.Long(t)
 	a := spawnActor(t, new(directory).start(t, startWith(dist.Options{DropIn: true}), node.Options{}))

@@ -30,6 +30,7 @@ const multiNodeCount = 35
 
 // racy lists the tests that have a race inside ergo, and so fail now and then on any network stack.
 var racy = map[string]string{
+	"TestNodeResolveExtra": "the test reconnects before the peer may have noticed the disconnection",
 	"TestRaftAppend":       "gen.Raft records a request only after sending it",
 	"TestRaftGet":          "gen.Raft records a request only after sending it",
 	"TestRaftLeader":       "gen.Raft's election can stall, or exclude the highest serial",
