@@ -39,6 +39,10 @@ var budgets = []budget{
 	{"such puts/s, 64 clients", manyTied, rate, nil, 30_000, false},
 	{"erasure after the end of the process, p50 in us", oneErase, p50, &oneErase, 2, false},
 	{"such puts with their erasures/s, 64 clients", manyErase, rate, nil, 30_000, false},
+	{"swap, 1 client, p50 in us", oneSwap, p50, &onePut, 1.3, false},
+	{"increments of one key/s, 60 clients", manyIncrements, rate, &manyIncrements, 1, false},
+	{"the least that a node made of them, in equal shares", manyIncrements, share, nil, 0.5, false},
+	{"growth of memory during a million updates, MB", manyUpdates, growth, nil, 1, false},
 	{"10,000 names at once from an Erlang node, s", bootNames, seconds, nil, 3, false},
 	{"of them in an error", bootNames, failed, nil, 0, false},
 	{"20,000 keys end with their node, s", someOrphans, seconds, nil, 0.3, false},
@@ -60,15 +64,31 @@ var budgets = []budget{
 
 // stores returns the names of the measured store and of its reference.
 func (b budget) stores() (own, other string) {
-	if b.disk {
+	switch {
+	case b.disk:
 		return oursDisk, "etcd on disk"
+	case b.of.operation == swap:
+		return ours, ours
+	case b.of.operation == increment:
+		return ours, "etcd on tmpfs"
 	}
 	return ours, floorName
 }
 
+// reference describes what a relative budget is a multiple of.
+func (b budget) reference() string {
+	switch _, other := b.stores(); other {
+	case floorName:
+		return "the floor"
+	case ours:
+		return "a put"
+	}
+	return "etcd"
+}
+
 // better reports whether a is a better value of the metric than b.
 func better(metric int, a, b float64) bool {
-	if metric == rate {
+	if metric == rate || metric == share {
 		return a > b
 	}
 	return a < b

@@ -26,7 +26,7 @@ var (
 	aMillion    = scenario{copied, 1_000_000, atOnce, here}
 )
 
-var crowds = []scenario{bootNames, someOrphans, manyOrphans, fiveOrphans, firstPut, aMillion}
+var crowds = []scenario{bootNames, someOrphans, manyOrphans, fiveOrphans, firstPut, aMillion, manyUpdates}
 
 func crowdKey(i int) string { return fmt.Sprint("crowd/", i) }
 

@@ -28,7 +28,7 @@ const (
 )
 
 // operations lists the operations that have a table each. The last two leave tied keys behind, so they run last.
-var operations = []string{put, read, local, contended, erase, sharing, tied}
+var operations = []string{put, read, local, contended, swap, increment, erase, sharing, tied}
 
 // A load is the closed-loop workload of one node: for a fixed duration, each client starts an operation when its
 // previous one returns.
@@ -160,6 +160,8 @@ func (l load) client(ctx context.Context, n node, number, c int) (step, error) {
 			_, err := n.Put(ctx, k, value)
 			return timed(times, began, 1, err)
 		}, nil
+	case swap, increment:
+		return l.swapStep(ctx, n.(swappingNode), key(0), value)
 	case erase:
 		return func(i int, times histogram) error {
 			k := key(i)

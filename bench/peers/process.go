@@ -32,7 +32,7 @@ type order struct {
 	Puts time.Duration
 	// Lead makes the node wait until it is elected, and Resign makes it step down.
 	Lead, Resign bool
-	Call         string // the name of a method of node
+	Call         string // the name of a method of node, or "Heap"
 	Key          string
 	With         string // its value
 }
@@ -42,6 +42,7 @@ type answer struct {
 	Value    string
 	Leads    bool
 	Measured measured
+	Heap     uint64      // the result of liveHeap
 	Acks     []time.Time // the acknowledgement times of Puts
 	At       time.Time   // when the node was elected or resigned
 }
@@ -102,6 +103,8 @@ func (o order) follow(n node, number int) (a answer) {
 		a.Value, err = n.Get(ctx, o.Key)
 	case o.Call == "Local":
 		a.Value, err = n.Local(ctx, o.Key)
+	case o.Call == "Heap":
+		a.Heap = liveHeap()
 	case o.Call == "Erase":
 		err = n.Erase(ctx, o.Key)
 	}

@@ -97,11 +97,11 @@ func (s summary) Budgets() string {
 		}
 		measured, times := short(value), ""
 		if budget.floor != nil {
-			times = map[bool]string{false: "× the floor", true: "× etcd"}[budget.disk]
+			times = "× " + budget.reference()
 			measured = fmt.Sprintf("%s, %s%s", short(value), short(got), times)
 		}
 		limit, verdict := "at most", "met"
-		if budget.metric == rate {
+		if better(budget.metric, 1, 0) {
 			limit = "at least"
 		}
 		if better(budget.metric, budget.limit, got) {
@@ -152,7 +152,7 @@ func (s summary) Tables() string {
 func (s summary) crowdRow(b *strings.Builder, of scenario, c contender) {
 	value := func(metric int) float64 { return s.results.value(c.name, of, metric) }
 	took := short(value(seconds))
-	if of.operation != filled && of.operation != copied && value(seconds) >= s.most.Seconds() {
+	if of.operation != filled && of.operation != copied && of.operation != updated && value(seconds) >= s.most.Seconds() {
 		took = "over " + short(s.most.Seconds())
 	}
 	if value(p50) > 0 {
@@ -200,7 +200,7 @@ func (s summary) cutRow(b *strings.Builder, of scenario, c contender) {
 
 func (s summary) row(b *strings.Builder, of scenario, c contender) {
 	if s.results.value(c.name, of, p50) == 0 {
-		if of.floor() != of && c.untied != "" && c.name != floorName {
+		if (of.operation == sharing || of.operation == tied) && c.untied != "" && c.name != floorName {
 			fmt.Fprintf(b, "| %d, %s | %s | %s |\n", of.clients, of.at, c.name, c.untied)
 		}
 		return // not measured

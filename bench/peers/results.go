@@ -24,7 +24,9 @@ const (
 	failed             // the number of failed calls in a bulk operation
 	p50ms              // p50 in milliseconds, for slow scenarios
 	longest            // in milliseconds; in a fault scenario, the longest interval without a put
-	byPlace            // the same interval per position, starting with the first of five; for locks, each node's share
+	share              // the operations of the least successful node, as a fraction of an equal share
+	growth             // of the live heaps of all nodes, in MB
+	byPlace            // the interval of longest per position, starting with the first of five; for locks, each node's share
 	metrics     = byPlace + 5
 )
 

@@ -78,6 +78,10 @@ func scenarios() (all []scenario) {
 		switch o {
 		case contended:
 			all = append(all, scenario{o, nodes, spread, here}, scenario{o, 63, spread, here})
+		case swap:
+			all = append(all, oneSwap, scenario{o, 1, atFollower, here}, scenario{o, 64, spread, here})
+		case increment:
+			all = append(all, manyIncrements)
 		case sharing, tied:
 			all = append(all, scenario{o, 1, atLeader, here}, scenario{o, 64, atLeader, here})
 		default:
@@ -88,9 +92,10 @@ func scenarios() (all []scenario) {
 	return all
 }
 
-// floor returns the baseline scenario for s. It can differ from s, because the baseline has no ties.
+// floor returns the baseline scenario for s. It can differ from s, because the baseline has no ties
+// or swaps.
 func (s scenario) floor() scenario {
-	if s.operation == sharing || s.operation == tied {
+	if s.operation == sharing || s.operation == tied || s.operation == swap {
 		s.operation = put
 	}
 	return s
@@ -116,6 +121,8 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 		return c.registerNames(s.clients, o.most)
 	case s.operation == filled:
 		return c.fillKeys(s.clients)
+	case s.operation == updated:
+		return c.updateOften(s.clients)
 	case s.operation == copied:
 		return c.copyKeys(s.clients)
 	case s.operation == ended, s.operation == lost:
@@ -145,6 +152,9 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 	}
 	if s.operation == contended {
 		f[rate] = 0 // the rate is fixed by the clock
+	}
+	if s.operation == increment && err == nil {
+		f[share], err = c.checkIncrements(orders[0].Load.Name, all)
 	}
 	return f, err
 }

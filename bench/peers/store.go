@@ -79,6 +79,10 @@ func (c contender) does(s scenario) bool {
 		return c.name == ours
 	case s.operation == names:
 		return c.names != ""
+	case s.operation == swap, s.operation == increment:
+		return c.start != nil && !c.unchecked
+	case s.operation == updated:
+		return c.name == ours
 	case s.operation == filled, s.operation == copied, s.over != here && s.at != inPart && s != farPut && s != farPuts:
 		return c.name == ours
 	case s.over != here:

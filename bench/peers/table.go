@@ -2,7 +2,7 @@ package main
 
 import "sync"
 
-// A table is the write-once state machine of the baseline and of hashicorp/raft: the first value of a key wins.
+// A table is the state machine of the baseline and of hashicorp/raft: the first value of a key wins.
 type table struct {
 	mu     sync.Mutex
 	values map[string]string
@@ -13,6 +13,9 @@ const (
 	cmdPut   = 'P'
 	cmdGet   = 'G'
 	cmdErase = 'E'
+	// The value of cmdSwap is the expected value, followed by a new one of the same length.
+	cmdSwap      = 'S'
+	cmdIncrement = 'I'
 )
 
 // command encodes the opcode, the key length, the key and the value.
@@ -30,6 +33,10 @@ func (t *table) apply(c []byte) string {
 	switch {
 	case c[0] == cmdPut && !found:
 		t.values[string(key)] = string(value)
+	case c[0] == cmdSwap && held == string(value[:len(value)/2]):
+		t.values[string(key)] = string(value[len(value)/2:])
+	case c[0] == cmdIncrement:
+		t.values[string(key)] = successor(held)
 	case c[0] == cmdErase:
 		delete(t.values, string(key))
 	}
