@@ -15,9 +15,11 @@ func swapRuns() []*Run {
 	runs := []*Run{
 		{Name: "swaps-4", What: "three ballots of swaps, deletes, puts and erasures; collects", MinStates: 115000,
 			Ballots: 4, Ops: "wdWDpe", Collect: true},
-		{Name: "swaps-read", What: "three ballots of swaps and gets; queries", MinStates: 103000,
+		{Name: "swaps-read", What: "three ballots of swaps and gets; queries", Long: true, MinStates: 103000,
 			Ballots: 4, Ops: "wWg", Read: true},
-		{Name: "swaps-fast", What: "three ballots of swaps and deletes, fast or not", Long: true, MinStates: 1025000,
+		{Name: "swaps-fast-3", What: "two ballots of swaps and deletes, fast or not; queries", MinStates: 60000,
+			Ballots: 3, Ops: "wWd", Fast: 0b1100, Read: true},
+		{Name: "swaps-fast-4", What: "three ballots of swaps and deletes, fast or not", Long: true, MinStates: 1025000,
 			Ballots: 4, Ops: "wWd", Fast: 0b11100},
 		{Name: "swap-retry", What: "a swap, any operation, that swap again; collects", MinStates: 23000,
 			Ballots: 4, Ops: "wWdpe", OpsAt: map[int]string{2: "W", 4: "W"}, Collect: true, RetryOf: [maxBallots + 1]int{4: 2}},
