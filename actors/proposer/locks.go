@@ -36,7 +36,7 @@ func (st *state) register(caller request.Caller, b *bucket.Bucket, r request.Reg
 		})
 	}
 	enc := caller.EncodingFor(r.PID)
-	replyLater(caller, r, func(ctx context.Context) etf.Term {
+	st.replyLater(caller, r, func(ctx context.Context) etf.Term {
 		kept, err := bucket.RegisterWith(ctx, b, r.Name, r.PID, c.Policy, func(other etf.Pid) {
 			deliver(b.Store(), r.PID, enc, r.Conflict(b.Name(), other))
 		})
@@ -70,9 +70,8 @@ func (st *state) claim(caller request.Caller, b *bucket.Bucket, r request.Reques
 			st.claims.inbox.Post(p)
 		}
 	}
-	go func() {
+	st.workers.run(func() {
 		defer st.claims.end(p)
-		growStack(0)
 		ctx, cancel := r.Context(ctx)
 		defer cancel()
 		if err := replaced.await(ctx); err != nil {
@@ -81,7 +80,7 @@ func (st *state) claim(caller request.Caller, b *bucket.Bucket, r request.Reques
 			return
 		}
 		st.runClaim(ctx, caller, b, key, c, run)
-	}()
+	})
 	return nil
 }
 
@@ -124,12 +123,12 @@ func (st *state) unlock(caller request.Caller, b *bucket.Bucket, r request.Unloc
 		return b.Release(ctx, r.Query.Key, rev, r.Query.Policy)
 	}
 	if !r.Rev.IsZero() {
-		replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(release(ctx, r.Rev)) })
+		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(release(ctx, r.Rev)) })
 		return nil
 	}
 	holder := cmp.Or(r.Holder, caller.PID())
 	canceled := st.claims.cancel(claimID{key, holder})
-	replyLater(caller, r, func(ctx context.Context) etf.Term {
+	st.replyLater(caller, r, func(ctx context.Context) etf.Term {
 		if err := canceled.await(ctx); err != nil {
 			return request.Error(status.Indeterminate(err))
 		}

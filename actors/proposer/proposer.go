@@ -33,9 +33,10 @@ import (
 type server struct{ ergoext.Server }
 
 type state struct {
-	bucket *bucket.Bucket
-	order  bucket.PutOrder
-	claims claims
+	workers workers
+	bucket  *bucket.Bucket
+	order   bucket.PutOrder
+	claims  claims
 }
 
 // New returns the behaviour of the actor, which is started with the bucket's name.
@@ -50,7 +51,7 @@ func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	if err != nil {
 		return err
 	}
-	p.State = &state{bucket: b, claims: claims{actor: p, store: b.Store(), inbox: ergoext.NewInbox[*pendingClaim](p), monitored: make(map[etf.Ref]*pendingClaim)}}
+	p.State = &state{workers: make(workers), bucket: b, claims: claims{actor: p, store: b.Store(), inbox: ergoext.NewInbox[*pendingClaim](p), monitored: make(map[etf.Ref]*pendingClaim)}}
 	return nil
 }
 
@@ -98,11 +99,11 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	case request.Renew:
 		renew(caller, b, r)
 	case request.Release:
-		replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(bucket.Release(ctx, b, r.Query, r.Rev)) })
+		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(bucket.Release(ctx, b, r.Query, r.Rev)) })
 	case request.Empty:
-		replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(empty(ctx, b, r.Generation)) })
+		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(empty(ctx, b, r.Generation)) })
 	case request.Generation:
-		replyLater(caller, r, func(ctx context.Context) etf.Term { return r.Reply(b.Generation(ctx)) })
+		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return r.Reply(b.Generation(ctx)) })
 	case request.BallotClock:
 		return r.Reply(b.Store()), gen.ServerStatusOK
 	case request.Lock:
@@ -112,7 +113,7 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	case request.Register:
 		err = st.register(caller, b, r)
 	case request.Unregister:
-		replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(unregister(ctx, b, r)) })
+		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(unregister(ctx, b, r)) })
 	default:
 		err = request.Unserved(r)
 	}
@@ -134,27 +135,17 @@ func (st *state) put(caller request.Caller, b *bucket.Bucket, r request.Put) {
 	if put.Done() {
 		finish()
 	} else {
-		go finish()
+		st.workers.run(finish)
 	}
 }
 
 // replyLater calls serve in a goroutine, with the request's timeout, and sends its result to the caller.
-func replyLater(caller request.Caller, r request.Request, serve func(context.Context) etf.Term) {
+func (st *state) replyLater(caller request.Caller, r request.Request, serve func(context.Context) etf.Term) {
 	ctx, cancel := r.Context(context.Background())
-	go func() {
+	st.workers.run(func() {
 		defer cancel()
-		growStack(0)
 		caller.Reply(serve(ctx), 0)
-	}()
-}
-
-// growStack grows the stack of a new goroutine to 8 KiB at once. A request would otherwise outgrow it twice, and each
-// copy costs time for every frame.
-//
-//go:noinline
-func growStack(i int) byte {
-	var frame [5 << 10]byte
-	return frame[i]
+	})
 }
 
 // empty erases one generation of a bucket, or the current one if generation is zero.

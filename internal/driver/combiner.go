@@ -29,10 +29,11 @@ type combiner struct {
 	calls, wantCalls int
 	yielder          *batch
 	// noYieldUntil is when yielding resumes, by status.Monotonic. backoff is the length of that pause as a multiple of
-	// the slow yield that caused it. Only the combining goroutine uses these fields and the following ones.
+	// the slow yield that caused it.
 	noYieldUntil, backoff time.Duration
-	ticks                 tickSchedule
-	pacing                pacing
+	// Only the combining goroutine uses the following fields.
+	ticks  tickSchedule
+	pacing pacing
 }
 
 // An input is a new call, a slice of received messages, or a function that runs with Driver.mu held. The zero input
@@ -63,6 +64,16 @@ const (
 
 // underLoad reports whether enough requests are in flight for yielding to pay off.
 func (d *Driver) underLoad() bool { return d.inFlightBytes.Load() > yieldThreshold*callBytes }
+
+// shouldYield reports whether the node is under load, and recent yields were fast.
+func (d *Driver) shouldYield() bool {
+	if !d.underLoad() {
+		return false
+	}
+	d.combiner.mu.Lock()
+	defer d.combiner.mu.Unlock()
+	return status.Monotonic() >= d.combiner.noYieldUntil
+}
 
 // batchTarget returns how many requests to batch into one frame: none under low load, otherwise half of those in
 // flight. If all were sent together, this node and its peers would alternate, each idle while the other works.

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -83,6 +84,9 @@ func (l *link) close() {
 func (l *link) run() {
 	var batch []delivery
 	for range l.wake {
+		if yields := l.set.config.ShouldYield; yields != nil && yields() {
+			runtime.Gosched() // one frame from a member completes several requests, whose replies then share a write
+		}
 		l.mu.Lock()
 		batch, l.queue = l.queue, batch
 		batchBytes := l.bytes
