@@ -63,7 +63,7 @@ t_concurrent_registrations_are_limited(Peers) ->
     Self = self(),
     true = erlang:suspend_process(Store),
     Named = [spawn(fun() ->
-        Self ! paxos_kv_names:register({many, N}, self()),
+        Self ! paxos_kv_names:register({many, N}, self(), 50000),
         receive stop -> ok end
     end) || N <- lists:seq(1, 1000)],
     Asked = fun() -> erpc:call(Used, fun() -> element(2, process_info(whereis('PaxosKV.Proposer'), message_queue_len)) end) end,
