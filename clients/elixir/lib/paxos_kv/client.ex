@@ -2,8 +2,8 @@ defmodule PaxosKV.Client do
   @moduledoc """
   Elixir client for PaxosKV, a leaderless, linearizable key-value store for cluster coordination.
 
-  Keys are write-once: the first value wins on all nodes. A key is permanent unless it is tied to
-  a process, a node, another key or a deadline.
+  The first put of a key wins on all nodes. A key is permanent unless it is mutable, or tied to a
+  process, a node, another key or a deadline. Those keys can change: see `update/3` and `swap/4`.
 
       iex> PaxosKV.Client.put(:color, :red)
       {:ok, :red}
@@ -46,7 +46,9 @@ defmodule PaxosKV.Client do
     * `:too_large` - the key, the value or its ties exceed a limit of the store
     * `:unknown_bucket` - the store has no such bucket
     * `:busy`, `:closed` - the store is overloaded or stopping; retry later
-    * `:refused` - the store rejects a resize, a release or an empty; see those functions
+    * `:refused` - the store rejects a change, a resize, a release or an empty; see those functions
+    * `{:changed, value, rev}` - the key has another entry than `swap/4` or `delete/3` expected
+    * `:erased` - the tenure is over, so `renew/4` or `set_lock/3` changed nothing
     * `:locked` - another process holds the key, and `try_lock/2` does not wait
     * `:never_free` - waiting for the lock cannot succeed; see `lock/2`
     * `:no_connection` - the store cannot connect to the given node
@@ -66,7 +68,8 @@ defmodule PaxosKV.Client do
     * `:no_quorum` - the behaviour without a quorum: `:retry` until the timeout (default),
       `:return` the error immediately, or `:fail`, which exits
 
-  `put/3` accepts ties. The key is erased as soon as one of them fails:
+  `put/3` and `swap/4` accept `mutable: true`, which lets a key without ties change, and ties.
+  The key is erased as soon as one of them fails:
 
     * `:pid` - the process exits; this option and the next two may be repeated
     * `:node` - the node stops or disconnects
@@ -83,6 +86,8 @@ defmodule PaxosKV.Client do
     * `:rev` - if `true`, the result is `{:ok, value, rev}`. The revs of a key increase, so a rev
       is a fencing token: send it with every write to the protected resource, and have the
       resource reject lower revs. The `!` variants do not accept this option.
+    * `:since` - like `:rev`, and appends the first rev of the tenure, which is the fencing token
+      of a holder that swaps or renews its entry. `swap/4`, `delete/3` and `renew/4` accept it too.
 
   Puts accept:
 
@@ -124,6 +129,8 @@ defmodule PaxosKV.Client do
           | {:stale, boolean}
           | {:rev, boolean}
           | {:created, boolean}
+          | {:mutable, boolean}
+          | {:since, boolean}
           | {:value, value}
           | {:entries, boolean}
           | {:prefix, term}
@@ -157,6 +164,8 @@ defmodule PaxosKV.Client do
           | :too_large
           | :locked
           | :never_free
+          | :erased
+          | :changed
           | :no_connection
           | :not_started
           | {:bad_request, binary}
@@ -220,9 +229,73 @@ defmodule PaxosKV.Client do
       iex> PaxosKV.Client.put(:leader, self(), pid: self()) == {:ok, self()}
       true
   """
-  @spec put(key, value, options) ::
-          {:ok, value} | {:ok, value, rev} | {:ok, value, rev, boolean} | {:error, reason}
+  @spec put(key, value, options) :: :paxos_kv.answer(value)
   def put(key, value, options \\ []), do: :paxos_kv.put(key, value, to_erlang(options))
+
+  @doc """
+  Replaces the value of `key` if its entry still has `rev`.
+
+      iex> {:ok, :red, rev} = PaxosKV.Client.put(:light, :red, pid: self(), rev: true)
+      iex> {:ok, :green, next} = PaxosKV.Client.swap(:light, rev, :green)
+      iex> PaxosKV.Client.swap(:light, rev, :amber) == {:error, {:changed, :green, next}}
+      true
+
+  After `{:changed, value, rev}` or `:not_found`, the call has had no effect. The error is
+  `:refused` if the key is permanent, or a node is too old for swaps; `why: true` adds the cause.
+
+  Without tie options the ties stay; `:until` or `:mutable` alone replaces the deadline; any other
+  tie replaces all. With the same ties and no earlier deadline the tenure continues: the holder
+  keeps the key, and the first rev of the tenure as its fencing token.
+  """
+  @spec swap(key, rev, value, options) :: :paxos_kv.changed()
+  def swap(key, rev, value, options \\ []) do
+    :paxos_kv.swap(key, rev, value, to_erlang(options))
+  end
+
+  @doc """
+  Erases `key` if its entry still has `rev`, and notifies its holder. The errors are those of
+  `swap/4`.
+
+      iex> {:ok, 1, rev} = PaxosKV.Client.put(:draft, 1, mutable: true, rev: true)
+      iex> PaxosKV.Client.delete(:draft, rev)
+      :ok
+      iex> PaxosKV.Client.delete(:draft, rev)
+      {:error, :not_found}
+  """
+  @spec delete(key, rev, options) :: :ok | :paxos_kv.changed()
+  def delete(key, rev, options \\ []), do: :paxos_kv.delete(key, rev, options)
+
+  @doc """
+  Extends the deadline of `key`. It never shortens, so it is safe to repeat. `rev` is any rev of
+  the tenure, and the error is `:erased` if that is over.
+
+      iex> until = DateTime.add(DateTime.utc_now(), 60)
+      iex> {:ok, :me, rev} = PaxosKV.Client.put(:lease, :me, pid: self(), until: until, rev: true)
+      iex> {:ok, :me, renewed} = PaxosKV.Client.renew(:lease, rev, DateTime.add(until, 60))
+      iex> PaxosKV.Client.get(:lease, since: true) == {:ok, :me, renewed, rev}
+      true
+  """
+  @spec renew(key, rev, DateTime.t() | integer, options) :: :paxos_kv.changed()
+  def renew(key, rev, until, options \\ []) do
+    [until: milliseconds] = to_erlang(until: until)
+    :paxos_kv.renew(key, rev, milliseconds, options)
+  end
+
+  @doc """
+  Atomically replaces the value of `key` with the result of `change`, which gets the result of
+  `get/2`. A missing key is created as mutable.
+
+      iex> {:ok, 1, _} = PaxosKV.Client.update(:visits, fn {:error, :not_found} -> 1 end)
+      iex> PaxosKV.Client.update!(:visits, fn {:ok, n} -> n + 1 end)
+      2
+      iex> {:ok, 20, rev} = PaxosKV.Client.update(:visits, fn {:ok, n} -> 10 * n end)
+      iex> PaxosKV.Client.delete(:visits, rev)
+      :ok
+
+  `change` runs in the caller, and again after each conflict. If it raises, nothing changes.
+  """
+  @spec update(key, :paxos_kv.change(), options) :: :paxos_kv.changed()
+  def update(key, change, options \\ []), do: :paxos_kv.update(key, change, options)
 
   @doc """
   Erases a tied key on request, although its ties still hold.
@@ -247,7 +320,7 @@ defmodule PaxosKV.Client do
       iex> PaxosKV.Client.get("nobody has put this", default: 0)
       {:ok, 0}
   """
-  @spec get(key, options) :: {:ok, value} | {:ok, value, rev} | {:error, reason}
+  @spec get(key, options) :: :paxos_kv.answer(value)
   def get(key, options \\ []), do: :paxos_kv.get(key, to_erlang(options))
 
   @doc """
@@ -456,7 +529,7 @@ defmodule PaxosKV.Client do
   @doc """
   Notifies the calling process when it may have lost a tied key.
 
-  It sends one message, `{:paxos_kv, watch, {:lost, key, rev, reason}}`, as soon as the entry with
+  It sends one message, `{:paxos_kv, watch, {:lost, key, rev, reason}}`, as soon as the tenure of
   this rev cannot be confirmed as live. The reasons are:
 
     * `:erased` - the entry was erased
@@ -531,6 +604,18 @@ defmodule PaxosKV.Client do
   def unlock(lock, timeout \\ 5000), do: :paxos_kv.unlock(lock, timeout)
 
   @doc """
+  Changes the value of a held lock's key. The lock and its fencing token stay. The error is
+  `:erased` if the lock is not held.
+
+      iex> {:ok, lock} = PaxosKV.Client.lock(:primary, value: :starting)
+      iex> {:ok, :ready, _} = PaxosKV.Client.set_lock(lock, :ready)
+      iex> PaxosKV.Client.unlock(lock)
+      :ok
+  """
+  @spec set_lock(lock, value, timeout) :: :paxos_kv.changed()
+  def set_lock(lock, value, timeout \\ 5000), do: :paxos_kv.set_lock(lock, value, timeout)
+
+  @doc """
   Runs `fun` once in the cluster, for example to initialize a database, and returns its result to
   every caller. The result is stored permanently under `key`.
 
@@ -593,6 +678,21 @@ defmodule PaxosKV.Client do
   @doc "Like `put/3`, but returns the value or raises `PaxosKV.Client.Error`."
   @spec put!(key, value, options) :: value
   def put!(key, value, options \\ []), do: put(key, value, options) |> ok!("put", key)
+
+  @doc "Like `update/3`, but returns the value or raises `PaxosKV.Client.Error`."
+  @spec update!(key, :paxos_kv.change(), options) :: value
+  def update!(key, change, options \\ []) do
+    case update(key, change, Keyword.put(options, :why, true)) do
+      {:ok, value, _rev} ->
+        value
+
+      {:error, {reason, why}} when reason != :bad_request ->
+        raise Error, reason: reason, why: why, call: "update #{inspect(key, limit: 20)}"
+
+      error ->
+        ok!(error, "update", key)
+    end
+  end
 
   @doc "Like `get/2`, but returns the value or raises `PaxosKV.Client.Error`."
   @spec get!(key, options) :: value

@@ -1,9 +1,9 @@
 %% @doc Erlang client for PaxosKV, a leaderless, linearizable key-value store for cluster
 %% coordination.
 %%
-%% Keys are write-once: the first value wins. A key can be tied to a process, a node, another key or a
-%% deadline, and is then erased when the process exits, the node disconnects, the other key is erased
-%% or the deadline passes.
+%% The first put of a key wins. A key can be tied to a process, a node, another key or a deadline, and
+%% is then erased when the process exits, the node disconnects, the other key is erased or the deadline
+%% passes. A tied or mutable key can also be swapped and deleted; any other key is permanent.
 %%
 %% Requests return `{ok, Value}' or `{error, Reason}' within their timeout (default 5 seconds). They
 %% do not exit when a node is down or there is no quorum, except with the option `{no_quorum, fail}'.
@@ -20,55 +20,48 @@
 -export([watch/1, watch/2, watch_all/0, watch_all/1, unwatch/1, lost/2, lost/3]).
 -export([wait_for_quorum/0, wait_for_quorum/1]).
 -export([release/2, release/3, lock/1, lock/2, try_lock/1, try_lock/2, unlock/1, unlock/2, once/2, once/3]).
+-export([swap/3, swap/4, delete/2, delete/3, renew/3, renew/4, update/2, update/3, set_lock/2, set_lock/3]).
 -export([start_bucket/1, start_bucket/2, empty/1, empty/2, wait_for_bucket/1, wait_for_bucket/2, connect/1, connect/2]).
 
--export_type([key/0, value/0, options/0, option/0, reason/0, rev/0, answer/1, ties/0, held/0, watch/0, event/0, lock/0]).
+-export_type([key/0, value/0, options/0, option/0, reason/0, rev/0, answer/1, ties/0, held/0, watch/0, event/0, lock/0,
+              change/0, changed/0]).
 
 -type key() :: term().
 -type value() :: term().
 
 -type option() ::
-    %% Ties of a put; pid, node and key may be repeated.
-      {pid, pid()} | {node, node()} | {key, key()}
+      {pid, pid()} | {node, node()} | {key, key()} % ties of a put or swap; each may be repeated
     | {until, SystemTimeMs :: integer()}
-    %% The bucket (default 'PaxosKV', which is also the bucket PaxosKV of Elixir).
-    | {bucket, atom() | string() | binary()}
-    %% The value that a read returns instead of not_found.
-    | {default, term()}
-    %% Lets a read return the node's last learned value, which may be out of date.
-    | stale | {stale, boolean()}
-    %% Makes keys/1 return {Key, Value, Rev, Ties} for each key.
-    | entries | {entries, boolean()}
-    %% Restricts keys/1 to keys with this prefix: leading bytes or characters, or leading elements of
-    %% a tuple or list.
-    | {prefix, term()}
-    %% Makes the result {ok, Value, Rev}.
-    | rev | {rev, boolean()}
-    %% Makes the result of a put {ok, Value, Rev, Created}. Created is true if this put created the
-    %% entry.
-    | created | {created, boolean()}
-    %% The value of a lock's key (default: the name of this node).
-    | {value, value()}
-    %% The behaviour without a quorum: retry until the timeout, return {error, no_quorum}, or exit
-    %% with no_quorum.
-    | {no_quorum, retry | return | fail}
+    | mutable | {mutable, boolean()} % lets a key without ties be swapped and deleted
+    | {bucket, atom() | string() | binary()} % default 'PaxosKV', which is also the bucket PaxosKV of Elixir
+    | {default, term()} % the value that a read returns instead of not_found
+    | stale | {stale, boolean()} % lets a read return the node's last learned value, which may be out of date
+    | entries | {entries, boolean()} % makes keys/1 return {Key, Value, Rev, Ties} for each key
+    | {prefix, term()} % restricts keys/1 by leading bytes or characters, or leading elements of a tuple or list
+    | rev | {rev, boolean()} % makes the result {ok, Value, Rev}
+    | created | {created, boolean()} % makes the result {ok, Value, Rev, Created}: true if this put created the entry
+    | since | {since, boolean()} % implies rev, and appends the first rev of the tenure: see swap/4
+    | {value, value()} % the value of a lock's key (default: the name of this node)
+    | {no_quorum, retry | return | fail} % retry until the timeout, return {error, no_quorum}, or exit with no_quorum
     | {timeout, timeout()}
-    %% Makes resize_cluster/2 return {error, {Reason, Text}}, where Text explains the next step.
-    | why | {why, boolean()}
-    %% Sends the request to this node only.
-    | {at, node()}
-    %% For lost/3 and locks: the silence timeout of the store's nodes (default 5000).
-    | {silence, Ms :: pos_integer()}.
+    | why | {why, boolean()} % makes the store's errors for a change or a resize {error, {Reason, Text}}
+    | {at, node()} % sends the request to this node only
+    | {silence, Ms :: pos_integer()}. % for lost/3 and locks: the silence timeout of the store's nodes (default 5000)
 
 %% The revision of an entry. The revs of a key increase in term order, so a rev is a fencing token:
 %% send it with every write to the protected resource, and have the resource reject lower revs.
 -type rev() :: {Counter :: pos_integer(), Node :: binary(), Incarnation :: pos_integer()}.
 
-%% The result of a call. It includes the rev if the options request it, unless the value is the
-%% default.
--type answer(Value) :: {ok, Value} | {ok, Value, rev()} | {ok, Value, rev(), boolean()} | {error, reason()}.
+%% The result of a call. It includes the rev if the options request it, unless the value is the default.
+-type answer(Value) :: {ok, Value} | {ok, Value, rev()} | {ok, Value, rev(), boolean() | rev()}
+    | {ok, Value, rev(), boolean(), rev()} | {error, reason()}.
 
-%% The ties of an entry, in the form of put options, plus {prev, Rev} if the entry replaced another.
+%% The result of a change. The second rev is that of the option since.
+-type changed() :: {ok, value(), rev()} | {ok, value(), rev(), rev()}
+    | {error, reason() | {reason(), binary()} | {changed, value(), rev()} | {changed, value(), rev(), rev()}}.
+-type change() :: fun(({ok, value()} | {error, not_found}) -> value()).
+
+%% The ties of an entry, in the form of put options, plus {prev, Rev} if it replaced another and {since, Rev} if it continues a tenure.
 -type ties() :: [{atom(), term()}].
 
 %% One member's record of a key. The last element of a live record is the state of its ties on that
@@ -82,27 +75,21 @@
 
 %% The events of a watch, delivered as {paxos_kv, watch(), event()}.
 -type event() ::
-    %% The key has this value.
-      {chosen, key(), rev(), value(), ties()}
-    %% The key has no value. The rev is that of its last entry.
-    | {erased, key(), rev() | none}
+      {chosen, key(), rev(), value(), ties()} % the key has this value
+    | {erased, key(), rev() | none} % the key has no value; the rev is that of its last entry
     %% Events were dropped. Treat the key as absent until its next event. Without a key, discard all
     %% keys: the live entries are sent again, followed by current.
     | missed | {missed, key()}
-    %% Events may be delayed until the next current.
-    | behind | {behind, key()}
-    %% The watch is up to date.
-    | current | {current, key()}
-    %% The application is stopping on this node. This is the last event.
-    | closed.
+    | behind | {behind, key()} % events may be delayed until the next current
+    | current | {current, key()} % the watch is up to date
+    | closed. % the last event: the application is stopping on this node
 
 -type options() :: [option()] | #{atom() => term()}.
 
 -type reason() ::
       no_node | no_quorum | not_found | invalid_value | indeterminate | timeout
     | unknown_bucket | closed | busy | refused | too_large | not_started
-    | locked | never_free | no_connection
-    | {bad_request, binary()}.
+    | locked | never_free | no_connection | erased | changed | {bad_request, binary()}.
 
 %% @equiv put(Key, Value, [])
 -spec put(key(), value()) -> {ok, value()} | {error, reason()}.
@@ -117,18 +104,56 @@ put(Key, Value, Options) ->
 
 %% @equiv put(Key, Value, [{timeout, Timeout} | Options])
 -spec put(key(), value(), options(), timeout()) -> answer(value()).
-put(Key, Value, Options, Timeout) -> put(Key, Value, with_timeout(Timeout, Options)).
+put(Key, Value, Options, Timeout) -> put(Key, Value, with_option(timeout, Timeout, Options)).
+
+%% @equiv swap(Key, Rev, Value, [])
+-spec swap(key(), rev(), value()) -> changed().
+swap(Key, Rev, Value) -> swap(Key, Rev, Value, []).
+
+%% @doc Replaces the value of Key if its entry still has Rev. Otherwise the error is `{changed, Current, CurrentRev}'
+%% or not_found, and this call has had no effect. It is refused if the key is permanent, or a node is too old for swaps.
+%%
+%% Without tie options the ties stay; until or mutable alone replaces the deadline; any other tie replaces all. With the
+%% same ties and no earlier deadline the tenure continues: the holder keeps the key, and its first rev as fencing token.
+-spec swap(key(), rev(), value(), options()) -> changed().
+swap(Key, Rev, Value, Options) ->
+    request({write, swap, change}, 'PaxosKV.Proposer', fun(Wire) -> {swap, Key, Rev, Value, Wire} end, Options).
+
+%% @equiv delete(Key, Rev, [])
+-spec delete(key(), rev()) -> ok | changed().
+delete(Key, Rev) -> delete(Key, Rev, []).
+
+%% @doc Erases Key if its entry still has Rev, and notifies its holder. Returns ok, or an error of swap/4.
+-spec delete(key(), rev(), options()) -> ok | changed().
+delete(Key, Rev, Options) -> request({write, delete, change}, 'PaxosKV.Proposer', fun(Wire) -> {delete, Key, Rev, Wire} end, Options).
+
+%% @equiv renew(Key, Rev, Until, [])
+-spec renew(key(), rev(), integer()) -> changed().
+renew(Key, Rev, Until) -> renew(Key, Rev, Until, []).
+
+%% @doc Extends the deadline of Key to Until, a system time in milliseconds. It never shortens, so it is safe to repeat.
+%% Rev is any rev of the tenure, and the error is erased if that is over.
+-spec renew(key(), rev(), integer(), options()) -> changed().
+renew(Key, Rev, Until, Options) -> request(renew, 'PaxosKV.Proposer', fun(Wire) -> {renew, Key, Rev, Until, Wire} end, Options).
+
+%% @equiv update(Key, Change, [])
+-spec update(key(), change()) -> changed().
+update(Key, Change) -> update(Key, Change, []).
+
+%% @doc Atomically replaces the value of Key with the result of Change, which gets the result of get/1. A missing key is
+%% created as mutable. Change runs in the caller, and again after each conflict; an exception in it changes nothing.
+-spec update(key(), change(), options()) -> changed().
+update(Key, Change, Options) -> paxos_kv_options:with(update, Options, fun(Call) -> paxos_kv_update:run(Key, Change, any, Call) end).
 
 %% @equiv release(Key, Rev, [])
 -spec release(key(), rev()) -> ok | {error, reason()}.
 release(Key, Rev) -> release(Key, Rev, []).
 
 %% @doc Erases a tied key on request, although its ties still hold. The holder calls it with the rev
-%% that its put returned. On success the key is free on all nodes, or has a later holder. The error is
-%% refused if the key is permanent.
+%% that its put returned, or the current one. On success the key is free on all nodes, or has a later
+%% holder. The error is refused if the key is permanent, and changed for any other rev of the tenure.
 -spec release(key(), rev(), options()) -> ok | {error, reason()}.
-release(Key, Rev, Options) ->
-    request(release, 'PaxosKV.Proposer', fun(Wire) -> {release, Key, Rev, Wire} end, Options).
+release(Key, Rev, Options) -> request(release, 'PaxosKV.Proposer', fun(Wire) -> {release, Key, Rev, Wire} end, Options).
 
 %% @equiv get(Key, [])
 -spec get(key()) -> {ok, value()} | {error, reason()}.
@@ -140,7 +165,7 @@ get(Key, Options) -> read(get, Key, Options).
 
 %% @equiv get(Key, [{timeout, Timeout} | Options])
 -spec get(key(), options(), timeout()) -> answer(value()).
-get(Key, Options, Timeout) -> get(Key, with_timeout(Timeout, Options)).
+get(Key, Options, Timeout) -> get(Key, with_option(timeout, Timeout, Options)).
 
 %% @equiv pid(Key, [])
 -spec pid(key()) -> {ok, pid()} | {error, reason()}.
@@ -152,7 +177,7 @@ pid(Key, Options) -> read(pid, Key, Options).
 
 %% @equiv pid(Key, [{timeout, Timeout} | Options])
 -spec pid(key(), options(), timeout()) -> answer(pid() | term()).
-pid(Key, Options, Timeout) -> pid(Key, with_timeout(Timeout, Options)).
+pid(Key, Options, Timeout) -> pid(Key, with_option(timeout, Timeout, Options)).
 
 %% @equiv node(Key, [])
 -spec node(key()) -> {ok, node()} | {error, reason()}.
@@ -164,7 +189,7 @@ node(Key, Options) -> read(node, Key, Options).
 
 %% @equiv node(Key, [{timeout, Timeout} | Options])
 -spec node(key(), options(), timeout()) -> answer(node() | term()).
-node(Key, Options, Timeout) -> node(Key, with_timeout(Timeout, Options)).
+node(Key, Options, Timeout) -> node(Key, with_option(timeout, Timeout, Options)).
 
 %% @equiv keys([])
 -spec keys() -> {ok, [key()]} | {error, reason()}.
@@ -328,7 +353,7 @@ unwatch(Watch) -> paxos_kv_watcher:stop(Watch).
 lost(Key, Rev) -> lost(Key, Rev, []).
 
 %% @doc Notifies the calling process when it may have lost a tied key. It sends one message,
-%% `{paxos_kv, Watch, {lost, Key, Rev, Reason}}', as soon as the entry with this rev cannot be
+%% `{paxos_kv, Watch, {lost, Key, Rev, Reason}}', as soon as the tenure of this rev cannot be
 %% confirmed as live.
 %%
 %% Reason is erased if the entry was erased; no_quorum if a majority of the members has lost its
@@ -415,6 +440,14 @@ unlock(Lock) -> unlock(Lock, 5000).
 -spec unlock(lock(), timeout()) -> ok | {error, reason()}.
 unlock(Lock, Timeout) -> paxos_kv_lock:unlock(Lock, Timeout).
 
+%% @equiv set_lock(Lock, Value, 5000)
+-spec set_lock(lock(), value()) -> changed().
+set_lock(Lock, Value) -> set_lock(Lock, Value, 5000).
+
+%% @doc Changes the value of a held lock's key. The lock and its fencing token stay. The error is erased if it is not held.
+-spec set_lock(lock(), value(), timeout()) -> changed().
+set_lock(Lock, Value, Timeout) -> paxos_kv_lock:set(Lock, Value, Timeout).
+
 %% @equiv once(Key, Do, [])
 -spec once(key(), fun(() -> Result)) -> {ok, Result} | {error, reason()}.
 once(Key, Do) -> once(Key, Do, []).
@@ -441,7 +474,7 @@ start_bucket(Bucket) -> start_bucket(Bucket, []).
 -spec start_bucket(atom() | string() | binary(), options()) -> ok | {error, reason()}.
 start_bucket(Bucket, Options) ->
     case {paxos_kv_options:bucket(Bucket), nodes(Options)} of
-        {{ok, Name}, {ok, Nodes}} -> first_error([cluster_command({start_bucket, Name}, with_node(Node, Options)) || Node <- Nodes]);
+        {{ok, Name}, {ok, Nodes}} -> first_error([cluster_command({start_bucket, Name}, with_option(at, Node, Options)) || Node <- Nodes]);
         {{error, _} = Error, _} -> Error;
         {_, {error, _} = Error} -> Error
     end.
@@ -456,12 +489,9 @@ empty(Bucket) -> empty(Bucket, []).
 empty(Bucket, Options) ->
     case paxos_kv_options:bucket(Bucket) of
         {ok, Name} ->
-            case paxos_kv_options:read(records, Options) of
-                {ok, #{wire := Wire} = Call} ->
-                    InBucket = Wire ++ [{bucket, Name}],
-                    paxos_kv_telemetry:call({empty, InBucket}, fun() -> end_generation(Call#{wire := InBucket}) end);
-                {error, _} = Error -> Error
-            end;
+            paxos_kv_options:with(records, Options, fun(#{wire := Wire} = Call) ->
+                paxos_kv_telemetry:call(empty, fun() -> end_generation(Call#{wire := Wire ++ [{bucket, Name}]}) end)
+            end);
         {error, _} = Error -> Error
     end.
 
@@ -518,11 +548,7 @@ connect(Node, Options) -> cluster_command({connect, Node}, Options).
 %% Sends the cluster service a request whose only successful reply is ok.
 cluster_command(Request, Options) -> request(command, 'PaxosKV.Cluster', Request, Options).
 
-with_node(Node, Options) when is_map(Options) -> Options#{at => Node};
-with_node(Node, Options) -> Options ++ [{at, Node}].
-
-read(What, Key, Options) ->
-    request(read, 'PaxosKV.Learner', fun(Wire) -> {What, Key, Wire} end, Options).
+read(What, Key, Options) -> request(read, 'PaxosKV.Learner', fun(Wire) -> {What, Key, Wire} end, Options).
 
 cluster(Request, Options) ->
     case request(read, 'PaxosKV.Cluster', Request, Options) of
@@ -530,23 +556,21 @@ cluster(Request, Options) ->
         Reply -> {ok, Reply}
     end.
 
-with_timeout(Timeout, Options) when is_map(Options) -> Options#{timeout => Timeout};
-with_timeout(Timeout, Options) when is_list(Options) -> Options ++ [{timeout, Timeout}];
-with_timeout(_, Options) -> Options.
+with_option(Name, Value, Options) when is_map(Options) -> Options#{Name => Value};
+with_option(Name, Value, Options) when is_list(Options) -> Options ++ [{Name, Value}];
+with_option(_, _, Options) -> Options.
 
 %% Validates the options, and runs the request with retries and telemetry.
 request(Kind, Server, Request, Options) ->
     Of = option_kind(Kind, Server),
-    case paxos_kv_options:read(Of, Options) of
-        {ok, Call} ->
-            Timed = request_builder(Request, Of, Call),
-            paxos_kv_telemetry:call(Timed(0), fun() -> paxos_kv_retry:run(classify_put(Kind, Call), {Server, Timed}, Call) end);
-        {error, _} = Error -> Error
-    end.
+    paxos_kv_options:with(Of, Options, fun(Call) ->
+        Timed = request_builder(Request, Of, Call),
+        paxos_kv_telemetry:call(Timed(0), fun() -> paxos_kv_retry:run(classify_put(Kind, Call), {Server, Timed}, Call) end)
+    end).
 
 %% Marks a put as permanent if it has no ties and uses the default bucket. Any other bucket may be
 %% emptiable.
-classify_put({write, Value, _} = Kind, #{wire := Wire}) ->
+classify_put({write, Value, erasable} = Kind, #{wire := Wire}) ->
     case lists:all(fun is_permanent/1, Wire) of
         true -> {write, Value, permanent};
         false -> Kind
@@ -554,10 +578,10 @@ classify_put({write, Value, _} = Kind, #{wire := Wire}) ->
 classify_put(Kind, _) -> Kind.
 
 is_permanent({bucket, Name}) -> lists:member(Name, ['PaxosKV', 'Elixir.PaxosKV', <<"PaxosKV">>]);
-is_permanent(Option) -> is_atom(Option).
+is_permanent(Option) -> Option =:= rev orelse Option =:= created.
 
-option_kind(resize, _) -> resize;
-option_kind(release, _) -> release;
+option_kind(Kind, _) when Kind =:= resize; Kind =:= release; Kind =:= renew -> Kind;
+option_kind({write, Name, change}, _) -> Name;
 option_kind(_, 'PaxosKV.Cluster') -> cluster;
 option_kind(_, 'PaxosKV.Acceptor') -> records;
 option_kind({write, _, _}, _) -> put;

@@ -1,20 +1,14 @@
-%% @doc A replicated, versioned value, such as a configuration.
+%% @doc Deprecated: a replicated value whose versions use memory for the lifetime of the cluster. Use a mutable
+%% key with paxos_kv:update/2 and paxos_kv:watch/1 instead; docs/recipes.md has the migration.
 %%
 %% Each version is a permanent key, `{config, Key, Version}'. The highest version is the latest, and
 %% all nodes see the same versions in the same order. Go programs share the value through `kv.Config'.
-%% ```
-%% {ok, Limits} = paxos_kv_config:start_link(limits),
-%% {ok, 100} = paxos_kv_config:set(Limits, 100),
-%% {ok, 200} = paxos_kv_config:update(Limits, fun({ok, Users}) -> 2 * Users end),
-%% {ok, 200} = paxos_kv_config:latest(Limits).
-%% '''
-%% Use it for values that change rarely: old versions use memory for the lifetime of the cluster.
-%%
 %% If the store loses versions, because the cluster was restored from a backup or the bucket was
 %% emptied, the process reverts to the latest version in the store, or to none.
 -module(paxos_kv_config).
 
 -behaviour(gen_server).
+-deprecated([{'_', '_', "use paxos_kv:update/2 and paxos_kv:watch/1"}]).
 
 -export([start_link/1, start_link/2, start_link/3, child_spec/2, latest/1, set/2, update/2, subscribe/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
@@ -91,37 +85,25 @@ set(Config, Value) ->
 -spec update(gen_server:server_ref(), fun((latest()) -> Value)) -> {ok, Value} | {error, paxos_kv:reason()}.
 update(Config, Change) ->
     {Known, Contiguous, Key, Location} = gen_server:call(Config, latest),
-    case Contiguous andalso is_stored(Known, Key, Location) of
-        true -> update(Config, Change, Known, Key, Location);
-        false -> search_and_update(Config, Change, Known, Key, Location)
-    end.
-
-search_and_update(Config, Change, Known, Key, Location) ->
-    case search(Config, Known, Key, Location) of
-        {ok, Base} -> update(Config, Change, Base, Key, Location);
-        {error, _} = Error -> Error
-    end.
+    IsLatest = Contiguous andalso is_stored(Known, Key, Location),
+    catching(fun() -> update(Config, Change, if IsLatest -> Known; true -> search(Config, Known, Key, Location) end, Key, Location) end).
 
 update(Config, Change, #version{number = Number, latest = Latest} = Known, Key, Location) ->
-    case paxos_kv:put({config, Key, Number + 1}, Change(Latest), [created | Location]) of
-        {ok, Value, Rev, Created} ->
-            Next = #version{number = Number + 1, rev = Rev, latest = {ok, Value}},
-            case {is_stored(Known, Key, Location), Created} of
-                {true, true} ->
-                    ok = gen_server:call(Config, {added, Known, Next}),
-                    {ok, Value};
-                {true, false} ->
-                    ok = gen_server:call(Config, {learned, Known, Next}),
-                    update(Config, Change, Next, Key, Location);
-                %% The store may have lost Known during the put, so the put may have left a gap. If
-                %% the search fails, the follower searches again.
-                {false, true} ->
-                    _ = search(Config, Known, Key, Location),
-                    {ok, Value};
-                {false, false} -> search_and_update(Config, Change, Known, Key, Location)
-            end;
-        {error, _} = Error -> Error
+    {ok, Value, Rev, Created} = ok(paxos_kv:put({config, Key, Number + 1}, Change(Latest), [created | Location])),
+    Next = #version{number = Number + 1, rev = Rev, latest = {ok, Value}},
+    case {is_stored(Known, Key, Location), Created} of
+        {true, true} -> ok = gen_server:call(Config, {added, Known, Next}), {ok, Value};
+        {true, false} -> ok = gen_server:call(Config, {learned, Known, Next}), update(Config, Change, Next, Key, Location);
+        %% The store may have lost Known during the put, which may leave a gap. If the search fails, the follower repeats it.
+        {false, true} -> _ = catching(fun() -> search(Config, Known, Key, Location) end), {ok, Value};
+        {false, false} -> update(Config, Change, search(Config, Known, Key, Location), Key, Location)
     end.
+
+%% ok/1 throws the error of a request, and catching/1 returns it.
+ok({error, Reason}) -> throw({?MODULE, Reason});
+ok(Result) -> Result.
+
+catching(Fun) -> try Fun() catch throw:{?MODULE, Reason} -> {error, Reason} end.
 
 %% Returns true if a read confirms that the store still has this version.
 is_stored(#version{number = 0}, _, _) -> true;
@@ -134,15 +116,10 @@ is_stored(#version{number = Number, rev = Rev}, Key, Location) ->
 %% Fills the gaps, and returns the version to continue from. It returns Known if that is still stored
 %% and there were no gaps, so that subscribers receive each later version.
 search(Config, Known, Key, Location) ->
-    case find(Key, Location, ?REQUEST_TIMEOUT) of
-        {ok, Highest, Gaps} ->
-            case Gaps =:= 0 andalso is_stored(Known, Key, Location) of
-                true -> {ok, Known};
-                false ->
-                    ok = gen_server:call(Config, {found, Known, Highest}, infinity),
-                    {ok, Highest}
-            end;
-        {error, _} = Error -> Error
+    {Highest, Gaps} = find(Key, Location, ?REQUEST_TIMEOUT),
+    case Gaps =:= 0 andalso is_stored(Known, Key, Location) of
+        true -> Known;
+        false -> ok = gen_server:call(Config, {found, Known, Highest}, infinity), Highest
     end.
 
 %% @doc Subscribes the calling process. It receives `{paxos_kv_config, Key, Value}' for the current
@@ -152,75 +129,47 @@ subscribe(Config) -> gen_server:call(Config, {subscribe, self()}).
 
 -spec init({paxos_kv:key(), paxos_kv:options()}) -> {ok, #state{}} | {stop, paxos_kv:reason()}.
 init({Key, Options}) ->
-    case paxos_kv_options:read(watch, Options) of
-        {ok, #{timeout := Timeout} = Call} ->
-            Location = paxos_kv_options:location(Call),
-            case find(Key, Location, Timeout) of
-                {ok, Highest, _} ->
-                    Self = self(),
-                    Follower = spawn_link(fun() ->
-                        _ = erlang:monitor(process, Self),
-                        follow(Self)
-                    end),
-                    {ok, #state{key = Key, location = Location, version = Highest, follower = Follower}};
-                {error, Reason} -> {stop, Reason}
-            end;
-        {error, Reason} -> {stop, Reason}
+    try
+        {ok, #{timeout := Timeout} = Call} = ok(paxos_kv_options:read(watch, Options)),
+        {Self, Location} = {self(), paxos_kv_options:location(Call)},
+        {Highest, _} = find(Key, Location, Timeout),
+        Follower = spawn_link(fun() -> _ = erlang:monitor(process, Self), follow(Self) end),
+        {ok, #state{key = Key, location = Location, version = Highest, follower = Follower}}
+    catch throw:{?MODULE, Reason} -> {stop, Reason}
     end.
 
 %% Returns the highest version in the store and the number of versions that were missing below it.
 find(Key, Location, Timeout) ->
-    case list(Key, [{prefix, {config, Key}}], Location, Timeout) of
-        {ok, Numbers} -> highest(lists:reverse(lists:usort(Numbers)), Key, Location, Timeout);
-        {error, _} = Error -> Error
-    end.
+    Collect = fun({config, K, N}, Numbers) when K =:= Key, is_integer(N), N > 0 -> [N | Numbers]; (_, Numbers) -> Numbers end,
+    List = fun(Prefix) -> paxos_kv:fold_keys(Collect, [], [{timeout, Timeout} | Prefix ++ Location]) end,
+    {ok, Listed} = ok(case List([{prefix, {config, Key}}]) of
+        {error, {bad_request, _}} -> List([]); % nodes of 9fe3901 have no prefixes
+        Result -> Result
+    end),
+    highest(lists:reverse(lists:usort(Listed)), Key, Location, Timeout).
 
-list(Key, Prefix, Location, Timeout) -> list(Key, Prefix, Location, Timeout, <<>>, []).
-
-list(_, _, _, _, done, Numbers) -> {ok, Numbers};
-list(Key, Prefix, Location, Timeout, Cursor, Numbers) ->
-    case paxos_kv:keys_after(Cursor, [{timeout, Timeout} | Prefix ++ Location]) of
-        {ok, Keys, Next} ->
-            list(Key, Prefix, Location, Timeout, Next, [N || {config, K, N} <- Keys, K =:= Key, is_integer(N), N > 0] ++ Numbers);
-        %% Nodes of 9fe3901 have no prefixes.
-        {error, {bad_request, _}} when Prefix =/= [] -> list(Key, [], Location, Timeout);
-        {error, _} = Error -> Error
-    end.
-
-highest([], _, _, _) -> {ok, #version{}, 0};
+highest([], _, _, _) -> {#version{}, 0};
 highest([Number | Lower], Key, Location, Timeout) ->
-    case paxos_kv:get({config, Key, Number}, [rev | Location], Timeout) of
+    case ok(paxos_kv:get({config, Key, Number}, [rev, {default, none} | Location], Timeout)) of
         {ok, Value, Rev} ->
             Gaps = Number - 1 - length(Lower),
-            Missing = case Gaps =< ?MAX_GAPS of
-                true -> lists:seq(Number - 1, 1, -1) -- Lower;
-                false -> []
-            end,
-            case fill(Missing, Value, Key, Location, Timeout) of
-                ok -> {ok, #version{number = Number, rev = Rev, latest = {ok, Value}}, Gaps};
-                {error, _} = Error -> Error
-            end;
-        {error, not_found} -> highest(Lower, Key, Location, Timeout);
-        {error, _} = Error -> Error
+            %% Followers wait for the version after their own, so they would never pass a gap. Filling from the top
+            %% lets them pass all gaps at once.
+            _ = [fill({config, Key, N}, Value, Location, Timeout) || Gaps =< ?MAX_GAPS, N <- lists:seq(Number - 1, 1, -1) -- Lower],
+            {#version{number = Number, rev = Rev, latest = {ok, Value}}, Gaps};
+        {ok, none} -> highest(Lower, Key, Location, Timeout)
     end.
 
-%% Fills the missing versions with the value of the highest one. Followers wait for the version after
-%% their own, so they would never pass a gap. Filling from the top lets them pass all gaps at once.
-fill([], _, _, _, _) -> ok;
-fill([Number | Lower], Value, Key, Location, Timeout) ->
-    case paxos_kv:put({config, Key, Number}, Value, Location, Timeout) of
-        {ok, _} -> fill(Lower, Value, Key, Location, Timeout);
-        %% A filler does not change the value, whether it was chosen or not.
-        {error, indeterminate} -> {error, timeout};
-        {error, _} = Error -> Error
-    end.
+%% Gives a missing version the value of the highest one, so the value is the same whether the put is chosen or not.
+fill(Key, Value, Location, Timeout) ->
+    ok(case paxos_kv:put(Key, Value, Location, Timeout) of {error, indeterminate} -> {error, timeout}; Result -> Result end).
 
 %% Runs the follower, which waits for each next version. It monitors the server, because a normal exit
 %% does not propagate through the link.
 follow(Server) ->
     flush_changes(),
     {Known, _, Key, Location} = gen_server:call(Server, latest, infinity),
-    case await_change(Server, Known, Key, Location) of
+    case catching(fun() -> await_change(Server, Known, Key, Location) end) of
         {error, _} -> receive after ?RETRY_DELAY -> ok end;
         _ -> ok
     end,
@@ -235,12 +184,8 @@ await_change(Server, #version{number = Number, rev = Rev} = Known, Key, Location
     with_watch({config, Key, Number}, Location, fun(Own) ->
         case current_rev(Server, Own, none) of
             Rev -> await_next(Server, Own, Known, Key, Location);
-            _ ->
-                case search(Server, Known, Key, Location) of
-                    %% The node that was read and the node that is watched disagree.
-                    {ok, Known} -> {error, stale};
-                    Result -> Result
-                end
+            %% If the search returns Known, the node that was read and the node that is watched disagree.
+            _ -> search(Server, Known, Key, Location) =/= Known orelse {error, stale}
         end
     end).
 
@@ -256,13 +201,8 @@ await_next(Server, Own, #version{number = Number} = Known, Key, Location) ->
     end).
 
 with_watch(Key, Location, Fun) ->
-    case paxos_kv:watch(Key, Location) of
-        {ok, Watch} ->
-            Result = Fun(Watch),
-            ok = paxos_kv:unwatch(Watch),
-            Result;
-        {error, _} = Error -> Error
-    end.
+    {ok, Watch} = ok(paxos_kv:watch(Key, Location)),
+    try Fun(Watch) after paxos_kv:unwatch(Watch) end.
 
 %% Reads a watch of one key up to current, and returns the rev of its entry, or none.
 current_rev(Server, Watch, Rev) ->

@@ -2,7 +2,7 @@
 %% it. The process exits when the lock is unlocked, the caller exits, or another holder may have the key.
 -module(paxos_kv_lock).
 
--export([lock/3, unlock/2, context/0, act_for/1, keep/1]).
+-export([lock/3, unlock/2, set/3, context/0, act_for/1, keep/1]).
 
 -export_type([context/0]).
 
@@ -23,17 +23,15 @@
 -spec lock(paxos_kv:key(), lock | try_lock | {unless, paxos_kv:watch()}, paxos_kv:options()) ->
     {ok, pid()} | {ok, pid(), paxos_kv:rev()} | {error, found | paxos_kv:reason()}.
 lock(Key, How, Options) ->
-    case paxos_kv_options:read(lock, Options) of
-        {ok, #{wire := Wire, timeout := Timeout} = Call} ->
-            Id = {proplists:get_value(bucket, Wire), Key},
-            Listed = Call#{wire := [resume, {held, held(Id)} | [Option || Option <- Wire, Option =/= rev]]},
-            case {attempt(Key, How, Listed, paxos_kv_retry:deadline(Timeout)), lists:member(rev, Wire)} of
-                {{ok, Lock, _}, false} -> {ok, remember(Id, Lock)};
-                {{ok, Lock, Rev}, true} -> {ok, remember(Id, Lock), Rev};
-                {Error, _} -> Error
-            end;
-        {error, _} = Error -> Error
-    end.
+    paxos_kv_options:with(lock, Options, fun(#{wire := Wire, timeout := Timeout} = Call) ->
+        Id = {proplists:get_value(bucket, Wire), Key},
+        Listed = Call#{wire := [resume, {held, held(Id)} | [Option || Option <- Wire, Option =/= rev]]},
+        case {attempt(Key, How, Listed, paxos_kv_retry:deadline(Timeout)), lists:member(rev, Wire)} of
+            {{ok, Lock, _}, false} -> {ok, remember(Id, Lock)};
+            {{ok, Lock, Rev}, true} -> {ok, remember(Id, Lock), Rev};
+            {Error, _} -> Error
+        end
+    end).
 
 %% After an unknown outcome the process exits, which erases any entry that it has, and a new one continues.
 attempt(Key, How, Call, Deadline) ->
@@ -77,6 +75,7 @@ keep(#{key := Key, rev := Rev, call := #{owner := Owner, wire := Wire} = Call} =
         {unlock, Alias, Deadline} ->
             Unlock = Call#{timeout := paxos_kv_retry:left(Deadline), wire := [B || {bucket, _} = B <- Wire]},
             Alias ! {Alias, paxos_kv_holder:request(release, {unlock, Key, Rev}, Unlock)};
+        {'$gen_call', From, hold} -> gen_server:reply(From, Hold), ?MODULE:keep(Hold);
         {'DOWN', Owner, process, _, _} -> exit({lost, Key, Rev, erased});
         Message ->
             case paxos_kv_holder:handle(Message, Hold) of
@@ -97,6 +96,14 @@ unlock(Lock, Timeout) ->
     end,
     true = erlang:demonitor(Ref, [flush]),
     receive {Ref, Reply} -> Reply after 0 -> Result end.
+
+%% @doc Changes the value of a lock. The caller sends the requests, because the lock must stay ready for a loss notice.
+-spec set(pid(), paxos_kv:value(), timeout()) -> paxos_kv:changed().
+set(Lock, Value, Timeout) ->
+    try gen_server:call(Lock, hold, paxos_kv_retry:left(paxos_kv_retry:deadline(Timeout))) of
+        #{key := Key, rev := Rev, call := Call} -> paxos_kv_update:run(Key, fun(_) -> Value end, Rev, Call#{timeout := Timeout})
+    catch exit:{timeout, _} -> {error, timeout}; exit:_ -> {error, erased}
+    end.
 
 %% @doc Returns what a process needs for act_for/1.
 -spec context() -> context().

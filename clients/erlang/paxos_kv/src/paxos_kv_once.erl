@@ -9,10 +9,9 @@
 %% @doc Returns the value of Key. If there is none, it stores the result of Fun.
 -spec once(paxos_kv:key(), fun(() -> Value), paxos_kv:options()) -> {ok, Value} | {error, paxos_kv:reason()}.
 once(Key, Fun, Options) ->
-    case paxos_kv_options:read(once, Options) of
-        {ok, #{timeout := Timeout} = Call} -> once(Key, Fun, Options, paxos_kv_options:location(Call), Timeout);
-        {error, _} = Error -> Error
-    end.
+    paxos_kv_options:with(once, Options, fun(#{timeout := Timeout} = Call) ->
+        once(Key, Fun, Options, paxos_kv_options:location(Call), Timeout)
+    end).
 
 once(Key, Fun, Options, Location, Timeout) ->
     case paxos_kv:get(Key, Location, Timeout) of

@@ -2,13 +2,13 @@
 %% it sends to the store.
 -module(paxos_kv_options).
 
--export([default/1, read/2, location/1, bucket/1]).
+-export([default/1, read/2, with/3, location/1, bucket/1]).
 
 -export_type([call/0, kind/0]).
 
 %% The kind of call: watch covers watch/2 and watch_all/1, records covers keys/1 and info/2, and lock
 %% also covers try_lock/2.
--type kind() :: put | release | read | records | resize | cluster | watch | lost | lock | once.
+-type kind() :: put | swap | delete | renew | update | release | read | records | resize | cluster | watch | lost | lock | once.
 
 -type call() :: #{
     timeout := timeout(),
@@ -21,7 +21,10 @@
     lost => node() | undefined, send => fun(), owner => reference()
 }.
 
--define(IS_FLAG(Name), Name =:= stale; Name =:= rev; Name =:= created; Name =:= entries; Name =:= why).
+-define(IS_FLAG(Name), Name =:= stale; Name =:= rev; Name =:= created; Name =:= entries; Name =:= why;
+                       Name =:= mutable; Name =:= since).
+%% The kinds of call that send one request about the keys of a bucket, or a loop of them.
+-define(KEYED, [put, swap, delete, renew, update, release, read, records]).
 
 %% The maximum length of a bucket name, in characters. An atom has at most 255, and the names of a
 %% bucket's servers add up to ten.
@@ -56,23 +59,29 @@ read([{Name, Value} | More], Kind, Call) ->
 read([Option | _], _, _) -> bad_request("not an option: ~0tP", [Option, 20]);
 read(Options, _, _) -> bad_request("options are a list or a map, not ~0tP", [Options, 20]).
 
+%% @doc Calls Fun with the parsed options, or returns their error.
+-spec with(kind(), term(), fun((call()) -> Result)) -> Result | {error, {bad_request, binary()}}.
+with(Kind, Options, Fun) -> case read(Kind, Options) of {ok, Call} -> Fun(Call); Error -> Error end.
+
 %% Returns the kinds of call that accept an option, a description of its value, and a validator.
-option(timeout) -> {[put, release, read, records, resize, cluster, watch, lost, lock, once], "milliseconds or infinity", fun is_timeout/1};
-option(at) -> {[put, release, read, records, resize, cluster, watch, lost, lock, once], "a node", fun is_atom/1};
-option(no_quorum) -> {[put, release, read, records, resize, cluster], "retry, return or fail", fun(V) -> lists:member(V, [retry, return, fail]) end};
-option(bucket) -> {[put, release, read, records, watch, lost, lock, once], "the name of a bucket", fun(V) -> name(V) =/= [] end};
+option(timeout) -> {[resize, cluster, watch, lost, lock, once | ?KEYED], "milliseconds or infinity", fun is_timeout/1};
+option(at) -> {[resize, cluster, watch, lost, lock, once | ?KEYED], "a node", fun is_atom/1};
+option(no_quorum) -> {[resize, cluster | ?KEYED], "retry, return or fail", fun(V) -> lists:member(V, [retry, return, fail]) end};
+option(bucket) -> {[watch, lost, lock, once | ?KEYED], "the name of a bucket", fun(V) -> name(V) =/= [] end};
 option(rev) -> {[put, read, lock], "a boolean", fun is_boolean/1};
 option(created) -> {[put], "a boolean", fun is_boolean/1};
 option(value) -> {[lock], "a term", fun(_) -> true end};
-option(pid) -> {[put], "a pid", fun is_pid/1};
-option(node) -> {[put], "a node", fun is_atom/1};
-option(key) -> {[put], "a key", fun(_) -> true end};
-option(until) -> {[put], "a system time in milliseconds", fun is_integer/1};
+option(pid) -> {[put, swap], "a pid", fun is_pid/1};
+option(node) -> {[put, swap], "a node", fun is_atom/1};
+option(key) -> {[put, swap], "a key", fun(_) -> true end};
+option(mutable) -> {[put, swap], "a boolean", fun is_boolean/1};
+option(since) -> {[put, swap, delete, renew, read, records], "a boolean", fun is_boolean/1};
+option(until) -> {[put, swap], "a system time in milliseconds", fun is_integer/1};
 option(default) -> {[read], "a term", fun(_) -> true end};
 option(stale) -> {[read], "a boolean", fun is_boolean/1};
 option(prefix) -> {[records], "a key prefix", fun(_) -> true end};
 option(entries) -> {[records], "a boolean", fun is_boolean/1};
-option(why) -> {[resize], "a boolean", fun is_boolean/1};
+option(why) -> {[resize, swap, delete, renew, update], "a boolean", fun is_boolean/1};
 option(silence) -> {[lost, lock, once], "milliseconds, 10 or more", fun(V) -> is_integer(V) andalso V >= 10 end};
 option(_) -> unknown.
 

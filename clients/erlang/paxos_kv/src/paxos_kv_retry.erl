@@ -9,8 +9,8 @@
 %%
 %% <ul>
 %% <li>A read changes nothing. An attempt to register a name is void once its registration exits.</li>
-%% <li>A release names its rev, and an empty its generation, so neither affects later entries.</li>
-%% <li>Each attempt of a put has a ballot window, and the next attempt fences the earlier windows:
+%% <li>A release or renewal names its tenure, and an empty its generation, so neither affects later entries.</li>
+%% <li>Each attempt of a put, swap or delete has a ballot window, and the next one fences the earlier windows:
 %% see paxos_kv_window. Nodes of c78995d and 9fe3901 have no windows. There, only a put of a
 %% permanent key continues, and only its own value is a definite result.</li>
 %% </ul>
@@ -22,10 +22,11 @@
 
 -export_type([kind/0, deadline/0]).
 
-%% read changes nothing. write is a put; its key is permanent if nothing can erase it. release and
+%% read changes nothing. write is a put, whose key is permanent if nothing can erase it, or a change. release, renew and
 %% command, a change through the cluster service, are safe to repeat. resize, unrepeatable and lock must
 %% not be repeated after an attempt without a reply: a lock would queue behind its own entry.
--type kind() :: read | lock | {write, Value :: term(), permanent | erasable} | release | command | resize | unrepeatable.
+-type kind() :: read | lock | {write, Value :: term(), permanent | erasable} | {write, swap | delete, change}
+    | release | renew | command | resize | unrepeatable.
 -type deadline() :: integer() | infinity.
 
 -record(run, {
@@ -117,7 +118,7 @@ send(#run{kind = Kind, server = Server, request = Request, deadline = Deadline} 
     end.
 
 with_options(Request, []) -> Request;
-with_options({put, Key, Value, Wire}, Options) -> {put, Key, Value, Options ++ Wire}.
+with_options(Request, Options) -> setelement(tuple_size(Request), Request, Options ++ element(tuple_size(Request), Request)).
 
 %% Continues after an attempt that may have taken effect.
 on_unknown_outcome(#run{kind = {write, _, _}, window = Window, earlier = Earlier} = R) ->
@@ -148,8 +149,12 @@ attempt_timeout(_, Left) -> min(Left div 2, ?MAX_ATTEMPT_TIMEOUT).
 server_timeout(lock, Timeout) -> if Timeout =:= infinity -> infinity; true -> Timeout - ?REPLY_MARGIN end;
 server_timeout(_, Timeout) -> max(1, Timeout - max(Timeout div 10, min(?REPLY_MARGIN, Timeout div 2))).
 
-%% Handles a reply. The explanation of a resize error does not affect retries.
-on_reply({error, {Reason, Text}}, Node, #run{kind = resize} = R) when Reason =/= bad_request ->
+%% Handles a reply. The explanation of an error does not affect retries.
+on_reply({error, {bad_request, <<"expected {put, ", _/binary>>}}, Node, #run{kind = Kind, call = #{wire := Wire}} = R)
+        when Kind =:= renew; element(3, Kind) =:= change ->
+    Text = <<"the version of ", (atom_to_binary(Node))/binary, " cannot store changed values; upgrade or remove that node">>,
+    on_reply({error, case lists:member(why, Wire) of true -> {refused, Text}; false -> refused end}, Node, R);
+on_reply({error, {Reason, Text}}, Node, R) when Reason =/= bad_request, Reason =/= locked, is_binary(Text) ->
     case on_reply({error, Reason}, Node, R) of
         {error, Reason} -> {error, {Reason, Text}};
         Later -> Later
@@ -176,6 +181,9 @@ on_reply(Reply, _, _) -> Reply.
 %% Returns true if a reply proves that earlier attempts can no longer take effect.
 settles(#run{kind = read}, _) -> true;
 settles(#run{kind = release}, {error, refused}) -> true; % every attempt is refused
+settles(#run{kind = renew}, {error, erased}) -> true;
+%% The node replies undecidable instead if an attempt in the earlier windows may have taken effect.
+settles(#run{kind = {write, _, change}}, {error, Reason}) when Reason =:= not_found; element(1, Reason) =:= changed -> true;
 settles(_, {error, _}) -> false;
 settles(#run{kind = {write, _, _}, earlier = unfenced}, {ok, _, _Rev, Created}) -> Created;
 settles(#run{kind = {write, Value, _}, earlier = unfenced}, Reply) -> element(2, Reply) =:= Value;

@@ -14,8 +14,7 @@ call(Request, Call) ->
 name(Request) when is_tuple(Request) -> element(1, Request);
 name(Request) -> Request.
 
-result({error, {Reason, _}}) -> Reason;
-result({error, Reason}) -> Reason;
+result({error, Reason}) -> name(Reason);
 result(_) -> ok.
 
 -spec event([atom()], map(), map()) -> ok.

@@ -32,10 +32,8 @@
 %% @doc Starts a watch for the caller.
 -spec start(what(), paxos_kv:options()) -> {ok, pid()} | {error, paxos_kv:reason()}.
 start(What, Options) ->
-    case paxos_kv_options:read(case What of {lost, _, _} -> lost; _ -> watch end, Options) of
-        {ok, Call} -> start(What, Call, paxos_kv_retry:deadline(0));
-        {error, _} = Error -> Error
-    end.
+    Kind = case What of {lost, _, _} -> lost; _ -> watch end,
+    paxos_kv_options:with(Kind, Options, fun(Call) -> start(What, Call, paxos_kv_retry:deadline(0)) end).
 
 %% @doc Starts a watch whose lease was last renewed at ConfirmedAt.
 -spec start(what(), paxos_kv_options:call(), integer()) -> {ok, pid()} | {error, paxos_kv:reason()}.

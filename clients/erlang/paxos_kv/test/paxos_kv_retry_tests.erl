@@ -5,12 +5,16 @@
 
 -define(PUT(Value, Options), fun() -> paxos_kv:put(k, Value, [{at, node()} | Options]) end).
 -define(GET(Options), fun() -> paxos_kv:get(k, [{at, node()} | Options]) end).
+-define(SWAP(Options), fun() -> paxos_kv:swap(k, rev, v, [{at, node()} | Options]) end).
+-define(RENEW, fun() -> paxos_kv:renew(k, rev, 1, [{at, node()}]) end).
 -define(EMPTY(Timeout), fun() -> paxos_kv:empty(jobs, [{at, node()}, {timeout, Timeout}]) end).
 -define(RESIZE, fun() -> paxos_kv:resize_cluster(3, [{at, node()}]) end).
 
 %% {Name, Call, Steps of the server, Result, how often it was asked at the most}
 replies_determine_result_and_retries_test_() ->
     Indeterminate = {error, indeterminate},
+    Changed = {error, {changed, w, next}},
+    Unknown = {error, {bad_request, <<"expected {put, Key, Value, Opts}">>}},
     [{Name, {timeout, 30, fun() -> outcome(Call, Steps, Want, Asked) end}} || {Name, Call, Steps, Want, Asked} <- [
         {"a put", ?PUT(v, []), [{reply, {ok, v}}], {ok, v}, 1},
         {"a put returns the existing value", ?PUT(v, []), [{reply, {ok, w}}], {ok, w}, 1},
@@ -46,6 +50,16 @@ replies_determine_result_and_retries_test_() ->
         {"an error fences nothing", ?PUT(v, []), [windows, {reply, Indeterminate}, {reply, {error, invalid_value}}], Indeterminate, 2},
         {"an undecidable put is not repeated", ?PUT(v, []), [windows, {reply, Indeterminate}, {reply, {error, undecidable}}], Indeterminate, 2},
         {"an expired window is renewed", ?PUT(v, []), [windows, {reply, {error, expired}}, {reply, {ok, w}}], {ok, w}, 2},
+        {"a mutable put is not repeated without windows", ?PUT(v, [mutable]), [{reply, Indeterminate}, {reply, {ok, v}}], Indeterminate, 1},
+        {"a swap is not repeated without windows", ?SWAP([]), [{reply, Indeterminate}, {reply, Changed}], Indeterminate, 1},
+        {"a fenced swap reports a conflict", ?SWAP([]), [windows, {reply, Indeterminate}, {reply, Changed}], Changed, 2},
+        {"an undecidable swap is no conflict", ?SWAP([why]),
+            [windows, {reply, Indeterminate}, {reply, {error, {undecidable, <<"why">>}}}], Indeterminate, 2},
+        {"a refusal does not settle a swap", ?SWAP([]), [windows, {reply, Indeterminate}, {reply, {error, refused}}], Indeterminate, 2},
+        {"a node without swaps is named", ?SWAP([why]), [{reply, Unknown}],
+            {error, {refused, <<"the version of ", (atom_to_binary(node()))/binary, " cannot store changed values; upgrade or remove that node">>}}, 1},
+        {"a node without swaps refuses a renewal", ?RENEW, [{reply, Unknown}], {error, refused}, 1},
+        {"the end of the tenure settles a renewal", ?RENEW, [{reply, Indeterminate}, {reply, {error, erased}}], {error, erased}, 2},
         {"an error does not settle a release", fun() -> paxos_kv:release(k, {1, <<>>, 1}, [{at, node()}]) end,
             [{reply, Indeterminate}, {reply, {error, unknown_bucket}}], Indeterminate, 2},
         {"an empty without a reply is indeterminate", ?EMPTY(300), [{reply, {ok, rev}}, silent], Indeterminate, 2},

@@ -1,0 +1,38 @@
+%% @private The read-modify-write loop of paxos_kv:update/3 and paxos_kv:set_lock/3.
+-module(paxos_kv_update).
+
+-export([run/4]).
+
+%% The minimum time that must remain after a conflict, in milliseconds. A shorter swap could end as indeterminate.
+-define(MIN_RETRY_TIME, 100).
+
+%% @doc Stores the result of Change under Key. Tenure is any, or the first rev of the tenure that must still last.
+-spec run(paxos_kv:key(), paxos_kv:change(), paxos_kv:rev() | any, paxos_kv_options:call()) -> paxos_kv:changed().
+run(Key, Change, Tenure, #{timeout := Timeout, no_quorum := Policy, wire := Wire} = Call) ->
+    Deadline = paxos_kv_retry:deadline(Timeout),
+    Options = fun() -> [since, {timeout, paxos_kv_retry:left(Deadline)}, {no_quorum, Policy} | paxos_kv_options:location(Call)] end,
+    Write = fun
+        ({ok, Value, Rev, Since}) when Tenure =:= any; Tenure =:= Since ->
+            Next = Change({ok, Value}),
+            paxos_kv:swap(Key, Rev, Next, [why || lists:member(why, Wire)] ++ Options());
+        ({error, not_found} = Absent) when Tenure =:= any ->
+            Next = Change(Absent),
+            paxos_kv:put(Key, Next, [mutable, created | Options()]);
+        ({error, Reason}) when Reason =/= not_found -> {error, Reason};
+        (_) -> {error, erased}
+    end,
+    settle(Write(paxos_kv:get(Key, Options())), Write, Deadline).
+
+settle({ok, Value, Rev, _Since}, _, _) -> {ok, Value, Rev};
+settle({ok, Value, Rev, true, _Since}, _, _) -> {ok, Value, Rev};
+settle({ok, Value, Rev, false, Since}, Write, Deadline) -> retry({ok, Value, Rev, Since}, Write, Deadline);
+settle({error, {changed, Value, Rev, Since}}, Write, Deadline) -> retry({ok, Value, Rev, Since}, Write, Deadline);
+settle({error, {not_found, _Why}}, Write, Deadline) -> retry({error, not_found}, Write, Deadline);
+settle({error, not_found} = Absent, Write, Deadline) -> retry(Absent, Write, Deadline);
+settle({error, _} = Error, _, _) -> Error.
+
+retry(Current, Write, Deadline) ->
+    case paxos_kv_retry:left(Deadline) > ?MIN_RETRY_TIME of
+        true -> settle(Write(Current), Write, Deadline);
+        false -> {error, timeout}
+    end.
