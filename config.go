@@ -20,7 +20,9 @@ import (
 // If the store loses versions, because the cluster was restored from a backup or the bucket was
 // emptied, a running Config reverts to the latest version in the store, or to none.
 //
-// Use it for values that change rarely: old versions occupy memory as long as the cluster exists.
+// Deprecated: Old versions occupy memory as long as the cluster exists, and cannot be erased, because
+// programs built with earlier versions of this package rely on them. Use one [Mutable] key with
+// [Store.Update], [Store.Get] and [Store.Watch]. The example migrates a value.
 type Config struct {
 	kv  *Store
 	key any
@@ -45,6 +47,8 @@ func (v configVersion) is(o configVersion) bool {
 
 // Config loads the latest version of the value named key and tracks new versions until ctx is canceled.
 // Loading scans the keys of the bucket, but not their values.
+//
+// Deprecated: Use one [Mutable] key with [Store.Update], [Store.Get] and [Store.Watch]; see [Config].
 func (s *Store) Config(ctx context.Context, key any) (*Config, error) {
 	c := &Config{kv: s, key: key, changed: make(chan struct{})}
 	if err := c.find(ctx, configVersion{}); err != nil {

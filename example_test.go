@@ -183,24 +183,46 @@ func ExampleStore_Once() {
 	// done <nil>
 }
 
-func ExampleStore_Config() {
+// A Config moves to one mutable key. Stop its writers first. The put is safe to repeat: it does not undo later updates.
+func ExampleConfig() {
 	kv, ctx, stop := start()
 	defer stop()
 
-	type limits struct{ Requests int }
-	config, err := kv.Config(ctx, "limits")
+	old, err := kv.Config(ctx, "limits")
 	if err != nil {
 		panic(err)
 	}
-	_, changed := config.Latest()
-	if _, err := config.Set(ctx, limits{Requests: 100}); err != nil {
+	if _, err := old.Set(ctx, 100); err != nil {
 		panic(err)
 	}
-	<-changed
-	latest, _ := config.Latest()
-	var l limits
-	fmt.Println(latest.Decode(&l), l.Requests)
-	// Output: <nil> 100
+
+	for range 2 { // two starts of the upgraded program
+		if latest, _ := old.Latest(); latest.Raw != nil {
+			fmt.Println(paxoskv.As[int](kv.Put(ctx, "limits", latest.Raw, paxoskv.Mutable())))
+		}
+		_, err := kv.Update(ctx, "limits", func(e paxoskv.Entry) (any, error) {
+			users, err := paxoskv.As[int](e, nil)
+			return 2 * users, err
+		})
+		if err != nil {
+			panic(err)
+		}
+	}
+
+	events, err := kv.Watch(ctx, "limits")
+	if err != nil {
+		panic(err)
+	}
+	for e := range events {
+		if e.Kind == paxoskv.Chosen {
+			fmt.Println(paxoskv.As[int](e.Entry, nil))
+			break
+		}
+	}
+	// Output:
+	// 100 <nil>
+	// 200 <nil>
+	// 400 <nil>
 }
 
 // A worker stays registered as long as it runs.

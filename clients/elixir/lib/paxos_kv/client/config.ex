@@ -2,6 +2,9 @@ defmodule PaxosKV.Client.Config do
   @moduledoc """
   A replicated, versioned value, such as a configuration.
 
+  Deprecated, because its old versions are never freed. Use a mutable key with
+  `PaxosKV.Client.update/3` and `PaxosKV.Client.watch/2`; `docs/recipes.md` has the migration.
+
   Add it to the supervision tree of each node that needs it, after `PaxosKV.Client`:
 
       children = [
@@ -26,6 +29,7 @@ defmodule PaxosKV.Client.Config do
   If the store loses versions, because the cluster was restored from a backup or the bucket was
   emptied, the process reverts to the latest version in the store, or to none.
   """
+  @moduledoc deprecated: "Use PaxosKV.Client.update/3 and PaxosKV.Client.watch/2 instead"
 
   @type latest :: {:ok, PaxosKV.Client.value()} | {:error, :not_found}
 
