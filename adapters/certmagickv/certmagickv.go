@@ -1,5 +1,5 @@
-// Package certmagickv provides cluster-wide locks for github.com/caddyserver/certmagic, so that one machine obtains
-// a certificate and the others reuse it.
+// Package certmagickv provides storage and cluster-wide locks for github.com/caddyserver/certmagic, so that one machine
+// obtains a certificate and the others reuse it.
 package certmagickv
 
 import (
@@ -14,6 +14,22 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
+// New returns a storage that keeps certificates, private keys and ACME accounts in the bucket of kv, with the locks of
+// [Storage]. The servers need no other storage.
+//
+//	certmagic.Default.Storage = certmagickv.New(kv.Bucket("certificates"))
+//
+// Give the nodes data directories: an in-memory cluster loses the certificates when it stops, and certificate authorities
+// limit how often they issue new ones. The private keys are stored unencrypted, so every node and client of the cluster can
+// read them, as can anyone with access to its HTTP reads, data directories or backups.
+//
+// It behaves like certmagic.FileStorage, except that directories are implicit: a directory exists while it contains a file,
+// Load returns fs.ErrNotExist for it, and a file may have the same name. List, Delete, and Stat or Exists of a name that is
+// not a file scan the keys of the bucket, so use a bucket without other keys.
+func New(kv *paxoskv.Store) certmagic.Storage {
+	return &storage{files: clusterFiles{kv}, kv: kv, claims: make(map[string]*claim)}
+}
+
 // Storage wraps s, such as an S3 bucket or a shared disk, and replaces its locks with the cluster's. A lock is
 // released when its machine fails, so it needs no timeout. The result also implements certmagic.TryLocker.
 //
@@ -23,11 +39,21 @@ import (
 // lost in a partition, its name stays taken in this Storage until the former holder unlocks it.
 // Other machines can acquire the lock meanwhile.
 func Storage(s certmagic.Storage, kv *paxoskv.Store) certmagic.Storage {
-	return &storage{Storage: s, kv: kv, claims: make(map[string]*claim)}
+	return &storage{files: s, kv: kv, claims: make(map[string]*claim)}
+}
+
+// files is certmagic.Storage without its locks.
+type files interface {
+	Store(ctx context.Context, key string, value []byte) error
+	Load(ctx context.Context, key string) ([]byte, error)
+	Delete(ctx context.Context, key string) error
+	Exists(ctx context.Context, key string) bool
+	List(ctx context.Context, path string, recursive bool) ([]string, error)
+	Stat(ctx context.Context, key string) (certmagic.KeyInfo, error)
 }
 
 type storage struct {
-	certmagic.Storage
+	files
 	kv *paxoskv.Store
 
 	mu     sync.Mutex
