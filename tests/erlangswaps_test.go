@@ -118,3 +118,18 @@ func TestRetriedErlangChangeIsNoConflictAfterTakingEffect(t *testing.T) {
 	})
 	asked.Continue()
 }
+
+func TestErlangChangesAreRefusedByReleasedNode(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	nodes, network, _ := startReleasedNode(t, lastRelease(t))
+	e := startErlangClient(t, beam.All()[0], "upgraded@127.0.0.1", network, nodes...)
+	e.Eval(`{ok, 1, Rev} = paxos_kv:put(k, 1, [rev, {pid, self()}, {timeout, 60000}]), {ok, Lock} = paxos_kv:lock(l),
+		Text = <<"the version of %s cannot store changed values; upgrade or remove that node">>, ok`, nodes[0].Name)
+	evals(t, e, [][2]string{
+		{"[paxos_kv:swap(k, Rev, 2), paxos_kv:delete(k, Rev), paxos_kv:renew(k, Rev, 1), paxos_kv:set_lock(Lock, 2)]",
+			"[{error,refused},{error,refused},{error,refused},{error,refused}]"},
+		{"[R || R <- [paxos_kv:swap(k, Rev, 2, [why]), paxos_kv:update(k, fun(_) -> 2 end, [why])], R =/= {error, {refused, Text}}]", "[]"},
+		{"paxos_kv:put(m, 1, [mutable]) =:= {error, {bad_request, Text}}", "true"},
+	})
+}

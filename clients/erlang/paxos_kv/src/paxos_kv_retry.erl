@@ -152,8 +152,9 @@ server_timeout(_, Timeout) -> max(1, Timeout - max(Timeout div 10, min(?REPLY_MA
 %% Handles a reply. The explanation of an error does not affect retries.
 on_reply({error, {bad_request, <<"expected {put, ", _/binary>>}}, Node, #run{kind = Kind, call = #{wire := Wire}} = R)
         when Kind =:= renew; element(3, Kind) =:= change ->
-    Text = <<"the version of ", (atom_to_binary(Node))/binary, " cannot store changed values; upgrade or remove that node">>,
-    on_reply({error, case lists:member(why, Wire) of true -> {refused, Text}; false -> refused end}, Node, R);
+    on_reply({error, case lists:member(why, Wire) of true -> {refused, too_old(Node)}; false -> refused end}, Node, R);
+on_reply({error, {bad_request, <<"unknown option ", Name/binary>>}}, Node, R) when Name =:= <<"since">>; Name =:= <<"mutable">> ->
+    on_reply({error, {bad_request, too_old(Node)}}, Node, R);
 on_reply({error, {Reason, Text}}, Node, R) when Reason =/= bad_request, Reason =/= locked, is_binary(Text) ->
     case on_reply({error, Reason}, Node, R) of
         {error, Reason} -> {error, {Reason, Text}};
@@ -177,6 +178,8 @@ on_reply(Reply, _, #run{unknown = true} = R) ->
         false -> {error, indeterminate}
     end;
 on_reply(Reply, _, _) -> Reply.
+
+too_old(Node) -> <<"the version of ", (atom_to_binary(Node))/binary, " cannot store changed values; upgrade or remove that node">>.
 
 %% Returns true if a reply proves that earlier attempts can no longer take effect.
 settles(#run{kind = read}, _) -> true;
