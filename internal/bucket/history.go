@@ -40,6 +40,8 @@ type Change struct {
 	// the tie's node was lost.
 	Ended paxos.Tie
 	Lost  bool
+	// Requested reports that a swap or a delete made the change.
+	Requested bool
 }
 
 // History returns the retained changes that follow the first after changes, and the total number so far. A member
@@ -59,7 +61,8 @@ func (s *Store) recordChange(b *Bucket, l paxos.Learned) {
 	if l.Found || l.Collected || l.Entry.IsVoid() || h.thisSecond.Load() > maxHistoryPerSecond {
 		return
 	}
-	p := Change{Event: watch.EventOf(l.Key, l.Entry), At: time.Now(), Bucket: b.name, Size: len(l.Entry.Value)}
+	p := Change{Event: watch.EventOf(l.Key, l.Entry), At: time.Now(), Bucket: b.name, Size: len(l.Entry.Value),
+		Requested: l.Entry.Lineage != nil}
 	switch n := h.thisSecond.Add(1); {
 	case n == 1:
 		time.AfterFunc(time.Second, func() { h.thisSecond.Store(0) })
@@ -74,7 +77,7 @@ func (s *Store) recordChange(b *Bucket, l paxos.Learned) {
 		e.Value = ""
 		p.Entry = &e
 	}
-	if old, _ := b.cache.Get(l.Key); p.Kind == watch.Erased && old != nil && l.Entry.Lineage == nil { // not a delete
+	if old, _ := b.cache.Get(l.Key); p.Kind == watch.Erased && old != nil && !p.Requested {
 		p.Ended, p.Lost = s.erasureCause(old.Ties)
 	}
 	h.add(p)

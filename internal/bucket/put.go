@@ -63,7 +63,10 @@ func (p *PendingPut) begin(ctx context.Context, b *Bucket, q *Query, from Sender
 func (p *PendingPut) Done() bool { return p.err != nil || p.known != nil }
 
 // Wait returns the result of the put. ctx is the context that BeginPut was given.
-func (p *PendingPut) Wait(ctx context.Context) (Answer, error) {
+func (p *PendingPut) Wait(ctx context.Context) (_ Answer, err error) {
+	if p.known == nil {
+		defer func() { p.bucket.store.Stats.PutResults.Count(err == nil) }()
+	}
 	if p.Done() {
 		return PutOutcome(&p.request, paxos.Result{Kind: paxos.Found, Entry: p.known}, p.err)
 	}

@@ -2,9 +2,11 @@ package bucket
 
 import (
 	"context"
+	"errors"
 
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // Read returns the chosen value of q.Key, or ErrNotFound. It blocks until then, or until ctx is done.
@@ -24,6 +26,7 @@ type PendingRead struct {
 	final bool
 	err   error
 
+	results   *status.Results
 	admission driver.Admission
 	op        operation
 }
@@ -41,6 +44,7 @@ func BeginRead(ctx context.Context, b *Bucket, q Query) *PendingRead {
 func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 	stats := &b.Store().Stats
 	stats.Gets.Add(1)
+	r.results = &stats.GetResults
 	var key paxos.Key
 	if r.known, r.final, key, r.err = b.CachedTerm(q.Key); r.err != nil {
 		return
@@ -64,11 +68,14 @@ func (r *PendingRead) Done() bool { return !r.op.begun() }
 func (r *PendingRead) Wait(ctx context.Context) (a Answer, err error) {
 	switch {
 	case r.err != nil:
+		r.results.Count(false)
 		return a, r.err
 	case r.Done():
 		a.Entry, a.Stale = *r.known, !r.final
 		return a, nil
 	}
 	defer r.admission.End()
-	return Outcome(r.op.wait(ctx))
+	a, err = Outcome(r.op.wait(ctx))
+	r.results.Count(err == nil || errors.Is(err, status.ErrNotFound))
+	return a, err
 }

@@ -85,6 +85,7 @@ func (p *PendingSwap) Done() bool { return p.err != nil }
 
 // Wait runs the swap and returns its result.
 func (p *PendingSwap) Wait(ctx context.Context) (_ Answer, err error) {
+	defer func() { p.bucket.store.Stats.PutResults.Count(err == nil) }()
 	if p.Done() {
 		return Answer{}, p.err
 	}

@@ -24,6 +24,20 @@ type Stats struct {
 	// PutTime and GetTime are how long requests took, whatever their result, except those
 	// answered from memory.
 	PutTime, GetTime Histogram
+	// PutResults and GetResults count the finished requests, except those answered from memory.
+	PutResults, GetResults Results
 	// SyncTime is how long the disk took for each of the Commits.
 	SyncTime Histogram
+}
+
+// Results counts requests by whether they succeeded.
+type Results struct{ Succeeded, Failed atomic.Uint64 }
+
+// Count adds one request.
+func (r *Results) Count(succeeded bool) {
+	if succeeded {
+		r.Succeeded.Add(1)
+	} else {
+		r.Failed.Add(1)
+	}
 }

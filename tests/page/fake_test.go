@@ -71,12 +71,14 @@ func state(nodes []string) object {
 	}
 	s := object{"now": time.Now().UnixMilli(), "self": nodes[0], "cluster": "2zkr7hh1k5zh1", "epoch": 2, "size": 3, "quorum": true,
 		"nodes": all, "names": page.Names(nodes), "marks": []object{{"at": ago(4 * time.Minute), "text": lost + " lost"}},
+		"clients": []object{{"name": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal", "connections": 2, "tied": 123456},
+			{"name": "mail@10.0.3.18", "connections": 1, "tied": 0}}, "moreClients": 1234,
 		"buckets": []object{{"name": "PaxosKV", "value": 2}, {"name": "a_bucket_with_a_long_name", "value": 1234567}},
 		"findings": []object{{"level": "warning", "text": lost + " is not running: connection refused at 10.0.3.17:9100; it is a member",
 			"advice": "Start " + lost + " again under the same name"}},
 		"bounds": []int{10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000, 20000, 50000, 100000, 1000000, 10000000}}
 	for _, flow := range []string{"puts", "gets", "syncs"} {
-		s[flow] = object{"rate": 12345, "p50": 512, "p99": 45678, "column": columns[0]}
+		s[flow] = object{"rate": 12345, "failed": 12, "p50": 512, "p99": 45678, "column": columns[0]}
 		s[flow+"Past"] = columns
 	}
 	return s

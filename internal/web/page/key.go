@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -27,6 +28,9 @@ type bucketResult struct {
 	Value string          `json:"value"`
 	Rev   ballot          `json:"rev"`
 	Ties  [][]report.Part `json:"ties"`
+	// Mutable reports that the key was put as mutable. Since is the rev from which swaps have led to Rev, if any.
+	Mutable bool   `json:"mutable"`
+	Since   ballot `json:"since"`
 	// Unsure explains why Value may be stale; "" if it is current.
 	Unsure  string        `json:"unsure"`
 	Members []memberState `json:"members"`
@@ -115,7 +119,11 @@ func lookUpInBucket(ctx context.Context, b *bucket.Bucket, key any) *bucketResul
 	switch {
 	case d.Found:
 		f.Value, _ = report.FormatTerm([]byte(d.Value))
-		f.Rev, f.Ties = ballotOf(d.Rev), report.TiesOf(d.Ties)
+		f.Rev, f.Mutable = ballotOf(d.Rev), bucket.IsMutable(d.Ties)
+		f.Ties = report.TiesOf(slices.DeleteFunc(slices.Clone(d.Ties), func(tie paxos.Tie) bool { return tie == paxos.Mutable }))
+		if d.Since() != d.Rev {
+			f.Since = ballotOf(d.Since())
+		}
 	case !holds:
 		return nil
 	case d.ReadErr != nil:

@@ -26,7 +26,7 @@ type load struct {
 // series is the latency history of one operation: puts, gets or disk syncs.
 type series struct {
 	name string
-	read func() status.HistogramCounts
+	read func(at time.Time) sample
 	// samples covers the last rateWindow, oldest first. column is the histogram at the start of the current column,
 	// and past has the completed columns.
 	samples []sample
@@ -35,28 +35,34 @@ type series struct {
 }
 
 type sample struct {
-	at     time.Time
-	counts status.HistogramCounts
+	at time.Time
+	// counts has the latencies, including those of failed requests.
+	counts            status.HistogramCounts
+	succeeded, failed uint64
 }
 
 func newLoad(s *status.Stats) *load {
 	now := time.Now()
-	with := func(timed *status.Histogram, known *atomic.Uint64) func() status.HistogramCounts {
-		return func() status.HistogramCounts {
-			c := timed.Read()
-			c.Buckets[0] += known.Load() // served from memory and not timed: below the first bound
-			return c
+	with := func(timed *status.Histogram, known *atomic.Uint64, results *status.Results) func(time.Time) sample {
+		return func(at time.Time) sample {
+			c, fromMemory := timed.Read(), known.Load()
+			c.Buckets[0] += fromMemory // not timed: below the first bound
+			return sample{at, c, fromMemory + results.Succeeded.Load(), results.Failed.Load()}
 		}
 	}
+	syncs := func(at time.Time) sample {
+		c := s.SyncTime.Read()
+		return sample{at: at, counts: c, succeeded: c.Total()}
+	}
 	l := &load{series: [3]series{
-		{name: "puts", read: with(&s.PutTime, &s.PutsKnown)},
-		{name: "gets", read: with(&s.GetTime, &s.GetsKnown)},
-		{name: "syncs", read: s.SyncTime.Read},
+		{name: "puts", read: with(&s.PutTime, &s.PutsKnown, &s.PutResults)},
+		{name: "gets", read: with(&s.GetTime, &s.GetsKnown, &s.GetResults)},
+		{name: "syncs", read: syncs},
 	}}
 	for i := range l.series {
 		f := &l.series[i]
-		f.column = f.read()
-		f.samples = []sample{{now, f.column}}
+		f.samples = []sample{f.read(now)}
+		f.column = f.samples[0].counts
 		f.past = make([][]uint64, columns-1)
 	}
 	return l
@@ -68,10 +74,10 @@ func (l *load) nextColumn() {
 	defer l.mu.Unlock()
 	for i := range l.series {
 		f := &l.series[i]
-		now := f.read()
-		f.past = append(f.past[1:], column(now.Since(f.column)))
-		f.column = now
-		f.addSample(sample{time.Now(), now})
+		now := f.read(time.Now())
+		f.past = append(f.past[1:], column(now.counts.Since(f.column)))
+		f.column = now.counts
+		f.addSample(now)
 	}
 }
 
@@ -92,11 +98,13 @@ func column(c status.HistogramCounts) []uint64 {
 	return c.Buckets[:n:n]
 }
 
-// rate is the requests per second over rateWindow, with the p50 and p99 latency in microseconds.
+// rate is the successful and the failed requests per second over rateWindow, with the p50 and p99 latency of both in
+// microseconds.
 type rate struct {
-	Rate float64 `json:"rate"`
-	P50  int64   `json:"p50"`
-	P99  int64   `json:"p99"`
+	Rate   float64 `json:"rate"`
+	Failed float64 `json:"failed"`
+	P50    int64   `json:"p50"`
+	P99    int64   `json:"p99"`
 }
 
 // seriesView is a series as sent to the browser: the current rate, the current column and the completed columns.
@@ -114,7 +122,7 @@ func (l *load) view(now time.Time) []seriesView {
 	vs := make([]seriesView, len(l.series))
 	for i := range l.series {
 		f := &l.series[i]
-		latest := sample{now, f.read()}
+		latest := f.read(now)
 		f.addSample(latest)
 		vs[i] = seriesView{name: f.name, rate: rateBetween(f.samples[0], latest), Column: column(latest.counts.Since(f.column)), past: f.past}
 	}
@@ -122,8 +130,8 @@ func (l *load) view(now time.Time) []seriesView {
 }
 
 func rateBetween(a, b sample) rate {
-	c := b.counts.Since(a.counts)
-	return rate{Rate: float64(c.Total()) / max(b.at.Sub(a.at).Seconds(), 0.1),
+	c, seconds := b.counts.Since(a.counts), max(b.at.Sub(a.at).Seconds(), 0.1)
+	return rate{Rate: float64(b.succeeded-a.succeeded) / seconds, Failed: float64(b.failed-a.failed) / seconds,
 		P50: c.Quantile(0.5).Microseconds(), P99: c.Quantile(0.99).Microseconds()}
 }
 

@@ -14,13 +14,15 @@ func TestLoadKeepsHistoryAndCurrentRate(t *testing.T) {
 	var s status.Stats
 	l := newLoad(&s)
 	now := time.Now()
-	for range 100 {
+	for i := range 100 {
 		s.PutTime.Observe(60 * time.Microsecond)
+		s.PutResults.Count(i >= 20)
 	}
 	s.PutsKnown.Add(4)
 	s.GetsKnown.Add(5)
 	vs := l.view(now.Add(2 * time.Second))
-	require.InDelta(t, 52, vs[0].Rate, 1)
+	require.InDelta(t, 42, vs[0].Rate, 1)
+	require.InDelta(t, 10, vs[0].Failed, 1)
 	require.InDelta(t, 60, vs[0].P50, 5)
 	require.Equal(t, []uint64{4, 0, 0, 0, 0, 100}, vs[0].Column)
 	require.Equal(t, []uint64{5}, vs[1].Column)

@@ -15,6 +15,9 @@ type view struct {
 	Size    int    `json:"size"`
 	Quorum  bool   `json:"quorum"`
 	Nodes   []node `json:"nodes"`
+	// Clients has the client nodes with the most tied keys. MoreClients is the number of the others.
+	Clients     []client `json:"clients"`
+	MoreClients int      `json:"moreClients"`
 	// Names maps node names to display names.
 	Names    map[string]string `json:"names"`
 	Findings []doctor.Finding  `json:"findings"`
@@ -70,6 +73,8 @@ func buildView(self status.Report, f doctor.Facts, since func(string) time.Time)
 			v.Nodes = append(v.Nodes, node{Name: s.Node, Seat: true, State: stateConnecting, Lacks: []string{}})
 		}
 	}
+	clients := clientsOf(&f, v.Nodes, fullest.Tied)
+	v.Clients, v.MoreClients = clients[:min(len(clients), maxClients)], max(0, len(clients)-maxClients)
 	names := make([]string, len(v.Nodes))
 	for i, n := range v.Nodes {
 		names[i] = n.Name

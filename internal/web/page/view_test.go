@@ -1,6 +1,7 @@
 package page
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -38,6 +39,21 @@ func TestViewShowsEachNodesOwnReport(t *testing.T) {
 	require.Equal(t, map[string]string{"a@h": "a", "b@h": "b", "c@h": "c", "d@h": "d"}, v.Names)
 	require.Equal(t, []status.Number{{Name: "B", Value: 9}}, v.Buckets)
 	require.Contains(t, v.Findings[0].Text, "c@h is not running")
+}
+
+func TestViewListsClientsByTiedKeys(t *testing.T) {
+	a, b := reportOf("a@h", "b@h"), reportOf("b@h", "a@h")
+	a.Tied = []status.Number{{Name: "b@h", Value: 9}, {Name: "lost@h", Value: 1}, {Name: "shop@h", Value: 2}}
+	a.Peers = append(a.Peers, status.Peer{Node: "shop@h", Connected: true}, status.Peer{Node: "c@h", Connected: true}, status.Peer{Node: "dialed@h"})
+	b.Peers = append(b.Peers, status.Peer{Node: "shop@h", Connected: true})
+	for i := range 100 {
+		b.Peers = append(b.Peers, status.Peer{Node: fmt.Sprintf("idle%02d@h", i), Connected: true})
+	}
+	f := doctor.Facts{Nodes: []doctor.Node{{Name: "a@h", Report: a}, {Name: "b@h", Report: b}}}
+	v := buildView(*a, f, func(string) time.Time { return time.Time{} })
+	require.Equal(t, []client{{"shop@h", 2, 2}, {"lost@h", 0, 1}, {"idle00@h", 1, 0}}, v.Clients[:3])
+	require.Len(t, v.Clients, maxClients)
+	require.Equal(t, 102-maxClients, v.MoreClients)
 }
 
 // A finding is shown if it persists, is critical, or was present when the page opened.

@@ -8,18 +8,21 @@ const labels = [100, 1e3, 1e4, 1e5, 1e6]; // the labeled bucket bounds, in micro
 
 for (const name in titles) {
   $(name).append(
-    h('p', {class: 'flow'}, h('b', {id: name + '-rate'}), ` ${titles[name]} `, h('span', {class: 'soft', id: name + '-times'})),
+    h('p', {class: 'flow'}, h('b', {id: name + '-rate'}), ` ${titles[name]} `, h('strong', {id: name + '-failed'}), h('span', {class: 'soft', id: name + '-times'})),
     h('canvas', {id: name + '-heat', role: 'img'}));
 }
+
+const perSecond = rate => rate && rate < 10 ? rate.toFixed(1) : number(rate);
 
 export function drawLoad(state) {
   for (const name in titles) {
     const flow = state[name];
     $(name).hidden = !flow;
     if (!flow) continue;
-    const times = flow.rate ? `p50 ${duration(flow.p50)}, p99 ${duration(flow.p99)}` : 'idle';
+    const times = flow.rate || flow.p99 ? `p50 ${duration(flow.p50)}, p99 ${duration(flow.p99)}` : flow.failed ? '' : 'idle';
     const canvas = $(name + '-heat'), columns = [...state[name + 'Past'], flow.column];
-    text(name + '-rate', flow.rate && flow.rate < 10 ? flow.rate.toFixed(1) : number(flow.rate));
+    text(name + '-rate', perSecond(flow.rate));
+    text(name + '-failed', flow.failed ? `${perSecond(flow.failed)} failed/s` : '');
     text(name + '-times', times);
     canvas.setAttribute('aria-label', 'Latency over the last 10 minutes. Now: ' + times);
     const dark = matchMedia('(prefers-color-scheme:dark)').matches;

@@ -52,14 +52,18 @@ $('form').onsubmit = event => {
   if (key) share(key);
 };
 
+const rev = ({counter, node}) => h('code', {}, `${counter}.${brief(node)}`);
+const untied = found => found.mutable ? 'nothing: the key is mutable, and exists until it is deleted' : 'nothing: the key is permanent';
+
 function draw(found) {
   const row = (name, ...values) => values.map((value, i) => [i ? '' : h('dt', {}, name), h('dd', {}, value)]);
   return h('article', {},
     found.unsure ? h('p', {class: 'more down'}, found.unsure) : '',
     h('dl', {},
       row('value', found.value ? h('code', {}, found.value) : 'none'),
-      found.value ? row('rev', [h('code', {}, `${found.rev.counter}.${brief(found.rev.node)}`), h('span', {class: 'soft'}, ` in ${found.bucket}`)]) : row('bucket', found.bucket),
-      found.value ? row('tied to', ...found.ties.length ? found.ties.map(parts) : ['nothing: the key is permanent']) : ''),
+      found.value ? row('rev', [rev(found.rev), h('span', {class: 'soft'}, ` in ${found.bucket}`)]) : row('bucket', found.bucket),
+      found.since?.counter ? row('first rev', rev(found.since)) : '',
+      found.value ? row('tied to', ...found.ties.length ? found.ties.map(parts) : [untied(found)]) : ''),
     h('table', {},
       h('thead', {}, h('tr', {}, ['member', 'promised', 'accepted', 'holds'].map(t => h('th', {scope: 'col'}, t)))),
       h('tbody', {}, found.members.map(member))),

@@ -29,6 +29,7 @@ export function drawNodes(next) {
   const nodes = state.nodes.map(n => [n.name, n.seat, n.state, n.merged, n.lacks]);
   if (changed('ring', ring.clientWidth, ring.clientHeight, dark, state.self, nodes)) drawRing();
   drawTable();
+  drawClients();
 }
 
 // ---- The diagram
@@ -176,4 +177,21 @@ function row(n) {
   const others = state.nodes.length - 1;
   return [n.name, `${others - n.lacks.length} of ${others}`, number(n.tied),
     !n.disk ? 'in memory' : n.state === 'stalled' ? 'stalled' : n.sync ? duration(n.sync) : 'idle', ago(since(n.since))];
+}
+
+// ---- Client nodes
+
+function drawClients() {
+  const {clients, moreClients} = state, stores = state.nodes.filter(n => n.state !== 'away').length;
+  $('clients').hidden = !clients.length;
+  if (!changed('clients', clients, moreClients, stores)) return;
+  put('clients',
+    h('thead', {}, h('tr', {},
+      h('th', {scope: 'col', title: 'Nodes that do not run the store, such as Erlang and Elixir nodes'}, 'client'),
+      h('th', {scope: 'col', title: 'Responding store nodes that it is connected to'}, 'connected'),
+      h('th', {scope: 'col', class: 'n', title: 'Keys that are tied to this node or to its processes'}, 'tied keys'))),
+    h('tbody', {},
+      clients.map(c => h('tr', {}, h('th', {scope: 'row', title: c.name}, spelled(c.name)),
+        h('td', {}, `${c.connections} of ${stores}`), h('td', {class: 'n'}, number(c.tied)))),
+      moreClients ? h('tr', {}, h('td', {colspan: 3, class: 'soft'}, `and ${number(moreClients)} more`)) : ''));
 }
