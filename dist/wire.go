@@ -71,6 +71,9 @@ type Wire struct {
 
 // New returns a Wire. It opens no socket until the node starts.
 func New(o Options) (*Wire, error) {
+	if err := checkPlatform(); err != nil {
+		return nil, err
+	}
 	givenTLS, randomCreation := o.TLS, o.Creation == 0
 	o, err := o.withDefaults()
 	if err != nil {
