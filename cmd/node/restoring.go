@@ -169,7 +169,7 @@ func sameTies(has, wanted etf.List) bool {
 		for _, tie := range ties {
 			if t, _ := tie.(etf.Tuple); len(t) > 0 && t[0] != etf.Atom("prev") && t[0] != etf.Atom("since") {
 				if t[0] == etf.Atom("mutable") { // a restore sends the deadline, which nodes of every version accept
-					t = etf.Tuple{etf.Atom("until"), paxos.Forever}
+					t = etf.Tuple{etf.Atom("until"), int64(paxos.Forever)}
 				}
 				var b []byte
 				for _, element := range t { // separately, because a key may have the maximum depth
