@@ -6,12 +6,19 @@
 groups:
   - name: paxoskv
     rules:
+      # The labels job, namespace and cluster tell clusters apart. A cluster is expected to report if it has done so
+      # within a day, or has targets in a job whose name starts with paxoskv.
       - alert: PaxosKVNoNode
-        expr: absent(paxoskv_has_quorum)
+        expr: >-
+          (
+            group by (job, namespace, cluster) (last_over_time(paxoskv_has_quorum[1d]) or up{job=~"paxoskv.*"})
+            or on () absent(paxoskv_has_quorum)
+          )
+          unless on (job, namespace, cluster) paxoskv_has_quorum
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "no PaxosKV node is reporting metrics"
+          summary: "no PaxosKV node is reporting metrics{{ range $name, $value := $labels }}, {{ $name }} {{ $value }}{{ end }}"
           description: "Check the Targets page of Prometheus. On connection refused, the node has stopped: start it again with the same name and host. On a timeout, repair the network and restart nothing. On 401, give Prometheus the token."
 
       - alert: PaxosKVNoQuorum

@@ -1,0 +1,67 @@
+# Run with: promtool test rules alerts_test.yml
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: one of several clusters stops reporting, and its targets disappear
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_has_quorum{job="kv", namespace="prod", instance="a"}', values: 1x20}
+      - {series: 'paxoskv_has_quorum{job="kv", namespace="prod", instance="b"}', values: 1x2 stale}
+      - {series: 'paxoskv_has_quorum{job="kv", namespace="test", instance="c"}', values: 1x2 stale _x10 1x5}
+      - {series: 'paxoskv_has_quorum{job="kv", namespace="test", instance="d"}', values: 1x2 stale}
+      - {series: 'paxoskv_has_quorum{job="kv", namespace="prod", cluster="east", instance="e"}', values: 1x2 stale _x10 1x5}
+      - {series: 'paxoskv_has_quorum{job="shop", instance="f"}', values: 1x2 stale _x10 1x5}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 2m, exp_samples: []}
+      - expr: count by (alertname, job, namespace, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="PaxosKVNoNode", job="kv", namespace="test"}', value: 1}
+          - {labels: '{alertname="PaxosKVNoNode", job="kv", namespace="prod", cluster="east"}', value: 1}
+          - {labels: '{alertname="PaxosKVNoNode", job="shop"}', value: 1}
+      - {expr: ALERTS, eval_time: 18m, exp_samples: []}
+
+  - name: a cluster has never reported, beside a healthy one and an unrelated job
+    interval: 1m
+    input_series:
+      - {series: 'up{job="paxoskv-prod", instance="a"}', values: 1x5}
+      - {series: 'paxoskv_has_quorum{job="paxoskv-prod", instance="a"}', values: 1x5}
+      - {series: 'up{job="paxoskv-test", instance="b"}', values: 0x5}
+      - {series: 'up{job="postgres", instance="c"}', values: 0x5}
+    alert_rule_test:
+      - alertname: PaxosKVNoNode
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: paxoskv-test, severity: critical}
+            exp_annotations:
+              summary: no PaxosKV node is reporting metrics, job paxoskv-test
+              description: "Check the Targets page of Prometheus. On connection refused, the node has stopped: start it again with the same name and host. On a timeout, repair the network and restart nothing. On 401, give Prometheus the token."
+
+  - name: no cluster is known
+    interval: 1m
+    input_series:
+      - {series: 'up{job="postgres", instance="c"}', values: 1x5}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="PaxosKVNoNode"}', value: 1}]
+
+  - name: alerts about a node name its cluster, although another cluster has the same instance label
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_has_quorum{job="kv", namespace="prod", instance="kv-0"}', values: 1x10}
+      - {series: 'paxoskv_cluster_size{job="kv", namespace="prod", instance="kv-0"}', values: 3x10}
+      - {series: 'paxoskv_members_connected{job="kv", namespace="prod", instance="kv-0"}', values: 2x10}
+      - {series: 'paxoskv_members_away{job="kv", namespace="prod", instance="kv-0", cause="absent"}', values: 1x10}
+      - {series: 'paxoskv_has_quorum{job="kv", namespace="test", instance="kv-0"}', values: 0x10}
+      - {series: 'paxoskv_cluster_size{job="kv", namespace="test", instance="kv-0"}', values: 3x10}
+      - {series: 'paxoskv_members_connected{job="kv", namespace="test", instance="kv-0"}', values: 1x10}
+      - {series: 'paxoskv_members_away{job="kv", namespace="test", instance="kv-0", cause="absent"}', values: 2x10}
+    promql_expr_test:
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="PaxosKVMemberAway", namespace="prod"}', value: 1}
+          - {labels: '{alertname="PaxosKVNoFailureToSpare", namespace="prod"}', value: 1}
+          - {labels: '{alertname="PaxosKVNoQuorum", namespace="test"}', value: 1}
