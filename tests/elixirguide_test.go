@@ -38,7 +38,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		o.Write(t, dir+"/tick/lib/tick/clock.ex", g.take("defmodule Tick.Clock"))
 		g.take("mix paxos_kv.cluster") // TestMixTaskRunsCluster runs it; here the nodes are those of the test
 
-		for _, example := range []string{"PaxosKV.Client.Store,\n", "join:", "paxos_kv.build"} {
+		for _, example := range []string{"PaxosKV.Client.Store,\n", "join:", "paxos_kv.build", "RELEASE_NODE"} {
 			g.take(example) // the tests of elixirstore_test.go run these
 		}
 

@@ -151,12 +151,14 @@ func TestElixirReleaseIncludesStoreNode(t *testing.T) {
 	}
 	p.run(g.take("paxos_kv.build"))
 
-	p.epmd, p.env = c.EPMDPort(), []string{"RELEASE_COOKIE=" + c.Cookie(), "RELEASE_DISTRIBUTION=name", "RELEASE_NODE=tick@127.0.0.1", "ERL_FLAGS=-start_epmd false"}
-	release := open(t, p.command("mv _build/prod/rel/tick moved && rm -r _build && exec moved/bin/tick start"))
+	p.epmd, p.env = c.EPMDPort(), []string{"ERL_FLAGS=-start_epmd false"}
+	start := strings.NewReplacer("10.0.0.1", "127.0.0.1", "SECRET", c.Cookie(), "9100", fmt.Sprint(ports.One(t)),
+		"_build/prod/rel/tick/", "exec moved/").Replace(g.take("RELEASE_NODE"))
+	release := open(t, p.command("mv _build/prod/rel/tick moved && rm -r _build && " + start))
 	release.reads("tick@127.0.0.1 ticks: 0")
 	nodes[0].WaitSeats(3, 3)
 	require.DirExists(t, dir+"/data")
-	require.Contains(t, p.fails(fmt.Sprintf(`RELEASE_NODE=other@127.0.0.1 ERL_CRASH_DUMP=%s/dump moved/bin/tick start`, dir)),
+	require.Contains(t, p.fails(strings.Replace(start, "RELEASE_NODE=tick", "ERL_CRASH_DUMP="+dir+"/dump RELEASE_NODE=other", 1)),
 		"cannot start the store node: it exited with status 1", "the node's name and directory are taken")
 	release.kill()
 	nodes[0].WaitSeats(2, 2)
