@@ -154,7 +154,7 @@ func TestElixirReleaseIncludesStoreNode(t *testing.T) {
 	p.epmd, p.env = c.EPMDPort(), []string{"ERL_FLAGS=-start_epmd false"}
 	start := strings.NewReplacer("10.0.0.1", "127.0.0.1", "SECRET", c.Cookie(), "9100", fmt.Sprint(ports.One(t)),
 		"_build/prod/rel/tick/", "exec moved/").Replace(g.take("RELEASE_NODE"))
-	release := open(t, p.command("mv _build/prod/rel/tick moved && rm -r _build && " + start))
+	release := open(t, p.command("mv _build/prod/rel/tick moved && rm -r _build && "+start))
 	release.reads("tick@127.0.0.1 ticks: 0")
 	nodes[0].WaitSeats(3, 3)
 	require.DirExists(t, dir+"/data")

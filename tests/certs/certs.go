@@ -71,10 +71,12 @@ func (a CA) IssueFor(dir string, trust CA, host string, until time.Time) string 
 		Subject:      pkix.Name{CommonName: host},
 		NotBefore:    time.Now().Add(-2 * time.Hour),
 		NotAfter:     until,
-		IPAddresses:  []net.IP{net.ParseIP(host)},
 		DNSNames:     []string{host},
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
+	if ip := net.ParseIP(host); ip != nil {
+		template.IPAddresses = []net.IP{ip}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &key.PublicKey, a.key)
 	require.NoError(a.t, err)

@@ -28,15 +28,17 @@ const (
 	Network  Part = "netns"
 	Strace   Part = "strace"
 	Chromium Part = "chromium"
+	Deploy   Part = "deploy"
 )
 
 var needs = map[Part]string{
 	History:  "git, and the history of the repository",
 	Erlang:   "Erlang of OTP 25 and 27",
 	Elixir:   "Elixir on OTP 25 and 27",
-	Network:  "root, the commands ip and wget, and /dev/net/tun",
+	Network:  "root, the command ip, and /dev/net/tun",
 	Strace:   "strace",
 	Chromium: "Chromium",
+	Deploy:   "systemd-analyze, and Debian with micromamba for .ci/tools",
 }
 
 // Required reports whether PAXOSKV_REQUIRE selects a part.
