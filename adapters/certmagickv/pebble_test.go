@@ -133,7 +133,7 @@ func (p pebble) servedSerial(t *testing.T, server *certmagic.Config) string {
 
 // Three servers that start together get one certificate. They share its renewal, which survives a restart of the cluster.
 func TestThreeServersShareOneCertificate(t *testing.T) {
-	parts.Need(t, "pebble")
+	parts.Need(t, parts.Pebble)
 	c, ctx := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: t.TempDir()}}), apptest.Context(t)
 	challenges := httptest.NewUnstartedServer(nil)
 	defer challenges.Close()

@@ -28,6 +28,7 @@ const (
 	Network  Part = "netns"
 	Strace   Part = "strace"
 	Chromium Part = "chromium"
+	Pebble   Part = "pebble"
 	Deploy   Part = "deploy"
 )
 
@@ -38,6 +39,7 @@ var needs = map[Part]string{
 	Network:  "root, the command ip, and /dev/net/tun",
 	Strace:   "strace",
 	Chromium: "Chromium",
+	Pebble:   "the ACME test server Pebble",
 	Deploy:   "systemd-analyze, and Debian with micromamba for .ci/tools",
 }
 

@@ -689,8 +689,8 @@ defmodule PaxosKV.Client do
       {:error, {reason, why}} when reason != :bad_request ->
         raise Error, reason: reason, why: why, call: "update #{inspect(key, limit: 20)}"
 
-      error ->
-        ok!(error, "update", key)
+      {:error, reason} ->
+        raise Error, reason: reason, call: "update #{inspect(key, limit: 20)}"
     end
   end
 
