@@ -2,178 +2,122 @@ package docs_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
 
-	"github.com/paxoskv/paxoskv/tests/chaos/lan"
-	"github.com/paxoskv/paxoskv/tests/cluster"
-	"github.com/paxoskv/paxoskv/tests/parts"
-	"github.com/paxoskv/paxoskv/tests/spawn"
-	"github.com/paxoskv/paxoskv/tests/zone"
+	"github.com/paxoskv/paxoskv/tests/certs"
 )
 
-// manifest is what this test uses of an object of Kubernetes.
-type manifest struct {
-	Kind     string
-	Metadata struct{ Name string }
-	Spec     struct {
-		Replicas int
-		Ports    []struct {
-			Name string
-			Port int
-		}
-		Template struct {
-			Spec struct {
-				Containers []container
-			}
-		}
+// testKubernetesRecipes runs all code of docs/kubernetes.md against one cluster, which must keep its keys.
+func testKubernetesRecipes(t *testing.T, i image) {
+	var recipes []string
+	for _, m := range fence.FindAllStringSubmatch(read(t, "docs/kubernetes.md"), -1) {
+		recipes = append(recipes, m[2])
 	}
+	take := func(text string) string {
+		n := slices.IndexFunc(recipes, func(r string) bool { return strings.Contains(r, text) })
+		require.NotEqual(t, -1, n, "no recipe has %q", text)
+		recipe := recipes[n]
+		recipes = slices.Delete(recipes, n, n+1)
+		return recipe
+	}
+	take("docker build -f deploy/Dockerfile -t registry.example/paxoskv:v1 .") // buildImage
+	const embedded = "registry.example/program:v1"
+	k := startKubernetes(t, map[string]image{"registry.example/paxoskv:v1": i, embedded: withProgram(t, i, take("paxoskv.Start"))})
+	require.NoError(t, os.CopyFS(k.dir+"/deploy", os.DirFS(root+"/deploy")))
+
+	steps := 0
+	step := func(text string, size int) {
+		began := time.Now()
+		require.NotContains(t, k.run(take(text)), "Warning", "a deprecated or unknown field, or a violation of the security standard")
+		k.await("all probes pass", func() bool {
+			for _, c := range k.containers {
+				if c.stopping || !c.ready || !k.passes(c, c.spec.LivenessProbe) {
+					return false
+				}
+			}
+			return len(k.containers) == size
+		})
+		sizes := regexp.MustCompile(`"size": \d+`).FindAllString(k.run("kubectl exec kv-1 -- /node doctor --wait --json"), -1)
+		require.Equal(t, []string{fmt.Sprint(`"size": `, size)}, slices.Compact(sizes), text)
+		k.run(fmt.Sprintf("kubectl exec kv-0 -- /node put %d done --timeout 1m; kubectl exec kv-2 -- /node get 0 --timeout 1m", steps))
+		steps++
+		t.Logf("%s: %v", text, time.Since(began))
+	}
+
+	step("kubernetes/base", 3)
+	resources := k.containers["kv-0"].spec.Resources
+	require.NotContains(t, []string{resources.Requests["cpu"], resources.Requests["memory"], resources.Limits["memory"]}, "")
+	step("resize 5", 5)
+	step("for size in 4 3", 3)
+
+	volumes := slices.Collect(maps.Keys(k.containers["kv-2"].volumes))
+	step("delete pvc", 3)
+	require.NotContains(t, k.containers["kv-2"].volumes, volumes[0])
+
+	old := k.secret("kv")["cookie"]
+	step("old=", 3)
+	rotated := k.secret("kv")["cookie"]
+	require.NotEqual(t, old, rotated)
+	step(`"former": null`, 3)
+	for _, c := range k.containers {
+		require.Contains(t, c.Env, "PAXOSKV_COOKIE="+string(rotated))
+		require.NotContains(t, strings.Join(c.Env, " "), string(old))
+	}
+
+	step("kubernetes/embedded", 3)
+	for _, c := range k.containers {
+		require.Equal(t, []string{"/program"}, c.Args)
+	}
+
+	ca := certs.New(t)
+	ca.IssueFor(k.dir, ca, "*."+domain, time.Now().AddDate(1, 0, 0))
+	step("kubernetes/tls", 3)
+	for _, c := range k.containers {
+		require.Contains(t, c.log.String(), "https://")
+	}
+	require.Empty(t, recipes, "recipes that were not run")
 }
 
-type container struct {
-	Args      []string
-	Env       []struct{ Name, Value string }
-	Liveness  probe `yaml:"livenessProbe"`
-	Readiness probe `yaml:"readinessProbe"`
-}
+// embeddingProgram is a program around the page's call of paxoskv.Start.
+const embeddingProgram = `package main
 
-type probe struct{ Exec struct{ Command []string } }
+import (
+	"context"
+	"log"
+	"os"
+	"strings"
 
-// pods are machines as Kubernetes makes them of the manifest on the page: each knows its own
-// name, and the DNS of the cluster has the records of the service.
-type pods struct {
-	t       *testing.T
-	program string
-	lan     *lan.LAN
-	objects map[string]manifest
-	dir     string // has the files that a pod finds in /etc, and its data
-}
-
-const (
-	namespace = "default"
-	domain    = "kv." + namespace + ".svc.cluster.local"
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/discover"
 )
 
-func host(pod int) string { return fmt.Sprintf("kv-%d.%s", pod, domain) }
-
-func TestKubernetesManifestFormsCluster(t *testing.T) {
-	parts.Need(t, parts.Network)
-	p := &pods{t: t, program: cluster.Program(t), objects: make(map[string]manifest), dir: t.TempDir()}
-	for _, b := range blocks(t, "yaml") {
-		if b.page != "docs/kubernetes.md" {
-			continue
-		}
-		for each := yaml.NewDecoder(strings.NewReader(b.code)); ; {
-			var m manifest
-			if each.Decode(&m) != nil {
-				break
-			}
-			p.objects[m.Kind] = m
-		}
-	}
-	n := p.objects["StatefulSet"].Spec.Replicas
-	require.Equal(t, 3, n)
+func main() {
+	ctx := context.Background()
+	var kv *paxoskv.Store
 	var err error
-	p.lan, err = lan.New(n+1, 1) // the last one is the DNS
-	require.NoError(t, err)
-	t.Cleanup(p.lan.Close)
-	p.serveDNS(n)
-
-	p.run(n, "first")
-	p.run(n, "second", "--http=:8080", "--http-token=t0ken") // as for Prometheus; all find their data
+	%s
+	if err != nil {
+		log.Fatal(err)
+	}
+	<-kv.Done()
+	log.Fatal(kv.Err())
 }
+`
 
-// run runs all pods, until their probes succeed and they have a key more.
-func (p *pods) run(n int, key string, more ...string) {
-	var running []*spawn.Process
-	for pod := range n {
-		running = append(running, p.start(pod, append(p.command(pod), more...)...))
-	}
-	for pod := range n {
-		p.succeeds(pod, p.container().Liveness.Exec.Command...)
-		p.succeeds(pod, p.container().Readiness.Exec.Command...)
-	}
-	p.succeeds(0, p.program, "put", key, "1")
-	p.succeeds(n-1, p.program, "get", "first")
-	p.succeeds(1, p.program, "doctor")
-	for _, r := range running {
-		r.Kill()
-	}
-}
-
-func (p *pods) container() container {
-	return p.objects["StatefulSet"].Spec.Template.Spec.Containers[0]
-}
-
-// command is that of the container.
-func (p *pods) command(pod int) []string {
-	args := []string{p.program}
-	for _, a := range p.container().Args {
-		a = os.Expand(strings.NewReplacer("$(", "${", ")", "}").Replace(a), func(name string) string { return p.env(pod)[name] })
-		args = append(args, strings.ReplaceAll(a, "=/data", "="+filepath.Join(p.dir, fmt.Sprint("data", pod))))
-	}
-	return args
-}
-
-// env is the environment of the container.
-func (p *pods) env(pod int) map[string]string {
-	env := map[string]string{"POD": fmt.Sprint("kv-", pod), "NAMESPACE": namespace, "PAXOSKV_COOKIE": "secret"}
-	for _, e := range p.container().Env {
-		if e.Value != "" {
-			env[e.Name] = strings.NewReplacer("$(POD)", env["POD"], "$(NAMESPACE)", namespace).Replace(e.Value)
-		}
-	}
-	return env
-}
-
-// start runs a command in a pod.
-func (p *pods) start(pod int, command ...string) *spawn.Process {
-	hosts, resolv := filepath.Join(p.dir, fmt.Sprint("hosts", pod)), filepath.Join(p.dir, "resolv.conf")
-	require.NoError(p.t, os.WriteFile(hosts, fmt.Appendf(nil, "127.0.0.1 localhost\n%s %s\n", p.lan.Machine(pod).Addr, host(pod)), 0o600))
-	require.NoError(p.t, os.WriteFile(resolv, fmt.Appendf(nil, "nameserver %s\n", p.lan.Machine(p.lan.Len()-1).Addr), 0o600))
-	enter := []string{"--mount", "sh", "-ec", `mount --bind "$1" /etc/hosts; mount --bind "$2" /etc/resolv.conf; shift 2; exec "$@"`,
-		"pod", hosts, resolv}
-	var env []string
-	for name, value := range p.env(pod) {
-		env = append(env, name+"="+value)
-	}
-	unshare, err := exec.LookPath("unshare")
-	require.NoError(p.t, err)
-	r, err := spawn.Start(p.lan.Machine(pod).In, &spawn.Logs{}, unshare, append(enter, command...), env)
-	require.NoError(p.t, err)
-	return r
-}
-
-// succeeds waits until a command in a pod does.
-func (p *pods) succeeds(pod int, command ...string) {
-	p.t.Helper()
-	for patience := time.Now().Add(time.Minute); ; {
-		r := p.start(pod, command...)
-		<-r.Exited
-		if r.Cmd.ProcessState.Success() {
-			return
-		}
-		require.True(p.t, time.Now().Before(patience), "%v: %s", command, r.Logs)
-	}
-}
-
-// serveDNS answers as the DNS of the cluster does for the service.
-func (p *pods) serveDNS(n int) {
-	service := p.objects["Service"]
-	var records []string
-	for pod := range n {
-		for _, port := range service.Spec.Ports {
-			records = append(records, fmt.Sprintf("_%s._tcp.%s.%s.svc.cluster.local. 0 SRV 0 33 %d %s.",
-				port.Name, service.Metadata.Name, namespace, port.Port, host(pod)))
-		}
-		records = append(records, fmt.Sprintf("%s. 0 A %s", host(pod), p.lan.Machine(pod).Addr))
-	}
-	zone.Start(p.t, p.lan.Machine(n).In, p.lan.Machine(n).Addr.String()+":53", records...)
+// withProgram returns a copy of the image whose entrypoint is a program with the given code.
+func withProgram(t *testing.T, i image, code string) image {
+	i, source := i.clone(t, nil), filepath.Join(t.TempDir(), "main.go")
+	i.entrypoint = []string{"/program"}
+	write(t, source, fmt.Sprintf(embeddingProgram, code), 0o600)
+	output(t, "env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-ldflags=-s -w", "-o", i.root+"/program", source)
+	return i
 }

@@ -25,6 +25,7 @@ spec:
           image: paxoskv
           args:
             - node1@$(PAXOSKV_HOST)
+            - --size=3
             - --port=9100
             - --discover=dns://node1@_kv._tcp.kv.$(NAMESPACE).svc.cluster.local
             - --data-dir=/data
