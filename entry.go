@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -102,15 +101,11 @@ func (r Rev) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
 // UnmarshalText parses the format of MarshalText.
 func (r *Rev) UnmarshalText(text []byte) error {
-	token, rest, _ := strings.Cut(string(text), ".")
-	end := strings.LastIndexByte(rest, '#')
-	t, err := strconv.ParseUint(token, 10, 64)
-	n, err2 := strconv.ParseUint(rest[end+1:], 36, 64)
-	if end < 0 || err != nil || err2 != nil {
-		return fmt.Errorf("invalid rev %q: expected TOKEN.NODE#INCARNATION, such as 1797492000000000.a@10.0.0.1#8rc4kbdvss1s", text)
+	rev, err := paxos.ParseRev(string(text))
+	if err == nil {
+		*r = revOf(rev)
 	}
-	*r = Rev{Token: t, Node: rest[:end], Incarnation: n}
-	return nil
+	return err
 }
 
 func (r Rev) internal() paxos.Rev {
