@@ -12,7 +12,7 @@ import (
 )
 
 // HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so that
-// a missing quorum can be diagnosed. An address that other machines can reach requires HTTPToken or
+// a missing quorum can be diagnosed. An address that other machines can reach requires a token or
 // TLS. With TLS, the server accepts the same certificates as the nodes accept from each other.
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 
@@ -20,6 +20,13 @@ func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { 
 // of any user. Only /livez and /readyz are served without it.
 func HTTPToken(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Token = secret })
+}
+
+// HTTPWriteToken enables writes and watches on the server of [HTTP], for clients that send secret as a
+// bearer token, also on loopback. Those clients may read too. The secret must differ from that of
+// [HTTPToken]; an empty one leaves writes off. docs/http.md describes the requests.
+func HTTPWriteToken(secret string) StartOption {
+	return startOption(func(o *startOptions) { o.node.WriteToken = secret })
 }
 
 // Registry registers the store's Prometheus metrics with r.
@@ -37,7 +44,12 @@ func Traces(p trace.TracerProvider) StartOption {
 // /metrics, the probes /livez and /readyz, and a JSON API under /v1/, which /v1/openapi.json describes.
 // The handler is read-only and does no authentication: add your own if others can reach it. To mount it
 // under a prefix, use http.StripPrefix.
-func (s *Store) Handler() http.Handler {
+func (s *Store) Handler() http.Handler { return s.WritableHandler("") }
+
+// WritableHandler is [Store.Handler] with writes and watches, for clients that send token as a bearer
+// token. A blank token leaves them off. Reads are not authenticated: add your own check if others can
+// reach the handler, and let it pass the Authorization header on. docs/http.md describes the requests.
+func (s *Store) WritableHandler(token string) http.Handler {
 	var mu sync.Mutex
 	var last *bucket.Store
 	var handler http.Handler
@@ -45,7 +57,7 @@ func (s *Store) Handler() http.Handler {
 		mu.Lock()
 		defer mu.Unlock()
 		if on := s.resolve(); on != nil && on != last {
-			last, handler = on, web.Handler(on, false)
+			last, handler = on, web.Handler(on, web.Options{WriteToken: token})
 		}
 		return handler
 	}

@@ -36,13 +36,15 @@ type Options struct {
 	// HTTP is the listen address of the HTTP server; empty for none. Remote clients need Token, or a certificate that
 	// Links.TLS trusts.
 	HTTP, Token string
-	Pprof       bool
+	// WriteToken enables writes and watches through the HTTP server.
+	WriteToken string
+	Pprof      bool
 }
 
 // Node starts a node. It does not wait for peers, but may wait until DNS resolves its own host name. ctx bounds only
 // the startup.
 func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wire, error) {
-	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, TLS: o.Links.TLS})
+	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, WriteToken: o.WriteToken, TLS: o.Links.TLS})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -54,7 +56,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 		return nil, nil, err
 	}
 	s.OnStop(httpServer.Close)
-	httpServer.Serve(web.Handler(s, o.Pprof))
+	httpServer.Serve(web.Handler(s, web.Options{Profiles: o.Pprof, WriteToken: o.WriteToken}))
 	if httpServer != nil {
 		s.Logger().Info("see this node at " + httpServer.URL())
 	}

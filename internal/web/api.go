@@ -27,8 +27,8 @@ func serveAPI(m *http.ServeMux, s *bucket.Store) {
 	m.HandleFunc("GET /v1/cluster", func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, clusterOf(report.Of(s)))
 	})
-	m.HandleFunc("GET /v1/key", serveKey(s))
-	m.HandleFunc("GET /v1/keys", serveKeys(s))
+	m.Handle("GET /v1/key", serveKey(s))
+	m.Handle("GET /v1/keys", serveKeys(s))
 }
 
 // cluster is the response of /v1/cluster: this node's view of the cluster.

@@ -11,7 +11,7 @@ import (
 func TestReadinessExplainsEachFailure(t *testing.T) {
 	for wrong, change := range map[string]func(*status.Report){
 		"":                                       func(*status.Report) {},
-		"store: failed":                          func(r *status.Report) { r.Failed = "the disk is full" },
+		"store: stopped":                         func(r *status.Report) { r.Failed = "the disk is full" },
 		"buckets: locks\\x{A}[+] quorum stopped": func(r *status.Report) { r.Down = []string{"locks\n[+] quorum"} },
 		"quorum: 2 of 3 members connected, and a quorum needs 2 voting (c@h: refused)": func(r *status.Report) {
 			r.Quorum, r.Peers[1] = false, status.Peer{Node: "c@h", Trouble: "refused"}

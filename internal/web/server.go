@@ -21,6 +21,8 @@ type Access struct {
 	// Token, if set, authenticates clients that send it as a bearer token or as the basic-auth password of any user.
 	// Other clients may request only /livez and /readyz.
 	Token string
+	// WriteToken is that of the handler's Options. As a bearer token it also authenticates reads.
+	WriteToken string
 	// TLS, if set, encrypts connections and authenticates clients with a certificate from its ClientCAs.
 	TLS *tls.Config
 }
@@ -41,10 +43,8 @@ func Listen(addr string, a Access) (*Server, error) {
 	if addr == "" {
 		return nil, nil
 	}
-	given := a.Token != ""
-	a.Token = strings.TrimSpace(a.Token) // a token file often ends with a newline, which a header cannot carry
-	if given && a.Token == "" {
-		return nil, fmt.Errorf("serve HTTP at %s: the token is blank", addr)
+	if err := a.trimTokens(); err != nil {
+		return nil, fmt.Errorf("serve HTTP at %s: %w", addr, err)
 	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -54,6 +54,8 @@ func Listen(addr string, a Access) (*Server, error) {
 	switch {
 	case s.loopback:
 		s.access.TLS = nil
+	case a.Token == "" && a.TLS == nil && a.WriteToken != "":
+		s.access.Token = a.WriteToken
 	case a.Token == "" && a.TLS == nil:
 		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, ErrUnprotected), l.Close())
 	case a.TLS != nil:
@@ -62,6 +64,21 @@ func Listen(addr string, a Access) (*Server, error) {
 		}
 	}
 	return s, nil
+}
+
+// trimTokens trims and checks the tokens. A token file often ends with a newline, which a header cannot carry.
+func (a *Access) trimTokens() error {
+	read, write := strings.TrimSpace(a.Token), strings.TrimSpace(a.WriteToken)
+	switch {
+	case a.Token != "" && read == "":
+		return errors.New("the token is blank")
+	case a.WriteToken != "" && write == "":
+		return errors.New("the write token is blank")
+	case write != "" && write == read:
+		return errors.New("the write token equals the read token, so every reader could write: choose another secret")
+	}
+	a.Token, a.WriteToken = read, write
+	return nil
 }
 
 // serverTLS returns the server's TLS configuration. A client certificate is required unless there is a token.
@@ -129,6 +146,8 @@ func (s *Server) authorize(h http.Handler) http.Handler {
 		switch {
 		case r.TLS != nil && len(r.TLS.VerifiedChains) > 0, s.access.Token != "" && (isHealthProbe(r) || s.access.hasToken(r)):
 			h.ServeHTTP(w, r)
+		case hasBearerToken(r, s.access.WriteToken):
+			h.ServeHTTP(w, r)
 		case s.access.Token != "":
 			w.Header().Set("WWW-Authenticate", `Basic realm="PaxosKV"`)
 			http.Error(w, "the token is missing or wrong: send it as a bearer token, or as a password", http.StatusUnauthorized)
@@ -142,13 +161,21 @@ func (s *Server) authorize(h http.Handler) http.Handler {
 	})
 }
 
-// hasToken reports whether the request carries the token. The comparison takes constant time.
+// hasToken reports whether the request carries the read token.
 func (a Access) hasToken(r *http.Request) bool {
-	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, "Bearer") {
-		_, token, _ = r.BasicAuth()
-	}
-	return subtle.ConstantTimeCompare([]byte(strings.TrimSpace(token)), []byte(a.Token)) == 1
+	_, password, _ := r.BasicAuth()
+	return hasBearerToken(r, a.Token) || isToken(password, a.Token)
+}
+
+// hasBearerToken reports whether the request carries token as a bearer token.
+func hasBearerToken(r *http.Request, token string) bool {
+	scheme, sent, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return strings.EqualFold(scheme, "Bearer") && isToken(sent, token)
+}
+
+// isToken compares in constant time. Nothing matches an empty token.
+func isToken(sent, token string) bool {
+	return token != "" && subtle.ConstantTimeCompare([]byte(strings.TrimSpace(sent)), []byte(token)) == 1
 }
 
 // isHealthProbe reports whether r is a plain liveness or readiness probe. These need no token, because orchestrators

@@ -1,5 +1,5 @@
-// Package web implements a node's HTTP interface: Prometheus metrics, health checks, the status page and a read-only
-// JSON API. It is available as soon as the store starts, so that it can show why there is no quorum.
+// Package web implements a node's HTTP interface: Prometheus metrics, health checks, the status page and the JSON
+// API. It is available as soon as the store starts, so that it can show why there is no quorum.
 package web
 
 import (
@@ -14,9 +14,16 @@ import (
 	"github.com/paxoskv/paxoskv/internal/web/page"
 )
 
-// Handler returns the read-only HTTP handler of a store. If profiles is set, it also serves Go profiles at
-// /debug/pprof/. Profiling slows the node down and exposes its command line.
-func Handler(s *bucket.Store, profiles bool) http.Handler {
+// Options selects the optional routes of a Handler.
+type Options struct {
+	// Profiles serves Go profiles at /debug/pprof/. Profiling slows the node down and exposes its command line.
+	Profiles bool
+	// WriteToken, unless it is blank, enables writes and watches for clients that send it as a bearer token.
+	WriteToken string
+}
+
+// Handler returns the HTTP handler of a store. It does not authenticate reads: Server does.
+func Handler(s *bucket.Store, o Options) http.Handler {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(Collector(s), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m := http.NewServeMux()
@@ -25,7 +32,8 @@ func Handler(s *bucket.Store, profiles bool) http.Handler {
 	m.Handle("GET /readyz", readinessHandler(s))
 	m.Handle("GET /", page.Handler(s))
 	serveAPI(m, s)
-	if profiles {
+	serveWrites(m, s, o.WriteToken)
+	if o.Profiles {
 		m.HandleFunc("GET /debug/pprof/", pprof.Index)
 		m.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
 		m.HandleFunc("GET /debug/pprof/profile", pprof.Profile)

@@ -30,7 +30,7 @@ type site struct {
 }
 
 func serve(t testing.TB, n node.Node) site {
-	return site{t, web.Handler(bucket.Any(n.Name()), false)}
+	return site{t, web.Handler(bucket.Any(n.Name()), web.Options{})}
 }
 
 // get returns the status and the body of a response.
@@ -110,7 +110,7 @@ func TestPprofIsOptIn(t *testing.T) {
 	n := apptest.Store(t)
 	code, _ := serve(t, n).get("/debug/pprof/cmdline")
 	require.Equal(t, http.StatusNotFound, code)
-	code, _ = site{t, web.Handler(bucket.Any(n.Name()), true)}.get("/debug/pprof/cmdline")
+	code, _ = site{t, web.Handler(bucket.Any(n.Name()), web.Options{Profiles: true})}.get("/debug/pprof/cmdline")
 	require.Equal(t, http.StatusOK, code)
 }
 

@@ -66,7 +66,9 @@ type TLS struct {
 type Web struct {
 	Addr  string // The listen address; empty for no server.
 	Token string
-	Pprof bool
+	// WriteToken enables writes and watches.
+	WriteToken string
+	Pprof      bool
 	// Nodes has the HTTP address of each of a launcher's nodes, starting with node 1.
 	Nodes []string
 }

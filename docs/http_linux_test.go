@@ -1,0 +1,97 @@
+package docs_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/expect"
+	"github.com/paxoskv/paxoskv/tests/parts"
+	"github.com/paxoskv/paxoskv/tests/ports"
+)
+
+// Two candidates run the script of docs/http.md against different nodes. The first renews its deadline, is notified of a
+// delete, and is replaced after a crash.
+func TestCurlRecipeElectsLeader(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	_, err := exec.LookPath("curl")
+	require.NoError(t, err)
+	scripts := slices.DeleteFunc(blocks(t, "bash"), func(b block) bool { return b.page != "docs/http.md" })
+	require.Len(t, scripts, 1)
+	c := cluster.New(t, cluster.Setup{})
+	var stores []string
+	for i, port := range ports.Free(t, 3) {
+		stores = append(stores, fmt.Sprintf("http://127.0.0.1:%d", port))
+		c.StartShell(i+1, "--http", stores[i][len("http://"):], "--http-write-token", "s3cret")
+	}
+	send := func(method, query string) (int, string) {
+		r, err := http.NewRequest(method, stores[2]+"/v1/key?key=leader"+query, nil)
+		require.NoError(t, err)
+		r.Header = http.Header{"Authorization": {"Bearer s3cret"}, "If-Match": {"*"}}
+		got, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		defer got.Body.Close()
+		body, err := io.ReadAll(got.Body)
+		require.NoError(t, err)
+		return got.StatusCode, string(body)
+	}
+
+	log, err := os.OpenFile(filepath.Join(t.TempDir(), "log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	require.NoError(t, err)
+	defer log.Close()
+	campaign := func(name, store string) (crash func()) {
+		cmd := exec.CommandContext(t.Context(), "bash", "-c", scripts[0].code)
+		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "NAME=" + name, "STORE=" + store, "TOKEN=s3cret"}
+		cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		require.NoError(t, cmd.Start())
+		t.Cleanup(func() { _ = cmd.Wait() })
+		return func() { require.NoError(t, cmd.Process.Kill()) }
+	}
+	awaitLog := func(pattern string) (match []string) {
+		expect.Eventually(t, pattern, func() (bool, any) {
+			text, err := os.ReadFile(log.Name())
+			require.NoError(t, err)
+			match = regexp.MustCompile(pattern).FindStringSubmatch(string(text))
+			return match != nil, string(text)
+		})
+		return match
+	}
+
+	crash := campaign("first", stores[0])
+	awaitLog(`first leads`)
+	expect.Eventually(t, "a renewal", func() (bool, any) {
+		_, body := send(http.MethodGet, "")
+		revs := regexp.MustCompile(`"text":"first","rev":"(.+?)","since":"(.+?)"`).FindStringSubmatch(body)
+		return revs != nil && revs[1] != revs[2], body
+	})
+	expect.Eventually(t, "a delete", func() (bool, any) {
+		code, body := send(http.MethodDelete, "")
+		return code == http.StatusNoContent, body
+	})
+	awaitLog(`first has stopped leading\nfirst leads`)
+	campaign("second", stores[1])
+	crash()
+	var tokens []uint64
+	for _, text := range awaitLog(`first leads with fencing token (\d+)\n(?:first has.*\n)?second leads with fencing token (\d+)\n`)[1:] {
+		token, err := strconv.ParseUint(text, 10, 64)
+		require.NoError(t, err)
+		tokens = append(tokens, token)
+	}
+	require.Less(t, tokens[0], tokens[1])
+	expect.Eventually(t, "the leader's name", func() (bool, any) {
+		_, name := send(http.MethodGet, "&raw")
+		return name == "second", name
+	})
+}

@@ -1,0 +1,83 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// The errors that only HTTP has.
+var (
+	errUnauthorized = errors.New("the write token is missing or wrong: send it as Authorization: Bearer TOKEN")
+	errFromBrowser  = errors.New("the request has an Origin header: web pages may not write or watch")
+	errWritesOff    = errors.New("writes and watches are off: start the node with --http-write-token, " +
+		"or use the option HTTPWriteToken or Store.WritableHandler")
+	errNotBytes      = errors.New("the value is neither a binary nor a string: read it without raw")
+	errPrecondition  = errors.New("the precondition is false")
+	errEncoded       = errors.New("the body has a Content-Encoding: send it unencoded")
+	errUnconditional = errors.New(`the request has no precondition: send If-None-Match: * to create the key, ` +
+		`If-Match: "REV" to change that entry, or If-Match: * to change any`)
+)
+
+// failures maps errors to responses. The first match applies; an indeterminate error also wraps its cause.
+var failures = []struct {
+	err    error
+	code   int
+	reason string
+}{
+	{status.ErrIndeterminate, http.StatusGatewayTimeout, "indeterminate"},
+	{errPrecondition, http.StatusPreconditionFailed, "changed"},
+	{request.ErrBadRequest, http.StatusBadRequest, "bad_request"},
+	{term.ErrTooDeep, http.StatusBadRequest, "bad_request"},
+	{term.ErrBadTerm, http.StatusBadRequest, "bad_request"},
+	{status.ErrInvalidValue, http.StatusBadRequest, "invalid_value"},
+	{errUnauthorized, http.StatusUnauthorized, "unauthorized"},
+	{errFromBrowser, http.StatusForbidden, "forbidden"},
+	{status.ErrNotFound, http.StatusNotFound, "not_found"},
+	{status.ErrUnknownBucket, http.StatusNotFound, "unknown_bucket"},
+	{errWritesOff, http.StatusMethodNotAllowed, "disabled"},
+	{errNotBytes, http.StatusNotAcceptable, "not_bytes"},
+	{status.ErrRefused, http.StatusConflict, "refused"},
+	{status.ErrErased, http.StatusGone, "erased"},
+	{status.ErrTooLarge, http.StatusRequestEntityTooLarge, "too_large"},
+	{errEncoded, http.StatusUnsupportedMediaType, "bad_request"},
+	{errUnconditional, http.StatusPreconditionRequired, "precondition_required"},
+	{status.ErrNoQuorum, http.StatusServiceUnavailable, "no_quorum"},
+	{status.ErrBusy, http.StatusServiceUnavailable, "busy"},
+	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout"},
+}
+
+// failure is the body of an error response.
+type failure struct {
+	Error  string `json:"error"`
+	Reason string `json:"reason"`
+}
+
+// writeError writes err as a JSON response with its status code.
+func writeError(w http.ResponseWriter, err error) {
+	for _, f := range failures {
+		if errors.Is(err, f.err) {
+			writeJSON(w, f.code, failure{err.Error(), f.reason})
+			return
+		}
+	}
+	writeJSON(w, http.StatusServiceUnavailable, failure{err.Error(), "closed"})
+}
+
+func badRequest(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", request.ErrBadRequest, fmt.Sprintf(format, args...))
+}
+
+// endpoint is a handler that returns an error instead of responding with it.
+type endpoint func(http.ResponseWriter, *http.Request) error
+
+func (e endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if err := e(w, r); err != nil {
+		writeError(w, err)
+	}
+}

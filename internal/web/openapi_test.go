@@ -1,0 +1,166 @@
+package web_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/tests/expect"
+	"github.com/paxoskv/paxoskv/tests/parts"
+)
+
+// object is a JSON object of the OpenAPI description.
+type object = map[string]any
+
+var description = sync.OnceValue(func() (document object) {
+	text, err := os.ReadFile("openapi.json")
+	if err == nil {
+		err = json.Unmarshal(text, &document)
+	}
+	if err != nil {
+		panic(err)
+	}
+	return document
+})
+
+// lookUp returns the object at a path below from, following references, or nil.
+func lookUp(from object, path ...string) object {
+	if ref, ok := from["$ref"].(string); ok {
+		from = lookUp(description(), strings.Split(ref, "/")[1:]...)
+	}
+	if len(path) == 0 || from == nil {
+		return from
+	}
+	next, _ := from[path[0]].(object)
+	return lookUp(next, path[1:]...)
+}
+
+func requireFits(t *testing.T, schema object, text string) {
+	t.Helper()
+	c := jsonschema.NewCompiler()
+	require.NoError(t, c.AddResource("schema.json", schema))
+	compiled, err := c.Compile("schema.json")
+	require.NoError(t, err)
+	value, err := jsonschema.UnmarshalJSON(strings.NewReader(text))
+	require.NoError(t, err)
+	require.NoError(t, compiled.Validate(value), text)
+}
+
+const writeToken = "wr1te"
+
+// api sends requests to a handler with writes, and checks each response against the OpenAPI description.
+type api struct {
+	t *testing.T
+	http.Handler
+}
+
+func newAPI(t *testing.T, s *bucket.Store) api {
+	return api{t, web.Handler(s, web.Options{WriteToken: writeToken})}
+}
+
+// newSingleAPI returns the API of a cluster of one node, and its default bucket.
+func newSingleAPI(t *testing.T, limits driver.Limits) (api, *bucket.Bucket) {
+	parts.Long(t) // the bootstrap takes a quarter of a second
+	host := buckettest.Alone(t, driver.Options{Limits: limits})
+	return newAPI(t, host.Store), buckettest.Open(host.Store, bucket.DefaultBucket)
+}
+
+// response is a recorded response, with its JSON fields if it has any.
+type response struct {
+	*httptest.ResponseRecorder
+	etag   string
+	fields object
+}
+
+// newRequest returns a request such as "PUT /v1/key?key=a". It has the write token, unless the headers replace that.
+func newRequest(line string, body io.Reader, headers ...string) *http.Request {
+	method, target, _ := strings.Cut(line, " ")
+	r := httptest.NewRequest(method, target, body)
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded") // the default of curl
+	for _, h := range headers {
+		name, value, _ := strings.Cut(h, ":")
+		r.Header.Add(name, strings.TrimSpace(value))
+	}
+	if len(r.Header.Values("Authorization")) == 0 {
+		r.Header.Set("Authorization", "Bearer "+writeToken)
+	}
+	return r
+}
+
+// expect sends a request and requires the status code.
+func (a api) expect(code int, line, body string, headers ...string) response {
+	a.t.Helper()
+	got := a.send(newRequest(line, strings.NewReader(body), headers...))
+	require.Equal(a.t, code, got.Code, "%s %q: %s", line, headers, got.Body)
+	return got
+}
+
+func (a api) send(r *http.Request) response {
+	a.t.Helper()
+	got := response{ResponseRecorder: httptest.NewRecorder()}
+	ctx, cancel := context.WithTimeout(r.Context(), expect.Timeout) // ends a watch that was expected to fail
+	defer cancel()
+	a.ServeHTTP(got, r.WithContext(ctx))
+	got.etag = got.Header().Get("ETag")
+	described := lookUp(description(), "paths", r.URL.Path, strings.ToLower(r.Method), "responses", fmt.Sprint(got.Code))
+	require.NotNil(a.t, described, "%s %s: status %d is not described: %s", r.Method, r.URL, got.Code, got.Body)
+	require.True(a.t, got.etag == "" || lookUp(described, "headers", "ETag") != nil, "the ETag is not described")
+	require.Empty(a.t, got.Header().Get("Access-Control-Allow-Origin"))
+	if described["content"] == nil {
+		require.Empty(a.t, got.Body.String())
+		return got
+	}
+	content := lookUp(described, "content", got.Header().Get("Content-Type"))
+	require.NotNil(a.t, content, "the type %q is not described", got.Header().Get("Content-Type"))
+	if schema := lookUp(content, "schema"); schema != nil {
+		requireFits(a.t, schema, got.Body.String())
+		require.NoError(a.t, json.Unmarshal(got.Body.Bytes(), &got.fields))
+	}
+	return got
+}
+
+// The routes that exist are the described ones, need the described token, and accept the described parameters.
+func TestOpenAPIDescribesRoutesAndReasons(t *testing.T) {
+	a, _ := newSingleAPI(t, driver.Limits{})
+	paths := lookUp(description(), "paths")
+	require.ElementsMatch(t, []string{"/v1/status", "/v1/cluster", "/v1/key", "/v1/keys", "/v1/renew", "/v1/watch"}, slices.Collect(maps.Keys(paths)))
+	for path := range paths {
+		for _, method := range []string{"GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"} {
+			operation, line := lookUp(paths, path, strings.ToLower(method)), method+" "+path
+			w := httptest.NewRecorder()
+			a.ServeHTTP(w, newRequest(line, nil, "Authorization:"))
+			require.Equal(t, operation == nil, w.Code == http.StatusNotFound || w.Code == http.StatusMethodNotAllowed, line)
+			require.Equal(t, operation["security"] != nil, w.Code == http.StatusUnauthorized, line)
+			if operation["security"] == nil {
+				continue
+			}
+			var described []string
+			for _, p := range operation["parameters"].([]any) {
+				if p := lookUp(p.(object)); p["in"] == "query" {
+					described = append(described, p["name"].(string))
+				}
+			}
+			_, accepted, _ := strings.Cut(a.expect(http.StatusBadRequest, line+"?unknown", "").fields["error"].(string), "expected ")
+			require.ElementsMatch(t, described, regexp.MustCompile(`\w+`).FindAllString(accepted, -1), line)
+		}
+	}
+	reasons := lookUp(description(), "components", "schemas", "Error", "properties", "reason")["enum"]
+	require.ElementsMatch(t, reasons, slices.Compact(slices.Sorted(slices.Values(web.Reasons()))))
+}
