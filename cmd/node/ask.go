@@ -35,6 +35,8 @@ type remoteCommand struct {
 	print   printer
 	// failFast makes a request fail after one pass over the nodes if none has a quorum.
 	failFast bool
+	// asksWhy is set if the requests have the option why, so that their errors come with a text.
+	asksWhy bool
 
 	*client.Client
 	nodes []string
@@ -272,6 +274,9 @@ func (a *remoteCommand) tryNode(ctx context.Context, node, server string, failov
 		return nil, fmt.Errorf("%w: %w", errUnsent, err)
 	}
 	reply, err := a.Call(ctx, node, server, message)
+	if a.asksWhy {
+		reply.Term = withoutText(reply.Term)
+	}
 	switch {
 	case errors.Is(err, dist.ErrTooLarge):
 		return nil, outcomes["too_large"]
@@ -316,6 +321,18 @@ func unreachableError(nodes []doctor.Node) error {
 }
 
 func errorTerm(reason etf.Atom) etf.Term { return etf.Tuple{etf.Atom("error"), reason} }
+
+// withoutText converts {error, {Reason, Text}} to {error, Reason}, unless only the text identifies the cause.
+func withoutText(reply etf.Term) etf.Term {
+	if t, _ := reply.(etf.Tuple); len(t) == 2 && t[0] == etf.Atom("error") {
+		if why, _ := t[1].(etf.Tuple); len(why) == 2 {
+			if reason, _ := why[0].(etf.Atom); !slices.Contains([]etf.Atom{"refused", "bad_request", "invalid_value", "too_large"}, reason) {
+				return errorTerm(reason)
+			}
+		}
+	}
+	return reply
+}
 
 // isError reports whether reply is {error, reason}.
 func isError(reply etf.Term, reason etf.Atom) bool {

@@ -114,7 +114,7 @@ func TestCommandOutputsAndExitStatuses(t *testing.T) {
 		{"get none --default 7", statusOK, "7\n", ""},
 		{"get own --text", statusOK, "1\n", ""},
 		{"node own", statusOK, "'node1@127.0.0.1'\n", ""},
-		{"delete leader", statusUsage, "", "keys are write-once; to have a key erased, tie it"},
+		{"delete leader", statusFailed, "", "the key is permanent"},
 		{"version", statusUsage, "", "did you mean --version?"},
 		{"keis", statusUsage, "", "unknown command \"keis\"; did you mean keys?"},
 		{"spawn --at 2", statusOK, "#Pid<node2@127.0.0.1...", ""},

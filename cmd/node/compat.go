@@ -52,7 +52,7 @@ func (a *remoteCommand) listByWatch(ctx context.Context, yield func([]entry) err
 			}
 			delete(live, string(key))
 			if t[0] == etf.Atom("chosen") && len(t) == 5 {
-				live[string(key)] = entry{termCell{t[1]}, termCell{t[3]}, revOf(t[2]), tiesOf(t[4]), nil}
+				live[string(key)] = newEntry(t[1], t[3], t[2], t[4])
 			}
 		}
 		return nil

@@ -60,18 +60,8 @@ func (a *remoteCommand) empty(ctx context.Context) error {
 
 // emptyGeneration erases one generation of the bucket, and retries while the outcome is unknown.
 func (a *remoteCommand) emptyGeneration(ctx context.Context, rev etf.Term) error {
-	request := sameRequest(func(opts etf.List) etf.Term {
+	_, err := a.sendIdempotent(ctx, errEmptyIndeterminate, func(opts etf.List) etf.Term {
 		return etf.Tuple{etf.Atom("empty"), append(opts, etf.Tuple{etf.Atom("generation"), rev})}
 	})
-	for uncertain := false; ; uncertain = true {
-		_, err := parseReply(a.tryNodes(ctx, proposerName, true, request))
-		unknown := errors.Is(err, errNoReply) || err == outcomes["indeterminate"]
-		switch {
-		case unknown && hasTime(ctx):
-		case unknown || uncertain && err != nil:
-			return errEmptyIndeterminate
-		default:
-			return err
-		}
-	}
+	return err
 }

@@ -20,11 +20,15 @@ func (a *remoteCommand) queryLearner(ctx context.Context, what etf.Atom, key any
 	}))
 }
 
+const getHelp = `
+Prints the value of KEY. Keys and values are Erlang terms. The formats json and table also have the rev and, unless
+the key is permanent, its ties and since: the first rev of the tenure, which begins with the fencing token.`
+
 func getCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "key", "value", "rev", "stale")
 	var stale, asText bool
 	options := etf.List{etf.Atom("rev")}
-	c := keyCommand(a, "get KEY", "print the value of a key", "Prints the value of KEY. Keys and values are Erlang terms.",
+	c := keyCommand(a, "get KEY", "print the value of a key", getHelp,
 		func(ctx context.Context, args []string) error {
 			key, err := s.parseTerms(args)
 			if err != nil {
@@ -36,7 +40,12 @@ func getCommand(s *session) *cobra.Command {
 			if stale && s.reply != nil {
 				options = append(options, etf.Atom("marked"))
 			}
-			result, err := a.queryLearner(ctx, "get", key[0], options...)
+			result, err := new(optionFallback).try(func(extended bool) (etf.Tuple, error) {
+				if extended && a.print.format != "term" {
+					return a.queryLearner(ctx, "get", key[0], append(options, etf.Atom("ties"))...)
+				}
+				return a.queryLearner(ctx, "get", key[0], options...)
+			})
 			if err == outcomes["not_found"] && s.reply == nil {
 				return a.notFoundWithHint(ctx, key[0])
 			} else if err != nil {
@@ -53,7 +62,13 @@ func getCommand(s *session) *cobra.Command {
 			if s.reply != nil {
 				s.reply.stale = len(result) > 2 && result[2] == true
 			}
-			return a.print.printOne(result[0], termCell{key[0]}, termCell{result[0]}, rev, stale)
+			cells := []any{termCell{key[0]}, termCell{result[0]}, rev, stale}
+			if len(result) > 3 {
+				if e := newEntry(key[0], result[0], result[1], result[3]); e.since != nil {
+					a.print.columns, cells = append(a.print.columns, "ties", "since"), append(cells, e.ties, e.since)
+				}
+			}
+			return a.print.printOne(result[0], cells...)
 		})
 	c.SuggestFor = []string{"read", "show", "cat"}
 	c.Flags().BoolVar(&stale, "stale", false, "read the node's cached value, which needs no quorum but may be out of date")

@@ -122,7 +122,7 @@ arrive; pipe them to sort if the order matters. Every key that exists throughout
 const maxSortedKeys = 1000
 
 func keysCommand(s *session) *cobra.Command {
-	a := s.newRemoteCommand("term", "key", "value", "rev", "ties")
+	a := s.newRemoteCommand("term", "key", "value", "rev", "ties", "since")
 	a.print.list = true
 	c := clusterCommand(a, "keys", "list the keys that have a value", keysHelp, nil)
 	c.SuggestFor = []string{"list", "ls", "scan"}
@@ -139,20 +139,25 @@ func (a *remoteCommand) printKeys(ctx context.Context) error {
 	streaming := false
 	show := func(entries []entry) error {
 		for _, e := range entries {
-			if err := a.print.row(e.key.term, e.key, e.value, e.rev, e.ties); err != nil {
+			if err := a.print.row(e.key.term, e.key, e.value, e.rev, e.ties, e.since); err != nil {
 				return err
 			}
 		}
 		return a.print.flush()
 	}
-	err := a.listEntries(ctx, a.print.format != "term", func(page []entry) error {
+	var extensions etf.List
+	withValues := a.print.format != "term"
+	if withValues {
+		extensions = etf.List{etf.Atom("since")}
+	}
+	err := a.listEntries(ctx, withValues, func(page []entry) error {
 		if page = append(buffered, page...); !streaming && len(page) <= maxSortedKeys {
 			buffered = page
 			return nil
 		}
 		buffered, streaming = nil, true
 		return show(page)
-	})
+	}, extensions...)
 	slices.SortFunc(buffered, func(x, y entry) int { return strings.Compare(cellText(x.key), cellText(y.key)) })
 	return errors.Join(err, show(buffered))
 }

@@ -18,6 +18,7 @@ const (
 	statusNoQuorum      = 4
 	statusIndeterminate = 5
 	statusTaken         = 6
+	statusChanged       = 6
 	statusNotNew        = 7
 )
 
@@ -66,6 +67,7 @@ func exit(status int) error { return outcome{status: status} }
 // outcomes maps the error reasons in replies to their messages and exit statuses.
 var outcomes = withReasons(map[etf.Atom]outcome{
 	"not_found": {status: statusNotFound, text: "not found: the key has no value"},
+	"erased":    {status: statusNotFound, text: "not found: the entry was erased, or the key has another holder"},
 	"no_quorum": {status: statusNoQuorum, text: "no quorum, so nothing was changed: too few members are connected to each other; " +
 		"run \"./node doctor\" to find the missing ones"},
 	"indeterminate":  {status: statusIndeterminate, text: "the outcome is unknown: the value may have been chosen; read the key with \"./node get\", or repeat the same put"},
@@ -95,7 +97,7 @@ func withReasons(all map[etf.Atom]outcome) map[etf.Atom]outcome {
 }
 
 // parseReply returns the elements that follow ok in a reply, and converts an error reply to an outcome. It passes a
-// non-nil err through.
+// non-nil err through. With errChanged it returns the elements that follow changed.
 func parseReply(reply etf.Term, err error) (etf.Tuple, error) {
 	if err != nil {
 		return nil, err
@@ -113,6 +115,8 @@ func parseReply(reply etf.Term, err error) (etf.Tuple, error) {
 		}
 		if why, _ := t[1].(etf.Tuple); len(why) == 2 && why[0] == etf.Atom("locked") {
 			return nil, errLocked
+		} else if len(why) > 2 && why[0] == etf.Atom("changed") {
+			return why[1:], errChanged
 		} else if len(why) == 2 {
 			if detail, ok := why[1].([]byte); ok {
 				reason, _ = why[0].(etf.Atom)

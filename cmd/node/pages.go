@@ -7,16 +7,23 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/cmd/node/internal/revs"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 )
 
 // entry is one key of a listing, with its value, rev and ties if they were requested.
 type entry struct {
 	key, value termCell
-	rev        any
+	rev, since any
 	ties       []string
 	// keyRevs are the revs of the entries that ties to keys refer to, if the node has sent them.
 	keyRevs []paxoskv.Rev
+}
+
+// newEntry converts the terms with which a node describes an entry.
+func newEntry(key, value, rev, ties any) entry {
+	return entry{key: termCell{key}, value: termCell{value}, rev: revOf(rev), since: revOf(revs.Since(rev, ties)),
+		ties: tiesOf(ties), keyRevs: keyRevsOf(ties)}
 }
 
 // maxLargeEntries is how many entries of the maximum size fit into a message. A node of c78995d may put more into a
@@ -57,7 +64,7 @@ func (a *remoteCommand) listEntries(ctx context.Context, withValues bool, yield 
 		var page []entry
 		for _, e := range list(reply[0]) {
 			if fields, _ := e.(etf.Tuple); withValues && len(fields) == 4 {
-				page = append(page, entry{termCell{fields[0]}, termCell{fields[1]}, revOf(fields[2]), tiesOf(fields[3]), keyRevsOf(fields[3])})
+				page = append(page, newEntry(fields[0], fields[1], fields[2], fields[3]))
 			} else {
 				page = append(page, entry{key: termCell{e}})
 			}
@@ -71,14 +78,14 @@ func (a *remoteCommand) listEntries(ctx context.Context, withValues bool, yield 
 }
 
 // keyRevsOf returns the revs of the ties of the form {key, Key, Rev}.
-func keyRevsOf(ties any) (revs []paxoskv.Rev) {
+func keyRevsOf(ties any) (all []paxoskv.Rev) {
 	for _, tie := range list(ties) {
 		if t, _ := tie.(etf.Tuple); len(t) == 3 {
 			rev, _ := revOf(t[2]).(paxoskv.Rev)
-			revs = append(revs, rev)
+			all = append(all, rev)
 		}
 	}
-	return revs
+	return all
 }
 
 func (a *remoteCommand) fetchPage(ctx context.Context, after any, withValues bool, more ...etf.Term) (etf.Tuple, error) {

@@ -12,14 +12,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/typed"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 const putHelp = `
 Stores VALUE under KEY unless KEY already has a value, and prints the value that KEY then has. Both are
-Erlang terms. The key is permanent unless it is tied to a process, a node, another key or a deadline. If VALUE
-is -, it is read from standard input. With --text, VALUE is arbitrary text or file content instead of a term.
+Erlang terms. The key is permanent unless it is mutable, or tied to a process, a node, another key or a deadline.
+If VALUE is -, it is read from standard input. With --text, VALUE is arbitrary text or file content instead of a term.
 
   ./node put leader '{node,1}'
   ./node put config - --text < config.json
@@ -27,23 +28,15 @@ is -, it is read from standard input. With --text, VALUE is arbitrary text or fi
 
 func putCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "key", "value", "rev")
-	var ties etf.List
-	var isNew, isText bool
+	var w writeFlags
+	var isNew bool
 	c := keyCommand(a, "put KEY VALUE", "store a value under a key, unless it has one", putHelp,
 		func(ctx context.Context, args []string) error {
-			kv, err := s.parseTerms(args[:1])
+			key, value, err := w.parse(s, args)
 			if err != nil {
 				return err
 			}
-			if isText {
-				kv = append(kv, []byte(args[1]))
-			} else if value, err := s.parseTerms(args[1:]); err != nil && !looksLikeText(args[1]) {
-				return fmt.Errorf("%w; pass --text to store it as text", err)
-			} else if err != nil {
-				return err
-			} else {
-				kv = append(kv, value...)
-			}
+			kv, ties := etf.List{key, value}, w.options()
 			reply := etf.Atom("rev")
 			if isNew { // only on request: after a retry, the node may not know which attempt created the entry
 				reply = "created"
@@ -67,25 +60,64 @@ func putCommand(s *session) *cobra.Command {
 			}
 			return err
 		})
+	c.SuggestFor = []string{"set", "write", "insert", "create"}
+	c.Flags().BoolVar(&isNew, "new", false, "succeed only if this put creates the entry; at most one of several concurrent puts does")
+	w.add(s, c)
+	a.addNoQuorumFlag(c)
+	return c
+}
+
+// writeFlags are the flags that put and swap share.
+type writeFlags struct {
+	ties              etf.List
+	isText, isMutable bool
+}
+
+// parse parses the arguments KEY and VALUE.
+func (w *writeFlags) parse(s *session, args []string) (key, value any, err error) {
+	keys, err := s.parseTerms(args[:1])
+	if err != nil {
+		return nil, nil, err
+	} else if w.isText {
+		return keys[0], []byte(args[1]), nil
+	}
+	values, err := s.parseTerms(args[1:])
+	if err != nil && !looksLikeText(args[1]) {
+		return nil, nil, fmt.Errorf("%w; pass --text to store it as text", err)
+	} else if err != nil {
+		return nil, nil, err
+	}
+	return keys[0], values[0], nil
+}
+
+// options returns the ties as request options. Mutability is sent as its deadline, which nodes of every version accept.
+func (w *writeFlags) options() etf.List {
+	if w.isMutable && len(w.ties) == 0 {
+		return etf.List{etf.Tuple{etf.Atom("until"), int64(paxos.Forever)}}
+	}
+	return w.ties
+}
+
+// add defines the flags on c, and makes it read the VALUE - from standard input.
+func (w *writeFlags) add(s *session, c *cobra.Command) {
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if args[1] == "-" { // read it before the timeout starts
-			if args[1], err = s.readValue(c.Context()); err != nil {
+			if args[1], err = s.readValue(c.Context(), c.Name()); err != nil {
 				return err
 			}
 		}
 		return run(c, args)
 	}
-	c.SuggestFor = []string{"set", "write", "insert", "create"}
 	tie := func(name string, read func(string) (any, error)) func(string) error {
 		return func(s string) error {
 			v, err := read(s)
-			ties = append(ties, etf.Tuple{etf.Atom(name), v})
+			w.ties = append(w.ties, etf.Tuple{etf.Atom(name), v})
 			return err
 		}
 	}
-	c.Flags().BoolVar(&isNew, "new", false, "succeed only if this put creates the entry; at most one of several concurrent puts does")
-	c.Flags().BoolVar(&isText, "text", false, "store VALUE as a binary instead of parsing it as a term")
+	c.Flags().BoolVar(&w.isText, "text", false, "store VALUE as a binary instead of parsing it as a term")
+	c.Flags().BoolVar(&w.isMutable, "mutable", false, "allow swap and delete on a key that has no other tie")
 	c.Flags().Func("node", "tie the key to the node `NAME@HOST`", tie("node", func(name string) (any, error) {
 		name, err := s.cfg.Node(typed.Value(name))
 		return etf.Atom(name), err
@@ -93,8 +125,6 @@ func putCommand(s *session) *cobra.Command {
 	c.Flags().Func("key", "tie the key to another `KEY`", tie("key", term.Parse))
 	c.Flags().Func("pid", "tie the key to the process `PID`, as printed by spawn", tie("pid", parsePID))
 	c.Flags().Func("until", "erase the key at `TIME`: +60s, +1d, 2026-12-24T08:00Z, or milliseconds since 1970", tie("until", parseDeadline))
-	a.addNoQuorumFlag(c)
-	return c
 }
 
 // isQuotedTerm reports whether v is an atom whose text is another kind of term, such as '[1]'. The user has then
@@ -122,10 +152,10 @@ func stdin(ctx context.Context) io.Reader {
 }
 
 // readValue reads the VALUE argument from standard input.
-func (s *session) readValue(ctx context.Context) (string, error) {
+func (s *session) readValue(ctx context.Context, command string) (string, error) {
 	if s.shell {
 		return "", fmt.Errorf("%w: cannot read the value from standard input, which supplies the commands of this shell; "+
-			"type the value, or run ./node put KEY - outside the shell", config.ErrUsage)
+			"type the value, or run ./node %s KEY - outside the shell", config.ErrUsage, command)
 	}
 	text, err := io.ReadAll(io.LimitReader(stdin(ctx), maxInputBytes+1))
 	if err == nil && len(text) > maxInputBytes {

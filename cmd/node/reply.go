@@ -44,6 +44,8 @@ func (r *scriptReply) write(out io.Writer, help string, err error) error {
 	switch {
 	case failed && err == exit(statusNotNew):
 		v = etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("not_new"), r.rows[0]}}
+	case errors.Is(err, errChanged) && len(r.rows) == 1:
+		v = etf.Tuple{etf.Atom("error"), etf.Tuple{errChanged.reason, r.rows[0]}}
 	case failed:
 		v = etf.Tuple{etf.Atom("error"), errorReason(err)}
 	case r.plain:

@@ -44,7 +44,7 @@ func (a *remoteCommand) send(ctx context.Context, server string, request func(op
 	}
 }
 
-// put sends a put of value, and retries it while its outcome is unknown. Each attempt has a ballot window and fences
+// put sends a put of value, a swap or a delete, and retries it while its outcome is unknown. Each attempt has a ballot window and fences
 // the earlier attempts, so none of them takes effect after a definite result.
 //
 // Nodes of c78995d and 9fe3901 do not support windows. With them, a put is retried only if its key is permanent, and
@@ -91,9 +91,31 @@ func (a *remoteCommand) put(ctx context.Context, value any, once bool, request f
 			continue
 		}
 		result, err := parseReply(reply, err)
-		if uncertain && (err != nil && (unfenced || !errors.Is(err, errLocked)) || unfenced && !sameTerm(result[0], value)) {
+		if uncertain && (err != nil && (unfenced || !isDecision(err)) || unfenced && !sameTerm(result[0], value)) {
 			return nil, indeterminate // an earlier attempt may still take effect
 		}
 		return result, err
+	}
+}
+
+// isDecision reports whether err is a state of the key that a round has found, rather than a failure of the attempt. A
+// node replies with one only if the earlier attempts that it has fenced took no effect.
+func isDecision(err error) bool {
+	return errors.Is(err, errLocked) || errors.Is(err, errChanged) || errors.Is(err, outcomes["not_found"])
+}
+
+// sendIdempotent sends a change that is safe to repeat, and retries it while its outcome is unknown. It returns
+// indeterminate if an attempt may still take effect.
+func (a *remoteCommand) sendIdempotent(ctx context.Context, indeterminate error, request func(opts etf.List) etf.Term) (etf.Tuple, error) {
+	for uncertain := false; ; uncertain = true {
+		result, err := parseReply(a.tryNodes(ctx, proposerName, true, sameRequest(request)))
+		unknown := errors.Is(err, errNoReply) || err == outcomes["indeterminate"]
+		switch {
+		case unknown && hasTime(ctx):
+		case unknown || uncertain && err != nil && err != outcomes["erased"]:
+			return nil, indeterminate
+		default:
+			return result, err
+		}
 	}
 }

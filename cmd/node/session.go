@@ -33,7 +33,8 @@ type session struct {
 
 // commands returns the commands that are available both on the command line and in a shell.
 func (s *session) commands() []*cobra.Command {
-	return append(adminCommands(s), putCommand(s), getCommand(s), keysCommand(s), infoCommand(s), watchCommand(s), emptyCommand(s),
+	return append(adminCommands(s), putCommand(s), getCommand(s), swapCommand(s), deleteCommand(s), renewCommand(s),
+		keysCommand(s), infoCommand(s), watchCommand(s), emptyCommand(s),
 		tieCommand(s, "pid", "print the process that a key is tied to"), tieCommand(s, "node", "print the node that a key is tied to"),
 		membersCommand(s), resizeCommand(s), statusCommand(s), clusterInfoCommand(s), doctorCommand(s))
 }

@@ -152,15 +152,9 @@ func cutArgument(text string) (arg, rest string, err error) {
 	return arg, rest, nil
 }
 
-// unsupportedCommands are commands of other key-value stores that cannot exist here, because keys are write-once.
-var unsupportedCommands = []string{"delete", "del", "remove", "rm", "erase", "update", "replace", "cas", "incr", "expire"}
-
 // unknownCommandText returns the message for an unknown command, with a suggestion if there is one.
 func unknownCommandText(root *cobra.Command, word string) string {
 	text := "unknown command " + quote(word)
-	if slices.Contains(unsupportedCommands, strings.ToLower(word)) {
-		return text + ": keys are write-once; to have a key erased, tie it to a process, a node, another key or a deadline; see \"put --help\""
-	}
 	if c, _, err := rootCommand().Find([]string{word}); err == nil && c.HasParent() { // such as lock
 		return text + " in this shell; run it from your system shell as " + programName + " " + word
 	}

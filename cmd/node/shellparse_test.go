@@ -63,7 +63,10 @@ func TestInvalidLineGetsOneErrorReply(t *testing.T) {
 	for line, want := range map[string]string{
 		"ptu a b":                    `unknown command \"ptu\"; did you mean pid or put?`,
 		"set a b":                    "did you mean put?",
-		"delete a":                   "keys are write-once; to have a key erased, tie it",
+		"rm a":                       "did you mean delete?",
+		"swap a b":                   "--rev is missing",
+		"swap a b rev 7":             "expected TOKEN.NODE#INCARNATION",
+		"renew a rev 7.a@h#1":        "--until is missing",
 		"xyzzy":                      `unknown command \"xyzzy\"; \"help\" lists the commands`,
 		"put":                        "KEY is missing; expected: put KEY VALUE",
 		"put a":                      "VALUE is missing; expected: put KEY VALUE",

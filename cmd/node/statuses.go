@@ -10,6 +10,10 @@ const (
 	unchangedHelp = noQuorumHelp + ": nothing was changed"
 	noReplyHelp   = "\n  5  indeterminate: the node did not reply, and may still execute the command"
 	noTieHelp     = "\n  3  not found: the key has no value, or no such tie" + noQuorumHelp
+	changeHelp    = "\n  3  not found: the key has no value" + unchangedHelp + `
+  5  indeterminate: the change may have taken effect, or may still
+  6  changed: the key has another rev than --rev, and its value is printed` + refusedHelp
+	refusedHelp = "\n\nThe status is 1 if the key is permanent, or while the cluster has a node whose version cannot change keys."
 )
 
 // statusesHelp continues outcomesHelp for the commands that have further exit statuses.
@@ -21,6 +25,10 @@ var statusesHelp = map[string]string{
   5  indeterminate: the value may have been chosen, or may still be
   6  taken: the key has another value, which is printed
   7  not new: with --new, the key already had a value, which is printed`,
+	"swap":   changeHelp,
+	"delete": changeHelp,
+	"renew": "\n  3  not found: the entry was erased, or the key has another holder" + unchangedHelp +
+		"\n  5  indeterminate: the deadline may have moved; repeat the command" + refusedHelp,
 	"empty":      unchangedHelp + "\n  5  indeterminate: the keys may have been erased, or may still be",
 	"resize":     noQuorumHelp + "\n  5  indeterminate: the size may have changed, or may still change",
 	"spawn":      noReplyHelp,

@@ -27,10 +27,11 @@ interrupted:
   {behind,Key}, behind          changes may be late or missing until the next current
   {current,Key}, current        everything chosen so far has been printed
 
-If the node fails, the watch prints missed and continues on another node.`
+Ties has {mutable,true} for a mutable key, and {since,Rev} if the entry continues the tenure that began with
+that rev. If the node fails, the watch prints missed and continues on another node.`
 
 func watchCommand(s *session) *cobra.Command {
-	a := s.newRemoteCommand("term", "event", "key", "value", "rev", "ties")
+	a := s.newRemoteCommand("term", "event", "key", "value", "rev", "ties", "since")
 	c := keyCommand(a, "watch [KEY]", "print the changes of one key or of all keys", watchHelp, nil)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if s.reply != nil {
@@ -120,14 +121,15 @@ func eventOf(message etf.Term) (event any, ok bool) {
 
 // printEvent prints a watch event as one row.
 func (a *remoteCommand) printEvent(event any) error {
-	cells := []any{event, nil, nil, nil, nil}
+	cells := []any{event, nil, nil, nil, nil, nil}
 	if t, ok := event.(etf.Tuple); ok {
 		cells[0], cells[1] = t[0], termCell{t[1]}
 		if len(t) > 2 {
 			cells[3] = revOf(t[2])
 		}
 		if len(t) > 4 {
-			cells[2], cells[4] = termCell{t[3]}, tiesOf(t[4])
+			e := newEntry(t[1], t[3], t[2], t[4])
+			cells[2], cells[4], cells[5] = e.value, e.ties, e.since
 		}
 	}
 	return errors.Join(a.print.row(event, cells...), a.print.flush())
