@@ -341,7 +341,7 @@ watch_all() -> watch_all([]).
 
 %% @doc Watches all keys of a bucket.
 -spec watch_all(options()) -> {ok, watch()} | {error, reason()}.
-watch_all(Options) -> paxos_kv_watcher:start(watch, Options).
+watch_all(Options) -> paxos_kv_watcher:start({watch}, Options).
 
 %% @doc Cancels a watch started by watch/2, watch_all/1 or lost/3, and flushes its messages from the
 %% caller's mailbox.

@@ -8,7 +8,7 @@
 -spec start(application:start_type(), term()) -> {ok, pid()} | {error, term()}.
 start(_Type, _Args) ->
     case lists:all(fun is_atom/1, paxos_kv_search:configured()) of
-        true -> paxos_kv_sup:start_link();
+        true -> supervisor:start_link({local, paxos_kv_sup}, paxos_kv_sup, top);
         false -> {error, {not_nodes, element(2, application:get_env(paxos_kv, nodes))}}
     end.
 

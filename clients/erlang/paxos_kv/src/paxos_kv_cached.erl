@@ -1,16 +1,10 @@
 %% @doc Name lookups from a cache on the caller's node: `{via, paxos_kv_cached, Name}'.
 %%
 %% The names are those of paxos_kv_names, and `{paxos_kv_singleton, Name}' is the singleton Name. The
-%% first lookup of a name reads the store, and later ones read a local table. A name without a process
-%% is not cached. When the cache reaches the application parameter max_cached_names, it is emptied.
+%% first lookup of a name reads the store, and later ones read a local table.
 %%
-%% == Staleness ==
-%%
-%% Unlike those of paxos_kv_names, these lookups are not linearizable: they can return a process that
-%% has lost the name. The entry is dropped when the process exits or the store reports the erasure,
-%% usually within a round trip. During failures that takes at most 4 seconds: half of the default
-%% silence timeout until the store node detects that it has no quorum, plus 1.5 seconds until this node
-%% detects that the store node does not reply. Lookups then read the store again, and fail if it does.
+%% These lookups are not linearizable: they can return a process that has lost the name, usually for a
+%% round trip, and during failures for at most 4 seconds. clients/erlang/reference.md lists each case.
 -module(paxos_kv_cached).
 
 -export([whereis_name/1, send/2, register_name/2, unregister_name/1, start_link/1]).

@@ -6,7 +6,7 @@
 %% creating or removing a monitor on that node blocks until the connection closes.
 -module(paxos_kv_call).
 
--export([request/3, call/4, send/3]).
+-export([request/3, call/4, send/3, is_connected/1]).
 
 -export_type([outcome/0]).
 
@@ -20,7 +20,7 @@
 -spec request({atom(), node()}, term(), timeout()) -> outcome().
 request({_, Node} = To, Request, Timeout) ->
     %% Only an existing connection is used: a failure to connect would look like a lost connection.
-    case Node =:= node() orelse lists:member(Node, nodes(connected)) of
+    case is_connected(Node) of
         true ->
             {Pid, Ref} = spawn_monitor(fun() ->
                 exit({?MODULE, call(To, Request, {erlang:monitor(process, To), none}, infinity)})
@@ -35,6 +35,9 @@ request({_, Node} = To, Request, Timeout) ->
             end;
         false -> unsent
     end.
+
+-spec is_connected(node()) -> boolean().
+is_connected(Node) -> Node =:= node() orelse lists:member(Node, nodes(connected)).
 
 %% @doc Sends a request from the calling process, and waits for its reply or for the monitor Ref. The
 %% process exits when the monitor Owner fires.

@@ -22,19 +22,17 @@
 %% The maximum delay between searches, in milliseconds. It is below the default timeout of a call.
 -define(MAX_BACKOFF, 4000).
 
--type waiter() :: {gen_server:from(), once | retry, paxos_kv_retry:deadline()}.
-
 -record(state, {
     node = undefined :: node() | undefined,
-    listener = undefined :: undefined | {pid(), reference()},
+    listener = undefined :: undefined | pid(),
     %% undefined until the first search has finished.
     quorum = undefined :: boolean() | undefined,
     search = undefined :: undefined | {pid(), reference()},
     timer = undefined :: undefined | reference(),
-    waiting = [] :: [waiter()],
+    waiting = [] :: [{gen_server:from(), RetryUntil :: paxos_kv_retry:deadline()}],
     subscribers = #{} :: #{pid() => reference()},
     %% The failure reasons that were logged since a node last replied.
-    logged = [] :: [[{node(), string()}]],
+    logged = #{} :: #{[{node(), string()}] => true},
     backoff = ?MIN_BACKOFF :: pos_integer()
 }).
 
@@ -57,7 +55,7 @@ find(#{at := Node}, Timeout) ->
 find(Lost, How, Timeout) ->
     case persistent_term:get(?NODE, undefined) of
         Node when Node =/= undefined, Node =/= Lost -> {ok, Node};
-        _ -> call({find, Lost, How, paxos_kv_retry:deadline(Timeout)}, Timeout, no_node)
+        _ -> call({find, Lost, paxos_kv_retry:deadline(if How =:= retry -> Timeout; true -> 0 end)}, Timeout, no_node)
     end.
 
 %% @doc Subscribes a process to quorum_reached and quorum_lost.
@@ -86,17 +84,15 @@ init([]) ->
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
     {reply, term(), #state{}} | {noreply, #state{}}.
-handle_call({find, Lost, _, _}, _, #state{node = Node} = S) when Node =/= undefined, Node =/= Lost ->
+handle_call({find, Lost, _}, _, #state{node = Node} = S) when Node =/= undefined, Node =/= Lost ->
     {reply, {ok, Node}, S};
-handle_call({find, Lost, How, Deadline}, From, S) ->
-    {noreply, search(Lost, drop_node(reset_backoff(S#state{waiting = [{From, How, Deadline} | S#state.waiting]})))};
-handle_call({subscribe, Pid}, _, #state{subscribers = Subscribers} = S) ->
-    Ref = case Subscribers of
-        #{Pid := Known} -> Known;
-        #{} -> erlang:monitor(process, Pid)
-    end,
+%% The backoff starts again, because a caller is waiting.
+handle_call({find, Lost, RetryUntil}, From, #state{waiting = Waiting} = S) ->
+    {noreply, search(Lost, drop_node(S#state{waiting = [{From, RetryUntil} | Waiting], timer = undefined, backoff = ?MIN_BACKOFF}))};
+handle_call({subscribe, Pid}, _, S) ->
+    #state{subscribers = Others} = remove_subscriber(Pid, S),
     notify([Pid], S#state.quorum),
-    {reply, ok, S#state{subscribers = Subscribers#{Pid => Ref}}};
+    {reply, ok, S#state{subscribers = Others#{Pid => erlang:monitor(process, Pid)}}};
 handle_call({unsubscribe, Pid}, _, S) ->
     {reply, ok, remove_subscriber(Pid, S)};
 handle_call(_, _, S) ->
@@ -106,25 +102,23 @@ handle_call(_, _, S) ->
 handle_cast(_, S) -> {noreply, S}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
-handle_info({quorum, Listener, Quorum}, #state{listener = {Listener, _}} = S) ->
+handle_info({quorum, Listener, Quorum}, #state{listener = Listener} = S) ->
     {noreply, schedule_search(set_quorum(Quorum, S))};
 handle_info({'DOWN', Ref, process, _, Found}, #state{search = {_, Ref}} = S) ->
     {noreply, schedule_search(on_search_result(Found, S#state{search = undefined}))};
-handle_info({'DOWN', Ref, process, _, _}, #state{listener = {_, Ref}, node = Node} = S) ->
+handle_info({'EXIT', Listener, _}, #state{listener = Listener, node = Node} = S) ->
     {noreply, search(Node, drop_node(S))};
 handle_info({'DOWN', _, process, Pid, _}, S) ->
     {noreply, remove_subscriber(Pid, S)};
-handle_info(again, S) ->
+handle_info({timeout, Timer, search}, #state{timer = Timer} = S) ->
     {noreply, search_unless_quorum(S#state{timer = undefined})};
 handle_info({nodeup, _, _}, S) ->
     {noreply, search_unless_quorum(S)};
 handle_info(_, S) ->
     {noreply, S}.
 
--spec terminate(term(), #state{}) -> ok.
-terminate(_, S) ->
-    _ = drop_node(S),
-    ok.
+-spec terminate(term(), #state{}) -> #state{}.
+terminate(_, S) -> drop_node(S).
 
 search(Lost, #state{search = undefined} = S) -> S#state{search = paxos_kv_search:start(Lost)};
 search(_, S) -> S.
@@ -136,20 +130,14 @@ search_unless_quorum(#state{node = Node} = S) -> search(Node, S).
 %% Schedules the next search with backoff, unless the current node has a quorum.
 schedule_search(#state{quorum = true} = S) -> S#state{backoff = ?MIN_BACKOFF};
 schedule_search(#state{timer = undefined, search = undefined, backoff = Backoff} = S) ->
-    S#state{timer = erlang:send_after(Backoff, self(), again), backoff = min(2 * Backoff, ?MAX_BACKOFF)};
+    S#state{timer = erlang:start_timer(Backoff, self(), search), backoff = min(2 * Backoff, ?MAX_BACKOFF)};
 schedule_search(S) -> S.
-
-%% Resets the backoff, because a caller is waiting.
-reset_backoff(#state{timer = undefined} = S) -> S#state{backoff = ?MIN_BACKOFF};
-reset_backoff(#state{timer = Timer} = S) ->
-    _ = erlang:cancel_timer(Timer),
-    S#state{timer = undefined, backoff = ?MIN_BACKOFF}.
 
 %% Deselects the current node and stops its listener.
 drop_node(#state{node = undefined} = S) -> S;
-drop_node(#state{listener = {Pid, Ref}} = S) ->
+drop_node(#state{listener = Listener} = S) ->
     _ = persistent_term:erase(?NODE),
-    paxos_kv_listener:stop(Pid, Ref),
+    true = exit(Listener, kill),
     S#state{node = undefined, listener = undefined}.
 
 on_search_result({found, Node, _}, #state{node = Node} = S) ->
@@ -159,25 +147,21 @@ on_search_result({found, _, false}, #state{node = Node} = S) when Node =/= undef
 on_search_result({found, Node, Quorum}, S) ->
     Dropped = drop_node(S),
     persistent_term:put(?NODE, Node),
-    _ = S#state.logged =:= [] orelse ?LOG_NOTICE("paxos_kv: store node ~ts is reachable now", [Node]),
-    Adopted = Dropped#state{node = Node, listener = paxos_kv_listener:start(Node), logged = []},
+    _ = S#state.logged =:= #{} orelse ?LOG_NOTICE("paxos_kv: store node ~ts is reachable now", [Node]),
+    Adopted = Dropped#state{node = Node, listener = paxos_kv_search:listen(Node), logged = #{}},
     reply_to_waiters({ok, Node}, set_quorum(Quorum, Adopted));
 on_search_result(Found, #state{node = undefined} = Before) ->
     S = log(Found, Before),
     Now = erlang:monotonic_time(millisecond),
-    {Stay, Go} = lists:partition(fun({_, How, Deadline}) -> How =:= retry andalso Deadline > Now end, S#state.waiting),
+    {Stay, Go} = lists:partition(fun({_, RetryUntil}) -> RetryUntil > Now end, S#state.waiting),
     (reply_to_waiters({error, no_node}, set_quorum(false, S#state{waiting = Go})))#state{waiting = Stay};
 on_search_result(_, S) -> S.
 
 %% Logs each reason once, and only while a caller is waiting: before that, the program may still start
 %% distribution or configure other nodes.
-log({none, Why}, #state{logged = Logged, waiting = [_ | _]} = S) ->
-    case lists:member(Why, Logged) of
-        true -> S;
-        false ->
-            ?LOG_WARNING("paxos_kv: no store node is reachable: ~ts", [format_reasons(Why)]),
-            S#state{logged = [Why | Logged]}
-    end;
+log({none, Why}, #state{logged = Logged, waiting = [_ | _]} = S) when not is_map_key(Why, Logged) ->
+    ?LOG_WARNING("paxos_kv: no store node is reachable: ~ts", [format_reasons(Why)]),
+    S#state{logged = Logged#{Why => true}};
 log(_, S) -> S.
 
 format_reasons(_) when node() =:= nonode@nohost ->
@@ -188,7 +172,7 @@ format_reasons(Reasons) ->
     lists:join("; ", [io_lib:format("~ts ~ts", [Node, Why]) || {Node, Why} <- Reasons]).
 
 reply_to_waiters(Reply, #state{waiting = Waiting} = S) ->
-    lists:foreach(fun({From, _, _}) -> gen_server:reply(From, Reply) end, Waiting),
+    lists:foreach(fun({From, _}) -> gen_server:reply(From, Reply) end, Waiting),
     S#state{waiting = []}.
 
 %% Records the quorum state, and notifies the subscribers if it has changed.

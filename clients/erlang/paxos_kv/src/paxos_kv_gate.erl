@@ -20,13 +20,13 @@
 -spec start_link() -> {ok, pid()} | {error, term()} | ignore.
 start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
-%% @doc Calls Fun once the caller is admitted, or returns late if the deadline passes first.
--spec pass(fun(() -> Result), paxos_kv_retry:deadline()) -> Result | late.
+%% @doc Calls Fun once the caller is admitted, unless the deadline passes first.
+-spec pass(fun(() -> Result), paxos_kv_retry:deadline()) -> Result | {error, timeout}.
 pass(Fun, Deadline) ->
     try gen_server:call(?MODULE, {pass, Deadline}, paxos_kv_retry:left(Deadline)) of
         ok -> Fun()
     catch
-        exit:{timeout, _} -> late
+        exit:{timeout, _} -> {error, timeout}
     after
         gen_server:cast(?MODULE, {done, self()})
     end.

@@ -21,7 +21,7 @@ request(Kind, Request, #{wire := Wire} = Call) ->
 
 %% A holder fails over after half of its lease, which leaves time to reach another node.
 send({_, Node} = To, Request, Timeout, Call) ->
-    case paxos_kv_lease:join(To, max(1, paxos_kv_lease:duration(Call) div 2), Timeout) of
+    case paxos_kv_lease:join(To, paxos_kv_lease:duration(Call) div 2, Timeout) of
         {ok, {Ref, _} = Lease} ->
             case outcome(paxos_kv_call:call(To, Request, {Ref, maps:get(owner, Call, none)}, Timeout), Node, Request) of
                 {reply, {ok, Rev}} ->

@@ -2,25 +2,12 @@
 %% `{via, paxos_kv_names, Name}'.
 %%
 %% A name is freed when its process exits, or when the process's node or the paxos_kv application on
-%% that node stops. It does not matter which node registered the process. Registration and lookup need
-%% a quorum. paxos_kv_cached looks the same names up in a local cache.
+%% that node stops. Registration and lookup need a quorum. paxos_kv_cached looks the same names up in a
+%% local cache.
 %%
-%% == Name conflicts ==
-%%
-%% A node that loses its connection to the store loses its names. Its processes keep running, and
-%% other processes may register the names. When the node reconnects, each name is registered again. If
-%% another process has the name by then, the original process is terminated with
-%% `exit(Pid, {name_conflict, Name, Other})'; if it traps exits, it is killed five seconds later. For
+%% A partitioned node loses its names, but its processes keep running. When it reconnects, each process
+%% gets its name back, or is terminated if another process has it: see clients/erlang/reference.md. For
 %% a process that must run only once in the cluster, use paxos_kv_singleton.
-%%
-%% If the node of the process does not run paxos_kv, as with Go nodes, a lost name is registered again
-%% only while the node that registered it is running.
-%%
-%% == Storage ==
-%%
-%% A name is the key `{paxos_kv_names, Name}' in the default bucket. Its value is
-%% `{Pid, Registration}'. Registration is the client process that maintains the name, on the node of
-%% Pid if possible.
 -module(paxos_kv_names).
 
 -compile({no_auto_import, [register/2]}).

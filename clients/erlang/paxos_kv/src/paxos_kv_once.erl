@@ -10,27 +10,17 @@
 -spec once(paxos_kv:key(), fun(() -> Value), paxos_kv:options()) -> {ok, Value} | {error, paxos_kv:reason()}.
 once(Key, Fun, Options) ->
     paxos_kv_options:with(once, Options, fun(#{timeout := Timeout} = Call) ->
-        once(Key, Fun, Options, paxos_kv_options:location(Call), Timeout)
+        Location = paxos_kv_options:location(Call),
+        case paxos_kv:get(Key, Location, Timeout) of
+            {error, not_found} ->
+                case await_lock_or_result(Key, Options, Location, Timeout) of
+                    {ok, Lock} -> compute(Lock, Key, Fun, Options, Location);
+                    {error, found} -> once(Key, Fun, Options);
+                    {error, _} = Error -> Error
+                end;
+            Reply -> Reply
+        end
     end).
-
-once(Key, Fun, Options, Location, Timeout) ->
-    case paxos_kv:get(Key, Location, Timeout) of
-        {error, not_found} ->
-            case await_lock_or_result(Key, Options, Location, Timeout) of
-                {ok, Lock} ->
-                    Result = run_under_lock(Lock, fun(OnPut) -> compute_if_absent(Key, Fun, Location, OnPut) end),
-                    _ = paxos_kv:unlock(Lock),
-                    case Result of
-                        {returned, Reply} -> Reply;
-                        {raised, Class, Reason, Stack} -> erlang:raise(Class, Reason, Stack);
-                        lost -> once(Key, Fun, Options, Location, Timeout);
-                        lost_during_put -> after_unknown_put(once(Key, Fun, Options, Location, Timeout))
-                    end;
-                {error, found} -> once(Key, Fun, Options, Location, Timeout);
-                {error, _} = Error -> Error
-            end;
-        Reply -> Reply
-    end.
 
 %% Waits for the lock, or until the result is stored. With many waiters, the result is stored long
 %% before each of them could acquire the lock.
@@ -44,33 +34,33 @@ await_lock_or_result(Key, Options, Location, Timeout) ->
     end.
 
 %% Calls Fun in a process that is linked to the lock, because another caller may start once the lock
-%% is lost. Fun does not run in the caller, which may trap exits. Fun calls its argument before it
-%% puts the result.
-run_under_lock(Lock, Fun) ->
-    {Self, Context} = {self(), paxos_kv_lock:context()},
+%% is lost. Fun does not run in the caller, which may trap exits.
+compute(Lock, Key, Fun, Options, Location) ->
+    {Caller, Context} = {self(), paxos_kv_lock:context()},
     {Pid, Ref} = spawn_monitor(fun() ->
         _ = paxos_kv_lock:act_for(Context),
         _ = is_process_alive(Lock) andalso link(Lock) orelse exit(lost),
-        Result = try {returned, Fun(fun() -> Self ! {?MODULE, self(), putting} end)}
+        Result = try {returned, compute_if_absent(Key, Fun, Location, Caller)}
         catch Class:Reason:Stack -> {raised, Class, Reason, Stack}
         end,
         true = unlink(Lock),
         exit({?MODULE, Result})
     end),
-    await_result(Pid, Ref, lost).
-
-await_result(Pid, Ref, IfKilled) ->
-    receive
-        {?MODULE, Pid, putting} -> await_result(Pid, Ref, lost_during_put);
-        {'DOWN', Ref, process, Pid, {?MODULE, Result}} -> Result;
-        {'DOWN', Ref, process, Pid, _} -> IfKilled
+    Exit = receive {'DOWN', Ref, process, Pid, Why} -> Why end,
+    WasPutting = receive {?MODULE, Pid, putting} -> true after 0 -> false end,
+    _ = paxos_kv:unlock(Lock),
+    case Exit of
+        {?MODULE, {returned, Reply}} -> Reply;
+        {?MODULE, {raised, Class, Reason, Stack}} -> erlang:raise(Class, Reason, Stack);
+        _ when WasPutting -> after_unknown_put(once(Key, Fun, Options));
+        _ -> once(Key, Fun, Options)
     end.
 
-compute_if_absent(Key, Fun, Location, OnPut) ->
+compute_if_absent(Key, Fun, Location, Caller) ->
     case paxos_kv:get(Key, Location) of
         {error, not_found} ->
             Value = Fun(),
-            _ = OnPut(),
+            Caller ! {?MODULE, self(), putting},
             put_until_known(Key, Value, Location, false);
         Reply -> Reply
     end.

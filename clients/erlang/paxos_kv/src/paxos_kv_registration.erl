@@ -69,9 +69,7 @@ register_locally(Name, Pid, Timeout) ->
         {ok, Registration} = supervisor:start_child(paxos_kv_registrations, [Name, Pid]),
         gen_server:call(Registration, {register, Deadline}, infinity)
     end,
-    try paxos_kv_gate:pass(Register, Deadline) of
-        late -> {error, timeout};
-        Result -> Result
+    try paxos_kv_gate:pass(Register, Deadline)
     catch
         exit:_ ->
             %% A registration exits when its process does.

@@ -33,7 +33,6 @@
     kind :: kind(),
     server :: atom(),
     request :: fun((timeout()) -> term()),
-    policy :: retry | return | fail,
     call :: paxos_kv_options:call(),
     deadline :: deadline(),
     %% Whether an attempt may have taken effect.
@@ -81,14 +80,14 @@ left(Deadline) -> min(?MAX_RECEIVE_TIMEOUT, max(0, Deadline - erlang:monotonic_t
 %% @doc Runs a call to completion. Request builds the request for an attempt with the given timeout in
 %% milliseconds.
 -spec run(kind(), {atom(), fun((timeout()) -> term())}, paxos_kv_options:call()) -> term().
-run(Kind, {Server, Request}, #{timeout := Timeout, no_quorum := Policy} = Call) ->
-    attempt(#run{kind = Kind, server = Server, request = Request, policy = Policy, call = Call,
+run(Kind, {Server, Request}, #{timeout := Timeout} = Call) ->
+    attempt(#run{kind = Kind, server = Server, request = Request, call = Call,
                  lost = maps:get(lost, Call, undefined), deadline = deadline(Timeout)}).
 
-attempt(#run{deadline = Deadline} = R) ->
-    case paxos_kv_finder:find((R#run.call)#{lost => R#run.lost}, left(Deadline)) of
+attempt(#run{deadline = Deadline, call = #{no_quorum := Policy} = Call} = R) ->
+    case paxos_kv_finder:find(Call#{lost => R#run.lost}, left(Deadline)) of
         {ok, Node} -> attempt(R, Node, left(Deadline));
-        {error, no_node} when R#run.policy =:= retry -> retry(R#run{reason = no_node});
+        {error, no_node} when Policy =:= retry -> retry(R#run{reason = no_node});
         {error, Reason} -> failed(R#run{reason = Reason})
     end.
 
@@ -167,7 +166,7 @@ on_reply({error, expired}, Node, R) -> resample(Node, R);
 on_reply({error, {bad_request, <<"unknown option {window,", _/binary>>}}, Node, R) -> resample(Node, R);
 on_reply({error, undecidable}, _, _) -> {error, indeterminate};
 on_reply({error, indeterminate} = Error, _, #run{kind = lock}) -> Error;
-on_reply({error, no_quorum}, _, #run{policy = retry} = R) -> retry(R#run{reason = no_quorum});
+on_reply({error, no_quorum}, _, #run{call = #{no_quorum := retry}} = R) -> retry(R#run{reason = no_quorum});
 on_reply({error, no_quorum}, _, R) -> failed(R#run{reason = no_quorum});
 on_reply({error, indeterminate}, _, R) -> on_unknown_outcome(R);
 on_reply({error, closed}, Node, R) -> retry(R#run{reason = closed, lost = Node});
@@ -212,5 +211,5 @@ record_timeout(#run{reason = no_quorum} = R) -> R;
 record_timeout(R) -> R#run{reason = timeout}.
 
 failed(#run{kind = Kind, unknown = true}) when Kind =/= read -> {error, indeterminate};
-failed(#run{policy = fail, reason = no_quorum}) -> exit(no_quorum);
+failed(#run{call = #{no_quorum := fail}, reason = no_quorum}) -> exit(no_quorum);
 failed(#run{reason = Reason}) -> {error, Reason}.

@@ -1,11 +1,12 @@
-%% @private Searches for a store node. A search is a process whose exit reason is the result.
+%% @private Searches for a store node, and listens to the selected one. Both run in processes of their
+%% own, so that paxos_kv_finder never waits for another node.
 %%
 %% A key that is tied to a local process stays live only while a quorum of members is connected to
 %% this node, and store nodes do not dial clients. The search therefore also connects to every node
 %% that the selected node is connected to.
 -module(paxos_kv_search).
 
--export([start/1, configured/0, connect_to_peers/1, connect/2, speaks_tls/2]).
+-export([start/1, listen/1, configured/0, connect/2, speaks_tls/2]).
 
 -export_type([found/0]).
 
@@ -15,18 +16,49 @@
 -define(SERVICE, 'PaxosKV.Cluster').
 %% The timeout of each step of a search, in milliseconds.
 -define(STEP_TIMEOUT, 1000).
+%% The interval between checks for unconnected store nodes, in milliseconds.
+-define(CONNECT_INTERVAL, 2000).
 
-%% @doc Starts a search. Lost is the node to replace, if any.
+%% @doc Starts a search, whose exit reason is a found(). Lost is the node to replace, if any.
 -spec start(node() | undefined) -> {pid(), reference()}.
 start(Lost) -> spawn_monitor(fun() -> exit(search(Lost)) end).
 
+%% Selects a node that has a quorum, or else any node that replies. Lost is selected only if no other
+%% node is as good.
 search(Lost) ->
-    case select_node(request_each(quorum, configured() ++ nodes(connected)), Lost, {none, []}, step_deadline()) of
-        {found, Node, _} = Found ->
-            connect_to_peers(Node),
-            Found;
-        {none, Reasons} -> {none, lists:sort(Reasons)}
+    Outcomes = request_each(quorum, configured() ++ nodes(connected), Lost),
+    case [{Quorum, Node =/= Lost, Node} || {Node, {reply, Quorum}} <- Outcomes, is_boolean(Quorum)] of
+        [] -> {none, lists:sort([{Node, reason(Outcome)} || {Node, Outcome} <- Outcomes])};
+        Ranked ->
+            {Quorum, _, Best} = lists:max(Ranked),
+            _ = connect_to_peers(Best),
+            {found, Best, Quorum}
     end.
+
+reason({failed, Why}) -> Why;
+reason(_) -> "does not reply".
+
+%% @doc Starts a linked listener, which sends {quorum, Listener, boolean()} for the current state and on
+%% each change, and exits when Node's cluster service is down. The store node monitors it and removes the
+%% subscription.
+-spec listen(node()) -> pid().
+listen(Node) ->
+    Finder = self(),
+    spawn_link(fun() ->
+        _ = erlang:monitor(process, {?SERVICE, Node}),
+        _ = erlang:send({?SERVICE, Node}, {'$gen_cast', {subscribe, self()}}, [noconnect, nosuspend]),
+        listen(Node, Finder)
+    end).
+
+listen(Node, Finder) ->
+    _ = receive
+        State when State =:= quorum_reached; State =:= quorum_lost -> Finder ! {quorum, self(), State =:= quorum_reached};
+        {'DOWN', _, process, _, Reason} -> exit(Reason);
+        _ -> ok
+    %% A separate process connects, so that quorum notifications are not delayed.
+    after ?CONNECT_INTERVAL -> spawn(fun() -> connect_to_peers(Node) end)
+    end,
+    listen(Node, Finder).
 
 %% @doc Returns the nodes in the application environment, which may be a list or a single node.
 -spec configured() -> [node()].
@@ -34,78 +66,43 @@ configured() ->
     {ok, Nodes} = application:get_env(paxos_kv, nodes),
     lists:flatten([Nodes]).
 
-%% @doc Connects to every node that Node is connected to, and waits briefly for each to reply to a
-%% ping.
--spec connect_to_peers(node()) -> ok.
+%% Connects to every node that Node is connected to, and waits briefly for each to reply to a ping.
+-spec connect_to_peers(node()) -> [{node(), Outcome :: term()}].
 connect_to_peers(Node) ->
     case paxos_kv_call:request({?SERVICE, Node}, nodes, ?STEP_TIMEOUT) of
-        {reply, Nodes} when is_list(Nodes) -> await_all(request_each(ping, Nodes -- nodes(connected)), step_deadline());
-        _ -> ok
+        {reply, Nodes} when is_list(Nodes) -> request_each(ping, Nodes -- nodes(connected), undefined);
+        _ -> []
     end.
 
 %% @doc Connects to Node, and returns whether that succeeded within Timeout.
 -spec connect(node(), timeout()) -> boolean().
 connect(Node, Timeout) ->
-    connected(Node) orelse connect_within(Node, Timeout).
-
-connect_within(Node, Timeout) ->
-    {Pid, Ref} = spawn_monitor(fun() -> exit({connected, connect(Node)}) end),
-    receive
-        {'DOWN', Ref, process, Pid, Result} -> Result =:= {connected, true}
-    after Timeout ->
-        true = erlang:demonitor(Ref, [flush]),
-        false
+    try paxos_kv_call:is_connected(Node) orelse erpc:call(node(), net_kernel, connect_node, [Node], Timeout) =:= true
+    catch _:_ -> false
     end.
 
-connect(Node) -> connected(Node) orelse net_kernel:connect_node(Node) =:= true.
-
-connected(Node) -> Node =:= node() orelse lists:member(Node, nodes(connected)).
-
-step_deadline() -> paxos_kv_retry:deadline(?STEP_TIMEOUT).
-
-%% Spawns one process per node, which connects, sends Request and exits with the outcome.
-request_each(Request, Nodes) ->
-    maps:from_list([{Ref, Node} || Node <- lists:usort(Nodes), Node =/= node(),
-        {_, Ref} <- [spawn_monitor(fun() -> exit(request(Node, Request)) end)]]).
+%% Sends Request to all nodes at once, and returns their outcomes. It stops waiting as soon as a node
+%% other than Lost reports a quorum.
+request_each(Request, Nodes, Lost) ->
+    Pending = maps:from_list([{Ref, Node} || Node <- lists:usort(Nodes), Node =/= node(),
+        {_, Ref} <- [spawn_monitor(fun() -> exit(request(Node, Request)) end)]]),
+    collect(Pending, Lost, paxos_kv_retry:deadline(?STEP_TIMEOUT)).
 
 request(Node, Request) ->
-    Connected = connect(Node),
+    Connected = connect(Node, infinity),
     case paxos_kv_call:request({?SERVICE, Node}, Request, ?STEP_TIMEOUT) of
         unsent when Connected -> {failed, "is connected but does not run the store"};
         unsent -> {failed, why_not_connected(Node)};
-        Answer -> Answer
+        Outcome -> Outcome
     end.
 
-%% Selects the first node that has a quorum, or else any node that replies. Lost is selected only if
-%% no other node is as good. If no node replies, it returns the reasons.
-select_node(Pending, _, Best, _) when map_size(Pending) =:= 0 -> Best;
-select_node(Pending, Lost, Best, Deadline) ->
+collect(Pending, _, _) when map_size(Pending) =:= 0 -> [];
+collect(Pending, Lost, Deadline) ->
     receive
-        {'DOWN', Ref, process, _, Answer} when is_map_key(Ref, Pending) ->
-            {Node, Rest} = maps:take(Ref, Pending),
-            case Answer of
-                {reply, true} when Node =/= Lost -> {found, Node, true};
-                {reply, Quorum} when is_boolean(Quorum) ->
-                    select_node(Rest, Lost, better(Best, {found, Node, Quorum}, Lost), Deadline);
-                {failed, Reason} -> select_node(Rest, Lost, add_failure(Best, Node, Reason), Deadline);
-                _ -> select_node(Rest, Lost, add_failure(Best, Node, "does not reply"), Deadline)
-            end
-    after paxos_kv_retry:left(Deadline) ->
-        maps:fold(fun(_, Node, Sofar) -> add_failure(Sofar, Node, "does not reply") end, Best, Pending)
-    end.
-
-better({none, _}, Found, _) -> Found;
-better({found, Lost, false}, Found, Lost) -> Found;
-better(Best, _, _) -> Best.
-
-add_failure({none, Reasons}, Node, Reason) -> {none, [{Node, Reason} | Reasons]};
-add_failure(Best, _, _) -> Best.
-
-await_all(Pending, _) when map_size(Pending) =:= 0 -> ok;
-await_all(Pending, Deadline) ->
-    receive
-        {'DOWN', Ref, process, _, _} when is_map_key(Ref, Pending) -> await_all(maps:remove(Ref, Pending), Deadline)
-    after paxos_kv_retry:left(Deadline) -> ok
+        {'DOWN', Ref, process, _, {reply, true}} when map_get(Ref, Pending) =/= Lost -> [{map_get(Ref, Pending), {reply, true}}];
+        {'DOWN', Ref, process, _, Outcome} when is_map_key(Ref, Pending) ->
+            [{map_get(Ref, Pending), Outcome} | collect(maps:remove(Ref, Pending), Lost, Deadline)]
+    after paxos_kv_retry:left(Deadline) -> [{Node, unknown} || Node <- maps:values(Pending)]
     end.
 
 why_not_connected(Node) ->

@@ -3,10 +3,7 @@
 
 -behaviour(supervisor).
 
--export([start_link/0, ensure_child/2, init/1]).
-
--spec start_link() -> {ok, pid()} | {error, term()}.
-start_link() -> supervisor:start_link({local, ?MODULE}, ?MODULE, top).
+-export([ensure_child/2, init/1]).
 
 %% @doc Returns the temporary child with this id, and starts it with Module:start_link(Id) if necessary.
 -spec ensure_child(term(), module()) -> pid().

@@ -11,7 +11,8 @@
 -export([start/2, start/3, stop/1, server/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
--type what() :: watch | {watch, paxos_kv:key()} | {lost, paxos_kv:key(), paxos_kv:rev()}.
+%% The request to the store, without the subscriber.
+-type what() :: {watch} | {watch, paxos_kv:key()} | {lost, paxos_kv:key(), paxos_kv:rev()}.
 
 %% The timeout of a request to a store node, in milliseconds.
 -define(REQUEST_TIMEOUT, 1000).
@@ -130,12 +131,12 @@ subscribe(#state{call = Call} = S) ->
 
 subscribe({_, Node} = Server, #state{what = What, call = Call} = S) ->
     %% A loss watch fails over after half of its lease, which leaves time to reach another node.
-    FailoverTimeout = max(1, paxos_kv_lease:duration(Call) div case What of {lost, _, _} -> 2; _ -> 1 end),
+    FailoverTimeout = paxos_kv_lease:duration(Call) div case What of {lost, _, _} -> 2; _ -> 1 end,
     case paxos_kv_lease:join(Server, FailoverTimeout, timeout(S)) of
         {ok, {Ref, _} = Lease} ->
             Self = self(),
             Relay = spawn_link(fun() -> relay(Self) end),
-            case reason(paxos_kv_call:call(Server, request(What, Relay), {Ref, none}, timeout(S)), Node, Relay, S) of
+            case reason(paxos_kv_call:call(Server, erlang:insert_element(2, What, Relay), {Ref, none}, timeout(S)), Node, Relay, S) of
                 ok -> {ok, S#state{source = {Relay, Lease}}};
                 Reason ->
                     _ = unsubscribe({Relay, Lease}),
@@ -144,10 +145,6 @@ subscribe({_, Node} = Server, #state{what = What, call = Call} = S) ->
         {error, not_started} -> {not_started, S};
         {error, no_node} -> {reason(unsent, Node, none, S), S}
     end.
-
-request(watch, Relay) -> {watch, Relay};
-request({watch, Key}, Relay) -> {watch, Relay, Key};
-request({lost, Key, Rev}, Relay) -> {lost, Relay, Key, Rev}.
 
 %% The node sends a loss notice before its reply if the members did not confirm this node. The notice
 %% is forwarded before start/2 returns, so that the caller can check for it.
@@ -162,7 +159,7 @@ reason({reply, ok}, _, Relay, #state{what = {lost, _, _}} = S) ->
 reason({reply, ok}, _, _, _) -> ok;
 reason({reply, {error, Reason}}, _, _, _) -> Reason;
 reason(unsent, Node, _, _) ->
-    case lists:member(Node, [node() | nodes(connected)]) of true -> unknown_bucket; false -> no_node end;
+    case paxos_kv_call:is_connected(Node) of true -> unknown_bucket; false -> no_node end;
 reason(_, _, _, _) -> timeout.
 
 relay(To) -> receive Message -> To ! {self(), Message}, relay(To) end.
@@ -179,7 +176,7 @@ retry_delay(S) -> min(?RETRY_DELAY, lease_left(S)).
 lease_left(#state{what = {lost, _, _}, confirmed_at = At, call = Call}) -> paxos_kv_retry:left(At + paxos_kv_lease:duration(Call));
 lease_left(_) -> infinity.
 
-notify_scoped(Event, #state{what = watch} = S) -> notify(Event, S);
+notify_scoped(Event, #state{what = {watch}} = S) -> notify(Event, S);
 notify_scoped(Event, #state{what = {watch, Key}} = S) -> notify({Event, Key}, S);
 notify_scoped(_, S) -> S.
 

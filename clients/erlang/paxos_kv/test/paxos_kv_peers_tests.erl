@@ -101,6 +101,25 @@ t_quorum_is_preferred(Peers) ->
     paxos_kv_fake:await(fun() -> used(Peers) =:= {Other, Used} end),
     ?assertEqual({ok, true}, paxos_kv:quorum()).
 
+%% A search avoids the lost node, unless only that node has a quorum.
+t_search_prefers_quorum_then_another_node([{_, Lost}, {_, Other}]) ->
+    Search = fun() ->
+        {_, Ref} = paxos_kv_search:start(Lost),
+        receive {'DOWN', Ref, process, _, Found} -> Found end
+    end,
+    paxos_kv_fake:await(fun() -> Search() =:= {found, Other, true} end),
+    paxos_kv_fake:play({'PaxosKV.Cluster', Other}, {quorum, false}),
+    paxos_kv_fake:await(fun() -> Search() =:= {found, Lost, true} end),
+    paxos_kv_fake:play({'PaxosKV.Cluster', Lost}, {quorum, false}),
+    paxos_kv_fake:await(fun() -> Search() =:= {found, Other, false} end).
+
+%% The client connects again to a store node that it does not use.
+t_disconnected_store_node_is_connected_again(Peers) ->
+    {Used, Other} = used(Peers),
+    paxos_kv_fake:play({'PaxosKV.Cluster', Used}, {nodes, [Used, Other]}),
+    true = erlang:disconnect_node(Other),
+    paxos_kv_fake:await(fun() -> lists:member(Other, nodes(connected)) end).
+
 %% Where no node has a quorum, one is asked all the same.
 t_node_without_quorum_is_last_resort(Peers) ->
     [paxos_kv_fake:play({'PaxosKV.Cluster', Node}, {quorum, false}) || {_, Node} <- Peers],
