@@ -92,7 +92,7 @@ var simulated = []fault{
 		own("TestOneOperationRunsRoundsOnAKey"), "two run rounds"},
 	{"one vote for a tombstone taken for those of all",
 		one("collect.go", "		b.missing = slices.Delete(b.missing, i, i+1)\n", "		b.missing = nil\n"),
-		seeds("fast"), "collected before all hold it"},
+		seeds("main"), "collected before all hold it"},
 	{"votes for a tombstone added over two epochs",
 		[]edit{{"proposer.go", "	p.collects.reset()\n", ""}, {"collect.go", " || env.Epoch != p.cfg.Epoch", ""}},
 		seeds("seats"), "seed "},
