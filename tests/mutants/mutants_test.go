@@ -98,7 +98,8 @@ func (c check) run(t *testing.T, edits []edit) (passed bool, out string) {
 	}
 	edits, err := located(edits)
 	require.NoError(t, err)
-	args := []string{"-run", c.test, "./" + pkg}
+	// Compiling takes most of the time, and these flags save a fifth of it.
+	args := []string{"-gcflags=./...=-dwarf=false", "-gcflags=./tests/...=-dwarf=false -l", "-run", c.test, "./" + pkg}
 	if c.profile != "" {
 		args = append(args, "-timeout=0", "-sim.profile="+c.profile, "-sim.seeds=400000")
 	}
