@@ -140,7 +140,7 @@ func TestErlangClientAcceptsKeysPutByGo(t *testing.T) {
 	_, nodes, network := mapped(t)
 	e := startErlangClient(t, beam.All()[0], "mixed@127.0.0.1", network, nodes[0])
 	actor := nodes[1].Spawn()
-	for i, value := range []any{atom(nodes[1].Name), etf.Tuple{1, 2}, actor} {
+	for i, value := range []any{etf.Atom(nodes[1].Name), etf.Tuple{1, 2}, actor} {
 		put(t, nodes[1], etf.Tuple{atom("paxos_kv_singleton"), i}, value, cluster.Options{PIDs: pids(actor)})
 	}
 	put(t, nodes[1], etf.Tuple{atom("paxos_kv_names"), atom("go")}, etf.Tuple{actor, actor}, cluster.Options{PIDs: pids(actor)})
