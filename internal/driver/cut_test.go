@@ -22,15 +22,21 @@ func afterNextBatch(d *Driver, f func()) {
 func TestNextCutIsReentrantFromCallback(t *testing.T) {
 	d := singleNode(t)
 	stopTicks(d)
-	told := make(chan struct{})
+	done := make(chan struct{}, 3)
+	callback := func() { // it may run in another goroutine, after Leave has returned
+		d.NextCut().Leave()
+		done <- struct{}{}
+	}
 	go func() {
-		afterNextBatch(d, func() { d.NextCut().Leave() })
+		afterNextBatch(d, callback)
 		c := d.NextCut()
-		afterNextBatch(d, func() { d.NextCut().Leave() })
+		afterNextBatch(d, callback)
 		c.Leave()
-		close(told)
+		done <- struct{}{}
 	}()
-	expect.Receive(t, "the end", told)
+	for range cap(done) {
+		expect.Receive(t, "the caller and both callbacks", done)
+	}
 	require.ErrorIs(t, d.cut.current.Err(), context.Canceled)
 }
 
