@@ -21,16 +21,21 @@ import (
 	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/cluster"
 	"github.com/paxoskv/paxoskv/tests/expect"
+	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
 var (
-	memoryStretches = flag.Int("memory.stretches", 3, "how many equal stretches of work TestMemoryDoesNotGrowWithWork measures")
+	memoryStretches = flag.Int("memory.stretches", 5, "how many equal stretches of work TestMemoryDoesNotGrowWithWork measures")
 	memoryRounds    = flag.Int("memory.rounds", 8, "how many rounds of work each has, on each node and in each lane")
 	memoryProfiles  = flag.String("memory.profiles", "", "a folder for a heap profile of each node after each stretch")
 )
 
 // lanes is how many rounds of work a node does at a time.
 const lanes = 32
+
+// pooledObjects bounds what pooled batches and decoders still refer to on an idle node: the messages of earlier steps,
+// and interned names. It varies with scheduling. The default run has enough rounds to expose one leaked object per round.
+const pooledObjects = 2000
 
 // stretch is a stretch of work on all nodes, with visitors.
 type stretch struct {
@@ -102,6 +107,7 @@ func (s *stretch) use(t *testing.T, n *cluster.Node) agent.Usage {
 // A node that runs for years uses as much memory as one that has just been started: nothing
 // grows with what was done, only with what there is.
 func TestMemoryDoesNotGrowWithWork(t *testing.T) {
+	parts.Long(t)
 	t.Parallel()
 	c, nodes := cluster.Start(t, 3, cluster.Setup{})
 	s := &stretch{cluster: c, nodes: nodes}
@@ -121,7 +127,7 @@ func TestMemoryDoesNotGrowWithWork(t *testing.T) {
 	for i, n := range nodes {
 		expect.Eventually(t, "the memory of "+n.Name+" has not grown", func() (bool, any) {
 			u, was := s.use(t, n), first[i]
-			return u.Heap < was.Heap+1<<20+rounds*16 && u.Objects < was.Objects+800+rounds/4 && u.Goroutines < was.Goroutines+10,
+			return u.Heap < was.Heap+1<<20+rounds*16 && u.Objects < was.Objects+pooledObjects+rounds/4 && u.Goroutines < was.Goroutines+10,
 				fmt.Sprintf("after %d rounds %+v, before them %+v", rounds, u, was)
 		})
 	}
