@@ -53,6 +53,7 @@ func TestSmallestRound(t *testing.T) {
 // Each call of an Erlang node works, and each ratio is reported.
 func TestErlangCalls(t *testing.T) {
 	if _, err := exec.LookPath("erlc"); err != nil {
+		require.Empty(t, os.Getenv("PAXOSKV_REQUIRE"), "erlc is not on the PATH")
 		t.Skip("skipped: needs Erlang")
 	}
 	o := options{rounds: 1, each: 20 * time.Millisecond, memory: t.TempDir(), stores: ours, docs: t.TempDir(), only: "^Erlang",

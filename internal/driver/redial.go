@@ -24,7 +24,7 @@ type redial struct {
 }
 
 // redial dials the disconnected members and nodes of Options.Join whose backoff has expired. A node therefore needs a
-// connection to only one node of the cluster, and reconnects after a partition, whoever started its network stack.
+// connection to only one node of the cluster, and reconnects after a partition, on either network stack.
 func (d *Driver) redial() {
 	var wanted []string
 	d.View(func(v machine.View) { wanted = slices.Concat(d.opts.Join, paxos.Names(v.Config().Members())) })
