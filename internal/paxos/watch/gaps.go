@@ -1,6 +1,11 @@
 package watch
 
-import "github.com/paxoskv/paxoskv/internal/paxos"
+import (
+	"maps"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
 
 // possibleGap is recorded for an entry that names no predecessor because the predecessor's tombstone was collected.
 // The predecessor was either the last reported entry, from, or a skipped entry between from and to. The inventories
@@ -48,7 +53,7 @@ func (f *Feed) reportGap(key paxos.Key) {
 // including those that arise before the feed has caught up.
 func (f *Feed) onHistoryLost() {
 	f.sentinel.await(f)
-	for key := range f.gaps {
+	for _, key := range slices.Sorted(maps.Keys(f.gaps)) { // outputs must not depend on the order of a map
 		f.reportGap(key)
 	}
 }
