@@ -16,7 +16,7 @@ help: ## this list
 
 # Most of the time goes into compiling and linking. So these are the packages whose tests say
 # most. Those that wait much come first, and eight run at a time: they wait while the others
-# use the processors. With GOGC and one thread the compiler takes a quarter less of them, and
+# use the CPUs. With GOGC and one thread the compiler takes a quarter less CPU time, and
 # up to half a gigabyte.
 QUICK = . ./internal/driver ./internal/bucket ./internal/clocks ./internal/readcache ./dist ./tests ./internal/disk ./internal/paxos/machine ./internal/paxos/acceptor ./internal/paxos/proposer ./internal/paxos/membership ./tests/sim ./tests/explore
 test: ## the tests that take less than two minutes together; needs Go alone

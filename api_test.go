@@ -51,7 +51,7 @@ func TestBadInputReturnsItsError(t *testing.T) {
 		"ended process":         {put(ctx, "k", 1, paxoskv.TiedToPID(ended.Self())), paxoskv.ErrInvalidValue},
 		"no process":            {put(ctx, "k", 1, paxoskv.TiedToPID(etf.Pid{})), paxoskv.ErrInvalidValue},
 		"process of no node":    {put(ctx, "k", 1, paxoskv.TiedToPID(etf.Pid{Node: "no@where", ID: 1, Creation: 1})), paxoskv.ErrInvalidValue},
-		"earlier life":          {put(ctx, "k", 1, paxoskv.TiedToPID(earlier)), paxoskv.ErrInvalidValue},
+		"earlier incarnation":   {put(ctx, "k", 1, paxoskv.TiedToPID(earlier)), paxoskv.ErrInvalidValue},
 		"no node":               {put(ctx, "k", 1, paxoskv.TiedToNode("no@where")), paxoskv.ErrInvalidValue},
 		"empty node":            {put(ctx, "k", 1, paxoskv.TiedToNode("")), paxoskv.ErrInvalidValue},
 		"no key":                {put(ctx, "k", 1, paxoskv.TiedToKey("none")), paxoskv.ErrInvalidValue},

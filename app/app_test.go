@@ -68,7 +68,7 @@ func TestProposerExitFailsOnlyProcessRequests(t *testing.T) {
 		go func() { replies[server] <- callers[server].Ask(t, server, message) }()
 	}
 	stats := &bucket.Any("").Stats
-	expect.Eventually(t, "all are under way", func() bool { return stats.Puts.Load() == 2 && stats.Gets.Load() == 1 })
+	expect.Eventually(t, "all are in flight", func() bool { return stats.Puts.Load() == 2 && stats.Gets.Load() == 1 })
 	end := func(name string) {
 		_, _ = n.ProcessByName("PaxosKV.Sup").Children() // returns once the supervisor has finished the last restart
 		apptest.KillAndAwaitRestart(t, n, name)

@@ -18,7 +18,7 @@ const voters = 5
 
 // BenchmarkNews counts what nodes tell each other when one more joins, and when one of the five members
 // ends and another node gets its seat. In the cases "all" every node is connected to every other, and
-// otherwise those without a seat only to members.
+// otherwise spares only to members.
 func BenchmarkNews(b *testing.B) {
 	for _, count := range []int{10, 100, 1000} {
 		for _, all := range []bool{false, true} {

@@ -33,7 +33,7 @@ const idleTime = 20 * time.Second
 // BenchmarkIdle starts members, and further nodes in this program. While there are no requests, it reports how
 // much of a core a member takes, and each of the others, and the same while each of the others watches a key;
 // how long a put then takes; and the heap that a member needs for each connection. In the cases "all" every
-// node is connected to every other, and otherwise those without a seat only to members.
+// node is connected to every other, and otherwise spares only to members.
 func BenchmarkIdle(b *testing.B) {
 	debug.SetGCPercent(400)
 	for _, c := range []struct {
@@ -108,7 +108,7 @@ func (x *rest) measure(what string) {
 	}
 }
 
-// used is the processor time of a program; 0 means this one.
+// used is the CPU time of a program; 0 means this one.
 func (x *rest) used(pid int) time.Duration {
 	const ofProcess = 2 // as clock_getcpuclockid has it
 	var t unix.Timespec

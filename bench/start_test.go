@@ -20,7 +20,7 @@ import (
 
 // BenchmarkMillionStart reads what a node with a million keys of 11 bytes has on its disk, with values of 16
 // and of 1,000 bytes: nearly all that such a node does when it starts. open-s is how long it takes to check and
-// open the file, load-s to read it into the replica. The others are the processor times.
+// open the file, load-s to read it into the replica. The others are the CPU times.
 func BenchmarkMillionStart(b *testing.B) {
 	for _, size := range []int{16, 1000} {
 		b.Run(fmt.Sprintf("value=%d", size), func(b *testing.B) {
@@ -64,21 +64,21 @@ func fillDisk(b *testing.B, dir, name string, size int) {
 
 // load opens it and reads it into a replica.
 func load(b *testing.B, dir, name string) {
-	began, used := time.Now(), processor(b)
+	began, used := time.Now(), cpuTime(b)
 	s, err := driver.OpenStorage(dir, name)
 	require.NoError(b, err)
 	b.ReportMetric(time.Since(began).Seconds(), "open-s")
-	b.ReportMetric((processor(b) - used).Seconds(), "open-cpu-s")
+	b.ReportMetric((cpuTime(b) - used).Seconds(), "open-cpu-s")
 	r := machine.NewReplica(s.Self(), 1, 3, 1, paxos.DefaultTiming)
-	began, used = time.Now(), processor(b)
+	began, used = time.Now(), cpuTime(b)
 	require.NoError(b, s.Load(r.Load))
 	b.ReportMetric(time.Since(began).Seconds(), "load-s")
-	b.ReportMetric((processor(b) - used).Seconds(), "load-cpu-s")
+	b.ReportMetric((cpuTime(b) - used).Seconds(), "load-cpu-s")
 	require.NoError(b, s.Close())
 }
 
-// processor is the processor time that this program has used.
-func processor(b *testing.B) time.Duration {
+// cpuTime is the CPU time that this program has used.
+func cpuTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())

@@ -86,8 +86,8 @@ func TestDuplicateNamesConvergeOnFirstStarted(t *testing.T) {
 func TestNewIncarnationReplacesUnresponsiveOne(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(first *child, p *proxy){
-		"cut off": func(_ *child, p *proxy) { p.pass(false, false) },
-		"frozen":  func(first *child, _ *proxy) { first.Signal(syscall.SIGSTOP) },
+		"partitioned": func(_ *child, p *proxy) { p.pass(false, false) },
+		"frozen":      func(first *child, _ *proxy) { first.Signal(syscall.SIGSTOP) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

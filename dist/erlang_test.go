@@ -221,7 +221,7 @@ func TestRestartReplacesStaleErlangConnection(t *testing.T) {
 		g = start()
 		p.pass(true, true)
 		g.do(nil, "connect", e.Name)
-		within(t, 5*time.Second, "link of the new life", func() bool { return hasPeer(g, e.Name) })
+		within(t, 5*time.Second, "link of the new incarnation", func() bool { return hasPeer(g, e.Name) })
 		require.Equal(t, "{nodedown,'g@127.0.0.1',hidden}", nodeEvent(e))
 		require.Equal(t, "{nodeup,'g@127.0.0.1',hidden}", nodeEvent(e))
 		require.Equal(t, "noconnection", e.Eval("receive {'DOWN', _, process, G, R} -> R after 10000 -> none end"))

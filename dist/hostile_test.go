@@ -227,7 +227,7 @@ func TestFloodingPeerThatNeverReadsIsDisconnected(t *testing.T) {
 	frame, err := nobody.Append([]byte{112, 131})
 	require.NoError(t, err)
 	batch := slices.Repeat([][]byte{frame}, 1000)
-	expect.Eventually(t, "the flood to be cut off", func() bool { return p.raw(batch...) != nil })
+	expect.Eventually(t, "the disconnection of the flood", func() bool { return p.raw(batch...) != nil })
 	requireServing(t, a)
 }
 

@@ -153,7 +153,7 @@ func TestTimeoutCoversWholeHandshake(t *testing.T) {
 		})
 	}
 	t.Run("dialled", func(t *testing.T) {
-		l, err := net.Listen("tcp", "127.0.0.1:0") // connections wait in its backlog for ever
+		l, err := net.Listen("tcp", "127.0.0.1:0") // connections wait in its backlog forever
 		require.NoError(t, err)
 		t.Cleanup(func() { l.Close() })
 		a.do(nil, "address", "mute@127.0.0.1", l.Addr().String())

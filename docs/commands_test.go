@@ -30,7 +30,7 @@ go() {
 	done
 	[ "$1 $2" != "run ./cmd/node" ] || ./node "${@:3}"
 }
-cd() { [[ $made == "$1" ]] || [ -d "$ROOT/$1" ] || fail "cd $1: no such folder"; }
+cd() { [[ $made == "$1" ]] || [ -d "$ROOT/$1" ] || fail "cd $1: no such directory"; }
 mkdir() { made=$1; }
 git() { [ "$1" != clone ] || made=${2##*/}; }
 for other in apt-get curl docker erl grep iex kill kubectl mix mv openssl sha256sum sleep sudo ./job; do eval "$other() { :; }"; done

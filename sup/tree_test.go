@@ -288,7 +288,7 @@ func elevenEnds(t *testing.T, n node.Node, supervisor, name string) {
 	t.Helper()
 	s := n.ProcessByName(supervisor)
 	kills, last := 0, etf.Pid{}
-	expect.Eventually(t, "the supervisor gives up", func() bool {
+	expect.Eventually(t, "the supervisor exits", func() bool {
 		children, _ := s.Children()
 		if p := n.ProcessByName(name); p != nil && p.Self() != last && slices.Contains(children, p.Self()) {
 			last = p.Self()

@@ -84,12 +84,12 @@ func TestKeysErasedWhenErlangNodeStops(t *testing.T) {
 	})
 }
 
-// unmapped waits until the port mapper has forgotten a node that has ended, so that
+// unmapped waits until EPMD has forgotten a node that has ended, so that
 // another may have its name.
 func unmapped(t *testing.T, n beam.Network, name string) {
 	t.Helper()
 	alive, _, _ := strings.Cut(name, "@")
-	expect.Eventually(t, "the port mapper has dropped "+alive, func() (bool, any) {
+	expect.Eventually(t, "EPMD has dropped "+alive, func() (bool, any) {
 		_, err := epmd.Lookup(context.Background(), fmt.Sprintf("127.0.0.1:%d", n.EPMDPort), alive)
 		return errors.Is(err, epmd.ErrUnknownNode), err
 	})

@@ -93,7 +93,7 @@ func startBoth(t *testing.T, name string, nodes []*cluster.Node, n beam.Network)
 // keyOf is a key for one of them.
 func keyOf(e *beam.Node, text string) etf.Atom { return atom("%s of %s", text, e.Name) }
 
-// A suspended process keeps its key. It can be killed all the same.
+// A suspended process keeps its key. It can be killed anyway.
 func TestSuspendedErlangProcessKeepsItsKey(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

@@ -20,7 +20,7 @@ type command struct {
 	cookie, input string
 	program       string            // a build of it, such as an earlier release; today's if empty
 	on            processes.Starter // nil means this machine
-	mapper        uint16            // the port of the port mapper that it uses; 0 means none
+	mapper        uint16            // the port of the EPMD that it uses; 0 means none
 }
 
 // run returns what the command prints, and its exit status.
@@ -46,7 +46,7 @@ func ask(t *testing.T, c *cluster.Cluster, cookie string, nodes []int, args ...s
 }
 
 // doctor runs "node doctor" and returns its findings, its table and its exit status. It
-// uses only the cluster's port mapper.
+// uses only the cluster's EPMD.
 func doctor(t *testing.T, on processes.Starter, c *cluster.Cluster, cookie string, args ...string) (findings []string, table string, status int) {
 	t.Helper()
 	out, errs, status := command{cookie: cookie, on: on, mapper: c.EPMDPort()}.run(t, append([]string{"doctor"}, args...)...)

@@ -9,7 +9,7 @@ import (
 )
 
 // Debian's /etc/hosts gives a machine's own name an address of the loopback. The others reach it
-// at its real address all the same.
+// at its real address anyway.
 func TestNodesConnectDespiteDebianLoopbackHostname(t *testing.T) {
 	parts.Need(t, parts.Network)
 	t.Parallel()

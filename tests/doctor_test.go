@@ -89,7 +89,7 @@ func TestDoctorReportsCookieMismatch(t *testing.T) {
 	require.Contains(t, found[1], "node1@127.0.0.1 has a different cookie from this command")
 }
 
-// What is registered with the port mapper, and what is missing there.
+// What is registered with EPMD, and what is missing there.
 func TestDoctorReportsEPMDRegistrations(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
@@ -126,7 +126,7 @@ func TestDoctorListsErlangNodeWithoutFinding(t *testing.T) {
 	})
 }
 
-// Two nodes are cut off from each other, but the doctor reaches both.
+// Two nodes are disconnected from each other, but the doctor reaches both.
 func TestDoctorReportsPartition(t *testing.T) {
 	parts.Need(t, parts.Network)
 	t.Parallel()
@@ -147,7 +147,7 @@ func TestDoctorReportsPartition(t *testing.T) {
 	require.Contains(t, said[0], "has no quorum")
 	require.Contains(t, strings.Join(said, "\n"), n.nodes[2].Name+" is unreachable")
 
-	// Whoever looks from the side that is cut off must not start the others again: they run.
+	// An operator on the isolated side must not start the others again: they run.
 	storesSee(t, n.nodes[2:], 1)
 	said, _, _ = doctor(t, n.Machine(2).In, n.cluster, n.cluster.Cookie(), n.nodes[2].Name)
 	require.Contains(t, said[0], fmt.Sprintf("Repair the network to %s and %s, and restart nothing there", n.nodes[0].Name, n.nodes[1].Name))

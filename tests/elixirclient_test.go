@@ -30,7 +30,7 @@ func TestElixirClientSuitePasses(t *testing.T) {
 	}
 }
 
-// mix runs a command of mix in the folder of the Elixir client, below dir.
+// mix runs a command of mix in the directory of the Elixir client, below dir.
 func mix(t *testing.T, o beam.OTP, dir string, network beam.Network, env []string, args ...string) string {
 	t.Helper()
 	args = append([]string{"--chdir=" + dir + "/elixir", "mix"}, args...)

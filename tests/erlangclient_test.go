@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
-// erlangClient is the folder of the application paxos_kv.
+// erlangClient is the directory of the application paxos_kv.
 const erlangClient = "../clients/erlang/paxos_kv"
 
 // buildErlangClient compiles a copy of the application, and returns its directory.

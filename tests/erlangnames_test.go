@@ -68,7 +68,7 @@ func TestErlangNameIsFreedWhenItsServerExits(t *testing.T) {
 	awaitEval(t, a, "element(1, named:start(given))", "ok")
 }
 
-// A name lives as long as its process, whoever registered it.
+// A name is erased when its process exits, whichever node registered it.
 func TestErlangNameIsTiedToRemoteProcess(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

@@ -26,7 +26,7 @@ func TestCookieMismatchBlocksBootstrap(t *testing.T) {
 	}
 
 	restart("--cookie", "another")
-	said, status := ask(t, c, "another", []int{1, 2}, "get", "precious", "--timeout", "5s") // far longer than a founding takes
+	said, status := ask(t, c, "another", []int{1, 2}, "get", "precious", "--timeout", "5s") // far longer than a bootstrap takes
 	require.Equal(t, 4, status, said)
 	for _, n := range s[:2] {
 		said, status := ask(t, c, "another", []int{n.Number}, "status")

@@ -10,7 +10,7 @@ import (
 )
 
 // Erlang nodes find the nodes of "node local" by their names. A second "node local" is
-// refused, but works with a port mapper of its own.
+// refused, but works with an EPMD of its own.
 func TestErlangFindsLocalNodes(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

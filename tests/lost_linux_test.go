@@ -11,7 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
-// An Erlang node is cut off from the members one by one. The member that still reaches it
+// An Erlang node is disconnected from the members one by one. The member that still reaches it
 // notifies its process when the others would erase its key.
 func TestPartitionedErlangHolderIsNotified(t *testing.T) {
 	parts.Need(t, parts.Network)

@@ -27,7 +27,7 @@ import (
 var (
 	memoryStretches = flag.Int("memory.stretches", 5, "how many equal stretches of work TestMemoryDoesNotGrowWithWork measures")
 	memoryRounds    = flag.Int("memory.rounds", 8, "how many rounds of work each has, on each node and in each lane")
-	memoryProfiles  = flag.String("memory.profiles", "", "a folder for a heap profile of each node after each stretch")
+	memoryProfiles  = flag.String("memory.profiles", "", "a directory for a heap profile of each node after each stretch")
 )
 
 // lanes is how many rounds of work a node does at a time.

@@ -10,7 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
-// alone starts the program as a person does in a terminal: its nodes find others by the port mapper.
+// alone starts the program as a person does in a terminal: its nodes find others through EPMD.
 func alone(t *testing.T, epmd int, args ...string) *cluster.Shell {
 	t.Helper()
 	return cluster.New(t, cluster.Setup{}).Run([]string{"PAXOSKV_COOKIE=numbers", fmt.Sprint("ERL_EPMD_PORT=", epmd)},
@@ -18,7 +18,7 @@ func alone(t *testing.T, epmd int, args ...string) *cluster.Shell {
 }
 
 // Three nodes that are started at once with "node _" get three numbers and form one
-// cluster, although no port mapper was running. A name that is in use is refused. The
+// cluster, although no EPMD was running. A name that is in use is refused. The
 // number of a killed node becomes free.
 func TestNodesTakeLowestFreeNumbers(t *testing.T) {
 	t.Parallel()

@@ -27,7 +27,7 @@ func waitQuorum(t *testing.T, n *cluster.Node, want bool) {
 	})
 }
 
-// Two of three nodes lose their memory. Until both are back, the running ones say who is missing, and
+// Two of three nodes restart without their state. Until both are back, the running ones say who is missing, and
 // only what is final is read, or what may be over by those who take that. Then the cluster goes on with
 // the survivor's data.
 func TestClusterRecoversAfterMajorityLosesState(t *testing.T) {

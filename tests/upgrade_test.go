@@ -68,7 +68,7 @@ func startUpgrade(t *testing.T, program string, o cluster.Setup) *upgrading {
 	return u
 }
 
-// replace gives a node another program. What lives as long as it, or as one of its processes,
+// replace gives a node another program. What is tied to it, or to one of its processes,
 // goes, and nothing else.
 func (u *upgrading) replace(number int, program string, all ...string) {
 	u.steps++

@@ -46,7 +46,7 @@ func (s site) says(path string, status int, words ...string) {
 	})
 }
 
-// A node reports its state by HTTP: alone, with a quorum, without a seat, and when the
+// A node reports its state by HTTP: alone, with a quorum, as a spare, and when the
 // others are gone.
 func TestHealthEndpointReportsNodeState(t *testing.T) {
 	t.Parallel()

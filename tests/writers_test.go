@@ -46,7 +46,7 @@ func startPutting[N keeper](t *testing.T, nodes ...N) *putting[N] {
 			select {
 			case <-stop:
 				return
-			case <-time.After(5 * time.Millisecond): // the processors are needed for what is tested
+			case <-time.After(5 * time.Millisecond): // the CPUs are needed for what is tested
 				p.round()
 			}
 		}

@@ -275,7 +275,7 @@ func TestFenceCompletesLivenessChecks(t *testing.T) {
 	w.link("e@there", 7)
 	dead, runs, unknown, other := pid(1, 7), pid(2, 7), pid(3, 7), pid(4, 8)
 	answers := w.asking(dead, runs, unknown, other)
-	require.Equal(t, map[etf.Pid]bool{other: true}, answers, "of another life there is no word")
+	require.Equal(t, map[etf.Pid]bool{other: true}, answers, "there is no notification about another incarnation")
 	require.Len(t, w.asked, 4)
 	fence := w.asked[3]
 	require.Equal(t, fenceName, w.names[fence].Name)

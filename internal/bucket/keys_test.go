@@ -31,8 +31,8 @@ func TestSplitKeyInvertsMakeKey(t *testing.T) {
 func TestSplitKeyRejectsMalformedKeys(t *testing.T) {
 	for name, k := range map[string]paxos.Key{
 		"empty":              "",
-		"name cut off":       "\x05abc",
-		"length cut off":     "\xff",
+		"name truncated":     "\x05abc",
+		"length truncated":   "\xff",
 		"length overflows":   "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff",
 		"length past 2^63":   paxos.Key(binary.AppendUvarint(nil, 1<<63)) + "a",
 		"length past the 64": paxos.Key(binary.AppendUvarint(nil, ^uint64(0))),

@@ -12,7 +12,7 @@ import (
 // its node. That takes a round trip. A claim omits it for the processes of its caller's node if a check of that node has
 // just succeeded. If such a process has exited anyway, the members erase the entry at once.
 //
-// The request of a client that has given up may be served late, by a node that was paused or partitioned. The last check
+// The request of a client that has timed out may be served late, by a node that was paused or partitioned. The last check
 // of that node is then too old, so the request is checked, and is refused because its holder has exited.
 
 // responsiveFor is how long a successful check of a node counts, from its start.

@@ -76,7 +76,7 @@ func (p *patient) damage(tree []byte, what ...any) {
 	p.refused++
 }
 
-// What is cut off is missing, except at the end, which bbolt allocates in advance.
+// The truncated part is missing, except at the end, which bbolt allocates in advance.
 func TestTruncatedTreeIsDetected(t *testing.T) {
 	p := newPatient(t, drawTransactions(t, 6)[5])
 	for n := range len(p.files.tree) {

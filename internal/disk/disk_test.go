@@ -104,7 +104,7 @@ func TestOpenRejectsInvalidFiles(t *testing.T) {
 			require.NoError(t, os.Remove(dir))
 			require.NoError(t, os.Symlink(filepath.Join(t.TempDir(), "away"), dir))
 		}, fs.ErrNotExist},
-		"a file in place of the directory": {func(t *testing.T, dir string) {
+		"a file instead of the directory": {func(t *testing.T, dir string) {
 			require.NoError(t, os.Remove(dir))
 			require.NoError(t, os.WriteFile(dir, nil, 0o600))
 		}, ErrNotWritable},

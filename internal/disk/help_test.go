@@ -85,7 +85,7 @@ func record(key string, counter uint64, length int) paxos.Write {
 		Held: paxos.Held{Ballot: b, Entry: &paxos.Entry{Rev: b, Value: paxos.Value(strings.Repeat("v", length))}}}}
 }
 
-// memoryDir is a directory in memory, if the system has a folder there, for tests that write
+// memoryDir is a directory in memory, if the system has one, for tests that write
 // files very often.
 func memoryDir(t *testing.T) string {
 	shm, err := os.MkdirTemp("/dev/shm", "paxoskv")

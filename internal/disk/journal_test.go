@@ -184,7 +184,7 @@ func TestCorruptJournalsAreDetected(t *testing.T) {
 	for i, b := range last.journals {
 		for n := range len(b) {
 			if n%sectorSize < 20 || n%101 == 0 {
-				refused("cut off", i, b[:n])
+				refused("truncated", i, b[:n])
 				turned := slices.Clone(b)
 				turned[n] ^= 1 << r.IntN(8)
 				refused("a turned bit", i, turned)

@@ -81,7 +81,7 @@ var cases = map[string]struct {
 	"no quorum by cuts": {3, 3, func(f *doctor.Facts) { cut(f, 1, 2, true); cut(f, 1, 3, true); cut(f, 2, 3, true); noQuorum(f) },
 		[]string{"critical: cluster abc has no quorum | not connected to one another",
 			"warning: node1@h and node2@h are not connected", "warning: node1@h and node3@h are not", "warning: node2@h and node3@h are not"}},
-	"a majority lost its memory": {3, 3, func(f *doctor.Facts) {
+	"a majority restarted without its state": {3, 3, func(f *doctor.Facts) {
 		for _, i := range []int{2, 3} {
 			r := node(f, i).Report
 			r.Incarnation, r.Cluster, r.Epoch, r.Seats, r.Voting = 77, "", 0, nil, false
@@ -97,7 +97,7 @@ var cases = map[string]struct {
 		"warning: node1@h and node3@h are not connected", "warning: node2@h and node3@h are not connected"}},
 
 	// The advice must never be to restart an in-memory node that may still be running.
-	"the doctor is cut off with one": {5, 5, func(f *doctor.Facts) {
+	"the doctor is partitioned with one": {5, 5, func(f *doctor.Facts) {
 		for _, i := range []int{1, 2, 3, 4} {
 			gone(f, i, doctor.Unreachable)
 			trouble(f, 5, i, status.Silent)
@@ -106,7 +106,7 @@ var cases = map[string]struct {
 		noQuorum(f)
 	}, []string{"critical: cluster abc has no quorum | Repair the network to node1@h, node2@h, node3@h and node4@h, and restart nothing there | !Start",
 		"warning: node1@h is unreachable | Do not restart the node | !tart it", "warning: node2@h", "warning: node3@h", "warning: node4@h"}},
-	"one cut off, one down": {3, 3, func(f *doctor.Facts) {
+	"one partitioned, one down": {3, 3, func(f *doctor.Facts) {
 		gone(f, 2, doctor.Refused)
 		gone(f, 3, doctor.Unmapped)
 		node(f, 3).Why = "i/o timeout"
@@ -137,7 +137,7 @@ var cases = map[string]struct {
 		[]string{"critical: | Leave node2@h and node3@h running", "warning: node2@h hangs | restart it only if it has a data directory", "warning: node3@h is connected, but | restart it only if"}},
 	"one hangs, and the others hold all": {3, 3, func(f *doctor.Facts) { gone(f, 2, doctor.Silent) },
 		[]string{"warning: node2@h hangs | restart it: the other members have all keys | !another node"}},
-	"something else is the port mapper": {2, 2, func(f *doctor.Facts) {
+	"something else is EPMD": {2, 2, func(f *doctor.Facts) {
 		another(f, doctor.Node{Name: name(3), Asked: true, Reach: doctor.Unmapped, Err: epmd.ErrProtocol})
 	}, []string{"warning: node3@h cannot be found: EPMD at h:4369 sent an invalid reply"}},
 	"a bucket that does not run, and one node less": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Refused); node(f, 2).Report.Down = []string{"b"} },
@@ -219,7 +219,7 @@ var cases = map[string]struct {
 	"one has not joined": {4, 3, func(f *doctor.Facts) { fresh(node(f, 4).Report) }, []string{"warning: node4@h has not joined the existing cluster"}},
 
 	"a free seat": {2, 3, func(f *doctor.Facts) {}, []string{"warning: 1 of 3 seats is vacant | Start 1 more node"}},
-	"a seat of a former life": {3, 3, func(f *doctor.Facts) { node(f, 3).Report.Incarnation = 9; node(f, 3).Report.Voting = false },
+	"a seat of a former incarnation": {3, 3, func(f *doctor.Facts) { node(f, 3).Report.Incarnation = 9; node(f, 3).Report.Voting = false },
 		[]string{"warning: node3@h has restarted and is not a member again yet"}},
 	"a seat of one that went elsewhere": {3, 3, func(f *doctor.Facts) { node(f, 3).Report.Cluster = "xyz"; node(f, 3).Report.Seats = nil },
 		[]string{"critical: there are 2 independent clusters", "warning: cluster abc lists node3@h as a member, but that node now belongs to cluster xyz",
@@ -259,13 +259,13 @@ var cases = map[string]struct {
 		[]string{"warning: node2@h: the mailbox of PaxosKV.Cluster is 75 % full (6144 of 8192)"}},
 	"a mailbox not full": {2, 2, func(f *doctor.Facts) { node(f, 2).Report.Fills[0].Used = 6143 }, nil},
 
-	"no port mapper": {2, 2, func(f *doctor.Facts) { f.Mappers[0] = doctor.Mapper{Host: "h", Err: "epmd: names: refused"} },
+	"no EPMD": {2, 2, func(f *doctor.Facts) { f.Mappers[0] = doctor.Mapper{Host: "h", Err: "epmd: names: refused"} },
 		[]string{"warning: node1@h is running, but EPMD on h does not respond (names: refused)", "warning: node2@h is running, but EPMD"}},
-	"not in the port mapper": {2, 2, func(f *doctor.Facts) { delete(f.Mappers[0].Ports, name(2)) },
+	"not in EPMD": {2, 2, func(f *doctor.Facts) { delete(f.Mappers[0].Ports, name(2)) },
 		[]string{"warning: node2@h is running, but is not registered with EPMD on h"}},
 	"at another port": {2, 2, func(f *doctor.Facts) { f.Mappers[0].Ports[name(2)] = 9 },
 		[]string{"warning: node2@h listens on port 4002, but EPMD on h has port 9 for it"}},
-	"no port mapper, and none needed": {1, 1, func(f *doctor.Facts) {
+	"no EPMD, and none needed": {1, 1, func(f *doctor.Facts) {
 		f.Mappers[0] = doctor.Mapper{Host: "h", Err: "epmd: names: refused"}
 		node(f, 1).Report.Mapper = 0
 	}, nil},

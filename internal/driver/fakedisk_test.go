@@ -140,7 +140,7 @@ func (p *fakeDisk) reached(env paxos.Envelope, rest func(paxos.MemberState) bool
 	cfg := p.durable.Member.Config()
 	switch {
 	case cfg.Cluster != env.Cluster:
-		return cfg.Cluster != 0 && env.Cluster == 0 || env.Epoch == 0 && rest(p.member) // an instance that is over, or the founding
+		return cfg.Cluster != 0 && env.Cluster == 0 || env.Epoch == 0 && rest(p.member) // an instance that is over, or the bootstrap
 	case cfg.Epoch != env.Epoch:
 		return cfg.Epoch > env.Epoch
 	}

@@ -132,7 +132,7 @@ func TestDialIsSharedAndEndsWithConnectionOrTimeout(t *testing.T) {
 		c := startDial(d, "e@host", creation)
 		n.Connect(d, "e@host")
 		late := time.Since(began) >= DialTimeout
-		known := expect.Receive(t, "the new life", c)
+		known := expect.Receive(t, "the new incarnation", c)
 		if late && known == creation-1 && time.Since(start) < expect.Timeout {
 			continue
 		}
@@ -140,7 +140,7 @@ func TestDialIsSharedAndEndsWithConnectionOrTimeout(t *testing.T) {
 		break
 	}
 
-	// If the store never notices a connection, the wait ends all the same.
+	// If the store never notices a connection, the wait ends anyway.
 	l.Set("gone@host", 9, 3)
 	require.Zero(t, expect.Receive(t, "the end of its time", startDial(d, "gone@host", 9)))
 }

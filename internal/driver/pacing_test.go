@@ -30,7 +30,7 @@ func TestChosenIsSentImmediatelyAfterContention(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, p, peer := driverWithPeer(t)
-			stopTicks(d) // so that a delayed message would wait for ever
+			stopTicks(d) // so that a delayed message would wait forever
 			d.stepAndWait(func(_ *machine.Node, out *paxos.Output) {
 				out.Messages = append(out.Messages,
 					paxos.Envelope{From: d.Self(), To: paxos.NodeID{Name: "other@host"}, Body: sign},

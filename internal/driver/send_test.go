@@ -43,7 +43,7 @@ func TestChosenIsPiggybackedOrSentAfterDelay(t *testing.T) {
 	_, envs := frame(t, expect.Receive(t, "the Chosen message", p.Out))
 	require.Len(t, envs, 1)
 
-	stopTicks(d) // so it would wait for ever
+	stopTicks(d) // so it would wait forever
 	d.post(word)
 	d.post([]paxos.Envelope{query(1, d.Self(), peer)})
 	_, envs = frame(t, expect.Receive(t, "both", p.Out))
@@ -53,7 +53,7 @@ func TestChosenIsPiggybackedOrSentAfterDelay(t *testing.T) {
 // A client may be waiting for the key.
 func TestChosenErasureIsSentImmediately(t *testing.T) {
 	d, p, peer := driverWithPeer(t)
-	stopTicks(d) // so other news would wait for ever
+	stopTicks(d) // so other notifications would wait forever
 	d.stepAndWait(func(_ *machine.Node, out *paxos.Output) {
 		out.Messages = append(out.Messages, paxos.Envelope{From: d.Self(), To: peer, Body: paxos.Chosen{Key: "k"}})
 		out.Learned = append(out.Learned, paxos.Learned{Key: "k", Entry: &paxos.Entry{Tombstone: true}})

@@ -82,7 +82,7 @@ func TestParseReturnsTypedRequests(t *testing.T) {
 	r, err := request.Parse(tuple{atom("get"), "k", list{tuple{atom("timeout"), 250}}}, false)
 	require.NoError(t, err)
 	require.Equal(t, 250*time.Millisecond, r.(request.Get).Timeout)
-	require.Less(t, request.DefaultTimeout, 5*time.Second, "an answer comes before gen_server:call gives up")
+	require.Less(t, request.DefaultTimeout, 5*time.Second, "a reply comes before gen_server:call times out")
 }
 
 func encoded(t *testing.T, v any) term.Raw {

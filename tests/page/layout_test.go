@@ -17,7 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
-var pictures = flag.String("pictures", "", "a folder for pictures of the pages that TestStatusPageFitsAllScreenSizes looks at")
+var pictures = flag.String("pictures", "", "a directory for pictures of the pages that TestStatusPageFitsAllScreenSizes looks at")
 
 func numbered(n int, format string) (names []string) {
 	for i := range n {

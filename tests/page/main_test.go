@@ -1,4 +1,4 @@
-// Package page_test looks at the live page of real nodes in a browser. It is a package of its
+// Package page_test looks at the status page of real nodes in a browser. It is a package of its
 // own for the sake of "make test", which would have to build all that a browser is told.
 package page_test
 

@@ -77,7 +77,7 @@ func (b *browser) keys(keys string) {
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.KeyEvent(keys)))
 }
 
-// lookUp puts a key in place of what is in the field, which has the focus.
+// lookUp enters a key into the field, which has the focus.
 func (b *browser) lookUp(key string) {
 	b.t.Helper()
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.SetValue("#key", key)))
@@ -90,7 +90,7 @@ func (b *browser) console() []string {
 	return append([]string{}, b.complaints...)
 }
 
-// The live page in Chromium, with real nodes: it finds keys, shows who is gone, and says
+// The status page in Chromium, with real nodes: it finds keys, shows who is gone, and says
 // when nobody answers it.
 func TestStatusPageShowsKeysAndFailures(t *testing.T) {
 	parts.Need(t, parts.Chromium)
@@ -118,7 +118,7 @@ func TestStatusPageShowsKeysAndFailures(t *testing.T) {
 	b.lookUp("{user,43}")
 	b.shows("#answer", "No bucket has the key {user,43}.")
 
-	// A node without a seat hears of it from a member.
+	// A spare hears of it from a member.
 	spare := c.StartShell(4, "--http", elsewhere)
 	other := openBrowser(t, "http://"+elsewhere)
 	other.shows("#ring .spare", "node4")

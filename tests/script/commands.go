@@ -248,7 +248,7 @@ func (l *interpreter) handle(pattern []string) error {
 		}
 	}
 	if len(picked) == 0 {
-		return fmt.Errorf("nothing is under way like %v", pattern)
+		return fmt.Errorf("no message in flight matches %v", pattern)
 	}
 	if l.verb != "twice" {
 		l.Queue = rest

@@ -1,4 +1,4 @@
-# Packs the project of this folder as `mix hex.build` does, and unpacks it into another. Hex
+# Packs the project of this directory as `mix hex.build` does, and unpacks it into another. Hex
 # itself comes from a network; the form of its packages is known to rebar3.
 [target] = System.argv()
 System.argv(["hex.build"])
