@@ -24,10 +24,13 @@ import (
 // read them, as can anyone with access to its HTTP reads, data directories or backups.
 //
 // It behaves like certmagic.FileStorage, except that directories are implicit: a directory exists while it contains a file,
-// Load returns fs.ErrNotExist for it, and a file may have the same name. List, Delete, and Stat or Exists of a name that is
-// not a file scan the keys of the bucket, so use a bucket without other keys.
+// Load returns fs.ErrNotExist for it, and a file may have the same name.
+//
+// The first List, Delete, or Stat or Exists of a name that is not a file reads the whole bucket, so use one without other
+// keys. The node then keeps it indexed in memory until the storage is garbage collected, and later calls cost one round trip
+// and the files that they find.
 func New(kv *paxoskv.Store) certmagic.Storage {
-	return &storage{files: clusterFiles{kv}, kv: kv, claims: make(map[string]*claim)}
+	return &storage{files: &clusterFiles{kv: kv}, kv: kv, claims: make(map[string]*claim)}
 }
 
 // Storage wraps s, such as an S3 bucket or a shared disk, and replaces its locks with the cluster's. A lock is

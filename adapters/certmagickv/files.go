@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/caddyserver/certmagic"
@@ -16,7 +17,13 @@ import (
 )
 
 // clusterFiles stores each file under a mutable key. A directory has no key: it exists while it contains a file.
-type clusterFiles struct{ kv *paxoskv.Store }
+type clusterFiles struct {
+	kv *paxoskv.Store
+
+	mu sync.Mutex
+	// indexWatch is nil before the first walk; see keepIndex.
+	indexWatch <-chan paxoskv.Event
+}
 
 // file is the value of a file's key. The names of its fields are part of the stored format.
 type file struct {
@@ -49,7 +56,7 @@ func pathError(op, name string, err error) error {
 	return &fs.PathError{Op: op, Path: name, Err: err}
 }
 
-func (c clusterFiles) Store(ctx context.Context, name string, content []byte) error {
+func (c *clusterFiles) Store(ctx context.Context, name string, content []byte) error {
 	if isRoot(name) {
 		return pathError("store", name, fs.ErrInvalid)
 	}
@@ -59,40 +66,32 @@ func (c clusterFiles) Store(ctx context.Context, name string, content []byte) er
 	return pathError("store", name, err)
 }
 
-func (c clusterFiles) Load(ctx context.Context, name string) ([]byte, error) {
+func (c *clusterFiles) Load(ctx context.Context, name string) ([]byte, error) {
 	f, err := paxoskv.As[file](c.kv.Get(ctx, keyOf(name)))
 	return f.Content, pathError("load", name, err)
 }
 
-// walk calls visit with the file of this name and with each file below it. It returns ErrNotFound if there is none, except
-// for the root.
-func (c clusterFiles) walk(ctx context.Context, name string, visit func(paxoskv.Entry) error) error {
-	found := isRoot(name)
-	for e, err := range c.kv.WithPrefix(keyOf(name)).Scan(ctx) {
-		if err == nil {
-			found, err = true, visit(e)
-		}
-		if err != nil {
-			return err
-		}
+func (c *clusterFiles) Delete(ctx context.Context, name string) error {
+	var found []paxoskv.Entry
+	err := c.walk(ctx, name, func(e paxoskv.Entry) error {
+		found = append(found, paxoskv.Entry{Key: e.Key, Rev: e.Rev})
+		return nil
+	})
+	for i := 0; i < len(found) && err == nil; i++ {
+		err = c.deleteFile(ctx, found[i])
 	}
-	if !found {
-		return paxoskv.ErrNotFound
-	}
-	return nil
+	return pathError("delete", name, ignoreNotFound(err))
 }
 
-func (c clusterFiles) Delete(ctx context.Context, name string) error {
-	err := c.walk(ctx, name, func(e paxoskv.Entry) error {
-		err := c.kv.Delete(ctx, e)
-		for errors.Is(err, paxoskv.ErrChanged) {
-			if e, err = c.kv.Get(ctx, e.Key); err == nil {
-				err = c.kv.Delete(ctx, e)
-			}
+// deleteFile deletes e, or the entry that has replaced it.
+func (c *clusterFiles) deleteFile(ctx context.Context, e paxoskv.Entry) error {
+	err := c.kv.Delete(ctx, e)
+	for errors.Is(err, paxoskv.ErrChanged) {
+		if e, err = c.kv.Get(ctx, e.Key); err == nil {
+			err = c.kv.Delete(ctx, e)
 		}
-		return ignoreNotFound(err)
-	})
-	return pathError("delete", name, ignoreNotFound(err))
+	}
+	return ignoreNotFound(err)
 }
 
 func ignoreNotFound(err error) error {
@@ -102,13 +101,13 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-func (c clusterFiles) Exists(ctx context.Context, name string) bool {
+func (c *clusterFiles) Exists(ctx context.Context, name string) bool {
 	_, err := c.Stat(ctx, name)
 	return err == nil
 }
 
 // List returns the names in the order of certmagic.FileStorage: sorted by component, each directory before its contents.
-func (c clusterFiles) List(ctx context.Context, dir string, recursive bool) ([]string, error) {
+func (c *clusterFiles) List(ctx context.Context, dir string, recursive bool) ([]string, error) {
 	depth := len(keyOf(dir))
 	var below [][]string
 	err := c.walk(ctx, dir, func(e paxoskv.Entry) error {
@@ -133,7 +132,7 @@ func (c clusterFiles) List(ctx context.Context, dir string, recursive bool) ([]s
 }
 
 // Stat gives a directory the modification time of its newest file, by which certmagic selects the latest account.
-func (c clusterFiles) Stat(ctx context.Context, name string) (certmagic.KeyInfo, error) {
+func (c *clusterFiles) Stat(ctx context.Context, name string) (certmagic.KeyInfo, error) {
 	f, err := paxoskv.As[file](c.kv.Get(ctx, keyOf(name)))
 	isFile := err == nil
 	if errors.Is(err, paxoskv.ErrNotFound) {

@@ -1,0 +1,76 @@
+package certmagickv
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv"
+)
+
+// walk calls visit with the file of this name and with each file below it. A file that changes meanwhile may be visited
+// again. It returns ErrNotFound if there is none, except for the root.
+//
+// It reads a watch of the prefix up to Current, which includes every write that has returned on any node. Store.Scan
+// would list the whole bucket each time, and certmagic.CleanStorage walks twice for each certificate.
+func (c *clusterFiles) walk(ctx context.Context, name string, visit func(paxoskv.Entry) error) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	events, err := c.kv.WithPrefix(keyOf(name)).WatchAll(ctx)
+	if err == nil {
+		err = c.keepIndex()
+	}
+	if err != nil {
+		return err
+	}
+	found := isRoot(name)
+	for e := range events {
+		switch {
+		case e.Kind == paxoskv.Chosen:
+			found = true
+			if err := visit(e.Entry); err != nil {
+				return err
+			}
+		case e.Kind == paxoskv.Current && found:
+			return nil
+		case e.Kind == paxoskv.Current:
+			return paxoskv.ErrNotFound
+		}
+	}
+	return cmp.Or(ctx.Err(), paxoskv.ErrClosed)
+}
+
+// keepIndex keeps a watch open between walks. A node reads a bucket and indexes it by prefix for its first such watch, and
+// follows only the changes until its last one ends. The prefix of this watch matches no key.
+func (c *clusterFiles) keepIndex() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.indexWatch != nil && drain(c.indexWatch) {
+		return nil
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	events, err := c.kv.WithPrefix(etf.Tuple{etf.Atom("certmagic_index")}).WatchAll(ctx)
+	if err != nil {
+		stop()
+		return err
+	}
+	c.indexWatch = events
+	runtime.AddCleanup(c, func(stop context.CancelFunc) { stop() }, stop) // certmagic.Storage has no Close
+	return nil
+}
+
+// drain discards the events that are ready, and reports whether the watch is still open.
+func drain(events <-chan paxoskv.Event) (open bool) {
+	for {
+		select {
+		case _, open := <-events:
+			if !open {
+				return false
+			}
+		default:
+			return true
+		}
+	}
+}
