@@ -11,6 +11,7 @@ import (
 
 const (
 	PageBytes            = pageBytes
+	InspectTimeout       = inspectTimeout
 	MaxHistoryValueBytes = maxHistoryValueBytes
 	MaxHistoryPerSecond  = maxHistoryPerSecond
 	SupervisorKey        = supervisorKey

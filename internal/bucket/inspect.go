@@ -17,7 +17,7 @@ type MemberVote struct {
 	Promised paxos.Ballot
 }
 
-// inspectTimeout is how long Inspect waits for replies.
+// inspectTimeout is how long Inspect waits for the replies of connected members.
 const inspectTimeout = 500 * time.Millisecond
 
 // Inspect returns every member's acceptor state for a key, sorted by member name.
@@ -32,14 +32,14 @@ func Inspect(ctx context.Context, b *Bucket, key any) ([]MemberVote, error) {
 	}
 	members, query := cfg.Members(), b.store.QueryMembers(cfg)
 	defer query.Close()
-	query.Inspect(k)
+	queried := query.Inspect(k)
 	votes := make([]MemberVote, len(members))
 	for i, n := range members {
 		votes[i].Node = n.Name
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
-	for range members {
+	for range queried {
 		select {
 		case env := <-query.Replies:
 			if i := slices.Index(members, env.From); i >= 0 {

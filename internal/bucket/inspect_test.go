@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
 func get(b *bucket.Bucket, key any) (bucket.Answer, error) {
@@ -67,6 +68,18 @@ func TestInspectReportsEveryMember(t *testing.T) {
 	held := infoOf(t, member, "k")
 	require.False(t, held[other.Store().Name()].Answered)
 	require.True(t, held[member.Store().Name()].Answered)
+}
+
+// Each JSON read over HTTP inspects the members, so a failed member must not delay it.
+func TestInspectDoesNotWaitForDisconnectedMember(t *testing.T) {
+	net, bs := buckettest.NewNet(t, 3, 3, nil)
+	net.Cut(bs[0], bs[2], true)
+	expect.Eventually(t, "a result before the timeout", func() bool {
+		began := time.Now()
+		held := infoOf(t, bs[0], "k")
+		require.False(t, held[bs[2].Store().Name()].Answered)
+		return time.Since(began) < bucket.InspectTimeout && held[bs[0].Store().Name()].Answered && held[bs[1].Store().Name()].Answered
+	})
 }
 
 func integer(v any) int {

@@ -24,15 +24,19 @@ func (d *Driver) QueryMembers(cfg *paxos.Config) *MemberQuery {
 }
 
 // Inspect requests the acceptor state of a key from every directly connected member, including the local one. The
-// request is the same as for a read, and the replies are of type paxos.Answer.
-func (q *MemberQuery) Inspect(key paxos.Key) {
+// request is the same as for a read, and the replies are of type paxos.Answer. It returns the number of those members.
+func (q *MemberQuery) Inspect(key paxos.Key) (queried int) {
 	d, request := q.driver, paxos.Query{Key: key, Round: q.round, ForCaller: true}
 	for _, member := range q.cfg.Members() {
-		if member != d.Self() {
+		if member == d.Self() {
+			queried++
+		} else if d.peers.Has(member.Name) {
+			queried++
 			d.peers.Enqueue(member.Name, q.envelope(member, request))
 		}
 	}
 	d.step(func(n *machine.Node, out *paxos.Output) { n.QueryLocal(now(), request, out) })
+	return queried
 }
 
 // RequestInventory requests a member's keys that have a prefix, starting at a cursor. The reply is of type
