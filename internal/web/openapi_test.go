@@ -89,6 +89,9 @@ type response struct {
 	fields object
 }
 
+// tag returns the entity tag of the entry that a JSON response describes.
+func (r response) tag() string { return fmt.Sprintf("%q", r.fields["rev"]) }
+
 // newRequest returns a request such as "PUT /v1/key?key=a". It has the write token, unless the headers replace that.
 func newRequest(line string, body io.Reader, headers ...string) *http.Request {
 	method, target, _ := strings.Cut(line, " ")

@@ -114,7 +114,9 @@ func (wr *writer) put(w http.ResponseWriter, r *http.Request) error {
 	if replaced {
 		code = http.StatusOK
 	}
-	setETag(w, a.Rev)
+	if isRaw { // RFC 9110, 9.3.4: only if a GET returns the bytes that were sent
+		setETag(w, a.Rev)
+	}
 	writeEntry(w, code, b, q.Key, a)
 	return nil
 }

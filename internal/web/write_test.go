@@ -35,21 +35,21 @@ func TestKeyIsCreatedSwappedAndDeleted(t *testing.T) {
 	require.Empty(t, a.expect(200, "GET /v1/key?key=k", "").etag)
 	first := a.expect(201, "PUT /v1/key?key=k&mutable", "{v, 1}", create)
 	require.Equal(t, []any{"mutable"}, first.fields["ties"])
-	require.Equal(t, fmt.Sprintf("%q", first.fields["rev"]), first.etag)
-	require.Equal(t, first.etag, a.expect(412, "PUT /v1/key?key=k&mutable", "{v, 1}", create).etag)
+	require.Empty(t, first.etag, "a GET does not return the term as it was sent")
+	require.Equal(t, first.tag(), a.expect(412, "PUT /v1/key?key=k&mutable", "{v, 1}", create).etag)
 
-	second := a.expect(200, "PUT /v1/key?key=k", "{v, 2}", "If-Match:"+first.etag)
-	require.Equal(t, second.etag, a.expect(412, "PUT /v1/key?key=k", "3", "If-Match:"+first.etag).etag)
-	require.Equal(t, second.etag, a.expect(412, "DELETE /v1/key?key=k", "", "If-Match:"+first.etag).etag)
+	second := a.expect(200, "PUT /v1/key?key=k", "{v, 2}", "If-Match:"+first.tag())
+	require.Equal(t, second.tag(), a.expect(412, "PUT /v1/key?key=k", "3", "If-Match:"+first.tag()).etag)
+	require.Equal(t, second.tag(), a.expect(412, "DELETE /v1/key?key=k", "", "If-Match:"+first.tag()).etag)
 	got := a.expect(200, "GET /v1/key?key=k", "")
-	require.Equal(t, []any{second.etag, "{v,2}", first.fields["rev"]}, []any{got.etag, got.fields["value"], got.fields["since"]})
+	require.Equal(t, []any{second.tag(), "{v,2}", first.fields["rev"]}, []any{got.etag, got.fields["value"], got.fields["since"]})
 
-	a.expect(204, "DELETE /v1/key?key=k", "", "If-Match:"+second.etag)
-	a.expect(404, "DELETE /v1/key?key=k", "", "If-Match:"+second.etag)
-	require.Empty(t, a.expect(412, "PUT /v1/key?key=k", "3", "If-Match:"+second.etag).etag)
+	a.expect(204, "DELETE /v1/key?key=k", "", "If-Match:"+second.tag())
+	a.expect(404, "DELETE /v1/key?key=k", "", "If-Match:"+second.tag())
+	require.Empty(t, a.expect(412, "PUT /v1/key?key=k", "3", "If-Match:"+second.tag()).etag)
 
 	permanent := a.expect(201, "PUT /v1/key?key=k", "4", create)
-	require.Contains(t, a.expect(409, "PUT /v1/key?key=k", "5", "If-Match:"+permanent.etag).fields["error"], "permanent")
+	require.Contains(t, a.expect(409, "PUT /v1/key?key=k", "5", "If-Match:"+permanent.tag()).fields["error"], "permanent")
 	a.expect(409, "DELETE /v1/key?key=k", "", anyEntry)
 }
 
@@ -84,11 +84,11 @@ func TestPreconditionsFollowRFC9110(t *testing.T) {
 			for k, method := range []string{"GET", "PUT", "DELETE"} {
 				url := fmt.Sprintf(" /v1/key?key={%d,%d,%d}", i, j, k)
 				entry := a.expect(201, "PUT"+url+"&mutable", "old", create)
-				before := entry.etag
+				before := entry.tag()
 				if j == 1 {
 					before = a.expect(204, "DELETE"+url, "", anyEntry).etag
 				}
-				headers := strings.NewReplacer("TAG", entry.etag, "REV", entry.fields["rev"].(string)).Replace(c.headers)
+				headers := strings.NewReplacer("TAG", entry.tag(), "REV", entry.fields["rev"].(string)).Replace(c.headers)
 				code, err := strconv.Atoi(strings.Fields(codes)[k])
 				require.NoError(t, err)
 				got := a.expect(code, method+url, "new", strings.Split(headers, "|")...)
@@ -129,7 +129,7 @@ func TestRenewalKeepsTenureAndDeleteNotifiesHolder(t *testing.T) {
 	defer end(nil)
 	bucket.Rely(holds, b, etf.Atom("lease"), watch.Holder{Rev: rev}, end)
 
-	renewed := a.expect(200, "POST /v1/renew?key=lease&until=2999-01-01T00:00Z", lease.etag)
+	renewed := a.expect(200, "POST /v1/renew?key=lease&until=2999-01-01T00:00Z", lease.tag())
 	require.Equal(t, []any{"until 2999-01-01T00:00:00Z"}, renewed.fields["ties"])
 	require.Equal(t, lease.fields["since"], renewed.fields["since"])
 	require.Equal(t, renewed.etag, a.expect(200, "POST /v1/renew?key=lease&until=1s", rev.String()+"\n").etag, "it never shortens")
@@ -140,13 +140,13 @@ func TestRenewalKeepsTenureAndDeleteNotifiesHolder(t *testing.T) {
 	expect.Eventually(t, "the holder's notice", func() bool { return holds.Err() != nil })
 	require.ErrorIs(t, context.Cause(holds), status.ErrErased)
 	expect.Eventually(t, "the erasure of the tied key", func() bool { return a.expect(200, "GET /v1/key?key=tied", "").etag == "" })
-	a.expect(410, "POST /v1/renew?key=lease&until=1h", lease.etag)
+	a.expect(410, "POST /v1/renew?key=lease&until=1h", lease.tag())
 	a.expect(201, "PUT /v1/key?key=lease&until=1h", "next", create)
-	a.expect(410, "POST /v1/renew?key=lease&until=2h", lease.etag)
+	a.expect(410, "POST /v1/renew?key=lease&until=2h", lease.tag())
 }
 
 func TestInvalidWritesChangeNothing(t *testing.T) {
-	a, _ := newSingleAPI(t, driver.Limits{Value: 1000})
+	a, _ := newSingleAPI(t, driver.Limits{Key: 200, Value: 1000})
 	for _, c := range []struct {
 		code                  int
 		line, body, complaint string
@@ -167,6 +167,9 @@ func TestInvalidWritesChangeNothing(t *testing.T) {
 		{400, "POST /v1/renew?key=k&until=1s", "1.a@h#1", "send the rev as the body"},
 	} {
 		require.Contains(t, a.expect(c.code, c.line, c.body, create).fields["error"], c.complaint)
+	}
+	for _, line := range []string{"GET /v1/key?", "GET /v1/key?raw&", "PUT /v1/key?", "DELETE /v1/key?", "GET /v1/watch?"} {
+		require.Equal(t, "too_large", a.expect(413, line+`key="`+strings.Repeat("k", 200)+`"`, "1", anyEntry).fields["reason"])
 	}
 	a.expect(400, "POST /v1/renew?key=k&until=1s", "7")
 	a.expect(400, "POST /v1/renew?key=k", "1.a@h#1")
@@ -216,7 +219,7 @@ func TestWritesAreOffWithoutToken(t *testing.T) {
 
 func TestOnlyTheWriteTokenAsBearerWrites(t *testing.T) {
 	a, _ := newSingleAPI(t, driver.Limits{})
-	etag := a.expect(201, "PUT /v1/key?key=k&mutable", "1", create).etag
+	etag := a.expect(201, "PUT /v1/key?key=k&mutable", "1", create).tag()
 	for _, readToken := range []string{"", "r3ad"} {
 		s, err := web.Listen("localhost:0", web.Access{Token: readToken, WriteToken: writeToken + "\n"})
 		require.NoError(t, err)
@@ -295,7 +298,7 @@ func TestIndeterminateDiffersFromNoQuorum(t *testing.T) {
 	parts.Long(t)
 	net, buckets := buckettest.NewNet(t, 3, 3, nil)
 	a := newAPI(t, buckets[0].Store())
-	etag := a.expect(201, "PUT /v1/key?bucket=B&key=k&mutable&timeout=1m", "1", create).etag
+	etag := a.expect(201, "PUT /v1/key?bucket=B&key=k&mutable&timeout=1m", "1", create).tag()
 	mute := func(on bool) { net.Mute(buckets[0], buckets[1], on); net.Mute(buckets[0], buckets[2], on) }
 	key := 0
 	expect.Eventually(t, "an indeterminate write", func() (bool, any) { // only the fast path sends before a reply arrives
