@@ -10,13 +10,13 @@ import (
 
 	"github.com/ergo-services/ergo"
 	"github.com/ergo-services/ergo/gen"
-	"github.com/ergo-services/ergo/lib"
 	"github.com/ergo-services/ergo/node"
 	ergodist "github.com/ergo-services/ergo/proto/dist"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/dist"
+	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
@@ -54,17 +54,8 @@ var (
 )
 
 func listening(o node.Options, port uint16) node.Options {
-	o.StaticRoutesOnly, o.Registrar, o.Listeners = true, noRegistrar{}, []node.Listener{{Hostname: "127.0.0.1", Listen: port}}
+	o.StaticRoutesOnly, o.Registrar, o.Listeners = true, agent.NoRegistrar{}, []node.Listener{{Hostname: "127.0.0.1", Listen: port}}
 	return o
-}
-
-// noRegistrar resolves no node. ergo requires a registrar even if all routes are static.
-type noRegistrar struct{ node.Registrar }
-
-func (noRegistrar) Register(context.Context, string, node.RegisterOptions) error { return nil }
-
-func (noRegistrar) ResolveProxy(string) (node.ProxyRoute, error) {
-	return node.ProxyRoute{}, lib.ErrProxyNoRoute
 }
 
 // onEveryKind runs a subtest for each kind of node.

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"math/big"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/lib"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
@@ -234,26 +236,37 @@ func TestRequestsLockAndRegister(t *testing.T) {
 	})
 }
 
-// A holder whose mailbox is full when its lock is granted gets the loss after the reply, whichever is accepted first.
+// repliesHeld is an actor whose mailbox is full for the replies to its locks until accept is closed.
+type repliesHeld struct {
+	gen.Process
+	accept chan struct{}
+	held   *atomic.Bool
+}
+
+func (p repliesHeld) Send(to any, message etf.Term) error {
+	if _, isReply := message.(paxoskv.MessageReply[paxoskv.Rev]); isReply {
+		select {
+		case <-p.accept:
+		default:
+			p.held.Store(true)
+			return lib.ErrProcessMailboxFull
+		}
+	}
+	return p.Process.Send(to, message)
+}
+
+// If a loss overtakes the reply to its lock, which a full mailbox has delayed, the holder gets it again after the reply.
 func TestLossFollowsReplyToLock(t *testing.T) {
 	parts.Long(t)
-	n := apptest.Store(t)
-	s := &sleeper{wake: make(chan struct{}), got: make(chan etf.Term, 100)}
-	p, err := n.Spawn("", gen.ProcessOptions{MailboxSize: 1}, s)
+	c := client{Actor: apptest.Spawn(t, apptest.Store(t))}
+	holder := repliesHeld{c.Process, make(chan struct{}), new(atomic.Bool)}
+	c.Lock("lock", nil).Send(holder, nil)
+	expect.Eventually(t, "the lock is granted", holder.held.Load)
+	e, err := paxoskv.Get(apptest.Context(t), "lock")
 	require.NoError(t, err)
-	c := client{Actor: &apptest.Actor{Process: p, Messages: s.got}}
-	require.NoError(t, p.Send(p.Self(), "blocks the actor"))
-	c.next(t)
-	require.NoError(t, p.Send(p.Self(), "fills the mailbox"))
-	c.Lock("lock", nil).Send(p, nil)
-	var e paxoskv.Entry
-	expect.Eventually(t, "the lock is granted", func() bool {
-		e, err = paxoskv.Get(apptest.Context(t), "lock")
-		return err == nil
-	})
-	time.Sleep(300 * time.Millisecond) // by its backoff, the reply is now retried less often than the notice will be
 	require.NoError(t, paxoskv.Default().Release(apptest.Context(t), e))
-	close(s.wake)
+	require.IsType(t, paxoskv.MessageLost{}, c.next(t))
+	close(holder.accept)
 	require.NoError(t, await[paxoskv.MessageReply[paxoskv.Rev]](t, c).Err)
 	require.Equal(t, e.Rev, await[paxoskv.MessageLost](t, c).Rev)
 }

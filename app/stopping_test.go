@@ -44,18 +44,6 @@ func treeOf(child gen.ProcessBehavior) *userTree {
 	return &userTree{strategy: gen.SupervisorStrategyOneForOne, children: []gen.SupervisorChildSpec{{Child: child}}}
 }
 
-// userApp is a user's application with one child.
-type userApp struct {
-	gen.Application
-	child gen.ProcessBehavior
-}
-
-func (u *userApp) Load(...etf.Term) (gen.ApplicationSpec, error) {
-	return gen.ApplicationSpec{Name: "user", Children: []gen.ApplicationChildSpec{{Child: u.child}}}, nil
-}
-
-func (*userApp) Start(gen.Process, ...etf.Term) {}
-
 func (h host) spawn(t *testing.T, name string, b gen.ProcessBehavior) gen.Process {
 	t.Helper()
 	p, err := apptest.Start(t, h, name, b)
@@ -104,7 +92,7 @@ func await[M any](t *testing.T, c client) M {
 func TestStoppingBucketStopsOnlyThatBucket(t *testing.T) {
 	exit := func(p gen.Process, reason string) func() { return func() { _ = p.Exit(reason) } }
 	inApp := func(t *testing.T, h host, child gen.ProcessBehavior) func() {
-		p := h.loadAndStart(t, &userApp{child: child})
+		p := h.loadAndStart(t, apptest.Application("user", child))
 		return func() {
 			stopApp(t, p)
 			require.NoError(t, h.ApplicationUnload("user"))

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 	"github.com/stretchr/testify/require"
@@ -17,35 +16,10 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/pauseuntil"
+	"github.com/paxoskv/paxoskv/tests/apptest"
 	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
-
-// service is a user's application that depends on the store.
-type service struct {
-	gen.Application
-	wait func(context.Context) error
-}
-
-func (s *service) Load(...etf.Term) (gen.ApplicationSpec, error) {
-	return gen.ApplicationSpec{Name: "service",
-		Children: []gen.ApplicationChildSpec{{Name: "service.sup", Child: &waiting{wait: s.wait}}}}, nil
-}
-
-func (*service) Start(gen.Process, ...etf.Term) {}
-
-type waiting struct {
-	pauseuntil.Supervisor
-	wait func(context.Context) error
-}
-
-func (w *waiting) Init(...etf.Term) (gen.SupervisorSpec, error) {
-	return gen.SupervisorSpec{
-		Strategy: gen.SupervisorStrategy{Type: gen.SupervisorStrategyOneForOne,
-			Restart: gen.SupervisorStrategyRestartPermanent, Intensity: 5, Period: 10},
-		Children: []gen.SupervisorChildSpec{pauseuntil.Child("", expect.Timeout, w.wait)},
-	}, nil
-}
 
 // An application that starts with the node may wait until the store has a quorum of nodes.
 func TestApplicationCanWaitForQuorumAtStart(t *testing.T) {
@@ -66,8 +40,10 @@ func TestApplicationCanWaitForQuorumAtStart(t *testing.T) {
 				waited <- err
 				return err
 			}
+			service := apptest.Application("service", apptest.Supervisor(pauseuntil.Child("", expect.Timeout, first)))
 			wire, n, err := dist.Start(context.Background(), name, node.Options{
-				Applications: []gen.ApplicationBehavior{app.New(app.Options{}), &service{wait: first}},
+				System:       node.System{DisableAnonMetrics: true},
+				Applications: []gen.ApplicationBehavior{app.New(app.Options{}), service},
 			}, dist.Options{Cookie: "secret", EPMD: dist.EPMD{Port: port}, Connect: names})
 			if err != nil {
 				t.Error(err)

@@ -150,33 +150,13 @@ func TestPartitionsNestAndOutlastRestarts(t *testing.T) {
 	require.Equal(t, []int{4, 4, 0, 4, 4}, connected())
 }
 
-// service is an application that supervises the store itself, and waits for it through Default.
-type service struct {
-	gen.Application
-	ready func(context.Context) error
-}
-
-func (s *service) Load(...etf.Term) (gen.ApplicationSpec, error) {
-	return gen.ApplicationSpec{Name: "service", Children: []gen.ApplicationChildSpec{{Child: &tree{ready: s.ready}}}}, nil
-}
-
-func (*service) Start(gen.Process, ...etf.Term) {}
-
-type tree struct {
-	pauseuntil.Supervisor
-	ready func(context.Context) error
-}
-
-func (s *tree) Init(...etf.Term) (gen.SupervisorSpec, error) {
-	return gen.SupervisorSpec{
-		Strategy: gen.SupervisorStrategy{Type: gen.SupervisorStrategyOneForOne,
-			Restart: gen.SupervisorStrategyRestartPermanent, Intensity: 5, Period: 10},
-		Children: []gen.SupervisorChildSpec{
-			{Child: sup.Cluster(sup.Options{})},
-			{Child: sup.Bucket("B")},
-			pauseuntil.Child("", expect.Timeout, s.ready),
-			{Name: "echo", Child: &echo{}},
-		}}, nil
+// service returns an application that supervises the store itself, and waits for it with ready.
+func service(ready func(context.Context) error) gen.ApplicationBehavior {
+	return apptest.Application("service", apptest.Supervisor(
+		gen.SupervisorChildSpec{Child: sup.Cluster(sup.Options{})},
+		gen.SupervisorChildSpec{Child: sup.Bucket("B")},
+		pauseuntil.Child("", expect.Timeout, ready),
+		gen.SupervisorChildSpec{Name: "echo", Child: &echo{}}))
 }
 
 type echo struct{ gen.Server }
@@ -189,14 +169,14 @@ func TestApplicationsStartWithEachIncarnation(t *testing.T) {
 	t.Parallel()
 	var starts atomic.Int64
 	c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Node: func(i int, o *node.Options) {
-		o.Applications = []gen.ApplicationBehavior{&service{ready: func(ctx context.Context) error {
+		o.Applications = []gen.ApplicationBehavior{service(func(ctx context.Context) error {
 			kv := paxoskv.Default().Bucket("B")
 			session, err := kv.NewSession(ctx) // waits for a quorum
 			if err == nil {
 				_, err = kv.Put(ctx, starts.Add(1), etf.Tuple{i, session.PID().Node})
 			}
 			return err
-		}}}
+		})}
 	}})
 	c.Restart(2)
 	require.EqualValues(t, 4, starts.Load())
@@ -231,7 +211,7 @@ func (r fatalRecorder) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-type unloadable struct{ service }
+type unloadable struct{ gen.ApplicationBehavior }
 
 func (*unloadable) Load(...etf.Term) (gen.ApplicationSpec, error) {
 	return gen.ApplicationSpec{}, errors.New("no configuration")
@@ -250,7 +230,7 @@ func TestMistakesFailTheTestImmediately(t *testing.T) {
 			paxoskvtest.StartWith(t, 1, paxoskvtest.Options{Store: app.Options{Size: 3}})
 		},
 		"no store runs":    with(),
-		"no configuration": with(&unloadable{}),
+		"no configuration": with(&unloadable{service(nil)}),
 	} {
 		leaks.Check(t, func() {
 			t.Run(want, func(t *testing.T) {

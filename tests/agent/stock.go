@@ -10,18 +10,20 @@ import (
 	"github.com/ergo-services/ergo/node"
 )
 
-// noRegistrar resolves no node. ergo requires a registrar even if all routes are static.
-type noRegistrar struct{ node.Registrar }
+// NoRegistrar resolves no node. ergo requires a registrar even if all routes are static.
+type NoRegistrar struct{ node.Registrar }
 
-func (noRegistrar) Register(context.Context, string, node.RegisterOptions) error { return nil }
+// Register implements node.Registrar.
+func (NoRegistrar) Register(context.Context, string, node.RegisterOptions) error { return nil }
 
-func (noRegistrar) ResolveProxy(string) (node.ProxyRoute, error) {
+// ResolveProxy implements node.Registrar.
+func (NoRegistrar) ResolveProxy(string) (node.ProxyRoute, error) {
 	return node.ProxyRoute{}, lib.ErrProxyNoRoute
 }
 
 // startStock starts the node with ergo's own network stack.
 func (n *Node) startStock(options node.Options) (err error) {
-	options.StaticRoutesOnly, options.Registrar = true, noRegistrar{}
+	options.StaticRoutesOnly, options.Registrar = true, NoRegistrar{}
 	port, err := portOf(n.config.Listen)
 	if err != nil {
 		return err
