@@ -12,11 +12,12 @@ import (
 )
 
 // startThree starts the nodes of a cluster in this program.
-func startThree(t testing.TB) []*paxoskv.Store {
+func startThree(t testing.TB, opts ...paxoskv.StartOption) []*paxoskv.Store {
 	t.Helper()
 	names := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
+	opts = append(opts, paxoskv.Join(names...), paxoskv.Cookie("secret"))
 	return apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
-		return paxoskv.Start(apptest.Context(t), names[i], paxoskv.Join(names...), paxoskv.Cookie("secret"))
+		return paxoskv.Start(apptest.Context(t), names[i], opts...)
 	})
 }
 

@@ -34,8 +34,9 @@ func Registry(r prometheus.Registerer) StartOption {
 	return startOption(func(o *startOptions) { o.registry = r })
 }
 
-// Traces records an OpenTelemetry span for each Put, with a child span for each request to another
-// member that lasts until the reply. Spans contain no keys or values.
+// Traces records an OpenTelemetry span for each Put, Swap and Delete, with a child span for each request
+// to another member that lasts until the reply. The span of an Update, Renew or Lock.Set has its puts and
+// swaps as children. Spans contain no keys or values.
 func Traces(p trace.TracerProvider) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.Traces = p })
 }

@@ -42,7 +42,7 @@ func (s *Store) Swap(ctx context.Context, old Entry, value any, opts ...PutOptio
 // Delete erases the entry of old.Key if it still has old.Rev, even if another client holds it. A holder is notified with ErrErased. Of
 // several deletes of one entry, at most one succeeds. Its errors are those of [Store.Swap].
 //
-// A holder gives up its own entry with [Store.Release], which also succeeds if the entry was renewed or is already erased.
+// A holder erases its own entry with [Store.Release], which also succeeds if the entry was renewed or is already erased.
 func (s *Store) Delete(ctx context.Context, old Entry) error {
 	b, err := s.findBucket(ctx)
 	if err != nil {

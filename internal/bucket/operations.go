@@ -84,12 +84,12 @@ func (s *Store) withoutIndeterminate(err error) error {
 	return s.CancellationError(e.Reason, false)
 }
 
-// startSpan starts the span of a put. It returns nil if tracing is off.
-func (b *Bucket) startSpan(ctx context.Context, k any) *tracing.Span {
+// startSpan starts the span of an operation, and returns the context for its children. The span is nil if tracing is off.
+func (b *Bucket) startSpan(ctx context.Context, op tracing.Operation, k any) (context.Context, *tracing.Span) {
 	tracer := b.store.Tracer()
 	if tracer == nil {
-		return nil
+		return ctx, nil
 	}
-	key, _ := b.Key(k) // the put reports an invalid key
-	return tracer.StartPut(ctx, b.name, key)
+	key, _ := b.Key(k) // the operation reports an invalid key
+	return tracer.Start(ctx, op, b.name, key)
 }

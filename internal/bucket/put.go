@@ -9,13 +9,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/tracing"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 // Propose proposes q.Value for q.Key, and returns the chosen value, which may be another one. It blocks until then, or
 // until ctx is done.
 func Propose(ctx context.Context, b *Bucket, q Query) (a Answer, err error) {
-	span := b.startSpan(ctx, q.Key)
+	_, span := b.startSpan(ctx, tracing.Put, q.Key)
 	defer func() { span.End(a.Created, err) }()
 	var put PendingPut
 	put.begin(ctx, b, &q, Sender{})

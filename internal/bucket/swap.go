@@ -10,20 +10,25 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/tracing"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 // Swap replaces the entry of q.Key with q.Value if it has the given rev, and returns the new entry. q.Ties are as in
 // paxos.Request. With ErrChanged it returns the current entry. It returns ErrNotFound if the key has none, and ErrRefused
 // if the entry is permanent or a node of the cluster does not support swaps.
-func Swap(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (Answer, error) {
+func Swap(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (_ Answer, err error) {
+	_, span := b.startSpan(ctx, tracing.Swap, q.Key)
+	defer func() { span.End(err == nil, err) }()
 	var swap PendingSwap
 	swap.begin(b, &q, paxos.Swap, rev)
 	return swap.Wait(ctx)
 }
 
 // Delete erases the entry of q.Key if it has the given rev. Its errors are those of Swap.
-func Delete(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (Answer, error) {
+func Delete(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (_ Answer, err error) {
+	_, span := b.startSpan(ctx, tracing.Delete, q.Key)
+	defer func() { span.End(err == nil, err) }()
 	return BeginDelete(b, q, rev).Wait(ctx)
 }
 
@@ -85,7 +90,11 @@ func (p *PendingSwap) Done() bool { return p.err != nil }
 
 // Wait runs the swap and returns its result.
 func (p *PendingSwap) Wait(ctx context.Context) (_ Answer, err error) {
-	defer func() { p.bucket.store.Stats.PutResults.Count(err == nil) }()
+	defer func() {
+		if !status.IsConflict(err) { // neither throughput nor a failure of the store
+			p.bucket.store.Stats.PutResults.Count(err == nil)
+		}
+	}()
 	if p.Done() {
 		return Answer{}, p.err
 	}

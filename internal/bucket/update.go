@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/tracing"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -15,7 +16,7 @@ import (
 // gets nil and the key is created as mutable. change is called again whenever another write intervenes, and its first
 // argument may be outdated; its error is returned only if it was given the current state.
 func Update(ctx context.Context, b *Bucket, q Query, change func(cur *Answer) (value any, err error)) (Answer, error) {
-	return b.modify(ctx, q, func(key paxos.Key, cur *paxos.Entry, next *Query) (err error) {
+	return b.modify(ctx, tracing.Update, q, func(key paxos.Key, cur *paxos.Entry, next *Query) (err error) {
 		switch {
 		case cur == nil:
 			next.Value, err = change(nil)
@@ -30,7 +31,7 @@ func Update(ctx context.Context, b *Bucket, q Query, change func(cur *Answer) (v
 
 // SetValue replaces the value of q.Key with q.Value as long as the tenure of rev lasts, and otherwise returns ErrErased.
 func SetValue(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) (Answer, error) {
-	return b.modify(ctx, q, func(key paxos.Key, cur *paxos.Entry, _ *Query) error { return checkTenure(key, cur, rev) })
+	return b.modify(ctx, tracing.Update, q, func(key paxos.Key, cur *paxos.Entry, _ *Query) error { return checkTenure(key, cur, rev) })
 }
 
 // RenewEntry moves the deadline of q.Key to until as long as the tenure of rev lasts, and otherwise returns ErrErased. It
@@ -47,9 +48,9 @@ func RenewEntry(ctx context.Context, b *Bucket, q Query, rev paxos.Rev, until ti
 		next.Value, next.Ties = term.Raw(cur.Value), []paxos.Tie{deadline}
 		return nil
 	}
-	a, err := b.modify(ctx, q, extend)
+	a, err := b.modify(ctx, tracing.Renew, q, extend)
 	for err == status.ErrIndeterminate { // overtaken, and not canceled
-		if a, err = b.modify(ctx, q, extend); !errors.Is(err, status.ErrErased) && err != status.ErrIndeterminate {
+		if a, err = b.modify(ctx, tracing.Renew, q, extend); !errors.Is(err, status.ErrErased) && err != status.ErrIndeterminate {
 			return a, status.Indeterminate(err)
 		}
 	}
@@ -75,7 +76,9 @@ var errUnchanged = errors.New("unchanged")
 
 // modify runs a read-modify-write loop, after the earlier ones of this node on the key. It starts from the last entry that
 // the node has learned, so an uncontended one takes a single swap.
-func (b *Bucket) modify(ctx context.Context, q Query, change modification) (Answer, error) {
+func (b *Bucket) modify(ctx context.Context, op tracing.Operation, q Query, change modification) (result Answer, err error) {
+	ctx, span := b.startSpan(ctx, op, q.Key)
+	defer func() { span.End(result.Created, err) }()
 	key, err := b.Key(q.Key)
 	if err != nil {
 		return Answer{}, err

@@ -130,7 +130,7 @@ type Options struct {
 	PeersKnown <-chan struct{}
 	// Logger receives the log; nil discards it.
 	Logger *slog.Logger
-	// Traces receives the spans of puts; nil turns tracing off.
+	// Traces receives the spans of writes; nil turns tracing off.
 	Traces trace.TracerProvider
 }
 
@@ -199,7 +199,7 @@ func (d *Driver) Name() string { return d.name }
 // Logger returns the node's logger, which is never nil.
 func (d *Driver) Logger() *slog.Logger { return d.log.Load() }
 
-// Tracer returns the tracer of puts, or nil if tracing is off.
+// Tracer returns the tracer of writes, or nil if tracing is off.
 func (d *Driver) Tracer() *tracing.Tracer { return d.tracer.Load() }
 
 // Attach makes p the node's cluster service. The first call creates the state machine, and later calls reuse it.

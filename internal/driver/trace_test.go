@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/paxoskv/paxoskv/internal/driver/drivertest"
+	"github.com/paxoskv/paxoskv/internal/tracing"
 )
 
 func TestPutSpanHasChildForEachRequest(t *testing.T) {
@@ -23,7 +24,7 @@ func TestPutSpanHasChildForEachRequest(t *testing.T) {
 	others := []string{start(Options{}).name, start(Options{}).name}
 	n.Settled(3)
 
-	span := d.Tracer().StartPut(t.Context(), "B", keyOf("secret"))
+	_, span := d.Tracer().Start(t.Context(), tracing.Put, "B", keyOf("secret"))
 	_, err := put(d, proposal{Key: "secret", Value: 1})
 	require.NoError(t, err)
 	span.End(true, nil)
@@ -45,7 +46,8 @@ func TestPutSpanHasChildForEachRequest(t *testing.T) {
 	}
 	require.Positive(t, answered)
 
-	d.Tracer().StartPut(t.Context(), "B", "").End(false, errGone)
+	_, span = d.Tracer().Start(t.Context(), tracing.Put, "B", "")
+	span.End(false, errGone)
 	require.Equal(t, codes.Error, spans.ended[len(spans.ended)-1].status)
 }
 

@@ -20,6 +20,9 @@ var (
 	ErrChanged       = errors.New("changed: the key has another entry")
 )
 
+// IsConflict reports whether err is the result of a swap or delete whose key has another entry, or none.
+func IsConflict(err error) bool { return errors.Is(err, ErrChanged) || errors.Is(err, ErrNotFound) }
+
 // The errors of locks and names.
 var (
 	ErrNeverFree = errors.New("the lock will never be free")

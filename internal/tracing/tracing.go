@@ -1,4 +1,4 @@
-// Package tracing creates the OpenTelemetry spans of puts.
+// Package tracing creates the OpenTelemetry spans of writes.
 package tracing
 
 import (
@@ -18,19 +18,31 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A Tracer creates a span for each put, and a child span for each request to another member, which lasts until the
+// A Tracer creates a span for each write, and a child span for each request to another member, which lasts until the
 // reply. Sent and Received only record times, because they may run under the driver's lock. The child spans are created
-// when the put returns, because that calls the program's exporter.
+// when the write returns, because that calls the program's exporter.
 type Tracer struct {
 	spans trace.Tracer
 
 	mu sync.Mutex
-	// puts are the puts in flight (*tracedPut), by key, oldest first.
-	puts map[paxos.Key]*list.List
+	// writes are the writes in flight (*tracedWrite), by key, oldest first.
+	writes map[paxos.Key]*list.List
 }
 
-// tracedPut is a put in flight.
-type tracedPut struct{ trips []roundTrip }
+// Operation names a span.
+type Operation string
+
+// The operations. Update and Renew send no requests themselves: the writes that they run are their children.
+const (
+	Put    Operation = "put"
+	Swap   Operation = "swap"
+	Delete Operation = "delete"
+	Update Operation = "update"
+	Renew  Operation = "renew"
+)
+
+// tracedWrite is a put, swap or delete in flight.
+type tracedWrite struct{ trips []roundTrip }
 
 // roundTrip is a request to a member. replied is zero until the reply arrives.
 type roundTrip struct {
@@ -40,43 +52,50 @@ type roundTrip struct {
 
 // New returns a Tracer whose spans come from p.
 func New(p trace.TracerProvider) *Tracer {
-	return &Tracer{spans: p.Tracer("github.com/paxoskv/paxoskv"), puts: make(map[paxos.Key]*list.List)}
+	return &Tracer{spans: p.Tracer("github.com/paxoskv/paxoskv"), writes: make(map[paxos.Key]*list.List)}
 }
 
-// Span is the span of a put in flight; a nil Span does nothing. It exports neither the key nor the value, which may be
-// secret.
+// Span is the span of an operation in flight; a nil Span does nothing. It exports neither the key nor the value, which may
+// be secret.
 type Span struct {
-	tracer *Tracer
-	ctx    context.Context
-	span   trace.Span
-	key    paxos.Key
-	put    *list.Element
+	tracer    *Tracer
+	ctx       context.Context
+	span      trace.Span
+	operation Operation
+	key       paxos.Key
+	// write is nil for Update and Renew.
+	write *list.Element
 }
 
-// StartPut starts the span of a put.
-func (x *Tracer) StartPut(ctx context.Context, bucket string, key paxos.Key) *Span {
-	ctx, span := x.spans.Start(ctx, "paxoskv.put", trace.WithAttributes(attribute.String("paxoskv.bucket", bucket)))
-	x.mu.Lock()
-	if x.puts[key] == nil {
-		x.puts[key] = list.New()
+// Start starts the span of an operation, and returns the context for its children.
+func (x *Tracer) Start(ctx context.Context, op Operation, bucket string, key paxos.Key) (context.Context, *Span) {
+	s := &Span{tracer: x, operation: op, key: key}
+	s.ctx, s.span = x.spans.Start(ctx, "paxoskv."+string(op), trace.WithAttributes(attribute.String("paxoskv.bucket", bucket)))
+	if op != Update && op != Renew {
+		s.write = x.addWrite(key)
 	}
-	p := x.puts[key].PushBack(&tracedPut{})
-	x.mu.Unlock()
-	return &Span{x, ctx, span, key, p}
+	return s.ctx, s
 }
 
-// End ends the span with the result of the put.
-func (s *Span) End(created bool, err error) {
+// End ends the span. applied reports whether the operation has changed the key. A conflict is a result and no error, like
+// a put that finds another value.
+func (s *Span) End(applied bool, err error) {
 	if s == nil {
 		return
 	}
-	for _, t := range s.tracer.removePut(s.key, s.put) {
-		s.tracer.exportRoundTrip(s.ctx, t)
+	if s.write != nil {
+		for _, t := range s.tracer.removeWrite(s.key, s.write) {
+			s.tracer.exportRoundTrip(s.ctx, t)
+		}
 	}
-	if err != nil {
-		s.span.SetStatus(codes.Error, spanError(err))
+	if err != nil && !status.IsConflict(err) {
+		s.span.SetStatus(codes.Error, spanError(s.operation, err))
 	}
-	s.span.SetAttributes(attribute.Bool("paxoskv.created", created))
+	name := "paxoskv.applied"
+	if s.operation == Put {
+		name = "paxoskv.created"
+	}
+	s.span.SetAttributes(attribute.Bool(name, applied))
 	s.span.End()
 }
 
@@ -88,7 +107,7 @@ var errorKinds = []error{
 
 // spanError describes an error by its kinds. Its own text may quote a key or a part of a value,
 // and so may the cause of the caller's context.
-func spanError(err error) string {
+func spanError(op Operation, err error) string {
 	var kinds []string
 	for _, kind := range errorKinds {
 		if errors.Is(err, kind) {
@@ -96,31 +115,41 @@ func spanError(err error) string {
 		}
 	}
 	if kinds == nil {
-		return "the put failed"
+		return "the " + string(op) + " failed"
 	}
 	return strings.Join(kinds, "; ")
 }
 
-// removePut removes a put, and returns its round trips.
-func (x *Tracer) removePut(key paxos.Key, p *list.Element) []roundTrip {
+// addWrite adds a write in flight, and returns its position.
+func (x *Tracer) addWrite(key paxos.Key) *list.Element {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	put := x.puts[key].Remove(p).(*tracedPut)
-	if x.puts[key].Len() == 0 {
-		delete(x.puts, key)
+	if x.writes[key] == nil {
+		x.writes[key] = list.New()
 	}
-	return put.trips
+	return x.writes[key].PushBack(&tracedWrite{})
 }
 
-// oldestPut returns the oldest put in flight of a key, or nil. It is called with mu held.
-func (x *Tracer) oldestPut(key paxos.Key) *tracedPut {
-	if puts := x.puts[key]; puts != nil {
-		return puts.Front().Value.(*tracedPut)
+// removeWrite removes a write, and returns its round trips.
+func (x *Tracer) removeWrite(key paxos.Key, p *list.Element) []roundTrip {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	write := x.writes[key].Remove(p).(*tracedWrite)
+	if x.writes[key].Len() == 0 {
+		delete(x.writes, key)
+	}
+	return write.trips
+}
+
+// oldestWrite returns the oldest write in flight of a key, or nil. It is called with mu held.
+func (x *Tracer) oldestWrite(key paxos.Key) *tracedWrite {
+	if writes := x.writes[key]; writes != nil {
+		return writes.Front().Value.(*tracedWrite)
 	}
 	return nil
 }
 
-// exportRoundTrip creates the span of a round trip. Without a reply the span ends with its put, which did not need that
+// exportRoundTrip creates the span of a round trip. Without a reply the span ends with its write, which did not need that
 // reply.
 func (x *Tracer) exportRoundTrip(ctx context.Context, t roundTrip) {
 	replied := !t.replied.IsZero()
@@ -132,7 +161,7 @@ func (x *Tracer) exportRoundTrip(ctx context.Context, t roundTrip) {
 	span.End(trace.WithTimestamp(t.replied))
 }
 
-// Sent records a request to another node. It is attributed to the oldest put of its key, because the others wait for
+// Sent records a request to another node. It is attributed to the oldest write of its key, because the others wait for
 // that one.
 func (x *Tracer) Sent(env paxos.Envelope) {
 	var key paxos.Key
@@ -149,8 +178,8 @@ func (x *Tracer) Sent(env paxos.Envelope) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if put := x.oldestPut(key); put != nil {
-		put.trips = append(put.trips, roundTrip{member: env.To.Name, request: request, sent: time.Now()})
+	if write := x.oldestWrite(key); write != nil {
+		write.trips = append(write.trips, roundTrip{member: env.To.Name, request: request, sent: time.Now()})
 	}
 }
 
@@ -162,12 +191,12 @@ func (x *Tracer) Received(env *paxos.Envelope) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	put := x.oldestPut(key)
-	if put == nil {
+	write := x.oldestWrite(key)
+	if write == nil {
 		return
 	}
-	for i := len(put.trips) - 1; i >= 0; i-- {
-		if t := &put.trips[i]; t.member == env.From.Name {
+	for i := len(write.trips) - 1; i >= 0; i-- {
+		if t := &write.trips[i]; t.member == env.From.Name {
 			if t.replied.IsZero() {
 				t.replied = time.Now()
 			}

@@ -9,11 +9,12 @@ import (
 
 // Package driver tests the spans of a put in a cluster.
 
-func TestEndedPutsAreForgotten(t *testing.T) {
+func TestEndedWritesAreForgotten(t *testing.T) {
 	tracer := New(noop.NewTracerProvider())
-	first, second := tracer.StartPut(t.Context(), "B", "k"), tracer.StartPut(t.Context(), "B", "k")
+	_, first := tracer.Start(t.Context(), Put, "B", "k")
+	_, second := tracer.Start(t.Context(), Swap, "B", "k")
 	first.End(true, nil)
-	require.Len(t, tracer.puts, 1)
+	require.Len(t, tracer.writes, 1)
 	second.End(false, nil)
-	require.Empty(t, tracer.puts)
+	require.Empty(t, tracer.writes)
 }
