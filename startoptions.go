@@ -159,7 +159,7 @@ type Limits struct {
 func (l Limits) start(o *startOptions) { o.node.Store.Limits = driver.Limits(l) }
 
 // FormerCookies lists secrets that the node accepts in addition to Cookie, and tries with peers that
-// reject Cookie. Use it to rotate the cookie of a running cluster; see docs/operations.md.
+// reject Cookie. Use it to rotate the cookie of a running cluster; see docs/security.md.
 func FormerCookies(secrets ...string) StartOption {
 	return startOption(func(o *startOptions) {
 		o.node.Links.FormerCookies = append(o.node.Links.FormerCookies, secrets...)

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. docs/monitoring.md explains how to load them, and
-# docs/operations.md how to respond to each.
+# docs/troubleshooting.md has the procedures that they name.
 #
 # Restart only nodes that have stopped. A running in-memory node may have the last copy of
 # some keys, and a restart would lose them.
@@ -27,7 +27,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no quorum: its puts wait or fail"
-          description: "GET /readyz?verbose on that node lists the missing members and the causes. Start stopped nodes, repair the network to unreachable ones, and restart no running node. If this fires on all nodes, the cluster is unavailable: operations.md, No quorum."
+          description: "GET /readyz?verbose on that node lists the missing members and the causes. Start stopped nodes, repair the network to unreachable ones, and restart no running node. If this fires on all nodes, the cluster is unavailable: troubleshooting.md, No quorum."
 
       - alert: PaxosKVKeysLost
         expr: paxoskv_has_lost_keys == 1
@@ -43,7 +43,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has detected another cluster"
-          description: "Two independent clusters were bootstrapped. They never combine: operations.md, Two clusters that formed apart."
+          description: "Two independent clusters were bootstrapped. They never combine: troubleshooting.md, Split cluster."
 
       - alert: PaxosKVNoCluster
         expr: paxoskv_founding_withheld == 1
@@ -67,7 +67,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the disk of {{ $labels.instance }} does not respond, so the node cannot vote"
-          description: "The other members still count it as connected. Restart none of them. Check the device and the kernel log: storage.md, When the disk hangs."
+          description: "The other members still count it as connected. Restart none of them. Check the device and the kernel log: troubleshooting.md, Hung disk."
 
       - alert: PaxosKVCertificateEnded
         expr: paxoskv_certificate_expiry_timestamp_seconds <= time()
@@ -75,7 +75,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the certificate {{ $labels.certificate }} of {{ $labels.instance }} has expired"
-          description: "Lost connections cannot be reopened. Renew it: operations.md, Renew certificates. Restart no node until then, because it could not reconnect."
+          description: "Lost connections cannot be reopened. Renew it: security.md, Certificate rotation. Restart no node until then, because it could not reconnect."
 
       - alert: PaxosKVCertificateEnds
         expr: 0 < paxoskv_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -83,7 +83,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the certificate {{ $labels.certificate }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Renew it before then; no restart is needed: operations.md, Renew certificates."
+          description: "Renew it before then; no restart is needed: security.md, Certificate rotation."
 
       - alert: PaxosKVMemberAway
         expr: sum without (cause) (paxoskv_members_away) > 0 and paxoskv_has_quorum == 1
@@ -147,7 +147,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of a limit: {{ $labels.limit }}"
-          description: "At the limit, further work waits, is dropped and retried, or fails with busy: limits.md."
+          description: "At the limit, further work waits, is dropped and retried, or fails with busy: limits.md, Overload."
 
       # 0.03 per second is about ten in five minutes, so a few failures on an idle cluster do not fire.
       - alert: PaxosKVRequestsFail

@@ -55,7 +55,7 @@ func checkDataLoss(d *diagnosis) {
 	for _, n := range d.reporting {
 		if why := n.Report.Loss; why != "" && !slices.Contains(reported, why) {
 			reported = append(reported, why)
-			d.addLasting(Critical, "Put the missing keys again. To prevent this, give the members data directories; see docs/storage.md", "keys were lost: %s", why)
+			d.addLasting(Critical, "Put the missing keys again. To prevent this, give the members data directories; see \"Persistence\" in docs/operations.md", "keys were lost: %s", why)
 		}
 	}
 }

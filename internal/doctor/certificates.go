@@ -29,11 +29,11 @@ func checkCertificates(d *diagnosis) {
 		nodes, until := list(users[c]), time.Unix(c.Until, 0).UTC().Format("2006-01-02 15:04 UTC")
 		left := timeToExpiry(d.Node(users[c][0]).Report, c)
 		if left > 0 {
-			d.addLasting(Warning, "Renew it before then; see \"Renew certificates\" in docs/operations.md",
+			d.addLasting(Warning, "Renew it before then; see \"Certificate rotation\" in docs/security.md",
 				"the certificate %s of %s expires in %s, at %s", c.Name, nodes, formatDays(left), until)
 			continue
 		}
-		d.add(Critical, "Renew it now; see \"Renew certificates\" in docs/operations.md. Restart no node until then, because it could not reconnect",
+		d.add(Critical, "Renew it now; see \"Certificate rotation\" in docs/security.md. Restart no node until then, because it could not reconnect",
 			"the certificate %s of %s expired at %s: lost connections cannot be reopened", c.Name, nodes, until)
 	}
 }

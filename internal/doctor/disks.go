@@ -8,7 +8,7 @@ func checkDisks(d *diagnosis) {
 	for _, c := range d.clusters {
 		for _, n := range c.nodes {
 			if n.Report.RolledBack {
-				d.add(Warning, "Start all other members; the node rejoins once enough of them are intact. If too few are, see \"Rollbacks\" in docs/storage.md",
+				d.add(Warning, "Start all other members; the node rejoins once enough of them are intact. If too few are, see \"Rollback\" in docs/troubleshooting.md",
 					"the data directory of %s was rolled back: it lacks writes that the member had made, so it cannot vote", n.Name)
 			}
 			if !n.Report.DiskStalled {

@@ -322,10 +322,11 @@ func stall(f *doctor.Facts, number int) {
 var filledIn = regexp.MustCompile(`\\\.\\\.\\\.|\b[A-Z]+\b|\d+`)
 
 func TestManualListsExactlyTheFindings(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/operations.md")
+	manual, err := os.ReadFile("../../docs/troubleshooting.md")
 	require.NoError(t, err)
-	_, table, found := strings.Cut(string(manual), "## What the doctor says")
+	_, table, found := strings.Cut(string(manual), "## Doctor findings")
 	require.True(t, found)
+	table, _, _ = strings.Cut(table, "\n## ")
 	rows := make(map[string]*regexp.Regexp)
 	for _, row := range regexp.MustCompile("(?m)^\\| (`.*?`) \\| ").FindAllStringSubmatch(table, -1) {
 		for _, quoted := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(row[1], -1) {

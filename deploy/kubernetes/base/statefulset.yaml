@@ -43,7 +43,7 @@ spec:
             - {name: kv, containerPort: 9100}
             - {name: epmd, containerPort: 4369}
             - {name: http, containerPort: 8080}
-          # All keys are in memory: see docs/limits.md for sizing. There is no CPU limit, because throttling delays votes.
+          # All keys are in memory: see Sizing in docs/limits.md. There is no CPU limit, because throttling delays votes.
           resources:
             requests: {cpu: 250m, memory: 1Gi}
             limits: {memory: 1Gi}
