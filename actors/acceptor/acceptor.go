@@ -2,20 +2,7 @@
 // of a bucket. It is not the Paxos acceptor: that role is part of the node's state machine, because a promise must
 // outlive a crash of an actor, and a member also votes for buckets that it has not started.
 //
-//	{keys, Opts}        -> {ok, [Key]} | {error, Reason}             the keys with a value
-//	                       {ok, [Key], Cursor | done}                one page of them
-//	{info, Key}         -> {ok, [{Node, Held}]} | {error, Reason}    what each member stores for a key
-//	{info, Key, Opts}
-//
-// Backup and restore use these requests:
-//
-//	{buckets, Opts}               -> {ok, [{Name, emptiable | permanent | undecided}]}   the buckets of the cluster
-//	{declare_emptiable, Opts}     -> {ok, true | false}     makes the bucket emptiable unless the cluster has decided
-//	{raise_tokens, Token, Opts}   -> ok                     every later entry, in any bucket, has a higher token
-//	{promise_tokens, Token, Opts} -> {ok, Configuration}    one member's part of raise_tokens
-//
-// See package request for Opts, Reason and Held. To read a value, use get; info shows why
-// get returns what it does.
+// docs/requests.md describes its requests.
 package acceptor
 
 import (

@@ -1,37 +1,7 @@
-// Package cluster is the gen_server that represents a node in its cluster, under
-// the name PaxosKV.Cluster. There is one on each node. It accepts
+// Package cluster implements the gen_server PaxosKV.Cluster, which represents a node in its cluster. Each node has one.
+// A subscriber of the quorum stays subscribed when the server restarts.
 //
-//	cluster_size              -> Size
-//	nodes                     -> [Node]
-//	nodes_and_cluster_size    -> {[Node], Size}
-//	cluster_info              -> {ok, Map}, with the keys size, nodes, members, seats, quorum and disk_stalled
-//	quorum                    -> true | false
-//	ping                      -> pong
-//	capabilities              -> {ok, [Atom]}
-//	report                    -> the node's status (status.Report), as a map
-//	clock                     -> the same, with nothing but the node's name and clock
-//	{changes, After}          -> the keys that changed lately, without the first After, as a map
-//	{resize_cluster, Size}    -> ok | {error, Reason}
-//	{resize_cluster, Size, Opts}
-//	{start_bucket, Name}      -> ok | {error, Reason}
-//	{connect, Node}           -> ok | {error, no_connection}
-//	{subscribe, Pid}          -> ok
-//	{unsubscribe, Pid}        -> ok
-//	store_stopped             -> ok, from a node whose store has stopped while the node keeps running
-//
-// Opts are {timeout, Ms}, {no_quorum, return} to get {error, no_quorum} at once, and why to get
-// {error, {Reason, Text}}. A resize ends with its caller. After an error the size stays, unless
-// the reason is indeterminate.
-//
-// capabilities lists the extensions that this node supports. Nodes of c78995d and 9fe3901 have none,
-// and reply {error, {bad_request, Text}}.
-//
-// start_bucket starts a bucket on this node, until that ends; connect has this node make one
-// attempt to connect to another.
-//
-// A subscriber gets the atoms quorum_reached and quorum_lost as plain messages, and
-// the current one at once. It stays subscribed until it exits or its node is disconnected, also when
-// this server restarts. subscribe and unsubscribe may also be cast.
+// docs/requests.md describes its requests.
 package cluster
 
 import (
@@ -242,7 +212,7 @@ func (s *Service) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	return gen.ServerStatusOK
 }
 
-// HandleCall serves the requests in the package documentation.
+// HandleCall serves the requests of the cluster service.
 func (s *Service) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
 	return request.Serve(st.store, p, from, message, st.serve)

@@ -1,24 +1,7 @@
 // Package learner implements the gen_server BUCKET.Learner, the entry point for reads, watches and loss notifications. It
 // is not the Paxos learner: chosen entries are kept in the node's store, and a read from Go passes through no mailbox.
 //
-//	{get, Key, Opts}  -> {ok, Value} | {error, Reason}
-//	{pid, Key, Opts}  -> {ok, Pid} | {error, Reason}
-//	{node, Key, Opts} -> {ok, Node} | {error, Reason}
-//
-// These requests subscribe a process to the messages that package request describes:
-//
-//	{watch, Pid, Key}     -> ok | {error, Reason}    the key's value, then each change
-//	{watch, Pid}          -> ok | {error, Reason}    the same for all keys of the bucket
-//	{lost, Pid, Key, Rev} -> ok | {error, Reason}    once, when the holder cannot rely on Rev
-//	{unwatch, Pid, Key}   -> ok                      cancels both for a key
-//	{unwatch, Pid}        -> ok
-//
-// They may also be cast, as an ergo actor must do in Init.
-//
-// For a Pid on another node, the reply ok to lost is sent when the members have confirmed that
-// node, or else after the message that reports the loss.
-//
-// See package request for Opts and Reason.
+// docs/requests.md describes its requests and events.
 package learner
 
 import (

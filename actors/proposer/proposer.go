@@ -1,20 +1,7 @@
 // Package proposer implements the gen_server BUCKET.Proposer, the entry point for requests that write to a bucket. It is
 // not the Paxos proposer: that role is part of the node's state machine, and a put from Go passes through no mailbox.
 //
-//	{put, Key, Value, Opts}   -> {ok, ChosenValue} | {error, Reason}
-//	{release, Key, Rev, Opts} -> ok | {error, Reason}
-//	{empty, Opts}             -> ok | {error, Reason}
-//	{generation, Opts}        -> {ok, Rev | none} | {error, Reason}
-//	{ballot_clock, Opts}      -> {ok, Counter, SystemTimeUs}
-//
-// These requests hold a key for a process, which is then notified of its loss:
-//
-//	{lock | try_lock, Key, Opts}   -> {ok, Rev} | {error, Reason}
-//	{unlock, Key, Rev | any, Opts} -> ok | {error, Reason}
-//	{register, Name, Pid, Opts}    -> {ok, Rev} | {error, Reason}
-//	{unregister, Name, Opts}       -> ok | {error, Reason}
-//
-// It also serves swap, delete and renew. See package request for those, and for Opts and Reason.
+// docs/requests.md describes its requests.
 package proposer
 
 import (

@@ -1,51 +1,5 @@
 // Package request decodes the gen_server calls of the store into typed requests, and encodes and sends the replies.
-//
-//	{put, Key, Value, Opts}   {get, Key, Opts}   {pid, Key, Opts}   {node, Key, Opts}
-//	{keys, Opts}   {info, Key}   {info, Key, Opts}   {release, Key, Rev, Opts}   {empty, Opts}
-//
-// Opts is a proplist of {pid, P}, {node, N}, {key, K}, {until, SystemTimeMs},
-// {bucket, B}, {default, D}, {no_quorum, retry | fail | return}, {timeout, Ms},
-// stale, marked, rev and created; pid, node and key may be given more than once. The first four
-// and created are for puts only, default, stale and marked for reads only. keys, info and empty take
-// bucket and timeout, and keys also entries. empty erases all keys of a bucket that can be emptied, and
-// replies ok.
-//
-// A client that retries on another node uses two more requests, so that an abandoned attempt cannot
-// take effect later. {generation, Opts} returns {ok, Rev} or {ok, none}, and empty with the option
-// {generation, Rev} erases that generation only. {ballot_clock, Opts} returns {ok, Counter,
-// SystemTimeUs}, from which the client derives the put options {window, {From, To}} and
-// {earlier, {From, To}}: see paxos.Window. Such a put can also fail with expired (nothing changed;
-// retry with a later window) or undecidable (indeterminate, and no retry can decide it).
-//
-// release erases the entry that has this rev although its ties hold. It replies ok, also if the entry is already
-// erased, and takes bucket, timeout and no_quorum. For a swapped entry the rev is the first or the current one of its
-// tenure; a rev between those fails with changed.
-//
-// [Change] describes swap, delete and renew. With mutable, a put without other ties creates an entry that they can change.
-// With since, the reply to a put or read has a rev, and ends with the first rev of the tenure.
-//
-// locks.go has the requests of locks and names.
-//
-// With {prefix, P}, keys returns only the keys that start with P.
-//
-// keys returns all keys if they fit in one message. With {page, Cursor} it returns one page, {ok, Keys, Next}. The
-// first Cursor is <<>>, and Next is the cursor of the next page, or done. {limit, N} bounds the page size. A cursor
-// is valid on any node.
-//
-// Backup and restore use three more options. {key, K, Rev} ties a put to K only while K has that
-// rev. With ties, the entries of keys name their key ties in that form, and the reply to a put is
-// {ok, Value, Rev, Created, Ties}. With unstarted, a put, read or listing is served even if its
-// bucket does not run on the node. Package acceptor describes their requests.
-//
-// Replies are {ok, Value} and {error, Reason}. Reason is no_quorum, not_found,
-// invalid_value, indeterminate, timeout, unknown_bucket, closed, busy, refused,
-// too_large or {bad_request, Why} with Why a binary. With the option rev the reply is
-// {ok, Value, Rev}, except for a default, which has no rev. Rev is {Counter, Node,
-// Incarnation} with Node a binary, so that Erlang orders these terms as the store
-// orders revs. With created the reply to a put is {ok, Value, Rev, true | false}, and reports
-// whether this put created the entry. With marked the fourth element of the reply to a read reports
-// whether the value may be stale, and ties adds the ties as a fifth. reply.go has the replies to keys and info, and
-// envelope.go the envelope in which any request may be sent.
+// docs/requests.md describes the requests, options, replies, events and errors, and a test fails if it lacks one.
 package request
 
 import (
