@@ -33,8 +33,8 @@ type ballotSample struct {
 type ballotSamples struct{ sync.Map }
 
 // window returns the ballot window for an attempt of a put on node. The window starts no lower than the counter above,
-// and its length follows the deadline of ctx. It is the zero Window if the node does not support windows. See "A put
-// retried on another node" in docs/protocol.md.
+// and its length follows the deadline of ctx. It is the zero Window if the node does not support windows. See
+// "Retries" in docs/protocol.md.
 func (a *remoteCommand) window(ctx context.Context, node string, above uint64) (paxos.Window, error) {
 	cached, _ := a.samples.Load(node)
 	s, ok := cached.(ballotSample)

@@ -22,6 +22,8 @@ func (l *Lineage) Equal(o *Lineage) bool {
 
 // Since returns the first rev of the tenure of e. A tenure is a run of entries in which each was swapped in with the ties
 // of the one before, apart from a later deadline. Holders and ties to keys last as long as the tenure does.
+//
+// Code that asks whether a holder still has a key must use Since or Covers, never Rev.
 func (e *Entry) Since() Rev {
 	if e.Lineage == nil || e.Lineage.Since.IsZero() {
 		return e.Rev

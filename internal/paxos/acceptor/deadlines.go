@@ -1,5 +1,13 @@
 package acceptor
 
+// No single clock decides a deadline. A passed deadline is a suspicion, like a lost connection (ties.evaluate), and
+// the proposer's clock counts only through its local acceptor. Until the deadline has passed on a quorum of clocks,
+// every node returns the key and none can replace it. The deciding clock is the only one at size 1, the slower one at
+// size 2, and the second to reach the deadline at size 3. If the clocks of a quorum jump, deadlines expire early or
+// late by that amount, and nothing else changes.
+//
+// Estimates of the members' clocks (package clocks, machine.Clocks) determine only when a node checks a deadline.
+
 // maxDeadlinesPerStep is the maximum number of deadlines that one call of Expire handles. A million may pass at
 // once.
 const maxDeadlinesPerStep = 1000

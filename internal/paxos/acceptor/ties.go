@@ -12,6 +12,11 @@ import (
 // suspected unless the node is connected with that creation. A connection with another creation does not prove
 // that the tie is gone: creations are unordered, so if this node has not noticed a restart, the tie may belong
 // to the newer incarnation. Only for its own name does a node know that no other incarnation is running.
+//
+// Two incarnations must therefore have different creations. Package dist draws them at random. ergo's own network
+// stack uses the Unix second of the start, so a put waits while the creation of a tie equals the current second
+// (awaitUnique in package bucket). An incarnation that has a tie has then outlived that second, provided that the two
+// nodes' clocks agree and are not set back.
 type ties struct {
 	// self is the name of this node.
 	self    string
@@ -84,6 +89,15 @@ func (g *ties) mayBeErasable(now int64, d paxos.Tie) bool {
 }
 
 // inStartupGrace reports whether the startup grace period is running and the named node has not connected yet.
+//
+// The grace period only removes suspicions, and does not affect ties that are gone. A member is never required to
+// suspect, and each round asks again. Holds is never used as evidence: an entry that is not erasable is returned only
+// if it is known to be chosen. In the model checker any reply may report any state, so its runs include this rule.
+// The simulator checks the rule itself, and tests/mutants/kept_test.go breaks it.
+//
+// The cost is that the keys of a node that stopped while the members were down are erased up to one grace period
+// later. A restarted member also forgets which ties were gone, and has to observe that again. Any entry may be
+// erasable in one round and not in the next, so neither adds a new case.
 func (g *ties) inStartupGrace(name string) bool {
 	_, connected := g.everConnected[name]
 	return g.everConnected != nil && !connected

@@ -27,6 +27,8 @@ func (m *Member) Supports(name string, c paxos.Capability) paxos.Support {
 
 // Lacking returns the name of a connected node that lacks a capability, or of a disconnected member that lacked it when it
 // was last connected; "" if there is none. awaited reports that a connected node has yet to reply with its capabilities.
+//
+// A member that this node has never been connected to does not count, or one absent member would block all swaps.
 func (m *Member) Lacking(c paxos.Capability) (name string, awaited bool) {
 	for _, n := range m.names {
 		p := m.peers[n]

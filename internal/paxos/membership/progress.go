@@ -7,6 +7,11 @@ import (
 )
 
 // This file records and exchanges marks. rollback.go decides what they mean for this member.
+//
+// A mark is sent only after its batch is durable, and a directory never loses a durable batch, so a healthy member is
+// never reported as rolled back. A lost message or a lost file of marks can only hide a rollback. No put waits for a
+// mark: it shares a frame with other messages or is delayed briefly, and a later mark replaces one that is still
+// queued. Members exchange all their marks when they connect and in each new epoch. Spares keep none.
 
 // maxMarks is how many incarnations of each member have a mark. With only one, a member that was rolled back and
 // started to vote would replace the evidence against it.

@@ -58,6 +58,16 @@ func (r *Relays) Has(name string) bool { return r.to(name) != "" }
 func (m *Member) Relays() *Relays { return m.relays }
 
 // relayable reports whether a message of this type may be relayed.
+//
+// Rounds, queries, turns, Chosen and Collect name their ballot or round, their sender and their receiver, and votes
+// are counted by voter, whichever route they took. A chosen configuration is valid from any source, and an inventory
+// is only a hint. Hello and Links describe the connection that carries them, and membership follows direct
+// connections.
+//
+// paxos.Envelope.Direct excludes further messages. A put that a lost connection can erase, a Confirm and a Heartbeat
+// are themselves the evidence that the connection works. The lock queue needs the capability exchange, which is
+// direct too. Suspicions also follow direct connections: a node that a quorum has lost loses its tied keys, even
+// though its messages still arrive.
 func relayable(b paxos.Body) bool {
 	switch b.(type) {
 	case paxos.Hello, paxos.ConfigPrepare, paxos.ConfigPromise, paxos.ConfigNack, paxos.ConfigAccept, paxos.ConfigAccepted, paxos.MergeRequest, paxos.MergeState:

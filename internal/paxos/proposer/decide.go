@@ -28,8 +28,14 @@ type view struct {
 	collected paxos.Ballot
 }
 
-// decide implements "The decision table" of docs/protocol.md: it returns what the round at ballot b does for r.
-// Every result is based on an entry that is known to be chosen. If cur is not, it is first re-accepted at b.
+// decide implements the decision table ("Rounds" in docs/protocol.md): it returns what the round at ballot b does for
+// r. Every result is based on an entry that is known to be chosen. If cur is not, it is first re-accepted at b.
+//
+// A release therefore finishes only when a quorum has shown that its entry is erased or replaced; if the round finds
+// an incomplete put that would replace the entry, it re-accepts that put's entry first. A permanent entry cannot be
+// released, because nodes return it from their caches. To an acceptor, a release is the same as a round in which a
+// quorum suspects a tie. So members of 9fe3901 take part in it, and the model checker, in which any reply may report
+// any tie state, covers it. That includes a release that stops with its tombstone at a minority.
 func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 	v.known = v.known && !isHolderPut(r, v.cur.Entry)
 	if r.Kind == paxos.Settle {
@@ -145,6 +151,10 @@ func unreleased(r *paxos.Request, cur *paxos.Entry) paxos.Result {
 // caller will rely on the entry. cur is then re-accepted even if it is known to be chosen. A member outside
 // this quorum may store the tombstone of an erasure that a partition interrupted, and any later round that
 // included that member would erase the entry immediately.
+//
+// Re-accepting moves the entry above that tombstone, and costs a second round trip. A later erasure then needs the
+// suspicion of a member that voted at the new ballot, and so has received data from the put's node. The notification
+// of holders depends on this rule. Agreement does not, because a round may always re-accept cur.
 func isHolderPut(r *paxos.Request, cur *paxos.Entry) bool {
 	return cur.Live() && slices.ContainsFunc(r.Ties, func(g paxos.Tie) bool { return g.Node != "" && slices.Contains(cur.Ties, g) })
 }

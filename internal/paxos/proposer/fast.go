@@ -6,6 +6,26 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // Prepare to the other members then carries the entry that follows from the local state. A member that stores
 // nothing newer votes for it immediately: its promise and the local one complete phase 1, and its vote is an
 // ordinary vote. See "The fast path" in docs/protocol.md.
+//
+// If the local acceptor stores a live entry whose ties hold, an ordinary round runs instead. The Prepare carries a
+// successor in the same way if the local acceptor stores the entry that a swap, delete or release names, or an entry
+// with a tie that is gone. If it only suspects the tie, the Prepare has Suspects, and the member that votes must
+// share the suspicion. A quorum has then suspected the entry in one round, and an ordinary round would have reached
+// the same decision from these two replies. A member does not vote if the ballot is older, by its own clock, than the
+// suspicion window.
+//
+// With four or five members, two promises are not a quorum. A member could still vote when it promises, but the vote
+// would be provisional: no other round could count it until the proposer had received enough of them. Provisional
+// votes are neither implemented nor model-checked, because they would gain little and change much:
+//
+//   - They help only if no member stores anything for the key, not even a tombstone, no other put competes, and at
+//     most one member is unreachable. Locks and elections put a key that was just erased, and gain nothing.
+//   - The put would need the votes of three other members in one round trip, instead of two in two round trips. It
+//     would be slower if the third member is more than twice as far away as the second.
+//   - They save no messages and no CPU time, because a second phase must still turn them into ordinary votes.
+//   - Rounds, merges and queries would have to distinguish them, and a resize would have to drop them. Records, the
+//     disk format and the messages would need a flag. A member that does not know the flag would count them as votes,
+//     so two values could be chosen. They could not be used until the last such member was replaced.
 
 // PutFast enables the fast path for the requests that may allows. The node supplies may because it can read its
 // acceptor: a fast put on a key with a live entry would be wasted.

@@ -6,8 +6,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// decideRetry decides a write that has already sent entries of its own: see "Retried writes" in docs/protocol.md.
+// decideRetry decides a write that has already sent entries of its own: see "Retries" in docs/protocol.md.
 // If it returns false, none of those entries was chosen, and the write continues like a new one.
+//
+// So a put that loses a race returns the winner's value. A swap learns its outcome unless paxos.MaxAncestors other
+// nodes overtake it, or the entry is erased first.
 func decideRetry(r *paxos.Request, v view) (decision, bool) {
 	earliest := paxos.Ballot{Counter: r.Earlier.From + 1} // below every ballot with that counter
 	if r.Earlier.IsZero() {

@@ -12,6 +12,8 @@ const maxSettling = 64
 // settlements queues the keys on which an operation ended with an unknown outcome. A minority may store its
 // entry or tombstone, and any later round that includes that minority would choose it, possibly hours later. A
 // Settle operation decides the outcome as soon as there is a quorum.
+//
+// The queue is in memory, so a node that stops first leaves the outcome open until the next write to the key.
 type settlements struct {
 	// upTo is, for each key in queue, the highest ballot at which the change may have been sent.
 	upTo    containers.Map[paxos.Key, paxos.Ballot]

@@ -7,6 +7,9 @@ import (
 )
 
 // decideSwap replaces cur, the entry that a swap or a delete expects: see "Swaps" in docs/protocol.md.
+//
+// Acceptors need no new rule: to them a swap is a release and a put in one round. The successor always has ties, so a
+// swap never creates a permanent entry.
 func decideSwap(r *paxos.Request, b paxos.Ballot, cur *paxos.Entry) decision {
 	e := &paxos.Entry{Rev: b, Prev: cur.Rev, Lineage: lineageAfter(cur)}
 	if r.Kind == paxos.Delete {

@@ -12,7 +12,12 @@ import (
 // to that node. So its holder can rely on it while more than N-Q members confirm the node, and this node polls
 // them. A confirmation means that the member received data from the node after the request was sent, so its
 // connection cannot time out for two thirds of the silence timeout. The holder is notified earlier than that. Only
-// a connection that is closed can be faster. respond.go is the member's side, and docs/erasure.md has the argument.
+// a connection that is closed can be faster. respond.go is the member's side.
+//
+// These rules ("Confirmations" in docs/protocol.md) only withhold suspicions and notify holders. So agreement does
+// not depend on them, and the model checker's runs include them. A node on ergo's own network stack applies them with
+// the default silence timeout. Its connections time out after a minute, which is later than the rules assume, and so
+// is safe.
 
 // ConfirmDefault is the default of Watches.Confirm, in milliseconds: half of the default silence timeout.
 const ConfirmDefault = 2500
@@ -150,6 +155,10 @@ func (g *group) member(m paxos.NodeID) *confirmation {
 }
 
 // checkGroup notifies the holders of a group if too few members confirm, or if their deadlines have passed.
+//
+// A deadline is compared with the estimated clocks of the members, which continue on monotonic time. So a holder is
+// notified in time even if its node has a slow clock or is partitioned. If the clocks of a quorum jump past the
+// deadline, it is notified only when the key is erased.
 func (w *Watches) checkGroup(g *group, out *paxos.Output) {
 	now, cfg, size := w.time(), w.node.Member.Config(), w.effectiveSize()
 	up := w.node.Member.Up()
@@ -203,6 +212,9 @@ func minConfirmers(size int) int { return max(1, size-paxos.Quorum(size)+1) }
 // blocksErasure reports whether the confirmers are enough, in this configuration and in each successor that one of them
 // has accepted: that one may be chosen although none of them learns it. Any later one needs the vote of a confirmer, so
 // it is chosen after the request, and its handover outlasts the confirmation.
+//
+// With an even size, all confirmers can miss the new epoch and keep confirming in the old one. But one of them has
+// then voted for the new configuration.
 func (w *Watches) blocksErasure(g *group, confirmers []paxos.NodeID, size int) bool {
 	for _, m := range confirmers {
 		next := g.member(m).next

@@ -147,6 +147,8 @@ func (w *Watches) joinUnknown(o *Holder) {
 
 // renew moves the deadline of a holder to that of a chosen entry of its tenure, if that is later. The holder stays in its
 // group, which has the confirmations so far and awaits those in flight.
+//
+// A holder that misses a renewal is notified at the earlier deadline, which is safe.
 func (w *Watches) renew(o *Holder, e *paxos.Entry) {
 	g := o.group
 	if g == nil || o.deadline == 0 || paxos.Deadline(e.Ties) <= o.deadline {
