@@ -19,6 +19,22 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
+// The files of this package:
+//
+//   - public API: wire.go, startnode.go, options.go, events.go, errors.go, probe.go
+//   - interfaces to the ergo runtime: ergo.go, registrar.go, nodeoptions.go
+//   - node names and addresses: names.go, routes.go
+//   - connection setup: listen.go (inbound), dial.go (outbound), handshake.go, auth.go, tls.go
+//   - one connection per node name: table.go, duplicates.go
+//   - connection errors: reach.go (classification), rejections.go (inbound handshakes), log.go
+//   - lifecycle and failure detection: connection.go, heartbeat.go
+//   - receiving: serve.go, mailbox.go
+//   - sending: send.go, queue.go, socket_unix.go, syscalls_linux.go
+//   - messages and signals: payload.go, ergocodec.go, monitors.go, processlinks.go, spawn.go
+//   - net_kernel and rex: system.go, erpc.go
+//   - peers on ergo's own network stack: stock.go
+//   - wire formats, without I/O: internal/
+
 // Wire is the distribution layer of one node. Create it with New, install it in the node's options with
 // Plug, start the node, and call Attach. Start does all of this.
 type Wire struct {

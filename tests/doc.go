@@ -1,7 +1,21 @@
-// Package tests shows the store on real nodes: operating system processes on loopback.
-// The tests use the Go API, gen_server requests and the shell of cmd/node, while
-// processes are killed, paused, restarted and partitioned. Package cluster starts the nodes;
-// package agent is the program of a node under test.
+// Package tests runs the store on real nodes: OS processes on loopback or in network namespaces. The tests use the Go
+// API, gen_server requests, the Erlang and Elixir clients and cmd/node, while processes are killed, paused, restarted
+// and partitioned. docs/testing.md describes the other suites.
 //
-// The name of each test says what it shows.
+// The support packages below this directory are:
+//
+//   - expect: waits for a condition or a channel value
+//   - machinetest: a deterministic in-memory cluster of state machines
+//   - apptest: an ergo node in the test's process, with or without the store
+//   - cluster, agent: store nodes as OS processes
+//   - beam: Erlang and Elixir nodes that evaluate expressions
+//   - spawn: child processes, their logs, and RPC over their standard streams
+//   - chaos/lan: network namespaces with packet loss, delay and partitions
+//   - linear: linearizability checkers
+//   - leaks: checks for leaked goroutines, descriptors and objects
+//   - overlay: builds with edited sources, for mutants
+//   - ports, certs, zone: reserved ports, TLS certificates, a DNS server
+//   - parts: skips slow tests (parts.Long) and tests that need more than Go (parts.Need)
+//
+// The upgrade and compatibility tests run against each commit in .ci/released and .ci/released-earlier.
 package tests

@@ -67,6 +67,9 @@ func (v *viewer) sendState(fields map[string]json.RawMessage) {
 
 // sendKeys sends the key changes after the viewer's cursor. The first event is sent even if it is empty, because the
 // browser resets its list on it.
+//
+// The changes come from a member's history, not from a watch. A watch would start by listing all keys, and would
+// record nothing while the page is closed.
 func (v *viewer) sendKeys(p *page, first bool) {
 	batch := p.stream.since(v.cursor, p.store)
 	if v.cursor = batch.Total; len(batch.Changes) > 0 || first {
