@@ -18,6 +18,9 @@ help: ## this list
 # most. Those that wait much come first, and eight run at a time: they wait while the others
 # use the CPUs. With GOGC and one thread the compiler takes a quarter less CPU time, and
 # up to half a gigabyte.
+# To keep it quick: tests that start cmd/node belong to "make check"; a test that needs modules of its own, as the browser
+# does, gets its own package below tests; and each package with tests is one more program to link.
+# go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and -debug-actiongraph=FILE what is built for it.
 QUICK = . ./internal/driver ./internal/bucket ./internal/clocks ./internal/readcache ./dist ./tests ./internal/disk ./internal/paxos/machine ./internal/paxos/acceptor ./internal/paxos/proposer ./internal/paxos/membership ./tests/sim ./tests/explore
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
@@ -88,26 +91,26 @@ explore: ## the exhaustive search of the core, in larger bounds than CI's
 fuzz: ## every fuzz target for FUZZTIME
 	./.ci/fuzz $(FUZZTIME)
 
-bench: ## the store beside hashicorp/raft and etcd: writes docs/performance.md; 22 minutes, as root
+bench: ## compares the store with hashicorp/raft and etcd; writes docs/benchmarks.md, the charts and the tables of docs/performance.md; 35 minutes, as root
 	cd bench/peers && $(GO) run . -docs ../../docs
 
-bench-quick: ## most of it in 3 minutes, printed only
+bench-quick: ## one short round of the loopback scenarios, printed only
 	cd bench/peers && $(GO) run . -rounds 1 -each 600ms -most 3s -only '^[a-z ]+, |^.0000 '
 
 bench-erlang: ## the calls of an Erlang node beside global, in 30 seconds, printed only
 	cd bench/peers && $(GO) run . -rounds 1 -stores PaxosKV -only '^Erlang'
 
-bench-parts: ## how long erasures take
+bench-parts: ## erasure latency; PAXOSKV_REQUIRE=netns adds an unresponsive node
 	$(GO) test -run '^$$' -bench . -benchtime 5x ./bench/erasure
 
-million: ## a million keys: puts beside them, and how long a node takes to copy them, or to read them from its disk
+million: ## a million keys: put latency, merge time and startup time
 	cd bench/peers && $(GO) run . -rounds 1 -stores PaxosKV -only '^1000000 '
 	$(GO) test -run '^$$' -bench Million -benchtime 1x ./bench
 
-idle: ## what connected nodes cost each other that have nothing to do, up to 300 of them
+idle: ## CPU, memory and traffic of idle clusters of up to 300 nodes
 	$(GO) test -run '^$$' -bench 'Idle|News' -benchtime 1x ./bench
 
-memory: ## what three nodes hold after each of 20 equal stretches of work
+memory: ## the memory of three nodes after each of 20 equal periods of work
 	$(GO) test -count=1 -timeout 0 -v ./tests -run 'TestMemoryDoesNotGrowWithWork$$' -memory.stretches 20 -memory.rounds 50
 
 ci: ## what CI runs

@@ -5,5 +5,5 @@
 //	go test -run '^$' -bench . -benchtime 5x ./bench/erasure
 //
 // With PAXOSKV_REQUIRE=netns it also measures, in network namespaces, a node that stops responding, and the time
-// until the holder is notified. docs/erasure.md compares the results with the bounds.
+// until the holder is notified. docs/performance.md has the results.
 package erasure

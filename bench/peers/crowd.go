@@ -14,7 +14,7 @@ const (
 	names   = "names registered at once by one Erlang node"
 	orphans = "keys whose node is killed"
 	filled  = "keys put by 1000 clients"
-	copied  = "keys copied by a node that starts again"
+	copied  = "keys merged by a restarted node"
 )
 
 var (

@@ -16,7 +16,7 @@ const (
 	quorumLoss  = "quorum loss"
 	constrained = "constrained election"
 	chained     = "chained"
-	cutOff      = "cut off"
+	isolated    = "isolated"
 	killed      = "killed"
 
 	inPart = "in part"
@@ -34,7 +34,7 @@ var three, five = network{members: nodes}, network{members: 5}
 // cuts and losses are the fault scenarios. They run a client on each node that is still connected to another.
 var (
 	cuts   = []scenario{{quorumLoss, 5, inPart, five}, {constrained, 4, inPart, five}, {chained, 5, inPart, five}}
-	losses = []scenario{{cutOff, 2, inPart, three}, {killed, 2, inPart, three}}
+	losses = []scenario{{isolated, 2, inPart, three}, {killed, 2, inPart, three}}
 )
 
 // joined reports whether positions a and b, with a < b, stay connected.
@@ -44,7 +44,7 @@ func (s scenario) joined(a, b int) bool {
 		return a == 0
 	case constrained:
 		return a == 0 && b != 4
-	case cutOff:
+	case isolated:
 		return b != 2
 	case killed:
 		return true

@@ -6,8 +6,8 @@ import (
 
 // The failover scenarios, which measure the time until the next leader is elected.
 const (
-	ended = "next leader, after the process of the last one ended"
-	lost  = "next leader, after the node of the last one was killed"
+	ended = "leader failover after its process exits"
+	lost  = "leader failover after its node is killed"
 )
 
 var (

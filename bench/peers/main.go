@@ -10,7 +10,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"syscall"
 	"time"
 )
@@ -20,17 +19,17 @@ func main() {
 		log.Fatal(serveOrders(r, os.Stdin, os.Stdout))
 	}
 	var o options
-	flag.IntVar(&o.rounds, "rounds", 3, "how often each store has its turn")
-	flag.DurationVar(&o.each, "each", time.Second, "how long most scenarios run")
-	flag.DurationVar(&o.most, "most", 10*time.Second, "how long it waits until many names, or the keys of a killed node, are done")
+	flag.IntVar(&o.rounds, "rounds", 3, "number of rounds, each of which runs every store")
+	flag.DurationVar(&o.each, "each", time.Second, "duration of most scenarios")
+	flag.DurationVar(&o.most, "most", 10*time.Second, "timeout for registering many names, and for erasing a killed node's keys")
 	flag.StringVar(&o.memory, "memory", "/dev/shm", "a directory in memory")
 	flag.StringVar(&o.disk, "disk", "/var/tmp", "a directory on a disk")
-	flag.StringVar(&o.docs, "docs", "", "write performance.md and performance.svg into this directory")
-	flag.StringVar(&o.stores, "stores", "", "which stores, with commas between: floor,PaxosKV; all where empty")
+	flag.StringVar(&o.docs, "docs", "", "write benchmarks.md and the charts into this directory, and update its performance.md")
+	flag.StringVar(&o.stores, "stores", "", "comma-separated stores to run, such as baseline,PaxosKV (default all)")
 	flag.StringVar(&o.only, "only", "", "a regular expression for the scenarios to run, such as '^put, 64'")
 	flag.StringVar(&o.results, "results", "", "keep what is measured in this file, and measure only what it lacks; "+
 		"without it, only a run of the same program with the same flags goes on where it was interrupted")
-	flag.StringVar(&o.profiles, "profiles", "", "write a processor profile of each process and scenario into this directory")
+	flag.StringVar(&o.profiles, "profiles", "", "write a CPU profile of each process and scenario into this directory")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := o.run(ctx)
@@ -48,7 +47,7 @@ type options struct {
 }
 
 func (o options) run(ctx context.Context) error {
-	s := summary{Rounds: o.rounds, most: o.most, Each: o.each.String(), Processors: runtime.NumCPU()}
+	s := summary{Rounds: o.rounds, most: o.most, Each: o.each.String(), Environment: readEnvironment(o.disk)}
 	stores, err := choose(o.stores)
 	if err != nil {
 		return err
@@ -85,7 +84,7 @@ func (o options) run(ctx context.Context) error {
 			fmt.Printf("round %d of %d, %s: %.0f s\n", round+1, o.rounds, c.name, time.Since(began).Seconds())
 		}
 	}
-	fmt.Print("\n", s.Budgets(), s.Tables(), s.Failures())
+	fmt.Print("\n", s.Tables(), s.Targets(), s.Failures())
 	if o.docs != "" {
 		if err := s.write(o.docs); err != nil {
 			return err
@@ -134,7 +133,7 @@ func (s *summary) readLoad() error {
 		}
 	}
 	busy := r.Figures[seconds]
-	s.Load, s.Busy = fmt.Sprintf("%.1f", busy), busy > float64(s.Processors)/10
+	s.Load, s.Busy = fmt.Sprintf("%.1f", busy), busy > float64(s.Environment.Cores)/10
 	return nil
 }
 

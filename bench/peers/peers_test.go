@@ -25,29 +25,37 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// docsDir returns a new directory with a copy of the repository's performance.md.
+func docsDir(t *testing.T) string {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "performance.md"), []byte(readFile(t, "../../docs", "performance.md")), 0o644))
+	return dir
+}
+
+func readFile(t *testing.T, dir, name string) string {
+	text, err := os.ReadFile(filepath.Join(dir, name))
+	require.NoError(t, err)
+	return string(text)
+}
+
 // Every store still works, and appears in each table.
 func TestSmallestRound(t *testing.T) {
-	docs := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(docs, "performance.md"), []byte("of an earlier run"+byHand+"kept\n"), 0o644))
+	docs := docsDir(t)
 	only := regexp.MustCompile("^[a-z ]+, |^.0000 ")
 	o := options{rounds: 1, each: 20 * time.Millisecond, most: 3 * time.Second, memory: "/dev/shm", disk: "/var/tmp",
 		docs: docs, only: only.String(), results: filepath.Join(t.TempDir(), "results")}
 	require.NoError(t, o.run(t.Context()))
-	page, err := os.ReadFile(filepath.Join(docs, "performance.md"))
-	require.NoError(t, err)
+	page, overview := readFile(t, docs, "benchmarks.md"), readFile(t, docs, "performance.md")
 	for _, c := range allContenders {
 		want := slices.DeleteFunc(slices.Concat(scenarios(), lockScenarios, crowds), func(s scenario) bool { return !c.does(s) || !only.MatchString(s.String()) })
 		rows := regexp.MustCompile(` \| ` + regexp.QuoteMeta(c.name) + ` \| (over )?\d`)
-		require.Len(t, rows.FindAllString(string(page), -1), len(want), c.name)
-		require.Equal(t, c.name != floorName && c.start != nil, strings.Contains(string(page), "\n| "+c.name+" | "), c.name)
+		require.Len(t, rows.FindAllString(page, -1), len(want), c.name)
+		require.Equal(t, c.name != baselineName && c.start != nil, strings.Contains(overview, "\n| "+c.name+" | "), c.name)
 	}
 	for _, b := range budgets {
-		require.Equal(t, only.MatchString(b.of.String()), strings.Contains(string(page), "\n| "+b.name+" | "), b.name)
+		require.Equal(t, only.MatchString(b.of.String()), strings.Contains(page, "\n| "+b.name+" | "), b.name)
 	}
-	require.NotContains(t, string(page), "NaN")
-	require.NotContains(t, string(page), "of an earlier run")
-	require.True(t, strings.HasSuffix(string(page), byHand+"kept\n"))
-	require.FileExists(t, filepath.Join(docs, "performance.svg"))
+	require.NotContains(t, page+overview+readFile(t, docs, "performance.svg")+readFile(t, docs, "outage.svg"), "NaN")
 }
 
 // Each call of an Erlang node works, and each ratio is reported.
@@ -56,16 +64,15 @@ func TestErlangCalls(t *testing.T) {
 		require.Empty(t, os.Getenv("PAXOSKV_REQUIRE"), "erlc is not on the PATH")
 		t.Skip("skipped: needs Erlang")
 	}
-	o := options{rounds: 1, each: 20 * time.Millisecond, memory: t.TempDir(), stores: ours, docs: t.TempDir(), only: "^Erlang",
+	o := options{rounds: 1, each: 20 * time.Millisecond, memory: t.TempDir(), stores: ours, docs: docsDir(t), only: "^Erlang",
 		results: filepath.Join(t.TempDir(), "results")}
 	require.NoError(t, o.run(t.Context()))
-	page, err := os.ReadFile(filepath.Join(o.docs, "performance.md"))
-	require.NoError(t, err)
+	page := readFile(t, o.docs, "benchmarks.md")
 	for _, s := range erlangCalls() {
-		require.Contains(t, string(page), fmt.Sprintf("\n| %s | %d | ", s.operation, s.clients))
+		require.Contains(t, page, fmt.Sprintf("\n| %s | %d | ", s.operation, s.clients))
 	}
 	for _, r := range erlangRatios {
-		require.Contains(t, string(page), "\n| "+r.name+" | ")
+		require.Contains(t, page, "\n| "+r.name+" | ")
 	}
 }
 
@@ -97,42 +104,69 @@ func madeUp(t *testing.T) *results {
 
 // All that can be measured is on the page, and what failed says so.
 func TestPage(t *testing.T) {
-	docs := t.TempDir()
-	file := filepath.Join(docs, "performance.md")
-	require.NoError(t, os.WriteFile(file, []byte("of an earlier run"+byHand+"kept\n"), 0o644))
-	s := summary{Rounds: 3, Processors: 2, most: time.Minute, results: madeUp(t)}
+	docs := docsDir(t)
+	s := summary{Rounds: 3, most: time.Minute, results: madeUp(t)}
 	require.NoError(t, s.write(docs))
-	text, err := os.ReadFile(file)
-	require.NoError(t, err)
-	page := string(text)
+	page := readFile(t, docs, "benchmarks.md")
 	for _, b := range budgets {
 		require.Contains(t, page, "\n| "+b.name+" | ")
 	}
 	for _, line := range []string{
-		"| 1000000 keys copied by a node that starts again | PaxosKV | 11.0 | 11.0 | 11.0 | 11.0 | 11.0 |",
+		"| 1000000 keys merged by a restarted node | PaxosKV | 11.0 | 11.0 | 11.0 | 11.0 | 11.0 |",
 		"| 50 ms | 3 | put, 1000 clients | PaxosKV | 11.0 | 0.011 | 11.0 |",
-		"| 50 ms | 3 | next leader, after the node of the last one was killed | PaxosKV | 11.0 | 0.011 | 11.0 |",
-		"| 50ms away, 3 nodes: put, 1000 clients | hashicorp/raft | failed |",
-		"- hashicorp/raft, 50ms away, 3 nodes: put, 1000 clients, round 2: node 1 does not answer: EOF",
-		"| quorum loss | PaxosKV | 11.0 | 11.0 | 11.0 | 11.0 | 11.0 |",
-		"| quorum loss | etcd on tmpfs | 11.0 | 11.0 | over 6000 | 11.0 | 11.0 |",
-		"| killed | etcd on tmpfs | 11.0 | 11.0 | killed |",
-		"| constrained election | PaxosKV | 11.0 | 11.0 | 11.0 | 11.0 | cut off |",
-		"| put on disk, 1 client, p50 in us | 11.0, 1.00× etcd | at most 1× etcd | met |",
-		"| puts/s 50 ms away, 1,000 clients | 11.0 | at least 20000 | **missed** |",
+		"| 50 ms | 3 | leader failover after its node is killed | PaxosKV | 11.0 | 0.011 | 11.0 |",
+		"| 50ms RTT, 3 nodes: put, 1000 clients | hashicorp/raft | failed |",
+		"- hashicorp/raft, 50ms RTT, 3 nodes: put, 1000 clients, round 2: node 1 does not answer: EOF",
+		"| quorum loss | PaxosKV | 11.0 | 11.0 | 11.0 | 11.0 | 11.0 | 11.0 |",
+		"| quorum loss | etcd on tmpfs | 11.0 | 11.0 | 11.0 | over 6000 | 11.0 | 11.0 |",
+		"| killed | etcd on tmpfs | 11.0 | 11.0 | 11.0 | killed |",
+		"| constrained election | PaxosKV | 11.0 | 11.0 | 11.0 | 11.0 | 11.0 | isolated |",
+		"| put on disk, 1 client, median µs | 11.0, 1.00× etcd | at most 1× | met |",
+		"| puts/s at 50 ms RTT, 1,000 clients | 11.0 | at least 20000 | **missed** |",
 	} {
 		require.Contains(t, page, "\n"+line+"\n")
 	}
 	require.NotContains(t, page, "NaN")
 	require.NotContains(t, page, "left out")
-	require.NotContains(t, page, "of an earlier run")
-	require.True(t, strings.HasSuffix(page, byHand+"kept\n"))
 
 	s.Missing = "no root"
 	require.NoError(t, s.write(docs))
-	text, err = os.ReadFile(file)
-	require.NoError(t, err)
-	require.Contains(t, string(text), "are left out**: no root.")
+	require.Contains(t, readFile(t, docs, "benchmarks.md"), "are left out**: no root.")
+}
+
+func TestSummaryReplacesOnlyMarkedParts(t *testing.T) {
+	docs := docsDir(t)
+	before := readFile(t, docs, "performance.md")
+	s := summary{Rounds: 3, Environment: environment{CPU: "Z80", Cores: 2}, results: madeUp(t)}
+	require.NoError(t, s.write(docs))
+	after := readFile(t, docs, "performance.md")
+	require.Equal(t, generated.ReplaceAllString(before, ""), generated.ReplaceAllString(after, ""))
+	for _, text := range []string{
+		"\n| hashicorp/raft | 11.0 | 11.0 | 11.0 | – | 11.0 |\n",
+		"\n| hashicorp/raft | 11.0 | 11.0 | 11.0 | 11.0 | 11.0 |\n",
+		"\n| 5 | 11.0 ms | 11.0 s |\n", "from 10.0 to 12.0 µs", "Z80, 2 cores",
+	} {
+		require.Contains(t, after, text)
+	}
+
+	require.NoError(t, os.WriteFile(filepath.Join(docs, "performance.md"), []byte("<!--bench:misspelled-->\n<!--/bench-->"), 0o644))
+	require.ErrorContains(t, s.write(docs), "misspelled")
+}
+
+func TestOutageChartHasOneLinearScale(t *testing.T) {
+	r := &results{stores: allContenders}
+	for _, is := range []struct {
+		store  string
+		of     scenario
+		outage float64
+	}{{ours, losses[0], 200}, {"hashicorp/raft", losses[0], 1000}, {"hashicorp/raft", losses[1], 2000}} {
+		r.rows = append(r.rows, row{Store: is.store, Scenario: is.of.String(), Figures: figures{longest: is.outage}})
+	}
+	var widths []string
+	for _, m := range regexp.MustCompile(`<rect class="(ours|other)".* width="([\d.]+)"`).FindAllStringSubmatch(outageChart(r), -1) {
+		widths = append(widths, m[1]+" "+m[2])
+	}
+	require.Equal(t, []string{"ours 60.0", "other 300.0", "other 600.0"}, widths)
 }
 
 // A row that fails does not end the run, and the next run measures only what the results lack.
@@ -141,12 +175,8 @@ func TestRunGoesOn(t *testing.T) {
 	t.Cleanup(func() { allContenders = before })
 	allContenders = append(slices.Clone(before), faulty)
 	o := options{rounds: 2, each: 10 * time.Millisecond, most: time.Second, memory: t.TempDir(), stores: faulty.name,
-		docs: t.TempDir(), results: filepath.Join(t.TempDir(), "results"), only: "^(put|linearizable read|local read), 1 client, leader"}
-	page := func() string {
-		text, err := os.ReadFile(filepath.Join(o.docs, "performance.md"))
-		require.NoError(t, err)
-		return string(text)
-	}
+		docs: docsDir(t), results: filepath.Join(t.TempDir(), "results"), only: "^(put|linearizable read|local read), 1 client, leader"}
+	page := func() string { return readFile(t, o.docs, "benchmarks.md") }
 	require.ErrorContains(t, o.run(t.Context()), o.results)
 	require.Contains(t, page(), "| linearizable read, 1 client, leader | faulty | failed |")
 	require.Regexp(t, `\| 1, leader \| faulty \| \d`, page())
@@ -173,7 +203,7 @@ func TestRunGoesOn(t *testing.T) {
 
 // faulty is a store that cannot read, until it is repaired.
 var faulty = contender{name: "faulty", unchecked: true, untied: "–", start: func(ctx context.Context, s seat) (node, error) {
-	n, err := startFloor(ctx, s)
+	n, err := startBaseline(ctx, s)
 	return faultyNode{n}, err
 }}
 
@@ -193,11 +223,11 @@ func TestMedians(t *testing.T) {
 	r, err := openResults(allContenders, filepath.Join(t.TempDir(), "results"))
 	require.NoError(t, err)
 	for round, us := range []float64{30, 10, 20} {
-		require.NoError(t, r.add(row{Round: round, Store: floorName, Scenario: onePut.String(), Figures: figures{us}}))
+		require.NoError(t, r.add(row{Round: round, Store: baselineName, Scenario: onePut.String(), Figures: figures{us}}))
 		require.NoError(t, r.add(row{Round: round, Store: ours, Scenario: onePut.String(), Figures: figures{60}}))
 	}
-	require.Equal(t, 20.0, r.value(floorName, onePut, p50))
-	require.Equal(t, 3.0, r.multiple(ours, onePut, floorName, onePut, p50))
+	require.Equal(t, 20.0, r.value(baselineName, onePut, p50))
+	require.Equal(t, 3.0, r.multiple(ours, onePut, baselineName, onePut, p50))
 }
 
 // The gap of a cut begins with the last put before it.

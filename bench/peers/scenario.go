@@ -36,15 +36,15 @@ const (
 func (s scenario) String() string {
 	switch {
 	case s.over == fiveHere:
-		return fmt.Sprintf("%d %s, of five members", s.clients, s.operation)
+		return fmt.Sprintf("%d %s, five members", s.clients, s.operation)
 	case s.at == atOnce:
 		return fmt.Sprintf("%d %s", s.clients, s.operation)
 	case s.at == fromErlang:
 		return "Erlang: " + s.what()
 	case s.at == inPart:
-		return "cut: " + s.operation
+		return "fault: " + s.operation
 	case s.over != here:
-		return fmt.Sprintf("%v away, %d nodes: %s", s.over.trip, s.over.members, s.what())
+		return fmt.Sprintf("%v RTT, %d nodes: %s", s.over.trip, s.over.members, s.what())
 	}
 	return fmt.Sprintf("%s, %s", s.what(), s.at)
 }
@@ -92,9 +92,9 @@ func scenarios() (all []scenario) {
 	return all
 }
 
-// floor returns the baseline scenario for s. It can differ from s, because the baseline has no ties
+// baseline returns the baseline scenario for s. It can differ from s, because the baseline has no ties
 // or swaps.
-func (s scenario) floor() scenario {
+func (s scenario) baseline() scenario {
 	if s.operation == sharing || s.operation == tied || s.operation == swap {
 		s.operation = put
 	}

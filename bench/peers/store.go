@@ -86,7 +86,7 @@ func (c contender) does(s scenario) bool {
 	case s.operation == filled, s.operation == copied, s.over != here && s.at != inPart && s != farPut && s != farPuts:
 		return c.name == ours
 	case s.over != here:
-		return c.start != nil && !c.disk && (s.at != inPart || c.name != floorName)
+		return c.start != nil && !c.disk && (s.at != inPart || c.name != baselineName)
 	case s.operation == tied, s.operation == sharing, s.operation == orphans, s.locks():
 		return c.start != nil && c.untied == ""
 	}
@@ -94,19 +94,19 @@ func (c contender) does(s scenario) bool {
 }
 
 const (
-	floorName = "floor"
-	ours      = "PaxosKV"
-	oursDisk  = "PaxosKV on disk"
+	baselineName = "baseline"
+	ours         = "PaxosKV"
+	oursDisk     = "PaxosKV on disk"
 )
 
 var allContenders = []contender{
-	{name: floorName, start: startFloor, untied: "–", unchecked: true},
+	{name: baselineName, start: startBaseline, untied: "–", unchecked: true},
 	{name: ours, start: startPaxosKV, names: "paxos_kv_names"},
-	{name: "hashicorp/raft", start: startRaft, untied: "has nothing like it"},
+	{name: "hashicorp/raft", start: startRaft, untied: "not supported"},
 	{name: "etcd on tmpfs", start: startEtcd},
 	{name: oursDisk, start: startPaxosKVOnDisk, disk: true},
 	{name: "etcd on disk", start: startEtcd, disk: true},
-	{name: "Erlang's global", names: "global"}, // three Erlang nodes without a store
+	{name: "OTP global", names: "global"}, // three Erlang nodes without a store
 }
 
 // choose returns the named contenders, or all of them if names is empty.

@@ -62,7 +62,7 @@ func (t turn) inCluster(ctx context.Context, some []scenario) (rest []scenario, 
 }
 
 // networked describes the scenarios that are skipped without network namespaces.
-const networked = "nodes that are far from each other, and cuts between some nodes"
+const networked = "the scenarios with wide-area latency, node failures and partitions"
 
 // missingNetwork returns why network namespaces are unavailable, or "".
 func missingNetwork() string {
