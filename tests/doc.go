@@ -1,7 +1,11 @@
-// Package tests runs the store on real nodes: OS processes on loopback or in network namespaces. The tests use the Go
-// API, gen_server requests, the Erlang and Elixir clients and cmd/node, while processes are killed, paused, restarted
-// and partitioned. docs/testing.md describes the other suites.
+// Package tests shows the store on real nodes: operating system processes on loopback.
+// The tests use the Go API, gen_server requests and the shell of cmd/node, while
+// processes are killed, paused, restarted and partitioned. Package cluster starts the nodes;
+// package agent is the program of a node under test.
 //
+// The name of each test says what it shows.
+package tests
+
 // The support packages below this directory are:
 //
 //   - expect: waits for a condition or a channel value
@@ -18,4 +22,3 @@
 //   - parts: skips slow tests (parts.Long) and tests that need more than Go (parts.Need)
 //
 // The upgrade and compatibility tests run against each commit in .ci/released and .ci/released-earlier.
-package tests
