@@ -6,6 +6,7 @@ import (
 )
 
 // Errors returned by the store. Test for them with errors.Is; the returned error adds details.
+// docs/guarantees.md maps them to Erlang reasons, HTTP statuses and exit statuses.
 var (
 	// ErrNotFound: the key has no value.
 	ErrNotFound = status.ErrNotFound
@@ -14,7 +15,7 @@ var (
 	// ErrIndeterminate: a Put, Release, Empty or other change may have taken effect, or may still.
 	// It wraps the cause, which can be ErrNoQuorum or the error of the context, so test for it
 	// first. The node decides the outcome as soon as it has a quorum. To learn the outcome, use
-	// Get or repeat the call.
+	// Get or repeat the call; but a repeated Update may apply its change twice.
 	ErrIndeterminate = status.ErrIndeterminate
 	// ErrInvalidValue: the key cannot be tied, because the process or node is not running, too few
 	// members can reach it, the other key has no value, or the deadline has passed. Nothing was
@@ -29,7 +30,8 @@ var (
 	ErrBusy = status.ErrBusy
 	// ErrChanged: Swap or Delete found that the key has another entry than the expected one. Nothing was changed.
 	ErrChanged = status.ErrChanged
-	// ErrErased: the entry was erased or replaced.
+	// ErrErased: the tenure is over, because the entry was erased or replaced. It is the cause of a
+	// canceled While, and the error of Renew and Lock.Set.
 	ErrErased = status.ErrErased
 	// ErrNeverFree: waiting for the lock would block forever, because its key is permanent or mutable, or the
 	// caller already holds the lock.
@@ -39,8 +41,9 @@ var (
 	// ErrUnknownBucket: no bucket of that name runs on this node. If it is starting, use
 	// WaitForBucket.
 	ErrUnknownBucket = status.ErrUnknownBucket
-	// ErrRefused: the cluster cannot be resized to that size now, the bucket is not emptiable, the key to
-	// release or change is permanent, or a node of the cluster is too old to store changed values.
+	// ErrRefused: the key to release or change is permanent, a node of the cluster is too old to store
+	// changed values, the bucket is not emptiable, or a resize is impossible or was superseded by
+	// another. Nothing was changed, except that a resize keeps the steps that it completed.
 	ErrRefused = status.ErrRefused
 	// ErrClosed: the store is not running on this node.
 	ErrClosed = status.ErrClosed

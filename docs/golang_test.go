@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/markdown"
 )
 
 // around is what the Go on the pages may take for granted. What it declares and does not
@@ -44,7 +46,10 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
+	"github.com/paxoskv/paxoskv/term"
 )
+
+type scheduler struct{ gen.Server }
 
 var (
 	ctx  context.Context
@@ -68,9 +73,12 @@ func TestGoExamplesCompile(t *testing.T) {
 	imports := exports(t, ".", "./app", "./discover", "./dist", "./paxoskvtest", "./sup")
 	all := blocks(t, "go")
 	for _, task := range tasks(t) {
-		all = append(all, block{"docs/tasks.md", strings.Join(task["Go"], "\n")})
+		all = append(all, block{"docs/recipes.md", strings.Join(markdown.Code(task["Go"]), "\n")})
 	}
 	for _, b := range all {
+		if b.page == "adapters/README.md" {
+			continue // other modules; see TestAdapterExamplesComeFromPackageDocs
+		}
 		code := around + "func _() error {\n" + b.code + "\nreturn nil\n}\n"
 		if strings.HasPrefix(b.code, "package ") {
 			code = b.code

@@ -1,35 +1,63 @@
-// Package docs_test holds the pages to what there is: links lead somewhere, Go compiles,
-// commands exist, and sessions go as they are shown.
+// Package docs_test checks the manual against the product: links resolve, Go examples compile,
+// commands exist, and console sessions print what the pages show.
 package docs_test
 
 import (
+	"io/fs"
+	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/markdown"
 )
 
 const root = ".."
 
-// pages are those of the whole repository, by their path from its root.
+// pages returns the text of every Markdown file in the repository, by its path from the root.
 func pages(t *testing.T) map[string]string {
 	all := make(map[string]string)
-	for _, pattern := range []string{"*.md", "docs/*.md", "clients/*/*.md"} {
-		files, err := filepath.Glob(filepath.Join(root, pattern))
-		require.NoError(t, err)
-		require.NotEmpty(t, files, pattern)
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			require.NoError(t, err)
-			name, err := filepath.Rel(root, file)
-			require.NoError(t, err)
-			all[filepath.ToSlash(name)] = string(text)
+	files := os.DirFS(root)
+	require.NoError(t, fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && slices.Contains(buildDirectories, d.Name()):
+			return fs.SkipDir
+		case path.Ext(name) == ".md":
+			text, err := fs.ReadFile(files, name)
+			all[name] = string(text)
+			return err
 		}
-	}
+		return nil
+	}))
+	require.Contains(t, all, "README.md")
 	return all
+}
+
+// buildDirectories are filled by tools, and may contain copies of pages or the pages of dependencies.
+var buildDirectories = []string{".git", ".bin", "bin", "_build", "deps"}
+
+// maxManualWords is the budget of all hand-written pages. To add text beyond it, remove repetition or move detail to
+// the documentation of a package.
+const maxManualWords = 26_000
+
+// Words are counted as by wc -w, so code and tables count.
+func TestManualStaysWithinWordBudget(t *testing.T) {
+	all := pages(t)
+	delete(all, "docs/benchmarks.md") // generated
+	total, counts := 0, make(map[string]int)
+	for page, text := range all {
+		counts[page] = len(strings.Fields(text))
+		total += counts[page]
+	}
+	require.LessOrEqual(t, total, maxManualWords, "words by page: %v", counts)
 }
 
 // block is code on a page.
@@ -40,7 +68,7 @@ type block struct {
 
 var fence = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
 
-// blocks are those of a language, without the pages of the clients: package tests runs theirs.
+// blocks returns the code blocks in a language. It skips the clients' pages, whose examples package tests runs.
 func blocks(t *testing.T, language string) (all []block) {
 	for page, text := range pages(t) {
 		if strings.HasPrefix(page, "clients/") {
@@ -57,36 +85,57 @@ func blocks(t *testing.T, language string) (all []block) {
 }
 
 var (
-	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	link        = regexp.MustCompile(`\]\(([^)\s]+)[^)]*\)`)
+	heading     = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	punctuation = regexp.MustCompile(`[^\pL\pN_\- ]`)
 )
 
+// Every relative link leads to a file, and its anchor to a heading of that page.
 func TestLinksResolve(t *testing.T) {
 	all := pages(t)
 	for page, text := range all {
-		for _, m := range link.FindAllStringSubmatch(text, -1) {
-			if strings.Contains(m[1], "://") {
-				continue
-			}
-			file, anchor, _ := strings.Cut(m[1], "#")
-			target := page
-			if file != "" {
-				target = filepath.ToSlash(filepath.Join(filepath.Dir(page), file))
-			}
-			_, err := os.Stat(filepath.Join(root, target))
-			require.NoError(t, err, "%s links to %s", page, m[1])
-			if anchor != "" {
-				require.Contains(t, anchors(all[target]), anchor, "%s links to %s", page, m[1])
+		for _, l := range linksOf(page, text) {
+			if _, err := os.Stat(filepath.Join(root, l.file)); err != nil {
+				t.Errorf("%s links to %s, which does not exist", page, l.file)
+			} else if l.anchor != "" && !slices.Contains(anchors(all[l.file]), l.anchor) {
+				t.Errorf("%s links to %s#%s, which is none of %v", page, l.file, l.anchor, anchors(all[l.file]))
 			}
 		}
 	}
 }
 
-// anchors are the names that GitHub gives to the headings of a page.
+func TestReadmeLinksToEveryPage(t *testing.T) {
+	all := pages(t)
+	links := linksOf("README.md", all["README.md"])
+	for page := range all {
+		if page != "README.md" && !slices.Contains(links, target{file: page}) {
+			t.Errorf("the table in README.md lacks %s", page)
+		}
+	}
+}
+
+// target is the destination of a relative link. file is a path from the root.
+type target struct{ file, anchor string }
+
+// linksOf returns the relative links of a page, including those of images.
+func linksOf(page, text string) (links []target) {
+	for _, m := range link.FindAllStringSubmatch(fence.ReplaceAllString(text, ""), -1) {
+		file, anchor, _ := strings.Cut(m[1], "#")
+		switch {
+		case strings.Contains(file, "://"):
+		case file == "":
+			links = append(links, target{page, anchor})
+		default:
+			links = append(links, target{path.Join(path.Dir(page), file), anchor})
+		}
+	}
+	return links
+}
+
+// anchors returns the names that GitHub gives to the headings of a page. A comment in a code block is not a heading.
 func anchors(text string) (names []string) {
-	for _, m := range heading.FindAllStringSubmatch(text, -1) {
-		name := regexp.MustCompile(`[^\w\- ]`).ReplaceAllString(strings.ToLower(m[1]), "")
-		names = append(names, strings.ReplaceAll(name, " ", "-"))
+	for _, m := range heading.FindAllStringSubmatch(fence.ReplaceAllString(text, ""), -1) {
+		names = append(names, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
 	}
 	return names
 }
@@ -102,4 +151,36 @@ func TestReadmeElixirExamplesComeFromTheGuide(t *testing.T) {
 		}
 	}
 	require.Positive(t, found)
+}
+
+// make bench rewrites the performance page, and the README must then follow.
+func TestReadmeFiguresComeFromPerformancePage(t *testing.T) {
+	page := markdown.Read(t, "performance.md")
+	measured := make(map[string]markdown.Row)
+	for _, row := range slices.Concat(page.Table("Latency and throughput"), page.Table("Node failure")) {
+		maps.Copy(row, measured[row["Store"]])
+		measured[row["Store"]] = row
+	}
+	for _, row := range markdown.Read(t, filepath.Join(root, "README.md")).Table("Performance") {
+		want := measured[row["Store"]]
+		require.Equal(t, markdown.Row{
+			"Store":                             want["Store"],
+			"Median put, one client (µs)":       want["Put"],
+			"Puts/s, 64 clients":                want["Puts/s"],
+			"Outage when a node is killed (ms)": want["Killed"],
+		}, row)
+	}
+}
+
+// The adapters are separate modules, so TestGoExamplesCompile cannot import them.
+func TestAdapterExamplesComeFromPackageDocs(t *testing.T) {
+	examples := fence.FindAllStringSubmatch(pages(t)["adapters/README.md"], -1)
+	require.Len(t, examples, 2)
+	for i, adapter := range []string{"cronkv", "certmagickv"} {
+		source, err := os.ReadFile(filepath.Join(root, "adapters", adapter, adapter+".go"))
+		require.NoError(t, err)
+		_, call, _ := strings.Cut(examples[i][2], "= ")
+		require.Contains(t, call, adapter+".")
+		require.Contains(t, string(source), call)
+	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
-// The steps of "Start here, with Go" lead from an empty folder to what the page says: one of
-// three programs leads, and another when that one ends.
+// The steps of docs/start.md work from an empty directory: one of three programs leads, and another
+// takes over when the leader is killed.
 func TestGoTutorialElectsLeader(t *testing.T) {
 	top, err := filepath.Abs(root)
 	require.NoError(t, err)

@@ -10,23 +10,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/markdown"
 )
 
-// The tasks in the table of docs/tasks.md have the same answers in the shell and in a script.
+// The commands of the basic operations print the documented output, in a script and in the shell.
 func TestTasksGiveSameResultsInShellAndScript(t *testing.T) {
-	tasks := tasks(t)
-	require.Len(t, tasks, 10)
-	w := startWorld(t, cluster.Program(t))
-	for _, task := range tasks {
-		answer := strings.Join(task["Answer"], "\n")
-		for _, line := range task["Shell"] {
-			w.compare(t, line, answer, w.enter(t, line))
-		}
-		for _, line := range task["Script"] {
-			w.compare(t, line, answer, w.script(t, line))
+	script, shell := startWorld(t, cluster.Program(t)), startWorld(t, cluster.Program(t))
+	for _, task := range tasks(t) {
+		line, output := strings.Trim(task["Command"], "`"), strings.Join(markdown.Code(task["Output"]), "\n")
+		script.compare(t, line, output, script.script(t, line))
+		if typed := strings.TrimPrefix(line, "./node "); !strings.HasPrefix(typed, "lock ") { // the shell has no lock
+			shell.compare(t, typed, output, shell.enter(t, typed))
 		}
 	}
-	w.enter(t, "exit")
+	script.enter(t, "exit")
+	shell.enter(t, "exit")
 }
 
 // current ends what a watch prints at first. After that only changes come.

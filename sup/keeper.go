@@ -22,7 +22,7 @@ import (
 
 const (
 	// instanceShutdownTimeout is how long an instance that traps exits has to terminate. A partitioned node detects
-	// the loss of its lock 0.7 s before another node may take over: see docs/erasure.md.
+	// the loss of its lock 0.7 s before another node may take over: see docs/guarantees.md.
 	instanceShutdownTimeout = 500 * time.Millisecond
 	// bucketTimeout is how long a keeper waits for the default bucket, which a later child may start.
 	bucketTimeout = 10 * time.Second

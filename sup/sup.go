@@ -15,6 +15,12 @@
 // A supervisor exits after more than ten restarts within ten seconds [OTP, Supervisor Behaviour,
 // "Maximum Restart Intensity"].
 //
+// # Inspection from Erlang
+//
+// The supervisors answer supervisor:which_children and count_children. They and the gen_servers also
+// answer sys:get_state, sys:get_status and gen_server:stop. The state is a map, which OTP 25.2 returns
+// as {ok, Map}. Other calls of sys and supervisor return an error.
+//
 // # Stopping
 //
 // The store never stops a node that your program has started, unless you call paxoskv.Store.Close.

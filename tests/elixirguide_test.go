@@ -59,8 +59,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 
 		all[other].enter(`{:ok, :telemetry} = :compile.file('` + dir + `/clients/erlang/paxos_kv/test/telemetry.erl')` + "\n" + g.take(":telemetry.attach"))
 		all[other].reads(":ok")
-		all[other].enter(g.take("PaxosKV.Client.put(:color, :red)") + g.take("PaxosKV.Client.put(:leader") + g.take("Client.lock(") + g.take("Client.once(") +
-			g.take("Names, :tally") + g.take("Client.update!(") + ":keys_done")
+		all[other].enter(g.take("Client.put(:color, :red)") + g.take("{PaxosKV.Cluster, ") + ":keys_done")
 		all[other].reads(":keys_done\n")
 		require.NotContains(t, all[other].printed(), "**")
 		require.Contains(t, all[other].printed(), "put: ok after ")

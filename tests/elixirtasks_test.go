@@ -3,6 +3,8 @@ package tests
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,13 +13,25 @@ import (
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
 	"github.com/paxoskv/paxoskv/tests/expect"
+	"github.com/paxoskv/paxoskv/tests/markdown"
 	"github.com/paxoskv/paxoskv/tests/ports"
 )
 
-// tasksPage has the table of the same tasks, done in several ways.
-const tasksPage = "../docs/tasks.md"
+const recipesPage = "../docs/recipes.md"
 
-// Each task in the table can be done from Elixir as it says there, and seen by HTTP.
+// startElixirClient starts an Elixir node with the client, configured with nodes of the cluster.
+func startElixirClient(t *testing.T, o beam.OTP, name string, n beam.Network, nodes ...*cluster.Node) *beam.Node {
+	t.Helper()
+	dir := o.Dir(t, "../clients/erlang", "../clients/elixir")
+	out, err := o.Command(dir, 0, "env", "--chdir="+dir+"/elixir", "mix", "compile").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	e := beam.StartElixir(t, o, name, n)
+	e.Eval("for path <- Path.wildcard(%q), do: Code.append_path(path)", dir+"/elixir/_build/dev/lib/*/ebin")
+	require.Equal(t, ":ignore", e.Eval("PaxosKV.Client.start_link(nodes: %s, wait: 30_000)", strings.ReplaceAll(erlangList(nodes), "'node", ":'node")))
+	return e
+}
+
+// The Elixir code of the recipes works, and the keys that it creates can be read over HTTP.
 func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
@@ -29,29 +43,28 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	end`)
 	at := fmt.Sprintf("localhost:%d", ports.Free(t, 1)[0])
 	c.StartShell(4, "--http", at)
-	seen := site{t, "http://" + at}
-	elixir, web := column(t, tasksPage, "Elixir"), column(t, tasksPage, "HTTP")
-	require.Len(t, elixir, 10)
-	for task, codes := range elixir {
-		for i, code := range codes {
-			switch {
-			case strings.HasPrefix(code, "{PaxosKV"): // a child
-				code = "Supervisor.start_link([" + code + "], strategy: :one_for_one)"
-			case strings.HasPrefix(code, "{:paxos_kv"): // a message
-				code = "receive do " + code + " -> {:ok, event} end"
-			case strings.HasPrefix(code, "GenServer.whereis("):
-				expect.Eventually(t, code, func() (bool, any) { return e.Eval("is_pid(%s)", code) == "true", nil })
-				continue
-			}
-			require.Regexp(t, `^(:ok|{:ok, .*})$`, e.Eval("%s", code), code)
-			if i == 0 && len(web[task]) > 0 {
-				_, path, _ := strings.Cut(strings.TrimSuffix(web[task][0], "'"), "localhost:8080")
-				if strings.Contains(path, "?key=") {
-					seen.says(path, http.StatusOK, `"found":true`)
-				} else {
-					seen.says(path, http.StatusOK, `"key":"color"`)
-				}
-			}
-		}
+
+	var examples []string
+	for _, task := range markdown.Read(t, recipesPage).Table("Basic operations") {
+		examples = append(examples, markdown.Code(task["Elixir"])...)
 	}
+	page, err := os.ReadFile(recipesPage)
+	require.NoError(t, err)
+	for _, m := range regexp.MustCompile("(?s)```elixir\n(.*?)```").FindAllSubmatch(page, -1) {
+		examples = append(examples, string(m[1]))
+	}
+	for _, code := range examples {
+		require.Regexp(t, `^{:ok, .*}$`, e.Eval("alias PaxosKV.Client; %s", code), code)
+	}
+	for _, name := range []string{"PaxosKV.Client.Singleton, :leader", "PaxosKV.Client.Names, :tally"} {
+		expect.Eventually(t, name+" is found", func() (bool, any) {
+			return e.Eval("is_pid(GenServer.whereis({:via, %s}))", name) == "true", nil
+		})
+	}
+
+	web := site{t, "http://" + at}
+	for _, key := range []string{"color", "job", "owner", "lease", "printer", "{paxos_kv_singleton,leader}", "{paxos_kv_names,tally}"} {
+		web.says("/v1/key?key="+key, http.StatusOK, `"found":true`)
+	}
+	web.says("/v1/keys", http.StatusOK, `"key":"color"`)
 }

@@ -42,7 +42,7 @@ func TestErlangGuideStepsWork(t *testing.T) {
 		all[one].kill()
 		all[other].reads(other + "@127.0.0.1' ticks: 1")
 
-		all[other].enter(g.take("{ok, red} = ") + g.take("paxos_kv:lock(") + g.take("paxos_kv:update(") + "{keys, done}.\n")
+		all[other].enter(g.take("{ok, red} = ") + "{keys, done}.\n")
 		all[other].reads("{keys,done}")
 		require.NotContains(t, all[other].printed(), "exception")
 

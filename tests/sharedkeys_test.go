@@ -2,7 +2,6 @@ package tests
 
 import (
 	"encoding/base64"
-	"os"
 	"strings"
 	"testing"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
+	"github.com/paxoskv/paxoskv/tests/markdown"
 )
 
 // inGo are the values of the expressions in the column for Go.
@@ -23,38 +23,19 @@ var inGo = map[string]any{
 	`etf.Atom("x")`:     etf.Atom("x"),
 }
 
-// keysOn returns the rows of the table of keys on a page: the cells by their columns.
-func keysOn(t *testing.T, page string) (rows []map[string]string) {
-	t.Helper()
-	text, err := os.ReadFile(page)
-	require.NoError(t, err)
-	var columns []string
-	for line := range strings.Lines(string(text)) {
-		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
-		switch {
-		case strings.Contains(line, "| Go |"):
-			columns = cells
-		case !strings.HasPrefix(line, "|"):
-			columns = nil
-		case columns != nil && cells[0] != "---":
-			row := make(map[string]string)
-			for i, c := range columns {
-				row[c] = strings.Trim(cells[i], "`")
-			}
-			rows = append(rows, row)
-		}
-	}
-	require.Len(t, rows, len(inGo), page)
-	return rows
-}
-
-// What the guides call the same key in several languages is the same.
+// Each row of the table in the recipes is the same key in all languages.
 func TestKeysAreEqualAcrossLanguages(t *testing.T) {
 	beam.Need(t, beam.Erlang, beam.Elixir)
 	t.Parallel()
 	c := cluster.New(t, cluster.Setup{EPMD: true})
 	network := beam.Network{Cookie: c.Cookie(), EPMDPort: c.EPMDPort()}
-	rows := append(keysOn(t, "../docs/recipes.md"), keysOn(t, "../clients/elixir/README.md")...)
+	rows := markdown.Read(t, recipesPage).Table("Keys across languages")
+	require.Len(t, rows, len(inGo))
+	for _, r := range rows {
+		for column, cell := range r {
+			r[column] = strings.Trim(cell, "`")
+		}
+	}
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		erl := beam.StartErlang(t, o, "erl"+o.Release+"@127.0.0.1", network)
 		iex := beam.StartElixir(t, o, "iex"+o.Release+"@127.0.0.1", network)

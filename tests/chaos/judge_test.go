@@ -252,7 +252,7 @@ func (r *record) apart(a, b int, from, to int64) int64 {
 
 // mayLoseLock reports whether the faults between from and to allow a holder on a machine to lose its lock: the
 // machine itself had a fault, or a quorum of other nodes had one each. Those need not overlap, because the holder
-// cannot distinguish a member that restarted from one that suspected it (docs/erasure.md).
+// cannot distinguish a member that restarted from one that suspected it (docs/guarantees.md).
 func (r *record) mayLoseLock(at int, from, to int64) bool {
 	failed := 0
 	for m := range r.nodes {

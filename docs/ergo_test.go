@@ -1,0 +1,40 @@
+package docs_test
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/tests/markdown"
+)
+
+// The picture in docs/ergo.md shows the processes of a running application, in the order of their start.
+func TestSupervisionTreeMatchesRunningNode(t *testing.T) {
+	picture := markdown.Read(t, "ergo.md").Block("text")
+	var drawn, running []string
+	for _, m := range regexp.MustCompile(`(?m)^(.*)── (\S+)`).FindAllStringSubmatch(picture, -1) {
+		if nested := len([]rune(m[1])) > 1; nested {
+			m[2] = "  " + m[2]
+		}
+		drawn = append(drawn, m[2])
+	}
+
+	n := paxoskvtest.Start(t, 1).Node(0)
+	info, err := n.ApplicationInfo(app.Name)
+	require.NoError(t, err)
+	supervisors, err := n.ProcessByPid(info.PID).Children()
+	require.NoError(t, err)
+	for _, pid := range supervisors {
+		supervisor := n.ProcessByPid(pid)
+		running = append(running, supervisor.Name())
+		children, err := supervisor.Children()
+		require.NoError(t, err)
+		for _, pid := range children {
+			running = append(running, "  "+n.ProcessByPid(pid).Name())
+		}
+	}
+	require.Equal(t, running, drawn)
+}
