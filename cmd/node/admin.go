@@ -131,7 +131,7 @@ var adminHelp = map[string]string{
 	"bucket":  `Starts a bucket on one node, until that node stops. Name the node with --at.`,
 	"connect": `Connects the node named with --at to NODE, and keeps the connection up.`,
 	"disconnect": `Closes the connection from the node named with --at to NODE. NODE may reconnect at once, unless it is
-disconnected in the same way.`,
+disconnected in the same way. "./node connect" ends the partition.`,
 }
 
 // sendAdmin sends a request to an adminServer. Without a reply the outcome is unknown, because a paused node executes

@@ -57,9 +57,9 @@ func (s *session) newRemoteCommand(form string, columns ...string) *remoteComman
 func (a *remoteCommand) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
-	f.Func("at", "send the request to the first of `NODE,...` that responds (default the numbered nodes in EPMD on HOST)",
+	f.Func("at", "use the first of `NODE,...` that responds (default the numbered nodes on HOST)",
 		func(s string) error { a.at = append(a.at, typed.List(s)...); return nil })
-	config.Duration(f, &a.timeout, "timeout", cmp.Or(a.timeout, 5*time.Second), "wait up to `TIME` for a quorum and a reply, for example 500ms")
+	config.Duration(f, &a.timeout, "timeout", cmp.Or(a.timeout, 5*time.Second), "wait up to `TIME` for a quorum and a reply")
 	a.print.addFlags(c)
 }
 

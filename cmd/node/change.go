@@ -64,7 +64,7 @@ func deleteCommand(s *session) *cobra.Command {
 		return a.print.printOne(etf.Atom("ok"), termCell{key[0]}, "ok")
 	})
 	c.SuggestFor = []string{"del", "remove", "rm", "erase", "unlock"}
-	addRevFlag(c, &rev, "erase the entry only if it has this `REV`, as printed by get -o table")
+	addRevFlag(c, &rev, "erase only the entry with this `REV`")
 	a.addNoQuorumFlag(c)
 	return c
 }
@@ -112,7 +112,7 @@ func renewCommand(s *session) *cobra.Command {
 	})
 	c.SuggestFor = []string{"expire", "extend", "refresh"}
 	addRevFlag(c, &rev, "any `REV` of the holder's tenure")
-	c.Flags().Func("until", "new deadline `TIME`: +60s, +1d, 2026-12-24T08:00Z, or milliseconds since 1970", func(text string) (err error) {
+	c.Flags().Func("until", "new deadline `TIME`, as for put", func(text string) (err error) {
 		until, err = parseDeadline(text)
 		return err
 	})

@@ -34,6 +34,9 @@ var numberedNode = regexp.MustCompile(`^node[0-9]+@`)
 const doctorHelp = `Diagnoses a cluster without joining it, and prints each problem with advice. It starts from the given nodes
 (NUMBER, NODE or NODE:PORT), or by default from the nodes named nodeNUMBER on HOST, and discovers the others from them.
 
+The findings come first, the most severe at the top, and then a table of the nodes. LINKS counts a node's connections to
+other store nodes, RECORDS the keys that it stores, and CLOCK is its offset from the clock of this machine.
+
 The exit status is 0 if there are no findings, 1 if there are findings, and 2 if the cluster could not be
 examined. With --wait it is also 0 if no finding blocks a rolling restart; differing versions, for example, do not.`
 
@@ -52,9 +55,9 @@ func doctorCommand(s *session) *cobra.Command {
 			return d.run(c.Context(), *s.cfg, names)
 		},
 	}
-	c.Flags().BoolVar(&d.wait, "wait", false, "wait until it is safe to restart the next node, then exit with status 0")
+	c.Flags().BoolVar(&d.wait, "wait", false, "wait until it is safe to restart the next node")
 	c.Flags().BoolVar(&d.json, "json", false, "print the findings and the underlying facts as JSON")
-	config.Duration(c.Flags(), &d.stepTimeout, "patience", defaultStepTimeout, "wait up to `TIME` for each step of probing a node, for example 500ms")
+	config.Duration(c.Flags(), &d.stepTimeout, "patience", defaultStepTimeout, "wait up to `TIME` for each step of probing a node")
 	return c
 }
 

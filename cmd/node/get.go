@@ -71,8 +71,8 @@ func getCommand(s *session) *cobra.Command {
 			return a.print.printOne(result[0], cells...)
 		})
 	c.SuggestFor = []string{"read", "show", "cat"}
-	c.Flags().BoolVar(&stale, "stale", false, "read the node's cached value, which needs no quorum but may be out of date")
-	c.Flags().BoolVar(&asText, "text", false, "print an atom, string or binary as raw text, without quotes or a newline")
+	c.Flags().BoolVar(&stale, "stale", false, "read the node's cache, even without a quorum")
+	c.Flags().BoolVar(&asText, "text", false, "print an atom, string or binary as raw text")
 	c.Flags().Func("default", "print `VALUE` if the key has no value", func(text string) error {
 		v, err := term.Parse(text)
 		options = append(options, etf.Tuple{etf.Atom("default"), v})

@@ -18,10 +18,19 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
 )
 
+const localHelp = `Starts a cluster on this machine, with one process for each node, and opens a shell on it. The shell can also kill,
+pause and restart nodes. The nodes take their whole configuration from this command, and stop when it exits.
+
+To run a second cluster beside another, give it its own EPMD:
+
+  ERL_EPMD_PORT=4370 ./node local
+
+The exit statuses are those of a single node: see "./node --help".`
+
 // localCommand returns the command that starts a cluster on this machine.
 func localCommand(cfg *config.Config) *cobra.Command {
 	c := &cobra.Command{
-		Use: "local", Short: "start a cluster on this machine, with a shell",
+		Use: "local", Short: "start a cluster on this machine, with a shell", Long: localHelp,
 		GroupID: groupNodes, Args: checkArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("size") {

@@ -20,17 +20,24 @@ import (
 
 const lockHelp = `
 Acquires the lock KEY, runs COMMAND, and releases KEY when COMMAND and its whole process group have
-exited. Of all commands that lock the same key, on any machine, one runs at a time, in order of arrival:
+exited. Of all commands that lock the same key, on any machine, one runs at a time, approximately in order of arrival:
 
   ./node lock nightly -- ./job --verbose
   ./node lock nightly --try -- ./job   # unless it is already running
 
-Signals are forwarded to the process group. COMMAND inherits the terminal, the open files and the environment,
-plus PAXOSKV_LOCK_TOKEN, a fencing token that is higher than those of all earlier holders. Pass it to the
-resource that the lock protects, which should reject lower tokens.
+COMMAND runs without a shell. It inherits the terminal, the open files and the environment, plus
+PAXOSKV_LOCK_TOKEN, a fencing token that is higher than those of all earlier holders. Pass it to the resource that the
+lock protects, which should reject lower tokens. A suspended COMMAND keeps the lock. On Linux the lock also covers
+descendants in other process groups, unless they start a new session. On Windows it covers only COMMAND itself,
+which is killed at once if the lock is lost.
 
-If the lock may be lost, as in a partition, or if this program is killed, the process group receives SIGTERM, and
-SIGKILL after --grace. With a longer --grace than the default, COMMAND may overlap with the next holder.`
+SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2 and SIGALRM are forwarded to the process group, or cancel the wait
+for the key. SIGHUP and SIGINT stay ignored if they were, as under nohup; other ignored signals are reset.
+
+COMMAND keeps running while enough members reply to prevent an erasure. If the lock may be lost, as in a partition, or
+if this program is killed, the process group receives SIGTERM, and SIGKILL after --grace. COMMAND may overlap with the
+next holder if --grace is longer or the nodes' silence timeout is shorter than the default, if the machine is paused,
+or if the connections are reset.`
 
 // defaultGrace is the default of --grace. SIGKILL then arrives before the members can erase the key, because leaseTime
 // plus defaultGrace is less than 2/3 of the default silence timeout.
@@ -77,7 +84,7 @@ func lockCommand(s *session) *cobra.Command {
 	}
 	a.addBucketFlag(c)
 	c.Flags().BoolVar(&o.try, "try", false, "exit with status 6 if the key is locked, instead of waiting")
-	c.Flags().Func("wait", "exit with status 6 after waiting for this `TIME`; 0 means --try (default no limit)", o.setWait)
+	c.Flags().Func("wait", "exit with status 6 after this `TIME`; 0 means --try (default no limit)", o.setWait)
 	config.Duration(c.Flags(), &o.grace, "grace", defaultGrace, "`TIME` between SIGTERM and SIGKILL when COMMAND has to stop")
 	c.Flags().Lookup("output").Hidden = true
 	return c

@@ -61,7 +61,7 @@ func putCommand(s *session) *cobra.Command {
 			return err
 		})
 	c.SuggestFor = []string{"set", "write", "insert", "create"}
-	c.Flags().BoolVar(&isNew, "new", false, "succeed only if this put creates the entry; at most one of several concurrent puts does")
+	c.Flags().BoolVar(&isNew, "new", false, "succeed only if this put creates the entry")
 	w.add(s, c)
 	a.addNoQuorumFlag(c)
 	return c
@@ -116,15 +116,15 @@ func (w *writeFlags) add(s *session, c *cobra.Command) {
 			return err
 		}
 	}
-	c.Flags().BoolVar(&w.isText, "text", false, "store VALUE as a binary instead of parsing it as a term")
-	c.Flags().BoolVar(&w.isMutable, "mutable", false, "allow swap and delete on a key that has no other tie")
+	c.Flags().BoolVar(&w.isText, "text", false, "store VALUE as a binary, without parsing it")
+	c.Flags().BoolVar(&w.isMutable, "mutable", false, "allow swap and delete without another tie")
 	c.Flags().Func("node", "tie the key to the node `NAME@HOST`", tie("node", func(name string) (any, error) {
 		name, err := s.cfg.Node(typed.Value(name))
 		return etf.Atom(name), err
 	}))
 	c.Flags().Func("key", "tie the key to another `KEY`", tie("key", term.Parse))
 	c.Flags().Func("pid", "tie the key to the process `PID`, as printed by spawn", tie("pid", parsePID))
-	c.Flags().Func("until", "erase the key at `TIME`: +60s, +1d, 2026-12-24T08:00Z, or milliseconds since 1970", tie("until", parseDeadline))
+	c.Flags().Func("until", "expire at `TIME`: +60s, +1d, 2026-12-24T08:00Z, or milliseconds since 1970", tie("until", parseDeadline))
 }
 
 // isQuotedTerm reports whether v is an atom whose text is another kind of term, such as '[1]'. The user has then

@@ -48,7 +48,7 @@ func renameCommand() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&dir, "data-dir", "", "the node's data directory `DIR`")
-	c.Flags().StringVar(&names.Copy, "copy", "", "mark a copy whose original may run again with a unique `WORD`, such as the date")
+	c.Flags().StringVar(&names.Copy, "copy", "", "unique `WORD` for a copy whose original may run again")
 	return c
 }
 

@@ -21,8 +21,8 @@ func resizeCommand(s *session) *cobra.Command {
 	a.timeout = time.Minute
 	return clusterCommand(a, "resize N", "change the number of members to N", `
 Changes the number of voting members, one member at a time. If too few nodes are connected for all steps, it
-changes nothing and reports what is missing. It prints its progress, and returns when the resize is complete. After an
-error the size does not change any further, except after exit status 5.`,
+changes nothing and reports what is missing. It prints its progress, and returns when the resize is complete. An error
+does not undo completed steps: repeat the command to continue. After exit status 5 the size may still change by one step.`,
 		func(ctx context.Context, args []string) error {
 			size, err := strconv.Atoi(args[0])
 			if err != nil || size < 1 || size > 1<<10 {

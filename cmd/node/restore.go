@@ -26,6 +26,9 @@ cluster need not be the original one. An existing key keeps its value; if that v
 the exit status is 6. Keys that were tied to a process, a node, or an entry that is not restored are skipped. All
 later fencing tokens are higher than those in the backup. The command is safe to repeat.
 
+Nothing is put unless the whole file is valid and within the node's limits; the command needs room for it in TMPDIR. It
+accepts concatenated backups, a byte order mark, CRLF and UTF-16.
+
 With --bucket, a backup of one bucket is restored into BUCKET. From a backup of several, only BUCKET is restored.`
 
 func restoreCommand(s *session) *cobra.Command {

@@ -44,7 +44,8 @@ pipe. The argument names the node:
 The exit status is 0 on success, 1 if the node failed or could not start, 2 for a usage error, and 3 if a command of
 a script failed and --stop-on-error is given.
 
-Each flag can also be set in the environment, for example --data-dir as PAXOSKV_DATA_DIR.`
+Each flag can also be set in the environment, for example --data-dir as PAXOSKV_DATA_DIR. Values may have the quotes
+and spaces that environment files leave. Without a shell and a terminal, a node ignores SIGHUP.`
 
 // nodeCommand returns the command that starts one node.
 func nodeCommand(cfg *config.Config) *cobra.Command {

@@ -37,8 +37,6 @@ var statusesHelp = map[string]string{
 	"connect":    noReplyHelp,
 	"disconnect": noReplyHelp,
 	"keys":       noQuorumHelp,
-	"info":       noQuorumHelp,
-	"watch":      noQuorumHelp,
 	"status":     noQuorumHelp,
 	"backup":     noQuorumHelp + ": the backup is incomplete",
 	"restore": noQuorumHelp + `: repeat the restore

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -10,12 +9,11 @@ import (
 )
 
 func TestHelpListsTheExitStatusesOfEachCommand(t *testing.T) {
-	listed := regexp.MustCompile(`(?m)^  (\d+(?:\+N)?)  `)
 	for name, want := range map[string]string{
 		"put": "1 2 4 5 6 7", "get": "1 2 3 4", "pid": "1 2 3 4", "node": "1 2 3 4", "keys": "1 2 4", "empty": "1 2 4 5", "resize": "1 2 4 5",
 		"swap": "1 2 3 4 5 6", "delete": "1 2 3 4 5 6", "renew": "1 2 3 4 5",
 		"status": "1 2 4", "backup": "1 2 4", "restore": "1 2 4 5 6", "lock": "1 2 4 6 126 127 128+N",
-		"members": "1 2", "cluster": "1 2", "spawn": "1 2 5", "kill": "1 2 5", "bucket": "1 2 5", "connect": "1 2 5", "disconnect": "1 2 5",
+		"info": "1 2", "watch": "1 2", "members": "1 2", "cluster": "1 2", "spawn": "1 2 5", "kill": "1 2 5", "bucket": "1 2 5", "connect": "1 2 5", "disconnect": "1 2 5",
 	} {
 		c, _, err := rootCommand().Find([]string{name})
 		require.NoError(t, err)
@@ -23,7 +21,7 @@ func TestHelpListsTheExitStatusesOfEachCommand(t *testing.T) {
 		c.SetOut(&help)
 		require.NoError(t, c.Help())
 		var got []string
-		for _, match := range listed.FindAllStringSubmatch(help.String(), -1) {
+		for _, match := range listedStatus.FindAllStringSubmatch(help.String(), -1) {
 			got = append(got, match[1])
 		}
 		require.Equal(t, want, strings.Join(got, " "), name)

@@ -24,7 +24,7 @@ interrupted:
   {chosen,Key,Rev,Value,Ties}   Key has this value now
   {erased,Key,Rev}              Key has no value now
   {missed,Key}, missed          changes were missed; the current state follows
-  {behind,Key}, behind          changes may be late or missing until the next current
+  {behind,Key}, behind          changes may be delayed until the next current
   {current,Key}, current        everything chosen so far has been printed
 
 Ties has {mutable,true} for a mutable key, and {since,Rev} if the entry continues the tenure that began with

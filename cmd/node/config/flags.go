@@ -42,10 +42,10 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 	f.Func("bucket", "start these `BUCKET,...` in addition to PaxosKV; use the same list on all nodes", bucketNames(&c.Buckets))
 	f.Func("emptiable-bucket", "start these `BUCKET,...` and allow the empty command on them", bucketNames(&c.Emptiable))
 	f.Func("limits", "set limits as `NAME=SIZE,...`, where NAME is one of "+strings.Join(limitNames, ", ")+"; see docs/limits.md", c.setLimits)
-	f.Func("data-dir", "store data in `DIR`; see docs/storage.md (default in memory)",
+	f.Func("data-dir", "store data in `DIR`; see docs/operations.md (default in memory)",
 		func(s string) error { return errors.Join(path(&c.DataDir)(s), errorIf(c.DataDir == "", "it is empty")) })
 	f.Func("log-level", "log `LEVEL`: debug, info, warn or error (default info; with local, warn)", c.setLevel)
-	f.Func("http", "serve the status page and metrics at `HOST:PORT` (with local, on consecutive ports); see docs/monitoring.md", c.setHTTP)
+	f.Func("http", "serve the status page, metrics and HTTP API at `HOST:PORT` (with local, on consecutive ports); see docs/monitoring.md", c.setHTTP)
 	f.StringVar(&c.Web.Token, "http-token", "", "`SECRET` token for HTTP reads; remote clients need it or a client certificate")
 	f.StringVar(&c.Web.WriteToken, "http-write-token", "", "allow HTTP writes and watches with this `SECRET` as a bearer token; see docs/http.md (default off)")
 	f.BoolVar(&c.Web.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/ on the --http address")
