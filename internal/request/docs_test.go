@@ -1,0 +1,110 @@
+package request
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/markdown"
+)
+
+// These tests check that docs/requests.md is complete. Package tests runs it against a cluster.
+const referencePage = "../../docs/requests.md"
+
+// atomPattern matches an Erlang atom without quotes.
+var atomPattern = regexp.MustCompile(`\b[a-z][a-z_]*\b`)
+
+// documentedRequests returns the names of the requests on the page, and whether each takes options.
+func documentedRequests(t *testing.T) map[string]bool {
+	page, takesOptions := markdown.Read(t, referencePage), make(map[string]bool)
+	for _, server := range []string{"Proposer", "Learner", "Acceptor", "Cluster"} {
+		for _, row := range page.Table(server) {
+			for _, request := range markdown.Code(row["Request"]) {
+				name := atomPattern.FindString(request)
+				takesOptions[name] = takesOptions[name] || strings.HasSuffix(request, "Opts}")
+			}
+		}
+	}
+	return takesOptions
+}
+
+func TestPageHasEveryRequest(t *testing.T) {
+	documented := documentedRequests(t)
+	for _, table := range []map[etf.Atom]int{arities, claimArities, changeArities} {
+		for name := range table {
+			require.True(t, documented[string(name)], "%s has no row for the request %s", referencePage, name)
+		}
+	}
+	for name := range clusterAtoms {
+		require.Contains(t, documented, string(name))
+	}
+}
+
+func TestPageListsTheRequestsOfEachOption(t *testing.T) {
+	var all []string
+	for name, takesOptions := range documentedRequests(t) {
+		if takesOptions {
+			all = append(all, name)
+		}
+	}
+	slices.Sort(all)
+	documented, accepted := make(map[etf.Atom][]string), make(map[etf.Atom][]string)
+	groups := strings.NewReplacer("all", strings.Join(all, " "), "reads", reads, ",", "")
+	for _, row := range markdown.Read(t, referencePage).Table("Options") {
+		for _, form := range markdown.Code(row["Option"]) {
+			name := etf.Atom(atomPattern.FindString(form))
+			requests := append(documented[name], strings.Fields(groups.Replace(row["Requests"]))...)
+			slices.Sort(requests)
+			documented[name] = slices.Compact(requests)
+		}
+	}
+	names := maps.Clone(options)
+	maps.Copy(names, claimOptionTable)
+	for name := range names {
+		for _, request := range all {
+			o, known := (&optionValues{request: request}).lookupOption(name)
+			if known && (o.of == "" || slices.Contains(strings.Fields(o.of), request)) {
+				accepted[name] = append(accepted[name], request)
+			}
+		}
+	}
+	require.Equal(t, accepted, documented)
+}
+
+// A string literal of this package that has the form of an atom is a request, an option, a reason or an event. This
+// also finds those that a switch parses.
+func TestPageMentionsEveryAtom(t *testing.T) {
+	text, err := os.ReadFile(referencePage)
+	require.NoError(t, err)
+	documented := atomPattern.FindAllString(strings.Join(markdown.Code(string(text)), " "), -1)
+	documented = append(documented, "alias") // part of the gen_server protocol itself
+	files, err := filepath.Glob("*.go")
+	require.NoError(t, err)
+	checked := 0
+	for _, name := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
+		require.NoError(t, err)
+		ast.Inspect(file, func(n ast.Node) bool {
+			if literal, ok := n.(*ast.BasicLit); ok && literal.Kind == token.STRING {
+				if atom := atomPattern.FindString(literal.Value); literal.Value == `"`+atom+`"` && atom != "" {
+					if checked++; !slices.Contains(documented, atom) {
+						t.Errorf("%s lacks the atom %s of %s", referencePage, atom, name)
+					}
+				}
+			}
+			_, isImport := n.(*ast.ImportSpec)
+			return !isImport
+		})
+	}
+	require.Positive(t, checked)
+}
