@@ -54,6 +54,7 @@ const requestHelpers = `
 // requestFixture binds the variables of the page's requests. Key and Name are unused.
 const requestFixture = `
 	Key = {key, erlang:unique_integer()}, Name = Key, Prefix = {key}, Value = value, Term = term, Bucket = jobs,
+	ResultKey = {result, Key}, Known = none,
 	Pid = self(), Node = node(), Registration = Idle(), Pids = [Registration],
 	Ms = 20000, UntilMs = os:system_time(millisecond) + 3600000, Size = 3, Token = 1, After = 0, Count = 10, Cursor = <<>>,
 	Parent = {parent, Key}, {ok, _, ParentRev} = Call('Proposer', {put, Parent, Value, [rev]}),
@@ -151,6 +152,7 @@ var errorCauses = map[string]string{
 	"changed": `{ok, _, Second} = Call('Proposer', {swap, Key, Rev, 2, []}), {ok, _, _} = Call('Proposer', {swap, Key, Second, 3, []}),
 		Call('Proposer', {release, Key, Second, []})`,
 	"{locked, Value}": `Call('Proposer', {try_lock, Key, [{pid, Registration}]})`,
+	"{found, Value}":  `Call('Proposer', {lock, ResultKey, [{unless, Key}]})`,
 	"{taken, Other}":  `{ok, _} = Call('Proposer', {register, Name, Registration, []}), Call('Proposer', {register, Name, Pid, []})`,
 	"canceled": `Waiting = gen_server:send_request(Server('Proposer'), {lock, Key, [{pid, Registration}]}),
 		ok = Call('Proposer', {unlock, Key, any, [{pid, Registration}]}), {reply, Result} = gen_server:receive_response(Waiting, 30000), Result`,
