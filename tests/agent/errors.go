@@ -21,6 +21,7 @@ var sentinels = map[string]error{
 	"ErrBusy":           paxoskv.ErrBusy,
 	"ErrRefused":        paxoskv.ErrRefused,
 	"ErrTooLarge":       paxoskv.ErrTooLarge,
+	"ErrChanged":        paxoskv.ErrChanged,
 	"ErrErased":         paxoskv.ErrErased,
 	"ErrAlreadyStarted": status.ErrAlreadyStarted,
 	"DeadlineExceeded":  context.DeadlineExceeded,

@@ -68,6 +68,9 @@ func (o Options) putOptions() (opts []paxoskv.PutOption) {
 	if !o.Until.IsZero() {
 		opts = append(opts, paxoskv.Until(o.Until))
 	}
+	if o.Mutable {
+		opts = append(opts, paxoskv.Mutable())
+	}
 	if o.FailFast {
 		opts = append(opts, paxoskv.FailFast())
 	}

@@ -42,15 +42,16 @@ type Options struct {
 	Nodes    []string
 	Keys     []any // atoms, strings and numbers
 	Until    time.Time
+	Mutable  bool
 	Stale    bool
 	FailFast bool
 	Timeout  time.Duration // of the context
 }
 
-// Request is a call of Put, Get or Release.
+// Request is a call on a key.
 type Request struct {
 	Key, Value term.Raw
-	Rev        paxoskv.Rev // of the entry that Release erases
+	Rev        paxoskv.Rev // of the entry to release or change
 	Options
 }
 

@@ -58,8 +58,8 @@ type Result struct {
 // Options are the options of an API call. A zero Timeout selects DefaultTimeout.
 type Options = agent.Options
 
-func (n *Node) call(method string, key, value any, opts []Options) (Result, error) {
-	r := agent.Request{Key: n.encode(key), Value: n.encode(value)}
+func (n *Node) call(method string, key, value any, rev paxoskv.Rev, opts []Options) (Result, error) {
+	r := agent.Request{Key: n.encode(key), Value: n.encode(value), Rev: rev}
 	if len(opts) > 0 {
 		r.Options = opts[0]
 	}
@@ -69,11 +69,13 @@ func (n *Node) call(method string, key, value any, opts []Options) (Result, erro
 		return Result{}, fmt.Errorf("%s: %w", n.Name, err)
 	}
 	res := Result{reply.Entry, time.Duration(reply.Ended - reply.Began)}
+	var err error
+	if len(reply.Raw) > 0 { // ErrChanged comes with an entry, and a delete has none
+		res.Value, err = term.Decode(reply.Raw)
+	}
 	if reply.Err != nil {
 		return res, reply.Err
 	}
-	var err error
-	res.Value, err = term.Decode(reply.Raw)
 	return res, err
 }
 
@@ -85,12 +87,39 @@ func (n *Node) encode(v any) term.Raw {
 
 // Put calls paxoskv.Put on the node.
 func (n *Node) Put(key, value any, opts ...Options) (Result, error) {
-	return n.call("Put", key, value, opts)
+	return n.call("Put", key, value, paxoskv.Rev{}, opts)
 }
 
 // Get calls paxoskv.Get on the node.
 func (n *Node) Get(key any, opts ...Options) (Result, error) {
-	return n.call("Get", key, nil, opts)
+	return n.call("Get", key, nil, paxoskv.Rev{}, opts)
+}
+
+// Swap calls Store.Swap on the node.
+func (n *Node) Swap(key any, rev paxoskv.Rev, value any, opts ...Options) (Result, error) {
+	return n.call("Swap", key, value, rev, opts)
+}
+
+// Delete calls Store.Delete on the node.
+func (n *Node) Delete(key any, rev paxoskv.Rev, opts ...Options) error {
+	_, err := n.call("Delete", key, nil, rev, opts)
+	return err
+}
+
+// Append calls Store.Update on the node, to append a suffix to the string that the key has.
+func (n *Node) Append(key any, suffix string, opts ...Options) (Result, error) {
+	return n.call("Append", key, suffix, paxoskv.Rev{}, opts)
+}
+
+// Renew calls Store.Renew on the node, with the deadline of the options.
+func (n *Node) Renew(key any, rev paxoskv.Rev, o Options) (Result, error) {
+	return n.call("Renew", key, nil, rev, []Options{o})
+}
+
+// Release calls Store.Release on the node, if the key's entry has that rev.
+func (n *Node) Release(key any, rev paxoskv.Rev, opts ...Options) error {
+	_, err := n.call("Release", key, nil, rev, opts)
+	return err
 }
 
 // Loss is the cause with which the context of While was canceled, and the time as reported by agent.Now.
