@@ -31,23 +31,14 @@ import (
 func (w *world) load() {
 	var e *beam.Node
 	w.addRetryingClient(commandClient, w.newCommand())
+	changers := []registerClient{{commandClient, w.newCommand(), 200 * time.Millisecond}}
 	if parts.Required(parts.Erlang) {
 		e = w.startErlang("client")
-		w.addRetryingClient(libraryClient, w.newLibrary())
+		dir := beam.All()[0].BuildClient(w.t, "../../clients/erlang/paxos_kv")
+		w.addRetryingClient(libraryClient, w.newLibrary("library", dir))
+		changers = append(changers, registerClient{libraryClient, w.newLibrary("registers", dir), 30 * time.Millisecond})
 	}
-	w.t.Cleanup(w.unload)
-	w.clients.Go(func() { w.measure(10*time.Millisecond, func() {}) })
-	if w.o.disk {
-		file, err := os.Create(filepath.Join(w.t.TempDir(), "sync"))
-		require.NoError(w.t, err)
-		w.clients.Go(func() {
-			defer file.Close()
-			w.measure(200*time.Millisecond, func() {
-				_, err := file.WriteAt(make([]byte, 4096), 0)
-				require.NoError(w.t, errors.Join(err, file.Sync()))
-			})
-		})
-	}
+	w.measureDelays()
 	for i := range uint64(3) { // a request to a stopped node takes until that goes on
 		w.every(20+i, 300*time.Millisecond, w.turnOver)
 	}
@@ -61,6 +52,25 @@ func (w *world) load() {
 		w.every(40+uint64(i), 100*time.Millisecond, c.runNextScenario)
 	}
 	w.takeTurns()
+	w.changeRegisters(changers)
+	w.contendForLeases()
+}
+
+// measureDelays starts to measure how long the run itself is held up. That and all clients end with the test.
+func (w *world) measureDelays() {
+	w.t.Cleanup(w.unload)
+	w.clients.Go(func() { w.measure(10*time.Millisecond, func() {}) })
+	if w.o.disk {
+		file, err := os.Create(filepath.Join(w.t.TempDir(), "sync"))
+		require.NoError(w.t, err)
+		w.clients.Go(func() {
+			defer file.Close()
+			w.measure(200*time.Millisecond, func() {
+				_, err := file.WriteAt(make([]byte, 4096), 0)
+				require.NoError(w.t, errors.Join(err, file.Sync()))
+			})
+		})
+	}
 }
 
 // startErlang starts an Erlang node on the clients' machine, with further flags of erl.
@@ -195,6 +205,8 @@ func goAnswer(n *cluster.Node, got cluster.Result, err error) answer {
 	switch {
 	case err == nil:
 		a.outcome, a.got, a.rev = found, fmt.Sprint(got.Value), internalRev(got.Rev)
+	case errors.Is(err, paxoskv.ErrChanged):
+		a.outcome, a.got, a.rev = changed, fmt.Sprint(got.Value), internalRev(got.Rev)
 	case errors.Is(err, paxoskv.ErrNotFound):
 		a.outcome = absent
 	case errors.Is(err, spawn.ErrNoReply) && n.Running():
@@ -207,6 +219,10 @@ func goAnswer(n *cluster.Node, got cluster.Result, err error) answer {
 
 func internalRev(r paxoskv.Rev) paxos.Rev {
 	return paxos.Rev{Counter: r.Token, Proposer: paxos.NodeID{Name: r.Node, Incarnation: r.Incarnation}}
+}
+
+func publicRev(r paxos.Rev) paxoskv.Rev {
+	return paxoskv.Rev{Token: r.Counter, Node: r.Proposer.Name, Incarnation: r.Proposer.Incarnation}
 }
 
 // callErlang calls a gen_server of the store. What it puts is tied to a process of its own node, which
@@ -246,10 +262,15 @@ func (w *world) callErlang(r *rand.Rand, e *beam.Node) {
 func (w *world) erlangAnswer(text string) answer {
 	a := answer{end: now(), err: errors.New(text)}
 	v, _ := term.Parse(text)
-	if t, ok := v.(etf.Tuple); ok && len(t) == 3 && t[0] == etf.Atom("ok") {
+	t, _ := v.(etf.Tuple)
+	if strings.HasPrefix(text, "{error,{changed,") {
+		t, a.outcome = t[1].(etf.Tuple), changed
+	} else if len(t) == 3 && t[0] == etf.Atom("ok") {
+		a.outcome, a.err = found, nil
+	}
+	if a.outcome != unknown {
 		rev := t[2].(etf.Tuple)
-		a.err = nil
-		a.outcome, a.got, a.rev.Proposer.Name = found, fmt.Sprint(t[1]), string(rev[1].([]byte))
+		a.got, a.rev.Proposer.Name = fmt.Sprint(t[1]), string(rev[1].([]byte))
 		_, err := fmt.Sscan(fmt.Sprint(rev[0], rev[2]), &a.rev.Counter, &a.rev.Proposer.Incarnation)
 		require.NoError(w.t, err, text)
 	} else if text == "ok" {

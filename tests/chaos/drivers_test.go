@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,14 +18,12 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/cmd/node/config"
-	"github.com/paxoskv/paxoskv/term"
-	"github.com/paxoskv/paxoskv/tests/agent"
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
 	"github.com/paxoskv/paxoskv/tests/parts"
 )
 
-// driver makes a put, release or empty through one interface of the product.
+// driver makes a call through one interface of the product.
 type driver interface {
 	do(r *rand.Rand, o *operation) answer
 	// supports reports whether the interface itself has a kind of call, or a kind of tie.
@@ -40,13 +39,13 @@ type library struct {
 	node *beam.Node
 }
 
-func (w *world) newLibrary() library {
+// newLibrary starts an Erlang node with the library that was built in dir.
+func (w *world) newLibrary(name, dir string) library {
 	var names []string
 	for _, h := range w.hosts {
 		names = append(names, "'"+h.node.Name+"'")
 	}
-	dir := beam.All()[0].BuildClient(w.t, "../../clients/erlang/paxos_kv")
-	e := w.startErlang("library", "-pa", dir+"/ebin", "-paxos_kv", "nodes", "["+strings.Join(names, ",")+"]")
+	e := w.startErlang(name, "-pa", dir+"/ebin", "-paxos_kv", "nodes", "["+strings.Join(names, ",")+"]")
 	require.Equal(w.t, "{ok,[paxos_kv]}", e.Eval("application:ensure_all_started(paxos_kv)"))
 	return library{w, e}
 }
@@ -55,13 +54,18 @@ func (library) supports(*operation) bool { return true }
 
 func (l library) do(_ *rand.Rand, o *operation) answer {
 	options := fmt.Sprintf("{timeout, %d}", o.timeout.Milliseconds())
+	rev := fmt.Sprintf("{%d, <<%q>>, %d}", o.target.Counter, o.target.Proposer.Name, o.target.Proposer.Incarnation)
 	switch o.kind {
 	case emptyOp:
-		return l.w.erlangAnswer(l.node.Eval("paxos_kv:empty(%s, [%s])", o.bucket, options))
-	case releaseOp:
-		rev := o.target
-		return l.w.erlangAnswer(l.node.Eval("paxos_kv:release(%s, {%d, <<%q>>, %d}, [%s])",
-			o.key, rev.Counter, rev.Proposer.Name, rev.Proposer.Incarnation, options))
+		return l.eval("paxos_kv:empty(%s, [%s])", o.bucket, options)
+	case getOp:
+		return l.eval("paxos_kv:get(%s, [rev, %s])", o.key, options)
+	case releaseOp, deleteOp:
+		return l.eval("paxos_kv:%s(%s, %s, [%s])", o.kind, o.key, rev, options)
+	case swapOp:
+		return l.eval("paxos_kv:swap(%s, %s, %s, [%s])", o.key, rev, o.term(), options)
+	case updateOp:
+		return l.eval("paxos_kv:update(%s, fun({ok, V}) -> V ++ %[2]q; (_) -> %[2]q end, [%s])", o.key, o.value, options)
 	}
 	if o.bucket != "" {
 		options += fmt.Sprintf(", {bucket, %s}", o.bucket)
@@ -71,8 +75,23 @@ func (l library) do(_ *rand.Rand, o *operation) answer {
 		options += ", {pid, self()}" // the evaluator, which runs until the end
 	case toDeadline:
 		options += fmt.Sprintf(", {until, %d}", time.Now().Add(farDeadline).UnixMilli())
+	case mutable:
+		options += ", mutable"
 	}
-	return l.w.erlangAnswer(l.node.Eval("paxos_kv:put(%s, %s, [rev, %s])", o.key, o.value, options))
+	return l.eval("paxos_kv:put(%s, %s, [rev, %s])", o.key, o.term(), options)
+}
+
+func (l library) eval(format string, args ...any) answer {
+	return l.w.erlangAnswer(l.node.Eval(format, args...))
+}
+
+// term returns the value of a put or a swap as an Erlang term. That of a register is a string, because an atom has at most
+// 255 characters.
+func (o *operation) term() string {
+	if o.kind == swapOp || o.tie == mutable {
+		return strconv.Quote(o.over + o.value)
+	}
+	return o.value
 }
 
 // command drives the node command: each call is a process on the clients' machine.
@@ -83,32 +102,50 @@ type command struct {
 
 func (w *world) newCommand() command { return command{w, cluster.Program(w.t)} }
 
-// The command has no release, and its process does not outlive a put.
-func (command) supports(o *operation) bool { return o.kind != releaseOp && o.tie != toProcess }
+// The command has no release and no update, and its process does not outlive a put.
+func (command) supports(o *operation) bool {
+	return o.kind != releaseOp && o.kind != updateOp && o.tie != toProcess
+}
 
 // Exit statuses of the command.
 const (
 	statusFailed   = 1
+	statusNotFound = 3
 	statusNoQuorum = 4
 	statusUnknown  = 5
-	statusTaken    = 6
+	statusTaken    = 6 // also of a swap or a delete that found another entry
 )
+
+// commandLine returns the arguments of the command for a call, without those that select a node.
+func commandLine(o *operation) []string {
+	if o.kind == emptyOp {
+		return []string{"empty", o.bucket}
+	}
+	args := []string{string(o.kind), o.key}
+	if o.value != "" {
+		args = append(args, o.term())
+	}
+	if !o.target.IsZero() {
+		args = append(args, "--rev", publicRev(o.target).String())
+	}
+	if o.bucket != "" {
+		args = append(args, "--bucket", o.bucket)
+	}
+	switch o.tie {
+	case toDeadline:
+		args = append(args, "--until", fmt.Sprint(time.Now().Add(farDeadline).UnixMilli()))
+	case mutable:
+		args = append(args, "--mutable")
+	}
+	return append(args, "--output", "json")
+}
 
 func (c command) do(r *rand.Rand, o *operation) answer {
 	w, m := c.w, c.w.Machine(c.w.nodes)
 	if o.kind == releaseOp {
 		return w.releaseInGo(r, o)
 	}
-	args := []string{"empty", o.bucket}
-	if o.kind == putOp {
-		args = []string{"put", o.key, o.value, "--output", "json"}
-		if o.bucket != "" {
-			args = append(args, "--bucket", o.bucket)
-		}
-		if o.tie == toDeadline {
-			args = append(args, "--until", fmt.Sprint(time.Now().Add(farDeadline).UnixMilli()))
-		}
-	}
+	args := commandLine(o)
 	for _, h := range w.availableFirst(r) {
 		args = append(args, "--at", w.cluster.Name(h.index+1))
 	}
@@ -118,15 +155,20 @@ func (c command) do(r *rand.Rand, o *operation) answer {
 	assert.NoError(w.t, err)
 	a := answer{end: now(), err: fmt.Errorf("exit status %d: %s", status, strings.Join(strings.Fields(errs), " "))}
 	switch {
-	case status == 0 && o.kind == emptyOp:
+	case status == 0 && (o.kind == emptyOp || o.kind == deleteOp):
 		a.outcome, a.err = absent, nil
+	case status == statusNotFound && o.kind != putOp && o.kind != emptyOp:
+		a.outcome = absent
 	case status == 0 || status == statusTaken:
 		var entry struct {
 			Value string
 			Rev   paxoskv.Rev
 		}
 		assert.NoError(w.t, json.Unmarshal([]byte(out), &entry), "%v: %s", args, out)
-		a.outcome, a.got, a.rev, a.err = found, entry.Value, internalRev(entry.Rev), nil
+		a.outcome, a.got, a.rev, a.err = found, strings.Trim(entry.Value, `"`), internalRev(entry.Rev), nil
+		if status == statusTaken && o.kind != putOp {
+			a.outcome = changed
+		}
 	case status == statusFailed || status == statusNoQuorum:
 		a.outcome = refused
 	default:
@@ -159,15 +201,15 @@ func (w *world) releaseInGo(r *rand.Rand, o *operation) answer {
 	if n == nil {
 		return answer{end: now(), outcome: refused, err: errNoNode}
 	}
-	key, err := term.Encode(etf.Atom(o.key))
-	assert.NoError(w.t, err)
-	rev := paxoskv.Rev{Token: o.target.Counter, Node: o.target.Proposer.Name, Incarnation: o.target.Proposer.Incarnation}
-	var reply agent.Reply
-	err = n.Agent.Call("Release", agent.Request{Key: key, Rev: rev, Options: agent.Options{Timeout: o.timeout}}, &reply, time.Minute)
-	if err == nil && reply.Err == nil {
+	return erasureAnswer(n, n.Release(etf.Atom(o.key), publicRev(o.target), cluster.Options{Timeout: o.timeout}))
+}
+
+// erasureAnswer is goAnswer for a release or a delete.
+func erasureAnswer(n *cluster.Node, err error) answer {
+	if err == nil {
 		return answer{end: now(), outcome: absent}
-	} else if err == nil {
-		err = reply.Err
+	} else if errors.Is(err, paxoskv.ErrChanged) { // Delete does not return the entry
+		return answer{end: now(), outcome: refused, err: err}
 	}
 	return goAnswer(n, cluster.Result{}, err)
 }
@@ -179,5 +221,33 @@ func (w *world) getInGo(r *rand.Rand, o *operation) answer {
 		return answer{end: now(), outcome: refused, err: errNoNode}
 	}
 	got, err := n.Get(etf.Atom(o.key), cluster.Options{Bucket: o.bucket, Timeout: o.timeout})
+	return goAnswer(n, got, err)
+}
+
+// goAPI drives the Go API of a random node, for calls on registers.
+type goAPI struct{ w *world }
+
+func (goAPI) supports(o *operation) bool { return o.kind != releaseOp && o.kind != emptyOp }
+
+func (g goAPI) do(r *rand.Rand, o *operation) answer {
+	n, _ := g.w.anyNode(r)
+	if n == nil {
+		return answer{end: now(), outcome: refused, err: errNoNode}
+	}
+	key, options := etf.Atom(o.key), cluster.Options{Timeout: o.timeout, Mutable: o.tie == mutable}
+	var got cluster.Result
+	var err error
+	switch o.kind {
+	case putOp:
+		got, err = n.Put(key, o.value, options)
+	case swapOp:
+		got, err = n.Swap(key, publicRev(o.target), o.over+o.value, options)
+	case updateOp:
+		got, err = n.Append(key, o.value, options)
+	case deleteOp:
+		return erasureAnswer(n, n.Delete(key, publicRev(o.target), options))
+	default:
+		got, err = n.Get(key, options)
+	}
 	return goAnswer(n, got, err)
 }

@@ -19,6 +19,9 @@ const (
 	putOp     operationKind = "put"
 	releaseOp operationKind = "release"
 	emptyOp   operationKind = "empty"
+	swapOp    operationKind = "swap"
+	updateOp  operationKind = "update"
+	deleteOp  operationKind = "delete"
 )
 
 // tieKind is what a put ties its key to.
@@ -28,18 +31,21 @@ const (
 	untied     tieKind = ""
 	toProcess  tieKind = "tied to a process"
 	toDeadline tieKind = "tied to a deadline"
+	mutable    tieKind = "mutable"
 )
 
 // keyID is a key in a bucket; "" is the default bucket.
 type keyID struct{ bucket, key string }
 
-// operation is a call of a retrying client, with all its attempts.
+// operation is a call of a client, with all its attempts.
 type operation struct {
 	kind    operationKind
 	keyID             // an empty has only the bucket
-	value   string    // of a put; no two puts have the same value
+	client  string    // of a call on a register
+	value   string    // of a put, or what a swap or an update appends; no two calls have the same value
 	tie     tieKind   // of a put
-	target  paxos.Rev // of a release
+	target  paxos.Rev // of a release, a swap or a delete
+	over    string    // of a swap or a delete: the value of target
 	begin   int64
 	timeout time.Duration
 	paused  string // the node that was paused with the first attempt, if any
@@ -50,15 +56,17 @@ func (o *operation) succeeded() bool { return o.outcome == found || o.outcome ==
 
 // String shows the operation on one line.
 func (o *operation) String() string {
-	words := []string{string(o.kind), o.bucket, o.key, o.value, string(o.tie)}
-	if o.kind == releaseOp {
+	words := []string{o.client, string(o.kind), o.bucket, o.key, o.over + o.value, string(o.tie)}
+	if !o.target.IsZero() {
 		words = append(words, o.target.String())
 	}
 	if o.paused != "" {
 		words = append(words, "with", o.paused, "paused")
 	}
 	result := "ok"
-	if o.err != nil {
+	if o.outcome == changed {
+		result = "changed: " + o.got + " rev " + o.rev.String()
+	} else if o.err != nil {
 		result = o.err.Error()
 	} else if o.outcome == found {
 		result = o.got + " rev " + o.rev.String()

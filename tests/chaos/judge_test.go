@@ -72,8 +72,9 @@ type outcome int
 const (
 	unknown outcome = iota // the call may have taken effect, or may still do so
 	found
-	absent  // also the success of a release or an empty
+	absent  // also the success of a release, an empty or a delete, which has no err
 	refused // nothing was done, and nothing will be
+	changed // like refused, because a swap or a delete found another entry
 )
 
 // String shows it on one line.
@@ -228,13 +229,18 @@ func (r *record) excerpt(calls []*call) string {
 
 // late is how much too late a call ended. Time in which its node was stopped does not count.
 func (r *record) late(c *call) time.Duration {
-	late := c.end - c.begin - c.timeout
+	return r.runningTime(c.at, c.begin, c.end) - time.Duration(c.timeout)
+}
+
+// runningTime returns for how long the node of a machine was not paused between from and to.
+func (r *record) runningTime(machine int, from, to int64) time.Duration {
+	running := to - from
 	for _, d := range r.disturbances {
-		if d.why == "pause" && d.a == c.at {
-			late -= max(0, min(d.to, c.end)-max(d.from, c.begin))
+		if d.why == "pause" && d.a == machine {
+			running -= max(0, min(d.to, to)-max(d.from, from))
 		}
 	}
-	return time.Duration(late)
+	return time.Duration(running)
 }
 
 // apart is the first time at from or later at which a fault may have parted two machines; never if that was

@@ -4,10 +4,17 @@
 // seeded schedule of faults. Meanwhile clients in Go and Erlang put and get the same keys. Afterwards all
 // answers are checked against the record of the faults (judge_test.go). The Erlang client library and the
 // node command, which retry on other nodes, have keys and a checker of their own (retrying_test.go).
+// Both also share compare-and-swap registers with clients in Go (registers_test.go), and further clients hold
+// leases that they renew (leases_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
-// What only the core decides, the simulator tests. Here are real processes, disks, clocks and connections.
+// Every node must serve within 5 s after the last heal. The retrying clients run under the schedule, and then against a
+// node that is paused or whose replies are dropped: a call with a definite result must take effect before it returns,
+// or never. If the machine stalls the run itself for more than 0.5 s, all time limits grow by 30 times that stall.
+//
+// This suite adds real processes, disks, clocks and connections. It leaves to the simulator a majority that restarts
+// without its state, the events of watches, and how many members must suspect a node.
 //
 // A seed determines the schedule: which fault, where, when and for how long. What the nodes do then depends
 // on the machine, so the same seed makes the same finding likely, not certain.
@@ -35,7 +42,7 @@ type options struct {
 	time         time.Duration // how long faults begin
 	every        time.Duration // the mean pause between two
 	size, spares int
-	disk         bool
+	disk, resize bool
 	faults       string // their kinds, each as often as it is likely
 	plant        string // the name of a planted fault
 }
@@ -49,6 +56,7 @@ func init() {
 	flag.IntVar(&flags.size, "size", 3, "the cluster size")
 	flag.IntVar(&flags.spares, "spares", 0, "further nodes")
 	flag.BoolVar(&flags.disk, "disk", false, "nodes with disks, and faults of these")
+	flag.BoolVar(&flags.resize, "resize", false, "also grow the cluster by one member and shrink it again; needs a spare")
 	flag.StringVar(&flags.faults, "faults", "", "the kinds of faults, such as 'kill kill clock' (all of them)")
 	flag.StringVar(&flags.plant, "plant", "", "plant a fault in the nodes, by its name")
 }
@@ -58,6 +66,7 @@ const (
 	network = " pause pause cut cut oneway oneway isolate slow slow lossy clock clock"
 	memory  = "kill kill kill kill" + network
 	disks   = "kill kill crash crash wipe outage outage" + network
+	resizes = " resize resize resize resize"
 )
 
 func TestClusterIsCorrectUnderFaults(t *testing.T) { run(t, flags) }
@@ -116,6 +125,8 @@ func run(t *testing.T, o options) {
 	for _, c := range w.retrying {
 		found = append(found, c.finish()...)
 	}
+	found = append(found, w.finishRegisters()...)
+	found = append(found, w.finishLeases()...)
 	t.Logf("seed %d: %d calls, %d values of which %d might be erased; faults: %v; the run itself was held up for %v",
 		o.seed, len(w.calls), values, erasable, w.count, w.held)
 	for _, f := range found[:min(len(found), 10)] {

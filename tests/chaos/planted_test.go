@@ -50,6 +50,24 @@ var planted = map[string]struct {
 	"a put that ignores its ballot window": {
 		[]overlay.Edit{{File: "internal/bucket/put.go", Old: ", Window: q.Window, Earlier: q.Earlier}", New: "}"}},
 		[]string{"-faults=pause"}, lateAttempt},
+	"a retried swap that ignores its earlier attempts": {
+		[]overlay.Edit{{File: "internal/bucket/swap.go", Old: ", Earlier: q.Earlier}", New: "}"}},
+		[]string{"-faults=oneway"}, deniedWrite},
+	"an update that is repeated after an indeterminate swap": {
+		[]overlay.Edit{{File: "internal/bucket/update.go", Old: "		a, err := b.replace(ctx, cur, next)\n", New: `		attempt, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		a, err := b.replace(attempt, cur, next)
+		if cancel(); errors.Is(err, status.ErrIndeterminate) && ctx.Err() == nil {
+			cur, current = nil, false
+			continue
+		}
+`}},
+		[]string{"-faults=slow"}, repeatedWrite + "|" + deniedWrite},
+	"a renewal that is only acknowledged": {
+		[]overlay.Edit{{File: "internal/bucket/update.go", Old: "if deadline.Deadline <= paxos.Deadline(cur.Ties) {", New: "if true {"}},
+		[]string{"-faults=slow"}, earlyErasure},
+	"a partitioned holder that outlasts its deadline": {
+		[]overlay.Edit{{File: "internal/paxos/watch/confirm.go", Old: "		if passed < cfg.Quorum() {", New: "		if passed < cfg.Quorum() || len(up) < cfg.Quorum() {"}},
+		[]string{"-test.run=^TestRenewedHoldersAreNotifiedInPartition$"}, lateNotice},
 	"a lock that two hold": {
 		[]overlay.Edit{{File: "internal/bucket/claim.go", Old: "own = a.Created || ", New: "own = true || "}},
 		[]string{"-faults=slow"}, "two held a lock at once|no higher token"},

@@ -209,23 +209,33 @@ func (c *retryingClient) runWithPause(s scenario) bool {
 // pauseReceiver runs call, and pauses the first node to which the clients' machine sends a request of
 // that kind, before the request arrives. It returns the host of the paused node; nil if there is none.
 func (w *world) pauseReceiver(kind operationKind, call func()) *host {
+	var err error
+	receiver := w.intercept(kind, call, func(h *host) {
+		w.set(h, h.node, true)
+		err = stop(h.node.Cmd.Process.Pid)
+	})
+	require.NoError(w.t, err)
+	return receiver
+}
+
+// intercept runs call, and calls before with the first node to which the clients' machine sends a request of that
+// kind, before the request arrives. It returns the host of that node; nil if there is none.
+func (w *world) intercept(kind operationKind, call func(), before func(*host)) *host {
 	atom := append([]byte{byte(len(kind))}, kind...) // as the external term format encodes it
 	var taken atomic.Bool
-	var receiver *host
-	stopped := make(chan error, 1)
+	receiver := make(chan *host, 1)
 	w.SetTap(func(from, to int, packet []byte) {
 		if from == w.nodes && bytes.Contains(packet, atom) && !taken.Swap(true) {
-			receiver = w.hosts[to]
-			w.set(receiver, receiver.node, true)
-			stopped <- stop(receiver.node.Cmd.Process.Pid)
+			before(w.hosts[to])
+			receiver <- w.hosts[to]
 		}
 	})
 	call()
 	w.SetTap(nil)
 	if taken.Swap(true) {
-		require.NoError(w.t, <-stopped)
+		return <-receiver
 	}
-	return receiver
+	return nil
 }
 
 // stop sends SIGSTOP to a child process, and waits until all its threads have stopped.

@@ -40,11 +40,14 @@ type world struct {
 	keys    keys
 	values  atomic.Int64 // how many were put
 	// retrying are the clients that retry a call on another node.
-	retrying []*retryingClient
+	retrying  []*retryingClient
+	registers registers
 
 	mu    sync.Mutex
 	hosts []*host
 	procs []*process
+	// tenures are those of the clients that hold leases.
+	tenures []*tenure
 	// held is the longest delay with which the run itself woke up, or wrote to a disk. The machine's load
 	// may have delayed any node as much.
 	held time.Duration
@@ -65,6 +68,10 @@ type host struct {
 func newWorld(t *testing.T, o *options) *world {
 	if o.faults == "" {
 		o.faults = map[bool]string{false: memory, true: disks}[o.disk]
+	}
+	if o.resize {
+		require.Positive(t, o.spares, "-resize needs a spare for the additional seat")
+		o.faults += resizes
 	}
 	nodes := o.size + o.spares
 	machines := nodes + 1 // the last one runs the Erlang nodes and the commands
@@ -100,8 +107,12 @@ func (w *world) startNode(h *host) *cluster.Node {
 }
 
 func (w *world) waitSeats() {
+	size := w.o.size
+	if w.o.resize {
+		size = w.awaitSize()
+	}
 	for _, h := range w.hosts {
-		h.node.WaitSeats(len(w.hosts), w.o.size)
+		h.node.WaitSeats(len(w.hosts), size)
 	}
 }
 
@@ -184,6 +195,8 @@ func (w *world) begin(f fault) (over func()) {
 			w.set(h, h.node, false)
 			end()
 		}
+	case "resize":
+		return w.resize(h)
 	case "clock":
 		w.setClock(h, time.Duration((2*f.amount-1)*float64(time.Minute)))
 		return func() { w.setClock(h, 0) }
@@ -281,6 +294,9 @@ func (w *world) complete() bool {
 		if d.to == 0 && d.why != "slow" && d.why != "lossy" {
 			return false
 		}
+	}
+	if w.o.resize && w.settledSize() == 0 {
+		return false
 	}
 	return !slices.ContainsFunc(w.hosts, func(h *host) bool { return !votes(h.node) || len(h.node.Cluster().Nodes) < len(w.hosts) })
 }
