@@ -105,13 +105,12 @@ func (r *record) noticeDue(t *tenure, ended int64) int64 {
 		return never
 	}
 	due := int64(never)
-	// A node extrapolates a member's clock from its last sample, however old. So the estimate may be behind for any time
-	// after that clock was set back, or after its own clock jumped during a sample.
-	misleads := func(c clock) bool {
-		return c.from < t.notified && (c.offset < 0 || c.offset > 0 && c.machine == t.machine)
-	}
-	if !slices.ContainsFunc(r.clocks, misleads) {
-		due = r.passes(&call{until: t.requested})
+	// A node extrapolates a member's clock from its last sample, however old. So the estimate may be wrong for any time
+	// after a jump of that clock, or of its own.
+	if !slices.ContainsFunc(r.clocks, func(c clock) bool { return c.offset != 0 && c.from < t.notified }) {
+		if due = r.passes(&call{until: t.requested}); !t.tied {
+			due = min(due, ended) // the stored deadline had passed by then, whichever renewals took effect
+		}
 	}
 	// Before the deadline, only lost connections can have erased the key. The holder is notified first unless a restart
 	// has closed them.
@@ -129,6 +128,7 @@ func TestLeaseCheckerDetectsViolations(t *testing.T) {
 	during := func(why string, machine int, from, to int64) *disturbance {
 		return &disturbance{a: machine, b: all, from: from * s, to: to * s, why: why}
 	}
+	tie, requestLater := func(t *tenure) { t.tied = true }, func(t *tenure) { t.requested = 39_000 }
 	isolated := during("isolate", 0, 21, 40)
 	// The holder on machine 0 acquires the lease at second 10, and at second 20 renews it until second 30.
 	for _, c := range []struct {
@@ -151,7 +151,8 @@ func TestLeaseCheckerDetectsViolations(t *testing.T) {
 		{name: "a notice after the heal", finds: lateNotice, notified: 40, successor: 31, faults: faults{isolated}},
 		{name: "a notice after a pause", notified: 40, successor: 31, faults: faults{during("pause", 0, 29, 39)}},
 		{name: "a notice after another node's pause", finds: lateNotice, notified: 40, successor: 31, faults: faults{during("pause", 1, 29, 39)}},
-		{name: "a notice after an indeterminate renewal", notified: 40, successor: 31, change: func(t *tenure) { t.requested = 39_000 }},
+		{name: "a notice after an indeterminate renewal", notified: 40, successor: 41, change: requestLater},
+		{name: "a notice after a renewal without effect", finds: lateNotice, notified: 40, successor: 31, change: requestLater},
 		{name: "a notice after a clock was behind", notified: 40, successor: 31, clocks: []clock{{1, s, 2 * s, -20 * s}}},
 		{name: "no notice on a killed node", successor: 31},
 
@@ -178,5 +179,3 @@ func TestLeaseCheckerDetectsViolations(t *testing.T) {
 		})
 	}
 }
-
-func tie(t *tenure) { t.tied = true }

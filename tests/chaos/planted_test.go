@@ -65,8 +65,8 @@ var planted = map[string]struct {
 	"a renewal that is only acknowledged": {
 		[]overlay.Edit{{File: "internal/bucket/update.go", Old: "if deadline.Deadline <= paxos.Deadline(cur.Ties) {", New: "if true {"}},
 		[]string{"-faults=slow"}, earlyErasure},
-	"a partitioned holder that outlasts its deadline": {
-		[]overlay.Edit{{File: "internal/paxos/watch/confirm.go", Old: "		if passed < cfg.Quorum() {", New: "		if passed < cfg.Quorum() || len(up) < cfg.Quorum() {"}},
+	"a holder that forgets its deadline at a renewal": {
+		[]overlay.Edit{{File: "internal/paxos/watch/groups.go", Old: "if o.deadline = earliestDeadline(e.Ties); ", New: "if o.deadline = 0; "}},
 		[]string{"-test.run=^TestRenewedHoldersAreNotifiedInPartition$"}, lateNotice},
 	"a lock that two hold": {
 		[]overlay.Edit{{File: "internal/bucket/claim.go", Old: "own = a.Created || ", New: "own = true || "}},
