@@ -37,6 +37,8 @@ func swapRuns() []*Run {
 			Ballots: 4, Ops: "WDpg", OpsAt: map[int]string{2: "D", 4: "D"}, Collect: true, RetryOf: [maxBallots + 1]int{4: 2}},
 		{Name: "swaps-replace", What: "one replace; two ballots of swaps and deletes", MinStates: 48000,
 			Ballots: 3, Steps: []string{"r"}, Ops: "wWd"},
+		{Name: "swaps-resize", What: "one step that grows or shrinks; two ballots of swaps and deletes", MinStates: 81000,
+			Ballots: 3, Steps: []string{"gs"}, Ops: "wWd"},
 	}
 	for _, r := range runs {
 		r.Live = true

@@ -21,6 +21,9 @@ var swaps = []fault{
 	{"a later attempt of a swap that takes the ancestors for those of others",
 		one("retry.go", ", !r.Earlier.IsZero():", ":"),
 		search("swap-attempts"), "VIOLATION: retry"},
+	{"a merge that skips swapped entries",
+		one("merge.go", "case kr.Held.Entry != nil && held", "case kr.Held.Entry != nil && !kr.HasLineage() && held"),
+		search("swaps-replace"), "VIOLATION: "},
 	{"a queued swap that is failed by a round that began before it",
 		one("swap.go", "x.queuedAt >= o.ballot.Counter || ", ""),
 		own("TestSwapIsNotFailedByEarlierRound"), "Should be true"},
@@ -40,4 +43,7 @@ var tenures = []fault{
 	{"a holder that keeps its old deadline",
 		one("groups.go", "if g == nil || o.deadline == 0 ||", "if g == nil || o.deadline == 0 || e != nil ||"),
 		seeds("renewals"), "an owner told the end of what holds"},
+	{"a renewed holder that is not notified of a partition",
+		one("groups.go", "	} else {\n		g.timed.Add(o)\n	}\n", "	} else {\n		o.group = nil\n	}\n"),
+		scenario("TestRenewedHolderNotifiedInPartition"), "an owner who was not told in time"},
 }

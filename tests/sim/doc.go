@@ -11,6 +11,11 @@
 //     clocks jump.
 //  3. All faults heal, and the cluster must make progress.
 //
+// The checks include the error table of docs/guarantees.md: a definite failure changes nothing, no abandoned attempt
+// takes effect after a definite result, and indeterminate changes are settled. The profile Holders assumes that every
+// notification to a remote holder is lost. A Rollbacks schedule ends early if a rollback is beyond the limits of
+// detection.
+//
 // The main files:
 //
 //   - options.go: Options has every rate and size of a schedule. Draw derives them from a seed and a Profile.
