@@ -21,7 +21,11 @@ func Time(text string, now time.Time) (time.Time, error) {
 	case number.MatchString(text):
 		return parseUnixTime(text)
 	case date.MatchString(text):
-		return parseDate(text)
+		t, err := parseDate(text)
+		if err == nil && t.IsZero() { // callers would take it for no time at all
+			err = fmt.Errorf("%q is the zero time, which usually comes from an unset variable: give a later one", text)
+		}
+		return t, err
 	}
 	d, err := Duration(strings.TrimPrefix(text, "+"))
 	if err != nil {

@@ -62,7 +62,8 @@ func TestTimeParsesOffsetsDatesAndTimestamps(t *testing.T) {
 		"": "is neither a distance from now", "soon": "is neither a distance from now", "+": "is neither a distance from now", "-5s": "is neither a distance from now", "+0s": "is neither a distance from now", "+60": "is neither a distance from now",
 		"5": "5ms, 5s, 5m, 5h or 5d", "60000": "no unit",
 		"2026-12-24": "with its time and zone", "2026-12-24T08:00": "with its time and zone", "2026-13-24T08:00Z": "with its time and zone",
-		"20261224080000": "looks like a date", "24.12.2026": "is neither a distance from now", "12/24/2026": "is neither a distance from now",
+		"0001-01-01T00:00:00Z": "is the zero time", // as a deadline it would mean none, and make a key permanent
+		"20261224080000":       "looks like a date", "24.12.2026": "is neither a distance from now", "12/24/2026": "is neither a distance from now",
 		"1798099200000000": "later than the year 9999", "1798099200000000000": "later than the year 9999", "99999999999999999999": "later than the year 9999",
 	} {
 		_, err := typed.Time(text, now)
