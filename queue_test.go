@@ -132,7 +132,7 @@ func TestWaitersDetectPermanentKey(t *testing.T) {
 	expect.Eventually(t, "all are queued", func() bool { return waitersOn(c, 0, 1, 2, 3) == cap(results) })
 	go first.Unlock()
 	expect.Eventually(t, "the key is permanent", func() bool {
-		e, err := c.Store(1).Put(ctx, "lock", "for ever")
+		e, err := c.Store(1).Put(ctx, "lock", "forever")
 		return err == nil && e.Created
 	})
 	for range cap(results) {

@@ -109,11 +109,11 @@ func TestSessionNeedsDirectQuorum(t *testing.T) {
 func TestLockReturnsErrNeverFreeImmediately(t *testing.T) {
 	n := apptest.Store(t)
 	ctx, kv := apptest.Context(t), paxoskv.Default()
-	_, err := kv.Put(ctx, "for ever", 1)
+	_, err := kv.Put(ctx, "forever", 1)
 	require.NoError(t, err)
-	_, err = kv.Put(ctx, "as long as that", 2, paxoskv.TiedToKey("for ever"))
+	_, err = kv.Put(ctx, "as long as that", 2, paxoskv.TiedToKey("forever"))
 	require.NoError(t, err)
-	for _, key := range []string{"for ever", "as long as that"} {
+	for _, key := range []string{"forever", "as long as that"} {
 		_, err = kv.Lock(ctx, key)
 		require.ErrorIs(t, err, paxoskv.ErrNeverFree)
 		require.ErrorContains(t, err, key)

@@ -21,7 +21,7 @@ defmodule PaxosKV.Client.MixProject do
 
   def application, do: [extra_applications: [:logger]]
 
-  # In the repository it is a folder beside this one, and needs no network. A package of hex
+  # In the repository it is a directory beside this one, and needs no network. A package of hex
   # depends on another package.
   defp client_of_erlang do
     packaging = List.first(System.argv()) in ["hex.build", "hex.publish"]

@@ -120,7 +120,7 @@ t_disconnected_store_node_is_connected_again(Peers) ->
     true = erlang:disconnect_node(Other),
     paxos_kv_fake:await(fun() -> lists:member(Other, nodes(connected)) end).
 
-%% Where no node has a quorum, one is asked all the same.
+%% Where no node has a quorum, one is queried anyway.
 t_node_without_quorum_is_last_resort(Peers) ->
     [paxos_kv_fake:play({'PaxosKV.Cluster', Node}, {quorum, false}) || {_, Node} <- Peers],
     paxos_kv_fake:await(fun() -> paxos_kv:quorum() =:= {ok, false} end),
@@ -501,7 +501,7 @@ lost(Watch) ->
         Told -> Told
     end.
 
-%% Calls end in time, whatever they are given in place of a process of the client.
+%% Calls end in time, whatever they are given instead of a process of the client.
 t_calls_time_out_on_unresponsive_process(_) ->
     ?assertEqual({error, timeout}, paxos_kv:unlock(whereis(init), 100)),
     Watch = element(2, paxos_kv:watch(k)),
