@@ -108,6 +108,12 @@ func (n *Node) RoundTrip(member string) int64 { return n.proposer.RoundTrip(memb
 // RoundTrip, it does not grow with this node's own load.
 func (n *Node) BaseRoundTrip() int64 { return n.proposer.BaseRoundTrip() }
 
+// LatestRoundTrip is like BaseRoundTrip, but includes the current queuing delay.
+func (n *Node) LatestRoundTrip() int64 { return n.proposer.LatestRoundTrip() }
+
+// MaxIdleOps is the number of running operations up to which slower samples raise BaseRoundTrip.
+const MaxIdleOps = proposer.MaxIdleOps
+
 // Active returns the number of running client operations. Those queued behind another one on their key do not
 // count.
 func (n *Node) Active() int { return n.proposer.Active() }

@@ -322,7 +322,7 @@ func (p *Proposer) Config() *paxos.Config { return p.cfg }
 // RecordArrival updates the round-trip estimates with a message from another node. direct is false if the
 // message came through a relay.
 func (p *Proposer) RecordArrival(env *paxos.Envelope, direct bool) {
-	p.rtt.onArrival(p.monotonic, env.From, roundOf(env.Body), direct, len(p.ops.Items) > maxIdleOps)
+	p.rtt.onArrival(p.monotonic, env.From, env.Body, direct, len(p.ops.Items)-p.queued > MaxIdleOps)
 }
 
 // RoundTrip returns the estimated round-trip time to a member in microseconds, or 0 if it has not been

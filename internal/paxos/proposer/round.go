@@ -10,7 +10,7 @@ func (p *Proposer) sendRequest(o *op, ph phase, round uint64, to []paxos.NodeID,
 		p.round.Set(round, o)
 	}
 	o.phase, o.round, o.message, o.since, o.resends = ph, round, m, p.monotonic, 0
-	p.rtt.startSample(p.monotonic, round, to)
+	p.rtt.startSample(p.monotonic, round, ph == accepting, to)
 	p.sendMessage(o, out, to...)
 	if !p.scheduleFirstCheck(o) {
 		out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerResend, Attempt: 1, Op: o.id, Round: round})

@@ -67,7 +67,7 @@ func (x *rttEstimator) follow(others []paxos.NodeID, need int) {
 		for _, t := range old {
 			if t.id.Name == id.Name {
 				x.members[i] = t
-				x.members[i].id, x.members[i].round = id, 0
+				x.members[i].id, x.members[i].round, x.members[i].base.round = id, 0, 0
 			}
 		}
 	}
@@ -83,15 +83,20 @@ func (x *rttEstimator) connect(up []paxos.NodeID) {
 
 // startSample starts timing a request for each recipient that has no sample in flight, at most once per
 // millisecond.
-func (x *rttEstimator) startSample(now int64, round uint64, to []paxos.NodeID) {
+func (x *rttEstimator) startSample(now int64, round uint64, isAccept bool, to []paxos.NodeID) {
 	if now == x.sampledAt {
 		return
 	}
 	x.sampledAt = now
 	for i := range x.members {
-		if t := &x.members[i]; (t.round == 0 || now-t.sentAt > maxRTT) && slices.Contains(to, t.id) {
+		t := &x.members[i]
+		if !slices.Contains(to, t.id) {
+			continue
+		}
+		if t.round == 0 || now-t.sentAt > maxRTT {
 			t.round, t.sentAt = round, now
 		}
+		t.base.onRequest(now, round, isAccept)
 	}
 }
 
@@ -131,7 +136,8 @@ func (x *rttEstimator) onResend(now int64, round uint64) {
 
 // onArrival records a message from a node. If it is the reply to the sampled request, it updates the estimate
 // [RFC 6298, section 2].
-func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, round uint64, direct, loaded bool) {
+func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, m paxos.Body, direct, loaded bool) {
+	round := roundOf(m)
 	for i := range x.members {
 		t := &x.members[i]
 		if t.id.Name != from.Name {
@@ -140,7 +146,13 @@ func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, round uint64, dir
 		if direct {
 			t.lastArrival = now
 		}
-		if round == 0 || t.round != round || t.id != from {
+		if round == 0 || t.id != from {
+			return
+		}
+		if t.base.round == round {
+			t.base.onReply(now, m, loaded)
+		}
+		if t.round != round {
 			return
 		}
 		if now-t.sentAt > maxRTT {
@@ -148,7 +160,6 @@ func (x *rttEstimator) onArrival(now int64, from paxos.NodeID, round uint64, dir
 			return
 		}
 		took := (now - t.sentAt) * paxos.Micro
-		t.base.add(took, loaded)
 		if t.measured {
 			t.deviation += (max(took-t.mean, t.mean-took) - t.deviation) / 4
 			t.mean += (took - t.mean) / 8
