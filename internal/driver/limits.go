@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/codec"
-	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -109,29 +108,4 @@ func (a Admission) End() {
 func (d *Driver) Busy() error {
 	d.Stats.Busy.Add(1)
 	return status.ErrBusy
-}
-
-// Concurrent operations share frames, but only as many help as the members can decide in one round trip. The messages
-// of further ones would queue until they are retransmitted, which worsens an overload. So calls beyond the
-// bandwidth-delay product wait in calls.queue.
-const (
-	// minConcurrency is the lower bound of the concurrency limit.
-	minConcurrency = 256
-	// opsPerSecond approximates the throughput of a node.
-	opsPerSecond = 50_000
-)
-
-// concurrencyLimit returns how many operations may run at once, given the round-trip time to a quorum.
-func concurrencyLimit(rtt time.Duration) int64 {
-	return max(minConcurrency, int64(rtt*opsPerSecond/time.Second))
-}
-
-// canStart reports whether another operation may start. Operations that wait for another one on the same key do not
-// count. While an outbox is congested, as with large values, the limit is minConcurrency.
-func (d *Driver) canStart(n *machine.Node) bool {
-	active := n.Active()
-	if active < minConcurrency {
-		return true
-	}
-	return int64(active) < concurrencyLimit(time.Duration(n.BaseRoundTrip())*time.Microsecond) && !d.peers.Congested()
 }

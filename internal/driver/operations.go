@@ -50,6 +50,8 @@ type calls struct {
 	all   containers.Map[paxos.OpID, *call]
 	queue list.List // IDs of the calls whose operations have not started
 	last  atomic.Uint64
+
+	rttProbe rttProbe
 }
 
 // start submits a call, or completes it with an error if ctx is already done.
@@ -95,6 +97,7 @@ func (d *Driver) hasPermanentValue(r *paxos.Request) bool {
 // startQueued starts queued calls up to the concurrency limit.
 func (b *batch) startQueued(n *machine.Node) {
 	d := b.driver
+	d.updateRTTProbe(n)
 	for d.calls.queue.Len() > 0 && d.canStart(n) {
 		c := d.calls.all.Items[d.calls.queue.Front().Value.(paxos.OpID)]
 		d.calls.queue.Remove(c.queued)
