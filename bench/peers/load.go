@@ -49,13 +49,15 @@ type measured struct {
 	CPU   time.Duration
 	// Allocations are only counted in processes with clients.
 	Allocations uint64
+	// Waits has every wait for a lock that clients share.
+	Waits []wait
 }
 
 func (l load) run(ctx context.Context, n node, number int) (measured, error) {
-	steps := make([]step, l.Clients)
+	steps, waits := make([]step, l.Clients), make([][]wait, l.Clients)
 	for c := range steps {
 		var err error
-		if steps[c], err = l.client(ctx, n, number, c); err != nil {
+		if steps[c], err = l.client(ctx, n, number, c, &waits[c]); err != nil {
 			return measured{}, err
 		}
 	}
@@ -88,6 +90,7 @@ func (l load) run(ctx context.Context, n node, number int) (measured, error) {
 	for c := range steps {
 		m.Times.merge(times[c])
 	}
+	m.Waits = slices.Concat(waits...)
 	m.Rate = float64(m.Times.count()) / took.Seconds()
 	return m, errors.Join(append(errs, err)...)
 }
@@ -116,8 +119,8 @@ const reads = 100
 // beat is the interval of contended puts: all nodes put the same key at each multiple of it on the shared clock.
 const beat = 5 * time.Millisecond
 
-// client prepares one client, and returns its step.
-func (l load) client(ctx context.Context, n node, number, c int) (step, error) {
+// client prepares one client, and returns its step. A client of a lock appends to waits.
+func (l load) client(ctx context.Context, n node, number, c int, waits *[]wait) (step, error) {
 	value := fmt.Sprintf("value of node %02d", number) // 16 bytes
 	shared := l.Name + "/" + strconv.Itoa(c) + "/"
 	name := slices.Grow([]byte(shared+strconv.Itoa(number)+"/"), 20) // room for any number
@@ -200,8 +203,8 @@ func (l load) client(ctx context.Context, n node, number, c int) (step, error) {
 			}
 			return timed(times, began, 1, err)
 		}, nil
-	case freeLock, sharedLock:
-		return l.lockStep(ctx, n, key)
+	case freeLock, sharedLock, heldLock:
+		return l.lockStep(ctx, n, key, waits)
 	case orphans, copied: // concurrent puts on the other nodes
 		return func(i int, times histogram) error {
 			time.Sleep(time.Millisecond)

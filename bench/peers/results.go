@@ -27,7 +27,13 @@ const (
 	share              // the operations of the least successful node, as a fraction of an equal share
 	growth             // of the live heaps of all nodes, in MB
 	byPlace            // the interval of longest per position, starting with the first of five; for locks, each node's share
-	metrics     = byPlace + 5
+)
+
+// The metrics after the five of byPlace. A round is the number of clients of a lock, times the mean cycle time.
+const (
+	waitRounds   = byPlace + 5 + iota // the longest wait for a lock, in rounds
+	passedRounds                      // the most acquisitions during one wait, divided by the number of clients
+	metrics
 )
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -148,7 +148,7 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 	all, err := c.order(orders, s.long(o.each)+patience)
 	f := newFigures(add(all))
 	if s.locks() {
-		recordShares(&f, all)
+		recordFairness(&f, s.clients, all)
 	}
 	if s.operation == contended {
 		f[rate] = 0 // the rate is fixed by the clock
@@ -175,6 +175,7 @@ func add(all []answer) measured {
 	for _, a := range all {
 		sum.Times.merge(a.Measured.Times)
 		sum.Rate += a.Measured.Rate
+		sum.Waits = append(sum.Waits, a.Measured.Waits...)
 		sum.CPU += a.Measured.CPU
 		sum.Allocations += a.Measured.Allocations
 	}
