@@ -2,6 +2,7 @@ package paxoskv_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
@@ -161,6 +162,35 @@ func TestRemoteLockHolders(t *testing.T) {
 		holder.Kill()
 		require.Equal(t, "ok", next.call("unlock", served, granted(t, waits), etf.List{}))
 	}
+}
+
+// A caller that has no reply repeats its request on another node. Both requests are queued when one of them acquires the
+// key, so the other has to detect that the entry is its holder's.
+func TestResumedLockDoesNotWaitForItsOwnEntry(t *testing.T) {
+	c := withSpare(t)
+	var held []*paxoskv.Lock
+	var clients []lockClient
+	var replies [][2]<-chan etf.Term
+	for key := range 4 { // each node, the spare too, serves one first and one repeated request
+		l, err := c.Store(0).Lock(apptest.Context(t), key)
+		require.NoError(t, err)
+		client := newLockClient(t, c.Node(key), c.Node((key+1)%4))
+		opts := client.as(forever, etf.Atom("resume"))
+		first := client.send("lock", key, opts)
+		expect.Eventually(t, "the first request is queued", func() bool { return waitersOn(c, 0, 1, 2, 3) == 2*key+1 })
+		client.to = client.from
+		held, clients, replies = append(held, l), append(clients, client), append(replies, [2]<-chan etf.Term{first, client.send("lock", key, opts)})
+		expect.Eventually(t, "the second request is queued", func() bool { return waitersOn(c, 0, 1, 2, 3) == 2*key+2 })
+	}
+	for key, client := range clients {
+		proposer := client.to.ProcessByName("PaxosKV.Proposer").Self()
+		expect.Eventually(t, "the request has waited for long", func() bool { return slices.Contains(client.MonitoredBy(), proposer) })
+		held[key].Unlock()
+	}
+	for _, r := range replies {
+		require.Equal(t, term.Format(granted(t, r[0])), term.Format(granted(t, r[1])))
+	}
+	require.Zero(t, waitersOn(c, 0, 1, 2, 3))
 }
 
 func TestWaiterFailsWhenItsNodeLosesTheQuorum(t *testing.T) {

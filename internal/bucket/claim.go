@@ -27,7 +27,7 @@ type Claim struct {
 	Caller string
 	// Wait makes a lock wait for another holder.
 	Wait bool
-	// Resume accepts an entry that an earlier request has tied to Holder.
+	// Resume accepts an entry that another request has tied to Holder, before this one or while it waits.
 	Resume bool
 	// Held reports whether a process cannot exit while the claim waits. It may be nil.
 	Held func(etf.Pid) bool
@@ -36,7 +36,7 @@ type Claim struct {
 	Window, Earlier paxos.Window
 	// Lifetime is the parent of the Hold's context.
 	Lifetime context.Context
-	// OnLongWait, if set, is called once when the claim has been queued for longWait.
+	// OnLongWait, if set, is called when the claim has been queued for longWait, and possibly again later.
 	OnLongWait func()
 }
 
@@ -90,13 +90,16 @@ type claim struct {
 	// waiter is nil until the claim has joined the queue. turns signals its turns.
 	waiter *watch.Waiter
 	turns  chan struct{}
-	// checkAt fires once the claim has waited for longWait. It is nil until the claim has to wait.
-	checkAt *time.Timer
+	// checkAt fires after checkDelay, which starts as longWait. It is nil until the claim has to wait.
+	checkAt    *time.Timer
+	checkDelay time.Duration
 }
 
 const (
 	// longWait is how long a claim is queued before it reads the entry that it waits for.
 	longWait = 250 * time.Millisecond
+	// maxCheckDelay is the longest interval between those reads, which a claim with Resume repeats.
+	maxCheckDelay = 4 * time.Second
 	// unconfirmedDelay is the delay before a claim that the members have not confirmed is repeated.
 	unconfirmedDelay = 100 * time.Millisecond
 )
@@ -125,7 +128,7 @@ func (c *claim) acquire(ctx context.Context) (*paxos.Entry, error) {
 	var acquired paxos.Rev
 	defer func() { c.leaveQueue(acquired) }()
 	if c.Wait {
-		if err := c.awaitTurn(ctx, paxos.Rev{}); err != nil && !errors.Is(err, errPutNow) {
+		if err := c.awaitTurn(ctx, paxos.Rev{}); err != nil {
 			return nil, err
 		}
 	}

@@ -14,9 +14,18 @@ import (
 // errPutNow ends the wait of a claim whose put cannot overtake a waiter: it is invalid, or it resumes an entry.
 var errPutNow = errors.New("the claim needs no turn")
 
-// awaitTurn queues the claim, or requeues it, and waits for its turn. seen is the entry that its put has found, or zero.
+// awaitTurn queues the claim, or requeues it, and waits until it may put. seen is the entry that its put has found, or
+// zero.
 func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
 	c.enqueue(seen)
+	if err := c.waitInQueue(ctx, seen); !errors.Is(err, errPutNow) {
+		return err
+	}
+	return nil
+}
+
+// waitInQueue returns nil in the claim's turn, or else why it stops waiting.
+func (c *claim) waitInQueue(ctx context.Context, seen paxos.Rev) error {
 	select {
 	case <-c.turns:
 		return nil
@@ -28,7 +37,7 @@ func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
 		}
 	}
 	if c.checkAt == nil {
-		c.checkAt = time.NewTimer(longWait)
+		c.checkAt, c.checkDelay = time.NewTimer(longWait), longWait
 	}
 	for s, running := c.bucket.store, c.bucket.Context(); ; {
 		var changed <-chan struct{}
@@ -49,7 +58,11 @@ func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
 			if c.OnLongWait != nil {
 				c.OnLongWait()
 			}
-			if seen.IsZero() {
+			if c.Resume { // a request on another node may acquire the key for the same holder, and then no turn follows
+				c.checkDelay = min(2*c.checkDelay, maxCheckDelay)
+				c.checkAt.Reset(c.checkDelay)
+			}
+			if seen.IsZero() || c.Resume {
 				if err := c.check(ctx); err != nil {
 					return err
 				}
