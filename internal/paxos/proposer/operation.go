@@ -285,6 +285,10 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 		p.query(o, out)
 		return
 	}
+	if o.req.Kind == paxos.Release && o.lost == 1 {
+		p.prepare(o, out) // it has usually lost to a waiter, which has found the entry and now waits for this release
+		return
+	}
 	p.backOff(o, o.lost, out)
 }
 
@@ -297,7 +301,7 @@ func (p *Proposer) backOff(o *op, attempt int, out *paxos.Output) {
 
 // Learn handles a notification that an entry was chosen, so that the operations on its key stop competing. A
 // permanent entry is their result. Any other entry may already have been erased, so a write that has lost its
-// round, or will lose it, queries the members.
+// round, or will lose it, queries the members. A release is complete if the entry is of a later tenure than its own.
 func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 	o := p.first(x.Key)
 	if o == nil || x.Cluster != p.cfg.Cluster {
@@ -306,6 +310,10 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 	if x.Entry.Live() && len(x.Entry.Ties) == 0 {
 		p.serve(x.Key, x.Entry, out)
 		p.startFirst(x.Key, out)
+		return
+	}
+	if o.req.Kind == paxos.Release && x.Entry.Supersedes(o.req.Rev) {
+		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 		return
 	}
 	beaten := o.phase == waiting || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
