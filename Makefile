@@ -55,7 +55,7 @@ nested: ## the tests of the adapters and of bench/peers, which are modules of th
 adapters: ## whether the adapters build with the version of the store that "go get" fetches
 	./.ci/adapters check
 
-adapters-update: ## makes the adapters require COMMIT (default main)
+adapters-update: ## makes the adapters require COMMIT (default main); run it after a release, or when one needs a newer store
 	./.ci/adapters update $(COMMIT)
 
 release: ## archives for PLATFORMS, with checksums, in bin/release
@@ -76,16 +76,16 @@ vuln: ## known vulnerabilities; needs the vulnerability database
 sim: ## the simulator, over SEEDS seeds
 	$(GO) test -count=1 -timeout 0 -v ./tests/sim -run 'TestSeeds$$' -sim.seeds=$(SEEDS)
 
-chaos: ## real nodes under faults for CHAOSTIME; needs root, CHAOSFLAGS=-help says more
+chaos: ## real nodes under faults for CHAOSTIME; needs root, CHAOSFLAGS=-help lists the options
 	PAXOSKV_REQUIRE=netns,$$PAXOSKV_REQUIRE $(GO) test -count=1 -timeout 0 -v ./tests/chaos -run 'TestClusterIsCorrectUnderFaults$$' -args -time $(CHAOSTIME) -seed $$(date +%s) $(CHAOSFLAGS)
 
-chaosfaults: ## faults planted in real nodes, each of which a chaos run has to find; needs root
+chaosfaults: ## mutants of real nodes, each of which a chaos run must detect; needs root
 	PAXOSKV_REQUIRE=netns $(GO) test -count=1 ./tests/chaos -run TestChaosDetectsMutants -planted.seeds 5 -timeout 60m -v
 
 chaosstarts: ## 1,000 starts of three real nodes: each has to be one cluster within 10 s
 	$(GO) test -count=1 ./tests/chaos -run TestConcurrentStartsFormOneCluster -starts.count 1000 -timeout 0 -v
 
-explore: ## the exhaustive search of the core, in larger bounds than CI's
+explore: ## the model checker, with larger bounds than CI's
 	$(GO) test -count=1 -timeout 0 -v ./tests/explore -run TestSearch -explore.ballots=6
 
 fuzz: ## every fuzz target for FUZZTIME

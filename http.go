@@ -13,7 +13,8 @@ import (
 
 // HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so that
 // a missing quorum can be diagnosed. An address that other machines can reach requires a token or
-// TLS. With TLS, the server accepts the same certificates as the nodes accept from each other.
+// TLS. With TLS, the server accepts the same certificates as the nodes accept from each other, and
+// also TLS 1.2.
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 
 // HTTPToken sets a secret that HTTP clients must send, as a bearer token or as the basic-auth password
@@ -23,8 +24,8 @@ func HTTPToken(secret string) StartOption {
 }
 
 // HTTPWriteToken enables writes and watches on the server of [HTTP], for clients that send secret as a
-// bearer token, also on loopback. Those clients may read too. The secret must differ from that of
-// [HTTPToken]; an empty one leaves writes off. docs/http.md describes the requests.
+// bearer token, also on loopback and with a client certificate. Those clients may read too. The secret must
+// differ from that of [HTTPToken]; an empty one leaves writes off. docs/http.md describes the requests.
 func HTTPWriteToken(secret string) StartOption {
 	return startOption(func(o *startOptions) { o.node.WriteToken = secret })
 }
@@ -44,7 +45,7 @@ func Traces(p trace.TracerProvider) StartOption {
 // Handler returns an HTTP handler that serves the cluster's status page, Prometheus metrics at
 // /metrics, the probes /livez and /readyz, and a JSON API under /v1/, which /v1/openapi.json describes.
 // The handler is read-only and does no authentication: add your own if others can reach it. To mount it
-// under a prefix, use http.StripPrefix.
+// under a prefix, use http.StripPrefix. It serves no Go profiles: add net/http/pprof to your own server.
 func (s *Store) Handler() http.Handler { return s.WritableHandler("") }
 
 // WritableHandler is [Store.Handler] with writes and watches, for clients that send token as a bearer

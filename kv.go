@@ -32,7 +32,8 @@ func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Ent
 	return entryOf(key, a, value)
 }
 
-// Get returns the entry of key, or ErrNotFound.
+// Get returns the entry of key, or ErrNotFound. A permanent entry that this node has learned is read from
+// memory, except in an emptiable bucket. Any other read waits for a quorum, unless it has [Stale].
 //
 // Other errors: ErrBadTerm, ErrNoQuorum, ErrTooLarge, ErrUnknownBucket, ErrClosed, ErrBusy, or the
 // context's error.

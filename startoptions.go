@@ -123,6 +123,9 @@ func NoEPMD() StartOption {
 
 // DataDir sets the directory in which the node persists its records. Without it, records are kept in
 // memory, and a restarted node fetches them from the other members.
+//
+// The directory belongs to one node name. Never start a member from an older copy of it, or two nodes from
+// one directory: a member that forgets its votes can let a key change its value.
 func DataDir(dir string) StartOption {
 	return startOption(func(o *startOptions) { o.node.DataDir = dir })
 }

@@ -45,9 +45,13 @@
 // and MaxMessageSize; it accepts both handshake versions, and dials with version 6. Settings that only tune
 // ergo's stack, such as its queue lengths, are logged as having no effect. Proxies, Ergo Cloud, and other
 // implementations of Handshake and Proto return ErrOptions. ergo's anonymous metrics are always disabled.
+// Registrar and StaticRoutesOnly turn EPMD off. A fixed Creation must differ between starts, or peers cannot
+// distinguish the incarnations.
 //
 // node.Options.TLS is used as given, so it requires a client certificate only if its ClientAuth does.
-// Options.TLS is stricter; see docs/security.md.
+// Start then dials only with TLS, and rejects a configuration without a certificate. StartNode follows ergo
+// instead, so that a cluster can enable TLS node by node. Options.TLS is stricter, and setting both returns
+// ErrOptions; see docs/security.md.
 //
 // # Connections
 //

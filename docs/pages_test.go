@@ -1,5 +1,6 @@
 // Package docs_test checks the manual against the product: links resolve, Go examples compile,
-// commands exist, and console sessions print what the pages show.
+// commands exist, and console sessions print what the pages show. To have an example
+// checked, put it in a fenced block with the language go, sh or console.
 package docs_test
 
 import (

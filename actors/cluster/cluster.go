@@ -25,9 +25,9 @@ import (
 )
 
 const (
-	// tickEvery is the pace of the member's work, sweepEvery that of the search for lost
-	// ties that went unnoticed. While a node has nothing to do it ticks only with the
-	// sweeps, because each message wakes the program.
+	// tickEvery is the interval of the member's timers, and sweepEvery that of the scan for
+	// erasable entries whose notification was lost. An idle node ticks only with the sweeps,
+	// because waking the program costs more than most periodic work.
 	tickEvery  = 100 * time.Millisecond
 	sweepEvery = ergoext.TickInterval
 	// MailboxSize is the size of the service's mailbox.

@@ -40,7 +40,8 @@ func New(kv *paxoskv.Store) certmagic.Storage {
 //
 // Unlock gets only a name, and cannot distinguish a former holder from its successor. So if a lock is
 // lost in a partition, its name stays taken in this Storage until the former holder unlocks it.
-// Other machines can acquire the lock meanwhile.
+// Other machines can acquire the lock meanwhile. certmagic cannot stop the former holder, so two machines
+// may then request the same certificate.
 func Storage(s certmagic.Storage, kv *paxoskv.Store) certmagic.Storage {
 	return &storage{files: s, kv: kv, claims: make(map[string]*claim)}
 }

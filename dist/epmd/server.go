@@ -211,7 +211,7 @@ func (s *Server) onNames(conn net.Conn) {
 }
 
 const (
-	// maxNodes limits the number of registered nodes.
+	// maxNodes limits the number of registered nodes. At the limit, evictStale makes room or the registration fails.
 	maxNodes = 1024
 	// maxNameChars limits a registered name to the length of an atom.
 	maxNameChars = 255

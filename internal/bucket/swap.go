@@ -154,7 +154,7 @@ func isPermanent(e *paxos.Entry) bool {
 func IsMutable(ties []paxos.Tie) bool { return slices.Contains(ties, paxos.Mutable) }
 
 // swapEmptiable runs a swap or a delete in a bucket that is or may be emptiable. It reads the entry first: its generation
-// must be current, that tie alone does not allow a change, and new ties must include it.
+// must be current, that tie alone does not allow a change, and new ties must include it. That costs two more round trips.
 func (b *Bucket) swapEmptiable(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	if canEmpty, err := b.decide(ctx, p, false); err != nil {
 		return paxos.Result{}, err

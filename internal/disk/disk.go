@@ -18,6 +18,7 @@ import (
 
 const (
 	// FileName is the name of the tree in a data directory. If the tree is deleted, its journals are ignored.
+	// It may be a symbolic link. If the target is missing, as on an unmounted disk, opening fails instead of starting empty.
 	FileName = "paxoskv.db"
 	lockName = "lock"
 	newName  = "paxoskv.new"

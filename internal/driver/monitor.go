@@ -83,7 +83,8 @@ func (d *Driver) IsLocalProcessAlive(pid etf.Pid) bool {
 
 const (
 	// maxSweepSteps is the number of steps in one Sweep, each over a few thousand ties. That covers all ties of most
-	// nodes, and bounds the CPU time on a node with millions.
+	// nodes, and bounds the CPU time on a node with millions. A pass over a million ties then takes about 16 sweeps,
+	// which delays the repair of a lost notification by as many seconds.
 	maxSweepSteps = 16
 	// maxSweepTombstones is how many tombstones one Sweep collects. Very many accumulate while a member is
 	// disconnected.

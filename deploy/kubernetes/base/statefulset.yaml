@@ -24,6 +24,7 @@ spec:
         - name: node
           image: paxoskv
           args:
+            # A member is named after its pod, so it keeps its identity when its address changes.
             - node1@$(PAXOSKV_HOST)
             - --size=3
             - --port=9100

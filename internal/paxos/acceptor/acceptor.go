@@ -24,7 +24,8 @@ type Acceptor struct {
 	pendingErasures []Erasure
 	tombstones      tombstones
 	sweeps          uint32
-	// promises is the number of records without an entry.
+	// promises is the number of records without an entry. A canceled put, or an erasure that races with another round,
+	// can leave one. It stays until the key is next put and erased.
 	promises int
 	// proposers interns the proposer IDs of packed records.
 	proposers proposers
