@@ -241,6 +241,7 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 		c.uvarint(&m.Ticket)
 		c.uvarint(&m.Number)
 		c.bool(&m.Contended)
+		c.ballot(&m.After)
 		return result(c, &m)
 	case paxos.Contended:
 		c.head(106)

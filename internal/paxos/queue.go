@@ -13,14 +13,16 @@ type (
 		Ticket uint64
 		// Used is the number of the last Proceed that the sender has used or declined.
 		Used uint64
-		// Seen is the entry that the last put has found or created; zero if the report does not follow a put.
+		// Seen is the entry that the last put has found or created, or in a report to a new coordinator the entry that
+		// the sender stores. It is zero otherwise.
 		Seen Rev
 		// Putting reports that the waiter's put is running.
 		Putting bool
 		// Repeated marks a periodic repetition, to which the coordinator replies with Contended.
 		Repeated bool
 	}
-	// Proceed gives the waiter with a ticket its turn to put the key.
+	// Proceed gives the waiter with a ticket its turn to put the key. With ticket 0 it revokes a turn that has not
+	// started.
 	Proceed struct {
 		Key    Key
 		Ticket uint64
@@ -28,6 +30,8 @@ type (
 		Number uint64
 		// Contended reports that the waiter had to wait, or that others are waiting.
 		Contended bool
+		// After, unless zero, gives the turn in advance: it starts when the erasure of that entry does.
+		After Rev
 	}
 	// Contended reports that a key has waiters, so that new clients of the receiver queue behind them.
 	Contended struct{ Key Key }

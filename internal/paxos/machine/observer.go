@@ -82,10 +82,10 @@ func (n *Node) notifyObserver(f func(Observer, *paxos.Output), out *paxos.Output
 	}
 }
 
-// A candidate is the next waiter in a lock queue that this node coordinates. It does not wait until the tombstone is
-// chosen: it is notified when this member accepts the tombstone, so its put follows directly. Where this node would
-// start the erasure, the put of a local candidate replaces the entry instead. The entry may survive if no proposer
-// completes the round.
+// A candidate stands for the next waiter in a lock queue, on the waiter's node and on the coordinator. It does not wait
+// until the tombstone is chosen: it is notified when this member accepts the tombstone, so its put follows directly.
+// Where this node would start the erasure, the put of a local candidate replaces the entry instead. The entry may
+// survive if no proposer completes the round.
 
 // hasLocalCandidate reports whether a key has a candidate on this node.
 func (n *Node) hasLocalCandidate(key paxos.Key) bool {

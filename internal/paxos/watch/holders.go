@@ -34,8 +34,10 @@ type Holder struct {
 	// the confirmations of its node continue for a while after it, so that the next one needs no round trip.
 	Ties []paxos.Tie
 
-	// queue is set if the holder is the blocker of a lock queue, which receives its loss.
-	queue *queue
+	// queue is set if the holder is the blocker of a lock queue, and waiters if it is the candidate of a list of waiters.
+	// That one then receives its loss.
+	queue   *queue
+	waiters *waiterList
 	// contended marks a holder whose key has waiters.
 	contended bool
 	serial    uint64
@@ -193,11 +195,14 @@ func (w *Watches) RemoveHolder(o *Holder) {
 
 // notifyLoss removes a holder and outputs its LossNotice.
 func (w *Watches) notifyLoss(o *Holder, erased bool, out *paxos.Output) {
-	if w.RemoveHolder(o); o.queue != nil {
+	switch w.RemoveHolder(o); {
+	case o.queue != nil:
 		w.onBlockerLost(o.queue, erased, out)
-		return
+	case o.waiters != nil:
+		w.onCandidateLost(o.waiters)
+	default:
+		out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.OnLoss, Erased: erased})
 	}
-	out.Losses = append(out.Losses, paxos.LossNotice{Notify: o.OnLoss, Erased: erased})
 }
 
 // watchKey subscribes to a holder's key, and adds the holder to its group.

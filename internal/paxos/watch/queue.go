@@ -9,18 +9,20 @@ import (
 // This file is the coordinator's side of the lock queue; waiters.go is the waiters' side.
 //
 // The coordinator gives one turn at a time, to the node with the lowest ticket. The turn ends with the node's report of
-// the entry that its put has created or found. The coordinator then watches that entry as a candidate, and gives the
-// next turn as soon as its erasure starts. All this state is soft: the nodes repeat their reports.
+// the entry that its put has created or found. The next turn starts with the erasure of that entry. A member gets it in
+// advance, because it votes on the erasure and needs no further message. A spare gets it when the coordinator has voted.
+// All this state is soft: the nodes repeat their reports.
 
 // queue is the coordinator's state of one key.
 type queue struct {
 	prefix, key paxos.Key
 	nodes       []queuedNode
-	// turn is the number of the running turn, or 0. turnOf is its node, and turnEnd its deadline in milliseconds.
+	// turn is the number of the turn that was given, or 0. turnOf is its node. turnEnd is its deadline in milliseconds,
+	// which does not apply while there is a blocker.
 	turn    uint64
 	turnOf  string
 	turnEnd int64
-	// blocker watches the entry that the waiters wait for. It is nil during a turn.
+	// blocker watches the entry that the waiters wait for. A turn that exists meanwhile was given in advance.
 	blocker *Holder
 	// freed is the last entry that ended a wait. A put may find it again, because an erasure can be abandoned.
 	freed paxos.Rev
@@ -60,11 +62,25 @@ func (w *Watches) onWaiting(from paxos.NodeID, m paxos.Waiting, out *paxos.Outpu
 	q.record(from, m, w.time())
 	if q.turnOf == from.Name && m.Used == q.turn {
 		q.turn, q.turnOf = 0, ""
+		if q.blocker != nil && q.blocker.Rev == m.Seen {
+			q.freed = m.Seen
+		}
+	}
+	w.revokeOvertakingTurn(q, out)
+	if m.Repeated && q.blocker != nil && q.turnOf == from.Name { // its turn in advance may have been lost
+		w.sendQueueMessage(from, q.proceed(m.Ticket), out)
 	}
 	if len(q.nodes) > 0 && q.turn == 0 && !m.Seen.IsZero() && (q.blocker == nil || q.blocker.Rev.Less(m.Seen)) {
 		w.waitFor(q, m.Seen, out)
-	} else {
-		w.advanceQueue(q, out)
+	}
+	w.advanceQueue(q, out)
+}
+
+// revokeOvertakingTurn revokes a turn that was given in advance, if an older waiter has been reported since.
+func (w *Watches) revokeOvertakingTurn(q *queue, out *paxos.Output) {
+	if i, next := q.indexOf(q.turnOf), q.oldest(); q.blocker != nil && i >= 0 && next != nil && next.ticket < q.nodes[i].ticket {
+		w.sendQueueMessage(q.nodes[i].id, paxos.Proceed{Key: q.key, Number: q.turn}, out)
+		q.turn, q.turnOf = 0, ""
 	}
 }
 
@@ -86,6 +102,9 @@ func (q *queue) indexOf(name string) int {
 	return slices.IndexFunc(q.nodes, func(n queuedNode) bool { return n.id.Name == name })
 }
 
+// isTurnRunning reports whether a turn was given and no longer waits for an erasure.
+func (q *queue) isTurnRunning() bool { return q.turn != 0 && q.blocker == nil }
+
 // oldest returns the node whose waiter is next, or nil.
 func (q *queue) oldest() (first *queuedNode) {
 	for i := range q.nodes {
@@ -96,7 +115,7 @@ func (q *queue) oldest() (first *queuedNode) {
 	return first
 }
 
-// waitFor withholds the next turn until the erasure of an entry starts. If the entry has survived an erasure, it waits
+// waitFor delays the start of the next turn until the erasure of an entry starts. If the entry has survived an erasure, it waits
 // until one is chosen.
 func (w *Watches) waitFor(q *queue, rev paxos.Rev, out *paxos.Output) {
 	if q.blocker != nil {
@@ -107,9 +126,11 @@ func (w *Watches) waitFor(q *queue, rev paxos.Rev, out *paxos.Output) {
 	w.AddHolder(q.blocker, out)
 }
 
-// onBlockerLost gives the next turn, because the entry is being erased or cannot be confirmed.
+// onBlockerLost gives the next turn, or starts the timeout of one given in advance, because the entry is being erased
+// or cannot be confirmed.
 func (w *Watches) onBlockerLost(q *queue, erased bool, out *paxos.Output) {
 	q.freed, q.blocker, q.paused = q.blocker.Rev, nil, !erased
+	q.turnEnd = w.time() + w.turnTimeout()
 	w.advanceQueue(q, out)
 }
 
@@ -123,15 +144,28 @@ func (w *Watches) advanceQueue(q *queue, out *paxos.Output) {
 		return
 	}
 	next := q.oldest()
-	if next == nil || q.turn != 0 || q.blocker != nil || q.paused {
+	if next == nil || q.turn != 0 || q.paused {
+		return
+	}
+	// If the entry has survived a turn, each further turn in advance could start at once.
+	if q.blocker != nil && (q.blocker.Rev == q.freed || !slices.Contains(w.node.Member.Up(), next.id)) {
 		return
 	}
 	q.turn, q.turnOf, q.turnEnd = w.drawTicket(), next.id.Name, w.time()+w.turnTimeout()
-	m := paxos.Proceed{Key: q.key, Ticket: next.ticket, Number: q.turn, Contended: len(q.nodes) > 1 || !q.freed.IsZero()}
+	m := q.proceed(next.ticket)
 	if q.notified = ""; m.Contended {
 		q.notified = next.id.Name
 	}
 	w.sendQueueMessage(next.id, m, out)
+}
+
+// proceed returns the message that gives the current turn to the waiter with a ticket.
+func (q *queue) proceed(ticket uint64) paxos.Proceed {
+	m := paxos.Proceed{Key: q.key, Ticket: ticket, Number: q.turn, Contended: len(q.nodes) > 1 || !q.freed.IsZero()}
+	if q.blocker != nil {
+		m.After, m.Contended = q.blocker.Rev, true
+	}
+	return m
 }
 
 // notifyOfContention sends Contended to the node that has put an entry. Its client would otherwise release the key
@@ -146,7 +180,7 @@ func (w *Watches) notifyOfContention(q *queue, to paxos.NodeID, out *paxos.Outpu
 // onQueuedKeyLearned notifies a node that has overtaken the waiter whose turn it is. That waiter's put may keep losing
 // its rounds, so its report would come too late.
 func (w *Watches) onQueuedKeyLearned(l paxos.Learned, out *paxos.Output) {
-	if q := w.queues[l.Key]; q != nil && q.turn != 0 && l.Entry.Live() && l.Entry.Rev.Proposer.Name != q.turnOf && q.freed.Less(l.Entry.Rev) {
+	if q := w.queues[l.Key]; q != nil && q.isTurnRunning() && l.Entry.Live() && l.Entry.Rev.Proposer.Name != q.turnOf && q.freed.Less(l.Entry.Rev) {
 		w.notifyOfContention(q, l.Entry.Rev.Proposer, out)
 	}
 }
@@ -154,21 +188,15 @@ func (w *Watches) onQueuedKeyLearned(l paxos.Learned, out *paxos.Output) {
 // HasLocalCandidate reports whether the next put of a key comes from this node, as soon as its erasure starts.
 func (w *Watches) HasLocalCandidate(key paxos.Key) (wanted bool) {
 	if w.candidates > 0 {
-		w.byKey.Items[key].each(func(o *Holder) { wanted = wanted || o.Next && (o.queue == nil || w.isNext(o.queue)) })
+		w.byKey.Items[key].each(func(o *Holder) { wanted = wanted || o.Next && o.queue == nil })
 	}
 	return wanted
-}
-
-// isNext reports whether the next turn of a queue is this node's.
-func (w *Watches) isNext(q *queue) bool {
-	next := q.oldest()
-	return next != nil && next.id == w.node.ProposerID()
 }
 
 // expireTurns ends the turns and the pauses that have lasted too long, and drops the nodes that have stopped reporting.
 func (w *Watches) expireTurns(now int64, out *paxos.Output) {
 	silent := func(n queuedNode) bool { return now-n.reported > 2*w.Confirm }
-	overdue := func(q *queue) bool { return q.turn != 0 && q.turnEnd <= now }
+	overdue := func(q *queue) bool { return q.isTurnRunning() && q.turnEnd <= now }
 	for _, key := range keysWhere(w.queues, func(q *queue) bool { return q.paused || overdue(q) || slices.ContainsFunc(q.nodes, silent) }) {
 		q := w.queues[key]
 		if overdue(q) {

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -41,6 +42,10 @@ type waiterList struct {
 	// turn is the number of the turn in which the first waiter is putting, or 0. used is that of the last turn that
 	// has ended.
 	turn, used uint64
+	// pending is the number of a turn that was given in advance, or 0. candidate watches the entry whose erasure starts
+	// it. Both outlast a change of the coordinator, which may have failed together with the holder.
+	pending   uint64
+	candidate *Holder
 	// due is when to repeat the report, and interval is the delay before that repetition, in milliseconds. While
 	// unanswered is set, due is the deadline for the reply to a repetition.
 	due, interval int64
@@ -133,6 +138,7 @@ func (w *Watches) RemoveWaiter(x *Waiter, acquired paxos.Rev, out *paxos.Output)
 	}
 	if wasFirst && (l.first != nil || !l.coordinator.IsZero()) {
 		l.endTurn()
+		l.used = cmp.Or(w.takePending(l), l.used)
 		w.report(l, acquired, out)
 	}
 }
@@ -182,11 +188,15 @@ func (w *Watches) scheduleRepetition(l *waiterList) {
 }
 
 // sendReport completes m with the state of a list, and sends it to the key's coordinator. If that has changed, it
-// withdraws the list from the previous one.
+// withdraws the list from the previous one, and names the stored entry so that the new one starts no turn before its
+// erasure.
 func (w *Watches) sendReport(l *waiterList, m paxos.Waiting, out *paxos.Output) {
 	to := w.coordinatorOf(l.key)
 	if l.coordinator != to && !l.coordinator.IsZero() {
-		w.withdraw(l.coordinator, l.key, max(l.turn, l.used), out)
+		w.withdraw(l.coordinator, l.key, cmp.Or(l.pending, l.turn, l.used), out)
+		if e := w.node.Acceptor.Entry(l.key); e.Live() && m.Seen.IsZero() {
+			m.Seen = e.Since()
+		}
 	}
 	w.lastReport++
 	l.coordinator = to
@@ -210,7 +220,7 @@ func (w *Watches) sendQueueMessage(to paxos.NodeID, m paxos.Body, out *paxos.Out
 	}
 }
 
-// onProceed starts the turn of the first waiter, or declines a turn that is meant for another.
+// onProceed accepts a turn of the first waiter, or declines one that is meant for another.
 func (w *Watches) onProceed(from paxos.NodeID, m paxos.Proceed, out *paxos.Output) {
 	delete(w.unresponsive, from.Name)
 	w.lastTicket = max(w.lastTicket, m.Number)
@@ -218,25 +228,48 @@ func (w *Watches) onProceed(from paxos.NodeID, m paxos.Proceed, out *paxos.Outpu
 	switch {
 	case l == nil || l.coordinator.Name != from.Name:
 		w.withdraw(from, m.Key, m.Number, out)
-		return
-	case m.Number == l.used: // a duplicate
-		return
-	case l.turn != 0, l.direct:
-		l.turn = m.Number
+	case m.Ticket == 0:
+		if l.used = m.Number; l.pending == m.Number {
+			w.takePending(l)
+		}
+	case m.Number == l.used, m.Number == l.turn, m.Number == l.pending: // a duplicate, or revoked
 	case m.Ticket != l.first.ticket:
 		l.used = m.Number
 		w.report(l, paxos.Rev{}, out)
-		return
 	default:
-		l.turn = m.Number
+		w.onCoordinatorReply(l)
+		if w.takePending(l); m.After.IsZero() {
+			w.startTurn(l, m.Number, m.Contended)
+			return
+		}
+		l.pending, l.candidate = m.Number, &Holder{Prefix: l.prefix, Key: l.key, Rev: m.After, Next: true, waiters: l}
+		w.AddHolder(l.candidate, out)
+	}
+}
+
+// onCandidateLost starts the turn that was given in advance, because the entry is being erased or cannot be confirmed.
+func (w *Watches) onCandidateLost(l *waiterList) { w.startTurn(l, w.takePending(l), true) }
+
+// takePending removes the turn that was given in advance, and returns its number, or 0 if there is none.
+func (w *Watches) takePending(l *waiterList) (number uint64) {
+	if l.candidate != nil {
+		w.RemoveHolder(l.candidate)
+	}
+	number, l.pending, l.candidate = l.pending, 0, nil
+	return number
+}
+
+// startTurn lets the first waiter put. If it is putting already, that put counts as the turn.
+func (w *Watches) startTurn(l *waiterList, number uint64, contended bool) {
+	if l.turn == 0 && !l.direct {
 		l.first.OnTurn()
 	}
-	w.onCoordinatorReply(l)
-	if m.Contended {
-		w.mark(m.Key)
+	l.turn = number
+	if contended {
+		w.mark(l.key)
 	} else {
-		delete(w.contended[0], m.Key)
-		delete(w.contended[1], m.Key)
+		delete(w.contended[0], l.key)
+		delete(w.contended[1], l.key)
 	}
 }
 

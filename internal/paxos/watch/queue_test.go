@@ -1,0 +1,195 @@
+package watch
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// lockCluster is a testCluster with clients that wait for the key k.
+type lockCluster struct {
+	*testCluster
+	// nodes are the coordinator of k, the member that would succeed it, the third member and the spare.
+	nodes   []*testNode
+	clients []*lockClient
+}
+
+// The indexes of lockCluster.nodes.
+const (
+	coordinator = iota
+	successor
+	third
+	onSpare
+)
+
+// lockClient puts the key in each of its turns, as package bucket does.
+type lockClient struct {
+	Waiter
+	n       *testNode
+	process paxos.Tie
+	hasTurn bool
+	// put is the running put, or 0. puts counts them.
+	put  paxos.OpID
+	puts int
+	// acquired is the rev of its entry, or zero.
+	acquired paxos.Rev
+}
+
+func newLockCluster(t *testing.T) *lockCluster {
+	c := &lockCluster{testCluster: newCluster(t)}
+	c.exchangeCapabilities(paxos.CapLocks)
+	members, spare := c.seated()
+	for up := members[0].Member.Up(); len(up) > 0; {
+		first := paxos.Coordinator(k, up)
+		c.nodes = append(c.nodes, c.Nodes[first.Name])
+		up = slices.DeleteFunc(up, func(m paxos.NodeID) bool { return m == first })
+	}
+	c.nodes = append(c.nodes, spare)
+	return c
+}
+
+// lock adds a client on a node, and runs until it holds the key or waits for it.
+func (c *lockCluster) lock(node int) *lockClient {
+	x := &lockClient{n: c.nodes[node], process: c.nodes[node].tie()}
+	x.process.Kind, x.process.Subject = paxos.TiePID, fmt.Sprint("p", len(c.clients))
+	x.Waiter = Waiter{Prefix: prefix, Key: k, OnTurn: func() { x.hasTurn = true }}
+	c.clients = append(c.clients, x)
+	x.n.watch(func(out *paxos.Output) { x.n.w.AddWaiter(&x.Waiter, paxos.Rev{}, out) })
+	c.run(2 * holderWatchDelay)
+	return x
+}
+
+// run lets time pass. The clients react without a delay.
+func (c *lockCluster) run(ms int64) {
+	for range ms {
+		c.stepClients()
+		c.pass(1)
+		c.stepClients()
+	}
+}
+
+func (c *lockCluster) stepClients() {
+	for _, x := range c.clients {
+		switch r, ended := c.Results[x.put]; {
+		case ended && r.Mine:
+			x.put, x.acquired = 0, r.Entry.Rev
+			x.n.watch(func(out *paxos.Output) { x.n.w.RemoveWaiter(&x.Waiter, x.acquired, out) })
+		case ended:
+			x.put = 0
+			x.n.watch(func(out *paxos.Output) { x.n.w.Requeue(&x.Waiter, r.Entry.Rev, out) })
+		case x.hasTurn:
+			x.hasTurn, x.puts = false, x.puts+1
+			x.put = x.n.start(paxos.Request{Kind: paxos.Put, Key: k, Value: "v", Ties: []paxos.Tie{x.process}})
+		}
+	}
+}
+
+// delaysUntilHeld returns the number of message delays until a client holds the key.
+func (c *lockCluster) delaysUntilHeld(x *lockClient) (delays int) {
+	c.t.Helper()
+	for ; x.acquired.IsZero(); delays++ {
+		require.Less(c.t, delays, 100, "the client on %s does not get the key", x.n.name)
+		c.run(1)
+	}
+	return delays
+}
+
+func (x *lockClient) release() {
+	x.n.start(paxos.Request{Kind: paxos.Release, Key: k, Rev: x.acquired})
+}
+
+func (x *lockClient) exit() {
+	x.n.step(func(out *paxos.Output) { x.n.Gone(x.n.time(), []paxos.Tie{x.process}, out) })
+}
+
+func (x *lockClient) stopNode() { x.n.c.Stop(x.n.name) }
+
+// The oldest waiter on a member gets the key after one message of the erasure and the round trip of its put, whichever
+// member is the coordinator, and whether or not the third member has a waiter.
+func TestHandoffTakesThreeMessageDelays(t *testing.T) {
+	for name, end := range map[string]func(*lockClient){
+		"release": (*lockClient).release, "process exit": (*lockClient).exit, "node failure": (*lockClient).stopNode,
+	} {
+		for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+			for _, nodes := range [][]int{order[:2], order} {
+				t.Run(fmt.Sprint(name, nodes), func(t *testing.T) {
+					c := newLockCluster(t)
+					for _, node := range nodes {
+						c.lock(node)
+					}
+					end(c.clients[0])
+					require.LessOrEqual(t, c.delaysUntilHeld(c.clients[1]), 3)
+				})
+			}
+		}
+	}
+}
+
+// A spare does not vote on the erasure, so it needs one more message: from the coordinator.
+func TestSpareGetsItsTurnFromCoordinator(t *testing.T) {
+	c := newLockCluster(t)
+	holder, next := c.lock(third), c.lock(onSpare)
+	before := next.puts
+	holder.release()
+	c.run(2)
+	require.Equal(t, before+1, next.puts)
+	c.delaysUntilHeld(next)
+}
+
+// The new coordinator knows of its own waiter first, and has to revoke its turn when the older one is reported.
+func TestOrderSurvivesCoordinatorFailure(t *testing.T) {
+	c := newLockCluster(t)
+	holder, older, newer := c.lock(third), c.lock(third), c.lock(successor)
+	c.Stop(c.nodes[coordinator].name)
+	c.run(100)
+	before := newer.puts
+	holder.release()
+	c.delaysUntilHeld(older)
+	c.run(100)
+	require.Equal(t, before, newer.puts)
+	older.release()
+	require.Equal(t, 3, c.delaysUntilHeld(newer))
+}
+
+// A turn that is given in advance does not time out while the key is held, and passes on if its waiter gives up.
+func TestTurnInAdvanceLastsUntilWaiterLeaves(t *testing.T) {
+	c := newLockCluster(t)
+	holder, leaving, next, last := c.lock(coordinator), c.lock(successor), c.lock(third), c.lock(coordinator)
+	leaving.n.watch(func(out *paxos.Output) { leaving.n.w.RemoveWaiter(&leaving.Waiter, paxos.Rev{}, out) })
+	require.Empty(t, leaving.n.w.byKey.Items)
+	c.run(4 * ConfirmDefault)
+	holder.release()
+	require.Equal(t, 3, c.delaysUntilHeld(next))
+	require.Zero(t, last.puts)
+}
+
+// A waiter whose node cannot confirm the entry puts and finds it. It must not get the next turn in advance, because that
+// would start at once too.
+func TestEntryThatSurvivesTurnIsAwaitedByCoordinator(t *testing.T) {
+	c := newLockCluster(t)
+	holder, next := c.lock(coordinator), c.lock(third)
+	before := next.puts
+	next.n.watch(func(out *paxos.Output) { next.n.w.notifyLoss(next.n.w.byKey.Items[k].items[0], false, out) })
+	c.run(100)
+	require.Equal(t, before+1, next.puts)
+	require.False(t, next.n.w.HasCandidate(k))
+	holder.release()
+	c.delaysUntilHeld(next)
+}
+
+// The reply to a repeated report repeats the turn, so its loss does not delay a later handoff.
+func TestLostTurnInAdvanceIsRepeated(t *testing.T) {
+	c := newLockCluster(t)
+	holder := c.lock(coordinator)
+	c.stalled = func(e paxos.Envelope) bool { _, is := e.Body.(paxos.Proceed); return is }
+	next := c.lock(third)
+	c.Queue, c.stalled = slices.DeleteFunc(c.Queue, c.stalled), nil
+	require.False(t, next.n.w.HasCandidate(k))
+	c.run(ConfirmDefault)
+	holder.release()
+	require.Equal(t, 3, c.delaysUntilHeld(next))
+}
