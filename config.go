@@ -1,16 +1,11 @@
 package paxoskv
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 
 	"github.com/ergo-services/ergo/etf"
-
-	"github.com/paxoskv/paxoskv/term"
 )
 
 // Config is a versioned value, such as a configuration. Each version is stored under its own permanent
@@ -46,7 +41,7 @@ func (v configVersion) is(o configVersion) bool {
 }
 
 // Config loads the latest version of the value named key and tracks new versions until ctx is canceled.
-// Loading scans the keys of the bucket, but not their values.
+// Loading scans the keys of the bucket. It reads the values of old versions only if the bucket is emptiable.
 //
 // Deprecated: Use one [Mutable] key with [Store.Update], [Store.Get] and [Store.Watch]; see [Config].
 func (s *Store) Config(ctx context.Context, key any) (*Config, error) {
@@ -62,69 +57,11 @@ func (c *Config) keyOf(number int) any { return etf.Tuple{etf.Atom("config"), c.
 
 // find replaces known by the highest version in the store, and fills the gaps below that version.
 func (c *Config) find(ctx context.Context, known configVersion) error {
-	listed, err := c.list(ctx)
-	if err != nil {
-		return err
-	}
-	for _, number := range slices.Backward(slices.Sorted(maps.Keys(listed))) {
-		e, err := c.kv.Get(ctx, c.keyOf(number))
-		if errors.Is(err, ErrNotFound) {
-			delete(listed, number)
-			continue
-		} else if err != nil {
-			return err
-		}
-		highest := configVersion{number: number, entry: e}
-		if err := c.fill(ctx, highest, listed); err != nil {
-			return err
-		}
+	highest, err := c.highest(ctx)
+	if err == nil {
 		c.replace(known, highest)
-		return nil
 	}
-	c.replace(known, configVersion{})
-	return nil
-}
-
-// list returns the numbers of all versions, and perhaps of some that were erased or never chosen.
-func (c *Config) list(ctx context.Context) (map[int]bool, error) {
-	listed := make(map[int]bool)
-	err := c.kv.visitKeys(ctx, etf.Tuple{etf.Atom("config"), c.key}, func(key term.Raw) {
-		var parts [3]any
-		if term.DecodeInto(key, &parts) == nil {
-			switch number := parts[2].(type) {
-			case int:
-				listed[number] = true
-			case int64:
-				listed[int(number)] = true
-			}
-		}
-	})
-	maps.DeleteFunc(listed, func(number int, _ bool) bool { return number < 1 })
-	return listed, err
-}
-
-// maxConfigGaps is how many missing versions are filled at most.
-const maxConfigGaps = 10_000
-
-// fill gives the missing versions the value of the highest one. Running programs wait for the
-// version after their own, so they would never pass a gap. It fills from the top, so that they
-// pass all gaps at once.
-func (c *Config) fill(ctx context.Context, highest configVersion, listed map[int]bool) error {
-	if highest.number-len(listed) > maxConfigGaps {
-		return nil
-	}
-	for number := highest.number - 1; number > 0; number-- {
-		if listed[number] {
-			continue
-		}
-		if _, err := c.kv.putUntilDecided(ctx, c.keyOf(number), term.Raw(highest.entry.Raw)); errors.Is(err, ErrIndeterminate) {
-			// A filler does not change the value, whether it was chosen or not.
-			return cmp.Or(context.Cause(ctx), c.kv.Err(), ErrNoQuorum)
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 // replace makes next the latest version, unless another goroutine has replaced known already.
@@ -156,58 +93,30 @@ func (c *Config) follow(ctx context.Context) {
 	}
 }
 
-// awaitChange watches the latest version and its successor. It returns when the latest version may have
-// been lost, or the successor has been chosen.
+// awaitChange returns when the latest version has been replaced: by its successor, by the highest
+// version if the store has lost it, or by an update.
 func (c *Config) awaitChange(ctx context.Context) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
 	known, changed := c.snapshot()
-	var own <-chan Event
-	if known.number > 0 {
-		var err error
-		if own, err = c.kv.Watch(ctx, c.keyOf(known.number)); err != nil {
-			return err
-		}
-		if currentRev(own) != known.entry.Rev {
-			return c.find(ctx, known)
-		}
-	}
-	next, err := c.kv.Watch(ctx, c.keyOf(known.number+1))
-	if err != nil {
-		return err
-	}
-	for {
+	current, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() {
 		select {
 		case <-changed:
-			return nil
-		case e, open := <-own:
-			if !open || e.Kind == Missed || e.Kind == Erased {
-				return nil
-			}
-		case e, open := <-next:
-			if e.Kind == Chosen {
-				c.replace(known, configVersion{known.number + 1, e.Entry, known.contiguous})
-			}
-			if !open || e.Kind == Missed || e.Kind == Chosen {
-				return nil
-			}
+			stop()
+		case <-current.Done():
 		}
+	}()
+	next, err := c.successor(current, known)
+	switch {
+	case err == nil:
+		next.contiguous = known.contiguous
+		c.replace(known, next)
+	case errors.Is(err, ErrErased):
+		return c.find(ctx, known)
+	case current.Err() == nil:
+		return err
 	}
-}
-
-// currentRev reads a watch of one key up to Current, and returns the rev of its entry, or zero.
-func currentRev(events <-chan Event) (rev Rev) {
-	for e := range events {
-		switch e.Kind {
-		case Chosen:
-			rev = e.Rev
-		case Erased, Missed:
-			rev = Rev{}
-		case Current:
-			return rev
-		}
-	}
-	return rev
+	return nil
 }
 
 // Latest returns the latest version known to this node, and a channel that is closed when that version

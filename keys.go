@@ -6,7 +6,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/term"
 )
 
 // Keys iterates over the entries of the bucket, ordered by encoded key. It yields every entry that
@@ -50,26 +49,4 @@ func (s *Store) list(ctx context.Context, list func(context.Context, *bucket.Buc
 			}
 		}
 	}
-}
-
-// visitKeys calls visit with the keys that start with prefix, and reads no values. It may also visit
-// keys that were erased or never chosen.
-func (s *Store) visitKeys(ctx context.Context, prefix any, visit func(key term.Raw)) error {
-	b, err := s.findBucket(ctx)
-	if err != nil {
-		return err
-	}
-	matches, err := term.Prefix(prefix)
-	if err != nil {
-		return err
-	}
-	for _, err := range bucket.Scan(ctx, b, func(key string) (read bool) {
-		if matches(key) {
-			visit(term.Raw(key))
-		}
-		return false
-	}) {
-		return explain(b.Store(), err) // no key is read, so only an error is yielded
-	}
-	return nil
 }

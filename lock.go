@@ -38,15 +38,22 @@ type Lock struct {
 // earlier holder after one from a later holder. An earlier holder is not guaranteed to know that it has
 // lost the lock: if a program is paused or its connections break, two programs may briefly both believe
 // that they hold it. The lock's Context is canceled as soon as the program can detect the loss.
-func (s *Store) Lock(ctx context.Context, key any) (*Lock, error) { return s.lock(ctx, key, true) }
+func (s *Store) Lock(ctx context.Context, key any) (*Lock, error) {
+	return s.lock(ctx, key, true, bucket.Lock)
+}
 
 // TryLock is like Lock, but returns ErrLocked instead of waiting for another holder. It does not
 // queue, so it may acquire the lock between two waiters.
-func (s *Store) TryLock(ctx context.Context, key any) (*Lock, error) { return s.lock(ctx, key, false) }
+func (s *Store) TryLock(ctx context.Context, key any) (*Lock, error) {
+	return s.lock(ctx, key, false, bucket.Lock)
+}
 
-func (s *Store) lock(ctx context.Context, key any, wait bool) (*Lock, error) {
+// lockFunc is bucket.Lock, or a variant of it.
+type lockFunc func(context.Context, *bucket.Bucket, bucket.Claim) (*bucket.Hold, error)
+
+func (s *Store) lock(ctx context.Context, key any, wait bool, acquire lockFunc) (*Lock, error) {
 	for {
-		l, err := s.tryLock(ctx, key, wait)
+		l, err := s.tryLock(ctx, key, wait, acquire)
 		if err == nil || isPermanentError(ctx, err) {
 			return l, err
 		}
@@ -54,7 +61,7 @@ func (s *Store) lock(ctx context.Context, key any, wait bool) (*Lock, error) {
 	}
 }
 
-func (s *Store) tryLock(ctx context.Context, key any, wait bool) (*Lock, error) {
+func (s *Store) tryLock(ctx context.Context, key any, wait bool, acquire lockFunc) (*Lock, error) {
 	session, err := s.NewSession(ctx)
 	if err != nil {
 		return nil, err
@@ -62,7 +69,7 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool) (*Lock, error) 
 	b, err := s.findBucket(ctx)
 	var hold *bucket.Hold
 	if err == nil {
-		hold, err = bucket.Lock(ctx, b, s.claim(ctx, session, key, wait))
+		hold, err = acquire(ctx, b, s.claim(ctx, session, key, wait))
 	}
 	if err = cmp.Or(err, context.Cause(session.ctx)); err != nil {
 		session.end(nil) // if the put took effect anyway, this erases the key
@@ -162,7 +169,7 @@ func isPermanentError(ctx context.Context, err error) bool {
 			return true
 		}
 	}
-	return false
+	return errors.As(err, new(*bucket.FoundError))
 }
 
 // sleepBeforeRetry sleeps for about 100 ms. The jitter keeps the waiters for a key from all retrying at

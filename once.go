@@ -22,53 +22,21 @@ import (
 // than once, so it must be safe to repeat: a program may crash or be partitioned after do has finished
 // and before the result is chosen. The context of do is canceled as soon as another program may start.
 func (s *Store) Once(ctx context.Context, key any, do func(ctx context.Context) (any, error)) (Entry, error) {
-	e, err := s.Get(ctx, key)
-	if !errors.Is(err, ErrNotFound) {
+	if e, err := s.Get(ctx, key); !errors.Is(err, ErrNotFound) { // a stored result needs no session
 		return e, err
 	}
-	free, stop, err := s.whileFree(ctx, key)
-	if err != nil {
-		return Entry{}, err
-	}
-	defer stop()
-	l, err := s.Lock(free, etf.Tuple{etf.Atom("once"), key})
-	switch {
-	case err == nil:
-	case free.Err() != nil && ctx.Err() == nil: // the key has a result
-		return s.Once(ctx, key, do)
-	default:
-		return Entry{}, err
+	l, e, err := s.lockUnless(ctx, etf.Tuple{etf.Atom("once"), key}, key)
+	if l == nil {
+		return e, err
 	}
 	defer l.session.end(nil) // not Unlock, which waits until the lock is free
 	alone, unbind := l.within(ctx)
 	defer unbind()
-	if e, err = s.Get(ctx, key); !errors.Is(err, ErrNotFound) {
-		return e, err
-	}
 	result, err := do(alone)
 	if err != nil {
 		return Entry{}, err
 	}
 	return s.putUntilDecided(ctx, key, result)
-}
-
-// whileFree returns a context that is canceled as soon as key has a value.
-func (s *Store) whileFree(ctx context.Context, key any) (context.Context, context.CancelFunc, error) {
-	free, end := context.WithCancel(ctx)
-	events, err := s.Watch(free, key)
-	if err != nil {
-		end()
-		return nil, nil, err
-	}
-	go func() {
-		defer end()
-		for e := range events {
-			if e.Kind == Chosen {
-				return
-			}
-		}
-	}()
-	return free, end, nil
 }
 
 // putUntilDecided puts a permanent value, and retries while the outcome is indeterminate.

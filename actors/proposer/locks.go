@@ -23,7 +23,12 @@ func (st *state) lock(caller request.Caller, b *bucket.Bucket, r request.Lock) e
 	if c.Holder = cmp.Or(c.Holder, caller.PID()); !r.HasValue {
 		c.Value = c.Holder.Node
 	}
-	return st.claim(caller, b, r, c, func(ctx context.Context, c bucket.Claim) (*bucket.Hold, error) { return bucket.Lock(ctx, b, c) })
+	return st.claim(caller, b, r, c, func(ctx context.Context, c bucket.Claim) (*bucket.Hold, error) {
+		if r.HasUnless {
+			return bucket.LockUnless(ctx, b, c, r.Unless)
+		}
+		return bucket.Lock(ctx, b, c)
+	})
 }
 
 // register serves a registration that the caller maintains, or starts one on this node.

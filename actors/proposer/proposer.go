@@ -93,6 +93,8 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return r.Reply(b.Generation(ctx)) })
 	case request.BallotClock:
 		return r.Reply(b.Store()), gen.ServerStatusOK
+	case request.Config:
+		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return config(ctx, b, r) })
 	case request.Lock:
 		err = st.lock(caller, b, r)
 	case request.Unlock:

@@ -70,3 +70,17 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 	s.events = s.events[1:]
 	return e, nil
 }
+
+// each calls visit with each event until that or Next returns an error, and then closes the subscription.
+func (s *Subscription) each(ctx context.Context, visit func(watch.Event) error) error {
+	defer s.Close()
+	for {
+		e, err := s.Next(ctx)
+		if err == nil {
+			err = visit(e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

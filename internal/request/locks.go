@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // Lock is {lock | try_lock, Key, Opts}. The reply is {ok, Rev}, and the holder later receives the message of Lost at most
@@ -17,6 +18,7 @@ import (
 //	{pid, P}        the holder, to which the key is tied; by default the caller
 //	{value, V}      the value of the key; by default the name of the holder's node
 //	{held, [Pid]}   processes that cannot exit while the request waits
+//	{unless, K}     fail with {found, Value} as soon as the key K has a value
 //	resume          accept an entry that is already tied to the holder
 //
 // The timeout of lock may be infinity. try_lock also takes window and earlier, which imply resume. The further errors
@@ -27,7 +29,10 @@ type Lock struct {
 	Claim bucket.Claim
 	// HasValue reports that the request has set Claim.Value.
 	HasValue bool
-	Encoding Encoding
+	// Unless is the key of bucket.LockUnless, if HasUnless is set.
+	Unless    any
+	HasUnless bool
+	Encoding  Encoding
 }
 
 // Unlock is {unlock, Key, Rev | any, Opts}. With any it cancels the request of the process {pid, P}, by default the caller,
@@ -79,10 +84,10 @@ func (r Lock) Context(parent context.Context) (context.Context, context.CancelFu
 
 // claimOptions are the values of the options of locks and names.
 type claimOptions struct {
-	holder           etf.Pid
-	value            any
-	hasValue, resume bool
-	held             []etf.Pid
+	holder                      etf.Pid
+	value, unless               any
+	hasValue, hasUnless, resume bool
+	held                        []etf.Pid
 }
 
 // claimArities are the tuple sizes of the requests in this file.
@@ -118,7 +123,7 @@ func parseClaim(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, error) 
 	case name == "unregister":
 		return Unregister{o.Target, o.Query, c.Holder}, nil
 	case name != "register":
-		return Lock{o.Target, c, o.claim.hasValue, encoding}, nil
+		return Lock{o.Target, c, o.claim.hasValue, o.claim.unless, o.claim.hasUnless, encoding}, nil
 	case c.Holder == pid:
 		return nil, bad("the registration must be another process than the named one, because unregister stops it")
 	case fenced && c.Holder == (etf.Pid{}):
@@ -138,6 +143,11 @@ var claimOptionTable = map[etf.Atom]option{
 	"registration": {"register unregister", "a pid", setHolder},
 	"value": {"lock try_lock", "a term", func(r *optionValues, v any) bool {
 		r.claim.value, r.claim.hasValue = v, true
+		_, missing := v.(none)
+		return !missing
+	}},
+	"unless": {"lock try_lock", "a key", func(r *optionValues, v any) bool {
+		r.claim.unless, r.claim.hasUnless = v, true
 		_, missing := v.(none)
 		return !missing
 	}},
@@ -189,7 +199,10 @@ func Claimed(r paxos.Rev, err error, enc Encoding) etf.Term {
 	}
 	var locked *bucket.LockedError
 	var taken *bucket.TakenError
+	var found *bucket.FoundError
 	switch {
+	case errors.As(err, &found) && !errors.Is(err, status.ErrIndeterminate):
+		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("found"), enc.term([]byte(found.Value))}}
 	case errors.As(err, &locked):
 		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("locked"), enc.term([]byte(locked.Value))}}
 	case errors.As(err, &taken):

@@ -45,6 +45,7 @@ type optionValues struct {
 	After                                    []byte
 	Limit                                    int
 	claim                                    claimOptions
+	config                                   configOptions
 }
 
 // parseOptions decodes the proplist opts of the named request.
@@ -164,12 +165,15 @@ var options = map[etf.Atom]option{
 	"entries":   flag("keys", func(r *optionValues) *bool { return &r.Entries }),
 	"ties":      flag("put swap renew keys "+reads, func(r *optionValues) *bool { return &r.Ties }),
 	"unstarted": flag("put keys "+reads, func(r *optionValues) *bool { return &r.Unstarted }),
+	"wait":      flag("config", func(r *optionValues) *bool { return &r.config.wait }),
+	"search":    flag("config", func(r *optionValues) *bool { return &r.config.search }),
+	"latest":    flag("config", func(r *optionValues) *bool { return &r.config.latest }),
 	"prefix": {"keys", "a key prefix: a string or binary, or a tuple or list of the first elements", func(r *optionValues, v any) bool {
 		begins, err := term.Prefix(v)
 		r.Filter = begins
 		return err == nil && v != none{}
 	}},
-	"page": {"keys", "a cursor: <<>>, or the one returned with the previous page", func(r *optionValues, v any) bool {
+	"page": {"keys config", "a cursor: <<>>, or the one returned with the previous page", func(r *optionValues, v any) bool {
 		cursor, ok := v.([]byte)
 		if raw, long := v.(term.Raw); long {
 			cursor, ok = binaryOf(raw)

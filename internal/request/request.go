@@ -41,6 +41,9 @@ func Parse(message any, rawReply bool) (Request, error) {
 	if changeArities[name] != 0 {
 		return parseChange(name, t, Encoding{Raw: rawReply})
 	}
+	if name == "config" {
+		return parseConfig(t, Encoding{Raw: rawReply})
+	}
 	if name == "info" && len(t) == 2 {
 		t = etf.Tuple{name, t[1], etf.List{}}
 	}

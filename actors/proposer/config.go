@@ -1,0 +1,51 @@
+package proposer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// config returns the reply to a request for the next version of a Config.
+func config(ctx context.Context, b *bucket.Bucket, r request.Config) etf.Term {
+	if !r.Search {
+		if v, err := nextConfig(ctx, b, r); !errors.Is(err, status.ErrErased) {
+			return r.Reply(v, err)
+		}
+	}
+	search, err := bucket.ResumeConfigSearch(b, r.After)
+	if err != nil {
+		return request.Error(err)
+	}
+	before := search.Cursor(b)
+	highest, gaps, err := search.Run(ctx, b, r.Key)
+	if err != nil && ctx.Err() != nil {
+		if cursor := search.Cursor(b); !bytes.Equal(cursor, before) {
+			return r.More(cursor)
+		}
+	}
+	if err == nil && gaps == 0 && !r.Latest { // the caller passes each version, so that its subscribers miss none
+		if v, err := bucket.NextConfig(ctx, b, r.Key, r.Known); !errors.Is(err, status.ErrErased) {
+			return r.Reply(v, err)
+		}
+	}
+	return r.Reply(highest, err)
+}
+
+// nextConfig returns the successor of the known version. A request that waits gets the known version at its timeout.
+func nextConfig(ctx context.Context, b *bucket.Bucket, r request.Config) (bucket.ConfigVersion, error) {
+	v, err := bucket.NextConfig(ctx, b, r.Key, r.Known)
+	if err != nil || !r.Wait || v.Number != r.Known.Number {
+		return v, err
+	}
+	if v, err = bucket.AwaitConfig(ctx, b, r.Key, r.Known); errors.Is(err, context.DeadlineExceeded) {
+		return r.Known, nil
+	}
+	return v, err
+}
