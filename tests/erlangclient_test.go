@@ -188,7 +188,7 @@ func TestErlangClientReportsCookieMismatch(t *testing.T) {
 		e := startErlangClient(t, o, "stranger"+o.Release+"@127.0.0.1", network, nodes[0])
 		evals(t, e, [][2]string{
 			{"paxos_kv:wait_for_quorum(1000)", "{error,no_node}"},
-			{"{_, Search} = paxos_kv_search:start(undefined), receive {'DOWN', Search, _, _, Found} -> Found end",
+			{"erpc:call(node(), paxos_kv_search, search, [undefined], 30000)",
 				"{none,[{'" + nodes[0].Name + `',"rejects the connection: check that both nodes have the same cookie"}]}`},
 		})
 	})

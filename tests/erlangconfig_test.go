@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
+	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/beam"
 	"github.com/paxoskv/paxoskv/tests/cluster"
@@ -22,6 +23,11 @@ func TestErlangConfigReturnsHighestVersionDespiteGaps(t *testing.T) {
 		{"Latest = fun(Key) -> {ok, C} = paxos_kv_config:start_link(Key), paxos_kv_config:latest(C) end, [Latest(running), Latest(unopened)]", "[{ok,new},{ok,7}]"},
 	})
 	awaitEval(t, e, "[paxos_kv_config:latest(P) || P <- [Setter, Reader]]", "[{ok,new},{ok,new}]")
+	// Only the first updates make the store scan the bucket.
+	require.Equal(t, "[]", e.Eval("{ok, _} = paxos_kv_config:set(Setter, second), erlang:trace_pattern({paxos_kv_retry, run, 3}, true, []), "+
+		"{Updater, Done} = spawn_monitor(fun() -> receive go -> [{ok, _} = paxos_kv_config:set(Setter, N) || N <- lists:seq(1, 20)] end end), "+
+		"erlang:trace(Updater, true, [call]), Updater ! go, receive {'DOWN', Done, _, _, normal} -> ok end, "+
+		"Sent = [receive {trace, Updater, call, {_, _, [query, {config, _, _, Options}, _]}} -> Options end || _ <- lists:seq(1, 40)], lists:append(Sent)"))
 }
 
 // Processes that keep running while the cluster is replaced follow the versions of the new cluster.

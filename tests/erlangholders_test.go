@@ -37,9 +37,9 @@ func TestErlangHoldersSurviveFailover(t *testing.T) {
 			before := e.Eval(entries)
 
 			undo := struck(t, nodes, used(t, e, nodes), strike)
-			// Each holder has subscribed on another node when it monitors a watcher.
+			// Each holder has subscribed on another node when it monitors a relay, which that node monitors too.
 			awaitEval(t, e, "[length([P || {process, P} <- element(2, process_info(L, monitors)), is_pid(P), "+
-				"proc_lib:translate_initial_call(P) =:= {paxos_kv_watcher, init, 1}]) || L <- [Lock, Released]]", "[1,1]")
+				"{monitored_by, By} <- [process_info(P, monitored_by)], lists:member(L, By), P =/= self(), [B || B <- By, node(B) =/= node()] =/= []]) || L <- [Lock, Released]]", "[1,1]")
 			undo()
 			require.Equal(t, before, e.Eval(entries))
 			require.Equal(t, "{lost,erased}", e.Eval("ok = paxos_kv:release(r, Rev), "+
@@ -118,6 +118,20 @@ func TestErlangClientUsesReleasedNode(t *testing.T) {
 	a, b := namingNodesOf(t, nodes, network)
 	sharesLocksAndNames(t, a, b)
 	awaitEval(t, a, "is_pid(paxos_kv_cached:whereis_name(0))", "true")
+
+	evals(t, a, [][2]string{
+		{"paxos_kv:once(first, fun() -> a end)", "{ok,a}"},
+		{"{ok, _} = paxos_kv:lock({once, late}), [{ok, _} = paxos_kv:put({config, c, N}, N) || N <- [1, 3]], ok", "ok"},
+		{"{ok, C} = paxos_kv_config:start_link(c), {ok, New} = paxos_kv_config:start_link(new), [paxos_kv_config:latest(P) || P <- [C, New]]",
+			"[{ok,3},{error,not_found}]"},
+	})
+	evals(t, b, [][2]string{
+		{"paxos_kv:once(first, fun() -> b end)", "{ok,a}"},
+		{"spawn(fun() -> Me ! {got, paxos_kv:once(late, fun() -> b end, [{timeout, infinity}])} end), {ok, there} = paxos_kv:put(late, there), Got()", "{ok,there}"},
+		{"[paxos_kv_config:update(element(2, paxos_kv_config:start_link(K)), fun(Latest) -> Latest end) || K <- [c, new]]",
+			"[{ok,{ok,3}},{ok,{error,not_found}}]"},
+	})
+	awaitEval(t, a, "[paxos_kv_config:latest(P) || P <- [C, New]]", "[{ok,{ok,3}},{ok,{error,not_found}}]")
 }
 
 // startReleasedNode starts a store of one node of a release, and registers it with EPMD.

@@ -103,12 +103,12 @@ func TestRetriedErlangChangeIsNoConflictAfterTakingEffect(t *testing.T) {
 			Outcome = paxos_kv_call:request(To, Built, Ms),
 			case put(sent, true) of undefined -> Me ! {self(), Outcome}, receive go -> unknown end; true -> Outcome end
 		end,
-		Call = (paxos_kv_options:default([]))#{timeout := 60000, send => Send},
-		Me ! {self(), paxos_kv_retry:run({write, Kind, change}, {'PaxosKV.Proposer', fun(Ms) -> Request([{timeout, Ms}]) end}, Call)}
+		Call = (paxos_kv_options:default([], paxos_kv_retry:deadline(60000)))#{send => Send},
+		Me ! {self(), paxos_kv_retry:run(Kind, Request, Call)}
 	end) end, Await = fun(Pid) -> receive {Pid, Result} -> Result end end, ok`)
 	evals(t, e, [][2]string{
 		{"[{ok, 0, S}, {ok, 0, D}] = [paxos_kv:put(K, 0, [mutable, rev]) || K <- [swapped, deleted]], " +
-			"Calls = [Start(swap, fun(O) -> {swap, swapped, S, 1, O} end), Start(delete, fun(O) -> {delete, deleted, D, O} end)], " +
+			"Calls = [Start(swap, {swap, swapped, S, 1, []}), Start(delete, {delete, deleted, D, []})], " +
 			"[{reply, {ok, 1, Mine}}, {reply, ok}] = lists:map(Await, Calls), element(2, paxos_kv:swap(swapped, Mine, 2))", "2"},
 	})
 	asked.Pause()

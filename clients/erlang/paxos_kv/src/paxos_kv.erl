@@ -99,8 +99,7 @@ put(Key, Value) -> put(Key, Value, []).
 %% process that puts `self()', tied to itself, gets its own pid back if it is the holder, also when it
 %% repeats the put.
 -spec put(key(), value(), options()) -> answer(value()).
-put(Key, Value, Options) ->
-    request({write, Value, erasable}, 'PaxosKV.Proposer', fun(Wire) -> {put, Key, Value, Wire} end, Options).
+put(Key, Value, Options) -> request(put, {put, Key, Value, []}, Options).
 
 %% @equiv put(Key, Value, [{timeout, Timeout} | Options])
 -spec put(key(), value(), options(), timeout()) -> answer(value()).
@@ -116,8 +115,7 @@ swap(Key, Rev, Value) -> swap(Key, Rev, Value, []).
 %% Without tie options the ties stay; until or mutable alone replaces the deadline; any other tie replaces all. With the
 %% same ties and no earlier deadline the tenure continues: the holder keeps the key, and its first rev as fencing token.
 -spec swap(key(), rev(), value(), options()) -> changed().
-swap(Key, Rev, Value, Options) ->
-    request({write, swap, change}, 'PaxosKV.Proposer', fun(Wire) -> {swap, Key, Rev, Value, Wire} end, Options).
+swap(Key, Rev, Value, Options) -> request(swap, {swap, Key, Rev, Value, []}, Options).
 
 %% @equiv delete(Key, Rev, [])
 -spec delete(key(), rev()) -> ok | changed().
@@ -125,7 +123,7 @@ delete(Key, Rev) -> delete(Key, Rev, []).
 
 %% @doc Erases Key if its entry still has Rev, and notifies its holder. Returns ok, or an error of swap/4.
 -spec delete(key(), rev(), options()) -> ok | changed().
-delete(Key, Rev, Options) -> request({write, delete, change}, 'PaxosKV.Proposer', fun(Wire) -> {delete, Key, Rev, Wire} end, Options).
+delete(Key, Rev, Options) -> request(delete, {delete, Key, Rev, []}, Options).
 
 %% @equiv renew(Key, Rev, Until, [])
 -spec renew(key(), rev(), integer()) -> changed().
@@ -134,7 +132,7 @@ renew(Key, Rev, Until) -> renew(Key, Rev, Until, []).
 %% @doc Extends the deadline of Key to Until, a system time in milliseconds. It never shortens, so it is safe to repeat.
 %% Rev is any rev of the tenure, and the error is erased if that is over.
 -spec renew(key(), rev(), integer(), options()) -> changed().
-renew(Key, Rev, Until, Options) -> request(renew, 'PaxosKV.Proposer', fun(Wire) -> {renew, Key, Rev, Until, Wire} end, Options).
+renew(Key, Rev, Until, Options) -> request(renew, {renew, Key, Rev, Until, []}, Options).
 
 %% @equiv update(Key, Change, [])
 -spec update(key(), change()) -> changed().
@@ -153,7 +151,7 @@ release(Key, Rev) -> release(Key, Rev, []).
 %% that its put returned, or the current one. On success the key is free on all nodes, or has a later
 %% holder. The error is refused if the key is permanent, and changed for any other rev of the tenure.
 -spec release(key(), rev(), options()) -> ok | {error, reason()}.
-release(Key, Rev, Options) -> request(release, 'PaxosKV.Proposer', fun(Wire) -> {release, Key, Rev, Wire} end, Options).
+release(Key, Rev, Options) -> request(release, {release, Key, Rev, []}, Options).
 
 %% @equiv get(Key, [])
 -spec get(key()) -> {ok, value()} | {error, reason()}.
@@ -161,7 +159,7 @@ get(Key) -> get(Key, []).
 
 %% @doc Returns the value of Key.
 -spec get(key(), options()) -> answer(value()).
-get(Key, Options) -> read(get, Key, Options).
+get(Key, Options) -> request(read, {get, Key, []}, Options).
 
 %% @equiv get(Key, [{timeout, Timeout} | Options])
 -spec get(key(), options(), timeout()) -> answer(value()).
@@ -173,7 +171,7 @@ pid(Key) -> pid(Key, []).
 
 %% @doc Returns the process that Key is tied to, or the first one if there are several.
 -spec pid(key(), options()) -> answer(pid() | term()).
-pid(Key, Options) -> read(pid, Key, Options).
+pid(Key, Options) -> request(read, {pid, Key, []}, Options).
 
 %% @equiv pid(Key, [{timeout, Timeout} | Options])
 -spec pid(key(), options(), timeout()) -> answer(pid() | term()).
@@ -185,7 +183,7 @@ node(Key) -> node(Key, []).
 
 %% @doc Returns the node that Key is tied to, directly or through a process.
 -spec node(key(), options()) -> answer(node() | term()).
-node(Key, Options) -> read(node, Key, Options).
+node(Key, Options) -> request(read, {node, Key, []}, Options).
 
 %% @equiv node(Key, [{timeout, Timeout} | Options])
 -spec node(key(), options(), timeout()) -> answer(node() | term()).
@@ -198,7 +196,7 @@ keys() -> keys([]).
 %% @doc Returns the live keys of a bucket, or their entries with the option entries. To follow
 %% changes, use watch_all/1.
 -spec keys(options()) -> {ok, [key() | {key(), value(), rev(), ties()}]} | {error, reason()}.
-keys(Options) -> request(read, 'PaxosKV.Acceptor', fun(Wire) -> {keys, Wire} end, Options).
+keys(Options) -> request(records, {keys, []}, Options).
 
 %% @equiv fold_keys(Fun, Acc, [])
 -spec fold_keys(fun((term(), Acc) -> Acc), Acc) -> {ok, Acc} | {error, reason()}.
@@ -226,7 +224,7 @@ keys_after(Cursor) -> keys_after(Cursor, []).
 -spec keys_after(binary(), options()) ->
     {ok, [key() | {key(), value(), rev(), ties()}], binary() | done} | {error, reason()}.
 keys_after(Cursor, Options) ->
-    case request(read, 'PaxosKV.Acceptor', fun(Wire) -> {keys, [{page, Cursor} | Wire]} end, Options) of
+    case request(records, {keys, [{page, Cursor}]}, Options) of
         %% A node without paging returns all keys at once.
         {error, {bad_request, <<"unknown option {page,", _/binary>>}} when Cursor =:= <<>> ->
             case keys(Options) of
@@ -242,7 +240,7 @@ info(Key) -> info(Key, []).
 
 %% @doc Returns each member's record of Key. Use it to diagnose an unexpected result of get/2.
 -spec info(key(), options()) -> {ok, [{node(), held()}]} | {error, reason()}.
-info(Key, Options) -> request(read, 'PaxosKV.Acceptor', fun(Wire) -> {info, Key, Wire} end, Options).
+info(Key, Options) -> request(records, {info, Key, []}, Options).
 
 %% @equiv cluster_size([])
 -spec cluster_size() -> {ok, pos_integer()} | {error, reason()}.
@@ -301,9 +299,8 @@ resize_cluster(Size) -> resize_cluster(Size, []).
 %% After indeterminate, the size may still change.
 -spec resize_cluster(pos_integer(), options()) -> ok | {error, reason() | {reason(), binary()}}.
 resize_cluster(Size, Options) ->
-    case request(resize, 'PaxosKV.Cluster', fun(Wire) -> {resize_cluster, Size, Wire} end, Options) of
-        {error, {bad_request, _}} -> % nodes of 9fe3901 accept no options here
-            request(resize, 'PaxosKV.Cluster', fun(_) -> {resize_cluster, Size} end, Options);
+    case request(resize, {resize_cluster, Size, []}, Options) of
+        {error, {bad_request, _}} -> request(resize, {resize_cluster, Size}, Options); % the form of 9fe3901
         Answer -> Answer
     end.
 
@@ -333,7 +330,7 @@ watch(Key) -> watch(Key, []).
 %% the watch moves to another node, after the events behind and missed. The options are bucket, at and
 %% timeout.
 -spec watch(key(), options()) -> {ok, watch()} | {error, reason()}.
-watch(Key, Options) -> paxos_kv_watcher:start({watch, Key}, Options).
+watch(Key, Options) -> paxos_kv_watcher:start(watch, {watch, Key}, Options).
 
 %% @equiv watch_all([])
 -spec watch_all() -> {ok, watch()} | {error, reason()}.
@@ -341,7 +338,7 @@ watch_all() -> watch_all([]).
 
 %% @doc Watches all keys of a bucket.
 -spec watch_all(options()) -> {ok, watch()} | {error, reason()}.
-watch_all(Options) -> paxos_kv_watcher:start({watch}, Options).
+watch_all(Options) -> paxos_kv_watcher:start(watch, {watch}, Options).
 
 %% @doc Cancels a watch started by watch/2, watch_all/1 or lost/3, and flushes its messages from the
 %% caller's mailbox.
@@ -364,7 +361,7 @@ lost(Key, Rev) -> lost(Key, Rev, []).
 %% key again first. The options are those of watch/2, plus {silence, Ms} if the silence timeout of the
 %% store's nodes is not 5000 ms.
 -spec lost(key(), rev(), options()) -> {ok, watch()} | {error, reason()}.
-lost(Key, Rev, Options) -> paxos_kv_watcher:start({lost, Key, Rev}, Options).
+lost(Key, Rev, Options) -> paxos_kv_watcher:start(lost, {lost, Key, Rev}, Options).
 
 %% @equiv wait_for_quorum(5000)
 -spec wait_for_quorum() -> ok | {error, no_quorum | no_node | not_started}.
@@ -387,10 +384,7 @@ poll(Try, Deadline, Before) ->
     Left = paxos_kv_retry:left(Deadline),
     case Try(Left) of
         {error, Reason} when Reason =/= not_started, is_atom(Reason) ->
-            Known = case lists:member(Reason, [no_node, no_quorum, unknown_bucket]) of
-                true -> Reason;
-                false -> Before
-            end,
+            Known = if Reason =:= no_node; Reason =:= no_quorum; Reason =:= unknown_bucket -> Reason; true -> Before end,
             case Left of
                 0 -> {error, Known};
                 _ -> receive after min(50, Left) -> poll(Try, Deadline, Known) end
@@ -421,7 +415,7 @@ lock(Key) -> lock(Key, []).
 %% The key's value is the name of this node, unless the option value is given. The other options are
 %% bucket, at, timeout, and silence as for lost/3.
 -spec lock(key(), options()) -> {ok, lock()} | {ok, lock(), rev()} | {error, reason()}.
-lock(Key, Options) -> paxos_kv_lock:lock(Key, lock, Options).
+lock(Key, Options) -> paxos_kv_options:with(lock, Options, fun(Call) -> paxos_kv_lock:lock(lock, Key, Call) end).
 
 %% @equiv try_lock(Key, [])
 -spec try_lock(key()) -> {ok, lock()} | {error, reason()}.
@@ -429,7 +423,7 @@ try_lock(Key) -> try_lock(Key, []).
 
 %% @doc Like lock/2, but returns the error locked instead of waiting for another holder.
 -spec try_lock(key(), options()) -> {ok, lock()} | {ok, lock(), rev()} | {error, reason()}.
-try_lock(Key, Options) -> paxos_kv_lock:lock(Key, try_lock, Options).
+try_lock(Key, Options) -> paxos_kv_options:with(lock, Options, fun(Call) -> paxos_kv_lock:lock(try_lock, Key, Call) end).
 
 %% @equiv unlock(Lock, 5000)
 -spec unlock(lock()) -> ok | {error, reason()}.
@@ -463,7 +457,7 @@ once(Key, Do) -> once(Key, Do, []).
 %% which is terminated as soon as another caller may start. After the error indeterminate, the result
 %% of Do may have been stored, or may still be.
 -spec once(key(), fun(() -> Result), options()) -> {ok, Result} | {error, reason()}.
-once(Key, Do, Options) -> paxos_kv_once:once(Key, Do, Options).
+once(Key, Do, Options) -> paxos_kv_options:with(once, Options, fun(Call) -> paxos_kv_once:once(Key, Do, Call) end).
 
 %% @equiv start_bucket(Bucket, [])
 -spec start_bucket(atom() | string() | binary()) -> ok | {error, reason()}.
@@ -473,11 +467,17 @@ start_bucket(Bucket) -> start_bucket(Bucket, []).
 %% has the bucket only if it is started with `--bucket'. After an error, some nodes may run the bucket.
 -spec start_bucket(atom() | string() | binary(), options()) -> ok | {error, reason()}.
 start_bucket(Bucket, Options) ->
-    case {paxos_kv_options:bucket(Bucket), nodes(Options)} of
-        {{ok, Name}, {ok, Nodes}} -> first_error([cluster_command({start_bucket, Name}, with_option(at, Node, Options)) || Node <- Nodes]);
-        {{error, _} = Error, _} -> Error;
-        {_, {error, _} = Error} -> Error
+    case {paxos_kv_options:read(watch, [{bucket, Bucket}]), nodes(Options)} of
+        {{ok, #{wire := [{bucket, Name}]}}, {ok, Nodes}} ->
+            Start = fun(Node) -> request(command, {start_bucket, Name}, with_option(at, Node, Options)) end,
+            lists:foldl(fun worse/2, ok, lists:map(Start, Nodes));
+        {{ok, _}, Error} -> Error;
+        {Error, _} -> Error
     end.
+
+%% Combines the results of two nodes: indeterminate outweighs any other error, and an error outweighs ok.
+worse(Result, Before) when Result =:= {error, indeterminate}; Before =:= ok -> Result;
+worse(_, Before) -> Before.
 
 %% @equiv empty(Bucket, [])
 -spec empty(atom() | string() | binary()) -> ok | {error, reason()}.
@@ -487,37 +487,21 @@ empty(Bucket) -> empty(Bucket, []).
 %% refused unless the bucket was started as emptiable, for example with `--emptiable-bucket'.
 -spec empty(atom() | string() | binary(), options()) -> ok | {error, reason()}.
 empty(Bucket, Options) ->
-    case paxos_kv_options:bucket(Bucket) of
-        {ok, Name} ->
-            paxos_kv_options:with(records, Options, fun(#{wire := Wire} = Call) ->
-                paxos_kv_telemetry:call(empty, fun() -> end_generation(Call#{wire := Wire ++ [{bucket, Name}]}) end)
-            end);
-        {error, _} = Error -> Error
-    end.
+    paxos_kv_options:with(records, with_option(bucket, Bucket, Options), fun(Call) ->
+        paxos_kv_telemetry:call(empty, fun() -> end_generation(Call) end)
+    end).
 
 %% Reads the bucket's generation and ends that generation, so that a delayed attempt cannot erase keys
 %% that were put after this call. Nodes of c78995d accept only a plain empty, which is sent once.
-end_generation(#{timeout := Timeout, wire := Wire} = Call) ->
-    Deadline = paxos_kv_retry:deadline(Timeout),
-    Run = fun(Kind, Name, Extra) ->
-        Request = fun(Ms) -> {Name, [{timeout, Ms} | Wire] ++ Extra} end,
-        paxos_kv_retry:run(Kind, {'PaxosKV.Proposer', Request}, Call#{timeout := paxos_kv_retry:left(Deadline)})
-    end,
-    Result = case Run(read, generation, []) of
+end_generation(Call) ->
+    Result = case paxos_kv_retry:run(query, {generation, []}, Call) of
         {ok, none} -> ok;
-        {ok, Rev} -> Run(release, empty, [{generation, Rev}]);
+        {ok, Rev} -> paxos_kv_retry:run(release, {empty, [{generation, Rev}]}, Call);
         Error -> Error
     end,
     case Result of
-        {error, {bad_request, _}} -> Run(unrepeatable, empty, []);
+        {error, {bad_request, _}} -> paxos_kv_retry:run(unrepeatable, {empty, []}, Call);
         _ -> Result
-    end.
-
-first_error(Results) ->
-    case {lists:member({error, indeterminate}, Results), [Error || {error, _} = Error <- Results]} of
-        {true, _} -> {error, indeterminate};
-        {false, []} -> ok;
-        {false, [Error | _]} -> Error
     end.
 
 %% @equiv wait_for_bucket(Bucket, 5000)
@@ -543,15 +527,10 @@ connect(Node) -> connect(Node, []).
 %% @doc Connects the store to Node, for example to a new node of the store. The error is no_connection
 %% if Node is not running or rejects the connection.
 -spec connect(node(), options()) -> ok | {error, reason()}.
-connect(Node, Options) -> cluster_command({connect, Node}, Options).
-
-%% Sends the cluster service a request whose only successful reply is ok.
-cluster_command(Request, Options) -> request(command, 'PaxosKV.Cluster', Request, Options).
-
-read(What, Key, Options) -> request(read, 'PaxosKV.Learner', fun(Wire) -> {What, Key, Wire} end, Options).
+connect(Node, Options) -> request(command, {connect, Node}, Options).
 
 cluster(Request, Options) ->
-    case request(read, 'PaxosKV.Cluster', Request, Options) of
+    case request(cluster, Request, Options) of
         {error, _} = Error -> Error;
         Reply -> {ok, Reply}
     end.
@@ -561,35 +540,7 @@ with_option(Name, Value, Options) when is_list(Options) -> Options ++ [{Name, Va
 with_option(_, _, Options) -> Options.
 
 %% Validates the options, and runs the request with retries and telemetry.
-request(Kind, Server, Request, Options) ->
-    Of = option_kind(Kind, Server),
-    paxos_kv_options:with(Of, Options, fun(Call) ->
-        Timed = request_builder(Request, Of, Call),
-        paxos_kv_telemetry:call(Timed(0), fun() -> paxos_kv_retry:run(classify_put(Kind, Call), {Server, Timed}, Call) end)
+request(Kind, Request, Options) ->
+    paxos_kv_options:with(Kind, Options, fun(#{wire := Wire, no_quorum := Policy} = Call) ->
+        paxos_kv_retry:call(Kind, Request, Call#{wire := [{no_quorum, Policy} || Kind =/= records] ++ Wire})
     end).
-
-%% Marks a put as permanent if it has no ties and uses the default bucket. Any other bucket may be
-%% emptiable.
-classify_put({write, Value, erasable} = Kind, #{wire := Wire}) ->
-    case lists:all(fun is_permanent/1, Wire) of
-        true -> {write, Value, permanent};
-        false -> Kind
-    end;
-classify_put(Kind, _) -> Kind.
-
-is_permanent({bucket, Name}) -> lists:member(Name, ['PaxosKV', 'Elixir.PaxosKV', <<"PaxosKV">>]);
-is_permanent(Option) -> Option =:= rev orelse Option =:= created.
-
-option_kind(Kind, _) when Kind =:= resize; Kind =:= release; Kind =:= renew -> Kind;
-option_kind({write, Name, change}, _) -> Name;
-option_kind(_, 'PaxosKV.Cluster') -> cluster;
-option_kind(_, 'PaxosKV.Acceptor') -> records;
-option_kind({write, _, _}, _) -> put;
-option_kind(read, _) -> read.
-
-%% Returns a function that builds the request for an attempt of Ms milliseconds. Cluster requests
-%% other than a resize have no options.
-request_builder(Request, cluster, _) -> fun(_) -> Request end;
-request_builder(Request, records, #{wire := Wire}) -> fun(Ms) -> Request([{timeout, Ms} | Wire]) end;
-request_builder(Request, _, #{wire := Wire, no_quorum := Policy}) ->
-    fun(Ms) -> Request([{timeout, Ms}, {no_quorum, Policy} | Wire]) end.

@@ -4,7 +4,7 @@
 %% first lookup of a name reads the store, and later ones read a local table.
 %%
 %% These lookups are not linearizable: they can return a process that has lost the name, usually for a
-%% round trip, and during failures for at most 4 seconds. clients/erlang/reference.md lists each case.
+%% round trip, and during failures for at most 4 seconds. docs/guarantees.md lists each case.
 -module(paxos_kv_cached).
 
 -export([whereis_name/1, send/2, register_name/2, unregister_name/1, start_link/1]).
@@ -77,7 +77,7 @@ loop(Learner, {LeaseRef, _} = Lease, ValidUntil) ->
             paxos_kv_retry:left(Expiry) =:= 0 orelse ets:member(?MODULE, Key) orelse add(Learner, Key, Pid, Rev, ValidUntil);
         {paxos_kv, _, {lost, Key, Rev, _}} -> [remove(Key, Ref) || {_, _, _, R, Ref} <- ets:lookup(?MODULE, Key), R =:= Rev];
         {{down, Key}, Ref, process, _, _} -> remove(Key, Ref);
-        {'DOWN', LeaseRef, process, _, _} -> exit(normal);
+        {'DOWN', LeaseRef, process, _, _} -> _ = paxos_kv_lease:leave(Lease), exit(normal);
         {_, {error, _}} -> exit(normal); % a subscription has failed
         %% A renewal queues behind earlier loss notices, so a backlog or a blocked process expires the cache.
         tick -> self() ! {renewed, paxos_kv_lease:renewed_at(Lease)};

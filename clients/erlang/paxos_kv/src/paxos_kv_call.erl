@@ -49,7 +49,7 @@ call(To, Request, {Ref, Owner}, Timeout) ->
                 {Ref, Reply} -> {reply, Reply};
                 {'DOWN', Ref, process, _, Why} when Why =:= noproc; Why =:= {shutdown, noproc} -> unsent;
                 {'DOWN', Ref, process, _, _} -> unknown;
-                {'DOWN', Owner, process, _, _} -> exit(normal)
+                {'DOWN', Owner, process, _, _} -> exit(shutdown)
             after Timeout -> unknown
             end;
         Outcome -> Outcome

@@ -1,18 +1,19 @@
-%% @private Serves the requests for locks and names with puts, on a node of c78995d or 9fe3901. There
-%% is no queue: a waiter gets the error timeout, which paxos_kv_retry retries with backoff.
+%% @private Serves the requests for locks, names and configurations with puts and reads, on a node of c78995d or 9fe3901.
+%% There is no queue: a waiter gets the error timeout, which paxos_kv_retry retries with backoff.
 -module(paxos_kv_compat).
 
--export([serve/2]).
+-export([fall_back/3]).
 
-%% @doc Returns the reply that a current node would send to the calling process.
--spec serve(node(), tuple()) -> ok | {ok, paxos_kv:rev()} | {error, term()}.
-serve(Node, Request) ->
+%% @doc If the node did not know the request, returns the reply that a current node would send to the calling process.
+-spec fall_back(paxos_kv_call:outcome(), {atom(), node()}, tuple()) -> paxos_kv_call:outcome().
+fall_back({reply, {error, {bad_request, <<"expected {put, ", _/binary>>}}}, {_, Node}, Request) ->
     Options = element(tuple_size(Request), Request),
     Timeout = min(1000, proplists:get_value(timeout, Options)),
     At = [{at, Node}, {no_quorum, return}, {timeout, Timeout} | [B || {bucket, _} = B <- Options]],
-    try serve(Request, Options, At)
-    catch throw:no_node -> {error, closed}; throw:Reason -> {error, Reason}
-    end.
+    try {reply, serve(Request, Options, At)}
+    catch throw:no_node -> {reply, {error, closed}}; throw:Reason -> {reply, {error, Reason}}
+    end;
+fall_back(Outcome, _, _) -> Outcome.
 
 ok({error, Reason}) -> throw(Reason);
 ok(Result) -> Result.
@@ -30,7 +31,7 @@ serve({register, Name, Pid, _}, _, At) ->
             end;
         _ -> {error, invalid_value}
     end;
-serve({unregister, Name, [_, _, {registration, Registration}]}, _, At) ->
+serve({unregister, Name, [{registration, Registration} | _]}, _, At) ->
     case ok(paxos_kv:get(paxos_kv_names:key(Name), [rev, {default, none} | At])) of
         {ok, {_, Registration}, Rev} -> serve({unlock, paxos_kv_names:key(Name), Rev, []}, [], At);
         _ -> ok
@@ -41,19 +42,34 @@ serve({unlock, Key, Rev, _}, _, At) ->
         {error, {bad_request, _}} -> {error, timeout}; % 9fe3901 erases a key only when its holder exits
         Result -> ok(Result)
     end;
+serve({config, Key, Known, _}, Options, At) ->
+    Max = fun({config, K, N}, Highest) when K =:= Key, is_integer(N) -> max(N, Highest); (_, Highest) -> Highest end,
+    {ok, Number} = case {Known, lists:member(latest, Options)} of
+        {none, true} -> ok(paxos_kv:fold_keys(Max, 1, At));
+        {none, false} -> {ok, 1};
+        {{Before, _}, _} -> {ok, Before + 1}
+    end,
+    case {ok(paxos_kv:get({config, Key, Number}, [rev, {default, unchanged} | At])), lists:member(wait, Options)} of
+        {{ok, Value, Rev}, _} -> {ok, {Number, Rev}, Value};
+        {Unchanged, Wait} -> if Wait -> {error, timeout}; true -> Unchanged end
+    end;
 serve({Lock, Key, _}, Options, At) ->
+    unless_found(Options, At),
     {ok, Value, Rev} = ok(paxos_kv:put(Key, proplists:get_value(value, Options, node()), [rev, {pid, self()} | At])),
     {ok, Records} = ok(paxos_kv:info(Key, lists:keydelete(no_quorum, 1, At))),
     Held = [{pid, Pid} || Pid <- proplists:get_value(held, Options, [])],
     case [lists:keydelete(prev, 1, Ties) -- Held || {_, {live, Live, Ties, _}} <- Records, Live =:= Rev] of
-        [[{pid, Self}] | _] when Self =:= self() -> subscribe(Key, Rev, At);
+        [[{pid, Self}] | _] when Self =:= self() -> unless_found(Options, At), subscribe(Key, Rev, At);
         [[] | _] -> {error, never_free};
         [_ | _] when Lock =:= try_lock -> {error, {locked, Value}};
         _ -> {error, timeout}
     end.
 
+unless_found(Options, At) ->
+    [] = [throw({found, Value}) || {unless, Key} <- Options, {ok, Value, _} <- [ok(paxos_kv:get(Key, [rev, {default, none} | At]))]].
+
 subscribe(Key, Rev, [{at, Node}, _, {timeout, Timeout} | Bucket]) ->
-    case paxos_kv_call:request({paxos_kv_watcher:server(Bucket), Node}, {lost, self(), Key, Rev}, Timeout) of
+    case paxos_kv_call:request({paxos_kv_holder:learner(Bucket), Node}, {lost, self(), Key, Rev}, Timeout) of
         {reply, ok} -> {ok, Rev};
         _ -> {error, closed}
     end.

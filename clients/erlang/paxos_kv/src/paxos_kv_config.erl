@@ -16,30 +16,17 @@
 %% The delay before the follower retries after an error, in milliseconds.
 -define(RETRY_DELAY, 500).
 
-%% The maximum number of missing versions that a search fills.
--define(MAX_GAPS, 10000).
-
-%% The timeout of each request of a search after the start, in milliseconds.
--define(REQUEST_TIMEOUT, 5000).
-
-%% One version of the value. The defaults mean that there is no version yet.
+%% One version of the value under a key. The defaults mean that there is no version yet.
 -record(version, {
-    number = 0 :: non_neg_integer(),
-    rev = none :: paxos_kv:rev() | none,
-    latest = {error, not_found} :: latest()
-}).
-
--record(state, {
     key :: paxos_kv:key(),
-    location :: paxos_kv:options(),
-    version :: #version{},
-    %% Whether this process has added a version after a search for gaps. Until then a restore may
-    %% have put versions beyond a gap, so an update searches first.
-    contiguous = false :: boolean(),
-    follower :: pid(),
-    subscribers = #{} :: #{pid() => reference()}
+    location :: [paxos_kv:option()],
+    id = none :: {Number :: pos_integer(), paxos_kv:rev()} | none,
+    latest = {error, not_found} :: latest(),
+    %% Whether an update has had the store fill the gaps. Until then a restore may have put versions beyond a gap.
+    contiguous = false :: boolean()
 }).
 
+-type state() :: {#version{}, Subscribers :: #{pid() => reference()}}.
 -type latest() :: {ok, paxos_kv:value()} | {error, not_found}.
 
 %% @equiv start_link(Key, [])
@@ -47,8 +34,8 @@
 start_link(Key) -> start_link(Key, []).
 
 %% @doc Starts a process that caches the latest version, and returns once it has read that version.
-%% The options are bucket, at, and timeout. The start lists the keys of the bucket in pages, so the
-%% timeout limits each of its requests rather than their sum.
+%% The options are bucket, at, and timeout. The store scans the keys of the bucket in steps, so the
+%% timeout limits each request of the start rather than their sum.
 -spec start_link(paxos_kv:key(), paxos_kv:options()) -> {ok, pid()} | {error, term()} | ignore.
 start_link(Key, Options) -> gen_server:start_link(?MODULE, {Key, Options}, []).
 
@@ -62,64 +49,48 @@ child_spec(Name, Key) -> #{id => Name, start => {?MODULE, start_link, [{local, N
 
 %% @doc Returns the latest version cached on this node, without contacting another node.
 -spec latest(gen_server:server_ref()) -> latest().
-latest(Config) ->
-    {#version{latest = Latest}, _, _, _} = gen_server:call(Config, latest),
-    Latest.
+latest(Config) -> (gen_server:call(Config, version))#version.latest.
 
 %% @doc Stores Value as the next version.
 -spec set(gen_server:server_ref(), Value) -> {ok, Value} | {error, paxos_kv:reason()}.
-set(Config, Value) ->
-    case update(Config, fun(_) -> Value end) of
-        {error, indeterminate} ->
-            case set(Config, Value) of
-                {ok, _} = Result -> Result;
-                %% The first attempt may still take effect.
-                {error, _} -> {error, indeterminate}
-            end;
-        Result -> Result
-    end.
+set(Config, Value) -> paxos_kv_retry:until_decided(fun() -> update(Config, fun(_) -> Value end) end).
 
 %% @doc Calls Change with the result of latest/1, and stores its result as the next version. If a
 %% concurrent update wins, Change is called again with that version, so no update is lost. After
 %% indeterminate, the update has been applied at most once.
 -spec update(gen_server:server_ref(), fun((latest()) -> Value)) -> {ok, Value} | {error, paxos_kv:reason()}.
 update(Config, Change) ->
-    {Known, Contiguous, Key, Location} = gen_server:call(Config, latest),
-    IsLatest = Contiguous andalso is_stored(Known, Key, Location),
-    catching(fun() -> update(Config, Change, if IsLatest -> Known; true -> search(Config, Known, Key, Location) end, Key, Location) end).
-
-update(Config, Change, #version{number = Number, latest = Latest} = Known, Key, Location) ->
-    {ok, Value, Rev, Created} = ok(paxos_kv:put({config, Key, Number + 1}, Change(Latest), [created | Location])),
-    Next = #version{number = Number + 1, rev = Rev, latest = {ok, Value}},
-    case {is_stored(Known, Key, Location), Created} of
-        {true, true} -> ok = gen_server:call(Config, {added, Known, Next}), {ok, Value};
-        {true, false} -> ok = gen_server:call(Config, {learned, Known, Next}), update(Config, Change, Next, Key, Location);
-        %% The store may have lost Known during the put, which may leave a gap. If the search fails, the follower repeats it.
-        {false, true} -> _ = catching(fun() -> search(Config, Known, Key, Location) end), {ok, Value};
-        {false, false} -> update(Config, Change, search(Config, Known, Key, Location), Key, Location)
+    #version{key = Key, location = Location, contiguous = Contiguous} = Known = gen_server:call(Config, version),
+    case advance(Config, Known#version{contiguous = true}, [search || not Contiguous]) of
+        #version{id = Id, latest = Latest} = Base ->
+            case paxos_kv:put({config, Key, number(Id) + 1}, Change(Latest), [created | Location]) of
+                {ok, Value, _, true} -> _ = advance(Config, Base, []), {ok, Value};
+                {ok, _, _, false} -> update(Config, Change);
+                Error -> Error
+            end;
+        Error -> Error
     end.
 
-%% ok/1 throws the error of a request, and catching/1 returns it.
-ok({error, Reason}) -> throw({?MODULE, Reason});
-ok(Result) -> Result.
+number(none) -> 0;
+number({Number, _}) -> Number.
 
-catching(Fun) -> try Fun() catch throw:{?MODULE, Reason} -> {error, Reason} end.
-
-%% Returns true if a read confirms that the store still has this version.
-is_stored(#version{number = 0}, _, _) -> true;
-is_stored(#version{number = Number, rev = Rev}, Key, Location) ->
-    case paxos_kv:get({config, Key, Number}, [rev | Location]) of
-        {ok, _, Rev} -> true;
-        _ -> false
+%% Gives the server the version that follows Known.
+advance(Config, Known, Options) ->
+    case next(Known, Options, 5000) of
+        #version{} = Next -> gen_server:call(Config, {replace, Known, Next}, infinity);
+        Error -> Error
     end.
 
-%% Fills the gaps, and returns the version to continue from. It returns Known if that is still stored
-%% and there were no gaps, so that subscribers receive each later version.
-search(Config, Known, Key, Location) ->
-    {Highest, Gaps} = find(Key, Location, ?REQUEST_TIMEOUT),
-    case Gaps =:= 0 andalso is_stored(Known, Key, Location) of
-        true -> Known;
-        false -> ok = gen_server:call(Config, {found, Known, Highest}, infinity), Highest
+%% Requests the successor of Known, or the highest version if the store has lost Known or has filled gaps.
+next(#version{key = Key, location = Location, id = Id} = Known, Options, Timeout) ->
+    Send = fun(To, Request, Ms) -> paxos_kv_compat:fall_back(paxos_kv_call:request(To, Request, Ms), To, Request) end,
+    Run = fun(Call) -> paxos_kv_retry:run(query, {config, Key, Id, Options}, Call#{send => Send}) end,
+    case paxos_kv_options:with(watch, [{timeout, Timeout} | Location], Run) of
+        {ok, unchanged} -> Known;
+        {ok, none} -> Known#version{id = none, latest = {error, not_found}};
+        {ok, Next, Value} -> Known#version{id = Next, latest = {ok, Value}};
+        {more, Cursor} -> next(Known, lists:keystore(page, 1, Options, {page, Cursor}), Timeout);
+        Error -> Error
     end.
 
 %% @doc Subscribes the calling process. It receives `{paxos_kv_config, Key, Value}' for the current
@@ -127,130 +98,49 @@ search(Config, Known, Key, Location) ->
 -spec subscribe(gen_server:server_ref()) -> ok.
 subscribe(Config) -> gen_server:call(Config, {subscribe, self()}).
 
--spec init({paxos_kv:key(), paxos_kv:options()}) -> {ok, #state{}} | {stop, paxos_kv:reason()}.
+-spec init({paxos_kv:key(), paxos_kv:options()}) -> {ok, state()} | {stop, paxos_kv:reason()}.
 init({Key, Options}) ->
-    try
-        {ok, #{timeout := Timeout} = Call} = ok(paxos_kv_options:read(watch, Options)),
-        {Self, Location} = {self(), paxos_kv_options:location(Call)},
-        {Highest, _} = find(Key, Location, Timeout),
-        Follower = spawn_link(fun() -> _ = erlang:monitor(process, Self), follow(Self) end),
-        {ok, #state{key = Key, location = Location, version = Highest, follower = Follower}}
-    catch throw:{?MODULE, Reason} -> {stop, Reason}
-    end.
-
-%% Returns the highest version in the store and the number of versions that were missing below it.
-find(Key, Location, Timeout) ->
-    Collect = fun({config, K, N}, Numbers) when K =:= Key, is_integer(N), N > 0 -> [N | Numbers]; (_, Numbers) -> Numbers end,
-    List = fun(Prefix) -> paxos_kv:fold_keys(Collect, [], [{timeout, Timeout} | Prefix ++ Location]) end,
-    {ok, Listed} = ok(case List([{prefix, {config, Key}}]) of
-        {error, {bad_request, _}} -> List([]); % nodes of 9fe3901 have no prefixes
-        Result -> Result
-    end),
-    highest(lists:reverse(lists:usort(Listed)), Key, Location, Timeout).
-
-highest([], _, _, _) -> {#version{}, 0};
-highest([Number | Lower], Key, Location, Timeout) ->
-    case ok(paxos_kv:get({config, Key, Number}, [rev, {default, none} | Location], Timeout)) of
-        {ok, Value, Rev} ->
-            Gaps = Number - 1 - length(Lower),
-            %% Followers wait for the version after their own, so they would never pass a gap. Filling from the top
-            %% lets them pass all gaps at once.
-            _ = [fill({config, Key, N}, Value, Location, Timeout) || Gaps =< ?MAX_GAPS, N <- lists:seq(Number - 1, 1, -1) -- Lower],
-            {#version{number = Number, rev = Rev, latest = {ok, Value}}, Gaps};
-        {ok, none} -> highest(Lower, Key, Location, Timeout)
-    end.
-
-%% Gives a missing version the value of the highest one, so the value is the same whether the put is chosen or not.
-fill(Key, Value, Location, Timeout) ->
-    ok(case paxos_kv:put(Key, Value, Location, Timeout) of {error, indeterminate} -> {error, timeout}; Result -> Result end).
-
-%% Runs the follower, which waits for each next version. It monitors the server, because a normal exit
-%% does not propagate through the link.
-follow(Server) ->
-    flush_changes(),
-    {Known, _, Key, Location} = gen_server:call(Server, latest, infinity),
-    case catching(fun() -> await_change(Server, Known, Key, Location) end) of
-        {error, _} -> receive after ?RETRY_DELAY -> ok end;
-        _ -> ok
+    Load = fun(#{timeout := Timeout} = Call) ->
+        next(#version{key = Key, location = paxos_kv_options:location(Call)}, [latest], Timeout)
     end,
-    follow(Server).
-
-flush_changes() -> receive changed -> flush_changes() after 0 -> ok end.
-
-%% Watches the latest version and the next one. Returns when the latest may be lost or the next is
-%% chosen.
-await_change(Server, #version{number = 0} = Known, Key, Location) -> await_next(Server, none, Known, Key, Location);
-await_change(Server, #version{number = Number, rev = Rev} = Known, Key, Location) ->
-    with_watch({config, Key, Number}, Location, fun(Own) ->
-        case current_rev(Server, Own, none) of
-            Rev -> await_next(Server, Own, Known, Key, Location);
-            %% If the search returns Known, the node that was read and the node that is watched disagree.
-            _ -> search(Server, Known, Key, Location) =/= Known orelse {error, stale}
-        end
-    end).
-
-await_next(Server, Own, #version{number = Number} = Known, Key, Location) ->
-    with_watch({config, Key, Number + 1}, Location, fun Await(Next) ->
-        case event(Server, Own, Next) of
-            {Next, {chosen, _, Rev, Value, _}} ->
-                gen_server:call(Server, {learned, Known, #version{number = Number + 1, rev = Rev, latest = {ok, Value}}}, infinity);
-            {_, {behind, _}} -> Await(Next);
-            {_, {current, _}} -> Await(Next);
-            _ -> ok
-        end
-    end).
-
-with_watch(Key, Location, Fun) ->
-    {ok, Watch} = ok(paxos_kv:watch(Key, Location)),
-    try Fun(Watch) after paxos_kv:unwatch(Watch) end.
-
-%% Reads a watch of one key up to current, and returns the rev of its entry, or none.
-current_rev(Server, Watch, Rev) ->
-    case event(Server, Watch, Watch) of
-        {_, {current, _}} -> Rev;
-        {_, {chosen, _, Chosen, _, _}} -> current_rev(Server, Watch, Chosen);
-        {_, {behind, _}} -> current_rev(Server, Watch, Rev);
-        _ -> current_rev(Server, Watch, none)
+    case paxos_kv_options:with(watch, Options, Load) of
+        #version{} = Latest ->
+            Self = self(),
+            _ = spawn_link(fun() -> follow(Self) end),
+            {ok, {Latest, #{}}};
+        {error, Reason} -> {stop, Reason}
     end.
 
-%% Returns the next event of either watch. With two distinct watches, it returns changed if the server
-%% has moved to another version.
-event(Server, A, B) ->
-    receive
-        {paxos_kv, Watch, closed} when Watch =:= A; Watch =:= B -> exit(closed);
-        {paxos_kv, Watch, Event} when Watch =:= A; Watch =:= B -> {Watch, Event};
-        changed when A =/= B -> changed;
-        {'DOWN', _, process, Server, _} -> exit(normal)
+%% Runs the follower, which waits for each next version. A normal exit of the server does not propagate through the link.
+follow(Config) ->
+    try advance(Config, gen_server:call(Config, version, infinity), [wait]) of
+        #version{} -> follow(Config);
+        {error, _} -> receive after ?RETRY_DELAY -> follow(Config) end
+    catch exit:{_, {gen_server, call, _}} -> ok
     end.
 
--spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
-handle_call(latest, _, #state{version = Version, contiguous = Contiguous, key = Key, location = Location} = S) ->
-    {reply, {Version, Contiguous, Key, Location}, S};
-handle_call({learned, Known, Next}, _, S) -> {reply, ok, replace(Known, Next, S)};
-handle_call({found, Known, Highest}, _, S) -> {reply, ok, replace(Known, Highest, S#state{contiguous = false})};
-handle_call({added, Known, Next}, _, S) -> {reply, ok, replace(Known, Next, S#state{contiguous = true})};
-handle_call({subscribe, Pid}, _, #state{subscribers = Subscribers} = S) ->
-    notify([Pid], (S#state.version)#version.latest, S),
+-spec handle_call(term(), gen_server:from(), state()) -> {reply, term(), state()}.
+handle_call(version, _, {Version, _} = S) -> {reply, Version, S};
+handle_call({replace, #version{id = Id}, #version{id = NextId} = Next}, _, {#version{id = Id} = Known, Subscribers}) ->
+    notify([Pid || NextId =/= Id, Pid <- maps:keys(Subscribers)], Next),
+    Reverts = NextId =/= Id andalso number(NextId) =< number(Id),
+    Contiguous = not Reverts andalso (Known#version.contiguous orelse Next#version.contiguous),
+    {reply, Next, {Next#version{contiguous = Contiguous}, Subscribers}};
+handle_call({replace, _, Next}, _, S) -> {reply, Next, S}; % another process has replaced the version already
+handle_call({subscribe, Pid}, _, {Version, Subscribers} = S) ->
+    notify([Pid], Version),
     case is_map_key(Pid, Subscribers) of
         true -> {reply, ok, S};
-        false -> {reply, ok, S#state{subscribers = Subscribers#{Pid => erlang:monitor(process, Pid)}}}
+        false -> {reply, ok, {Version, Subscribers#{Pid => erlang:monitor(process, Pid)}}}
     end;
 handle_call(_, _, S) -> {reply, {error, bad_request}, S}.
 
-%% Makes Next the latest version, unless another process has replaced Known already.
-replace(#version{number = Number, rev = Rev} = Known, Next, #state{version = #version{number = Number, rev = Rev}} = S) when Next =/= Known ->
-    notify(maps:keys(S#state.subscribers), Next#version.latest, S),
-    S#state.follower ! changed,
-    S#state{version = Next};
-replace(_, _, S) -> S.
+notify(Pids, #version{key = Key, latest = {ok, Value}}) -> lists:foreach(fun(Pid) -> Pid ! {?MODULE, Key, Value} end, Pids);
+notify(_, _) -> ok.
 
-notify(Pids, {ok, Value}, #state{key = Key}) -> lists:foreach(fun(Pid) -> Pid ! {?MODULE, Key, Value} end, Pids);
-notify(_, {error, not_found}, _) -> ok.
-
--spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
+-spec handle_cast(term(), state()) -> {noreply, state()}.
 handle_cast(_, S) -> {noreply, S}.
 
--spec handle_info(term(), #state{}) -> {noreply, #state{}}.
-handle_info({'DOWN', _, process, Pid, _}, S) ->
-    {noreply, S#state{subscribers = maps:remove(Pid, S#state.subscribers)}};
+-spec handle_info(term(), state()) -> {noreply, state()}.
+handle_info({'DOWN', _, process, Pid, _}, {Version, Subscribers}) -> {noreply, {Version, maps:remove(Pid, Subscribers)}};
 handle_info(_, S) -> {noreply, S}.

@@ -23,17 +23,17 @@
 -define(MAX_BACKOFF, 4000).
 
 -record(state, {
-    node = undefined :: node() | undefined,
-    listener = undefined :: undefined | pid(),
+    %% The process of paxos_kv_search, and whether it is still searching.
+    searcher :: pid() | undefined,
+    searching = false :: boolean(),
     %% undefined until the first search has finished.
     quorum = undefined :: boolean() | undefined,
-    search = undefined :: undefined | {pid(), reference()},
-    timer = undefined :: undefined | reference(),
+    node = undefined :: node() | undefined,
+    backoff = ?MIN_BACKOFF :: pos_integer(),
     waiting = [] :: [{gen_server:from(), RetryUntil :: paxos_kv_retry:deadline()}],
     subscribers = #{} :: #{pid() => reference()},
     %% The failure reasons that were logged since a node last replied.
-    logged = #{} :: #{[{node(), string()}] => true},
-    backoff = ?MIN_BACKOFF :: pos_integer()
+    logged = #{} :: #{[{node(), string()}] => true}
 }).
 
 -spec start_link() -> {ok, pid()} | {error, term()} | ignore.
@@ -69,11 +69,8 @@ call(Request, Timeout, TimeoutReason) ->
     try gen_server:call(?MODULE, Request, Timeout)
     catch
         exit:{timeout, _} -> {error, TimeoutReason};
-        exit:_ ->
-            case whereis(paxos_kv_sup) of
-                undefined -> {error, not_started};
-                _ -> {error, TimeoutReason} % the supervisor is about to restart it
-            end
+        %% While the application runs, the supervisor is about to restart the finder.
+        exit:_ -> {error, case whereis(paxos_kv_sup) of undefined -> not_started; _ -> TimeoutReason end}
     end.
 
 -spec init([]) -> {ok, #state{}}.
@@ -88,7 +85,7 @@ handle_call({find, Lost, _}, _, #state{node = Node} = S) when Node =/= undefined
     {reply, {ok, Node}, S};
 %% The backoff starts again, because a caller is waiting.
 handle_call({find, Lost, RetryUntil}, From, #state{waiting = Waiting} = S) ->
-    {noreply, search(Lost, drop_node(S#state{waiting = [{From, RetryUntil} | Waiting], timer = undefined, backoff = ?MIN_BACKOFF}))};
+    {noreply, search(Lost, select(undefined, S#state{waiting = [{From, RetryUntil} | Waiting], backoff = ?MIN_BACKOFF}))};
 handle_call({subscribe, Pid}, _, S) ->
     #state{subscribers = Others} = remove_subscriber(Pid, S),
     notify([Pid], S#state.quorum),
@@ -102,64 +99,42 @@ handle_call(_, _, S) ->
 handle_cast(_, S) -> {noreply, S}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
-handle_info({quorum, Listener, Quorum}, #state{listener = Listener} = S) ->
-    {noreply, schedule_search(set_quorum(Quorum, S))};
-handle_info({'DOWN', Ref, process, _, Found}, #state{search = {_, Ref}} = S) ->
-    {noreply, schedule_search(on_search_result(Found, S#state{search = undefined}))};
-handle_info({'EXIT', Listener, _}, #state{listener = Listener, node = Node} = S) ->
-    {noreply, search(Node, drop_node(S))};
+handle_info({Searcher, Found}, #state{searcher = Searcher} = S) ->
+    {noreply, on_found(Found, S#state{searching = false})};
+handle_info({'EXIT', Searcher, normal}, #state{searcher = Searcher} = S) ->
+    {noreply, search(undefined, S)};
+handle_info({'EXIT', Searcher, _}, #state{searcher = Searcher, node = Node} = S) ->
+    {noreply, search(Node, select(undefined, S#state{searching = false}))};
+handle_info({nodeup, _, _}, #state{quorum = false} = S) ->
+    {noreply, search(undefined, S)};
 handle_info({'DOWN', _, process, Pid, _}, S) ->
     {noreply, remove_subscriber(Pid, S)};
-handle_info({timeout, Timer, search}, #state{timer = Timer} = S) ->
-    {noreply, search_unless_quorum(S#state{timer = undefined})};
-handle_info({nodeup, _, _}, S) ->
-    {noreply, search_unless_quorum(S)};
 handle_info(_, S) ->
     {noreply, S}.
 
 -spec terminate(term(), #state{}) -> #state{}.
-terminate(_, S) -> drop_node(S).
+terminate(_, #state{searcher = Searcher} = S) -> true = exit(Searcher, kill), select(undefined, S).
 
-search(Lost, #state{search = undefined} = S) -> S#state{search = paxos_kv_search:start(Lost)};
-search(_, S) -> S.
+%% Replaces the searcher, unless it is still searching.
+search(_, #state{searching = true} = S) -> S;
+search(Lost, #state{searcher = Searcher, backoff = Backoff} = S) ->
+    _ = is_pid(Searcher) andalso exit(Searcher, kill),
+    S#state{searcher = paxos_kv_search:start(Lost, Backoff), searching = true, backoff = min(2 * Backoff, ?MAX_BACKOFF)}.
 
-%% Starts a search unless the current node has a quorum.
-search_unless_quorum(#state{quorum = true} = S) -> S;
-search_unless_quorum(#state{node = Node} = S) -> search(Node, S).
+select(Node, S) ->
+    ok = persistent_term:put(?NODE, Node),
+    S#state{node = Node}.
 
-%% Schedules the next search with backoff, unless the current node has a quorum.
-schedule_search(#state{quorum = true} = S) -> S#state{backoff = ?MIN_BACKOFF};
-schedule_search(#state{timer = undefined, search = undefined, backoff = Backoff} = S) ->
-    S#state{timer = erlang:start_timer(Backoff, self(), search), backoff = min(2 * Backoff, ?MAX_BACKOFF)};
-schedule_search(S) -> S.
-
-%% Deselects the current node and stops its listener.
-drop_node(#state{node = undefined} = S) -> S;
-drop_node(#state{listener = Listener} = S) ->
-    _ = persistent_term:erase(?NODE),
-    true = exit(Listener, kill),
-    S#state{node = undefined, listener = undefined}.
-
-on_search_result({found, Node, _}, #state{node = Node} = S) ->
-    reply_to_waiters({ok, Node}, S);
-on_search_result({found, _, false}, #state{node = Node} = S) when Node =/= undefined ->
-    reply_to_waiters({ok, Node}, S); % the current node is no worse
-on_search_result({found, Node, Quorum}, S) ->
-    Dropped = drop_node(S),
-    persistent_term:put(?NODE, Node),
-    _ = S#state.logged =:= #{} orelse ?LOG_NOTICE("paxos_kv: store node ~ts is reachable now", [Node]),
-    Adopted = Dropped#state{node = Node, listener = paxos_kv_search:listen(Node), logged = #{}},
-    reply_to_waiters({ok, Node}, set_quorum(Quorum, Adopted));
-on_search_result(Found, #state{node = undefined} = Before) ->
-    S = log(Found, Before),
-    Now = erlang:monotonic_time(millisecond),
-    {Stay, Go} = lists:partition(fun({_, RetryUntil}) -> RetryUntil > Now end, S#state.waiting),
-    (reply_to_waiters({error, no_node}, set_quorum(false, S#state{waiting = Go})))#state{waiting = Stay};
-on_search_result(_, S) -> S.
+on_found({found, Node, Quorum}, #state{logged = Logged, backoff = Backoff} = S) ->
+    _ = Logged =:= #{} orelse ?LOG_NOTICE("paxos_kv: store node ~ts is reachable now", [Node]),
+    Selected = select(Node, S#state{logged = #{}, backoff = if Quorum -> ?MIN_BACKOFF; true -> Backoff end}),
+    reply_to_waiters({ok, Node}, infinity, set_quorum(Quorum, Selected));
+on_found({none, Why}, S) ->
+    reply_to_waiters({error, no_node}, paxos_kv_retry:deadline(0), set_quorum(false, select(undefined, log(Why, S)))).
 
 %% Logs each reason once, and only while a caller is waiting: before that, the program may still start
 %% distribution or configure other nodes.
-log({none, Why}, #state{logged = Logged, waiting = [_ | _]} = S) when not is_map_key(Why, Logged) ->
+log(Why, #state{logged = Logged, waiting = [_ | _]} = S) when not is_map_key(Why, Logged) ->
     ?LOG_WARNING("paxos_kv: no store node is reachable: ~ts", [format_reasons(Why)]),
     S#state{logged = Logged#{Why => true}};
 log(_, S) -> S.
@@ -171,9 +146,10 @@ format_reasons([]) ->
 format_reasons(Reasons) ->
     lists:join("; ", [io_lib:format("~ts ~ts", [Node, Why]) || {Node, Why} <- Reasons]).
 
-reply_to_waiters(Reply, #state{waiting = Waiting} = S) ->
-    lists:foreach(fun({From, _}) -> gen_server:reply(From, Reply) end, Waiting),
-    S#state{waiting = []}.
+%% Replies to the callers that retry no longer than Until.
+reply_to_waiters(Reply, Until, #state{waiting = Waiting} = S) ->
+    _ = [gen_server:reply(From, Reply) || {From, RetryUntil} <- Waiting, RetryUntil =< Until],
+    S#state{waiting = [Waiter || {_, RetryUntil} = Waiter <- Waiting, RetryUntil > Until]}.
 
 %% Records the quorum state, and notifies the subscribers if it has changed.
 set_quorum(Quorum, #state{quorum = Quorum} = S) -> S;
@@ -187,9 +163,5 @@ notify(Pids, true) -> lists:foreach(fun(Pid) -> Pid ! quorum_reached end, Pids);
 notify(Pids, false) -> lists:foreach(fun(Pid) -> Pid ! quorum_lost end, Pids).
 
 remove_subscriber(Pid, #state{subscribers = Subscribers} = S) ->
-    case maps:take(Pid, Subscribers) of
-        {Ref, Rest} ->
-            true = erlang:demonitor(Ref, [flush]),
-            S#state{subscribers = Rest};
-        error -> S
-    end.
+    _ = is_map_key(Pid, Subscribers) andalso erlang:demonitor(map_get(Pid, Subscribers), [flush]),
+    S#state{subscribers = maps:remove(Pid, Subscribers)}.

@@ -3,7 +3,7 @@
 %%
 %% A loss notice does not arrive if this node is partitioned. So the reply to a ping acts as a lease
 %% for 0.3 of the silence timeout, counted from when the ping was sent. The members wait longer before
-%% they erase a key: see docs/erasure.md. The holders themselves have no timer, and no remote monitor,
+%% they erase a key: see docs/guarantees.md. The holders themselves have no timer, and no remote monitor,
 %% which could block them: see paxos_kv_call.
 -module(paxos_kv_lease).
 
@@ -27,8 +27,8 @@ duration(#{silence := Silence}) -> Silence * 3 div 10.
 join(Server, FailoverTimeout, Timeout) ->
     Id = {Server, FailoverTimeout},
     try
-        {Pid, Clock} = case [{P, C} || {_, P, C} <- ets:lookup(?MODULE, Id), is_process_alive(P)] of
-            [Running] -> Running;
+        {Pid, Clock} = case ets:lookup(?MODULE, Id) of
+            [{_, Running, Shared}] -> {Running, Shared};
             [] -> gen_server:call(paxos_kv_sup:ensure_child(Id, ?MODULE), join, Timeout)
         end,
         {ok, {erlang:monitor(process, Pid), Clock}}
@@ -39,8 +39,9 @@ join(Server, FailoverTimeout, Timeout) ->
 
 %% @doc Removes the monitor, and returns the result of renewed_at/1.
 -spec leave(lease()) -> integer().
-leave({Ref, _} = Lease) ->
-    true = erlang:demonitor(Ref, [flush]),
+leave({Ref, Clock} = Lease) ->
+    %% A process that was killed has left its row.
+    _ = erlang:demonitor(Ref, [flush, info]) orelse (catch ets:match_delete(?MODULE, {'_', '_', Clock})),
     renewed_at(Lease).
 
 %% @doc Returns when the lease was last renewed, in monotonic milliseconds.

@@ -18,51 +18,38 @@
 -define(HIBERNATE_AFTER, 20).
 -define(HEAP_SIZE, 987).
 
-%% @doc Acquires the lock on Key for the caller. {unless, Watch} waits like lock, but stops when Watch
-%% reports an entry.
--spec lock(paxos_kv:key(), lock | try_lock | {unless, paxos_kv:watch()}, paxos_kv:options()) ->
-    {ok, pid()} | {ok, pid(), paxos_kv:rev()} | {error, found | paxos_kv:reason()}.
-lock(Key, How, Options) ->
-    paxos_kv_options:with(lock, Options, fun(#{wire := Wire, timeout := Timeout} = Call) ->
-        Id = {proplists:get_value(bucket, Wire), Key},
-        Listed = Call#{wire := [resume, {held, held(Id)} | [Option || Option <- Wire, Option =/= rev]]},
-        case {attempt(Key, How, Listed, paxos_kv_retry:deadline(Timeout)), lists:member(rev, Wire)} of
-            {{ok, Lock, _}, false} -> {ok, remember(Id, Lock)};
-            {{ok, Lock, Rev}, true} -> {ok, remember(Id, Lock), Rev};
-            {Error, _} -> Error
-        end
-    end).
-
-%% After an unknown outcome the process exits, which erases any entry that it has, and a new one continues.
-attempt(Key, How, Call, Deadline) ->
-    Caller = self(),
-    Request = {if How =:= try_lock -> try_lock; true -> lock end, Key},
-    Acquire = fun() -> acquire(Caller, Request, Call#{timeout := paxos_kv_retry:left(Deadline)}) end,
-    {Lock, Ref} = spawn_opt(Acquire, [monitor, {min_heap_size, ?HEAP_SIZE}]),
-    case {await(Lock, Ref, How), paxos_kv_retry:left(Deadline)} of
-        {retry, Left} when Left > ?RETRY_DELAY -> receive after ?RETRY_DELAY -> attempt(Key, How, Call, Deadline) end;
-        {retry, _} -> {error, timeout};
-        {Result, _} -> Result
+%% @doc Acquires the lock on Key for the caller.
+-spec lock(lock | try_lock, paxos_kv:key(), paxos_kv_options:call()) -> {ok, pid()} | {ok, pid(), paxos_kv:rev()} | {error, term()}.
+lock(How, Key, #{wire := Wire} = Call) ->
+    Id = {proplists:get_value(bucket, Wire), Key},
+    Listed = Call#{wire := [resume, {held, held(Id)} | [Option || Option <- Wire, Option =/= rev]]},
+    case {attempt({How, Key, []}, Listed), lists:member(rev, Wire)} of
+        {{ok, Lock, _}, false} -> {ok, remember(Id, Lock)};
+        {{ok, Lock, Rev}, true} -> {ok, remember(Id, Lock), Rev};
+        {Error, _} -> Error
     end.
 
-await(Lock, Ref, How) ->
+%% After an unknown outcome the process exits, which erases any entry that it has, and a new one continues.
+attempt(Request, #{deadline := Deadline} = Call) ->
+    Caller = self(),
+    {Lock, Ref} = spawn_opt(fun() -> acquire(Caller, Request, Call) end, [monitor, {min_heap_size, ?HEAP_SIZE}]),
     receive
         {?MODULE, Lock, Rev} ->
             true = erlang:demonitor(Ref, [flush]),
             {ok, Lock, Rev};
         {'DOWN', Ref, process, _, {error, {locked, _}}} -> {error, locked};
         {'DOWN', Ref, process, _, {error, Reason}} when Reason =/= indeterminate -> {error, Reason};
-        {'DOWN', Ref, process, _, _} -> retry;
-        {paxos_kv, Watch, {chosen, _, _, _, _}} when How =:= {unless, Watch} ->
-            true = exit(Lock, kill),
-            _ = await(Lock, Ref, lock),
-            {error, found}
+        {'DOWN', Ref, process, _, _} ->
+            case paxos_kv_retry:pause(?RETRY_DELAY, Deadline) of
+                true -> attempt(Request, Call);
+                false -> {error, timeout}
+            end
     end.
 
 -spec acquire(pid(), tuple(), paxos_kv_options:call()) -> term().
 acquire(Caller, Request, Call) ->
     case paxos_kv_holder:request(lock, Request, Call#{owner => erlang:monitor(process, Caller)}) of
-        {ok, #{rev := Rev} = Hold} ->
+        {ok, #{what := {lost, _, Rev}} = Hold} ->
             Caller ! {?MODULE, self(), Rev},
             keep(Hold);
         Error -> exit(Error)
@@ -70,15 +57,15 @@ acquire(Caller, Request, Call) ->
 
 %% @private Holds a lock. A hibernating process runs no code of this module, so it survives code reloads.
 -spec keep(paxos_kv_holder:hold()) -> term().
-keep(#{key := Key, rev := Rev, call := #{owner := Owner, wire := Wire} = Call} = Hold) ->
+keep(#{what := {lost, Key, Rev}, call := #{owner := Owner, wire := Wire} = Call} = Hold) ->
     receive
         {unlock, Alias, Deadline} ->
-            Unlock = Call#{timeout := paxos_kv_retry:left(Deadline), wire := [B || {bucket, _} = B <- Wire]},
-            Alias ! {Alias, paxos_kv_holder:request(release, {unlock, Key, Rev}, Unlock)};
+            Unlock = Call#{deadline := Deadline, wire := [B || {bucket, _} = B <- Wire]},
+            Alias ! {Alias, paxos_kv_holder:request(release, {unlock, Key, Rev, []}, Unlock)};
         {'$gen_call', From, hold} -> gen_server:reply(From, Hold), ?MODULE:keep(Hold);
         {'DOWN', Owner, process, _, _} -> exit({lost, Key, Rev, erased});
         Message ->
-            case paxos_kv_holder:handle(Message, Hold) of
+            case paxos_kv_holder:handle(Message, Hold, fun(_) -> ok end) of
                 {ok, Next} -> ?MODULE:keep(Next);
                 {lost, Reason} -> exit({lost, Key, Rev, Reason})
             end
@@ -100,8 +87,9 @@ unlock(Lock, Timeout) ->
 %% @doc Changes the value of a lock. The caller sends the requests, because the lock must stay ready for a loss notice.
 -spec set(pid(), paxos_kv:value(), timeout()) -> paxos_kv:changed().
 set(Lock, Value, Timeout) ->
-    try gen_server:call(Lock, hold, paxos_kv_retry:left(paxos_kv_retry:deadline(Timeout))) of
-        #{key := Key, rev := Rev, call := Call} -> paxos_kv_update:run(Key, fun(_) -> Value end, Rev, Call#{timeout := Timeout})
+    Deadline = paxos_kv_retry:deadline(Timeout),
+    try gen_server:call(Lock, hold, paxos_kv_retry:left(Deadline)) of
+        #{what := {lost, Key, Rev}, call := Call} -> paxos_kv_update:run(Key, fun(_) -> Value end, Rev, Call#{deadline := Deadline})
     catch exit:{timeout, _} -> {error, timeout}; exit:_ -> {error, erased}
     end.
 

@@ -2,13 +2,14 @@
 %% it sends to the store.
 -module(paxos_kv_options).
 
--export([default/1, read/2, with/3, location/1, bucket/1]).
+-export([default/2, read/2, with/3, location/1]).
 
 -export_type([call/0, kind/0]).
 
-%% The kind of call: watch covers watch/2 and watch_all/1, records covers keys/1 and info/2, and lock
-%% also covers try_lock/2.
--type kind() :: put | swap | delete | renew | update | release | read | records | resize | cluster | watch | lost | lock | once.
+%% The kind of call: watch covers watch/2 and watch_all/1, records covers keys/1 and info/2, command
+%% covers start_bucket/2 and connect/2, and lock also covers try_lock/2.
+-type kind() :: put | swap | delete | renew | update | release | read | records | resize | cluster | command
+    | watch | lost | lock | once.
 
 -type call() :: #{
     timeout := timeout(),
@@ -17,14 +18,15 @@
     silence := pos_integer(),
     %% All other options, which are sent with the request.
     wire := [term()],
-    %% Not options: a node to avoid, the sender of an attempt, and the monitor of a holder's owner.
-    lost => node() | undefined, send => fun(), owner => reference()
+    %% Not options: the end of the timeout, a node to avoid, the sender of an attempt, and the monitor of an owner.
+    deadline => paxos_kv_retry:deadline(), lost => node() | undefined, send => fun(), owner => reference()
 }.
 
 -define(IS_FLAG(Name), Name =:= stale; Name =:= rev; Name =:= created; Name =:= entries; Name =:= why;
                        Name =:= mutable; Name =:= since).
 %% The kinds of call that send one request about the keys of a bucket, or a loop of them.
 -define(KEYED, [put, swap, delete, renew, update, release, read, records]).
+-define(ALL, [resize, cluster, command, watch, lost, lock, once | ?KEYED]).
 
 %% The maximum length of a bucket name, in characters. An atom has at most 255, and the names of a
 %% bucket's servers add up to ten.
@@ -33,14 +35,16 @@
 %% The maximum silence timeout, in milliseconds. Timers are derived from it, and their range is limited.
 -define(MAX_SILENCE, (1 bsl 40)).
 
-%% @doc Returns a call with the default options, and these for the store.
--spec default([term()]) -> call().
-default(Wire) -> #{timeout => 5000, at => undefined, no_quorum => retry, silence => 5000, wire => Wire}.
+%% @doc Returns a call with the default options, these for the store, and a deadline.
+-spec default([term()], paxos_kv_retry:deadline()) -> call().
+default(Wire, Deadline) -> (default())#{wire := Wire, deadline => Deadline}.
+
+default() -> #{timeout => 5000, at => undefined, no_quorum => retry, silence => 5000, wire => []}.
 
 %% @doc Parses the options of a call. If a single-valued option is repeated, the last one wins.
 -spec read(kind(), term()) -> {ok, call()} | {error, {bad_request, binary()}}.
 read(Kind, Options) when is_map(Options) -> read(Kind, maps:to_list(Options));
-read(Kind, Options) -> read(Options, Kind, default([])).
+read(Kind, Options) -> read(Options, Kind, default()).
 
 read([], _, #{wire := Wire} = Call) -> {ok, Call#{wire := lists:reverse(Wire)}};
 read([Flag | More], Kind, Call) when ?IS_FLAG(Flag) -> read([{Flag, true} | More], Kind, Call);
@@ -59,14 +63,18 @@ read([{Name, Value} | More], Kind, Call) ->
 read([Option | _], _, _) -> bad_request("not an option: ~0tP", [Option, 20]);
 read(Options, _, _) -> bad_request("options are a list or a map, not ~0tP", [Options, 20]).
 
-%% @doc Calls Fun with the parsed options, or returns their error.
+%% @doc Calls Fun with the parsed options and the deadline, or returns their error.
 -spec with(kind(), term(), fun((call()) -> Result)) -> Result | {error, {bad_request, binary()}}.
-with(Kind, Options, Fun) -> case read(Kind, Options) of {ok, Call} -> Fun(Call); Error -> Error end.
+with(Kind, Options, Fun) ->
+    case read(Kind, Options) of
+        {ok, #{timeout := Timeout} = Call} -> Fun(Call#{deadline => paxos_kv_retry:deadline(Timeout)});
+        Error -> Error
+    end.
 
 %% Returns the kinds of call that accept an option, a description of its value, and a validator.
-option(timeout) -> {[resize, cluster, watch, lost, lock, once | ?KEYED], "milliseconds or infinity", fun is_timeout/1};
-option(at) -> {[resize, cluster, watch, lost, lock, once | ?KEYED], "a node", fun is_atom/1};
-option(no_quorum) -> {[resize, cluster | ?KEYED], "retry, return or fail", fun(V) -> lists:member(V, [retry, return, fail]) end};
+option(timeout) -> {?ALL, "milliseconds or infinity", fun is_timeout/1};
+option(at) -> {?ALL, "a node", fun is_atom/1};
+option(no_quorum) -> {[resize, cluster, command | ?KEYED], "retry, return or fail", fun(V) -> lists:member(V, [retry, return, fail]) end};
 option(bucket) -> {[watch, lost, lock, once | ?KEYED], "the name of a bucket", fun(V) -> name(V) =/= [] end};
 option(rev) -> {[put, read, lock], "a boolean", fun is_boolean/1};
 option(created) -> {[put], "a boolean", fun is_boolean/1};
@@ -91,16 +99,8 @@ location(#{at := At, wire := Wire}) -> [{at, At} || At =/= undefined] ++ [Bucket
 
 is_timeout(V) -> V =:= infinity orelse is_integer(V) andalso V >= 0.
 
-%% @doc Returns the wire form of a bucket name. A string becomes a binary, because the store accepts
-%% only Latin-1 in strings.
--spec bucket(term()) -> {ok, atom() | binary()} | {error, {bad_request, binary()}}.
-bucket(V) ->
-    case name(V) of
-        [] -> bad_request("~0tP is not a valid bucket name", [V, 20]);
-        Name -> {ok, Name}
-    end.
-
-%% Returns a valid bucket name as an atom or a binary, and [] for an invalid one.
+%% Returns the wire form of a bucket name, or [] if it is invalid. A string becomes a binary, because
+%% the store accepts only Latin-1 in strings.
 name(V) when is_atom(V) -> case name(atom_to_binary(V)) of [] -> []; _ -> V end;
 name(V) ->
     try unicode:characters_to_list(V) of

@@ -9,11 +9,9 @@
 
 -behaviour(gen_server).
 
--dialyzer({no_return, unregister/3}). % its process returns the result as the exit reason
-
 -include_lib("kernel/include/logger.hrl").
 
--export([register/3, unregister/3, stop/2]).
+-export([register/3, unregister/3]).
 -export([start_link/2, init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 %% The minimum interval of re-registering and re-monitoring, in milliseconds.
@@ -27,6 +25,8 @@
 -define(SHUTDOWN_TIMEOUT, 5000).
 %% How long the reply of a registration on another node is awaited after its deadline, in milliseconds.
 -define(REPLY_MARGIN, 1000).
+%% The number of concurrent claims of this node. It keeps the store busy, with replies within milliseconds.
+-define(MAX_CONCURRENT, 200).
 
 -record(state, {
     name :: term(),
@@ -42,17 +42,13 @@
 %% @doc Registers Pid under Name, unless the name is taken. The registration runs on the node of Pid
 %% if possible, so that the name does not depend on the calling node.
 -spec register(term(), pid(), timeout()) -> ok | {error, {taken, pid()} | paxos_kv:reason()}.
-register(Name, Pid, Timeout) when node(Pid) =:= node() -> register_locally(Name, Pid, Timeout);
 register(Name, Pid, Timeout) when is_pid(Pid) ->
     Deadline = paxos_kv_retry:deadline(Timeout),
-    case paxos_kv_search:connect(node(Pid), connect_timeout(Deadline)) andalso register_remotely(Name, Pid, Deadline) of
-        Result when Result =:= false; Result =:= {error, not_started} -> register_locally(Name, Pid, paxos_kv_retry:left(Deadline));
+    Half = if Timeout =:= infinity -> infinity; true -> paxos_kv_retry:left(Deadline) div 2 end,
+    case node(Pid) =/= node() andalso paxos_kv_search:connect(node(Pid), Half) andalso register_remotely(Name, Pid, Deadline) of
+        Result when Result =:= false; Result =:= {error, not_started} -> register_locally(Name, Pid, Deadline);
         Result -> Result
     end.
-
-%% Leaves half of the time for a local registration.
-connect_timeout(infinity) -> infinity;
-connect_timeout(Deadline) -> paxos_kv_retry:left(Deadline) div 2.
 
 register_remotely(Name, Pid, Deadline) ->
     Wait = paxos_kv_retry:left(if Deadline =:= infinity -> infinity; true -> Deadline + ?REPLY_MARGIN end),
@@ -63,54 +59,33 @@ register_remotely(Name, Pid, Deadline) ->
         error:_ -> {error, not_started} % the node of Pid lacks this application
     end.
 
-register_locally(Name, Pid, Timeout) ->
-    Deadline = paxos_kv_retry:deadline(Timeout),
-    Register = fun() ->
-        {ok, Registration} = supervisor:start_child(paxos_kv_registrations, [Name, Pid]),
-        gen_server:call(Registration, {register, Deadline}, infinity)
-    end,
-    try paxos_kv_gate:pass(Register, Deadline)
-    catch
-        exit:_ ->
-            %% A registration exits when its process does.
-            {error, case whereis(paxos_kv_registrations) of undefined -> not_started; _ -> invalid_value end}
+register_locally(Name, Pid, Deadline) ->
+    try gen_server:call(element(2, supervisor:start_child(paxos_kv_registrations, [Name, Pid])), {register, Deadline}, infinity)
+    %% A registration exits when its process does.
+    catch exit:_ -> {error, case whereis(paxos_kv_registrations) of undefined -> not_started; _ -> invalid_value end}
     end.
 
 %% @doc Unregisters a name. The request names the stopped registration, so a delayed attempt is harmless.
 %% Only the store can stop a registration that this node cannot reach.
 -spec unregister(term(), pid(), paxos_kv_retry:deadline()) -> ok | {error, paxos_kv:reason() | nodedown}.
 unregister(Name, Registration, Deadline) ->
-    {Kind, Wire} = case stop(Registration, paxos_kv_retry:left(Deadline)) of
+    {Kind, Wire} = case paxos_kv_sup:stop(Registration, shutdown, paxos_kv_retry:left(Deadline)) of
         ok -> {release, [{registration, Registration}]};
         {error, _} -> {unrepeatable, []}
     end,
     %% A separate process sends it, so that the caller's mailbox gets no late reply.
-    {_, Ref} = spawn_monitor(fun() -> exit(request(Kind, {unregister, Name}, Wire, Deadline, undefined)) end),
-    receive {'DOWN', Ref, process, _, Result} -> Result end.
+    erpc:receive_response(erpc:send_request(node(), fun() -> request(Kind, {unregister, Name, Wire}, Deadline, undefined) end)).
 
-request(Kind, Request, Wire, Deadline, Lost) ->
-    Call = (paxos_kv_options:default(Wire))#{timeout := paxos_kv_retry:left(Deadline), silence := ?SILENCE_TIMEOUT, lost => Lost},
-    paxos_kv_holder:request(Kind, Request, Call).
+request(Kind, Request, Deadline, Lost) ->
+    paxos_kv_holder:request(Kind, Request, (paxos_kv_options:default([], Deadline))#{silence := ?SILENCE_TIMEOUT, lost => Lost}).
 
-%% @doc Stops a registration on any node. It may have exited already.
--spec stop(pid(), timeout()) -> ok | {error, timeout | nodedown}.
-stop(Registration, Timeout) ->
-    Ref = erlang:monitor(process, Registration),
-    true = exit(Registration, shutdown),
-    receive
-        {'DOWN', Ref, process, _, noconnection} -> {error, nodedown};
-        {'DOWN', Ref, process, _, _} -> ok
-    after Timeout ->
-        true = erlang:demonitor(Ref, [flush]),
-        {error, timeout}
-    end.
-
--spec start_link(term(), pid()) -> {ok, pid()} | {error, term()} | ignore.
-start_link(Name, Pid) -> gen_server:start_link(?MODULE, {Name, Pid}, []).
+%% The supervisor does not wait for the start: it would scan its mailbox, which may have thousands of requests.
+-spec start_link(term(), pid()) -> {ok, pid()}.
+start_link(Name, Pid) -> {ok, proc_lib:spawn_link(?MODULE, init, [#state{name = Name, pid = Pid}])}.
 
 %% The process does not trap exits, so that it can be stopped while it waits for the store.
--spec init({term(), pid()}) -> {ok, #state{}}.
-init({Name, Pid}) -> {ok, #state{name = Name, pid = Pid, process = erlang:monitor(process, Pid)}}.
+-spec init(#state{}) -> no_return().
+init(#state{pid = Pid} = S) -> gen_server:enter_loop(?MODULE, [], S#state{process = erlang:monitor(process, Pid)}).
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}} | {stop, normal, #state{}}.
 handle_call({register, Deadline}, From, S) ->
@@ -135,14 +110,11 @@ handle_info({'DOWN', Ref, process, _, _}, #state{process = Ref} = S) -> {stop, n
 handle_info({'DOWN', Ref, process, _, _}, #state{lease = {Node, {Ref, _}}} = S) -> schedule_claim(Node, S);
 handle_info({paxos_kv, _, {lost, _, _, _}}, #state{lease = {_, _}} = S) -> schedule_claim(undefined, S);
 handle_info({claim, Lost}, #state{pid = Pid} = S) ->
-    Deadline = paxos_kv_retry:deadline(?CLAIM_TIMEOUT),
-    case paxos_kv_gate:pass(fun() -> claim(S, Deadline, Lost) end, Deadline) of
+    case claim(S, paxos_kv_retry:deadline(?CLAIM_TIMEOUT), Lost) of
         {ok, Next} -> {noreply, Next};
         {error, {taken, Pid}} -> give_up(S); % another registration has the name for this process
+        {error, {taken, Other}} -> _ = terminate_on_conflict(Other, S), give_up(S);
         {error, unregistered} -> give_up(S);
-        {error, {taken, Other}} ->
-            terminate_on_conflict(Other, S),
-            give_up(S);
         %% Neither the store nor this node can reach the process.
         {error, invalid_value} when S#state.process =:= undefined -> give_up(S);
         _ -> schedule_claim(undefined, S#state{next_claim = paxos_kv_retry:deadline(?RETRY_INTERVAL)})
@@ -155,27 +127,37 @@ schedule_claim(Lost, #state{lease = Source} = S) ->
     {noreply, S#state{lease = undefined}}.
 
 claim(#state{name = Name, pid = Pid} = S, Deadline, Lost) ->
-    case is_alive(Pid) andalso request(read, {register, Name, Pid}, [{registration, self()}], Deadline, Lost) of
-        {ok, #{source := Source}} -> {ok, S#state{lease = Source, next_claim = paxos_kv_retry:deadline(?RETRY_INTERVAL)}};
+    Claim = fun() -> request(query, {register, Name, Pid, [{registration, self()}]}, Deadline, Lost) end,
+    %% The store checks a process on another node.
+    case (node(Pid) =/= node() orelse is_process_alive(Pid)) andalso in_turn(Claim, Deadline) of
+        {ok, #{node := Node, lease := Lease}} ->
+            {ok, S#state{lease = {Node, Lease}, next_claim = paxos_kv_retry:deadline(?RETRY_INTERVAL)}};
         false -> {error, invalid_value};
         {error, _} = Error -> Error
     end.
 
+%% Limits the concurrent claims, or else those of a starting node would time out behind each other. Above the limit,
+%% a claim waits for the one that began MAX_CONCURRENT tickets earlier, whose process replies to a call when it is done.
+in_turn(Claim, Deadline) ->
+    Ticket = ets:update_counter(?MODULE, tickets, 1, {tickets, 0}),
+    true = ets:insert(?MODULE, {Ticket, self()}),
+    Ahead = [Pid || ets:info(?MODULE, size) > ?MAX_CONCURRENT, {_, Pid} <- ets:lookup(?MODULE, Ticket - ?MAX_CONCURRENT)],
+    _ = [gen_server:receive_response(gen_server:send_request(Pid, done), paxos_kv_retry:left(Deadline)) || Pid <- Ahead],
+    try Ahead =:= [] orelse paxos_kv_retry:pause(0, Deadline) of
+        true -> Claim();
+        false -> {error, timeout}
+    after [ets:delete(?MODULE, T) || T <- [Ticket, Ticket - ?MAX_CONCURRENT]] % a stopped registration leaves its row
+    end.
+
 %% The name of a process on another node is not tied to this one, so an earlier attempt has to be undone.
 give_up(#state{name = Name, pid = Pid} = S) ->
-    _ = node(Pid) =:= node() orelse request(release, {unregister, Name}, [{registration, self()}], infinity, undefined),
+    _ = node(Pid) =:= node() orelse request(release, {unregister, Name, [{registration, self()}]}, infinity, undefined),
     {stop, normal, S}.
 
-%% The store checks a process on another node.
-is_alive(Pid) -> node(Pid) =/= node() orelse is_process_alive(Pid).
-
 %% Terminates the named process, because Other has taken its name.
-terminate_on_conflict(Other, #state{name = Name, pid = Pid, process = Ref}) ->
+terminate_on_conflict(Other, #state{name = Name, pid = Pid}) ->
     ?LOG_WARNING("paxos_kv: terminating ~p: its name ~0tp was erased while its node was partitioned from the store, "
         "and ~p has registered it since",
         [Pid, Name, Other]),
     paxos_kv_telemetry:event([name, conflict], #{}, #{name => Name, pid => Pid, other => Other}),
-    true = exit(Pid, {name_conflict, Name, Other}),
-    receive {'DOWN', Ref, process, _, _} -> ok
-    after ?SHUTDOWN_TIMEOUT -> exit(Pid, kill)
-    end.
+    paxos_kv_sup:stop(Pid, {name_conflict, Name, Other}, ?SHUTDOWN_TIMEOUT) =/= {error, timeout} orelse exit(Pid, kill).

@@ -18,31 +18,27 @@
 %% Every other call returns indeterminate.
 -module(paxos_kv_retry).
 
--export([run/3, deadline/1, left/1]).
+-export([call/3, run/3, until_decided/1, indeterminate/1, pause/2, deadline/1, left/1]).
 
 -export_type([kind/0, deadline/0]).
 
-%% read changes nothing. write is a put, whose key is permanent if nothing can erase it, or a change. release, renew and
-%% command, a change through the cluster service, are safe to repeat. resize, unrepeatable and lock must
-%% not be repeated after an attempt without a reply: a lock would queue behind its own entry.
--type kind() :: read | lock | {write, Value :: term(), permanent | erasable} | {write, swap | delete, change}
-    | release | renew | command | resize | unrepeatable.
+%% The first four kinds change nothing, and differ in their server. release, renew and command are safe to repeat.
+%% The last three are not repeated after an attempt without a reply: a lock would queue behind its own entry.
+-type kind() :: read | records | cluster | query | put | swap | delete | release | renew | command
+    | resize | unrepeatable | lock.
 -type deadline() :: integer() | infinity.
+
+-define(IS_READ(Kind), (Kind =:= read orelse Kind =:= records orelse Kind =:= cluster orelse Kind =:= query)).
+-define(IS_CHANGE(Kind), (Kind =:= swap orelse Kind =:= delete)).
 
 -record(run, {
     kind :: kind(),
-    server :: atom(),
-    request :: fun((timeout()) -> term()),
+    request :: term(),
     call :: paxos_kv_options:call(),
-    deadline :: deadline(),
-    %% Whether an attempt may have taken effect.
-    unknown = false :: boolean(),
-    %% For a put: the window of the current attempt, and the window that covers all attempts that may
-    %% have taken effect.
+    %% The ballot window of the current attempt.
     window = none :: paxos_kv_window:window() | none,
-    earlier = none :: paxos_kv_window:window() | none | unfenced,
-    %% The node that did not reply to the last attempt.
-    lost = undefined :: node() | undefined,
+    %% The attempts that may have taken effect: none, those in a window, or some that no window covers.
+    earlier = none :: none | paxos_kv_window:window() | unfenced,
     %% Why the last attempt failed.
     reason = timeout :: atom(),
     resampled = false :: boolean(),
@@ -77,61 +73,96 @@ deadline(Timeout) -> erlang:monotonic_time(millisecond) + Timeout.
 left(infinity) -> infinity;
 left(Deadline) -> min(?MAX_RECEIVE_TIMEOUT, max(0, Deadline - erlang:monotonic_time(millisecond))).
 
-%% @doc Runs a call to completion. Request builds the request for an attempt with the given timeout in
-%% milliseconds.
--spec run(kind(), {atom(), fun((timeout()) -> term())}, paxos_kv_options:call()) -> term().
-run(Kind, {Server, Request}, #{timeout := Timeout} = Call) ->
-    attempt(#run{kind = Kind, server = Server, request = Request, call = Call,
-                 lost = maps:get(lost, Call, undefined), deadline = deadline(Timeout)}).
+%% @doc Waits before a retry, and returns true, unless too little time would remain for that retry.
+-spec pause(non_neg_integer(), deadline()) -> boolean().
+pause(Delay, Deadline) -> left(Deadline) > Delay + ?MIN_RETRY_TIME andalso receive after Delay -> true end.
 
-attempt(#run{deadline = Deadline, call = #{no_quorum := Policy} = Call} = R) ->
-    case paxos_kv_finder:find(Call#{lost => R#run.lost}, left(Deadline)) of
-        {ok, Node} -> attempt(R, Node, left(Deadline));
-        {error, no_node} when Policy =:= retry -> retry(R#run{reason = no_node});
+%% @doc Repeats a change while its outcome is indeterminate.
+-spec until_decided(fun(() -> Result)) -> Result | {error, indeterminate}.
+until_decided(Change) ->
+    case Change() of
+        {error, indeterminate} -> indeterminate(until_decided(Change));
+        Result -> Result
+    end.
+
+%% @doc Converts an error to indeterminate, after an earlier change that may still take effect.
+-spec indeterminate(Result) -> Result | {error, indeterminate}.
+indeterminate({error, _}) -> {error, indeterminate};
+indeterminate(Result) -> Result.
+
+%% @doc Like run/3, and emits the telemetry event of the call.
+-spec call(kind(), term(), paxos_kv_options:call()) -> term().
+call(Kind, Request, Call) -> paxos_kv_telemetry:call(Request, fun() -> run(Kind, Request, Call) end).
+
+%% @doc Runs a call to completion, with at least one attempt. If the request ends with a list of options, each
+%% attempt adds its timeout and the options of the call.
+-spec run(kind(), term(), paxos_kv_options:call()) -> term().
+run(Kind, Request, Call) -> attempt(#run{kind = Kind, request = Request, call = Call}).
+
+attempt(#run{kind = Kind, call = #{no_quorum := Policy, deadline := Deadline} = Call} = R) ->
+    case paxos_kv_finder:find(Call, left(Deadline)) of
+        {ok, Node} when Kind =:= put; ?IS_CHANGE(Kind) -> send_fenced(Node, R);
+        {ok, Node} -> send(Node, [], R);
+        {error, no_node} when Policy =:= retry -> retry(no_node, R);
         {error, Reason} -> failed(R#run{reason = Reason})
     end.
 
-%% At least one attempt is made.
-attempt(#run{kind = {write, _, _}, earlier = Earlier} = R, Node, Left) ->
+send_fenced(Node, #run{earlier = Earlier} = R) ->
     Above = case Earlier of {_, To} -> To; _ -> 0 end,
-    case paxos_kv_window:next(Node, Above, attempt_timeout(R#run.kind, Left)) of
-        {ok, Window} -> send(R#run{window = Window}, Node, [{window, Window} | [{earlier, Earlier} || Above > 0]]);
-        unsupported when R#run.unknown -> unfenced(R, fun(Unfenced) -> send(Unfenced, Node, []) end);
-        unsupported -> send(R#run{window = none}, Node, []);
-        {error, busy} -> retry(R#run{reason = busy});
-        {error, timeout} -> retry(record_timeout(R#run{lost = Node}));
-        {error, _} -> retry(R#run{lost = Node, reason = no_node})
-    end;
-attempt(R, Node, _) -> send(R, Node, []).
-
-send(#run{kind = Kind, server = Server, request = Request, deadline = Deadline} = R, Node, Options) ->
-    Timeout = attempt_timeout(Kind, left(Deadline)),
-    Send = maps:get(send, R#run.call, fun paxos_kv_call:request/3),
-    case Send({Server, Node}, with_options(Request(server_timeout(Kind, Timeout)), Options), Timeout) of
-        {reply, Reply} -> on_reply(Reply, Node, R);
-        unsent -> retry(R#run{lost = Node, reason = no_node});
-        unknown when Kind =:= resize; Kind =:= unrepeatable; Kind =:= lock ->
-            _ = paxos_kv_finder:find(Node, once, 0), % the next call avoids the node
-            {error, indeterminate};
-        unknown -> on_unknown_outcome(R#run{lost = Node})
+    case paxos_kv_window:next(Node, Above, attempt_timeout(R)) of
+        {ok, Window} -> send(Node, [{window, Window} | [{earlier, Earlier} || Above > 0]], R#run{window = Window});
+        unsupported when Earlier =:= none -> send(Node, [], R#run{window = none});
+        unsupported -> unfenced(R, fun(Unfenced) -> send(Node, [], Unfenced) end);
+        unknown -> retry(timed_out(R), avoid(Node, R));
+        Outcome -> on_outcome(Outcome, Node, R)
     end.
 
-with_options(Request, []) -> Request;
-with_options(Request, Options) -> setelement(tuple_size(Request), Request, Options ++ element(tuple_size(Request), Request)).
+send(Node, Fence, #run{kind = Kind, request = Request, call = #{wire := Wire} = Call} = R) ->
+    {Send, Timeout} = {maps:get(send, Call, fun paxos_kv_call:request/3), attempt_timeout(R)},
+    Options = Fence ++ [{timeout, server_timeout(Kind, Timeout)} | Wire],
+    on_outcome(Send({server(Kind), Node}, with_options(Request, Options), Timeout), Node, R).
+
+server(read) -> 'PaxosKV.Learner';
+server(records) -> 'PaxosKV.Acceptor';
+server(Kind) when Kind =:= cluster; Kind =:= command; Kind =:= resize -> 'PaxosKV.Cluster';
+server(_) -> 'PaxosKV.Proposer'.
+
+with_options(Request, Options) when is_list(element(tuple_size(Request), Request)) ->
+    setelement(tuple_size(Request), Request, element(tuple_size(Request), Request) ++ Options);
+with_options(Request, _) -> Request.
+
+on_outcome({reply, Reply}, Node, R) -> on_reply(Reply, Node, R);
+on_outcome(unsent, Node, R) -> retry(no_node, avoid(Node, R));
+on_outcome({unsent, Reason}, Node, R) -> retry(Reason, avoid(Node, R));
+on_outcome(unknown, Node, #run{kind = Kind}) when Kind =:= resize; Kind =:= unrepeatable; Kind =:= lock ->
+    _ = paxos_kv_finder:find(Node, once, 0), % the next call avoids the node
+    {error, indeterminate};
+on_outcome(unknown, Node, R) -> on_unknown(avoid(Node, R)).
+
+avoid(Node, #run{call = Call} = R) -> R#run{call = Call#{lost => Node}}.
 
 %% Continues after an attempt that may have taken effect.
-on_unknown_outcome(#run{kind = {write, _, _}, window = Window, earlier = Earlier} = R) ->
-    Unknown = record_timeout(R#run{unknown = true}),
+on_unknown(#run{kind = Kind, window = Window, earlier = Earlier} = R) ->
     case {Earlier, Window} of
-        {none, {_, _}} -> retry(Unknown#run{earlier = Window});
-        {{From, _}, {_, To}} -> retry(Unknown#run{earlier = {From, To}});
-        _ -> unfenced(Unknown, fun retry/1)
-    end;
-on_unknown_outcome(R) -> retry(record_timeout(R#run{unknown = true})).
+        _ when ?IS_READ(Kind) -> retry(timed_out(R), R);
+        {none, {_, _}} -> retry(timed_out(R), R#run{earlier = Window});
+        {{From, _}, {_, To}} -> retry(timed_out(R), R#run{earlier = {From, To}});
+        _ -> unfenced(R, fun(Unfenced) -> retry(timed_out(R), Unfenced) end)
+    end.
 
-%% Continues a put whose earlier attempts cannot be fenced, if its key is permanent.
-unfenced(#run{kind = {write, _, permanent}} = R, Continue) -> Continue(R#run{window = none, earlier = unfenced});
-unfenced(_, _) -> {error, indeterminate}.
+%% Continues a call whose earlier attempts cannot be fenced, unless it is a change, or a put of an erasable key.
+unfenced(#run{kind = Kind, call = #{wire := Wire}} = R, Continue) ->
+    case ?IS_CHANGE(Kind) orelse Kind =:= put andalso lists:any(fun makes_erasable/1, Wire) of
+        true -> {error, indeterminate};
+        false -> Continue(R#run{window = none, earlier = unfenced})
+    end.
+
+%% Any bucket but the default one may be emptiable.
+makes_erasable({bucket, Name}) -> not lists:member(Name, ['PaxosKV', 'Elixir.PaxosKV', <<"PaxosKV">>]);
+makes_erasable({no_quorum, _}) -> false;
+makes_erasable(Option) -> Option =/= rev andalso Option =/= created.
+
+attempt_timeout(#run{kind = Kind, call = #{deadline := Deadline}}) -> attempt_timeout(Kind, left(Deadline)).
 
 %% A retry would lose the place in the queue. The lease detects a node that does not reply.
 attempt_timeout(lock, Left) when Left > ?MAX_LOCK_TIMEOUT -> if Left =:= infinity -> infinity; true -> ?MAX_LOCK_TIMEOUT end;
@@ -150,66 +181,56 @@ server_timeout(_, Timeout) -> max(1, Timeout - max(Timeout div 10, min(?REPLY_MA
 
 %% Handles a reply. The explanation of an error does not affect retries.
 on_reply({error, {bad_request, <<"expected {put, ", _/binary>>}}, Node, #run{kind = Kind, call = #{wire := Wire}} = R)
-        when Kind =:= renew; element(3, Kind) =:= change ->
+        when Kind =:= renew; ?IS_CHANGE(Kind) ->
     on_reply({error, case lists:member(why, Wire) of true -> {refused, too_old(Node)}; false -> refused end}, Node, R);
 on_reply({error, {bad_request, <<"unknown option ", Name/binary>>}}, Node, R) when Name =:= <<"since">>; Name =:= <<"mutable">> ->
     on_reply({error, {bad_request, too_old(Node)}}, Node, R);
-on_reply({error, {Reason, Text}}, Node, R) when Reason =/= bad_request, Reason =/= locked, is_binary(Text) ->
+on_reply({error, {Reason, Text}}, Node, R) when Reason =/= bad_request, is_binary(Text) ->
     case on_reply({error, Reason}, Node, R) of
         {error, Reason} -> {error, {Reason, Text}};
         Later -> Later
     end;
 %% Retryable errors come first. Among them, indeterminate leaves the outcome unknown.
-on_reply({error, Reason}, Node, #run{kind = unrepeatable, unknown = false} = R) when Reason =:= timeout; Reason =:= no_quorum ->
-    on_reply({error, Reason}, Node, R#run{unknown = true}); % c78995d does not report that it has sent a change
-on_reply({error, expired}, Node, R) -> resample(Node, R);
-on_reply({error, {bad_request, <<"unknown option {window,", _/binary>>}}, Node, R) -> resample(Node, R);
+on_reply({error, Reason}, Node, #run{kind = unrepeatable, earlier = none} = R) when Reason =:= timeout; Reason =:= no_quorum ->
+    on_reply({error, Reason}, Node, R#run{earlier = unfenced}); % c78995d does not report that it has sent a change
+on_reply({error, expired}, Node, #run{resampled = Resampled} = R) ->
+    _ = paxos_kv_window:forget(Node),
+    if Resampled -> retry(R#run.reason, R); true -> attempt(R#run{resampled = true}) end;
+on_reply({error, {bad_request, <<"unknown option {window,", _/binary>>}}, Node, R) -> on_reply({error, expired}, Node, R);
 on_reply({error, undecidable}, _, _) -> {error, indeterminate};
 on_reply({error, indeterminate} = Error, _, #run{kind = lock}) -> Error;
-on_reply({error, no_quorum}, _, #run{call = #{no_quorum := retry}} = R) -> retry(R#run{reason = no_quorum});
+on_reply({error, no_quorum}, _, #run{call = #{no_quorum := retry}} = R) -> retry(no_quorum, R);
 on_reply({error, no_quorum}, _, R) -> failed(R#run{reason = no_quorum});
-on_reply({error, indeterminate}, _, R) -> on_unknown_outcome(R);
-on_reply({error, closed}, Node, R) -> retry(R#run{reason = closed, lost = Node});
-on_reply({error, Reason}, _, R) when Reason =:= timeout; Reason =:= busy -> retry(R#run{reason = Reason});
-on_reply(Reply, _, #run{unknown = true} = R) ->
-    case settles(R, Reply) of
+on_reply({error, indeterminate}, _, R) -> on_unknown(R);
+on_reply({error, closed}, Node, R) -> retry(closed, avoid(Node, R));
+on_reply({error, Reason}, _, R) when Reason =:= timeout; Reason =:= busy -> retry(Reason, R);
+on_reply(Reply, _, #run{earlier = Earlier} = R) ->
+    case Earlier =:= none orelse settles(R, Reply) of
         true -> Reply;
         false -> {error, indeterminate}
-    end;
-on_reply(Reply, _, _) -> Reply.
+    end.
 
 too_old(Node) -> <<"the version of ", (atom_to_binary(Node))/binary, " cannot store changed values; upgrade or remove that node">>.
 
 %% Returns true if a reply proves that earlier attempts can no longer take effect.
-settles(#run{kind = read}, _) -> true;
 settles(#run{kind = release}, {error, refused}) -> true; % every attempt is refused
 settles(#run{kind = renew}, {error, erased}) -> true;
 %% The node replies undecidable instead if an attempt in the earlier windows may have taken effect.
-settles(#run{kind = {write, _, change}}, {error, Reason}) when Reason =:= not_found; element(1, Reason) =:= changed -> true;
+settles(#run{kind = Kind}, {error, Why}) when ?IS_CHANGE(Kind), Why =:= not_found orelse element(1, Why) =:= changed -> true;
 settles(_, {error, _}) -> false;
-settles(#run{kind = {write, _, _}, earlier = unfenced}, {ok, _, _Rev, Created}) -> Created;
-settles(#run{kind = {write, Value, _}, earlier = unfenced}, Reply) -> element(2, Reply) =:= Value;
+settles(#run{kind = put, earlier = unfenced}, {ok, _, _Rev, Created}) -> Created;
+settles(#run{request = {put, _, Value, _}, earlier = unfenced}, Reply) -> element(2, Reply) =:= Value;
 settles(_, _) -> true.
 
-%% Retries a put whose window the node has rejected. The first such retry has no delay.
-resample(Node, #run{resampled = Resampled} = R) ->
-    ok = paxos_kv_window:forget(Node),
-    case not Resampled andalso left(R#run.deadline) > 0 of
-        true -> attempt(R#run{resampled = true});
-        false -> retry(R)
+retry(Reason, #run{call = #{deadline := Deadline}, backoff = Backoff} = R) ->
+    case pause(Backoff, Deadline) of
+        true -> attempt(R#run{reason = Reason, backoff = min(2 * Backoff, ?MAX_BACKOFF)});
+        false -> failed(R#run{reason = Reason})
     end.
 
-retry(#run{deadline = Deadline, backoff = Backoff} = R) ->
-    case left(Deadline) of
-        Left when Left > Backoff + ?MIN_RETRY_TIME ->
-            receive after Backoff -> attempt(R#run{backoff = min(2 * Backoff, ?MAX_BACKOFF)}) end;
-        _ -> failed(R)
-    end.
+%% Returns the reason after a timeout. An earlier no_quorum is more informative.
+timed_out(#run{reason = Reason}) -> if Reason =:= no_quorum -> no_quorum; true -> timeout end.
 
-%% Records a timeout, but keeps no_quorum as the reason, because it is more informative.
-record_timeout(#run{reason = no_quorum} = R) -> R;
-record_timeout(R) -> R#run{reason = timeout}.
-
-failed(#run{kind = Kind, unknown = true}) when Kind =/= read -> {error, indeterminate};
+failed(#run{earlier = Earlier}) when Earlier =/= none -> {error, indeterminate};
 failed(#run{call = #{no_quorum := fail}, reason = no_quorum}) -> exit(no_quorum);
 failed(#run{reason = Reason}) -> {error, Reason}.

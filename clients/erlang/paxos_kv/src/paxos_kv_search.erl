@@ -1,4 +1,4 @@
-%% @private Searches for a store node, and listens to the selected one. Both run in processes of their
+%% @private Searches for a store node, and listens to the selected one. Both run in a process of their
 %% own, so that paxos_kv_finder never waits for another node.
 %%
 %% A key that is tied to a local process stays live only while a quorum of members is connected to
@@ -6,7 +6,7 @@
 %% that the selected node is connected to.
 -module(paxos_kv_search).
 
--export([start/1, listen/1, configured/0, connect/2, speaks_tls/2]).
+-export([start/2, search/1, configured/0, connect/2, speaks_tls/2]).
 
 -export_type([found/0]).
 
@@ -19,12 +19,36 @@
 %% The interval between checks for unconnected store nodes, in milliseconds.
 -define(CONNECT_INTERVAL, 2000).
 
-%% @doc Starts a search, whose exit reason is a found(). Lost is the node to replace, if any.
--spec start(node() | undefined) -> {pid(), reference()}.
-start(Lost) -> spawn_monitor(fun() -> exit(search(Lost)) end).
+%% @doc Starts a linked process that sends {Pid, found()} after its search, and on each change of that node's quorum.
+%% It exits normally when the next search is due, and abnormally when the node's cluster service is down.
+-spec start(node() | undefined, Backoff :: pos_integer()) -> pid().
+start(Lost, Backoff) ->
+    Finder = self(),
+    spawn_link(fun() ->
+        case Finder ! {self(), search(Lost)} of
+            {_, {found, Node, Quorum}} ->
+                _ = erlang:monitor(process, {?SERVICE, Node}),
+                _ = erlang:send({?SERVICE, Node}, {'$gen_cast', {subscribe, self()}}, [noconnect, nosuspend]),
+                listen(Finder, Node, Quorum, Backoff);
+            {_, {none, _}} -> timer:sleep(Backoff)
+        end
+    end).
 
-%% Selects a node that has a quorum, or else any node that replies. Lost is selected only if no other
-%% node is as good.
+%% Waits for a quorum for Backoff milliseconds, and then listens as long as it lasts. The node monitors this process.
+listen(Finder, Node, Quorum, Backoff) ->
+    receive
+        quorum_reached -> Finder ! {self(), {found, Node, true}}, listen(Finder, Node, true, ?CONNECT_INTERVAL);
+        quorum_lost when Quorum -> Finder ! {self(), {found, Node, false}};
+        quorum_lost -> listen(Finder, Node, false, Backoff);
+        {'DOWN', _, process, {?SERVICE, Node}, Reason} -> exit({down, Reason})
+    after Backoff ->
+        _ = spawn(fun() -> connect_to_peers(Node) end), % a separate process, so that notifications are not delayed
+        Quorum andalso listen(Finder, Node, true, ?CONNECT_INTERVAL)
+    end.
+
+%% @doc Selects a node that has a quorum, or else any node that replies. Lost, the node to replace, is selected only
+%% if no other node is as good.
+-spec search(node() | undefined) -> found().
 search(Lost) ->
     Outcomes = request_each(quorum, configured() ++ nodes(connected), Lost),
     case [{Quorum, Node =/= Lost, Node} || {Node, {reply, Quorum}} <- Outcomes, is_boolean(Quorum)] of
@@ -38,33 +62,9 @@ search(Lost) ->
 reason({failed, Why}) -> Why;
 reason(_) -> "does not reply".
 
-%% @doc Starts a linked listener, which sends {quorum, Listener, boolean()} for the current state and on
-%% each change, and exits when Node's cluster service is down. The store node monitors it and removes the
-%% subscription.
--spec listen(node()) -> pid().
-listen(Node) ->
-    Finder = self(),
-    spawn_link(fun() ->
-        _ = erlang:monitor(process, {?SERVICE, Node}),
-        _ = erlang:send({?SERVICE, Node}, {'$gen_cast', {subscribe, self()}}, [noconnect, nosuspend]),
-        listen(Node, Finder)
-    end).
-
-listen(Node, Finder) ->
-    _ = receive
-        State when State =:= quorum_reached; State =:= quorum_lost -> Finder ! {quorum, self(), State =:= quorum_reached};
-        {'DOWN', _, process, _, Reason} -> exit(Reason);
-        _ -> ok
-    %% A separate process connects, so that quorum notifications are not delayed.
-    after ?CONNECT_INTERVAL -> spawn(fun() -> connect_to_peers(Node) end)
-    end,
-    listen(Node, Finder).
-
 %% @doc Returns the nodes in the application environment, which may be a list or a single node.
 -spec configured() -> [node()].
-configured() ->
-    {ok, Nodes} = application:get_env(paxos_kv, nodes),
-    lists:flatten([Nodes]).
+configured() -> lists:flatten([application:get_env(paxos_kv, nodes, [])]).
 
 %% Connects to every node that Node is connected to, and waits briefly for each to reply to a ping.
 -spec connect_to_peers(node()) -> [{node(), Outcome :: term()}].

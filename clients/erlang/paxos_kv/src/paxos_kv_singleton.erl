@@ -26,7 +26,7 @@
 
 -behaviour(gen_server).
 
--dialyzer({no_return, [campaign/1, campaign/2]}). % its process is killed
+-dialyzer({no_return, [campaign/2, campaign/3]}). % its process is killed
 
 -include_lib("kernel/include/logger.hrl").
 
@@ -42,7 +42,7 @@
 %% The delay before the next campaign after an error, in milliseconds.
 -define(RETRY_DELAY, 500).
 %% The child's shutdown timeout after the key may be lost, in milliseconds. A partitioned node detects
-%% the loss 0.7 s before another node may take over: see docs/erasure.md.
+%% the loss 0.7 s before another node may take over: see docs/guarantees.md.
 -define(SHUTDOWN_TIMEOUT, 500).
 %% The timeout of a lookup, in milliseconds. The timeout of the call that needs the lookup is not
 %% known here.
@@ -52,9 +52,9 @@
     name :: term(),
     child :: child(),
     %% The process that acquires the key and waits for its loss. The key is tied to it.
-    campaign = undefined :: pid() | undefined,
+    campaign :: pid() | undefined,
     %% The child's supervisor, while this node runs the child.
-    supervisor = undefined :: pid() | undefined,
+    supervisors = [] :: [pid()],
     %% The failure reason that was logged last.
     logged = none :: term()
 }).
@@ -111,22 +111,18 @@ key(Name) -> {?MODULE, Name}.
 -spec init({term(), child()}) -> {ok, #state{}}.
 init({Name, Child}) ->
     process_flag(trap_exit, true),
-    {ok, campaign(#state{name = Name, child = Child})}.
+    {ok, campaign(0, #state{name = Name, child = Child})}.
 
 %% Release upgrades and observer treat this process as a supervisor, and send it supervisor calls.
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}} | {noreply, #state{}}.
-handle_call(child, From, S) ->
-    Supervisors = supervisors(S), % a supervisor does not reply while the child starts
+handle_call(child, From, #state{supervisors = Supervisors} = S) -> % a supervisor does not reply while the child starts
     _ = spawn(fun() -> gen_server:reply(From, catch child_of(Supervisors, 2 * ?LOOKUP_TIMEOUT)) end),
     {noreply, S};
-handle_call(supervisor, _, S) -> {reply, supervisors(S), S};
-handle_call(which_children, _, S) -> {reply, [{child, Pid, supervisor, [paxos_kv_sup]} || Pid <- supervisors(S)], S};
+handle_call(which_children, _, S) -> {reply, [{child, Pid, supervisor, [paxos_kv_sup]} || Pid <- S#state.supervisors], S};
 handle_call(count_children, _, S) ->
-    Count = length(supervisors(S)),
+    Count = length(S#state.supervisors),
     {reply, [{specs, Count}, {active, Count}, {supervisors, Count}, {workers, 0}], S};
 handle_call(_, _, S) -> {reply, {error, bad_request}, S}.
-
-supervisors(#state{supervisor = Supervisor}) -> [Supervisor || is_pid(Supervisor)].
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast(_, S) -> {noreply, S}.
@@ -135,46 +131,35 @@ handle_cast(_, S) -> {noreply, S}.
 handle_info({elected, Campaign, Rev}, #state{campaign = Campaign} = S) -> {noreply, run(Rev, S#state{logged = none})};
 handle_info({standby, Campaign}, #state{campaign = Campaign} = S) -> {noreply, S#state{logged = none}};
 handle_info({lost, Campaign, Reason}, #state{campaign = Campaign} = S) ->
-    _ = erlang:send_after(if Reason =:= erased; Reason =:= indeterminate -> 10; true -> ?RETRY_DELAY end, self(), campaign),
-    {noreply, stop_campaign(step_down(Reason, S))};
-handle_info(campaign, S) -> {noreply, campaign(S)};
-handle_info({'EXIT', Supervisor, Reason}, #state{supervisor = Supervisor} = S) ->
-    {stop, Reason, S#state{supervisor = undefined}};
+    Delay = if Reason =:= erased; Reason =:= indeterminate -> 10; true -> ?RETRY_DELAY end,
+    {noreply, campaign(Delay, resign(?SHUTDOWN_TIMEOUT, Reason, log_loss(Reason, S)))};
+handle_info({'EXIT', Supervisor, Reason}, #state{supervisors = [Supervisor]} = S) -> {stop, Reason, S#state{supervisors = []}};
 handle_info({'EXIT', _, Reason}, S) when Reason =/= normal -> {stop, Reason, S}; % the child did not start
 handle_info(_, S) -> {noreply, S}.
 
--spec terminate(term(), #state{}) -> ok.
-terminate(Reason, S) ->
-    ok = stop(infinity, Reason, S),
-    _ = stop_campaign(S),
-    ok.
+-spec terminate(term(), #state{}) -> #state{}.
+terminate(Reason, S) -> resign(infinity, Reason, S).
 
-campaign(#state{name = Name} = S) ->
+campaign(Delay, #state{name = Name} = S) ->
     Self = self(),
-    S#state{campaign = spawn_link(fun() -> campaign(Self, key(Name)) end)}.
+    S#state{campaign = spawn_link(fun() -> campaign(Self, key(Name), Delay) end)}.
 
--spec campaign(pid(), paxos_kv:key()) -> no_return().
-campaign(Keeper, Key) ->
-    Call = paxos_kv_options:default([resume, {value, {Keeper, self()}}]),
-    Result = case paxos_kv_holder:request(lock, {try_lock, Key}, Call) of
+-spec campaign(pid(), paxos_kv:key(), timeout()) -> no_return().
+campaign(Keeper, Key, Delay) ->
+    ok = timer:sleep(Delay),
+    Call = paxos_kv_options:default([resume, {value, {Keeper, self()}}], paxos_kv_retry:deadline(5000)),
+    Result = case paxos_kv_holder:request(lock, {try_lock, Key, []}, Call) of
         {error, {locked, _}} ->
             Keeper ! {standby, self()},
-            paxos_kv_holder:request(lock, {lock, Key}, Call#{timeout := infinity, no_quorum := return});
+            paxos_kv_holder:request(lock, {lock, Key, []}, Call#{deadline := infinity, no_quorum := return});
         First -> First
     end,
-    _ = [Keeper ! {elected, self(), Rev} || {ok, #{rev := Rev}} <- [Result]],
+    _ = [Keeper ! {elected, self(), Rev} || {ok, #{what := {lost, _, Rev}}} <- [Result]],
     Keeper ! {lost, self(), await_loss(Result)},
     receive after infinity -> ok end.
 
-await_loss({ok, Hold}) -> receive Message -> await_loss(paxos_kv_holder:handle(Message, Hold)) end;
+await_loss({ok, Hold}) -> receive Message -> await_loss(paxos_kv_holder:handle(Message, Hold, fun(_) -> ok end)) end;
 await_loss({_, Reason}) -> Reason.
-
-%% Stops the campaign process, which erases the key. The child must have exited first.
-stop_campaign(#state{campaign = undefined} = S) -> S;
-stop_campaign(#state{campaign = Campaign} = S) ->
-    true = unlink(Campaign),
-    true = exit(Campaign, kill),
-    S#state{campaign = undefined}.
 
 %% Starts the child from a separate process: the start may be slow, and this process must still handle
 %% the loss of the key.
@@ -183,7 +168,7 @@ run(Rev, #state{name = Name, child = Child} = S) ->
     _ = spawn_link(fun() -> start(Supervisor, Child, Rev) end),
     ?LOG_INFO("paxos_kv: starting singleton ~0tp on this node", [Name]),
     paxos_kv_telemetry:event([singleton, start], #{}, #{name => Name, rev => Rev}),
-    S#state{supervisor = Supervisor}.
+    S#state{supervisors = [Supervisor]}.
 
 start(Supervisor, Child, Rev) ->
     Spec = if is_function(Child) -> Child(Rev); true -> Child end,
@@ -194,31 +179,26 @@ start(Supervisor, Child, Rev) ->
         exit:{_, {gen_server, call, _}} -> ended
     end.
 
-%% Stops the child, if it runs here, after the key may be lost. Repeats of the same reason are logged
-%% once.
-step_down(Reason, #state{supervisor = undefined, name = Name, logged = Logged} = S)
-        when Reason =/= erased, Reason =/= indeterminate, Reason =/= Logged ->
+%% Repeats of the same reason are logged once.
+log_loss(Reason, #state{supervisors = [_], name = Name} = S) ->
+    ?LOG_WARNING("paxos_kv: stopping singleton ~0tp on this node, because another node may start it: ~0tp", [Name, Reason]),
+    S#state{logged = Reason};
+log_loss(Reason, #state{name = Name, logged = Logged} = S) when Reason =/= erased, Reason =/= indeterminate, Reason =/= Logged ->
     ?LOG_WARNING("paxos_kv: cannot determine which node runs singleton ~0tp: ~0tp; retrying", [Name, Reason]),
     S#state{logged = Reason};
-step_down(_, #state{supervisor = undefined} = S) -> S;
-step_down(Reason, #state{name = Name} = S) ->
-    ?LOG_WARNING("paxos_kv: stopping singleton ~0tp on this node, because another node may start it: ~0tp", [Name, Reason]),
-    ok = stop(?SHUTDOWN_TIMEOUT, Reason, S),
-    S#state{supervisor = undefined, logged = Reason}.
+log_loss(_, S) -> S.
 
-stop(_, _, #state{supervisor = undefined}) -> ok;
-stop(Grace, Reason, #state{supervisor = Supervisor, name = Name}) ->
-    true = exit(Supervisor, shutdown),
-    receive {'EXIT', Supervisor, _} -> ok
-    after Grace -> kill(Supervisor)
-    end,
-    paxos_kv_telemetry:event([singleton, stop], #{}, #{name => Name, reason => Reason}).
+%% Stops the child, if it runs here, and only then the campaign process, whose exit erases the key.
+resign(Grace, Reason, #state{supervisors = [Supervisor], name = Name} = S) ->
+    _ = paxos_kv_sup:stop(Supervisor, shutdown, Grace) =:= ok orelse kill(Supervisor),
+    receive {'EXIT', Supervisor, _} -> paxos_kv_telemetry:event([singleton, stop], #{}, #{name => Name, reason => Reason}) end,
+    resign(Grace, Reason, S#state{supervisors = []});
+resign(_, _, #state{campaign = Campaign} = S) ->
+    true = unlink(Campaign),
+    true = exit(Campaign, kill),
+    S.
 
 %% Kills the supervisor and also its child, which may trap exits.
 kill(Supervisor) ->
-    Linked = case process_info(Supervisor, links) of
-        {links, Links} -> [Pid || Pid <- Links, is_pid(Pid), Pid =/= self()];
-        undefined -> []
-    end,
-    lists:foreach(fun(Pid) -> exit(Pid, kill) end, [Supervisor | Linked]),
-    receive {'EXIT', Supervisor, _} -> ok end.
+    Linked = [Pid || {links, Links} <- [process_info(Supervisor, links)], Pid <- Links, is_pid(Pid), Pid =/= self()],
+    lists:foreach(fun(Pid) -> exit(Pid, kill) end, [Supervisor | Linked]).

@@ -3,13 +3,10 @@
 
 -export([run/4]).
 
-%% The minimum time that must remain after a conflict, in milliseconds. A shorter swap could end as indeterminate.
--define(MIN_RETRY_TIME, 100).
-
 %% @doc Stores the result of Change under Key. Tenure is any, or the first rev of the tenure that must still last.
 -spec run(paxos_kv:key(), paxos_kv:change(), paxos_kv:rev() | any, paxos_kv_options:call()) -> paxos_kv:changed().
-run(Key, Change, Tenure, #{timeout := Timeout, no_quorum := Policy, wire := Wire} = Call) ->
-    {Deadline, Why} = {paxos_kv_retry:deadline(Timeout), [why || lists:member(why, Wire)]},
+run(Key, Change, Tenure, #{deadline := Deadline, no_quorum := Policy, wire := Wire} = Call) ->
+    Why = [why || lists:member(why, Wire)],
     Options = fun() -> [since, {timeout, paxos_kv_retry:left(Deadline)}, {no_quorum, Policy} | paxos_kv_options:location(Call)] end,
     Write = fun
         ({ok, Value, Rev, Since}) when Tenure =:= any; Tenure =:= Since ->
@@ -36,7 +33,7 @@ settle({error, not_found} = Absent, Write, Deadline) -> retry(Absent, Write, Dea
 settle({error, _} = Error, _, _) -> Error.
 
 retry(Current, Write, Deadline) ->
-    case paxos_kv_retry:left(Deadline) > ?MIN_RETRY_TIME of
+    case paxos_kv_retry:pause(0, Deadline) of
         true -> settle(Write(Current), Write, Deadline);
         false -> {error, timeout}
     end.

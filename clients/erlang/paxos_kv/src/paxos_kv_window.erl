@@ -1,7 +1,7 @@
 %% @private Chooses the ballot window of an attempt of a put.
 %%
 %% A node creates the entry of an attempt only at a ballot within the attempt's window, so a later
-%% attempt can fence it: see "A put retried on another node" in docs/protocol.md. Ballot counters
+%% attempt can fence it: see "Retries" in docs/protocol.md. Ballot counters
 %% follow the nodes' time of day in microseconds. This module samples a node's counter and clock, and
 %% extrapolates from the sample with monotonic time. A wrong estimate costs a round trip, never safety.
 -module(paxos_kv_window).
@@ -19,8 +19,8 @@
 -define(MIN_WIDTH, 1000000).
 
 %% @doc Returns a window above the counter Above for an attempt of Ms milliseconds on Node.
-%% unsupported: the node runs c78995d or 9fe3901. An error is that of the request for a sample.
--spec next(node(), non_neg_integer(), pos_integer()) -> {ok, window()} | unsupported | {error, atom()}.
+%% unsupported: the node runs c78995d or 9fe3901. Any other result is the outcome of the request for a sample.
+-spec next(node(), non_neg_integer(), pos_integer()) -> {ok, window()} | unsupported | paxos_kv_call:outcome().
 next(Node, Above, Ms) ->
     case sample(Node, Ms) of
         {ok, Counter, Offset} ->
@@ -31,10 +31,8 @@ next(Node, Above, Ms) ->
     end.
 
 %% @doc Discards the sample of a node, after the node has rejected a window.
--spec forget(node()) -> ok.
-forget(Node) ->
-    _ = cached(fun() -> ets:delete(?MODULE, Node) end),
-    ok.
+-spec forget(node()) -> true | no_table.
+forget(Node) -> cached(fun() -> ets:delete(?MODULE, Node) end).
 
 sample(Node, Timeout) ->
     Now = now_us(),
@@ -44,9 +42,7 @@ sample(Node, Timeout) ->
             case paxos_kv_call:request({'PaxosKV.Proposer', Node}, {ballot_clock, []}, Timeout) of
                 {reply, {ok, Counter, Clock}} -> keep(Node, {ok, Counter, Clock - now_us()});
                 {reply, {error, {bad_request, _}}} -> keep(Node, unsupported);
-                {reply, {error, busy}} -> {error, busy};
-                unknown -> {error, timeout};
-                _ -> {error, no_node}
+                Outcome -> Outcome
             end
     end.
 

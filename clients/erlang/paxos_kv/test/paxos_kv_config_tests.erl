@@ -4,12 +4,12 @@
 -include_lib("eunit/include/eunit.hrl").
 
 with_config(Pages, Options, Test) ->
-    Acceptor = paxos_kv_fake:start('PaxosKV.Acceptor', Pages ++ [{reply, {ok, [], done}}]),
+    Proposer = paxos_kv_fake:start('PaxosKV.Proposer', Pages ++ [{reply, {ok, unchanged}}, silent]),
     try
         {ok, Config} = paxos_kv_config:start_link(limits, [{at, node()} | Options]),
-        try Test(Config, Acceptor) after gen_server:stop(Config) end
+        try Test(Config, Proposer) after gen_server:stop(Config) end
     after
-        paxos_kv_fake:stop(Acceptor)
+        paxos_kv_fake:stop(Proposer)
     end.
 
 %% Reductions count the work of the server independently of the load of the machine.
@@ -28,10 +28,10 @@ subscriber_reductions(Count) ->
 %% Listing a large bucket may take longer than the timeout. The retries after busy delay the first
 %% page by more than 1 s, and the node must still get nearly half of the timeout for the second.
 each_page_of_the_start_gets_the_timeout_test_() ->
-    Pages = lists:duplicate(6, {reply, {error, busy}}) ++ [{reply, {ok, [], <<"next">>}}],
+    Pages = lists:duplicate(6, {reply, {error, busy}}) ++ [{reply, {more, <<"next">>}}],
     {timeout, 60, fun() ->
-        with_config(Pages, [{timeout, 20000}], fun(_, Acceptor) ->
-            {keys, Options} = lists:last(paxos_kv_fake:asked(Acceptor)),
+        with_config(Pages, [{timeout, 20000}], fun(_, Proposer) ->
+            {config, limits, none, Options} = lists:nth(length(Pages) + 1, paxos_kv_fake:asked(Proposer)),
             ?assertEqual(<<"next">>, proplists:get_value(page, Options)),
             ?assert(proplists:get_value(timeout, Options) > 8500)
         end)

@@ -103,10 +103,7 @@ t_quorum_is_preferred(Peers) ->
 
 %% A search avoids the lost node, unless only that node has a quorum.
 t_search_prefers_quorum_then_another_node([{_, Lost}, {_, Other}]) ->
-    Search = fun() ->
-        {_, Ref} = paxos_kv_search:start(Lost),
-        receive {'DOWN', Ref, process, _, Found} -> Found end
-    end,
+    Search = fun() -> erpc:call(node(), paxos_kv_search, search, [Lost], 30000) end,
     paxos_kv_fake:await(fun() -> Search() =:= {found, Other, true} end),
     paxos_kv_fake:play({'PaxosKV.Cluster', Other}, {quorum, false}),
     paxos_kv_fake:await(fun() -> Search() =:= {found, Lost, true} end),
@@ -297,15 +294,15 @@ t_unknown_messages_are_ignored(Peers) ->
     ?assertEqual({error, bad_request}, gen_server:call(paxos_kv_finder, noise)),
     ok = gen_server:cast(paxos_kv_finder, noise),
     Finder ! noise,
-    Finder ! {quorum, self(), false},
+    Finder ! {self(), {found, node(), false}},
     ok = paxos_kv_names:register(name, self()),
     {ok, {_, Registration}} = paxos_kv:get(paxos_kv_names:key(name)),
     ?assertEqual({error, bad_request}, gen_server:call(Registration, noise)),
     ok = gen_server:cast(Registration, noise),
     Registration ! noise,
     ?assert(is_process_alive(Registration)),
-    ok = paxos_kv_registration:stop(Registration, 1000),
-    ok = paxos_kv_registration:stop(Registration, 1000),
+    ok = paxos_kv_sup:stop(Registration, shutdown, 1000),
+    ok = paxos_kv_sup:stop(Registration, shutdown, 1000),
     ?assertMatch({Used, _}, used(Peers)),
     ?assertEqual(Finder, whereis(paxos_kv_finder)).
 
@@ -444,10 +441,28 @@ t_watch_stops_when_its_process_exits(_) ->
 %% The store monitors the relay, so a relay that outlives its watch would keep the subscription.
 t_unwatch_stops_the_relay(_) ->
     {ok, Watch} = paxos_kv:watch(k),
-    {links, Links} = process_info(Watch, links),
-    ?assertMatch([_ | _], Links),
+    {_, #{relay := Relay}} = sys:get_state(Watch),
+    ?assert(is_process_alive(Relay)),
     ok = paxos_kv:unwatch(Watch),
-    paxos_kv_fake:await(fun() -> not lists:any(fun is_process_alive/1, Links) end).
+    paxos_kv_fake:await(fun() -> not is_process_alive(Relay) end).
+
+%% A watch that finds no node can still be canceled.
+t_unwatch_stops_a_failover(Peers) ->
+    {ok, Watch} = paxos_kv:watch(k),
+    ?assertEqual({current, k}, told(Watch)),
+    [peer:stop(Peer) || {Peer, _} <- Peers],
+    ?assertEqual({behind, k}, told(Watch)),
+    ok = paxos_kv:unwatch(Watch),
+    ?assertNot(is_process_alive(Watch)),
+    ok = paxos_kv:unwatch(self()). % it stops no other process
+
+%% A killed lease leaves its row in the table, which must not affect later locks.
+t_killed_lease_is_replaced(Peers) ->
+    At = [{at, element(1, used(Peers))}],
+    ok = paxos_kv:unlock(element(2, paxos_kv:lock(first, At))),
+    [{_, Lease, _}] = ets:tab2list(paxos_kv_lease),
+    ok = paxos_kv_sup:stop(Lease, kill, 10000),
+    ?assertMatch({ok, _}, paxos_kv:lock(second, At)).
 
 t_lock_is_lost_when_the_application_stops(_) ->
     {ok, Lock, Rev} = paxos_kv:lock(k, [rev]),

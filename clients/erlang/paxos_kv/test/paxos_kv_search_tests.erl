@@ -52,13 +52,11 @@ peer(Args) ->
 why(Nodes) ->
     _ = application:load(paxos_kv),
     ok = application:set_env(paxos_kv, nodes, Nodes),
-    {_, Ref} = paxos_kv_search:start(undefined),
-    receive {'DOWN', Ref, process, _, {none, Why}} ->
-        ok = application:set_env(paxos_kv, nodes, []),
-        case lists:keymember("does not reply", 2, Why) of
-            true -> why(Nodes); % it had no time on a busy machine
-            false -> Why
-        end
+    {none, Why} = erpc:call(node(), paxos_kv_search, search, [undefined], 30000),
+    ok = application:set_env(paxos_kv, nodes, []),
+    case lists:keymember("does not reply", 2, Why) of
+        true -> why(Nodes); % it had no time on a busy machine
+        false -> Why
     end.
 
 %% A node that is not alive says so in its log, once, when somebody calls.
@@ -89,7 +87,7 @@ failed_searches_back_off_test_() -> {timeout, 60, fun() ->
     ok = application:set_env(paxos_kv, nodes, [nobody]),
     {ok, _} = application:ensure_all_started(paxos_kv),
     1 = erlang:trace(whereis(paxos_kv_finder), true, [call, monotonic_timestamp]),
-    1 = erlang:trace_pattern({paxos_kv_search, start, 1}, true, []),
+    1 = erlang:trace_pattern({paxos_kv_search, start, 2}, true, []),
     [A, B, C] = [receive {trace_ts, _, call, _, Time} -> erlang:convert_time_unit(Time, native, millisecond) end || _ <- "abc"],
     ok = application:stop(paxos_kv),
     ok = application:set_env(paxos_kv, nodes, []),
