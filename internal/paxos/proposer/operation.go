@@ -45,7 +45,7 @@ type op struct {
 	// node and will not suspect it soon, which holders rely on. parked is set while the operation waits for
 	// direct connections outside its key's queue.
 	direct, parked bool
-	// lost counts the rounds lost to higher ballots.
+	// lost counts the rounds lost to higher ballots, and restarts when a turn is granted.
 	lost int
 	// missed is set if an entry that the local acceptor lacks was chosen below the current ballot: see Missed.
 	missed bool
@@ -287,6 +287,12 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 	}
 	if o.req.Kind == paxos.Release && o.lost == 1 {
 		p.prepare(o, out) // it has usually lost to a waiter, which has found the entry and now waits for this release
+		return
+	}
+	if o.granted && o.lost%2 == 1 {
+		// The rivals wait for their turns, so the ballot was probably stale: a spare sees no ballots during a backoff, and
+		// its clock may be slow. Every second loss still backs off, because two proposers can have a turn.
+		p.prepare(o, out)
 		return
 	}
 	p.backOff(o, o.lost, out)

@@ -93,7 +93,7 @@ func (p *Proposer) onTurnGrant(from paxos.NodeID, m paxos.TurnGrant, out *paxos.
 	if o.req.Kind == paxos.TakeTurn {
 		p.keepTurn(o, out)
 	} else if o.phase == waiting && o.ownsKey && !o.granted {
-		o.granted = true
+		o.granted, o.lost = true, 0
 		p.cancelRequest(o)
 		p.prepare(o, out)
 	}
