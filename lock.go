@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 )
 
 // Lock is a distributed lock that this program holds.
@@ -176,10 +176,5 @@ func isPermanentError(ctx context.Context, err error) bool {
 // once.
 func sleepBeforeRetry(ctx context.Context) { sleepJittered(ctx, 100*time.Millisecond) }
 
-// sleepJittered sleeps for a random time between 0.5 and 1.5 times d, or until ctx is canceled.
-func sleepJittered(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d/2 + rand.N(d)):
-	case <-ctx.Done():
-	}
-}
+// sleepJittered is sleep.Jittered for the elections, which import no internal package.
+func sleepJittered(ctx context.Context, d time.Duration) { sleep.Jittered(ctx, d) }

@@ -3,8 +3,9 @@ package discover
 import (
 	"context"
 	"log/slog"
-	"math/rand/v2"
 	"time"
+
+	"github.com/paxoskv/paxoskv/internal/sleep"
 )
 
 // Links is the connection manager that Follow controls. *dist.Wire implements it.
@@ -43,10 +44,7 @@ func Follow(ended <-chan struct{}, d Discoverer, self string, links Links, log *
 		if f.poll(ctx, d) {
 			interval = minPollInterval
 		}
-		select {
-		case <-time.After(interval/2 + rand.N(interval)):
-		case <-ctx.Done():
-		}
+		sleep.Jittered(ctx, interval)
 		interval = min(2*interval, maxPollInterval)
 	}
 }

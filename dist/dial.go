@@ -10,6 +10,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -234,7 +235,7 @@ func (w *Wire) keepConnected(ctx context.Context, name string) {
 			}
 		}
 		// The backoff also applies to a single attempt: it rate-limits Dial and on-demand dialing.
-		if !sleep(ctx, delay.next(rand.Float64())) || !w.wants(name) {
+		if !sleep.For(ctx, delay.next(rand.Float64())) || !w.wants(name) {
 			return
 		}
 	}
@@ -304,7 +305,7 @@ func (w *Wire) connectAt(ctx context.Context, name string, to target) (c *connec
 		default:
 			return c, err
 		}
-		if stolen == maxStolenChallenges || refused == len(w.cookies) || !sleep(ctx, 20*time.Millisecond) {
+		if stolen == maxStolenChallenges || refused == len(w.cookies) || !sleep.For(ctx, 20*time.Millisecond) {
 			return c, err
 		}
 	}
@@ -343,11 +344,3 @@ func (b *backoff) next(draw float64) time.Duration {
 }
 
 func (b *backoff) reset() { b.last = 0 }
-
-// sleep waits for d. It returns false if ctx is done.
-func sleep(ctx context.Context, d time.Duration) bool {
-	waited, end := context.WithTimeout(ctx, d)
-	defer end()
-	<-waited.Done()
-	return ctx.Err() == nil
-}

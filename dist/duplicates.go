@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 )
 
 // A copied configuration, or a host that was replaced while still running, produces two running nodes with
@@ -134,7 +135,7 @@ func (c *connection) listenAddress() string {
 // may have been in flight when the peer stopped.
 func (c *connection) respondsToProbe(ctx context.Context) bool {
 	for !c.serving.Load() { // the handshake's last message may not have been sent yet
-		if c.isClosed() || !sleep(ctx, 5*time.Millisecond) {
+		if c.isClosed() || !sleep.For(ctx, 5*time.Millisecond) {
 			return false
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 
 	"github.com/ergo-services/ergo/node"
 )
@@ -138,7 +139,7 @@ func (w *Wire) listen(ctx context.Context, e *endpoint) error {
 			logged = key
 			w.log.Warn("cannot listen on this node's host yet; retrying", "host", host, "error", err)
 		}
-		if !sleep(ctx, delay.next(rand.Float64())) {
+		if !sleep.For(ctx, delay.next(rand.Float64())) {
 			return fmt.Errorf("%w (%w)", err, context.Cause(ctx))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/mtls"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -153,7 +154,7 @@ func (w *Wire) watchCertificates() {
 		for _, warning := range logged.due(certWarnings(w.Certificates(), use, now), now) {
 			warning.log(w.log)
 		}
-		if !sleep(w.ctx, certFilePollInterval) {
+		if !sleep.For(w.ctx, certFilePollInterval) {
 			return
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -126,7 +127,7 @@ func (l *clusterLock) waitInQueue(ctx context.Context, r status.Report) (rev any
 	defer stop()
 	pings.Go(func() {
 		defer stop()
-		for sleep(waiting, sparePingInterval) && l.responds(waiting, node) {
+		for sleep.For(waiting, sparePingInterval) && l.responds(waiting, node) {
 			_ = l.connectMembers(waiting, r) // a member cannot connect to a client
 		}
 	})

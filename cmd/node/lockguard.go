@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -195,7 +196,7 @@ func (g *guard) probe(ctx context.Context, node string) {
 	g.probes.Go(func() { g.awaitErasure(ctx, node) })
 	var known etf.Term // the nodes and the size at the time of the last report
 	var reported time.Time
-	for interval := time.Duration(0); sleep(ctx, interval); {
+	for interval := time.Duration(0); sleep.For(ctx, interval); {
 		if interval = sparePingInterval; g.isMember(node) {
 			interval = memberPingInterval
 		}
@@ -250,7 +251,7 @@ func (g *guard) awaitErasure(ctx context.Context, node string) {
 				return
 			}
 			subscribed = 0
-			sleep(ctx, memberPingInterval)
+			sleep.For(ctx, memberPingInterval)
 		case <-time.After(memberPingInterval):
 		case <-ctx.Done():
 			return
@@ -264,13 +265,4 @@ func (g *guard) call(ctx context.Context, node, server string, request etf.Term)
 	defer cancel()
 	reply, _ := g.lock.Call(ctx, node, server, request)
 	return reply.Term
-}
-
-// sleep waits for d or until ctx is canceled, and reports whether ctx is still live.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/paxoskv/paxoskv/internal/sleep"
 )
 
 // requestError reports a request that did not reach EPMD or got no reply.
@@ -153,7 +155,7 @@ func query(ctx context.Context, addr string, request []byte, maxBytes int64, rea
 			err = read(answer)
 		}
 		again := isInterrupted(err) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, ErrUnknownNode)
-		if !interrupted || !again || time.Since(began) > failoverTimeout || !sleepJittered(ctx, 5*time.Millisecond) {
+		if !interrupted || !again || time.Since(began) > failoverTimeout || !sleep.Jittered(ctx, 8*time.Millisecond) {
 			return err
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -96,7 +96,7 @@ func (k *Keeper) registerInitially(ctx context.Context) (conn net.Conn, err erro
 		if err == nil || errors.Is(err, ErrNameTaken) && attempt+1 >= taken || isTimeout(err) && attempt+1 >= silent {
 			break
 		}
-		if !sleepJittered(ctx, 20*time.Millisecond) {
+		if !sleep.Jittered(ctx, 30*time.Millisecond) {
 			break
 		}
 	}
@@ -155,7 +155,7 @@ func awaitClose(ctx context.Context, conn net.Conn) {
 // reregister retries the registration with backoff until it succeeds. It returns nil if ctx is done.
 func (k *Keeper) reregister(ctx context.Context) net.Conn {
 	logged := false
-	for wait := time.Millisecond; sleepJittered(ctx, wait); wait = min(2*wait, time.Second) {
+	for wait := time.Millisecond; sleep.Jittered(ctx, wait); wait = min(2*wait, time.Second) {
 		conn, err := k.register(ctx, true)
 		if err == nil {
 			k.hung = false
@@ -218,14 +218,6 @@ func (k *Keeper) close() {
 		k.server.Close()
 		k.server = nil
 	}
-}
-
-// sleepJittered waits between d and 2d. It returns false if ctx is done.
-func sleepJittered(ctx context.Context, d time.Duration) bool {
-	waited, end := context.WithTimeout(ctx, d+rand.N(d))
-	defer end()
-	<-waited.Done()
-	return ctx.Err() == nil
 }
 
 // addressEnv is Erlang's environment variable that restricts EPMD to the listed addresses and loopback
