@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -358,4 +359,31 @@ func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	expect.Eventually(t, "it has ended", func() bool { return n.ProcessByName("my.cluster") == nil })
 	_, err := in("other").Get(apptest.Context(t), "k")
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
+}
+
+// An application that is listed before the store's can have a bucket, and actors that use it in their Init.
+func TestRequestsBeforeClusterServiceStarts(t *testing.T) {
+	jobs := paxoskv.Servers{Bucket: "jobs"}
+	early := func(t *testing.T, request func(gen.Process)) any {
+		n := apptest.Node(t)
+		spawn(t, n, "", sup.Bucket(jobs.Bucket))
+		a := apptest.Spawn(t, n)
+		request(a.Process)
+		// The request has been served by the time a later one has timed out.
+		_, err := paxoskv.Servers{Bucket: jobs.Bucket, Timeout: 50 * time.Millisecond}.Put("k", 1).Call(a.Process)
+		require.Error(t, err)
+		spawn(t, n, "", sup.Cluster(sup.Options{Size: 1}))
+		return paxoskv.DecodeMessage(expect.Receive(t, "a message", a.Messages))
+	}
+	t.Run("a lock is acquired", func(t *testing.T) {
+		m := early(t, func(p gen.Process) { jobs.Lock("printer", nil).Send(p, nil) })
+		require.NoError(t, m.(paxoskv.MessageReply[paxoskv.Rev]).Err)
+	})
+	t.Run("a watch is reported as closed", func(t *testing.T) {
+		m := early(t, func(p gen.Process) {
+			_, err := jobs.Watch("config").Call(p)
+			require.NoError(t, err)
+		})
+		require.IsType(t, paxoskv.MessageClosed{}, m)
+	})
 }

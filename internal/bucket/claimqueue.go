@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -17,11 +18,30 @@ var errPutNow = errors.New("the claim needs no turn")
 // awaitTurn queues the claim, or requeues it, and waits until it may put. seen is the entry that its put has found, or
 // zero.
 func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
+	if err := c.awaitStore(ctx); err != nil {
+		return err
+	}
 	c.enqueue(seen)
 	if err := c.waitInQueue(ctx, seen); !errors.Is(err, errPutNow) {
 		return err
 	}
 	return nil
+}
+
+// awaitStore waits until the store has its queues, because a bucket can start before the cluster service.
+func (c *claim) awaitStore(ctx context.Context) error {
+	s := c.bucket.store
+	switch {
+	case s.Quorum() || s.HasMachine(): // Quorum does not wait for a running step
+		return nil
+	case c.Policy != driver.Retry:
+		return cmp.Or(s.Err(), status.ErrNoQuorum)
+	}
+	err := Await(ctx, func() *Store { return s }, (*Store).HasMachine)
+	if err != nil && ctx.Err() != nil {
+		return s.CancellationError(context.Cause(ctx), true)
+	}
+	return err
 }
 
 // waitInQueue returns nil in the claim's turn, or else why it stops waiting.

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
-// started reports whether the state machine exists.
-func (d *Driver) started() bool {
+// HasMachine reports whether the state machine exists. A bucket can receive requests before it does.
+func (d *Driver) HasMachine() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.core != nil

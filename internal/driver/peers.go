@@ -13,7 +13,7 @@ import (
 // Network reconciles the state machine with the node's current connections. It is called on every network event, and on
 // every Tick because events may be lost.
 func (d *Driver) Network() {
-	if !d.started() {
+	if !d.HasMachine() {
 		return
 	}
 	fresh, changed := d.peers.Sync()

@@ -13,7 +13,7 @@ func (d *Driver) Waiters() (n int) {
 }
 
 // AddWaiter appends a waiter to the queue of its key. seen is the entry that its put has found, or zero if it has not
-// put yet. The caller must call RemoveWaiter.
+// put yet. HasMachine must be true, and the caller must call RemoveWaiter.
 func (d *Driver) AddWaiter(w *watch.Waiter, seen paxos.Rev) {
 	d.step(func(_ *machine.Node, out *paxos.Output) { d.watches.AddWaiter(now(), w, seen, out) })
 }

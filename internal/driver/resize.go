@@ -62,7 +62,7 @@ func completeAll(cs []*resizeCall, err error) {
 // with nil when the size is reached, or with ErrRefused if that is impossible or another resize supersedes this one.
 // After an error the size does not change further, unless the error is also ErrIndeterminate.
 func (d *Driver) Resize(ctx context.Context, size int, complete func(error)) {
-	if !d.started() {
+	if !d.HasMachine() {
 		complete(status.ErrClosed)
 		return
 	}

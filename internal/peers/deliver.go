@@ -57,6 +57,8 @@ func (s *Set) Deliver(to etf.Pid, term etf.Term, bytes int) <-chan error {
 	switch {
 	case string(to.Node) == s.config.Name && service != nil:
 		result <- deliveryError(s.sendLocal(service, to, term))
+	case string(to.Node) == s.config.Name && s.config.Node.IsAlive():
+		result <- status.ErrBusy // the first cluster service has not started yet
 	case l == nil:
 		result <- status.ErrClosed
 	case !l.push(delivery{to: to, term: term, result: result}, bytes):
