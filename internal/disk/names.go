@@ -70,10 +70,24 @@ func (n Names) rename(o owner) (owner, error) {
 	}
 	if len(missing) > 0 {
 		slices.Sort(missing)
-		return r, fmt.Errorf("%w: the directory belongs to %s, and no new name is given for %s; "+
-			"list all members, including those that keep their names", ErrNames, o.name, strings.Join(missing, ", "))
+		for i, old := range missing {
+			if o.wasRemoved(old) {
+				missing[i] += " (removed from the cluster)"
+			}
+		}
+		return r, fmt.Errorf("%w: the directory belongs to %s, and members are missing from the list: %s; "+
+			"add each as OLD=NEW, or as OLD if it keeps its name or was removed", ErrNames, o.name, strings.Join(missing, ", "))
 	}
 	return r, nil
+}
+
+// wasRemoved reports whether o's configuration refers to a node only as a former member whose state is merged.
+func (o owner) wasRemoved(name string) bool {
+	if o.state == nil || o.state.Config == nil {
+		return false
+	}
+	c := o.state.Config
+	return slices.Contains(paxos.Names(c.Reset.Sources), name) && !slices.Contains(paxos.Names(c.Members()), name)
 }
 
 func (n Names) config(old *paxos.Config, name func(string) string) *paxos.Config {

@@ -302,3 +302,16 @@ func TestFilesOfReleasedFormatsOpen(t *testing.T) {
 		require.Len(t, clusters, 1)
 	}
 }
+
+// After a shrink, the configuration still refers to the removed member as a source of state.
+func TestRenameErrorNamesRemovedMember(t *testing.T) {
+	c := clusterOf("a@1").Config
+	c.Reset.Sources = append(c.Reset.Sources, paxos.NodeID{Name: "e@1", Incarnation: 7})
+	o, names := owner{name: "a@1", state: &paxos.MemberState{Config: c}}, Names{New: map[string]string{"a@1": "a@2", "b@1": "b@2"}}
+	_, err := names.rename(o)
+	require.ErrorIs(t, err, ErrNames)
+	require.ErrorContains(t, err, "members are missing from the list: c@1, e@1 (removed from the cluster);")
+	names.New["c@1"], names.New["e@1"] = "c@2", "e@1"
+	_, err = names.rename(o)
+	require.NoError(t, err)
+}
