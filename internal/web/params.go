@@ -58,12 +58,20 @@ func (p *params) bucket(s *bucket.Store) *bucket.Bucket {
 }
 
 // term parses a required parameter as an Erlang term.
-func (p *params) term(name string) any { return p.parseTerm(name, p.Get(name)) }
+func (p *params) term(name string) any { return p.parseTerm(name, p.required(name)) }
+
+// required returns the text of a parameter that the request must have.
+func (p *params) required(name string) string {
+	if !p.Has(name) && p.err == nil {
+		p.err = badRequest("the parameter %s is missing; add it to the query of the URL", name)
+	}
+	return p.Get(name)
+}
 
 func (p *params) parseTerm(name, text string) any {
 	v, err := term.Parse(text)
 	if err != nil && p.err == nil {
-		p.err = badRequest("%s is not an Erlang term: %v", name, err)
+		p.err = badRequest("%s is not an Erlang term: %v; put text in quotes, as in %%22a/b%%22", name, err)
 	}
 	return v
 }
@@ -80,7 +88,7 @@ func (p *params) flag(name string) bool {
 
 // until parses the required parameter until. A duration counts from now on this node's clock.
 func (p *params) until() time.Time {
-	t, err := typed.Time(p.Get("until"), time.Now())
+	t, err := typed.Time(p.required("until"), time.Now())
 	p.check("until", err)
 	return t
 }

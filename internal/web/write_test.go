@@ -154,7 +154,8 @@ func TestInvalidWritesChangeNothing(t *testing.T) {
 		{400, "PUT /v1/key?key=k&ttl=1s", "1", `unknown parameter "ttl"`},
 		{400, "PUT /v1/key?key=k&until=1s;x", "1", "the query is invalid"},
 		{400, "PUT /v1/key?key=k&key=l", "1", "given 2 times"},
-		{400, "PUT /v1/key", "key=k", "key is not an Erlang term"},
+		{400, "PUT /v1/key", "key=k", "the parameter key is missing"},
+		{400, "PUT /v1/key?key=jobs/nightly", "1", `key is not an Erlang term: column 5: expected the end of the text, found "/"; put text in quotes`},
 		{400, "PUT /v1/key?key=k&until=", "1", "until is invalid"},
 		{400, "PUT /v1/key?key=k&until=2001-01-01T00:00Z", "1", "has passed"},
 		{400, "PUT /v1/key?key=k&tie=none", "1", "does not exist"},
@@ -172,7 +173,7 @@ func TestInvalidWritesChangeNothing(t *testing.T) {
 		require.Equal(t, "too_large", a.expect(413, line+`key="`+strings.Repeat("k", 200)+`"`, "1", anyEntry).fields["reason"])
 	}
 	a.expect(400, "POST /v1/renew?key=k&until=1s", "7")
-	a.expect(400, "POST /v1/renew?key=k", "1.a@h#1")
+	require.Contains(t, a.expect(400, "POST /v1/renew?key=k", "1.a@h#1").fields["error"], "the parameter until is missing")
 	a.expect(415, "PUT /v1/key?key=k&raw", "x", create, "Content-Encoding: gzip")
 	a.expect(400, "PUT /v1/key?key=k&raw", "x", create, "Content-Range: bytes 0-0/2")
 	for code, rest := range map[int]io.Reader{413: strings.NewReader(strings.Repeat("x", 1000)), 400: iotest.ErrReader(io.ErrUnexpectedEOF)} {
