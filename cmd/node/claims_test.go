@@ -60,3 +60,22 @@ func TestOnlyOneConcurrentLauncherGetsTheNames(t *testing.T) {
 	start()
 	require.Contains(t, (<-answered).answer, "{ok,")
 }
+
+// EPMD knows only the part of a name before the @, so the other node may have another address.
+func TestNameTakenOnAnotherAddressIsExplained(t *testing.T) {
+	first := program(t, "store@127.0.0.1", "--size", "1")
+	in, err := first.StdinPipe()
+	require.NoError(t, err)
+	out := lines(t, first, first.StdoutPipe)
+	_, err = io.WriteString(in, "put a b\n")
+	require.NoError(t, err)
+	require.True(t, out.Scan())
+
+	second := program(t, "store@localhost", "--size", "1")
+	second.Env = first.Env
+	_, errs, status := runProgram(t, second, "")
+	require.Equal(t, statusFailed, status)
+	require.Contains(t, errs, "already running: store@localhost; nodes on one machine need different names before the @")
+	require.NoError(t, in.Close())
+	require.NoError(t, wait(t, first))
+}

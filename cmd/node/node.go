@@ -43,7 +43,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 		Store:       driver.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals},
 		HTTP:        cfg.Web.Addr, Token: cfg.Web.Token, WriteToken: cfg.Web.WriteToken, Pprof: cfg.Web.Pprof})
 	if errors.Is(err, dist.ErrNameTaken) {
-		return nil, fmt.Errorf("%w: %s", errNameTaken, cfg.Name)
+		return nil, fmt.Errorf("%w: %s; nodes on one machine need different names before the @", errNameTaken, cfg.Name)
 	} else if err != nil {
 		return nil, err
 	}

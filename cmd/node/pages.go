@@ -15,7 +15,7 @@ import (
 type entry struct {
 	key, value termCell
 	rev, since any
-	ties       []string
+	ties       tiesCell
 	// keyRevs are the revs of the entries that ties to keys refer to, if the node has sent them.
 	keyRevs []paxoskv.Rev
 }

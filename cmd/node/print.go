@@ -108,6 +108,9 @@ func (p *printer) flush() error {
 // termCell is a cell that contains an Erlang term. Other cells contain plain Go values.
 type termCell struct{ term any }
 
+// tiesCell is a cell with the ties of an entry as a node lists them. A table omits prev and since, which are not ties.
+type tiesCell []string
+
 // printJSON prints the non-nil cells as one line of JSON, keyed by column name. A term appears twice: as text that
 // term.Parse accepts, and under NAME_json as a native JSON value. The second form is lossy.
 func (p *printer) printJSON(w io.Writer, cells []any) error {
@@ -139,6 +142,10 @@ func cellText(cell any) string {
 		return "-"
 	case termCell:
 		return status.OneLine(term.Format(v.term))
+	case tiesCell:
+		return cellText(slices.DeleteFunc(slices.Clone([]string(v)), func(tie string) bool {
+			return strings.HasPrefix(tie, "{prev,") || strings.HasPrefix(tie, "{since,")
+		}))
 	case []string:
 		return cmp.Or(status.OneLine(strings.Join(v, ", ")), "-")
 	}

@@ -53,3 +53,18 @@ func TestTableTruncatesLongValues(t *testing.T) {
 	require.True(t, strings.HasSuffix(lines[1], "..."))
 	require.Equal(t, `"long"  "v"`, lines[2])
 }
+
+// A permanent key that replaced a tombstone has no ties, and since has its own column.
+func TestTableShowsOnlyRealTies(t *testing.T) {
+	const rev = `{7,<<"a@h">>,1}`
+	for ties, want := range map[string]string{
+		`[{prev,` + rev + `}]`:                               "-",
+		`[{until,5},{prev,` + rev + `},{since,` + rev + `}]`: "{until,5}",
+	} {
+		parsed, err := term.Parse(ties)
+		require.NoError(t, err)
+		e := newEntry("k", "v", nil, parsed)
+		require.Equal(t, want, cellText(e.ties))
+		require.Contains(t, e.ties, `{prev,`+rev+`}`, "for JSON and backups")
+	}
+}
