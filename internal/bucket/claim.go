@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -228,19 +229,8 @@ func (c *claim) hold(ctx context.Context, e *paxos.Entry) (*Hold, error) {
 	switch {
 	case errors.Is(why, status.ErrErased):
 		return nil, nil
-	case !errors.Is(why, status.ErrNoQuorum) || c.Policy != driver.Retry || !sleep(ctx, unconfirmedDelay):
+	case !errors.Is(why, status.ErrNoQuorum) || c.Policy != driver.Retry || !sleep.For(ctx, unconfirmedDelay):
 		return nil, why
 	}
 	return nil, nil
-}
-
-// sleep waits for d, and reports whether ctx is still live.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -109,7 +110,7 @@ func Abandon(b *Bucket, key paxos.Key, holder etf.Pid, since uint64) {
 		if rev.Counter > since && rev.Proposer == b.store.ProposerID() {
 			err = b.releaseKey(ctx, key, rev, driver.Retry)
 		}
-		if err == nil || errors.Is(err, status.ErrUnknownBucket) || !sleep(ctx, retryDelay) {
+		if err == nil || errors.Is(err, status.ErrUnknownBucket) || !sleep.For(ctx, retryDelay) {
 			return
 		}
 	}

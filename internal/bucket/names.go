@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -219,7 +220,7 @@ func (s *Store) stopRegistration(ctx context.Context, registration etf.Pid) erro
 		if s.Send(node, registration, terminate); !s.Alive(ctx, registration) {
 			return nil
 		}
-		if !sleep(ctx, delay) {
+		if !sleep.For(ctx, delay) {
 			return context.Cause(ctx)
 		}
 	}

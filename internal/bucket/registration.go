@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -79,7 +80,7 @@ func (r *Registration) keep(h *Hold) {
 	claimed := time.Now()
 	context.AfterFunc(h.Context(), func() {
 		if !r.hasExited() {
-			sleep(r.ctx, time.Until(claimed.Add(reclaimInterval)))
+			sleep.For(r.ctx, time.Until(claimed.Add(reclaimInterval)))
 		}
 		r.reclaim()
 	})
@@ -105,7 +106,7 @@ func (r *Registration) reclaim() {
 		case r.bucket.store.Creation(string(r.pid.Node)) != 0:
 			reached = time.Now()
 		}
-		sleep(r.ctx, reclaimInterval)
+		sleep.For(r.ctx, reclaimInterval)
 	}
 	r.abandon()
 }
