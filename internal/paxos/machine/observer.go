@@ -17,7 +17,7 @@ type Observer interface {
 	// OnPeerDown reports that the connection to a node is lost.
 	OnPeerDown(name string, out *paxos.Output)
 	// HasCandidate reports whether a client waits to put a key as soon as its entry is erased. HasLocalCandidate reports
-	// whether that put will start on this node.
+	// whether a put will replace the entry without an erasure by this node.
 	HasCandidate(paxos.Key) bool
 	HasLocalCandidate(paxos.Key) bool
 	// OnErasureVote notifies the candidates for a key that the erasure of the entry with this rev has started, or

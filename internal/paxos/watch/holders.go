@@ -296,4 +296,8 @@ func (w *Watches) OnErasureVote(key paxos.Key, rev paxos.Rev, out *paxos.Output)
 			w.notifyLoss(o, true, out)
 		}
 	})
+	if l := w.waiters[key]; w.isOrphaned(l) {
+		l.direct = true
+		l.first.OnTurn()
+	}
 }

@@ -185,12 +185,17 @@ func (w *Watches) onQueuedKeyLearned(l paxos.Learned, out *paxos.Output) {
 	}
 }
 
-// HasLocalCandidate reports whether the next put of a key comes from this node, as soon as its erasure starts.
+// HasLocalCandidate reports whether a put replaces the entry of a key at once, so that this node need not erase it.
 func (w *Watches) HasLocalCandidate(key paxos.Key) (wanted bool) {
 	if w.candidates > 0 {
-		w.byKey.Items[key].each(func(o *Holder) { wanted = wanted || o.Next && o.queue == nil })
+		w.byKey.Items[key].each(func(o *Holder) { wanted = wanted || o.Next && (o.queue == nil || w.startsItsTurn(o.queue)) })
 	}
-	return wanted
+	return wanted || w.isOrphaned(w.waiters[key])
+}
+
+// startsItsTurn reports whether the node with the turn of a queue puts without an erasure: see startTurnsAfterFailure.
+func (w *Watches) startsItsTurn(q *queue) bool {
+	return q.turn != 0 && w.isUp(q.turnOf) && w.isHolderLost(q.key)
 }
 
 // expireTurns ends the turns and the pauses that have lasted too long, and drops the nodes that have stopped reporting.

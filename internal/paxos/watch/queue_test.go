@@ -108,14 +108,20 @@ func (x *lockClient) exit() {
 
 func (x *lockClient) stopNode() { x.n.c.Stop(x.n.name) }
 
+// memberOrders are the permutations of the members.
+var memberOrders = [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
+
 // The oldest waiter on a member gets the key after one message of the erasure and the round trip of its put, whichever
 // member is the coordinator, and whether or not the third member has a waiter.
 func TestHandoffTakesThreeMessageDelays(t *testing.T) {
 	for name, end := range map[string]func(*lockClient){
 		"release": (*lockClient).release, "process exit": (*lockClient).exit, "node failure": (*lockClient).stopNode,
 	} {
-		for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+		for _, order := range memberOrders {
 			for _, nodes := range [][]int{order[:2], order} {
+				if name == "node failure" && len(nodes) == 3 {
+					continue // see TestFailoverTakesOneRoundTrip
+				}
 				t.Run(fmt.Sprint(name, nodes), func(t *testing.T) {
 					c := newLockCluster(t)
 					for _, node := range nodes {
@@ -126,6 +132,25 @@ func TestHandoffTakesThreeMessageDelays(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// If every member has a waiter, a put replaces the entry of a failed node in one round trip. It is the oldest waiter's,
+// unless that node was also the coordinator: its successor cannot know the order yet.
+func TestFailoverTakesOneRoundTrip(t *testing.T) {
+	for _, order := range memberOrders {
+		t.Run(fmt.Sprint(order), func(t *testing.T) {
+			c := newLockCluster(t)
+			holder, next, last := c.lock(order[0]), c.lock(order[1]), c.lock(order[2])
+			if order[0] == coordinator && order[2] == successor {
+				next, last = last, next
+			}
+			holder.stopNode()
+			require.Equal(t, 2, c.delaysUntilHeld(next))
+			c.run(100)
+			next.release()
+			require.Equal(t, 3, c.delaysUntilHeld(last))
+		})
 	}
 }
 

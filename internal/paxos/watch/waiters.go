@@ -250,6 +250,37 @@ func (w *Watches) onProceed(from paxos.NodeID, m paxos.Proceed, out *paxos.Outpu
 // onCandidateLost starts the turn that was given in advance, because the entry is being erased or cannot be confirmed.
 func (w *Watches) onCandidateLost(l *waiterList) { w.startTurn(l, w.takePending(l), true) }
 
+// startTurnsAfterFailure starts the turns given in advance for entries of disconnected members. Every member
+// detects that itself, so the coordinator starts no erasure, and the put replaces the entry. The successor of a failed
+// coordinator does not know of the turn, and its erasure would compete with the put.
+func (w *Watches) startTurnsAfterFailure() {
+	for _, key := range keysWhere(w.waiters, func(l *waiterList) bool {
+		return l.pending != 0 && w.isUp(l.coordinator.Name) && w.isHolderLost(l.key)
+	}) {
+		w.onCandidateLost(w.waiters[key])
+	}
+}
+
+// isOrphaned reports whether an idle list has just lost its coordinator. If this node has to erase the entry then, the
+// first waiter replaces it instead. That can overtake older waiters once, but asking for them would take a round trip.
+func (w *Watches) isOrphaned(l *waiterList) bool {
+	return l != nil && l.turn == 0 && !l.direct && !w.isUp(l.coordinator.Name)
+}
+
+// isHolderLost reports whether the stored entry of a key is tied to a disconnected member. Other nodes need not be
+// connected to every member, so their loss may go unnoticed where the turn is.
+func (w *Watches) isHolderLost(key paxos.Key) bool {
+	e := w.node.Acceptor.Entry(key)
+	return e.Live() && slices.ContainsFunc(w.node.Member.Config().Members(), func(m paxos.NodeID) bool {
+		return !w.isUp(m.Name) && slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool { return g.Node == m.Name })
+	})
+}
+
+// isUp reports whether a node is a connected member.
+func (w *Watches) isUp(name string) bool {
+	return slices.ContainsFunc(w.node.Member.Up(), func(m paxos.NodeID) bool { return m.Name == name })
+}
+
 // takePending removes the turn that was given in advance, and returns its number, or 0 if there is none.
 func (w *Watches) takePending(l *waiterList) (number uint64) {
 	if l.candidate != nil {

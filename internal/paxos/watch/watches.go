@@ -180,6 +180,7 @@ func (w *Watches) OnPeerDown(name string, out *paxos.Output) {
 		f.OnPeerDown(name)
 	}
 	w.watchDueKeys(math.MaxInt64, out)
+	w.startTurnsAfterFailure()
 	w.dropFromQueues(name, out)
 	w.followCoordinators(out)
 	w.nextCheck = 0
