@@ -11,7 +11,7 @@
 -deprecated([{'_', '_', "use paxos_kv:update/2 and paxos_kv:watch/1"}]).
 
 -export([start_link/1, start_link/2, start_link/3, child_spec/2, latest/1, set/2, update/2, subscribe/1]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 %% The delay before the follower retries after an error, in milliseconds.
 -define(RETRY_DELAY, 500).
@@ -26,7 +26,8 @@
     contiguous = false :: boolean()
 }).
 
--type state() :: {#version{}, Subscribers :: #{pid() => reference()}}.
+-record(state, {version :: #version{}, follower :: pid(), subscribers = #{} :: #{pid() => reference()}}).
+
 -type latest() :: {ok, paxos_kv:value()} | {error, not_found}.
 
 %% @equiv start_link(Key, [])
@@ -98,7 +99,7 @@ next(#version{key = Key, location = Location, id = Id} = Known, Options, Timeout
 -spec subscribe(gen_server:server_ref()) -> ok.
 subscribe(Config) -> gen_server:call(Config, {subscribe, self()}).
 
--spec init({paxos_kv:key(), paxos_kv:options()}) -> {ok, state()} | {stop, paxos_kv:reason()}.
+-spec init({paxos_kv:key(), paxos_kv:options()}) -> {ok, #state{}} | {stop, paxos_kv:reason()}.
 init({Key, Options}) ->
     Load = fun(#{timeout := Timeout} = Call) ->
         next(#version{key = Key, location = paxos_kv_options:location(Call)}, [latest], Timeout)
@@ -106,41 +107,43 @@ init({Key, Options}) ->
     case paxos_kv_options:with(watch, Options, Load) of
         #version{} = Latest ->
             Self = self(),
-            _ = spawn_link(fun() -> follow(Self) end),
-            {ok, {Latest, #{}}};
+            {ok, #state{version = Latest, follower = spawn_link(fun() -> follow(Self) end)}};
         {error, Reason} -> {stop, Reason}
     end.
 
-%% Runs the follower, which waits for each next version. A normal exit of the server does not propagate through the link.
+%% Runs the follower, which waits for each next version.
 follow(Config) ->
-    try advance(Config, gen_server:call(Config, version, infinity), [wait]) of
+    case advance(Config, gen_server:call(Config, version, infinity), [wait]) of
         #version{} -> follow(Config);
         {error, _} -> receive after ?RETRY_DELAY -> follow(Config) end
-    catch exit:{_, {gen_server, call, _}} -> ok
     end.
 
--spec handle_call(term(), gen_server:from(), state()) -> {reply, term(), state()}.
-handle_call(version, _, {Version, _} = S) -> {reply, Version, S};
-handle_call({replace, #version{id = Id}, #version{id = NextId} = Next}, _, {#version{id = Id} = Known, Subscribers}) ->
-    notify([Pid || NextId =/= Id, Pid <- maps:keys(Subscribers)], Next),
+-spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
+handle_call(version, _, S) -> {reply, S#state.version, S};
+handle_call({replace, #version{id = Id}, #version{id = NextId} = Next}, _, #state{version = #version{id = Id} = Known} = S) ->
+    notify([Pid || NextId =/= Id, Pid <- maps:keys(S#state.subscribers)], Next),
     Reverts = NextId =/= Id andalso number(NextId) =< number(Id),
     Contiguous = not Reverts andalso (Known#version.contiguous orelse Next#version.contiguous),
-    {reply, Next, {Next#version{contiguous = Contiguous}, Subscribers}};
+    {reply, Next, S#state{version = Next#version{contiguous = Contiguous}}};
 handle_call({replace, _, Next}, _, S) -> {reply, Next, S}; % another process has replaced the version already
-handle_call({subscribe, Pid}, _, {Version, Subscribers} = S) ->
-    notify([Pid], Version),
+handle_call({subscribe, Pid}, _, #state{subscribers = Subscribers} = S) ->
+    notify([Pid], S#state.version),
     case is_map_key(Pid, Subscribers) of
         true -> {reply, ok, S};
-        false -> {reply, ok, {Version, Subscribers#{Pid => erlang:monitor(process, Pid)}}}
+        false -> {reply, ok, S#state{subscribers = Subscribers#{Pid => erlang:monitor(process, Pid)}}}
     end;
 handle_call(_, _, S) -> {reply, {error, bad_request}, S}.
 
 notify(Pids, #version{key = Key, latest = {ok, Value}}) -> lists:foreach(fun(Pid) -> Pid ! {?MODULE, Key, Value} end, Pids);
 notify(_, _) -> ok.
 
--spec handle_cast(term(), state()) -> {noreply, state()}.
+-spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast(_, S) -> {noreply, S}.
 
--spec handle_info(term(), state()) -> {noreply, state()}.
-handle_info({'DOWN', _, process, Pid, _}, {Version, Subscribers}) -> {noreply, {Version, maps:remove(Pid, Subscribers)}};
+-spec handle_info(term(), #state{}) -> {noreply, #state{}}.
+handle_info({'DOWN', _, process, Pid, _}, S) -> {noreply, S#state{subscribers = maps:remove(Pid, S#state.subscribers)}};
 handle_info(_, S) -> {noreply, S}.
+
+%% A normal exit does not propagate through the link.
+-spec terminate(term(), #state{}) -> term().
+terminate(_, #state{follower = Follower}) -> unlink(Follower) andalso paxos_kv_sup:stop(Follower, kill, infinity).

@@ -12,6 +12,11 @@ with_config(Pages, Options, Test) ->
         paxos_kv_fake:stop(Proposer)
     end.
 
+%% A follower that outlived its server would keep sending requests.
+follower_stops_with_its_server_test() ->
+    Linked = with_config([], [], fun(Config, _) -> element(2, process_info(Config, links)) -- [self()] end),
+    ?assertEqual([false], [is_process_alive(Pid) || Pid <- Linked]).
+
 %% Reductions count the work of the server independently of the load of the machine.
 subscribers_take_linear_work_test_() ->
     {timeout, 60, fun() -> ?assert(subscriber_reductions(4000) < 20 * subscriber_reductions(400)) end}.
