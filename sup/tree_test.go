@@ -379,6 +379,12 @@ func TestRequestsBeforeClusterServiceStarts(t *testing.T) {
 		m := early(t, func(p gen.Process) { jobs.Lock("printer", nil).Send(p, nil) })
 		require.NoError(t, m.(paxoskv.MessageReply[paxoskv.Rev]).Err)
 	})
+	t.Run("a tied put is chosen", func(t *testing.T) {
+		m := early(t, func(p gen.Process) {
+			jobs.Put("owner", 1, paxoskv.TiedToPID(p.Self()), paxoskv.TiedToNode(p.NodeName())).Send(p, nil)
+		})
+		require.NoError(t, m.(paxoskv.MessageReply[paxoskv.Entry]).Err)
+	})
 	t.Run("a watch is reported as closed", func(t *testing.T) {
 		m := early(t, func(p gen.Process) {
 			_, err := jobs.Watch("config").Call(p)

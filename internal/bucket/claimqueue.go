@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -18,7 +17,7 @@ var errPutNow = errors.New("the claim needs no turn")
 // awaitTurn queues the claim, or requeues it, and waits until it may put. seen is the entry that its put has found, or
 // zero.
 func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
-	if err := c.awaitStore(ctx); err != nil {
+	if err := c.bucket.store.awaitMachine(ctx, c.Policy); err != nil {
 		return err
 	}
 	c.enqueue(seen)
@@ -26,22 +25,6 @@ func (c *claim) awaitTurn(ctx context.Context, seen paxos.Rev) error {
 		return err
 	}
 	return nil
-}
-
-// awaitStore waits until the store has its queues, because a bucket can start before the cluster service.
-func (c *claim) awaitStore(ctx context.Context) error {
-	s := c.bucket.store
-	switch {
-	case s.Quorum() || s.HasMachine(): // Quorum does not wait for a running step
-		return nil
-	case c.Policy != driver.Retry:
-		return cmp.Or(s.Err(), status.ErrNoQuorum)
-	}
-	err := Await(ctx, func() *Store { return s }, (*Store).HasMachine)
-	if err != nil && ctx.Err() != nil {
-		return s.CancellationError(context.Cause(ctx), true)
-	}
-	return err
 }
 
 // waitInQueue returns nil in the claim's turn, or else why it stops waiting.

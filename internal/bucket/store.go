@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -155,6 +156,21 @@ func Await(ctx context.Context, find func() *Store, condition func(*Store) bool)
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// awaitMachine waits until the state machine exists, because a bucket can start before the cluster service.
+func (s *Store) awaitMachine(ctx context.Context, policy driver.WithoutQuorum) error {
+	switch {
+	case s.Quorum() || s.HasMachine(): // Quorum does not wait for a running step
+		return nil
+	case policy != driver.Retry:
+		return cmp.Or(s.Err(), status.ErrNoQuorum)
+	}
+	err := Await(ctx, func() *Store { return s }, (*Store).HasMachine)
+	if err != nil && ctx.Err() != nil {
+		return s.CancellationError(context.Cause(ctx), true)
+	}
+	return err
 }
 
 // Node returns the ergo node on which the store runs.
