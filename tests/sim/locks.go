@@ -49,8 +49,8 @@ type lockRequest struct {
 	waiter *watch.Waiter
 	put    *call
 	holds  bool
-	// before is the number of acquisitions before the coordinator can know of the request: after a rejected put and a
-	// report. It is neverAt until then.
+	// before is the number of acquisitions before the coordinator can know of the request: that takes up to five message
+	// delays, if the put is rejected in its second phase and then reported. It is neverAt until then.
 	before int64
 }
 
@@ -105,7 +105,7 @@ func (k *locker) lock(l *incarnation) {
 		w.exit(k.request.process)
 	}
 	r := &lockRequest{locker: k, on: l, before: neverAt}
-	l.after(3*w.opt.Delay, func() { r.before = int64(w.stats.Locks) })
+	l.after(5*w.opt.Delay, func() { r.before = int64(w.stats.Locks) })
 	r.process = &pid{subject: fmt.Sprint("p", len(w.pids)), on: l.drawHolderNode(), diedAt: neverAt}
 	w.pids, k.request = append(w.pids, r.process), r
 	if w.faulty && !w.opt.Fair && w.cli.IntN(4) == 0 {
