@@ -24,6 +24,9 @@ const (
 type test struct {
 	name      string
 	usesProxy bool
+	// callsExit is set if the test calls Process.Exit. In ergo, that call panics if the process terminates on another CPU
+	// before it returns, on any network stack.
+	callsExit bool
 }
 
 // buildSuite compiles ergo's tests into dir, with package starter in the place of package ergo. The sources exist
@@ -84,11 +87,12 @@ func multiNodeTests(functions map[string]*ast.FuncDecl) (tests []test) {
 		if !strings.HasPrefix(name, "Test") {
 			continue
 		}
-		starts, usesProxy := countStarts(f), false
+		starts, t := countStarts(f), test{name: name}
 		ast.Inspect(f, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.SelectorExpr:
-				usesProxy = usesProxy || n.Sel.Name == "Proxy" || n.Sel.Name == "AddProxyRoute"
+				t.usesProxy = t.usesProxy || n.Sel.Name == "Proxy" || n.Sel.Name == "AddProxyRoute"
+				t.callsExit = t.callsExit || n.Sel.Name == "Exit"
 			case *ast.CallExpr:
 				if helper, ok := n.Fun.(*ast.Ident); ok && functions[helper.Name] != nil {
 					starts += countStarts(functions[helper.Name])
@@ -97,7 +101,7 @@ func multiNodeTests(functions map[string]*ast.FuncDecl) (tests []test) {
 			return true
 		})
 		if starts > 1 {
-			tests = append(tests, test{name, usesProxy})
+			tests = append(tests, t)
 		}
 	}
 	slices.SortFunc(tests, func(a, b test) int { return strings.Compare(a.name, b.name) })

@@ -128,6 +128,8 @@ func runAll(binary string, starts []string, tests []test) (results []*result) {
 				}
 			case slices.Contains(heavy, t.name):
 				launch(maxBusy, time.Minute, func() { r.run(binary, time.Minute) })
+			case t.callsExit:
+				launch(1, 3*time.Second, func() { r.run(binary, time.Minute, "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1") })
 			default:
 				launch(1, 3*time.Second, func() { r.run(binary, time.Minute) })
 			}
