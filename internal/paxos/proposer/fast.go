@@ -74,6 +74,9 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 		p.counter.Observe(e.After)
 		p.prepare(o, out)
 		return
+	case p.lacksQuorumForKeptTie(o):
+		p.park(o, out)
+		return
 	}
 	o.triedFast = true
 	o.noteSent()

@@ -144,6 +144,9 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 		p.counter.Observe(e.After)
 		p.prepare(o, out)
 		return
+	case p.lacksQuorumForKeptTie(o):
+		p.park(o, out)
+		return
 	}
 	o.noteSent()
 	o.accepts.Start(p.members, p.cfg.Quorum())

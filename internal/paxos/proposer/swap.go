@@ -35,6 +35,18 @@ func swappedTies(old, named []paxos.Tie) []paxos.Tie {
 	return append(slices.DeleteFunc(slices.Clone(old), isDeadline), named...)
 }
 
+// lacksQuorumForKeptTie makes a swap direct if the entry that it proposes keeps a tie to this node, and reports whether it
+// then has to wait for connections. Its caller may start to rely on that entry, as after a put, but the request does not
+// show the ties.
+func (p *Proposer) lacksQuorumForKeptTie(o *op) bool {
+	isLocal := func(g paxos.Tie) bool { return g.Node == p.id.Name }
+	if o.req.Kind != paxos.Swap || !o.plan.result.Mine || !slices.ContainsFunc(o.plan.propose.Ties, isLocal) {
+		return false
+	}
+	o.direct = true
+	return p.lacksDirectQuorum(o)
+}
+
 func isDeadline(g paxos.Tie) bool { return g.Kind == paxos.TieTime }
 
 // continuesTenure reports whether the next ties equal the old ones, apart from a deadline that is not earlier. A
