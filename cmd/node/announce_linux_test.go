@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/expect"
 	"github.com/paxoskv/paxoskv/tests/parts"
 	"github.com/paxoskv/paxoskv/tests/ports"
+	"github.com/paxoskv/paxoskv/tests/spawn"
 )
 
 func TestCommandsWorkWhileTheNodeThatServesEPMDIsPaused(t *testing.T) {
@@ -48,7 +49,7 @@ func TestCommandsWorkWhileTheNodeThatServesEPMDIsPaused(t *testing.T) {
 	out, errs, status := runProgram(t, command("doctor --wait"), "")
 	require.Equal(t, statusOK, status, out+errs)
 
-	require.NoError(t, first.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, spawn.Signal(first.Process, syscall.SIGSTOP))
 	for _, step := range [][2]string{{"put a 1 --timeout 12s", "1\n"}, {"get a --at 3", "1\n"}, {"lock l --at 2 -- echo ran", "ran\n"}} {
 		out, errs, status := runProgram(t, command(step[0]), "")
 		require.Equal(t, statusOK, status, "%s: %s", step[0], errs)

@@ -155,7 +155,7 @@ func (n *Node) WaitExit() {
 }
 
 // Pause suspends the process with SIGSTOP, and Continue resumes it.
-func (n *Node) Pause()    { require.NoError(n.t, n.cmd.Process.Signal(syscall.SIGSTOP)) }
+func (n *Node) Pause()    { require.NoError(n.t, spawn.Signal(n.cmd.Process, syscall.SIGSTOP)) }
 func (n *Node) Continue() { require.NoError(n.t, n.cmd.Process.Signal(syscall.SIGCONT)) }
 
 // nextReply waits for the next reply of the driver.

@@ -4,7 +4,6 @@ package chaos
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
@@ -212,7 +211,7 @@ func (w *world) pauseReceiver(kind operationKind, call func()) *host {
 	var err error
 	receiver := w.intercept(kind, call, func(h *host) {
 		w.set(h, h.node, true)
-		err = stop(h.node.Cmd.Process.Pid)
+		err = h.node.Signal(unix.SIGSTOP)
 	})
 	require.NoError(w.t, err)
 	return receiver
@@ -236,17 +235,4 @@ func (w *world) intercept(kind operationKind, call func(), before func(*host)) *
 		return <-receiver
 	}
 	return nil
-}
-
-// stop sends SIGSTOP to a child process, and waits until all its threads have stopped.
-func stop(pid int) error {
-	if err := unix.Kill(pid, unix.SIGSTOP); err != nil {
-		return err
-	}
-	for {
-		err := unix.Waitid(unix.P_PID, pid, new(unix.Siginfo), unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil)
-		if !errors.Is(err, unix.EINTR) {
-			return err
-		}
-	}
 }

@@ -107,8 +107,17 @@ func (p *Process) Kill() {
 	_, _ = p.In.Close(), p.Out.Close()
 }
 
-// Signal sends a signal to the process.
-func (p *Process) Signal(s syscall.Signal) error { return p.Cmd.Process.Signal(s) }
+// Signal sends a signal to the process, like the function Signal.
+func (p *Process) Signal(s syscall.Signal) error { return Signal(p.Cmd.Process, s) }
+
+// Signal sends a signal to a child. After SIGSTOP it waits until the child has stopped: its threads run until one of
+// them has handled the signal, and on a loaded machine they can serve a request meanwhile.
+func Signal(child *os.Process, s syscall.Signal) error {
+	if err := child.Signal(s); err != nil || s != syscall.SIGSTOP {
+		return err
+	}
+	return awaitStop(child.Pid)
+}
 
 // Running reports whether the process is still running.
 func (p *Process) Running() bool {
