@@ -74,7 +74,7 @@ func (d *decoder) value() any {
 	case termfmt.TagFloat:
 		return math.Float64frombits(d.number(8))
 	case termfmt.TagSmallUTF8, termfmt.TagAtomUTF8:
-		return atomValue(d.name(tag))
+		return d.name(tag).value
 	case termfmt.TagNil:
 		return etf.List{}
 	case termfmt.TagString:
@@ -112,7 +112,12 @@ func (d *decoder) values(n int) []etf.Term {
 
 // big returns the smallest of int64, uint64 and *big.Int that holds a number of n bytes.
 func (d *decoder) big(n int) any {
-	sign, be := d.u8(), slices.Clone(d.take(n))
+	sign, le := d.u8(), d.take(n)
+	var word [8]byte
+	if copy(word[:], le) == n && sign == 0 && word[7] <= math.MaxInt8 { // such as a timestamp, or the counter of a rev
+		return int64(binary.LittleEndian.Uint64(word[:]))
+	}
+	be := slices.Clone(le)
 	slices.Reverse(be)
 	z := new(big.Int).SetBytes(be)
 	if sign != 0 {
@@ -135,12 +140,12 @@ func smallest(z *big.Int) any {
 }
 
 // name reads what follows the tag of an atom.
-func (d *decoder) name(tag int) etf.Atom {
+func (d *decoder) name(tag int) *cachedAtom {
 	size := 2
 	if tag == termfmt.TagSmallUTF8 {
 		size = 1
 	}
-	return etf.Atom(d.take(int(d.number(size))))
+	return internAtom(d.take(int(d.number(size))))
 }
 
 // list reads a LIST_EXT. A list of bytes that was too long for STRING_EXT still becomes a Go string.
@@ -218,7 +223,7 @@ func (d *decoder) identifier(tag int) any {
 }
 
 // atom reads an atom with its tag, as a name inside another term.
-func (d *decoder) atom() etf.Atom { return d.name(d.u8()) }
+func (d *decoder) atom() etf.Atom { return d.name(d.u8()).name }
 
 // int reads an integer field of a fun or export, which is never a bignum.
 func (d *decoder) int() int64 {

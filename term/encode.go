@@ -86,6 +86,8 @@ func (e *encoder) value(v any, depth int) error {
 		return e.float(t, v)
 	case int:
 		e.b = termfmt.AppendInt(e.b, int64(t))
+	case uint64:
+		e.b = termfmt.AppendUint(e.b, t)
 	default:
 		return e.special(v, depth)
 	}
