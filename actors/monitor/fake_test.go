@@ -41,7 +41,7 @@ func newWorld(t *testing.T) *world {
 	require.NoError(t, w.store.Attach(p, driver.Options{Size: 1}, nil))
 	w.store.SetTransport(w)
 	w.s = newState(w.store, &gen.ServerProcess{ProcessState: gen.ProcessState{Process: p}}, w)
-	w.client = client{w.s.inbox}
+	w.client = client{w.s.inbox, &w.s.bursts}
 	t.Cleanup(func() { w.link("", 0) })
 	return w
 }

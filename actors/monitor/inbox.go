@@ -52,10 +52,17 @@ type (
 )
 
 // client implements store.Monitor by posting requests to the actor's inbox.
-type client struct{ inbox *ergoext.Inbox[storeRequest] }
+type client struct {
+	inbox  *ergoext.Inbox[storeRequest]
+	bursts *bursts
+}
 
 func (c client) Watch(changes []paxos.MonitorChange) {
-	c.inbox.Post(changeWatches(slices.Clone(changes)))
+	if r := changeWatches(slices.Clone(changes)); c.bursts.cover(changes) {
+		c.inbox.PostWithin(deferInterval, r)
+	} else {
+		c.inbox.Post(r)
+	}
 }
 
 func (c client) Up(name string) { c.inbox.Post(nodeUp{name}) }

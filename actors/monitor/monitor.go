@@ -77,7 +77,7 @@ func (w *Watcher) Init(p *gen.ServerProcess, args ...etf.Term) error {
 		s.monitors.queueRequests(p, h.Peers())
 	}
 	p.State = s
-	h.SetMonitor(client{s.inbox})
+	h.SetMonitor(client{s.inbox, &s.bursts})
 	s.sweeps = ergoext.NewTicker(p, sweepEvery, sweep{})
 	return nil
 }

@@ -116,6 +116,25 @@ func TestBurstDefersMonitors(t *testing.T) {
 	require.Len(t, w.asked, burstLength+2, "an exit ends the burst")
 }
 
+func TestOnlyTiesToNodesInABurstMayWait(t *testing.T) {
+	w := newWorld(t)
+	w.link("e@there", 7)
+	there, elsewhere := paxos.MonitorChange{Tie: paxos.Tie{Node: "e@there"}}, paxos.MonitorChange{Tie: paxos.Tie{Node: "f@there"}}
+	mayWait := func(changes ...paxos.MonitorChange) bool { return w.s.bursts.cover(changes) }
+	var id uint64
+	for name, end := range map[string]func(){"an exit": func() { w.down(w.asked[0], "normal") }, "a sweep": w.s.sweep} {
+		for range burstLength + 1 {
+			require.False(t, mayWait(there))
+			id++
+			w.watch(pid(id, 7), false)
+		}
+		require.True(t, mayWait(there, there))
+		require.False(t, mayWait(there, elsewhere))
+		end()
+		require.False(t, mayWait(there), "%s ends the burst", name)
+	}
+}
+
 // awaitMonitors serves the inbox until n monitors exist.
 func (w *world) awaitMonitors(n int) {
 	w.t.Helper()

@@ -25,7 +25,9 @@ func (s *state) sweep() {
 			s.monitor(pid, w)
 		}
 	}
-	clear(s.bursts.lengths)
+	for node := range s.bursts.lengths {
+		s.bursts.end(node)
+	}
 	s.recheckRemote()
 	s.reportExits()
 	s.polls.dropExpired()

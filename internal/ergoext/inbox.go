@@ -2,6 +2,7 @@ package ergoext
 
 import (
 	"sync"
+	"time"
 
 	"github.com/ergo-services/ergo/gen"
 )
@@ -14,6 +15,8 @@ type Inbox[T any] struct {
 	mu     sync.Mutex
 	queue  []T
 	closed bool
+	// woken is set from a Wake until the next Drain.
+	woken bool
 }
 
 // Wake is the message that an actor receives when its Inbox becomes non-empty. It is lost if the mailbox is full, so the
@@ -28,10 +31,33 @@ func NewInbox[T any](actor gen.Process) *Inbox[T] { return &Inbox[T]{actor: acto
 func (i *Inbox[T]) Post(message T) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
+	if !i.closed {
+		i.queue = append(i.queue, message)
+		i.wake()
+	}
+}
+
+// PostWithin is Post for a message that may wait for others. It wakes the actor after at most delay, which must be the
+// same in all calls.
+func (i *Inbox[T]) PostWithin(delay time.Duration, message T) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
 	if i.closed {
 		return
 	}
 	if i.queue = append(i.queue, message); len(i.queue) == 1 {
+		time.AfterFunc(delay, func() {
+			i.mu.Lock()
+			defer i.mu.Unlock()
+			i.wake()
+		})
+	}
+}
+
+// wake sends a Wake if there are messages and none has been sent for them. It is called with mu held.
+func (i *Inbox[T]) wake() {
+	if len(i.queue) > 0 && !i.woken {
+		i.woken = true
 		_ = i.actor.Send(i.actor.Self(), Wake{})
 	}
 }
@@ -41,7 +67,7 @@ func (i *Inbox[T]) Drain() []T {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	queue := i.queue
-	i.queue = nil
+	i.queue, i.woken = nil, false
 	return queue
 }
 
