@@ -52,7 +52,7 @@ const (
 	maxQueuedMessages = 256
 	// maxCombinerTurns is how many batches one goroutine runs before it returns to its own work.
 	maxCombinerTurns = 8
-	// yieldThreshold is the number of requests in flight above which the combining goroutine yields to callers.
+	// yieldThreshold is the number of requests in flight from which the combining goroutine yields to callers.
 	yieldThreshold = 4
 	// minBatchCalls is the smallest number of requests that justifies a frame of its own under load.
 	minBatchCalls = 16
@@ -62,8 +62,11 @@ const (
 	maxYieldBackoff = 100
 )
 
+// load approximates the number of requests in flight. A large one counts as several.
+func (d *Driver) load() int { return int(d.inFlightBytes.Load()/callBytes + d.releases.Load()) }
+
 // underLoad reports whether enough requests are in flight for yielding to pay off.
-func (d *Driver) underLoad() bool { return d.inFlightBytes.Load() > yieldThreshold*callBytes }
+func (d *Driver) underLoad() bool { return d.load() >= yieldThreshold }
 
 // shouldYield reports whether the node is under load, and recent yields were fast.
 func (d *Driver) shouldYield() bool {
@@ -81,7 +84,7 @@ func (d *Driver) batchTarget() int {
 	if !d.underLoad() {
 		return 0
 	}
-	return max(int(d.inFlightBytes.Load()/callBytes/2), minBatchCalls)
+	return max(d.load()/2, minBatchCalls)
 }
 
 // submit enqueues an input, and runs the queue unless another goroutine does. more announces that another input follows
@@ -282,7 +285,7 @@ func (b *batch) afterSteps(n *machine.Node) {
 	if d.disk != nil && n.Backlog() > 0 {
 		wakeUp(d.disk.wake)
 	}
-	b.next = n.Next()
+	b.next, b.contended = n.Next(), d.watches.HasContention()
 }
 
 // onMessage passes a received message to the state machine, or to the MemberQuery that it answers. The state machine

@@ -95,7 +95,9 @@ type Driver struct {
 	combiner combiner
 	// inFlightBytes is the total size of the admitted requests.
 	inFlightBytes atomic.Int64
-	Stats         status.Stats
+	// releases is the number of releases in flight. They need no admission, so that an overload cannot keep a lock held.
+	releases atomic.Int64
+	Stats    status.Stats
 }
 
 // Core is the part of an ergo node that the driver uses.

@@ -207,6 +207,9 @@ func (d *Driver) CancelCalls(scope *Scope, reason error) {
 func (d *Driver) Begin(ctx context.Context, scope *Scope, r *paxos.Request, p WithoutQuorum) *Operation {
 	o := operationPool.Get().(*Operation)
 	o.driver, o.scope, o.policy, o.request, o.complete = d, scope, p, *r, o.wake // Wait has cleared the rest
+	if r.Kind == paxos.Release {
+		d.releases.Add(1)
+	}
 	d.start(ctx, &o.call)
 	return o
 }
@@ -243,6 +246,9 @@ func (o *Operation) Wait(ctx context.Context) (paxos.Result, error) {
 			o.driver.cancelCall(o.id, context.Cause(ctx))
 			<-o.done
 		}
+	}
+	if o.releases {
+		o.driver.releases.Add(-1)
 	}
 	result, err := o.result, o.err
 	o.call, o.driver, o.result, o.err = call{}, nil, paxos.Result{}, nil

@@ -28,10 +28,16 @@ func (p *pacing) observe(now int64, m paxos.Body) {
 	}
 }
 
-// isBackup reports whether a message is a fast put of a new key to a member other than the fastest. Such a put needs
-// only one vote, so under load this member can receive fewer and larger frames. If the fastest member falls behind or
-// fails, the delayed request completes the put, and the roles change.
-func (p *pacing) isBackup(env *paxos.Envelope) bool {
+// isBackup reports whether a message is a fast put of a new key to a member other than the fastest. If erasures is set, a
+// fast erasure counts too. Either needs only one vote, so under load this member can receive fewer and larger frames. If
+// the fastest member falls behind or fails, the delayed request completes the round, and the roles change.
+func (p *pacing) isBackup(env *paxos.Envelope, erasures bool) bool {
 	m, ok := env.Body.(paxos.Prepare)
-	return ok && m.Entry.Live() && m.Over.IsZero() && p.fastest != "" && env.To.Name != p.fastest
+	if !ok || m.Entry == nil || m.Suspects || p.fastest == "" || env.To.Name == p.fastest {
+		return false
+	}
+	if m.Entry.Tombstone {
+		return erasures
+	}
+	return m.Over.IsZero()
 }

@@ -1,12 +1,14 @@
 package driver
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/tests/expect"
 )
 
@@ -59,6 +61,56 @@ func TestBackupRequestsShareFrameOnlyUnderLoad(t *testing.T) {
 		_, envs := frame(t, expect.Receive(t, "the fast put", p.Out))
 		require.Len(t, envs, c.shared, "%+v", c)
 	}
+}
+
+func TestErasuresWaitOnlyUnderLoadWithoutWaiters(t *testing.T) {
+	b := paxos.Ballot{Counter: 2}
+	tombstone := &paxos.Entry{Rev: b, Tombstone: true}
+	for name, c := range map[string]struct {
+		releases, shared int
+		contended        bool
+	}{
+		"under load":  {releases: yieldThreshold, shared: 3},
+		"alone":       {releases: 1, shared: 2},
+		"a candidate": {releases: yieldThreshold, contended: true, shared: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, p, peer := driverWithPeer(t)
+			stopTicks(d)
+			d.releases.Store(int64(c.releases))
+			d.stepAndWait(func(_ *machine.Node, out *paxos.Output) {
+				d.combiner.pacing.fastest = "other@host"
+				if c.contended {
+					d.watches.AddHolder(now(), &watch.Holder{Key: "l", Rev: b, Next: true, OnLoss: func(bool) {}}, out)
+				}
+				out.Learned = append(out.Learned, paxos.Learned{Key: "j", Entry: tombstone})
+				out.Messages = append(out.Messages, paxos.Envelope{From: d.Self(), To: peer, Body: paxos.Chosen{Key: "j"}},
+					paxos.Envelope{From: d.Self(), To: peer, Body: paxos.Prepare{Key: "k", Ballot: b, Entry: tombstone}})
+			})
+			if c.shared > 2 {
+				output(d, peer, paxos.Query{Key: "k"})
+			}
+			_, envs := frame(t, expect.Receive(t, "the erasures", p.Out))
+			require.Len(t, envs, c.shared)
+		})
+	}
+}
+
+func TestReleasesCountAsLoad(t *testing.T) {
+	d, _, _ := driverWithPeer(t) // without a quorum, they stay in flight
+	var releases []*Operation
+	ctx, cancel := context.WithCancel(t.Context())
+	for range yieldThreshold {
+		require.False(t, d.underLoad())
+		releases = append(releases, d.Begin(ctx, openScope, &paxos.Request{Kind: paxos.Release, Key: "k"}, Retry))
+	}
+	require.True(t, d.underLoad())
+	cancel()
+	for _, o := range releases {
+		_, err := o.Wait(ctx)
+		require.ErrorIs(t, err, context.Canceled)
+	}
+	require.Zero(t, d.load())
 }
 
 func TestBackupReplacesUnresponsiveFastestMember(t *testing.T) {

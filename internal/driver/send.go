@@ -28,19 +28,20 @@ func (d *Driver) post(messages []paxos.Envelope) {
 func (b *batch) enqueueMessages() {
 	d, at := b.driver, monotonic()
 	pacing, loaded := &d.combiner.pacing, d.underLoad()
+	delayErasures := loaded && !b.contended // otherwise the next holder may wait for them
 	for i := range b.out.Messages {
 		env := &b.out.Messages[i]
 		pacing.observe(at, env.Body)
 		switch {
 		case env.To.Name == d.name:
 			d.replies.route(env)
-		case loaded && pacing.isBackup(env):
+		case loaded && pacing.isBackup(env, delayErasures):
 			d.peers.EnqueueDelayed(d.nextHop(env), *env)
 		default:
 			d.peers.Enqueue(d.nextHop(env), *env)
 		}
 	}
-	awaited := at < pacing.contendedUntil ||
+	awaited := at < pacing.contendedUntil || !delayErasures &&
 		slices.ContainsFunc(b.out.Learned, func(l paxos.Learned) bool { return l.Entry.Tombstone && !l.Collected })
 	d.combiner.ticks.schedule(at, min(at+b.next, d.peers.PromoteDelayed(at, awaited)))
 }

@@ -97,3 +97,10 @@ func (in Inputs) RemoveWaiter(now int64, x *Waiter, acquired paxos.Rev, out *pax
 
 // Waiters returns the number of this node's waiters. It is no input, because it changes nothing.
 func (in Inputs) Waiters() int { return in.watches.queued }
+
+// HasContention reports whether this node knows of a client that waits for an erasure, to put the key next. It is no input
+// either.
+func (in Inputs) HasContention() bool {
+	w := in.watches
+	return w.candidates+len(w.queues)+len(w.contended[0])+len(w.contended[1]) > 0
+}
