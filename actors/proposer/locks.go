@@ -15,7 +15,7 @@ import (
 )
 
 // claimFunc runs a lock or a registration.
-type claimFunc func(context.Context, bucket.Claim) (*bucket.Hold, error)
+type claimFunc func(context.Context, *bucket.Bucket, bucket.Claim) (*bucket.Hold, error)
 
 // lock serves lock and try_lock.
 func (st *state) lock(caller request.Caller, b *bucket.Bucket, r request.Lock) error {
@@ -23,11 +23,12 @@ func (st *state) lock(caller request.Caller, b *bucket.Bucket, r request.Lock) e
 	if c.Holder = cmp.Or(c.Holder, caller.PID()); !r.HasValue {
 		c.Value = c.Holder.Node
 	}
-	return st.claim(caller, b, r, c, func(ctx context.Context, c bucket.Claim) (*bucket.Hold, error) {
-		if r.HasUnless {
-			return bucket.LockUnless(ctx, b, c, r.Unless)
-		}
-		return bucket.Lock(ctx, b, c)
+	if !r.HasUnless {
+		return st.claim(caller, b, r.Target, c, bucket.Lock)
+	}
+	unless := r.Unless
+	return st.claim(caller, b, r.Target, c, func(ctx context.Context, b *bucket.Bucket, c bucket.Claim) (*bucket.Hold, error) {
+		return bucket.LockUnless(ctx, b, c, unless)
 	})
 }
 
@@ -36,12 +37,12 @@ func (st *state) register(caller request.Caller, b *bucket.Bucket, r request.Reg
 	c := r.Claim
 	c.Key, c.Resume = bucket.NameKey(r.Name), true
 	if c.Holder != (etf.Pid{}) {
-		return st.claim(caller, b, r, c, func(ctx context.Context, c bucket.Claim) (*bucket.Hold, error) {
+		return st.claim(caller, b, r.Target, c, func(ctx context.Context, b *bucket.Bucket, c bucket.Claim) (*bucket.Hold, error) {
 			return bucket.ClaimName(ctx, b, r.Name, r.PID, c)
 		})
 	}
 	enc := caller.EncodingFor(r.PID)
-	st.replyLater(caller, r, func(ctx context.Context) etf.Term {
+	st.replyLater(caller, r.Target, func(ctx context.Context) etf.Term {
 		kept, err := bucket.RegisterWith(ctx, b, r.Name, r.PID, c.Policy, func(other etf.Pid) {
 			deliver(b.Store(), r.PID, enc, r.Conflict(b.Name(), other))
 		})
@@ -54,7 +55,7 @@ func (st *state) register(caller request.Caller, b *bucket.Bucket, r request.Reg
 }
 
 // claim admits a request, and runs it in a goroutine that replies and subscribes the holder to the loss of its entry.
-func (st *state) claim(caller request.Caller, b *bucket.Bucket, r request.Request, c bucket.Claim, run claimFunc) error {
+func (st *state) claim(caller request.Caller, b *bucket.Bucket, t request.Target, c bucket.Claim, run claimFunc) error {
 	st.claims.updateMonitors() // in case a full mailbox has dropped the wakeup
 	key, err := b.Key(c.Key)
 	if err != nil {
@@ -62,7 +63,7 @@ func (st *state) claim(caller request.Caller, b *bucket.Bucket, r request.Reques
 	}
 	value, _ := c.Value.(term.Raw) // only a long value is still encoded
 	c.Caller, c.Lifetime = string(caller.PID().Node), st.bucket.ProposerContext()
-	ctx, cancel := context.WithCancelCause(c.Lifetime)
+	ctx, cancel := t.ClaimContext(c.Lifetime)
 	p := &pendingClaim{claimID: claimID{key, c.Holder}, bytes: claimBytes + len(key) + len(value), cancel: cancel, done: make(chan struct{})}
 	replaced, err := st.claims.begin(p)
 	if err != nil {
@@ -77,8 +78,6 @@ func (st *state) claim(caller request.Caller, b *bucket.Bucket, r request.Reques
 	}
 	st.workers.run(func() {
 		defer st.claims.end(p)
-		ctx, cancel := r.Context(ctx)
-		defer cancel()
 		if err := replaced.await(ctx); err != nil {
 			caller.Reply(request.Error(b.Store().CanceledPutError(err)), 0)
 			<-replaced.done // so that the next request waits for both
@@ -96,7 +95,7 @@ func (st *state) runClaim(ctx context.Context, caller request.Caller, b *bucket.
 	if !c.Resume {
 		since = b.Store().Counter()
 	}
-	h, err := run(ctx, c)
+	h, err := run(ctx, b, c)
 	if err != nil {
 		caller.Reply(request.Claimed(paxos.Rev{}, err, caller.EncodingFor(caller.PID())), 0)
 		if !c.Resume && errors.Is(err, status.ErrIndeterminate) {
@@ -121,23 +120,24 @@ func (st *state) unlock(caller request.Caller, b *bucket.Bucket, r request.Unloc
 	if err != nil {
 		return err
 	}
+	keyTerm, rev, policy := r.Query.Key, r.Rev, r.Query.Policy // so that the closures do not copy the whole request
 	release := func(ctx context.Context, rev paxos.Rev) error {
 		if h := st.claims.unsubscribe(holdID{key, rev}); h != nil {
-			return h.Release(ctx, r.Query.Policy)
+			return h.Release(ctx, policy)
 		}
-		return b.Release(ctx, r.Query.Key, rev, r.Query.Policy)
+		return b.Release(ctx, keyTerm, rev, policy)
 	}
-	if !r.Rev.IsZero() {
-		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(release(ctx, r.Rev)) })
+	if !rev.IsZero() {
+		st.replyLater(caller, r.Target, func(ctx context.Context) etf.Term { return request.Result(release(ctx, rev)) })
 		return nil
 	}
 	holder := cmp.Or(r.Holder, caller.PID())
 	canceled := st.claims.cancel(claimID{key, holder})
-	st.replyLater(caller, r, func(ctx context.Context) etf.Term {
+	st.replyLater(caller, r.Target, func(ctx context.Context) etf.Term {
 		if err := canceled.await(ctx); err != nil {
 			return request.Error(status.Indeterminate(err))
 		}
-		rev, err := bucket.HeldBy(ctx, b, key, holder, r.Query.Policy)
+		rev, err := bucket.HeldBy(ctx, b, key, holder, policy)
 		if err == nil && !rev.IsZero() {
 			err = release(ctx, rev)
 		}

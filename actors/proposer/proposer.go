@@ -86,15 +86,15 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	case request.Renew:
 		renew(caller, b, r)
 	case request.Release:
-		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(bucket.Release(ctx, b, r.Query, r.Rev)) })
+		st.replyLater(caller, r.Target, func(ctx context.Context) etf.Term { return request.Result(bucket.Release(ctx, b, r.Query, r.Rev)) })
 	case request.Empty:
-		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(empty(ctx, b, r.Generation)) })
+		st.replyLater(caller, r.Target, func(ctx context.Context) etf.Term { return request.Result(empty(ctx, b, r.Generation)) })
 	case request.Generation:
-		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return r.Reply(b.Generation(ctx)) })
+		st.replyLater(caller, r.Target, func(ctx context.Context) etf.Term { return r.Reply(b.Generation(ctx)) })
 	case request.BallotClock:
 		return r.Reply(b.Store()), gen.ServerStatusOK
 	case request.Config:
-		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return config(ctx, b, r) })
+		st.replyLater(caller, r.Target, func(ctx context.Context) etf.Term { return config(ctx, b, r) })
 	case request.Lock:
 		err = st.lock(caller, b, r)
 	case request.Unlock:
@@ -102,7 +102,7 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	case request.Register:
 		err = st.register(caller, b, r)
 	case request.Unregister:
-		st.replyLater(caller, r, func(ctx context.Context) etf.Term { return request.Result(unregister(ctx, b, r)) })
+		st.replyLater(caller, r.Target, func(ctx context.Context) etf.Term { return request.Result(unregister(ctx, b, r)) })
 	default:
 		err = request.Unserved(r)
 	}
@@ -129,8 +129,8 @@ func (st *state) put(caller request.Caller, b *bucket.Bucket, r request.Put) {
 }
 
 // replyLater calls serve in a goroutine, with the request's timeout, and sends its result to the caller.
-func (st *state) replyLater(caller request.Caller, r request.Request, serve func(context.Context) etf.Term) {
-	ctx, cancel := r.Context(context.Background())
+func (st *state) replyLater(caller request.Caller, t request.Target, serve func(context.Context) etf.Term) {
+	ctx, cancel := t.Context(context.Background())
 	st.workers.run(func() {
 		defer cancel()
 		caller.Reply(serve(ctx), 0)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -74,12 +75,18 @@ func (Unregister) toProposer() {}
 // noTimeout is the Timeout of a request with {timeout, infinity}.
 const noTimeout = -1
 
-// Context implements Request.
-func (r Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
-	if r.Timeout == noTimeout {
-		return context.WithCancel(parent)
+// ClaimContext is Context for a lock or a registration, which may have no timeout, and which a later request may cancel with
+// a cause. Only its context.Cause shows a timeout. That saves a second, nested context.
+func (t Target) ClaimContext(parent context.Context) (context.Context, context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	if t.Timeout == noTimeout {
+		return ctx, cancel
 	}
-	return r.Target.Context(parent)
+	timer := time.AfterFunc(t.Timeout, func() { cancel(context.DeadlineExceeded) })
+	return ctx, func(cause error) {
+		timer.Stop()
+		cancel(cause)
+	}
 }
 
 // claimOptions are the values of the options of locks and names.

@@ -1,7 +1,6 @@
 package request
 
 import (
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -22,6 +21,16 @@ type option struct {
 	takes string
 	// set stores the value, and returns whether it is valid.
 	set func(r *optionValues, v any) bool
+}
+
+// appliesTo reports whether o.of lists a request.
+func (o option) appliesTo(request string) bool {
+	for name := range strings.SplitSeq(o.of, " ") {
+		if name == request {
+			return true
+		}
+	}
+	return false
 }
 
 // none is the value of an option without a value, such as stale.
@@ -84,7 +93,7 @@ func (r *optionValues) option(o any) error {
 	switch {
 	case !known:
 		return bad("unknown option %s", show(o))
-	case opt.of != "" && !slices.Contains(strings.Fields(opt.of), r.request):
+	case opt.of != "" && !opt.appliesTo(r.request):
 		return bad("%s has no option %s", r.request, name)
 	case !opt.set(r, value):
 		return bad("option %s takes %s, got %s", name, opt.takes, show(o))
@@ -115,6 +124,9 @@ func window(field func(*bucket.Query) *paxos.Window) option {
 }
 
 const reads = "get pid node"
+
+// policies has the values of the option no_quorum.
+var policies = map[etf.Atom]driver.WithoutQuorum{"retry": driver.Retry, "return": driver.Return, "fail": driver.Return}
 
 var options = map[etf.Atom]option{
 	"pid": {"put swap", "a pid", func(r *optionValues, v any) bool {
@@ -194,8 +206,7 @@ var options = map[etf.Atom]option{
 	"why": flag("swap delete renew resize_cluster", func(r *optionValues) *bool { return &r.Why }),
 	"no_quorum": {"put swap delete renew release resize_cluster " + reads, "retry, fail or return", func(r *optionValues, v any) bool {
 		a, _ := v.(etf.Atom)
-		p, ok := map[etf.Atom]driver.WithoutQuorum{
-			"retry": driver.Retry, "return": driver.Return, "fail": driver.Return}[a]
+		p, ok := policies[a]
 		r.Query.Policy = p
 		return ok
 	}},

@@ -187,7 +187,7 @@ func (m *Member) isQuorum(is func(paxos.NodeID) bool) bool {
 
 // Up returns the connected members, including this node if it is one.
 func (m *Member) Up() []paxos.NodeID {
-	var up []paxos.NodeID
+	up := make([]paxos.NodeID, 0, len(m.cfg.Seats))
 	for _, s := range m.cfg.Seats {
 		if m.present(s.Node) {
 			up = append(up, s.Node)
