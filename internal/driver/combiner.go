@@ -272,6 +272,7 @@ func (b *batch) collectResults() {
 func (b *batch) afterSteps(n *machine.Node) {
 	d := b.driver
 	b.startQueued(n)
+	b.requireDirectQuorum()
 	b.collectResults()
 	if len(b.out.Monitors) > 0 {
 		d.updateMonitor(b.out.Monitors)

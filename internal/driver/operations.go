@@ -197,6 +197,18 @@ func (d *Driver) onQuorumLost(direct bool) {
 	d.cancelMatching(status.ErrNoQuorum, func(c *call) bool { return c.policy != Retry && (c.direct || !direct) })
 }
 
+// requireDirectQuorum treats the calls in Output.Direct like those whose requests need a direct quorum.
+func (b *batch) requireDirectQuorum() {
+	d := b.driver
+	for i := 0; i < len(b.out.Direct); i++ { // a cancellation starts the next operation on the key, which may be added
+		if c := d.calls.all.Items[b.out.Direct[i]]; c != nil {
+			if c.direct = true; c.policy != Retry && !d.serves(true) {
+				b.cancelCall(c.id, status.ErrNoQuorum)
+			}
+		}
+	}
+}
+
 // CancelCalls cancels all running calls of a scope.
 func (d *Driver) CancelCalls(scope *Scope, reason error) {
 	d.cancelMatching(reason, func(c *call) bool { return c.scope == scope })

@@ -51,6 +51,23 @@ func TestStarTopologyServesOnlyRelayablePuts(t *testing.T) {
 	expect.Eventually(t, "a tied put to succeed", func() bool { return tied(nodes[1]) == nil })
 }
 
+// The request of a swap does not show that it keeps a tie to its own node, and so needs a direct quorum.
+func TestSwapThatKeepsLocalTieFailsAtOnceWithoutDirectQuorum(t *testing.T) {
+	net, nodes := newCluster(t, 4, 4)
+	d := nodes[1]
+	e, err := put(d, proposal{Key: "k", Value: 1, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: d.Name()}}})
+	require.NoError(t, err)
+	for _, other := range nodes[2:] { // too few to erase the key
+		net.SetCut(d, other, true)
+	}
+	expect.Eventually(t, "a quorum through the relay", func() bool { return drivertest.ConnectedMembers(d) == 2 && d.Serves() })
+	ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
+	defer cancel()
+	_, err = d.Begin(ctx, openScope, &paxos.Request{Kind: paxos.Swap, Key: keyOf("k"), Rev: e.Rev, Value: "2"}, Return).Wait(ctx)
+	require.ErrorIs(t, err, status.ErrNoQuorum)
+	require.NoError(t, ctx.Err())
+}
+
 // On ergo's own network stack the relay of a message is unknown, so replies cannot be routed back to a spare.
 func TestSpareUsesNoRelaysWithoutLinksFeature(t *testing.T) {
 	net, nodes := newCluster(t, 5, 6)

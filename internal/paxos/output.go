@@ -15,6 +15,8 @@ type Output struct {
 	Losses []LossNotice
 	// Results are the results of completed operations.
 	Results []Result
+	// Direct lists the operations that have turned out to need a direct quorum: see Request.NeedsDirectQuorum.
+	Direct []OpID
 	// Timers are to be passed to Proposer.Fire after their delays.
 	Timers []Timer
 	// Learned are entries that this node has learned to be chosen.
@@ -34,7 +36,8 @@ type Output struct {
 // Reset empties o but keeps its memory.
 func (o *Output) Reset() {
 	*o = Output{Writes: o.Writes[:0], Messages: o.Messages[:0], Monitors: o.Monitors[:0], Disconnected: o.Disconnected[:0],
-		Losses: o.Losses[:0], Results: o.Results[:0], Timers: o.Timers[:0], Learned: o.Learned[:0], Notes: o.Notes[:0], Missed: o.Missed[:0], Reads: o.Reads[:0]}
+		Losses: o.Losses[:0], Results: o.Results[:0], Timers: o.Timers[:0], Learned: o.Learned[:0], Notes: o.Notes[:0], Missed: o.Missed[:0], Reads: o.Reads[:0],
+		Direct: o.Direct[:0]}
 }
 
 // Since returns the effects that were appended after the copy before was taken.
@@ -43,7 +46,7 @@ func (o *Output) Since(before *Output) *Output {
 		Monitors: o.Monitors[len(before.Monitors):],
 		Results:  o.Results[len(before.Results):], Timers: o.Timers[len(before.Timers):],
 		Learned: o.Learned[len(before.Learned):], Notes: o.Notes[len(before.Notes):], Missed: o.Missed[len(before.Missed):], Reads: o.Reads[len(before.Reads):], Losses: o.Losses[len(before.Losses):],
-		Resized: o.Resized[len(before.Resized):], Adopted: o.Adopted}
+		Resized: o.Resized[len(before.Resized):], Direct: o.Direct[len(before.Direct):], Adopted: o.Adopted}
 }
 
 // MonitorChange starts or stops the monitor of a process to which entries are tied.

@@ -74,7 +74,8 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 		p.counter.Observe(e.After)
 		p.prepare(o, out)
 		return
-	case p.lacksQuorumForKeptTie(o):
+	}
+	if p.noteKeptTie(o, out); p.lacksDirectQuorum(o) {
 		p.park(o, out)
 		return
 	}

@@ -144,7 +144,8 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 		p.counter.Observe(e.After)
 		p.prepare(o, out)
 		return
-	case p.lacksQuorumForKeptTie(o):
+	}
+	if p.noteKeptTie(o, out); p.lacksDirectQuorum(o) {
 		p.park(o, out)
 		return
 	}

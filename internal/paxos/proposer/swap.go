@@ -35,16 +35,13 @@ func swappedTies(old, named []paxos.Tie) []paxos.Tie {
 	return append(slices.DeleteFunc(slices.Clone(old), isDeadline), named...)
 }
 
-// lacksQuorumForKeptTie makes a swap direct if the entry that it proposes keeps a tie to this node, and reports whether it
-// then has to wait for connections. Its caller may start to rely on that entry, as after a put, but the request does not
-// show the ties.
-func (p *Proposer) lacksQuorumForKeptTie(o *op) bool {
+// noteKeptTie makes a swap direct if the entry that it proposes keeps a tie to this node. Its caller may start to rely on
+// that entry, as after a put, but the request does not show the ties.
+func (p *Proposer) noteKeptTie(o *op, out *paxos.Output) {
 	isLocal := func(g paxos.Tie) bool { return g.Node == p.id.Name }
-	if o.req.Kind != paxos.Swap || !o.plan.result.Mine || !slices.ContainsFunc(o.plan.propose.Ties, isLocal) {
-		return false
+	if !o.direct && o.req.Kind == paxos.Swap && o.plan.result.Mine && slices.ContainsFunc(o.plan.propose.Ties, isLocal) {
+		o.direct, out.Direct = true, append(out.Direct, o.id)
 	}
-	o.direct = true
-	return p.lacksDirectQuorum(o)
 }
 
 func isDeadline(g paxos.Tie) bool { return g.Kind == paxos.TieTime }
