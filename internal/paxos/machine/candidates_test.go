@@ -18,6 +18,8 @@ func (c *candidate) HasCandidate(key paxos.Key) bool { return key == "k" && c.to
 
 func (c *candidate) HasLocalCandidate(key paxos.Key) bool { return c.HasCandidate(key) }
 
+func (*candidate) HasTurn(paxos.Key) bool { return false }
+
 func (c *candidate) OnErasureVote(_ paxos.Key, _ paxos.Rev, out *paxos.Output) {
 	out.Losses = append(out.Losses, paxos.LossNotice{Notify: c.told})
 	c.told = nil

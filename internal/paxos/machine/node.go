@@ -88,6 +88,7 @@ func (n *Node) startProposer(id paxos.NodeID) {
 	n.proposer = proposer.NewProposer(id, &n.counter)
 	n.proposer.Join(localAcceptor{n}, n.timing)
 	n.proposer.SetTime(n.clock.now, n.clock.monotonic)
+	n.proposer.FollowLockTurns(func(key paxos.Key) bool { return n.observer != nil && n.observer.HasTurn(key) })
 	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes anything, so the caller
 	// gets a definite result.
 	n.proposer.PutFast(func(r *paxos.Request) bool {

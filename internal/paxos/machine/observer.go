@@ -20,6 +20,8 @@ type Observer interface {
 	// whether a put will replace the entry without an erasure by this node.
 	HasCandidate(paxos.Key) bool
 	HasLocalCandidate(paxos.Key) bool
+	// HasTurn reports whether a waiter of this node has its turn in the lock queue of a key.
+	HasTurn(paxos.Key) bool
 	// OnErasureVote notifies the candidates for a key that the erasure of the entry with this rev has started, or
 	// that they should replace it.
 	OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output)

@@ -20,6 +20,7 @@ func (h *heard) OnPeerDown(string, *paxos.Output)                  { h.lost++ }
 func (h *heard) Tick(*paxos.Output)                                {}
 func (h *heard) HasCandidate(paxos.Key) bool                       { return false }
 func (h *heard) HasLocalCandidate(paxos.Key) bool                  { return false }
+func (h *heard) HasTurn(paxos.Key) bool                            { return false }
 func (h *heard) OnErasureVote(paxos.Key, paxos.Rev, *paxos.Output) {}
 func (h *heard) Due() int64                                        { return math.MaxInt64 }
 

@@ -285,18 +285,22 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 		p.query(o, out)
 		return
 	}
-	if o.req.Kind == paxos.Release && o.lost == 1 {
-		p.prepare(o, out) // it has usually lost to a waiter, which has found the entry and now waits for this release
-		return
-	}
-	if o.granted && o.lost%2 == 1 {
-		// The rivals wait for their turns, so the ballot was probably stale: a spare sees no ballots during a backoff, and
-		// its clock may be slow. Every second loss still backs off, because two proposers can have a turn.
+	if o.lost%2 == 1 && p.hasNoRival(o) { // every second loss still backs off, because two proposers can have a turn
 		p.prepare(o, out)
 		return
 	}
 	p.backOff(o, o.lost, out)
 }
+
+// hasNoRival reports whether the other writers of a key wait for o: it has a turn, from the key's coordinator or in the
+// queue of a lock, or it releases the entry. A backoff would then leave the key idle. Such an operation loses to a single
+// round of a reader or a waiter, or to a stale ballot: a spare sees no ballots during a backoff, and its clock may be slow.
+func (p *Proposer) hasNoRival(o *op) bool {
+	return o.granted || o.req.Kind == paxos.Release || o.req.Kind == paxos.Put && p.hasLockTurn != nil && p.hasLockTurn(o.req.Key)
+}
+
+// FollowLockTurns sets the function that reports whether a waiter of this node has its turn in the lock queue of a key.
+func (p *Proposer) FollowLockTurns(has func(paxos.Key) bool) { p.hasLockTurn = has }
 
 // backOff arms the timer that starts the operation's next round.
 func (p *Proposer) backOff(o *op, attempt int, out *paxos.Output) {

@@ -55,8 +55,9 @@ type Proposer struct {
 	keptTurns containers.Map[paxos.Key, paxos.OpID]
 	delays    paxos.Delays
 	// suspicion is the suspicion window in milliseconds: see paxos.Timing.Suspicion.
-	suspicion  int64
-	mayPutFast func(*paxos.Request) bool
+	suspicion   int64
+	mayPutFast  func(*paxos.Request) bool
+	hasLockTurn func(paxos.Key) bool
 	// local is nil until Join is called.
 	local LocalAcceptor
 }

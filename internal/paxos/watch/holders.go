@@ -142,11 +142,18 @@ func (w *Watches) AddHolder(o *Holder, out *paxos.Output) {
 	if w.isRemote(o) && !o.tiesKnown {
 		w.joinRemote(o, held.Ties, out)
 	}
-	if held == nil && w.node.Member.Serves() { // the entry may be erased already
+	if held == nil && w.node.Member.Serves() && !(o.Next && w.lagsBehind(o)) { // the entry may be erased already
 		out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: holderReadFlag | o.serial})
 	}
 	o.watchAt = w.time() + holderWatchDelay
 	w.unwatched = append(w.unwatched, o)
+}
+
+// lagsBehind reports whether the local acceptor stores a predecessor of a holder's entry. The entry is then usually in
+// flight, and its erasure follows. A read would find the members in disagreement, and its round would preempt the next put.
+func (w *Watches) lagsBehind(o *Holder) bool {
+	e := w.node.Acceptor.Entry(o.Key)
+	return e != nil && e.Rev.Less(o.Rev)
 }
 
 // joinRemote adds a remote holder to its group. It is blocked until it is confirmed, so the group is polled at once.

@@ -218,3 +218,39 @@ func TestLostTurnInAdvanceIsRepeated(t *testing.T) {
 	holder.release()
 	require.Equal(t, 3, c.delaysUntilHeld(next))
 }
+
+// A read that finds the members in disagreement runs a round, which can preempt the put of the next holder. No other waiter
+// puts meanwhile, so a backoff would only leave the lock free.
+func TestPutInItsTurnRepeatsPreemptedRoundAtOnce(t *testing.T) {
+	c := newLockCluster(t)
+	holder, next := c.lock(coordinator), c.lock(third)
+	holder.release()
+	for next.put == 0 {
+		c.run(1)
+	}
+	reader, cfg := c.nodes[successor].ProposerID(), next.n.Member.Config()
+	ballot := paxos.Ballot{Counter: next.n.Counter() + 1, Proposer: reader}
+	for _, n := range c.nodes[:third] {
+		c.Deliver(paxos.Envelope{From: reader, To: n.Member.Self(), Cluster: cfg.Cluster, Epoch: cfg.Epoch, Body: paxos.Prepare{Key: k, Ballot: ballot}})
+	}
+	require.Equal(t, 6, c.delaysUntilHeld(next), "the rejected fast round, and the two phases of the next")
+}
+
+// The report of a new holder can overtake its entry on the way to the coordinator or to the next waiter.
+func TestCandidateOnLaggingMemberDoesNotRead(t *testing.T) {
+	c := newLockCluster(t)
+	first := c.lock(successor)
+	n := c.nodes[third]
+	c.stalled = func(e paxos.Envelope) bool { return e.To.Name == n.name }
+	first.release()
+	c.run(3)
+	rev := c.nodes[successor].put(k, c.nodes[successor].tie())
+	candidate := n.own(Holder{Key: k, Rev: rev, Next: true})
+	require.Empty(t, n.reads)
+
+	// If the member never receives the entry or its erasure, the watch of the key ends the wait.
+	c.nodes[successor].start(paxos.Request{Kind: paxos.Release, Key: k, Rev: rev})
+	c.pass(3)
+	c.Queue, c.stalled = nil, nil
+	c.within(2*holderWatchDelay, true, candidate)
+}

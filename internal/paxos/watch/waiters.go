@@ -86,6 +86,12 @@ func (w *Watches) IsContended(key paxos.Key) bool {
 	return w.waiters[key] != nil || w.queues[key] != nil || w.isMarked(key)
 }
 
+// HasTurn reports whether the first waiter for a key is putting in a turn.
+func (w *Watches) HasTurn(key paxos.Key) bool {
+	l := w.waiters[key]
+	return l != nil && l.turn != 0
+}
+
 // AddWaiter appends a waiter to the queue of its key. seen is the entry that its put has found, or zero if it has not put
 // yet.
 func (w *Watches) AddWaiter(x *Waiter, seen paxos.Rev, out *paxos.Output) {
