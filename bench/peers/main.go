@@ -20,6 +20,7 @@ func main() {
 	}
 	var o options
 	flag.IntVar(&o.rounds, "rounds", 3, "number of rounds, each of which runs every store")
+	flag.IntVar(&o.attempts, "attempts", 5, "maximum number of attempts at a scenario while the hypervisor takes CPU time")
 	flag.DurationVar(&o.each, "each", time.Second, "duration of most scenarios")
 	flag.DurationVar(&o.most, "most", 10*time.Second, "timeout for registering many names, and for erasing a killed node's keys")
 	flag.StringVar(&o.memory, "memory", "/dev/shm", "a directory in memory")
@@ -40,7 +41,7 @@ func main() {
 }
 
 type options struct {
-	rounds                     int
+	rounds, attempts           int
 	each, most                 time.Duration
 	memory, disk, docs, stores string
 	only, profiles, results    string
@@ -124,10 +125,12 @@ func (s *summary) readLoad() error {
 	const noStore, load = "", "busy processors"
 	r := s.results.find(0, noStore, load)
 	if r == nil {
-		began, before := time.Now(), busyTime()
+		began := time.Now()
+		before, _ := cpuTimes()
 		time.Sleep(time.Second)
+		after, _ := cpuTimes()
 		r = &row{Store: noStore, Scenario: load}
-		r.Figures[seconds] = (busyTime() - before).Seconds() / time.Since(began).Seconds()
+		r.Figures[seconds] = (after - before).Seconds() / time.Since(began).Seconds()
 		if err := s.results.add(*r); err != nil {
 			return err
 		}
@@ -135,15 +138,4 @@ func (s *summary) readLoad() error {
 	busy := r.Figures[seconds]
 	s.Load, s.Busy = fmt.Sprintf("%.1f", busy), busy > float64(s.Environment.Cores)/10
 	return nil
-}
-
-// busyTime returns the machine's total busy CPU time, or 0 if /proc does not report it.
-func busyTime() time.Duration {
-	text, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		return 0
-	}
-	var user, nice, system int64 // in hundredths of a second
-	_, _ = fmt.Sscanf(string(text), "cpu %d %d %d", &user, &nice, &system)
-	return time.Duration(user+nice+system) * 10 * time.Millisecond
 }

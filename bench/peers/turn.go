@@ -43,7 +43,7 @@ func (t turn) inCluster(ctx context.Context, some []scenario) (rest []scenario, 
 	for i, s := range some {
 		f, err := figures{}, broken
 		if err == nil {
-			f, err = c.measure(s, t.options)
+			f, err = t.measure(c, s)
 		}
 		if ctx.Err() != nil {
 			return nil, errors.New("interrupted")
@@ -59,6 +59,19 @@ func (t turn) inCluster(ctx context.Context, some []scenario) (rest []scenario, 
 		}
 	}
 	return nil, nil
+}
+
+// measure measures a scenario, and repeats a closed-loop workload that the hypervisor has disturbed. The other scenarios need a
+// fresh cluster.
+func (t turn) measure(c *cluster, s scenario) (figures, error) {
+	attempts := 1
+	if s.at == fromErlang || s.locks() || slices.Contains(operations, s.operation) {
+		attempts = t.attempts
+	}
+	a := leastDisturbed(attempts, func() attempt {
+		return measureOnce(func() (figures, error) { return c.measure(s, t.options) })
+	})
+	return a.figures, a.err
 }
 
 // networked describes the scenarios that are skipped without network namespaces.
