@@ -6,8 +6,9 @@ import "time"
 // request never waits for a worker, so the channel must be unbuffered.
 type workers chan func()
 
-// workerIdleTimeout is how long a goroutine waits for another request.
-const workerIdleTimeout = 10 * time.Millisecond
+// workerIdleTimeout is how long a goroutine waits for another request. It exceeds the latency of an overloaded node,
+// which would otherwise keep replacing its workers.
+const workerIdleTimeout = 50 * time.Millisecond
 
 // run calls job in an idle goroutine, or else in a new one.
 func (w workers) run(job func()) {
