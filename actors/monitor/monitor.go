@@ -58,7 +58,7 @@ type state struct {
 func newState(h *bucket.Store, p *gen.ServerProcess, core monitorRouter) *state {
 	return &state{store: h, p: p, inbox: ergoext.NewInbox[storeRequest](p), pids: make(map[etf.Pid]*watchedPID),
 		monitors: monitors{core: core, self: p.Self(), onDown: make(map[uint64]func(string))},
-		bursts:   bursts{lengths: make(map[etf.Atom]int)},
+		bursts:   bursts{scores: make(map[etf.Atom]int)},
 		polls:    polls{open: make(map[uint64]peerQuery)}}
 }
 

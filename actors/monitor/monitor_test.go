@@ -111,9 +111,35 @@ func TestBurstDefersMonitors(t *testing.T) {
 	w.awaitMonitors(burstLength + 2)
 	require.Len(t, w.pids, burstLength+2, "monitors that were ever requested")
 
-	w.down(w.asked[0], "normal")
 	w.watch(pid(103, 7), false)
-	require.Len(t, w.asked, burstLength+2, "an exit ends the burst")
+	require.Len(t, w.pids, burstLength+2)
+	w.exitAll()
+	require.Len(t, w.pids, burstLength+3, "the exits end the burst, and its monitors are created at once")
+	w.watch(pid(104, 7), false)
+	require.Len(t, w.pids, burstLength+4)
+}
+
+// exitAll delivers a DOWN for each monitor.
+func (w *world) exitAll() {
+	for len(w.asked) > 0 {
+		w.down(w.asked[0], "normal")
+	}
+}
+
+// The holder of a lock exits just after its release, and a member may receive the DOWN first. If that ended the burst,
+// the next monitors would cause more DOWNs.
+func TestOccasionalExitsDoNotEndBurst(t *testing.T) {
+	w := newWorld(t)
+	w.link("e@there", 7)
+	for id := range uint64(2 * burstLength) {
+		w.watch(pid(id, 7), false)
+	}
+	for id := range uint64(3 * burstLength) {
+		if w.watch(pid(1000+id, 7), false); id%3 == 0 {
+			w.down(w.asked[0], "normal")
+		}
+		require.True(t, w.s.pids[pid(1000+id, 7)].deferred)
+	}
 }
 
 func TestOnlyTiesToNodesInABurstMayWait(t *testing.T) {
@@ -122,7 +148,7 @@ func TestOnlyTiesToNodesInABurstMayWait(t *testing.T) {
 	there, elsewhere := paxos.MonitorChange{Tie: paxos.Tie{Node: "e@there"}}, paxos.MonitorChange{Tie: paxos.Tie{Node: "f@there"}}
 	mayWait := func(changes ...paxos.MonitorChange) bool { return w.s.bursts.cover(changes) }
 	var id uint64
-	for name, end := range map[string]func(){"an exit": func() { w.down(w.asked[0], "normal") }, "a sweep": w.s.sweep} {
+	for name, end := range map[string]func(){"an exit": w.exitAll, "a sweep": w.s.sweep} {
 		for range burstLength + 1 {
 			require.False(t, mayWait(there))
 			id++

@@ -87,7 +87,7 @@ func (s *state) reportsOwnExit(pid etf.Pid) bool {
 func (s *state) recordExit(w *watchedPID) {
 	if !w.gone {
 		w.gone = true
-		s.bursts.end(etf.Atom(w.tie.Node))
+		s.countExit(etf.Atom(w.tie.Node))
 		s.exits = append(s.exits, w.tie)
 	}
 }

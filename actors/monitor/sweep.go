@@ -25,9 +25,7 @@ func (s *state) sweep() {
 			s.monitor(pid, w)
 		}
 	}
-	for node := range s.bursts.lengths {
-		s.bursts.end(node)
-	}
+	s.bursts.reset()
 	s.recheckRemote()
 	s.reportExits()
 	s.polls.dropExpired()
