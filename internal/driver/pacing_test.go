@@ -67,17 +67,19 @@ func TestErasuresWaitOnlyUnderLoadWithoutWaiters(t *testing.T) {
 	b := paxos.Ballot{Counter: 2}
 	tombstone := &paxos.Entry{Rev: b, Tombstone: true}
 	for name, c := range map[string]struct {
-		releases, shared int
-		contended        bool
+		releases, puts, shared int
+		contended              bool
 	}{
 		"under load":  {releases: yieldThreshold, shared: 3},
 		"alone":       {releases: 1, shared: 2},
+		"no release":  {puts: yieldThreshold, shared: 2},
 		"a candidate": {releases: yieldThreshold, contended: true, shared: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, p, peer := driverWithPeer(t)
 			stopTicks(d)
 			d.releases.Store(int64(c.releases))
+			d.inFlightBytes.Store(int64(c.puts * callBytes))
 			d.stepAndWait(func(_ *machine.Node, out *paxos.Output) {
 				d.combiner.pacing.fastest = "other@host"
 				if c.contended {

@@ -28,7 +28,8 @@ func (d *Driver) post(messages []paxos.Envelope) {
 func (b *batch) enqueueMessages() {
 	d, at := b.driver, monotonic()
 	pacing, loaded := &d.combiner.pacing, d.underLoad()
-	delayErasures := loaded && !b.contended // otherwise the next holder may wait for them
+	// A release waits only for a quorum. Other erasures, and those of contended keys, have clients on any member.
+	delayErasures := loaded && d.releases.Load() > 0 && !b.contended
 	for i := range b.out.Messages {
 		env := &b.out.Messages[i]
 		pacing.observe(at, env.Body)
