@@ -23,6 +23,7 @@ type Lock struct {
 	rev     Rev
 	session *Session
 	hold    *bucket.Hold
+	ctx     context.Context
 }
 
 // Lock blocks until this program holds the lock named key, or ctx is canceled. The value of the key is
@@ -68,14 +69,17 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool, acquire lockFun
 	}
 	b, err := s.findBucket(ctx)
 	var hold *bucket.Hold
+	claim := s.claim(ctx, session, key, wait)
 	if err == nil {
-		hold, err = acquire(ctx, b, s.claim(ctx, session, key, wait))
+		hold, err = acquire(ctx, b, claim)
 	}
 	if err = cmp.Or(err, context.Cause(session.ctx)); err != nil {
 		session.end(nil) // if the put took effect anyway, this erases the key
 		return nil, explain(session.on, err)
 	}
-	return &Lock{Token: hold.Rev.Counter, store: s, key: key, rev: revOf(hold.Rev), session: session, hold: hold}, nil
+	held, cancel := context.WithCancelCause(claim.Lifetime)
+	hold.OnLoss(cancel)
+	return &Lock{Token: hold.Rev.Counter, store: s, key: key, rev: revOf(hold.Rev), session: session, hold: hold, ctx: held}, nil
 }
 
 // claim returns the request for a lock that is tied to session.
@@ -108,7 +112,7 @@ func (h *holder) has(p etf.Pid) bool {
 
 // Context returns a context that is canceled when the lock is released, or as soon as another holder
 // may have acquired it (see [Store.While]). Use it for all work that requires the lock.
-func (l *Lock) Context() context.Context { return l.hold.Context() }
+func (l *Lock) Context() context.Context { return l.ctx }
 
 // Set replaces the value of the lock's key, for example with a new address of the holder. The lock, its Token and the keys
 // that are tied to it stay. Set returns ErrErased if the lock was released or lost. Other errors are those of [Store.Update].
@@ -144,7 +148,6 @@ func (l *Lock) UnlockContext(ctx context.Context) error {
 // succeeded. It closes the session in either case, so that the members erase the key if it has not.
 func (l *Lock) release(ctx context.Context) bool {
 	defer l.session.end(nil)
-	l.hold.Forget(nil)
 	return l.hold.Release(ctx, driver.Return) == nil
 }
 

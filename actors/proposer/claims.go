@@ -30,8 +30,8 @@ type claims struct {
 	mu sync.Mutex
 	// pending has the latest request of each process for each key.
 	pending containers.Map[claimID, *pendingClaim]
-	// holds has the subscriptions of the holders.
-	holds containers.Map[holdID, *subscription]
+	// holds has the holds whose holders are subscribed to their loss.
+	holds containers.Map[holdID, *bucket.Hold]
 	// bytes is the approximate size of all requests that have not ended.
 	bytes int
 }
@@ -56,13 +56,6 @@ type pendingClaim struct {
 	// waitedLong is set by the request's goroutine before it first posts to the inbox. monitor is set by the actor.
 	waitedLong bool
 	monitor    etf.Ref
-}
-
-// subscription is the loss notification of a holder.
-type subscription struct {
-	hold *bucket.Hold
-	// stop prevents the notification.
-	stop func() bool
 }
 
 // claimBytes is the size that is charged for each request, in addition to its key and value. It approximates the memory
@@ -151,43 +144,28 @@ func (cs *claims) onDown(monitor etf.Ref) {
 	}
 }
 
-// subscribe calls reply, and then notify once the hold is lost. It replaces an earlier subscription to the same entry.
-// An unlock that the reply causes finds the subscription.
-func (cs *claims) subscribe(key paxos.Key, h *bucket.Hold, reply func(), notify func(why error)) {
-	id, s, replied := holdID{key, h.Rev}, &subscription{hold: h}, new(sync.WaitGroup)
-	replied.Add(1)
-	defer replied.Done()
+// subscribe records a hold, and replaces an earlier subscription to the same entry.
+func (cs *claims) subscribe(id holdID, h *bucket.Hold) {
 	cs.mu.Lock()
 	replaced := cs.holds.Items[id]
-	cs.holds.Set(id, s)
-	s.stop = context.AfterFunc(h.Context(), func() {
-		replied.Wait()
-		cs.mu.Lock()
-		if cs.holds.Items[id] == s {
-			cs.holds.Delete(id)
-		}
-		cs.mu.Unlock()
-		notify(context.Cause(h.Context()))
-	})
+	cs.holds.Set(id, h)
 	cs.mu.Unlock()
 	if replaced != nil {
-		replaced.stop()
-		replaced.hold.Forget(nil)
+		replaced.Forget()
 	}
-	reply()
 }
 
-// unsubscribe ends the subscription to an entry without a notification, and returns its hold, or nil.
-func (cs *claims) unsubscribe(id holdID) *bucket.Hold {
+// unsubscribe removes and returns the hold of an entry, or returns nil if there is none. If only is set, it removes no
+// other hold.
+func (cs *claims) unsubscribe(id holdID, only *bucket.Hold) *bucket.Hold {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	s := cs.holds.Items[id]
-	if s == nil {
+	h := cs.holds.Items[id]
+	if h == nil || only != nil && h != only {
 		return nil
 	}
 	cs.holds.Delete(id)
-	s.stop()
-	return s.hold
+	return h
 }
 
 // deliver sends a notification to a process, and retries while its mailbox or its connection is full.

@@ -103,15 +103,24 @@ func (st *state) runClaim(ctx context.Context, caller request.Caller, b *bucket.
 		}
 		return
 	}
-	lost := request.Lost{PID: c.Holder, Key: c.Key, Rev: h.Rev}
-	st.claims.subscribe(key, h, func() { caller.Reply(request.OK(request.RevTerm(h.Rev)), 0) }, func(why error) {
-		enc, message := caller.EncodingFor(lost.PID), lost.Message(b.Name(), why)
-		if enc.Sealed && caller.PID() != lost.PID {
-			// The caller passes the reply on to the holder. If the notice overtakes that, the caller repeats it.
-			b.Store().Deliver(caller.PID(), enc.Seal(message), 0)
+	id, lost := holdID{key, h.Rev}, request.Lost{PID: c.Holder, Key: c.Key, Rev: h.Rev}
+	st.claims.subscribe(id, h) // before the reply, which may cause an unlock
+	caller.Reply(request.OK(request.RevTerm(h.Rev)), 0)
+	h.OnLoss(func(why error) {
+		if st.claims.unsubscribe(id, h) != nil {
+			go notifyLoss(caller, b, lost, why)
 		}
-		deliver(b.Store(), lost.PID, enc, message)
 	})
+}
+
+// notifyLoss sends the loss notice of a request to its holder.
+func notifyLoss(caller request.Caller, b *bucket.Bucket, lost request.Lost, why error) {
+	enc, message := caller.EncodingFor(lost.PID), lost.Message(b.Name(), why)
+	if enc.Sealed && caller.PID() != lost.PID {
+		// The caller passes the reply on to the holder. If the notice overtakes that, the caller repeats it.
+		b.Store().Deliver(caller.PID(), enc.Seal(message), 0)
+	}
+	deliver(b.Store(), lost.PID, enc, message)
 }
 
 // unlock releases an entry, or else cancels the request of a process and releases what it holds.
@@ -122,7 +131,7 @@ func (st *state) unlock(caller request.Caller, b *bucket.Bucket, r request.Unloc
 	}
 	keyTerm, rev, policy := r.Query.Key, r.Rev, r.Query.Policy // so that the closures do not copy the whole request
 	release := func(ctx context.Context, rev paxos.Rev) error {
-		if h := st.claims.unsubscribe(holdID{key, rev}); h != nil {
+		if h := st.claims.unsubscribe(holdID{key, rev}, nil); h != nil {
 			return h.Release(ctx, policy)
 		}
 		return b.Release(ctx, keyTerm, rev, policy)

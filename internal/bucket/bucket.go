@@ -39,13 +39,13 @@ type Bucket struct {
 	// proposerExited is when the proposer actor last exited, in milliseconds of status.Monotonic.
 	proposerExited atomic.Int64
 	// proposer is the lifetime of the latest proposer actor; nil if there has been none.
-	proposer atomic.Pointer[lifetime]
+	proposer atomic.Pointer[driver.Lifetime]
 
 	// starting orders a start of the bucket against the stop of the previous run.
 	starting sync.Mutex
 	// presence lasts until the bucket is gone or the store stops; nil before the first proposer. presenceMu orders its
 	// end against the start of a proposer.
-	presence   atomic.Pointer[lifetime]
+	presence   atomic.Pointer[driver.Lifetime]
 	presenceMu sync.Mutex
 
 	// scope connects the driver's calls to this bucket.
@@ -113,11 +113,11 @@ func (s *Store) Open(name string, r Role) *Bucket {
 	b := s.bucketNamed(name)
 	if r == Proposer {
 		b.proposerExited.Store(status.Monotonic().Milliseconds()) // an actor that crashed did not call Close
-		b.proposer.Swap(newLifetime(context.Background())).end()
+		b.proposer.Swap(driver.NewLifetime(context.Background())).End(status.ErrClosed)
 	}
 	b.presenceMu.Lock()
-	if l := b.presence.Load(); r == Proposer && (l == nil || l.ctx.Err() != nil) {
-		b.presence.Store(newLifetime(s.Context()))
+	if l := b.presence.Load(); r == Proposer && (l == nil || l.Err() != nil) {
+		b.presence.Store(driver.NewLifetime(s.Context()))
 	}
 	b.open[r].Store(true)
 	b.presenceMu.Unlock()
@@ -145,29 +145,11 @@ func (s *Store) newBucket(name string) *Bucket {
 	return b
 }
 
-// lifetime is a context with its cancel function.
-type lifetime struct {
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-}
-
-func newLifetime(parent context.Context) *lifetime {
-	l := new(lifetime)
-	l.ctx, l.cancel = context.WithCancelCause(parent)
-	return l
-}
-
-func (l *lifetime) end() {
-	if l != nil {
-		l.cancel(status.ErrClosed)
-	}
-}
-
 // ProposerContext returns a context that is canceled with ErrClosed when the bucket's current proposer actor exits.
 // Puts and reads that arrive as gen_server requests run under it; those of Go callers do not.
 func (b *Bucket) ProposerContext() context.Context {
 	if l := b.proposer.Load(); l != nil {
-		return l.ctx
+		return l
 	}
 	return context.Background()
 }
@@ -181,7 +163,7 @@ func (b *Bucket) isGone() bool {
 // stops. Watches and holders end with it, because they could no longer read their keys.
 func (b *Bucket) Context() context.Context {
 	if l := b.presence.Load(); l != nil {
-		return l.ctx
+		return l
 	}
 	return b.store.Context()
 }
@@ -190,8 +172,8 @@ func (b *Bucket) Context() context.Context {
 func (b *Bucket) cancelCallsIfGone() {
 	b.presenceMu.Lock()
 	err := b.errIfGone()
-	if l := b.presence.Load(); err != nil && l != nil {
-		l.cancel(fmt.Errorf("%w: %w", status.ErrClosed, err))
+	if err != nil {
+		b.presence.Load().End(fmt.Errorf("%w: %w", status.ErrClosed, err))
 	}
 	b.presenceMu.Unlock()
 	if err != nil {
@@ -217,7 +199,7 @@ func (b *Bucket) Close(r Role) {
 	}
 	b.open[r].Store(false)
 	if r == Proposer {
-		b.proposer.Load().end()
+		b.proposer.Load().End(status.ErrClosed)
 	}
 	b.store.InterruptWatches(b.Prefix())
 	b.store.NotifyChange()

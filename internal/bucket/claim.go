@@ -35,7 +35,7 @@ type Claim struct {
 	// Policy, Window and Earlier are as in Query.
 	Policy          driver.WithoutQuorum
 	Window, Earlier paxos.Window
-	// Lifetime is the parent of the Hold's context.
+	// Lifetime ends the Hold when it is done.
 	Lifetime context.Context
 	// OnLongWait, if set, is called when the claim has been queued for longWait, and possibly again later.
 	OnLongWait func()
@@ -44,22 +44,22 @@ type Claim struct {
 // A Hold is a claim that has succeeded.
 type Hold struct {
 	// Rev is the first rev of the tenure. Its counter is the fencing token.
-	Rev    paxos.Rev
-	bucket *Bucket
-	key    paxos.Key
-	ctx    context.Context
-	cancel context.CancelCauseFunc
+	Rev      paxos.Rev
+	bucket   *Bucket
+	key      paxos.Key
+	reliance driver.Reliance
 }
 
-// Context returns a context that is canceled when the holder can no longer rely on the entry, with a cause as for Rely.
-func (h *Hold) Context() context.Context { return h.ctx }
+// OnLoss calls f once the holder can no longer rely on the entry, with a cause as for Rely, or with context.Canceled after
+// Forget or Release. f must not block. OnLoss may be called once.
+func (h *Hold) OnLoss(f func(why error)) { h.reliance.OnEnd(f) }
 
-// Forget cancels the context with a cause, and leaves the entry in place.
-func (h *Hold) Forget(cause error) { h.cancel(cause) }
+// Forget ends the subscription to the loss, and leaves the entry in place.
+func (h *Hold) Forget() { h.reliance.End(context.Canceled) }
 
-// Release erases the entry, in one round. The holder must have stopped relying on it.
+// Release calls Forget and erases the entry, in one round. The holder must have stopped relying on it.
 func (h *Hold) Release(ctx context.Context, p driver.WithoutQuorum) error {
-	defer h.cancel(nil)
+	h.Forget()
 	return h.bucket.releaseKey(ctx, h.key, h.Rev, p)
 }
 
@@ -205,22 +205,12 @@ func (s *Store) Counter() (counter uint64) {
 func (c *claim) hold(ctx context.Context, e *paxos.Entry) (*Hold, error) {
 	s := c.bucket.store
 	h := &Hold{Rev: e.Since(), bucket: c.bucket, key: c.key}
-	h.ctx, h.cancel = context.WithCancelCause(c.Lifetime)
 	o := &watch.Holder{Prefix: c.bucket.Prefix(), Key: c.key, Rev: h.Rev, Node: string(c.Holder.Node), Ties: e.Ties}
-	if !c.confirmed || o.Node == s.Name() {
-		s.RelyDuring(c.bucket.Context(), h.ctx, o, h.cancel)
+	h.reliance.Begin(s.Driver, c.bucket.Context(), c.Lifetime, o)
+	if !c.confirmed || o.Node == s.Name() || h.reliance.AwaitConfirmation(ctx) {
 		return h, nil
 	}
-	confirmed := make(chan struct{})
-	o.Confirmed = func() { close(confirmed) }
-	s.RelyDuring(c.bucket.Context(), h.ctx, o, h.cancel)
-	select {
-	case <-confirmed:
-		return h, nil
-	case <-h.ctx.Done():
-	case <-ctx.Done():
-	}
-	why := context.Cause(h.ctx)
+	why := h.reliance.Err()
 	if err := h.Release(ctx, c.Policy); err != nil {
 		c.uncertain = true
 		return nil, err

@@ -78,11 +78,13 @@ func (r *Registration) claim(ctx context.Context, p driver.WithoutQuorum) (*Hold
 // keep claims the name again when it is lost. It uses no goroutine until then.
 func (r *Registration) keep(h *Hold) {
 	claimed := time.Now()
-	context.AfterFunc(h.Context(), func() {
-		if !r.hasExited() {
-			sleep.For(r.ctx, time.Until(claimed.Add(reclaimInterval)))
-		}
-		r.reclaim()
+	h.OnLoss(func(error) {
+		go func() {
+			if !r.hasExited() {
+				sleep.For(r.ctx, time.Until(claimed.Add(reclaimInterval)))
+			}
+			r.reclaim()
+		}()
 	})
 }
 
