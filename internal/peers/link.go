@@ -16,6 +16,8 @@ const (
 	// maxTransportBacklog is the number of unwritten bytes in the transport above which the queues of a peer pause. With
 	// a far larger backlog, the transport would disconnect the peer.
 	maxTransportBacklog = 8 << 20
+	// maxGatheredBytes is the size of the queued terms from which a link waits for no more.
+	maxGatheredBytes = 32 * messageOverhead
 	// backlogPollInterval is how often a paused queue checks that backlog.
 	backlogPollInterval = time.Millisecond
 )
@@ -83,10 +85,9 @@ func (l *link) close() {
 // run sends the queued terms in order, until the link is closed.
 func (l *link) run() {
 	var batch []delivery
+	sendBatch := func() { l.sendAll(batch) }
 	for range l.wake {
-		if yields := l.set.config.ShouldYield; yields != nil && yields() {
-			runtime.Gosched() // one frame from a member completes several requests, whose replies then share a write
-		}
+		l.gather()
 		l.mu.Lock()
 		batch, l.queue = l.queue, batch
 		batchBytes := l.bytes
@@ -95,18 +96,37 @@ func (l *link) run() {
 			failDeliveries(batch)
 			return
 		}
-		service := l.set.config.Service()
-		for _, d := range batch {
-			err := l.send(service, d)
-			if err != nil && d.result == nil {
-				l.set.config.Stats.Dropped.Add(1)
-			}
-			d.finish(err)
+		if len(batch) > 1 {
+			l.set.Transport().Batch(l.peer, sendBatch)
+		} else {
+			sendBatch()
 		}
 		batch = containers.Recycle(batch)
 		l.mu.Lock()
 		l.bytes -= batchBytes
 		l.mu.Unlock()
+	}
+}
+
+// gather yields under load, for as long as other goroutines queue more terms. One frame from a member completes several
+// requests, whose replies then share a write.
+func (l *link) gather() {
+	yields := l.set.config.ShouldYield
+	for before, queued := 0, l.queuedBytes(); before < queued && queued < maxGatheredBytes && yields != nil && yields(); {
+		runtime.Gosched()
+		before, queued = queued, l.queuedBytes()
+	}
+}
+
+// sendAll sends deliveries in order, and reports their results.
+func (l *link) sendAll(batch []delivery) {
+	service := l.set.config.Service()
+	for _, d := range batch {
+		err := l.send(service, d)
+		if err != nil && d.result == nil {
+			l.set.config.Stats.Dropped.Add(1)
+		}
+		d.finish(err)
 	}
 }
 
