@@ -41,3 +41,10 @@ func (p *pacing) isBackup(env *paxos.Envelope, erasures bool) bool {
 	}
 	return m.Over.IsZero()
 }
+
+// isCollect reports whether a message collects a tombstone. Nothing waits for it, and under a steady load every tick sends
+// some, which would flush the delayed messages too.
+func isCollect(m paxos.Body) bool {
+	_, ok := m.(paxos.Collect)
+	return ok
+}

@@ -63,6 +63,18 @@ func TestBackupRequestsShareFrameOnlyUnderLoad(t *testing.T) {
 	}
 }
 
+func TestCollectsShareFrameOnlyUnderLoad(t *testing.T) {
+	d, p, peer := driverWithPeer(t)
+	stopTicks(d)
+	output(d, peer, paxos.Collect{Key: "k"})
+	expect.Receive(t, "the Collect of an idle node", p.Out)
+	d.releases.Store(yieldThreshold)
+	output(d, peer, paxos.Collect{Key: "k"})
+	output(d, peer, paxos.Query{Key: "k"})
+	_, envs := frame(t, expect.Receive(t, "the frame", p.Out))
+	require.Len(t, envs, 2)
+}
+
 func TestErasuresWaitOnlyUnderLoadWithoutWaiters(t *testing.T) {
 	b := paxos.Ballot{Counter: 2}
 	tombstone := &paxos.Entry{Rev: b, Tombstone: true}

@@ -36,7 +36,7 @@ func (b *batch) enqueueMessages() {
 		switch {
 		case env.To.Name == d.name:
 			d.replies.route(env)
-		case loaded && pacing.isBackup(env, delayErasures):
+		case loaded && (pacing.isBackup(env, delayErasures) || isCollect(env.Body)):
 			d.peers.EnqueueDelayed(d.nextHop(env), *env)
 		default:
 			d.peers.Enqueue(d.nextHop(env), *env)
