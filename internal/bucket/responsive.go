@@ -27,14 +27,28 @@ type responsive struct {
 type nodeCheck struct {
 	creation uint32
 	began    time.Duration // by status.Monotonic
+	// renewing is set once a claim repeats the check ahead of its expiry.
+	renewing bool
 }
 
-// has reports whether the node of a tie has passed a check recently, and is still connected.
+// has reports whether the node of a tie has passed a check recently, and is still connected. It returns false once in the
+// second half of responsiveFor, so that one claim repeats the check instead of all that are in flight at the expiry.
 func (r *responsive) has(s *Store, tie paxos.Tie, now time.Duration) bool {
+	return r.isRecent(tie, now) && s.Creation(tie.Node) == tie.Creation
+}
+
+func (r *responsive) isRecent(tie paxos.Tie, now time.Duration) bool {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	last, known := r.nodes[tie.Node]
-	r.mu.Unlock()
-	return known && last.creation == tie.Creation && now-last.began < responsiveFor && s.Creation(tie.Node) == tie.Creation
+	if !known || last.creation != tie.Creation || now-last.began >= responsiveFor {
+		return false
+	}
+	if !last.renewing && now-last.began >= responsiveFor/2 {
+		r.nodes[tie.Node] = nodeCheck{last.creation, last.began, true}
+		return false
+	}
+	return true
 }
 
 // add records a successful check of the node of a tie, and forgets the checks that have expired.
@@ -45,7 +59,7 @@ func (r *responsive) add(tie paxos.Tie, began time.Duration) {
 		r.nodes = make(map[string]nodeCheck)
 	}
 	maps.DeleteFunc(r.nodes, func(_ string, c nodeCheck) bool { return began-c.began >= responsiveFor })
-	r.nodes[tie.Node] = nodeCheck{tie.Creation, max(began, r.nodes[tie.Node].began)}
+	r.nodes[tie.Node] = nodeCheck{creation: tie.Creation, began: max(began, r.nodes[tie.Node].began)}
 }
 
 // remove forgets the check of a node.
