@@ -186,8 +186,10 @@ func (m *Member) isQuorum(is func(paxos.NodeID) bool) bool {
 }
 
 // Up returns the connected members, including this node if it is one.
-func (m *Member) Up() []paxos.NodeID {
-	up := make([]paxos.NodeID, 0, len(m.cfg.Seats))
+func (m *Member) Up() []paxos.NodeID { return m.AppendUp(make([]paxos.NodeID, 0, len(m.cfg.Seats))) }
+
+// AppendUp appends the result of Up to up.
+func (m *Member) AppendUp(up []paxos.NodeID) []paxos.NodeID {
 	for _, s := range m.cfg.Seats {
 		if m.present(s.Node) {
 			up = append(up, s.Node)

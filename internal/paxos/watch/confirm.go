@@ -161,9 +161,10 @@ func (g *group) member(m paxos.NodeID) *confirmation {
 // deadline, it is notified only when the key is erased.
 func (w *Watches) checkGroup(g *group, out *paxos.Output) {
 	now, cfg, size := w.time(), w.node.Member.Config(), w.effectiveSize()
-	up := w.node.Member.Up()
+	var room [2][7]paxos.NodeID // every new remote holder causes a check, which then allocates nothing
+	up := w.node.Member.AppendUp(room[0][:0])
 	w.nextCheck = min(w.nextCheck, g.lastRequest+w.Confirm/5)
-	safe := g.node.Node == "" || len(up) >= minConfirmers(size) && w.blocksErasure(g, w.confirmers(g, now, up), size)
+	safe := g.node.Node == "" || len(up) >= minConfirmers(size) && w.blocksErasure(g, w.confirmers(room[1][:0], g, now, up), size)
 	switch {
 	case g.elsewhere && w.replying(g, now, up) < paxos.Quorum(size):
 		w.notifyGroupLoss(g, out)
@@ -237,7 +238,7 @@ func (w *Watches) blocksErasure(g *group, confirmers []paxos.NodeID, size int) b
 	return len(confirmers) >= minConfirmers(size)
 }
 
-// confirmers returns the members that confirm the node of a group.
+// confirmers appends to ms the members that confirm the node of a group.
 //
 // A member that has just reported a suspicion does not count, because a round may still add that suspicion to later
 // ones. For this node, that is any member that recently failed to confirm. The holder of a remote node may have come
@@ -246,8 +247,9 @@ func (w *Watches) blocksErasure(g *group, confirmers []paxos.NodeID, size int) b
 //
 // This node confirms itself even while it merges after a resize. It votes for no erasure then, and later for none of
 // what is tied to it. So the others need as many votes without it.
-func (w *Watches) confirmers(g *group, now int64, up []paxos.NodeID) (ms []paxos.NodeID) {
-	for _, m := range w.node.Member.Config().Members() {
+func (w *Watches) confirmers(ms []paxos.NodeID, g *group, now int64, up []paxos.NodeID) []paxos.NodeID {
+	for _, seat := range w.node.Member.Config().Seats {
+		m := seat.Node
 		switch c := g.member(m); {
 		case !g.remote && m.Name == w.node.ProposerID().Name:
 			if w.node.Acceptor.Creation(m.Name) == g.node.Creation {
