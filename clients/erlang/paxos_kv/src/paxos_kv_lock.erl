@@ -97,7 +97,7 @@ set(Lock, Value, Timeout) ->
 -spec context() -> context().
 context() ->
     case get(?MODULE) of
-        undefined -> {[self()], #{}, 8};
+        undefined -> {[self()], #{}, 1};
         Context -> Context
     end.
 
@@ -116,6 +116,6 @@ remember(Id, Lock) ->
         {Blocked, Locks, PruneAt} when map_size(Locks) < PruneAt -> {Blocked, Locks#{Id => Lock}, PruneAt};
         {Blocked, Locks, _} ->
             Alive = maps:filter(fun(_, Pid) -> is_process_alive(Pid) end, Locks),
-            {Blocked, Alive#{Id => Lock}, 2 * map_size(Alive) + 8}
+            {Blocked, Alive#{Id => Lock}, 2 * map_size(Alive) + 1}
     end),
     Lock.

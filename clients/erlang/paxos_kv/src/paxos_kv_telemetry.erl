@@ -6,9 +6,10 @@
 %% @doc Runs a call to the store, and emits its duration and result.
 -spec call(Request :: term(), fun(() -> Answer)) -> Answer.
 call(Request, Call) ->
-    Began = erlang:monotonic_time(),
+    Began = is_used() andalso erlang:monotonic_time(),
     Answer = Call(),
-    event([call, stop], #{duration => erlang:monotonic_time() - Began}, #{request => name(Request), result => result(Answer)}),
+    _ = Began =/= false andalso
+        event([call, stop], #{duration => erlang:monotonic_time() - Began}, #{request => name(Request), result => result(Answer)}),
     Answer.
 
 name(Request) when is_tuple(Request) -> element(1, Request);
@@ -19,8 +20,8 @@ result(_) -> ok.
 
 -spec event([atom()], map(), map()) -> ok.
 event(Name, Measurements, Metadata) ->
-    %% Attaching a handler loads the module, so there are no handlers if it is not loaded.
-    case erlang:function_exported(telemetry, execute, 3) of
-        true -> apply(telemetry, execute, [[paxos_kv | Name], Measurements, Metadata]);
-        false -> ok
-    end.
+    _ = is_used() andalso apply(telemetry, execute, [[paxos_kv | Name], Measurements, Metadata]),
+    ok.
+
+%% Attaching a handler loads the module, so there are no handlers if it is not loaded.
+is_used() -> erlang:function_exported(telemetry, execute, 3).
