@@ -38,7 +38,7 @@ func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	if err != nil {
 		return err
 	}
-	p.State = &state{workers: make(workers), bucket: b, claims: claims{actor: p, store: b.Store(), inbox: ergoext.NewInbox[*pendingClaim](p), monitored: make(map[etf.Ref]*pendingClaim)}}
+	p.State = &state{bucket: b, claims: claims{actor: p, store: b.Store(), inbox: ergoext.NewInbox[*pendingClaim](p), monitored: make(map[etf.Ref]*pendingClaim)}}
 	return nil
 }
 
