@@ -85,7 +85,7 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool, acquire lockFun
 // claim returns the request for a lock that is tied to session.
 func (s *Store) claim(ctx context.Context, session *Session, key any, wait bool) bucket.Claim {
 	before := holderIn(ctx)
-	c := bucket.Claim{Key: key, Value: session.pid.Node, Holder: session.pid, Wait: wait, Held: before.has,
+	c := bucket.Claim{Key: key, Value: session.pid.Node, Holder: session.pid, Queue: wait, Held: before.has,
 		Lifetime: context.WithValue(session.ctx, holder{}, &holder{session, before})}
 	if s.lockValue != nil {
 		c.Value = *s.lockValue

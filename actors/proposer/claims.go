@@ -17,8 +17,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// claims has the locks and names that processes have requested from this actor. A request has a goroutine until it is
-// answered; a holder has none.
+// claims has the locks and names that processes have requested from this actor. A request is a task until it is
+// answered; a holder needs no goroutine.
 type claims struct {
 	actor gen.Process
 	store *bucket.Store
@@ -48,11 +48,13 @@ type holdID struct {
 
 // pendingClaim is a request that has not ended.
 type pendingClaim struct {
+	task
 	claimID
-	bytes  int
-	cancel context.CancelCauseFunc
-	// done is closed when the request has ended, and can no longer acquire or release the key.
-	done chan struct{}
+	bytes int
+	// ended is set when the request can no longer acquire or release the key. done is closed then; it is nil unless another
+	// request waits for that. claims.mu protects both.
+	ended bool
+	done  chan struct{}
 	// waitedLong is set by the request's goroutine before it first posts to the inbox. monitor is set by the actor.
 	waitedLong bool
 	monitor    etf.Ref
@@ -64,16 +66,14 @@ const claimBytes = 4 << 10
 
 // begin records a request, and cancels the one that it replaces. Waiting requests are limited separately from puts, so
 // that they cannot block the operations that they wait for.
-func (cs *claims) begin(c *pendingClaim) (replaced *pendingClaim, err error) {
+func (cs *claims) begin(c *pendingClaim) (replaced ending, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.bytes+c.bytes > cs.store.Limits().UnderWay {
 		return nil, cs.store.Busy()
 	}
 	cs.bytes += c.bytes
-	if replaced = cs.pending.Items[c.claimID]; replaced != nil {
-		replaced.cancel(status.ErrCanceled)
-	}
+	replaced = cs.pending.Items[c.claimID].supersede()
 	cs.pending.Set(c.claimID, c)
 	return replaced, nil
 }
@@ -81,34 +81,52 @@ func (cs *claims) begin(c *pendingClaim) (replaced *pendingClaim, err error) {
 // end removes a request that can no longer change its key.
 func (cs *claims) end(c *pendingClaim) {
 	cs.mu.Lock()
+	defer cs.mu.Unlock()
 	if cs.bytes -= c.bytes; cs.pending.Items[c.claimID] == c {
 		cs.pending.Delete(c.claimID)
 	}
-	cs.mu.Unlock()
-	c.cancel(nil)
-	if close(c.done); c.waitedLong {
+	if c.ended = true; c.done != nil {
+		close(c.done)
+	}
+	if c.waitedLong {
 		cs.inbox.Post(c)
 	}
 }
 
-// cancel cancels the request of a process for a key, and returns it, or nil if there is none.
-func (cs *claims) cancel(id claimID) *pendingClaim {
+func (cs *claims) hasEnded(c *pendingClaim) bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	c := cs.pending.Items[id]
-	if c != nil {
-		c.cancel(status.ErrCanceled)
-	}
-	return c
+	return c.ended
 }
 
-// await waits until a request has ended, or returns the cause of ctx. c may be nil.
-func (c *pendingClaim) await(ctx context.Context) error {
+// cancel cancels the request of a process for a key, if there is one.
+func (cs *claims) cancel(id claimID) ending {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return cs.pending.Items[id].supersede()
+}
+
+// supersede cancels a request that has not ended. c may be nil. It is called by the actor, with claims.mu held.
+func (c *pendingClaim) supersede() ending {
 	if c == nil {
 		return nil
 	}
+	if c.interrupt(status.ErrCanceled); c.done == nil {
+		c.done = make(chan struct{})
+	}
+	return c.done
+}
+
+// An ending is closed when a canceled request has ended. It is nil if there was no request.
+type ending <-chan struct{}
+
+// await waits until the request has ended, or returns the cause of ctx.
+func (e ending) await(ctx context.Context) error {
+	if e == nil {
+		return nil
+	}
 	select {
-	case <-c.done:
+	case <-e:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -119,17 +137,15 @@ func (c *pendingClaim) await(ctx context.Context) error {
 // Any other waiter that has exited costs one turn, which is cheaper than a monitor for each.
 func (cs *claims) updateMonitors() {
 	for _, c := range cs.inbox.Drain() {
-		select {
-		case <-c.done:
+		switch {
+		case cs.hasEnded(c):
 			if cs.monitored[c.monitor] == c {
 				delete(cs.monitored, c.monitor)
 				cs.actor.DemonitorProcess(c.monitor)
 			}
+		case !cs.store.Linked(string(c.holder.Node)): // a monitor would dial that node, and block the actor
+			c.interrupt(status.ErrCanceled)
 		default:
-			if !cs.store.Linked(string(c.holder.Node)) { // a monitor would dial that node, and block the actor
-				c.cancel(status.ErrCanceled)
-				continue
-			}
 			c.monitor = cs.actor.MonitorProcess(c.holder)
 			cs.monitored[c.monitor] = c
 		}
@@ -140,7 +156,7 @@ func (cs *claims) updateMonitors() {
 func (cs *claims) onDown(monitor etf.Ref) {
 	if c := cs.monitored[monitor]; c != nil {
 		delete(cs.monitored, monitor)
-		c.cancel(status.ErrCanceled)
+		c.interrupt(status.ErrCanceled)
 	}
 }
 

@@ -24,6 +24,7 @@ type state struct {
 	bucket  *bucket.Bucket
 	order   bucket.PutOrder
 	claims  claims
+	tasks   tasks
 }
 
 // New returns the behaviour of the actor, which is started with the bucket's name.
@@ -38,7 +39,9 @@ func (*server) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	if err != nil {
 		return err
 	}
-	p.State = &state{bucket: b, claims: claims{actor: p, store: b.Store(), inbox: ergoext.NewInbox[*pendingClaim](p), monitored: make(map[etf.Ref]*pendingClaim)}}
+	st := &state{bucket: b, claims: claims{actor: p, store: b.Store(), inbox: ergoext.NewInbox[*pendingClaim](p), monitored: make(map[etf.Ref]*pendingClaim)}}
+	st.tasks = tasks{batch: b.Store().Batch, workers: &st.workers, woken: ergoext.NewInbox[*task](p)}
+	p.State = st
 	return nil
 }
 
@@ -47,6 +50,7 @@ func (*server) Terminate(p *gen.ServerProcess, _ string) {
 	if st, ok := p.State.(*state); ok {
 		st.claims.inbox.Close()
 		st.bucket.Close(bucket.Proposer)
+		st.tasks.close()
 	}
 }
 
@@ -57,17 +61,22 @@ func (*server) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerStat
 	if down, ok := message.(gen.MessageDown); ok {
 		st.claims.onDown(down.Ref)
 	}
+	st.tasks.afterMessage()
 	return gen.ServerStatusOK
 }
+
+// Rest implements ergoext.IdleHandler.
+func (*server) Rest(p *gen.ServerProcess) { p.State.(*state).tasks.poll() }
 
 // SystemState implements ergoext.Inspectable.
 func (st *state) SystemState() etf.Map {
 	return etf.Map{etf.Atom("bucket"): etf.Atom(st.bucket.Name())}
 }
 
-// HandleCall starts a request. A request that blocks runs in a goroutine, which sends the reply.
+// HandleCall starts a request. A request that has to wait becomes a task or runs in a goroutine, which sends the reply.
 func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
+	defer st.tasks.afterMessage()
 	return request.Serve(st.bucket.Store(), p, from, message, st.serve)
 }
 

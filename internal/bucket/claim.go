@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/tracing"
 )
 
 // Locks and names are claims: a put of a key that is tied to its holder, repeated in the order of the key's queue until
@@ -26,8 +27,8 @@ type Claim struct {
 	Holder etf.Pid
 	// Caller is the node of the client. Its processes are assumed to run while it responds: see responsive.
 	Caller string
-	// Wait makes a lock wait for another holder.
-	Wait bool
+	// Queue makes a lock wait for another holder.
+	Queue bool
 	// Resume accepts an entry that another request has tied to Holder, before this one or while it waits.
 	Resume bool
 	// Held reports whether a process cannot exit while the claim waits. It may be nil.
@@ -59,25 +60,23 @@ func (h *Hold) Forget() { h.reliance.End(context.Canceled) }
 
 // Release calls Forget and erases the entry, in one round. The holder must have stopped relying on it.
 func (h *Hold) Release(ctx context.Context, p driver.WithoutQuorum) error {
-	h.Forget()
-	return h.bucket.releaseKey(ctx, h.key, h.Rev, p)
+	return (&PendingRelease{Hold: h, Policy: p}).Wait(ctx)
 }
 
-func (b *Bucket) releaseKey(ctx context.Context, key paxos.Key, rev paxos.Rev, p driver.WithoutQuorum) error {
-	_, err := b.run(ctx, paxos.Request{Kind: paxos.Release, Key: key, Rev: rev}, p)
-	return err
+func (b *Bucket) beginRelease(ctx context.Context, key paxos.Key, rev paxos.Rev, p driver.WithoutQuorum) *driver.Operation {
+	return b.store.Begin(ctx, &b.scope, &paxos.Request{Kind: paxos.Release, Key: key, Rev: rev}, p)
 }
 
 // claimKind has the rules in which locks and names differ.
 type claimKind interface {
 	// isOwn reports whether an entry belongs to the claim's holder.
-	isOwn(c *claim, e *paxos.Entry) bool
+	isOwn(c *PendingClaim, e *paxos.Entry) bool
 	// refusal returns why the claim cannot wait for the entry of another holder, or nil if it can.
-	refusal(ctx context.Context, c *claim, e *paxos.Entry) error
+	refusal(ctx context.Context, c *PendingClaim, e *paxos.Entry) error
 }
 
-// claim is a running Claim.
-type claim struct {
+// A PendingClaim is a Claim that has not ended. Its methods must not be called concurrently.
+type PendingClaim struct {
 	Claim
 	kind   claimKind
 	bucket *Bucket
@@ -87,6 +86,10 @@ type claim struct {
 	confirmed bool
 	// uncertain is set while an entry of this claim may exist that it does not know of.
 	uncertain bool
+	attempt   attempt
+	// hold is nil until the claim has an entry. err is set if it has failed.
+	hold *Hold
+	err  error
 
 	// waiter is nil until the claim has joined the queue. turns signals its turns.
 	waiter *watch.Waiter
@@ -94,6 +97,17 @@ type claim struct {
 	// checkAt fires after checkDelay, which starts as longWait. It is nil until the claim has to wait.
 	checkAt    *time.Timer
 	checkDelay time.Duration
+}
+
+// attempt is the latest put of a claim.
+type attempt struct {
+	PendingPut
+	// running is set from beginPut until endPut.
+	running bool
+	span    *tracing.Span
+	// checksCaller is set if the put checks ties to the caller's node. began is its start, by status.Monotonic.
+	checksCaller bool
+	began        time.Duration
 }
 
 const (
@@ -105,41 +119,58 @@ const (
 	unconfirmedDelay = 100 * time.Millisecond
 )
 
-// run repeats the claim until the holder may rely on the key. Its error is ErrIndeterminate if the holder may have an
-// entry nevertheless.
-func (c *claim) run(ctx context.Context) (h *Hold, err error) {
-	if c.key, err = c.bucket.Key(c.Key); err != nil {
-		return nil, err
-	}
-	for h == nil && err == nil {
-		var e *paxos.Entry
-		if e, err = c.acquire(ctx); err == nil {
-			h, err = c.hold(ctx, e)
-		}
-	}
-	if err != nil && c.uncertain {
-		return nil, status.Indeterminate(err)
-	}
-	return h, err
+// newClaim returns a claim that has not begun.
+func newClaim(b *Bucket, c Claim, kind claimKind, ties []paxos.Tie) *PendingClaim {
+	p := &PendingClaim{Claim: c, kind: kind, bucket: b, ties: ties}
+	p.key, p.err = b.Key(c.Key)
+	return p
 }
 
-// acquire puts the key until the entry is the holder's. A claim that waits puts only in its turn, which it gets at
-// once if the key is not contended. Any other claim joins the queue only if it has to repeat its put.
-func (c *claim) acquire(ctx context.Context) (*paxos.Entry, error) {
-	var acquired paxos.Rev
-	defer func() { c.leaveQueue(acquired) }()
-	if c.Wait {
+// Wait repeats the claim until the holder may rely on the key. Its error is ErrIndeterminate if the holder may have an
+// entry nevertheless. It must be called once.
+func (c *PendingClaim) Wait(ctx context.Context) (*Hold, error) {
+	for c.err == nil {
+		switch {
+		case c.hold == nil:
+			c.err = c.acquire(ctx)
+		case !c.needsConfirmation() || c.hold.reliance.AwaitConfirmation(ctx):
+			return c.hold, nil
+		default:
+			c.err = c.dropUnconfirmed(ctx)
+		}
+	}
+	if c.uncertain {
+		return nil, status.Indeterminate(c.err)
+	}
+	return nil, c.err
+}
+
+// acquire puts the key until the entry is the holder's, and subscribes the holder to its loss. A claim that is queued puts
+// only in its turn, which it gets at once if the key is not contended. Any other claim joins the queue only if it has to
+// repeat its put.
+func (c *PendingClaim) acquire(ctx context.Context) error {
+	e, err := c.putUntilOwn(ctx)
+	if err != nil {
+		c.leaveQueue(paxos.Rev{})
+		return err
+	}
+	c.leaveQueue(e.Since())
+	c.hold = &Hold{Rev: e.Since(), bucket: c.bucket, key: c.key}
+	c.hold.reliance.Begin(c.bucket.store.Driver, c.bucket.Context(), c.Lifetime,
+		&watch.Holder{Prefix: c.bucket.Prefix(), Key: c.key, Rev: e.Since(), Node: string(c.Holder.Node), Ties: e.Ties})
+	return nil
+}
+
+func (c *PendingClaim) putUntilOwn(ctx context.Context) (*paxos.Entry, error) {
+	if c.Queue && !c.attempt.running {
 		if err := c.awaitTurn(ctx, paxos.Rev{}); err != nil {
 			return nil, err
 		}
 	}
 	for {
 		e, own, err := c.put(ctx)
-		if err != nil {
-			return nil, err
-		} else if own {
-			acquired = e.Since()
-			return e, nil
+		if err != nil || own {
+			return e, err
 		}
 		if err := c.kind.refusal(ctx, c, e); err != nil {
 			return nil, err
@@ -152,17 +183,13 @@ func (c *claim) acquire(ctx context.Context) (*paxos.Entry, error) {
 
 // put puts the key, and returns the chosen entry and whether it is the holder's. It settles a put with an unknown
 // outcome, and repeats it.
-func (c *claim) put(ctx context.Context) (e *paxos.Entry, own bool, err error) {
-	s := c.bucket.store
+func (c *PendingClaim) put(ctx context.Context) (e *paxos.Entry, own bool, err error) {
 	for {
-		q := Query{Key: c.Key, Value: c.Value, Ties: c.ties, Policy: c.Policy, Window: c.Window, Earlier: c.Earlier}
-		began, vouched := status.Monotonic(), c.isOnCallersNode()
-		q.TiesChecked = vouched && s.responsive.has(s, c.ties[0], began)
-		a, err := Propose(ctx, c.bucket, q)
+		if !c.attempt.running {
+			c.beginPut(ctx)
+		}
+		a, err := c.endPut(ctx)
 		if err == nil {
-			if vouched && !q.TiesChecked {
-				s.responsive.add(c.ties[0], began)
-			}
 			own = a.Created || (c.Resume || c.uncertain) && c.kind.isOwn(c, &a.Entry)
 			c.uncertain = false
 			return &a.Entry, own, nil
@@ -176,8 +203,33 @@ func (c *claim) put(ctx context.Context) (e *paxos.Entry, own bool, err error) {
 	}
 }
 
+// beginPut starts an attempt, without blocking.
+func (c *PendingClaim) beginPut(ctx context.Context) {
+	s, a := c.bucket.store, &c.attempt
+	*a = attempt{running: true, began: status.Monotonic()}
+	q := Query{Key: c.Key, Value: c.Value, Ties: c.ties, Policy: c.Policy, Window: c.Window, Earlier: c.Earlier}
+	if c.isOnCallersNode() {
+		q.TiesChecked = s.responsive.has(s, c.ties[0], a.began)
+		a.checksCaller = !q.TiesChecked
+	}
+	_, a.span = c.bucket.startSpan(ctx, tracing.Put, c.Key)
+	a.begin(ctx, c.bucket, &q, Sender{})
+}
+
+// endPut returns the result of the attempt.
+func (c *PendingClaim) endPut(ctx context.Context) (Answer, error) {
+	a := &c.attempt
+	answer, err := a.Wait(ctx)
+	a.running = false
+	a.span.End(answer.Created, err)
+	if err == nil && a.checksCaller {
+		c.bucket.store.responsive.add(c.ties[0], a.began)
+	}
+	return answer, err
+}
+
 // isOnCallersNode reports whether all ties are to processes on the caller's node, and that node is not this one.
-func (c *claim) isOnCallersNode() bool {
+func (c *PendingClaim) isOnCallersNode() bool {
 	return c.Caller != c.bucket.store.Name() && !slices.ContainsFunc(c.ties, func(g paxos.Tie) bool {
 		return g.Kind != paxos.TiePID || g.Node != c.Caller || g.Creation != c.ties[0].Creation
 	})
@@ -200,27 +252,26 @@ func (s *Store) Counter() (counter uint64) {
 	return counter
 }
 
-// hold subscribes the holder to the loss of its entry. If the members do not confirm the holder, it releases the entry
-// and returns no Hold; without an error, the claim is then repeated.
-func (c *claim) hold(ctx context.Context, e *paxos.Entry) (*Hold, error) {
-	s := c.bucket.store
-	h := &Hold{Rev: e.Since(), bucket: c.bucket, key: c.key}
-	o := &watch.Holder{Prefix: c.bucket.Prefix(), Key: c.key, Rev: h.Rev, Node: string(c.Holder.Node), Ties: e.Ties}
-	h.reliance.Begin(s.Driver, c.bucket.Context(), c.Lifetime, o)
-	if !c.confirmed || o.Node == s.Name() || h.reliance.AwaitConfirmation(ctx) {
-		return h, nil
-	}
-	why := h.reliance.Err()
+// needsConfirmation reports whether the holder may rely on its entry only once the members have confirmed its node.
+func (c *PendingClaim) needsConfirmation() bool {
+	return c.confirmed && string(c.Holder.Node) != c.bucket.store.Name()
+}
+
+// dropUnconfirmed releases the entry of a holder that the members have not confirmed. Without an error, the claim is then
+// repeated.
+func (c *PendingClaim) dropUnconfirmed(ctx context.Context) error {
+	h, why := c.hold, c.hold.reliance.Err()
+	c.hold = nil
 	if err := h.Release(ctx, c.Policy); err != nil {
 		c.uncertain = true
-		return nil, err
+		return err
 	}
-	s.responsive.remove(o.Node)
+	c.bucket.store.responsive.remove(string(c.Holder.Node))
 	switch {
 	case errors.Is(why, status.ErrErased):
-		return nil, nil
+		return nil
 	case !errors.Is(why, status.ErrNoQuorum) || c.Policy != driver.Retry || !sleep.For(ctx, unconfirmedDelay):
-		return nil, why
+		return why
 	}
-	return nil, nil
+	return nil
 }

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,16 +17,18 @@ import (
 )
 
 // Lock puts a key that is tied to c.Holder, and returns once the holder may rely on it. If another holder has the key, it
-// returns a *LockedError, or with c.Wait waits in the key's queue until ctx is done. It returns ErrNeverFree instead if
+// returns a *LockedError, or with c.Queue waits in the key's queue until ctx is done. It returns ErrNeverFree instead if
 // the entry cannot be erased meanwhile.
 //
 // After ErrIndeterminate the holder may have the key: it must exit, or the caller must call Abandon.
-func Lock(ctx context.Context, b *Bucket, c Claim) (*Hold, error) {
+func Lock(ctx context.Context, b *Bucket, c Claim) (*Hold, error) { return NewLock(b, c).Wait(ctx) }
+
+// NewLock returns the claim of Lock, for an actor that polls it.
+func NewLock(b *Bucket, c Claim) *PendingClaim {
 	tie, err := TieToPID(c.Holder)
-	if err != nil {
-		return nil, err
-	}
-	return (&claim{Claim: c, kind: lockKind{}, bucket: b, ties: []paxos.Tie{tie}, confirmed: true}).run(ctx)
+	p := newClaim(b, c, lockKind{}, []paxos.Tie{tie})
+	p.confirmed, p.err = true, cmp.Or(err, p.err)
+	return p
 }
 
 // LockedError is ErrLocked with the value of the lock's holder.
@@ -50,21 +53,23 @@ func describeValue(key any, value paxos.Value) string {
 
 type lockKind struct{}
 
-func (lockKind) isOwn(c *claim, e *paxos.Entry) bool { return slices.Contains(e.Ties, c.ties[0]) }
+func (lockKind) isOwn(c *PendingClaim, e *paxos.Entry) bool {
+	return slices.Contains(e.Ties, c.ties[0])
+}
 
-func (lockKind) refusal(ctx context.Context, c *claim, e *paxos.Entry) error {
+func (lockKind) refusal(ctx context.Context, c *PendingClaim, e *paxos.Entry) error {
 	switch {
 	case c.outlastsWait(ctx, e):
 		return fmt.Errorf("%w: %s, and is permanent or tied only to this node or to locks that the caller holds",
 			status.ErrNeverFree, describeValue(c.Key, e.Value))
-	case !c.Wait:
+	case !c.Queue:
 		return &LockedError{c.Key, e.Value}
 	}
 	return nil
 }
 
 // canEnd reports whether an entry has a deadline, or a tie to a process or node that can end while the claim waits.
-func (c *claim) canEnd(e *paxos.Entry) bool {
+func (c *PendingClaim) canEnd(e *paxos.Entry) bool {
 	pids, _, _, until := TiedTo(e.Ties)
 	canExit := func(p etf.Pid) bool { return p != c.Holder && (c.Held == nil || !c.Held(p)) }
 	canStop := func(g paxos.Tie) bool {
@@ -74,7 +79,7 @@ func (c *claim) canEnd(e *paxos.Entry) bool {
 }
 
 // outlastsWait reports whether no tie of an entry can end while the claim waits, not even through other keys.
-func (c *claim) outlastsWait(ctx context.Context, e *paxos.Entry) bool {
+func (c *PendingClaim) outlastsWait(ctx context.Context, e *paxos.Entry) bool {
 	return !c.canEnd(e) && !slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool {
 		if g.Kind != paxos.TieKey || IsGeneration(g) {
 			return false
@@ -108,7 +113,7 @@ func Abandon(b *Bucket, key paxos.Key, holder etf.Pid, since uint64) {
 			rev, err = HeldBy(ctx, b, key, holder, driver.Retry)
 		}
 		if rev.Counter > since && rev.Proposer == b.store.ProposerID() {
-			err = b.releaseKey(ctx, key, rev, driver.Retry)
+			_, err = b.beginRelease(ctx, key, rev, driver.Retry).Wait(ctx)
 		}
 		if err == nil || errors.Is(err, status.ErrUnknownBucket) || !sleep.For(ctx, retryDelay) {
 			return

@@ -70,7 +70,7 @@ func (e *TakenError) Unwrap() error { return status.ErrTaken }
 // confirmations.
 func ClaimName(ctx context.Context, b *Bucket, name any, pid etf.Pid, c Claim) (*Hold, error) {
 	registration, anchored := c.Holder, c.Holder.Node != pid.Node
-	c.Key, c.Value, c.Wait, c.Resume = NameKey(name), etf.Tuple{pid, registration}, false, true
+	c.Key, c.Value, c.Queue, c.Resume = NameKey(name), etf.Tuple{pid, registration}, false, true
 	var q Query
 	if anchored {
 		q.Tie(TieToKey(anchorKey(registration)))
@@ -84,7 +84,7 @@ func ClaimName(ctx context.Context, b *Bucket, name any, pid etf.Pid, c Claim) (
 		err = putAnchor(ctx, b, pid, registration, c.Policy)
 	}
 	if err == nil {
-		h, err = (&claim{Claim: c, kind: nameKind{name, pid}, bucket: b, ties: q.Ties}).run(ctx)
+		h, err = newClaim(b, c, nameKind{name, pid}, q.Ties).Wait(ctx)
 	}
 	if anchored && (errors.Is(err, status.ErrTaken) || errors.Is(err, status.ErrUnregistered)) {
 		_ = releaseAnchor(ctx, b, registration, c.Policy) // otherwise it is erased when pid exits
@@ -127,13 +127,13 @@ type nameKind struct {
 	pid  etf.Pid
 }
 
-func (k nameKind) isOwn(c *claim, e *paxos.Entry) bool {
+func (k nameKind) isOwn(c *PendingClaim, e *paxos.Entry) bool {
 	pid, registration, ok := ParseName(e.Value)
 	return ok && pid == k.pid && registration == c.Holder
 }
 
 // refusal waits only for an entry whose process has exited: a supervisor restarts a process before its name is erased.
-func (k nameKind) refusal(ctx context.Context, c *claim, e *paxos.Entry) error {
+func (k nameKind) refusal(ctx context.Context, c *PendingClaim, e *paxos.Entry) error {
 	pid, _, ok := ParseName(e.Value)
 	tied, _, _, _ := TiedTo(e.Ties)
 	switch {

@@ -106,17 +106,32 @@ func (d *Driver) submit(in input, more bool) {
 	c.active = c.active || combines
 	c.mu.Unlock()
 	if combines {
-		d.combine()
+		d.combine(d.batchTarget())
 	}
+}
+
+// Batch calls submit, and runs the inputs that it submits as one batch, unless another goroutine is running the queue.
+// submit must not wait for any of them.
+func (d *Driver) Batch(submit func()) {
+	c := &d.combiner
+	c.mu.Lock()
+	combines := !c.active
+	c.active = true
+	c.mu.Unlock()
+	if combines {
+		defer d.combine(0)
+	}
+	submit()
 }
 
 // combine runs the queued inputs as a batch. It then releases the combiner, so that the next batch can start while it
 // writes one frame per peer and wakes the callers. It repeats until the queue is empty. It hands the queue to a new
-// goroutine after maxCombinerTurns batches, and before a callback that may block.
-func (d *Driver) combine() {
+// goroutine after maxCombinerTurns batches, and before a callback that may block. wantCalls is as for takeBatch, for the
+// first batch.
+func (d *Driver) combine(wantCalls int) {
 	b := batchPool.Get().(*batch)
 	b.driver = d
-	for turn := 1; d.combiner.takeBatch(b, d.batchTarget()); turn++ {
+	for turn := 1; d.combiner.takeBatch(b, wantCalls); turn, wantCalls = turn+1, d.batchTarget() {
 		for next := 0; next < len(b.inputs); {
 			next = b.step(next)
 		}

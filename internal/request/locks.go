@@ -75,14 +75,17 @@ func (Unregister) toProposer() {}
 // noTimeout is the Timeout of a request with {timeout, infinity}.
 const noTimeout = -1
 
-// ClaimContext is Context for a lock or a registration, which may have no timeout, and which a later request may cancel with
-// a cause. Only its context.Cause shows a timeout. That saves a second, nested context.
-func (t Target) ClaimContext(parent context.Context) (context.Context, context.CancelCauseFunc) {
+// ExpiresWithin reports whether the request has a timeout of at most d.
+func (t Target) ExpiresWithin(d time.Duration) bool { return t.Timeout != noTimeout && t.Timeout <= d }
+
+// ContextAfter is Context for a request that has run for some time already, may have no timeout, and may be canceled with a
+// cause. Only its context.Cause shows a timeout. That saves a second, nested context.
+func (t Target) ContextAfter(parent context.Context, elapsed time.Duration) (context.Context, context.CancelCauseFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
 	if t.Timeout == noTimeout {
 		return ctx, cancel
 	}
-	timer := time.AfterFunc(t.Timeout, func() { cancel(context.DeadlineExceeded) })
+	timer := time.AfterFunc(t.Timeout-elapsed, func() { cancel(context.DeadlineExceeded) })
 	return ctx, func(cause error) {
 		timer.Stop()
 		cancel(cause)
@@ -119,7 +122,7 @@ func parseClaim(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, error) 
 	}
 	o.Query.Key = t[1]
 	fenced := !o.Query.Window.IsZero() || !o.Query.Earlier.IsZero()
-	c := bucket.Claim{Key: t[1], Value: o.claim.value, Holder: o.claim.holder, Wait: name == "lock", Resume: o.claim.resume || fenced,
+	c := bucket.Claim{Key: t[1], Value: o.claim.value, Holder: o.claim.holder, Queue: name == "lock", Resume: o.claim.resume || fenced,
 		Policy: o.Query.Policy, Window: o.Query.Window, Earlier: o.Query.Earlier}
 	if held := o.claim.held; len(held) > 0 {
 		c.Held = func(p etf.Pid) bool { return slices.Contains(held, p) }
