@@ -61,7 +61,7 @@ type pendingClaim struct {
 }
 
 // claimBytes is the size that is charged for each request, in addition to its key and value. It approximates the memory
-// of its goroutine.
+// of a request that waits in a goroutine.
 const claimBytes = 4 << 10
 
 // begin records a request, and cancels the one that it replaces. Waiting requests are limited separately from puts, so
