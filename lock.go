@@ -24,6 +24,7 @@ type Lock struct {
 	session *Session
 	hold    *bucket.Hold
 	ctx     context.Context
+	cancel  context.CancelCauseFunc
 }
 
 // Lock blocks until this program holds the lock named key, or ctx is canceled. The value of the key is
@@ -79,7 +80,7 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool, acquire lockFun
 	}
 	held, cancel := context.WithCancelCause(claim.Lifetime)
 	hold.OnLoss(cancel)
-	return &Lock{Token: hold.Rev.Counter, store: s, key: key, rev: revOf(hold.Rev), session: session, hold: hold, ctx: held}, nil
+	return &Lock{Token: hold.Rev.Counter, store: s, key: key, rev: revOf(hold.Rev), session: session, hold: hold, ctx: held, cancel: cancel}, nil
 }
 
 // claim returns the request for a lock that is tied to session.
@@ -148,6 +149,7 @@ func (l *Lock) UnlockContext(ctx context.Context) error {
 // succeeded. It closes the session in either case, so that the members erase the key if it has not.
 func (l *Lock) release(ctx context.Context) bool {
 	defer l.session.end(nil)
+	l.cancel(nil) // a concurrent loss may not have done that yet
 	return l.hold.Release(ctx, driver.Return) == nil
 }
 
