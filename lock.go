@@ -23,8 +23,13 @@ type Lock struct {
 	rev     Rev
 	session *Session
 	hold    *bucket.Hold
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
+	held    *cancelable // a pointer, so that Lock stays comparable
+}
+
+// cancelable is a context with its cancel function.
+type cancelable struct {
+	ctx    context.Context
+	cancel context.CancelCauseFunc
 }
 
 // Lock blocks until this program holds the lock named key, or ctx is canceled. The value of the key is
@@ -78,9 +83,10 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool, acquire lockFun
 		session.end(nil) // if the put took effect anyway, this erases the key
 		return nil, explain(session.on, err)
 	}
-	held, cancel := context.WithCancelCause(claim.Lifetime)
-	hold.OnLoss(cancel)
-	return &Lock{Token: hold.Rev.Counter, store: s, key: key, rev: revOf(hold.Rev), session: session, hold: hold, ctx: held, cancel: cancel}, nil
+	held := new(cancelable)
+	held.ctx, held.cancel = context.WithCancelCause(claim.Lifetime)
+	hold.OnLoss(held.cancel)
+	return &Lock{Token: hold.Rev.Counter, store: s, key: key, rev: revOf(hold.Rev), session: session, hold: hold, held: held}, nil
 }
 
 // claim returns the request for a lock that is tied to session.
@@ -113,7 +119,7 @@ func (h *holder) has(p etf.Pid) bool {
 
 // Context returns a context that is canceled when the lock is released, or as soon as another holder
 // may have acquired it (see [Store.While]). Use it for all work that requires the lock.
-func (l *Lock) Context() context.Context { return l.ctx }
+func (l *Lock) Context() context.Context { return l.held.ctx }
 
 // Set replaces the value of the lock's key, for example with a new address of the holder. The lock, its Token and the keys
 // that are tied to it stay. Set returns ErrErased if the lock was released or lost. Other errors are those of [Store.Update].
@@ -149,7 +155,7 @@ func (l *Lock) UnlockContext(ctx context.Context) error {
 // succeeded. It closes the session in either case, so that the members erase the key if it has not.
 func (l *Lock) release(ctx context.Context) bool {
 	defer l.session.end(nil)
-	l.cancel(nil) // a concurrent loss may not have done that yet
+	l.held.cancel(nil) // a concurrent loss may not have done that yet
 	return l.hold.Release(ctx, driver.Return) == nil
 }
 
