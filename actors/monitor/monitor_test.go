@@ -360,6 +360,23 @@ func TestConnectionQueryIsAnsweredOnce(t *testing.T) {
 }
 
 // ergo's own network stack returns only 18 bits of a reference's first word, so a DOWN would not match its monitor.
+// Store.EndProcess takes the reply as proof that the member has acted on all earlier messages, which may have arrived together.
+func TestConnectionQueryFollowsPendingMonitorsAndExits(t *testing.T) {
+	w, p := newWorld(t), pid(1, 5)
+	w.link(string(p.Node), p.Creation)
+	ask := func() {
+		w.s.onPeerMessage(etf.Tuple{askConnected, etf.Pid{Node: "asker@host"}, 1, p.Node, int(p.Creation)})
+	}
+	tie, err := bucket.TieToPID(p)
+	require.NoError(t, err)
+	w.client.Watch([]paxos.MonitorChange{{Tie: tie}})
+	ask()
+	require.Len(t, w.asked, 1, "the monitor precedes the reply")
+	w.s.monitors.down(gen.MessageDown{Ref: w.asked[0], Pid: p, Reason: "noproc"})
+	ask()
+	require.Equal(t, 1, w.downs(), "the store knows of the exit before the reply")
+}
+
 func TestReferencesSurviveErgosDecoder(t *testing.T) {
 	m, seen := monitors{last: 1<<18 - 2}, make(map[etf.Ref]bool)
 	for range 4 {

@@ -14,7 +14,8 @@ import (
 //
 //	{sees, Asker, Serial, Node, Creation} -> {seen, Serial, true | false}
 //
-// A monitor that is not connected dials the node before it answers.
+// A monitor that is not connected dials the node before it answers. It first creates the monitors that earlier messages
+// have requested, and reports the exits that they have revealed, because Store.EndProcess relies on that.
 //
 // They also request a reply once no entry in the peer's acceptor is tied to a process:
 //
@@ -54,6 +55,7 @@ func (s *state) onPeerMessage(m etf.Tuple) {
 		if !ok || !named {
 			return
 		}
+		s.drainInbox()
 		number, _ := request.Integer(m[4])
 		creation := uint32(number)
 		reply := func() {
