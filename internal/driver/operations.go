@@ -235,10 +235,9 @@ type Operation struct {
 	err    error
 	// wake is the complete function of every call that uses this Operation.
 	wake func(paxos.Result, error)
-	// mu protects completed and waker.
-	mu        sync.Mutex
-	completed bool
-	waker     Waker
+	// mu protects waker, and orders the send on done against Poll.
+	mu    sync.Mutex
+	waker Waker
 }
 
 // A Waker is notified of the completion of something that it has polled. Wake may be called from any goroutine, and with
@@ -251,7 +250,6 @@ var operationPool = sync.Pool{New: func() any {
 		o.result, o.err = r, err
 		o.mu.Lock()
 		w := o.waker
-		o.completed = true
 		o.done <- struct{}{}
 		o.mu.Unlock()
 		if w != nil {
@@ -266,7 +264,7 @@ func (o *Operation) Poll(w Waker) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.waker = w
-	return o.completed
+	return len(o.done) > 0
 }
 
 // Peek returns what Wait will return. Poll must have returned true.
@@ -289,8 +287,7 @@ func (o *Operation) Wait(ctx context.Context) (paxos.Result, error) {
 		o.driver.releases.Add(-1)
 	}
 	result, err := o.result, o.err
-	o.call, o.driver, o.result, o.err = call{}, nil, paxos.Result{}, nil
-	o.completed, o.waker = false, nil
+	o.call, o.driver, o.result, o.err, o.waker = call{}, nil, paxos.Result{}, nil, nil
 	operationPool.Put(o)
 	return result, err
 }
