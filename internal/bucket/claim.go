@@ -63,10 +63,6 @@ func (h *Hold) Release(ctx context.Context, p driver.WithoutQuorum) error {
 	return (&PendingRelease{Hold: h, Policy: p}).Wait(ctx)
 }
 
-func (b *Bucket) beginRelease(ctx context.Context, key paxos.Key, rev paxos.Rev, p driver.WithoutQuorum) *driver.Operation {
-	return b.store.Begin(ctx, &b.scope, &paxos.Request{Kind: paxos.Release, Key: key, Rev: rev}, p)
-}
-
 // claimKind has the rules in which locks and names differ.
 type claimKind interface {
 	// isOwn reports whether an entry belongs to the claim's holder.
