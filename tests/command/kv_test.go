@@ -25,7 +25,7 @@ func TestKVCommandsUseTextKeys(t *testing.T) {
 		{line: "kv set app/a -", stdin: "50%\n\xff"},
 		{line: "kv get app/a", out: "50%\n\xff"},
 		{line: `get "app/a"`, status: 3, errs: `<<"app/a">> (a binary`},
-		{line: `put <<"app/a">> 1`, status: 6, out: "<<53,48,37,10,255>>\n", errs: "already had a value"},
+		{line: `put <<"app/a">> 1`, status: 6, out: `<<"50%\n\xFF">>` + "\n", errs: "already had a value"},
 		{line: `put <<"app/term">> {a,1} --mutable`, out: "{a,1}\n"},
 		{line: "kv get app/term", status: 1, errs: "another type"},
 		{line: "kv set app/term 1", status: 1, errs: "another type"},
