@@ -36,7 +36,7 @@ var layers = []string{
 	"internal/request",
 	"internal/report", "internal/entitykey",
 	"internal/coord",
-	"internal/bucket", "internal/readcache",
+	"internal/bucket", "internal/txn", "internal/readcache",
 	"internal/driver", "internal/clocks", "internal/tracing",
 	"internal/peers",
 	"internal/disk", "internal/codec",
@@ -250,8 +250,8 @@ var coreAPI = map[string]access{
 
 	"machine.View": everywhere, "machine.Clocks": everywhere, "machine.ClockView": everywhere,
 	"membership.PeerView": everywhere, "membership.Refusal": everywhere, "membership.Relays": everywhere,
-	"membership.Unconnected": everywhere,
-	"watch.Event":            everywhere, "watch.EventOf": everywhere, "watch.Kind": everywhere, "watch.Selection": everywhere,
+	"membership.Unconnected": everywhere, "membership.Decides": everywhere,
+	"watch.Event": everywhere, "watch.EventOf": everywhere, "watch.Kind": everywhere, "watch.Selection": everywhere,
 	// Ordered merges the replies of a listing; it is no part of a node.
 	"acceptor.Ordered": everywhere, "acceptor.NewOrdered": everywhere,
 }

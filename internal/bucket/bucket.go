@@ -25,6 +25,8 @@ type Bucket struct {
 	name  string
 	// prefix begins every key of the bucket.
 	prefix string
+	// pauseKey is the internal key that exists while a backup of the bucket runs.
+	pauseKey paxos.Key
 
 	// open reports, for each role, whether its actor is running.
 	open [roles]atomic.Bool
@@ -140,6 +142,7 @@ func (s *Store) bucketNamed(name string) *Bucket {
 
 func (s *Store) newBucket(name string) *Bucket {
 	b := &Bucket{store: s, name: name, prefix: string(makeKey(name, nil))}
+	b.pauseKey = b.ownKey(pauseKey)
 	b.scope = driver.Scope{Check: b.errIfGone, Cache: func(l paxos.Learned) { b.cache.Add(l) }}
 	b.cache.MaxBytes = func() int { return s.Limits().Learned }
 	return b

@@ -82,7 +82,7 @@ func (b *Bucket) Replica(k any) (e *paxos.Entry) {
 		return nil
 	}
 	b.store.View(func(v machine.View) { e = v.Entry(key) })
-	if !e.Live() {
+	if !e.Live() || e.IsIntent() {
 		return nil
 	}
 	return e

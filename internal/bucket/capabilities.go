@@ -13,15 +13,27 @@ import (
 )
 
 const (
-	// capabilitiesGrace is how long a swap waits for the capabilities of a node that has just connected.
+	// capabilitiesGrace is how long a request waits for the capabilities of a node that has just connected.
 	capabilitiesGrace = 250 * time.Millisecond
 	// capabilitiesInterval is how often it checks for them meanwhile.
 	capabilitiesInterval = 2 * time.Millisecond
 )
 
-// swapSupport is what this node knows about the support for swaps in its cluster.
-type swapSupport struct {
-	// lacking is a node that is known to lack paxos.CapSwap, and unknown is a member whose capabilities are unknown.
+// A feature is what all nodes must support before any uses it.
+type feature struct {
+	capability paxos.Capability
+	// ability completes "the node cannot".
+	ability string
+}
+
+var (
+	swaps        = feature{paxos.CapSwap, "store changed values"}
+	transactions = feature{paxos.CapTxn, "take part in transactions"}
+)
+
+// support is what this node knows about one capability in its cluster.
+type support struct {
+	// lacking is a node that is known to lack it, and unknown is a member that may.
 	lacking, unknown string
 	// unknownConnected reports that the member unknown is connected, so it will reply or disconnect.
 	unknownConnected bool
@@ -31,24 +43,29 @@ type swapSupport struct {
 	initialized bool
 }
 
-func (s *Store) swapSupport() (x swapSupport) {
+func (s *Store) support(c paxos.Capability) (x support) {
 	s.View(func(v machine.View) {
-		x.lacking, x.awaited = v.Lacking(paxos.CapSwap)
-		x.unknown, x.unknownConnected = v.UnknownMember()
+		x.lacking, x.awaited = v.Lacking(c)
+		x.unknown, x.unknownConnected = v.UnknownMember(c)
 		x.initialized = v.Config().Epoch > 0
 	})
 	return x
 }
 
-// RequireSwaps returns ErrRefused unless every member and every connected node has paxos.CapSwap, because any other node
-// could not read a swapped key. Safety does not depend on this check: that node would lose the messages about the key.
+// RequireSwaps returns ErrRefused unless all nodes support swaps.
+func (s *Store) RequireSwaps(ctx context.Context, p driver.WithoutQuorum) error {
+	return s.require(ctx, swaps, p)
+}
+
+// require returns ErrRefused unless every member and every connected node has a feature, because any other node could not
+// read a key that uses it. Safety does not depend on this check: that node would lose the messages about the key.
 //
 // A node that has just started knows nothing about a disconnected member. It waits for a quorum, and asks the others.
-func (s *Store) RequireSwaps(ctx context.Context, p driver.WithoutQuorum) error {
+func (s *Store) require(ctx context.Context, f feature, p driver.WithoutQuorum) error {
 	for waited, asked := time.Duration(0), ""; ; {
-		switch x := s.swapSupport(); {
+		switch x := s.support(f.capability); {
 		case x.lacking != "":
-			return fmt.Errorf("%w: the version of %s cannot store changed values; upgrade or remove that node", status.ErrRefused, x.lacking)
+			return fmt.Errorf("%w: the version of %s cannot %s; upgrade or remove that node", status.ErrRefused, x.lacking, f.ability)
 		case x.initialized && x.unknown == "" && (!x.awaited || waited >= capabilitiesGrace):
 			return nil
 		case s.Err() != nil:
@@ -61,7 +78,7 @@ func (s *Store) RequireSwaps(ctx context.Context, p driver.WithoutQuorum) error 
 			_ = Await(ctx, func() *Store { return s }, (*Store).Serves) // the cases above report its errors
 			waited, asked = 0, ""
 		case x.unknown != "" && x.unknown != asked:
-			s.askAboutMember(ctx, x.unknown)
+			s.askAboutMember(ctx, x.unknown, f.capability)
 			asked = x.unknown
 		case x.unknown == "" || waited < capabilitiesGrace:
 			sleep.For(ctx, capabilitiesInterval)
@@ -73,20 +90,20 @@ func (s *Store) RequireSwaps(ctx context.Context, p driver.WithoutQuorum) error 
 			sleep.For(ctx, capabilitiesGrace)
 			asked = ""
 		default:
-			return fmt.Errorf("%w: the member %s is disconnected, and no connected node knows whether its version can store changed values; "+
-				"start or replace that member", status.ErrRefused, x.unknown)
+			return fmt.Errorf("%w: the member %s is disconnected, and no connected node knows whether its version can %s; "+
+				"start or replace that member", status.ErrRefused, x.unknown, f.ability)
 		}
 	}
 }
 
 // askAboutMember runs Driver.AskAboutMember once for all concurrent callers, and waits for it or until ctx is done.
-func (s *Store) askAboutMember(ctx context.Context, member string) {
+func (s *Store) askAboutMember(ctx context.Context, member string, c paxos.Capability) {
 	ask := func() (any, error) {
-		s.AskAboutMember(member)
+		s.AskAboutMember(member, c)
 		return nil, nil
 	}
 	select {
-	case <-s.memberQueries.DoChan(member, ask):
+	case <-s.memberQueries.DoChan(string(c)+" "+member, ask):
 	case <-ctx.Done():
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
 // Description is the state of a key, for diagnosis.
@@ -35,7 +36,7 @@ type Member struct {
 	Node               string
 	State              RecordState
 	Promised, Accepted paxos.Ballot
-	// Entry is the accepted entry if State is Live or Erased.
+	// Entry is the accepted entry if State is Live or Erased. For an intent it is the entry that the intent replaces.
 	Entry *paxos.Entry
 	// Provisional reports that the member's vote for Entry is provisional.
 	Provisional bool
@@ -81,6 +82,9 @@ func DescribeMembers(ctx context.Context, b *Bucket, key any) ([]Member, error) 
 		m := Member{Node: v.Node, Promised: v.Promised, Accepted: v.Vote.Ballot, Entry: v.Vote.Entry}
 		if p := v.Vote.Provisional; p != nil {
 			m.Accepted, m.Entry, m.Provisional, v.Vote.Tie = p.Entry.Rev, p.Entry, true, p.Tie
+		}
+		if m.Entry.IsIntent() { // its transaction may still abort
+			m.Entry = txn.Predecessor(m.Entry)
 		}
 		switch {
 		case !v.Answered:

@@ -32,6 +32,8 @@ const (
 // ownPrefix begins every internal key. The internal bucket has the empty name, so users cannot start it.
 const ownPrefix = "\x00"
 
+func isInternal(key paxos.Key) bool { return strings.HasPrefix(string(key), ownPrefix) }
+
 // OwnKey returns an internal key: a tuple of its type, the bucket name and any further names.
 func OwnKey(what etf.Atom, names ...string) etf.Term {
 	key := etf.Tuple{what}
@@ -211,7 +213,7 @@ func generationOf(e *paxos.Entry) (paxos.Tie, bool) {
 
 // IsGeneration reports whether a tie binds an entry to the generation of its bucket.
 func IsGeneration(tie paxos.Tie) bool {
-	return tie.Kind == paxos.TieKey && strings.HasPrefix(tie.Subject, ownPrefix)
+	return tie.Kind == paxos.TieKey && isInternal(paxos.Key(tie.Subject))
 }
 
 // putEmptiable runs a put in a bucket that is or may be emptiable. It reads the generation after the call began, so it

@@ -16,6 +16,10 @@ type listener struct{ store *Store }
 func (x listener) Learned(entries []paxos.Learned) {
 	var b *Bucket // the bucket of the previous key, and probably of the next
 	for _, l := range entries {
+		x.store.txns.Learned(l.Key, l.Entry.Rev)
+		if l.Entry.IsIntent() { // stale reads, updates and the status page use the cache and the history
+			continue
+		}
 		if b == nil || !strings.HasPrefix(string(l.Key), b.prefix) {
 			b = x.store.BucketOf(l.Key)
 		}
@@ -69,7 +73,7 @@ func (x listener) Read(key paxos.Key) (wait func() (paxos.Result, error)) {
 		b = x.store.own
 	}
 	op := b.begin(context.Background(), &paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
-	return func() (paxos.Result, error) { return op.wait(context.Background()) }
+	return func() (paxos.Result, error) { return b.awaitGet(context.Background(), op, key, driver.Retry) }
 }
 
 func (listener) IsGeneration(tie paxos.Tie) bool { return IsGeneration(tie) }

@@ -11,20 +11,32 @@ import (
 	"github.com/paxoskv/paxoskv/internal/tracing"
 )
 
-// Run runs an operation on a key of the bucket, and waits for its result or until ctx is done.
+// Run runs an operation on a key of the bucket, and waits for its result or until ctx is done. It also waits for a
+// transaction that locks the key.
 func (b *Bucket) Run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
+	result, err := b.runOnce(ctx, r, p)
+	if result.Entry.IsIntent() && r.Kind != paxos.Release {
+		return b.pass(ctx, r, p, result)
+	}
+	return result, err
+}
+
+// runOnce is Run, except that its result may be an intent.
+func (b *Bucket) runOnce(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	if b.kind.Load() != permanent {
 		switch r.Kind {
 		case paxos.Put:
 			return b.putEmptiable(ctx, r, p)
 		case paxos.Get:
 			return b.getEmptiable(ctx, r, p)
+		case paxos.Swap, paxos.Delete:
+			return b.swapEmptiable(ctx, r, p)
 		}
 	}
 	return b.run(ctx, r, p)
 }
 
-// run is Run without the handling of generations.
+// run is runOnce without the handling of generations.
 func (b *Bucket) run(ctx context.Context, r paxos.Request, p driver.WithoutQuorum) (paxos.Result, error) {
 	return b.store.Begin(ctx, &b.scope, &r, p).Wait(ctx)
 }
@@ -64,7 +76,8 @@ func (b *Bucket) begin(ctx context.Context, r *paxos.Request, p driver.WithoutQu
 // begun reports whether o is a result of begin rather than the zero value.
 func (o operation) begun() bool { return o.submitted != nil || o.deferred != nil }
 
-// wait returns the result of the operation. If ctx is done first, it cancels the operation.
+// wait returns the result of the operation. If ctx is done first, it cancels the operation. If the result is an
+// intent, the caller must continue with Bucket.pass.
 func (o operation) wait(ctx context.Context) (paxos.Result, error) {
 	if o.deferred != nil {
 		return o.deferred(ctx)

@@ -80,6 +80,9 @@ func (p *PendingPut) Wait(ctx context.Context) (_ Answer, err error) {
 		}
 	}
 	result, err := p.op.wait(ctx)
+	if result.Entry.IsIntent() {
+		result, err = p.bucket.pass(ctx, p.request, p.policy, result)
+	}
 	return PutOutcome(&p.request, result, err)
 }
 

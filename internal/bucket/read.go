@@ -33,6 +33,10 @@ type PendingRead struct {
 	results   *status.Results
 	admission driver.Admission
 	op        operation
+	// bucket, key and policy are those of op.
+	bucket *Bucket
+	key    paxos.Key
+	policy driver.WithoutQuorum
 }
 
 // BeginRead is the first half of Read, for an actor. It admits the read without blocking, so that a rejected or cached
@@ -63,6 +67,7 @@ func (r *PendingRead) begin(ctx context.Context, b *Bucket, q *Query) {
 	}
 	r.admission, r.err = b.Store().AdmitStep(ctx, &stats.GetTime, len(key)+r.known.Weight())
 	if r.err == nil {
+		r.bucket, r.key, r.policy = b, key, q.Policy
 		r.op = b.begin(ctx, &paxos.Request{Kind: paxos.Get, Key: key}, q.Policy)
 	}
 }
@@ -81,9 +86,18 @@ func (r *PendingRead) Wait(ctx context.Context) (a Answer, err error) {
 		return a, nil
 	}
 	defer r.admission.End()
-	a, err = Outcome(r.op.wait(ctx))
+	a, err = Outcome(r.bucket.awaitGet(ctx, r.op, r.key, r.policy))
 	r.results.Count(err == nil || errors.Is(err, status.ErrNotFound))
 	return a, err
+}
+
+// awaitGet returns the result of a get that has begun.
+func (b *Bucket) awaitGet(ctx context.Context, op operation, key paxos.Key, p driver.WithoutQuorum) (paxos.Result, error) {
+	result, err := op.wait(ctx)
+	if result.Entry.IsIntent() {
+		return b.pass(ctx, paxos.Request{Kind: paxos.Get, Key: key}, p, result)
+	}
+	return result, err
 }
 
 // HeldBy returns the first rev of a key's tenure if the key is tied to a process, and otherwise zero.
@@ -92,7 +106,7 @@ func HeldBy(ctx context.Context, b *Bucket, key paxos.Key, holder etf.Pid, p dri
 	if err != nil {
 		return paxos.Rev{}, err
 	}
-	r, err := b.run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, p)
+	r, err := b.Run(ctx, paxos.Request{Kind: paxos.Get, Key: key}, p)
 	if err != nil || r.Kind != paxos.Found || !slices.Contains(r.Entry.Ties, tie) {
 		return paxos.Rev{}, err
 	}

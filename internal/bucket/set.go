@@ -79,7 +79,15 @@ func (b *Bucket) checkSet(key paxos.Key, cur *paxos.Entry, q *Query, c Condition
 	case slices.ContainsFunc(cur.Ties, func(tie paxos.Tie) bool { return isHolder(tie) && !b.namesTie(q, tie) }):
 		return fmt.Errorf("%w: cannot set %s: it has a holder or a deadline that the request does not name; "+
 			"give the same ties, or change the entry by its rev", status.ErrLocked, term.FormatStrict(TermOf(key)))
-	case q.Text && termfmt.IsBinary(q.Value.(term.Raw)) && !termfmt.IsBinary(cur.Value):
+	case q.Text:
+		return checkText(key, cur, paxos.Value(q.Value.(term.Raw)))
+	}
+	return nil
+}
+
+// checkText returns ErrRefused if next is a binary, and the value of cur is a term of another type.
+func checkText(key paxos.Key, cur *paxos.Entry, next paxos.Value) error {
+	if termfmt.IsBinary(next) && !termfmt.IsBinary(cur.Value) {
 		return fmt.Errorf("%w: cannot set %s to text: its value is a term of another type; change the entry by its rev, or delete it",
 			status.ErrRefused, term.FormatStrict(TermOf(key)))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/status/logqueue"
+	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
 // Store is one node's store: its driver and its buckets. It exists as long as the node, whatever happens to its actors.
@@ -29,6 +30,7 @@ type Store struct {
 	mu      sync.RWMutex
 	buckets map[string]*Bucket
 
+	txns    *txn.Node
 	history history
 	drains  drains
 	// polls deduplicates concurrent calls of Unconnected.
@@ -68,6 +70,7 @@ func Of(n driver.Core, p gen.Process) *Store {
 	}
 	s := &Store{node: n, created: status.Monotonic(), buckets: make(map[string]*Bucket)}
 	s.Driver = driver.New(n, p.NodeName(), listener{s})
+	s.txns = txn.NewNode(s.Context(), &s.Stats.Txns)
 	s.own = s.newBucket("")
 	s.own.open[Proposer].Store(true)
 	if !n.IsAlive() {

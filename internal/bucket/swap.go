@@ -91,11 +91,7 @@ func (p *PendingSwap) Wait(ctx context.Context) (_ Answer, err error) {
 			return Answer{}, err
 		}
 	}
-	run := b.run
-	if b.kind.Load() != permanent {
-		run = b.swapEmptiable
-	}
-	result, err := run(ctx, *r, p.policy)
+	result, err := b.Run(ctx, *r, p.policy)
 	return swapOutcome(r, result, err)
 }
 

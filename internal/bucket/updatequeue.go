@@ -15,6 +15,7 @@ import (
 // The updates of one key on one node run one at a time, in order of arrival, so they never conflict with each other. While
 // they conflict with those of other nodes, the node takes the key's permit from the coordinator, and keeps it for the updates
 // that are waiting at that moment. Otherwise the node that wrote last would win every race, because only it knows the rev.
+// A transaction that has had a conflict on the key waits in the same queue.
 
 const (
 	// maxUpdatesPerPermit and maxPermitTime limit how long the other nodes wait.
@@ -122,13 +123,24 @@ func (q *updateQueue) awaitPermit(ctx context.Context, p driver.WithoutQuorum) e
 	if q.hasPermit || int64(status.Monotonic()) > q.needsPermitUntil().Load() {
 		return nil
 	}
-	b := q.bucket
 	before := q.lastEntry()
-	if _, err := b.run(ctx, paxos.Request{Kind: paxos.TakePermit, Key: q.key}, p); err != nil {
+	if err := q.takePermit(ctx, p); err != nil {
 		return err
 	}
-	if e := q.lastEntry(); e != nil && (e != before || e.Rev.Proposer.Name != b.store.Name()) {
+	if e := q.lastEntry(); e != nil && (e != before || e.Rev.Proposer.Name != q.bucket.store.Name()) {
 		q.markContended()
+	}
+	return nil
+}
+
+// takePermit takes the key's permit, unless the node has it already.
+func (q *updateQueue) takePermit(ctx context.Context, p driver.WithoutQuorum) error {
+	if q.hasPermit {
+		return nil
+	}
+	b := q.bucket
+	if _, err := b.run(ctx, paxos.Request{Kind: paxos.TakePermit, Key: q.key}, p); err != nil {
+		return err
 	}
 	b.updates.mu.Lock()
 	defer b.updates.mu.Unlock()

@@ -56,11 +56,16 @@ func formatOf(ws []paxos.Write) uint64 {
 	needed := uint64(format)
 	for i := range ws {
 		switch r := &ws[i].Record; {
+		case r.HasIntent():
+			return formatIntents
 		case r.HasProvisional():
-			return formatProvisional
+			needed = formatProvisional
 		case r.HasLineage():
-			needed = formatLineages
+			needed = max(needed, formatLineages)
 		}
 	}
 	return needed
 }
+
+// HadIntents implements Store.
+func (s *disk) HadIntents() bool { return s.format >= formatIntents }

@@ -22,6 +22,8 @@ const (
 	FileName = "paxoskv.db"
 	lockName = "lock"
 	newName  = "paxoskv.new"
+	// formatIntents is the format from the first intent on. Earlier versions would return an intent as a value.
+	formatIntents = 6
 	// formatProvisional is the format from the first provisional vote on. Earlier versions would not count such a vote.
 	formatProvisional = 5
 	// formatLineages is the format from the first entry with a lineage on. Earlier versions cannot decode such an entry.

@@ -17,7 +17,8 @@
 // two buckets:
 //
 //	about   format   -> the format of the files: 3, then 4 from the first entry with a
-//	                    lineage on, and 5 from the first provisional vote on
+//	                    lineage on, 5 from the first provisional vote on, and 6 from
+//	                    the first intent on
 //	        journals -> the ID and length of the tree's journals, and the last
 //	                    commit in the tree
 //	        node     -> the member ID and the latest incarnation

@@ -43,8 +43,8 @@ func (s *disk) readLayout(about *bbolt.Bucket) error {
 		return fmt.Errorf("%w: the format number is unreadable", ErrDamaged)
 	case f == formatNoJournals:
 		return nil
-	case f < formatNoReservations || f > formatProvisional:
-		return fmt.Errorf("%w: %d; this version supports %d to %d, so run a later one", ErrFormat, f, formatNoJournals, formatProvisional)
+	case f < formatNoReservations || f > formatIntents:
+		return fmt.Errorf("%w: %d; this version supports %d to %d, so run a later one", ErrFormat, f, formatNoJournals, formatIntents)
 	}
 	if v, ok = unseal(journalsName, about.Get(journalsName)); !ok || len(v) != 3*8 {
 		return fmt.Errorf("%w: the journal metadata is unreadable", ErrDamaged)

@@ -16,6 +16,8 @@ type Store interface {
 	// Runs returns the earlier incarnations that the store records, oldest first: the latest
 	// paxos.MaxRuns. Their batches are the calls of Append.
 	Runs() []paxos.Run
+	// HadIntents reports whether the store has ever had the intent of a transaction.
+	HadIntents() bool
 	// Marks returns what SaveMarks saved last, or zero. After a power cut it may be older.
 	Marks() paxos.SavedMarks
 	// SaveMarks saves marks without a sync. It may be called concurrently with Append and Close.

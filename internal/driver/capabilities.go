@@ -12,6 +12,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
 // A node learns the capabilities of a peer as a client does: it calls the peer's cluster service. A version without
@@ -72,8 +73,8 @@ func (d *Driver) requestCapabilities(peer string) ([]paxos.Capability, error) {
 }
 
 // AskAboutMember requests the last known capabilities of a member from the other connected members, and records the first
-// reply that has them. It returns then, or when all have replied or timed out.
-func (d *Driver) AskAboutMember(member string) {
+// reply that shows whether it has c. It returns then, or when all have replied or timed out.
+func (d *Driver) AskAboutMember(member string, c paxos.Capability) {
 	var others []string
 	d.View(func(v machine.View) { others = paxos.Names(v.Up()) })
 	others = slices.DeleteFunc(others, func(name string) bool { return name == member || name == d.Name() })
@@ -88,7 +89,7 @@ func (d *Driver) AskAboutMember(member string) {
 	}
 	for range others {
 		names, ok := parseCapabilityList(<-replies) // bad_request is about the version of the other member
-		if ok {
+		if ok && membership.Decides(names, c) {
 			d.stepAndWait(func(n *machine.Node, _ *paxos.Output) { n.SetLastCapabilities(member, names) })
 			return
 		}

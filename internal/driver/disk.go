@@ -128,6 +128,9 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	if err := o.Storage.Load(n.Load); err != nil {
 		return err
 	}
+	if o.Storage.HadIntents() {
+		n.LoadHadIntents()
+	}
 	if err := d.checkCreation(n.View(), self, creation); err != nil {
 		return err
 	}

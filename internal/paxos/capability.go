@@ -46,6 +46,9 @@ const (
 	CapPrefix Capability = "prefix"
 	// CapProvisional is provisional votes in any message, and the message Commit. It implies CapSwap.
 	CapProvisional Capability = "provisional"
+	// CapTxn is intents in any message, and the gen_server requests commit, pause_commits and resume_commits. It implies
+	// CapProvisional. A node without it would return an intent as a value, so safety depends on Requires.
+	CapTxn Capability = "txn"
 )
 
 // supported lists the capabilities of this version.
@@ -65,6 +68,7 @@ var supported = []Capability{
 	CapGrow,
 	CapPrefix,
 	CapProvisional,
+	CapTxn,
 }
 
 // Supported returns the capabilities of this version.
@@ -85,6 +89,9 @@ func Requires(b Body) Capability {
 		return CapLeave
 	case PrefixRequest, RangeRequest, Range:
 		return CapPrefix
+	}
+	if hasIntent(b) {
+		return CapTxn
 	}
 	if isProvisional(b) {
 		return CapProvisional

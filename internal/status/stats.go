@@ -29,6 +29,15 @@ type Stats struct {
 	// SyncTime is how long the disk took for each of the Commits.
 	SyncTime Histogram
 	Entities EntityStats
+	Txns     TxnStats
+}
+
+// TxnStats counts the transactions that a node has run.
+type TxnStats struct {
+	// Commits counts the transactions that committed, and Conflicts those that failed by a false condition.
+	Commits, Conflicts atomic.Uint64
+	// Aborts counts the attempts that were abandoned and repeated.
+	Aborts atomic.Uint64
 }
 
 // Results counts requests by whether they succeeded.

@@ -33,12 +33,14 @@ type Tracer struct {
 type Operation string
 
 // The operations. Update and Renew send no requests themselves: the writes that they run are their children.
+// Commit, a transaction, has no children.
 const (
 	Put    Operation = "put"
 	Swap   Operation = "swap"
 	Delete Operation = "delete"
 	Update Operation = "update"
 	Renew  Operation = "renew"
+	Commit Operation = "commit"
 )
 
 // tracedWrite is a put, swap or delete in flight.
@@ -63,7 +65,7 @@ type Span struct {
 	span      trace.Span
 	operation Operation
 	key       paxos.Key
-	// write is nil for Update and Renew.
+	// write is nil for Update, Renew and Commit.
 	write *list.Element
 }
 
@@ -71,7 +73,7 @@ type Span struct {
 func (x *Tracer) Start(ctx context.Context, op Operation, bucket string, key paxos.Key) (context.Context, *Span) {
 	s := &Span{tracer: x, operation: op, key: key}
 	s.ctx, s.span = x.spans.Start(ctx, "paxoskv."+string(op), trace.WithAttributes(attribute.String("paxoskv.bucket", bucket)))
-	if op != Update && op != Renew {
+	if op != Update && op != Renew && op != Commit {
 		s.write = x.addWrite(key)
 	}
 	return s.ctx, s

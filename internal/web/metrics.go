@@ -200,6 +200,9 @@ func (o output) stats(s *status.Stats) {
 	o.put(prometheus.CounterValue, "memory_answers_total", "Requests that this node served from memory, without contacting the members.", "",
 		values{"": float64(s.PutsKnown.Load() + s.GetsKnown.Load())})
 	o.counter("ballot_conflicts_total", "Rejections by members because another proposer had a higher ballot for the key.", &s.Nacks)
+	o.counter("transaction_commits_total", "Transactions of this node that committed.", &s.Txns.Commits)
+	o.counter("transaction_conflicts_total", "Transactions of this node that failed because a condition was false.", &s.Txns.Conflicts)
+	o.counter("transaction_aborts_total", "Attempts of transactions that this node abandoned and repeated.", &s.Txns.Aborts)
 	o.counter("erased_total", "Keys that this node has seen erased.", &s.Erased)
 	o.counters("messages_total", "Messages exchanged with other nodes.", "direction", counts{"in": &s.MessagesIn, "out": &s.MessagesOut})
 	o.counters("message_bytes_total", "Bytes of the messages exchanged with other nodes.", "direction", counts{"in": &s.BytesIn, "out": &s.BytesOut})

@@ -44,6 +44,12 @@ func (s *memoryStore) Self() paxos.NodeID  { return s.self }
 func (s *memoryStore) Incarnation() uint64 { return s.incarnation }
 func (s *memoryStore) Runs() []paxos.Run   { return s.runs }
 
+func (s *memoryStore) HadIntents() bool {
+	s.disk.mu.Lock()
+	defer s.disk.mu.Unlock()
+	return slices.ContainsFunc(s.disk.writes, func(w paxos.Write) bool { return w.Record.HasIntent() })
+}
+
 func (s *memoryStore) Marks() paxos.SavedMarks {
 	s.disk.mu.Lock()
 	defer s.disk.mu.Unlock()

@@ -29,6 +29,8 @@ type Acceptor struct {
 	unswept int
 	// uncommitted has the keys with a provisional vote, and the sweep count at which each was cast.
 	uncommitted containers.Map[paxos.Key, uint32]
+	// intents has the accepted entries that are intents, so that those of failed transactions are found without a scan.
+	intents containers.Map[paxos.Key, *paxos.Entry]
 	// droppedPromises is set once DropPromise has deleted a record.
 	droppedPromises bool
 	// proposers interns the proposer IDs of packed records.
@@ -186,6 +188,11 @@ func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	a.unlist(r)
 	r.held, r.final = h, r.final && h.Entry != nil && old.Rev == h.Entry.Rev
 	a.enlist(r)
+	if h.Entry.IsIntent() {
+		a.intents.Set(key, h.Entry)
+	} else if old.IsIntent() {
+		a.intents.Delete(key)
+	}
 	if old.Live() && h.Entry.Live() && old.Rev == h.Entry.Rev {
 		return
 	}

@@ -1,6 +1,7 @@
 package acceptor
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/containers"
@@ -236,3 +237,6 @@ func (a *Acceptor) Recorded(key paxos.Key) paxos.Ballot {
 	}
 	return paxos.Ballot{}
 }
+
+// Intents returns the accepted entries that are intents. They may be outdated, or never be chosen.
+func (a *Acceptor) Intents() map[paxos.Key]*paxos.Entry { return maps.Clone(a.intents.Items) }

@@ -186,6 +186,7 @@ func (a *Acceptor) Snapshot(slot int) Snapshot {
 func (a *Acceptor) Restore(s Snapshot) {
 	var out paxos.Output
 	a.last = location{}
+	a.intents = containers.Map[paxos.Key, *paxos.Entry]{}
 	a.tombstones, a.promises, a.droppedPromises = recordList{}, recordList{}, s.DroppedPromises
 	a.uncommitted = containers.Map[paxos.Key, uint32]{}
 	a.ties = newTies(a.self.Name)

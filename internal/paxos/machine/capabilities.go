@@ -19,5 +19,10 @@ func (v View) LastCapabilities(name string) (names []paxos.Capability, known boo
 	return v.node.Member.LastCapabilities(name)
 }
 
-// UnknownMember returns the name of a member without LastCapabilities, or "", and whether it is connected.
-func (v View) UnknownMember() (name string, connected bool) { return v.node.Member.UnknownMember() }
+// UnknownMember returns the name of a member that may or may not have a capability, or "", and whether it is connected.
+func (v View) UnknownMember(c paxos.Capability) (name string, connected bool) {
+	return v.node.Member.UnknownMember(c)
+}
+
+// LoadHadIntents records that an earlier incarnation has stored an intent. See membership.Member.LoadHadIntents.
+func (n *Node) LoadHadIntents() { n.Member.LoadHadIntents() }

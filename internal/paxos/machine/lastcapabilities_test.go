@@ -13,7 +13,7 @@ func (l *diskLab) unknownAfterRestart() string {
 	l.down("cab")
 	l.up("ab")
 	l.Run(checkTime)
-	name, _ := l.Nodes["a"].View().UnknownMember()
+	name, _ := l.Nodes["a"].View().UnknownMember(paxos.CapSwap)
 	return name
 }
 
@@ -38,6 +38,6 @@ func TestDowngradedMemberIsUnknownAfterRestart(t *testing.T) {
 	a.SetLastCapabilities("c", paxos.Supported())
 	lacking, _ := a.View().Lacking(paxos.CapSwap)
 	require.Equal(t, "c", lacking, "the first report counts")
-	unknown, _ := a.View().UnknownMember()
+	unknown, _ := a.View().UnknownMember(paxos.CapSwap)
 	require.Empty(t, unknown)
 }

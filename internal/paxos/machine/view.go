@@ -114,6 +114,9 @@ func (v View) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 // Entry returns the entry that the local acceptor has accepted for a key, or nil. It may not be chosen.
 func (v View) Entry(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Entry(key) }
 
+// Intents returns the intents that the local acceptor has accepted. They may not be chosen.
+func (v View) Intents() map[paxos.Key]*paxos.Entry { return v.node.Acceptor.Intents() }
+
 // Held returns the number of records, tombstones and ties in the local acceptor.
 func (v View) Held() (records, tombstones, ties int) { return v.node.Acceptor.Held() }
 

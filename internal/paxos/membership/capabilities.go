@@ -33,7 +33,7 @@ func (m *Member) Lacking(c paxos.Capability) (name string, awaited bool) {
 	for _, n := range m.names {
 		p := m.peers[n]
 		awaited = awaited || p.connected && !p.id.IsZero() && !p.capabilities.known
-		if !p.lastCapabilities.known || slices.Contains(p.lastCapabilities.names, c) {
+		if last := p.lastCapabilities; !last.known || slices.Contains(last.names, c) || !Decides(last.names, c) {
 			continue
 		}
 		if p.capabilities.known || slices.ContainsFunc(m.cfg.Seats, func(s paxos.Seat) bool { return s.Node.Name == n }) {
@@ -61,32 +61,44 @@ func (m *Member) AllSupport(c paxos.Capability) bool {
 // markedCapabilities are capabilities of every version that sends marks.
 var markedCapabilities = []paxos.Capability{paxos.CapExchange, paxos.CapMarks, paxos.CapSwap}
 
+// LoadHadIntents records that an earlier incarnation has stored an intent. All members had paxos.CapTxn then, and their
+// data directories cannot be downgraded. Without that, a cluster that restarts with a member down could run no transaction.
+func (m *Member) LoadHadIntents() { m.hadIntents = true }
+
 // LastCapabilities returns the capabilities that a node had when this node or another was last connected to it. Those
-// are lost in a restart, but marks are saved, and the mark of a member proves markedCapabilities.
+// are lost in a restart, but marks are saved, and the mark of a member proves markedCapabilities. See also LoadHadIntents.
 func (m *Member) LastCapabilities(name string) (names []paxos.Capability, known bool) {
 	switch p := m.peers[name]; {
 	case name == m.self.Name:
 		return paxos.Supported(), true
 	case p != nil && p.lastCapabilities.known:
 		return p.lastCapabilities.names, true
-	case slices.ContainsFunc(m.progress.marks, isMarkOf(name)):
-		return markedCapabilities, true
+	case !slices.ContainsFunc(m.progress.marks, isMarkOf(name)):
+		return nil, false
+	case m.hadIntents:
+		return append(slices.Clip(markedCapabilities), paxos.CapTxn), true
 	}
-	return nil, false
+	return markedCapabilities, true
+}
+
+// Decides reports whether a result of LastCapabilities shows that a node has a capability, or that it lacks it. One that
+// only a mark proves is incomplete.
+func Decides(names []paxos.Capability, c paxos.Capability) bool {
+	return slices.Contains(names, c) || !slices.Equal(names, markedCapabilities)
 }
 
 func isMarkOf(name string) func(paxos.Mark) bool {
 	return func(k paxos.Mark) bool { return k.Member.Name == name }
 }
 
-// UnknownMember returns the name of a member without LastCapabilities, or "" if there is none, and whether it is
-// connected.
-func (m *Member) UnknownMember() (name string, connected bool) {
+// UnknownMember returns the name of a member whose LastCapabilities do not decide c, or "" if there is none, and whether it
+// is connected.
+func (m *Member) UnknownMember(c paxos.Capability) (name string, connected bool) {
 	for _, s := range m.cfg.Seats {
 		if s.Node.Name == m.self.Name {
 			continue
 		}
-		if _, known := m.LastCapabilities(s.Node.Name); !known {
+		if names, known := m.LastCapabilities(s.Node.Name); !known || !Decides(names, c) {
 			return s.Node.Name, m.Connected(s.Node)
 		}
 	}
@@ -95,8 +107,8 @@ func (m *Member) UnknownMember() (name string, connected bool) {
 
 // SetLastCapabilities records the LastCapabilities of a member that another node has reported, unless this node has its own.
 func (m *Member) SetLastCapabilities(name string, names []paxos.Capability) {
-	_, known := m.LastCapabilities(name)
-	if !known && slices.ContainsFunc(m.cfg.Seats, func(s paxos.Seat) bool { return s.Node.Name == name }) {
+	own, known := m.LastCapabilities(name)
+	if (!known || slices.Equal(own, markedCapabilities)) && slices.ContainsFunc(m.cfg.Seats, func(s paxos.Seat) bool { return s.Node.Name == name }) {
 		m.peer(name).lastCapabilities = capabilities{known: true, names: names}
 	}
 }

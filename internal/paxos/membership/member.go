@@ -45,6 +45,8 @@ type Member struct {
 	// reserved is MemberState.Reserved.
 	reserved uint64
 	merge    *merge
+	// hadIntents is set by LoadHadIntents.
+	hadIntents bool
 
 	peers map[string]*peer
 	// names are the keys of peers, sorted.

@@ -134,11 +134,18 @@ func (f *feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 	switch {
 	case !k.rev().Less(e.Rev):
 		return
+	case e.IsIntent():
+		f.holdBack(key, e)
+		return
 	case !sure && e.Rev.Less(paxos.MaxBallot(k.floor(), f.listedFloor)) && (e.Prev.IsZero() || e.Prev != k.rev()):
 		f.refresh(key).forced = true
 		return
 	}
-	missed := tracked && f.hasGap(key, k, e)
+	first := e // the earliest known entry after the reported one
+	if intent := f.resolvedIntent(key, e); intent != nil {
+		first, e = intent, inPlaceOf(intent, e)
+	}
+	missed := tracked && f.hasGap(key, k, first)
 	f.set(key, keyState{entry: e})
 	switch {
 	case e.IsVoid() && (k.live() || missed): // a void tombstone does not name the erased entry

@@ -34,6 +34,8 @@ type pending struct {
 	seenLive []paxos.Rev
 	// lackedHistory is set if the feed lacked history when a refresh was requested.
 	lackedHistory bool
+	// intent is the newest intent that was learned, or nil.
+	intent *paxos.Entry
 }
 
 // between reports whether a live entry strictly between two revs was seen in an inventory.

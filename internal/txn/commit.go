@@ -1,0 +1,234 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// commit runs the stages lock, validate, decide and finish. If the attempt commits, it takes effect between lock and validate.
+func (a *attempt) commit(ctx context.Context) (err error) {
+	locked := filter(a.keys, (*keyState).needsLock)
+	written := filter(a.keys, func(k *keyState) bool { return k.write != nil })
+	if len(written) > 1 {
+		if a.bucket.Known(a.bucket.PauseKey()) != nil && !a.isRetry {
+			return errPaused // without giving the keys new revs first
+		}
+		if a.record, err = a.node.newRecord(ctx, a.bucket); err != nil {
+			return definite(err)
+		}
+	}
+	err = a.lockAll(ctx, locked)
+	if err == nil {
+		err = a.validateAll(ctx)
+	}
+	next := a.record
+	if err = definite(err); err == nil && len(written) > 0 {
+		next, err = a.decide(ctx, locked, written[0])
+	}
+	if !a.finish(ctx, locked, err, next) {
+		return a.interrupted(ctx, err)
+	}
+	for _, k := range a.keys {
+		if k.hasConflict {
+			a.noteConflict(k.key)
+		}
+		if k.restored != nil {
+			a.noteRestored(k.key, k.found, k.restored.Rev)
+		}
+	}
+	return err
+}
+
+// interrupted returns the error of an attempt with this outcome whose context is done before it has finished.
+func (a *attempt) interrupted(ctx context.Context, outcome error) error {
+	if outcome == errConflict || outcome == errAborted || outcome == errPaused {
+		return context.Cause(ctx)
+	}
+	return outcome
+}
+
+// lockAll places the intents. It first locks the keys that have had conflicts, one by one in key order, and waits for other
+// transactions on those. Nothing else waits while it has an intent, so there is no deadlock.
+func (a *attempt) lockAll(ctx context.Context, locked []*keyState) error {
+	contended := filter(locked, func(k *keyState) bool { return a.conflicts[k.key] > 0 })
+	slices.SortFunc(contended, func(x, y *keyState) int { return cmp.Compare(x.key, y.key) })
+	for _, k := range contended {
+		if err := a.lockContended(ctx, k); err != nil {
+			return err
+		}
+	}
+	return inParallel(filter(locked, func(k *keyState) bool { return k.intent == nil }), func(k *keyState) error {
+		return k.recordLock(a.bucket.Run(ctx, a.lockRequest(k)))
+	})
+}
+
+// lockContended locks a key, and follows its changes for as long as the steps allow them.
+func (a *attempt) lockContended(ctx context.Context, k *keyState) error {
+	for {
+		result, err := a.node.run(ctx, a.bucket, a.lockRequest(k))
+		if err := k.recordLock(result, err); err != errConflict || k.mayHaveIntent {
+			return err
+		}
+		cur, _ := liveEntry(result, nil)
+		if !a.allows(k, cur) {
+			return errConflict
+		}
+		k.found = cur
+		if a.check() != nil { // the new value may be too large
+			return errConflict
+		}
+	}
+}
+
+// lockRequest returns the swap that replaces the entry that was found with an intent, or the put of an intent with the ties of
+// the new entry.
+func (a *attempt) lockRequest(k *keyState) paxos.Request {
+	in := intent{record: a.record, patience: a.patience, before: valueOf(k.found)}
+	if k.write != nil {
+		in.after = k.write.Value
+	}
+	r := paxos.Request{Kind: paxos.Put, Key: k.key, Value: in.encode(), Ties: k.ties}
+	if k.found != nil {
+		r.Kind, r.Rev = paxos.Swap, k.found.Rev
+	} else if len(r.Ties) == 0 {
+		r.Ties = []paxos.Tie{paxos.Mutable}
+	}
+	return r
+}
+
+// recordLock records the result of a lockRequest, and returns nil if the key is locked.
+func (k *keyState) recordLock(result paxos.Result, err error) error {
+	switch {
+	case err != nil:
+		k.mayHaveIntent = true
+		return err
+	case result.Mine:
+		k.intent = result.Entry
+		return nil
+	}
+	k.hasConflict, k.mayHaveIntent = true, result.Kind == paxos.Indeterminate
+	return errConflict
+}
+
+// validateAll reads all keys again, after all intents are in place. That includes the locked ones, because an erasure or a
+// release does not wait for an intent. A transaction with a record also reads the key of the pause.
+func (a *attempt) validateAll(ctx context.Context) error {
+	keys, pause := a.keys, &keyState{}
+	if !a.record.isZero() {
+		keys = append(slices.Clip(keys), pause)
+	}
+	return inParallel(keys, func(k *keyState) error {
+		if k == pause {
+			return checkNotPaused(ctx, a.bucket)
+		}
+		return a.validate(ctx, k)
+	})
+}
+
+func (a *attempt) validate(ctx context.Context, k *keyState) error {
+	cur, err := get(ctx, a.bucket, k.key)
+	switch {
+	case err != nil:
+		return err
+	case k.intent != nil && revOf(cur) != k.intent.Rev:
+		k.hasConflict = true
+		return errAborted
+	case k.intent != nil:
+		return nil
+	// Another transaction's intent has a new rev, but continues the tenure unless it deletes the key.
+	case !a.allows(k, cur), cur.IsIntent() && intentOf(cur).after == "":
+		k.hasConflict = true
+		return errConflict
+	}
+	return nil
+}
+
+// decide commits the attempt: it swaps the record, or resolves the intent of the only written key. It returns the record
+// for the owner's next transaction.
+func (a *attempt) decide(ctx context.Context, locked []*keyState, written *keyState) (next record, err error) {
+	var r paxos.Request
+	if a.record.isZero() {
+		r = resolution(written.key, written.intent, true)
+	} else {
+		keys := make([]paxos.Key, len(locked))
+		for i, k := range locked {
+			keys[i] = k.key
+		}
+		r = a.record.commit(keys)
+	}
+	switch result, err := a.bucket.Run(ctx, r); {
+	case err != nil:
+		return record{}, err
+	case result.Kind == paxos.Indeterminate:
+		return record{}, status.ErrIndeterminate
+	case !result.Mine:
+		return record{}, errAborted
+	case a.record.isZero():
+		written.intent = nil
+		return record{}, nil
+	default:
+		return record{a.record.key, result.Entry.Rev}, nil
+	}
+}
+
+// finishTimeout bounds the work of an owner after the decision. The members' sweeps complete it.
+const finishTimeout = 10 * time.Second
+
+// finish resolves the intents of an attempt that has ended with outcome, and then keeps the record next for another
+// transaction. It returns false if ctx is done first, and then continues in the background.
+func (a *attempt) finish(ctx context.Context, locked []*keyState, outcome error, next record) (finished bool) {
+	// An intent whose lock had an unknown outcome may still appear, so its record must never commit.
+	if outcome == errAborted || slices.ContainsFunc(locked, func(k *keyState) bool { return k.mayHaveIntent }) {
+		next = record{}
+	}
+	unresolved := filter(locked, func(k *keyState) bool { return k.intent != nil })
+	if len(unresolved) == 0 && next.isZero() {
+		return true
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if a.resolveAll(unresolved, outcome) == nil && !next.isZero() {
+			a.node.records.add(next)
+		}
+	}()
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (a *attempt) resolveAll(unresolved []*keyState, outcome error) (err error) {
+	ctx, cancel := context.WithTimeout(a.node.ctx, finishTimeout)
+	defer cancel()
+	committed := outcome == nil
+	if errors.Is(outcome, status.ErrIndeterminate) {
+		if committed, err = a.record.decide(ctx, a.bucket); err != nil {
+			return err
+		}
+	}
+	return inParallel(unresolved, func(k *keyState) error {
+		next, err := resolve(ctx, a.bucket, k.key, k.intent, committed)
+		if !committed && k.found != nil {
+			k.restored = next
+		}
+		return err
+	})
+}
+
+func filter(keys []*keyState, keep func(*keyState) bool) (kept []*keyState) {
+	for _, k := range keys {
+		if keep(k) {
+			kept = append(kept, k)
+		}
+	}
+	return kept
+}

@@ -1,0 +1,171 @@
+package txn
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// attempt is one try of a transaction. This file has its first stage, which writes nothing, and commit.go the others.
+type attempt struct {
+	*transaction
+	// keys has each key once. stepKeys has the key of each step.
+	keys, stepKeys []*keyState
+	steps          []Step
+	// usedKnown reports that an entry was taken from memory instead of being read.
+	usedKnown bool
+	record    record
+}
+
+// keyState is what an attempt knows about one key. Concurrent stages access only their own.
+type keyState struct {
+	key paxos.Key
+	// isInput marks a key that the plan has read, and that must therefore stay unchanged.
+	isInput bool
+	// write is the step that writes the key, or nil. ties are its resolved ties.
+	write *Step
+	ties  []paxos.Tie
+	// found is the key's entry, or nil, once isRead is set.
+	found  *paxos.Entry
+	isRead bool
+	// intent is the attempt's own intent, and restored the entry that has replaced it after an abort.
+	intent, restored *paxos.Entry
+	// mayHaveIntent is set if the outcome of a lock is unknown.
+	mayHaveIntent bool
+	hasConflict   bool
+}
+
+// needsLock reports whether the key gets an intent. An absent key does, because two reads cannot show that it had no entry in
+// between.
+func (k *keyState) needsLock() bool { return k.write != nil || k.found == nil }
+
+// keyState returns the state of a key, and adds it if necessary.
+func (a *attempt) keyState(key paxos.Key) *keyState {
+	if i := slices.IndexFunc(a.keys, func(k *keyState) bool { return k.key == key }); i >= 0 {
+		return a.keys[i]
+	}
+	k := &keyState{key: key}
+	a.keys = append(a.keys, k)
+	return k
+}
+
+// readInputs returns the entries for the plan.
+func (a *attempt) readInputs(ctx context.Context) ([]*paxos.Entry, error) {
+	for _, key := range a.reads {
+		a.keyState(key).isInput = true
+	}
+	if err := a.read(ctx); err != nil {
+		return nil, err
+	}
+	entries := make([]*paxos.Entry, len(a.reads))
+	for i, key := range a.reads {
+		entries[i] = a.keyState(key).found
+	}
+	return entries, nil
+}
+
+func (a *attempt) add(steps []Step) {
+	a.steps, a.stepKeys = steps, make([]*keyState, len(steps))
+	for i := range steps {
+		k := a.keyState(steps[i].Key)
+		a.stepKeys[i] = k
+		if steps[i].Kind.Writes() {
+			k.write = &steps[i]
+		}
+	}
+}
+
+// keepOnlyInputs removes the steps, so that a commit only confirms the entries that the plan has read.
+func (a *attempt) keepOnlyInputs() {
+	a.steps, a.stepKeys = nil, nil
+	a.keys = slices.DeleteFunc(a.keys, func(k *keyState) bool { return !k.isInput })
+	for _, k := range a.keys {
+		k.write, k.ties = nil, nil
+	}
+}
+
+// read reads the keys that have not been read, and resolves the ties of the steps. That must precede the locks, because it
+// reads keys too. A remembered entry is as good as a read: it was chosen earlier, and the later stages confirm it.
+func (a *attempt) read(ctx context.Context) error {
+	var unfinished []*keyState
+	for _, k := range a.keys {
+		if !k.isRead && !a.isRetry {
+			k.found = a.bucket.Known(k.key)
+			k.isRead = k.found != nil
+			a.usedKnown = a.usedKnown || k.isRead
+		}
+		if !k.isRead || k.write != nil && len(k.write.Ties) > 0 {
+			unfinished = append(unfinished, k)
+		}
+	}
+	return inParallel(unfinished, func(k *keyState) (err error) {
+		if k.write != nil && len(k.write.Ties) > 0 {
+			k.ties, err = a.bucket.ResolveTies(ctx, k.write.Ties)
+		}
+		if err == nil && !k.isRead {
+			k.found, err = liveEntry(a.node.run(ctx, a.bucket, paxos.Request{Kind: paxos.Get, Key: k.key}))
+			k.isRead = true
+		}
+		return err
+	})
+}
+
+// check returns the error of the first step that does not allow the entry that was found, or ErrTooLarge.
+func (a *attempt) check() error {
+	for i, k := range a.stepKeys {
+		if err := a.checkStep(i, k.found); err != nil {
+			return err
+		}
+	}
+	bytes := 0
+	for _, k := range a.keys {
+		bytes += len(k.key)
+		if k.write != nil {
+			bytes += len(k.write.Value) + len(valueOf(k.found))
+		}
+	}
+	if limit := a.bucket.MaxBytes(); bytes > limit {
+		return fmt.Errorf("%w: the transaction has %d bytes with the values that it replaces, and at most %d are allowed; split it",
+			status.ErrTooLarge, bytes, limit)
+	}
+	return nil
+}
+
+func (a *attempt) checkStep(i int, cur *paxos.Entry) error {
+	s := &a.steps[i]
+	err := s.check(i, cur)
+	if original := a.original(s.Key, cur); err != nil && original != cur {
+		return s.check(i, original)
+	}
+	return err
+}
+
+// allows reports whether the transaction can still commit if the key has cur instead of the entry that was found.
+func (a *attempt) allows(k *keyState, cur *paxos.Entry) bool {
+	if k.isInput && revOf(cur) != revOf(k.found) {
+		return false
+	}
+	for i, of := range a.stepKeys {
+		if of == k && a.checkStep(i, cur) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+func revOf(e *paxos.Entry) paxos.Rev {
+	if e == nil {
+		return paxos.Rev{}
+	}
+	return e.Rev
+}
+
+func valueOf(e *paxos.Entry) paxos.Value {
+	if e == nil {
+		return ""
+	}
+	return e.Value
+}

@@ -1,0 +1,222 @@
+package txn
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+// patience is how long other requests wait for the owner of an intent before they abort its transaction. It rises with the
+// aborts of a transaction, so that a slow one finishes eventually.
+type patience uint8
+
+const (
+	// preemptible is the patience of a first attempt, which takes no turns. A starved write aborts it without waiting.
+	preemptible patience = iota
+	// basePatience is that of later attempts. Each level above it doubles the time.
+	basePatience
+	maxPatience = basePatience + 4
+)
+
+// duration returns the time to wait, to which the round trips of the polls are added.
+func (p patience) duration() time.Duration {
+	return 250 * time.Millisecond << (max(p, basePatience) - basePatience)
+}
+
+// maxIntentsPerWrite is how many intents a write waits for before it counts as starved. A node that commits in a loop always
+// locks a key again before the other nodes learn its rev.
+const maxIntentsPerWrite = 2
+
+// Pass returns the result of the operation r as if no transaction locked its key. found is the result of a first run, and
+// again runs it once more. A result that is an intent has had no effect, unless the operation has created that intent.
+func (n *Node) Pass(ctx context.Context, keys Keys, r *paxos.Request, found paxos.Result, again func() (paxos.Result, error)) (_ paxos.Result, err error) {
+	for waited := 0; err == nil && found.Entry.IsIntent() && !found.Mine; waited++ {
+		switch e := found.Entry; {
+		case r.Kind == paxos.Get && waited > 0:
+			return resultBefore(e), nil
+		case waited >= maxIntentsPerWrite && intentOf(e).patience == preemptible:
+			err = decideIntent(ctx, keys, r.Key, e)
+		default:
+			err = n.awaitIntent(ctx, keys, r.Key, e)
+		}
+		if err != nil {
+			return paxos.Result{}, definite(err)
+		}
+		found, err = again()
+	}
+	return found, err
+}
+
+// run is Keys.Run with Pass.
+func (n *Node) run(ctx context.Context, keys Keys, r paxos.Request) (paxos.Result, error) {
+	once := func() (paxos.Result, error) { return keys.Run(ctx, r) }
+	found, err := once()
+	if err != nil {
+		return found, err
+	}
+	return n.Pass(ctx, keys, &r, found, once)
+}
+
+// resultBefore returns the result of a get just before the intent e was chosen. That moment was during any get that has seen
+// an earlier intent of the key.
+func resultBefore(e *paxos.Entry) paxos.Result {
+	if before := Predecessor(e); before != nil {
+		return paxos.Result{Kind: paxos.Found, Entry: before}
+	}
+	return paxos.Result{Kind: paxos.NotFound, Floor: e.Rev}
+}
+
+// decideIntent aborts the transaction of the intent e unless it has committed, and resolves the intent.
+func decideIntent(ctx context.Context, keys Keys, key paxos.Key, e *paxos.Entry) error {
+	committed, err := intentOf(e).record.decide(ctx, keys)
+	if err == nil {
+		_, err = resolve(ctx, keys, key, e, committed)
+	}
+	return err
+}
+
+// awaitIntent returns once the intent e has been replaced: by its owner, or else by this node.
+func (n *Node) awaitIntent(ctx context.Context, keys Keys, key paxos.Key, e *paxos.Entry) error {
+	in := intentOf(e)
+	return n.awaitChange(ctx, blocker{
+		keys: keys, key: key, rev: e.Rev, patience: in.patience.duration(),
+		isDecided: func(ctx context.Context) (bool, error) {
+			if in.record.isZero() {
+				return false, nil
+			}
+			cur, err := get(ctx, keys, in.record.key)
+			return !in.record.isPendingIn(cur), err
+		},
+		remove: func(ctx context.Context) error { return decideIntent(ctx, keys, key, e) },
+	})
+}
+
+// A blocker is an entry that requests wait for: an intent, or the pause of a backup.
+type blocker struct {
+	keys     Keys
+	key      paxos.Key
+	rev      paxos.Rev
+	patience time.Duration
+	// isDecided, if set, reports that remove need not wait any longer.
+	isDecided func(context.Context) (bool, error)
+	// remove replaces the entry.
+	remove func(context.Context) error
+}
+
+// A wait is shared by the requests of this node that one entry blocks. It continues after they are canceled, because requests
+// with short timeouts would otherwise never remove the entry.
+type wait struct {
+	blocker
+	// replaced is closed when the node learns a later entry, and done when err is set.
+	replaced, done chan struct{}
+	err            error
+}
+
+// waits has the running waits of a node.
+type waits struct {
+	// running lets Learned return without the lock.
+	running atomic.Int32
+	mu      sync.Mutex
+	byKey   map[paxos.Key][]*wait
+}
+
+// awaitChange returns once the entry of a blocker has been replaced.
+func (n *Node) awaitChange(ctx context.Context, b blocker) error {
+	w, isNew := n.waits.join(b)
+	if isNew {
+		go func() {
+			w.err = w.outlast(n.ctx)
+			n.waits.remove(w)
+			close(w.done)
+		}()
+	}
+	select {
+	case <-w.done:
+		return w.err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// The first and the longest delay between the polls of a wait. A spare needs them, because it learns only its own writes.
+const firstPoll, maxPoll = 2 * time.Millisecond, 128 * time.Millisecond
+
+// outlast polls the key until its entry is replaced, and removes the entry when the patience has run out.
+func (w *wait) outlast(ctx context.Context) error {
+	for waited, delay := time.Duration(0), firstPoll; waited < w.patience; waited, delay = waited+delay, min(2*delay, maxPoll) {
+		select {
+		case <-w.replaced:
+			return nil
+		case <-time.After(delay):
+		}
+		if cur, err := get(ctx, w.keys, w.key); err != nil || cur == nil || cur.Rev != w.rev {
+			return err
+		}
+		if w.isDecided == nil {
+			continue
+		}
+		if decided, err := w.isDecided(ctx); err != nil {
+			return err
+		} else if decided {
+			break
+		}
+	}
+	return w.remove(ctx)
+}
+
+// join returns the running wait for a blocker, or adds one.
+func (ws *waits) join(b blocker) (w *wait, isNew bool) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	for _, w := range ws.byKey[b.key] {
+		if w.rev == b.rev && w.keys == b.keys {
+			return w, false
+		}
+	}
+	if ws.byKey == nil {
+		ws.byKey = make(map[paxos.Key][]*wait)
+	}
+	w = &wait{blocker: b, replaced: make(chan struct{}), done: make(chan struct{})}
+	ws.byKey[b.key] = append(ws.byKey[b.key], w)
+	ws.running.Add(1)
+	return w, true
+}
+
+func (ws *waits) remove(w *wait) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	ws.removeIf(w.key, func(other *wait) bool { return other == w })
+}
+
+// removeIf removes some waits of a key. The caller holds mu.
+func (ws *waits) removeIf(key paxos.Key, matches func(*wait) bool) {
+	before := len(ws.byKey[key])
+	rest := slices.DeleteFunc(ws.byKey[key], matches)
+	ws.running.Add(int32(len(rest) - before))
+	if len(rest) > 0 {
+		ws.byKey[key] = rest
+	} else {
+		delete(ws.byKey, key)
+	}
+}
+
+// Learned wakes the requests that wait for an entry of a key before the chosen entry rev. It does not block.
+func (n *Node) Learned(key paxos.Key, rev paxos.Rev) {
+	ws := &n.waits
+	if ws.running.Load() == 0 {
+		return
+	}
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	ws.removeIf(key, func(w *wait) bool {
+		isOver := w.rev.Less(rev)
+		if isOver {
+			close(w.replaced)
+		}
+		return isOver
+	})
+}
