@@ -1,10 +1,14 @@
 package bucket
 
 import (
+	"context"
+
 	"golang.org/x/sync/singleflight"
 
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/readcache"
+	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
 // Internals for the external tests. Package buckettest imports this package, so only external tests can use it.
@@ -43,4 +47,24 @@ func DeclareEndsWithLast(s *Store, name string) (leave func()) {
 	r := &bucketRun{bucket: b, start: b.Starts(), decided: make(chan struct{})}
 	close(r.decided)
 	return r.leave
+}
+
+// CommitThrough is Commit, except that the owner calls before ahead of each of its operations.
+func CommitThrough(ctx context.Context, b *Bucket, steps []Step, before func(paxos.Request)) error {
+	keys := txnKeys{b, driver.Retry}
+	encoded, _, err := keys.encodeSteps(steps)
+	if err != nil {
+		return err
+	}
+	return b.store.txns.Run(ctx, &hookedKeys{keys, before}, nil, func([]*paxos.Entry) ([]txn.Step, error) { return encoded, nil })
+}
+
+type hookedKeys struct {
+	txnKeys
+	before func(paxos.Request)
+}
+
+func (k *hookedKeys) Run(ctx context.Context, r paxos.Request) (paxos.Result, error) {
+	k.before(r)
+	return k.txnKeys.Run(ctx, r)
 }

@@ -70,7 +70,7 @@ func TestOpenRejectsInvalidFiles(t *testing.T) {
 		"a text":                {write([]byte("a text that is long enough to hold what could be a meta page of a file, but is not one at all")), ErrForeign},
 		"an empty file":         {write(nil), ErrDamaged},
 		"zeros":                 {write(make([]byte, 32768)), ErrForeign},
-		"another format":        {change("about", "format", []byte{formatProvisional + 1}), ErrFormat},
+		"another format":        {change("about", "format", []byte{formatIntents + 1}), ErrFormat},
 		"written by others":     {change("about", "theirs", []byte{2}), ErrDamaged},
 		"a value under no name": {change("keys", "k?", []byte{2}), ErrDamaged},
 		"another database": {func(t *testing.T, dir string) {

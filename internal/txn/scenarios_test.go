@@ -273,3 +273,25 @@ func TestEncodings(t *testing.T) {
 	require.EqualValues(t, "\xfer\x01a\x02bc", encodeRecord([]paxos.Key{"a", "bc"}))
 	require.Equal(t, []paxos.Key{"a", "bc"}, lockedKeys(&paxos.Entry{Value: "\xfer\x01a\x02bc"}))
 }
+
+func TestRecordOutlivesItsIntents(t *testing.T) {
+	inLab(t, initial, func(l *lab) {
+		owner, member := l.newNode(), l.newNode()
+		owner.startCommit(func(r paxos.Request) bool { return r.Key == "b" && decides(r) }, set("a", "new"), set("b", "new"))
+		owner.kill()
+		const key = "_record0.1" // the member has missed the intent
+		require.NoError(t, member.do(func() error { return member.remove(member.ctx, member, key, l.intents()[key]) }))
+		require.Empty(t, l.intents())
+		require.Equal(t, map[string]string{"a": "new", "b": "new"}, member.read("a", "b"))
+	})
+}
+
+func TestHolderCannotWriteAfterCommittedDelete(t *testing.T) {
+	inLab(t, initial, func(l *lab) {
+		holder, other := l.newNode(), l.newNode()
+		c := holder.startCommit(locks("a"), l.ifHeld("leader"), set("a", "late"))
+		resolvesLeader := func(r paxos.Request) bool { return r.Key == "leader" && decides(r) }
+		other.startCommit(resolvesLeader, l.ifUnchanged("a"), Step{Kind: Delete, Key: "leader"}, set("b", "new"))
+		require.ErrorIs(t, holder.finish(c), status.ErrErased)
+	})
+}

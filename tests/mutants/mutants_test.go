@@ -74,7 +74,7 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 	parts.Long(t)
 	checks := map[check]bool{search("swap-retry"): true, seeds("renewals"): true}
 	for _, f := range all() {
-		if f.check.pkg == "" || f.check.pkg == "script" || f.check.pkg == entityPackage { // these are quick
+		if f.check.pkg == "" || f.check.pkg == "script" || f.check.pkg == entityPackage || f.check.pkg == txnPackage { // these are quick
 			checks[f.check] = true
 		}
 	}
@@ -88,7 +88,7 @@ func TestChecksPassWithoutSelectedMutant(t *testing.T) {
 }
 
 func faults() []fault {
-	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, names, entities)
+	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, names, entities, transactions)
 }
 
 // all returns every mutant.

@@ -10,7 +10,7 @@ var watches = []fault{
 			"	for i, j := 0, len(s.queue)-1; i < j; i, j = i+1, j-1 {\n		s.queue[i], s.queue[j] = s.queue[j], s.queue[i]\n	}\n	n := min(len(s.queue)"),
 		seeds("watches"), "told out of order"},
 	{"a gap that is not told",
-		one("feed.go", "	missed := tracked && f.hasGap(key, k, e)\n", "	missed := tracked && false\n"),
+		one("feed.go", "	missed := tracked && f.hasGap(key, k, first)\n", "	missed := tracked && first == nil\n"),
 		seeds("watches"), "left out without a sign"},
 	{"a life before the first that is known, not told",
 		one("feed.go", "(!k.rev().IsZero() || k.floor().Less(e.After) || f.lacksHistoryOf(key) && !e.After.IsZero())", "!k.rev().IsZero()"),

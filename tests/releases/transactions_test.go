@@ -1,0 +1,69 @@
+//go:build unix
+
+package releases
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/release"
+)
+
+func TestTransactionsAndOlderNodes(t *testing.T) {
+	release.EachOf(t, []release.Version{release.V03}, func(t *testing.T, r release.Release) {
+		c, today := cluster.New(t, cluster.Setup{Disk: t.TempDir()}), cluster.Program(t)
+		nodes := []*cluster.Shell{c.StartProgram(today, 1), c.StartProgram(today, 2), c.StartProgram(r.Program, 3)}
+		for _, s := range nodes {
+			s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
+		}
+		const owner = "owner@127.0.0.1" // no other test has a store of this name
+		ctx, kv := t.Context(), cluster.JoinAs(t, c, owner)
+		expect.Eventually(t, "connections to all members", func() (bool, any) { return len(kv.Cluster().Members) == 3, kv.Cluster() })
+		commit := func() error { return kv.Txn().Set("a", 1).Set("b", 1).Commit(ctx) }
+		requireRefused := func(node int) {
+			t.Helper()
+			err := commit()
+			require.ErrorIs(t, err, paxoskv.ErrRefused)
+			require.ErrorContains(t, err, c.Name(node))
+		}
+		requireRefused(3)
+		nodes[2].Kill()
+		requireRefused(3)
+
+		nodes[2] = c.StartProgram(today, 3)
+		var err error
+		expect.Eventually(t, "a commit", func() (bool, any) {
+			err = commit()
+			return !errors.Is(err, paxoskv.ErrRefused), err
+		})
+		require.NoError(t, err)
+
+		// An older spare joins, and reads a key that a failed owner has locked.
+		older := c.StartProgram(r.Program, 5)
+		older.Expect(`get "b"`, "{ok,1}")
+		b := bucket.Any(owner).Bucket(bucket.DefaultBucket)
+		key, err := b.Key("locked")
+		require.NoError(t, err)
+		const intent = "\xfei\x01\x00\x00\x00\x00\x03\x83a\x01\x03\x83a\x02" // without a record, from 1 to 2
+		_, err = b.Run(ctx, paxos.Request{Kind: paxos.Put, Key: key, Value: intent, Ties: []paxos.Tie{paxos.Mutable}}, driver.Retry)
+		require.NoError(t, err)
+		got, err := older.Do(`get "locked"`)
+		require.NoError(t, err)
+		require.Contains(t, []string{"{ok,1}", "{error,timeout}"}, got)
+		older.Expect(`get "locked"`, "{ok,1}")
+
+		nodes[0].Kill()
+		_, log, _ := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t, "1", "--data-dir", c.Disk(1),
+			"--routes", strings.Join(cluster.Addresses(c, 1, 2, 3), ","))
+		require.Contains(t, log, "unknown format: 6")
+	})
+}
