@@ -40,6 +40,26 @@ func (c call) write(ctx context.Context, cancel func(), w pendingWrite, reply fu
 	return finish
 }
 
+// commit returns the job of a transaction. If the transaction is rejected, it sends the reply and returns nil.
+func (c call) commit(r request.Commit) job {
+	if r.Err != nil {
+		c.caller.Reply(r.Reply(r.Err))
+		return nil
+	}
+	ctx, cancel := r.Context(c.bucket.ProposerContext())
+	pending := bucket.BeginCommit(c.bucket, r.Steps, r.Policy)
+	finish := func() {
+		err := pending.Wait(ctx)
+		cancel()
+		c.caller.ReplyToChange(0, func() etf.Term { return r.Reply(err) }) // the reply has no stored value
+	}
+	if pending.Done() {
+		finish()
+		return nil
+	}
+	return finish
+}
+
 // noKey is the key for which a request without one is charged.
 const noKey = 0
 

@@ -117,6 +117,16 @@ func (st *state) admit(c call, r request.ToProposer) (job, error) {
 		return c.reserve(r.Target, r.Query.Key, func(ctx context.Context) etf.Term {
 			return r.Reply(bucket.DeletePrefix(ctx, b, r.Query.Key))
 		})
+	case request.Commit:
+		return c.commit(r), nil
+	case request.PauseCommits:
+		return c.reserve(r.Target, noKey, func(ctx context.Context) etf.Term {
+			return r.Reply(bucket.PauseCommits(ctx, b, r.ID))
+		})
+	case request.ResumeCommits:
+		return c.reserve(r.Target, noKey, func(ctx context.Context) etf.Term {
+			return r.Reply(bucket.ResumeCommits(ctx, b, r.ID))
+		})
 	case request.Release:
 		return c.reserve(r.Target, r.Query.Key, func(ctx context.Context) etf.Term {
 			return request.Result(bucket.Release(ctx, b, r.Query, r.Rev))

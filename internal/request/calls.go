@@ -38,6 +38,12 @@ func (c Call) Has(options ...Option) bool {
 	return slices.ContainsFunc(c.Options, func(o Option) bool { return o.Is(options...) })
 }
 
+// name returns the name of a request with options, or "".
+func (c Call) name() etf.Atom {
+	name, _ := at(c.head, 0).(etf.Atom)
+	return name
+}
+
 // TakesBucket reports whether the request takes OptBucket, with which the servers of any bucket serve it.
 func (c Call) TakesBucket() bool { return c.service == "" && c.plain == nil }
 

@@ -40,7 +40,7 @@ func documentedRequests(t *testing.T) map[string]bool {
 
 func TestPageHasEveryRequest(t *testing.T) {
 	documented := documentedRequests(t)
-	for _, table := range []map[etf.Atom]int{arities, claimArities, changeArities} {
+	for _, table := range []map[etf.Atom]int{arities, claimArities, changeArities, commitArities} {
 		for name := range table {
 			require.True(t, documented[string(name)], "%s has no row for the request %s", referencePage, name)
 		}

@@ -18,6 +18,11 @@ type Failure struct {
 	// Text is the node's explanation, if it has sent one. Detail is any other detail, such as the value of a lock.
 	Text   string
 	Detail any
+
+	// condition is set for a false condition of a commit. Detail is then its key, even if that is a binary.
+	condition *FalseCondition
+	// lacksCommits reports that the node has rejected a request about transactions as unknown.
+	lacksCommits bool
 }
 
 // Failed returns the Failure {error, reason}.
@@ -66,6 +71,10 @@ func (f *Failure) Error() string { return f.StoreError().Error() }
 // StoreError returns the error that the Go API has for the failure.
 func (f *Failure) StoreError() error {
 	switch {
+	case f.condition != nil:
+		return fmt.Errorf("%w: the condition on the key %s is false, so no value was changed", conditionErrors[f.Reason], show(f.Detail))
+	case f.lacksCommits:
+		return fmt.Errorf("%w: the version of the node has no transactions; upgrade it", errors.ErrUnsupported)
 	case LacksTTL(f):
 		return fmt.Errorf("%w: the version of the node has no TTL; upgrade it, or give a time", errors.ErrUnsupported)
 	case rejectedWith(f, "unknown option {on_loss,"):

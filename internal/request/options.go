@@ -96,7 +96,7 @@ func (r *optionValues) option(o any) error {
 	switch {
 	case !known:
 		return bad("unknown option %s", show(o))
-	case opt.of != "" && !opt.appliesTo(r.request):
+	case (opt.of != "" || r.request == createStep) && !opt.appliesTo(r.request):
 		return bad("%s has no option %s", r.request, name)
 	case !opt.set(r, value):
 		return bad("option %s takes %s, got %s", name, opt.takes, show(o))
@@ -128,6 +128,9 @@ func window(field func(*bucket.Query) *paxos.Window) option {
 
 const reads = "get pid node"
 
+// tying lists the requests and the step that take ties.
+const tying = "put swap set " + createStep
+
 // ttlValue describes a TTL, for errors.
 const ttlValue = "positive milliseconds, up to 292 years"
 
@@ -145,17 +148,18 @@ func parseTTL(v any) (deadline paxos.Tie, ok bool) {
 var policies = map[etf.Atom]driver.WithoutQuorum{"retry": driver.Retry, "return": driver.Return, "fail": driver.Return}
 
 var options = map[etf.Atom]option{
-	"pid": {"put swap set", "a pid", func(r *optionValues, v any) bool {
+	"pid": {tying, "a pid", func(r *optionValues, v any) bool {
+		v, _ = Opened(v) // Options leaves it encoded
 		p, ok := v.(etf.Pid)
 		r.Query.Tie(bucket.TieToPID(p))
 		return ok
 	}},
-	"node": {"put swap set", "the name of a node, an atom", func(r *optionValues, v any) bool {
+	"node": {tying, "the name of a node, an atom", func(r *optionValues, v any) bool {
 		n, ok := v.(etf.Atom)
 		r.Query.Tie(paxos.Tie{Kind: paxos.TieNode, Node: string(n)}, nil)
 		return ok
 	}},
-	"key": {"put swap set", "a key, and optionally a rev", func(r *optionValues, v any) bool {
+	"key": {tying, "a key, and optionally a rev", func(r *optionValues, v any) bool {
 		var rev paxos.Rev
 		if exact, ok := v.(keyAndRev); ok {
 			if v = exact.key; !parseRev(exact.rev, &rev) {
@@ -167,17 +171,17 @@ var options = map[etf.Atom]option{
 		r.Query.Tie(g, err)
 		return v != none{}
 	}},
-	"until": {"put swap set", "a system time in milliseconds", func(r *optionValues, v any) bool {
+	"until": {tying, "a system time in milliseconds", func(r *optionValues, v any) bool {
 		ms, ok := Integer(v)
 		r.Query.Until(time.UnixMilli(ms))
 		return ok
 	}},
-	"ttl_ms": {"put swap set", ttlValue, func(r *optionValues, v any) bool {
+	"ttl_ms": {tying, ttlValue, func(r *optionValues, v any) bool {
 		deadline, ok := parseTTL(v)
 		r.Query.Expire(deadline)
 		return ok
 	}},
-	"mutable": {"put swap set", "no value, or true", func(r *optionValues, v any) bool {
+	"mutable": {tying, "no value, or true", func(r *optionValues, v any) bool {
 		r.Query.Mutable()
 		return v == none{} || v == true || v == etf.Atom("true")
 	}},
@@ -197,7 +201,7 @@ var options = map[etf.Atom]option{
 	"created":   flag("put", func(r *optionValues) *bool { return &r.Created }),
 	"entries":   flag("keys", func(r *optionValues) *bool { return &r.Entries }),
 	"ties":      flag("put swap renew keys "+reads, func(r *optionValues) *bool { return &r.Ties }),
-	"unstarted": flag("put keys "+reads, func(r *optionValues) *bool { return &r.Unstarted }),
+	"unstarted": flag("put keys pause_commits resume_commits "+reads, func(r *optionValues) *bool { return &r.Unstarted }),
 	"wait":      flag("config", func(r *optionValues) *bool { return &r.config.wait }),
 	"search":    flag("config", func(r *optionValues) *bool { return &r.config.search }),
 	"latest":    flag("config", func(r *optionValues) *bool { return &r.config.latest }),
@@ -206,7 +210,7 @@ var options = map[etf.Atom]option{
 		r.Some = some
 		return err == nil && v != none{}
 	}},
-	"text":   flag("set", func(r *optionValues) *bool { return &r.Query.Text }),
+	"text":   flag("set commit", func(r *optionValues) *bool { return &r.Query.Text }),
 	"sorted": flag("keys", func(r *optionValues) *bool { return &r.Sorted }),
 	"start_after": {"keys", "a key", func(r *optionValues, v any) bool {
 		r.Sorted, r.StartAfter = true, new(v)
@@ -230,8 +234,8 @@ var options = map[etf.Atom]option{
 		r.Bucket = name
 		return ok
 	}},
-	"why": flag("swap set delete delete_prefix renew resize_cluster", func(r *optionValues) *bool { return &r.Why }),
-	"no_quorum": {"put swap set delete renew release resize_cluster time_left " + reads, "retry, fail or return", func(r *optionValues, v any) bool {
+	"why": flag("swap set delete delete_prefix renew commit pause_commits resume_commits resize_cluster", func(r *optionValues) *bool { return &r.Why }),
+	"no_quorum": {"put swap set delete renew commit release resize_cluster time_left " + reads, "retry, fail or return", func(r *optionValues, v any) bool {
 		a, _ := v.(etf.Atom)
 		p, ok := policies[a]
 		r.Query.Policy = p

@@ -42,6 +42,9 @@ func Parse(message any, rawReply bool) (Request, error) {
 	if changeArities[name] != 0 {
 		return parseChange(name, t, Encoding{Raw: rawReply})
 	}
+	if commitArities[name] != 0 {
+		return parseCommit(name, t, Encoding{Raw: rawReply})
+	}
 	if name == "config" {
 		return parseConfig(t, Encoding{Raw: rawReply})
 	}

@@ -24,12 +24,14 @@ type Reply struct {
 }
 
 // Read opens the reply of a server to c, which may be encoded. It returns a *Failure for an error reply. With the reason
-// changed, the Reply has the current entry.
+// changed, the Reply has the current entry, except after a commit: see FalseConditionOf.
 func (c Call) Read(server string, message etf.Term) (Reply, error) {
 	var r reader
 	reply := Reply{call: c, server: server}
 	var failure *Failure
 	switch outcome, rest := r.tagged(message); {
+	case outcome == "error" && commitArities[c.name()] != 0:
+		failure = c.commitFailure(&r, at(rest, 0))
 	case outcome == "error":
 		if reason, entry := r.tagged(at(rest, 0)); reason == "changed" && len(entry) > 1 {
 			reply.fields, failure = entry, &Failure{Reason: reason}
@@ -88,7 +90,7 @@ func EntryOf(reply Reply, err error) (Entry, error) {
 			return at(f, used-1)
 		}
 		r.setValue(&e, next())
-		name, _ := at(c.head, 0).(etf.Atom)
+		name := c.name()
 		isChange := changeArities[name] != 0
 		isDefault := len(f) == 1 && c.Has(OptDefault(nil))
 		if isDefault || !isChange && !c.Has(OptRev, OptSince, OptCreated, OptMarked, OptTies) {
