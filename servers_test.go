@@ -25,8 +25,8 @@ var coveredBy = map[string]string{
 // notForActors lists the request types that only nodes and tools send.
 var notForActors = []string{
 	"Generation", "BallotClock", // the Erlang client's retries on another node
-	"Config",                                                                                       // the deprecated Config of the Erlang client; Go has Store.Config
-	"Buckets", "DeclareEmptiable", "RaiseTokens", "PromiseTokens", "PauseCommits", "ResumeCommits", // backup and restore
+	"Config",                                                      // the deprecated Config of the Erlang client; Go has Store.Config
+	"Buckets", "DeclareEmptiable", "RaiseTokens", "PromiseTokens", // backup and restore
 	"Report", "Clock", "Changes", // the doctor and the status page
 	"Capabilities", "CapabilitiesOf", "StoreStopped", // other nodes of the store
 }

@@ -112,7 +112,7 @@ func TestWaitingRequestsAreAdmitted(t *testing.T) {
 			for range sent - admitted {
 				require.Equal(t, "{error,busy}", term.Format(expect.Receive(t, "a rejection", replies)))
 			}
-			if name == "config" { // it has a budget of its own
+			if name == "config" || name == "commit" { // one has a budget of its own, and the other leaves room for a smaller request
 				return
 			}
 			connect := etf.Tuple{etf.Atom("connect"), etf.Atom(cluster.Node(1).Name())}
