@@ -220,6 +220,9 @@ type FalseCondition struct {
 	Step int
 }
 
+// Err returns ErrErased, ErrChanged or ErrNotFound.
+func (c FalseCondition) Err() error { return conditionErrors[c.Reason] }
+
 // FalseConditionOf returns the false condition in an error of Call.Read. ok is false for any other error.
 func FalseConditionOf(err error) (_ FalseCondition, ok bool) {
 	f, ok := errors.AsType[*Failure](err)

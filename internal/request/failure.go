@@ -72,7 +72,7 @@ func (f *Failure) Error() string { return f.StoreError().Error() }
 func (f *Failure) StoreError() error {
 	switch {
 	case f.condition != nil:
-		return fmt.Errorf("%w: the condition on the key %s is false, so no value was changed", conditionErrors[f.Reason], show(f.Detail))
+		return fmt.Errorf("%w: the condition on the key %s is false, so no value was changed", f.condition.Err(), show(f.Detail))
 	case f.lacksCommits:
 		return fmt.Errorf("%w: the version of the node has no transactions; upgrade it", errors.ErrUnsupported)
 	case LacksTTL(f):
