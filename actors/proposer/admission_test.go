@@ -81,6 +81,7 @@ func TestWaitingRequestsAreAdmitted(t *testing.T) {
 	jobs := append(etf.List{option("bucket", etf.Atom("jobs"))}, long...)
 	for name, args := range map[etf.Atom][]etf.Term{
 		"renew": {"k", rev, 1, long}, "release": {"k", rev, long}, "unlock": {"k", etf.Atom("any"), long}, "unregister": {"k", long},
+		"commit": {etf.List{step("delete", "k")}, long}, "pause_commits": {[]byte("id"), long}, "resume_commits": {[]byte("id"), long},
 		"empty": {jobs}, "generation": {jobs}, "register": {"k", etf.Atom("self"), long},
 		"config": {"k", etf.Atom("none"), append(long, etf.Atom("wait"))},
 	} {
@@ -111,7 +112,7 @@ func TestWaitingRequestsAreAdmitted(t *testing.T) {
 			for range sent - admitted {
 				require.Equal(t, "{error,busy}", term.Format(expect.Receive(t, "a rejection", replies)))
 			}
-			if name == "config" { // it has a budget of its own
+			if name == "config" || name == "commit" { // one has a budget of its own, and the other leaves room for a smaller request
 				return
 			}
 			connect := etf.Tuple{etf.Atom("connect"), etf.Atom(cluster.Node(1).Name())}
