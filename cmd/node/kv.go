@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -126,7 +127,7 @@ func kvSetCommand(s *session) *cobra.Command {
 // setPermanent succeeds if the key is now permanent and has the value.
 func (a *remoteCommand) setPermanent(ctx context.Context, key, value []byte) error {
 	e, err := a.Put(ctx, key, value, request.OptRev, request.OptTies)
-	if err == nil && (len(tiesOf(e)) > 0 || !remote.SameTerm(value, e.Value)) {
+	if err == nil && (slices.ContainsFunc(e.Ties, request.Option.IsTie) || !remote.SameTerm(value, e.Value)) {
 		return outcome{status: statusTaken, text: "the key already has another value, or is not permanent, so nothing was changed"}
 	}
 	return err

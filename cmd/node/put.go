@@ -38,11 +38,7 @@ func putCommand(s *session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			reply := request.OptRev
-			if isNew { // only on request: after a retry, the node may not know which attempt created the entry
-				reply = request.OptCreated
-			}
-			e, err := a.Put(ctx, key, value, append([]request.Option{reply}, w.options()...)...)
+			e, existed, err := a.put(ctx, key, value, isNew, w.options())
 			if err != nil {
 				return err
 			}
@@ -52,10 +48,12 @@ func putCommand(s *session) *cobra.Command {
 			}
 			switch {
 			case err != nil:
-			case isNew && !e.Created:
+			case isNew && existed:
 				return s.alreadyHadValue(statusNotNew)
 			case !remote.SameTerm(value, e.Value):
 				return s.alreadyHadValue(statusTaken)
+			case existed && !s.shell:
+				fmt.Fprintln(s.errs, "node: the key already had this value, so its entry and its ties are unchanged")
 			}
 			return err
 		})
@@ -64,6 +62,15 @@ func putCommand(s *session) *cobra.Command {
 	w.add(s, c)
 	a.addNoQuorumFlag(c)
 	return c
+}
+
+// put reports whether the key had its entry before. After a retry that may be unknown, which is an error only if mustKnow is set.
+func (a *remoteCommand) put(ctx context.Context, key, value any, mustKnow bool, ties []request.Option) (e request.Entry, existed bool, err error) {
+	if !mustKnow {
+		return a.PutOrFind(ctx, key, value, append([]request.Option{request.OptRev}, ties...)...)
+	}
+	e, err = a.Put(ctx, key, value, append([]request.Option{request.OptCreated}, ties...)...)
+	return e, !e.Created, err
 }
 
 // alreadyHadValue ends a put that has stored nothing. Its output alone looks like that of a successful one.

@@ -23,6 +23,9 @@ type Reply struct {
 	fields []etf.Term
 }
 
+// Has reports whether the request of r had an option.
+func (r Reply) Has(o Option) bool { return r.call.Has(o) }
+
 // Read opens the reply of a server to c, which may be encoded. It returns a *Failure for an error reply. With the reason
 // changed, the Reply has the current entry.
 func (c Call) Read(server string, message etf.Term) (Reply, error) {

@@ -1,13 +1,22 @@
 package command
 
 import (
+	"bufio"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/ports"
+	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
 func TestKVCommandsUseTextKeys(t *testing.T) {
@@ -27,6 +36,7 @@ func TestKVCommandsUseTextKeys(t *testing.T) {
 		{line: `get "app/a"`, status: 3, errs: `<<"app/a">> (a binary`},
 		{line: `put <<"app/a">> 1`, status: 6, out: `<<"50%\n\xFF">>` + "\n", errs: "already had a value"},
 		{line: `put <<"app/term">> {a,1} --mutable`, out: "{a,1}\n"},
+		{line: `put <<"app/term">> {a,1}`, out: "{a,1}\n", errs: "already had this value"},
 		{line: "kv get app/term", status: 1, errs: "another type"},
 		{line: "kv set app/term 1", status: 1, errs: "another type"},
 		{line: "kv set app/lease 1 --ttl 1h"},
@@ -34,6 +44,7 @@ func TestKVCommandsUseTextKeys(t *testing.T) {
 		{line: "kv set app/id 0"},
 		{line: "kv set app/id 0 --permanent", status: 6, errs: "not permanent"},
 		{line: "kv delete app/id"},
+		{line: "kv set app/id 1 --permanent"},
 		{line: "kv set app/id 1 --permanent"},
 		{line: "kv set app/id 2", status: 1, errs: "permanent"},
 		{line: "kv set é 1"},
@@ -49,5 +60,68 @@ func TestKVCommandsUseTextKeys(t *testing.T) {
 		out, errs, status := cluster.Command{Cookie: c.Cookie(), Input: step.stdin}.Run(t, args...)
 		require.Equal(t, []any{step.status, step.out}, []any{status, out}, "%s: %s", step.line, errs)
 		require.Contains(t, errs, step.errs, step.line)
+		require.Equal(t, step.errs == "", spawn.WithoutRacesOfErgo(errs) == "", "%s: %s", step.line, errs)
+	}
+}
+
+func TestKVWatchPrintsChangesOfKeyOrPrefix(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	c, nodes := cluster.Start(t, 1, cluster.Setup{Size: 1})
+	put := func(key, value any) { cluster.Put(t, nodes[0], key, value) }
+	watch := func(args ...string) (expectLines func(...string)) {
+		env := []string{config.EnvOf("cookie") + "=" + c.Cookie(), "HOME=" + t.TempDir(), "ERL_EPMD_PORT=1"}
+		p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, cluster.Program(t), append([]string{"kv", "watch", "--timeout", "1m", "--at", c.At(1)}, args...), env)
+		require.NoError(t, err)
+		t.Cleanup(p.Kill)
+		lines := make(chan string, 100)
+		go func() {
+			for s := bufio.NewScanner(p.Out); s.Scan(); {
+				lines <- s.Text()
+			}
+		}()
+		return func(want ...string) {
+			for _, line := range want {
+				require.Equal(t, line, expect.Receive(t, line, lines), p.Log())
+			}
+		}
+	}
+	cluster.OnFirst(t, c, 0, "", "kv", "set", "app/a", "one")
+	ofKey, ofPrefix := watch("app/a"), watch("--prefix", "app/")
+	ofKey("chosen\tapp/a\tone", "current\tapp/a")
+	ofPrefix("chosen\tapp/a\tone", "current")
+
+	put([]byte("other"), 1)
+	put("app/string", 1)
+	put([]byte("app/\xff"), 1)
+	put([]byte("app/b"), etf.Atom("term"))
+	ofPrefix("chosen\tapp/b\t\"\" term")
+	cluster.OnFirst(t, c, 0, "", "kv", "set", "app/a", "two\nlines")
+	ofKey("chosen\tapp/a\t\"two\\nlines\"")
+	ofPrefix("chosen\tapp/a\t\"two\\nlines\"")
+	cluster.OnFirst(t, c, 0, "", "kv", "delete", "app/a")
+	ofKey("erased\tapp/a")
+	ofPrefix("erased\tapp/a")
+	require.Contains(t, cluster.OnFirst(t, c, 2, "", "kv", "watch", "app/a", "--prefix", "app/"), "either KEY or --prefix")
+}
+
+func TestTokenCommandCreatesTokenThatNodeAccepts(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	line, errs, status := cluster.Command{}.Run(t, "token", "shop", "write:PaxosKV/shop/*")
+	require.Zero(t, status, errs)
+	secret := strings.TrimSpace(strings.TrimPrefix(errs, "token of shop: "))
+	require.NotContains(t, line, secret)
+	file, at := filepath.Join(t.TempDir(), "access.txt"), fmt.Sprintf("localhost:%d", ports.Free(t, 1)[0])
+	require.NoError(t, os.WriteFile(file, []byte(line), 0o600))
+	cluster.New(t, cluster.Setup{Size: 1}).StartShell(1, "--http", at, "--http-access-file", file)
+	site := cluster.NewSite(t, "http://user:"+secret+"@"+at)
+	site.Says("/v1/kv?prefix=shop/", 200)
+	site.Says("/v1/kv?prefix=bank/", 403, "the token shop lacks")
+
+	for args, want := range map[string]string{"": "NAME is missing", "shop": "no rights", "shop write:PaxosKV/shop/": "final *", "a:b read:*/*": "the name"} {
+		out, errs, status := cluster.Command{}.Run(t, strings.Fields("token "+args)...)
+		require.Equal(t, []any{2, ""}, []any{status, out}, args)
+		require.Contains(t, errs, want)
 	}
 }

@@ -20,19 +20,36 @@ func (c *Cluster) Get(ctx context.Context, call request.Call, options ...request
 // Put puts a key, and returns the entry that it has then. Its reason is indeterminate if an attempt may still take
 // effect.
 func (c *Cluster) Put(ctx context.Context, key, value any, options ...request.Option) (request.Entry, error) {
-	// A late attempt cannot change a permanent key that has its value. With any other option the key has ties, or the
-	// caller needs to know which attempt has created it.
-	var harmless func(request.Reply) bool
-	matters := func(o request.Option) bool { return !o.Is(request.OptRev, request.OptTies, request.OptUnstarted) }
-	if c.Bucket == bucket.DefaultBucket && !slices.ContainsFunc(options, matters) {
-		harmless = func(reply request.Reply) bool {
-			e, err := request.EntryOf(reply, nil)
-			return err == nil && SameTerm(e.Value, value)
-		}
-	}
+	harmless := c.harmlessPut(value, options)
 	return c.withDeadline(ctx, options, func(options []request.Option) (request.Entry, error) {
 		return request.EntryOf(c.sendFenced(ctx, request.PutCall(key, value).With(request.OptNoWait).With(options...), harmless))
 	})
+}
+
+// PutOrFind is Put that also reports whether the key certainly had its entry before. A retry does not ask for that, because a
+// node fails the request if an earlier attempt may have created the entry.
+func (c *Cluster) PutOrFind(ctx context.Context, key, value any, options ...request.Option) (e request.Entry, existed bool, err error) {
+	harmless := c.harmlessPut(value, options)
+	var reply request.Reply
+	e, err = c.withDeadline(ctx, options, func(options []request.Option) (_ request.Entry, err error) {
+		put := request.PutCall(key, value).With(request.OptNoWait).With(options...)
+		reply, err = c.sendFencedThen(ctx, put.With(request.OptCreated), put, harmless)
+		return request.EntryOf(reply, err)
+	})
+	return e, err == nil && reply.Has(request.OptCreated) && !e.Created, err
+}
+
+// harmlessPut returns the argument harmless of sendFenced for a put. A late attempt cannot change a permanent key that has its
+// value. With any other option the key has ties, or the caller needs to know which attempt has created it.
+func (c *Cluster) harmlessPut(value any, options []request.Option) func(request.Reply) bool {
+	matters := func(o request.Option) bool { return !o.Is(request.OptRev, request.OptTies, request.OptUnstarted) }
+	if c.Bucket != bucket.DefaultBucket || slices.ContainsFunc(options, matters) {
+		return nil
+	}
+	return func(reply request.Reply) bool {
+		e, err := request.EntryOf(reply, nil)
+		return err == nil && SameTerm(e.Value, value)
+	}
 }
 
 // change adds the options that every swap, delete and renewal has.

@@ -65,7 +65,12 @@ func (c *Cluster) sendIdempotent(ctx context.Context, call request.Call) (reques
 //
 // Nodes of releases 0.1 and 0.2 do not support windows. With them the change is retried only if harmless is set, which
 // reports whether a reply shows that the earlier attempts can change nothing.
-func (c *Cluster) sendFenced(ctx context.Context, call request.Call, harmless func(request.Reply) bool) (none request.Reply, _ error) {
+func (c *Cluster) sendFenced(ctx context.Context, call request.Call, harmless func(request.Reply) bool) (request.Reply, error) {
+	return c.sendFencedThen(ctx, call, call, harmless)
+}
+
+// sendFencedThen is sendFenced that sends retry instead of call once the outcome of an attempt is unknown.
+func (c *Cluster) sendFencedThen(ctx context.Context, call, retry request.Call, harmless func(request.Reply) bool) (none request.Reply, _ error) {
 	var window, earlier paxos.Window
 	uncertain, unfenced := false, false
 	fence := func(ctx context.Context, node string) (_ []request.Option, err error) {
@@ -95,7 +100,7 @@ func (c *Cluster) sendFenced(ctx context.Context, call request.Call, harmless fu
 		case reason == "undecidable", err == errIndeterminate:
 			return none, errIndeterminate
 		case isUnknown(err):
-			uncertain, unfenced = true, unfenced || window.IsZero()
+			call, uncertain, unfenced = retry, true, unfenced || window.IsZero()
 			if !HasTime(ctx) || unfenced && harmless == nil {
 				return none, errIndeterminate
 			}

@@ -64,6 +64,18 @@ func TestPutFailsOverOnlyWhenSafe(t *testing.T) {
 	}
 }
 
+func TestRetriedPutDoesNotReportItsOwnEntryAsExisting(t *testing.T) {
+	t.Parallel()
+	found := etf.Tuple{etf.Atom("ok"), "v", etf.Tuple{1, []byte("n"), 1}, false}
+	for want, replies := range map[bool][]etf.Term{true: {found}, false: {remotetest.Windowed{}, remotetest.Windowed{Reply: found}}} {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		_, existed, err := clusterOfFakes(t, replies...).PutOrFind(ctx, "k", "v", request.OptRev)
+		cancel()
+		require.NoError(t, err)
+		require.Equal(t, want, existed)
+	}
+}
+
 func TestUnresponsiveNodeLeavesTimeForTheNext(t *testing.T) {
 	t.Parallel()
 	a := clusterOfFakes(t, remotetest.Unresponsive{}, etf.Atom("ok"))
