@@ -61,6 +61,16 @@ func (s Servers) Swap(old Entry, value any, opts ...PutOption) Request[Entry] {
 	return withEntry(s.fixed(swap, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), old.Key)
 }
 
+// Set returns the request for [Store.Set], except that Created is always false. Nodes of release 0.3 and earlier fail with
+// errors.ErrUnsupported.
+func (s Servers) Set(key, value any, opts ...PutOption) Request[Entry] {
+	q := withPut(bucket.Query{}, opts)
+	k, keyErr := encodePart("key", key)
+	v, valueErr := encodePart("value", value)
+	set := request.SetCall(k, v).With(request.Options(q)...).With(request.OptTies, request.OptWhy)
+	return withEntry(s.fixed(set, keyErr, valueErr, q.Err, bucket.CheckTTL(q.Ties...)), key)
+}
+
 // Renew returns the request for [Store.Renew].
 func (s Servers) Renew(e Entry, until time.Time) Request[Entry] {
 	return s.renew(e, request.OptUntil(until.UnixMilli()), nil)
@@ -82,6 +92,19 @@ func (s Servers) renew(e Entry, deadline request.Option, deadlineErr error) Requ
 func (s Servers) Delete(old Entry) Request[struct{}] {
 	k, err := encodePart("key", old.Key)
 	return acknowledged(s.fixed(request.DeleteCall(k, old.Rev.term()).With(request.OptWhy), err))
+}
+
+// Deletion is the result of [Servers.DeletePrefix].
+type Deletion struct {
+	// Deleted counts the erased keys, and Kept those that are permanent, or have a holder or a deadline.
+	Deleted, Kept int
+}
+
+// DeletePrefix returns the request for [Store.DeletePrefix]. Nodes of release 0.3 and earlier fail with errors.ErrUnsupported.
+func (s Servers) DeletePrefix(prefix any) Request[Deletion] {
+	p, err := encodePart("prefix", prefix)
+	return converted(s.fixed(request.DeletePrefixCall(p).With(request.OptWhy), err), request.DeletionOf,
+		func(count bucket.Deletion) Deletion { return Deletion(count) })
 }
 
 // Release returns the request for [Store.Release].

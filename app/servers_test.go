@@ -122,6 +122,7 @@ func TestRequestsAndEventsKeepKeysAndValues(t *testing.T) {
 		require.Len(t, result(t, c, c.Keys("lo", nil)).Entries, 1)
 		result(t, c, c.UnwatchAll())
 		swapsAndDeletes(t, c)
+		setsAndDeletesPrefix(t, c)
 	})
 }
 
@@ -154,6 +155,26 @@ func TestRequestsListAndWatchPrefixes(t *testing.T) {
 		require.Equal(t, []any{"a/2", "b/1"}, keys(nil, paxoskv.StartAfter("a/11")))
 		require.ErrorIs(t, failure(c, c.Range(nil, paxoskv.Limit(0))), paxoskv.ErrInvalidValue)
 	})
+}
+
+func setsAndDeletesPrefix(t *testing.T, c client) {
+	first := result(t, c, c.Set("set/a", 1))
+	require.Equal(t, paxoskv.Ties{Mutable: true}, first.Ties)
+	second := result(t, c, c.Set("set/a", awkward()[0]))
+	require.Equal(t, []any{awkward()[0], first.Rev}, []any{second.Value, second.Since})
+	require.Equal(t, result(t, c, c.Get("set/a")), second)
+
+	result(t, c, c.Set("set/held", 1, paxoskv.TiedToPID(c.Process.Self())))
+	result(t, c, c.Set("set/held", 2, paxoskv.TiedToPID(c.Process.Self())))
+	err := failure(c, c.Set("set/held", 3))
+	require.ErrorIs(t, err, paxoskv.ErrLocked)
+	require.ErrorContains(t, err, "give the same ties")
+	result(t, c, c.Put("set/permanent", 1))
+	require.ErrorIs(t, failure(c, c.Set("set/permanent", 2)), paxoskv.ErrRefused)
+
+	require.ErrorIs(t, failure(c, c.DeletePrefix("")), paxoskv.ErrInvalidValue)
+	require.Equal(t, paxoskv.Deletion{Deleted: 1, Kept: 2}, result(t, c, c.DeletePrefix("set/")))
+	require.ErrorIs(t, failure(c, c.Get("set/a")), paxoskv.ErrNotFound)
 }
 
 func swapsAndDeletes(t *testing.T, c client) {

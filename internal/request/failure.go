@@ -74,9 +74,14 @@ func (f *Failure) StoreError() error {
 		return fmt.Errorf("%w: the version of the node cannot list keys in order; upgrade it", errors.ErrUnsupported)
 	case LacksPrefixWatch(f):
 		return fmt.Errorf("%w: the version of the node cannot watch a prefix; upgrade it, or watch all keys", errors.ErrUnsupported)
+	case Unsupported(f) && (strings.Contains(f.Text, "got {set,") || strings.Contains(f.Text, "got {delete_prefix,")):
+		return fmt.Errorf("%w: the version of the node cannot change keys without a rev; upgrade it", errors.ErrUnsupported)
 	case f.Text != "":
 		kind := (&Failure{Reason: f.Reason}).StoreError()
 		return fmt.Errorf("%w: %s", kind, strings.TrimPrefix(f.Text, kind.Error()+": "))
+	case f.Reason == "locked" && f.Detail == nil: // the reply to a set
+		return fmt.Errorf("%w: the key has a holder or a deadline that the request does not name; "+
+			"give the same ties, or change the entry by its rev", status.ErrLocked)
 	case f.Reason == "locked":
 		return fmt.Errorf("%w: the key has the value %s", status.ErrLocked, show(f.Detail))
 	case f.Reason == "taken":

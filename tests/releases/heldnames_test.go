@@ -36,7 +36,7 @@ func TestErlangClientHoldsNameOnReleasedNode(t *testing.T) {
 	})
 }
 
-// A current spare holds a name in a cluster whose only member runs a release. That member's servers refuse the request.
+// A current spare holds a name in a cluster whose only member runs a release. That member's servers refuse newer requests.
 func TestGoHoldsNameBesideReleasedMember(t *testing.T) {
 	release.EachSince02(t, func(t *testing.T, r release.Release) {
 		c := cluster.New(t, cluster.Setup{Size: 1})
@@ -53,6 +53,10 @@ func TestGoHoldsNameBesideReleasedMember(t *testing.T) {
 		n := bucket.Any(name).Node()
 		notified, stopped := apptest.Spawn(t, n), apptest.Spawn(t, n)
 		_, err = paxoskv.Servers{Node: c.Name(1), Timeout: expect.Timeout}.HoldName("cart", paxoskv.NotifyOnLoss).Call(notified)
+		require.ErrorIs(t, err, errors.ErrUnsupported)
+		_, err = paxoskv.Servers{Node: c.Name(1), Timeout: expect.Timeout}.Set("k", 1).Call(notified)
+		require.ErrorIs(t, err, errors.ErrUnsupported)
+		_, err = paxoskv.Servers{Node: c.Name(1), Timeout: expect.Timeout}.DeletePrefix("k").Call(notified)
 		require.ErrorIs(t, err, errors.ErrUnsupported)
 
 		first, err := kv.HoldName(ctx, "cart", notified.Self(), paxoskv.NotifyOnLoss)
