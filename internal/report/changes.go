@@ -4,10 +4,14 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -21,7 +25,10 @@ type Change struct {
 	// Whole reports that Key is not truncated and can be used for a lookup.
 	Whole bool   `json:"whole" etf:"whole"`
 	Value string `json:"value" etf:"value"`
-	Why   []Part `json:"why" etf:"why"`
+	// KeyText and ValueText are the results of FormatText. Nodes of release 0.3 and earlier send neither.
+	KeyText   string `json:"keyText" etf:"key_text"`
+	ValueText string `json:"valueText" etf:"value_text"`
+	Why       []Part `json:"why" etf:"why"`
 	// By is the node that proposed the entry, and Rev is the entry's revision.
 	By  string `json:"by" etf:"by"`
 	Rev string `json:"rev" etf:"rev"`
@@ -51,6 +58,7 @@ func changeOf(p bucket.Change) Change {
 	}
 	c.By, c.Rev = p.Rev.Proposer.Name, p.Rev.String()
 	c.Key, c.Whole = FormatTerm(bucket.TermOf(p.Key))
+	c.KeyText = FormatText(bucket.TermOf(p.Key))
 	if p.Kind == watch.Erased {
 		c.Why = describeErasure(p.Ended, p.Lost)
 		if p.Requested {
@@ -60,8 +68,9 @@ func changeOf(p bucket.Change) Change {
 	}
 	value := []byte(p.Entry.Value)
 	c.Value, _ = FormatTerm(value)
+	c.ValueText = FormatText(value)
 	if len(value) < p.Size { // the history omits large values
-		c.Value = fmt.Sprintf("%d KiB", p.Size>>10)
+		c.Value, c.ValueText = fmt.Sprintf("%d KiB", p.Size>>10), ""
 	}
 	c.Why = describeLifetime(p.Entry.Ties, value)
 	if p.Requested {
@@ -100,6 +109,28 @@ func FormatTerm(raw []byte) (text string, whole bool) {
 		return "an undecodable term", false
 	}
 	return Truncate(term.FormatStrict(v))
+}
+
+// binaryHeaderBytes is the size of the version, the tag and the length of an encoded binary.
+const binaryHeaderBytes = 6
+
+// FormatText returns the content of an encoded binary for display, truncated like a term. The result is empty for any other
+// term, and unless the displayed part is UTF-8 without control characters other than white space.
+func FormatText[T ~string | ~[]byte](raw T) string {
+	if !termfmt.IsBinary(raw) || len(raw) < binaryHeaderBytes {
+		return ""
+	}
+	content := string(raw[binaryHeaderBytes:min(len(raw), binaryHeaderBytes+utf8.UTFMax*(maxTermRunes+1))])
+	end := 0
+	for count := 0; end < len(content) && count <= maxTermRunes; count++ { // one more, so that Truncate marks the cut
+		r, size := utf8.DecodeRuneInString(content[end:])
+		if r == utf8.RuneError && size == 1 || unicode.IsControl(r) && !strings.ContainsRune("\t\n\r", r) {
+			return ""
+		}
+		end += size
+	}
+	short, _ := Truncate(content[:end])
+	return short
 }
 
 // Truncate limits text to maxTermRunes and reports whether it is complete. It escapes bidirectional control

@@ -65,3 +65,18 @@ func TestBatchSurvivesTermRoundTrip(t *testing.T) {
 	require.NoError(t, term.DecodeInto(raw, &got))
 	require.Equal(t, news, got)
 }
+
+func TestOnlyPrintableBinariesAreText(t *testing.T) {
+	formatted := func(v any) string {
+		raw, err := term.Encode(v)
+		require.NoError(t, err)
+		return FormatText(raw)
+	}
+	for content, want := range map[string]string{
+		`{"é": 1}`: `{"é": 1}`, "a\r\n\tb": "a\r\n\tb", "\u202eabc": `\x{202E}abc`, "": "", "a\xff": "", "\x1b[31m": "",
+		strings.Repeat("😀", 300): strings.Repeat("😀", 300), strings.Repeat("😀", 1<<16): strings.Repeat("😀", 300) + "…",
+	} {
+		require.Equal(t, want, formatted([]byte(content)))
+	}
+	require.Empty(t, formatted("a string"))
+}

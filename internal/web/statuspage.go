@@ -13,14 +13,16 @@ const maxViewers = 128
 
 var errTooManyViewers = fmt.Errorf("%w: %d status pages are open already; close one, or use another node", status.ErrBusy, maxViewers)
 
-// servePage registers the routes of the status page.
+// servePage registers the routes of the status page. Its files are for every token, and it requests only what /rights allows.
 func (s *service) servePage(m router) {
 	h := page.Handler(s.store)
 	m.Handle("GET /live", s.showingKeys(limited(maxViewers, errTooManyViewers, accepting(h))))
 	m.Handle("GET /key", s.showingKeys(accepting(s.lookingUp(h), "term")))
+	m.Handle("GET /rights", accepting(http.HandlerFunc(serveRights)))
+	m.Handle("GET /list", s.route(servePageList, "bucket", "prefix", "term", "after"))
 	m.Handle("GET /", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if page.HasFile(r.URL.Path) {
-			s.showingKeys(accepting(h)).ServeHTTP(w, r)
+			accepting(h).ServeHTTP(w, r)
 		} else {
 			h.ServeHTTP(w, r) // an unknown path is a 404, whatever its parameters
 		}

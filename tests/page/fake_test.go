@@ -30,6 +30,10 @@ func serve(t *testing.T, nodes []string, keys ...string) (url string) {
 			}
 		}
 	})
+	files.HandleFunc("/rights", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
+	files.HandleFunc("/list", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, text(object{"keys": changes(nodes, keys)}))
+	})
 	files.HandleFunc("/key", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, text(held(nodes, r.FormValue("term"))))
 	})

@@ -51,8 +51,8 @@ const misplaced = `(() => {
 				wrong.push(name.textContent + ' covers another');
 		}
 	}
-	for (const e of document.querySelectorAll('h1, h2, th, td, dd, .flow *, .axis i, #events li > *, #buckets button'))
-		within(e.textContent, box(e), box(e.closest('section')));
+	for (const e of document.querySelectorAll('h1, h2, th, td, dd, .flow *, .axis i, #events li > *, #buckets button, #filter > *'))
+		if (e.checkVisibility()) within(e.textContent, box(e), box(e.closest('section')));
 	const told = [...document.querySelectorAll('#events .term')].map(e => e.textContent);
 	if (new Set(told).size < told.length) wrong.push('a change is there twice');
 	for (const key of document.querySelectorAll('#events .term'))
@@ -83,6 +83,13 @@ func TestStatusPageFitsAllScreenSizes(t *testing.T) {
 				require.Empty(t, wrong, "%s on a %s", name, screen)
 				b.picture(fmt.Sprintf("%s-%s-%s.png", name, screen, colours))
 			}
+		}
+		if name == "many" {
+			b.click("#show-list")
+			b.shows("#entries", "invoice")
+			require.NoError(t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 844)))
+			b.is("!" + misplaced)
+			b.picture("list-phone.png")
 		}
 		if name == "kubernetes" {
 			b.shows("#ring", "kv-0", "kv-4")

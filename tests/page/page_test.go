@@ -77,6 +77,13 @@ func (b *browser) keys(keys string) {
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.KeyEvent(keys)))
 }
 
+// click clicks on an element.
+func (b *browser) click(selector string) {
+	b.t.Helper()
+	b.is(fmt.Sprintf("document.querySelector(%q)?.checkVisibility()", selector))
+	b.is(fmt.Sprintf("document.querySelector(%q).click() || true", selector))
+}
+
 // lookUp enters a key into the field, which has the focus.
 func (b *browser) lookUp(key string) {
 	b.t.Helper()
@@ -155,9 +162,9 @@ func (b *browser) hostile(t *testing.T, on *cluster.Shell) {
 		require.NoError(t, err)
 		shown, err := json.Marshal(key)
 		require.NoError(t, err)
-		b.is(fmt.Sprintf("[...document.querySelectorAll('#events button')].some(e => e.textContent === %s)", shown))
-		b.is(fmt.Sprintf("[...document.querySelectorAll('#events button')].find(e => e.textContent === %s).click() || true", shown))
-		b.shows("#answer dl", key)
+		b.is(fmt.Sprintf("[...document.querySelectorAll('#events button')].some(e => e.title === %s)", shown))
+		b.is(fmt.Sprintf("[...document.querySelectorAll('#events button')].find(e => e.title === %s).click() || true", shown))
+		b.shows("#answer dl", strings.TrimSuffix(strings.TrimPrefix(key, `<<"`), `">>`)) // a binary is shown as text
 	}
 	_, err := on.Do(`put {long,<<"` + strings.Repeat("w", 5000) + `">>} {<<27,"[31m">>,<<226,128,174,"abc">>}`)
 	require.NoError(t, err)

@@ -22,15 +22,19 @@ import (
 type lookupResult struct {
 	Error   string         `json:"error"` // why there is nothing to show
 	Answers []bucketResult `json:"answers"`
+	// AsText reports that the input was no term with an entry, and that Answers describe the text key.
+	AsText bool `json:"asText"`
 }
 
 // bucketResult is the state of the key in one bucket.
 type bucketResult struct {
 	Bucket string `json:"bucket"`
 	// Value is empty if the key has no live entry, for example if the members store only a tombstone.
-	Value string          `json:"value"`
-	Rev   ballot          `json:"rev"`
-	Ties  [][]report.Part `json:"ties"`
+	Value string `json:"value"`
+	// Text is the result of report.FormatText for the value.
+	Text string          `json:"text"`
+	Rev  ballot          `json:"rev"`
+	Ties [][]report.Part `json:"ties"`
 	// Mutable reports that the key was put as mutable. Since is the rev from which swaps have led to Rev, if any.
 	Mutable bool   `json:"mutable"`
 	Since   ballot `json:"since"`
@@ -67,7 +71,7 @@ func ballotOf(b paxos.Ballot) ballot {
 // lookupTimeout bounds a key lookup.
 const lookupTimeout = 2 * time.Second
 
-// serveKey looks up the key in the query parameter "term", which is in Erlang syntax.
+// serveKey looks up the key in the query parameter "term", which is in Erlang syntax or else a text key.
 func (p *page) serveKey(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
@@ -77,10 +81,27 @@ func (p *page) serveKey(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *page) lookUp(ctx context.Context, text string) lookupResult {
+	var asTerm lookupResult
 	k, err := term.ParseStrict(text)
-	if err != nil {
-		return lookupResult{Error: "This is not an Erlang term: " + strings.TrimPrefix(err.Error(), "term: ") + "."}
+	if err == nil {
+		asTerm = p.lookUpKey(ctx, k)
 	}
+	if len(asTerm.Answers) > 0 {
+		return asTerm
+	}
+	asText := p.lookUpKey(ctx, []byte(text))
+	switch {
+	case len(asText.Answers) > 0:
+		asText.AsText = true
+	case err == nil:
+		return asTerm
+	default:
+		asText.Error += " The input was read as text, because it is not an Erlang term: " + strings.TrimPrefix(err.Error(), "term: ") + "."
+	}
+	return asText
+}
+
+func (p *page) lookUpKey(ctx context.Context, k any) lookupResult {
 	buckets := p.store.Buckets()
 	answers := make([]*bucketResult, len(buckets))
 	errs := make([]error, len(buckets))
@@ -132,6 +153,7 @@ func lookUpInBucket(ctx context.Context, b *bucket.Bucket, key any) (*bucketResu
 	switch {
 	case d.Found:
 		f.Value, _ = report.FormatTerm([]byte(d.Value))
+		f.Text = report.FormatText(d.Value)
 		f.Rev, f.Mutable = ballotOf(d.Rev), bucket.IsMutable(d.Ties)
 		f.Ties = report.TiesOf(slices.DeleteFunc(slices.Clone(d.Ties), func(tie paxos.Tie) bool { return tie == paxos.Mutable }))
 		if d.Since() != d.Rev {

@@ -1,7 +1,7 @@
 // Key lookup: shows a key's value and each member's record of it.
 
 import {$, h, put} from './dom.js';
-import {brief, spelled, parts} from './words.js';
+import {brief, spelled, parts, datum} from './words.js';
 
 let term = ''; // the displayed key
 let chosen = false; // whether the user has selected a key
@@ -18,7 +18,8 @@ export async function look(key) {
     held = {error: 'The node did not respond. Try again.'};
   }
   if (term !== key) return; // a newer lookup has started
-  put('answer', held.error ? h('p', {class: 'more'}, held.error) : held.answers.map(draw));
+  put('answer', held.error ? h('p', {class: 'more'}, held.error) : [
+    held.asText ? h('p', {class: 'more soft'}, 'Found as a text key.') : '', held.answers.map(draw)]);
 }
 
 // again repeats the lookup of the displayed key.
@@ -60,7 +61,7 @@ function draw(found) {
   return h('article', {},
     found.unsure ? h('p', {class: 'more down'}, found.unsure) : '',
     h('dl', {},
-      row('value', found.value ? h('code', {}, found.value) : found.unsure ? 'unknown' : 'none'),
+      row('value', found.value ? datum(found.value, found.text) : found.unsure ? 'unknown' : 'none'),
       found.value ? row('rev', [rev(found.rev), h('span', {class: 'soft'}, ` in ${found.bucket}`)]) : row('bucket', found.bucket),
       found.since?.counter ? row('first rev', rev(found.since)) : '',
       found.value ? row('tied to', ...found.ties.length ? found.ties.map(parts) : [untied(found)]) : ''),

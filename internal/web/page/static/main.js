@@ -6,6 +6,7 @@ import {drawNodes} from './nodes.js';
 import {drawKinds} from './kinds.js';
 import {drawLoad} from './load.js';
 import {drawBuckets, take, flow} from './stream.js';
+import {offerBuckets, showOnlyKeys} from './list.js';
 import {look, again, lookAtAddress} from './lookup.js';
 
 let now = null; // the cluster state, accumulated from events
@@ -80,6 +81,7 @@ function draw() {
   drawKinds(now);
   drawLoad(now);
   drawBuckets(now);
+  offerBuckets(now);
   if (changed('states', now.nodes.map(n => [n.name, n.state]))) again();
 }
 
@@ -106,12 +108,24 @@ function connect() {
     fresh = false;
   });
 }
-connect();
-setInterval(() => {
-  if (source.readyState === EventSource.CLOSED) connect();
-  draw();
-  flow();
-}, 1e3);
+
+// start follows the cluster, unless the token may read only some keys.
+async function start() {
+  let rights;
+  try {
+    rights = await (await fetch('rights')).json();
+  } catch {
+    return setTimeout(start, 1e3);
+  }
+  if (rights.token) return showOnlyKeys(rights);
+  connect();
+  setInterval(() => {
+    if (source.readyState === EventSource.CLOSED) connect();
+    draw();
+    flow();
+  }, 1e3);
+}
+start();
 
 const sizes = new ResizeObserver(draw);
 for (const id of ['ring', 'requests']) sizes.observe($(id));

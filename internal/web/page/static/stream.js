@@ -1,7 +1,7 @@
 // The list of recently chosen and erased keys.
 
 import {$, h, text} from './dom.js';
-import {number, clock, parts, since} from './words.js';
+import {number, clock, parts, since, datum} from './words.js';
 import {pulse} from './nodes.js';
 import {share, shown, suggest, again} from './lookup.js';
 
@@ -50,18 +50,20 @@ function add(change) {
   while ($('events').children.length > most) $('events').lastChild.remove();
   if (change.kind === 'more') return;
   unannounced[change.kind]++;
-  if (change.key === shown()) again();
+  if (shown() && [change.key, change.keyText].includes(shown())) again();
   if (change.kind === 'chosen' && recent) pulse(change.by);
   if (change.kind === 'chosen' && change.whole) suggest(change.key);
 }
 
 function line(change, recent) {
   return h('li', {class: change.kind + (recent ? ' new' : ''), 'data-bucket': change.bucket},
-    h(change.whole ? 'button' : 'span', {class: 'term', title: change.key}, change.key),
+    h(change.whole ? 'button' : 'span', {class: 'term', title: change.key}, datum(change.key, change.keyText)),
     h('time', {class: 'soft'}, clock(change.at)),
-    h('p', {}, change.kind + ': ', change.value ? [h('code', {title: change.value}, cut(change.value)), ', '] : '', parts(change.why)),
+    h('p', {}, change.kind + ': ', change.value ? [value(change), ', '] : '', parts(change.why)),
     h('span', {class: 'soft in', title: change.bucket}, change.bucket));
 }
+
+const value = change => h('span', {title: change.valueText || change.value}, datum(cut(change.value), cut(change.valueText || '')));
 
 // cut truncates a value to leave room for the text after it. The tooltip and the key lookup show more.
 const cut = value => value.length > 80 ? [...value].slice(0, 80).join('') + '…' : value;
@@ -99,7 +101,7 @@ $('pause').onclick = () => {
   touched = 0;
   flow();
 };
-$('events').onclick = event => { if (event.target.matches('button')) share(event.target.textContent) };
+$('events').onclick = event => { const key = event.target.closest('button'); if (key) share(key.title) };
 
 // Screen readers get a periodic summary instead of every line.
 setInterval(() => {

@@ -41,6 +41,9 @@ export function sentence(words) {
   return words.replace(/(\d) (?=(s|ms|µs|min|%)\b)/g, '$1\u00a0') + '.';
 }
 
+// datum renders a key or a value: as text if the node has sent that form, and otherwise as an Erlang term.
+export const datum = (term, text) => h('code', {class: text ? 'text' : null}, text || term);
+
 // parts renders the fragments of a description: terms, nodes, times and plain text.
 export const parts = list => list.map(p =>
   p.term ? h('code', {}, p.term) : p.node ? h('span', {title: p.node}, brief(p.node)) : p.time ? clock(p.time) : p.text);
