@@ -19,7 +19,9 @@ const rehearsal = `
 fail() { echo "$*" >>"$FAULTS"; }
 node() { fail "node $*: that may be Node.js; write ./node"; }
 ./node() {
-	local help; help=$("$NODE" "${@:1:1}" --help "${@:2}" 2>&1) || fail "node $*: $help"
+	local help words=1
+	[[ ${1-} != kv ]] || words=2
+	help=$("$NODE" "${@:1:words}" --help "${@:words+1}" 2>&1) || fail "node $*: $help"
 	[[ ! ${1-} =~ ^[a-z]+$ ]] || [[ $help == *"node $1"* ]] || fail "node $1: no such command"
 }
 make() { command make -n -C "$ROOT" "$@" >/dev/null 2>&1 || fail "make $*: no such target"; }
@@ -33,7 +35,7 @@ go() {
 cd() { [[ $made == "$1" ]] || [ -d "$ROOT/$1" ] || fail "cd $1: no such directory"; }
 mkdir() { made=$1; }
 git() { [ "$1" != clone ] || made=${2##*/}; }
-for other in apt-get cp curl docker erl grep iex kill kubectl mix mv openssl readlink sha256sum sleep sudo ./job; do eval "$other() { :; }"; done
+for other in apt-get cp curl docker erl grep iex kill kubectl mix mv npx openssl readlink sha256sum sleep sudo ./job; do eval "$other() { :; }"; done
 command_not_found_handle() { fail "$*: not known here"; }
 PATH=$TOOLS
 `

@@ -145,6 +145,7 @@ func TestEveryRouteWithEveryKindOfToken(t *testing.T) {
 		"POST /v1/renew":               {"/v1/renew?until=1h&" + termKey: bucketWriters},
 		"GET /v1/kv/{key...}":          {"/v1/kv/a/k": aReaders, "/v1/kv/a/k?watch": aReaders, "/v1/kv/a/../b/k": aReaders, "/v1/kv/a": bucketReaders},
 		"GET /v1/kv":                   {"/v1/kv?prefix=a/": aReaders, "/v1/kv?prefix=a/&watch": aReaders, "/v1/kv?prefix=a": bucketReaders, "/v1/kv?watch": bucketReaders},
+		"GET /v1/events":               {"/v1/events?key=a/k": aReaders, "/v1/events?prefix=a/": aReaders, "/v1/events?prefix=a": bucketReaders, "/v1/events": bucketReaders},
 		"PUT /v1/kv/{key...}":          {"/v1/kv/a/k": aWriters, "/v1/kv/a/k?bucket=Other": "write all-write elsewhere"},
 		"DELETE /v1/kv/{key...}":       {"/v1/kv/a/k": aWriters},
 		"DELETE /v1/kv":                {"/v1/kv?prefix=a/": aWriters, "/v1/kv?prefix=a": bucketWriters},

@@ -147,6 +147,27 @@ func revsOf(tags []entityTag, weakComparison bool) *bucket.RevSet {
 // codingSuffix matches what proxies append to the ETag of a response that they compress, such as -gzip.
 var codingSuffix = regexp.MustCompile(`[-;:+]+[a-z]+$`)
 
+// withOriginalTags returns r with the tags in If-Match that a compressing proxy has weakened or extended restored. RFC 9110
+// would let none of them match, but a rev names an entry in every encoding.
+func withOriginalTags(r *http.Request) *http.Request {
+	tags, _ := parseTags(r.Header, "If-Match") // the caller reports a malformed header
+	originals, isAltered := make([]string, len(tags)), false
+	for i, tag := range tags {
+		text := tag.text
+		if _, isRev := revOf(text); !isRev {
+			text = codingSuffix.ReplaceAllString(text, "")
+		}
+		originals[i], isAltered = `"`+text+`"`, isAltered || tag.isWeak || text != tag.text
+	}
+	if !isAltered {
+		return r
+	}
+	restored := *r
+	restored.Header = r.Header.Clone()
+	restored.Header["If-Match"] = originals
+	return &restored
+}
+
 // noRev returns the error for a header that names no entry. It gives the likely cause, judging by its first tag.
 func noRev(name string, tag entityTag) error {
 	original := codingSuffix.ReplaceAllString(tag.text, "")

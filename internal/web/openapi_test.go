@@ -134,7 +134,7 @@ func (a api) send(r *http.Request) response {
 	}
 	content := lookUp(described, "content", got.Header().Get("Content-Type"))
 	require.NotNil(a.t, content, "the type %q is not described", got.Header().Get("Content-Type"))
-	if schema := lookUp(content, "schema"); schema != nil {
+	if schema := lookUp(content, "schema"); schema != nil && schema["format"] != "binary" {
 		requireFits(a.t, schema, got.Body.String())
 		require.NoError(a.t, json.Unmarshal(got.Body.Bytes(), &got.fields))
 	}
@@ -181,6 +181,11 @@ func TestOpenAPIDescribesRoutesAndReasons(t *testing.T) {
 			require.ElementsMatch(t, described, regexp.MustCompile(`\w+`).FindAllString(accepted, -1), line)
 		}
 	}
+	security := description()["security"].([]any)
+	place := func(scheme string) int {
+		return slices.IndexFunc(security, func(s any) bool { return s.(object)[scheme] != nil })
+	}
+	require.Greater(t, place("read"), place("readPassword"), "a generated client with one secret sends it by the last scheme")
 	reasons := lookUp(description(), "components", "schemas", "Error", "properties", "reason")["enum"]
 	require.ElementsMatch(t, reasons, slices.Compact(slices.Sorted(slices.Values(web.Reasons()))))
 }

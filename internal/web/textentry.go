@@ -11,7 +11,9 @@ import (
 
 // textEntry is a text key with its entry, or what an event or a response has of those. At most one of the values is set.
 type textEntry struct {
-	Key *string `json:"key,omitempty"`
+	// Event repeats the name of an event, because generated clients pass on only its data.
+	Event string  `json:"event,omitempty"`
+	Key   *string `json:"key,omitempty"`
 	// Value is a binary in UTF-8, Bytes any other binary, and Term any other term in Erlang syntax.
 	Value *string    `json:"value,omitempty"`
 	Bytes base64Text `json:"value_base64,omitempty"`
@@ -56,12 +58,14 @@ func (a *account) textEntryOf(key string, e *paxos.Entry) (textEntry, error) {
 
 // textChangeOf is changeOf for a watch of text keys.
 func (a *account) textChangeOf(b *bucket.Bucket, e watch.Event) (any, error) {
-	var t textEntry
+	t := textEntry{Event: e.Kind.String()}
 	if e.Kind == watch.Chosen {
 		if _, err := a.shareEvent(b, bucket.TermOf(e.Key), e.Entry); err != nil {
 			return nil, err
 		}
-		return a.textEntryOf(textOfKey(e.Key), e.Entry)
+		chosen, err := a.textEntryOf(textOfKey(e.Key), e.Entry)
+		chosen.Event = t.Event
+		return chosen, err
 	}
 	if len(e.Key) > 0 {
 		t.Key = new(textOfKey(e.Key))

@@ -73,6 +73,20 @@ func TestTextKeyIsSetReadAndDeleted(t *testing.T) {
 	a.expect(200, "PUT"+url, "y")
 }
 
+func TestTextConditionAcceptsTagFromCompressingProxy(t *testing.T) {
+	a, _ := newSingleAPI(t, driver.Limits{})
+	for _, format := range []string{`If-Match: W/"%s"`, `If-Match: "%s-gzip"`, `If-Match: "other", W/"%s--br"`} {
+		first := fmt.Sprintf(format, a.expect(201, "PUT /v1/kv/k", "1").fields["rev"])
+		a.expect(200, "GET /v1/kv/k", "", first)
+		second := fmt.Sprintf(format, a.expect(200, "PUT /v1/kv/k", "2", first).fields["rev"])
+		for _, method := range []string{"GET", "PUT", "DELETE"} {
+			a.expect(412, method+" /v1/kv/k", "", first)
+		}
+		a.expect(204, "DELETE /v1/kv/k", "", second)
+	}
+	a.expect(400, "PUT /v1/kv/k", "1", `If-Match: W/"other"`)
+}
+
 func TestSetNamesWhatPreventsIt(t *testing.T) {
 	a, b := newSingleAPI(t, driver.Limits{})
 	a.expect(201, "PUT /v1/kv/id?permanent", "1")
@@ -153,10 +167,10 @@ func TestPrefixDeleteKeepsHeldAndPermanentKeys(t *testing.T) {
 func TestTextWatchNeedsOnlyReadAccess(t *testing.T) {
 	a, b := newSingleAPI(t, driver.Limits{})
 	first := a.expect(201, "PUT /v1/kv/p/a", "two\nlines").fields
-	first["value"] = "two\nlines"
+	first["event"], first["value"] = "chosen", "two\nlines"
 	var watches []*events
-	for _, target := range []string{"/p/a?watch", "?prefix=p/&watch", "?watch"} {
-		w := a.stream("GET /v1/kv"+target, "TextEvent", "Authorization:", "Origin: http://localhost")
+	for _, target := range []string{"kv/p/a?watch", "kv?prefix=p/&watch", "kv?watch", "events?key=p/a", "events?prefix=p/", "events"} {
+		w := a.stream("GET /v1/"+target, "TextEvent", "Authorization:", "Origin: http://localhost")
 		require.Equal(t, first, w.expect("chosen"))
 		w.expect("current")
 		watches = append(watches, w)
@@ -168,5 +182,7 @@ func TestTextWatchNeedsOnlyReadAccess(t *testing.T) {
 		require.Equal(t, "p/a", w.expect("erased")["key"])
 	}
 	a.expect(400, "GET /v1/kv/p/a?watch&stale", "")
+	a.expect(400, "GET /v1/events?key=a&prefix=a", "")
+	a.expect(400, "GET /v1/events?key=c++", "")
 	a.expect(400, "GET /v1/kv?watch&limit=1", "")
 }

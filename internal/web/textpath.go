@@ -43,11 +43,11 @@ func (p *params) textKey() string {
 	return key
 }
 
-// textPrefix returns the optional parameter prefix.
-func (p *params) textPrefix() string {
-	prefix := p.Get("prefix")
-	if p.err == nil && strings.HasSuffix(prefix, " ") && strings.Contains(p.request.URL.RawQuery+"&", "+&") { // c++ would be "c  "
-		p.err = badRequest("prefix ends with a +, which in a URL stands for a space: write a plus as %%2B, and a space as %%20")
+// text returns an optional parameter that is a key or a prefix.
+func (p *params) text(name string) string {
+	text := p.Get(name)
+	if p.err == nil && strings.HasSuffix(text, " ") && strings.Contains(p.request.URL.RawQuery+"&", "+&") { // c++ would be "c  "
+		p.err = badRequest("%s ends with a +, which in a URL stands for a space: write a plus as %%2B, and a space as %%20", name)
 	}
-	return prefix
+	return text
 }

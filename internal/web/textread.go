@@ -20,6 +20,7 @@ func (s *service) serveText(m router) {
 	const reads = "GET, HEAD"
 	m.Handle("GET /v1/kv/{key...}", s.route(serveTextGet, "bucket", "stale", "watch"))
 	m.Handle("GET /v1/kv", s.route(serveTextList, "bucket", "prefix", "limit", "after", "watch"))
+	m.Handle("GET /v1/events", s.route(serveTextEvents, "bucket", "key", "prefix"))
 	m.Handle("PUT /v1/kv/{key...}", s.writer(reads, s.route(serveTextSet, "bucket", "ttl", "session", "permanent", "timeout")))
 	m.Handle("DELETE /v1/kv/{key...}", s.writer(reads, s.route(serveTextDelete, "bucket", "timeout")))
 	m.Handle("DELETE /v1/kv", s.writer(reads, s.route(serveTextDeletePrefix, "bucket", "prefix", "timeout")))
@@ -35,10 +36,10 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 	key, b := []byte(text), p.bucketWith(text)
 	if p.flag("watch") {
 		p.exclude("watch", "stale")
-		return p.stream(w, b, (*account).textChangeOf, func() (*bucket.Subscription, error) { return bucket.Subscribe(b, key) })
+		return p.watchTextKey(w, b, text)
 	}
 	q := bucket.Query{Key: key, Stale: p.flag("stale"), Policy: driver.Return}
-	c, err := readCondition(r)
+	c, err := readCondition(withOriginalTags(r))
 	if err = cmp.Or(p.err, err); err != nil {
 		return err
 	}
@@ -59,6 +60,25 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 	return serveBytes(w, p.account, &a.Entry, c)
 }
 
+// serveTextEvents serves the watches of the two reads. OpenAPI cannot give a parameter a type of response of its own.
+func serveTextEvents(w http.ResponseWriter, _ *http.Request, p *params) error {
+	if p.Has("key") {
+		p.exclude("key", "prefix")
+		key := p.text("key")
+		return p.watchTextKey(w, p.bucketWith(key), key)
+	}
+	prefix := p.text("prefix")
+	return p.watchTextKeys(w, p.bucketWith(prefix), textKeys(prefix))
+}
+
+func (p *params) watchTextKey(w http.ResponseWriter, b *bucket.Bucket, key string) error {
+	return p.stream(w, b, (*account).textChangeOf, func() (*bucket.Subscription, error) { return bucket.Subscribe(b, []byte(key)) })
+}
+
+func (p *params) watchTextKeys(w http.ResponseWriter, b *bucket.Bucket, some *bucket.Selection) error {
+	return p.stream(w, b, (*account).textChangeOf, func() (*bucket.Subscription, error) { return bucket.SubscribeSome(b, some), nil })
+}
+
 // explainAbsence adds the key to ErrNotFound, and returns other errors unchanged.
 func explainAbsence(err error, key string) error {
 	if errors.Is(err, status.ErrNotFound) {
@@ -75,11 +95,11 @@ type textPage struct {
 }
 
 func serveTextList(w http.ResponseWriter, r *http.Request, p *params) error {
-	prefix := p.textPrefix()
+	prefix := p.text("prefix")
 	b, some, limit := p.bucketWith(prefix), textKeys(prefix), p.limit()
 	if p.flag("watch") {
 		p.exclude("watch", "limit", "after")
-		return p.stream(w, b, (*account).textChangeOf, func() (*bucket.Subscription, error) { return bucket.SubscribeSome(b, some), nil })
+		return p.watchTextKeys(w, b, some)
 	}
 	if p.err != nil {
 		return p.err

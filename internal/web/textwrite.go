@@ -85,7 +85,7 @@ func (p *params) optionalCondition() bucket.Condition {
 	if len(conditionalHeaders(p.request.Header)) == 0 {
 		return bucket.Condition{}
 	}
-	c, err := writeCondition(p.request)
+	c, err := writeCondition(withOriginalTags(p.request))
 	if errors.Is(err, errUnconditional) {
 		err = badRequest(`the condition %.40s is not supported: send If-Match: "REV"`, conditionalHeaders(p.request.Header)[0])
 	}
@@ -119,7 +119,7 @@ type deletion struct {
 
 func serveTextDeletePrefix(w http.ResponseWriter, r *http.Request, p *params) error {
 	p.required("prefix")
-	prefix := p.textPrefix()
+	prefix := p.text("prefix")
 	b := p.bucketWith(prefix)
 	p.rejectConditions()
 	if p.err != nil {

@@ -41,7 +41,7 @@ func (w pipeWriter) Write(p []byte) (int, error) { return w.to.Write(p) }
 
 // watch starts a watch that ends with the test.
 func (a api) watch(query string, headers ...string) *events {
-	return a.stream("GET /v1/watch"+query, "TermEvent", headers...)
+	return a.stream("GET /v1/watch"+query, "Change", headers...)
 }
 
 // stream starts a request whose events have the named schema.
@@ -81,7 +81,7 @@ func (e *events) expect(want string) (fields object) {
 	e.t.Helper()
 	name, data := e.next()
 	require.Equal(e.t, want, name, data)
-	requireFits(e.t, lookUp(description(), "components", "schemas", cmp.Or(e.schema, "TermEvent")), fmt.Sprintf(`{"event": %q, "data": %s}`, name, data))
+	requireFits(e.t, lookUp(description(), "components", "schemas", cmp.Or(e.schema, "Change")), data)
 	require.NoError(e.t, json.Unmarshal([]byte(data), &fields))
 	return fields
 }
