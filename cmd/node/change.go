@@ -35,7 +35,7 @@ func swapCommand(s *session) *cobra.Command {
 				return err
 			}
 			e, err := a.Swap(ctx, key, rev, value, append(w.options(), request.OptSince)...)
-			return a.printChange(key, e, err)
+			return a.printChange(key, e, a.explainNotFound(ctx, key, err))
 		})
 	c.SuggestFor = []string{"update", "replace", "cas", "incr"}
 	addRevFlag(c, &rev, "`REV` that the entry must have, as printed by get -o table")
@@ -61,7 +61,7 @@ func deleteCommand(s *session) *cobra.Command {
 		}
 		current, err := a.Delete(ctx, key[0], rev)
 		if err != nil {
-			return a.printChange(key[0], current, err)
+			return a.printChange(key[0], current, a.explainNotFound(ctx, key[0], err))
 		}
 		a.print.columns = []string{"key", "result"}
 		return a.print.printOne(etf.Atom("ok"), termCell{key[0]}, "ok")

@@ -40,10 +40,8 @@ func getCommand(s *session) *cobra.Command {
 				}
 				return a.Get(ctx, request.GetCall(key[0]), options...)
 			})
-			if request.ReasonOf(err) == "not_found" && s.reply == nil {
-				return a.notFoundWithHint(ctx, key[0])
-			} else if err != nil {
-				return err
+			if err != nil {
+				return a.explainNotFound(ctx, key[0], err)
 			}
 			if text, ok := textOf(e.Value); ok && asText && s.reply == nil {
 				_, err = io.WriteString(s.out, text)
@@ -83,6 +81,15 @@ func textOf(v any) (string, bool) {
 	return bytes, ok
 }
 
+// explainNotFound is notFoundWithHint for the error of a request that needs an entry. Other errors, and the replies of a
+// script, stay unchanged.
+func (a *remoteCommand) explainNotFound(ctx context.Context, key any, err error) error {
+	if request.ReasonOf(err) != "not_found" || a.session.reply != nil {
+		return err
+	}
+	return a.notFoundWithHint(ctx, key)
+}
+
 // notFoundWithHint returns the not_found error for key. An atom, a string and a binary with the same text are different
 // keys, so if one of the other forms has a value, the message names it.
 func (a *remoteCommand) notFoundWithHint(ctx context.Context, key any) error {
@@ -98,7 +105,7 @@ func (a *remoteCommand) notFoundWithHint(ctx context.Context, key any) error {
 		{text, "a charlist, which is how Go strings are encoded"},
 		{etf.Charlist(text), "a list of code points, which is how Erlang strings are encoded"},
 		{etf.Atom(text), "an atom"},
-		{[]byte(text), "a binary, which is how Elixir strings are encoded"},
+		{[]byte(text), "a binary, which is how Elixir strings and the keys of ./node kv are encoded"},
 	} {
 		if remote.SameTerm(key, other.key) {
 			continue
@@ -120,6 +127,12 @@ func tieCommand(s *session, what string, newCall func(key any) request.Call, sho
 			return err
 		}
 		tied, err := a.Get(ctx, newCall(key[0]))
+		if request.ReasonOf(err) == "not_found" { // the key may exist without such a tie
+			_, absent := a.Get(ctx, request.GetCall(key[0]))
+			if request.ReasonOf(absent) == "not_found" {
+				err = a.explainNotFound(ctx, key[0], err)
+			}
+		}
 		if err != nil {
 			return err
 		}

@@ -37,6 +37,12 @@ func kvCommand(s *session) *cobra.Command {
 func textCommand(a *remoteCommand, use, short, long string, do func(context.Context, []string) error) *cobra.Command {
 	c := clusterCommand(a, use, short, long, do)
 	c.GroupID, c.Flags().Lookup("output").Hidden = "", true
+	c.PreRunE = func(*cobra.Command, []string) error {
+		if a.print.format != "term" {
+			return fmt.Errorf("%w: kv prints only plain text; omit --output, or use /v1/kv of HTTP for JSON", config.ErrUsage)
+		}
+		return nil
+	}
 	a.addBucketFlag(c)
 	return c
 }
@@ -63,10 +69,8 @@ func kvGetCommand(s *session) *cobra.Command {
 				options = append(options, request.OptStale)
 			}
 			e, err := a.Get(ctx, request.GetCall(key), options...)
-			if request.ReasonOf(err) == "not_found" {
-				return a.notFoundWithHint(ctx, key)
-			} else if err != nil {
-				return err
+			if err != nil {
+				return a.explainNotFound(ctx, key, err)
 			}
 			value, isBinary := e.Value.([]byte)
 			if !isBinary {
@@ -82,7 +86,8 @@ func kvGetCommand(s *session) *cobra.Command {
 
 const kvSetHelp = `
 Stores VALUE under KEY, and replaces any earlier value. If VALUE is -, it is read from standard input. A new key is
-mutable. A key that has a deadline can be set only with --ttl, and one that has a holder not at all.`
+mutable. A key that has a deadline can be set only with --ttl, and one that has a holder not at all. Write -- before a KEY or
+VALUE that starts with -.`
 
 func kvSetCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
@@ -158,7 +163,7 @@ func kvDeleteCommand(s *session) *cobra.Command {
 			return err
 		case key != nil:
 			_, err = a.Delete(ctx, key, nil)
-			return explainSet(err)
+			return explainSet(a.explainNotFound(ctx, key, err))
 		case flag.prefix == nil:
 			return fmt.Errorf("%w: give either KEY or --prefix", config.ErrUsage)
 		}

@@ -30,6 +30,8 @@ func (s *session) explainSyntax(arg string, cause error) error {
 		return fmt.Errorf("%s would be changed by Erlang's syntax: %w; for a string, write %s", quote(arg), cause, s.quoted(shorten(arg)))
 	case erlangErr == nil:
 		return fmt.Errorf("%s would be changed by Erlang's syntax: %w", quote(arg), cause)
+	case isText && !s.shell:
+		return fmt.Errorf("%s is not an Erlang term: for a string, write %s; for plain text, use ./node kv", shorten(arg), s.quoted(shorten(arg)))
 	case isText:
 		return fmt.Errorf("%s is not an Erlang term: for a string, write %s", shorten(arg), s.quoted(shorten(arg)))
 	}
