@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/access"
 	"github.com/paxoskv/paxoskv/internal/request"
@@ -76,6 +77,23 @@ func writeError(w http.ResponseWriter, err error) {
 
 func badRequest(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", request.ErrBadRequest, fmt.Sprintf(format, args...))
+}
+
+// reworded is an error with another message.
+type reworded struct {
+	error
+	message string
+}
+
+func (e reworded) Error() string { return e.message }
+func (e reworded) Unwrap() error { return e.error }
+
+// withTextKey returns err with a text key in quotes instead of Erlang syntax.
+func withTextKey(err error, key string) error {
+	if err == nil {
+		return nil
+	}
+	return reworded{err, strings.Replace(err.Error(), term.FormatStrict([]byte(key)), fmt.Sprintf("%.300q", key), 1)}
 }
 
 // endpoint is a handler that returns an error instead of responding with it.

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -52,17 +53,21 @@ func serveLock(w http.ResponseWriter, _ *http.Request, p *params) error {
 	})
 }
 
-// withoutLockValue replaces the error for a held lock, which has the holder's value in Erlang syntax and of any size.
+// withoutLockValue replaces the errors for a key that is taken, which have its value in Erlang syntax and of any size.
 func withoutLockValue(err error, key string) error {
 	if _, isHeld := err.(*coord.LockedError); isHeld {
 		return fmt.Errorf("%w: cannot lock %.300q; repeat the request, with wait to join the queue", status.ErrLocked, key)
+	}
+	if errors.Is(err, status.ErrNeverFree) && !errors.Is(err, status.ErrIndeterminate) {
+		return fmt.Errorf("%w: cannot lock %.300q: it has a value that no session or deadline will erase; delete the key, or lock another",
+			status.ErrNeverFree, key)
 	}
 	return err
 }
 
 // wait returns how long a lock request may be queued.
 func (p *params) wait() time.Duration {
-	if text := p.Get("wait"); text == "" || text == "0" || text == "0s" {
+	if d, err := time.ParseDuration(p.Get("wait")); !p.Has("wait") || err == nil && d == 0 {
 		return 0
 	}
 	d := p.duration("wait")
@@ -79,6 +84,6 @@ func serveUnlock(w http.ResponseWriter, _ *http.Request, p *params) error {
 		if err == nil {
 			w.WriteHeader(http.StatusNoContent)
 		}
-		return err
+		return withTextKey(err, text)
 	})
 }

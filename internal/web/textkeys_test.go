@@ -93,7 +93,7 @@ func TestSetNamesWhatPreventsIt(t *testing.T) {
 	a.expect(200, "PUT /v1/kv/id?permanent", "1")
 	a.expect(412, "PUT /v1/kv/id?permanent", "1", create)
 	for _, line := range []string{"PUT /v1/kv/id?permanent", "PUT /v1/kv/id", "DELETE /v1/kv/id"} {
-		require.Contains(t, a.expect(409, line, "2").fields["error"], "permanent")
+		require.Contains(t, a.expect(409, line, "2").fields["error"], `"id": the key is permanent`)
 	}
 
 	putMutable(t, b, []byte("term"), []int{80, 90, 100})
@@ -104,7 +104,8 @@ func TestSetNamesWhatPreventsIt(t *testing.T) {
 
 	a.expect(201, "PUT /v1/kv/lease?ttl=1h", "1")
 	a.expect(200, "PUT /v1/kv/lease?ttl=1h", "2")
-	a.expect(423, "PUT /v1/kv/lease", "3")
+	require.Contains(t, a.expect(423, "PUT /v1/kv/lease", "3").fields["error"], "a ttl if it has a deadline")
+	require.Contains(t, a.expect(409, "POST /v1/locks/term?wait=0ms&session="+a.openSession("1h"), "").fields["error"], "delete the key")
 	a.expect(423, "PUT /v1/kv/lease?session="+a.openSession("1h"), "3")
 	a.requireValue("lease", "2")
 	for _, query := range []string{"ttl=0", "ttl=10", "ttl=1s&permanent", "ttl=1s&session=x", "session=x&permanent", "mutable"} {
@@ -126,10 +127,11 @@ func TestKeyInPathIsNeverCleaned(t *testing.T) {
 	for _, key := range []string{"", "sale%10", "%FF"} {
 		a.expect(400, "PUT /v1/kv/"+key, "1")
 	}
-	for _, path := range []string{"//v1/kv/a//b", "/v1//locks/a", "/x/../v1/kv/a//b"} {
+	for _, line := range []string{"DELETE //v1/kv/a//b", "DELETE /v1//locks/a", "DELETE /x/../v1/kv/a//b", "PUT /v1/kv", "POST /v1/locks",
+		"POST /v1/sessions//renew", "DELETE /v1/sessions/"} {
 		w := httptest.NewRecorder()
-		a.ServeHTTP(w, newRequest("DELETE http://localhost"+path, nil))
-		require.Equal(t, 400, w.Code, path)
+		a.ServeHTTP(w, newRequest(strings.Replace(line, " ", " http://localhost", 1), nil))
+		require.Equal(t, 400, w.Code, line)
 	}
 }
 

@@ -11,9 +11,17 @@ import (
 // keyPaths begin the paths whose rest is a text key.
 var keyPaths = []string{"/v1/kv/", "/v1/locks/"}
 
+var errNoKey = badRequest("the key is missing: append it to the path")
+
 // withLiteralKey returns r with the key in its path escaped as one segment. http.ServeMux would otherwise redirect a//b and
 // a/../b to other keys.
 func withLiteralKey(r *http.Request) (*http.Request, error) {
+	switch path := r.URL.Path; { // these usually come from an unset variable, and would be redirected too
+	case path == "/v1/locks", path == "/v1/kv" && r.Method == http.MethodPut:
+		return nil, errNoKey
+	case path == "/v1/sessions/" && r.Method == http.MethodDelete, strings.HasPrefix(path, "/v1/sessions//"):
+		return nil, badRequest("the ID of the session is missing: put it after /v1/sessions/")
+	}
 	for _, start := range keyPaths {
 		if key, ok := strings.CutPrefix(r.URL.Path, start); ok {
 			literal, target := *r, *r.URL
@@ -34,7 +42,7 @@ func (p *params) textKey() string {
 	switch {
 	case p.err != nil:
 	case key == "":
-		p.err = badRequest("the key is missing: append it to the path")
+		p.err = errNoKey
 	case !utf8.ValidString(key):
 		p.err = badRequest("the key is not UTF-8: encode text as UTF-8, and write a %% as %%25")
 	case strings.ContainsFunc(key, func(r rune) bool { return r < ' ' }):

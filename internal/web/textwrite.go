@@ -3,9 +3,11 @@ package web
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -38,11 +40,20 @@ func serveTextSet(w http.ResponseWriter, r *http.Request, p *params) error {
 		a, replaced, err = p.setInSession(ctx, b, q, c)
 	}
 	if err != nil {
-		return preconditionError(w, a, err)
+		return explainSet(preconditionError(w, a, err), text)
 	}
 	setETag(w, a.Rev)
 	writeJSON(w, statusOfWrite(replaced), withoutValue(text, &a.Entry))
 	return nil
+}
+
+// explainSet returns the error of a set in the terms of the text routes.
+func explainSet(err error, key string) error {
+	if errors.Is(err, status.ErrLocked) {
+		return fmt.Errorf("%w: cannot set %.300q: it has a holder or a deadline; send the key's session, a ttl if it has a deadline, "+
+			"or its ETag in If-Match", status.ErrLocked, key)
+	}
+	return withTextKey(err, key)
 }
 
 // readTextValue returns the body as a binary, and claims the memory for writing it to a key.
@@ -108,7 +119,7 @@ func serveTextDelete(w http.ResponseWriter, _ *http.Request, p *params) error {
 	if p.err != nil {
 		return p.err
 	}
-	return explainAbsence(p.deleteIf(w, b, []byte(text), c), text)
+	return withTextKey(explainAbsence(p.deleteIf(w, b, []byte(text), c), text), text)
 }
 
 // deletion is the response to a deletion by prefix.
