@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
@@ -78,6 +79,16 @@ func parseLine(fields []string) (Grant, error) {
 	return g, err
 }
 
+// firstInvisible returns the first control or format character of a text. In a right, it would silently name other keys.
+func firstInvisible(text string) (r rune, found bool) {
+	for _, r := range text {
+		if unicode.In(r, unicode.Cc, unicode.Cf) {
+			return r, true
+		}
+	}
+	return 0, false
+}
+
 var lineEnd = regexp.MustCompile(`\r\n?|\n`)
 
 // parse returns the grants of a file. Several may have one name, so that a token can be rotated.
@@ -94,6 +105,9 @@ func parse(file []byte) (map[hash]Grant, error) {
 		}
 		if len(fields) == 0 {
 			continue
+		}
+		if r, found := firstInvisible(strings.Join(fields, " ")); found {
+			return nil, fmt.Errorf("line %d has the invisible character %U, as from a terminal or a web page: remove it, or escape it as in a URL", i+1, r)
 		}
 		g, err := parseLine(fields)
 		if err != nil {
