@@ -32,11 +32,9 @@ async function keepAlive(session, renewed) {
 async function follow() {
   const { body } = await call("GET", "kv?prefix=services/&watch", { timeout: 0 });
   const instances = new Set();
-  let event;
   for await (const line of createInterface(Readable.fromWeb(body))) {
-    if (line.startsWith("event: ")) event = line.slice("event: ".length);
     if (!line.startsWith("data: ")) continue;
-    const { key } = JSON.parse(line.slice("data: ".length));
+    const { event, key } = JSON.parse(line.slice("data: ".length));
     if (event === "chosen") instances.add(key);
     else if (event === "missed" && !key) instances.clear();
     else if (event === "erased" || event === "missed") instances.delete(key);

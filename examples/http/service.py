@@ -11,10 +11,15 @@ from urllib.request import Request, urlopen
 NAME, TTL = sys.argv[1], 10
 
 
-def call(method, path, body=None, headers={}, timeout=TTL / 3):
+def call(method, path, body=None, headers={}, timeout=TTL / 3, allowed=None):
     headers = {"Authorization": "Bearer " + os.environ["TOKEN"], **headers}
     request = Request(os.environ["STORE"] + "/v1/" + path, body and body.encode(), headers, method=method)
-    return urlopen(request, timeout=timeout)
+    try:
+        return urlopen(request, timeout=timeout)
+    except HTTPError as error:
+        if error.code != allowed:
+            raise
+        return error
 
 
 def report(line):
@@ -38,18 +43,15 @@ def keep_alive(session, renewed):
 def follow():
     """Reports the registered instances after each change. A new watch starts with all of them."""
     while True:
-        instances, event = set(), None
+        instances = set()
         try:
             for line in call("GET", "kv?prefix=services/&watch", timeout=30):
-                field, _, text = line.decode().strip().partition(": ")
-                if field == "event":
-                    event = text
-                elif field == "data":
-                    key = json.loads(text).get("key")
-                    if event == "chosen":
-                        instances.add(key)
-                    elif event in ("erased", "missed"):
-                        instances -= {key} if key else instances
+                if line.startswith(b"data:"):
+                    change = json.loads(line[len("data:"):])
+                    if change["event"] == "chosen":
+                        instances.add(change["key"])
+                    elif change["event"] in ("erased", "missed"):
+                        instances -= {change["key"]} if "key" in change else instances
                     report("instances: " + " ".join(sorted(instances)))
         except (OSError, HTTPException):
             pass
@@ -59,19 +61,13 @@ def follow():
 def count_start():
     """Edits the configuration by compare-and-swap."""
     while True:
-        try:
-            current = call("GET", "kv/config")
-            config, condition = json.load(current), {"If-Match": current.headers["ETag"]}
-        except HTTPError as error:
-            if error.code != 404:
-                raise
-            config, condition = {"starts": 0}, {"If-None-Match": "*"}
+        current = call("GET", "kv/config", allowed=404)
+        etag = current.headers["ETag"]
+        config = json.load(current) if etag else {"starts": 0}
         config["starts"] += 1
-        try:
-            return call("PUT", "kv/config", json.dumps(config), condition).close()
-        except HTTPError as error:
-            if error.code != 412:  # another instance was first
-                raise
+        condition = {"If-Match": etag} if etag else {"If-None-Match": "*"}
+        if call("PUT", "kv/config", json.dumps(config), condition, allowed=412).code != 412:  # else another instance was first
+            return
 
 
 def campaign(session):
