@@ -22,7 +22,8 @@ import (
 const backupHelp = `
 Writes the keys and values of all buckets to standard output, as one line of JSON per key and a last line with
 the count. The nodes keep running. The backup contains every key that exists throughout the backup, and may contain
-keys that are put or erased while it runs. Restore it with "./node restore":
+keys that are put or erased while it runs. It has all writes of a transaction or none, because transactions with
+several writes wait meanwhile. Restore it with "./node restore":
 
   ./node backup > keys.json
   ./node restore < keys.json`
@@ -107,25 +108,37 @@ func (b *backupWriter) saveBucket(ctx context.Context, name string, bucket remot
 	if err := b.useBucket(name, bucket); err != nil {
 		return err
 	}
-	versions := make(map[string][]int64) // by the encoded name of a Config
-	err := b.List(ctx, true, func(page []request.Entry) error {
-		for _, e := range page {
-			if config, number := archive.Version(e.Key); number > 0 && !slices.ContainsFunc(e.Ties, request.Option.IsTie) {
-				encoded, _ := term.Key(config) // it is part of a valid key
-				versions[string(encoded)] = append(versions[string(encoded)], number)
-			}
-			if err := b.save(e); err != nil {
+	versions := make(configVersions)
+	err := b.WithCommitsPaused(ctx, func(progress func() error) error {
+		return b.List(ctx, true, func(page []request.Entry) error {
+			if err := b.savePage(page, versions); err != nil {
 				return err
 			}
-		}
-		return b.out.Flush()
-	}, request.OptTies, request.OptUnstarted)
+			return progress()
+		}, request.OptTies, request.OptUnstarted)
+	})
 	for config, numbers := range versions {
 		if err == nil {
 			err = b.saveGaps(ctx, term.Raw(config), numbers, archive.Kind(bucket.Kind))
 		}
 	}
 	return err
+}
+
+// configVersions has the saved versions of each Config, by its encoded name.
+type configVersions map[string][]int64
+
+func (b *backupWriter) savePage(page []request.Entry, versions configVersions) error {
+	for _, e := range page {
+		if config, number := archive.Version(e.Key); number > 0 && !slices.ContainsFunc(e.Ties, request.Option.IsTie) {
+			encoded, _ := term.Key(config) // it is part of a valid key
+			versions[string(encoded)] = append(versions[string(encoded)], number)
+		}
+		if err := b.save(e); err != nil {
+			return err
+		}
+	}
+	return b.out.Flush()
 }
 
 // useBucket directs subsequent requests to a bucket and to the nodes that serve it.

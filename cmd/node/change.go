@@ -108,35 +108,26 @@ func (s *session) newChangeCommand() *remoteCommand {
 }
 
 func addRevFlag(c *cobra.Command, rev *etf.Term, usage string) {
-	c.Flags().Func("rev", usage, func(text string) (err error) {
-		*rev, err = parseRev(text)
+	c.Flags().Func("rev", usage, func(text string) error {
+		parsed, err := parseRev(text)
+		*rev = request.RevTerm(parsed)
 		return err
 	})
 }
 
-// parseRev returns the term {Token, Node, Incarnation} for a rev in either form that the command prints: as text, or as
-// that term.
-func parseRev(text string) (etf.Term, error) {
+// parseRev parses a rev in either form that the command prints: as text, or as the term {Token, Node, Incarnation}.
+func parseRev(text string) (paxos.Rev, error) {
 	text = typed.Value(text)
-	if v, err := term.Parse(text); err == nil && isRev(v) {
-		return v, nil
+	v, _ := term.Parse(text)
+	if t, _ := v.(etf.Tuple); len(t) == 3 {
+		token, hasToken := request.Integer(t[0])
+		node, hasNode := t[1].([]byte)
+		incarnation, hasIncarnation := request.Integer(t[2])
+		if hasToken && hasNode && hasIncarnation && token >= 0 && incarnation >= 0 {
+			return paxos.Rev{Counter: uint64(token), Proposer: paxos.NodeID{Name: string(node), Incarnation: uint64(incarnation)}}, nil
+		}
 	}
-	rev, err := paxos.ParseRev(text)
-	if err != nil {
-		return nil, err
-	}
-	return request.RevTerm(rev), nil
-}
-
-func isRev(v any) bool {
-	t, _ := v.(etf.Tuple)
-	if len(t) != 3 {
-		return false
-	}
-	_, hasToken := request.Integer(t[0])
-	_, hasNode := t[1].([]byte)
-	_, hasIncarnation := request.Integer(t[2])
-	return hasToken && hasNode && hasIncarnation
+	return paxos.ParseRev(text)
 }
 
 // requireFlags makes it a usage error to omit one of the named flags.

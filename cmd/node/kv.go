@@ -25,11 +25,11 @@ Elixir, and of Store.Text in Go.
   ./node kv list --prefix app/`
 
 func kvCommand(s *session) *cobra.Command {
-	c := &cobra.Command{Use: "kv COMMAND", Short: "get, set, delete, list or watch text keys", Long: kvHelp, GroupID: groupStore,
+	c := &cobra.Command{Use: "kv COMMAND", Short: "get, set, delete, commit, list or watch text keys", Long: kvHelp, GroupID: groupStore,
 		RunE: func(*cobra.Command, []string) error {
-			return fmt.Errorf("%w: expected one of the commands get, set, delete, list and watch", config.ErrUsage)
+			return fmt.Errorf("%w: expected one of the commands get, set, delete, commit, list and watch", config.ErrUsage)
 		}}
-	c.AddCommand(kvGetCommand(s), kvSetCommand(s), kvDeleteCommand(s), kvListCommand(s), kvWatchCommand(s))
+	c.AddCommand(kvGetCommand(s), kvSetCommand(s), kvDeleteCommand(s), kvCommitCommand(s), kvListCommand(s), kvWatchCommand(s))
 	return c
 }
 

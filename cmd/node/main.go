@@ -141,7 +141,7 @@ func loadCookie(cfg *config.Config) (err error) {
 func checkArgs(c *cobra.Command, args []string) error {
 	wanted := strings.Fields(c.Use)[1:]
 	expected := c.Use
-	if len(args) > len(wanted) {
+	if len(args) > len(wanted) && !strings.HasSuffix(c.Use, "...") {
 		if strings.HasPrefix(args[len(wanted)], "--") {
 			return fmt.Errorf("%w: unknown option %s; \"help %s\" lists the options", config.ErrUsage, quote(args[len(wanted)]), c.Name())
 		} else if name := c.Use[strings.LastIndex(c.Use, " ")+1:]; name == "KEY" || name == "VALUE" {
@@ -149,7 +149,7 @@ func checkArgs(c *cobra.Command, args []string) error {
 		}
 		return fmt.Errorf("%w: unexpected argument %q; expected: %s", config.ErrUsage, args[len(wanted)], expected)
 	}
-	for _, name := range wanted[len(args):] {
+	for _, name := range wanted[min(len(args), len(wanted)):] {
 		if !strings.HasPrefix(name, "[") {
 			return fmt.Errorf("%w: %s is missing; expected: %s", config.ErrUsage, name, expected)
 		}

@@ -34,7 +34,7 @@ type session struct {
 
 // commands returns the commands that are available both on the command line and in a shell.
 func (s *session) commands() []*cobra.Command {
-	return append(adminCommands(s), putCommand(s), getCommand(s), swapCommand(s), deleteCommand(s), renewCommand(s),
+	return append(adminCommands(s), putCommand(s), getCommand(s), swapCommand(s), deleteCommand(s), renewCommand(s), commitCommand(s),
 		keysCommand(s), infoCommand(s), watchCommand(s), emptyCommand(s),
 		tieCommand(s, "pid", request.PIDCall, "print the process that a key is tied to"),
 		tieCommand(s, "node", request.NodeCall, "print the node that a key is tied to"),

@@ -29,6 +29,9 @@ var statusesHelp = map[string]string{
 	"set": unchangedHelp + `
   5  indeterminate: the value may have been stored, or may still be
   6  taken: the key has a holder or a deadline, or with --permanent another value` + refusedHelp,
+	"commit": "\n  3  not found: the key of if-rev has no value, or that of if-held has lost its holder" + unchangedHelp + `
+  5  indeterminate: the transaction may have committed, or may still
+  6  changed: the key of if-rev, if-absent or create has another entry` + refusedHelp,
 	"list":   noQuorumHelp,
 	"swap":   changeHelp,
 	"delete": changeHelp,

@@ -175,15 +175,17 @@ func (b *Bucket) encodeStep(s *Step) (_ txn.Step, size int, err error) {
 	return encoded, size, nil
 }
 
-// PauseCommits pauses the bucket's transactions with several writes for the backup id, as txn.Pause does.
+// PauseCommits pauses the bucket's transactions with several writes for the backup id, as txn.Pause does. It needs only swaps, because
+// a node that is not connected to an older one may still run transactions.
 func PauseCommits(ctx context.Context, b *Bucket, id []byte) (since paxos.Rev, err error) {
-	if err := b.store.require(ctx, transactions, driver.Retry); err != nil {
+	if err := b.store.RequireSwaps(ctx, driver.Retry); err != nil {
 		return paxos.Rev{}, err
 	}
-	return txn.Pause(ctx, txnKeys{b, driver.Retry}, id)
+	since, err = txn.Pause(ctx, txnKeys{b, driver.Retry}, id)
+	return since, b.store.WithoutIndeterminate(err) // it is safe to repeat
 }
 
 // ResumeCommits ends the pause of the backup id.
 func ResumeCommits(ctx context.Context, b *Bucket, id []byte) error {
-	return txn.Resume(ctx, txnKeys{b, driver.Retry}, id)
+	return b.store.WithoutIndeterminate(txn.Resume(ctx, txnKeys{b, driver.Retry}, id))
 }

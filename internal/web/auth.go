@@ -110,8 +110,8 @@ func (p *params) bucketWith(prefix string) *bucket.Bucket {
 	return p.bucketUnless(p.require(p.request, needed))
 }
 
-// bucketOfSession returns the bucket that the request names, if the client may write to some of its keys.
-func (p *params) bucketOfSession() *bucket.Bucket {
+// bucketWithSomeWrites returns the bucket that the request names, if the client may write to some of its keys.
+func (p *params) bucketWithSomeWrites() *bucket.Bucket {
 	var denied error
 	if t := tokenOf(p.request); t != nil && !t.Rights.AllowSome(access.Write, p.bucketName()) {
 		denied = p.reject(p.request, fmt.Errorf("%w: the token %s may not write to the bucket %.300q", errNoRight, t.Name, p.bucketName()))

@@ -149,6 +149,7 @@ func TestEveryRouteWithEveryKindOfToken(t *testing.T) {
 		"PUT /v1/kv/{key...}":          {"/v1/kv/a/k": aWriters, "/v1/kv/a/k?bucket=Other": "write all-write elsewhere"},
 		"DELETE /v1/kv/{key...}":       {"/v1/kv/a/k": aWriters},
 		"DELETE /v1/kv":                {"/v1/kv?prefix=a/": aWriters, "/v1/kv?prefix=a": bucketWriters},
+		"POST /v1/commit":              {"/v1/commit": sessionOwners, "/v1/commit?terms": bucketWriters},
 		"POST /v1/sessions":            {"/v1/sessions?ttl=1h": sessionOwners},
 		"POST /v1/sessions/{id}/renew": {"/v1/sessions/x/renew": sessionOwners},
 		"DELETE /v1/sessions/{id}":     {"/v1/sessions/x": sessionOwners},

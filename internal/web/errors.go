@@ -66,13 +66,18 @@ type failure struct {
 
 // writeError writes err as a JSON response with its status code.
 func writeError(w http.ResponseWriter, err error) {
+	code, reason := statusOf(err)
+	writeJSON(w, code, failure{err.Error(), reason})
+}
+
+// statusOf returns the status code and the reason of an error.
+func statusOf(err error) (code int, reason string) {
 	for _, f := range failures {
 		if errors.Is(err, f.err) {
-			writeJSON(w, f.code, failure{err.Error(), f.reason})
-			return
+			return f.code, f.reason
 		}
 	}
-	writeJSON(w, http.StatusServiceUnavailable, failure{err.Error(), "closed"})
+	return http.StatusServiceUnavailable, "closed"
 }
 
 func badRequest(format string, args ...any) error {

@@ -76,7 +76,7 @@ type sessionState struct {
 func stateOf(s *coord.Session) sessionState { return sessionState{s.ID, s.TTL.Milliseconds()} }
 
 func serveOpenSession(w http.ResponseWriter, r *http.Request, p *params) error {
-	b, ttl := p.bucketOfSession(), p.duration("ttl")
+	b, ttl := p.bucketWithSomeWrites(), p.duration("ttl")
 	if p.err != nil {
 		return p.err
 	}
@@ -90,7 +90,7 @@ func serveOpenSession(w http.ResponseWriter, r *http.Request, p *params) error {
 }
 
 func serveRenewSession(w http.ResponseWriter, r *http.Request, p *params) error {
-	return p.inSession(p.bucketOfSession(), r.PathValue("id"), 0, func(ctx context.Context, s *coord.Session) error {
+	return p.inSession(p.bucketWithSomeWrites(), r.PathValue("id"), 0, func(ctx context.Context, s *coord.Session) error {
 		err := s.Renew(ctx)
 		if err == nil {
 			p.sessions.expireIn(s.ID, s.TTL)
@@ -101,7 +101,7 @@ func serveRenewSession(w http.ResponseWriter, r *http.Request, p *params) error 
 }
 
 func serveCloseSession(w http.ResponseWriter, r *http.Request, p *params) error {
-	return p.inSession(p.bucketOfSession(), r.PathValue("id"), 0, func(ctx context.Context, s *coord.Session) error {
+	return p.inSession(p.bucketWithSomeWrites(), r.PathValue("id"), 0, func(ctx context.Context, s *coord.Session) error {
 		err := s.Close(ctx)
 		if err == nil {
 			p.sessions.expireIn(s.ID, 0)

@@ -24,6 +24,7 @@ func (s *service) serveText(m router) {
 	m.Handle("PUT /v1/kv/{key...}", s.writer(reads, s.route(serveTextSet, "bucket", "ttl", "session", "permanent", "timeout")))
 	m.Handle("DELETE /v1/kv/{key...}", s.writer(reads, s.route(serveTextDelete, "bucket", "timeout")))
 	m.Handle("DELETE /v1/kv", s.writer(reads, s.route(serveTextDeletePrefix, "bucket", "prefix", "timeout")))
+	m.Handle("POST /v1/commit", s.writer("", s.route(serveCommit, "bucket", "terms", "timeout")))
 	m.Handle("POST /v1/sessions", s.writer("", s.route(serveOpenSession, "bucket", "ttl", "timeout")))
 	m.Handle("POST /v1/sessions/{id}/renew", s.writer("", s.route(serveRenewSession, "bucket", "timeout")))
 	m.Handle("DELETE /v1/sessions/{id}", s.writer("", s.route(serveCloseSession, "bucket", "timeout")))

@@ -100,7 +100,13 @@ func (c *Cluster) DeletePrefix(ctx context.Context, prefix any) (bucket.Deletion
 	return request.DeletionOf(c.sendUnfenced(ctx, request.DeletePrefixCall(prefix).With(request.OptWhy)))
 }
 
-// sendUnfenced sends a change without a rev. It is not repeated, because a delayed attempt could undo a later write.
+// Commit runs a transaction.
+func (c *Cluster) Commit(ctx context.Context, steps []bucket.Step) error {
+	_, err := c.sendUnfenced(ctx, change(request.CommitCall(steps)))
+	return err
+}
+
+// sendUnfenced sends a change that has no window. It is not repeated, because a delayed attempt could undo a later write.
 func (c *Cluster) sendUnfenced(ctx context.Context, call request.Call) (request.Reply, error) {
 	reply, err := c.SendOnce(ctx, call)
 	if isUnknown(err) {

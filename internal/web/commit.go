@@ -1,0 +1,102 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/paxoskv/paxoskv/internal/access"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/txn"
+)
+
+func serveCommit(w http.ResponseWriter, r *http.Request, p *params) error {
+	b, hasTerms := p.bucketWithSomeWrites(), p.flag("terms")
+	if hasTerms {
+		b = p.bucket()
+	}
+	p.rejectConditions()
+	if p.err != nil {
+		return p.err
+	}
+	sent, err := p.readSteps(w)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), p.timeout())
+	defer cancel()
+	steps := make([]bucket.Step, len(sent))
+	for i := range sent {
+		if steps[i], err = p.convertStep(ctx, b, &sent[i], hasTerms); err != nil {
+			return fmt.Errorf("step %d: %w", i+1, err)
+		}
+	}
+	err = bucket.Commit(ctx, b, steps, driver.Retry)
+	if e, isFalse := errors.AsType[*txn.ConditionError](err); isFalse {
+		writeFalseCondition(w, *sent[e.Step].Key, e.Err)
+		return nil
+	}
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	for i := 0; i < len(sent) && !hasTerms; i++ {
+		err = withTextKey(err, *sent[i].Key)
+	}
+	return err
+}
+
+// convertStep authorizes a step, and returns it as the store takes it.
+func (p *params) convertStep(ctx context.Context, b *bucket.Bucket, s *jsonStep, hasTerms bool) (bucket.Step, error) {
+	step, err := s.withoutData()
+	if err != nil {
+		return step, err
+	}
+	needed := access.Right{Level: access.Read, Scope: access.Scope{Bucket: p.bucketName(), Prefix: *s.Key}}
+	if step.Kind.Writes() {
+		needed.Level = access.Write
+	}
+	if err := p.require(p.request, needed); err != nil {
+		return step, err
+	}
+	step.Key, step.Value, step.Text = []byte(*s.Key), s.Bytes, !hasTerms
+	if s.Value != nil {
+		step.Value = []byte(*s.Value)
+	}
+	if hasTerms {
+		step.Key = p.parseTerm("key", *s.Key)
+	}
+	if hasTerms && s.Value != nil {
+		step.Value = p.parseTerm("value", *s.Value)
+	}
+	if p.err != nil {
+		return step, p.err
+	}
+	if s.Session != nil {
+		session, err := p.findSession(ctx, b, *s.Session)
+		if err != nil {
+			return step, err
+		}
+		step.Tie(session.Tie())
+	}
+	_, err = p.account.reserveKey(b, step.Key, 0)
+	return step, err
+}
+
+// falseCondition is the body of the response to a transaction whose condition is false.
+type falseCondition struct {
+	Error  string `json:"error"`
+	Reason string `json:"reason"`
+	Key    string `json:"key"`
+}
+
+func writeFalseCondition(w http.ResponseWriter, key string, cause error) {
+	message := fmt.Sprintf("the condition on the key %.300q is false, so no value was changed: %v", key, cause)
+	if errors.Is(cause, status.ErrChanged) {
+		cause = errPrecondition
+	}
+	code, reason := statusOf(cause)
+	writeJSON(w, code, falseCondition{message, reason, key})
+}
