@@ -154,7 +154,8 @@ func (v *view) entriesOf(keys []any, found []*paxos.Entry) (entries []Entry, err
 		if e == nil {
 			continue
 		}
-		if entries[i], err = v.entryOf(keys[i], bucket.Answer{Entry: *e}, nil); err != nil {
+		entries[i], err = v.entryOf(keys[i], bucket.Answer{Entry: *e}, nil)
+		if err != nil {
 			return nil, err
 		}
 	}

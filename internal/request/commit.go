@@ -94,7 +94,8 @@ func parseSteps(v any, isText bool) ([]bucket.Step, error) {
 	}
 	steps := make([]bucket.Step, len(list))
 	for i, element := range list {
-		if steps[i], err = parseStep(element); err != nil {
+		steps[i], err = parseStep(element)
+		if err != nil {
 			return nil, bad("step %d: %s", i+1, strings.TrimPrefix(err.Error(), ErrBadRequest.Error()+": "))
 		}
 		steps[i].Text = isText
