@@ -149,6 +149,8 @@ func TestErlangChangesAreRefusedByReleasedNode(t *testing.T) {
 		{"[paxos_kv:swap(k, Rev, 2), paxos_kv:delete(k, Rev), paxos_kv:renew(k, Rev, 1), paxos_kv:set_lock(Lock, 2)]",
 			"[{error,refused},{error,refused},{error,refused},{error,refused}]"},
 		{"[R || R <- [paxos_kv:swap(k, Rev, 2, [why]), paxos_kv:update(k, fun(_) -> 2 end, [why])], R =/= {error, {refused, Text}}]", "[]"},
+		{"paxos_kv:commit([{set, c, 1}])", "{error,refused}"},
+		{`{error, {refused, Why}} = paxos_kv:commit([{set, c, 1}], [why]), string:find(Why, "has no transactions") =/= nomatch`, "true"},
 		{"paxos_kv:put(m, 1, [mutable]) =:= {error, {bad_request, Text}}", "true"},
 	})
 }

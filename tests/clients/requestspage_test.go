@@ -65,7 +65,7 @@ const requestFixture = `
 const heldKey = `{ok, Value, Rev} = Call('Proposer', {put, Key, Value, [rev, {pid, Pid}, {until, UntilMs - 1}]}),`
 
 // createsEntry lists the requests that run without heldKey.
-var createsEntry = []string{"put", "set", "lock", "try_lock", "register"}
+var createsEntry = []string{"put", "set", "lock", "try_lock", "register", "pause_commits"}
 
 const revGuard = "is_integer(element(1, X)), is_binary(element(2, X)), is_integer(element(3, X)), tuple_size(X) =:= 3"
 

@@ -14,7 +14,12 @@ import (
 // Erlang variable Asked has its name.
 func retryingClient(t *testing.T) (e *beam.Node, asked *cluster.Node) {
 	t.Helper()
-	c := cluster.New(t, cluster.Setup{EPMD: true})
+	return retryingClientOf(t, cluster.New(t, cluster.Setup{EPMD: true}))
+}
+
+// retryingClientOf is retryingClient for a cluster with EPMD that has no nodes yet.
+func retryingClientOf(t *testing.T, c *cluster.Cluster) (e *beam.Node, asked *cluster.Node) {
+	t.Helper()
 	var nodes []*cluster.Node
 	for number := 1; number <= 3; number++ {
 		nodes = append(nodes, c.StartNode(number, func(a *agent.Config) { a.Emptiable = []string{"jobs"} }))

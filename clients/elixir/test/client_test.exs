@@ -38,6 +38,15 @@ defmodule PaxosKV.ClientTest do
     end
   end
 
+  test "a commit takes ties and options as a put does" do
+    {k, until} = {key(), DateTime.add(DateTime.utc_now(), 3600)}
+    assert Client.commit([{:create, k, 1, pid: self(), until: until}], timeout: 30_000) == :ok
+    assert Client.pid(k) == {:ok, self()}
+    assert Client.commit([{:if_held, k, 1}, {:delete, k}], why: true) == {:error, {:erased, k}}
+    assert {:error, {:bad_request, "step 1: " <> _}} = Client.commit([{:create, k, 1, :never}])
+    assert {:error, {:bad_request, _}} = Client.commit(:nothing)
+  end
+
   test "the first value stays, for all terms" do
     for term <- [nil, %{"a" => [1 | 2]}, ~D[2024-02-29], 1..3, self(), &(&1 + 1), "é", 1, 1.0] do
       k = {key(), term}

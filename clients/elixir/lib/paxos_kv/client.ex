@@ -41,13 +41,15 @@ defmodule PaxosKV.Client do
     * `:no_quorum` - too few members are connected; nothing was stored
     * `:not_found` - the key has no value, or is not tied to a process or node
     * `:invalid_value` - the process, node or key of a tie does not exist any more
-    * `:indeterminate` - the put may or may not have taken effect; retry with the same value
+    * `:indeterminate` - the put may or may not have taken effect; retry with the same value. For a
+      transaction, see `commit/2`.
     * `:timeout` - the call timed out; nothing was stored
     * `:too_large` - the key, the value or its ties exceed a limit of the store
     * `:unknown_bucket` - the store has no such bucket
     * `:busy`, `:closed` - the store is overloaded or stopping; retry later
     * `:refused` - the store rejects a change, a resize, a release or an empty; see those functions
     * `{:changed, value, rev}` - the key has another entry than `swap/4` or `delete/3` expected
+    * `{:erased | :changed | :not_found, key}` - a condition of `commit/2` is false
     * `:erased` - the tenure is over, so `renew/4` or `set_lock/3` changed nothing
     * `:locked` - another process holds the key, and `try_lock/2` does not wait
     * `:never_free` - waiting for the lock cannot succeed; see `lock/2`
@@ -152,6 +154,10 @@ defmodule PaxosKV.Client do
 
   @typedoc "The revision of an entry, usable as a fencing token; see the option `:rev`."
   @type rev :: :paxos_kv.rev()
+
+  @typedoc "A condition or a write of a transaction, see `commit/2`."
+  @type step ::
+          :paxos_kv.step() | {:create, key, value, [:paxos_kv.tie() | {:until, DateTime.t()}]}
 
   @typedoc "A watch, see `watch/2`."
   @type watch :: :paxos_kv.watch()
@@ -283,6 +289,40 @@ defmodule PaxosKV.Client do
   """
   @spec delete_prefix(key, options) :: :paxos_kv.deletion()
   def delete_prefix(prefix, options \\ []), do: :paxos_kv.delete_prefix(prefix, options)
+
+  @doc """
+  Applies all writes among `steps` at one moment at which all conditions hold, or none of them.
+
+      iex> PaxosKV.Client.commit([{:create, :alice, 70, []}, {:create, :bob, 30, []}])
+      :ok
+      iex> {:ok, 70, rev} = PaxosKV.Client.get(:alice, rev: true)
+      iex> close = [{:if_rev, :alice, rev}, {:delete, :alice}, {:set, :bob, 100}]
+      iex> PaxosKV.Client.commit(close)
+      :ok
+      iex> PaxosKV.Client.commit(close)
+      {:error, {:not_found, :alice}}
+      iex> PaxosKV.Client.commit([{:delete, :bob}])
+      :ok
+
+  Conditions refer to the state before the writes. A transaction has at most 128 steps and 2 MiB,
+  and writes each key at most once. The steps are:
+
+    * `{:if_held, key, token}` - requires the tenure with this fencing token: the first element of
+      its first rev, such as the rev of a lock. Otherwise the error is `{:erased, key}`.
+    * `{:if_rev, key, rev}` - requires that entry, or fails with `{:changed, key}` or
+      `{:not_found, key}`
+    * `{:if_absent, key}` - requires that the key has no value, or fails with `{:changed, key}`
+    * `{:set, key, value}` - replaces the value and keeps the ties, or creates a mutable key
+    * `{:create, key, value, ties}` - `:if_absent` and `:set`, with the tie options of `put/3`
+    * `{:delete, key}` - erases the key, if it has a value
+
+  The error is `:refused` if a written key is permanent, or a node is too old for transactions;
+  `why: true` adds the cause. After any error but `:indeterminate` no value has changed, although
+  the written keys may have new revs. The client never repeats an attempt whose outcome is unknown.
+  Do not repeat the call after `:indeterminate`, unless its conditions prevent a second commit.
+  """
+  @spec commit([step], options) :: :paxos_kv.committed()
+  def commit(steps, options \\ []), do: :paxos_kv.commit(steps_to_erlang(steps), options)
 
   @doc """
   Erases `key` if its entry still has `rev`, and notifies its holder. The errors are those of
@@ -564,6 +604,7 @@ defmodule PaxosKV.Client do
   It sends one message, `{:paxos_kv, watch, {:lost, key, rev, reason}}`, as soon as the tenure of
   this rev cannot be confirmed as live. The reasons are:
 
+    * `{:erased | :changed | :not_found, key}` - a condition of `commit/2` is false
     * `:erased` - the entry was erased
     * `:no_quorum` - a majority of the members has lost its connection to the node of the tie, and
       may erase the key at any moment
@@ -806,4 +847,10 @@ defmodule PaxosKV.Client do
 
   defp to_erlang([option | options]), do: [option | to_erlang(options)]
   defp to_erlang(options), do: options
+
+  defp steps_to_erlang([{:create, key, value, ties} | steps]),
+    do: [{:create, key, value, to_erlang(ties)} | steps_to_erlang(steps)]
+
+  defp steps_to_erlang([step | steps]), do: [step | steps_to_erlang(steps)]
+  defp steps_to_erlang(steps), do: steps
 end

@@ -84,6 +84,8 @@
          delete/3,
          delete_prefix/1,
          delete_prefix/2,
+         commit/1,
+         commit/2,
          renew/3,
          renew/4,
          update/2,
@@ -114,6 +116,9 @@
               lock/0,
               change/0,
               deletion/0,
+              step/0,
+              tie/0,
+              committed/0,
               changed/0]).
 
 -type key() :: term().
@@ -221,6 +226,25 @@
     {ok, Deleted :: non_neg_integer(), Kept :: non_neg_integer()} |
     {error, reason() | {reason(), binary()}}.
 
+%% A condition or a write of a transaction: see commit/2.
+-type step() ::
+    {if_held, key(), Token :: non_neg_integer()} |
+    {if_rev, key(), rev()} |
+    {if_absent, key()} |
+    {set, key(), value()} |
+    {create, key(), value(), [tie()]} |
+    {delete, key()}.
+
+%% A tie of a key that a transaction creates, as in the options of a put.
+-type tie() ::
+    {pid, pid()} | {node, node()} | {key, key()} |
+    {ttl_ms, Ms :: pos_integer()} | {until, SystemTimeMs :: integer()} |
+    mutable | {mutable, true}.
+
+%% The result of a transaction. The detail of a false condition is its key, even with why.
+-type committed() ::
+    ok | {error, {erased | changed | not_found, key()} | reason() | {reason(), binary()}}.
+
 -type reason() ::
     no_node |
     no_quorum |
@@ -296,6 +320,33 @@ delete_prefix(Prefix) ->
 -spec delete_prefix(key(), options()) -> deletion().
 delete_prefix(Prefix, Options) ->
     request(delete_prefix, {delete_prefix, Prefix, []}, Options).
+
+%% @equiv commit(Steps, [])
+-spec commit([step()]) -> committed().
+commit(Steps) ->
+    commit(Steps, []).
+
+%% @doc Applies all writes among Steps at one moment at which all conditions hold, or none of them.
+%% Conditions refer to the state before the writes. A transaction has at most 128 steps and 2 MiB,
+%% and writes each key at most once.
+%%
+%% <ul>
+%% <li>`{if_held, Key, Token}' requires the tenure with this fencing token: the first element of its
+%% first rev, such as the rev of a lock. Otherwise the error is `{erased, Key}'.</li>
+%% <li>`{if_rev, Key, Rev}' requires that entry, or fails with `{changed | not_found, Key}'.</li>
+%% <li>`{if_absent, Key}' requires that the key has no value, or fails with `{changed, Key}'.</li>
+%% <li>`{set, Key, Value}' replaces the value and keeps the ties, or creates a mutable key.</li>
+%% <li>`{create, Key, Value, Ties}' is if_absent and set, with the tie options of a put.</li>
+%% <li>`{delete, Key}' erases the key, if it has a value.</li>
+%% </ul>
+%%
+%% The error is refused if a written key is permanent, or a node is too old for transactions; the
+%% option why adds the cause. After any error but indeterminate no value has changed, although the
+%% written keys may have new revs. An attempt whose outcome is unknown is never repeated. Do not
+%% repeat the call after indeterminate either, unless its conditions prevent a second commit.
+-spec commit([step()], options()) -> committed().
+commit(Steps, Options) ->
+    request(commit, {commit, Steps, []}, Options).
 
 %% @equiv delete(Key, Rev, [])
 -spec delete(key(), rev()) -> ok | changed().

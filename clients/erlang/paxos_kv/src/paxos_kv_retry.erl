@@ -35,20 +35,20 @@
               suspended/0]).
 
 %% The first four kinds change nothing, and differ in their server. release, renew and command are
-%% safe to repeat. The last five are not repeated after an attempt without a reply: a lock would
-%% queue behind its own entry, and a set could overwrite a later value.
+%% safe to repeat. The last six are not repeated after an attempt without a reply: a lock would
+%% queue behind its own entry, a set could overwrite a later value, and a commit could apply twice.
 -type kind() ::
     read | records | cluster | query |
     put | swap | delete |
     release | renew | command |
     register |
-    resize | unrepeatable | lock | set | delete_prefix.
+    resize | unrepeatable | lock | set | delete_prefix | commit.
 -type deadline() :: integer() | infinity.
 
 -define(IS_READ(Kind),
         (Kind =:= read orelse Kind =:= records orelse Kind =:= cluster orelse Kind =:= query)).
 -define(IS_CHANGE(Kind), (Kind =:= swap orelse Kind =:= delete)).
--define(HAS_NO_REV(Kind), (Kind =:= set orelse Kind =:= delete_prefix)).
+-define(HAS_NO_REV(Kind), (Kind =:= set orelse Kind =:= delete_prefix orelse Kind =:= commit)).
 
 -record(run, {
     kind :: kind(),
@@ -210,6 +210,15 @@ on_outcome({reply, Reply}, Node, R) ->
     on_reply(Reply, Node, R);
 on_outcome({pending, Attempt}, Node, #run{call = Call} = R) ->
     {pending, Attempt, {Node, R#run{call = maps:remove(send, Call)}}};
+%% A server that starts between the monitor and the request receives the request, although the
+%% monitor reports noproc. So a commit counts as unsent only if the server is still missing.
+on_outcome(unsent, Node, #run{kind = commit} = R) ->
+    case paxos_kv_call:request({server(commit), Node}, {ballot_clock, []}, attempt_timeout(R)) of
+        unsent ->
+            on_outcome({unsent, no_node}, Node, R);
+        _ ->
+            on_outcome(unknown, Node, R)
+    end;
 on_outcome(unsent, Node, R) ->
     retry(no_node, avoid(Node, R));
 on_outcome({unsent, Reason}, Node, R) ->
@@ -298,7 +307,7 @@ on_reply({error, {bad_request, <<"expected {put, ", _/binary>>}}, Node,
     on_reply({error,
               case lists:member(why, Wire) of
                   true ->
-                      {refused, too_old(Node)};
+                      {refused, too_old(Kind, Node)};
                   false ->
                       refused
               end},
@@ -306,7 +315,7 @@ on_reply({error, {bad_request, <<"expected {put, ", _/binary>>}}, Node,
              R);
 on_reply({error, {bad_request, <<"unknown option ", Name/binary>>}}, Node, R)
   when Name =:= <<"since">>; Name =:= <<"mutable">> ->
-    on_reply({error, {bad_request, too_old(Node)}}, Node, R);
+    on_reply({error, {bad_request, too_old(R#run.kind, Node)}}, Node, R);
 on_reply({error, {bad_request, <<"unknown option {ttl_ms,", _/binary>>}}, Node, R) ->
     without_ttl(Node, R);
 on_reply({error, {bad_request, <<"renew has no option window">>}}, Node, R) ->
@@ -338,6 +347,8 @@ on_reply({error, undecidable}, _, _) ->
 on_reply({error, indeterminate} = Error, _, #run{kind = Kind})
   when Kind =:= lock; ?HAS_NO_REV(Kind) ->
     Error;
+on_reply({error, closed}, Node, #run{kind = commit} = R) ->
+    on_outcome(unknown, Node, R);
 on_reply({error, no_quorum}, _, #run{call = #{no_quorum := retry}} = R) ->
     retry(no_quorum, R);
 on_reply({error, no_quorum}, _, R) ->
@@ -356,7 +367,10 @@ on_reply(Reply, _, #run{earlier = Earlier} = R) ->
             {error, indeterminate}
     end.
 
-too_old(Node) ->
+too_old(commit, Node) ->
+    <<"the version of ", (atom_to_binary(Node))/binary,
+      " has no transactions; upgrade or remove that node">>;
+too_old(_, Node) ->
     <<"the version of ", (atom_to_binary(Node))/binary,
       " cannot store changed values; upgrade or remove that node">>.
 

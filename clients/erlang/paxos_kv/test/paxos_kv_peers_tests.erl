@@ -94,6 +94,21 @@ t_calls_fail_over_when_store_stops(Peers) ->
     %% Where the last attempt has no answer in time, that is indeterminate.
     paxos_kv_fake:await(fun() -> paxos_kv:put(k, v, [{at, Used}], 100) =:= {error, no_node} end).
 
+%% A commit moves to another node only while no server can have received it.
+t_commit_fails_over_only_if_unsent(Peers) ->
+    {Used, Other} = used(Peers),
+    [kill(Node, 'PaxosKV.Proposer') || Node <- [Used, Other]],
+    Second = erpc:call(Other, paxos_kv_fake, start, ['PaxosKV.Proposer', [{reply, ok}, silent]]),
+    ?assertEqual(ok, paxos_kv:commit([{set, k, 1}], [{timeout, 30000}])),
+
+    First = erpc:call(Used, paxos_kv_fake, start, ['PaxosKV.Proposer', [{reply, ok}]]),
+    Test = self(),
+    spawn_link(fun() -> Test ! paxos_kv:commit([{set, k, 2}], [{timeout, 30000}]) end),
+    paxos_kv_fake:await(fun() -> length(paxos_kv_fake:asked(Second)) =:= 2 end),
+    peer:stop(peer(Other, Peers)),
+    ?assertEqual({error, indeterminate}, next()),
+    ?assertEqual([], paxos_kv_fake:asked(First)).
+
 %% A node that has no quorum is left for one that has.
 t_quorum_is_preferred(Peers) ->
     {Used, Other} = used(Peers),

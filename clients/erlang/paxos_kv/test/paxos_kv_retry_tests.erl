@@ -6,6 +6,7 @@
 -define(PUT(Value, Options), fun() -> paxos_kv:put(k, Value, [{at, node()} | Options]) end).
 -define(GET(Options), fun() -> paxos_kv:get(k, [{at, node()} | Options]) end).
 -define(SWAP(Options), fun() -> paxos_kv:swap(k, rev, v, [{at, node()} | Options]) end).
+-define(COMMIT(Options), fun() -> paxos_kv:commit([{set, k, v}], [{at, node()} | Options]) end).
 -define(RENEW, fun() -> paxos_kv:renew(k, rev, 1, [{at, node()}]) end).
 -define(EMPTY(Timeout), fun() -> paxos_kv:empty(jobs, [{at, node()}, {timeout, Timeout}]) end).
 -define(RESIZE, fun() -> paxos_kv:resize_cluster(3, [{at, node()}]) end).
@@ -70,6 +71,16 @@ replies_determine_result_and_retries_test_() ->
         {"a connect without a reply is indeterminate", fun() -> paxos_kv:connect(a@b, [{at, node()}, {timeout, 300}]) end, [silent], Indeterminate, 1},
         {"a bucket start without a reply is indeterminate", fun() -> paxos_kv:start_bucket(jobs, [{at, node()}, {timeout, 1000}]) end,
             [{reply, [nobody@nowhere, node()]}, silent], Indeterminate, 2},
+        {"a commit", ?COMMIT([]), [{reply, ok}], ok, 1},
+        {"a commit is retried after definite failures", ?COMMIT([why]),
+            [{reply, {error, busy}}, {reply, {error, {no_quorum, <<"none">>}}}, {reply, {error, timeout}}, {reply, ok}], ok, 4},
+        {"a false condition has its key", ?COMMIT([why]), [{reply, {error, {changed, <<"k">>}}}], {error, {changed, <<"k">>}}, 1},
+        {"an indeterminate commit is not repeated", ?COMMIT([]), [{reply, Indeterminate}, {reply, ok}], Indeterminate, 1},
+        {"an indeterminate commit is not repeated, and why", ?COMMIT([why]),
+            [{reply, {error, {indeterminate, <<"why">>}}}, {reply, ok}], {error, {indeterminate, <<"why">>}}, 1},
+        {"a commit is not repeated after closed", ?COMMIT([why]), [{reply, {error, {closed, <<"why">>}}}, {reply, ok}], Indeterminate, 1},
+        {"a commit without a reply is not repeated", ?COMMIT([{timeout, 1200}]), [silent, {reply, ok}], Indeterminate, 1},
+        {"a commit on an older node", ?COMMIT([]), [{reply, Unknown}], {error, refused}, 1},
         {"a resize", ?RESIZE, [{reply, ok}], ok, 1},
         {"a resize refused", ?RESIZE, [{reply, {error, refused}}], {error, refused}, 1},
         {"a resize refused, and why", fun() -> paxos_kv:resize_cluster(3, [why, {at, node()}]) end,
@@ -126,6 +137,18 @@ resize_without_a_reply_is_not_repeated_test() ->
     end),
     ?assertEqual({error, indeterminate}, (?RESIZE)()),
     receive {second, Second} -> paxos_kv_fake:stop(Second) end.
+
+%% The monitor reports noproc, and a new server has the commit.
+commit_is_not_repeated_after_server_start_test() ->
+    Test = self(),
+    true = register('PaxosKV.Proposer', spawn(fun() ->
+        receive {'$gen_call', _, {commit, _, _}} -> true = unregister('PaxosKV.Proposer') end,
+        Test ! {second, paxos_kv_fake:start('PaxosKV.Proposer', [{reply, ok}])},
+        exit(noproc)
+    end)),
+    Result = (?COMMIT([]))(),
+    receive {second, Second} -> paxos_kv_fake:stop(Second) end,
+    ?assertEqual({error, indeterminate}, Result).
 
 oversized_request_is_not_sent_test() ->
     Servers = [paxos_kv_fake:start(Name, [{reply, {ok, v}}]) || Name <- ['PaxosKV.Proposer', 'PaxosKV.Learner']],
