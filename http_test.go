@@ -54,7 +54,7 @@ func TestHTTPReportsMissingQuorumDuringStart(t *testing.T) {
 	require.Zero(t, status, "the address is free again")
 
 	_, err := paxoskv.Start(context.Background(), "http@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.HTTP(":0"))
-	require.ErrorContains(t, err, "set a token, enable TLS")
+	require.ErrorContains(t, err, "set a token or an access file, enable TLS")
 }
 
 func TestRegistryAndHandlerSurviveNodeRestart(t *testing.T) {

@@ -31,7 +31,7 @@ var layers = []string{
 	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",
 	"internal/boot",
 	"internal/hosting", "internal/hosting/lifecycle",
-	"internal/web", "internal/web/page",
+	"internal/web", "internal/web/page", "internal/access",
 	"internal/doctor",
 	"internal/request",
 	"internal/report", "internal/entitykey",

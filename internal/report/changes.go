@@ -26,8 +26,8 @@ type Change struct {
 	Whole bool   `json:"whole" etf:"whole"`
 	Value string `json:"value" etf:"value"`
 	// KeyText and ValueText are the results of FormatText. Nodes of release 0.3 and earlier send neither.
-	KeyText   string `json:"keyText" etf:"key_text"`
-	ValueText string `json:"valueText" etf:"value_text"`
+	KeyText   string `json:"keyText,omitempty" etf:"key_text"`
+	ValueText string `json:"valueText,omitempty" etf:"value_text"`
 	Why       []Part `json:"why" etf:"why"`
 	// By is the node that proposed the entry, and Rev is the entry's revision.
 	By  string `json:"by" etf:"by"`

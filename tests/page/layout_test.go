@@ -89,7 +89,6 @@ func TestStatusPageFitsAllScreenSizes(t *testing.T) {
 			b.shows("#entries", "invoice")
 			require.NoError(t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 844)))
 			b.is("!" + misplaced)
-			b.picture("list-phone.png")
 		}
 		if name == "kubernetes" {
 			b.shows("#ring", "kv-0", "kv-4")
