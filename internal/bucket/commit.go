@@ -137,7 +137,8 @@ func (k txnKeys) encodeSteps(steps []Step) (encoded []txn.Step, charged int, err
 		if s.Kind.Writes() && slices.ContainsFunc(encoded, func(o txn.Step) bool { return o.Kind.Writes() && o.Key == s.Key }) {
 			return nil, 0, invalid("the transaction writes the key %s twice", term.FormatStrict(TermOf(s.Key)))
 		}
-		if values += len(s.Value); values > k.MaxBytes() {
+		values += len(s.Value)
+		if values > k.MaxBytes() {
 			return nil, 0, fmt.Errorf("%w: the values of the transaction exceed %d bytes; split it", status.ErrTooLarge, k.MaxBytes())
 		}
 		known, _ := k.bucket.Cached(s.Key)

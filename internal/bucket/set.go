@@ -17,7 +17,7 @@ import (
 // Set stores q.Value under q.Key without a rev, and reports whether it has replaced an entry. A new key has the ties of q,
 // or else is mutable. A replacement treats the ties as Swap does.
 //
-// If c does not hold, the results are those of WriteIf. Without a condition, Set returns ErrLocked for an entry with a tie
+// If c does not hold, the results are those of WriteIf. Unless c names revs, Set returns ErrLocked for an entry with a tie
 // that q does not name, because the caller does not know of that holder. Other errors are those of Swap.
 func Set(ctx context.Context, b *Bucket, q Query, c Condition) (a Answer, replaced bool, err error) {
 	p := BeginSet(b, q, c)
@@ -74,7 +74,7 @@ func (b *Bucket) checkSet(key paxos.Key, cur *paxos.Entry, q *Query, c Condition
 		return status.ErrChanged
 	case isPermanent(cur):
 		return errPermanent(key)
-	case c != Condition{}:
+	case c.In != nil && !c.In.All:
 		return nil
 	case slices.ContainsFunc(cur.Ties, func(tie paxos.Tie) bool { return isHolder(tie) && !b.namesTie(q, tie) }):
 		return fmt.Errorf("%w: cannot set %s: it has a holder or a deadline that the request does not name; "+

@@ -19,7 +19,8 @@ func (a *attempt) commit(ctx context.Context) (err error) {
 		if a.bucket.Known(a.bucket.PauseKey()) != nil && !a.isRetry {
 			return errPaused // without giving the keys new revs first
 		}
-		if a.record, err = a.node.newRecord(ctx, a.bucket); err != nil {
+		a.record, err = a.node.newRecord(ctx, a.bucket)
+		if err != nil {
 			return definite(err)
 		}
 	}

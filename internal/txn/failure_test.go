@@ -83,11 +83,13 @@ func (l *lab) runFailure(s scenario, f failure, about string) (committed, reache
 	}
 	inFlight := l.waiting()
 	for _, op := range inFlight {
-		if l.drop(op); f.inFlight == "at once" {
+		l.drop(op)
+		if f.inFlight == "at once" {
 			l.execute(op)
 		}
 	}
-	if cancel(); f.isKilled {
+	cancel()
+	if f.isKilled {
 		owner.kill()
 	}
 	l.deliverUntil(func() bool { return c.isDone() && len(l.waiting()) == 0 }, owner.owns)

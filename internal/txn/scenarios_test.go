@@ -197,7 +197,8 @@ func TestErrorOfPlanNeedsConsistentEntries(t *testing.T) {
 		errDiffer, plans := errors.New("the values differ"), 0
 		c := start(func() error {
 			return n.Node.Run(n.ctx, n, []paxos.Key{"a", "b"}, func(entries []*paxos.Entry) ([]Step, error) {
-				if plans++; entries[0].Value != entries[1].Value {
+				plans++
+				if entries[0].Value != entries[1].Value {
 					return nil, errDiffer
 				}
 				return nil, nil

@@ -66,7 +66,8 @@ func (h *history) record(f func() (effect, error)) error {
 	began := h.clock.Add(1)
 	e, err := f()
 	ended := h.clock.Add(1)
-	if e.isUnknown = errors.Is(err, status.ErrIndeterminate); e.isUnknown {
+	e.isUnknown = errors.Is(err, status.ErrIndeterminate)
+	if e.isUnknown {
 		ended = math.MaxInt64
 	}
 	if err == nil || e.isUnknown {
@@ -235,7 +236,8 @@ func (l *lab) deliverOrLose(random *rand.Rand, op *operation) {
 	case op.abandoned && n < 30:
 		l.drop(op)
 	case n == 0 && op.request.Writes(): // overtaken too often to know the outcome
-		if l.drop(op); random.IntN(2) == 0 {
+		l.drop(op)
+		if random.IntN(2) == 0 {
 			l.execute(op)
 		}
 		op.result <- paxos.Result{Kind: paxos.Indeterminate}

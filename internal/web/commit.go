@@ -30,7 +30,8 @@ func serveCommit(w http.ResponseWriter, r *http.Request, p *params) error {
 	defer cancel()
 	steps := make([]bucket.Step, len(sent))
 	for i := range sent {
-		if steps[i], err = p.convertStep(ctx, b, &sent[i], hasTerms); err != nil {
+		steps[i], err = p.convertStep(ctx, b, &sent[i], hasTerms)
+		if err != nil {
 			return fmt.Errorf("step %d: %w", i+1, err)
 		}
 	}

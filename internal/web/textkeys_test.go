@@ -188,3 +188,11 @@ func TestTextWatchNeedsOnlyReadAccess(t *testing.T) {
 	a.expect(400, "GET /v1/events?key=c++", "")
 	a.expect(400, "GET /v1/kv?watch&limit=1", "")
 }
+
+func TestOnlyARevOverridesTheHolderOfAKey(t *testing.T) {
+	a, _ := newSingleAPI(t, driver.Limits{})
+	holder, other := a.expect(201, "POST /v1/sessions?ttl=1h", "").fields["id"], a.expect(201, "POST /v1/sessions?ttl=1h", "").fields["id"]
+	a.expect(200, fmt.Sprint("POST /v1/locks/leader?session=", holder), "first")
+	a.expect(423, fmt.Sprint("PUT /v1/kv/leader?session=", other), "second", "If-Match: *")
+	a.expect(200, fmt.Sprint("PUT /v1/kv/leader?session=", other), "second", "If-Match: "+a.expect(200, "GET /v1/kv/leader", "").etag)
+}

@@ -211,9 +211,9 @@ on_outcome({reply, Reply}, Node, R) ->
 on_outcome({pending, Attempt}, Node, #run{call = Call} = R) ->
     {pending, Attempt, {Node, R#run{call = maps:remove(send, Call)}}};
 %% A server that starts between the monitor and the request receives the request, although the
-%% monitor reports noproc. So a commit counts as unsent only if the server is still missing.
-on_outcome(unsent, Node, #run{kind = commit} = R) ->
-    case paxos_kv_call:request({server(commit), Node}, {ballot_clock, []}, attempt_timeout(R)) of
+%% monitor reports noproc. So a change without a rev is unsent only if the server is still missing.
+on_outcome(unsent, Node, #run{kind = Kind} = R) when ?HAS_NO_REV(Kind) ->
+    case paxos_kv_call:request({server(Kind), Node}, {ballot_clock, []}, attempt_timeout(R)) of
         unsent ->
             on_outcome({unsent, no_node}, Node, R);
         _ ->
