@@ -19,6 +19,7 @@
 //
 //   - The history of puts, gets, swaps and erasures of a key is linearizable. The only exception is a read
 //     with [Stale], whose result is marked.
+//   - Transactions on several keys, by [Store.Txn] and [Store.Transact], are strictly serializable.
 //   - A permanent entry is erased only when its bucket is emptied, and a mutable one also by [Store.Delete].
 //     A tied entry is also erased by [Store.Release], when one of its ties is gone, or when a quorum of
 //     members has lost the connection to the node of a tie.
