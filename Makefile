@@ -25,7 +25,7 @@ help: ## this list
 # To keep it quick: tests that start cmd/node belong to "make check"; a test that needs modules of its own, as the browser
 # does, gets its own package below tests; and each package with tests is one more program to link.
 # go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and -debug-actiongraph=FILE what is built for it.
-QUICK = . ./entity ./internal/hosting/lifecycle ./internal/driver ./internal/bucket ./internal/coord ./internal/clocks ./internal/readcache ./internal/disk \
+QUICK = . ./entity ./internal/hosting/lifecycle ./internal/driver ./internal/bucket ./internal/txn ./internal/coord ./internal/clocks ./internal/readcache ./internal/disk \
 	./actors/... ./internal/paxos/... ./internal/codec ./tests/sim
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GO) test -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
@@ -42,7 +42,7 @@ check-rest: ## check, without the packages that "make test" runs completely
 	$(MAKE) check EXCEPT="$$(for p in $$($(GO) list $(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
-SHARING = ./paxoskvtest ./tests/nodes ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
+SHARING = ./paxoskvtest ./tests/nodes ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
 	./actors/... ./internal/hosting ./dist/epmd ./discover ./cmd/node/... ./internal/disk ./internal/web/page ./internal/web
 # ergo's package node clears an exiting process while its other goroutines read it: see "Known races in ergo" in
 # docs/testing.md. The flag is in GOFLAGS so that the programs that tests build share the compiled packages.
