@@ -23,10 +23,11 @@ var coveredBy = map[string]string{
 }
 
 // notForActors lists the request types that only nodes and tools send.
-var notForActors = []string{"PauseCommits", "ResumeCommits",
+var notForActors = []string{
 	"Generation", "BallotClock", // the Erlang client's retries on another node
 	"Config",                                                      // the deprecated Config of the Erlang client; Go has Store.Config
 	"Buckets", "DeclareEmptiable", "RaiseTokens", "PromiseTokens", // backup and restore
+	"PauseCommits", "ResumeCommits", // backup
 	"Report", "Clock", "Changes", // the doctor and the status page
 	"Capabilities", "CapabilitiesOf", "StoreStopped", // other nodes of the store
 }

@@ -21,7 +21,7 @@ func tokenCommand() *cobra.Command {
 		Use: "token NAME RIGHT...", Short: "create an HTTP token, and its line for the access file", Long: tokenHelp, GroupID: groupNodes,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return fmt.Errorf("%w: NAME is missing; expected: token NAME RIGHT...", config.ErrUsage)
+				return fmt.Errorf("%w: NAME is missing; expected a name and its rights", config.ErrUsage)
 			}
 			secret, grant, err := access.NewToken(args[0], args[1:])
 			if err != nil {
