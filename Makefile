@@ -13,7 +13,7 @@ GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test check check-rest race race-build lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts explore fuzz bench bench-entities bench-quick bench-erlang bench-parts million idle memory ci
+.PHONY: help test check check-rest race race-build lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts explore fuzz bench bench-entities bench-http bench-quick bench-erlang bench-parts million idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -107,11 +107,14 @@ explore: ## the model checker, with larger bounds than CI's
 fuzz: ## every fuzz target for FUZZTIME
 	./.ci/fuzz $(FUZZTIME)
 
-bench: ## compares the store with hashicorp/raft and etcd; writes docs/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 33 minutes, as root
+bench: ## compares the store with hashicorp/raft and etcd; writes docs/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 36 minutes, as root
 	cd bench/peers && $(GO) run . -docs ../../docs
 
 bench-entities: ## the entities only; rewrites their tables, and keeps the other results; 3 minutes
 	cd bench/peers && $(GO) run . -stores PaxosKV -only '^entities' -docs ../../docs -parts entity
+
+bench-http: ## the requests over HTTP beside etcd's JSON gateway; rewrites their tables, and keeps the other results; 3 minutes
+	cd bench/peers && $(GO) run . -only '^HTTP' -docs ../../docs -parts HTTP
 
 bench-quick: ## one short round of the loopback scenarios, printed only
 	cd bench/peers && $(GO) run . -rounds 1 -each 600ms -most 3s -only '^[a-z][\w ]+, |^.0000 '

@@ -33,7 +33,7 @@ var (
 	manyLargePuts = scenario{largePut, 64, atLeader, here}
 )
 
-var budgets = []budget{
+var budgets = append([]budget{
 	{"put, 1 client, median µs", onePut, p50, &onePut, 1.6, ""},
 	{"put, 1 client on the second node, median µs", otherPut, p50, &onePut, 1.6, ""},
 	{"puts/s, 64 clients", manyPuts, rate, &manyPuts, 0.7, ""},
@@ -92,7 +92,7 @@ var budgets = []budget{
 	{"100,000 entities run again after a kill, s", manyRestarted, seconds, &someRestarted, 15, ours},
 	{"moving 10,000 entities back to a restarted node, s", someMovedBack, seconds, nil, 2, ""},
 	{"failed calls of entities during a rolling deploy", rollingDeploy, failed, nil, 0, ""},
-}
+}, httpBudgets()...)
 
 // stores returns the names of the measured store and of its reference.
 func (b budget) stores() (own, other string) {

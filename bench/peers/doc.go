@@ -3,12 +3,14 @@
 // docs/performance.md and README.md.
 //
 // Each store runs as three or five processes on this machine, with the clients inside them, as in a program that
-// embeds the store. Scenarios with latency or partitions put each node in a network namespace, which requires root.
+// embeds the store; only the clients over HTTP run outside.
+// Scenarios with latency or partitions put each node in a network namespace, which requires root.
 // The stores run one at a time, interleaved in rounds, so that changes in the machine's speed affect all of them.
 // The results are medians over the rounds. Some long scenarios run only once, after the last round.
 //
-//	make bench            # about 33 minutes
+//	make bench            # about 36 minutes
 //	make bench-entities   # only the entities; keeps the other results on the pages
+//	make bench-http       # likewise, only the requests over HTTP
 //	make bench-quick      # one short round of the loopback scenarios
 //
 //	go run . -rounds 1 -stores baseline,PaxosKV   # in this directory: only these

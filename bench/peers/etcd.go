@@ -32,6 +32,7 @@ func etcdSettings(s seat) *embed.Config {
 func startEtcd(ctx context.Context, s seat) (node, error) {
 	config := etcdSettings(s)
 	config.Dir, config.LogLevel = s.Dir, "error"
+	config.EnableGRPCGateway = true // as in the etcd command
 	at := func(i int, port string) url.URL { return url.URL{Scheme: "http", Host: s.Hosts[i] + port} }
 	peers, clients := []url.URL{at(s.Number, peerPort)}, []url.URL{at(s.Number, requestPort)}
 	config.ListenPeerUrls, config.AdvertisePeerUrls = peers, peers

@@ -53,19 +53,23 @@ func headlineNamed(name string) (headline, error) {
 	return h, nil
 }
 
-// withSpread formats the median over the rounds, and after it the lowest and the highest result unless they are the same. It
-// returns a dash if there is no result.
+// withSpread formats a figure of a store with formatSpread.
 func (s summary) withSpread(store string, h headline) string {
 	var all []float64
 	for _, r := range s.results.of(store, h.of) {
 		all = append(all, r.Figures[h.metric])
 	}
+	if h.of.at == inPart {
+		return formatSpread(all, outage)
+	}
+	return formatSpread(all, short)
+}
+
+// formatSpread formats the median of the rounds, and after it the lowest and the highest result unless they are the same. It
+// returns a dash if there is no result.
+func formatSpread(all []float64, format func(float64) string) string {
 	if len(all) == 0 {
 		return "–"
-	}
-	format := short
-	if h.of.at == inPart {
-		format = outage
 	}
 	middle, lowest, highest := format(median(all)), format(slices.Min(all)), format(slices.Max(all))
 	if lowest == highest {

@@ -72,16 +72,26 @@ func (l load) run(ctx context.Context, n node, number int) (measured, error) {
 	if l.Operation == watched {
 		return l.watch(ctx, n.(watchingNode), number)
 	}
-	steps, waits, times := make([]step, l.Clients), make([][]wait, l.Clients), make([]histogram, l.Clients)
+	steps, waits := make([]step, l.Clients), make([][]wait, l.Clients)
 	for c := range steps {
 		var err error
 		steps[c], err = l.client(ctx, n, number, c, &waits[c])
 		if err != nil {
 			return measured{}, err
 		}
+	}
+	m, err := l.runSteps(steps, func() error { return l.await(ctx, n) })
+	m.Waits = slices.Concat(waits...)
+	return m, err
+}
+
+// runSteps repeats the step of each client until await returns.
+func (l load) runSteps(steps []step, await func() error) (measured, error) {
+	times := make([]histogram, len(steps))
+	for c := range times {
 		times[c] = make(histogram)
 	}
-	m, err := l.observe(times, func() error {
+	return l.observe(times, func() error {
 		errs := make([]error, l.Clients)
 		var clients sync.WaitGroup
 		var over atomic.Bool
@@ -92,13 +102,11 @@ func (l load) run(ctx context.Context, n node, number int) (measured, error) {
 				}
 			})
 		}
-		err := l.await(ctx, n)
+		err := await()
 		over.Store(true)
 		clients.Wait()
 		return errors.Join(append(errs, err)...)
 	})
-	m.Waits = slices.Concat(waits...)
-	return m, err
 }
 
 // observe measures the cost of running the clients, which record their latencies in times.

@@ -18,6 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/web"
 )
 
 // A paxosNode is a PaxosKV node. Hold ties each key to its own process: Erase stops the process, and waits
@@ -73,7 +74,19 @@ func startOurs(ctx context.Context, s seat, options driver.Options) (node, error
 			return nil, err
 		}
 	}
+	if err := serveHTTP(s.Hosts[s.Number]+requestPort, o.Log); err != nil {
+		return nil, err
+	}
 	return &paxosNode{ergo: n, entities: newEntityHost(n), held: make(map[string]holding)}, full(ctx, len(s.Hosts))
+}
+
+// serveHTTP starts the server of the flag --http.
+func serveHTTP(address string, logger *slog.Logger) error {
+	server, err := web.Listen(address, web.Access{WriteToken: writeToken})
+	if err == nil {
+		server.Serve(web.Handler(bucket.Any(""), web.Options{WriteToken: writeToken}), logger)
+	}
+	return err
 }
 
 // full waits until all nodes are voting members; a missing member would distort the results.

@@ -52,11 +52,11 @@ func targetsOf(t *testing.T, o options) string {
 // Every store still works, and appears in each table.
 func TestSmallestRound(t *testing.T) {
 	docs := docsDir(t)
-	only := regexp.MustCompile(`^[a-z][\w ]+, |^.0000 [^,]+$`)
+	only := regexp.MustCompile(`^[a-z][\w ]+, |^.0000 [^,]+$|^HTTP`)
 	o := options{rounds: 1, each: 10 * time.Millisecond, most: time.Second, listed: 100, memory: "/dev/shm", disk: "/var/tmp",
 		docs: docs, only: only.String(), results: filepath.Join(t.TempDir(), "results")}
 	// Starting a cluster takes longer than its scenarios, so these share one. The run adds the others.
-	shared := slices.Concat(scenarios(operations...), lockScenarios)
+	shared := slices.Concat(scenarios(operations...), lockScenarios, httpScenarios())
 	r, err := openResults(allContenders, o.results)
 	require.NoError(t, err)
 	for _, c := range allContenders {
@@ -174,6 +174,7 @@ func TestSummaryReplacesOnlyMarkedParts(t *testing.T) {
 	for _, text := range []string{
 		"\n| hashicorp/raft | # | # | # | – | # |\n",
 		"\n| hashicorp/raft | # | # | # | # | # |\n",
+		"\n| Lock and unlock | 1.00 | 1.00 | 1.00 | 1.00 |\n",
 		"\n| 5 | # | # | # | # | # |\n", "Z80, 2 cores",
 	} {
 		require.Contains(t, after, spread.Replace(text))

@@ -133,13 +133,17 @@ func (r *results) value(store string, s scenario, metric int) float64 {
 // multiple returns the median ratio to another store's result in the same round. For a budget, that result may
 // belong to another scenario.
 func (r *results) multiple(store string, s scenario, other string, ofOther scenario, metric int) float64 {
-	var all []float64
+	return median(r.multiples(store, s, other, ofOther, metric))
+}
+
+// multiples returns the ratios of multiple, one per round.
+func (r *results) multiples(store string, s scenario, other string, ofOther scenario, metric int) (all []float64) {
 	for _, is := range r.of(store, s) {
 		if base := r.find(is.Round, other, ofOther.String()); base != nil && base.Figures[metric] > 0 {
 			all = append(all, is.Figures[metric]/base.Figures[metric])
 		}
 	}
-	return median(all)
+	return all
 }
 
 func median(all []float64) float64 {

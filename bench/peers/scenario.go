@@ -53,6 +53,8 @@ func (s scenario) String() string {
 		return fmt.Sprintf("%d %s", s.clients, s.operation)
 	case s.at == fromErlang:
 		return "Erlang: " + s.what()
+	case s.at == overHTTP:
+		return "HTTP: " + s.what()
 	case s.at == ofEntities:
 		return entityScenarioName(s)
 	case slices.Contains(fiveLosses, s):
@@ -84,7 +86,7 @@ func clusters() [][]scenario {
 	for _, group := range operationGroups {
 		all = append(all, scenarios(group...))
 	}
-	all = append(all, lockScenarios, fiveScenarios, erlangCalls(), []scenario{firstPut, aMillion})
+	all = append(all, lockScenarios, fiveScenarios, httpScenarios(), erlangCalls(), []scenario{firstPut, aMillion})
 	all = append(all, distant...)
 	for _, s := range slices.Concat(crowds, cuts, losses, fiveLosses) {
 		if s != firstPut && s != aMillion {
@@ -199,6 +201,9 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 	}
 	if s.operation == orphans {
 		return c.orphan(s.clients, (leader+1)%nodes, orders, o.most)
+	}
+	if s.at == overHTTP {
+		return c.callOverHTTP(s, leader, orders)
 	}
 	all, err := c.order(orders, s.long(o.each)+patience)
 	f := newFigures(add(all))

@@ -82,6 +82,8 @@ type contender struct {
 	unchecked bool
 	// names is the Erlang module that registers names with the store, if any.
 	names string
+	// httpAPI returns a client of the store's HTTP interface; nil if it has none.
+	httpAPI func(*httpConnection) httpAPI
 }
 
 // does reports whether the store runs a scenario.
@@ -93,6 +95,8 @@ func (c contender) does(s scenario) bool {
 		return c.names != ""
 	case c.start == nil:
 		return false
+	case s.at == overHTTP:
+		return c.httpAPI != nil
 	case s.at == fromErlang, s.at == ofEntities, s.operation == updated, s.operation == filled, s.operation == copied,
 		s == fiveOrphans, slices.Contains(fiveLosses, s):
 		return c.name == ours
@@ -141,11 +145,11 @@ const (
 
 var allContenders = []contender{
 	{name: baselineName, start: startBaseline, untied: "–", unchecked: true},
-	{name: ours, start: startPaxosKV, names: "paxos_kv_names"},
+	{name: ours, start: startPaxosKV, names: "paxos_kv_names", httpAPI: newTextAPI},
 	{name: raftName, start: startRaft, untied: "not supported", localRead: "stale map lookup"},
-	{name: etcdName, start: startEtcd, localRead: "may be stale"},
-	{name: oursDisk, start: startPaxosKVOnDisk, disk: true},
-	{name: etcdDisk, start: startEtcd, disk: true},
+	{name: etcdName, start: startEtcd, localRead: "may be stale", httpAPI: newGatewayAPI},
+	{name: oursDisk, start: startPaxosKVOnDisk, disk: true, httpAPI: newTextAPI},
+	{name: etcdDisk, start: startEtcd, disk: true, httpAPI: newGatewayAPI},
 	{name: "OTP global", names: "global"}, // three Erlang nodes without a store
 }
 

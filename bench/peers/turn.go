@@ -68,7 +68,7 @@ func (t *turn) inCluster(ctx context.Context, some []scenario) (rest []scenario,
 // for that. The other scenarios need a fresh cluster.
 func (t *turn) measure(c *cluster, s scenario) (figures, error) {
 	attempts := 1
-	if s.at == fromErlang || s.locks() || slices.Contains(operations, s.operation) {
+	if s.at == fromErlang || s.at == overHTTP || s.locks() || slices.Contains(operations, s.operation) {
 		attempts = min(t.attempts, 1+int((t.repeat-t.repeated)/s.long(t.each)))
 	}
 	var firstEnded time.Time

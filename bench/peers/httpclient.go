@@ -1,0 +1,159 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+)
+
+// An httpAPI is one client of a store's HTTP interface. Each method sends one request, except for LockAndUnlock.
+type httpAPI interface {
+	// Set creates the key or replaces its value.
+	Set(key, value string) error
+	// Get is a linearizable read of a key that has a value.
+	Get(key string) (string, error)
+	// OpenSession returns the ID of a session or a lease that outlasts the scenario.
+	OpenSession() (string, error)
+	// LockAndUnlock sends two requests. The first one would wait in the lock's queue if the lock were held.
+	LockAndUnlock(session, key string) error
+}
+
+// An httpConnection is an HTTP/1.1 connection that is kept alive. It omits the goroutines and the pool of http.Client, whose
+// CPU time the nodes would lack.
+type httpConnection struct {
+	conn net.Conn
+	in   *bufio.Reader
+	// header has the fields that every request carries, each with its line end.
+	header string
+	out    []byte
+}
+
+// dialHTTP returns a connection that closes when ctx is done.
+func dialHTTP(ctx context.Context, address string) (*httpConnection, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	return &httpConnection{conn: conn, in: bufio.NewReader(conn), header: "Host: " + address + "\r\n"}, nil
+}
+
+// request returns the body of the response, or an error unless its status reports success.
+func (c *httpConnection) request(method, target string, body []byte) ([]byte, error) {
+	c.out = fmt.Appendf(c.out[:0], "%s %s HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n%s", method, target, c.header, len(body), body)
+	if _, err := c.conn.Write(c.out); err != nil {
+		return nil, err
+	}
+	response, err := http.ReadResponse(c.in, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	content, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s %s: %s: %s", method, target, response.Status, bytes.TrimSpace(content))
+	}
+	return content, err
+}
+
+// post decodes the JSON of the response into result.
+func (c *httpConnection) post(target string, body []byte, result any) error {
+	content, err := c.request(http.MethodPost, target, body)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(content, result)
+}
+
+// writeToken is the bearer token that PaxosKV requires. etcd runs without authentication.
+const writeToken = "the-write-token-of-the-benchmarks"
+
+// textAPI is a client of PaxosKV's text interface.
+type textAPI struct{ *httpConnection }
+
+func newTextAPI(c *httpConnection) httpAPI {
+	c.header += "Authorization: Bearer " + writeToken + "\r\n"
+	return textAPI{c}
+}
+
+func (a textAPI) Set(key, value string) error {
+	_, err := a.request(http.MethodPut, "/v1/kv/"+key, []byte(value))
+	return err
+}
+
+func (a textAPI) Get(key string) (string, error) {
+	value, err := a.request(http.MethodGet, "/v1/kv/"+key, nil)
+	return string(value), err
+}
+
+func (a textAPI) OpenSession() (string, error) {
+	var session struct{ ID string }
+	err := a.post("/v1/sessions?ttl=1h", nil, &session)
+	return session.ID, err
+}
+
+// LockAndUnlock fails unless the first request has acquired the lock, because only the holder can unlock.
+func (a textAPI) LockAndUnlock(session, key string) error {
+	target := "/v1/locks/" + key + "?session=" + session
+	var grant struct{ Token uint64 }
+	if err := a.post(target+"&wait=30s", nil, &grant); err != nil {
+		return err
+	}
+	_, err := a.request(http.MethodDelete, target, nil)
+	return err
+}
+
+// gatewayAPI is a client of etcd's JSON gateway, in which keys and values are base64.
+type gatewayAPI struct{ *httpConnection }
+
+func newGatewayAPI(c *httpConnection) httpAPI { return gatewayAPI{c} }
+
+// gatewayFields has the fields of the gateway's messages that the clients use.
+type gatewayFields struct {
+	Key   []byte `json:"key,omitempty"`
+	Value []byte `json:"value,omitempty"`
+	Name  []byte `json:"name,omitempty"`
+	Lease string `json:"lease,omitempty"`
+}
+
+func (f gatewayFields) encode() []byte {
+	body, _ := json.Marshal(f) // these types cannot fail
+	return body
+}
+
+func (a gatewayAPI) Set(key, value string) error {
+	_, err := a.request(http.MethodPost, "/v3/kv/put", gatewayFields{Key: []byte(key), Value: []byte(value)}.encode())
+	return err
+}
+
+func (a gatewayAPI) Get(key string) (string, error) {
+	var found struct{ KVs []struct{ Value []byte } }
+	if err := a.post("/v3/kv/range", gatewayFields{Key: []byte(key)}.encode(), &found); err != nil {
+		return "", err
+	}
+	if len(found.KVs) == 0 {
+		return "", errors.New("no value for the key " + key)
+	}
+	return string(found.KVs[0].Value), nil
+}
+
+func (a gatewayAPI) OpenSession() (string, error) {
+	var lease struct{ ID string }
+	err := a.post("/v3/lease/grant", []byte(`{"TTL":3600}`), &lease)
+	return lease.ID, err
+}
+
+func (a gatewayAPI) LockAndUnlock(lease, key string) error {
+	var held gatewayFields
+	if err := a.post("/v3/lock/lock", gatewayFields{Name: []byte(key), Lease: lease}.encode(), &held); err != nil {
+		return err
+	}
+	_, err := a.request(http.MethodPost, "/v3/lock/unlock", held.encode())
+	return err
+}
