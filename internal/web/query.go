@@ -32,7 +32,7 @@ func parseQuery(r *http.Request, accepted []string) (url.Values, error) {
 		}
 	}
 	for pair := range strings.SplitSeq(query, "&") {
-		if plusInQuotes.MatchString(pair) {
+		if strings.Contains(pair, "+") && plusInQuotes.MatchString(pair) { // the expression is slow
 			return nil, badRequest("%.40q has a + in quotes, which a URL turns into a space: write a plus as %%2B, and a space as %%20", pair)
 		}
 	}
