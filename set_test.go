@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
@@ -63,4 +64,15 @@ func TestDeletePrefixErasesOnlyMutableKeys(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []int{200, 2, 3}, []int{deleted, kept, storetest.Count(t, kv.Scan(ctx))})
 	require.NoError(t, l.Context().Err())
+}
+
+// The spare has not learned the entry, so its put finds it.
+func TestSetOfUnknownKeyNeedsNoRead(t *testing.T) {
+	c, ctx, ok := storetest.WithSpare(t), apptest.Context(t), succeeding(t)
+	for _, node := range []int{0, 3} {
+		reads := &bucket.OfNode(c.Node(node)).Stats.Gets
+		before := reads.Load()
+		require.Equal(t, node == 0, ok(c.Store(node).Set(ctx, "k", node)).Created)
+		require.Equal(t, before, reads.Load())
+	}
 }

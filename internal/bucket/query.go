@@ -25,6 +25,8 @@ type Query struct {
 	TiesChecked bool
 	// Reclaim is as in paxos.Request. A put that it prevents returns ErrNotFound.
 	Reclaim bool
+	// presumeAbsent makes modify begin with a put instead of a read, if this node knows no entry of the key.
+	presumeAbsent bool
 	// Text marks a request of the text interface, whose Set does not replace another term with a binary.
 	Text bool
 	// Stale allows a get to return the entry that this node learned last.

@@ -40,6 +40,7 @@ type PendingSet struct {
 // BeginSet is the first half of Set, like BeginSwap.
 func BeginSet(b *Bucket, q Query, c Condition) *PendingSet {
 	p := &PendingSet{bucket: b, query: q, condition: c}
+	p.query.presumeAbsent = c.Holds(paxos.Rev{})
 	_, p.reservation, p.err = b.reserveWrite(context.Background(), &p.query)
 	return p
 }

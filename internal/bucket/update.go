@@ -106,12 +106,14 @@ func (b *Bucket) modify(ctx context.Context, op tracing.Operation, q Query, chan
 	// current reports that cur was the state of the key at some moment of this call.
 	cur, current := queue.lastEntry(), false
 	for conflicts := 0; ; {
-		if cur == nil && !current {
+		if cur == nil && !current && !q.presumeAbsent {
 			if cur, err = entryOrNil(Read(ctx, b, q)); err != nil {
 				return Answer{}, err
 			}
 			current = true
 		}
+		presumed := q.presumeAbsent && cur == nil
+		q.presumeAbsent = false
 		next := q
 		switch err := change(key, cur, &next); {
 		case err != nil && !current:
@@ -131,6 +133,9 @@ func (b *Bucket) modify(ctx context.Context, op tracing.Operation, q Query, chan
 			return Answer{}, err
 		}
 		current = true
+		if presumed { // the put has served as the read
+			continue
+		}
 		queue.markContended()
 		conflicts++
 		if conflicts > 1 && !queue.hasPermit {
