@@ -76,9 +76,24 @@ func extendReserved(ctx context.Context, b *Bucket, q Query, rev paxos.Rev, requ
 		}
 	}
 	if err == nil && a.Created && checkDeadline(b.store, paxos.Deadline(a.Ties), 0) != nil {
-		return Answer{}, fmt.Errorf("%w: the new deadline of %s passed before the renewal was complete", status.ErrErased, term.FormatStrict(q.Key))
+		if err := checkLateRenewal(ctx, b, q, rev); err != nil {
+			return Answer{}, err
+		}
 	}
 	return a, err
+}
+
+// checkLateRenewal returns ErrErased if the members have erased a key whose new deadline seems to have passed. This node's
+// estimate of their clocks may be wrong, for example if its own clock jumps while a member is down.
+func checkLateRenewal(ctx context.Context, b *Bucket, q Query, rev paxos.Rev) error {
+	cur, err := entryOrNil(Read(ctx, b, q))
+	switch {
+	case err != nil:
+		return status.Indeterminate(err)
+	case !cur.Covers(rev):
+		return fmt.Errorf("%w: the new deadline of %s passed before the renewal was complete", status.ErrErased, term.FormatStrict(q.Key))
+	}
+	return nil
 }
 
 // checkUnextended returns errUnchanged for a renewal to a deadline that is not later than that of cur, or an error if the
