@@ -69,8 +69,13 @@ func OpenSession(ctx context.Context, b *bucket.Bucket, owner string, ttl time.D
 
 // FindSession returns a live session of an owner. Its error is ErrErased if the session has ended, or ErrForeignSession.
 func FindSession(ctx context.Context, b *bucket.Bucket, id, owner string) (*Session, error) {
+	return readSession(ctx, b, id, owner, false)
+}
+
+// readSession is FindSession. With stale, it also returns an ended session whose erasure this node has not learned.
+func readSession(ctx context.Context, b *bucket.Bucket, id, owner string, stale bool) (*Session, error) {
 	s := &Session{ID: id, bucket: b}
-	a, err := bucket.Read(ctx, b, bucket.Query{Key: sessionKey(id)})
+	a, err := bucket.Read(ctx, b, bucket.Query{Key: sessionKey(id), Stale: stale})
 	if errors.Is(err, status.ErrNotFound) {
 		return nil, s.errEnded()
 	} else if err != nil {

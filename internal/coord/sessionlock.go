@@ -24,14 +24,19 @@ type sessionLockKind struct {
 func (k sessionLockKind) isOwn(_ *claim, e *paxos.Entry) bool { return k.session.holds(e) }
 
 // holds reports whether an entry is tied to the session.
-func (s *Session) holds(e *paxos.Entry) bool {
+func (s *Session) holds(e *paxos.Entry) bool { return slices.Contains(e.Ties, s.resolvedTie()) }
+
+// resolvedTie returns the tie to the session as entries store it.
+func (s *Session) resolvedTie() paxos.Tie {
 	key, _ := s.bucket.Key(sessionKey(s.ID)) // it has been read or put
-	return slices.Contains(e.Ties, paxos.Tie{Kind: paxos.TieKey, Subject: string(key), Rev: s.since})
+	return paxos.Tie{Kind: paxos.TieKey, Subject: string(key), Rev: s.since}
 }
 
 // Lock ties a key to the session, and returns the first rev of its tenure. If another holder has the key, it waits in the
 // key's queue for at most wait, and then returns ErrLocked. A session that holds the key gets the same rev again, so the
 // call is safe to repeat. The error is ErrErased if the session ends first.
+//
+// The session must have been found just before: that read replaces the check of the tie, unless the call has to wait.
 func (s *Session) Lock(ctx context.Context, key, value any, wait time.Duration) (paxos.Rev, error) {
 	tie, err := s.Tie()
 	if err != nil {
@@ -40,7 +45,7 @@ func (s *Session) Lock(ctx context.Context, key, value any, wait time.Duration) 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	c := &claim{Claim: Claim{Key: key, Value: value, Queue: wait > 0, Resume: true},
-		kind: sessionLockKind{session: s}, bucket: s.bucket, ties: []paxos.Tie{tie}}
+		kind: sessionLockKind{session: s}, bucket: s.bucket, ties: []paxos.Tie{tie}, checkedTies: []paxos.Tie{s.resolvedTie()}}
 	c.OnLongWait = sync.OnceFunc(func() { bucket.Rely(ctx, s.bucket, sessionKey(s.ID), driver.Holder{Rev: s.since}, cancel) })
 	c.key, err = s.bucket.Key(key)
 	if err != nil {
@@ -63,14 +68,24 @@ func (s *Session) Lock(ctx context.Context, key, value any, wait time.Duration) 
 	return paxos.Rev{}, s.Explain(err)
 }
 
-// Unlock erases a key that is tied to the session, or returns ErrErased.
-func (s *Session) Unlock(ctx context.Context, key any) error {
-	a, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: key})
-	switch {
-	case errors.Is(err, status.ErrNotFound), err == nil && !s.holds(&a.Entry):
-		return fmt.Errorf("%w: the session does not hold %s", status.ErrErased, term.FormatStrict(key))
-	case err != nil:
+// UnlockInSession erases a key that is tied to a session of an owner, or returns ErrErased. Its other errors are those of
+// FindSession.
+//
+// A stale read of the session suffices, because its owner and its tenure never change, and the key is erased with it.
+func UnlockInSession(ctx context.Context, b *bucket.Bucket, id, owner string, key any) error {
+	s, err := readSession(ctx, b, id, owner, true)
+	if err != nil {
 		return err
 	}
-	return s.bucket.Release(ctx, key, a.Since(), driver.Retry)
+	a, err := bucket.Read(ctx, b, bucket.Query{Key: key})
+	switch {
+	case err == nil && s.holds(&a.Entry):
+		return b.Release(ctx, key, a.Since(), driver.Retry)
+	case err != nil && !errors.Is(err, status.ErrNotFound):
+		return err
+	}
+	if _, err := FindSession(ctx, b, id, owner); err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: the session does not hold %s", status.ErrErased, term.FormatStrict(key))
 }

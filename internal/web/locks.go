@@ -77,13 +77,18 @@ func (p *params) wait() time.Duration {
 	return d
 }
 
-func serveUnlock(w http.ResponseWriter, _ *http.Request, p *params) error {
+func serveUnlock(w http.ResponseWriter, r *http.Request, p *params) error {
 	text := p.textKey()
-	return p.inSession(p.bucketWith(text), p.required("session"), 0, func(ctx context.Context, s *coord.Session) error {
-		err := s.Unlock(ctx, []byte(text))
-		if err == nil {
-			w.WriteHeader(http.StatusNoContent)
-		}
-		return withTextKey(err, text)
-	})
+	b, id := p.bucketWith(text), p.required("session")
+	p.rejectConditions()
+	if p.err != nil {
+		return p.err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), p.timeout())
+	defer cancel()
+	err := coord.UnlockInSession(ctx, b, id, p.owner(), []byte(text))
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return withTextKey(p.rejectForeignSession(err), text)
 }

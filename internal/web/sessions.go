@@ -130,8 +130,13 @@ func (p *params) findSession(ctx context.Context, b *bucket.Bucket, id string) (
 	ctx, cancel := context.WithTimeout(ctx, p.timeout())
 	defer cancel()
 	s, err := coord.FindSession(ctx, b, id, p.owner())
+	return s, p.rejectForeignSession(err)
+}
+
+// rejectForeignSession logs and converts ErrForeignSession, and returns other errors unchanged.
+func (p *params) rejectForeignSession(err error) error {
 	if errors.Is(err, coord.ErrForeignSession) {
-		return nil, p.reject(p.request, fmt.Errorf("%w: %w", errNoRight, err))
+		return p.reject(p.request, fmt.Errorf("%w: %w", errNoRight, err))
 	}
-	return s, err
+	return err
 }
