@@ -96,10 +96,17 @@ func (s *Session) errEnded() error {
 // Renew makes the session last for its TTL from the start of the call. It is safe to repeat.
 func (s *Session) Renew(ctx context.Context) error {
 	_, err := bucket.Extend(ctx, s.bucket, bucket.Query{Key: sessionKey(s.ID)}, s.since, bucket.After(s.TTL))
-	if errors.Is(err, status.ErrErased) || errors.Is(err, status.ErrInvalidValue) && !errors.Is(err, status.ErrIndeterminate) {
+	switch {
+	case errors.Is(err, status.ErrErased):
+		return s.errEnded()
+	case !errors.Is(err, status.ErrInvalidValue) || errors.Is(err, status.ErrIndeterminate):
+		return err
+	}
+	// The deadline has passed by this node's estimate of the clocks, which may be wrong.
+	if _, readErr := bucket.Read(ctx, s.bucket, bucket.Query{Key: sessionKey(s.ID)}); errors.Is(readErr, status.ErrNotFound) {
 		return s.errEnded()
 	}
-	return err
+	return status.Indeterminate(err)
 }
 
 // Close ends the session, and with it the keys that are tied to it.

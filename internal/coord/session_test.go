@@ -1,0 +1,19 @@
+package coord_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+func TestWrongEstimateOfQuorumTimeEndsNoSession(t *testing.T) {
+	b, s := lockedBySession(t)
+	s.TTL = time.Minute // the renewal does not extend the deadline, as after one that a wrong clock has postponed
+	b.Store().Clocks.Record(b.Store().Name(), time.Now(), 3*time.Hour, time.Microsecond)
+	require.ErrorIs(t, s.Renew(t.Context()), status.ErrIndeterminate)
+	require.NoError(t, s.Close(t.Context()))
+	require.ErrorIs(t, s.Renew(t.Context()), status.ErrErased)
+}
