@@ -30,6 +30,7 @@ import (
 // load starts the clients.
 func (w *world) load() {
 	var e *beam.Node
+	var erlangHolders []library
 	var dir string // of the Erlang client
 	w.addRetryingClient(commandClient, w.newCommand())
 	changers := []registerClient{{commandClient, w.newCommand(), 200 * time.Millisecond}}
@@ -38,6 +39,7 @@ func (w *world) load() {
 		dir = beam.All()[0].BuildClient(w.t, "../../clients/erlang/paxos_kv")
 		w.addRetryingClient(libraryClient, w.newLibrary("library", dir))
 		changers = append(changers, registerClient{libraryClient, w.newLibrary("registers", dir), 30 * time.Millisecond})
+		erlangHolders = append(erlangHolders, w.newLibrary("locks", dir))
 	}
 	w.measureDelays()
 	if w.o.entities {
@@ -55,7 +57,8 @@ func (w *world) load() {
 	for i, c := range w.retrying {
 		w.every(40+uint64(i), 100*time.Millisecond, c.runNextScenario)
 	}
-	w.takeTurns()
+	w.takeTurns(erlangHolders)
+	w.useSessions()
 	w.changeRegisters(changers)
 	w.contendForLeases()
 }
@@ -130,6 +133,16 @@ func (k *keys) draw(r *rand.Rand) (name string, lasts bool) {
 	return keyName(i, n), (i+n)%5 == 0
 }
 
+// used returns the names of all keys so far.
+func (k *keys) used() (names []string) {
+	for i := range k {
+		for n := range k[i].Load()/keyCalls + 1 {
+			names = append(names, keyName(i, int(n)))
+		}
+	}
+	return names
+}
+
 func keyName(i, n int) string { return fmt.Sprintf("k%d_%d", i, n) }
 
 // anyNode is a node that runs, and sometimes one that is stopped; nil if there is none.
@@ -187,12 +200,12 @@ func (w *world) readAll() {
 	var reads sync.WaitGroup
 	for _, h := range w.hosts {
 		reads.Go(func() {
-			for i := range w.keys {
-				for n := range w.keys[i].Load()/keyCalls + 1 {
-					timeout := 10 * time.Second
-					c := &call{key: keyName(i, int(n)), at: h.index, from: h.index, timeout: int64(timeout)}
-					w.ask(h.node, c, cluster.Options{Timeout: timeout})
-				}
+			const timeout = 10 * time.Second
+			for _, key := range w.keys.used() {
+				w.ask(h.node, &call{key: key, at: h.index, from: h.index, timeout: int64(timeout)}, cluster.Options{Timeout: timeout})
+			}
+			for _, key := range w.textKeys.used() {
+				w.getText(h.index, key, timeout)
 			}
 		})
 	}

@@ -51,6 +51,7 @@ type call struct {
 	put        bool
 	at, from   int
 	tie        *process // of a put; nil if there is none
+	session    *session // likewise
 	until      int64    // its deadline, in ms since 1970; 0 if there is none
 	begin      int64
 	timeout    int64
@@ -85,6 +86,9 @@ func (c *call) String() string {
 	}
 	if c.tie != nil {
 		what += fmt.Sprintf(" with a process of %d until %s", c.tie.machine, seconds(c.tie.end))
+	}
+	if c.session != nil {
+		what += " in " + c.session.String()
 	}
 	if c.until != 0 {
 		what += fmt.Sprint(" until ", c.until)
@@ -224,6 +228,11 @@ func (r *record) excerpt(calls []*call) string {
 	for _, d := range r.disturbances {
 		add(d.from, fmt.Sprintf("%s of %d and %d until %s", d.why, d.a, d.b, seconds(d.to)))
 	}
+	for _, c := range r.clocks {
+		if c.offset != 0 {
+			add(c.from, fmt.Sprintf("clock of %d off by %v until %s", c.machine, time.Duration(c.offset), seconds(c.to)))
+		}
+	}
 	slices.Sort(lines)
 	return strings.Join(lines, "\n")
 }
@@ -293,7 +302,8 @@ func (r *record) undisturbed(c *call) bool {
 }
 
 // erasable is the earliest time at which what a put has put may be erased: when its process may be gone or
-// suspected, or when a clock may have shown its deadline. How many have to suspect it, the simulator checks.
+// suspected, when its session may have ended, or when a clock may have shown its deadline.
+// How many have to suspect it, the simulator checks.
 func (r *record) erasable(put *call) int64 {
 	at := int64(never)
 	if p := put.tie; p != nil {
@@ -301,6 +311,9 @@ func (r *record) erasable(put *call) int64 {
 		if p.end != 0 {
 			at = min(at, p.end)
 		}
+	}
+	if put.session != nil {
+		at = r.earliestSessionEnd(put.session)
 	}
 	if put.until != 0 {
 		due := r.passes(put) - int64(clockDoubt)
@@ -324,6 +337,9 @@ func (r *record) gone(put *call) int64 {
 	}
 	if put.tie != nil && put.tie.ended != 0 {
 		return put.tie.ended
+	}
+	if put.session != nil {
+		return cmp.Or(put.session.ended, never)
 	}
 	return never
 }

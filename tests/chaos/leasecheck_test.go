@@ -36,9 +36,9 @@ type tenure struct {
 
 // String shows the tenure on one line.
 func (t *tenure) String() string {
-	return fmt.Sprintf("%s (tied %t) on %d since %s: put [%s, %s], %d renewals until %s, deadline %d to %d, notified %s, released %s",
+	return fmt.Sprintf("%s (tied %t) on %d since %s: put [%s, %s], %d renewals until %s, deadline %d to %d, notified %s, released %s, erased %s",
 		t.key, t.tied, t.machine, t.since, seconds(t.asked), seconds(t.from), t.renewals, seconds(t.renewed), t.acknowledged, t.requested,
-		seconds(t.notified), seconds(t.released))
+		seconds(t.notified), seconds(t.released), seconds(t.over))
 }
 
 // The findings of checkTenures.

@@ -5,7 +5,8 @@
 // answers are checked against the record of the faults (judge_test.go). The Erlang client library and the
 // node command, which retry on other nodes, have keys and a checker of their own (retrying_test.go).
 // Both also share compare-and-swap registers with clients in Go (registers_test.go), and further clients hold
-// leases that they renew (leases_test.go). The nodes and two Erlang nodes host and call entities (counters_test.go).
+// leases that they renew (leases_test.go). Clients over HTTP tie keys to sessions (sessions_test.go), and compete with Go and
+// Erlang for one lock (locks_test.go). The nodes and two Erlang nodes host and call entities (counters_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
@@ -134,6 +135,8 @@ func run(t *testing.T, o options) {
 	}
 	found = append(found, w.finishRegisters()...)
 	found = append(found, w.finishLeases()...)
+	found = append(found, w.finishSessions()...)
+	found = append(found, w.finishTurns()...)
 	found = append(found, ofEntities...)
 	t.Logf("seed %d: %d calls, %d values of which %d might be erased; faults: %v; the run itself was held up for %v",
 		o.seed, len(w.calls), values, erasable, w.count, w.held)

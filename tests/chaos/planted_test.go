@@ -74,6 +74,15 @@ var planted = map[string]struct {
 	"a lock that ends too soon": {
 		[]overlay.Edit{{File: "internal/coord/claim.go", Old: "	if !c.isOnCallersNode() {", New: "	q.Ties = slices.Clone(q.Ties)\n	q.Until(time.Now().Add(10 * time.Millisecond))\n	if !c.isOnCallersNode() {"}},
 		[]string{"-faults=clock"}, "a lock was lost though nothing was wrong"},
+	"a session that takes every lock for its own": {
+		[]overlay.Edit{{File: "internal/coord/sessionlock.go", Old: "{ return k.session.holds(e) }", New: "{ return true }"}},
+		[]string{"-faults=slow"}, "two held a lock at once|no higher token, in HTTP"},
+	"a session's renewal that is only acknowledged": {
+		[]overlay.Edit{{File: "internal/coord/session.go", Old: "s.since, bucket.After(s.TTL))", New: "s.since, bucket.After(time.Millisecond))"}},
+		[]string{"-faults=slow"}, earlySessionEnd + "|before a value below could be erased"},
+	"a key that is not tied to its session": {
+		[]overlay.Edit{{File: "internal/web/textwrite.go", Old: "	q.Tie(session.Tie())\n"}},
+		[]string{"-faults=slow"}, "a key outlives what it is tied to"},
 	"a queue that skips some waiters": {
 		[]overlay.Edit{{File: "internal/paxos/lockqueue/coordinator.go", Old: "!n.late && (", New: "!n.late && n.ticket%2 == 0 && ("}},
 		[]string{"-faults=slow"}, "a waiter is not served"},

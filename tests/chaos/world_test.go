@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,17 +38,22 @@ type world struct {
 	// touches are the effects of the current faults of the network on the path from one machine to another.
 	touches map[int]func(from, to int) lan.Path
 	keys    keys
-	values  atomic.Int64 // how many were put
+	// textKeys are the keys that are tied to sessions, without textPrefix.
+	textKeys keys
+	values   atomic.Int64 // how many were put
 	// retrying are the clients that retry a call on another node.
-	retrying  []*retryingClient
-	registers registers
-	counters  *counters // nil until the clients start, and in a run without entities
+	retrying   []*retryingClient
+	registers  registers
+	number     number
+	httpClient *http.Client
+	counters   *counters // nil until the clients start, and in a run without entities
 
 	mu    sync.Mutex
 	hosts []*host
 	procs []*process
 	// tenures are those of the clients that hold leases.
-	tenures []*tenure
+	tenures  []*tenure
+	sessions []*session
 	// held is the longest delay with which the run itself woke up, or wrote to a disk. The machine's load
 	// may have delayed any node as much.
 	held time.Duration
@@ -74,7 +80,7 @@ func newWorld(t *testing.T, o *options) *world {
 		o.faults += resizes
 	}
 	nodes := o.size + o.spares
-	machines := nodes + 1 // the last one runs the Erlang nodes and the commands
+	machines := nodes + 1 // the last one runs the Erlang nodes, the commands and the clients over HTTP
 	dir := t.TempDir()
 	w := &world{t: t, o: o, random: rand.New(rand.NewPCG(o.seed, 1)), count: make(map[string]int), touches: make(map[int]func(int, int) lan.Path),
 		workload: newWorkload(o.seed), record: record{nodes: nodes, size: o.size, wallAtZero: time.Now().UnixNano() - now()}}
@@ -87,7 +93,7 @@ func newWorld(t *testing.T, o *options) *world {
 		s.Disk = filepath.Join(dir, "disks")
 	}
 	w.LAN, s = cluster.OnMachines(t, machines, nodes, s)
-	w.cluster = cluster.New(t, s)
+	w.cluster, w.httpClient = cluster.New(t, s), w.newHTTPClient()
 	for i := range nodes {
 		file, err := os.Create(clockFile(dir, i))
 		require.NoError(t, err)
@@ -103,7 +109,10 @@ func newWorld(t *testing.T, o *options) *world {
 
 // startNode starts or restarts the node of a host.
 func (w *world) startNode(h *host) *cluster.Node {
-	n := w.cluster.StartNode(h.index+1, func(c *agent.Config) { c.Emptiable = []string{commandClient, libraryClient} })
+	n := w.cluster.StartNode(h.index+1, func(c *agent.Config) {
+		c.Emptiable = []string{commandClient, libraryClient}
+		c.HTTP, c.WriteToken = w.httpAddress(h.index), writeToken
+	})
 	if w.counters != nil {
 		w.tellHost(n, "StartCounters")
 	}

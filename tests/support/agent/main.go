@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/web"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
@@ -78,7 +79,16 @@ func (n *Node) start() (err error) {
 			return fmt.Errorf("connect %s: %w", peer, err)
 		}
 	}
-	return nil
+	return n.serveHTTP()
+}
+
+// serveHTTP starts the server of the flag --http, if the configuration has an address.
+func (n *Node) serveHTTP() error {
+	server, err := web.Listen(n.config.HTTP, web.Access{WriteToken: n.config.WriteToken})
+	if server != nil {
+		server.Serve(web.Handler(bucket.OfNode(n.node), web.Options{WriteToken: n.config.WriteToken}), n.log)
+	}
+	return err
 }
 
 // exitWithStore exits the process when its store stops, as cmd/node does.

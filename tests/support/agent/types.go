@@ -31,6 +31,8 @@ type Config struct {
 	Disk string
 	// Emptiable names the emptiable buckets that the node starts.
 	Emptiable []string
+	// HTTP, unless it is empty, is the address of the HTTP server, whose clients must send WriteToken.
+	HTTP, WriteToken string
 	// Stock selects ergo's own network stack instead of package dist.
 	Stock bool
 }
