@@ -101,12 +101,16 @@ func (s *Session) Renew(ctx context.Context) error {
 		return s.errEnded()
 	case !errors.Is(err, status.ErrInvalidValue) || errors.Is(err, status.ErrIndeterminate):
 		return err
-	}
-	// The deadline has passed by this node's estimate of the clocks, which may be wrong.
-	if _, readErr := bucket.Read(ctx, s.bucket, bucket.Query{Key: sessionKey(s.ID)}); errors.Is(readErr, status.ErrNotFound) {
+	case s.hasEnded(ctx): // the deadline has passed by this node's estimate of the clocks, which may be wrong
 		return s.errEnded()
 	}
 	return status.Indeterminate(err)
+}
+
+// hasEnded reports whether a quorum confirms that the session has ended.
+func (s *Session) hasEnded(ctx context.Context) bool {
+	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: sessionKey(s.ID)})
+	return errors.Is(err, status.ErrNotFound)
 }
 
 // Close ends the session, and with it the keys that are tied to it.

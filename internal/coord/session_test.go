@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -16,4 +17,13 @@ func TestWrongEstimateOfQuorumTimeEndsNoSession(t *testing.T) {
 	require.ErrorIs(t, s.Renew(t.Context()), status.ErrIndeterminate)
 	require.NoError(t, s.Close(t.Context()))
 	require.ErrorIs(t, s.Renew(t.Context()), status.ErrErased)
+}
+
+func TestWrongEstimateOfQuorumTimeEndsNoWait(t *testing.T) {
+	b, _ := lockedBySession(t)
+	waiter, err := coord.OpenSession(t.Context(), b, "owner", time.Hour)
+	require.NoError(t, err)
+	b.Store().Clocks.Record(b.Store().Name(), time.Now(), 3*time.Hour, time.Microsecond)
+	_, err = waiter.Lock(t.Context(), "k", 2, 600*time.Millisecond) // long enough to subscribe to the session's end
+	require.ErrorIs(t, err, status.ErrLocked)
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -46,7 +46,7 @@ func (s *Session) Lock(ctx context.Context, key, value any, wait time.Duration) 
 	defer cancel(nil)
 	c := &claim{Claim: Claim{Key: key, Value: value, Queue: wait > 0, Resume: true},
 		kind: sessionLockKind{session: s}, bucket: s.bucket, ties: []paxos.Tie{tie}, checkedTies: []paxos.Tie{s.resolvedTie()}}
-	c.OnLongWait = sync.OnceFunc(func() { bucket.Rely(ctx, s.bucket, sessionKey(s.ID), driver.Holder{Rev: s.since}, cancel) })
+	c.OnLongWait = s.endWatcher(ctx, cancel)
 	c.key, err = s.bucket.Key(key)
 	if err != nil {
 		return paxos.Rev{}, err
@@ -66,6 +66,32 @@ func (s *Session) Lock(ctx context.Context, key, value any, wait time.Duration) 
 		return paxos.Rev{}, status.Indeterminate(err)
 	}
 	return paxos.Rev{}, s.Explain(err)
+}
+
+// endWatcher returns a function that subscribes to the end of the session, unless a subscription exists. cancel gets the cause.
+//
+// A node also reports an erasure when the deadline passes by its own estimate, which a wrong clock or a missed renewal makes
+// too early. So the members have to confirm it.
+func (s *Session) endWatcher(ctx context.Context, cancel context.CancelCauseFunc) func() {
+	var subscribed atomic.Bool
+	confirm := func(why error) {
+		if s.hasEnded(ctx) {
+			cancel(why)
+		}
+		subscribed.Store(false)
+	}
+	return func() {
+		if subscribed.Swap(true) {
+			return
+		}
+		bucket.Rely(ctx, s.bucket, sessionKey(s.ID), driver.Holder{Rev: s.since}, func(why error) {
+			if errors.Is(why, status.ErrErased) {
+				go confirm(why)
+			} else {
+				cancel(why)
+			}
+		})
+	}
 }
 
 // UnlockInSession erases a key that is tied to a session of an owner, or returns ErrErased. Its other errors are those of
