@@ -269,6 +269,10 @@ func (w *world) kill(kind string, hosts []*host) (over func()) {
 	var ends []func()
 	for _, h := range hosts {
 		ends = append(ends, w.disturb(h.index, all, kind))
+		if h.back != nil { // it has not voted since its last restart, and the new disturbance takes over
+			h.back()
+			h.back = nil
+		}
 		require.True(w.t, h.node.Running(), "%s ended by itself: %s", h.node.Name, h.node.Logs.Excerpt())
 		n := h.node
 		w.set(h, nil, true)
@@ -342,6 +346,7 @@ func (w *world) recover() {
 	}
 	require.Less(w.t, time.Since(began), 5*time.Second+w.allowance(), "no service after the heal")
 	w.waitSeats()
+	w.seeVotes()
 	require.Less(w.t, time.Since(began), 15*time.Second+w.allowance(), "seats not filled after the heal")
 }
 
