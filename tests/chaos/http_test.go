@@ -93,6 +93,10 @@ func (w *world) request(machine int, timeout time.Duration, line, body string, e
 	if err != nil {
 		return response{err: err}
 	}
-	assert.Contains(w.t, append(expected, http.StatusServiceUnavailable, http.StatusGatewayTimeout), got.StatusCode, "%s: %s", line, content)
+	expected = append(expected, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
+	if strings.Contains(string(content), "knows whether its version") { // after an outage, while a member is still down
+		expected = append(expected, http.StatusConflict)
+	}
+	assert.Contains(w.t, expected, got.StatusCode, "%s: %s", line, content)
 	return response{status: got.StatusCode, etag: got.Header.Get("ETag"), body: content}
 }

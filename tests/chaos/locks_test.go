@@ -4,7 +4,9 @@ package chaos
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/paxoskv/paxoskv/tests/support/agent"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // The kinds of clients that compete for the lock.
@@ -62,6 +65,15 @@ func (w *world) takeTurns(erlang []library) {
 	for i, l := range erlang {
 		w.every(34+uint64(i), 10*time.Millisecond, func(r *rand.Rand) { w.countUp(r, erlangHolder, l.lock) })
 	}
+}
+
+// awaitTurns lets the clients run until each kind has had a turn, because most waits in the long queue time out.
+func (w *world) awaitTurns() {
+	expect.Within(time.Minute, func() bool {
+		w.number.mu.Lock()
+		defer w.number.mu.Unlock()
+		return w.t.Failed() || !slices.Contains(slices.Collect(maps.Values(w.number.turns)), 0)
+	})
 }
 
 // finishTurns returns the findings about the lock. The clients must have stopped.

@@ -127,16 +127,17 @@ func run(t *testing.T, o options) {
 	time.Sleep(time.Duration(w.healed + int64(eraseBound+w.allowance()) - now())) // by then keys must be gone
 	w.readAll()
 	w.registers.awaitChanges()
+	w.awaitTurns()
 	w.unload()
 	w.requireWaitersServed()
 	found, values, erasable := w.judge(w.allowance())
+	found = append(found, w.finishTurns()...)
 	for _, c := range w.retrying {
 		found = append(found, c.finish()...)
 	}
 	found = append(found, w.finishRegisters()...)
 	found = append(found, w.finishLeases()...)
 	found = append(found, w.finishSessions()...)
-	found = append(found, w.finishTurns()...)
 	found = append(found, ofEntities...)
 	t.Logf("seed %d: %d calls, %d values of which %d might be erased; faults: %v; the run itself was held up for %v",
 		o.seed, len(w.calls), values, erasable, w.count, w.held)

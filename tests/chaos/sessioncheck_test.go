@@ -21,6 +21,8 @@ type session struct {
 	renewals        int
 	// closing is when the first attempt to close it began, and over is when a request had returned 410.
 	closing, over int64
+	// refusal describes that request and its response.
+	refusal string
 	// ended is when it had been closed, or its TTL had passed.
 	ended int64
 }
@@ -63,7 +65,7 @@ func (r *record) checkSessions(sessions []*session) (findings []string, work map
 			work["closed"]++
 		}
 		if s.over != 0 && s.over < r.earliestSessionEnd(s) {
-			findings = append(findings, fmt.Sprintf("%s: %s\n%s", earlySessionEnd, s, r.excerpt(nil)))
+			findings = append(findings, fmt.Sprintf("%s: %s; %s\n%s", earlySessionEnd, s, s.refusal, r.excerpt(nil)))
 		}
 	}
 	for _, c := range r.calls {

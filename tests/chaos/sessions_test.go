@@ -116,13 +116,16 @@ func (w *world) awaitExpiry(s *session) (expired bool) {
 // requestInSession sends a request that gets 410 only if the session has ended, and records that.
 func (w *world) requestInSession(r *rand.Rand, s *session, line string, expected ...int) response {
 	response := w.request(w.anyMachine(r), 2*leaseTimeout, line, "", append(expected, http.StatusGone)...)
-	w.noteStatus(s, response.status)
+	w.noteEnd(s, line, response)
 	return response
 }
 
-func (w *world) noteStatus(s *session, status int) {
-	if status == http.StatusGone {
-		w.locked(func() { s.over = cmp.Or(s.over, now()) })
+// noteEnd records the first response with the status 410.
+func (w *world) noteEnd(s *session, request string, r response) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if r.status == http.StatusGone && s.over == 0 {
+		s.over, s.refusal = now(), fmt.Sprintf("%s: %v", request, r.failure())
 	}
 }
 
@@ -155,7 +158,7 @@ func (w *world) createText(r *rand.Rand, s *session) {
 	w.begins(c)
 	response := w.request(c.at, leaseTimeout, "PUT /v1/kv/"+c.key+"?session="+s.id, c.value,
 		http.StatusCreated, http.StatusPreconditionFailed, http.StatusGone)
-	w.noteStatus(s, response.status)
+	w.noteEnd(s, "PUT "+c.key, response)
 	w.ends(c, w.textAnswer(response, c.value))
 }
 
