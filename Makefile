@@ -107,14 +107,14 @@ explore: ## the model checker, with larger bounds than CI's
 fuzz: ## every fuzz target for FUZZTIME
 	./.ci/fuzz $(FUZZTIME)
 
-bench: ## compares the store with hashicorp/raft and etcd; writes docs/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 36 minutes, as root
+bench: ## compares the store with hashicorp/raft and etcd; writes docs/benchmarks.md, the charts and the tables of docs/performance.md and README.md; 35 minutes, as root
 	cd bench/peers && $(GO) run . -docs ../../docs
 
 bench-entities: ## the entities only; rewrites their tables, and keeps the other results; 3 minutes
 	cd bench/peers && $(GO) run . -stores PaxosKV -only '^entities' -docs ../../docs -parts entity
 
 bench-http: ## the requests over HTTP beside etcd's JSON gateway; rewrites their tables, and keeps the other results; 3 minutes
-	cd bench/peers && $(GO) run . -only '^HTTP' -docs ../../docs -parts HTTP
+	cd bench/peers && $(GO) run . -only '^HTTP' -rounds 7 -repeat 1s -docs ../../docs -parts HTTP
 
 bench-quick: ## one short round of the loopback scenarios, printed only
 	cd bench/peers && $(GO) run . -rounds 1 -each 600ms -most 3s -only '^[a-z][\w ]+, |^.0000 '

@@ -224,6 +224,8 @@ func (s scenario) long(each time.Duration) time.Duration {
 	switch {
 	case s.operation == local: // millions of operations per second
 		return each / 4
+	case s.at == overHTTP && !s.erasesAtFullSpeed(): // so that the disk's speed changes little between two stores
+		return each / 3
 	case s.over != here && s.clients > 64: // TCP slow start takes several round trips
 		return 4 * each
 	}
