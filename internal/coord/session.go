@@ -69,8 +69,13 @@ func OpenSession(ctx context.Context, b *bucket.Bucket, owner string, ttl time.D
 
 // FindSession returns a live session of an owner. Its error is ErrErased if the session has ended, or ErrForeignSession.
 func FindSession(ctx context.Context, b *bucket.Bucket, id, owner string) (*Session, error) {
+	return readSession(ctx, b, id, owner, false)
+}
+
+// readSession is FindSession. With stale, it also returns an ended session whose erasure this node has not learned.
+func readSession(ctx context.Context, b *bucket.Bucket, id, owner string, stale bool) (*Session, error) {
 	s := &Session{ID: id, bucket: b}
-	a, err := bucket.Read(ctx, b, bucket.Query{Key: sessionKey(id)})
+	a, err := bucket.Read(ctx, b, bucket.Query{Key: sessionKey(id), Stale: stale})
 	if errors.Is(err, status.ErrNotFound) {
 		return nil, s.errEnded()
 	} else if err != nil {
@@ -91,10 +96,21 @@ func (s *Session) errEnded() error {
 // Renew makes the session last for its TTL from the start of the call. It is safe to repeat.
 func (s *Session) Renew(ctx context.Context) error {
 	_, err := bucket.Extend(ctx, s.bucket, bucket.Query{Key: sessionKey(s.ID)}, s.since, bucket.After(s.TTL))
-	if errors.Is(err, status.ErrErased) || errors.Is(err, status.ErrInvalidValue) && !errors.Is(err, status.ErrIndeterminate) {
+	switch {
+	case errors.Is(err, status.ErrErased):
+		return s.errEnded()
+	case !errors.Is(err, status.ErrInvalidValue) || errors.Is(err, status.ErrIndeterminate):
+		return err
+	case s.hasEnded(ctx): // the deadline has passed by this node's estimate of the clocks, which may be wrong
 		return s.errEnded()
 	}
-	return err
+	return status.Indeterminate(err)
+}
+
+// hasEnded reports whether a quorum confirms that the session has ended.
+func (s *Session) hasEnded(ctx context.Context) bool {
+	_, err := bucket.Read(ctx, s.bucket, bucket.Query{Key: sessionKey(s.ID)})
+	return errors.Is(err, status.ErrNotFound)
 }
 
 // Close ends the session, and with it the keys that are tied to it.
