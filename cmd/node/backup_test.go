@@ -39,6 +39,8 @@ func TestBackupSavesVersionsThatListingMissed(t *testing.T) {
 		switch r := message.(etf.Tuple); {
 		case r[0] == etf.Atom("buckets"):
 			return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{[]byte(bucket.DefaultBucket), etf.Atom("permanent")}}}
+		case r[0] == etf.Atom("pause_commits"):
+			return etf.Tuple{etf.Atom("ok"), anyRev}
 		case r[0] == etf.Atom("keys"):
 			listed := etf.List{etf.Tuple{version(3), 3, anyRev, etf.List{}}, etf.Tuple{version(1), 1, anyRev, etf.List{}}}
 			return etf.Tuple{etf.Atom("ok"), listed, etf.Atom("done")}

@@ -99,7 +99,9 @@ func TestSetNamesWhatPreventsIt(t *testing.T) {
 	putMutable(t, b, []byte("term"), []int{80, 90, 100})
 	a.expect(406, "GET /v1/kv/term", "")
 	require.Contains(t, a.expect(409, "PUT /v1/kv/term", "2").fields["error"], "another type")
-	a.expect(200, "PUT /v1/kv/term", "2", anyEntry)
+	a.expect(409, "PUT /v1/kv/term", "2", anyEntry)
+	a.expect(204, "DELETE /v1/kv/term", "")
+	a.expect(201, "PUT /v1/kv/term", "2")
 	require.Contains(t, a.expect(409, "PUT /v1/kv/term?permanent", "2").fields["error"], "delete it first")
 
 	a.expect(201, "PUT /v1/kv/lease?ttl=1h", "1")
