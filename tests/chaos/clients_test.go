@@ -30,7 +30,7 @@ import (
 // load starts the clients.
 func (w *world) load() {
 	var e *beam.Node
-	var erlangHolders []library
+	var erlangHolders, erlangCommitters []library
 	var dir string // of the Erlang client
 	w.addRetryingClient(commandClient, w.newCommand())
 	changers := []registerClient{{commandClient, w.newCommand(), 200 * time.Millisecond}}
@@ -40,6 +40,7 @@ func (w *world) load() {
 		w.addRetryingClient(libraryClient, w.newLibrary("library", dir))
 		changers = append(changers, registerClient{libraryClient, w.newLibrary("registers", dir), 30 * time.Millisecond})
 		erlangHolders = append(erlangHolders, w.newLibrary("locks", dir))
+		erlangCommitters = append(erlangCommitters, w.newLibrary("ledgers", dir))
 	}
 	w.measureDelays()
 	if w.o.entities {
@@ -59,6 +60,7 @@ func (w *world) load() {
 	}
 	w.takeTurns(erlangHolders)
 	w.useSessions()
+	w.useLedgers(erlangCommitters)
 	w.changeRegisters(changers)
 	w.contendForLeases()
 }

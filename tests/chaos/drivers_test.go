@@ -140,19 +140,25 @@ func commandLine(o *operation) []string {
 	return append(args, "--output", "json")
 }
 
-func (c command) do(r *rand.Rand, o *operation) answer {
+// run runs the command with all nodes as its targets.
+func (c command) run(r *rand.Rand, timeout time.Duration, args ...string) (out, errs string, status int) {
 	w, m := c.w, c.w.Machine(c.w.nodes)
-	if o.kind == releaseOp {
-		return w.releaseInGo(r, o)
-	}
-	args := commandLine(o)
 	for _, h := range w.availableFirst(r) {
 		args = append(args, "--at", w.cluster.Name(h.index+1))
 	}
-	cmd := exec.Command(c.program, append(args, "--timeout", o.timeout.String(), "--host", m.Addr.String())...)
+	cmd := exec.Command(c.program, append(args, "--timeout", timeout.String(), "--host", m.Addr.String())...)
 	cmd.Env = append(parts.Environ(), config.EnvOf("cookie")+"="+w.cluster.Cookie(), fmt.Sprint("ERL_EPMD_PORT=", w.cluster.EPMDPort()))
 	out, errs, status, err := m.In.Run(cmd)
 	assert.NoError(w.t, err)
+	return out, errs, status
+}
+
+func (c command) do(r *rand.Rand, o *operation) answer {
+	w, args := c.w, commandLine(o)
+	if o.kind == releaseOp {
+		return w.releaseInGo(r, o)
+	}
+	out, errs, status := c.run(r, o.timeout, args...)
 	a := answer{end: now(), err: fmt.Errorf("exit status %d: %s", status, strings.Join(strings.Fields(errs), " "))}
 	switch {
 	case status == 0 && (o.kind == emptyOp || o.kind == deleteOp):

@@ -6,7 +6,8 @@
 // node command, which retry on other nodes, have keys and a checker of their own (retrying_test.go).
 // Both also share compare-and-swap registers with clients in Go (registers_test.go), and further clients hold
 // leases that they renew (leases_test.go). Clients over HTTP tie keys to sessions (sessions_test.go), and compete with Go and
-// Erlang for one lock (locks_test.go). The nodes and two Erlang nodes host and call entities (counters_test.go).
+// Erlang for one lock (locks_test.go). All three run transactions (ledgers_test.go).
+// The nodes and two Erlang nodes host and call entities (counters_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
 //
@@ -128,6 +129,7 @@ func run(t *testing.T, o options) {
 	w.readAll()
 	w.registers.awaitChanges()
 	w.awaitTurns()
+	w.awaitLedgers()
 	w.unload()
 	w.requireWaitersServed()
 	found, values, erasable := w.judge(w.allowance())
@@ -138,6 +140,7 @@ func run(t *testing.T, o options) {
 	found = append(found, w.finishRegisters()...)
 	found = append(found, w.finishLeases()...)
 	found = append(found, w.finishSessions()...)
+	found = append(found, w.finishLedgers()...)
 	found = append(found, ofEntities...)
 	t.Logf("seed %d: %d calls, %d values of which %d might be erased; faults: %v; the run itself was held up for %v",
 		o.seed, len(w.calls), values, erasable, w.count, w.held)

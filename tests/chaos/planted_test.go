@@ -86,6 +86,9 @@ var planted = map[string]struct {
 	"a queue that skips some waiters": {
 		[]overlay.Edit{{File: "internal/paxos/lockqueue/coordinator.go", Old: "!n.late && (", New: "!n.late && n.ticket%2 == 0 && ("}},
 		[]string{"-faults=slow"}, "a waiter is not served"},
+	"a transaction without validation": {
+		[]overlay.Edit{{File: "internal/txn/commit.go", Old: "		return a.validate(ctx, k)\n", New: "		return nil\n"}},
+		[]string{"-faults=slow"}, notSerializable + "|" + unevenSum},
 	"an entity's request that is resent after an indeterminate result": {
 		[]overlay.Edit{{File: "internal/hosting/outcome.go", Old: "o.verdict == moved || ", New: "o.verdict == moved || o.verdict == indeterminate || "}},
 		[]string{"-entities", "-faults=slow"}, repeatedIncrement + "|" + refusedIncrement},

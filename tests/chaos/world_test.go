@@ -44,6 +44,7 @@ type world struct {
 	// retrying are the clients that retry a call on another node.
 	retrying   []*retryingClient
 	registers  registers
+	ledgers    ledgers
 	number     number
 	httpClient *http.Client
 	counters   *counters // nil until the clients start, and in a run without entities
@@ -110,7 +111,7 @@ func newWorld(t *testing.T, o *options) *world {
 // startNode starts or restarts the node of a host.
 func (w *world) startNode(h *host) *cluster.Node {
 	n := w.cluster.StartNode(h.index+1, func(c *agent.Config) {
-		c.Emptiable = []string{commandClient, libraryClient}
+		c.Emptiable = []string{commandClient, libraryClient, ledgerBucket}
 		c.HTTP, c.WriteToken = w.httpAddress(h.index), writeToken
 	})
 	if w.counters != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 )
 
 // Retained counts the state that a node keeps for keys and their ties. Tests use it to detect leaks.
@@ -12,6 +13,7 @@ type Retained struct {
 	Promises     int    // acceptor records without an entry
 	Changes      int    // bytes in the log of recent changes
 	Tombstones   int    // acceptor records with a tombstone
+	Intents      int    // intents and records of transactions
 	Ties         int    // ties that the acceptor tracks
 	Watched      uint64 // processes that the monitor actor tracks
 	Monitors     uint64 // ergo monitors that the monitor actor owns
@@ -31,5 +33,6 @@ func (n *Node) Retained(_ struct{}, held *Retained) error {
 		ErgoMonitors: s.MonitorsByPid + s.MonitorsByName, Downs: h.Stats.Downs.Load(), Sweeps: h.Stats.Sweeps.Load()}
 	held.Records, held.Tombstones, held.Ties = h.Held()
 	held.Promises, held.Changes = h.Overhead()
+	h.View(func(v machine.View) { held.Intents = len(v.Intents()) })
 	return nil
 }
