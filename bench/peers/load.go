@@ -82,6 +82,9 @@ func (l load) run(ctx context.Context, n node, number int) (measured, error) {
 	}
 	m, err := l.runSteps(steps, func() error { return l.await(ctx, n) })
 	m.Waits = slices.Concat(waits...)
+	if err == nil && l.Operation == transfer && l.Clients > 0 {
+		err = l.checkBalances(ctx, n)
+	}
 	return m, err
 }
 
@@ -204,6 +207,10 @@ func (l load) client(ctx context.Context, n node, number, c int, waits *[]wait) 
 		}, nil
 	case swap, increment:
 		return l.swapStep(ctx, n.(swappingNode), key(0), value)
+	case transfer:
+		return l.transferStep(ctx, n.(transferringNode)), nil
+	case guardedWrite, severalWrites, commitRace, transactRace:
+		return l.commitStep(ctx, n.(*paxosNode), number, value)
 	case listed:
 		return l.listStep(ctx, n.(listingNode), c), nil
 	case deleted:

@@ -88,6 +88,7 @@ func clusters() [][]scenario {
 	}
 	all = append(all, lockScenarios, fiveScenarios, httpScenarios(), erlangCalls(), []scenario{firstPut, aMillion})
 	all = append(all, distant...)
+	all = append(all, transactionScenarios...)
 	for _, s := range slices.Concat(crowds, cuts, losses, fiveLosses) {
 		if s != firstPut && s != aMillion {
 			all = append(all, []scenario{s})
@@ -213,6 +214,12 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 	if s.operation == contended {
 		f[rate] = 0 // the rate is fixed by the clock
 	}
+	if s.races() && err == nil {
+		f[share] = 2 * float64(all[0].Measured.Times.count()) / float64(add(all).Times.count())
+		if s.operation == transactRace {
+			_, err = c.checkIncrements(orders[0].Load.Name, all)
+		}
+	}
 	if s.operation == increment && err == nil {
 		f[share], err = c.checkIncrements(orders[0].Load.Name, all)
 	}
@@ -226,6 +233,8 @@ func (s scenario) long(each time.Duration) time.Duration {
 		return each / 4
 	case s.at == overHTTP && !s.erasesAtFullSpeed(): // so that the disk's speed changes little between two stores
 		return each / 3
+	case s.over != here && s.races(): // a write takes several round trips
+		return 3 * each
 	case s.over != here && s.clients > 64: // TCP slow start takes several round trips
 		return 4 * each
 	}

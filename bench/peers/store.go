@@ -95,6 +95,10 @@ func (c contender) does(s scenario) bool {
 		return c.names != ""
 	case c.start == nil:
 		return false
+	case s.operation == transfer:
+		return replicates && c.name != raftName
+	case s.operation == guardedWrite, s.operation == severalWrites, s.races():
+		return c.name == ours
 	case s.at == overHTTP:
 		return c.httpAPI != nil
 	case s.at == fromErlang, s.at == ofEntities, s.operation == updated, s.operation == filled, s.operation == copied,

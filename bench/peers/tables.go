@@ -58,6 +58,7 @@ func (s summary) sections() (all []section) {
 	return append(all,
 		section{"Put with five members", columns, fiveScenarios, s.row},
 		section{"Locks", lockColumns, lockScenarios, s.lockRow},
+		section{"Transactions", transactionColumns, slices.Concat(transactionScenarios...), s.transactionRow},
 		section{"HTTP", httpColumns, httpScenarios(), s.httpRow},
 		section{"Erlang calls", "| operation | clients | median, µs | p99, µs | ops/s |", erlangCalls(), s.erlangRow},
 		section{"Bulk operations", "| operation | store | duration, s | errors | median, µs | p99, µs | max, ms |", crowds, s.crowdRow},
