@@ -92,7 +92,7 @@ var budgets = append([]budget{
 	{"100,000 entities run again after a kill, s", manyRestarted, seconds, &someRestarted, 15, ours},
 	{"moving 10,000 entities back to a restarted node, s", someMovedBack, seconds, nil, 2, ""},
 	{"failed calls of entities during a rolling deploy", rollingDeploy, failed, nil, 0, ""},
-}, httpBudgets()...)
+}, append(httpBudgets(), transactionBudgets()...)...)
 
 // stores returns the names of the measured store and of its reference.
 func (b budget) stores() (own, other string) {

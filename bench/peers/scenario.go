@@ -184,6 +184,8 @@ func (c *cluster) measure(s scenario, o options) (figures, error) {
 		return c.copyKeys(s.clients)
 	case s.operation == ended, s.operation == lost:
 		return c.succeed(s)
+	case s.operation == abandoned:
+		return c.readAbandoned(o.each)
 	case s.at == inPart:
 		return c.cut(s)
 	}

@@ -97,7 +97,7 @@ func (c contender) does(s scenario) bool {
 		return false
 	case s.operation == transfer:
 		return replicates && c.name != raftName
-	case s.operation == guardedWrite, s.operation == severalWrites, s.races():
+	case s.operation == guardedWrite, s.operation == severalWrites, s.operation == abandoned, s.races():
 		return c.name == ours
 	case s.at == overHTTP:
 		return c.httpAPI != nil
