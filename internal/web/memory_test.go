@@ -73,7 +73,7 @@ func TestWatchersShareOneFormattedEvent(t *testing.T) {
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(2*watchers*size), "each event has the value twice")
 	data, err := streams[0].ReadString('\n')
 	require.NoError(t, err)
-	require.Equal(t, 2*size, strings.Count(data, "xx")*2)
+	require.Equal(t, 2, strings.Count(data, strings.Repeat("x", size))) // a rev may contain x too
 }
 
 func TestWatchWithoutMemoryGetsMissedAndTheEntry(t *testing.T) {
