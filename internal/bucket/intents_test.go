@@ -20,8 +20,6 @@ import (
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
-	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 func defaultBucketOf(c *paxoskvtest.Cluster, node int) *bucket.Bucket {
@@ -123,7 +121,7 @@ func TestNoReaderSeesUncommittedValue(t *testing.T) {
 	for name, read := range readers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := storetest.WithSpare(t)
+			c := paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3}})
 			_, err := c.Store(0).Set(t.Context(), "a", "old")
 			require.NoError(t, err)
 			for _, node := range []int{0, 3} { // the owner's node has learned the intents, and the spare nothing
@@ -186,7 +184,6 @@ func storedIntents(c *paxoskvtest.Cluster, nodes ...int) (n int) {
 
 // One member also misses the resolutions, and all restart with the intents on their disks.
 func TestSweepsRemoveWhatFailedOwnersLeave(t *testing.T) {
-	parts.Long(t)
 	t.Parallel()
 	c := paxoskvtest.StartWith(t, 4, paxoskvtest.Options{Store: app.Options{Size: 3, DataDir: t.TempDir()}})
 	owner := defaultBucketOf(c, 3)
@@ -208,7 +205,7 @@ func TestSweepsRemoveWhatFailedOwnersLeave(t *testing.T) {
 }
 
 func TestTransactionsContinueAfterRestartWithoutOneMember(t *testing.T) {
-	parts.Long(t)
+	t.Parallel()
 	for _, hasCommitted := range []bool{true, false} {
 		t.Run(fmt.Sprint(hasCommitted), func(t *testing.T) {
 			t.Parallel()

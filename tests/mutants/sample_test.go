@@ -12,7 +12,7 @@ import (
 )
 
 // sampleParts is the number of consecutive samples that cover all mutants.
-const sampleParts = 6
+const sampleParts = 10
 
 // A sample is the mutants that one run of CI checks: those with a quick check, those in changed files, and a part of the
 // rest.
@@ -48,8 +48,8 @@ func (s sample) of(t *testing.T, faults []fault) (chosen []fault) {
 	return chosen
 }
 
-// isSearch reports whether a check runs the simulator or the model checker, which takes seconds.
-func (c check) isSearch() bool { return c.pkg == "sim" || c.pkg == "explore" }
+// isSearch reports whether a check runs the simulator or the model checker, or needs a build of its own, which takes seconds.
+func (c check) isSearch() bool { return c.pkg == "sim" || c.pkg == "explore" || c.pkg == bucketPackage }
 
 func TestConsecutiveSamplesCoverAllMutants(t *testing.T) {
 	covered := make(map[string]bool)

@@ -1,7 +1,7 @@
 package mutants
 
-// txnPackage is package txn, relative to tests/.
-const txnPackage = "../internal/txn"
+// The packages txn and bucket, relative to tests/.
+const txnPackage, bucketPackage = "../internal/txn", "../internal/bucket"
 
 // ofTxn is a test of package txn by its name.
 func ofTxn(test string) check { return check{pkg: txnPackage, test: "^" + test + "$"} }
@@ -28,7 +28,7 @@ var transactions = []fault{
 		ofTxn("TestAbsentKeyIsLocked"), "Error Trace"},
 	{"intents in the read cache",
 		one("internal/bucket/listener.go", "if l.Entry.IsIntent() {", "if l.Entry.IsIntent() && false {"),
-		check{pkg: "../internal/bucket", test: "^TestNoReaderSeesUncommittedValue$/^stale"}, "Error Trace"},
+		check{pkg: bucketPackage, test: "^TestNoReaderSeesUncommittedValue$/^stale"}, "Error Trace"},
 	{"a wait that ends with its caller",
 		one("internal/txn/wait.go", "w.outlast(n.ctx)", "w.outlast(ctx)"),
 		ofTxn("TestImpatientReadersAbortFailedOwner"), "Error Trace"},
