@@ -296,3 +296,14 @@ func TestHolderCannotWriteAfterCommittedDelete(t *testing.T) {
 		require.ErrorIs(t, holder.finish(c), status.ErrErased)
 	})
 }
+
+func TestRecordIsNotTakenForAnIntent(t *testing.T) {
+	inLab(t, initial, func(l *lab) {
+		owner, reader := l.newNode(), l.newNode()
+		c := owner.startCommit(decides, set("a", "new"), set("b", "new"))
+		require.Empty(t, reader.read("_record0.1"))
+		require.NoError(t, owner.finish(c))
+		require.Empty(t, reader.read("_record0.1"))
+		require.Zero(t, owner.stats.Aborts.Load())
+	})
+}

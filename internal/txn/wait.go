@@ -36,6 +36,8 @@ const maxIntentsPerWrite = 2
 func (n *Node) Pass(ctx context.Context, keys Keys, r *paxos.Request, found paxos.Result, again func() (paxos.Result, error)) (_ paxos.Result, err error) {
 	for waited := 0; err == nil && found.Entry.IsIntent() && !found.Mine; waited++ {
 		switch e := found.Entry; {
+		case isRecord(e): // a listing of the internal keys reads those that are unsettled
+			return paxos.Result{Kind: paxos.NotFound}, nil
 		case r.Kind == paxos.Get && waited > 0:
 			return resultBefore(e), nil
 		case waited >= maxIntentsPerWrite && intentOf(e).patience == preemptible:
