@@ -93,6 +93,17 @@ func IgnoreRefusals() StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.IgnoreRefusals = true })
 }
 
+// NoBootstrap lets the node only join an existing cluster: it neither proposes nor votes for a new,
+// empty one. Set it on nodes that you add to a cluster, because a quorum of new nodes that cannot
+// reach the members yet would otherwise bootstrap a second cluster. Start then waits until the node
+// has reached a member. The option takes precedence over IgnoreRefusals.
+//
+// A node whose data directory belongs to a cluster restarts as usual. If all members lose their
+// state, the nodes with this option do not help to bootstrap an empty cluster.
+func NoBootstrap() StartOption {
+	return startOption(func(o *startOptions) { o.node.Store.NoBootstrap = true })
+}
+
 // HandoverTimeout limits how long [Store.Close] waits for spares to replace stopping members; the default is
 // 20 s. Keep it below the time after which your platform kills the program. With zero or less, Close does not wait.
 func HandoverTimeout(d time.Duration) StartOption {

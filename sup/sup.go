@@ -67,6 +67,8 @@ type Options struct {
 	// IgnoreRefusals permits a bootstrap although a peer's handshake is rejected (see
 	// paxoskv.IgnoreRefusals).
 	IgnoreRefusals bool
+	// NoBootstrap lets the node only join an existing cluster (see paxoskv.NoBootstrap).
+	NoBootstrap bool
 	// Limits bounds the size of entries and the node's memory use.
 	Limits paxoskv.Limits
 	// Logger receives the store's log; nil disables logging.
@@ -126,6 +128,7 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 // Cluster returns a supervisor for the node's cluster service and monitor. It fails to start if the
 // node already runs them.
 func Cluster(o Options) gen.SupervisorBehavior {
-	return actors.Cluster(driver.Options{Size: o.Size, DataDir: o.DataDir, IgnoreRefusals: o.IgnoreRefusals,
-		Join: typed.List(o.Join), Limits: driver.Limits(o.Limits), Logger: o.Logger, HandoverTimeout: o.HandoverTimeout})
+	return actors.Cluster(driver.Options{Size: o.Size, DataDir: o.DataDir, Join: typed.List(o.Join),
+		IgnoreRefusals: o.IgnoreRefusals, NoBootstrap: o.NoBootstrap,
+		Limits: driver.Limits(o.Limits), Logger: o.Logger, HandoverTimeout: o.HandoverTimeout})
 }

@@ -41,7 +41,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 	on, wire, err := boot.Node(ctx, cfg.Name, boot.Options{DataDir: cfg.DataDir, Links: links, Join: cfg.Join, Discover: cfg.Discover,
 		Application: actors.Standalone(cfg.Buckets, cfg.Emptiable),
 		Store: driver.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals,
-			HandoverTimeout: cfg.HandoverTimeout},
+			NoBootstrap: cfg.NoBootstrap, HandoverTimeout: cfg.HandoverTimeout},
 		HTTP: cfg.Web.Addr, Token: cfg.Web.Token, WriteToken: cfg.Web.WriteToken, AccessFile: cfg.Web.AccessFile, Pprof: cfg.Web.Pprof})
 	if errors.Is(err, dist.ErrNameTaken) {
 		return nil, fmt.Errorf("%w: %s; nodes on one machine need different names before the @", errNameTaken, cfg.Name)

@@ -111,10 +111,19 @@ func (d *Driver) createMachine(o Options, creation uint32, out *paxos.Output) er
 		go d.disk.watchPaths()
 		return d.loadMachine(o, creation, out)
 	}
-	d.core = machine.NewNode(d.Self(), creation, o.Size, rand.Uint64(), o.Timing)
+	d.core = newMachine(d.Self(), creation, o)
 	d.observer = observer.Attach(d.core, monotonic(), d.observerOptions())
 	d.syncUnconnected(d.core, out)
 	return nil
+}
+
+// newMachine returns an uninitialized state machine with the given options.
+func newMachine(self paxos.NodeID, creation uint32, o Options) *machine.Node {
+	n := machine.NewNode(self, creation, o.Size, rand.Uint64(), o.Timing)
+	if o.NoBootstrap {
+		n.Member.DisableBootstrap()
+	}
+	return n
 }
 
 // loadMachine restores the state machine from the disk.
@@ -123,7 +132,7 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	if self.Name != d.name {
 		return fmt.Errorf("%w: it belongs to %s, but this node is %s", disk.ErrOtherNode, self.Name, d.name)
 	}
-	n := machine.NewNode(self, creation, o.Size, rand.Uint64(), o.Timing)
+	n := newMachine(self, creation, o)
 	n.EnablePersistence()
 	if err := o.Storage.Load(n.Load); err != nil {
 		return err

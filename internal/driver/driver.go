@@ -126,6 +126,8 @@ type Options struct {
 	// IgnoreRefusals allows the bootstrap of an empty cluster although the handshake with a running, configured peer is
 	// rejected.
 	IgnoreRefusals bool
+	// NoBootstrap restricts the node to joining a cluster: see membership.Member.DisableBootstrap.
+	NoBootstrap bool
 	// Join lists nodes to which the driver stays connected, in addition to the members.
 	Join []string
 	// HandoverTimeout is how long Leave waits at most; 0 means DefaultHandoverTimeout. If it is negative, Leave does nothing.

@@ -49,6 +49,8 @@ type Config struct {
 
 	// IgnoreRefusals bootstraps a new cluster even if the handshake with a running peer is rejected.
 	IgnoreRefusals bool
+	// NoBootstrap lets the node only join an existing cluster.
+	NoBootstrap bool
 
 	// HandoverTimeout is how long a stopping member waits for spares to keep the quorum.
 	HandoverTimeout time.Duration

@@ -63,6 +63,7 @@ func (c *Config) OneNode(f *pflag.FlagSet) {
 	f.Func("connect", "", c.setJoin)
 	f.Func("discover", "discover nodes through DNS or EPMD, with a `URL` such as dns://node1@kv.example; see docs/operations.md",
 		func(s string) (err error) { c.Discover, err = discover.Parse(typed.Value(s)); return err })
+	f.BoolVar(&c.NoBootstrap, "no-bootstrap", false, "only join an existing cluster, and never bootstrap one; use it for nodes that you add")
 	f.BoolVar(&c.IgnoreRefusals, "ignore-refusals", false, "bootstrap an empty cluster even if a running peer rejects this node and may have the keys")
 	f.Func("allow", "accept only these `NODE,...`; node*@HOST matches every name that begins with node (default all)", c.setAllow)
 	f.Func("allow-file", "like --allow, but read the nodes from `FILE`, and reload it when it changes; see docs/security.md",

@@ -72,6 +72,9 @@ func (v View) Merging() (read, slots int) { return v.node.Member.Merging() }
 // BootstrapBlocked reports whether Refusals prevent the bootstrap of a new cluster.
 func (v View) BootstrapBlocked() bool { return v.node.Member.BootstrapBlocked() }
 
+// DeclinesBootstrap reports whether this node is without a cluster because it may only join one.
+func (v View) DeclinesBootstrap() bool { return v.node.Member.DeclinesBootstrap() }
+
 // Refusals returns the running nodes with which a handshake is refused.
 func (v View) Refusals() []membership.Refusal { return v.node.Member.Refusals() }
 

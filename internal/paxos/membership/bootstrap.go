@@ -60,13 +60,14 @@ func (m *Member) Refusals() (rs []Refusal) {
 // blocksBootstrap reports whether this node declines to bootstrap an empty cluster with the nodes in by. A refusal
 // that concerns one of them does not count, because they are known to have no data.
 func (m *Member) blocksBootstrap(by []paxos.NodeID) bool {
-	return m.unconnected.Untried || slices.ContainsFunc(m.Refusals(), func(r Refusal) bool { return !containsName(by, r.Node) })
+	mayHaveData := func(r Refusal) bool { return !containsName(by, r.Node) }
+	return m.noBootstrap || m.unconnected.Untried || slices.ContainsFunc(m.Refusals(), mayHaveData)
 }
 
 // BootstrapBlocked reports whether this node would bootstrap an empty cluster if there were no Refusals.
 func (m *Member) BootstrapBlocked() bool {
 	s, wants := m.want()
-	return wants && s.startsEmpty() && len(m.Refusals()) > 0
+	return wants && s.startsEmpty() && !m.noBootstrap && len(m.Refusals()) > 0
 }
 
 // startsEmpty reports whether the step creates a cluster without any data.

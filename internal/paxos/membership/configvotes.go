@@ -8,6 +8,7 @@ func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former pax
 	switch {
 	case m.suspended(m.self):
 	case m.departure == paxos.Left: // a handover must not count on this member
+	case m.awaitsCluster():
 	case env.Cluster == 0 && env.Epoch == 0:
 		if m.cfg.Cluster == 0 || former == m.cfg.Cluster && m.mayLeave() {
 			return &m.bootstrap

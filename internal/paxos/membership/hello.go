@@ -18,7 +18,7 @@ const (
 func (m *Member) sendHello(names []string, out *paxos.Output) {
 	for _, name := range names {
 		if p := m.peers[name]; p != nil && p.connected {
-			m.send(paxos.NodeID{Name: name}, m.hello(false), out)
+			m.send(paxos.NodeID{Name: name}, m.greeting(false), out)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func (m *Member) resendHellos(out *paxos.Output) {
 		due := (m.awaitsHello(p) || m.needsLinks(name)) && (p.unanswered < maxFastHellos || m.helloResends%slowHelloFactor == 0)
 		if p.connected && (due || noQuorum && i == m.helloResends%len(m.names)) {
 			p.unanswered++
-			m.send(paxos.NodeID{Name: name}, m.hello(true), out)
+			m.send(paxos.NodeID{Name: name}, m.greeting(true), out)
 			if m.sentLinks != nil && !p.id.IsZero() {
 				m.SendLinks(paxos.NodeID{Name: name}, out)
 			}

@@ -71,6 +71,8 @@ type Member struct {
 	graceEnd    int64
 	resize      resize
 	unconnected Unconnected
+	// noBootstrap is set by DisableBootstrap.
+	noBootstrap bool
 	// relays are the current routes, and sentLinks is the list of connections that was last broadcast: see
 	// relay.go.
 	relays    *Relays
@@ -240,7 +242,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 		m.route(name, "")
 	}
 	p.exchange = exchange{} // a reconnection may have lost marks
-	m.send(paxos.NodeID{Name: name}, m.hello(true), out)
+	m.send(paxos.NodeID{Name: name}, m.greeting(true), out)
 }
 
 // PeerDown records that the connection to a peer is lost, and updates the routes.
@@ -296,7 +298,7 @@ func (m *Member) OnHello(from paxos.NodeID, h paxos.Hello, out *paxos.Output) bo
 	}
 	older := h.Config.Cluster == m.cfg.Cluster && h.Config.Epoch < m.cfg.Epoch
 	if h.Reply || newIncarnation || older {
-		m.send(from, m.hello(false), out)
+		m.send(from, m.greeting(false), out)
 		if m.sentLinks != nil {
 			m.SendLinks(from, out)
 		}
