@@ -121,7 +121,7 @@ func (d *Driver) createMachine(o Options, creation uint32, out *paxos.Output) er
 func newMachine(self paxos.NodeID, creation uint32, o Options) *machine.Node {
 	n := machine.NewNode(self, creation, o.Size, rand.Uint64(), o.Timing)
 	if o.NoBootstrap {
-		n.Member.DisableBootstrap()
+		n.DisableBootstrap()
 	}
 	return n
 }

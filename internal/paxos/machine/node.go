@@ -75,6 +75,9 @@ func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.
 // Writes.
 func (n *Node) EnablePersistence() { n.persistent = true }
 
+// DisableBootstrap restricts the node to joining an existing cluster. Call it before any input.
+func (n *Node) DisableBootstrap() { n.Member.DisableBootstrap() }
+
 // Continue starts the incarnation id of the member whose state was loaded. See Replica.Continue.
 func (n *Node) Continue(now int64, id paxos.NodeID, out *paxos.Output) {
 	n.begin(now, out)
