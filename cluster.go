@@ -79,6 +79,10 @@ func (s *Store) Resize(ctx context.Context, size int) error {
 	if err != nil {
 		return err
 	}
+	if err := on.Gate.Enter(); err != nil {
+		return err
+	}
+	defer on.Gate.Leave()
 	done := make(chan error, 1)
 	on.Resize(ctx, size, func(err error) { done <- err })
 	return <-done

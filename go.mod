@@ -6,6 +6,7 @@ require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/chromedp/cdproto v0.160.12
 	github.com/chromedp/chromedp v0.24.2
+	github.com/coreos/go-systemd/v22 v22.7.0
 	github.com/ergo-services/ergo v1.999.224
 	github.com/miekg/dns v1.1.74
 	github.com/prometheus/client_golang v1.25.0

@@ -34,11 +34,12 @@ func (s *Store) list(ctx context.Context, list func(context.Context, *bucket.Buc
 			yield(Entry{}, err)
 			return
 		}
-		b, err := s.findBucket(ctx)
+		b, err := s.admit(ctx)
 		if err != nil {
 			yield(Entry{}, err)
 			return
 		}
+		defer leave(b)
 		for c, err := range list(ctx, b, some) {
 			if err != nil {
 				yield(Entry{}, explain(b.Store(), err))

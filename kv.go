@@ -18,10 +18,11 @@ import (
 // ErrClosed, ErrBusy, or the context's error.
 func (s *Store) Put(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
 	q := s.write(key, value, opts)
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return Entry{}, err
 	}
+	defer leave(b)
 	a, err := bucket.Propose(ctx, b, q)
 	if err != nil {
 		return Entry{}, explain(b.Store(), err)
@@ -72,10 +73,11 @@ func (s *Store) Get(ctx context.Context, key any, opts ...GetOption) (e Entry, e
 // A permanent entry cannot be released: the error is ErrRefused. Other
 // errors are those of Put.
 func (s *Store) Release(ctx context.Context, e Entry) error {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return err
 	}
+	defer leave(b)
 	if t := e.Ties; len(t.PIDs)+len(t.Nodes)+len(t.Keys) == 0 && t.Until.IsZero() && !t.Mutable {
 		return fmt.Errorf("%w: cannot release %s: the key is permanent; only tied keys can be released", ErrRefused, term.FormatStrict(e.Key))
 	}
@@ -108,9 +110,10 @@ func explain(on *bucket.Store, err error) error {
 // The bucket must be emptiable (see [EmptiableBuckets]); otherwise Empty returns ErrRefused. Other
 // errors: ErrNoQuorum, ErrUnknownBucket, ErrClosed, or the context's error.
 func (s *Store) Empty(ctx context.Context) error {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return err
 	}
+	defer leave(b)
 	return explain(b.Store(), b.Empty(ctx))
 }

@@ -29,7 +29,7 @@ var layers = []string{
 	"app", "sup", "entity",
 	".",
 	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",
-	"internal/boot",
+	"internal/boot", "internal/cleanstop",
 	"internal/hosting", "internal/hosting/lifecycle",
 	"internal/web", "internal/web/page", "internal/access",
 	"internal/doctor",

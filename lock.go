@@ -78,11 +78,12 @@ func (s *Store) tryLock(ctx context.Context, key any, wait bool, acquire lockFun
 	if err != nil {
 		return nil, err
 	}
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	var hold *coord.Hold
 	claim := s.claim(ctx, session, key, wait)
 	if err == nil {
 		hold, err = acquire(ctx, b, claim)
+		leave(b)
 	}
 	if err = cmp.Or(err, context.Cause(session.ctx)); err != nil {
 		session.end(nil) // if the put took effect anyway, this erases the key
@@ -132,10 +133,11 @@ func (l *Lock) Context() context.Context { return l.held.ctx }
 // Set replaces the value of the lock's key, for example with a new address of the holder. The lock, its Token and the keys
 // that are tied to it stay. Set returns ErrErased if the lock was released or lost. Other errors are those of [Store.Update].
 func (l *Lock) Set(ctx context.Context, value any) error {
-	b, err := (&Store{on: l.session.on, bucket: l.store.bucket}).findBucket(ctx) // l.store may resolve to another node
+	b, err := (&Store{on: l.session.on, bucket: l.store.bucket}).admit(ctx) // l.store may resolve to another node
 	if err != nil {
 		return err
 	}
+	defer leave(b)
 	_, err = bucket.SetValue(ctx, b, bucket.Query{Key: l.key, Value: l.store.toTerm(value)}, l.rev.internal())
 	return explain(b.Store(), err)
 }
@@ -163,6 +165,9 @@ func (l *Lock) UnlockContext(ctx context.Context) error {
 // succeeded. It closes the session in either case, so that the members erase the key if it has not.
 func (l *Lock) release(ctx context.Context) bool {
 	defer l.session.end(nil)
+	if gate := &l.session.on.Gate; gate.Enter() == nil { // a stopping node still releases
+		defer gate.Leave()
+	}
 	l.held.cancel(nil) // a concurrent loss may not have done that yet
 	return l.hold.Release(ctx, driver.Return) == nil
 }

@@ -92,10 +92,11 @@ func (s Servers) HoldName(name any, onLoss OnLoss) Request[Rev] {
 }
 
 func (s *Store) register(ctx context.Context, name any, pid etf.Pid, onLoss coord.OnLoss) (Rev, error) {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return Rev{}, err
 	}
+	defer leave(b)
 	on := b.Store()
 	p, err := coord.LocalProcess(on, pid)
 	if err != nil {
@@ -131,10 +132,11 @@ func terminateOnConflict(on *bucket.Store, p gen.Process, name any, other etf.Pi
 // Unregister frees a name, whichever node or client has registered it. The process keeps running, unless
 // it has chosen StopOnLoss. It returns nil if the name is not registered. Errors are those of Put.
 func (s *Store) Unregister(ctx context.Context, name any) error {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return err
 	}
+	defer leave(b)
 	return explain(b.Store(), coord.Unregister(ctx, b, s.toTerm(name), driver.Retry))
 }
 
@@ -161,10 +163,11 @@ func (s *Store) Whereis(ctx context.Context, name any, opts ...GetOption) (etf.P
 // It returns ErrNotFound if no instance runs, as during a failover, or if this node cannot connect to the
 // instance's node. Other errors are those of Get.
 func (s *Store) WhereisSingleton(ctx context.Context, name any) (etf.Pid, error) {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return etf.Pid{}, err
 	}
+	defer leave(b)
 	pid, err := coord.FindSingleton(ctx, b, s.toTerm(name))
 	return pid, explain(b.Store(), err)
 }

@@ -103,5 +103,8 @@ func (s *Session) CloseContext(ctx context.Context) error {
 }
 
 func (s *Session) close(ctx context.Context) error {
+	if s.on.Gate.Enter() == nil { // a stopping node still closes sessions
+		defer s.on.Gate.Leave()
+	}
 	return s.on.EndProcess(ctx, s.pid, func() { s.end(nil) })
 }

@@ -15,10 +15,11 @@ import (
 // The error is ErrRefused if the key is permanent, or if a [Store.Text] handle would replace another term with a string. Other
 // errors are those of [Store.Update]. To repeat a Set after ErrIndeterminate may overwrite a write that has followed it.
 func (s *Store) Set(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return Entry{}, err
 	}
+	defer leave(b)
 	a, replaced, err := bucket.Set(ctx, b, s.write(key, value, opts), bucket.Condition{})
 	a.Created = !replaced
 	return s.changeResult(b, key, value, a, err)
@@ -31,10 +32,11 @@ func (s *Store) Set(ctx context.Context, key, value any, opts ...PutOption) (Ent
 // may be erased. The call is safe to repeat. The error is ErrInvalidValue if prefix is empty, or not a string, binary, tuple
 // or list. Other errors are those of [Store.Delete], except ErrChanged and ErrNotFound.
 func (s *Store) DeletePrefix(ctx context.Context, prefix any) (deleted, kept int, err error) {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return 0, 0, err
 	}
+	defer leave(b)
 	count, err := bucket.DeletePrefix(ctx, b, s.toTerm(prefix))
 	return count.Deleted, count.Kept, explain(b.Store(), err)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/cleanstop"
 )
 
 // Store is a handle to one bucket of the cluster, through a node of this program. Start returns one.
@@ -141,22 +142,18 @@ func (s *Store) Err() error {
 	return err
 }
 
-// Close stops the store's node. Keys that are tied to the node or its processes are
-// erased.
+// Close stops the store's node cleanly. Keys that are tied to the node or its processes are erased.
 //
-// Close first hands over the node's entities and singletons: it stops their instances and waits for their Terminate, for
-// at most the shutdown time of each kind. Stopping the node in any other way kills them.
-//
-// If other members have stopped or are stopping, so that this stop would cost the quorum, Close then waits
-// until spares have replaced enough of them, for at most the [HandoverTimeout]. It does not wait if there are too
-// few spares, as when the whole cluster stops.
+// It first hands over the node's entities and singletons, within the shutdown time of each kind.
+// It then waits while other nodes need this one, for at most the [HandoverTimeout]. From then on
+// new calls, watches and waiting locks return ErrClosed, and running calls get 5 s to finish. See
+// "Stopping a node" in docs/operations.md.
 func (s *Store) Close() error {
 	on := s.resolve()
 	if on == nil {
 		return s.Err()
 	}
-	on.Drain()
-	on.Leave()
+	cleanstop.Prepare(on)
 	on.Stop()
 	return nil
 }
@@ -207,17 +204,29 @@ func (s *Store) describeMissing() string {
 
 func (s *Store) errUnknownBucket() error { return fmt.Errorf("%w: %q", ErrUnknownBucket, s.bucket) }
 
-// findBucket returns the handle's bucket. It waits briefly if an actor of the bucket or the store is
-// restarting.
+// admit is findBucket for a call that a clean stop finishes. The call must end with leave.
+func (s *Store) admit(ctx context.Context) (*bucket.Bucket, error) {
+	b, err := s.findBucket(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return b, b.Store().Gate.Enter()
+}
+
+// leave ends a call that admit has admitted.
+func leave(b *bucket.Bucket) { b.Store().Gate.Leave() }
+
+// findBucket returns the handle's bucket, or an error if the node refuses requests. It waits
+// briefly if an actor of the bucket or the store is restarting.
 func (s *Store) findBucket(ctx context.Context) (*bucket.Bucket, error) {
 	s = s.scoped(ctx)
 	if b := s.last.Load(); b != nil && b.Up() {
-		return b, nil
+		return b, b.Store().Gate.Err()
 	}
 	if on := s.resolve(); on != nil {
 		if b := on.Started(s.bucket); b != nil && (b.Up() || b.AwaitUp(ctx)) {
 			s.last.Store(b)
-			return b, nil
+			return b, on.Gate.Err()
 		}
 	}
 	switch on, err := s.running(); {

@@ -30,10 +30,11 @@ type Txn struct {
 //	err := kv.Txn().IfHeld("leader", token).Set("state", v).Commit(ctx)
 func (s *Store) Txn() *Txn {
 	return &Txn{view: s.view, commit: func(ctx context.Context, steps []bucket.Step) error {
-		b, err := s.findBucket(ctx)
+		b, err := s.admit(ctx)
 		if err != nil {
 			return err
 		}
+		defer leave(b)
 		return explain(b.Store(), bucket.Commit(ctx, b, steps, driver.Retry))
 	}}
 }
@@ -121,10 +122,11 @@ func (t *Txn) withKey(err error) error {
 // Contended calls take turns with each other and with [Store.Update], and may give their keys new revs. The errors are those of
 // change and of [Txn.Commit]; a [*ConditionError] concerns a condition that change has added.
 func (s *Store) Transact(ctx context.Context, keys []any, change func(tx *Txn, entries []Entry) error) error {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return err
 	}
+	defer leave(b)
 	terms := make([]any, len(keys))
 	for i, key := range keys {
 		terms[i] = s.toTerm(key)

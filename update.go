@@ -29,10 +29,11 @@ func Mutable() PutOption { return putOption((*bucket.Query).Mutable) }
 // took effect.
 func (s *Store) Swap(ctx context.Context, old Entry, value any, opts ...PutOption) (Entry, error) {
 	q := s.write(old.Key, value, opts)
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return Entry{}, err
 	}
+	defer leave(b)
 	a, err := bucket.Swap(ctx, b, q, old.Rev.internal())
 	return s.changeResult(b, old.Key, value, a, err)
 }
@@ -42,10 +43,11 @@ func (s *Store) Swap(ctx context.Context, old Entry, value any, opts ...PutOptio
 //
 // A holder erases its own entry with [Store.Release], which also succeeds if the entry was renewed or is already erased.
 func (s *Store) Delete(ctx context.Context, old Entry) error {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return err
 	}
+	defer leave(b)
 	_, err = bucket.Delete(ctx, b, bucket.Query{Key: s.toTerm(old.Key)}, old.Rev.internal())
 	return changeError(b, s.toTerm(old.Key), err)
 }
@@ -60,10 +62,11 @@ func (s *Store) Delete(ctx context.Context, old Entry) error {
 //
 // Other errors are those of [Store.Swap], except ErrChanged and ErrNotFound.
 func (s *Store) Update(ctx context.Context, key any, change func(Entry) (any, error)) (Entry, error) {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return Entry{}, err
 	}
+	defer leave(b)
 	var rejected error // the last error of change
 	a, err := bucket.Update(ctx, b, bucket.Query{Key: s.toTerm(key)}, func(cur *bucket.Answer) (value any, _ error) {
 		e := Entry{Key: key}
@@ -98,10 +101,11 @@ func (s *Store) RenewFor(ctx context.Context, e Entry, ttl time.Duration) (Entry
 }
 
 func (s *Store) renew(ctx context.Context, e Entry, deadline paxos.Tie) (Entry, error) {
-	b, err := s.findBucket(ctx)
+	b, err := s.admit(ctx)
 	if err != nil {
 		return Entry{}, err
 	}
+	defer leave(b)
 	a, err := bucket.Extend(ctx, b, bucket.Query{Key: s.toTerm(e.Key)}, e.Rev.internal(), deadline)
 	return s.changeResult(b, e.Key, nil, a, err)
 }

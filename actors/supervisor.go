@@ -12,6 +12,7 @@ import (
 	"github.com/ergo-services/ergo/lib"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/cleanstop"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
@@ -300,9 +301,15 @@ func (r *run) stopChildren(reason string, orderly bool) {
 	}
 }
 
+// isOrderly reports whether an exit reason is that of a requested stop.
+func isOrderly(reason string) bool { return reason == "normal" || reason == "shutdown" }
+
 // terminate stops the children, and the store if it cannot continue without them.
 func (r *run) terminate(reason string) {
-	orderly := reason == "normal" || reason == "shutdown"
+	orderly := isOrderly(reason)
+	if orderly && r.runsStore && !r.supervised && r.p.IsAlive() {
+		cleanstop.Prepare(r.store)
+	}
 	r.stopChildren(reason, orderly)
 	cause := fmt.Errorf("the supervisor of the %s exited with the reason %s", r.description, reason)
 	switch {

@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/actors/monitor"
 	"github.com/paxoskv/paxoskv/actors/proposer"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/cleanstop"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -108,6 +109,9 @@ func Cluster(o driver.Options) gen.SupervisorBehavior {
 // ApplicationName is the name of the application.
 const ApplicationName = "paxoskv"
 
+// clusterSupervisor is the registered name of the application's first child.
+const clusterSupervisor = "PaxosKV.ClusterSup"
+
 type application struct {
 	gen.Application
 	cluster gen.SupervisorBehavior
@@ -136,7 +140,7 @@ func Standalone(buckets, emptiable []string) func(driver.Options) gen.Applicatio
 // Load returns the specification. It fails if a child would refuse to start, so that the error reaches the caller
 // that starts the node.
 func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
-	children := []gen.ApplicationChildSpec{{Name: "PaxosKV.ClusterSup", Child: a.cluster},
+	children := []gen.ApplicationChildSpec{{Name: clusterSupervisor, Child: a.cluster},
 		{Name: bucket.DefaultBucket + ".Sup", Child: Bucket(bucket.DefaultBucket)}}
 	for i, b := range a.buckets {
 		same := func(o bucket.Spec) bool { return o.Name == b.Name }
@@ -163,10 +167,19 @@ func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 	}, nil
 }
 
-// ProcessLoop runs the application, and lets its children deliver their exit signals while it terminates.
+// ProcessLoop runs the application, and lets its children deliver their exit signals while it
+// terminates. The clean stop precedes the exit of the first child, because it needs the buckets,
+// and ergo waits only 5 s for each child.
 func (a *application) ProcessLoop(p gen.ProcessState, started chan<- bool) string {
 	defer ergoext.Ending(p)
-	return a.Application.ProcessLoop(p, started)
+	store, err := bucket.OfProcess(p)
+	prepare := func(reason string) {
+		// That supervisor has exited if another one runs the store, which must then continue.
+		if err == nil && isOrderly(reason) && store.ProcessByName(clusterSupervisor) != nil {
+			cleanstop.Prepare(store)
+		}
+	}
+	return a.Application.ProcessLoop(ergoext.BeforeExit(p, prepare), started)
 }
 
 // Start does nothing: the children are already running.

@@ -66,7 +66,7 @@ func (st *state) SystemState() etf.Map {
 // HandleCall admits a request and serves it in a goroutine, which sends the reply.
 func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
-	return request.Serve(st.bucket.Store(), p, from, message, st.serve)
+	return request.ServeAdmitted(st.bucket.Store(), p, from, message, st.serve)
 }
 
 func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.ServerStatus) {

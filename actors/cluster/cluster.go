@@ -62,6 +62,8 @@ type state struct {
 
 	subscribers        *bucket.QuorumSubscribers
 	subscriberMonitors map[etf.Pid]etf.Ref
+	// stopMonitors has the monitor of each process that has sent notify_stop.
+	stopMonitors map[etf.Pid]etf.Ref
 	// resizes cancels each running resize, by the monitor of its caller.
 	resizes map[etf.Ref]context.CancelCauseFunc
 	// newBucket returns the supervisor of a bucket; nil if requests may not start buckets.
@@ -95,7 +97,8 @@ func (s *Service) Init(p *gen.ServerProcess, args ...etf.Term) error {
 	}
 	inbox := ergoext.NewInbox[any](p)
 	st := &state{process: p, store: h, inbox: inbox, newBucket: newBucket, resizes: make(map[etf.Ref]context.CancelCauseFunc),
-		subscribers: h.QuorumSubscribers(), subscriberMonitors: make(map[etf.Pid]etf.Ref)}
+		subscribers: h.QuorumSubscribers(), subscriberMonitors: make(map[etf.Pid]etf.Ref),
+		stopMonitors: make(map[etf.Pid]etf.Ref)}
 	p.State = st
 	if err := h.Attach(p, o, st.subscribers.Refresh); err != nil {
 		inbox.Close()
@@ -199,7 +202,7 @@ func (s *Service) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerS
 	return gen.ServerStatusOK
 }
 
-// HandleCast handles {subscribe, Pid} and {unsubscribe, Pid}, and ignores other messages.
+// HandleCast handles subscribe, unsubscribe and notify_stop, and ignores other messages.
 func (s *Service) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerStatus {
 	st := p.State.(*state)
 	st.drainInbox()
@@ -208,6 +211,8 @@ func (s *Service) HandleCast(p *gen.ServerProcess, message etf.Term) gen.ServerS
 		st.subscribe(r.PID)
 	case request.Unsubscribe:
 		st.unsubscribe(r.PID)
+	case request.NotifyStop:
+		st.notifyStop(r.PID)
 	}
 	return gen.ServerStatusOK
 }
@@ -232,7 +237,11 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 	case request.ClusterInfo:
 		reply = request.OK(st.store.ClusterInfo())
 	case request.Quorum:
-		reply = st.view(func(m machine.View) etf.Term { return m.Quorum() })
+		reply = st.view(func(m machine.View) etf.Term { return m.Quorum() && st.store.Gate.Err() == nil })
+	case request.StopStatus:
+		reply = r.Reply(st.store.StopPhase(), st.store.HoldersDependOn(r.Nodes))
+	case request.NotifyStop:
+		st.notifyStop(r.PID)
 	case request.StoreStopped:
 		st.store.OnStoreStopped(string(caller.PID().Node))
 		st.rest(false) // the node may have to be replaced
@@ -259,8 +268,10 @@ func (st *state) serve(caller request.Caller, message etf.Term) (etf.Term, gen.S
 		go connect(st.store, caller, r)
 		return nil, gen.ServerStatusIgnore
 	case request.Resize:
-		st.resize(caller, r)
-		return nil, gen.ServerStatusIgnore
+		return caller.Admit(func(admitted request.Caller) (etf.Term, gen.ServerStatus) {
+			st.resize(admitted, r)
+			return nil, gen.ServerStatusIgnore
+		})
 	default: // ParseCluster failed
 		reply = request.Error(err)
 	}

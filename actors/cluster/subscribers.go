@@ -30,8 +30,21 @@ func (st *state) unsubscribe(pid etf.Pid) {
 	}
 }
 
+// notifyStop subscribes a process to the stop of this node, until it exits.
+func (st *state) notifyStop(pid etf.Pid) {
+	st.store.OnPeerMessage(string(pid.Node))
+	if _, known := st.stopMonitors[pid]; !known && st.store.Linked(string(pid.Node)) {
+		st.stopMonitors[pid] = st.process.MonitorProcess(pid)
+		st.store.NotifyStop(pid)
+	}
+}
+
 // onSubscriberDown removes a subscriber if it has this monitor.
 func (st *state) onSubscriberDown(pid etf.Pid, monitor etf.Ref) {
+	if st.stopMonitors[pid] == monitor {
+		delete(st.stopMonitors, pid)
+		st.store.CancelNotifyStop(pid)
+	}
 	if st.subscriberMonitors[pid] == monitor {
 		delete(st.subscriberMonitors, pid)
 		st.subscribers.Remove(pid)

@@ -63,7 +63,7 @@ func (st *state) SystemState() etf.Map {
 // HandleCall serves reads and subscription requests.
 func (*Learner) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
-	return request.Serve(st.bucket.Store(), p, from, message, st.serve)
+	return request.ServeAdmitted(st.bucket.Store(), p, from, message, st.serve)
 }
 
 // HandleCast serves subscription requests, for a process that cannot wait for a reply. It ignores other messages.

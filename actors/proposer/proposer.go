@@ -73,7 +73,7 @@ func (st *state) SystemState() etf.Map {
 // HandleCall starts a request. It never blocks: a request that has to wait runs in a worker, which sends the reply.
 func (*server) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	st := p.State.(*state)
-	return request.Serve(st.bucket.Store(), p, from, message, st.serve)
+	return request.ServeAdmitted(st.bucket.Store(), p, from, message, st.serve)
 }
 
 // serve admits a request, and passes its job to a worker. So the limits on requests also bound the goroutines.

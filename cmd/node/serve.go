@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
+	"github.com/paxoskv/paxoskv/internal/cleanstop"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -121,6 +123,7 @@ func serveNode(ctx context.Context, cfg config.Config, number int, log nodeLog) 
 		case <-ctx.Done():
 		}
 	}()
+	go notifyWhenReady(ctx, n)
 	if cfg.NoEPMD { // for the doctor
 		cfg.Ports[name] = cfg.Port
 	}
@@ -168,9 +171,10 @@ func chooseShell(cfg *config.Config, log io.Writer) {
 	}
 }
 
-// stopNode stops a node after its handover, and then waits at most stopTimeout for it.
+// stopNode stops a node cleanly, and waits at most stopTimeout for its exit.
 func stopNode(n *node) error {
-	n.Leave()
+	notifySystemd(n, daemon.SdNotifyStopping)
+	cleanstop.Prepare(n.Store)
 	stopped := make(chan struct{})
 	go func() { n.Stop(); close(stopped) }()
 	select {

@@ -63,6 +63,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 	s.OnStop(httpServer.Close)
 	httpServer.Serve(web.Handler(s, web.Options{Profiles: o.Pprof, WriteToken: o.WriteToken}), s.Logger())
 	if httpServer != nil {
+		s.SetHTTPShutdown(httpServer.Shutdown)
 		s.Logger().Info("see this node at " + httpServer.URL())
 	}
 	if err := connect(s, wire, o.Join, o.Discover, peersKnown); err != nil {

@@ -58,7 +58,7 @@ func SubscribePrefix(b *Bucket, prefix any) (*Subscription, error) {
 func SubscribeSome(b *Bucket, some *Selection) *Subscription {
 	skip := len(b.Prefix())
 	has := func(k paxos.Key) bool { return some.has(string(k[skip:])) }
-	s := &Subscription{store: b.Store(), bucket: b.Context()}
+	s := newSubscription(b)
 	s.subscriber = s.store.SubscribeSome(b.Prefix(), watch.Selection{Path: some.path, Has: has}, MaxQueuedEvents)
 	return s
 }

@@ -33,6 +33,9 @@ type Store struct {
 	txns    *txn.Node
 	history history
 	drains  drains
+	// Gate admits the requests of clients until the node stops.
+	Gate Gate
+	stop stopState
 	// polls deduplicates concurrent calls of Unconnected.
 	polls singleflight.Group
 	// memberQueries deduplicates concurrent calls of askAboutMember.
@@ -69,6 +72,7 @@ func Of(n driver.Core, p gen.Process) *Store {
 		return s
 	}
 	s := &Store{node: n, created: status.Monotonic(), buckets: make(map[string]*Bucket)}
+	s.Gate.closed = make(chan struct{})
 	s.Driver = driver.New(n, p.NodeName(), listener{s})
 	s.txns = txn.NewNode(s.Context(), &s.Stats.Txns)
 	s.own = s.newBucket("")

@@ -18,6 +18,8 @@ type Subscription struct {
 	store *Store
 	// bucket is the Context of the bucket.
 	bucket context.Context
+	// stopping is closed when the node refuses requests. It is nil after OutlastRequests.
+	stopping <-chan struct{}
 	// subscriber is nil if the store had already stopped.
 	subscriber *driver.Subscriber
 	events     []watch.Event
@@ -36,10 +38,18 @@ func Subscribe(b *Bucket, key any) (*Subscription, error) {
 func SubscribeAll(b *Bucket) *Subscription { return subscribe(b, "") }
 
 func subscribe(b *Bucket, key paxos.Key) *Subscription {
-	s := &Subscription{store: b.Store(), bucket: b.Context()}
+	s := newSubscription(b)
 	s.subscriber = s.store.Subscribe(b.Prefix(), key, MaxQueuedEvents)
 	return s
 }
+
+func newSubscription(b *Bucket) *Subscription {
+	return &Subscription{store: b.Store(), bucket: b.Context(), stopping: b.Store().Gate.Closed()}
+}
+
+// OutlastRequests keeps the subscription open during a clean stop, for the admitted requests that
+// depend on it.
+func (s *Subscription) OutlastRequests() { s.stopping = nil }
 
 // Close cancels the subscription.
 func (s *Subscription) Close() {
@@ -48,12 +58,15 @@ func (s *Subscription) Close() {
 	}
 }
 
-// Next waits for the next event. It returns the cause of ctx when ctx is done, or ErrClosed when the bucket or the
-// store stops.
+// Next waits for the next event. It returns the cause of ctx when ctx is done, or ErrClosed when the bucket
+// stops or the node refuses requests.
 func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 	for len(s.events) == 0 {
 		if s.subscriber == nil {
 			return watch.Event{}, status.ErrClosed
+		}
+		if s.stopping != nil && s.store.Gate.Err() != nil { // a busy watch never reaches the select
+			return watch.Event{}, ErrStopping
 		}
 		s.events = s.store.TakeEvents(s.subscriber, 64)
 		if len(s.events) > 0 {
@@ -61,6 +74,7 @@ func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 		}
 		select {
 		case <-s.subscriber.Wake:
+		case <-s.stopping:
 		case <-ctx.Done():
 			return watch.Event{}, context.Cause(ctx)
 		case <-s.bucket.Done():

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -65,6 +66,8 @@ func (c *claim) waitInQueue(ctx context.Context, seen paxos.Rev) error {
 			return s.CancellationError(context.Cause(ctx), true)
 		case <-running.Done():
 			return context.Cause(running)
+		case <-s.Gate.Closed():
+			return bucket.ErrStopping
 		case <-c.waitEnd:
 			c.Queue = false
 			return cmp.Or(c.check(ctx), errOthersFirst)

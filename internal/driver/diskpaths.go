@@ -69,8 +69,8 @@ func (c *committer) reportMissing(err error) {
 	}
 }
 
-// lacksFiles reports whether an operation on the disk waits for a missing file.
-func (d *Driver) lacksFiles() bool {
+// LacksFiles reports whether an operation on the disk waits for a missing file.
+func (d *Driver) LacksFiles() bool {
 	c := d.committer()
 	if c == nil {
 		return false

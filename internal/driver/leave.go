@@ -22,24 +22,30 @@ const (
 	leaveLogDelay = 500 * time.Millisecond
 )
 
-// Leave prepares a clean stop, which must follow. If the stop would cost the quorum and spares can prevent that, it waits
-// until they have replaced enough members, or for Options.HandoverTimeout. The node serves requests meanwhile.
+// HandoverTimeout returns how long a clean stop may wait for other nodes; 0 if it must not.
+func (d *Driver) HandoverTimeout() (timeout time.Duration) {
+	d.View(func(machine.View) { timeout = max(cmp.Or(d.opts.HandoverTimeout, DefaultHandoverTimeout), 0) })
+	return timeout
+}
+
+// Leave is the step of a clean stop that keeps the quorum. If the stop would cost it and spares can
+// prevent that, Leave waits until they have replaced enough members, or ctx is done. It calls
+// onWait if that takes longer than leaveLogDelay.
 //
-// A node with missing files does not wait, because it can neither vote nor hand over. A disk that only hangs may recover.
-func (d *Driver) Leave() {
-	timeout := NoHandover
-	d.View(func(machine.View) { timeout = cmp.Or(d.opts.HandoverTimeout, DefaultHandoverTimeout) })
-	if timeout < 0 || d.IsStopped() {
+// A node with missing files does not wait, because it can neither vote nor hand over. A disk that
+// only hangs may recover.
+func (d *Driver) Leave(ctx context.Context, onWait func()) {
+	timeout := d.HandoverTimeout()
+	if timeout == 0 || d.IsStopped() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(d.ctx, timeout)
-	defer cancel()
 	d.stepAndWait(func(n *machine.Node, out *paxos.Output) { n.Leave(now(), out) })
-	slow := time.AfterFunc(leaveLogDelay, func() {
-		d.Logger().Info("waiting to stop until a quorum remains without this member", "timeout", timeout)
-	})
-	defer slow.Stop()
-	for d.isLeaving() && !d.lacksFiles() {
+	for began, logged := time.Now(), false; d.isLeaving() && !d.LacksFiles(); {
+		if !logged && time.Since(began) >= leaveLogDelay {
+			d.Logger().Info("waiting to stop until a quorum remains without this member", "timeout", timeout)
+			onWait()
+			logged = true
+		}
 		if sleep.For(ctx, leavePollInterval) {
 			continue
 		}
@@ -56,3 +62,16 @@ func (d *Driver) isLeaving() (leaving bool) {
 	d.View(func(v machine.View) { leaving = v.Departure() == paxos.Leaving })
 	return leaving
 }
+
+// HoldersDependOn reports whether a holder that this node serves would be notified if the named
+// nodes stopped now.
+func (d *Driver) HoldersDependOn(stopping []string) (depends bool) {
+	d.stepAndWait(func(*machine.Node, *paxos.Output) { depends = d.observer.HoldersDependOn(stopping) })
+	return depends
+}
+
+// HasRequests reports whether an admitted request is in flight.
+func (d *Driver) HasRequests() bool { return d.load() > 0 }
+
+// HasUnsentReplies reports whether a message to a process of another node is still queued.
+func (d *Driver) HasUnsentReplies() bool { return d.peers.HasQueuedTerms() }

@@ -86,6 +86,7 @@ func (h *Host) followMembers() error {
 		return err
 	}
 	defer events.Close()
+	events.OutlastRequests()
 	keys, complete := make(map[etf.Pid]member), false
 	for {
 		e, err := events.Next(h.alive)

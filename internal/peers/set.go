@@ -192,6 +192,16 @@ func (s *Set) QueuedBytes() map[string]int {
 	return queued
 }
 
+// HasQueuedTerms reports whether a term for a process has yet to be passed to the transport.
+func (s *Set) HasQueuedTerms() bool {
+	for peer := range s.Connections() {
+		if l := s.linkTo(peer); l != nil && l.queuedBytes() > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // RecordBadFrame records that a frame from a peer could not be decoded, and reports whether it is the first since the
 // peer joined the set. For a peer that is not in the set it always reports true.
 func (s *Set) RecordBadFrame(peer string) (first bool) {

@@ -23,6 +23,8 @@ type Caller struct {
 	from   gen.ServerFrom
 	// sealed reports that the request came in an envelope.
 	sealed bool
+	// admitted reports that the request has entered the store's gate, and leaves it with its reply.
+	admitted bool
 }
 
 // Serve implements HandleCall for a server of the store. It opens the request's envelope, if it has one, and calls
@@ -38,9 +40,32 @@ func Serve(s *bucket.Store, server gen.Process, from gen.ServerFrom, message etf
 	if sealed {
 		message = content
 	}
-	reply, outcome := serve(Caller{s, server, from, sealed}, message)
+	reply, outcome := serve(Caller{store: s, server: server, from: from, sealed: sealed}, message)
 	if outcome == gen.ServerStatusOK {
 		reply = Encoding{Sealed: sealed}.Seal(reply)
+	}
+	return reply, outcome
+}
+
+// ServeAdmitted is Serve for the actors of a bucket, all of whose requests pass through Admit.
+func ServeAdmitted(s *bucket.Store, server gen.Process, from gen.ServerFrom, message etf.Term,
+	serve func(Caller, etf.Term) (etf.Term, gen.ServerStatus)) (etf.Term, gen.ServerStatus) {
+	return Serve(s, server, from, message, func(c Caller, message etf.Term) (etf.Term, gen.ServerStatus) {
+		return c.Admit(func(admitted Caller) (etf.Term, gen.ServerStatus) { return serve(admitted, message) })
+	})
+}
+
+// Admit calls serve for a request that a clean stop finishes, or replies closed if the node is
+// stopping. Unless serve returns the reply, it must send exactly one to the Caller that it gets.
+func (c Caller) Admit(serve func(Caller) (etf.Term, gen.ServerStatus)) (etf.Term, gen.ServerStatus) {
+	if err := c.store.Gate.Enter(); err != nil {
+		c.store.NoteRefusal(string(c.from.Pid.Node))
+		return Error(err), gen.ServerStatusOK
+	}
+	c.admitted = true
+	reply, outcome := serve(c)
+	if outcome == gen.ServerStatusOK {
+		c.store.Gate.Leave()
 	}
 	return reply, outcome
 }
@@ -83,6 +108,9 @@ func (c Caller) sendOr(reply etf.Term, substitute error) (replaced bool) {
 	size, sent := c.send(reply)
 	if !sent && size > peers.MaxSmallBytes {
 		_, replaced = c.send(Error(substitute))
+	}
+	if c.admitted {
+		c.store.Gate.Leave()
 	}
 	return replaced
 }

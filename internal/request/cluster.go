@@ -76,7 +76,7 @@ func (r Resize) Reply(err error) etf.Term {
 	return Result(err)
 }
 
-// ParseCluster decodes a request to the cluster service as one of the types in this file.
+// ParseCluster decodes a request to the cluster service as one of the types in this file or in stopping.go.
 func ParseCluster(message any) (r any, err error) {
 	if message, err = Opened(message); err != nil {
 		return nil, bad("%v", err)
@@ -96,7 +96,8 @@ func ParseCluster(message any) (r any, err error) {
 		return r, err
 	}
 	return nil, bad("expected cluster_size, nodes, nodes_and_cluster_size, cluster_info, quorum, ping, capabilities, report, clock, "+
-		"{resize_cluster, Size}, {resize_cluster, Size, Opts}, {changes, After}, {start_bucket, Name}, {connect, Node}, {capabilities, Member}, {subscribe, Pid} or {unsubscribe, Pid}, got %s", show(message))
+		"{resize_cluster, Size}, {resize_cluster, Size, Opts}, {changes, After}, {start_bucket, Name}, {connect, Node}, {capabilities, Member}, "+
+		"{stop_status, Nodes}, {notify_stop, Pid}, {subscribe, Pid} or {unsubscribe, Pid}, got %s", show(message))
 }
 
 // parseResize decodes the arguments of resize_cluster. It returns nil and no error unless they are a valid size and at
@@ -144,6 +145,12 @@ func parseWithArgument(name etf.Atom, arg any) any {
 		if pid, ok := arg.(etf.Pid); ok {
 			return Unsubscribe{pid}
 		}
+	case "notify_stop":
+		if pid, ok := arg.(etf.Pid); ok {
+			return NotifyStop{pid}
+		}
+	case "stop_status":
+		return parseStopStatus(arg)
 	}
 	return nil
 }

@@ -35,6 +35,11 @@ type limitedListener struct {
 	headers           budget
 	closed            context.Context
 	setClosed         context.CancelFunc
+
+	mu sync.Mutex
+	// unused has the connections without a request, until dismissUnused sets dismissing.
+	unused     map[net.Conn]struct{}
+	dismissing bool
 }
 
 // limitConnections returns l with the limits, and installs their hooks in the server.
@@ -42,7 +47,11 @@ func limitConnections(l net.Listener, server *http.Server) *limitedListener {
 	limited := &limitedListener{Listener: l, server: server, slots: make(chan struct{}, maxConnections),
 		http2Slots: make(chan struct{}, maxHTTP2Connections), headers: budget{purpose: "headers", limit: headersBytes}}
 	limited.closed, limited.setClosed = context.WithCancel(context.Background())
-	server.ConnState = onConnState
+	limited.unused = make(map[net.Conn]struct{})
+	server.ConnState = func(conn net.Conn, state http.ConnState) {
+		onConnState(conn, state)
+		limited.track(conn, state)
+	}
 	server.HTTP2 = &http.HTTP2Config{MaxReadFrameSize: 16 << 10, WriteByteTimeout: stallTimeout}
 	if server.TLSConfig != nil {
 		server.TLSConfig = limitHTTP2(server.TLSConfig)
@@ -162,14 +171,19 @@ func (c *connection) Close() error {
 
 // onConnState ends the count of a header when it is complete, and starts the next one when the connection is idle.
 func onConnState(conn net.Conn, state http.ConnState) {
-	if encrypted, ok := conn.(*tls.Conn); ok {
-		conn = encrypted.NetConn()
-	}
-	c := conn.(*connection)
+	c := underlying(conn)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.serving, c.read = state == http.StateActive, 0
 	c.header.release()
+}
+
+// underlying returns the result of Accept for a connection of the server.
+func underlying(conn net.Conn) *connection {
+	if encrypted, ok := conn.(*tls.Conn); ok {
+		conn = encrypted.NetConn()
+	}
+	return conn.(*connection)
 }
 
 // takeHTTP2Slot reports whether the connection may use HTTP/2.

@@ -1,12 +1,12 @@
 package web
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -36,7 +36,7 @@ func livenessChecks(r status.Report) []check {
 	return []check{{"store", true, "running"}}
 }
 
-// readinessChecks returns the checks for /readyz: whether the node can serve requests. readinessHandler adds
+// readinessChecks returns the checks for /readyz: whether the node can serve requests. checkReadiness adds
 // checkDeploy.
 func readinessChecks(r status.Report) []check {
 	return append(livenessChecks(r), checkBuckets(r), checkDisk(r), checkQuorum(r), checkSeat(r), checkMerged(r))
@@ -97,10 +97,10 @@ func checkMerged(r status.Report) check {
 
 // checkDeploy paces a rolling deploy, which stops an old node as soon as a new one is ready. It fails until a new spare
 // has seen all members available, and while the node is stopping.
-func checkDeploy(v machine.View) check {
+func checkDeploy(v machine.View, phase bucket.StopPhase) check {
 	unavailable := strings.Join(v.Unavailable(), ", ")
 	switch {
-	case v.Departure() != paxos.Staying:
+	case phase != bucket.NotStopping:
 		return check{"deploy", false, "this node is stopping"}
 	case v.Config().Epoch == 0:
 		return check{"deploy", true, "there is no cluster yet"} // checkSeat fails
@@ -113,26 +113,35 @@ func checkDeploy(v machine.View) check {
 		"only through a relay, or because members of a version without handover must stop one at a time"}
 }
 
-// readinessHandler serves /readyz. It first waits for the result of a disk probe, which liveness does not depend on.
-func readinessHandler(s *bucket.Store) http.Handler {
-	h := healthHandler(s, func(r status.Report) []check {
-		checks := readinessChecks(r)
-		s.View(func(v machine.View) { checks = append(checks, checkDeploy(v)) })
-		return checks
-	})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.CheckDisk(r.Context())
-		h.ServeHTTP(w, r)
-	})
+// checkReadiness runs all checks of /readyz. It first waits for the result of a disk probe, which
+// liveness does not depend on.
+func checkReadiness(ctx context.Context, s *bucket.Store) []check {
+	s.CheckDisk(ctx)
+	checks := readinessChecks(report.Of(s))
+	s.View(func(v machine.View) { checks = append(checks, checkDeploy(v, s.StopPhase())) })
+	return checks
 }
+
+// FailedReadinessChecks returns why /readyz fails, or nil if the node is ready.
+func FailedReadinessChecks(ctx context.Context, s *bucket.Store) (failed []string) {
+	for _, c := range checkReadiness(ctx, s) {
+		if !c.ok {
+			failed = append(failed, status.OneLine(c.text))
+		}
+	}
+	return failed
+}
+
+// checkLiveness runs all checks of /livez.
+func checkLiveness(_ context.Context, s *bucket.Store) []check { return livenessChecks(report.Of(s)) }
 
 // healthHandler responds with 200 if all checks pass, and otherwise with 503 and the names of the failed checks. That
 // response needs no token, so the explanations appear only with ?verbose.
-func healthHandler(s *bucket.Store, checks func(status.Report) []check) http.Handler {
+func healthHandler(s *bucket.Store, checks func(context.Context, *bucket.Store) []check) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var details strings.Builder
 		var failed []string
-		for _, c := range checks(report.Of(s)) {
+		for _, c := range checks(r.Context(), s) {
 			if !c.ok {
 				failed = append(failed, c.name)
 			}

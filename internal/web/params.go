@@ -40,6 +40,10 @@ func (s *service) route(serve operation, accepted ...string) endpoint {
 		if err != nil {
 			return err
 		}
+		if err := s.store.Gate.Enter(); err != nil {
+			return err
+		}
+		defer s.store.Gate.Leave()
 		p := &params{Values: values, service: s, request: r, account: s.memory.open(r.Context())}
 		defer p.account.close()
 		p.account.patience = p.timeout()

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"crypto/subtle"
 	"crypto/tls"
 	"errors"
@@ -59,7 +60,9 @@ func Listen(addr string, a Access) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("serve HTTP at %s: %w", addr, err)
 	}
-	l, err := net.Listen("tcp", addr)
+	var config net.ListenConfig
+	config.SetMultipathTCP(false) // such a socket takes no filter: see stopNewClients
+	l, err := config.Listen(context.Background(), "tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("serve HTTP: %w", err)
 	}

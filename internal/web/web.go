@@ -40,6 +40,9 @@ func Handler(store *bucket.Store, o Options) http.Handler {
 	s.serveAll(m, o)
 	return endpoint(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("X-Content-Type-Options", "nosniff") // keys and values may be any text
+		if store.StopPhase() != bucket.NotStopping {
+			w.Header().Set("Connection", "close") // a load balancer then selects another node
+		}
 		r, err := withLiteralKey(r)
 		if err == nil {
 			m.ServeHTTP(paced(w), r)
@@ -57,8 +60,8 @@ func (s *service) serveAll(m router, o Options) {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(Collector(s.store), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.Handle("GET /metrics", accepting(s.reporting(promhttp.HandlerFor(metrics, promhttp.HandlerOpts{})), "name[]"))
-	m.Handle("GET /livez", accepting(healthHandler(s.store, livenessChecks), "verbose"))
-	m.Handle("GET /readyz", accepting(readinessHandler(s.store), "verbose"))
+	m.Handle("GET /livez", accepting(healthHandler(s.store, checkLiveness), "verbose"))
+	m.Handle("GET /readyz", accepting(healthHandler(s.store, checkReadiness), "verbose"))
 	s.servePage(m)
 	s.serveAPI(m)
 	s.serveWrites(m)

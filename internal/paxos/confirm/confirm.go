@@ -25,6 +25,11 @@ type confirmation struct {
 	next      *paxos.Config
 }
 
+// counts reports whether the member confirms the node of a group now.
+func (c *confirmation) counts(now int64, g *group) bool {
+	return now < c.until && now >= c.notBefore && !(g.remote && c.suspected >= g.oldest)
+}
+
 // validity is how long a confirmation counts after the request was sent, in milliseconds. For a remote holder it is a
 // third of the silence timeout, because the notification may be lost and the client then needs another 0.3 to time out.
 func (t *Tracker) validity(g *group) int64 {
@@ -257,8 +262,7 @@ func (t *Tracker) confirmers(now int64, ms []paxos.NodeID, g *group, up []paxos.
 			if !g.withholdsSuspicion(now, m) {
 				c.notBefore = now + paxos.MaxSuspicion
 			}
-		case now >= c.until, g.remote && c.suspected >= g.oldest:
-		case now >= c.notBefore:
+		case c.counts(now, g):
 			ms, t.nextCheck = append(ms, m), min(t.nextCheck, c.until)
 		}
 	}

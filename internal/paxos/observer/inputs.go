@@ -113,3 +113,8 @@ func (in Inputs) Waiters() int { return in.o.locks.Waiters() }
 
 // IsContended reports whether a key is known to have waiters.
 func (in Inputs) IsContended(key paxos.Key) bool { return in.o.locks.IsContended(key) }
+
+// HoldersDependOn reports whether a holder would be notified if the named nodes stopped now.
+func (in Inputs) HoldersDependOn(stopping []string) bool {
+	return in.o.tracker.DependsOn(in.o.now, stopping)
+}

@@ -347,8 +347,6 @@ on_reply({error, undecidable}, _, _) ->
 on_reply({error, indeterminate} = Error, _, #run{kind = Kind})
   when Kind =:= lock; ?HAS_NO_REV(Kind) ->
     Error;
-on_reply({error, closed}, Node, #run{kind = commit} = R) ->
-    on_outcome(unknown, Node, R);
 on_reply({error, no_quorum}, _, #run{call = #{no_quorum := retry}} = R) ->
     retry(no_quorum, R);
 on_reply({error, no_quorum}, _, R) ->

@@ -41,7 +41,7 @@
 
 %% @doc Starts a linked process that sends {Pid, found()} after its search, and on each change of
 %% that node's quorum. It exits normally when the next search is due, and abnormally when the node's
-%% cluster service is down.
+%% cluster service is down or the node refuses requests because it is stopping.
 -spec start(node() | undefined, Backoff :: pos_integer()) -> pid().
 start(Lost, Backoff) ->
     proc_lib:spawn_link(?MODULE, init, [{self(), Lost, Backoff}]).
@@ -55,8 +55,9 @@ init({Finder, Lost, Backoff}) ->
     case Found of
         {found, Node, Quorum} ->
             _ = erlang:monitor(process, {?SERVICE, Node}),
-            _ = erlang:send({?SERVICE, Node}, {'$gen_cast', {subscribe, self()}},
-                            [noconnect, nosuspend]),
+            _ = [erlang:send({?SERVICE, Node}, {'$gen_cast', {Request, self()}},
+                             [noconnect, nosuspend])
+                 || Request <- [notify_stop, subscribe]],
             S = #state{finder = Finder, node = Node, quorum = Quorum, timeout = Backoff},
             gen_server:enter_loop(?MODULE, [], S, Backoff);
         {none, _} ->
@@ -79,6 +80,9 @@ handle_info(quorum_reached, #state{finder = Finder, node = Node} = S) ->
 handle_info(quorum_lost, #state{finder = Finder, node = Node, quorum = true} = S) ->
     Finder ! {self(), {found, Node, false}},
     {stop, normal, S};
+%% A node that was selected without a quorum is the best one, even if it is stopping.
+handle_info(stopping, #state{quorum = true} = S) ->
+    {stop, {shutdown, stopping}, S};
 handle_info({'DOWN', _, process, {?SERVICE, Node}, Reason}, #state{node = Node} = S) ->
     {stop, {shutdown, Reason}, S};
 handle_info(timeout, #state{node = Node} = S) ->

@@ -108,7 +108,7 @@ func (c *Cluster) Commit(ctx context.Context, steps []bucket.Step) error {
 
 // sendUnfenced sends a change that has no window. It is not repeated, because a delayed attempt could undo a later write.
 func (c *Cluster) sendUnfenced(ctx context.Context, call request.Call) (request.Reply, error) {
-	reply, err := c.SendOnce(ctx, call)
+	reply, err := c.tryNodes(ctx, call, false, c.checkStays)
 	if isUnknown(err) {
 		return request.Reply{}, errIndeterminate
 	}

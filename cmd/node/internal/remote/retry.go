@@ -21,6 +21,24 @@ func (c *Cluster) SendOnce(ctx context.Context, call request.Call) (request.Repl
 	return c.tryNodes(ctx, call, false, nil)
 }
 
+// checkStays precedes a change that cannot be repeated, which a node that is about to exit could
+// leave without a reply. A node that passes the check runs long enough to finish or refuse the
+// change. The check takes at most half of the time, so that another node can still be tried.
+func (c *Cluster) checkStays(ctx context.Context, node string) ([]request.Option, error) {
+	deadline, _ := ctx.Deadline()
+	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
+	defer cancel()
+	check := request.BallotClockCall() // the cheapest request that a stopping node refuses
+	received, err := c.exchange(ctx, node, check)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.read(check, received.Term); request.ReasonOf(err) == "closed" {
+		return nil, err
+	}
+	return nil, nil
+}
+
 // Send sends an idempotent request. If a node does not reply, it fails over to the next one.
 func (c *Cluster) Send(ctx context.Context, call request.Call) (request.Reply, error) {
 	for {

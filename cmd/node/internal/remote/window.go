@@ -39,7 +39,7 @@ func (c *Cluster) window(ctx context.Context, node string, above uint64) (paxos.
 			return paxos.Window{}, err
 		}
 		sample, err := request.BallotTimeOf(c.read(call, received.Term))
-		if request.ReasonOf(err) == "busy" {
+		if reason := request.ReasonOf(err); reason == "busy" || reason == "closed" {
 			return paxos.Window{}, err
 		}
 		s = ballotSample{sample, err == nil, received.Came}

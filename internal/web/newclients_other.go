@@ -1,0 +1,11 @@
+//go:build !linux
+
+package web
+
+import (
+	"context"
+	"net"
+)
+
+// stopNewClients does nothing, so a client that connects just as the listener closes is reset.
+func stopNewClients(context.Context, net.Listener) {}

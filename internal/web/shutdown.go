@@ -1,0 +1,92 @@
+package web
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/sleep"
+)
+
+// http.Server.Shutdown closes the listener and the idle connections at once. A request that is in
+// flight then gets no response, and its client cannot know that the request was not executed. So
+// this file ensures that each client either fails to connect or receives a 503.
+
+const (
+	// shutdownPollInterval is the delay between two checks for open connections.
+	shutdownPollInterval = 2 * time.Millisecond
+	// dismissTimeout is how long the client of a dismissed connection has to close it.
+	dismissTimeout = 250 * time.Millisecond
+)
+
+// Shutdown closes the listener, and waits until the clients have disconnected or ctx is done. The
+// handler must refuse requests by then. Close must follow.
+func (s *Server) Shutdown(ctx context.Context) {
+	l := s.listener
+	stopNewClients(ctx, l.Listener)
+	_ = l.Close() // fails only if it is closed
+	l.dismissUnused()
+	for len(l.slots) > len(l.http2Slots) && sleep.For(ctx, shutdownPollInterval) {
+	}
+	_ = s.server.Shutdown(ctx) // in HTTP/2, GOAWAY shows which requests were not executed
+}
+
+// track records the state of a connection. It dismisses one without a request during a shutdown.
+func (l *limitedListener) track(conn net.Conn, state http.ConnState) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case state != http.StateNew && state != http.StateIdle:
+		delete(l.unused, conn)
+	case l.dismissing:
+		go dismiss(conn)
+	default:
+		l.unused[conn] = struct{}{}
+	}
+}
+
+// dismissUnused dismisses each connection as soon as it has no request.
+func (l *limitedListener) dismissUnused() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.dismissing = true
+	for conn := range l.unused {
+		go dismiss(conn)
+	}
+}
+
+// dismiss sends the response to the next request of an HTTP/1 connection in advance, and closes its
+// own direction. A client that has not sent a request discards the connection.
+func dismiss(conn net.Conn) {
+	if encrypted, ok := conn.(*tls.Conn); ok && encrypted.Handshake() != nil {
+		return
+	}
+	c := underlying(conn)
+	c.mu.Lock() // the server cannot start a handler meanwhile
+	defer c.mu.Unlock()
+	if c.serving || c.isHTTP2 || c.closed {
+		return
+	}
+	_ = conn.SetWriteDeadline(time.Now().Add(dismissTimeout))
+	_, _ = conn.Write(stoppingResponse()) // the client may have disconnected
+	_ = conn.(interface{ CloseWrite() error }).CloseWrite()
+	time.AfterFunc(dismissTimeout, func() { _ = conn.Close() })
+}
+
+// stoppingResponse returns the response of a stopping node in the format of HTTP/1.1.
+func stoppingResponse() []byte {
+	code, reason := statusOf(bucket.ErrStopping)
+	body, _ := json.Marshal(failure{bucket.ErrStopping.Error(), reason}) // strings always encode
+	response := http.Response{StatusCode: code, ProtoMajor: 1, ProtoMinor: 1, Close: true,
+		Header:        http.Header{"Content-Type": {"application/json"}},
+		ContentLength: int64(len(body)), Body: io.NopCloser(bytes.NewReader(body))}
+	var wire bytes.Buffer
+	_ = response.Write(&wire) // a buffer does not fail
+	return wire.Bytes()
+}
