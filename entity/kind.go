@@ -42,16 +42,18 @@ type Kind struct {
 	// Remember restarts an entity without a request after a crash, a move or the failure of its host, until it exits with
 	// the reason normal or is idle.
 	Remember bool
-	// Shutdown is how long an instance has to finish its requests and exit, and how long the drain of a host may take; 0
-	// means 10 s.
+	// Shutdown is how long the drain of a host may take; 0 means 10 s. An instance that is idle, or
+	// moves to a host that has joined, may take any time.
 	Shutdown time.Duration
 }
 
 // Host returns the supervisor child that runs this node's share of the entities, and routes its requests. The node must
 // run the default bucket. The start of the supervisor does not wait for a quorum, and no failure of an entity stops it.
 //
-// The host drains when its supervisor stops, or paxoskv.Store.Close is called: it stops each instance, so that Terminate
-// can save, and other hosts take over. Only Close waits for that.
+// The host drains when its supervisor or the store stops: it stops each instance, so that Terminate
+// can save, and other hosts take over. The kind stays callable on this node until the last kind has
+// drained. An ergo supervisor does not wait for its children, so call paxoskv.Store.Close, which
+// waits for all drains, before the program exits.
 func (k Kind) Host() gen.SupervisorChildSpec {
 	o := hosting.Options{Idle: k.Idle, Remember: k.Remember, Shutdown: k.Shutdown}
 	if o.Shutdown <= 0 {
@@ -77,8 +79,9 @@ func (k Kind) Call(ctx context.Context, on Local, id string, request, reply any)
 	return k.wrap(id, term.DecodeInto(result, reply))
 }
 
-// Cast is like Call, but for HandleCast. It returns once an instance has queued the message, which is lost if that
-// instance crashes first.
+// Cast is like Call, but for HandleCast. It returns once the entity's host has queued the message.
+// The instance or its successor then handles it once and in order, unless the host crashes or its
+// drain runs out of time.
 func (k Kind) Cast(ctx context.Context, on Local, id string, message any) error {
 	_, err := k.do(ctx, on, hosting.Cast, id, message)
 	return err
@@ -143,7 +146,7 @@ func (k Kind) do(ctx context.Context, on Local, op hosting.Op, id string, payloa
 
 // prepare finds the local host, and encodes a request.
 func (k Kind) prepare(on Local, op hosting.Op, id string, payload any) (h *hosting.Host, r hosting.Request, err error) {
-	h = hosting.Of(on.ProcessByName(k.Name))
+	h = hosting.Find(on, k.Name)
 	if h == nil {
 		return nil, r, fmt.Errorf("%w: this node runs no host of the kind; add Kind.Host to a supervisor", paxoskv.ErrClosed)
 	}

@@ -19,6 +19,8 @@ import (
 type delivery struct {
 	// inbox has the calls that the process has not begun, and the casts that have been acknowledged.
 	inbox queue
+	// queuedCasts is the number of casts in inbox.
+	queuedCasts int
 	// calls are those that it has begun, and not answered.
 	calls map[*attempt]struct{}
 	// wokenAt is the time of the last wakeup, or zero once the process has handled it.
@@ -51,7 +53,7 @@ func (in *Instance) take(waiting *queue) {
 			h.answer(a, success(in.process.Self()))
 		case Cast:
 			h.answer(a, acknowledged)
-			in.inbox.push(a)
+			in.queueCast(a)
 		default:
 			in.inbox.push(a)
 		}
@@ -60,6 +62,17 @@ func (in *Instance) take(waiting *queue) {
 }
 
 var acknowledged = success(etf.Atom(succeeded))
+
+func (in *Instance) queueCast(a *attempt) {
+	in.inbox.push(a)
+	in.queuedCasts++
+}
+
+// isQuiet reports whether the instance could stop at once. The calls that it has not begun would go
+// to its successor.
+func (in *Instance) isQuiet() bool {
+	return !in.over && !in.handling && in.queuedCasts == 0 && len(in.calls) == 0
+}
 
 // isBusy reports whether the instance has a request that it has not finished.
 func (d *delivery) isBusy() bool { return d.handling || d.inbox.len() > 0 || len(d.calls) > 0 }
@@ -91,6 +104,7 @@ func (in *Instance) wake() {
 // onAnswered removes a call that the process has begun.
 func (in *Instance) onAnswered(a *attempt) {
 	delete(in.calls, a)
+	in.slot.continueMove()
 	in.wake()
 }
 
@@ -106,14 +120,11 @@ func (in *Instance) returnCalls() {
 	}
 }
 
-// settle ends the requests of an instance that is gone. Its casts are lost.
+// settle ends the requests of an instance that is gone. Its casts wait for its successor.
 func (in *Instance) settle() {
 	in.returnCalls()
-	if in.inbox.len() > 0 {
-		in.host.log().Warn("instance has exited without handling its casts", append(in.slot.logID(), "casts", in.inbox.len())...)
-	}
 	for in.inbox.len() > 0 {
-		in.inbox.pop()
+		in.slot.casts.push(in.inbox.pop())
 	}
 	for a := range in.calls {
 		in.host.answer(a, outcome{verdict: indeterminate})
@@ -139,6 +150,10 @@ func (in *Instance) next() (a *attempt, from gen.ServerFrom, exit bool) {
 		}
 	}
 	in.handling = a != nil
+	in.slot.progressed = in.slot.progressed || in.handling
+	if a != nil && a.Op == Cast {
+		in.queuedCasts--
+	}
 	if a != nil && a.Op == Call {
 		if in.calls == nil {
 			in.calls = make(map[*attempt]struct{})
@@ -154,6 +169,7 @@ func (in *Instance) onHandled() {
 	in.host.mu.Lock()
 	defer in.host.unlock()
 	in.handling, in.wokenAt = false, time.Time{}
+	in.slot.continueMove()
 	in.wake()
 }
 

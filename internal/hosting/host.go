@@ -24,6 +24,8 @@ const (
 	lingerQuiet = 250 * time.Millisecond
 	// maxLinger bounds that wait.
 	maxLinger = time.Second
+	// pollInterval is the delay between two checks of a stopping host's requests.
+	pollInterval = 25 * time.Millisecond
 )
 
 // Host runs the entities of one kind on one node, and routes that node's requests for them.
@@ -35,10 +37,13 @@ type Host struct {
 	front, router, groupLeader gen.Process
 	self                       etf.Pid
 
-	// active is canceled when the drain begins. alive is canceled once it is over and the front has exited. Both are
-	// canceled when the store stops.
+	// active is canceled when the drain begins. alive is canceled once the host has retired. Both
+	// are canceled when the store stops.
 	active, alive context.Context
 	drain, end    context.CancelFunc
+	// routed counts the requests of clients in flight. No further one begins once isRetired is set.
+	routed    atomic.Int64
+	isRetired atomic.Bool
 	// members is this node's copy of the host keys. After a change, placed signals that entities may have to move, and
 	// freed that some may have no owner. published signals every copy.
 	members                  atomic.Pointer[members]
@@ -100,8 +105,11 @@ func (h *Host) log() *slog.Logger {
 	return h.store.Logger().With("kind", h.label)
 }
 
-// start runs the host in a goroutine, until its front has exited and it has drained, or the store stops.
+// start runs the host in a goroutine, until it has retired after the exit of its front, or the
+// store stops.
 func (h *Host) start() {
+	hosts := bucket.Shared[registry](h.store)
+	hosts.add(h)
 	drained := make(chan struct{})
 	removeDrain := h.store.OnDrain(h.drain, drained)
 	removeStop := context.AfterFunc(h.store.Context(), func() {
@@ -111,12 +119,15 @@ func (h *Host) start() {
 	go func() {
 		defer h.end()
 		defer removeStop()
+		defer hosts.remove(h)
 		err := h.run()
+		hosts.onDrained()
 		close(drained)
 		removeDrain()
-		if err == nil { // until the node stops, it still routes the requests of other kinds that are draining
+		if err == nil {
 			select {
 			case <-h.front.Context().Done():
+				h.retire(hosts)
 				return
 			case <-h.store.Ended():
 				err = h.store.Err()
@@ -177,22 +188,22 @@ func (h *Host) runKind() error {
 	}
 }
 
-// linger waits for the requests that are on their way to or from this host.
+// linger waits for the requests that are on their way to this host after its drain.
 func (h *Host) linger() {
+	if h.child == nil {
+		return
+	}
 	ctx, cancel := context.WithTimeout(h.alive, maxLinger)
 	defer cancel()
 	for unlocked := time.Now(); !h.isQuiet(unlocked) && ctx.Err() == nil; {
-		sleep.For(ctx, lingerQuiet/10)
+		sleep.For(ctx, pollInterval)
 	}
 }
 
 func (h *Host) isQuiet(unlocked time.Time) bool {
 	h.mu.Lock()
 	defer h.unlock()
-	if len(h.awaiting) > 0 || h.routing.requests > 0 {
-		return false
-	}
-	return h.child == nil || min(time.Since(unlocked), time.Since(h.lastArrival)) >= lingerQuiet
+	return min(time.Since(unlocked), time.Since(h.lastArrival)) >= lingerQuiet
 }
 
 // instances returns the processes that serve on this host.

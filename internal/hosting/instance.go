@@ -53,6 +53,9 @@ func newInstance(s *slot) *Instance {
 		in.token = s.record.rev.Counter
 	}
 	in.inbox.load = &t.host.waiting
+	for s.casts.len() > 0 {
+		in.queueCast(s.casts.pop())
+	}
 	in.ctx, in.kill = context.WithCancel(context.WithValue(t.running, instanceKey{}, in))
 	return in
 }
@@ -130,7 +133,9 @@ func (in *Instance) awaitExit(b *behavior) {
 	}
 }
 
-// stop makes the instance exit within the shutdown time. Like the following methods, it is called with the mutex held.
+// stop makes the instance exit when it has finished its requests. That of an entity has no
+// deadline, because ergo cannot interrupt a callback, which would overlap the successor. Like the
+// following methods, stop is called with the mutex held.
 func (in *Instance) stop() {
 	if in.stopping {
 		return
@@ -138,13 +143,22 @@ func (in *Instance) stop() {
 	h := in.host
 	in.stopping = true
 	in.returnCalls()
-	in.after(h.Shutdown/2, in.hurry)
-	in.abandonAfter(h.Shutdown)
 	if h.singleton {
 		in.after(lossTimeout, in.kill) // it may trap exits and ignore the signal; Terminate still runs
+		in.abandonAfter(h.Shutdown)
+	} else {
+		in.after(h.Shutdown, in.logSlowStop)
 	}
 	if in.process != nil {
 		in.signalStop()
+	}
+}
+
+// logSlowStop logs an instance that blocks its entity. A drain logs such instances together.
+func (in *Instance) logSlowStop() {
+	if h := in.host; h.active.Err() == nil {
+		h.log().Warn("instance is slow to stop, and the entity's requests wait for it",
+			append(in.slot.logID(), "after", h.Shutdown, "hint", "check its callbacks and Terminate")...)
 	}
 }
 
@@ -213,9 +227,6 @@ func (in *Instance) after(delay time.Duration, f func()) {
 func (in *Instance) abandonAfter(limit time.Duration) {
 	h := in.host
 	in.after(limit, func() {
-		if h.active.Err() != nil && !h.singleton && !in.slot.tenure.isOver() {
-			return // the drain ends such instances, and logs them together
-		}
 		h.log().Warn("instance did not stop in time, and loses its unsaved state", append(in.slot.logID(), "limit", limit)...)
 		in.end(lifecycle.Crashed, "kill")
 	})

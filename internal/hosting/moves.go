@@ -2,12 +2,12 @@ package hosting
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
-	"golang.org/x/sync/errgroup"
 
-	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -21,7 +21,8 @@ func (t *tenure) rebalance(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		t.moveAll(ctx, t.isMisplaced, func(id string) { h.restart(ctx, id, nil) })
+		stays := func(s *slot) bool { return !t.isMisplaced(s.id) || s.isLeaving() }
+		moveAll(ctx, slices.DeleteFunc(t.snapshot(), stays), lifecycle.Misplaced, func(id string) { h.restart(ctx, id, nil) })
 	}
 }
 
@@ -31,32 +32,35 @@ func (t *tenure) isMisplaced(id string) bool {
 	return to != t.host.self && to != etf.Pid{}
 }
 
-// moveAll evicts the selected entities, a bounded number at a time, and calls restart for those that are wanted. It
-// returns when they have left, or ctx is canceled.
-func (t *tenure) moveAll(ctx context.Context, selected func(id string) bool, restart func(id string)) {
-	var moves errgroup.Group
-	moves.SetLimit(maxConcurrent)
-	for _, s := range t.snapshot() {
-		if ctx.Err() != nil {
-			break
+// slowMoveTime is how long a move counts against the limit on concurrent moves. A longer one waits
+// for its instance, and must not keep the other entities from moving.
+const slowMoveTime = time.Second
+
+// moveAll applies an event that makes entities leave to a bounded number of slots at a time. It
+// returns when all moves have begun. Until ctx is canceled, it calls restart for each wanted entity
+// that has left.
+func moveAll(ctx context.Context, slots []*slot, leave lifecycle.Event, restart func(id string)) {
+	inFlight := make(chan struct{}, maxConcurrent)
+	for _, s := range slots {
+		select {
+		case inFlight <- struct{}{}:
+		case <-ctx.Done():
+			return
 		}
-		if !selected(s.id) {
-			continue
-		}
-		moves.Go(func() error {
-			s.evict(false)
+		s.report(leave)
+		go func() {
+			free := sync.OnceFunc(func() { <-inFlight })
+			defer free()
+			defer time.AfterFunc(slowMoveTime, free).Stop()
 			select {
 			case <-s.removed:
+				if s.machine.IsWanted() {
+					restart(s.id)
+				}
 			case <-ctx.Done():
-				return nil
 			}
-			if s.machine.IsWanted() {
-				restart(s.id)
-			}
-			return nil
-		})
+		}()
 	}
-	_ = moves.Wait() // no move returns an error
 }
 
 // restart starts a remembered entity where it belongs, and reports whether a host has taken it. That host repeats a failed
@@ -64,66 +68,4 @@ func (t *tenure) moveAll(ctx context.Context, selected func(id string) bool, res
 func (h *Host) restart(ctx context.Context, id string, scanned *paxos.Entry) bool {
 	o := h.route(ctx, Request{Op: Start, ID: id, scanned: scanned}, time.Now().Add(DefaultTimeout))
 	return o.verdict == succeeded || o.verdict == startFailed || o.verdict == ignored
-}
-
-// drain moves all entities to other hosts, within the shutdown time. In the last quarter of that time it stops the
-// remaining instances together, because their chance to save matters more than their availability.
-func (t *tenure) drain() {
-	h := t.host
-	ctx, cancel := context.WithTimeout(t.held, h.Shutdown)
-	defer cancel()
-	orderly, cancelOrderly := context.WithTimeout(ctx, h.Shutdown-h.Shutdown/4)
-	defer cancelOrderly()
-	err := t.set(orderly, entitykey.Draining)
-	if err != nil && !t.isOver() {
-		h.log().Warn("cannot announce the drain; requests wait until it is over", "err", err)
-	}
-
-	// A slow start on another host must not delay the drain. The scan after the unlock starts what this omits.
-	var restarts errgroup.Group
-	restarts.SetLimit(4 * maxConcurrent)
-	t.moveAll(orderly, func(string) bool { return true }, func(id string) {
-		if t.isMisplaced(id) {
-			restarts.TryGo(func() error {
-				h.restart(ctx, id, nil)
-				return nil
-			})
-		}
-	})
-
-	remaining := t.snapshot()
-	for _, s := range remaining {
-		s.evict(true)
-	}
-	for _, s := range remaining {
-		select {
-		case <-s.removed:
-		case <-ctx.Done():
-		}
-	}
-	if !t.isOver() {
-		t.abandon()
-	}
-}
-
-// maxLoggedIDs limits the ids in a log line.
-const maxLoggedIDs = 10
-
-// abandon kills the instances that have not stopped within the drain, and logs them.
-func (t *tenure) abandon() {
-	h := t.host
-	h.mu.Lock()
-	defer h.unlock()
-	t.kill()
-	var ids []string
-	for id, s := range t.slots {
-		if s.instance != nil {
-			ids = append(ids, id)
-			s.instance.end(lifecycle.Crashed, "kill")
-		}
-	}
-	if len(ids) > 0 {
-		h.log().Warn("the drain timed out, so instances are killed and lose their unsaved state", "abandoned", len(ids),
-			"ids", ids[:min(len(ids), maxLoggedIDs)], "shutdown", h.Shutdown, "hint", "raise Kind.Shutdown, or shorten Terminate")
-	}
 }

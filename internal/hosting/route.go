@@ -36,7 +36,7 @@ func (h *Host) Do(ctx context.Context, r Request) (term.Raw, error) {
 		deadline = time.Now().Add(DefaultTimeout)
 	}
 	cutoff := cutoffOf(deadline)
-	o := h.route(ctx, r, deadline)
+	o := h.admitAndRoute(ctx, r, deadline)
 	if o.verdict == succeeded {
 		return o.value, nil
 	}
@@ -59,7 +59,11 @@ func (h *Host) explain(o outcome, cause error) error {
 	if o.verdict != unavailable && o.verdict != indeterminate {
 		return err
 	}
-	if o.verdict == unavailable && len(h.Nodes()) == 0 {
+	switch stopping := h.store.Gate.Err(); {
+	case o.verdict != unavailable:
+	case stopping != nil:
+		err = fmt.Errorf("%w: %w", err, stopping)
+	case len(h.Nodes()) == 0:
 		err = fmt.Errorf("%w: this node knows no host with an actor and a quorum", err)
 	}
 	if cause != nil {
@@ -78,12 +82,24 @@ func (h *Host) routeAsync(ctx context.Context, r Request, deadline time.Time, do
 	}
 	h.routing.add(&r)
 	go func() {
-		o := h.route(ctx, r, deadline)
+		o := h.admitAndRoute(ctx, r, deadline)
 		h.mu.Lock()
 		h.routing.remove(&r)
 		h.unlock()
 		done(o)
 	}()
+}
+
+// admitAndRoute is route for the request of a client, which a clean stop of the host or its node
+// either finishes or refuses.
+func (h *Host) admitAndRoute(ctx context.Context, r Request, deadline time.Time) outcome {
+	h.routed.Add(1) // before the check, so that retire cannot miss the request
+	defer h.routed.Add(-1)
+	if h.isRetired.Load() || h.store.Gate.Enter() != nil {
+		return outcome{verdict: unavailable}
+	}
+	defer h.store.Gate.Leave()
+	return h.route(ctx, r, deadline)
 }
 
 // route repeats a request only after a reply that it was not delivered.

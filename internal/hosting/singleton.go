@@ -49,7 +49,7 @@ func (t *tenure) serveSingleton() (cause lifecycle.Event, reason string) {
 	case <-s.removed:
 		return s.machine.Cause(), s.reason
 	case <-h.active.Done():
-		s.evict(true)
+		s.hurry()
 		<-s.removed
 		return lifecycle.Evicted, ""
 	}

@@ -23,6 +23,12 @@ type slot struct {
 	instance *Instance
 	// waiting has the attempts that no instance has taken.
 	waiting queue
+	// casts has the acknowledged casts while there is no instance. progressed reports that the
+	// instance of the latest claim has begun a request.
+	casts      queue
+	progressed bool
+	// hurried is set once a drain has no more time for casts.
+	hurried bool
 	// scanned is the record as a scan has read it, which saves the first claim a round trip.
 	scanned *paxos.Entry
 	// timer is that of the idle time, or of the backoff.
@@ -37,7 +43,7 @@ type slot struct {
 func (t *tenure) newSlot(id string) *slot {
 	h := t.host
 	s := &slot{tenure: t, id: id, machine: lifecycle.Machine{Remember: h.Remember, Once: h.singleton},
-		waiting: queue{load: &h.waiting}, removed: make(chan struct{})}
+		waiting: queue{load: &h.waiting}, casts: queue{load: &h.waiting}, removed: make(chan struct{})}
 	t.slots[id] = s
 	return s
 }
@@ -45,7 +51,7 @@ func (t *tenure) newSlot(id string) *slot {
 // admits reports whether a request stays within the limits. An instance without a backlog admits one even if requests for
 // other entities have used up the limits of the host.
 func (s *slot) admits(r *Request) bool {
-	backlog := s.waiting.len()
+	backlog := s.waiting.len() + s.casts.len()
 	if s.instance != nil {
 		backlog += s.instance.inbox.len()
 	}
@@ -65,18 +71,31 @@ func (s *slot) enqueue(a *attempt, e lifecycle.Event) {
 	s.step(e)
 }
 
-// evict makes the entity leave the host. With hurry, its instance stops without finishing its requests. evict takes the
-// mutex.
-func (s *slot) evict(hurry bool) {
+// hurry makes the entity leave the host without finishing its requests. It takes the mutex.
+func (s *slot) hurry() {
 	h := s.tenure.host
 	h.mu.Lock()
 	defer h.unlock()
-	if s.machine.State() == lifecycle.Serving {
-		h.stats.Moves.Add(1)
-	}
+	s.hurried = true
 	s.step(lifecycle.Evicted)
-	if hurry && s.instance != nil {
+	if s.instance != nil {
 		s.instance.hurry()
+	}
+}
+
+// isLeaving reports whether a move has been requested. It takes the mutex.
+func (s *slot) isLeaving() bool {
+	h := s.tenure.host
+	h.mu.Lock()
+	defer h.unlock()
+	return s.machine.IsLeaving()
+}
+
+// continueMove starts a requested move if the instance has nothing in progress. Until then the
+// instance serves, because its callbacks and unanswered calls may depend on further requests.
+func (s *slot) continueMove() {
+	if s.machine.AwaitsQuiet() && s.instance != nil && s.instance.isQuiet() {
+		s.step(lifecycle.Quiet)
 	}
 }
 
@@ -86,6 +105,32 @@ func (s *slot) report(e lifecycle.Event) {
 	h.mu.Lock()
 	defer h.unlock()
 	s.step(e)
+	s.continueMove()
+}
+
+// backlog describes the casts that wait for the next instance.
+func (s *slot) backlog() lifecycle.Backlog {
+	switch {
+	case s.casts.len() == 0:
+		return lifecycle.NoBacklog
+	case s.progressed:
+		return lifecycle.Shrinking
+	}
+	return lifecycle.Stalled
+}
+
+// dropCasts discards the casts that no instance will handle. A drain logs their total.
+func (s *slot) dropCasts() {
+	n := s.casts.len()
+	for s.casts.pop() != nil {
+	}
+	switch {
+	case s.hurried:
+		s.tenure.lostCasts += n
+	case n > 0:
+		s.tenure.host.log().Warn("acknowledged casts are lost, because the host has lost its key or Init has declined the id",
+			append(s.logID(), "casts", n)...)
+	}
 }
 
 // step applies an event, starts its action, and then delivers or answers the waiting attempts.
@@ -93,6 +138,10 @@ func (s *slot) step(e lifecycle.Event) {
 	if s.isRemoved() {
 		return
 	}
+	if s.hurried {
+		s.dropCasts()
+	}
+	s.machine.Backlog = s.backlog()
 	now := time.Since(s.tenure.began)
 	if s.tenure.held.Err() != nil { // the event may be a consequence of the loss, and overtake it
 		s.perform(s.machine.Step(lifecycle.KeyLost, now))
@@ -119,7 +168,7 @@ func (s *slot) perform(a lifecycle.Action) {
 	}
 	switch a {
 	case lifecycle.Claim:
-		s.record = t.records.open(s.id)
+		s.record, s.progressed = t.records.open(s.id), false
 		t.claiming++
 		go s.claim(s.record, s.scanned)
 		s.scanned = nil
@@ -129,6 +178,9 @@ func (s *slot) perform(a lifecycle.Action) {
 	case lifecycle.Serve:
 		s.awaitIdle(s.instance, t.host.Idle)
 	case lifecycle.Stop:
+		if s.machine.Cause() == lifecycle.Evicted && s.instance.process != nil {
+			t.host.stats.Moves.Add(1)
+		}
 		s.instance.stop()
 	case lifecycle.Abort:
 		if s.instance != nil { // it is nil if the event that revealed the loss is its end
@@ -142,6 +194,7 @@ func (s *slot) perform(a lifecycle.Action) {
 		delay := s.machine.Delay()
 		s.timer = time.AfterFunc(delay/2+rand.N(delay), func() { s.report(lifecycle.Waited) })
 	case lifecycle.Remove:
+		s.dropCasts()
 		delete(t.slots, s.id)
 		close(s.removed)
 	}

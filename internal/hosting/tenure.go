@@ -35,6 +35,8 @@ type tenure struct {
 	slots map[string]*slot
 	// claiming is the number of slots whose claim is not over.
 	claiming int
+	// lostCasts counts the acknowledged casts that hurried slots have dropped.
+	lostCasts int
 }
 
 // acquire waits for the host key, and starts a tenure.
@@ -104,12 +106,7 @@ func (t *tenure) serve() {
 	if t.held.Err() == nil {
 		t.drain()
 	}
-	for _, s := range t.snapshot() { // the key may still exist, and keeps successors out until the instances are killed
-		select {
-		case <-s.removed:
-		case <-t.running.Done():
-		}
-	}
+	t.awaitEmpty(t.running) // the key may still exist, and keeps successors out until the instances are killed
 }
 
 // snapshot returns the current slots.

@@ -38,7 +38,7 @@ const (
 	StartFailed
 	// Idled: the instance has had no request for the idle time.
 	Idled
-	// Evicted: the entity has to leave this host, for a move or a drain.
+	// Evicted: the entity has to leave this host now, as in a drain.
 	Evicted
 	// Exited: the instance is gone, with the reason normal.
 	Exited
@@ -50,6 +50,23 @@ const (
 	Waited
 	// KeyLost: the host key may be lost.
 	KeyLost
+	// Misplaced: the entity belongs on a host that has joined. A serving instance stays until Quiet.
+	Misplaced
+	// Quiet: the instance is between two callbacks, and has no queued cast and no unanswered call.
+	Quiet
+)
+
+// Backlog describes the acknowledged casts that earlier instances have left. They cannot move,
+// because newer requests could overtake them, so the host keeps the record and starts a successor.
+type Backlog uint8
+
+// The backlogs.
+const (
+	NoBacklog Backlog = iota
+	// Shrinking: the last instance has begun a request, so restarts without a delay cannot loop.
+	Shrinking
+	// Stalled: it has begun none, or could not start.
+	Stalled
 )
 
 // Action is what the host must do after an event.
@@ -96,12 +113,16 @@ type Machine struct {
 	Remember bool
 	// Once removes the entity after one instance, however that ends. A singleton backs off without its lock.
 	Once bool
+	// Backlog is an input of each Step.
+	Backlog Backlog
 
 	state State
 	// cause is the event that has ended the last instance, or is ending it.
 	cause Event
 	// evicted is set by the event Evicted, and requested by a request since the last instance has ended.
 	evicted, requested bool
+	// misplaced is set while a move waits for Quiet.
+	misplaced bool
 	// claimedAt is the time of the last Claim, and delay that of the last Wait.
 	claimedAt, delay time.Duration
 }
@@ -119,6 +140,12 @@ func (m *Machine) Delay() time.Duration { return m.delay }
 func (m *Machine) IsWanted() bool {
 	return m.Remember && (m.hasFailed() || m.cause == Evicted || m.cause == Misrouted)
 }
+
+// AwaitsQuiet reports whether the event Quiet would start a move.
+func (m *Machine) AwaitsQuiet() bool { return m.misplaced && m.state == Serving }
+
+// IsLeaving reports whether a move has been requested.
+func (m *Machine) IsLeaving() bool { return m.misplaced || m.evicted }
 
 func (m *Machine) hasFailed() bool { return m.cause == Crashed || m.cause == StartFailed }
 
@@ -146,6 +173,13 @@ func (m *Machine) Answer() Answer {
 // Step applies an event at a monotonic time. It ignores an event that has no meaning in the current state, such as a
 // result that arrives after KeyLost.
 func (m *Machine) Step(e Event, now time.Duration) Action {
+	switch {
+	case e == Misplaced && m.state == Serving:
+		m.misplaced = true
+		return None
+	case e == Misplaced, e == Quiet && m.AwaitsQuiet():
+		e = Evicted
+	}
 	switch e {
 	case KeyLost:
 		return m.lose()
@@ -158,11 +192,11 @@ func (m *Machine) Step(e Event, now time.Duration) Action {
 	case Absent:
 		return m.stepAbsent(e, now)
 	case Claiming:
-		return m.stepClaiming(e)
+		return m.stepClaiming(e, now)
 	case Starting, Serving:
-		return m.stepRunning(e)
+		return m.stepRunning(e, now)
 	case Stopping:
-		return m.stepStopping(e)
+		return m.stepStopping(e, now)
 	case Releasing:
 		return m.stepReleasing(e, now)
 	case BackingOff:
@@ -184,14 +218,14 @@ func (m *Machine) stepAbsent(e Event, now time.Duration) Action {
 	return None
 }
 
-func (m *Machine) stepClaiming(e Event) Action {
+func (m *Machine) stepClaiming(e Event, now time.Duration) Action {
 	switch {
-	case e == Claimed && m.evicted:
+	case e == Claimed && m.evicted && m.Backlog == NoBacklog:
 		return m.release(Evicted)
 	case e == Claimed:
 		return m.enter(Starting, Start)
 	case e == StartFailed:
-		return m.release(e)
+		return m.afterInstance(e, now)
 	case e == OwnedElsewhere:
 		m.cause = e
 		return m.enter(Absent, Remove)
@@ -199,25 +233,28 @@ func (m *Machine) stepClaiming(e Event) Action {
 	return None
 }
 
-func (m *Machine) stepRunning(e Event) Action {
+func (m *Machine) stepRunning(e Event, now time.Duration) Action {
 	switch {
+	case e == Started && m.evicted: // only for the backlog
+		m.cause = Evicted
+		return m.enter(Stopping, Stop)
 	case e == Started:
 		return m.enter(Serving, Serve)
 	case e == Idled, e == Evicted:
 		m.cause = e
 		return m.enter(Stopping, Stop)
 	case endsInstance(e):
-		return m.release(e)
+		return m.afterInstance(e, now)
 	}
 	return None
 }
 
-func (m *Machine) stepStopping(e Event) Action {
+func (m *Machine) stepStopping(e Event, now time.Duration) Action {
 	switch {
 	case e == Exited, e == Ignored: // the actor has decided that, so it must not start again on another host
-		return m.release(e)
+		return m.afterInstance(e, now)
 	case endsInstance(e):
-		return m.release(m.cause)
+		return m.afterInstance(m.cause, now)
 	}
 	return None
 }
@@ -227,17 +264,16 @@ func (m *Machine) stepReleasing(e Event, now time.Duration) Action {
 	case e != Released:
 		return None
 	case m.hasFailed() && !m.evicted && !m.Once:
-		m.delay = NextDelay(m.delay, m.cause, now-m.claimedAt)
-		return m.enter(BackingOff, Wait)
+		return m.backOff(now)
 	}
 	return m.enter(Absent, Remove)
 }
 
 func (m *Machine) stepBackingOff(e Event, now time.Duration) Action {
 	switch {
-	case e == Waited && (m.Remember || m.requested):
+	case e == Waited && (m.Remember || m.requested || m.Backlog != NoBacklog):
 		return m.claim(now)
-	case e == Waited, e == Evicted:
+	case e == Waited, e == Evicted && m.Backlog == NoBacklog:
 		return m.enter(Absent, Remove)
 	}
 	return None
@@ -246,6 +282,24 @@ func (m *Machine) stepBackingOff(e Event, now time.Duration) Action {
 func (m *Machine) claim(now time.Duration) Action {
 	m.claimedAt = now
 	return m.enter(Claiming, Claim)
+}
+
+func (m *Machine) backOff(now time.Duration) Action {
+	m.delay = NextDelay(m.delay, m.cause, now-m.claimedAt)
+	return m.enter(BackingOff, Wait)
+}
+
+// afterInstance follows the end of an instance, or a failed start.
+func (m *Machine) afterInstance(cause Event, now time.Duration) Action {
+	m.evicted = m.IsLeaving()
+	if m.Backlog == NoBacklog || cause == Ignored {
+		return m.release(cause)
+	}
+	m.cause = cause
+	if m.Backlog == Shrinking {
+		return m.claim(now)
+	}
+	return m.backOff(now)
 }
 
 func (m *Machine) release(cause Event) Action {

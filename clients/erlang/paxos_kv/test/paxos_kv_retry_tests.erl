@@ -78,7 +78,7 @@ replies_determine_result_and_retries_test_() ->
         {"an indeterminate commit is not repeated", ?COMMIT([]), [{reply, Indeterminate}, {reply, ok}], Indeterminate, 1},
         {"an indeterminate commit is not repeated, and why", ?COMMIT([why]),
             [{reply, {error, {indeterminate, <<"why">>}}}, {reply, ok}], {error, {indeterminate, <<"why">>}}, 1},
-        {"a commit is not repeated after closed", ?COMMIT([why]), [{reply, {error, {closed, <<"why">>}}}, {reply, ok}], Indeterminate, 1},
+        {"a commit is repeated after closed", ?COMMIT([why]), [{reply, {error, {closed, <<"why">>}}}, {reply, ok}], ok, 2},
         {"a commit without a reply is not repeated", ?COMMIT([{timeout, 1200}]), [silent, {reply, ok}], Indeterminate, 1},
         {"a commit on an older node", ?COMMIT([]), [{reply, Unknown}], {error, refused}, 1},
         {"a resize", ?RESIZE, [{reply, ok}], ok, 1},

@@ -1,0 +1,91 @@
+package hosting
+
+import (
+	"context"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
+)
+
+// drain moves all entities to other hosts, within the shutdown time. In the last quarter of that
+// time it stops the remaining instances without their casts, because their chance to save matters
+// more.
+func (t *tenure) drain() {
+	h := t.host
+	ctx, cancel := context.WithTimeout(t.held, h.Shutdown)
+	defer cancel()
+	orderly, cancelOrderly := context.WithTimeout(ctx, h.Shutdown-h.Shutdown/4)
+	defer cancelOrderly()
+	err := t.set(orderly, entitykey.Draining)
+	if err != nil && !t.isOver() {
+		h.log().Warn("cannot announce the drain; requests wait until it is over", "err", err)
+	}
+
+	// A slow start on another host must not delay the drain. The scan after the unlock starts what
+	// this omits.
+	var restarts errgroup.Group
+	restarts.SetLimit(4 * maxConcurrent)
+	moveAll(orderly, t.snapshot(), lifecycle.Evicted, func(id string) {
+		if t.isMisplaced(id) {
+			restarts.TryGo(func() error {
+				h.restart(ctx, id, nil)
+				return nil
+			})
+		}
+	})
+	t.awaitEmpty(orderly)
+
+	for _, s := range t.snapshot() {
+		s.hurry()
+	}
+	t.awaitEmpty(ctx)
+	if !t.isOver() {
+		t.abandon()
+	}
+	t.logLostCasts()
+}
+
+// awaitEmpty waits until the current entities have left the host, or ctx is done.
+func (t *tenure) awaitEmpty(ctx context.Context) {
+	for _, s := range t.snapshot() {
+		select {
+		case <-s.removed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// maxLoggedIDs limits the ids in a log line.
+const maxLoggedIDs = 10
+
+// abandon kills the instances that have not stopped within the drain, and logs them.
+func (t *tenure) abandon() {
+	h := t.host
+	h.mu.Lock()
+	defer h.unlock()
+	t.kill()
+	var ids []string
+	for id, s := range t.slots {
+		if s.instance != nil {
+			ids = append(ids, id)
+			s.instance.end(lifecycle.Crashed, "kill")
+		}
+	}
+	if len(ids) > 0 {
+		h.log().Warn("the drain timed out, so instances are killed and lose their unsaved state", "abandoned", len(ids),
+			"ids", ids[:min(len(ids), maxLoggedIDs)], "shutdown", h.Shutdown, "hint", "raise Kind.Shutdown, or shorten Terminate")
+	}
+}
+
+// logLostCasts logs the number of acknowledged casts for which the drain had no time.
+func (t *tenure) logLostCasts() {
+	h := t.host
+	h.mu.Lock()
+	defer h.unlock()
+	if t.lostCasts > 0 {
+		h.log().Warn("the drain ran out of time, so acknowledged casts are lost", "casts", t.lostCasts,
+			"shutdown", h.Shutdown, "hint", "raise Kind.Shutdown")
+	}
+}
