@@ -317,7 +317,7 @@ func TestErlangEntitiesOnReleasedNode(t *testing.T) {
 		nodes, network, _ := release.StartNode(t, r)
 		e := startTally(t, beam.All()[0], "upgraded", network, nodes...)
 		want := fmt.Sprintf(`{error, {start_failed, <<"the version of %s cannot store changed values; upgrade or remove that node">>}}`, nodes[0].Name)
-		if r.Version == release.V03 {
+		if r.Version.HasSwaps() {
 			want = "{ok, 1}"
 		}
 		require.Equal(t, e.Eval("%s", want), e.Eval(`tally:host(old, #{}), Call(old, <<"a">>, add)`))

@@ -57,7 +57,7 @@ func TestErlangNameOfProcessWithoutClientReturns(t *testing.T) {
 // A released node cannot show who has had an erased name. The client keeps a name that was not erased, and never puts one again.
 func TestErlangClientReclaimsNoErasedNameOnReleasedNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	release.EachSince02(t, func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Between(release.V02, release.V03), func(t *testing.T, r release.Release) {
 		nodes, network, _ := release.StartNode(t, r)
 		e := erlclient.Start(t, beam.All()[0], "upgraded@127.0.0.1", network, nodes[0])
 		e.LoadErlang("../testdata/named.erl")

@@ -103,7 +103,7 @@ func TestEntitiesOnReleasedStore(t *testing.T) {
 		require.NoError(t, err)
 		nodes := scene{store: kv, caller: startSpare(t, "caller", members, network, 0), a: g,
 			b: startErlang(t, otp25, erlclient.Source, "b", network, members[0].Name)}
-		if r.Version != release.V03 {
+		if !r.Version.HasSwaps() {
 			play(t, nodes, []scenario{{"refusal", storeCannotSwap}})
 			return
 		}

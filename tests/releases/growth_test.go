@@ -12,7 +12,7 @@ import (
 )
 
 func TestClusterOfOneGrowsOnceReleasedSpareIsUpgraded(t *testing.T) {
-	release.Each(t, func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Between(release.V01, release.V03), func(t *testing.T, r release.Release) {
 		c := cluster.New(t, cluster.Setup{Size: 1})
 		first := c.StartShell(1)
 		cluster.Script(t, first, "put k v", "{ok,v}")

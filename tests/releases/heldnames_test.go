@@ -19,10 +19,10 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// A released node gives a name its token and reports its loss, but cannot return it.
+// A node of release 0.2 or 0.3 gives a name its token and reports its loss, but cannot return it.
 func TestErlangClientHoldsNameOnReleasedNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	release.EachSince02(t, func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Between(release.V02, release.V03), func(t *testing.T, r release.Release) {
 		nodes, network, _ := release.StartNode(t, r)
 		e := erlclient.Start(t, beam.All()[0], "upgraded@127.0.0.1", network, nodes[0])
 		e.LoadErlang("../testdata/held.erl")
@@ -36,9 +36,10 @@ func TestErlangClientHoldsNameOnReleasedNode(t *testing.T) {
 	})
 }
 
-// A current spare holds a name in a cluster whose only member runs a release. That member's servers refuse newer requests.
+// A current spare holds a name in a cluster whose only member runs release 0.2 or 0.3. That
+// member's servers refuse newer requests.
 func TestGoHoldsNameBesideReleasedMember(t *testing.T) {
-	release.EachSince02(t, func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Between(release.V02, release.V03), func(t *testing.T, r release.Release) {
 		c := cluster.New(t, cluster.Setup{Size: 1})
 		member := c.StartProgram(r.Program, 1)
 		member.Expect("cluster", cluster.ClusterLine(1, 1))

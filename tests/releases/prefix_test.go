@@ -14,9 +14,10 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// Released members neither filter nor sort, so a new node and the new command do that themselves.
+// Members of release 0.3 or earlier neither filter nor sort, so a new node and the new command do
+// that themselves.
 func TestPrefixesWorkWithReleasedMembers(t *testing.T) {
-	release.Each(t, func(t *testing.T, r release.Release) {
+	release.EachOf(t, release.Between(release.V01, release.V03), func(t *testing.T, r release.Release) {
 		c := cluster.New(t, cluster.Setup{Size: 1})
 		old := c.StartProgram(r.Program, 1)
 		for _, key := range []string{`"a/2"`, `"b/1"`, `"a/10"`} {

@@ -29,10 +29,19 @@ const (
 	V01 Version = "0.1"
 	V02 Version = "0.2"
 	V03 Version = "0.3"
+	V04 Version = "0.4"
 )
 
 // All lists the releases in the order of their commits in .ci/released-earlier and .ci/released.
-var All = []Version{V01, V02, V03}
+var All = []Version{V01, V02, V03, V04}
+
+// Between returns the releases from first to last, both included.
+func Between(first, last Version) []Version {
+	return All[slices.Index(All, first) : slices.Index(All, last)+1]
+}
+
+// HasSwaps reports whether a release can store changed values.
+func (v Version) HasSwaps() bool { return v != V01 && v != V02 }
 
 // Commit returns the full hash of a release.
 func (v Version) Commit(t testing.TB) string {
@@ -95,7 +104,7 @@ func Each(t *testing.T, test func(t *testing.T, r Release)) {
 // EachWithoutSwaps runs a parallel subtest for each release that cannot store changed values.
 func EachWithoutSwaps(t *testing.T, test func(t *testing.T, r Release)) {
 	t.Helper()
-	EachOf(t, []Version{V01, V02}, test)
+	EachOf(t, slices.DeleteFunc(slices.Clone(All), Version.HasSwaps), test)
 }
 
 // EachSince02 runs a parallel subtest for each release that has locks, names and singletons in its clients.
