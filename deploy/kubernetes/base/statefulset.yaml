@@ -11,6 +11,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      terminationGracePeriodSeconds: 45   # a clean stop takes up to --handover-timeout (20 s) plus about 7 s
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
