@@ -32,7 +32,7 @@ jobs:
       - name: Install bzip2, which unpacks micromamba
         if: inputs.step == 'check'
         run: apt-get update -qq && apt-get install -y -qq bzip2
-      - uses: mamba-org/setup-micromamba@v2 # for .ci/tools
+      - uses: mamba-org/setup-micromamba@v2 # for .ci/tools and the newest OTP
         if: inputs.step == 'check'
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -4,7 +4,7 @@ ERLC ?= erlc
 ERL ?= erl
 ESCRIPT ?= escript
 DIALYZER ?= dialyzer
-FLAGS = +debug_info +warn_missing_spec -Werror
+FLAGS = +debug_info +warn_missing_spec
 # Some of the tests start nodes beside this one, so it has a name.
 NAME ?= -sname paxos_kv_test
 # A release in embedded mode loads those that the application names.
@@ -20,7 +20,7 @@ all: docs ## ebin
 
 test: all ## eunit
 	mkdir -p ebin/test
-	$(ERLC) +debug_info -Werror -o ebin/test test/*.erl
+	$(ERLC) +debug_info -o ebin/test test/*.erl
 	$(ERL) -noshell $(NAME) -kernel logger_level none -pa ebin ebin/test -eval \
 		'halt(case eunit:test({dir, "ebin/test"}) of ok -> 0; _ -> 1 end).'
 

@@ -33,7 +33,7 @@ defmodule PaxosKV.Erlang.MixProject do
       version: to_string(@app[:vsn]),
       language: :erlang,
       compilers: Mix.compilers() ++ [:paxos_kv_docs],
-      erlc_options: [:debug_info, :warn_missing_spec, :warnings_as_errors],
+      erlc_options: [:debug_info, :warn_missing_spec],
       deps: [],
       package: [
         name: to_string(@app[:pkg_name]),

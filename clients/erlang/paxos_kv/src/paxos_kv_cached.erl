@@ -58,8 +58,16 @@ key(Name) ->
 fetch({Registry, Name} = Key) ->
     Expiry = paxos_kv_retry:deadline(?LEASE),
     {Pid, Rev} = Registry:lookup(Name),
-    _ = is_pid(Pid) andalso (catch server(whereis(?MODULE)) ! {add, Key, Pid, Rev, Expiry}),
+    _ = is_pid(Pid) andalso remember({add, Key, Pid, Rev, Expiry}),
     Pid.
+
+%% A lookup succeeds even if the cache cannot start.
+remember(Request) ->
+    try
+        server(whereis(?MODULE)) ! Request
+    catch
+        _:_ -> not_cached
+    end.
 
 server(undefined) ->
     paxos_kv_sup:ensure_child(?MODULE, ?MODULE);
@@ -84,7 +92,11 @@ unregister_name(Name) ->
 %% Hides the entry until its loss notice deletes it.
 forget(Name, Result) ->
     _ = lists:member(Result, [yes, ok]) andalso
-            (catch ets:update_element(?MODULE, key(Name), {2, lost})),
+            try
+                ets:update_element(?MODULE, key(Name), {2, lost})
+            catch
+                error:_ -> false % there is no cache, or no such name can be in it
+            end,
     Result.
 
 %% @private Starts the owner of the table, which has a row {Key, Pid, ValidUntil, Rev, Monitor} for

@@ -74,7 +74,11 @@ share({_, {Pid, _} = Shared}) ->
 leave({Ref, {_, Clock}} = Lease) ->
     %% A process that was killed has left its row.
     _ = erlang:demonitor(Ref, [flush, info]) orelse
-            (catch ets:match_delete(?MODULE, {'_', '_', Clock})),
+            try
+                ets:match_delete(?MODULE, {'_', '_', Clock})
+            catch
+                error:badarg -> true % the table has gone with its owner
+            end,
     renewed_at(Lease).
 
 %% @doc Returns when the lease was last renewed, in monotonic milliseconds.

@@ -26,7 +26,7 @@ start_peer() ->
 
 stop(Peers) ->
     ok = application:stop(paxos_kv),
-    lists:foreach(fun({Peer, _}) -> catch peer:stop(Peer) end, Peers),
+    lists:foreach(fun({Peer, _}) -> try peer:stop(Peer) catch exit:_ -> ok end end, Peers),
     paxos_kv_fake:stop(whereis(?MODULE)),
     flush().
 
