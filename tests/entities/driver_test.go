@@ -26,6 +26,9 @@ type driver interface {
 	standBy(name string)
 	// stop makes that supervisor stop, without waiting for it.
 	stop(name string)
+	hasStopped(name string) bool
+	// hasLoggedLoss reports whether a drain of the kind has logged that it lost so many casts.
+	hasLoggedLoss(kind string, casts int) bool
 	// hosts returns the number of known hosts, and running that of the instances on this node.
 	hosts(kind string) int
 	running(kind string) int

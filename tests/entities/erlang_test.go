@@ -34,7 +34,7 @@ func startErlang(t *testing.T, o beam.OTP, source, name string, network beam.Net
 		"-paxos_kv", "nodes", "['"+storeNode+"']", "silence", patientSilence)
 	e.Node = beam.StartErlang(t, o, name+"@127.0.0.1", network, flags...)
 	e.LoadErlang("../testdata/counter.erl")
-	e.Eval("{ok, _} = application:ensure_all_started(paxos_kv), counter:setup()")
+	e.Eval("{ok, _} = application:ensure_all_started(paxos_kv), counter:setup(), counter:capture_log()")
 	return e
 }
 
@@ -102,6 +102,15 @@ func (e *erlangDriver) standBy(name string) {
 }
 
 func (e *erlangDriver) stop(name string) { e.Eval("counter:stop(%s)", name) }
+
+func (e *erlangDriver) hasStopped(name string) bool {
+	return e.Eval("counter:has_stopped(%s)", name) == "true"
+}
+
+func (e *erlangDriver) hasLoggedLoss(kind string, casts int) bool {
+	text := fmt.Sprintf(" %d acknowledged casts to entities of %s are lost", casts, kind)
+	return e.Eval("binary:match(counter:logged(), <<%q>>)", text) != "nomatch"
+}
 
 func (e *erlangDriver) hosts(kind string) int {
 	return e.number("length(paxos_kv_entity:hosts(%s))", kind)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
 const ok = etf.Atom("ok")
@@ -32,6 +34,7 @@ type goDriver struct {
 	// cluster and index identify a node of package paxoskvtest, which partition and kill need.
 	cluster     *paxoskvtest.Cluster
 	index       int
+	log         *spawn.Logs
 	actor       *counter
 	supervisors map[string]gen.Process
 }
@@ -65,6 +68,14 @@ func (g *goDriver) supervise(name string, child gen.SupervisorChildSpec) {
 }
 
 func (g *goDriver) stop(name string) { require.NoError(g.t, g.supervisors[name].Exit("shutdown")) }
+
+func (g *goDriver) hasStopped(name string) bool {
+	return !g.supervisors[name].IsAlive() && g.node.ProcessByName(name) == nil
+}
+
+func (g *goDriver) hasLoggedLoss(kind string, casts int) bool {
+	return regexp.MustCompile(fmt.Sprintf(`casts are lost.* kind=%s .*casts=%d `, kind, casts)).MatchString(g.log.String())
+}
 
 func (g *goDriver) hosts(kind string) int { return len(entity.Kind{Name: kind}.Hosts(g.node)) }
 

@@ -39,7 +39,7 @@ var lifecycleScenarios = []scenario{
 	{"serving: limits", limits},
 	{"stopping: idle", idleStop},
 	{"stopping: requests wait", requestsWaitForTerminate},
-	{"stopping: terminate hangs", terminateHangs},
+	{"stopping: terminate is slow", terminateIsSlow},
 	{"releasing: normal exit and erase", normalExitAndErase},
 	{"backoff: remembered crash", rememberedCrash},
 	{"backoff: failing init", failingInit},
@@ -290,16 +290,17 @@ func requestsWaitForTerminate(s *scene) {
 	waiting.returns("{ok,2}")
 }
 
-// After the shutdown time the next instance starts, and the old one can no longer save.
-func terminateHangs(s *scene) {
+// An idle stop has no deadline, so the successor neither overlaps the instance nor misses its save.
+func terminateIsSlow(s *scene) {
 	s.begin(options{idle: time.Millisecond, shutdown: brief}, s.a)
 	id := s.id(s.a)
 	s.a.set(inTerminate, id, true)
 	s.call(id, "bump").returns("{ok,1}")
-	s.awaitRecord(id, "none")
-	s.call(id, "{save,7}").returns("{ok,ok}")
+	s.awaitPasses(s.a, inTerminate, id, 1)
+	s.outlastShutdown(id)
+	require.Equal(s, 1, s.a.passes(inInit, id))
 	s.a.set(inTerminate, id, false)
-	s.awaitRecord(id, "{idle,7}")
+	s.awaitRecord(id, "{idle,1}")
 }
 
 func normalExitAndErase(s *scene) {

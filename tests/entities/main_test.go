@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
 func TestMain(m *testing.M) {
@@ -67,7 +68,7 @@ func TestScenarios(t *testing.T) {
 			s := startStore(t)
 			nodes := scene{store: s.Store(0), cluster: s.Cluster,
 				caller: assigned.caller(t, s, "caller", 0), a: assigned.a(t, s, "a", 1), b: assigned.b(t, s, "b", 2)}
-			play(t, nodes, slices.Concat(lifecycleScenarios, storeScenarios, moveScenarios, singletonScenarios, failureScenarios))
+			play(t, nodes, slices.Concat(lifecycleScenarios, storeScenarios, moveScenarios, plannedScenarios, singletonScenarios, failureScenarios))
 		})
 	}
 }
@@ -76,20 +77,22 @@ func TestScenarios(t *testing.T) {
 type store struct {
 	*paxoskvtest.Cluster
 	epmd uint16
+	log  *spawn.Logs
 }
 
 // emptiable is a bucket of each store.
 const emptiable = "jobs"
 
-// startStore discards the log, because the scenarios make hosts log errors.
+// startStore does not print the log, because the scenarios make hosts log errors.
 func startStore(t *testing.T) store {
-	o := paxoskvtest.Options{Store: app.Options{Logger: slog.New(slog.DiscardHandler), Limits: storeLimits},
+	log := new(spawn.Logs)
+	o := paxoskvtest.Options{Store: app.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Limits: storeLimits},
 		Buckets: map[string]sup.BucketOptions{emptiable: {Emptiable: true}}, Silence: erlclient.PatientSilence}
-	return store{paxoskvtest.StartWith(t, members, o), cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort()}
+	return store{paxoskvtest.StartWith(t, members, o), cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort(), log}
 }
 
 func (s store) goMember(t *testing.T, index int) *goDriver {
 	g := newGoDriver(t, s.Node(index))
-	g.cluster, g.index = s.Cluster, index
+	g.cluster, g.index, g.log = s.Cluster, index, s.log
 	return g
 }

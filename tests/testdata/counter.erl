@@ -1,7 +1,8 @@
 %% The Erlang side of tests/entities: the actor that its driver_test.go describes, and the means to host and call it.
 -module(counter).
 -behaviour(gen_server).
--export([setup/0, set/2, count/1, supervise/2, stop/1, running/1, singleton/1, send/2, await/1]).
+-export([setup/0, set/2, count/1, supervise/2, stop/1, has_stopped/1, running/1, singleton/1, send/2, await/1]).
+-export([capture_log/0, log/2, logged/0]).
 -export([init/1, handle_call/3, handle_cast/2, terminate/2]).
 
 setup() ->
@@ -30,6 +31,19 @@ supervise(Name, Child) ->
     persistent_term:put({?MODULE, Name}, Pid).
 
 stop(Name) -> spawn(gen_server, stop, [persistent_term:get({?MODULE, Name})]).
+
+has_stopped(Name) -> not is_process_alive(persistent_term:get({?MODULE, Name})).
+
+%% Keeps the warnings, instead of printing them.
+capture_log() ->
+    logger:remove_handler(default),
+    logger:add_handler(?MODULE, ?MODULE, #{}),
+    logger:set_primary_config(level, warning).
+
+log(Event, _) ->
+    ets:insert(?MODULE, {{log, make_ref()}, logger_formatter:format(Event, #{template => [msg, " "]})}).
+
+logged() -> unicode:characters_to_binary(ets:match(?MODULE, {{log, '_'}, '$1'})).
 
 running(Kind) -> proplists:get_value(active, supervisor:count_children(Kind)).
 
@@ -103,8 +117,11 @@ handle_call(load, _, S) -> {reply, paxos_kv_entity:load(none), S};
 handle_call(Other, _, S) -> {reply, Other, S}.
 
 handle_cast(Message, S) ->
-    {reply, _, Next} = handle_call(Message, none, S),
-    {noreply, Next}.
+    case handle_call(Message, none, S) of
+        {reply, _, Next} -> {noreply, Next};
+        {stop, Reason, _, Next} -> {stop, Reason, Next};
+        Other -> Other
+    end.
 
 terminate(shutdown, {Id, Saved, Count}) ->
     pass({terminate, Id}),

@@ -46,6 +46,15 @@ func TestTable(t *testing.T) {
 			{Evicted, None, Claiming, Queue}, {Claimed, ReleaseWanted, Releasing, Queue}, leave}},
 		"move during init": {remembered, []step{claim, start,
 			{Evicted, Stop, Stopping, Queue}, {Started, None, Stopping, Queue}, {Crashed, ReleaseWanted, Releasing, Queue}, leave}},
+		"join": {Machine{}, []step{claim, start, serve, {Quiet, None, Serving, Deliver},
+			{Misplaced, None, Serving, Deliver}, {Quiet, Stop, Stopping, Queue}, {Crashed, ReleaseIdle, Releasing, Queue}, leave}},
+		"crash before the move": {remembered, []step{claim, start, serve,
+			{Misplaced, None, Serving, Deliver}, {Crashed, ReleaseWanted, Releasing, Queue}, leave}},
+		"exit with casts": {Machine{Backlog: Shrinking}, []step{claim, start, serve, {Exited, Claim, Claiming, Queue}, start, serve}},
+		"exit with casts during a move": {Machine{Backlog: Shrinking}, []step{claim, start, serve,
+			{Evicted, Stop, Stopping, Queue}, {Exited, Claim, Claiming, Queue}, start, {Started, Stop, Stopping, Queue}}},
+		"casts without progress": {Machine{Backlog: Stalled}, []step{claim, start, serve,
+			{Crashed, Wait, BackingOff, Queue}, {Evicted, None, BackingOff, Queue}, {Waited, Claim, Claiming, Queue}}},
 		"crash": {Machine{}, []step{claim, start, serve, {Crashed, ReleaseIdle, Releasing, Queue},
 			{Released, Wait, BackingOff, Queue}, {Waited, Remove, Absent, ReplyUnavailable}}},
 		"request after a crash": {Machine{}, []step{claim, start, serve, {Crashed, ReleaseIdle, Releasing, Queue},
@@ -100,7 +109,7 @@ type world struct {
 
 // events returns the events that the host can report.
 func (w world) events() []Event {
-	events := []Event{Requested, Evicted, KeyLost}
+	events := []Event{Requested, Evicted, Misplaced, Quiet, KeyLost}
 	switch {
 	case w.pending == Claim:
 		return append(events, Claimed, OwnedElsewhere, StartFailed)
@@ -120,23 +129,30 @@ func (w world) after(t *testing.T, e Event) world {
 	case Claimed, Released:
 		w.owns, w.pending = e == Claimed, None
 	case Started:
-		w.started = true
+		w.started, w.Backlog = true, NoBacklog
 	case KeyLost:
 		w.lost = true
-	case OwnedElsewhere, StartFailed, Ignored, Exited, Crashed, Waited:
+	case OwnedElsewhere, Ignored:
+		w.pending, w.Backlog = None, NoBacklog
+		w.owns = w.owns && e == Ignored
+	case StartFailed, Exited, Crashed, Waited:
 		w.started, w.pending = false, None
 	}
-	evicted := w.evicted || e == Evicted
+	hasCasts := w.Backlog != NoBacklog
+	mustLeave := (w.evicted || e == Evicted) && !hasCasts
 	switch a := w.Step(e, 0); a {
 	case Claim, Start, ReleaseIdle, ReleaseWanted, Wait:
 		require.Equal(t, None, w.pending, "two actions at a time: %+v", w)
 		require.False(t, w.lost, "an action without the host key: %+v", w)
-		require.False(t, evicted && a != ReleaseIdle && a != ReleaseWanted, "it stays after its eviction: %+v", w)
+		releases := a == ReleaseIdle || a == ReleaseWanted
+		require.False(t, mustLeave && !releases, "it stays after its eviction: %+v", w)
+		require.False(t, hasCasts && releases, "a release with casts: %+v", w)
 		require.False(t, a == Start && !w.owns, "a start without a claim: %+v", w)
 		w.pending = a
 	case Remove:
 		require.NotEqual(t, Start, w.pending, "the instance remains: %+v", w)
 		require.True(t, w.lost || !w.owns, "the record is not released: %+v", w)
+		require.False(t, hasCasts && !w.lost, "casts remain: %+v", w)
 		require.NotEqual(t, Queue, w.Answer(), "requests remain: %+v", w)
 		w.finished = true
 	}
@@ -160,6 +176,11 @@ func TestInvariantsHoldInEveryOrderOfEvents(t *testing.T) {
 		seen[w] = true
 		for _, e := range w.events() {
 			queue = append(queue, w.after(t, e))
+		}
+		if w.started && !w.Once { // the instance may leave casts
+			for _, w.Backlog = range []Backlog{Shrinking, Stalled} {
+				queue = append(queue, w.after(t, Exited), w.after(t, Crashed))
+			}
 		}
 	}
 	require.Len(t, states, int(Lost)+1)

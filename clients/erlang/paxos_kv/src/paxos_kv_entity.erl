@@ -25,9 +25,10 @@
 %%
 %% == Stopping ==
 %%
-%% An instance that moves or is idle first handles the requests that it has received. Its
-%% `terminate/2' then runs with the reason `shutdown', even if it does not trap exits, and may save.
-%% A host that its supervisor stops moves all its entities in this way.
+%% An instance that moves or is idle first handles its casts, and replies to the calls that it has
+%% begun. Its `terminate/2' then runs with the reason `shutdown', even if it does not trap exits,
+%% and may save. A host that its supervisor stops moves all its entities in this way, within the
+%% option `shutdown'. Other moves have no deadline. The kind stays callable from that node.
 %%
 %% The pid in the `From' of `handle_call/3' is that of a local process, not of the caller.
 -module(paxos_kv_entity).
@@ -62,7 +63,7 @@
     idle => timeout(),
     %% Restarts an entity without a request, until it exits with the reason normal or is idle.
     remember => boolean(),
-    %% The milliseconds for an instance to stop, and for the host to move all (default 10,000).
+    %% The milliseconds for a stopping host to move all its entities (default 10,000).
     shutdown => pos_integer()
 }.
 
@@ -78,7 +79,7 @@
     {start_failed, binary()} | ignore |
     %% The id or the request is too large.
     too_large |
-    %% This node runs no host of the kind.
+    %% This node has started no host of the kind, or it has stopped and no node has one.
     not_started.
 
 %% The default timeout of a request, in milliseconds.
@@ -136,8 +137,9 @@ call(Name, Id, Request, Timeout) when is_binary(Id) ->
 cast(Name, Id, Message) ->
     cast(Name, Id, Message, ?TIMEOUT).
 
-%% @doc Like call/4, but sends a gen_server cast. It returns when the message is in the instance's
-%% mailbox, so the casts of one process arrive in order.
+%% @doc Like call/4, but sends a gen_server cast. It returns when the entity's host has queued the
+%% message. The instance or its successor handles the casts of one process once and in order, unless
+%% that host fails or its drain runs out of time.
 -spec cast(atom(), id(), term(), timeout()) -> ok | {error, reason()}.
 cast(Name, Id, Message, Timeout) when is_binary(Id) ->
     case paxos_kv_entity_route:request(Name, cast, Id, Message, Timeout) of

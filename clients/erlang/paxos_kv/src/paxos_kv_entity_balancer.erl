@@ -18,6 +18,9 @@
 
 %% The maximum number of moves in progress, and separately of restarts.
 -define(MAX_CONCURRENT, 128).
+%% How long a move counts against that limit, in milliseconds. A longer one waits for its instance,
+%% and must not keep the other entities from moving.
+-define(SLOW_MOVE, 1000).
 %% The timeout of one request to restart an entity, in milliseconds.
 -define(START_TIMEOUT, 5000).
 %% The delay after a failed watch, scan or restart, in milliseconds.
@@ -35,9 +38,9 @@
     members :: paxos_kv_entity_members:members(),
     %% The hosts in the last complete copy of the host keys.
     owners = [] :: [paxos_kv_entity_record:owner()],
-    %% The slots that have to move, and the monitors of those that are moving.
+    %% The slots that have to move, and the monitors and timers of those that are moving.
     to_move = [] :: [pid()],
-    moving = #{} :: #{pid() => reference()},
+    moving = #{} :: #{Monitor :: reference() => Timer :: reference()},
     %% The ids that have to start, and the jobs that start them.
     to_start = queue:new() :: queue:queue(binary()),
     starting = #{} :: #{pid() => binary()},
@@ -96,8 +99,10 @@ handle_info({paxos_kv, Watch, Event}, #state{watch = Watch} = S) ->
     end;
 handle_info({'DOWN', _, process, Watch, _}, #state{watch = Watch} = S) ->
     {noreply, watch_later(S)};
-handle_info({'DOWN', _, process, Slot, _}, #state{moving = Moving} = S) ->
-    {noreply, advance(S#state{moving = maps:remove(Slot, Moving)})};
+handle_info({'DOWN', Monitor, process, _, _}, S) ->
+    {noreply, advance(forget_move(Monitor, S))};
+handle_info({slow_move, Monitor}, S) ->
+    {noreply, advance(forget_move(Monitor, S))};
 handle_info({timeout, Timer, scan}, #state{scan = Timer} = S) ->
     {noreply, start_scan([], S#state{scan = undefined})};
 handle_info({'EXIT', Job, Reason}, #state{scan = {Job, BeganAt}} = S) ->
@@ -144,7 +149,6 @@ plan_moves(#state{kind = #{table := Table}, host = Host, draining = Draining} = 
                       not lists:member(paxos_kv_entity_table:place(Table, Id), [Host, none])
                   end,
     S#state{to_move = [Slot || {Id, Slot, _} <- paxos_kv_entity_host:slots(Host),
-                               not is_map_key(Slot, S#state.moving),
                                Draining orelse IsMisplaced(Id)]}.
 
 advance(S) ->
@@ -166,14 +170,30 @@ advance_moves(#state{to_move = [Slot | ToMove], moving = Moving} = S)
   when map_size(Moving) < ?MAX_CONCURRENT ->
     case S#state.draining orelse queue:is_empty(S#state.to_start) of
         true ->
-            Ref = erlang:monitor(process, Slot),
-            ok = paxos_kv_entity_slot:move(Slot),
-            advance_moves(S#state{to_move = ToMove, moving = Moving#{Slot => Ref}});
+            Monitor = erlang:monitor(process, Slot),
+            Timer = erlang:send_after(?SLOW_MOVE, self(), {slow_move, Monitor}),
+            ok = paxos_kv_entity_slot:move(Slot, urgency(S)),
+            advance_moves(S#state{to_move = ToMove, moving = Moving#{Monitor => Timer}});
         false ->
             S
     end;
 advance_moves(S) ->
     S.
+
+urgency(#state{draining = true}) ->
+    move;
+urgency(#state{draining = false}) ->
+    misplaced.
+
+forget_move(Monitor, #state{moving = Moving} = S) ->
+    case maps:take(Monitor, Moving) of
+        {Timer, Others} ->
+            true = erlang:demonitor(Monitor),
+            ok = erlang:cancel_timer(Timer, [{async, true}, {info, false}]),
+            S#state{moving = Others};
+        error ->
+            S
+    end.
 
 %% The host that has replied start_failed repeats the start itself.
 -spec start(atom(), binary()) -> ok | retry.

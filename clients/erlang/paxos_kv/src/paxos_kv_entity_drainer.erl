@@ -6,7 +6,9 @@
 
 -include_lib("kernel/include/logger.hrl").
 
--export([start_link/1]).
+-export([start_link/1,
+         announce_singleton/0,
+         announce_singleton/1]).
 
 -export([init/1,
          handle_call/3,
@@ -17,6 +19,9 @@
 
 %% The timeout for the value draining, in milliseconds. Without it, callers retry until the unlock.
 -define(ANNOUNCE_TIMEOUT, 2000).
+%% How long the child of a singleton stops before that is announced, in milliseconds. Stopping
+%% members wait 2 s for an announcement: see "Stopping a node" in docs/operations.md.
+-define(SLOW_SINGLETON, 500).
 %% How long abandoned instances are awaited, in milliseconds. Their slots kill them earlier.
 -define(ABANDON_TIMEOUT, 1000).
 %% A drained host refuses requests until none has arrived for QUIET_TIME, for at most MAX_LINGER, in
@@ -31,6 +36,17 @@
 -spec start_link(paxos_kv_entity_sup:kind()) -> {ok, pid()} | {error, term()} | ignore.
 start_link(Kind) ->
     gen_server:start_link(?MODULE, Kind, []).
+
+%% @doc Starts a job that announces the slow stop of the calling singleton, as that of a host.
+-spec announce_singleton() -> pid().
+announce_singleton() ->
+    paxos_kv_job:start_link(?MODULE, announce_singleton, [self()]).
+
+-spec announce_singleton(Keeper :: pid()) -> paxos_kv:answer(term()).
+announce_singleton(Keeper) ->
+    ok = timer:sleep(?SLOW_SINGLETON),
+    Key = paxos_kv_entity_record:host_key(paxos_kv_singleton, Keeper),
+    paxos_kv:put(Key, draining, [{pid, Keeper}]).
 
 -spec init(paxos_kv_entity_sup:kind()) -> {ok, state()}.
 init(#{name := Name} = Kind) ->
@@ -56,7 +72,10 @@ drain(#{name := Name, table := Table, shutdown := Shutdown} = Kind, Host) ->
     announce(paxos_kv_entity_host:drain(Host), paxos_kv_entity_record:host_key(Name, Host),
              min(Deadline, paxos_kv_retry:deadline(?ANNOUNCE_TIMEOUT))),
     ok = paxos_kv_entity_balancer:drain(paxos_kv_entity_table:balancer(Table)),
-    _ = await(fun is_empty/1, Host, Deadline) orelse abandon(Kind, Host),
+    _ = await(fun is_empty/1, Host, Deadline - Shutdown div 4) orelse
+        hurry(Host, Deadline) orelse
+        abandon(Kind, Host),
+    log_lost_casts(paxos_kv_entity_table:lost_casts(Table), Kind),
     ok = paxos_kv_entity_host:unlock(Host),
     _ = await(fun is_quiet/1, Host, paxos_kv_retry:deadline(?MAX_LINGER)),
     await(fun has_routed_all/1, Host, Deadline).
@@ -67,6 +86,19 @@ announce({held, Rev}, Key, Deadline) ->
     ok;
 announce(none, _, _) ->
     ok.
+
+%% In the last quarter of the time, the chance to save matters more than the remaining requests.
+hurry(Host, Deadline) ->
+    _ = [paxos_kv_entity_slot:move(Slot, hurry)
+         || {_, Slot, _} <- paxos_kv_entity_host:slots(Host)],
+    await(fun is_empty/1, Host, Deadline).
+
+log_lost_casts(0, _) ->
+    ok;
+log_lost_casts(Casts, #{name := Name, shutdown := Shutdown}) ->
+    ?LOG_WARNING("paxos_kv: ~b acknowledged casts to entities of ~0tp are lost, because the drain "
+                 "had no time for them within ~b ms; raise the option shutdown",
+                 [Casts, Name, Shutdown]).
 
 abandon(#{name := Name, shutdown := Shutdown}, Host) ->
     Ids = [Id || {Id, _, _} <- paxos_kv_entity_host:slots(Host)],

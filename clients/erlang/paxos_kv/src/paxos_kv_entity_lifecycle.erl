@@ -8,10 +8,12 @@
 -export([new/2,
          next/2,
          phase/1,
+         awaits_quiet/1,
          requests/1]).
 
 -export_type([life/0,
               mode/0,
+              backlog/0,
               event/0,
               action/0,
               policy/0]).
@@ -27,12 +29,20 @@
     none | idle | moved | exited | crashed | ignored | {failed, Reason :: term()} |
     {owned, pid()} | {lost, Reason :: term()}.
 
+%% The acknowledged casts that earlier instances have left. They cannot move, because newer requests
+%% could overtake them, so the host keeps the record and starts a successor. shrinking: the last
+%% instance has begun a request, so restarts without a delay cannot loop.
+-type backlog() :: none | shrinking | stalled.
+
 -type event() ::
     %% The results of a claim. unclaimed: it was not attempted.
     claimed | unclaimed | {owned, pid()} | {refused, Reason :: term()} |
     %% From the instance. stable: it has run long enough to forget earlier failures.
     started | stable | {exited, Reason :: term()} |
-    released | backoff_over | request | idle | move | {lost, Reason :: term()}.
+    %% move: the entity has to leave now, as in a drain. misplaced: it belongs on a host that has
+    %% joined, and leaves once its instance is quiet, with no callback, cast or call in progress.
+    move | misplaced | quiet |
+    released | backoff_over | request | idle | {backlog, backlog()} | {lost, Reason :: term()}.
 
 -type action() ::
     %% inspect succeeds like a claim, but only if the record already names this host.
@@ -53,6 +63,9 @@
     cause = none :: cause(),
     %% The entity belongs on another host.
     leaving = false :: boolean(),
+    %% A move waits for the event quiet.
+    misplaced = false :: boolean(),
+    backlog = none :: backlog(),
     %% The last release was to the owner wanted.
     wanted = false :: boolean(),
     %% A request has arrived since the last instance ended.
@@ -82,10 +95,14 @@ new(Mode, elsewhere) ->
 phase(#life{phase = Phase}) ->
     Phase.
 
+-spec awaits_quiet(life()) -> boolean().
+awaits_quiet(#life{phase = Phase, misplaced = Misplaced}) ->
+    Misplaced andalso Phase =:= serving.
+
 -spec requests(life()) -> policy().
 requests(#life{phase = serving}) ->
     deliver;
-requests(#life{phase = starting}) ->
+requests(#life{phase = Phase}) when Phase =:= starting; Phase =:= stopping ->
     wait;
 requests(#life{mode = singleton}) ->
     {reply, {error, unavailable}};
@@ -109,7 +126,13 @@ next({lost, Reason}, #life{phase = Phase} = L) when ?HAS_INSTANCE(Phase) ->
     {[abort], L#life{phase = lost, cause = {lost, Reason}}};
 next({lost, Reason}, #life{phase = Phase} = L) when Phase =/= lost ->
     after_loss(L#life{cause = {lost, Reason}});
-next(move, #life{leaving = false} = L) ->
+next({backlog, Backlog}, L) ->
+    {[], L#life{backlog = Backlog}};
+next(misplaced, #life{phase = serving} = L) ->
+    {[], L#life{misplaced = true}};
+next(quiet, #life{phase = serving, misplaced = true} = L) ->
+    next(move, L);
+next(Event, L) when Event =:= move; Event =:= misplaced ->
     leave(L#life{leaving = true});
 next(stable, L) ->
     {[], L#life{delay = ?MIN_BACKOFF, restarted = false}};
@@ -118,32 +141,37 @@ next(request, #life{phase = Phase} = L) when Phase =:= releasing; Phase =:= back
 next(Event, #life{phase = Phase} = L) ->
     in_phase(Phase, Event, L).
 
-in_phase(claiming, claimed, #life{leaving = true} = L) ->
+in_phase(claiming, claimed, #life{leaving = true, backlog = none} = L) ->
     release(moved, L);
 in_phase(claiming, claimed, L) ->
     {[start], L#life{phase = starting, restarted = false}};
-in_phase(claiming, unclaimed, L) ->
+in_phase(claiming, unclaimed, #life{backlog = none} = L) ->
     retire(L);
+in_phase(claiming, unclaimed, L) ->
+    back_off(L);
 in_phase(claiming, {owned, _} = Cause, L) ->
     retire(L#life{cause = Cause, wanted = false});
 in_phase(claiming, {refused, Reason}, L) ->
     report(failed, Reason, back_off(L#life{cause = {failed, Reason}}));
+in_phase(starting, started, #life{leaving = true} = L) ->
+    {Actions, Stopping} = leave(L#life{phase = serving}),
+    {[serve | Actions], Stopping};
 in_phase(starting, started, L) ->
     {[serve], L#life{phase = serving}};
 in_phase(starting, {exited, {shutdown, ignore}}, L) ->
     report(ignored, ignore, release(ignored, L));
 in_phase(starting, {exited, Reason}, L) ->
-    report(failed, Reason, release({failed, Reason}, L));
+    report(failed, Reason, after_instance({failed, Reason}, L));
 in_phase(serving, idle, L) ->
     {[stop], L#life{phase = stopping, cause = idle}};
 in_phase(serving, {exited, Reason}, #life{mode = singleton} = L) ->
     after_child(Reason, L);
 in_phase(Phase, {exited, normal}, L) when Phase =:= serving; Phase =:= stopping ->
-    release(exited, L);
+    after_instance(exited, L);
 in_phase(serving, {exited, Reason}, L) ->
-    report(crashed, Reason, release(crashed, L));
+    report(crashed, Reason, after_instance(crashed, L));
 in_phase(stopping, {exited, _}, #life{cause = Cause} = L) ->
-    release(Cause, L);
+    after_instance(Cause, L);
 in_phase(lost, {exited, _}, L) ->
     after_loss(L);
 in_phase(releasing, released, #life{cause = {lost, Reason}} = L) ->
@@ -153,20 +181,29 @@ in_phase(releasing, released, #life{mode = Mode, cause = Cause} = L)
     back_off(L);
 in_phase(releasing, released, L) ->
     retire(L);
-in_phase(backoff, backoff_over, #life{mode = on_demand, requested = false} = L) ->
+in_phase(backoff, backoff_over, #life{mode = on_demand, requested = false, backlog = none} = L) ->
     retire(L#life{cause = none});
 in_phase(backoff, backoff_over, L) ->
     {[claim], L#life{phase = claiming, cause = none, requested = false}};
 in_phase(_, _, L) ->
     {[], L}.
 
-%% A claim or a release in progress is completed first, because its outcome would be unknown.
-leave(#life{phase = Phase} = L) when Phase =:= starting; Phase =:= serving ->
+%% A claim, a start or a release in progress is completed first.
+leave(#life{phase = serving} = L) ->
     report(moved, moved, {[stop], L#life{phase = stopping, cause = moved}});
-leave(#life{phase = backoff} = L) ->
+leave(#life{phase = backoff, backlog = none} = L) ->
     retire(L);
 leave(L) ->
     {[], L}.
+
+after_instance(Cause, #life{misplaced = true, leaving = false} = L) ->
+    after_instance(Cause, L#life{leaving = true});
+after_instance(Cause, #life{backlog = none} = L) ->
+    release(Cause, L);
+after_instance(_, #life{backlog = shrinking} = L) ->
+    {[claim], L#life{phase = claiming, cause = none}};
+after_instance(Cause, #life{backlog = stalled, mode = Mode} = L) ->
+    back_off(L#life{cause = Cause, wanted = Mode =:= remembered}).
 
 %% Applies the restart type of a singleton's child, like a supervisor with the default intensity.
 after_child({shutdown, {Restart, Reason}}, L)
@@ -197,7 +234,7 @@ release(Cause, #life{mode = remembered} = L)
 release(Cause, L) ->
     {[{release, idle}], L#life{phase = releasing, cause = Cause, wanted = false}}.
 
-back_off(#life{leaving = true} = L) ->
+back_off(#life{leaving = true, backlog = none} = L) ->
     retire(L);
 back_off(#life{delay = Delay} = L) ->
     {[{back_off, Delay}], L#life{phase = backoff, delay = min(2 * Delay, ?MAX_BACKOFF)}}.

@@ -3,6 +3,7 @@
 -module(paxos_kv_entity_members).
 
 -export([watch/1,
+         read/2,
          new/1,
          update/2,
          serving/1,
@@ -29,6 +30,15 @@ watch(Kind) ->
         Result ->
             Result
     end.
+
+%% @doc Reads the host keys once, for a node that no longer watches them.
+-spec read(atom(), timeout()) -> {ok, members()} | {error, paxos_kv:reason()}.
+read(Kind, Timeout) ->
+    Add = fun({Key, Value, Rev, Ties}, M) ->
+              element(2, update({chosen, Key, Rev, Value, Ties}, M))
+          end,
+    paxos_kv:fold_keys(Add, new(Kind),
+                       [entries, {prefix, {paxos_kv_entity_host, Kind}}, {timeout, Timeout}]).
 
 -spec new(atom()) -> members().
 new(Kind) ->

@@ -61,6 +61,14 @@ log(Subject, save_failed, Reason) ->
 log(Subject, overdue, Ms) ->
     ?LOG_WARNING("paxos_kv: killing ~ts, because it has not stopped within ~b ms",
                  [name(Subject), Ms]);
+log(Subject, slow_stop, Ms) ->
+    ?LOG_WARNING("paxos_kv: ~ts has not stopped within ~b ms, and its requests wait for it; "
+                 "check its callbacks and terminate/2",
+                 [name(Subject), Ms]);
+log(Subject, lost_casts, Casts) ->
+    ?LOG_WARNING("paxos_kv: ~b acknowledged casts to ~ts are lost, "
+                 "because the host has lost its key or init/1 has declined the id",
+                 [Casts, name(Subject)]);
 log({singleton, _} = Subject, ignored, _) ->
     ?LOG_NOTICE("paxos_kv: ~ts returned ignore on this node; other nodes may start it",
                 [name(Subject)]);

@@ -1,8 +1,10 @@
-%% @private The requests of one slot: those that wait for an instance, and the calls that an
-%% instance has not replied to.
+%% @private The requests of one slot, from their arrival until they are handled.
 %%
-%% Each request has a timer, whose reference also is the tag of the call to the instance. The slot
-%% passes `{timeout, Ref, request}' to expire/2, and `{Ref, Reply}' to complete/3.
+%% A request waits until an instance serves. It then enters the inbox, where a cast is acknowledged.
+%% The instance gets one request of the inbox at a time, so that its exit loses none of the others.
+%%
+%% The slot passes `{timeout, Ref, {request, Sequence}}' to expire/3, `{Ref, Reply}' to complete/3,
+%% and `{handled, Ref}' to handled/2. The timer of a call also is its tag.
 -module(paxos_kv_entity_requests).
 
 -export([budget/0,
@@ -13,10 +15,17 @@
 -export([new/1,
          add/4,
          settle/3,
+         advance/2,
          complete/3,
-         expire/2,
+         handled/2,
+         expire/3]).
+
+-export([return_calls/1,
          fail_calls/1,
-         has_calls/1]).
+         after_exit/1,
+         drop_casts/1,
+         backlog/1,
+         is_quiet/1]).
 
 -export_type([budget/0,
               request/0,
@@ -30,15 +39,27 @@
     {gen_server:from(), paxos_kv_entity_route:op() | lookup, Payload :: binary(),
      Deadline :: integer()}.
 
+-type sequence() :: paxos_kv_entity_delivery:sequence().
+-type accepted() :: {cast, Message :: term()} | {call, Timer :: reference(), request()}.
+
 -record(requests, {
     budget :: budget() | none,
-    waiting = #{} :: #{reference() => {Arrival :: integer(), request(), Bytes :: integer()}},
+    waiting = gb_trees:empty() :: gb_trees:tree(sequence(), {Timer :: reference(), request()}),
+    inbox = gb_trees:empty() :: gb_trees:tree(sequence(), accepted()),
+    %% The number of casts in the inbox.
+    casts = 0 :: non_neg_integer(),
+    %% The request that was sent to the instance, until its callback has returned.
+    current :: {Tag :: reference(), sequence(), accepted()} | undefined,
+    progress :: paxos_kv_entity_delivery:progress(),
+    %% The last instance has begun a request.
+    progressed = false :: boolean(),
+    %% The calls that were sent to the instance, and have no reply.
     calls = #{} :: #{reference() => gen_server:from()}
 }).
 
 -opaque requests() :: #requests{}.
 
-%% The maximum number of requests that wait for one entity, in its slot or in its mailbox.
+%% The maximum number of requests that wait for one entity, and separately for its replies.
 -define(MAX_PER_ENTITY, 4096).
 %% The maximum number of requests that wait on one host, and their maximum size in bytes.
 -define(MAX_PER_HOST, 65536).
@@ -83,62 +104,100 @@ reply(From, Reply) ->
 
 -spec new(budget() | none) -> requests().
 new(Budget) ->
-    #requests{budget = Budget}.
+    #requests{budget = Budget, progress = paxos_kv_entity_delivery:new()}.
 
-%% @doc Delivers a request to Server, queues it or replies to it, as the policy demands.
+%% @doc Accepts a request for Server, queues it or replies to it, as the policy demands.
 -spec add(request(), paxos_kv_entity_lifecycle:policy(), Server :: pid() | undefined, requests()) ->
     requests().
 add(Request, {reply, Reply}, _, R) ->
     answer(Request, Reply, R);
-add(Request, wait, _, R) ->
-    enqueue(Request, R);
-add({_, _, _, Deadline} = Request, deliver, Server, #requests{calls = Calls} = R) ->
-    IsLate = erlang:monotonic_time(millisecond) > Deadline,
-    case process_info(Server, message_queue_len) of
-        {_, Length} when Length >= ?MAX_PER_ENTITY; map_size(Calls) >= ?MAX_PER_ENTITY ->
-            refuse_busy(Request, Server, R);
-        {_, _} when not IsLate ->
-            deliver(Request, Server, R);
-        _ ->
-            answer(Request, {error, unavailable}, R)
+add({_, Op, _, _} = Request, deliver, Server, R) when Op =:= start; Op =:= lookup ->
+    answer(Request, {ok, Server}, R);
+add(Request, Policy, _, #requests{waiting = Waiting, inbox = Inbox, calls = Calls} = R) ->
+    Queued = gb_trees:size(Waiting) + gb_trees:size(Inbox),
+    Sequence = erlang:unique_integer([monotonic, positive]),
+    case Policy of
+        _ when Queued >= ?MAX_PER_ENTITY; map_size(Calls) >= ?MAX_PER_ENTITY ->
+            answer(Request, {error, busy}, R);
+        wait ->
+            wait(Sequence, Request, R);
+        deliver ->
+            accept(Sequence, Request, R)
     end.
 
-%% A request for the pid does not enter the mailbox.
-refuse_busy({_, Op, _, _} = Request, Server, R) when Op =:= start; Op =:= lookup ->
-    deliver(Request, Server, R);
-refuse_busy(Request, _, R) ->
-    answer(Request, {error, busy}, R).
-
-enqueue(Request, #requests{waiting = Waiting} = R) when map_size(Waiting) >= ?MAX_PER_ENTITY ->
-    answer(Request, {error, busy}, R);
-enqueue({_, _, Payload, Deadline} = Request, #requests{waiting = Waiting} = R) ->
-    Bytes = byte_size(Payload),
-    case reserve(Bytes, R#requests.budget) of
+wait(Sequence, {_, _, Payload, _} = Request, #requests{waiting = Waiting} = R) ->
+    case reserve(byte_size(Payload), R#requests.budget) of
         ok ->
-            Arrival = erlang:unique_integer([monotonic]),
-            R#requests{waiting = Waiting#{start_timer(Deadline) => {Arrival, Request, Bytes}}};
+            Timer = start_timer(Sequence, Request),
+            R#requests{waiting = gb_trees:insert(Sequence, {Timer, Request}, Waiting)};
         busy ->
             answer(Request, {error, busy}, R)
     end.
 
-deliver({_, Op, _, _} = Request, Server, R) when Op =:= start; Op =:= lookup ->
-    answer(Request, {ok, Server}, R);
-deliver({_, _, Payload, _} = Request, Server, R) ->
-    try binary_to_term(Payload) of
-        Message ->
-            send(Message, Request, Server, R)
-    catch
-        error:badarg ->
-            answer(Request, {error, bad_request}, R)
+accept(Sequence, {_, call, _, _} = Request, R) ->
+    push(Sequence, {call, start_timer(Sequence, Request), Request}, R);
+accept(Sequence, {_, cast, _, _} = Request, R) ->
+    case decode(Request) of
+        {ok, Message} ->
+            answer(Request, {ok, ok}, push(Sequence, {cast, Message}, R));
+        Error ->
+            answer(Request, Error, R)
     end.
 
-send(Message, {From, call, _, Deadline}, Server, #requests{calls = Calls} = R) ->
-    Ref = start_timer(Deadline),
-    Server ! {'$gen_call', {self(), Ref}, Message},
-    R#requests{calls = Calls#{Ref => From}};
-send(Message, {_, cast, _, _} = Request, Server, R) ->
-    ok = gen_server:cast(Server, Message),
-    answer(Request, {ok, ok}, R).
+push(Sequence, Accepted, #requests{inbox = Inbox, casts = Casts} = R) ->
+    R#requests{inbox = gb_trees:insert(Sequence, Accepted, Inbox),
+               casts = Casts + count_cast(Accepted)}.
+
+count_cast({cast, _}) ->
+    1;
+count_cast({call, _, _}) ->
+    0.
+
+decode({_, _, Payload, Deadline}) ->
+    case erlang:monotonic_time(millisecond) > Deadline of
+        true ->
+            {error, unavailable};
+        false ->
+            decode_payload(Payload)
+    end.
+
+decode_payload(Payload) ->
+    try
+        {ok, binary_to_term(Payload)}
+    catch
+        error:badarg ->
+            {error, bad_request}
+    end.
+
+%% @doc Sends the next request of the inbox to Server, unless it is handling one.
+-spec advance(Server :: pid(), requests()) -> requests().
+advance(Server, #requests{current = undefined, inbox = Inbox, casts = Casts} = R) ->
+    case gb_trees:is_empty(Inbox) of
+        true ->
+            R;
+        false ->
+            {Sequence, Accepted, Rest} = gb_trees:take_smallest(Inbox),
+            Taken = R#requests{inbox = Rest, casts = Casts - count_cast(Accepted)},
+            advance(Server, send(Sequence, Accepted, Server, Taken))
+    end;
+advance(_, R) ->
+    R.
+
+send(Sequence, {cast, Message} = Cast, Server, R) ->
+    Tag = make_ref(),
+    ok = paxos_kv_entity_delivery:cast(Server, Message, {Sequence, Tag}, R#requests.progress),
+    R#requests{current = {Tag, Sequence, Cast}};
+send(Sequence, {call, Tag, {From, _, _, _} = Request} = Call, Server, R) ->
+    case decode(Request) of
+        {ok, Message} ->
+            ok = paxos_kv_entity_delivery:call(Server, Message, {Sequence, Tag},
+                                               R#requests.progress),
+            R#requests{current = {Tag, Sequence, Call},
+                       calls = maps:put(Tag, From, R#requests.calls)};
+        Error ->
+            cancel_timer(Tag),
+            answer(Request, Error, R)
+    end.
 
 answer({From, Op, _, _}, Reply, R) ->
     ok = reply(From, format_reply(Op, Reply)),
@@ -164,56 +223,104 @@ encode(_) ->
 -spec settle(paxos_kv_entity_lifecycle:policy(), pid() | undefined, requests()) -> requests().
 settle(wait, _, R) ->
     R;
-settle(Policy, Server, #requests{waiting = Waiting, budget = Budget} = R) ->
-    Settle = fun({Ref, {_, Request, Bytes}}, Acc) ->
-                 cancel_timer(Ref),
-                 refund(Bytes, Budget),
-                 add(Request, Policy, Server, Acc)
-             end,
-    lists:foldl(Settle, R#requests{waiting = #{}}, lists:keysort(2, maps:to_list(Waiting))).
+settle(Policy, Server, #requests{waiting = Waiting} = R) ->
+    Settle = fun(Waiter, Acc) -> add(end_wait(Waiter, Acc), Policy, Server, Acc) end,
+    lists:foldl(Settle, R#requests{waiting = gb_trees:empty()}, gb_trees:values(Waiting)).
+
+end_wait({Timer, {_, _, Payload, _} = Request}, #requests{budget = Budget}) ->
+    cancel_timer(Timer),
+    refund(byte_size(Payload), Budget),
+    Request.
 
 %% @doc Passes on the reply of an instance, unless the call has expired.
 -spec complete(reference(), term(), requests()) -> requests().
-complete(Ref, Reply, #requests{calls = Calls} = R) ->
-    case maps:take(Ref, Calls) of
+complete(Tag, Reply, R) ->
+    handled(Tag, end_call(Tag, {ok, Reply}, R)).
+
+end_call(Tag, Reply, #requests{calls = Calls} = R) ->
+    case maps:take(Tag, Calls) of
         {From, Others} ->
-            ok = reply(From, format_reply(call, {ok, Reply})),
-            cancel_timer(Ref),
+            ok = reply(From, format_reply(call, Reply)),
+            cancel_timer(Tag),
             R#requests{calls = Others};
         error ->
             R
     end.
 
-%% @doc Ends a request whose time has run out.
--spec expire(reference(), requests()) -> requests().
-expire(Ref, #requests{waiting = Waiting, calls = Calls} = R) ->
-    case {Waiting, Calls} of
-        {#{Ref := {_, Request, Bytes}}, _} ->
-            refund(Bytes, R#requests.budget),
-            answer(Request, {error, unavailable}, R#requests{waiting = maps:remove(Ref, Waiting)});
-        {_, #{Ref := From}} ->
-            ok = reply(From, {error, indeterminate}),
-            R#requests{calls = maps:remove(Ref, Calls)};
+%% @doc Notes that the instance can take the next request.
+-spec handled(reference(), requests()) -> requests().
+handled(Tag, #requests{current = {Tag, _, _}} = R) ->
+    R#requests{current = undefined};
+handled(_, R) ->
+    R.
+
+%% @doc Ends a request whose time has run out. A timer may expire while it is canceled.
+-spec expire(reference(), sequence(), requests()) -> requests().
+expire(Timer, Sequence, #requests{waiting = Waiting, inbox = Inbox} = R) ->
+    case {gb_trees:lookup(Sequence, Waiting), gb_trees:lookup(Sequence, Inbox)} of
+        {{value, {Timer, _} = Waiter}, _} ->
+            answer(end_wait(Waiter, R), {error, unavailable},
+                   R#requests{waiting = gb_trees:delete(Sequence, Waiting)});
+        {_, {value, {call, Timer, Request}}} ->
+            answer(Request, {error, unavailable},
+                   R#requests{inbox = gb_trees:delete(Sequence, Inbox)});
         _ ->
-            R
+            end_call(Timer, {error, indeterminate}, R)
     end.
+
+%% @doc Makes the calls of the inbox wait for the next instance. The casts stay.
+-spec return_calls(requests()) -> requests().
+return_calls(#requests{inbox = Inbox} = R) ->
+    {Casts, Calls} = lists:partition(fun({_, Accepted}) -> count_cast(Accepted) =:= 1 end,
+                                     gb_trees:to_list(Inbox)),
+    Return = fun({Sequence, {call, Timer, Request}}, Acc) ->
+                 cancel_timer(Timer),
+                 wait(Sequence, Request, Acc)
+             end,
+    lists:foldl(Return, R#requests{inbox = gb_trees:from_orddict(Casts)}, Calls).
 
 %% @doc Ends the calls of an instance whose replies no longer count.
 -spec fail_calls(requests()) -> requests().
 fail_calls(#requests{calls = Calls} = R) ->
-    Fail = fun(Ref, From) ->
-               cancel_timer(Ref),
-               reply(From, {error, indeterminate})
-           end,
-    ok = maps:foreach(Fail, Calls),
-    R#requests{calls = #{}}.
+    Fail = fun(Tag, Acc) -> end_call(Tag, {error, indeterminate}, Acc) end,
+    lists:foldl(Fail, return_calls(R), maps:keys(Calls)).
 
--spec has_calls(requests()) -> boolean().
-has_calls(#requests{calls = Calls}) ->
-    map_size(Calls) > 0.
+%% @doc Keeps the requests that an instance has not begun before its exit, and ends its other calls.
+-spec after_exit(requests()) -> requests().
+after_exit(#requests{current = Current, progress = Progress} = R) ->
+    Begun = paxos_kv_entity_delivery:take_begun(Progress),
+    fail_calls(take_back(Current, Begun, R#requests{current = undefined,
+                                                    progressed = Begun =/= none})).
 
-start_timer(Deadline) ->
-    erlang:start_timer(paxos_kv_retry:left(Deadline), self(), request).
+take_back({_, Begun, _}, Begun, R) ->
+    R;
+take_back({_, Sequence, {cast, _} = Cast}, _, R) ->
+    push(Sequence, Cast, R);
+take_back({Tag, Sequence, Call}, _, #requests{calls = Calls} = R) when is_map_key(Tag, Calls) ->
+    push(Sequence, Call, R#requests{calls = maps:remove(Tag, Calls)});
+take_back(_, _, R) ->
+    R.
+
+%% @doc Discards the acknowledged casts that were not sent to an instance, and returns their number.
+-spec drop_casts(requests()) -> {non_neg_integer(), requests()}.
+drop_casts(#requests{casts = Casts} = R) ->
+    {Casts, (return_calls(R))#requests{inbox = gb_trees:empty(), casts = 0}}.
+
+-spec backlog(requests()) -> paxos_kv_entity_lifecycle:backlog().
+backlog(#requests{casts = 0}) ->
+    none;
+backlog(#requests{progressed = true}) ->
+    shrinking;
+backlog(#requests{progressed = false}) ->
+    stalled.
+
+%% @doc Whether the instance could stop at once. The calls of the inbox would go to its successor.
+-spec is_quiet(requests()) -> boolean().
+is_quiet(#requests{current = Current, casts = Casts, calls = Calls}) ->
+    Current =:= undefined andalso Casts =:= 0 andalso map_size(Calls) =:= 0.
+
+start_timer(Sequence, {_, _, _, Deadline}) ->
+    erlang:start_timer(paxos_kv_retry:left(Deadline), self(), {request, Sequence}).
 
 cancel_timer(Ref) ->
     ok = erlang:cancel_timer(Ref, [{async, true}, {info, false}]).

@@ -68,13 +68,34 @@ check_size(_, _) ->
     {error, too_large}.
 
 locate(#request{name = Name, id = Id} = R) ->
-    case paxos_kv_entity_table:locate(Name, Id) of
-        not_started ->
-            {error, not_started};
-        none ->
-            retry(none, R);
-        To ->
-            attempt(To, R)
+    on_located(paxos_kv_entity_table:locate(Name, Id), R).
+
+on_located(not_started, _) ->
+    {error, not_started};
+on_located(stopped, R) ->
+    on_located(locate_in_store(R), R);
+on_located(none, R) ->
+    retry(none, R);
+on_located(To, R) ->
+    attempt(To, R).
+
+%% A supervisor stops its children one by one, and the later ones may still call this kind.
+locate_in_store(#request{name = Name, id = Id, deadline = Deadline}) ->
+    case paxos_kv_entity_members:read(Name, paxos_kv_retry:left(Deadline)) of
+        {ok, Members} ->
+            place(Members, Id);
+        {error, Reason} when Reason =:= not_started; Reason =:= no_node ->
+            not_started;
+        {error, _} ->
+            none
+    end.
+
+place(Members, Id) ->
+    case paxos_kv_entity_members:owners(Members) of
+        [] ->
+            not_started;
+        _ ->
+            paxos_kv_entity_table:place_among(paxos_kv_entity_members:serving(Members), Id)
     end.
 
 attempt(To, R) ->

@@ -10,7 +10,7 @@
 -export([start_link/4,
          start_singleton/2,
          forward/3,
-         move/1,
+         move/2,
          lose/2,
          dismiss/1]).
 
@@ -47,9 +47,10 @@
     %% the requests: the instance of a singleton is the parent of the user's process.
     instance :: pid() | undefined,
     server :: {Id :: term(), pid(), worker | supervisor, Modules :: term()} | undefined,
-    %% The instance is stopping, and gets the signal when it has replied to its calls, or after half
-    %% of the shutdown time.
+    %% The instance is stopping, and gets the signal when it has finished its requests.
     finishing = false :: boolean(),
+    %% A drain has no more time for those.
+    hurried = false :: boolean(),
     %% In monotonic milliseconds.
     started_at = 0 :: integer(),
     requested_at = 0 :: integer(),
@@ -83,10 +84,11 @@ start_singleton(Name, Child) ->
 forward(Slot, From, Deliver) ->
     gen_server:cast(Slot, {forward, From, Deliver}).
 
-%% @doc Makes the entity leave this host. The slot exits when it has.
--spec move(pid()) -> ok.
-move(Slot) ->
-    gen_server:cast(Slot, move).
+%% @doc Makes the entity leave this host. The slot exits when it has. misplaced and move are events
+%% of the lifecycle. With hurry, the instance stops without finishing its requests.
+-spec move(pid(), misplaced | move | hurry) -> ok.
+move(Slot, Urgency) ->
+    gen_server:cast(Slot, Urgency).
 
 %% @doc Reports the loss of the host key.
 -spec lose(pid(), Reason :: term()) -> ok.
@@ -150,8 +152,10 @@ children(#state{server = Server}) ->
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}} | {stop, term(), #state{}}.
 handle_cast({forward, From, Deliver}, S) ->
     {noreply, _} = handle_call(Deliver, From, S);
-handle_cast(move, S) ->
-    {noreply, on_event(move, S)};
+handle_cast(Event, S) when Event =:= misplaced; Event =:= move ->
+    {noreply, on_event(Event, S)};
+handle_cast(hurry, S) ->
+    {noreply, on_event(move, drop_casts(S#state{hurried = true}))};
 handle_cast({lost, Reason}, S) ->
     {noreply, on_event({lost, Reason}, S#state{loss = Reason})};
 handle_cast(dismiss, S) ->
@@ -163,9 +167,11 @@ handle_cast(_, S) ->
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
 handle_info({Ref, Reply}, #state{requests = Requests} = S) when is_reference(Ref) ->
-    {noreply, finish(S#state{requests = paxos_kv_entity_requests:complete(Ref, Reply, Requests)})};
-handle_info({timeout, Ref, request}, #state{requests = Requests} = S) ->
-    {noreply, finish(S#state{requests = paxos_kv_entity_requests:expire(Ref, Requests)})};
+    {noreply, advance(paxos_kv_entity_requests:complete(Ref, Reply, Requests), S)};
+handle_info({handled, Ref}, #state{requests = Requests} = S) ->
+    {noreply, advance(paxos_kv_entity_requests:handled(Ref, Requests), S)};
+handle_info({timeout, Ref, {request, Sequence}}, #state{requests = Requests} = S) ->
+    {noreply, advance(paxos_kv_entity_requests:expire(Ref, Sequence, Requests), S)};
 handle_info({timeout, Timer, Purpose}, #state{timer = Timer} = S) ->
     {noreply, on_timeout(Purpose, S#state{timer = undefined})};
 handle_info({started, Instance, Server}, #state{instance = Instance} = S) ->
@@ -202,7 +208,9 @@ terminate(Reason, #state{instance = Instance, lock = Lock} = S) ->
         undefined ->
             await_exit(?LOSS_TIMEOUT, S);
         _ ->
-            await_exit(shutdown_time(S), S)
+            Announcer = paxos_kv_entity_drainer:announce_singleton(),
+            await_exit(shutdown_time(S), S),
+            paxos_kv_job:stop(Announcer)
     end,
     _ = [paxos_kv_entity_report:stopped(S#state.subject, Reason) || _ <- children(S)],
     paxos_kv_entity_lock:stop(Lock).
@@ -233,7 +241,7 @@ on_request(From, Op, Payload, Timeout, #state{life = Life} = S) ->
                                             paxos_kv_entity_lifecycle:requests(Life),
                                             server_pid(S),
                                             S#state.requests),
-    S#state{life = Requested, requests = Requests, requested_at = Now}.
+    advance(Requests, S#state{life = Requested, requested_at = Now}).
 
 server_pid(#state{server = {_, Pid, _, _}}) ->
     Pid;
@@ -286,25 +294,30 @@ stop_reason(Reason, _) ->
     Reason.
 
 forget_instance(#state{requests = Requests} = S) ->
-    cancel_timer(S#state{instance = undefined,
-                         server = undefined,
-                         finishing = false,
-                         requests = paxos_kv_entity_requests:fail_calls(Requests)}).
+    Ended = cancel_timer(S#state{instance = undefined,
+                                 server = undefined,
+                                 finishing = false,
+                                 requests = paxos_kv_entity_requests:after_exit(Requests)}),
+    case S#state.hurried of
+        true ->
+            drop_casts(Ended);
+        false ->
+            Ended
+    end.
 
 %% A request does not restart the idle timer, which keeps requests cheap.
 on_timeout(idle, #state{subject = {#{idle := Idle}, _}, requested_at = RequestedAt} = S) ->
     case {paxos_kv_retry:left(RequestedAt + Idle),
-          paxos_kv_entity_requests:has_calls(S#state.requests)} of
-        {0, false} ->
-            on_event(idle, S);
+          paxos_kv_entity_requests:is_quiet(S#state.requests)} of
         {0, true} ->
+            on_event(idle, S);
+        {0, false} ->
             set_timer(Idle, idle, S);
         {Left, _} ->
             set_timer(Left, idle, S)
     end;
-%% A call that the instance never replies to must leave terminate/2 the time to save.
-on_timeout(hurry, #state{subject = {#{shutdown := Shutdown}, _}} = S) ->
-    set_timer(Shutdown - Shutdown div 2, {kill, Shutdown}, request_stop(S));
+on_timeout({slow_stop, After}, S) ->
+    report(slow_stop, After, S);
 on_timeout({kill, After}, S) ->
     kill(S),
     report(overdue, After, S);
@@ -313,8 +326,10 @@ on_timeout({repeat, Action}, S) ->
 on_timeout(backoff, S) ->
     on_event(backoff_over, S).
 
-on_event(Event, #state{life = Life} = S) ->
-    {Actions, Next} = paxos_kv_entity_lifecycle:next(Event, Life),
+on_event(Event, #state{life = Life, requests = Requests} = S) ->
+    Backlog = paxos_kv_entity_requests:backlog(Requests),
+    {[], Informed} = paxos_kv_entity_lifecycle:next({backlog, Backlog}, Life),
+    {Actions, Next} = paxos_kv_entity_lifecycle:next(Event, Informed),
     perform_all(Actions, S#state{life = Next}).
 
 %% Actions
@@ -322,7 +337,22 @@ on_event(Event, #state{life = Life} = S) ->
 perform_all(Actions, S) ->
     #state{life = Life, requests = Requests} = Next = lists:foldl(fun perform/2, S, Actions),
     Policy = paxos_kv_entity_lifecycle:requests(Life),
-    Next#state{requests = paxos_kv_entity_requests:settle(Policy, server_pid(Next), Requests)}.
+    advance(paxos_kv_entity_requests:settle(Policy, server_pid(Next), Requests), Next).
+
+%% Continues after a change of the requests: with a move, a stop, or the next request.
+advance(Requests, #state{server = undefined} = S) ->
+    S#state{requests = Requests};
+advance(Requests, #state{life = Life, finishing = Finishing, hurried = Hurried} = S) ->
+    IsQuiet = paxos_kv_entity_requests:is_quiet(Requests),
+    case paxos_kv_entity_lifecycle:awaits_quiet(Life) of
+        true when IsQuiet ->
+            on_event(quiet, S#state{requests = Requests});
+        _ when Finishing, IsQuiet orelse Hurried ->
+            signal_stop(S),
+            S#state{requests = Requests, finishing = false};
+        _ ->
+            S#state{requests = paxos_kv_entity_requests:advance(server_pid(S), Requests)}
+    end.
 
 perform(claim, #state{subject = {singleton, Name}} = S) ->
     S#state{lock = paxos_kv_entity_lock:start_link(paxos_kv_singleton:key(Name), keeper)};
@@ -347,20 +377,24 @@ perform(serve, #state{subject = {#{idle := Idle}, _} = Subject} = S) ->
     paxos_kv_entity_report:started(Subject, undefined),
     publish(S#state.instance, S),
     set_timer(Idle, idle, S#state{started_at = Now, requested_at = Now, logged = undefined});
-perform(stop, #state{subject = {#{shutdown := Shutdown}, _}} = S) ->
-    finish(set_timer(Shutdown div 2, hurry, S#state{finishing = true}));
+%% Only a drain has a deadline. A move after a join and an idle stop are optional.
+perform(stop, #state{subject = {#{shutdown := Shutdown}, _}, requests = Requests} = S) ->
+    Returned = paxos_kv_entity_requests:return_calls(Requests),
+    set_timer(Shutdown, {slow_stop, Shutdown}, S#state{finishing = true, requests = Returned});
 perform(abort, #state{requests = Requests} = S) ->
     signal_stop(S),
+    Failed = paxos_kv_entity_requests:fail_calls(Requests),
     set_timer(?LOSS_TIMEOUT, {kill, ?LOSS_TIMEOUT},
-              S#state{finishing = false, requests = paxos_kv_entity_requests:fail_calls(Requests)});
+              drop_casts(S#state{finishing = false, requests = Failed}));
 perform({back_off, Ms}, S) ->
     set_timer(paxos_kv_jitter:apply_to(Ms), backoff, S);
 perform({report, What, Reason}, S) ->
     report(What, Reason, S);
 perform({retire, Wanted}, #state{subject = {_, Id}, tenure = #{owner := {Host, _}}} = S) ->
     _ = [paxos_kv_job:stop(Job) || {Job, _} <- [S#state.job]],
+    Dropped = drop_casts(S),
     ok = paxos_kv_entity_host:retire(Host, Id, Wanted),
-    cancel_timer(S#state{job = undefined});
+    cancel_timer(Dropped#state{job = undefined});
 perform(escalate, S) ->
     ok = gen_server:cast(self(), escalate),
     S.
@@ -368,24 +402,21 @@ perform(escalate, S) ->
 context(Id, Token, #state{tenure = Tenure, record = Record}) ->
     #{slot => self(), tenure => Tenure, id => Id, token => Token, record => Record}.
 
-finish(#state{finishing = true, requests = Requests} = S) ->
-    case paxos_kv_entity_requests:has_calls(Requests) of
-        true ->
-            S;
-        false ->
-            request_stop(S)
-    end;
-finish(S) ->
-    S.
+%% A drain logs the total of its slots.
+drop_casts(#state{subject = Subject, requests = Requests} = S) ->
+    {Casts, Dropped} = paxos_kv_entity_requests:drop_casts(Requests),
+    case Subject of
+        _ when Casts =:= 0 ->
+            ok;
+        {#{table := Table}, _} when S#state.hurried ->
+            paxos_kv_entity_table:add_lost_casts(Table, Casts);
+        _ ->
+            paxos_kv_entity_report:log(Subject, lost_casts, Casts)
+    end,
+    S#state{requests = Dropped}.
 
-request_stop(#state{finishing = true} = S) ->
-    signal_stop(S),
-    S#state{finishing = false};
-request_stop(S) ->
-    S.
-
-%% For an entity, the request queues behind the delivered casts, and runs terminate/2 whether or not
-%% the instance traps exits. The child of a singleton is stopped as by a supervisor.
+%% For an entity, the request runs terminate/2 whether or not the instance traps exits. The child of
+%% a singleton is stopped as by a supervisor.
 signal_stop(#state{subject = {singleton, _}, instance = Instance}) ->
     true = exit(Instance, shutdown),
     ok;

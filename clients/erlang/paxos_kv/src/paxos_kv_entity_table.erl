@@ -1,7 +1,7 @@
 %% @private The table of one kind on this node, which callers read without a process in between.
 %%
-%% It has the serving hosts, the slot of each local entity, the balancer, and the owners whose locks
-%% are known to be gone.
+%% It has the serving hosts, the slot of each local entity, the balancer, the owners whose locks are
+%% known to be gone, and the number of casts that the drain has lost.
 -module(paxos_kv_entity_table).
 
 -compile({no_auto_import, [nodes/1]}).
@@ -11,7 +11,8 @@
          nodes/1]).
 
 -export([set_hosts/2,
-         place/2]).
+         place/2,
+         place_among/2]).
 
 -export([add_slot/3,
          set_instance/3,
@@ -22,7 +23,9 @@
 -export([set_balancer/2,
          balancer/1,
          set_gone/2,
-         is_gone/2]).
+         is_gone/2,
+         add_lost_casts/2,
+         lost_casts/1]).
 
 -export_type([table/0]).
 
@@ -37,11 +40,18 @@ new(Name) ->
     Table.
 
 %% @doc Returns the process that gets the requests for an entity: its local slot, or else the host
-%% that it belongs on.
--spec locate(atom(), binary()) -> pid() | none | not_started.
+%% that it belongs on. stopped: this node's host has exited.
+-spec locate(atom(), binary()) -> pid() | none | not_started | stopped.
 locate(Name, Id) ->
+    case persistent_term:get({?MODULE, Name}, undefined) of
+        undefined ->
+            not_started;
+        Table ->
+            locate_in(Table, Id)
+    end.
+
+locate_in(Table, Id) ->
     try
-        Table = persistent_term:get({?MODULE, Name}),
         case slot(Table, Id) of
             none ->
                 place(Table, Id);
@@ -50,7 +60,7 @@ locate(Name, Id) ->
         end
     catch
         error:badarg ->
-            not_started
+            stopped
     end.
 
 %% @doc Returns the nodes of the serving hosts.
@@ -66,14 +76,23 @@ nodes(Name) ->
 
 -spec set_hosts(table(), Serving :: [paxos_kv_entity_record:owner()]) -> ok.
 set_hosts(Table, Serving) ->
-    Hosts = [{atom_to_binary(node(Pid)), Token, Pid} || {Pid, Token} <- Serving],
-    true = ets:insert(Table, {hosts, Hosts}),
+    true = ets:insert(Table, {hosts, with_names(Serving)}),
     ok.
+
+with_names(Serving) ->
+    [{atom_to_binary(node(Pid)), Token, Pid} || {Pid, Token} <- Serving].
 
 %% @doc Returns the host that an entity belongs on, by the rendezvous hashing of docs/entities.md.
 -spec place(table(), binary()) -> pid() | none.
 place(Table, Id) ->
-    Hosts = ets:lookup_element(Table, hosts, 2),
+    highest(ets:lookup_element(Table, hosts, 2), Id).
+
+%% @doc Like place/2, for hosts that are not in a table.
+-spec place_among(Serving :: [paxos_kv_entity_record:owner()], binary()) -> pid() | none.
+place_among(Serving, Id) ->
+    highest(with_names(Serving), Id).
+
+highest(Hosts, Id) ->
     case [{erlang:md5([Node, 0, Id]), Token, Pid} || {Node, Token, Pid} <- Hosts] of
         [] ->
             none;
@@ -126,3 +145,12 @@ set_gone(Table, Owner) ->
 -spec is_gone(table(), paxos_kv_entity_record:owner()) -> boolean().
 is_gone(Table, Owner) ->
     ets:member(Table, {gone, Owner}).
+
+-spec add_lost_casts(table(), pos_integer()) -> ok.
+add_lost_casts(Table, Casts) ->
+    _ = ets:update_counter(Table, lost_casts, Casts, {lost_casts, 0}),
+    ok.
+
+-spec lost_casts(table()) -> non_neg_integer().
+lost_casts(Table) ->
+    ets:update_counter(Table, lost_casts, 0, {lost_casts, 0}).

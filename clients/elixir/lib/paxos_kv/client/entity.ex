@@ -56,7 +56,8 @@ defmodule PaxosKV.Client.Entity do
     * `:busy` - too many requests are waiting
     * `{:start_failed, text}`, `:ignore` - the last start failed, or `init/1` returned `:ignore`
     * `:too_large` - the id or the request is too large
-    * `:not_started` - this node runs no host of the kind
+    * `:not_started` - this node has started no host of the kind, or it has stopped and no node
+      has one
   """
   @type reason :: :paxos_kv_entity.reason()
 

@@ -55,7 +55,7 @@ defmodule PaxosKV.Client.Store do
   is killed. If the node fails, this process exits.
   """
 
-  use GenServer, shutdown: 30_000
+  use GenServer, shutdown: 35_000
 
   require Logger
 
@@ -74,8 +74,8 @@ defmodule PaxosKV.Client.Store do
 
   # How long the node may take to start, and to stop, in milliseconds.
   @start_timeout 60_000
-  # A stop may include the handover to a spare, which takes up to 20 seconds.
-  @stop_timeout 26_000
+  # A clean stop takes up to 27 seconds: see "Stopping a node" in docs/operations.md.
+  @stop_timeout 30_000
 
   @levels %{"DEBUG" => :debug, "INFO" => :info, "WARN" => :warning, "ERROR" => :error}
 
