@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -42,6 +43,7 @@ func (w *Wire) allows(name string) bool { return w.allowList.Load().allows(name)
 func (w *Wire) loadAllowList() error {
 	list := allowList(w.opts.AllowNodes)
 	if w.opts.AllowFile != "" {
+		began := status.Monotonic()
 		text, err := readAllowFile(w.opts.AllowFile)
 		if err == nil {
 			list, err = w.parseAllowFile(text, nil)
@@ -49,6 +51,7 @@ func (w *Wire) loadAllowList() error {
 		if err != nil {
 			return fmt.Errorf("%w: cannot load the allow list %s: %w", ErrOptions, w.opts.AllowFile, err)
 		}
+		w.allowFileRead.Record(began, nil)
 	}
 	w.allowList.Store(&list)
 	return nil
@@ -130,6 +133,7 @@ func (w *Wire) watchAllowFile() {
 // closes the connections of unlisted nodes, because a handshake may have been in flight at the last change.
 func (w *Wire) pollAllowFile(watch *allowFileWatch) {
 	defer w.closeUnlisted()
+	began := status.Monotonic()
 	text, err := readAllowFile(w.opts.AllowFile)
 	if text != watch.text {
 		watch.text = text
@@ -138,10 +142,13 @@ func (w *Wire) pollAllowFile(watch *allowFileWatch) {
 	if err == nil {
 		err = w.applyAllowFile(text)
 	}
-	switch {
-	case err == nil:
+	if err == nil {
 		watch.logged = ""
-	case err.Error() != watch.logged:
+		w.allowFileRead.Record(began, nil)
+		return
+	}
+	w.allowFileRead.Record(began, fmt.Errorf("allow list %s: %w", w.opts.AllowFile, err))
+	if err.Error() != watch.logged {
 		watch.logged = err.Error()
 		w.log.Warn("cannot reload the allow list; the previous one stays in use", "file", w.opts.AllowFile, "error", err)
 	}

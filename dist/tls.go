@@ -108,9 +108,9 @@ func (w *Wire) clientTLS(conn net.Conn, p policy, peer string) net.Conn {
 }
 
 const (
-	// certFilePollInterval is how often certificate files are checked for changes. It affects only logs and
-	// Certificates: new connections always use the current certificates.
-	certFilePollInterval = 2 * time.Second
+	// certFilePollInterval is how often certificate files are checked for changes. It affects only logs,
+	// Certificates and Files: new connections always use the current certificates.
+	certFilePollInterval = time.Second
 	// certRefreshInterval is how often certificates are inspected even if no file changed, because
 	// callbacks may return new ones.
 	certRefreshInterval = time.Minute
@@ -138,6 +138,7 @@ func (w *Wire) watchCertificates() {
 	var state any
 	var use mtls.Use
 	for {
+		began := status.Monotonic()
 		now, files := time.Now(), mtls.Files(w.opts.TLS)
 		if files != state || now.Sub(inspected) >= certRefreshInterval {
 			use = mtls.Inspect(w.ctx, w.opts.TLS, w.certificateName(w.name))
@@ -150,6 +151,9 @@ func (w *Wire) watchCertificates() {
 			inspected, state = now, files
 			known := expiries(use)
 			w.certificates.Store(&known)
+		}
+		if files != nil {
+			w.tlsFilesRead.Record(began, use.Err)
 		}
 		for _, warning := range logged.due(certWarnings(w.Certificates(), use, now), now) {
 			warning.log(w.log)

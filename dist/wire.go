@@ -76,7 +76,9 @@ type Wire struct {
 	cookies      []string                             // Cookie, then FormerCookies
 	certificates atomic.Pointer[[]status.Certificate] // nil until first inspected
 	allowList    atomic.Pointer[allowList]
-	frameHandler atomic.Pointer[func(peer string, frame []byte, more bool)]
+	// allowFileRead and tlsFilesRead are the results that Files returns.
+	allowFileRead, tlsFilesRead status.LastRead
+	frameHandler                atomic.Pointer[func(peer string, frame []byte, more bool)]
 
 	maxMonitors, maxLinks int // per-peer limits; tests lower them
 
@@ -146,6 +148,12 @@ func (w *Wire) Plug(options *node.Options) {
 	options.TLS = nil
 	options.System.DisableAnonMetrics = true
 	w.setEnv(options)
+}
+
+// Files returns the result of the last read of the files that the Wire reloads: Options.AllowFile,
+// and those of LoadTLS.
+func (w *Wire) Files() []status.File {
+	return append(w.allowFileRead.Report(status.AllowFile), w.tlsFilesRead.Report(status.TLSFiles)...)
 }
 
 // Attach binds the Wire to the started node. The Wire then accepts peers and dials the requested nodes.

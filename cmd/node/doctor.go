@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,9 +86,12 @@ func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []strin
 	var facts doctor.Facts
 	var found []doctor.Finding
 	err := loadCookie(&cfg)
+	began := time.Now()
 	for printed := ""; err == nil; {
+		waited := time.Since(began)
 		facts, found, err = examine(ctx, cfg, nodes, d.stepTimeout)
-		why := restartBlocker(found, err)
+		// A file that was edited just before this command may not have been rejected yet.
+		why := cmp.Or(restartBlocker(found, err), facts.UnreadFile(waited))
 		if !d.wait || why == "" || err != nil && !errors.Is(err, errNoNode) {
 			break
 		}

@@ -85,6 +85,14 @@ groups:
           summary: "the certificate {{ $labels.certificate }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Renew it before then; no restart is needed: security.md, Certificate rotation."
 
+      - alert: PaxosKVFileRejected
+        expr: paxoskv_file_rejected == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has rejected its {{ $labels.file }} file, and still uses the previous content"
+          description: "Tokens or nodes that the edit removes still have access. Run ./node doctor for the cause, and correct the file. Do not restart the node until then: troubleshooting.md, Rejected file."
+
       - alert: PaxosKVMemberAway
         expr: sum without (cause) (paxoskv_members_away) > 0 and paxoskv_has_quorum == 1
         for: 5m

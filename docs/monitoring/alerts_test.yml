@@ -78,3 +78,14 @@ tests:
         eval_time: 12m
         exp_samples:
           - {labels: '{kind="always"}', value: 1}
+
+  - name: a file is rejected, and then corrected
+    interval: 1m
+    input_series:
+      - {series: 'paxoskv_file_rejected{instance="a", file="access"}', values: 0 1x3 0x3}
+      - {series: 'paxoskv_file_rejected{instance="a", file="tls"}', values: 0x8}
+    promql_expr_test:
+      - expr: count by (file) (ALERTS{alertname="PaxosKVFileRejected", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{file="access"}', value: 1}]
+      - {expr: 'ALERTS{alertname="PaxosKVFileRejected"}', eval_time: 6m, exp_samples: []}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 const (
@@ -31,13 +33,16 @@ type Token struct {
 	revoke context.CancelCauseFunc
 }
 
-// A File has the last valid content of an access file. Find is safe for concurrent use.
+// A File has the last valid content of an access file. Find and Status are safe for concurrent use.
 type File struct {
 	path   string
 	tokens atomic.Pointer[map[hash]*Token]
-	// content is that of the last read, or nil if it has failed. problem is the error that was logged last.
+	// content is that of the last read, or nil if it has failed. invalid is why it was rejected.
 	content []byte
-	problem string
+	invalid error
+	// problem is the error that was logged last.
+	problem  string
+	lastRead status.LastRead
 }
 
 // Load reads an access file.
@@ -54,6 +59,14 @@ func (f *File) Find(secret string) *Token {
 		return nil
 	}
 	return (*f.tokens.Load())[hashOf(secret)]
+}
+
+// Status returns the result of the last read. A nil File has none.
+func (f *File) Status() []status.File {
+	if f == nil {
+		return nil
+	}
+	return f.lastRead.Report(status.AccessFile)
 }
 
 // Follow reloads the file until ctx is done.
@@ -84,18 +97,21 @@ func (f *File) reloadAndLog(log *slog.Logger) {
 
 // reload reads the file, and applies it if it has changed and is valid.
 func (f *File) reload() (changed bool, err error) {
+	began := status.Monotonic()
+	defer func() { f.lastRead.Record(began, err) }()
 	content, err := readBounded(f.path)
 	if err != nil {
 		f.content = nil
 		return false, fmt.Errorf("read the access file: %w", err)
 	}
 	if f.content != nil && bytes.Equal(content, f.content) {
-		return false, nil
+		return false, f.invalid
 	}
-	f.content = content
+	f.content, f.invalid = content, nil
 	grants, err := parse(content)
 	if err != nil {
-		return false, fmt.Errorf("access file %s: %w", f.path, err)
+		f.invalid = fmt.Errorf("access file %s: %w", f.path, err)
+		return false, f.invalid
 	}
 	f.replace(grants)
 	return true, nil

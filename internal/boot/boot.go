@@ -18,6 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/web"
 )
@@ -63,6 +64,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 	s.OnStop(httpServer.Close)
 	httpServer.Serve(web.Handler(s, web.Options{Profiles: o.Pprof, WriteToken: o.WriteToken}), s.Logger())
 	if httpServer != nil {
+		report.SetHTTPFiles(s, httpServer.Files)
 		s.SetHTTPShutdown(httpServer.Shutdown)
 		s.Logger().Info("see this node at " + httpServer.URL())
 	}

@@ -65,7 +65,7 @@ func Diagnose(f Facts) []Finding {
 	d.groupByCluster()
 	for _, rule := range []func(*diagnosis){
 		checkClusterIDs, checkQuorum, checkUninitialized, checkDataLoss, checkDuplicateNames, checkFailedStores, checkDisks, checkUnresponsiveNodes, checkConnections, checkSeats,
-		checkEpochs, checkCertificates, checkClocks, checkQueueUsage, checkEPMD, checkSettings, checkOTPVersions,
+		checkEpochs, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkEPMD, checkSettings, checkOTPVersions,
 	} {
 		rule(d)
 	}

@@ -31,6 +31,14 @@ var cases = map[string]struct {
 		another(f, doctor.Node{Name: "e@h", Asked: true, Reach: doctor.NoStore, OTP: "27"})
 	}, nil},
 
+	"valid files": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Files = []status.File{{Kind: status.AccessFile}} }, nil},
+	"rejected files": {3, 3, func(f *doctor.Facts) {
+		node(f, 2).Report.Files = []status.File{{Kind: status.AccessFile, Rejected: "line 2"}, {Kind: status.AllowFile, Rejected: "empty"}}
+		node(f, 3).Report.Files = []status.File{{Kind: status.TLSFiles, Rejected: "no key"}, {Kind: "future", Rejected: "odd"}}
+	}, []string{"warning: node2@h has rejected its access file | the previous tokens | line 2 | Do not restart",
+		"warning: node2@h has rejected its allow list | empty", "warning: node3@h has rejected its TLS files | no key",
+		"warning: node3@h has rejected its future file"}},
+
 	"one down": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Unregistered) },
 		[]string{"warning: node3@h is not running | it is a member | Start it again under the same name, on the same host, or start another node to replace it | tolerates no further failure"}},
 	"one down of five": {5, 5, func(f *doctor.Facts) { gone(f, 5, doctor.Refused) },

@@ -21,6 +21,7 @@ func full() status.Report {
 		Target: 4, Seats: []status.Seat{{Node: "node1@127.0.0.1", Incarnation: 1 << 60}, {Node: "node2@127.0.0.1"}},
 		Quorum: true, Voting: true, Merged: 3, ToMerge: 1024, Missing: []string{"node3@127.0.0.1"},
 		Foreign: []string{"zz"},
+		Files:   []status.File{{Kind: status.AllowFile, Rejected: "empty", Age: 5}},
 		Peers: []status.Peer{{Node: "node2@127.0.0.1", Connected: true, Store: true, Address: "127.0.0.1:1",
 			Trouble: "no", Cause: status.Silent, RoundTrip: 200, Ahead: -5, Doubt: 100}},
 		Buckets: []string{"PaxosKV"}, Down: []string{"b"}, Settings: []status.Number{{Name: "round", Value: 200}},

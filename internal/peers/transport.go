@@ -60,6 +60,8 @@ type Transport interface {
 	Twins() map[string][]string
 	// Certificates returns the certificates that this node presents or trusts.
 	Certificates() []status.Certificate
+	// Files returns the state of the files that the transport reloads.
+	Files() []status.File
 }
 
 // Features lists the optional parts of a Transport.
@@ -121,3 +123,4 @@ func (Bare) Contacts() map[string]string             { return nil }
 func (Bare) Knocks() map[string]error                { return nil }
 func (Bare) Twins() map[string][]string              { return nil }
 func (Bare) Certificates() []status.Certificate      { return nil }
+func (Bare) Files() []status.File                    { return nil }

@@ -35,6 +35,7 @@ func Of(s *bucket.Store) status.Report {
 	})
 	addConnections(&r, s.Peers().Transport())
 	addClocks(&r, d.Clocks)
+	r.Files = reloadedFiles(s)
 	for _, b := range s.Buckets() {
 		r.Buckets = append(r.Buckets, b.Name())
 		if !b.Ready() {

@@ -75,6 +75,8 @@ type Report struct {
 	Twins []Twin `etf:"twins" json:"twins"`
 	// Certificates lists the certificates that this node presents or trusts.
 	Certificates []Certificate `etf:"certificates" json:"certificates"`
+	// Files lists the files that this node reloads. Release 0.4 and earlier report none.
+	Files []File `etf:"files" json:"files,omitempty"`
 
 	// Peers lists the nodes that are connected or being dialed, and store nodes that have disconnected.
 	Peers []Peer `etf:"peers" json:"peers"`

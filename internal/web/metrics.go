@@ -140,6 +140,7 @@ func (o output) report(r *status.Report) {
 	o.gauge("ties", "Processes, nodes, keys and deadlines that keys on this node are tied to.", float64(r.Count("ties")))
 	o.gauges("usage_ratio", "Usage of a limit, from 0 to 1: the fullest mailbox, the fullest outbox, in-flight requests or the disk queue.", "limit", maxUsage(r.Fills))
 	o.gauges("certificate_expiry_timestamp_seconds", "Expiry time of a certificate that this node presents or trusts, in Unix seconds.", "certificate", expiryTimes(r.Certificates))
+	o.gauges("file_rejected", "Whether this node has rejected a file that it reloads, and uses an earlier content: 1 or 0. The file is access, allow or tls.", "file", rejectedFiles(r.Files))
 	o.gauges("build_info", "Always 1; the label is the software version.", "version", values{r.Version: 1})
 
 	causes, offsets, roundTrips := values{status.Absent: 0, status.Silent: 0, status.Refused: 0, "unknown": 0}, make(values), make(values)
@@ -182,6 +183,15 @@ func expiryTimes(cs []status.Certificate) values {
 		}
 	}
 	return expiries
+}
+
+// rejectedFiles returns 1 for each kind of file that is rejected, and 0 for the others.
+func rejectedFiles(files []status.File) values {
+	rejected := make(values)
+	for _, f := range files {
+		rejected[f.Kind] = boolValue(f.Rejected != "")
+	}
+	return rejected
 }
 
 // maxUsage returns the highest usage ratio for each kind of queue. The kind is the first word of the queue's name.

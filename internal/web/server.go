@@ -18,6 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/access"
 	"github.com/paxoskv/paxoskv/internal/mtls"
 	"github.com/paxoskv/paxoskv/internal/neterr"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // Access configures authentication. The zero value allows loopback clients only.
@@ -123,6 +124,9 @@ func (a Access) serverTLS() (*tls.Config, error) {
 	}
 	return mtls.Server(c, tls.VersionTLS12, demand), nil
 }
+
+// Files returns the state of the access file, if the server has one.
+func (s *Server) Files() []status.File { return s.tokens.Status() }
 
 // URL returns the server's base URL.
 func (s *Server) URL() string {

@@ -1,0 +1,20 @@
+package doctor_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+func TestUnreadFile(t *testing.T) {
+	f := healthy(3, 3)
+	gone(f, 1, doctor.Unregistered)
+	require.Empty(t, f.UnreadFile(0), "the nodes report no files, like those of release 0.4")
+	node(f, 3).Report.Files = []status.File{{Kind: status.AllowFile, Age: 1200}}
+	require.Contains(t, f.UnreadFile(time.Second), "node3@h has yet to check its allow list")
+	require.Empty(t, f.UnreadFile(2*time.Second))
+}
