@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -97,6 +98,10 @@ func (k txnKeys) AwaitTurn(ctx context.Context, key paxos.Key) (end func(), err 
 }
 
 func (k txnKeys) PauseKey() paxos.Key { return k.bucket.pauseKey }
+
+func (k txnKeys) Now(ctx context.Context) (time.Time, error) {
+	return k.bucket.store.quorumNow(ctx, k.policy)
+}
 
 func (k txnKeys) NewRecordKey() paxos.Key {
 	canonical, _ := term.Key(OwnKey(recordKey, rand.Text())) // an atom and a binary always encode

@@ -44,6 +44,8 @@ type labNode struct {
 	stats   status.TxnStats
 	learned map[paxos.Key]*paxos.Entry
 	records int
+	// skew is the error of its estimate of the time.
+	skew time.Duration
 }
 
 var errKilled = errors.New("the node was killed")
@@ -136,6 +138,8 @@ func (n *labNode) ResolveTies(_ context.Context, ties []paxos.Tie) ([]paxos.Tie,
 func (n *labNode) AwaitTurn(context.Context, paxos.Key) (func(), error) { return func() {}, nil }
 func (n *labNode) PauseKey() paxos.Key                                  { return "_pause" }
 func (n *labNode) MaxBytes() int                                        { return 100 }
+
+func (n *labNode) Now(context.Context) (time.Time, error) { return time.Now().Add(n.skew), nil }
 
 func (n *labNode) NewRecordKey() paxos.Key {
 	n.lab.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -27,6 +28,8 @@ type Bucket interface {
 	AwaitTurn(context.Context, paxos.Key) (end func(), err error)
 	// PauseKey returns the internal key that exists while a backup of the bucket runs.
 	PauseKey() paxos.Key
+	// Now returns the time on the clocks of a quorum. Safety does not depend on it.
+	Now(context.Context) (time.Time, error)
 	// NewRecordKey returns an internal key that has never been used.
 	NewRecordKey() paxos.Key
 	// MaxBytes returns the limit on the size of a transaction.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 func TestFormerHolderCannotWrite(t *testing.T) {
@@ -231,13 +232,10 @@ func (n *labNode) pause(id string) (since paxos.Rev) {
 func TestTransactionWaitsForLastBackup(t *testing.T) {
 	inLab(t, initial, func(l *lab) {
 		owner, backups := l.newNode(), l.newNode()
-		resume := func(id string) {
-			require.NoError(t, backups.do(func() error { return Resume(backups.ctx, backups, []byte(id)) }))
-		}
 		c := owner.startCommit(locks("a"), l.ifUnchanged("a"), set("a", "new"), set("b", "new"))
 		since := backups.pause("first")
 		require.Equal(t, since, backups.pause("second"))
-		resume("first")
+		backups.resume("first")
 		for range 5 {
 			next := time.Now().Add(PausePatience / 2)
 			l.deliverUntil(func() bool { return time.Now().After(next) }, owner.owns)
@@ -245,7 +243,7 @@ func TestTransactionWaitsForLastBackup(t *testing.T) {
 			require.Equal(t, initial, backups.read(allKeys...))
 		}
 		require.NoError(t, backups.do(func() error { return backups.commit(backups.ctx, l.ifHeld("leader"), set("c", "one write")) }))
-		resume("second")
+		backups.resume("second")
 		require.NoError(t, owner.finish(c))
 	})
 }
@@ -263,6 +261,68 @@ func TestTransactionEndsPauseOfStalledBackup(t *testing.T) {
 		require.Less(t, l.deliverUntil(c.isDone, owner.owns), 2*PausePatience)
 		require.NoError(t, c.err)
 		require.NotEqual(t, since, backup.pause("stalled"), "the backup can detect that")
+	})
+}
+
+func (n *labNode) resume(id string) {
+	require.NoError(n.lab.t, n.do(func() error { return Resume(n.ctx, n, []byte(id)) }))
+}
+
+// timeCommit returns how long a transaction with several writes takes.
+func (n *labNode) timeCommit() time.Duration {
+	began := time.Now()
+	require.NoError(n.lab.t, n.do(func() error { return n.commit(n.ctx, set("a", "new"), set("b", "new")) }))
+	return time.Since(began)
+}
+
+func TestPauseOfKilledBackupExpires(t *testing.T) {
+	for _, later := range []time.Duration{PausePatience / 2, PausePatience, time.Hour} {
+		inLab(t, initial, func(l *lab) {
+			l.newNode().pause("killed")
+			time.Sleep(later)
+			require.InDelta(t, max(PausePatience-later, 0), l.newNode().timeCommit(), float64(2*time.Second), later)
+		})
+	}
+}
+
+func TestLaterBackupsDoNotProlongPauseOfKilledOne(t *testing.T) {
+	inLab(t, initial, func(l *lab) {
+		backups := l.newNode()
+		backups.pause("killed")
+		for range 2 {
+			backups.pause("later")
+			time.Sleep(PausePatience / 2)
+			backups.pause("later")
+			backups.resume("later")
+		}
+		require.Nil(t, l.entries[backups.PauseKey()])
+		require.Zero(t, l.newNode().timeCommit())
+	})
+}
+
+func TestStalledBackupContinuesIfNoTransactionHasCome(t *testing.T) {
+	inLab(t, initial, func(l *lab) {
+		backups := l.newNode()
+		since := backups.pause("stalled")
+		time.Sleep(time.Hour)
+		require.Equal(t, since, backups.pause("stalled"))
+	})
+}
+
+// A node of release 0.4 stores a list of bare IDs, and must be able to decode the list.
+func TestPauseIsSharedWithOlderNode(t *testing.T) {
+	inLab(t, initial, func(l *lab) {
+		n := l.newNode()
+		value, err := term.Encode([][]byte{[]byte("older"), []byte("moved")})
+		require.NoError(t, err)
+		since := l.apply(paxos.Request{Kind: paxos.Put, Key: n.PauseKey(), Value: paxos.Value(value)}).Entry.Rev
+		require.Equal(t, since, n.pause("moved"))
+		var stored [][]byte
+		require.NoError(t, term.DecodeInto([]byte(l.entries[n.PauseKey()].Value), &stored))
+		require.Len(t, stored, 2)
+		require.Equal(t, "older", string(stored[0]))
+		n.resume("moved")
+		require.InDelta(t, PausePatience, n.timeCommit(), float64(2*time.Second))
 	})
 }
 

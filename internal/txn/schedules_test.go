@@ -254,6 +254,9 @@ func TestRandomSchedules(t *testing.T) {
 			var calls []*call
 			for i := range uint64(4) {
 				c := &client{labNode: l.newNode(), history: h, random: rand.New(rand.NewPCG(seed, i+1))}
+				if i == 0 && seed%2 == 0 { // for this node every pause has expired
+					c.skew = 2 * PausePatience
+				}
 				calls = append(calls, start(c.makeCalls))
 			}
 			l.schedule(rand.New(rand.NewPCG(seed, 0)), calls)
