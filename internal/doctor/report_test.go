@@ -51,7 +51,7 @@ func normal(r status.Report) status.Report {
 		r.Settings, r.Counts = []status.Number{}, []status.Number{}
 		r.Keys, r.Tied = []status.Number{}, []status.Number{}
 		r.Twins, r.Certificates = []status.Twin{}, []status.Certificate{}
-		r.EntityHosts = []status.EntityHost{}
+		r.EntityHosts, r.Files = []status.EntityHost{}, []status.File{}
 	}
 	return r
 }
