@@ -53,6 +53,8 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 	}
 	peersKnown := make(chan struct{})
 	o.Store.PeersKnown = peersKnown
+	seeds := &seeds{join: o.Join}
+	o.Store.Seeds = seeds.names
 	var guard quorumGuard
 	o.Links.CheckAllowFile = guard.check
 	s, wire, err := startNode(ctx, name, o)
@@ -68,7 +70,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 		s.SetHTTPShutdown(httpServer.Shutdown)
 		s.Logger().Info("see this node at " + httpServer.URL())
 	}
-	if err := connect(s, wire, o.Join, o.Discover, peersKnown); err != nil {
+	if err := connect(s, wire, seeds, o.Discover, peersKnown); err != nil {
 		s.Stop()
 		return nil, nil, err
 	}
@@ -104,11 +106,11 @@ func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ 
 	return s, wire, err
 }
 
-// connect dials the nodes in join. While the store runs, it also dials every member and the nodes that d finds (d may
+// connect dials seeds.join. While the store runs, it also dials every member and the nodes that d finds (d may
 // be nil). A node therefore needs only one seed, and does not lose its quorum when that seed fails. connect closes
 // peersKnown once the initial set of peers is known.
-func connect(s *bucket.Store, links discover.Links, join []string, d discover.Discoverer, peersKnown chan<- struct{}) error {
-	for _, name := range join {
+func connect(s *bucket.Store, links discover.Links, seeds *seeds, d discover.Discoverer, peersKnown chan<- struct{}) error {
+	for _, name := range seeds.join {
 		if name == s.Name() {
 			continue
 		}
@@ -116,7 +118,7 @@ func connect(s *bucket.Store, links discover.Links, join []string, d discover.Di
 			return err
 		}
 	}
-	o := &peerDiscoverer{store: s, join: join, discoverer: d, markPeersKnown: sync.OnceFunc(func() { close(peersKnown) })}
+	o := &peerDiscoverer{store: s, seeds: seeds, discoverer: d, markPeersKnown: sync.OnceFunc(func() { close(peersKnown) })}
 	if d == nil {
 		o.markPeersKnown()
 	}
@@ -127,7 +129,7 @@ func connect(s *bucket.Store, links discover.Links, join []string, d discover.Di
 // peerDiscoverer is a discover.Discoverer for all nodes that this node should be connected to.
 type peerDiscoverer struct {
 	store      *bucket.Store
-	join       []string
+	seeds      *seeds
 	discoverer discover.Discoverer
 	// searched reports that Discover has run before. markPeersKnown ends the store's wait for the first result.
 	searched       bool
@@ -143,10 +145,11 @@ func (o *peerDiscoverer) Discover(ctx context.Context) (nodes []discover.Node, e
 	if o.discoverer != nil {
 		nodes, err = o.discoverer.Discover(ctx)
 		nodes = slices.Clone(nodes)
+		o.seeds.update(nodes, err)
 	}
 	var members []string
 	o.store.View(func(m machine.View) { members = paxos.Names(m.Config().Members()) })
-	for _, name := range slices.Concat(o.join, members) {
+	for _, name := range slices.Concat(o.seeds.join, members) {
 		if !slices.ContainsFunc(nodes, func(n discover.Node) bool { return n.Name == name }) {
 			nodes = append(nodes, discover.Node{Name: name})
 		}

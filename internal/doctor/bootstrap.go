@@ -36,17 +36,62 @@ func checkUninitialized(d *diagnosis) {
 // addNoCluster reports that no cluster exists yet, and what the uninitialized nodes need to bootstrap one.
 func (d *diagnosis) addNoCluster() {
 	size := 0
+	var joiners, founders []string
 	for _, n := range d.uninitialized {
+		if n.Report.DeclinesBootstrap {
+			joiners = append(joiners, n.Name)
+			continue
+		}
+		founders = append(founders, n.Name)
 		size = max(size, n.Report.Wished)
 	}
 	need := quorumOf(size)
+	if len(joiners) > 0 && len(founders) < need {
+		d.add(Critical, status.AdviceForJoiner, "there is no cluster yet, and %s may only join one", list(joiners))
+	}
+	if len(founders) == 0 {
+		return
+	}
 	advice := fmt.Sprintf("Start %s. If a cluster existed before, start its members instead, or repair the network to them: "+
-		"new nodes would bootstrap without its keys", plural(need-len(d.uninitialized), "more node"))
-	if need <= len(d.uninitialized) {
+		"new nodes would bootstrap without its keys", plural(need-len(founders), "more node"))
+	if need <= len(founders) {
 		advice = "They bootstrap a cluster within seconds of connecting: check the findings about their connections, then check again"
 	}
 	d.add(Critical, advice, "there is no cluster yet: found %s (%s), and bootstrapping a cluster of %d needs %d",
-		plural(len(d.uninitialized), "node"), list(names(d.uninitialized)), size, need)
+		plural(len(founders), "node"), list(founders), size, need)
+}
+
+// checkDeclinedRebootstrap reports nodes that keep a cluster without any state from bootstrapping again.
+func checkDeclinedRebootstrap(d *diagnosis) {
+	for _, c := range d.clusters {
+		joiners := slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return !n.Report.DeclinesBootstrap })
+		if len(joiners) > 0 {
+			d.add(Critical, status.AdviceAfterTotalLoss, "all members of cluster %s have lost their state, and %s may only join a cluster",
+				c.id, list(names(joiners)))
+		}
+	}
+}
+
+// checkOlderSeeds reports nodes that are not ready because they have found an older cluster. The
+// finding does not block a restart, which is the remedy if that cluster is gone. While both
+// clusters run, checkClusterIDs does.
+func checkOlderSeeds(d *diagnosis) {
+	for _, c := range d.clusters {
+		var unready, seeds []string
+		for _, n := range c.nodes {
+			if len(n.Report.OlderSeeds) > 0 {
+				unready, seeds = append(unready, n.Name), append(seeds, n.Report.OlderSeeds...)
+			}
+		}
+		if len(unready) == 0 {
+			continue
+		}
+		slices.SortFunc(seeds, Compare)
+		d.addLasting(Critical, "Usually the older cluster is the one to keep; see \"Split cluster\" in docs/troubleshooting.md. "+
+			"If it is unrelated or gone for good, remove its nodes from --join or --discover, and do a rolling restart",
+			"%s %s not ready, having found an older cluster on %s", list(unready), inflect(len(unready), "is", "are"),
+			list(slices.Compact(seeds)))
+	}
 }
 
 // checkDataLoss reports clusters that were re-bootstrapped with possible loss of keys.

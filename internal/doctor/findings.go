@@ -64,7 +64,8 @@ func Diagnose(f Facts) []Finding {
 	d := &diagnosis{Facts: f}
 	d.groupByCluster()
 	for _, rule := range []func(*diagnosis){
-		checkClusterIDs, checkQuorum, checkUninitialized, checkDataLoss, checkDuplicateNames, checkFailedStores, checkDisks, checkUnresponsiveNodes, checkConnections, checkSeats,
+		checkClusterIDs, checkOlderSeeds, checkDeclinedRebootstrap, checkQuorum, checkUninitialized,
+		checkDataLoss, checkDuplicateNames, checkFailedStores, checkDisks, checkUnresponsiveNodes, checkConnections, checkSeats,
 		checkEpochs, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkEPMD, checkSettings, checkOTPVersions,
 	} {
 		rule(d)

@@ -31,6 +31,16 @@ var cases = map[string]struct {
 		another(f, doctor.Node{Name: "e@h", Asked: true, Reach: doctor.NoStore, OTP: "27"})
 	}, nil},
 
+	"nodes that may only join": {2, 2, func(f *doctor.Facts) { onlyJoins(f, 1); onlyJoins(f, 2) },
+		[]string{"critical: there is no cluster yet, and node1@h and node2@h may only join one | without --no-bootstrap"}},
+	"one of two may only join": {2, 2, func(f *doctor.Facts) { onlyJoins(f, 1); fresh(node(f, 2).Report) },
+		[]string{"critical: there is no cluster yet, and node1@h may only join one", "critical: there is no cluster yet: found 1 node (node2@h) | 1 more node"}},
+	"no state is left, and a node may only join": {3, 3, func(f *doctor.Facts) { node(f, 2).Report.DeclinesBootstrap = true; noQuorum(f) },
+		[]string{"critical: all members of cluster abc have lost their state, and node2@h may only join | restore a backup", "critical: cluster abc has no quorum"}},
+	"an older cluster was found": {3, 3, func(f *doctor.Facts) {
+		node(f, 1).Report.OlderSeeds, node(f, 2).Report.OlderSeeds = []string{"old@h"}, []string{"old@h"}
+	}, []string{"critical: node1@h and node2@h are not ready, having found an older cluster on old@h. | Split cluster"}},
+
 	"valid files": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Files = []status.File{{Kind: status.AccessFile}} }, nil},
 	"rejected files": {3, 3, func(f *doctor.Facts) {
 		node(f, 2).Report.Files = []status.File{{Kind: status.AccessFile, Rejected: "line 2"}, {Kind: status.AllowFile, Rejected: "empty"}}

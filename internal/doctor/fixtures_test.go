@@ -88,3 +88,9 @@ func another(f *doctor.Facts, n doctor.Node) {
 func fresh(r *status.Report) {
 	r.Cluster, r.Epoch, r.Seats, r.Quorum, r.Voting = "", 0, nil, false, false
 }
+
+// onlyJoins makes a node an uninitialized one that was started with --no-bootstrap.
+func onlyJoins(f *doctor.Facts, i int) {
+	fresh(node(f, i).Report)
+	node(f, i).Report.DeclinesBootstrap = true
+}

@@ -20,8 +20,8 @@ func full() status.Report {
 		Now: 1_700_000_000_000_000, Up: -1, Port: 4000, Mapper: 4369, Disk: true, Failed: "full", Cluster: "a1", Former: "b2", Epoch: 7, Size: 3, Wished: 5,
 		Target: 4, Seats: []status.Seat{{Node: "node1@127.0.0.1", Incarnation: 1 << 60}, {Node: "node2@127.0.0.1"}},
 		Quorum: true, Voting: true, Merged: 3, ToMerge: 1024, Missing: []string{"node3@127.0.0.1"},
-		Foreign: []string{"zz"},
-		Files:   []status.File{{Kind: status.AllowFile, Rejected: "empty", Age: 5}},
+		Foreign: []string{"zz"}, DeclinesBootstrap: true, OlderSeeds: []string{"b@h"},
+		Files: []status.File{{Kind: status.AllowFile, Rejected: "empty", Age: 5}},
 		Peers: []status.Peer{{Node: "node2@127.0.0.1", Connected: true, Store: true, Address: "127.0.0.1:1",
 			Trouble: "no", Cause: status.Silent, RoundTrip: 200, Ahead: -5, Doubt: 100}},
 		Buckets: []string{"PaxosKV"}, Down: []string{"b"}, Settings: []status.Number{{Name: "round", Value: 200}},
@@ -51,6 +51,7 @@ func normal(r status.Report) status.Report {
 		r.Settings, r.Counts = []status.Number{}, []status.Number{}
 		r.Keys, r.Tied = []status.Number{}, []status.Number{}
 		r.Twins, r.Certificates = []status.Twin{}, []status.Certificate{}
+		r.OlderSeeds = []string{}
 		r.EntityHosts, r.Files = []status.EntityHost{}, []status.File{}
 	}
 	return r

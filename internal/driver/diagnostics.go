@@ -19,6 +19,8 @@ type Diagnostics struct {
 	Timing paxos.Timing
 	// BootstrapBlocked explains why the nodes do not bootstrap a cluster although there are enough; it is usually empty.
 	BootstrapBlocked string
+	// OlderSeeds lists the seed nodes that belong to an older cluster than this node's.
+	OlderSeeds []string
 	// Persistent reports whether the node has a data directory.
 	Persistent bool
 	// DiskStalled reports whether the disk has stopped responding. DiskWait is for how many milliseconds the pending
@@ -35,6 +37,7 @@ func (d *Driver) Diagnostics() Diagnostics {
 	diag.Clocks, _ = d.Clocks.Offsets()
 	d.View(func(v machine.View) {
 		diag.Size, diag.Timing, diag.BootstrapBlocked = d.opts.Size, d.opts.Timing, explainBlockers(d.blockers(v))
+		diag.OlderSeeds = d.olderSeeds(v)
 		diag.Persistent = d.disk != nil
 		if diag.Persistent {
 			diag.DiskStalled, diag.DiskWait, diag.DiskMissing = d.disk.condition()

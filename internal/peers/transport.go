@@ -49,6 +49,8 @@ type Transport interface {
 	Mapper() uint16
 	// Address returns the address on which a node listens, or "" if it is unknown.
 	Address(name string) string
+	// Called returns the name of the node that was reached under another name of its host, or else name.
+	Called(name string) string
 	// Trouble returns the last connection error for each node that should be connected and is not.
 	Trouble() map[string]error
 	// Contacts returns the state of each node that should be connected: status.Linked, status.Trying, the kind of
@@ -118,6 +120,7 @@ func (Bare) Queued(string) int                       { return 0 }
 func (Bare) Port() uint16                            { return 0 }
 func (Bare) Mapper() uint16                          { return 0 }
 func (Bare) Address(string) string                   { return "" }
+func (Bare) Called(name string) string               { return name }
 func (Bare) Trouble() map[string]error               { return nil }
 func (Bare) Contacts() map[string]string             { return nil }
 func (Bare) Knocks() map[string]error                { return nil }

@@ -35,7 +35,7 @@ func Of(s *bucket.Store) status.Report {
 	})
 	addConnections(&r, s.Peers().Transport())
 	addClocks(&r, d.Clocks)
-	r.Files = reloadedFiles(s)
+	r.Files, r.OlderSeeds = reloadedFiles(s), d.OlderSeeds
 	for _, b := range s.Buckets() {
 		r.Buckets = append(r.Buckets, b.Name())
 		if !b.Ready() {
@@ -68,6 +68,7 @@ func addMembership(r *status.Report, v machine.View) {
 	}
 	r.Quorum, r.Voting, r.Missing = v.Quorum(), v.Voting(), v.Missing()
 	r.Merged, r.ToMerge = v.Merging()
+	r.DeclinesBootstrap = v.DeclinesBootstrap()
 	r.Loss, r.RolledBack = recentDataLoss(cfg, time.Now()), v.Standing() == paxos.RolledBack
 	for _, id := range v.Foreign() {
 		r.Foreign = append(r.Foreign, id.String())

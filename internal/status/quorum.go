@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -9,10 +10,21 @@ import (
 const Unite = "To keep the keys, match the nodes' cookies, certificates and --allow lists. " +
 	"Do not restart a node that may have the keys. To bootstrap an empty cluster instead, start with --ignore-refusals (paxoskv.IgnoreRefusals)"
 
+// AdviceForJoiner is the advice for a node that may only join a cluster, and has reached none.
+const AdviceForJoiner = "Start the members of the existing cluster, or repair the network to them, and check --join. " +
+	"To bootstrap a new, empty cluster instead, start without --no-bootstrap (paxoskv.NoBootstrap)"
+
+// AdviceAfterTotalLoss is the advice for a node that may only join, if all members have lost their state.
+const AdviceAfterTotalLoss = "To bootstrap an empty cluster, restart without --no-bootstrap (paxoskv.NoBootstrap), " +
+	"and then restore a backup"
+
 // WithoutQuorum explains why the node has no quorum: how many members are connected, and why the others are not.
 func (r *Report) WithoutQuorum() string {
 	if r.Withheld != "" {
 		return r.Withheld + ". " + Unite
+	}
+	if r.DeclinesBootstrap && r.Cluster != "" {
+		return "all members have lost their state, and this node may only join a cluster. " + AdviceAfterTotalLoss
 	}
 	var reasons []string
 	add := func(node string) {
@@ -27,6 +39,10 @@ func (r *Report) WithoutQuorum() string {
 	if r.Cluster == "" {
 		for _, p := range r.Peers {
 			add(p.Node)
+		}
+		if r.DeclinesBootstrap {
+			return fmt.Sprintf("this node may only join a cluster, and has reached none (%s). %s",
+				cmp.Or(strings.Join(reasons, "; "), "no connected node belongs to one"), AdviceForJoiner)
 		}
 		if len(reasons) == 0 {
 			reasons = []string{"start more nodes that join this one, or start this one with size 1"}

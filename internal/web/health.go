@@ -39,7 +39,7 @@ func livenessChecks(r status.Report) []check {
 // readinessChecks returns the checks for /readyz: whether the node can serve requests. checkReadiness adds
 // checkDeploy.
 func readinessChecks(r status.Report) []check {
-	return append(livenessChecks(r), checkBuckets(r), checkDisk(r), checkQuorum(r), checkSeat(r), checkMerged(r))
+	return append(livenessChecks(r), checkBuckets(r), checkDisk(r), checkCluster(r), checkQuorum(r), checkSeat(r), checkMerged(r))
 }
 
 func checkBuckets(r status.Report) check {
@@ -61,6 +61,17 @@ func checkDisk(r status.Report) check {
 		return check{"disk", true, "responding"}
 	}
 	return check{"disk", true, "this node has no data directory"}
+}
+
+// checkCluster fails on a node whose cluster was bootstrapped beside the one that it was meant to
+// join. It would report that cluster's keys as absent, and grant its locks.
+func checkCluster(r status.Report) check {
+	if len(r.OlderSeeds) == 0 {
+		return check{"cluster", true, "no split is known"}
+	}
+	return check{"cluster", false, "an older cluster exists among the nodes that this node joins or discovers (" +
+		strings.Join(r.OlderSeeds, ", ") + "), and this node's cluster lacks its keys: run ./node doctor, " +
+		"and see \"Split cluster\" in docs/troubleshooting.md"}
 }
 
 func checkQuorum(r status.Report) check {

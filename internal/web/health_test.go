@@ -21,7 +21,15 @@ func TestReadinessExplainsEachFailure(t *testing.T) {
 		"disk: the data directory was": func(r *status.Report) { r.RolledBack = true },
 		"seat: this node restarted":    func(r *status.Report) { r.Incarnation = 9 },
 		"seat: a seat is vacant":       func(r *status.Report) { r.Seats = r.Seats[1:] },
-		"merged: 3 of 8":               func(r *status.Report) { r.Voting, r.Merged, r.ToMerge = false, 3, 8 },
+		"cluster: an older cluster exists among the nodes that this node joins or discovers (d@h)": func(r *status.Report) {
+			r.OlderSeeds = []string{"d@h"}
+		},
+		"quorum: all members have lost their state": func(r *status.Report) { r.Quorum, r.DeclinesBootstrap = false, true },
+		"quorum: this node may only join a cluster, and has reached none (c@h: refused)": func(r *status.Report) {
+			r.Cluster, r.Quorum, r.DeclinesBootstrap = "", false, true
+			r.Peers[1] = status.Peer{Node: "c@h", Trouble: "refused"}
+		},
+		"merged: 3 of 8": func(r *status.Report) { r.Voting, r.Merged, r.ToMerge = false, 3, 8 },
 	} {
 		r := status.Report{Node: "a@h", Incarnation: 1, Cluster: "x", Size: 3, Quorum: true, Voting: true, Buckets: []string{"locks"},
 			Seats: []status.Seat{{Node: "a@h", Incarnation: 1}, {Node: "b@h"}, {Node: "c@h"}},

@@ -24,6 +24,8 @@ type host struct {
 	disk *disk
 	// released is set if the node runs a version without marks.
 	released bool
+	// joinsOnly is set if the node starts with DisableBootstrap.
+	joinsOnly bool
 }
 
 // identity is a member ID. It lasts for one incarnation of an in-memory node, and for several of a persistent one.
@@ -127,6 +129,9 @@ func (h *host) start(size int) *incarnation {
 	}
 	l.n = machine.NewNode(l.id, l.creation, size, w.flt.Uint64(), w.opt.timing())
 	l.n.Trace = l.trace
+	if h.joinsOnly {
+		l.n.DisableBootstrap()
+	}
 	l.watches = observer.Attach(l.n, w.now, observer.Options{Validity: cmp.Or(w.opt.Silence, 400) / 2, CanProbe: w.opt.Probes})
 	if h.disk != nil {
 		l.n.EnablePersistence()

@@ -51,6 +51,11 @@ func (v View) Unmerged() []paxos.NodeID { return v.node.Member.Unmerged() }
 // Foreign returns the other clusters that this node has encountered.
 func (v View) Foreign() []paxos.ClusterID { return v.node.Member.Foreign() }
 
+// InOlderCluster returns those of the named nodes that belong to an older cluster than this node's.
+func (v View) InOlderCluster(now int64, names []string) []string {
+	return v.node.Member.InOlderCluster(now, names)
+}
+
 // Quorum reports whether a quorum of members is directly connected.
 func (v View) Quorum() bool { return v.node.Member.Quorum() }
 
