@@ -26,15 +26,23 @@ keys that are put or erased while it runs. It has all writes of a transaction or
 several writes wait meanwhile. Restore it with "./node restore":
 
   ./node backup > keys.json
-  ./node restore < keys.json`
+  ./node restore < keys.json
+
+If the node stops, the backup continues on another. A backup that fails removes its output from a file.`
 
 func backupCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("json")
 	c := clusterCommand(a, "backup", "write all keys and values to standard output", backupHelp, nil)
 	c.Args = rejectFileArg("a backup is written to standard output: ./node backup >")
+	var flag prefixFlag
+	flag.addTo(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
+		prefix, err := flag.parse(s)
+		if err != nil {
+			return err
+		}
 		only := a.bucketFlag(c)
-		return a.withClient(c.Context(), func() error { return a.backup(c.Context(), only, os.Stdout) })
+		return a.withClient(c.Context(), func() error { return a.backup(c.Context(), only, prefix, os.Stdout) })
 	}
 	a.addBucketFlag(c)
 	c.Flags().Lookup("bucket").Usage = "save only this `BUCKET` (default all)"
@@ -55,12 +63,39 @@ type backupWriter struct {
 	*remoteCommand
 	out  *bufio.Writer
 	keys int
+	// prefix selects the keys. targets describes the others that they are tied to.
+	prefix  keyPrefix
+	targets []archive.Line
+	// readOnly is set if the cluster cannot store a pause of transactions.
+	readOnly bool
+	fallback remote.Fallback
 }
 
-// backup writes the keys of all buckets, or of the bucket only, as they arrive. It writes the last line, with the
-// count, only if the backup is complete.
-func (a *remoteCommand) backup(ctx context.Context, only *string, to io.Writer) error {
-	all, err := a.Buckets(ctx)
+// backup writes the keys with a prefix of all buckets, or of the bucket only, as they arrive.
+func (a *remoteCommand) backup(ctx context.Context, only *string, prefix keyPrefix, to io.Writer) error {
+	reports, err := a.Neighbors(ctx)
+	if err != nil {
+		return withPrefix("the backup is incomplete", err)
+	}
+	a.AddNodes(reports)
+	output := newBackupOutput(to)
+	b := &backupWriter{remoteCommand: a, out: bufio.NewWriter(output), prefix: prefix, readOnly: remote.DisksBlockWrites(reports)}
+	if b.readOnly {
+		fmt.Fprintln(os.Stderr, readOnlyNotice)
+	}
+	err = b.saveBuckets(ctx, only)
+	if err != nil && !b.readOnly { // a part of the last copy is better than nothing
+		output.discard()
+	}
+	if err == nil && b.keys == 0 && prefix.term != nil {
+		fmt.Fprintf(os.Stderr, "node: the backup is empty, because no key begins with %s\n", term.FormatStrict(prefix.term))
+	}
+	return err
+}
+
+// saveBuckets writes the last line, with the count, only if the backup is complete.
+func (b *backupWriter) saveBuckets(ctx context.Context, only *string) error {
+	all, err := b.Buckets(ctx)
 	if err != nil {
 		return withPrefix("the backup is incomplete", err)
 	}
@@ -71,7 +106,6 @@ func (a *remoteCommand) backup(ctx context.Context, only *string, to io.Writer) 
 			return withPrefix(fmt.Sprintf("cannot back up %q", *only), outcomes["unknown_bucket"])
 		}
 	}
-	b := &backupWriter{remoteCommand: a, out: bufio.NewWriter(to)}
 	last := archive.Line{Keys: &b.keys}
 	for _, name := range names {
 		var err error
@@ -87,6 +121,7 @@ func (a *remoteCommand) backup(ctx context.Context, only *string, to io.Writer) 
 			return withPrefix(fmt.Sprintf("the backup is incomplete: bucket %q", name), err)
 		}
 	}
+	last.Targets = b.targets
 	if err := errors.Join(last.Write(b.out), b.out.Flush()); err != nil {
 		return withPrefix("the backup is incomplete", err)
 	}
@@ -109,27 +144,46 @@ func (b *backupWriter) saveBucket(ctx context.Context, name string, bucket remot
 		return err
 	}
 	versions := make(configVersions)
-	err := b.WithCommitsPaused(ctx, func(progress func() error) error {
-		return b.List(ctx, true, func(page []request.Entry) error {
-			if err := b.savePage(page, versions); err != nil {
-				return err
-			}
-			return progress()
-		}, request.OptTies, request.OptUnstarted)
-	})
+	targets := &tieTargets{prefix: b.prefix, seen: make(map[string]bool)}
+	list := b.listDuringPause
+	if b.readOnly {
+		list = b.listTwice
+	}
+	err := list(ctx, func(page []request.Entry) error { return b.savePage(page, versions, targets) })
+	if err == nil {
+		err = b.describeTargets(ctx, targets)
+	}
 	for config, numbers := range versions {
 		if err == nil {
-			err = b.saveGaps(ctx, term.Raw(config), numbers, archive.Kind(bucket.Kind))
+			err = b.saveGaps(ctx, term.Raw(config), numbers)
 		}
 	}
 	return err
 }
 
+// listDuringPause passes the selected keys to save while transactions with several writes wait.
+func (b *backupWriter) listDuringPause(ctx context.Context, save func([]request.Entry) error) error {
+	return b.WithCommitsPaused(ctx, func(progress func() error) error {
+		return b.list(ctx, func(page []request.Entry) error {
+			if err := save(page); err != nil {
+				return err
+			}
+			return progress()
+		})
+	})
+}
+
+// list passes the keys of the current bucket that have the prefix to yield.
+func (b *backupWriter) list(ctx context.Context, yield func([]request.Entry) error) error {
+	return b.listPrefix(ctx, b.prefix, true, yield, request.OptTies, request.OptUnstarted)
+}
+
 // configVersions has the saved versions of each Config, by its encoded name.
 type configVersions map[string][]int64
 
-func (b *backupWriter) savePage(page []request.Entry, versions configVersions) error {
+func (b *backupWriter) savePage(page []request.Entry, versions configVersions, targets *tieTargets) error {
 	for _, e := range page {
+		targets.add(e)
 		if config, number := archive.Version(e.Key); number > 0 && !slices.ContainsFunc(e.Ties, request.Option.IsTie) {
 			encoded, _ := term.Key(config) // it is part of a valid key
 			versions[string(encoded)] = append(versions[string(encoded)], number)
@@ -151,34 +205,51 @@ func (a *remoteCommand) useBucket(name string, b remote.Bucket) error {
 }
 
 func (b *backupWriter) save(e request.Entry) error {
-	key, value := term.FormatStrict(e.Key), term.FormatStrict(e.Value)
-	l := archive.Line{Key: &key, Value: &value, Ties: tiesOf(e), Rev: new(publicRev(e.Rev)), Bucket: b.Bucket}
-	for _, rev := range e.KeyRevs {
-		l.KeyRevs = append(l.KeyRevs, publicRev(rev))
-	}
+	l := b.lineOf(e)
+	l.Value = new(term.FormatStrict(e.Value))
 	b.keys++
 	return l.Write(b.out)
 }
 
+// lineOf returns the line of an entry, without its value.
+func (b *backupWriter) lineOf(e request.Entry) archive.Line {
+	l := archive.Line{Key: new(term.FormatStrict(e.Key)), Ties: tiesOf(e), Rev: new(publicRev(e.Rev)), Bucket: b.Bucket}
+	for _, rev := range e.KeyRevs {
+		l.KeyRevs = append(l.KeyRevs, publicRev(rev))
+	}
+	return l
+}
+
+// get reads a key of the current bucket.
+func (b *backupWriter) get(ctx context.Context, key any) (request.Entry, error) {
+	e, err := b.fallback.Try(func(extended bool) (request.Entry, error) {
+		get := request.GetCall(key).With(request.OptRev)
+		if extended {
+			get = get.With(request.OptTies, request.OptUnstarted)
+		}
+		return request.EntryOf(b.Request(ctx, get))
+	})
+	e.Key = key
+	return e, err
+}
+
 // saveGaps saves the versions of a Config that are missing below a saved version. The listing misses a version that is
 // set after the cursor has passed its position.
-func (b *backupWriter) saveGaps(ctx context.Context, config term.Raw, saved []int64, kind archive.Kind) error {
-	options := []request.Option{request.OptRev}
-	if kind != archive.Undecided { // only a node that knows the option reports a kind
-		options = append(options, request.OptUnstarted)
-	}
+func (b *backupWriter) saveGaps(ctx context.Context, config term.Raw, saved []int64) error {
 	slices.Sort(saved)
 	below := int64(0)
 	for _, above := range saved {
 		for number := below + 1; number < above; number++ {
 			key := archive.VersionKey(config, number)
-			e, err := request.EntryOf(b.Request(ctx, request.GetCall(key).With(options...)))
+			if !b.prefix.selects(key) {
+				break
+			}
+			e, err := b.get(ctx, key)
 			if request.ReasonOf(err) == "not_found" {
 				break
 			} else if err != nil {
 				return err
 			}
-			e.Key = key
 			if err := b.save(e); err != nil {
 				return err
 			}

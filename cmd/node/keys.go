@@ -71,11 +71,7 @@ func (a *remoteCommand) printKeys(ctx context.Context, prefix keyPrefix) error {
 	if withValues {
 		extensions = []request.Option{request.OptSince}
 	}
-	if prefix.term != nil {
-		extensions = append(extensions, request.OptPrefix(prefix.term))
-	}
-	err := a.List(ctx, withValues, func(page []request.Entry) error {
-		page = slices.DeleteFunc(page, func(e request.Entry) bool { return !prefix.selects(e.Key) })
+	err := a.listPrefix(ctx, prefix, withValues, func(page []request.Entry) error {
 		if page = append(buffered, page...); !streaming && len(page) <= maxSortedKeys {
 			buffered = page
 			return nil

@@ -1,11 +1,14 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
+	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -55,4 +58,14 @@ func (p keyPrefix) selects(key any) bool {
 	}
 	canonical, err := term.Key(key)
 	return err == nil && p.begins(string(canonical))
+}
+
+// listPrefix is List for the keys with a prefix.
+func (a *remoteCommand) listPrefix(ctx context.Context, prefix keyPrefix, withValues bool, yield func([]request.Entry) error, extensions ...request.Option) error {
+	if prefix.term != nil {
+		extensions = append(slices.Clip(extensions), request.OptPrefix(prefix.term))
+	}
+	return a.List(ctx, withValues, func(page []request.Entry) error {
+		return yield(slices.DeleteFunc(page, func(e request.Entry) bool { return !prefix.selects(e.Key) }))
+	}, extensions...)
 }

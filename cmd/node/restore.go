@@ -18,16 +18,20 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 const restoreHelp = `
 Reads the output of "./node backup" from standard input, validates it, and puts each key into its bucket. The
 cluster need not be the original one. An existing key keeps its value; if that value differs, the key is printed and
-the exit status is 6. Keys that were tied to a process, a node, or an entry that is not restored are skipped. All
-later fencing tokens are higher than those in the backup. The command is safe to repeat.
+the exit status is 6. Sessions are skipped, like keys that were tied to a process, a node, or an entry that is not
+restored. All later fencing tokens are higher than those in the backup. The command is safe to repeat.
 
 With --overwrite, a mutable key gets the value in the backup, by compare-and-swap. That undoes a bad change.
 Permanent keys, locks, leases and keys that are not in the backup stay as they are. A bucket that no node runs is started.
+
+With --prefix, only the keys that begin with that term are written, also with --overwrite. One that is tied to a key
+outside the prefix is restored only if the cluster has that entry.
 
 Nothing is put unless the whole file is valid and within the node's limits; the command needs room for it in TMPDIR. It
 accepts concatenated backups, a byte order mark, CRLF and UTF-16.
@@ -37,9 +41,14 @@ With --bucket, a backup of one bucket is restored into BUCKET. From a backup of 
 func restoreCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term")
 	var overwrite bool
+	var flag prefixFlag
 	c := clusterCommand(a, "restore", "restore the keys of a backup", restoreHelp, nil)
 	c.Args = rejectFileArg("a backup is read from standard input: ./node restore <")
 	c.RunE = func(c *cobra.Command, _ []string) error {
+		prefix, err := flag.parse(s)
+		if err != nil {
+			return err
+		}
 		file, err := archive.Read(stdin(c.Context()))
 		if err != nil {
 			return cmp.Or(c.Context().Err(), err)
@@ -49,13 +58,32 @@ func restoreCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if err := selectPrefix(file, prefix); err != nil {
+			return err
+		}
 		return a.withClient(c.Context(), func() error { return a.restore(c.Context(), file, overwrite) })
 	}
 	c.Flags().BoolVar(&overwrite, "overwrite", false, "replace the values of mutable keys")
+	flag.addTo(c)
 	a.addBucketFlag(c)
 	c.Flags().Lookup("bucket").Usage = "restore only `BUCKET`, or restore into it (default the bucket of each key)"
 	c.Flags().Lookup("output").Hidden = true
 	return c
+}
+
+// selectPrefix limits a backup to the keys with a prefix. It fails if there is none, because the
+// prefix is then probably mistyped.
+func selectPrefix(file *archive.Archive, prefix keyPrefix) error {
+	if prefix.term == nil {
+		return nil
+	}
+	if err := file.Select(prefix.begins); err != nil {
+		return err
+	}
+	if len(file.Parts) == 0 {
+		return fmt.Errorf("no key in the backup begins with %s, so nothing was put: check --prefix and --bucket", term.FormatStrict(prefix.term))
+	}
+	return nil
 }
 
 // rejectFileArg returns an argument check that rejects a file name, and shows the redirection to use instead.
@@ -135,15 +163,17 @@ func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, over
 // prepare checks that the cluster can accept every key, and raises its fencing tokens above those in the backup. It
 // returns the cluster's buckets, including those that the restore will create.
 func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error) {
+	reports, err := r.Neighbors(ctx)
+	if err != nil {
+		return nil, err
+	}
+	report := reports[0]
+	r.contacted = report
+	r.AddNodes(slices.DeleteFunc(reports, r.lacksBucket))
 	buckets, err := r.Buckets(ctx)
 	if err != nil {
 		return nil, err
 	}
-	report, err := r.Report(ctx)
-	if err != nil {
-		return nil, err
-	}
-	r.contacted = report
 	limit := func(name string) int {
 		n, _ := report.Setting("limit " + name) // 0 if the node does not report it
 		return int(n)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
@@ -47,6 +48,14 @@ func (r *restorer) ensureBucketRuns(ctx context.Context) (err error) {
 
 func runsBucket(report *status.Report, name string) bool {
 	return slices.Contains(report.Buckets, name) && !slices.Contains(report.Down, name)
+}
+
+// lacksBucket reports whether a node could not replace the contacted one, because only the latter
+// runs a bucket of the backup.
+func (r *restorer) lacksBucket(node status.Report) bool {
+	return slices.ContainsFunc(r.file.Parts, func(p *archive.Part) bool {
+		return runsBucket(&r.contacted, p.Bucket) && !runsBucket(&node, p.Bucket)
+	})
 }
 
 // startBucketEverywhere starts the current bucket on each reachable node, and returns the nodes that run it then.

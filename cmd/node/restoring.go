@@ -118,10 +118,6 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 	if err != nil {
 		return err
 	}
-	value, err := r.file.Value(record)
-	if err != nil {
-		return err
-	}
 	var ties []request.Option
 	for _, target := range record.Targets {
 		key, err := r.file.Key(target)
@@ -132,6 +128,13 @@ func (r *restorer) restoreKey(ctx context.Context, record *archive.Record) error
 	}
 	if record.Until != 0 {
 		ties = append(ties, request.OptUntil(record.Until))
+	}
+	if record.Outside {
+		return r.findOutside(ctx, record, key, ties)
+	}
+	value, err := r.file.Value(record)
+	if err != nil {
+		return err
 	}
 	diverged, err := r.hasDiverged(ctx, record, key)
 	if err != nil {
@@ -245,10 +248,14 @@ func (r *restorer) hasDiverged(ctx context.Context, record *archive.Record, key 
 	return !inGap.Rev.IsZero(), err
 }
 
-// get returns the value and rev of a key, or a zero entry if the key has no value.
-func (r *restorer) get(ctx context.Context, key any) (request.Entry, error) {
+// get returns the value and rev of a key, or a zero entry if the key has no value. extensions are
+// omitted for nodes up to release 0.2.
+func (r *restorer) get(ctx context.Context, key any, extensions ...request.Option) (request.Entry, error) {
 	e, err := r.fallback.Try(func(extended bool) (request.Entry, error) {
 		get := request.GetCall(key).With(request.OptNoWait, request.OptRev)
+		if extended {
+			get = get.With(extensions...)
+		}
 		if extended && r.unstarted {
 			get = get.With(request.OptUnstarted)
 		}

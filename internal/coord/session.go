@@ -42,7 +42,16 @@ type sessionValue struct {
 	TTL   int64  `etf:"ttl_ms"`
 }
 
-func sessionKey(id string) etf.Term { return etf.Tuple{etf.Atom("paxos_kv_sessions"), []byte(id)} }
+// sessionTag is the first element of a session's key.
+const sessionTag = etf.Atom("paxos_kv_sessions")
+
+func sessionKey(id string) etf.Term { return etf.Tuple{sessionTag, []byte(id)} }
+
+// IsSessionKey reports whether a decoded key is that of a session.
+func IsSessionKey(key any) bool {
+	t, _ := key.(etf.Tuple)
+	return len(t) == 2 && t[0] == sessionTag
+}
 
 // OpenSession starts a session that ends unless its owner renews it within ttl. After an error a session may exist, but no
 // client knows it, so the error is never ErrIndeterminate.

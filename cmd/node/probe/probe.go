@@ -5,6 +5,7 @@ package probe
 
 import (
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -26,6 +27,8 @@ type Options struct {
 	Registered bool
 	// Ports maps node names to ports. EPMD is not queried for these nodes.
 	Ports map[string]int
+	// Addresses maps node names to addresses that other nodes have reported.
+	Addresses map[string]string
 }
 
 // maxNodes bounds the number of nodes in one probe, so that a faulty report cannot make it endless.
@@ -46,6 +49,7 @@ type prober struct {
 // Look probes every node that it can find from o.Nodes and returns the results.
 func Look(ctx context.Context, o Options) (doctor.Facts, error) {
 	p := &prober{o: o, nodes: make(map[string]*doctor.Node), mappers: make(map[string]*epmdQuery), addresses: make(map[string]string)}
+	maps.Copy(p.addresses, o.Addresses)
 	var err error
 	p.Client, err = client.Start(ctx, o.Options)
 	if err != nil {

@@ -8,6 +8,9 @@
 //
 // In a backup of one bucket other than the default one, the last line has the bucket and its kind.
 //
+// In a backup of a prefix, the last line has tie_targets: the other keys that its keys are tied to,
+// each with value_sha256 instead of a value. Releases up to 0.4 ignore them, and skip the tied keys.
+//
 // Files of release 0.2 have no bucket, kind or key_revs. Its restore ignores these fields and rejects a
 // line of the first form, so it reads a backup of one bucket, and cannot mix the keys of several.
 package archive
@@ -37,6 +40,10 @@ type Line struct {
 	Bucket  string        `json:"bucket,omitempty"`
 	Kind    Kind          `json:"kind,omitempty"`
 	Keys    *int          `json:"keys,omitempty"`
+	// Targets describes the keys outside the prefix of the backup that its keys are tied to. Each
+	// has a Digest instead of its Value.
+	Targets []Line `json:"tie_targets,omitempty"`
+	Digest  string `json:"value_sha256,omitempty"`
 }
 
 // Kind records whether a bucket can be emptied.

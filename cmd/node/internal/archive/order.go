@@ -8,8 +8,9 @@ import (
 
 // link resolves the ties of the records, and chains the versions of each Config.
 func (p *Part) link() {
-	byKey, configs := make(map[digest]*Record, len(p.Records)), make(map[digest][]*Record)
-	for _, r := range p.Records {
+	all := slices.Concat(p.Records, p.targets)
+	byKey, configs := make(map[digest]*Record, len(all)), make(map[digest][]*Record)
+	for _, r := range all {
 		if byKey[r.id] != nil {
 			continue
 		}
@@ -18,7 +19,7 @@ func (p *Part) link() {
 			configs[r.config] = append(configs[r.config], r)
 		}
 	}
-	for _, r := range p.Records {
+	for _, r := range all {
 		for _, tie := range r.ties {
 			if target := byKey[tie.id]; target != nil && r.refersTo(tie, target) {
 				r.Targets = append(r.Targets, target)
@@ -44,7 +45,7 @@ func (p *Part) link() {
 func (r *Record) refersTo(tie keyTie, target *Record) bool {
 	switch {
 	case tie.rev.Token != 0:
-		return tie.rev == cmp.Or(target.since, target.rev)
+		return target.HasTenure(tie.rev)
 	case r.rev.Token == 0:
 		return true
 	case r.rev.Node == target.rev.Node && r.rev.Incarnation == target.rev.Incarnation:
@@ -53,18 +54,23 @@ func (r *Record) refersTo(tie keyTie, target *Record) bool {
 	return target.prevToken <= r.rev.Token
 }
 
+// dependencies returns the records that a restore handles before r.
+func (r *Record) dependencies() []*Record {
+	if r.Previous != nil {
+		return []*Record{r.Previous} // a version has no ties
+	}
+	return r.Targets
+}
+
 // Waves yields the records in topological order, in groups that can be restored concurrently. Each record comes after
-// its Targets and its Previous. Records that depend on a cycle of ties are not yielded. The time is linear in records
+// its Targets and its Previous, which may be Outside. Records that depend on a cycle of ties are not yielded. The time is linear in records
 // and ties.
 func (p *Part) Waves() iter.Seq[[]*Record] {
 	return func(yield func([]*Record) bool) {
 		var wave []*Record
 		waiting, dependents := make(map[*Record]int), make(map[*Record][]*Record)
-		for _, r := range p.Records {
-			before := r.Targets
-			if r.Previous != nil {
-				before = []*Record{r.Previous} // a version has no ties
-			}
+		for _, r := range p.withDependencies() {
+			before := r.dependencies()
 			for _, b := range before {
 				waiting[r]++
 				dependents[b] = append(dependents[b], r)

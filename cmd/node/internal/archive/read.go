@@ -25,9 +25,12 @@ type Archive struct {
 // Part contains the keys of one bucket in one backup.
 type Part struct {
 	// Bucket and Kind are empty if the file does not record them.
-	Bucket  string
-	Kind    Kind
+	Bucket string
+	Kind   Kind
+	// Records are the keys to restore.
 	Records []*Record
+	// targets are the records of Line.Targets.
+	targets []*Record
 }
 
 // Read reads and validates a whole file. The caller must close the Archive.
@@ -72,6 +75,18 @@ func (a *Archive) read(r io.Reader) error {
 		}
 		return err
 	}
+	addTargets := func(last *Line, number int) error {
+		for _, l := range last.Targets {
+			p, err := part(l.Bucket)
+			if err == nil {
+				err = a.addTarget(p, &l, number)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 	for {
 		var l Line
 		var p *Part
@@ -88,6 +103,9 @@ func (a *Archive) read(r io.Reader) error {
 		case l.Keys != nil:
 			if l.Kind != "" {
 				err = declare(&l)
+			}
+			if err == nil {
+				err = addTargets(&l, number)
 			}
 			clear(parts)
 			keys = 0

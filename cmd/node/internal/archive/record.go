@@ -9,6 +9,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -22,8 +23,11 @@ type Record struct {
 	Until int64
 	// Targets are the records that the key is tied to.
 	Targets []*Record
-	// Orphan is set if the key was tied to a process, a node, or an entry that is not in the backup.
+	// Orphan is set if the key is a session, or was tied to a process, a node, or an entry that is not
+	// in the backup.
 	Orphan bool
+	// Outside is set if the key is outside the prefix of the backup or of the restore.
+	Outside bool
 	// Version is the number of a permanent version of a paxoskv.Config, or 0. Previous is the next lower
 	// version in the backup.
 	Version  int64
@@ -34,6 +38,8 @@ type Record struct {
 	rev, since paxoskv.Rev // since is zero unless the entry continues a tenure
 	prevToken  uint64      // of the entry or tombstone that this entry replaced
 	ties       []keyTie
+	// valueDigest is set if the backup has no value.
+	valueDigest string
 }
 
 type digest = [sha256.Size]byte
@@ -122,26 +128,37 @@ func (a *Archive) add(p *Part, l *Line, number int) error {
 		return errors.New("the key or the value is missing")
 	}
 	r := &Record{Line: number}
-	if err := a.parse(r, l); err != nil {
+	err := a.parse(r, l)
+	if err == nil {
+		err = a.parseValue(r, *l.Value)
+	}
+	if err != nil {
 		return fmt.Errorf("key %s: %w", abbreviate(*l.Key), err)
 	}
 	p.Records = append(p.Records, r)
 	return nil
 }
 
+// addTarget is add for an element of Line.Targets.
+func (a *Archive) addTarget(p *Part, l *Line, number int) error {
+	if l.Key == nil || l.Digest == "" {
+		return errors.New("an element of tie_targets lacks key or value_sha256")
+	}
+	r := &Record{Line: number, Outside: true, valueDigest: l.Digest}
+	if err := a.parse(r, l); err != nil {
+		return fmt.Errorf("tie_targets: key %s: %w", abbreviate(*l.Key), err)
+	}
+	p.targets = append(p.targets, r)
+	return nil
+}
+
+// parse validates a line except for its value.
 func (a *Archive) parse(r *Record, l *Line) error {
 	key, canonical, err := parseKey(*l.Key)
 	if err != nil {
 		return err
 	}
-	value, err := parseTerm(*l.Value)
-	if err != nil {
-		return fmt.Errorf("value: %w", err)
-	}
-	encoded, err := term.Encode(value)
-	if err != nil {
-		return fmt.Errorf("value: %w", err)
-	}
+	r.Orphan = coord.IsSessionKey(key) // its client may have closed it since
 	for _, text := range l.Ties {
 		if err := r.parseTie(text); err != nil {
 			return fmt.Errorf("tie %s: %w", abbreviate(text), err)
@@ -166,9 +183,19 @@ func (a *Archive) parse(r *Record, l *Line) error {
 	}
 	r.id = sha256.Sum256(canonical)
 	r.key, err = a.spool.add(canonical)
-	if err == nil {
-		r.value, err = a.spool.add(encoded)
+	return err
+}
+
+func (a *Archive) parseValue(r *Record, text string) error {
+	value, err := parseTerm(text)
+	if err != nil {
+		return fmt.Errorf("value: %w", err)
 	}
+	encoded, err := term.Encode(value)
+	if err != nil {
+		return fmt.Errorf("value: %w", err)
+	}
+	r.value, err = a.spool.add(encoded)
 	return err
 }
 

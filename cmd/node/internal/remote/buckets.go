@@ -68,7 +68,7 @@ func (c *Cluster) Survey(ctx context.Context) ([]doctor.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	facts, err := probe.Look(ctx, probe.Options{Options: options, Nodes: c.Nodes, Ports: c.Ports})
+	facts, err := probe.Look(ctx, probe.Options{Options: options, Nodes: c.Nodes, Ports: c.Ports, Addresses: c.addresses})
 	if err != nil {
 		return nil, err
 	}

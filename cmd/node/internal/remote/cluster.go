@@ -32,7 +32,7 @@ import (
 )
 
 // Cluster sends requests to the nodes of a cluster. Its methods may be called concurrently, except for those that
-// change its fields: Buckets, List and the methods of a Lock.
+// change its fields: AddNodes, Buckets, List, Neighbors and the methods of a Lock.
 type Cluster struct {
 	*client.Client
 	// Nodes are tried in this order. Ports has the ports of the nodes that EPMD need not know.
@@ -48,6 +48,9 @@ type Cluster struct {
 	BeforeConnect func(node string)
 	// Options returns the options of another client, which Survey starts.
 	Options func() (client.Options, error)
+
+	// addresses has those that Neighbors has learned.
+	addresses map[string]string
 
 	last atomic.Value // The name of the node that replied last.
 	// slow is the name of the node that most recently failed to respond. It is tried last.
@@ -113,6 +116,7 @@ func (c *Cluster) tryNodes(ctx context.Context, call request.Call, failover bool
 	for {
 		var unreachable []doctor.Node
 		var closed error
+		stopping := 0
 		for i, node := range c.orderedNodes() {
 			err := c.Reach(ctx, node, len(c.Nodes)-i)
 			if errors.Is(err, dist.ErrNameTaken) {
@@ -132,6 +136,7 @@ func (c *Cluster) tryNodes(ctx context.Context, call request.Call, failover bool
 			case errors.Is(err, errSlow):
 			case isBare(err, "closed"): // the node is stopping
 				closed = err
+				stopping++
 			case isBare(err, "no_quorum"):
 				noQuorum[node], lastReply = true, time.Now()
 			default:
@@ -140,9 +145,9 @@ func (c *Cluster) tryNodes(ctx context.Context, call request.Call, failover bool
 		}
 		// Do not retry just before the deadline: a request that expires in flight has an unknown outcome.
 		wait := HasTime(ctx) && !c.FailFast
-		switch allDown := len(unreachable) == len(c.Nodes) || closed != nil; {
+		switch allDown := len(unreachable)+stopping == len(c.Nodes); {
 		case allDown && wait && mayBeRestarting(unreachable, lastReply):
-		case closed != nil:
+		case allDown && closed != nil:
 			return none, closed
 		case allDown:
 			return none, &UnreachableError{unreachable}

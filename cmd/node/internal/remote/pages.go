@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/request"
 )
@@ -20,6 +21,8 @@ func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]reques
 		}
 		page, err := request.PageOf(c.Request(ctx, call.With(extensions...)))
 		switch {
+		case request.Unsupported(err) && slices.ContainsFunc(extensions, isPrefix): // the newest option
+			extensions = slices.DeleteFunc(slices.Clone(extensions), isPrefix)
 		case request.Unsupported(err) && !old:
 			old, extensions = true, nil
 		case errors.Is(err, ErrNoReply) && old && extensions == nil && ctx.Err() == nil:
@@ -40,3 +43,5 @@ func (c *Cluster) List(ctx context.Context, withValues bool, yield func([]reques
 	}
 	return nil
 }
+
+func isPrefix(o request.Option) bool { return o.Is(request.OptPrefix(nil)) }

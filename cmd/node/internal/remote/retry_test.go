@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -137,4 +138,22 @@ func TestResizeSkipsNodesWithoutQuorum(t *testing.T) {
 	require.NoError(t, clusterOfFakes(t, stalled, stalled, etf.Atom("ok")).Resize(ctx, 5))
 	err := clusterOfFakes(t, stalled, stalled).Resize(ctx, 5)
 	require.Equal(t, &request.Failure{Reason: "no_quorum", Text: "the disk does not respond"}, err)
+}
+
+// While one node stops, the others may lack a quorum for a moment.
+func TestRequestWaitsForQuorumDespiteStoppingNode(t *testing.T) {
+	c := clusterOfFakes(t, etf.Tuple{etf.Atom("error"), etf.Atom("closed")}, withoutQuorumFor(2*RestartGrace))
+	_, err := c.Request(t.Context(), request.QuorumCall())
+	require.NoError(t, err)
+}
+
+// withoutQuorumFor returns a fake node that has a quorum some time after its first request.
+func withoutQuorumFor(d time.Duration) func(etf.Term) etf.Term {
+	first := sync.OnceValue(time.Now)
+	return func(etf.Term) etf.Term {
+		if began := first(); time.Since(began) < d {
+			return etf.Tuple{etf.Atom("error"), etf.Atom("no_quorum")}
+		}
+		return true
+	}
 }

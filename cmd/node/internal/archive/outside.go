@@ -1,0 +1,73 @@
+package archive
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+
+	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// This file has the records that are outside the prefix of a backup or a restore. A restore never
+// writes them. It only looks for them in the cluster, because keys with the prefix depend on them.
+
+// Select limits the archive to the keys whose canonical form passes a test, and to the parts that
+// have such keys.
+func (a *Archive) Select(selects func(key string) bool) error {
+	for _, p := range a.Parts {
+		for _, r := range p.Records {
+			key, err := a.Key(r)
+			if err != nil {
+				return err
+			}
+			r.Outside = !selects(string(key))
+		}
+		p.Records = slices.DeleteFunc(p.Records, func(r *Record) bool { return r.Outside })
+	}
+	a.Parts = slices.DeleteFunc(a.Parts, func(p *Part) bool { return len(p.Records) == 0 })
+	return nil
+}
+
+// withDependencies returns the records of the part, and the outside ones that they depend on.
+func (p *Part) withDependencies() []*Record {
+	all, added := slices.Clone(p.Records), make(map[*Record]bool)
+	for i := 0; i < len(all); i++ {
+		for _, r := range all[i].dependencies() {
+			if r.Outside && !added[r] {
+				added[r] = true
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+// DigestOf returns the Digest of a Line for a value.
+func DigestOf(value any) (string, error) {
+	canonical, err := term.Key(value)
+	sum := sha256.Sum256(canonical)
+	return hex.EncodeToString(sum[:]), err
+}
+
+// HasValue reports whether a record had this value.
+func (a *Archive) HasValue(r *Record, value any) (bool, error) {
+	saved := r.valueDigest
+	if saved == "" {
+		encoded, err := a.Value(r)
+		if err == nil {
+			saved, err = DigestOf(encoded)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	found, err := DigestOf(value)
+	return found == saved, err
+}
+
+// HasTenure reports whether the record was saved in the tenure that began with this rev.
+func (r *Record) HasTenure(since paxoskv.Rev) bool {
+	return since == cmp.Or(r.since, r.rev)
+}

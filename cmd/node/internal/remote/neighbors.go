@@ -1,0 +1,73 @@
+package remote
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/status"
+)
+
+// maxNeighborWait is how long Neighbors waits for a node. A firewall may hide it from the command.
+const maxNeighborWait = 2 * time.Second
+
+// Neighbors returns the report of the first node that replies, followed by those of the nodes that
+// are connected to it and reply promptly. Unlike Survey, it does not wait for nodes that are down.
+func (c *Cluster) Neighbors(ctx context.Context) ([]status.Report, error) {
+	own, err := c.Report(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(c.Timeout, maxNeighborWait))
+	defer cancel()
+	if c.addresses == nil {
+		c.addresses = make(map[string]string)
+	}
+	reports := make([]status.Report, len(own.Peers))
+	var asking sync.WaitGroup
+	for i, peer := range own.Peers {
+		if !peer.Store || !peer.Connected {
+			continue
+		}
+		if peer.Address != "" && !slices.Contains(c.Nodes, peer.Node) && !c.Reaches(peer.Node) {
+			c.Wire.SetAddress(peer.Node, peer.Address)
+			c.addresses[peer.Node] = peer.Address
+		}
+		asking.Go(func() {
+			if c.Reach(ctx, peer.Node, 1) == nil {
+				reports[i], _ = request.ReportOf(c.Ask(ctx, peer.Node, request.ReportCall()))
+			}
+		})
+	}
+	asking.Wait()
+	reports = slices.DeleteFunc(reports, func(r status.Report) bool { return r.Node == "" || r.Cluster != own.Cluster })
+	return append([]status.Report{own}, reports...), nil
+}
+
+// AddNodes lets requests move to the nodes of some reports when the others stop.
+func (c *Cluster) AddNodes(reports []status.Report) {
+	for _, r := range reports {
+		if !slices.Contains(c.Nodes, r.Node) {
+			c.Nodes = append(slices.Clip(c.Nodes), r.Node)
+		}
+	}
+}
+
+// DisksBlockWrites reports whether a result of Neighbors has a member that cannot write to its
+// disk, and no quorum of members that can.
+func DisksBlockWrites(reports []status.Report) bool {
+	stalled, writing := 0, 0
+	for _, r := range reports {
+		switch {
+		case !r.Member():
+		case r.DiskStalled:
+			stalled++
+		default:
+			writing++
+		}
+	}
+	return stalled > 0 && writing < paxos.Quorum(reports[0].Size)
+}

@@ -1,0 +1,73 @@
+package command
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/release"
+)
+
+// startTeams starts a node with the keys of two teams. One of shop is tied to one of billing.
+func startTeams(t *testing.T, program string) (*cluster.Cluster, *cluster.Shell) {
+	c := cluster.New(t, cluster.Setup{Size: 1})
+	n := c.StartProgram(program, 1, "--size", "1")
+	n.Expect("cluster", cluster.ClusterLine(1, 1))
+	for _, line := range []string{"{billing,root} good", "{billing,plan} good --key {billing,root}", "{shop,limit} good --until +1h",
+		"{shop,tied} good --key {billing,plan}"} {
+		n.Expect("put "+line, "{ok,good}")
+	}
+	return c, n
+}
+
+func TestRestoreOfPrefixLeavesOtherKeys(t *testing.T) {
+	t.Parallel()
+	parts.Long(t)
+	c, n := startTeams(t, cluster.Program(t))
+	cluster.Script(t, n, "put {shop,price} good --mutable", "{ok,good}", "put {billing,rate} good --mutable", "{ok,good}",
+		"put {billing,deleted} good --mutable", "{ok,good}")
+	whole, shop := cluster.OnFirst(t, c, 0, "", "backup"), cluster.OnFirst(t, c, 0, "", "backup", "--prefix", "{shop}")
+	require.Equal(t, 3, strings.Count(shop, `"value":`), shop)
+	swapOnFirst(t, c, "{billing,rate}", "newer", "PaxosKV")
+	swapOnFirst(t, c, "{billing,plan}", "newer", "PaxosKV") // its tenure continues
+	cluster.Script(t, n, "delete {billing,deleted}", "ok")
+	billing := func() string { return cluster.OnFirst(t, c, 0, "", "keys", "--prefix", "{billing}", "-o", "json") }
+	before := billing()
+
+	for file, args := range map[string][]string{whole: {"restore", "--overwrite", "--prefix", "{shop}"}, shop: {"restore", "--overwrite"}} {
+		swapOnFirst(t, c, "{shop,price}", "bad", "PaxosKV")
+		cluster.Script(t, n, "delete {shop,tied}", "ok")
+		require.Contains(t, cluster.OnFirst(t, c, 0, file, args...), "restored: 3, holding something else: 0, left out since what they were tied to is gone: 0")
+		cluster.Script(t, n, "get {shop,price}", "{ok,good}", "get {shop,tied}", "{ok,good}")
+		require.Equal(t, before, billing())
+	}
+
+	cluster.Script(t, n, "delete {billing,plan}", "ok", "put {billing,plan} other --key {billing,root}", "{ok,other}")
+	n.Expect("get {shop,tied}", "{error,not_found}")
+	for _, file := range []string{whole, shop} {
+		require.Contains(t, cluster.OnFirst(t, c, 0, file, "restore", "--prefix", "{shop}"), "restored: 2, holding something else: 0, left out since what they were tied to is gone: 1")
+	}
+	require.Contains(t, cluster.OnFirst(t, c, 1, shop, "restore", "--prefix", "{billing}"), "no key in the backup begins with {billing}")
+	require.Contains(t, cluster.OnFirst(t, c, 0, "", "backup", "--prefix", "{typo}"), "no key begins with {typo}")
+}
+
+// Nodes of earlier releases serve a backup of a prefix. Its ties to other keys are restored in another
+// cluster once that has those keys. The release's own command skips the tied keys.
+func TestBackupOfPrefixWithReleases(t *testing.T) {
+	parts.Long(t)
+	release.EachOf(t, release.Between(release.V03, release.V04), func(t *testing.T, r release.Release) {
+		old, _ := startTeams(t, r.Program)
+		shop := cluster.OnFirst(t, old, 0, "", "backup", "--prefix", "{shop}")
+		billing := cluster.OnFirst(t, old, 0, "", "backup", "--prefix", "{billing}")
+		c := cluster.New(t, cluster.Setup{Size: 1})
+		c.StartShell(1, "--size", "1").Expect("cluster", cluster.ClusterLine(1, 1))
+		require.Contains(t, cluster.ProgramOnFirst(t, r.Program, c, 0, shop, "restore"), "restored: 1,")
+		require.Contains(t, cluster.OnFirst(t, c, 0, shop, "restore"), "restored: 1,")
+		require.Equal(t, "{shop,limit}\n", cluster.OnFirst(t, c, 0, "", "keys"))
+		require.Contains(t, cluster.OnFirst(t, c, 0, billing, "restore"), "restored: 2,")
+		require.Contains(t, cluster.OnFirst(t, c, 0, shop, "restore"), "restored: 2,")
+	})
+}
