@@ -42,7 +42,7 @@ check-rest: ## check, without the packages that "make test" runs completely
 	$(MAKE) check EXCEPT="$$(for p in $$($(GO) list $(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
-SHARING = ./paxoskvtest ./tests/nodes ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
+SHARING = ./paxoskvtest ./tests/nodes ./dist ./cmd/node ./internal/driver ./internal/bucket ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
 	./actors/... ./internal/hosting ./dist/epmd ./discover ./cmd/node/... ./internal/disk ./internal/web/page ./internal/web
 # ergo's package node clears an exiting process while its other goroutines read it: see "Known races in ergo" in
 # docs/testing.md. The flag is in GOFLAGS so that the programs that tests build share the compiled packages.

@@ -104,8 +104,9 @@ func NoBootstrap() StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.NoBootstrap = true })
 }
 
-// HandoverTimeout limits how long [Store.Close] waits for spares to replace stopping members; the default is
-// 20 s. Keep it below the time after which your platform kills the program. With zero or less, Close does not wait.
+// HandoverTimeout limits how long [Store.Close] waits while other nodes need this member, for the
+// quorum or for their own clean stops; the default is 20 s. Keep it 10 s below the time after which
+// your platform kills the program. With zero or less, Close does not wait for them.
 func HandoverTimeout(d time.Duration) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.HandoverTimeout = cmp.Or(d, driver.NoHandover) })
 }

@@ -13,9 +13,11 @@
 // The application also runs on a node that ergo.StartNode has started, without OTP 26 and later and
 // without fast failure detection; see docs/ergo.md.
 //
-// ApplicationStop stops the store and leaves the node running, and ApplicationStart starts a new one. A
-// failure of the store does not stop the node either, unless the application was started as permanent.
-// The program can detect both with the Done channel of paxoskv.Store. Package sup has the details.
+// ApplicationStop stops the store as paxoskv.Store.Close does, but leaves the node running, and
+// ApplicationStart starts a new one. ergo waits only 5 s for that stop, which then continues. A
+// failure of the store does not stop the node either, unless the application was started as
+// permanent. The program can detect both with the Done channel of paxoskv.Store. Package sup has
+// the details.
 package app
 
 import (

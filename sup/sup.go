@@ -24,8 +24,9 @@
 // # Stopping
 //
 // The store never stops a node that your program has started, unless you call paxoskv.Store.Close.
-// Call it when your program shuts down: it keeps the quorum if several members stop at about the same time,
-// as in a rolling deploy. Stopping the node, the application or a supervisor does not wait for that.
+// Call it when your program shuts down: it moves entities, keeps the quorum, and finishes the
+// admitted requests ("Stopping a node" in docs/operations.md). Stopping the node or a supervisor of
+// your own does not, because ergo then kills the children.
 //
 // When a bucket's supervisor exits, only that bucket stops, on this node. Its calls in flight fail, its
 // watches are closed, and the holders of its entries are notified with ErrClosed. The node keeps the
@@ -73,8 +74,8 @@ type Options struct {
 	Limits paxoskv.Limits
 	// Logger receives the store's log; nil disables logging.
 	Logger *slog.Logger
-	// HandoverTimeout limits how long paxoskv.Store.Close waits (see paxoskv.HandoverTimeout); 0 means 20 s,
-	// and a negative value disables the wait.
+	// HandoverTimeout limits how long a clean stop waits for other nodes (see paxoskv.HandoverTimeout);
+	// 0 means 20 s, and a negative value disables the wait.
 	HandoverTimeout time.Duration
 }
 

@@ -52,7 +52,7 @@ type Config struct {
 	// NoBootstrap lets the node only join an existing cluster.
 	NoBootstrap bool
 
-	// HandoverTimeout is how long a stopping member waits for spares to keep the quorum.
+	// HandoverTimeout is how long a stopping member waits while other nodes need it.
 	HandoverTimeout time.Duration
 
 	// Nodes is the number of nodes that a launcher ("node local") starts.

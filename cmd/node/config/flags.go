@@ -71,7 +71,7 @@ func (c *Config) OneNode(f *pflag.FlagSet) {
 			return errors.Join(path(&c.AllowFile)(s), errorIf(c.AllowFile == "", "it is empty"))
 		})
 	Duration(f, &c.HandoverTimeout, "handover-timeout", driver.DefaultHandoverTimeout,
-		"longest `TIME` for which a stopping member waits until spares have secured the quorum; see docs/operations.md")
+		"longest `TIME` for which a stopping member waits while other nodes need it; see docs/operations.md")
 	setPort, setListenPort := c.portSetters()
 	f.Func("port", "`PORT` to listen on (default any free port, published through EPMD)", setPort)
 	f.Func("listen", "`ADDRESS`, ADDRESS:PORT or :PORT to listen on, 0.0.0.0 for all (default the addresses of HOST in the node's name)",

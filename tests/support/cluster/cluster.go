@@ -181,9 +181,6 @@ func (c *Cluster) StartNode(number int, change ...func(*agent.Config)) *Node {
 	self, err := os.Executable()
 	require.NoError(c.t, err)
 	env := []string{agent.ConfigEnv + "=" + string(text)}
-	if c.setup.Env != nil {
-		env = append(env, c.setup.Env(number)...)
-	}
 	p := c.start(number, cmp.Or(c.setup.Program, self), nil, env)
 	n := newNode(c, number, p)
 	require.NoError(c.t, n.Started(), "%s starts", n.Name)
@@ -240,6 +237,9 @@ func (c *Cluster) start(number int, program string, args, env []string) *spawn.P
 		c.logs[number] = &spawn.Logs{}
 	}
 	env = append(env, "GORACE=atexit_sleep_ms=0")
+	if c.setup.Env != nil {
+		env = append(env, c.setup.Env(number)...)
+	}
 	_, on := c.machine(number)
 	p, err := spawn.Start(on, c.logs[number], program, args, env)
 	require.NoError(c.t, err)

@@ -44,3 +44,12 @@ func TestRetriedSwapIsDefiniteOnlyWhenFenced(t *testing.T) {
 		})
 	}
 }
+
+// A commit cannot be repeated, so it is not sent to a node that is about to exit.
+func TestCommitAvoidsStoppingNode(t *testing.T) {
+	t.Parallel()
+	a := clusterOfFakes(t, remotetest.Stopping{}, etf.Atom("ok"))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(t, a.Commit(ctx, nil))
+}

@@ -38,9 +38,10 @@ defmodule PaxosKV.Client.Entity do
 
   ## Stopping
 
-  An instance that moves or is idle first handles the requests that it has received. Its
-  `terminate/2` then runs with the reason `:shutdown`, even if it does not trap exits, and may save.
-  A host that its supervisor stops moves all its entities in this way.
+  An instance that moves or is idle first handles its casts, and replies to the calls that it has
+  begun. Its `terminate/2` then runs with the reason `:shutdown`, even if it does not trap exits,
+  and may save. A host that its supervisor stops moves all its entities in this way, within the
+  option `:shutdown`. Other moves have no deadline. The kind stays callable from that node.
 
   The pid in the `from` of `handle_call/3` is that of a local process, not of the caller.
   """
@@ -77,7 +78,7 @@ defmodule PaxosKV.Client.Entity do
       (default `:infinity`)
     * `:remember` - restarts an entity without a request, until it exits with the reason `:normal`
       or is idle (default `false`)
-    * `:shutdown` - the milliseconds for an instance to stop, and for the host to move all
+    * `:shutdown` - the milliseconds for a stopping host to move all its entities
       (default 10,000)
   """
   @spec child_spec([option]) :: Supervisor.child_spec()
@@ -97,8 +98,9 @@ defmodule PaxosKV.Client.Entity do
   defdelegate call(name, id, request, timeout \\ 5000), to: :paxos_kv_entity
 
   @doc """
-  Like `call/4`, but sends a cast. It returns when the message is in the instance's mailbox, so the
-  casts of one process arrive in order.
+  Like `call/4`, but sends a cast. It returns when the entity's host has queued the message. The
+  instance or its successor handles the casts of one process once and in order, unless that host
+  fails or its drain runs out of time.
   """
   @spec cast(atom, id, term, timeout) :: :ok | {:error, reason}
   defdelegate cast(name, id, message, timeout \\ 5000), to: :paxos_kv_entity

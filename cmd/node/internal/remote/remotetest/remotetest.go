@@ -34,10 +34,16 @@ type Windowed struct{ Reply etf.Term }
 // Unresponsive is the reply of a fake node that stays connected and never replies.
 type Unresponsive struct{}
 
+// Stopping is the reply of a fake node that refuses the ballot clock, and exits on any other request.
+type Stopping struct{}
+
 func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
 	reply := m.reply
 	message, _ = request.Opened(message)
 	if t, _ := message.(etf.Tuple); len(t) > 0 && t[0] == etf.Atom("ballot_clock") {
+		if _, ok := reply.(Stopping); ok {
+			return request.Error(bucket.ErrStopping), gen.ServerStatusOK
+		}
 		if _, ok := reply.(Windowed); !ok {
 			return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom("bad_request"), []byte("expected")}}, gen.ServerStatusOK
 		}
@@ -52,7 +58,7 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message 
 	if _, ok := reply.(Unresponsive); ok {
 		return nil, gen.ServerStatusIgnore
 	}
-	if reply == nil {
+	if _, ok := reply.(Stopping); ok || reply == nil {
 		go m.end()
 		return nil, gen.ServerStatusIgnore
 	}
@@ -60,7 +66,8 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message 
 }
 
 // Start starts one fake node per reply, and returns a client that knows their addresses, and their names. A reply is a
-// term, a function from the request to a term, a Windowed or an Unresponsive. If it is nil, a request stops the node.
+// term, a function from the request to a term, a Windowed, an Unresponsive or a Stopping. If it is nil, a request
+// stops the node.
 func Start(t *testing.T, replies ...etf.Term) (c *client.Client, nodes []string) {
 	t.Helper()
 	c, err := client.Start(t.Context(), client.Options{Host: "127.0.0.1", Cookie: "c", Patience: time.Minute})
