@@ -88,7 +88,7 @@ func (a *remoteCommand) backup(ctx context.Context, only *string, prefix keyPref
 		output.discard()
 	}
 	if err == nil && b.keys == 0 && prefix.term != nil {
-		fmt.Fprintf(os.Stderr, "node: the backup is empty, because no key begins with %s\n", term.FormatStrict(prefix.term))
+		fmt.Fprintf(os.Stderr, "node: the backup is empty, because no key begins with %s: %s\n", term.FormatStrict(prefix.term), prefixAdvice)
 	}
 	return err
 }

@@ -30,6 +30,9 @@ type keyPrefix struct {
 	begins func(key string) bool
 }
 
+// prefixAdvice follows the message that a prefix matches no key.
+const prefixAdvice = `check --bucket, and the type of the prefix: the keys of HTTP and "./node kv" are binaries, such as <<"app/">>`
+
 // parse returns the prefix that the flag names.
 func (f *prefixFlag) parse(s *session) (keyPrefix, error) {
 	if !f.command.Flags().Changed("prefix") {

@@ -81,7 +81,7 @@ func selectPrefix(file *archive.Archive, prefix keyPrefix) error {
 		return err
 	}
 	if len(file.Parts) == 0 {
-		return fmt.Errorf("no key in the backup begins with %s, so nothing was put: check --prefix and --bucket", term.FormatStrict(prefix.term))
+		return fmt.Errorf("no key in the backup begins with %s, so nothing was put: %s", term.FormatStrict(prefix.term), prefixAdvice)
 	}
 	return nil
 }
