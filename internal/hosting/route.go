@@ -114,6 +114,9 @@ func (h *Host) route(ctx context.Context, r Request, deadline time.Time) outcome
 		if o.verdict != moved {
 			to = h.members.Load().place(r.ID)
 		}
+		if to == (etf.Pid{}) && h.store.Gate.Err() != nil {
+			break // as when all nodes stop; waiting for a host would only delay the stop
+		}
 		o = h.try(ctx, to, r, deadline, cutoff)
 		if !o.isUndelivered() {
 			return o
