@@ -5,6 +5,8 @@ SEEDS ?= 20000
 SIMFLAGS ?=
 CHAOSTIME ?= 3m
 CHAOSFLAGS ?=
+PLANNEDTIME ?= 0
+PLANNEDFLAGS ?=
 FUZZTIME ?= 60s
 VERSION ?= $(shell git describe --tags --match "v*" --always --dirty)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
@@ -13,7 +15,7 @@ GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test check check-rest race race-build lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts explore fuzz bench bench-entities bench-http bench-quick bench-erlang bench-parts million idle memory ci
+.PHONY: help test check check-rest race race-build lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts planned plannedfaults explore fuzz bench bench-entities bench-http bench-quick bench-erlang bench-parts million idle memory ci
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -97,6 +99,12 @@ chaos: ## real nodes under faults for CHAOSTIME; needs root, CHAOSFLAGS=-help li
 
 chaosfaults: ## mutants of real nodes, each of which a chaos run must detect; needs root
 	PAXOSKV_REQUIRE=netns $(GO) test -count=1 ./tests/chaos -run TestChaosDetectsMutants -planted.seeds 5 -timeout 60m -v
+
+planned: ## real nodes through each planned operation, repeated for PLANNEDTIME; needs Erlang, PLANNEDFLAGS=-help lists the options
+	PAXOSKV_REQUIRE=erlang $(GO) test -count=1 -timeout 0 -v ./tests/chaos/planned -run 'TestPlannedOperationsFailNoCall$$' -args -time $(PLANNEDTIME) -seed $$(date +%s) $(PLANNEDFLAGS)
+
+plannedfaults: ## mutants of clean stops and moves, each of which a planned run must detect; needs Erlang
+	PAXOSKV_REQUIRE=erlang $(GO) test -count=1 ./tests/chaos/planned -run TestPlannedRunDetectsMutants -planted.seeds 5 -timeout 120m -v
 
 chaosstarts: ## 1,000 starts of three real nodes: each has to be one cluster within 10 s
 	$(GO) test -count=1 ./tests/chaos -run TestConcurrentStartsFormOneCluster -starts.count 1000 -timeout 0 -v

@@ -14,7 +14,7 @@ jobs:
       fail-fast: false
       matrix:
         # .ci/run --list-nightly
-        step: [mutants, explore, sim, chaos, chaosfaults, fuzz]
+        step: [mutants, explore, sim, chaos, chaosfaults, planned, plannedfaults, fuzz]
     uses: ./.github/workflows/step.yml
     with:
       step: ${{ matrix.step }}

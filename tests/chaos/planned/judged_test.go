@@ -1,0 +1,41 @@
+package planned
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Each history is a list of events "NODE TYPE SUBJECT NUMBER DETAIL".
+func TestHistoryReportsEachViolation(t *testing.T) {
+	const served = "a started e 0 -, c acknowledged e 1 s, a handled e 1 s"
+	for events, want := range map[string]string{
+		served + ", a stopped e 0 -, b started e 1 -":                  "",
+		served + ", a stopped e 0 -, b started e 0 -":                  "state is lost",
+		served + ", o exited a 0 -":                                    "state is lost",
+		served + ", b started e 1 -":                                   "two instances overlap",
+		served + ", a handled e 1 s":                                   "duplicated or reordered",
+		served + ", c acknowledged e 2 s":                              "a cast is lost",
+		served + ", c acknowledged e 2 s, a handled e 3 s":             "a cast is lost",
+		served + ", a handled e 2 s, c acknowledged e 2 s":             "",
+		"a failed locks 0 x":                                           "a call has failed",
+		"o outage_began - 0 -, a failed locks 0 x":                     "",
+		"o outage_began - 0 -, a wrote k 1 -, a read k 0 -":            "a write is lost",
+		"a wrote k 1 -, a read k 3 -":                                  "a write is duplicated",
+		"a locked k 1 -, b locked k 2 -":                               "two holders overlap",
+		"a locked k 1 -, o signaled a 0 -, b locked k 2 -":             "",
+		"a locked k 2 -, a unlocking k 2 -, b locked k 1 -":            "the fencing token",
+		"a started singleton/clock 0 -, a stopped singleton/clock 0 -": "a holder was notified",
+	} {
+		h := newHistory()
+		for text := range strings.SplitSeq(events, ", ") {
+			e, err := ParseEvent("time\t" + strings.ReplaceAll(text, " ", "\t"))
+			require.NoError(t, err)
+			h.add(e)
+		}
+		found := strings.Join(h.violations, "") + h.missingMessage(h.position)
+		require.Contains(t, found, want, events)
+		require.Equal(t, want == "", found == "", "%s: %s", events, found)
+	}
+}

@@ -1,0 +1,127 @@
+//go:build linux
+
+package planned
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"github.com/stretchr/testify/require"
+)
+
+// operation is a procedure of the manual. It waits only for what the manual waits for. Backups are
+// not among them, because they run throughout.
+type operation struct {
+	name      string
+	perform   func(*world)
+	needsDisk bool
+}
+
+var operations = []operation{
+	{name: "restart", perform: func(w *world) { w.restart(w.running()) }},
+	{name: "deploy", perform: (*world).deploy},
+	{name: "scale", perform: (*world).scale},
+	{name: "resize", perform: (*world).resize},
+	{name: "token", perform: (*world).rotateToken},
+	{name: "cookie", perform: (*world).rotateCookie},
+	{name: "certificates", perform: (*world).rotateCertificates},
+	{name: "outage-go", perform: func(w *world) { w.restartAll(embedded) }, needsDisk: true},
+	{name: "outage-erlang", perform: func(w *world) { w.restartAll(erlang) }, needsDisk: true},
+}
+
+// restart restarts one node after the other.
+func (w *world) restart(nodes []*node) {
+	for _, n := range w.shuffled(nodes) {
+		w.stop(n)
+		w.awaitReady(w.launch(n.successor()))
+	}
+}
+
+// deploy replaces each node by one with a new name and an empty directory.
+func (w *world) deploy() {
+	for _, old := range w.shuffled(w.running()) {
+		w.awaitReady(w.launch(w.newNode(old.role)))
+		w.retire(old)
+	}
+}
+
+// scale adds an application in each language, whose hosts join while the jobs are busy. It then
+// removes any one of each.
+func (w *world) scale() {
+	sender := w.withRole(embedded)[0]
+	added := []*node{w.newNode(embedded), w.newNode(erlang)}
+	for _, n := range added {
+		n.late = true
+		w.launch(n)
+	}
+	w.awaitReady(added...)
+	w.awaitStep(added[0], "start", added[0].launchedAt)
+
+	since := w.checker.position()
+	w.tell([]*node{sender}, "burst")
+	w.tell(added, "join")
+	w.awaitStep(sender, "jobs", since)
+	w.await(w.checker.runningJob) // a drain would not have the time for them
+
+	w.retire(w.withRole(embedded)[0])
+	w.retire(w.withRole(erlang)[0])
+}
+
+// resize changes between three and five members, and back.
+func (w *world) resize() {
+	if w.size == 3 {
+		w.grow()
+		w.shrink()
+		return
+	}
+	w.shrink()
+	w.grow()
+}
+
+func (w *world) grow() {
+	w.awaitReady(w.launch(w.newNode(embedded)), w.launch(w.newNode(standalone)))
+	w.awaitDoctor()
+	w.setSize(w.size + 2)
+}
+
+func (w *world) shrink() {
+	for _, r := range []role{standalone, embedded} {
+		w.awaitDoctor()
+		w.retire(w.withRole(r)[0])
+		w.setSize(w.size - 1)
+	}
+}
+
+func (w *world) setSize(size int) {
+	w.operate(w.connectionFlags(), "resize", strconv.Itoa(size))
+	w.size = size
+}
+
+// restartAll stops all nodes at once, and starts them again. On one node with the given role,
+// Terminate takes 3 s.
+func (w *world) restartAll(slow role) {
+	w.awaitDoctor() // the last deploy may have left a spare, which would stop first
+	w.turns.Lock()
+	defer w.turns.Unlock()
+	w.beginOutage()
+	w.write(OutageFile, w.withRole(slow)[0].name)
+	stores, all := w.stores(), w.running()
+	w.stop(all...)
+	require.NoError(w.t, os.Remove(filepath.Join(w.dir, OutageFile)))
+
+	applications := slices.DeleteFunc(all, func(n *node) bool { return n.role != erlang })
+	for _, n := range slices.Concat(w.shuffled(stores), applications) {
+		w.launch(n.successor())
+	}
+	w.awaitReady(w.running()...)
+	w.outages.Add(1)
+	w.journal.Note(OutageEnded, "")
+}
+
+func (w *world) beginOutage() {
+	w.outages.Add(1)
+	w.journal.Note(OutageBegan, "")
+	w.write(OutageFile, "")
+}

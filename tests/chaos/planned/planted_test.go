@@ -1,0 +1,105 @@
+//go:build linux
+
+package planned
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/overlay"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/repo"
+)
+
+var plantedSeeds = flag.Int("planted.seeds", 0, "how many seeds each mutant may take; 0 leaves them out")
+
+// mutant reverts one rule of a clean stop or of a planned move.
+type mutant struct {
+	edits []overlay.Edit
+	// operations make a run in which it is likely to show, and finds is what the run says then.
+	operations, finds string
+}
+
+func edit(file, old, replacement string) overlay.Edit {
+	return overlay.Edit{File: file, Old: old, New: replacement}
+}
+
+// evictAtOnce starts a move without waiting until the instance is quiet.
+var evictAtOnce = edit("internal/hosting/moves.go", "lifecycle.Misplaced", "lifecycle.Evicted")
+
+const slowStopLog = "		in.after(h.Shutdown, in.logSlowStop)\n"
+
+var mutants = map[string]mutant{
+	"a stop that does not finish its requests": {
+		[]overlay.Edit{edit("internal/cleanstop/cleanstop.go", "	s.Gate.Close()\n", "	if true {\n		return\n	}\n")},
+		"restart", "a call has failed: .*(no response|status 504|indeterminate)"},
+	"a stopping node that stays ready": {
+		[]overlay.Edit{edit("internal/web/health.go", "case phase != bucket.NotStopping:", "case false:")},
+		"restart", "passes /readyz while it stops"},
+	"waiters that stay on a stopping node": {
+		[]overlay.Edit{edit("internal/coord/claimqueue.go", "		case <-s.Gate.Closed():\n			return bucket.ErrStopping\n", "")},
+		"restart", "a call has failed: waiter|requests are still running"},
+	"watches that stay on a stopping node": {
+		[]overlay.Edit{edit("internal/bucket/watch.go", ", stopping: b.Store().Gate.Closed()}", "}")},
+		"restart", "a call has failed: watch|requests are still running"},
+	"a kind that stops routing before the others have drained": {
+		[]overlay.Edit{edit("internal/hosting/registry.go", "	return r.latest[kind]\n", "	return nil\n")},
+		"restart", "a call has failed: call between kinds"},
+	"a member that leaves while another node saves": {
+		[]overlay.Edit{edit("internal/cleanstop/needs.go", "!v.quorumStays && !v.anyHandingOver", "false")},
+		"outage-go", "state is lost"},
+	"a member that leaves while an Erlang host saves": {
+		[]overlay.Edit{edit("internal/cleanstop/needs.go", "v.losesQuorum() && st.hosts.mayDrain(st.handover, st.store)", "false")},
+		"outage-erlang", "state is lost"},
+	"a member that leaves while holders need it": {
+		[]overlay.Edit{edit("internal/cleanstop/needs.go", "v.quorumStays && v.holdersDepend", "false")},
+		"cookie", "holder|another node may start them|status 1 of .lock"},
+	"a node that does not notify systemd": {
+		[]overlay.Edit{edit("cmd/node/serve.go", "	go notifyWhenReady(ctx, n)\n", "")},
+		"restart", "has not sent READY=1"},
+	"a move that drops a backlog": {
+		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog,
+			"		in.after(h.Shutdown/2, func() {\n			in.slot.hurried = true\n			in.hurry()\n		})\n")},
+		"scale", "a cast is lost"},
+	"a normal exit that drops casts": {
+		[]overlay.Edit{edit("internal/hosting/delivery.go", "in.slot.casts.push(in.inbox.pop())", "in.inbox.pop()")},
+		"token", "a cast is lost"},
+	"a move that ends a callback": {
+		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog, "		in.abandonAfter(h.Shutdown)\n")},
+		"scale", "two instances overlap|a call has failed: burst"},
+}
+
+// Every mutant is found within a limited number of seeds.
+func TestPlannedRunDetectsMutants(t *testing.T) {
+	parts.Need(t, parts.Erlang)
+	if *plantedSeeds == 0 {
+		t.Skip("left out: takes minutes; ask for it with -planted.seeds")
+	}
+	for name, m := range mutants {
+		t.Run(name, func(t *testing.T) {
+			for seed := range *plantedSeeds {
+				out, err := exec.Command(os.Args[0], "-test.run=^TestPlannedOperationsFailNoCall$", "-time=0",
+					fmt.Sprint("-seed=", seed), "-operations="+m.operations, "-plant="+name).CombinedOutput()
+				if err != nil {
+					require.Regexp(t, m.finds, string(out))
+					t.Logf("found with seed %d", seed)
+					return
+				}
+			}
+			require.Fail(t, "not found", "in %d seeds", *plantedSeeds)
+		})
+	}
+}
+
+// Every edit still fits the source.
+func TestMutantEditsMatchSource(t *testing.T) {
+	for name, m := range mutants {
+		_, err := overlay.Write(t.TempDir(), repo.Path("."), m.edits)
+		require.NoError(t, err, name)
+	}
+}

@@ -1,0 +1,88 @@
+%% The application of ../app in Erlang. SIGTERM stops it as it stops a release: its supervisor stops
+%% the hosts one by one, and the client paxos_kv stops last.
+-module(planned_app).
+
+-behaviour(application).
+-behaviour(supervisor).
+
+-export([main/0,
+         is_stopping/0]).
+
+-export([start/2,
+         prep_stop/1,
+         stop/1,
+         init/1]).
+
+%% Starts the application, and runs the commands on standard input.
+-spec main() -> pid().
+main() ->
+    spawn(fun() ->
+              Keys = [{applications, [paxos_kv]}, {mod, {?MODULE, []}}],
+              ok = application:load({application, planned, Keys}),
+              {ok, _} = application:ensure_all_started(planned, permanent),
+              _ = init:get_argument(late) =:= error andalso host_jobs(),
+              ok = paxos_kv:wait_for_quorum(60000),
+              lists:foreach(fun await_host/1, [left, right]),
+              persistent_term:put(planned_clients, planned_clients:start()),
+              planned_journal:note(completed, "start"),
+              obey()
+          end).
+
+-spec is_stopping() -> boolean().
+is_stopping() ->
+    persistent_term:get(planned_stopping, false).
+
+obey() ->
+    case io:get_line("") of
+        Line when is_list(Line) ->
+            [Command | Arguments] = string:lexemes(Line, " \n"),
+            run(Command, Arguments),
+            planned_journal:note(completed, Command),
+            obey();
+        _ ->
+            ok
+    end.
+
+run("join", []) ->
+    host_jobs(),
+    await_host(jobs);
+run("cookie", [Cookie]) ->
+    erlang:set_cookie(list_to_atom(Cookie));
+run("certificates", []) ->
+    %% It spares the run the two minutes after which the distribution rereads its files.
+    gen_server:call(ssl_pem_cache_dist, {unconditionally_clear_pem_cache, self()}).
+
+host_jobs() ->
+    {ok, _} = supervisor:start_child(?MODULE, host(jobs, #{idle => 500, shutdown => 2000})).
+
+host(Kind, Options) ->
+    paxos_kv_entity:child_spec(Kind, planned_counter, Options#{remember => true}).
+
+await_host(Kind) ->
+    case lists:member(node(), paxos_kv_entity:hosts(Kind)) of
+        true ->
+            ok;
+        false ->
+            timer:sleep(10),
+            await_host(Kind)
+    end.
+
+-spec start(application:start_type(), []) -> {ok, pid()}.
+start(_, []) ->
+    supervisor:start_link({local, ?MODULE}, ?MODULE, []).
+
+-spec prep_stop(State) -> State.
+prep_stop(State) ->
+    persistent_term:put(planned_stopping, true),
+    State.
+
+%% The clients outlast the hosts, so that they make calls throughout the drain.
+-spec stop(term()) -> ok.
+stop(_) ->
+    lists:foreach(fun(Pid) -> exit(Pid, kill) end, persistent_term:get(planned_clients, [])).
+
+-spec init([]) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
+init([]) ->
+    Clock = #{id => clock, start => {gen_server, start_link, [planned_counter, clock, []]}},
+    Children = [host(left, #{}), host(right, #{}), paxos_kv_singleton:child_spec(clock, Clock)],
+    {ok, {#{intensity => 0}, Children}}.

@@ -1,0 +1,131 @@
+%% The clients of ../app/clients.go in Erlang. The library repeats a refused call on another node,
+%% so every error is a failure, except for a refusal by this node's own hosts during their stop.
+-module(planned_clients).
+
+-export([start/0]).
+
+-define(TIMEOUT, 20000).
+-define(OPTIONS, [{timeout, ?TIMEOUT}]).
+-define(MEAN_PAUSE, 200).
+-define(ID_COUNT, 12).
+
+-spec start() -> [pid()].
+start() ->
+    Activities = [{"transactions", fun increment/0},
+                  {"sessions", fun use_process/0},
+                  {"locks", fun take_turn/0},
+                  {"singleton", fun find_singleton/0},
+                  {"calls", fun() -> send(call, any_id("front"), #{work => 20}) end},
+                  {"casts", fun cast_several/0},
+                  {"watch", fun watch/0},
+                  {"holder", fun hold/0},
+                  {"waiter", fun wait/0}],
+    [spawn(fun() -> repeat(Activity, Round) end) || {Activity, Round} <- Activities].
+
+repeat(Activity, Round) ->
+    process_flag(trap_exit, true),
+    try Round() of
+        ok ->
+            planned_journal:note(progressed, Activity)
+    catch
+        throw:refused ->
+            ok;
+        _:Reason:Stack ->
+            planned_journal:fail(Activity, {Reason, hd(Stack)})
+    end,
+    timer:sleep(rand:uniform(2 * ?MEAN_PAUSE)),
+    repeat(Activity, Round).
+
+increment() ->
+    Key = <<"counter/", (atom_to_binary(node()))/binary>>,
+    {Count, Condition} =
+        case paxos_kv:get(Key, [rev | ?OPTIONS]) of
+            {ok, Value, Rev} ->
+                {binary_to_integer(Value), {if_rev, Key, Rev}};
+            {error, not_found} ->
+                {0, {if_absent, Key}}
+        end,
+    planned_journal:add(read, Key, Count, ""),
+    Next = integer_to_binary(Count + 1),
+    Steps = [Condition, {set, Key, Next}, {set, <<Key/binary, "/copy">>, Next}],
+    ok = paxos_kv:commit(Steps, ?OPTIONS),
+    planned_journal:add(wrote, Key, Count + 1, "").
+
+%% A process is the session of an Erlang client.
+use_process() ->
+    Key = {tied, make_ref()},
+    Session = spawn_link(timer, sleep, [infinity]),
+    try
+        {ok, first, Rev} = paxos_kv:put(Key, first, [rev, {pid, Session} | ?OPTIONS]),
+        {ok, second, _} = paxos_kv:swap(Key, Rev, second, ?OPTIONS),
+        ok
+    after
+        unlink(Session),
+        exit(Session, kill)
+    end.
+
+take_turn() ->
+    {ok, Lock, {Token, _, _}} = paxos_kv:lock(<<"turn">>, [rev | ?OPTIONS]),
+    planned_journal:add(locked, "turn", Token, ""),
+    Steps = [{if_held, <<"turn">>, Token}, {set, <<"guarded">>, atom_to_binary(node())}],
+    Committed = paxos_kv:commit(Steps, ?OPTIONS),
+    WasHeld = is_process_alive(Lock),
+    planned_journal:add(unlocking, "turn", Token, ""),
+    {ok, true, ok} = {Committed, WasHeld, paxos_kv:unlock(Lock, ?TIMEOUT)},
+    ok.
+
+find_singleton() ->
+    case paxos_kv_singleton:whereis_name(clock) of
+        undefined ->
+            timer:sleep(20),
+            find_singleton();
+        _ ->
+            ok
+    end.
+
+cast_several() ->
+    Id = any_id("inbox"),
+    First = #{work => 30, exit => rand:uniform(4) =:= 1},
+    lists:foreach(fun(Options) -> send(cast, Id, Options) end, [First, #{}, #{}]).
+
+send(Operation, Id, Options) ->
+    case {planned_counter:send(Operation, Id, Options, ?TIMEOUT), planned_app:is_stopping()} of
+        {ok, _} ->
+            ok;
+        {{error, Reason}, true} when Reason =:= not_started; Reason =:= unavailable ->
+            throw(refused);
+        {{error, Reason}, _} ->
+            error({Id, Reason})
+    end.
+
+any_id(Role) ->
+    Kind = element(rand:uniform(2), {left, right}),
+    list_to_binary(lists:concat([Kind, "/", Role, "-", rand:uniform(?ID_COUNT) - 1])).
+
+watch() ->
+    {ok, Watch} = paxos_kv:watch(<<"beat">>, ?OPTIONS),
+    follow(Watch, 0).
+
+follow(Watch, Last) ->
+    receive
+        {paxos_kv, Watch, {chosen, _, _, Value, _}} ->
+            Beat = binary_to_integer(Value),
+            Beat >= Last orelse error({watch_went_back, Last, Beat}),
+            planned_journal:note(progressed, "watch"),
+            follow(Watch, Beat);
+        {paxos_kv, Watch, closed} ->
+            error(watch_closed);
+        {paxos_kv, Watch, _} ->
+            follow(Watch, Last)
+    end.
+
+hold() ->
+    {ok, Lock} = paxos_kv:lock({held, make_ref()}, ?OPTIONS),
+    Monitor = monitor(process, Lock),
+    receive
+        {'DOWN', Monitor, _, _, Reason} ->
+            error({holder_was_notified, Reason})
+    end.
+
+wait() ->
+    error({wait_has_ended, paxos_kv:lock(<<"taken">>, [{timeout, infinity}])}).

@@ -1,0 +1,229 @@
+//go:build linux
+
+package planned
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/dist/epmd"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/ports"
+)
+
+const (
+	host = "127.0.0.1"
+	// erlangNodes is the number of nodes of the Erlang application, apart from those being added.
+	erlangNodes = 2
+)
+
+// world is the cluster of a run, with its clients. Only the test's goroutine operates it.
+type world struct {
+	t        *testing.T
+	random   *rand.Rand
+	dir      string
+	programs programs
+	journal  Journal
+	checker  *checker
+	epmdPort uint16
+	// freePorts are for HTTP. A port is reused as late as possible.
+	freePorts []int
+	// size is the current number of members, and named that of the node names so far.
+	size, named int
+	// applications counts the launches of the Go application, which takes turns in how it stops.
+	applications int
+	secrets
+	http *http.Client
+
+	// outages is odd while all nodes stop and start.
+	outages atomic.Int64
+	// clients are the goroutines of the test that send requests, until ended is set.
+	clients sync.WaitGroup
+	ended   atomic.Bool
+	// turns is held by the HTTP client during a turn with the lock, and by the operator in an outage.
+	turns sync.Mutex
+
+	mu    sync.Mutex
+	nodes []*node
+}
+
+// newWorld starts the nodes and the clients, and returns when all clients have made progress.
+func newWorld(t *testing.T, random *rand.Rand) *world {
+	w := &world{t: t, random: random, dir: runDirectory(t), size: *size}
+	w.programs = build(t, mutants[*plant].edits)
+	w.freePorts = ports.Free(t, ports.Max)
+	var err error
+	w.journal, err = OpenJournal(w.dir, "operator")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = w.journal.Close() })
+	w.checker = follow(t, filepath.Join(w.dir, JournalFile))
+	w.serveEPMD()
+	w.createSecrets()
+	w.http = newHTTPClient(t)
+	t.Cleanup(w.cleanup)
+
+	for i := range w.size {
+		w.launch(w.newNode([]role{embedded, standalone}[i%2]))
+	}
+	first := w.withRole(embedded)[0]
+	w.awaitStep(first, "start", first.launchedAt) // it has put TakenKey
+	w.awaitReady(w.stores()...)
+	for range erlangNodes {
+		w.launch(w.newNode(erlang))
+	}
+	w.awaitReady(w.running()...)
+	w.startHTTPClients()
+	w.startCommands()
+	w.awaitProgress()
+	return w
+}
+
+func (w *world) serveEPMD() {
+	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	require.NoError(w.t, err)
+	w.t.Cleanup(epmd.Serve(listener).Close)
+	w.epmdPort = uint16(listener.Addr().(*net.TCPAddr).Port)
+}
+
+// perform performs an operation, and checks that every client still works.
+func (w *world) perform(o operation) {
+	began := time.Now()
+	w.journal.Note(Began, o.name)
+	o.perform(w)
+	w.awaitProgress()
+	w.t.Logf("%s took %v", o.name, time.Since(began).Round(100*time.Millisecond))
+}
+
+// await polls until missing returns "". It ends the run at the first violation.
+func (w *world) await(missing func() string) {
+	w.t.Helper()
+	for deadline := time.Now().Add(expect.Timeout); ; time.Sleep(10 * time.Millisecond) {
+		w.checker.requireNoViolation()
+		for _, n := range w.running() {
+			require.True(w.t, n.signaled || n.process.Running(), "%s has exited by itself", n.name)
+		}
+		what := missing()
+		if what == "" {
+			return
+		}
+		require.False(w.t, time.Now().After(deadline), "after %v: %s", expect.Timeout, what)
+	}
+}
+
+// awaitProgress waits until each activity of each client has completed another round, and all
+// messages that are acknowledged by now have been handled.
+func (w *world) awaitProgress() {
+	activities := map[string][]string{httpClient: httpActivities, commandClient: commandActivities}
+	for _, n := range w.running() {
+		if n.role != standalone {
+			activities[n.name] = applicationActivities
+		}
+		if n.role != erlang {
+			activities[httpClient] = append(slices.Clip(activities[httpClient]), "watch on "+n.name)
+		}
+	}
+	since := w.checker.position()
+	w.await(func() string { return w.checker.missingProgress(activities, since) })
+}
+
+var applicationActivities = []string{"transactions", "sessions", "locks", "singleton", "calls", "casts", "watch"}
+
+// finish stops all nodes, and checks that no acknowledged message was left.
+func (w *world) finish() {
+	w.ended.Store(true)
+	w.cancelStreams()
+	w.clients.Wait()
+	w.beginOutage()
+	w.stop(w.running()...)
+	since := w.checker.position()
+	w.await(func() string { return w.checker.missingMessage(since) })
+}
+
+// cleanup kills what a failure has left running, and shows the end of each log.
+func (w *world) cleanup() {
+	w.ended.Store(true)
+	w.cancelStreams()
+	for _, n := range w.running() {
+		n.process.Kill()
+		w.saveLog(n)
+		if w.t.Failed() {
+			log := n.process.Log()
+			w.t.Logf("log of %s:\n%s", n.name, log[max(0, len(log)-3000):])
+		}
+	}
+	w.clients.Wait()
+}
+
+// running returns the nodes whose processes have been launched, and have not been reaped.
+func (w *world) running() []*node {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Clone(w.nodes)
+}
+
+// stores returns the running nodes that run the store.
+func (w *world) stores() []*node {
+	return slices.DeleteFunc(w.running(), func(n *node) bool { return n.role == erlang })
+}
+
+// withRole returns the running nodes that have a role, in the order of the seed.
+func (w *world) withRole(r role) []*node {
+	return w.shuffled(slices.DeleteFunc(w.running(), func(n *node) bool { return n.role != r }))
+}
+
+func (w *world) shuffled(nodes []*node) []*node {
+	w.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	return nodes
+}
+
+// targets returns the store nodes that clients use, in random order. Like a slow load balancer, it
+// includes a stopping node until it has exited.
+func (w *world) targets() []*node {
+	nodes := slices.DeleteFunc(w.stores(), func(n *node) bool { return !n.wasReady.Load() })
+	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	return nodes
+}
+
+// repeat runs the rounds of an activity of the test's own clients.
+func (w *world) repeat(client, activity string, meanPause time.Duration, round func() error) {
+	w.clients.Go(func() {
+		for !w.ended.Load() {
+			w.attempt(client, activity, round)
+			time.Sleep(rand.N(2 * meanPause))
+		}
+	})
+}
+
+// attempt runs one round, and reports its result. A round that has begun before the end of an
+// outage may fail after it, which the journal could not show.
+func (w *world) attempt(client, activity string, round func() error) {
+	outages := w.outages.Load()
+	err := round()
+	if err == nil || outages%2 == 0 && outages == w.outages.Load() {
+		w.journal.Of(client).Report(activity, err)
+	}
+}
+
+// write replaces a file of the run atomically.
+func (w *world) write(name, content string) {
+	path := filepath.Join(w.dir, name)
+	require.NoError(w.t, os.WriteFile(path+".new", []byte(content), 0o600))
+	require.NoError(w.t, os.Rename(path+".new", path))
+}
+
+// environment returns the variables that all nodes and commands need.
+func (w *world) environment() []string {
+	return []string{fmt.Sprint("ERL_EPMD_PORT=", w.epmdPort), "HOME=" + w.dir, "PLANNED_RUN=" + w.dir,
+		"ERL_CRASH_DUMP_SECONDS=0"}
+}
