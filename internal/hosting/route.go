@@ -3,6 +3,7 @@ package hosting
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -184,12 +185,24 @@ func (h *Host) isConnected(p etf.Pid) bool {
 	return serial != 0 && creation == p.Creation
 }
 
+// canMonitor reports whether ergo has registered the connection to a process, which it does shortly
+// after isConnected is true. An earlier monitor would report an exit, and so make the requests that
+// follow it indeterminate.
+func (h *Host) canMonitor(p etf.Pid) bool {
+	return p.Node == h.self.Node || slices.Contains(h.store.Node().Nodes(), string(p.Node))
+}
+
 // forward sends an attempt to another host.
 func (h *Host) forward(to etf.Pid, a *attempt, cutoff time.Time) {
 	h.mu.Lock()
+	monitored := h.monitored[to]
+	if !monitored && !h.canMonitor(to) {
+		defer h.unlock()
+		h.answer(a, outcome{verdict: unavailable})
+		return
+	}
 	a.peer = to
 	ref := h.expectReply(a)
-	monitored := h.monitored[to]
 	h.monitored[to] = true
 	h.unlock()
 
