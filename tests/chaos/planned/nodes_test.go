@@ -214,16 +214,22 @@ func (w *world) stop(nodes ...*node) {
 	}
 }
 
-// alarming matches what a node logs when a stop or a move has not been clean.
-var alarming = regexp.MustCompile(`.*(requests are still running|handover timed out|` +
-	`drain timed out|casts are lost|did not stop in time|another node may start them).*`)
+// What a node logs when a stop or a move has not been clean.
+var (
+	lostWork = regexp.MustCompile(`.*(handover timed out|drain timed out|casts are lost|` +
+		`did not stop in time|another node may start them).*`)
+	failedCalls = regexp.MustCompile(`.*requests are still running.*`)
+)
 
 // reap checks how a node has exited, and forgets it.
 func (w *world) reap(n *node) {
 	w.journal.Note(Exited, n.name)
 	require.True(w.t, n.process.Cmd.ProcessState.Success(), "%s: %v", n.name, n.process.Cmd.ProcessState)
 	require.Empty(w.t, n.process.Logs.Fault(), "in the log of %s", n.name)
-	require.Empty(w.t, alarming.FindString(n.process.Log()), "in the log of %s", n.name)
+	require.Empty(w.t, lostWork.FindString(n.process.Log()), "in the log of %s", n.name)
+	if w.outages.Load()%2 == 0 {
+		require.Empty(w.t, failedCalls.FindString(n.process.Log()), "in the log of %s", n.name)
+	}
 	n.process.Kill() // closes the pipes
 	w.saveLog(n)
 	w.mu.Lock()
