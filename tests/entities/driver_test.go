@@ -55,12 +55,13 @@ type options struct {
 	impatient bool
 }
 
-// point is a switch. The actor counts when it reaches one of the first five, and waits there while the switch is on.
+// point is a switch. The actor counts when it reaches one of the first six, and waits there while the switch is on.
 type point string
 
 const (
 	inInit      point = "init"
 	inTerminate point = "terminate"
+	terminated  point = "terminated" // after the save in terminate
 	held        point = "held"
 	later       point = "later"
 	ignored     point = "ignored"

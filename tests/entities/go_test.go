@@ -323,7 +323,7 @@ func (c *counter) Terminate(p *gen.ServerProcess, reason string) {
 		return
 	}
 	c.pass(place{inTerminate, s.id})
-	if s.unsaved {
-		_ = entity.Save(p, s.n) // the scenario checks the count of the next instance
+	if !s.unsaved || entity.Save(p, s.n) == nil {
+		c.pass(place{terminated, s.id})
 	}
 }

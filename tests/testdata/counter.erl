@@ -125,5 +125,6 @@ handle_cast(Message, S) ->
 
 terminate(shutdown, {Id, Saved, Count}) ->
     pass({terminate, Id}),
-    Saved =:= unsaved andalso paxos_kv_entity:save(Count);
+    Saved =:= unsaved andalso paxos_kv_entity:save(Count),
+    pass({terminated, Id});
 terminate(_, _) -> ok.

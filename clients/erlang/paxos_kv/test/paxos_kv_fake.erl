@@ -15,7 +15,7 @@
 %% watches; and what the next puts answer without doing anything.
 -record(store, {keys = #{} :: #{term() => {term(), [reference()], tuple()}}, watchers = [] :: [pid()], next = [] :: [term()]}).
 
--record(cluster, {quorum = true, nodes, subscribers = []}).
+-record(cluster, {quorum = true, nodes, subscribers = [], notified = []}).
 
 %% @doc Starts a server with a script.
 -spec start(atom(), [step()]) -> pid().
@@ -163,6 +163,8 @@ handle_call(Request, {Caller, _}, {relay, Store} = S) ->
 handle_call({'$play', {quorum, Quorum}}, _, #cluster{subscribers = Pids} = S) ->
     tell(Pids, Quorum),
     {reply, ok, S#cluster{quorum = Quorum}};
+handle_call({'$play', stopping}, _, #cluster{notified = Pids} = S) ->
+    {reply, length([Pid ! stopping || Pid <- Pids]), S#cluster{quorum = Pids =:= []}};
 handle_call({'$play', {nodes, Nodes}}, _, #cluster{} = S) -> {reply, ok, S#cluster{nodes = Nodes}};
 handle_call(quorum, _, #cluster{quorum = Quorum} = S) -> {reply, Quorum, S};
 handle_call(nodes, _, #cluster{nodes = Nodes} = S) -> {reply, Nodes, S};
@@ -200,7 +202,9 @@ with_rev(Value, Rev, Options) ->
 -spec handle_cast(term(), term()) -> {noreply, term()}.
 handle_cast({subscribe, Pid}, #cluster{subscribers = Pids, quorum = Quorum} = S) ->
     tell([Pid], Quorum),
-    {noreply, S#cluster{subscribers = [Pid | Pids]}}.
+    {noreply, S#cluster{subscribers = [Pid | Pids]}};
+handle_cast({notify_stop, Pid}, #cluster{notified = Pids} = S) ->
+    {noreply, S#cluster{notified = [Pid | Pids]}}.
 
 tell(Pids, true) -> [Pid ! quorum_reached || Pid <- Pids];
 tell(Pids, false) -> [Pid ! quorum_lost || Pid <- Pids].

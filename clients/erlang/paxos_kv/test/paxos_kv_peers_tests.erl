@@ -55,6 +55,12 @@ t_calls_find_a_node(_) ->
     ?assertEqual(pong, paxos_kv:ping()),
     ?assert(paxos_kv:has_quorum()).
 
+%% The client moves before its node exits, which would leave a request without a reply.
+t_client_leaves_a_stopping_node(Peers) ->
+    {Used, Other} = used(Peers),
+    paxos_kv_fake:await(fun() -> paxos_kv_fake:play({'PaxosKV.Cluster', Used}, stopping) > 0 end),
+    paxos_kv_fake:await(fun() -> used(Peers) =:= {Other, Used} end).
+
 %% A node that starts registers many names at once. The store is asked for some at a time, so that
 %% each answer comes soon.
 t_concurrent_registrations_are_limited(Peers) ->
