@@ -1,6 +1,6 @@
 // Package dist implements the Erlang distribution protocol for ergo v2 (v1.999.224) nodes. It replaces
 // ergo's network stack through node.Options. Go nodes and nodes of OTP 25 and later form one cluster. The
-// tests run against OTP 25 and 27; they were run once against OTP 28 and 29.
+// tests run against OTP 25, OTP 27 and the newest release.
 //
 // # Usage
 //

@@ -45,10 +45,10 @@ func TestKeyErasedWhenErlangProcessExits(t *testing.T) {
 	})
 }
 
-// startBoth starts a node of each OTP.
+// startBoth starts a node of the oldest and of the newest OTP.
 func startBoth(t *testing.T, name string, nodes []*cluster.Node, n beam.Network) (both []*beam.Node) {
 	t.Helper()
-	for _, o := range beam.All() {
+	for _, o := range beam.Ends() {
 		both = append(both, erlclient.StartTies(t, o, name+o.Release+"@127.0.0.1", nodes, n))
 	}
 	return both

@@ -123,7 +123,7 @@ func TestErlangClientUnitTestsPass(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	mapper := cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort()
-	beam.Each(t, func(t *testing.T, o beam.OTP) {
+	beam.EachOf(t, beam.All(), func(t *testing.T, o beam.OTP) {
 		t.Parallel()
 		dir := erlclient.Build(t, o)
 		out, err := o.Command(dir, mapper, "env", "--chdir="+dir, "sh", "-c", "mkdir -p ebin/test && erlc -Werror -o ebin/test test/*.erl && "+

@@ -89,7 +89,7 @@ func TestErlangNameIsTiedToProcessWithoutClient(t *testing.T) {
 	t.Parallel()
 	_, nodes, network := erlclient.StartCluster(t)
 	a, b := erlclient.StartNaming(t, nodes, network)
-	for _, o := range beam.All() {
+	for _, o := range beam.Ends() {
 		plain := beam.StartErlang(t, o, "plain"+o.Release+"@127.0.0.1", network)
 		plain.Eval("[true = register(P, spawn(fun() -> receive stop -> ok end end)) || P <- [far, given]], ok")
 		far, given := "Far"+o.Release, "Given"+o.Release

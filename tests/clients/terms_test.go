@@ -29,7 +29,7 @@ func TestTermsRoundTripAcrossNodesAndOTPVersions(t *testing.T) {
 	t.Parallel()
 	_, nodes, network := erlclient.StartCluster(t)
 	var peers []*beam.Node // each has a bucket with its own name
-	for i, o := range beam.All() {
+	for i, o := range beam.Ends()[:2] {
 		p := startTerms(t, o, "terms"+o.Release+"@127.0.0.1", network)
 		peers = append(peers, p)
 		for _, n := range nodes {

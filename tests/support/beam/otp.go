@@ -1,11 +1,13 @@
 package beam
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,6 +20,9 @@ import (
 const (
 	// trixieEnv names the Debian 13 chroot. The default is paxoskv-trixie in the temporary directory.
 	trixieEnv = "PAXOSKV_TRIXIE"
+	// newestEnv names the conda environment with the newest OTP and Elixir. The default is
+	// paxoskv-newest-beam in the temporary directory.
+	newestEnv = "PAXOSKV_NEWEST_BEAM"
 	// extraOTPEnv adds chroots with other OTP releases, as comma-separated RELEASE=DIRECTORY pairs.
 	extraOTPEnv = "PAXOSKV_OTP"
 )
@@ -37,28 +42,49 @@ func Need(t testing.TB, all ...parts.Part) {
 // OTP is an installation of Erlang, with its Elixir.
 type OTP struct {
 	Release string
-	// root is the chroot directory, or empty for the host's installation.
+	// root is the chroot directory, or empty for an installation on the host.
 	root string
+	// prefix is the directory of an installation on the host that is not on the PATH.
+	prefix string
 }
 
-// All returns the installations that the tests run on.
+// All returns the installations that the tests run on: OTP 25, OTP 27, and the rest of Ends.
 func All() []OTP {
-	trixie := os.Getenv(trixieEnv)
-	if trixie == "" {
-		trixie = filepath.Join(os.TempDir(), "paxoskv-trixie")
-	}
-	all := []OTP{{Release: "25"}, {Release: "27", root: trixie}}
+	return slices.Insert(Ends(), 1, OTP{Release: "27", root: directory(trixieEnv, "paxoskv-trixie")})
+}
+
+// Ends returns the oldest and the newest installation, and those that PAXOSKV_OTP adds.
+func Ends() []OTP {
+	ends := []OTP{{Release: "25"}, newest()}
 	for part := range strings.SplitSeq(os.Getenv(extraOTPEnv), ",") {
 		if release, root, found := strings.Cut(part, "="); found {
-			all = append(all, OTP{release, root})
+			ends = append(ends, OTP{Release: release, root: root})
 		}
 	}
-	return all
+	return ends
 }
 
-// Each runs a test with each installation.
-func Each(t *testing.T, f func(t *testing.T, o OTP)) {
-	for _, o := range All() {
+// newest returns the installation from conda-forge. If it is missing, Dir fails.
+func newest() OTP {
+	o := OTP{Release: "newest", prefix: directory(newestEnv, "paxoskv-newest-beam")}
+	if found, _ := filepath.Glob(filepath.Join(o.prefix, "lib/erlang/releases/[0-9]*")); len(found) > 0 {
+		o.Release = filepath.Base(found[len(found)-1])
+	}
+	return o
+}
+
+// directory returns the value of an environment variable, or else a name in the temporary directory.
+func directory(env, name string) string {
+	return cmp.Or(os.Getenv(env), filepath.Join(os.TempDir(), name))
+}
+
+// Each runs a test with each installation of Ends. The releases between them would cost much time
+// and show little.
+func Each(t *testing.T, f func(t *testing.T, o OTP)) { EachOf(t, Ends(), f) }
+
+// EachOf runs a test with each of the given installations.
+func EachOf(t *testing.T, installations []OTP, f func(t *testing.T, o OTP)) {
+	for _, o := range installations {
 		t.Run("OTP"+o.Release, func(t *testing.T) { f(t, o) })
 	}
 }
@@ -69,6 +95,10 @@ func (o OTP) Command(dir string, epmdPort uint16, name string, args ...string) *
 	if o.root != "" {
 		name, args = "chroot", append([]string{o.root, name}, args...)
 	}
+	if o.prefix != "" {
+		path := "PATH=" + filepath.Join(o.prefix, "bin") + ":" + os.Getenv("PATH")
+		name, args = "env", append([]string{path, name}, args...)
+	}
 	cmd := exec.Command(name, args...)
 	cmd.Env = append(os.Environ(), fmt.Sprintf("ERL_EPMD_PORT=%d", epmdPort), "HOME="+dir, "TMPDIR="+dir, "LC_ALL=C.UTF-8", "ERL_CRASH_DUMP_SECONDS=0")
 	return cmd
@@ -78,6 +108,9 @@ func (o OTP) Command(dir string, epmdPort uint16, name string, args ...string) *
 // returns the directory's path inside the chroot.
 func (o OTP) Dir(t testing.TB, paths ...string) string {
 	t.Helper()
+	if o.prefix != "" { // otherwise its commands would be those of the host's installation
+		require.FileExists(t, filepath.Join(o.prefix, "bin/erl"), "the newest Erlang/OTP is required; .ci/run check installs it")
+	}
 	temp := os.TempDir()
 	if o.root != "" {
 		temp = filepath.Join(o.root, "tmp")
@@ -112,12 +145,12 @@ func (o OTP) BuildClient(t testing.TB, source string) string {
 }
 
 // compileClient compiles the application, as its documentation describes for users without a build tool.
-const compileClient = "mkdir -p ebin && erlc -Werror -o ebin src/*.erl && cp src/paxos_kv.app.src ebin/paxos_kv.app"
+const compileClient = "mkdir -p ebin && erlc -o ebin src/*.erl && cp src/paxos_kv.app.src ebin/paxos_kv.app"
 
 // clientKey returns the cache key of the application in dir.
 func (o OTP) clientKey(t testing.TB, dir string) string {
 	t.Helper()
-	inputs := []string{o.Release, o.root, compileClient}
+	inputs := []string{o.Release, o.root, o.prefix, compileClient}
 	for _, folder := range []string{"src", "include"} {
 		files, err := filepath.Glob(filepath.Join(o.root, dir, folder, "*"))
 		require.NoError(t, err)

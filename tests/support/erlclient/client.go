@@ -81,11 +81,11 @@ func Used(t *testing.T, e *beam.Node, nodes []*cluster.Node) *cluster.Node {
 	return nil
 }
 
-// StartNaming starts a client on each OTP release, with the module of tests/testdata/named.erl.
+// StartNaming starts a client on the oldest and the newest OTP, with the module of tests/testdata/named.erl.
 func StartNaming(t *testing.T, nodes []*cluster.Node, network beam.Network) (a, b *beam.Node) {
 	t.Helper()
 	var es []*beam.Node
-	for _, o := range beam.All() {
+	for _, o := range beam.Ends() {
 		e := Start(t, o, "names"+o.Release+"@127.0.0.1", network, nodes[0])
 		e.LoadErlang(repo.Path("tests/testdata/named.erl"))
 		es = append(es, e)

@@ -35,8 +35,8 @@ const (
 
 var needs = map[Part]string{
 	History:  "git, and the history of the repository",
-	Erlang:   "Erlang of OTP 25 and 27, and a C compiler",
-	Elixir:   "Elixir on OTP 25 and 27",
+	Erlang:   "Erlang of OTP 25, OTP 27 and the newest OTP, and a C compiler",
+	Elixir:   "Elixir on OTP 25, OTP 27 and the newest OTP",
 	Network:  "root, the command ip, and /dev/net/tun",
 	Strace:   "strace",
 	Chromium: "Chromium",
