@@ -3,6 +3,8 @@ package bucket_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/disk"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
@@ -211,25 +214,43 @@ func TestSweepsRemoveWhatFailedOwnersLeave(t *testing.T) {
 	require.Equal(t, []string{"a=old", "b=committed", "c=old", "e=committed", "x=missed", "y=missed"}, listed(t, c.Store(2)))
 }
 
+// Release 0.4 saves no capabilities. Then only an earlier intent proves those of an absent member.
 func TestTransactionsContinueAfterRestartWithoutOneMember(t *testing.T) {
 	t.Parallel()
-	for _, hasCommitted := range []bool{true, false} {
-		t.Run(fmt.Sprint(hasCommitted), func(t *testing.T) {
+	for name, test := range map[string]struct{ saved, committed bool }{
+		"saved capabilities": {saved: true},
+		"an earlier intent":  {committed: true},
+		"no proof":           {},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: t.TempDir()}})
+			dir := t.TempDir()
+			c := paxoskvtest.StartWith(t, 3, paxoskvtest.Options{Store: app.Options{DataDir: dir}})
 			commit := func() error { return c.Store(0).Txn().Set("a", 1).Set("b", 1).Commit(apptest.Context(t)) }
-			if hasCommitted {
+			if test.committed {
 				require.NoError(t, commit())
 			}
-			expect.Eventually(t, "the members have exchanged marks", func() (ok bool, _ any) {
-				var saved paxos.SavedMarks
+			expect.Eventually(t, "the members have exchanged marks and capabilities", func() (bool, any) {
+				var marks paxos.SavedMarks
+				var unknown string
 				_, err := c.Store(0).Set(t.Context(), "k", 1)
-				bucket.OfNode(c.Node(0)).View(func(v machine.View) { saved = v.SavedMarks() })
-				return err == nil && len(saved.Marks) >= 2, saved
+				bucket.OfNode(c.Node(0)).View(func(v machine.View) {
+					marks = v.SavedMarks()
+					unknown, _ = v.UnknownMember(paxos.CapTxn)
+				})
+				return err == nil && len(marks.Marks) == 3 && unknown == "", marks
 			})
 			c.Stop(0, 1, 2)
+			if !test.saved {
+				files, err := filepath.Glob(filepath.Join(dir, "*", disk.CapabilitiesName))
+				require.NoError(t, err)
+				require.Len(t, files, 3)
+				for _, file := range files {
+					require.NoError(t, os.Remove(file))
+				}
+			}
 			c.Restart(0, 1)
-			if hasCommitted {
+			if test.saved || test.committed {
 				require.NoError(t, commit())
 				return
 			}

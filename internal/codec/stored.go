@@ -110,6 +110,22 @@ func (c *coder) savedMarks(s *paxos.SavedMarks) {
 	list(c, &s.Marks, minMarkBytes, (*coder).mark)
 }
 
+// AppendCapabilities appends the capabilities of the members.
+func AppendCapabilities(dst []byte, all []paxos.MemberCapabilities) ([]byte, error) {
+	return value(dst, func(c *coder) { list(c, &all, minIDBytes+1, (*coder).memberCapabilities) })
+}
+
+// ReadCapabilities reads what AppendCapabilities wrote.
+func ReadCapabilities(b []byte) (all []paxos.MemberCapabilities, err error) {
+	err = read(b, func(c *coder) { list(c, &all, minIDBytes+1, (*coder).memberCapabilities) })
+	return all, err
+}
+
+func (c *coder) memberCapabilities(m *paxos.MemberCapabilities) {
+	c.id(&m.Member)
+	list(c, &m.Names, 1, func(c *coder, name *paxos.Capability) { c.text((*string)(name)) })
+}
+
 func value(dst []byte, form func(*coder)) ([]byte, error) {
 	c := coders.Get().(*coder)
 	defer c.release()

@@ -72,8 +72,8 @@ type disk struct {
 	// format is the format of the tree.
 	format uint64
 	// runs are the earlier incarnations.
-	runs  []paxos.Run
-	marks marksFile
+	runs                []paxos.Run
+	marks, capabilities sideFile
 	// about and keys are the expected tallies of the two buckets. Each transaction updates them.
 	about, keys tally
 
@@ -113,7 +113,12 @@ func openWith(dir, name string, draw uint64, sectors int) (Store, error) {
 }
 
 func newDisk(dir string) *disk {
-	return &disk{path: filepath.Join(dir, FileName), pending: make(changes), marks: marksFile{path: filepath.Join(dir, MarksName)}}
+	return &disk{
+		path:         filepath.Join(dir, FileName),
+		pending:      make(changes),
+		marks:        sideFile{path: filepath.Join(dir, MarksName)},
+		capabilities: sideFile{path: filepath.Join(dir, CapabilitiesName), durable: true},
+	}
 }
 
 // wrapError prefixes an error with the file name, and maps system errors to the sentinel errors.
@@ -250,7 +255,7 @@ func (s *disk) fail(err error) error {
 
 // Close closes the files and releases the lock. The next start replays the journals.
 func (s *disk) Close() error {
-	err := errors.Join(s.awaitCheckpoint(), s.marks.close())
+	err := errors.Join(s.awaitCheckpoint(), s.marks.close(), s.capabilities.close())
 	if s.db != nil {
 		err = errors.Join(err, recovering(s.db.Close))
 	}

@@ -11,6 +11,9 @@
 // transaction. A batch that is too long for a journal, or that affects all records, goes directly into the tree, in
 // one transaction with the contents of the journals.
 //
+// Two side files have what the node knows about the other members: their marks (marks.go) and their
+// capabilities (capabilities.go).
+//
 // # The tree
 //
 // The tree is a file of go.etcd.io/bbolt. It is copy-on-write, so an interrupted transaction has no effect. It has

@@ -1,11 +1,6 @@
 package disk
 
 import (
-	"encoding/binary"
-	"errors"
-	"os"
-	"sync"
-
 	"github.com/paxoskv/paxoskv/internal/codec"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -25,31 +20,14 @@ import (
 //   - The evidence is too old. Marks cover the latest 4 incarnations in which a member wrote, and a directory records its
 //     latest 64 starts.
 
-// MarksName is the file that has the marks of the members: their length, a checksum, and the marks. It is overwritten
-// in place and synced only by Close, so it never delays a commit. If it is missing or damaged, there are no marks.
+// MarksName is the side file that has the marks of the members. Only Close syncs it, so it never
+// delays a commit. If it is missing or damaged, there are no marks.
 const MarksName = "paxoskv.marks"
-
-// marksFile writes the file MarksName. It has its own mutex, because it is used concurrently with Append.
-type marksFile struct {
-	path   string
-	mu     sync.Mutex
-	file   *os.File // nil before the first write
-	closed bool
-}
 
 // Marks returns the marks that were saved last; zero if there are none.
 func (s *disk) Marks() paxos.SavedMarks {
-	b, err := os.ReadFile(s.marks.path)
+	saved, err := codec.ReadMarks(s.marks.read())
 	if err != nil {
-		return paxos.SavedMarks{}
-	}
-	length, used := binary.Uvarint(b)
-	if used <= 0 || length > uint64(len(b)-used) {
-		return paxos.SavedMarks{}
-	}
-	value, intact := unseal([]byte(MarksName), b[used:used+int(length)])
-	saved, err := codec.ReadMarks(value)
-	if !intact || err != nil {
 		return paxos.SavedMarks{}
 	}
 	return saved
@@ -61,29 +39,5 @@ func (s *disk) SaveMarks(saved paxos.SavedMarks) error {
 	if err != nil {
 		return err
 	}
-	sealed := seal([]byte(MarksName), value)
-	f := &s.marks
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.closed {
-		return ErrClosed
-	}
-	if f.file == nil {
-		f.file, err = os.OpenFile(f.path, os.O_RDWR|os.O_CREATE, 0o600)
-		if err != nil {
-			return err
-		}
-	}
-	_, err = f.file.WriteAt(append(binary.AppendUvarint(nil, uint64(len(sealed))), sealed...), 0)
-	return err
-}
-
-func (f *marksFile) close() (err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.file != nil {
-		err = errors.Join(f.file.Sync(), f.file.Close())
-	}
-	f.file, f.closed = nil, true
-	return err
+	return s.marks.write(value)
 }

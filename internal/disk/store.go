@@ -22,6 +22,11 @@ type Store interface {
 	Marks() paxos.SavedMarks
 	// SaveMarks saves marks without a sync. It may be called concurrently with Append and Close.
 	SaveMarks(paxos.SavedMarks) error
+	// Capabilities returns what SaveCapabilities saved last, or nil.
+	Capabilities() []paxos.MemberCapabilities
+	// SaveCapabilities makes the capabilities of the members durable. It may be called concurrently
+	// with Append and Close.
+	SaveCapabilities([]paxos.MemberCapabilities) error
 	// Load calls f with writes that reproduce the stored state.
 	Load(f func(paxos.Write)) error
 	// Append makes writes durable before it returns. After an error it is unknown whether they are on disk, and the

@@ -137,6 +137,7 @@ func (d *Driver) loadMachine(o Options, creation uint32, out *paxos.Output) erro
 	if err := o.Storage.Load(n.Load); err != nil {
 		return err
 	}
+	n.LoadCapabilities(o.Storage.Capabilities())
 	if o.Storage.HadIntents() {
 		n.LoadHadIntents()
 	}

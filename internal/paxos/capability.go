@@ -74,6 +74,13 @@ var supported = []Capability{
 // Supported returns the capabilities of this version.
 func Supported() []Capability { return slices.Clone(supported) }
 
+// MemberCapabilities are the capabilities that a member had when it was last seen. A persistent
+// node keeps them across restarts.
+type MemberCapabilities struct {
+	Member NodeID
+	Names  []Capability
+}
+
 // Requires returns the capability that a node needs to decode a message; "" if every version can. A node drops a whole
 // frame that has a message it cannot decode, so such a message is sent or relayed only to a node that is known to have
 // the capability. Otherwise it is lost, as any message may be.

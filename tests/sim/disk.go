@@ -94,6 +94,7 @@ func (l *incarnation) load(first bool) {
 	for _, w := range l.disk.writes {
 		l.n.Load(w)
 	}
+	l.loadCapabilities()
 	l.writes = append(l.writes, l.disk.writes...)
 	for _, g := range l.n.Acceptor.Watched() {
 		l.onMonitorChange(paxos.MonitorChange{Tie: g})

@@ -45,6 +45,8 @@ type incarnation struct {
 	proposerID paxos.NodeID
 	creation   uint32
 	n          *machine.Node
+	// capabilitiesVersion is the version of the capabilities that it has saved last.
+	capabilitiesVersion uint64
 	// cluster is the cluster that it belongs to.
 	cluster paxos.ClusterID
 	// wakeAt is the time of the next scheduled Tick, or neverAt.
@@ -112,6 +114,7 @@ func (o Options) timing() paxos.Timing {
 func (h *host) start(size int) *incarnation {
 	w := h.w
 	h.starts++
+	h.drawVersion()
 	as := paxos.NodeID{Name: h.name, Incarnation: h.starts}
 	if w.opt.Backwards && h.disk == nil {
 		as.Incarnation = 1000 - h.starts
@@ -332,6 +335,7 @@ func (l *incarnation) poll() {
 		l.checkConnection(i)
 		l.learnCapabilities(l.w.hosts[i])
 	}
+	l.saveCapabilities()
 	if l.disk != nil && l.hasMarks() {
 		l.disk.marks = l.n.Member.SavedMarks()
 	}

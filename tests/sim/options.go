@@ -58,6 +58,9 @@ const (
 	Growth Profile = "growth"
 	// Wide has four, five or seven members that cast provisional votes, with the clients and faults of another profile.
 	Wide Profile = "wide"
+	// Downgrades has persistent members that restart with or without provisional votes, and that
+	// save each other's capabilities.
+	Downgrades Profile = "downgrades"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -67,7 +70,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
-	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Mixed}
+	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -123,6 +126,8 @@ type Options struct {
 	// Provisional lets members cast provisional votes. If Uncommitted is set, most Commits are lost while there are faults,
 	// and no sweep settles those votes meanwhile.
 	Provisional, Uncommitted bool
+	// Downgrades is the chance that a node starts with a version that has no capabilities.
+	Downgrades float64
 	// Grows lets a cluster of one grow.
 	Grows bool
 	// NoLongPolls makes members reply to inventory requests at once, like versions without long polls.
@@ -162,6 +167,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if p == Wide {
 		return drawWide(seed, rand.New(rand.NewPCG(seed, 0x776964))) // "wid"
+	}
+	if p == Downgrades {
+		return drawDowngrades(seed, r)
 	}
 	if p == Growth {
 		return drawGrowth(seed, r)

@@ -11,9 +11,10 @@ import (
 
 // diskCopy is the content of a disk at one moment.
 type diskCopy struct {
-	writes []paxos.Write
-	runs   []paxos.Run
-	marks  paxos.SavedMarks
+	writes       []paxos.Write
+	runs         []paxos.Run
+	marks        paxos.SavedMarks
+	capabilities []paxos.MemberCapabilities
 }
 
 // rollback records that a disk lacks writes of its member.
@@ -40,7 +41,7 @@ func (o *Options) drawRollbacks(r *rand.Rand) {
 
 // countBatch counts the batch that becomes durable, and applies a new member ID in it.
 func (d *disk) countBatch() {
-	d.copies = append(d.copies, diskCopy{slices.Clip(d.writes), d.runs, d.marks})
+	d.copies = append(d.copies, diskCopy{slices.Clip(d.writes), d.runs, d.marks, d.capabilities})
 	d.runs = slices.Clone(d.runs)
 	d.runs[len(d.runs)-1].Commits++
 	if slices.ContainsFunc(d.inFlight, func(w paxos.Write) bool { return w.Kind == paxos.WriteSelf }) {

@@ -11,13 +11,14 @@ import (
 
 // Memory is an in-memory data directory. It outlives the stores that are opened on it, so a test can restart a node.
 type Memory struct {
-	mu          sync.Mutex
-	self        paxos.NodeID
-	incarnation uint64
-	writes      []paxos.Write
-	runs        []paxos.Run
-	marks       paxos.SavedMarks
-	open        *memoryStore
+	mu           sync.Mutex
+	self         paxos.NodeID
+	incarnation  uint64
+	writes       []paxos.Write
+	runs         []paxos.Run
+	marks        paxos.SavedMarks
+	capabilities []paxos.MemberCapabilities
+	open         *memoryStore
 }
 
 type memoryStore struct {
@@ -63,6 +64,22 @@ func (s *memoryStore) SaveMarks(saved paxos.SavedMarks) error {
 		return disk.ErrClosed
 	}
 	s.disk.marks = saved
+	return nil
+}
+
+func (s *memoryStore) Capabilities() []paxos.MemberCapabilities {
+	s.disk.mu.Lock()
+	defer s.disk.mu.Unlock()
+	return s.disk.capabilities
+}
+
+func (s *memoryStore) SaveCapabilities(all []paxos.MemberCapabilities) error {
+	s.disk.mu.Lock()
+	defer s.disk.mu.Unlock()
+	if s.disk.open != s {
+		return disk.ErrClosed
+	}
+	s.disk.capabilities = all
 	return nil
 }
 

@@ -12,10 +12,13 @@ import (
 
 // directory is the data directory of a node in a diskLab.
 type directory struct {
-	self   paxos.NodeID
-	writes []paxos.Write
-	runs   []paxos.Run
-	marks  paxos.SavedMarks
+	self         paxos.NodeID
+	writes       []paxos.Write
+	runs         []paxos.Run
+	marks        paxos.SavedMarks
+	capabilities []paxos.MemberCapabilities
+	// capabilitiesVersion is their version in the running incarnation.
+	capabilitiesVersion uint64
 }
 
 // diskLab is a lab whose nodes have data directories and exchange capabilities.
@@ -26,6 +29,10 @@ type diskLab struct {
 	incarnation uint64
 	// released is the name of a node that has no capabilities.
 	released string
+	// capabilities are those of the nodes that have other ones than paxos.CapMarks.
+	capabilities map[string][]paxos.Capability
+	// unreported is the name of a node whose capabilities do not arrive.
+	unreported string
 	// drop, if set, selects messages that are lost.
 	drop func(paxos.Envelope) bool
 }
@@ -55,6 +62,8 @@ func (l *diskLab) up(names string) {
 		for _, w := range d.writes {
 			n.Load(w)
 		}
+		n.LoadCapabilities(d.capabilities)
+		d.capabilitiesVersion = 0
 		earlier := d.runs[max(len(d.runs)-paxos.MaxRuns, 0):]
 		l.Input(n, func(out *paxos.Output) {
 			if name == l.released {
@@ -79,17 +88,24 @@ func (l *diskLab) down(names string) {
 	}
 }
 
-// drive does what the driver of a node does between two messages: it requests capabilities, and commits.
+// drive does what the driver of a node does between two messages: it requests and saves capabilities, and commits.
 func (l *diskLab) drive(n *labNode) {
 	name := n.id.Name
 	for peer := range l.Nodes {
-		if incarnation, needs := n.Member.NeedsCapabilities(peer); needs && name != l.released {
+		if incarnation, needs := n.Member.NeedsCapabilities(peer); needs && name != l.released && peer != l.unreported {
 			names := []paxos.Capability{paxos.CapMarks}
+			if other, ok := l.capabilities[peer]; ok {
+				names = other
+			}
 			if peer == l.released {
 				names = nil
 			}
 			l.Input(n, func(out *paxos.Output) { n.SetCapabilities(l.Now, peer, incarnation, names, out) })
 		}
+	}
+	if d, v := l.dirs[name], n.View(); d.capabilitiesVersion != v.CapabilitiesVersion() {
+		d.capabilities, d.capabilitiesVersion = v.SavedCapabilities(), v.CapabilitiesVersion()
+		l.dirs[name] = d
 	}
 	for ws := n.Writes(); ws != nil; ws = n.Writes() {
 		d := l.dirs[name]

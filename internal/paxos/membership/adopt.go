@@ -85,11 +85,12 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	}
 	cfg := c.Clone()
 	m.noteConfigChange(m.cfg, &cfg, out)
-	previous := m.cfg.Epoch
+	previous := m.cfg
 	m.cfg = &cfg
 	m.next, m.merge, m.round, m.resize.proposed = paxos.ConfigAcceptor{}, nil, nil, 0
 	m.failedRounds, m.preempted, m.backoffUntil = 0, false, 0
-	m.adoptMarks(newCluster, previous)
+	m.adoptMarks(newCluster, previous.Epoch)
+	m.adoptCapabilities(previous)
 	m.persist(out)
 	m.reroute()
 	m.startMerge(out)

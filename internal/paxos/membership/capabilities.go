@@ -58,27 +58,17 @@ func (m *Member) AllSupport(c paxos.Capability) bool {
 	return lacking == ""
 }
 
-// markedCapabilities are capabilities of every version that sends marks.
-var markedCapabilities = []paxos.Capability{paxos.CapExchange, paxos.CapMarks, paxos.CapSwap}
-
-// LoadHadIntents records that an earlier incarnation has stored an intent. All members had paxos.CapTxn then, and their
-// data directories cannot be downgraded. Without that, a cluster that restarts with a member down could run no transaction.
-func (m *Member) LoadHadIntents() { m.hadIntents = true }
-
-// LastCapabilities returns the capabilities that a node had when this node or another was last connected to it. Those
-// are lost in a restart, but marks are saved, and the mark of a member proves markedCapabilities. See also LoadHadIntents.
+// LastCapabilities returns the capabilities that a node had when this node or another was last
+// connected to it. After a restart they are those that the data directory proves.
 func (m *Member) LastCapabilities(name string) (names []paxos.Capability, known bool) {
 	switch p := m.peers[name]; {
 	case name == m.self.Name:
 		return paxos.Supported(), true
 	case p != nil && p.lastCapabilities.known:
 		return p.lastCapabilities.names, true
-	case !slices.ContainsFunc(m.progress.marks, isMarkOf(name)):
-		return nil, false
-	case m.hadIntents:
-		return append(slices.Clip(markedCapabilities), paxos.CapTxn), true
 	}
-	return markedCapabilities, true
+	names = m.provenCapabilities(name)
+	return names, len(names) > 0
 }
 
 // Decides reports whether a result of LastCapabilities shows that a node has a capability, or that it lacks it. One that
@@ -87,29 +77,33 @@ func Decides(names []paxos.Capability, c paxos.Capability) bool {
 	return slices.Contains(names, c) || !slices.Equal(names, markedCapabilities)
 }
 
-func isMarkOf(name string) func(paxos.Mark) bool {
-	return func(k paxos.Mark) bool { return k.Member.Name == name }
-}
-
-// UnknownMember returns the name of a member whose LastCapabilities do not decide c, or "" if there is none, and whether it
-// is connected.
+// UnknownMember returns the name of a member that may or may not have c, or "" if there is none,
+// and whether it is connected. The data directory never shows that a member lacks a capability,
+// because that member may have been upgraded while this node was down.
 func (m *Member) UnknownMember(c paxos.Capability) (name string, connected bool) {
 	for _, s := range m.cfg.Seats {
-		if s.Node.Name == m.self.Name {
+		if s.Node.Name == m.self.Name || m.hasReport(s.Node.Name) {
 			continue
 		}
-		if names, known := m.LastCapabilities(s.Node.Name); !known || !Decides(names, c) {
+		if names, _ := m.LastCapabilities(s.Node.Name); !slices.Contains(names, c) {
 			return s.Node.Name, m.Connected(s.Node)
 		}
 	}
 	return "", false
 }
 
-// SetLastCapabilities records the LastCapabilities of a member that another node has reported, unless this node has its own.
+// hasReport reports whether this incarnation has been told all capabilities of a node.
+func (m *Member) hasReport(name string) bool {
+	p := m.peers[name]
+	return p != nil && p.lastCapabilities.known && !slices.Equal(p.lastCapabilities.names, markedCapabilities)
+}
+
+// SetLastCapabilities records the LastCapabilities of a member that another node has reported,
+// unless this node has its own report.
 func (m *Member) SetLastCapabilities(name string, names []paxos.Capability) {
-	own, known := m.LastCapabilities(name)
-	if (!known || slices.Equal(own, markedCapabilities)) && slices.ContainsFunc(m.cfg.Seats, func(s paxos.Seat) bool { return s.Node.Name == name }) {
-		m.peer(name).lastCapabilities = capabilities{known: true, names: names}
+	i := slices.IndexFunc(m.cfg.Seats, func(s paxos.Seat) bool { return s.Node.Name == name })
+	if i >= 0 && name != m.self.Name && !m.hasReport(name) {
+		m.recordCapabilities(m.cfg.Seats[i].Node, names)
 	}
 }
 
@@ -139,7 +133,7 @@ func (m *Member) SetCapabilities(name string, incarnation uint64, names []paxos.
 	}
 	p := m.peers[name]
 	p.capabilities = capabilities{known: true, names: names}
-	p.lastCapabilities = p.capabilities
+	m.recordCapabilities(p.id, names)
 	if !slices.Contains(names, paxos.CapMarks) && slices.ContainsFunc(m.progress.marks, isMarkOf(name)) {
 		// The member was downgraded, so its marks no longer prove its capabilities.
 		m.progress.marks = slices.DeleteFunc(m.progress.marks, isMarkOf(name))

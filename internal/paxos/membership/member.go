@@ -45,8 +45,7 @@ type Member struct {
 	// reserved is MemberState.Reserved.
 	reserved uint64
 	merge    *merge
-	// hadIntents is set by LoadHadIntents.
-	hadIntents bool
+	saved    savedCapabilities
 
 	peers map[string]*peer
 	// names are the keys of peers, sorted.
@@ -100,10 +99,12 @@ type peer struct {
 	rerouted int64
 
 	capabilities capabilities
-	// lastCapabilities are those that it reported last, on any connection.
-	lastCapabilities capabilities
-	exchange         exchange
-	leave            peerLeave
+	// lastCapabilities are those that it reported last, on any connection, and lastCapabilitiesOf
+	// is its ID then.
+	lastCapabilities   capabilities
+	lastCapabilitiesOf paxos.NodeID
+	exchange           exchange
+	leave              peerLeave
 }
 
 // NewMember returns an uninitialized member. seed must be random, because it determines the IDs of the clusters
