@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -53,4 +54,22 @@ func TestRenameExpiresTiesOfProvisionalVotes(t *testing.T) {
 	require.NoError(t, err)
 	_, got := reopened(t, dir, "z@2")
 	require.Subset(t, got, []paxos.Write{outside, provisionalVote("renamed", 3, paxos.Tie{Kind: paxos.TieTime, Deadline: 1})})
+}
+
+// The five nodes of release 0.4 that wrote this fixture were killed during concurrent puts.
+func TestFormat5KeepsProvisionalVotes(t *testing.T) {
+	dirs, err := filepath.Glob(filepath.Join(unpack(t, formatProvisional), "*"))
+	require.NoError(t, err)
+	require.Len(t, dirs, 5)
+	votes := 0
+	for _, dir := range dirs {
+		s, err := Open(dir, filepath.Base(dir), 1)
+		require.NoError(t, err)
+		defer s.Close()
+		require.EqualValues(t, formatProvisional, s.(*disk).format)
+		require.NotZero(t, s.Marks())
+		require.False(t, s.HadIntents())
+		votes += replica(t, s).Acceptor.ProvisionalVotes()
+	}
+	require.Equal(t, 12, votes)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -279,8 +280,12 @@ func unpack(t *testing.T, format int) (dir string) {
 
 // What earlier releases wrote opens whole, with the old names and with new ones.
 func TestFilesOfReleasedFormatsOpen(t *testing.T) {
-	names := Names{New: map[string]string{"node1@127.0.0.1": "a@1", "node2@127.0.0.1": "b@1", "node3@127.0.0.1": "node3@127.0.0.1"}}
-	for format := formatNoJournals; format <= formatLineages; format++ {
+	three := map[string]string{"node1@127.0.0.1": "a@1", "node2@127.0.0.1": "b@1", "node3@127.0.0.1": "node3@127.0.0.1"}
+	for format := formatNoJournals; format <= formatIntents; format++ {
+		names := Names{New: maps.Clone(three)}
+		if format == formatProvisional {
+			names.New["node4@127.0.0.1"], names.New["node5@127.0.0.1"] = "d@1", "e@1"
+		}
 		dir, clusters := unpack(t, format), map[paxos.ClusterID]bool{}
 		for old, name := range names.New {
 			was, before := reopened(t, filepath.Join(dir, old), old)
