@@ -2,8 +2,8 @@ package mutants
 
 const savedCapabilitiesFile = "internal/paxos/membership/savedcapabilities.go"
 
-// remembered are faults in the capabilities that a node keeps across restarts.
-var remembered = []fault{
+// savedCapabilities are faults in the capabilities that a node keeps across restarts.
+var savedCapabilities = []fault{
 	{"saved capabilities that are not loaded",
 		one(savedCapabilitiesFile, "			names = c.Names\n", ""),
 		seeds("downgrades"), "other capabilities after a restart"},

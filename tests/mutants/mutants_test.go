@@ -93,7 +93,8 @@ func faults() []fault {
 
 // all returns every mutant.
 func all() []fault {
-	return slices.Concat(faults(), simulated, abandoned, forgotten, restarted, met, rollbacks, remembered, raises, tenures, queues, watches)
+	return slices.Concat(faults(), simulated, abandoned, forgotten, restarted, met, rollbacks, raises, tenures, queues, watches,
+		savedCapabilities)
 }
 
 // found requires that the check of a fault finds it.
