@@ -118,6 +118,18 @@ func TestErlangClientReportsCookieMismatch(t *testing.T) {
 	})
 }
 
+// The shipped build files tolerate warnings, so that a new OTP breaks no user's build. This test does not.
+func TestErlangClientCompilesWithoutWarnings(t *testing.T) {
+	beam.Need(t, beam.Erlang)
+	t.Parallel()
+	beam.Each(t, func(t *testing.T, o beam.OTP) {
+		dir := o.Dir(t, erlclient.Source) + "/paxos_kv"
+		out, err := o.Command(dir, 0, "env", "--chdir="+dir, "sh", "-c",
+			"erlc -Werror +warn_missing_spec +strong_validation src/*.erl").CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	})
+}
+
 // The unit tests of the client.
 func TestErlangClientUnitTestsPass(t *testing.T) {
 	beam.Need(t, beam.Erlang)

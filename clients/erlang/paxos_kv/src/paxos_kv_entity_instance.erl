@@ -19,7 +19,7 @@
     tenure := paxos_kv_entity_record:tenure(),
     id := binary(),
     token := pos_integer(),
-    record := paxos_kv_entity_record:record() | unclaimed
+    record := paxos_kv_entity_record:claim() | unclaimed
 }.
 
 %% The key under which a parent keeps the context of its child.

@@ -16,7 +16,7 @@
 
 -export_type([owner/0,
               tenure/0,
-              record/0,
+              claim/0,
               state/0]).
 
 %% The pid in a host key, and the fencing token of that lock.
@@ -36,7 +36,7 @@
     state :: state()
 }).
 
--opaque record() :: #record{}.
+-opaque claim() :: #record{}.
 
 %% The delay before a request is repeated, in milliseconds. The request has had retries of its own.
 -define(RETRY_DELAY, 50).
@@ -61,7 +61,7 @@ owner(_) ->
     invalid.
 
 %% @doc Makes the tenure the owner of an entity, unless another owner still has its lock.
--spec claim(tenure(), binary()) -> {ok, record()} | {owned, pid()} | {error, term()}.
+-spec claim(tenure(), binary()) -> {ok, claim()} | {owned, pid()} | {error, term()}.
 claim(#{kind := Kind, owner := Owner} = Tenure, Id) ->
     Key = {paxos_kv_entity, Kind, Id},
     Result =
@@ -128,7 +128,7 @@ is_held(Key, Token) ->
     end.
 
 %% @doc Returns the record of an entity if it names the tenure, as it may after a restore.
--spec inspect(tenure(), binary()) -> {ok, record()} | unclaimed.
+-spec inspect(tenure(), binary()) -> {ok, claim()} | unclaimed.
 inspect(#{kind := Kind, owner := Owner}, Id) ->
     Key = {paxos_kv_entity, Kind, Id},
     case paxos_kv:get(Key, [rev]) of
@@ -140,7 +140,7 @@ inspect(#{kind := Kind, owner := Owner}, Id) ->
 
 %% @doc Replaces the state. An indeterminate swap is repeated with the same rev, so it takes effect
 %% at most once. If the record then has this owner and state, it has.
--spec save(state(), record()) -> {ok, record()} | {error, term()}.
+-spec save(state(), claim()) -> {ok, claim()} | {error, term()}.
 save(State, Record) ->
     save(State, Record, false).
 
@@ -159,7 +159,7 @@ save(State, #record{owner = Owner} = Record, IsUncertain) ->
     end.
 
 %% @doc Gives up the record, unless it has another owner already.
--spec release(idle | wanted, record()) -> ok.
+-spec release(idle | wanted, claim()) -> ok.
 release(To, #record{key = Key, owner = Owner, rev = Rev, state = State} = Record) ->
     Result =
         case {To, State} of
@@ -179,12 +179,12 @@ release(To, #record{key = Key, owner = Owner, rev = Rev, state = State} = Record
             ok
     end.
 
--spec state(record()) -> state().
+-spec state(claim()) -> state().
 state(#record{state = State}) ->
     State.
 
 %% @doc Returns the fencing token of the last change.
--spec token(record()) -> pos_integer().
+-spec token(claim()) -> pos_integer().
 token(#record{rev = {Counter, _, _}}) ->
     Counter.
 

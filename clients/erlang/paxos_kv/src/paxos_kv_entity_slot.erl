@@ -40,7 +40,7 @@
     requests :: paxos_kv_entity_requests:requests(),
     %% undefined while a singleton does not hold its lock.
     tenure :: paxos_kv_entity_record:tenure() | undefined,
-    record = unclaimed :: paxos_kv_entity_record:record() | unclaimed,
+    record = unclaimed :: paxos_kv_entity_record:claim() | unclaimed,
     %% The claim or release in progress.
     job :: {pid(), paxos_kv_entity_lifecycle:action()} | undefined,
     %% The linked process, and its row for which_children once it serves. The pid in that row gets
@@ -452,7 +452,7 @@ cancel_timer(#state{timer = Timer} = S) ->
 %% Jobs
 
 -spec claim(claim | inspect, paxos_kv_entity_record:tenure(), binary()) ->
-    {ok, paxos_kv_entity_record:record()} | {owned, pid()} | unclaimed | {error, term()}.
+    {ok, paxos_kv_entity_record:claim()} | {owned, pid()} | unclaimed | {error, term()}.
 claim(How, Tenure, Id) ->
     case paxos_kv_gate:run(fun() -> paxos_kv_entity_record:How(Tenure, Id) end, ?GATE_TIMEOUT) of
         {ok, Result} ->
@@ -461,7 +461,7 @@ claim(How, Tenure, Id) ->
             unclaimed
     end.
 
--spec release(idle | wanted, paxos_kv_entity_record:record()) -> released.
+-spec release(idle | wanted, paxos_kv_entity_record:claim()) -> released.
 release(To, Record) ->
     {ok, ok} = paxos_kv_gate:run(fun() -> paxos_kv_entity_record:release(To, Record) end, infinity),
     released.
