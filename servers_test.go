@@ -23,7 +23,7 @@ var coveredBy = map[string]string{
 }
 
 // notForActors lists the request types that only nodes and tools send.
-var notForActors = []string{"NotifyStop", "StopStatus", 
+var notForActors = []string{"NotifyStop", "StopStatus",
 	"Generation", "BallotClock", // the Erlang client's retries on another node
 	"Config",                                                      // the deprecated Config of the Erlang client; Go has Store.Config
 	"Buckets", "DeclareEmptiable", "RaiseTokens", "PromiseTokens", // backup and restore
