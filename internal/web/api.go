@@ -20,7 +20,7 @@ func (s *service) serveAPI(m router) {
 		_, _ = w.Write(openapi) // the client may have disconnected
 	})))
 	m.Handle("GET /v1/status", s.showingKeys(accepting(s.reporting(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, report.Of(s.store))
+		writeJSON(w, http.StatusOK, statusBody(report.Of(s.store)))
 	})))))
 	m.Handle("GET /v1/cluster", accepting(s.reporting(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, clusterOf(report.Of(s.store)))
@@ -65,4 +65,11 @@ func clusterOf(r status.Report) cluster {
 		}
 	}
 	return c
+}
+
+// statusBody omits the fields that the schema of release 0.4 lacks, because that schema forbids
+// added fields. Over HTTP, the metrics and /readyz?verbose have their content.
+func statusBody(r status.Report) status.Report {
+	r.Files, r.OlderSeeds, r.DeclinesBootstrap = nil, nil, false
+	return r
 }

@@ -72,6 +72,10 @@ func TestEndpointsExplainMissingQuorum(t *testing.T) {
 	s.fits("/v1/status", "Status")
 }
 
+func TestStatusOfWaitingJoinerFitsReleasedSchema(t *testing.T) {
+	serve(t, apptest.Node(t, app.New(app.Options{NoBootstrap: true}))).fits("/v1/status", "Status")
+}
+
 func TestEndpointsReportHealthyNode(t *testing.T) {
 	s := serve(t, apptest.Store(t))
 	code, body := s.get("/readyz")
