@@ -17,8 +17,12 @@ import (
 	"time"
 )
 
-// requestTimeout limits a request with its repetitions. Only a failing run reaches it.
-const requestTimeout = 30 * time.Second
+const (
+	// requestTimeout limits a request with its repetitions. Only an outage reaches it.
+	requestTimeout = 30 * time.Second
+	// refusalPause is the delay after all nodes have refused a request.
+	refusalPause = 50 * time.Millisecond
+)
 
 // errRefused is a definite refusal: a 503, or a connection that was not established.
 var errRefused = errors.New("refused")
@@ -122,15 +126,21 @@ func (w *world) sendTo(n *node, line, body string, expected ...int) (got respons
 	return got, err
 }
 
-// send sends a request to any node, and after a refusal to another. One of them must serve it.
-func (w *world) send(line, body string, expected ...int) (response, error) {
-	refusals := []error{errors.New("no node serves the request")}
-	for _, n := range w.targets() {
-		r, err := w.sendTo(n, line, body, expected...)
-		if !errors.Is(err, errRefused) {
-			return r, err
+// send sends a request to any node, and after a refusal to another. All of them refuse reads while
+// the members merge their state in a resize.
+func (w *world) send(line, body string, expected ...int) (r response, err error) {
+	err = errors.New("no node runs")
+	deadline := time.Now().Add(requestTimeout)
+	for ; time.Now().Before(deadline); time.Sleep(refusalPause) {
+		for _, n := range w.targets() {
+			r, err = w.sendTo(n, line, body, expected...)
+			if !errors.Is(err, errRefused) {
+				return r, err
+			}
 		}
-		refusals = append(refusals, err)
+		if w.t.Failed() {
+			break
+		}
 	}
-	return response{}, errors.Join(refusals...)
+	return r, err
 }
