@@ -88,10 +88,32 @@ func (m *Member) awaitsNewMembers() bool {
 	return m.cfg.GrewFromOne() && slices.ContainsFunc(m.Unmerged(), m.present)
 }
 
-// Confirms reports whether this member replies to the requests of holders' nodes. After a growth from one it does so
-// during its merge, because the first member's confirmation alone no longer suffices.
+// Confirms reports whether this member replies to the requests of holders' nodes. After a resize it
+// does so during its merge, which may outlast every earlier confirmation.
 func (m *Member) Confirms() bool {
-	return m.Voting() || m.merge != nil && m.cfg.GrewFromOne() && !m.suspended(m.self) && !m.AwaitsFirstMember()
+	if m.Voting() {
+		return true
+	}
+	if m.merge == nil || m.suspended(m.self) {
+		return false
+	}
+	return m.cfg.GrewFromOne() && !m.AwaitsFirstMember() || m.formerQuorumHasResized()
+}
+
+// formerQuorumHasResized reports whether this epoch has only added or removed a seat, and a quorum
+// of the former members is known to have adopted it. The former epoch can then erase nothing.
+func (m *Member) formerQuorumHasResized() bool {
+	isNew := func(s paxos.Seat) bool { return s.Since == m.cfg.Epoch }
+	if m.cfg.Reset.Epoch != m.cfg.Epoch || slices.ContainsFunc(m.cfg.Seats, isNew) {
+		return false
+	}
+	adopted := 0
+	for _, n := range m.cfg.Reset.Sources {
+		if n == m.self || m.present(n) && m.inSameEpoch(n) {
+			adopted++
+		}
+	}
+	return adopted >= m.cfg.Reset.Need
 }
 
 // AwaitsFirstMember reports whether this node has a seat from a growth from one, and the first member is not known to have
