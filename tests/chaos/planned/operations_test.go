@@ -3,6 +3,7 @@
 package planned
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -102,7 +103,7 @@ func (w *world) setSize(size int) {
 // restartAll stops all nodes at once, and starts them again. On one node with the given role,
 // Terminate takes 3 s.
 func (w *world) restartAll(slow role) {
-	w.awaitDoctor() // the last deploy may have left a spare, which would stop first
+	w.await(w.spare) // the manual stops spares first, and a deploy leaves one for a moment
 	w.turns.Lock()
 	defer w.turns.Unlock()
 	w.beginOutage()
@@ -118,6 +119,25 @@ func (w *world) restartAll(slow role) {
 	w.awaitReady(w.running()...)
 	w.outages.Add(1)
 	w.journal.Note(OutageEnded, "")
+}
+
+// spare describes a node that has no seat, or returns "".
+func (w *world) spare() string {
+	r, err := w.send("GET /v1/cluster", "")
+	require.NoError(w.t, err)
+	var cluster struct {
+		Nodes []struct {
+			Name string
+			Seat bool
+		}
+	}
+	require.NoError(w.t, json.Unmarshal([]byte(r.text), &cluster))
+	for _, n := range cluster.Nodes {
+		if !n.Seat {
+			return n.Name + " has no seat"
+		}
+	}
+	return ""
 }
 
 func (w *world) beginOutage() {

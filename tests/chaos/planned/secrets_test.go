@@ -117,7 +117,7 @@ func (w *world) rotateCookie() {
 	w.restart(w.stores())
 }
 
-// rotateCertificates replaces the CA, which includes a renewal. A new node then shows that all
+// rotateCertificates replaces the CA, which includes a renewal. A restart then shows that all
 // others accept new connections.
 func (w *world) rotateCertificates() {
 	authority, certificate := w.newAuthority()
@@ -128,7 +128,7 @@ func (w *world) rotateCertificates() {
 	w.write(authorityFile, authority)
 	w.reloadCertificates()
 	w.authority = authority
-	w.restart([]*node{w.withRole(embedded)[0], w.withRole(erlang)[0]})
+	w.restart(w.withRole(erlang)[:1])
 }
 
 // reloadCertificates completes a step: it waits for the commands that have read the former files.
