@@ -29,6 +29,10 @@ func edit(file, old, replacement string) overlay.Edit {
 	return overlay.Edit{File: file, Old: old, New: replacement}
 }
 
+func editErlang(module, old, replacement string) overlay.Edit {
+	return edit("clients/erlang/paxos_kv/src/paxos_kv_"+module+".erl", old, replacement)
+}
+
 // evictAtOnce starts a move without waiting until the instance is quiet.
 var evictAtOnce = edit("internal/hosting/moves.go", "lifecycle.Misplaced", "lifecycle.Evicted")
 
@@ -42,7 +46,7 @@ var mutants = map[string]mutant{
 		[]overlay.Edit{edit("internal/web/health.go", "case phase != bucket.NotStopping:", "case false:")},
 		"restart", "passes /readyz while it stops"},
 	"waiters that stay on a stopping node": {
-		[]overlay.Edit{edit("internal/coord/claimqueue.go", "		case <-s.Gate.Closed():\n			return bucket.ErrStopping\n", "")},
+		[]overlay.Edit{edit("internal/coord/claimqueue.go", "<-s.Gate.Closed()", "<-make(chan struct{})")},
 		"restart", "a call has failed: waiter|requests are still running"},
 	"watches that stay on a stopping node": {
 		[]overlay.Edit{edit("internal/bucket/watch.go", ", stopping: b.Store().Gate.Closed()}", "}")},
@@ -71,6 +75,30 @@ var mutants = map[string]mutant{
 		"token", "a cast is lost"},
 	"a move that ends a callback": {
 		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog, "		in.abandonAfter(h.Shutdown)\n")},
+		"scale", "two instances overlap|a call has failed: burst"},
+
+	"an Erlang client that stays on a stopping node": {
+		[]overlay.Edit{editErlang("search", "[notify_stop, subscribe]", "[subscribe]"),
+			editErlang("retry", "on_reply({error, closed}, Node, R) ->",
+				"on_reply({error, closed}, Node, #run{kind = commit} = R) ->\n    on_outcome(unknown, Node, R);\n"+
+					"on_reply({error, closed}, Node, R) ->")},
+		"cookie restart", "on erlang.*: a call has failed: .*indeterminate"},
+	"an Erlang kind that is not callable after its host has stopped": {
+		[]overlay.Edit{editErlang("entity_route", "    on_located(locate_in_store(R), R);",
+			"    _ = locate_in_store(R),\n    {error, not_started};")},
+		"restart", "a call has failed: call between kinds"},
+	"an Erlang move that drops a backlog": {
+		[]overlay.Edit{editErlang("entity_slot", "handle_cast(Event, S) when Event =:= misplaced; Event =:= move ->",
+			"handle_cast(misplaced, S) ->\n    {ok, _} = timer:apply_after(1000, gen_server, cast, [self(), hurry]),\n"+
+				"    handle_cast(move, S);\nhandle_cast(move = Event, S) ->")},
+		"scale", "a cast is lost"},
+	"an Erlang exit that drops casts": {
+		[]overlay.Edit{editErlang("entity_requests", "    fail_calls(take_back(",
+			"    (fun(Left) -> fail_calls(element(2, drop_casts(Left))) end)(take_back(")},
+		"token", "a cast is lost"},
+	"an Erlang move that ends a callback": {
+		[]overlay.Edit{editErlang("entity_balancer", "    misplaced.", "    move."),
+			editErlang("entity_slot", "set_timer(Shutdown, {slow_stop,", "set_timer(Shutdown, {kill,")},
 		"scale", "two instances overlap|a call has failed: burst"},
 }
 
