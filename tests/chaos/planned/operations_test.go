@@ -127,13 +127,13 @@ func (w *world) spare() string {
 	require.NoError(w.t, err)
 	var cluster struct {
 		Nodes []struct {
-			Name string
-			Seat bool
+			Name            string
+			Seat, Connected bool
 		}
 	}
 	require.NoError(w.t, json.Unmarshal([]byte(r.text), &cluster))
 	for _, n := range cluster.Nodes {
-		if !n.Seat {
+		if n.Connected && !n.Seat {
 			return n.Name + " has no seat"
 		}
 	}
