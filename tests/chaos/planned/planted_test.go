@@ -36,7 +36,10 @@ func editErlang(module, old, replacement string) overlay.Edit {
 // evictAtOnce starts a move without waiting until the instance is quiet.
 var evictAtOnce = edit("internal/hosting/moves.go", "lifecycle.Misplaced", "lifecycle.Evicted")
 
-const slowStopLog = "		in.after(h.Shutdown, in.logSlowStop)\n"
+const (
+	slowStopLog = "		in.after(h.Shutdown, in.logSlowStop)\n"
+	lostState   = "state is lost|loses its unsaved state|another node may start them"
+)
 
 var mutants = map[string]mutant{
 	"a stop that does not finish its requests": {
@@ -56,13 +59,13 @@ var mutants = map[string]mutant{
 		"restart", "a call has failed: call between kinds"},
 	"a member that leaves while another node saves": {
 		[]overlay.Edit{edit("internal/cleanstop/needs.go", "!v.quorumStays && !v.anyHandingOver", "false")},
-		"outage-go", "state is lost"},
+		"outage-go", lostState},
 	"a member that leaves while an Erlang host saves": {
 		[]overlay.Edit{edit("internal/cleanstop/needs.go", "v.losesQuorum() && st.hosts.mayDrain(st.handover, st.store)", "false")},
-		"outage-erlang", "state is lost"},
+		"outage-erlang", lostState},
 	"a member that leaves while holders need it": {
 		[]overlay.Edit{edit("internal/cleanstop/needs.go", "v.quorumStays && v.holdersDepend", "false")},
-		"cookie", "holder|another node may start them|status 1 of .lock"},
+		"cookie", "holder.was.notified|another node may start them|status 1 of .lock"},
 	"a node that does not notify systemd": {
 		[]overlay.Edit{edit("cmd/node/serve.go", "	go notifyWhenReady(ctx, n)\n", "")},
 		"restart", "has not sent READY=1"},
