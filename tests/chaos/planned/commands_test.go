@@ -24,9 +24,9 @@ import (
 const (
 	commandClient = "command"
 	// commandPause is the mean time between two rounds. Each command is a process, and so costly.
-	commandPause = 600 * time.Millisecond
+	commandPause = 1500 * time.Millisecond
 	// watchedBeats is the number of changes for which a watch runs.
-	watchedBeats = 5
+	watchedBeats = 4
 )
 
 var commandActivities = []string{"transactions", "locks", "watch", "backup"}

@@ -15,7 +15,7 @@ import (
 const (
 	httpClient = "http"
 	// httpPause is the mean time between two rounds of an activity.
-	httpPause = 150 * time.Millisecond
+	httpPause = 300 * time.Millisecond
 	// sessionTTL is long enough for the pauses between two rounds, but not for every outage.
 	sessionTTL = "20s"
 	// committers is the number of commits that are in flight on a node when it stops.

@@ -51,6 +51,8 @@ type world struct {
 	// clients are the goroutines of the test that send requests, until ended is set.
 	clients sync.WaitGroup
 	ended   atomic.Bool
+	// progressChecks counts the calls of awaitProgress, each of which ends the pauses of the clients.
+	progressChecks atomic.Int64
 	// turns is held by the HTTP client during a turn with the lock, and by the operator in an outage.
 	turns sync.Mutex
 
@@ -108,7 +110,7 @@ func (w *world) perform(o operation) {
 // await polls until missing returns "". It ends the run at the first violation.
 func (w *world) await(missing func() string) {
 	w.t.Helper()
-	for deadline := time.Now().Add(expect.Timeout); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(expect.Timeout); ; time.Sleep(20 * time.Millisecond) {
 		w.checker.requireNoViolation()
 		for _, n := range w.running() {
 			require.True(w.t, n.signaled || n.process.Running(), "%s has exited by itself", n.name)
@@ -134,6 +136,7 @@ func (w *world) awaitProgress() {
 		}
 	}
 	since := w.checker.position()
+	w.progressChecks.Add(1)
 	w.await(func() string { return w.checker.missingProgress(activities, since) })
 }
 
@@ -199,8 +202,12 @@ func (w *world) targets() []*node {
 func (w *world) repeat(client, activity string, meanPause time.Duration, round func() error) {
 	w.clients.Go(func() {
 		for !w.ended.Load() {
+			checks := w.progressChecks.Load()
 			w.attempt(client, activity, round)
-			time.Sleep(rand.N(2 * meanPause))
+			end := time.Now().Add(rand.N(2 * meanPause))
+			for time.Now().Before(end) && checks == w.progressChecks.Load() {
+				time.Sleep(min(100*time.Millisecond, time.Until(end)))
+			}
 		}
 	})
 }

@@ -21,7 +21,9 @@ import (
 const (
 	// roundTimeout limits a round of an activity, and meanPause is the mean time between two.
 	roundTimeout = 20 * time.Second
-	meanPause    = 200 * time.Millisecond
+	meanPause    = 400 * time.Millisecond
+	// stopPause replaces meanPause while the node stops.
+	stopPause = 20 * time.Millisecond
 	// idCount is the number of entities with one role in a kind.
 	idCount = 12
 )
@@ -51,7 +53,7 @@ func (c *clients) start() {
 // isRefusal reports whether an error is the definite refusal of this node during its stop. Its
 // clients then end, and those on the other nodes continue.
 func isRefusal(err error) bool {
-	return stopping.Load() && !errors.Is(err, paxoskv.ErrIndeterminate) &&
+	return isStopping() && !errors.Is(err, paxoskv.ErrIndeterminate) &&
 		(errors.Is(err, paxoskv.ErrClosed) || errors.Is(err, entity.ErrUnavailable))
 }
 
@@ -67,9 +69,10 @@ func (c *clients) repeat(activity string, round func(context.Context) error) {
 				return
 			}
 			journal.Report(activity, err)
-			time.Sleep(time.Millisecond)
-			for end := time.Now().Add(rand.N(2 * meanPause)); time.Now().Before(end) && !stopping.Load(); {
-				time.Sleep(20 * time.Millisecond)
+			select {
+			case <-time.After(rand.N(2 * meanPause)):
+			case <-stopping:
+				time.Sleep(rand.N(2 * stopPause))
 			}
 		}
 	})
@@ -196,7 +199,7 @@ func (c *clients) hold(ctx context.Context) error {
 		return err
 	}
 	<-lock.Context().Done()
-	if stopping.Load() {
+	if isStopping() {
 		return paxoskv.ErrClosed
 	}
 	return fmt.Errorf("the holder was notified: %w", context.Cause(lock.Context()))

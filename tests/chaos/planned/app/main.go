@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/signal"
 	"slices"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -55,9 +54,18 @@ var (
 
 var (
 	journal planned.Journal
-	// stopping is set before the node may refuse a call.
-	stopping atomic.Bool
+	// stopping is closed before the node may refuse a call.
+	stopping = make(chan struct{})
 )
+
+func isStopping() bool {
+	select {
+	case <-stopping:
+		return true
+	default:
+		return false
+	}
+}
 
 func main() {
 	flag.Parse()
@@ -119,7 +127,7 @@ func startNode(name string) node.Node {
 
 // stop stops the node in one of the ways that the manual calls clean. The clients continue.
 func stop(n node.Node, kv *paxoskv.Store) {
-	stopping.Store(true)
+	close(stopping)
 	switch *stopWay {
 	case "hosts":
 		must(n.ApplicationStop(applicationName))

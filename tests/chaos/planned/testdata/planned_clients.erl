@@ -6,7 +6,7 @@
 
 -define(TIMEOUT, 20000).
 -define(OPTIONS, [{timeout, ?TIMEOUT}]).
--define(MEAN_PAUSE, 200).
+-define(MEAN_PAUSE, 400).
 -define(ID_COUNT, 12).
 
 -spec start() -> [pid()].
