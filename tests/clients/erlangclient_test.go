@@ -135,8 +135,7 @@ func TestErlangClientUnitTestsPass(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	mapper := cluster.New(t, cluster.Setup{EPMD: true}).EPMDPort()
-	beam.EachOf(t, beam.All(), func(t *testing.T, o beam.OTP) {
-		t.Parallel()
+	beam.AllAtOnce(t, func(t *testing.T, o beam.OTP) {
 		dir := erlclient.Build(t, o)
 		out, err := o.Command(dir, mapper, "env", "--chdir="+dir, "sh", "-c", "mkdir -p ebin/test && erlc -Werror -o ebin/test test/*.erl && "+
 			"erl -noshell -name units"+o.Release+"@127.0.0.1 -setcookie units -start_epmd false -kernel logger_level none -pa ebin ebin/test "+

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -80,13 +81,22 @@ func directory(env, name string) string {
 
 // Each runs a test with each installation of Ends. The releases between them would cost much time
 // and show little.
-func Each(t *testing.T, f func(t *testing.T, o OTP)) { EachOf(t, Ends(), f) }
-
-// EachOf runs a test with each of the given installations.
-func EachOf(t *testing.T, installations []OTP, f func(t *testing.T, o OTP)) {
-	for _, o := range installations {
+func Each(t *testing.T, f func(t *testing.T, o OTP)) {
+	for _, o := range Ends() {
 		t.Run("OTP"+o.Release, func(t *testing.T) { f(t, o) })
 	}
+}
+
+// AllAtOnce runs a test with all installations concurrently, as one of the tests that -parallel
+// allows. It is for a test that mostly waits, which must not call Parallel.
+func AllAtOnce(t *testing.T, f func(t *testing.T, o OTP)) {
+	var running sync.WaitGroup
+	for _, o := range All() {
+		running.Go(func() {
+			t.Run("OTP"+o.Release, func(t *testing.T) { f(t, o) })
+		})
+	}
+	running.Wait()
 }
 
 // Command returns a command of the installation. Its home and temporary directory is dir, which must come from Dir.
