@@ -12,7 +12,7 @@ import (
 
 // Each release of OTP or Elixir adds warnings, and these must not break the builds of users.
 func TestOnlyCITreatsWarningsAsErrors(t *testing.T) {
-	option := regexp.MustCompile(`warnings.as.errors|-Werror`)
+	option := regexp.MustCompile(`warnings[_-]as[_-]errors|-Werror`)
 	for _, file := range sourceFiles(t) {
 		if strings.HasPrefix(file, ".ci/") || strings.HasPrefix(file, "tests/") || path.Ext(file) == ".go" {
 			continue

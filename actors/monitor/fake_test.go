@@ -33,10 +33,13 @@ type world struct {
 	refuses error // the error that core returns instead of making a monitor
 }
 
+// Called selects the method of Links over the field of Node.
+func (w *world) Called(name string) string { return w.Links.Called(name) }
+
 func newWorld(t *testing.T) *world {
 	w := &world{t: t, alive: map[etf.Pid]bool{}, pids: map[etf.Ref]etf.Pid{}, names: map[etf.Ref]gen.ProcessID{}}
-	w.Called = drivertest.NodeName(t)
-	p := &fakeProcess{drivertest.Process{On: w.Called}, w}
+	w.Node.Called = drivertest.NodeName(t)
+	p := &fakeProcess{drivertest.Process{On: w.Node.Called}, w}
 	w.store = bucket.Of(w, p)
 	require.NoError(t, w.store.Attach(p, driver.Options{Size: 1}, nil))
 	w.store.SetTransport(w)
