@@ -88,7 +88,7 @@ func checkOlderSeeds(d *diagnosis) {
 		}
 		slices.SortFunc(seeds, Compare)
 		d.addLasting(Critical, "Usually the older cluster is the one to keep; see \"Split cluster\" in docs/troubleshooting.md. "+
-			"If it is unrelated or gone for good, remove its nodes from --join or --discover, and do a rolling restart",
+			"If it is unrelated or permanently gone, remove its nodes from --join or --discover, and do a rolling restart",
 			"%s %s not ready, having found an older cluster on %s", list(unready), inflect(len(unready), "is", "are"),
 			list(slices.Compact(seeds)))
 	}

@@ -37,8 +37,9 @@ type limitedListener struct {
 	setClosed         context.CancelFunc
 
 	mu sync.Mutex
-	// unused has the connections without a request, until dismissUnused sets dismissing.
-	unused     map[net.Conn]struct{}
+	// unused has the connections without a request, each with the earliest time of its dismissal,
+	// until dismissUnused sets dismissing.
+	unused     map[net.Conn]time.Time
 	dismissing bool
 }
 
@@ -47,7 +48,7 @@ func limitConnections(l net.Listener, server *http.Server) *limitedListener {
 	limited := &limitedListener{Listener: l, server: server, slots: make(chan struct{}, maxConnections),
 		http2Slots: make(chan struct{}, maxHTTP2Connections), headers: budget{purpose: "headers", limit: headersBytes}}
 	limited.closed, limited.setClosed = context.WithCancel(context.Background())
-	limited.unused = make(map[net.Conn]struct{})
+	limited.unused = make(map[net.Conn]time.Time)
 	server.ConnState = func(conn net.Conn, state http.ConnState) {
 		onConnState(conn, state)
 		limited.track(conn, state)

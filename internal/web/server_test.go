@@ -175,3 +175,22 @@ func TestClientCertificateGrantsAccess(t *testing.T) {
 	_, err = web.Listen(":0", web.Access{TLS: trusting})
 	require.ErrorIs(t, err, dist.ErrOptions)
 }
+
+// Go's client fails a request whose new connection has a response before the request is written.
+func TestShutdownWaitsForFirstRequestOfConnection(t *testing.T) {
+	s, err := web.Listen("127.0.0.1:0", web.Access{})
+	require.NoError(t, err)
+	defer s.Close()
+	s.Serve(http.NotFoundHandler(), slog.New(slog.DiscardHandler))
+	began := time.Now()
+	conn, err := net.Dial("tcp", strings.Trim(strings.TrimPrefix(s.URL(), "http:"), "/"))
+	require.NoError(t, err)
+	defer conn.Close()
+	require.Equal(t, http.StatusNotFound, read(t, http.DefaultClient, s.URL(), plainly)) // both are accepted
+
+	go s.Shutdown(t.Context())
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusServiceUnavailable, response.StatusCode)
+	require.GreaterOrEqual(t, time.Since(began), 500*time.Millisecond)
+}

@@ -23,6 +23,9 @@ const (
 	shutdownPollInterval = 2 * time.Millisecond
 	// dismissTimeout is how long the client of a dismissed connection has to close it.
 	dismissTimeout = 250 * time.Millisecond
+	// firstRequestTime is how long a new connection is not dismissed. Its request is about to follow,
+	// and Go's client reports an error if a response precedes that.
+	firstRequestTime = 500 * time.Millisecond
 )
 
 // Shutdown closes the listener, and waits until the clients have disconnected or ctx is done. The
@@ -41,13 +44,17 @@ func (s *Server) Shutdown(ctx context.Context) {
 func (l *limitedListener) track(conn net.Conn, state http.ConnState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	var earliest time.Time
+	if state == http.StateNew {
+		earliest = time.Now().Add(firstRequestTime)
+	}
 	switch {
 	case state != http.StateNew && state != http.StateIdle:
 		delete(l.unused, conn)
 	case l.dismissing:
-		go dismiss(conn)
+		dismissAt(earliest, conn)
 	default:
-		l.unused[conn] = struct{}{}
+		l.unused[conn] = earliest
 	}
 }
 
@@ -56,10 +63,12 @@ func (l *limitedListener) dismissUnused() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dismissing = true
-	for conn := range l.unused {
-		go dismiss(conn)
+	for conn, earliest := range l.unused {
+		dismissAt(earliest, conn)
 	}
 }
+
+func dismissAt(t time.Time, conn net.Conn) { time.AfterFunc(time.Until(t), func() { dismiss(conn) }) }
 
 // dismiss sends the response to the next request of an HTTP/1 connection in advance, and closes its
 // own direction. A client that has not sent a request discards the connection.

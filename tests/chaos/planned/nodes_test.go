@@ -237,7 +237,7 @@ func (w *world) reap(n *node) {
 	w.nodes = slices.DeleteFunc(w.nodes, func(other *node) bool { return other == n })
 }
 
-// retire stops a node for good.
+// retire stops a node permanently.
 func (w *world) retire(n *node) {
 	w.stop(n)
 	require.NoError(w.t, os.RemoveAll(w.dataDir(n)))
