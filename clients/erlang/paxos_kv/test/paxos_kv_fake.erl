@@ -159,7 +159,7 @@ handle_call({from, _, Request}, From, #store{} = S) -> handle_call(Request, From
 handle_call({unlock, Key, _, _}, _, #store{keys = Keys} = S) -> {reply, ok, S#store{keys = maps:remove(Key, Keys)}};
 handle_call({unregister, Name, _}, From, #store{} = S) -> handle_call({unlock, paxos_kv_names:key(Name), any, []}, From, S);
 handle_call(Request, {Caller, _}, {relay, Store} = S) ->
-    {reply, gen_server:call(Store, {from, Caller, Request}), S};
+    {reply, gen_server:call(Store, {from, Caller, Request}, infinity), S};
 handle_call({'$play', {quorum, Quorum}}, _, #cluster{subscribers = Pids} = S) ->
     tell(Pids, Quorum),
     {reply, ok, S#cluster{quorum = Quorum}};
