@@ -98,8 +98,8 @@ func TestNodeNotifiesSystemd(t *testing.T) {
 	socket, err := net.ListenPacket("unixgram", address)
 	require.NoError(t, err)
 	defer socket.Close()
-	require.NoError(t, socket.SetDeadline(time.Now().Add(expect.Timeout)))
 	receive := func() string {
+		require.NoError(t, socket.SetDeadline(time.Now().Add(expect.Timeout)))
 		message := make([]byte, 4096)
 		n, _, err := socket.ReadFrom(message)
 		require.NoError(t, err)
