@@ -108,8 +108,8 @@ func (w *Wire) clientTLS(conn net.Conn, p policy, peer string) net.Conn {
 }
 
 const (
-	// certFilePollInterval is how often certificate files are checked for changes. It affects only logs,
-	// Certificates and Files: new connections always use the current certificates.
+	// certFilePollInterval is how often certificate files are checked for changes. It affects only
+	// logs, Certificates and Files: new connections always use the current certificates.
 	certFilePollInterval = time.Second
 	// certRefreshInterval is how often certificates are inspected even if no file changed, because
 	// callbacks may return new ones.

@@ -74,8 +74,8 @@ type Options struct {
 	Limits paxoskv.Limits
 	// Logger receives the store's log; nil disables logging.
 	Logger *slog.Logger
-	// HandoverTimeout limits how long a clean stop waits for other nodes (see paxoskv.HandoverTimeout);
-	// 0 means 20 s, and a negative value disables the wait.
+	// HandoverTimeout limits how long a clean stop waits for other nodes (see
+	// paxoskv.HandoverTimeout); 0 means 20 s, and a negative value disables the wait.
 	HandoverTimeout time.Duration
 }
 

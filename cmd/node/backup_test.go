@@ -35,8 +35,8 @@ func hasOption(message etf.Term, name etf.Atom) bool {
 	})
 }
 
-// commandWithFakeMember returns a command for a cluster of one fake node, whose disk may be stalled.
-// serve gets the requests for keys.
+// commandWithFakeMember returns a command for a cluster of one fake node, whose disk may be
+// stalled. serve gets the requests for keys.
 func commandWithFakeMember(t *testing.T, isStalled bool, serve func(etf.Tuple) etf.Term) *remoteCommand {
 	const name = "fake0@127.0.0.1"
 	report := status.Report{Node: name, Size: 1, Seats: []status.Seat{{Node: name}}, DiskStalled: isStalled}

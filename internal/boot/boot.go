@@ -106,9 +106,9 @@ func startNode(ctx context.Context, name string, o Options) (_ *bucket.Store, _ 
 	return s, wire, err
 }
 
-// connect dials seeds.join. While the store runs, it also dials every member and the nodes that d finds (d may
-// be nil). A node therefore needs only one seed, and does not lose its quorum when that seed fails. connect closes
-// peersKnown once the initial set of peers is known.
+// connect dials seeds.join. While the store runs, it also dials every member and the nodes that d
+// finds (d may be nil). A node therefore needs only one seed, and does not lose its quorum when
+// that seed fails. connect closes peersKnown once the initial set of peers is known.
 func connect(s *bucket.Store, links discover.Links, seeds *seeds, d discover.Discoverer, peersKnown chan<- struct{}) error {
 	for _, name := range seeds.join {
 		if name == s.Name() {

@@ -58,8 +58,8 @@ func (s *Subscription) Close() {
 	}
 }
 
-// Next waits for the next event. It returns the cause of ctx when ctx is done, or ErrClosed when the bucket
-// stops or the node refuses requests.
+// Next waits for the next event. It returns the cause of ctx when ctx is done, or ErrClosed when
+// the bucket stops or the node refuses requests.
 func (s *Subscription) Next(ctx context.Context) (watch.Event, error) {
 	for len(s.events) == 0 {
 		if s.subscriber == nil {

@@ -32,7 +32,8 @@ const (
 type stop struct {
 	once  sync.Once
 	store *bucket.Store
-	// handover is canceled when the handover timeout, which all waits for other nodes share, expires.
+	// handover is canceled when the handover timeout, which all waits for other nodes share,
+	// expires.
 	handover context.Context
 	hosts    hostActivity
 }

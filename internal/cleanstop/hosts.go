@@ -22,7 +22,8 @@ const (
 
 // hostActivity follows the keys of the cluster's hosts and singletons during a clean stop.
 type hostActivity struct {
-	// fewest is the lowest number of keys so far. changedAt is when it last fell, or a host drained.
+	// fewest is the lowest number of keys so far. changedAt is when it last fell, or a host
+	// drained.
 	fewest    int
 	changedAt time.Time
 }

@@ -26,8 +26,8 @@ func TestFormat6BeginsWithFirstIntent(t *testing.T) {
 	}
 }
 
-// The three nodes of release 0.4 that wrote this fixture were killed during concurrent transactions.
-// tests/releases starts a cluster from it.
+// The three nodes of release 0.4 that wrote this fixture were killed during concurrent
+// transactions. tests/releases starts a cluster from it.
 func TestFormat6KeepsIntents(t *testing.T) {
 	dirs, err := filepath.Glob(filepath.Join(unpack(t, formatIntents), "*"))
 	require.NoError(t, err)

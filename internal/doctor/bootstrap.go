@@ -61,7 +61,8 @@ func (d *diagnosis) addNoCluster() {
 		plural(len(founders), "node"), list(founders), size, need)
 }
 
-// checkDeclinedRebootstrap reports nodes that keep a cluster without any state from bootstrapping again.
+// checkDeclinedRebootstrap reports nodes that keep a cluster without any state from bootstrapping
+// again.
 func checkDeclinedRebootstrap(d *diagnosis) {
 	for _, c := range d.clusters {
 		joiners := slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return !n.Report.DeclinesBootstrap })

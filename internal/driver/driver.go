@@ -130,8 +130,9 @@ type Options struct {
 	NoBootstrap bool
 	// Join lists nodes to which the driver stays connected, in addition to the members.
 	Join []string
-	// Seeds returns the nodes that the program was told to join or has discovered, other than those of Join. It must not
-	// block. If it is nil, they are the nodes to which the program has asked the transport to stay connected.
+	// Seeds returns the nodes that the program was told to join or has discovered, other than those
+	// of Join. It must not block. If it is nil, they are the nodes to which the program has asked
+	// the transport to stay connected.
 	Seeds func() []string
 	// HandoverTimeout is how long Leave waits at most; 0 means DefaultHandoverTimeout. If it is negative, Leave does nothing.
 	HandoverTimeout time.Duration

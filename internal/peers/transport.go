@@ -49,7 +49,8 @@ type Transport interface {
 	Mapper() uint16
 	// Address returns the address on which a node listens, or "" if it is unknown.
 	Address(name string) string
-	// Called returns the name of the node that was reached under another name of its host, or else name.
+	// Called returns the name of the node that was reached under another name of its host, or else
+	// name.
 	Called(name string) string
 	// Trouble returns the last connection error for each node that should be connected and is not.
 	Trouble() map[string]error

@@ -76,7 +76,8 @@ func (r Resize) Reply(err error) etf.Term {
 	return Result(err)
 }
 
-// ParseCluster decodes a request to the cluster service as one of the types in this file or in stopping.go.
+// ParseCluster decodes a request to the cluster service as one of the types in this file or in
+// stopping.go.
 func ParseCluster(message any) (r any, err error) {
 	if message, err = Opened(message); err != nil {
 		return nil, bad("%v", err)

@@ -14,7 +14,8 @@ const Unite = "To keep the keys, match the nodes' cookies, certificates and --al
 const AdviceForJoiner = "Start the members of the existing cluster, or repair the network to them, and check --join. " +
 	"To bootstrap a new, empty cluster instead, start without --no-bootstrap (paxoskv.NoBootstrap)"
 
-// AdviceAfterTotalLoss is the advice for a node that may only join, if all members have lost their state.
+// AdviceAfterTotalLoss is the advice for a node that may only join, if all members have lost their
+// state.
 const AdviceAfterTotalLoss = "To bootstrap an empty cluster, restart without --no-bootstrap (paxoskv.NoBootstrap), " +
 	"and then restore a backup"
 

@@ -68,10 +68,11 @@ type Report struct {
 	// Withheld is why bootstrap is blocked although enough uninitialized nodes are connected: a configured peer is
 	// running, but the handshake with it is rejected. It is "" if bootstrap is not blocked.
 	Withheld string `etf:"withheld" json:"withheld"`
-	// DeclinesBootstrap reports that the node is without a cluster because it may only join one: it has reached none, or
-	// all members of its cluster have lost their state.
+	// DeclinesBootstrap reports that the node is without a cluster because it may only join one: it
+	// has reached none, or all members of its cluster have lost their state.
 	DeclinesBootstrap bool `etf:"declines_bootstrap" json:"declines_bootstrap,omitempty"`
-	// OlderSeeds lists the nodes that this node joins or has discovered, and that belong to an older cluster.
+	// OlderSeeds lists the nodes that this node joins or has discovered, and that belong to an
+	// older cluster.
 	OlderSeeds []string `etf:"older_seeds" json:"older_seeds,omitempty"`
 	// Loss describes the data lost when the cluster was re-bootstrapped from the survivors of another; "" if none was
 	// lost or the notice has expired.

@@ -36,8 +36,8 @@ func livenessChecks(r status.Report) []check {
 	return []check{{"store", true, "running"}}
 }
 
-// readinessChecks returns the checks for /readyz: whether the node can serve requests. checkReadiness adds
-// checkDeploy.
+// readinessChecks returns the checks for /readyz: whether the node can serve requests.
+// checkReadiness adds checkDeploy.
 func readinessChecks(r status.Report) []check {
 	return append(livenessChecks(r), checkBuckets(r), checkDisk(r), checkCluster(r), checkQuorum(r), checkSeat(r), checkMerged(r))
 }

@@ -23,8 +23,8 @@ const (
 	shutdownPollInterval = 2 * time.Millisecond
 	// dismissTimeout is how long the client of a dismissed connection has to close it.
 	dismissTimeout = 250 * time.Millisecond
-	// firstRequestTime is how long a new connection is not dismissed. Its request is about to follow,
-	// and Go's client reports an error if a response precedes that.
+	// firstRequestTime is how long a new connection is not dismissed. Its request is about to
+	// follow, and Go's client reports an error if a response precedes that.
 	firstRequestTime = 500 * time.Millisecond
 )
 

@@ -118,7 +118,8 @@ func TestErlangClientReportsCookieMismatch(t *testing.T) {
 	})
 }
 
-// The shipped build files tolerate warnings, so that a new OTP breaks no user's build. This test does not.
+// The shipped build files tolerate warnings, so that a new OTP breaks no user's build. This test
+// does not.
 func TestErlangClientCompilesWithoutWarnings(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()

@@ -54,8 +54,8 @@ func TestRestoreOfPrefixLeavesOtherKeys(t *testing.T) {
 	require.Contains(t, cluster.OnFirst(t, c, 0, "", "backup", "--prefix", "{typo}"), "no key begins with {typo}")
 }
 
-// Nodes of earlier releases serve a backup of a prefix. Its ties to other keys are restored in another
-// cluster once that has those keys. The release's own command skips the tied keys.
+// Nodes of earlier releases serve a backup of a prefix. Its ties to other keys are restored in
+// another cluster once that has those keys. The release's own command skips the tied keys.
 func TestBackupOfPrefixWithReleases(t *testing.T) {
 	parts.Long(t)
 	release.EachOf(t, release.Between(release.V03, release.V04), func(t *testing.T, r release.Release) {

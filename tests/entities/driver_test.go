@@ -55,7 +55,8 @@ type options struct {
 	impatient bool
 }
 
-// point is a switch. The actor counts when it reaches one of the first six, and waits there while the switch is on.
+// point is a switch. The actor counts when it reaches one of the first six, and waits there while
+// the switch is on.
 type point string
 
 const (

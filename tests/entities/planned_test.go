@@ -20,7 +20,8 @@ var plannedScenarios = []scenario{
 	{"drain: other kinds", drainedKindStaysCallable},
 }
 
-// outlastShutdown returns when a call to a blocked entity has expired, long after the shutdown time.
+// outlastShutdown returns when a call to a blocked entity has expired, long after the shutdown
+// time.
 func (s *scene) outlastShutdown(id string) {
 	s.Helper()
 	r := s.request(opCall, id, "get")
@@ -145,7 +146,8 @@ func drainLogsLostCasts(s *scene) {
 	s.a.set(held, second, false)
 }
 
-// A supervisor stops one kind after the other, and the instances of the later ones call the earlier.
+// A supervisor stops one kind after the other, and the instances of the later ones call the
+// earlier.
 func drainedKindStaysCallable(s *scene) {
 	last := *s
 	last.kind = "last_" + s.kind

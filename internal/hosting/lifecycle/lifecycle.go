@@ -50,7 +50,8 @@ const (
 	Waited
 	// KeyLost: the host key may be lost.
 	KeyLost
-	// Misplaced: the entity belongs on a host that has joined. A serving instance stays until Quiet.
+	// Misplaced: the entity belongs on a host that has joined. A serving instance stays until
+	// Quiet.
 	Misplaced
 	// Quiet: the instance is between two callbacks, and has no queued cast and no unanswered call.
 	Quiet

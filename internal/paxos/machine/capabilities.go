@@ -27,7 +27,8 @@ func (v View) UnknownMember(c paxos.Capability) (name string, connected bool) {
 // LoadHadIntents records that an earlier incarnation has stored an intent. See membership.Member.LoadHadIntents.
 func (n *Node) LoadHadIntents() { n.Member.LoadHadIntents() }
 
-// LoadCapabilities restores the capabilities of the members. See membership.Member.LoadCapabilities.
+// LoadCapabilities restores the capabilities of the members. See
+// membership.Member.LoadCapabilities.
 func (n *Node) LoadCapabilities(all []paxos.MemberCapabilities) { n.Member.LoadCapabilities(all) }
 
 // SavedCapabilities returns the capabilities of the members, in the form that is saved to disk.
@@ -35,5 +36,6 @@ func (v View) SavedCapabilities() []paxos.MemberCapabilities {
 	return v.node.Member.SavedCapabilities()
 }
 
-// CapabilitiesVersion returns a number that changes whenever SavedCapabilities should be saved again.
+// CapabilitiesVersion returns a number that changes whenever SavedCapabilities should be saved
+// again.
 func (v View) CapabilitiesVersion() uint64 { return v.node.Member.CapabilitiesVersion() }

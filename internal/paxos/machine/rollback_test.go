@@ -88,7 +88,8 @@ func (l *diskLab) down(names string) {
 	}
 }
 
-// drive does what the driver of a node does between two messages: it requests and saves capabilities, and commits.
+// drive does what the driver of a node does between two messages: it requests and saves
+// capabilities, and commits.
 func (l *diskLab) drive(n *labNode) {
 	name := n.id.Name
 	for peer := range l.Nodes {

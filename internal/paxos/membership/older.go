@@ -27,8 +27,8 @@ func (m *Member) InOlderCluster(now int64, names []string) (nodes []string) {
 	return nodes
 }
 
-// precedes reports whether a is the configuration of an older cluster than that of b. A re-bootstrap
-// continues its former cluster, so neither of these two precedes the other.
+// precedes reports whether a is the configuration of an older cluster than that of b. A
+// re-bootstrap continues its former cluster, so neither of these two precedes the other.
 func precedes(a, b *paxos.Config, now int64) bool {
 	if a.Cluster == 0 || b.Cluster == 0 || a.Cluster == b.Cluster || a.Cluster == b.Former || b.Cluster == a.Former {
 		return false

@@ -50,7 +50,8 @@ func (m *Member) LoadCapabilities(all []paxos.MemberCapabilities) {
 // paxos.CapTxn then. Release 0.4 saves no capabilities, so its directories have no other proof.
 func (m *Member) LoadHadIntents() { m.saved.hadIntents = true }
 
-// provenCapabilities returns the capabilities of a member that were loaded, or that its mark proves.
+// provenCapabilities returns the capabilities of a member that were loaded, or that its mark
+// proves.
 func (m *Member) provenCapabilities(name string) (names []paxos.Capability) {
 	marked := slices.ContainsFunc(m.progress.marks, isMarkOf(name))
 	if marked {

@@ -51,9 +51,11 @@ type world struct {
 	// clients are the goroutines of the test that send requests, until ended is set.
 	clients sync.WaitGroup
 	ended   atomic.Bool
-	// progressChecks counts the calls of awaitProgress, each of which ends the pauses of the clients.
+	// progressChecks counts the calls of awaitProgress, each of which ends the pauses of the
+	// clients.
 	progressChecks atomic.Int64
-	// turns is held by the HTTP client during a turn with the lock, and by the operator in an outage.
+	// turns is held by the HTTP client during a turn with the lock, and by the operator in an
+	// outage.
 	turns sync.Mutex
 
 	mu    sync.Mutex

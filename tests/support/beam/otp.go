@@ -74,7 +74,8 @@ func newest() OTP {
 	return o
 }
 
-// directory returns the value of an environment variable, or else a name in the temporary directory.
+// directory returns the value of an environment variable, or else a name in the temporary
+// directory.
 func directory(env, name string) string {
 	return cmp.Or(os.Getenv(env), filepath.Join(os.TempDir(), name))
 }

@@ -81,7 +81,8 @@ func Used(t *testing.T, e *beam.Node, nodes []*cluster.Node) *cluster.Node {
 	return nil
 }
 
-// StartNaming starts a client on the oldest and the newest OTP, with the module of tests/testdata/named.erl.
+// StartNaming starts a client on the oldest and the newest OTP, with the module of
+// tests/testdata/named.erl.
 func StartNaming(t *testing.T, nodes []*cluster.Node, network beam.Network) (a, b *beam.Node) {
 	t.Helper()
 	var es []*beam.Node

@@ -9,7 +9,8 @@
 // In a backup of one bucket other than the default one, the last line has the bucket and its kind.
 //
 // In a backup of a prefix, the last line has tie_targets: the other keys that its keys are tied to,
-// each with value_sha256 instead of a value. Releases up to 0.4 ignore them, and skip the tied keys.
+// each with value_sha256 instead of a value. Releases up to 0.4 ignore them, and skip the tied
+// keys.
 //
 // Files of release 0.2 have no bucket, kind or key_revs. Its restore ignores these fields and rejects a
 // line of the first form, so it reads a backup of one bucket, and cannot mix the keys of several.

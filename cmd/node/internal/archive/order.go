@@ -63,8 +63,8 @@ func (r *Record) dependencies() []*Record {
 }
 
 // Waves yields the records in topological order, in groups that can be restored concurrently. Each record comes after
-// its Targets and its Previous, which may be Outside. Records that depend on a cycle of ties are not yielded. The time is linear in records
-// and ties.
+// its Targets and its Previous, which may be Outside. Records that depend on a cycle of ties are
+// not yielded. The time is linear in records and ties.
 func (p *Part) Waves() iter.Seq[[]*Record] {
 	return func(yield func([]*Record) bool) {
 		var wave []*Record

@@ -23,8 +23,8 @@ type Record struct {
 	Until int64
 	// Targets are the records that the key is tied to.
 	Targets []*Record
-	// Orphan is set if the key is a session, or was tied to a process, a node, or an entry that is not
-	// in the backup.
+	// Orphan is set if the key is a session, or was tied to a process, a node, or an entry that is
+	// not in the backup.
 	Orphan bool
 	// Outside is set if the key is outside the prefix of the backup or of the restore.
 	Outside bool

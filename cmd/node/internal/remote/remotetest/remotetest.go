@@ -34,7 +34,8 @@ type Windowed struct{ Reply etf.Term }
 // Unresponsive is the reply of a fake node that stays connected and never replies.
 type Unresponsive struct{}
 
-// Stopping is the reply of a fake node that refuses the ballot clock, and exits on any other request.
+// Stopping is the reply of a fake node that refuses the ballot clock, and exits on any other
+// request.
 type Stopping struct{}
 
 func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message etf.Term) (etf.Term, gen.ServerStatus) {
@@ -66,8 +67,8 @@ func (m *fakeServer) HandleCall(_ *gen.ServerProcess, _ gen.ServerFrom, message 
 }
 
 // Start starts one fake node per reply, and returns a client that knows their addresses, and their names. A reply is a
-// term, a function from the request to a term, a Windowed, an Unresponsive or a Stopping. If it is nil, a request
-// stops the node.
+// term, a function from the request to a term, a Windowed, an Unresponsive or a Stopping. If it is
+// nil, a request stops the node.
 func Start(t *testing.T, replies ...etf.Term) (c *client.Client, nodes []string) {
 	t.Helper()
 	c, err := client.Start(t.Context(), client.Options{Host: "127.0.0.1", Cookie: "c", Patience: time.Minute})
