@@ -1,6 +1,7 @@
 package cleanstop_test
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"sync"
@@ -15,6 +16,8 @@ import (
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/cleanstop"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -183,6 +186,17 @@ func TestEntitiesSaveWhenAllNodesStop(t *testing.T) {
 	record, err := m.Store(0).Get(apptest.Context(t), etf.Tuple{etf.Atom("paxos_kv_entity"), etf.Atom("slow"), []byte("id")})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, record.Value.(etf.Tuple)[1])
+}
+
+func TestHostsMayDrainIfTheirFirstListingFails(t *testing.T) {
+	t.Parallel()
+	store := bucket.OfNode(start(t, 0).Node(0))
+	expect.Eventually(t, "a listing finds no host", func() bool {
+		return !cleanstop.HostsMayDrain(apptest.Context(t), store)
+	})
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.True(t, cleanstop.HostsMayDrain(canceled, store))
 }
 
 func TestHandoverTimeoutBoundsTheWaitForAnotherNode(t *testing.T) {

@@ -2,6 +2,7 @@ package cleanstop
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -32,6 +33,8 @@ type hostActivity struct {
 func (a *hostActivity) mayDrain(ctx context.Context, s *bucket.Store) bool {
 	keys, draining, err := countHosts(ctx, s)
 	switch {
+	case err != nil && a.changedAt.IsZero(): // there may be any number of hosts
+		a.fewest, a.changedAt = math.MaxInt, time.Now()
 	case err != nil: // the last result stays valid for drainGrace
 	case keys == 0:
 		return false
