@@ -41,8 +41,9 @@ func TestSlowErlangInstancesSaveWhenAllNodesStop(t *testing.T) {
 			for i := range members {
 				go store.Store(i).Close()
 			}
+			// The first member may leave, if the others have not begun their stop by then.
 			const longerThanGrace = 3 * time.Second
-			require.False(t, expect.Within(longerThanGrace, func() bool { return s.store.Err() != nil }), "a member has stopped")
+			require.False(t, expect.Within(longerThanGrace, store.lacksQuorum), "a majority has stopped")
 			host.set(inTerminate, name, false)
 			s.awaitPasses(host, terminated, name, 1)
 			for i := range members {
@@ -50,6 +51,16 @@ func TestSlowErlangInstancesSaveWhenAllNodesStop(t *testing.T) {
 			}
 		})
 	}
+}
+
+func (s store) lacksQuorum() bool {
+	running := 0
+	for i := range members {
+		if s.Store(i).Err() == nil {
+			running++
+		}
+	}
+	return running <= members/2
 }
 
 func (s *scene) hasDrainingHost() bool {
