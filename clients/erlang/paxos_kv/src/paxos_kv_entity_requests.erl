@@ -1,7 +1,8 @@
 %% @private The requests of one slot, from their arrival until they are handled.
 %%
 %% A request waits until an instance serves. It then enters the inbox, where a cast is acknowledged.
-%% The instance gets one request of the inbox at a time, so that its exit loses none of the others.
+%% The instance gets one call or one batch of casts at a time. If it exits, the requests that it has
+%% not begun return to the inbox.
 %%
 %% The slot passes `{timeout, Ref, {request, Sequence}}' to expire/3, `{Ref, Reply}' to complete/3,
 %% and `{handled, Ref}' to handled/2. The timer of a call also is its tag.
@@ -39,7 +40,7 @@
     {gen_server:from(), paxos_kv_entity_route:op() | lookup, Payload :: binary(),
      Deadline :: integer()}.
 
--type sequence() :: paxos_kv_entity_delivery:sequence().
+-type sequence() :: pos_integer().
 -type accepted() :: {cast, Message :: term()} | {call, Timer :: reference(), request()}.
 
 -record(requests, {
@@ -48,8 +49,10 @@
     inbox = gb_trees:empty() :: gb_trees:tree(sequence(), accepted()),
     %% The number of casts in the inbox.
     casts = 0 :: non_neg_integer(),
-    %% The request that was sent to the instance, until its callback has returned.
-    current :: {Tag :: reference(), sequence(), accepted()} | undefined,
+    %% The requests that were sent to the instance, until the last callback has returned.
+    current :: {Tag :: reference(), [{sequence(), accepted()}, ...]} | undefined,
+    %% The number of all requests that were sent to the instance, and of those that it has begun.
+    sent = 0 :: non_neg_integer(),
     progress :: paxos_kv_entity_delivery:progress(),
     %% The last instance has begun a request.
     progressed = false :: boolean(),
@@ -114,7 +117,7 @@ add(Request, {reply, Reply}, _, R) ->
 add({_, Op, _, _} = Request, deliver, Server, R) when Op =:= start; Op =:= lookup ->
     answer(Request, {ok, Server}, R);
 add(Request, Policy, _, #requests{waiting = Waiting, inbox = Inbox, calls = Calls} = R) ->
-    Queued = gb_trees:size(Waiting) + gb_trees:size(Inbox),
+    Queued = gb_trees:size(Waiting) + gb_trees:size(Inbox) + not_begun(R),
     Sequence = erlang:unique_integer([monotonic, positive]),
     case Policy of
         _ when Queued >= ?MAX_PER_ENTITY; map_size(Calls) >= ?MAX_PER_ENTITY ->
@@ -169,35 +172,59 @@ decode_payload(Payload) ->
             {error, bad_request}
     end.
 
-%% @doc Sends the next request of the inbox to Server, unless it is handling one.
+%% @doc Sends the next requests of the inbox to Server, unless it is handling earlier ones.
 -spec advance(Server :: pid(), requests()) -> requests().
-advance(Server, #requests{current = undefined, inbox = Inbox, casts = Casts} = R) ->
-    case gb_trees:is_empty(Inbox) of
+advance(Server, #requests{current = undefined, inbox = Inbox} = R) ->
+    case gb_trees:is_empty(Inbox) orelse gb_trees:take_smallest(Inbox) of
         true ->
             R;
-        false ->
-            {Sequence, Accepted, Rest} = gb_trees:take_smallest(Inbox),
-            Taken = R#requests{inbox = Rest, casts = Casts - count_cast(Accepted)},
-            advance(Server, send(Sequence, Accepted, Server, Taken))
+        {_, {cast, _}, _} ->
+            send_casts(Server, R);
+        {Sequence, Call, Rest} ->
+            advance(Server, send_call(Sequence, Call, Server, R#requests{inbox = Rest}))
     end;
-advance(_, R) ->
-    R.
+%% The message handled can be behind thousands of casts in the mailbox of the slot.
+advance(Server, #requests{sent = Sent, progress = Progress} = R) ->
+    case paxos_kv_entity_delivery:handled(Progress) of
+        Sent ->
+            advance(Server, R#requests{current = undefined});
+        _ ->
+            R
+    end.
 
-send(Sequence, {cast, Message} = Cast, Server, R) ->
+%% The slot can accept a cast from each sender before it learns that one is handled, so single casts
+%% would overflow the inbox of the fastest instance. Batches at most double, which keeps the copying
+%% linear if each instance exits early.
+send_casts(Server, #requests{inbox = Inbox, casts = Casts, sent = Sent} = R) ->
+    {Batch, Rest} = take_casts(Sent + 1, Inbox, []),
     Tag = make_ref(),
-    ok = paxos_kv_entity_delivery:cast(Server, Message, {Sequence, Tag}, R#requests.progress),
-    R#requests{current = {Tag, Sequence, Cast}};
-send(Sequence, {call, Tag, {From, _, _, _} = Request} = Call, Server, R) ->
+    Messages = [Message || {_, {cast, Message}} <- Batch],
+    ok = paxos_kv_entity_delivery:casts(Server, Messages, Tag, R#requests.progress),
+    R#requests{inbox = Rest, casts = Casts - length(Batch), current = {Tag, Batch},
+               sent = Sent + length(Batch)}.
+
+take_casts(Max, Inbox, Taken) ->
+    case Max =:= 0 orelse gb_trees:is_empty(Inbox) orelse gb_trees:take_smallest(Inbox) of
+        {Sequence, {cast, _} = Cast, Rest} ->
+            take_casts(Max - 1, Rest, [{Sequence, Cast} | Taken]);
+        _ ->
+            {lists:reverse(Taken), Inbox}
+    end.
+
+send_call(Sequence, {call, Tag, {From, _, _, _} = Request} = Call, Server, R) ->
     case decode(Request) of
         {ok, Message} ->
-            ok = paxos_kv_entity_delivery:call(Server, Message, {Sequence, Tag},
-                                               R#requests.progress),
-            R#requests{current = {Tag, Sequence, Call},
+            ok = paxos_kv_entity_delivery:call(Server, Message, Tag, R#requests.progress),
+            R#requests{current = {Tag, [{Sequence, Call}]},
+                       sent = R#requests.sent + 1,
                        calls = maps:put(Tag, From, R#requests.calls)};
         Error ->
             cancel_timer(Tag),
             answer(Request, Error, R)
     end.
+
+not_begun(#requests{sent = Sent, progress = Progress}) ->
+    Sent - paxos_kv_entity_delivery:begun(Progress).
 
 answer({From, Op, _, _}, Reply, R) ->
     ok = reply(From, format_reply(Op, Reply)),
@@ -247,9 +274,9 @@ end_call(Tag, Reply, #requests{calls = Calls} = R) ->
             R
     end.
 
-%% @doc Notes that the instance can take the next request.
+%% @doc Notes that the instance can take the next requests.
 -spec handled(reference(), requests()) -> requests().
-handled(Tag, #requests{current = {Tag, _, _}} = R) ->
+handled(Tag, #requests{current = {Tag, _}} = R) ->
     R#requests{current = undefined};
 handled(_, R) ->
     R.
@@ -288,17 +315,23 @@ fail_calls(#requests{calls = Calls} = R) ->
 %% @doc Keeps the requests that an instance has not begun before its exit, and ends its other calls.
 -spec after_exit(requests()) -> requests().
 after_exit(#requests{current = Current, progress = Progress} = R) ->
-    Begun = paxos_kv_entity_delivery:take_begun(Progress),
-    fail_calls(take_back(Current, Begun, R#requests{current = undefined,
-                                                    progressed = Begun =/= none})).
+    Ended = R#requests{current = undefined,
+                       sent = 0,
+                       progress = paxos_kv_entity_delivery:new(),
+                       progressed = paxos_kv_entity_delivery:begun(Progress) > 0},
+    fail_calls(take_back(Current, not_begun(R), Ended)).
 
-take_back({_, Begun, _}, Begun, R) ->
+take_back(undefined, _, R) ->
     R;
-take_back({_, Sequence, {cast, _} = Cast}, _, R) ->
+take_back({_, Sent}, Count, R) ->
+    lists:foldl(fun take_back/2, R, lists:sublist(lists:reverse(Sent), Count)).
+
+take_back({Sequence, {cast, _} = Cast}, R) ->
     push(Sequence, Cast, R);
-take_back({Tag, Sequence, Call}, _, #requests{calls = Calls} = R) when is_map_key(Tag, Calls) ->
+take_back({Sequence, {call, Tag, _} = Call}, #requests{calls = Calls} = R)
+  when is_map_key(Tag, Calls) ->
     push(Sequence, Call, R#requests{calls = maps:remove(Tag, Calls)});
-take_back(_, _, R) ->
+take_back(_, R) ->
     R.
 
 %% @doc Discards the acknowledged casts that were not sent to an instance, and returns their number.

@@ -1,0 +1,124 @@
+%% The queue of a slot. The test process is the slot, and this module is the instance.
+-module(paxos_kv_entity_requests_tests).
+
+-include_lib("eunit/include/eunit.hrl").
+
+-export([init/1, handle_call/3, handle_cast/2]).
+
+-define(LIMIT, 4096).
+
+init(Test) ->
+    {ok, Test}.
+
+handle_call(_, _, Test) ->
+    {reply, ok, Test}.
+
+handle_cast(exit, Test) ->
+    {stop, normal, Test};
+handle_cast(block, Test) ->
+    Test ! {blocked, self()},
+    receive proceed -> {noreply, Test} end;
+handle_cast(N, Test) ->
+    Test ! {got, N},
+    {noreply, Test}.
+
+%% A slot that has many senders accepts many casts before it learns that one is handled.
+many_senders_do_not_overflow_a_fast_instance_test_() ->
+    with_instance(fun(Server, New) ->
+        Round = fun(I, R) -> turn(Server, accept(lists:seq(I * 64, I * 64 + 63), R)) end,
+        _ = finish(Server, lists:foldl(Round, New, lists:seq(0, 99))),
+        ?assertEqual(lists:seq(0, 6399), received())
+    end).
+
+%% The message handled can be behind thousands of casts in the mailbox of the slot.
+next_batch_does_not_wait_for_the_message_handled_test_() ->
+    with_instance(fun(Server, New) ->
+        Sent = send([1], Server, New),
+        receive {handled, _} -> ok end,
+        _ = paxos_kv_entity_requests:advance(Server, accept([2], Sent)),
+        _ = sys:get_state(Server),
+        ?assertEqual([1, 2], received())
+    end).
+
+successor_gets_the_casts_that_were_not_begun_test_() ->
+    with_instance(fun(Server, New) ->
+        Monitor = monitor(process, Server),
+        Sent = send([1, 2, exit, 3, 4], Server, New),
+        receive {'DOWN', Monitor, _, _, normal} -> ok end,
+        Left = paxos_kv_entity_requests:after_exit(accept([5], Sent)),
+        ?assertEqual([1, 2], received()),
+        ?assertEqual(shrinking, paxos_kv_entity_requests:backlog(Left)),
+        {ok, Successor} = gen_server:start(?MODULE, self(), []),
+        _ = finish(Successor, Left),
+        ok = gen_server:stop(Successor),
+        ?assertEqual([3, 4, 5], received())
+    end).
+
+stop_does_not_wait_for_the_rest_of_a_batch_test_() ->
+    with_instance(fun(Server, New) ->
+        Monitor = monitor(process, Server),
+        Sent = send([block, 1, 2, 3], Server, New),
+        receive {blocked, Server} -> ok end,
+        Server ! {system, {self(), stopped}, {terminate, shutdown}},
+        Server ! proceed,
+        receive {'DOWN', Monitor, _, _, shutdown} -> ok end,
+        ?assertEqual([], received()),
+        Left = paxos_kv_entity_requests:after_exit(Sent),
+        ?assertMatch({3, _}, paxos_kv_entity_requests:drop_casts(Left))
+    end).
+
+batch_survives_the_removal_of_debug_functions_test_() ->
+    with_instance(fun(Server, New) ->
+        Sent = send([block, 1, 2], Server, New),
+        receive {blocked, Server} -> ok end,
+        Server ! {system, {self(), removed}, {debug, no_debug}},
+        Server ! proceed,
+        _ = finish(Server, Sent),
+        ?assertEqual([1, 2], received())
+    end).
+
+limit_counts_the_casts_of_a_batch_test_() ->
+    with_instance(fun(Server, New) ->
+        Sent = send([block, 1, 2, 3], Server, New),
+        receive {blocked, Server} -> ok end,
+        Full = accept(lists:seq(4, ?LIMIT), Sent),
+        ?assertMatch({{error, busy}, _}, add(0, Full))
+    end).
+
+with_instance(Test) ->
+    {spawn, {timeout, 60, fun() ->
+        {ok, Server} = gen_server:start(?MODULE, self(), []),
+        try
+            Test(Server, paxos_kv_entity_requests:new(none))
+        after
+            exit(Server, kill)
+        end
+    end}}.
+
+add(Message, R) ->
+    Ref = make_ref(),
+    Request = {{self(), Ref}, cast, term_to_binary(Message), paxos_kv_retry:deadline(60000)},
+    Next = paxos_kv_entity_requests:add(Request, deliver, undefined, R),
+    receive {Ref, Reply} -> {Reply, Next} end.
+
+accept(Messages, R) ->
+    lists:foldl(fun(Message, Acc) -> {{ok, _}, Next} = add(Message, Acc), Next end, R, Messages).
+
+%% Sends the messages as one batch. Batches grow with the requests that an instance has handled.
+send(Messages, Server, R) ->
+    Warm = finish(Server, accept([0 || _ <- Messages], R)),
+    _ = received(),
+    paxos_kv_entity_requests:advance(Server, accept(Messages, Warm)).
+
+turn(Server, R) ->
+    Sent = paxos_kv_entity_requests:advance(Server, R),
+    receive {handled, Tag} -> paxos_kv_entity_requests:handled(Tag, Sent) end.
+
+finish(Server, R) ->
+    case paxos_kv_entity_requests:is_quiet(R) of
+        true -> R;
+        false -> finish(Server, turn(Server, R))
+    end.
+
+received() ->
+    receive {got, N} -> [N | received()] after 0 -> [] end.
