@@ -104,7 +104,7 @@ planned: ## real nodes through each planned operation, repeated for PLANNEDTIME;
 	PAXOSKV_REQUIRE=erlang $(GO) test -count=1 -timeout 0 -v ./tests/chaos/planned -run 'TestPlannedOperationsFailNoCall$$' -args -time $(PLANNEDTIME) -seed $$(date +%s) $(PLANNEDFLAGS)
 
 plannedfaults: ## mutants of clean stops and moves, each of which a planned run must detect; needs Erlang
-	PAXOSKV_REQUIRE=erlang $(GO) test -count=1 ./tests/chaos/planned -run TestPlannedRunDetectsMutants -planted.seeds 5 -timeout 120m -v
+	PAXOSKV_REQUIRE=erlang $(GO) test -count=1 ./tests/chaos/planned -run TestPlannedRunDetectsMutants -planted.seeds 25 -timeout 120m -v
 
 chaosstarts: ## 1,000 starts of three real nodes: each has to be one cluster within 10 s
 	$(GO) test -count=1 ./tests/chaos -run TestConcurrentStartsFormOneCluster -starts.count 1000 -timeout 0 -v
