@@ -84,7 +84,11 @@ func DescribeMembers(ctx context.Context, b *Bucket, key any) ([]Member, error) 
 			m.Accepted, m.Entry, m.Provisional, v.Vote.Tie = p.Entry.Rev, p.Entry, true, p.Tie
 		}
 		if m.Entry.IsIntent() { // its transaction may still abort
-			m.Entry = txn.Predecessor(m.Entry)
+			before, err := txn.Predecessor(m.Entry)
+			if err != nil {
+				return nil, err
+			}
+			m.Entry = before
 		}
 		switch {
 		case !v.Answered:

@@ -110,8 +110,8 @@ func (k *keyState) recordLock(result paxos.Result, err error) error {
 		k.mayHaveIntent = true
 		return err
 	case result.Mine:
-		k.intent = result.Entry
-		return nil
+		k.intent, err = intentOf(k.key, result.Entry)
+		return err
 	}
 	k.hasConflict, k.mayHaveIntent = true, result.Kind == paxos.Indeterminate
 	return errConflict
@@ -137,17 +137,26 @@ func (a *attempt) validate(ctx context.Context, k *keyState) error {
 	switch {
 	case err != nil:
 		return err
-	case k.intent != nil && revOf(cur) != k.intent.Rev:
+	case k.intent != nil && revOf(cur) != k.intent.entry.Rev:
 		k.hasConflict = true
 		return errAborted
 	case k.intent != nil:
 		return nil
 	// Another transaction's intent has a new rev, but continues the tenure unless it deletes the key.
-	case !a.allows(k, cur), cur.IsIntent() && intentOf(cur).after == "":
+	case !a.allows(k, cur), mayDelete(cur):
 		k.hasConflict = true
 		return errConflict
 	}
 	return nil
+}
+
+// mayDelete reports whether cur is an intent whose commit may delete the key.
+func mayDelete(cur *paxos.Entry) bool {
+	if !cur.IsIntent() {
+		return false
+	}
+	in, err := decodeIntent(cur.Value)
+	return err != nil || in.after == ""
 }
 
 // decide commits the attempt: it swaps the record, or resolves the intent of the only written key. It returns the record
@@ -155,7 +164,7 @@ func (a *attempt) validate(ctx context.Context, k *keyState) error {
 func (a *attempt) decide(ctx context.Context, locked []*keyState, written *keyState) (next record, err error) {
 	var r paxos.Request
 	if a.record.isZero() {
-		r = resolution(written.key, written.intent, true)
+		r = written.intent.resolution(true)
 	} else {
 		keys := make([]paxos.Key, len(locked))
 		for i, k := range locked {
@@ -217,7 +226,7 @@ func (a *attempt) resolveAll(unresolved []*keyState, outcome error) (err error) 
 		}
 	}
 	return inParallel(unresolved, func(k *keyState) error {
-		next, err := resolve(ctx, a.bucket, k.key, k.intent, committed)
+		next, err := k.intent.resolve(ctx, a.bucket, committed)
 		if !committed && k.found != nil {
 			k.restored = next
 		}

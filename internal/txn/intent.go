@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"encoding/binary"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
@@ -19,73 +18,44 @@ type intent struct {
 	before, after paxos.Value
 }
 
-// The second byte of a value that begins with paxos.IntentTag.
-const (
-	kindIntent = 'i'
-	kindRecord = 'r'
-)
-
-// The encodings are part of disk format 6. Only nodes write them, under the checksums of frames and files.
-
-func (in intent) encode() paxos.Value {
-	rev := in.record.rev
-	b := make([]byte, 0, 64+len(in.record.key)+len(rev.Proposer.Name)+len(in.before)+len(in.after))
-	b = append(b, paxos.IntentTag, kindIntent, byte(in.patience))
-	b = appendField(b, in.record.key)
-	b = binary.AppendUvarint(b, rev.Counter)
-	b = appendField(b, rev.Proposer.Name)
-	b = binary.AppendUvarint(b, rev.Proposer.Incarnation)
-	b = appendField(b, in.before)
-	return paxos.Value(appendField(b, in.after))
+// A placedIntent is an intent with the key and the entry that store it.
+type placedIntent struct {
+	intent
+	key   paxos.Key
+	entry *paxos.Entry
 }
 
-func intentOf(e *paxos.Entry) (in intent) {
-	in.patience = patience(e.Value[2])
-	f := fields(e.Value[3:])
-	in.record.key = paxos.Key(f.next())
-	in.record.rev.Counter = f.number()
-	in.record.rev.Proposer.Name = f.next()
-	in.record.rev.Proposer.Incarnation = f.number()
-	in.before = paxos.Value(f.next())
-	in.after = paxos.Value(f.next())
-	return in
+// intentOf decodes the entry of a key.
+func intentOf(key paxos.Key, e *paxos.Entry) (*placedIntent, error) {
+	in, err := decodeIntent(e.Value)
+	if err != nil {
+		return nil, err
+	}
+	return &placedIntent{in, key, e}, nil
 }
 
-func appendField[T ~string](b []byte, field T) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
+// Predecessor returns the entry that the intent e has replaced, or nil if the key had none. What
+// preceded that entry is unknown. The transaction may have committed, so the entry may be outdated.
+func Predecessor(e *paxos.Entry) (*paxos.Entry, error) {
+	in, err := intentOf("", e)
+	if err != nil {
+		return nil, err
+	}
+	return in.predecessor(), nil
 }
 
-// fields is the unread part of an encoded value.
-type fields string
-
-func (f *fields) number() uint64 {
-	n, used := binary.Uvarint([]byte((*f)[:min(len(*f), binary.MaxVarintLen64)]))
-	*f = (*f)[used:]
-	return n
-}
-
-func (f *fields) next() string {
-	n := f.number()
-	field := (*f)[:n]
-	*f = (*f)[n:]
-	return string(field)
-}
-
-// Predecessor returns the entry that the intent e has replaced, or nil if the key had none. What preceded that entry is
-// unknown. The transaction may have committed, so the entry may be outdated.
-func Predecessor(e *paxos.Entry) *paxos.Entry {
-	before := intentOf(e).before
-	if before == "" {
+func (in *placedIntent) predecessor() *paxos.Entry {
+	if in.before == "" {
 		return nil
 	}
-	return &paxos.Entry{Rev: e.Prev, After: paxos.Unknown, Value: before, Ties: e.Ties, Lineage: &paxos.Lineage{Since: e.Since()}}
+	e := in.entry
+	return &paxos.Entry{Rev: e.Prev, After: paxos.Unknown, Value: in.before, Ties: e.Ties, Lineage: &paxos.Lineage{Since: e.Since()}}
 }
 
-// resolution returns the swap or delete that replaces the intent e with the outcome of its transaction. It names the rev of
-// the intent, so a late one changes nothing.
-func resolution(key paxos.Key, e *paxos.Entry, committed bool) paxos.Request {
-	in := intentOf(e)
-	r := paxos.Request{Kind: paxos.Swap, Key: key, Rev: e.Rev, Value: in.before}
+// resolution returns the swap or delete that replaces the intent with the outcome of its
+// transaction. It names the rev of the intent, so a late one changes nothing.
+func (in *placedIntent) resolution(committed bool) paxos.Request {
+	r := paxos.Request{Kind: paxos.Swap, Key: in.key, Rev: in.entry.Rev, Value: in.before}
 	if committed {
 		r.Value = in.after
 	}
@@ -95,13 +65,27 @@ func resolution(key paxos.Key, e *paxos.Entry, committed bool) paxos.Request {
 	return r
 }
 
-// resolve replaces the intent e with the outcome of its transaction, unless it has been replaced already. It returns the
-// live entry that has resolved the intent if that is still known, or nil.
-func resolve(ctx context.Context, keys Keys, key paxos.Key, e *paxos.Entry, committed bool) (*paxos.Entry, error) {
-	result, err := runUntilKnown(ctx, keys, resolution(key, e, committed))
+// resolve replaces the intent with the outcome of its transaction, unless it has been replaced
+// already. It returns the live entry that has resolved the intent if that is still known, or nil.
+func (in *placedIntent) resolve(ctx context.Context, keys Keys, committed bool) (*paxos.Entry, error) {
+	result, err := runUntilKnown(ctx, keys, in.resolution(committed))
 	next, err := liveEntry(result, err)
-	if next == nil || !result.Mine && (next.Prev != e.Rev || next.Lineage == nil) {
+	if !result.Mine && !in.isResolvedBy(next) {
 		return nil, err
 	}
-	return next, nil
+	return next, err
+}
+
+// isResolvedBy reports whether e, which may be nil, has replaced the intent in a swap.
+func (in *placedIntent) isResolvedBy(e *paxos.Entry) bool {
+	return e != nil && e.Prev == in.entry.Rev && e.Lineage != nil
+}
+
+// decide aborts the intent's transaction unless it has committed, and resolves the intent.
+func (in *placedIntent) decide(ctx context.Context, keys Keys) error {
+	committed, err := in.record.decide(ctx, keys)
+	if err == nil {
+		_, err = in.resolve(ctx, keys, committed)
+	}
+	return err
 }

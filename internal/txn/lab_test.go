@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -315,7 +316,7 @@ func (l *lab) release(key paxos.Key) {
 }
 
 func isIntentValue(v paxos.Value) bool {
-	return (&paxos.Entry{Value: v}).IsIntent() && v[1] == kindIntent
+	return strings.HasPrefix(string(v), intentHeader)
 }
 
 // locks matches the lock of a key.

@@ -32,7 +32,8 @@ type keyState struct {
 	found  *paxos.Entry
 	isRead bool
 	// intent is the attempt's own intent, and restored the entry that has replaced it after an abort.
-	intent, restored *paxos.Entry
+	intent   *placedIntent
+	restored *paxos.Entry
 	// mayHaveIntent is set if the outcome of a lock is unknown.
 	mayHaveIntent bool
 	hasConflict   bool

@@ -42,25 +42,6 @@ func (r record) decide(ctx context.Context, keys Keys) (committed bool, err erro
 	return r.isCommittedBy(cur), err
 }
 
-func encodeRecord(locked []paxos.Key) paxos.Value {
-	b := []byte{paxos.IntentTag, kindRecord}
-	for _, key := range locked {
-		b = appendField(b, key)
-	}
-	return paxos.Value(b)
-}
-
-// isRecord reports whether an entry for which IsIntent is true is a record.
-func isRecord(e *paxos.Entry) bool { return e.Value[1] == kindRecord }
-
-// lockedKeys returns the keys of the transaction that the entry of a record has committed.
-func lockedKeys(e *paxos.Entry) (keys []paxos.Key) {
-	for f := fields(e.Value[2:]); f != ""; {
-		keys = append(keys, paxos.Key(f.next()))
-	}
-	return keys
-}
-
 // newRecord returns an idle record of this node, or puts one.
 func (n *Node) newRecord(ctx context.Context, b Bucket) (record, error) {
 	if r, ok := n.records.take(); ok {

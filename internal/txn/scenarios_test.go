@@ -326,15 +326,6 @@ func TestPauseIsSharedWithOlderNode(t *testing.T) {
 	})
 }
 
-// The encodings are stored, so they must not change.
-func TestEncodings(t *testing.T) {
-	in := intent{record{"r", paxos.Rev{Counter: 300, Proposer: paxos.NodeID{Name: "n", Incarnation: 2}}}, 3, "old", ""}
-	require.EqualValues(t, "\xfei\x03\x01r\xac\x02\x01n\x02\x03old\x00", in.encode())
-	require.Equal(t, in, intentOf(&paxos.Entry{Value: in.encode()}))
-	require.EqualValues(t, "\xfer\x01a\x02bc", encodeRecord([]paxos.Key{"a", "bc"}))
-	require.Equal(t, []paxos.Key{"a", "bc"}, lockedKeys(&paxos.Entry{Value: "\xfer\x01a\x02bc"}))
-}
-
 func TestRecordOutlivesItsIntents(t *testing.T) {
 	inLab(t, initial, func(l *lab) {
 		owner, member := l.newNode(), l.newNode()

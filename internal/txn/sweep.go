@@ -86,17 +86,29 @@ func (n *Node) remove(ctx context.Context, keys Keys, key paxos.Key, stored *pax
 	case isRecord(cur):
 		return removeRecord(ctx, keys, key, cur)
 	default:
-		return n.awaitIntent(ctx, keys, key, cur)
+		in, err := intentOf(key, cur)
+		if err != nil {
+			return err
+		}
+		return n.awaitIntent(ctx, keys, in)
 	}
 }
 
 // removeRecord resolves the remaining intents of the transaction that the entry e has committed, and then deletes e.
 func removeRecord(ctx context.Context, keys Keys, key paxos.Key, e *paxos.Entry) error {
+	lockedKeys, err := decodeRecord(e.Value)
+	if err != nil {
+		return err
+	}
 	committed := record{key, e.Prev}
-	err := inParallel(lockedKeys(e), func(locked paxos.Key) error {
+	err = inParallel(lockedKeys, func(locked paxos.Key) error {
 		cur, err := get(ctx, keys, locked)
-		if cur.IsIntent() && intentOf(cur).record == committed {
-			_, err = resolve(ctx, keys, locked, cur, true)
+		if !cur.IsIntent() {
+			return err
+		}
+		in, err := intentOf(locked, cur)
+		if err == nil && in.record == committed {
+			_, err = in.resolve(ctx, keys, true)
 		}
 		return err
 	})

@@ -35,18 +35,19 @@ const maxIntentsPerWrite = 2
 // again runs it once more. A result that is an intent has had no effect, unless the operation has created that intent.
 func (n *Node) Pass(ctx context.Context, keys Keys, r *paxos.Request, found paxos.Result, again func() (paxos.Result, error)) (_ paxos.Result, err error) {
 	for waited := 0; err == nil && found.Entry.IsIntent() && !found.Mine; waited++ {
-		switch e := found.Entry; {
-		case isRecord(e): // a listing of the internal keys reads those that are unsettled
+		if isRecord(found.Entry) { // a listing of the internal keys reads those that are unsettled
 			return paxos.Result{Kind: paxos.NotFound}, nil
-		case r.Kind == paxos.Get && waited > 0:
-			return resultBefore(e), nil
-		case waited >= maxIntentsPerWrite && intentOf(e).patience == preemptible:
-			err = decideIntent(ctx, keys, r.Key, e)
-		default:
-			err = n.awaitIntent(ctx, keys, r.Key, e)
 		}
+		var in *placedIntent
+		in, err = intentOf(r.Key, found.Entry)
 		if err != nil {
-			return paxos.Result{}, definite(err)
+			return paxos.Result{}, err
+		}
+		if r.Kind == paxos.Get && waited > 0 {
+			return resultBefore(in), nil
+		}
+		if err := n.awaitOrPreempt(ctx, keys, in, waited); err != nil {
+			return paxos.Result{}, err
 		}
 		found, err = again()
 	}
@@ -63,29 +64,27 @@ func (n *Node) run(ctx context.Context, keys Keys, r paxos.Request) (paxos.Resul
 	return n.Pass(ctx, keys, &r, found, once)
 }
 
-// resultBefore returns the result of a get just before the intent e was chosen. That moment was during any get that has seen
-// an earlier intent of the key.
-func resultBefore(e *paxos.Entry) paxos.Result {
-	if before := Predecessor(e); before != nil {
+// resultBefore returns the result of a get just before an intent was chosen. That moment was during
+// any get that has seen an earlier intent of the key.
+func resultBefore(in *placedIntent) paxos.Result {
+	if before := in.predecessor(); before != nil {
 		return paxos.Result{Kind: paxos.Found, Entry: before}
 	}
-	return paxos.Result{Kind: paxos.NotFound, Floor: e.Rev}
+	return paxos.Result{Kind: paxos.NotFound, Floor: in.entry.Rev}
 }
 
-// decideIntent aborts the transaction of the intent e unless it has committed, and resolves the intent.
-func decideIntent(ctx context.Context, keys Keys, key paxos.Key, e *paxos.Entry) error {
-	committed, err := intentOf(e).record.decide(ctx, keys)
-	if err == nil {
-		_, err = resolve(ctx, keys, key, e, committed)
+// awaitOrPreempt is awaitIntent for a request that has waited for some intents of the key already.
+func (n *Node) awaitOrPreempt(ctx context.Context, keys Keys, in *placedIntent, waited int) error {
+	if waited >= maxIntentsPerWrite && in.patience == preemptible {
+		return definite(in.decide(ctx, keys))
 	}
-	return err
+	return definite(n.awaitIntent(ctx, keys, in))
 }
 
-// awaitIntent returns once the intent e has been replaced: by its owner, or else by this node.
-func (n *Node) awaitIntent(ctx context.Context, keys Keys, key paxos.Key, e *paxos.Entry) error {
-	in := intentOf(e)
+// awaitIntent returns once an intent has been replaced: by its owner, or else by this node.
+func (n *Node) awaitIntent(ctx context.Context, keys Keys, in *placedIntent) error {
 	return n.awaitChange(ctx, blocker{
-		keys: keys, key: key, rev: e.Rev, patience: in.patience.duration(),
+		keys: keys, key: in.key, rev: in.entry.Rev, patience: in.patience.duration(),
 		isDecided: func(ctx context.Context) (bool, error) {
 			if in.record.isZero() {
 				return false, nil
@@ -93,7 +92,7 @@ func (n *Node) awaitIntent(ctx context.Context, keys Keys, key paxos.Key, e *pax
 			cur, err := get(ctx, keys, in.record.key)
 			return !in.record.isPendingIn(cur), err
 		},
-		remove: func(ctx context.Context) error { return decideIntent(ctx, keys, key, e) },
+		remove: func(ctx context.Context) error { return in.decide(ctx, keys) },
 	})
 }
 
