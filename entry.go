@@ -40,6 +40,7 @@ type Entry struct {
 
 // Decode stores the value in the variable that v points to: a struct, a slice, a map, a string, or any
 // numeric type that can represent it. It returns term.ErrMisfit if the value does not fit.
+// [term.DecodeInto] lists how the result can differ from the value that was put.
 func (e Entry) Decode(v any) error { return term.DecodeInto(e.Raw, v) }
 
 // As converts the result of a call to a T, by the rules of [Entry.Decode]:

@@ -36,7 +36,9 @@
 // As in ergo, a named byte-slice type is a list, not a binary. Registering a type with ergo has no
 // effect here. Everything else has no Erlang form: channels, Go functions, complex numbers, NaN and
 // the infinities, structs with unexported fields and no MarshalText, and cyclic values. Encode and
-// Key reject these with ErrBadTerm, and name the Go type and the path to the value.
+// Key reject these with ErrBadTerm, and name the Go type and the path to the value. They also
+// reject a struct that would lose an exported field to the marshal method of an embedded one.
+// [DecodeInto] restores the Go type.
 //
 // Decode and Parse return the same Go value for a term, however it was written:
 //

@@ -49,7 +49,7 @@ type encoder struct {
 	b        []byte
 	canon    bool // Write the canonical form, for Key.
 	plain    bool // The output so far is canonical even without canon.
-	binaries bool // Write strings as binaries, inside a termfmt.Text.
+	binaries bool // Write strings and named bytes as binaries, inside a termfmt.Text.
 }
 
 // nested returns an encoder for a part of the value of e. Its buffer starts with the version byte.
@@ -239,11 +239,10 @@ func (e *encoder) reflected(v any, depth int) error {
 		return nil
 	}
 	if m, ok := v.(etf.Marshaler); ok {
-		b, err := m.MarshalETF()
-		if err != nil {
-			return refuseCause(v, err)
-		}
-		return e.binary(b)
+		return appendMarshaled(e, m, etf.Marshaler.MarshalETF)
+	}
+	if e.binaries && termfmt.IsNamedBytes(r) {
+		return e.binary(r.Bytes())
 	}
 	switch r.Kind() {
 	case reflect.Bool:
@@ -294,7 +293,7 @@ func (e *encoder) structure(v any, r reflect.Value, depth int) error {
 	for i := range pairs {
 		f := r.Type().Field(i)
 		if text, ok := v.(encoding.TextMarshaler); ok && !f.IsExported() {
-			return e.text(v, text)
+			return appendMarshaled(e, text, encoding.TextMarshaler.MarshalText)
 		}
 		if !f.IsExported() {
 			return refuse(v, "it has the unexported field "+f.Name+", and no method MarshalText")
@@ -302,15 +301,6 @@ func (e *encoder) structure(v any, r reflect.Value, depth int) error {
 		pairs[i] = Pair{etf.Atom(fieldName(f)), r.Field(i).Interface()}
 	}
 	return e.pairs(pairs, depth)
-}
-
-// text appends the result of MarshalText as a binary, for opaque structs such as time.Time.
-func (e *encoder) text(v any, m encoding.TextMarshaler) error {
-	b, err := m.MarshalText()
-	if err != nil {
-		return refuseCause(v, err)
-	}
-	return e.binary(b)
 }
 
 func fieldName(f reflect.StructField) string { return cmp.Or(f.Tag.Get("etf"), f.Name) }

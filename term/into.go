@@ -1,10 +1,10 @@
 package term
 
 import (
-	"encoding"
 	"fmt"
 	"math/big"
 	"reflect"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/ergo-services/ergo/etf"
@@ -19,8 +19,23 @@ import (
 //   - a list or a tuple to a slice, or to an array of the same length;
 //   - a map to a map, or to a struct by the field names that Encode uses: keys without a field are
 //     ignored, and fields without a key keep their values;
-//   - a binary to a struct that implements encoding.TextUnmarshaler, such as time.Time;
-//   - any term to an any, as the value that Decode returns.
+//   - a binary to an etf.Unmarshaler, or to a struct that implements encoding.TextUnmarshaler, such
+//     as time.Time;
+//   - [] to a nil pointer, or to a nil interface with methods, such as error;
+//   - any term to a Raw, or to an any, as the value that Decode returns.
+//
+// What Encode accepts decodes into the same type. The value is equal, except that:
+//
+//   - a nil slice or map is empty;
+//   - a pointer, or an interface with methods, is nil if its value has the term [], as "" does;
+//   - an any, a Raw or an etf.ListImproper keeps only its term, so a nil any is etf.List{};
+//   - an any in a map key must be comparable, so it has "" for [], an etf.String for a binary, and
+//     a pointer to any other value that Go cannot compare;
+//   - a type with marshal methods keeps what they keep.
+//
+// Two kinds of value are one-way: a value in an interface with methods, because the term does not
+// record its concrete type, and a marshaler without a matching unmarshal method. Erlang can read
+// them, and so can a Go type that has the concrete type, a []byte or an any in their place.
 //
 // If the term does not fit, DecodeInto returns ErrMisfit, and v may be partly filled.
 func DecodeInto(b []byte, v any) error {
@@ -36,7 +51,19 @@ func DecodeInto(b []byte, v any) error {
 }
 
 // into assigns the decoded term t to v, converting it as DecodeInto describes.
-func into(v reflect.Value, t any) error {
+func into(v reflect.Value, t any) error { return intoAs(v, v.Type(), t) }
+
+// intoAs is into for a v that may be the target of a pointer: see unmarshalerOf.
+func intoAs(v reflect.Value, encodedAs reflect.Type, t any) error {
+	b, isBinary := t.([]byte)
+	if isBinary {
+		if unmarshal := unmarshalerOf(v, encodedAs); unmarshal != nil {
+			return intoUnmarshaler(v, b, unmarshal)
+		}
+	}
+	if intoSpecial(v, t) {
+		return nil
+	}
 	if from := reflect.ValueOf(t); from.Type().AssignableTo(v.Type()) {
 		v.Set(from)
 		return nil
@@ -44,27 +71,24 @@ func into(v reflect.Value, t any) error {
 	ok := false
 	switch v.Kind() {
 	case reflect.Pointer:
-		if l, isList := t.(etf.List); isList && len(l) == 0 {
-			v.SetZero() // a nil pointer is []
-			return nil
-		}
-		if n, isInt := integer(t); isInt && v.Type() == reflect.TypeFor[*big.Int]() {
-			v.Set(reflect.ValueOf(n))
+		if isNil(t) {
+			v.SetZero()
 			return nil
 		}
 		v.Set(reflect.New(v.Type().Elem()))
-		return into(v.Elem(), t)
+		return intoAs(v.Elem(), v.Type(), t)
+	case reflect.Interface:
+		if isNil(t) {
+			v.SetZero()
+			return nil
+		}
+		return fmt.Errorf("%w: a term has no Go type; use a concrete type instead of the interface", misfit(v, t))
 	case reflect.Struct:
 		if m, isMap := t.(Map); isMap {
 			return intoStruct(v, m)
 		}
-		if b, isBinary := t.([]byte); isBinary {
-			if u, hasText := v.Addr().Interface().(encoding.TextUnmarshaler); hasText {
-				if err := u.UnmarshalText(b); err != nil {
-					return fmt.Errorf("%w: %w", misfit(v, t), err)
-				}
-				return nil
-			}
+		if isBinary {
+			return fmt.Errorf("%w: the type needs a method UnmarshalText or UnmarshalETF", misfit(v, t))
 		}
 	case reflect.Map:
 		if m, isMap := t.(Map); isMap {
@@ -87,6 +111,12 @@ func into(v reflect.Value, t any) error {
 		return misfit(v, t)
 	}
 	return nil
+}
+
+// isNil reports whether t is [], the term of nil.
+func isNil(t any) bool {
+	l, isList := t.(etf.List)
+	return isList && len(l) == 0
 }
 
 func misfit(v reflect.Value, t any) error {
@@ -138,7 +168,9 @@ func text(t any) (string, bool) {
 	case string:
 		return s, true
 	case []byte:
-		return string(s), utf8.Valid(s)
+		return string(s), true
+	case bool:
+		return strconv.FormatBool(s), true
 	case etf.Atom:
 		return string(s), true
 	case etf.List:
@@ -155,6 +187,15 @@ func text(t any) (string, bool) {
 	return "", false
 }
 
+// listOf returns the elements of a decoded list of bytes.
+func listOf(s string) etf.List {
+	list := make(etf.List, len(s))
+	for i := range list {
+		list[i] = int(s[i])
+	}
+	return list
+}
+
 func intoList(v reflect.Value, t any) error {
 	var elements []etf.Term
 	switch l := t.(type) {
@@ -162,10 +203,8 @@ func intoList(v reflect.Value, t any) error {
 		elements = l
 	case etf.Tuple:
 		elements = l
-	case string: // a list of bytes
-		for _, b := range []byte(l) {
-			elements = append(elements, int(b))
-		}
+	case string:
+		elements = listOf(l)
 	default:
 		return misfit(v, t)
 	}
@@ -189,8 +228,12 @@ func intoMap(v reflect.Value, m Map) error {
 		if err := into(key, pair.Key); err != nil {
 			return err
 		}
+		makeComparable(key)
 		if !key.Comparable() {
 			return misfit(key, pair.Key)
+		}
+		if v.MapIndex(key).IsValid() {
+			return fmt.Errorf("%w: another key of the map has the same Go value", misfit(key, pair.Key))
 		}
 		if err := into(value, pair.Value); err != nil {
 			return err
@@ -200,11 +243,49 @@ func intoMap(v reflect.Value, m Map) error {
 	return nil
 }
 
+// makeComparable replaces the values in the interfaces of a map key that Go cannot compare. The
+// key keeps its term.
+func makeComparable(key reflect.Value) {
+	if key.Comparable() || !key.CanSet() {
+		return
+	}
+	switch key.Kind() {
+	case reflect.Array:
+		for i := range key.Len() {
+			makeComparable(key.Index(i))
+		}
+	case reflect.Struct:
+		for i := range key.NumField() {
+			makeComparable(key.Field(i))
+		}
+	case reflect.Interface:
+		if key.NumMethod() == 0 {
+			key.Set(comparableOf(key.Interface()))
+		}
+	}
+}
+
+// comparableOf returns a comparable value with the term t.
+func comparableOf(t any) reflect.Value {
+	if b, isBinary := t.([]byte); isBinary {
+		return reflect.ValueOf(etf.String(b))
+	}
+	if isNil(t) {
+		return reflect.ValueOf("")
+	}
+	pointer := reflect.New(reflect.TypeOf(t))
+	pointer.Elem().Set(reflect.ValueOf(t))
+	return pointer
+}
+
 func intoStruct(v reflect.Value, m Map) error {
 	given := make(map[string]any, len(m))
 	for _, pair := range m {
-		if name, ok := pair.Key.(etf.Atom); ok {
+		switch name := pair.Key.(type) {
+		case etf.Atom:
 			given[string(name)] = pair.Value
+		case bool:
+			given[strconv.FormatBool(name)] = pair.Value
 		}
 	}
 	for i := range v.NumField() {

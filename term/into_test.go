@@ -61,7 +61,7 @@ func TestDecodeIntoConvertsOnlyToFittingTypes(t *testing.T) {
 	}
 	require.Equal(t, 7.0, f)
 	require.Equal(t, []string{"\x01", "b"}, list)
-	for text, into := range map[string]any{"256": &u, "-1": &u, "1.5": &u, "{a}": &s, "[a]": &s, "<<255>>": &s, "7": &list,
+	for text, into := range map[string]any{"256": &u, "-1": &u, "1.5": &u, "{a}": &s, "[a]": &s, "<<1:1>>": &s, "7": &list,
 		"a": &[1]int{}, "[1,2]": &[1]int{}, "b": &struct{}{}, "#{host => 1}": &place{}, "c": place{}, `<<"today">>`: &time.Time{}} {
 		require.ErrorIs(t, term.DecodeInto(raw(text), into), term.ErrMisfit, text)
 	}
