@@ -36,6 +36,8 @@ func (v *view) write(key, value any, opts []PutOption) bucket.Query {
 	if len(opts) > 0 {
 		q = withPut(q, opts)
 	}
+	// Named bytes may replace any term, because a text handle of release 0.4 stores them as a list.
+	q.Text = v.text && !isNamedBytes(value)
 	return q
 }
 

@@ -1,6 +1,8 @@
 package paxoskv
 
 import (
+	"reflect"
+
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/termfmt"
@@ -11,6 +13,9 @@ import (
 // and locks with Elixir strings, Erlang binaries and the text interface of HTTP:
 //
 //	_, err = kv.Text().Set(ctx, "app/config", `{"workers": 4}`)
+//
+// Named types of string and []byte, such as json.RawMessage, are binaries too. Arrays, etf.Atom,
+// etf.Charlist and term.Raw keep their terms.
 //
 // In the entries that it returns, binaries are strings, and lists of bytes stay lists. Pass those entries only to a text
 // handle, because "a" is another key without Text. [Store.Config] ignores Text.
@@ -26,6 +31,15 @@ func (v *view) toTerm(x any) any {
 		return termfmt.Text{Value: x}
 	}
 	return x
+}
+
+// isNamedBytes reports whether value is or points to a byte slice that is a list without Text.
+func isNamedBytes(value any) bool {
+	switch value.(type) {
+	case term.Raw, *term.Raw, etf.Marshaler:
+		return false
+	}
+	return termfmt.IsNamedBytes(reflect.Indirect(reflect.ValueOf(value)))
 }
 
 // convert is the inverse of toTerm for the decoded parts of e, apart from its key.

@@ -2,6 +2,7 @@ package paxoskv_test
 
 import (
 	"context"
+	"encoding/json"
 	"testing"
 	"time"
 
@@ -91,4 +92,53 @@ func TestEveryCallOfATextHandleConverts(t *testing.T) {
 	require.NoError(t, text.Unregister(ctx, "name"))
 	_, err = text.Whereis(ctx, "name")
 	require.ErrorIs(t, err, paxoskv.ErrNotFound)
+}
+
+func TestNamedBytesAndStringsAreText(t *testing.T) {
+	type name string
+	t.Run("bytes", testNamedText[json.RawMessage])
+	t.Run("string", testNamedText[name])
+}
+
+func testNamedText[T ~string | ~[]byte](t *testing.T) {
+	apptest.Store(t)
+	text, ctx, ok := paxoskv.Default().Text(), apptest.Context(t), succeeding(t)
+	const value = "é\xff"
+	ok(text.Set(ctx, T("p/set"), T(value)))
+	ok(text.Put(ctx, T("tied"), new(T(value)), paxoskv.TiedToKey(T("p/set"))))
+	require.NoError(t, text.Txn().Set(T("p/txn"), T(value)).Commit(ctx))
+	_, err := text.WithValue(T(value)).Lock(ctx, T("lock"))
+	require.NoError(t, err)
+	for _, key := range []string{"p/set", "tied", "p/txn", "lock"} {
+		require.Equal(t, []byte(value), ok(paxoskv.Get(ctx, []byte(key))).Value)
+		got, err := paxoskv.As[T](text.Get(ctx, T(key)))
+		require.NoError(t, err)
+		require.Equal(t, T(value), got)
+	}
+	require.Equal(t, 2, storetest.Count(t, text.WithPrefix(T("p/")).Keys(ctx)))
+	deleted, _, err := text.DeletePrefix(ctx, T("p/"))
+	require.NoError(t, err)
+	require.Equal(t, 2, deleted)
+}
+
+// A text handle of release 0.4 stores named bytes as a list, as a plain handle does.
+func TestNamedBytesReadAndReplaceTheirList(t *testing.T) {
+	apptest.Store(t)
+	plain, ctx, ok := paxoskv.Default(), apptest.Context(t), succeeding(t)
+	text, value := plain.Text(), json.RawMessage(`"é"`)
+	for key, replace := range map[string]func(){
+		"set": func() { ok(text.Set(ctx, "set", value)) },
+		"txn": func() { require.NoError(t, text.Txn().Set("txn", &value).Commit(ctx)) },
+	} {
+		ok(plain.Set(ctx, []byte(key), value))
+		got, err := paxoskv.As[json.RawMessage](text.Get(ctx, key))
+		require.NoError(t, err)
+		require.Equal(t, value, got)
+		for _, unnamed := range []any{"a", []byte("a")} {
+			_, err = text.Set(ctx, key, unnamed)
+			require.ErrorIs(t, err, paxoskv.ErrRefused)
+		}
+		replace()
+		require.Equal(t, []byte(value), ok(plain.Get(ctx, []byte(key))).Value)
+	}
 }
