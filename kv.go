@@ -111,11 +111,18 @@ func explain(on *bucket.Store, err error) error {
 //
 // The bucket must be emptiable (see [EmptiableBuckets]); otherwise Empty returns ErrRefused. Other
 // errors: ErrNoQuorum, ErrUnknownBucket, ErrClosed, or the context's error.
+//
+// [Store.WithPrefix] cannot restrict Empty. On such a handle it first lists the bucket, and returns
+// ErrRefused if it finds a key outside the prefix. Use [Store.DeletePrefix] there.
 func (s *Store) Empty(ctx context.Context) error {
+	scope, err := s.selection()
+	if err != nil {
+		return err
+	}
 	b, err := s.admit(ctx)
 	if err != nil {
 		return err
 	}
 	defer leave(b)
-	return explain(b.Store(), b.Empty(ctx))
+	return explain(b.Store(), b.EmptyWithin(ctx, scope))
 }

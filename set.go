@@ -2,8 +2,10 @@ package paxoskv
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 // Set stores value under key, whatever value the key has, and returns the new entry. Created reports that the key had none. A
@@ -13,7 +15,7 @@ import (
 // as the process of a lock. Any [TTL] or [Until] repeats a deadline. [Store.Swap] changes such an entry.
 //
 // The error is ErrRefused if the key is permanent, or if a [Store.Text] handle would replace another term with a string. Other
-// errors are those of [Store.Update]. To repeat a Set after ErrIndeterminate may overwrite a write that has followed it.
+// errors are those of [Store.Update]. See [ErrIndeterminate] before repeating a Set.
 func (s *Store) Set(ctx context.Context, key, value any, opts ...PutOption) (Entry, error) {
 	b, err := s.admit(ctx)
 	if err != nil {
@@ -28,10 +30,18 @@ func (s *Store) Set(ctx context.Context, key, value any, opts ...PutOption) (Ent
 // DeletePrefix erases the mutable keys that start with prefix, as [Store.WithPrefix] defines it, and returns their number. kept
 // counts the keys that stay because they are permanent, or have a holder or a deadline.
 //
-// The keys are erased one by one, so a key that is created meanwhile may stay too, and ErrIndeterminate means that some keys
-// may be erased. The call is safe to repeat. The error is ErrInvalidValue if prefix is empty, or not a string, binary, tuple
-// or list. Other errors are those of [Store.Delete], except ErrChanged and ErrNotFound.
+// prefix is not relative to the prefix of the handle, and must start with it:
+//
+//	deleted, kept, err := kv.WithPrefix("tenant/").DeletePrefix(ctx, "tenant/tmp/")
+//
+// The keys are erased one by one, so a key that is created meanwhile may stay too, and
+// [ErrIndeterminate] means that some keys may be erased. The error is ErrInvalidValue if prefix is
+// empty, outside the prefix of the handle, or not a string, binary, tuple or list. Other errors are
+// those of [Store.Delete], except ErrChanged and ErrNotFound.
 func (s *Store) DeletePrefix(ctx context.Context, prefix any) (deleted, kept int, err error) {
+	if err := s.checkWithinPrefix(prefix); err != nil {
+		return 0, 0, err
+	}
 	b, err := s.admit(ctx)
 	if err != nil {
 		return 0, 0, err
@@ -39,4 +49,23 @@ func (s *Store) DeletePrefix(ctx context.Context, prefix any) (deleted, kept int
 	defer leave(b)
 	count, err := bucket.DeletePrefix(ctx, b, s.toTerm(prefix))
 	return count.Deleted, count.Kept, explain(b.Store(), err)
+}
+
+// checkWithinPrefix returns ErrInvalidValue unless prefix starts with the prefix of the handle.
+// Erasing only the keys that match both would hide the mistake of a caller who means a relative
+// prefix: it would erase no key, or all keys of the handle.
+func (v *view) checkWithinPrefix(prefix any) error {
+	scope, err := v.selection()
+	if err != nil {
+		return err
+	}
+	canonical, err := term.Key(v.toTerm(prefix))
+	if err != nil {
+		return fmt.Errorf("prefix: %w", err)
+	}
+	if scope.Has(string(canonical)) {
+		return nil
+	}
+	return fmt.Errorf("%w: cannot delete by the prefix %s: it does not start with %s, the prefix of the handle; "+
+		"give the whole prefix", ErrInvalidValue, term.FormatStrict(v.toTerm(prefix)), term.FormatStrict(v.toTerm(*v.prefix)))
 }

@@ -52,7 +52,7 @@ func (s *Store) Bucket(name string) *Store { return &Store{on: s.on, bucket: nam
 type view struct {
 	// lockValue is the value that locks put under their key; nil means the node name.
 	lockValue *any
-	// prefix restricts Keys, Scan, Range and WatchAll; nil means all keys.
+	// prefix restricts Keys, Scan, Range, WatchAll and DeletePrefix; nil means all keys.
 	prefix *any
 	// text makes Go strings binaries.
 	text bool
@@ -74,6 +74,10 @@ func (s *Store) WithValue(value any) *Store {
 // string prefix matches leading characters, and a tuple prefix matches leading elements:
 //
 //	for e, err := range kv.WithPrefix(etf.Tuple{"worker"}).Keys(ctx) // {"worker", 7}
+//
+// The prefix is a filter, not a namespace: keys are always given in full, calls on single keys
+// ignore it, and another WithPrefix replaces it. [Store.DeletePrefix] and [Store.Empty] fail
+// instead of erasing keys outside it.
 //
 // The members filter the keys. The first such call makes them index the bucket, so that the cost of later ones depends
 // on the number of matches and not on the size of the bucket.

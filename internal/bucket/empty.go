@@ -7,6 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 // Empty erases all keys of the bucket. Once it has returned nil, no get or put on any node finds an earlier entry.
@@ -16,6 +17,21 @@ func (b *Bucket) Empty(ctx context.Context) error {
 		return err
 	}
 	return b.EndGeneration(ctx, current)
+}
+
+// EmptyWithin is Empty, but returns ErrRefused if it first finds a key outside scope.
+func (b *Bucket) EmptyWithin(ctx context.Context, scope *Selection) error {
+	if scope == nil {
+		return b.Empty(ctx)
+	}
+	for e, err := range Scan(ctx, b, Where(func(key string) bool { return !scope.Has(key) })) {
+		if err != nil {
+			return err
+		}
+		return fmt.Errorf("%w: cannot empty the bucket %q: the key %s is outside the prefix of the handle; "+
+			"use DeletePrefix, or a handle without a prefix", status.ErrRefused, b.name, term.FormatStrict(TermOf(e.Key)))
+	}
+	return b.Empty(ctx)
 }
 
 // Generation returns the rev of the bucket's current generation; zero if nothing was put since
