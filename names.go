@@ -50,6 +50,7 @@ const (
 	// NotifyOnLoss sends the process a [MessageNameLost], and a [MessageNameReclaimed] if it gets the name back.
 	NotifyOnLoss OnLoss = iota
 	// StopOnLoss sends the process an exit signal with the reason "name_lost". If it traps exits, it is killed 500 ms later.
+	// So is its process tree: see docs/entities.md#process-trees.
 	StopOnLoss
 )
 

@@ -26,6 +26,9 @@ import (
 // killed after 500 ms. No instance runs without a quorum. The same happens when the supervisor stops or
 // paxoskv.Store.Close is called, and the next instance then starts once Terminate has returned, or after 10 s.
 //
+// These times include the instance's process tree, such as the children of a supervisor: see
+// docs/entities.md#process-trees. The next instance also waits for that tree after a crash.
+//
 // Two instances can still overlap briefly, as two holders of a lock can (see paxoskv.Store.Lock), and
 // ergo cannot interrupt a running callback. Pass the token to each resource, which must reject any token
 // lower than the highest it has seen.

@@ -48,7 +48,7 @@ func (e exiting) ProcessLoop(_ gen.ProcessState, started chan<- bool) string {
 
 // AwaitExit waits until an exiting process has run its Terminate, released its names and notified its monitors. ergo's
 // Wait returns before all of that.
-func AwaitExit(p gen.Process) { poll(func() bool { return p.Behavior() == nil }) }
+func AwaitExit(p gen.Process) { poll(func() bool { return isGone(p) }) }
 
 // poll calls done until it returns true, for about nameTimeout. It counts attempts, so that a pause of the whole program
 // does not use up the time.

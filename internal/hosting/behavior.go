@@ -50,6 +50,7 @@ func (b *behavior) ProcessInit(p gen.Process, args ...etf.Term) (state gen.Proce
 		}
 	}()
 	b.process = p
+	b.instance.tree.SetRoot(p)
 	state, b.initErr = b.inner.ProcessInit(&selfView{Process: p, behavior: b.inner, instance: b.instance}, args...)
 	return state, nil
 }
@@ -61,6 +62,7 @@ func (b *behavior) ProcessLoop(state gen.ProcessState, started chan<- bool) (rea
 		if r := recover(); r != nil {
 			reason, b.reason = "panic", fmt.Sprint("panic: ", r)
 		}
+		b.instance.collectDescendants()
 		h.mu.Lock()
 		defer h.unlock()
 		b.instance.over = true

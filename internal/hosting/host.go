@@ -215,7 +215,7 @@ func (h *Host) instances() []etf.Pid {
 		return pids
 	}
 	for _, s := range h.tenure.slots {
-		if s.machine.State() == lifecycle.Serving {
+		if s.machine.State() == lifecycle.Serving && !s.instance.over {
 			pids = append(pids, s.instance.process.Self())
 		}
 	}

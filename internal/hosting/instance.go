@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
@@ -22,6 +23,9 @@ type Instance struct {
 	// ctx is the parent of the process's context, and has the Instance as a value.
 	ctx  context.Context
 	kill context.CancelFunc
+	// tree has the processes below the instance, once hasSpawned is set.
+	tree       ergoext.Tree
+	hasSpawned atomic.Bool
 
 	// The host's mutex protects the following fields.
 
@@ -32,8 +36,6 @@ type Instance struct {
 	stopping, hurried bool
 	// timers are those of the stop.
 	timers []*time.Timer
-	// descendants are the processes below an instance that is a supervisor, when it was stopped.
-	descendants []gen.Process
 	delivery
 }
 
@@ -93,33 +95,32 @@ func (in *Instance) spawn() (_ *behavior, err error) {
 	}()
 	h := in.host
 	spec := h.child(in)
-	spec.Options.Context, spec.Options.GroupLeader = in.ctx, h.groupLeader
+	spec.Options.Context, spec.Options.GroupLeader = in.tree.Context(in.ctx), h.groupLeader
 	b := newBehavior(spec.Child, in)
-	p, err := h.front.Spawn(spec.Name, spec.Options, b.disguised(), spec.Args...)
+	_, err = h.front.Spawn(spec.Name, spec.Options, b.disguised(), spec.Args...)
 	if err != nil {
 		return nil, err
 	}
 	err = b.awaitStart()
-	if err != nil && spec.Name != "" {
-		ergoext.AwaitGone(p)
+	if err != nil {
+		in.awaitGone(b)
 	}
 	return b, err
 }
 
-// awaitExit runs in its own goroutine, until Terminate has returned. It also waits for the local name of a singleton, and
-// for the processes below it.
-func (in *Instance) awaitExit(b *behavior) {
-	h := in.host
+// awaitGone waits for Terminate, for the local name of a singleton, and for the instance's tree.
+func (in *Instance) awaitGone(b *behavior) {
 	<-b.exited
-	h.mu.Lock()
-	descendants := in.descendants
-	h.unlock()
-	if h.singleton {
+	if in.host.singleton {
 		ergoext.AwaitGone(b.process)
 	}
-	for _, p := range descendants {
-		ergoext.AwaitGone(p)
-	}
+	in.stopDescendants()
+}
+
+// awaitExit runs in its own goroutine, and ends the instance when its processes are gone.
+func (in *Instance) awaitExit(b *behavior) {
+	h := in.host
+	in.awaitGone(b)
 	h.mu.Lock()
 	defer h.unlock()
 	switch err := in.record.failure(); {
@@ -165,6 +166,7 @@ func (in *Instance) logSlowStop() {
 // abort is stop after the loss of the host key. A singleton has the shutdown time, because its successor on this node may
 // need its local name.
 func (in *Instance) abort() {
+	go in.collectDescendants() // a blocked instance is killed together with the parents in its tree
 	in.stop()
 	in.after(lossTimeout/4, in.hurry)
 	if !in.host.singleton {
@@ -186,29 +188,13 @@ func (in *Instance) signalStop() {
 		return
 	}
 	go func() {
-		descendants := descendantsOf(in.process) // a supervisor does not wait for its children
+		in.collectDescendants()
 		h.mu.Lock()
 		defer h.unlock()
-		in.descendants = descendants
 		if !in.over {
 			_ = in.process.Exit("shutdown") // if it fails, the instance is killed
 		}
 	}()
-}
-
-// descendantsOf returns the processes below p, if that is a supervisor.
-func descendantsOf(p gen.Process) (all []gen.Process) {
-	if _, supervises := p.Behavior().(gen.SupervisorBehavior); !supervises {
-		return nil
-	}
-	children, _ := p.Children() // it fails if p exits, which kills its children
-	for _, pid := range children {
-		if child := p.ProcessByPid(pid); child != nil {
-			all = append(all, child)
-			all = append(all, descendantsOf(child)...)
-		}
-	}
-	return all
 }
 
 // after calls f with the mutex held, unless the instance has ended by then.
