@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/term"
 )
 
 // Campaign runs a leader election on key and calls lead each time this program becomes the leader. It
@@ -66,7 +66,7 @@ func (s *Store) Campaign(ctx context.Context, key any, lead func(ctx context.Con
 		}
 		last = err
 		l.session.on.Logger().Warn("leader function failed; campaigning again after a backoff",
-			"key", term.FormatStrict(key), "token", l.Token, "pause", wait, "err", err)
+			"key", coord.FormatName(key), "token", l.Token, "pause", wait, "err", err)
 		sleep.Jittered(ctx, wait)
 		wait = min(2*wait, maxCampaignBackoff)
 	}

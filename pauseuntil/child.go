@@ -50,10 +50,21 @@ func (c *child) ProcessInit(p gen.Process, _ ...etf.Term) (gen.ProcessState, err
 	if err := callWithTimeout(p.Context(), c.timeout, c.f); err != nil {
 		err = &failure{child: p.Name(), supervisor: nameOf(p.Parent()), err: err}
 		c.log().Error(err.Error())
-		c.onError(err)
+		c.notify(p, err)
 		return state, stopSupervisor(p, err)
 	}
 	return state, nil
+}
+
+// notify calls onError. It logs a panic, which would block the spawner of a gen.Supervisor forever.
+func (c *child) notify(p gen.Process, cause error) {
+	err := recovering(p.Context(), func(context.Context) error {
+		c.onError(cause)
+		return nil
+	})
+	if err != nil {
+		c.log().Error("pauseuntil: the OnError function failed", "child", p.Name(), "supervisor", nameOf(p.Parent()), "err", err)
+	}
 }
 
 func nameOf(p gen.Process) string {

@@ -273,3 +273,16 @@ func TestNodeStopCancelsPause(t *testing.T) {
 		})
 	}
 }
+
+func TestPanicInOnErrorIsLoggedWithItsStack(t *testing.T) {
+	for kind, supervisor := range kinds {
+		t.Run(kind, func(t *testing.T) {
+			var log bytes.Buffer
+			child := pauseuntil.Child("pause", long, func(context.Context) error { return errNotReady },
+				pauseuntil.OnError(func(error) { panic("in OnError") }), pauseuntil.Log(slog.New(slog.NewTextHandler(&log, nil))))
+			p := spawn(t, apptest.Node(t), "", supervisor(spec(child)))
+			expect.Receive(t, "the supervisor exits", p.Context().Done())
+			require.Regexp(t, `child=pause.*in OnError.*pauseuntil_test\.go:`, log.String())
+		})
+	}
+}

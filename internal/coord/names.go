@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -29,6 +30,15 @@ import (
 
 // NameKey returns the key of a name.
 func NameKey(name any) etf.Term { return etf.Tuple{etf.Atom("paxos_kv_names"), name} }
+
+// FormatName returns a name for the log. A Go string stays text, although as a term it is a list of
+// bytes.
+func FormatName(name any) string {
+	if text, ok := name.(string); ok {
+		return strconv.Quote(text)
+	}
+	return term.FormatStrict(name)
+}
 
 func anchorKey(registration etf.Pid) etf.Tuple {
 	return etf.Tuple{etf.Atom("paxos_kv_registration"), registration}

@@ -154,7 +154,7 @@ func (r *Registration) reportLoss(why error) {
 		r.Lost(why)
 	case r.OnLoss == StopOnLoss && r.process.IsAlive():
 		go r.bucket.Store().Logger().Warn("terminating a process, because it may have lost its name",
-			"name", term.FormatStrict(r.name), "pid", term.Format(r.pid), "cause", why)
+			"name", FormatName(r.name), "pid", term.Format(r.pid), "cause", why)
 		ergoext.Shutdown(r.process, "name_lost", lossShutdownTimeout)
 		ergoext.AwaitGone(r.process) // the registration's exit would free a name that is still live, during Terminate
 	}

@@ -1,7 +1,9 @@
 package hosting
 
 import (
+	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -46,12 +48,15 @@ func (b *behavior) disguised() gen.ProcessBehavior {
 func (b *behavior) ProcessInit(p gen.Process, args ...etf.Term) (state gen.ProcessState, _ error) {
 	defer func() {
 		if r := recover(); r != nil {
-			b.initErr = fmt.Errorf("panic: %v", r)
+			b.initErr = b.instance.logPanic(startFailedMessage, r)
 		}
 	}()
 	b.process = p
 	b.instance.tree.SetRoot(p)
 	state, b.initErr = b.inner.ProcessInit(&selfView{Process: p, behavior: b.inner, instance: b.instance}, args...)
+	if b.initErr != nil && !errors.Is(b.initErr, ErrIgnore) {
+		b.instance.logError(startFailedMessage, b.initErr)
+	}
 	return state, nil
 }
 
@@ -60,7 +65,7 @@ func (b *behavior) ProcessLoop(state gen.ProcessState, started chan<- bool) (rea
 	defer func() {
 		b.reason = reason
 		if r := recover(); r != nil {
-			reason, b.reason = "panic", fmt.Sprint("panic: ", r)
+			reason, b.reason = "panic", b.instance.logPanic(failedMessage, r).Error()
 		}
 		b.instance.collectDescendants()
 		h.mu.Lock()
@@ -96,12 +101,19 @@ type selfView struct {
 	gen.Process
 	behavior gen.ProcessBehavior
 	instance *Instance
+	// isLogging is set once gen.Server has a loggingServer.
+	isLogging atomic.Bool
 }
 
-// Behavior returns the user's behavior instead of its wrapper.
+// Behavior returns the user's behavior instead of its wrapper. Only gen.Server gets a
+// loggingServer, when it looks up its callbacks; a user's ProcessInit may assert its own type.
 func (p *selfView) Behavior() gen.ProcessBehavior {
 	if p.Process.Behavior() == nil {
 		return nil
+	}
+	if callbacks, ok := p.behavior.(gen.ServerBehavior); ok && !p.isLogging.Load() && isCalledByServerInit() {
+		p.isLogging.Store(true)
+		return loggingServer{callbacks, p.instance}
 	}
 	return p.behavior
 }

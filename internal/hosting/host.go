@@ -11,11 +11,11 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/hosting/lifecycle"
 	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/term"
 )
 
 const (
@@ -100,7 +100,7 @@ func newHost(s spec, front gen.Process) (*Host, error) {
 
 func (h *Host) log() *slog.Logger {
 	if h.singleton {
-		return h.store.Logger().With("singleton", term.FormatStrict(h.kind.(etf.Tuple)[1]))
+		return h.store.Logger().With("singleton", coord.FormatName(h.kind.(etf.Tuple)[1]))
 	}
 	return h.store.Logger().With("kind", h.label)
 }

@@ -26,6 +26,8 @@ type Instance struct {
 	// tree has the processes below the instance, once hasSpawned is set.
 	tree       ergoext.Tree
 	hasSpawned atomic.Bool
+	// isFailureLogged is set once the log has the cause of the instance's end.
+	isFailureLogged atomic.Bool
 
 	// The host's mutex protects the following fields.
 
@@ -90,7 +92,7 @@ func (in *Instance) start() {
 func (in *Instance) spawn() (_ *behavior, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("cannot build the instance's specification: panic: %v", r)
+			err = fmt.Errorf("cannot build the instance's specification: %w", in.logPanic(startFailedMessage, r))
 		}
 	}()
 	h := in.host
@@ -232,6 +234,9 @@ func (in *Instance) end(e lifecycle.Event, reason string) {
 	in.over = true
 	in.settle()
 	s.instance = nil
+	if !in.isFailureLogged.Load() {
+		s.logEnd(e, reason)
+	}
 	s.end(e, reason)
 	if s.waiting.len() > 0 {
 		s.step(lifecycle.Requested)

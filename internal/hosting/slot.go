@@ -240,21 +240,28 @@ func (s *slot) claim(r *record, scanned *paxos.Entry) {
 		s.owner = owned.Pid
 		s.step(lifecycle.OwnedElsewhere)
 	default:
-		s.end(lifecycle.StartFailed, "cannot claim the record: "+err.Error())
+		reason := "cannot claim the record: " + err.Error()
+		s.logEnd(lifecycle.StartFailed, reason)
+		s.end(lifecycle.StartFailed, reason)
 	}
 }
 
-// end reports that an instance is gone or could not start, and logs that if it is a failure.
-func (s *slot) end(e lifecycle.Event, reason string) {
+// logEnd logs the event that is passed to end next, if it is a failure.
+func (s *slot) logEnd(e lifecycle.Event, reason string) {
 	h := s.tenure.host
-	state := s.machine.State()
 	switch {
 	case s.tenure.isOver():
 	case e == lifecycle.StartFailed:
-		h.stats.FailedStarts.Add(1)
-		h.log().Error("instance failed to start on this node; backing off", append(s.logID(), "err", reason)...)
-	case e == lifecycle.Crashed && (state == lifecycle.Serving || reason == "panic"):
-		h.log().Error("instance failed on this node", append(s.logID(), "err", reason)...)
+		h.log().Error(startFailedMessage, append(s.logID(), "err", reason)...)
+	case e == lifecycle.Crashed && (s.machine.State() == lifecycle.Serving || reason == "panic"):
+		h.log().Error(failedMessage, append(s.logID(), "err", reason)...)
+	}
+}
+
+// end reports that an instance is gone or could not start.
+func (s *slot) end(e lifecycle.Event, reason string) {
+	if e == lifecycle.StartFailed && !s.tenure.isOver() {
+		s.tenure.host.stats.FailedStarts.Add(1)
 	}
 	s.reason = reason
 	s.step(e)
