@@ -76,7 +76,7 @@ func (k Kind) Call(ctx context.Context, on Local, id string, request, reply any)
 	if err != nil || reply == nil {
 		return err
 	}
-	return k.wrap(id, term.DecodeInto(result, reply))
+	return k.wrap(id, hosting.DecodeReply(result, reply))
 }
 
 // Cast is like Call, but for HandleCast. It returns once the entity's host has queued the message.
@@ -91,7 +91,7 @@ func (k Kind) Cast(ctx context.Context, on Local, id string, message any) error 
 func (k Kind) Start(ctx context.Context, on Local, id string) (pid etf.Pid, err error) {
 	result, err := k.do(ctx, on, hosting.Start, id, nil)
 	if err == nil {
-		err = k.wrap(id, term.DecodeInto(result, &pid))
+		err = k.wrap(id, hosting.DecodeReply(result, &pid))
 	}
 	return pid, err
 }
@@ -125,7 +125,7 @@ func (m MessageReply) Decode(v any) error {
 	if m.Err != nil {
 		return m.Err
 	}
-	return term.DecodeInto(m.Raw, v)
+	return hosting.DecodeReply(m.Raw, v)
 }
 
 // Hosts returns the sorted names of the nodes that accept entities of the kind, as far as this node knows.

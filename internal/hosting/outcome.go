@@ -112,3 +112,13 @@ func parseReason(reason any) outcome {
 	}
 	return outcome{verdict: indeterminate}
 }
+
+// DecodeReply decodes the reply of an entity. Every error but term.ErrMisfit is indeterminate,
+// because any other error would mean that the request was not delivered.
+func DecodeReply(reply term.Raw, v any) error {
+	err := term.DecodeInto(reply, v)
+	if err == nil || errors.Is(err, term.ErrMisfit) {
+		return err
+	}
+	return status.Indeterminate(fmt.Errorf("cannot decode the reply: %w", err))
+}

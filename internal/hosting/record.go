@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -125,6 +126,14 @@ func (rs *records) retry(operation func() (bucket.Answer, error)) (a bucket.Answ
 func isTransient(err error) bool {
 	return errors.Is(err, status.ErrIndeterminate) || errors.Is(err, status.ErrBusy) || errors.Is(err, status.ErrNoQuorum) ||
 		errors.Is(err, status.ErrClosed)
+}
+
+// rejections are the errors of retry that prove that its last attempt has changed nothing.
+var rejections = []error{status.ErrChanged, status.ErrNotFound, status.ErrErased, status.ErrTooLarge, status.ErrRefused,
+	status.ErrInvalidValue, status.ErrUnknownBucket, term.ErrBadTerm}
+
+func isRejection(err error) bool {
+	return slices.ContainsFunc(rejections, func(rejection error) bool { return errors.Is(err, rejection) })
 }
 
 func (rs *records) get(key etf.Term) (bucket.Answer, error) {
@@ -289,7 +298,7 @@ func (r *record) save(state term.Raw) error {
 	switch {
 	case err == nil:
 		r.rev, r.state = a.Rev, state
-	case uncertain:
+	case uncertain, !isRejection(err):
 		err = status.Indeterminate(err)
 	}
 	return err

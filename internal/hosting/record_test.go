@@ -2,6 +2,7 @@ package hosting
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
@@ -214,5 +215,25 @@ func TestForeignValueIsNotOverwritten(t *testing.T) {
 		m.set(rs.key("id"), value)
 		require.ErrorIs(t, rs.open("id").claim(nil), entitykey.ErrForeignRecord)
 		require.Zero(t, m.swaps)
+	}
+}
+
+// failingSwaps is a store whose swaps return an error.
+type failingSwaps struct {
+	keys
+	err error
+}
+
+func (f failingSwaps) swap(context.Context, etf.Term, paxos.Rev, etf.Term) (bucket.Answer, error) {
+	return bucket.Answer{}, f.err
+}
+
+func TestUnknownErrorOfSaveIsIndeterminate(t *testing.T) {
+	for cause, want := range map[error]bool{errors.New("new cause"): true, status.ErrTooLarge: false, status.ErrChanged: false} {
+		r := claimed(t, newKeys().tenure(t, false))
+		r.store = failingSwaps{r.store, cause}
+		err := r.save(encoded(1))
+		require.ErrorIs(t, err, cause)
+		require.Equal(t, want, errors.Is(err, status.ErrIndeterminate), cause)
 	}
 }

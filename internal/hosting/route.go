@@ -75,6 +75,10 @@ func (h *Host) explain(o outcome, cause error) error {
 
 // routeAsync runs route in a goroutine, within the limits of a host.
 func (h *Host) routeAsync(ctx context.Context, r Request, deadline time.Time, done func(outcome)) {
+	if r.isTooLarge() { // busy would invite a retry
+		go done(outcome{verdict: tooLarge})
+		return
+	}
 	h.mu.Lock()
 	defer h.unlock()
 	if !h.routing.admits(&r) {

@@ -8,6 +8,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 const (
@@ -80,7 +81,10 @@ func parseDeliver(message any) (r Request, deadline time.Time, ok bool) {
 	payload, isBinary := as[[]byte](parts[3])
 	deadline, isTimeout := parseDeadline(parts[4])
 	r.Payload = payload
-	return r, deadline, isTarget && isBinary && isTimeout
+	// A cast is acknowledged before the instance decodes it. A BEAM node can send a term that Go
+	// cannot decode, such as one that is nested too deeply.
+	isDecodable := r.Op != Cast || term.Valid(payload) == nil
+	return r, deadline, isTarget && isBinary && isTimeout && isDecodable
 }
 
 // HandleInfo receives replies, and the exits of other hosts.
