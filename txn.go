@@ -119,8 +119,9 @@ func (t *Txn) withKey(err error) error {
 // effects, and must not update the same keys or commit tx. If it adds no step or returns an error, Transact returns once the
 // entries of that call are known to have been current together.
 //
-// Contended calls take turns with each other and with [Store.Update], and may give their keys new revs. The errors are those of
-// change and of [Txn.Commit]; a [*ConditionError] concerns a condition that change has added.
+// After two conflicts, Transact locks the keys against writes while change runs, which gives them
+// new revs. The errors are those of change and of [Txn.Commit]; a [*ConditionError] concerns a
+// condition that change has added.
 func (s *Store) Transact(ctx context.Context, keys []any, change func(tx *Txn, entries []Entry) error) error {
 	b, err := s.admit(ctx)
 	if err != nil {

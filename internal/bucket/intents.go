@@ -53,13 +53,14 @@ type txnKeys struct {
 	policy driver.WithoutQuorum
 }
 
-// Run checks the generation only in puts and gets. A transaction that swaps an emptied entry fails its validation.
+// Run checks the generation only in gets, and in writes that set the ties. A transaction that swaps
+// an emptied entry fails its validation.
 func (k txnKeys) Run(ctx context.Context, r paxos.Request) (paxos.Result, error) {
 	b := k.bucket
 	switch {
 	case r.Kind == paxos.Settle:
 		return paxos.Result{}, b.Settle(ctx, r.Key, k.policy)
-	case r.Swaps(), isInternal(r.Key):
+	case r.Swaps() && len(r.Ties) == 0, isInternal(r.Key):
 		return b.run(ctx, r, k.policy)
 	}
 	return b.runOnce(ctx, r, k.policy)
@@ -79,6 +80,8 @@ func (k txnKeys) Known(key paxos.Key) *paxos.Entry {
 	b.store.View(func(v machine.View) { e = v.Holds(key, e.Rev) })
 	return e
 }
+
+func (txnKeys) IsPermanent(e *paxos.Entry) bool { return isPermanent(e) }
 
 func (k txnKeys) ResolveTies(ctx context.Context, named []paxos.Tie) ([]paxos.Tie, error) {
 	return resolveTies(ctx, k.bucket, named, k.policy)

@@ -7,6 +7,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
 // listener implements the driver's Listener for the buckets of a store.
@@ -72,8 +73,9 @@ func (x listener) Read(key paxos.Key) (wait func() (paxos.Result, error)) {
 	if b == nil || b.isGone() { // a coordinator watches the keys of its lock queues, whichever buckets it runs
 		b = x.store.own
 	}
-	op := b.begin(context.Background(), &paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
-	return func() (paxos.Result, error) { return b.awaitGet(context.Background(), op, key, driver.Retry) }
+	ctx := txn.AwaitingReadLocks(context.Background())
+	op := b.begin(ctx, &paxos.Request{Kind: paxos.Get, Key: key}, driver.Retry)
+	return func() (paxos.Result, error) { return b.awaitGet(ctx, op, key, driver.Retry) }
 }
 
 func (listener) IsGeneration(tie paxos.Tie) bool { return IsGeneration(tie) }

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -32,18 +31,7 @@ func (a *attempt) commit(ctx context.Context) (err error) {
 	if err = definite(err); err == nil && len(written) > 0 {
 		next, err = a.decide(ctx, locked, written[0])
 	}
-	if !a.finish(ctx, locked, err, next) {
-		return a.interrupted(ctx, err)
-	}
-	for _, k := range a.keys {
-		if k.hasConflict {
-			a.noteConflict(k.key)
-		}
-		if k.restored != nil {
-			a.noteRestored(k.key, k.found, k.restored.Rev)
-		}
-	}
-	return err
+	return a.finish(ctx, err, next)
 }
 
 // interrupted returns the error of an attempt with this outcome whose context is done before it has finished.
@@ -54,56 +42,20 @@ func (a *attempt) interrupted(ctx context.Context, outcome error) error {
 	return outcome
 }
 
-// lockAll places the intents. It first locks the keys that have had conflicts, one by one in key order, and waits for other
-// transactions on those. Nothing else waits while it has an intent, so there is no deadlock.
+// lockAll places the intents, which replace the read locks of the written keys. It waits for no
+// other transaction, so there is no deadlock.
 func (a *attempt) lockAll(ctx context.Context, locked []*keyState) error {
-	contended := filter(locked, func(k *keyState) bool { return a.conflicts[k.key] > 0 })
-	slices.SortFunc(contended, func(x, y *keyState) int { return cmp.Compare(x.key, y.key) })
-	for _, k := range contended {
-		if err := a.lockContended(ctx, k); err != nil {
-			return err
+	open := filter(locked, func(k *keyState) bool { return k.write != nil || k.intent == nil })
+	return inParallel(open, func(k *keyState) error {
+		in := intent{record: a.record, patience: a.patience, before: valueOf(k.found)}
+		if k.write != nil {
+			in.after = k.write.Value
 		}
-	}
-	return inParallel(filter(locked, func(k *keyState) bool { return k.intent == nil }), func(k *keyState) error {
-		return k.recordLock(a.bucket.Run(ctx, a.lockRequest(k)))
+		return k.recordLock(a.bucket.Run(ctx, in.placement(k.key, k.expected(), k.ties)))
 	})
 }
 
-// lockContended locks a key, and follows its changes for as long as the steps allow them.
-func (a *attempt) lockContended(ctx context.Context, k *keyState) error {
-	for {
-		result, err := a.node.run(ctx, a.bucket, a.lockRequest(k))
-		if err := k.recordLock(result, err); err != errConflict || k.mayHaveIntent {
-			return err
-		}
-		cur, _ := liveEntry(result, nil)
-		if !a.allows(k, cur) {
-			return errConflict
-		}
-		k.found = cur
-		if a.check() != nil { // the new value may be too large
-			return errConflict
-		}
-	}
-}
-
-// lockRequest returns the swap that replaces the entry that was found with an intent, or the put of an intent with the ties of
-// the new entry.
-func (a *attempt) lockRequest(k *keyState) paxos.Request {
-	in := intent{record: a.record, patience: a.patience, before: valueOf(k.found)}
-	if k.write != nil {
-		in.after = k.write.Value
-	}
-	r := paxos.Request{Kind: paxos.Put, Key: k.key, Value: in.encode(), Ties: k.ties}
-	if k.found != nil {
-		r.Kind, r.Rev = paxos.Swap, k.found.Rev
-	} else if len(r.Ties) == 0 {
-		r.Ties = []paxos.Tie{paxos.Mutable}
-	}
-	return r
-}
-
-// recordLock records the result of a lockRequest, and returns nil if the key is locked.
+// recordLock records the result of a placement, and returns nil if the key is locked.
 func (k *keyState) recordLock(result paxos.Result, err error) error {
 	switch {
 	case err != nil:
@@ -114,6 +66,9 @@ func (k *keyState) recordLock(result paxos.Result, err error) error {
 		return err
 	}
 	k.hasConflict, k.mayHaveIntent = true, result.Kind == paxos.Indeterminate
+	if k.intent != nil { // its read lock was removed
+		return errAborted
+	}
 	return errConflict
 }
 
@@ -143,7 +98,7 @@ func (a *attempt) validate(ctx context.Context, k *keyState) error {
 	case k.intent != nil:
 		return nil
 	// Another transaction's intent has a new rev, but continues the tenure unless it deletes the key.
-	case !a.allows(k, cur), mayDelete(cur):
+	case !a.allows(k, behindReadLock(k.key, cur)), mayDelete(cur):
 		k.hasConflict = true
 		return errConflict
 	}
@@ -190,14 +145,32 @@ func (a *attempt) decide(ctx context.Context, locked []*keyState, written *keySt
 // finishTimeout bounds the work of an owner after the decision. The members' sweeps complete it.
 const finishTimeout = 10 * time.Second
 
-// finish resolves the intents of an attempt that has ended with outcome, and then keeps the record next for another
-// transaction. It returns false if ctx is done first, and then continues in the background.
-func (a *attempt) finish(ctx context.Context, locked []*keyState, outcome error, next record) (finished bool) {
+// finish resolves the intents of an attempt that has ended with outcome, notes what the next one
+// needs to know, and returns the attempt's error.
+func (a *attempt) finish(ctx context.Context, outcome error, next record) error {
+	a.isFinishing = true
+	if !a.unlockAll(ctx, outcome, next) {
+		return a.interrupted(ctx, outcome)
+	}
+	for _, k := range a.keys {
+		if k.hasConflict {
+			a.noteConflict(k.key)
+		}
+		if k.restored != nil {
+			a.noteRestored(k.key, k.found, k.restored.Rev)
+		}
+	}
+	return outcome
+}
+
+// unlockAll resolves the intents, and then keeps the record next for another transaction. It
+// returns false if ctx is done first, and then continues in the background.
+func (a *attempt) unlockAll(ctx context.Context, outcome error, next record) (finished bool) {
 	// An intent whose lock had an unknown outcome may still appear, so its record must never commit.
-	if outcome == errAborted || slices.ContainsFunc(locked, func(k *keyState) bool { return k.mayHaveIntent }) {
+	if outcome == errAborted || slices.ContainsFunc(a.keys, func(k *keyState) bool { return k.mayHaveIntent }) {
 		next = record{}
 	}
-	unresolved := filter(locked, func(k *keyState) bool { return k.intent != nil })
+	unresolved := filter(a.keys, func(k *keyState) bool { return k.intent != nil })
 	if len(unresolved) == 0 && next.isZero() {
 		return true
 	}

@@ -15,7 +15,20 @@ type intent struct {
 	// patience selects how long other requests wait for the owner.
 	patience patience
 	// before and after are the values after an abort and after a commit. An empty one means no entry.
+	// In a read lock, after is the rank of the transaction.
 	before, after paxos.Value
+}
+
+// placement returns the write that replaces cur with the intent, or creates the key if cur is nil.
+// Without ties, a replacement keeps those of cur, and a new key is mutable.
+func (in intent) placement(key paxos.Key, cur *paxos.Entry, ties []paxos.Tie) paxos.Request {
+	r := paxos.Request{Kind: paxos.Put, Key: key, Value: in.encode(), Ties: ties}
+	if cur != nil {
+		r.Kind, r.Rev = paxos.Swap, cur.Rev
+	} else if len(ties) == 0 {
+		r.Ties = []paxos.Tie{paxos.Mutable}
+	}
+	return r
 }
 
 // A placedIntent is an intent with the key and the entry that store it.
@@ -56,7 +69,7 @@ func (in *placedIntent) predecessor() *paxos.Entry {
 // transaction. It names the rev of the intent, so a late one changes nothing.
 func (in *placedIntent) resolution(committed bool) paxos.Request {
 	r := paxos.Request{Kind: paxos.Swap, Key: in.key, Rev: in.entry.Rev, Value: in.before}
-	if committed {
+	if committed && !in.isReadLock() {
 		r.Value = in.after
 	}
 	if r.Value == "" {

@@ -47,6 +47,8 @@ type labNode struct {
 	records int
 	// skew is the error of its estimate of the time.
 	skew time.Duration
+	// maxBytes, unless it is zero, replaces the default limit.
+	maxBytes int
 }
 
 var errKilled = errors.New("the node was killed")
@@ -131,6 +133,8 @@ func (n *labNode) Known(key paxos.Key) *paxos.Entry {
 	return n.learned[key]
 }
 
+func (n *labNode) IsPermanent(e *paxos.Entry) bool { return len(e.Ties) == 0 }
+
 func (n *labNode) ResolveTies(_ context.Context, ties []paxos.Tie) ([]paxos.Tie, error) {
 	return ties, nil
 }
@@ -138,7 +142,7 @@ func (n *labNode) ResolveTies(_ context.Context, ties []paxos.Tie) ([]paxos.Tie,
 // AwaitTurn grants every turn at once, because safety must not depend on turns.
 func (n *labNode) AwaitTurn(context.Context, paxos.Key) (func(), error) { return func() {}, nil }
 func (n *labNode) PauseKey() paxos.Key                                  { return "_pause" }
-func (n *labNode) MaxBytes() int                                        { return 100 }
+func (n *labNode) MaxBytes() int                                        { return cmp.Or(n.maxBytes, 100) }
 
 func (n *labNode) Now(context.Context) (time.Time, error) { return time.Now().Add(n.skew), nil }
 

@@ -21,6 +21,8 @@ type Bucket interface {
 	Keys
 	// Known returns a chosen, live entry that is probably still current and is no intent, or nil. It sends no message.
 	Known(paxos.Key) *paxos.Entry
+	// IsPermanent reports whether a live entry must not be replaced.
+	IsPermanent(*paxos.Entry) bool
 	// ResolveTies checks the ties that a step names, and returns them as they are stored.
 	ResolveTies(context.Context, []paxos.Tie) ([]paxos.Tie, error)
 	// AwaitTurn waits until the contended updates and transactions of a key that arrived earlier have ended. Later ones

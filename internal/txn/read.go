@@ -9,15 +9,19 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// attempt is one try of a transaction. This file has its first stage, which writes nothing, and commit.go the others.
+// attempt is one try of a transaction. This file has its first stage, which changes no value, and commit.go the others.
 type attempt struct {
 	*transaction
+	// isPessimistic is set if the attempt takes read locks.
+	isPessimistic bool
 	// keys has each key once. stepKeys has the key of each step.
 	keys, stepKeys []*keyState
 	steps          []Step
 	// usedKnown reports that an entry was taken from memory instead of being read.
 	usedKnown bool
 	record    record
+	// isFinishing is set once finish has taken over the intents.
+	isFinishing bool
 }
 
 // keyState is what an attempt knows about one key. Concurrent stages access only their own.
@@ -34,6 +38,8 @@ type keyState struct {
 	// intent is the attempt's own intent, and restored the entry that has replaced it after an abort.
 	intent   *placedIntent
 	restored *paxos.Entry
+	// latest is the last entry that readLockAll has seen, which may be an intent.
+	latest *paxos.Entry
 	// mayHaveIntent is set if the outcome of a lock is unknown.
 	mayHaveIntent bool
 	hasConflict   bool
@@ -42,6 +48,14 @@ type keyState struct {
 // needsLock reports whether the key gets an intent. An absent key does, because two reads cannot show that it had no entry in
 // between.
 func (k *keyState) needsLock() bool { return k.write != nil || k.found == nil }
+
+// expected returns the entry that the key has unless another request has changed it.
+func (k *keyState) expected() *paxos.Entry {
+	if k.intent != nil {
+		return k.intent.entry
+	}
+	return k.found
+}
 
 // keyState returns the state of a key, and adds it if necessary.
 func (a *attempt) keyState(key paxos.Key) *keyState {
@@ -60,6 +74,11 @@ func (a *attempt) readInputs(ctx context.Context) ([]*paxos.Entry, error) {
 	}
 	if err := a.read(ctx); err != nil {
 		return nil, err
+	}
+	if a.isPessimistic {
+		if err := a.readLockAll(ctx, a.keys); err != nil {
+			return nil, err
+		}
 	}
 	entries := make([]*paxos.Entry, len(a.reads))
 	for i, key := range a.reads {

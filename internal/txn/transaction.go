@@ -32,12 +32,19 @@ type transaction struct {
 	bucket Bucket
 	reads  []paxos.Key
 	plan   Plan
+	began  time.Time
 
 	// isRetry is set after the first attempt, which alone starts from remembered entries.
 	isRetry  bool
 	patience patience
-	// conflicts counts the conflicts on each key. Later attempts take the turns of these keys.
-	conflicts map[paxos.Key]int
+	// failures counts the attempts that have ended in a conflict or an abort.
+	failures int
+	// planTime is how long the last call of plan took.
+	planTime time.Duration
+	// rank orders the transactions that take read locks. It is empty until this one does.
+	rank paxos.Value
+	// conflicts has the keys that have had a conflict. Later attempts take their turns.
+	conflicts map[paxos.Key]bool
 	// restored has the keys to which an aborted attempt has given a new rev.
 	restored map[paxos.Key]restoration
 }
@@ -53,7 +60,7 @@ type restoration struct {
 // calls plan again whenever they have changed. The error of plan, or of a step, is returned only if the entries that plan
 // was given were current together. Only the error ErrIndeterminate leaves the outcome unknown.
 func (n *Node) Run(ctx context.Context, b Bucket, reads []paxos.Key, plan Plan) (err error) {
-	t := &transaction{node: n, bucket: b, reads: reads, plan: plan}
+	t := &transaction{node: n, bucket: b, reads: reads, plan: plan, began: time.Now()}
 	for repeat := true; repeat; t.isRetry = true {
 		began := time.Now()
 		repeat, err = t.prepareRetry(ctx, t.attemptInTurn(ctx), began)
@@ -73,10 +80,12 @@ func (t *transaction) prepareRetry(ctx context.Context, outcome error, began tim
 	case errOutdated:
 		return true, nil
 	case errConflict:
+		t.failures++
 	case errPaused:
 		err = t.node.awaitResume(ctx, t.bucket)
 	case errAborted:
 		took := time.Since(began)
+		t.failures++
 		if took >= t.patience.duration() {
 			t.patience = min(max(t.patience, basePatience)+1, maxPatience)
 		}
@@ -93,48 +102,41 @@ func (t *transaction) prepareRetry(ctx context.Context, outcome error, began tim
 	return err == nil, err
 }
 
-// attemptInTurn runs an attempt while the transaction has the turns of its contended keys. It takes them in key order, so
-// that there is no deadlock.
+// maxTurns bounds the turns of an attempt, because each takes a round trip of its own.
+const maxTurns = 4
+
+// attemptInTurn runs an attempt while the transaction has the turns of its first contended keys,
+// which saves conflicts. It takes them in key order, so that there is no deadlock.
 func (t *transaction) attemptInTurn(ctx context.Context) error {
-	for _, key := range slices.Sorted(maps.Keys(t.conflicts)) {
+	contended := slices.Sorted(maps.Keys(t.conflicts))
+	for _, key := range contended[:min(len(contended), maxTurns)] {
 		end, err := t.bucket.AwaitTurn(ctx, key)
 		if err != nil {
 			return err
 		}
 		defer end()
-		if t.conflicts[key] > 1 && slices.Contains(t.reads, key) {
-			if err := t.interruptWriters(ctx, key); err != nil {
-				return definite(err)
-			}
-		}
 	}
-	return t.attempt(ctx)
+	a := &attempt{transaction: t, isPessimistic: t.needsReadLocks()}
+	defer func() {
+		if !a.isFinishing { // it has ended before its commit, or the plan has panicked
+			_ = a.finish(ctx, errAborted, record{})
+		}
+	}()
+	return a.run(ctx)
 }
 
-// maxInterruptSwaps bounds the swaps of interruptWriters.
-const maxInterruptSwaps = 8
-
-// interruptWriters gives a key a new rev, because it has changed even during the transaction's turn. A loop of updates waits
-// for turns only after a conflict of its own, and a transaction that loses every race causes none.
-func (t *transaction) interruptWriters(ctx context.Context, key paxos.Key) error {
-	result, err := t.node.run(ctx, t.bucket, paxos.Request{Kind: paxos.Get, Key: key})
-	for range maxInterruptSwaps {
-		if err != nil || result.Mine || result.Kind != paxos.Found {
-			break
-		}
-		result, err = t.node.run(ctx, t.bucket, paxos.Request{Kind: paxos.Swap, Key: key, Rev: result.Entry.Rev, Value: result.Entry.Value})
-	}
-	return err
-}
-
-// attempt reads the keys, runs the plan, and tries once to commit its steps.
-func (t *transaction) attempt(ctx context.Context) error {
-	a := &attempt{transaction: t}
+// run reads the keys, runs the plan, and tries once to commit its steps.
+func (a *attempt) run(ctx context.Context) error {
 	entries, err := a.readInputs(ctx)
 	if err != nil {
 		return err
 	}
-	steps, refusal := t.plan(entries)
+	planned := time.Now()
+	steps, refusal := a.plan(entries)
+	a.planTime = time.Since(planned)
+	if a.isPessimistic && (refusal != nil || len(steps) == 0) {
+		return refusal // the read locks have shown that the entries were current together
+	}
 	if refusal == nil {
 		a.add(steps)
 		if err := a.read(ctx); err != nil {
@@ -143,11 +145,13 @@ func (t *transaction) attempt(ctx context.Context) error {
 		refusal = a.check()
 	}
 	switch {
+	case refusal == nil && a.isPessimistic:
+		return a.commitPessimistically(ctx)
 	case refusal == nil:
 		return a.commit(ctx)
 	case a.usedKnown:
 		return errOutdated
-	case len(t.reads) > 1: // the plan may have seen a part of another transaction
+	case len(a.reads) > 1: // the plan may have seen a part of another transaction
 		a.keepOnlyInputs()
 		if err := a.commit(ctx); err != nil {
 			return err
@@ -156,12 +160,25 @@ func (t *transaction) attempt(ctx context.Context) error {
 	return refusal
 }
 
+// commitPessimistically takes read locks on the further keys that commit would lock, and commits.
+// A key with only a condition needs none: a change that matters makes the condition false.
+func (a *attempt) commitPessimistically(ctx context.Context) error {
+	further := filter(a.keys, func(k *keyState) bool { return !k.isInput && k.needsLock() })
+	if err := a.readLockAll(ctx, further); err != nil {
+		return err
+	}
+	if a.check() != nil { // the next attempt finds the reason
+		return errConflict
+	}
+	return a.commit(ctx)
+}
+
 // noteConflict records a conflict on a key.
 func (t *transaction) noteConflict(key paxos.Key) {
 	if t.conflicts == nil {
-		t.conflicts = make(map[paxos.Key]int)
+		t.conflicts = make(map[paxos.Key]bool)
 	}
-	t.conflicts[key]++
+	t.conflicts[key] = true
 }
 
 // noteRestored records that an aborted attempt has replaced the entry found with one of another rev.

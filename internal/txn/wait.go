@@ -27,6 +27,15 @@ func (p patience) duration() time.Duration {
 	return 250 * time.Millisecond << (max(p, basePatience) - basePatience)
 }
 
+// patienceFor returns the lowest patience that lasts for d, or else the highest.
+func patienceFor(d time.Duration) patience {
+	p := basePatience
+	for p < maxPatience && p.duration() < d {
+		p++
+	}
+	return p
+}
+
 // maxIntentsPerWrite is how many intents a write waits for before it counts as starved. A node that commits in a loop always
 // locks a key again before the other nodes learn its rev.
 const maxIntentsPerWrite = 2
@@ -34,6 +43,7 @@ const maxIntentsPerWrite = 2
 // Pass returns the result of the operation r as if no transaction locked its key. found is the result of a first run, and
 // again runs it once more. A result that is an intent has had no effect, unless the operation has created that intent.
 func (n *Node) Pass(ctx context.Context, keys Keys, r *paxos.Request, found paxos.Result, again func() (paxos.Result, error)) (_ paxos.Result, err error) {
+	hasAwaitedWrite := false
 	for waited := 0; err == nil && found.Entry.IsIntent() && !found.Mine; waited++ {
 		if isRecord(found.Entry) { // a listing of the internal keys reads those that are unsettled
 			return paxos.Result{Kind: paxos.NotFound}, nil
@@ -43,9 +53,11 @@ func (n *Node) Pass(ctx context.Context, keys Keys, r *paxos.Request, found paxo
 		if err != nil {
 			return paxos.Result{}, err
 		}
-		if r.Kind == paxos.Get && waited > 0 {
+		passesReadLock := in.isReadLock() && (waited > 0 || !awaitsReadLocks(ctx))
+		if r.Kind == paxos.Get && (hasAwaitedWrite || passesReadLock) {
 			return resultBefore(in), nil
 		}
+		hasAwaitedWrite = !in.isReadLock()
 		if err := n.awaitOrPreempt(ctx, keys, in, waited); err != nil {
 			return paxos.Result{}, err
 		}
@@ -65,7 +77,7 @@ func (n *Node) run(ctx context.Context, keys Keys, r paxos.Request) (paxos.Resul
 }
 
 // resultBefore returns the result of a get just before an intent was chosen. That moment was during
-// any get that has seen an earlier intent of the key.
+// any get that has seen an earlier intent of the key. Behind a read lock, the value is still current.
 func resultBefore(in *placedIntent) paxos.Result {
 	if before := in.predecessor(); before != nil {
 		return paxos.Result{Kind: paxos.Found, Entry: before}

@@ -7,13 +7,16 @@ import (
 )
 
 // An intent is never reported. Subscribers receive the entry that resolves it, as if that had replaced the intent's
-// predecessor.
+// predecessor. An intent that replaces another, a read lock, inherits its predecessor.
 
 // holdBack handles a chosen intent. The get that it requests returns only after the intent is resolved, so Current waits
 // for the outcome, and the intent of a failed owner is decided.
 func (f *feed) holdBack(key paxos.Key, e *paxos.Entry) {
 	if p := f.pending[key]; p != nil && p.intent != nil && !p.intent.Rev.Less(e.Rev) {
 		return
+	}
+	if readLock := f.resolvedIntent(key, e); readLock != nil {
+		e = inPlaceOf(readLock, e)
 	}
 	p := f.refresh(key)
 	p.intent, p.newest = e, paxos.MaxBallot(p.newest, e.Rev)
