@@ -62,7 +62,7 @@ func parseVersion(v any, number *int, r *paxos.Rev) bool {
 func (r Config) Reply(v coord.ConfigVersion, err error) etf.Term {
 	switch {
 	case err != nil:
-		return Error(err)
+		return ReadError(err)
 	case v.Number == r.Known.Number && v.Rev == r.Known.Rev:
 		return OK(etf.Atom("unchanged"))
 	case v.Number == 0:

@@ -1,7 +1,6 @@
 package request
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -95,8 +94,6 @@ func (f *Failure) StoreError() error {
 		return fmt.Errorf("%w: the key has the value %s", status.ErrLocked, show(f.Detail))
 	case f.Reason == "taken":
 		return fmt.Errorf("%w: it is registered for %s", status.ErrTaken, show(f.Detail))
-	case f.Reason == "timeout":
-		return context.DeadlineExceeded
 	case f.Reason == "bad_request":
 		return ErrBadRequest
 	}

@@ -254,7 +254,7 @@ func (c Caller) ReplyToFailedClaim(err error) {
 //
 //	{paxos_kv, Bucket, {name_lost, Name, erased | no_quorum | closed}}
 func (r Register) Lost(bucketName string, why error) etf.Term {
-	return notification(bucketName, tagged("name_lost", r.Name, reasonOf(why)))
+	return notification(bucketName, tagged("name_lost", r.Name, reasonOr(why, "closed")))
 }
 
 // Reclaimed returns the message for a process that may rely on its name again:

@@ -29,6 +29,8 @@ func (r Put) Reply(a bucket.Answer, err error) etf.Term {
 		v, err = r.Encoding.decode([]byte(a.Value))
 	}
 	switch {
+	case err != nil && a.Created:
+		return Error(status.Indeterminate(err))
 	case err != nil:
 		return Error(err)
 	case r.Ties:
@@ -51,7 +53,7 @@ func (r Get) Reply(a bucket.Answer, err error) etf.Term {
 	case errors.Is(err, status.ErrNotFound) && r.HasDefault:
 		return OK(r.Default)
 	case err != nil:
-		return Error(err)
+		return ReadError(err)
 	case r.Ties:
 		return withSince(etf.Tuple{etf.Atom("ok"), v, rev(a.Rev), a.Stale, r.Encoding.exactTies(&a.Entry)}, r.Since, &a.Entry)
 	case r.Marked:
@@ -65,7 +67,7 @@ func (r Get) Reply(a bucket.Answer, err error) etf.Term {
 // Reply returns {ok, Rev} for the current generation, or {ok, none} if there is none.
 func (Generation) Reply(current paxos.Rev, err error) etf.Term {
 	if err != nil {
-		return Error(err)
+		return ReadError(err)
 	}
 	return OK(revOrNone(current))
 }

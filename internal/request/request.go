@@ -4,6 +4,7 @@
 package request
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -153,9 +154,12 @@ var reasons = []struct {
 	{status.ErrCanceled, "canceled"},
 	{status.ErrUnregistered, "unregistered"},
 	{status.ErrNodeDown, "nodedown"},
+	{status.ErrLocked, "locked"},
+	{context.DeadlineExceeded, "timeout"},
 }
 
-// Error is {error, Reason} for an error of the store.
+// Error is {error, Reason} for an error of the store. An unknown error is indeterminate, because
+// every other reason means that nothing was changed.
 func Error(err error) etf.Term {
 	if isBadRequest(err) {
 		why := strings.TrimPrefix(err.Error(), ErrBadRequest.Error()+": ")
@@ -164,8 +168,17 @@ func Error(err error) etf.Term {
 	return etf.Tuple{etf.Atom("error"), reasonOf(err)}
 }
 
+// ReadError is Error for a request that changes nothing. An unknown error is a timeout.
+func ReadError(err error) etf.Term {
+	if isBadRequest(err) {
+		return Error(err)
+	}
+	return tagged("error", reasonOr(err, "timeout"))
+}
+
 func isBadRequest(err error) bool {
-	return errors.Is(err, ErrBadRequest) || errors.Is(err, term.ErrBadTerm)
+	isBad := errors.Is(err, ErrBadRequest) || errors.Is(err, term.ErrBadTerm)
+	return isBad && !errors.Is(err, status.ErrIndeterminate)
 }
 
 // Explained is {error, {Reason, Text}}.
@@ -173,11 +186,16 @@ func Explained(err error) etf.Term {
 	return etf.Tuple{etf.Atom("error"), etf.Tuple{reasonOf(err), []byte(err.Error())}}
 }
 
-func reasonOf(err error) etf.Atom {
+func reasonOf(err error) etf.Atom { return reasonOr(err, "indeterminate") }
+
+func reasonOr(err error, unknown etf.Atom) etf.Atom {
 	for _, r := range reasons {
 		if errors.Is(err, r.err) {
 			return r.atom
 		}
 	}
-	return "timeout"
+	if errors.Is(err, context.Canceled) { // with a change in flight, it would be indeterminate too
+		return "timeout"
+	}
+	return unknown
 }

@@ -1,6 +1,7 @@
 package request_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -261,7 +262,7 @@ func TestEachErrorHasItsAtom(t *testing.T) {
 		"busy":           status.ErrBusy,
 		"refused":        status.ErrRefused,
 		"too_large":      status.ErrTooLarge,
-		"timeout":        errors.New("context deadline exceeded"),
+		"timeout":        context.DeadlineExceeded,
 	} {
 		require.Equal(t, tuple{atom("error"), want}, request.Error(err))
 		require.Equal(t, tuple{atom("error"), want}, request.Error(fmt.Errorf("around: %w", err)))
@@ -300,4 +301,23 @@ func TestKeysAndInfoRepliesHaveDocumentedShapes(t *testing.T) {
 		{Node: "c", State: bucket.Nothing},
 		{Node: "d", State: bucket.NoAnswer},
 	}))
+}
+
+func TestUnknownErrorOfChangeIsIndeterminate(t *testing.T) {
+	unknown, none := errors.New("unforeseen"), bucket.Answer{}
+	for name, reply := range map[string]any{
+		"put":             request.Put{}.Reply(none, unknown),
+		"unreadable put":  request.Put{}.Reply(bucket.Answer{Created: true}, nil),
+		"swap":            request.Change{}.Reply(none, unknown),
+		"set":             request.Set{}.Reply(none, unknown),
+		"delete_prefix":   request.DeletePrefix{}.Reply(bucket.Deletion{}, unknown),
+		"commit":          request.Commit{}.Reply(unknown),
+		"lock":            request.Claimed(paxos.Rev{}, unknown, request.Encoding{}),
+		"release":         request.Result(unknown),
+		"resize":          request.Resize{}.Reply(unknown),
+		"bad after write": request.Result(status.Indeterminate(request.ErrBadRequest)),
+	} {
+		require.Equal(t, tuple{atom("error"), atom("indeterminate")}, reply, name)
+	}
+	require.Equal(t, tuple{atom("error"), atom("timeout")}, request.Get{}.Reply(none, unknown))
 }

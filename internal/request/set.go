@@ -37,7 +37,7 @@ func parseWithoutRev(name etf.Atom, t etf.Tuple, encoding Encoding) (Request, er
 // Reply returns the reply to a set with this result. locked has no text, because {locked, Value} is the reply to a lock.
 func (r Set) Reply(a bucket.Answer, err error) etf.Term {
 	if errors.Is(err, status.ErrLocked) {
-		return etf.Tuple{etf.Atom("error"), etf.Atom("locked")}
+		return Error(err)
 	}
 	return r.Change.Reply(a, err)
 }

@@ -109,7 +109,7 @@ type TimeLeft struct {
 func (TimeLeft) Reply(left time.Duration, expires bool, err error) etf.Term {
 	switch {
 	case err != nil:
-		return Error(err)
+		return ReadError(err)
 	case !expires:
 		return OK(etf.Atom("infinity"))
 	}

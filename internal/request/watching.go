@@ -111,7 +111,7 @@ func (w Watch) Message(bucketName string, c watch.Event, enc Encoding) etf.Term 
 //
 //	{paxos_kv, Bucket, {lost, Key, Rev, erased | no_quorum | closed}}
 func (l Lost) Message(bucket string, err error) etf.Term {
-	return notification(bucket, etf.Tuple{etf.Atom("lost"), l.Key, rev(l.Rev), reasonOf(err)})
+	return notification(bucket, etf.Tuple{etf.Atom("lost"), l.Key, rev(l.Rev), reasonOr(err, "closed")})
 }
 
 // ClosedMessage returns the last message to the watchers of a bucket that stops on this node:
