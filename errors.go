@@ -19,12 +19,14 @@ var (
 	// The node decides the outcome as soon as it has a quorum, and later calls on that node wait for
 	// the decision. So a Get without Stale, a listing or a new watch on the same Store shows the
 	// final outcome. A read proves nothing on another node, after a restart, or after a request of
-	// Servers that got no reply: the change may follow it. Repeat the call there, except an Update,
-	// which could apply its change twice. An indeterminate Unlock or CloseContext frees its keys later.
+	// Servers that got no reply: the change may follow it.
+	//
+	// A repeated change can take effect twice. Before repeating one, see the table in
+	// https://github.com/paxoskv/paxoskv/blob/main/docs/guarantees.md#after-an-indeterminate-change.
 	ErrIndeterminate = status.ErrIndeterminate
 	// ErrInvalidValue: the key cannot be tied, because the process or node is not running, too few
-	// members can reach it, the other key has no value, or the deadline has passed. Nothing was
-	// proposed.
+	// members can reach it, the other key has no value, or the deadline has passed. Or an argument is
+	// invalid, such as a prefix outside that of the handle. Nothing was proposed.
 	ErrInvalidValue = status.ErrInvalidValue
 	// ErrBadTerm: the key or the value cannot be encoded as an Erlang term.
 	ErrBadTerm = term.ErrBadTerm
@@ -47,8 +49,9 @@ var (
 	// WaitForBucket.
 	ErrUnknownBucket = status.ErrUnknownBucket
 	// ErrRefused: the key to release or change is permanent, a node of the cluster is too old to store
-	// changed values, the bucket is not emptiable, or a resize is impossible or was superseded by
-	// another. Nothing was changed, except that a resize keeps the steps that it completed.
+	// changed values, the bucket is not emptiable or has a key outside the prefix of the handle, or
+	// a resize is impossible or was superseded by another. Nothing was changed, except that a
+	// resize keeps the steps that it completed.
 	ErrRefused = status.ErrRefused
 	// ErrClosed: the store is not running on this node.
 	ErrClosed = status.ErrClosed

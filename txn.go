@@ -81,7 +81,7 @@ func (t *Txn) Delete(key any) *Txn { return t.add(key, bucket.Step{Kind: txn.Del
 // node whose version has no transactions, and ErrInvalidValue if a key is written twice. Other errors are those of [Store.Put].
 // After any error but ErrIndeterminate no value has changed, but the written keys may have new revs.
 //
-// Do not repeat a transaction after ErrIndeterminate, unless its conditions prevent a second commit.
+// A repetition after [ErrIndeterminate] may commit the transaction twice.
 func (t *Txn) Commit(ctx context.Context) error {
 	if t.commit == nil {
 		return fmt.Errorf("%w: only a transaction from the method Txn can be committed; Transact commits its own", ErrInvalidValue)
