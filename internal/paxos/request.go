@@ -43,6 +43,9 @@ type Request struct {
 	Relayable bool
 	// Reclaim makes a Put of a name succeed only if the key's last holder had the same Value. Otherwise it is a Get.
 	Reclaim bool
+	// Follows, if set, makes a Put conditional: it creates its entry only over the entry with that
+	// rev, or if the key has none and no higher tombstone was collected. Otherwise it is a Get.
+	Follows *Ballot
 	// Relinquished reports that the holder of the name that an Erase or a Release targets will not reclaim it: its
 	// process has exited, or the name is unregistered.
 	Relinquished bool
@@ -98,6 +101,14 @@ type Result struct {
 	Mine, Replaced bool
 	// Sent is set for Expired if the put has sent an entry, which may still take effect.
 	Sent bool
+}
+
+// Latest returns the state that a round has found, for Request.Follows.
+func (r Result) Latest() Ballot {
+	if r.Entry != nil {
+		return r.Entry.Rev
+	}
+	return r.Floor
 }
 
 // ResultKind is the kind of a result.

@@ -249,7 +249,7 @@ func (m *model) requests(h replies, inputs []input) []history {
 	for _, kind := range []byte(m.run.ops(b)) {
 		switch kind {
 		case 'p':
-			add(kind, paxos.Request{Kind: paxos.Put, Value: value(b), Ties: []paxos.Tie{tie(b)}})
+			add(kind, m.run.put(b))
 		case 'n':
 			add(kind, paxos.Request{Kind: paxos.Put, Value: value(b)})
 		case 'w', 'd', 'W', 'D':

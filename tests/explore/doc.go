@@ -29,6 +29,7 @@
 //     announced as chosen.
 //   - A write takes effect at most once, and a settled change stays settled.
 //   - A swap or a delete replaces only the rev that it expects, and is that entry's only successor.
+//   - A conditional put takes effect only if no entry has followed the state that it names.
 //   - An entry is erased only if one round finds its tie gone, or suspected by a quorum. An erasure affects no
 //     other rev.
 //

@@ -79,7 +79,7 @@ func (m *model) fastRequests(b int, inputs []input) (all []paxos.Request) {
 		}
 	}
 	if all == nil {
-		all = append(all, paxos.Request{Kind: paxos.Put, Key: key, Value: value(b), Ties: []paxos.Tie{tie(b)}})
+		all = append(all, m.run.put(b))
 	}
 	return all
 }

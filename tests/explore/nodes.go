@@ -92,8 +92,8 @@ func (a *nodes) intern(i int, r *machine.Replica) int {
 		}
 		fmt.Fprintf(&w, "%d %d %d %d %v ", i, cfg, s.Done, s.Need, s.Read)
 	}
-	if !a.run.retries() {
-		s.Keys.State.Collected = paxos.Ballot{} // only retried puts use it
+	if !a.run.usesCollected() {
+		s.Keys.State.Collected = paxos.Ballot{}
 	}
 	fmt.Fprintf(&w, "f%d c%d", number(s.Keys.State.Floor), number(s.Keys.State.Collected))
 	fmt.Fprintf(&w, " r%d d%v", s.Keys.State.Reserved, s.Keys.DroppedPromises)
@@ -189,7 +189,7 @@ func (a *nodes) prepare(i, id, epoch, b int) stepped {
 // is stored implies it.
 func (a *nodes) promise(p paxos.Promise) int {
 	p.Ballot = paxos.Ballot{}
-	if !a.run.retries() {
+	if !a.run.usesCollected() {
 		p.Collected = paxos.Ballot{}
 	}
 	return a.promises.id(fmt.Sprintf("%s %d %v %d %s", p.Vote.Ballot, a.entry(p.Vote.Entry), p.Vote.Own,

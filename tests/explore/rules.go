@@ -158,7 +158,7 @@ func (m *model) checkChain(s *state) string {
 	if m.run.Live {
 		return m.checkSwaps(s)
 	}
-	return ""
+	return m.checkConditional(revs)
 }
 
 // checkSettled records that the settle at ballot b has finished, and checks the chain. An entry of a lower

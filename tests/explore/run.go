@@ -26,6 +26,8 @@ type Run struct {
 	Fast int
 	// Tombstone starts the run with a tombstone at ballot 1 on every acceptor, and Live with an entry that has a tie.
 	Tombstone, Live bool
+	// Conditional is the ballot whose put follows the tombstone at ballot 1, or 0.
+	Conditional int
 	// Read adds queries, and Collect adds tombstone collection.
 	Read, Collect bool
 	// Drop lets an acceptor drop a promise without an entry at any time.
@@ -60,7 +62,8 @@ func (r *Run) settles() bool {
 	return false
 }
 
-func (r *Run) retries() bool { return r.first() != 0 }
+// usesCollected reports whether the ballot of a collected tombstone can affect a decision.
+func (r *Run) usesCollected() bool { return r.first() != 0 || r.Conditional != 0 }
 
 // first returns the ballot of the write that is retried, or 0.
 func (r *Run) first() int {
@@ -145,5 +148,5 @@ func Runs() []*Run {
 			Ballots: 2, Steps: []string{"g", "a", "r"}, Ops: "n", MinStates: 2140000},
 		{Name: "any-3", What: "three steps of any kind; two ballots of puts", Long: true,
 			Ballots: 2, Steps: []string{"rgs", "rags", "rags"}, Ops: "n"},
-	}, slices.Concat(swapRuns(), dropRuns())...)
+	}, slices.Concat(swapRuns(), dropRuns(), conditionalRuns())...)
 }

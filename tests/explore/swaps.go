@@ -65,7 +65,7 @@ func (r *Run) firstRequest(first int) paxos.Request {
 	if ops := r.ops(first); strings.ContainsAny(ops, swapKinds) {
 		return swapRequest(ops[0], first, nil)
 	}
-	return paxos.Request{Kind: paxos.Put, Value: value(first), Ties: []paxos.Tie{tie(first)}}
+	return r.put(first)
 }
 
 // checkSwap checks a proposed entry: a swap or a delete creates one only over the live entry that it expects.

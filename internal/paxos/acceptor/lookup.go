@@ -230,6 +230,15 @@ func (a *Acceptor) Entry(key paxos.Key) *paxos.Entry {
 	return nil
 }
 
+// Latest returns the rev of the entry of key, which may be a tombstone. If there is none, it
+// returns the highest ballot of a tombstone that was collected in the key's slot.
+func (a *Acceptor) Latest(key paxos.Key) paxos.Ballot {
+	if e := a.Entry(key); e != nil {
+		return e.Rev
+	}
+	return a.locate(key).slot.collected
+}
+
 // Recorded returns the promise in the record of key, or zero if the key has no record.
 func (a *Acceptor) Recorded(key paxos.Key) paxos.Ballot {
 	if r := a.read(key); r != nil {

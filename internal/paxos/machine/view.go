@@ -122,6 +122,9 @@ func (v View) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 // Entry returns the entry that the local acceptor has accepted for a key, or nil. It may not be chosen.
 func (v View) Entry(key paxos.Key) *paxos.Entry { return v.node.Acceptor.Entry(key) }
 
+// Latest returns the state of a key in the local acceptor, for paxos.Request.Follows.
+func (v View) Latest(key paxos.Key) paxos.Ballot { return v.node.Acceptor.Latest(key) }
+
 // Intents returns the intents that the local acceptor has accepted. They may not be chosen.
 func (v View) Intents() map[paxos.Key]*paxos.Entry { return v.node.Acceptor.Intents() }
 

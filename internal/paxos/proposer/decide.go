@@ -47,7 +47,10 @@ func decide(r *paxos.Request, b paxos.Ballot, v view) decision {
 		}
 		v.known = v.known && !sentAtHigherBallot(r, v)
 	}
-	if refusesReclaim(r, v.cur.Entry) {
+	if isOvertaken(r, v) && r.IsRetry() && v.cur.Entry == nil { // a minority may store its entry
+		return decision{result: paxos.Result{Kind: paxos.Indeterminate}}
+	}
+	if refusesReclaim(r, v.cur.Entry) || isOvertaken(r, v) {
 		r = &paxos.Request{Kind: paxos.Get, Key: r.Key}
 	}
 	switch cur := v.cur.Entry; {
