@@ -29,7 +29,19 @@ import (
 // object is a JSON object of the OpenAPI description.
 type object = map[string]any
 
-var description = sync.OnceValue(func() (document object) {
+// description is the OpenAPI description with closed schemas, so that an undocumented field fails
+// a test.
+var description = sync.OnceValue(func() object {
+	document := readDescription()
+	eachObject(document, func(o object) {
+		if o["properties"] != nil {
+			o["additionalProperties"] = false
+		}
+	})
+	return document
+})
+
+func readDescription() (document object) {
 	text, err := os.ReadFile("openapi.json")
 	if err == nil {
 		err = json.Unmarshal(text, &document)
@@ -38,7 +50,33 @@ var description = sync.OnceValue(func() (document object) {
 		panic(err)
 	}
 	return document
-})
+}
+
+// eachObject visits the objects of a JSON value at any depth.
+func eachObject(value any, visit func(object)) {
+	switch value := value.(type) {
+	case object:
+		visit(value)
+		for _, field := range value {
+			eachObject(field, visit)
+		}
+	case []any:
+		for _, item := range value {
+			eachObject(item, visit)
+		}
+	}
+}
+
+// A client that validates responses must accept those of later versions.
+func TestResponseSchemasAllowAddedFields(t *testing.T) {
+	document := readDescription()
+	delete(lookUp(document, "components", "schemas"), "Step") // a request
+	eachObject(document, func(o object) {
+		for _, keyword := range []string{"additionalProperties", "unevaluatedProperties"} {
+			require.NotEqual(t, false, o[keyword], "the schema with the fields %v", o["required"])
+		}
+	})
+}
 
 // lookUp returns the object at a path below from, following references, or nil.
 func lookUp(from object, path ...string) object {

@@ -83,6 +83,9 @@ func missing(old, now any, at string) (lacks []string) {
 	case map[string]any:
 		now, _ := now.(map[string]any)
 		for key, value := range old {
+			if key == "additionalProperties" && value == false {
+				continue // a schema may be opened
+			}
 			if there, ok := now[key]; !ok {
 				lacks = append(lacks, at+"/"+key)
 			} else if !slices.Contains([]string{"info", "summary", "description", "example"}, key) {
