@@ -50,8 +50,8 @@ func (a *account) parseBody(h http.Header, content []byte) (term.Raw, error) {
 	return value, err
 }
 
-// checkCharset rejects a text that its sender has not encoded as UTF-8, even if it is valid as UTF-8. Some clients label
-// every text as Latin-1, so the label of an ASCII text is ignored.
+// checkCharset rejects a text that is in another charset than UTF-8. Some libraries label every
+// text as Latin-1, so the label of valid UTF-8 is ignored.
 func checkCharset(h http.Header, content []byte) error {
 	isUTF16 := len(content) > 1 && (content[0] == 0 || content[len(content)-1] == 0)
 	if isUTF16 || bytes.HasPrefix(content, []byte("\xFF\xFE")) || bytes.HasPrefix(content, []byte("\xFE\xFF")) {
@@ -59,7 +59,7 @@ func checkCharset(h http.Header, content []byte) error {
 	}
 	_, attributes, _ := mime.ParseMediaType(h.Get("Content-Type")) // a malformed type has no charset
 	charset := strings.ToLower(attributes["charset"])
-	if slices.Contains([]string{"", "utf-8", "utf8"}, charset) || utf8.RuneCount(content) == len(content) && utf8.Valid(content) {
+	if slices.Contains([]string{"", "utf-8", "utf8"}, charset) || utf8.Valid(content) {
 		return nil
 	}
 	return fmt.Errorf("%w: its charset is %.40q", errCharset, charset)

@@ -37,11 +37,11 @@ func writeCondition(r *http.Request) (bucket.Condition, error) {
 		return c, badRequest("If-None-Match excludes every entry that If-Match allows: send only one of them")
 	case r.Method == http.MethodDelete && c.NotIn != nil && c.NotIn.All:
 		return c, badRequest(`a DELETE with If-None-Match: * never erases a key: send If-Match: "REV", or If-Match: *`)
-	case c.In != nil && !c.In.All: // no other header can be more exact
+	case c.In != nil && !c.In.All, c.NotIn != nil && c.NotIn.All: // no other header can be more exact
 		return c, nil
 	}
 	for _, name := range conditionalHeaders(r.Header) {
-		if name != "If-Match" && name != "If-None-Match" {
+		if name != "If-Match" && name != "If-None-Match" && !isUnmodifiedSince(name) {
 			return c, badRequest(`the condition %.40s is not supported: send If-Match: "REV"`, name)
 		}
 	}
@@ -59,10 +59,15 @@ func isContradictory(c bucket.Condition) bool {
 // conditionalHeader matches the names of conditions, including misspelled ones.
 var conditionalHeader = regexp.MustCompile(`(?i)^if($|[-_]|match|none)`)
 
-// conditionalHeaders returns the sorted names of a request's conditions.
+// isUnmodifiedSince reports whether a header is the condition on a date that applies to writes.
+// Keys have no date, so a write ignores it, provided that the write has another condition.
+func isUnmodifiedSince(name string) bool { return name == "If-Unmodified-Since" }
+
+// conditionalHeaders returns the sorted names of a write's conditions. It omits those that apply
+// only to reads (RFC 9110, 13.1.3 and 13.1.5).
 func conditionalHeaders(h http.Header) (names []string) {
 	for name := range h {
-		if conditionalHeader.MatchString(name) {
+		if conditionalHeader.MatchString(name) && name != "If-Modified-Since" && name != "If-Range" {
 			names = append(names, name)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -100,8 +99,8 @@ func (p *params) parseTerm(name, text string) term.Raw {
 	if p.err != nil {
 		return nil
 	}
-	if strings.Trim(text, " ") != text { // c++ would be the key c
-		p.err = badRequest("%s begins or ends with a space, which a + in a URL stands for: put text in quotes, and write a plus as %%2B", name)
+	if losesPlus(p.request.URL.RawQuery, text) {
+		p.err = badRequest("%s begins or ends with a +, which in a URL stands for a space: put text in quotes, and write a plus as %%2B", name)
 		return nil
 	}
 	encoded, err := p.account.parse(text)

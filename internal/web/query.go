@@ -1,7 +1,6 @@
 package web
 
 import (
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -36,7 +35,7 @@ func parseQuery(r *http.Request, accepted []string) (url.Values, error) {
 			return nil, badRequest("%.40q has a + in quotes, which a URL turns into a space: write a plus as %%2B, and a space as %%20", pair)
 		}
 	}
-	return values, checkNoForm(r)
+	return values, checkIgnoredBody(r, values, accepted)
 }
 
 // withoutCacheBusters removes the parameters whose names start with an underscore.
@@ -84,20 +83,22 @@ func checkParameter(name string, values, accepted []string) error {
 // percent sign, as in sale%10.
 func isControl(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' }
 
-// formPeekBytes is how much of a body checkNoForm reads.
-const formPeekBytes = 256
-
-// checkNoForm rejects a GET or DELETE with a form or a JSON object as its body, which curl -d sends. Without these
-// parameters the request would apply to other keys.
-func checkNoForm(r *http.Request) error {
-	if r.ContentLength == 0 || r.Body == nil || r.Method != http.MethodGet && r.Method != http.MethodDelete {
-		return nil
+// losesPlus reports whether a query has a term with an unescaped + at one end that its sender may
+// not mean as a space: c++ would be the key c, and +49 the key 49.
+func losesPlus(query, text string) bool {
+	trimmed := strings.Trim(text, " ")
+	if trimmed == text || trimmed == "" {
+		return false
 	}
-	start, _ := io.ReadAll(io.LimitReader(r.Body, formPeekBytes)) // any other body is ignored, even a broken one
-	if strings.ContainsAny(string(start), "=:") {
-		return badRequest("the body of a %s has parameters: put them in the query of the URL", r.Method)
+	isNumber := trimmed[0] >= '0' && trimmed[0] <= '9'
+	isDelimited := strings.ContainsAny(trimmed[len(trimmed)-1:], `"'}]>`)
+	for pair := range strings.SplitSeq(query, "&") {
+		_, sent, _ := strings.Cut(pair, "=")
+		if decoded, _ := url.QueryUnescape(sent); decoded == text {
+			return isNumber && strings.HasPrefix(sent, "+") || !isDelimited && strings.HasSuffix(sent, "+")
+		}
 	}
-	return nil
+	return false
 }
 
 // accepting returns h for the requests that have only the named parameters.

@@ -41,7 +41,10 @@ func TestParametersInBodyAreRejected(t *testing.T) {
 	a, _ := newSingleAPI(t, driver.Limits{})
 	a.expect(201, "PUT /v1/key?key=k&mutable&_=1", "1", create)
 	a.expect(400, "GET /v1/keys", "prefix=x")
-	a.expect(400, "DELETE /v1/key?key=k", `{"bucket": "B"}`, anyEntry)
+	for _, body := range []string{`{"bucket": "B"}`, "{bucket: B}", "by=me&bucket=B",
+		"--x\r\nContent-Disposition: form-data; name=\"bucket\"\r\n\r\nB\r\n--x--"} {
+		a.expect(400, "DELETE /v1/key?key=k", body, anyEntry)
+	}
 	a.expect(204, "DELETE /v1/key?key=k", "{}", anyEntry)
 }
 

@@ -27,7 +27,6 @@ func TestInputThatWouldChangeIsRefusedWithItsCause(t *testing.T) {
 		{400, "50%", "text/plain", "comment"},
 		{400, "\"Zo\xEB\"", "text/plain", "UTF-8"},
 		{415, "\"Zo\xEB\"", "text/plain; charset=ISO-8859-1", "iso-8859-1"},
-		{415, "\"Zo\xC3\xAB\"", "text/plain; charset=windows-1252", "windows-1252"},
 		{415, "\xFF\xFE1\x00", "text/plain", "UTF-16"},
 		{415, "\"\x00a\x00\"\x00", "text/plain", "UTF-16"},
 	} {
@@ -81,6 +80,6 @@ func TestMangledConditionNamesItsCause(t *testing.T) {
 		require.Contains(t, got.fields["error"], "compresses responses: send "+lease.tag())
 	}
 	require.Contains(t, a.expect(400, "PUT /v1/key?key=k", "2", `If-None-Match: "*"`).fields["error"], "without quotes")
-	a.expect(400, "POST /v1/renew?key=k&until=1h", lease.tag(), "If-Unmodified-Since: Sat, 29 Oct 1994 19:43:31 GMT")
+	a.expect(400, "POST /v1/renew?key=k&until=1h", lease.tag(), anyEntry)
 	a.expect(200, "POST /v1/renew?key=k&until=1h", "\uFEFF"+lease.tag()+"\r\n")
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -136,7 +137,7 @@ func serveRenew(w http.ResponseWriter, r *http.Request, p *params) error {
 	if p.err != nil {
 		return p.err
 	}
-	if names := conditionalHeaders(r.Header); len(names) > 0 {
+	if names := slices.DeleteFunc(conditionalHeaders(r.Header), isUnmodifiedSince); len(names) > 0 {
 		return badRequest("a renewal takes no %.40s: send the rev as the body", names[0])
 	}
 	content, _, err := p.account.readBody(w, r, maxRevBytes)

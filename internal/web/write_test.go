@@ -83,7 +83,6 @@ func TestPreconditionsFollowRFC9110(t *testing.T) {
 		{`If-None-Match: "*"`, "200 400 400", "200 400 400"},
 		{`If-None-Match: ""`, "200 400 400", "200 400 400"},
 		{`If-None-Match: W/"REV-gzip"`, "200 400 400", "200 400 400"},
-		{`If-Match: *|If-Unmodified-Since: Sat, 29 Oct 1994 19:43:31 GMT`, "200 400 400", "412 400 400"},
 		{`If-Match: *|If-Non-Match: TAG`, "200 400 400", "412 400 400"},
 		// These are malformed.
 		{`If-Match:`, "400 400 400", "400 400 400"},
