@@ -22,7 +22,12 @@ func serveCommit(w http.ResponseWriter, r *http.Request, p *params) error {
 	if p.err != nil {
 		return p.err
 	}
-	sent, err := p.readSteps(w)
+	body, _, err := p.account.readBody(w, r, p.store.Limits().Value)
+	if err != nil {
+		return err
+	}
+	needed := writeFactor * len(body)
+	sent, err := p.decodeSteps(body)
 	if err != nil {
 		return err
 	}
@@ -34,6 +39,10 @@ func serveCommit(w http.ResponseWriter, r *http.Request, p *params) error {
 		if err != nil {
 			return fmt.Errorf("step %d: %w", i+1, err)
 		}
+		needed += replyBytes(b, steps[i].Key)
+	}
+	if _, err := p.account.reserve(&p.account.entries, needed); err != nil {
+		return err
 	}
 	err = bucket.Commit(ctx, b, steps, driver.Retry)
 	if e, isFalse := errors.AsType[*txn.ConditionError](err); isFalse {
@@ -82,8 +91,7 @@ func (p *params) convertStep(ctx context.Context, b *bucket.Bucket, s *jsonStep,
 		}
 		step.Tie(session.Tie())
 	}
-	_, err = p.account.reserveKey(b, step.Key, 0)
-	return step, err
+	return step, nil
 }
 
 // falseCondition is the body of the response to a transaction whose condition is false.

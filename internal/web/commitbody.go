@@ -45,12 +45,8 @@ var stepForms = map[string]struct {
 	"delete":    {txn.Delete, []string{""}},
 }
 
-// readSteps decodes the body of a commit. It stops at the first step beyond the limit.
-func (p *params) readSteps(w http.ResponseWriter) (steps []jsonStep, err error) {
-	body, _, err := p.account.readBody(w, p.request, p.store.Limits().Value)
-	if err != nil {
-		return nil, err
-	}
+// decodeSteps decodes the body of a commit. It stops at the first step beyond the limit.
+func (p *params) decodeSteps(body []byte) (steps []jsonStep, err error) {
 	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
 	if err := checkUnicode(p.request.Header, body); err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,8 +28,8 @@ const (
 // reportBytes is the estimate for a report of the node's state, including the compressor of the metrics.
 const reportBytes = 2 << 20
 
-// memory has the budgets of a handler. A request claims from them in the order of the fields, so requests never wait
-// for each other in a cycle.
+// memory has the budgets of a handler. A request claims from them in the order of the fields, and
+// has at most one claim on each. So it never waits for itself, or for other requests in a cycle.
 type memory struct {
 	// bodies is for the bodies of requests, from their first byte.
 	bodies budget
@@ -67,6 +68,9 @@ type account struct {
 	ctx context.Context
 	// patience bounds each wait for a budget.
 	patience time.Duration
+	// claims has at most one claim per budget.
+	claims []*claim
+	// releases end the uses of shared entries.
 	releases []func()
 }
 
@@ -77,10 +81,13 @@ func (m *memory) open(ctx context.Context) *account {
 
 // close releases all claims.
 func (a *account) close() {
+	for _, c := range a.claims {
+		c.release()
+	}
 	for _, release := range a.releases {
 		release()
 	}
-	a.releases = nil
+	a.claims, a.releases = nil, nil
 }
 
 // wait claims n bytes of b, which the caller must release.
@@ -90,10 +97,15 @@ func (a *account) wait(b *budget, n int) (*claim, error) {
 	return b.reserve(ctx, n)
 }
 
-// reserve claims n bytes of b until the account is closed.
+// reserve claims n bytes of b until the account is closed. It first releases an earlier claim on b,
+// so n must be all that the request needs of b.
 func (a *account) reserve(b *budget, n int) (*claim, error) {
+	if i := slices.IndexFunc(a.claims, func(c *claim) bool { return c.budget == b }); i >= 0 {
+		a.claims[i].release()
+		a.claims = slices.Delete(a.claims, i, i+1)
+	}
 	c, err := a.wait(b, n)
-	a.releases = append(a.releases, c.release)
+	a.claims = append(a.claims, c)
 	return c, err
 }
 
@@ -122,15 +134,20 @@ func (a *account) format(n int, run func() int) error {
 	return a.convert(n, func() { c.settle(run()) })
 }
 
-// reserveKey claims the memory for an operation on a key that writes the given number of bytes. Each member may reply
-// with the key's entry, whose size is estimated from the read cache.
+// reserveKey claims the memory for an operation on a key that writes the given number of bytes.
 func (a *account) reserveKey(b *bucket.Bucket, key any, writes int) (*claim, error) {
+	return a.reserve(&a.entries, writeFactor*writes+replyBytes(b, key))
+}
+
+// replyBytes estimates the memory for the replies to an operation on a key. Each member may reply
+// with the key's entry, whose size is taken from the read cache.
+func replyBytes(b *bucket.Bucket, key any) int {
 	cached, _, _, _ := b.CachedTerm(key) // the operation reports an invalid key
 	members := 1
 	if cfg, _, _ := b.Store().Membership(); cfg != nil {
 		members = len(cfg.Members())
 	}
-	return a.reserve(&a.entries, writeFactor*writes+replyFactor*members*cached.Weight())
+	return replyFactor * members * cached.Weight()
 }
 
 // costing returns h with a claim of n bytes of b for each request.

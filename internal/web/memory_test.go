@@ -98,3 +98,36 @@ func TestWatchWithoutMemoryGetsMissedAndTheEntry(t *testing.T) {
 	require.Contains(t, data, large)
 	watches[1].expect("current")
 }
+
+func TestCommitsOnLargeValuesWaitNeitherForThemselvesNorInACycle(t *testing.T) {
+	a, _ := newSingleAPI(t, smallLimits)
+	var conditions, deletes []string
+	for key := range 20 {
+		rev := a.expect(201, fmt.Sprint("PUT /v1/kv/", key), strings.Repeat("x", 64<<10)).fields["rev"]
+		conditions = append(conditions, fmt.Sprintf(`{"op":"if_rev","key":"%d","rev":%q}`, key, rev))
+		deletes = append(deletes, fmt.Sprintf(`{"op":"delete","key":"%d"}`, key))
+	}
+	body := "[" + strings.Join(conditions, ",") + "]" + strings.Repeat(" ", 50<<10) // it needs a claim too
+	a.expect(204, "POST /v1/commit", body)
+	a.expect(413, "POST /v1/commit", "["+strings.Join(deletes, ",")+"]")
+	codes := make(chan int)
+	const clients = 8
+	for range clients {
+		go func() {
+			w := httptest.NewRecorder()
+			a.ServeHTTP(w, newRequest("POST /v1/commit?timeout=1m", strings.NewReader(body)))
+			codes <- w.Code
+		}()
+	}
+	for range clients {
+		require.Equal(t, 204, <-codes)
+	}
+}
+
+func TestTextListingOfLargeTermsDoesNotWaitForItself(t *testing.T) {
+	a, b := newSingleAPI(t, smallLimits)
+	for key := range 8 {
+		putMutable(t, b, fmt.Append(nil, key), strings.Repeat("\x81", 20<<10))
+	}
+	require.Len(t, a.listText(""), 8)
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -37,8 +38,8 @@ func withoutValue(key string, e *paxos.Entry) textEntry {
 	return textEntry{Key: &key, Rev: e.Rev.String(), Token: e.Since().Counter}
 }
 
-// textEntryOf returns the textEntry of a live entry. A binary is not copied, so only another term needs a claim.
-func (a *account) textEntryOf(key string, e *paxos.Entry) (textEntry, error) {
+// textEntryOf returns the textEntry of a live entry.
+func textEntryOf(key string, e *paxos.Entry) textEntry {
 	t := withoutValue(key, e)
 	content, isBinary := binaryOf(e.Value)
 	switch {
@@ -47,13 +48,29 @@ func (a *account) textEntryOf(key string, e *paxos.Entry) (textEntry, error) {
 	case isBinary:
 		t.Bytes = base64Text(content)
 	default:
-		err := a.format(len(e.Value), func() int {
-			t.Term = term.FormatStrict(term.Raw(e.Value))
-			return len(t.Term)
-		})
-		return t, err
+		t.Term = term.FormatStrict(term.Raw(e.Value))
 	}
-	return t, nil
+	return t
+}
+
+// formatTextEntries is textEntryOf for each live entry, within the budgets. A binary is not copied,
+// so only the other terms count.
+func (a *account) formatTextEntries(entries ...watch.Event) ([]textEntry, error) {
+	termBytes := 0
+	for _, e := range entries {
+		if !termfmt.IsBinary(e.Entry.Value) {
+			termBytes += len(e.Entry.Value)
+		}
+	}
+	texts := make([]textEntry, len(entries))
+	err := a.format(termBytes, func() (size int) {
+		for i, e := range entries {
+			texts[i] = textEntryOf(textOfKey(e.Key), e.Entry)
+			size += len(texts[i].Term)
+		}
+		return size
+	})
+	return texts, err
 }
 
 // textChangeOf is changeOf for a watch of text keys.
@@ -63,9 +80,9 @@ func (a *account) textChangeOf(b *bucket.Bucket, e watch.Event) (any, error) {
 		if _, err := a.shareEvent(b, bucket.TermOf(e.Key), e.Entry); err != nil {
 			return nil, err
 		}
-		chosen, err := a.textEntryOf(textOfKey(e.Key), e.Entry)
-		chosen.Event = t.Event
-		return chosen, err
+		chosen, err := a.formatTextEntries(e)
+		chosen[0].Event = t.Event
+		return chosen[0], err
 	}
 	if len(e.Key) > 0 {
 		t.Key = new(textOfKey(e.Key))

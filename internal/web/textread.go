@@ -120,12 +120,10 @@ func serveTextList(w http.ResponseWriter, r *http.Request, p *params) error {
 		return err
 	}
 	held.settle(weightOf(entries))
-	page := textPage{Keys: make([]textEntry, len(entries))}
-	for i, e := range entries {
-		page.Keys[i], err = p.account.textEntryOf(textOfKey(e.Key), e.Entry)
-		if err != nil {
-			return err
-		}
+	var page textPage
+	page.Keys, err = p.account.formatTextEntries(entries...)
+	if err != nil {
+		return err
 	}
 	if more {
 		page.Next = *page.Keys[len(entries)-1].Key
