@@ -1,6 +1,7 @@
 package paxoskv
 
 import (
+	"fmt"
 	"net/http"
 	"sync"
 
@@ -75,6 +76,6 @@ func (s *Store) WritableHandler(token string) http.Handler {
 			h.ServeHTTP(w, r)
 			return
 		}
-		http.Error(w, s.describeMissing(), http.StatusServiceUnavailable)
+		web.WriteError(w, r, fmt.Errorf("%w: %s", ErrClosed, s.describeMissing()))
 	})
 }

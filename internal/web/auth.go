@@ -15,6 +15,7 @@ import (
 // handler authorizes it. Any other client may read everything, and write with the write token.
 
 var (
+	errNoToken      = errors.New("the token is missing or wrong: send it as a bearer token, or for a read also as a password")
 	errUnauthorized = errors.New("the write token is missing or wrong: send it as Authorization: Bearer TOKEN")
 	errFromBrowser  = errors.New("the request has an Origin header: web pages may not write, or use /v1/watch")
 	errWritesOff    = errors.New("writes and /v1/watch are off: start the node with --http-write-token or --http-access-file, " +
@@ -48,13 +49,22 @@ func (s *service) writer(allowedIfOff string, h endpoint) endpoint {
 			w.Header().Set("Allow", allowedIfOff)
 			return errWritesOff
 		case !hasFileToken && !isToken(bearerToken(r), s.writeToken): // a browser adds cached passwords and client certificates to a forged request
-			w.Header().Set("WWW-Authenticate", `Bearer realm="PaxosKV writes"`)
 			return errUnauthorized
 		case len(r.Header.Values("Origin")) > 0: // in case a proxy adds the token
 			return errFromBrowser
 		}
 		return h(w, r)
 	}
+}
+
+// addChallenges adds the authentication schemes that the route of r accepts to the header of a 401.
+func addChallenges(h http.Header, r *http.Request) {
+	if isChange(r) || r.URL.Path == "/v1/watch" {
+		h.Add("WWW-Authenticate", `Bearer realm="PaxosKV writes"`)
+		return
+	}
+	h.Add("WWW-Authenticate", `Basic realm="PaxosKV"`)
+	h.Add("WWW-Authenticate", `Bearer realm="PaxosKV"`)
 }
 
 // bearerToken returns the bearer token of a request, or "".
@@ -104,7 +114,7 @@ func (p *params) bucket() *bucket.Bucket { return p.bucketWith("") }
 // the request determines the level.
 func (p *params) bucketWith(prefix string) *bucket.Bucket {
 	needed := access.Right{Level: access.Write, Scope: access.Scope{Bucket: p.bucketName(), Prefix: prefix}}
-	if p.request.Method == http.MethodGet || p.request.Method == http.MethodHead {
+	if !isChange(p.request) {
 		needed.Level = access.Read
 	}
 	return p.bucketUnless(p.require(p.request, needed))

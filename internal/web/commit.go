@@ -9,7 +9,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/access"
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/txn"
 )
 
@@ -46,8 +45,7 @@ func serveCommit(w http.ResponseWriter, r *http.Request, p *params) error {
 	}
 	err = bucket.Commit(ctx, b, steps, driver.Retry)
 	if e, isFalse := errors.AsType[*txn.ConditionError](err); isFalse {
-		writeFalseCondition(w, *sent[e.Step].Key, e.Err)
-		return nil
+		return falseCondition{*sent[e.Step].Key, e.Err}
 	}
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)
@@ -94,18 +92,14 @@ func (p *params) convertStep(ctx context.Context, b *bucket.Bucket, s *jsonStep,
 	return step, nil
 }
 
-// falseCondition is the body of the response to a transaction whose condition is false.
+// falseCondition is the error of a transaction whose condition on a key is false.
 type falseCondition struct {
-	Error  string `json:"error"`
-	Reason string `json:"reason"`
-	Key    string `json:"key"`
+	key   string
+	cause error
 }
 
-func writeFalseCondition(w http.ResponseWriter, key string, cause error) {
-	message := fmt.Sprintf("the condition on the key %.300q is false, so no value was changed: %v", key, cause)
-	if errors.Is(cause, status.ErrChanged) {
-		cause = errPrecondition
-	}
-	code, reason := statusOf(cause)
-	writeJSON(w, code, falseCondition{message, reason, key})
+func (e falseCondition) Error() string {
+	return fmt.Sprintf("the condition on the key %.300q is false, so no value was changed: %v", e.key, e.cause)
 }
+
+func (e falseCondition) Unwrap() error { return e.cause }

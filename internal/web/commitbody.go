@@ -14,7 +14,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/internal/txn"
 	"github.com/paxoskv/paxoskv/internal/typed"
@@ -142,7 +141,7 @@ func (s *jsonStep) withoutData() (step bucket.Step, err error) {
 	case s.Token != nil:
 		step.Token, err = strconv.ParseUint(s.Token.String(), 10, 64)
 	case s.Rev != nil:
-		step.Rev, err = paxos.ParseRev(strings.Trim(*s.Rev, `"`)) // or the ETag
+		step.Rev, err = parseRev(*s.Rev)
 	case s.TTL != nil:
 		ttl, ttlErr := typed.Duration(*s.TTL)
 		step.Expire(bucket.After(ttl))

@@ -11,9 +11,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// setETag sets the entity tag of a response: the rev in quotes.
-func setETag(w http.ResponseWriter, rev paxos.Rev) { w.Header().Set("ETag", `"`+rev.String()+`"`) }
-
 // readCondition parses the condition of a read. The conditions on dates are ignored, as RFC 9110 requires of a resource
 // without a modification date.
 func readCondition(r *http.Request) (bucket.Condition, error) {
@@ -83,7 +80,7 @@ func conditionOf(h http.Header) (c bucket.Condition, excluded []entityTag, err e
 		return c, nil, err
 	}
 	excluded, err = parseTags(h, "If-None-Match")
-	c = bucket.Condition{In: revsOf(required, false), NotIn: revsOf(excluded, true)}
+	c = bucket.Condition{In: revsOf(required), NotIn: revsOf(excluded)}
 	if c.In != nil && !c.In.All && len(c.In.Revs) == 0 {
 		err = noRev("If-Match", required[0])
 	}
@@ -93,18 +90,12 @@ func conditionOf(h http.Header) (c bucket.Condition, excluded []entityTag, err e
 // entityTag is an element of If-Match or If-None-Match.
 type entityTag struct {
 	// isAny is set for *, without quotes.
-	isAny, isWeak bool
-	text          string
-}
-
-// revOf returns the rev whose ETag is text in quotes.
-func revOf(text string) (paxos.Rev, bool) {
-	rev, err := paxos.ParseRev(text)
-	return rev, err == nil && rev.String() == text
+	isAny bool
+	text  string
 }
 
 // firstTag matches the first entity tag of a list, and the commas around it. A tag may itself contain commas.
-var firstTag = regexp.MustCompile(`^[ \t,]*(W/)?"([^"\x00-\x20\x7f]*)"[ \t]*(?:,[ \t,]*|$)`)
+var firstTag = regexp.MustCompile(`^[ \t,]*(?:W/)?"([^"\x00-\x20\x7f]*)"[ \t]*(?:,[ \t,]*|$)`)
 
 // maxTags is the number of entity tags that a header may list.
 const maxTags = 1000
@@ -125,7 +116,7 @@ func parseTags(h http.Header, name string) (tags []entityTag, err error) {
 		if match == nil {
 			return nil, badRequest(`%s must be *, or a list of entity tags with their quotes, such as "REV"`, name)
 		}
-		tags = append(tags, entityTag{isWeak: match[1] != "", text: match[2]})
+		tags = append(tags, entityTag{text: match[1]})
 		rest = rest[len(match[0]):]
 		if rest == "" {
 			return tags, nil
@@ -134,51 +125,23 @@ func parseTags(h http.Header, name string) (tags []entityTag, err error) {
 	return nil, badRequest("%s has more than %d entity tags", name, maxTags)
 }
 
-// revsOf returns the entries that the tags match, or nil if there are no tags. Weak tags match only with the weak
-// comparison, and a tag that is no rev matches nothing.
-func revsOf(tags []entityTag, weakComparison bool) *bucket.RevSet {
+// revsOf returns the entries that the tags match, or nil if there are no tags. A tag that is no rev
+// matches nothing.
+func revsOf(tags []entityTag) *bucket.RevSet {
 	if len(tags) == 0 {
 		return nil
 	}
 	set := &bucket.RevSet{All: tags[0].isAny}
 	for _, tag := range tags {
-		if rev, ok := revOf(tag.text); ok && (weakComparison || !tag.isWeak) {
+		if rev, err := parseRev(tag.text); err == nil {
 			set.Revs = append(set.Revs, rev)
 		}
 	}
 	return set
 }
 
-// codingSuffix matches what proxies append to the ETag of a response that they compress, such as -gzip.
-var codingSuffix = regexp.MustCompile(`[-;:+]+[a-z]+$`)
-
-// withOriginalTags returns r with the tags in If-Match that a compressing proxy has weakened or extended restored. RFC 9110
-// would let none of them match, but a rev names an entry in every encoding.
-func withOriginalTags(r *http.Request) *http.Request {
-	tags, _ := parseTags(r.Header, "If-Match") // the caller reports a malformed header
-	originals, isAltered := make([]string, len(tags)), false
-	for i, tag := range tags {
-		text := tag.text
-		if _, isRev := revOf(text); !isRev {
-			text = codingSuffix.ReplaceAllString(text, "")
-		}
-		originals[i], isAltered = `"`+text+`"`, isAltered || tag.isWeak || text != tag.text
-	}
-	if !isAltered {
-		return r
-	}
-	restored := *r
-	restored.Header = r.Header.Clone()
-	restored.Header["If-Match"] = originals
-	return &restored
-}
-
 // noRev returns the error for a header that names no entry. It gives the likely cause, judging by its first tag.
 func noRev(name string, tag entityTag) error {
-	original := codingSuffix.ReplaceAllString(tag.text, "")
-	if _, ok := revOf(original); ok {
-		return badRequest(`%s has a weak or altered entity tag, as from a proxy that compresses responses: send "%.300s"`, name, original)
-	}
 	if tag.text == "*" {
 		return badRequest(`%s has "*", which matches no entry: send * without quotes`, name)
 	}
@@ -186,19 +149,18 @@ func noRev(name string, tag entityTag) error {
 }
 
 // checkRead sets the ETag of a read and evaluates its condition, If-Match first. rev is zero if the key has no entry.
-// It reports false if it has responded with 412 or 304.
-func checkRead(w http.ResponseWriter, c bucket.Condition, rev paxos.Rev) bool {
+// It reports false if it has responded with 304, or returns an error.
+func checkRead(w http.ResponseWriter, c bucket.Condition, rev paxos.Rev) (proceed bool, err error) {
 	if !rev.IsZero() {
 		setETag(w, rev)
 	}
 	switch {
 	case c.In != nil && !c.In.Contains(rev):
-		writeError(w, fmt.Errorf("%w: If-Match does not list the entry of the key", errPrecondition))
+		return false, fmt.Errorf("%w: If-Match does not list the entry of the key", errPrecondition)
 	case !c.Holds(rev):
 		w.Header().Set("Cache-Control", "no-store")
 		w.WriteHeader(http.StatusNotModified)
-	default:
-		return true
+		return false, nil
 	}
-	return false
+	return true, nil
 }

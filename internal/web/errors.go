@@ -15,6 +15,8 @@ import (
 
 // The errors that only HTTP has.
 var (
+	errUnknownRoute  = errors.New("unknown route")
+	errMethod        = errors.New("method not allowed")
 	errNotBinary     = errors.New("the value is not text, but an Erlang term of another type: read it in a listing, or through /v1/key")
 	errNotBytes      = errors.New("the value is neither a binary nor a string: read it without raw")
 	errPrecondition  = errors.New("the precondition is false")
@@ -32,16 +34,20 @@ var failures = []struct {
 }{
 	{status.ErrIndeterminate, http.StatusGatewayTimeout, "indeterminate"},
 	{errPrecondition, http.StatusPreconditionFailed, "changed"},
+	{status.ErrChanged, http.StatusPreconditionFailed, "changed"},
 	{request.ErrBadRequest, http.StatusBadRequest, "bad_request"},
 	{term.ErrTooDeep, http.StatusBadRequest, "bad_request"},
 	{term.ErrBadTerm, http.StatusBadRequest, "bad_request"},
 	{status.ErrInvalidValue, http.StatusBadRequest, "invalid_value"},
 	{errUnauthorized, http.StatusUnauthorized, "unauthorized"},
+	{errNoToken, http.StatusUnauthorized, "unauthorized"},
 	{access.ErrRevoked, http.StatusUnauthorized, "unauthorized"},
 	{errNoRight, http.StatusForbidden, "forbidden"},
 	{errFromBrowser, http.StatusForbidden, "forbidden"},
 	{status.ErrNotFound, http.StatusNotFound, "not_found"},
 	{status.ErrUnknownBucket, http.StatusNotFound, "unknown_bucket"},
+	{errUnknownRoute, http.StatusNotFound, "unknown_route"},
+	{errMethod, http.StatusMethodNotAllowed, "method_not_allowed"},
 	{errWritesOff, http.StatusMethodNotAllowed, "disabled"},
 	{errNotBytes, http.StatusNotAcceptable, "not_bytes"},
 	{errNotBinary, http.StatusNotAcceptable, "not_bytes"},
@@ -56,29 +62,45 @@ var failures = []struct {
 	{status.ErrNoQuorum, http.StatusServiceUnavailable, "no_quorum"},
 	{status.ErrBusy, http.StatusServiceUnavailable, "busy"},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout"},
+	{status.ErrClosed, http.StatusServiceUnavailable, "closed"},
+	{status.ErrCanceled, http.StatusServiceUnavailable, "closed"},
+	{context.Canceled, http.StatusServiceUnavailable, "closed"},
 }
 
 // failure is the body of an error response.
 type failure struct {
 	Error  string `json:"error"`
 	Reason string `json:"reason"`
+	// Key is that of a transaction's false condition.
+	Key string `json:"key,omitempty"`
 }
 
-// writeError writes err as a JSON response with its status code.
-func writeError(w http.ResponseWriter, err error) {
-	code, reason := statusOf(err)
-	writeJSON(w, code, failure{err.Error(), reason})
+// WriteError responds to r with err, as JSON. Every error response is written by it.
+func WriteError(w http.ResponseWriter, r *http.Request, err error) {
+	code, body := failureOf(err, isChange(r))
+	if code == http.StatusUnauthorized {
+		addChallenges(w.Header(), r)
+	}
+	writeJSON(w, code, body)
 }
 
-// statusOf returns the status code and the reason of an error.
-func statusOf(err error) (code int, reason string) {
+// failureOf returns the status code and the body for an error. An unknown error of a change is
+// indeterminate, because any other response would mean that nothing was changed.
+func failureOf(err error, ofChange bool) (code int, body failure) {
+	condition, _ := errors.AsType[falseCondition](err)
 	for _, f := range failures {
 		if errors.Is(err, f.err) {
-			return f.code, f.reason
+			return f.code, failure{Error: err.Error(), Reason: f.reason, Key: condition.key}
 		}
 	}
-	return http.StatusServiceUnavailable, "closed"
+	if ofChange {
+		return failureOf(status.Indeterminate(err), ofChange)
+	}
+	return http.StatusServiceUnavailable, failure{Error: err.Error(), Reason: "closed"}
 }
+
+// isChange reports whether a request may change the store.
+func isChange(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
 
 func badRequest(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", request.ErrBadRequest, fmt.Sprintf(format, args...))
@@ -106,6 +128,6 @@ type endpoint func(http.ResponseWriter, *http.Request) error
 
 func (e endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := e(w, r); err != nil {
-		writeError(w, err)
+		WriteError(w, r, err)
 	}
 }

@@ -44,7 +44,7 @@ func Patterns(store *bucket.Store) []string {
 
 // Reasons returns the reason of each kind of error response.
 func Reasons() []string {
-	reasons := []string{"closed"}
+	var reasons []string
 	for _, f := range failures {
 		reasons = append(reasons, f.reason)
 	}

@@ -70,8 +70,8 @@ func serveKey(w http.ResponseWriter, r *http.Request, p *params) error {
 	if entry != nil && !state.Stale {
 		rev = entry.Rev
 	}
-	if !checkRead(w, c, rev) {
-		return nil
+	if proceed, err := checkRead(w, c, rev); !proceed {
+		return err
 	}
 	text, err := p.account.formatShared(b, key, entry)
 	if err != nil {

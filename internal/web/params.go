@@ -54,7 +54,11 @@ func (s *service) route(serve operation, accepted ...string) endpoint {
 }
 
 func (p *params) check(name string, err error) {
-	if err != nil && p.err == nil {
+	switch {
+	case err == nil, p.err != nil:
+	case errors.Is(err, status.ErrTooLarge):
+		p.err = fmt.Errorf("%s: %w", name, err)
+	default:
 		p.err = badRequest("%s is invalid: %v", name, err)
 	}
 }

@@ -27,13 +27,14 @@ func serveBytes(w http.ResponseWriter, a *account, e *paxos.Entry, c bucket.Cond
 	if !ok {
 		return errNotBytes
 	}
-	if checkRead(w, c, e.Rev) {
+	proceed, err := checkRead(w, c, e.Rev)
+	if proceed {
 		w.Header().Set("Content-Type", "application/octet-stream")
 		w.Header().Set("Content-Length", strconv.Itoa(len(content)))
 		w.Header().Set("Cache-Control", "no-store")
 		writeString(w, content)
 	}
-	return nil
+	return err
 }
 
 // bytesOf returns a string in UTF-8, and any other list or tuple of bytes as those bytes.

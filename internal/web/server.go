@@ -193,12 +193,11 @@ func (s *Server) authenticate(h http.Handler) http.Handler {
 			if secret != "" { // a browser first sends none
 				s.rejections.log(s.logger, r, "unknown", errUnknownToken)
 			}
-			w.Header().Set("WWW-Authenticate", `Basic realm="PaxosKV"`)
-			http.Error(w, "the token is missing or wrong: send it as a bearer token, or as a password", http.StatusUnauthorized)
+			WriteError(w, r, errNoToken)
 		case !s.loopback:
-			http.Error(w, "a client certificate is required", http.StatusForbidden)
+			WriteError(w, r, fmt.Errorf("%w: a client certificate is required", errNoRight))
 		case !isLiteralHost(r.Host):
-			http.Error(w, "without a token, the Host header must be localhost or an IP address", http.StatusForbidden)
+			WriteError(w, r, fmt.Errorf("%w: without a token, the Host header must be localhost or an IP address", errNoRight))
 		default:
 			h.ServeHTTP(w, r)
 		}

@@ -90,8 +90,8 @@ func dismiss(conn net.Conn) {
 
 // stoppingResponse returns the response of a stopping node in the format of HTTP/1.1.
 func stoppingResponse() []byte {
-	code, reason := statusOf(bucket.ErrStopping)
-	body, _ := json.Marshal(failure{bucket.ErrStopping.Error(), reason}) // strings always encode
+	code, stopping := failureOf(bucket.ErrStopping, false)
+	body, _ := json.Marshal(stopping) // strings always encode
 	response := http.Response{StatusCode: code, ProtoMajor: 1, ProtoMinor: 1, Close: true,
 		Header:        http.Header{"Content-Type": {"application/json"}},
 		ContentLength: int64(len(body)), Body: io.NopCloser(bytes.NewReader(body))}

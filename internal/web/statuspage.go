@@ -20,12 +20,11 @@ func (s *service) servePage(m router) {
 	m.Handle("GET /key", s.showingKeys(accepting(s.lookingUp(h), "term")))
 	m.Handle("GET /rights", accepting(http.HandlerFunc(serveRights)))
 	m.Handle("GET /list", s.route(servePageList, "bucket", "prefix", "term", "after"))
-	m.Handle("GET /", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if page.HasFile(r.URL.Path) {
-			accepting(h).ServeHTTP(w, r)
-		} else {
-			h.ServeHTTP(w, r) // an unknown path is a 404, whatever its parameters
+	m.Handle(anyRead, endpoint(func(w http.ResponseWriter, r *http.Request) error {
+		if !page.HasFile(r.URL.Path) {
+			return s.serveUnrouted(w, r)
 		}
+		return accepting(h)(w, r)
 	}))
 }
 

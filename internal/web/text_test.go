@@ -75,10 +75,6 @@ func TestNonASCIITextComesOutAsItWentIn(t *testing.T) {
 func TestMangledConditionNamesItsCause(t *testing.T) {
 	a, _ := newSingleAPI(t, driver.Limits{})
 	lease := a.expect(201, "PUT /v1/key?key=k&until=1h", "1", create)
-	for _, format := range []string{`W/"%s"`, `"%s-gzip"`, `W/"%s--br"`} {
-		got := a.expect(400, "PUT /v1/key?key=k", "2", "If-Match:"+fmt.Sprintf(format, lease.fields["rev"]))
-		require.Contains(t, got.fields["error"], "compresses responses: send "+lease.tag())
-	}
 	require.Contains(t, a.expect(400, "PUT /v1/key?key=k", "2", `If-None-Match: "*"`).fields["error"], "without quotes")
 	a.expect(400, "POST /v1/renew?key=k&until=1h", lease.tag(), anyEntry)
 	a.expect(200, "POST /v1/renew?key=k&until=1h", "\uFEFF"+lease.tag()+"\r\n")

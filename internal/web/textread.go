@@ -40,7 +40,7 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 		return p.watchTextKey(w, b, text)
 	}
 	q := bucket.Query{Key: key, Stale: p.flag("stale"), Policy: driver.Return}
-	c, err := readCondition(withOriginalTags(r))
+	c, err := readCondition(r)
 	if err = cmp.Or(p.err, err); err != nil {
 		return err
 	}

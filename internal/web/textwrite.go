@@ -96,7 +96,7 @@ func (p *params) optionalCondition() bucket.Condition {
 	if len(conditionalHeaders(p.request.Header)) == 0 {
 		return bucket.Condition{}
 	}
-	c, err := writeCondition(withOriginalTags(p.request))
+	c, err := writeCondition(p.request)
 	if errors.Is(err, errUnconditional) {
 		err = badRequest(`the condition %.40s is not supported: send If-Match: "REV"`, conditionalHeaders(p.request.Header)[0])
 	}

@@ -26,6 +26,7 @@ type Options struct {
 type service struct {
 	store  *bucket.Store
 	memory *memory
+	mux    http.ServeMux
 	// writeToken is empty if only tokens of the access file may write.
 	writeToken       string
 	rejections       rejections
@@ -36,8 +37,8 @@ type service struct {
 // Handler returns the HTTP handler of a store. It does not authenticate reads: Server does.
 func Handler(store *bucket.Store, o Options) http.Handler {
 	s := &service{store: store, memory: newMemory(store.Limits().UnderWay), writeToken: strings.TrimSpace(o.WriteToken)}
-	m := http.NewServeMux()
-	s.serveAll(m, o)
+	s.serveAll(&s.mux, o)
+	s.mux.Handle(anyRequest, endpoint(s.serveUnrouted))
 	return endpoint(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("X-Content-Type-Options", "nosniff") // keys and values may be any text
 		if store.StopPhase() != bucket.NotStopping {
@@ -45,7 +46,7 @@ func Handler(store *bucket.Store, o Options) http.Handler {
 		}
 		r, err := withLiteralKey(r)
 		if err == nil {
-			m.ServeHTTP(paced(w), r)
+			s.mux.ServeHTTP(paced(w), r)
 		}
 		return err
 	})

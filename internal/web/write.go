@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -144,7 +142,7 @@ func serveRenew(w http.ResponseWriter, r *http.Request, p *params) error {
 	if err != nil {
 		return err
 	}
-	rev, err := paxos.ParseRev(strings.Trim(string(content), "\uFEFF\" \t\r\n"))
+	rev, err := parseRev(string(content))
 	if err != nil {
 		return badRequest("the body must be a rev or an ETag of the entry: %v", err)
 	}

@@ -71,10 +71,12 @@ func TestPreconditionsFollowRFC9110(t *testing.T) {
 		{`If-Match: TAG|If-None-Match: "1.a@h#1"`, "200 200 204", "412 412 404"},
 		{`If-Match: "1.a@h#1"|If-None-Match: TAG`, "412 412 412", "412 412 404"},
 		{`If-Match: TAG|If-Unmodified-Since: Sat, 29 Oct 1994 19:43:31 GMT`, "200 200 204", "412 412 404"},
+		// A compressing proxy alters the tag, which still names the entry.
+		{`If-Match: W/TAG`, "200 200 204", "412 412 404"},
+		{`If-Match: "REV-gzip"`, "200 200 204", "412 412 404"},
+		{`If-None-Match: W/"REV-gzip"`, "304 412 412", "200 201 404"},
 		// These are never true, so a client would retry forever.
-		{`If-Match: W/TAG`, "400 400 400", "400 400 400"},
-		{`If-Match: "REV-gzip"`, "400 400 400", "400 400 400"},
-		{`If-Match: "0REV"`, "400 400 400", "400 400 400"},
+		{`If-Match: "xREV"`, "400 400 400", "400 400 400"},
 		{`If-Match: "*"`, "400 400 400", "400 400 400"},
 		{`If-Match: "-", ""`, "400 400 400", "400 400 400"},
 		{`If-Match: TAG|If-None-Match: TAG`, "304 400 400", "412 400 400"},
@@ -82,7 +84,6 @@ func TestPreconditionsFollowRFC9110(t *testing.T) {
 		// These would allow every write. A cache may send them with a read.
 		{`If-None-Match: "*"`, "200 400 400", "200 400 400"},
 		{`If-None-Match: ""`, "200 400 400", "200 400 400"},
-		{`If-None-Match: W/"REV-gzip"`, "200 400 400", "200 400 400"},
 		{`If-Match: *|If-Non-Match: TAG`, "200 400 400", "412 400 400"},
 		// These are malformed.
 		{`If-Match:`, "400 400 400", "400 400 400"},
