@@ -3,6 +3,7 @@ package web
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/ergo-services/ergo/etf"
@@ -12,12 +13,39 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// serveBytes responds with the bytes of a value that is a binary or a string.
-func serveBytes(w http.ResponseWriter, a *account, e *paxos.Entry, c bucket.Condition) error {
+// A conversion returns the bytes that a route serves for an entry whose value is no binary, and
+// false if there are none.
+type conversion func(*paxos.Entry) (string, bool)
+
+// holderText is the conversion of the text routes.
+func holderText(e *paxos.Entry) (string, bool) {
+	if !isHeldOnNode(e) {
+		return "", false
+	}
+	return bucket.HolderText(term.Raw(e.Value)), true
+}
+
+// isHeldOnNode reports whether an entry is tied to a process or a node, like an Erlang lock.
+func isHeldOnNode(e *paxos.Entry) bool {
+	return slices.ContainsFunc(e.Ties, func(tie paxos.Tie) bool {
+		return tie.Kind == paxos.TiePID || tie.Kind == paxos.TieNode
+	})
+}
+
+// rawBytes is the conversion of the parameter raw.
+func rawBytes(e *paxos.Entry) (string, bool) {
+	if content, ok := bytesOf(e.Value); ok {
+		return content, true
+	}
+	return holderText(e)
+}
+
+// serveBytes responds with the bytes of a value.
+func serveBytes(w http.ResponseWriter, a *account, e *paxos.Entry, c bucket.Condition, convert conversion) error {
 	content, ok := binaryOf(e.Value)
 	if !ok {
 		err := a.format(len(e.Value), func() int {
-			content, ok = bytesOf(e.Value)
+			content, ok = convert(e)
 			return len(content)
 		})
 		if err != nil {

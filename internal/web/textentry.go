@@ -10,18 +10,27 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// textEntry is a text key with its entry, or what an event or a response has of those. At most one of the values is set.
+// textEntry is a text key with its entry, or what an event or a response has of those.
 type textEntry struct {
 	// Event repeats the name of an event, because generated clients pass on only its data.
 	Event string  `json:"event,omitempty"`
 	Key   *string `json:"key,omitempty"`
 	// Value is a binary in UTF-8, Bytes any other binary, and Term any other term in Erlang syntax.
+	// A term that identifies a holder also has its holderText in Value.
 	Value *string    `json:"value,omitempty"`
 	Bytes base64Text `json:"value_base64,omitempty"`
 	Term  string     `json:"value_term,omitempty"`
 	Rev   string     `json:"rev,omitempty"`
 	// Token is the fencing token of the entry's tenure.
 	Token uint64 `json:"token,omitempty"`
+}
+
+// size returns the bytes of the values that are no part of the stored entry.
+func (t textEntry) size() int {
+	if t.Term != "" && t.Value != nil {
+		return len(t.Term) + len(*t.Value)
+	}
+	return len(t.Term)
 }
 
 // textKeys selects the text keys with a prefix.
@@ -49,6 +58,9 @@ func textEntryOf(key string, e *paxos.Entry) textEntry {
 		t.Bytes = base64Text(content)
 	default:
 		t.Term = term.FormatStrict(term.Raw(e.Value))
+		if text, ok := holderText(e); ok {
+			t.Value = &text
+		}
 	}
 	return t
 }
@@ -66,7 +78,7 @@ func (a *account) formatTextEntries(entries ...watch.Event) ([]textEntry, error)
 	err := a.format(termBytes, func() (size int) {
 		for i, e := range entries {
 			texts[i] = textEntryOf(textOfKey(e.Key), e.Entry)
-			size += len(texts[i].Term)
+			size += texts[i].size()
 		}
 		return size
 	})

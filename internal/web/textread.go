@@ -55,10 +55,10 @@ func serveTextGet(w http.ResponseWriter, r *http.Request, p *params) error {
 		return explainAbsence(err, text)
 	}
 	held.settle(a.Weight())
-	if !termfmt.IsBinary(a.Value) {
+	if !termfmt.IsBinary(a.Value) && !isHeldOnNode(&a.Entry) {
 		return errNotBinary
 	}
-	return serveBytes(w, p.account, &a.Entry, c)
+	return serveBytes(w, p.account, &a.Entry, c, holderText)
 }
 
 // serveTextEvents serves the watches of the two reads. OpenAPI cannot give a parameter a type of response of its own.
