@@ -149,7 +149,7 @@ func TestUnknownErrorOfChangeIsIndeterminate(t *testing.T) {
 	put := func(cause error) response {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(cause)
-		return a.send(newRequest("PUT /v1/kv/k?bucket=B&ttl=1h", nil).WithContext(ctx))
+		return a.send(newRequest("PUT /v1/key?key=k&raw&bucket=B&until=1h", nil, create).WithContext(ctx))
 	}
 	got := put(errors.New("unforeseen"))
 	require.Equal(t, []any{504, "indeterminate"}, []any{got.Code, got.fields["reason"]})

@@ -29,17 +29,21 @@ import (
 // object is a JSON object of the OpenAPI description.
 type object = map[string]any
 
-// description is the OpenAPI description with closed schemas, so that an undocumented field fails
-// a test.
+// description is the OpenAPI description with closed schemas.
 var description = sync.OnceValue(func() object {
 	document := readDescription()
+	closeSchemas(document)
+	return document
+})
+
+// closeSchemas forbids added fields, so that an undocumented field fails a test.
+func closeSchemas(document any) {
 	eachObject(document, func(o object) {
 		if o["properties"] != nil {
 			o["additionalProperties"] = false
 		}
 	})
-	return document
-})
+}
 
 func readDescription() (document object) {
 	text, err := os.ReadFile("openapi.json")

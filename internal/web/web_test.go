@@ -46,6 +46,7 @@ func (s site) fits(path, schema string) string {
 	_, description := s.get("/v1/openapi.json")
 	document, err := jsonschema.UnmarshalJSON(bytes.NewBufferString(description))
 	require.NoError(s.t, err)
+	closeSchemas(document)
 	c := jsonschema.NewCompiler()
 	require.NoError(s.t, c.AddResource("openapi.json", document))
 	compiled, err := c.Compile("openapi.json#/components/schemas/" + schema)
