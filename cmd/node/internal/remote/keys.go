@@ -112,7 +112,7 @@ func (c *Cluster) sendUnfenced(ctx context.Context, call request.Call) (request.
 	if isUnknown(err) {
 		return request.Reply{}, errIndeterminate
 	}
-	return reply, c.explainUnsupported(err)
+	return reply, c.explainUnsupported(changeError(err))
 }
 
 // Renew moves the deadline of a tenure. A TTL counts from when a node serves it, so a delayed attempt would extend the

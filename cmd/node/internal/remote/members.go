@@ -19,7 +19,7 @@ func (c *Cluster) Resize(ctx context.Context, size int) error {
 	if request.ReasonOf(err) == "bad_request" {
 		return c.resizeWithoutOptions(ctx, size)
 	}
-	return err
+	return changeError(err)
 }
 
 // sendResize moves on to the next node only if one replies that it has no quorum. A node that does not reply may

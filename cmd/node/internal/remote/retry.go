@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // This file has one way to send a request for each degree to which it is safe to repeat.
@@ -64,6 +65,23 @@ func isUnknown(err error) bool {
 	return errors.Is(err, ErrNoReply) || request.ReasonOf(err) == "indeterminate"
 }
 
+// changeReasons are the reasons with which a change is known to fail.
+var changeReasons = []etf.Atom{"bad_request", "busy", "canceled", "changed", "closed", "erased",
+	"indeterminate", "invalid_value", "locked", "never_free", "no_quorum", "not_found", "refused",
+	"timeout", "too_large", "unknown_bucket"}
+
+// changeError returns the error of a change. A reply that this program does not know, as from a
+// later version, is indeterminate: it does not show that nothing was changed.
+func changeError(err error) error {
+	if f, ok := errors.AsType[*request.Failure](err); ok && !slices.Contains(changeReasons, f.Reason) {
+		err = Unexpected(f.Term())
+	}
+	if errors.Is(err, errUnexpected) {
+		return &request.Failure{Reason: "indeterminate", Text: status.Indeterminate(err).Error()}
+	}
+	return err
+}
+
 // sendIdempotent sends a change that is safe to repeat, and retries it while its outcome is unknown.
 func (c *Cluster) sendIdempotent(ctx context.Context, call request.Call) (request.Reply, error) {
 	for uncertain := false; ; uncertain = true {
@@ -73,7 +91,7 @@ func (c *Cluster) sendIdempotent(ctx context.Context, call request.Call) (reques
 		case isUnknown(err) || uncertain && err != nil && request.ReasonOf(err) != "erased":
 			return request.Reply{}, errIndeterminate
 		default:
-			return reply, err
+			return reply, changeError(err)
 		}
 	}
 }
@@ -131,7 +149,7 @@ func (c *Cluster) sendFencedThen(ctx context.Context, call, retry request.Call, 
 		if unfenced && (err != nil || !harmless(reply)) || uncertain && err != nil && !isDecision(err) {
 			return none, errIndeterminate // an earlier attempt may still take effect
 		}
-		return reply, err
+		return reply, changeError(err)
 	}
 }
 

@@ -157,3 +157,21 @@ func withoutQuorumFor(d time.Duration) func(etf.Term) etf.Term {
 		return true
 	}
 }
+
+func TestUnknownReplyToChangeIsIndeterminate(t *testing.T) {
+	t.Parallel()
+	rev := etf.Tuple{1, []byte("n"), 1}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for reason, want := range map[any]etf.Atom{etf.Atom("novel"): "indeterminate", 7: "indeterminate", etf.Atom("busy"): "busy"} {
+		c := clusterOfFakes(t, remotetest.Windowed{Reply: etf.Tuple{etf.Atom("error"), reason}})
+		errs := map[string]error{"set": c.Set(ctx, "k", 1), "commit": c.Commit(ctx, nil), "resize": c.Resize(ctx, 3)}
+		_, errs["put"] = c.Put(ctx, "k", 1)
+		_, errs["swap"] = c.Swap(ctx, "k", rev, 1)
+		_, errs["delete"] = c.Delete(ctx, "k", rev)
+		_, errs["renew"] = c.Renew(ctx, "k", rev, request.OptUntil(1))
+		for change, err := range errs {
+			require.Equal(t, want, request.ReasonOf(err), "%s with %v", change, reason)
+		}
+	}
+}
