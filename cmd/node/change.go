@@ -147,8 +147,7 @@ func requireFlags(c *cobra.Command, names ...string) {
 func (a *remoteCommand) printChange(key any, e request.Entry, err error) error {
 	switch {
 	case request.ReasonOf(err) == "indeterminate":
-		return indeterminate("the outcome is unknown: the change may have taken effect, or may still; repeat the command with the same --rev, " +
-			"and if it reports another entry or none, that may be the result of this one")
+		return indeterminate("the outcome is unknown: the change may have taken effect, or may still" + repeatAdvice)
 	case e.Rev.IsZero():
 		return err
 	}

@@ -78,8 +78,7 @@ func (a *remoteCommand) commit(ctx context.Context, r stepReader) error {
 			text: fmt.Sprintf("the condition on the key %.300q is false, so no value was changed: %s", keys[c.Step], falseConditions[c.Reason])}
 	}
 	if request.ReasonOf(err) == "indeterminate" {
-		return indeterminate("the outcome is unknown: the transaction may have committed, or may still; " +
-			"repeat it only if one of its conditions prevents a second commit")
+		return indeterminate("the outcome is unknown: the transaction may have committed, or may still" + repeatAdvice)
 	}
 	return err
 }

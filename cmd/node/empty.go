@@ -16,7 +16,7 @@ var errNotEmptiable = outcome{status: statusFailed, reason: "refused",
 
 // errEmptyIndeterminate is returned if it is unknown whether the bucket was emptied.
 var errEmptyIndeterminate = indeterminate(
-	"the bucket may have been emptied, or may still be: a node did not reply in time; repeat the command before you put keys into it")
+	"the bucket may have been emptied, or may still be, so put no keys into it yet" + repeatAdvice)
 
 func emptyCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("term", "answer")

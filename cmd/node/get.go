@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"unicode/utf8"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
@@ -34,12 +32,7 @@ func getCommand(s *session) *cobra.Command {
 			if stale && s.reply != nil {
 				options = append(options, request.OptMarked)
 			}
-			e, err := new(remote.Fallback).Try(func(extended bool) (request.Entry, error) {
-				if extended && a.print.format != "term" {
-					return a.Get(ctx, request.GetCall(key[0]), append(options, request.OptTies)...)
-				}
-				return a.Get(ctx, request.GetCall(key[0]), options...)
-			})
+			e, err := a.getWithTies(ctx, key[0], a.print.format != "term", options)
 			if err != nil {
 				return a.explainNotFound(ctx, key[0], err)
 			}
@@ -68,6 +61,16 @@ func getCommand(s *session) *cobra.Command {
 	return c
 }
 
+// getWithTies reads an entry, with its ties if they are wanted and the node's version sends them.
+func (a *remoteCommand) getWithTies(ctx context.Context, key any, wanted bool, options []request.Option) (request.Entry, error) {
+	return new(remote.Fallback).Try(func(extended bool) (request.Entry, error) {
+		if extended && wanted {
+			return a.Get(ctx, request.GetCall(key), append(options, request.OptTies)...)
+		}
+		return a.Get(ctx, request.GetCall(key), options...)
+	})
+}
+
 // textOf returns the text of an atom or a string in UTF-8, and the bytes of a binary or of a Go string that is not
 // text. It returns false for any other term.
 func textOf(v any) (string, bool) {
@@ -94,24 +97,9 @@ func (a *remoteCommand) explainNotFound(ctx context.Context, key any, err error)
 // keys, so if one of the other forms has a value, the message names it.
 func (a *remoteCommand) notFoundWithHint(ctx context.Context, key any) error {
 	missing := outcomes["not_found"]
-	text, ok := term.UTF8Text(key)
-	if !ok || text == "" || utf8.RuneCountInString(text) > 255 {
-		return missing
-	}
-	for _, other := range []struct {
-		key  any
-		what string
-	}{
-		{text, "a charlist, which is how Go strings are encoded"},
-		{etf.Charlist(text), "a list of code points, which is how Erlang strings are encoded"},
-		{etf.Atom(text), "an atom"},
-		{[]byte(text), "a binary, which is how Elixir strings and the keys of ./node kv are encoded"},
-	} {
-		if remote.SameTerm(key, other.key) {
-			continue
-		}
+	for _, other := range otherForms(key) {
 		if _, err := a.Get(ctx, request.GetCall(other.key)); err == nil {
-			missing.text = fmt.Sprintf("not found: the key %s has no value, but %s (%s) has one", term.FormatStrict(key), term.FormatStrict(other.key), other.what)
+			missing.text = fmt.Sprintf("not found: the key %s has no value, but %s has one", term.FormatStrict(key), other)
 			break
 		}
 	}

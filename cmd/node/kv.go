@@ -64,17 +64,17 @@ func kvGetCommand(s *session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var options []request.Option
+			options := []request.Option{request.OptRev}
 			if stale {
 				options = append(options, request.OptStale)
 			}
-			e, err := a.Get(ctx, request.GetCall(key), options...)
+			e, err := a.getWithTies(ctx, key, true, options)
 			if err != nil {
 				return a.explainNotFound(ctx, key, err)
 			}
-			value, isBinary := e.Value.([]byte)
-			if !isBinary {
-				return fmt.Errorf("the value is not text, but an Erlang term of another type; read it with ./node get '%s'", term.FormatStrict(key))
+			value, err := textValue(key, e)
+			if err != nil {
+				return err
 			}
 			_, err = s.out.Write(value)
 			return err
@@ -82,6 +82,18 @@ func kvGetCommand(s *session) *cobra.Command {
 	c.Flags().BoolVar(&stale, "stale", false, "read the node's cache, even without a quorum")
 	a.addNoQuorumFlag(c)
 	return c
+}
+
+// textValue returns the bytes of a binary, or the text of a value that identifies a holder.
+func textValue(key []byte, e request.Entry) ([]byte, error) {
+	if value, isBinary := e.Value.([]byte); isBinary {
+		return value, nil
+	}
+	if len(e.Tied.PIDs) == 0 && len(e.Tied.Nodes) == 0 {
+		return nil, fmt.Errorf("the value is not text, but an Erlang term of another type; read it with ./node get '%s'", term.FormatStrict(key))
+	}
+	encoded, err := term.Encode(e.Value)
+	return []byte(bucket.HolderText(encoded)), err
 }
 
 const kvSetHelp = `
@@ -144,7 +156,7 @@ func explainSet(err error) error {
 	case "locked":
 		return outcome{status: statusTaken, text: "the key has a holder or a deadline, so nothing was changed; give --ttl for a key with a deadline, or delete the key first"}
 	case "indeterminate":
-		return indeterminate("the outcome is unknown: the change may have taken effect, or may still; read the keys, and repeat the command if necessary")
+		return indeterminate("the outcome is unknown: the change may have taken effect, or may still" + repeatAdvice)
 	}
 	return err
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,7 +15,9 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/job"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
+	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 const lockHelp = `
@@ -22,6 +26,9 @@ exited. Of all commands that lock the same key, on any machine, one runs at a ti
 
   ./node lock nightly -- ./job --verbose
   ./node lock nightly --try -- ./job   # unless it is already running
+
+KEY is an Erlang term, so nightly is an atom. The lock /v1/locks/nightly of HTTP is another key, which --text-key
+selects. A warning is printed if a key with the same text has a holder when COMMAND starts.
 
 COMMAND runs without a shell. It inherits the terminal, the open files and the environment, plus
 PAXOSKV_LOCK_TOKEN, a fencing token that is higher than those of all earlier holders. Pass it to the resource that the
@@ -135,6 +142,8 @@ func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper
 			fmt.Fprintf(os.Stderr, "node: the lock may be lost, so the command is stopped: %v\n", loss)
 		}
 	}()
+	var check sync.WaitGroup // it must not delay the command, because the lock may be lost meanwhile
+	check.Go(func() { warnOfOtherForms(context.WithoutCancel(ctx), l) })
 	token := fmt.Sprintf("%s=%d", config.EnvOf("lock-token"), l.Token())
 	result, err := keeper.Run(job.Spec{Command: command, Env: []string{token}, Stop: kill, Grace: o.grace})
 	g.Stop()
@@ -143,8 +152,32 @@ func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper
 		return fmt.Errorf("the lock was lost: %w", loss)
 	}
 	l.Unlock(g)
+	check.Wait()
 	if err != nil {
 		return outcome{status: result.Status, text: err.Error()}
 	}
 	return exit(result.Status)
+}
+
+// warnOfOtherForms prints a warning for each key that has the text of the lock's key, and a holder
+// or a deadline. Its holder probably means the same lock.
+func warnOfOtherForms(ctx context.Context, l *remote.Lock) {
+	ctx, cancel := context.WithTimeout(ctx, l.Timeout)
+	defer cancel()
+	isHolder := func(o request.Option) bool { return o.IsTie() && !o.Is(request.OptMutable) }
+	for _, other := range otherForms(l.Key()) {
+		e, err := l.Get(ctx, request.GetCall(other.key), request.OptRev, request.OptTies)
+		if err != nil && request.ReasonOf(err) != "not_found" {
+			return // the guard reports a failure that affects the lock
+		}
+		if !slices.ContainsFunc(e.Ties, isHolder) {
+			continue
+		}
+		advice := "to share that lock, give that term as KEY"
+		if _, isText := other.key.([]byte); isText {
+			advice = "to share that lock, as with /v1/locks of HTTP, use --text-key"
+		}
+		fmt.Fprintf(os.Stderr, "node: warning: the lock %s does not exclude the current holder of another key, %s; %s\n",
+			term.FormatStrict(l.Key()), other, advice)
+	}
 }

@@ -52,6 +52,9 @@ func explain(err error) error {
 	return o
 }
 
+// repeatAdvice ends the message for an indeterminate change of keys.
+const repeatAdvice = "; before you repeat the command, see docs/guarantees.md#after-an-indeterminate-change"
+
 // indeterminate returns the outcome for a change that may have taken effect.
 func indeterminate(text string) outcome {
 	return outcome{status: statusIndeterminate, reason: "indeterminate", text: text}
@@ -66,7 +69,7 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	"erased":    {status: statusNotFound, text: "not found: the entry was erased, or the key has another holder"},
 	"no_quorum": {status: statusNoQuorum, text: "no quorum, so nothing was changed: too few members are connected to each other; " +
 		"run \"./node doctor\" to find the missing ones"},
-	"indeterminate":  {status: statusIndeterminate, text: "the outcome is unknown: the value may have been chosen, or may still be; repeat the same put, which prints the value of the key"},
+	"indeterminate":  {status: statusIndeterminate, text: "the outcome is unknown: the value may have been chosen, or may still be" + repeatAdvice},
 	"changed":        {status: statusChanged, text: "changed: the key has another entry, so the command had no effect"},
 	"invalid_value":  {status: statusFailed, text: "the key cannot be tied: the process, node or key no longer exists, or the deadline has passed"},
 	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: check --bucket, or start the bucket with \"./node bucket\""},

@@ -36,7 +36,7 @@ var statusesHelp = map[string]string{
 	"swap":   changeHelp,
 	"delete": changeHelp,
 	"renew": "\n  3  not found: the entry was erased, or the key has another holder" + unchangedHelp +
-		"\n  5  indeterminate: the deadline may have moved; repeat the command" + refusedHelp,
+		"\n  5  indeterminate: the deadline may have moved, or may still" + refusedHelp,
 	"empty":      unchangedHelp + "\n  5  indeterminate: the keys may have been erased, or may still be",
 	"resize":     noQuorumHelp + "\n  5  indeterminate: the size may have changed, or may still change",
 	"spawn":      noReplyHelp,

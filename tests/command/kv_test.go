@@ -54,6 +54,10 @@ func TestKVCommandsUseTextKeys(t *testing.T) {
 		{line: "kv set é 1"},
 		{line: "kv list --prefix app/ --values", out: "app/a\t\"50%\\n\\xff\"\napp/id\t1\napp/lease\t1\napp/term\t\"\" {a,1}\n"},
 		{line: "lock --text-key app/lease --try -- true", status: 6, errs: "did not run"},
+		{line: "lock 'app/lease' -- true", errs: "--text-key"},
+		{line: "lock 'app/a' -- true"}, // the text key has no holder
+		{line: "put nightly 1 --until +1h", out: "1\n"},
+		{line: "lock --text-key nightly -- true", errs: "nightly (an atom)"},
 		{line: "kv delete", status: 2, errs: "either KEY or --prefix"},
 		{line: "kv delete --prefix=", status: 2, errs: "not empty"},
 		{line: "kv delete --prefix app/", out: "2\n", errs: "kept 2 keys"},
@@ -128,4 +132,13 @@ func TestTokenCommandCreatesTokenThatNodeAccepts(t *testing.T) {
 		require.Equal(t, []any{2, ""}, []any{status, out}, args)
 		require.Contains(t, errs, want)
 	}
+}
+
+func TestKVGetPrintsHolderThatIsATerm(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	c, _ := cluster.Start(t, 1, cluster.Setup{Size: 1})
+	cluster.OnFirst(t, c, 0, "", "put", ` <<"leader">>`, " 'app@10.0.0.1' ", "--node", "node1@127.0.0.1") // spaces are ignored
+	require.Equal(t, "app@10.0.0.1", cluster.OnFirst(t, c, 0, "", "kv", "get", "leader"))
+	require.Equal(t, "app@10.0.0.1", cluster.OnFirst(t, c, 0, "", "kv", "get", "leader", "--stale"))
 }

@@ -50,6 +50,9 @@ func (c *Cluster) NewLock(key any, value []byte) *Lock {
 // Close stops the process that the key is tied to, which cancels its request or erases the key.
 func (l *Lock) Close() { l.exit() }
 
+// Key returns the key of the lock.
+func (l *Lock) Key() any { return l.key }
+
 // Token returns the fencing token of an acquired lock.
 func (l *Lock) Token() uint64 { return l.rev.Counter }
 
