@@ -130,7 +130,9 @@ func tiesOf(gs []paxos.Tie) (texts []string) {
 		texts = append(texts, "mutable")
 	}
 	if !until.IsZero() {
-		texts = append(texts, "until "+until.UTC().Format(time.RFC3339Nano))
+		texts = append(texts, describeDeadline(until))
 	}
 	return texts
 }
+
+func describeDeadline(t time.Time) string { return "until " + t.UTC().Format(time.RFC3339Nano) }

@@ -23,6 +23,8 @@ type textEntry struct {
 	Rev   string     `json:"rev,omitempty"`
 	// Token is the fencing token of the entry's tenure.
 	Token uint64 `json:"token,omitempty"`
+	// Ties is set only by writeTextEntry.
+	Ties []string `json:"ties,omitempty"`
 }
 
 // size returns the bytes of the values that are no part of the stored entry.

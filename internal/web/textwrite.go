@@ -42,8 +42,7 @@ func serveTextSet(w http.ResponseWriter, r *http.Request, p *params) error {
 	if err != nil {
 		return explainSet(preconditionError(w, a, err), text)
 	}
-	setETag(w, a.Rev)
-	writeJSON(w, statusOfWrite(replaced), withoutValue(text, &a.Entry))
+	writeTextEntry(w, statusOfWrite(replaced), text, &a.Entry, p.Has("ttl") || p.Has("session"))
 	return nil
 }
 
