@@ -43,8 +43,8 @@ func TestErrorRepliesSetMessageAndStatus(t *testing.T) {
 		{explained("not_found"), "not found: the key has no value", statusNotFound},
 		{explained("refused"), "the cause", statusFailed},
 		{explained("bad_request"), "the cause", statusUsage},
-		{errorTerm("novel"), "unexpected reply {error,novel}: use the same version of this program as the node", statusFailed},
-		{etf.Atom("novel"), "unexpected reply novel: use the same version of this program as the node", statusFailed},
+		{errorTerm("novel"), "the outcome is unknown: unexpected reply {error,novel}: use the same version of this program as the node", statusIndeterminate},
+		{etf.Atom("novel"), "the outcome is unknown: unexpected reply novel: use the same version of this program as the node", statusIndeterminate},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()

@@ -11,7 +11,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // This file has one way to send a request for each degree to which it is safe to repeat.
@@ -77,7 +76,7 @@ func changeError(err error) error {
 		err = Unexpected(f.Term())
 	}
 	if errors.Is(err, errUnexpected) {
-		return &request.Failure{Reason: "indeterminate", Text: status.Indeterminate(err).Error()}
+		return &request.Failure{Reason: "indeterminate", Text: "the outcome is unknown: " + err.Error()}
 	}
 	return err
 }
