@@ -85,6 +85,12 @@ func (s *Store) quorumNow(ctx context.Context, policy driver.WithoutQuorum) (now
 	return now, err
 }
 
+// LocalTime returns what this node's clock shows when the clocks of a quorum reach a deadline.
+func (s *Store) LocalTime(ctx context.Context, deadline int64) (time.Time, error) {
+	now, err := s.quorumNow(ctx, driver.Retry)
+	return time.Now().Add(time.UnixMilli(deadline).Sub(now)), err
+}
+
 // maxClockError is the difference between two estimates of the quorum's time that is attributed to their uncertainty, or to
 // a delay of the request.
 const maxClockError = time.Second

@@ -25,6 +25,8 @@ type Query struct {
 	TiesChecked bool
 	// Reclaim is as in paxos.Request. A put that it prevents returns ErrNotFound.
 	Reclaim bool
+	// Follows is as in paxos.Request. A put that it prevents returns an *OvertakenError.
+	Follows *paxos.Ballot
 	// presumeAbsent makes modify begin with a put instead of a read, if this node knows no entry of the key.
 	presumeAbsent bool
 	// Text marks a request of the text interface, whose Set does not replace another term with a binary.
@@ -134,10 +136,21 @@ func TiedTo(ties []paxos.Tie) (pids []etf.Pid, nodes []string, keys []any, until
 	return pids, nodes, keys, until
 }
 
+// OvertakenError is the result of a conditional put whose key is free, but may have changed.
+type OvertakenError struct {
+	// Latest is the state that the put has found, for Query.Follows.
+	Latest paxos.Ballot
+}
+
+func (*OvertakenError) Error() string { return "the key may have had another entry meanwhile" }
+
 // PutOutcome is Outcome for the put r, which may be a later attempt of a client.
 func PutOutcome(r *paxos.Request, result paxos.Result, err error) (Answer, error) {
 	if err == nil && result.Kind == paxos.Indeterminate && !r.Earlier.IsZero() {
 		return Answer{}, status.ErrUndecidable
+	}
+	if err == nil && result.Kind == paxos.NotFound && r.Follows != nil {
+		return Answer{}, &OvertakenError{result.Latest()}
 	}
 	a, err := Outcome(result, err)
 	a.Ambiguous = err == nil && !a.Created && r.Earlier.Contains(a.Rev) && a.Value == r.Value

@@ -33,6 +33,7 @@ type Store struct {
 	txns    *txn.Node
 	history history
 	drains  drains
+	pauses  pauseDetector
 	// Gate admits the requests of clients until the node stops.
 	Gate Gate
 	stop stopState

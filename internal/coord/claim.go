@@ -83,8 +83,8 @@ type claim struct {
 	bucket *bucket.Bucket
 	key    paxos.Key
 	ties   []paxos.Tie
-	// checkedTies, unless it is nil, is ties after a check just before the claim. It serves only a first put without a wait.
-	checkedTies []paxos.Tie
+	// send, if set, runs each put instead of bucket.Propose, and checks the ties itself.
+	send func(context.Context, bucket.Query) (bucket.Answer, error)
 	// confirmed makes the claim wait until the members have confirmed a holder on another node.
 	confirmed bool
 	// uncertain is set while an entry of this claim may exist that it does not know of.
@@ -210,13 +210,12 @@ func (c *claim) put(ctx context.Context) (e *paxos.Entry, own bool, err error) {
 	}
 }
 
-// propose runs one put. It omits the checks of checkedTies, and of ties to the caller's node if that node is responsive.
+// propose runs one put. It omits the checks of ties to the caller's node if that is responsive.
 func (c *claim) propose(ctx context.Context) (bucket.Answer, error) {
 	q := bucket.Query{Key: c.Key, Value: c.Value, Ties: c.ties, Reclaim: c.Reclaim, Policy: c.Policy, Window: c.Window, Earlier: c.Earlier}
-	if c.checkedTies != nil && c.checkAt == nil {
-		q.Ties, q.TiesChecked = c.checkedTies, true
+	if c.send != nil {
+		return c.send(ctx, q)
 	}
-	c.checkedTies = nil
 	if !c.isOnCallersNode() {
 		return bucket.Propose(ctx, c.bucket, q)
 	}

@@ -24,6 +24,6 @@ func TestWrongEstimateOfQuorumTimeEndsNoWait(t *testing.T) {
 	waiter, err := coord.OpenSession(t.Context(), b, "owner", time.Hour)
 	require.NoError(t, err)
 	b.Store().Clocks.Record(b.Store().Name(), time.Now(), 3*time.Hour, time.Microsecond)
-	_, err = waiter.Lock(t.Context(), "k", 2, 600*time.Millisecond) // long enough to subscribe to the session's end
+	_, err = acquire(t, lockOf(b, waiter, "k"), 600*time.Millisecond) // long enough to subscribe to the session's end
 	require.ErrorIs(t, err, status.ErrLocked)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -32,24 +33,86 @@ func (s *Session) resolvedTie() paxos.Tie {
 	return paxos.Tie{Kind: paxos.TieKey, Subject: string(key), Rev: s.since}
 }
 
-// Lock ties a key to the session, and returns the first rev of its tenure. If another holder has the key, it waits in the
-// key's queue for at most wait, and then returns ErrLocked. A session that holds the key gets the same rev again, so the
-// call is safe to repeat. The error is ErrErased if the session ends first.
-//
-// The session must have been found just before: that read replaces the check of the tie, unless the call has to wait.
-func (s *Session) Lock(ctx context.Context, key, value any, wait time.Duration) (paxos.Rev, error) {
-	tie, err := s.Tie()
+// A SessionLock names a lock, and the session of an owner that requests or holds it.
+type SessionLock struct {
+	Bucket         *bucket.Bucket
+	Session, Owner string
+	Key            any
+}
+
+// A LockRequest is one request of a session for a lock.
+type LockRequest struct {
+	lock    SessionLock
+	key     paxos.Key
+	session *Session
+	unlocks unlockCheck
+	// follows is the state of the lock before the last check. It is nil once a put has used it.
+	follows *paxos.Ballot
+}
+
+// Request finds the session. Its errors are those of FindSession and Acquire, which must follow.
+func (l SessionLock) Request(ctx context.Context, arrived time.Time) (*LockRequest, error) {
+	key, err := l.Bucket.Key(l.Key)
 	if err != nil {
-		return paxos.Rev{}, err
+		return nil, err
 	}
+	s := l.Bucket.Store()
+	r := &LockRequest{lock: l, key: key}
+	r.unlocks = unlockCheck{store: s, record: unlockRecord(l.Session, key), arrived: arrived, pause: s.RecentPause()}
+	r.session, err = r.check(ctx, r.localState())
+	return r, err
+}
+
+// localState returns the state of the lock in the local acceptor.
+func (r *LockRequest) localState() (latest paxos.Ballot) {
+	r.lock.Bucket.Store().View(func(v machine.View) { latest = v.Latest(r.key) })
+	return latest
+}
+
+// check reads the session and its unlock record in one round trip. The result holds for as long as
+// the lock keeps the state latest.
+func (r *LockRequest) check(ctx context.Context, latest paxos.Ballot) (*Session, error) {
+	l := r.lock
+	read := bucket.BeginRead(ctx, l.Bucket.Store().Own(), r.unlocks.record)
+	s, err := FindSession(ctx, l.Bucket, l.Session, l.Owner)
+	record, readErr := read.Wait(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.follows = &latest
+	return s, r.unlocks.evaluate(ctx, record, readErr)
+}
+
+// put runs a put of the request, on the condition that the lock has not changed since a check.
+func (r *LockRequest) put(ctx context.Context, q bucket.Query, hasWaited bool) (a bucket.Answer, err error) {
+	if r.follows == nil || hasWaited {
+		_, err = r.check(ctx, r.localState())
+	}
+	for err == nil {
+		q.TiesChecked, q.Follows, r.follows = true, r.follows, nil
+		a, err = bucket.Propose(ctx, r.lock.Bucket, q)
+		overtaken, isOvertaken := errors.AsType[*bucket.OvertakenError](err)
+		if !isOvertaken {
+			break
+		}
+		_, err = r.check(ctx, overtaken.Latest)
+	}
+	return a, err
+}
+
+// Acquire ties the key to the session, and returns the first rev of its tenure. If another holder
+// has the key, it waits in the key's queue for at most wait, and then returns ErrLocked. A session
+// that holds the key gets the same rev again, so a request is safe to repeat. The error is
+// ErrErased if the session ends first, and ErrBusy if it has unlocked the key since the request.
+func (r *LockRequest) Acquire(ctx context.Context, value any, wait time.Duration) (paxos.Rev, error) {
+	s := r.session
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	c := &claim{Claim: Claim{Key: key, Value: value, Queue: wait > 0, Resume: true},
-		kind: sessionLockKind{session: s}, bucket: s.bucket, ties: []paxos.Tie{tie}, checkedTies: []paxos.Tie{s.resolvedTie()}}
+	c := &claim{Claim: Claim{Key: r.lock.Key, Value: value, Queue: wait > 0, Resume: true},
+		kind: sessionLockKind{session: s}, bucket: s.bucket, key: r.key, ties: []paxos.Tie{s.resolvedTie()}}
 	c.OnLongWait = s.endWatcher(ctx, cancel)
-	c.key, err = s.bucket.Key(key)
-	if err != nil {
-		return paxos.Rev{}, err
+	c.send = func(ctx context.Context, q bucket.Query) (bucket.Answer, error) {
+		return r.put(ctx, q, c.checkAt != nil)
 	}
 	if c.Queue {
 		timer := time.NewTimer(wait)
@@ -65,7 +128,7 @@ func (s *Session) Lock(ctx context.Context, key, value any, wait time.Duration) 
 	case c.uncertain:
 		return paxos.Rev{}, status.Indeterminate(err)
 	}
-	return paxos.Rev{}, s.Explain(err)
+	return paxos.Rev{}, err
 }
 
 // endWatcher returns a function that subscribes to the end of the session, unless a subscription exists. cancel gets the cause.
@@ -94,24 +157,41 @@ func (s *Session) endWatcher(ctx context.Context, cancel context.CancelCauseFunc
 	}
 }
 
-// UnlockInSession erases a key that is tied to a session of an owner, or returns ErrErased. Its other errors are those of
-// FindSession.
+// Unlock erases the key if it is tied to the session and, unless token is 0, has that fencing
+// token. Otherwise it returns ErrErased. Its other errors are those of FindSession. After it has
+// succeeded, no earlier request of the session acquires the lock.
 //
-// A stale read of the session suffices, because its owner and its tenure never change, and the key is erased with it.
-func UnlockInSession(ctx context.Context, b *bucket.Bucket, id, owner string, key any) error {
-	s, err := readSession(ctx, b, id, owner, true)
+// A stale read of the session suffices, because its owner and its tenure never change, and the key
+// is erased with it.
+func (l SessionLock) Unlock(ctx context.Context, token uint64) error {
+	b := l.Bucket
+	s, err := readSession(ctx, b, l.Session, l.Owner, true)
 	if err != nil {
 		return err
 	}
-	a, err := bucket.Read(ctx, b, bucket.Query{Key: key})
+	a, err := bucket.Read(ctx, b, bucket.Query{Key: l.Key})
+	isHeld := err == nil && s.holds(&a.Entry)
 	switch {
-	case err == nil && s.holds(&a.Entry):
-		return b.Release(ctx, key, a.Since(), driver.Retry)
+	case isHeld && token != 0 && token != a.Since().Counter:
+		return fmt.Errorf("%w: the session holds %s with the fencing token %d, not %d; the lock is unchanged",
+			status.ErrErased, term.FormatStrict(l.Key), a.Since().Counter, token)
+	case isHeld:
+		return l.release(ctx, a.Since())
 	case err != nil && !errors.Is(err, status.ErrNotFound):
 		return err
 	}
-	if _, err := FindSession(ctx, b, id, owner); err != nil {
+	if _, err := FindSession(ctx, b, l.Session, l.Owner); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: the session does not hold %s", status.ErrErased, term.FormatStrict(key))
+	return fmt.Errorf("%w: the session does not hold %s", status.ErrErased, term.FormatStrict(l.Key))
+}
+
+// release ends a tenure of the session. The record comes first, so a request that finds the lock
+// free also finds the record.
+func (l SessionLock) release(ctx context.Context, since paxos.Rev) error {
+	key, _ := l.Bucket.Key(l.Key) // it has been read
+	if err := recordUnlock(ctx, l.Bucket.Store(), l.Session, key); err != nil {
+		return err
+	}
+	return l.Bucket.Release(ctx, l.Key, since, driver.Retry)
 }

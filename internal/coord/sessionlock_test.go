@@ -13,26 +13,41 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
+func lockOf(b *bucket.Bucket, s *coord.Session, key string) coord.SessionLock {
+	return coord.SessionLock{Bucket: b, Session: s.ID, Owner: "owner", Key: key}
+}
+
+// acquire makes a lock request, and returns the fencing token.
+func acquire(t *testing.T, l coord.SessionLock, wait time.Duration) (uint64, error) {
+	r, err := l.Request(t.Context(), time.Now())
+	if err != nil {
+		return 0, err
+	}
+	since, err := r.Acquire(t.Context(), "value", wait)
+	return since.Counter, err
+}
+
 // lockedBySession returns a bucket in which a new session holds the key "k".
 func lockedBySession(t *testing.T) (*bucket.Bucket, *coord.Session) {
 	_, bs := buckettest.NewNet(t, 1, 1, nil)
 	s, err := coord.OpenSession(t.Context(), bs[0], "owner", time.Hour)
 	require.NoError(t, err)
-	_, err = s.Lock(t.Context(), "k", 1, time.Minute)
+	_, err = acquire(t, lockOf(bs[0], s, "k"), time.Minute)
 	require.NoError(t, err)
 	return bs[0], s
 }
 
-func TestFreeLockAndUnlockReadOnlyTheLock(t *testing.T) {
+func TestFreeLockAndUnlockReadEachKeyOnce(t *testing.T) {
 	b, s := lockedBySession(t)
-	require.ErrorIs(t, coord.UnlockInSession(t.Context(), b, s.ID, "another owner", "k"), coord.ErrForeignSession)
+	foreign := coord.SessionLock{Bucket: b, Session: s.ID, Owner: "another owner", Key: "k"}
+	require.ErrorIs(t, foreign.Unlock(t.Context(), 0), coord.ErrForeignSession)
 	stats := &b.Store().Stats
 	quorumReads := func() uint64 { return stats.Gets.Load() - stats.GetsKnown.Load() }
 	before := quorumReads()
-	_, err := s.Lock(t.Context(), "free", 1, 0)
+	_, err := acquire(t, lockOf(b, s, "free"), 0)
 	require.NoError(t, err)
-	require.NoError(t, coord.UnlockInSession(t.Context(), b, s.ID, "owner", "free"))
-	require.Equal(t, before+1, quorumReads())
+	require.NoError(t, lockOf(b, s, "free").Unlock(t.Context(), 0))
+	require.Equal(t, before+3, quorumReads(), "the session, the unlock record and the lock")
 }
 
 func TestSessionThatEndsWhileItWaitsGetsNoLock(t *testing.T) {
@@ -41,11 +56,11 @@ func TestSessionThatEndsWhileItWaitsGetsNoLock(t *testing.T) {
 	require.NoError(t, err)
 	result := make(chan error, 1)
 	go func() {
-		_, err := waiter.Lock(t.Context(), "k", 2, time.Minute)
+		_, err := acquire(t, lockOf(b, waiter, "k"), time.Minute)
 		result <- err
 	}()
 	expect.Eventually(t, "the session is queued", func() bool { return b.Store().Waiters() == 1 })
 	require.NoError(t, waiter.Close(t.Context()))
-	require.NoError(t, coord.UnlockInSession(t.Context(), b, holder.ID, "owner", "k"))
+	require.NoError(t, lockOf(b, holder, "k").Unlock(t.Context(), 0))
 	require.ErrorIs(t, expect.Receive(t, "the result", result), status.ErrErased)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/coord"
@@ -28,9 +29,10 @@ type grant struct {
 	Token uint64 `json:"token"`
 }
 
-func serveLock(w http.ResponseWriter, _ *http.Request, p *params) error {
+func serveLock(w http.ResponseWriter, r *http.Request, p *params) error {
+	arrived := time.Now()
 	text := p.textKey()
-	b, id, wait := p.bucketWith(text), p.required("session"), p.wait()
+	lock, wait, timeout := p.sessionLock(text), p.wait(), p.timeout()
 	if p.err != nil {
 		return p.err
 	}
@@ -44,13 +46,26 @@ func serveLock(w http.ResponseWriter, _ *http.Request, p *params) error {
 		}
 		defer p.waiters.leave()
 	}
-	return p.inSession(b, id, wait, func(ctx context.Context, s *coord.Session) error {
-		since, err := s.Lock(ctx, []byte(text), value, wait)
-		if err == nil {
-			writeJSON(w, http.StatusOK, grant{since.Counter})
-		}
-		return withoutLockValue(err, text)
-	})
+	ctx, cancel := context.WithTimeout(r.Context(), wait+timeout)
+	defer cancel()
+	finding, cancelFinding := context.WithTimeout(ctx, timeout)
+	defer cancelFinding()
+	request, err := lock.Request(finding, arrived)
+	if err != nil {
+		return p.rejectForeignSession(err)
+	}
+	since, err := request.Acquire(ctx, value, wait)
+	if err == nil {
+		writeJSON(w, http.StatusOK, grant{since.Counter})
+	}
+	return withoutLockValue(err, text)
+}
+
+// sessionLock returns the lock and the session that a request names.
+func (p *params) sessionLock(key string) coord.SessionLock {
+	lock := coord.SessionLock{Bucket: p.bucketWith(key), Session: p.required("session"), Owner: p.owner(), Key: []byte(key)}
+	p.rejectConditions()
+	return lock
 }
 
 // withoutLockValue replaces the errors for a key that is taken, which have its value in Erlang syntax and of any size.
@@ -77,16 +92,27 @@ func (p *params) wait() time.Duration {
 	return d
 }
 
+// fencingToken returns the acquisition that an unlock names, or 0.
+func (p *params) fencingToken() uint64 {
+	if !p.Has("token") {
+		return 0
+	}
+	token, err := strconv.ParseUint(p.Get("token"), 10, 64)
+	if err != nil || token == 0 {
+		p.check("token", errors.New("expected the fencing token from the response to the lock request"))
+	}
+	return token
+}
+
 func serveUnlock(w http.ResponseWriter, r *http.Request, p *params) error {
 	text := p.textKey()
-	b, id := p.bucketWith(text), p.required("session")
-	p.rejectConditions()
+	lock, token, timeout := p.sessionLock(text), p.fencingToken(), p.timeout()
 	if p.err != nil {
 		return p.err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), p.timeout())
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	err := coord.UnlockInSession(ctx, b, id, p.owner(), []byte(text))
+	err := lock.Unlock(ctx, token)
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)
 	}
