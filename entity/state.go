@@ -19,15 +19,14 @@ func Load(p gen.Process, v any) error {
 	if in == nil {
 		return errNoInstance
 	}
-	state, err := in.Load()
-	if err != nil || state == nil {
-		return err
-	}
-	return term.DecodeInto(state, v)
+	return in.Load(v)
 }
 
 // Save replaces the state of the instance p, with one swap in the store. It works in every callback, including Init and
 // Terminate.
+//
+// If the instance has used the type of state for Load, and the state would not decode into it, the
+// error is paxoskv.ErrBadTerm. [term.DecodeInto] lists such values.
 //
 // Every error kills the instance and discards the messages that it sends afterwards, because its memory may differ from
 // the store. Its callers get paxoskv.ErrIndeterminate, and the next instance loads the state that the store has.

@@ -20,6 +20,7 @@ type Instance struct {
 	slot   *slot
 	record *record
 	token  uint64
+	loaded loadedTypes
 	// ctx is the parent of the process's context, and has the Instance as a value.
 	ctx  context.Context
 	kill context.CancelFunc
