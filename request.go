@@ -25,6 +25,7 @@ import (
 // The server is monitored during a request. If it is not running the error is ErrUnknownBucket, or ErrClosed for the
 // cluster service. If it exits or its node is disconnected, the error is ErrClosed, and after the timeout it is
 // context.DeadlineExceeded. If the server may have received a change by then, the error is also ErrIndeterminate.
+// A reply to a change that this version does not know is [ErrIndeterminate] too.
 type Request[T any] struct {
 	call
 	// read converts the reply to the result.
@@ -69,13 +70,33 @@ func (r Request[T]) result(reply etf.Term, err error) (none T, _ error) {
 	}
 	content, sealed := request.Unseal(reply)
 	if !sealed {
-		return none, fmt.Errorf("%w: %s on %s runs a version without typed requests; upgrade that node", errors.ErrUnsupported, r.server, r.to.Node)
+		return none, r.unsealedError(reply)
 	}
 	value, err := r.read(r.form.Read(r.server, content))
-	if failure, ok := errors.AsType[*request.Failure](err); ok {
-		err = failure.StoreError()
+	err = storeError(err)
+	if r.form.Changes && errors.Is(err, request.ErrUnexpectedReply) {
+		err = status.Indeterminate(err)
 	}
 	return value, err
+}
+
+// unsealedError returns the error for a reply without an envelope. Only a known rejection, such as
+// that of releases 0.1 and 0.2, shows that a change had no effect.
+func (c call) unsealedError(reply etf.Term) error {
+	err := fmt.Errorf("%w: %s on %s runs a version without typed requests; upgrade that node", errors.ErrUnsupported, c.server, c.to.Node)
+	_, rejection := c.form.Read(c.server, reply)
+	if c.form.Changes && (rejection == nil || errors.Is(storeError(rejection), request.ErrUnexpectedReply)) {
+		return status.Indeterminate(err)
+	}
+	return err
+}
+
+// storeError converts an error reply to the error of the API, and returns any other unchanged.
+func storeError(err error) error {
+	if failure, ok := errors.AsType[*request.Failure](err); ok {
+		return failure.StoreError()
+	}
+	return err
 }
 
 // call is the part of a Request that does not depend on the type of its result.

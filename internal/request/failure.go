@@ -102,7 +102,7 @@ func (f *Failure) StoreError() error {
 			return r.err
 		}
 	}
-	return fmt.Errorf("the server replied %s", show(f.Term()[1]))
+	return fmt.Errorf("%w %s", ErrUnexpectedReply, show(f.Term()))
 }
 
 // Unsupported reports whether err is a node's rejection of a request or an option that its version lacks.

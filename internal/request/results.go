@@ -57,8 +57,12 @@ func (c Call) Read(server string, message etf.Term) (Reply, error) {
 	return reply, nil
 }
 
+// ErrUnexpectedReply reports a reply, or the reason in an error reply, that this version does not
+// know. It does not show whether a change has taken effect.
+var ErrUnexpectedReply = errors.New("unexpected reply")
+
 func (reply Reply) unexpected(cause error) error {
-	return fmt.Errorf("unexpected reply from %s: %w", reply.server, cause)
+	return fmt.Errorf("%w from %s: %w", ErrUnexpectedReply, reply.server, cause)
 }
 
 // result calls read with the fields of a reply, unless the request has failed without any.
