@@ -53,7 +53,7 @@ func (in *Instance) afterSave(err error) error {
 	}
 	err = fmt.Errorf("cannot save the state: %w", err)
 	if !in.slot.tenure.isOver() { // the loss is logged once for all instances
-		in.host.log().Error("save failed, so the instance is killed", append(in.slot.logID(), "err", err)...)
+		in.logFailure("save failed, so the instance is killed", "err", err)
 	}
 	in.fence(err)
 	return err
