@@ -16,6 +16,7 @@ import (
 // The actor holds the lock until it unlocks it or exits. It must stop relying on the lock when it receives a
 // [MessageLost] with this rev, which may be repeated, or a [MessageDisconnected] from the servers' node. After those
 // messages and after ErrIndeterminate the key may still be tied to the actor: send Unlock before the next Lock.
+// Only the node of a request can cancel it, so send that Unlock there too before you use another.
 func (s Servers) Lock(key, value any) Request[Rev] {
 	r := s.lock(request.LockCall, key, value)
 	r.unlimited = s.Timeout == 0
