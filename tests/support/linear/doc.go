@@ -4,4 +4,6 @@
 //
 // The two checkers give the same verdict. Check uses the order of revs and takes about linear time; Porcupine
 // searches and ignores revs.
+//
+// IsSerializable checks a history of transactions on several keys.
 package linear
