@@ -235,9 +235,12 @@ func (w *world) callsInFlight(l *incarnation) []*call {
 
 // onResult checks and records the result of an operation.
 func (l *incarnation) onResult(r paxos.Result) {
+	if taken := l.store.takeResult(r); taken {
+		return
+	}
 	if g, ok := l.reads[r.Op]; ok {
 		delete(l.reads, r.Op)
-		l.onReadResult(g, r)
+		l.onReadResult(g, r, nil)
 		return
 	}
 	if l.releases[r.Op] {

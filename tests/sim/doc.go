@@ -28,6 +28,8 @@
 //   - locks.go: clients that take turns with a lock, and the checks of its queue.
 //   - names.go: clients that reclaim a name, and the check that none returns after another holder.
 //   - tokens.go: the client that raises all fencing tokens, and the check of later entries.
+//   - txn*.go: clients that run package txn, and the checks of transactions. goroutines.go makes
+//     their goroutines and timers deterministic.
 //   - witness*.go: the safety checker. It sees every message, and determines independently which entries were chosen,
 //     by which members, and what justified each erasure.
 //   - history.go: the clients' results. Package linear checks their linearizability with two independent checkers.

@@ -44,10 +44,7 @@ func (c *watcher) check(e watch.Event) {
 	}
 	switch e.Kind {
 	case watch.Chosen:
-		at := chainOf{c.on.cluster, e.Key}
-		if known := w.witness.entries[keyBallot{e.Key, e.Rev}]; !w.witness.revChosen(at, e.Rev) || !sameEntry(known, e.Entry) {
-			w.fail("told what was not chosen", "%s told %s of %s", c.on.id, e.Entry, e.Key)
-		}
+		c.checkChosen(e)
 		c.checkOrder(e)
 		c.view(e.Key).entry = e.Entry
 	case watch.Erased:
@@ -66,6 +63,24 @@ func (c *watcher) check(e watch.Event) {
 		c.checkCurrent()
 	}
 	c.hasEvents = e.Kind != watch.Missed || e.Key != ""
+}
+
+// checkChosen checks that the entry of an event was chosen, and is no intent.
+func (c *watcher) checkChosen(e watch.Event) {
+	w := c.on.w
+	if e.Entry.IsIntent() {
+		w.fail("a watcher received an intent", "%s reported %s of %s", c.on.id, e.Entry, e.Key)
+	}
+	known := w.witness.entries[keyBallot{e.Key, e.Rev}]
+	isSame := sameEntry(known, e.Entry)
+	if known != nil && w.isTxnKey(e.Key) { // an entry next to an intent may name another predecessor
+		isSame = e.Entry.Value == w.witness.visibleValue(e.Key, known) &&
+			e.Entry.Since() == known.Since() && slices.Equal(e.Entry.Ties, known.Ties)
+		w.countIntent(&w.stats.Txns.Watched, e.Key, w.witness.entries[keyBallot{e.Key, known.Prev}])
+	}
+	if !isSame || !w.witness.revChosen(chainOf{c.on.cluster, e.Key}, e.Rev) {
+		w.fail("told what was not chosen", "%s told %s of %s", c.on.id, e.Entry, e.Key)
+	}
 }
 
 // onMissed resets the view of a key, or of all keys if key is empty.

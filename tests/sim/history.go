@@ -76,6 +76,9 @@ func (c *call) act(seen map[paxos.Value]paxos.Rev) (linear.Op, bool) {
 
 // checkHistories checks that the history of each key is linearizable.
 func (w *world) checkHistories() {
+	if w.txns != nil {
+		w.checkTransactions()
+	}
 	for _, k := range w.keys {
 		if k == nameKey { // its values repeat, and its puts are not recorded: see checkReclaims
 			continue

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -77,6 +78,8 @@ type incarnation struct {
 	watchers []*watcher
 	// releases are the running operations for whose results no client waits: releases and abandoned attempts.
 	releases map[paxos.OpID]bool
+	// store is nil unless the schedule has transactions.
+	store *txnStore
 	// writes are all writes of its replica.
 	writes []paxos.Write
 	dead   bool
@@ -142,6 +145,7 @@ func (h *host) start(size int) *incarnation {
 	h.running = l
 	w.tracef("%s starts as %s", l.proposerID, l.id)
 	w.witness.started(l, !keeps)
+	l.startTxnStore()
 	if h.disk != nil {
 		l.load(!keeps)
 	}
@@ -159,6 +163,9 @@ func (l *incarnation) crash() {
 	}
 	l.dead = true
 	l.host.running = nil
+	if l.store != nil {
+		l.store.onCrash()
+	}
 	for _, p := range l.w.pids {
 		if p.on == l {
 			p.diedAt = min(p.diedAt, l.w.now)
@@ -172,6 +179,9 @@ func (l *incarnation) crash() {
 // cancelAll cancels the calls on a node, as the exit of a bucket's proposer does.
 func (l *incarnation) cancelAll() {
 	l.w.tracef("%s gives up its requests", l.id)
+	if l.store != nil {
+		l.store.cancelIf(func(context.Context) error { return context.Canceled })
+	}
 	for _, c := range l.w.callsInFlight(l) {
 		l.do(func(out *paxos.Output) { l.n.Cancel(l.clockNow(), c.op, out) })
 		delete(l.ops, c.op)
@@ -237,6 +247,9 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 	for _, e := range out.Messages {
 		w.send(l, e)
 	}
+	if l.store != nil {
+		l.store.learn(out.Learned)
+	}
 	for _, r := range out.Results {
 		l.onResult(r)
 	}
@@ -252,7 +265,7 @@ func (l *incarnation) do(step func(*paxos.Output)) {
 	if w.noErasureBefore != 0 && l.n.Erasing() > 0 && w.quorumClock(l.config) < w.noErasureBefore { // the configuration may have changed meanwhile
 		w.fail("an erasure before its time", "%s asks about a deadline", l.id)
 	}
-	if len(l.ops)+len(l.reads)+len(l.releases) == 0 && l.n.Active() != 0 {
+	if len(l.ops)+len(l.reads)+len(l.releases) == 0 && !l.store.isBusy() && l.n.Active() != 0 {
 		w.fail("operations that nobody began", "%s counts %d", l.id, l.n.Active())
 	}
 	l.commit()

@@ -23,7 +23,8 @@ func pathOf(key paxos.Key) string {
 }
 
 // lister is a client that lists the keys of a path, in one inventory or in pages of ranges. As package bucket does, it
-// takes the keys from the replies of a quorum. It does not read their entries: gets are checked on their own.
+// takes the keys from the replies of a quorum. It reads their entries only beside transactions,
+// because other gets are checked on their own.
 type lister struct {
 	on      *incarnation
 	cluster paxos.ClusterID
@@ -155,6 +156,7 @@ func (c *lister) onReply(e paxos.Envelope) {
 		c.request()
 	} else {
 		c.checkComplete()
+		c.readEntries()
 	}
 }
 
@@ -178,14 +180,27 @@ func (c *lister) takePage(keys []paxos.Key) {
 	}
 }
 
-// checkComplete checks that the listing has every key of its path that has had one live entry throughout.
+// readEntries reads the listed keys that transactions use.
+func (c *lister) readEntries() {
+	w := c.on.w
+	keys := slices.Compact(slices.Sorted(slices.Values(c.keys)))
+	w.stats.Txns.Listed += len(w.currentIntents(c.cluster, keys))
+	for _, key := range keys {
+		if w.isTxnKey(key) {
+			c.on.startTxnGet(key)
+		}
+	}
+}
+
+// checkComplete checks that the listing has every key of its path that has had one tenure
+// throughout.
 func (c *lister) checkComplete() {
 	w := c.on.w
 	w.stats.Listings++
 	for _, key := range w.keys[:w.opt.Keys] {
 		chosen := w.witness.chains[chainOf{c.cluster, key}]
 		then, now := chosen.before(c.began), chosen.before(neverAt)
-		if then.Live() && now.Rev == then.Rev && strings.HasPrefix(pathOf(key), c.path) && !slices.Contains(c.keys, key) {
+		if then.Live() && !w.witness.supersedes(key, now.Rev, then.Rev) && strings.HasPrefix(pathOf(key), c.path) && !slices.Contains(c.keys, key) {
 			w.fail("a listing omits a live key", "%s lists %v for %q, without %s", c.on.id, c.keys, c.path, key)
 		}
 	}

@@ -61,6 +61,9 @@ const (
 	// Downgrades has persistent members that restart with or without provisional votes, and that
 	// save each other's capabilities.
 	Downgrades Profile = "downgrades"
+	// Transactions runs package txn beside plain requests, watches and listings of the same keys,
+	// under the faults of one of the first profiles.
+	Transactions Profile = "transactions"
 	// Mixed draws one of the other profiles, most often Main. One schedule in five has watchers.
 	Mixed Profile = "mixed"
 )
@@ -70,7 +73,7 @@ func (p Profile) onlyProcessTies() bool { return p == Churn || p == Fast }
 
 // Profiles lists all profiles.
 var Profiles = []Profile{Main, Rounds, Churn, Fast, Seats, Merges, Disk, Recovery, Pairs, Watches, Owners, Holders, Rollbacks, Tokens,
-	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Mixed}
+	Names, Swaps, Renewals, Locks, Deploys, Growth, Wide, Downgrades, Transactions, Mixed}
 
 // maxKeys is the highest number of keys in a schedule's workload.
 const maxKeys = 6
@@ -117,6 +120,10 @@ type Options struct {
 	// which they must be served in order.
 	Lockers int
 	Fair    bool
+	// Transactors is the number of clients that run transactions, and PlainClients of those that
+	// use the same keys one at a time. While there are faults, the timers of package txn run
+	// TimerRate times too fast, so that waits and sweeps abort running transactions too.
+	Transactors, PlainClients, TimerRate int
 	// Leaves has nodes stop cleanly. If Surge is set, they do so in a rolling deploy that starts Surge nodes at once, and
 	// in which a node stops up to Drain milliseconds after its successor is ready. In an Upgrade, the old nodes cannot
 	// hand over.
@@ -167,6 +174,9 @@ func Draw(p Profile, seed uint64) Options {
 	}
 	if p == Wide {
 		return drawWide(seed, rand.New(rand.NewPCG(seed, 0x776964))) // "wid"
+	}
+	if p == Transactions {
+		return drawTransactions(seed, rand.New(rand.NewPCG(seed, 0x74786e))) // "txn"
 	}
 	if p == Downgrades {
 		return drawDowngrades(seed, r)

@@ -109,6 +109,9 @@ func (w *world) pendingWork() reason {
 			return r
 		}
 	}
+	if r := w.remainingIntent(); r != nil {
+		return r
+	}
 	if r := w.pendingLock(); r != nil {
 		return r
 	}
@@ -143,6 +146,10 @@ func (w *world) pendingForKey(k paxos.Key) reason {
 func (w *world) readEverywhere() {
 	for _, k := range w.keys {
 		for _, h := range w.hosts {
+			if w.isTxnKey(k) {
+				h.running.startTxnGet(k)
+				continue
+			}
 			w.pending++
 			c := &call{w: w, client: &client{w: w, key: k}, key: k, on: h.running}
 			c.start()

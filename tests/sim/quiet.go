@@ -60,7 +60,7 @@ func (w *world) garbage() reason {
 		if n := l.n.Acceptor.ProvisionalVotes(); n > 0 {
 			return because("%s stores %d provisional votes", l.id, n)
 		}
-		for _, k := range w.keys {
+		for _, k := range w.storedKeys() {
 			if e := l.n.Acceptor.Entry(k); e != nil && !l.mayKeep(k, e) {
 				return because("%s stores %s of key %s", l.id, e, k)
 			}
@@ -71,7 +71,7 @@ func (w *world) garbage() reason {
 
 // mayKeep reports whether an idle node may keep the entry e.
 func (l *incarnation) mayKeep(k paxos.Key, e *paxos.Entry) bool {
-	if !e.Live() {
+	if !e.Live() || e.IsIntent() {
 		return false
 	}
 	at := chainOf{l.config.Cluster, k}

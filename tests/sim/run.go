@@ -36,6 +36,7 @@ type Stats struct {
 	Locks, Waits int
 	// Listings counts the complete listings.
 	Listings int
+	Txns     TxnStats
 	// WatchEvents counts the events that watchers received, by kind.
 	WatchEvents [watch.Current + 1]int
 	// Healing is the longest time of any schedule from the end of the faults until all liveness conditions held, in
@@ -67,10 +68,15 @@ func sum(a, b reflect.Value) {
 }
 
 // Run runs a schedule and returns its first violation, or nil. If trace is not nil, it receives one line per event.
+// A schedule with transactions must run in a synctest bubble.
 func Run(o Options, trace io.Writer) (Stats, *Violation) {
 	w := newWorld(o, trace)
 	w.tracef("%+v", o)
 	w.stats.Schedules = 1
+	if o.Transactors > 0 {
+		w.txns = newTransactions(w)
+		defer w.txns.goroutines.stop()
+	}
 	w.run()
 	if w.violation != nil && w.violation.Rule == undetectable {
 		w.stats.Undetectable++
@@ -84,6 +90,7 @@ func (w *world) run() {
 		return
 	}
 	w.startClients()
+	w.startTxnClients()
 	w.startLockers()
 	w.startNameHolders()
 	w.startWatchers()

@@ -53,6 +53,8 @@ func reductions(o Options) []Options {
 	add(o.Keys > 1, func(c *Options) { c.Keys-- })
 	add(o.Clients > 1, func(c *Options) { c.Clients-- })
 	add(o.Calls > 1, func(c *Options) { c.Calls-- })
+	add(o.Transactors > 1, func(c *Options) { c.Transactors-- })
+	add(o.PlainClients > 0, func(c *Options) { c.PlainClients-- })
 	add(o.Spares > 0, func(c *Options) { c.Spares-- })
 	add(o.Disks > 0, func(c *Options) { c.Disks = 0 })
 	add(o.Watchers > 0, func(c *Options) { c.Watchers-- })

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -30,6 +31,21 @@ var (
 // A schedule allocates much and retains little, so fewer collections save 40 % of the run time.
 func init() { debug.SetGCPercent(800) }
 
+// inBubble calls f, in a synctest bubble if the schedule needs one.
+func inBubble(t *testing.T, o Options, f func()) {
+	if o.Transactors == 0 {
+		f()
+		return
+	}
+	synctest.Test(t, func(*testing.T) { f() })
+}
+
+// runSchedule runs a schedule of any profile.
+func runSchedule(t *testing.T, o Options) (stats Stats, v *Violation) {
+	inBubble(t, o, func() { stats, v = runSafely(o) })
+	return stats, v
+}
+
 // runSeeds runs the schedules of a range of seeds in parallel, and continues with further seeds until the time
 // until. It stops at the first failure.
 func runSeeds(t *testing.T, p Profile, from, seeds uint64, until time.Time) (total Stats) {
@@ -46,7 +62,7 @@ func runSeeds(t *testing.T, p Profile, from, seeds uint64, until time.Time) (tot
 				o := Draw(p, next)
 				next++
 				mu.Unlock()
-				stats, v := runSafely(o)
+				stats, v := runSchedule(t, o)
 				mu.Lock()
 				total.Add(stats)
 				if v != nil {
@@ -90,13 +106,13 @@ func TestRange(t *testing.T) {
 func TestSeed(t *testing.T) {
 	p := Profile(*profileFlag)
 	o := Draw(p, *seedFlag)
-	stats, v := Run(o, nil)
+	stats, v := runSchedule(t, o)
 	t.Logf("%+v\n%+v", o, stats)
 	if *traceFlag {
 		if v != nil {
-			o = Shrink(o)
+			inBubble(t, o, func() { o = Shrink(o) })
 		}
-		Run(o, os.Stdout)
+		inBubble(t, o, func() { Run(o, os.Stdout) })
 	}
 	if v != nil {
 		t.Fatal(failure(p, o, v))
@@ -108,8 +124,9 @@ func TestSameSeedProducesSameTrace(t *testing.T) {
 	for _, p := range Profiles {
 		for seed := uint64(1); seed <= 20; seed++ {
 			var first, second strings.Builder
-			Run(Draw(p, seed), &first)
-			Run(Draw(p, seed), &second)
+			o := Draw(p, seed)
+			inBubble(t, o, func() { Run(o, &first) })
+			inBubble(t, o, func() { Run(o, &second) })
 			require.Equal(t, first.String(), second.String(), "%s %d", p, seed)
 		}
 	}

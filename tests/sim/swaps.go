@@ -85,21 +85,23 @@ func (w *world) lastFound(key paxos.Key, skip int) *call {
 
 // keepPermit requests a permit on a key, and returns or withdraws it after ms milliseconds.
 func (l *incarnation) keepPermit(key paxos.Key, ms int64) {
-	start := func(kind paxos.Kind) paxos.OpID {
-		l.nextOp++
-		op := l.nextOp
-		l.releases[op] = true
-		l.do(func(out *paxos.Output) { l.n.Start(l.clockNow(), op, paxos.Request{Kind: kind, Key: key}, out) })
-		return op
-	}
-	op := start(paxos.TakePermit)
+	op := l.startUnawaited(paxos.TakePermit, key)
 	l.after(ms, func() {
 		if l.releases[op] {
 			delete(l.releases, op)
 			l.do(func(out *paxos.Output) { l.n.Cancel(l.clockNow(), op, out) })
 		}
-		start(paxos.EndPermit)
+		l.startUnawaited(paxos.EndPermit, key)
 	})
+}
+
+// startUnawaited starts an operation for whose result no client waits.
+func (l *incarnation) startUnawaited(kind paxos.Kind, key paxos.Key) paxos.OpID {
+	l.nextOp++
+	op := l.nextOp
+	l.releases[op] = true
+	l.do(func(out *paxos.Output) { l.n.Start(l.clockNow(), op, paxos.Request{Kind: kind, Key: key}, out) })
+	return op
 }
 
 // writes reports whether the call is a put, a swap or a delete.
@@ -160,7 +162,8 @@ func (x *witness) supersedes(key paxos.Key, by, rev paxos.Rev) bool {
 func (x *witness) checkSwap(key paxos.Key, e, old *paxos.Entry) {
 	w := x.w
 	requested := func(c *call) bool { return c.key == key && c.over != nil && c.over.rev == e.Prev && c.value == e.Value }
-	if !old.Live() || len(old.Ties) == 0 || !slices.ContainsFunc(w.calls, requested) {
+	byGoroutine := w.txns != nil && w.txns.requested[requestedSwap{key, e.Prev, e.Value}]
+	if !old.Live() || len(old.Ties) == 0 || !byGoroutine && !slices.ContainsFunc(w.calls, requested) {
 		w.fail("a swap that nobody requested", "%s is proposed in place of %s", e, old)
 		return
 	}

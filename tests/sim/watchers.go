@@ -77,6 +77,10 @@ func (l *incarnation) readWatched(rs []paxos.Read) {
 	slices.SortFunc(rs, func(a, b paxos.Read) int { return cmp.Compare(a.Key, b.Key) }) // their order is not deterministic
 	for _, r := range rs {
 		l.after(between(l.w.wch, 0, 3), func() {
+			if l.store != nil {
+				l.store.readWatched(r)
+				return
+			}
 			l.nextOp++
 			op := l.nextOp
 			l.reads[op] = r
@@ -87,9 +91,11 @@ func (l *incarnation) readWatched(rs []paxos.Read) {
 	}
 }
 
-func (l *incarnation) onReadResult(r paxos.Read, result paxos.Result) {
+func (l *incarnation) onReadResult(r paxos.Read, result paxos.Result, err error) {
 	l.after(between(l.w.wch, 0, 3), func() {
-		l.do(func(out *paxos.Output) { l.watches.OnReadResult(l.clockNow(), r, result, l.w.wch.IntN(20) > 0, out) })
+		l.do(func(out *paxos.Output) {
+			l.watches.OnReadResult(l.clockNow(), r, result, err == nil && l.w.wch.IntN(20) > 0, out)
+		})
 	})
 }
 

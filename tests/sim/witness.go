@@ -176,7 +176,7 @@ func (x *witness) adopted(l *incarnation, c *paxos.Config) {
 		}
 	}
 	l.config = c
-	for _, k := range x.w.keys {
+	for _, k := range x.w.storedKeys() {
 		delete(x.acceptors, seatOf{l.member, k})
 	}
 }
@@ -192,6 +192,9 @@ func (x *witness) checkConfig(c *paxos.Config) {
 		x.checkSeats(c)
 		x.configs[at] = c
 		x.w.stats.Epochs++
+		if c.Size != x.sizeBefore(c) {
+			x.w.stats.Txns.Resized += len(x.w.currentIntents(c.Cluster, x.w.keys))
+		}
 		if c.GrewFromOne() {
 			x.w.stats.Growths++
 		}
@@ -277,6 +280,8 @@ func (x *witness) sent(l *incarnation, e paxos.Envelope) {
 		x.checkAnnouncement(l, at, b)
 	case paxos.Commit:
 		x.checkAnnouncement(l, at, b.Chosen())
+	case paxos.MergeState:
+		x.w.countMergedIntents(b)
 	case paxos.Hello:
 		x.checkConfig(&b.Config)
 	case paxos.ConfigChosen:

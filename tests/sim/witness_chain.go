@@ -42,11 +42,13 @@ func (x *witness) choose(k chainOf, b paxos.Ballot, epoch paxos.Epoch) {
 	if _, ok := c.revs[e.Rev]; !ok {
 		c.revs[e.Rev] = x.w.now
 		x.w.checkHoldersNotified(k.key, e)
+		x.w.countChosenIntent(k.key, e)
 		switch {
 		case e.Tombstone:
 			x.w.stats.Erasures++
 		case k.key == nameKey:
 			x.checkReclaims(c)
+		case x.w.isTxnKey(k.key): // an abort repeats a value: see checkCommitted
 		default:
 			x.checkEffect(e)
 			x.w.checkToken(e)
@@ -116,11 +118,11 @@ func (c *chain) before(at int64) (e *paxos.Entry) {
 	return e
 }
 
-// between counts the values that were chosen between two revs.
+// between counts the values that were chosen between two revs. An intent is no value.
 func (c *chain) between(a, b paxos.Rev) (n int) {
 	last := a
 	for i := 0; c != nil && i < len(c.links); i++ {
-		if e := c.links[i].entry; e.Live() && last.Less(e.Rev) && e.Rev.Less(b) {
+		if e := c.links[i].entry; e.Live() && !e.IsIntent() && last.Less(e.Rev) && e.Rev.Less(b) {
 			n, last = n+1, e.Rev
 		}
 	}

@@ -64,6 +64,7 @@ func (x *witness) checkFastQuorum(b keyBallot) {
 	}
 	if p.voters.among(x, c) >= need-1 && all.among(x, c) >= need {
 		x.w.stats.FastQuorums++
+		x.w.countIntent(&x.w.stats.Txns.Provisional, b.key, p.entry)
 		x.choose(k, b.ballot, c.Epoch)
 	}
 }

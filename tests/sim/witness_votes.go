@@ -123,6 +123,7 @@ func (x *witness) loaded(l *incarnation, cfg *paxos.Config) {
 		return // its votes were counted before the rollback
 	}
 	for w := range l.n.State {
+		x.w.countIntent(&x.w.stats.Txns.Loaded, w.Record.Key, w.Record.Held.Entry)
 		if e := w.Record.Provisional.Proposed(); e != nil {
 			x.countProvisional(l, x.provisional[keyBallot{w.Record.Key, e.Rev}])
 		}

@@ -50,6 +50,9 @@ type world struct {
 	lockedAt   int64
 	clockJumps []clockJump
 
+	// txns is nil unless the schedule has transactions.
+	txns *transactions
+
 	witness *witness
 	outs    []*paxos.Output
 
