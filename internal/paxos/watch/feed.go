@@ -143,6 +143,10 @@ func (f *feed) learn(key paxos.Key, e *paxos.Entry, sure bool) {
 	}
 	first := e // the earliest known entry after the reported one
 	if intent := f.resolvedIntent(key, e); intent != nil {
+		if !intent.Prev.IsZero() && intent.Prev.Less(k.rev()) {
+			// A get has returned the old value with the rev of a read lock before the intent.
+			intent = &paxos.Entry{Rev: intent.Rev, Prev: k.rev()}
+		}
 		first, e = intent, inPlaceOf(intent, e)
 	}
 	missed := tracked && f.hasGap(key, k, first)

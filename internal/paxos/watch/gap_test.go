@@ -169,3 +169,15 @@ func TestLostHistoryConfirmsGapBeforeFirstEntry(t *testing.T) {
 	b.found(b.get("k"), first)
 	b.takes(all, "missed k0", "chosen k12")
 }
+
+// A get that finds an intent in place of a read lock returns the old value with the lock's rev.
+func TestRevsIncreaseAfterGetReturnsRevOfReadLock(t *testing.T) {
+	b := newBench(t)
+	s := b.watch("k")
+	b.learn("k", live(5, 0))
+	b.learn("k", swapped(intent(6, 5)))
+	b.learn("k", swapped(intent(7, 6)))
+	b.found(b.get("k"), swapped(live(6, 0)))
+	b.learn("k", swapped(stone(8, 7)))
+	b.takes(s, "chosen k5", "missed k0", "chosen k6", "erased k6")
+}
