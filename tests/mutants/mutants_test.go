@@ -94,7 +94,7 @@ func faults() []fault {
 // all returns every mutant.
 func all() []fault {
 	return slices.Concat(faults(), simulated, abandoned, forgotten, restarted, met, rollbacks, raises, tenures, queues, watches,
-		savedCapabilities)
+		savedCapabilities, intents)
 }
 
 // found requires that the check of a fault finds it.
@@ -118,7 +118,7 @@ func (c check) run(t *testing.T, edits []edit) (passed bool, out string) {
 	if c.profile == "" {
 		cmd.Args = append(cmd.Args, "-test.timeout=10m")
 	} else {
-		cmd.Args = append(cmd.Args, "-sim.profile="+c.profile, "-sim.seeds=400000")
+		cmd.Args = append(cmd.Args, "-sim.profile="+c.profile, fmt.Sprint("-sim.seeds=", cmp.Or(c.maxSeeds, 400_000)))
 	}
 	cmd.Dir = filepath.Join(root, pkg)
 	cmd.Env = append(cmd.Env, "GOMAXPROCS=1", "GOGC=800")

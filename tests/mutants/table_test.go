@@ -15,7 +15,11 @@ type fault struct {
 }
 
 // check is a test of a package below tests/ or, without one, of the core. With a profile, it is TestSeeds of package sim.
-type check struct{ pkg, test, profile string }
+type check struct {
+	pkg, test, profile string
+	// maxSeeds, unless 0, limits the search of a profile.
+	maxSeeds int
+}
 
 // search is an exhaustive search.
 func search(run string) check { return check{pkg: "explore", test: "^TestSearch$/^" + run + "$"} }
